@@ -175,6 +175,21 @@ proxy:
   separateUDP: true
   udpAnnotations: {}
 
+# Runs the data planes in another controller's namespace, behind its Service.
+# `sluice migrate --kubernetes --in-place` writes these values.
+inPlace:
+  # The chart selects its data planes by the label sluice/dataplane, so that dataPlane.podLabels can have
+  # all labels of the old pods. Kubernetes refuses to change this for an installed release.
+  enabled: false
+  # The Service whose address the controller publishes. The chart never changes or deletes it.
+  service: ""
+  # The labels that the data planes lack to be selected by the old Services. join adds them.
+  joinLabels: {}
+  join: false
+  # The old names and numbers of the container ports proxy, proxy-tls, proxy-redirect and those of streams:
+  #   proxy: {name: http, containerPort: 80}
+  ports: {}
+
 # Certificates from cert-manager, which must be installed.
 certManager:
   # Issues the cluster certificate, self-signed for ten years.
@@ -304,6 +319,11 @@ networkPolicy:
   # namespace denies egress by default. The controller's pods may then connect to DNS, to these
   # on ports 443 and 6443, and to whatever other policies allow.
   apiServer: []
+  # Set it if another policy limits the data planes' egress. They may then connect to DNS, to the
+  # release's pods, and to whatever other policies allow.
+  dataPlaneEgress: false
+  # Admits all clients to the proxy's ports. Turn it off to leave that to other policies.
+  admitClients: true
 
 # More objects to install, as maps or text. They are rendered as templates.
 extraObjects: []

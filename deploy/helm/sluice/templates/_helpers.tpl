@@ -25,11 +25,24 @@ labels:
 {{- set $controller "lastPort" (splitList "-" $ports | last | int) | toYaml -}}
 {{- end -}}
 
+{{/* The ports for client traffic, as a YAML list. "portName" is the container port's name, and "targetPort" the one that the Service leads to. */}}
+{{- define "sluice.proxyPorts" -}}
+{{- $ports := include "sluice.defaultProxyPorts" . | fromYamlArray }}
+{{- $old := (.Values.inPlace).ports | default dict }}
+{{- range $ports }}
+{{- $leadsTo := .leadsTo | default .target }}
+{{- $_ := set . "portName" (dig .target "name" .target $old) }}
+{{- $_ := set . "targetPort" (dig $leadsTo "name" $leadsTo $old) }}
+{{- $_ := set . "containerPort" (dig .target "containerPort" .containerPort $old) }}
+{{- end }}
+{{- toJson $ports }}
+{{- end -}}
+
 {{/*
-The ports for client traffic, as a YAML list. "service" is the suffix of the Service's name, "target" names the container
+Those ports before inPlace.ports applies. "service" is the suffix of the Service's name, "target" identifies the container
 port, and "setting" and "flags" say how the data plane listens. "leadsTo" sends the Service's port to another target.
 */}}
-{{- define "sluice.proxyPorts" -}}
+{{- define "sluice.defaultProxyPorts" -}}
 {{- $proxy := .Values.proxy }}
 {{- $onHost := .Values.dataPlane.hostNetwork | default false }}
 {{- $tls := ternary $proxy.httpsPort 8443 $onHost }}
@@ -96,8 +109,13 @@ port, and "setting" and "flags" say how the data plane listens. "leadsTo" sends 
   {{ $key }}: {{ concat (and $single (get $.Values.controlPlane $key) | default list) (get $values $key | default list) | default list | toJson }}
   {{- end }}
   selector:
+    {{- if and $data ($.Values.inPlace).enabled }}
+    {{- /* The old controller's Service needs the usual keys for its own values. */}}
+    sluice/dataplane: {{ include "sluice.name" $ | quote }}
+    {{- else }}
     app.kubernetes.io/name: sluice-{{ . }}
     app.kubernetes.io/instance: {{ $.Release.Name | quote }}
+    {{- end }}
   proxyPorts: {{ ternary (include "sluice.proxyPorts" $ | fromYamlArray) list $data | toJson }}
   ports:
     status: {{ ternary 8007 8006 $data }}
@@ -176,7 +194,7 @@ kubernetes_class_aliases: {{ join "," $controller.classAliases | quote }}
 kubernetes_default_certificate: {{ quote $controller.defaultCertificate }}
 kubernetes_default_backend: {{ quote $controller.defaultBackend }}
 {{- if $controller.publishStatus }}
-kubernetes_proxy_service: {{ $.Release.Namespace }}/{{ include "sluice.name" $ }}-proxy
+kubernetes_proxy_service: {{ $.Release.Namespace }}/{{ ($.Values.inPlace).service | default (print (include "sluice.name" $) "-proxy") }}
 kubernetes_status_addresses: {{ join "," $controller.statusAddresses | quote }}
 {{- end }}
 {{- with $controller.tcpServices }}

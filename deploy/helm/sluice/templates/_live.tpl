@@ -14,6 +14,7 @@
 {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
 {{- $labels := .metadata.labels | default dict }}
 {{- $ours := and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (hasPrefix "sluice-" (get $labels "app.kubernetes.io/name")) }}
+{{- $ours = or $ours (eq (get $labels "sluice/dataplane") (include "sluice.name" $)) }}
 {{- if and $ours (not (has .status.phase (list "Failed" "Succeeded"))) }}
 - {{ toJson .spec }}
 {{- end }}

@@ -41,8 +41,9 @@ container: {{ mergeOverwrite $container ($w.values.securityContext | default dic
 {{- $proxyCertificate := and $w.data (($.Values.certManager).proxy).dnsNames -}}
 {{- $security := include "sluice.securityContexts" . | fromYaml -}}
 {{- $digest := get ($.Values.image.digests | default dict) $w.image -}}
+{{- $joinLabels := and $w.data ($.Values.inPlace).join $.Values.inPlace.joinLabels | default dict -}}
 metadata:
-  labels: {{- merge dict $w.selector ($w.values.podLabels | default dict) | toYaml | nindent 4 }}
+  labels: {{- merge dict $w.selector $joinLabels ($w.values.podLabels | default dict) | toYaml | nindent 4 }}
   {{- with $w.values.podAnnotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -95,7 +96,7 @@ spec:
           containerPort: {{ $number }}
         {{- end }}
         {{- range $w.proxyPorts }}
-        - name: {{ .target }}
+        - name: {{ quote .portName }}
           containerPort: {{ .containerPort }}
           protocol: {{ .protocol }}
           {{- if and .port $w.values.hostPorts }}

@@ -22,16 +22,27 @@ metadata: {{- include "sluice.metadata" (list $ .name) | nindent 2 }}
 spec:
   podSelector:
     matchLabels: {{- toYaml .selector | nindent 6 }}
-  {{- with and .controller $.Values.networkPolicy.apiServer }}
+  {{- $apiServer := and .controller $.Values.networkPolicy.apiServer }}
+  {{- $toCluster := and (not .control) $.Values.networkPolicy.dataPlaneEgress }}
+  {{- if or $apiServer $toCluster }}
   policyTypes: [Ingress, Egress]
   egress:
     # OpenShift's DNS pods listen on 5353.
     - ports: [{port: 53, protocol: UDP}, {port: 53}, {port: 5353, protocol: UDP}, {port: 5353}]
+    {{- with $apiServer }}
     - ports: [{port: 443}, {port: 6443}]
       to:
         {{- range . }}
         - ipBlock: {cidr: {{ quote . }}}
         {{- end }}
+    {{- end }}
+    {{- if $toCluster }}
+    {{- /* The policies of these pods decide on the ports. */}}
+    - to:
+        {{- range $workloads }}
+        - podSelector: {matchLabels: {{ toJson .selector }}}
+        {{- end }}
+    {{- end }}
     {{- with $candidates }}
     - ports: [{port: admin}]
       to: {{ toJson . }}
@@ -40,10 +51,10 @@ spec:
   policyTypes: [Ingress]
   {{- end }}
   ingress:
-    {{- if .data }}
+    {{- if and .data (dig "admitClients" true $.Values.networkPolicy) }}
     - ports:
         {{- range .proxyPorts }}
-        - {port: {{ .target }}, protocol: {{ .protocol }}}
+        - {port: {{ quote .portName }}, protocol: {{ .protocol }}}
         {{- end }}
         {{- if $controller.enabled }}
         {{- range uniq $gatewayPorts }}

@@ -8,7 +8,9 @@ metadata: {{- mergeOverwrite $metadata (pick $.Values.serviceMonitor "labels") |
 spec:
   jobLabel: app.kubernetes.io/name
   selector:
-    matchLabels: {{- toYaml .selector | nindent 6 }}
+    matchLabels:
+      app.kubernetes.io/name: sluice-{{ .component }}
+      app.kubernetes.io/instance: {{ $.Release.Name | quote }}
   endpoints:
     - port: status
       path: /metrics

@@ -47,7 +47,7 @@ spec:
 {{- range .proxyPorts }}
 {{- if and .service (not (has .name ($proxy.omitPorts | default list))) }}
 {{- $service := get $services .service | default (deepCopy $proxy) }}
-{{- $port := set (pick . "name" "port" "protocol") "targetPort" (.leadsTo | default .target) }}
+{{- $port := pick . "name" "port" "protocol" "targetPort" }}
 {{- with .nodePort }}{{ $_ := set $port "nodePort" . }}{{ end }}
 {{- $_ := set $services .service (set $service "ports" (append ($service.ports | default list) $port)) }}
 {{- end }}

@@ -26,6 +26,8 @@
 {{- fail "certManager.proxy requires both dnsNames and issuerRef.name" }}
 {{- else if and .Values.networkPolicy.apiServer (not (and .Values.networkPolicy.enabled (.Values.controller).enabled)) }}
 {{- fail "networkPolicy.apiServer requires networkPolicy.enabled and controller.enabled" }}
+{{- else if and .Values.networkPolicy.dataPlaneEgress (or (not .Values.networkPolicy.enabled) (eq .Values.mode "single")) }}
+{{- fail "networkPolicy.dataPlaneEgress requires networkPolicy.enabled, and another mode than single" }}
 {{- end }}
 
 {{- /* These settings must agree with RBAC, Services or volumes, so only the value named here may set them. */}}
@@ -48,14 +50,28 @@
 {{- fail "controller.defaultIngressClass requires controller.createClasses" }}
 {{- end }}
 
-{{- $names := list }}{{ $targets := list }}
-{{- range include "sluice.proxyPorts" . | fromYamlArray }}{{ $names = append $names .name }}{{ $targets = append $targets .target }}{{ end }}
+{{- $names := list }}{{ $targets := list }}{{ $portNames := list }}
+{{- range include "sluice.proxyPorts" . | fromYamlArray }}
+{{- $names = append $names .name }}{{ $targets = append $targets .target }}{{ $portNames = append $portNames .portName }}
+{{- end }}
+{{- $inPlace := .Values.inPlace | default dict }}
+{{- if and (not $inPlace.enabled) (compact (values $inPlace)) }}
+{{- fail "the values of inPlace require inPlace.enabled" }}
+{{- else if and $inPlace.enabled (eq .Values.mode "single") }}
+{{- fail "inPlace cannot be combined with mode single, whose Admin API the old controller's policies would open" }}
+{{- end }}
+{{- range $target, $_ := $inPlace.ports }}
+{{- if not (has $target $targets) }}{{ fail (printf "inPlace.ports: %s is not one of %s" $target (join ", " $targets)) }}{{ end }}
+{{- end }}
+{{- range $key, $_ := $inPlace.joinLabels }}
+{{- if hasKey ($.Values.dataPlane.podLabels | default dict) $key }}{{ fail (printf "remove %s from dataPlane.podLabels: inPlace.join adds it" $key) }}{{ end }}
+{{- end }}
 {{- range .Values.proxy.omitPorts }}
 {{- if not (has . $names) }}{{ fail (printf "proxy.omitPorts: %s is not one of %s" . (join ", " $names)) }}{{ end }}
 {{- end }}
 {{- range $suffix, $service := .Values.proxy.extraServices }}
 {{- range .ports }}
-{{- if not (has .targetPort $targets) }}{{ fail (printf "proxy.extraServices.%s: targetPort %v is not one of %s" $suffix .targetPort (join ", " $targets)) }}{{ end }}
+{{- if not (has .targetPort $portNames) }}{{ fail (printf "proxy.extraServices.%s: targetPort %v is not one of %s" $suffix .targetPort (join ", " $portNames)) }}{{ end }}
 {{- end }}
 {{- end }}
 
