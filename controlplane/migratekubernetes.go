@@ -29,7 +29,8 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 	if err != nil {
 		return err
 	}
-	result, err := kubernetes.Check(ctx, kubernetes.Options{Settings: original, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry.Set, Store: c.store, Logger: c.log}, m.From, m.GatewayClass)
+	check := kubernetes.CheckOptions{From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace}
+	result, err := kubernetes.Check(ctx, kubernetes.Options{Settings: original, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry.Set, Store: c.store, Logger: c.log}, check)
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ type checker struct {
 	manifests    []manifest
 	installation *installation.Installation
 	gatewayClass string
+	inPlace      bool
 	hasKongCRDs  bool
 	// unlisted holds the kinds and API groups that could not be listed, by the reason.
 	unlisted map[string][]string
@@ -48,15 +49,25 @@ type manifest struct {
 	file   string
 }
 
-// Check reports what the controller would do with the manifests in a file, a folder or "-", or with the
-// cluster's objects if from is empty. It only reads those, but writes to the catalog, which must be a
-// temporary one. Options.Acknowledged is not needed. The Gateways of gatewayClass, if that is set, are checked
-// as if they had the chart's class.
-func Check(ctx context.Context, o Options, from, gatewayClass string) (*CheckResult, error) {
+// CheckOptions says what Check reads, and how Sluice is to be installed.
+type CheckOptions struct {
+	// From is a file or folder of manifests, or "-". "" means the cluster.
+	From string
+	// GatewayClass, if set, names the class whose Gateways are checked as if they had the chart's class.
+	GatewayClass string
+	// InPlace is set if Sluice is to run in the old controller's namespace, behind its Services.
+	InPlace bool
+}
+
+// Check reports what the controller would do with manifests or a cluster's objects. It only reads those, but
+// writes to the catalog, which must be a temporary one. Options.Acknowledged is not needed.
+func Check(ctx context.Context, o Options, check CheckOptions) (*CheckResult, error) {
 	logLibraryTo(o.Logger)
+	from := check.From
+	gatewayClass := check.GatewayClass
 	c := &checker{
 		fromFiles: from != "", objects: map[graph.Ref]*Checked{}, used: map[graph.Ref]bool{},
-		gatewayClass: gatewayClass, unlisted: map[string][]string{},
+		gatewayClass: gatewayClass, inPlace: check.InPlace, unlisted: map[string][]string{},
 		result: CheckResult{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
 	}
 	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}

@@ -25,6 +25,7 @@ func (c *checker) readInstallation(s *settings.Settings) {
 	}
 	c.installation = installation.Read(installation.Options{
 		Settings: s, Objects: objects, Validate: validate, FromFiles: c.fromFiles, GatewayClass: c.gatewayClass, HasKongCRDs: c.hasKongCRDs,
+		InPlace: c.inPlace,
 	})
 	c.result.hasDatabase = c.installation.Stateful
 	c.result.bindsHosts = s.Bool("kubernetes_bind_hosts")

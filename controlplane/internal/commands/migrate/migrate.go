@@ -72,6 +72,10 @@ type Options struct {
 	Values, TakeoverValues string
 	// GatewayClass, if set, makes that check treat the Gateways of another implementation's class as Sluice's.
 	GatewayClass string
+	// InPlace makes that check write values that run Sluice behind the old controller's Services.
+	InPlace bool
+	// All makes the report of that check also list what needs no action.
+	All bool
 	// Report and Progress are required.
 	Report, Progress io.Writer
 }

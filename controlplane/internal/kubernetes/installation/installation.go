@@ -26,6 +26,8 @@ type Options struct {
 	GatewayClass string
 	// HasKongCRDs is set if the cluster serves Kong's kinds.
 	HasKongCRDs bool
+	// InPlace is set if Sluice is to run in the old controller's namespace, behind its Services.
+	InPlace bool
 }
 
 // Report tells what becomes of the flags, keys and fields of an object.
