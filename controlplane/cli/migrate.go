@@ -30,20 +30,23 @@ Example: migrate --from postgres://kong@db/kong
 Copies every workspace from Kong's database, in one revision each. PGPASSWORD may have the password.
 With use_kong_database, --from defaults to that database. To copy it a second time, pass --replace.
 
-Example: migrate --kubernetes --ingress_class nginx [--from manifests/]
+Example: migrate --kubernetes --ingress_class nginx --in-place [--from manifests/]
 
-Reports how the Kubernetes controller would serve each object of kubectl's current cluster, or of a
-file or folder. It changes nothing. The exit code is 3 if an object would be refused. It prints the
-Helm values that replace the old controller, and lists whatever else depends on that controller.`,
+Reports the objects of kubectl's current cluster, or of a file or folder, that the Kubernetes
+controller would refuse or serve differently, and whatever else depends on the old controller. It
+prints the Helm values that replace that controller, and changes nothing. The exit code is 3 if an
+object would be refused.`,
 		Flags: func(f *flag.FlagSet) {
 			f.Var(new(repeatedFlag), "from", "`SOURCE`: the URL of Kong's Admin API or database, a declarative file or folder, or - for standard input")
 			f.Var(f.Lookup("from").Value, "f", "alias for --from `SOURCE`")
 			f.Var(f.Lookup("from").Value, "file", "alias for --from `SOURCE`")
 			f.Bool("kubernetes", false, "check a cluster, or the manifests in --from")
 			f.String("gateway-class", "", "with --kubernetes, check the Gateways of another implementation's class `NAME` as if they were Sluice's")
+			f.Bool("in-place", false, "with --kubernetes, plan to run Sluice in the old controller's namespace, behind its Services")
+			f.Bool("all", false, "with --kubernetes, also list what needs no action")
 			f.Bool("json", false, "with --kubernetes, write JSON")
 			f.String("values", "", "with --kubernetes, write the Helm values to a new `FILE`")
-			f.String("takeover-values", "", "with --kubernetes, write the values to add after the old controller's removal to a new `FILE`")
+			f.String("takeover-values", "", "with --kubernetes, write the values to add once the old controller has stopped to a new `FILE`")
 			f.Bool("dry-run", false, "report only")
 			f.Bool("all-errors", false, "list each error instead of grouping them by cause")
 			f.String("output", "", "write the configuration to a new `FILE` instead of copying it")
@@ -79,7 +82,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		Replace: c.Bool("replace"), MarkCopied: c.Bool("mark-copied"), AllErrors: c.Bool("all-errors"),
 		DryRun: c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
 		Kubernetes: c.Bool("kubernetes"), JSON: c.Bool("json"), Values: c.Flag("values"), TakeoverValues: c.Flag("takeover-values"),
-		GatewayClass: c.Flag("gateway-class"),
+		GatewayClass: c.Flag("gateway-class"), InPlace: c.Bool("in-place"), All: c.Bool("all"),
 	}
 	for line := range strings.Lines(c.Flag("header")) {
 		name, value, ok := strings.Cut(line, ":")
@@ -102,6 +105,10 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		return command.UsageError("migrate: --from and -f take one source; put several files in a folder")
 	case m.GatewayClass != "" && !m.Kubernetes:
 		return command.UsageError("migrate: --gateway-class requires --kubernetes")
+	case (m.InPlace || m.All) && !m.Kubernetes:
+		return command.UsageError("migrate: --in-place and --all require --kubernetes")
+	case m.InPlace && m.GatewayClass != "":
+		return command.UsageError("migrate: --in-place cannot be used with --gateway-class, because each Gateway gets a Service of its own")
 	case m.JSON && !m.Kubernetes:
 		return command.UsageError("migrate: --json requires --kubernetes")
 	case m.From == "" && !m.Kubernetes && !c.Settings.UsesKongDatabase():

@@ -204,12 +204,17 @@ func TestMigrateReportsWhatIsLeft(t *testing.T) {
 			"incomplete: HelmRelease", "not read: controller.config", "incomplete: Application", "may select the old controller",
 		},
 	} {
-		out, err := checkManifests(t, c[0], c[1])
-		out += fmt.Sprint(err)
-		for _, expectation := range append(c[2:], "!hunter2") {
-			if text, unwanted := strings.CutPrefix(expectation, "!"); strings.Contains(out, text) == unwanted {
-				t.Errorf("%s: want %s in\n%s", name, expectation, out)
-			}
+		out, err := checkManifests(t, c[0]+" --all", c[1])
+		expectTexts(t, name, out+fmt.Sprint(err), append(c[2:], "!hunter2"))
+	}
+}
+
+// expectTexts checks that an output contains each text, or lacks it if it starts with "!".
+func expectTexts(t *testing.T, name, out string, expectations []string) {
+	t.Helper()
+	for _, expectation := range expectations {
+		if text, unwanted := strings.CutPrefix(expectation, "!"); strings.Contains(out, text) == unwanted {
+			t.Errorf("%s: want %s in\n%s", name, expectation, out)
 		}
 	}
 }

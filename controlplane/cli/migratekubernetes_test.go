@@ -19,7 +19,7 @@ func TestMigrateKubernetesManifests(t *testing.T) {
 		}
 		return err
 	}
-	err := check("--ingress_class kong --from testdata/manifests",
+	err := check("--ingress_class kong --from testdata/manifests --all",
 		"served: Ingress default/good", "served: KongPlugin default/auth", "served: Gateway default/edge", "served: HTTPRoute default/good",
 		"skipped: Ingress default/foreign", "incomplete: HTTPRoute default/elsewhere", "different: Ingress default/ignored", "fix: remove it",
 		"refused: Ingress default/typo", "refused: Ingress old", "refused: KongCustomEntity custom", "document 5 is not valid",

@@ -81,6 +81,7 @@ func (c *checker) reportInstallation() {
 	served := c.served()
 	c.installation.ReportDependents(served)
 	c.result.Warnings = append(c.result.Warnings, c.installation.Warnings...)
+	c.result.Steps = c.installation.Steps
 	c.result.OnlyKong = c.installation.IsKong() && len(c.result.Values) > 0 && len(served) == 0
 	refused := map[*unstructured.Unstructured]*Checked{}
 	for _, checked := range c.result.Objects {

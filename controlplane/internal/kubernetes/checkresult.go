@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/installation"
 )
 
 // Verdict is what the controller would do with an object.
@@ -39,6 +41,8 @@ type CheckResult struct {
 	// Values are the Helm values that run Sluice beside the old controller, and TakeoverValues those to add once it is gone.
 	Values         map[string]any `json:"values,omitempty"`
 	TakeoverValues map[string]any `json:"takeover_values,omitempty"`
+	// Steps lists those of a takeover in place.
+	Steps []installation.Step `json:"steps,omitempty"`
 	// OnlyKong is set if Kong was found, but nothing of its class.
 	OnlyKong bool `json:"-"`
 

@@ -67,7 +67,7 @@ type dependents struct {
 	// gateways lists the served Gateways that get a Service of their own.
 	gateways []*unstructured.Unstructured
 	old      footprint
-	// pods has one for each workload, and sluice is a data plane in the namespace sluice.
+	// pods has one for each workload, and sluice is a data plane: in the namespace sluice, unless it runs in place.
 	pods   []labeled
 	sluice labeled
 }
@@ -105,7 +105,12 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 	d.reportIsolation()
 	d.reportAddresses()
 	d.avoidCollisions()
+	if d.isInPlace() {
+		d.planInPlace()
+	}
 }
+
+func (in *Installation) isInPlace() bool { return in.o.InPlace && in.controller != nil }
 
 func newDependents(in *Installation) *dependents {
 	d := &dependents{
@@ -119,6 +124,11 @@ func newDependents(in *Installation) *dependents {
 		if pod := d.podOf(u); pod.own != nil {
 			d.pods = append(d.pods, pod)
 		}
+	}
+	if in.isInPlace() {
+		d.sluice = d.podOf(in.controller.object)
+		d.sluice.own = labels.Merge(d.sluice.own, labels.Set{inPlaceLabel: "sluice", accountLabel: "sluice-dataplane"})
+		return d
 	}
 	carried, _ := in.Values.get("dataPlane.podLabels").(map[string]string)
 	d.sluice.own = labels.Merge(carried, labels.Set{"app.kubernetes.io/name": "sluice-dataplane"})

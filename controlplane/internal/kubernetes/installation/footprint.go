@@ -18,6 +18,8 @@ type footprint struct {
 	labeled   []labeled
 	objects   []id
 	podsKnown bool
+	// proxy is a pod that clients connect to.
+	proxy labeled
 	// mentions maps its addresses and identities to the objects that have them.
 	mentions map[string]id
 	// names are those of the product, and domains those of its API groups and annotations.
@@ -84,22 +86,26 @@ func (d *dependents) addParameters(u *unstructured.Unstructured) {
 	}
 }
 
+// accountLabel is how Cilium selects pods by their service account.
+const accountLabel = "io.cilium.k8s.policy.serviceaccount"
+
 // addWorkload adds pods of the old controller, with their identity, Services and namespace.
 func (d *dependents) addWorkload(u *unstructured.Unstructured) {
 	pod := d.podOf(u)
 	namespace := namespaceOf(u)
 	account := id{"ServiceAccount", namespace, cmp.Or(stringAt(u, "spec", "template", "spec", "serviceAccountName"), "default")}
-	pod.own = labels.Merge(pod.own, labels.Set{"io.cilium.k8s.policy.serviceaccount": account.name})
+	pod.own = labels.Merge(pod.own, labels.Set{accountLabel: account.name})
+	if d.controller != nil && u == d.controller.object {
+		d.old.proxy = pod
+	}
 	d.old.labeled = append(d.old.labeled, pod)
 	d.old.objects = append(d.old.objects, idOf(u), account)
 	d.old.mentions["ns/"+namespace+"/sa/"+account.name] = account
 	d.old.mentions[account.name+"."+namespace+".serviceaccount"] = account
-	for _, service := range d.list("Service") {
-		if namespaceOf(service) == namespace && selectsPod(service, pod.own) {
-			d.addService(service)
-		}
+	for _, service := range d.servicesOf(u) {
+		d.addService(service)
 	}
-	if object := d.byID[newID("Namespace", "", namespace)]; object != nil {
+	if object := d.byID[newID("Namespace", "", namespace)]; object != nil && !d.isInPlace() {
 		metadata := withoutBookkeeping(labels.Merge(object.GetLabels(), object.GetAnnotations()))
 		maps.DeleteFunc(metadata, func(key, _ string) bool {
 			return key == "kubernetes.io/metadata.name" || strings.HasPrefix(key, "pod-security.")
@@ -119,6 +125,9 @@ func selectsPod(service *unstructured.Unstructured, pod labels.Set) bool {
 func (d *dependents) addService(u *unstructured.Unstructured) {
 	service := idOf(u)
 	d.old.labeled = append(d.old.labeled, labeled{u.GetLabels(), d.namespaceSets[service.namespace]})
+	if slices.Contains(d.kept, u) { // whatever refers to it will reach Sluice
+		return
+	}
 	d.old.objects = append(d.old.objects, service)
 	r := d.Reports[u]
 	if r == nil {
@@ -167,7 +176,7 @@ func (d *dependents) referent(u *unstructured.Unstructured, f field) string {
 			isService && isLocal && f.key != "image" && strings.HasPrefix(text, object.name+":"),
 			isService && text == object.namespace+"/"+object.name && servicePath.MatchString(f.path):
 			return object.String()
-		case text == object.namespace && listsNamespaces(f):
+		case text == object.namespace && listsNamespaces(f) && !d.isInPlace():
 			return "namespace"
 		}
 	}

@@ -79,6 +79,8 @@ type Installation struct {
 	Warnings  []string
 	// Stateful is set if the old controller has configuration that is not in Kubernetes.
 	Stateful bool
+	// Steps lists those of a takeover in place. It is empty if no controller was found.
+	Steps []Step
 
 	// product is nil if the class is neither ingress-nginx's nor Kong's.
 	product *product
@@ -97,6 +99,8 @@ type Installation struct {
 	streams []*stream
 	// redirectPort is the port of a server block that the main Service leads to, or 0.
 	redirectPort int32
+	// In place, Sluice depends on the kept objects, and the takeover values succeed the replaced ones.
+	kept, replaced []*unstructured.Unstructured
 }
 
 // Read finds the controller of the class and reads it.
@@ -128,6 +132,7 @@ func Read(o Options) *Installation {
 	in.readWorkload()
 	in.readAutoscaler()
 	in.readDisruptionBudget()
+	in.warnOfOneReplica()
 	return in
 }
 

@@ -19,27 +19,51 @@ type firewall struct {
 	ports        []string
 }
 
-func (d *dependents) asFirewall(u *unstructured.Unstructured) (w firewall, ok bool) {
+// direction is the key of a policy's rules.
+type direction string
+
+const (
+	ingress direction = "ingress"
+	egress  direction = "egress"
+)
+
+func rulesOf(u *unstructured.Unstructured, towards direction) []any {
 	spec, _ := u.Object["spec"].(map[string]any)
-	rules, hasRules := spec["ingress"].([]any)
-	types, _ := spec["policyTypes"].([]any)
-	isolates := hasRules || (u.GetKind() == "NetworkPolicy" && spec["types"] == nil)
-	if len(types) > 0 {
-		isolates = slices.Contains(types, "Ingress")
+	rules, _ := spec[string(towards)].([]any)
+	return rules
+}
+
+// isolated returns the pods whose connections in a direction an object limits, if it has the shape of a NetworkPolicy.
+func isolated(u *unstructured.Unstructured, towards direction) (subject selection, ok bool) {
+	spec, _ := u.Object["spec"].(map[string]any)
+	isStandard := u.GetKind() == "NetworkPolicy"
+	isolates := rulesOf(u, towards) != nil || (isStandard && towards == ingress && spec["types"] == nil)
+	if types, _ := spec["policyTypes"].([]any); len(types) > 0 {
+		isolates = slices.ContainsFunc(types, func(t any) bool { return strings.EqualFold(fmt.Sprint(t), string(towards)) })
+	}
+	if denies, found, _ := unstructured.NestedBool(spec, "enableDefaultDeny", string(towards)); found { // Cilium's
+		isolates = denies
 	}
 	if !isolates {
-		return w, false
+		return subject, false
 	}
-	w.object = u
-	w.subject, _ = selectionAt(u, field{key: "podSelector", value: map[string]any{}})
-	ok = u.GetKind() == "NetworkPolicy"
+	subject, _ = selectionAt(u, field{key: "podSelector", value: map[string]any{}})
+	ok = isStandard
 	for key, value := range sorted(spec) {
 		if s, found := selectionAt(u, field{key: key, value: value, parent: spec}); found {
-			w.subject = s
+			subject = s
 			ok = true
 		}
 	}
-	for _, rule := range rules {
+	return subject, ok
+}
+
+func (d *dependents) asFirewall(u *unstructured.Unstructured) (w firewall, ok bool) {
+	w.object = u
+	if w.subject, ok = isolated(u, ingress); !ok {
+		return w, false
+	}
+	for _, rule := range rulesOf(u, ingress) {
 		admits, ports := d.readRule(namespaceOf(u), rule)
 		if admits {
 			w.admitsSluice = w.admitsSluice || ports == nil
@@ -72,6 +96,9 @@ func (d *dependents) readRule(namespace string, rule any) (admits bool, ports []
 
 // reportIsolation lists the policies that keep Sluice from a backend, however they admit the old controller.
 func (d *dependents) reportIsolation() {
+	if d.isInPlace() && !d.controller.pod.Spec.HostNetwork { // Sluice's pods are admitted like the old ones
+		return
+	}
 	var firewalls []firewall
 	for _, u := range d.o.Objects {
 		if w, ok := d.asFirewall(u); ok {
@@ -81,7 +108,10 @@ func (d *dependents) reportIsolation() {
 	if firewalls == nil {
 		return
 	}
-	const fix = "admit the pods labeled app.kubernetes.io/name=sluice-dataplane"
+	fix := "admit the pods labeled app.kubernetes.io/name=sluice-dataplane"
+	if d.isInPlace() {
+		fix = "admit the pods with the label " + inPlaceLabel + ", which are outside the nodes' network until the takeover"
+	}
 	for _, service := range d.list("Service") {
 		routes := d.affects[idOf(service)]
 		if routes == nil {

@@ -66,13 +66,20 @@ func (in *Installation) hasServerBlock(port int32) bool {
 // most likely allocated.
 func (in *Installation) fixedNodePort(s service, p corev1.ServicePort) int32 {
 	switch {
-	case p.NodePort == 0:
+	case p.NodePort == 0, in.o.InPlace:
 		return 0
 	case s.spec.Type == corev1.ServiceTypeNodePort, s.spec.Type == corev1.ServiceTypeLoadBalancer && in.o.FromFiles:
 		return p.NodePort
 	}
 	s.report.Harmless = append(s.report.Harmless, fmt.Sprintf("nodePort %d (the load balancer gets a new one)", p.NodePort))
 	return 0
+}
+
+// allowPort lets the data planes listen on a port without root.
+func (in *Installation) allowPort(port int32) {
+	if port < 1024 {
+		in.Values.set("dataPlane.podSecurityContext.sysctls", []corev1.Sysctl{{Name: "net.ipv4.ip_unprivileged_port_start", Value: "0"}})
+	}
 }
 
 func (s service) reportPort(p corev1.ServicePort) {
@@ -99,7 +106,9 @@ func (in *Installation) readMainPorts(s service) {
 		supported := redirects || target == httpTarget || target == httpsTarget
 		switch {
 		case !supported, !slices.Contains(unused, name):
-			s.reportPort(p)
+			if !in.o.InPlace { // see keepService
+				s.reportPort(p)
+			}
 			continue
 		case redirects:
 			in.redirectPort = port

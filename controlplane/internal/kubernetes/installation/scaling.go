@@ -24,6 +24,10 @@ func (in *Installation) readAutoscaler() {
 		}
 		in.Values.set("dataPlane.autoscaling.enabled", true)
 		in.carry(r, "minReplicas", "dataPlane.replicas", minimum)
+		if in.o.InPlace {
+			in.holdReplicas(minimum, spec.MaxReplicas)
+			in.replaced = append(in.replaced, u)
+		}
 		in.carry(r, "maxReplicas", "dataPlane.autoscaling.maxReplicas", spec.MaxReplicas)
 		if spec.Behavior != nil {
 			in.carry(r, "behavior", "dataPlane.autoscaling.behavior", spec.Behavior)
@@ -45,6 +49,25 @@ func (in *Installation) readAutoscaler() {
 	}
 }
 
+// holdReplicas gives Sluice as many pods as the old controller has now, until the takeover. No autoscaler
+// works while two select the same pods.
+func (in *Installation) holdReplicas(minimum, maximum int32) {
+	current := in.controller.replicas
+	if current == nil || *current <= minimum {
+		return
+	}
+	in.Values.set("dataPlane.replicas", min(*current, maximum))
+	in.Takeover.set("dataPlane.replicas", minimum)
+}
+
+func (in *Installation) warnOfOneReplica() {
+	one := int32(1)
+	if in.Values.get("dataPlane.replicas") == one || in.Takeover.get("dataPlane.replicas") == one {
+		in.Warnings = append(in.Warnings, "the values run one data plane, like the old controller: all requests fail while its node is drained or down, "+
+			"and a new pod serves nothing until a control plane is up; set dataPlane.replicas to 2 or more")
+	}
+}
+
 func (in *Installation) readDisruptionBudget() {
 	c := in.controller
 	for _, u := range in.list("PodDisruptionBudget") {
@@ -55,5 +78,12 @@ func (in *Installation) readDisruptionBudget() {
 		}
 		spec.Selector = nil
 		in.carry(in.reportDecoded(u, err), "spec", "dataPlane.podDisruptionBudget", spec)
+		if in.o.InPlace { // the old budget selects Sluice's pods too, and a pod can have only one
+			disabled := Values{"enabled": false}
+			_ = convert(spec, &disabled) // it was decoded from JSON
+			in.Values.set("dataPlane.podDisruptionBudget", disabled)
+			in.Takeover.set("dataPlane.podDisruptionBudget.enabled", true)
+			in.replaced = append(in.replaced, u)
+		}
 	}
 }

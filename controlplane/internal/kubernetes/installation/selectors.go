@@ -158,6 +158,10 @@ var lastIndex = regexp.MustCompile(`\[\d+\][^\[]*$`)
 // reportSelectors lists the selectors that match the old controller, unless they or another in their list
 // match Sluice too.
 func (d *dependents) reportSelectors(u *unstructured.Unstructured, fields []field) {
+	if d.isInPlace() && d.old.podsKnown {
+		d.reportSelectorsInPlace(u, fields)
+		return
+	}
 	selections := selectionsOf(u, fields)
 	var certain, likely, exempt []string
 	for _, s := range selections {

@@ -24,10 +24,10 @@ const ownService = "it leads only to the old controller's webhook or metrics"
 // findServices returns the controller's Services, the published one first.
 func (in *Installation) findServices() (services []service) {
 	c := in.controller
-	for _, u := range in.list("Service") {
+	for _, u := range in.servicesOf(c.object) {
 		s := service{object: u}
 		err := convert(u.Object["spec"], &s.spec)
-		if namespaceOf(u) != namespaceOf(c.object) || !selectsPod(u, c.pod.Labels) || in.Reports[u] != nil {
+		if in.Reports[u] != nil {
 			continue
 		}
 		s.spec.Type = cmp.Or(s.spec.Type, corev1.ServiceTypeClusterIP)
@@ -51,6 +51,10 @@ func (in *Installation) findServices() (services []service) {
 func (in *Installation) readServices() {
 	services := in.findServices()
 	in.reportStatus(services)
+	if in.o.InPlace {
+		in.keepServices(services)
+		return
+	}
 	if len(services) == 0 {
 		in.Values.set("proxy.type", corev1.ServiceTypeClusterIP)
 		return

@@ -70,13 +70,14 @@ func (in *Installation) readStreams() {
 func (in *Installation) addStreams() {
 	var beside []stream
 	used := []int32{in.redirectPort}
+	if in.o.InPlace {
+		used = append(used, in.controller.port("http-port", 80), in.controller.port("https-port", 443))
+	}
 	for _, s := range in.streams {
 		if s.NodePort != 0 {
 			in.Takeover.set("proxy.streams", in.streams)
 		}
-		if s.ContainerPort < 1024 {
-			in.Values.set("dataPlane.podSecurityContext.sysctls", []corev1.Sysctl{{Name: "net.ipv4.ip_unprivileged_port_start", Value: "0"}})
-		}
+		in.allowPort(s.ContainerPort)
 		item := *s
 		item.NodePort = 0
 		beside = append(beside, item)

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // harmlessPodFields are those for which the chart has its own values.
@@ -20,7 +21,7 @@ func (in *Installation) readWorkload() {
 	case c.object.GetKind() == "DaemonSet":
 		in.carry(r, "kind", "dataPlane.kind", "DaemonSet")
 	case c.replicas == nil:
-		in.Values.set("dataPlane.replicas", 1)
+		in.Values.set("dataPlane.replicas", int32(1))
 	case *c.replicas > 0:
 		in.carry(r, "replicas", "dataPlane.replicas", *c.replicas)
 	default:
@@ -35,7 +36,7 @@ func (in *Installation) readWorkload() {
 		case isOneOf(field, "nodeSelector priorityClassName dnsConfig hostAliases"):
 			in.carry(r, field, "dataPlane."+field, value)
 		case field == "affinity":
-			in.carry(r, field, "dataPlane."+field, c.affinity())
+			in.carry(r, field, "dataPlane."+field, in.affinity(r))
 		case field == "topologySpreadConstraints" && c.object.GetKind() != "DaemonSet":
 			in.carry(r, field, "dataPlane."+field, c.spread())
 		case field == "dnsPolicy" && !strings.HasPrefix(string(c.pod.Spec.DNSPolicy), "ClusterFirst"):
@@ -64,19 +65,28 @@ func (c *controller) reportResources(r *Report) {
 }
 
 // affinity returns the pod's affinity, in which Sluice's pods avoid each other and not the old controller's.
-func (c *controller) affinity() *corev1.Affinity {
+func (in *Installation) affinity(r *Report) *corev1.Affinity {
+	c := in.controller
 	affinity := c.pod.Spec.Affinity
 	if affinity == nil || affinity.PodAntiAffinity == nil {
 		return affinity
 	}
+	dataPlanes := &metav1.LabelSelector{MatchLabels: map[string]string{"app.kubernetes.io/name": "sluice-dataplane"}}
+	if in.o.InPlace {
+		dataPlanes = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: inPlaceLabel, Operator: metav1.LabelSelectorOpExists}}}
+	}
 	retarget := func(term *corev1.PodAffinityTerm) {
 		if matches(term.LabelSelector, c.pod.Labels) {
-			term.LabelSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"app.kubernetes.io/name": "sluice-dataplane"}}
+			term.LabelSelector = dataPlanes
 			term.Namespaces = nil
 		}
 	}
 	anti := affinity.PodAntiAffinity
-	for i := range anti.RequiredDuringSchedulingIgnoredDuringExecution {
+	for i, term := range anti.RequiredDuringSchedulingIgnoredDuringExecution {
+		if in.o.InPlace && matches(term.LabelSelector, c.pod.Labels) {
+			r.differ("have as many free nodes as replicas, or make that anti-affinity preferred first",
+				"its required anti-affinity keeps Sluice's pods away from the old ones by %s, because they get the same labels", term.TopologyKey)
+		}
 		retarget(&anti.RequiredDuringSchedulingIgnoredDuringExecution[i])
 	}
 	for i := range anti.PreferredDuringSchedulingIgnoredDuringExecution {
@@ -96,30 +106,35 @@ func (c *controller) spread() []corev1.TopologySpreadConstraint {
 
 func (in *Installation) readPodMetadata(r *Report) {
 	pod := in.controller.pod
-	if labels := withoutBookkeeping(pod.Labels); len(labels) > 0 {
+	if labels := withoutBookkeeping(pod.Labels); len(labels) > 0 && !in.o.InPlace { // see copyLabels
 		in.carry(r, "the pod's labels", "dataPlane.podLabels", labels)
 	}
 	if isTrue(pod.Annotations["prometheus.io/scrape"]) {
 		r.differ("set serviceMonitor.enabled, or name the status port in dataPlane.podAnnotations", "the pod's prometheus.io annotations are not carried over")
 	}
-	for _, metadata := range []map[string]string{pod.Labels, pod.Annotations} {
-		for key, value := range sorted(metadata) {
-			if strings.Contains(key, "inject") && isOneOf(value, "true enabled ingress") {
-				r.differ("check that it works in pods without a service account token, which data planes lack", "%s may add a sidecar, which was not checked", key)
-			}
-		}
-	}
+	in.reportInjection(in.controller.object, pod.Labels, pod.Annotations)
 	annotations := withoutBookkeeping(pod.Annotations)
 	for key := range sorted(maps.Clone(annotations)) {
 		namesContainer := containsName(key, in.controller.container.Name)
-		namesPorts := strings.HasSuffix(strings.ToLower(key), "ports") && annotations[key] != ""
+		namesPorts := strings.HasSuffix(strings.ToLower(key), "ports") && annotations[key] != "" && !in.o.InPlace
 		if namesContainer || namesPorts {
-			r.differ("adapt it in dataPlane.podAnnotations: the container dataplane listens on 8000 and 8443", "the pod's annotation %s is not carried over", key)
+			r.differ("adapt it in dataPlane.podAnnotations: the container dataplane listens on 8000 and 8443, unless inPlace.ports is set", "the pod's annotation %s is not carried over", key)
 			delete(annotations, key)
 		}
 	}
 	if len(annotations) > 0 {
 		in.carry(r, "the pod's annotations", "dataPlane.podAnnotations", annotations)
+	}
+}
+
+// reportInjection reports the labels and annotations that ask for a sidecar.
+func (in *Installation) reportInjection(u *unstructured.Unstructured, all ...map[string]string) {
+	for _, metadata := range all {
+		for key, value := range sorted(metadata) {
+			if strings.Contains(key, "inject") && isOneOf(value, "true enabled ingress") {
+				in.report(u).differ("check that it works in pods without a service account token, which data planes lack", "%s may add a sidecar, which was not checked", key)
+			}
+		}
 	}
 }
 
@@ -174,7 +189,7 @@ func (in *Installation) readHostPorts(r *Report) {
 		switch published := in.Values.get(path); {
 		case ports[target] == 0:
 			r.differ("close it with a firewall if necessary", "Sluice also opens %s on the node", path)
-		case published == nil:
+		case published == nil, in.o.InPlace: // there the chart's Service has no clients
 			in.Values.set(path, ports[target])
 		case published != ports[target]:
 			r.differ("set "+path+" to the one that clients use", "the node's port %d becomes %d, the port of the Service", ports[target], published)

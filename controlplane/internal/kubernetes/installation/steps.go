@@ -1,0 +1,167 @@
+package installation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// Step is something that the operator does to take over in place.
+type Step struct {
+	Action string `json:"action"`
+	// Notes say what else belongs to the step in this cluster.
+	Notes []string `json:"notes,omitempty"`
+}
+
+func (s *Step) note(format string, arguments ...any) {
+	text := fmt.Sprintf(format, arguments...)
+	if !slices.Contains(s.Notes, text) {
+		s.Notes = append(s.Notes, text)
+	}
+}
+
+// planInPlace completes the values of a takeover in place, and lists its steps.
+func (d *dependents) planInPlace() {
+	waiting := d.copyLabels()
+	d.keepFirewalls()
+	d.reportNeighbors()
+
+	install := Step{Action: "Install Sluice with the values in the namespace " + namespaceOf(d.controller.object) + ", and compare through its own proxy Service."}
+	if waiting != nil {
+		install.note("%s will select Sluice's pods only once they have joined, so the connections that this allows may fail until then", some(waiting))
+	}
+	join := Step{Action: "Set inPlace.join=true. Sluice's pods then share the requests with the old ones."}
+	stop := d.stopStep()
+	d.noteWebhooks(&join, &stop)
+	d.noteMetricsServices(&stop)
+	takeOver := Step{Action: "Add the takeover values."}
+	if d.Takeover.get("dataPlane.hostPorts") != nil || d.Takeover.get("dataPlane.hostNetwork") != nil {
+		takeOver.note("the ports on the nodes are closed from the previous step until this one is complete")
+	}
+	d.Steps = []Step{install}
+	if d.Values.get("inPlace.joinLabels") != nil {
+		d.Steps = append(d.Steps, join)
+	}
+	d.Steps = append(d.Steps, stop, takeOver, d.keepStep())
+}
+
+func (d *dependents) stopStep() Step {
+	c := d.controller
+	stop := Step{Action: fmt.Sprintf("Scale %s to zero. To roll back, scale it up again.", idOf(c.object))}
+	if c.object.GetKind() == "DaemonSet" {
+		stop.Action = fmt.Sprintf("Give %s a nodeSelector that matches no node. To roll back, restore it.", idOf(c.object))
+	}
+	for _, u := range d.replaced {
+		if u.GetKind() == "PodDisruptionBudget" {
+			stop.note("delete %s: a pod that two budgets select cannot be evicted", idOf(u))
+		} else {
+			stop.note("delete %s: two autoscalers that select the same pods both stop scaling", idOf(u))
+		}
+	}
+	for _, service := range d.servicesOf(c.object) {
+		if d.isDiscoveryService(service) {
+			stop.note("keep Kong's ingress controller running until you remove Kong: it may not start again while %s has Sluice's pods", idOf(service))
+		}
+	}
+	if d.product == ingressNginx && !c.delaysShutdown() {
+		stop.note("connections that reach an old pod as it stops may fail, as in its own rollouts, because it has no --shutdown-grace-period")
+	}
+	return stop
+}
+
+// delaysShutdown reports whether ingress-nginx accepts connections while load balancers remove its pod.
+func (c *controller) delaysShutdown() bool {
+	if c.flags["shutdown-grace-period"] != "" {
+		return true
+	}
+	hooks := c.container.Lifecycle
+	if hooks == nil || hooks.PreStop == nil {
+		return false
+	}
+	hook := hooks.PreStop
+	return hook.Sleep != nil || (hook.Exec != nil && strings.Contains(strings.Join(hook.Exec.Command, " "), "sleep"))
+}
+
+// noteWebhooks names the admission webhooks that the old pods serve.
+func (d *dependents) noteWebhooks(join, stop *Step) {
+	services := d.servicesOf(d.controller.object)
+	for _, u := range d.o.Objects {
+		var configuration admissionv1.ValidatingWebhookConfiguration
+		if !strings.HasSuffix(u.GetKind(), "WebhookConfiguration") || convert(u.Object, &configuration) != nil {
+			continue
+		}
+		for _, hook := range configuration.Webhooks {
+			ref := hook.ClientConfig.Service
+			i := slices.IndexFunc(services, func(s *unstructured.Unstructured) bool { return ref != nil && nameOf(s) == ref.Namespace+"/"+ref.Name })
+			failsOpen := hook.FailurePolicy != nil && *hook.FailurePolicy == admissionv1.Ignore
+			switch {
+			case i < 0:
+			case hasNumberedTarget(services[i]):
+				join.note("first delete %s %s: its Service would send admission requests to Sluice's pods", u.GetKind(), u.GetName())
+			case failsOpen:
+				stop.note("delete %s %s, which checks nothing without the old pods", u.GetKind(), u.GetName())
+			default:
+				stop.note("first delete %s %s: without the old pods it refuses every change that it checks", u.GetKind(), u.GetName())
+			}
+		}
+	}
+}
+
+// hasNumberedTarget reports whether a Service leads to all pods that it selects. A named port leaves out those that lack it.
+func hasNumberedTarget(service *unstructured.Unstructured) bool {
+	var spec corev1.ServiceSpec
+	_ = convert(service.Object["spec"], &spec) // the check reports wrong types
+	return slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool { return p.TargetPort.Type == intstr.Int })
+}
+
+// noteMetricsServices names the Services that lead only to the old controller's own ports, other than its webhook.
+func (d *dependents) noteMetricsServices(stop *Step) {
+	for _, u := range d.servicesOf(d.controller.object) {
+		var spec corev1.ServiceSpec
+		_ = convert(u.Object["spec"], &spec) // the check reports wrong types
+		isOwn := d.Reports[u] != nil && slices.Contains(d.Reports[u].Harmless, ownService)
+		hasMetrics := slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool {
+			return d.controller.containerPort(p) == d.healthPort() || strings.Contains(p.Name, "metrics")
+		})
+		if isOwn && hasMetrics {
+			stop.note("%s stops working: %s", idOf(u), fixMetrics)
+		}
+	}
+}
+
+func (d *dependents) keepStep() Step {
+	keep := Step{Action: "When you remove the old controller, keep its IngressClass, ConfigMaps and CRDs. Sluice's release owns none of its objects."}
+	for _, u := range d.kept {
+		if owner := ownerOf(u); owner != "" {
+			keep.note("keep %s, which would be deleted with %s", idOf(u), owner)
+		} else {
+			keep.note("keep %s", idOf(u))
+		}
+	}
+	return keep
+}
+
+// ownerOf describes what has installed an object, or returns "".
+func ownerOf(u *unstructured.Unstructured) string {
+	labels := u.GetLabels()
+	annotations := u.GetAnnotations()
+	application, _, _ := strings.Cut(annotations["argocd.argoproj.io/tracking-id"], ":")
+	for _, owner := range [][2]string{
+		{"Flux's HelmRelease", labels["helm.toolkit.fluxcd.io/name"]},
+		{"Flux's Kustomization", labels["kustomize.toolkit.fluxcd.io/name"]},
+		{"Argo CD's Application", application},
+		{"Argo CD's Application", labels["argocd.argoproj.io/instance"]},
+		{"the Helm release", annotations["meta.helm.sh/release-name"]},
+		{"the installation", labels["app.kubernetes.io/instance"]},
+	} {
+		if owner[1] != "" {
+			return owner[0] + " " + owner[1]
+		}
+	}
+	return ""
+}
