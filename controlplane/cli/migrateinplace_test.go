@@ -35,11 +35,11 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 		"tunnel":          {nginx + manifest("v1", "ConfigMap", "name: tunnel", "data: {url: 'http://old.edge.svc'}"), nothingLeft},
 		"only the tunnel": {nginx + edgePolicy("p", oldPods+", ingress: [{from: ["+tunnel+"]}]"), nothingLeft, "admitClients: false", "keep NetworkPolicy edge/p"},
 		"only HTTPS":      {nginx + edgePolicy("p", oldPods+", ingress: [{ports: [{port: 443}]}]"), "admitClients: false"},
-		"open policy":     {nginx + edgePolicy("p", oldPods+", ingress: [{ports: [{port: http}, {port: 443}]}], egress: [{}]"), nothingLeft, "!admitClients", "!dataPlaneEgress", "!keep Network"},
+		"open policy":     {nginx + edgePolicy("p", oldPods+", ingress: [{ports: [{port: http}, {port: 443}]}], egress: [{}]"), nothingLeft, "!admitClients", "!dataPlaneEgress", "!keep Network", "!will select"},
 		"limited egress":  {nginx + edgePolicy("p", "podSelector: {}, policyTypes: [Egress], egress: [{to: ["+tunnel+"]}]"), nothingLeft, "dataPlaneEgress: true", "!admitClients"},
 		"no API server": {
 			nginx + edgePolicy("deny", "podSelector: {}, policyTypes: [Egress]") + edgePolicy("allow", oldPods+", policyTypes: [Egress], egress: [{}]"),
-			"different: NetworkPolicy edge/deny", "networkPolicy.apiServer", "!dataPlaneEgress",
+			"different: NetworkPolicy edge/deny", "networkPolicy.apiServer", "dataPlaneEgress: true", "edge/allow will select",
 		},
 		"policy by account": {
 			nginx + manifest("cilium.io/v2", "CiliumNetworkPolicy", "name: p, namespace: shop",

@@ -3,6 +3,7 @@ package installation
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -116,35 +117,26 @@ func (in *Installation) servicesOf(workload *unstructured.Unstructured) []*unstr
 }
 
 // copyLabels gives the data planes all labels of the old pods, so that any selector treats both alike. It holds
-// back one label of each Service's selector until they join: the one that the fewest policies need. It returns
-// the policies that need one.
-func (d *dependents) copyLabels() (waiting []string) {
-	old := d.podOf(d.controller.object)
-	needs := map[string][]string{}
-	for _, u := range d.o.Objects {
-		if !strings.HasSuffix(u.GetKind(), "Policy") {
-			continue
-		}
-		for _, s := range selectionsOf(u, allFields(u)) {
-			requirements, _ := s.own.Requirements()
-			for _, r := range requirements {
-				if s.selects(old) {
-					needs[r.Key()] = append(needs[r.Key()], idOf(u).String())
-				}
-			}
+// back one label of each Service's selector until they join: the one that the fewest policies select. It returns
+// a data plane that has not joined.
+func (d *dependents) copyLabels() labeled {
+	uses := map[string]int{}
+	for _, s := range d.policySelections() {
+		requirements, _ := s.own.Requirements()
+		for _, r := range requirements {
+			uses[r.Key()]++
 		}
 	}
-	early := maps.Clone(old.own)
+	early := d.podOf(d.controller.object).own
 	late := map[string]string{}
 	for _, service := range d.servicesOf(d.controller.object) {
 		if !selectsPod(service, early) {
 			continue
 		}
 		selector, _, _ := unstructured.NestedStringMap(service.Object, "spec", "selector")
-		key := slices.MinFunc(slices.Sorted(maps.Keys(selector)), func(a, b string) int { return len(needs[a]) - len(needs[b]) })
+		key := slices.MinFunc(slices.Sorted(maps.Keys(selector)), func(a, b string) int { return uses[a] - uses[b] })
 		late[key] = early[key]
 		delete(early, key)
-		waiting = append(waiting, needs[key]...)
 	}
 	r := d.report(d.controller.object)
 	if len(early) > 0 {
@@ -154,7 +146,23 @@ func (d *dependents) copyLabels() (waiting []string) {
 		d.carry(r, "the labels that its Services select", "inPlace.joinLabels", late)
 		d.Takeover.set("inPlace.join", true)
 	}
-	return waiting
+	return labeled{early, d.sluice.namespace}
+}
+
+// policySelections returns the selectors of policies that match a data plane that has joined.
+func (d *dependents) policySelections() iter.Seq2[*unstructured.Unstructured, selection] {
+	return func(yield func(*unstructured.Unstructured, selection) bool) {
+		for _, u := range d.o.Objects {
+			if !strings.HasSuffix(u.GetKind(), "Policy") {
+				continue
+			}
+			for _, s := range selectionsOf(u, allFields(u)) {
+				if s.selects(d.sluice) && !yield(u, s) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // reportSelectorsInPlace lists the monitors of the old controller, and the selectors that tell its pods from

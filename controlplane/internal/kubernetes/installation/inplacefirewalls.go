@@ -10,7 +10,7 @@ import (
 
 // keepFirewalls makes the chart's NetworkPolicies agree with those of the old pods. Policies add up: the chart's
 // must not admit clients that the others keep out, and must allow the connections that only Sluice needs.
-func (d *dependents) keepFirewalls() {
+func (d *dependents) keepFirewalls(unjoined labeled) {
 	clients := d.firewallsOf(d.old.proxy, ingress)
 	isExempt := d.controller.pod.Spec.HostNetwork
 	if len(clients) > 0 && !isExempt && !d.admitAllClients(clients) {
@@ -20,7 +20,7 @@ func (d *dependents) keepFirewalls() {
 		d.kept = append(d.kept, clients...)
 	}
 	outgoing := d.firewallsOf(d.sluice, egress)
-	if limitEgress(outgoing) {
+	if limitEgress(outgoing) || limitEgress(d.firewallsOf(unjoined, egress)) {
 		for _, u := range outgoing {
 			d.carry(d.report(u), "its limits on egress", "networkPolicy.dataPlaneEgress", true)
 		}

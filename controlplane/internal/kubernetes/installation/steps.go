@@ -27,14 +27,11 @@ func (s *Step) note(format string, arguments ...any) {
 
 // planInPlace completes the values of a takeover in place, and lists its steps.
 func (d *dependents) planInPlace() {
-	waiting := d.copyLabels()
-	d.keepFirewalls()
+	unjoined := d.copyLabels()
+	d.keepFirewalls(unjoined)
 	d.reportNeighbors()
 
-	install := Step{Action: "Install Sluice with the values in the namespace " + namespaceOf(d.controller.object) + ", and compare through its own proxy Service."}
-	if waiting != nil {
-		install.note("%s will select Sluice's pods only once they have joined, so the connections that this allows may fail until then", some(waiting))
-	}
+	install := d.installStep(unjoined)
 	join := Step{Action: "Set inPlace.join=true. Sluice's pods then share the requests with the old ones."}
 	stop := d.stopStep()
 	d.noteWebhooks(&join, &stop)
@@ -48,6 +45,21 @@ func (d *dependents) planInPlace() {
 		d.Steps = append(d.Steps, join)
 	}
 	d.Steps = append(d.Steps, stop, takeOver, d.keepStep())
+}
+
+func (d *dependents) installStep(unjoined labeled) Step {
+	install := Step{Action: "Install Sluice with the values in the namespace " + namespaceOf(d.controller.object) + ", and compare through its own proxy Service."}
+	var waiting []string
+	for u, s := range d.policySelections() {
+		isSubject := strings.Count(s.path, ".") == 1
+		if !s.selects(unjoined) && (!isSubject || slices.Contains(d.kept, u)) {
+			waiting = append(waiting, idOf(u).String())
+		}
+	}
+	if waiting != nil {
+		install.note("%s will select Sluice's pods only once they have joined, so the connections that this allows may fail until then", some(waiting))
+	}
+	return install
 }
 
 func (d *dependents) stopStep() Step {
