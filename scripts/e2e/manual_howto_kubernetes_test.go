@@ -34,7 +34,7 @@ func TestKubernetesHowTos(t *testing.T) {
 				return
 			}
 			t.Parallel()
-			command, err := sandbox.Command(t.Context(), t.TempDir(), "-test.run=^"+t.Name()+"$")
+			command, err := sandbox.Command(t.Context(), t.TempDir(), "-test.v", "-test.run=^"+t.Name()+"$")
 			if err != nil {
 				t.Skip("skipped:", err)
 			}
@@ -70,6 +70,12 @@ func runKubernetesHowTo(t *testing.T, name, page string) {
 	} else {
 		h.page = docSection(t, "../../docs/how-to/kubernetes-new-cluster.md", "Get the chart") + switchAgainBeforeRemoval(t, page)
 	}
+	if old, inPlace := oldServices[name]; inPlace {
+		// The sandbox's kubelet does not forward ports, but its node reaches cluster IPs.
+		h.replace("port-forward service/sluice-proxy 8080:80 > /dev/null &", "get service sluice-proxy -o jsonpath='{.spec.clusterIP}' > proxy.txt")
+		h.replace("::localhost:8080", "::$(cat proxy.txt):")
+		defer sendTakeoverTraffic(t, s, old)()
+	}
 	h.install("helm", "kubectl", "ln")
 	h.replace("curl -fsSL https://github.com/sluice-gateway/sluice/archive/refs/tags/v$VERSION.tar.gz", "source_archive")
 	h.page = "```sh\n" + `ln -s "$ROOT"/scripts/e2e/testdata/kubernetes/* .; . ./setup.sh; ` + name + " >&2\n```\n" + h.page
@@ -86,13 +92,13 @@ func useLocalGatewayAPI(h *howTo) {
 	h.replace("https://github.com/kubernetes-sigs/gateway-api/releases/download/"+version+"/standard-install.yaml", "'"+dir+"/config/crd/standard' >&2")
 }
 
-// switchAgainBeforeRemoval reorders a migration page so that all of it can run. After the rollback come the
-// alternatives, which need the old release, then the switch once more, and then the removal.
+// switchAgainBeforeRemoval reorders a migration page so that all of it can run. The alternatives need the old
+// release, so they precede the installation. After the rollback comes the switch once more, and then the removal.
 func switchAgainBeforeRemoval(t *testing.T, page string) string {
 	t.Helper()
-	sections := regexp.MustCompile(`(?s)(## 3\. Switch.*)(## Roll back.*)(## 4\. Remove.*?)(## Or .*)?$`)
+	sections := regexp.MustCompile(`(?s)(## 1\. .*?)(## (?:2\. Join|3\. Switch).*)(## Roll back.*)(## 4\. Remove.*?)(## Or .*)?$`)
 	if !sections.MatchString(page) {
 		t.Fatalf("the page's headings do not match %s", sections)
 	}
-	return sections.ReplaceAllString(page, "$1$2$4$1$3")
+	return sections.ReplaceAllString(page, "$5$1$2$3$2$4")
 }

@@ -43,7 +43,7 @@ func (p *pod) start(ctx context.Context) (err error) {
 		}
 	}
 	command := slices.Concat(c.Command, c.Args)
-	if len(command) == 0 {
+	if len(command) == 0 || image.standIn {
 		command = image.args
 	}
 	if len(c.Command) == 0 {
@@ -82,6 +82,10 @@ func (p *pod) user() int {
 }
 
 func (p *pod) bindsLowPorts() bool {
+	sysctl := corev1.Sysctl{Name: "net.ipv4.ip_unprivileged_port_start", Value: "0"}
+	if all := p.Spec.SecurityContext; all != nil && slices.Contains(all.Sysctls, sysctl) {
+		return true
+	}
 	c := p.container().SecurityContext
 	return c != nil && c.Capabilities != nil && slices.Contains(c.Capabilities.Add, "NET_BIND_SERVICE")
 }

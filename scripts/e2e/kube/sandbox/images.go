@@ -15,6 +15,8 @@ type image struct {
 	// entrypoint is the binary's name in the container.
 	entrypoint string
 	args, env  []string
+	// standIn is set if the binary replaces another program, whose arguments it would not understand.
+	standIn bool
 }
 
 // images lists the images by the last part of their names. Sluice's mirror deploy/docker.
@@ -25,6 +27,8 @@ var images = map[string]image{
 	"demo":         {binary: "upstream", entrypoint: "upstream", args: []string{"-listen", "0.0.0.0:8100"}},
 	"echo-basic":   {binary: "echo-basic", entrypoint: "echo-basic"},
 	"coredns":      {binary: "echo-dns", entrypoint: "echo-dns"},
+	"controller":   {binary: "upstream", entrypoint: "upstream", args: []string{"-listen", "0.0.0.0:80"}, standIn: true}, // ingress-nginx's
+	"kong":         {binary: "upstream", entrypoint: "upstream", args: []string{"-listen", "0.0.0.0:8000"}, standIn: true},
 }
 
 func findImage(reference string) (image, error) {

@@ -32,13 +32,17 @@ new-cluster() {
 
 from-ingress-nginx() {
   new-cluster
-  helm install ingress-nginx ingress-nginx/ingress-nginx -n ingress-nginx --create-namespace
   kubectl create secret generic users --from-literal=auth="alice:$(openssl passwd -apr1 secret-of-alice)"
   create_application --class=nginx --annotation=nginx.ingress.kubernetes.io/{auth-type=basic,auth-secret=users,http2-push-preload=true}
+  helm install ingress-nginx ingress-nginx/ingress-nginx -n ingress-nginx --create-namespace --wait
+}
+
+new-load-balancer() {
+  from-ingress-nginx
 }
 
 from-kong() {
-  helm install kong kong/kong -n kong --create-namespace
+  helm install kong kong/kong -n kong --create-namespace --wait
   # Like those of Kong's chart, these CRDs belong to no release.
   kubectl create -f "$ROOT"/deploy/helm/sluice/files/crds
   kubectl wait crd --all --for=condition=Established

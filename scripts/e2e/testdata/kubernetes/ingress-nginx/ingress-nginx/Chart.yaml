@@ -1,4 +1,4 @@
 apiVersion: v2
 name: ingress-nginx
-description: A stand-in for ingress-nginx's chart, without the controller
+description: A stand-in for ingress-nginx's chart, whose pods run the example upstream
 version: 0.0.0

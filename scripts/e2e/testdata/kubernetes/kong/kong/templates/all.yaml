@@ -1,10 +1,12 @@
+{{- $labels := "{app.kubernetes.io/name: kong, app.kubernetes.io/instance: kong, app.kubernetes.io/component: app}" }}
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: kong}
+metadata: {name: kong, labels: {{ $labels }}}
 spec:
-  selector: {matchLabels: {app: kong}}
+  replicas: {{ .Values.replicaCount }}
+  selector: {matchLabels: {{ $labels }}}
   template:
-    metadata: {labels: {app: kong}}
+    metadata: {labels: {{ $labels }}}
     spec:
       containers:
         - name: proxy
@@ -13,13 +15,18 @@ spec:
             - {name: KONG_DATABASE, value: "off"}
             - {name: KONG_PREFIX, value: /kong_prefix/}
             - {name: KONG_STATUS_LISTEN, value: "0.0.0.0:8100"}
+          {{- if eq .Values.image.repository "kong" }}
+          readinessProbe: {tcpSocket: {port: 8000}}
+          lifecycle: {preStop: {sleep: {seconds: 15}}}
+          {{- else }}
           readinessProbe: {httpGet: {path: /status, port: 8100}}
+          {{- end }}
           volumeMounts: [{name: prefix, mountPath: /kong_prefix/}]
       volumes: [{name: prefix, emptyDir: {}}]
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: kong-controller}
+metadata: {name: kong-controller, labels: {{ $labels }}}
 spec:
   replicas: 0
   selector: {matchLabels: {app: kong-controller}}
@@ -29,20 +36,20 @@ spec:
       containers:
         - name: ingress-controller
           image: kong/kubernetes-ingress-controller
-          env: [{name: CONTROLLER_PUBLISH_SERVICE, value: kong/kong-proxy}]
+          env: [{name: CONTROLLER_PUBLISH_SERVICE, value: kong/kong-kong-proxy}]
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: kong-proxy}
+metadata: {name: kong-kong-proxy, labels: {{ $labels }}}
 spec:
   type: LoadBalancer
-  selector: {app: kong}
+  selector: {{ $labels }}
   ports: [{name: http, port: 80, targetPort: 8000}, {name: https, port: 443, targetPort: 8443}]
 ---
 # As in Kong's chart before 2.49, no value turns off only the class.
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
-metadata: {name: kong}
+metadata: {name: kong, labels: {{ $labels }}}
 spec: {controller: ingress-controllers.konghq.com/kong}
 {{- range $kind, $plural := dict "KongIngress" "kongingresses" "KongCustomEntity" "kongcustomentities" }}
 ---

@@ -1,0 +1,3 @@
+controller:
+  replicaCount: 2
+  admissionWebhooks: {enabled: true}
