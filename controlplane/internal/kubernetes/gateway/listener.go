@@ -160,7 +160,7 @@ func resolveCertificate[R ~string](v *graph.View, from graph.Ref, ref gatewayv1.
 	if p := checkGrant(v, from, secret); p != nil {
 		return "", p
 	}
-	id, err := backend.Certificate(v, secret.Name)
+	id, err := backend.ServerCertificate(v, secret.Name)
 	if err != nil {
 		return "", newProblem(invalid, "%v", err)
 	}

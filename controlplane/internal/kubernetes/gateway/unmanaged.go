@@ -8,9 +8,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/backend"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // serveUnmanaged offers a listener's certificate on the ports that the data planes already have.
@@ -21,7 +21,7 @@ func serveUnmanaged(v *graph.View, owner graph.Ref, l *listener, proxy *corev1.S
 	if proxy != nil && !slices.ContainsFunc(proxy.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == l.port }) {
 		v.Warn(owner, string(gatewayv1.ListenerReasonPortUnavailable), "listener %s: Service %s has no port %d; routes are served on the ports that it has", l.name, graph.NameOf(proxy), l.port)
 	}
-	if len(l.certificates) > 1 {
+	if slices.ContainsFunc(l.certificates, func(id string) bool { return !backend.SameCertificate(v, id, l.certificates[0]) }) {
 		v.Warn(owner, "IgnoredCertificate", "listener %s: an unmanaged Gateway uses only the first certificate", l.name)
 	}
 	if len(l.certificates) > 0 {
@@ -65,10 +65,10 @@ func (n serverName) source() graph.Ref {
 }
 
 // offerCertificate is a unit of its own because an Ingress or another Gateway may have the hostname
-// already. The catalog then refuses only this entity.
+// with another certificate already. The catalog then refuses only this entity.
 var offerCertificate = graph.NewFunc("gateway-sni", serverName.source, func(v *graph.View, n serverName) struct{} {
 	if v.Rejection() == nil {
-		v.Add("", graph.Entity{Kind: "snis", Fields: schema.Object{"name": n.hostname, "certificate": graph.Reference(n.certificate)}})
+		backend.AddSNI(v, n.hostname, n.certificate)
 	}
 	return struct{}{}
 })

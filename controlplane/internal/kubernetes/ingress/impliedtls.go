@@ -66,7 +66,7 @@ func certificateFor(v *graph.View, host, name string) string {
 			if secret.Name == "" || !backend.CertificateCovers(v, secret, name) {
 				continue
 			}
-			if id, err := backend.Certificate(v, secret); err == nil {
+			if id, err := backend.ServerCertificate(v, secret); err == nil {
 				return id
 			}
 		}

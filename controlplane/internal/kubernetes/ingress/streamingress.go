@@ -85,17 +85,16 @@ type streamSNI struct {
 var addStreamSNI = graph.NewFunc("tcpingress-sni",
 	func(n streamSNI) graph.Ref { return graph.Ref{Kind: kinds.Secret.Kind, Name: n.secret} },
 	func(v *graph.View, n streamSNI) error {
-		id, err := backend.Certificate(v, n.secret)
+		id, err := backend.ServerCertificate(v, n.secret)
 		switch other := chooseCertificate.Call(v, n.host).certificate; {
-		case err != nil, other == id:
+		case err != nil, backend.SameCertificate(v, other, id):
 			return err
 		case other != "":
 			return errors.New("an Ingress has another certificate for it")
 		}
-		e := graph.Entity{Kind: "snis", Fields: schema.Object{"name": n.host, "certificate": graph.Reference(id)}}
-		if err := cmp.Or(v.Rejection(), v.Validate(e)); err != nil {
+		if err := cmp.Or(v.Rejection(), v.Validate(backend.SNI(n.host, id))); err != nil {
 			return err
 		}
-		v.Add("", e)
+		backend.AddSNI(v, n.host, id)
 		return nil
 	})

@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/backend"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // tlsHosts returns the hosts of a TLS entry. One without hosts covers those of the rules.
@@ -40,7 +39,7 @@ var chooseCertificate = graph.NewFunc("ingress-certificate", nil, func(v *graph.
 			if entry.SecretName == "" || !slices.Contains(tlsHosts(ing, entry), host) {
 				continue
 			}
-			if id, err := backend.Certificate(v, graph.Name{Namespace: ing.Namespace, Name: entry.SecretName}); err == nil {
+			if id, err := backend.ServerCertificate(v, graph.Name{Namespace: ing.Namespace, Name: entry.SecretName}); err == nil {
 				return serverName{host, graph.NameOf(ing), orDefaultCertificate(v, id, ing.Namespace, entry.SecretName, host)}
 			}
 		}
@@ -55,10 +54,9 @@ var addSNI = graph.NewFunc("ingress-sni",
 		if v.Rejection() != nil {
 			return nil // the controller reports it
 		}
-		e := graph.Entity{Kind: "snis", Fields: schema.Object{"name": n.host, "certificate": graph.Reference(n.certificate)}}
-		err := v.Validate(e)
+		err := v.Validate(backend.SNI(n.host, n.certificate))
 		if err == nil {
-			v.Add("", e)
+			backend.AddSNI(v, n.host, n.certificate)
 		}
 		return err
 	})
@@ -74,7 +72,7 @@ func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
 		if entry.SecretName == "" {
 			continue // it asks for the default certificate
 		}
-		id, err := backend.Certificate(v, graph.Name{Namespace: ing.Namespace, Name: entry.SecretName})
+		id, err := backend.ServerCertificate(v, graph.Name{Namespace: ing.Namespace, Name: entry.SecretName})
 		if err != nil {
 			v.Warn(ref, "InvalidCertificate", "%v", err)
 			continue
@@ -86,7 +84,7 @@ func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
 		for _, host := range hosts {
 			switch chosen := chooseCertificate.Call(v, host); {
 			case !mayUse(v, ing.Namespace, certificateName(host)): // translateBindings reports it
-			case chosen.certificate != orDefaultCertificate(v, id, ing.Namespace, entry.SecretName, host):
+			case !backend.SameCertificate(v, chosen.certificate, orDefaultCertificate(v, id, ing.Namespace, entry.SecretName, host)):
 				v.Warn(ref, "Conflict", "host %s uses another certificate, from Ingress %s", host, chosen.ingress)
 			case chosen.ingress == ref.Name:
 				if err := addSNI.Call(v, chosen); err != nil {
