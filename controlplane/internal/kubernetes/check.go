@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/installation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
@@ -31,7 +32,9 @@ type checker struct {
 	fromFiles bool
 	objects   map[graph.Ref]*Checked
 	// used holds the objects that the controller acts on.
-	used   map[graph.Ref]bool
+	used map[graph.Ref]bool
+	// inert holds the messages about what both Sluice and ingress-nginx ignore.
+	inert  map[graph.Ref][]string
 	result CheckResult
 
 	manifests    []manifest
@@ -66,7 +69,7 @@ func Check(ctx context.Context, o Options, check CheckOptions) (*CheckResult, er
 	from := check.From
 	gatewayClass := check.GatewayClass
 	c := &checker{
-		fromFiles: from != "", objects: map[graph.Ref]*Checked{}, used: map[graph.Ref]bool{},
+		fromFiles: from != "", objects: map[graph.Ref]*Checked{}, used: map[graph.Ref]bool{}, inert: map[graph.Ref][]string{},
 		gatewayClass: gatewayClass, inPlace: check.InPlace, unlisted: map[string][]string{},
 		result: CheckResult{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
 	}
@@ -220,6 +223,8 @@ func (c *checker) collect(u *graph.Unit) {
 		switch checked := c.objects[e.Object]; {
 		case c.fromFiles && e.Reason == "NoEndpoints":
 		case slices.Contains(checked.keys, e.Key):
+		case nginx.IsInert(e):
+			c.inert[e.Object] = append(c.inert[e.Object], e.Message)
 		case e.Reason == "TuningKey":
 			checked.Tuning = append(checked.Tuning, cmp.Or(e.Key, e.Message))
 		case e.Reason == "IgnoredRateLimit":
@@ -244,6 +249,7 @@ func (c *checker) conclude() {
 	slices.Sort(c.result.Warnings)
 	c.result.Warnings = slices.Compact(c.result.Warnings)
 	for ref, checked := range c.objects {
+		checked.Harmless = append(checked.Harmless, slices.Compact(slices.Sorted(slices.Values(c.inert[ref])))...)
 		switch {
 		case len(checked.Findings) > 0, len(checked.Carried) > 0, len(checked.Harmless) > 0, len(checked.Tuning) > 0:
 		case slices.Contains(supporting, ref.Kind):

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,8 @@ var ignoredAnnotations = map[string][]string{
 	"nginx": {kong.Prefix, "ingress.kubernetes.io/"},
 }
 
+var healthPath = regexp.MustCompile(`^/[\w.~/-]*$`)
+
 // readSettings returns the translators' configuration and the namespaces to watch; none means all.
 func readSettings(s *settings.Settings) (config graph.Config, namespaces []string, err error) {
 	config = graph.Config{
@@ -29,7 +32,8 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		TrustedNamespaces: s.List("kubernetes_trusted_namespaces"), BindHosts: s.Bool("kubernetes_bind_hosts"),
 		ClassAliases: s.List("kubernetes_class_aliases"), WithoutClass: s.Bool("kubernetes_without_class"),
 		StatusAddresses: s.List("kubernetes_status_addresses"), NginxRealIP: s.String("kubernetes_nginx_real_ip"),
-		IgnoredAnnotations: ignoredAnnotations[s.String("kubernetes_annotations")],
+		IgnoredAnnotations:   ignoredAnnotations[s.String("kubernetes_annotations")],
+		IgnoreSSLPassthrough: !s.Bool("kubernetes_nginx_ssl_passthrough"), HealthPath: s.String("kubernetes_nginx_health_path"),
 	}
 	var errs []error
 	expect := func(ok bool, key, value, what string) {
@@ -40,6 +44,7 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 	isLabel := func(text string) bool { return len(validation.IsDNS1123Label(text)) == 0 }
 	expect(len(validation.IsDNS1123Subdomain(config.IngressClass)) == 0, "ingress_class", config.IngressClass, "the name of an IngressClass")
 	expect(len(validation.IsDNS1123Subdomain(config.ClusterDomain)) == 0, "kubernetes_cluster_domain", config.ClusterDomain, "a DNS name")
+	expect(config.HealthPath == "" || healthPath.MatchString(config.HealthPath), "kubernetes_nginx_health_path", config.HealthPath, "a path such as /healthz")
 	namespaces = slices.Compact(slices.Sorted(slices.Values(s.List("kubernetes_namespaces"))))
 	for _, namespace := range namespaces {
 		expect(isLabel(namespace), "kubernetes_namespaces", namespace, "the name of a namespace")

@@ -27,6 +27,10 @@ type Config struct {
 	NginxConfigMap Name
 	// NginxRealIP is the value of kubernetes_nginx_real_ip; "" means auto.
 	NginxRealIP string
+	// IgnoreSSLPassthrough terminates TLS for the Ingresses with the annotation ssl-passthrough.
+	IgnoreSSLPassthrough bool
+	// HealthPath is the path prefix that gets 200 on hosts without an Ingress, or "".
+	HealthPath string
 	// IgnoredAnnotations lists prefixes of annotations; see Kind.FiltersAnnotations.
 	IgnoredAnnotations []string
 	// TCPServices and UDPServices are ingress-nginx's ConfigMaps of streams, or zero.

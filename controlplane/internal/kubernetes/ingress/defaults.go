@@ -14,7 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// translateClassDefaults adds the default certificate and backend. Each Ingress does too, because a class needs no object.
+// translateClassDefaults adds the default certificate, the default backend and the health path. Each Ingress does too, because a class needs no object.
 func translateClassDefaults(v *graph.View, c *networkingv1.IngressClass) {
 	if c.Name == v.Config().IngressClass && !classOf(v).foreign {
 		addDefaults(v)
@@ -31,14 +31,17 @@ func addDefaults(v *graph.View) {
 	if nginx.HasConfigMap(v) {
 		addSnippetRoute.Call(v, v.Config().NginxConfigMap)
 	}
+	if v.Config().HealthPath != "" {
+		addHealthRoute.Call(v, v.Config().IngressClass)
+	}
 }
 
 var addDefaultSNI = graph.NewFunc("ingress-default-certificate", secretRef, func(v *graph.View, secret graph.Name) struct{} {
-	switch id, err := backend.Certificate(v, secret); {
+	switch id, err := backend.ServerCertificate(v, secret); {
 	case err != nil:
 		v.Warn(settingsRef(v), "InvalidCertificate", "kubernetes_default_certificate: %v", err)
 	case v.Rejection() == nil:
-		v.Add("", graph.Entity{Kind: "snis", Fields: schema.Object{"name": "*", "certificate": graph.Reference(id)}})
+		backend.AddSNI(v, "*", id)
 	}
 	return struct{}{}
 })
@@ -49,7 +52,7 @@ func orDefaultCertificate(v *graph.View, id, namespace, secret, host string) str
 	if fallback.Name == "" || backend.CertificateCovers(v, graph.Name{Namespace: namespace, Name: secret}, host) {
 		return id
 	}
-	fallbackID, err := backend.Certificate(v, fallback)
+	fallbackID, err := backend.ServerCertificate(v, fallback)
 	if err != nil || !backend.CertificateCovers(v, fallback, host) {
 		return id
 	}
@@ -62,7 +65,7 @@ func serviceRef(name graph.Name) graph.Ref { return graph.Ref{Kind: kinds.Servic
 
 // settingsRef returns the object that gets the Events about the settings of the class.
 func settingsRef(v *graph.View) graph.Ref {
-	return graph.Ref{Kind: kinds.IngressClass.Kind, Name: graph.Name{Name: v.Config().IngressClass}}
+	return classRef(v.Config().IngressClass)
 }
 
 // defaultService returns the ID of the service of kubernetes_default_backend, or "" if there is none.

@@ -90,9 +90,9 @@ func (t *translation) resolve(b networkingv1.IngressBackend, upstreamFields stri
 	return backend.Resolve(t.v, ref)
 }
 
-// isPassedThrough reports whether a backend gets the connections of ssl-passthrough, and so expects TLS.
+// isPassedThrough reports whether a backend is the one that ssl-passthrough asks for, and so expects TLS.
 func (t *translation) isPassedThrough(s *networkingv1.IngressServiceBackend) bool {
-	return t.nginx.Passthrough != nil && slices.ContainsFunc(rulesOf(t.ing), func(r rule) bool {
+	return t.nginx.BackendExpectsTLS && slices.ContainsFunc(rulesOf(t.ing), func(r rule) bool {
 		return r.path == "/" && r.backend.Service != nil && *r.backend.Service == *s
 	})
 }

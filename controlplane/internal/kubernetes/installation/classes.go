@@ -126,14 +126,13 @@ func (in *Installation) Compare(u *unstructured.Unstructured, servedBySluice boo
 	if in.controller == nil || in.product != ingressNginx || convert(u.Object, &ing) != nil {
 		return
 	}
-	passthrough := isTrue(ing.Annotations[annotationPrefix+"/ssl-passthrough"])
 	switch reason := in.whyIgnored(&ing); {
 	case servedBySluice && reason != "":
 		in.report(u).differ("delete it or change its class, unless it should be reachable", "Sluice would serve it, but ingress-nginx ignores it because of %s", reason)
 	case !servedBySluice && reason == "":
 		in.report(u).differ("give it the class "+in.class+" and watch its namespace, if it should be reachable", "ingress-nginx serves it, but Sluice would not")
-	case servedBySluice && passthrough && !isTrue(in.controller.flags["enable-ssl-passthrough"]):
-		in.report(u).differ("remove the annotation", "Sluice would obey ssl-passthrough, which ingress-nginx ignores without --enable-ssl-passthrough")
+	case servedBySluice:
+		in.compareGated(u)
 	}
 }
 

@@ -97,6 +97,9 @@ func (in *Installation) readKey(r *Report, key, value string) {
 		in.configure(r, key, nodeSettings{nodeKeys[key]: value})
 	case key == "plugins":
 		r.block("replace them with plugins of Sluice, then remove the key", "key plugins: Sluice does not run the Lua plugins %s, which may turn requests away", value)
+	case key == "allowlist-source-range":
+		r.differ("remove the key, unless you want it to apply", "Sluice would obey key %s, which ingress-nginx knows only as whitelist-source-range", key)
+		return
 	case key == "ssl-ciphers":
 		in.configure(r, key, nodeSettings{"ssl_cipher_suite": "custom", "ssl_ciphers": value})
 	case key == "ssl-session-tickets":

@@ -1,5 +1,10 @@
 package installation
 
+import (
+	"cmp"
+	"strconv"
+)
+
 const annotationPrefix = "nginx.ingress.kubernetes.io"
 
 // objectFlags maps the flags that name an object to their settings.
@@ -13,28 +18,30 @@ var objectFlags = map[string]string{
 
 // settingValues maps the controller's settings to the Helm values that set them.
 var settingValues = map[string]string{
-	"kubernetes_annotations":         "controller.annotations",
-	"kubernetes_bind_hosts":          "controller.bindHosts",
-	"kubernetes_class_aliases":       "controller.classAliases",
-	"kubernetes_cluster_domain":      "controlPlane.settings.kubernetes_cluster_domain",
-	"kubernetes_default_backend":     "controller.defaultBackend",
-	"kubernetes_default_certificate": "controller.defaultCertificate",
-	"kubernetes_namespaces":          "controller.namespaces",
-	"kubernetes_nginx_configmap":     "controller.nginxConfigMap",
-	"kubernetes_nginx_real_ip":       "controller.nginxRealIP",
-	"kubernetes_status_addresses":    "controller.statusAddresses",
-	"kubernetes_tcp_services":        "controller.tcpServices",
-	"kubernetes_trusted_namespaces":  "controller.trustedNamespaces",
-	"kubernetes_udp_services":        "controller.udpServices",
-	"kubernetes_without_class":       "controller.withoutClass",
+	"kubernetes_annotations":           "controller.annotations",
+	"kubernetes_bind_hosts":            "controller.bindHosts",
+	"kubernetes_class_aliases":         "controller.classAliases",
+	"kubernetes_cluster_domain":        "controlPlane.settings.kubernetes_cluster_domain",
+	"kubernetes_default_backend":       "controller.defaultBackend",
+	"kubernetes_default_certificate":   "controller.defaultCertificate",
+	"kubernetes_namespaces":            "controller.namespaces",
+	"kubernetes_nginx_configmap":       "controller.nginxConfigMap",
+	"kubernetes_nginx_health_path":     "controlPlane.settings.kubernetes_nginx_health_path",
+	"kubernetes_nginx_ssl_passthrough": "controlPlane.settings.kubernetes_nginx_ssl_passthrough",
+	"kubernetes_nginx_real_ip":         "controller.nginxRealIP",
+	"kubernetes_status_addresses":      "controller.statusAddresses",
+	"kubernetes_tcp_services":          "controller.tcpServices",
+	"kubernetes_trusted_namespaces":    "controller.trustedNamespaces",
+	"kubernetes_udp_services":          "controller.udpServices",
+	"kubernetes_without_class":         "controller.withoutClass",
 }
 
 // harmlessFlags concern only the controller's own process, refine a flag that is reported, or are always on.
-const harmlessFlags = `certificate-authority sync-period sync-rate-limit profiling profiler-port profiler-address health-check-path
+const harmlessFlags = `certificate-authority sync-period sync-rate-limit profiling profiler-port profiler-address
 	health-check-timeout healthz-port healthz-host election-id election-ttl disable-leader-election update-status-on-shutdown
 	status-update-interval report-node-internal-ip-address version enable-annotation-validation deep-inspect disable-full-test
 	validating-webhook-certificate validating-webhook-key metrics-per-host metrics-per-undefined-host report-status-classes time-buckets
-	length-buckets size-buckets bucket-factor max-buckets exclude-socket-metrics monitor-max-batch-size enable-ssl-passthrough
+	length-buckets size-buckets bucket-factor max-buckets exclude-socket-metrics monitor-max-batch-size
 	ssl-passthrough-proxy-port default-server-port status-port stream-port internal-logger-address post-shutdown-grace-period
 	dynamic-configuration-retries disable-sync-events maxmind-edition-ids maxmind-retries-count maxmind-retries-timeout http-port https-port
 	v vmodule logtostderr alsologtostderr stderrthreshold log_dir log_file log_file_max_size log_backtrace_at add_dir_header one_output
@@ -58,6 +65,9 @@ func (in *Installation) readFlags() {
 	for name, value := range sorted(in.controller.flags) {
 		in.readFlag(r, name, value)
 	}
+	flags := in.controller.flags
+	in.derive(r, "--enable-ssl-passthrough="+strconv.FormatBool(isTrue(flags["enable-ssl-passthrough"])), "kubernetes_nginx_ssl_passthrough", onOff(flags["enable-ssl-passthrough"]))
+	in.derive(r, "--health-check-path", "kubernetes_nginx_health_path", cmp.Or(flags["health-check-path"], "/healthz"))
 	in.readAliases(r)
 	in.readScope(r)
 }
@@ -84,6 +94,7 @@ func (in *Installation) readFlag(r *Report, name, value string) {
 func (in *Installation) carryFlag(r *Report, flag, value string) {
 	switch flag {
 	case "--watch-namespace", "--watch-namespace-selector", "--shutdown-grace-period": // see readScope and readGracePeriod
+	case "--enable-ssl-passthrough", "--health-check-path": // see readFlags
 	case "--ingress-class", "--controller-class", "--ingress-class-by-name":
 		in.carry(r, flag, "controller.ingressClass", in.class)
 	case "--watch-ingress-without-class":
@@ -134,7 +145,7 @@ func (in *Installation) copySettings() {
 	for setting, path := range settingValues {
 		switch {
 		case !in.Settings.IsSet(setting):
-		case isOneOf(setting, "kubernetes_bind_hosts kubernetes_without_class"):
+		case isOneOf(setting, "kubernetes_bind_hosts kubernetes_nginx_ssl_passthrough kubernetes_without_class"):
 			in.Values.set(path, in.Settings.Bool(setting))
 		case isOneOf(setting, "kubernetes_class_aliases kubernetes_namespaces kubernetes_status_addresses kubernetes_trusted_namespaces"):
 			in.Values.set(path, in.Settings.List(setting))

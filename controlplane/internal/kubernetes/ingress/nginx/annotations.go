@@ -210,6 +210,8 @@ func (r *reader) finish() error {
 			r.refuse(name, "restricts access, but is not supported or lacks the annotation that it depends on")
 		case (name == "limit-rate" || name == "global-rate-limit") && value != "0":
 			r.report(lostLimit, name, "this rate limit is not enforced")
+		case r.nginxClass && !slices.Contains(knownAnnotations, name):
+			r.ignoreInert(name, "which has no such annotation")
 		default:
 			r.ignore(name, "it is not supported, or lacks the annotation that it depends on")
 		}

@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 )
 
 // impliedValues holds the values of unsupported annotations that ask for what the gateway does anyway.
@@ -34,6 +36,18 @@ var impliedValues = map[string]string{
 var authURLOptions = strings.Fields(`auth-method auth-proxy-set-headers auth-request-redirect auth-response-headers auth-signin
 	auth-signin-redirect-param auth-snippet`)
 
+// inertPhrase marks the Events for which IsInert is true. They keep the reason of other ignored annotations and keys.
+const inertPhrase = "as in ingress-nginx, "
+
+// IsInert reports whether an Event is about an annotation or key that ingress-nginx ignores too.
+func IsInert(e graph.Event) bool {
+	_, why, _ := strings.Cut(e.Message, " is ignored: ")
+	return strings.HasPrefix(e.Reason, "Ignored") && strings.HasPrefix(why, inertPhrase)
+}
+
+// ignoreInert reports an annotation or key that ingress-nginx ignores too.
+func (r *reader) ignoreInert(name, reason string) { r.ignore(name, inertPhrase+reason) }
+
 // dropImplied removes the annotations that have their implied value.
 func (r *reader) dropImplied() {
 	for name, value := range impliedValues {
@@ -47,7 +61,7 @@ func (r *reader) dropImplied() {
 func (r *reader) dropInert() {
 	drop := func(name, reason string) {
 		if annotation(r.ing, name) != "" {
-			r.ignore(name, "as in ingress-nginx, "+reason)
+			r.ignoreInert(name, reason)
 			r.override(name, "")
 		}
 	}

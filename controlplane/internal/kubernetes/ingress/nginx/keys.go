@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -21,14 +22,14 @@ var (
 		ssl-buffer-size ssl-session-* ssl-dh-param ssl-early-data enable-ocsp use-gzip gzip-* enable-brotli brotli-* disable-ipv6-dns`)
 	// dependentKeys matter only together with a key that is obeyed or reported.
 	dependentKeys = namesOf(`proxy-real-ip-cidr forwarded-for-header forwarded-for-proxy-protocol-header compute-full-forwarded-for
-		otel-* otlp-* opentelemetry-* geoip2-* upstream-hash-by-subset-size limit-rate-after modsecurity-snippet enable-owasp-modsecurity-crs`)
+		otel-* otlp-* opentelemetry-* geoip2-* upstream-hash-by-subset-size limit-rate-after modsecurity-snippet enable-owasp-modsecurity-crs
+		global-rate-limit-*`)
 	behaviorKeys = namesOf(`allow-backend-server-header server-tokens annotations-risk-level annotation-value-word-blocklist
 		global-allowed-response-headers strict-validate-path-type app-root bind-address* disable-ipv6 default-type enable-opentelemetry
 		forwarded-host-header generate-request-id ignore-invalid-headers large-client-header-buffers limit-conn-status-code
 		preserve-trailing-slash relative-redirects use-port-in-redirects proxy-next-upstream-timeout retry-non-idempotent
 		proxy-ssl-location-only proxy-stream-* ssl-ciphers ssl-ecdh-curve ssl-protocols ssl-reject-handshake upstream-hash-by-subset
 		use-geoip2 use-http2 use-proxy-protocol`)
-	limitKeys = namesOf(`limit-* *rate-limit*`)
 	// misplacedKeys look protective, but are a flag and an annotation.
 	misplacedKeys = namesOf(`ssl-passthrough enable-global-auth`)
 )
@@ -88,6 +89,8 @@ func (r *reader) reportKey(key, value string) {
 		return "on the data planes, set " + replacements[key]
 	}
 	switch rules := annotation(r.ing, "modsecurity-snippet"); {
+	case !slices.Contains(knownKeys, strings.ToLower(key)) && !looksProtective(key, value):
+		r.ignoreInert(key, "which has no such key")
 	case tuningKeys.has(key):
 		r.report(lostTuning, key, advice("it only tunes nginx"))
 	case dependentKeys.has(key):
@@ -98,14 +101,21 @@ func (r *reader) reportKey(key, value string) {
 		r.ignore(key, advice("it is not supported"))
 	case key == "limit-conn-zone-variable":
 		r.report(lostLimit, key, "rate limits count by the client's address")
-	case limitKeys.has(key):
+	case key == "limit-rate":
 		r.report(lostLimit, key, "this rate limit is not enforced")
 	case key == "enable-modsecurity" && passiveEngine.MatchString(rules) && !activeEngine.MatchString(rules):
 		r.ignore(key, "ModSecurity blocked nothing, and now logs nothing")
-	case restrictsAccess(key, value) && !misplacedKeys.has(key), strings.HasPrefix(key, "block-"),
-		strings.HasSuffix(key, "-snippet") && snippetMayRestrict(value):
+	case looksProtective(key, value):
 		r.refuse(key, "restricts access, but is not supported")
 	default:
-		r.ignore(key, "the last release of ingress-nginx has no such key either")
+		r.ignore(key, "it is not supported")
 	}
+}
+
+// looksProtective reports whether a key, even a misspelled one, was written to restrict access.
+func looksProtective(key, value string) bool {
+	if strings.HasSuffix(key, "-snippet") && snippetMayRestrict(value) {
+		return true
+	}
+	return strings.HasPrefix(key, "block-") || (restrictsAccess(key, value) && !misplacedKeys.has(key))
 }

@@ -18,6 +18,13 @@ type Passthrough struct{ Plugins []graph.Entity }
 // passthrough must run after access. It returns nil if the Ingress terminates TLS.
 func (r *reader) passthrough(s *Settings) *Passthrough {
 	const name = "ssl-passthrough"
+	s.BackendExpectsTLS = isTrue(r.text(name))
+	if r.v.Config().IgnoreSSLPassthrough {
+		if s.BackendExpectsTLS {
+			r.ignoreInert(name, "TLS is terminated, because kubernetes_nginx_ssl_passthrough is off")
+		}
+		return nil
+	}
 	if value := r.text(name); !isTrue(value) {
 		if value != "" && restrictsAccess(name, strings.ToLower(value)) {
 			r.refuse(name, `expected "true" or "false"`)

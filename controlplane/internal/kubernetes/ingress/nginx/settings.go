@@ -33,8 +33,10 @@ type Settings struct {
 	AppRoot string
 	// RedirectWWW redirects from each host with "www." added or removed.
 	RedirectWWW bool
-	// Passthrough is nil without ssl-passthrough.
+	// Passthrough is nil unless ssl-passthrough applies.
 	Passthrough *Passthrough
+	// BackendExpectsTLS is set by ssl-passthrough, even where that does not apply.
+	BackendExpectsTLS bool
 
 	sslRedirect, forceSSLRedirect bool
 	sslRedirectStatus             int
