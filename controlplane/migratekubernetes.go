@@ -4,10 +4,16 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // checkKubernetes runs the controller once against a temporary store, and prints the result.
@@ -17,27 +23,49 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
-	original := o.Settings
-	for name, value := range map[string]string{"prefix": scratch, "store_url": "", "kubernetes_lease": "", "kubernetes_controller": "on"} {
-		if o.Settings, err = o.Settings.With(name, value); err != nil {
-			return err
-		}
+	luaFolder := filepath.Join(scratch, "mounted-lua")
+	if err := os.Mkdir(luaFolder, 0o700); err != nil {
+		return err
 	}
 	c := newWithDefaults(o)
 	defer func() { err = errors.Join(err, c.Close()) }()
-	registry, _, err := c.openCatalog(ctx)
+	var registry *plugins.Registry
+	result, err := kubernetes.Check(ctx, o.Settings, c.log, kubernetes.CheckOptions{
+		From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace, LuaFolder: luaFolder,
+		LoadPlugins: func(s *settings.Settings) (*pluginset.Set, error) {
+			loaded, err := plugins.Load(ctx, c.o.Registry, s, hclog.NewNullLogger())
+			if err != nil {
+				return nil, err
+			}
+			return loaded.Set, nil
+		},
+		Open: func(s *settings.Settings) (opened kubernetes.Options, err error) {
+			if registry, err = c.openScratchCatalog(ctx, s, scratch); err != nil {
+				return opened, err
+			}
+			return kubernetes.Options{Catalog: c.catalog, Kinds: c.kinds, Plugins: registry.Set, Store: c.store}, nil
+		},
+	})
 	if err != nil {
 		return err
 	}
-	check := kubernetes.CheckOptions{From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace}
-	result, err := kubernetes.Check(ctx, kubernetes.Options{Settings: original, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry.Set, Store: c.store, Logger: c.log}, check)
+	stateful, err := problems.New(c.configurationChecks(registry)).PluginsNeedingStore()
 	if err != nil {
 		return err
 	}
-	plugins, err := problems.New(c.configurationChecks(registry)).PluginsNeedingStore()
-	if err != nil {
-		return err
-	}
-	result.ProposeMode(plugins)
+	result.ProposeMode(stateful)
 	return migrate.ReportKubernetes(m, result)
+}
+
+// openScratchCatalog replaces the settings, and opens a catalog for the controller in an empty folder.
+func (c *ControlPlane) openScratchCatalog(ctx context.Context, s *settings.Settings, folder string) (registry *plugins.Registry, err error) {
+	for name, value := range map[string]string{"prefix": folder, "store_url": "", "kubernetes_lease": "", "kubernetes_controller": "on"} {
+		if s, err = s.With(name, value); err != nil {
+			return nil, err
+		}
+	}
+	c.s = s
+	c.o.Settings = s
+	registry, _, err = c.openCatalog(ctx)
+	return registry, err
 }

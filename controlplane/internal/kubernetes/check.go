@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/installation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
+	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // supporting lists the kinds whose objects are reported only if they have a problem.
@@ -60,12 +62,18 @@ type CheckOptions struct {
 	GatewayClass string
 	// InPlace is set if Sluice is to run in the old controller's namespace, behind its Services.
 	InPlace bool
+	// LuaFolder is an empty temporary folder for the Lua code that Kong mounts.
+	LuaFolder string
+	// LoadPlugins tries out the plugins in that code.
+	LoadPlugins installation.PluginLoader
+	// Open returns the Catalog, Kinds, Plugins and Store of a temporary control plane with the settings' plugins.
+	Open func(*settings.Settings) (Options, error)
 }
 
 // Check reports what the controller would do with manifests or a cluster's objects. It only reads those, but
-// writes to the catalog, which must be a temporary one. Options.Acknowledged is not needed.
-func Check(ctx context.Context, o Options, check CheckOptions) (*CheckResult, error) {
-	logLibraryTo(o.Logger)
+// writes to the catalog that CheckOptions.Open returns.
+func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check CheckOptions) (*CheckResult, error) {
+	logLibraryTo(log)
 	from := check.From
 	gatewayClass := check.GatewayClass
 	c := &checker{
@@ -73,15 +81,14 @@ func Check(ctx context.Context, o Options, check CheckOptions) (*CheckResult, er
 		gatewayClass: gatewayClass, inPlace: check.InPlace, unlisted: map[string][]string{},
 		result: CheckResult{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
 	}
-	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}
-	namespaces, err := c.configure(o, validator)
+	_, namespaces, err := c.configure(s, log)
 	if err != nil {
 		return nil, err
 	}
 	if c.fromFiles {
 		err = c.readManifests(from)
 	} else {
-		err = c.readCluster(ctx, o.Settings.Path("kubeconfig"), namespaces)
+		err = c.readCluster(ctx, s.Path("kubeconfig"), namespaces)
 	}
 	if err != nil {
 		return nil, err
@@ -89,11 +96,23 @@ func Check(ctx context.Context, o Options, check CheckOptions) (*CheckResult, er
 	if gatewayClass != "" && !slices.ContainsFunc(c.manifests, func(m manifest) bool { return c.moves(m.object) }) {
 		return nil, fmt.Errorf("--gateway-class: no Gateway has the class %q", gatewayClass)
 	}
-	c.readInstallation(o.Settings)
-	o.Settings = c.installation.Settings
-	if _, err := c.configure(o, validator); err != nil {
+	c.readInstallation(s)
+	if err := c.installation.CarryLua(check.LuaFolder, check.LoadPlugins); err != nil {
 		return nil, err
 	}
+	controller, _, err := c.configure(c.installation.Settings, log)
+	if err != nil {
+		return nil, err
+	}
+	o, err := check.Open(c.installation.Settings)
+	if err != nil {
+		return nil, err
+	}
+	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}
+	controller.config.PluginRole = o.Plugins.Role
+	c.graph = graph.New(graph.Options{
+		Config: controller.config, Translators: append(translators(), ingress.RecordClass(c.used)), Validate: validator.Validate, OnPanic: controller.logPanic,
+	})
 	if c.fromFiles || gatewayClass != "" {
 		c.addImplied()
 	}
@@ -112,20 +131,16 @@ func Check(ctx context.Context, o Options, check CheckOptions) (*CheckResult, er
 	return &c.result, nil
 }
 
-// configure starts over with an empty graph for the settings, and returns the namespaces that they name.
-func (c *checker) configure(o Options, validator validation.Validator) (namespaces []string, err error) {
-	config, namespaces, err := readSettings(o.Settings)
+// configure takes the watchers of a controller with the settings, and returns it with the namespaces that they name.
+func (c *checker) configure(s *settings.Settings, log hclog.Logger) (controller *Controller, namespaces []string, err error) {
+	config, namespaces, err := readSettings(s)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	config.PluginRole = o.Plugins.Role
-	controller := &Controller{o: o, config: config}
+	controller = &Controller{o: Options{Settings: s, Logger: log}, config: config}
 	controller.addWatchers(namespaces)
 	c.watchers = controller.watchers
-	c.graph = graph.New(graph.Options{
-		Config: config, Translators: append(translators(), ingress.RecordClass(c.used)), Validate: validator.Validate, OnPanic: controller.logPanic,
-	})
-	return namespaces, nil
+	return controller, namespaces, nil
 }
 
 // kindOf returns a kind that the controller reads, or nil.

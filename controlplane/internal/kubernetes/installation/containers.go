@@ -2,6 +2,7 @@ package installation
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -31,7 +32,7 @@ func (c *controller) reportContainers(r *Report, p *product) {
 	webhookFiles := path.Dir(c.flags["validating-webhook-certificate"])
 	for _, mount := range c.container.VolumeMounts {
 		switch at := path.Clean(mount.MountPath); {
-		case at == webhookFiles, isOneOf(at, p.mounts):
+		case at == webhookFiles, isOneOf(at, p.mounts), slices.Contains(c.carriedMounts, at):
 		case strings.HasPrefix(at, "/etc/nginx/template"):
 			r.differ(fix, "the mount at %s replaces nginx's template, which Sluice does not read", at)
 		default:
@@ -40,7 +41,7 @@ func (c *controller) reportContainers(r *Report, p *product) {
 	}
 	for _, e := range c.container.Env {
 		isSetting := p == kong && strings.HasPrefix(e.Name, "KONG_")
-		if !isSetting && !isOneOf(e.Name, "POD_NAME POD_NAMESPACE LD_PRELOAD TZ GOMAXPROCS GOMEMLIMIT") {
+		if !isSetting && !slices.Contains(c.carriedVariables, e.Name) && !isOneOf(e.Name, "POD_NAME POD_NAMESPACE LD_PRELOAD TZ GOMAXPROCS GOMEMLIMIT") {
 			r.differ(fixByHand, "the variable %s is not carried over", e.Name)
 		}
 	}

@@ -21,6 +21,11 @@ type controller struct {
 	pod       corev1.PodTemplateSpec
 	container corev1.Container
 	flags     map[string]string
+	// carriedMounts holds the paths of the mounts that the values or a finding of their own account for.
+	carriedMounts []string
+	// carriedVariables holds the names of those that became extraEnv.
+	carriedVariables []string
+	lua              mountedLua
 }
 
 const binaryName = "nginx-ingress-controller"

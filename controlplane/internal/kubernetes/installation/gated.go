@@ -42,7 +42,7 @@ func (in *Installation) missingGate(name, value string) string {
 func (in *Installation) missingSnippetGate() string {
 	v := cmp.Or(in.controller.version(), version.MajorMinor(1, 12))
 	switch {
-	case in.config["allow-snippet-annotations"] == "" && v.AtLeast(version.MajorMinor(1, 10)):
+	case in.config["allow-snippet-annotations"] == "" && v.AtLeast(version.MustParseGeneric("1.9.1")):
 		return "the key allow-snippet-annotations"
 	case in.config["annotations-risk-level"] == "" && v.AtLeast(version.MajorMinor(1, 12)):
 		return "the key annotations-risk-level set to Critical"

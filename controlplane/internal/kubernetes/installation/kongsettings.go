@@ -37,11 +37,16 @@ func (in *Installation) readKongSettings() {
 			r.differ("set port_maps in dataPlane.settings if upstreams read X-Forwarded-Port", "KONG_PORT_MAPS is not carried over: the chart maps the ports of its Service")
 		}
 	}
+	in.readLua(r, values)
+	if values["plugins"] == "bundled" {
+		r.Harmless = append(r.Harmless, kongVariable("plugins"))
+	}
+	delete(values, "plugins")
 	delete(values, "port_maps")
 	delete(values, "proxy_listen")
 	delete(values, "stream_listen")
 	for name, value := range sorted(maps.Clone(values)) {
-		if value == "" || harmlessKongSetting.MatchString(name) || (name == "plugins" && value == "bundled") {
+		if value == "" || harmlessKongSetting.MatchString(name) {
 			r.Harmless = append(r.Harmless, kongVariable(name))
 			delete(values, name)
 		}
@@ -54,11 +59,10 @@ func (in *Installation) readKongSettings() {
 		note(fixByHand, "%s: %s", kongVariable(f.Key), f.Message)
 		delete(values, f.Key)
 	}
+	in.carryReferences(r, values)
 	portable := nodeSettings{}
 	for name, value := range sorted(values) {
 		switch {
-		case name == "plugins":
-			r.differ("add custom plugins to luaPlugins", "KONG_PLUGINS is not carried over, so exactly the bundled plugins are enabled")
 		case valuePath(name) == "", localValue.MatchString(strings.TrimPrefix(value, "/dev/std")):
 			r.differ("add it to the chart's settings or extraEnv, with its files, if you rely on it", "%s is not carried over", kongVariable(name))
 		default:
@@ -85,7 +89,7 @@ func valuePath(name string) string {
 	for _, k := range settings.Keys(settings.DataPlane) {
 		switch {
 		case k.Name != name && !slices.Contains(k.Also, name):
-		case k.Secret, k.Own, k.Kind == settings.Path, k.Kind == settings.PEM, k.Kind == settings.PEMs:
+		case k.Secret, k.Own, namesFiles(k):
 			return ""
 		case k.Planes == settings.BothPlanes:
 			return "settings." + name
