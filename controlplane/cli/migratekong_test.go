@@ -115,3 +115,17 @@ func TestMigrateCarriesKongsReferencesInPlace(t *testing.T) {
 		"name: SLUICE_TRUSTED_IPS", "name: TOKEN", "!TOKEN is not", "!the mount at", "KONG_ERROR_TEMPLATE_HTML is not", "PLAIN is not")
 	expectReport(t, "kong", false, manifests, "KONG_SSL_CERT is not", "KONG_TRUSTED_IPS is not", "TOKEN is not", "the mount at /etc/ca", "!extraVolumes", "!extraEnv:")
 }
+
+func TestMigrateNeedsNoServicesOfKongItself(t *testing.T) {
+	service := func(name string, port int) string {
+		return manifest("v1", "Service", "namespace: edge, name: "+name, fmt.Sprintf("spec: {selector: {app: old}, ports: [{port: %d}]}", port))
+	}
+	rest := shopIngress("kong", "") + service("manager", 8002) + service("discovery", 8444) + service("admin", 8444)
+	check := func(variables string, want ...string) {
+		t.Helper()
+		pods := strings.Replace(oldKong(variables), "{name: CONTROLLER_", "{name: CONTROLLER_KONG_ADMIN_SVC, value: edge/discovery}, {name: CONTROLLER_", 1)
+		expectReport(t, "kong", false, pods+rest, want...)
+	}
+	check("", "!different: Service edge/manager", "!different: Service edge/discovery", "different: Service edge/admin")
+	check("{name: KONG_DATABASE, value: postgres}", "different: Service edge/manager", "different: Service edge/discovery")
+}

@@ -9,6 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 func hasVariable(container corev1.Container, prefix string) bool {
@@ -149,10 +151,37 @@ func (in *Installation) readKongFlags(c *controller) {
 	in.derive(r, "the annotations that it reads", "kubernetes_annotations", kong.annotations)
 	in.controller.flags["publish-service"] = c.flags["publish-service"]
 	for _, u := range in.list("Service") {
-		if namespaceOf(u) == namespaceOf(c.object) && selectsPod(u, c.pod.Labels) && c.hasAllPorts(u) {
+		switch {
+		case namespaceOf(u) == namespaceOf(c.object) && selectsPod(u, c.pod.Labels) && c.hasAllPorts(u):
 			in.report(u).Harmless = []string{ownService}
+		case in.controller.hasDatabase():
+		case nameOf(u) == c.flags["kong-admin-svc"] && in.controller.leadsOnlyTo(u, "admin_listen", "127.0.0.1:8001, 127.0.0.1:8444 ssl"):
+			in.report(u).Harmless = []string{"it leads only to the Admin API through which the old controller configures Kong"}
+		case in.controller.leadsOnlyTo(u, "admin_gui_listen", "0.0.0.0:8002, 0.0.0.0:8445 ssl"):
+			in.report(u).Harmless = []string{"it leads only to Kong Manager, which is read-only without a database; Sluice's control plane has its own web UI"}
 		}
 	}
+}
+
+// hasDatabase reports whether a node of Kong has a database or a control plane.
+func (c *controller) hasDatabase() bool {
+	values := c.variables("KONG_")
+	return values["database"] != "off" || values["role"] == "data_plane"
+}
+
+// leadsOnlyTo reports whether a Service selects a node of Kong, and has only the ports of one of its settings.
+func (c *controller) leadsOnlyTo(service *unstructured.Unstructured, setting, standard string) bool {
+	var spec corev1.ServiceSpec
+	if namespaceOf(service) != namespaceOf(c.object) || !selectsPod(service, c.pod.Labels) || convert(service.Object["spec"], &spec) != nil {
+		return false
+	}
+	listeners, _ := settings.ParseListeners(cmp.Or(c.variables("KONG_")[setting], standard)) // none after an error
+	for _, p := range spec.Ports {
+		if !slices.ContainsFunc(listeners, func(l settings.Listener) bool { return int32(l.Port) == c.containerPort(p) }) {
+			return false
+		}
+	}
+	return len(spec.Ports) > 0
 }
 
 // hasAllPorts reports whether a Service leads only to the container.

@@ -25,7 +25,7 @@ var (
 func (in *Installation) readKongSettings() {
 	r := in.report(in.controller.object)
 	values := in.controller.variables("KONG_")
-	if values["database"] != "off" || values["role"] == "data_plane" {
+	if in.controller.hasDatabase() {
 		in.Stateful = true
 		r.differ("check and copy them with migrate --from and the URL of Kong's Admin API", "Kong has a database or a control plane, whose entities were not checked unless they come from Kubernetes")
 	}
