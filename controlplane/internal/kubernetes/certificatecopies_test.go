@@ -36,6 +36,10 @@ listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {ce
 					t.Helper()
 					s.replace(append(manifests, scenarioService, class)...)
 					s.served()
+					// A unit that was rejected for another certificate gets the name only when it is retried.
+					if snis := s.list("snis"); len(snis) != 1 && step != "first removed" {
+						t.Errorf("%s: got SNIs %v after one write, want one", step, snis)
+					}
 					for s.retryRejected(true) {
 						s.served()
 					}
