@@ -112,11 +112,12 @@ var cases = map[string][]string{
 	"host ports":   {deployment("-v=2", "ports: [{containerPort: 80, hostPort: 81}]", ""), "later.dataPlane.hostPorts=true", "proxy.httpPort=81", "also opens proxy.httpsPort"},
 	"host network": {deployment("--https-port=444", "", "hostNetwork: true"), "later.dataPlane.hostNetwork=true", "proxy.httpsPort=444", `proxy.type="ClusterIP"`},
 	"addresses": {
-		plain + withService("s, annotations: {lbipam.cilium.io/ips: 192.0.2.1, a/use-private-ip: 'true', meta.helm.sh/release-name: x, a/health-path: /healthz, a/health-mode: http}",
+		plain + withService("s, annotations: {lbipam.cilium.io/ips: 192.0.2.1, a/use-private-ip: 'true', meta.helm.sh/release-name: x, a/health-port: '10254', a/health-mode: http}",
 			"type: LoadBalancer, loadBalancerIP: 192.0.2.1, sessionAffinity: ClientIP, ports: [{port: 443, nodePort: 30443}, {port: 9}]"),
 		`now.proxy.annotations={"a/use-private-ip":"true"}`, `later.proxy.annotations={"lbipam.cilium.io/ips":"192.0.2.1"}`, "later.proxy.loadBalancerIP",
 		"later.proxy.httpsNodePort=30443", `omitPorts=["http"]`, "extraSpec.sessionAffinity", "port 9, which", "a/health-mode is not",
 	},
+	"health path": {plain + withService("s, annotations: {a/health-path: /healthz}", "ports: [{port: 80}]"), `annotations={"a/health-path":"/healthz"}`, "!a/health-path is not"},
 	"balancer ID": {plain + withService("s, annotations: {a/load-balancer-id: x}", "ports: [{port: 80}]"), "a new load balancer", "!proxy.annotations"},
 	"TLS termination": {
 		withKeys("http-snippet: 'server { listen 3000; }'") + withService("s", "ports: [{port: 80, targetPort: 3000}, {port: 443, targetPort: 80}]"),

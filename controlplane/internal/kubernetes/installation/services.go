@@ -101,10 +101,12 @@ func isExclusive(key, value string) bool {
 	return exclusive.MatchString(key) && !isOneOf(value, "true false")
 }
 
-// probesController reports whether the load balancer's health check asks for an endpoint of the old controller.
-func probesController(annotations map[string]string) bool {
+// probesController reports whether the load balancer's health check asks for an endpoint that only the old controller has.
+func (in *Installation) probesController(annotations map[string]string) bool {
+	path := in.Settings.String("kubernetes_nginx_health_path")
 	for key, value := range annotations {
-		if strings.Contains(key, "health") && (strings.Contains(value, "/healthz") || strings.HasPrefix(value, "/status") || isOneOf(value, "10254 8100")) {
+		isOldPath := strings.HasPrefix(value, "/status") || (strings.Contains(value, "/healthz") && path == "")
+		if strings.Contains(key, "health") && (isOldPath || value == fmt.Sprint(in.healthPort())) {
 			return true
 		}
 	}
@@ -114,7 +116,7 @@ func probesController(annotations map[string]string) bool {
 // readService carries over all of a Service but its ports, to the values that start with a prefix.
 func (in *Installation) readService(s service, prefix string) {
 	r := s.report
-	probed := probesController(s.object.GetAnnotations())
+	probed := in.probesController(s.object.GetAnnotations())
 	shared := map[string]string{}
 	claimed := map[string]string{}
 	for key, value := range sorted(withoutBookkeeping(s.object.GetAnnotations())) {
