@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/installation"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -29,16 +30,17 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 	}
 	c := newWithDefaults(o)
 	defer func() { err = errors.Join(err, c.Close()) }()
+	load := func(s *settings.Settings) (*pluginset.Set, error) {
+		loaded, err := plugins.Load(ctx, c.o.Registry, s, hclog.NewNullLogger())
+		if err != nil {
+			return nil, err
+		}
+		return loaded.Set, nil
+	}
 	var registry *plugins.Registry
 	result, err := kubernetes.Check(ctx, o.Settings, c.log, kubernetes.CheckOptions{
-		From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace, LuaFolder: luaFolder,
-		LoadPlugins: func(s *settings.Settings) (*pluginset.Set, error) {
-			loaded, err := plugins.Load(ctx, c.o.Registry, s, hclog.NewNullLogger())
-			if err != nil {
-				return nil, err
-			}
-			return loaded.Set, nil
-		},
+		From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace,
+		Lua: installation.LuaOptions{Folder: luaFolder, Run: m.RunLua, Load: load},
 		Open: func(s *settings.Settings) (opened kubernetes.Options, err error) {
 			if registry, err = c.openScratchCatalog(ctx, s, scratch); err != nil {
 				return opened, err

@@ -43,6 +43,7 @@ object would be refused.`,
 			f.Bool("kubernetes", false, "check a cluster, or the manifests in --from")
 			f.String("gateway-class", "", "with --kubernetes, check the Gateways of another implementation's class `NAME` as if they were Sluice's")
 			f.Bool("in-place", false, "with --kubernetes, plan to run Sluice in the old controller's namespace, behind its Services")
+			f.Bool("run-lua", false, "with --kubernetes, run the Lua plugins that Kong mounts, to validate their configs; they can use your files")
 			f.Bool("all", false, "with --kubernetes, also list what needs no action")
 			f.Bool("json", false, "with --kubernetes, write JSON")
 			f.String("values", "", "with --kubernetes, write the Helm values to a new `FILE`")
@@ -82,7 +83,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		Replace: c.Bool("replace"), MarkCopied: c.Bool("mark-copied"), AllErrors: c.Bool("all-errors"),
 		DryRun: c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
 		Kubernetes: c.Bool("kubernetes"), JSON: c.Bool("json"), Values: c.Flag("values"), TakeoverValues: c.Flag("takeover-values"),
-		GatewayClass: c.Flag("gateway-class"), InPlace: c.Bool("in-place"), All: c.Bool("all"),
+		GatewayClass: c.Flag("gateway-class"), InPlace: c.Bool("in-place"), RunLua: c.Bool("run-lua"), All: c.Bool("all"),
 	}
 	for line := range strings.Lines(c.Flag("header")) {
 		name, value, ok := strings.Cut(line, ":")
@@ -105,8 +106,8 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		return command.UsageError("migrate: --from and -f take one source; put several files in a folder")
 	case m.GatewayClass != "" && !m.Kubernetes:
 		return command.UsageError("migrate: --gateway-class requires --kubernetes")
-	case (m.InPlace || m.All) && !m.Kubernetes:
-		return command.UsageError("migrate: --in-place and --all require --kubernetes")
+	case (m.InPlace || m.RunLua || m.All) && !m.Kubernetes:
+		return command.UsageError("migrate: --in-place, --run-lua and --all require --kubernetes")
 	case m.InPlace && m.GatewayClass != "":
 		return command.UsageError("migrate: --in-place cannot be used with --gateway-class, because each Gateway gets a Service of its own")
 	case m.JSON && !m.Kubernetes:

@@ -45,6 +45,7 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 	for name, c := range map[string][]string{
 		"ConfigMap":      {mounted + code + user, "0 refused", sameProxy, "configMap: badge", "!extraVolumes", "!sluice-migrate-"},
+		"not loadable":   {mounted + luaConfigMap("badge", "error('no')", "") + user, "the plugin badge cannot run", "!configMap: badge"},
 		"invalid config": {mounted + code + badgeUser("txet: a"), "refused: KongPlugin shop/badge", "txet"},
 		"Secret": {
 			kongWithMounts(badgeEnabled, badgeMount, "{name: code, secret: {secretName: badge, items: [{key: h, path: handler.lua}, {key: s, path: schema.lua}]}}") + user +
@@ -68,7 +69,7 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 		},
 		"endless loop":      {mounted + luaConfigMap("badge", "while true do end", "") + user, "the plugin badge cannot run", "refused: KongPlugin", "!configMap: badge"},
 		"unsupported part":  {mounted + luaConfigMap("badge", luaHandler, "api.lua: 'return {}'") + user, "0 refused", "custom Admin API endpoints"},
-		"missing ConfigMap": {mounted + user, "ConfigMap badge was not found", "configMap: badge", "!built into the image"},
+		"missing ConfigMap": {mounted + user, "ConfigMap badge was not found", "0 refused", "configMap: badge", "!built into the image"},
 		"in the image":      {oldKong(badgeEnabled) + user, "the plugin badge is not bundled", "built into the image"},
 		"not enabled":       {kongWithMounts("", badgeMount, badgeVolume) + code + user, "refused: KongPlugin", "!luaPlugins"},
 		"bundled names":     {oldKong("{name: KONG_PLUGINS, value: 'bundled, cors'}") + shopIngress("kong", ""), sameProxy},
@@ -78,9 +79,27 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 			"changes Kong's plugin cors", "!extraVolumes",
 		},
 	} {
-		t.Run(name, func(t *testing.T) { expectReport(t, "kong", true, c[0], c[1:]...) })
+		t.Run(name, func(t *testing.T) { expectReport(t, "kong --in-place --run-lua", c[0], c[1:]...) })
 	}
-	expectReport(t, "kong", false, mounted+code+user, "0 refused", "need the Lua code of namespace edge: ConfigMap badge")
+	expectReport(t, "kong", mounted+code+user, "0 refused", "need the Lua code of namespace edge: ConfigMap badge")
+}
+
+func TestMigrateRunsLuaOnlyIfAsked(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users-file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mounted := kongWithMounts(badgeEnabled, badgeMount, badgeVolume) + badgeUser("text: a")
+	manifests := mounted + luaConfigMap("badge", fmt.Sprintf("os.remove(%q) %s", file, luaHandler), "")
+	expectReport(t, "kong --in-place", manifests, "incomplete: KongPlugin shop/badge", "--run-lua", "served: Ingress", "configMap: badge", sameProxy)
+	expectReport(t, "kong --in-place", mounted+luaConfigMap("badge", "require 'ffi' "+luaHandler, ""), "the plugin badge cannot run", "!configMap: badge")
+	if _, err := os.Stat(file); err != nil {
+		t.Errorf("the plugin ran without --run-lua: %v", err)
+	}
+	expectReport(t, "kong --in-place --run-lua", manifests, "served: KongPlugin shop/badge")
+	if _, err := os.Stat(file); err == nil {
+		t.Error("the plugin did not run with --run-lua")
+	}
 }
 
 func TestMigrateWritesLuaOnlyToItsFolder(t *testing.T) {
@@ -93,9 +112,9 @@ func TestMigrateWritesLuaOnlyToItsFolder(t *testing.T) {
 	for depth := range 7 { // the last one would be in parent
 		up := strings.Repeat("../", depth) + "out.lua"
 		code := luaConfigMap("badge", luaHandler, fmt.Sprintf("%q: a", "../"+up))
-		expectReport(t, "kong", false, kongWithMounts(badgeEnabled, badgeMount, badgeVolume)+code+badgeUser("text: a"), "cannot be a file in", "0 refused")
+		expectReport(t, "kong", kongWithMounts(badgeEnabled, badgeMount, badgeVolume)+code+badgeUser("text: a"), "cannot be a file in", "0 refused")
 		name := fmt.Sprintf("{name: KONG_PLUGINS, value: 'bundled,%s'}", up)
-		expectReport(t, "kong", false, kongWithMounts(name, "{name: code, mountPath: /opt/kong/plugins/"+up+"}", badgeVolume)+code+shopIngress("kong", ""), "is not a name")
+		expectReport(t, "kong", kongWithMounts(name, "{name: code, mountPath: /opt/kong/plugins/"+up+"}", badgeVolume)+code+shopIngress("kong", ""), "is not a name")
 	}
 	if files, _ := filepath.Glob(parent + "/*/*"); len(files) > 0 {
 		t.Errorf("the check left %v", files)
@@ -110,10 +129,10 @@ func TestMigrateCarriesKongsReferencesInPlace(t *testing.T) {
 {name: KONG_LUA_SSL_TRUSTED_CERTIFICATE, value: "system,/etc/ca/ca.crt"}, {name: KONG_ERROR_TEMPLATE_HTML, value: /in/the/image.html},
 {name: KONG_TRUSTED_IPS, valueFrom: {configMapKeyRef: {name: net, key: ips}}}, {name: TOKEN, valueFrom: {secretKeyRef: {name: token, key: a}}}, {name: PLAIN, value: hunter2}`,
 		"{name: tls, mountPath: /etc/secrets/tls}, {name: ca, mountPath: /etc/ca}", "{name: tls, secret: {secretName: tls}}, {name: ca, configMap: {name: ca}}")
-	expectReport(t, "kong", true, manifests,
+	expectReport(t, "kong --in-place", manifests,
 		"ssl_cert_key: /etc/secrets/tls/tls.key", "secretName: tls", "lua_ssl_trusted_certificate: system,/etc/ca/ca.crt", "controlPlane:\n    extraVolumeMounts:\n    - mountPath: /etc/ca",
 		"name: SLUICE_TRUSTED_IPS", "name: TOKEN", "!TOKEN is not", "!the mount at", "KONG_ERROR_TEMPLATE_HTML is not", "PLAIN is not")
-	expectReport(t, "kong", false, manifests, "KONG_SSL_CERT is not", "KONG_TRUSTED_IPS is not", "TOKEN is not", "the mount at /etc/ca", "!extraVolumes", "!extraEnv:")
+	expectReport(t, "kong", manifests, "KONG_SSL_CERT is not", "KONG_TRUSTED_IPS is not", "TOKEN is not", "the mount at /etc/ca", "!extraVolumes", "!extraEnv:")
 }
 
 func TestMigrateNeedsNoServicesOfKongItself(t *testing.T) {
@@ -124,7 +143,7 @@ func TestMigrateNeedsNoServicesOfKongItself(t *testing.T) {
 	check := func(variables string, want ...string) {
 		t.Helper()
 		pods := strings.Replace(oldKong(variables), "{name: CONTROLLER_", "{name: CONTROLLER_KONG_ADMIN_SVC, value: edge/discovery}, {name: CONTROLLER_", 1)
-		expectReport(t, "kong", false, pods+rest, want...)
+		expectReport(t, "kong", pods+rest, want...)
 	}
 	check("", "!different: Service edge/manager", "!different: Service edge/discovery", "different: Service edge/admin")
 	check("{name: KONG_DATABASE, value: postgres}", "different: Service edge/manager", "different: Service edge/discovery")

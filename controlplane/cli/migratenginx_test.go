@@ -2,35 +2,14 @@ package cli
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
-
-	"github.com/sluice-gateway/sluice/controlplane"
-	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// expectReport looks for texts in the report and its error. Those that start with "!" must be absent.
-func expectReport(t *testing.T, class string, inPlace bool, manifests string, texts ...string) {
+// expectReport checks the full report of manifests with expectTexts.
+func expectReport(t *testing.T, flags, manifests string, texts ...string) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "all.yaml")
-	if err := os.WriteFile(file, []byte(manifests), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Environ: []string{"SLUICE_INGRESS_CLASS=" + class}, Files: []string{}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var report strings.Builder
-	m := controlplane.Migration{Kubernetes: true, InPlace: inPlace, From: file, Report: &report, Progress: &report}
-	err = controlplane.Migrate(t.Context(), controlplane.Options{Settings: s}, m)
-	out := fmt.Sprint(&report, err)
-	for _, expectation := range append(texts, "!hunter2") {
-		if text, unwanted := strings.CutPrefix(expectation, "!"); strings.Contains(out, text) == unwanted {
-			t.Errorf("want %s in\n%s", expectation, out)
-		}
-	}
+	out, err := checkManifests(t, "--all --ingress_class "+flags, manifests)
+	expectTexts(t, flags, out+fmt.Sprint(err), append(texts, "!hunter2"))
 }
 
 func TestMigrateKeepsWhatIngressNginxIgnores(t *testing.T) {
@@ -64,7 +43,7 @@ func TestMigrateKeepsWhatIngressNginxIgnores(t *testing.T) {
 			if c.annotation != "" {
 				c.annotation = "nginx.ingress.kubernetes.io/" + c.annotation
 			}
-			expectReport(t, "nginx", false, shopService+
+			expectReport(t, "nginx", shopService+
 				oldProxy("{name: controller, image: 'r.test/ingress-nginx/controller"+c.tag+"', args: [--publish-service=edge/old, --configmap=edge/keys, "+c.flags+"]}", 80)+
 				manifest("v1", "ConfigMap", "name: keys, namespace: edge", "data: {"+c.keys+"}")+
 				manifest("networking.k8s.io/v1", "Ingress", "name: web, namespace: shop, annotations: {"+c.annotation+"}", `spec: {ingressClassName: nginx,

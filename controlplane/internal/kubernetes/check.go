@@ -62,10 +62,7 @@ type CheckOptions struct {
 	GatewayClass string
 	// InPlace is set if Sluice is to run in the old controller's namespace, behind its Services.
 	InPlace bool
-	// LuaFolder is an empty temporary folder for the Lua code that Kong mounts.
-	LuaFolder string
-	// LoadPlugins tries out the plugins in that code.
-	LoadPlugins installation.PluginLoader
+	Lua     installation.LuaOptions
 	// Open returns the Catalog, Kinds, Plugins and Store of a temporary control plane with the settings' plugins.
 	Open func(*settings.Settings) (Options, error)
 }
@@ -97,7 +94,7 @@ func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check Ch
 		return nil, fmt.Errorf("--gateway-class: no Gateway has the class %q", gatewayClass)
 	}
 	c.readInstallation(s)
-	if err := c.installation.CarryLua(check.LuaFolder, check.LoadPlugins); err != nil {
+	if err := c.installation.CarryLua(check.Lua); err != nil {
 		return nil, err
 	}
 	controller, _, err := c.configure(c.installation.Settings, log)
@@ -192,6 +189,14 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 			u = u.DeepCopy()
 			_ = unstructured.SetNestedField(u.Object, installation.ChartClass, "spec", "gatewayClassName") // moves has read it
 		}
+		if name := c.uncheckedPluginOf(u); name != "" {
+			checked.note(Incomplete, "its config was not validated, because the code of the plugin "+name+" did not run",
+				"pass --run-lua if you trust that code with your files, or look for Events once Sluice is installed")
+			u = u.DeepCopy()
+			for _, field := range []string{"config", "configFrom", "configPatches"} {
+				delete(u.Object, field)
+			}
+		}
 		if isWatched(c.watchers, ref) {
 			i := decode(ref.Kind, u)
 			c.graph.SetPartial(ref, i.object, i.err)
@@ -200,6 +205,15 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 			}
 		}
 	}
+}
+
+// uncheckedPluginOf returns the Lua plugin that an object configures, if its schema is unknown.
+func (c *checker) uncheckedPluginOf(u *unstructured.Unstructured) string {
+	name, _, _ := unstructured.NestedString(u.Object, "plugin")
+	if !slices.Contains(c.installation.UncheckedPlugins, name) {
+		return ""
+	}
+	return name
 }
 
 // moves reports whether an object is a Gateway of the class that is to be replaced.

@@ -74,6 +74,8 @@ type Options struct {
 	GatewayClass string
 	// InPlace makes that check write values that run Sluice behind the old controller's Services.
 	InPlace bool
+	// RunLua lets that check run the Lua plugins that Kong mounts, with access to the user's files.
+	RunLua bool
 	// All makes the report of that check also list what needs no action.
 	All bool
 	// Report and Progress are required.

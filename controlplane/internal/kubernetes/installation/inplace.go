@@ -77,11 +77,7 @@ func (in *Installation) keepService(s service, ports map[string]oldPort) {
 			lost = append(lost, fmt.Sprint(p.Port))
 		}
 	}
-	switch {
-	case lost == nil:
-	case in.isDiscoveryService(s.object):
-		s.report.Harmless = append(s.report.Harmless, "only Kong's controller uses it")
-	default:
+	if lost != nil {
 		s.report.differ("remove the port before Sluice joins, unless nothing uses it; Sluice's Admin API and web UI have a Service of their own",
 			"Sluice's pods do not serve its port %s", strings.Join(lost, ", "))
 	}
@@ -98,14 +94,6 @@ func (in *Installation) keepService(s service, ports map[string]oldPort) {
 			}
 		}
 	}
-}
-
-// isDiscoveryService reports whether Kong's controller finds its proxies through a Service.
-func (in *Installation) isDiscoveryService(service *unstructured.Unstructured) bool {
-	return slices.ContainsFunc(in.companions, func(u *unstructured.Unstructured) bool {
-		c := asKongController(u)
-		return c != nil && c.flags["kong-admin-svc"] == nameOf(service)
-	})
 }
 
 // servicesOf returns all Services that select a workload's pods.

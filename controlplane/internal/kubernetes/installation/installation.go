@@ -79,6 +79,8 @@ type Installation struct {
 	Warnings  []string
 	// Stateful is set if the old controller has configuration that is not in Kubernetes.
 	Stateful bool
+	// UncheckedPlugins names the Lua plugins whose schemas are unknown. In Settings they accept only an empty config.
+	UncheckedPlugins []string
 	// Steps lists those of a takeover in place. It is empty if no controller was found.
 	Steps []Step
 

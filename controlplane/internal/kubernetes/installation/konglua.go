@@ -1,17 +1,12 @@
 package installation
 
 import (
-	"fmt"
-	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/luaplugin"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
-	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 const (
@@ -103,111 +98,7 @@ func hasLua(module string, files map[string][]byte) bool {
 	return false
 }
 
-// PluginLoader returns the plugins of a control plane with the settings, or why it would not start.
-type PluginLoader func(*settings.Settings) (*pluginset.Set, error)
-
-// CarryLua writes the Lua code that Kong mounts to an empty folder, and loads its plugins. Those that can run
-// are added to Settings and Values, and the others are reported.
-func (in *Installation) CarryLua(folder string, load PluginLoader) error {
-	if in.controller == nil || len(in.controller.lua.enabled)+len(in.controller.lua.mounts) == 0 {
-		return nil
-	}
-	r := in.report(in.controller.object)
-	incomplete, err := in.writeLua(r, folder)
-	if err != nil {
-		return fmt.Errorf("write Kong's Lua plugins: %w", err)
-	}
-	if err := in.searchLuaIn(folder); err != nil {
-		return err
-	}
-	available, err := load(in.Settings)
-	if err != nil {
-		return err
-	}
-	var carried, mounted []string
-	for _, name := range in.controller.lua.enabled {
-		_, err := os.Stat(filepath.Join(folder, pluginFolder, name, "handler.lua"))
-		switch {
-		case pluginset.IsReserved(name) && available.ByName(name) != nil: // carryLuaMounts reports its files
-		case slices.Contains(incomplete, name):
-			carried = append(carried, name)
-		case err == nil:
-			mounted = append(mounted, name)
-		case available.ByName(name) == nil:
-			r.differ("put its Lua files in a ConfigMap and add it to luaPlugins; check it with --plugins and --lua_package_path",
-				"the plugin %s is not bundled with Sluice, and no ConfigMap or Secret has its handler.lua, so it is probably built into the image", name)
-		}
-	}
-	carried = append(carried, in.enableLua(r, mounted, folder, load)...)
-	in.carryLuaMounts(r, carried)
-	return nil
-}
-
-// writeLua writes the mounts below a folder, and returns the plugins whose files are incomplete.
-func (in *Installation) writeLua(r *Report, folder string) (incomplete []string, err error) {
-	root, err := os.OpenRoot(folder)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = root.Close() }()
-	for _, m := range in.controller.lua.mounts {
-		if m.files == nil {
-			r.lack("add it to the manifests, or check the cluster", "%s was not found, so the Lua code in %s was not checked", m, m.MountPath)
-			incomplete = append(incomplete, m.plugin())
-		}
-		for name, content := range sorted(m.files) {
-			file := path.Join(m.module, name)
-			isValid := isWithin(file, m.module) && root.MkdirAll(path.Dir(file), 0o700) == nil
-			if !isValid || root.WriteFile(file, content, 0o600) != nil {
-				r.differ("correct or remove the key", "%s: %q cannot be a file in %s", m, name, m.MountPath)
-			}
-		}
-	}
-	return incomplete, nil
-}
-
-// searchLuaIn makes Settings find modules in a folder, and gives them the dictionaries of the values.
-func (in *Installation) searchLuaIn(folder string) (err error) {
-	const dictionaries = "nginx_http_lua_shared_dict"
-	if value, ok := in.Values.get("settings." + dictionaries).(string); ok && !in.Settings.IsSet(dictionaries) {
-		if in.Settings, err = in.Settings.With(dictionaries, value); err != nil {
-			return err
-		}
-	}
-	in.Settings, err = in.Settings.With("lua_package_path", packagePath(folder)+in.Settings.String("lua_package_path"))
-	return err
-}
-
 func packagePath(folder string) string { return folder + "/?.lua;" + folder + "/?/init.lua;" }
-
-// enableLua adds the plugins that load to Settings, and returns them.
-func (in *Installation) enableLua(r *Report, names []string, folder string, load PluginLoader) (enabled []string) {
-	enable := func(more ...string) error {
-		s, err := in.Settings.With("plugins", strings.Join(slices.Concat(in.Settings.List("plugins"), more), ","))
-		if err != nil {
-			return err
-		}
-		if _, err := load(s); err != nil {
-			return err
-		}
-		in.Settings = s
-		enabled = append(enabled, more...)
-		return nil
-	}
-	describe := func(err error) string { return strings.ReplaceAll(err.Error(), folder+"/", "") }
-	// One may need the entities of another, so they are loaded one by one only to find the broken ones.
-	if err := enable(names...); err != nil {
-		for _, name := range names {
-			if err := enable(name); err != nil {
-				r.differ("change it or replace it with a bundled plugin", "the plugin %s cannot run on Sluice, and is not carried over: %s", name, describe(err))
-			}
-		}
-	}
-	for _, problem := range luaplugin.Inspect(in.Settings, enabled) {
-		r.differ("change the plugin, if requests reach that code", "%s", describe(problem))
-	}
-	return enabled
-}
 
 // carryLuaMounts sets the values that mount and enable plugins. Other mounts come along, because any code may require them.
 func (in *Installation) carryLuaMounts(r *Report, plugins []string) {

@@ -86,6 +86,14 @@ func (d *dependents) stopStep() Step {
 	return stop
 }
 
+// isDiscoveryService reports whether Kong's controller finds its proxies through a Service.
+func (in *Installation) isDiscoveryService(service *unstructured.Unstructured) bool {
+	return slices.ContainsFunc(in.companions, func(u *unstructured.Unstructured) bool {
+		c := asKongController(u)
+		return c != nil && c.flags["kong-admin-svc"] == nameOf(service)
+	})
+}
+
 // delaysShutdown reports whether ingress-nginx accepts connections while load balancers remove its pod.
 func (c *controller) delaysShutdown() bool {
 	if c.flags["shutdown-grace-period"] != "" {
