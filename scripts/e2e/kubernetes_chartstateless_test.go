@@ -135,6 +135,21 @@ func TestChartWithoutAStore(t *testing.T) {
 			})
 		})
 	})
+	t.Run("last valid versions", func(t *testing.T) {
+		withChartRelease(t, func(r *chartRelease) {
+			defer install(r, "mode=stateless")()
+			const secret = "secret/sluice-controlplane-last-valid"
+			const global = `{apiVersion: configuration.konghq.com/v1, kind: KongClusterPlugin, plugin: ip-restriction, config: {deny: [192.0.2.0/%d]},
+metadata: {name: deny, labels: {global: "true"}, annotations: {kubernetes.io/ingress.class: sluice}}}`
+			r.must(r.cluster.Apply(t.Context(), fmt.Sprintf(global, 24)))
+			r.run("kubectl wait kongclusterplugin/deny --for=condition=Programmed")
+			r.must(r.cluster.Apply(t.Context(), fmt.Sprintf(global, 33)))
+			r.run("kubectl wait %s --for=jsonpath='{.data.records}'", secret)
+			r.run(upgrade + "controlPlane.settings.log_level=info")
+			r.awaitRollout()
+			r.moveEndpoint("an upgrade with an invalid global plugin")
+		})
+	})
 	t.Run("switch", func(t *testing.T) {
 		withChartRelease(t, func(r *chartRelease) {
 			defer install(r, "mode=hybrid")()

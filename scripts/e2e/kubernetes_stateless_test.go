@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
@@ -184,25 +188,197 @@ func TestStatelessControlPlanes(t *testing.T) {
 	n.must("GET", "/last", nil, 200)
 }
 
-// An empty store has no earlier version to serve in place of an object that all routes need.
-func TestStatelessControlPlaneWaitsForRepairs(t *testing.T) {
+const lastValidPath = "/api/v1/namespaces/default/secrets/sluice-last-valid"
+
+func (k *kubeFixture) applyGlobal(name, fields string) {
+	k.t.Helper()
+	k.apply(`{apiVersion: configuration.konghq.com/v1, kind: KongClusterPlugin, %s,
+metadata: {name: %s, labels: {global: "true"}, annotations: {kubernetes.io/ingress.class: sluice}}}`, fields, name)
+}
+
+// awaitLastValid waits until the leader has saved the records of these units, and no others.
+func (k *kubeFixture) awaitLastValid(units ...string) {
+	k.t.Helper()
+	eventually(k.t, waitTimeout, func() error {
+		var secret corev1.Secret
+		if err := k.Get(k.t.Context(), lastValidPath, &secret); err != nil {
+			return err
+		}
+		var records []struct{ Name string }
+		_ = json.Unmarshal(secret.Data["records"], &records) // an empty Secret has none
+		var got []string
+		for _, r := range records {
+			got = append(got, r.Name)
+		}
+		if !slices.Equal(got, units) {
+			return fmt.Errorf("the Secret has the records %q, want %q", got, units)
+		}
+		return nil
+	})
+}
+
+// statelessPair is a leader, a standby and a data plane, with a key that opens /auth.
+type statelessPair struct {
+	*kubeFixture
+	leader, standby *statelessPlane
+	node            *node
+}
+
+func newStatelessPair(t *testing.T, k *kubeFixture, settings ...string) *statelessPair {
+	k.must(k.InstallCRDs(t.Context(), kongCRDs))
+	k.apply(keyAuthManifests)
+	k.applyIngress("auth", "auth")
+	certificate := newSharedCertificate(t)
+	settings = slices.Concat(certificate, settings)
+	p := &statelessPair{kubeFixture: k, leader: k.startStateless(settings...)}
+	p.leader.awaitStatus("/metrics", "\nsluice_controlplane_leader 1")
+	p.standby = k.startStateless(settings...)
+	p.node = p.leader.newNodeWithIdentity(certificate, "--cluster_control_plane", p.leader.clusterAddress+","+p.standby.clusterAddress)
+	p.node.copyPrefixTemplate()
+	p.node.start()
+	p.node.awaitReady()
+	return p
+}
+
+// takeOver stops the leader, calls meanwhile while none runs, and waits until the node has the next one's configuration.
+func (p *statelessPair) takeOver(meanwhile func()) {
+	p.t.Helper()
+	p.standby.awaitReady()
+	p.standby.control.stop()
+	p.leader.control.stop()
+	meanwhile()
+	p.standby.control.start()
+	p.awaitTakeover()
+}
+
+// handOver is takeOver with a running standby.
+func (p *statelessPair) handOver() {
+	p.t.Helper()
+	p.standby.awaitReady()
+	p.leader.control.stop()
+	p.awaitTakeover()
+}
+
+func (p *statelessPair) awaitTakeover() {
+	p.t.Helper()
+	p.leader, p.standby = p.standby, p.leader
+	p.leader.awaitStatus("/metrics", "\nsluice_controlplane_leader 1")
+	p.leader.awaitReady()
+	eventually(p.t, waitTimeout, func() error {
+		status := p.leader.try("GET", "/status", nil, statelessToken)
+		if err := status.checkStatus(200); err != nil {
+			return err
+		}
+		hash := status.text("configuration_hash")
+		if got := p.node.status.get("/status").text("configuration_hash"); got != hash {
+			return fmt.Errorf("the node serves the configuration %q, want %q", got, hash)
+		}
+		return nil
+	}, p.node.program)
+	p.standby.control.start()
+}
+
+func (p *statelessPair) deleteKey() {
+	p.t.Helper()
+	p.must(p.Do(p.t.Context(), "DELETE", "/api/v1/namespaces/default/secrets/key", nil, nil))
+	p.node.awaitProxyStatus("/auth", 401, headers{"apikey", "hunter2"})
+}
+
+func TestStatelessLeaderInheritsAGlobalPlugin(t *testing.T) {
 	t.Parallel()
 	k := newKubeFixture(t)
-	k.must(k.InstallCRDs(t.Context(), kongCRDs))
-	const global = `{apiVersion: configuration.konghq.com/v1, kind: KongClusterPlugin, plugin: no-such-plugin,
-metadata: {name: typo, labels: {global: "true"}, annotations: {kubernetes.io/ingress.class: sluice}}}`
-	k.apply(global)
-	p := k.startStateless(append(newSharedCertificate(t), "--kubernetes_nginx_configmap=default/nginx")...)
-	p.awaitStatus("/status/ready", "the ConfigMap default/nginx is missing or invalid")
-	k.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: nginx, namespace: default}}`)
-	p.awaitStatus("/status/ready", "the global plugin")
-	p.must("GET", "/routes", nil, 503, statelessToken)
-	invalid := strings.NewReplacer("no-such-plugin", "key-auth, config: {unknown: 1}", "typo", "auth").Replace(global)
-	k.apply("%s", invalid)
-	k.must(k.Delete(t.Context(), global))
-	p.awaitStatus("/status/ready", "the global plugin auth")
-	k.must(k.Delete(t.Context(), invalid))
-	eventually(t, waitTimeout, func() error { return p.try("GET", "/routes", nil, statelessToken).checkStatus(200) }, p.control)
+	p := newStatelessPair(t, k)
+	key := headers{"apikey", "hunter2"}
+	const restriction = "plugin: ip-restriction, config: {deny: [%s]}"
+	k.applyIngress("open", "")
+	k.applyGlobal("deny", fmt.Sprintf(restriction, "127.0.0.0/8"))
+	p.node.awaitProxyStatus("/open", 403)
+	k.must(checkContains(k.text(lastValidPath), "not found"))
+
+	t.Log("the last valid version denies after two takeovers")
+	k.applyGlobal("deny", fmt.Sprintf(restriction, "127.0.0.0/33"))
+	k.await("/apis/configuration.konghq.com/v1/kongclusterplugins/deny", "the last valid version stays")
+	k.awaitLastValid("global-plugin deny")
+	for range 2 {
+		p.handOver()
+		p.node.must("GET", "/open", nil, 403)
+	}
+
+	t.Log("a repair empties the Secret")
+	k.applyGlobal("deny", fmt.Sprintf(restriction, "192.0.2.0/24"))
+	p.node.awaitProxyStatus("/open", 200)
+	k.awaitLastValid()
+
+	t.Log("the last valid version admits, also beside a misspelled plugin, and a deleted key stops working")
+	k.applyGlobal("deny", fmt.Sprintf(restriction, "192.0.2.0/33"))
+	k.applyGlobal("typo", "plugin: no-such-plugin")
+	k.awaitLastValid("global-plugin deny", "global-plugin typo")
+	k.applyIngress("late", "")
+	p.node.awaitProxyStatus("/late", 503)
+	p.handOver()
+	p.node.must("GET", "/auth", nil, 200, key)
+	p.node.must("GET", "/late", nil, 503)
+	p.deleteKey()
+
+	t.Log("a version that may have been replaced does not come back")
+	p.takeOver(func() {
+		k.applyGlobal("deny", fmt.Sprintf(restriction, "127.0.0.0/8"))
+		k.applyGlobal("deny", fmt.Sprintf(restriction, "192.0.2.0/33"))
+	})
+	p.node.must("GET", "/open", nil, 500)
+	k.must(checkContains(p.leader.control.proc.Output(), "changed after its last valid version was saved"))
+
+	t.Log("a damaged Secret keeps nobody from leading")
+	p.takeOver(func() {
+		k.must(k.Do(t.Context(), "DELETE", lastValidPath, nil, nil))
+		k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: sluice-last-valid, namespace: default},
+type: sluice-gateway.github.io/last-valid, stringData: {records: "[{"}}`)
+	})
+	k.must(checkContains(p.leader.control.proc.Output(), "cannot read the last valid versions"))
+	k.applyGlobal("deny", fmt.Sprintf(restriction, "192.0.2.0/24"))
+	k.applyGlobal("typo", "plugin: cors")
+	p.node.awaitProxyStatus("/late", 200)
+	k.awaitLastValid()
+}
+
+func TestStatelessLeaderInheritsACertificateAndAConfigMap(t *testing.T) {
+	t.Parallel()
+	k := newKubeFixture(t)
+	k.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: nginx, namespace: default}, data: {block-user-agents: robot}}`)
+	k.apply(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: default}, spec: {ingressClassName: sluice,
+tls: [{hosts: [shop.test], secretName: shop}], rules: [{host: shop.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: %s}}}}]}}]}}`, k.port)
+	const secret = `{apiVersion: v1, kind: Secret, metadata: {name: shop, namespace: default}, type: kubernetes.io/tls, stringData: {tls.crt: %q, tls.key: %q}}`
+	oldCertificate, oldKey, err := tlsutil.Generate("old", time.Hour, time.Now())
+	k.must(err)
+	newCertificate, newKey, err := tlsutil.Generate("new", time.Hour, time.Now())
+	k.must(err)
+	k.apply(secret, oldCertificate, oldKey)
+	p := newStatelessPair(t, k, "--kubernetes_nginx_configmap=default/nginx")
+	const events = "/api/v1/namespaces/default/events"
+
+	k.apply(secret, newCertificate, oldKey)
+	k.await(events, "InvalidCertificate")
+	k.awaitLastValid("certificate default/shop")
+	p.handOver()
+	k.must(checkContains(p.node.commonName("shop.test"), "old"))
+
+	k.must(k.Do(t.Context(), "DELETE", "/api/v1/namespaces/default/configmaps/nginx", nil, nil))
+	k.awaitLastValid("kubernetes_nginx_configmaps", "certificate default/shop")
+	p.handOver()
+	k.must(checkContains(p.node.commonName("shop.test"), "old"))
+	p.node.must("GET", "/auth", nil, 200, headers{"apikey", "hunter2"})
+	p.node.must("GET", "/auth", nil, 403, headers{"apikey", "hunter2"}, headers{"User-Agent", "robot"})
+	p.deleteKey()
+
+	t.Log("no object can refer to the Secret")
+	k.apply(`{apiVersion: configuration.konghq.com/v1, kind: KongPlugin, metadata: {name: reader, namespace: default}, plugin: request-termination,
+configPatches: [{path: /message, valueFrom: {secretKeyRef: {name: sluice-last-valid, key: records}}}]}`)
+	k.applyIngress("reader", "reader")
+	k.await(events, "sluice-last-valid does not exist")
+
+	k.apply(secret, newCertificate, newKey)
+	eventually(t, waitTimeout, func() error { return checkContains(p.node.commonName("shop.test"), "new") })
+	k.awaitLastValid("kubernetes_nginx_configmaps")
 }
 
 func TestStatelessSettings(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/election"
-	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
 )
 
 // ErrNotRead is the result of CheckCandidate until all objects are loaded.
@@ -24,28 +23,10 @@ func (c *Controller) Lease() (election.Lock, error) {
 	return election.NewLock(c.clients.reads, namespace, name), nil
 }
 
-// CheckCandidate returns why a follower could not serve the cluster from an empty store, or nil. The result does
-// not change while the controller leads.
+// CheckCandidate returns ErrNotRead until a follower has loaded all objects once, and nil from then on.
 func (c *Controller) CheckCandidate() error {
-	if obstacle := c.obstacle.Load(); obstacle != nil {
-		return *obstacle
-	}
-	return ErrNotRead
-}
-
-// findObstacle returns a broken object that would close all routes, unless a store has their earlier versions.
-func (c *Controller) findObstacle() error {
-	if name := c.config.NginxConfigMap; name.Name != "" && len(c.kept.valid) == 0 {
-		return fmt.Errorf("the ConfigMap %s is missing or invalid, so all Ingresses would refuse requests", name)
-	}
-	const invalidGlobal = "the global plugin %s is invalid, so all routes would refuse requests"
-	if name, found := kong.BrokenGlobal(c.graph); found {
-		return fmt.Errorf(invalidGlobal, name)
-	}
-	for name := range c.writer.waits.since {
-		if wait := c.writer.units[name].Output.Wait; wait.Global {
-			return fmt.Errorf(invalidGlobal, wait.Plugin)
-		}
+	if !c.hasRead.Load() {
+		return ErrNotRead
 	}
 	return nil
 }

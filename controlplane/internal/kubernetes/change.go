@@ -101,7 +101,7 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 	}
 	if c.entity.Kept {
 		if c.same = body != nil; !c.same {
-			c.err = errors.New("the previous version no longer exists")
+			c.prepared, c.err = w.prepareInherited(c.ref())
 		}
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/lastvalid"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -61,14 +63,16 @@ type Controller struct {
 	syncedAt   atomic.Pointer[uint64]
 	connection connection
 	kept       keptConfigMaps
-	// obstacle is the result of CheckCandidate, once all objects are loaded.
-	obstacle atomic.Pointer[error]
+	hasRead    atomic.Bool       // see CheckCandidate
+	lastValid  *lastvalid.Secret // nil without kubernetes_lease
 
 	// Only Run uses these.
 	graph  *graph.Graph
 	writer *writer
 	feeder *feeder
 	marked bool // the store has syncedKey
+	// hasInherited is set once the records of the former leader were read.
+	hasInherited bool
 }
 
 // New checks the settings and reads the kubeconfig. It does not contact the API server.
@@ -85,18 +89,27 @@ func New(o Options) (*Controller, error) {
 		return nil, err
 	}
 	c.addWatchers(namespaces)
-	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}
-	c.graph = graph.New(graph.Options{
-		Config: config, Translators: append(translators(), c.kept.translator()), Validate: validator.Validate, Stored: storedIn(o.Store), OnPanic: c.logPanic,
-	})
-	c.graph.AllowWaits()
-	c.writer = newWriter(c.graph, o.Store, validator)
-	c.feeder = newFeeder(c.graph, c.cache)
-	c.writer.unloaded = c.feeder.unloaded
+	c.addGraph()
+	if namespace, name, elected := strings.Cut(o.Settings.String("kubernetes_lease"), "/"); elected {
+		c.lastValid = lastvalid.NewSecret(c.clients.reads, namespace, name, o.Logger)
+	}
 	if c.SyncedRevision() != notSynced { // by an earlier process, so nodes need not wait for any revision
 		c.syncedAt.Store(new(uint64))
 	}
 	return c, nil
+}
+
+// addGraph creates the graph, with its writer and its feeder.
+func (c *Controller) addGraph() {
+	validator := validation.Validator{Catalog: c.o.Catalog, Kinds: c.o.Kinds}
+	c.graph = graph.New(graph.Options{
+		Config: c.config, Translators: append(translators(), c.kept.translator()), Validate: validator.Validate, OnPanic: c.logPanic,
+		Stored: func(kind, id string) []byte { return c.writer.stored(kind, id) },
+	})
+	c.graph.AllowWaits()
+	c.writer = newWriter(c.graph, c.o.Store, validator)
+	c.feeder = newFeeder(c.graph, c.cache)
+	c.writer.unloaded = c.feeder.unloaded
 }
 
 func (c *Controller) addWatchers(namespaces []string) {
@@ -189,7 +202,7 @@ func (c *Controller) follow(ctx context.Context) context.Context {
 				c.writer.translate()
 				clear(c.writer.dirty)
 				if loaded {
-					c.obstacle.Store(new(c.findObstacle()))
+					c.hasRead.Store(true)
 				}
 			}
 		}
@@ -201,6 +214,7 @@ func (c *Controller) follow(ctx context.Context) context.Context {
 func (c *Controller) lead(ctx context.Context) {
 	defer c.watch(ctx)()
 	defer c.findPolicies(ctx)()
+	defer c.saveLastValid(ctx)()
 	for ctx.Err() == nil {
 		c.writeChanges(ctx)
 	}
@@ -215,6 +229,7 @@ func (c *Controller) writeChanges(ctx context.Context) {
 		return
 	}
 	c.o.Logger.Info("listed all Kubernetes objects; applying them", "duration", time.Since(started).Round(time.Millisecond))
+	c.inheritOnce(ctx)
 	positions, unsubscribe := c.o.Store.Notify()
 	defer unsubscribe()
 	ticker := time.NewTicker(pollInterval)
@@ -340,6 +355,9 @@ func (c *Controller) sync(ctx context.Context, r *reporter) error {
 	}
 	if c.recordWrite(ctx, err); err != nil {
 		return err
+	}
+	if c.lastValid != nil {
+		c.lastValid.Publish(c.lastValidRecords())
 	}
 	c.metrics.rejected.Store(int64(c.writer.countRefused()))
 	reports := make(map[string]*report, len(ran))

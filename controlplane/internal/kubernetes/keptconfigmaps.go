@@ -69,6 +69,11 @@ func (c *Controller) keepConfigMaps(ctx context.Context) error {
 	if maps.EqualFunc(valid, c.kept.stored.Load().Data, maps.Equal) {
 		return nil
 	}
+	return c.storeConfigMaps(ctx, valid)
+}
+
+// storeConfigMaps replaces the last valid ConfigMaps in the store and in the graph.
+func (c *Controller) storeConfigMaps(ctx context.Context, valid kinds.ConfigMapData) error {
 	record, _ := json.Marshal(valid) // it has only strings
 	info := store.Info{Actor: managed.Actor, Summary: "keep the ConfigMaps of ingress-nginx"}
 	if _, err := c.o.Store.Update(ctx, info, func(tx store.WriteTx) error { return tx.SetMeta(keptKey, record) }); err != nil {

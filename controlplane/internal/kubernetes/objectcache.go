@@ -46,6 +46,16 @@ func (c *objectCache) get(ref graph.Ref) metav1.Object {
 	return nil
 }
 
+// resourceVersion returns that of an object or a stub, or "".
+func (c *objectCache) resourceVersion(ref graph.Ref) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := c.objects[ref.Kind][ref.Name]; i != nil {
+		return i.version
+	}
+	return ""
+}
+
 // decodeOnce is decode, but returns the cached item if it has the same version.
 func (c *objectCache) decodeOnce(kind *graph.Kind, u *unstructured.Unstructured) *item {
 	c.mu.Lock()

@@ -39,6 +39,7 @@ func (w *writer) reject(rejected []catalog.Rejection, changes []*change) error {
 		} else if u == nil {
 			return fmt.Errorf("%s %s belongs to no object: %w", r.Kind, r.ID, err)
 		}
+		delete(w.inherited.entities, r.Ref)
 		if done[u] {
 			continue
 		}

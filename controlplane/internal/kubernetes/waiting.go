@@ -70,6 +70,7 @@ func (w *writer) confineWaits(changes []*change, deletes []catalog.Ref) (changed
 	if err != nil {
 		return false, err
 	}
+	w.untouchInherited(e)
 	var global string
 	for name := range w.waits.since {
 		if u := w.units[name]; !e.allowsWait(u) {

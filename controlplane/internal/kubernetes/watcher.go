@@ -21,6 +21,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/lastvalid"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 	absentInterval = 4 * time.Second
 	listPageSize   = 500
 	// unreadSecrets keeps large and powerful Secrets that no translator reads on the API server.
-	unreadSecrets = "type!=helm.sh/release.v1,type!=kubernetes.io/service-account-token"
+	unreadSecrets = "type!=helm.sh/release.v1,type!=kubernetes.io/service-account-token,type!=" + lastvalid.SecretType
 )
 
 // watcher keeps one kind of one namespace, or of all, up to date in the cache. It is the source and the

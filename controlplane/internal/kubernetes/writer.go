@@ -35,6 +35,9 @@ type writer struct {
 	blocked map[string]blocker     // the rejected units
 	refused map[string][]graph.Ref // the objects that each unit refuses
 	waits   waits
+	// keeping holds the units that a stateless successor could not repeat from the cluster alone.
+	keeping   map[string]*graph.Unit
+	inherited inheritance
 	// unverified lists the units with a stored password hash that was not yet compared with their input.
 	unverified []string
 	// seen is the position up to which the store was checked for changes of others.
@@ -54,7 +57,7 @@ func newWriter(g *graph.Graph, st store.Store, v validation.Validator) *writer {
 	return &writer{
 		graph: g, store: st, validator: v, units: map[string]*graph.Unit{}, dirty: map[string]*graph.Unit{}, blocked: map[string]blocker{},
 		refused: map[string][]graph.Ref{}, waits: waits{since: map[string]time.Time{}, closed: map[string]bool{}},
-		unloaded: func() map[graph.Ref]bool { return nil },
+		keeping: map[string]*graph.Unit{}, unloaded: func() map[graph.Ref]bool { return nil },
 	}
 }
 
@@ -71,6 +74,7 @@ func (w *writer) translate() {
 		}
 		w.trackRefusals(u)
 		w.trackWait(u)
+		w.trackKeeping(u)
 	}
 	if w.waits.ended {
 		w.reopenRoutes()
@@ -99,7 +103,9 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 	defer func() {
 		if err != nil {
 			w.forget() // the commit may have succeeded
+			return
 		}
+		w.inherited = inheritance{}
 	}()
 	w.translate()
 	loading := w.written == nil

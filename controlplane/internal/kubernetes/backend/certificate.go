@@ -64,7 +64,7 @@ var certificate = graph.NewFunc("certificate",
 			r.err = fmt.Errorf("the Secret %s is invalid: %w", name, err)
 			return r
 		}
-		v.Warn(kinds.Secret.Ref(secret), "InvalidCertificate", "the last valid certificate stays in use, but would not survive a stateless takeover: %v", err)
+		v.Warn(kinds.Secret.Ref(secret), "InvalidCertificate", "the last valid certificate stays in use: %v", err)
 		r.id = v.ID(e.Kind, "")
 		r.kept = schema.GetString(stored, "cert")
 		return r

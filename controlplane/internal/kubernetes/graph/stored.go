@@ -1,7 +1,8 @@
 package graph
 
 // Stored returns the JSON of the stored version of one of the unit's entities, or nil. The functions in this file
-// and Keep make a unit's output depend on earlier runs. The unit does not rerun when their results change.
+// and Keep make a unit's output depend on earlier runs. The unit does not rerun when their results change. A stateless
+// leader passes on to its successor only what Keep has kept.
 func (v *View) Stored(kind, key string) []byte { return v.storedBy(v.unit.Name, kind, key) }
 
 // IsStored reports whether the store has the entity that the Func adds for an argument.

@@ -77,6 +77,10 @@
   resources: [leases]
   resourceNames: [{{ quote . }}]
   verbs: [list, update]
+- apiGroups: [""]
+  resources: [secrets]
+  resourceNames: [{{ printf "%s-last-valid" . | quote }}]
+  verbs: [get, update]
 {{- end }}
 
 {{- $workload := include "sluice.workloads" . | fromYamlArray | first }}
@@ -85,6 +89,13 @@
 {{- $rules := dict "" (include "sluice.clusterRules" .) .Release.Namespace (include "sluice.gatewayServiceRules" .) }}
 {{- if $workload.elected }}
 {{- $_ := set $rules .Release.Namespace (print (get $rules .Release.Namespace) (include "sluice.leaseRules" $workload.name)) }}
+{{- /* The leader fills it while an object is broken. The chart creates it, so that the controller needs no right to create
+Secrets, and so that it goes with the release or the mode. It must have no data here, or upgrades would empty it. */}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {{- include "sluice.metadata" (list . (printf "%s-last-valid" $workload.name)) | fromYaml | toYaml | nindent 2 }}
+type: sluice-gateway.github.io/last-valid
 {{- end }}
 {{- $watched := .Values.controller.namespaces | default (list "") }}
 {{- range $watched }}
