@@ -97,13 +97,15 @@ func (s *Secret) Run(ctx context.Context, term uint64) {
 		data             []byte
 		omitted          []string
 		started, failing bool
-		again            <-chan time.Time
 	)
+	again := time.NewTimer(checkInterval)
+	again.Stop()
+	defer again.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-again:
+		case <-again.C:
 		case records := <-s.latest:
 			next, left := Encode(records)
 			if len(left) > 0 && !slices.Equal(left, omitted) {
@@ -123,11 +125,11 @@ func (s *Secret) Run(ctx context.Context, term uint64) {
 		failing = err != nil
 		switch {
 		case failing:
-			again = time.After(retryInterval)
+			again.Reset(retryInterval)
 		case len(data) > 0:
-			again = time.After(checkInterval)
+			again.Reset(checkInterval)
 		default:
-			again = nil
+			again.Stop()
 		}
 	}
 }
