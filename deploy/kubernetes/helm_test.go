@@ -276,6 +276,22 @@ func TestChartValues(t *testing.T) {
 	}
 }
 
+func TestChartMountsLuaPlugins(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	items := []corev1.KeyToPath{{Key: "util", Path: "lib/util.lua"}}
+	for kind, want := range map[string]corev1.VolumeSource{
+		"configMap": {ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "code"}, Items: items}},
+		"secret":    {Secret: &corev1.SecretVolumeSource{SecretName: "code", Items: items}},
+	} {
+		values := fmt.Sprintf(`--set-json=luaPlugins.auth={%q: "code", "items": [{"key": "util", "path": "lib/util.lua"}]}`, kind)
+		for _, pod := range podTemplates(renderChart(t, "hybrid", values)) {
+			volumes := pod.Spec.Volumes
+			expect(t, map[string][2]any{kind: {volumes[len(volumes)-1].VolumeSource, want}})
+		}
+	}
+}
+
 func TestChartRefusesBadValues(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
@@ -292,6 +308,7 @@ func TestChartRefusesBadValues(t *testing.T) {
 		"controlPlane.replicas=2":          "requires mode ha",
 		"mode=single,dataPlane.replicas=2": "require declarativeConfig",
 
+		"luaPlugins.auth.configMap=a,luaPlugins.auth.secret=b":                 "luaPlugins",
 		"proxy.type=NodePort,proxy.loadBalancerClass=lb":                       "require proxy.type LoadBalancer",
 		"proxy.type=ClusterIP,proxy.httpNodePort=30080":                        "requires proxy.type NodePort",
 		"proxy.loadBalancerSourceRanges={10.0.0.0/8},dataPlane.hostPorts=true": "would not restrict",

@@ -30,6 +30,7 @@ declarativeConfig: ""
 # Lua plugins by name, mounted and enabled on both planes:
 #   my-auth:
 #     configMap: my-auth    # has the keys handler.lua and schema.lua
+#     secret: my-auth       # instead of configMap
 #     items: []             # optional {key, path} pairs, for subdirectories
 luaPlugins: {}
 

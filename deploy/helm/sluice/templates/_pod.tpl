@@ -168,8 +168,13 @@ spec:
     {{- end }}
     {{- range $plugin, $source := $.Values.luaPlugins }}
     - name: lua-{{ sha256sum $plugin | trunc 8 }}
+      {{- if $source.secret }}
+      secret:
+        secretName: {{ $source.secret | quote }}
+      {{- else }}
       configMap:
         name: {{ $source.configMap | quote }}
+      {{- end }}
         {{- with $source.items }}
         items: {{- toYaml . | nindent 10 }}
         {{- end }}
