@@ -80,7 +80,7 @@ func ExchangeOf(r *http.Request) *pdk.Exchange {
 	q.Peer, _ = netip.ParseAddrPort(r.RemoteAddr) // a Unix socket has no address
 	q.Client = q.Peer
 	if local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok {
-		q.Local = local.AddrPort()
+		q.Local, _ = netip.ParseAddrPort(local.String()) // unlike AddrPort, String unmaps IPv4
 	}
 	if r.TLS != nil {
 		q.Scheme, q.SNI, q.TLSVersion, q.TLSCipher, q.ClientChain = "https", r.TLS.ServerName, r.TLS.Version, r.TLS.CipherSuite, r.TLS.PeerCertificates

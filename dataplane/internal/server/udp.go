@@ -68,7 +68,8 @@ func newUDPListener(l settings.Listener) (*udpListener, error) {
 		p.local = addr.AddrPort()
 	}
 	if p.local.Addr().IsUnspecified() {
-		p.wildcard, p.v6 = true, l.Family() != "udp4"
+		p.wildcard = true
+		p.v6 = p.local.Addr().Is6() // ipv6only=off gives an IPv4 socket if the kernel lacks IPv6
 		if p.v6 {
 			err = ipv6.NewPacketConn(conn).SetControlMessage(ipv6.FlagDst, true)
 		} else {

@@ -87,9 +87,11 @@ func FirstListItem(list string) string {
 }
 
 // AddrPort returns the zero value for an address without a port, such as a Unix socket.
+// The IPv4 clients of a dual-stack socket get their IPv4 address.
 func AddrPort(a net.Addr) netip.AddrPort {
 	if ip, ok := a.(interface{ AddrPort() netip.AddrPort }); ok {
-		return ip.AddrPort()
+		p := ip.AddrPort()
+		return netip.AddrPortFrom(p.Addr().Unmap(), p.Port())
 	}
 	return netip.AddrPort{}
 }
