@@ -143,7 +143,8 @@ proxy:
   loadBalancerSourceRanges: []
   loadBalancerIP: ""
   externalIPs: []
-  # With IPv6 or a dual-stack policy, the proxy also listens on IPv6.
+  # Pods listen on IPv4 and IPv6. With dataPlane.hostNetwork or hostPorts, data planes listen on IPv6
+  # only if these name IPv6 or a dual-stack policy.
   ipFamilies: []
   ipFamilyPolicy: ""
   # Other fields of the Service's spec, such as sessionAffinity.

@@ -139,20 +139,35 @@ port, and "setting" and "flags" say how the data plane listens. "leadsTo" sends 
 {{- .Values.cluster.existingSecret | default (print (include "sluice.name" .) (ternary "-cluster-tls" "-cluster" ((.Values.certManager).cluster | default false))) -}}
 {{- end -}}
 
+{{/*
+The format of a listen address, for printf with the port. One socket serves both families, or IPv4 if the kernel lacks IPv6.
+A node's firewall may cover only IPv4, so a pod with ports on the node listens on IPv6 only if a Service asks for it.
+Takes the root context and a workload.
+*/}}
+{{- define "sluice.listenFormat" -}}
+{{- $ := first . }}{{ $w := last . }}
+{{- $ipv6 := not (or $w.values.hostNetwork $w.values.hostPorts) }}
+{{- range append (values ($.Values.proxy.extraServices | default dict)) $.Values.proxy }}
+{{- if or (has "IPv6" (.ipFamilies | default list)) (hasSuffix "DualStack" (toString .ipFamilyPolicy)) }}{{ $ipv6 = true }}{{ end }}
+{{- end }}
+{{- ternary "[::]:%v ipv6only=off" "0.0.0.0:%v" $ipv6 }}
+{{- end -}}
+
 {{/* Takes the root context and a workload. */}}
 {{- define "sluice.defaultSettings" -}}
 {{- $ := first . }}{{ $w := last . -}}
+{{- $listen := include "sluice.listenFormat" . -}}
 log_format: json
 {{- /* No NetworkPolicy protects the node's network, and the status API can drain the pod. */}}
-status_listen: {{ ternary "127.0.0.1" "0.0.0.0" (and ($w.values.hostNetwork | default false) (not $.Values.serviceMonitor.enabled)) }}:{{ $w.ports.status }}
+status_listen: {{ printf (ternary "127.0.0.1:%v" $listen (and ($w.values.hostNetwork | default false) (not $.Values.serviceMonitor.enabled))) $w.ports.status | quote }}
 {{- if ne $.Values.mode "single" }}
 cluster_cert: /etc/sluice/cluster/tls.crt
 cluster_cert_key: /etc/sluice/cluster/tls.key
 {{- end }}
 {{- if $w.admin }}
 enforce_rbac: "on"
-admin_listen: 0.0.0.0:{{ $w.ports.admin }}
-admin_gui_listen: 0.0.0.0:{{ $w.ports.gui }}
+admin_listen: {{ printf $listen $w.ports.admin | quote }}
+admin_gui_listen: {{ printf $listen $w.ports.gui | quote }}
 admin_gui_url: {{ $.Values.admin.guiURL | quote }}
 admin_gui_api_url: {{ $.Values.admin.apiURL | quote }}
 {{- else if $w.control }}
@@ -207,14 +222,9 @@ kubernetes_gateway_ports: {{ $controller.firstPort }}-{{ $controller.lastPort }}
 {{- end }}
 {{- if $w.data }}
 {{- $lists := dict }}
-{{- $hosts := list "0.0.0.0" }}
-{{- range append (values ($.Values.proxy.extraServices | default dict)) $.Values.proxy }}
-{{- if or (has "IPv6" (.ipFamilies | default list)) (hasSuffix "DualStack" (toString .ipFamilyPolicy)) }}{{ $hosts = list "0.0.0.0" "[::]" }}{{ end }}
-{{- end }}
-{{- range $p := $w.proxyPorts }}
-{{- range $hosts }}
-{{- $_ := set $lists $p.setting (append (get $lists $p.setting | default list) (printf "%s:%d %s" . (int $p.containerPort) $p.flags | trim)) }}
-{{- end }}
+{{- range $w.proxyPorts }}
+{{- $listener := print (printf $listen (int .containerPort)) " " .flags | trim }}
+{{- $_ := set $lists .setting (append (get $lists .setting | default list) $listener) }}
 {{- if and .port (eq .setting "proxy_listen") }}
 {{- $_ := set $lists "port_maps" (append ($lists.port_maps | default list) (printf "%d:%d" (int .port) (int .containerPort)) | uniq) }}
 {{- end }}
@@ -231,12 +241,12 @@ ssl_cert_watch: "on"
 {{- end }}
 {{- end }}
 {{- with $w.ports.webhook }}
-kubernetes_webhook_listen: 0.0.0.0:{{ . }}
+kubernetes_webhook_listen: {{ printf $listen . | quote }}
 kubernetes_webhook_cert: /etc/sluice/webhook/tls.crt
 kubernetes_webhook_cert_key: /etc/sluice/webhook/tls.key
 {{- end }}
 {{- with $w.ports.peer }}
-cluster_peer_listen: 0.0.0.0:{{ . }}
+cluster_peer_listen: {{ printf $listen . | quote }}
 cluster_peers: {{ include "sluice.name" $ }}-peers:{{ . }}
 {{- end }}
 {{- end -}}

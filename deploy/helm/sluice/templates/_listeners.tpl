@@ -6,7 +6,7 @@ ports, as with valueFrom. Takes the root context and a workload.
 {{- $w := last . }}
 {{- $settings := include "sluice.givenSettings" . | fromYaml }}
 {{- range $w.extraEnv }}
-{{- /* A SLUICE_ variable overrides its KONG_ form, and the chart sets one for every other listener. */}}
+{{- /* A SLUICE_ variable overrides its KONG_ form, and the chart sets one for every listener but cluster_listen. */}}
 {{- if or (hasPrefix "SLUICE_" .name) (and (eq .name "KONG_CLUSTER_LISTEN") (not $settings.cluster_listen)) }}
 {{- $_ := set $settings (regexReplaceAll "^[A-Z]+_" .name "" | lower) (.value | default "" | toString) }}
 {{- end }}
