@@ -142,17 +142,18 @@ func checkUpgradesFrom(t *testing.T, released string) {
 	})
 	scenario("template", func(r *chartRelease) {
 		r.run("helm template secrets %s --set fullnameOverride=sluice --show-only templates/secrets.yaml | kubectl create -f -", released)
-		apply := func(chart string) {
-			// Like Argo CD, this does not prune the claim.
-			r.run(`helm template sluice %s --set admin.existingSecret=sluice-admin,cluster.existingSecret=sluice-cluster |
-				kubectl apply -f - --prune -l app.kubernetes.io/instance=sluice --prune-allowlist={apps/v1/{StatefulSet,Deployment},core/v1/ConfigMap}`, chart)
+		const prune = `helm template sluice %s --set admin.existingSecret=sluice-admin,cluster.existingSecret=sluice-cluster |
+			kubectl apply -f - --prune -l app.kubernetes.io/instance=sluice`
+		apply := func(command, chart string) {
+			r.run(command, chart)
 			r.awaitRollout()
 			r.checkControlPlane()
 		}
-		apply(released)
+		apply(prune, released)
 		defer r.startTraffic()()
-		apply(currentChart)
-		apply(released)
+		apply(prune, currentChart)
+		// If the API server refuses to prune the claim, do what its error says.
+		apply("revert() { "+prune+"; }; revert 2>~/error || { $(grep -o 'kubectl -n .*' ~/error); revert; }", released)
 	})
 	scenario("kustomize", func(r *chartRelease) {
 		const base = "../../deploy/kubernetes/base"
