@@ -22,6 +22,11 @@
 {{- end }}
 {{- end -}}
 
+{{/* The claim that has the chart's name for the store, as YAML. Takes the root context and the control plane's workload. */}}
+{{- define "sluice.liveClaim" -}}
+{{- lookup "v1" "PersistentVolumeClaim" (first .).Release.Namespace (last .).claim | toJson }}
+{{- end -}}
+
 {{/*
 The current size of an autoscaled Deployment, if Helm manages spec.replicas: leaving the field out would then reset it to 1.
 Server-side apply manages it until the autoscaler first changes it, and client-side apply for as long as the last manifest

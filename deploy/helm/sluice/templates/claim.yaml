@@ -4,7 +4,7 @@ one. The release's own claim stays in it in every mode, because Helm 3 cannot ro
 */ -}}
 {{- $w := include "sluice.workloads" . | fromYamlArray | first }}
 {{- $existing := .Values.store.existingClaim | default "" }}
-{{- $live := lookup "v1" "PersistentVolumeClaim" .Release.Namespace $w.claim }}
+{{- $live := include "sluice.liveClaim" (list . $w) | fromYaml }}
 {{- $missing := and $w.stateful (not $live) (not $existing) }}
 {{- $ours := and (include "sluice.owns" (list . $live)) (ne $existing $w.claim) }}
 {{- if or $missing $ours }}

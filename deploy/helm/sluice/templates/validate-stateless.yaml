@@ -13,7 +13,7 @@
 {{- $w := include "sluice.workloads" . | fromYamlArray | first }}
 {{- $store := "" }}
 {{- $switched := false }}
-{{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace $w.claim }}{{ $store = print "the claim " $w.claim }}{{ end }}
+{{- if include "sluice.liveClaim" (list . $w) | fromYaml }}{{ $store = print "the claim " $w.claim }}{{ end }}
 {{- range include "sluice.oldPods" . | fromYamlArray }}
 {{- range .volumes }}
 {{- if and (eq .name "state") .persistentVolumeClaim }}{{ $store = print "the claim " .persistentVolumeClaim.claimName }}{{ end }}
