@@ -244,7 +244,7 @@ chart-upgrade-test: test-binaries ## Fail and undo upgrades of the Helm chart, a
 	for release in $(RECENT_RELEASES); do
 	  git archive --prefix="$$release/" "$$release" deploy/helm deploy/kubernetes/base | tar -xf - -C "$$source"
 	done
-	RELEASED_CHARTS="$$source" go test -vet=off -count=1 -run 'KeepsTheStore$$' ./deploy/kubernetes
+	RELEASED_CHARTS="$$source" go test -vet=off -count=1 -run 'KeepsTheStore$$' -timeout 20m ./deploy/kubernetes
 	RELEASED_CHARTS="$$source" E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestChart(Upgrades|UpgradesFromReleases|WithoutAStore)$$' -timeout 75m ./scripts/e2e
 
 .PHONY: race

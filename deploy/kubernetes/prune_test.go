@@ -95,7 +95,11 @@ func TestPruningKeepsTheStore(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	a := &apiServer{kube.StartForTest(t, kube.Options{})}
-	for i, flags := range []string{"--selector=app.kubernetes.io/instance=sluice", "--selector=app.kubernetes.io/part-of=sluice", "--all", "--applyset=sluice"} {
+	ways := []string{"--selector=app.kubernetes.io/instance=sluice"}
+	if len(releasedCharts()) > 0 { // the long run
+		ways = append(ways, "--selector=app.kubernetes.io/part-of=sluice", "--all", "--applyset=sluice")
+	}
+	for i, flags := range ways {
 		t.Run(flags, func(t *testing.T) {
 			r := appliedRelease{t: t, api: a, namespace: fmt.Sprint("prune-", i), flags: flags}
 			a.post(t, "/api/v1/namespaces", "metadata: {name: "+r.namespace+"}")
