@@ -16,13 +16,11 @@ var containerPlanes = map[string][]settings.Plane{
 	"gateway":      {settings.ControlPlane, settings.DataPlane},
 }
 
-// checkFamilies checks that all listeners, also those that only have a default, serve IPv4 and IPv6.
-// A pod with ports on its node must serve IPv6 exactly if ipv6OnNodes is set.
-func checkFamilies(t *testing.T, all []runtime.Object, ipv6OnNodes bool) {
+// checkFamilies checks that all listeners, also those that only have a default, serve IPv4, and IPv6 exactly if ipv6 is set.
+func checkFamilies(t *testing.T, all []runtime.Object, ipv6 bool) {
 	t.Helper()
 	for _, pod := range podTemplates(all) {
 		c := &pod.Spec.Containers[0]
-		onNode := pod.Spec.HostNetwork || c.Ports[len(c.Ports)-1].HostPort != 0
 		served := map[int]bool{}
 		for _, plane := range containerPlanes[c.Name] {
 			s := loadContainerSettings(t, all, c, plane)
@@ -37,9 +35,9 @@ func checkFamilies(t *testing.T, all []runtime.Object, ipv6OnNodes bool) {
 					dualStack := l.IP == "::" && l.Family() == l.Network
 					switch {
 					case key.Name == "status_listen" && l.IP == c.ReadinessProbe.HTTPGet.Host:
-					case onNode && !ipv6OnNodes:
+					case !ipv6:
 						if l.IP != "0.0.0.0" {
-							t.Errorf("%s: %s opens %s on the node, want 0.0.0.0", c.Name, key.Name, l.Address)
+							t.Errorf("%s: %s has %s, want 0.0.0.0", c.Name, key.Name, l.Address)
 						}
 					case !dualStack:
 						t.Errorf("%s: %s has %s %v, want both families", c.Name, key.Name, l.Address, l.Flags)
@@ -55,13 +53,11 @@ func checkFamilies(t *testing.T, all []runtime.Object, ipv6OnNodes bool) {
 	}
 }
 
-func TestListenersServeBothFamilies(t *testing.T) {
+func TestListenersFollowTheFamily(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
-	checkFamilies(t, decodeObjects(t, buildKustomizeBase(t)), false)
-	checkFamilies(t, renderChart(t, "hybrid", "--set=dataPlane.hostPorts=true"), false)
 	checkFamilies(t, renderChart(t, "hybrid", "--set=dataPlane.hostPorts=true,proxy.ipFamilyPolicy=PreferDualStack"), true)
-	checkFamilies(t, renderChart(t, "hybrid", "--set=inPlace.enabled=true,inPlace.ports.proxy.containerPort=8080,proxy.redirectPort=2443"), false)
+	checkFamilies(t, renderChart(t, "hybrid", "--set=inPlace.enabled=true,inPlace.ports.proxy.containerPort=8080,proxy.redirectPort=2443,proxy.ipFamilies={IPv6}"), true)
 	for name := range installations {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

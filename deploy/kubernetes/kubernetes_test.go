@@ -347,6 +347,9 @@ func TestConfigMapSettings(t *testing.T) {
 		for _, key := range listens[w.name] {
 			for _, l := range s.Listeners(key) {
 				open[int32(l.Port)] = true
+				if l.IP != "0.0.0.0" {
+					t.Errorf("%s: %s listens on %s only", w.name, key, l.IP)
+				}
 			}
 		}
 		for _, p := range container.Ports {

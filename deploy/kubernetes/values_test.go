@@ -84,7 +84,7 @@ func TestChartServiceAndPodValues(t *testing.T) {
 		"node ports":      {[]int32{tcp.Spec.Ports[0].NodePort, tcp.Spec.Ports[1].NodePort, udp.Spec.Ports[0].NodePort}, []int32{0, 30043, 30053}},
 		"TCP annotations": {tcp.Annotations, map[string]string{"internal": "true"}},
 		"UDP annotations": {udp.Annotations, map[string]string{"internal": "true", "kind": "udp"}},
-		"stream_listen":   {environmentOf(t, all, dataPlane)["SLUICE_STREAM_LISTEN"], "[::]:5432 ipv6only=off, [::]:6360 ipv6only=off ssl, [::]:5353 ipv6only=off udp"},
+		"stream_listen":   {environmentOf(t, all, dataPlane)["SLUICE_STREAM_LISTEN"], "0.0.0.0:5432, 0.0.0.0:6360 ssl, 0.0.0.0:5353 udp"},
 		"digest":          {strings.SplitAfter(pod.Containers[0].Image, "@")[1], "sha256:" + strings.Repeat("d", 64)},
 		"user and group":  {[]int64{*pod.SecurityContext.RunAsUser, *pod.SecurityContext.FSGroup}, []int64{1000, 65532}},
 		"read-only root":  {*pod.Containers[0].SecurityContext.ReadOnlyRootFilesystem, false},

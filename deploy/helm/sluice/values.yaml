@@ -146,8 +146,8 @@ proxy:
   loadBalancerSourceRanges: []
   loadBalancerIP: ""
   externalIPs: []
-  # Pods listen on IPv4 and IPv6. With dataPlane.hostNetwork or hostPorts, data planes listen on IPv6
-  # only if these name IPv6 or a dual-stack policy.
+  # With IPv6 or a dual-stack policy, all listeners of all pods also serve IPv6. Set one of them
+  # if IPv6 is the cluster's primary family.
   ipFamilies: []
   ipFamilyPolicy: ""
   # Other fields of the Service's spec, such as sessionAffinity.

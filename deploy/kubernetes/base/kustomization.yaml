@@ -19,14 +19,12 @@ resources:
   - dataplane.yaml
   - networkpolicy.yaml
 # A change of a setting rolls the pods, because the names of these have a hash.
-# "[::] ipv6only=off" serves both families, or IPv4 if the kernel lacks IPv6.
 configMapGenerator:
   - name: sluice-controlplane
     literals:
-      - SLUICE_ADMIN_LISTEN=[::]:8001 ipv6only=off
-      - SLUICE_ADMIN_GUI_LISTEN=[::]:8002 ipv6only=off
-      - SLUICE_STATUS_LISTEN=[::]:8006 ipv6only=off
-      - SLUICE_CLUSTER_LISTEN=[::]:8005 ipv6only=off
+      - SLUICE_ADMIN_LISTEN=0.0.0.0:8001
+      - SLUICE_STATUS_LISTEN=0.0.0.0:8006
+      - SLUICE_CLUSTER_LISTEN=0.0.0.0:8005
       - SLUICE_CLUSTER_CERT=/etc/sluice/cluster/tls.crt
       - SLUICE_CLUSTER_CERT_KEY=/etc/sluice/cluster/tls.key
       - SLUICE_ENFORCE_RBAC=on
@@ -38,10 +36,10 @@ configMapGenerator:
       - SLUICE_CLUSTER_CONTROL_PLANE=sluice-controlplane:8005
       - SLUICE_CLUSTER_CERT=/etc/sluice/cluster/tls.crt
       - SLUICE_CLUSTER_CERT_KEY=/etc/sluice/cluster/tls.key
-      - SLUICE_STATUS_LISTEN=[::]:8007 ipv6only=off
-      - SLUICE_PROXY_LISTEN=[::]:8000 ipv6only=off reuseport backlog=16384, [::]:8443 ipv6only=off http2 ssl reuseport backlog=16384
+      - SLUICE_STATUS_LISTEN=0.0.0.0:8007
+      - SLUICE_PROXY_LISTEN=0.0.0.0:8000 reuseport backlog=16384, 0.0.0.0:8443 http2 ssl reuseport backlog=16384
       - SLUICE_PORT_MAPS=80:8000, 443:8443
-      - SLUICE_CLUSTER_PEER_LISTEN=[::]:8008 ipv6only=off
+      - SLUICE_CLUSTER_PEER_LISTEN=0.0.0.0:8008
       - SLUICE_CLUSTER_PEERS=sluice-peers:8008
       - SLUICE_PROXY_ACCESS_LOG=/dev/stdout
       # terminationGracePeriodSeconds minus preStop, minus 10 s to flush logs.

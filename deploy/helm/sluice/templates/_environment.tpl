@@ -66,7 +66,7 @@ An upgrade therefore changes nothing for old pods or their replacements.
 {{- end }}
 {{- /* The KONG_ form is only a default: a SLUICE_ variable in envFrom overrides it. */}}
 {{- if and $w.ports.cluster (not $settings.cluster_listen) }}
-{{- $_ := set $env "KONG_CLUSTER_LISTEN" (printf (include "sluice.listenFormat" .) $w.ports.cluster) }}
+{{- $_ := set $env "KONG_CLUSTER_LISTEN" (printf (include "sluice.listenFormat" $) $w.ports.cluster) }}
 {{- end }}
 {{- $limit := (($w.values.resources).limits).memory | toString }}
 {{- if regexMatch "^[0-9.]+[MG]i$" $limit }}

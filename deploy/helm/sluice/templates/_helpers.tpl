@@ -140,13 +140,11 @@ port, and "setting" and "flags" say how the data plane listens. "leadsTo" sends 
 {{- end -}}
 
 {{/*
-The format of a listen address, for printf with the port. One socket serves both families, or IPv4 if the kernel lacks IPv6.
-A node's firewall may cover only IPv4, so a pod with ports on the node listens on IPv6 only if a Service asks for it.
-Takes the root context and a workload.
+The format of a listen address, for printf with the port. If a Service asks for IPv6, the pod's own address may be of either
+family, so each socket serves both. Otherwise pods stay on IPv4: their IPv6 addresses may be public, and no rule may cover them.
 */}}
 {{- define "sluice.listenFormat" -}}
-{{- $ := first . }}{{ $w := last . }}
-{{- $ipv6 := not (or $w.values.hostNetwork $w.values.hostPorts) }}
+{{- $ipv6 := false }}
 {{- range append (values ($.Values.proxy.extraServices | default dict)) $.Values.proxy }}
 {{- if or (has "IPv6" (.ipFamilies | default list)) (hasSuffix "DualStack" (toString .ipFamilyPolicy)) }}{{ $ipv6 = true }}{{ end }}
 {{- end }}
@@ -156,7 +154,7 @@ Takes the root context and a workload.
 {{/* Takes the root context and a workload. */}}
 {{- define "sluice.defaultSettings" -}}
 {{- $ := first . }}{{ $w := last . -}}
-{{- $listen := include "sluice.listenFormat" . -}}
+{{- $listen := include "sluice.listenFormat" $ -}}
 log_format: json
 {{- /* No NetworkPolicy protects the node's network, and the status API can drain the pod. */}}
 status_listen: {{ printf (ternary "127.0.0.1:%v" $listen (and ($w.values.hostNetwork | default false) (not $.Values.serviceMonitor.enabled))) $w.ports.status | quote }}
