@@ -42,6 +42,9 @@ func (r appliedRelease) kubectl(args string) (string, error) {
 // apply applies a chart. If kubectl is refused, the command in its error must let it finish.
 func (r appliedRelease) apply(source, values string) {
 	r.t.Helper()
+	if source == chart {
+		values += ",store.pruneGuard=true"
+	}
 	manifests := mustRunHelm(r.t, "template", "sluice", source, "--namespace", r.namespace, "--set", values)
 	args := "apply --filename=- --validate=false --prune " + r.flags
 	out, err := r.api.kubectl(r.t, r.namespace, manifests, args)
@@ -119,6 +122,18 @@ func TestPruningKeepsTheStore(t *testing.T) {
 	}
 }
 
+// The policy is the default only where the chart has cluster-scoped objects anyway.
+func TestPruneGuardNeedsNoNewRights(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	for values, want := range map[string]bool{"mode=hybrid": false, "controller.enabled=true": true, "controller.enabled=true,store.pruneGuard=false": false} {
+		manifests := mustRunHelm(t, "template", "sluice", chart, "--set", values)
+		if got := bytes.Contains(manifests, []byte("kind: ValidatingAdmissionPolicy")); got != want {
+			t.Errorf("%s: has a policy = %t, want %t", values, got, want)
+		}
+	}
+}
+
 // Helm installs no policy, and its upgrades and rollbacks keep the claim that a release owns.
 func TestHelmKeepsTheStore(t *testing.T) {
 	testkit.Integration(t)
@@ -127,7 +142,7 @@ func TestHelmKeepsTheStore(t *testing.T) {
 	for i, source := range append(releasedCharts(), chart) {
 		namespace := fmt.Sprint("helm-", i)
 		for _, args := range [][]string{
-			{"install", "sluice", chart, "--create-namespace"},
+			{"install", "sluice", chart, "--create-namespace", "--set=store.pruneGuard=true"},
 			{"upgrade", "sluice", source},
 			{"upgrade", "sluice", chart, "--set=mode=single"},
 			{"rollback", "sluice", "2"},

@@ -151,7 +151,7 @@ func checkUpgradesFrom(t *testing.T, released string) {
 		}
 		apply(prune, released)
 		defer r.startTraffic()()
-		apply(prune, currentChart)
+		apply(prune, currentChart+" --set store.pruneGuard=true")
 		// If the API server refuses to prune the claim, do what its error says.
 		apply("revert() { "+prune+"; }; revert 2>~/error || { $(grep -o 'kubectl -n .*' ~/error); revert; }", released)
 	})

@@ -112,7 +112,8 @@ store:
   existingClaim: ""
   # `helm template` prints a cluster-scoped admission policy that stops `kubectl apply --prune`
   # from deleting the chart's claim. It needs Kubernetes 1.30. Helm itself does not install it.
-  pruneGuard: true
+  # Default: controller.enabled, which needs cluster-wide rights too.
+  # pruneGuard: true
 
 cluster:
   # Secret with the shared tls.crt and tls.key. Default: generated at install.
