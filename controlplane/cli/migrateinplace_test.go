@@ -24,6 +24,12 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 		return edgeService("hook", "ports: [{port: 443, targetPort: "+target+"}]") + manifest("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration",
 			"name: hook", "webhooks: [{failurePolicy: "+policy+", clientConfig: {service: {name: hook, namespace: edge}}}]")
 	}
+	cilium := func(rest string) string {
+		return manifest("cilium.io/v2", "CiliumClusterwideNetworkPolicy", "name: p", rest)
+	}
+	calico := func(selector string) string {
+		return manifest("projectcalico.org/v3", "GlobalNetworkPolicy", "name: p", fmt.Sprintf("spec: {selector: %q, ingress: [{action: Pass}]}", selector))
+	}
 	withPod := func(fields string) string { return strings.Replace(nginx, "containers:", fields+", containers:", 1) }
 	withOwner := func(metadata string) string { return nginx + edgeService("extra, "+metadata, "ports: [{port: 80}]") }
 	// Each case has manifests, followed by what the output and the error must contain or, after "!", must not.
@@ -40,6 +46,31 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 		"no API server": {
 			nginx + edgePolicy("deny", "podSelector: {}, policyTypes: [Egress]") + edgePolicy("allow", oldPods+", policyTypes: [Egress], egress: [{}]"),
 			"different: NetworkPolicy edge/deny", "networkPolicy.apiServer", "dataPlaneEgress: true", "edge/allow will select",
+		},
+		"empty egress": {nginx + edgePolicy("p", "podSelector: {}, ingress: [{}], egress: []"), nothingLeft, "!dataPlaneEgress"},
+		"no policy":    {nginx + manifest("networking.istio.io/v1", "Sidecar", "name: s, namespace: edge", "spec: {workloadSelector: {labels: {app: old}}, egress: [{}]}"), "!dataPlaneEgress"},
+		"no namespace": {nginx + manifest("networking.k8s.io/v1", "NetworkPolicy", "name: p", "spec: {podSelector: {}}"), "!admitClients"},
+		"all but the old pods": {
+			nginx + edgePolicy("p", "podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [old]}]}, policyTypes: [Egress]"),
+			"dataPlaneEgress: true", "API server",
+		},
+		"egress in the nodes' network": {withPod("hostNetwork: true") + edgePolicy("p", "podSelector: {}, policyTypes: [Egress]"), "reach the backends before they join"},
+		"Cilium's specs":               {nginx + cilium("specs: [{endpointSelector: {matchLabels: {app: old}}, ingress: [{fromEntities: [cluster]}]}]"), nothingLeft, "admitClients: false"},
+		"Cilium's own endpoints":       {nginx + cilium("spec: {endpointSelector: {matchLabels: {'reserved:health': ''}}, ingress: [{}]}"), nothingLeft, "!admitClients"},
+		"Calico":                       {nginx + calico("all()"), "different: GlobalNetworkPolicy", "!admitClients: false"},
+		"Calico for other pods":        {nginx + calico("app == 'web'"), nothingLeft},
+		"Sluice's own objects": {
+			nginx + edgePolicy("own, labels: {app.kubernetes.io/part-of: sluice}", "podSelector: {matchLabels: {sluice/dataplane: sluice}}, policyTypes: [Ingress, Egress]"),
+			nothingLeft, "!dataPlaneEgress",
+		},
+		"slow load balancer": {
+			strings.NewReplacer("args:", "lifecycle: {preStop: {exec: {command: [sh, -c, 'sleep 30; quit']}}}, args:", "spec: {template:", "spec: {minReadySeconds: 12, template:").Replace(nginx),
+			"drainSeconds: 30", "minReadySeconds: 12", "!as in its own rollouts",
+		},
+		"streams on nodes": {
+			strings.NewReplacer("args: [", "args: [--tcp-services-configmap=edge/tcp, ", "ports: [{name: http,", "ports: [{containerPort: 9001, hostPort: 2222}, {name: http,").Replace(nginx) +
+				manifest("v1", "ConfigMap", "name: tcp, namespace: edge", "data: {'9000': 'shop/web:80', '9001': 'shop/web:80'}"),
+			"opens the port 9000 on the node", "port: 2222", "!the port 2222",
 		},
 		"policy by account": {
 			nginx + manifest("cilium.io/v2", "CiliumNetworkPolicy", "name: p, namespace: shop",
@@ -67,7 +98,7 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 		"host network":  {withPod("hostNetwork: true"), "ports on the nodes are closed"},
 		"anti-affinity": {
 			withPod("affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: node, labelSelector: {matchLabels: {app: old}}}]}}"),
-			"as many free nodes", "key: sluice/dataplane",
+			"one more free node", "key: sluice/dataplane",
 		},
 	} {
 		out, err := checkManifests(t, "--in-place --ingress_class nginx", c[0])

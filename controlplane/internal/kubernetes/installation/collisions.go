@@ -28,7 +28,7 @@ func (d *dependents) avoidCollisions() {
 	}
 	d.Values.set("controller.createClasses", false)
 	class := d.byID[newID("GatewayClass", "", ChartClass)]
-	isOfChart := class != nil && class.GetLabels()["app.kubernetes.io/part-of"] == "sluice"
+	isOfChart := class != nil && isOfSluice(class)
 	if isOfChart || (class == nil && len(d.gateways) > 0) {
 		d.Values.set("extraObjects", []Values{{
 			"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "spec": Values{"controllerName": ChartController},

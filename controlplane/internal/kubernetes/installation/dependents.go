@@ -90,7 +90,7 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 	}
 	var unrendered []string
 	for _, u := range in.o.Objects {
-		if understood[idOf(u)] || IsInert(u.GroupVersionKind().GroupKind()) {
+		if understood[idOf(u)] || IsInert(u.GroupVersionKind().GroupKind()) || (in.isInPlace() && isOfSluice(u)) {
 			continue
 		}
 		fields := allFields(u)

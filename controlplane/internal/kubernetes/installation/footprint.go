@@ -205,7 +205,11 @@ func (d *dependents) reportReferences(u *unstructured.Unstructured, fields []fie
 			paths[referent] = append(paths[referent], f.path)
 		}
 	}
+	fix := "point it at Sluice when you switch"
+	if d.isInPlace() {
+		fix = "if it allows or protects traffic, add Sluice before it joins; otherwise point it at Sluice once the old controller has stopped"
+	}
 	for referent, at := range sorted(paths) {
-		d.report(u).differ("point it at Sluice when you switch", "%s refers to the old controller's %s", some(at), referent)
+		d.report(u).differ(fix, "%s refers to the old controller's %s", some(at), referent)
 	}
 }

@@ -3,7 +3,6 @@ package installation
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -27,6 +26,9 @@ type oldPort struct {
 func (in *Installation) keepServices(services []service) {
 	in.Values.set("inPlace.enabled", true)
 	in.Values.set("proxy.type", corev1.ServiceTypeClusterIP)
+	for _, s := range in.streams { // the chart opens this port on the node, if any
+		s.publish(cmp.Or(in.controller.declaredPort(s.ContainerPort, s.Protocol).HostPort, s.ContainerPort), 0)
+	}
 	if len(services) > 0 {
 		in.carry(services[0].report, "its address", "inPlace.service", services[0].object.GetName())
 		in.readMainPorts(services[0])
@@ -46,17 +48,9 @@ func (in *Installation) oldPorts() map[string]oldPort {
 	c := in.controller
 	ports := map[string]oldPort{}
 	add := func(number int32, protocol corev1.Protocol) {
-		target := in.target(number, protocol)
-		if target == "" {
-			return
+		if target := in.target(number, protocol); target != "" {
+			ports[target] = oldPort{Name: c.declaredPort(number, protocol).Name, ContainerPort: number}
 		}
-		port := oldPort{ContainerPort: number}
-		for _, own := range slices.Backward(c.container.Ports) {
-			if own.ContainerPort == number && cmp.Or(own.Protocol, corev1.ProtocolTCP) == protocol {
-				port.Name = own.Name
-			}
-		}
-		ports[target] = port
 	}
 	add(c.port("http-port", 80), corev1.ProtocolTCP)
 	add(c.port("https-port", 443), corev1.ProtocolTCP)
@@ -108,12 +102,16 @@ func (in *Installation) servicesOf(workload *unstructured.Unstructured) []*unstr
 // back one label of each Service's selector until they join: the one that the fewest policies select. It returns
 // a data plane that has not joined.
 func (d *dependents) copyLabels() labeled {
-	uses := map[string]int{}
-	for _, s := range d.policySelections() {
-		requirements, _ := s.own.Requirements()
-		for _, r := range requirements {
-			uses[r.Key()]++
+	selections := d.policySelections()
+	uses := func(key string) (count int) {
+		without := labeled{maps.Clone(d.sluice.own), d.sluice.namespace}
+		delete(without.own, key)
+		for _, s := range selections {
+			if s.selects(without) != s.selects(d.sluice) {
+				count++
+			}
 		}
+		return count
 	}
 	early := d.podOf(d.controller.object).own
 	late := map[string]string{}
@@ -122,7 +120,7 @@ func (d *dependents) copyLabels() labeled {
 			continue
 		}
 		selector, _, _ := unstructured.NestedStringMap(service.Object, "spec", "selector")
-		key := slices.MinFunc(slices.Sorted(maps.Keys(selector)), func(a, b string) int { return uses[a] - uses[b] })
+		key := slices.MinFunc(slices.Sorted(maps.Keys(selector)), func(a, b string) int { return uses(a) - uses(b) })
 		late[key] = early[key]
 		delete(early, key)
 	}
@@ -137,20 +135,22 @@ func (d *dependents) copyLabels() labeled {
 	return labeled{early, d.sluice.namespace}
 }
 
-// policySelections returns the selectors of policies that match a data plane that has joined.
-func (d *dependents) policySelections() iter.Seq2[*unstructured.Unstructured, selection] {
-	return func(yield func(*unstructured.Unstructured, selection) bool) {
-		for _, u := range d.o.Objects {
-			if !strings.HasSuffix(u.GetKind(), "Policy") {
-				continue
-			}
-			for _, s := range selectionsOf(u, allFields(u)) {
-				if s.selects(d.sluice) && !yield(u, s) {
-					return
-				}
-			}
+// policySelection is a selector in a policy.
+type policySelection struct {
+	selection
+	policy *unstructured.Unstructured
+}
+
+func (d *dependents) policySelections() (all []policySelection) {
+	for _, u := range d.o.Objects {
+		if !strings.HasSuffix(u.GetKind(), "Policy") || isOfSluice(u) {
+			continue
+		}
+		for _, s := range selectionsOf(u, allFields(u)) {
+			all = append(all, policySelection{s, u})
 		}
 	}
+	return all
 }
 
 // reportSelectorsInPlace lists the monitors of the old controller, and the selectors that tell its pods from
@@ -167,7 +167,7 @@ func (d *dependents) reportSelectorsInPlace(u *unstructured.Unstructured, fields
 		}
 	}
 	if distinguishing != nil {
-		d.report(u).differ("treat the service account sluice-dataplane like the old one", "%s treats the old controller's pods and Sluice's differently", some(distinguishing))
+		d.report(u).differ("treat the service account sluice-dataplane like the old one before Sluice joins", "%s treats the old controller's pods and Sluice's differently", some(distinguishing))
 	}
 }
 

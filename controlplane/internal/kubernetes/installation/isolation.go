@@ -36,8 +36,8 @@ func rulesOf(u *unstructured.Unstructured, towards direction) []any {
 // isolated returns the pods whose connections in a direction an object limits, if it has the shape of a NetworkPolicy.
 func isolated(u *unstructured.Unstructured, towards direction) (subject selection, ok bool) {
 	spec, _ := u.Object["spec"].(map[string]any)
-	isStandard := u.GetKind() == "NetworkPolicy"
-	isolates := rulesOf(u, towards) != nil || (isStandard && towards == ingress && spec["types"] == nil)
+	isolatesByDefault := u.GetKind() == "NetworkPolicy" && towards == ingress && spec["types"] == nil
+	isolates := isolatesByDefault || len(rulesOf(u, towards))+len(rulesOf(u, towards+"Deny")) > 0
 	if types, _ := spec["policyTypes"].([]any); len(types) > 0 {
 		isolates = slices.ContainsFunc(types, func(t any) bool { return strings.EqualFold(fmt.Sprint(t), string(towards)) })
 	}
@@ -47,15 +47,21 @@ func isolated(u *unstructured.Unstructured, towards direction) (subject selectio
 	if !isolates {
 		return subject, false
 	}
+	subject, found := subjectOf(u)
+	return subject, found || u.GetKind() == "NetworkPolicy"
+}
+
+// subjectOf returns the selector in a policy's spec. Without one, it returns all pods of the policy's namespace.
+func subjectOf(u *unstructured.Unstructured) (subject selection, found bool) {
+	spec, _ := u.Object["spec"].(map[string]any)
 	subject, _ = selectionAt(u, field{key: "podSelector", value: map[string]any{}})
-	ok = isStandard
 	for key, value := range sorted(spec) {
-		if s, found := selectionAt(u, field{key: key, value: value, parent: spec}); found {
+		if s, ok := selectionAt(u, field{key: key, value: value, parent: spec}); ok {
 			subject = s
-			ok = true
+			found = true
 		}
 	}
-	return subject, ok
+	return subject, found
 }
 
 func (d *dependents) asFirewall(u *unstructured.Unstructured) (w firewall, ok bool) {

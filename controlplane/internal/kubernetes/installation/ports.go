@@ -34,6 +34,16 @@ func (c *controller) containerPort(p corev1.ServicePort) int32 {
 	return 0
 }
 
+// declaredPort returns the container's first entry for a port, or the zero value.
+func (c *controller) declaredPort(number int32, protocol corev1.Protocol) corev1.ContainerPort {
+	for _, own := range c.container.Ports {
+		if own.ContainerPort == number && cmp.Or(own.Protocol, corev1.ProtocolTCP) == protocol {
+			return own
+		}
+	}
+	return corev1.ContainerPort{}
+}
+
 // isOwnPort reports whether a port is that of the controller's metrics or webhook.
 func (c *controller) isOwnPort(port int32) bool {
 	return port == c.port("healthz-port", 10254) || strings.HasSuffix(c.flags["validating-webhook"], fmt.Sprint(":", port))

@@ -33,12 +33,16 @@ func (d *dependents) planInPlace() {
 
 	install := d.installStep(unjoined)
 	join := Step{Action: "Set inPlace.join=true. Sluice's pods then share the requests with the old ones."}
+	if d.Values.get("networkPolicy.admitClients") == false {
+		join.note("only your own policies admit clients to Sluice's pods, which kubectl port-forward does not test")
+	}
 	stop := d.stopStep()
 	d.noteWebhooks(&join, &stop)
 	d.noteMetricsServices(&stop)
 	takeOver := Step{Action: "Add the takeover values."}
 	if d.Takeover.get("dataPlane.hostPorts") != nil || d.Takeover.get("dataPlane.hostNetwork") != nil {
 		takeOver.note("the ports on the nodes are closed from the previous step until this one is complete")
+		takeOver.note("to open them on all nodes at once, give only this upgrade a dataPlane.updateStrategy with maxSurge 100%% and maxUnavailable 0")
 	}
 	d.Steps = []Step{install}
 	if d.Values.get("inPlace.joinLabels") != nil {
@@ -50,10 +54,11 @@ func (d *dependents) planInPlace() {
 func (d *dependents) installStep(unjoined labeled) Step {
 	install := Step{Action: "Install Sluice with the values in the namespace " + namespaceOf(d.controller.object) + ", and compare through its own proxy Service."}
 	var waiting []string
-	for u, s := range d.policySelections() {
+	for _, s := range d.policySelections() {
 		isSubject := strings.Count(s.path, ".") == 1
-		if !s.selects(unjoined) && (!isSubject || slices.Contains(d.kept, u)) {
-			waiting = append(waiting, idOf(u).String())
+		isLate := s.selects(d.sluice) && !s.selects(unjoined)
+		if isLate && (!isSubject || slices.Contains(d.kept, s.policy)) {
+			waiting = append(waiting, idOf(s.policy).String())
 		}
 	}
 	if waiting != nil {
@@ -80,7 +85,7 @@ func (d *dependents) stopStep() Step {
 			stop.note("keep Kong's ingress controller running until you remove Kong: it may not start again while %s has Sluice's pods", idOf(service))
 		}
 	}
-	if d.product == ingressNginx && !c.delaysShutdown() {
+	if d.product == ingressNginx && c.shutdownDelay() == 0 {
 		stop.note("connections that reach an old pod as it stops may fail, as in its own rollouts, because it has no --shutdown-grace-period")
 	}
 	return stop
@@ -92,19 +97,6 @@ func (in *Installation) isDiscoveryService(service *unstructured.Unstructured) b
 		c := asKongController(u)
 		return c != nil && c.flags["kong-admin-svc"] == nameOf(service)
 	})
-}
-
-// delaysShutdown reports whether ingress-nginx accepts connections while load balancers remove its pod.
-func (c *controller) delaysShutdown() bool {
-	if c.flags["shutdown-grace-period"] != "" {
-		return true
-	}
-	hooks := c.container.Lifecycle
-	if hooks == nil || hooks.PreStop == nil {
-		return false
-	}
-	hook := hooks.PreStop
-	return hook.Sleep != nil || (hook.Exec != nil && strings.Contains(strings.Join(hook.Exec.Command, " "), "sleep"))
 }
 
 // noteWebhooks names the admission webhooks that the old pods serve.

@@ -1,7 +1,10 @@
 package installation
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,6 +29,11 @@ func (in *Installation) readWorkload() {
 		in.carry(r, "replicas", "dataPlane.replicas", *c.replicas)
 	default:
 		r.differ("set dataPlane.replicas", "it is scaled to zero")
+	}
+	for field, value := range fieldsOf(c.object, "spec") {
+		if field == "minReadySeconds" && fmt.Sprint(value) != "0" {
+			in.carry(r, field, "dataPlane."+field, value)
+		}
 	}
 	for field, value := range fieldsOf(c.object, "spec", "template", "spec") {
 		switch {
@@ -83,8 +91,8 @@ func (in *Installation) affinity(r *Report) *corev1.Affinity {
 	}
 	anti := affinity.PodAntiAffinity
 	for i, term := range anti.RequiredDuringSchedulingIgnoredDuringExecution {
-		if in.o.InPlace && matches(term.LabelSelector, c.pod.Labels) {
-			r.differ("have as many free nodes as replicas, or make that anti-affinity preferred first",
+		if in.o.InPlace && matches(term.LabelSelector, c.pod.Labels) && !slices.Contains(term.MatchLabelKeys, "pod-template-hash") {
+			r.differ("have one more free node than replicas, or make that anti-affinity preferred first",
 				"its required anti-affinity keeps Sluice's pods away from the old ones by %s, because they get the same labels", term.TopologyKey)
 		}
 		retarget(&anti.RequiredDuringSchedulingIgnoredDuringExecution[i])
@@ -145,13 +153,33 @@ const (
 	maxDrain      = 3600
 )
 
+// sleepInHook matches the wait of a preStop command.
+var sleepInHook = regexp.MustCompile(`(?:\bsleep |--wait[= ])(\d+)`)
+
+// shutdownDelay returns the seconds for which a stopping pod accepts connections, so that load balancers can remove it.
+func (c *controller) shutdownDelay() int64 {
+	flag, _ := strconv.ParseInt(c.flags["shutdown-grace-period"], 10, 32)
+	hooks := c.container.Lifecycle
+	switch {
+	case hooks == nil, hooks.PreStop == nil:
+	case hooks.PreStop.Sleep != nil:
+		return flag + hooks.PreStop.Sleep.Seconds
+	case hooks.PreStop.Exec != nil:
+		if match := sleepInHook.FindStringSubmatch(strings.Join(hooks.PreStop.Exec.Command, " ")); match != nil {
+			sleep, _ := strconv.ParseInt(match[1], 10, 32)
+			return flag + sleep
+		}
+	}
+	return flag
+}
+
 // readGracePeriod only ever lengthens the chart's periods.
 func (in *Installation) readGracePeriod(r *Report) {
-	text := in.controller.flags["shutdown-grace-period"]
-	drain, _ := strconv.ParseInt(text, 10, 64)
-	drain = min(max(drain, chartDrain), maxDrain)
-	if text != "" {
+	drain := min(max(in.controller.shutdownDelay(), chartDrain), maxDrain)
+	if in.controller.flags["shutdown-grace-period"] != "" {
 		in.carry(r, "--shutdown-grace-period", "dataPlane.drainSeconds", drain)
+	} else if drain > chartDrain {
+		in.carry(r, "the preStop hook's wait", "dataPlane.drainSeconds", drain)
 	}
 	if period := in.controller.pod.Spec.TerminationGracePeriodSeconds; period != nil {
 		in.carry(r, "terminationGracePeriodSeconds", "dataPlane.terminationGracePeriodSeconds", max(*period, drain+chartShutdown))
@@ -182,8 +210,20 @@ func (in *Installation) readHostPorts(r *Report) {
 		in.carryLater(r, "hostNetwork", "dataPlane.hostNetwork", true)
 		// In the node's network a pod can set no sysctl, so ports below 1024 need root.
 		in.Takeover.set("dataPlane.podSecurityContext", Values{"runAsUser": 0, "sysctls": []any{}})
+		if in.product == ingressNginx && !isTrue(in.config["disable-ipv6"]) {
+			in.Warnings = append(in.Warnings, "if clients reach the nodes over IPv6, set proxy.ipFamilyPolicy=PreferDualStack; otherwise Sluice listens only on IPv4")
+		}
 	default:
 		in.carryLater(r, "hostPort", "dataPlane.hostPorts", true)
+	}
+	for _, s := range in.streams {
+		old := c.declaredPort(s.ContainerPort, s.Protocol).HostPort
+		if c.pod.Spec.HostNetwork {
+			old = s.ContainerPort
+		}
+		if old != s.Port {
+			r.differ("change it in proxy.streams, or close it with a firewall", "Sluice opens the port %d on the node, which the old controller does not", s.Port)
+		}
 	}
 	for target, path := range sorted(map[string]string{httpTarget: "proxy.httpPort", httpsTarget: "proxy.httpsPort"}) {
 		switch published := in.Values.get(path); {
