@@ -4,6 +4,10 @@
 
 # The pages omit Helm's output, which contains the time.
 helm() {
+  if [[ $1 == get ]]; then
+    command helm "$@"
+    return
+  fi
   command helm "$@" >&2
   if [[ $* == *update[-_]status=true* ]]; then publish_old_address; fi
 }
