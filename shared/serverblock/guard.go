@@ -118,7 +118,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 		var peer, local netip.AddrPort // zero for a Unix socket
 		if tcp, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok {
 			local, _ = netip.ParseAddrPort(tcp.String()) // unlike AddrPort, String unmaps IPv4
-			peer, _ = netip.ParseAddrPort(r.RemoteAddr) // always valid, because net/http formatted it
+			peer, _ = netip.ParseAddrPort(r.RemoteAddr)  // always valid, because net/http formatted it
 		}
 		client := peer
 		trusted := func(a netip.Addr) bool { return Contains(p.RealIP.From, a) }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/luaplugin"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -168,8 +169,8 @@ func (in *Installation) enablePlaceholders(folder string) (err error) {
 		schema := fmt.Sprintf(`return {name = %q, fields = {{config = {type = "record", fields = {}}}}}`, name)
 		err := errors.Join(
 			os.MkdirAll(plugin, 0o700),
-			os.WriteFile(filepath.Join(plugin, "handler.lua"), []byte(`return {PRIORITY = 0, VERSION = "0"}`), 0o600),
-			os.WriteFile(filepath.Join(plugin, "schema.lua"), []byte(schema), 0o600),
+			atomicfile.Create(filepath.Join(plugin, "handler.lua"), []byte(`return {PRIORITY = 0, VERSION = "0"}`), 0o600),
+			atomicfile.Create(filepath.Join(plugin, "schema.lua"), []byte(schema), 0o600),
 		)
 		if err != nil {
 			return fmt.Errorf("write a placeholder for the plugin %s: %w", name, err)
