@@ -55,8 +55,13 @@ listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {ce
 					}
 				}
 				expect("alone", false, first("a"), secret("a", original, ""))
+				holder := s.list("snis")[0]["id"]
 				expect("copy", false, first("a"), second("b"), secret("a", original, ""), secret("b", original, "\n"))
 				expect("one renewed", true, first("a"), second("b"), secret("a", renewed, ""), secret("b", original, ""))
+				isOutranked := firstKind == "TCPIngress" && secondKind == "Ingress"
+				if got := s.list("snis")[0]["id"]; got != holder && !isOutranked {
+					t.Errorf("the SNI is %v, want that of the first user, %v", got, holder)
+				}
 				expect("first removed", false, second("b"), secret("b", original, ""))
 				expect("first restored", false, first("a"), second("b"), secret("a", original, ""), secret("b", original, ""))
 				expect("second removed", false, first("a"), secret("a", original, ""))

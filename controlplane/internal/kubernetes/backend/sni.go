@@ -50,28 +50,26 @@ func SameCertificate(v *graph.View, a, b string) bool {
 	return false
 }
 
-// sniOffer is a unit's certificate for a server name.
-type sniOffer struct{ unit, certificate string }
+// sniCertificates holds the certificates of each server name, other than those that the catalog has rejected.
+var sniCertificates graph.Fact[string, string]
 
-var sniOffers graph.Fact[string, sniOffer]
-
-// SNI returns the entity that gives a server name a certificate.
-func SNI(name, certificate string) graph.Entity {
-	return graph.Entity{Kind: "snis", Fields: schema.Object{"name": name, "certificate": graph.Reference(certificate)}}
-}
-
-// AddSNI adds the result of SNI. Of the units that have the same certificate for a name, only the last by name
-// does, so an Ingress goes before a Gateway. With different ones, the catalog rejects all but the first to arrive.
-// A rejected unit must not call it, because the others would rely on an entity that does not exist.
-func AddSNI(v *graph.View, name, certificate string) {
-	sniOffers.Publish(v, name, sniOffer{v.UnitName(), certificate})
-	isServed := false
-	for other := range sniOffers.Values(v, name) {
-		if other.unit > v.UnitName() && SameCertificate(v, certificate, other.certificate) {
-			isServed = true
+// AddSNI gives a server name a certificate. The catalog lets the first unit keep a name, and rejects the others.
+// That is no error for a unit that has a copy of the same certificate.
+func AddSNI(v *graph.View, name, certificate string) error {
+	if err := v.Rejection(); err != nil {
+		for other := range sniCertificates.Values(v, name) {
+			if SameCertificate(v, certificate, other) {
+				v.DismissRejection()
+				return nil
+			}
 		}
+		return err
 	}
-	if !isServed {
-		v.Add("", SNI(name, certificate))
+	e := graph.Entity{Kind: "snis", Fields: schema.Object{"name": name, "certificate": graph.Reference(certificate)}}
+	if err := v.Validate(e); err != nil {
+		return err
 	}
+	sniCertificates.Publish(v, name, certificate)
+	v.Add("", e)
+	return nil
 }

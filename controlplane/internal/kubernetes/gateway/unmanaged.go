@@ -67,8 +67,8 @@ func (n serverName) source() graph.Ref {
 // offerCertificate is a unit of its own because an Ingress or another Gateway may have the hostname
 // with another certificate already. The catalog then refuses only this entity.
 var offerCertificate = graph.NewFunc("gateway-sni", serverName.source, func(v *graph.View, n serverName) struct{} {
-	if v.Rejection() == nil {
-		backend.AddSNI(v, n.hostname, n.certificate)
+	if err := backend.AddSNI(v, n.hostname, n.certificate); err != nil && v.Rejection() == nil { // the controller reports a rejection
+		v.Warn(n.source(), "Rejected", "%v", err)
 	}
 	return struct{}{}
 })

@@ -51,7 +51,11 @@ func (u *Unit) Failure() error { return u.failure }
 func (g *Graph) runIsolated(u *Unit) (*View, any, error) {
 	v, result, failure := g.attempt(u, map[any]struct{}{})
 	routes := v.output.Entities
-	if u.problem = v.Rejection(); failure != nil && u.rejection == nil {
+	u.problem = v.Rejection()
+	if v.dismissed {
+		u.problem = nil
+	}
+	if failure != nil && u.rejection == nil {
 		u.rejection, u.problem = failure, failure
 		v, result, failure = g.attempt(u, v.dependencies)
 		u.rejection = nil

@@ -75,6 +75,7 @@ type View struct {
 	output       Output
 	lacksPlugin  bool
 	keepsStatus  bool
+	dismissed    bool // see DismissRejection
 }
 
 func (v *View) dependOn(key any) { v.dependencies[key] = struct{}{} }
@@ -139,6 +140,9 @@ func (v *View) Rejection() error {
 	}
 	return v.graph.undecodable[v.unit.Source]
 }
+
+// DismissRejection keeps the Rejection from being reported, because another unit's entities have the same effect.
+func (v *View) DismissRejection() { v.dismissed = true }
 
 // Warn records a Warning Event for an object.
 func (v *View) Warn(object Ref, reason, format string, arguments ...any) {

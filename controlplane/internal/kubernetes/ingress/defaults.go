@@ -37,12 +37,12 @@ func addDefaults(v *graph.View) {
 }
 
 var addDefaultSNI = graph.NewFunc("ingress-default-certificate", secretRef, func(v *graph.View, secret graph.Name) struct{} {
-	switch id, err := backend.ServerCertificate(v, secret); {
-	case err != nil:
+	id, err := backend.ServerCertificate(v, secret)
+	if err != nil {
 		v.Warn(settingsRef(v), "InvalidCertificate", "kubernetes_default_certificate: %v", err)
-	case v.Rejection() == nil:
-		backend.AddSNI(v, "*", id)
+		return struct{}{}
 	}
+	_ = backend.AddSNI(v, "*", id) // the name is valid, and the controller reports a rejection
 	return struct{}{}
 })
 

@@ -92,9 +92,5 @@ var addStreamSNI = graph.NewFunc("tcpingress-sni",
 		case other != "":
 			return errors.New("an Ingress has another certificate for it")
 		}
-		if err := cmp.Or(v.Rejection(), v.Validate(backend.SNI(n.host, id))); err != nil {
-			return err
-		}
-		backend.AddSNI(v, n.host, id)
-		return nil
+		return backend.AddSNI(v, n.host, id)
 	})

@@ -51,12 +51,9 @@ var chooseCertificate = graph.NewFunc("ingress-certificate", nil, func(v *graph.
 var addSNI = graph.NewFunc("ingress-sni",
 	func(n serverName) graph.Ref { return graph.Ref{Kind: kinds.Ingress.Kind, Name: n.ingress} },
 	func(v *graph.View, n serverName) error {
+		err := backend.AddSNI(v, n.host, n.certificate)
 		if v.Rejection() != nil {
 			return nil // the controller reports it
-		}
-		err := v.Validate(backend.SNI(n.host, n.certificate))
-		if err == nil {
-			backend.AddSNI(v, n.host, n.certificate)
 		}
 		return err
 	})
