@@ -55,6 +55,19 @@ func (s *scenario) routeFor(host, path string) string {
 	return ""
 }
 
+func TestHealthPathKeepsHostlessRulesOfOtherClasses(t *testing.T) {
+	config := graphtest.Config
+	config.HealthPath = "/healthz"
+	s := newScenario(t, config)
+	s.replace(scenarioService, scenarioIngress("named", "a.test", "", ""), pathIngress("", "/other", ""))
+	if route := s.routeFor("a.test", "/other"); !strings.Contains(route, "/other") {
+		t.Errorf("a.test/other matches %s, want the rule without a host", route)
+	}
+	if route := s.routeFor("192.0.2.1", "/healthz"); !strings.Contains(route, "status_code:200") {
+		t.Errorf("/healthz matches %s, want 200", route)
+	}
+}
+
 func TestHealthPath(t *testing.T) {
 	const (
 		node    = "192.0.2.1"

@@ -61,7 +61,7 @@ var servesBroadHost = graph.NewFunc("ingress-broad-host", nil, func(v *graph.Vie
 // addImplicitLocations adds what nginx does with the requests that match no path of a host. A bound host is
 // closed in every class.
 func (t *translation) addImplicitLocations() {
-	if !t.class.nginx && !t.v.Config().BindHosts && t.v.Config().HealthPath == "" {
+	if !t.class.nginx && !t.v.Config().BindHosts {
 		return
 	}
 	closed := map[string]bool{"": true}

@@ -182,7 +182,7 @@ var othersServe = graph.NewFunc("ingress-others-serve", nil, func(v *graph.View,
 
 // mustNotReach reports whether the unmatched requests of a host must be kept from the rules of a broader one.
 func (t *translation) mustNotReach(broadHost string) bool {
-	if broadHost == "" && t.v.Config().HealthPath != "" {
+	if t.class.nginx && broadHost == "" && t.v.Config().HealthPath != "" {
 		return true
 	}
 	if t.class.nginx && servesBroadHost.Call(t.v, broadHost) {
