@@ -143,6 +143,7 @@ func TestHelmKeepsTheStore(t *testing.T) {
 		namespace := fmt.Sprint("helm-", i)
 		for _, args := range [][]string{
 			{"install", "sluice", chart, "--create-namespace", "--set=store.pruneGuard=true"},
+			{"test", "sluice"},
 			{"upgrade", "sluice", source},
 			{"upgrade", "sluice", chart, "--set=mode=single"},
 			{"rollback", "sluice", "2"},

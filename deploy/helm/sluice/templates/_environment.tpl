@@ -65,8 +65,9 @@ An upgrade therefore changes nothing for old pods or their replacements.
 {{- if $value }}{{ $_ := set $env (print "SLUICE_" (upper $key)) $value }}{{ end }}
 {{- end }}
 {{- /* The KONG_ form is only a default: a SLUICE_ variable in envFrom overrides it. */}}
-{{- if and $w.ports.cluster (not $settings.cluster_listen) }}
-{{- $_ := set $env "KONG_CLUSTER_LISTEN" (printf (include "sluice.listenFormat" $) $w.ports.cluster) }}
+{{- $listen := include "sluice.listenFormat" $ }}
+{{- if and $w.ports.cluster (not $settings.cluster_listen) (contains "::" $listen) }}
+{{- $_ := set $env "KONG_CLUSTER_LISTEN" (printf $listen $w.ports.cluster) }}
 {{- end }}
 {{- $limit := (($w.values.resources).limits).memory | toString }}
 {{- if regexMatch "^[0-9.]+[MG]i$" $limit }}
