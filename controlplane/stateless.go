@@ -36,7 +36,8 @@ func (c *ControlPlane) openElection() error {
 		return err
 	}
 	c.elector = election.New(election.Options{
-		Lock: lock, Identity: c.hostname + "_" + uuid.NewString(), Address: address, Eligible: c.checkCandidate, Logger: c.log.Named("election"),
+		Lock: lock, Identity: c.hostname + "_" + uuid.NewString(), Address: address, Logger: c.log.Named("election"),
+		Eligible: c.checkCandidate, CanHandOver: c.kubernetes.SavesLastValid,
 	})
 	return nil
 }
@@ -98,7 +99,7 @@ func (c *ControlPlane) checkCandidate() error {
 	return cmp.Or(health.Unavailable, health.LastWrite, c.kubernetes.CheckCandidate())
 }
 
-// checkElection returns why a stateless control plane can neither lead nor take over, or nil.
+// checkElection returns why a stateless control plane can neither lead nor safely take over, or nil.
 func (c *ControlPlane) checkElection() error {
 	if c.elector == nil {
 		return nil
@@ -108,6 +109,10 @@ func (c *ControlPlane) checkElection() error {
 	}
 	if err := c.elector.Stale(); err != nil {
 		return fmt.Errorf("cannot read or renew kubernetes_lease: %w", err)
+	}
+	// This keeps a rollout or a drain from stopping that leader. If it stops anyway, the standby leads.
+	if object := c.kubernetes.NeedsLastValid(); object != "" && c.elector.LacksHandover() {
+		return fmt.Errorf("%s is invalid or missing, and the leader does not save last valid versions, so a takeover would refuse all requests", object)
 	}
 	return nil
 }

@@ -381,6 +381,23 @@ configPatches: [{path: /message, valueFrom: {secretKeyRef: {name: sluice-last-va
 	k.awaitLastValid("kubernetes_nginx_configmaps")
 }
 
+// A leader that cannot save is not stopped by a rollout, but its standby still takes over.
+func TestStatelessStandbyLeadsWithoutTheSecret(t *testing.T) {
+	t.Parallel()
+	k := newKubeFixture(t)
+	k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: sluice-last-valid, namespace: default}}`) // of the wrong type
+	p := newStatelessPair(t, k)
+	p.standby.awaitReady()
+	k.applyGlobal("typo", "plugin: no-such-plugin")
+	p.standby.awaitStatus("/status/ready", "the leader does not save last valid versions")
+	p.leader.awaitReady()
+	p.leader.control.stop()
+	p.awaitTakeover()
+	k.applyGlobal("typo", "plugin: cors")
+	p.node.awaitProxyStatus("/auth", 200, headers{"apikey", "hunter2"})
+	p.deleteKey()
+}
+
 func TestStatelessSettings(t *testing.T) {
 	t.Parallel()
 	durable := newCluster(t, 0)
@@ -417,6 +434,15 @@ func TestUpgradeFromReleaseSharesTheLease(t *testing.T) {
 	leader := k.startStatelessFrom(release, certificate...)
 	awaitNextTerm(leader)
 	standby := k.startStateless(certificate...)
+
+	if !strings.Contains(k.text("/apis/coordination.k8s.io/v1/namespaces/default/leases/sluice"), "handover-term") {
+		t.Log("a broken global plugin holds up the upgrade, because the release passes nothing on")
+		k.must(k.InstallCRDs(t.Context(), kongCRDs))
+		k.applyGlobal("deny", "plugin: ip-restriction, config: {deny: [192.0.2.0/33]}")
+		standby.awaitStatus("/status/ready", "the leader does not save last valid versions")
+		k.must(k.Do(t.Context(), "DELETE", "/apis/configuration.konghq.com/v1/kongclusterplugins/deny", nil, nil))
+	}
+
 	for _, releases := range []bool{true, true, false, false} {
 		standby.awaitReady()
 		standby.awaitStatus("/metrics", "\nsluice_controlplane_leader 0")

@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/election"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
 )
 
 // ErrNotRead is the result of CheckCandidate until all objects are loaded.
@@ -25,8 +27,30 @@ func (c *Controller) Lease() (election.Lock, error) {
 
 // CheckCandidate returns ErrNotRead until a follower has loaded all objects once, and nil from then on.
 func (c *Controller) CheckCandidate() error {
-	if !c.hasRead.Load() {
+	if c.brokenGlobal.Load() == nil {
 		return ErrNotRead
 	}
 	return nil
+}
+
+// SavesLastValid reports whether a successor of this stateless leader would inherit the last valid versions.
+func (c *Controller) SavesLastValid() bool { return !c.lastValid.Failing() }
+
+// NeedsLastValid names a broken object for which a follower would refuse all requests unless it inherited
+// the last valid version, or returns "".
+func (c *Controller) NeedsLastValid() string { return ptr.Deref(c.brokenGlobal.Load(), "") }
+
+func (c *Controller) findBrokenGlobal() string {
+	if name := c.config.NginxConfigMap; name.Name != "" && len(c.kept.valid) == 0 {
+		return "the ConfigMap " + name.String()
+	}
+	if name, found := kong.BrokenGlobal(c.graph); found {
+		return "the global plugin " + name
+	}
+	for name := range c.writer.waits.since {
+		if wait := c.writer.units[name].Output.Wait; wait.Global {
+			return fmt.Sprint("the global plugin ", wait.Plugin)
+		}
+	}
+	return ""
 }

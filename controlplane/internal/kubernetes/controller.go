@@ -63,8 +63,9 @@ type Controller struct {
 	syncedAt   atomic.Pointer[uint64]
 	connection connection
 	kept       keptConfigMaps
-	hasRead    atomic.Bool       // see CheckCandidate
-	lastValid  *lastvalid.Secret // nil without kubernetes_lease
+	// brokenGlobal is the result of NeedsLastValid, once all objects are loaded.
+	brokenGlobal atomic.Pointer[string]
+	lastValid    *lastvalid.Secret // nil without kubernetes_lease
 
 	// Only Run uses these.
 	graph  *graph.Graph
@@ -202,7 +203,7 @@ func (c *Controller) follow(ctx context.Context) context.Context {
 				c.writer.translate()
 				clear(c.writer.dirty)
 				if loaded {
-					c.hasRead.Store(true)
+					c.brokenGlobal.Store(new(c.findBrokenGlobal()))
 				}
 			}
 		}

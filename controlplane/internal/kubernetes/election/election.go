@@ -33,6 +33,8 @@ const (
 
 	termAnnotation    = "sluice-gateway.github.io/term"
 	addressAnnotation = "sluice-gateway.github.io/admin-address"
+	// handoverAnnotation repeats the term while Options.CanHandOver is true. Releases up to 0.6.0 do not write it.
+	handoverAnnotation = "sluice-gateway.github.io/handover-term"
 )
 
 // ErrDeposed ends a term whose Lease was taken or deleted.
@@ -57,7 +59,9 @@ type Options struct {
 	Address string
 	// Eligible returns why the process must neither take nor keep the Lease, or nil.
 	Eligible func() error
-	Logger   hclog.Logger
+	// CanHandOver reports whether the process, as the holder, leaves its successor all that it needs.
+	CanHandOver func() bool
+	Logger      hclog.Logger
 }
 
 // Elector takes part in an election. One goroutine calls Acquire, Hold and Release, once and in that order.
@@ -72,10 +76,11 @@ type Elector struct {
 	// term is the highest that this process has read, or its own.
 	term uint64
 
-	mu        sync.Mutex
-	address   string
-	checkedAt time.Time // the start of the last request that succeeded
-	failure   error     // of the last request
+	mu            sync.Mutex
+	address       string
+	lacksHandover bool      // see LacksHandover
+	checkedAt     time.Time // the start of the last request that succeeded
+	failure       error     // of the last request
 }
 
 // New returns an Elector that has not contacted the API server.
@@ -86,6 +91,13 @@ func (e *Elector) Leader() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.address
+}
+
+// LacksHandover reports whether another process holds the Lease, and does not claim Options.CanHandOver.
+func (e *Elector) LacksHandover() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.lacksHandover
 }
 
 // Stale returns an error unless the Lease was read or renewed recently. While it returns nil for the holder, no
@@ -208,6 +220,10 @@ func (e *Elector) write(ctx context.Context, term uint64) error {
 	lease.Spec.RenewTime = new(metav1.NewMicroTime(started))
 	metav1.SetMetaDataAnnotation(&lease.ObjectMeta, termAnnotation, strconv.FormatUint(term, 10))
 	metav1.SetMetaDataAnnotation(&lease.ObjectMeta, addressAnnotation, e.o.Address)
+	delete(lease.Annotations, handoverAnnotation)
+	if e.o.CanHandOver() {
+		lease.Annotations[handoverAnnotation] = lease.Annotations[termAnnotation]
+	}
 	if err := e.o.Lock.Put(ctx, lease); err != nil {
 		e.noteFailure(err)
 		return err
@@ -230,7 +246,9 @@ func (e *Elector) end(reason error) error {
 func (e *Elector) noteSuccess(started time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.address = e.lease.Annotations[addressAnnotation]
+	annotations := e.lease.Annotations
+	e.address = annotations[addressAnnotation]
+	e.lacksHandover = holderOf(e.lease) != e.o.Identity && annotations[handoverAnnotation] != annotations[termAnnotation]
 	e.checkedAt = started
 	e.failure = nil
 }

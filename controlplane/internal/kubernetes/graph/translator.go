@@ -85,3 +85,11 @@ type fact struct {
 	key   factKey
 	value any
 }
+
+// Any returns one of the values for a key, as of the last Flush. It is for callers outside the translators.
+func (f *Fact[K, V]) Any(g *Graph, key K) (value V, found bool) {
+	for published := range g.facts[factKey{f, key}] {
+		return published.(V), true
+	}
+	return value, false
+}

@@ -45,6 +45,9 @@ var globalPlugins = graph.NewIndex(kinds.KongClusterPlugin, func(p *kinds.Plugin
 // brokenGlobals holds the names of the invalid global plugins that refuse all requests.
 var brokenGlobals graph.Fact[struct{}, string]
 
+// BrokenGlobal returns the name of an invalid global plugin that refuses all requests.
+func BrokenGlobal(g *graph.Graph) (name string, found bool) { return brokenGlobals.Any(g, struct{}{}) }
+
 func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 	if !isGlobal(object) || !inClass(v, object) {
 		return

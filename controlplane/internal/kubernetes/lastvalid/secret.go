@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -45,7 +46,8 @@ type Secret struct {
 	name string
 	log  hclog.Logger
 	// latest has capacity 1.
-	latest chan []Record
+	latest  chan []Record
+	failing atomic.Bool
 }
 
 // NewSecret returns the Secret beside a Lease. It does not contact the API server.
@@ -91,12 +93,15 @@ func (s *Secret) Publish(records []Record) {
 	s.latest <- records
 }
 
+// Failing reports whether the last write has failed.
+func (s *Secret) Failing() bool { return s.failing.Load() }
+
 // Run keeps the Secret equal to the published records, until ctx is done.
 func (s *Secret) Run(ctx context.Context, term uint64) {
 	var (
-		data             []byte
-		omitted          []string
-		started, failing bool
+		data    []byte
+		omitted []string
+		started bool
 	)
 	again := time.NewTimer(checkInterval)
 	again.Stop()
@@ -119,12 +124,12 @@ func (s *Secret) Run(ctx context.Context, term uint64) {
 			data = next
 		}
 		err := s.write(ctx, data, term)
-		if err != nil && !failing && ctx.Err() == nil {
+		if err != nil && !s.Failing() && ctx.Err() == nil {
 			s.log.Error("cannot save the last valid versions; a takeover would treat broken objects as at a first start", "error", err)
 		}
-		failing = err != nil
+		s.failing.Store(err != nil)
 		switch {
-		case failing:
+		case err != nil:
 			again.Reset(retryInterval)
 		case len(data) > 0:
 			again.Reset(checkInterval)
