@@ -144,7 +144,7 @@ func TestHelmKeepsTheStore(t *testing.T) {
 		for _, args := range [][]string{
 			{"install", "sluice", chart, "--create-namespace", "--set=store.pruneGuard=true"},
 			{"test", "sluice"},
-			{"upgrade", "sluice", source},
+			{"upgrade", "sluice", source, "--reset-values"},
 			{"upgrade", "sluice", chart, "--set=mode=single"},
 			{"rollback", "sluice", "2"},
 			{"upgrade", "sluice", chart, "--set=mode=ha,store.url=postgres://db"},
