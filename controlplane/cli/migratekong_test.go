@@ -148,3 +148,12 @@ func TestMigrateNeedsNoServicesOfKongItself(t *testing.T) {
 	check("", "!different: Service edge/manager", "!different: Service edge/discovery", "different: Service edge/admin")
 	check("{name: KONG_DATABASE, value: postgres}", "different: Service edge/manager", "different: Service edge/discovery")
 }
+
+func TestMigrateReportsPlainRoutesThatKongServesOverTLS(t *testing.T) {
+	const finding = "also serves it over TLS"
+	plain := shopIngress("kong", "konghq.com/protocols: http")
+	expectReport(t, "kong", oldKong("")+plain, "different: Ingress", finding)
+	expectReport(t, "kong", oldKong("")+shopIngress("kong", "konghq.com/protocols: 'http,https'"), "!"+finding)
+	expectReport(t, "kong", oldKong("{name: KONG_ROUTER_FLAVOR, value: expressions}")+plain, "!"+finding)
+	expectReport(t, "kong", oldKong("{name: KONG_PROXY_LISTEN, value: '0.0.0.0:8000'}")+plain, "!"+finding)
+}

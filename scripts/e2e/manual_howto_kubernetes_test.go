@@ -72,7 +72,7 @@ func runKubernetesHowTo(t *testing.T, name, page string) {
 	}
 	if old, inPlace := oldServices[name]; inPlace {
 		// The sandbox's kubelet does not forward ports, but its node reaches cluster IPs.
-		h.replace("port-forward service/sluice-proxy 8080:80 > /dev/null &", "get service sluice-proxy -o jsonpath='{.spec.clusterIP}' > proxy.txt")
+		h.replace("port-forward service/sluice-proxy 8080:http > /dev/null &", "get service sluice-proxy -o jsonpath='{.spec.clusterIP}' > proxy.txt")
 		h.replace("::localhost:8080", "::$(cat proxy.txt):")
 		defer sendTakeoverTraffic(t, s, old)()
 	}

@@ -145,6 +145,20 @@ func (in *Installation) compareServerName(u *unstructured.Unstructured) {
 	}
 }
 
+// compareProtocols reports an Ingress for plain HTTP that Kong serves over TLS too. Only its expressions router matches by protocol.
+func (in *Installation) compareProtocols(u *unstructured.Unstructured) {
+	if in.product != kong || in.controller == nil || in.controller.variables("KONG_")["router_flavor"] == "expressions" {
+		return
+	}
+	protocols := strings.ReplaceAll(u.GetAnnotations()["konghq.com/protocols"], ",", " ")
+	isPlain := isOneOf("http", protocols) || isOneOf("grpc", protocols)
+	hasTLS := isOneOf("https", protocols) || isOneOf("grpcs", protocols)
+	if isPlain && !hasTLS && in.controller.flags["https-port"] != "" {
+		in.report(u).differ("add https or grpcs to konghq.com/protocols, if clients reach it over TLS",
+			"Kong's traditional router also serves it over TLS; in Sluice those requests go to another route, or get 404")
+	}
+}
+
 // compareAnnotations reports the other product's annotations, which the old controller ignores and Sluice would obey.
 func (in *Installation) compareAnnotations(u *unstructured.Unstructured) {
 	if in.product == nil || in.Settings.IsSet("kubernetes_annotations") {

@@ -151,6 +151,7 @@ func (d *dependents) reportObject(u *unstructured.Unstructured, fields []field) 
 		if d.affects[idOf(u)] != nil && isOneOf(u.GetKind(), "Ingress Service") {
 			d.compareAnnotations(u)
 			d.compareServerName(u)
+			d.compareProtocols(u)
 		}
 		return
 	}

@@ -1,6 +1,7 @@
 package installation
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -225,6 +226,9 @@ func (in *Installation) readHostPorts(r *Report) {
 			r.differ("change it in proxy.streams, or close it with a firewall", "Sluice opens the port %d on the node, which the old controller does not", s.Port)
 		}
 	}
+	if in.o.InPlace {
+		in.keepPortMaps(r, ports)
+	}
 	for target, path := range sorted(map[string]string{httpTarget: "proxy.httpPort", httpsTarget: "proxy.httpsPort"}) {
 		switch published := in.Values.get(path); {
 		case ports[target] == 0:
@@ -235,4 +239,20 @@ func (in *Installation) readHostPorts(r *Report) {
 			r.differ("set "+path+" to the one that clients use", "the node's port %d becomes %d, the port of the Service", ports[target], published)
 		}
 	}
+}
+
+// keepPortMaps keeps the Service's ports in X-Forwarded-Port, where the chart would take those on the node.
+func (in *Installation) keepPortMaps(r *Report, nodePorts map[string]int32) {
+	published := func(path string, standard int32) int32 {
+		port, _ := in.Values.get(path).(int32)
+		return cmp.Or(port, standard)
+	}
+	http := published("proxy.httpPort", 80)
+	https := published("proxy.httpsPort", 443)
+	if cmp.Or(nodePorts[httpTarget], http) == http && cmp.Or(nodePorts[httpsTarget], https) == https {
+		return
+	}
+	c := in.controller
+	pairs := fmt.Sprintf("%d:%d, %d:%d", http, c.port("http-port", 80), https, c.port("https-port", 443))
+	in.carry(r, "the Service's ports", "dataPlane.settings.port_maps", pairs)
 }
