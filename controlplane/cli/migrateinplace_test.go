@@ -36,7 +36,7 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 	for name, c := range map[string][]string{
 		"plain":           {nginx, nothingLeft, "in the namespace edge", "service: old", "name: http", "ip_unprivileged_port_start", "!admitClients", "!dataPlaneEgress", "one data plane"},
 		"no controller":   {shopIngress("nginx", ""), "--in-place: found no Deployment"},
-		"broken file":     {"kind: [", "fix the refused", "!--in-place: found"},
+		"broken file":     {"apiVersion: v1\nkind: [", "fix the refused", "!--in-place: found"},
 		"backend policy":  {nginx + shopPolicy("podSelector: {}, ingress: [{from: [{namespaceSelector: {}, "+oldPods+"}]}]"), nothingLeft, "shop/policy will select Sluice's pods only once"},
 		"address policy":  {nginx + shopPolicy("ingress: [{from: [{ipBlock: {cidr: 10.0.0.0/8}}]}]"), nothingLeft},
 		"tunnel":          {nginx + manifest("v1", "ConfigMap", "name: tunnel", "data: {url: 'http://old.edge.svc'}"), nothingLeft},

@@ -32,7 +32,7 @@ func printKubernetes(o Options, r *kubernetes.CheckResult) {
 	if o.All && len(r.UnreadKinds) > 0 {
 		verdict.PrintLine(o.Report, "Kinds that Sluice does not read: %s", formatCounts(r.UnreadKinds))
 	}
-	if o.All && len(r.OtherFiles) > 0 {
+	if len(r.OtherFiles) > 0 {
 		verdict.PrintLine(o.Report, "Files without manifests: %s", strings.Join(r.OtherFiles, ", "))
 	}
 	if !o.All {
