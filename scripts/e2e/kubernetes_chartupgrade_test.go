@@ -165,7 +165,8 @@ func checkUpgradesFrom(t *testing.T, released string) {
 		r.run("cp -r %s ~/bad; sed -i s/LOG_FORMAT=json/LOG_FORMAT=nonsense/ ~/bad/kustomization.yaml; kubectl apply -k ~/bad", base)
 		r.awaitPods("a broken pod of each plane", func(p releasePods) bool { return len(p.broken) == 2 })
 		r.run("kubectl delete pod --wait=false %s", r.pods().proxies[0])
-		r.run("kubectl rollout undo deployments,statefulsets; kubectl delete pod sluice-controlplane-0")
+		// kubectl would wait forever if the StatefulSet recreated the pod before its watch began.
+		r.run("kubectl rollout undo deployments,statefulsets; kubectl delete pod --wait=false sluice-controlplane-0")
 		r.awaitRollout()
 	})
 }
