@@ -68,6 +68,9 @@ func (c *ControlPlane) leadOneTerm(ctx context.Context, jobs []func(context.Cont
 	if _, err := c.store.RaiseGenerationAbove(term - 1); err != nil {
 		return fmt.Errorf("begin term %d: %w", term, err)
 	}
+	if c.elector.MissedHandover() {
+		c.kubernetes.NoteMissedHandover()
+	}
 	c.log.Info("this control plane is the leader", "term", term)
 	leading, resign := context.WithCancel(ctx)
 	var work sync.WaitGroup

@@ -381,6 +381,27 @@ configPatches: [{path: /message, valueFrom: {secretKeyRef: {name: sluice-last-va
 	k.awaitLastValid("kubernetes_nginx_configmaps")
 }
 
+// All deletions of an object look alike, so a record of one holds only if every leader since could have replaced it.
+func TestStatelessLeaderDistrustsAnEarlierDeletion(t *testing.T) {
+	t.Parallel()
+	k := newKubeFixture(t)
+	const configMap = `{apiVersion: v1, kind: ConfigMap, metadata: {name: nginx, namespace: default}, data: {%s}}`
+	deleteConfigMap := func() { k.must(k.Do(t.Context(), "DELETE", "/api/v1/namespaces/default/configmaps/nginx", nil, nil)) }
+	k.apply(configMap, "hsts: 'false'")
+	p := newStatelessPair(t, k, "--kubernetes_nginx_configmap=default/nginx")
+	deleteConfigMap()
+	k.awaitLastValid("kubernetes_nginx_configmaps")
+	p.takeOver(func() { // as if a leader that saves nothing had served a denial meanwhile
+		k.must(k.Do(t.Context(), "PATCH", "/apis/coordination.k8s.io/v1/namespaces/default/leases/sluice",
+			`metadata: {annotations: {sluice-gateway.github.io/handover-term: "1"}}`, nil))
+		k.apply(configMap, "block-cidrs: 127.0.0.0/8")
+		deleteConfigMap()
+	})
+	p.node.must("GET", "/auth", nil, 500, headers{"apikey", "hunter2"})
+	k.apply(configMap, "hsts: 'false'")
+	p.node.awaitProxyStatus("/auth", 200, headers{"apikey", "hunter2"})
+}
+
 // A leader that cannot save is not stopped by a rollout, but its standby still takes over.
 func TestStatelessStandbyLeadsWithoutTheSecret(t *testing.T) {
 	t.Parallel()

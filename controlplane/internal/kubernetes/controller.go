@@ -60,9 +60,10 @@ type Controller struct {
 	terms   chan context.Context
 	metrics metrics
 	// syncedAt caches the result of SyncedRevision once there is one.
-	syncedAt   atomic.Pointer[uint64]
-	connection connection
-	kept       keptConfigMaps
+	syncedAt       atomic.Pointer[uint64]
+	connection     connection
+	kept           keptConfigMaps
+	missedHandover atomic.Bool // see NoteMissedHandover
 	// brokenGlobal is the result of NeedsLastValid, once all objects are loaded.
 	brokenGlobal atomic.Pointer[string]
 	lastValid    *lastvalid.Secret // nil without kubernetes_lease

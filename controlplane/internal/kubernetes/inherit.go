@@ -69,8 +69,14 @@ func (c *Controller) inherit(ctx context.Context, records []lastvalid.Record) {
 	}
 }
 
-// hasChanged reports whether the cluster has another version of an object.
+// NoteMissedHandover tells the controller, before its term, that the former leader did not keep the records current.
+func (c *Controller) NoteMissedHandover() { c.missedHandover.Store(true) }
+
+// hasChanged reports whether the cluster has, or may have had, another version of an object.
 func (c *Controller) hasChanged(in lastvalid.Input) bool {
+	if in.Version == "" && c.missedHandover.Load() { // it may have been created and deleted again
+		return true
+	}
 	at := slices.IndexFunc(kinds.All, func(k *graph.Kind) bool { return k.Name == in.Kind })
 	if at < 0 {
 		return true

@@ -75,6 +75,8 @@ type Elector struct {
 	holder string
 	// term is the highest that this process has read, or its own.
 	term uint64
+	// missedHandover is the result of MissedHandover.
+	missedHandover bool
 
 	mu            sync.Mutex
 	address       string
@@ -121,6 +123,9 @@ func (e *Elector) Acquire(ctx context.Context) (term uint64, acquired bool) {
 	return e.term, true
 }
 
+// MissedHandover reports, after Acquire, whether the previous holder ended without claiming Options.CanHandOver.
+func (e *Elector) MissedHandover() bool { return e.missedHandover }
+
 // takeIfFree reports whether a term has begun. Stale reports a failure.
 func (e *Elector) takeIfFree(ctx context.Context) bool {
 	started := time.Now()
@@ -136,6 +141,9 @@ func (e *Elector) takeIfFree(ctx context.Context) bool {
 	}
 	if e.o.Eligible() != nil {
 		return false
+	}
+	if e.holder != e.o.Identity {
+		e.missedHandover = !claimsHandover(e.lease)
 	}
 	now := metav1.NowMicro()
 	e.lease.Spec = coordinationv1.LeaseSpec{
@@ -246,9 +254,8 @@ func (e *Elector) end(reason error) error {
 func (e *Elector) noteSuccess(started time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	annotations := e.lease.Annotations
-	e.address = annotations[addressAnnotation]
-	e.lacksHandover = holderOf(e.lease) != e.o.Identity && annotations[handoverAnnotation] != annotations[termAnnotation]
+	e.address = e.lease.Annotations[addressAnnotation]
+	e.lacksHandover = holderOf(e.lease) != e.o.Identity && !claimsHandover(e.lease)
 	e.checkedAt = started
 	e.failure = nil
 }
@@ -263,3 +270,7 @@ func (e *Elector) noteFailure(err error) {
 }
 
 func holderOf(lease *coordinationv1.Lease) string { return ptr.Deref(lease.Spec.HolderIdentity, "") }
+
+func claimsHandover(lease *coordinationv1.Lease) bool {
+	return lease.Annotations[handoverAnnotation] == lease.Annotations[termAnnotation]
+}
