@@ -7,7 +7,7 @@
 # linux/arm64 (default: this machine's). REPOSITORY is the part of the image names before the slash (default: sluice).
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=${VERSION:-0.7.0-dev}
+version=${VERSION:-0.8.0-dev}
 repository=${REPOSITORY:-sluice}
 arch=${PLATFORM:-linux/$(go env GOARCH)}
 arch=${arch#linux/}

@@ -21,10 +21,11 @@ const (
 	release040 = "d03a8ed9"
 	release050 = "bb6b6f51"
 	release060 = "a380bedd"
+	release070 = "fb8040f8"
 )
 
 // releaseVersions has the name of each release for downgrade --to.
-var releaseVersions = map[string]string{release040: "0.4.0", release050: "0.5.0", release060: "0.6.0"}
+var releaseVersions = map[string]string{release040: "0.4.0", release050: "0.5.0", release060: "0.6.0", release070: "0.7.0"}
 
 // rollback is a release that downgrade leads to, and a plugin's field that needs the format after its own.
 type rollback struct {

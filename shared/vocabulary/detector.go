@@ -50,7 +50,7 @@ func NewDetector(b Bundle) *Detector {
 			released[i], err = Decode(data)
 		}
 		if err != nil {
-			panic(fmt.Sprintf("embedded vocabulary of release %s: %v", release.version, err))
+			panic(fmt.Sprintf("embedded vocabulary of release %s: %v", release.commit, err))
 		}
 	}
 	return newDetector(b, released)

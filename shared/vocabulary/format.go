@@ -2,17 +2,21 @@ package vocabulary
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
-// releases lists the newest release of each format, starting with FirstFormat. The file releases/COMMIT.gz
-// holds the result of Stored at each commit; zcat prints it.
-var releases = [...]struct{ version, commit string }{
-	{"0.4.0", "d03a8ed9"},
-	{"0.5.0", "bb6b6f51"},
-	{"0.6.0", "a380bedd"},
+// releases lists the releases of each format, starting with FirstFormat, and the commit of the newest one.
+// The file releases/COMMIT.gz holds the result of Stored at that commit; zcat prints it.
+var releases = [...]struct {
+	versions []string // oldest first
+	commit   string
+}{
+	{[]string{"0.4.0"}, "d03a8ed9"},
+	{[]string{"0.5.0"}, "bb6b6f51"},
+	{[]string{"0.6.0", "0.7.0"}, "fb8040f8"},
 }
 
 // Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the
@@ -27,16 +31,19 @@ const (
 
 // ReleaseBefore returns the version of the newest release that cannot read a format. The format must be
 // above FirstFormat and at most CurrentFormat.
-func ReleaseBefore(format uint32) string { return releases[format-FirstFormat-1].version }
+func ReleaseBefore(format uint32) string {
+	versions := releases[format-FirstFormat-1].versions
+	return versions[len(versions)-1]
+}
 
-// FormatOf returns the format of a release, such as "0.4.0". It knows the newest release of each format.
+// FormatOf returns the format of a release, such as "0.4.0". It knows no release before that one.
 func FormatOf(release string) (uint32, error) {
 	var known []string
 	for i, r := range releases {
-		if r.version == release {
+		if slices.Contains(r.versions, release) {
 			return FirstFormat + uint32(i), nil
 		}
-		known = append(known, r.version)
+		known = append(known, r.versions...)
 	}
 	return 0, fmt.Errorf("got %q, expected one of %s", release, strings.Join(known, ", "))
 }
