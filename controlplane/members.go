@@ -102,8 +102,8 @@ func (c *ControlPlane) releaseNodes(ctx context.Context, request release.Request
 	return release.Run(ctx, c.store, c.nodes.Statuses(), request)
 }
 
-// openMembers opens the certificate authority, and creates the first join token if the authority is
-// new.
+// openMembers opens the certificate authority. If that is new and the operator has supplied no
+// cluster_cert, it creates the first join token.
 func (c *ControlPlane) openMembers(ctx context.Context, writeStore store.Store) error {
 	advertised, err := state.Advertised(c.s, c.hostname)
 	if err != nil {
@@ -122,6 +122,9 @@ func (c *ControlPlane) openMembers(ctx context.Context, writeStore store.Store) 
 	}
 	if !authority.Generated() || advertised == "" || state.Stateless(c.s) {
 		return nil
+	}
+	if c.s.IsSet("cluster_cert") {
+		return nil // nodes have a certificate, and a token would give the configuration to whoever reads the log
 	}
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "control plane", Path: "start"})
 	request := identity.TokenRequest{Life: firstTokenTTL, Uses: firstTokenUses, Comment: "created at first startup", By: "control plane"}
