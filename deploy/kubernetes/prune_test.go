@@ -62,14 +62,20 @@ func (r appliedRelease) must(out string, err error) {
 	}
 }
 
+// awaitPolicy waits until the API server refuses to delete the claim, or allows it.
+func (r appliedRelease) awaitPolicy(refuses bool) {
+	r.t.Helper()
+	testkit.WaitFor(r.t, "the API server to reload its policies", func() bool {
+		_, err := r.kubectl("delete --dry-run=server pvc/" + storeClaim)
+		return (err != nil) == refuses
+	})
+}
+
 // checkRevert applies this chart with a store, and then another chart or mode. The claim must survive.
 func (r appliedRelease) checkRevert(source, values string) {
 	r.t.Helper()
 	r.apply(chart, "mode=hybrid")
-	testkit.WaitFor(r.t, "the API server to load the policy", func() bool {
-		_, err := r.kubectl("delete --dry-run=server pvc/" + storeClaim)
-		return err != nil
-	})
+	r.awaitPolicy(true)
 	r.apply(source, values)
 	r.api.checkClaimExists(r.t, r.namespace, source+" with "+values)
 }
@@ -122,16 +128,39 @@ func TestPruningKeepsTheStore(t *testing.T) {
 	}
 }
 
-// The policy is the default only where the chart has cluster-scoped objects anyway.
-func TestPruneGuardNeedsNoNewRights(t *testing.T) {
+func TestPruneGuardIsOptIn(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
-	for values, want := range map[string]bool{"mode=hybrid": false, "controller.enabled=true": true, "controller.enabled=true,store.pruneGuard=false": false} {
-		manifests := mustRunHelm(t, "template", "sluice", chart, "--set", values)
-		if got := bytes.Contains(manifests, []byte("kind: ValidatingAdmissionPolicy")); got != want {
-			t.Errorf("%s: has a policy = %t, want %t", values, got, want)
+	for name, values := range installations {
+		for flag, want := range map[string]bool{"": false, "--set=store.pruneGuard=null": false, "--set=store.pruneGuard=true": true} {
+			manifests := mustRunHelm(t, append([]string{"template", "sluice", chart, values}, strings.Fields(flag)...)...)
+			if got := bytes.Contains(manifests, []byte("kind: ValidatingAdmissionPolicy")); got != want {
+				t.Errorf("%s %s: has a policy = %t, want %t", name, flag, got, want)
+			}
 		}
 	}
+}
+
+// With the controller, 0.7.0 printed the policy by default. It guards the claim after an upgrade, until the
+// manual's command removes it.
+func TestLeftoverPolicyKeepsTheStore(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	a := &apiServer{kube.StartForTest(t, kube.Options{})}
+	r := appliedRelease{t: t, api: a, namespace: "default", flags: "--selector=app.kubernetes.io/instance=sluice"}
+	const values = "controller.enabled=true,controller.createCRDs=false"
+	r.apply(chart, values)
+	r.awaitPolicy(true)
+	manifests := mustRunHelm(t, "template", "sluice", chart, "--namespace", r.namespace, "--set", values)
+	r.must(a.kubectl(t, r.namespace, manifests, "apply --filename=- --validate=false --prune "+r.flags))
+	const policy = "validatingadmissionpolicybinding,validatingadmissionpolicy sluice-store.default"
+	r.must(r.kubectl("get " + policy))
+	a.checkClaimExists(t, r.namespace, "the upgrade")
+
+	r.must(r.kubectl("delete " + policy))
+	r.awaitPolicy(false)
+	r.must(a.kubectl(t, r.namespace, manifests, "apply --filename=- --validate=false --prune "+r.flags))
+	r.must(a.kubectl(t, r.namespace, manifests, "delete --filename=- --wait=false"))
 }
 
 // Helm installs no policy, and its upgrades and rollbacks keep the claim that a release owns.

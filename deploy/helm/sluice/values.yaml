@@ -112,8 +112,7 @@ store:
   existingClaim: ""
   # `helm template` prints a cluster-scoped admission policy that stops `kubectl apply --prune`
   # from deleting the chart's claim. It needs Kubernetes 1.30. Helm itself does not install it.
-  # Default: controller.enabled, which needs cluster-wide rights too.
-  # pruneGuard: true
+  pruneGuard: false
 
 cluster:
   # Secret with the shared tls.crt and tls.key. Default: generated at install.

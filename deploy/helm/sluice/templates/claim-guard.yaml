@@ -5,10 +5,7 @@ modes do. No annotation prevents that, so the API server refuses it. kubectl doe
 Helm, Argo CD and Flux obey the claim's annotations, and need no rights to a policy. As a test hook, it is in the output of
 `helm template` but not in what they install. `helm test` creates it, and deletes it again.
 */ -}}
-{{- $wanted := .Values.store.pruneGuard }}
-{{- /* Without the controller, whoever applies the chart has needed no cluster-wide rights. */}}
-{{- if kindIs "invalid" $wanted }}{{ $wanted = (.Values.controller).enabled }}{{ end }}
-{{- if and $wanted (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+{{- if and .Values.store.pruneGuard (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- $name := include "sluice.name" . }}
 {{- $metadata := omit (include "sluice.metadata" (list . (printf "%s-store.%s" $name .Release.Namespace)) | fromYaml) "namespace" }}
 {{- $_ := set $metadata "annotations" (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "hook-succeeded,hook-failed") }}
