@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
-// checkPods checks that no pod has logged a secret.
+// checkPods checks that no pod has logged a secret, and that sluice check, which writes to /tmp, passes in each.
 func (r *chartRelease) checkPods() {
 	r.t.Helper()
 	var list corev1.SecretList
@@ -35,6 +35,9 @@ func (r *chartRelease) checkPods() {
 		log, err := logs.Output()
 		r.must(err)
 		checkNoSecrets(r.t, string(log), secrets...)
+		if err := r.cluster.Exec(r.t.Context(), pod.Namespace, pod.Name, "sluice", "check"); err != nil {
+			r.t.Error(err)
+		}
 	}
 }
 

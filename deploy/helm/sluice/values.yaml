@@ -230,6 +230,7 @@ controlPlane:
   envFrom: []
   extraEnv: []
   extraVolumes: []
+  # A mount at /tmp replaces the chart's, an emptyDir of at most 1Gi.
   extraVolumeMounts: []
   podAnnotations: {}
   podLabels: {}

@@ -116,10 +116,15 @@ spec:
           volumeMounts:
             - name: store
               mountPath: /var/lib/sluice
+            - name: sluice-tmp
+              mountPath: /tmp
             - name: cluster
               mountPath: /etc/sluice/cluster
               readOnly: true
       volumes:
+        - name: sluice-tmp
+          emptyDir:
+            sizeLimit: 1Gi
         - name: cluster
           secret:
             secretName: sluice-cluster

@@ -144,12 +144,17 @@ spec:
           volumeMounts:
             - name: state
               mountPath: /var/lib/sluice
+            - name: sluice-tmp
+              mountPath: /tmp
             - name: cluster
               mountPath: /etc/sluice/cluster
               readOnly: true
       volumes:
         # The cached configuration: it outlives the container, not the pod.
         - name: state
+          emptyDir:
+            sizeLimit: 1Gi
+        - name: sluice-tmp
           emptyDir:
             sizeLimit: 1Gi
         - name: cluster

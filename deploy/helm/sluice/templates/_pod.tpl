@@ -42,6 +42,8 @@ container: {{ mergeOverwrite $container ($w.values.securityContext | default dic
 {{- $security := include "sluice.securityContexts" . | fromYaml -}}
 {{- $digest := get ($.Values.image.digests | default dict) $w.image -}}
 {{- $joinLabels := and $w.data ($.Values.inPlace).join $.Values.inPlace.joinLabels | default dict -}}
+{{- $needsTmp := true -}}
+{{- range $w.values.extraVolumeMounts }}{{ if eq (clean (print "/" .mountPath)) "/tmp" }}{{ $needsTmp = false }}{{ end }}{{ end -}}
 metadata:
   labels: {{- merge dict $w.selector $joinLabels ($w.values.podLabels | default dict) | toYaml | nindent 4 }}
   {{- with $w.values.podAnnotations }}
@@ -114,6 +116,9 @@ spec:
       securityContext: {{- toYaml $security.container | nindent 8 }}
       volumeMounts:
         - {name: state, mountPath: /var/lib/sluice}
+        {{- if $needsTmp }}
+        - {name: sluice-tmp, mountPath: /tmp}
+        {{- end }}
         {{- if $clustered }}
         - {name: cluster, mountPath: /etc/sluice/cluster, readOnly: true}
         {{- end }}
@@ -141,6 +146,9 @@ spec:
         claimName: {{ $.Values.store.existingClaim | default $w.claim | quote }}
     {{- else }}
     - {name: state, emptyDir: {}}
+    {{- end }}
+    {{- if $needsTmp }}
+    - {name: sluice-tmp, emptyDir: {sizeLimit: 1Gi}}
     {{- end }}
     {{- if $clustered }}
     - name: cluster

@@ -65,6 +65,15 @@ status:
 	return nil
 }
 
+// Exec runs a command in the container of a running pod, as kubectl exec does.
+func (s *Sandbox) Exec(ctx context.Context, namespace, name string, command ...string) error {
+	if s.Process(namespace, name) == nil {
+		return fmt.Errorf("the pod %s/%s is not running", namespace, name)
+	}
+	p, _ := s.pods.Load(namespace + "/" + name)
+	return p.(*pod).exec(ctx, command)
+}
+
 // Process returns the current process of the newest pod with a name or hostname, or nil.
 func (s *Sandbox) Process(namespace, name string) *process.Process {
 	if p, ok := s.pods.Load(namespace + "/" + name); ok {
