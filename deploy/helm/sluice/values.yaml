@@ -276,7 +276,8 @@ dataPlane:
   # terminationGracePeriodSeconds: 45
   settings: {}
   resources:
-    requests: {cpu: 500m, memory: 256Mi}
+    # auto is 200m, or 500m with autoscaling, whose target is a percentage of it.
+    requests: {cpu: auto, memory: 256Mi}
     limits: {memory: 1Gi}
   labels: {}
   annotations: {}

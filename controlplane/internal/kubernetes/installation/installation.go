@@ -133,6 +133,7 @@ func Read(o Options) *Installation {
 	in.addStreams()
 	in.readWorkload()
 	in.readAutoscaler()
+	in.reportResources()
 	in.readDisruptionBudget()
 	in.warnOfOneReplica()
 	return in

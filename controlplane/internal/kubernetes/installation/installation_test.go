@@ -109,6 +109,11 @@ var cases = map[string][]string{
 		deployment("-v=2", "", "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{labelSelector: {matchLabels: {app: x}}}]}}"),
 		"sluice-dataplane", `!"app":"x"`,
 	},
+	"more CPU": {deployment("-v=2", "resources: {requests: {cpu: 300m}}", ""), "request of 200m CPU"},
+	"less CPU with an autoscaler": {
+		deployment("-v=2", "resources: {requests: {cpu: 300m}}", "") + object("HorizontalPodAutoscaler", "h", "spec: {scaleTargetRef: {name: main}, maxReplicas: 9}"),
+		"!exceed the chart's",
+	},
 	"host ports":   {deployment("-v=2", "ports: [{containerPort: 80, hostPort: 81}]", ""), "later.dataPlane.hostPorts=true", "proxy.httpPort=81", "also opens proxy.httpsPort"},
 	"host network": {deployment("--https-port=444", "", "hostNetwork: true"), "later.dataPlane.hostNetwork=true", "proxy.httpsPort=444", `proxy.type="ClusterIP"`},
 	"addresses": {

@@ -57,19 +57,24 @@ func (in *Installation) readWorkload() {
 		}
 	}
 	in.readPodMetadata(r)
-	c.reportResources(r)
 	in.readGracePeriod(r)
 	in.readHostPorts(r)
 	c.reportContainers(r, in.product)
 }
 
 // reportResources reports a pod that has more CPU or memory than the chart gives a data plane.
-func (c *controller) reportResources(r *Report) {
-	const chartMilliCPU, chartMemoryLimit = 500, 1 << 30
-	own := c.container.Resources
+// It must follow readAutoscaler.
+func (in *Installation) reportResources() {
+	const chartMemoryLimit = 1 << 30
+	chartMilliCPU := int64(200)
+	if in.Values.get("dataPlane.autoscaling.enabled") == true {
+		chartMilliCPU = 500
+	}
+	own := in.controller.container.Resources
 	memory := max(own.Requests.Memory().Value(), own.Limits.Memory().Value())
 	if own.Requests.Cpu().MilliValue() > chartMilliCPU || memory > chartMemoryLimit {
-		r.differ("set dataPlane.resources for your load", "its resources are not carried over, and exceed the chart's request of 500m CPU or limit of 1Gi")
+		in.report(in.controller.object).differ("set dataPlane.resources for your load",
+			"its resources are not carried over, and exceed the chart's request of %dm CPU or limit of 1Gi", chartMilliCPU)
 	}
 }
 

@@ -32,6 +32,18 @@ container: {{ mergeOverwrite $container ($w.values.securityContext | default dic
 {{- toYaml $probes }}
 {{- end -}}
 
+{{/*
+A container's resources, as YAML. Takes a workload. With 200m, a rollout fits on a node with 2 CPUs. An autoscaled pod
+must be granted the CPU at which it scales, or a busy node could keep it below that.
+*/}}
+{{- define "sluice.resources" -}}
+{{- $resources := .values.resources }}
+{{- if eq (toString (($resources).requests).cpu) "auto" }}
+{{- $_ := set $resources.requests "cpu" (ternary "500m" "200m" (eq (toString .autoscaled) "true")) }}
+{{- end }}
+{{- toYaml $resources }}
+{{- end -}}
+
 {{/* A pod template. Takes the root context and a workload. */}}
 {{- define "sluice.pod" -}}
 {{- $ := first . }}{{ $w := last . -}}
@@ -112,7 +124,7 @@ spec:
           exec:
             command: [sluice, drain, {{ quote . }}]
       {{- end }}
-      resources: {{- toYaml $w.values.resources | nindent 8 }}
+      resources: {{- include "sluice.resources" $w | nindent 8 }}
       securityContext: {{- toYaml $security.container | nindent 8 }}
       volumeMounts:
         - {name: state, mountPath: /var/lib/sluice}
