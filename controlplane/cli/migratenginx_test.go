@@ -51,3 +51,38 @@ rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {serv
 		})
 	}
 }
+
+// Wherever ingress-nginx is told to accept larger or slower requests, the values do the same or the report names the setting.
+func TestMigrateNamesLimitsOnRequests(t *testing.T) {
+	const (
+		same    = "0 different, 0 refused"
+		buffers = "set nginx_http_large_client_header_buffers = 4 16k"
+	)
+	check := func(name, keys, annotation string, want ...string) {
+		t.Run(name, func(t *testing.T) {
+			expectReport(t, "nginx", shopService+
+				oldProxy("{name: controller, image: r.test/ingress-nginx/controller, args: [--publish-service=edge/old, --configmap=edge/keys]}", 80)+
+				manifest("v1", "ConfigMap", "name: keys, namespace: edge", "data: {allow-snippet-annotations: 'true', annotations-risk-level: Critical, "+keys+"}")+
+				manifest("networking.k8s.io/v1", "Ingress", "name: web, namespace: shop, annotations: {"+annotation+"}", `spec: {ingressClassName: nginx,
+rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}`), want...)
+		})
+	}
+	for directive, advice := range map[string]string{
+		"large_client_header_buffers 4 16k": buffers,
+		"client_header_buffer_size 16k":     buffers,
+		"client_header_timeout 5m":          "set nginx_http_client_header_timeout = 5m",
+		"client_body_timeout 5m":            "set nginx_http_client_body_timeout = 5m",
+		"send_timeout 5m":                   "set nginx_http_send_timeout = 5m",
+	} {
+		snippet := "-snippet: '" + directive + ";'"
+		want := []string{"1 different", advice, "!only tunes"}
+		check("annotation with "+directive, "", "nginx.ingress.kubernetes.io/server"+snippet, want...)
+		check("server-snippet with "+directive, "server"+snippet, "", want...)
+		check("http-snippet with "+directive, "http"+snippet, "", want...)
+	}
+	check("default", "server-snippet: 'large_client_header_buffers 4 8k; client_header_buffer_size 4k;'", "", same)
+	check("key", "large-client-header-buffers: 4 16k", "", same, "nginx_http_large_client_header_buffers: 4 16k")
+	check("key of a timeout", "client-body-timeout: '300'", "", same, "nginx_http_client_body_timeout")
+	check("large first buffer", "client-header-buffer-size: 16k", "", "1 different", buffers)
+	check("small first buffer", "client-header-buffer-size: 16k, large-client-header-buffers: 4 16k", "", same)
+}

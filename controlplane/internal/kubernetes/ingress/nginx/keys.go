@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,7 +51,8 @@ var neutralValues = map[string]names{
 	"3":                   {"proxy-stream-next-upstream-tries"},
 	"503":                 {"limit-conn-status-code"},
 	"600s":                {"proxy-stream-*timeout"},
-	"4 8k":                {"large-client-header-buffers"},
+	"60":                  {"client-header-timeout", "client-body-timeout"},
+	defaultHeaderBuffers:  {"large-client-header-buffers"},
 	"error timeout":       {"proxy-next-upstream"},
 	"rd":                  {"global-auth-signin-redirect-param"},
 	"200 202 401 5m":      {"global-auth-cache-duration"},
@@ -73,6 +75,8 @@ var replacements = map[string]string{
 	"ssl-ciphers":         "ssl_ciphers",
 	"log-format-upstream": "nginx_http_log_format and proxy_access_log",
 	"error-log-level":     "log_level",
+
+	"large-client-header-buffers": headerBuffersSetting,
 }
 
 var (
@@ -88,9 +92,14 @@ func (r *reader) reportKey(key, value string) {
 		}
 		return "on the data planes, set " + replacements[key]
 	}
+	largeBuffers := cmp.Or(annotation(r.ing, "large-client-header-buffers"), defaultHeaderBuffers)
 	switch rules := annotation(r.ing, "modsecurity-snippet"); {
 	case !slices.Contains(knownKeys, strings.ToLower(key)) && !looksProtective(key, value):
 		r.ignoreInert(key, "which has no such key")
+	case key == "client-header-buffer-size" && firstBufferSetting(value, largeBuffers) != "":
+		r.ignore(key, "on the data planes, set "+firstBufferSetting(value, largeBuffers))
+	case key == "client-header-timeout", key == "client-body-timeout":
+		r.ignore(key, "on the data planes, set nginx_http_"+strings.ReplaceAll(key, "-", "_"))
 	case tuningKeys.has(key):
 		r.report(lostTuning, key, advice("it only tunes nginx"))
 	case dependentKeys.has(key):

@@ -2,8 +2,6 @@ package nginx
 
 import (
 	"cmp"
-	"strconv"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
@@ -57,11 +55,9 @@ func (r *reader) buffers(d *Directives) {
 
 // bufferSize returns bytes, or 0 if the annotation is unset or invalid.
 func (r *reader) bufferSize(name string) int64 {
-	match := sizePattern.FindStringSubmatch(strings.ToLower(cmp.Or(r.text(name), "0")))
-	if match == nil {
+	size, ok := parseSize(cmp.Or(r.text(name), "0"))
+	if !ok {
 		r.ignore(name, "expected a number or a size such as 16k")
-		return 0
 	}
-	size, _ := strconv.ParseInt(match[1], 10, 32) // it saturates
-	return size << map[string]int{"k": 10, "m": 20, "g": 30}[match[2]]
+	return size
 }

@@ -76,6 +76,8 @@ func omissionOf(d directive) (o omission, omitted bool) {
 	switch args := strings.Join(d.Args, " "); {
 	case limitDirectives.has(d.Name):
 		return omission{lostLimit, o.what + ", so this rate limit is not enforced"}, true
+	case limitSetting(d) != "":
+		return omission{lostBehavior, o.what + ", which decides what requests are accepted: on the data planes, set " + limitSetting(d)}, true
 	case tuningDirectives.has(d.Name):
 		return omission{lostTuning, o.what + ", which only tunes nginx"}, true
 	case equalAnnotations[d.Name] != "" && len(d.Args) == 1:
