@@ -128,7 +128,8 @@ func TestChartWithoutAStore(t *testing.T) {
 			r.awaitRollout()
 			r.run(upgrade + "mode=stateless") // the claim that is left over is no reason to refuse
 
-			const invalid = `{apiVersion: configuration.konghq.com/v1, kind: KongPlugin, metadata: {name: bad, namespace: sluice}, plugin: cors, config: {max_age: x}}`
+			const invalid = `{apiVersion: configuration.konghq.com/v1, kind: KongPlugin, plugin: cors, config: {max_age: x},
+metadata: {name: bad, namespace: sluice, annotations: {kubernetes.io/ingress.class: sluice}}}`
 			eventually(t, waitTimeout, func() error {
 				err := r.cluster.Do(t.Context(), "POST", "/apis/configuration.konghq.com/v1/namespaces/sluice/kongplugins?dryRun=All", invalid, nil)
 				return checkContains(fmt.Sprint(err), "if this were applied")

@@ -67,10 +67,14 @@ names: {kind: Guard, plural: guards}, versions: [{name: v1, served: true, storag
 		"--kubernetes_webhook_cert", filepath.Join(dir, "tls.crt"), "--kubernetes_webhook_cert_key", filepath.Join(dir, "tls.key"),
 		"--kubernetes_nginx_configmap=default/nginx")
 	c.awaitMetric("sluice_kubernetes_rejected_objects 2")
-	eventually(t, waitTimeout, func() error {
-		err := k.Do(ctx, "POST", "/apis/configuration.konghq.com/v1/namespaces/default/kongplugins?dryRun=All", fmt.Sprintf(typo, "new", "typo"), nil)
-		return checkContains(fmt.Sprint(err), "config.typo: unknown field")
-	}, c.control)
+	createTypo := func(name string) error {
+		return k.Do(ctx, "POST", "/apis/configuration.konghq.com/v1/namespaces/default/kongplugins?dryRun=All", fmt.Sprintf(typo, name, "typo"), nil)
+	}
+	k.applyIngress("shop", "new")
+	eventually(t, waitTimeout, func() error { return checkContains(fmt.Sprint(createTypo("new")), "config.typo: unknown field") }, c.control)
+	if err := createTypo("of-another-controller"); err != nil {
+		t.Errorf("a plugin that nothing names is refused: %v", err)
+	}
 	eventually(t, waitTimeout, func() error {
 		err := k.Do(ctx, "PUT", "/api/v1/namespaces/default/configmaps/nginx?dryRun=All", fmt.Sprintf(configMap, "typo"), nil)
 		return checkContains(fmt.Sprint(err), "is not an IP address")

@@ -67,6 +67,8 @@ type Controller struct {
 	// brokenGlobal is the result of NeedsLastValid, once all objects are loaded.
 	brokenGlobal atomic.Pointer[string]
 	lastValid    *lastvalid.Secret // nil without kubernetes_lease
+	// namedPlugins has the graph.Name of each KongPlugin that a served object names, even if it does not exist.
+	namedPlugins sync.Map
 
 	// Only Run uses these.
 	graph  *graph.Graph
@@ -107,6 +109,7 @@ func (c *Controller) addGraph() {
 	c.graph = graph.New(graph.Options{
 		Config: c.config, Translators: append(translators(), c.kept.translator()), Validate: validator.Validate, OnPanic: c.logPanic,
 		Stored: func(kind, id string) []byte { return c.writer.stored(kind, id) },
+		OnRead: c.trackNamedPlugin,
 	})
 	c.graph.AllowWaits()
 	c.writer = newWriter(c.graph, c.o.Store, validator)

@@ -102,11 +102,14 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 			})
 		}
 	}
+	mayBeForeign := ref.Kind == kinds.KongPlugin.Kind && !c.servesPlugin(object)
 	for u := range g.Units() {
 		for _, e := range eventsOf(u) {
 			switch {
 			case e.Object != ref, blames(u, e, func(graph.Ref) bool { return true }):
 			case strings.HasPrefix(e.Reason, "NoValid"): // it only sums up references
+			case mayBeForeign:
+				warnings = append(warnings, "if an object that Sluice serves names this plugin: "+e.Message)
 			case refuses(g, e):
 				faults = append(faults, e.Message)
 			default:
@@ -117,6 +120,25 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 	slices.Sort(faults)
 	slices.Sort(warnings)
 	return slices.Compact(faults), slices.Compact(warnings)
+}
+
+// servesPlugin reports whether a KongPlugin has the controller's class, or is named by a served object. A
+// default class is no evidence, because every controller uses the KongPlugins that have no class.
+func (c *Controller) servesPlugin(plugin metav1.Object) bool {
+	_, named := c.namedPlugins.Load(graph.NameOf(plugin))
+	return named || plugin.GetAnnotations()["kubernetes.io/ingress.class"] == c.config.IngressClass
+}
+
+// trackNamedPlugin maintains namedPlugins, because reviews cannot use the controller's graph.
+func (c *Controller) trackNamedPlugin(ref graph.Ref, isRead bool) {
+	if ref.Kind != kinds.KongPlugin.Kind {
+		return
+	}
+	if isRead {
+		c.namedPlugins.Store(ref.Name, struct{}{})
+	} else {
+		c.namedPlugins.Delete(ref.Name)
+	}
 }
 
 // reviewObject returns what a review sees of another object, or nil.

@@ -17,8 +17,8 @@ import (
 
 func newReviewer(t *testing.T) *Controller {
 	t.Helper()
-	v := graphtest.NewValidator(t)
-	c := &Controller{o: Options{Catalog: v.Catalog, Kinds: v.Kinds, Logger: hclog.NewNullLogger()}, config: graphtest.Config, cache: newObjectCache(kinds.All)}
+	v, st := graphtest.NewValidatorAndStore(t)
+	c := &Controller{o: Options{Catalog: v.Catalog, Kinds: v.Kinds, Store: st, Logger: hclog.NewNullLogger()}, config: graphtest.Config, cache: newObjectCache(kinds.All)}
 	c.addWatchers([]string{"default"})
 	for _, w := range c.watchers {
 		w.listed.Store(true)
@@ -57,6 +57,7 @@ func TestAdmission(t *testing.T) {
 		{name: "typo", object: typo, denial: "config.typo"},
 		{name: "bad edit", old: globalPlugin("plugin: key-auth"), object: typo, denial: "config.typo"},
 		{name: "unused plugin", object: object("KongPlugin", "plugin: crs"), denial: "crs"},
+		{name: "unused plugin without a class", object: strings.Replace(object("KongPlugin", "plugin: crs"), "kubernetes.io/ingress.class", "a", 1), warning: "crs"},
 		{name: "error after a missing plugin", object: broken, denial: "whitelist-source-range"},
 		{name: "bad regex", object: object("HTTPRoute", "spec: {parentRefs: [{name: x}], rules: [{matches: [{path: {type: RegularExpression, value: '/('}}]}]}"), denial: "spec.rules[0]"},
 		{name: "partial repair", old: globalPlugin("plugin: crs"), object: typo, warning: "config.typo"},
@@ -146,5 +147,77 @@ func TestAdmissionWarnsOfARemovedMap(t *testing.T) {
 	faults, warnings := c.review([]byte(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"nginx","namespace":"default"}}`))
 	if faults != nil || !strings.Contains(fmt.Sprint(warnings), "map bot") {
 		t.Errorf("got the faults %q and the warnings %q, want only a warning about the map", faults, warnings)
+	}
+}
+
+// With and without the default class, an invalid object is refused exactly if this controller would serve it.
+func TestAdmissionRefusesOnlyWhatIsServed(t *testing.T) {
+	t.Parallel()
+	const (
+		ours, theirs = "kubernetes.io/ingress.class: sluice", "kubernetes.io/ingress.class: kong"
+		naming       = "konghq.com/plugins: x"
+		badPlugin    = "plugin: only-in-kong"
+	)
+	object := func(kind, annotations, fields string) string {
+		metadata := "name: x, namespace: default"
+		if kind == "KongClusterPlugin" || kind == "KongVault" {
+			metadata = "name: x"
+		}
+		return fmt.Sprintf("{apiVersion: %s/v1, kind: %s, metadata: {%s, annotations: {%s}}, %s}", kinds.KongGroup, kind, metadata, annotations, fields)
+	}
+	gateway := func(class string) string {
+		return "{kind: Gateway, metadata: {name: edge}, spec: {gatewayClassName: " + class + ", listeners: [{name: a, port: 80, protocol: HTTP}]}}\n---\n" +
+			"{kind: HTTPRoute, metadata: {name: r}, spec: {parentRefs: [{name: edge}], rules: [{backendRefs: [{name: web, port: 80}], filters: [" +
+			"{type: ExtensionRef, extensionRef: {group: configuration.konghq.com, kind: KongPlugin, name: x}}]}]}}"
+	}
+	namedService := strings.Replace(scenarioService, "name: web", "name: web, annotations: {"+naming+"}", 1)
+	foreignIngress := func(annotations string) string {
+		return strings.Replace(shopIngress(annotations, "/a"), "sluice", "kong", 1)
+	}
+	classless := object("KongPlugin", "", badPlugin)
+	type review struct {
+		cluster []string
+		object  string
+		refused bool
+	}
+	reviews := []review{
+		{nil, classless, false},
+		{[]string{shopIngress(naming, "/a")}, classless, true},
+		{[]string{foreignIngress(naming)}, classless, false},
+		{[]string{shopIngress("", "/a"), namedService}, classless, true},
+		{[]string{foreignIngress(""), namedService}, classless, false},
+		{[]string{gateway("sluice")}, classless, true},
+		{[]string{gateway("kong")}, classless, false},
+		{[]string{object("KongConsumer", ours+", "+naming, "username: a")}, classless, true},
+		{[]string{object("KongConsumer", theirs+", "+naming, "username: a")}, classless, false},
+	}
+	for _, invalid := range [][2]string{
+		{"KongPlugin", badPlugin},
+		{"KongPlugin", "plugin: cors, protocols: 1"},
+		{"KongClusterPlugin", badPlugin},
+		{"KongConsumer", "username: a, spec: {controlPlaneRef: {type: konnectID}}"},
+		{"KongConsumerGroup", "spec: {controlPlaneRef: {type: konnectID}}"},
+		{"KongVault", "spec: {backend: only-in-kong, prefix: a}"},
+	} {
+		reviews = append(reviews, review{nil, object(invalid[0], ours, invalid[1]), true}, review{nil, object(invalid[0], theirs, invalid[1]), false})
+	}
+	for _, isDefault := range []string{"false", "true"} {
+		class := strings.Replace(defaultClass, "true", isDefault, 1)
+		c := newReviewer(t)
+		c.addGraph()
+		var current []graphtest.Object
+		for _, test := range reviews { // one controller sees them all, so it must also forget
+			for _, o := range current {
+				c.cache.set(o.Ref, nil)
+			}
+			current = graphtest.Parse(t, strings.Join(append([]string{class, scenarioClass, scenarioService}, test.cluster...), "\n---\n"))
+			for _, o := range current {
+				c.cache.set(o.Ref, &item{object: o.Object})
+			}
+			c.feeder.feedAll()
+			if faults := faultsOf(t, c, test.object); (faults != "") != test.refused {
+				t.Errorf("default class %s, cluster %s: %s has the faults %q, want refused = %t", isDefault, test.cluster, test.object, faults, test.refused)
+			}
+		}
 	}
 }

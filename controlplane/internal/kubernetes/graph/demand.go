@@ -15,9 +15,16 @@ func (g *Graph) IsRead(ref Ref) bool { return len(g.readers[ref]) > 0 }
 // DecodeError returns the error that was passed to SetPartial.
 func (g *Graph) DecodeError(ref Ref) error { return g.undecodable[ref] }
 
-func (g *Graph) trackMissing(dependency any) {
+// trackReaders is called when a unit starts or ceases to read something.
+func (g *Graph) trackReaders(dependency any) {
 	ref, ok := dependency.(Ref)
-	if !ok || !ref.Kind.OnDemand {
+	if !ok {
+		return
+	}
+	if g.o.OnRead != nil {
+		g.o.OnRead(ref, g.IsRead(ref))
+	}
+	if !ref.Kind.OnDemand {
 		return
 	}
 	if g.IsRead(ref) && g.Object(ref) == nil {

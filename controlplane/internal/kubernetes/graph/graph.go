@@ -24,6 +24,8 @@ type Options struct {
 	Stored func(kind, id string) []byte
 	// OnPanic is called when a translator panics. If it is nil, the panic is not recovered.
 	OnPanic func(u *Unit, value any, stack []byte)
+	// OnRead, if not nil, is called with the result of IsRead whenever that may have changed.
+	OnRead func(ref Ref, isRead bool)
 }
 
 // Unit is one run of a Translator for an object, or of a Func for an argument.
@@ -192,7 +194,7 @@ func (g *Graph) commit(u *Unit, v *View) {
 	for dependency := range u.dependencies {
 		if _, kept := v.dependencies[dependency]; !kept {
 			deleteNested(g.readers, dependency, u)
-			g.trackMissing(dependency)
+			g.trackReaders(dependency)
 			if callee, ok := dependency.(*Unit); ok {
 				g.unused = append(g.unused, callee)
 			}
@@ -200,7 +202,7 @@ func (g *Graph) commit(u *Unit, v *View) {
 	}
 	for dependency := range v.dependencies {
 		setNested(g.readers, dependency, u, struct{}{})
-		g.trackMissing(dependency)
+		g.trackReaders(dependency)
 	}
 	if !slices.Equal(u.facts, v.facts) {
 		g.countFacts(u.facts, -1)
