@@ -20,7 +20,7 @@ func configFields(strategies ...string) []schema.Field {
 	return []schema.Field{
 		responseCodes(),
 		schema.ArrayOf(schema.OneOf("HEAD", "GET", "POST", "PATCH", "PUT")).Named("request_method").AsRequired().
-			Defaults([]any{"GET", "HEAD"}).Described("Request methods to cache; others bypass the cache. The request body is not part of the cache key."),
+			Defaults([]any{"GET", "HEAD"}).Described("Request methods to cache; others bypass the cache. Responses to HEAD are never stored, even if it is listed. The request body is not part of the cache key."),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").As(schema.Public).AsRequired().
 			Defaults([]any{"text/plain", "application/json"}).Described("Content types to cache, with exactly these parameters: application/json does not match application/json; charset=utf-8. * matches any type or subtype."),
 		schema.Field{Name: "cache_ttl", Type: schema.Integer, Default: 300, Gt: new(float64(0))}.
