@@ -61,7 +61,7 @@ type Options struct {
 	Region, Endpoint string
 	// Session is the role session name. The default is "kong".
 	Session string
-	// Proxy is the HTTP proxy for STS calls, or nil for none.
+	// Proxy is the HTTP proxy for STS calls, or nil for that of the environment. See NewClient.
 	Proxy *url.URL
 }
 
@@ -78,7 +78,7 @@ func New(o Options) *Account {
 	case o.ID != nil && o.Secret != nil:
 		a.provider = credentials.NewStaticCredentialsProvider(*o.ID, *o.Secret, "")
 	case o.Proxy != nil && hasWebIdentity():
-		// The host's provider would call STS without the proxy.
+		// The host's provider would not call STS through this proxy.
 		a.provider = newCachedProvider(webIdentityProvider(stsClient(o.Region, "", o.Proxy, aws.AnonymousCredentials{})))
 	}
 	if o.Role != nil {
@@ -163,7 +163,7 @@ func stsClient(region, endpoint string, proxy *url.URL, creds aws.CredentialsPro
 	} else if strings.EqualFold(os.Getenv("AWS_STS_REGIONAL_ENDPOINTS"), "legacy") {
 		o.Region = "aws-global"
 	}
-	o.HTTPClient = relay.New(relay.Options{Timeout: providerTimeout, Verify: verify, Proxy: http.ProxyURL(proxy)}).HTTP
+	o.HTTPClient = NewClient(relay.Options{Timeout: providerTimeout, Verify: verify}, proxy).HTTP
 	return sts.New(o) //nolint:forbidigo // uses a client from package dial
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"strconv"
@@ -151,12 +150,10 @@ func checkContainerEndpoint(address string) error {
 	return fmt.Errorf("AWS_CONTAINER_CREDENTIALS_FULL_URI is neither https nor local: %s", host)
 }
 
-// metadataClient returns a client of the EC2 instance metadata service.
+// metadataClient returns a client of the EC2 instance metadata service, which is never reached through a proxy.
 func metadataClient(requireIMDSv2 bool) *imds.Client {
 	// These timeouts are the AWS SDK's defaults for the metadata service.
-	client := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: 250 * time.Millisecond, Read: 500 * time.Millisecond, Idle: time.Second, Verify: true, Proxy: http.ProxyFromEnvironment,
-	})
+	client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 250 * time.Millisecond, Read: 500 * time.Millisecond, Idle: time.Second, Verify: true})
 	o := imds.Options{Endpoint: os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), HTTPClient: client}
 	if requireIMDSv2 {
 		o.EnableFallback = aws.FalseTernary

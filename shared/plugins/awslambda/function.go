@@ -76,12 +76,12 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 	}
 	f.lambdaClient, _ = env.Shared(key, func() any {
 		millis := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
-		options := relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: amazon.IsAWSHost(host), Proxy: http.ProxyURL(proxy)}
+		options := relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: amazon.IsAWSHost(host)}
 		if !options.Verify {
 			options.Verify, options.TrustedRoots = c.SSLVerify, env.TrustedRoots()
 		}
 		return &lambdaClient{
-			client: relay.New(options),
+			client: amazon.NewClient(options, proxy),
 			account: amazon.New(amazon.Options{
 				Keys: keys, Machine: defaultCredentials, Region: f.region, Endpoint: c.STSEndpoint, Session: c.RoleSession, Proxy: proxy,
 			}),

@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager/types"
 
+	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk/amazon"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
@@ -45,7 +45,7 @@ func newAWS(v *Vaults, config []byte) (backend, error) {
 	})
 	client := secretsmanager.New(secretsmanager.Options{ //nolint:forbidigo // uses a client from package dial
 		Region: c.Region, BaseEndpoint: c.Endpoint, Credentials: account.Credentials(), RetryMaxAttempts: 1,
-		HTTPClient: classifying(tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: http.ProxyFromEnvironment})),
+		HTTPClient: classifying(tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: dial.ProxyFromEnvironment})),
 	})
 	return &secretsManager{client}, nil
 }

@@ -1,0 +1,95 @@
+package amazon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+)
+
+// directPeriod is how long calls skip a proxy that could not connect to a host which is reachable without it.
+const directPeriod = time.Minute
+
+var errProxyTimeout = errors.New("timed out")
+
+// NewClient returns a client for an AWS API. All its calls go through proxy. If that is nil, HTTPS calls go
+// through the proxy of the environment, or directly if that cannot connect them. It ignores o.Proxy.
+func NewClient(o relay.Options, proxy *url.URL) *relay.Client {
+	o.Proxy = http.ProxyURL(proxy)
+	client := relay.New(o)
+	if proxy != nil {
+		return client
+	}
+	o.Proxy = dial.ProxyFromEnvironment
+	t := &proxyFirst{direct: client.HTTP, proxied: relay.New(o).HTTP, timeout: providerTimeout}
+	if o.Timeout > 0 {
+		t.timeout = min(t.timeout, o.Timeout)
+	}
+	both := *client.HTTP
+	both.Transport = t
+	return &relay.Client{HTTP: &both}
+}
+
+// proxyFirst is a transport that prefers the proxy of the environment. That is often set for other hosts, and
+// refuses or cannot reach a VPC endpoint. Plain HTTP never uses it, because the proxy's error would look like
+// the response of the server.
+type proxyFirst struct {
+	direct, proxied *http.Client
+	// timeout limits the time to connect through the proxy.
+	timeout time.Duration
+	// directUntil maps a host to the time.Time until which it is called directly.
+	directUntil sync.Map
+}
+
+// RoundTrip implements http.RoundTripper. It sends a request at most once.
+func (t *proxyFirst) RoundTrip(r *http.Request) (*http.Response, error) {
+	if proxy, _ := dial.ProxyFromEnvironment(r); proxy == nil || r.URL.Scheme != "https" {
+		return t.direct.Transport.RoundTrip(r)
+	}
+	host := r.URL.Host
+	if until, ok := t.directUntil.Load(host); ok && time.Now().Before(until.(time.Time)) {
+		return t.direct.Transport.RoundTrip(r)
+	}
+	response, connected, proxyErr := t.tryProxy(r)
+	if connected || r.Context().Err() != nil {
+		return response, proxyErr
+	}
+	response, err := t.direct.Transport.RoundTrip(r)
+	if err != nil {
+		return nil, fmt.Errorf("through HTTPS_PROXY: %w; directly: %w", proxyErr, err)
+	}
+	t.directUntil.Store(host, time.Now().Add(directPeriod))
+	return response, nil
+}
+
+// tryProxy sends r through the proxy. Unless it has connected, r is unsent and its body unread.
+func (t *proxyFirst) tryProxy(r *http.Request) (response *http.Response, connected bool, err error) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	timer := time.AfterFunc(t.timeout, func() { cancel(errProxyTimeout) })
+	defer timer.Stop()
+	var gotConn atomic.Bool
+	attempt := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		timer.Stop()
+		gotConn.Store(true)
+	}}))
+	if r.Body != nil && r.Body != http.NoBody {
+		attempt.Body = io.NopCloser(r.Body) // it is in memory, and the direct call may need it
+	}
+	response, err = t.proxied.Transport.RoundTrip(attempt)
+	return response, gotConn.Load(), err
+}
+
+// CloseIdleConnections is called by the method of http.Client.
+func (t *proxyFirst) CloseIdleConnections() {
+	t.direct.CloseIdleConnections()
+	t.proxied.CloseIdleConnections()
+}
