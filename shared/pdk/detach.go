@@ -61,6 +61,7 @@ func (x *Exchange) Detach() *Exchange {
 		d.keepUpstreamHeader(x.upstreamHeader.fields)
 	}
 	q.Body, q.Buffered, q.Trailer = nil, nil, Header{}
+	q.PrivatePools = nil
 	r.Body, r.Buffered, r.Trailer = nil, nil, Header{}
 	d.SetBudget(x.memory.budget)
 	if up.BufferResponse && d.Reserve(int64(len(x.Response.Buffered))) == nil {

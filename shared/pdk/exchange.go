@@ -355,6 +355,9 @@ type Request struct {
 	Port int
 	// ProxyHeader is the connection's PROXY header, whoever sent it. It is nil unless that names a TCP client.
 	ProxyHeader *ProxyHeader
+	// PrivatePools belongs to the client's connection. It is nil for a request without one.
+	// For the host.
+	PrivatePools *PrivatePools
 	// ViaTCPProxy reports whether Peer is a trusted load balancer that passes on the bytes of ProxyHeader.Source.
 	ViaTCPProxy bool
 	// Trusted reports whether the X-Forwarded-* headers count, because [Request.Sender] is in trusted_ips.

@@ -35,8 +35,15 @@ func httpRequest(s *socket, l *glua.LState) int {
 		origin = caller.Origin()
 	}
 	var response *http.Response
+	closeNow := request.Close
+	var closeLater bool
 	err = s.runBlockingIO(l, reading|writing, func(c *connection) (err error) {
-		response, err = origin.Send(request, c.roundTrip) //nolint:bodyclose // the socket owns the connection
+		response, err = origin.Send(request, func(r *http.Request) (*http.Response, error) { //nolint:bodyclose // the socket owns the connection
+			// After an NTLM or Negotiate login, the script may go on using the connection, but not pool it.
+			closeLater = r.Close
+			r.Close = closeNow
+			return c.roundTrip(r)
+		})
 		return err
 	})
 	if err != nil {
@@ -64,7 +71,7 @@ func httpRequest(s *socket, l *glua.LState) int {
 		}
 		return lua.Return(l, headerTable(l, response.Trailer))
 	})
-	return lua.Return(l, t, glua.LNil, glua.LBool(response.Close), trailers)
+	return lua.Return(l, t, glua.LNil, glua.LBool(response.Close || closeLater), trailers)
 }
 
 // roundTrip sends a request and reads the headers of its final response.

@@ -29,3 +29,11 @@ assert(client:connect { scheme = scheme, host = host, port = port })
 local responses = assert(client:request_pipeline { { path = "/one" }, { path = "/trailer" } })
 eq("/o ne nil", responses[1].body_reader(2), responses[1].body_reader(), responses[1].body_reader())
 eq("/trailer true 7 chunked", responses[2]:read_body(), (responses[2]:read_trailers()), responses[2].headers["x-sum"], responses[2].headers["Transfer-Encoding"])
+
+-- A connection with an NTLM login lasts for the handshake, but is not pooled.
+local login = http.new()
+assert(login:connect { scheme = scheme, host = host, port = port, pool = "login" })
+for _, headers in ipairs { { authorization = "NTLM a" }, { authorization = "NTLM b" }, {} } do
+  eq("/login", (assert(login:request { path = "/login", headers = headers }):read_body()))
+end
+eq("2 connection must be closed", login:set_keepalive())

@@ -61,7 +61,14 @@ func (o Origin) SharingKey() string {
 
 // Send adds the origin's headers to r and calls send. It replaces no header of the caller, so a signature
 // stays valid. If the call is refused as a loop, Send returns ErrLoop and the exchange fails.
+//
+// If r has an NTLM or Negotiate login, Send sets r.Close, so that the connection serves no other client.
 func (o Origin) Send(r *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
+	r.Close = r.Close || hasConnectionLogin(r.Header)
+	return o.send(r, send)
+}
+
+func (o Origin) send(r *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
 	if o.ctx != nil && errors.Is(context.Cause(o.ctx), ErrLoop) {
 		return nil, ErrLoop
 	}

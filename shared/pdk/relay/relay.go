@@ -114,7 +114,7 @@ func (c *Client) Stream(x *pdk.Exchange, r *http.Request) (*http.Response, error
 	}
 	origin := TracedOriginOf(x)
 	ctx, cancel := origin.bind(r.Context(), x.Client)
-	resp, err := origin.Send(r.Clone(ctx), func(r *http.Request) (*http.Response, error) { return c.send(x, r) })
+	resp, err := origin.send(r.Clone(ctx), func(r *http.Request) (*http.Response, error) { return c.send(x, r) })
 	if err != nil {
 		cancel()
 		x.Release(callMemory)
@@ -128,7 +128,7 @@ func (c *Client) send(x *pdk.Exchange, r *http.Request) (*http.Response, error) 
 	if c.ownRoutes {
 		return x.Host().ServeRoute(r)
 	}
-	resp, err := c.HTTP.Do(r)
+	resp, err := c.clientFor(&x.Request, r).Do(r)
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		return nil, u.Err // drop the URL from the error: it may contain client data
 	}

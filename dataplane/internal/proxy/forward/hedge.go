@@ -118,6 +118,7 @@ func (u *Call) newHedgeAttempt(ctx context.Context, x *pdk.Exchange) (*hedgeAtte
 	attempt.call.Context, attempt.cancel = context.WithCancel(ctx)
 	attempt.x.SetBudget(u.Node.Memory)
 	attempt.x.Route, attempt.x.Request.Client = x.Route, x.Request.Client // the memory budget has limits per route and per client
+	attempt.x.Request.PrivatePools = x.Request.PrivatePools
 	attempt.x.Request.Method, attempt.x.Request.Proto = strings.Clone(x.Request.Method), x.Request.Proto
 	for _, f := range x.Request.Header.Fields() {
 		attempt.x.Request.Header.Add(strings.Clone(f.Name), strings.Clone(f.Value))
@@ -149,14 +150,14 @@ func adoptHedgeResponse(x *pdk.Exchange, winner *hedgeAttempt) {
 	reportResponse(&winner.peer, x)
 }
 
-// recordHedgeFailure records a failed attempt in x.Tries and reports it to the balancer.
+// recordHedgeFailure records a failed attempt in x.Tries, reports it to the balancer and releases it.
 func (u *Call) recordHedgeFailure(x *pdk.Exchange, attempt *hedgeAttempt) {
 	markResourceShortage(attempt.fault)
 	t := &x.Tries[attempt.index]
 	t.Err, t.Code, t.Connect = failedStepName(attempt.fault.Kind), statusForError(attempt.fault.Kind), attempt.call.DialTime
 	t.Reason = u.describeFault(x, attempt.fault)
 	reportFailure(&attempt.peer, attempt.fault, t, attempt.firstByte)
-	attempt.cancel()
+	attempt.Release()
 }
 
 // cancelHedgeLosers cancels every attempt but the winner, and releases the pending ones in the

@@ -28,7 +28,7 @@ type Post struct {
 func (u *Call) Post(ctx context.Context, from *pdk.Exchange, post Post) ([]byte, error) {
 	x := &pdk.Exchange{
 		ID: from.ID, Route: from.Route, Service: from.Service, Workspace: from.Workspace, Consumer: from.Consumer,
-		Request:  pdk.Request{Method: http.MethodPost, Proto: 11, Client: from.Request.Client},
+		Request:  pdk.Request{Method: http.MethodPost, Proto: 11, Client: from.Request.Client, PrivatePools: from.Request.PrivatePools},
 		Upstream: from.Upstream, Start: clock.Now(), AccessDone: clock.Now(),
 	}
 	defer x.Reset()

@@ -88,7 +88,7 @@ func requestOnConnectionOf(from *pdk.Request, target string) pdk.Request {
 		RawPath: path, RawQuery: query, HasQuery: hasQuery, Proto: 11,
 		Scheme: strings.Clone(from.Scheme), Peer: from.Peer, Client: from.Client, Local: from.Local, ProxyHeader: from.ProxyHeader,
 		SNI: strings.Clone(from.SNI), TLSVersion: from.TLSVersion, TLSCipher: from.TLSCipher,
-		ClientChain: from.ClientChain, ClientVerified: from.ClientVerified,
+		ClientChain: from.ClientChain, ClientVerified: from.ClientVerified, PrivatePools: from.PrivatePools,
 	}
 }
 

@@ -14,9 +14,10 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// conn is a client connection. Its goroutine owns all fields except phase, woken and watch.
+// conn is a client connection. Its goroutine owns all fields except phase, woken, watch and pools.
 type conn struct {
 	e            *Engine
 	nc           net.Conn
@@ -34,6 +35,7 @@ type conn struct {
 	*requestState // nil while idle
 
 	watch watchState
+	pools pdk.PrivatePools
 
 	fd               uintptr
 	inRawRead        bool // inside raw.Read, so nc must not be read
@@ -429,6 +431,7 @@ func (c *conn) setConnInfo() {
 	}
 	q.SNI, q.Peer, q.Local, q.Client = c.info.SNI, c.info.Peer, c.info.Local, c.info.Client
 	q.ProxyHeader = c.info.ProxyHeader
+	q.PrivatePools = &c.pools
 	q.TLSVersion, q.TLSCipher = c.info.Version, c.info.Cipher
 	q.ClientChain, q.ClientVerified = c.info.ClientChain, c.info.ClientVerified
 }

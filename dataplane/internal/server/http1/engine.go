@@ -167,6 +167,7 @@ func (e *Engine) addConn(c *conn) bool {
 
 func (e *Engine) removeConn(c *conn) {
 	c.unwatch()
+	c.pools.Close()
 	if c.requests == 0 && c.info.TLS && e.o.OnTLSFailure != nil {
 		e.o.OnTLSFailure()
 	}

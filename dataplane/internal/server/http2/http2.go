@@ -127,6 +127,8 @@ type Info struct {
 	// Slot is the HTTP/2 connection's entry in the connection limiter. It counts the requests in flight
 	// and is released when the connection closes. Nil means no limit.
 	Slot *connlimit.Slot
+	// PrivatePools belongs to the connection. Serve sets and closes it; the caller of Handle must do so itself.
+	PrivatePools *pdk.PrivatePools
 	// Owner may be nil.
 	Owner Owner
 }
@@ -172,6 +174,7 @@ func (e *Engine) MaxHeaderListSize() int { return 2 * e.o.Limits.Total }
 // Serve serves an HTTP/2 connection in the background, and closes it when it ends.
 func (e *Engine) Serve(nc net.Conn, info Info) {
 	info.Proto = 20
+	info.PrivatePools = new(pdk.PrivatePools)
 	var used atomic.Bool
 	c := h2.New(nc, h2.Options{
 		Server: true, MaxStreams: MaxStreams, MaxHeaderBytes: e.MaxHeaderListSize(), Connect: true, WriteTimeout: e.o.WriteTimeout, Slot: info.Slot,
@@ -197,6 +200,7 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 	go func() {
 		defer e.conns.Done()
 		defer info.Slot.Release()
+		defer info.PrivatePools.Close()
 		if info.Owner != nil {
 			defer info.Owner.Watch(func() { startGoAway(c) }, c.Close)()
 		}

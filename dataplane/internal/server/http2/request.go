@@ -23,6 +23,7 @@ func (e *Engine) readRequest(x *pdk.Exchange, fields []hpack.HeaderField, ended 
 	q.Proto, q.Scheme = info.Proto, "http"
 	q.Peer, q.Local, q.Client, q.SNI = info.Peer, info.Local, info.Client, info.SNI
 	q.ProxyHeader = info.ProxyHeader
+	q.PrivatePools = info.PrivatePools
 	q.TLSVersion, q.TLSCipher = info.Version, info.Cipher
 	q.ClientChain, q.ClientVerified = info.ClientChain, info.ClientVerified
 	if info.TLS {

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // conn is a client connection. Server.mu guards its mutable fields, except the atomic ones.
@@ -70,6 +71,8 @@ func (c *conn) sendSettings() (err error) {
 
 // acceptStreams serves requests until the connection has closed and all handlers have returned.
 func (c *conn) acceptStreams() error {
+	var pools pdk.PrivatePools
+	defer pools.Close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
@@ -98,6 +101,7 @@ func (c *conn) acceptStreams() error {
 		wg.Go(func() {
 			defer c.endRequest(str)
 			info := c.info
+			info.PrivatePools = &pools
 			info.Peer = toAddrPort(c.qc.RemoteAddr()) // may change through connection migration
 			c.s.o.Engine.Handle(newStream(c, str), &info)
 		})

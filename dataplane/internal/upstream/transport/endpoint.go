@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -23,7 +23,6 @@ type Endpoint struct {
 	transport *Transport
 	tlsConfig TLSConfig
 	tls       atomic.Pointer[tls.Config]
-	http2     *http2Client
 
 	recentlyUsed atomic.Bool // the endpoint was used since the last sweep
 	unregistered atomic.Bool // the endpoint was removed from the transport and is no longer swept
@@ -33,16 +32,16 @@ type Endpoint struct {
 	// certificateRequest holds the CertificateRequest of the latest handshake that had one.
 	certificateRequest atomic.Uint32
 
-	idle  *idlePool
-	dials *dialQueue
+	shared *pool
+
+	mu      sync.Mutex
+	private map[*pool]struct{}
 }
 
 func newEndpoint(t *Transport, key EndpointKey, tlsConfig TLSConfig) *Endpoint {
-	e := &Endpoint{key: key, transport: t, tlsConfig: tlsConfig, idle: newIdlePool(t.options.PoolSize, percpu.Shards()), dials: newDialQueue()}
+	e := &Endpoint{key: key, transport: t, tlsConfig: tlsConfig}
+	e.shared = newPool(e, percpu.Shards())
 	e.recentlyUsed.Store(true)
-	if key.Protocol == H2 || key.Protocol == H2C {
-		e.http2 = newHTTP2Client(e)
-	}
 	return e
 }
 
@@ -68,16 +67,18 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 	if err := e.PrepareBody(x, c); err != nil {
 		return err
 	}
-	if e.http2 != nil {
-		return e.http2.roundTrip(x, c)
+	p := e.poolFor(x)
+	if p.http2 != nil {
+		return p.http2.roundTrip(x, c)
 	}
 	t := e.transport.roundTripPool.Get().(*roundTrip)
+	t.pool = p
 	if err := t.prepare(e, x, c); err != nil {
 		t.free()
 		return err
 	}
 	for fresh := false; ; fresh = true {
-		cn, reused, err := e.getConn(c, fresh)
+		cn, reused, err := p.getConn(c, fresh)
 		if err != nil {
 			t.free()
 			if c.ClientGone() {
@@ -103,6 +104,9 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 			}
 			t.client, t.stopCancel = c.Client, stop
 			x.OnRelease(t)
+			if p != e.shared {
+				t.releaseEarly(x)
+			}
 			return nil
 		}
 		stop()
@@ -138,10 +142,10 @@ func (e *Endpoint) PrepareBody(x *pdk.Exchange, c *Call) *Error {
 	// buffered if the client uses HTTP/1, which is not full duplex. It is also buffered if it has fully
 	// arrived, which saves a goroutine.
 	buffer := c.BufferRequest || isFullyReceived(x.Request.Body) || x.Request.ContentLength == 0
-	if e.http2 != nil {
+	if e.shared.http2 != nil {
 		buffer = x.Request.Proto < 20 || isFullyReceived(x.Request.Body)
 	}
-	return prepareBody(x, c, buffer, e.http2 == nil, &e.transport.options)
+	return prepareBody(x, c, buffer, e.shared.http2 == nil, &e.transport.options)
 }
 
 // isFullyReceived reports whether the whole body has arrived, so that reading it does not block.
@@ -159,66 +163,19 @@ func isRetryableMethod(method string) bool {
 	return true
 }
 
-// getConn returns the most recently used idle connection. If there is none, it dials a new one or gets
-// one in the dialQueue. It always dials if fresh is set.
-func (e *Endpoint) getConn(c *Call, fresh bool) (cn *conn, reused bool, err *Error) {
-	for !fresh {
-		if cn = e.idle.takeConn(); cn == nil {
-			break
-		}
-		if cn.slot.Begin() { // Begin fails if the connection limiter has evicted the connection
-			return cn, true, nil
-		}
-	}
-	ctx, stop := c.dialContext()
-	defer stop()
-	start, timeout := clock.Now(), c.Timeouts.Connect
-	defer func() { c.DialTime = clock.Now().Sub(start) }()
-	var turn *dialTurn
-	if !fresh && e.transport.options.PoolSize > 0 {
-		limit := maxDialWait
-		if timeout > 0 {
-			limit = min(limit, timeout/4)
-		}
-		if cn, turn = e.dials.wait(ctx, limit); cn != nil {
-			return cn, true, nil
-		}
-		if timeout > 0 {
-			timeout -= min(clock.Now().Sub(start), limit)
-		}
-	}
-	cn, err = e.dial(ctx, timeout, turn)
-	return cn, false, err
-}
-
-// putConn returns a connection to the pool, or closes it.
-func (e *Endpoint) putConn(cn *conn) {
-	o := &e.transport.options
-	cn.requests++
-	if o.MaxRequests > 0 && cn.requests >= o.MaxRequests {
-		cn.close()
-		return
-	}
-	if e.dials.offer(cn) {
-		return
-	}
-	cn.slot.End()
-	if evicted := e.idle.putConn(cn); evicted != nil {
-		evicted.close()
-	}
-}
-
 func (e *Endpoint) open() {
-	e.idle.closed.Store(false)
+	e.shared.idle.closed.Store(false)
 	e.unregistered.Store(false)
+	for _, p := range e.privatePools() {
+		p.idle.closed.Store(false)
+	}
 }
 
 func (e *Endpoint) close() {
 	e.unregistered.Store(true)
-	e.idle.closed.Store(true)
-	e.idle.closeIf(func(*conn) bool { return true })
-	if e.http2 != nil {
-		e.http2.close()
+	e.shared.stopPooling()
+	for _, p := range e.privatePools() {
+		p.stopPooling()
 	}
 }
 
@@ -233,12 +190,10 @@ func (e *Endpoint) checkUnused() bool {
 	return e.unusedSweeps > maxUnusedSweeps
 }
 
-// sweep closes idle connections that have expired or that the peer has closed.
 func (e *Endpoint) sweep(now time.Time, interval time.Duration) {
-	limit, busy := now.Add(-e.transport.options.IdleTimeout), now.Add(-interval)
-	e.idle.closeIf(func(cn *conn) bool { return cn.idleSince.Before(limit) || cn.idleSince.Before(busy) && cn.isStale() })
-	if e.http2 != nil {
-		e.http2.sweep(now)
+	e.shared.sweep(now, interval)
+	for _, p := range e.privatePools() {
+		p.sweep(now, interval)
 	}
 }
 
@@ -283,7 +238,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 	if err != nil {
 		return nil, dialError(ErrConnect, err)
 	}
-	if e.http2 != nil {
+	if e.shared.http2 != nil {
 		nc = &countedConn{nc, slot}
 	}
 	if !e.key.TLS || e.transport.options.SkipTLS {

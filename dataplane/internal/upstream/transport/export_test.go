@@ -31,7 +31,7 @@ func WaitForIdleInput(t *testing.T, e *Endpoint) {
 	t.Helper()
 	testkit.WaitFor(t, "input on the pooled connections", func() bool {
 		arrived := true
-		e.idle.closeIf(func(c *conn) bool {
+		e.shared.idle.closeIf(func(c *conn) bool {
 			socket := c.raw
 			if socket == nil {
 				socket = c.tlsSocket
@@ -47,7 +47,7 @@ func WaitForIdleInput(t *testing.T, e *Endpoint) {
 // ExpireIdleDeadlines gives the pooled connections the deadlines of a request that was sent an hour ago.
 func ExpireIdleDeadlines(e *Endpoint) {
 	sent := time.Now().Add(-time.Hour)
-	e.idle.closeIf(func(c *conn) bool {
+	e.shared.idle.closeIf(func(c *conn) bool {
 		c.readDeadline = zeroDeadline
 		c.writeDeadline = zeroDeadline
 		c.armReadDeadline(sent, time.Minute)

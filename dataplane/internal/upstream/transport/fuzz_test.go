@@ -105,6 +105,7 @@ func parseWithTransport(t *testing.T, tr *Transport, data []byte, step int, head
 		x.Upstream.Method = "HEAD"
 	}
 	trip := newRoundTrip(tr.options.MaxHeaderBytes)
+	trip.pool = e.shared
 	if err := trip.prepare(e, x, c); err != nil {
 		t.Fatal(err)
 	}

@@ -29,8 +29,9 @@ var (
 // roundTrip is an HTTP/1.1 request and its response on a connection. The exchange owns it, and the
 // exchange's response strings point into its read buffer.
 type roundTrip struct {
-	e  *Endpoint
-	cn *conn
+	e    *Endpoint
+	pool *pool
+	cn   *conn
 	// client is watched until Release, so that a disconnect closes cn. It may be nil.
 	client Client
 	// stopCancel keeps the call's context from closing cn, and reports whether that was in time.
@@ -299,7 +300,7 @@ func (t *roundTrip) releaseConn() {
 	connected := t.client == nil || t.client.Watch(nil)
 	if connected && !canceled && t.endedCleanly() {
 		cn.idleSince = clock.Now()
-		t.e.putConn(cn)
+		t.pool.putConn(cn)
 	} else {
 		cn.close()
 	}
@@ -334,6 +335,7 @@ func (t *roundTrip) maybeStale(err *Error) bool {
 func (t *roundTrip) free() {
 	e := t.e
 	t.e, t.x, t.cn, t.client, t.inline, t.stream, t.request, t.body, t.resp = nil, nil, nil, nil, nil, nil, nil, message.Body{}, message.Response{}
+	t.pool = nil
 	t.stopCancel = nil
 	t.interim.Reset()
 	if cap(t.out) > 4*maxInlineBody {

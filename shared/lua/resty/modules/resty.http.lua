@@ -142,7 +142,7 @@ local function request(self, params, path, query)
   local sock = self.sock
   local response, err, must_close, trailers = sock:_http_request((params.method or "GET"):upper(), (self.path_prefix or "") .. path, headers, body)
   if not response then return nil, err end
-  self.must_close = must_close
+  self.must_close = self.must_close or must_close
   http_headers.wrap(response.headers)
   function response.read_body() return sock:_http_body() end
   function response.body_reader(size)
