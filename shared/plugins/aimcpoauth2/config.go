@@ -1,9 +1,7 @@
 package aimcpoauth2
 
 import (
-	"crypto/sha512"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -139,9 +137,6 @@ func (c *config) validateClient(record string, client *idp.Client) (err error) {
 			return schema.Violate(record+".client_id", "required for this client_auth")
 		}
 	case idp.SecretJWT:
-		if schema.IsReference(client.Secret) {
-			client.Secret = strings.Repeat("x", sha512.Size) // long enough for every HMAC
-		}
 		_, err = client.Assertion(client.Auth, "", time.Time{})
 	case idp.PrivateKeyJWT:
 		if !schema.IsReference(c.ClientJWK) {

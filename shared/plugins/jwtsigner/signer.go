@@ -135,7 +135,7 @@ func sign(key *jose.JSONWebKey, claims any) (string, error) {
 	if key.KeyID != "" {
 		options.WithHeader("kid", key.KeyID)
 	}
-	s, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(key.Algorithm), Key: key.Key}, options)
+	s, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(key.Algorithm), Key: idp.JOSEKey(key.Key)}, options)
 	if err != nil {
 		return "", err
 	}

@@ -123,11 +123,6 @@ func (p *plugin) newCall(x *pdk.Exchange) *idp.Call {
 	if client.Secret == "" {
 		client.Auth = idp.None
 	}
-	if client.Auth == idp.SecretJWT {
-		// go-jose wants 64 bytes for HS512, the default here, and many providers issue shorter secrets.
-		// HMAC itself pads a key with zeros, so the signature is the same.
-		client.Secret += strings.Repeat("\x00", max(0, 64-len(client.Secret)))
-	}
 	call := idp.NewOwnCall(x, client)
 	for name, value := range o.Headers {
 		call.Header.Set(name, value)

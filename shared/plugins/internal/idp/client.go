@@ -66,6 +66,7 @@ func (c *Client) Assertion(method, audience string, now time.Time) (string, erro
 		}
 	}
 	algorithm = cmp.Or(c.Algorithm, key.Algorithm, algorithm)
+	key.Key = JOSEKey(key.Key)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(algorithm), Key: key}, options)
 	if err != nil {
 		return "", fmt.Errorf("sign with %s: %w", algorithm, err)

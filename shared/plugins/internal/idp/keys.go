@@ -157,7 +157,7 @@ func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
 		if secret == "" {
 			return nil, Explain(errSignature, "invalid signature: the token's alg is %v, but the config accepts only the provider's public keys", t.Algorithm())
 		}
-		if _, err := t.signed.Verify([]byte(secret)); err != nil {
+		if _, err := t.signed.Verify(JOSEKey([]byte(secret))); err != nil {
 			return nil, Explain(errSignature, "invalid signature: the token's alg is %v, and client_secret did not sign it", t.Algorithm())
 		}
 		return nil, nil
@@ -220,7 +220,7 @@ func (t *JWT) findSigningKey(keys *[]*Key) *Key {
 	matches := func(a, b string) bool { return a == b || a == "" || b == "" }
 	for _, k := range *keys {
 		if matches(k.jwk.KeyID, header.KeyID) && matches(k.jwk.Algorithm, header.Algorithm) {
-			if _, err := t.signed.Verify(k.jwk.Key); err == nil {
+			if _, err := t.signed.Verify(JOSEKey(k.jwk.Key)); err == nil {
 				return k
 			}
 		}
