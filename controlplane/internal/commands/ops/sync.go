@@ -154,6 +154,10 @@ func (s Sync) Dump(ctx context.Context, file string, noIDs bool) error {
 	}
 	v := verdict.Verdict{Warnings: header.Values(rest.HeaderWarning)}
 	v.Print(s.Messages)
+	document, err = declarative.ForDeck(document)
+	if err != nil {
+		return fmt.Errorf("read the dump: %w", err)
+	}
 	var text []byte
 	if s.JSON {
 		text, err = json.MarshalIndent(document, "", "  ")

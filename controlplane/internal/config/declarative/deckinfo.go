@@ -27,21 +27,6 @@ type deckInfo struct {
 // lookupKinds are the kinds that decK finds outside a file only through default_lookup_tags.
 var lookupKinds = []string{"consumer_groups", "consumers", "partials", "routes", "services"}
 
-// dumpMark is the entry of _plugin_configs in which a dump has keep_existing_ids. decK refuses unknown fields
-// everywhere else, and ignores an entry that no plugin names.
-const dumpMark = "_sluice"
-
-// liftDumpMark copies a dump's keep_existing_ids to _info, where older control planes read it too. A value
-// that is already there wins.
-func liftDumpMark(top schema.Object) {
-	keep := schema.Get(top, "_plugin_configs."+dumpMark+".keep_existing_ids")
-	info, isRecord := top["_info"].(schema.Object)
-	if keep == nil || (!isRecord && top["_info"] != nil) {
-		return
-	}
-	top["_info"] = mergeObjects(schema.Object{"keep_existing_ids": keep}, info)
-}
-
 // readDeckInfo reads _info.
 func (f *flattener) readDeckInfo(v any) {
 	// include_plugin_definitions concerns only unsupportedLists.

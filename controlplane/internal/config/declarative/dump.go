@@ -44,6 +44,7 @@ func (s *Service) Dump(ctx context.Context, workspace string, o bulk.DumpOptions
 		info["skip_consumers"] = true // without it, applying the dump would delete them all; so would decK, which refuses the field
 	}
 	if dump.KeepExistingIDs {
+		info["keep_existing_ids"] = true
 		document["_plugin_configs"] = schema.Object{dumpMark: schema.Object{"keep_existing_ids": true}}
 	}
 	lookup := schema.Object{}

@@ -31,6 +31,8 @@ func (g *gateway) dumpWith(o configtest.Options, how bulk.DumpOptions) string {
 	g.check(err)
 	text, err := schema.EncodeJSON(document)
 	g.check(err)
+	text, err = declarative.ForDeck(text)
+	g.check(err)
 	text, err = declarative.ToYAML(text)
 	g.check(err)
 	return string(text)
@@ -142,6 +144,9 @@ func TestDumpKeepsExistingIDsHoweverItTravels(t *testing.T) {
 	staging.check(err)
 	asJSON, err := schema.EncodeJSON(object)
 	staging.check(err)
+	if schema.Get(object, "_info.keep_existing_ids") != true {
+		t.Errorf("got %s, want the flag in _info too: the command of 0.6.0 saves this, and reads no other spelling", asJSON)
+	}
 	released := fmt.Sprintf(document, 1) + "_info: {keep_existing_ids: true}"
 
 	production := newGateway(t, nil)
@@ -159,4 +164,19 @@ func TestDumpKeepsExistingIDsHoweverItTravels(t *testing.T) {
 		}
 	}
 	production.wantChanges(dump+"_info: {keep_existing_ids: false}", "create consumers", "delete consumers")
+}
+
+func TestForDeckRemovesOnlyTheRepeatedFlag(t *testing.T) {
+	const mark = `"_plugin_configs":{"_sluice":{"keep_existing_ids":true}}`
+	for dump, want := range map[string]string{
+		`{"_info":{"keep_existing_ids":true},` + mark + `}`:                     `{` + mark + `}`,
+		`{"_info":{"keep_existing_ids":true,"select_tags":["a"]},` + mark + `}`: `{"_info":{"select_tags":["a"]},` + mark + `}`,
+		`{` + mark + `}`:                       `{` + mark + `}`,                       // by 0.7.0
+		`{"_info":{"keep_existing_ids":true}}`: `{"_info":{"keep_existing_ids":true}}`, // by 0.6.0
+	} {
+		got, err := declarative.ForDeck([]byte(dump))
+		if err != nil || string(got) != want {
+			t.Errorf("ForDeck(%s) = %s, %v; want %s", dump, got, err, want)
+		}
+	}
 }
