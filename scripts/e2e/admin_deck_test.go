@@ -254,7 +254,7 @@ func TestDeckReadsEveryDump(t *testing.T) {
 	c := newCluster(t, 0)
 	d := newDeck(t, c.base)
 	d.sync(allKinds(t))
-	if got := d.sync(string(c.get("/config/sync").body)); got != (syncCounts{}) {
+	if got := d.sync(c.mustCommand("dump")); got != (syncCounts{}) {
 		t.Errorf("a sync of the dump is not empty: %+v", got)
 	}
 
@@ -270,6 +270,31 @@ func TestDeckReadsEveryDump(t *testing.T) {
 			t.Errorf("decK refuses the dump with %q: %v", flags, err)
 		}
 		c.mustCommand("diff", "--exit-code", dumped)
+	}
+}
+
+// decK refuses an openid-connect config without cache_tokens_salt. Its dump and Sluice's therefore have one,
+// which changes nothing on this gateway or on another.
+func TestDeckSyncsDumpsWithOpenIDConnect(t *testing.T) {
+	t.Parallel()
+	const document = `{"_format_version": "3.0", "plugins": [{"name": "openid-connect", "config": {"issuer": "https://id.test"}}]}`
+	for _, version := range []string{"3.9", "3.15"} {
+		staging, production := newCluster(t, 0, "--kong_version", version), newCluster(t, 0, "--kong_version", version)
+		staging.must("POST", "/config", document, 201)
+		production.must("POST", "/config", document, 201)
+		dumps := []string{newDeck(t, staging.base).dump(), staging.mustCommand("dump")}
+		for _, c := range []*cluster{staging, production} {
+			for _, text := range dumps {
+				if got := newDeck(t, c.base).sync(text); got != (syncCounts{}) {
+					t.Errorf("kong_version %s: sync = %+v, want no change from:\n%s", version, got, text)
+				}
+			}
+			for _, text := range append(dumps, document) {
+				if out, err := runCLIWithInput(t, text, "diff", "--exit-code", "--admin-url", c.base, "-"); err != nil {
+					t.Errorf("kong_version %s: diff: %v\n%s", version, err, out)
+				}
+			}
+		}
 	}
 }
 

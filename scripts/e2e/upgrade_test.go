@@ -83,7 +83,8 @@ var ignoreAddedFields = cmp.FilterPath(func(p cmp.Path) bool {
 		return false
 	}
 	before, _ := field.Values()
-	return !before.IsValid()
+	gotDefault := field.Key().String() == "cache_tokens_salt" && before.IsValid() && before.IsNil() // up to 0.7.0 it had none
+	return !before.IsValid() || gotDefault
 }, cmp.Ignore())
 
 // expectChangeArrives adds a route, and expects every node to apply it and to hold nothing back.

@@ -39,6 +39,8 @@ type Plugin struct {
 	Proof string
 	// OldestWins means that data planes prefer the oldest of several configs, so a dump keeps their ages.
 	OldestWins bool
+	// AlwaysDumped are the paths of fields that a dump has even with their defaults, because decK requires them.
+	AlwaysDumped []string
 	// CertificateTag marks the certificates and SNIs that the plugin writes. A sync leaves them alone.
 	CertificateTag string
 	// CertificatePolicy is set by a plugin that serves the certificates in its own entities; see [Entity.Certificate].

@@ -119,7 +119,7 @@ type clientConfig struct {
 func cacheFields() []schema.Field {
 	return []schema.Field{
 		boolField("cache_tokens", true, "Caches responses of the token endpoint."),
-		stringField("cache_tokens_salt", nil, "Part of every cache key; change it to discard cached results."),
+		stringField(saltField, defaultSalt, "Part of every cache key; change it to discard cached results. Sessions do not depend on it."),
 		boolField("token_cache_key_include_scope", false, "Includes the scopes in the token cache key. Sluice includes them even when this is false."),
 		boolField("cache_introspection", true, "Caches introspection responses."),
 		boolField("cache_user_info", true, "Caches userinfo responses."),

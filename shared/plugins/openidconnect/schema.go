@@ -16,8 +16,9 @@ var (
 )
 
 var pluginSchema = &schema.Schema{
-	Name:   "openid-connect",
-	Fields: []schema.Field{schema.NoConsumer(), schema.ProtocolsHTTP(), configField()},
+	Name:         "openid-connect",
+	Fields:       []schema.Field{schema.NoConsumer(), schema.ProtocolsHTTP(), configField()},
+	TransformFor: omitDefaultSalt,
 }
 
 func configField() schema.Field {
@@ -32,7 +33,7 @@ func configField() schema.Field {
 	f := schema.PluginConfig(fields...).With(schema.Public, publicFields)
 	f.Shorthands = renamedFields()
 	f.Check, f.CheckName = checkConfig, "openid_connect"
-	return f.DefaultingNulls("credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header")
+	return f.DefaultingNulls(saltField, "credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header")
 }
 
 func unsupportedFields() []schema.Field {

@@ -81,6 +81,13 @@ func minimalInput(k *model.Kind, stored schema.Object) (in schema.Object, transf
 	for path, value := range dialect.Disputed(k.Schema, stored) {
 		setPath(in, path, value)
 	}
+	if k.Name == model.Plugins {
+		for _, path := range k.DeclaredPlugin(stored).Traits.AlwaysDumped {
+			if value := schema.Get(shown, path); value != nil {
+				setPath(in, path, value)
+			}
+		}
+	}
 	again, _ := k.Schema.Process(in, schema.Declare, stored)
 	if !isSameJSON(again, stored) && !differsOnlyByDialect(k, again, stored) {
 		result, _ = k.Schema.Process(in, schema.DeclareStored, stored)
