@@ -63,6 +63,8 @@ RECENT_RELEASES ?= $(LAST_RELEASE) a380bedd bb6b6f51
 RELEASES ?= $(RECENT_RELEASES) d03a8ed9 205fee08
 # The folders with their binaries, which make upgrade-test builds from git once.
 RELEASE_BIN ?= $(addprefix bin/releases/,$(RELEASES))
+# Those of them with which it exchanges dumps: the last two releases.
+dump_releases = $(filter $(addprefix %/,$(wordlist 1,2,$(RECENT_RELEASES))),$(RELEASE_BIN))
 
 ##@ General
 
@@ -205,6 +207,8 @@ upgrade-test: test-binaries $(RELEASE_BIN) ## Upgrade a cluster of each of RELEA
 	  echo "upgrading from $$release"
 	  UPGRADE_FROM="$$(cd "$$release" && pwd)" E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestUpgradeFromRelease' ./scripts/e2e || status=1
 	done
+	DUMP_RELEASES="$$(printf '%s\n' $(foreach dir,$(dump_releases),'$(abspath $(dir))') | paste -sd: -)" E2E_BIN='$(CURDIR)/bin' \
+		go test -vet=off -count=1 -v -run '^TestDumpBetweenReleases$$' ./scripts/e2e || status=1
 	exit $$status
 
 bin/releases/%:

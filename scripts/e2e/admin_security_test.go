@@ -44,6 +44,12 @@ func runCLIWithInput(t testing.TB, input string, args ...string) (string, error)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return runCLIOf(t, dir, input, args...)
+}
+
+// runCLIOf runs a command of the control plane in dir.
+func runCLIOf(t testing.TB, dir, input string, args ...string) (string, error) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	command := exec.CommandContext(ctx, filepath.Join(dir, "sluice-controlplane"), args...)
