@@ -43,7 +43,33 @@ func TestProblemsOfDocuments(t *testing.T) {
 	const mcp = `{"name":"ai-mcp-proxy","config":{"tools":[{"name":"t","description":"d","path":"/t"}],"mode":`
 	const oauth = `{"name":"ai-mcp-oauth2","config":{"resource":"https://h","authorization_servers":["https://h"],"max_request_body_size":`
 	const log = `{"name":"http-log","config":{"http_endpoint":`
+	const guest = `,"config":{"anonymous":"c"}}`
+	const either = `{"name":"key-auth"` + guest + `,{"name":"basic-auth","route":"a"` + guest
+	const open = "open_authentication open_authentication"
+	const writes = `"condition":"http.method != \"GET\""`
+	const readOnly = `{"name":"key-auth"},{"name":"request-termination","consumer":"c",` + writes + `}`
+	const hidden = "hidden_plugin hidden_plugin"
 	for _, c := range [][2]string{
+		{plugins(either), open},
+		{plugins(either + `,{"name":"cors"},{"name":"rate-limiting","config":{"minute":1}}`), open},
+		{plugins(either + `,{"name":"request-termination","consumer":"c"}`), ""},
+		{plugins(either + `,{"name":"request-termination","consumer":"c","route":"b"}`), open},
+		{plugins(either + `,{"name":"request-termination","consumer":"c","enabled":false}`), open},
+		{plugins(either + `,{"name":"request-termination","condition":"consumer.username == \"c\""}`), ""},
+		{plugins(either + `,{"name":"acl","config":{"allow":["g"]}}`), ""},
+		{plugins(either + `,{"name":"hmac-auth","service":"s"}`), ""},
+		{plugins(either + `,{"name":"key-auth","route":"a"}`), ""},
+		{plugins(either + `,` + limit + `}`), ""},
+		{plugins(either + `,{"name":"hmac-auth","tags":["allow-open_authentication"]` + guest), ""},
+		{plugins(`{"name":"key-auth"` + guest), ""},
+		{plugins(readOnly), ""},
+		{plugins(readOnly + `,{"name":"request-termination","route":"a"}`), hidden},
+		{plugins(readOnly + `,{"name":"request-termination","route":"a","tags":["allow-hidden_plugin"]}`), ""},
+		{plugins(readOnly + `,{"name":"request-termination","route":"a"},{"name":"request-termination","route":"a","consumer":"c"}`), ""},
+		{plugins(readOnly + `,{"name":"request-termination","route":"a","ordering":{"before":{"access":["key-auth"]}}}`), ""},
+		{plugins(`{"name":"key-auth"},{"name":"rate-limiting","config":{"minute":9}},` + limit + `,` + writes + `}`), hidden},
+		{plugins(`{"name":"key-auth"},{"name":"key-auth","route":"a",` + writes + `}`), ""},
+		{plugins(`{"name":"prometheus"},{"name":"prometheus","route":"a","config":{"per_consumer":true},` + writes + `}`), ""},
 		{certificate(-9, -1, "x"), "certificate_expired"},
 		{certificate(1, 90, "x"), "certificate_expired"},
 		{certificate(-1, 5, "x"), "certificate_expiring"},

@@ -49,6 +49,8 @@ type statusReporter struct {
 	sharedRedis *sharedRedisWatch
 	// tls returns the state of the TLS settings.
 	tls func() []tlssource.Status
+	// tracingOff means that tracing_instrumentations selects no spans.
+	tracingOff bool
 	// cacheDir is the directory of the disk cache.
 	cacheDir  string
 	last      []byte
@@ -70,6 +72,9 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true
+	}
+	if r.tracingOff {
+		fields["tracing_off"] = true
 	}
 	if r.cacheError != nil {
 		fields["cache_error"] = r.cacheError()

@@ -35,6 +35,20 @@ type Plugin struct {
 	// ExportsTargetHealth, if not nil, reports whether a config adds the health of targets to the node's metrics.
 	ExportsTargetHealth func(config json.RawMessage) bool
 
+	// Spans is the path of the field that makes a config export the node's spans, or "".
+	Spans string
+
+	// Anonymous is the path of the field that names the consumer as which a failed login passes, or "".
+	Anonymous string
+	// OptionalLogin means that an authentication plugin never refuses a request for lacking a credential.
+	OptionalLogin bool
+	// ChecksCaller means that the plugin can refuse a request for who its consumer is.
+	ChecksCaller bool
+	// EndsRequests means that the plugin responds to every request that it runs on.
+	EndsRequests bool
+	// Trigger is the path of a field that, like a condition, limits a config to some requests, or "".
+	Trigger string
+
 	// Proof is the path of the field against which a client's proof is checked, or "".
 	Proof string
 	// OldestWins means that data planes prefer the oldest of several configs, so a dump keeps their ages.

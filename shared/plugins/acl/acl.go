@@ -21,7 +21,7 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Entities:    []*entity.Def{Groups},
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, ChecksCaller: true},
 }
 
 var pluginSchema = &schema.Schema{

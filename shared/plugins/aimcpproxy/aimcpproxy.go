@@ -29,6 +29,7 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Traits: trait.Plugin{
+		ChecksCaller:  true,
 		SendsSecrets:  trait.ToRoutes,
 		SecretSources: []string{"tools"},
 		SecretAccess:  trait.Redirects,

@@ -24,7 +24,7 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Anonymous: "config.anonymous"},
 }
 
 var pluginSchema = &schema.Schema{

@@ -29,7 +29,7 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
 }
 
 // MaxBody is the maximum size in bytes of a body whose digest is verified.

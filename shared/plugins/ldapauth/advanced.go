@@ -22,7 +22,7 @@ var Advanced = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   advancedSchema,
 	Build:    pdk.Build(buildAdvanced),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
 }
 
 const (

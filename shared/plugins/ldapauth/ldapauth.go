@@ -19,7 +19,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
 }
 
 // server is the part of a config that identifies the LDAP server and how to query it.

@@ -34,7 +34,7 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials, Tokens, Codes},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Proof: "config.provision_key"},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Proof: "config.provision_key", Anonymous: "config.anonymous"},
 }
 
 type config struct {

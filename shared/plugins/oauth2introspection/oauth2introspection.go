@@ -33,7 +33,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
 }
 
 type plugin struct {

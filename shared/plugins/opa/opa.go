@@ -31,7 +31,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, ChecksCaller: true},
 }
 
 var pluginSchema = &schema.Schema{

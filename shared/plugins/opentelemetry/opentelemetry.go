@@ -26,7 +26,7 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Offline:      pdk.Offline{Skip: true},
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
+	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Spans: "config.traces_endpoint"},
 }
 
 type config struct {

@@ -23,6 +23,8 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		ReadsIf:      trait.ConfigSets("echo"),
+		EndsRequests: true,
+		Trigger:      "config.trigger",
 	},
 }
 

@@ -49,7 +49,7 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Sessions},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Audit: warnOfSecrets},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Audit: warnOfSecrets, OptionalLogin: true},
 }
 
 type config struct {

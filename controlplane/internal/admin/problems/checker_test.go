@@ -27,7 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
-func newChecker(t *testing.T, nodes ...*nodelist.NodeInfo) *Checker {
+func newChecker(t testing.TB, nodes ...*nodelist.NodeInfo) *Checker {
 	t.Helper()
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
 	if err != nil {
@@ -42,7 +42,7 @@ func newChecker(t *testing.T, nodes ...*nodelist.NodeInfo) *Checker {
 }
 
 // put stores entities of the form "KIND ID BODY", and returns the problems of that write.
-func put(t *testing.T, c *Checker, entities ...string) []*Problem {
+func put(t testing.TB, c *Checker, entities ...string) []*Problem {
 	t.Helper()
 	w := c.Write()
 	_, err := c.o.Store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
@@ -65,7 +65,7 @@ func put(t *testing.T, c *Checker, entities ...string) []*Problem {
 	return found
 }
 
-func list(t *testing.T, c *Checker) Report {
+func list(t testing.TB, c *Checker) Report {
 	t.Helper()
 	r, err := c.List(t.Context())
 	if err != nil {

@@ -12,6 +12,9 @@ const (
 	uncoveredSNI        check = "uncovered_sni"
 	noAuthentication    check = "no_authentication"
 	lateAuthentication  check = "late_authentication"
+	openAuthentication  check = "open_authentication"
+	hiddenPlugin        check = "hidden_plugin"
+	tracingOff          check = "tracing_off"
 	literalReference    check = "literal_vault_reference"
 	duplicateRoute      check = "duplicate_route"
 	literalPath         check = "literal_path"
@@ -68,6 +71,9 @@ var checks = map[check]struct{ severity, title, fix string }{
 	uncoveredSNI:        {Warning, "Certificate for another name", "Use a certificate that has this name as a subject alternative name, or correct the SNI."},
 	noAuthentication:    {Warning, "No authentication", "Add an authentication plugin, such as key-auth, to the route or service."},
 	lateAuthentication:  {Warning, "Plugin runs too early", "Scope it to a route or service instead of a consumer, or change the order with the field ordering."},
+	openAuthentication:  {Warning, "Open route", "To require one of the logins, add request-termination with status_code 401 to the anonymous consumer. If the route is public, tag it allow-open_authentication."},
+	hiddenPlugin:        {Warning, "Plugin hidden by a conditional one", "Make the more specific config cover the other's requests too, or use another plugin for one of them. If that is done or intended, tag either allow-hidden_plugin."},
+	tracingOff:          {Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},
 	literalReference:    {Error, "Unresolved secret", "Make the reference the whole value of a referenceable field, and put any prefix into the secret."},
 	duplicateRoute:      {Warning, "Duplicate route", "Delete one of them, or change its conditions."},
 	literalPath:         {Warning, "Path is not a pattern", "Use a plain prefix such as /users, or a regular expression such as ~/users/[^/]+$. Only an expression can match the query."},

@@ -14,17 +14,23 @@ type group struct {
 type relation uint8
 
 const (
-	matching    relation = iota // routes by their conditions
-	routesOf                    // routes and backends by service
-	backendsOf                  // backends by route
-	loginsOn                    // authentication plugins by scope
-	loginsIn                    // authentication plugins by workspace
-	named                       // upstreams by workspace and name
-	optionsAt                   // routes that match OPTIONS, by workspace, host and path prefix
-	preflightOn                 // plugins that answer preflight requests, by scope
-	snisOf                      // SNIs by certificate
-	obtainedIn                  // the certificates that plugins obtain, by kind
-	issuers                     // those plugins
+	matching     relation = iota // routes by their conditions
+	routesOf                     // routes and backends by service
+	backendsOf                   // backends by route
+	loginsOn                     // authentication plugins by scope
+	loginsIn                     // authentication plugins by workspace
+	named                        // upstreams by workspace and name
+	optionsAt                    // routes that match OPTIONS, by workspace, host and path prefix
+	preflightOn                  // plugins that answer preflight requests, by scope
+	snisOf                       // SNIs by certificate
+	obtainedIn                   // the certificates that plugins obtain, by kind
+	issuers                      // those plugins
+	routesIn                     // routes by workspace
+	guardsOn                     // guards by consumer or group, and scope
+	partialOn                    // guards that apply to only some requests, by name and scope
+	ownPartialOn                 // the same for those of a consumer or group
+	partialIn                    // both kinds by name and workspace
+	groupEndsOn                  // guards that end a consumer group's requests, by scope
 )
 
 var seed = maphash.MakeSeed()
@@ -46,7 +52,7 @@ func (x *index) add(s *summary) {
 	if s == nil {
 		return
 	}
-	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved || s.validity != nil || s.needsConsumer || s.withoutOptions != nil
+	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved || s.validity != nil || s.needsConsumer || s.withoutOptions != nil || s.exportsSpans
 	affectsOthers := len(s.groups) > 0 || s.disabled
 	if !mayBeFaulty && !affectsOthers {
 		return

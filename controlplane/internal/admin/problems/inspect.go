@@ -35,6 +35,11 @@ type summary struct {
 	position       position
 	needsConsumer  bool
 	needsPreflight bool
+	// guard is nil except for an enforced plugin that is not optional.
+	guard        *guard
+	exportsSpans bool
+	// public is set for a route or plugin that has the tag to allow openAuthentication.
+	public bool
 	// storedState names what the entity keeps in the control plane's store.
 	storedState []string
 	// withoutOptions is set for a route whose methods exclude OPTIONS, and listsOptions if they name it.
@@ -125,6 +130,8 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.groups = []group{groupOf(routesOf, s.service), groupOf(backendsOf, s.route)}
 	case kindPlugins:
 		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
+		s.inspectGuard(o, c.o.Plugins)
+		s.inspectTracing(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
 		s.inspectCertificateSource(c.o.Plugins.Declared(text(o, "name")), o)

@@ -24,7 +24,7 @@ type Problem struct {
 	Severity string `json:"severity"`
 	Title    string `json:"title"`
 	Entity   Entity `json:"entity"`
-	// Related is the other route of a duplicate or collision, or the consumer of a lost write. Message does
+	// Related is the other of two routes or plugins, an open route, or the consumer of a lost write. Message does
 	// not name it, because a caller may be allowed to read only one of the two.
 	Related Entity `json:"related,omitzero"`
 	// Nodes lists all data planes or control planes that have the problem. Entity is the first.

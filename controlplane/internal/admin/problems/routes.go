@@ -16,6 +16,8 @@ var patternSyntax = regexp.MustCompile(`[*?\\^\[{]|/:\w|\.\+|\$$`)
 
 func (s *summary) inspectRoute(o schema.Object) {
 	s.route = s.id
+	s.public = allows(o, openAuthentication)
+	s.groups = append(s.groups, groupOf(routesIn, s.workspace))
 	s.inspectMethods(o)
 	if s.service != "" {
 		s.groups = append(s.groups, groupOf(routesOf, s.service))
@@ -74,6 +76,8 @@ func (s *summary) inspectService(o schema.Object) {
 		s.report(wrongPort, "it uses TLS on port 80, which usually expects plain text")
 	}
 }
+
+var duplicateFinding = finding{duplicateRoute, "another route matches the same requests, so one of the two never gets them"}
 
 // duplicateOf returns another route that shares a path and all other conditions with s, or nil.
 func (x *index) duplicateOf(s *summary) *summary {

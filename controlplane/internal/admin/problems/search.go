@@ -35,6 +35,9 @@ type search struct {
 	// columns and options cache column and answersOptions.
 	columns map[string]*column
 	options map[group]bool
+	// covered caches coveredBy, and open caches isOpen.
+	covered map[coverQuery][]placedGuard
+	open    map[place]bool
 	// counts is keyed by check and workspace ID.
 	counts     map[[2]string]int
 	found      []*Problem
@@ -44,22 +47,25 @@ type search struct {
 func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 	return &search{
 		tx: tx, kinds: c.o.Kinds, plugins: c.o.Plugins, index: x, logins: map[loginQuery]bool{}, counts: map[[2]string]int{}, threats: map[string]map[string]isolation.Threats{},
-		columns: map[string]*column{}, options: map[group]bool{},
+		columns: map[string]*column{}, options: map[group]bool{}, covered: map[coverQuery][]placedGuard{}, open: map[place]bool{},
 	}
 }
 
-// checkAll goes by ID, so that every search keeps the same problems when it reaches maxPerCheck.
 func (q *search) checkAll() {
-	var faulty []*summary
-	for _, s := range q.index.entities {
-		if len(q.findingsOf(s)) > 0 {
-			faulty = append(faulty, s)
-		}
-	}
-	slices.SortFunc(faulty, func(a, b *summary) int { return cmp.Compare(a.id, b.id) })
-	for _, s := range faulty {
+	for _, s := range q.sortedEntities(func(s *summary) bool { return len(q.findingsOf(s)) > 0 }) {
 		q.check(s)
 	}
+}
+
+// sortedEntities goes by ID, so that every search keeps the same problems when it reaches maxPerCheck.
+func (q *search) sortedEntities(selects func(*summary) bool) (list []*summary) {
+	for _, s := range q.index.entities {
+		if selects(s) {
+			list = append(list, s)
+		}
+	}
+	slices.SortFunc(list, func(a, b *summary) int { return cmp.Compare(a.id, b.id) })
+	return list
 }
 
 func (q *search) check(s *summary) {
@@ -90,9 +96,9 @@ func (q *search) findingsOf(s *summary) []finding {
 		list = append(list, finding{noAuthentication, "it needs a consumer, but no authentication plugin runs where it applies"})
 	}
 	if q.index.duplicateOf(s) != nil {
-		list = append(list, finding{duplicateRoute, "another route matches the same requests, so one of the two never gets them"})
+		list = append(list, duplicateFinding)
 	}
-	return slices.Concat(list, q.missedPreflights(s), q.index.uncoveredSNI(s))
+	return slices.Concat(list, q.missedPreflights(s), q.index.uncoveredSNI(s), q.hiddenPlugins(s), q.openLogins(s))
 }
 
 type loginQuery struct {
@@ -119,9 +125,21 @@ func (q *search) addFinding(s *summary, f finding) {
 	before := len(q.found)
 	p := q.add(f.check, s.ref, "%s", f.message)
 	q.counts[key] += len(q.found) - before
-	if f.check == duplicateRoute {
+	switch f {
+	case duplicateFinding:
 		p.Related = q.describe(q.index.duplicateOf(s).ref).Entity
+	case hidesFinding:
+		p.Related = q.describe(q.hiddenBy(s).ref).Entity
+	case hiddenFinding:
+		p.Related = q.describe(q.hiderOf(s).ref).Entity
+	case openFinding:
+		p.Related = q.describe(ref{kindRoutes, q.openRouteOf(s)}).Entity
 	}
+}
+
+// allows reports whether an entity has the tag that turns a check off.
+func allows(o schema.Object, c check) bool {
+	return slices.Contains(texts(o["tags"]), allowTag+string(c))
 }
 
 // add returns a problem of an entity. It records it unless the entity is gone, or allows it with a tag.

@@ -66,8 +66,8 @@ type column struct {
 	q     *search
 	kind  *schema.Schema
 	field *schema.Field
-	// known holds the answers so far, by key.
-	known map[group]bool
+	// known holds the answers so far, by key: the entity's ID, or "" for none.
+	known map[group]string
 	// undecided means that any value may exist.
 	undecided bool
 }
@@ -77,7 +77,7 @@ func (q *search) column(target string) *column {
 	if c := q.columns[target]; c != nil {
 		return c
 	}
-	c := &column{q: q, known: map[group]bool{}}
+	c := &column{q: q, known: map[group]string{}}
 	q.columns[target] = c
 	kind, field, _ := strings.Cut(target, ".")
 	def := q.kinds.ByKind(kind)
@@ -89,7 +89,7 @@ func (q *search) column(target string) *column {
 	c.field = def.Schema.Field(field)
 	for r, body := range q.bodies {
 		if r.kind == kind {
-			c.add(body)
+			c.add(r.id, body)
 		}
 	}
 	if field != "id" && !c.field.Unique {
@@ -116,30 +116,34 @@ func (c *column) key(workspace, value string) group {
 	return groupOf(named, workspace+"/"+value)
 }
 
-func (c *column) add(body []byte) {
+func (c *column) add(id string, body []byte) {
 	if o, err := schema.DecodeObject(body); err == nil {
-		c.known[c.key(text(o, schema.WorkspaceID), text(o, c.field.Name))] = true
+		c.known[c.key(text(o, schema.WorkspaceID), text(o, c.field.Name))] = strings.Clone(id)
 	}
 }
 
 // addStored omits an entity that the dry run replaces or deletes.
 func (c *column) addStored(id string, body []byte) {
 	if _, changed := c.q.draft[ref{c.kind.Name, id}]; !changed {
-		c.add(body)
+		c.add(id, body)
 	}
 }
 
 // has is also true if the store cannot tell, to raise no false alarm.
 func (c *column) has(workspace, value string) bool {
+	return c.find(workspace, value) != "" || c.undecided
+}
+
+// find returns the ID of an entity that has the value, or "" if there is none or the store cannot tell.
+func (c *column) find(workspace, value string) string {
 	if c.undecided {
-		return true
+		return ""
 	}
 	key := c.key(workspace, value)
 	if _, asked := c.known[key]; !asked {
-		c.known[key] = false
-		if err := c.load(workspace, value); err != nil && !errors.Is(err, store.ErrNotFound) {
-			c.known[key] = true
-		}
+		c.known[key] = ""
+		err := c.load(workspace, value)
+		c.undecided = err != nil && !errors.Is(err, store.ErrNotFound)
 	}
 	return c.known[key]
 }

@@ -99,6 +99,7 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.Dependencies = r.Dependencies
 	n.report.SharedRedis = r.SharedRedis
 	n.report.OutageSharesSince = r.OutageSharesSince
+	n.report.TracingOff = r.TracingOff
 	n.report.LimitedProxies = r.LimitedProxies
 	n.report.SSLCertExpiry = r.SSLCertExpiry
 	n.report.VaultCertificates = r.VaultCertificates

@@ -38,6 +38,8 @@ type Report struct {
 	CacheError string `json:"cache_error,omitempty"`
 	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
+	// TracingOff means that the node records no spans. Older nodes do not say.
+	TracingOff bool `json:"tracing_off,omitempty"`
 }
 
 // SharedRedis is a server, named as in Dependencies, with its maxmemory-policy.

@@ -1,0 +1,141 @@
+package problems
+
+import (
+	"fmt"
+	"hash/maphash"
+	"iter"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// guard describes an enforced plugin that is not optional. This file finds the guards that run on a route.
+type guard struct {
+	// owner is the ID of its consumer or group, or "".
+	owner      string
+	precedence int
+	// filter is a hash of its condition and trigger, or 0 if it applies to all requests.
+	filter uint64
+	// config is a hash of its config.
+	config uint64
+	// anonymous is the consumer as which a failed login passes, or "".
+	anonymous string
+	// logsIn is set for a plugin that may authenticate, and yields if that admits requests without credentials.
+	logsIn, yields bool
+	// checksCaller means that it can refuse one consumer and admit another.
+	checksCaller bool
+	endsRequests bool
+	// mayHide means that it has the tag to allow hiddenPlugin.
+	mayHide bool
+}
+
+// inspectGuard runs after inspectPlugin.
+func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
+	name := s.position.name
+	if o["log_only"] == true || plugins.Role(name) == pdk.RoleOptional {
+		return
+	}
+	traits := plugins.Declared(name).Traits
+	scope := entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
+	condition := text(o, "condition")
+	g := &guard{
+		owner: scope.Consumer + scope.ConsumerGroup, precedence: scope.Precedence(),
+		config:       maphash.String(seed, fmt.Sprint(o["config"])),
+		anonymous:    text(o, traits.Anonymous),
+		logsIn:       mayAuthenticate(plugins.ByName(name)),
+		checksCaller: traits.ChecksCaller || strings.Contains(condition, "consumer"),
+		endsRequests: traits.EndsRequests,
+		mayHide:      allows(o, hiddenPlugin),
+	}
+	g.yields = g.anonymous != "" || traits.OptionalLogin
+	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {
+		g.filter = maphash.String(seed, condition+"\n"+trigger)
+	}
+	s.guard = g
+	s.public = allows(o, openAuthentication)
+	s.groups = append(s.groups, groupOf(guardsOn, g.owner+s.scope()))
+	if g.filter != 0 && !g.mayHide {
+		on := partialOn
+		if g.owner != "" {
+			on = ownPartialOn
+		}
+		s.groups = append(s.groups, groupOf(on, name+s.scope()), groupOf(partialIn, name+s.workspace))
+	}
+	if g.endsRequests && scope.ConsumerGroup != "" {
+		s.groups = append(s.groups, groupOf(groupEndsOn, s.scope()))
+	}
+}
+
+// place is a route with the service that a request goes to, which may be "".
+type place struct{ workspace, route, service string }
+
+// appliesAt reports whether the route and service of a plugin of the same workspace match.
+func (s *summary) appliesAt(at place) bool {
+	return (s.route == "" || s.route == at.route) && (s.service == "" || s.service == at.service)
+}
+
+// placesOf returns the places in a plugin's scope that serve requests.
+func (x *index) placesOf(plugin *summary) (places []place) {
+	routes := x.groups[groupOf(routesIn, plugin.workspace)]
+	switch {
+	case plugin.route != "":
+		routes = []*summary{x.entities[ref{kindRoutes, plugin.route}]}
+	case plugin.service != "":
+		routes = x.groups[groupOf(routesOf, plugin.service)]
+	}
+	for _, route := range routes {
+		if route == nil {
+			continue
+		}
+		targets := x.groups[groupOf(backendsOf, route.id)]
+		if len(targets) == 0 {
+			targets = []*summary{route}
+		}
+		for _, target := range targets {
+			at := place{plugin.workspace, target.route, target.service}
+			if plugin.appliesAt(at) && x.isServed(target) {
+				places = append(places, at)
+			}
+		}
+	}
+	return places
+}
+
+// pluginsAt yields the plugins that apply at a place, of a relation whose key is a prefix and the scope.
+func (x *index) pluginsAt(at place, r relation, prefix string) iter.Seq[*summary] {
+	scopes := []string{at.route, at.workspace}
+	if at.service != "" {
+		scopes = append(scopes, at.service)
+	}
+	return func(yield func(*summary) bool) {
+		for _, scope := range scopes {
+			for _, s := range x.groups[groupOf(r, prefix+scope)] {
+				if s.appliesAt(at) && !yield(s) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// chosenAt returns the config of a plugin with the highest precedence at a place, among those of one owner, or nil.
+// It passes over except, which may be nil.
+func (x *index) chosenAt(at place, name, owner string, except *summary) (chosen *summary) {
+	for s := range x.pluginsAt(at, guardsOn, owner) {
+		if s == except || s.position.name != name {
+			continue
+		}
+		if chosen == nil || s.guard.precedence > chosen.guard.precedence {
+			chosen = s
+		}
+	}
+	return chosen
+}
+
+// isChosenAt reports whether no other config of its owner takes the place of a guard.
+func (x *index) isChosenAt(at place, s *summary) bool {
+	return x.chosenAt(at, s.position.name, s.guard.owner, nil) == s
+}

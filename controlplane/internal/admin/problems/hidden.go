@@ -1,0 +1,117 @@
+package problems
+
+// Of several configs of a plugin, only the most specific runs, even if its condition is false. This file finds
+// the guards that such a config turns off. Both get a finding, so that the write of either is warned.
+
+var (
+	hidesFinding  = finding{hiddenPlugin, "it replaces a less specific config even for the requests that it does not apply to, so neither runs on those"}
+	hiddenFinding = finding{hiddenPlugin, "a more specific config replaces it, but applies to only some requests, so neither runs on the others"}
+)
+
+// placedGuard is a guard without an owner, at a place where a more specific config would replace it.
+type placedGuard struct {
+	*summary
+	at place
+}
+
+// knowsConsumer reports whether a guard runs after a login. Otherwise no consumer's or group's config replaces it.
+func (x *index) knowsConsumer(s placedGuard) bool {
+	for other := range x.pluginsAt(s.at, guardsOn, "") {
+		if other.guard.logsIn && other != s.summary && other.position.precedes(s.position) {
+			return true
+		}
+	}
+	return false
+}
+
+func (q *search) hiddenPlugins(s *summary) (list []finding) {
+	if s.guard == nil || s.guard.mayHide {
+		return nil
+	}
+	if q.hiddenBy(s) != nil {
+		list = append(list, hidesFinding)
+	}
+	if q.hiderOf(s) != nil {
+		list = append(list, hiddenFinding)
+	}
+	return list
+}
+
+// hides reports whether a config that applies to only some requests turns another off for the rest.
+func (x *index) hides(partial *summary, other placedGuard) bool {
+	p, o := partial.guard, other.guard
+	switch {
+	case p.filter == o.filter, p.precedence <= o.precedence, o.mayHide:
+		return false
+	case p.owner == "" && p.config == o.config && !p.endsRequests:
+		return false // a copy with a condition can only be meant as an exception
+	}
+	if p.owner == "" && x.chosenAt(other.at, partial.position.name, "", partial) != other.summary {
+		return false
+	}
+	return x.isChosenAt(other.at, partial)
+}
+
+// hiddenBy returns a guard that s hides, or nil.
+func (q *search) hiddenBy(s *summary) *summary {
+	if s.guard.filter == 0 {
+		return nil
+	}
+	for _, other := range q.coveredBy(s) {
+		if q.index.hides(s, other) {
+			return other.summary
+		}
+	}
+	return nil
+}
+
+// coverQuery is equal for the configs of all consumers that have one scope.
+type coverQuery struct {
+	name   string
+	scope  place
+	except *summary
+}
+
+// coveredBy returns the guards that would run in the scope of s without it.
+func (q *search) coveredBy(s *summary) []placedGuard {
+	key := coverQuery{name: s.position.name, scope: place{s.workspace, s.route, s.service}}
+	if s.guard.owner == "" {
+		key.except = s
+	}
+	list, known := q.covered[key]
+	if known {
+		return list
+	}
+	for _, at := range q.index.placesOf(s) {
+		other := placedGuard{q.index.chosenAt(at, key.name, "", key.except), at}
+		if other.summary != nil && (s.guard.owner == "" || q.index.knowsConsumer(other)) {
+			list = append(list, other)
+		}
+	}
+	q.covered[key] = list
+	return list
+}
+
+// hiderOf returns a config that hides s, or nil.
+func (q *search) hiderOf(s *summary) *summary {
+	x := q.index
+	name := s.position.name
+	if s.guard.owner != "" || len(x.groups[groupOf(partialIn, name+s.workspace)]) == 0 {
+		return nil
+	}
+	for _, at := range x.placesOf(s) {
+		placed := placedGuard{s, at}
+		relations := []relation{partialOn}
+		if x.isChosenAt(at, s) && x.knowsConsumer(placed) {
+			relations = append(relations, ownPartialOn)
+		}
+		for _, r := range relations {
+			for partial := range x.pluginsAt(at, r, name) {
+				if x.hides(partial, placed) {
+					return partial
+				}
+			}
+		}
+	}
+	return nil
+}
