@@ -204,7 +204,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	}
 	roots := d.roots()
 	d.vaults = vault.New(vault.Options{
-		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots,
+		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots, Starting: d.isStarting,
 		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
 	})
 	luaPool, err := d.openLuaPool(registry, kinds)

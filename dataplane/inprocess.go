@@ -50,6 +50,15 @@ func (d *DataPlane) awaitFirstSync(ctx context.Context) {
 	}
 }
 
+// isStarting reports whether the node has yet to serve its first configuration.
+func (d *DataPlane) isStarting() bool {
+	if d.client == nil { // a check, which serves nothing
+		return false
+	}
+	f := d.client.Status()
+	return f.Position.IsZero() || f.Behind || d.isUnconfigured(&f)
+}
+
 // isUnconfigured reports whether the in-process control plane is still waiting to be given its first
 // configuration, or the node has not applied that yet. It is also true while a control plane disowns the
 // configuration that it sent earlier.

@@ -368,6 +368,7 @@ func (d *DataPlane) nodeState() status.NodeState {
 	if streams := d.server.Streams(); streams.Accepted > 0 || len(d.s.Listeners("stream_listen")) > 0 {
 		out.Streams = new(status.Connections(streams))
 	}
+	out.AwaitsSecrets = d.vaults.Awaiting()
 	held, _ := d.plans.HeldBack()
 	out.HeldBack = *held
 	if f.HoldReason != "" {

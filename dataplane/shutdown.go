@@ -42,7 +42,7 @@ func (d *DataPlane) portSharingCheck() func() bool {
 	deadline := time.Now().Add(firstSyncTimeout)
 	return func() bool {
 		f := d.client.Status()
-		if f.Position.IsZero() || f.Behind || d.isUnconfigured(&f) {
+		if d.isStarting() || d.vaults.Awaiting() {
 			return false
 		}
 		if held, _ := d.plans.HeldBack(); held.Unready != nil {

@@ -62,7 +62,7 @@ func (s *secretsManager) read(ctx context.Context, r schema.Reference, _ []byte)
 	case r.Version == 2:
 		stage = "AWSPREVIOUS"
 	case r.Version > 2:
-		return "", errors.New("the version must be 1 (current) or 2 (previous)")
+		return "", invalidReference("the version must be 1 (current) or 2 (previous)")
 	}
 	secret, err := s.client.GetSecretValue(ctx, &secretsmanager.GetSecretValueInput{SecretId: &r.Resource, VersionStage: &stage})
 	if missing, _ := errors.AsType[*types.ResourceNotFoundException](err); missing != nil {

@@ -101,7 +101,7 @@ var azureSecretName = regexp.MustCompile(`^[0-9A-Za-z-]+(:[0-9A-Za-z]+)?$`)
 
 func (a *azure) read(ctx context.Context, r schema.Reference, _ []byte) (string, error) {
 	if !azureSecretName.MatchString(r.Resource) || r.Version != 0 {
-		return "", errors.New(`expected a secret as NAME or NAME:VERSION, with letters, digits and "-" in the name`)
+		return "", invalidReference(`expected a secret as NAME or NAME:VERSION, with letters, digits and "-" in the name`)
 	}
 	name, version, _ := strings.Cut(r.Resource, ":")
 	secret, err := a.client.GetSecret(ctx, name, version, nil)

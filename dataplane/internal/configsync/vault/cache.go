@@ -43,6 +43,8 @@ type document struct {
 	loaded     bool
 	value      string
 	err        error
+	// atStart means that the node had no configuration yet, and transient that err may pass by itself.
+	atStart, transient bool
 	// cacheLimit is how long the vault lets the value be cached, whatever the ttl; zero means no limit.
 	cacheLimit time.Duration
 }
@@ -116,6 +118,7 @@ func (v *Vaults) refreshLocked(text string) {
 	d := &document{readAt: v.o.Now(), generation: v.generation}
 	results := make([]result, len(texts))
 	v.unlocked(func() {
+		d.atStart = v.o.Starting()
 		for i, r := range texts {
 			results[i].value, results[i].config, results[i].err = v.read(r, d)
 		}
@@ -169,6 +172,7 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 	if r.err == nil {
 		retry.Conceal(text, r.value)
 	}
+	v.awaitLocked(text, next)
 	defer v.wakeRun()
 	old := v.secrets[text]
 	if old == nil {

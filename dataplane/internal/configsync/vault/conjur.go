@@ -42,7 +42,7 @@ func newConjur(v *Vaults, config []byte) (backend, error) {
 
 func (c *conjur) read(ctx context.Context, r schema.Reference, _ []byte) (string, error) {
 	if slices.Contains(strings.Split(r.Resource, "/"), "..") {
-		return "", errors.New(`the ID of a variable must not contain ".."`)
+		return "", invalidReference(`the ID of a variable must not contain ".."`)
 	}
 	address := c.address("secrets", c.Account, "variable", r.Resource)
 	if r.Version > 0 {

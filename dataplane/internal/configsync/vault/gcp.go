@@ -66,7 +66,7 @@ var gcpSecretName = regexp.MustCompile(`^[\w-]+$`)
 
 func (g *gcp) read(ctx context.Context, r schema.Reference, _ []byte) (string, error) {
 	if !gcpSecretName.MatchString(r.Resource) {
-		return "", fmt.Errorf(`invalid secret name %q: expected letters, digits, "-" and "_"`, r.Resource)
+		return "", invalidReference(fmt.Sprintf(`invalid secret name %q: expected letters, digits, "-" and "_"`, r.Resource))
 	}
 	version := "latest"
 	if r.Version > 0 {

@@ -108,7 +108,7 @@ func (h *hcv) read(ctx context.Context, r schema.Reference, config []byte) (stri
 		return "", err
 	}
 	if slices.Contains(strings.Split(r.Resource, "/"), "..") {
-		return "", errors.New(`the path of a secret must not contain ".."`)
+		return "", invalidReference(`the path of a secret must not contain ".."`)
 	}
 	secretPath, query := path.Join(engine.Mount, r.Resource), url.Values{}
 	if engine.KV == "v2" {

@@ -85,6 +85,7 @@ func (v *Vaults) fetch(kind string, config []byte, r schema.Reference, d *docume
 	server.mu.Lock()
 	defer server.mu.Unlock()
 	if v.o.Now().Before(server.retryAt) {
+		d.transient = true
 		return "", server.failure
 	}
 	if server.backend == nil {
@@ -97,6 +98,7 @@ func (v *Vaults) fetch(kind string, config []byte, r schema.Reference, d *docume
 	ctx, last := watchResponses(ctx)
 	value, err := server.backend.read(ctx, r, config)
 	err = last.classify(err)
+	d.transient = isTransient(err)
 	if h, ok := server.backend.(*hcv); ok && err == nil {
 		d.cacheLimit = h.cacheLimit
 	}

@@ -29,6 +29,7 @@ func (v *Vaults) Run(ctx context.Context, changed func(ctx context.Context, refe
 			if rotated := v.refreshExpiredSecrets(); len(rotated) > 0 { //nolint:contextcheck // a read is shared between callers, and has its own timeout
 				changed(ctx, rotated)
 			}
+			v.settleAwaited()
 		}
 		timer.Reset(v.untilNextDue())
 	}
@@ -72,6 +73,9 @@ func (v *Vaults) untilNextDue() time.Duration {
 		if !s.due.IsZero() {
 			wait = min(wait, s.due.Sub(now))
 		}
+	}
+	if v.isAwaitingLocked() {
+		return startRetryInterval
 	}
 	return max(wait, minRefreshInterval)
 }

@@ -46,6 +46,8 @@ type Options struct {
 	Own OwnSecrets
 	// LookupEnv reads environment variables; nil means os.LookupEnv.
 	LookupEnv func(name string) (string, bool)
+	// Starting reports whether the node has yet to serve its first configuration. It may be nil.
+	Starting func() bool
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger may be nil, which disables logging.
@@ -73,6 +75,9 @@ type Vaults struct {
 	// rotated holds the references in use whose value has changed and that Run has not reported yet.
 	rotated map[string]bool
 	wake    chan struct{}
+	// awaited holds the references that the node's start waits for, until startDeadline.
+	awaited       map[string]bool
+	startDeadline time.Time
 	// generation is incremented whenever the vault entities change.
 	generation uint64
 }
@@ -85,6 +90,9 @@ func New(o Options) *Vaults {
 	if o.LookupEnv == nil {
 		o.LookupEnv = os.LookupEnv
 	}
+	if o.Starting == nil {
+		o.Starting = func() bool { return false }
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -94,7 +102,7 @@ func New(o Options) *Vaults {
 	return &Vaults{
 		o: o, log: o.Logger, entities: map[string]*entity.Vault{}, secrets: map[string]*secret{}, references: map[source][]string{},
 		reading: map[source]chan struct{}{}, remotes: map[string]*remoteBackend{}, current: map[string]*remoteBackend{},
-		health: map[string]*retry.Health{}, rotated: map[string]bool{}, wake: make(chan struct{}, 1),
+		health: map[string]*retry.Health{}, rotated: map[string]bool{}, awaited: map[string]bool{}, wake: make(chan struct{}, 1),
 	}
 }
 

@@ -22,6 +22,8 @@ import (
 type NodeState struct {
 	// Standby is set while a proxy listener waits to share its port with another process.
 	Standby bool
+	// AwaitsSecrets is set while a starting node retries a vault.
+	AwaitsSecrets bool
 	// Position identifies the version of the active configuration.
 	// Head identifies the latest version that the control plane is known to have.
 	Position, Head config.Position
@@ -296,6 +298,8 @@ func (h *Handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, 503, map[string]any{"message": "no configuration available (empty configuration present)"})
 	case f.Behind:
 		writeJSON(w, 503, map[string]any{"message": "configuration is behind the control plane's"})
+	case f.AwaitsSecrets:
+		writeJSON(w, 503, map[string]any{"message": "waiting for secrets from a vault"})
 	case f.HeldBack.Unready != nil:
 		writeJSON(w, 503, map[string]any{"message": "a required entity is held back: " + f.HeldBack.Unready.Error()})
 	case f.Standby:
