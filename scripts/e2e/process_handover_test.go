@@ -118,7 +118,7 @@ func postOnce(c *http.Client, url string) error {
 	return nil
 }
 
-// A process without a configuration responds with 404 if no other process listens on its reuseport
+// A process without a configuration responds with 503 if no other process listens on its reuseport
 // port, including after the other process has exited.
 func TestReuseportWithoutConfiguration(t *testing.T) {
 	t.Parallel()
@@ -130,9 +130,9 @@ func TestReuseportWithoutConfiguration(t *testing.T) {
 	for _, n := range []*node{first, second} {
 		n.start()
 		eventually(t, waitTimeout, func() error { return n.status.try("GET", "/status/ready", nil).checkStatus(503) }, n.program)
-		proxy.must("GET", "/", nil, 404)
+		proxy.must("GET", "/", nil, 503)
 	}
 	first.stop()
-	eventually(t, waitTimeout, func() error { return proxy.try("GET", "/", nil).checkStatus(404) }, second.program)
+	eventually(t, waitTimeout, func() error { return proxy.try("GET", "/", nil).checkStatus(503) }, second.program)
 	second.stop()
 }

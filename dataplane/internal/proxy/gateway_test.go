@@ -160,7 +160,7 @@ func (g *gateway) hasPlugin(name string) bool { return g.plugins.ByName(name) !=
 // serve replaces the configuration.
 func (g *gateway) serve(changes ...config.Change) {
 	g.t.Helper()
-	if refused, err := g.plans.Apply(context.Background(), config.Update{Full: true, Changes: changes}); err != nil {
+	if refused, err := g.plans.Apply(context.Background(), config.Update{Full: true, To: config.Position{Revision: 1}, Changes: changes}); err != nil {
 		g.t.Fatalf("%v: %v", err, refused)
 	}
 }
@@ -168,7 +168,7 @@ func (g *gateway) serve(changes ...config.Change) {
 // apply changes the configuration.
 func (g *gateway) apply(changes ...config.Change) {
 	g.t.Helper()
-	if refused, err := g.plans.Apply(context.Background(), config.Update{Changes: changes}); err != nil {
+	if refused, err := g.plans.Apply(context.Background(), config.Update{To: config.Position{Revision: 1}, Changes: changes}); err != nil {
 		g.t.Fatalf("%v: %v", err, refused)
 	}
 }

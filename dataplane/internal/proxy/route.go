@@ -31,7 +31,7 @@ func (p *Proxy) routeRequest(rc *requestContext, x *pdk.Exchange) {
 func (p *Proxy) matchRoute(rc *requestContext, x *pdk.Exchange) bool {
 	route, ok := rc.search.Find(rc.plan, x)
 	if !ok {
-		rc.search.Fail(x, p.log)
+		rc.search.Fail(rc.plan, x, p.log)
 		return false
 	}
 	if rc.lineage.HasParent() {

@@ -100,7 +100,11 @@ func (s *Search) Err() error {
 const NoRouteMessage = "no Route matched with those values"
 
 // Fail ends a request for which no route was found.
-func (s *Search) Fail(x *pdk.Exchange, log hclog.Logger) {
+func (s *Search) Fail(current *plan.Plan, x *pdk.Exchange, log hclog.Logger) {
+	if current.Position.IsZero() { // clients and caches would believe a 404
+		_ = x.WithReason("the node has no configuration yet").Fail(503, "no configuration available")
+		return
+	}
 	if s.misdirected {
 		status := 421
 		if x.IsGRPC() {
