@@ -173,6 +173,8 @@ type Client struct {
 	formerAddresses []string
 	// replacement is the connection for the next session, or nil.
 	replacement atomic.Pointer[controldial.Conn]
+	// optional is nil until the node has learned of any roles.
+	optional atomic.Pointer[optionalPlugins]
 	// canFailOver reports that there may be other control planes.
 	canFailOver atomic.Bool
 

@@ -101,6 +101,9 @@ func (c *Client) serveRestoredConfig(ctx context.Context, u config.Update) ([]co
 	if err != nil {
 		return reasons, err
 	}
+	if len(u.OptionalPlugins) > 0 {
+		c.keepOptionalPlugins(u.To.Lineage, u.OptionalPlugins)
+	}
 	next.commit()
 	c.state = next
 	if u.Source == config.SourceCache {

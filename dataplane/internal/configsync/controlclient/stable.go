@@ -54,7 +54,7 @@ func (c *Client) Stable() (config.Update, error) {
 	if staged {
 		entities = unstage(entities)
 	}
-	return config.Update{Full: true, To: p, Changes: entities}, nil
+	return config.Update{Full: true, To: p, Changes: entities, OptionalPlugins: c.optionalPluginsOf(p.Lineage)}, nil
 }
 
 func unstage(entities []config.Change) []config.Change {

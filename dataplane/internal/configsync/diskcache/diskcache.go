@@ -21,6 +21,8 @@
 // A configuration with features that older releases would misread raises the format in the magic string of
 // every base; see format.go. When the last of them is removed, a new base has the lower format again.
 //
+// One more file names the optional plugins; see roles.go.
+//
 // The package decodes entities only to find those features, and does not know their origin.
 package diskcache
 
@@ -218,6 +220,7 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 			}
 		}
 		out.Update = state.toUpdate()
+		out.Update.OptionalPlugins = c.OptionalPlugins(state.position.Lineage)
 		c.position = state.position
 		c.format = state.format
 		c.newUses = newUses{}
@@ -424,7 +427,7 @@ func (c *Cache) fileSerials(suffix string) []int {
 		return nil
 	}
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ".tmp") {
+		if strings.HasSuffix(e.Name(), ".tmp") && e.Name() != rolesFile {
 			_ = os.Remove(filepath.Join(c.dir, e.Name()))
 		}
 	}

@@ -27,6 +27,8 @@ type missingPlugin struct {
 	// required is set if the plugin is not optional, and the config was active before or the node has not
 	// served any route yet. A required global config makes the node unready.
 	required bool
+	// requiredIfUnconfirmed is set if only a presumed role keeps the config from being required.
+	requiredIfUnconfirmed bool
 }
 
 // blocksServedRoutes reports whether even the routes that were served without the config get 503.
@@ -100,12 +102,13 @@ func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForc
 	e = &entity.Plugin{ID: key, Name: e.Name, Route: e.Route, Service: e.Service, Consumer: e.Consumer, ConsumerGroup: e.ConsumerGroup, Protocols: e.Protocols}
 	m := &missingPlugin{key: key, entity: e, space: h.Workspace, role: role, required: wasInForce || n.old.RouteCount() == 0}
 	if old := n.old.holds.get(key); old != nil && old.missing != nil {
-		m.required = m.required || old.missing.required
+		m.required = m.required || old.missing.required || old.missing.requiredIfUnconfirmed
 	}
 	if logOnly && m.role == pdk.RoleOptional {
 		e.Name = entity.StepName(e.Name, true)
 	}
 	if m.role == pdk.RoleOptional {
+		m.requiredIfUnconfirmed = m.required && slices.Contains(n.b.presumedOptional, e.Name)
 		m.required = false
 	}
 	h.Outcome, h.missing = config.Omitted, m

@@ -69,7 +69,10 @@ type Builder struct {
 	held    atomic.Pointer[heldReport]
 	// announcedRoles holds the roles that control planes have sent, by plugin, or nil.
 	announcedRoles atomic.Pointer[map[string]pdk.Role]
-	dryRun         bool
+	// presumedOptional names the plugins that the cache or a peer says are optional, until a control plane
+	// announces its roles. It is guarded by mu.
+	presumedOptional []string
+	dryRun           bool
 	// draft is set in the builder of a Draft, which has no certificates and builds no plugin.
 	draft bool
 	// mu serializes builds.
@@ -116,6 +119,7 @@ func (b *Builder) empty() *Plan {
 func (b *Builder) Apply(ctx context.Context, u config.Update) ([]config.EntityError, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.presumedOptional = u.OptionalPlugins
 	return b.apply(ctx, u, nil)
 }
 

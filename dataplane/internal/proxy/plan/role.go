@@ -18,16 +18,21 @@ func (b *Builder) roleOf(name string) pdk.Role {
 	if p, ok := b.options.Plugin(name); ok {
 		own = p.Role
 	}
-	announced := b.announcedRoles.Load()
-	denies := own != pdk.RoleUndeclared && own != pdk.RoleOptional
-	if denies || announced == nil {
+	if own != pdk.RoleUndeclared && own != pdk.RoleOptional {
 		return own
 	}
-	return cmp.Or((*announced)[name], own)
+	if announced := b.announcedRoles.Load(); announced != nil {
+		own = cmp.Or((*announced)[name], own)
+	}
+	if own == pdk.RoleUndeclared && slices.Contains(b.presumedOptional, name) {
+		return pdk.RoleOptional
+	}
+	return own
 }
 
 // AnnounceRoles records the roles of a control plane's plugins, by name, and applies them to the configs that are
-// missing now. Other plugins keep their roles, because that control plane may be older or lack them.
+// missing now. Other plugins keep their roles, because that control plane may be older or lack them. A role that
+// was only presumed ends here.
 func (b *Builder) AnnounceRoles(ctx context.Context, roles map[string]pdk.Role) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -37,6 +42,7 @@ func (b *Builder) AnnounceRoles(ctx context.Context, roles map[string]pdk.Role) 
 	}
 	maps.Copy(all, roles)
 	b.announcedRoles.Store(&all)
+	b.presumedOptional = nil
 
 	p := b.Current()
 	var changes []config.Change
@@ -44,7 +50,7 @@ func (b *Builder) AnnounceRoles(ctx context.Context, roles map[string]pdk.Role) 
 		if h.Kind != "plugins" || h.missing == nil {
 			continue
 		}
-		if b.roleOfConfig(getEntity[entity.Plugin](p, h.Kind, h.ID)) != h.missing.role {
+		if b.roleOfConfig(getEntity[entity.Plugin](p, h.Kind, h.ID)) != h.missing.role || h.missing.requiredIfUnconfirmed {
 			changes = append(changes, h.change)
 		}
 	}
