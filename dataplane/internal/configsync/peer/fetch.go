@@ -216,6 +216,10 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		if u.To.Root, err = roothash.RootFrom(p.GetRoot()); err != nil {
 			return u, err
 		}
+		for _, name := range m.GetOptionalPlugins() {
+			size += entityOverhead + len(name)
+			u.OptionalPlugins = append(u.OptionalPlugins, name)
+		}
 		for _, r := range m.GetQuotaResets() {
 			size += entityOverhead + len(r.GetConsumer()) + len(r.GetId())
 			resets[r.GetConsumer()] = r.GetId()

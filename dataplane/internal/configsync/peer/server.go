@@ -99,7 +99,7 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 		return status.Error(codes.Unavailable, err.Error())
 	}
 	s.node.log.Info("sending the configuration to a peer", "node_id", m.GetNodeId(), "revision", u.To.Revision)
-	batch, size := &clusterv1.FetchResponse{Position: encodePosition(u.To)}, 0
+	batch, size := &clusterv1.FetchResponse{Position: encodePosition(u.To), OptionalPlugins: u.OptionalPlugins}, 0
 	sendIfFull := func(added int) error {
 		size += added
 		if size < batchSize {

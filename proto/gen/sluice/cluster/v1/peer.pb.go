@@ -181,9 +181,11 @@ type FetchResponse struct {
 	// All OP_PUT.
 	Entities []*v1.Change `protobuf:"bytes,2,rep,name=entities,proto3" json:"entities,omitempty"`
 	// The last quota reset of each consumer, in any order.
-	QuotaResets   []*v1.QuotaReset `protobuf:"bytes,3,rep,name=quota_resets,json=quotaResets,proto3" json:"quota_resets,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaResets []*v1.QuotaReset `protobuf:"bytes,3,rep,name=quota_resets,json=quotaResets,proto3" json:"quota_resets,omitempty"`
+	// In the first message: the custom plugins that the control plane last declared optional.
+	OptionalPlugins []string `protobuf:"bytes,8,rep,name=optional_plugins,json=optionalPlugins,proto3" json:"optional_plugins,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *FetchResponse) Reset() {
@@ -233,6 +235,13 @@ func (x *FetchResponse) GetEntities() []*v1.Change {
 func (x *FetchResponse) GetQuotaResets() []*v1.QuotaReset {
 	if x != nil {
 		return x.QuotaResets
+	}
+	return nil
+}
+
+func (x *FetchResponse) GetOptionalPlugins() []string {
+	if x != nil {
+		return x.OptionalPlugins
 	}
 	return nil
 }
@@ -456,11 +465,12 @@ const file_sluice_cluster_v1_peer_proto_rawDesc = "" +
 	"\bposition\x18\x02 \x01(\v2\x1a.sluice.config.v1.PositionR\bposition\x12C\n" +
 	"\vrevocations\x18\x03 \x01(\v2!.sluice.cluster.v1.RevocationListR\vrevocations\"'\n" +
 	"\fFetchRequest\x12\x17\n" +
-	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"\xbe\x01\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"\xe9\x01\n" +
 	"\rFetchResponse\x126\n" +
 	"\bposition\x18\x01 \x01(\v2\x1a.sluice.config.v1.PositionR\bposition\x124\n" +
 	"\bentities\x18\x02 \x03(\v2\x18.sluice.config.v1.ChangeR\bentities\x12?\n" +
-	"\fquota_resets\x18\x03 \x03(\v2\x1c.sluice.config.v1.QuotaResetR\vquotaResets\"'\n" +
+	"\fquota_resets\x18\x03 \x03(\v2\x1c.sluice.config.v1.QuotaResetR\vquotaResets\x12)\n" +
+	"\x10optional_plugins\x18\b \x03(\tR\x0foptionalPlugins\"'\n" +
 	"\fWatchRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"T\n" +
 	"\rWatchResponse\x12C\n" +
