@@ -96,6 +96,7 @@ func TestReloadNamesTheSettingsThatItDoesNotApply(t *testing.T) {
 		"kong reload -c copy.conf",
 		`env -i ./kong reload -p "$KONG_PREFIX"`,
 		`KONG_DECLARATIVE_CONFIG="$(pwd -P)/old.yml" SLUICE_ADMIN_TOKEN=mine kong reload`,
+		"KONG_PASSWORD=mine kong reload",
 	} {
 		expectAllWords(t, g.script(line), "has reloaded")
 	}

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -21,6 +22,8 @@ type Digest struct {
 	FromFile []string `json:"from_file"`
 	// Unused names the settings that have no effect on the process, whatever their values.
 	Unused []string `json:"unused"`
+	// Planes are those that the process runs. 0 means that it is too old to say.
+	Planes Plane `json:"planes,omitempty"`
 }
 
 // assignment is a value that a source gives to a setting. A later one may override it.
@@ -46,6 +49,10 @@ func (a assignment) kind() string {
 	return fromFile
 }
 
+// isForClients reports whether a is the variable in which shells and scripts keep the first admin's token. A process
+// takes it only for a store without admins, and Kong's reload ignores it too.
+func (a assignment) isForClients() bool { return a.name == "password" && a.kind() == fromEnvironment }
+
 // NewDigest describes what the sources of a process's settings say now. planes holds the result of Load or
 // of LoadSingle.
 func NewDigest(planes ...*Settings) (*Digest, error) {
@@ -54,6 +61,9 @@ func NewDigest(planes ...*Settings) (*Digest, error) {
 		return nil, err
 	}
 	d := &Digest{Salt: rand.Text()}
+	for _, s := range planes {
+		d.Planes |= s.plane
+	}
 	for _, a := range all {
 		d.add(a.kind(), a.name, a.text)
 	}
@@ -85,7 +95,8 @@ func NewDigest(planes ...*Settings) (*Digest, error) {
 // Differences returns the settings, each with its source, to which a command gives another value than the
 // process has. A command's own sources are its flags, its environment and a file that it names. Repeating a
 // source of the process is no difference, even if another source overrides it there. Nor is leaving a setting
-// out, except from a file, which stands for the process's whole file.
+// out, except from a file, which stands for the process's whole file. Settings that the process does not read are
+// not compared.
 func (d *Digest) Differences(command Options) ([]string, error) {
 	command.Files = []string{}
 	_, last, err := readAssignments(command, nil)
@@ -94,12 +105,15 @@ func (d *Digest) Differences(command Options) ([]string, error) {
 	}
 	var out []string
 	report := func(name, source string) {
-		if !slices.Contains(d.Unused, name) {
+		if d.reads(name) {
 			out = append(out, name+" ("+source+")")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(last)) {
 		a := last[name]
+		if a.isForClients() {
+			continue
+		}
 		repeated := d.has(a.kind(), name, a.text)
 		if !repeated && !d.has(inEffect, name, canonicalText(name, a.text)) {
 			report(name, a.source)
@@ -112,6 +126,18 @@ func (d *Digest) Differences(command Options) ([]string, error) {
 		}
 	}
 	return out, nil
+}
+
+// reads reports whether a setting has an effect on the process.
+func (d *Digest) reads(name string) bool {
+	if slices.Contains(d.Unused, name) {
+		return false
+	}
+	planes := cmp.Or(d.Planes, BothPlanes)
+	if block, _, isDirective := splitNginxSettingName(name); isDirective {
+		return nginxBlocks[block].planes&planes != 0
+	}
+	return lookupKey(planes, name) != nil
 }
 
 func (d *Digest) add(kind, name, text string) { d.Hashes = append(d.Hashes, d.hash(kind, name, text)) }

@@ -50,15 +50,41 @@ func differences(t *testing.T, d *settings.Digest, command settings.Options) str
 func TestEverySettingOfACommandIsCompared(t *testing.T) {
 	d := digestOf(t, sources{flags: "--use_kong_database=on"})
 	for _, k := range settings.Documented(settings.BothPlanes) {
-		want := k.Name
-		if k.Name == "prefix" || k.Name == "admin_token" {
-			want = ""
-		}
 		for _, command := range []sources{
 			{file: k.Name + " = other"}, {environ: "SLUICE_" + strings.ToUpper(k.Name) + "=other"}, {flags: "--" + k.Name + "=other"},
 		} {
+			want := k.Name
+			if k.Name == "prefix" || k.Name == "admin_token" || command.environ == "SLUICE_PASSWORD=other" {
+				want = ""
+			}
 			if got := differences(t, d, command.options(t)); got != want {
 				t.Errorf("%+v differs in %q, want %q", command, got, want)
+			}
+		}
+	}
+}
+
+func TestOnlyTheSettingsOfTheRunningPlaneAreCompared(t *testing.T) {
+	for _, plane := range []settings.Plane{settings.ControlPlane, settings.DataPlane} {
+		process, err := settings.Load(settings.Options{Plane: plane, Files: []string{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, err := settings.NewDigest(process)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, k := range settings.Documented(settings.BothPlanes) {
+			isRead := slices.ContainsFunc(settings.Keys(plane), func(own settings.Key) bool { return own.Name == k.Name })
+			isUnrelated := slices.Contains([]string{"prefix", "admin_token", "password"}, k.Name) || strings.HasPrefix(k.Name, "pg_")
+			isShared := slices.ContainsFunc([]string{"nginx_main_", "nginx_events_", "nginx_http_", "nginx_status_"}, func(block string) bool { return strings.HasPrefix(k.Name, block) })
+			want := ""
+			if (isRead || isShared) && !isUnrelated {
+				want = k.Name
+			}
+			command := sources{environ: "SLUICE_" + strings.ToUpper(k.Name) + "=other"}
+			if got := differences(t, d, command.options(t)); got != want {
+				t.Errorf("plane %v: %s differs in %q, want %q", plane, command.environ, got, want)
 			}
 		}
 	}
@@ -103,6 +129,9 @@ func TestDifferences(t *testing.T) {
 		{sources{file: "real_ip_recursive = on"}, sources{environ: "KONG_REAL_IP_RECURSIVE="}, "real_ip_recursive"},
 		{sources{file: "log_level = info", flags: "--log_level=debug"}, sources{flags: "--log_level=info"}, "log_level"},
 		{sources{file: "pg_user = a"}, sources{file: "# empty", environ: "KONG_PG_HOST=unused"}, ""},
+		{sources{}, sources{environ: "KONG_PASSWORD=mine"}, ""},
+		{sources{file: "password = first", flags: "--enforce_rbac=on"}, sources{environ: "KONG_PASSWORD="}, ""},
+		{sources{environ: "KONG_PASSWORD=first"}, sources{environ: "KONG_PASSWORD=mine KONG_LOG_LEVEL=debug"}, "log_level"},
 		{sources{}, sources{environ: "KONG_STATUS_LISTEN=off"}, "status_listen"},
 		{sources{}, sources{environ: "KONG_NGINX_HTTP_DENY=all KONG_NGINX_HTTP_MAP=x"}, "nginx_http_deny nginx_http_map"},
 	} {
