@@ -104,3 +104,31 @@ func TestRepeatedApplyFindsItsRouteAmongManyHeldBack(t *testing.T) {
 	}
 	n.must("GET", "/early0", nil, 503)
 }
+
+// The node lacks cors. One workspace has more configs of it than a node lists, and hides an older one of another.
+func TestUnlistedEntitiesFailOnlyTheApplyOfTheirWorkspaces(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	c.awaitState(c.addNode("--plugins", "key-auth"), "applied")
+	apply := func(workspace string, routes int, plugins string) (string, error) {
+		var text strings.Builder
+		fmt.Fprintf(&text, "_format_version: '3.0'\n_workspace: %s\nroutes:\n", workspace)
+		for i := range routes {
+			fmt.Fprintf(&text, "- {name: r%d, paths: [/%s/%[1]d], plugins: [%[3]s]}\n", i, workspace, plugins)
+		}
+		return c.tryCommand("apply", "--yes", saveText(t, filepath.Join(t.TempDir(), "kong.yaml"), text.String()))
+	}
+	for round := range 2 {
+		if out, err := apply("early", 1, "{name: cors}"); err == nil || (round == 1 && !strings.Contains(out, "more entities than it can list")) {
+			t.Errorf("round %d, a held-back plugin: got %v and:\n%s", round, err, out)
+		}
+		if out, err := apply("many", 1100, "{name: cors}"); err == nil {
+			t.Errorf("round %d, many held-back plugins: got no error and:\n%s", round, out)
+		}
+		for _, workspace := range []string{"default", "healthy"} {
+			if out, err := apply(workspace, 1, ""); err != nil {
+				t.Errorf("round %d, workspace %s: got %v and:\n%s", round, workspace, err, out)
+			}
+		}
+	}
+}

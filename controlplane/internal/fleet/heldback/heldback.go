@@ -49,6 +49,8 @@ func (r Refusal) Describe() string {
 type Scope interface {
 	Unchanged() bool
 	Includes(kind, id string) bool
+	// Workspace returns the ID of the scope's workspace. Only the default one, "", includes global entities.
+	Workspace() string
 }
 
 // Values of Entity.Outcome. They describe what happens when an entity is not in effect on a node.
@@ -66,6 +68,8 @@ const (
 const (
 	// MaxListed bounds the entities that a List has from a node's report, and again the unsupported ones.
 	MaxListed = 1000
+	// MaxUnlistedWorkspaces bounds List.UnlistedWorkspaces.
+	MaxUnlistedWorkspaces = 100
 	// maxShown bounds the entities that a response gives for one purpose.
 	maxShown = 32
 )
@@ -79,6 +83,8 @@ type List struct {
 	Total    int      `json:"total"`
 	// UnlistedUpTo is the latest Revision that an omitted entity can have. Finder sets it.
 	UnlistedUpTo uint64 `json:"unlisted_up_to,omitempty"`
+	// UnlistedWorkspaces has the Workspace of every omitted entity. If it is empty, they may be in any workspace.
+	UnlistedWorkspaces []string `json:"unlisted_workspaces,omitempty"`
 }
 
 // Entity is an entity whose current version is not in effect on a node.
@@ -119,12 +125,28 @@ func (b *List) Count() int {
 	return b.Total
 }
 
-// Unlisted returns the number of entities that the list omits. Nothing is known of them, so an entity that is
-// not listed counts as applied only if this is 0.
+// Unlisted returns the number of entities that the list omits. An entity that is not listed counts as applied
+// only if it cannot be one of them; see MayOmit and MayOmitIn.
 func (b *List) Unlisted() int { return b.Count() - len(b.Listed()) }
 
 // MayOmit reports whether the list may omit an entity that is held back because of a revision or a later one.
 func (b *List) MayOmit(revision uint64) bool { return b.Unlisted() > 0 && revision <= b.UnlistedUpTo }
+
+// MayOmitIn reports whether the list may omit an entity of the workspace with an ID.
+func (b *List) MayOmitIn(workspace string) bool {
+	return b.Unlisted() > 0 && (len(b.UnlistedWorkspaces) == 0 || slices.Contains(b.UnlistedWorkspaces, workspace))
+}
+
+// AddUnlisted counts an entity of a workspace without listing it.
+func (b *List) AddUnlisted(workspace string) {
+	if !b.MayOmitIn(workspace) {
+		b.UnlistedWorkspaces = append(b.UnlistedWorkspaces, workspace)
+	}
+	if len(b.UnlistedWorkspaces) > MaxUnlistedWorkspaces {
+		b.UnlistedWorkspaces = nil
+	}
+	b.Total++
+}
 
 // UnlistedEntities stands for the entities that a list omits, where one of them may decide a result.
 var UnlistedEntities = Entity{
@@ -163,7 +185,7 @@ func (b *List) OfWrite(revision uint64, scope Scope) []Entity {
 	if scope == nil || !scope.Unchanged() {
 		return b.CausedBy(revision)
 	}
-	return b.Matching(func(e *Entity) bool { return scope.Includes(e.Kind, e.ID) }, b.Unlisted() > 0)
+	return b.Matching(func(e *Entity) bool { return scope.Includes(e.Kind, e.ID) }, b.MayOmitIn(scope.Workspace()))
 }
 
 // Size estimates the list's memory use in bytes.
@@ -171,6 +193,11 @@ func (b *List) Size() (size int) {
 	for i := range b.Listed() {
 		e := &b.Entities[i]
 		size += 200 + len(e.Kind) + len(e.ID) + len(e.Name) + len(e.Field) + len(e.Message) + len(e.Outcome) + len(e.Workspace) + 8*len(e.Causes)
+	}
+	if b != nil {
+		for _, workspace := range b.UnlistedWorkspaces {
+			size += 16 + len(workspace)
+		}
 	}
 	return size
 }

@@ -36,14 +36,15 @@ func (f *Finder) addUnsupported(held *List, lacks skew.Lacks, t *Transition) *Li
 		if held == nil {
 			held = &List{}
 		}
-		held.Total++
 		if len(held.Entities) == limit {
+			held.AddUnlisted(use.Workspace)
 			held.UnlistedUpTo = max(held.UnlistedUpTo, min(use.Revision, t.To.Revision))
 			continue
 		}
 		why := Refusal{Kind: use.Kind, ID: use.ID, Name: use.Name, Message: "this node does not support " + strings.Join(use.Terms, ", ")}
 		e := Entity{Refusal: why, Revision: use.Revision, Outcome: OutcomeUnsupported, Workspace: use.Workspace}
 		held.Entities = append(held.Entities, e)
+		held.Total++
 		listed[e.key()] = &e
 	}
 	return held

@@ -15,6 +15,60 @@ type unchangedService string
 
 func (unchangedService) Unchanged() bool              { return true }
 func (s unchangedService) Includes(_, id string) bool { return id == string(s) }
+func (unchangedService) Workspace() string            { return "" }
+
+// unchangedWorkspace is the scope of a repeated apply of a workspace that has none of the listed entities.
+type unchangedWorkspace string
+
+func (unchangedWorkspace) Unchanged() bool           { return true }
+func (unchangedWorkspace) Includes(_, _ string) bool { return false }
+func (w unchangedWorkspace) Workspace() string       { return string(w) }
+
+func TestUnlistedEntitiesAffectOnlyTheirWorkspaces(t *testing.T) {
+	everywhere := []string{"", "a", "b"}
+	tooMany := make([]string, heldback.MaxUnlistedWorkspaces)
+	for i := range tooMany {
+		tooMany[i] = fmt.Sprint(i)
+	}
+	for _, c := range []struct {
+		name string
+		// unlisted and named are what the node reports, and added the workspaces of unsupported entities.
+		unlisted           int
+		named, added, want []string
+	}{
+		{name: "complete list"},
+		{name: "older node", unlisted: 5, want: everywhere},
+		{name: "one team", unlisted: 5, named: []string{"a"}, want: []string{"a"}},
+		{name: "default workspace", unlisted: 5, named: []string{"", "b"}, want: []string{"", "b"}},
+		{name: "unsupported", added: []string{"b", "b"}, want: []string{"b"}},
+		{name: "both", unlisted: 5, named: []string{"a"}, added: []string{"b"}, want: []string{"a", "b"}},
+		{name: "unsupported on an older node", unlisted: 5, added: []string{"b"}, want: everywhere},
+		{name: "too many", unlisted: 500, named: tooMany, added: []string{"x", "b"}, want: everywhere},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
+				head := st.write(t, "services", "s", "{}")
+				held := heldServices(head.Revision, "s")
+				held.Total += c.unlisted
+				held.UnlistedWorkspaces = c.named
+				for _, workspace := range c.added {
+					held.AddUnlisted(workspace)
+				}
+				join(t, h, hub.Hello{Position: head, HeldBack: held})
+				for _, workspace := range everywhere {
+					repeat := mustParseWaitSpec(t, "all")
+					repeat.Scope = unchangedWorkspace(workspace)
+					if _, err := h.Wait(t.Context(), head, repeat); (err != nil) != slices.Contains(c.want, workspace) {
+						t.Errorf("a repeated apply in %q: got %v, want errors only in %q", workspace, err, c.want)
+					}
+				}
+				if got, want := h.Acknowledged().Incomplete, slices.Contains(c.want, ""); got != want {
+					t.Errorf("Incomplete = %t, want %t", got, want)
+				}
+			})
+		})
+	}
+}
 
 // Every second service is held back, and the node lists only the newest of them.
 func TestNoVerdictRestsOnATruncatedList(t *testing.T) {

@@ -13,7 +13,8 @@ type Acknowledgment struct {
 	Revision uint64
 	// HeldBack maps the IDs of the entities that any of them holds back to the reason.
 	HeldBack map[string]heldback.Refusal
-	// Incomplete means that one of them holds back entities that HeldBack lacks.
+	// Incomplete means that one of them may hold back entities of the default workspace, which has those of the
+	// Kubernetes controller, that HeldBack lacks.
 	Incomplete bool
 }
 
@@ -30,7 +31,7 @@ func (l *List) Acknowledged() Acknowledgment {
 		if a.Revision = min(a.Revision, n.Position.Revision); !n.status().Verified || !store.SameHistory(n.Position, l.head) {
 			a.Revision = 0
 		}
-		a.Incomplete = a.Incomplete || n.heldBack.Unlisted() > 0
+		a.Incomplete = a.Incomplete || n.heldBack.MayOmitIn("")
 		for _, e := range n.heldBack.Listed() {
 			if a.HeldBack == nil {
 				a.HeldBack = map[string]heldback.Refusal{}

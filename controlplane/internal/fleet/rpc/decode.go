@@ -133,6 +133,13 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 			Revision: held.GetRevision(), Outcome: truncateTo(held.GetOutcome(), maxText), Workspace: truncateTo(held.GetWorkspace(), maxText),
 		})
 	}
+	// The node's workspaces do not cover entities that it listed and that were dropped here.
+	workspaces := m.GetUnlistedWorkspaces()
+	if len(out.Entities) == len(list) && len(workspaces) <= heldback.MaxUnlistedWorkspaces {
+		for _, workspace := range workspaces {
+			out.UnlistedWorkspaces = append(out.UnlistedWorkspaces, truncateTo(workspace, maxText))
+		}
+	}
 	return out
 }
 

@@ -1,5 +1,10 @@
 package config
 
+import (
+	"maps"
+	"slices"
+)
+
 // Key identifies an entity.
 type Key struct{ Kind, ID string }
 
@@ -40,8 +45,19 @@ type HeldBack struct {
 	// elements.
 	Entities []Held
 	Total    int
+	// UnlistedWorkspaces has the workspace of every entity that Entities omits, each once.
+	UnlistedWorkspaces []string
 	// Unready is the entity that makes the node unfit for traffic, or nil.
 	Unready *Held
+}
+
+// WorkspacesOf returns the workspaces of entities, sorted and each once.
+func WorkspacesOf(entities []Held) []string {
+	set := map[string]bool{}
+	for i := range entities {
+		set[entities[i].Workspace] = true
+	}
+	return slices.Sorted(maps.Keys(set))
 }
 
 // Holder is an Applier that holds back single entities instead of refusing an update.

@@ -2,6 +2,7 @@ package controlclient
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -15,6 +16,8 @@ const (
 	maxHelloHeld = 32
 	// maxHeldBytes bounds the size of those in an ack.
 	maxHeldBytes = 256 << 10
+	// maxUnlistedWorkspaces bounds the workspaces that a node names for the entities that it does not list.
+	maxUnlistedWorkspaces = 100
 )
 
 // heldBack returns what the applier holds back, and a channel that is closed when that changes.
@@ -43,7 +46,22 @@ func heldToProto(h *config.HeldBack, limit int) *configv1.HeldBack {
 		}
 		out.Entities = append(out.Entities, listed)
 	}
+	out.UnlistedWorkspaces = unlistedWorkspaces(h, len(out.Entities))
 	return out
+}
+
+// unlistedWorkspaces returns the workspaces of all entities but the first listed ones, or nil if there are too many.
+func unlistedWorkspaces(h *config.HeldBack, listed int) []string {
+	all := slices.Concat(h.UnlistedWorkspaces, config.WorkspacesOf(h.Entities[listed:]))
+	slices.Sort(all)
+	all = slices.Compact(all)
+	if len(all) > maxUnlistedWorkspaces {
+		return nil
+	}
+	for i := range all {
+		all[i] = truncate(all[i])
+	}
+	return all
 }
 
 // acknowledgeApplied reports that the node serves p, and what it holds back. The caller must hold

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -43,6 +44,35 @@ func (h *holder) hold(n int) {
 	}
 	e := config.Held{EntityError: config.EntityError{Kind: "plugins", ID: "p", Message: "why"}, Revision: 1, Outcome: config.Previous}
 	h.held, h.changed = &config.HeldBack{Entities: slices.Repeat([]config.Held{e}, n), Total: n}, make(chan struct{})
+}
+
+func TestReportNamesTheWorkspacesOfUnlistedEntities(t *testing.T) {
+	for _, c := range []struct {
+		others int
+		want   int
+	}{{0, 1}, {99, 100}, {100, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			plane, a := newFakeControlPlane(t), &holder{}
+			plane.features = []string{"held-back"}
+			a.hold(config.MaxHeld)
+			for i := range a.held.Entities {
+				a.held.Entities[i].Message = strings.Repeat("x", 1000) // so that they do not all fit
+				a.held.Entities[i].Workspace = "team"
+			}
+			a.held.Entities[0].Workspace = "listed"
+			for i := range c.others {
+				a.held.UnlistedWorkspaces = append(a.held.UnlistedWorkspaces, strconv.Itoa(i))
+				a.held.Total++
+			}
+			plane.startWith(a, nil)
+			s := plane.acceptNode(time.Second)
+			s.snapshot(1, manyEntities(1), false)
+			got := s.ack(configv1.Ack_STATE_APPLIED).GetHeldBack().GetUnlistedWorkspaces()
+			if len(got) != c.want || slices.Contains(got, "team") != (c.want > 0) {
+				t.Errorf("with %d other workspaces: got %q, want %d", c.others, got, c.want)
+			}
+		})
+	}
 }
 
 func TestHeldBackIsReported(t *testing.T) {

@@ -58,7 +58,9 @@ func (b *Builder) reportHeldBack(old, p *Plan) {
 			b.log.Info("entity no longer held back", "kind", e.Kind, "id", e.ID, "name", e.Name)
 		}
 	}
-	next := &heldReport{config.HeldBack{Entities: slices.Clone(list[:min(len(list), config.MaxHeld)]), Total: len(list), Unready: unready}, make(chan struct{})}
+	listed := min(len(list), config.MaxHeld)
+	held := config.HeldBack{Entities: slices.Clone(list[:listed]), Total: len(list), UnlistedWorkspaces: config.WorkspacesOf(list[listed:]), Unready: unready}
+	next := &heldReport{held, make(chan struct{})}
 	if !reflect.DeepEqual(next.HeldBack, last.HeldBack) {
 		b.held.Store(next)
 		close(last.changed)

@@ -46,7 +46,8 @@ type Sync struct {
 	SkippedConsumers bool
 	sum              [sha256.Size]byte
 	// selected holds the IDs of the entities that were in the scope, by kind.
-	selected map[string]map[string]bool
+	selected  map[string]map[string]bool
+	workspace string
 }
 
 type syncKey struct{}
@@ -67,9 +68,13 @@ func (s *Sync) Unchanged() bool { return s.Created+s.Updated+s.Deleted == 0 }
 // Includes reports whether an entity was in the scope before the sync.
 func (s *Sync) Includes(kind, id string) bool { return s.selected[kind][id] }
 
+// Workspace returns the ID of the scope's workspace.
+func (s *Sync) Workspace() string { return s.workspace }
+
 // mergeSync writes the changes of a sync, and checks its precondition.
 func (r *replacer) mergeSync(kinds []string, changed func(kind, id string, before, after []byte) error) error {
 	s := r.sync
+	s.workspace = r.w.View.Workspace
 	s.Attached = r.attached
 	s.SkippedConsumers = r.selection.SkipConsumers
 	s.selected = map[string]map[string]bool{}
@@ -78,7 +83,8 @@ func (r *replacer) mergeSync(kinds []string, changed func(kind, id string, befor
 	}
 	err := r.merge(kinds, func(kind, id string, before, after []byte) error {
 		s.Add(kind, id, before, after)
-		if before != nil && !r.kinds.ByName[kind].Schema.Runtime {
+		k := r.kinds.ByName[kind] // nil if its plugin is not enabled
+		if before != nil && k != nil && !k.Schema.Runtime {
 			sum := sha256.Sum256(before)
 			subtle.XORBytes(s.sum[:], s.sum[:], sum[:])
 		}

@@ -2025,9 +2025,13 @@ type HeldBack struct {
 	// Those held back most recently, newest first: up to 32 in a Hello, and 1000 or 256 KiB in an Ack.
 	Entities []*HeldEntity `protobuf:"bytes,1,rep,name=entities,proto3" json:"entities,omitempty"`
 	// The number of all held-back entities.
-	Total         uint32 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Total uint32 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	// IDs of all workspaces that have a held-back entity which is not listed; an empty ID stands for the
+	// default workspace and for global entities. The list is empty if there are more than 100, and from a
+	// node of 0.7.0 or earlier: any workspace may then have one.
+	UnlistedWorkspaces []string `protobuf:"bytes,3,rep,name=unlisted_workspaces,json=unlistedWorkspaces,proto3" json:"unlisted_workspaces,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *HeldBack) Reset() {
@@ -2072,6 +2076,13 @@ func (x *HeldBack) GetTotal() uint32 {
 		return x.Total
 	}
 	return 0
+}
+
+func (x *HeldBack) GetUnlistedWorkspaces() []string {
+	if x != nil {
+		return x.UnlistedWorkspaces
+	}
+	return nil
 }
 
 // HeldEntity is an entity whose current version is not in force on a node.
@@ -3878,10 +3889,11 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\rSTATE_APPLIED\x10\x01\x12\x13\n" +
 	"\x0fSTATE_PERSISTED\x10\x02\x12\x12\n" +
 	"\x0eSTATE_REJECTED\x10\x03\x12\x12\n" +
-	"\x0eSTATE_DIVERGED\x10\x04\"Z\n" +
+	"\x0eSTATE_DIVERGED\x10\x04\"\x8b\x01\n" +
 	"\bHeldBack\x128\n" +
 	"\bentities\x18\x01 \x03(\v2\x1c.sluice.config.v1.HeldEntityR\bentities\x12\x14\n" +
-	"\x05total\x18\x02 \x01(\rR\x05total\"\x95\x01\n" +
+	"\x05total\x18\x02 \x01(\rR\x05total\x12/\n" +
+	"\x13unlisted_workspaces\x18\x03 \x03(\tR\x12unlistedWorkspaces\"\x95\x01\n" +
 	"\n" +
 	"HeldEntity\x123\n" +
 	"\x05error\x18\x01 \x01(\v2\x1d.sluice.config.v1.EntityErrorR\x05error\x12\x1a\n" +
