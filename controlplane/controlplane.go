@@ -357,6 +357,9 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.guard.Catalog = c.catalog
+	if err := c.catalog.RepairOrphans(ctx); err != nil { // a store that refuses writes must not prevent a start
+		c.log.Warn("cannot yet delete the entities that refer to deleted ones", "error", err)
+	}
 	c.declarative = declarative.New(declarative.Options{Catalog: c.catalog, Kinds: kinds, Plugins: registry.Set, DBLess: c.s.String("database") == "off", Logger: c.log})
 	return registry, writeStore, nil
 }
@@ -365,13 +368,32 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 // understand an entity of these kinds must reject the update instead of ignoring the entity.
 var routingKinds = []string{"services", "routes", "upstreams", "targets", "consumers", "plugins", "filter_chains", "certificates", "snis", "listeners", "route_backends"}
 
+// snapshotKinds returns the streamed kinds, and then those that the store has of plugins that are not enabled. The root
+// hash covers these too, so a node would refuse a snapshot without them.
+func (c *ControlPlane) snapshotKinds() ([]string, error) {
+	kinds := c.catalog.StreamedKinds()
+	err := c.store.ViewCached(func(tx store.Tx) error {
+		for _, kind := range tx.Kinds() {
+			if !slices.Contains(kinds, kind) {
+				kinds = append(kinds, kind)
+			}
+		}
+		return nil
+	})
+	return kinds, err
+}
+
 func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	encoder, err := rpc.NewEncoder(routingKinds)
 	if err != nil {
 		return err
 	}
+	kinds, err := c.snapshotKinds()
+	if err != nil {
+		return err
+	}
 	source, err := snapshot.New(snapshot.Options{
-		Store: c.store, Encoder: encoder, Kinds: c.catalog.StreamedKinds(), Overlay: c.guard.Overlay, WasStaged: rollout.WasStaged,
+		Store: c.store, Encoder: encoder, Kinds: kinds, Overlay: c.guard.Overlay, WasStaged: rollout.WasStaged,
 		Declared: c.s.String("database") == "off" || state.StartupFileOf(c.s).Role == state.FileOverwrites,
 	})
 	if err != nil {
@@ -411,7 +433,8 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		return slices.ContainsFunc(enabledHeaders, func(h string) bool { return slices.Contains(names, strings.ToLower(h)) })
 	}
 	revisions, err := history.New(history.Options{
-		Store: c.store, Kinds: kinds, Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) },
+		Store: c.store, Kinds: catalog.StoredKinds(kinds, registry.Set),
+		Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) },
 	})
 	if err != nil {
 		return err

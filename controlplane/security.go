@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -42,7 +43,7 @@ func (c *ControlPlane) openAudit(kinds *entity.Kinds, plugins *pluginset.Set) (s
 	c.skew.Store = c.guardScratch(c.batches.Store) // below the batches, so that it sees dry runs and rollouts too
 	c.batches.Store = &c.skew
 	c.guard = &rollout.Guard{Store: c.batches}
-	return isolation.Store(c.guard, kinds, plugins), nil
+	return isolation.Store(c.guard, catalog.StoredKinds(kinds, plugins), plugins), nil
 }
 
 // openTokens opens the admin token directory. It creates the first admin token if RBAC is enforced and

@@ -122,8 +122,8 @@ func TestUnlistedEntitiesFailOnlyTheApplyOfTheirWorkspaces(t *testing.T) {
 		if out, err := apply("early", 1, "{name: cors}"); err == nil || (round == 1 && !strings.Contains(out, "more entities than it can list")) {
 			t.Errorf("round %d, a held-back plugin: got %v and:\n%s", round, err, out)
 		}
-		if out, err := apply("many", 1100, "{name: cors}"); err == nil {
-			t.Errorf("round %d, many held-back plugins: got no error and:\n%s", round, out)
+		if out, err := apply("many", 1001, "{name: cors}"); err == nil || !strings.Contains(out, `"name":"cors"`) {
+			t.Errorf("round %d, many held-back plugins: got %v and:\n%s", round, err, out)
 		}
 		for _, workspace := range []string{"default", "healthy"} {
 			if out, err := apply(workspace, 1, ""); err != nil {

@@ -1,6 +1,9 @@
 package entity
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -57,6 +60,20 @@ func NewKinds(o Options) *Kinds {
 		k.byAdmin[name] = d
 	}
 	return k
+}
+
+// WithDisabled returns a copy of k that also has those of defs whose names it lacks, without their Admin API
+// collections. It describes a store that may hold the entities of disabled plugins.
+func (k *Kinds) WithDisabled(defs []*Def) *Kinds {
+	out := &Kinds{all: slices.Clone(k.all), byKind: maps.Clone(k.byKind), byAdmin: k.byAdmin, slots: k.slots}
+	for _, d := range defs {
+		if out.byKind[d.Kind()] == nil {
+			d.Schema.Compile()
+			out.all = append(out.all, d)
+			out.byKind[d.Kind()] = d
+		}
+	}
+	return out
 }
 
 // All returns the kinds in dependency order: referenced kinds come first.

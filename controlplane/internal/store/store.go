@@ -161,6 +161,11 @@ type Tx interface {
 	Scan(index, key, after string, limit int, fn func(id string) bool) error
 	// Count returns the number of entities of a kind.
 	Count(kind string) (int, error)
+	// Kinds returns the streamed kinds that have entities, sorted. MultiIndexes returns the names of the
+	// multi-indexes that start with prefix, sorted; some may be empty. In a WriteTx, both may lack what the
+	// transaction itself has added.
+	Kinds() []string
+	MultiIndexes(prefix string) []string
 	// ChangeSets calls fn for the change sets after a revision, oldest first, until fn returns false.
 	// It returns ErrCompacted if the log no longer has that revision. It also returns ErrCompacted
 	// after calling fn with a change set that has Omitted set, which cannot be replayed. In a WriteTx

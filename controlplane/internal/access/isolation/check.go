@@ -161,6 +161,9 @@ func (t *tracker) newConfinement() (*confinement, error) {
 
 func (in *confinement) check(ctx context.Context, c *change) error {
 	def := in.kinds.ByKind(c.kind)
+	if def == nil && c.after == nil && schema.GetString(schema.Peek(c.before, schema.WorkspaceID), schema.WorkspaceID) == in.workspace {
+		return nil // an entity of a plugin that is not installed goes with the one that it depends on
+	}
 	if def == nil || !def.Schema.Workspaceable {
 		if use := &in.grant.Attributes; def != nil && use.Area == access.Configuration && slices.Index(use.Path, def.Schema.Collection()) == 0 {
 			return nil // the caller's RBAC rule explicitly allows this global collection

@@ -57,7 +57,7 @@ func (a *API) renderPreview(c *rest.Call, p *bulk.Preview) schema.Object {
 		change := &changes[i]
 		workspace, _ := names.workspaceName(change).(string)
 		def := c.Kinds().ByKind(change.Kind)
-		if (c.Pattern == rest.PathBatch || c.Transactional) && !c.CanRead(workspace, "/"+def.Schema.Collection()) {
+		if (c.Pattern == rest.PathBatch || c.Transactional) && (def == nil || !c.CanRead(workspace, "/"+def.Schema.Collection())) {
 			change.Name, change.Fields = "", nil
 		}
 	}

@@ -72,7 +72,11 @@ func (a *API) effectLines(ctx context.Context, d impact.Draft, room int) []strin
 func noteLines(c *rest.Call, changes []store.Change, room int) (lines []string) {
 	seen := map[string]bool{}
 	for _, change := range changes {
-		for _, note := range notesOf(c.Kinds().ByKind(change.Kind).Schema, change) {
+		def := c.Kinds().ByKind(change.Kind)
+		if def == nil {
+			continue // its plugin is not enabled
+		}
+		for _, note := range notesOf(def.Schema, change) {
 			line := "# " + note
 			if seen[line] {
 				continue

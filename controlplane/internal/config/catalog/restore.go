@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
@@ -47,11 +48,16 @@ func (c *Catalog) Restore(ctx context.Context, summary string, entries func(tx s
 		if err != nil {
 			return err
 		}
-		r := &restorer{c: c, tx: tx, list: map[*model.Kind][]*restoredEntity{}}
+		c = c.withStoredKinds()
+		r := &restorer{c: c, tx: tx, list: map[*model.Kind][]*restoredEntity{}, leftOut: map[string]int{}}
 		if err := r.decodeAll(list); err != nil {
 			return c.maskRestoreError(err, list)
 		}
 		changed = len(list)
+		for _, kind := range slices.Sorted(maps.Keys(r.leftOut)) {
+			changed -= r.leftOut[kind]
+			c.client.Warn(fmt.Sprintf("not restoring %d deleted entities of %s, because their plugin is not enabled", r.leftOut[kind], kind))
+		}
 		return c.maskRestoreError(r.run(), list)
 	})
 	if err != nil {
@@ -67,6 +73,8 @@ type restorer struct {
 	tx   store.WriteTx
 	list map[*model.Kind][]*restoredEntity
 	keys conflict.KeyFinder
+	// leftOut counts the entities that stay deleted because their schema is unknown, by kind.
+	leftOut map[string]int
 }
 
 type restoredEntity struct {
@@ -78,10 +86,17 @@ type restoredEntity struct {
 // decodeAll decodes and validates the entities to restore.
 func (r *restorer) decodeAll(list []RestoreEntry) error {
 	retry := false
+	written := map[string]bool{}
+	for _, e := range list {
+		written[e.ID] = written[e.ID] || e.Body != nil
+	}
 	for _, e := range list {
 		k := r.c.kinds.ByName[e.Kind]
 		if k == nil {
-			return &RestoreError{e.Kind, e.ID, errors.New("this control plane no longer supports the entity type")}
+			if err := r.restoreUnknown(e, written); err != nil {
+				return &RestoreError{e.Kind, e.ID, err}
+			}
+			continue
 		}
 		entry := &restoredEntity{RestoreEntry: e}
 		if e.Body != nil {
@@ -106,6 +121,37 @@ func (r *restorer) decodeAll(list []RestoreEntry) error {
 		return validate.ErrRetry
 	}
 	return nil
+}
+
+// restoreUnknown handles an entity of a custom plugin that is not enabled. Without its schema, it can only be
+// deleted. One that was deleted with its parent must not keep that parent from coming back. written has the IDs
+// of the entities that the restore writes.
+func (r *restorer) restoreUnknown(e RestoreEntry, written map[string]bool) error {
+	_, err := r.tx.Get(e.Kind, e.ID)
+	isMissing := errors.Is(err, store.ErrNotFound)
+	switch {
+	case err != nil && !isMissing:
+		return err
+	case e.Body == nil && isMissing:
+		return nil
+	case e.Body == nil:
+		return r.tx.Delete(e.Kind, e.ID)
+	case isMissing && refersToAny(e.Body, written):
+		r.leftOut[e.Kind]++
+		return nil
+	}
+	return errors.New("this control plane no longer supports the entity type")
+}
+
+// refersToAny reports whether an entity refers to one of some IDs, or is in such a workspace.
+func refersToAny(body []byte, ids map[string]bool) bool {
+	o, _ := schema.DecodeObject(body) // an invalid body refers to nothing
+	for field := range o {
+		if ids[model.RefID(o, field)] {
+			return true
+		}
+	}
+	return ids[schema.GetString(o, schema.WorkspaceID)]
 }
 
 func (r *restorer) run() error {

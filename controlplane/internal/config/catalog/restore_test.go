@@ -92,7 +92,7 @@ func TestRestoreRefusesWhatAWriteWouldRefuse(t *testing.T) {
 
 	w.check = func(schema.Object) error { return errors.New("no longer builds") }
 	w.checkRestore("no longer builds", plugin)
-	w.checkRestore("no longer supports", catalog.RestoreEntry{Kind: "unknown", ID: syncedID})
+	w.checkRestore("no longer supports", catalog.RestoreEntry{Kind: "unknown", ID: syncedID, Body: []byte("{}")})
 
 	w.reopen(catalog.Options{Plugins: plugins.Bundled().Set, HashAPIKeys: true})
 	w.load(`{"consumers": [{"username": "bob"}], "keyauth_credentials": [{"key": "k", "consumer": "bob"}], "services": [{"name": "s", "host": "h"}]}`)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -59,8 +60,12 @@ type Catalog struct {
 	o   Options
 	log hclog.Logger
 	// unguarded is Options.Store without the managedGuard and the denial.Store.
-	unguarded store.Store
-	kinds     *model.Kinds
+	// uncascaded is also without the cascadeStore.
+	unguarded, uncascaded store.Store
+	// storedKinds has the kinds of disabled bundled plugins too.
+	kinds, storedKinds *model.Kinds
+	// mayHaveOrphans means that RepairOrphans has failed.
+	mayHaveOrphans *atomic.Bool
 	// view has the workspace that is read and written; see In.
 	view      *query.View
 	validator *validate.Validator
@@ -86,23 +91,43 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	c := &Catalog{o: o, log: o.Logger}
+	c := &Catalog{o: o, log: o.Logger, mayHaveOrphans: new(atomic.Bool)}
 	c.validator = validate.New(validate.Options{
 		Kinds: o.Kinds, Dialect: o.Dialect, Check: o.Check, RequireTLSVerify: o.RequireTLSVerify, HashAPIKeys: o.HashAPIKeys,
 	})
-	c.unguarded = o.Store
+	c.uncascaded = o.Store
+	c.unguarded = &cascadeStore{o.Store, c}
 	c.permissions = permissionsOf(o.Store)
 	var err error
 	if c.kinds, err = model.Compile(o.Kinds.All(), o.Plugins); err != nil {
 		return nil, err
 	}
+	if c.storedKinds, err = model.Compile(StoredKinds(o.Kinds, o.Plugins).All(), o.Plugins); err != nil {
+		return nil, err
+	}
 	c.view = &query.View{Kinds: c.kinds, Read: o.Store.View, Dialect: o.Dialect, Now: o.Now}
 	c.denials = denial.Rules{Kinds: c.kinds, CanRefuse: o.CanRefuse}
-	c.o.Store = &denial.Store{Store: &managedGuard{o.Store, c}, Rules: c.denials, Entities: c.view, Pin: c.permissions.PinDenials, ClientOf: c.clientOf}
+	c.o.Store = &denial.Store{Store: &managedGuard{c.unguarded, c}, Rules: c.denials, Entities: c.view, Pin: c.permissions.PinDenials, ClientOf: c.clientOf}
 	if err := c.checkCanHashKeys(); err != nil {
 		return nil, err
 	}
 	return c, c.ensureDefaultWorkspace(ctx)
+}
+
+// StoredKinds adds the kinds of the disabled bundled plugins to the enabled ones. Deletions and rollbacks change
+// their entities too.
+func StoredKinds(enabled *entity.Kinds, plugins *pluginset.Set) *entity.Kinds {
+	return enabled.WithDisabled(plugins.Bundled().Entities())
+}
+
+// withStoredKinds returns a catalog that also knows the kinds of disabled bundled plugins.
+func (c *Catalog) withStoredKinds() *Catalog {
+	view := *c.view
+	view.Kinds = c.storedKinds
+	other := *c
+	other.kinds = c.storedKinds
+	other.view = &view
+	return &other
 }
 
 // StreamedKinds returns the kinds that are sent to data planes, in dependency order.
@@ -124,7 +149,10 @@ func (c *Catalog) kind(def *entity.Def) (*model.Kind, error) {
 	return k, nil
 }
 
-// Run deletes expired entities and upgrades outdated ones until ctx is canceled.
+// orphanRetryInterval is the time between attempts to repair orphans, each of which reads all credentials.
+const orphanRetryInterval = 5 * time.Second
+
+// Run deletes expired entities, upgrades outdated ones and retries a failed RepairOrphans until ctx is canceled.
 func (c *Catalog) Run(ctx context.Context) error {
 	if err := c.auditPlugins(ctx); err != nil && ctx.Err() == nil {
 		c.log.Warn("failed to audit plugin configs", "error", err)
@@ -134,10 +162,16 @@ func (c *Catalog) Run(ctx context.Context) error {
 	}
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
+	retry := time.NewTicker(orphanRetryInterval)
+	defer retry.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-retry.C:
+			if c.mayHaveOrphans.Load() {
+				_ = c.RepairOrphans(ctx) // the first caller has reported the failure
+			}
 		case <-ticker.C:
 			if err := c.Expire(ctx); err != nil && ctx.Err() == nil {
 				c.log.Warn("failed to remove expired entities", "error", err)

@@ -27,11 +27,17 @@ const (
 	NodeWritesSummary = "changes of nodes"
 	ExpirySummary     = "expired entities"
 	UpgradeSummary    = "upgrade of stored passwords"
+	OrphansSummary    = "orphaned entities"
 )
 
 // IsGatewaySummary reports whether a summary marks a revision as written ByGateway.
 func IsGatewaySummary(summary string) bool {
-	return summary == NodeWritesSummary || summary == ExpirySummary || summary == UpgradeSummary
+	return summary == NodeWritesSummary || isUpkeep(summary)
+}
+
+// isUpkeep reports whether a summary marks a revision that a rollback does not undo.
+func isUpkeep(summary string) bool {
+	return summary == ExpirySummary || summary == UpgradeSummary || summary == OrphansSummary
 }
 
 func authorOf(set *store.ChangeSet) Author {

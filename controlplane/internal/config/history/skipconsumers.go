@@ -35,6 +35,8 @@ func (h *History) withoutConsumers(tx store.Tx, changes []store.Change, trails m
 func (f *consumerFilter) keeps(c store.Change) bool {
 	_, isOther := f.others[entityKey{c.Kind, c.ID}]
 	switch {
+	case f.h.o.Kinds.ByKind(c.Kind) == nil:
+		return false // it may belong to a consumer
 	case isOther:
 		return true
 	case c.Before == nil:

@@ -12,7 +12,8 @@ import (
 )
 
 // Rollback selects the changes to undo. Tokens, sessions and the Kubernetes controller's entities are never
-// among them, nor is an entity that only expired, was written again unchanged, or had its password's hash upgraded.
+// among them, nor is an entity that only expired, was deleted as an orphan, was written again unchanged, or had
+// its password's hash upgraded.
 type Rollback struct {
 	// Revision is the revision to return to, or with Alone the only one to undo.
 	Revision uint64
@@ -51,7 +52,7 @@ type trail struct {
 	before, after []byte
 	// revisions are the operators' revisions that changed it.
 	revisions []uint64
-	// writes and upkeep count its changes, and those by expiry or upgrade.
+	// writes and upkeep count its changes, and those for which isUpkeep holds.
 	writes, upkeep int
 	// deletedIn is the revision that last deleted it, or 0.
 	deletedIn uint64
@@ -169,7 +170,7 @@ func (t *trail) add(set *store.ChangeSet, change *store.Change, isUndone bool) {
 	if change.Op == store.Delete {
 		t.deletedIn = set.To.Revision
 	}
-	if set.Summary == ExpirySummary || set.Summary == UpgradeSummary {
+	if isUpkeep(set.Summary) {
 		t.upkeep++
 	}
 	if isUndone && authorOf(set) == ByOperator {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/bbolt"
 
@@ -167,6 +168,21 @@ func (t *tx) Count(kind string) (int, error) {
 		return 0, nil
 	}
 	return t.kindTable(kind).count(), nil
+}
+
+func (t *tx) Kinds() []string {
+	return slices.DeleteFunc(t.bucketNames(bucketEntity, ""), func(kind string) bool { return t.table(bucketEntity, kind).count() == 0 })
+}
+
+func (t *tx) MultiIndexes(prefix string) []string { return t.bucketNames(bucketMulti, prefix) }
+
+// bucketNames returns the names that start with prefix among the buckets in a top-level one.
+func (t *tx) bucketNames(top []byte, prefix string) (names []string) {
+	cursor := t.b.Bucket(top).Cursor()
+	for name, _ := cursor.Seek([]byte(prefix)); name != nil && bytes.HasPrefix(name, []byte(prefix)); name, _ = cursor.Next() {
+		names = append(names, string(name))
+	}
+	return names
 }
 
 func logKey(revision uint64) []byte { return binary.BigEndian.AppendUint64(nil, revision) }

@@ -250,3 +250,21 @@ func testPutCopiesInput(t *testing.T, s store.Store) {
 		return err
 	})
 }
+
+func testKindsAndIndexes(t *testing.T, s store.Store) {
+	update(t, s, func(w store.WriteTx) error {
+		return errors.Join(
+			w.Put("k", "1", nil, []store.Index{multi("k.parent", "p"), multi("k.tags", "a"), unique("k.name", "n")}),
+			w.Put("kk", "1", nil, []store.Index{multi("kk.parent", "p")}),
+			w.Put("emptied", "1", nil, nil),
+			w.PutLocal("local", "1", nil, nil),
+		)
+	})
+	update(t, s, func(w store.WriteTx) error { return w.Delete("emptied", "1") })
+	view(t, s, func(r store.Tx) error {
+		equal(t, "kinds", r.Kinds(), []string{"k", "kk"})
+		equal(t, "indexes", r.MultiIndexes("k."), []string{"k.parent", "k.tags"})
+		equal(t, "indexes of an unknown kind", r.MultiIndexes("j."), []string(nil))
+		return nil
+	})
+}

@@ -22,6 +22,7 @@ func Run(t *testing.T, open func(t *testing.T) store.Store) {
 	}{
 		{"empty", testEmpty},
 		{"entities", testEntities},
+		{"kinds and indexes", testKindsAndIndexes},
 		{"listing", testListing},
 		{"exclusive indexes", testExclusiveIndexes},
 		{"multi indexes", testMultiIndexes},

@@ -32,6 +32,8 @@ type Kind struct {
 	PK string
 	// Local is set for kinds that are not streamed to data planes.
 	Local bool
+	// Core is set for kinds that no plugin defines.
+	Core bool
 	// Foreign lists the kind's foreign fields.
 	// Referrers lists the foreign fields of other kinds that reference this kind.
 	Foreign    []Reference

@@ -21,6 +21,7 @@ type Kinds struct {
 func Compile(defs []*entity.Def, plugins *pluginset.Set) (*Kinds, error) {
 	byName := make(map[string]*Kind, len(defs))
 	var all []*Kind
+	core := entity.All(entity.Options{})
 	for _, def := range defs {
 		if byName[def.Kind()] != nil {
 			return nil, fmt.Errorf("two kinds are named %s", def.Kind())
@@ -33,6 +34,7 @@ func Compile(defs []*entity.Def, plugins *pluginset.Set) (*Kinds, error) {
 			Name:            def.Kind(),
 			PK:              "id",
 			Local:           def.Hidden || (def.Schema.NotExported && !def.Schema.Runtime),
+			Core:            slices.ContainsFunc(core, func(d *entity.Def) bool { return d.Kind() == def.Kind() }),
 			WorkspaceScoped: def.Schema.Workspaceable,
 		}
 		if len(def.Schema.PrimaryKey) > 0 {
@@ -68,6 +70,20 @@ func sortKinds(all []*Kind) []*Kind {
 		visit(k)
 	}
 	return out
+}
+
+// FindReference returns a foreign field of a kind, or nil.
+func (s *Kinds) FindReference(kind, field string) *Reference {
+	k := s.ByName[kind]
+	if k == nil {
+		return nil
+	}
+	for i := range k.Foreign {
+		if k.Foreign[i].Field == field {
+			return &k.Foreign[i]
+		}
+	}
+	return nil
 }
 
 // ReferencesIn returns the entities that an entity refers to, given its index entries.

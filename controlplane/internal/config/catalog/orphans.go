@@ -1,0 +1,157 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/mask"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// maxLoggedOrphans bounds the orphans that a repair logs one by one. The history has them all.
+const maxLoggedOrphans = 1000
+
+// orphan is an entity of a plugin that refers to a missing one. Releases up to 0.7.0 left it behind if they
+// deleted that one while the plugin was not enabled.
+type orphan struct {
+	dependency
+	id, parent string
+	// onlyCleared means that the repair kept the entity, and set the field to null.
+	onlyCleared bool
+}
+
+// RepairOrphans completes the deletions that left orphans, in one revision. It writes nothing to a store that has
+// none. Call it before any other write, because a new entity can get the ID of a deleted one and so its orphans.
+// If it fails, Run tries again.
+func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
+	defer func() { c.mayHaveOrphans.Store(err != nil) }()
+	var repaired []orphan
+	err = c.o.Store.View(ctx, func(tx store.Tx) error {
+		repaired, err = c.findOrphans(ctx, tx)
+		return err
+	})
+	if err != nil || len(repaired) == 0 {
+		return err
+	}
+	// This searches again, because another control plane may have written since. Each round can orphan more entities.
+	p, err := c.uncascaded.Update(ctx, store.Info{Summary: history.OrphansSummary}, func(tx store.WriteTx) error {
+		if err := store.RefuseIfLost(tx); err != nil {
+			return err
+		}
+		for repaired = nil; ; {
+			found, err := c.findOrphans(ctx, tx)
+			if err != nil || len(found) == 0 {
+				return err
+			}
+			for _, o := range found {
+				o.onlyCleared, err = c.repairOrphan(tx, o)
+				if err != nil {
+					return fmt.Errorf("repair %s: %w", o.kind, err)
+				}
+				repaired = append(repaired, o)
+			}
+		}
+	})
+	if err == nil {
+		c.logRepair(repaired, p.Revision)
+	}
+	return err
+}
+
+// findOrphans returns each orphan once. It reads only the entities of plugins.
+func (c *Catalog) findOrphans(ctx context.Context, tx store.Tx) (found []orphan, err error) {
+	kinds := tx.Kinds()
+	for _, k := range c.kinds.All {
+		if k.Local {
+			kinds = append(kinds, k.Name)
+		}
+	}
+	for _, kind := range kinds {
+		if k := c.kinds.ByName[kind]; k != nil && k.Core {
+			continue
+		}
+		dependencies := c.dependenciesOf(tx, kind)
+		if len(dependencies) == 0 {
+			continue
+		}
+		var failed error
+		err := tx.List(kind, "", model.NoLimit, func(id string, body []byte) bool {
+			var o *orphan
+			o, failed = findMissingParent(tx, kinds, dependencies, body)
+			if o != nil {
+				o.id = strings.Clone(id)
+				found = append(found, *o)
+			}
+			return failed == nil && ctx.Err() == nil
+		})
+		if err := cmp.Or(err, failed, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("read %s: %w", kind, err)
+		}
+	}
+	return found, nil
+}
+
+// findMissingParent returns nil if all references of an entity exist. An uncertain one may be to any of the kinds.
+func findMissingParent(tx store.Tx, kinds []string, dependencies []dependency, body []byte) (*orphan, error) {
+	for _, d := range dependencies {
+		parent := d.parentID(body)
+		if parent == "" {
+			continue
+		}
+		kind, err := kindWithID(tx, []string{d.target}, parent)
+		if kind == "" && !d.isCertain {
+			kind, err = kindWithID(tx, kinds, parent)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if kind == "" {
+			return &orphan{dependency: d, parent: parent}, nil
+		}
+	}
+	return nil, nil
+}
+
+// repairOrphan deletes an orphan, or only its reference if the schema of an enabled plugin asks for that.
+func (c *Catalog) repairOrphan(tx store.WriteTx, o orphan) (onlyCleared bool, err error) {
+	k := c.kinds.ByName[o.kind]
+	if k == nil {
+		return false, tx.Delete(o.kind, o.id)
+	}
+	if r := c.kinds.FindReference(o.kind, o.field); r != nil && r.OnDelete == model.OnDeleteNull {
+		err := clearReference(k, tx, o.id, o.field)
+		needsReference := errors.As(err, new(*schema.Violation)) || errors.As(err, new(*reject.Error))
+		if !needsReference {
+			return true, err
+		}
+	}
+	return false, deleteOne(k, tx, o.id)
+}
+
+func (c *Catalog) logRepair(repaired []orphan, revision uint64) {
+	for _, o := range repaired[:min(len(repaired), maxLoggedOrphans)] {
+		message := "deleted an entity that refers to a deleted one"
+		if o.onlyCleared {
+			message = "cleared a reference to a deleted entity"
+		}
+		c.log.Warn(message, "kind", o.kind, "id", loggableID(o.id), "field", o.field, "missing_id", loggableID(o.parent), "revision", revision)
+	}
+	if more := len(repaired) - maxLoggedOrphans; more > 0 {
+		c.log.Warn("repaired more entities that refer to deleted ones; the history lists them", "count", more, "revision", revision)
+	}
+}
+
+// loggableID hides an ID that is not a UUID, because a custom plugin may use a secret as its primary key.
+func loggableID(id string) string {
+	if model.IsUUID(id) {
+		return id
+	}
+	return mask.Placeholder
+}
