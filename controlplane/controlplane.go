@@ -350,7 +350,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	c.catalog, err = catalog.New(ctx, catalog.Options{
 		Dialect: dialect.Of(c.s.String("kong_version")), OlderRouteWins: entity.Flavor(c.s.String("router_flavor")) == entity.Traditional,
 		Store: writeStore, Kinds: kinds, Plugins: registry.Set, Hashes: c.hashes, Check: c.pluginCheck.check, RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
-		HashAPIKeys: c.s.Bool("hash_api_keys"), CanRefuse: catalog.RefusingPlugins(registry.Set),
+		HashAPIKeys: c.s.Bool("hash_api_keys"), CanRefuse: catalog.RefusingPlugins(registry.Set), OnConfirm: c.confirmStore,
 		ProtectManaged: c.s.Bool("kubernetes_controller"), GatewayPorts: kubernetes.GatewayPorts(c.s), Logger: c.log.Named("catalog"),
 	})
 	if err != nil {

@@ -99,7 +99,19 @@ func (m members) Drain(ctx context.Context, id string, draining bool) error {
 }
 
 func (c *ControlPlane) releaseNodes(ctx context.Context, request release.Request) (release.Result, error) {
-	return release.Run(ctx, c.store, c.nodes.Statuses(), request)
+	r, err := release.Run(ctx, c.store, c.nodes.Statuses(), request)
+	if err == nil && r.Confirmed && !request.DryRun {
+		r.Position = c.confirmStore(r.Position)
+	}
+	return r, err
+}
+
+// confirmStore calls hub.Hub.Confirm, unless this is a command, which has no nodes.
+func (c *ControlPlane) confirmStore(p store.Position) store.Position {
+	if c.hub == nil {
+		return p
+	}
+	return c.hub.Confirm(p)
 }
 
 // openMembers opens the certificate authority. If that is new and the operator has supplied no

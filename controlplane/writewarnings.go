@@ -16,7 +16,7 @@ func (c *ControlPlane) fleetWarnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("this change does not reach %d held data plane(s) until the store's lost writes are repeated; see `sluice nodes release --dry-run`", n))
 	}
 	if n := states[nodelist.Refused]; n > 0 {
-		warnings = append(warnings, fmt.Sprintf("this change does not reach %d data plane(s) while they refuse the store; see `sluice nodes`", n))
+		warnings = append(warnings, fmt.Sprintf("this change does not reach %d data plane(s) while they refuse the store; if it is a whole configuration, those of another store drop whatever it lacks; see `sluice nodes`", n))
 	}
 	return warnings
 }

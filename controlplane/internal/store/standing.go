@@ -21,7 +21,7 @@ const (
 	// DefaultConfirmed is like Confirmed, but only for the default workspace.
 	DefaultConfirmed
 	// Confirmed is a store that an operator stated to be complete. Nodes of other stores follow it, whatever
-	// they lose.
+	// they lose; Identity.ConfirmationFor says which.
 	Confirmed
 )
 
@@ -64,7 +64,7 @@ type Succession struct {
 	// Replaces has the lineages of those stores, in the order in which they became known.
 	Replaces []string `json:"replaces,omitempty"`
 	// Goal is the standing that a New or Lost store gets once nodes follow it; 0 means InUse. A Lost store that has
-	// one is open for refilling.
+	// one is open for refilling. Only a forced release sets Confirmed, which limits that standing to Replaces.
 	Goal Standing `json:"goal,omitempty"`
 	// ForcedAt is the position of the last restore or forced release. Nodes that left the store before may return.
 	ForcedAt Milestone `json:"forced_at,omitzero"`
@@ -83,6 +83,25 @@ func (s *Succession) AddReplaced(lineage string) {
 	}
 	kept := min(len(s.Replaces), maxReplaced-1)
 	s.Replaces = append(s.Replaces[:kept:kept], lineage)
+}
+
+// Confirmation returns how much of the store an operator has stated to be complete: DefaultConfirmed, Confirmed or 0.
+func (id *Identity) Confirmation() Standing {
+	if stated := max(id.Standing, id.Goal); stated >= DefaultConfirmed {
+		return stated
+	}
+	return 0
+}
+
+// ConfirmationFor returns the Confirmation if it holds for the nodes of the store with a lineage, or else 0. It
+// holds only for the stores that this one replaces, because any other may be another cluster's. A restore and a
+// configuration that has no other source, such as a DB-less one, hold for all.
+func (id *Identity) ConfirmationFor(lineage string) Standing {
+	holdsForAll := id.Standing == Confirmed && id.Goal != Confirmed
+	if holdsForAll || slices.Contains(id.Replaces, lineage) {
+		return id.Confirmation()
+	}
+	return 0
 }
 
 // Distrusted reports whether this control plane treats the store as lost.
@@ -191,8 +210,9 @@ func Admit(tx WriteTx, info Info, wroteEntities bool) (Info, error) {
 	if err != nil {
 		return info, err
 	}
-	confirms := info.Confirms > max(id.Standing, id.Goal) && !id.Unexpected
-	if !confirms {
+	raises := info.Confirms > id.Confirmation()
+	widens := info.Confirms == Confirmed && id.Goal == Confirmed
+	if id.Unexpected || !raises && !widens {
 		if err := id.Refusal(); err != nil || tx.Position().Revision > 0 {
 			return info, err
 		}
@@ -204,6 +224,7 @@ func Admit(tx WriteTx, info Info, wroteEntities bool) (Info, error) {
 		id.Goal = DefaultConfirmed // nodes may serve other workspaces
 	} else {
 		id.Standing = info.Confirms
+		id.Goal = 0
 	}
 	return info, SetIdentity(tx, id)
 }

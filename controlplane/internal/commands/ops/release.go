@@ -52,7 +52,8 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		_, _ = fmt.Fprintln(out, "Data planes of another store would drop what this one lacks, including plugins; \"nodes\" gives their reasons.")
 	}
 	if result.Confirmed && !o.DryRun {
-		_, _ = fmt.Fprintln(out, "confirmed the store: it takes all writes, and data planes that connect drop whatever it lacks")
+		_, _ = fmt.Fprintln(out, "confirmed the store: it takes all writes, and data planes that refuse it, or reach this control plane within a minute, drop whatever it lacks")
+		_, _ = fmt.Fprintln(out, "if a data plane comes later and refuses it, run this command again")
 	}
 	if result.Opened {
 		return printOpened(out, o.DryRun, len(result.Foreign))

@@ -47,6 +47,9 @@ func (c *Catalog) Declare(ctx context.Context, d bulk.Declaration) (out bulk.Dec
 			return nil
 		})
 	})
+	if err == nil && d.Info().Confirms != 0 && c.o.OnConfirm != nil {
+		out.Position = c.o.OnConfirm(out.Position)
+	}
 	return out, err
 }
 

@@ -35,6 +35,9 @@ type Options struct {
 	Check func(plugin schema.Object) error
 	// CanRefuse reports whether a plugin can deny a request. If it is nil, all can.
 	CanRefuse func(plugin string) bool
+	// OnConfirm is called after a document has confirmed the store; see store.Info.Confirms. It returns the position
+	// to report in place of the write's. It may be nil.
+	OnConfirm func(store.Position) store.Position
 	// RequireTLSVerify rejects services with tls_verify = false.
 	RequireTLSVerify bool
 	// OlderRouteWins means that the router breaks ties by created_at.

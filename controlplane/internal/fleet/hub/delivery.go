@@ -179,6 +179,9 @@ type Greeting struct {
 // Greet returns the first message for the node, which says how it will be brought to the newest
 // revision.
 func (s *Session) Greet() (Greeting, error) {
+	if err := s.joinConfirmation(); err != nil {
+		return Greeting{}, err
+	}
 	h := s.hub
 	h.mu.Lock()
 	need := s.stepRequestLocked()

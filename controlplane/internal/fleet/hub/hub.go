@@ -82,6 +82,7 @@ type Hub struct {
 	stopping      bool
 	lastCommandID uint64
 	identity      store.Identity
+	confirmsUntil time.Time // see confirmationWindow
 }
 
 // New returns a hub without sessions.

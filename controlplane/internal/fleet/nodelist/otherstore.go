@@ -31,6 +31,19 @@ func (l *List) ServesOtherStore() bool {
 	return false
 }
 
+// OtherStores returns the lineages of the other stores whose entities a connected node serves.
+func (l *List) OtherStores() (lineages []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, n := range l.nodes {
+		p := n.Position
+		if n.isOnline() && p.HasEntities() && p.Lineage != l.head.Lineage && !slices.Contains(lineages, p.Lineage) {
+			lineages = append(lineages, p.Lineage)
+		}
+	}
+	return lineages
+}
+
 // IsServed reports whether a connected node serves the store with a lineage.
 func (l *List) IsServed(lineage string) bool {
 	l.mu.Lock()

@@ -31,7 +31,7 @@ type Result struct {
 	// Foreign has the IDs of the nodes that still reject it because they serve another store's
 	// configuration.
 	Released, Foreign []string
-	// Confirmed means that nodes of any store now follow this one.
+	// Confirmed means that nodes of the stores that this one replaces now follow it.
 	Confirmed bool
 	// Opened means that a lost store now accepts writes. It stays lost until it lacks nothing that the nodes serve.
 	Opened bool
@@ -123,7 +123,10 @@ func force(tx store.WriteTx, confirms bool, lineages []string) error {
 	if id.Unexpected {
 		id.AddReplaced(tx.ExpectedLineage())
 	}
-	id.Standing = store.Confirmed
+	if id.Standing != store.Confirmed { // an earlier confirmation keeps its reach
+		id.Standing = store.Confirmed
+		id.Goal = store.Confirmed
+	}
 	return store.SetIdentity(tx, id)
 }
 

@@ -38,20 +38,18 @@ func (s *Source) variantFor(form Form, serves store.Position) (head store.Positi
 	if err != nil {
 		return head, v, fmt.Errorf("read the store's standing: %w", err)
 	}
-	v.standing = id.Standing
-	if id.Goal == store.DefaultConfirmed { // that confirmation holds although the store is not in use yet
-		v.standing = max(v.standing, id.Goal)
-	}
+	v.standing = max(id.Standing, id.Confirmation()) // a confirmation holds although the store is not in use yet
 	v.forcedAt = id.ForcedAt
 	if s.o.Declared {
 		v.forcedAt.Generation = math.MaxUint64
 	}
+	confirmed := id.ConfirmationFor(serves.Lineage)
 	switch {
-	case serves.Lineage == head.Lineage, v.standing == store.Confirmed:
+	case serves.Lineage == head.Lineage, confirmed == store.Confirmed:
 		v.replaces = ReplacesAll
 	case !serves.HasEntities() && v.standing >= store.InUse: // whatever its peers serve, or it once did
 		v.replaces = ReplacesAll
-	case v.standing == store.DefaultConfirmed:
+	case confirmed == store.DefaultConfirmed:
 		v.replaces = ReplacesDefaultWorkspace
 	}
 	return head, v, nil

@@ -5,8 +5,10 @@ package standing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +24,9 @@ const (
 	// writeTimeout bounds the wait for a busy store.
 	writeTimeout = 10 * time.Second
 )
+
+// errNotDue rolls back a write that a concurrent one has made needless.
+var errNotDue = errors.New("the identity needs no change")
 
 // Options configures a Keeper. Only Record may be nil.
 type Options struct {
@@ -76,11 +81,50 @@ func (k *Keeper) Refused(lineage string, followed bool) error {
 	return k.change(func(id *store.Identity) {
 		// An operator has applied its configuration, it serves, and nothing else suggests a loss.
 		innocent := followed && id.Goal == store.DefaultConfirmed && len(id.Replaces) == 0
-		if id.Standing < store.InUse && !innocent {
-			id.Standing = store.Lost
+		if id.Standing >= store.InUse || innocent {
+			return
+		}
+		id.Standing = store.Lost
+		if id.Confirmation() == 0 { // a refusal must not extend a confirmation to the node's store
 			id.AddReplaced(lineage)
 		}
 	})
+}
+
+// Extend makes the store's confirmation hold for the stores with the given lineages. If that is news, it creates a
+// revision, so that every control plane offers the store again, and returns it. Otherwise it returns zero.
+func (k *Keeper) Extend(lineages []string) (store.Position, error) {
+	isDue := func(id store.Identity) bool {
+		isLeftOut := func(lineage string) bool { return id.ConfirmationFor(lineage) < id.Confirmation() }
+		return !id.Unexpected && slices.ContainsFunc(lineages, isLeftOut)
+	}
+	if !isDue(k.Refresh()) {
+		return store.Position{}, nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	defer cancel()
+	info := store.Info{Summary: "confirm the store for the data planes of another one", ForceRevision: true}
+	head, err := k.o.Store.Update(ctx, info, func(tx store.WriteTx) error {
+		id, err := store.IdentityOf(tx)
+		if err != nil {
+			return err
+		}
+		if !isDue(id) {
+			return errNotDue
+		}
+		for _, lineage := range lineages {
+			id.AddReplaced(lineage)
+		}
+		return store.SetIdentity(tx, id)
+	})
+	switch {
+	case errors.Is(err, errNotDue):
+		return store.Position{}, nil
+	case err != nil:
+		return store.Position{}, fmt.Errorf("record the stores that this one replaces: %w", err)
+	}
+	k.Refresh()
+	return head, nil
 }
 
 // Adopted records that a node of the store with a lineage has moved to this one, which is confirmed or lacks nothing.

@@ -160,6 +160,7 @@ func confirmRestored(tx store.WriteTx) error {
 		return err
 	}
 	id.Standing = store.Confirmed
+	id.Goal = 0
 	id.ForcedAt = store.Milestone{Generation: head.Generation, Revision: head.Revision}
 	return store.SetIdentity(tx, id)
 }

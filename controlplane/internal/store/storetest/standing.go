@@ -44,3 +44,27 @@ func testStanding(t *testing.T, s store.Store) {
 		}
 	}
 }
+
+// A forced release confirms a store for those that it replaces. A configuration without another source then does for all.
+func testConfirmationReach(t *testing.T, s store.Store) {
+	t.Helper()
+	forced := store.Identity{Standing: store.Confirmed, Succession: store.Succession{Goal: store.Confirmed, Replaces: []string{"replaced"}}}
+	update(t, s, func(tx store.WriteTx) error { return store.SetIdentity(tx, forced) })
+	for _, step := range []struct{ confirms, forOthers store.Standing }{{store.DefaultConfirmed, 0}, {store.Confirmed, store.Confirmed}} {
+		_, err := s.Update(t.Context(), store.Info{Confirms: step.confirms}, func(store.WriteTx) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = s.View(t.Context(), func(tx store.Tx) error {
+			id, err := store.IdentityOf(tx)
+			replaced, other := id.ConfirmationFor("replaced"), id.ConfirmationFor("other")
+			if replaced != store.Confirmed || other != step.forOthers {
+				t.Errorf("after confirming %d: ConfirmationFor = %d and %d, want %d and %d", step.confirms, replaced, other, store.Confirmed, step.forOthers)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -41,6 +41,7 @@ func Run(t *testing.T, open func(t *testing.T) store.Store) {
 		{"copies", testPutCopiesInput},
 		{"notify", testNotify},
 		{"standing", testStanding},
+		{"confirmation", testConfirmationReach},
 		{"raise generation", testRaiseGeneration},
 		{"watch", testWatch},
 		{"canceled view", testCanceledView},

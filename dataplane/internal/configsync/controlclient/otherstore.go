@@ -37,8 +37,8 @@ const maxFormerAddresses = 16
 // peerCheckTimeout bounds how long the peers can delay the configuration of a new store.
 const peerCheckTimeout = 5 * time.Second
 
-const otherStoreAdvice = "if that store was lost, stop the control plane and run `restore`, load the whole configuration, " +
-	"or refill it, which `nodes release` allows; to serve this store as it is, run `nodes release --force`"
+const otherStoreAdvice = "check the control plane's store_url; if that store was lost, stop the control plane and run `restore`, " +
+	"load the whole configuration while this node is connected, or refill it, which `nodes release` allows; to serve this store as it is, run `nodes release --force`"
 
 const formerStoreMessage = "this node has left this store for another one, so it may lack later revocations: " +
 	"to return to it, run `nodes release --force` or `restore`"
