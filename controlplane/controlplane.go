@@ -440,7 +440,9 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		return err
 	}
 	c.collisions = &isolation.Scanner{Store: c.store}
-	c.lostWrites = lostwrites.New(lostwrites.Options{Store: c.store, Fleet: c.fleet(), Kinds: c.catalog.StreamedKinds(), Logger: c.log.Named("store")})
+	c.lostWrites = lostwrites.New(lostwrites.Options{
+		Store: c.store, Fleet: c.fleet(), Kinds: c.catalog.StreamedKinds(), Traits: registry.DeclaredEntity, Logger: c.log.Named("store"),
+	})
 	if pg := state.Postgres(c.store); pg != nil {
 		pg.OnLostWrites(c.lostWrites.Witness)
 	}

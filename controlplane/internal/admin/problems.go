@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/changes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
@@ -175,7 +176,14 @@ func visibleProblems(c *rest.Call, found []*problems.Problem) []*problems.Proble
 func canRead(c *rest.Call, e *problems.Entity) bool {
 	only := c.WorkspaceFilter()
 	def := c.Kinds().ByKind(e.Kind)
+	reads := e.RecordReads()
 	switch {
+	case reads != nil:
+		inScope := only == nil || reads[0].Area == access.RBAC && *only == e.WorkspaceID
+		isDenied := func(read access.Attributes) bool {
+			return c.Caller.Grant != nil && !c.Caller.Grant.Principal.Allows(read)
+		}
+		return inScope && !slices.ContainsFunc(reads, isDenied)
 	case def == nil: // a data plane or dependency
 		return only == nil && c.CanReadDataPlanes()
 	case def == entity.CACertificates && only != nil: // all workspaces share them

@@ -222,3 +222,13 @@ type Index struct {
 	Name, Key string
 	Exclusive bool
 }
+
+// HasLost reports whether p is a position of the store that its history lacks.
+func HasLost(tx Tx, p Position) bool {
+	head := tx.Position()
+	if head.Lineage != p.Lineage {
+		return false
+	}
+	root, known := RootAt(tx, p.Revision)
+	return head.Generation < p.Generation || head.Revision < p.Revision || known && root != p.Root
+}

@@ -54,38 +54,48 @@ func (q *search) checkLostWrites(r lostwrites.Report) {
 		q.found = append(q.found, writesLost.at(Entity{Kind: kindControlPlanes}, "the list of the writes that its store has lost is incomplete: %v", r.Err))
 	}
 	for i, w := range r.Writes {
-		def := q.kinds.ByKind(w.Kind)
-		if def == nil {
-			q.incomplete = true
-			continue
-		}
 		if slices.Contains(texts(w.Entity["tags"]), allowTag+string(writesLost)) {
 			continue
 		}
-		p := q.lostWrite(def, w)
+		var p *Problem
+		def := q.kinds.ByKind(w.Kind)
+		switch {
+		case def != nil:
+			p = q.lostEntity(def, w)
+		case recordEndpoints[w.Kind].Path != nil:
+			p = lostWrite(q.locateRecord(w), w, ", so it gives access again", "")
+		default:
+			q.incomplete = true
+			continue
+		}
 		p.rank = 1 + i
-		if def.Schema.Runtime { // sessions and tokens are many, and expire
+		if def != nil && def.Schema.Runtime { // sessions and tokens are many, and expire
 			p.rank += len(r.Writes)
 		}
 		q.found = append(q.found, p)
 	}
 }
 
-func (q *search) lostWrite(def *entity.Def, w lostwrites.Write) *Problem {
-	e := q.locate(ref{w.Kind, w.ID}, labelOf(def, w.ID, w.Entity)).Entity
-	e.Name = publicName(def, w.Entity)
-	var p *Problem
+// lostWrite describes a write. ifReturned and ifMissing end the message with what its loss means.
+func lostWrite(e Entity, w lostwrites.Write, ifReturned, ifMissing string) (p *Problem) {
 	switch w.Effect {
 	case lostwrites.Returned:
-		p = writesLost.at(e, "the store has lost its deletion, so nodes that follow the store serve it")
+		p = writesLost.at(e, "the store has lost its deletion%s", ifReturned)
 		p.Fix = "If it was deleted, delete it again."
 	case lostwrites.Reverted:
 		p = writesLost.at(e, "the store has lost a change, so it differs in %s", strings.Join(w.Fields, ", "))
 		p.Fix = "Repeat the change."
 	case lostwrites.Missing:
-		p = writesLost.at(e, "the store has lost its creation, so nodes that follow the store lack it")
+		p = writesLost.at(e, "the store has lost its creation%s", ifMissing)
 		p.Fix = "Create it again."
 	}
+	return p
+}
+
+func (q *search) lostEntity(def *entity.Def, w lostwrites.Write) *Problem {
+	e := q.locate(ref{w.Kind, w.ID}, labelOf(def, w.ID, w.Entity)).Entity
+	e.Name = publicName(def, w.Entity)
+	p := lostWrite(e, w, ", so nodes that follow the store serve it", ", so nodes that follow the store lack it")
 	if id := text(w.Entity, "consumer.id"); id != "" {
 		username := q.label(ref{"consumers", id}).Key
 		p.Related = Entity{Kind: "consumers", ID: id, Name: username, Key: username, Workspace: e.Workspace, WorkspaceID: e.WorkspaceID}

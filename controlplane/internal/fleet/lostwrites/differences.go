@@ -46,11 +46,13 @@ type difference struct {
 	Body json.RawMessage `json:"body,omitempty"`
 	// Fields are the top-level fields that still differ in a Reverted entity; nil means that this is not known yet.
 	Fields []string `json:"fields,omitempty"`
+	// Stale has the values to which the loss has reverted the generated ones among Fields.
+	Stale map[string]string `json:"stale,omitempty"`
 }
 
 // loss is the difference between the store and a configuration that it has lost.
 type loss struct {
-	// Served is the position of that configuration.
+	// Served is the position of that configuration. It has only a lineage if no revision was lost.
 	Served store.Position `json:"served"`
 	List   []difference   `json:"list"`
 	// Truncated means that List lacks some.
@@ -71,6 +73,8 @@ func newLoss(served store.Position, since uint64) *loss {
 func (l *loss) covers(held []nodelist.NodeStatus) bool {
 	return len(held) == 0 || l != nil && l.Served == held[0].Position
 }
+
+func (l *loss) hasRevisions() bool { return l.Served.Generation > 0 }
 
 // isRepaired reports whether there was a loss, of which nothing is left.
 func (l *loss) isRepaired() bool { return l != nil && len(l.List) == 0 && !l.Truncated }
@@ -127,6 +131,9 @@ func merge(known, found *loss) *loss {
 		return found
 	}
 	merged := newLoss(found.Served, min(known.Searched, found.Searched))
+	if !found.hasRevisions() {
+		merged.Served = known.Served
+	}
 	merged.Truncated = known.Truncated || found.Truncated
 	all := slices.Concat(found.List, known.List)
 	if store.Compare(known.Served, found.Served) >= 0 {

@@ -3,7 +3,8 @@
 //
 // A control plane that sees the loss happen still has the writes in its replica. It lists them, and the nodes
 // follow at once. One that starts on an older copy learns of them from the nodes, which are held until the store
-// lacks nothing. The list is kept in the store until the writes are repeated or released.
+// lacks nothing, and which know nothing of admins and tokens. The list is kept in the store until the writes are
+// repeated or released.
 package lostwrites
 
 import (
@@ -36,12 +37,13 @@ type Fleet interface {
 	Command(ctx context.Context, id, target, name string, arguments any) (json.RawMessage, error)
 }
 
-// Options configures a Finder. All fields are required.
+// Options configures a Finder. Only Traits may be nil.
 type Options struct {
 	Store store.Store
 	Fleet Fleet
 	// Kinds are the streamed kinds.
 	Kinds  []string
+	Traits Traits
 	Logger hclog.Logger
 }
 
@@ -87,7 +89,7 @@ func (f *Finder) Report() Report {
 	var l *loss
 	r.Err = f.o.Store.ViewCached(func(tx store.Tx) (err error) {
 		if l, err = readLoss(tx); l != nil {
-			r.Writes, _, err = l.prune(tx)
+			r.Writes, _, err = l.prune(tx, f.o.Traits)
 		}
 		return err
 	})
@@ -120,13 +122,16 @@ func (f *Finder) heldNodes() []nodelist.NodeStatus {
 	return nodes
 }
 
-// Witness notes that the store has changed from before to after, which lacks some of its revisions. It does not
+// Witness notes that the store has changed from before to after, which lacks some of its commits. It does not
 // write, so the store can call it while it replaces its replica.
 func (f *Finder) Witness(before, after store.Store) {
 	l, err := compareStores(before, after, f.o.Kinds)
 	if err != nil {
 		f.o.Logger.Error("cannot list the lost writes", "error", err)
 		l.Truncated = true
+	}
+	if l.isRepaired() && !l.hasRevisions() { // the commits had only such things as heartbeats
+		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

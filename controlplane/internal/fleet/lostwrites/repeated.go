@@ -3,9 +3,9 @@ package lostwrites
 import (
 	"cmp"
 	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -22,21 +22,20 @@ type Write struct {
 }
 
 // prune removes the writes that were repeated, and returns the others. changed reports whether List has changed.
-func (l *loss) prune(tx store.Tx) (writes []Write, changed bool, err error) {
+func (l *loss) prune(tx store.Tx, traits Traits) (writes []Write, changed bool, err error) {
 	before := len(l.List)
-	l.removeRecreated(tx)
+	l.removeRecreated(tx, traits)
 	var left []difference
 	for _, d := range l.List {
-		w, err := d.check(tx)
+		was := d
+		w, err := d.check(tx, traits)
 		if err != nil {
 			return nil, false, err
 		}
 		if w == nil {
 			continue
 		}
-		changed = changed || len(w.Fields) != len(d.Fields)
-		d.Effect = w.Effect
-		d.Fields = w.Fields
+		changed = changed || len(d.Fields) != len(was.Fields) || len(d.Stale) != len(was.Stale)
 		left = append(left, d)
 		writes = append(writes, *w)
 	}
@@ -47,8 +46,8 @@ func (l *loss) prune(tx store.Tx) (writes []Write, changed bool, err error) {
 	return writes, changed || len(left) != before, nil
 }
 
-// check returns the write that the store still lacks, or nil.
-func (d *difference) check(tx store.Tx) (*Write, error) {
+// check returns the write that the store still lacks, or nil. It updates d to what is left of that.
+func (d *difference) check(tx store.Tx, traits Traits) (*Write, error) {
 	stored, err := readEntity(tx, key{d.Kind, d.ID})
 	if err != nil {
 		return nil, err
@@ -57,41 +56,68 @@ func (d *difference) check(tx store.Tx) (*Write, error) {
 		return nil, nil
 	}
 	if d.Effect == Returned {
+		if isExpired(stored) {
+			return nil, nil
+		}
 		return &Write{Effect: Returned, Kind: d.Kind, ID: d.ID, Entity: stored}, nil
 	}
 	lost, err := schema.DecodeObject(slices.Clone(d.Body))
 	if err != nil {
 		return nil, err
 	}
-	if stored == nil {
-		if at, expires := schema.Expiry(lost); expires && at.Before(time.Now()) {
-			return nil, nil
-		}
-		return &Write{Effect: Missing, Kind: d.Kind, ID: d.ID, Entity: lost}, nil
-	}
-	fields := differingFields(stored, lost)
-	if d.Fields != nil { // later writes have changed the others
-		fields = slices.DeleteFunc(fields, func(name string) bool { return !slices.Contains(d.Fields, name) })
-	}
-	if len(fields) == 0 {
+	if isExpired(lost) && (stored == nil || isExpired(stored)) {
 		return nil, nil
 	}
-	return &Write{Effect: Reverted, Kind: d.Kind, ID: d.ID, Entity: stored, Fields: fields}, nil
+	if stored == nil {
+		return &Write{Effect: Missing, Kind: d.Kind, ID: d.ID, Entity: lost}, nil
+	}
+	d.narrow(content(d.Kind, stored), content(d.Kind, lost), traits.generatedFields(d.Kind, lost))
+	if len(d.Fields) == 0 {
+		return nil, nil
+	}
+	return &Write{Effect: Reverted, Kind: d.Kind, ID: d.ID, Entity: stored, Fields: d.Fields}, nil
+}
+
+// narrow makes d a Reverted entity with the fields whose change was not repeated. A generated field cannot get its
+// lost value again, so any new value counts.
+func (d *difference) narrow(stored, lost schema.Object, generated []string) {
+	var fields []string
+	stale := map[string]string{}
+	for _, name := range differingFields(stored, lost) {
+		if d.Fields != nil && !slices.Contains(d.Fields, name) { // a later write has changed it
+			continue
+		}
+		if slices.Contains(generated, name) && lost[name] != nil {
+			value := fmt.Sprint(stored[name])
+			reverted, known := d.Stale[name]
+			isNew := d.Effect == Missing || known && value != reverted
+			if isNew && stored[name] != nil {
+				continue
+			}
+			stale[name] = value
+		}
+		fields = append(fields, name)
+	}
+	d.Effect = Reverted
+	d.Fields = fields
+	d.Stale = stale
 }
 
 // removeRecreated removes the missing entities that were created again. A repeated POST gives one another ID,
 // which the entities that referred to it then need too.
-func (l *loss) removeRecreated(tx store.Tx) {
-	written := l.searchLog(tx)
+func (l *loss) removeRecreated(tx store.Tx, traits Traits) {
+	written := l.searchWritten(tx, traits)
 	for len(written) > 0 {
 		var renamed []string
 		l.List = slices.DeleteFunc(l.List, func(d difference) bool {
 			if d.Effect != Missing {
 				return false
 			}
-			id, found := written[digest(d.Kind, d.Body)]
+			id, found := written[traits.digest(d.Kind, d.Body)]
 			if found {
-				renamed = append(renamed, `id":"`+d.ID+`"`, `id":"`+id+`"`)
+				for _, end := range []string{`",`, `"]`, `"}`} { // a value, not a member's name
+					renamed = append(renamed, `"`+d.ID+end, `"`+id+end)
+				}
 			}
 			return found
 		})
@@ -107,17 +133,27 @@ func (l *loss) removeRecreated(tx store.Tx) {
 	}
 }
 
-// searchLog returns the IDs, by digest, of the entities written since the last search whose kind has missing ones.
-func (l *loss) searchLog(tx store.Tx) map[[sha256.Size]byte]string {
+// searchWritten returns the IDs, by digest, of the entities written since the last search whose kind has missing ones.
+// Of a kind without a change log, it returns all.
+func (l *loss) searchWritten(tx store.Tx, traits Traits) map[[sha256.Size]byte]string {
 	kinds := map[string]bool{}
 	for _, d := range l.List {
 		kinds[d.Kind] = kinds[d.Kind] || d.Effect == Missing
 	}
 	written := map[[sha256.Size]byte]string{}
+	for kind := range accessKinds {
+		if !kinds[kind] {
+			continue
+		}
+		bodies, _ := readBodies(tx, kind) // after an error, they stay listed
+		for id, body := range bodies {
+			written[traits.digest(kind, body)] = id
+		}
+	}
 	_ = tx.ChangeSets(l.Searched, func(set *store.ChangeSet) bool { // after an error, they stay listed
 		for _, c := range set.Changes {
 			if c.Op == store.Put && kinds[c.Kind] {
-				written[digest(c.Kind, c.Body)] = strings.Clone(c.ID)
+				written[traits.digest(c.Kind, c.Body)] = strings.Clone(c.ID)
 			}
 		}
 		return true

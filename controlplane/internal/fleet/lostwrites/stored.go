@@ -87,19 +87,19 @@ func (f *Finder) prune(ctx context.Context) (l *loss, err error) {
 		}
 		_, inLog := store.RootAt(tx, l.Searched)
 		behind := !inLog || head.Revision > l.Searched+maxUnsavedRevisions
-		_, changed, err := l.prune(tx)
+		_, changed, err := l.prune(tx, f.o.Traits)
 		due = changed || behind
 		return err
 	})
 	if err == nil && due {
 		err = f.update(ctx, func(tx store.Tx, stored *loss) (_ *loss, err error) {
 			if l = stored; l != nil {
-				_, _, err = l.prune(tx)
+				_, _, err = l.prune(tx, f.o.Traits)
 			}
 			return l, err
 		})
 	}
-	if err == nil && !l.isRepaired() {
+	if err == nil && !l.isRepaired() && !l.hasAccessRecords() {
 		f.settled = head
 	}
 	return l, err

@@ -19,7 +19,13 @@ func compareStores(before, after store.Store, kinds []string) (*loss, error) {
 	err := before.ViewCached(func(had store.Tx) error {
 		return after.ViewCached(func(has store.Tx) (err error) {
 			l.Searched = forkRevision(had, has)
+			if !store.HasLost(has, served) {
+				l.Served = store.Position{Lineage: served.Lineage} // the nodes need not follow anew
+			}
 			if earlier, err = readLostList(had, has); err != nil {
+				return err
+			}
+			if err := l.addAccessRecords(had, has); err != nil || !l.hasRevisions() {
 				return err
 			}
 			return l.addDifferences(had, has, kinds)

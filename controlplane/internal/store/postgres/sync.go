@@ -120,16 +120,18 @@ func (s *Store) pullChanges(ctx context.Context) error {
 	}
 	r := s.replica.Load()
 	h, records, err := s.readRecordsSince(ctx, r.lastCommit)
+	wasPruned := r.lastCommit.seq < h.seq-s.b.keepCommits
+	lostCommit := !h.hasReplicaCommit && !wasPruned && r.lastCommit != commitID{}
 	switch {
 	case errors.Is(err, errTooLarge):
-		return s.rebuildReplica(ctx, err.Error())
+		return s.rebuildReplica(ctx, err.Error(), lostCommit)
 	case err != nil:
 		return err
 	case !h.hasReplicaCommit:
-		return s.rebuildReplica(ctx, "its last commit is not in the database")
+		return s.rebuildReplica(ctx, "its last commit is not in the database", lostCommit)
 	}
 	if err := r.Apply(records); err != nil {
-		return s.rebuildReplica(ctx, err.Error())
+		return s.rebuildReplica(ctx, err.Error(), false)
 	}
 	s.replica.Store(&replica{r.Replica, h.commitID})
 	return nil
@@ -162,8 +164,9 @@ func (s *Store) readRecordsSince(ctx context.Context, after commitID) (h head, r
 	return h, records, err
 }
 
-// rebuildReplica replaces the replica. Cached reads use the old one until the new one is complete.
-func (s *Store) rebuildReplica(ctx context.Context, reason string) error {
+// rebuildReplica replaces the replica. Cached reads use the old one until the new one is complete. lostCommit
+// means that the database has lost the replica's last commit, which need not have created a revision.
+func (s *Store) rebuildReplica(ctx context.Context, reason string, lostCommit bool) error {
 	s.b.log.Info("rebuilding the local replica", "reason", reason)
 	next, err := s.download(ctx, &s.Notifier)
 	if err != nil {
@@ -171,11 +174,14 @@ func (s *Store) rebuildReplica(ctx context.Context, reason string) error {
 		return s.rebuildErr
 	}
 	before := s.position()
-	if next.lacksPosition(before) {
+	lostRevisions := next.lacksPosition(before)
+	if lostRevisions {
 		s.b.log.Error("PostgreSQL has lost revisions; data planes will follow its current state", "last_seen_revision", before.Revision)
-		if witness := s.witness.Load(); witness != nil {
-			(*witness)(s.replica.Load(), next)
-		}
+	}
+	after, _ := next.Position() // the replica has just been read
+	lostWrites := lostRevisions || lostCommit && after.Lineage == before.Lineage
+	if witness := s.witness.Load(); lostWrites && witness != nil {
+		(*witness)(s.replica.Load(), next)
 	}
 	old := s.replica.Swap(next)
 	s.background.Go(func() { _ = old.Close() }) // waits for its readers
@@ -190,17 +196,12 @@ func (s *Store) rebuildReplica(ctx context.Context, reason string) error {
 // history. That happens when a lagging standby is promoted.
 func (r *replica) lacksPosition(p store.Position) (lost bool) {
 	_ = r.ViewCached(func(tx store.Tx) error { // the replica has just been read
-		now := tx.Position()
-		if now.Lineage != p.Lineage {
-			return nil
-		}
-		root, known := store.RootAt(tx, p.Revision)
-		lost = now.Generation < p.Generation || now.Revision < p.Revision || known && root != p.Root
+		lost = store.HasLost(tx, p)
 		return nil
 	})
 	return lost
 }
 
-// OnLostWrites has witness called when the database has lost revisions, with the replicas from before and after.
+// OnLostWrites has witness called when the database has lost commits, with the replicas from before and after.
 // The store waits for the call, in which it must not be used.
 func (s *Store) OnLostWrites(witness func(before, after store.Store)) { s.witness.Store(&witness) }
