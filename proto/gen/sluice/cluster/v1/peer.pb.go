@@ -184,8 +184,12 @@ type FetchResponse struct {
 	QuotaResets []*v1.QuotaReset `protobuf:"bytes,3,rep,name=quota_resets,json=quotaResets,proto3" json:"quota_resets,omitempty"`
 	// In the first message: the custom plugins that the control plane last declared optional.
 	OptionalPlugins []string `protobuf:"bytes,8,rep,name=optional_plugins,json=optionalPlugins,proto3" json:"optional_plugins,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The number of nodes as the peer last knew it, or 0. The same in all messages.
+	Nodes uint32 `protobuf:"varint,4,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	// What the peer knows of cluster-wide counters, in any order. Peers up to 0.7.0 send none.
+	QuotaCounts   []*QuotaCount `protobuf:"bytes,5,rep,name=quota_counts,json=quotaCounts,proto3" json:"quota_counts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchResponse) Reset() {
@@ -246,6 +250,117 @@ func (x *FetchResponse) GetOptionalPlugins() []string {
 	return nil
 }
 
+func (x *FetchResponse) GetNodes() uint32 {
+	if x != nil {
+		return x.Nodes
+	}
+	return 0
+}
+
+func (x *FetchResponse) GetQuotaCounts() []*QuotaCount {
+	if x != nil {
+		return x.QuotaCounts
+	}
+	return nil
+}
+
+// QuotaCount is the state of a counter in one window. The caller never reports it as its own usage.
+type QuotaCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The plugin's set of counters, and the counter's name in it.
+	Table   []byte `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
+	Counter []byte `protobuf:"bytes,2,opt,name=counter,proto3" json:"counter,omitempty"`
+	// Seconds since the epoch.
+	WindowStart int64  `protobuf:"varint,3,opt,name=window_start,json=windowStart,proto3" json:"window_start,omitempty"`
+	WindowEnd   int64  `protobuf:"varint,4,opt,name=window_end,json=windowEnd,proto3" json:"window_end,omitempty"`
+	Limit       uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	// What all nodes had taken when the peer last heard of the counter.
+	Taken uint64 `protobuf:"varint,6,opt,name=taken,proto3" json:"taken,omitempty"`
+	// What the peer has used of its share since.
+	Overdraft     uint64 `protobuf:"varint,7,opt,name=overdraft,proto3" json:"overdraft,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QuotaCount) Reset() {
+	*x = QuotaCount{}
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QuotaCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QuotaCount) ProtoMessage() {}
+
+func (x *QuotaCount) ProtoReflect() protoreflect.Message {
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QuotaCount.ProtoReflect.Descriptor instead.
+func (*QuotaCount) Descriptor() ([]byte, []int) {
+	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *QuotaCount) GetTable() []byte {
+	if x != nil {
+		return x.Table
+	}
+	return nil
+}
+
+func (x *QuotaCount) GetCounter() []byte {
+	if x != nil {
+		return x.Counter
+	}
+	return nil
+}
+
+func (x *QuotaCount) GetWindowStart() int64 {
+	if x != nil {
+		return x.WindowStart
+	}
+	return 0
+}
+
+func (x *QuotaCount) GetWindowEnd() int64 {
+	if x != nil {
+		return x.WindowEnd
+	}
+	return 0
+}
+
+func (x *QuotaCount) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *QuotaCount) GetTaken() uint64 {
+	if x != nil {
+		return x.Taken
+	}
+	return 0
+}
+
+func (x *QuotaCount) GetOverdraft() uint64 {
+	if x != nil {
+		return x.Overdraft
+	}
+	return 0
+}
+
 // WatchRequest names the caller.
 type WatchRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -256,7 +371,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[4]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -268,7 +383,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[4]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -281,7 +396,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WatchRequest) GetNodeId() string {
@@ -301,7 +416,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[5]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -313,7 +428,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[5]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -326,7 +441,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WatchResponse) GetRevocations() *RevocationList {
@@ -348,7 +463,7 @@ type RevocationList struct {
 
 func (x *RevocationList) Reset() {
 	*x = RevocationList{}
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[6]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -360,7 +475,7 @@ func (x *RevocationList) String() string {
 func (*RevocationList) ProtoMessage() {}
 
 func (x *RevocationList) ProtoReflect() protoreflect.Message {
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[6]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -373,7 +488,7 @@ func (x *RevocationList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevocationList.ProtoReflect.Descriptor instead.
 func (*RevocationList) Descriptor() ([]byte, []int) {
-	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RevocationList) GetNodes() []*Revocation {
@@ -404,7 +519,7 @@ type Revocation struct {
 
 func (x *Revocation) Reset() {
 	*x = Revocation{}
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[7]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -416,7 +531,7 @@ func (x *Revocation) String() string {
 func (*Revocation) ProtoMessage() {}
 
 func (x *Revocation) ProtoReflect() protoreflect.Message {
-	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[7]
+	mi := &file_sluice_cluster_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -429,7 +544,7 @@ func (x *Revocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
 func (*Revocation) Descriptor() ([]byte, []int) {
-	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_sluice_cluster_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Revocation) GetNodeId() string {
@@ -465,12 +580,24 @@ const file_sluice_cluster_v1_peer_proto_rawDesc = "" +
 	"\bposition\x18\x02 \x01(\v2\x1a.sluice.config.v1.PositionR\bposition\x12C\n" +
 	"\vrevocations\x18\x03 \x01(\v2!.sluice.cluster.v1.RevocationListR\vrevocations\"'\n" +
 	"\fFetchRequest\x12\x17\n" +
-	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"\xe9\x01\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"\xc1\x02\n" +
 	"\rFetchResponse\x126\n" +
 	"\bposition\x18\x01 \x01(\v2\x1a.sluice.config.v1.PositionR\bposition\x124\n" +
 	"\bentities\x18\x02 \x03(\v2\x18.sluice.config.v1.ChangeR\bentities\x12?\n" +
 	"\fquota_resets\x18\x03 \x03(\v2\x1c.sluice.config.v1.QuotaResetR\vquotaResets\x12)\n" +
-	"\x10optional_plugins\x18\b \x03(\tR\x0foptionalPlugins\"'\n" +
+	"\x10optional_plugins\x18\b \x03(\tR\x0foptionalPlugins\x12\x14\n" +
+	"\x05nodes\x18\x04 \x01(\rR\x05nodes\x12@\n" +
+	"\fquota_counts\x18\x05 \x03(\v2\x1d.sluice.cluster.v1.QuotaCountR\vquotaCounts\"\xc8\x01\n" +
+	"\n" +
+	"QuotaCount\x12\x14\n" +
+	"\x05table\x18\x01 \x01(\fR\x05table\x12\x18\n" +
+	"\acounter\x18\x02 \x01(\fR\acounter\x12!\n" +
+	"\fwindow_start\x18\x03 \x01(\x03R\vwindowStart\x12\x1d\n" +
+	"\n" +
+	"window_end\x18\x04 \x01(\x03R\twindowEnd\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\x04R\x05limit\x12\x14\n" +
+	"\x05taken\x18\x06 \x01(\x04R\x05taken\x12\x1c\n" +
+	"\toverdraft\x18\a \x01(\x04R\toverdraft\"'\n" +
 	"\fWatchRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"T\n" +
 	"\rWatchResponse\x12C\n" +
@@ -501,39 +628,41 @@ func file_sluice_cluster_v1_peer_proto_rawDescGZIP() []byte {
 	return file_sluice_cluster_v1_peer_proto_rawDescData
 }
 
-var file_sluice_cluster_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_sluice_cluster_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_sluice_cluster_v1_peer_proto_goTypes = []any{
 	(*OfferRequest)(nil),   // 0: sluice.cluster.v1.OfferRequest
 	(*OfferResponse)(nil),  // 1: sluice.cluster.v1.OfferResponse
 	(*FetchRequest)(nil),   // 2: sluice.cluster.v1.FetchRequest
 	(*FetchResponse)(nil),  // 3: sluice.cluster.v1.FetchResponse
-	(*WatchRequest)(nil),   // 4: sluice.cluster.v1.WatchRequest
-	(*WatchResponse)(nil),  // 5: sluice.cluster.v1.WatchResponse
-	(*RevocationList)(nil), // 6: sluice.cluster.v1.RevocationList
-	(*Revocation)(nil),     // 7: sluice.cluster.v1.Revocation
-	(*v1.Position)(nil),    // 8: sluice.config.v1.Position
-	(*v1.Change)(nil),      // 9: sluice.config.v1.Change
-	(*v1.QuotaReset)(nil),  // 10: sluice.config.v1.QuotaReset
+	(*QuotaCount)(nil),     // 4: sluice.cluster.v1.QuotaCount
+	(*WatchRequest)(nil),   // 5: sluice.cluster.v1.WatchRequest
+	(*WatchResponse)(nil),  // 6: sluice.cluster.v1.WatchResponse
+	(*RevocationList)(nil), // 7: sluice.cluster.v1.RevocationList
+	(*Revocation)(nil),     // 8: sluice.cluster.v1.Revocation
+	(*v1.Position)(nil),    // 9: sluice.config.v1.Position
+	(*v1.Change)(nil),      // 10: sluice.config.v1.Change
+	(*v1.QuotaReset)(nil),  // 11: sluice.config.v1.QuotaReset
 }
 var file_sluice_cluster_v1_peer_proto_depIdxs = []int32{
-	8,  // 0: sluice.cluster.v1.OfferResponse.position:type_name -> sluice.config.v1.Position
-	6,  // 1: sluice.cluster.v1.OfferResponse.revocations:type_name -> sluice.cluster.v1.RevocationList
-	8,  // 2: sluice.cluster.v1.FetchResponse.position:type_name -> sluice.config.v1.Position
-	9,  // 3: sluice.cluster.v1.FetchResponse.entities:type_name -> sluice.config.v1.Change
-	10, // 4: sluice.cluster.v1.FetchResponse.quota_resets:type_name -> sluice.config.v1.QuotaReset
-	6,  // 5: sluice.cluster.v1.WatchResponse.revocations:type_name -> sluice.cluster.v1.RevocationList
-	7,  // 6: sluice.cluster.v1.RevocationList.nodes:type_name -> sluice.cluster.v1.Revocation
-	0,  // 7: sluice.cluster.v1.PeerService.Offer:input_type -> sluice.cluster.v1.OfferRequest
-	2,  // 8: sluice.cluster.v1.PeerService.Fetch:input_type -> sluice.cluster.v1.FetchRequest
-	4,  // 9: sluice.cluster.v1.RevocationService.Watch:input_type -> sluice.cluster.v1.WatchRequest
-	1,  // 10: sluice.cluster.v1.PeerService.Offer:output_type -> sluice.cluster.v1.OfferResponse
-	3,  // 11: sluice.cluster.v1.PeerService.Fetch:output_type -> sluice.cluster.v1.FetchResponse
-	5,  // 12: sluice.cluster.v1.RevocationService.Watch:output_type -> sluice.cluster.v1.WatchResponse
-	10, // [10:13] is the sub-list for method output_type
-	7,  // [7:10] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	9,  // 0: sluice.cluster.v1.OfferResponse.position:type_name -> sluice.config.v1.Position
+	7,  // 1: sluice.cluster.v1.OfferResponse.revocations:type_name -> sluice.cluster.v1.RevocationList
+	9,  // 2: sluice.cluster.v1.FetchResponse.position:type_name -> sluice.config.v1.Position
+	10, // 3: sluice.cluster.v1.FetchResponse.entities:type_name -> sluice.config.v1.Change
+	11, // 4: sluice.cluster.v1.FetchResponse.quota_resets:type_name -> sluice.config.v1.QuotaReset
+	4,  // 5: sluice.cluster.v1.FetchResponse.quota_counts:type_name -> sluice.cluster.v1.QuotaCount
+	7,  // 6: sluice.cluster.v1.WatchResponse.revocations:type_name -> sluice.cluster.v1.RevocationList
+	8,  // 7: sluice.cluster.v1.RevocationList.nodes:type_name -> sluice.cluster.v1.Revocation
+	0,  // 8: sluice.cluster.v1.PeerService.Offer:input_type -> sluice.cluster.v1.OfferRequest
+	2,  // 9: sluice.cluster.v1.PeerService.Fetch:input_type -> sluice.cluster.v1.FetchRequest
+	5,  // 10: sluice.cluster.v1.RevocationService.Watch:input_type -> sluice.cluster.v1.WatchRequest
+	1,  // 11: sluice.cluster.v1.PeerService.Offer:output_type -> sluice.cluster.v1.OfferResponse
+	3,  // 12: sluice.cluster.v1.PeerService.Fetch:output_type -> sluice.cluster.v1.FetchResponse
+	6,  // 13: sluice.cluster.v1.RevocationService.Watch:output_type -> sluice.cluster.v1.WatchResponse
+	11, // [11:14] is the sub-list for method output_type
+	8,  // [8:11] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_sluice_cluster_v1_peer_proto_init() }
@@ -547,7 +676,7 @@ func file_sluice_cluster_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_sluice_cluster_v1_peer_proto_rawDesc), len(file_sluice_cluster_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1097,7 +1097,9 @@ type Welcome struct {
 	DefaultWorkspaceId string `protobuf:"bytes,10,opt,name=default_workspace_id,json=defaultWorkspaceId,proto3" json:"default_workspace_id,omitempty"`
 	// The role of each plugin that the control plane has, by name, for a node that cannot build
 	// one. Control planes up to 0.6.0 send none.
-	PluginRoles   map[string]PluginRole `protobuf:"bytes,11,rep,name=plugin_roles,json=pluginRoles,proto3" json:"plugin_roles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value,enum=sluice.config.v1.PluginRole"`
+	PluginRoles map[string]PluginRole `protobuf:"bytes,11,rep,name=plugin_roles,json=pluginRoles,proto3" json:"plugin_roles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value,enum=sluice.config.v1.PluginRole"`
+	// How many nodes are connected, including this one. Control planes up to 0.7.0 send 0.
+	Nodes         uint32 `protobuf:"varint,12,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1207,6 +1209,13 @@ func (x *Welcome) GetPluginRoles() map[string]PluginRole {
 		return x.PluginRoles
 	}
 	return nil
+}
+
+func (x *Welcome) GetNodes() uint32 {
+	if x != nil {
+		return x.Nodes
+	}
+	return 0
 }
 
 // Frame is a delta from one position to the next.
@@ -2254,8 +2263,10 @@ type Beat struct {
 	// From the control plane: how often the node should send Traffic, in milliseconds; 0
 	// leaves the interval unchanged.
 	TrafficIntervalMs uint32 `protobuf:"varint,5,opt,name=traffic_interval_ms,json=trafficIntervalMs,proto3" json:"traffic_interval_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// From the control plane: as in Welcome.
+	Nodes         uint32 `protobuf:"varint,6,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Beat) Reset() {
@@ -2319,6 +2330,13 @@ func (x *Beat) GetTrafficSequence() uint64 {
 func (x *Beat) GetTrafficIntervalMs() uint32 {
 	if x != nil {
 		return x.TrafficIntervalMs
+	}
+	return 0
+}
+
+func (x *Beat) GetNodes() uint32 {
+	if x != nil {
+		return x.Nodes
 	}
 	return 0
 }
@@ -3224,7 +3242,11 @@ type LeaseRequest struct {
 	// If set, the limit applies to the sum of the plugin's counters that have this group and window.
 	Group string `protobuf:"bytes,9,opt,name=group,proto3" json:"group,omitempty"`
 	// If set, held and ahead are an allowance: the node returns it when a notice recalls it.
-	Recallable    bool `protobuf:"varint,10,opt,name=recallable,proto3" json:"recallable,omitempty"`
+	Recallable bool `protobuf:"varint,10,opt,name=recallable,proto3" json:"recallable,omitempty"`
+	// The part of used that no earlier request can have reported. A control plane that has no
+	// entry for the process assumes that the window's total may already include the rest.
+	// Nodes up to 0.7.0 send 0.
+	Fresh         uint64 `protobuf:"varint,11,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3327,6 +3349,13 @@ func (x *LeaseRequest) GetRecallable() bool {
 		return x.Recallable
 	}
 	return false
+}
+
+func (x *LeaseRequest) GetFresh() uint64 {
+	if x != nil {
+		return x.Fresh
+	}
+	return 0
 }
 
 // NoticeCursor is a position in a control plane's sequence of counter notices.
@@ -3788,7 +3817,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1f\n" +
 	"\vschema_hash\x18\x03 \x01(\fR\n" +
-	"schemaHash\"\x8b\x05\n" +
+	"schemaHash\"\xa1\x05\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x122\n" +
 	"\x04plan\x18\x02 \x01(\x0e2\x1e.sluice.config.v1.Welcome.PlanR\x04plan\x12.\n" +
@@ -3802,7 +3831,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"store_lost\x18\t \x01(\bR\tstoreLost\x120\n" +
 	"\x14default_workspace_id\x18\n" +
 	" \x01(\tR\x12defaultWorkspaceId\x12M\n" +
-	"\fplugin_roles\x18\v \x03(\v2*.sluice.config.v1.Welcome.PluginRolesEntryR\vpluginRoles\x1a\\\n" +
+	"\fplugin_roles\x18\v \x03(\v2*.sluice.config.v1.Welcome.PluginRolesEntryR\vpluginRoles\x12\x14\n" +
+	"\x05nodes\x18\f \x01(\rR\x05nodes\x1a\\\n" +
 	"\x10PluginRolesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x122\n" +
 	"\x05value\x18\x02 \x01(\x0e2\x1c.sluice.config.v1.PluginRoleR\x05value:\x028\x01\"t\n" +
@@ -3905,14 +3935,15 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
 	"\x05field\x18\x04 \x01(\tR\x05field\x12\x18\n" +
-	"\amessage\x18\x05 \x01(\tR\amessage\"\xcf\x01\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\"\xe5\x01\n" +
 	"\x04Beat\x126\n" +
 	"\bposition\x18\x01 \x01(\v2\x1a.sluice.config.v1.PositionR\bposition\x12\x1c\n" +
 	"\n" +
 	"sent_at_ns\x18\x02 \x01(\x03R\bsentAtNs\x12\x16\n" +
 	"\x06report\x18\x03 \x01(\fR\x06report\x12)\n" +
 	"\x10traffic_sequence\x18\x04 \x01(\x04R\x0ftrafficSequence\x12.\n" +
-	"\x13traffic_interval_ms\x18\x05 \x01(\rR\x11trafficIntervalMs\"A\n" +
+	"\x13traffic_interval_ms\x18\x05 \x01(\rR\x11trafficIntervalMs\x12\x14\n" +
+	"\x05nodes\x18\x06 \x01(\rR\x05nodes\"A\n" +
 	"\aTraffic\x126\n" +
 	"\x06slices\x18\x01 \x03(\v2\x1e.sluice.config.v1.TrafficSliceR\x06slices\"\xab\x01\n" +
 	"\fTrafficSlice\x12\x1a\n" +
@@ -3979,7 +4010,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\tOP_UPDATE\x10\x02\x12\r\n" +
 	"\tOP_DELETE\x10\x03\"K\n" +
 	"\rLeaseRequests\x12:\n" +
-	"\brequests\x18\x01 \x03(\v2\x1e.sluice.config.v1.LeaseRequestR\brequests\"\x8e\x02\n" +
+	"\brequests\x18\x01 \x03(\v2\x1e.sluice.config.v1.LeaseRequestR\brequests\"\xa4\x02\n" +
 	"\fLeaseRequest\x12\x18\n" +
 	"\acounter\x18\x01 \x01(\tR\acounter\x12!\n" +
 	"\fwindow_start\x18\x02 \x01(\x03R\vwindowStart\x12\x1d\n" +
@@ -3994,7 +4025,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"recallable\x18\n" +
 	" \x01(\bR\n" +
-	"recallable\":\n" +
+	"recallable\x12\x14\n" +
+	"\x05fresh\x18\v \x01(\x04R\x05fresh\":\n" +
 	"\fNoticeCursor\x12\x12\n" +
 	"\x04feed\x18\x01 \x01(\x06R\x04feed\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\"\xa6\x01\n" +
