@@ -92,7 +92,8 @@ func (c *ControlPlane) runCluster(ctx context.Context) error {
 		work.Go(func() { c.nodeRequests.RelayNotices(ctx) })
 		work.Go(func() { c.members.Follow(ctx, c.members.disconnect) })
 	}
-	jobs := append(c.coordination.jobs, c.catalog.Run, c.nodeRequests.Run, c.rollouts.Run, c.pruneUsage)
+	folder := lease.Folder{Ledger: c.coordination.leases, Connected: c.nodes.ConnectedProcesses, Logger: c.log.Named("lease")}
+	jobs := append(c.coordination.jobs, c.catalog.Run, c.nodeRequests.Run, c.rollouts.Run, c.pruneUsage, folder.Run)
 	if c.elector != nil {
 		return c.leadOneTerm(ctx, jobs)
 	}

@@ -75,7 +75,7 @@ func (l *lifetimes) walk(table [][]string) {
 			want := row[column+1]
 			if want == "kept" {
 				testkit.WaitFor(l.t, fmt.Sprintf("%q to survive %q", row[0], event), kept[i])
-			} else if got := kept[i](); got && want != "at risk" {
+			} else if got := kept[i](); got {
 				l.t.Errorf("%s: %s: kept, want %s", event, row[0], want)
 			}
 		}

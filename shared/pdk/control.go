@@ -79,6 +79,9 @@ type LeaseRequest struct {
 	Group string
 	// Recallable makes Held and Ahead an allowance, which the node returns when the control plane recalls it.
 	Recallable bool
+	// Fresh is the part of Used that no earlier request can have reported. The rest is not counted again,
+	// even if the control plane has forgotten this node.
+	Fresh uint64
 }
 
 // LeaseGrant is the response to a [LeaseRequest].

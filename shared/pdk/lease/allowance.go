@@ -8,8 +8,8 @@ import (
 const (
 	// RecallTimeout is how long the control plane waits for a recalled allowance before it reclaims it.
 	RecallTimeout = 2 * time.Second
-	// LossDivisor bounds what a reclaimed allowance costs the client: limit/LossDivisor counts as used,
-	// because the node may have admitted that much without reporting it.
+	// LossDivisor bounds what a crash leaves uncounted in a long window: a node reports its usage before
+	// that reaches limit/LossDivisor.
 	LossDivisor = 1000
 
 	// recallWait bounds how long a request waits for quota that others hold, or take first.

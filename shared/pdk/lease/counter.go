@@ -59,12 +59,12 @@ type Counter struct {
 	// reported is the value of used that the control plane last received.
 	// acknowledged is the part of used+held that the control plane counts. It excludes an allowance.
 	reported, acknowledged uint64
-	// sent is the highest value of used in any call that must not be repeated, even one that failed.
+	// sent is how much of used the control plane may have counted, also from calls that failed.
 	// usedOffline is the value of used when it last grew without a lease.
 	// inherited is what earlier processes used of the share, and this one does not report.
 	sent, usedOffline, inherited uint64
-	// lastSent is the value of used in the last call.
-	lastSent uint64
+	// sentBefore is the value of sent before the last call.
+	sentBefore uint64
 	// failures is the number of lease calls that failed.
 	failures uint64
 	// target is the amount that may be held in advance.
@@ -316,7 +316,7 @@ func (c *Counter) advanceWindowLocked(w Window, limit uint64) {
 	c.recorded = 0
 	c.epoch = 0
 	c.sent = 0
-	c.lastSent = 0
+	c.sentBefore = 0
 	c.usedOffline = 0
 	c.inherited = 0
 	c.recalling = false

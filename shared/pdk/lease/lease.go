@@ -50,6 +50,9 @@ type Window struct {
 
 func (w Window) long() bool { return w.End-w.Start >= eviction.LongSeconds }
 
+// durable reports whether the window is long enough to be saved.
+func (w Window) durable() bool { return w.End-w.Start >= durableSeconds }
+
 // Table holds the counters of one plugin config on this node. It is safe for concurrent use.
 type Table struct {
 	node     *Node

@@ -2,6 +2,7 @@ package lease_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -40,7 +41,7 @@ func (n nodeClient) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]p
 	n.calls++
 	n.mu.Unlock()
 	if down {
-		return nil, pdk.ErrControlPlaneUnreachable
+		return nil, errors.Join(pdk.ErrControlPlaneUnreachable, lease.ErrNotSent)
 	}
 	time.Sleep(n.delay)
 	if ctx.Err() != nil {

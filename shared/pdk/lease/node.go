@@ -2,6 +2,8 @@ package lease
 
 import (
 	"context"
+	"iter"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,13 +50,14 @@ type Node struct {
 	epoch atomic.Uint64
 	// generation numbers the periods in which the control plane has lost no count, and the node has missed few.
 	generation atomic.Uint64
-	// serving is the number of tables that run.
-	serving atomic.Int32
-	index   counterIndex
+	// expectsNotices is set by Follow, unless the control plane has said that it has none.
+	expectsNotices atomic.Bool
+	index          counterIndex
 	// hasTable is signaled once a table needs notices.
 	hasTable chan struct{}
 
 	mu          sync.Mutex
+	serving     []*Table // the tables that run
 	lastCall    time.Time // when the last probe or successful call was sent
 	reconnected time.Time // when the first call since the start or the last failure succeeded
 	responding  bool      // the last call succeeded
@@ -97,7 +100,7 @@ func (n *Node) count() uint64 { return uint64(max(1, n.nodes.Load())) }
 func (n *Node) OutageBegan() time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.offline.Load() || n.serving.Load() == 0 { // without a table, no probe would end the outage
+	if !n.offline.Load() || len(n.serving) == 0 { // without a table, no probe would end the outage
 		return time.Time{}
 	}
 	return n.outageBegan
@@ -126,10 +129,65 @@ func (n *Node) markOnline(sent time.Time, g *pdk.LeaseGrant) (generation uint64)
 	n.lastCall = sent
 	n.responded = time.Now()
 	if g.Nodes > int(n.count()) || sent.Sub(n.reconnected) >= regroupTime {
-		n.nodes.Store(int64(g.Nodes))
-		n.file.putNodes(max(1, g.Nodes))
+		n.setCountLocked(g.Nodes)
 	}
 	return n.generation.Load()
+}
+
+// RaiseCount adopts a number of nodes that came without a lease, if it is higher than the last known one.
+func (n *Node) RaiseCount(nodes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if nodes > int(n.count()) {
+		n.setCountLocked(nodes)
+	}
+}
+
+// setCountLocked saves the number only while a table runs, so that a node without quotas writes no file.
+func (n *Node) setCountLocked(nodes int) {
+	n.nodes.Store(int64(nodes))
+	if len(n.serving) > 0 && nodes > 0 {
+		n.file.putNodes(nodes)
+	}
+}
+
+func (n *Node) addTable(t *Table) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.serving = append(n.serving, t)
+	n.setCountLocked(int(n.nodes.Load()))
+}
+
+func (n *Node) removeTable(t *Table) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.serving = slices.DeleteFunc(n.serving, func(other *Table) bool { return other == t })
+}
+
+// counters yields the counters of the tables that run.
+func (n *Node) counters() iter.Seq[*Counter] {
+	n.mu.Lock()
+	tables := slices.Clone(n.serving)
+	n.mu.Unlock()
+	return func(yield func(*Counter) bool) {
+		for _, t := range tables {
+			for c := range t.all() {
+				if !yield(c) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Unreported returns the number of counters with usage that no control plane has confirmed.
+func (n *Node) Unreported() (counters int) {
+	for c := range n.counters() {
+		if c.hasUnreported() {
+			counters++
+		}
+	}
+	return counters
 }
 
 func (n *Node) markOffline() {

@@ -17,6 +17,9 @@ const (
 
 // prefetchLocked returns how much quota the counter wants to hold in advance.
 func (c *Counter) prefetchLocked(now time.Time) uint64 {
+	if c.table.plugin != "" && c.table.node.expectsNotices.Load() {
+		return 0 // an allowance is near, and a crash would leave prefetched quota counted
+	}
 	busy := c.takes >= prefetchAfter && now.Sub(c.lastTake) < idleTimeout
 	if !busy && c.waiters <= 1 {
 		return 0

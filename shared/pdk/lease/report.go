@@ -54,10 +54,10 @@ func (c *Counter) doubtLocked() {
 }
 
 // reportTakeLocked schedules the report of an admitted request. It starts at once if the held quota runs
-// low, or if the unreported part of a long window's quota nears what a crash may cost.
+// low, or if the unreported part of a long window's quota nears what a crash may leave uncounted.
 func (c *Counter) reportTakeLocked(now time.Time) {
 	runsLow := 2*c.held < c.target && !now.Before(c.exhaustedUntil)
-	unreported := excess(c.used, max(c.shown, c.lastSent))
+	unreported := excess(c.used, c.sent)
 	atRisk := c.epoch != 0 && c.window.long() && unreported > c.limit/LossDivisor/2
 	if runsLow || atRisk {
 		c.queueLocked()
@@ -108,13 +108,9 @@ func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, 
 	}
 	c.acknowledged = min(c.acknowledged, r.Used+r.Held) // returned quota is gone even if the response is lost
 	reportsSaved = c.recordLocked().unsent > 0
-	c.lastSent = r.Used
-	// If this call fails, the next process repeats a report of only an allowance's use. That is little, and
-	// losing it would admit more than the limit.
-	repeatable := c.epoch != 0 && c.takes > 0 && !reportsSaved
-	if !repeatable {
-		c.sent = max(c.sent, r.Used)
-	}
+	r.Fresh = excess(r.Used, c.sent)
+	c.sentBefore = c.sent
+	c.sent = max(c.sent, r.Used+r.Waiting)
 	if reportsSaved {
 		c.saveLocked()
 	}
@@ -143,6 +139,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	c.generation = generation
 	c.reported = r.Used
 	c.shown = r.Used + min(g.Granted, r.Waiting)
+	c.sent = c.shown
 	c.acknowledged = r.Used + r.Held + g.Granted
 	c.recorded = c.acknowledged - c.shown
 	c.epoch = 0
@@ -167,6 +164,13 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	}
 }
 
+// markUnsent records that the call in flight has not left the node, so that a later call or process reports its usage.
+func (c *Counter) markUnsent() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sent = c.sentBefore
+}
+
 // handleRefusal ends a call that the control plane would refuse again. The waiting requests use the share.
 func (c *Counter) handleRefusal() {
 	c.mu.Lock()
@@ -188,6 +192,13 @@ func (c *Counter) postponeCall(outage bool) {
 	c.doubtLocked()
 	c.saveOfflineUsageLocked()
 	c.finishCallLocked()
+}
+
+// hasUnreported reports whether the control plane lacks usage of a window that is still running.
+func (c *Counter) hasUnreported() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.used != c.shown && time.Now().Unix() < c.window.End
 }
 
 func (c *Counter) hasWaiters() bool {

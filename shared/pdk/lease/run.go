@@ -32,8 +32,8 @@ func (t *Table) Run(ctx context.Context) {
 
 // serve makes the urgent calls, and has another goroutine do all that can wait.
 func (t *Table) serve(ctx context.Context) {
-	t.node.serving.Add(1)
-	defer t.node.serving.Add(-1)
+	t.node.addTable(t)
+	defer t.node.removeTable(t)
 	calls := context.WithoutCancel(ctx) // canceling a call on a config change would be mistaken for a control plane outage
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()

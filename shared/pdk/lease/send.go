@@ -11,6 +11,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
+// ErrNotSent is wrapped by the error of a lease call that has certainly not reached a control plane.
+var ErrNotSent = errors.New("not connected")
+
 // sender makes one lease call at a time.
 type sender struct {
 	// reports means that its calls can wait, so that their failure is no outage.
@@ -44,6 +47,11 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	grants, err := t.control.Lease(ctx, requests)
+	if errors.Is(err, ErrNotSent) {
+		for _, c := range t.paced(list) {
+			c.markUnsent()
+		}
+	}
 	if errors.Is(err, pdk.ErrWriteRefused) { // a refusal says nothing about other tables
 		for _, c := range t.paced(list) {
 			c.handleRefusal()

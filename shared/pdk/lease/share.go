@@ -61,7 +61,7 @@ func (c *Counter) saveOfflineUsageLocked() {
 
 // saveLocked passes the counter's state to the node's file, which writes it with the next flush.
 func (c *Counter) saveLocked() {
-	if c.window.End-c.window.Start >= durableSeconds {
+	if c.window.durable() {
 		c.table.node.file.put(c.recordLocked())
 	}
 }

@@ -100,6 +100,17 @@ func (f *stateFile) recordsOf(table string) (records []record) {
 	return records
 }
 
+// has reports whether there is a record of a counter in a window.
+func (f *stateFile) has(table, name string, w Window) bool {
+	if f == nil {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	e := f.tables[table][name]
+	return e != nil && e.window == w
+}
+
 func (f *stateFile) putNodes(nodes int) {
 	if f == nil {
 		return

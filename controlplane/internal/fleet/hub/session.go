@@ -119,7 +119,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 		return nil, ErrStopping
 	}
 	s := &Session{
-		hub: h, process: hello.NodeID + "/" + hello.BootID, signal: make(chan struct{}, 1), pending: map[uint64]*Command{},
+		hub: h, process: nodelist.ProcessName(hello.NodeID, hello.BootID), signal: make(chan struct{}, 1), pending: map[uint64]*Command{},
 		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, compares: hello.ComparesStores,
 		lacks: process.Lacks, inProcess: hello.InProcess, hostname: hello.Hostname, greetingHead: h.head,
 	}

@@ -1,13 +1,9 @@
 package lease
 
 import (
-	"context"
-	"hash/maphash"
-	"slices"
 	"time"
 
 	client "github.com/sluice-gateway/sluice/shared/pdk/lease"
-	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // recallFactor starts a recall when others' allowances are that many times the free quota. Allowances
@@ -39,49 +35,16 @@ func recall(family []*window, except *share, now time.Time) (started bool) {
 	return started
 }
 
-// reclaimLocked frees the allowances whose nodes have not answered a recall, and reports whether there
-// were any. A small part of one allowance of each process counts as used, until it reports again.
-func (b *QuotaTable) reclaimLocked(family []*window, limit uint64, now time.Time) (reclaimed bool) {
+// reclaim frees the allowances whose nodes have not answered a recall. What a node has used of one without
+// reporting it stays uncounted, unless it reports again.
+func reclaim(family []*window, now time.Time) {
 	overdue := now.Add(-client.RecallTimeout).UnixMilli()
-	var charged []uint64
 	for _, w := range family {
 		for i := range w.Shares {
 			s := &w.Shares[i]
-			if s.recalledAt == 0 || s.recalledAt > overdue {
-				continue
-			}
-			if !slices.Contains(charged, s.holder) {
-				charged = append(charged, s.holder)
-				loss := min(s.allowance, limit/client.LossDivisor)
-				s.Taken += loss
-				w.Total += loss
-			}
-			s.allowance = 0
-			s.recalledAt = 0
-			b.markUnsavedLocked(w)
-			reclaimed = true
-		}
-	}
-	return reclaimed
-}
-
-// Release implements Ledger. It never fails.
-func (b *QuotaTable) Release(_ context.Context, process string) error {
-	holder := maphash.String(b.seed, process)
-	for i := range percpu.Paced(len(b.shards)) {
-		b.releaseInShard(&b.shards[i], holder)
-	}
-	return nil
-}
-
-func (b *QuotaTable) releaseInShard(s *shard, holder uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, w := range s.windows {
-		for i := range w.Shares {
-			if own := &w.Shares[i]; own.holder == holder {
-				own.allowance = 0
-				own.recalledAt = 0
+			if s.recalledAt != 0 && s.recalledAt <= overdue {
+				s.allowance = 0
+				s.recalledAt = 0
 			}
 		}
 	}

@@ -164,7 +164,7 @@ func TestCountIncludesOtherNodesWithinASecond(t *testing.T) {
 	})
 }
 
-func TestCrashCostsAtMostAThousandth(t *testing.T) {
+func TestCrashLeavesAtMostAThousandthUncounted(t *testing.T) {
 	forEachCluster(t, []uint64{100, 4000, 20_000}, func(t *testing.T, s *simulation) {
 		victim := s.anyNode()
 		for range s.limit / 10 {
@@ -176,7 +176,7 @@ func TestCrashCostsAtMostAThousandth(t *testing.T) {
 		}
 		s.restart(victim, true)
 		s.exhaust()
-		if s.admitted > s.limit || s.admitted < s.limit-s.limit/1000 {
+		if s.admitted < s.limit || s.admitted > s.limit+s.limit/1000 {
 			t.Errorf("admitted %d of %d", s.admitted, s.limit)
 		}
 	})
@@ -299,7 +299,7 @@ func TestOldNodeRefusesOnlyBrieflyAfterACrash(t *testing.T) {
 	})
 }
 
-func TestCrashCostsAGroupOneLoss(t *testing.T) {
+func TestCrashCostsAGroupNothing(t *testing.T) {
 	at, now := clock()
 	b := lease.New(lease.Options{Now: now})
 	for _, plan := range []string{"free", "pro", "gold"} {
@@ -312,8 +312,8 @@ func TestCrashCostsAGroupOneLoss(t *testing.T) {
 	*at = at.Add(client.RecallTimeout)
 	rest.Used = granted
 	granted += b.Lease("other", 2, rest).Granted
-	if granted != 969 {
-		t.Errorf("the other node got %d, want 969: all but the 30 used and a thousandth", granted)
+	if granted != 970 {
+		t.Errorf("the other node got %d, want 970: all but the 30 used", granted)
 	}
 }
 

@@ -5,6 +5,7 @@
 // Each request reports how much the node has used and holds, and that report is authoritative. A
 // restarted control plane therefore relearns the usage, a lost grant is discarded, and quota that a
 // node no longer needs returns to the others. Quota that a node needs now is granted up to the limit.
+// The share of a process that has stopped or is gone is folded into the window's total.
 //
 // A node that follows the Feed also gets an allowance, which depends on the distance to the limit.
 // Allowances are recalled as a counter nears its limit, and are never saved. Other nodes may prefetch 1/25
@@ -54,6 +55,8 @@ type Request struct {
 	Waiting, Ahead uint64
 	// Recallable makes Held and Ahead an allowance.
 	Recallable bool
+	// Fresh is the part of Used that no earlier request can have reported.
+	Fresh uint64
 }
 
 // Grant is the response to a Request.
@@ -160,17 +163,23 @@ func (b *QuotaTable) Lease(node string, nodes int, r Request) Grant {
 	w.Limit = r.Limit
 	w.LastRequest = now.Unix()
 	w.adoptShare(node, b.hashProcessLocked(&r, node))
-	own := w.shareOf(b.hashProcessLocked(&r, node), now.Unix())
+	own := w.shareOf(b.hashProcessLocked(&r, node))
+	if own == nil && r.OnlyReads(nodes) {
+		own = new(share) // it needs no entry
+	}
+	if own == nil {
+		own = w.addShare(b.hashProcessLocked(&r, node), excess(r.Used, r.Fresh))
+	}
 	before := *own
 	w.withdraw(own, &r)
 	own.holder = maphash.String(b.seed, node)
 	own.LastReport = now.Unix()
-	reclaimed := b.reclaimLocked(family, r.Limit, now)
+	reclaim(family, now)
 	g, mustRecall := w.grant(own, &r, nodes, tally(family, now))
 	if mustRecall {
 		g.Recalled = recall(family, own, now)
 	}
-	g.Changed = reclaimed || own.Taken-own.unused != before.Taken-before.unused
+	g.Changed = own.Taken-own.unused != before.Taken-before.unused
 	if own.Used != before.Used || own.Taken != before.Taken {
 		b.markUnsavedLocked(w)
 	}
@@ -308,10 +317,6 @@ func (b *QuotaTable) restore(w *window) {
 		b.removeLocked(old)
 	}
 	w.Long = w.Long || w.End-w.LastRequest >= eviction.LongSeconds // 0.5.0 did not save it
-	for i := range w.Shares {
-		// Reports that change nothing are not saved, so give every process an hour to report again.
-		w.Shares[i].LastReport = max(w.Shares[i].LastReport, now-goneSeconds+3600)
-	}
 	b.insertLocked(w)
 }
 

@@ -15,8 +15,10 @@ type Ledger interface {
 	Evicted() int64
 	// LongEvictedAt returns the Unix time at which a window of a day or more was last evicted, or 0.
 	LongEvictedAt(ctx context.Context) (int64, error)
-	// Release frees the allowances of a process that has reported all its usage and stops.
+	// Release folds the shares of a process that has reported all its usage and stops. That frees its allowances.
 	Release(ctx context.Context, process string) error
+	// FoldExcept folds the shares of all other processes, unless they were reported within RecentSeconds.
+	FoldExcept(ctx context.Context, processes []string) error
 }
 
 // Holder identifies the requester of a lease.

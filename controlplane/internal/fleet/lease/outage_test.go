@@ -59,7 +59,10 @@ type simulation struct {
 }
 
 type simulatedNode struct {
-	path  string
+	path string
+	// peer, if set, is the node whose counts the next process starts with.
+	peer  *simulatedNode
+	node  *client.Node
 	table *client.Table
 	link  *link
 	// stop stops the process, and stopTable only the config that runs the table.
@@ -77,6 +80,8 @@ type link struct {
 	s       *simulation
 	process string
 	cut     atomic.Bool
+	// breaks cuts the link after the next report has arrived, and before its response does.
+	breaks atomic.Bool
 	// gap makes the next notices say that some were missed.
 	gap atomic.Bool
 	// unreported is the number of requests admitted since the last successful report.
@@ -96,8 +101,14 @@ func (l *link) reach(ctx context.Context) error {
 	return nil
 }
 
+// isDown reports whether the process knows that it has no connection.
+func (l *link) isDown() bool { return l.cut.Load() || l.s.state.Load() == planeDown }
+
 func (l *link) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
 	if err := l.reach(ctx); err != nil {
+		if l.isDown() {
+			err = errors.Join(err, client.ErrNotSent)
+		}
 		return nil, err
 	}
 	l.s.calls.Add(1)
@@ -105,7 +116,12 @@ func (l *link) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.Le
 		l.unreported.Store(0)
 	}
 	defer time.Sleep(l.s.roundTrip / 2)
-	return l.s.broker.Lease(ctx, lease.Holder{Process: l.process}, int(l.s.size.Load()), "plugin", requests)
+	grants, err := l.s.broker.Lease(ctx, lease.Holder{Process: l.process}, int(l.s.size.Load()), "plugin", requests)
+	if requests[0].Counter != "" && l.breaks.Swap(false) {
+		l.cut.Store(true)
+		return nil, pdk.ErrControlPlaneUnreachable
+	}
+	return grants, err
 }
 
 func (l *link) NoticesAfter(ctx context.Context, after client.Cursor) (client.Notices, error) {
@@ -155,6 +171,10 @@ func (s *simulation) start(n *simulatedNode) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	if n.peer != nil {
+		node.Inherit(n.peer.node.Counts())
+	}
+	n.node = node
 	s.boots++
 	connection := &link{s: s, process: fmt.Sprint(s.boots)}
 	n.link = connection
@@ -184,6 +204,9 @@ func (s *simulation) restart(n *simulatedNode, kill bool) {
 	n.stop()
 	if s.follows {
 		s.lost += min(n.link.unreported.Load(), s.limit/uint64(2*len(s.nodes))+1)
+	}
+	if s.state.Load() == planeHung {
+		s.lost++ // the call for the first request may have arrived, so the next process does not repeat it
 	}
 	if kill {
 		if err := os.WriteFile(n.path, saved, 0o600); err != nil {

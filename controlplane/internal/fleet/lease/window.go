@@ -5,15 +5,9 @@ import (
 	"time"
 )
 
-const (
-	// unusedSeconds is how long a report of unused quota is believed. A node that is silent for longer
-	// has crashed or is cut off, and may have used it.
-	unusedSeconds = 15
-	// A window with manyShares shares forgets the processes that have been silent for goneSeconds. Their
-	// quota stays in its total.
-	manyShares  = 64
-	goneSeconds = 86400
-)
+// unusedSeconds is how long a report of unused quota is believed. A node that is silent for longer
+// has crashed or is cut off, and may have used it.
+const unusedSeconds = 15
 
 // digest is a keyed hash of a name. Zero means none.
 type digest [2]uint64
@@ -25,7 +19,7 @@ type window struct {
 	// End and LastRequest are Unix seconds.
 	End         int64 `json:"end"`
 	LastRequest int64 `json:"at"`
-	// Total is the quota that all processes have used or prefetched. It excludes allowances.
+	// Total is the quota that all processes have used or prefetched, also those without a share. It excludes allowances.
 	Total  uint64  `json:"total"`
 	Limit  uint64  `json:"limit"`
 	Denied bool    `json:"denied,omitzero"`
@@ -50,16 +44,42 @@ type share struct {
 	recalledAt int64
 }
 
-// shareOf returns the share of a process, and adds it if there is none.
-func (w *window) shareOf(process uint64, now int64) *share {
+// shareOf returns the share of a process, or nil.
+func (w *window) shareOf(process uint64) *share {
 	if i := slices.IndexFunc(w.Shares, func(s share) bool { return s.Process == process }); i >= 0 {
 		return &w.Shares[i]
 	}
-	if len(w.Shares) >= manyShares {
-		w.Shares = slices.DeleteFunc(w.Shares, func(s share) bool { return now-s.LastReport > goneSeconds })
+	return nil
+}
+
+// addShare adds the share of a process that may have reported some usage before. If its share was folded,
+// Total includes that usage, so the new share takes it over.
+func (w *window) addShare(process, reported uint64) *share {
+	folded := w.Total
+	for i := range w.Shares {
+		folded = excess(folded, w.Shares[i].Taken)
 	}
-	w.Shares = append(w.Shares, share{Process: process})
+	counted := min(reported, folded)
+	w.Shares = append(w.Shares, share{Process: process, Used: counted, Taken: counted})
 	return &w.Shares[len(w.Shares)-1]
+}
+
+// fold removes the shares that isGone selects, and reports whether there were any. What they have used
+// stays in Total.
+func (w *window) fold(isGone func(*share) bool) bool {
+	kept := w.Shares[:0]
+	for i := range w.Shares {
+		if s := &w.Shares[i]; isGone(s) {
+			w.Total -= s.unused
+		} else {
+			kept = append(kept, *s)
+		}
+	}
+	if len(kept) == len(w.Shares) {
+		return false
+	}
+	w.Shares = append([]share{}, kept...) // frees the memory of the others
+	return true
 }
 
 // totals is what processes have of some windows.

@@ -82,6 +82,22 @@ func (l *List) Connected() int {
 	return l.connected + l.remote
 }
 
+// ProcessName identifies one process of a node.
+func ProcessName(nodeID, bootID string) string { return nodeID + "/" + bootID }
+
+// ConnectedProcesses returns the ProcessName of each node that is connected to any control plane.
+func (l *List) ConnectedProcesses() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var processes []string
+	for id, n := range l.nodes {
+		if n.isOnline() {
+			processes = append(processes, ProcessName(id, n.bootID))
+		}
+	}
+	return processes
+}
+
 // ConnectedHere returns how many nodes are connected to this control plane.
 func (l *List) ConnectedHere() int {
 	l.mu.Lock()

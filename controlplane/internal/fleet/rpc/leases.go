@@ -14,7 +14,7 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 	for i, r := range list.GetRequests() {
 		requests[i] = pdk.LeaseRequest{
 			Counter: r.GetCounter(), Group: r.GetGroup(), Start: r.GetWindowStart(), End: r.GetWindowEnd(), Limit: r.GetLimit(),
-			Used: r.GetUsed(), Held: r.GetHeld(), Waiting: r.GetWaiting(), Ahead: r.GetAhead(), Recallable: r.GetRecallable(),
+			Used: r.GetUsed(), Held: r.GetHeld(), Waiting: r.GetWaiting(), Ahead: r.GetAhead(), Recallable: r.GetRecallable(), Fresh: r.GetFresh(),
 		}
 	}
 	a := &configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_DONE}

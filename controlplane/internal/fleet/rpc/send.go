@@ -23,7 +23,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 	welcome := &configv1.Welcome{
 		Protocol: Protocol, Plan: planToProto[greeting.Plan], Head: positionToProto(greeting.Head), Version: t.version, Features: features,
 		BeatIntervalMs: uint32(nodelist.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place), StoreLost: greeting.StoreLost,
-		DefaultWorkspaceId: t.defaultWorkspaceID, PluginRoles: t.pluginRoles,
+		DefaultWorkspaceId: t.defaultWorkspaceID, PluginRoles: t.pluginRoles, Nodes: uint32(t.nodes.Connected()),
 	}
 	if t.replicated {
 		welcome.Features = append(slices.Clone(features), featureReplicated)
@@ -68,7 +68,7 @@ func (t *nodeStream) writeDelivery(session *hub.Session, d *hub.Delivery) error 
 		}
 		return errGoodbye
 	case d.Beat:
-		b := &configv1.Beat{Position: positionToProto(session.Head()), SentAtNs: time.Now().UnixNano()}
+		b := &configv1.Beat{Position: positionToProto(session.Head()), SentAtNs: time.Now().UnixNano(), Nodes: uint32(t.nodes.Connected())}
 		t.ackTraffic(session, b)
 		return t.writeMessage(&configv1.SyncResponse{Message: &configv1.SyncResponse_Beat{Beat: b}})
 	}

@@ -28,8 +28,13 @@ var leaseSchema string
 //go:embed allowances.sql
 var allowanceSchema string
 
+//go:embed grant.sql
+var grantFunction string
+
+// releasedFunctions replace the functions that earlier releases have created too.
+//
 //go:embed recall.sql
-var recallFunction string
+var releasedFunctions string
 
 const (
 	// leaseTimeout matches how long a node waits for a grant.
@@ -70,18 +75,27 @@ var _ lease.Ledger = (*Leases)(nil)
 
 // OpenLeases creates or upgrades the table.
 func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases, error) {
-	err := createMissing(ctx, pool, "sluice.cluster_stopped_holders", strings.Replace(leaseSchema, "CREATE INDEX", "CREATE INDEX IF NOT EXISTS", 1)+allowanceSchema+recallFunction)
+	err := createMissing(ctx, pool, "sluice.cluster_stopped_holders", strings.Replace(leaseSchema, "CREATE INDEX", "CREATE INDEX IF NOT EXISTS", 1)+allowanceSchema+grantFunction+releasedFunctions)
 	if err != nil {
 		return nil, err
 	}
-	// The function of 0.6.0 has the same results, so a role that does not own it can do without the new one.
-	err = defineIf(ctx, pool, `EXISTS (SELECT FROM pg_proc WHERE oid = to_regproc('sluice.cluster_recall') AND prosrc LIKE '%OR group_key = own_group%')`, recallFunction)
+	err = defineIf(ctx, pool, lacksFunction("cluster_lease_v4", ""), grantFunction)
 	if err != nil {
-		o.Logger.Warn("could not replace the function sluice.cluster_recall with a faster one", "error", err)
+		return nil, fmt.Errorf("create function sluice.cluster_lease_v4: %w", err)
+	}
+	// A role that does not own the released functions can work with them.
+	err = defineIf(ctx, pool, lacksFunction("cluster_recall", "freed"), releasedFunctions)
+	if err != nil {
+		o.Logger.Warn("could not replace the function sluice.cluster_recall, so a crashed node uses up quota; start once as its owner", "error", err)
 	}
 	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
 	keyID := binary.BigEndian.Uint64(hmac.New(sha256.New, o.Key).Sum(nil))
 	return &Leases{o: o, pool: pool, reporting: make(chan struct{}, max(1, pool.Size()/2-1)), keyID: keyID}, nil
+}
+
+// lacksFunction returns the SQL condition that the schema has no function with a name whose source has a text.
+func lacksFunction(name, text string) string {
+	return fmt.Sprintf(`NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND proname = '%s' AND strpos(prosrc, '%s') > 0)`, name, text)
 }
 
 // Evicted implements lease.Ledger.
@@ -95,17 +109,6 @@ func (l *Leases) LongEvictedAt(ctx context.Context) (at int64, err error) {
 
 // holderOf returns the name of a process in the table.
 func holderOf(process string) string { return shareName(lease.PlainProcessHash(process)) }
-
-// Release implements lease.Ledger.
-func (l *Leases) Release(ctx context.Context, process string) error {
-	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
-	defer cancel()
-	_, err := l.pool.Leases.Exec(ctx, "INSERT INTO sluice.cluster_stopped_holders VALUES ($1) ON CONFLICT DO NOTHING", holderOf(process))
-	if err != nil {
-		return fmt.Errorf("release allowances: %w: %w", store.ErrUnavailable, err)
-	}
-	return nil
-}
 
 // LeaseAll implements lease.Ledger. It commits many reports in several steps, so an error may leave some applied.
 func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
@@ -160,7 +163,7 @@ const ledgerID = `(SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)
 // leaseStep handles requests in one transaction.
 func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
 	var keys, groups [][]byte
-	var ends, quotas, useds, helds, wants, waits []int64
+	var ends, quotas, useds, helds, wants, waits, freshes []int64
 	var longs, recallables []bool
 	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
 	mac := hmac.New(sha256.New, l.o.Key)
@@ -175,13 +178,14 @@ func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, 
 		wants = append(wants, count(r.Wanted(nodes)))
 		waits = append(waits, count(r.Waiting))
 		recallables = append(recallables, r.Recallable)
+		freshes = append(freshes, count(r.Fresh))
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	rows, _ := l.pool.Leases.Query(ctx, `
 		SELECT granted, taken, ahead, unused, recalling, changed, recalled, `+ledgerID+`
-		FROM sluice.cluster_lease_v3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ORDER BY ordinal`,
-		holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables)
+		FROM sluice.cluster_lease_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) ORDER BY ordinal`,
+		holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables, freshes)
 	grants, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g lease.Grant, err error) {
 		err = row.Scan(&g.Granted, &g.Taken, &g.Ahead, &g.Unused, &g.Recalling, &g.Changed, &g.Recalled, &g.Ledger)
 		g.Ledger ^= l.keyID
@@ -223,7 +227,7 @@ func (l *Leases) Sweep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = l.pool.Slow.Exec(ctx, "DELETE FROM sluice.cluster_stopped_holders WHERE stopped_at < now() - interval '400 days'")
+	_, err = l.pool.Slow.Exec(ctx, "DELETE FROM sluice.cluster_stopped_holders WHERE stopped_at < now() - interval '1 hour'")
 	if err != nil {
 		return err
 	}

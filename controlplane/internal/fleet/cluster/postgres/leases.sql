@@ -12,7 +12,7 @@ CREATE TABLE IF NOT EXISTS sluice.cluster_leases (
 ALTER TABLE sluice.cluster_leases ADD COLUMN IF NOT EXISTS group_key bytea;
 CREATE INDEX cluster_leases_by_group ON sluice.cluster_leases (group_key) WHERE group_key IS NOT NULL;
 
--- The function of 0.5.0, whose control planes may share the database. allowances.sql has the current one.
+-- The function of 0.5.0, whose control planes may share the database. grant.sql has the current one.
 CREATE OR REPLACE FUNCTION sluice.cluster_lease_v2(
     holder text, seq bigint, keys bytea[], group_keys bytea[], ends bigint[], quotas bigint[], useds bigint[], owns bigint[], wants bigint[], waits bigint[]
 ) RETURNS TABLE (ordinal bigint, granted bigint, taken bigint, unused bigint) LANGUAGE plpgsql AS $lease$

@@ -2,7 +2,9 @@ package postgres_test
 
 import (
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -105,5 +107,70 @@ func TestRecallReadsOnlyItsOwnRows(t *testing.T) {
 	check(t, tx.QueryRow(t.Context(), "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = 'cluster_leases'").Scan(&read))
 	if read > 10 {
 		t.Errorf("a recall read %d rows, want only those of its group", read)
+	}
+}
+
+// The entries of past processes are folded, and each request counts once when such a process reports again.
+func TestPastProcessesAreFolded(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	server := database(t)
+	leases := openLeases(t, server, "")
+	const counters = 300 // more than a page
+	end := time.Now().Unix() + 3600
+	report := func(process string, used, fresh uint64) (taken uint64) {
+		t.Helper()
+		for first := 0; first < counters; first += 10 {
+			requests := make([]lease.Request, 10)
+			for i := range requests {
+				requests[i] = lease.Request{Counter: fmt.Sprint(first + i), End: end, Limit: 1e6, Used: used, Fresh: fresh, Ahead: 1e6, Recallable: true}
+			}
+			grants, err := leases.LeaseAll(t.Context(), lease.Holder{Process: process}, 3, requests)
+			check(t, err)
+			taken = grants[0].Taken
+		}
+		return taken
+	}
+	expect := func(after string, total, entries int) {
+		t.Helper()
+		got := server.SQL(t, "SELECT DISTINCT total, (SELECT count(*) FROM jsonb_object_keys(shares)) FROM sluice.cluster_leases")
+		if want := fmt.Sprintf("%d|%d", total, entries); strings.TrimSpace(got) != want {
+			t.Errorf("after %s, the totals and numbers of entries are %q, want %q", after, got, want)
+		}
+	}
+	for _, process := range []string{"a", "b", "c"} {
+		report(process, 7, 7)
+		check(t, leases.Release(t.Context(), process))
+	}
+	report("live", 1, 1)
+	expect("three stops", 22, 1)
+	report("b", 7, 7)
+	expect("a late report", 22, 1)
+
+	report("silent", 5, 5)
+	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
+	expect("a recent report", 27, 2)
+	server.SQL(t, `UPDATE sluice.cluster_leases SET shares = (SELECT jsonb_object_agg(s.key, jsonb_set(s.value, '{4}', '1')) FROM jsonb_each(shares) s)`)
+	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
+	expect("a long silence", 27, 1)
+	report("silent", 9, 4)
+	expect("its end", 31, 2)
+}
+
+// An upgrade removes the charge for a crash, also for the older control planes that share the database.
+func TestCrashCostsNothingAfterAnUpgrade(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	server := database(t)
+	openLeases(t, server, "")
+	released, err := os.ReadFile("testdata/recall-0.7.0.sql")
+	check(t, err)
+	server.SQL(t, "DROP FUNCTION sluice.cluster_lease_v4;"+string(released))
+	openLeases(t, server, "")
+	const call = `SELECT taken FROM sluice.cluster_lease_v3('%s', 1, 2, '{k}', '{NULL}', '{4000000000}', '{t}', '{100000}', '{0}', '{0}', '{100000}', '{1}', '{t}')`
+	server.SQL(t, fmt.Sprintf(call, "crashed"))
+	server.SQL(t, `UPDATE sluice.cluster_leases SET shares = jsonb_set(shares, '{crashed,6}', '1')`) // recalled long ago
+	if got := strings.TrimSpace(server.SQL(t, fmt.Sprintf(call, "next"))); got != "2" {
+		t.Errorf("two requests have taken %s", got)
 	}
 }

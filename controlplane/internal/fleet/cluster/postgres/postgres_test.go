@@ -166,8 +166,8 @@ func TestLeases(t *testing.T) {
 	// The functions read the clock, which the test replaces.
 	server.SQL(t, `CREATE TABLE public.clock AS SELECT now() AS at; CREATE FUNCTION public.now() RETURNS timestamptz AS 'SELECT at FROM public.clock' LANGUAGE sql`)
 	t.Run("equal to a book", func(t *testing.T) {
-		server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v3 SET search_path = public, pg_catalog")
-		defer server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v3 RESET search_path")
+		server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v4 SET search_path = public, pg_catalog")
+		defer server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v4 RESET search_path")
 		now := time.Now().Truncate(time.Second)
 		book, random := lease.New(lease.Options{Now: func() time.Time { return now }}), rand.New(rand.NewPCG(1, 2))
 		amount := func() uint64 { return random.Uint64N(2) * random.Uint64N(60) }
@@ -179,6 +179,7 @@ func TestLeases(t *testing.T) {
 			node, batch := fmt.Sprint(random.IntN(3)), make([]lease.Request, 4)
 			for j := range batch {
 				batch[j] = lease.Request{Counter: fmt.Sprint("\x00", random.IntN(20)), End: end, Limit: 300 + 1000*random.Uint64N(2), Used: amount(), Held: amount(), Waiting: amount(), Ahead: amount()}
+				batch[j].Fresh = amount()
 				batch[j].Recallable = random.IntN(2) == 0
 				batch[j].Group = strings.Repeat("g", random.IntN(12))
 			}

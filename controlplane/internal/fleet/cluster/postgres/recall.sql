@@ -1,13 +1,12 @@
--- Frees the allowances of a counter and its group that are overdue or given up. With mark, it recalls the others,
--- except the one of own_holder in that counter. Returns whether it has changed a share.
+-- Folds the shares of stopped processes in a counter and its group, and frees the allowances that are overdue. With mark, it
+-- recalls the others, except the one of own_holder in that counter. Returns whether it has changed a share.
 CREATE OR REPLACE FUNCTION sluice.cluster_recall(own_key bytea, own_group bytea, own_holder text, own_quota bigint, clock_ms bigint, mark boolean)
 RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $recall$
 DECLARE
     l record;
     s record;
-    loss bigint;
-    recalled_at bigint;
-    charged text[] := '{}';
+    remaining jsonb;
+    freed bigint;
     changed boolean := false;
 BEGIN
     -- Another transaction holds a row of the group only without the group's lock, and waiting for it could deadlock.
@@ -17,26 +16,36 @@ BEGIN
         WHERE key = ANY (ARRAY(SELECT key FROM sluice.cluster_leases WHERE group_key = own_group) || own_key)
         ORDER BY key FOR UPDATE SKIP LOCKED
     LOOP
-        FOR s IN SELECT * FROM jsonb_each(l.shares) e WHERE (e.value ->> 5)::bigint > 0 AND (e.key <> own_holder OR l.key <> own_key) LOOP
-            loss := 0;
-            recalled_at := (s.value ->> 6)::bigint;
-            IF EXISTS (SELECT FROM sluice.cluster_stopped_holders h WHERE h.holder = s.key) THEN
-                s.value := s.value - 6 - 5;
-            ELSIF recalled_at BETWEEN 1 AND clock_ms - 2000 THEN
-                IF s.key <> ALL (charged) THEN
-                    charged := charged || s.key;
-                    loss := least((s.value ->> 5)::bigint, own_quota / 1000);
-                END IF;
-                s.value := jsonb_set(s.value - 6 - 5, '{1}', to_jsonb((s.value ->> 1)::bigint + loss));
-            ELSIF mark AND recalled_at = 0 THEN
-                s.value := jsonb_set(s.value, '{6}', to_jsonb(clock_ms));
-            ELSE
-                CONTINUE;
+        remaining := l.shares;
+        freed := 0;
+        FOR s IN
+            SELECT e.key, e.value, (e.value ->> 5)::bigint AS allowance, (e.value ->> 6)::bigint AS recalled_at,
+                (SELECT true FROM sluice.cluster_stopped_holders h WHERE h.holder = e.key) AS stopped
+            FROM jsonb_each(l.shares) e WHERE e.key <> own_holder OR l.key <> own_key
+        LOOP
+            IF s.stopped THEN
+                remaining := remaining - s.key;
+                freed := freed + coalesce((s.value ->> 3)::bigint, 0);
+            ELSIF s.recalled_at BETWEEN 1 AND clock_ms - 2000 THEN
+                remaining := jsonb_set(remaining, ARRAY[s.key], s.value - 6 - 5);
+            ELSIF mark AND s.allowance > 0 AND s.recalled_at = 0 THEN
+                remaining := jsonb_set(remaining, ARRAY[s.key, '6'], to_jsonb(clock_ms));
             END IF;
-            UPDATE sluice.cluster_leases SET shares = jsonb_set(shares, ARRAY[s.key], s.value), total = total + loss WHERE key = l.key;
-            changed := true;
         END LOOP;
+        IF remaining <> l.shares THEN
+            UPDATE sluice.cluster_leases SET shares = remaining, total = total - freed WHERE key = l.key;
+            changed := true;
+        END IF;
     END LOOP;
     RETURN changed;
 END
 $recall$;
+
+-- The function that the control planes of 0.6.0 and 0.7.0 call, which may share the database.
+CREATE OR REPLACE FUNCTION sluice.cluster_lease_v3(
+    holder text, seq bigint, nodes bigint, keys bytea[], group_keys bytea[], ends bigint[], longs boolean[], quotas bigint[],
+    useds bigint[], helds bigint[], wants bigint[], waits bigint[], recallables boolean[]
+) RETURNS TABLE (ordinal bigint, granted bigint, taken bigint, unused bigint, ahead bigint, recalling boolean, changed boolean, recalled boolean)
+LANGUAGE sql AS $lease$
+    SELECT * FROM sluice.cluster_lease_v4(holder, seq, nodes, keys, group_keys, ends, longs, quotas, useds, helds, wants, waits, recallables, '{}')
+$lease$;
