@@ -102,6 +102,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	options.Vocabulary = describeVocabulary(registry)
 	options.AnnounceRoles = d.plans.AnnounceRoles
 	options.QuotaResets = d.quotaResets
+	options.SetNodeCount = d.leases.RaiseCount
 	options.SetDefaultWorkspaceID = rememberDefaultWorkspace(prefix, &d.proxy.DefaultWorkspaceID, d.log)
 	if d.counters != nil {
 		options.Traffic = d.counters

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -106,6 +107,7 @@ type DataPlane struct {
 	logs            *accesslog.Set
 	counters        *counters.Set // nil when traffic is not reported
 	meter           *usage.Meter  // likewise
+	outbox          *usage.Outbox // likewise
 	quotaResets     *usage.Resets
 	leases          *lease.Node
 	sharedRedis     sharedRedisWatch
@@ -288,7 +290,9 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("control client", d.client.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	group.Add(lifecycle.Func("allowances", d.followCounters)) //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("plugins", d.host.Run))          //nolint:contextcheck // same reason as above
+	group.Add(d.lastDelivery())
 	if d.counters != nil {
+		d.outbox = usage.OpenOutbox(d.meter, filepath.Join(d.s.Path("prefix"), "usage-outbox"), d.log.Named("usage"))
 		group.Add(lifecycle.Func("traffic counters", d.counters.Run)) //nolint:contextcheck // same reason as above
 		group.Add(lifecycle.Func("usage", d.reportUsage))             //nolint:contextcheck // same reason as above
 	}

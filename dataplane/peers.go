@@ -34,7 +34,8 @@ func (d *DataPlane) openPeers(prefix string, hasConfig bool) error {
 		return fmt.Errorf("cluster_peers, cluster_peer_listen: %w", err)
 	}
 	d.peers = peer.New(peer.Options{
-		NodeID: d.id, Dir: prefix, Trust: trust, Addresses: addresses, LookupHost: dial.LookupHost, QuotaResets: d.quotaResets, Logger: d.log.Named("peer"),
+		NodeID: d.id, Dir: prefix, Trust: trust, Addresses: addresses, LookupHost: dial.LookupHost, QuotaResets: d.quotaResets, Leases: d.leases,
+		Logger: d.log.Named("peer"),
 	})
 	for _, l := range listeners {
 		ln, err := listen.Open(l, func(netip.Addr) bool { return false }) // peers are known by their certificates

@@ -21,8 +21,7 @@ func (d *DataPlane) openQuotaResets() func(consumerID string) string {
 
 // reportUsage delivers the counts per consumer until ctx is done.
 func (d *DataPlane) reportUsage(ctx context.Context) error {
-	outbox := usage.OpenOutbox(d.meter, filepath.Join(d.s.Path("prefix"), "usage-outbox"), d.log.Named("usage"))
-	outbox.Run(ctx, d.client.SendUsage)
+	d.outbox.Run(ctx, d.client.SendUsage)
 	return nil
 }
 

@@ -31,6 +31,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // Plugin is a plugin that the node can run.
@@ -86,6 +87,8 @@ type Options struct {
 	SetDefaultWorkspaceID func(id string)
 	// AnnounceRoles, if set, is called with the roles of a control plane's plugins, before any of its updates.
 	AnnounceRoles func(ctx context.Context, roles map[string]pdk.Role) error
+	// SetNodeCount, if set, is called with the number of nodes that a control plane reports, or 0 if it does not.
+	SetNodeCount func(nodes int)
 	// QuotaResets, if set, is kept up to date.
 	QuotaResets *usage.Resets
 	// CrashRetryDelay applies when a configuration has crashed the process. A node with nothing else to
@@ -177,6 +180,8 @@ type Client struct {
 	optional atomic.Pointer[optionalPlugins]
 	// canFailOver reports that there may be other control planes.
 	canFailOver atomic.Bool
+	// hurried is set by Hurry.
+	hurried atomic.Bool
 
 	mu       sync.Mutex
 	status   Status
@@ -184,6 +189,8 @@ type Client struct {
 	current  *session    // nil while disconnected
 	// cancelSession cancels the current or connecting session. It is nil before the first.
 	cancelSession context.CancelCauseFunc
+	// cancelAttempt cancels a connection attempt and the wait after it. It is nil before the first.
+	cancelAttempt context.CancelFunc
 	// lost is when the last session ended.
 	// reconnected is closed when the next session begins.
 	lost        time.Time
@@ -274,34 +281,56 @@ func (c *Client) Run(ctx context.Context) error {
 	}()
 	defer c.closeReplacement()
 	wait := backoff{min: c.o.MinBackoff, max: c.o.MaxBackoff}
-	for {
-		connected, hint, err := c.runSession(ctx)
-		if ctx.Err() != nil {
-			c.updateStatus(func(f *Status) { f.Connected = false })
-			return nil
+	for ctx.Err() == nil {
+		c.attempt(ctx, &wait)
+	}
+	return nil
+}
+
+// attempt runs one session, and then waits until the next is due.
+func (c *Client) attempt(ctx context.Context, wait *backoff) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.mu.Lock()
+	c.cancelAttempt = cancel
+	c.mu.Unlock()
+	connected, hint, err := c.runSession(ctx)
+	if ctx.Err() != nil {
+		c.updateStatus(func(f *Status) { f.Connected = false })
+		return
+	}
+	backoffErr := err
+	if c.o.Credentials != nil && c.o.Credentials.SessionEnded(err) {
+		backoffErr = nil // recoverable, so skip the long backoff
+	}
+	if connected {
+		wait.reset()
+	}
+	d := c.retryDelay(wait.next(backoffErr), hint, backoffErr)
+	if c.hurried.Load() {
+		d = hurriedBackoff
+	}
+	c.updateStatus(func(f *Status) {
+		f.Connected, f.Behind = false, false
+		f.ControlError = "disconnected"
+		if err != nil {
+			f.ControlError = err.Error()
 		}
-		backoffErr := err
-		if c.o.Credentials != nil && c.o.Credentials.SessionEnded(err) {
-			backoffErr = nil // recoverable, so skip the long backoff
-		}
-		if connected {
-			wait.reset()
-		}
-		d := c.retryDelay(wait.next(backoffErr), hint, backoffErr)
-		c.updateStatus(func(f *Status) {
-			f.Connected, f.Behind = false, false
-			f.ControlError = "disconnected"
-			if err != nil {
-				f.ControlError = err.Error()
-			}
-		})
-		c.log.Warn("not connected to a control plane", "address", c.o.Address, "error", err, "retry_in", d.Round(time.Millisecond).String())
-		timer := time.NewTimer(d)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-		case <-timer.C:
-		}
+	})
+	c.log.Warn("not connected to a control plane", "address", c.o.Address, "error", err, "retry_in", d.Round(time.Millisecond).String())
+	retry.Sleep(ctx, d)
+}
+
+// Hurry makes a client without a session dial at once, and from then on without backing off. It is for a node
+// that stops with something to deliver.
+func (c *Client) Hurry() {
+	if already := c.hurried.Swap(true); already {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current == nil && c.cancelAttempt != nil {
+		c.cancelAttempt()
 	}
 }
 

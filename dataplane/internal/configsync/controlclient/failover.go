@@ -16,6 +16,8 @@ import (
 const (
 	// failoverBackoff bounds the wait between attempts when there are several control planes.
 	failoverBackoff = 2 * time.Second
+	// hurriedBackoff is the wait between attempts after Hurry.
+	hurriedBackoff = 300 * time.Millisecond
 	// restartHint is the retry delay that a stopping control plane asks for.
 	restartHint = time.Second
 	// failoverGrace is how long a plugin's request waits for a new session after the previous one was

@@ -26,13 +26,17 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 		m.Requests[i] = &messages[i]
 		messages[i] = configv1.LeaseRequest{
 			Counter: r.Counter, Group: r.Group, WindowStart: r.Start, WindowEnd: r.End, Limit: r.Limit,
-			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable,
+			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable, Fresh: r.Fresh,
 		}
 	}
 	ask := &configv1.Ask{Plugin: c.plugin, Question: &configv1.Ask_LeaseRequests{LeaseRequests: m}}
 	a, err := c.roundTrip(ctx, ask)
+	wasSent := !errors.Is(err, lease.ErrNotSent)
 	if errors.Is(err, pdk.ErrControlPlaneUnreachable) && ctx.Err() == nil && c.client.canFailOver.Load() {
 		a, err = c.roundTrip(ctx, ask) // lease requests are idempotent
+	}
+	if wasSent && errors.Is(err, lease.ErrNotSent) { // the first try may have arrived
+		return nil, pdk.ErrControlPlaneUnreachable
 	}
 	if err != nil {
 		return nil, err
@@ -65,4 +69,10 @@ func (c *Client) NoticesAfter(ctx context.Context, after lease.Cursor) (lease.No
 func (c *Client) ReleaseAllowances(ctx context.Context) error {
 	_, err := pluginControl{client: c}.roundTrip(ctx, &configv1.Ask{Question: &configv1.Ask_ReleaseAllowances{ReleaseAllowances: true}})
 	return err
+}
+
+func (c *Client) setNodeCount(nodes uint32) {
+	if c.o.SetNodeCount != nil {
+		c.o.SetNodeCount(int(nodes))
+	}
 }

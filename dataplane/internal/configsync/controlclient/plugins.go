@@ -9,6 +9,7 @@ import (
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 )
 
 const (
@@ -22,6 +23,8 @@ const (
 	// apply it.
 	writeWait = time.Second
 )
+
+var errNoSession = fmt.Errorf("%w: %w", pdk.ErrControlPlaneUnreachable, lease.ErrNotSent)
 
 // Control returns the interface through which the named plugin calls the control plane.
 func (c *Client) Control(plugin string) pdk.Control { return pluginControl{c, plugin} }
@@ -51,7 +54,7 @@ func (c pluginControl) Write(ctx context.Context, writes ...pdk.EntityWrite) err
 func (c pluginControl) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.Answer, error) {
 	mux := c.client.awaitSession(ctx)
 	if mux == nil {
-		return nil, pdk.ErrControlPlaneUnreachable
+		return nil, errNoSession
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

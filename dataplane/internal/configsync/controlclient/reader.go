@@ -43,6 +43,7 @@ func (s *session) handleBeat(m *configv1.Beat) {
 	if head, err := positionFromProto(m.GetPosition()); err == nil {
 		s.c.updateStatus(func(f *Status) { f.Head = head })
 	}
+	s.c.setNodeCount(m.GetNodes())
 	s.handleTrafficAck(m)
 }
 

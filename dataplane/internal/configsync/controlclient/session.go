@@ -305,6 +305,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 	if s.c.o.SetDefaultWorkspaceID != nil {
 		s.c.o.SetDefaultWorkspaceID(w.GetDefaultWorkspaceId())
 	}
+	s.c.setNodeCount(w.GetNodes())
 	if err := s.announceRoles(ctx, w.GetPluginRoles()); err != nil {
 		return 0, err
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 	"github.com/sluice-gateway/sluice/shared/roothash"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
@@ -202,10 +203,13 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		return u, errors.New("the peer's certificate changed after its offer")
 	}
 	resets := map[string]string{}
+	var nodes int
+	var counts []lease.Count
 	for size := 0; size <= maxConfig; stalled.Reset(stallTimeout) {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
 			n.o.QuotaResets.Adopt(ctx, resets)
+			n.o.Leases.Inherit(nodes, counts)
 			return u, nil
 		}
 		if err != nil {
@@ -223,6 +227,14 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		for _, r := range m.GetQuotaResets() {
 			size += entityOverhead + len(r.GetConsumer()) + len(r.GetId())
 			resets[r.GetConsumer()] = r.GetId()
+		}
+		nodes = int(m.GetNodes())
+		for _, c := range m.GetQuotaCounts() {
+			size += entityOverhead + len(c.GetTable()) + len(c.GetCounter())
+			counts = append(counts, lease.Count{
+				Table: string(c.GetTable()), Counter: string(c.GetCounter()), Window: lease.Window{Start: c.GetWindowStart(), End: c.GetWindowEnd()},
+				Limit: c.GetLimit(), Taken: c.GetTaken(), Overdraft: c.GetOverdraft(),
+			})
 		}
 		for _, e := range m.GetEntities() {
 			size += entityOverhead + len(e.GetKind()) + len(e.GetId()) + len(e.GetBody())

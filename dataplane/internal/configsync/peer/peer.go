@@ -15,6 +15,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/usage"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 )
 
 // transferTimeout bounds the transfer of one configuration, on both sides.
@@ -32,6 +33,8 @@ type Options struct {
 	LookupHost func(ctx context.Context, host string) ([]string, error)
 	// QuotaResets travel with a configuration, since they name the counters in use. It may be nil.
 	QuotaResets *usage.Resets
+	// Leases has the counts that travel with a configuration, so that a new node refills no quota. It may be nil.
+	Leases *lease.Node
 	// Logger may be nil, which disables logging.
 	Logger hclog.Logger
 }
@@ -49,6 +52,9 @@ type Node struct {
 func New(o Options) *Node {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Leases == nil {
+		o.Leases = new(lease.Node)
 	}
 	n := &Node{o: o, log: o.Logger}
 	list, err := readRevocationList(o.Dir)

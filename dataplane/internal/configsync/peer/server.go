@@ -99,14 +99,16 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 		return status.Error(codes.Unavailable, err.Error())
 	}
 	s.node.log.Info("sending the configuration to a peer", "node_id", m.GetNodeId(), "revision", u.To.Revision)
-	batch, size := &clusterv1.FetchResponse{Position: encodePosition(u.To), OptionalPlugins: u.OptionalPlugins}, 0
+	nodes, counts := s.node.o.Leases.Counts()
+	batch := &clusterv1.FetchResponse{Position: encodePosition(u.To), OptionalPlugins: u.OptionalPlugins, Nodes: uint32(nodes)}
+	size := 0
 	sendIfFull := func(added int) error {
 		size += added
 		if size < batchSize {
 			return nil
 		}
 		full := batch
-		batch = &clusterv1.FetchResponse{Position: full.GetPosition()}
+		batch = &clusterv1.FetchResponse{Position: full.GetPosition(), Nodes: full.GetNodes()}
 		size = 0
 		return stream.Send(full)
 	}
@@ -119,6 +121,14 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 	for consumer, reset := range s.node.o.QuotaResets.All() {
 		batch.QuotaResets = append(batch.QuotaResets, &configv1.QuotaReset{Id: reset, Consumer: consumer})
 		if err := sendIfFull(len(reset) + len(consumer)); err != nil {
+			return err
+		}
+	}
+	for _, c := range counts {
+		batch.QuotaCounts = append(batch.QuotaCounts, &clusterv1.QuotaCount{
+			Table: []byte(c.Table), Counter: []byte(c.Counter), WindowStart: c.Window.Start, WindowEnd: c.Window.End, Limit: c.Limit, Taken: c.Taken, Overdraft: c.Overdraft,
+		})
+		if err := sendIfFull(len(c.Table) + len(c.Counter)); err != nil {
 			return err
 		}
 	}

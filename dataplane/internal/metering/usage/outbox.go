@@ -26,8 +26,6 @@ const (
 	// sendSpread is the time over which a delivery's batches are spread, so that storing them is no burst
 	// of work for a control plane that shares the node's CPUs.
 	sendSpread = 3 * time.Second
-	// leaveTimeout bounds the last delivery of a node that stops.
-	leaveTimeout = time.Second
 	// maxCounts bounds the counts of an Outbox.
 	maxCounts = 1 << 20
 	// partitions is the number of ranges of consumer IDs that get their own batches once there are many
@@ -89,16 +87,32 @@ func OpenOutbox(meter *Meter, dir string, log hclog.Logger) *Outbox {
 	return o
 }
 
-// Run saves and delivers counts until ctx is done, and then once more.
+// Run saves and delivers counts until ctx is done, and then saves them once more.
 func (o *Outbox) Run(ctx context.Context, send Send) {
 	var work sync.WaitGroup
 	work.Go(func() { repeat(ctx, saveInterval, o.save) })
-	repeat(ctx, sendInterval, func() { o.deliver(ctx, send, sendSpread) })
+	repeat(ctx, sendInterval, func() {
+		if err := o.deliver(ctx, send, sendSpread); err != nil {
+			o.log.Debug("usage counts will be sent later", "error", err)
+		}
+	})
 	work.Wait()
 	o.save()
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
-	defer cancel()
-	o.deliver(last, send, 0)
+}
+
+// Flush delivers the saved counts at once, up to the first failure. Call it only after Run has returned.
+func (o *Outbox) Flush(ctx context.Context, send Send) error { return o.deliver(ctx, send, 0) }
+
+// Undelivered returns the number of requests in the saved counts.
+func (o *Outbox) Undelivered() (requests uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, b := range o.queue {
+		for _, n := range b.Requests {
+			requests += n
+		}
+	}
+	return requests
 }
 
 // repeat calls fn at an interval, until ctx is done. It pauses even after a slow call, so that saving to a
@@ -194,7 +208,7 @@ func (o *Outbox) tailLocked(key *ids) *Batch {
 }
 
 // deliver sends the queued batches in order and evenly over the given time, up to the first failure.
-func (o *Outbox) deliver(ctx context.Context, send Send, spread time.Duration) {
+func (o *Outbox) deliver(ctx context.Context, send Send, spread time.Duration) error {
 	o.mu.Lock()
 	batches := slices.Clone(o.queue)
 	o.mu.Unlock()
@@ -202,15 +216,15 @@ func (o *Outbox) deliver(ctx context.Context, send Send, spread time.Duration) {
 	for i, b := range batches {
 		delay := spread * time.Duration(i) / time.Duration(max(len(batches), partitions))
 		if !retry.Sleep(ctx, delay-time.Since(began)) {
-			return
+			return ctx.Err()
 		}
 		o.seal(b)
 		if err := send(ctx, b); err != nil {
-			o.log.Debug("usage counts will be sent later", "error", err)
-			return
+			return err
 		}
 		o.dropFirst()
 	}
+	return nil
 }
 
 func (o *Outbox) seal(b *Batch) {

@@ -53,18 +53,18 @@ func TestSavedRequestsArriveExactlyOnce(t *testing.T) {
 				o = openTestOutbox(o.dir)
 				unsaved = 0
 			case 1:
-				o.deliver(t.Context(), l.send, 0)
+				_ = o.deliver(t.Context(), l.send, 0)
 			case 2:
-				o.deliver(t.Context(), func(context.Context, *Batch) error { return lost }, 0)
+				_ = o.deliver(t.Context(), func(context.Context, *Batch) error { return lost }, 0)
 			case 3: // only the response is lost
-				o.deliver(t.Context(), func(ctx context.Context, b *Batch) error { return errors.Join(l.send(ctx, b), lost) }, 0)
+				_ = o.deliver(t.Context(), func(ctx context.Context, b *Batch) error { return errors.Join(l.send(ctx, b), lost) }, 0)
 			default:
 				o.save()
 				saved += unsaved
 				unsaved = 0
 			}
 		}
-		o.deliver(t.Context(), l.send, 0)
+		_ = o.deliver(t.Context(), l.send, 0)
 		if files, _ := os.ReadDir(o.dir); l.total != saved || len(files)+o.size+len(o.index) != 0 {
 			t.Errorf("seed %d: %d of %d requests arrived; %d files and %d counts remain", seed, l.total, saved, len(files), o.size)
 		}

@@ -1,0 +1,99 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// addPayingCustomer adds /api with a yearly cluster quota, and the consumer alice.
+func (c *cluster) addPayingCustomer(limit int) {
+	c.t.Helper()
+	c.addCustomers("", nil, "alice")
+	c.must("POST", "/plugins", object{"name": "rate-limiting", "instance_name": "quota", "config": object{"year": limit, "policy": "cluster"}}, 201, waitForAll)
+}
+
+func TestKilledPodsUseUpNoQuota(t *testing.T) {
+	t.Parallel()
+	onEitherStore(t, func(t *testing.T, settings []string) {
+		t.Parallel()
+		c := newCluster(t, 0, settings...)
+		const limit, pods = 100_000, 4
+		c.addPayingCustomer(limit)
+		for range pods { // each takes half of the free quota as its allowance
+			n := c.addNode()
+			n.callAs("alice", 200)
+			n.kill()
+		}
+		// The next request needs the quota that they held, so it waits until that is reclaimed.
+		c.must("PATCH", "/plugins/quota", object{"config": object{"year": limit / 2}}, 200)
+		c.addNode().callAs("alice", 200)
+		c.awaitQuotas("alice", fmt.Sprint(limit/2-pods-1, "/", limit/2))
+	})
+}
+
+func TestStoppingPodDeliversItsUsage(t *testing.T) {
+	t.Parallel()
+	onEitherStore(t, func(t *testing.T, settings []string) {
+		t.Parallel()
+		c := newCluster(t, 0, settings...)
+		c.addPayingCustomer(1000)
+		n := c.addNode()
+		n.callAs("alice", 200)
+		c.control.stop()
+		n.callAs("alice", 200, 200, 200)
+		awaitEqual(t, "a long backoff", true, func() any { return strings.Count(n.proc.Output(), "not connected to a control plane") >= 6 })
+		c.startControlFrom("")
+		n.stop()
+		c.addNode()
+		c.awaitUsage("alice:4")
+		c.awaitQuotas("alice", "996/1000")
+	})
+}
+
+func TestStoppingPodLogsWhatItCouldNotDeliver(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	c.addPayingCustomer(1000)
+	n := c.addNode()
+	c.control.signal(syscall.SIGSTOP)
+	defer c.control.signal(syscall.SIGCONT)
+	n.callAs("alice", 200, 200, 200)
+	n.stop()
+	expectAllWords(t, n.proc.Output(), "could not deliver all usage", "requests=3", "quota_counters=1")
+}
+
+func TestPodFromAPeerRefillsNoQuota(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	address := process.FreeAddress()
+	peer := c.addNode("--cluster_peer_listen", address)
+	peer.awaitSavedRevocations("graceMs", true)
+	addQuotaOf30(t, c)
+	before := headers{"X-Who", "before"}
+	during := headers{"X-Who", "during"}
+	exhaustLimit(t, peer, "/one", before)
+	c.control.stop()
+	exhaustLimit(t, peer, "/one", during)
+	n := c.addNode(peerFlags(t, address)...)
+	for who, want := range map[string]int{"before": 0, "during": 0, "unknown": 15} {
+		if got := exhaustLimit(t, n, "/one", headers{"X-Who", who}); got != want {
+			t.Errorf("the new node admitted %d requests of %q, want %d", got, who, want)
+		}
+	}
+}
+
+func TestPodLearnsTheNumberOfNodesWithoutTheDatabase(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.New(t)
+	c := newCluster(t, 2, "--store_url", db.URL())
+	addQuotaOf30(t, c)
+	db.Stop()
+	if got := exhaustLimit(t, c.addNode(), "/one"); got != 10 {
+		t.Errorf("the third node admitted %d of 30, want 10", got)
+	}
+}
