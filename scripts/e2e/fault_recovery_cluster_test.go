@@ -24,6 +24,7 @@ const (
 	routesPerService = 10
 	companyCustomers = 3000
 	trialQuota       = 60
+	monthlyQuota     = 1_000_000
 	// A customer gives up on a request after customerTimeout, and expects a change of keys within keyDelay.
 	customerTimeout = 10 * time.Second
 	keyDelay        = 5 * time.Second
@@ -75,7 +76,7 @@ func startCompany(t *testing.T, rnd *rand.Rand, onPostgres bool) *company {
 		c.controlPlanes = append(c.controlPlanes, &member{program: p.control, prefix: p.prefix, api: p.client, status: &client{t: t, base: p.status}})
 	}
 	var customers []object
-	for i := range companyCustomers {
+	for i := range companyCustomers + 1 { // the last one is audited
 		customers = append(customers, object{"username": fmt.Sprint("c", i), "keyauth_credentials": []object{{"key": fmt.Sprint("key-", i)}}})
 	}
 	c.first.must("POST", "/config", string(c.document(customers)), 201)
@@ -126,7 +127,7 @@ func (c *company) document(customers []object) []byte {
 		"plugins": []object{
 			{"name": "key-auth"},
 			{"name": "prometheus"},
-			{"name": "rate-limiting", "config": object{"policy": "cluster", "day": 100_000, "month": 1_000_000}},
+			{"name": "rate-limiting", "config": object{"policy": "cluster", "day": 100_000, "month": monthlyQuota}},
 		},
 	}
 	if customers != nil {
@@ -186,12 +187,13 @@ func (c *company) startLoad() {
 	})
 }
 
-// callAsCustomer sends a request if the node is in service, and records a failure.
-func (c *company) callAsCustomer(n *member, customer int, path string) {
+// callAsCustomer sends a request if the node is in service, and records a failure. It reports whether the
+// request was served.
+func (c *company) callAsCustomer(n *member, customer int, path string) (served bool) {
 	n.balancer.RLock()
 	defer n.balancer.RUnlock()
 	if !n.inService {
-		return
+		return false
 	}
 	began := time.Now()
 	err := n.api.try("GET", path, nil, headers{"apikey", fmt.Sprint("key-", customer)}).checkStatus(200)
@@ -203,6 +205,7 @@ func (c *company) callAsCustomer(n *member, customer int, path string) {
 		c.firstFailure.CompareAndSwap(nil, &err)
 		c.failed.Add(1)
 	}
+	return err == nil
 }
 
 // callAdmin sends a request to the next control plane that is in service and ready.
@@ -283,6 +286,10 @@ func (m *member) restart(end func(*member)) {
 
 func (m *member) stopAndLoseDisk() {
 	m.stop()
+	m.loseDisk()
+}
+
+func (m *member) loseDisk() {
 	if err := os.RemoveAll(m.prefix); err != nil {
 		m.t.Fatal(err)
 	}

@@ -21,27 +21,32 @@ const recoveryTime = 30 * time.Second
 type recoveryEvent struct {
 	name          string
 	needsPostgres bool
+	// isCrash means that the event may leave requests uncounted.
+	isCrash bool
 	run           func(c *company)
 }
 
 var recoveryEvents = []recoveryEvent{
 	{name: "controlPlanesRestart", run: func(c *company) { c.restartEach(c.controlPlanes) }},
-	{name: "controlPlaneCrashes", run: func(c *company) { c.anyOf(c.controlPlanes).restart((*member).kill) }},
+	{name: "controlPlaneCrashes", isCrash: true, run: func(c *company) { c.anyOf(c.controlPlanes).restart((*member).kill) }},
 	{name: "controlPlaneFreezes", run: func(c *company) { c.freeze(6*time.Second, c.anyOf(c.controlPlanes).proc.PID()) }},
 	{name: "nodesRestart", run: func(c *company) { c.restartEach(c.nodes) }},
-	{name: "nodeCrashes", run: func(c *company) { c.anyOf(c.nodes).restart((*member).kill) }},
+	{name: "nodeCrashes", isCrash: true, run: func(c *company) { c.anyOf(c.nodes).restart((*member).kill) }},
 	{name: "nodeIsReplaced", run: func(c *company) { c.anyOf(c.nodes).restart((*member).stopAndLoseDisk) }},
+	{name: "podsAreKilled", isCrash: true, run: (*company).killPods},
+	{name: "bothPlanesAreDeployed", run: (*company).deployBothPlanes},
 	{name: "deploy", run: (*company).deploy},
 	{name: "backup", run: func(c *company) { c.first.runStoreCommand("", "backup", filepath.Join(c.t.TempDir(), "backup")) }},
-	{name: "powerFails", run: (*company).cutPower},
+	{name: "powerFails", isCrash: true, run: (*company).cutPower},
 	{name: "controlPlaneIsReplaced", needsPostgres: true, run: func(c *company) { c.anyOf(c.controlPlanes).restart((*member).stopAndLoseDisk) }},
 	{name: "databaseRestarts", needsPostgres: true, run: (*company).restartDatabase},
 	{name: "databasePauses", needsPostgres: true, run: (*company).pauseDatabase},
-	{name: "laggingStandbyIsPromoted", needsPostgres: true, run: func(c *company) { c.db.promoteLagging(c.awaitSignUps) }},
+	{name: "laggingStandbyIsPromoted", isCrash: true, needsPostgres: true, run: func(c *company) { c.db.promoteLagging(c.awaitSignUps) }},
 }
 
 // TestRecovery takes a cluster of ordinary size through ordinary events, in random order. No request to a node in
-// service may fail, and within recoveryTime the cluster must have no fault, without an operator.
+// service may fail, and within recoveryTime the cluster must have no fault, without an operator. One customer's bill
+// and quota never count more than it sent, and count less only after a crash.
 //
 //	RECOVERY_EVENTS  names the events to run, separated by spaces; the default is all
 func TestRecovery(t *testing.T) {
@@ -63,8 +68,10 @@ func TestRecovery(t *testing.T) {
 						event := events[0]
 						events = events[1:]
 						t.Logf("event %s", event.name)
+						audit := c.startAudit()
 						event.run(c)
 						c.awaitRecovery(event.name)
+						audit.check(event)
 					}
 				})
 			}
@@ -153,6 +160,41 @@ func (c *company) cutPower() {
 		for _, m := range c.members() {
 			step(m)
 		}
+	}
+}
+
+// killPods replaces each node several times, as pods that lose their disk.
+func (c *company) killPods() {
+	for _, m := range slices.Repeat(c.nodes, 4) {
+		m.restart(func(m *member) {
+			m.kill()
+			m.loseDisk()
+		})
+	}
+}
+
+// deployBothPlanes stops the old pods as soon as the new control planes are ready, and so before the pods redial.
+func (c *company) deployBothPlanes() {
+	for _, m := range c.controlPlanes {
+		m.leaveService()
+		m.stop()
+	}
+	sleepContext(c.t.Context(), 12*time.Second)
+	for _, m := range c.nodes {
+		m.leaveService()
+	}
+	for _, m := range c.controlPlanes {
+		m.start()
+		m.enterService()
+	}
+	for _, m := range c.nodes {
+		m.signal(syscall.SIGTERM)
+	}
+	for _, m := range c.nodes {
+		m.awaitExit(waitTimeout)
+		m.loseDisk()
+		m.start()
+		m.enterService()
 	}
 }
 
