@@ -124,6 +124,11 @@ func (b *bench) runAll(ctx context.Context) error {
 			return fmt.Errorf("with %s consumers: %w", formatCount(b.o.consumers), err)
 		}
 	}
+	if slices.Contains(b.o.only, podsPart) {
+		if err := b.measurePods(ctx); err != nil {
+			return fmt.Errorf("with %d pods: %w", b.o.pods, err)
+		}
+	}
 	if b.o.wants(sizingPart) {
 		return b.measureSizing(ctx)
 	}
@@ -165,7 +170,7 @@ func partNames() (out []string) {
 	for _, p := range benchmarkParts {
 		out = append(out, p.name)
 	}
-	return append(out, postgresPart, consumersPart, sizingPart, kubernetesPart)
+	return append(out, postgresPart, consumersPart, podsPart, sizingPart, kubernetesPart)
 }
 
 // runSize runs the selected parts with a configuration of the given number of routes.

@@ -20,7 +20,7 @@ type options struct {
 	bin     string
 
 	postgresRoutes, kubernetesRoutes int
-	consumers                        int
+	consumers, pods                  int
 }
 
 func (o *options) setParts(list string) error {
@@ -59,12 +59,13 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.postgresRoutes, "postgres-routes", 100_000, "how many routes the PostgreSQL rows are measured with, at least 100")
 	flags.IntVar(&o.kubernetesRoutes, "kubernetes-routes", 5000, "how many HTTPRoutes the Kubernetes rows are measured with, at least 50")
 	flags.IntVar(&o.consumers, "consumers", activeKeys, "how many consumers a data plane's memory is measured with; the goals are for 1000000")
+	flags.IntVar(&o.pods, "pods", 1000, "how many data planes come and go in the part pods, which runs only on request")
 	_ = flags.Parse(args)
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
 	problems := []error{
-		atLeast("seconds", o.seconds, 1), atLeast("nodes", o.nodes, 1), atLeast("consumers", o.consumers, 1),
+		atLeast("seconds", o.seconds, 1), atLeast("nodes", o.nodes, 1), atLeast("consumers", o.consumers, 1), atLeast("pods", o.pods, livePods),
 		atLeast("postgres-routes", o.postgresRoutes, 100), atLeast("kubernetes-routes", o.kubernetesRoutes, fewRoutes),
 	}
 	var sized []string
@@ -76,6 +77,9 @@ func parseOptions(args []string) (o options, err error) {
 		"consumers": {consumersPart},
 	}
 	flags.Visit(func(f *flag.Flag) {
+		if f.Name == "pods" && !slices.Contains(o.only, podsPart) {
+			problems = append(problems, errors.New("-pods: needs -only pods"))
+		}
 		if parts := partsOfFlag[f.Name]; parts != nil && !slices.ContainsFunc(parts, o.wants) {
 			problems = append(problems, fmt.Errorf("-%s: applies only to the parts %s", f.Name, strings.Join(parts, ", ")))
 		}
