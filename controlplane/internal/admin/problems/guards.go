@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"iter"
@@ -57,6 +58,9 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	s.guard = g
 	s.public = allows(o, openAuthentication)
 	s.groups = append(s.groups, groupOf(guardsOn, g.owner+s.scope()))
+	if named := cmp.Or(s.route, s.service); named != "" {
+		s.groups = append(s.groups, groupOf(guardsNaming, named))
+	}
 	if g.filter != 0 && !g.mayHide {
 		on := partialOn
 		if g.owner != "" {
@@ -71,6 +75,26 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 
 // place is a route with the service that a request goes to, which may be "".
 type place struct{ workspace, route, service string }
+
+// scopes returns the keys of the scopes whose plugins may apply at the place.
+func (at place) scopes() []string {
+	if at.service == "" {
+		return []string{at.route, at.workspace}
+	}
+	return []string{at.route, at.workspace, at.service}
+}
+
+// guardedPart leaves out a place's route and service unless a guard names them. Places for which it is equal have the same guards.
+func (x *index) guardedPart(at place) place {
+	if len(x.groups[groupOf(guardsNaming, at.route)]) > 0 {
+		return at
+	}
+	at.route = ""
+	if len(x.groups[groupOf(guardsNaming, at.service)]) == 0 {
+		at.service = ""
+	}
+	return at
+}
 
 // appliesAt reports whether the route and service of a plugin of the same workspace match.
 func (s *summary) appliesAt(at place) bool {
@@ -106,12 +130,8 @@ func (x *index) placesOf(plugin *summary) (places []place) {
 
 // pluginsAt yields the plugins that apply at a place, of a relation whose key is a prefix and the scope.
 func (x *index) pluginsAt(at place, r relation, prefix string) iter.Seq[*summary] {
-	scopes := []string{at.route, at.workspace}
-	if at.service != "" {
-		scopes = append(scopes, at.service)
-	}
 	return func(yield func(*summary) bool) {
-		for _, scope := range scopes {
+		for _, scope := range at.scopes() {
 			for _, s := range x.groups[groupOf(r, prefix+scope)] {
 				if s.appliesAt(at) && !yield(s) {
 					return

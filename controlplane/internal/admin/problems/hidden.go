@@ -8,6 +8,33 @@ var (
 	hiddenFinding = finding{hiddenPlugin, "a more specific config replaces it, but applies to only some requests, so neither runs on the others"}
 )
 
+// guardClass is what decides whether one guard can hide another at all. Thousands of guards have few classes.
+type guardClass struct {
+	filter     uint64
+	precedence int
+}
+
+func (s *summary) class() guardClass { return guardClass{s.guard.filter, s.guard.precedence} }
+
+func (c guardClass) canHide(other guardClass) bool {
+	return c.filter != other.filter && c.precedence > other.precedence
+}
+
+// byClass splits guards into lists of one class each.
+func byClass[T interface{ class() guardClass }](guards []T) (lists [][]T) {
+	indexes := map[guardClass]int{}
+	for _, g := range guards {
+		i, known := indexes[g.class()]
+		if !known {
+			i = len(lists)
+			indexes[g.class()] = i
+			lists = append(lists, nil)
+		}
+		lists[i] = append(lists[i], g)
+	}
+	return lists
+}
+
 // placedGuard is a guard without an owner, at a place where a more specific config would replace it.
 type placedGuard struct {
 	*summary
@@ -37,13 +64,11 @@ func (q *search) hiddenPlugins(s *summary) (list []finding) {
 	return list
 }
 
-// hides reports whether a config that applies to only some requests turns another off for the rest.
+// hides reports whether a config that applies to only some requests turns another off for the rest. Its class must
+// be able to.
 func (x *index) hides(partial *summary, other placedGuard) bool {
 	p, o := partial.guard, other.guard
-	switch {
-	case p.filter == o.filter, p.precedence <= o.precedence, o.mayHide:
-		return false
-	case p.owner == "" && p.config == o.config && !p.endsRequests:
+	if p.owner == "" && p.config == o.config && !p.endsRequests {
 		return false // a copy with a condition can only be meant as an exception
 	}
 	if p.owner == "" && x.chosenAt(other.at, partial.position.name, "", partial) != other.summary {
@@ -57,9 +82,14 @@ func (q *search) hiddenBy(s *summary) *summary {
 	if s.guard.filter == 0 {
 		return nil
 	}
-	for _, other := range q.coveredBy(s) {
-		if q.index.hides(s, other) {
-			return other.summary
+	for _, others := range q.coveredBy(s) {
+		if !s.class().canHide(others[0].class()) {
+			continue
+		}
+		for _, other := range others {
+			if q.index.hides(s, other) {
+				return other.summary
+			}
 		}
 	}
 	return nil
@@ -72,24 +102,27 @@ type coverQuery struct {
 	except *summary
 }
 
-// coveredBy returns the guards that would run in the scope of s without it.
-func (q *search) coveredBy(s *summary) []placedGuard {
+// coveredBy returns the guards that would run in the scope of s without it, by class. It omits those that may be hidden.
+func (q *search) coveredBy(s *summary) [][]placedGuard {
 	key := coverQuery{name: s.position.name, scope: place{s.workspace, s.route, s.service}}
 	if s.guard.owner == "" {
 		key.except = s
 	}
-	list, known := q.covered[key]
-	if known {
-		return list
+	if lists, known := q.covered[key]; known {
+		return lists
 	}
+	var list []placedGuard
 	for _, at := range q.index.placesOf(s) {
 		other := placedGuard{q.index.chosenAt(at, key.name, "", key.except), at}
-		if other.summary != nil && (s.guard.owner == "" || q.index.knowsConsumer(other)) {
+		if other.summary == nil || other.guard.mayHide {
+			continue
+		}
+		if s.guard.owner == "" || q.index.knowsConsumer(other) {
 			list = append(list, other)
 		}
 	}
-	q.covered[key] = list
-	return list
+	q.covered[key] = byClass(list)
+	return q.covered[key]
 }
 
 // hiderOf returns a config that hides s, or nil.
@@ -106,10 +139,30 @@ func (q *search) hiderOf(s *summary) *summary {
 			relations = append(relations, ownPartialOn)
 		}
 		for _, r := range relations {
-			for partial := range x.pluginsAt(at, r, name) {
-				if x.hides(partial, placed) {
+			for _, scope := range at.scopes() {
+				if partial := q.hiderIn(groupOf(r, name+scope), placed); partial != nil {
 					return partial
 				}
+			}
+		}
+	}
+	return nil
+}
+
+// hiderIn returns a config of a group that hides a guard, or nil.
+func (q *search) hiderIn(g group, hidden placedGuard) *summary {
+	lists, known := q.partials[g]
+	if !known {
+		lists = byClass(q.index.groups[g])
+		q.partials[g] = lists
+	}
+	for _, partials := range lists {
+		if !partials[0].class().canHide(hidden.class()) {
+			continue
+		}
+		for _, partial := range partials {
+			if partial.appliesAt(hidden.at) && q.index.hides(partial, hidden) {
+				return partial
 			}
 		}
 	}

@@ -27,6 +27,7 @@ const (
 	issuers                      // those plugins
 	routesIn                     // routes by workspace
 	guardsOn                     // guards by consumer or group, and scope
+	guardsNaming                 // guards by route, or else by service
 	partialOn                    // guards that apply to only some requests, by name and scope
 	ownPartialOn                 // the same for those of a consumer or group
 	partialIn                    // both kinds by name and workspace

@@ -23,12 +23,16 @@ func (q *search) openRouteOf(s *summary) string {
 		return ""
 	}
 	for _, at := range q.index.placesOf(s) {
-		open, known := q.open[at]
+		key := q.index.guardedPart(at)
+		open, known := q.open[key]
 		if !known {
 			open = q.isOpen(at)
-			q.open[at] = open
+			q.open[key] = open
 		}
-		if open && q.index.isChosenAt(at, s) {
+		if !open || !q.index.isChosenAt(at, s) {
+			continue
+		}
+		if route := q.index.entities[ref{kindRoutes, at.route}]; route != nil && !route.public {
 			return at.route
 		}
 	}
@@ -38,9 +42,6 @@ func (q *search) openRouteOf(s *summary) string {
 // isOpen reports whether a request without credentials passes several logins, and no guard expects it.
 func (q *search) isOpen(at place) bool {
 	x := q.index
-	if route := x.entities[ref{kindRoutes, at.route}]; route == nil || route.public {
-		return false
-	}
 	logins := 0
 	var last *summary // its anonymous consumer replaces those of the others
 	for s := range x.pluginsAt(at, guardsOn, "") {

@@ -35,9 +35,10 @@ type search struct {
 	// columns and options cache column and answersOptions.
 	columns map[string]*column
 	options map[group]bool
-	// covered caches coveredBy, and open caches isOpen.
-	covered map[coverQuery][]placedGuard
-	open    map[place]bool
+	// covered caches coveredBy, partials the classes of hiderIn, and open caches isOpen.
+	covered  map[coverQuery][][]placedGuard
+	partials map[group][][]*summary
+	open     map[place]bool
 	// counts is keyed by check and workspace ID.
 	counts     map[[2]string]int
 	found      []*Problem
@@ -47,7 +48,8 @@ type search struct {
 func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 	return &search{
 		tx: tx, kinds: c.o.Kinds, plugins: c.o.Plugins, index: x, logins: map[loginQuery]bool{}, counts: map[[2]string]int{}, threats: map[string]map[string]isolation.Threats{},
-		columns: map[string]*column{}, options: map[group]bool{}, covered: map[coverQuery][]placedGuard{}, open: map[place]bool{},
+		columns: map[string]*column{}, options: map[group]bool{}, covered: map[coverQuery][][]placedGuard{}, open: map[place]bool{},
+		partials: map[group][][]*summary{},
 	}
 }
 
