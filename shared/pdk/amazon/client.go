@@ -16,9 +16,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
-// directPeriod is how long calls skip a proxy that could not connect to a host which is reachable without it.
-const directPeriod = time.Minute
-
 var errProxyTimeout = errors.New("timed out")
 
 // NewClient returns a client for an AWS API. All its calls go through proxy. If that is nil, HTTPS calls go
@@ -46,8 +43,8 @@ type proxyFirst struct {
 	direct, proxied *http.Client
 	// timeout limits the time to connect through the proxy.
 	timeout time.Duration
-	// directUntil maps a host to the time.Time until which it is called directly.
-	directUntil sync.Map
+	// directHosts has the hosts that only a direct call has reached. They are called directly until that fails.
+	directHosts sync.Map
 }
 
 // RoundTrip implements http.RoundTripper. It sends a request at most once.
@@ -56,8 +53,12 @@ func (t *proxyFirst) RoundTrip(r *http.Request) (*http.Response, error) {
 		return t.direct.Transport.RoundTrip(r)
 	}
 	host := r.URL.Host
-	if until, ok := t.directUntil.Load(host); ok && time.Now().Before(until.(time.Time)) {
-		return t.direct.Transport.RoundTrip(r)
+	if _, isDirect := t.directHosts.Load(host); isDirect {
+		response, err := t.direct.Transport.RoundTrip(r)
+		if err != nil && r.Context().Err() == nil {
+			t.directHosts.Delete(host)
+		}
+		return response, err
 	}
 	response, connected, proxyErr := t.tryProxy(r)
 	if connected || r.Context().Err() != nil {
@@ -67,7 +68,7 @@ func (t *proxyFirst) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("through HTTPS_PROXY: %w; directly: %w", proxyErr, err)
 	}
-	t.directUntil.Store(host, time.Now().Add(directPeriod))
+	t.directHosts.Store(host, true)
 	return response, nil
 }
 
