@@ -23,7 +23,7 @@ type recoveryEvent struct {
 	needsPostgres bool
 	// isCrash means that the event may leave requests uncounted.
 	isCrash bool
-	run           func(c *company)
+	run     func(c *company)
 }
 
 var recoveryEvents = []recoveryEvent{

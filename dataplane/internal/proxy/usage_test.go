@@ -27,10 +27,15 @@ func TestUsageCountsARequestWithItsSubrequestOnce(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	var got []uint64
-	usage.OpenOutbox(meter, t.TempDir(), hclog.NewNullLogger()).Run(stopped, func(_ context.Context, b *usage.Batch) error {
+	send := func(_ context.Context, b *usage.Batch) error {
 		got = b.Requests
 		return nil
-	})
+	}
+	outbox := usage.OpenOutbox(meter, t.TempDir(), hclog.NewNullLogger())
+	outbox.Run(stopped, send)
+	if err := outbox.Flush(t.Context(), send); err != nil {
+		t.Fatal(err)
+	}
 	if len(got) != 6 || [6]uint64(got) != [6]uint64{1: 1} {
 		t.Errorf("counts = %v, want one 2xx", got)
 	}

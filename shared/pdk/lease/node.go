@@ -57,7 +57,7 @@ type Node struct {
 	hasTable chan struct{}
 
 	mu          sync.Mutex
-	serving     []*Table // the tables that run
+	serving     []*Table  // the tables that run
 	lastCall    time.Time // when the last probe or successful call was sent
 	reconnected time.Time // when the first call since the start or the last failure succeeded
 	responding  bool      // the last call succeeded

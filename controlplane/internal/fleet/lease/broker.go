@@ -67,7 +67,7 @@ func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin
 	for i, r := range requests {
 		batch[i] = Request{
 			Counter: plugin + "\x00" + r.Counter, Start: r.Start, End: r.End, Limit: r.Limit,
-			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable, Fresh: r.Fresh,
+			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable, Fresh: r.Fresh, Foldable: holder.Foldable,
 		}
 		if r.Group != "" {
 			batch[i].Group = plugin + "\x00" + r.Group

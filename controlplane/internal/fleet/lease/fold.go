@@ -18,6 +18,8 @@ const (
 	// RecentSeconds is how long a report protects its share from Ledger.FoldExcept, whose caller may not know
 	// a new process yet.
 	RecentSeconds = 30
+	// UnfoldableSeconds is the same for a node of 0.7.0 or earlier, whose usage counts again if it returns later.
+	UnfoldableSeconds = 86400
 	// watchInterval is the time between two looks at the connected processes.
 	watchInterval = 5 * time.Second
 	// foldInterval is the time between two folds while no process goes. They find the processes that came and went unseen.
@@ -37,8 +39,14 @@ func (b *QuotaTable) FoldExcept(_ context.Context, processes []string) error {
 	for _, process := range processes {
 		live[maphash.String(b.seed, process)] = true
 	}
-	recent := b.now().Unix() - RecentSeconds
-	b.fold(func(s *share) bool { return !live[s.holder] && s.LastReport < recent })
+	now := b.now().Unix()
+	b.fold(func(s *share) bool {
+		protection := int64(UnfoldableSeconds)
+		if s.Foldable {
+			protection = RecentSeconds
+		}
+		return !live[s.holder] && s.LastReport < now-protection
+	})
 	return nil
 }
 

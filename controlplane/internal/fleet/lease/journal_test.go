@@ -115,7 +115,7 @@ func TestJournalIsBoundedAndRecovers(t *testing.T) {
 	log := newLog(t)
 	table, journal := open(log, now)
 	log.err = syscall.ENOSPC
-	r := lease.Request{Counter: "c", End: 1e9, Limit: 1e6, Used: 1, Fresh: 1}
+	r := lease.Request{Counter: "c", End: 1e9, Limit: 1e6, Used: 1, Fresh: 1, Foldable: true}
 	for i := range 1000 { // a node that restarts every hour
 		*at = at.Add(time.Hour)
 		table.Lease(strconv.Itoa(i), 1, r)

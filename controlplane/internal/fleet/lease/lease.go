@@ -57,6 +57,8 @@ type Request struct {
 	Recallable bool
 	// Fresh is the part of Used that no earlier request can have reported.
 	Fresh uint64
+	// Foldable means that the node sets Fresh, so that its usage counts once even if its share was folded.
+	Foldable bool
 }
 
 // Grant is the response to a Request.
@@ -168,12 +170,13 @@ func (b *QuotaTable) Lease(node string, nodes int, r Request) Grant {
 		own = new(share) // it needs no entry
 	}
 	if own == nil {
-		own = w.addShare(b.hashProcessLocked(&r, node), excess(r.Used, r.Fresh))
+		own = w.addShare(b.hashProcessLocked(&r, node), r.MaybeCounted())
 	}
 	before := *own
 	w.withdraw(own, &r)
 	own.holder = maphash.String(b.seed, node)
 	own.LastReport = now.Unix()
+	own.Foldable = r.Foldable
 	reclaim(family, now)
 	g, mustRecall := w.grant(own, &r, nodes, tally(family, now))
 	if mustRecall {
@@ -317,6 +320,10 @@ func (b *QuotaTable) restore(w *window) {
 		b.removeLocked(old)
 	}
 	w.Long = w.Long || w.End-w.LastRequest >= eviction.LongSeconds // 0.5.0 did not save it
+	for i := range w.Shares {
+		// Reports that change nothing are not saved, so give an older node an hour to report again.
+		w.Shares[i].LastReport = max(w.Shares[i].LastReport, now-UnfoldableSeconds+3600)
+	}
 	b.insertLocked(w)
 }
 

@@ -17,7 +17,8 @@ type Ledger interface {
 	LongEvictedAt(ctx context.Context) (int64, error)
 	// Release folds the shares of a process that has reported all its usage and stops. That frees its allowances.
 	Release(ctx context.Context, process string) error
-	// FoldExcept folds the shares of all other processes, unless they were reported within RecentSeconds.
+	// FoldExcept folds the shares of all other processes, unless they were reported within RecentSeconds, or
+	// within UnfoldableSeconds by a request that was not Foldable.
 	FoldExcept(ctx context.Context, processes []string) error
 }
 
@@ -28,10 +29,20 @@ type Holder struct {
 	// Sequence is a fencing token that increases with each call from the process. It orders calls that
 	// arrive through different control planes.
 	Sequence int64
+	// Foldable is that of the process's requests.
+	Foldable bool
 }
 
 // Long reports whether the window is a day or more.
 func (r *Request) Long() bool { return r.End-r.Start >= eviction.LongSeconds }
+
+// MaybeCounted returns the part of Used that the total of a window includes if the process's share was folded.
+func (r *Request) MaybeCounted() uint64 {
+	if !r.Foldable {
+		return 0
+	}
+	return excess(r.Used, r.Fresh)
+}
 
 // OnlyReads reports whether the request neither reports nor wants any quota.
 func (r *Request) OnlyReads(nodes int) bool { return max(r.Used, r.Held, r.Wanted(nodes)) == 0 }

@@ -116,7 +116,7 @@ func (l *link) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.Le
 		l.unreported.Store(0)
 	}
 	defer time.Sleep(l.s.roundTrip / 2)
-	grants, err := l.s.broker.Lease(ctx, lease.Holder{Process: l.process}, int(l.s.size.Load()), "plugin", requests)
+	grants, err := l.s.broker.Lease(ctx, lease.Holder{Process: l.process, Foldable: true}, int(l.s.size.Load()), "plugin", requests)
 	if requests[0].Counter != "" && l.breaks.Swap(false) {
 		l.cut.Store(true)
 		return nil, pdk.ErrControlPlaneUnreachable
@@ -289,6 +289,7 @@ func (s *simulation) outage(state int32) {
 	time.Sleep(300 * time.Millisecond) // the nodes save what they know
 	s.state.Store(state)
 	s.beforeOutage = s.admitted
+	uncounted := s.lost
 	s.waited = 0
 	processes := len(s.nodes)
 	leased := s.limit / 25
@@ -301,6 +302,7 @@ func (s *simulation) outage(state int32) {
 		case action == 0 || time.Now().Unix() > s.window.End-30:
 			s.nextWindow()
 			leased = 0
+			uncounted = 0
 		case action < 6:
 			s.restart(s.nodes[s.random.IntN(len(s.nodes))], s.random.IntN(2) == 0)
 			processes++
@@ -310,7 +312,7 @@ func (s *simulation) outage(state int32) {
 		for _, n := range s.nodes {
 			remaining := s.limit
 			if n.informed {
-				remaining -= min(remaining, s.beforeOutage)
+				remaining -= min(remaining, s.beforeOutage-min(s.beforeOutage, uncounted))
 			}
 			if share := (remaining + size - 1) / size; n.inOutage > share+leased {
 				s.t.Fatalf("a node admitted %d in an outage, want at most its share of %d and its lease of %d", n.inOutage, share, leased)

@@ -110,6 +110,7 @@ func TestStoppedProcessLeavesNoEntry(t *testing.T) {
 	_, now := clock()
 	b := lease.New(lease.Options{Now: now})
 	report := request("x", 1000, 7, 0, 0, 0)
+	report.Foldable = true
 	for i := range 100 {
 		report.Fresh = 7
 		b.Lease(fmt.Sprint(i), 1, report)
@@ -121,6 +122,27 @@ func TestStoppedProcessLeavesNoEntry(t *testing.T) {
 	report.Fresh = 0
 	if g := b.Lease("5", 1, report); g.Taken != 700 {
 		t.Errorf("Taken = %d after a repeated report, want 700", g.Taken)
+	}
+}
+
+// A node of 0.7.0 does not say what is new, so its share outlasts a long outage, and its first report counts in full.
+func TestOlderNodeIsCountedExactly(t *testing.T) {
+	at, now := clock()
+	b := lease.New(lease.Options{Now: now})
+	report := lease.Request{Counter: "c", End: 1e9, Limit: 200, Used: 51}
+	b.Lease("stopped", 1, report)
+	check(t, b.Release(t.Context(), "stopped"))
+	report.Used = 40
+	b.Lease("old", 1, report)
+	*at = at.Add(time.Hour)
+	check(t, b.FoldExcept(t.Context(), nil))
+	if g := b.Lease("old", 1, report); g.Taken != 91 {
+		t.Errorf("Taken = %d, want 91", g.Taken)
+	}
+	*at = at.Add(25 * time.Hour)
+	check(t, b.FoldExcept(t.Context(), nil))
+	if got := b.Entries(); got != 0 {
+		t.Errorf("Entries() = %d after a day, want 0", got)
 	}
 }
 

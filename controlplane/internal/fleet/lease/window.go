@@ -36,6 +36,8 @@ type share struct {
 	Used       uint64 `json:"used"`
 	Taken      uint64 `json:"taken"`
 	LastReport int64  `json:"at"`
+	// Foldable is that of the last request.
+	Foldable bool `json:"foldable,omitzero"`
 
 	unused uint64 // the part of Taken that no request has used or waited for
 	// allowance is what the process may use beyond Taken, and holder identifies that process in all windows.

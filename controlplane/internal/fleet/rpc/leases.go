@@ -20,7 +20,7 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 	a := &configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_DONE}
 	// Connection is a timestamp in nanoseconds and request IDs grow much more slowly, so their sum
 	// increases across all of the node's sessions.
-	holder := lease.Holder{Process: q.session.Process(), Sequence: q.session.Connection() + int64(min(m.GetId(), 1<<48))}
+	holder := lease.Holder{Process: q.session.Process(), Sequence: q.session.Connection() + int64(min(m.GetId(), 1<<48)), Foldable: list.GetFoldable()}
 	grants, err := q.service.requests.Lease(ctx, holder, m.GetPlugin(), requests)
 	if err != nil {
 		a.Outcome, a.Error = q.errorOutcome(err)

@@ -21,7 +21,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	defer leaseMessages.Put(pooled)
 	*pooled = slices.Grow(*pooled, len(requests))
 	messages := (*pooled)[:len(requests)]
-	m := &configv1.LeaseRequests{Requests: make([]*configv1.LeaseRequest, len(requests))}
+	m := &configv1.LeaseRequests{Requests: make([]*configv1.LeaseRequest, len(requests)), Foldable: true}
 	for i, r := range requests {
 		m.Requests[i] = &messages[i]
 		messages[i] = configv1.LeaseRequest{

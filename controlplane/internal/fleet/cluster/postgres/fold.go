@@ -51,10 +51,11 @@ func (l *Leases) foldAfter(ctx context.Context, after []byte, live []string) (la
 		), gone AS (
 			SELECT locked.key, array_agg(s.key) AS holders, coalesce(sum((s.value ->> 3)::bigint), 0) AS unused
 			FROM locked, jsonb_each(others) s
-			WHERE coalesce((s.value ->> 4)::bigint, 0) < extract(epoch FROM now()) - $4 GROUP BY locked.key
+			WHERE coalesce((s.value ->> 4)::bigint, 0) < extract(epoch FROM now()) - CASE WHEN s.value ->> 7 = '1' THEN $4::int ELSE $5::int END
+			GROUP BY locked.key
 		), folded AS (
 			UPDATE sluice.cluster_leases l SET shares = l.shares - gone.holders, total = l.total - gone.unused FROM gone WHERE l.key = gone.key
 		)
-		SELECT (SELECT key FROM page ORDER BY key DESC LIMIT 1)`, after, foldPage, live, lease.RecentSeconds).Scan(&last)
+		SELECT (SELECT key FROM page ORDER BY key DESC LIMIT 1)`, after, foldPage, live, lease.RecentSeconds, lease.UnfoldableSeconds).Scan(&last)
 	return last, err
 }

@@ -1,8 +1,9 @@
 -- The rule of lease.QuotaTable for a batch of requests. Groups and then rows are locked in order, so batches cannot deadlock.
+-- A share's eighth value is 1 if it is foldable.
 -- Without sequential scans, a query plan that was cached while the table was empty stays fast.
 CREATE OR REPLACE FUNCTION sluice.cluster_lease_v4(
     holder text, seq bigint, nodes bigint, keys bytea[], group_keys bytea[], ends bigint[], longs boolean[], quotas bigint[],
-    useds bigint[], helds bigint[], wants bigint[], waits bigint[], recallables boolean[], freshes bigint[]
+    useds bigint[], helds bigint[], wants bigint[], waits bigint[], recallables boolean[], maybe_counteds bigint[], foldables boolean[]
 ) RETURNS TABLE (ordinal bigint, granted bigint, taken bigint, unused bigint, ahead bigint, recalling boolean, changed boolean, recalled boolean)
 LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $lease$
 DECLARE
@@ -31,8 +32,8 @@ BEGIN
     PERFORM pg_advisory_xact_lock(x'534c4302'::int, stripe)
     FROM (SELECT DISTINCT get_byte(g, 0) AS stripe FROM unnest(group_keys) g WHERE g IS NOT NULL ORDER BY 1) stripes;
     FOR r IN
-        SELECT * FROM unnest(keys, group_keys, ends, longs, quotas, useds, helds, wants, waits, recallables, freshes)
-            WITH ORDINALITY AS u (key, group_key, window_end, long_window, quota, used, held, want, waiting, recallable, fresh, n)
+        SELECT * FROM unnest(keys, group_keys, ends, longs, quotas, useds, helds, wants, waits, recallables, maybe_counteds, foldables)
+            WITH ORDINALITY AS u (key, group_key, window_end, long_window, quota, used, held, want, waiting, recallable, maybe_counted, foldable, n)
         ORDER BY u.key, u.n
     LOOP
         ordinal := r.n;
@@ -64,9 +65,9 @@ BEGIN
         END LOOP;
         was_used := coalesce((share ->> 0)::bigint, 0);
         was_taken := coalesce((share ->> 1)::bigint, 0);
-        IF share IS NULL AND r.used > coalesce(r.fresh, 0) THEN
+        IF share IS NULL AND r.maybe_counted > 0 AND NOT stopped THEN
             -- If the process's share was folded, the total includes what it has reported before.
-            SELECT greatest(0, least(r.used - coalesce(r.fresh, 0), row_total - coalesce(sum((s.value ->> 1)::bigint), 0)))
+            SELECT greatest(0, least(r.maybe_counted, row_total - coalesce(sum((s.value ->> 1)::bigint), 0)))
             INTO was_taken FROM jsonb_each(all_shares) s;
         END IF;
         was_seq := coalesce((share ->> 2)::bigint, 0);
@@ -104,7 +105,8 @@ BEGIN
         changed := own_taken - own_unused <> was_taken - coalesce((share ->> 3)::bigint, 0);
         UPDATE sluice.cluster_leases l SET
             shares = CASE WHEN share IS NULL AND r.used + r.held + r.want = 0 THEN all_shares
-                ELSE all_shares || jsonb_build_object(holder, ARRAY[r.used, own_taken, greatest(seq, was_seq), own_unused, clock, own_allowance, 0]) END,
+                ELSE all_shares || jsonb_build_object(holder, ARRAY[r.used, own_taken, greatest(seq, was_seq), own_unused, clock, own_allowance, 0,
+                    (r.foldable IS TRUE)::int]) END,
             group_key = coalesce(r.group_key, l.group_key),
             total = row_total + own_taken, quota = r.quota, long_window = r.long_window,
             denied = l.denied OR for_waiting < r.waiting AND NOT recalling, asked_at = now()

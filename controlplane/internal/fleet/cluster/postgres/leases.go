@@ -163,8 +163,8 @@ const ledgerID = `(SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)
 // leaseStep handles requests in one transaction.
 func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
 	var keys, groups [][]byte
-	var ends, quotas, useds, helds, wants, waits, freshes []int64
-	var longs, recallables []bool
+	var ends, quotas, useds, helds, wants, waits, maybeCounteds []int64
+	var longs, recallables, foldables []bool
 	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
 	mac := hmac.New(sha256.New, l.o.Key)
 	for _, r := range requests {
@@ -178,14 +178,15 @@ func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, 
 		wants = append(wants, count(r.Wanted(nodes)))
 		waits = append(waits, count(r.Waiting))
 		recallables = append(recallables, r.Recallable)
-		freshes = append(freshes, count(r.Fresh))
+		maybeCounteds = append(maybeCounteds, count(r.MaybeCounted()))
+		foldables = append(foldables, r.Foldable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	rows, _ := l.pool.Leases.Query(ctx, `
 		SELECT granted, taken, ahead, unused, recalling, changed, recalled, `+ledgerID+`
-		FROM sluice.cluster_lease_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) ORDER BY ordinal`,
-		holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables, freshes)
+		FROM sluice.cluster_lease_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ORDER BY ordinal`,
+		holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables, maybeCounteds, foldables)
 	grants, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g lease.Grant, err error) {
 		err = row.Scan(&g.Granted, &g.Taken, &g.Ahead, &g.Unused, &g.Recalling, &g.Changed, &g.Recalled, &g.Ledger)
 		g.Ledger ^= l.keyID

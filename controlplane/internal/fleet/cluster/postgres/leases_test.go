@@ -124,6 +124,7 @@ func TestPastProcessesAreFolded(t *testing.T) {
 			requests := make([]lease.Request, 10)
 			for i := range requests {
 				requests[i] = lease.Request{Counter: fmt.Sprint(first + i), End: end, Limit: 1e6, Used: used, Fresh: fresh, Ahead: 1e6, Recallable: true}
+				requests[i].Foldable = process != "older"
 			}
 			grants, err := leases.LeaseAll(t.Context(), lease.Holder{Process: process}, 3, requests)
 			check(t, err)
@@ -148,13 +149,14 @@ func TestPastProcessesAreFolded(t *testing.T) {
 	expect("a late report", 22, 1)
 
 	report("silent", 5, 5)
+	report("older", 10, 0)
 	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
-	expect("a recent report", 27, 2)
-	server.SQL(t, `UPDATE sluice.cluster_leases SET shares = (SELECT jsonb_object_agg(s.key, jsonb_set(s.value, '{4}', '1')) FROM jsonb_each(shares) s)`)
+	expect("a recent report", 37, 3)
+	server.SQL(t, `UPDATE sluice.cluster_leases SET shares = (SELECT jsonb_object_agg(s.key, jsonb_set(s.value, '{4}', to_jsonb((s.value ->> 4)::bigint - 3600))) FROM jsonb_each(shares) s)`)
 	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
-	expect("a long silence", 27, 1)
+	expect("a long silence", 37, 2)
 	report("silent", 9, 4)
-	expect("its end", 31, 2)
+	expect("its end", 41, 3)
 }
 
 // An upgrade removes the charge for a crash, also for the older control planes that share the database.

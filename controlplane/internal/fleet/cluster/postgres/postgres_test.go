@@ -180,6 +180,7 @@ func TestLeases(t *testing.T) {
 			for j := range batch {
 				batch[j] = lease.Request{Counter: fmt.Sprint("\x00", random.IntN(20)), End: end, Limit: 300 + 1000*random.Uint64N(2), Used: amount(), Held: amount(), Waiting: amount(), Ahead: amount()}
 				batch[j].Fresh = amount()
+				batch[j].Foldable = random.IntN(4) > 0
 				batch[j].Recallable = random.IntN(2) == 0
 				batch[j].Group = strings.Repeat("g", random.IntN(12))
 			}

@@ -27,7 +27,7 @@ BEGIN
                 remaining := remaining - s.key;
                 freed := freed + coalesce((s.value ->> 3)::bigint, 0);
             ELSIF s.recalled_at BETWEEN 1 AND clock_ms - 2000 THEN
-                remaining := jsonb_set(remaining, ARRAY[s.key], s.value - 6 - 5);
+                remaining := jsonb_set(remaining, ARRAY[s.key], jsonb_set(jsonb_set(s.value, '{5}', '0'), '{6}', '0'));
             ELSIF mark AND s.allowance > 0 AND s.recalled_at = 0 THEN
                 remaining := jsonb_set(remaining, ARRAY[s.key, '6'], to_jsonb(clock_ms));
             END IF;
@@ -47,5 +47,5 @@ CREATE OR REPLACE FUNCTION sluice.cluster_lease_v3(
     useds bigint[], helds bigint[], wants bigint[], waits bigint[], recallables boolean[]
 ) RETURNS TABLE (ordinal bigint, granted bigint, taken bigint, unused bigint, ahead bigint, recalling boolean, changed boolean, recalled boolean)
 LANGUAGE sql AS $lease$
-    SELECT * FROM sluice.cluster_lease_v4(holder, seq, nodes, keys, group_keys, ends, longs, quotas, useds, helds, wants, waits, recallables, '{}')
+    SELECT * FROM sluice.cluster_lease_v4(holder, seq, nodes, keys, group_keys, ends, longs, quotas, useds, helds, wants, waits, recallables, '{}', '{}')
 $lease$;

@@ -19,8 +19,8 @@ var _ lease.Archive = Windows{}
 // Windows returns the ledger's quota windows.
 func (u *Usage) Windows() Windows { return Windows{u} }
 
-// windowRow is a row of cluster_leases. A share has [used, taken, sequence, unused, time of the report], of
-// which older releases write fewer and newer ones more.
+// windowRow is a row of cluster_leases. A share has [used, taken, sequence, unused, time of the report,
+// allowance, time of its recall, foldable], of which older releases write fewer and newer ones more.
 type windowRow struct {
 	Key, Group                     []byte
 	End, LastRequest, Total, Quota int64
@@ -58,9 +58,9 @@ func (r *windowRow) saved() (lease.Saved, error) {
 		if err != nil {
 			return w, fmt.Errorf("share of quota window %x: %w", r.Key, err)
 		}
-		values := [5]int64{4: r.LastRequest}
+		values := [8]int64{4: r.LastRequest}
 		copy(values[:], stored)
-		w.Shares = append(w.Shares, lease.SavedShare{Process: process, Used: uint64(values[0]), Taken: uint64(values[1]), LastReport: values[4]})
+		w.Shares = append(w.Shares, lease.SavedShare{Process: process, Used: uint64(values[0]), Taken: uint64(values[1]), LastReport: values[4], Foldable: values[7] == 1})
 	}
 	return w, nil
 }
@@ -123,7 +123,11 @@ func queueWindow(batch *pgx.Batch, w *lease.Saved) {
 	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
 	shares := map[string][]int64{}
 	for _, s := range w.Shares {
-		shares[shareName(s.Process)] = []int64{count(s.Used), count(s.Taken), 0, 0, s.LastReport}
+		values := []int64{count(s.Used), count(s.Taken), 0, 0, s.LastReport}
+		if s.Foldable {
+			values = append(values, 0, 0, 1)
+		}
+		shares[shareName(s.Process)] = values
 	}
 	batch.Queue(`INSERT INTO sluice.cluster_leases AS l (key, group_key, window_end, asked_at, total, quota, denied, long_window, shares)
 		VALUES ($1, $2, $3, to_timestamp($4::int8), $5, $6, $7, $8, $9)

@@ -3180,8 +3180,11 @@ func (x *EntityWrite) GetBody() []byte {
 
 // LeaseRequests request shares of cluster-wide counters.
 type LeaseRequests struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Requests      []*LeaseRequest        `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Requests []*LeaseRequest        `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
+	// The requests set fresh, so the control plane may forget the process as soon as it is gone.
+	// Nodes up to 0.7.0 do not.
+	Foldable      bool `protobuf:"varint,2,opt,name=foldable,proto3" json:"foldable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3223,6 +3226,13 @@ func (x *LeaseRequests) GetRequests() []*LeaseRequest {
 	return nil
 }
 
+func (x *LeaseRequests) GetFoldable() bool {
+	if x != nil {
+		return x.Foldable
+	}
+	return false
+}
+
 // LeaseRequest reports a node's use of a counter in one window, and requests more.
 type LeaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3245,7 +3255,6 @@ type LeaseRequest struct {
 	Recallable bool `protobuf:"varint,10,opt,name=recallable,proto3" json:"recallable,omitempty"`
 	// The part of used that no earlier request can have reported. A control plane that has no
 	// entry for the process assumes that the window's total may already include the rest.
-	// Nodes up to 0.7.0 send 0.
 	Fresh         uint64 `protobuf:"varint,11,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4008,9 +4017,10 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tOP_INSERT\x10\x01\x12\r\n" +
 	"\tOP_UPDATE\x10\x02\x12\r\n" +
-	"\tOP_DELETE\x10\x03\"K\n" +
+	"\tOP_DELETE\x10\x03\"g\n" +
 	"\rLeaseRequests\x12:\n" +
-	"\brequests\x18\x01 \x03(\v2\x1e.sluice.config.v1.LeaseRequestR\brequests\"\xa4\x02\n" +
+	"\brequests\x18\x01 \x03(\v2\x1e.sluice.config.v1.LeaseRequestR\brequests\x12\x1a\n" +
+	"\bfoldable\x18\x02 \x01(\bR\bfoldable\"\xa4\x02\n" +
 	"\fLeaseRequest\x12\x18\n" +
 	"\acounter\x18\x01 \x01(\tR\acounter\x12!\n" +
 	"\fwindow_start\x18\x02 \x01(\x03R\vwindowStart\x12\x1d\n" +
