@@ -101,7 +101,7 @@ func (m members) Drain(ctx context.Context, id string, draining bool) error {
 func (c *ControlPlane) releaseNodes(ctx context.Context, request release.Request) (release.Result, error) {
 	r, err := release.Run(ctx, c.store, c.nodes.Statuses(), request)
 	if err == nil && r.Confirmed && !request.DryRun {
-		r.Position = c.confirmStore(r.Position)
+		r.Position = c.confirmStore(r.Position) //nolint:contextcheck // it must follow the committed release, even if the client has left
 	}
 	return r, err
 }

@@ -27,11 +27,12 @@ func NewClient(o relay.Options, proxy *url.URL) *relay.Client {
 		return client
 	}
 	o.Proxy = dial.ProxyFromEnvironment
-	t := &proxyFirst{direct: client.HTTP, proxied: relay.New(o).HTTP, timeout: providerTimeout}
+	both := *client.HTTP
+	proxied := relay.New(o).HTTP
+	t := &proxyFirst{direct: both.Transport, proxied: proxied.Transport, timeout: providerTimeout}
 	if o.Timeout > 0 {
 		t.timeout = min(t.timeout, o.Timeout)
 	}
-	both := *client.HTTP
 	both.Transport = t
 	return &relay.Client{HTTP: &both}
 }
@@ -40,7 +41,7 @@ func NewClient(o relay.Options, proxy *url.URL) *relay.Client {
 // refuses or cannot reach a VPC endpoint. Plain HTTP never uses it, because the proxy's error would look like
 // the response of the server.
 type proxyFirst struct {
-	direct, proxied *http.Client
+	direct, proxied http.RoundTripper
 	// timeout limits the time to connect through the proxy.
 	timeout time.Duration
 	// directHosts has the hosts that only a direct call has reached. They are called directly until that fails.
@@ -50,11 +51,11 @@ type proxyFirst struct {
 // RoundTrip implements http.RoundTripper. It sends a request at most once.
 func (t *proxyFirst) RoundTrip(r *http.Request) (*http.Response, error) {
 	if proxy, _ := dial.ProxyFromEnvironment(r); proxy == nil || r.URL.Scheme != "https" {
-		return t.direct.Transport.RoundTrip(r)
+		return t.direct.RoundTrip(r)
 	}
 	host := r.URL.Host
 	if _, isDirect := t.directHosts.Load(host); isDirect {
-		response, err := t.direct.Transport.RoundTrip(r)
+		response, err := t.direct.RoundTrip(r)
 		if err != nil && r.Context().Err() == nil {
 			t.directHosts.Delete(host)
 		}
@@ -64,7 +65,7 @@ func (t *proxyFirst) RoundTrip(r *http.Request) (*http.Response, error) {
 	if connected || r.Context().Err() != nil {
 		return response, proxyErr
 	}
-	response, err := t.direct.Transport.RoundTrip(r)
+	response, err := t.direct.RoundTrip(r)
 	if err != nil {
 		return nil, fmt.Errorf("through HTTPS_PROXY: %w; directly: %w", proxyErr, err)
 	}
@@ -85,12 +86,12 @@ func (t *proxyFirst) tryProxy(r *http.Request) (response *http.Response, connect
 	if r.Body != nil && r.Body != http.NoBody {
 		attempt.Body = io.NopCloser(r.Body) // it is in memory, and the direct call may need it
 	}
-	response, err = t.proxied.Transport.RoundTrip(attempt)
+	response, err = t.proxied.RoundTrip(attempt)
 	return response, gotConn.Load(), err
 }
 
 // CloseIdleConnections is called by the method of http.Client.
 func (t *proxyFirst) CloseIdleConnections() {
-	t.direct.CloseIdleConnections()
-	t.proxied.CloseIdleConnections()
+	dial.NewClient(t.direct, 0).CloseIdleConnections()
+	dial.NewClient(t.proxied, 0).CloseIdleConnections()
 }
