@@ -117,7 +117,7 @@ func TestKubernetesController(t *testing.T) {
 	beforeController := revision()
 	n.start()
 	eventually(t, waitTimeout, func() error { return checkContains(fmt.Sprint(c.listNodes()), "has no configuration yet") })
-	n.awaitProxyStatus("/open", 404)
+	n.awaitProxyStatus("/open", 503)
 	n.status.must("GET", "/status/ready", nil, 503)
 	k.grant("secrets")
 	n.awaitProxyStatus("/open", 200)
