@@ -54,9 +54,8 @@ func (c *cluster) checkPeakMemory(limit int) {
 }
 
 // A 16 MB document with 140,000 entities (100 MB in the store) is imported as a stream while a node is
-// connected. Decoding it whole would take 700 MiB.
+// connected. Decoding it whole would take 700 MiB. The test is not parallel, because it keeps two cores busy.
 func TestStreamedImport(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	document := func(host string) string {
 		var b strings.Builder

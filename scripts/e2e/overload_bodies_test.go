@@ -77,26 +77,36 @@ func TestOverloadByBodies(t *testing.T) {
 		}
 	}
 	o.addService("last", up.URL, "/last") // once the node has this route, it also has all earlier writes
+	// Downloads go first. One that finds the memory budget used up gets no buffer, and so writes no temporary file.
 	loads := []bodyLoad{
+		{path: "/download", count: 20},
 		{path: "/document", count: 28},
 		{path: "/model", count: 46, body: `{"messages":[{"role":"user","content":"` + text + `"}]}`},
 		{path: "/upload", count: 115, body: document, stalls: true},
-		{path: "/download", count: 20},
 	}
 	run := func(name string, factor int, protocols []string, loads ...bodyLoad) {
 		t.Run(name, func(t *testing.T) {
 			o.checkSurvivesLoad(t, func(ctx context.Context) {
 				clients.reset()
+				clientsByBase := map[string]*http.Client{}
 				for _, protocol := range protocols {
 					client, base := o.slowClient(t, protocol)
-					for _, l := range loads {
+					clientsByBase[base] = client
+				}
+				for _, l := range loads {
+					for base, client := range clientsByBase {
 						for range factor * l.count {
 							clients.send(ctx, t, client, base, &l)
 						}
 					}
+					if l.path == "/download" {
+						o.checkTempFiles(t)
+					}
 				}
 				eventually(t, 3*time.Minute, clients.checkAllAdmittedOrRefused, o.node.program)
-				o.checkTempFiles(t, loads)
+				if loads[0].path == "/download" {
+					o.checkTempFiles(t)
+				}
 				t.Logf("%d requests admitted, %d refused", clients.admitted.Load(), clients.refused.Load())
 				if clients.admitted.Load() == 0 {
 					t.Error("no request was admitted")
@@ -146,11 +156,8 @@ func (o *overloadCluster) slowClient(t *testing.T, protocol string) (client *htt
 
 // checkTempFiles waits until slow downloads have used up the temporary file space allowed for them, and
 // compares the disk usage with the limit.
-func (o *overloadCluster) checkTempFiles(t *testing.T, loads []bodyLoad) {
+func (o *overloadCluster) checkTempFiles(t *testing.T) {
 	t.Helper()
-	if loads[len(loads)-1].path != "/download" {
-		return
-	}
 	limit, size := o.metric(t, "sluice_dataplane_temp_files_limit_bytes"), int64(0)
 	eventually(t, time.Minute, func() error {
 		if used := o.metric(t, "sluice_dataplane_temp_files_used_bytes"); used < limit/10*7 {
