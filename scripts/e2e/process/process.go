@@ -30,6 +30,8 @@ type Options struct {
 	Args []string
 	// Env is the whole environment, as in exec.Cmd; nil means Environ().
 	Env []string
+	// Input, if not nil, is stdin.
+	Input io.Reader
 	// Output, if not nil, also receives stdout and stderr.
 	Output io.Writer
 }
@@ -60,6 +62,7 @@ func Start(o Options) (*Process, error) {
 	if o.Output != nil {
 		out = io.MultiWriter(p.tail, o.Output)
 	}
+	p.cmd.Stdin = o.Input
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	// Do not wait for grandchildren that hold our pipe.
 	p.cmd.WaitDelay = 2 * time.Second

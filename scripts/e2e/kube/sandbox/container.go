@@ -52,16 +52,30 @@ func (p *pod) start(ctx context.Context) (err error) {
 	// As with runc, the user owns the output pipe, so that /dev/stdout can be opened.
 	script := fmt.Sprintf(`command -p chown %d /dev/stdout && exec "$(command -pv nsenter)" "$@"`, p.user())
 	args := append([]string{"-c", script, "sh"}, p.enterArgs(command)...)
-	started, err := process.Start(process.Options{Name: p.Name, Path: "sh", Args: args, Env: p.env, Output: &p.output})
+	options := process.Options{Name: p.Name, Path: "sh", Args: args, Env: p.env, Output: &p.output}
+	if c.Stdin {
+		var input *os.File
+		if input, p.stdin, err = os.Pipe(); err != nil {
+			return err
+		}
+		defer func() { _ = input.Close() }()
+		options.Input = input
+	}
+	started, err := process.Start(options)
 	p.process.Store(started)
 	return err
 }
 
-// exec runs a command in the container.
-func (p *pod) exec(ctx context.Context, command []string) error {
+// command prepares a command that runs in the container.
+func (p *pod) command(ctx context.Context, command []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "nsenter", p.enterArgs(command)...)
 	cmd.Env = p.env
-	if out, err := cmd.CombinedOutput(); err != nil {
+	return cmd
+}
+
+// exec runs a command in the container.
+func (p *pod) exec(ctx context.Context, command []string) error {
+	if out, err := p.command(ctx, command).CombinedOutput(); err != nil {
 		return fmt.Errorf("run %q in %s: %w: %s", command, p.Name, err, out)
 	}
 	return nil

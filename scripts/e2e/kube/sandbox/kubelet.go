@@ -20,7 +20,7 @@ const (
 	kubeletPort = "10250"
 )
 
-// startKubelet registers the node, runs every pod on it and serves their logs.
+// startKubelet registers the node, runs every pod on it and serves their logs and streams.
 func (s *Sandbox) startKubelet(ctx context.Context) error {
 	if err := s.Do(ctx, http.MethodPost, "/api/v1/nodes", `
 metadata: {name: `+nodeName+`}
@@ -36,9 +36,11 @@ status:
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", s.serveLogs)
+	mux.HandleFunc("/exec/{namespace}/{pod}/{container}", s.serveStream)
+	mux.HandleFunc("/attach/{namespace}/{pod}/{container}", s.serveStream)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	s.tasks.Go(func() { s.warn(ctx, "the log server stopped", server.ServeTLS(listener, s.CertFile, s.KeyFile)) })
+	s.tasks.Go(func() { s.warn(ctx, "the kubelet's server stopped", server.ServeTLS(listener, s.CertFile, s.KeyFile)) })
 
 	known := map[types.UID]*pod{}
 	ip := netip.MustParseAddr(nodeIP)

@@ -31,6 +31,7 @@ type pod struct {
 	process atomic.Pointer[process.Process]
 
 	pause    *process.Process // holds the namespaces
+	stdin    *os.File         // writes to the container's input, if it has one
 	env      []string
 	restarts int32
 	ready    bool
@@ -99,6 +100,10 @@ func (p *pod) sync(ctx context.Context) time.Duration {
 	}
 	select {
 	case <-running.Done():
+		if p.Spec.RestartPolicy == corev1.RestartPolicyNever {
+			p.reportTerminated(ctx, running.ExitCode())
+			return time.Hour
+		}
 		p.process.Store(nil)
 		p.restarts++
 		p.reportWaiting(ctx, "CrashLoopBackOff", fmt.Sprintf("the container exited with code %d", running.ExitCode()))

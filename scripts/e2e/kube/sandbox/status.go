@@ -17,13 +17,23 @@ func (p *pod) reportWaiting(ctx context.Context, reason, message string) {
 	p.report(ctx, corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}})
 }
 
+func (p *pod) reportTerminated(ctx context.Context, exitCode int) {
+	p.ready = false
+	p.report(ctx, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: int32(exitCode)}})
+}
+
 // report writes the pod's status.
 func (p *pod) report(ctx context.Context, state corev1.ContainerState) {
 	status := corev1.PodStatus{
 		Phase: corev1.PodRunning, PodIP: p.ip.String(), PodIPs: []corev1.PodIP{{IP: p.ip.String()}},
 		ContainerStatuses: []corev1.ContainerStatus{{Name: p.container().Name, Image: p.container().Image, State: state, Ready: p.ready, RestartCount: p.restarts}},
 	}
-	if state.Running == nil && p.restarts == 0 {
+	switch {
+	case state.Terminated != nil && state.Terminated.ExitCode == 0:
+		status.Phase = corev1.PodSucceeded
+	case state.Terminated != nil:
+		status.Phase = corev1.PodFailed
+	case state.Running == nil && p.restarts == 0:
 		status.Phase = corev1.PodPending
 	}
 	ready := corev1.ConditionFalse
