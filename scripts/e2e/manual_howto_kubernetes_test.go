@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube/sandbox"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
@@ -65,9 +66,12 @@ func runKubernetesHowTo(t *testing.T, name, page string) {
 	h := &howTo{t: t, page: page, ports: map[string]string{"8100": "8100"}, timeout: 15 * time.Minute, env: []string{
 		"KUBECONFIG=" + s.Kubeconfig, "KUBECACHEDIR=" + t.TempDir(), "ROOT=" + root,
 	}}
-	if name == "new-cluster" {
+	switch name {
+	case "new-cluster":
 		useLocalGatewayAPI(h)
-	} else {
+	case "backup":
+		repeatForEachInstallation(h, s)
+	default:
 		h.page = docSection(t, "../../docs/how-to/kubernetes-new-cluster.md", "Get the chart") + switchAgainBeforeRemoval(t, page)
 	}
 	if old, inPlace := oldServices[name]; inPlace {
@@ -77,7 +81,9 @@ func runKubernetesHowTo(t *testing.T, name, page string) {
 		defer sendTakeoverTraffic(t, s, old)()
 	}
 	h.install("helm", "kubectl", "ln")
-	h.replace("curl -fsSL https://github.com/sluice-gateway/sluice/archive/refs/tags/v$VERSION.tar.gz", "source_archive")
+	if download := "curl -fsSL https://github.com/sluice-gateway/sluice/archive/refs/tags/v$VERSION.tar.gz"; strings.Contains(h.page, download) {
+		h.replace(download, "source_archive")
+	}
 	h.page = "```sh\n" + `ln -s "$ROOT"/scripts/e2e/testdata/kubernetes/* .; . ./setup.sh; ` + name + " >&2\n```\n" + h.page
 	h.run()
 }
@@ -90,6 +96,31 @@ func useLocalGatewayAPI(h *howTo) {
 	}
 	version, dir, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	h.replace("https://github.com/kubernetes-sigs/gateway-api/releases/download/"+version+"/standard-install.yaml", "'"+dir+"/config/crd/standard' >&2")
+}
+
+// repeatForEachInstallation runs the page on backups for each row of its table. A route is lost after the backup,
+// and must be served again at the end.
+func repeatForEachInstallation(h *howTo, s *sandbox.Sandbox) {
+	database := postgrestest.New(h.t)
+	exposed, err := s.Expose(h.t.Context(), database.Address())
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.env = append(h.env, "STORE_URL="+strings.Replace(database.URL(), database.Address(), exposed, 1))
+	rows := regexp.MustCompile("(?m)^\\| .*?(hybrid|ha|single|kustomize).* \\| `(.*)` \\|$").FindAllStringSubmatch(h.page, -1)
+	if len(rows) != 4 {
+		h.t.Fatalf("found %d installations in the page's table, want 4", len(rows))
+	}
+	_, steps, _ := strings.Cut(h.page, "\n## Back up\n")
+	backup, restore, _ := strings.Cut(steps, "\n## Restore\n")
+	block := func(commands string) string { return "\n```sh\n{ " + commands + "; } >&2\n```\n" }
+	h.page = ""
+	for _, row := range rows {
+		installation, workload := row[1], row[2]
+		h.page += block("WORKLOAD="+workload+"; install_with_route "+installation) + backup
+		h.page += block("lose_route "+installation) + restore
+		h.page += block("await_status 200; admin /routes/kept; uninstall")
+	}
 }
 
 // switchAgainBeforeRemoval reorders a migration page so that all of it can run. The alternatives need the old

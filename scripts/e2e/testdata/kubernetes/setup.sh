@@ -69,3 +69,61 @@ plugin: key-auth
 YAML
   create_application --class=kong --annotation=konghq.com/plugins=api-key
 }
+
+backup() {
+  new-cluster
+}
+
+# Takes the chart's mode, or kustomize. Run again, it creates what is missing.
+install_sluice() {
+  local values=mode=$1,dataPlane.replicas=1,dataPlane.drainSeconds=0
+  case $1 in
+    kustomize)
+      kubectl apply -f "$ROOT"/deploy/kubernetes/base/namespace.yaml
+      command helm template sluice "$ROOT"/deploy/helm/sluice -n sluice --show-only templates/secrets.yaml | kubectl -n sluice apply -f -
+      kubectl apply -k "$ROOT"/deploy/kubernetes/base
+      return
+      ;;
+    ha) values+=,store.url=$STORE_URL ;;
+  esac
+  helm upgrade --install sluice "$ROOT"/deploy/helm/sluice -n sluice --create-namespace --set "$values"
+}
+
+install_with_route() {
+  install_sluice "$1"
+  kubectl -n sluice rollout status "$WORKLOAD" --timeout=5m
+  TOKEN=$(kubectl -n sluice exec "$WORKLOAD" -- sluice admin-token create me role=admin)
+  admin /routes/kept -X PUT -d 'paths[]=/kept'
+  admin /routes/kept/plugins -d name=request-termination -d config.status_code=200
+  await_status 200
+}
+
+# The default mode first loses the route, and then the volume. Another route makes its node refuse the empty store.
+lose_route() {
+  admin /routes/later -X PUT -d 'paths[]=/later'
+  admin /routes/kept -X DELETE
+  await_status 404
+  if [[ $1 == hybrid ]]; then
+    kubectl -n sluice delete "$WORKLOAD" --cascade=foreground
+    kubectl -n sluice delete pvc --all
+    install_sluice "$1"
+    until [[ $(kubectl -n sluice exec "$WORKLOAD" -- sluice status 2>&1) == *"store is new"* ]]; do sleep 1; done
+  fi
+}
+
+uninstall() {
+  rm backup.db
+  kubectl delete namespace sluice
+}
+
+url_of() {
+  kubectl -n sluice get service "$1" -o jsonpath='http://{.spec.clusterIP}:{.spec.ports[0].port}'
+}
+
+admin() {
+  curl -fsS --retry 6 --retry-all-errors -H "Kong-Admin-Token: $TOKEN" "$(url_of sluice-admin)$1" "${@:2}"
+}
+
+await_status() {
+  until [[ $(curl -s -o /dev/null -w '%{http_code}' "$(url_of sluice-proxy)/kept") == "$1" ]]; do sleep 1; done
+}
