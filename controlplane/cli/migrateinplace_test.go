@@ -35,6 +35,7 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 	// Each case has manifests, followed by what the output and the error must contain or, after "!", must not.
 	for name, c := range map[string][]string{
 		"plain":           {nginx, nothingLeft, "in the namespace edge", "service: old", "name: http", "ip_unprivileged_port_start", "!admitClients", "!dataPlaneEgress", "one data plane"},
+		"no delay":        {nginx, "sluice/dataplane to the selector of Service edge/old", "without waiting"},
 		"no controller":   {shopIngress("nginx", ""), "--in-place: found no Deployment"},
 		"broken file":     {"apiVersion: v1\nkind: [", "fix the refused", "!--in-place: found"},
 		"backend policy":  {nginx + shopPolicy("podSelector: {}, ingress: [{from: [{namespaceSelector: {}, "+oldPods+"}]}]"), nothingLeft, "shop/policy will select Sluice's pods only once"},
@@ -66,7 +67,7 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 		},
 		"slow load balancer": {
 			strings.NewReplacer("args:", "lifecycle: {preStop: {exec: {command: [sh, -c, 'sleep 30; quit']}}}, args:", "spec: {template:", "spec: {minReadySeconds: 12, template:").Replace(nginx),
-			"drainSeconds: 30", "minReadySeconds: 12", "!as in its own rollouts",
+			"drainSeconds: 30", "minReadySeconds: 12", "!without waiting",
 		},
 		"streams on nodes": {
 			strings.NewReplacer("args: [", "args: [--tcp-services-configmap=edge/tcp, ", "ports: [{name: http,", "ports: [{containerPort: 9001, hostPort: 2222}, {name: http,").Replace(nginx) +

@@ -86,7 +86,11 @@ func (d *dependents) stopStep() Step {
 		}
 	}
 	if d.product == ingressNginx && c.shutdownDelay() == 0 {
-		stop.note("connections that reach an old pod as it stops may fail, as in its own rollouts, because it has no --shutdown-grace-period")
+		for _, u := range d.kept {
+			if u.GetKind() == "Service" {
+				stop.note("first add Sluice's label %s to the selector of %s, and remove it once the old pods are gone: they close their ports without waiting", inPlaceLabel, idOf(u))
+			}
+		}
 	}
 	return stop
 }

@@ -14,7 +14,6 @@ spec:
           args: [--configmap=ingress-nginx/ingress-nginx-controller, --publish-service=ingress-nginx/ingress-nginx-controller, "--validating-webhook=:8443"]
           ports: [{name: http, containerPort: 80}, {name: https, containerPort: 443}, {name: webhook, containerPort: 8443}]
           readinessProbe: {tcpSocket: {port: http}}
-          lifecycle: {preStop: {sleep: {seconds: 15}}}
           securityContext: {capabilities: {add: [NET_BIND_SERVICE]}}
 ---
 apiVersion: v1
