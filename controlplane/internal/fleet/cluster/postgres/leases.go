@@ -81,7 +81,7 @@ func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases
 	}
 	err = defineIf(ctx, pool, lacksFunction("cluster_lease_v4", ""), grantFunction)
 	if err != nil {
-		return nil, fmt.Errorf("create function sluice.cluster_lease_v4: %w", err)
+		return nil, fmt.Errorf("create function sluice.cluster_lease_v4 (start one control plane as the owner of the schema first): %w", err)
 	}
 	// A role that does not own the released functions can work with them.
 	err = defineIf(ctx, pool, lacksFunction("cluster_recall", "freed"), releasedFunctions)
