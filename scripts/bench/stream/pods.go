@@ -20,7 +20,7 @@ import (
 const (
 	// podsPart is the name of the benchmark of what past data planes cost a control plane.
 	podsPart = "pods"
-	// Each pod serves one request of each of podCustomers. The baseline has had livePods.
+	// Each pod serves one request of each of podCustomers. In the baseline, livePods serve all those requests.
 	podCustomers = 500
 	livePods     = 3
 	// Every killEvery-th pod is killed, and the others are stopped.
@@ -72,7 +72,7 @@ func (b *bench) measurePods(ctx context.Context) error {
 	return nil
 }
 
-// costsAfter starts a control plane, and measures it after the given number of pods.
+// costsAfter starts a control plane, and measures it after the given number of pods have served the same traffic.
 func (b *bench) costsAfter(ctx context.Context, store string, pods int) (costs podCosts, err error) {
 	fmt.Printf("%s: replacing %d pods\n", store, pods)
 	var db *postgrestest.Server
@@ -91,8 +91,10 @@ func (b *bench) costsAfter(ctx context.Context, store string, pods int) (costs p
 		return costs, err
 	}
 	for i := 1; i <= pods; i++ {
-		if _, err := p.callAsEachCustomer(ctx); err != nil {
-			return costs, err
+		for range b.o.pods / pods {
+			if _, err := p.callAsEachCustomer(ctx); err != nil {
+				return costs, err
+			}
 		}
 		if err := p.replacePod(ctx, i%killEvery == 0); err != nil {
 			return costs, err
