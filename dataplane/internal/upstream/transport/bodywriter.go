@@ -27,16 +27,11 @@ type bodyWriter struct {
 	mu      sync.Mutex // held while src is read
 	stopped atomic.Bool
 
-	// consumed, stalled and err may be read only after done is closed.
+	// These fields may be read only after done is closed.
 	consumed bool
 	stalled  bool
 	err      error
-
-	finished struct {
-		sync.Mutex
-
-		sent time.Time // when the last byte was sent; zero until then
-	}
+	sent     time.Time // when the last byte was sent; zero if it never was
 }
 
 func newBodyWriter(s *h2.Stream, inline []byte, from pdk.Body, x *pdk.Exchange, c *Call) *bodyWriter {
@@ -90,9 +85,7 @@ func (b *bodyWriter) run() {
 			}
 		}
 		if end {
-			b.finished.Lock()
-			b.finished.sent = time.Now()
-			b.finished.Unlock()
+			b.sent = time.Now()
 			return
 		}
 	}
@@ -129,16 +122,20 @@ func (b *bodyWriter) readChunk(p []byte) (int, error) {
 	return n, err
 }
 
-// activeWithin reports whether the body is still being sent, or was finished less than limit ago.
-func (b *bodyWriter) activeWithin(limit time.Duration) bool {
+// timeLeft returns what remains of a timeout that starts when the body has been sent. b may be nil.
+func (b *bodyWriter) timeLeft(timeout time.Duration) time.Duration {
+	if b == nil {
+		return 0
+	}
 	select {
 	case <-b.done:
 	default:
-		return true
+		return timeout
 	}
-	b.finished.Lock()
-	defer b.finished.Unlock()
-	return !b.finished.sent.IsZero() && time.Since(b.finished.sent) < limit
+	if b.sent.IsZero() {
+		return 0
+	}
+	return timeout - time.Since(b.sent)
 }
 
 // stop interrupts any pending read and waits for the goroutine. The stream must already be closed.

@@ -91,17 +91,23 @@ func (s *stream) setTrailer(to *pdk.Header) { s.trailer = to }
 // abort implements responseSource.
 func (s *stream) abort() { s.Gone() }
 
-// readResponseHeaders waits for the final response headers and forwards interim responses. The timeout
-// starts once the request body has been sent.
+// awaitHeaders waits for the next response headers. The timeout starts once the request body has been sent.
+func (s *stream) awaitHeaders(timeout time.Duration) (fields []hpack.HeaderField, ended bool, err error) {
+	for left := timeout; ; {
+		fields, ended, err = s.s.ReadHeaders(left)
+		if !errors.Is(err, h2.ErrTimeout) {
+			return fields, ended, err
+		}
+		if left = s.body.timeLeft(timeout); left <= 0 {
+			return s.s.ReadHeaders(lateReadGrace)
+		}
+	}
+}
+
+// readResponseHeaders waits for the final response headers and forwards interim responses.
 func (s *stream) readResponseHeaders(x *pdk.Exchange, c *Call) error {
 	for interims := 0; ; {
-		fields, ended, err := s.s.ReadHeaders(c.Timeouts.headerTimeout())
-		if errors.Is(err, h2.ErrTimeout) && s.body != nil && s.body.activeWithin(c.Timeouts.headerTimeout()) {
-			continue
-		}
-		if errors.Is(err, h2.ErrTimeout) {
-			fields, ended, err = s.s.ReadHeaders(lateReadGrace)
-		}
+		fields, ended, err := s.awaitHeaders(c.Timeouts.headerTimeout())
 		if interims > 0 && errors.Is(err, h2.ErrUnsent) {
 			return errRefusedLate
 		}

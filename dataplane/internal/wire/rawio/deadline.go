@@ -11,7 +11,7 @@ type Deadline struct {
 
 // Due returns the deadline for a timeout that starts now, and reports whether the caller must set it on
 // the connection. The zero time clears the deadline. A timeout of 5 seconds or more may be extended by
-// up to an eighth, so that the deadline changes less often.
+// an eighth, but at most by a second, so that the deadline changes less often.
 func (d *Deadline) Due(now time.Time, timeout time.Duration) (time.Time, bool) {
 	if timeout <= 0 {
 		if !d.set {
@@ -22,7 +22,7 @@ func (d *Deadline) Due(now time.Time, timeout time.Duration) (time.Time, bool) {
 	}
 	slack := time.Duration(0)
 	if timeout >= 5*time.Second {
-		slack = timeout / 8
+		slack = min(timeout/8, time.Second)
 	}
 	if d.set {
 		if left := d.at.Sub(now); left >= timeout && left <= timeout+slack {
