@@ -2,9 +2,7 @@ package http2
 
 import (
 	"errors"
-	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -217,9 +215,6 @@ func parseDigits(s string) (n int64) {
 	return n
 }
 
-// errBodyTimeout wraps os.ErrDeadlineExceeded, as a body timeout does in HTTP/1.
-var errBodyTimeout = fmt.Errorf("timed out reading the request body: %w", os.ErrDeadlineExceeded)
-
 // requestBody reads the request body from a stream.
 type requestBody struct {
 	s             Stream
@@ -240,7 +235,7 @@ func (b *requestBody) Read(p []byte) (int, error) {
 		b.copyTrailers()
 	}
 	if errors.Is(err, h2.ErrTimeout) {
-		err = errBodyTimeout
+		err = h2.ErrBodyTimeout
 	}
 	return n, err
 }

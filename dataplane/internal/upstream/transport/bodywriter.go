@@ -26,6 +26,9 @@ type bodyWriter struct {
 
 	mu      sync.Mutex // held while src is read
 	stopped atomic.Bool
+	// responded is set once the response has started. The client may then be silent, as one that has subscribed
+	// to a stream is, and the response's timeouts end the call.
+	responded atomic.Bool
 
 	// These fields may be read only after done is closed.
 	consumed bool
@@ -116,6 +119,9 @@ func (b *bodyWriter) readChunk(p []byte) (int, error) {
 		return 0, errEarlyResponse
 	}
 	n, err := readBody(b.x, b.src, p)
+	if errors.Is(err, h2.ErrBodyTimeout) && b.responded.Load() {
+		return n, nil
+	}
 	if b.streaming {
 		b.replay.record(p[:n], err)
 	}

@@ -1,8 +1,11 @@
 package transport
 
 import (
+	"errors"
 	"io"
 	"sync"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
 )
 
 // maxReplayBytes limits the copy of a streamed body. An upstream that does not process a stream receives
@@ -106,6 +109,9 @@ func (r *replayBody) Read(p []byte) (int, error) {
 	switch {
 	case n > 0 || len(p) == 0:
 		return n, nil
+	case errors.Is(r.err, h2.ErrBodyTimeout): // a later read may succeed
+		r.err = nil
+		return 0, h2.ErrBodyTimeout
 	case r.err != nil:
 		return 0, r.err
 	}

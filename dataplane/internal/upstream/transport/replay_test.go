@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"golang.org/x/net/http2"
-
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/shared/budget"
 )
@@ -39,18 +37,7 @@ func TestStreamedBodyIsReplayedWithinTheBudget(t *testing.T) {
 // As in a gRPC stream, the client sends more only after a response. The first target refuses every stream.
 func TestOpenStreamMovesToAnotherTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		refusing := frameUpstream(t, func(f *http2.Framer) {
-			_ = f.WriteSettings()
-			for {
-				frame, err := f.ReadFrame()
-				if err != nil {
-					return
-				}
-				if data, ok := frame.(*http2.DataFrame); ok {
-					_ = f.WriteRSTStream(data.StreamID, http2.ErrCodeRefusedStream)
-				}
-			}
-		})
+		refusing := frameUpstream(t, refuseEveryStream)
 		echo := http2Upstream(t, transport.H2C, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.CopyN(w, r.Body, 3)
 			_ = http.NewResponseController(w).Flush()

@@ -74,6 +74,7 @@ func (h *http2Client) send(cn *h2.Conn, fields h2.Fields, x *pdk.Exchange, c *Ca
 		return s, true, h.wrapError(s, cn, c, err)
 	}
 	if s.body != nil {
+		s.body.responded.Store(true)
 		s.body.replay.drop()
 	}
 	return s, true, nil

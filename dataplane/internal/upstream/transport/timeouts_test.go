@@ -1,12 +1,18 @@
 package transport_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"golang.org/x/net/http2"
+
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
 )
 
 // The wait for an HTTP/2 response ends one read timeout after the request body, however long that took.
@@ -29,4 +35,86 @@ func TestHTTP2ReadTimeoutFollowsTheBody(t *testing.T) {
 			x.Reset()
 		}
 	})
+}
+
+// subscription is the body of an HTTP/2 client that sends one message and then only listens.
+type subscription struct {
+	sent   bool
+	once   sync.Once
+	closed chan struct{}
+}
+
+func (s *subscription) Read(p []byte) (int, error) {
+	if !s.sent {
+		s.sent = true
+		return copy(p, "subscribe"), nil
+	}
+	select {
+	case <-s.closed:
+		return 0, h2.ErrEnded
+	case <-time.After(time.Minute):
+		return 0, h2.ErrBodyTimeout
+	}
+}
+
+func (s *subscription) Close() error {
+	s.once.Do(func() { close(s.closed) })
+	return nil
+}
+
+// The client's body timeout applies only until the response starts, also after a move to another target.
+func TestListeningClient(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		moves      bool
+		firstEvent time.Duration
+		want       string
+	}{
+		{"response has started", false, time.Second, "first second"},
+		{"on the second target", true, time.Second, "first second"},
+		{"no response yet", false, 2 * time.Minute, ""},
+		{"no response yet on the second target", true, 2 * time.Minute, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e := http2Upstream(t, transport.H2C, func(w http.ResponseWriter, _ *http.Request) {
+					time.Sleep(c.firstEvent)
+					_, _ = io.WriteString(w, "first")
+					_ = http.NewResponseController(w).Flush()
+					time.Sleep(10 * time.Minute)
+					_, _ = io.WriteString(w, " second")
+				}, transport.Options{})
+				defer time.Sleep(time.Hour) // lets the handler return
+				x := newExchange(&subscription{closed: make(chan struct{})}, -1)
+				x.Request.Proto = 20
+				defer x.Reset()
+				if c.moves {
+					if err := frameUpstream(t, refuseEveryStream).RoundTrip(x, newCall()); err == nil || err.BodyConsumed {
+						t.Fatalf("RoundTrip = %+v, want an error that allows a retry", err)
+					}
+				}
+				err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: time.Hour}})
+				if timedOut := err != nil && errors.Is(err, h2.ErrBodyTimeout); timedOut != (c.want == "") {
+					t.Errorf("RoundTrip = %v", err)
+				}
+				if got := readAll(t, x); got != c.want {
+					t.Errorf("the client got %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+// refuseEveryStream refuses each stream when its body begins.
+func refuseEveryStream(f *http2.Framer) {
+	_ = f.WriteSettings()
+	for {
+		frame, err := f.ReadFrame()
+		if err != nil {
+			return
+		}
+		if data, ok := frame.(*http2.DataFrame); ok {
+			_ = f.WriteRSTStream(data.StreamID, http2.ErrCodeRefusedStream)
+		}
+	}
 }

@@ -14,6 +14,7 @@ package h2
 import (
 	"errors"
 	"fmt"
+	"os"
 )
 
 // ErrCode is an HTTP/2 error code, sent in RST_STREAM and GOAWAY frames.
@@ -54,6 +55,9 @@ var (
 	ErrUnsent = errors.New("peer refused the stream")
 	// ErrTimeout means that no data arrived in time.
 	ErrTimeout error = TimeoutError("timed out reading from peer")
+	// ErrBodyTimeout means that a client sent no more of its request body in time. The body may be read again.
+	// It wraps os.ErrDeadlineExceeded, as a body timeout does in HTTP/1.
+	ErrBodyTimeout = fmt.Errorf("timed out reading the request body: %w", os.ErrDeadlineExceeded)
 	// ErrStalled means that the peer did not open its flow-control window in time.
 	ErrStalled error = TimeoutError("timed out writing to peer")
 	// ErrTooLarge means that the response headers exceed the limit.
