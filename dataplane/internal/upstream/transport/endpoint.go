@@ -112,6 +112,9 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 		stop()
 		t.abandon(x)
 		err.Unconfirmed = t.noResponse && !e.responded.Load()
+		if reused && t.maybeSilent(err, c) {
+			p.closeIdleSince(t.began)
+		}
 		if c.Context != nil && c.Context.Err() != nil {
 			t.free()
 			return err

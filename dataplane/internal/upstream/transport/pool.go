@@ -110,6 +110,12 @@ func (p *pool) putConn(cn *conn) {
 	}
 }
 
+// closeIdleSince closes the connections that have been idle since a request began that then timed out. Whatever
+// silenced its connection, such as a lost NAT entry, has probably silenced them too. Those used since then work.
+func (p *pool) closeIdleSince(began time.Time) {
+	p.idle.closeIf(func(cn *conn) bool { return !cn.idleSince.After(began) })
+}
+
 // Evictable implements pdk.ConnPool.
 func (p *pool) Evictable() bool { return p.http2 == nil }
 

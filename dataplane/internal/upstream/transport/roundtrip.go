@@ -1,9 +1,11 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
+	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
@@ -54,6 +56,7 @@ type roundTrip struct {
 	length  int64        // request body length in bytes; -1 if unknown
 	limit   int64        // maximum request body size in bytes; 0 means no limit
 
+	began        time.Time // when the request got its connection
 	timeouts     Timeouts
 	priorHeaders int  // number of response headers before this round trip
 	complete     bool // the whole request was sent
@@ -102,6 +105,7 @@ func (t *roundTrip) run(cn *conn, reused bool, x *pdk.Exchange, c *Call) *Error 
 	if now.IsZero() || !reused || c.DialTime > 0 || x.Request.Body != nil || x.Request.Buffered != nil {
 		now = clock.Now() // dialing or reading the body may have taken a while
 	}
+	t.began = now
 	var fault *Error
 	if t.inline == nil && t.stream == nil && cn.raw != nil {
 		fault = t.writeAndRead(now, reused)
@@ -329,6 +333,12 @@ func (t *roundTrip) abandon(x *pdk.Exchange) {
 // it while idle.
 func (t *roundTrip) maybeStale(err *Error) bool {
 	return t.noResponse && !err.BodyConsumed && (err.Kind == ErrRead || err.Kind == ErrWrite)
+}
+
+// maybeSilent reports whether an error may mean that the network drops the connection's packets.
+func (t *roundTrip) maybeSilent(err *Error, c *Call) bool {
+	expired := c.Context != nil && errors.Is(c.Context.Err(), context.DeadlineExceeded)
+	return t.noResponse && (err.Kind == ErrReadTimeout || err.Kind == ErrWriteTimeout || expired)
 }
 
 // free returns t to its pool.

@@ -1,10 +1,12 @@
 package transport_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -116,5 +118,62 @@ func refuseEveryStream(f *http2.Framer) {
 		if data, ok := frame.(*http2.DataFrame); ok {
 			_ = f.WriteRSTStream(data.StreamID, http2.ErrCodeRefusedStream)
 		}
+	}
+}
+
+// After a timeout on a reused connection, the next request dials. A pool that is in use keeps its connections.
+func TestTimeoutClosesIdleConnections(t *testing.T) {
+	const pooled = 8
+	for _, c := range []struct {
+		name            string
+		deadline, busy  bool
+		wantConnections int32
+	}{
+		{name: "read timeout", wantConnections: pooled + 1},
+		{name: "the caller's deadline", deadline: true, wantConnections: pooled + 1},
+		{name: "slow backend", busy: true, wantConnections: pooled},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var silentUpTo atomic.Int32
+				u := listen(t, respondWith(func(r *http.Request, _ []byte, nth int) string {
+					if r.URL.Path == "/slow" || nth <= int(silentUpTo.Load()) {
+						time.Sleep(time.Hour)
+					}
+					return okResponse
+				}))
+				e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
+				openConcurrently(t, e, pooled)
+				time.Sleep(time.Second)
+
+				call := &transport.Call{Timeouts: transport.Timeouts{Read: 10 * time.Second}}
+				if c.deadline {
+					ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+					defer cancel()
+					call.Context = ctx
+				}
+				x := newExchange(nil, 0)
+				defer x.Reset()
+				x.Upstream.Path = "/slow"
+				failed := make(chan *transport.Error)
+				go func() { failed <- e.RoundTrip(x, call) }()
+				time.Sleep(time.Second)
+				if c.busy {
+					openConcurrently(t, e, pooled-1)
+				} else {
+					silentUpTo.Store(pooled)
+				}
+				if err := <-failed; err == nil {
+					t.Fatal("the slow request did not time out")
+				}
+
+				if body, err := get(t, e); err != nil || body != "ok" {
+					t.Errorf("the next request got %q, %v", body, err)
+				}
+				if got := u.accepted.Load(); got != c.wantConnections {
+					t.Errorf("%d connections were made, want %d", got, c.wantConnections)
+				}
+			})
+		})
 	}
 }
