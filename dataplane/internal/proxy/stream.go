@@ -39,6 +39,7 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 	x.AccessDone = clock.Now()
 	if accepted && p.connectStream(ctx, rc, x) {
 		rc.share.TrackTunnel(rc.upstream.Tunnel())
+		rc.upstream.WatchTarget(x, p.o.Plan)
 		upgraded := rc.upstream.Tunnel()
 		unlink := p.streamLinks.Link(&x.Request, upgraded.Conn)
 		defer unlink()

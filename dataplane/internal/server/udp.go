@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/ipv4"
@@ -133,6 +134,11 @@ func (s *Server) serveUDP(l *listener) error {
 			key.local = p.destination(control[:m])
 		}
 		c, created := p.findOrCreateSession(key, s.o.Clients)
+		if c != nil && c.hasLostTarget() {
+			c.abort()
+			_ = c.Close()
+			c, created = p.findOrCreateSession(key, s.o.Clients)
+		}
 		if c == nil {
 			continue
 		}
@@ -211,6 +217,7 @@ type udpSession struct {
 	key      sessionKey
 	control  []byte
 	slot     *connlimit.Slot
+	upstream atomic.Pointer[transport.Upgraded] // nil until it is connected
 
 	mu          sync.Mutex
 	queue       [][]byte // datagrams received before the upstream is connected
@@ -218,6 +225,12 @@ type udpSession struct {
 	forward     func(p []byte)
 	onAbort     func()
 	aborted     bool
+}
+
+// hasLostTarget reports whether the session's upstream address has left the balancer.
+func (c *udpSession) hasLostTarget() bool {
+	u := c.upstream.Load()
+	return u != nil && u.IsRemoved != nil && u.IsRemoved()
 }
 
 // deliver forwards a datagram from the client, or queues it if there is no upstream yet.
@@ -280,5 +293,6 @@ func (c *udpSession) Secure(*pdk.Exchange) error { return errors.ErrUnsupported 
 
 // Join implements proxy.StreamClient.
 func (c *udpSession) Join(u *transport.Upgraded, t transport.Timeouts) error {
+	c.upstream.Store(u)
 	return transport.RelayDatagrams(c, u, t)
 }

@@ -3,7 +3,9 @@ package forward
 import (
 	"context"
 	"errors"
+	"strings"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -50,6 +52,20 @@ func (u *Call) ConnectStream(ctx context.Context, x *pdk.Exchange) *StreamFailur
 		}
 		u.releasePeer()
 		u.skip.Add(u.peer)
+	}
+}
+
+// WatchTarget makes the stream's tunnel tell when its address has left its upstream in the current plan.
+func (u *Call) WatchTarget(x *pdk.Exchange, current func() *plan.Plan) {
+	if u.balanced == nil {
+		return
+	}
+	peer := u.peer
+	workspace := strings.Clone(x.Workspace)
+	name := u.balanced.Entity.Name
+	u.call.Upgraded.IsRemoved = func() bool {
+		upstream, found := current().UpstreamIn(workspace, name)
+		return !found || !upstream.Includes(&peer)
 	}
 }
 

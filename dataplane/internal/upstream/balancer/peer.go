@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
@@ -102,4 +103,21 @@ func (p *Peer) refreshName() {
 	} else if p.names != nil {
 		p.names.Refresh(p.Host)
 	}
+}
+
+// Includes reports whether a peer that an earlier version of the upstream picked is still among its addresses,
+// healthy or not. While a target's addresses are not known, the peer counts as one of them.
+func (u *Upstream) Includes(p *Peer) bool {
+	target := p.addr.target.Entity.Target
+	isResolved := false
+	for _, a := range u.table().all {
+		if a.text == p.Address {
+			return true
+		}
+		if a.target.Entity.Target == target && !a.dynamic {
+			isResolved = true
+		}
+	}
+	isConfigured := slices.ContainsFunc(u.Targets, func(t *Target) bool { return t.Entity.Target == target && t.Weight > 0 })
+	return isConfigured && !isResolved
 }
