@@ -11,8 +11,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 	"golang.org/x/net/http2"
@@ -43,16 +45,17 @@ func (e extendedConnect) RoundTrip(upgrade *http.Request) (*http.Response, error
 	return resp, nil
 }
 
-// At shutdown, both peers of an idle or busy WebSocket get close status 1001. No message before the
-// close frame is truncated.
+// At shutdown, both peers of an idle WebSocket get close status 1001. A busy one continues until shortly before the
+// grace period of 10 s ends. No message before the close frame is truncated.
 func TestShutdownClosesWebSockets(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
-	n := c.addNode(shutdownTimeout, "1h")
-	message := bytes.Repeat([]byte("0123456789"), 100_000)
+	n := c.addNode()
+	message := bytes.Repeat([]byte("0123456789"), 10_000)
 	var flowing, ended sync.WaitGroup
+	var stopped atomic.Pointer[time.Time]
 	// peer runs one end of a WebSocket and checks the messages that it receives. If busy is true, it
-	// also sends messages of two large fragments.
+	// also sends messages of two large fragments, with a pause between them.
 	peer := func(name string, socket *websocket.Conn, busy bool) {
 		defer ended.Done()
 		defer func() { _ = socket.CloseNow() }()
@@ -68,8 +71,9 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 				if err != nil {
 					return
 				}
-				_, first := w.Write(message[:333_333])
-				if _, second := w.Write(message[333_333:]); errors.Join(first, second, w.Close()) != nil {
+				_, first := w.Write(message[:33_333])
+				time.Sleep(50 * time.Millisecond)
+				if _, second := w.Write(message[33_333:]); errors.Join(first, second, w.Close()) != nil {
 					return
 				}
 			}
@@ -79,6 +83,8 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 			if err != nil {
 				if websocket.CloseStatus(err) != websocket.StatusGoingAway {
 					t.Errorf("%s: ended with %v", name, err)
+				} else if lasted := time.Since(*stopped.Load()); busy && lasted < 7*time.Second {
+					t.Errorf("%s: closed %v after the signal", name, lasted)
 				}
 				return
 			}
@@ -118,6 +124,7 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 		}
 	}
 	flowing.Wait()
+	stopped.Store(new(time.Now()))
 	n.signal(syscall.SIGTERM)
 	n.awaitExit(waitTimeout)
 	ended.Wait()

@@ -105,6 +105,13 @@ func (g *Group) Run(ctx context.Context) error {
 // the one given to Interrupt.
 func ReportCut(ctx context.Context, n int) { grace.FromContext(ctx).AddCut(n) }
 
+// GraceEnd returns when the grace period ends, which the quit command can change meanwhile. limited is false if
+// it has no end. ctx is the one given to Interrupt.
+func GraceEnd(ctx context.Context) (end time.Time, limited bool) {
+	end = grace.FromContext(ctx).Deadline()
+	return end, !end.IsZero()
+}
+
 // graceAfterTimeout is how long an actor has to return after the grace period has ended.
 const graceAfterTimeout = 2 * time.Second
 

@@ -3,6 +3,7 @@ package proxy
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -125,5 +126,5 @@ func (p *Proxy) Close() error {
 	return nil
 }
 
-// CloseWebSockets closes all current and future WebSocket connections with status 1001 (going away).
-func (p *Proxy) CloseWebSockets() { p.o.Transport.CloseWebSockets() }
+// CloseWebSockets closes the WebSockets that have carried no message for quiet, with status 1001 (going away).
+func (p *Proxy) CloseWebSockets(quiet time.Duration) { p.o.Transport.CloseWebSockets(quiet) }

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sluice-gateway/sluice/shared/lifecycle"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -18,6 +21,11 @@ const (
 	acceptQueueTimeout = time.Second
 	// setupGracePeriod is how long PROXY headers and TLS handshakes may take during shutdown.
 	setupGracePeriod = 2 * time.Second
+	// webSocketQuiet is how long a WebSocket must have carried no message to be closed during shutdown.
+	webSocketQuiet = 3 * time.Second
+	// webSocketCloseTime is how long before the end of the grace period all WebSockets are closed, so that
+	// their peers can respond.
+	webSocketCloseTime = 3 * time.Second
 )
 
 // Shutdown stops accepting connections and waits for requests in flight. When ctx is done, it closes
@@ -41,8 +49,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	// this process.
 	s.http1.StartDrain()
 	s.http2.StartDrain()
-	if h, ok := s.o.Handler.(interface{ CloseWebSockets() }); ok {
-		h.CloseWebSockets()
+	if h, ok := s.o.Handler.(webSocketCloser); ok {
+		stop := drainWebSockets(ctx, h)
+		defer stop()
 	}
 	setupCtx, cancel := context.WithTimeout(ctx, setupGracePeriod)
 	defer cancel()
@@ -73,6 +82,32 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	defer cancelAbort()
 	waitContext(abortCtx, &handlers)
 	return ctx.Err()
+}
+
+type webSocketCloser interface {
+	CloseWebSockets(quiet time.Duration)
+}
+
+// drainWebSockets closes each WebSocket once it is quiet, or the grace period is about to end, until stop is called.
+func drainWebSockets(ctx context.Context, h webSocketCloser) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			quiet := webSocketQuiet
+			if end, limited := lifecycle.GraceEnd(ctx); limited && time.Until(end) <= webSocketCloseTime {
+				quiet = 0
+			}
+			h.CloseWebSockets(quiet)
+			if slept := retry.Sleep(ctx, 100*time.Millisecond); !slept {
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+	}
 }
 
 // Stopping reports whether Shutdown was called, or a listener has failed.

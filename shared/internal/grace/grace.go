@@ -55,6 +55,13 @@ func (p *Period) EndAt(deadline time.Time) {
 	p.changed = make(chan struct{})
 }
 
+// Deadline returns the end of the period, or the zero time if it has not started or has no end.
+func (p *Period) Deadline() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.status.Deadline
+}
+
 // AddCut records requests that were cut off.
 func (p *Period) AddCut(n int) {
 	p.mu.Lock()

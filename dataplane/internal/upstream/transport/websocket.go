@@ -30,9 +30,8 @@ const (
 
 // webSockets are the open WebSocket tunnels of a Transport.
 type webSockets struct {
-	mu      sync.Mutex
-	open    map[*webSocket]struct{}
-	closing bool
+	mu   sync.Mutex
+	open map[*webSocket]struct{}
 }
 
 var errNoCloseFrame = errors.New("disconnected without a Close frame")
@@ -41,7 +40,7 @@ var errNoCloseFrame = errors.New("disconnected without a Close frame")
 // closing handshake has begun, and an error if the upstream disconnects before that.
 func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, timeouts Timeouts) error {
 	up, down := newTunnel(client, u, timeouts)
-	w := &webSocket{}
+	w := &webSocket{lastMessage: lastActivity{start: up.start}}
 	w.up.socket, w.up.direction, w.up.masked, up.frames = w, up, true, &w.up
 	w.down.socket, w.down.direction, down.frames = w, down, &w.down
 	all := &t.webSockets
@@ -50,9 +49,6 @@ func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, 
 		all.open = map[*webSocket]struct{}{}
 	}
 	all.open[w] = struct{}{}
-	if all.closing {
-		w.goAway()
-	}
 	all.mu.Unlock()
 	defer func() {
 		all.mu.Lock()
@@ -75,18 +71,16 @@ func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, 
 	return err
 }
 
-// CloseWebSockets sends a Close frame with status 1001 (going away) to both peers of every WebSocket,
-// including those opened later. It does not wait.
-func (t *Transport) CloseWebSockets() {
+// CloseWebSockets sends a Close frame with status 1001 (going away) to both peers of every WebSocket that has
+// carried no message for quiet. Pings are not messages. It does not wait.
+func (t *Transport) CloseWebSockets(quiet time.Duration) {
 	all := &t.webSockets
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.closing {
-		return
-	}
-	all.closing = true
 	for w := range all.open {
-		w.goAway()
+		if !w.isClosing() && w.lastMessage.idleTime() >= quiet {
+			w.goAway()
+		}
 	}
 }
 
@@ -95,8 +89,11 @@ func (t *Transport) CloseWebSockets() {
 // because a peer that receives one may abandon the message that it is sending.
 type webSocket struct {
 	up, down frameWriter
-	status   atomic.Uint32 // of the gateway's Close frames; 0 until it begins to close
-	overdue  atomic.Bool   // the end of a fragmented message is no longer awaited
+	// lastMessage is when a part of a message was last forwarded in either direction.
+	lastMessage lastActivity
+
+	status  atomic.Uint32 // of the gateway's Close frames; 0 until it begins to close
+	overdue atomic.Bool   // the end of a fragmented message is no longer awaited
 	// stopped counts the directions that have stopped forwarding.
 	// sent counts the directions that have written a Close frame.
 	// received counts the directions that have read a Close frame.
@@ -151,12 +148,17 @@ func (f *frameWriter) write(p []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	n := 0
+	hasMessage := false
 	for !f.stopped && n < len(p) && !f.shouldStopLocked() {
 		n += f.scanner.scan(p[n:])
+		hasMessage = hasMessage || f.scanner.isDataFrame()
 	}
 	if n > 0 {
 		if _, err := f.direction.send(p[:n]); err != nil {
 			return err
+		}
+		if hasMessage {
+			f.socket.lastMessage.last.Store(f.direction.last.Load()) // the time that send has recorded
 		}
 		if f.scanner.closed && !f.sent { // the peer's own Close frame
 			f.sent = true

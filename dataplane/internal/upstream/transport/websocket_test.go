@@ -38,7 +38,7 @@ func closeWebSocketsBetween(t *testing.T, before, after []byte) (atClient, atUps
 		go func() {
 			_, _ = upstream.Write(before)
 			synctest.Wait()
-			tr.CloseWebSockets()
+			tr.CloseWebSockets(0)
 			time.Sleep(time.Second)
 			_, _ = upstream.Write(after)
 		}()
@@ -81,5 +81,51 @@ func TestCloseWebSockets(t *testing.T) {
 	own := []byte{0x88, 2, 0x03, 0xe8}
 	if got, _ := closeWebSocketsBetween(t, own[:3], own[3:]); !bytes.Equal(got, own) {
 		t.Errorf("after the upstream's own Close frame: got %x", got)
+	}
+}
+
+// Messages in either direction keep a WebSocket open, and pings do not.
+func TestOnlyQuietWebSocketsAreClosed(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		frame      []byte
+		fromClient bool
+		want       time.Duration // when the peers are told to close
+	}{
+		{"messages of the upstream", serverFrame(0x82, 5), false, 13 * time.Second},
+		{"messages of the client", []byte{0x81, 0x81, 1, 2, 3, 4, 5}, true, 13 * time.Second},
+		{"a message before each ping", slices.Concat(serverFrame(0x81, 5), serverFrame(0x89, 0)), false, 13 * time.Second},
+		{"pings", serverFrame(0x89, 3), false, 3 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			tr := newTransport(t, transport.Options{})
+			client, front := net.Pipe()
+			back, upstream := net.Pipe()
+			sender, receiver := upstream, client
+			if c.fromClient {
+				sender, receiver = client, upstream
+			}
+			start := time.Now()
+			closed := make(chan time.Duration, 1)
+			go func() { _, _ = io.Copy(io.Discard, receiver) }()
+			go func() {
+				_, _ = sender.Read(make([]byte, 8)) // only the Close frame comes this way
+				closed <- time.Since(start)
+			}()
+			go func() {
+				_ = tr.WebSocketTunnel(front, nil, &transport.Upgraded{Conn: back}, transport.Timeouts{Read: time.Hour, Write: time.Hour})
+			}()
+			for second := 1; second <= 30; second++ {
+				time.Sleep(time.Second)
+				if second <= 10 {
+					_, _ = sender.Write(c.frame)
+				}
+				synctest.Wait()
+				tr.CloseWebSockets(3 * time.Second)
+			}
+			if got := <-closed; got != c.want {
+				t.Errorf("%s: closed after %v, want %v", c.name, got, c.want)
+			}
+		})
 	}
 }

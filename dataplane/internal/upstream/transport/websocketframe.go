@@ -23,6 +23,9 @@ type frameScanner struct {
 
 func (s *frameScanner) betweenFrames() bool { return s.headerLen == 0 }
 
+// isDataFrame reports whether the last bytes scanned were of a data frame, rather than a control frame.
+func (s *frameScanner) isDataFrame() bool { return s.header[0]&opcodeMask < opcodeClose }
+
 // scan consumes p up to the end of the current frame, and returns the number of bytes.
 func (s *frameScanner) scan(p []byte) (n int) {
 	for s.headerLen < s.headerSize() {
