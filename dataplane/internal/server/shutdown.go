@@ -86,6 +86,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 type webSocketCloser interface {
 	CloseWebSockets(quiet time.Duration)
+	EndWebSockets()
 }
 
 // drainWebSockets closes each WebSocket once it is quiet, or the grace period is about to end, until stop is called.
@@ -94,11 +95,11 @@ func drainWebSockets(ctx context.Context, h webSocketCloser) (stop func()) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
-			quiet := webSocketQuiet
 			if end, limited := lifecycle.GraceEnd(ctx); limited && time.Until(end) <= webSocketCloseTime {
-				quiet = 0
+				h.EndWebSockets()
+			} else {
+				h.CloseWebSockets(webSocketQuiet)
 			}
-			h.CloseWebSockets(quiet)
 			if slept := retry.Sleep(ctx, 100*time.Millisecond); !slept {
 				return
 			}

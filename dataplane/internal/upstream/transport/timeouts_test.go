@@ -51,10 +51,12 @@ func (s *subscription) Read(p []byte) (int, error) {
 		s.sent = true
 		return copy(p, "subscribe"), nil
 	}
+	timeout := time.NewTimer(time.Minute)
+	defer timeout.Stop()
 	select {
 	case <-s.closed:
 		return 0, h2.ErrEnded
-	case <-time.After(time.Minute):
+	case <-timeout.C:
 		return 0, h2.ErrBodyTimeout
 	}
 }

@@ -17,6 +17,9 @@ const (
 	fragmentTimeout = 5 * time.Second
 	// closeReplyTimeout is how long the peers have to respond to their Close frames.
 	closeReplyTimeout = 2 * time.Second
+	// lastFragmentTimeout replaces fragmentTimeout for EndWebSockets, and endTimeout is when that disconnects.
+	lastFragmentTimeout = time.Second
+	endTimeout          = 2500 * time.Millisecond
 	// revokedFrameTimeout is how long the Close frame of a revoked WebSocket waits for the other direction,
 	// and then how long the peers have to respond.
 	revokedFrameTimeout = time.Second
@@ -28,7 +31,7 @@ const (
 	policyViolation = 1008
 )
 
-// webSockets are the open WebSocket tunnels of a Transport.
+// webSockets are the open WebSocket tunnels of a Transport, except those that EndWebSockets is ending.
 type webSockets struct {
 	mu   sync.Mutex
 	open map[*webSocket]struct{}
@@ -79,9 +82,21 @@ func (t *Transport) CloseWebSockets(quiet time.Duration) {
 	defer all.mu.Unlock()
 	for w := range all.open {
 		if !w.isClosing() && w.lastMessage.idleTime() >= quiet {
-			w.goAway()
+			w.goAway(fragmentTimeout)
 		}
 	}
+}
+
+// EndWebSockets is CloseWebSockets for all WebSockets, and ends them within three seconds whatever their peers do.
+func (t *Transport) EndWebSockets() {
+	all := &t.webSockets
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for w := range all.open {
+		w.goAway(lastFragmentTimeout)
+		time.AfterFunc(endTimeout, func() { w.up.direction.close() })
+	}
+	clear(all.open)
 }
 
 // webSocket tracks the closing handshake of one tunnel (RFC 6455, section 7). Each direction stops
@@ -102,10 +117,11 @@ type webSocket struct {
 
 func (w *webSocket) isClosing() bool { return w.status.Load() != 0 }
 
-func (w *webSocket) goAway() {
+// goAway closes the WebSocket after the current messages, or after the current frames once patience has passed.
+func (w *webSocket) goAway(patience time.Duration) {
 	w.status.CompareAndSwap(0, goingAway)
 	w.advanceClose()
-	time.AfterFunc(fragmentTimeout, func() {
+	time.AfterFunc(patience, func() {
 		w.overdue.Store(true)
 		w.advanceClose()
 	})

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,4 +129,46 @@ func TestOnlyQuietWebSocketsAreClosed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// endWebSocket calls EndWebSockets during a message that never ends, and returns when the tunnel has ended.
+func endWebSocket(t *testing.T, client func(net.Conn)) {
+	t.Helper()
+	tr := newTransport(t, transport.Options{})
+	clientSide, front := net.Pipe()
+	back, upstream := net.Pipe()
+	var peers sync.WaitGroup
+	defer peers.Wait()
+	peers.Go(func() { client(clientSide) })
+	peers.Go(func() { _, _ = io.Copy(io.Discard, upstream) })
+	peers.Go(func() {
+		_, err := upstream.Write(serverFrame(0x02, 1))
+		time.AfterFunc(100*time.Millisecond, tr.EndWebSockets)
+		for err == nil {
+			time.Sleep(50 * time.Millisecond)
+			_, err = upstream.Write(serverFrame(0x00, 1))
+		}
+	})
+	start := time.Now()
+	err := tr.WebSocketTunnel(front, nil, &transport.Upgraded{Conn: back}, transport.Timeouts{Read: time.Minute, Write: time.Minute})
+	if took := time.Since(start); err != nil || took >= time.Minute {
+		t.Errorf("the tunnel ended after %v with %v", took, err)
+	}
+}
+
+func TestEndWebSocketsInterruptsAMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got []byte
+		start := time.Now()
+		endWebSocket(t, func(c net.Conn) { got, _ = io.ReadAll(c) })
+		if took := time.Since(start); took >= 3*time.Second || !bytes.HasSuffix(got, []byte{0x88, 2, 0x03, 0xe9}) {
+			t.Errorf("after %v, the client got %x, want a Close frame within 3 s", took, got)
+		}
+	})
+}
+
+// This test runs in real time. Simulated time stands still while a goroutine waits for the lock of a blocked write.
+func TestEndWebSocketsDisconnectsAStalledClient(t *testing.T) {
+	t.Parallel()
+	endWebSocket(t, func(net.Conn) {})
 }
