@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
-// udpTarget starts a server that responds to each datagram with its own address and the sender's.
+// udpTarget starts a server that responds with its own address and the sender's, unless the datagram is its address.
 func udpTarget(t *testing.T) string {
 	t.Helper()
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -20,19 +20,22 @@ func udpTarget(t *testing.T) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = socket.Close() })
+	address := socket.LocalAddr().String()
 	go func() {
 		b := make([]byte, 64)
-		for _, from, err := socket.ReadFrom(b); err == nil; _, from, err = socket.ReadFrom(b) {
-			_, _ = socket.WriteTo(fmt.Append(nil, socket.LocalAddr(), " ", from), from)
+		for n, from, err := socket.ReadFrom(b); err == nil; n, from, err = socket.ReadFrom(b) {
+			if string(b[:n]) != address {
+				_, _ = socket.WriteTo(fmt.Append(nil, address, " ", from), from)
+			}
 		}
 	}()
-	return socket.LocalAddr().String()
+	return address
 }
 
-// A session outlives other changes of its upstream. Once its target is deleted, the next datagram goes to another.
+// A session stays with a target that is draining until that stops replying, and leaves a deleted one at once.
 func TestUDPSessionFollowsItsTarget(t *testing.T) {
 	t.Parallel()
-	first, second := udpTarget(t), udpTarget(t)
+	first, second, third := udpTarget(t), udpTarget(t), udpTarget(t)
 	g := newGateway(t, nil)
 	address := g.startServer(server.Options{Handler: g.proxy, Streams: []settings.Listener{{Network: "udp", Address: "127.0.0.1:0", IP: "127.0.0.1"}}})[0]
 	client, err := net.Dial("udp", address.String())
@@ -40,32 +43,38 @@ func TestUDPSessionFollowsItsTarget(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = client.Close() }()
-	sendWith := func(targets ...string) (target, session string) {
-		t.Helper()
-		entities := []config.Change{
+	setWeights := func(weights map[string]int) {
+		changes := []config.Change{
 			g.put("upstreams", 1, `"name":"pool"`), g.put("services", 1, `"url":"udp://pool:1"`),
 			g.put("routes", 1, `"protocols":["udp"],"sources":[{"ip":"127.0.0.1"}],"service":1`),
 		}
-		for i, target := range targets {
-			entities = append(entities, g.put("targets", i+1, `"upstream":{"id":%q},"target":%q`, numberedID(1), target))
+		for target, weight := range weights {
+			changes = append(changes, g.put("targets", len(changes), `"upstream":{"id":%q},"target":%q,"weight":%d`, numberedID(1), target, weight))
 		}
-		g.serve(entities...)
-		_ = client.SetDeadline(time.Now().Add(testkit.Timeout))
-		_, _ = client.Write([]byte("hello"))
+		g.serve(changes...)
+	}
+	send := func(datagram string, timeout time.Duration) (target, session string) {
+		_ = client.SetDeadline(time.Now().Add(timeout))
+		_, _ = client.Write([]byte(datagram))
 		reply := make([]byte, 64)
-		n, err := client.Read(reply)
-		if err != nil {
-			t.Fatal(err)
-		}
+		n, _ := client.Read(reply)
 		_, _ = fmt.Sscan(string(reply[:n]), &target, &session)
 		return target, session
 	}
 
-	_, session := sendWith(first)
-	if target, got := sendWith(first, second); target != first || got != session {
-		t.Errorf("after a target was added: got session %s at %s, want %s at %s", got, target, session, first)
+	setWeights(map[string]int{first: 1})
+	_, session := send("hello", testkit.Timeout)
+	setWeights(map[string]int{first: 0, second: 1})
+	if target, got := send("hello", testkit.Timeout); target != first || got != session {
+		t.Errorf("while its target drains: got session %s at %s, want %s at %s", got, target, session, first)
 	}
-	if target, _ := sendWith(second); target != second {
+	setWeights(map[string]int{second: 1})
+	if target, _ := send("hello", testkit.Timeout); target != second {
 		t.Errorf("after its target was deleted: the datagram went to %s, want %s", target, second)
 	}
+	setWeights(map[string]int{second: 0, third: 1})
+	testkit.WaitFor(t, "the session to leave a silent target", func() bool {
+		target, _ := send(second, 100*time.Millisecond)
+		return target == third
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/serverblock/listen"
@@ -30,6 +31,8 @@ const (
 	// maxQueuedDatagrams and maxQueuedBytes limit what a session queues until its upstream is
 	// connected.
 	maxQueuedDatagrams, maxQueuedBytes = 16, 64 << 10
+	// udpSilence is how long an upstream must not have replied to count as silent.
+	udpSilence = 3 * time.Second
 	// udpDrainTimeout is how long upstreams may still reply during shutdown.
 	udpDrainTimeout = time.Second
 )
@@ -218,6 +221,10 @@ type udpSession struct {
 	control  []byte
 	slot     *connlimit.Slot
 	upstream atomic.Pointer[transport.Upgraded] // nil until it is connected
+	// awaitsReply is set while the upstream has not replied to the client's latest datagrams, of which the first
+	// came at awaitedSince. Only the listener's goroutine uses that time.
+	awaitsReply  atomic.Bool
+	awaitedSince time.Time
 
 	mu          sync.Mutex
 	queue       [][]byte // datagrams received before the upstream is connected
@@ -227,10 +234,18 @@ type udpSession struct {
 	aborted     bool
 }
 
-// hasLostTarget reports whether the session's upstream address has left the balancer.
+// hasLostTarget reports whether the session's upstream address has left the balancer. Call it for each datagram
+// of the client.
 func (c *udpSession) hasLostTarget() bool {
 	u := c.upstream.Load()
-	return u != nil && u.IsRemoved != nil && u.IsRemoved()
+	if u == nil || u.IsRemoved == nil {
+		return false
+	}
+	now := clock.Now()
+	if !c.awaitsReply.Swap(true) {
+		c.awaitedSince = now
+	}
+	return u.IsRemoved(now.Sub(c.awaitedSince) >= udpSilence)
 }
 
 // deliver forwards a datagram from the client, or queues it if there is no upstream yet.
@@ -264,6 +279,7 @@ func (c *udpSession) Forward(forward func(p []byte), onAbort func()) {
 // Write implements transport.DatagramClient and proxy.StreamClient.
 func (c *udpSession) Write(b []byte) (int, error) {
 	c.slot.Touch()
+	c.awaitsReply.Store(false)
 	n, _, err := c.listener.conn.WriteMsgUDPAddrPort(b, c.control, c.key.client)
 	return n, err
 }

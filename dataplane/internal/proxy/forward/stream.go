@@ -63,9 +63,14 @@ func (u *Call) WatchTarget(x *pdk.Exchange, current func() *plan.Plan) {
 	peer := u.peer
 	workspace := strings.Clone(x.Workspace)
 	name := u.balanced.Entity.Name
-	u.call.Upgraded.IsRemoved = func() bool {
+	u.call.Upgraded.IsRemoved = func(isSilent bool) bool {
 		upstream, found := current().UpstreamIn(workspace, name)
-		return !found || !upstream.Includes(&peer)
+		if !found {
+			return true
+		}
+		// An address that still replies may be draining, or missing from a DNS answer that lists only some.
+		mustBePickable := isSilent || !upstream.HasTarget(&peer)
+		return mustBePickable && !upstream.HasAddress(&peer)
 	}
 }
 

@@ -172,7 +172,7 @@ func TestAwaitNames(t *testing.T) {
 	}
 }
 
-func TestIncludes(t *testing.T) {
+func TestHasAddress(t *testing.T) {
 	for _, c := range []struct {
 		name, record string
 		before       string
@@ -193,8 +193,8 @@ func TestIncludes(t *testing.T) {
 			return u
 		}
 		peer := pick(t, viewWith("a.test. 60 A 10.0.0.1", namedTarget(c.before, 1)), nil, nil)
-		if got := viewWith(c.record, c.after...).Includes(&peer); got != c.want {
-			t.Errorf("%s: Includes = %v, want %v", c.name, got, c.want)
+		if got := viewWith(c.record, c.after...).HasAddress(&peer); got != c.want {
+			t.Errorf("%s: HasAddress = %v, want %v", c.name, got, c.want)
 		}
 	}
 }

@@ -105,9 +105,14 @@ func (p *Peer) refreshName() {
 	}
 }
 
-// Includes reports whether a peer that an earlier version of the upstream picked is still among its addresses,
-// healthy or not. While a target's addresses are not known, the peer counts as one of them.
-func (u *Upstream) Includes(p *Peer) bool {
+// HasTarget reports whether the target of a peer, which an earlier version of the upstream picked, is still configured.
+func (u *Upstream) HasTarget(p *Peer) bool {
+	return slices.ContainsFunc(u.Targets, func(t *Target) bool { return t.Entity.Target == p.addr.target.Entity.Target })
+}
+
+// HasAddress reports whether the address of such a peer can still be picked, when it is healthy. While the
+// addresses of its target are not known, it counts as one of them.
+func (u *Upstream) HasAddress(p *Peer) bool {
 	target := p.addr.target.Entity.Target
 	isResolved := false
 	for _, a := range u.table().all {
@@ -118,6 +123,6 @@ func (u *Upstream) Includes(p *Peer) bool {
 			isResolved = true
 		}
 	}
-	isConfigured := slices.ContainsFunc(u.Targets, func(t *Target) bool { return t.Entity.Target == target && t.Weight > 0 })
-	return isConfigured && !isResolved
+	hasWeight := slices.ContainsFunc(u.Targets, func(t *Target) bool { return t.Entity.Target == target && t.Weight > 0 })
+	return hasWeight && !isResolved
 }

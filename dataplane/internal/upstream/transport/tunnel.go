@@ -23,8 +23,8 @@ type Upgraded struct {
 	// Revoked, if not nil, makes WebSocketTunnel close the WebSocket with status 1008 when it is done.
 	Revoked context.Context //nolint:containedctx // lives as long as the connection
 	// IsRemoved, if not nil, reports whether the address has left the balancer. That ends a UDP session, whose
-	// client would never notice.
-	IsRemoved func() bool
+	// client would never notice. isSilent means that the upstream has stopped replying.
+	IsRemoved func(isSilent bool) bool
 
 	slot     *connlimit.Slot
 	buffered []byte                      // data read along with the 101 response
