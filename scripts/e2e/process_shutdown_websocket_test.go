@@ -46,9 +46,9 @@ func (e extendedConnect) RoundTrip(upgrade *http.Request) (*http.Response, error
 }
 
 // At shutdown, both peers of an idle WebSocket get close status 1001. A busy one continues until shortly before the
-// grace period of 10 s ends. No message before the close frame is truncated.
+// grace period of 10 s ends. No message before the close frame is truncated. The test is not parallel, because its peers
+// have only a second to finish their messages.
 func TestShutdownClosesWebSockets(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	message := bytes.Repeat([]byte("0123456789"), 10_000)
