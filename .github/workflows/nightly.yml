@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [fuzz, chaos, soak, overload-test, upgrade-test, race, kubernetes-howto-test, chart-upgrade-test, mcp-test, vuln]
+        target: [fuzz, chaos, soak, overload-test, upgrade-test, api-check, race, kubernetes-howto-test, chart-upgrade-test, mcp-test, vuln]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # upgrade-test builds earlier releases
+          fetch-depth: 0 # upgrade-test and api-check build earlier releases
       - uses: ./.github/actions/setup
       - run: make deps ${{ matrix.target }} FUZZTIME=2m
         env:
