@@ -1,6 +1,6 @@
 // Package dial opens every outgoing connection of the process, so that all of them obey the
-// dns_* settings. Plugins use it in place of net.Dial, net.Dialer, http.Transport and
-// http.Client; the linter forbids those elsewhere.
+// dns_* settings and end when the peer goes silent. Plugins use it in place of net.Dial, net.Dialer,
+// http.Transport and http.Client; the linter forbids those elsewhere.
 package dial
 
 import (
@@ -38,7 +38,23 @@ func TCP(ctx context.Context, address string) (net.Conn, error) {
 // DialContext is like net.Dialer.DialContext. It resolves a host name as the proxy resolves an upstream
 // host, so an SRV record may replace the port. It tries the addresses in turn. If all fail, it resolves
 // the name again and tries any new addresses.
+//
+// A TCP connection ends when its data stays unacknowledged for AckTimeout.
 func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := d.connect(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	WatchAcks(conn, AckTimeout)
+	return conn, nil
+}
+
+// Unwatched is Context for a caller that calls WatchAcks with a timeout of its own.
+func Unwatched(ctx context.Context, network, address string) (net.Conn, error) {
+	return Dialer{}.connect(ctx, network, address)
+}
+
+func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn, error) {
 	if err := Blocked(address); err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
