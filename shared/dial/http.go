@@ -8,8 +8,11 @@ import (
 
 // NewTransport returns a transport that connects within connectTimeout; 0 means no limit. Its
 // other fields are zero, so it uses no proxy and only HTTP/1.1 until the caller sets them.
+// It closes its idle connections when a request finds one silent.
 func NewTransport(connectTimeout time.Duration) *http.Transport {
-	return &http.Transport{DialContext: Dialer{Timeout: connectTimeout}.DialContext}
+	pool := &httpPool{dialer: Dialer{Timeout: connectTimeout}, epoch: time.Now()}
+	pool.transport = &http.Transport{DialContext: pool.dial}
+	return pool.transport
 }
 
 // NewClient returns a client whose requests time out after timeout; 0 means no limit. transport must

@@ -41,6 +41,7 @@ const maxCallsInFlight = 4096
 
 // dispatcher sends the HTTP calls of filters.
 type dispatcher struct {
+	connect  func(ctx context.Context, network, address string) (net.Conn, error)
 	r        *Runtime
 	client   *http.Client
 	tokens   atomic.Uint32
@@ -54,8 +55,9 @@ type dialTargetKey struct{}
 
 func (s *dispatcher) initForRuntime(r *Runtime) {
 	s.r = r
-	s.client = tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: r.o.Verify, Roots: r.o.Roots})
+	s.client = tlsclient.HTTP(tlsclient.HTTPOptions{Connect: timeoutOrDefault(r.o.ConnectTimeout), Idle: time.Minute, Verify: r.o.Verify, Roots: r.o.Roots})
 	if t, ok := s.client.Transport.(*http.Transport); ok {
+		s.connect = t.DialContext
 		t.DialContext, t.DialTLSContext = s.dial, s.dialTLS
 	}
 }
@@ -78,7 +80,7 @@ func (s *dispatcher) dial(ctx context.Context, network, _ string) (net.Conn, err
 		}
 		host = ip.String()
 	}
-	conn, err := dial.Dialer{Timeout: timeoutOrDefault(s.r.o.ConnectTimeout)}.DialContext(ctx, network, net.JoinHostPort(host, port))
+	conn, err := s.connect(ctx, network, net.JoinHostPort(host, port))
 	if _, failed := errors.AsType[*net.DNSError](err); failed {
 		return nil, errResolve
 	}

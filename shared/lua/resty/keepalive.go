@@ -39,6 +39,7 @@ type idlePools struct {
 type idleConnection struct {
 	*connection
 	usable chan bool
+	since  time.Time
 }
 
 // setKeepalive implements setkeepalive(timeout, size).
@@ -71,7 +72,7 @@ func (k *idlePools) addConnection(key poolKey, c *connection, expires time.Time,
 	if k.pools == nil {
 		k.pools = map[poolKey][]idleConnection{}
 	}
-	idle := idleConnection{c, make(chan bool, 1)}
+	idle := idleConnection{c, make(chan bool, 1), time.Now()}
 	k.pools[key] = append(k.pools[key], idle)
 	k.count++
 	k.watchers.Go(func() {
@@ -103,8 +104,19 @@ func (k *idlePools) popConnection(key poolKey) *connection {
 		_ = idle.SetReadDeadline(time.Unix(1, 0)) // interrupts the watcher goroutine's Read; fails only if the connection is already closed
 		if <-idle.usable {
 			idle.reused++
+			idle.unansweredSince = time.Now()
 			return idle.connection
 		}
+	}
+}
+
+// closeIdleSince closes the connections that have been idle since one left the pool that then timed out.
+// Whatever silenced it has probably silenced them too.
+func (k *idlePools) closeIdleSince(key poolKey, left time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for len(k.pools[key]) > 0 && !k.pools[key][0].since.After(left) {
+		_ = k.removeLocked(key, 0).Close()
 	}
 }
 

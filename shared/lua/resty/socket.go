@@ -58,9 +58,11 @@ type connection struct {
 	budget      int
 	readTimeout time.Duration
 	reused      int
-	verified    bool // TLS with a verified certificate
-	redis       redis.Conn
-	body        io.Reader // unread body of the current HTTP response, or nil
+	// unansweredSince is when the connection left its pool, or zero once it has received data.
+	unansweredSince time.Time
+	verified        bool // TLS with a verified certificate
+	redis           redis.Conn
+	body            io.Reader // unread body of the current HTTP response, or nil
 }
 
 // Read applies the timeout to each wait for data, as nginx does.
@@ -71,6 +73,9 @@ func (c *connection) Read(p []byte) (int, error) {
 	_ = c.SetReadDeadline(time.Now().Add(c.readTimeout)) // if the connection is closed, the Read below reports it
 	n, err := c.Conn.Read(p)
 	c.budget -= n
+	if n > 0 {
+		c.unansweredSince = time.Time{}
+	}
 	return n, err
 }
 
@@ -217,6 +222,9 @@ func (s *socket) runBlockingIO(l *glua.LState, d ioDirection, operation func(c *
 		err = operation(c)
 	})
 	s.busy &^= d
+	if d&reading != 0 && isTimeout(err) {
+		s.library.idle.closeIdleSince(s.pool, c.unansweredSince)
+	}
 	if err != nil && (d != reading || !os.IsTimeout(err)) {
 		s.close()
 	}
@@ -272,10 +280,15 @@ func pushStatus(l *glua.LState, err error) int {
 	return lua.Return(l, glua.LNumber(1))
 }
 
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout()
+}
+
 // errorText returns the OpenResty message for err, such as "timeout" or "closed", because plugins
 // compare these strings.
 func errorText(err error) string {
-	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
+	if isTimeout(err) {
 		return "timeout"
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {

@@ -37,3 +37,15 @@ for _, headers in ipairs { { authorization = "NTLM a" }, { authorization = "NTLM
   eq("/login", (assert(login:request { path = "/login", headers = headers }):read_body()))
 end
 eq("2 connection must be closed", login:set_keepalive())
+
+-- A timeout on a reused connection closes those that have been idle meanwhile.
+local function pooled()
+  local socket = ngx.socket.tcp()
+  assert(socket:connect(host, port, { pool = "silent" }))
+  return socket
+end
+for _, socket in ipairs { pooled(), pooled(), pooled() } do assert(socket:setkeepalive()) end
+local waiting = pooled()
+waiting:settimeout(10)
+eq("1 timeout", waiting:getreusedtimes(), (select(2, waiting:receive())))
+eq("0", pooled():getreusedtimes())

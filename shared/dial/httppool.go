@@ -1,0 +1,82 @@
+package dial
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"sync/atomic"
+	"time"
+)
+
+// minUnansweredWait is how long a request must have waited for its lack of a response to mean anything.
+const minUnansweredWait = 50 * time.Millisecond
+
+// httpPool closes the idle connections of a transport when a request has timed out on another. Whatever
+// silenced that one, such as a lost NAT entry, has probably silenced them too.
+//
+// It watches the connections rather than the requests, because callers expect a plain http.Transport.
+type httpPool struct {
+	transport *http.Transport
+	dialer    Dialer
+	epoch     time.Time
+	lastRead  atomic.Int64 // when any connection last received data
+}
+
+// now returns the nanoseconds since the epoch, which are never 0.
+func (p *httpPool) now() int64 { return int64(time.Since(p.epoch)) + 1 }
+
+func (p *httpPool) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := p.dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &httpConn{Conn: conn, pool: p}, nil
+}
+
+type httpConn struct {
+	net.Conn
+
+	pool         *httpPool
+	waitingSince atomic.Int64 // the first write since the last read, or 0
+}
+
+// NetConn returns the socket.
+func (c *httpConn) NetConn() net.Conn { return c.Conn }
+
+// Write implements net.Conn.
+func (c *httpConn) Write(p []byte) (int, error) {
+	c.waitingSince.CompareAndSwap(0, c.pool.now())
+	return c.Conn.Write(p)
+}
+
+// Read implements net.Conn.
+func (c *httpConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.waitingSince.Store(0)
+		c.pool.lastRead.Store(c.pool.now())
+	}
+	if os.IsTimeout(err) && c.maybeSilent() {
+		c.pool.transport.CloseIdleConnections() // before the transport repeats the request
+	}
+	return n, err
+}
+
+// Close implements net.Conn. The transport calls it when a request times out or is canceled.
+func (c *httpConn) Close() error {
+	if c.maybeSilent() {
+		go c.pool.transport.CloseIdleConnections() // the caller may hold the transport's locks
+	}
+	return c.Conn.Close()
+}
+
+// maybeSilent reports whether a request is waiting in vain. A busy server that is only slow acknowledges it,
+// and responds to others meanwhile.
+func (c *httpConn) maybeSilent() bool {
+	since := c.waitingSince.Load()
+	if since == 0 || time.Duration(c.pool.now()-since) < minUnansweredWait {
+		return false
+	}
+	return c.pool.lastRead.Load() <= since || IsSilent(c.Conn)
+}
