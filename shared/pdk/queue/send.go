@@ -154,6 +154,12 @@ func (q *Queue) sendWithRetries(batch []*Entry) {
 	}
 }
 
+// CountLost counts entries that may not have arrived although Send succeeded. They stay counted as sent.
+func (q *Queue) CountLost(entries int, cause error) {
+	q.lost.Add(int64(entries))
+	q.log.Error("sent entries may be lost", "entries", entries, "error", cause)
+}
+
 // backOff waits before the next attempt and reports whether to make it. left is what remains of
 // max_retry_time.
 func (q *Queue) backOff(err error, delay, left time.Duration) bool {

@@ -4,13 +4,16 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
@@ -38,8 +41,10 @@ type StreamOptions struct {
 type Stream struct {
 	o          StreamOptions
 	health     *retry.Health
+	queue      *queue.Queue // counts lost entries; may be nil
 	conn       net.Conn
-	peerClosed chan struct{} // closed when the peer closes conn
+	socket     *trackedSocket // under conn
+	peerClosed chan struct{}  // closed when the peer closes conn
 	lastUsed   time.Time
 	done       sync.WaitGroup
 }
@@ -55,8 +60,26 @@ func NewStream(o StreamOptions) *Stream {
 	return &Stream{o: o, health: retry.NewHealth("log", o.Address)}
 }
 
+// NewStreamFeed returns a feed that writes its entries to a Stream, in place of q.Send. When a connection
+// fails, the entries that the peer has not acknowledged count as lost.
+func NewStreamFeed(q queue.Options, o StreamOptions) *Feed {
+	s := NewStream(o)
+	var mu sync.Mutex // the queue may have several senders
+	q.Send = func(ctx context.Context, batch []*queue.Entry) error {
+		mu.Lock()
+		defer mu.Unlock()
+		write := func(ctx context.Context, p []byte) error { return s.write(ctx, p, len(batch)) }
+		return Concatenated(write)(ctx, batch)
+	}
+	feed := NewFeed(q, s)
+	s.queue = feed.Queue
+	return feed
+}
+
 // Write writes all of p. A connection that turns out to be broken is replaced once.
-func (s *Stream) Write(ctx context.Context, p []byte) (err error) {
+func (s *Stream) Write(ctx context.Context, p []byte) error { return s.write(ctx, p, 1) }
+
+func (s *Stream) write(ctx context.Context, p []byte, entries int) (err error) {
 	defer func() { s.health.Report(err) }()
 	for {
 		fresh, err := s.ensureConn(ctx)
@@ -69,7 +92,11 @@ func (s *Stream) Write(ctx context.Context, p []byte) (err error) {
 		stop()
 		s.lastUsed = time.Now()
 		if err == nil {
+			s.socket.endBatch(entries)
 			return nil
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			s.reportLoss(s.socket, err)
 		}
 		s.closeConn()
 		if p = p[n:]; fresh || ctx.Err() != nil || n > 0 {
@@ -83,6 +110,7 @@ func (s *Stream) ensureConn(ctx context.Context) (fresh bool, err error) {
 	if s.conn != nil {
 		select {
 		case <-s.peerClosed:
+			s.reportLoss(s.socket, io.EOF)
 			s.closeConn()
 		default:
 			if time.Since(s.lastUsed) < s.o.Idle {
@@ -97,6 +125,8 @@ func (s *Stream) ensureConn(ctx context.Context) (fresh bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("connect to %s: %w", s.o.Address, err)
 	}
+	socket := &trackedSocket{Conn: conn}
+	conn = socket
 	if s.o.TLS {
 		name := s.o.ServerName
 		if name == "" {
@@ -111,19 +141,40 @@ func (s *Stream) ensureConn(ctx context.Context) (fresh bool, err error) {
 	}
 	peerClosed := make(chan struct{})
 	s.conn, s.peerClosed = conn, peerClosed
+	s.socket = socket
 	s.done.Go(func() {
-		_, _ = io.Copy(io.Discard, conn)
+		if _, err := io.Copy(io.Discard, conn); err != nil {
+			s.reportLoss(socket, err)
+		}
 		close(peerClosed)
 	})
 	return true, nil
 }
 
-func (s *Stream) closeConn() {
-	if s.conn != nil {
-		_ = s.conn.Close()
-		s.done.Wait()
-		s.conn = nil
+// reportLoss reports the entries that a failed connection has not delivered, if there are any.
+func (s *Stream) reportLoss(socket *trackedSocket, cause error) {
+	entries := socket.takeUnacknowledged()
+	if entries == 0 {
+		return
 	}
+	err := fmt.Errorf("%s did not acknowledge them: %w", s.o.Address, cause)
+	s.health.Report(err)
+	if s.queue != nil {
+		s.queue.CountLost(entries, err)
+	}
+}
+
+// closeConn closes the connection. The kernel still delivers the rest to a live peer.
+func (s *Stream) closeConn() {
+	if s.conn == nil {
+		return
+	}
+	if dial.IsSilent(s.socket) {
+		s.reportLoss(s.socket, os.ErrDeadlineExceeded)
+	}
+	_ = s.conn.Close()
+	s.done.Wait()
+	s.conn = nil
 }
 
 // Close closes the connection. It must not be called concurrently with Write.

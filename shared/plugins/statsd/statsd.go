@@ -109,9 +109,7 @@ func newFeed(env pdk.Env, c *config) *sink.Feed {
 	address := net.JoinHostPort(c.Host, strconv.Itoa(c.Port))
 	o := queue.Options{Config: c.Queue, Logger: env.Logger()}
 	if c.UseTCP {
-		conn := sink.NewStream(sink.StreamOptions{Address: address, Timeout: sendTimeout})
-		o.Send = sink.Joined("", "", "", conn.Write)
-		return sink.NewFeed(o, conn)
+		return sink.NewStreamFeed(o, sink.StreamOptions{Address: address, Timeout: sendTimeout})
 	}
 	conn := sink.NewDatagram(address, sendTimeout)
 	o.Send = func(ctx context.Context, batch []*queue.Entry) error {

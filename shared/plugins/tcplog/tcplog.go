@@ -76,12 +76,11 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 	p := &plugin{custom: custom}
 	p.feed, _ = env.Shared(key, func() any {
-		output := sink.NewStream(sink.StreamOptions{
+		return sink.NewStreamFeed(queue.Options{Config: sink.BestEffortQueueConfig(maxBatchSize), Logger: env.Logger()}, sink.StreamOptions{
 			Address: net.JoinHostPort(c.Host, strconv.Itoa(c.Port)), TLS: c.TLS, ServerName: c.TLSSNI,
 			Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
 			Timeout: time.Duration(c.Timeout * float64(time.Millisecond)), Idle: time.Duration(c.Keepalive * float64(time.Millisecond)),
 		})
-		return sink.NewFeed(queue.Options{Config: sink.BestEffortQueueConfig(maxBatchSize), Send: sink.Concatenated(output.Write), Logger: env.Logger()}, output)
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
 }
