@@ -45,13 +45,15 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 		return err
 	}
 	maxLine := int(min(d.s.Size("nginx_proxy_proxy_buffer_size"), 16<<20))
+	transportLog, flushTransportLog := logging.LimitRepeats(d.log.Named("transport"))
+	d.onClose(func() error { flushTransportLog(); return nil })
 	options := transport.Options{
 		MaxLine: maxLine, MaxHeaderBytes: max(maxLine, 64<<10),
 		MaxBuffered: max(int(d.s.Size("client_body_buffer_size")), 64<<10),
 		TempFiles:   d.budgets.files, Memory: d.budgets.memory,
 		TempDir: tempDir, MaxReadAhead: d.s.Size("nginx_proxy_proxy_max_temp_file_size"),
 		PoolSize: zeroToNegative(pool), MaxRequests: zeroToNegative(requests), IdleTimeout: zeroToForever(d.s.Duration("upstream_keepalive_idle_timeout")),
-		Limiter: d.conns.upstream, Logger: d.log.Named("transport"),
+		Limiter: d.conns.upstream, Logger: transportLog,
 	}
 	if d.sandbox != nil {
 		options.Dial = d.sandbox.DialUpstream

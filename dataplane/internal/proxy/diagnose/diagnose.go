@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
@@ -109,13 +110,28 @@ func (f *Facts) diagnose(x *pdk.Exchange, failure int) (status int) {
 	return status
 }
 
+// slowConnect is how long a client must have waited for a connection for its disconnect to be the upstream's fault.
+const slowConnect = 250 * time.Millisecond
+
+// classifyDisconnect classifies an exchange whose client disconnected before the response.
+func (f *Facts) classifyDisconnect(x *pdk.Exchange) (outcome, source, reason string) {
+	if !f.Call.Unconnected() {
+		return requestlog.Aborted, sourceClient, "the client disconnected before the response"
+	}
+	source = sourceClient
+	if x.UpstreamFirst.Sub(x.UpstreamSent) >= slowConnect {
+		source = sourceUpstream
+	}
+	return requestlog.Aborted, source, "no connection to the upstream was made before the client disconnected"
+}
+
 func (f *Facts) classify(x *pdk.Exchange, status int) (outcome, source, reason string) {
 	e, r := &x.Ending, &x.Response
 	switch {
 	case errors.Is(f.SendErr, plan.ErrRevoked):
 		return requestlog.Refused, sourceGateway, f.SendErr.Error()
 	case r.Status == respond.StatusClientClosed && r.UpstreamStatus != respond.StatusClientClosed && !r.HeadSent:
-		return requestlog.Aborted, sourceClient, "the client disconnected before the response"
+		return f.classifyDisconnect(x)
 	case f.SendErr != nil && (f.Stream || r.Status == 101):
 		return f.classifyTunnel(x)
 	case status < 400 && f.SendErr != nil:

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
@@ -43,6 +44,7 @@ func reportFailure(peer *balancer.Peer, fault *transport.Error, try *pdk.Try, no
 	case transport.ErrRequestBody, transport.ErrBodyTooLarge, transport.ErrBodyStorage, transport.ErrRequest, transport.ErrShortage, transport.ErrProxy:
 	case transport.ErrClient, transport.ErrDeadline:
 		peer.ObserveCanceled(took, now)
+		reportAbandonedDial(*peer, fault, try.Start)
 	default:
 		outcome := balancer.Failed
 		if try.Code == 504 {
@@ -51,4 +53,16 @@ func reportFailure(peer *balancer.Peer, fault *transport.Error, try *pdk.Try, no
 		peer.ObserveFailure(took, now)
 		peer.Report(outcome, try.Code)
 	}
+}
+
+// reportAbandonedDial reports the later failure of a dial that an attempt did not wait for. fault may be nil.
+func reportAbandonedDial(peer balancer.Peer, fault *transport.Error, start time.Time) {
+	if fault == nil || !fault.Unconnected {
+		return
+	}
+	peer.Host = strings.Clone(peer.Host) // it may point into the exchange
+	fault.OnDialFailure(func(late *transport.Error) {
+		markResourceShortage(late)
+		reportFailure(&peer, late, &pdk.Try{Start: start, Code: statusForError(late.Kind)}, time.Now())
+	})
 }

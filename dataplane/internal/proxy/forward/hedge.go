@@ -175,6 +175,7 @@ func (n *Node) cancelHedgeLosers(attempts []*hedgeAttempt, winner *hedgeAttempt,
 		for range pending {
 			attempt := <-finished
 			attempt.peer.ObserveCanceled(attempt.firstByte.Sub(attempt.x.UpstreamSent), attempt.firstByte)
+			reportAbandonedDial(attempt.peer, attempt.fault, attempt.x.UpstreamSent)
 			attempt.peer.Done()
 			attempt.Release()
 		}

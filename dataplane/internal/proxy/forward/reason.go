@@ -26,6 +26,9 @@ func (u *Call) DescribeBodyFailure(x *pdk.Exchange, err error) string {
 	return cause
 }
 
+// Unconnected reports whether the last attempt ended before it had a connection.
+func (u *Call) Unconnected() bool { return u.lastError != nil && u.lastError.Unconnected }
+
 // describeFault returns the reason for a failed upstream attempt, such as "connect: connection refused".
 func (u *Call) describeFault(x *pdk.Exchange, fault *transport.Error) string {
 	step, cause := failedStepName(fault.Kind), RootCause(fault.Err)

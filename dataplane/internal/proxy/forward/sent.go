@@ -28,6 +28,10 @@ func (u *Call) describeLastFault(x *pdk.Exchange, fault *transport.Error) string
 		detail = u.describeLoopback(fault)
 	case transport.ErrTLS, transport.ErrWrite, transport.ErrRead, transport.ErrBadResponse:
 		detail = u.describeConnection(x, fault)
+	case transport.ErrDeadline:
+		if fault.Unconnected {
+			detail = "no connection was made"
+		}
 	default:
 	}
 	if detail == "" {

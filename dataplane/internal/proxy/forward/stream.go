@@ -76,7 +76,7 @@ func (u *Call) WatchTarget(x *pdk.Exchange, current func() *plan.Plan) {
 
 // dialStream opens the upstream connection of a stream.
 func (u *Call) dialStream(x *pdk.Exchange, e *transport.Endpoint) *transport.Error {
-	up, err := e.Connect(&u.clientCtx, u.call.Timeouts.Connect)
+	up, err := e.Connect(&u.clientCtx, u.call.Timeouts)
 	u.call.Upgraded = up
 	if up != nil {
 		x.OnRelease(up)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/dial"
 )
 
 // conn is an upstream connection. An idle conn has no goroutine.
@@ -16,6 +18,10 @@ type conn struct {
 	net.Conn
 	raw       syscall.RawConn // nil unless this is a plaintext socket
 	tlsSocket syscall.RawConn // the socket under TLS; nil without TLS
+
+	acks *dial.AckWatch
+	// leftSilent means that the upstream had not acknowledged the request when that was given up.
+	leftSilent atomic.Bool
 
 	slot          *connlimit.Slot
 	requests      int
@@ -46,7 +52,7 @@ const (
 )
 
 func newConn(c, socket net.Conn) *conn {
-	cn := &conn{Conn: c, raw: rawio.Of(c)}
+	cn := &conn{Conn: c, raw: rawio.Of(c), acks: dial.WatchAcks(c, 0)}
 	if socket != nil {
 		cn.tlsSocket = rawio.Of(socket)
 	}
@@ -79,7 +85,12 @@ func (c *countedConn) Close() error {
 func (c *countedConn) NetConn() net.Conn { return c.Conn }
 
 // Gone implements h2.Watcher. It closes the connection when the client disconnects.
-func (c *conn) Gone() { c.close() }
+func (c *conn) Gone() {
+	if dial.IsSilent(c.Conn) {
+		c.leftSilent.Store(true)
+	}
+	c.close()
+}
 
 // closeOnCancel closes the connection when ctx is done. ctx may be nil. The returned function cancels
 // this, and returns false if the close has already begun.
@@ -87,7 +98,7 @@ func (c *conn) closeOnCancel(ctx context.Context) (stop func() bool) {
 	if ctx == nil {
 		return noopStop
 	}
-	return context.AfterFunc(ctx, c.close)
+	return context.AfterFunc(ctx, c.Gone)
 }
 
 func noopStop() bool { return true }

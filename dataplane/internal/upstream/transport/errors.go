@@ -1,6 +1,11 @@
 package transport
 
-import "errors"
+import (
+	"errors"
+	"syscall"
+
+	"github.com/sluice-gateway/sluice/shared/dial"
+)
 
 // ErrorKind identifies the step at which a round trip failed.
 type ErrorKind uint8
@@ -34,7 +39,11 @@ type Error struct {
 	BodyConsumed bool
 	// Unconfirmed is true if the upstream has not yet sent anything in the endpoint's protocol.
 	Unconfirmed bool
+	// Unconnected is true if the round trip got no connection.
+	Unconnected bool
 	Err         error
+
+	dial *backgroundDial // the dial that the round trip abandoned, or nil
 }
 
 func (e *Error) Error() string { return e.Err.Error() }
@@ -58,4 +67,26 @@ var errClientDisconnected = errors.New("client disconnected")
 func (e *Error) asClientClosed() *Error {
 	e.Kind, e.Err = ErrClient, errClientDisconnected
 	return e
+}
+
+// withoutConnection completes the error of a call that got no connection.
+func (e *Error) withoutConnection(c *Call) *Error {
+	e.Unconnected = true
+	if c.ClientGone() {
+		return e.asClientClosed()
+	}
+	return e
+}
+
+var errUnacknowledged = errors.New("the upstream acknowledged no data within write_timeout")
+
+// markUnacknowledged reclassifies e as a write timeout if acks has ended the connection.
+func (e *Error) markUnacknowledged(acks *dial.AckWatch) {
+	broken := e.Kind == ErrRead || e.Kind == ErrWrite
+	// In place of the timeout, the kernel reports the last ICMP error.
+	expired := errors.Is(e, syscall.ETIMEDOUT) || errors.Is(e, syscall.EHOSTUNREACH) || errors.Is(e, syscall.ENETUNREACH)
+	if broken && expired && acks.IsOverdue() {
+		e.Kind = ErrWriteTimeout
+		e.Err = errUnacknowledged
+	}
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
+const SpreadConns = spreadConns
+
 // WaitForReadAhead simulates a stalled client. It waits until the given number of bytes has been read ahead,
 // the response has ended or the temporary file is full.
 func WaitForReadAhead(t *testing.T, x *pdk.Exchange, until int64) {

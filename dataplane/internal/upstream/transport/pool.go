@@ -19,10 +19,10 @@ type pool struct {
 	http2 *http2Client
 }
 
-func newPool(e *Endpoint, shards int) *pool {
+func newPool(e *Endpoint, shards, spread int) *pool {
 	p := &pool{e: e, idle: newIdlePool(e.transport.options.PoolSize, shards), dials: newDialQueue()}
 	if e.key.Protocol == H2 || e.key.Protocol == H2C {
-		p.http2 = newHTTP2Client(e)
+		p.http2 = &http2Client{e: e, spread: spread}
 	}
 	return p
 }
@@ -41,7 +41,7 @@ func (e *Endpoint) poolFor(x *pdk.Exchange) *pool {
 }
 
 func (e *Endpoint) openPrivatePool() pdk.ConnPool {
-	p := newPool(e, 1)
+	p := newPool(e, 1, 1)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.private == nil {
@@ -89,7 +89,7 @@ func (p *pool) getConn(c *Call, fresh bool) (cn *conn, reused bool, err *Error) 
 			timeout -= min(clock.Now().Sub(start), limit)
 		}
 	}
-	cn, err = p.e.dial(ctx, timeout, turn)
+	cn, err = p.e.dialFor(ctx, timeout, turn)
 	return cn, false, err
 }
 

@@ -336,9 +336,10 @@ func (t *roundTrip) maybeStale(err *Error) bool {
 }
 
 // maybeSilent reports whether an error may mean that the network drops the connection's packets.
-func (t *roundTrip) maybeSilent(err *Error, c *Call) bool {
+func (t *roundTrip) maybeSilent(cn *conn, err *Error, c *Call) bool {
 	expired := c.Context != nil && errors.Is(c.Context.Err(), context.DeadlineExceeded)
-	return t.noResponse && (err.Kind == ErrReadTimeout || err.Kind == ErrWriteTimeout || expired)
+	late := err.Kind == ErrReadTimeout || err.Kind == ErrWriteTimeout || expired
+	return t.noResponse && (late || cn.leftSilent.Load())
 }
 
 // free returns t to its pool.

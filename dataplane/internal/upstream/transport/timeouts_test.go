@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
+	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // The wait for an HTTP/2 response ends one read timeout after the request body, however long that took.
@@ -176,6 +179,49 @@ func TestTimeoutClosesIdleConnections(t *testing.T) {
 					t.Errorf("%d connections were made, want %d", got, c.wantConnections)
 				}
 			})
+		})
+	}
+}
+
+// A request that is never acknowledged ends after the write timeout or with its client, and the next one dials.
+func TestUnacknowledgedRequest(t *testing.T) {
+	testkit.Integration(t)
+	for name, want := range map[string]transport.ErrorKind{"write timeout": transport.ErrWriteTimeout, "impatient client": transport.ErrClient} {
+		t.Run(name, func(t *testing.T) {
+			var used net.Conn
+			u := listen(t, alwaysRespond(okResponse))
+			e := plainEndpoint(newTransport(t, transport.Options{Dial: func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+				used, err = dial.Unwatched(ctx, network, address)
+				return used, err
+			}}), u.address())
+			openConcurrently(t, e, 8)
+			u.mu.Lock()
+			accepted := u.conns
+			u.mu.Unlock()
+			for _, c := range accepted {
+				testkit.Silence(t, c.(*net.TCPConn))
+			}
+
+			client := &fakeClient{}
+			call := newCall()
+			call.Client = client
+			if want == transport.ErrWriteTimeout {
+				call.Timeouts.Write = time.Second
+			}
+			x := newExchange(nil, 0)
+			defer x.Reset()
+			failed := make(chan *transport.Error)
+			go func() { failed <- e.RoundTrip(x, call) }()
+			if want == transport.ErrClient {
+				testkit.WaitFor(t, "a retransmission", func() bool { return dial.IsSilent(used) })
+				client.disconnect()
+			}
+			if err := <-failed; err == nil || err.Kind != want {
+				t.Fatalf("RoundTrip() = %v, want kind %d", err, want)
+			}
+			if _, err := get(t, e); err != nil {
+				t.Errorf("the next request failed: %v", err)
+			}
 		})
 	}
 }

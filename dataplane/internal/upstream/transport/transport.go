@@ -97,7 +97,7 @@ type Options struct {
 	// Limiter limits the total number of upstream connections, and may evict pooled ones; nil means no
 	// limit.
 	Limiter *connlimit.Limiter
-	// Dial opens connections; nil means dial.Context.
+	// Dial opens connections; nil means dial.Unwatched.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// SkipTLS leaves out TLS for all endpoints. It is for a Dial that never leaves the process.
 	SkipTLS bool
@@ -149,7 +149,7 @@ func New(o Options) *Transport {
 		o.MaxBuffered = 64 << 10
 	}
 	if o.Dial == nil {
-		o.Dial = dial.Context
+		o.Dial = dial.Unwatched
 	}
 	t := &Transport{options: o, log: o.Logger, endpoints: map[EndpointKey]*Endpoint{}, swept: map[*Endpoint]struct{}{}}
 	t.roundTripPool.New = func() any { return newRoundTrip(o.MaxHeaderBytes) }

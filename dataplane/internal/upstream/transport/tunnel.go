@@ -34,14 +34,15 @@ type Upgraded struct {
 
 // Connect opens an unpooled connection for a TCP, TLS or UDP proxy session. The caller must call
 // Release on the result.
-func (e *Endpoint) Connect(ctx context.Context, timeout time.Duration) (*Upgraded, *Error) {
+func (e *Endpoint) Connect(ctx context.Context, t Timeouts) (*Upgraded, *Error) {
 	if !e.recentlyUsed.Load() {
 		e.recentlyUsed.Store(true)
 	}
-	cn, err := e.dial(ctx, timeout, nil)
+	cn, err := e.dial(ctx, t.Connect, nil)
 	if err != nil {
 		return nil, err
 	}
+	cn.acks.SetTimeout(t.Write)
 	return &Upgraded{Conn: cn.Conn, slot: cn.slot, hangups: &e.transport.hangups}, nil
 }
 

@@ -51,7 +51,7 @@ func TestIdleTunnelsAreSmall(t *testing.T) {
 			payload := payloadOfSize(300 << 10)
 			before := liveHeap()
 			for range tunnels {
-				u, fault := e.Connect(t.Context(), time.Minute)
+				u, fault := e.Connect(t.Context(), transport.Timeouts{Connect: time.Minute})
 				if fault != nil {
 					t.Fatal(fault)
 				}

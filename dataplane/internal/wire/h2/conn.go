@@ -112,12 +112,12 @@ type Conn struct {
 	idleSince       time.Time // zero while there are streams
 	partialSince    time.Time // when the incomplete frame or header block began to arrive; zero if none
 	lastReceived    time.Time
-	pingSent        time.Time // when the outstanding PING was sent; zero if none
-	goingAway       bool      // we sent GOAWAY
-	sentFinalGoAway bool      // we sent the GOAWAY with the real last stream ID
-	peerGoingAway   bool      // the peer sent GOAWAY
-	peerLastID      uint32    // the last stream ID in that GOAWAY
-	err             error     // why the connection ended
+	retired         bool         // see Retire
+	goingAway       bool         // we sent GOAWAY
+	sentFinalGoAway bool         // we sent the GOAWAY with the real last stream ID
+	peerGoAway      *GoAwayError // the peer's last GOAWAY, or nil
+	peerLastID      uint32       // the last stream ID in that GOAWAY
+	err             error        // why the connection ended
 	done            chan struct{}
 	settingsDone    chan struct{} // closed when gotSettings is set
 }
@@ -280,14 +280,19 @@ func (c *Conn) State() State {
 	return State{len(c.streams), c.running, c.gotSettings}
 }
 
+// ReceivedAfter reports whether anything has arrived after t.
+func (c *Conn) ReceivedAfter(t time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lastReceived.After(t)
+}
+
 // Limits are the inactivity timeouts that Sweep enforces; 0 disables one.
 type Limits struct {
 	// Idle limits how long the connection may have no streams.
 	// Partial limits how long a frame or header block may remain incomplete.
 	// Start limits the wait for the peer's first SETTINGS frame.
-	// PingAfter is how long a connection with open streams may be silent before a PING is sent.
-	// PingTimeout is how long the peer then has to send anything.
-	Idle, Partial, Start, PingAfter, PingTimeout time.Duration
+	Idle, Partial, Start time.Duration
 }
 
 // idleBufferTTL is how long a connection without streams keeps its write buffers.
@@ -306,17 +311,13 @@ func (c *Conn) Sweep(now time.Time, l Limits) {
 	}
 	switch {
 	case c.err != nil:
-	case !c.gotSettings && expired(c.started, l.Start), expired(c.partialSince, l.Partial), expired(c.pingSent, l.PingTimeout):
+	case !c.gotSettings && expired(c.started, l.Start), expired(c.partialSince, l.Partial):
 		c.mu.Unlock()
 		c.shutdown(ErrTimeout)
 		_ = c.nc.Close()
 		return
 	case expired(c.idleSince, l.Idle):
 		c.goAwayLocked()
-	case len(c.streams) > 0 && c.pingSent.IsZero() && expired(c.lastReceived, l.PingAfter):
-		c.pingSent = now
-		c.out = append(appendFrameHeader(c.out, pingSize, framePing, 0, 0), make([]byte, pingSize)...)
-		c.flushAsyncLocked()
 	}
 	c.mu.Unlock()
 }
@@ -363,7 +364,7 @@ func (c *Conn) finalGoAwayLocked() {
 
 // closeIfDrainedLocked ends a connection that is shutting down and has no streams left.
 func (c *Conn) closeIfDrainedLocked() {
-	if len(c.streams) > 0 || c.err != nil || !c.sentFinalGoAway && (!c.peerGoingAway || c.o.Server) {
+	if len(c.streams) > 0 || c.err != nil || !c.sentFinalGoAway && (c.peerGoAway == nil || c.o.Server) {
 		return
 	}
 	if c.flushing || len(c.out) > 0 {
@@ -393,6 +394,7 @@ func (c *Conn) removeStreamLocked(s *Stream) {
 	}
 	if len(c.streams) == 0 {
 		c.idleSince = clock.Now()
+		c.goAwayIfRetiredLocked()
 		c.closeIfDrainedLocked()
 	}
 }
@@ -453,6 +455,9 @@ func (c *Conn) readLoop() error {
 			if len(c.streams) == 0 {
 				return ErrClosed // a read error is a clean close if no stream is open
 			}
+			if !c.o.Server && c.peerGoAway != nil && c.peerGoAway.Code != NoError {
+				return c.peerGoAway
+			}
 			if errors.Is(err, io.EOF) {
 				return io.ErrUnexpectedEOF // streams would mistake io.EOF for the end of their bodies
 			}
@@ -480,7 +485,7 @@ func (c *Conn) handleFrames(wantPreface *bool) error {
 		c.in = c.in[:0]
 		return nil
 	}
-	c.lastReceived, c.pingSent = clock.Now(), time.Time{}
+	c.lastReceived = clock.Now()
 	var err error
 	progressed := false
 	for err == nil {

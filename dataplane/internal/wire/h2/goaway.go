@@ -1,5 +1,40 @@
 package h2
 
+import "fmt"
+
+// maxGoAwayReason is how many bytes of a GOAWAY's debug data are kept.
+const maxGoAwayReason = 128
+
+// GoAwayError is a GOAWAY frame from the peer.
+type GoAwayError struct {
+	Code   ErrCode
+	Reason string
+}
+
+func (e *GoAwayError) Error() string { return fmt.Sprintf("GOAWAY %+q (code %d)", e.Reason, e.Code) }
+
+// PeerGoAway returns the last GOAWAY that the peer has sent, or nil.
+func (c *Conn) PeerGoAway() *GoAwayError {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peerGoAway
+}
+
+// Retire closes a client connection when its open and reserved streams have ended. The server learns of
+// it only then, so it has no reason to hurry them.
+func (c *Conn) Retire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.retired = true
+	c.goAwayIfRetiredLocked()
+}
+
+func (c *Conn) goAwayIfRetiredLocked() {
+	if c.retired && c.err == nil && len(c.streams)+c.reserved == 0 {
+		c.goAwayLocked()
+	}
+}
+
 // AnnounceGoAway starts a graceful shutdown of a server connection. Unlike GoAway, it accepts new
 // streams until FinalGoAway even if the connection is idle, so that a request in transit is not
 // refused.

@@ -229,9 +229,9 @@ func TestWaitsEndOnTimeoutResetOrClose(t *testing.T) {
 			t.Errorf("refused: %v", err)
 		}
 		refused.Close()
-		testkit.WaitFor(t, "the stream count to settle", func() bool { return client.AvailableStreams() == 1 })
+		testkit.WaitFor(t, "the stream count to settle", func() bool { return availableStreams(client) == 1 })
 		other, ok, _ := client.Open(getFields, true, false)
-		if _, more, _ := client.Open(getFields, true, false); !ok || more || client.AvailableStreams() != 0 {
+		if _, more, _ := client.Open(getFields, true, false); !ok || more || availableStreams(client) != 0 {
 			t.Errorf("of two streams allowed, %v and %v are open", ok, more)
 		}
 		waited := make(chan error, 1)
@@ -262,7 +262,7 @@ func TestGoAway(t *testing.T) {
 	s, _, _ := client.Open(getFields, true, false)
 	<-entered
 	server.GoAway()
-	testkit.WaitFor(t, "the GOAWAY", func() bool { return client.AvailableStreams() < 0 })
+	testkit.WaitFor(t, "the GOAWAY", func() bool { return availableStreams(client) < 0 })
 	server.FinalGoAway()
 	close(leave)
 	if fields, _, err := s.ReadHeaders(longTimeout); err != nil || fields[0].Value != "204" {
@@ -476,17 +476,21 @@ func TestPingFlood(t *testing.T) {
 	<-c.Done()
 }
 
+func availableStreams(c *h2.Conn) int {
+	_, available := c.Load()
+	return available
+}
+
 // TestSweep checks the inactivity timeouts.
 func TestSweep(t *testing.T) {
-	limits := h2.Limits{Idle: time.Minute, Partial: time.Minute, Start: time.Minute, PingAfter: time.Minute, PingTimeout: time.Minute}
+	limits := h2.Limits{Idle: time.Minute, Partial: time.Minute, Start: time.Minute}
 	for name, test := range map[string]struct {
 		do   func(r *rawPeer)
 		want string
 	}{
-		"idle":           {func(*rawPeer) {}, "goaway NO_ERROR"},
-		"half a frame":   {func(r *rawPeer) { _, _ = r.nc.Write([]byte{0, 0, 8, 6, 0}) }, "closed"},
-		"half a head":    {func(r *rawPeer) { _ = r.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0x82}}) }, "closed"},
-		"silent streams": {func(r *rawPeer) { r.headers(1, false, getRequest...) }, "closed"},
+		"idle":         {func(*rawPeer) {}, "goaway NO_ERROR"},
+		"half a frame": {func(r *rawPeer) { _, _ = r.nc.Write([]byte{0, 0, 8, 6, 0}) }, "closed"},
+		"half a head":  {func(r *rawPeer) { _ = r.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0x82}}) }, "closed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

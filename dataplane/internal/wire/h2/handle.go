@@ -439,7 +439,8 @@ func (c *Conn) handleGoAwayLocked(f *frame) *ConnError {
 	case len(f.payload) < 8:
 		return &ConnError{FrameSizeError, "invalid GOAWAY length"}
 	}
-	c.peerGoingAway = true
+	reason := f.payload[8:]
+	c.peerGoAway = &GoAwayError{Code: ErrCode(binary.BigEndian.Uint32(f.payload[4:])), Reason: string(reason[:min(len(reason), maxGoAwayReason)])}
 	c.peerLastID = binary.BigEndian.Uint32(f.payload) & maxID
 	for id, s := range c.streams {
 		if c.isLocalID(id) && id > c.peerLastID {

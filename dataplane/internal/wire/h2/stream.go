@@ -81,6 +81,7 @@ func (c *Conn) Open(fields Fields, end, noBody bool) (s *Stream, ok bool, err er
 	defer c.mu.Unlock()
 	c.reserved = max(c.reserved-1, 0)
 	if c.availableStreamsLocked() <= 0 {
+		c.goAwayIfRetiredLocked()
 		return nil, false, nil
 	}
 	s = c.newStreamLocked(c.nextID, false)
@@ -95,16 +96,16 @@ func (c *Conn) Open(fields Fields, end, noBody bool) (s *Stream, ok bool, err er
 	return s, true, s.err
 }
 
-// AvailableStreams returns how many more streams can be opened, or -1 if the connection is shutting
-// down.
-func (c *Conn) AvailableStreams() int {
+// Load returns how many streams are open or reserved, and how many more can be opened. available is -1 if the
+// connection is shutting down.
+func (c *Conn) Load() (streams, available int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.availableStreamsLocked()
+	return len(c.streams) + c.reserved, c.availableStreamsLocked()
 }
 
 func (c *Conn) availableStreamsLocked() int {
-	if c.err != nil || c.peerGoingAway || c.goingAway || c.nextID > maxID {
+	if c.err != nil || c.peerGoAway != nil || c.goingAway || c.nextID > maxID {
 		return -1
 	}
 	return max(c.peer.maxStreams-len(c.streams)-c.reserved, 0)

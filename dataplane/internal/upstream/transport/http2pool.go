@@ -1,0 +1,332 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
+)
+
+const (
+	// spreadConns is the number of connections that concurrent requests open before they share one. An address
+	// may stand for several servers, and a connection reaches only one of them.
+	spreadConns = 8
+	// spreadSlack is added to twice the last handshake's duration to bound the dial of such a connection.
+	spreadSlack = 100 * time.Millisecond
+	// spreadPause is how long no such connection is dialed after one has failed.
+	spreadPause = 5 * time.Second
+	// maxRotatedConns is the number of connections at which Options.MaxRequests is suspended. Each long stream
+	// would otherwise end up with a connection of its own.
+	maxRotatedConns = 128
+	// settingsTimeout bounds the wait for the upstream's initial SETTINGS. After it, the default stream
+	// limit is assumed.
+	settingsTimeout = 5 * time.Second
+	// minSilence is how long a request must have waited for its lack of a response to mean anything.
+	minSilence = 20 * time.Millisecond
+)
+
+// http2Client sends requests over a pool of HTTP/2 connections.
+type http2Client struct {
+	e *Endpoint
+	// spread is spreadConns, or 1 if the upstream authenticates the connection.
+	spread int
+
+	mu sync.Mutex
+	// conns take new requests. Those in draining do not, and close after their last one.
+	conns, draining []*http2Conn
+	// dials counts the connections that are being opened. Requests without any connection wait for pending.
+	dials   int
+	pending *pendingDial
+	// handshake is how long the last connection took until its SETTINGS.
+	handshake   time.Duration
+	spreadAfter time.Time
+}
+
+// pendingDial is a dial in progress, shared by the requests waiting for a connection. When done is
+// closed, fault holds the dial error. It is nil if the dial succeeded or the request that started it
+// was canceled.
+type pendingDial struct {
+	requests int // guarded by http2Client.mu
+	done     chan struct{}
+	fault    *Error
+}
+
+// getConn returns a connection with a stream reserved on it. reused is true if one was available
+// without waiting.
+func (h *http2Client) getConn(c *Call) (cn *http2Conn, reused bool, fault *Error) {
+	h.mu.Lock()
+	cn, _ = h.pickLocked(c)
+	h.mu.Unlock()
+	if cn != nil {
+		return cn, true, nil
+	}
+	start := clock.Now()
+	cn, reused, fault = h.waitForConn(c, start)
+	c.DialTime = clock.Now().Sub(start)
+	return cn, reused, fault
+}
+
+func (h *http2Client) waitForConn(c *Call, start time.Time) (cn *http2Conn, reused bool, fault *Error) {
+	ctx, stop := c.dialContext()
+	defer stop()
+	for ctx.Err() == nil {
+		h.mu.Lock()
+		cn, spread := h.pickLocked(c)
+		d := h.pending
+		switch {
+		case cn != nil:
+			h.mu.Unlock()
+			return cn, cn.opened.Before(start), nil
+		case spread:
+			h.dials++
+			timeout := 2*h.handshake + spreadSlack
+			h.mu.Unlock()
+			if cn := h.dialExtra(ctx, c, timeout); cn != nil {
+				return cn, false, nil
+			}
+		case d == nil || d.requests >= h.maxRequestsLocked():
+			d = &pendingDial{requests: 1, done: make(chan struct{})}
+			h.pending = d
+			h.dials++
+			h.mu.Unlock()
+			cn, fault = h.dialShared(ctx, c, d)
+			return cn, false, fault
+		default:
+			d.requests++
+			h.mu.Unlock()
+			if fault := d.wait(ctx, start, c.Timeouts.Connect); fault != nil {
+				return nil, false, fault
+			}
+		}
+	}
+	return nil, false, &Error{Kind: ErrConnect, Err: ctx.Err()}
+}
+
+// wait returns nil if the request should look for a connection again.
+func (d *pendingDial) wait(ctx context.Context, start time.Time, timeout time.Duration) *Error {
+	var timedOut <-chan time.Time
+	if timeout > 0 {
+		timer := time.NewTimer(timeout - clock.Now().Sub(start))
+		defer timer.Stop()
+		timedOut = timer.C
+	}
+	select {
+	case <-d.done:
+		if d.fault != nil {
+			fault := *d.fault
+			return &fault
+		}
+	case <-ctx.Done():
+	case <-timedOut:
+		return &Error{Kind: ErrConnectTimeout, Err: h2.TimeoutError("timed out waiting for a connection")}
+	}
+	return nil
+}
+
+// pickLocked reserves a stream on the least loaded connection. It returns nil if all are full, or with spread
+// if the request should rather open another.
+func (h *http2Client) pickLocked(c *Call) (best *http2Conn, spread bool) {
+	fewest := math.MaxInt
+	open := h.dials
+	for _, cn := range h.conns {
+		streams, available := cn.Load()
+		isUnsettled := cn.starting && !cn.State().SettingsReceived
+		if available < 0 || isUnsettled {
+			continue
+		}
+		open++
+		if available > 0 && streams < fewest {
+			best = cn
+			fewest = streams
+		}
+		if fewest == 0 {
+			break
+		}
+	}
+	if best == nil {
+		return nil, false
+	}
+	if fewest > 0 && open < h.spread && !clock.Now().Before(h.spreadAfter) {
+		return nil, true
+	}
+	reserved := h.reserveLocked(best, c)
+	if !reserved {
+		return nil, false
+	}
+	return best, false
+}
+
+func (h *http2Client) reserveLocked(cn *http2Conn, c *Call) bool {
+	reserved := cn.Reserve()
+	if !reserved {
+		return false
+	}
+	if c.Timeouts.Write > cn.writeTimeout {
+		cn.writeTimeout = c.Timeouts.Write
+		cn.acks.SetTimeout(cn.writeTimeout)
+	}
+	cn.requests++
+	if cn.requests >= h.maxRequestsLocked() {
+		h.retireIfLocked(func(other *http2Conn) bool { return other == cn })
+	}
+	return true
+}
+
+// maxRequestsLocked returns the number of requests after which a connection is retired.
+func (h *http2Client) maxRequestsLocked() int {
+	o := &h.e.transport.options
+	switch {
+	case len(h.draining)+h.dials >= maxRotatedConns:
+		return math.MaxInt
+	case o.PoolSize < 0:
+		return 1
+	case o.MaxRequests < 0:
+		return math.MaxInt
+	}
+	return o.MaxRequests
+}
+
+// dialShared opens the connection that d stands for. The request does not wait for its SETTINGS, since one
+// stream is always allowed.
+func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (*http2Conn, *Error) {
+	start := clock.Now()
+	var cn *http2Conn
+	socket, fault := h.e.dialFor(ctx, c.Timeouts.Connect, nil)
+	if fault == nil {
+		cn, fault = h.open(socket)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if fault != nil {
+		if ctx.Err() == nil {
+			shared := *fault // each request changes its own
+			d.fault = &shared
+		}
+		h.endDialLocked(d)
+		return nil, fault
+	}
+	cn.starting = true
+	h.addLocked(cn, c)
+	go func() {
+		ctx, cancel := context.WithTimeout(h.e.transport.context, settingsTimeout)
+		defer cancel()
+		cn.awaitSettings(ctx)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		cn.starting = false
+		h.handshake = clock.Now().Sub(start)
+		h.endDialLocked(d)
+	}()
+	return cn, nil
+}
+
+func (h *http2Client) endDialLocked(d *pendingDial) {
+	h.dials--
+	if h.pending == d {
+		h.pending = nil
+	}
+	close(d.done)
+}
+
+// dialExtra opens a connection for a request that could also share one. It returns nil unless that works
+// promptly, as with a server that takes no more connections.
+func (h *http2Client) dialExtra(ctx context.Context, c *Call, timeout time.Duration) *http2Conn {
+	cn := h.tryOpen(ctx, timeout)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dials--
+	if cn != nil {
+		h.addLocked(cn, c)
+	} else if !errors.Is(ctx.Err(), context.Canceled) {
+		h.spreadAfter = clock.Now().Add(spreadPause)
+	}
+	return cn
+}
+
+func (h *http2Client) tryOpen(ctx context.Context, timeout time.Duration) *http2Conn {
+	if node := h.e.transport.options.Limiter.Stats(); node.Open > node.Limit/2 {
+		return nil // the rest is for requests that have no other connection
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	socket, fault := h.e.dial(ctx, 0, nil)
+	if fault != nil {
+		return nil
+	}
+	cn, fault := h.open(socket)
+	if fault != nil {
+		return nil
+	}
+	cn.awaitSettings(ctx)
+	if _, available := cn.Load(); available <= 0 || !cn.State().SettingsReceived {
+		cn.Close()
+		return nil
+	}
+	return cn
+}
+
+// addLocked adds a connection, and reserves a stream before waiting requests take them all.
+func (h *http2Client) addLocked(cn *http2Conn, c *Call) {
+	h.dropClosedLocked()
+	h.conns = append(h.conns, cn)
+	h.reserveLocked(cn, c)
+}
+
+func (h *http2Client) dropClosedLocked() {
+	h.conns = slices.DeleteFunc(h.conns, (*http2Conn).isClosed)
+	h.draining = slices.DeleteFunc(h.draining, (*http2Conn).isClosed)
+}
+
+// retireIfLocked makes the matching connections close after their current requests.
+func (h *http2Client) retireIfLocked(match func(*http2Conn) bool) {
+	h.conns = slices.DeleteFunc(h.conns, func(cn *http2Conn) bool {
+		if !match(cn) {
+			return false
+		}
+		cn.Retire()
+		h.draining = append(h.draining, cn)
+		return true
+	})
+}
+
+// retireIfSilent retires a connection that has received nothing since a request began that then timed out or
+// was abandoned. Those that have been idle meanwhile are probably silent too.
+func (h *http2Client) retireIfSilent(cn *http2Conn, began time.Time) {
+	if clock.Now().Sub(began) < minSilence || cn.ReceivedAfter(began) {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.retireIfLocked(func(other *http2Conn) bool { return other == cn || other.isIdle() && !other.ReceivedAfter(began) })
+}
+
+func (h *http2Client) sweep(now time.Time) {
+	o := &h.e.transport.options
+	idle := 0
+	h.mu.Lock()
+	h.dropClosedLocked()
+	h.retireIfLocked(func(cn *http2Conn) bool {
+		if !cn.isIdle() {
+			return false
+		}
+		idle++
+		return idle > o.PoolSize
+	})
+	conns := slices.Concat(h.conns, h.draining)
+	h.mu.Unlock()
+	for _, cn := range conns {
+		cn.Sweep(now, h2.Limits{Idle: o.IdleTimeout, Partial: time.Minute})
+	}
+}
+
+// close gracefully closes all connections once their streams have ended.
+func (h *http2Client) close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.retireIfLocked(func(*http2Conn) bool { return true })
+}
