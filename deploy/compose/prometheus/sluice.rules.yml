@@ -223,7 +223,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail"
           description: More than 5% of the requests in the last five minutes returned 5xx.
       - alert: SluiceServiceFailing
-        expr: max by (check) (sluice_problems{check=~"failing_service|refusing_service"}) > 0
+        expr: max by (check) (sluice_problems{check=~"failing_service|refusing_service|aborted_requests"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -35,6 +35,7 @@ const (
 	routeCollision      check = "route_collision"
 	failingService      check = "failing_service"
 	refusingService     check = "refusing_service"
+	abortedRequests     check = "aborted_requests"
 	untrustedProxy      check = "untrusted_proxy"
 	unhealthyTarget     check = "unhealthy_target"
 	unresolvedTarget    check = "unresolved_target"
@@ -96,6 +97,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	routeCollision:      {Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
 	failingService:      {Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
 	refusingService:     {Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},
+	abortedRequests:     {Warning, "Clients give up", "Check whether the upstream is slow or unreachable. See the requests with: sluice requests --outcome aborted"},
 	untrustedProxy:      {Warning, "Clients limited as one", "If that is your load balancer, add it to trusted_ips and set real_ip_header to the header that it sends."},
 	unhealthyTarget:     {Error, "Unhealthy target", "Repair or remove the target. Without active health checks, mark it healthy afterward."},
 	unresolvedTarget:    {Error, "Unresolved target", "Correct the host name or its DNS record."},

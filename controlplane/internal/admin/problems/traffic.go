@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,9 +17,11 @@ const (
 	// Percentages of 5xx responses above which a service has a warning or an error.
 	failingWarning = 1
 	failingError   = 5
-	// A service refuses requests if refusingPercent of at least refusingRequests got a 4xx response.
+	// A service's requests are refused or aborted if refusingPercent of at least refusingRequests have a 4xx status.
 	refusingPercent  = 90
 	refusingRequests = 5
+	// statusClientClosed is logged for a client that disconnects before the response.
+	statusClientClosed = 499
 )
 
 // statusCounts counts responses by status, or by class as in traffic.Cell.
@@ -50,10 +53,23 @@ func (q *search) checkTraffic(services map[string]statusCounts) {
 		if n, codes := counts.class(5); 100*n > failingWarning*total {
 			q.add(failingService, service, "%d%% of %s failed with %s", 100*n/total, plural(total, "request"), codes).errorIf(100*n > failingError*total)
 		}
-		if n, codes := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total {
-			q.add(refusingService, service, "%d%% of %d requests were refused with %s", 100*n/total, total, codes)
+		if n, _ := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total {
+			q.reportClientErrors(service, counts, total)
 		}
 	}
+}
+
+// reportClientErrors reports a service's refused or aborted requests, whichever are more.
+func (q *search) reportClientErrors(service ref, counts statusCounts, total int) {
+	aborted := counts[statusClientClosed]
+	responses := maps.Clone(counts)
+	delete(responses, statusClientClosed)
+	refused, codes := responses.class(4)
+	if aborted > refused {
+		q.add(abortedRequests, service, "%d%% of %d requests were aborted by the client before the response (499)", 100*aborted/total, total)
+		return
+	}
+	q.add(refusingService, service, "%d%% of %d requests were refused with %s", 100*refused/total, total, codes)
 }
 
 // class returns the number of responses in a class, and its most frequent statuses.

@@ -34,6 +34,9 @@ function more({ check, entity }: Problem) {
   if (check === 'failing_service' || check === 'refusing_service') {
     return { text: 'Failed requests', to: { name: 'requests', query: { service: entity.id, status: check === 'failing_service' ? '5xx' : '4xx' } } }
   }
+  if (check === 'aborted_requests') {
+    return { text: 'Aborted requests', to: { name: 'requests', query: { service: entity.id, outcome: 'aborted' } } }
+  }
   if (entity.kind === 'upstreams') {
     return { text: 'Health', to: { name: 'health', query: { upstream: entity.name } } }
   }
