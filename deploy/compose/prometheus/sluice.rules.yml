@@ -245,6 +245,13 @@ groups:
         annotations:
           summary: Target {{ if $labels.target }}{{ $labels.target }} of {{ $labels.upstream }}{{ else }}(see sluice status){{ end }} is unhealthy
           description: At least one data plane has taken it out of rotation.
+      - alert: SluiceTargetNotResponding
+        expr: max by (check) (sluice_problems{check="unresponsive_target"}) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} target(s) still get requests, but do not respond"
+          description: Run sluice status for their names.
       # The control planes' metric stands in for data planes that are not scraped.
       - alert: SluiceDependencyDown
         expr: |

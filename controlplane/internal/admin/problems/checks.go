@@ -39,6 +39,7 @@ const (
 	untrustedProxy      check = "untrusted_proxy"
 	unhealthyTarget     check = "unhealthy_target"
 	unresolvedTarget    check = "unresolved_target"
+	unresponsiveTarget  check = "unresponsive_target"
 	handshakeFailed     check = "handshake_failed"
 	dependencyDown      check = "dependency_down"
 	limitNotEnforced    check = "limit_not_enforced"
@@ -101,6 +102,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	untrustedProxy:      {Warning, "Clients limited as one", "If that is your load balancer, add it to trusted_ips and set real_ip_header to the header that it sends."},
 	unhealthyTarget:     {Error, "Unhealthy target", "Repair or remove the target. Without active health checks, mark it healthy afterward."},
 	unresolvedTarget:    {Error, "Unresolved target", "Correct the host name or its DNS record."},
+	unresponsiveTarget:  {Warning, "Target not responding", "Repair or remove the target. Health checks can take such a target out of rotation."},
 	handshakeFailed:     {Warning, "TLS handshake fails", "Give both planes the same cluster_cert. In pki mode, check cluster_ca_cert, cluster_server_name and the allowed common names."},
 	dependencyDown:      {Error, "Dependency down", "Check the server and its address."},
 	limitNotEnforced:    {Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},

@@ -31,6 +31,7 @@ func (q *search) checkFleet(nodes []*nodelist.NodeInfo, members []cluster.Member
 	q.checkVaultCertificates(connected)
 	q.checkHandshakes(nodes, members)
 	q.checkTargets(connected)
+	q.checkUnresponsiveTargets(connected)
 	q.checkHeldBack(connected)
 	q.checkDependencies(connected, members)
 	q.found = append(q.found, sharedRedisProblems(connected)...)
@@ -78,6 +79,24 @@ func (q *search) checkTargets(nodes []*nodelist.NodeInfo) {
 		target := q.read(ref{"targets", id})
 		q.add(c, ref{kindUpstreams, text(target, "upstream.id")}, "%s is down on %s since %s: %s",
 			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason))
+	}
+}
+
+// checkUnresponsiveTargets reports the targets that stay down, and that no health check has taken out.
+func (q *search) checkUnresponsiveTargets(nodes []*nodelist.NodeInfo) {
+	reports := map[string][]nodereport.UnhealthyTarget{}
+	for _, n := range nodes {
+		for _, t := range n.FailingTargets() {
+			if t.StaysDown {
+				reports[t.Target] = append(reports[t.Target], t)
+			}
+		}
+	}
+	for id, list := range reports {
+		first := slices.MinFunc(list, func(a, b nodereport.UnhealthyTarget) int { return cmp.Compare(a.Since, b.Since) })
+		target := q.read(ref{"targets", id})
+		q.add(unresponsiveTarget, ref{kindUpstreams, text(target, "upstream.id")}, "%s still gets requests, but has not responded to %s since %s: %s",
+			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(first.Since, 0)), first.Detail)
 	}
 }
 

@@ -53,3 +53,24 @@ func TestUnlistedHeldBackEntitiesAreAnError(t *testing.T) {
 		t.Errorf("with a truncated list: got %v, want the error %s", got, heldBack)
 	}
 }
+
+func TestTargetThatStaysDownIsAProblem(t *testing.T) {
+	t.Parallel()
+	reporting := func(failing string) *nodelist.NodeInfo {
+		return &nodelist.NodeInfo{State: nodelist.Applied, Report: nodereport.Parse([]byte(`{"balancer":{"failing":[` + failing + `]}}`))}
+	}
+	first := reporting(`{"target":"t","since":120,"detail":"timed out","stays_down":true}`)
+	second := reporting(`{"target":"t","since":60,"detail":"timed out","stays_down":true},{"target":"deleted","stays_down":true}`)
+	c := newChecker(t, first, second, reporting(`{"target":"t","since":1}`))
+	put(t, c, "upstreams u {}", `targets t {"target":"h:1","upstream":{"id":"u"}}`)
+
+	const want = "h:1 still gets requests, but has not responded to 2 data planes since 1970-01-01 00:01 UTC: timed out"
+	if got := list(t, c).Problems; len(got) != 1 || got[0].Check != "unresponsive_target" || got[0].Message != want {
+		t.Errorf("got %v, want unresponsive_target: %s", got, want)
+	}
+	first.Report = nodereport.Report{}
+	second.Report = nodereport.Report{}
+	if got := list(t, c).Problems; len(got) != 0 {
+		t.Errorf("with only a brief failure: got %v, want none", got)
+	}
+}

@@ -105,6 +105,8 @@ type UnhealthyTarget struct {
 	Since  int64  `json:"since"`
 	Reason string `json:"why"`
 	Detail string `json:"detail"`
+	// StaysDown is set if a failing target has failed for longer than a restart takes. Older nodes never set it.
+	StaysDown bool `json:"stays_down,omitempty"`
 }
 
 // Integrity describes corruption that a node found in its in-memory configuration.

@@ -140,7 +140,7 @@ func (p *Peer) Report(o Outcome, status int) {
 	if p.addr == nil {
 		return
 	}
-	p.addr.state.tries.record(o, status, time.Now())
+	p.view.recordTry(p.addr.state, o, status)
 	if !p.view.passive {
 		return
 	}

@@ -28,6 +28,8 @@ type UnhealthyTarget struct {
 	Since    int64  `json:"since"`
 	Why      string `json:"why"`
 	Detail   string `json:"detail,omitempty"`
+	// StaysDown is set if a failing target has failed for longer than a restart takes.
+	StaysDown bool `json:"stays_down,omitempty"`
 }
 
 // Report returns a summary that lists at most limit targets, the unhealthy ones first. It is cheap
@@ -63,9 +65,14 @@ func (b *Balancer) Report(limit int) Report {
 			h := t.health(u.hasHealthChecks(), now)
 			if h.Health == Unhealthy || h.Health == DNSError {
 				r.Unhealthy++
-				r.UnhealthyTargets = append(r.UnhealthyTargets, UnhealthyTarget{g.id, t.Entity.ID, h.Health, h.Since, h.Why, h.Detail})
+				r.UnhealthyTargets = append(r.UnhealthyTargets, UnhealthyTarget{
+					Upstream: g.id, Target: t.Entity.ID, Health: h.Health, Since: h.Since, Why: h.Why, Detail: h.Detail,
+				})
 			} else if h.Tries.FailingSince != 0 {
-				r.Failing = append(r.Failing, UnhealthyTarget{g.id, t.Entity.ID, h.Health, h.Tries.FailingSince, byTraffic, h.Tries.Error})
+				r.Failing = append(r.Failing, UnhealthyTarget{
+					Upstream: g.id, Target: t.Entity.ID, Health: h.Health, Since: h.Tries.FailingSince, Why: byTraffic, Detail: h.Tries.Error,
+					StaysDown: h.Tries.staysDown,
+				})
 			}
 		}
 		u.mu.Unlock()

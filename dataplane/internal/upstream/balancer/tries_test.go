@@ -1,9 +1,12 @@
 package balancer_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -45,6 +48,54 @@ func TestFailingTargetWithoutChecks(t *testing.T) {
 				time.Sleep(5 * time.Minute)
 				if got := u.Health().Targets["t1"].Tries; got != (balancer.Tries{}) {
 					t.Errorf("Tries = %+v after 5 minutes, want none", got)
+				}
+			})
+		})
+	}
+}
+
+func TestTargetStaysDown(t *testing.T) {
+	// In events, f is a failed try, r is a response, and a dot is 20 seconds.
+	for _, c := range []struct {
+		name, events         string
+		want                 bool
+		warnings, recoveries int
+	}{
+		{"one failed connection", "f......", false, 0, 0},
+		{"two requests with retries", "ffffff......ffffff", false, 0, 0},
+		{"a restart", "f.f.f......", false, 0, 0},
+		{"two restarts", "f.f.f.r.f.f.f", false, 0, 0},
+		{"down for a minute", "f.f..f", true, 1, 0},
+		{"down for long", strings.Repeat("ff.", 100), true, 1, 0},
+		{"repaired", "f.f..f.rrf", false, 1, 1},
+		{"no more tries", "f.f..f...............", false, 1, 0},
+		{"one failure much later", "f.f..f...............f", false, 1, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var log strings.Builder
+				b := newBalancer(t, balancer.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
+				u := newFixture(b, &entity.Upstream{}, targets(1))
+				for _, event := range c.events {
+					u.setTargets(targets(1)) // a change of the configuration does not end the run
+					p := pick(t, u, nil, nil)
+					switch event {
+					case 'f':
+						p.Report(balancer.Failed, 502)
+					case 'r':
+						p.Report(balancer.Responded, 200)
+					default:
+						time.Sleep(20 * time.Second)
+					}
+				}
+				failing := b.Report(10).Failing
+				if got := len(failing) == 1 && failing[0].StaysDown; got != c.want {
+					t.Errorf("Report().Failing = %+v, want StaysDown = %v", failing, c.want)
+				}
+				for line, want := range map[string]int{"target is not responding": c.warnings, "target responds again": c.recoveries} {
+					if got := strings.Count(log.String(), line); got != want {
+						t.Errorf("the log has %q %d times, want %d", line, got, want)
+					}
 				}
 			})
 		})
