@@ -217,6 +217,24 @@ func (r *Resolver) Refresh(name string) {
 	}
 }
 
+// Poll returns the cached answer for a name, or nil, without waiting. If the answer is missing or due for a
+// refresh, it resolves the name in the background, at most once a second.
+func (r *Resolver) Poll(name string) *Answer {
+	a := r.Peek(name)
+	if a == nil {
+		a = literalAnswer(name)
+	}
+	if a == nil || r.isDue(a) {
+		_, _ = r.startLookup(name, false) // if it cannot start, the next call tries again
+	}
+	return a
+}
+
+// isDue reports whether it is time to refresh a in the background.
+func (r *Resolver) isDue(a *Answer) bool {
+	return !r.o.Now().Before(a.refresh) && !r.isRecent(a)
+}
+
 // isRecent reports whether a is for an IP literal or is too new to be resolved again.
 func (r *Resolver) isRecent(a *Answer) bool {
 	return a.Until.IsZero() || r.o.Now().Sub(a.fetched) < minRefresh

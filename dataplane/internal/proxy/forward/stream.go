@@ -55,23 +55,58 @@ func (u *Call) ConnectStream(ctx context.Context, x *pdk.Exchange) *StreamFailur
 	}
 }
 
-// WatchTarget makes the stream's tunnel tell when its address has left its upstream in the current plan.
+// WatchTarget makes the tunnel of a UDP session tell when the current plan no longer leads to its address.
 func (u *Call) WatchTarget(x *pdk.Exchange, current func() *plan.Plan) {
-	if u.balanced == nil {
+	if x.Request.Scheme != "udp" {
 		return
 	}
-	peer := u.peer
-	workspace := strings.Clone(x.Workspace)
-	name := u.balanced.Entity.Name
-	u.call.Upgraded.IsRemoved = func(isSilent bool) bool {
-		upstream, found := current().UpstreamIn(workspace, name)
-		if !found {
-			return true
-		}
-		// An address that still replies may be draining, or missing from a DNS answer that lists only some.
-		mustBePickable := isSilent || !upstream.HasTarget(&peer)
-		return mustBePickable && !upstream.HasAddress(&peer)
+	service := u.Route.Service.Entity
+	w := &targetWatch{
+		current:      current,
+		session:      u.Node.Balancer.Session(&u.peer),
+		workspace:    strings.Clone(x.Workspace),
+		serviceID:    service.ID,
+		host:         strings.Clone(x.Upstream.Host),
+		port:         x.Upstream.Port,
+		wasUpstream:  u.balanced != nil,
+		isFromPlugin: x.Upstream.Host != service.Host || x.Upstream.Port != service.Port,
 	}
+	u.call.Upgraded.IsRemoved = w.isRemoved
+}
+
+// targetWatch follows the destination of a UDP session through later plans.
+type targetWatch struct {
+	current              func() *plan.Plan
+	session              *balancer.Session
+	workspace, serviceID string
+	// host and port are where the session was sent. wasUpstream is set if host named an upstream, and
+	// isFromPlugin if they were not the service's.
+	host                      string
+	port                      int
+	wasUpstream, isFromPlugin bool
+}
+
+// isRemoved implements transport.Upgraded.IsRemoved.
+func (w *targetWatch) isRemoved(isSilent bool) bool {
+	p := w.current()
+	service, hasService := p.ServiceByID(w.serviceID)
+	if !hasService && isSilent {
+		return true
+	}
+	host := w.host
+	port := w.port
+	if hasService && !w.isFromPlugin {
+		host = service.Entity.Host
+		port = service.Entity.Port
+	}
+	if upstream, found := p.UpstreamIn(w.workspace, host); found {
+		return w.session.HasLeftUpstream(upstream, isSilent)
+	}
+	isEdited := host != w.host || port != w.port
+	if isEdited || w.wasUpstream {
+		return true
+	}
+	return w.session.HasLeftHost(host, port, isSilent)
 }
 
 // dialStream opens the upstream connection of a stream.

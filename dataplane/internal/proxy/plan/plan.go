@@ -179,6 +179,9 @@ func (p *Plan) ExplainStream(l *Listener, q *router.Request) []router.Candidate 
 	return p.routing[streams].table(l).router.Explain(q)
 }
 
+// ServiceByID returns the service that has an id, in any workspace.
+func (p *Plan) ServiceByID(id string) (*Service, bool) { return p.services.Get(id) }
+
 // UpstreamByID finds an upstream by the id of its entity.
 func (p *Plan) UpstreamByID(id string) (*balancer.Upstream, bool) {
 	e := getEntity[entity.Upstream](p, "upstreams", id)

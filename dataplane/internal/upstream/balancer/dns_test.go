@@ -171,30 +171,3 @@ func TestAwaitNames(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 }
-
-func TestHasAddress(t *testing.T) {
-	for _, c := range []struct {
-		name, record string
-		before       string
-		after        []*entity.Target
-		want         bool
-	}{
-		{"same target", "a.test. 60 A 10.0.0.1", "10.0.0.1:80", []*entity.Target{namedTarget("10.0.0.2:80", 1), namedTarget("10.0.0.1:80", 1)}, true},
-		{"deleted", "a.test. 60 A 10.0.0.1", "10.0.0.1:80", []*entity.Target{namedTarget("10.0.0.2:80", 1)}, false},
-		{"weight 0", "a.test. 60 A 10.0.0.1", "10.0.0.1:80", []*entity.Target{namedTarget("10.0.0.1:80", 0)}, false},
-		{"same address by name", "a.test. 60 A 10.0.0.1", "10.0.0.1:80", []*entity.Target{namedTarget("a.test:80", 1)}, true},
-		{"name has moved", "a.test. 60 A 10.0.0.2", "a.test:80", []*entity.Target{namedTarget("a.test:80", 1)}, false},
-		{"name is resolved per request", "a.test. 0 A 10.0.0.2", "a.test:80", []*entity.Target{namedTarget("a.test:80", 1)}, true},
-		{"name does not resolve", "b.test. 60 A 10.0.0.2", "a.test:80", []*entity.Target{namedTarget("a.test:80", 1)}, true},
-	} {
-		viewWith := func(record string, targets ...*entity.Target) *fixture {
-			u := newFixture(newBalancer(t, balancer.Options{}, resolvertest.New(t, record).Address), &entity.Upstream{}, targets)
-			u.AwaitNames(t.Context())
-			return u
-		}
-		peer := pick(t, viewWith("a.test. 60 A 10.0.0.1", namedTarget(c.before, 1)), nil, nil)
-		if got := viewWith(c.record, c.after...).HasAddress(&peer); got != c.want {
-			t.Errorf("%s: HasAddress = %v, want %v", c.name, got, c.want)
-		}
-	}
-}

@@ -2,7 +2,6 @@ package balancer
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
@@ -103,26 +102,4 @@ func (p *Peer) refreshName() {
 	} else if p.names != nil {
 		p.names.Refresh(p.Host)
 	}
-}
-
-// HasTarget reports whether the target of a peer, which an earlier version of the upstream picked, is still configured.
-func (u *Upstream) HasTarget(p *Peer) bool {
-	return slices.ContainsFunc(u.Targets, func(t *Target) bool { return t.Entity.Target == p.addr.target.Entity.Target })
-}
-
-// HasAddress reports whether the address of such a peer can still be picked, when it is healthy. While the
-// addresses of its target are not known, it counts as one of them.
-func (u *Upstream) HasAddress(p *Peer) bool {
-	target := p.addr.target.Entity.Target
-	isResolved := false
-	for _, a := range u.table().all {
-		if a.text == p.Address {
-			return true
-		}
-		if a.target.Entity.Target == target && !a.dynamic {
-			isResolved = true
-		}
-	}
-	hasWeight := slices.ContainsFunc(u.Targets, func(t *Target) bool { return t.Entity.Target == target && t.Weight > 0 })
-	return hasWeight && !isResolved
 }

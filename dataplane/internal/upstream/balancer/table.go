@@ -3,6 +3,7 @@ package balancer
 import (
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -43,6 +44,11 @@ type pickTable struct {
 	equal   bool     // all usable addresses have the same weight
 	cookies map[string]*address
 	scores  []rendezvousInput // for hashing; parallel to usable
+
+	// byAddress and byTarget index all for sessions. They are built on first use. byTarget has one address of each target.
+	byAddress map[string]*address
+	byTarget  map[*Target]*address
+	indexOnce sync.Once
 }
 
 // table returns the current pick table, rebuilding it if it is stale.

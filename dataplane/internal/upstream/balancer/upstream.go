@@ -32,6 +32,10 @@ type Upstream struct {
 
 	current atomic.Pointer[pickTable]
 	mu      sync.Mutex // serializes rebuilds of the table
+
+	// byName indexes Targets for sessions. It is built on first use.
+	byName    map[string]*Target
+	indexOnce sync.Once
 }
 
 // Target is one target of an Upstream.
