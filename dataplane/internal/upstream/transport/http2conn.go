@@ -29,6 +29,7 @@ type http2Conn struct {
 	// The fields below are guarded by http2Client.mu.
 	starting bool // other requests wait for its stream limit
 	requests int
+	picked   time.Time
 	// writeTimeout is the longest of its requests, so that one service does not cut another's streams.
 	writeTimeout time.Duration
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -20,6 +21,9 @@ const (
 	spreadSlack = 100 * time.Millisecond
 	// spreadPause is how long no such connection is dialed after one has failed.
 	spreadPause = 5 * time.Second
+	// batchRequests and batchTime bound a requestBatch.
+	batchRequests = 32
+	batchTime     = 2 * time.Millisecond
 	// maxRotatedConns is the number of connections at which Options.MaxRequests is suspended. Each long stream
 	// would otherwise end up with a connection of its own.
 	maxRotatedConns = 128
@@ -45,6 +49,14 @@ type http2Client struct {
 	// handshake is how long the last connection took until its SETTINGS.
 	handshake   time.Duration
 	spreadAfter time.Time
+	batch       requestBatch
+}
+
+// requestBatch keeps requests that arrive together on one connection, where they share system calls.
+type requestBatch struct {
+	conn  *http2Conn
+	left  int
+	until time.Time
 }
 
 // pendingDial is a dial in progress, shared by the requests waiting for a connection. When done is
@@ -128,11 +140,39 @@ func (d *pendingDial) wait(ctx context.Context, start time.Time, timeout time.Du
 	return nil
 }
 
-// pickLocked reserves a stream on the least loaded connection. It returns nil if all are full, or with spread
-// if the request should rather open another.
-func (h *http2Client) pickLocked(c *Call) (best *http2Conn, spread bool) {
-	fewest := math.MaxInt
-	open := h.dials
+// pickLocked reserves a stream. It returns nil if all connections are full, or with spread if the request
+// should rather open another.
+func (h *http2Client) pickLocked(c *Call) (cn *http2Conn, spread bool) {
+	now := clock.Now()
+	if b := &h.batch; b.left > 0 && now.Before(b.until) {
+		b.left--
+		reserved := h.reserveLocked(b.conn, c)
+		if reserved {
+			return b.conn, false
+		}
+	}
+	cn, streams, open := h.leastLoadedLocked()
+	if cn == nil {
+		return nil, false
+	}
+	mayGrow := open+h.dials < h.spread && !now.Before(h.spreadAfter)
+	if mayGrow && streams > 0 {
+		return nil, true
+	}
+	if !mayGrow {
+		h.batch = requestBatch{conn: cn, left: batchRequests - 1, until: now.Add(batchTime)}
+	}
+	cn.picked = now
+	reserved := h.reserveLocked(cn, c)
+	if !reserved {
+		return nil, false
+	}
+	return cn, false
+}
+
+// leastLoadedLocked returns the connection with room that has the fewest streams, or nil. Equal ones take turns.
+// open also counts those that are full.
+func (h *http2Client) leastLoadedLocked() (best *http2Conn, fewest, open int) {
 	for _, cn := range h.conns {
 		streams, available := cn.Load()
 		isUnsettled := cn.starting && !cn.State().SettingsReceived
@@ -140,25 +180,15 @@ func (h *http2Client) pickLocked(c *Call) (best *http2Conn, spread bool) {
 			continue
 		}
 		open++
-		if available > 0 && streams < fewest {
+		if available == 0 {
+			continue
+		}
+		if best == nil || cmp.Or(streams-fewest, cn.picked.Compare(best.picked)) < 0 {
 			best = cn
 			fewest = streams
 		}
-		if fewest == 0 {
-			break
-		}
 	}
-	if best == nil {
-		return nil, false
-	}
-	if fewest > 0 && open < h.spread && !clock.Now().Before(h.spreadAfter) {
-		return nil, true
-	}
-	reserved := h.reserveLocked(best, c)
-	if !reserved {
-		return nil, false
-	}
-	return best, false
+	return best, fewest, open
 }
 
 func (h *http2Client) reserveLocked(cn *http2Conn, c *Call) bool {
@@ -289,6 +319,7 @@ func (h *http2Client) retireIfLocked(match func(*http2Conn) bool) {
 			return false
 		}
 		cn.Retire()
+		h.batch.left = 0
 		h.draining = append(h.draining, cn)
 		return true
 	})
