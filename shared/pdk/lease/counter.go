@@ -52,7 +52,7 @@ type Counter struct {
 	// epoch is the node's epoch in which held was granted as an allowance, or 0 if it is none.
 	// allowanceLimit is the limit from which that allowance was derived.
 	epoch, allowanceLimit uint64
-	// generation is the node's generation in which the control plane last confirmed a report.
+	// generation is the node's generation in which the last confirmed report was sent.
 	generation uint64
 	// takes is the number of requests admitted from leases, in all windows.
 	takes uint64

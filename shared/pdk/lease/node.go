@@ -112,12 +112,14 @@ func (n *Node) respondedSince(t time.Time) bool {
 	return n.responded.After(t)
 }
 
-// markOnline records the response to a call that was sent at the given time, and returns its generation.
+// markOnline records the response to a call that was sent at the given time, and reports whether it began a generation.
 // A control plane that does not name its ledger may have lost counts after any failure.
-func (n *Node) markOnline(sent time.Time, g *pdk.LeaseGrant) (generation uint64) {
+func (n *Node) markOnline(sent time.Time, g *pdk.LeaseGrant) (newGeneration bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if g.Ledger != n.ledger || g.Ledger == 0 && !n.responding {
+	mayHaveRestarted := g.Ledger == 0 && !n.responding
+	newGeneration = g.Ledger != n.ledger || mayHaveRestarted
+	if newGeneration {
 		n.ledger = g.Ledger
 		n.generation.Add(1)
 	}
@@ -131,7 +133,7 @@ func (n *Node) markOnline(sent time.Time, g *pdk.LeaseGrant) (generation uint64)
 	if g.Nodes > int(n.count()) || sent.Sub(n.reconnected) >= regroupTime {
 		n.setCountLocked(g.Nodes)
 	}
-	return n.generation.Load()
+	return newGeneration
 }
 
 // RaiseCount adopts a number of nodes that came without a lease, if it is higher than the last known one.

@@ -85,10 +85,10 @@ func (n *Node) Follow(ctx context.Context, source NoticeSource) {
 			continue
 		}
 		if notices.Gap {
+			n.setFollowing(true) // first, so that each call of the next generation asks for an allowance
 			if time.Since(heard) > maxNoticeGap {
 				n.generation.Add(1)
 			}
-			n.setFollowing(true)
 		}
 		heard = time.Now()
 		cursor = notices.Cursor

@@ -32,6 +32,7 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 		return true
 	}
 	sent := time.Now()
+	generation := t.node.generation.Load() // if another begins during the call, the counters are read again
 	epoch := t.epoch()
 	s.requests = slices.Grow(s.requests[:0], len(list))
 	requests := s.requests[:len(list)]
@@ -71,7 +72,10 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 	if !s.reports {
 		t.node.roundTrip.Store(int64(time.Since(sent)))
 	}
-	generation := t.node.markOnline(sent, &grants[0])
+	newGeneration := t.node.markOnline(sent, &grants[0])
+	if newGeneration {
+		generation++ // the new ledger has this report
+	}
 	for i, c := range t.paced(list) {
 		c.applyGrant(&requests[i], &grants[i], sent, epoch, generation)
 	}

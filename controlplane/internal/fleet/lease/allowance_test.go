@@ -341,3 +341,29 @@ func TestGrantOutlastsAGapInTheNotices(t *testing.T) {
 		}
 	})
 }
+
+// After a long gap in the notices, a node reads a counter again even if a call for it is in flight when they resume.
+func TestCallInFlightIsRepeatedAfterALongGap(t *testing.T) {
+	for delay := 5 * time.Millisecond; delay < 250*time.Millisecond; delay += 40 * time.Millisecond {
+		t.Run(fmt.Sprint("request after ", delay), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSimulation(t, 0, true)
+				s.roundTrip = 70 * time.Millisecond
+				s.limit = 1000
+				s.scale(1)
+				s.window = client.Window{Start: time.Now().Unix(), End: time.Now().Unix() + month}
+				n := s.nodes[0]
+				s.take(n)
+				n.link.cut.Store(true)
+				time.Sleep(20*time.Second + 150*time.Millisecond)
+				n.link.cut.Store(false)
+				time.Sleep(delay)
+				s.take(n)
+				time.Sleep(2 * time.Second)
+				if _, waited := s.take(n); waited {
+					t.Error("a request waited 2 s after the node had reconnected, want it admitted from an allowance")
+				}
+			})
+		})
+	}
+}
