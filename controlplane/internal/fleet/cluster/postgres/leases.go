@@ -69,6 +69,8 @@ type Leases struct {
 	reporting chan struct{}
 	// keyID identifies the key, without which the counts mean nothing.
 	keyID uint64
+	// foundLeaseV4 caches a true result of hasLeaseV4.
+	foundLeaseV4 atomic.Bool
 }
 
 var _ lease.Ledger = (*Leases)(nil)
@@ -79,19 +81,44 @@ func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases
 	if err != nil {
 		return nil, err
 	}
-	err = defineIf(ctx, pool, lacksFunction("cluster_lease_v4", ""), grantFunction)
+	err = upgradeFunctions(ctx, pool)
 	if err != nil {
-		return nil, fmt.Errorf("create function sluice.cluster_lease_v4 (start one control plane as the owner of the schema first): %w", err)
-	}
-	// A role that does not own the released functions can work with them.
-	err = defineIf(ctx, pool, lacksFunction("cluster_recall", "freed"), releasedFunctions)
-	if err != nil {
-		o.Logger.Warn("could not replace the function sluice.cluster_recall, so a crashed node uses up quota; start once as its owner", "error", err)
+		o.Logger.Warn("could not upgrade the quota functions, so a crashed node uses up quota; start one control plane as the owner of the schema", "error", err)
 	}
 	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
 	keyID := binary.BigEndian.Uint64(hmac.New(sha256.New, o.Key).Sum(nil))
 	return &Leases{o: o, pool: pool, reporting: make(chan struct{}, max(1, pool.Size()/2-1)), keyID: keyID}, nil
 }
+
+// upgradeFunctions upgrades the functions of 0.6.0 or 0.7.0. A role that may not do so can work with those.
+func upgradeFunctions(ctx context.Context, pool *pgpool.Pool) error {
+	err := defineIf(ctx, pool, lacksLeaseV4, grantFunction)
+	if err != nil {
+		return err
+	}
+	return defineIf(ctx, pool, chargesForCrashes, releasedFunctions)
+}
+
+// hasLeaseV4 reports whether cluster_lease_v4 exists. Another control plane may create it at any time.
+func (l *Leases) hasLeaseV4(ctx context.Context) (bool, error) {
+	if l.foundLeaseV4.Load() {
+		return true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	rows, _ := l.pool.Leases.Query(ctx, "SELECT NOT "+lacksLeaseV4)
+	found, err := pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
+	if found {
+		l.foundLeaseV4.Store(true)
+	}
+	return found, err
+}
+
+// These SQL conditions hold until the functions are upgraded.
+var (
+	lacksLeaseV4      = lacksFunction("cluster_lease_v4", "")
+	chargesForCrashes = lacksFunction("cluster_recall", "freed")
+)
 
 // lacksFunction returns the SQL condition that the schema has no function with a name whose source has a text.
 func lacksFunction(name, text string) string {
@@ -183,10 +210,19 @@ func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
+	hasV4, err := l.hasLeaseV4(ctx)
+	if err != nil {
+		return nil, err
+	}
+	call := "cluster_lease_v3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)"
+	args := []any{holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables}
+	if hasV4 {
+		call = "cluster_lease_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)"
+		args = append(args, maybeCounteds, foldables)
+	}
 	rows, _ := l.pool.Leases.Query(ctx, `
 		SELECT granted, taken, ahead, unused, recalling, changed, recalled, `+ledgerID+`
-		FROM sluice.cluster_lease_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ORDER BY ordinal`,
-		holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables, maybeCounteds, foldables)
+		FROM sluice.`+call+` ORDER BY ordinal`, args...)
 	grants, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g lease.Grant, err error) {
 		err = row.Scan(&g.Granted, &g.Taken, &g.Ahead, &g.Unused, &g.Recalling, &g.Changed, &g.Recalled, &g.Ledger)
 		g.Ledger ^= l.keyID
@@ -228,7 +264,9 @@ func (l *Leases) Sweep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = l.pool.Slow.Exec(ctx, "DELETE FROM sluice.cluster_stopped_holders WHERE stopped_at < now() - interval '1 hour'")
+	// The released cluster_recall takes a process that is not listed for a crashed one, as long as its window runs.
+	_, err = l.pool.Slow.Exec(ctx, `DELETE FROM sluice.cluster_stopped_holders
+		WHERE stopped_at < now() - CASE WHEN `+chargesForCrashes+` THEN interval '400 days' ELSE interval '1 hour' END`)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -165,7 +166,7 @@ func TestCrashCostsNothingAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	server := database(t)
 	openLeases(t, server, "")
-	released, err := os.ReadFile("testdata/recall-0.7.0.sql")
+	released, err := os.ReadFile("testdata/functions-0.7.0.sql")
 	check(t, err)
 	server.SQL(t, "DROP FUNCTION sluice.cluster_lease_v4;"+string(released))
 	openLeases(t, server, "")
@@ -175,4 +176,53 @@ func TestCrashCostsNothingAfterAnUpgrade(t *testing.T) {
 	if got := strings.TrimSpace(server.SQL(t, fmt.Sprintf(call, "next"))); got != "2" {
 		t.Errorf("two requests have taken %s", got)
 	}
+}
+
+// A role that may only read and write rows counts with the functions of 0.7.0, until their owner has started.
+func TestUpgradeWithoutPrivilegeToCreateFunctions(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	server := database(t)
+	openLeases(t, server, "")
+	released, err := os.ReadFile("testdata/functions-0.7.0.sql")
+	check(t, err)
+	server.SQL(t, "DROP FUNCTION sluice.cluster_lease_v4;"+string(released))
+	server.SQL(t, `CREATE ROLE limited LOGIN PASSWORD '`+postgrestest.Password+`';
+		GRANT USAGE ON SCHEMA sluice TO limited;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA sluice TO limited`)
+	address, err := url.Parse(server.URL())
+	check(t, err)
+	address.User = url.UserPassword("limited", postgrestest.Password)
+	leases, err := postgres.OpenLeases(t.Context(), openPool(t, address.String()), postgres.LeaseOptions{Logger: hclog.NewNullLogger()})
+	check(t, err)
+
+	report := func(process string, used, fresh, wantTaken uint64) {
+		t.Helper()
+		r := lease.Request{Counter: "c", End: 4e9, Limit: 1e6, Used: used, Fresh: fresh, Ahead: 1e6, Recallable: true, Foldable: true}
+		grants, err := leases.LeaseAll(t.Context(), lease.Holder{Process: process}, 2, []lease.Request{r})
+		check(t, err)
+		if got := grants[0].Taken; got != wantTaken {
+			t.Errorf("Taken = %d after %q has reported %d, want %d", got, process, used, wantTaken)
+		}
+	}
+	// passDays makes all reports and stops old and all allowances overdue, and does the leader's work.
+	passDays := func() {
+		t.Helper()
+		server.SQL(t, `UPDATE sluice.cluster_stopped_holders SET stopped_at = now() - interval '2 days';
+			UPDATE sluice.cluster_leases SET shares = (SELECT jsonb_object_agg(s.key, jsonb_set(jsonb_set(s.value, '{4}', '1'), '{6}', '1')) FROM jsonb_each(shares) s)`)
+		check(t, leases.Sweep(t.Context()))
+		check(t, leases.FoldExcept(t.Context(), nil))
+	}
+	report("silent", 5, 5, 5)
+	report("stopped", 7, 7, 12)
+	check(t, leases.Release(t.Context(), "stopped"))
+	passDays()
+	report("silent", 6, 1, 13)
+
+	openLeases(t, server, "")
+	passDays()
+	if got := strings.TrimSpace(server.SQL(t, "SELECT shares FROM sluice.cluster_leases")); got != "{}" {
+		t.Errorf("shares = %s after the owner has started, want all folded", got)
+	}
+	report("silent", 8, 2, 15)
 }
