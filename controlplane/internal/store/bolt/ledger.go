@@ -73,7 +73,8 @@ func (l *Ledger) open(create bool) (db *bbolt.DB, err error) {
 			return nil, err
 		}
 	}
-	l.db, err = bbolt.Open(l.path, fileMode, &bbolt.Options{Timeout: time.Second, FreelistType: bbolt.FreelistMapType, ReadOnly: l.readOnly})
+	// The array allocates first-fit. The map splits any free span for a small entry, so that large records grow the file.
+	l.db, err = bbolt.Open(l.path, fileMode, &bbolt.Options{Timeout: time.Second, FreelistType: bbolt.FreelistArrayType, ReadOnly: l.readOnly})
 	if err != nil {
 		return nil, classifyOpenError(err)
 	}
