@@ -126,7 +126,8 @@ func TestConcurrentRequestsGetExactlyTheLimit(t *testing.T) {
 		}
 		var admitted atomic.Uint64
 		var work sync.WaitGroup
-		for range 12 {
+		const clients = 12
+		for range clients {
 			n := s.nodes[s.random.IntN(1+len(s.nodes)/2)]
 			work.Go(func() {
 				for {
@@ -138,8 +139,15 @@ func TestConcurrentRequestsGetExactlyTheLimit(t *testing.T) {
 			})
 		}
 		work.Wait()
-		if got := s.admitted + admitted.Load(); got != s.limit {
-			t.Errorf("admitted %d, want %d", got, s.limit)
+		s.admitted += admitted.Load()
+		// A call may get quota for a request that is refused meanwhile. The node's next report returns it.
+		if s.admitted+clients < s.limit {
+			t.Errorf("all %d clients were refused after %d requests of %d, want at most one left for each", clients, s.admitted, s.limit)
+		}
+		time.Sleep(time.Second)
+		s.exhaust()
+		if s.admitted != s.limit {
+			t.Errorf("admitted %d, want %d", s.admitted, s.limit)
 		}
 	})
 }
