@@ -95,6 +95,8 @@ func TestReportRepeatsOnlyWhatTheLedgerMayLack(t *testing.T) {
 				s, d := newCustomers(t, test.unnamed)
 				s.state.Store(test.state)
 				time.Sleep(7*time.Second + test.longer)
+				// Just after a maintenance run, so that notices resume before the next. A report ahead of them is repeated.
+				time.Sleep(10 * time.Millisecond)
 				for i := range 10 {
 					s.nodes[0].table.Counter(strconv.Itoa(i)).Take(s.window, customerLimit)
 				}
