@@ -61,6 +61,9 @@ func (q *search) checkTraffic(services map[string]statusCounts) {
 
 // reportClientErrors reports a service's refused or aborted requests, whichever are more.
 func (q *search) reportClientErrors(service ref, counts statusCounts, total int) {
+	if slices.Contains(q.describe(service).tags, allowTag+string(refusingService)) {
+		return // the tag covers both checks
+	}
 	aborted := counts[statusClientClosed]
 	responses := maps.Clone(counts)
 	delete(responses, statusClientClosed)
