@@ -84,14 +84,15 @@ func (w *AckWatch) check() {
 }
 
 func (w *AckWatch) checkLocked(fd uintptr) {
-	silent := isSilent(fd)
+	timeout := boundAckTimeout(time.Duration(w.timeout.Load()))
+	silent := isSilent(fd, timeout)
 	switch {
 	case silent == w.armed:
 	case w.armed:
 		setUserTimeout(fd, 0)
 		w.armed = false
 	case !hasUserTimeout(fd): // the connection's owner may have set its own
-		setUserTimeout(fd, boundAckTimeout(time.Duration(w.timeout.Load())))
+		setUserTimeout(fd, timeout)
 		w.armed = true
 	}
 }
@@ -110,7 +111,7 @@ func checkInterval(timeout time.Duration) time.Duration {
 // IsSilent reports whether the kernel is sending a connection's data again and gets no reply.
 func IsSilent(conn net.Conn) (silent bool) {
 	if socket := socketOf(conn); socket != nil {
-		_ = socket.Control(func(fd uintptr) { silent = isSilent(fd) })
+		_ = socket.Control(func(fd uintptr) { silent = isSilent(fd, 0) })
 	}
 	return silent
 }

@@ -6,15 +6,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func isSilent(fd uintptr) bool {
+// isSilent reports whether the peer ignores retransmissions, or has ignored the probes of its closed window for
+// probeTime. The kernel cannot time those, because it counts from when the window closed.
+func isSilent(fd uintptr, probeTime time.Duration) bool {
 	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {
 		return false
 	}
 	// Both times count backward from now. A live peer with a full buffer replies to each retransmission.
 	ignoresData := info.Retransmits > 0 && info.Last_ack_recv > info.Last_data_sent
-	// The probes of a closed window count, but not keep-alives. The reply to the last one may be on its way.
-	ignoresProbes := info.Notsent_bytes > 0 && info.Probes > 1
+	// The probes back off, so three unanswered ones span over a third of the time since the last reply.
+	sinceReply := time.Duration(info.Last_ack_recv) * time.Millisecond
+	ignoresProbes := info.Notsent_bytes > 0 && info.Probes >= 3 && sinceReply >= 3*probeTime
 	return ignoresData || ignoresProbes
 }
 

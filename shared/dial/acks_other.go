@@ -4,7 +4,7 @@ package dial
 
 import "time"
 
-func isSilent(uintptr) bool { return false }
+func isSilent(uintptr, time.Duration) bool { return false }
 
 func unacknowledged(uintptr) int { return 0 }
 

@@ -9,8 +9,11 @@ import (
 	"time"
 )
 
-// minUnansweredWait is how long a request must have waited for its lack of a response to mean anything.
-const minUnansweredWait = 50 * time.Millisecond
+// How long a request must have waited for the lack of an acknowledgment, or of a response, to mean anything.
+const (
+	minAckWait      = 50 * time.Millisecond
+	minResponseWait = time.Second
+)
 
 // httpPool closes the idle connections of a transport when a request has timed out on another. Whatever
 // silenced that one, such as a lost NAT entry, has probably silenced them too.
@@ -39,6 +42,7 @@ type httpConn struct {
 
 	pool         *httpPool
 	waitingSince atomic.Int64 // the first write since the last read, or 0
+	written      atomic.Int64 // bytes since the last read
 }
 
 // NetConn returns the socket.
@@ -47,6 +51,7 @@ func (c *httpConn) NetConn() net.Conn { return c.Conn }
 // Write implements net.Conn.
 func (c *httpConn) Write(p []byte) (int, error) {
 	c.waitingSince.CompareAndSwap(0, c.pool.now())
+	c.written.Add(int64(len(p)))
 	return c.Conn.Write(p)
 }
 
@@ -55,6 +60,7 @@ func (c *httpConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.waitingSince.Store(0)
+		c.written.Store(0)
 		c.pool.lastRead.Store(c.pool.now())
 	}
 	if os.IsTimeout(err) && c.maybeSilent() {
@@ -75,8 +81,14 @@ func (c *httpConn) Close() error {
 // and responds to others meanwhile.
 func (c *httpConn) maybeSilent() bool {
 	since := c.waitingSince.Load()
-	if since == 0 || time.Duration(c.pool.now()-since) < minUnansweredWait {
+	waited := time.Duration(c.pool.now() - since)
+	switch {
+	case since == 0, waited < minAckWait:
+		return false
+	case IsSilent(c.Conn):
+		return true
+	case c.pool.lastRead.Load() > since:
 		return false
 	}
-	return c.pool.lastRead.Load() <= since || IsSilent(c.Conn)
+	return waited >= minResponseWait || int64(Unacknowledged(c.Conn)) >= c.written.Load()
 }

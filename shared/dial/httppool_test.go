@@ -16,6 +16,7 @@ import (
 
 // A request that waits in vain closes the idle connections, unless the server responds to others meanwhile.
 func TestUnansweredRequestClosesIdleConnections(t *testing.T) {
+	testkit.Integration(t)
 	const pooled = 8
 	for name, busy := range map[string]bool{"no response at all": false, "a busy server": true} {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +64,7 @@ func TestUnansweredRequestClosesIdleConnections(t *testing.T) {
 			if busy {
 				hold(1)
 			}
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(time.Second)
 			giveUp()
 
 			if !busy {
