@@ -34,7 +34,7 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 			}
 			return nil
 		}
-		fault.markUnacknowledged(cn.acks)
+		fault.markUnacknowledged(cn.socket.acks)
 		h.retireIfSilent(cn, began)
 		s.Release()
 		stale := reused && errors.Is(fault.Err, errConnClosed) && isRetryableMethod(x.Upstream.Method)

@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
 	"github.com/sluice-gateway/sluice/shared/budget"
-	"github.com/sluice-gateway/sluice/shared/dial"
 )
 
 // http2KeepAlive ends a quiet connection 45 s after its last packet if the peer is gone. HTTP/2's PING cannot
@@ -23,11 +22,12 @@ var http2KeepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, I
 type http2Conn struct {
 	*h2.Conn
 
-	acks   *dial.AckWatch
+	socket *conn
 	opened time.Time
 
 	// The fields below are guarded by http2Client.mu.
 	starting bool // other requests wait for its stream limit
+	lost     bool // its packets are dropped
 	requests int
 	picked   time.Time
 	// writeTimeout is the longest of its requests, so that one service does not cut another's streams.
@@ -47,7 +47,7 @@ func (h *http2Client) open(socket *conn) (*http2Conn, *Error) {
 		Budget:         h.e.transport.options.Memory, Owner: budget.Owner{Route: h.e.key.Address},
 	})
 	go h.serve(cn)
-	return &http2Conn{Conn: cn, acks: socket.acks, opened: clock.Now()}, nil
+	return &http2Conn{Conn: cn, socket: socket, opened: clock.Now()}, nil
 }
 
 func (h *http2Client) serve(cn *h2.Conn) {

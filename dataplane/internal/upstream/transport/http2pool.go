@@ -2,8 +2,6 @@ package transport
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"math"
 	"slices"
 	"sync"
@@ -11,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
+	"github.com/sluice-gateway/sluice/shared/dial"
 )
 
 const (
@@ -24,9 +23,9 @@ const (
 	// batchRequests and batchTime bound a requestBatch.
 	batchRequests = 32
 	batchTime     = 2 * time.Millisecond
-	// maxRotatedConns is the number of connections at which Options.MaxRequests is suspended. Each long stream
-	// would otherwise end up with a connection of its own.
-	maxRotatedConns = 128
+	// maxDrainingConns is the number of retired connections at which working ones are no longer retired. Each
+	// long stream would otherwise end up with a connection of its own.
+	maxDrainingConns = 32
 	// settingsTimeout bounds the wait for the upstream's initial SETTINGS. After it, the default stream
 	// limit is assumed.
 	settingsTimeout = 5 * time.Second
@@ -41,7 +40,7 @@ type http2Client struct {
 	spread int
 
 	mu sync.Mutex
-	// conns take new requests. Those in draining do not, and close after their last one.
+	// conns take new requests. Those in draining do only if no other can be opened, and close after their last one.
 	conns, draining []*http2Conn
 	// dials counts the connections that are being opened. Requests without any connection wait for pending.
 	dials   int
@@ -57,15 +56,6 @@ type requestBatch struct {
 	conn  *http2Conn
 	left  int
 	until time.Time
-}
-
-// pendingDial is a dial in progress, shared by the requests waiting for a connection. When done is
-// closed, fault holds the dial error. It is nil if the dial succeeded or the request that started it
-// was canceled.
-type pendingDial struct {
-	requests int // guarded by http2Client.mu
-	done     chan struct{}
-	fault    *Error
 }
 
 // getConn returns a connection with a stream reserved on it. reused is true if one was available
@@ -119,27 +109,6 @@ func (h *http2Client) waitForConn(c *Call, start time.Time) (cn *http2Conn, reus
 	return nil, false, &Error{Kind: ErrConnect, Err: ctx.Err()}
 }
 
-// wait returns nil if the request should look for a connection again.
-func (d *pendingDial) wait(ctx context.Context, start time.Time, timeout time.Duration) *Error {
-	var timedOut <-chan time.Time
-	if timeout > 0 {
-		timer := time.NewTimer(timeout - clock.Now().Sub(start))
-		defer timer.Stop()
-		timedOut = timer.C
-	}
-	select {
-	case <-d.done:
-		if d.fault != nil {
-			fault := *d.fault
-			return &fault
-		}
-	case <-ctx.Done():
-	case <-timedOut:
-		return &Error{Kind: ErrConnectTimeout, Err: h2.TimeoutError("timed out waiting for a connection")}
-	}
-	return nil
-}
-
 // pickLocked reserves a stream. It returns nil if all connections are full, or with spread if the request
 // should rather open another.
 func (h *http2Client) pickLocked(c *Call) (cn *http2Conn, spread bool) {
@@ -151,7 +120,10 @@ func (h *http2Client) pickLocked(c *Call) (cn *http2Conn, spread bool) {
 			return b.conn, false
 		}
 	}
-	cn, streams, open := h.leastLoadedLocked()
+	cn, streams, open := leastLoaded(h.conns)
+	if open == 0 {
+		cn, streams, _ = leastLoaded(h.draining)
+	}
 	if cn == nil {
 		return nil, false
 	}
@@ -170,23 +142,30 @@ func (h *http2Client) pickLocked(c *Call) (cn *http2Conn, spread bool) {
 	return cn, false
 }
 
-// leastLoadedLocked returns the connection with room that has the fewest streams, or nil. Equal ones take turns.
-// open also counts those that are full.
-func (h *http2Client) leastLoadedLocked() (best *http2Conn, fewest, open int) {
-	for _, cn := range h.conns {
+// leastLoaded returns the connection with room that has the fewest streams, or nil. open also counts those that
+// are full. Equal ones take turns, unless all are idle: the surplus can then expire.
+func leastLoaded(conns []*http2Conn) (best *http2Conn, fewest, open int) {
+	var first *http2Conn
+	total := 0
+	for _, cn := range conns {
 		streams, available := cn.Load()
 		isUnsettled := cn.starting && !cn.State().SettingsReceived
-		if available < 0 || isUnsettled {
+		if available < 0 || isUnsettled || cn.lost {
 			continue
 		}
 		open++
+		total += streams
 		if available == 0 {
 			continue
 		}
+		first = cmp.Or(first, cn)
 		if best == nil || cmp.Or(streams-fewest, cn.picked.Compare(best.picked)) < 0 {
 			best = cn
 			fewest = streams
 		}
+	}
+	if total == 0 {
+		return first, 0, open
 	}
 	return best, fewest, open
 }
@@ -198,7 +177,7 @@ func (h *http2Client) reserveLocked(cn *http2Conn, c *Call) bool {
 	}
 	if c.Timeouts.Write > cn.writeTimeout {
 		cn.writeTimeout = c.Timeouts.Write
-		cn.acks.SetTimeout(cn.writeTimeout)
+		cn.socket.acks.SetTimeout(cn.writeTimeout)
 	}
 	cn.requests++
 	if cn.requests >= h.maxRequestsLocked() {
@@ -211,7 +190,7 @@ func (h *http2Client) reserveLocked(cn *http2Conn, c *Call) bool {
 func (h *http2Client) maxRequestsLocked() int {
 	o := &h.e.transport.options
 	switch {
-	case len(h.draining)+h.dials >= maxRotatedConns:
+	case len(h.draining)+h.dials >= maxDrainingConns:
 		return math.MaxInt
 	case o.PoolSize < 0:
 		return 1
@@ -219,85 +198,6 @@ func (h *http2Client) maxRequestsLocked() int {
 		return math.MaxInt
 	}
 	return o.MaxRequests
-}
-
-// dialShared opens the connection that d stands for. The request does not wait for its SETTINGS, since one
-// stream is always allowed.
-func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (*http2Conn, *Error) {
-	start := clock.Now()
-	var cn *http2Conn
-	socket, fault := h.e.dialFor(ctx, c.Timeouts.Connect, nil)
-	if fault == nil {
-		cn, fault = h.open(socket)
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if fault != nil {
-		if ctx.Err() == nil {
-			shared := *fault // each request changes its own
-			d.fault = &shared
-		}
-		h.endDialLocked(d)
-		return nil, fault
-	}
-	cn.starting = true
-	h.addLocked(cn, c)
-	go func() {
-		ctx, cancel := context.WithTimeout(h.e.transport.context, settingsTimeout)
-		defer cancel()
-		cn.awaitSettings(ctx)
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		cn.starting = false
-		h.handshake = clock.Now().Sub(start)
-		h.endDialLocked(d)
-	}()
-	return cn, nil
-}
-
-func (h *http2Client) endDialLocked(d *pendingDial) {
-	h.dials--
-	if h.pending == d {
-		h.pending = nil
-	}
-	close(d.done)
-}
-
-// dialExtra opens a connection for a request that could also share one. It returns nil unless that works
-// promptly, as with a server that takes no more connections.
-func (h *http2Client) dialExtra(ctx context.Context, c *Call, timeout time.Duration) *http2Conn {
-	cn := h.tryOpen(ctx, timeout)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.dials--
-	if cn != nil {
-		h.addLocked(cn, c)
-	} else if !errors.Is(ctx.Err(), context.Canceled) {
-		h.spreadAfter = clock.Now().Add(spreadPause)
-	}
-	return cn
-}
-
-func (h *http2Client) tryOpen(ctx context.Context, timeout time.Duration) *http2Conn {
-	if node := h.e.transport.options.Limiter.Stats(); node.Open > node.Limit/2 {
-		return nil // the rest is for requests that have no other connection
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	socket, fault := h.e.dial(ctx, 0, nil)
-	if fault != nil {
-		return nil
-	}
-	cn, fault := h.open(socket)
-	if fault != nil {
-		return nil
-	}
-	cn.awaitSettings(ctx)
-	if _, available := cn.Load(); available <= 0 || !cn.State().SettingsReceived {
-		cn.Close()
-		return nil
-	}
-	return cn
 }
 
 // addLocked adds a connection, and reserves a stream before waiting requests take them all.
@@ -325,14 +225,20 @@ func (h *http2Client) retireIfLocked(match func(*http2Conn) bool) {
 	})
 }
 
-// retireIfSilent retires a connection that has received nothing since a request began that then timed out or
-// was abandoned. Those that have been idle meanwhile are probably silent too.
+// retireIfSilent retires a connection that has received nothing since a request began that then failed or
+// was abandoned. Those that have been idle meanwhile are probably dead too.
 func (h *http2Client) retireIfSilent(cn *http2Conn, began time.Time) {
-	if clock.Now().Sub(began) < minSilence || cn.ReceivedAfter(began) {
+	isPremature := clock.Now().Sub(began) < minSilence && !cn.isClosed()
+	if isPremature || cn.ReceivedAfter(began) {
 		return
 	}
+	lost := cn.isClosed() || dial.IsSilent(cn.socket.Conn)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if !lost && len(h.draining) >= maxDrainingConns {
+		return // the server may only be slow
+	}
+	cn.lost = lost
 	h.retireIfLocked(func(other *http2Conn) bool { return other == cn || other.isIdle() && !other.ReceivedAfter(began) })
 }
 

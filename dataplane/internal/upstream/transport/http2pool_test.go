@@ -26,8 +26,8 @@ type http2Pool struct {
 
 	limiter *connlimit.Limiter
 	dials   atomic.Int32
-	// The upstream gets nothing from the first silentUpTo connections.
-	silentUpTo atomic.Int32
+	// The upstream gets nothing from the first silentUpTo connections. The first resetUpTo close at a write.
+	silentUpTo, resetUpTo atomic.Int32
 	// refuse, if set, replaces further dials.
 	refuse func(context.Context) error
 }
@@ -55,7 +55,12 @@ func newHTTP2Pool(t *testing.T, o transport.Options) *http2Pool {
 			return nil, p.refuse(ctx)
 		}
 		nc, err := testnet.Dial(ctx, network, address)
-		return lossyConn{nc, func() bool { return nth <= p.silentUpTo.Load() }}, err
+		return lossyConn{nc, func() bool {
+			if nth <= p.resetUpTo.Load() {
+				_ = nc.Close()
+			}
+			return nth <= p.silentUpTo.Load()
+		}}, err
 	}
 	p.Endpoint = http2Upstream(t, transport.H2C, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/stream" {
@@ -105,7 +110,7 @@ func TestHTTP2PoolSettings(t *testing.T) {
 		{"max_requests", transport.Options{MaxRequests: 6}, "/", 20, 4, 1},
 		{"pool_size", transport.Options{PoolSize: 2}, "/stream", 20, transport.SpreadConns, 2},
 		{"no pooling", transport.Options{PoolSize: -1}, "/", 20, 20, 0},
-		{"streams without pooling", transport.Options{PoolSize: -1}, "/stream", 300, 128 + transport.SpreadConns, 0},
+		{"streams without pooling", transport.Options{PoolSize: -1}, "/stream", 300, 32 + transport.SpreadConns, 0},
 		{"idle_timeout", transport.Options{IdleTimeout: time.Second}, "/stream", 20, transport.SpreadConns, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -149,6 +154,65 @@ func TestHTTP2WithoutFurtherConnections(t *testing.T) {
 	}
 }
 
+// A server at its limit of connections has no room for a new one while a stream keeps the old one open.
+func TestHTTP2RetiredConnectionIsTheLastResort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newHTTP2Pool(t, transport.Options{MaxRequests: 5})
+		p.call(t, 1, "/stream")
+		p.refuse = func(context.Context) error { return syscall.ECONNREFUSED }
+		p.call(t, 20, "/")
+		_ = abandonAfter(p.Endpoint, "/hang", 8*time.Second)
+		p.call(t, 20, "/")
+	})
+}
+
+func TestHTTP2StreamsBesideAbandonedCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newHTTP2Pool(t, transport.Options{})
+		for range 200 {
+			p.call(t, transport.SpreadConns, "/stream")
+			_ = abandonAfter(p.Endpoint, "/hang", time.Second)
+		}
+		if got := p.limiter.Stats().Open; got > 60 {
+			t.Errorf("%d connections are open, want at most 60", got)
+		}
+	})
+}
+
+func TestHTTP2PoolShrinks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newHTTP2Pool(t, transport.Options{})
+		end := p.call(t, 20, "/stream")
+		end()
+		for range 70 {
+			time.Sleep(time.Second)
+			p.call(t, 1, "/")
+		}
+		if got := p.limiter.Stats().Open; got != 1 {
+			t.Errorf("%d connections are open, want 1", got)
+		}
+	})
+}
+
+// A host that has rebooted resets each connection when it is next used. That fails only one call.
+func TestHTTP2ResetConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newHTTP2Pool(t, transport.Options{})
+		end := p.call(t, 20, "/stream")
+		end()
+		time.Sleep(time.Second)
+		p.resetUpTo.Store(p.dials.Load())
+		for i := range 2 {
+			x := newExchange(nil, 0)
+			x.Upstream.Method = "POST"
+			if err := p.RoundTrip(x, newCall()); (err == nil) != (i > 0) {
+				t.Errorf("call %d: RoundTrip() = %v, want only the first to fail", i, err)
+			}
+			x.Reset()
+		}
+	})
+}
+
 // One call that gets no sign of life retires the silent connections.
 func TestHTTP2SilentConnections(t *testing.T) {
 	for name, patience := range map[string]time.Duration{"abandoned": time.Second, "timed out": time.Hour} {
@@ -174,8 +238,10 @@ func TestHTTP2SlowCallKeepsABusyConnection(t *testing.T) {
 		p.call(t, 20, "/stream")
 		failed := make(chan *transport.Error)
 		go func() { failed <- abandonAfter(p.Endpoint, "/hang", time.Hour) }()
-		time.Sleep(time.Second)
-		p.call(t, 20, "/stream")
+		for range 200 {
+			time.Sleep(10 * time.Millisecond)
+			p.call(t, 1, "/stream")
+		}
 		if err := <-failed; err == nil || err.Kind != transport.ErrReadTimeout {
 			t.Fatalf("RoundTrip() = %v, want a read timeout", err)
 		}
