@@ -200,6 +200,14 @@ soak: test-binaries ## Send mixed traffic for SOAK_TIME while the configuration 
 overload-test: test-binaries ## Overload a node that is limited to 512 MiB, with each load at full size
 	OVERLOAD=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestOverload' -timeout 30m ./scripts/e2e
 
+.PHONY: silence-test
+silence-test: test-binaries ## Drop the packets of every kind of outgoing connection, with default timeouts (needs root)
+	DEFAULT_TIMEOUTS=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestSilentNetwork$$' -timeout 30m ./scripts/e2e
+
+.PHONY: long-calls-test
+long-calls-test: test-binaries ## Hold gRPC streams, WebSockets and server-sent events open for five minutes, beside nginx
+	LONG_CALLS=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestLongCalls$$' -timeout 30m ./scripts/e2e
+
 .PHONY: upgrade-test
 upgrade-test: test-binaries $(RELEASE_BIN) ## Upgrade a cluster of each of RELEASES under traffic, with every plugin and its denials
 	@status=0

@@ -9,7 +9,7 @@ wanted=(busybox:busybox-static bash-static:bash-static rpm:rpm gcc:build-essenti
   dockerd:docker.io docker:docker-cli docker-compose:docker-compose iptables:iptables ip:iproute2 unshare:util-linux strace:strace perf:linux-perf valgrind:valgrind
   systemd-analyze:systemd promtool:prometheus chromium:chromium chromium-headless-shell:chromium-headless-shell
   openssl:openssl initdb:postgresql pgbouncer:pgbouncer dnsmasq:dnsmasq-base tinyproxy:tinyproxy-bin
-  squid:squid docker-registry:docker-registry skopeo:skopeo websocketd:websocketd
+  squid:squid docker-registry:docker-registry skopeo:skopeo websocketd:websocketd nft:nftables
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
   /usr/share/doc/lua-lpeg:lua-lpeg /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
   /usr/share/doc/lua-penlight:lua-penlight /usr/share/doc/lua-inspect:lua-inspect /usr/share/doc/lua-binaryheap:lua-binaryheap
