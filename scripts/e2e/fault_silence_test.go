@@ -87,8 +87,9 @@ var silenceRules = map[string]func(*silenceRow){
 // Every kind of outgoing connection recovers when its packets are dropped: those of the existing connections,
 // or all those of an address that DNS then replaces. Each row logs how long that took one client that sends
 // its requests in turn. Timeouts are short, unless make silence-test sets DEFAULT_TIMEOUTS.
+//
+// It runs on its own, because it starts about 70 processes.
 func TestSilentNetwork(t *testing.T) {
-	t.Parallel()
 	for _, name := range []string{"ip", "redis-server", "slapd", "vault"} {
 		testkit.Program(t, name)
 	}
