@@ -59,7 +59,7 @@ func TestUnansweredRequestClosesIdleConnections(t *testing.T) {
 			ctx, giveUp := context.WithCancel(t.Context())
 			defer giveUp()
 			request, _ := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/hang", nil)
-			go client.Do(request) //nolint:errcheck,bodyclose // it gets no response
+			go client.Do(request) //nolint:errcheck // it gets no response
 			<-hanging
 			if busy {
 				hold(1)

@@ -60,7 +60,7 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 	}
 	cn.starting = true
 	h.addLocked(cn, c)
-	go func() {
+	go func() { //nolint:contextcheck // other requests wait for this, also if this one ends
 		ctx, cancel := context.WithTimeout(h.e.transport.context, settingsTimeout)
 		defer cancel()
 		cn.awaitSettings(ctx)
