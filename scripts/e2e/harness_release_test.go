@@ -18,10 +18,17 @@ const (
 	release050 = "bb6b6f51"
 	release060 = "a380bedd"
 	release070 = "fb8040f8"
+	release080 = "435ce51d"
 )
 
 // releaseVersions has the name of each release for downgrade --to.
-var releaseVersions = map[string]string{release040: "0.4.0", release050: "0.5.0", release060: "0.6.0", release070: "0.7.0"}
+var releaseVersions = map[string]string{
+	release040: "0.4.0",
+	release050: "0.5.0",
+	release060: "0.6.0",
+	release070: "0.7.0",
+	release080: "0.8.0",
+}
 
 // releaseBinaries returns the folder of the release to upgrade from, or skips the test.
 func releaseBinaries(t *testing.T) string {
