@@ -1,10 +1,13 @@
 package lease
 
-// Entries returns the number of shares in all windows.
+// Entries returns the number of processes' shares in all windows.
 func (b *QuotaTable) Entries() (entries int) {
 	for shard := range b.shards {
 		for _, w := range b.checkpoint(shard, true) {
 			entries += len(w.Shares)
+			if w.shareOf(SettledProcess) != nil {
+				entries--
+			}
 		}
 	}
 	return entries

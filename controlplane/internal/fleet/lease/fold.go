@@ -18,8 +18,11 @@ const (
 	// RecentSeconds is how long a report protects its share from Ledger.FoldExcept, whose caller may not know
 	// a new process yet.
 	RecentSeconds = 30
-	// UnfoldableSeconds is the same for a node of 0.7.0 or earlier, whose usage counts again if it returns later.
-	UnfoldableSeconds = 86400
+	// SettledProcess names the share that holds the usage which no process will report again, such as that of
+	// stopped ones. What a window's total has beyond its shares is therefore the usage of silent processes.
+	SettledProcess = 0
+	// stopMemory is how long a late report of a stopped process is recognized.
+	stopMemory = time.Hour
 	// watchInterval is the time between two looks at the connected processes.
 	watchInterval = 5 * time.Second
 	// foldInterval is the time between two folds while no process goes. They find the processes that came and went unseen.
@@ -29,8 +32,22 @@ const (
 // Release implements Ledger. It never fails.
 func (b *QuotaTable) Release(_ context.Context, process string) error {
 	holder := maphash.String(b.seed, process)
-	b.fold(func(s *share) bool { return s.holder == holder })
+	b.rememberStop(holder)
+
+	b.updateWindows(func(w *window) bool {
+		used, changed := w.fold(func(s *share) bool { return s.holder == holder })
+		w.settle(used)
+		return changed
+	})
 	return nil
+}
+
+func (b *QuotaTable) rememberStop(holder uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.now()
+	maps.DeleteFunc(b.stopped, func(_ uint64, at time.Time) bool { return now.Sub(at) > stopMemory })
+	b.stopped[holder] = now
 }
 
 // FoldExcept implements Ledger. It never fails. A restored share has no holder until its process reports again.
@@ -39,28 +56,27 @@ func (b *QuotaTable) FoldExcept(_ context.Context, processes []string) error {
 	for _, process := range processes {
 		live[maphash.String(b.seed, process)] = true
 	}
-	now := b.now().Unix()
-	b.fold(func(s *share) bool {
-		protection := int64(UnfoldableSeconds)
-		if s.Foldable {
-			protection = RecentSeconds
-		}
-		return !live[s.holder] && s.LastReport < now-protection
+	recent := b.now().Unix() - RecentSeconds
+	isSilent := func(s *share) bool { return s.Foldable && !live[s.holder] && s.LastReport < recent }
+
+	b.updateWindows(func(w *window) bool {
+		_, changed := w.fold(isSilent)
+		return changed
 	})
 	return nil
 }
 
-func (b *QuotaTable) fold(isGone func(*share) bool) {
+func (b *QuotaTable) updateWindows(update func(*window) (changed bool)) {
 	for i := range percpu.Paced(len(b.shards)) {
-		b.foldShard(&b.shards[i], isGone)
+		b.updateShard(&b.shards[i], update)
 	}
 }
 
-func (b *QuotaTable) foldShard(s *shard, isGone func(*share) bool) {
+func (b *QuotaTable) updateShard(s *shard, update func(*window) (changed bool)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, w := range s.windows {
-		if changed := w.fold(isGone); changed {
+		if changed := update(w); changed {
 			b.markUnsavedLocked(w)
 		}
 	}

@@ -106,6 +106,8 @@ type QuotaTable struct {
 	// shards bound how many windows are evicted or saved while mu is held.
 	shards []shard
 	groups map[digest][]*window
+	// stopped has the time at which each holder was released, for stopMemory.
+	stopped map[uint64]time.Time
 }
 
 type processInWindow struct {
@@ -125,6 +127,7 @@ func New(o Options) *QuotaTable {
 		o.Now = time.Now
 	}
 	b := &QuotaTable{capacity: eviction.Capacity{Max: o.Max}, now: o.Now, seed: maphash.MakeSeed(), mac: hmac.New(sha256.New, o.Key), groups: map[digest][]*window{}}
+	b.stopped = map[uint64]time.Time{}
 	b.id = rand.Uint64() | 1
 	count, _ := b.capacity.Shards()
 	b.shards = make([]shard, count)
@@ -140,6 +143,11 @@ func (b *QuotaTable) Lease(node string, nodes int, r Request) Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.now()
+	holder := maphash.String(b.seed, node)
+	if _, isLate := b.stopped[holder]; isLate { // the process has reported its usage since
+		r = Request{Counter: r.Counter, Group: r.Group, Start: r.Start, End: r.End, Limit: r.Limit}
+	}
+
 	key := b.digestLocked(&r, r.Counter)
 	group := b.digestLocked(&r, r.Group)
 	w := b.shardOf(key).windows[key]
@@ -164,17 +172,23 @@ func (b *QuotaTable) Lease(node string, nodes int, r Request) Grant {
 	w.Long = r.Long()
 	w.Limit = r.Limit
 	w.LastRequest = now.Unix()
-	w.adoptShare(node, b.hashProcessLocked(&r, node))
-	own := w.shareOf(b.hashProcessLocked(&r, node))
+
+	process := b.hashProcessLocked(&r, node)
+	w.adoptShare(node, process)
+	if cappedSum(r.Used, r.Held) == 0 {
+		w.keepUsage(process)
+	}
+	own := w.shareOf(process)
 	if own == nil && r.OnlyReads(nodes) {
 		own = new(share) // it needs no entry
 	}
 	if own == nil {
-		own = w.addShare(b.hashProcessLocked(&r, node), r.MaybeCounted())
+		own = w.addShare(process, r.MaybeCounted())
 	}
+
 	before := *own
-	w.withdraw(own, &r)
-	own.holder = maphash.String(b.seed, node)
+	w.withdraw(own)
+	own.holder = holder
 	own.LastReport = now.Unix()
 	own.Foldable = r.Foldable
 	reclaim(family, now)
@@ -320,10 +334,6 @@ func (b *QuotaTable) restore(w *window) {
 		b.removeLocked(old)
 	}
 	w.Long = w.Long || w.End-w.LastRequest >= eviction.LongSeconds // 0.5.0 did not save it
-	for i := range w.Shares {
-		// Reports that change nothing are not saved, so give an older node an hour to report again.
-		w.Shares[i].LastReport = max(w.Shares[i].LastReport, now-UnfoldableSeconds+3600)
-	}
 	b.insertLocked(w)
 }
 

@@ -15,10 +15,11 @@ type Ledger interface {
 	Evicted() int64
 	// LongEvictedAt returns the Unix time at which a window of a day or more was last evicted, or 0.
 	LongEvictedAt(ctx context.Context) (int64, error)
-	// Release folds the shares of a process that has reported all its usage and stops. That frees its allowances.
+	// Release folds the shares of a process that has reported all its usage and stops into those of SettledProcess.
+	// That frees its allowances.
 	Release(ctx context.Context, process string) error
 	// FoldExcept folds the shares of all other processes, unless they were reported within RecentSeconds, or
-	// within UnfoldableSeconds by a request that was not Foldable.
+	// by a request that was not Foldable. Such a share ends with its window.
 	FoldExcept(ctx context.Context, processes []string) error
 }
 

@@ -3,7 +3,10 @@ package lease_test
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -125,7 +128,7 @@ func TestStoppedProcessLeavesNoEntry(t *testing.T) {
 	}
 }
 
-// A node of 0.7.0 does not say what is new, so its share outlasts a long outage, and its first report counts in full.
+// A node of 0.7.0 does not say what is new, so its share outlasts any silence, and its first report counts in full.
 func TestOlderNodeIsCountedExactly(t *testing.T) {
 	at, now := clock()
 	b := lease.New(lease.Options{Now: now})
@@ -141,8 +144,55 @@ func TestOlderNodeIsCountedExactly(t *testing.T) {
 	}
 	*at = at.Add(25 * time.Hour)
 	check(t, b.FoldExcept(t.Context(), nil))
-	if got := b.Entries(); got != 0 {
-		t.Errorf("Entries() = %d after a day, want 0", got)
+	if g := b.Lease("old", 1, report); g.Taken != 91 {
+		t.Errorf("Taken = %d after a day, want 91", g.Taken)
+	}
+}
+
+// After a restore, the ledger counts what the backup has, and all that the running processes report again.
+func TestRestoreKeepsTheUsageOfRunningProcesses(t *testing.T) {
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		at, now := clock()
+		log := newLog(t)
+		table, journal := open(log, now)
+		report := func(process string, used, fresh uint64) uint64 {
+			return table.Lease(process, 1, lease.Request{Counter: "c", End: 1e9, Limit: 1e6, Used: used, Fresh: fresh, Foldable: true}).Taken
+		}
+
+		var want uint64
+		running := map[string]uint64{}
+		for i := range 6 {
+			process := fmt.Sprint("before", i)
+			used := 1 + random.Uint64N(100)
+			report(process, used, used)
+			want += used
+
+			switch random.IntN(4) {
+			case 0:
+				check(t, table.Release(t.Context(), process))
+			case 1: // it evicts its counter
+				report(process, 0, 0)
+			case 2: // all fall silent
+				*at = at.Add(time.Hour)
+				check(t, table.FoldExcept(t.Context(), nil))
+				fallthrough
+			default:
+				running[process] = used
+			}
+		}
+		check(t, journal.Save())
+		running["after"] = 400
+		want += 400
+
+		table, _ = open(log, now)
+		var got uint64
+		for _, process := range slices.Sorted(maps.Keys(running)) {
+			got = report(process, running[process], 0)
+		}
+		if got != want {
+			t.Errorf("seed %d: Taken = %d, want %d", seed, got, want)
+		}
 	}
 }
 

@@ -54,8 +54,8 @@ func (w *window) shareOf(process uint64) *share {
 	return nil
 }
 
-// addShare adds the share of a process that may have reported some usage before. If its share was folded,
-// Total includes that usage, so the new share takes it over.
+// addShare adds the share of a process that may have reported some usage before. If its share was folded for
+// its silence, Total includes that usage, so the new share takes it over.
 func (w *window) addShare(process, reported uint64) *share {
 	folded := w.Total
 	for i := range w.Shares {
@@ -68,20 +68,43 @@ func (w *window) addShare(process, reported uint64) *share {
 
 // fold removes the shares that isGone selects, and reports whether there were any. What they have used
 // stays in Total.
-func (w *window) fold(isGone func(*share) bool) bool {
+func (w *window) fold(isGone func(*share) bool) (used uint64, changed bool) {
 	kept := w.Shares[:0]
 	for i := range w.Shares {
 		if s := &w.Shares[i]; isGone(s) {
 			w.Total -= s.unused
+			used += s.Taken - s.unused
 		} else {
 			kept = append(kept, *s)
 		}
 	}
 	if len(kept) == len(w.Shares) {
-		return false
+		return 0, false
 	}
 	w.Shares = append([]share{}, kept...) // frees the memory of the others
-	return true
+	return used, true
+}
+
+// settle assigns usage that Total includes to SettledProcess, so that no other process can take it over.
+func (w *window) settle(used uint64) {
+	if used == 0 {
+		return
+	}
+	settled := w.shareOf(SettledProcess)
+	if settled == nil {
+		settled = w.addShare(SettledProcess, 0)
+	}
+	settled.Used += used
+	settled.Taken += used
+}
+
+// keepUsage keeps counting what a process has used, although it has evicted its counter and reports from zero again.
+func (w *window) keepUsage(process uint64) {
+	if own := w.shareOf(process); own != nil {
+		used := min(own.Used, MaxCount)
+		w.Total += used
+		w.settle(used)
+	}
 }
 
 // totals is what processes have of some windows.
@@ -106,12 +129,8 @@ func tally(windows []*window, now time.Time) (t totals) {
 }
 
 // withdraw takes a process's share out of the window, before its report replaces it.
-func (w *window) withdraw(own *share, r *Request) {
+func (w *window) withdraw(own *share) {
 	w.Total -= own.Taken
-	if cappedSum(r.Used, r.Held) == 0 {
-		// The node evicted its counter and reports from zero again. Keep counting what it used before.
-		w.Total += min(own.Used, MaxCount)
-	}
 	*own = share{Process: own.Process}
 }
 

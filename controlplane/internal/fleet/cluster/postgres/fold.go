@@ -52,16 +52,23 @@ func (l *Leases) foldAfter(ctx context.Context, after []byte, live []string) (la
 		WITH page AS (
 			SELECT key FROM sluice.cluster_leases WHERE key > $1 ORDER BY key LIMIT $2
 		), locked AS (
-			SELECT key, shares - $3::text[] AS others FROM sluice.cluster_leases
-			WHERE key = ANY (ARRAY(SELECT key FROM page)) AND shares - $3::text[] <> '{}' FOR UPDATE SKIP LOCKED
-		), gone AS (
-			SELECT locked.key, array_agg(s.key) AS holders, coalesce(sum((s.value ->> 3)::bigint), 0) AS unused
+			SELECT key, shares - $3::text[] AS others, coalesce((shares -> $5::text ->> 1)::bigint, 0) AS settled
+			FROM sluice.cluster_leases
+			WHERE key = ANY (ARRAY(SELECT key FROM page)) AND shares - $3::text[] - $5::text <> '{}' FOR UPDATE SKIP LOCKED
+		), entries AS (
+			SELECT locked.key, settled, s.key AS holder, (s.value ->> 1)::bigint AS taken, coalesce((s.value ->> 3)::bigint, 0) AS unused,
+				s.key IN (SELECT holder FROM sluice.cluster_stopped_holders) AS stopped,
+				s.value ->> 7 = '1' AND (s.value ->> 4)::bigint < extract(epoch FROM now()) - $4::int AS silent
 			FROM locked, jsonb_each(others) s
-			WHERE coalesce((s.value ->> 4)::bigint, 0) < extract(epoch FROM now()) - CASE WHEN s.value ->> 7 = '1' THEN $4::int ELSE $5::int END
-			GROUP BY locked.key
+		), gone AS (
+			SELECT key, array_agg(holder) AS holders, sum(unused) AS unused, settled + sum(taken - unused) FILTER (WHERE stopped) AS settled
+			FROM entries WHERE stopped OR silent GROUP BY key, entries.settled
 		), folded AS (
-			UPDATE sluice.cluster_leases l SET shares = l.shares - gone.holders, total = l.total - gone.unused FROM gone WHERE l.key = gone.key
+			UPDATE sluice.cluster_leases l SET total = l.total - gone.unused, shares = (l.shares - gone.holders) ||
+				CASE WHEN settled > 0 THEN jsonb_build_object($5::text, ARRAY[settled, settled, 0]) ELSE '{}' END
+			FROM gone WHERE l.key = gone.key
 		)
-		SELECT (SELECT key FROM page ORDER BY key DESC LIMIT 1)`, after, foldPage, live, lease.RecentSeconds, lease.UnfoldableSeconds).Scan(&last)
+		SELECT (SELECT key FROM page ORDER BY key DESC LIMIT 1)`,
+		after, foldPage, live, lease.RecentSeconds, shareName(lease.SettledProcess)).Scan(&last)
 	return last, err
 }

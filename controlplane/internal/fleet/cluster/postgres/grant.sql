@@ -1,5 +1,5 @@
 -- The rule of lease.QuotaTable for a batch of requests. Groups and then rows are locked in order, so batches cannot deadlock.
--- A share's eighth value is 1 if it is foldable.
+-- A share's eighth value is 1 if it is foldable. settled_name is that of lease.SettledProcess.
 -- Without sequential scans, a query plan that was cached while the table was empty stays fast.
 CREATE OR REPLACE FUNCTION sluice.cluster_lease_v4(
     holder text, seq bigint, nodes bigint, keys bytea[], group_keys bytea[], ends bigint[], longs boolean[], quotas bigint[],
@@ -7,6 +7,8 @@ CREATE OR REPLACE FUNCTION sluice.cluster_lease_v4(
 ) RETURNS TABLE (ordinal bigint, granted bigint, taken bigint, unused bigint, ahead bigint, recalling boolean, changed boolean, recalled boolean)
 LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $lease$
 DECLARE
+    settled_name constant text := '0000000000000000';
+    settled bigint;
     r record;
     clock_ms bigint := extract(epoch FROM now()) * 1000;
     clock bigint := clock_ms / 1000;
@@ -66,7 +68,7 @@ BEGIN
         was_used := coalesce((share ->> 0)::bigint, 0);
         was_taken := coalesce((share ->> 1)::bigint, 0);
         IF share IS NULL AND r.maybe_counted > 0 AND NOT stopped THEN
-            -- If the process's share was folded, the total includes what it has reported before.
+            -- If the process's share was folded for its silence, the total includes what it has reported before.
             SELECT greatest(0, least(r.maybe_counted, row_total - coalesce(sum((s.value ->> 1)::bigint), 0)))
             INTO was_taken FROM jsonb_each(all_shares) s;
         END IF;
@@ -76,9 +78,11 @@ BEGIN
             -- An overtaken request, such as one that a frozen control plane held, must not release anything.
             r.used := greatest(r.used, was_used);
             r.held := greatest(r.held, was_taken + coalesce((share ->> 5)::bigint, 0) - r.used);
-        ELSIF r.used + r.held = 0 THEN
+        ELSIF r.used + r.held = 0 AND was_used > 0 THEN
             -- The node evicted its counter and restarts from zero; what it used stays counted.
             row_total := row_total + was_used;
+            settled := coalesce((all_shares -> settled_name ->> 1)::bigint, 0) + was_used;
+            all_shares := all_shares || jsonb_build_object(settled_name, ARRAY[settled, settled, 0]);
         END IF;
         remaining := greatest(0, r.quota - siblings - row_total - r.used - r.held);
         free := greatest(0, remaining - allowances);

@@ -83,20 +83,20 @@ func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases
 	}
 	err = upgradeFunctions(ctx, pool)
 	if err != nil {
-		o.Logger.Warn("could not upgrade the quota functions, so a crashed node uses up quota; start one control plane as the owner of the schema", "error", err)
+		o.Logger.Warn("could not upgrade the quota functions, so counts are less exact after a crash or a restore; start one control plane as the owner of the schema", "error", err)
 	}
 	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
 	keyID := binary.BigEndian.Uint64(hmac.New(sha256.New, o.Key).Sum(nil))
 	return &Leases{o: o, pool: pool, reporting: make(chan struct{}, max(1, pool.Size()/2-1)), keyID: keyID}, nil
 }
 
-// upgradeFunctions upgrades the functions of 0.6.0 or 0.7.0. A role that may not do so can work with those.
+// upgradeFunctions upgrades the functions of 0.6.0 to 0.8.0. A role that may not do so can work with those.
 func upgradeFunctions(ctx context.Context, pool *pgpool.Pool) error {
-	err := defineIf(ctx, pool, lacksLeaseV4, grantFunction)
+	err := defineIf(ctx, pool, lacksFunction("cluster_lease_v4", "settled"), grantFunction)
 	if err != nil {
 		return err
 	}
-	return defineIf(ctx, pool, chargesForCrashes, releasedFunctions)
+	return defineIf(ctx, pool, lacksFunction("cluster_recall", "settled"), releasedFunctions)
 }
 
 // hasLeaseV4 reports whether cluster_lease_v4 exists. Another control plane may create it at any time.
@@ -114,7 +114,7 @@ func (l *Leases) hasLeaseV4(ctx context.Context) (bool, error) {
 	return found, err
 }
 
-// These SQL conditions hold until the functions are upgraded.
+// These SQL conditions hold for the functions of 0.6.0 and 0.7.0.
 var (
 	lacksLeaseV4      = lacksFunction("cluster_lease_v4", "")
 	chargesForCrashes = lacksFunction("cluster_recall", "freed")

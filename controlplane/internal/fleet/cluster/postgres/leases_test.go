@@ -18,6 +18,14 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
+// settledShare is the name of lease.SettledProcess in SQL.
+const settledShare = "'0000000000000000'"
+
+// ageReports moves the last report of each process two days back.
+const ageReports = `UPDATE sluice.cluster_leases SET shares = (
+	SELECT jsonb_object_agg(s.key, coalesce(jsonb_set(s.value, '{4}', to_jsonb((s.value ->> 4)::bigint - 2 * 86400)), s.value))
+	FROM jsonb_each(shares) s)`
+
 func openLeases(t *testing.T, server *postgrestest.Server, key string) *postgres.Leases {
 	t.Helper()
 	leases, err := postgres.OpenLeases(t.Context(), openPool(t, server.URL()), postgres.LeaseOptions{Key: []byte(key), Logger: hclog.NewNullLogger()})
@@ -135,7 +143,7 @@ func TestPastProcessesAreFolded(t *testing.T) {
 	}
 	expect := func(after string, total, entries int) {
 		t.Helper()
-		got := server.SQL(t, "SELECT DISTINCT total, (SELECT count(*) FROM jsonb_object_keys(shares)) FROM sluice.cluster_leases")
+		got := server.SQL(t, "SELECT DISTINCT total, (SELECT count(*) FROM jsonb_object_keys(shares - "+settledShare+")) FROM sluice.cluster_leases")
 		if want := fmt.Sprintf("%d|%d", total, entries); strings.TrimSpace(got) != want {
 			t.Errorf("after %s, the totals and numbers of entries are %q, want %q", after, got, want)
 		}
@@ -153,11 +161,53 @@ func TestPastProcessesAreFolded(t *testing.T) {
 	report("older", 10, 0)
 	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
 	expect("a recent report", 37, 3)
-	server.SQL(t, `UPDATE sluice.cluster_leases SET shares = (SELECT jsonb_object_agg(s.key, jsonb_set(s.value, '{4}', to_jsonb((s.value ->> 4)::bigint - 3600))) FROM jsonb_each(shares) s)`)
+	server.SQL(t, ageReports)
 	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
 	expect("a long silence", 37, 2)
 	report("silent", 9, 4)
 	expect("its end", 41, 3)
+	report("older", 10, 0)
+	expect("the return of an older node", 41, 3)
+}
+
+// A process that a restored ledger does not know takes over nothing that others have settled.
+func TestSettledUsageIsNotTakenOver(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	server := database(t)
+	openLeases(t, server, "")
+	released, err := os.ReadFile("testdata/functions-0.8.0.sql")
+	check(t, err)
+	server.SQL(t, string(released))
+	leases := openLeases(t, server, "")
+
+	var want uint64
+	report := func(process string, used, fresh uint64) {
+		t.Helper()
+		r := lease.Request{Counter: "c", End: 4e9, Limit: 1e6, Used: used, Fresh: fresh, Recallable: true, Foldable: true}
+		grants, err := leases.LeaseAll(t.Context(), lease.Holder{Process: process}, 2, []lease.Request{r})
+		check(t, err)
+		want += used
+		if got := grants[0].Taken; got != want {
+			t.Fatalf("Taken = %d after %q has reported %d, want %d", got, process, used, want)
+		}
+	}
+	for round := range 2 {
+		name := func(process string) string { return fmt.Sprint(process, round) }
+
+		report(name("folded by a request"), 400, 400)
+		check(t, leases.Release(t.Context(), name("folded by a request")))
+		report(name("a"), 300, 0)
+
+		report(name("folded by the leader"), 200, 200)
+		check(t, leases.Release(t.Context(), name("folded by the leader")))
+		check(t, leases.FoldExcept(t.Context(), []string{"a0", "b0", "c0", "a1"}))
+		report(name("b"), 300, 0)
+
+		report(name("evicting"), 100, 100)
+		report(name("evicting"), 0, 0)
+		report(name("c"), 300, 0)
+	}
 }
 
 // An upgrade removes the charge for a crash, also for the older control planes that share the database.
@@ -220,8 +270,10 @@ func TestUpgradeWithoutPrivilegeToCreateFunctions(t *testing.T) {
 	report("silent", 6, 1, 13)
 
 	openLeases(t, server, "")
+	report("silent", 6, 0, 13)
+	check(t, leases.FoldExcept(t.Context(), []string{"silent"}))
 	passDays()
-	if got := strings.TrimSpace(server.SQL(t, "SELECT shares FROM sluice.cluster_leases")); got != "{}" {
+	if got := strings.TrimSpace(server.SQL(t, "SELECT shares - "+settledShare+" FROM sluice.cluster_leases")); got != "{}" {
 		t.Errorf("shares = %s after the owner has started, want all folded", got)
 	}
 	report("silent", 8, 2, 15)
