@@ -322,6 +322,18 @@ func TestRepairCompletesEarlierDeletions(t *testing.T) {
 				if err := errors.Join(w.RepairOrphans(t.Context()), w.RepairOrphans(t.Context())); err != nil || w.revision() != before+1 {
 					t.Fatalf("with %d kinds: got %v and %d revisions, want one", len(enabled), err, w.revision()-before)
 				}
+				if i > 0 {
+					for _, def := range customKinds() {
+						if !slices.Contains(w.remaining(f), def.Kind()) {
+							t.Errorf("with %d kinds: the repair has deleted from the unknown kind %s", len(enabled), def.Kind())
+						}
+					}
+					w.enable(pluginKinds(), catalog.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
+					if err := w.RepairOrphans(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+				}
+
 				remaining := w.remaining(f)
 				if diff := cmp.Diff(w.remaining(model), remaining); diff != "" || len(w.problems()) > 0 || len(w.remaining(bystander)) != len(bystander.ids) {
 					t.Errorf("with %d kinds: problems %q, remaining (-deleted +repaired):\n%s", len(enabled), w.problems(), diff)
@@ -349,8 +361,11 @@ func TestRepairObeysOnDeleteNull(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.deleteAsReleased(family{ids: map[string]string{"teams": schema.GetString(b, "id")}}, "teams")
-	if err := w.RepairOrphans(t.Context()); err != nil {
-		t.Fatal(err)
+	for _, enabled := range [][]*entity.Def{nil, {w.def("teams")}} { // the first start lacks the plugin
+		w.enable(enabled, catalog.Options{})
+		if err := w.RepairOrphans(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	child, err := w.Get(t.Context(), w.def("teams"), catalog.Key{Value: "child"}, catalog.Scope{})
 	if err != nil || child["parent"] != nil {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
@@ -65,7 +67,8 @@ func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
 	return err
 }
 
-// findOrphans returns each orphan once. It reads only the entities of plugins.
+// findOrphans returns each orphan once. It reads only the entities of plugins whose schema it has, because the others'
+// on_delete is unknown.
 func (c *Catalog) findOrphans(ctx context.Context, tx store.Tx) (found []orphan, err error) {
 	kinds := tx.Kinds()
 	for _, k := range c.kinds.All {
@@ -73,18 +76,23 @@ func (c *Catalog) findOrphans(ctx context.Context, tx store.Tx) (found []orphan,
 			kinds = append(kinds, k.Name)
 		}
 	}
+
+	parents := newIDSet()
 	for _, kind := range kinds {
-		if k := c.kinds.ByName[kind]; k != nil && k.Core {
-			continue
-		}
-		dependencies := c.dependenciesOf(tx, kind)
+		dependencies := c.knownReferences(tx, kind)
 		if len(dependencies) == 0 {
 			continue
 		}
+		for _, d := range dependencies {
+			if err := parents.load(tx, d.target); err != nil {
+				return nil, fmt.Errorf("read %s: %w", d.target, err)
+			}
+		}
+
 		var failed error
 		err := tx.List(kind, "", model.NoLimit, func(id string, body []byte) bool {
 			var o *orphan
-			o, failed = findMissingParent(tx, kinds, dependencies, body)
+			o, failed = findMissingParent(tx, parents, kinds, dependencies, body)
 			if o != nil {
 				o.id = strings.Clone(id)
 				found = append(found, *o)
@@ -98,17 +106,55 @@ func (c *Catalog) findOrphans(ctx context.Context, tx store.Tx) (found []orphan,
 	return found, nil
 }
 
+// knownReferences returns the dependencies that the schema of a plugin's kind declares.
+func (c *Catalog) knownReferences(tx store.Tx, kind string) []dependency {
+	if k := c.storedKinds.ByName[kind]; k == nil || k.Core {
+		return nil
+	}
+	return slices.DeleteFunc(c.dependenciesOf(tx, kind), func(d dependency) bool {
+		return d.field != schema.WorkspaceID && c.storedKinds.FindReference(kind, d.field) == nil
+	})
+}
+
+// idSet has 64-bit hashes of the IDs of some kinds. Reading a kind in order costs a fraction of a look-up for each reference.
+type idSet struct {
+	seed   maphash.Seed
+	byKind map[string]map[uint64]struct{}
+}
+
+func newIDSet() idSet {
+	return idSet{seed: maphash.MakeSeed(), byKind: map[string]map[uint64]struct{}{}}
+}
+
+func (s idSet) load(tx store.Tx, kind string) error {
+	if s.byKind[kind] != nil {
+		return nil
+	}
+	ids := map[uint64]struct{}{}
+	s.byKind[kind] = ids
+	return tx.List(kind, "", model.NoLimit, func(id string, _ []byte) bool {
+		ids[maphash.String(s.seed, id)] = struct{}{}
+		return true
+	})
+}
+
+func (s idSet) has(kind, id string) bool {
+	_, found := s.byKind[kind][maphash.String(s.seed, id)]
+	return found
+}
+
 // findMissingParent returns nil if all references of an entity exist. An uncertain one may be to any of the kinds.
-func findMissingParent(tx store.Tx, kinds []string, dependencies []dependency, body []byte) (*orphan, error) {
+func findMissingParent(tx store.Tx, parents idSet, kinds []string, dependencies []dependency, body []byte) (*orphan, error) {
 	for _, d := range dependencies {
 		parent := d.parentID(body)
-		if parent == "" {
+		if parent == "" || parents.has(d.target, parent) {
 			continue
 		}
-		kind, err := kindWithID(tx, []string{d.target}, parent)
-		if kind == "" && !d.isCertain {
-			kind, err = kindWithID(tx, kinds, parent)
+		if d.isCertain {
+			return &orphan{dependency: d, parent: parent}, nil
 		}
+
+		kind, err := kindWithID(tx, kinds, parent)
 		if err != nil {
 			return nil, err
 		}
