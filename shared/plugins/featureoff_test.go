@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/statsd"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -53,6 +54,23 @@ func TestStatsdAcceptsEnterpriseMetrics(t *testing.T) {
 	for _, name := range []string{"cache_datastore_hits_total", "cache_datastore_misses_total"} {
 		if _, err := pdktest.Config(statsd.Plugin, `{"metrics":[{"name":"`+name+`","stat_type":"counter","sample_rate":1}]}`); err != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestUnsupportedDefaultNeedsNoNulls(t *testing.T) {
+	for realms, isDefault := range map[string]bool{
+		`[{"scope":"cp"}]`:                         true,
+		`[{"scope":"cp","id":null}]`:               true,
+		`[{"scope":"cp","id":null,"region":null}]`: true,
+		`[{"scope":"cp","region":"eu"}]`:           false,
+		`[{"scope":"cp"},{"scope":"realm"}]`:       false,
+		`[{"scope":"cp","unknown":null}]`:          false,
+		`[{"scope":"realm"}]`:                      false,
+	} {
+		_, err := pdktest.Config(keyauth.Plugin, `{"identity_realms":`+realms+`}`)
+		if accepted := err == nil; accepted != isDefault {
+			t.Errorf("%s: got the error %v, want accepted = %t", realms, err, isDefault)
 		}
 	}
 }

@@ -95,7 +95,21 @@ func (f *field) isDefault(v any) bool {
 	if f.Type == Array && !f.Unsupported && f.UnsupportedValues == nil {
 		return equal(want, got)
 	}
-	return !slices.ContainsFunc(want, func(e any) bool { return !contains(got, e) })
+	got = withoutNullMembers(got)
+	return !slices.ContainsFunc(withoutNullMembers(want), func(e any) bool { return !contains(got, e) })
+}
+
+// withoutNullMembers returns a copy of a list whose records lack their null members.
+func withoutNullMembers(list []any) []any {
+	out := slices.Clone(list)
+	for i, e := range out {
+		if record, ok := e.(Object); ok {
+			record = maps.Clone(record)
+			maps.DeleteFunc(record, func(_ string, v any) bool { return v == nil })
+			out[i] = record
+		}
+	}
+	return out
 }
 
 // isUnused reports whether a valid value of an Extra field is equivalent to no value.
