@@ -171,6 +171,40 @@ func TestProblemsOfWorkspaces(t *testing.T) {
 	expect(ann, "GET /team/clustering/problems", "route_collision")
 }
 
+func TestHiddenPluginNamesTheOwnerOfTheHidingConfig(t *testing.T) {
+	t.Parallel()
+	root, ann := openWithAdmins(t)
+	root.send(201, `POST /rbac/roles {"name":"no-consumers"}`)
+	root.send(201, `POST /rbac/roles/no-consumers/endpoints {"endpoint":"*","workspace":"*","actions":"read"}`)
+	root.send(201, `POST /rbac/roles/no-consumers/endpoints {"endpoint":"/consumers/*","workspace":"*","actions":"read","negative":true}`)
+	root.send(201, `POST /admins/ann/roles {"roles":"no-consumers"}`)
+
+	const hiding = `"plugins":[{"name":"request-termination","condition":"http.method != \"GET\""}]`
+	const route = `"routes":[{"name":"r","paths":["/r"],"plugins":[{"name":"key-auth"},{"name":"request-termination"}]}]`
+	for _, c := range []struct {
+		owner, want string
+		annMayRead  bool
+	}{
+		{`"consumers":[{"username":"carol",` + hiding + `}]`, "for consumer carol", false},
+		{`"consumer_groups":[{"name":"gold",` + hiding + `}]`, "for consumer group gold", true},
+	} {
+		document := `{"_format_version":"3.0",` + route + `,` + c.owner + `}`
+		preview := root.send(200, "POST /config?dry_run=1 "+document).Body.String()
+		root.send(201, "POST /config "+document)
+		listed := root.send(200, "GET /clustering/problems").Body.String()
+
+		for _, body := range []string{preview, listed} {
+			if !strings.Contains(body, c.want+": it replaces") || !strings.Contains(body, c.want+")") {
+				t.Errorf("got %s, want %q in both problems", body, c.want)
+			}
+		}
+		body := ann.send(200, "GET /clustering/problems").Body.String()
+		if !strings.Contains(body, "hidden_plugin") || strings.Contains(body, `"for"`) != c.annMayRead {
+			t.Errorf("an admin who may not read consumers got %s", body)
+		}
+	}
+}
+
 func TestOperatorsSecretInAWorkspace(t *testing.T) {
 	t.Parallel()
 	root, _ := openWithAdmins(t)

@@ -166,11 +166,20 @@ func visibleProblems(c *rest.Call, found []*problems.Problem) []*problems.Proble
 		if !canRead(c, &p.Related) {
 			p.Related = problems.Entity{}
 		}
-		if !c.CanRead(p.Entity.Workspace, "/routes") || !c.CanRead(p.Entity.Workspace, "/services") {
-			p.Entity.On = ""
-		}
+		hideUnreadableScope(c, &p.Entity)
+		hideUnreadableScope(c, &p.Related)
 	}
 	return found
+}
+
+// hideUnreadableScope removes the names of a plugin's route, service and consumer unless the caller may read them.
+func hideUnreadableScope(c *rest.Call, e *problems.Entity) {
+	if !c.CanRead(e.Workspace, "/routes") || !c.CanRead(e.Workspace, "/services") {
+		e.On = ""
+	}
+	if e.For != nil && !canRead(c, e.For) {
+		e.For = nil
+	}
 }
 
 func canRead(c *rest.Call, e *problems.Entity) bool {

@@ -168,3 +168,17 @@ func (q *search) hiderIn(g group, hidden placedGuard) *summary {
 	}
 	return nil
 }
+
+// ownerOf returns the consumer or group of a guard, or nil.
+func (q *search) ownerOf(s *summary) *Entity {
+	if s.guard.owner == "" {
+		return nil
+	}
+	for _, kind := range []string{"consumers", "consumer_groups"} {
+		if owner := q.describe(ref{kind, s.guard.owner}).Entity; owner.ID != "" {
+			owner.Name = owner.Key
+			return &owner
+		}
+	}
+	return nil
+}

@@ -52,6 +52,8 @@ type Entity struct {
 	Service string `json:"service,omitempty"`
 	// On names the route or service of a plugin, such as "route orders".
 	On string `json:"on,omitempty"`
+	// For is the consumer or group of a plugin that hides another.
+	For *Entity `json:"for,omitempty"`
 }
 
 const (
@@ -81,6 +83,9 @@ func (e Entity) String() string {
 	text := singular(e.Kind) + " " + cmp.Or(e.Name, e.ID)
 	if e.On != "" {
 		text += " on " + e.On
+	}
+	if e.For != nil {
+		text += " for " + singular(e.For.Kind) + " " + cmp.Or(e.For.Name, e.For.ID)
 	}
 	if e.WorkspaceID != "" {
 		text += " in workspace " + e.Workspace

@@ -131,9 +131,12 @@ func (q *search) addFinding(s *summary, f finding) {
 	case duplicateFinding:
 		p.Related = q.describe(q.index.duplicateOf(s).ref).Entity
 	case hidesFinding:
+		p.Entity.For = q.ownerOf(s)
 		p.Related = q.describe(q.hiddenBy(s).ref).Entity
 	case hiddenFinding:
-		p.Related = q.describe(q.hiderOf(s).ref).Entity
+		hider := q.hiderOf(s)
+		p.Related = q.describe(hider.ref).Entity
+		p.Related.For = q.ownerOf(hider)
 	case openFinding:
 		p.Related = q.describe(ref{kindRoutes, q.openRouteOf(s)}).Entity
 	}
@@ -174,6 +177,10 @@ func labelOf(def *entity.Def, id string, o schema.Object) label {
 func (q *search) label(r ref) label {
 	if s := q.draft[r]; s != nil {
 		return *s.label
+	}
+	if body := q.bodies[r]; body != nil {
+		o, _ := schema.DecodeObject(body) // the catalog has encoded it
+		return labelOf(q.kinds.ByKind(r.kind), r.id, o)
 	}
 	return labelOf(q.kinds.ByKind(r.kind), r.id, q.read(r))
 }

@@ -80,14 +80,14 @@ export interface TrafficQuery {
 export const traffic = (query: TrafficQuery): Promise<Traffic> =>
   adminAPI.get<Traffic>('clustering/traffic', { global: seesAll('operations'), params: query })
 
-export interface ProblemEntity { kind: string, id: string, name?: string, workspace?: string, on?: string }
+export interface ProblemEntity { kind: string, id: string, name?: string, workspace?: string, on?: string, for?: ProblemEntity }
 
 export interface Problem {
   check: string
   severity: 'error' | 'warning'
   title: string
   entity: ProblemEntity
-  /** The other route of a duplicate or collision. */
+  /** The other of two routes or plugins, or the consumer of a lost write. */
   related?: ProblemEntity
   message: string
   fix: string

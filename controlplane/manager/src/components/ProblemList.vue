@@ -2,7 +2,7 @@
 // What needs attention, most serious first.
 import { computed, ref } from 'vue'
 import { workspace } from '@/api/client'
-import { problems, type Problem } from '@/api/fleet'
+import { problems, type Problem, type ProblemEntity } from '@/api/fleet'
 import { historyOf } from '@/components/changes/history'
 import EntityLink from '@/components/EntityLink.vue'
 import StatusText from '@/components/StatusText.vue'
@@ -29,6 +29,15 @@ const pages: Record<string, string> = {
   services: 'service', routes: 'route', plugins: 'plugin', upstreams: 'upstream', consumers: 'consumer', certificates: 'certificate', ca_certificates: 'ca-certificate',
 }
 const tone = (p: Problem) => p.severity === 'error' ? 'bad' : 'warning'
+
+/** Says where a plugin applies, with a leading space. */
+function scopeOf({ on, for: owner }: ProblemEntity) {
+  const place = on ? ` on ${on}` : ''
+  if (!owner) {
+    return place
+  }
+  return `${place} for ${owner.kind === 'consumers' ? 'consumer' : 'consumer group'} ${owner.name ?? owner.id}`
+}
 
 function more({ check, entity }: Problem) {
   if (check === 'failing_service' || check === 'refusing_service') {
@@ -83,15 +92,15 @@ function advice(p: Problem): string {
               :workspace="p.entity.workspace"
             />
             <template v-else>{{ p.entity.name ?? `${p.entity.kind} ${p.entity.id}` }}</template>
-            {{ p.entity.on && `on ${p.entity.on}` }}
+            {{ scopeOf(p.entity) }}
           </span>
           <div class="detail">
             {{ p.message }}<template v-if="p.related">
               (<EntityLink
                 :entity="p.related"
-                :kind="p.related.kind === 'consumers' ? 'consumer' : 'route'"
+                :kind="pages[p.related.kind]!"
                 :workspace="p.related.workspace"
-              />)
+              />{{ scopeOf(p.related) }})
             </template>
             <div class="sluice-muted">{{ advice(p) }}</div>
             <a
