@@ -81,7 +81,7 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 			options.Verify, options.TrustedRoots = c.SSLVerify, env.TrustedRoots()
 		}
 		return &lambdaClient{
-			client: amazon.NewClient(options, proxy),
+			client: amazon.NewDirectFirstClient(options, proxy),
 			account: amazon.New(amazon.Options{
 				Keys: keys, Machine: defaultCredentials, Region: f.region, Endpoint: c.STSEndpoint, Session: c.RoleSession, Proxy: proxy,
 			}),
