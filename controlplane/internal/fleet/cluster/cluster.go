@@ -20,6 +20,9 @@ const (
 	heartbeatInterval = 500 * time.Millisecond
 	// DownAfter is how long a control plane may miss heartbeats before it counts as down.
 	DownAfter = 3 * time.Second
+	// resignAfter is how long a leader's heartbeats must keep failing before it resigns. It outlasts a short pause
+	// of the backend, during which no other member could do better.
+	resignAfter = 10 * time.Second
 	// pollInterval bounds the delay of a message whose notification is lost.
 	pollInterval = 250 * time.Millisecond
 	// retryInterval is the pause before Backend.Listen or Backend.Lead is called again.
@@ -89,6 +92,8 @@ type Cluster struct {
 	failedAt    time.Time // time of the last failed heartbeat
 	unreachable error
 	calls       map[string]chan *message
+	// failingSince is the time of the first failed heartbeat since the last successful one, or zero.
+	failingSince time.Time
 }
 
 // New returns a Cluster that has not been joined yet.
@@ -200,11 +205,26 @@ func (c *Cluster) Lead(ctx context.Context, jobs ...func(context.Context) error)
 
 // reasonToYield returns why another control plane should lead instead of this one, or nil.
 func (c *Cluster) reasonToYield() error {
+	if err := c.lockedOut(); err != nil {
+		return fmt.Errorf("its heartbeats keep failing: %w", err)
+	}
+
 	impairment := c.o.Describe().Impairment
 	if impairment == "" || !slices.ContainsFunc(c.Members(), func(m Member) bool { return m.Fit && m.Up() }) {
 		return nil
 	}
 	return errors.New(impairment)
+}
+
+// lockedOut returns the heartbeats' error if it bars this control plane from leading. The lock's session can outlive
+// all other access to the backend, as after a change of password.
+func (c *Cluster) lockedOut() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.leader.Load() && c.failedAt.Sub(c.failingSince) < resignAfter {
+		return nil
+	}
+	return c.unreachable
 }
 
 // runPeriodically calls fn now, then at each interval and wake-up, until ctx is done.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -23,13 +24,7 @@ func TestImpairedLeaderYieldsOnlyToAFitMember(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var terms atomic.Int64
-		go func() {
-			_ = c.Lead(t.Context(), func(context.Context) error {
-				terms.Add(1)
-				return nil
-			})
-		}()
+		terms := countTerms(t.Context(), c)
 		for _, step := range []struct {
 			other Member
 			leads bool
@@ -51,4 +46,65 @@ func TestImpairedLeaderYieldsOnlyToAFitMember(t *testing.T) {
 			}
 		}
 	})
+}
+
+// failingHeartbeats is a backend whose leader lock works even while its heartbeats do not.
+type failingHeartbeats struct {
+	freeLock
+	fails atomic.Bool
+	hangs bool
+}
+
+func (b *failingHeartbeats) Heartbeat(ctx context.Context, _ Member) ([]Member, error) {
+	if !b.fails.Load() {
+		return nil, nil
+	}
+	if b.hangs {
+		<-ctx.Done()
+	}
+	return nil, errors.New("locked out")
+}
+
+func TestLeaderResignsOnlyWhileHeartbeatsKeepFailing(t *testing.T) {
+	t.Parallel()
+	for _, hangs := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			backend := &failingHeartbeats{hangs: hangs}
+			c, err := New(Options{Backend: backend, Key: make([]byte, 32), Describe: func() Details { return Details{} }})
+			if err != nil {
+				t.Fatal(err)
+			}
+			go runPeriodically(t.Context(), heartbeatInterval, nil, c.checkMembers)
+			terms := countTerms(t.Context(), c)
+			step := func(fails bool, d time.Duration, leads bool, wantTerms int64) {
+				t.Helper()
+				backend.fails.Store(fails)
+				time.Sleep(d)
+				if c.leader.Load() != leads || terms.Load() != wantTerms {
+					t.Fatalf("hangs = %t, after %s: leads = %t in term %d, want %t in %d", hangs, d, c.leader.Load(), terms.Load(), leads, wantTerms)
+				}
+			}
+
+			step(false, time.Second, true, 1)
+			for pause := time.Second; pause < resignAfter; pause += time.Second {
+				step(true, pause, true, 1)
+				step(false, 5*time.Second, true, 1)
+			}
+			step(true, 2*resignAfter, false, 1)
+			step(true, time.Minute, false, 1)
+			step(false, 5*time.Second, true, 2)
+		})
+	}
+}
+
+// countTerms enters c in the election, and counts how often it becomes the leader.
+func countTerms(ctx context.Context, c *Cluster) *atomic.Int64 {
+	var terms atomic.Int64
+	go func() {
+		_ = c.Lead(ctx, func(context.Context) error {
+			terms.Add(1)
+			return nil
+		})
+	}()
+	return &terms
 }

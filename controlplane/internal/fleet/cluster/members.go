@@ -153,6 +153,9 @@ func (c *Cluster) checkMembers(ctx context.Context) {
 	c.mu.Lock()
 	if err != nil {
 		c.failedAt = time.Now()
+		c.failingSince = cmp.Or(c.failingSince, c.failedAt)
+	} else {
+		c.failingSince = time.Time{}
 	}
 	if time.Since(c.heartbeatAt) < DownAfter {
 		err = nil
