@@ -75,7 +75,7 @@ func (s *Settings) Rehearsal(dir string) *Settings {
 }
 
 // Changed rereads the sources and returns the names of changed settings that need a restart. It omits
-// the nginx directives that Server returns, because a reload applies those.
+// the nginx directives that Server returns, because a reload applies those, and a rotated login to PostgreSQL.
 func (s *Settings) Changed() (names []string, err error) {
 	current, err := s.Reread()
 	if err != nil {
@@ -83,6 +83,9 @@ func (s *Settings) Changed() (names []string, err error) {
 	}
 	names = current.pinned
 	for _, k := range Keys(s.plane) {
+		if s.followsChange(k.Name, current) {
+			continue
+		}
 		block, word, _ := splitNginxSettingName(k.Name)
 		old := s.values[k.Name]
 		inherited := old.source == "override" || s.sibling != nil && k.Name == "cache_encryption_key" && !current.IsSet(k.Name)

@@ -93,6 +93,7 @@ var kongRules = []kongSettingRule{
 	{"audit_log_signing_key", ControlPlane, classUnlessDisabled(Changes), "audit log entries are not signed"},
 	{"audit_log_payload_exclude", ControlPlane, classUnlessDisabled(Changes, "token, secret, password"), "the audit log masks the fields that schemas mark as secret"},
 	{"keyring_enabled", ControlPlane, classUnlessDisabled(Changes), "set store_encryption_key to encrypt the store"},
+	{"pg_iam_auth* pg_azure_* pg_gcp_* pg_oauth_*", ControlPlane, classifyTokenLogin, tokenLoginHint},
 	{"portal custom_plugin_streaming_enabled", ControlPlane, classUnlessDisabled(Changes), ""},
 	{"declarative_config_encryption_mode", DataPlane, classUnlessDisabled(Changes), "set cache_encryption_key to encrypt the disk cache"},
 	{"cluster_fallback_config_import cluster_fallback_config_export", BothPlanes, classUnlessDisabled(Changes), "use cluster_fallback_config or cluster_peers"},

@@ -59,6 +59,8 @@ func (o Options) DefaultFiles() []string {
 // value is a setting's text and its source.
 type value struct {
 	text, source string
+	// file is the path in the *_FILE variable that gave the text, if that file can be read again.
+	file string
 }
 
 // Settings holds the validated settings of one plane. It is immutable.
@@ -222,11 +224,16 @@ func (l *loader) readFile(path string) error {
 	if err != nil {
 		return fmt.Errorf("read settings: %w", err)
 	}
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || strings.HasPrefix(path, "/dev/") {
+	if !isRegularFile(path) || strings.HasPrefix(path, "/dev/") {
 		pipedFiles.Store(path, text)
 	}
 	l.readText(path, text)
 	return nil
+}
+
+func isRegularFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }
 
 func (l *loader) readText(path string, text []byte) {
@@ -291,7 +298,12 @@ func (l *loader) setFromFile(key, path, name string, environ []string) {
 		l.addProblem(key, source, "%v", err)
 		return
 	}
-	l.set(key, strings.TrimRight(string(text), "\n"), source)
+	l.set(key, string(text), source)
+
+	if v, isSet := l.values[key]; isSet && isRegularFile(path) {
+		v.file = path
+		l.values[key] = v
+	}
 }
 
 // The prefixes of environment variables. A SLUICE_ variable overrides its KONG_ form.

@@ -28,7 +28,13 @@ func Connector(s *settings.Settings) (*pgpool.Connector, error) {
 		return nil, fmt.Errorf("%s: %w", DatabaseSetting(s), err)
 	}
 	connector.Trust(roots)
+	connector.FollowLogin(loginOptions(s, nil))
 	return connector, nil
+}
+
+// loginOptions makes connections follow the credentials in the files of the settings. log may be nil.
+func loginOptions(s *settings.Settings, log hclog.Logger) pgpool.LoginOptions {
+	return pgpool.LoginOptions{CurrentURL: s.CurrentStoreURL, Advice: s.StoreLoginAdvice(), Logger: log}
 }
 
 // DatabaseSetting names the setting that put the store into PostgreSQL, for messages.

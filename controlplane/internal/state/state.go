@@ -58,7 +58,7 @@ func backendFor(s *settings.Settings, record *standing.Record, log hclog.Logger)
 	if err != nil {
 		return nil, err
 	}
-	backend, err := postgres.New(postgres.Options{URL: s.String("store_url"), Roots: roots, Replica: o})
+	backend, err := postgres.New(postgres.Options{URL: s.String("store_url"), Roots: roots, Login: loginOptions(s, log), Replica: o})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", DatabaseSetting(s), err)
 	}

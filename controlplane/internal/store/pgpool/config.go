@@ -62,11 +62,16 @@ func parseURL(url string) (*pgxpool.Config, error) {
 
 // describeDatabase names the hosts and the database, without credentials.
 func describeDatabase(c *pgconn.Config) string {
+	return "postgres://" + strings.Join(hostsOf(c), ",") + "/" + c.Database
+}
+
+// hostsOf returns each host with its port.
+func hostsOf(c *pgconn.Config) []string {
 	hosts := []string{net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))}
 	for _, f := range c.Fallbacks {
 		hosts = append(hosts, net.JoinHostPort(f.Host, strconv.Itoa(int(f.Port))))
 	}
-	return "postgres://" + strings.Join(slices.Compact(hosts), ",") + "/" + c.Database
+	return slices.Compact(hosts)
 }
 
 // searchPathOption finds search_path among the server's command-line options.

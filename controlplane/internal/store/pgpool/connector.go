@@ -38,6 +38,7 @@ type Connector struct {
 	ignored []string
 	// roots replaces the URL's CAs unless it is nil.
 	roots *x509.CertPool
+	login login
 }
 
 // NewConnector checks a URL. It does not connect. A timeout of 0 means DefaultTimeout.
@@ -56,6 +57,9 @@ func NewConnector(url string, timeout time.Duration) (*Connector, error) {
 // Trust makes the connector verify servers against roots, if the URL verifies them. Call it before the first
 // connection.
 func (c *Connector) Trust(roots *x509.CertPool) { c.roots = roots }
+
+// FollowLogin makes each new connection use the current credentials. Call it before the first connection.
+func (c *Connector) FollowLogin(o LoginOptions) { c.login = login{o: o, url: c.url} }
 
 // String names the hosts and the database, without credentials.
 func (c *Connector) String() string { return describeDatabase(&c.config.ConnConfig.Config) }
@@ -95,17 +99,17 @@ func (c *Connector) ConnectForeign(ctx context.Context) (*pgx.Conn, error) {
 		return nil, err
 	}
 	config.DefaultQueryExecMode = pgx.QueryExecModeExec
-	return connect(ctx, config)
+	return c.connect(ctx, config)
 }
 
-// connect adds the remedies to the error for a certificate that does not name the host.
-func connect(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, error) {
+// connect adds the remedies to the error for a refused login, or a certificate that does not name the host.
+func (c *Connector) connect(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if _, isMismatch := errors.AsType[x509.HostnameError](err); isMismatch {
 		return nil, fmt.Errorf("%w; connect by a name in the certificate, or check only the CA: set pg_ssl_verify = off, pg_ssl_required = on "+
 			"and the environment variable PGSSLROOTCERT to the CA's file (in a URL: sslmode=verify-ca)", err)
 	}
-	return conn, err
+	return conn, c.login.explain(err)
 }
 
 // freshConfig returns the configuration for one new connection.
@@ -115,6 +119,9 @@ func (c *Connector) freshConfig() (*pgx.ConnConfig, error) {
 		return nil, err
 	}
 	config := parsed.ConnConfig
+	if err := c.login.apply(&config.Config); err != nil {
+		return nil, err
+	}
 	if c.roots != nil && config.TLSConfig != nil {
 		config.TLSConfig.RootCAs = c.roots
 	}
@@ -132,7 +139,7 @@ func (c *Connector) writableConfig() (*pgx.ConnConfig, error) {
 }
 
 func (c *Connector) connectChecked(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, error) {
-	conn, err := connect(ctx, config)
+	conn, err := c.connect(ctx, config)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,8 @@ type Options struct {
 	URL string
 	// Roots replaces the CAs of the URL unless it is nil.
 	Roots *x509.CertPool
+	// Login supplies the credentials that replace those of the URL.
+	Login pgpool.LoginOptions
 	// Replica holds the encryption keys, history limits and logger. Its Path is the directory for
 	// temporary files. If that directory is missing or not writable, the system's temporary directory
 	// is used.
@@ -52,6 +54,7 @@ func New(o Options) (*Backend, error) {
 		return nil, err
 	}
 	connector.Trust(o.Roots)
+	connector.FollowLogin(o.Login)
 	o.Timeout = cmp.Or(o.Timeout, pgpool.DefaultTimeout)
 	log := cmp.Or(o.Replica.Logger, hclog.NewNullLogger())
 	o.Replica.Logger = nil // the replica's log messages would name temporary files and confuse operators

@@ -76,11 +76,14 @@ func requireCreatePrivilege(ctx context.Context, conn *pgx.Conn) (schemaExists b
 	if err != nil || isAllowed {
 		return schemaExists, err
 	}
-	remedy := "CREATE SCHEMA sluice AUTHORIZATION "
+
+	// Only a superuser may give a schema to a role without being its member.
+	role = pgx.Identifier{role}.Sanitize()
+	remedy := "GRANT " + role + " TO CURRENT_USER; CREATE SCHEMA sluice AUTHORIZATION " + role
 	if schemaExists {
-		remedy = "GRANT USAGE, CREATE ON SCHEMA sluice TO "
+		remedy = "GRANT USAGE, CREATE ON SCHEMA sluice TO " + role
 	}
-	return schemaExists, fmt.Errorf("create schema sluice: permission denied; as the owner of this database, run: %s%s", remedy, pgx.Identifier{role}.Sanitize())
+	return schemaExists, fmt.Errorf("create schema sluice: permission denied; as the owner of this database, run: %s", remedy)
 }
 
 // allowPublication gives the schema_version of an earlier release the replica identity that schema.sql has. A
