@@ -7,10 +7,20 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 )
 
-// maxWaitingRequests bounds the requests that may wait for pending credential checks in one Results cache.
-const maxWaitingRequests = 512
+const (
+	// maxPendingChecks bounds the different credential checks that are pending in one Results cache.
+	maxPendingChecks = 512
+	// memoryPerWaiter is the part of the memory limit, in bytes, for which one request may wait for a check. That
+	// allows about a third of a node's requests, and so leaves room for those whose results are cached.
+	memoryPerWaiter = 256 << 10
+)
+
+// waitingLimit returns how many requests may wait for the checks of one Results cache.
+func waitingLimit(memory int64) int64 { return max(maxPendingChecks, memory/memoryPerWaiter) }
 
 // ErrBusy is returned when too many credential checks are pending.
 var ErrBusy = errors.New("too many concurrent credential checks")
@@ -20,15 +30,16 @@ var ErrBusy = errors.New("too many concurrent credential checks")
 // the stored credential, so a changed credential gets a new key and needs no invalidation. Results is
 // safe for concurrent use, and a hit does not allocate.
 type Results[V any] struct {
-	secret [32]byte
-	size   int
-	ttl    time.Duration
+	secret     [32]byte
+	size       int
+	ttl        time.Duration
+	maxWaiting int64
 
 	mu       sync.RWMutex
 	current  map[VerdictKey]cachedResult[V]
 	previous map[VerdictKey]cachedResult[V]
 	inFlight map[VerdictKey]*inFlightCheck[V]
-	waiting  int
+	waiting  int64
 }
 
 // VerdictKey identifies an entry, see Results.Key.
@@ -55,6 +66,7 @@ func NewResults[V any](size int, ttl time.Duration) *Results[V] {
 
 func (c *Results[V]) init(size int, ttl time.Duration) {
 	c.size, c.ttl = size, ttl
+	c.maxWaiting = waitingLimit(memlimit.Limit())
 	c.current, c.inFlight = map[VerdictKey]cachedResult[V]{}, map[VerdictKey]*inFlightCheck[V]{}
 	_, _ = rand.Read(c.secret[:]) // never fails
 }
@@ -127,13 +139,14 @@ func (c *Results[V]) FindUntil(k VerdictKey, check func() (V, time.Time, error))
 		c.mu.Unlock()
 		return value, nil
 	}
-	if c.waiting >= maxWaitingRequests {
+	f := c.inFlight[k]
+	leader := f == nil
+	tooManyChecks := leader && len(c.inFlight) >= maxPendingChecks
+	if tooManyChecks || c.waiting >= c.maxWaiting {
 		c.mu.Unlock()
 		return value, ErrBusy
 	}
 	c.waiting++
-	f := c.inFlight[k]
-	leader := f == nil
 	if leader {
 		f = &inFlightCheck[V]{done: make(chan struct{}), err: errors.New("the credential check panicked")}
 		c.inFlight[k] = f

@@ -71,7 +71,8 @@ func TestVerdictsConcurrent(t *testing.T) {
 		checks := 0
 		slow := func() (bool, error) { checks++; time.Sleep(time.Second); return true, nil }
 		var all sync.WaitGroup
-		for range auth.MaxWaiting {
+		v.LimitWaiting(256 << 20)
+		for range 1024 {
 			all.Go(func() {
 				if good, err := v.Find(v.Key("a"), slow); !good || err != nil {
 					t.Errorf("got %v, %v", good, err)
@@ -98,6 +99,34 @@ func TestVerdictsConcurrent(t *testing.T) {
 		all.Wait()
 		if v.Waiting() != 0 {
 			t.Errorf("%d wait", v.Waiting())
+		}
+	})
+}
+
+func TestCallersOfOneCheckCountAsOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := auth.NewVerdicts(0)
+		slow := func() (bool, error) { time.Sleep(time.Second); return true, nil }
+		var all sync.WaitGroup
+		defer all.Wait()
+		start := func(key int) {
+			all.Go(func() {
+				if good, err := v.Find(v.Key(fmt.Sprint(key)), slow); !good || err != nil {
+					t.Errorf("key %d: got %v, %v", key, good, err)
+				}
+			})
+			synctest.Wait()
+		}
+
+		for range 900 {
+			start(0)
+		}
+		for key := range auth.MaxPending {
+			start(key)
+		}
+		start(1) // a caller can still join a pending check
+		if _, err := v.Find(v.Key("one more"), slow); !errors.Is(err, auth.ErrBusy) {
+			t.Errorf("one check too many: got %v, want ErrBusy", err)
 		}
 	})
 }
