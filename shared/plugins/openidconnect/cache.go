@@ -44,7 +44,7 @@ func (r *request) isStillTrusted(id *identity) bool {
 			return false
 		}
 	}
-	return !r.records.hasMarker(r.x, id.revocationKey)
+	return !r.records.logouts.has(r.x, id.revocationKey)
 }
 
 // cacheExpiry returns the Unix time until which a response about a token may be cached. expires is 0 if

@@ -22,7 +22,7 @@ import (
 // does not belong to a login that this browser started, or was already used, as when a page is reloaded.
 func (r *request) finishLogin() (*identity, error) {
 	login := r.loadLogin()
-	if login == nil || r.records.hasMarker(r.x, stateKey(login.ID)) || !r.useClient(login.Client) {
+	if login == nil || r.records.logins.has(r.x, stateKey(login.ID)) || !r.useClient(login.Client) {
 		return nil, nil
 	}
 	r.login = login
@@ -53,7 +53,7 @@ func (r *request) finishLogin() (*identity, error) {
 	}
 	// Mark the OAuth state parameter as used only after the grant succeeds, so that anonymous callers
 	// cannot cause control plane writes.
-	if r.sessions.redis == nil && !r.records.setMarker(r.x, stateKey(login.ID), r.login.Expires-r.now) {
+	if r.sessions.redis == nil && !r.records.logins.set(r.x, "", stateKey(login.ID), r.login.Expires-r.now) {
 		return nil, errInvalidLoginState
 	}
 	return r.identityFromTokens(granted.tokenSet, r.needsReverify(byCode))

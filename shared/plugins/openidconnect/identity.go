@@ -112,7 +112,7 @@ func (id *identity) applyTimeClaims() error {
 
 // completeIdentity derives the remaining fields of an identity from its verified tokens.
 func (r *request) completeIdentity(id *identity) (*identity, error) {
-	if r.records.hasMarker(r.x, id.revocationKey) {
+	if r.records.logouts.has(r.x, id.revocationKey) {
 		return nil, errRevoked
 	}
 	if err := id.applyTimeClaims(); err != nil {

@@ -35,7 +35,8 @@ func (r *request) logout() error {
 		// issuedSession is not reused. The marker lasts until the absolute timeout, because other
 		// routes may have a longer idle timeout than this one.
 		if r.sessions.redis == nil || tokens.Method != byCode {
-			r.records.setMarker(r.x, sessionKey(r.session.ID), max(r.sessionTTL(), r.session.Created+int64(r.SessionAbsoluteTimeout)-r.now))
+			ttl := max(r.sessionTTL(), r.session.Created+int64(r.SessionAbsoluteTimeout)-r.now)
+			r.records.logouts.set(r.x, r.session.Subject, sessionKey(r.session.ID), ttl)
 		}
 		if r.LogoutRevoke {
 			r.revokeTokens(&tokens)
@@ -73,7 +74,7 @@ func (r *request) revokeTokens(t *tokenSet) {
 		// Also mark the token as revoked locally. Otherwise caches and signature checks would accept it
 		// until it expires.
 		if ttl := cmp.Or(t.Expires, r.cacheExpiry(true, 0)) + int64(r.Leeway) - r.now; ttl > 0 {
-			r.records.setMarker(r.x, r.revocationKey(t.Access), ttl)
+			r.records.logouts.set(r.x, r.session.Subject, r.revocationKey(t.Access), ttl)
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 const (
 	// maxOverflowBytes is the size limit of one session's encrypted tokens.
 	maxOverflowBytes = 128 << 10
-	// maxDailyOverflowBytes limits the size of the records that a node creates per day.
-	maxDailyOverflowBytes = 256 << 20
+	// maxSharedOverflowBytes is the limit of the quota for the records that a node creates.
+	maxSharedOverflowBytes = 256 << 20
 	// localOverflowBytes limits the memory of the tokens that a node could not share.
 	localOverflowBytes = 32 << 20
 	// overflowSlack is how long a record outlives its session, in seconds. The record of an active
@@ -67,9 +67,10 @@ func (r *request) saveOverflow() error {
 	var err error
 	switch {
 	case record != nil:
+		r.records.overflow.extend(int64(len(s.tokens)), s.Created, s.OverflowUntil, r.now+ttl)
 		err = r.records.write(pdk.WriteUpdate, record.ID, body)
-	case r.records.countToday(r.x, &r.records.overflowToday, len(s.tokens)) > maxDailyOverflowBytes:
-		err = fmt.Errorf("more than %d MiB of large sessions today; use session_storage redis", maxDailyOverflowBytes>>20)
+	case !r.records.overflow.take("", int64(len(s.tokens)), r.now, r.now+ttl):
+		err = fmt.Errorf("more than %d MiB of large sessions; use session_storage redis", maxSharedOverflowBytes>>20)
 		r.logError(err)
 	default:
 		err = r.records.write(pdk.WriteInsert, "", body)

@@ -53,13 +53,6 @@ var Records = &entity.Def{
 const (
 	// writeTimeout bounds the wait for the control plane.
 	writeTimeout = 3 * time.Second
-	// maxMarkTTL is the maximum lifetime of a marker, in seconds.
-	maxMarkTTL = 90 * 24 * 3600
-	// localMarkBytes limits the memory of a node's local markers.
-	localMarkBytes = 4 << 20
-	// maxDailyMarks is the maximum number of markers that a node writes to the control plane per day,
-	// so that a login loop cannot fill the store. Further markers apply to this node only.
-	maxDailyMarks = 100_000
 	// primaryKeyName is the name of the cookie encryption key that all nodes use once it exists.
 	primaryKeyName = "0"
 )
@@ -83,12 +76,14 @@ func (r *request) revocationKey(token string) string {
 type recordStore struct {
 	control pdk.Control
 	log     hclog.Logger
-	marks   *tokencache.Cache[int64] // expiry time of each local marker in Unix seconds, by name
 	ciphers *tokencache.Cache[*websession.Cipher]
 	// localTokens holds the tokens of large sessions whose record could not be written.
 	localTokens *tokencache.Cache[string]
 
-	day, marksToday, overflowToday atomic.Int64
+	// logins marks used state parameters, and logouts marks ended sessions and revoked tokens.
+	logins, logouts *markers
+	// overflow limits the bytes of large sessions' records.
+	overflow quota
 	// nextCookieName rotates through the shared names of login cookies.
 	nextCookieName atomic.Uint32
 
@@ -103,41 +98,13 @@ func newRecordStore(control pdk.Control, log hclog.Logger) *recordStore {
 	s := &recordStore{
 		localTokens: tokencache.New[string](localOverflowBytes),
 		control:     control, log: log, localKey: Record{Name: rand.Text()[:10], Secret: rand.Text() + rand.Text()},
-		marks: tokencache.New[int64](localMarkBytes), ciphers: tokencache.New[*websession.Cipher](1 << 20),
+		ciphers: tokencache.New[*websession.Cipher](1 << 20),
 	}
+	s.logins = newMarkers(s, "logins", 0)
+	s.logouts = newMarkers(s, "logouts", logoutReserve)
+	s.overflow.limit = maxSharedOverflowBytes
 	s.nextCookieName.Store(uint32(s.localKey.Name[0])) // nodes start at different names
 	return s
-}
-
-// hasMarker reports whether a marker exists. It does not allocate.
-func (s *recordStore) hasMarker(x *pdk.Exchange, name string) bool {
-	expires, _ := s.marks.Get(0, name)
-	return x.Start.Unix() < expires || x.View.ByKey(Records, "name", name) != nil
-}
-
-// setMarker sets a marker for ttl seconds and reports whether it is new.
-func (s *recordStore) setMarker(x *pdk.Exchange, name string, ttl int64) bool {
-	if s.hasMarker(x, name) {
-		return false
-	}
-	ttl = min(max(ttl, 1), maxMarkTTL)
-	s.marks.Put(0, name, x.Start.Unix()+ttl, 0)
-	if n := s.countToday(x, &s.marksToday, 1); n > maxDailyMarks {
-		if n == maxDailyMarks+1 {
-			s.log.Warn("too many logins and logouts to share with other data planes today; use session_storage redis", "limit", maxDailyMarks)
-		}
-		return true
-	}
-	return !errors.Is(s.insert(schema.Object{"name": name, "ttl": ttl}), pdk.ErrWriteConflict)
-}
-
-// countToday adds n to one of the daily counters and returns its value.
-func (s *recordStore) countToday(x *pdk.Exchange, counter *atomic.Int64, n int) int64 {
-	if day := x.Start.Unix() / (24 * 3600); s.day.Swap(day) != day {
-		s.marksToday.Store(0)
-		s.overflowToday.Store(0)
-	}
-	return counter.Add(int64(n))
 }
 
 func (s *recordStore) insert(record schema.Object) error { return s.write(pdk.WriteInsert, "", record) }

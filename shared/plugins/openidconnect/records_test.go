@@ -1,6 +1,7 @@
 package openidconnect
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -10,16 +11,91 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 )
 
-func TestSharedMarkersAreLimitedPerDay(t *testing.T) {
+func newTestStore(t *testing.T) (*recordStore, *pdktest.ControlPlane, *pdk.Exchange) {
 	plane := pdktest.NewControlPlane(t, Plugin)
-	s, x := newRecordStore(plane, hclog.NewNullLogger()), &pdk.Exchange{View: plane, Start: pdktest.Start}
-	s.setMarker(x, "first", 60)
-	s.marksToday.Store(maxDailyMarks)
-	if !s.setMarker(x, "over", 60) || s.setMarker(x, "over", 60) || plane.Writes() != 1 {
+	return newRecordStore(plane, hclog.NewNullLogger()), plane, &pdk.Exchange{View: plane, Start: pdktest.Start}
+}
+
+func useUp(m *markers, x *pdk.Exchange) {
+	m.quota.take("", maxSharedMarks, x.Start.Unix(), x.Start.Unix()+maxMarkTTL)
+}
+
+func TestSharedMarkersAreLimitedPerDay(t *testing.T) {
+	s, plane, x := newTestStore(t)
+	useUp(s.logins, x)
+	if !s.logins.set(x, "", "over", 60) || s.logins.set(x, "", "over", 60) || plane.Writes() != 0 {
 		t.Errorf("a mark over the limit must hold locally only; %d writes", plane.Writes())
 	}
 	x.Start = x.Start.Add(24 * time.Hour)
-	if s.setMarker(x, "next day", 60); plane.Writes() != 2 {
-		t.Errorf("%d writes, want 2", plane.Writes())
+	if s.logins.set(x, "", "next day", 60); plane.Writes() != 1 {
+		t.Errorf("%d writes, want 1", plane.Writes())
+	}
+}
+
+func TestLoginsDoNotDisplaceLogouts(t *testing.T) {
+	s, plane, x := newTestStore(t)
+	plane.Fail(pdk.ErrControlPlaneUnreachable)
+	s.logouts.set(x, "alice", "local", 60)
+	plane.Fail(nil)
+
+	useUp(s.logins, x)
+	for i := range 200_000 {
+		s.logins.set(x, "", stateKey(strconv.Itoa(i)), 60)
+	}
+	s.logouts.set(x, "alice", "shared", 60)
+
+	if !s.logouts.has(x, "local") {
+		t.Error("logins evicted a logout that only this node knows")
+	}
+	if other := newRecordStore(plane, hclog.NewNullLogger()); !other.logouts.has(x, "shared") {
+		t.Error("a logout did not reach another node")
+	}
+}
+
+func TestLogoutLoopDoesNotBlockOtherUsers(t *testing.T) {
+	s, plane, x := newTestStore(t)
+	useUp(s.logouts, x)
+	for i := range 2 * logoutReserve {
+		s.logouts.set(x, "loop", strconv.Itoa(i), 60)
+	}
+	if plane.Writes() != logoutReserve {
+		t.Fatalf("the loop wrote %d records, want %d", plane.Writes(), logoutReserve)
+	}
+
+	// One of the users may be in the loop's group.
+	for _, user := range []string{"alice", "bob", "carol"} {
+		s.logouts.set(x, user, user, 60)
+	}
+	if shared := plane.Writes() - logoutReserve; shared < 2 {
+		t.Errorf("%d of 3 other users' logouts were shared", shared)
+	}
+}
+
+// Within eight hours, 200,000 users log in with 4 kB of tokens and log out. The lifetimes are the defaults.
+func TestQuotasHoldAWorkingDay(t *testing.T) {
+	const users = 200_000
+	s, _, _ := newTestStore(t)
+	for i := range int64(users) {
+		now := i * 8 * 3600 / users
+		user := strconv.FormatInt(i, 10)
+		login := s.logins.quota.take("", 1, now, now+600)
+		session := s.overflow.take("", 4000, now, now+900+overflowSlack)
+		logout := s.logouts.quota.take(user, 1, now, now+daySeconds)
+		revocation := s.logouts.quota.take(user, 1, now, now+3600)
+		if !login || !session || !logout || !revocation {
+			t.Fatalf("user %d: shared the login: %t, session: %t, logout: %t, revocation: %t", i, login, session, logout, revocation)
+		}
+	}
+}
+
+func TestExtendedRecordKeepsCounting(t *testing.T) {
+	q := &quota{limit: 1}
+	q.take("", 1, 0, 3600)
+	q.extend(1, 0, 3600, 7200)
+	if q.take("", 1, 7200, 9000) {
+		t.Error("take() = true while the extended record fills the quota")
+	}
+	if !q.take("", 1, 7200+periodSeconds, 9000) {
+		t.Error("take() = false after the record has expired")
 	}
 }

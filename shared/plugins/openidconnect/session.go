@@ -60,7 +60,7 @@ func (r *request) startSession(id *identity) error {
 			return nil // the tokens are known to be too large
 		}
 		left, ends := s.Remaining(timeouts, r.now)
-		if age := r.now - s.Created; age < reissueWindow && (!ends || 10*age < left) && !r.records.hasMarker(r.x, s.mark) {
+		if age := r.now - s.Created; age < reissueWindow && (!ends || 10*age < left) && !r.records.logouts.has(r.x, s.mark) {
 			r.session, r.cookies = s.session, append(r.cookies, s.cookies...)
 			return nil
 		}
@@ -171,7 +171,7 @@ func (r *request) readSession(c *cookie) bool {
 	s := &r.session
 	value, s.tokens, _ = strings.Cut(value, ".")
 	if json.Unmarshal(r.decryptValue(value, r.cookiePurpose(c)), s) != nil || s.Expired(c.timeouts, r.now) ||
-		r.records.hasMarker(r.x, sessionKey(s.ID)) || !r.useClient(s.Client) {
+		r.records.logouts.has(r.x, sessionKey(s.ID)) || !r.useClient(s.Client) {
 		*s = session{}
 	}
 	return s.ID != ""
