@@ -1,5 +1,5 @@
 example: {hide_credentials: true}
-failure: Missing or wrong credentials get 401, unless `anonymous` is set.
+failure: Missing or wrong credentials get 401, unless `anonymous` is set. If too many password checks are pending, the request gets 503.
 reach_reviewed: true
 cases:
   - config: {anonymous: $CONSUMER}

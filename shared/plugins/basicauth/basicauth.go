@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -113,7 +114,7 @@ type plugin struct {
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, challenge: auth.Challenge("Basic", c.Realm)}
-	p.verdicts, _ = env.Shared("verdicts", func() any { return newPasswordCache() }).(*passwordCache)
+	p.verdicts = &passwordCache{logincache.SharedHashes(env)}
 	p.missing = reason.Basic("Basic").WithAnonymous(c.Anonymous)
 	p.attempt = p.authenticate
 	login := &pdk.Login{Reads: []string{"Authorization", "Proxy-Authorization"}, Yields: c.Anonymous != ""}

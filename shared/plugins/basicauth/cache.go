@@ -1,44 +1,35 @@
 package basicauth
 
 import (
-	"runtime"
+	"cmp"
 
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 )
 
 // passwordCache caches the results of password checks by credential and stored hash.
-type passwordCache struct {
-	*auth.Verdicts
-	// checking is a semaphore that limits concurrent hash computations.
-	checking chan struct{}
+type passwordCache struct{ *logincache.Hashes }
+
+// newPasswordCache returns a cache for checks outside requests.
+func newPasswordCache() *passwordCache {
+	const memoryShare = 32
+	return &passwordCache{logincache.NewHashes(memlimit.Limit() / memoryShare)}
 }
 
-func newPasswordCache() *passwordCache {
-	return &passwordCache{auth.NewVerdicts(0), make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+// key returns the key of a check. Without an ID, the salted hash identifies the credential.
+func (v *passwordCache) key(id, stored, password string) logincache.Key {
+	return v.Key(cmp.Or(id, stored), id, stored, password)
 }
 
 // remember caches that password matches the stored hash.
 func (v *passwordCache) remember(id, stored, password string) {
-	v.Remember(v.Key(id, stored, password), true)
+	v.Remember(v.key(id, stored, password))
 }
 
-// check reports whether password matches the credential's hash. Only a few hashes are computed at a
-// time, and identical concurrent checks share one computation.
+// check reports whether password matches the credential's hash.
 func (v *passwordCache) check(id, stored, password, consumer string) (bool, error) {
 	if isKongHash(stored) {
 		return matchesKongHash(stored, password, consumer), nil
 	}
-	k := v.Key(id, stored, password)
-	if valid, known := v.Known(k); known {
-		return valid, nil
-	}
-	return v.checkUncached(k, stored, password, consumer)
-}
-
-func (v *passwordCache) checkUncached(k auth.VerdictKey, stored, password, consumer string) (bool, error) {
-	return v.Find(k, func() (bool, error) {
-		v.checking <- struct{}{}
-		defer func() { <-v.checking }()
-		return verifyPassword(stored, password, consumer), nil
-	})
+	return v.Check(v.key(id, stored, password), func() bool { return verifyPassword(stored, password, consumer) })
 }

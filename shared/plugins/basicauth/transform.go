@@ -78,7 +78,7 @@ func matchesPassword(storedHash, password, consumerID string) bool {
 // without its prefix.
 func isUpgradeOf(stored, unprefixed, kongHash string) bool {
 	v := hashCache()
-	if valid, known := v.Known(v.Key("", stored, kongHash)); known {
+	if valid, known := v.Known(v.key("", stored, kongHash)); known {
 		return valid
 	}
 	if !verifyArgon(unprefixed, kongHash) {
@@ -127,6 +127,6 @@ func needsKeyDerivation(in schema.Object, op schema.Op, stored schema.Object) bo
 		password = kongHash
 	}
 	v := hashCache()
-	_, known := v.Known(v.Key("", storedHash, password))
+	_, known := v.Known(v.key("", storedHash, password))
 	return !known
 }

@@ -5,11 +5,11 @@ package htpasswdauth
 
 import (
 	"net/http"
-	"runtime"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -48,26 +48,12 @@ type config struct {
 	HideCredentials bool   `json:"hide_credentials"`
 }
 
-// verifier caches a node's password checks, and limits them to half of its CPUs.
-type verifier struct {
-	verdicts *auth.Verdicts
-	running  chan struct{}
-}
-
-func (v *verifier) check(u user, password string) (bool, error) {
-	return v.verdicts.Find(v.verdicts.Key(u.hash, password), func() (bool, error) {
-		v.running <- struct{}{}
-		defer func() { <-v.running }()
-		return u.MatchesPassword(password), nil
-	})
-}
-
 type plugin struct {
 	users           map[string]user
 	realm           string
 	challenge       string
 	hideCredentials bool
-	verifier        *verifier
+	hashes          *logincache.Hashes
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -78,9 +64,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			return pdk.Phases{}, schema.Violate("config.htpasswd", err.Error())
 		}
 	}
-	p.verifier, _ = env.Shared("verifier", func() any {
-		return &verifier{auth.NewVerdicts(0), make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
-	}).(*verifier)
+	p.hashes = logincache.SharedHashes(env)
 	login := &pdk.Login{Reads: []string{"Authorization"}}
 	return pdk.Phases{Access: p.access, Login: login}, nil
 }
@@ -90,6 +74,10 @@ var missing = reason.Basic("Basic")
 func (p *plugin) refuse(x *pdk.Exchange, why string) error {
 	x.Response.Header.Set("WWW-Authenticate", p.challenge)
 	return x.WithReason(why).Exit(http.StatusUnauthorized, "Unauthorized")
+}
+
+func (p *plugin) checkPassword(u user, password string) (bool, error) {
+	return p.hashes.Check(p.hashes.Key(u.hash, u.hash, password), func() bool { return u.MatchesPassword(password) })
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
@@ -104,7 +92,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	valid := len(password) <= maxPasswordLength
 	if valid {
 		var err error
-		if valid, err = p.verifier.check(u, password); err != nil {
+		if valid, err = p.checkPassword(u, password); err != nil {
 			return x.WithReason(err.Error()).Fail(http.StatusServiceUnavailable, "")
 		}
 	}

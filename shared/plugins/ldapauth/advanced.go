@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -25,11 +26,7 @@ var Advanced = &pdk.Plugin{
 	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
 }
 
-const (
-	headerGroups = "X-Authenticated-Groups"
-	// maxCachedLogins is the maximum number of cached logins per config.
-	maxCachedLogins = 20_000
-)
+const headerGroups = "X-Authenticated-Groups"
 
 type advancedConfig struct {
 	config
@@ -48,7 +45,7 @@ type advancedPlugin struct {
 	*plugin
 	c         advancedConfig
 	groupBase *ldap.DN
-	users     *auth.Results[*user] // nil when cache_ttl is 0
+	users     *logincache.Cache[*user] // nil when cache_ttl is 0
 }
 
 // user is the result of an LDAP login.
@@ -60,6 +57,11 @@ type user struct {
 	groups       []string
 	groupsHeader string
 	authorized   bool // satisfies groups_required
+}
+
+// bytes estimates the memory of a user.
+func (u *user) bytes() int {
+	return logincache.StringBytes(u.refusal, u.dn, u.credentialID, u.groupsHeader) + logincache.StringBytes(u.groups...)
 }
 
 func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
@@ -84,7 +86,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	if c.CacheTTL > 0 {
-		a.users = auth.NewResults[*user](maxCachedLogins, seconds(c.CacheTTL))
+		a.users = logincache.New(logincache.SharedTable[*user](env, "users"))
 	}
 	a.login = a.authorize
 	login := &pdk.Login{Reads: []string{"Authorization", "Proxy-Authorization"}, Writes: []string{headerGroups}, Yields: c.Anonymous != ""}

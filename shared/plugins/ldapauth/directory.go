@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
@@ -42,7 +42,7 @@ type directory struct {
 	timeout   time.Duration
 	keepalive time.Duration
 	log       hclog.Logger
-	verdicts  *auth.Results[string] // holds refusals, or ""; nil disables caching
+	verdicts  *logincache.Cache[string] // holds refusals, or ""; nil disables caching
 	slots     chan struct{}
 	health    *retry.Health
 
@@ -51,7 +51,7 @@ type directory struct {
 	closed bool
 }
 
-func newDirectory(s server, roots *x509.CertPool, log hclog.Logger) *directory {
+func newDirectory(s server, binds *logincache.Table[string], roots *x509.CertPool, log hclog.Logger) *directory {
 	d := &directory{
 		server: s, address: net.JoinHostPort(s.Host, strconv.Itoa(s.Port)), log: log,
 		timeout: milliseconds(s.Timeout), keepalive: milliseconds(s.Keepalive), slots: make(chan struct{}, maxConnections),
@@ -61,7 +61,7 @@ func newDirectory(s server, roots *x509.CertPool, log hclog.Logger) *directory {
 		d.timeout = 10 * time.Second
 	}
 	if s.CacheTTL > 0 {
-		d.verdicts = auth.NewResults[string](maxCachedLogins, seconds(s.CacheTTL))
+		d.verdicts = logincache.New(binds)
 	}
 	if s.LDAPS || s.StartTLS {
 		d.tls = tlsclient.For(s.Host, roots, s.Verify)
@@ -72,21 +72,23 @@ func newDirectory(s server, roots *x509.CertPool, log hclog.Logger) *directory {
 // checkPassword returns "" if the user's password is valid, and otherwise the reason. It returns an error
 // for server and network failures.
 func (d *directory) checkPassword(username, password string) (refusal string, err error) {
-	check := func() (string, error) { return d.bindUser(username, password) }
 	if d.verdicts == nil {
-		refusal, err = check()
+		refusal, err = d.bindUser(username, password)
 	} else {
-		k := d.verdicts.Key(username, password)
-		if refusal, known := d.verdicts.Known(k); known {
-			return refusal, nil
-		}
-		refusal, err = d.verdicts.Find(k, check)
+		key := d.verdicts.Key(foldName(username), username, password)
+		refusal, err = d.verdicts.Find(key, func() (logincache.Result[string], error) {
+			refusal, err := d.bindUser(username, password)
+			return logincache.Result[string]{Value: refusal, Verified: refusal == "", Expires: d.cacheExpiry()}, err
+		})
 	}
 	if errors.Is(err, errVerificationUnavailable) {
 		return describeUnavailable(err), nil
 	}
 	return refusal, err
 }
+
+// cacheExpiry returns the expiry of a result that the server has just given.
+func (d *directory) cacheExpiry() time.Time { return time.Now().Add(seconds(d.CacheTTL)) }
 
 // bindUser checks a password by binding as the user.
 func (d *directory) bindUser(username, password string) (refusal string, err error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -77,7 +78,8 @@ func newPlugin(env pdk.Env, c config) (*plugin, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.directory, _ = env.Shared(key, func() any { return newDirectory(c.server, env.TrustedRoots(), env.Logger()) }).(*directory)
+	binds := logincache.SharedTable[string](env, "binds")
+	p.directory, _ = env.Shared(key, func() any { return newDirectory(c.server, binds, env.TrustedRoots(), env.Logger()) }).(*directory)
 	return p, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -19,7 +20,14 @@ func (a *advancedPlugin) findUser(username, password string) (u *user, err error
 	if a.users == nil {
 		u, err = a.queryUser(username, password)
 	} else {
-		u, err = a.users.Find(a.users.Key(username, password), func() (*user, error) { return a.queryUser(username, password) })
+		key := a.users.Key(foldName(username), username, password)
+		u, err = a.users.Find(key, func() (logincache.Result[*user], error) {
+			u, err := a.queryUser(username, password)
+			if err != nil {
+				return logincache.Result[*user]{}, err
+			}
+			return logincache.Result[*user]{Value: u, Verified: u.refusal == "", Expires: a.directory.cacheExpiry(), Bytes: u.bytes()}, nil
+		})
 	}
 	if errors.Is(err, errVerificationUnavailable) {
 		return &user{refusal: describeUnavailable(err)}, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -30,8 +31,7 @@ var Plugin = &pdk.Plugin{
 const (
 	headerDN  = "X-Client-Cert-Dn"
 	headerSAN = "X-Client-Cert-San"
-	// maxCachedCertificates is the maximum number of cached verification results, and of cached
-	// revocation statuses, per config.
+	// maxCachedCertificates is the maximum number of cached revocation statuses per config.
 	maxCachedCertificates = 10_000
 )
 
@@ -51,12 +51,12 @@ type config struct {
 type plugin struct {
 	config
 	log        hclog.Logger
-	verified   *auth.Results[*identity]
+	verified   *logincache.Cache[*identity]
 	revocation *revocationChecker // nil if revocation_check_mode is SKIP
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{config: c, log: env.Logger(), verified: auth.NewResults[*identity](maxCachedCertificates, 0)}
+	p := &plugin{config: c, log: env.Logger(), verified: logincache.New(logincache.SharedTable[*identity](env, "certificates"))}
 	if c.Mode != modeSkip {
 		p.revocation = newRevocationChecker(env, c.revocationConfig)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -36,6 +37,12 @@ type identity struct {
 	refusal string
 }
 
+// bytes estimates the memory of an identity.
+func (id *identity) bytes() int {
+	lists := logincache.StringBytes(id.names...) + logincache.StringBytes(id.lookupKeys...)
+	return lists + logincache.StringBytes(id.dn, id.commonName, id.sanHeader, id.ca, id.refusal)
+}
+
 // identifyClient returns the identity in the client's certificate, or its refusal.
 // The cache key includes the CA certificates, so changing or deleting a CA takes effect immediately.
 func (p *plugin) identifyClient(x *pdk.Exchange) (*identity, error) {
@@ -48,7 +55,8 @@ func (p *plugin) identifyClient(x *pdk.Exchange) (*identity, error) {
 	for _, c := range x.Request.ClientChain {
 		parts = append(parts, string(c.Raw))
 	}
-	return p.verified.FindUntil(p.verified.Key(parts...), func() (*identity, time.Time, error) {
+	leafDER := parts[len(parts)-len(x.Request.ClientChain)]
+	return p.verified.Find(p.verified.Key(leafDER, parts...), func() (logincache.Result[*identity], error) {
 		expires := time.Now().Add(seconds(p.CacheTTL))
 		id, until, err := p.verifyChain(x.Request.ClientChain, cas)
 		if err != nil {
@@ -57,7 +65,7 @@ func (p *plugin) identifyClient(x *pdk.Exchange) (*identity, error) {
 			id = &identity{refusal: reason.Format(nil, "the client certificate %v, issued by %v, failed verification against ca_certificates: %v", leaf.Subject.String(), leaf.Issuer.String(), err.Error())}
 			until = time.Now().Add(failureTTL)
 		}
-		return id, earlier(expires, until), nil
+		return logincache.Result[*identity]{Value: id, Verified: err == nil, Expires: earlier(expires, until), Bytes: id.bytes()}, nil
 	})
 }
 

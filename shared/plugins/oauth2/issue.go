@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -83,13 +84,21 @@ func (p *plugin) writeEntities(writes ...pdk.EntityWrite) error {
 	return nil
 }
 
-// respondUnavailable responds with 503 if the control plane is unreachable or busy. It returns other
-// errors unchanged.
+// respondUnavailable responds with 503 if err is temporary, and otherwise returns it.
 func (p *plugin) respondUnavailable(x *pdk.Exchange, err error) error {
-	if !errors.Is(err, pdk.ErrControlPlaneUnreachable) && !errors.Is(err, pdk.ErrControlBusy) {
+	var why, description string
+	switch {
+	case errors.Is(err, pdk.ErrControlPlaneUnreachable), errors.Is(err, pdk.ErrControlBusy):
+		why = "the control plane cannot store the token"
+		description = "Tokens cannot be issued because the control plane is unreachable"
+	case errors.Is(err, auth.ErrBusy):
+		why = err.Error()
+		description = "Too many client secrets are being checked"
+	default:
 		return err
 	}
+
 	setNoStore(x)
 	x.Response.Header.Set("Retry-After", "1")
-	return x.WithReason("the control plane cannot store the token").ExitJSON(503, errorBody{"temporarily_unavailable", "Tokens cannot be issued because the control plane is unreachable"})
+	return x.WithReason(why).ExitJSON(503, errorBody{"temporarily_unavailable", description})
 }

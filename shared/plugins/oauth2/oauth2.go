@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -61,6 +62,7 @@ type plugin struct {
 	config
 	id      string
 	control pdk.Control
+	hashes  *logincache.Hashes
 	attempt func(x *pdk.Exchange) (auth.Failure, error)
 	missing *reason.Missing
 	missingToken, invalidToken,
@@ -68,7 +70,7 @@ type plugin struct {
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{config: c, id: env.PluginID(), control: env.Control()}
+	p := &plugin{config: c, id: env.PluginID(), control: env.Control(), hashes: logincache.SharedHashes(env)}
 	if p.AuthHeaderName == "" {
 		p.AuthHeaderName = "authorization"
 	}

@@ -60,6 +60,15 @@ func verifyHash(secret, hashed string) bool {
 	return err == nil && subtle.ConstantTimeCompare(got, want) == 1
 }
 
+// checkSecret reports whether secret is that of a confidential client.
+func (p *plugin) checkSecret(client *Credential, secret string) (bool, error) {
+	if !client.HashSecret {
+		return secretsEqual(secret, client.ClientSecret), nil
+	}
+	key := p.hashes.Key(client.ID, client.ClientSecret, secret)
+	return p.hashes.Check(key, func() bool { return verifyHash(secret, client.ClientSecret) })
+}
+
 // secretsEqual compares secrets in constant time. An empty secret, such as a client_secret that was set
 // to null, matches nothing.
 func secretsEqual(a, b string) bool {

@@ -79,13 +79,19 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 		}
 	}
 	if client != nil {
-		switch {
-		case client.ClientType == public:
+		switch client.ClientType {
+		case public:
 			if strings.TrimSpace(secret) != "" {
 				response = errorResponse("invalid_request", "client_secret is disallowed for public clients")
 			}
-		case client.HashSecret && !verifyHash(secret, client.ClientSecret), !client.HashSecret && !secretsEqual(secret, client.ClientSecret):
-			rejectClient()
+		default:
+			valid, err := p.checkSecret(client, secret)
+			if err != nil {
+				return nil, 0, err
+			}
+			if !valid {
+				rejectClient()
+			}
 		}
 	}
 	if response != nil {
