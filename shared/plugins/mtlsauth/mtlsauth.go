@@ -31,8 +31,6 @@ var Plugin = &pdk.Plugin{
 const (
 	headerDN  = "X-Client-Cert-Dn"
 	headerSAN = "X-Client-Cert-San"
-	// maxCachedCertificates is the maximum number of cached revocation statuses per config.
-	maxCachedCertificates = 10_000
 )
 
 type config struct {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ocsp"
+
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 )
 
 const (
@@ -75,10 +77,12 @@ func (id *certID) matchesCertificate(c, issuer *x509.Certificate) bool {
 
 // ocspStatus returns the status of c from one responder, using the cache.
 func (r *revocationChecker) ocspStatus(address string, c, issuer *x509.Certificate) (revocationStatus, error) {
-	return r.responses.FindUntil(r.responses.Key(address, certificateKey(c, issuer)), func() (revocationStatus, time.Time, error) {
+	certificate := certificateKey(c, issuer)
+	key := r.responses.Key(address+certificate, address, certificate)
+	return r.responses.Find(key, func() (logincache.Result[revocationStatus], error) {
 		s := r.fetchOCSP(address, c, issuer)
 		s.expires = r.cacheExpiry(address, s.expires, s.err)
-		return s, s.expires, nil
+		return logincache.Result[revocationStatus]{Value: s, Verified: s.err == nil, Expires: s.expires}, nil
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 )
 
 // Values of revocation_check_mode.
@@ -50,7 +51,7 @@ type revocationChecker struct {
 	revocationConfig
 	log       hclog.Logger
 	sources   *sources
-	responses *auth.Results[revocationStatus]
+	responses *logincache.Cache[revocationStatus]
 	crls      *auth.Results[fetchedCRL]
 	known     *knownRevocations
 }
@@ -72,7 +73,8 @@ func newRevocationChecker(env pdk.Env, c revocationConfig) *revocationChecker {
 	shared, _ := env.Shared("sources/"+key, func() any { return c.newSources(env.TrustedRoots()) }).(*sources)
 	return &revocationChecker{
 		revocationConfig: c, log: env.Logger(), known: known, sources: shared,
-		responses: auth.NewResults[revocationStatus](maxCachedCertificates, 0), crls: auth.NewResults[fetchedCRL](maxCRLs, 0),
+		responses: logincache.New(logincache.SharedTable[revocationStatus](env, "ocsp")),
+		crls:      auth.NewResults[fetchedCRL](maxCRLs, 0),
 	}
 }
 
