@@ -68,14 +68,12 @@ func (c *compiler) compileConditions() (f routeConditions) {
 	f.traditional = c.flavor == entity.Traditional
 	f.methods = r.Methods
 	f.headers = c.compileHeaders()
-	f.plainSNIs = true
 	for _, s := range r.SNIs {
 		s = strings.ToLower(trimTrailingDot(s))
 		if s == "" {
 			c.recordError("snis", "invalid server name")
 			continue
 		}
-		f.plainSNIs = f.plainSNIs && !strings.Contains(s, "*")
 		f.snis = append(f.snis, s)
 	}
 	f.sources = c.compileEndpoints("sources", r.Sources)
@@ -255,7 +253,7 @@ func (c *compiler) compileRegex(e *entry, i int, pattern string) {
 		return
 	}
 	e.key = schema.LiteralPrefix(anchored)
-	e.matcher = &entryMatcher{regex: p, substrings: requiredSubstrings(anchored)}
+	e.matcher = &entryMatcher{regex: p}
 }
 
 // pathGroupNamespace is the UUID namespace from which Kong derives the IDs of a route's path groups. A

@@ -12,11 +12,9 @@ import (
 
 // conditions are a route's match criteria other than host and path.
 type conditions struct {
-	methods []string
-	headers []headerCondition
-	snis    []string // lowercase, without a trailing dot
-	// plainSNIs is set when no SNI has a wildcard.
-	plainSNIs    bool
+	methods      []string
+	headers      []headerCondition
+	snis         []string // lowercase, without a trailing dot
 	sources      []endpoint
 	destinations []endpoint
 	// protocols is set for stream routes and in the expressions flavor; 0 matches any.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
-	"slices"
 	"strings"
+	"sync"
 
 	"github.com/google/uuid"
 
@@ -70,10 +70,12 @@ type entry struct {
 
 // entryMatcher holds an entry's regex or expression. Few entries have one.
 type entryMatcher struct {
-	regex *pathRegex
-	// substrings must all occur in the path, after the entry's key, for regex to match.
-	substrings []string
-	program    *expression.Program
+	regex   *pathRegex
+	program *expression.Program
+
+	// required caches the result of clauses.
+	required     []expression.Clause
+	requiredOnce sync.Once
 }
 
 // sortKey is a 128-bit value that orders routes of equal priority.
@@ -179,37 +181,4 @@ func (s *entryMatcher) match(q *Request) (bool, error) {
 		return s.regex.match(q)
 	}
 	return true, nil
-}
-
-// indexKind returns the kind of key under which an index stores the entry. The entry does not record
-// which substring or header was chosen, because it is shared with other tables and must not be
-// modified.
-func (e *entry) indexKind() indexKind {
-	if e.matcher != nil && len(e.matcher.substrings) > 0 {
-		return indexBySubstring
-	}
-	switch c := e.route.conditions; {
-	case c == nil:
-	case slices.ContainsFunc(c.headers, func(h headerCondition) bool { return e.route.mayIndexHeader(&h) }):
-		return indexByHeader
-	case c.plainSNIs && e.route.mayIndex(c.snis):
-		return indexBySNI
-	case e.route.mayIndex(c.methods):
-		return indexByMethod
-	}
-	return indexNone
-}
-
-// maxIndexFactor bounds the product of a route's entries and index keys: one of the two must not exceed it.
-const maxIndexFactor = 8
-
-// mayIndex reports whether each entry of the route may be stored under each of the keys.
-func (c *compiledRoute) mayIndex(keys []string) bool {
-	entries := len(c.entries) * max(1, len(c.entity.Listeners))
-	return len(keys) > 0 && min(len(keys), entries) <= maxIndexFactor
-}
-
-// mayIndexHeader is mayIndex for a header condition, which must have only literal values.
-func (c *compiledRoute) mayIndexHeader(h *headerCondition) bool {
-	return len(h.regexes) == 0 && c.mayIndex(h.values)
 }

@@ -1,26 +1,12 @@
 package router
 
 import (
+	"math"
 	"slices"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/shared/expression"
-	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 )
-
-// indexKind is the kind of key under which an index stores an entry.
-type indexKind uint8
-
-const (
-	indexNone        indexKind = iota // no key
-	indexBySubstring                  // a substring that the regex requires
-	indexByHeader                     // header values
-	indexBySNI                        // SNIs
-	indexByMethod                     // methods
-)
-
-// substringLen is the length in bytes of an indexed substring.
-const substringLen = 4
 
 // index is a secondary index for a tree node that has many entries. It is immutable after the update
 // that created it.
@@ -28,76 +14,55 @@ type index struct {
 	owner *owner
 	size  int
 
-	unkeyed     *entryList
-	bySubstring cow.Map[*entryList]
-	filter      *substringFilter
-	headers     []headerIndex
-	snis        cow.Map[*entryList]
+	unkeyed *entryList
+	fields  []fieldIndex
+	snis    keyedLists
 	// allSNIs holds every entry in snis, for requests where the SNI is not checked.
 	allSNIs *entryList
-	methods cow.Map[*entryList]
 }
 
-// headerIndex indexes entries by the values of one header.
-type headerIndex struct {
-	name   expression.HeaderName
-	values cow.Map[*entryList] // lowercase keys
+// fieldIndex indexes entries by the literals that they require of one field, such as the path or a header.
+type fieldIndex struct {
+	field *expression.TextField
+	lists keyedLists
 }
+
+// usualLists is the number of lists that a search of an index can find without allocating.
+const usualLists = 16
 
 func (x *index) match(q *Request, rest string, best *entry) *entry {
-	if x.unkeyed != nil {
-		best = x.unkeyed.match(q, rest, best)
+	for _, l := range x.appendLists(make([]*entryList, 0, usualLists), q) {
+		best = l.match(q, rest, best)
 	}
-	x.eachList(q, func(l *entryList) { best = l.match(q, rest, best) })
 	return best
 }
 
 func (x *index) eachMatch(q *Request, rest string, fn func(e *entry)) {
-	if x.unkeyed != nil {
-		x.unkeyed.eachMatch(q, rest, fn)
+	for _, l := range x.appendLists(nil, q) {
+		l.eachMatch(q, rest, fn)
 	}
-	x.eachList(q, func(l *entryList) { l.eachMatch(q, rest, fn) })
 }
 
-// eachList calls fn with each list whose key (method, header value, SNI or substring) matches q. It
-// skips x.unkeyed.
-func (x *index) eachList(q *Request, fn func(l *entryList)) {
-	if x.methods.Len() > 0 {
-		if l, ok := x.methods.Get(q.Method); ok {
-			fn(l)
-		}
+// appendLists appends the lists whose entries may match q.
+func (x *index) appendLists(lists []*entryList, q *Request) []*entryList {
+	for i := range x.fields {
+		f := &x.fields[i]
+		f.field.EachValue(&q.Request, func(value string) { lists = f.lists.AppendFound(lists, value) })
 	}
-	for i := range x.headers {
-		h := &x.headers[i]
-		if q.Header == nil {
-			break
-		}
-		name := h.name.In(q.Header)
-		for _, f := range q.Header.Fields() {
-			if !pdk.EqualFold(f.Name, name) {
-				continue
-			}
-			if l, ok := h.values.Get(q.Lower(f.Value)); ok {
-				fn(l)
-			}
-		}
+
+	switch {
+	case x.allSNIs == nil:
+	case q.checksSNI():
+		lists = x.snis.AppendFound(lists, trimTrailingDot(q.SNI))
+	default:
+		lists = append(lists, x.allSNIs)
 	}
-	if x.allSNIs != nil {
-		if !q.checksSNI() {
-			fn(x.allSNIs)
-		} else if l, ok := x.snis.Get(q.Lower(trimTrailingDot(q.SNI))); ok {
-			fn(l)
-		}
+
+	// This list is last, so that an earlier match cuts its scan short.
+	if x.unkeyed != nil {
+		lists = append(lists, x.unkeyed)
 	}
-	if x.filter != nil {
-		for i := 0; i+substringLen <= len(q.Path); i++ {
-			if text := q.Path[i : i+substringLen]; x.filter.has(text) {
-				if l, ok := x.bySubstring.Get(text); ok {
-					fn(l)
-				}
-			}
-		}
-	}
+	return lists
 }
 
 // mutable returns x if the editor owns it, and otherwise a copy that it owns.
@@ -110,194 +75,134 @@ func (x *index) mutable(ed *editor) *index {
 	}
 	c := *x
 	c.owner = ed.owner
-	c.headers = slices.Clone(x.headers)
-	if x.filter != nil {
-		filter := *x.filter
-		c.filter = &filter
-	}
+	c.fields = slices.Clone(x.fields)
 	return &c
 }
 
+// sniPenalty is how many more entries other keys must have for an index to prefer SNIs, which do not help plain HTTP.
+const sniPenalty = 4
+
+// add stores an entry under those of its keys that have the fewest entries.
 func (x *index) add(e *entry, ed *editor) {
 	x.size++
-	switch e.indexKind() {
-	case indexBySubstring:
-		// Choose the substring with the fewest entries.
-		fewest, by := -1, ""
-		for _, text := range e.matcher.substrings {
-			l, _ := x.bySubstring.Get(text)
-			if n := l.len(); fewest < 0 || n < fewest {
-				fewest, by = n, text
+	clause, count := x.leastCrowded(e.clauses())
+	snis := e.sniLiterals()
+
+	switch {
+	case snis != nil && x.snis.count(snis...)+sniPenalty < count:
+		for _, s := range snis {
+			x.snis.add(s, e, ed)
+		}
+		x.allSNIs = x.allSNIs.with(e, ed)
+	case clause != nil:
+		for _, k := range clause {
+			if x.listsOf(k.Field) == nil {
+				x.fields = append(x.fields, fieldIndex{field: k.Field})
 			}
-		}
-		x.bySubstring = addToMap(x.bySubstring, by, e, ed)
-		if x.filter == nil {
-			x.filter = &substringFilter{}
-		}
-		x.filter.add(by)
-	case indexByHeader:
-		c := x.mostSelectiveHeader(e)
-		h := x.header(c.name)
-		for _, v := range c.values {
-			h.values = addToMap(h.values, v, e, ed)
-		}
-	case indexBySNI:
-		for _, s := range e.route.conditions.snis {
-			x.snis = addToMap(x.snis, s, e, ed)
-		}
-		x.allSNIs = x.allSNIs.mutable(ed)
-		x.allSNIs.add(e, ed)
-	case indexByMethod:
-		for _, m := range e.route.conditions.methods {
-			x.methods = addToMap(x.methods, m, e, ed)
+			x.listsOf(k.Field).add(k.Literal, e, ed)
 		}
 	default:
-		x.unkeyed = x.unkeyed.mutable(ed)
-		x.unkeyed.add(e, ed)
+		x.unkeyed = x.unkeyed.with(e, ed)
 	}
 }
 
 // remove removes an entry from every list that may contain it.
 func (x *index) remove(e *entry, ed *editor) {
 	x.size--
-	switch e.indexKind() {
-	case indexBySubstring:
-		for _, text := range e.matcher.substrings {
-			x.bySubstring = removeFromMap(x.bySubstring, text, e, ed)
+	clauses := e.clauses()
+	snis := e.sniLiterals()
+	if clauses == nil && snis == nil {
+		x.unkeyed = x.unkeyed.without(e, ed)
+		return
+	}
+
+	for _, k := range slices.Concat(clauses...) {
+		if lists := x.listsOf(k.Field); lists != nil {
+			lists.remove(k.Literal, e, ed)
 		}
-	case indexByHeader:
-		for _, c := range e.route.conditions.headers {
-			if !e.route.mayIndexHeader(&c) {
-				continue
-			}
-			h := x.header(c.name)
-			for _, v := range c.values {
-				h.values = removeFromMap(h.values, v, e, ed)
-			}
-		}
-		x.headers = slices.DeleteFunc(x.headers, func(h headerIndex) bool { return h.values.Len() == 0 })
-	case indexBySNI:
-		for _, s := range e.route.conditions.snis {
-			x.snis = removeFromMap(x.snis, s, e, ed)
-		}
-		x.allSNIs = x.allSNIs.mutable(ed)
-		x.allSNIs.remove(e)
-		if len(x.allSNIs.entries) == 0 {
-			x.allSNIs = nil
-		}
-	case indexByMethod:
-		for _, m := range e.route.conditions.methods {
-			x.methods = removeFromMap(x.methods, m, e, ed)
-		}
-	default:
-		x.unkeyed = x.unkeyed.mutable(ed)
-		x.unkeyed.remove(e)
+	}
+	x.fields = slices.DeleteFunc(x.fields, func(f fieldIndex) bool { return f.lists.IsEmpty() })
+
+	for _, s := range snis {
+		x.snis.remove(s, e, ed)
+	}
+	if snis != nil {
+		x.allSNIs = x.allSNIs.without(e, ed)
 	}
 }
 
-// entries returns all entries without duplicates.
-func (x *index) entries() []*entry {
-	seen := map[*entry]struct{}{}
-	var out []*entry
-	collect := func(l *entryList) {
+// entries returns all entries without duplicates. It is meant for a small index.
+func (x *index) entries() (out []*entry) {
+	lists := x.snis.AppendAll(nil)
+	for _, f := range x.fields {
+		lists = f.lists.AppendAll(lists)
+	}
+	if x.unkeyed != nil {
+		lists = append(lists, x.unkeyed)
+	}
+
+	for _, l := range lists {
 		for _, e := range l.entries {
-			if _, ok := seen[e]; !ok {
-				seen[e] = struct{}{}
+			if !slices.Contains(out, e) {
 				out = append(out, e)
 			}
 		}
 	}
-	maps := []cow.Map[*entryList]{x.bySubstring, x.snis, x.methods}
-	for i := range x.headers {
-		maps = append(maps, x.headers[i].values)
-	}
-	for _, m := range maps {
-		m.All(func(_ string, l *entryList) bool { collect(l); return true })
-	}
-	if x.unkeyed != nil {
-		collect(x.unkeyed)
-	}
 	return out
 }
 
-// mostSelectiveHeader returns the header condition of e whose values index the fewest entries.
-func (x *index) mostSelectiveHeader(e *entry) *headerCondition {
-	headers, fewest, by := e.route.conditions.headers, -1, 0
-	for i := range headers {
-		if !e.route.mayIndexHeader(&headers[i]) {
-			continue
-		}
+// leastCrowded returns the clause whose keys have the fewest entries, and their number.
+func (x *index) leastCrowded(clauses []expression.Clause) (best expression.Clause, fewest int) {
+	fewest = math.MaxInt
+	for _, c := range clauses {
 		n := 0
-		for _, other := range x.headers {
-			if other.name == headers[i].name {
-				for _, v := range headers[i].values {
-					l, _ := other.values.Get(v)
-					n += 1 + l.len()
-				}
+		for _, k := range c {
+			if lists := x.listsOf(k.Field); lists != nil {
+				n += lists.count(k.Literal)
 			}
 		}
-		if fewest < 0 || n < fewest {
-			fewest, by = n, i
+		if n < fewest {
+			best = c
+			fewest = n
 		}
 	}
-	return &headers[by]
+	return best, fewest
 }
 
-func (x *index) header(name expression.HeaderName) *headerIndex {
-	for i := range x.headers {
-		if x.headers[i].name == name {
-			return &x.headers[i]
+// listsOf returns the lists of a field, or nil.
+func (x *index) listsOf(field *expression.TextField) *keyedLists {
+	for i := range x.fields {
+		if *x.fields[i].field == *field {
+			return &x.fields[i].lists
 		}
 	}
-	x.headers = append(x.headers, headerIndex{name: name})
-	return &x.headers[len(x.headers)-1]
+	return nil
 }
 
-func (l *entryList) len() int {
-	if l == nil {
-		return 0
+// keyedLists holds a list of entries for each literal.
+type keyedLists struct{ literal.Index[*entryList] }
+
+func (k *keyedLists) count(keys ...literal.Literal) (n int) {
+	for _, key := range keys {
+		if l := k.Get(key); l != nil {
+			n += len(l.entries)
+		}
 	}
-	return len(l.entries)
+	return n
 }
 
-func addToMap(m cow.Map[*entryList], key string, e *entry, ed *editor) cow.Map[*entryList] {
-	old, ok := m.Get(key)
-	l := old.mutable(ed)
-	l.add(e, ed)
-	if ok && l == old {
-		return m
+func (k *keyedLists) add(key literal.Literal, e *entry, ed *editor) {
+	old := k.Get(key)
+	l := old.with(e, ed)
+	if l != old {
+		k.Index = k.With(key, l)
 	}
-	return m.With(key, l)
 }
 
-// removeFromMap returns m without e under key. The entry need not be present.
-func removeFromMap(m cow.Map[*entryList], key string, e *entry, ed *editor) cow.Map[*entryList] {
-	old, ok := m.Get(key)
-	if !ok || !slices.Contains(old.entries, e) {
-		return m
+func (k *keyedLists) remove(key literal.Literal, e *entry, ed *editor) {
+	old := k.Get(key)
+	l := old.without(e, ed)
+	if l != old {
+		k.Index = k.With(key, l)
 	}
-	l := old.mutable(ed)
-	l.remove(e)
-	if len(l.entries) == 0 {
-		edit := m.Edit()
-		edit.Delete(key)
-		return edit.Done()
-	}
-	if l == old {
-		return m
-	}
-	return m.With(key, l)
 }
-
-// substringFilter is a Bloom filter over the substrings of an index. Bits are not cleared when a
-// substring is removed.
-type substringFilter [1 << 10]uint64
-
-func substringHash(s string) uint32 {
-	h := uint32(s[0]) | uint32(s[1])<<8 | uint32(s[2])<<16 | uint32(s[3])<<24
-	return h * 2654435761 >> 16
-}
-
-func (f *substringFilter) add(s string) { h := substringHash(s); f[h>>6] |= 1 << (h & 63) }
-
-func (f *substringFilter) has(s string) bool { h := substringHash(s); return f[h>>6]&(1<<(h&63)) != 0 }

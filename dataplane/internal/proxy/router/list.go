@@ -72,3 +72,24 @@ func (l *entryList) remove(e *entry) {
 		l.entries = slices.Delete(l.entries, i, i+1)
 	}
 }
+
+// with returns a list that also has e. It changes l only if the editor owns it. A nil list is empty.
+func (l *entryList) with(e *entry, ed *editor) *entryList {
+	l = l.mutable(ed)
+	l.add(e, ed)
+	return l
+}
+
+// without is the reverse of with. The entry need not be present.
+func (l *entryList) without(e *entry, ed *editor) *entryList {
+	if l == nil || !slices.Contains(l.entries, e) {
+		return l
+	}
+	if len(l.entries) == 1 {
+		return nil
+	}
+
+	l = l.mutable(ed)
+	l.remove(e)
+	return l
+}

@@ -4,8 +4,8 @@
 //
 // A Table maps hosts (exact, by suffix for *.example, by prefix for example.*, and a catch-all for
 // routes without hosts) to radix trees over paths. A regex is stored at its literal prefix and an
-// expression at its anchors. A node with many entries has a secondary index by required regex
-// substring, header value, SNI or method. A match walks the trees for the request's host and picks the
+// expression at its anchors. A node with many entries has a secondary index by the literal text that each requires
+// of the path, a header, the query or another field. A match walks the trees for the request's host and picks the
 // entry of highest precedence whose other conditions are met. The walk does not depend on the number of
 // routes.
 //

@@ -1,0 +1,212 @@
+package literal
+
+import (
+	"slices"
+	"strings"
+)
+
+// These are the only characters outside ASCII that (?i) equates with ASCII letters.
+const (
+	longS      = '\u017f'
+	kelvinSign = '\u212a'
+)
+
+var foldToASCII = strings.NewReplacer(string(longS), "s", string(kelvinSign), "k")
+
+// endMark stands for the end of the subject in a key. A subject that has this byte only finds more values.
+const endMark = 0
+
+// Index maps literals to values, and finds those that a subject contains. It is a persistent radix tree: a change
+// returns a new Index and leaves the old one intact. The zero Index is empty, and the zero V means no value.
+type Index[V comparable] struct {
+	// anchored holds the literals with AtStart, and floating the others.
+	anchored, floating *node[V]
+}
+
+type node[V comparable] struct {
+	// label is the text on the edge from the parent, and first has the first byte of each child's label.
+	label, first string
+	children     []*node[V]
+	value        V
+}
+
+// key returns the literal's path in a tree.
+func (l Literal) key() string {
+	size := len(l.Text)
+	if l.AtEnd {
+		size++
+	}
+
+	key := make([]byte, size)
+	for i := range key {
+		key[i] = keyByte(l.Text, i)
+	}
+	return string(key)
+}
+
+// keyByte returns the byte of s at i in lower case, or endMark past the end.
+func keyByte(s string, i int) byte {
+	if i >= len(s) {
+		return endMark
+	}
+	if s[i]-'A' <= 'Z'-'A' {
+		return s[i] + 'a' - 'A'
+	}
+	return s[i]
+}
+
+// IsEmpty reports whether the index has no values.
+func (x Index[V]) IsEmpty() bool { return x.anchored == nil && x.floating == nil }
+
+// Get returns the value of a literal.
+func (x Index[V]) Get(l Literal) V {
+	n := x.floating
+	if l.AtStart {
+		n = x.anchored
+	}
+
+	key := l.key()
+	for n != nil && strings.HasPrefix(key, n.label) {
+		key = key[len(n.label):]
+		if key == "" {
+			return n.value
+		}
+		n = n.child(key[0])
+	}
+
+	var none V
+	return none
+}
+
+// With returns an index in which a literal has the value. The zero value removes the literal.
+func (x Index[V]) With(l Literal, value V) Index[V] {
+	if l.AtStart {
+		x.anchored = x.anchored.with(l.key(), value)
+	} else {
+		x.floating = x.floating.with(l.key(), value)
+	}
+	return x
+}
+
+// AppendAll appends every value.
+func (x Index[V]) AppendAll(list []V) []V {
+	list = x.anchored.appendAll(list)
+	return x.floating.appendAll(list)
+}
+
+// AppendFound appends the values of the literals that occur in subject, unless list has them already.
+func (x Index[V]) AppendFound(list []V, subject string) []V {
+	list = x.anchored.appendPrefixes(list, subject)
+	if root := x.floating; root != nil {
+		for i := range len(subject) + 1 {
+			if root.label == "" || root.label[0] == keyByte(subject, i) {
+				list = root.appendPrefixes(list, subject[i:])
+			}
+		}
+	}
+
+	for _, r := range subject {
+		if r == longS || r == kelvinSign {
+			return x.AppendFound(list, foldToASCII.Replace(subject))
+		}
+	}
+	return list
+}
+
+// appendPrefixes appends the values of the keys that s starts with.
+func (n *node[V]) appendPrefixes(list []V, s string) []V {
+	var none V
+	for at := 0; n != nil; n = n.child(keyByte(s, at)) {
+		for i := range len(n.label) {
+			if n.label[i] != keyByte(s, at+i) {
+				return list
+			}
+		}
+		at += len(n.label)
+
+		if n.value != none && !slices.Contains(list, n.value) {
+			list = append(list, n.value)
+		}
+	}
+	return list
+}
+
+func (n *node[V]) appendAll(list []V) []V {
+	if n == nil {
+		return list
+	}
+
+	var none V
+	if n.value != none {
+		list = append(list, n.value)
+	}
+	for _, child := range n.children {
+		list = child.appendAll(list)
+	}
+	return list
+}
+
+// child returns the child whose label starts with c, or nil.
+func (n *node[V]) child(c byte) *node[V] {
+	if i := strings.IndexByte(n.first, c); i >= 0 {
+		return n.children[i]
+	}
+	return nil
+}
+
+// with returns a copy of the tree in which key has the value, or nil if that tree is empty.
+func (n *node[V]) with(key string, value V) *node[V] {
+	if n == nil {
+		leaf := &node[V]{label: key, value: value}
+		return leaf.compacted()
+	}
+
+	common := 0
+	for common < min(len(key), len(n.label)) && key[common] == n.label[common] {
+		common++
+	}
+
+	out := *n
+	if common < len(n.label) {
+		lower := *n
+		lower.label = n.label[common:]
+		out = node[V]{label: n.label[:common], first: lower.label[:1], children: []*node[V]{&lower}}
+	}
+
+	if rest := key[common:]; rest == "" {
+		out.value = value
+	} else {
+		out.setChild(rest[0], out.child(rest[0]).with(rest, value))
+	}
+	return out.compacted()
+}
+
+// setChild replaces the child whose label starts with c; nil removes it. It copies the children, which older trees share.
+func (n *node[V]) setChild(c byte, child *node[V]) {
+	switch i := strings.IndexByte(n.first, c); {
+	case i >= 0 && child != nil:
+		n.children = slices.Clone(n.children)
+		n.children[i] = child
+	case i >= 0:
+		n.first = n.first[:i] + n.first[i+1:]
+		n.children = slices.Concat(n.children[:i], n.children[i+1:])
+	case child != nil:
+		n.first += child.label[:1]
+		n.children = slices.Concat(n.children, []*node[V]{child})
+	}
+}
+
+// compacted drops a node that has neither a value nor a branch.
+func (n *node[V]) compacted() *node[V] {
+	var none V
+	if n.value != none || len(n.children) > 1 {
+		return n
+	}
+	if len(n.children) == 0 {
+		return nil
+	}
+
+	only := *n.children[0]
+	only.label = n.label + only.label
+	return &only
+}
