@@ -2,11 +2,10 @@ package dataplane
 
 import (
 	"context"
-	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -23,9 +22,8 @@ func (d *DataPlane) openLuaPool(registry *plugins.Registry, kinds *entity.Kinds)
 	o.NodeID, o.Kinds, o.Vault, o.CacheSize = d.id, kinds, d.vaults.Get, d.cacheSize()
 	o.ClusterID = func() string { return d.plans.Current().Position.Lineage }
 	o.Statistics = d.luaStatistics
-	o.Trusted = func(a netip.Addr) bool {
-		return slices.ContainsFunc(trusted, func(network netip.Prefix) bool { return network.Contains(a) })
-	}
+	proxies := ipset.New(trusted)
+	o.Trusted = proxies.Contains
 	pool, err := kit.NewPool(o)
 	if err != nil {
 		return nil, err

@@ -93,7 +93,8 @@ func New(o Options) *Proxy {
 	p.SetDirectives(directives.Default())
 	p.errors = respond.Errors{Type: o.ErrorType, Log: o.Logger}
 	p.clients = clientaddr.Resolver{
-		TrustedIPs: o.TrustedIPs, TrustUnix: o.TrustUnix, RealIPHeader: o.RealIPHeader, RealIPRecursive: o.RealIPRecursive,
+		TrustedIPs: directives.NewProxies(o.TrustedIPs),
+		TrustUnix:  o.TrustUnix, RealIPHeader: o.RealIPHeader, RealIPRecursive: o.RealIPRecursive,
 		TrustProxiedHeaders: o.TrustProxiedHeaders, Ports: o.Ports, Directives: &p.directives,
 	}
 	p.headers = headers.NewWriter(headers.Options{

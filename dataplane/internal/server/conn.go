@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/serverblock/listen"
@@ -116,7 +117,7 @@ func (s *Server) setupConn(l *listener, nc net.Conn, i *http1.Info) (conn net.Co
 		if i.ProxyHeader, buffered, err = readProxyHeader(nc); err != nil {
 			return nil, false, err
 		}
-		i.Client = proxiedClient(i, s.o.TrustedProxies)
+		i.Client = proxiedClient(i, &s.proxies)
 	}
 	switch {
 	case l.TLS:
@@ -149,11 +150,9 @@ func readProxyHeader(nc net.Conn) (addresses *pdk.ProxyHeader, buffered []byte, 
 }
 
 // proxiedClient returns the source in the PROXY header of a trusted peer, or else the zero value.
-func proxiedClient(i *http1.Info, trusted []netip.Prefix) netip.AddrPort {
-	for _, p := range trusted {
-		if i.ProxyHeader != nil && p.Contains(i.Peer.Addr()) {
-			return i.ProxyHeader.Source
-		}
+func proxiedClient(i *http1.Info, trusted *ipset.Set) netip.AddrPort {
+	if i.ProxyHeader != nil && trusted.Contains(i.Peer.Addr()) {
+		return i.ProxyHeader.Source
 	}
 	return netip.AddrPort{}
 }

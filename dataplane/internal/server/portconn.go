@@ -55,9 +55,9 @@ func (s *Server) setupPortConn(c *portConn, nc net.Conn, i *http1.Info) (conn ne
 		return nil, false, err
 	}
 	c.ListenerConn = s.o.Ports.Proxy.NewListenerConn(c.secured, func() { c.drain() })
-	isStream, trusted := c.secured != nil && c.secured.IsStream(), s.o.TrustedProxies
+	isStream, trusted := c.secured != nil && c.secured.IsStream(), &s.proxies
 	if isStream {
-		trusted = s.o.StreamTrustedProxies
+		trusted = &s.streamProxies
 	}
 	i.Client = proxiedClient(i, trusted)
 	if isStream {

@@ -26,6 +26,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
@@ -137,6 +138,9 @@ type Server struct {
 	// ports holds the open ports of listeners entities. Each has a socket on all portAddresses.
 	ports         map[uint16]*port
 	portAddresses []settings.Listener
+
+	// proxies and streamProxies index the trusted proxies of the options.
+	proxies, streamProxies ipset.Set
 }
 
 // listener is one listen address. Once it is open, exactly one of ln, quic and udp is set.
@@ -191,6 +195,8 @@ func New(o Options) (*Server, error) {
 	}
 	s := &Server{o: o, log: o.Logger, stopped: make(chan struct{}), portAddresses: portAddresses(o.Listeners, o.Streams)}
 	s.streams.ctx, s.streams.stop = context.WithCancel(context.Background())
+	s.proxies = ipset.New(o.TrustedProxies)
+	s.streamProxies = ipset.New(o.StreamTrustedProxies)
 	s.SetCertificates(o.Certificates)
 	s.SetClientAuth(o.ClientAuth, o.StreamClientAuth)
 	if o.TicketKey != nil {

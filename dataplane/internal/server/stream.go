@@ -153,7 +153,7 @@ func (c *streamClient) setup(l *listener) (*pdk.Exchange, error) {
 			return nil, err
 		}
 	}
-	c.info.Client = proxiedClient(c.info, c.s.o.StreamTrustedProxies)
+	c.info.Client = proxiedClient(c.info, &c.s.streamProxies)
 	q.Peer, q.Local, q.Client = c.info.Peer, c.info.Local, c.info.Client
 	q.ProxyHeader = c.info.ProxyHeader
 	return x, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
@@ -19,7 +20,7 @@ type condition struct {
 	Values      []string `json:"values"`
 	PartitionBy bool     `json:"partition_by"`
 
-	networks []netip.Prefix
+	networks ipset.Set
 }
 
 var conditionKeys = map[string][]string{"consumer": {"id", "username", "custom_id"}, "consumer_group": {"id", "name"}}
@@ -37,6 +38,7 @@ func (c *condition) compile() error {
 	if c.Type != "ip" {
 		return nil
 	}
+	var networks []netip.Prefix
 	for _, v := range c.Values {
 		network, err := netip.ParsePrefix(v)
 		if address, notAddress := netip.ParseAddr(v); notAddress == nil {
@@ -45,8 +47,9 @@ func (c *condition) compile() error {
 		if err != nil {
 			return fmt.Errorf("match.values: expected an IP address or CIDR range, got %q", v)
 		}
-		c.networks = append(c.networks, network)
+		networks = append(networks, network)
 	}
+	c.networks = ipset.New(networks)
 	return nil
 }
 
@@ -69,7 +72,7 @@ func matchConditions(x *pdk.Exchange, conditions []condition, t llm.Target, key 
 func (c *condition) matchingValue(x *pdk.Exchange, t llm.Target) (string, bool) {
 	if c.Type == "ip" {
 		client := x.Request.Client.Addr().Unmap()
-		return client.String(), c.networks == nil || slices.ContainsFunc(c.networks, func(n netip.Prefix) bool { return n.Contains(client) })
+		return client.String(), c.networks.Len() == 0 || c.networks.Contains(client)
 	}
 	for _, v := range c.attributes(x, t) {
 		if v != "" && (len(c.Values) == 0 || slices.Contains(c.Values, v)) {

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
@@ -49,7 +50,7 @@ type config struct {
 }
 
 type plugin struct {
-	allow, deny []netip.Prefix
+	allow, deny ipset.Set
 	config      config
 	status      int
 	message     string
@@ -70,7 +71,7 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	return pdk.Phases{Access: p.checkClientIP, Preread: p.checkClientIP}, nil
 }
 
-func parsePrefixes(field string, list []string) ([]netip.Prefix, error) {
+func parsePrefixes(field string, list []string) (ipset.Set, error) {
 	out := make([]netip.Prefix, 0, len(list))
 	for _, text := range list {
 		if p, err := netip.ParsePrefix(text); err == nil {
@@ -79,11 +80,11 @@ func parsePrefixes(field string, list []string) ([]netip.Prefix, error) {
 		}
 		a, err := netip.ParseAddr(strings.Trim(text, "[]"))
 		if err != nil {
-			return nil, schema.Violate("config."+field, fmt.Sprintf("invalid ip or cidr range: '%s'", text))
+			return ipset.Set{}, schema.Violate("config."+field, fmt.Sprintf("invalid ip or cidr range: '%s'", text))
 		}
 		out = append(out, unmapPrefix(netip.PrefixFrom(a, a.BitLen())))
 	}
-	return out, nil
+	return ipset.New(out), nil
 }
 
 // unmapPrefix converts an IPv4-mapped IPv6 range to the IPv4 range, because client addresses are
@@ -95,21 +96,12 @@ func unmapPrefix(p netip.Prefix) netip.Prefix {
 	return netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 }
 
-func anyPrefixContains(list []netip.Prefix, a netip.Addr) bool {
-	for _, p := range list {
-		if p.Contains(a) {
-			return true
-		}
-	}
-	return false
-}
-
 func (p *plugin) checkClientIP(x *pdk.Exchange) error {
 	a := x.Request.Client.Addr().Unmap().WithZone("") // drop the IPv6 zone, because netip.Prefix.Contains is false for addresses with one
 	if !a.IsValid() {
 		return x.WithReason("the client has no IP address, as on a Unix socket, to compare with allow and deny").Fail(403, "Cannot identify the client IP address, unix domain sockets are not supported.")
 	}
-	if !anyPrefixContains(p.deny, a) && (len(p.allow) == 0 || anyPrefixContains(p.allow, a)) {
+	if !p.deny.Contains(a) && (p.allow.Len() == 0 || p.allow.Contains(a)) {
 		return nil
 	}
 	message := p.message
@@ -123,10 +115,8 @@ func (p *plugin) checkClientIP(x *pdk.Exchange) error {
 func (p *plugin) describe(x *pdk.Exchange, a netip.Addr) string {
 	t := &x.Text
 	address := reason.Plain(t.Commit(a.AppendTo(t.Reserve(maxAddressLength))))
-	for i, prefix := range p.deny {
-		if prefix.Contains(a) {
-			return reason.Format(t, "the client address is in deny: %v matches %v%v", address, p.config.Deny[i], ignoredForwarding(&x.Request))
-		}
+	if i := p.deny.Index(a); i >= 0 {
+		return reason.Format(t, "the client address is in deny: %v matches %v%v", address, p.config.Deny[i], ignoredForwarding(&x.Request))
 	}
 	return reason.Format(t, "the client address is not in allow: got %v, expected %v%v", address, p.config.Allow, ignoredForwarding(&x.Request))
 }

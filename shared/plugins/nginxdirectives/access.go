@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -16,9 +17,34 @@ type accessRule struct {
 	allow   bool
 }
 
-func (a accessRule) matches(address netip.Addr) bool {
-	return !a.network.IsValid() || a.network.Contains(address.Unmap().WithZone(""))
+// ruleIndex searches a list of rules. The zero value is an empty list.
+type ruleIndex struct {
+	// networks has those of the rules before the first one for "all". hasAll is set if there is such a rule.
+	networks ipset.Set
+	hasAll   bool
 }
+
+func newRuleIndex(rules []accessRule) ruleIndex {
+	var networks []netip.Prefix
+	for _, rule := range rules {
+		if !rule.network.IsValid() {
+			break
+		}
+		networks = append(networks, rule.network)
+	}
+	return ruleIndex{networks: ipset.New(networks), hasAll: len(networks) < len(rules)}
+}
+
+// first returns the position of the first rule that matches, or -1.
+func (x *ruleIndex) first(address netip.Addr) int {
+	i := x.networks.Index(address.Unmap().WithZone(""))
+	if i < 0 && x.hasAll {
+		return x.networks.Len()
+	}
+	return i
+}
+
+func (x *ruleIndex) contains(address netip.Addr) bool { return x.first(address) >= 0 }
 
 func (c *compiler) accessRule(text string, allow bool) accessRule {
 	network, err := netip.ParsePrefix(text)
@@ -32,6 +58,9 @@ func (c *compiler) accessRule(text string, allow bool) accessRule {
 }
 
 func (c *compiler) access(d directive) {
+	if c.block.access == nil {
+		c.restricted = append(c.restricted, c.block)
+	}
 	c.block.access = append(c.block.access, c.accessRule(d.Args[0], d.Name == "allow"))
 }
 
@@ -55,12 +84,12 @@ func (r *request) allowed() bool {
 	if b.limited != nil && !slices.Contains(b.exceptMethods, r.x.Request.Method) {
 		b = b.limited
 	}
-	for _, rule := range inherited(b, func(b *block) []accessRule { return b.access }) {
-		if rule.matches(r.x.Request.Client.Addr()) {
-			return rule.allow
-		}
+
+	for b.access == nil && b.parent != nil {
+		b = b.parent
 	}
-	return true
+	i := b.accessIndex.first(r.x.Request.Client.Addr())
+	return i < 0 || b.access[i].allow
 }
 
 // connections counts the requests in flight in one zone, as nginx's limit_conn does.
@@ -78,7 +107,7 @@ type client struct {
 func (p *plugin) admit(x *pdk.Exchange) bool {
 	who := client{x.Workspace, x.Request.Client.Addr().Unmap()}
 	zone := p.connections
-	if zone == nil || slices.ContainsFunc(p.exempt, func(a accessRule) bool { return a.matches(who.address) }) {
+	if zone == nil || p.exempt.contains(who.address) {
 		return true
 	}
 	zone.mu.Lock()

@@ -35,6 +35,7 @@ type block struct {
 	locations        []location
 	internal         bool
 	access           []accessRule
+	accessIndex      ruleIndex
 	defaultType      []string
 	expires          []expiry
 	// prefix is the path of a location without a regular expression.
@@ -110,7 +111,9 @@ type compiler struct {
 	// maps computes the variables of map and geo.
 	maps  map[string]func(*request) string
 	zones map[string]zoneLimit
-	err   error
+	// restricted lists the blocks that have access rules.
+	restricted []*block
+	err        error
 }
 
 func (c *compiler) failf(format string, arguments ...any) {
@@ -140,8 +143,12 @@ func (c *compiler) compile(root *block, list []directive) error {
 	return c.err
 }
 
-// finish checks the variables, which may be declared after their use.
+// finish indexes the access rules, and checks the variables, which may be declared after their use.
 func (c *compiler) finish() error {
+	for _, b := range c.restricted {
+		b.accessIndex = newRuleIndex(b.access)
+	}
+
 	for _, name := range c.used {
 		if !c.declared[name] {
 			c.failf("variable $%s is not supported", name)

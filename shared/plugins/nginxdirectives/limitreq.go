@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"hash/maphash"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -122,7 +121,7 @@ func (t *bucketTable) take(key bucketKey, l requestLimit, now time.Time) bool {
 // limitRequests responds to a request that exceeds request_limit.
 func (p *plugin) limitRequests(x *pdk.Exchange) error {
 	address := x.Request.Client.Addr().Unmap()
-	if p.RequestLimit.Second+p.RequestLimit.Minute == 0 || slices.ContainsFunc(p.exempt, func(a accessRule) bool { return a.matches(address) }) {
+	if p.RequestLimit.Second+p.RequestLimit.Minute == 0 || p.exempt.contains(address) {
 		return nil
 	}
 	fits := p.buckets.take(bucketKey{client: client{x.Workspace, address}, zone: p.ConnectionZone}, p.RequestLimit, x.Start)

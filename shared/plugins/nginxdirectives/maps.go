@@ -93,15 +93,20 @@ func (c *compiler) geoVariable(d directive) {
 		networks = append(networks, n)
 	}
 	slices.SortStableFunc(networks, func(a, b network) int { return b.network.Bits() - a.network.Bits() })
+
+	rules := make([]accessRule, len(networks))
+	for i, n := range networks {
+		rules[i] = n.accessRule
+	}
+	index := newRuleIndex(rules)
+
 	c.define(d, func(_ *request, source string) template {
 		address, err := netip.ParseAddr(source)
 		if err != nil {
 			address = netip.AddrFrom4([4]byte{255, 255, 255, 255}) // as in nginx
 		}
-		for _, n := range networks {
-			if n.matches(address) {
-				return n.value
-			}
+		if i := index.first(address); i >= 0 {
+			return networks[i].value
 		}
 		return nil
 	})

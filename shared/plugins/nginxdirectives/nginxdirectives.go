@@ -43,7 +43,7 @@ type plugin struct {
 	config
 	log              hclog.Logger
 	server, location *block
-	exempt           []accessRule
+	exempt           ruleIndex
 	connections      *connections
 	buckets          *bucketTable
 	errorClient      *relay.Client
@@ -90,9 +90,11 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err := compiler.compile(p.location, c.Location); err != nil {
 		return pdk.Phases{}, schema.Violate("config.location", err.Error())
 	}
+	var exempt []accessRule
 	for _, network := range c.ConnectionExempt {
-		p.exempt = append(p.exempt, compiler.accessRule(network, true))
+		exempt = append(exempt, compiler.accessRule(network, true))
 	}
+	p.exempt = newRuleIndex(exempt)
 	if err := compiler.finish(); err != nil {
 		return pdk.Phases{}, schema.Violate("config.location", err.Error())
 	}

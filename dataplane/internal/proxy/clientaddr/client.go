@@ -17,7 +17,7 @@ import (
 
 // Resolver applies the node's settings, which proxy.Options describes. It is safe for concurrent use.
 type Resolver struct {
-	TrustedIPs          []netip.Prefix
+	TrustedIPs          directives.Proxies
 	TrustUnix           bool
 	RealIPHeader        string
 	RealIPRecursive     bool

@@ -4,39 +4,27 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/directives"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routefilter"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
-	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // trust holds the networks that may describe a request's client.
 type trust struct {
 	// forwarders is trusted_ips. The proxies in addressOnly, set_real_ip_from, may name only the address.
-	forwarders  []netip.Prefix
-	addressOnly []settings.Network
-	// minBits is the length of the shortest prefix that counts.
-	minBits int
+	forwarders, addressOnly *directives.Proxies
+	// catchAll is set if 0.0.0.0/0 and ::/0 count.
+	catchAll bool
 }
 
-func (t *trust) mayForward(a netip.Addr) bool {
-	for _, network := range t.forwarders {
-		if network.Bits() >= t.minBits && network.Contains(a.Unmap()) {
-			return true
-		}
-	}
-	return false
+func (t *trust) mayForward(a netip.Addr) bool { return t.forwarders.Contains(a, t.catchAll) }
+
+func (t *trust) mayNameAddress(a netip.Addr) bool {
+	return t.addressOnly.Contains(a.WithZone(""), t.catchAll)
 }
 
-func (t *trust) mayNameClient(a netip.Addr) bool {
-	for i := range t.addressOnly {
-		network := &t.addressOnly[i]
-		if network.Contains(a) && (network.Unix || network.Prefix.Bits() >= t.minBits) {
-			return true
-		}
-	}
-	return t.mayForward(a)
-}
+func (t *trust) mayNameClient(a netip.Addr) bool { return t.mayNameAddress(a) || t.mayForward(a) }
 
 // identifyClient decides who has written the request's headers and whether they count. It sets Client,
 // ViaTCPProxy and Trusted, on which everything else that reads forwarded headers relies.
@@ -44,20 +32,20 @@ func (r *Resolver) identifyClient(q *pdk.Request) {
 	if !q.Client.IsValid() {
 		q.Client = q.Peer
 	}
-	t := trust{forwarders: r.TrustedIPs, addressOnly: r.Directives.Load().Requests.RealIP.From}
+	t := trust{forwarders: &r.TrustedIPs, addressOnly: r.Directives.RealIPFrom(), catchAll: true}
 	peer := q.Peer.Addr()
 	q.Trusted = t.mayForward(peer)
 	if q.Peer.Port() == 0 { // a Unix socket
 		peer = netip.Addr{}
 		q.Trusted = q.Trusted || r.TrustUnix
 	}
-	if !q.Trusted && !serverblock.Contains(t.addressOnly, peer) {
+	if !q.Trusted && !t.mayNameAddress(peer) {
 		return
 	}
 	if q.ProxyHeader != nil && !r.TrustProxiedHeaders && !q.IsStream() {
 		routefilter.TrustProxyHeader(q)
 		source := q.ProxyHeader.Source
-		t.minBits = 1 // 0.0.0.0/0 stands for load balancers with unknown addresses, not for their clients
+		t.catchAll = false // 0.0.0.0/0 stands for load balancers with unknown addresses, not for their clients
 		q.Trusted = t.mayForward(source.Addr())
 		if !t.mayNameClient(source.Addr()) {
 			return

@@ -16,6 +16,10 @@ type Set struct {
 	Requests, Streams settings.ServerBlock
 	// Headers are Requests.AddHeaders, compiled.
 	Headers serverblock.Headers
+
+	// Current.Store fills in these indexes.
+	requestAccess, streamAccess accessList
+	realIPFrom                  Proxies
 }
 
 // Default returns nginx's defaults.
@@ -25,7 +29,22 @@ func Default() *Set {
 }
 
 // Current holds the Set that is in force. It is safe for concurrent use.
-type Current struct{ atomic.Pointer[Set] }
+type Current struct{ set atomic.Pointer[Set] }
+
+// Load returns the Set.
+func (c *Current) Load() *Set { return c.set.Load() }
+
+// Store replaces the Set.
+func (c *Current) Store(s *Set) {
+	indexed := *s
+	indexed.requestAccess = newAccessList(s.Requests.Access)
+	indexed.streamAccess = newAccessList(s.Streams.Access)
+	indexed.realIPFrom = realIPProxies(s.Requests.RealIP.From)
+	c.set.Store(&indexed)
+}
+
+// RealIPFrom returns the proxies that may name a request's client address.
+func (c *Current) RealIPFrom() *Proxies { return &c.Load().realIPFrom }
 
 // Upstreams returns the directives for the protocol of the service.
 func (c *Current) Upstreams(x *pdk.Exchange) *settings.Upstreams {
@@ -38,14 +57,14 @@ func (c *Current) Upstreams(x *pdk.Exchange) *settings.Upstreams {
 
 // DeniesRequest reports whether the allow and deny rules of proxy_listen refuse the client.
 func (c *Current) DeniesRequest(q *pdk.Request) bool {
-	rules := c.Load().Requests.Access
-	return len(rules) > 0 && !rules.Allows(accessRuleAddr(q))
+	l := &c.Load().requestAccess
+	return len(l.rules) > 0 && l.denies(accessRuleAddr(q))
 }
 
 // DeniesStream is DeniesRequest for the rules of stream_listen.
 func (c *Current) DeniesStream(q *pdk.Request) bool {
-	rules := c.Load().Streams.Access
-	return len(rules) > 0 && !rules.Allows(accessRuleAddr(q))
+	l := &c.Load().streamAccess
+	return len(l.rules) > 0 && l.denies(accessRuleAddr(q))
 }
 
 // accessRuleAddr returns the client address to check against allow and deny rules. For a client on a

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
@@ -27,23 +27,21 @@ type nginxFilter struct {
 // proxyProtocol is the real_ip_header with which no request header names the client, as in nginx.
 const proxyProtocol = "proxy_protocol"
 
-type networks []netip.Prefix
+type networks struct{ set ipset.Set }
 
 func parseNetworks(list []string) (networks, error) {
-	var parsed networks
+	var parsed []netip.Prefix
 	for _, text := range list {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
-			return nil, err
+			return networks{}, err
 		}
 		parsed = append(parsed, network)
 	}
-	return parsed, nil
+	return networks{ipset.New(parsed)}, nil
 }
 
-func (n networks) contains(a netip.Addr) bool {
-	return slices.ContainsFunc(n, func(network netip.Prefix) bool { return network.Contains(a.Unmap()) })
-}
+func (n *networks) contains(a netip.Addr) bool { return n.set.Contains(a.Unmap()) }
 
 func newNginx(e *entity.NginxFilter) (*nginxFilter, error) {
 	n := &nginxFilter{config: e, realIPHeader: cmp.Or(e.RealIPHeader, "X-Forwarded-For")}

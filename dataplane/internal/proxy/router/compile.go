@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -147,9 +148,14 @@ func (c *compiler) compileHeaders() []headerCondition {
 	return out
 }
 
-func (c *compiler) compileEndpoints(field string, in []entity.Endpoint) (out []endpoint) {
+func (c *compiler) compileEndpoints(field string, in []entity.Endpoint) endpoints {
+	if len(in) == 0 {
+		return nil
+	}
+
+	byPort := map[int][]netip.Prefix{}
 	for i, e := range in {
-		p := endpoint{port: e.Port}
+		var network netip.Prefix // zero for any address
 		if e.IP != "" {
 			prefix, err := netip.ParsePrefix(e.IP)
 			if err != nil {
@@ -160,9 +166,14 @@ func (c *compiler) compileEndpoints(field string, in []entity.Endpoint) (out []e
 				}
 				prefix = netip.PrefixFrom(addr, addr.BitLen())
 			}
-			p.prefix = prefix.Masked()
+			network = prefix.Masked()
 		}
-		out = append(out, p)
+		byPort[e.Port] = append(byPort[e.Port], network)
+	}
+
+	out := endpoints{}
+	for port, networks := range byPort {
+		out[port] = &endpointRanges{set: ipset.New(networks), anyAddress: slices.Contains(networks, netip.Prefix{})}
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -15,8 +16,8 @@ type conditions struct {
 	methods      []string
 	headers      []headerCondition
 	snis         []string // lowercase, without a trailing dot
-	sources      []endpoint
-	destinations []endpoint
+	sources      endpoints
+	destinations endpoints
 	// protocols is set for stream routes and in the expressions flavor; 0 matches any.
 	protocols protocolSet
 	// traditional is set for router_flavor = traditional. In that flavor, the port of a route's host is
@@ -41,9 +42,13 @@ type headerCondition struct {
 	regexes []*schema.Regex
 }
 
-type endpoint struct {
-	prefix netip.Prefix
-	port   int
+// endpoints holds the address ranges of a route's sources or destinations by port. Port 0 stands for any.
+type endpoints map[int]*endpointRanges
+
+type endpointRanges struct {
+	set ipset.Set
+	// anyAddress is set if an endpoint has only the port.
+	anyAddress bool
 }
 
 // matches reports whether q has the port that the entry's host requires, and meets all conditions other
@@ -177,15 +182,10 @@ func matchSNI(snis []string, name string) bool {
 	return false
 }
 
-func matchEndpoint(list []endpoint, a netip.AddrPort) bool {
-	for i := range list {
-		if list[i].port != 0 && list[i].port != int(a.Port()) {
-			continue
-		}
-		if list[i].prefix.IsValid() && !list[i].prefix.Contains(a.Addr().Unmap()) {
-			continue
-		}
-		return true
-	}
-	return false
+func matchEndpoint(byPort endpoints, a netip.AddrPort) bool {
+	return byPort[0].contains(a.Addr()) || byPort[int(a.Port())].contains(a.Addr())
+}
+
+func (r *endpointRanges) contains(a netip.Addr) bool {
+	return r != nil && (r.anyAddress || r.set.Contains(a.Unmap()))
 }
