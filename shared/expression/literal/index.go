@@ -24,10 +24,16 @@ type Index[V comparable] struct {
 }
 
 type node[V comparable] struct {
-	// label is the text on the edge from the parent, and first has the first byte of each child's label.
-	label, first string
-	children     []*node[V]
-	value        V
+	// label is the text on the edge from the parent.
+	label string
+	edges []edge[V]
+	value V
+}
+
+// edge leads to a child. It has the first byte of the child's label, which saves cache misses.
+type edge[V comparable] struct {
+	first byte
+	child *node[V]
 }
 
 // key returns the literal's path in a tree.
@@ -116,13 +122,15 @@ func (x Index[V]) AppendFound(list []V, subject string) []V {
 // appendPrefixes appends the values of the keys that s starts with.
 func (n *node[V]) appendPrefixes(list []V, s string) []V {
 	var none V
+	compared := 0 // how much of a label its edge has matched
 	for at := 0; n != nil; n = n.child(keyByte(s, at)) {
-		for i := range len(n.label) {
+		for i := compared; i < len(n.label); i++ {
 			if n.label[i] != keyByte(s, at+i) {
 				return list
 			}
 		}
 		at += len(n.label)
+		compared = 1
 
 		if n.value != none && !slices.Contains(list, n.value) {
 			list = append(list, n.value)
@@ -140,16 +148,18 @@ func (n *node[V]) appendAll(list []V) []V {
 	if n.value != none {
 		list = append(list, n.value)
 	}
-	for _, child := range n.children {
-		list = child.appendAll(list)
+	for _, e := range n.edges {
+		list = e.child.appendAll(list)
 	}
 	return list
 }
 
 // child returns the child whose label starts with c, or nil.
 func (n *node[V]) child(c byte) *node[V] {
-	if i := strings.IndexByte(n.first, c); i >= 0 {
-		return n.children[i]
+	for _, e := range n.edges {
+		if e.first == c {
+			return e.child
+		}
 	}
 	return nil
 }
@@ -170,7 +180,7 @@ func (n *node[V]) with(key string, value V) *node[V] {
 	if common < len(n.label) {
 		lower := *n
 		lower.label = n.label[common:]
-		out = node[V]{label: n.label[:common], first: lower.label[:1], children: []*node[V]{&lower}}
+		out = node[V]{label: n.label[:common], edges: []edge[V]{{lower.label[0], &lower}}}
 	}
 
 	if rest := key[common:]; rest == "" {
@@ -181,32 +191,31 @@ func (n *node[V]) with(key string, value V) *node[V] {
 	return out.compacted()
 }
 
-// setChild replaces the child whose label starts with c; nil removes it. It copies the children, which older trees share.
+// setChild replaces the child whose label starts with c; nil removes it. It copies the edges, which older trees share.
 func (n *node[V]) setChild(c byte, child *node[V]) {
-	switch i := strings.IndexByte(n.first, c); {
-	case i >= 0 && child != nil:
-		n.children = slices.Clone(n.children)
-		n.children[i] = child
-	case i >= 0:
-		n.first = n.first[:i] + n.first[i+1:]
-		n.children = slices.Concat(n.children[:i], n.children[i+1:])
-	case child != nil:
-		n.first += child.label[:1]
-		n.children = slices.Concat(n.children, []*node[V]{child})
+	edges := make([]edge[V], 0, len(n.edges)+1)
+	for _, e := range n.edges {
+		if e.first != c {
+			edges = append(edges, e)
+		}
 	}
+	if child != nil {
+		edges = append(edges, edge[V]{c, child})
+	}
+	n.edges = edges
 }
 
 // compacted drops a node that has neither a value nor a branch.
 func (n *node[V]) compacted() *node[V] {
 	var none V
-	if n.value != none || len(n.children) > 1 {
+	if n.value != none || len(n.edges) > 1 {
 		return n
 	}
-	if len(n.children) == 0 {
+	if len(n.edges) == 0 {
 		return nil
 	}
 
-	only := *n.children[0]
+	only := *n.edges[0].child
 	only.label = n.label + only.label
 	return &only
 }

@@ -5,6 +5,7 @@ package literal
 import (
 	"regexp/syntax"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -49,6 +50,13 @@ func RequiredBy(r *schema.Regex) []Clause {
 		return nil
 	}
 	return Required(r.Linear().String())
+}
+
+// RequiredByHost returns the one clause of a host name that may start or end with the wildcard "*".
+func RequiredByHost(name string) []Clause {
+	text, openStart := strings.CutPrefix(name, "*")
+	text, openEnd := strings.CutSuffix(text, "*")
+	return []Clause{{{Text: text, AtStart: !openStart, AtEnd: !openEnd}}}
 }
 
 func clausesOf(re *syntax.Regexp) []Clause {

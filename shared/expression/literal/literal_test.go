@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,6 +60,26 @@ func TestFilterAgreesWithScan(t *testing.T) {
 		f := newFilter(patterns)
 		for range 100 {
 			checkFilter(t, &f, patterns, join(r, 5, letters...))
+		}
+	}
+}
+
+func TestHostFilterAgreesWithScan(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 3))
+	for range 300 {
+		names := make([]string, 12)
+		for i := range names {
+			names[i] = join(r, 1, "*") + "a" + join(r, 3, ".", "b", "B") + join(r, 1, "*")
+		}
+		f := literal.NewFilter(names, literal.RequiredByHost)
+
+		host := join(r, 4, "a", "A", ".", "b")
+		matches := func(name string) bool {
+			ok, _ := path.Match(strings.ToLower(name), strings.ToLower(host))
+			return ok
+		}
+		if got, want := f.IndexFunc(host, matches), slices.IndexFunc(names, matches); got != want {
+			t.Fatalf("IndexFunc(%q) = %d in %q, want %d", host, got, names, want)
 		}
 	}
 }

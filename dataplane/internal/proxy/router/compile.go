@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/expression/ipset"
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -77,6 +78,9 @@ func (c *compiler) compileConditions() (f routeConditions) {
 		}
 		f.snis = append(f.snis, s)
 	}
+	if len(f.snis) > 0 {
+		f.sniFilter = new(literal.NewFilter(f.snis, literal.RequiredByHost))
+	}
 	f.sources = c.compileEndpoints("sources", r.Sources)
 	f.destinations = c.compileEndpoints("destinations", r.Destinations)
 	if c.flavor == entity.Expressions || r.Expression != "" || c.isStream() {
@@ -142,6 +146,7 @@ func (c *compiler) compileHeaders() []headerCondition {
 			}
 			h.regexes = append(h.regexes, regex)
 		}
+		slices.Sort(h.values)
 		out = append(out, h)
 	}
 	slices.SortFunc(out, func(a, b headerCondition) int { return strings.Compare(a.name.String(), b.name.String()) })

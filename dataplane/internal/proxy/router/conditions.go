@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/expression/ipset"
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -15,7 +16,8 @@ import (
 type conditions struct {
 	methods      []string
 	headers      []headerCondition
-	snis         []string // lowercase, without a trailing dot
+	snis         []string                // lowercase, without a trailing dot
+	sniFilter    *literal.Filter[string] // of snis, or nil without any
 	sources      endpoints
 	destinations endpoints
 	// protocols is set for stream routes and in the expressions flavor; 0 matches any.
@@ -38,7 +40,7 @@ const (
 
 type headerCondition struct {
 	name    expression.HeaderName
-	values  []string // lowercase
+	values  []string // lowercase and sorted
 	regexes []*schema.Regex
 }
 
@@ -73,7 +75,7 @@ func (c *conditions) methodMatches(q *Request) bool {
 }
 
 func (c *conditions) sniMatches(q *Request) bool {
-	return len(c.snis) == 0 || !q.checksSNI() && !(c.traditional && q.Protocol == "tls") || matchSNI(c.snis, q.SNI)
+	return len(c.snis) == 0 || !q.checksSNI() && !(c.traditional && q.Protocol == "tls") || matchSNI(c.sniFilter, q.SNI)
 }
 
 func (c *conditions) sourceMatches(q *Request) bool {
@@ -125,10 +127,8 @@ func (h *headerCondition) matches(q *Request) (ok bool, undecided error) {
 		if !pdk.EqualFold(fields[i].Name, name) {
 			continue
 		}
-		for _, want := range h.values {
-			if equalLower(fields[i].Value, want) {
-				return true, nil
-			}
+		if h.hasValue(q, fields[i].Value) {
+			return true, nil
 		}
 		for _, regex := range h.regexes {
 			if ok, err := regex.Test(q.Lower(fields[i].Value), &q.budget); ok {
@@ -139,6 +139,14 @@ func (h *headerCondition) matches(q *Request) (ok bool, undecided error) {
 		}
 	}
 	return false, undecided
+}
+
+func (h *headerCondition) hasValue(q *Request, value string) bool {
+	if len(h.values) == 1 {
+		return equalLower(value, h.values[0])
+	}
+	_, found := slices.BinarySearch(h.values, q.Lower(value))
+	return found
 }
 
 // equalLower reports whether s equals the lowercase string want, ignoring ASCII case.
@@ -160,26 +168,21 @@ func equalLower(s, want string) bool {
 
 func trimTrailingDot(name string) string { return strings.TrimSuffix(name, ".") }
 
-func matchSNI(snis []string, name string) bool {
+func matchSNI(snis *literal.Filter[string], name string) bool {
 	name = trimTrailingDot(name)
 	if name == "" {
 		return false
 	}
-	for _, s := range snis {
-		switch {
+
+	return snis.ContainsFunc(name, func(s string) bool {
+		switch n := len(s) - 1; {
 		case s[0] == '*':
-			if n := len(s) - 1; len(name) >= n && equalLower(name[len(name)-n:], s[1:]) {
-				return true
-			}
-		case s[len(s)-1] == '*':
-			if n := len(s) - 1; len(name) >= n && equalLower(name[:n], s[:n]) {
-				return true
-			}
-		case equalLower(name, s):
-			return true
+			return len(name) >= n && equalLower(name[len(name)-n:], s[1:])
+		case s[n] == '*':
+			return len(name) >= n && equalLower(name[:n], s[:n])
 		}
-	}
-	return false
+		return equalLower(name, s)
+	})
 }
 
 func matchEndpoint(byPort endpoints, a netip.AddrPort) bool {

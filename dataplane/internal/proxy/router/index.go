@@ -151,17 +151,26 @@ func (x *index) entries() (out []*entry) {
 	return out
 }
 
-// leastCrowded returns the clause whose keys have the fewest entries, and their number.
+// newFieldPenalty is the cost of a lookup in one more field, which every request pays, as a number of entries.
+const newFieldPenalty = 2
+
+// leastCrowded returns the clause whose keys have the fewest entries, and their number. Of equals it takes the one
+// with the longer literal, which is likely to be rarer.
 func (x *index) leastCrowded(clauses []expression.Clause) (best expression.Clause, fewest int) {
 	fewest = math.MaxInt
 	for _, c := range clauses {
 		n := 0
+		if x.listsOf(c[0].Field) == nil {
+			n = newFieldPenalty
+		}
 		for _, k := range c {
 			if lists := x.listsOf(k.Field); lists != nil {
 				n += lists.count(k.Literal)
 			}
 		}
-		if n < fewest {
+
+		winsTie := n == fewest && len(c[0].Literal.Text) > len(best[0].Literal.Text)
+		if n < fewest || winsTie {
 			best = c
 			fewest = n
 		}

@@ -114,8 +114,8 @@ func TestIndexLeavesFewCandidates(t *testing.T) {
 		table := mustUpdate(t, router.New(""), routes)
 		for i, q := range requests {
 			got, _ := match(table, q)
-			if n := table.IndexCandidates(q); got.route != routes[i].ID || n < 1 || n > 3 {
-				t.Fatalf("%s: matched %q among %d candidates, want %d among 1 to 3", c.name, got.route, n, i)
+			if n := table.IndexCandidates(q); got.route != routes[i].ID || n < 1 || n > 4 {
+				t.Fatalf("%s: matched %q among %d candidates, want %d among 1 to 4", c.name, got.route, n, i)
 			}
 		}
 	}

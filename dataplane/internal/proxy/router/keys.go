@@ -86,7 +86,7 @@ func (e *entry) sniLiterals() (out literal.Clause) {
 	}
 
 	for _, s := range c.snis {
-		out = append(out, literal.Literal{Text: strings.Trim(s, "*"), AtStart: s[0] != '*', AtEnd: s[len(s)-1] != '*'})
+		out = append(out, literal.RequiredByHost(s)[0]...)
 	}
 	return out
 }
