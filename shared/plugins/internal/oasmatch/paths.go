@@ -20,6 +20,7 @@ import (
 type Paths[O any] struct {
 	bases []string
 	paths []*pathItem[O]
+	tree  segmentTree // of positions in paths
 }
 
 // BasePath says what precedes the document's paths in a request.
@@ -52,6 +53,10 @@ func NewPaths[O any](spec *openapi3.T, base BasePath, compile func(template, met
 	slices.SortFunc(a.paths, func(a, b *pathItem[O]) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), slices.Compare(a.names, b.names))
 	})
+	for i, item := range a.paths {
+		a.tree.add(item.key, i)
+	}
+
 	a.bases, err = base.prefixes(spec.Servers)
 	return a, err
 }
@@ -61,6 +66,8 @@ type pathItem[O any] struct {
 	// rank is the sort key. It orders a template with literal text before one with a parameter at the
 	// same position.
 	rank string
+	// key is the template with a wildcard for each parameter.
+	key string
 	// prefix is the text before the first parameter.
 	// pattern is nil if the template has no parameters.
 	prefix  string
@@ -81,7 +88,9 @@ func newPathItem[O any](template string) (_ *pathItem[O], err error) {
 	for _, name := range placeholder.FindAllString(template, -1) {
 		item.names = append(item.names, strings.Trim(name, "{}"))
 	}
+	item.key = item.prefix
 	if len(item.names) > 0 {
+		item.key = strings.Join(literals, wildcard)
 		for i := range literals {
 			literals[i] = regexp.QuoteMeta(literals[i])
 		}
@@ -98,7 +107,11 @@ func (a *Paths[O]) Find(method, path string) (*O, pdk.Captures) {
 			continue
 		}
 		rest = cmp.Or(rest, "/")
-		for _, item := range a.paths {
+		candidates := a.tree.appendCandidates(make([]int, 0, 16), rest)
+		slices.Sort(candidates)
+
+		for _, i := range candidates {
+			item := a.paths[i]
 			if !strings.HasPrefix(rest, item.prefix) {
 				continue
 			}
