@@ -85,10 +85,19 @@ type plugin struct {
 	config
 	deniedDNs dnList
 	logOnly   bool
+	// sorted has the groups of deny, or without any, those of allow.
+	sorted []string
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, deniedDNs: parseDNs(c.Deny), logOnly: pdk.IsLogOnly(env)}
+
+	listed := c.Allow
+	if len(c.Deny) > 0 {
+		listed = c.Deny
+	}
+	p.sorted = slices.Sorted(slices.Values(listed))
+
 	return pdk.Phases{Access: p.access}, nil
 }
 
@@ -180,10 +189,11 @@ func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string
 }
 
 func (p *plugin) isBlocked(groups []string) bool {
-	list := p.Allow
-	if len(p.Deny) > 0 {
-		list = p.Deny
-	}
-	in := slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(list, g) })
+	in := slices.ContainsFunc(groups, p.isListed)
 	return in == (len(p.Deny) > 0)
+}
+
+func (p *plugin) isListed(group string) bool {
+	_, found := slices.BinarySearch(p.sorted, group)
+	return found
 }

@@ -33,7 +33,7 @@ func (p *plugin) describeGroups(x *pdk.Exchange, groups []string, external bool)
 	if len(p.Deny) == 0 {
 		return reason.Format(t, "consumer is in none of the allowed groups: allow has %v, and its %v are %v%v", p.Allow, kind, groups, p.unusedGroup(x, external))
 	}
-	if i := slices.IndexFunc(groups, func(g string) bool { return slices.Contains(p.Deny, g) }); i >= 0 {
+	if i := slices.IndexFunc(groups, p.isListed); i >= 0 {
 		return reason.Format(t, "consumer is in a denied group: %v", groups[i])
 	}
 	return reason.Format(t, "consumer is in a denied group: deny has %v, and its %v are %v", p.Deny, kind, groups)
@@ -45,12 +45,12 @@ func (p *plugin) unusedGroup(x *pdk.Exchange, external bool) reason.Plain {
 		return ""
 	}
 	for _, g := range x.ConsumerGroups {
-		if slices.Contains(p.Allow, g.Name) {
+		if p.isListed(g.Name) {
 			return reason.Plain(reason.Format(&x.Text, "; its consumer group %v counts only with include_consumer_groups", g.Name))
 		}
 	}
 	for _, name := range x.Groups {
-		if slices.Contains(p.Allow, name) {
+		if p.isListed(name) {
 			return reason.Plain(reason.Format(&x.Text, "; its authenticated group %v counts only with always_use_authenticated_groups", name))
 		}
 	}

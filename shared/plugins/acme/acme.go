@@ -27,6 +27,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
@@ -109,6 +111,9 @@ type config struct {
 
 	// unresolved is the config as the control plane stores it. It is empty on a data plane.
 	unresolved string
+
+	// domainFilter indexes Domains on a data plane, which searches them in TLS handshakes. It is nil elsewhere.
+	domainFilter *literal.Filter[string]
 }
 
 type accountKey struct {
@@ -131,12 +136,17 @@ type storageOptions struct {
 // matchesDomains reports whether host matches an entry of domains, exactly or by a leading "*"
 // wildcard.
 func (c *config) matchesDomains(host string) bool {
-	for _, d := range c.Domains {
-		if rest, wild := strings.CutPrefix(d, "*"); wild && hasSuffixFold(host, rest) || pdk.EqualFold(d, host) {
-			return true
+	matches := func(domain string) bool {
+		if suffix, wild := strings.CutPrefix(domain, "*"); wild {
+			return hasSuffixFold(host, suffix)
 		}
+		return pdk.EqualFold(domain, host)
 	}
-	return false
+
+	if c.domainFilter == nil {
+		return slices.ContainsFunc(c.Domains, matches)
+	}
+	return c.domainFilter.ContainsFunc(host, matches)
 }
 
 func hasSuffixFold(s, end string) bool {
@@ -189,6 +199,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		pending: make(chan string, maxPendingHosts), requestedAt: map[string]time.Time{},
 	}
 	if !env.Validating() {
+		n.domainFilter = new(literal.NewFilter(c.Domains, literal.RequiredByHost))
 		if active, ok := env.Shared(activeConfigKey, func() any { return new(activeConfig) }).(*activeConfig); ok {
 			active.config.Store(&c)
 		}

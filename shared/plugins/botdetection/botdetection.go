@@ -3,11 +3,11 @@
 package botdetection
 
 import (
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/backtrack"
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -41,9 +41,11 @@ type config struct {
 	Deny  []string `json:"deny"`
 }
 
+type patternList = literal.Filter[*schema.Regex]
+
 type plugin struct {
-	allow, deny []*schema.Regex
-	known       []*schema.Regex
+	allow, deny patternList
+	known       patternList
 	cache       agentCache
 }
 
@@ -59,16 +61,16 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	return pdk.Phases{Access: p.access}, nil
 }
 
-func compilePatterns(field string, list []string) ([]*schema.Regex, error) {
+func compilePatterns(field string, list []string) (patternList, error) {
 	out := make([]*schema.Regex, len(list))
 	for i, text := range list {
 		r, err := schema.CompileRegex(text)
 		if err != nil {
-			return nil, schema.Violate("config."+field, "not a valid regex: "+text)
+			return patternList{}, schema.Violate("config."+field, "not a valid regex: "+text)
 		}
 		out[i] = r
 	}
-	return out, nil
+	return literal.NewFilter(out, literal.RequiredBy), nil
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
@@ -94,9 +96,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 // isBot reports whether a User-Agent must be rejected. A regex that exceeds its backtracking limit
 // fails closed: it does not match in the allow list, and it matches in the deny list.
 func (p *plugin) isBot(agent string) bool {
-	matches := func(list []*schema.Regex, undecided bool) bool {
+	matches := func(list patternList, undecided bool) bool {
 		var budget backtrack.Budget
-		return slices.ContainsFunc(list, func(r *schema.Regex) bool {
+		return list.ContainsFunc(agent, func(r *schema.Regex) bool {
 			ok, err := r.Test(agent, &budget)
 			return ok || err != nil && undecided
 		})

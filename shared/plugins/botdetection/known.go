@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -39,7 +40,9 @@ const (
 
 // knownBots returns the compiled patterns of all built-in bots. They are compiled on first use, so that
 // a process without the plugin starts sooner.
-var knownBots = sync.OnceValue(func() []*schema.Regex { return compileBotPatterns(botPatterns()...) })
+var knownBots = sync.OnceValue(func() patternList {
+	return literal.NewFilter(compileBotPatterns(botPatterns()...), literal.RequiredBy)
+})
 
 func botPatterns() []string {
 	return []string{

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -94,7 +95,7 @@ type origin struct {
 
 // matches reports whether s matches the origin. A regex that exceeds its backtracking limit does not
 // match.
-func (o *origin) matches(s string) bool {
+func (o origin) matches(s string) bool {
 	if o.regex == nil {
 		return s == o.text
 	}
@@ -102,11 +103,18 @@ func (o *origin) matches(s string) bool {
 	return err == nil && ok
 }
 
+func (o origin) requiredLiterals() []literal.Clause {
+	if o.regex == nil {
+		return []literal.Clause{{literal.Exact(o.text)}}
+	}
+	return literal.RequiredBy(o.regex)
+}
+
 type plugin struct {
 	config
 	allowAll                          bool // origins is empty or just "*"
 	hasWildcard                       bool // origins includes "*"
-	origins                           []origin
+	origins                           literal.Filter[origin]
 	single                            string // the only origin, if it is a literal
 	exposed, headers, methods, maxAge string
 }
@@ -122,6 +130,7 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	if c.MaxAge != nil {
 		p.maxAge = strconv.FormatFloat(*c.MaxAge, 'f', -1, 64)
 	}
+	var origins []origin
 	for _, text := range c.Origins {
 		if text == "*" {
 			p.hasWildcard = true
@@ -129,16 +138,17 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 		}
 		if isLiteral(text) {
 			full, _ := normalizeOrigin(text)
-			p.origins = append(p.origins, origin{text: full})
+			origins = append(origins, origin{text: full})
 			continue
 		}
 		r, err := schema.CompileRegex("^(?:" + text + ")$")
 		if err != nil {
 			return pdk.Phases{}, schema.Violate("config.origins", "'"+text+"' is not a valid regex")
 		}
-		p.origins = append(p.origins, origin{regex: r, hostOnly: !strings.Contains(text, ":")})
+		origins = append(origins, origin{regex: r, hostOnly: !strings.Contains(text, ":")})
 	}
-	if len(c.Origins) == 1 && len(p.origins) == 1 && p.origins[0].regex == nil {
+	p.origins = literal.NewFilter(origins, origin.requiredLiterals)
+	if len(c.Origins) == 1 && len(origins) == 1 && origins[0].regex == nil {
 		p.single = c.Origins[0]
 	}
 	if c.IngressNginx {
@@ -276,14 +286,11 @@ func addVary(h *pdk.Header) {
 // matchOrigin returns the normalized origin if it is allowed, and "" otherwise.
 func (p *plugin) matchOrigin(requested string) string {
 	full, host := normalizeOrigin(requested)
-	for i := range p.origins {
-		o, compare := &p.origins[i], full
-		if o.hostOnly {
-			compare = host
-		}
-		if o.matches(compare) {
-			return full
-		}
+	if p.origins.ContainsFunc(full, func(o origin) bool { return !o.hostOnly && o.matches(full) }) {
+		return full
+	}
+	if p.origins.ContainsFunc(host, func(o origin) bool { return o.hostOnly && o.matches(host) }) {
+		return full
 	}
 	return ""
 }

@@ -12,12 +12,14 @@ func (p *plugin) nginxOrigin(x *pdk.Exchange) string {
 		return "*"
 	}
 	requested := x.Request.Header.Get("Origin")
-	for i := range p.origins {
-		if p.origins[i].matches(requested) || p.origins[i].matches(strings.ToLower(requested)) {
-			return requested
-		}
+	if p.listsOrigin(requested) || p.listsOrigin(strings.ToLower(requested)) {
+		return requested
 	}
 	return ""
+}
+
+func (p *plugin) listsOrigin(s string) bool {
+	return p.origins.ContainsFunc(s, func(o origin) bool { return o.matches(s) })
 }
 
 func (p *plugin) nginxAccess(x *pdk.Exchange) error {

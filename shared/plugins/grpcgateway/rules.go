@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
 )
@@ -24,10 +25,10 @@ type rule struct {
 }
 
 // rules holds the rules of a file by HTTP method, in declaration order.
-type rules map[string][]*rule
+type rules map[string]*literal.Filter[*rule]
 
 func rulesOf(methods []protoreflect.MethodDescriptor) rules {
-	out := rules{}
+	byVerb := map[string][]*rule{}
 	for _, m := range methods {
 		first := httpRule(m)
 		for _, r := range append([]*annotations.HttpRule{first}, first.GetAdditionalBindings()...) {
@@ -47,8 +48,14 @@ func rulesOf(methods []protoreflect.MethodDescriptor) rules {
 				continue
 			}
 			match, names := compilePathTemplate(template)
-			out[verb] = append(out[verb], &rule{match: match, names: names, body: r.GetBody(), method: m, path: transcode.Path(m)})
+			byVerb[verb] = append(byVerb[verb], &rule{match: match, names: names, body: r.GetBody(), method: m, path: transcode.Path(m)})
 		}
+	}
+
+	out := rules{}
+	for verb, list := range byVerb {
+		filter := literal.NewFilter(list, func(r *rule) []literal.Clause { return literal.Required(r.match.String()) })
+		out[verb] = &filter
 	}
 	return out
 }
@@ -74,8 +81,8 @@ func compilePathTemplate(template string) (match *regexp.Regexp, names []string)
 	var b strings.Builder
 	b.WriteString("(?s)^") // a normalized path may contain line breaks
 	for template != "" {
-		literal, rest, found := strings.Cut(template, "{")
-		writeSegments(&b, literal)
+		text, rest, found := strings.Cut(template, "{")
+		writeSegments(&b, text)
 		if !found {
 			break
 		}
@@ -117,10 +124,14 @@ func (r rules) find(method, path string) (found *rule, values []string, reason s
 	if list == nil {
 		return nil, nil, fmt.Sprintf("Unknown method %q", strings.ToLower(method))
 	}
-	for _, e := range list {
-		if values := e.match.FindStringSubmatch(path); values != nil {
-			return e, values[1:], ""
-		}
+
+	matched := list.ContainsFunc(path, func(e *rule) bool {
+		found = e
+		values = e.match.FindStringSubmatch(path)
+		return values != nil
+	})
+	if matched {
+		return found, values[1:], ""
 	}
 	return nil, nil, fmt.Sprintf("Unknown path %q", path)
 }

@@ -59,3 +59,17 @@ func TestLongAddressListsAgreeWithScan(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstRegexOfLongMapWins(t *testing.T) {
+	entries := []string{"map", "$uri", "$page", "default", "none"}
+	for i := 10; i < 40; i++ {
+		entries = append(entries, fmt.Sprintf(`~*/p%d/(\w+)`, i), fmt.Sprintf("%d-$1", i))
+	}
+	p := buildBlocks(t, map[string][][]string{"http": {entries}, "location": {{"return", "200", "$page"}}})
+
+	for path, want := range map[string]string{"/P39/a": "39-a", "/p30/a/p20/b": "20-b", "/p30/": "none"} {
+		if got := p.Do(pdktest.Request{Path: path}).Body; got != want {
+			t.Errorf("%s: $page = %q, want %q", path, got, want)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/expression/literal"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -62,6 +63,11 @@ func (c *compiler) mapVariable(d directive) {
 			exact[strings.ToLower(strings.TrimPrefix(key, `\`))] = value
 		}
 	}
+	if c.err != nil { // a regex may be nil
+		return
+	}
+	filter := literal.NewFilter(patterns, func(p pattern) []literal.Clause { return literal.RequiredBy(p.regex) })
+
 	c.define(d, func(r *request, source string) template {
 		if value, found := exact[strings.ToLower(source)]; found {
 			return value
@@ -69,10 +75,9 @@ func (c *compiler) mapVariable(d directive) {
 		if source == "" {
 			return fallback
 		}
-		for _, p := range patterns {
-			if matched := r.match(p.regex, source); matched {
-				return p.value
-			}
+		i := filter.IndexFunc(source, func(p pattern) bool { return r.match(p.regex, source) })
+		if i >= 0 {
+			return patterns[i].value
 		}
 		return fallback
 	})

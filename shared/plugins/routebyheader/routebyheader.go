@@ -41,31 +41,34 @@ type rule struct {
 	Condition map[string]string `json:"condition"`
 }
 
-func build(_ pdk.Env, c config) (pdk.Phases, error) { return pdk.Phases{Access: c.access}, nil }
+type plugin struct{ rules *ruleIndex }
 
-func (c config) access(x *pdk.Exchange) error {
-	for _, r := range c.Rules {
-		if r.matches(&x.Request) {
-			x.Upstream.Host = r.Upstream
-			break
-		}
+func build(_ pdk.Env, c config) (pdk.Phases, error) {
+	p := &plugin{rules: newRuleIndex(c.Rules)}
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	if r := p.rules.find(&x.Request); r != nil {
+		x.Upstream.Host = r.Upstream
 	}
 	return nil
 }
 
 func (r rule) matches(q *pdk.Request) bool {
 	for name, value := range r.Condition {
-		if !hasHeader(q, name, value) {
+		if got, ok := singleHeader(q, name); !ok || got != value {
 			return false
 		}
 	}
 	return true
 }
 
-func hasHeader(q *pdk.Request, name, value string) bool {
+// singleHeader returns the value of a header, and whether the request has it exactly once.
+func singleHeader(q *pdk.Request, name string) (string, bool) {
 	if pdk.EqualFold(name, "Host") {
-		return q.Host == value
+		return q.Host, true
 	}
 	name = q.Header.ResolveName(name)
-	return q.Header.Count(name) == 1 && q.Header.Get(name) == value
+	return q.Header.Get(name), q.Header.Count(name) == 1
 }
