@@ -43,7 +43,8 @@ func TestLongOriginListAgreesWithScan(t *testing.T) {
 		}
 
 		for range 200 {
-			origin := pick("https://t%d.test", "https://T%d.test", "https://t%d.test:8", "http://a.t%d.test:80", "https://É.t%d.test", "t%d.test")
+			origin := pick("https://t%d.test", "https://T%d.test", "https://t%d.test:8",
+				"http://a.t%d.test:80", "https://É.t%d.test", "t%d.test")
 			want := slices.ContainsFunc(parts, func(p *pdktest.Plugin) bool { return allows(p, origin) })
 			if got := allows(whole, origin); got != want {
 				t.Errorf("ingress_nginx %v: %s is allowed: %v, want %v", nginx, origin, got, want)
