@@ -20,6 +20,7 @@ func TestAbandonedDials(t *testing.T) {
 		limit          int
 		dialTime       time.Duration
 		recovers       bool
+		unused         bool // no request follows the recovery
 		wantRunning    int64
 		wantReports    int32
 	}{
@@ -28,17 +29,19 @@ func TestAbandonedDials(t *testing.T) {
 		{name: "at the node's limit", protocol: transport.HTTP1, limit: 4, dialTime: time.Hour, wantRunning: 4, wantReports: 4},
 		{name: "a slow target", protocol: transport.HTTP1, limit: 1000, dialTime: 30 * time.Second, wantRunning: 16},
 		{name: "a target that recovers", protocol: transport.HTTP1, limit: 1000, dialTime: time.Hour, recovers: true, wantRunning: 16},
+		{name: "unnoticed", protocol: transport.HTTP1, limit: 1000, dialTime: time.Hour, recovers: true, unused: true, wantRunning: 16},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				dialTime := c.dialTime
+				var dialTime atomic.Int64
+				dialTime.Store(int64(c.dialTime))
 				limiter := connlimit.New(connlimit.Options{Connections: c.limit})
 				u := listen(t, alwaysRespond(okResponse))
 				tr := newTransport(t, transport.Options{Limiter: limiter, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 					select {
 					case <-ctx.Done():
 						return nil, ctx.Err()
-					case <-time.NewTimer(dialTime).C:
+					case <-time.NewTimer(time.Duration(dialTime.Load())).C:
 						return testnet.Dial(ctx, network, address)
 					}
 				}})
@@ -63,7 +66,9 @@ func TestAbandonedDials(t *testing.T) {
 					t.Errorf("%d dials run on, want %d", got, c.wantRunning)
 				}
 				if c.recovers {
-					dialTime = 0
+					dialTime.Store(0)
+				}
+				if c.recovers && !c.unused {
 					if _, err := get(t, e); err != nil {
 						t.Fatal(err)
 					}

@@ -50,7 +50,7 @@ func (e *Endpoint) Key() EndpointKey { return e.key }
 // reused, and releasing the exchange before that closes it.
 //
 // If the upstream closed a pooled connection while it was idle, the request is sent once more on a new
-// connection, provided that this is safe. On error x.Response is unchanged, and the exchange may be
+// connection, provided that this is safe. On error x has no response, and the exchange may be
 // sent to another endpoint unless Error.BodyConsumed is set.
 func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 	if !e.recentlyUsed.Load() {
@@ -93,7 +93,7 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 			if c.Upgraded != nil {
 				stop()
 			}
-			if !reused {
+			if cn.requests == 0 {
 				e.responded.Store(true)
 			}
 			t.client, t.stopCancel = c.Client, stop
@@ -109,6 +109,9 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 		err.markUnacknowledged(cn.acks)
 		if reused && t.maybeSilent(cn, err, c) {
 			p.closeIdleSince(t.began)
+		}
+		if !reused && p == e.shared {
+			e.redialIfAbandoned(c)
 		}
 		if c.Context != nil && c.Context.Err() != nil {
 			t.free()

@@ -35,7 +35,7 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 			return nil
 		}
 		fault.markUnacknowledged(cn.socket.acks)
-		h.retireIfSilent(cn, began)
+		h.replaceIfSilent(cn, began)
 		s.Release()
 		stale := reused && errors.Is(fault.Err, errConnClosed) && isRetryableMethod(x.Upstream.Method)
 		if c.Context != nil && c.Context.Err() != nil {

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,8 +23,9 @@ var http2KeepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, I
 type http2Conn struct {
 	*h2.Conn
 
-	socket *conn
-	opened time.Time
+	socket  *conn
+	opened  time.Time
+	retired atomic.Bool
 
 	// The fields below are guarded by http2Client.mu.
 	starting bool // other requests wait for its stream limit
@@ -65,6 +67,9 @@ func (h *http2Client) serve(cn *h2.Conn) {
 }
 
 func (cn *http2Conn) awaitSettings(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
+	defer cancel()
+
 	select {
 	case <-cn.SettingsReceived():
 	case <-cn.Done():

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
@@ -59,15 +58,14 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 		return nil, fault
 	}
 	cn.starting = true
-	h.addLocked(cn, c)
-	go func() { //nolint:contextcheck // other requests wait for this, also if this one ends
-		ctx, cancel := context.WithTimeout(h.e.transport.context, settingsTimeout)
-		defer cancel()
-		cn.awaitSettings(ctx)
+	h.addLocked(cn)
+	h.reserveLocked(cn, c) // before waiting requests take all streams
+	go func() {            //nolint:contextcheck // other requests wait for this, also if this one ends
+		cn.awaitSettings(h.e.transport.context)
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		cn.starting = false
-		h.handshake = clock.Now().Sub(start)
+		h.handshake = min(clock.Now().Sub(start), maxHandshake)
 		h.endDialLocked(d)
 	}()
 	return cn, nil
@@ -79,41 +77,4 @@ func (h *http2Client) endDialLocked(d *pendingDial) {
 		h.pending = nil
 	}
 	close(d.done)
-}
-
-// dialExtra opens a connection for a request that could also share one. It returns nil unless that works
-// promptly, as with a server that takes no more connections.
-func (h *http2Client) dialExtra(ctx context.Context, c *Call, timeout time.Duration) *http2Conn {
-	cn := h.tryOpen(ctx, timeout)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.dials--
-	if cn != nil {
-		h.addLocked(cn, c)
-	} else if !errors.Is(ctx.Err(), context.Canceled) {
-		h.spreadAfter = clock.Now().Add(spreadPause)
-	}
-	return cn
-}
-
-func (h *http2Client) tryOpen(ctx context.Context, timeout time.Duration) *http2Conn {
-	if node := h.e.transport.options.Limiter.Stats(); node.Open > node.Limit/2 {
-		return nil // the rest is for requests that have no other connection
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	socket, fault := h.e.dial(ctx, 0, nil)
-	if fault != nil {
-		return nil
-	}
-	cn, fault := h.open(socket)
-	if fault != nil {
-		return nil
-	}
-	cn.awaitSettings(ctx)
-	if _, available := cn.Load(); available <= 0 || !cn.State().SettingsReceived {
-		cn.Close()
-		return nil
-	}
-	return cn
 }

@@ -22,7 +22,7 @@ type pool struct {
 func newPool(e *Endpoint, shards, spread int) *pool {
 	p := &pool{e: e, idle: newIdlePool(e.transport.options.PoolSize, shards), dials: newDialQueue()}
 	if e.key.Protocol == H2 || e.key.Protocol == H2C {
-		p.http2 = &http2Client{e: e, spread: spread}
+		p.http2 = &http2Client{e: e, spread: spread, closed: &p.idle.closed}
 	}
 	return p
 }
@@ -101,6 +101,21 @@ func (p *pool) putConn(cn *conn) {
 		cn.close()
 		return
 	}
+	p.keepConn(cn)
+}
+
+// adopt adds a connection whose dial began at start, and that no request waits for.
+func (p *pool) adopt(cn *conn, start time.Time) {
+	if p.http2 != nil {
+		p.http2.adopt(cn, start)
+		return
+	}
+	cn.idleSince = clock.Now()
+	p.keepConn(cn)
+}
+
+// keepConn gives a connection to a queued request, or makes it idle.
+func (p *pool) keepConn(cn *conn) {
 	if p.dials.offer(cn) {
 		return
 	}
