@@ -30,19 +30,21 @@ type httpPool struct {
 func (p *httpPool) now() int64 { return int64(time.Since(p.epoch)) + 1 }
 
 func (p *httpPool) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	start := time.Now()
 	conn, err := p.dialer.DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	return &httpConn{Conn: conn, pool: p}, nil
+	return &httpConn{Conn: conn, pool: p, dialTime: time.Since(start)}, nil
 }
 
 type httpConn struct {
 	net.Conn
 
 	pool         *httpPool
-	waitingSince atomic.Int64 // the first write since the last read, or 0
-	written      atomic.Int64 // bytes since the last read
+	dialTime     time.Duration // at least one round trip
+	waitingSince atomic.Int64  // the first write since the last read, or 0
+	written      atomic.Int64  // bytes since the last read
 }
 
 // NetConn returns the socket.
@@ -89,6 +91,10 @@ func (c *httpConn) maybeSilent() bool {
 		return true
 	case c.pool.lastRead.Load() > since:
 		return false
+	case waited >= minResponseWait:
+		return true
+	case waited < 2*c.dialTime:
+		return false // the acknowledgment of a distant server may be under way
 	}
-	return waited >= minResponseWait || int64(Unacknowledged(c.Conn)) >= c.written.Load()
+	return int64(Unacknowledged(c.Conn)) >= c.written.Load()
 }

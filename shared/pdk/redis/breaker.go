@@ -30,6 +30,9 @@ type breaker struct {
 	reloadSlots func(context.Context) // nil outside a Cluster
 	maxActive   int64                 // 0 means unlimited
 
+	// slowToConnect is set if the last probe took over half of a command's timeout.
+	slowToConnect atomic.Bool
+
 	active     atomic.Int64
 	generation atomic.Pointer[generation]
 }
@@ -61,6 +64,9 @@ func (c *Client) addBreaker(server *redis.Client, name string, reloadSlots func(
 
 func (b *breaker) recovered() {
 	b.generation.Swap(newGeneration()).abort()
+	if b.slowToConnect.Load() {
+		b.warmPool()
+	}
 	b.health.Report(nil)
 	b.log.Info("redis is available again")
 }
@@ -95,6 +101,9 @@ func (b *breaker) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proc
 func (b *breaker) guardCommand(ctx context.Context, command string, send func() error) error {
 	if isHandshake(command) {
 		return send() // connection setup for a command that the breaker has already allowed
+	}
+	if ctx.Value(warmingKey{}) != nil {
+		return send()
 	}
 	if ctx.Err() != nil {
 		return send() // fails without reaching the server

@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,9 +22,10 @@ func (b *breaker) probe(ctx context.Context) error {
 		return b.health.Close()
 	}
 	needed := b.isMaster(ctx)
-	// This is a write without an effect. PING would succeed at a proxy, or while writes are paused.
-	err := sendOnce(ctx, b.client.connectionOptions(b.server), redis.NewCmd(ctx, "persist", "sluice:probe"))
+	start := time.Now()
+	err := sendOnce(ctx, b.client.connectionOptions(b.server), probeCommand(ctx))
 	if !isServerUnavailable(err) {
+		b.slowToConnect.Store(time.Since(start) > b.client.Timeout/2)
 		return nil
 	}
 	switch {
@@ -34,6 +36,31 @@ func (b *breaker) probe(ctx context.Context) error {
 		b.health.Report(nil) // the Cluster works without this node
 	}
 	return err
+}
+
+// probeCommand returns a write without an effect. PING would succeed at a proxy, or while writes are paused.
+func probeCommand(ctx context.Context) *redis.Cmd {
+	return redis.NewCmd(ctx, "persist", "sluice:probe")
+}
+
+// warmConns is the number of connections that warmPool opens.
+const warmConns = 16
+
+// warmingKey marks the context of commands that pass an open breaker.
+type warmingKey struct{}
+
+// warmPool opens connections before commands need them. A command that has time for a reply, but not for connecting
+// as well, would lose its connection and open the breaker again.
+func (b *breaker) warmPool() {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	ctx = context.WithValue(ctx, warmingKey{}, true)
+
+	var commands sync.WaitGroup
+	for range min(warmConns, b.server.Options().PoolSize) {
+		commands.Go(func() { _ = b.server.Process(ctx, probeCommand(ctx)) }) // the next command shows a failure
+	}
+	commands.Wait()
 }
 
 // connectionOptions returns the options for a connection to a server outside its pool.

@@ -155,3 +155,22 @@ func awaitPromotion(t *testing.T, replica *redistest.Server) time.Time {
 	})
 	return time.Now()
 }
+
+// The timeout is long enough for a command, but not for connecting and AUTH as well.
+func TestDistantServerWithShortTimeout(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	port, _ := testkit.DistantPort(t, redistest.Start(t).Port)
+	c := connect(t, nil, fmt.Sprintf(`{"port":%d,"password":%q,"timeout":200}`, port, redistest.Password))
+
+	testkit.Eventually(t, func() (err error) {
+		results := make(chan error, 4)
+		for range cap(results) {
+			go func() { results <- setKey(c, "k") }()
+		}
+		for range cap(results) {
+			err = errors.Join(err, <-results)
+		}
+		return err
+	})
+}

@@ -93,19 +93,24 @@ func (o Origin) send(r *http.Request, send func(*http.Request) (*http.Response, 
 }
 
 // bind returns a context that also ends when the exchange does or its client, which may be nil, disconnects.
-func (o Origin) bind(parent context.Context, client pdk.Client) (context.Context, context.CancelFunc) {
+func (o Origin) bind(parent context.Context, client pdk.Client, grace *dialGrace) (context.Context, context.CancelFunc) {
 	if o.ctx.Done() == nil { // no request is in progress
 		return context.WithCancel(parent)
 	}
 	if client != nil && !client.Watch(&disconnectWatcher{o.cancel}) {
 		o.cancel(pdk.ErrClientGone)
 	}
-	ctx, cancel := context.WithCancelCause(parent)
+	ctx, cancel := context.WithCancelCause(grace.measure(parent))
 	end := func() { cancel(context.Cause(o.ctx)) }
 	if o.ctx.Err() != nil {
 		end() // AfterFunc would let the request start
 	}
-	stop := context.AfterFunc(o.ctx, end)
+	stop := context.AfterFunc(o.ctx, func() {
+		if errors.Is(context.Cause(o.ctx), pdk.ErrClientGone) {
+			grace.wait(ctx)
+		}
+		end()
+	})
 	return ctx, func() {
 		stop()
 		end()

@@ -113,7 +113,9 @@ func (c *Client) Stream(x *pdk.Exchange, r *http.Request) (*http.Response, error
 		return nil, err
 	}
 	origin := TracedOriginOf(x)
-	ctx, cancel := origin.bind(r.Context(), x.Client)
+	grace := new(dialGrace)
+	defer grace.end()
+	ctx, cancel := origin.bind(r.Context(), x.Client, grace)
 	resp, err := origin.send(r.Clone(ctx), func(r *http.Request) (*http.Response, error) { return c.send(x, r) })
 	if err != nil {
 		cancel()
