@@ -476,6 +476,8 @@ type Response struct {
 	Trailer Header
 	// UpstreamStatus is the status that the upstream sent, or 0 if it was not called.
 	UpstreamStatus int
+	// Private reports whether the upstream's response came by a connection of a [PrivatePool].
+	Private bool
 	// Reason is the upstream's reason phrase. It is forwarded if Status still equals UpstreamStatus;
 	// otherwise the standard phrase is sent.
 	Reason string

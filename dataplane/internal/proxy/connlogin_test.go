@@ -199,7 +199,7 @@ func loginSetups(t *testing.T, g *secureGateway) map[string]func(address string)
 			return append(service(`"url":"http://backend.test","http2":true`), g.forwardProxy(tunnelTo(t, a), ""))
 		},
 		"proxy-cache": func(a string) []config.Change {
-			return direct(a, g.put("plugins", g.next(), `"name":"proxy-cache","config":{"strategy":"memory","cache_control":true}`))
+			return direct(a, loginCache(g))
 		},
 		"forward-auth": func(a string) []config.Change {
 			return append(service(`"url":%q`, showUser), g.put("plugins", 1, `"name":"forward-auth","config":{"url":"http://%s","upstream_headers":["X-User"]}`, a))
@@ -339,4 +339,41 @@ func TestConnectionLoginAtMirror(t *testing.T) {
 		t.Fatal("a copy of eve's request arrived on ann's connection")
 	}
 	mirror.waitForLogins(t, 0)
+}
+
+// A cache stores every response but those that came by a private connection.
+func TestConnectionLoginAndCache(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	setups := loginSetups(t, g)
+	for _, name := range []string{"service", "HTTP2 service", "retries", "hedging", "forward-proxy", "azure-functions", "reroute"} {
+		t.Run(name, func(t *testing.T) {
+			g.in(t).serve(append(setups[name](newLoginServer(t).address), loginCache(g))...)
+			ann, eve := g.newLoginClient(t, "ann", 1), g.newLoginClient(t, "eve", 1)
+			ann.mayLoseLogin = name == "azure-functions"
+			ann.expect("Negotiate ann", "ann")
+			for range 3 {
+				ann.expect("", "ann")
+				eve.expect("", "nobody")
+			}
+		})
+	}
+
+	var calls atomic.Int32
+	public := bothProtocolsServer(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain")
+		w.Header().Set("Cache-Control", "max-age=600")
+		_, _ = fmt.Fprint(w, "call ", calls.Add(1))
+	})
+	g.in(t).serve(append(setups["service"](newLoginServer(t).address),
+		loginCache(g), g.put("services", 2, `"url":%q`, public), g.put("routes", 2, `"paths":["/public"],"service":2`))...)
+	ann := g.newLoginClient(t, "ann", 1)
+	ann.expect("Negotiate ann", "ann")
+	ann.url += "public"
+	ann.expect("", "call 1")
+	ann.expect("", "call 1")
+}
+
+func loginCache(g *secureGateway) config.Change {
+	return g.put("plugins", 100+g.next(), `"name":"proxy-cache","config":{"strategy":"memory","cache_control":true}`)
 }

@@ -19,7 +19,7 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
 		return notStored(x, "a plugin replaced the response")
 	case x.CallerUnknown():
 		return notStored(x, "a later plugin forbade sharing the response")
-	case x.Request.HasPrivatePool() && !x.Request.Header.Has("Authorization"):
+	case r.Private && !x.Request.Header.Has("Authorization"):
 		return notStored(x, "the request may rely on its connection's NTLM or Negotiate login")
 	case !slices.Contains(p.ResponseCode, r.Status):
 		return notStored(x, "the status is not in response_code")

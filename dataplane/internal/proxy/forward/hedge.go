@@ -141,6 +141,7 @@ func adoptHedgeResponse(x *pdk.Exchange, winner *hedgeAttempt) {
 	}
 	to.Status, to.UpstreamStatus, to.Reason, to.ContentLength = from.Status, from.UpstreamStatus, from.Reason, from.ContentLength
 	to.Body, to.Buffered = nil, from.Buffered
+	to.Private = from.Private
 	if from.Body != nil {
 		to.Body = &hedgeBody{attempt: winner, client: x}
 	}

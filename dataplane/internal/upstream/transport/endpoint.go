@@ -64,6 +64,7 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 		return err
 	}
 	p := e.poolFor(x)
+	x.Response.Private = p != e.shared
 	if p.http2 != nil {
 		return p.http2.roundTrip(x, c)
 	}
