@@ -53,14 +53,19 @@ func newFailingPeer(t *testing.T, name, config string, status int) *failingPeer 
 	}))
 	t.Cleanup(server.Close)
 	p.address = server.Listener.Addr().String()
+	p.build(name, config)
+	return p
+}
+
+// build sets up a plugin that calls p.address.
+func (p *failingPeer) build(name, config string) {
 	port := strings.TrimPrefix(p.address, "127.0.0.1:")
 	config = strings.NewReplacer("$PEER", p.address, `"$PORT"`, port, "$PORT", port).Replace(config)
 	for _, plugin := range plugins.All {
 		if plugin.Name == name {
-			p.plugin = pdktest.Build(t, pdktest.Options{Plugin: plugin, Config: config})
+			p.plugin = pdktest.Build(p.t, pdktest.Options{Plugin: plugin, Config: config})
 		}
 	}
-	return p
 }
 
 // request returns the status of a request with a bearer token.

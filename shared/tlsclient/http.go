@@ -7,7 +7,15 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/dial"
+)
+
+// A client keeps as many idle connections to a server as the proxy does by default, unless file descriptors are scarce.
+const (
+	minIdleConns           = 64
+	maxIdleConns           = 512
+	descriptorsPerIdleConn = 16
 )
 
 // HTTPOptions configures an HTTP client.
@@ -35,7 +43,8 @@ func HTTP(o HTTPOptions) *http.Client {
 	t := dial.NewTransport(o.Connect)
 	t.Proxy, t.TLSClientConfig, t.DisableCompression = o.Proxy, config, true
 	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout = o.Connect, o.Read
-	t.IdleConnTimeout, t.MaxIdleConnsPerHost = o.Idle, 64
+	t.IdleConnTimeout = o.Idle
+	t.MaxIdleConnsPerHost = min(max(connlimit.Descriptors()/descriptorsPerIdleConn, minIdleConns), maxIdleConns)
 	client := dial.NewClient(t, 0)
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return client
