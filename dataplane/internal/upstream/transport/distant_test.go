@@ -75,8 +75,10 @@ func newDistantUpstream(t *testing.T, key transport.EndpointKey, o transport.Opt
 	return u
 }
 
+type patienceTest func(t *testing.T, u *distantUpstream, patience time.Duration)
+
 // eachPatience runs a test for callers that wait longer than a round trip, and give up at each step of a handshake.
-func eachPatience(t *testing.T, keys []transport.EndpointKey, o transport.Options, test func(*testing.T, *distantUpstream, time.Duration)) {
+func eachPatience(t *testing.T, keys []transport.EndpointKey, o transport.Options, test patienceTest) {
 	for _, key := range keys {
 		for _, patience := range []time.Duration{75 * time.Millisecond, 130 * time.Millisecond, 200 * time.Millisecond, time.Second / 4} {
 			t.Run(fmt.Sprintf("%s, TLS %t, %v", key.Protocol, key.TLS, patience), func(t *testing.T) {
