@@ -2,15 +2,21 @@ package e2e
 
 import (
 	"bytes"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // logReceiver records the bytes that arrive over any protocol. Its listen methods return their address.
@@ -42,6 +48,11 @@ func (l *logReceiver) check(token string) error {
 func (l *logReceiver) record(conn net.Conn) { _, _ = io.Copy(l, conn) }
 
 func (l *logReceiver) listenTCP() string { return serveEachConn(l.t, l.record) }
+
+func (l *logReceiver) listenTLS() string {
+	config := &tls.Config{Certificates: []tls.Certificate{tlstest.Issue(l.t, tlstest.Options{}).TLS()}}
+	return serveEachConn(l.t, func(conn net.Conn) { l.record(tls.Server(conn, config)) })
+}
 
 func (l *logReceiver) listenUDP() string {
 	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -94,31 +105,52 @@ func (r *silenceRow) logProbe(receiver *logReceiver) silenceProbe {
 	}
 }
 
-// logEntries returns the number of tcp-log's entries with a result.
+// logEntries returns the number of log entries with a result. A row has only one log plugin.
 func (r *silenceRow) logEntries(result string) int {
-	return int(metricValue(r.t, r.node, "sluice_dataplane_log_entries_total", "plugin", "tcp-log", "result", result))
+	return int(metricValue(r.t, r.node, "sluice_dataplane_log_entries_total", "result", result))
 }
 
-// Each entry either arrives or is counted as lost.
-func (r *silenceRow) checkLostEntries() {
-	receiver := &logReceiver{t: r.t}
-	r.startPlanes()
-	r.addPlugin("tcp-log", hostAndPort, receiver.listenTCP(), "timeout")
-	probe := r.logProbe(receiver)
-	requests := 0
-	r.checkRecovery("connection", func(token string) error {
-		requests++
-		return probe(token)
-	}, r.host.dropConnections)
-	r.await("every entry to be accounted for", func() error {
-		arrived := receiver.count("\n")
-		lost := r.logEntries("lost")
-		if arrived+lost < requests {
-			return fmt.Errorf("of %d entries, %d arrived and %d count as lost", requests, arrived, lost)
+// logOutageRule checks that every entry of a TCP sink arrives once, although an outage ends its connection and fails
+// a dial. No request follows the outage. Each entry contains marker once.
+func logOutageRule(listen func(*logReceiver) string, plugin, config, marker string, timeouts ...string) func(*silenceRow) {
+	return func(r *silenceRow) {
+		receiver := &logReceiver{t: r.t}
+		r.startPlanes()
+		r.addPlugin(plugin, config, listen(receiver), timeouts...)
+
+		requests := 0
+		send := func() {
+			requests++
+			if err := r.get(""); err != nil {
+				r.t.Fatal(err)
+			}
 		}
-		return nil
-	})
-	r.t.Logf("of %d entries, %d arrived; the metrics say sent %d, lost %d", requests, receiver.count("\n"), r.logEntries("sent"), r.logEntries("lost"))
+		allArrived := func() error {
+			if got := receiver.count(marker); got != requests {
+				return fmt.Errorf("%d entries arrived, want %d", got, requests)
+			}
+			return nil
+		}
+		send()
+		r.await("the first entry", allArrived)
+		time.Sleep(silencePace) // the peer may delay its acknowledgment
+
+		r.host.dropAddress()
+		r.await("a dial to fail", func() error {
+			send()
+			if !strings.Contains(r.node.proc.Output(), "failed to send entries") {
+				return errors.New("the node has logged no failure")
+			}
+			return nil
+		})
+
+		r.host.restoreAddress()
+		took := r.await("every entry", allArrived)
+		r.t.Logf("%s: all %d entries arrived %v after the outage", r.t.Name(), requests, took)
+		if lost := r.logEntries("lost"); lost != 0 {
+			r.t.Errorf("%v entries count as lost, want 0", lost)
+		}
+	}
 }
 
 func (r *silenceRow) checkLogDependency() {

@@ -130,6 +130,11 @@ func (h *silentHost) dropAddress() {
 	configureNetwork(h.t, "nft", "add element ip silence lost { "+h.ip+" }")
 }
 
+// restoreAddress undoes dropAddress.
+func (h *silentHost) restoreAddress() {
+	configureNetwork(h.t, "nft", "delete element ip silence lost { "+h.ip+" }")
+}
+
 // replace silences the address, and points DNS to one that works.
 func (h *silentHost) replace() {
 	h.dropAddress()

@@ -71,7 +71,12 @@ var outgoingKinds = []struct {
 
 // silenceRules lists what must hold besides recovery.
 var silenceRules = map[string]func(*silenceRow){
-	"tcp-log counts lost entries":         (*silenceRow).checkLostEntries,
+	"tcp-log outlasts an outage": logOutageRule((*logReceiver).listenTCP, "tcp-log", hostAndPort, "\n", "timeout"),
+	"tcp-log with TLS outlasts an outage": logOutageRule((*logReceiver).listenTLS, "tcp-log",
+		`{"host":"HOST","port":PORT,"tls":true}`, "\n", "timeout"),
+	"statsd outlasts an outage": logOutageRule((*logReceiver).listenTCP, "statsd",
+		`{"host":"HOST","port":PORT,"use_tcp":true}`, "main.request.count:"),
+
 	"tcp-log reports its dependency":      (*silenceRow).checkLogDependency,
 	"tcp-log waits for a slow reader":     (*silenceRow).checkSlowLogReader,
 	"a stream waits for a slow reader":    (*silenceRow).checkSlowStreamReader,

@@ -54,6 +54,8 @@ type Options struct {
 	// passed; see SendError. The entries belong to the queue and are valid only during the call. Calls
 	// are concurrent if ConcurrencyLimit is -1.
 	Send func(ctx context.Context, batch []*Entry) error
+	// Retryable reports whether a batch is retried after this error of Send. If it is nil, any error may be.
+	Retryable func(err error) bool
 	// FlushTimeout limits how long Close keeps sending. The default is DefaultFlushTimeout.
 	FlushTimeout time.Duration
 	// Logger receives the queue's messages. If it is nil, they are discarded.
@@ -125,6 +127,8 @@ type Queue struct {
 	// chargedWaiting and chargedSending are the bytes that this queue has added to the process-wide
 	// counters in total. They are written under mu.
 	chargedWaiting, chargedSending atomic.Int64
+	// chargedKept is the same for SetKeptBytes.
+	chargedKept atomic.Int64
 
 	wake    chan struct{} // buffered, with one slot per sender
 	closing chan struct{}

@@ -167,6 +167,8 @@ func (q *Queue) backOff(err error, delay, left time.Duration) bool {
 	switch {
 	case left < 0 || q.ctx.Err() != nil || isSendErr && sendErr.Permanent:
 		return false
+	case q.o.Retryable != nil && !q.o.Retryable(err):
+		return false
 	case !isSendErr:
 		return retry.Sleep(q.ctx, delay)
 	case sendErr.RetryAfter > left:

@@ -42,6 +42,12 @@ func TotalBytes() (used, limit int64) {
 	return total.waiting.Load() + total.sending.Load(), total.limit.Load()
 }
 
+// SetKeptBytes counts the memory in which the sink keeps sent entries toward the limit of all queues. The sink sets 0
+// when it closes. Calls must not be concurrent.
+func (q *Queue) SetKeptBytes(bytes int64) {
+	updateByteCounters(&total.sending, &q.chargedKept, bytes, chargeStep)
+}
+
 func (t *processTotals) add(q *Queue) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,6 +1,6 @@
 // Package sink delivers a queue's batches over HTTP, TCP, TLS or UDP. A sink owns its connections and
-// remains usable after any error. It retries only on a stale connection; other retries are left to the
-// queue.
+// remains usable after any error. It repeats only what a failed connection did not deliver; other retries
+// are left to the queue.
 package sink
 
 import (

@@ -1,21 +1,34 @@
 package sink
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
-	"net"
-	"os"
 	"sync"
 	"time"
 
-	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/retry"
-	"github.com/sluice-gateway/sluice/shared/tlsclient"
+)
+
+// ResendTime is how long a Stream keeps unacknowledged entries while it cannot connect. Linux would retransmit them
+// for about as long.
+const ResendTime = 15 * time.Minute
+
+const (
+	// checkInterval is how often a Stream looks after its unacknowledged entries without further writes.
+	checkInterval = 500 * time.Millisecond
+	// closeTimeout is how long Close tries to deliver them.
+	closeTimeout = time.Second
+	// trimBytes is how much is written between two looks at the acknowledgments, each of which is a system call.
+	trimBytes = 64 << 10
+	// maxWriteBytes bounds a write of several entries, and maxRecordBytes does so with TLS.
+	maxWriteBytes  = 256 << 10
+	maxRecordBytes = 16 << 10
 )
 
 // StreamOptions configures a Stream.
@@ -37,148 +50,233 @@ type StreamOptions struct {
 	TrustedRoots *x509.CertPool
 }
 
-// Stream writes to one address over a persistent connection. It is not safe for concurrent use.
+// Stream writes entries to one address over a persistent connection. When that fails, it sends the entries that the
+// peer has not acknowledged again, whole and in order, on a new one. An entry whose acknowledgment was lost thus
+// arrives twice. It is safe for concurrent use.
 type Stream struct {
-	o          StreamOptions
-	health     *retry.Health
-	queue      *queue.Queue // counts lost entries; may be nil
-	conn       net.Conn
-	socket     *trackedSocket // under conn
-	peerClosed chan struct{}  // closed when the peer closes conn
-	lastUsed   time.Time
-	done       sync.WaitGroup
+	o        StreamOptions
+	health   *retry.Health
+	queue    *queue.Queue // counts lost entries and kept bytes; may be nil
+	log      hclog.Logger
+	flushLog func()
+	checker  sync.WaitGroup
+	ctx      context.Context //nolint:containedctx // bounds the checker, ended by Close
+	stop     context.CancelFunc
+
+	turn      chan struct{} // a lock for the fields below, for which a write can stop waiting
+	conn      *streamConn
+	lastWrite time.Time
+	kept      resendBuffer
+	trimAt    int // the size of kept at which a write trims it
+	checking  bool
 }
 
 // NewStream returns a TCP or TLS sink that connects on first use.
-func NewStream(o StreamOptions) *Stream {
+func NewStream(o StreamOptions) *Stream { return newStream(o, nil) }
+
+func newStream(o StreamOptions, log hclog.Logger) *Stream {
 	if o.Timeout <= 0 {
 		o.Timeout = 10 * time.Second
 	}
 	if o.Idle <= 0 {
 		o.Idle = time.Minute
 	}
-	return &Stream{o: o, health: retry.NewHealth("log", o.Address)}
+
+	s := &Stream{o: o, health: retry.NewHealth("log", o.Address), turn: make(chan struct{}, 1)}
+	s.log, s.flushLog = logging.LimitRepeats(cmp.Or(log, hclog.NewNullLogger()))
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	return s
 }
 
-// NewStreamFeed returns a feed that writes its entries to a Stream, in place of q.Send. When a connection
-// fails, the entries that the peer has not acknowledged count as lost.
+// NewStreamFeed returns a feed that writes its entries to a Stream, in place of q.Send. Entries that the Stream
+// gives up count as lost.
 func NewStreamFeed(q queue.Options, o StreamOptions) *Feed {
-	s := NewStream(o)
-	var mu sync.Mutex // the queue may have several senders
-	q.Send = func(ctx context.Context, batch []*queue.Entry) error {
-		mu.Lock()
-		defer mu.Unlock()
-		write := func(ctx context.Context, p []byte) error { return s.write(ctx, p, len(batch)) }
-		return Concatenated(write)(ctx, batch)
-	}
+	s := newStream(o, q.Logger)
+	q.Send = s.writeBatch
 	feed := NewFeed(q, s)
 	s.queue = feed.Queue
 	return feed
 }
 
-// Write writes all of p. A connection that turns out to be broken is replaced once.
-func (s *Stream) Write(ctx context.Context, p []byte) error { return s.write(ctx, p, 1) }
+// Write sends p as one entry. After an error, none of p has been sent. Otherwise the Stream keeps a copy until
+// the peer has acknowledged it.
+func (s *Stream) Write(ctx context.Context, p []byte) error {
+	return s.writeBatch(ctx, []*queue.Entry{{B: p}})
+}
 
-func (s *Stream) write(ctx context.Context, p []byte, entries int) (err error) {
-	defer func() { s.health.Report(err) }()
-	for {
-		fresh, err := s.ensureConn(ctx)
+func (s *Stream) writeBatch(ctx context.Context, batch []*queue.Entry) error {
+	select {
+	case s.turn <- struct{}{}:
+		defer s.unlock()
+	case <-ctx.Done():
+	}
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("write to %s: %w", s.o.Address, err)
+	}
+
+	s.dropStaleConn(ctx)
+	if err := s.flush(ctx); err != nil {
+		return err
+	}
+
+	if s.kept.data.Len() >= s.trimAt {
+		s.trim()
+	}
+	for _, entry := range batch {
+		s.kept.add(entry.B)
+	}
+	if !s.checking {
+		s.checking = true
+		s.checker.Go(s.checkUntilDelivered)
+	}
+
+	_ = s.flush(ctx) // a part may have arrived, so the caller must not repeat the batch
+	return nil
+}
+
+func (s *Stream) lock() { s.turn <- struct{}{} }
+
+func (s *Stream) unlock() {
+	if s.queue != nil {
+		s.queue.SetKeptBytes(s.kept.memory())
+	}
+	<-s.turn
+}
+
+// flush connects if necessary, and writes the entries that the connection has not taken yet.
+func (s *Stream) flush(ctx context.Context) error {
+	if s.conn == nil {
+		conn, err := dialStream(ctx, s.o)
 		if err != nil {
+			s.health.Report(err)
 			return err
 		}
-		stop := context.AfterFunc(ctx, func() { _ = s.conn.SetWriteDeadline(time.Unix(1, 0)) })
-		_ = s.conn.SetWriteDeadline(time.Now().Add(s.o.Timeout))
-		n, err := s.conn.Write(p)
-		stop()
-		s.lastUsed = time.Now()
-		if err == nil {
-			s.socket.endBatch(entries)
-			return nil
-		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			s.reportLoss(s.socket, err)
-		}
-		s.closeConn()
-		if p = p[n:]; fresh || ctx.Err() != nil || n > 0 {
+		s.conn = conn
+	}
+
+	limit := maxWriteBytes
+	if s.o.TLS {
+		limit = maxRecordBytes
+	}
+	for s.kept.written < len(s.kept.entries) {
+		n, err := s.conn.writeWithin(ctx, s.o.Timeout, s.kept.unwritten(limit))
+		s.kept.markWritten(n, s.conn.socket.written.Load(), s.o.TLS)
+		s.lastWrite = time.Now()
+		if err != nil {
+			s.dropConn(err)
 			return fmt.Errorf("write to %s: %w", s.o.Address, err)
 		}
+		s.health.Report(nil)
 	}
+	return nil
 }
 
-// ensureConn dials unless the current connection is still usable. fresh reports whether it dialed.
-func (s *Stream) ensureConn(ctx context.Context) (fresh bool, err error) {
+// trim forgets the entries that the peer has acknowledged.
+func (s *Stream) trim() {
 	if s.conn != nil {
-		select {
-		case <-s.peerClosed:
-			s.reportLoss(s.socket, io.EOF)
-			s.closeConn()
-		default:
-			if time.Since(s.lastUsed) < s.o.Idle {
-				return false, nil
-			}
-			s.closeConn()
-		}
+		s.kept.dropThrough(s.conn.acknowledged())
 	}
-	ctx, stop := context.WithTimeout(ctx, s.o.Timeout)
-	defer stop()
-	conn, err := dial.TCP(ctx, s.o.Address)
-	if err != nil {
-		return false, fmt.Errorf("connect to %s: %w", s.o.Address, err)
-	}
-	socket := &trackedSocket{Conn: conn}
-	conn = socket
-	if s.o.TLS {
-		name := s.o.ServerName
-		if name == "" {
-			name, _, _ = net.SplitHostPort(s.o.Address)
-		}
-		secure := tls.Client(conn, tlsclient.For(name, s.o.TrustedRoots, s.o.Verify))
-		if err := secure.HandshakeContext(ctx); err != nil {
-			_ = conn.Close()
-			return false, fmt.Errorf("handshake with %s: %w", s.o.Address, err)
-		}
-		conn = secure
-	}
-	peerClosed := make(chan struct{})
-	s.conn, s.peerClosed = conn, peerClosed
-	s.socket = socket
-	s.done.Go(func() {
-		if _, err := io.Copy(io.Discard, conn); err != nil {
-			s.reportLoss(socket, err)
-		}
-		close(peerClosed)
-	})
-	return true, nil
+	s.trimAt = s.kept.data.Len() + trimBytes
 }
 
-// reportLoss reports the entries that a failed connection has not delivered, if there are any.
-func (s *Stream) reportLoss(socket *trackedSocket, cause error) {
-	entries := socket.takeUnacknowledged()
-	if entries == 0 {
-		return
-	}
-	err := fmt.Errorf("%s did not acknowledge them: %w", s.o.Address, cause)
-	s.health.Report(err)
-	if s.queue != nil {
-		s.queue.CountLost(entries, err)
+// dropStaleConn closes a connection that has ended, or has been idle for too long.
+func (s *Stream) dropStaleConn(ctx context.Context) {
+	switch {
+	case s.conn == nil:
+	case s.conn.hasEnded():
+		s.conn.awaitAcks(ctx, s.o.Timeout)
+		s.dropConn(s.conn.readErr)
+	case time.Since(s.lastWrite) >= s.o.Idle:
+		s.trim()
+		if s.kept.isEmpty() {
+			s.dropConn(nil)
+		}
 	}
 }
 
-// closeConn closes the connection. The kernel still delivers the rest to a live peer.
-func (s *Stream) closeConn() {
-	if s.conn == nil {
-		return
-	}
-	if dial.IsSilent(s.socket) {
-		s.reportLoss(s.socket, os.ErrDeadlineExceeded)
-	}
-	_ = s.conn.Close()
-	s.done.Wait()
+// dropConn closes the connection, and leaves its unacknowledged entries for the next one.
+func (s *Stream) dropConn(cause error) {
+	s.trim()
+	conn := s.conn
 	s.conn = nil
+	if s.kept.isEmpty() {
+		conn.shutDown()
+		return
+	}
+
+	conn.reset()
+	s.health.Report(cause)
+	s.log.Warn("connection failed, sending its unacknowledged entries again", "entries", len(s.kept.entries), "error", cause)
+	lost := s.kept.rewind()
+	s.countLost(lost, cause)
 }
 
-// Close closes the connection. It must not be called concurrently with Write.
+func (s *Stream) checkUntilDelivered() {
+	for retry.Sleep(s.ctx, checkInterval) {
+		if done := s.check(s.ctx); done {
+			return
+		}
+	}
+}
+
+// check does for the kept entries what the next write would do, and frees their buffer once none is left.
+func (s *Stream) check(ctx context.Context) (done bool) {
+	s.lock()
+	defer s.unlock()
+
+	err := s.resend(ctx)
+	expired := err != nil && time.Since(s.lastWrite) >= ResendTime
+	if !expired && !s.kept.isEmpty() {
+		return false
+	}
+
+	s.giveUp(err)
+	s.checking = false
+	return true
+}
+
+// resend replaces a failed connection if it has left entries.
+func (s *Stream) resend(ctx context.Context) error {
+	s.dropStaleConn(ctx)
+	s.trim()
+	if s.kept.isEmpty() {
+		return nil
+	}
+	return s.flush(ctx)
+}
+
+// giveUp frees the buffer. Any entries in it count as lost.
+func (s *Stream) giveUp(cause error) {
+	s.countLost(len(s.kept.entries), cause)
+	s.kept = resendBuffer{}
+}
+
+func (s *Stream) countLost(entries int, cause error) {
+	if entries > 0 && s.queue != nil {
+		s.queue.CountLost(entries, fmt.Errorf("%s did not acknowledge them: %w", s.o.Address, cause))
+	}
+}
+
+// Close makes a last attempt to deliver the unacknowledged entries, and closes the connection. It must not be called
+// concurrently with Write.
 func (s *Stream) Close() error {
-	s.closeConn()
+	s.stop()
+	s.checker.Wait()
+	s.lock()
+	defer s.unlock()
+
+	ctx, stop := context.WithTimeout(context.Background(), closeTimeout)
+	defer stop()
+	err := s.resend(ctx)
+
+	if s.conn != nil {
+		s.conn.awaitAcks(ctx, closeTimeout)
+		s.trim()
+		s.conn.shutDown() // no other connection follows, so the kernel may as well keep trying
+		s.conn = nil
+	}
+
+	s.giveUp(cmp.Or(err, context.DeadlineExceeded))
+	s.flushLog()
 	return s.health.Close()
 }

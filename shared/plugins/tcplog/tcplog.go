@@ -1,11 +1,13 @@
 // Package tcplog implements the tcp-log plugin, which writes request logs, one per line, over a
 // persistent TCP or TLS connection. The server's certificate is verified only with ssl_verify. Entries
-// that cannot be written are dropped and counted.
+// wait while the server is unreachable. If it refuses the connection, they are dropped and counted.
 package tcplog
 
 import (
+	"errors"
 	"net"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
@@ -76,13 +78,33 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 	p := &plugin{custom: custom}
 	p.feed, _ = env.Shared(key, func() any {
-		return sink.NewStreamFeed(queue.Options{Config: sink.BestEffortQueueConfig(maxBatchSize), Logger: env.Logger()}, sink.StreamOptions{
+		return sink.NewStreamFeed(queueOptions(env), sink.StreamOptions{
 			Address: net.JoinHostPort(c.Host, strconv.Itoa(c.Port)), TLS: c.TLS, ServerName: c.TLSSNI,
 			Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
 			Timeout: time.Duration(c.Timeout * float64(time.Millisecond)), Idle: time.Duration(c.Keepalive * float64(time.Millisecond)),
 		})
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
+}
+
+// queueOptions makes new entries wait out a network outage for as long as those that were already written.
+func queueOptions(env pdk.Env) queue.Options {
+	c := sink.BestEffortQueueConfig(maxBatchSize)
+	c.MaxRetryTime = sink.ResendTime.Seconds()
+	c.InitialRetryDelay = 0.01
+	c.MaxRetryDelay = 1
+	return queue.Options{Config: c, Retryable: isUnreachable, Logger: env.Logger()}
+}
+
+// isUnreachable reports whether err means that the network failed, and not that the server said no.
+func isUnreachable(err error) bool {
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return !lookup.IsNotFound
+	}
+	if network, ok := errors.AsType[net.Error](err); ok && network.Timeout() {
+		return true
+	}
+	return errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }
 
 func (p *plugin) log(x *pdk.Exchange) {
