@@ -40,7 +40,13 @@ type grpcSink struct {
 	health *retry.Health
 
 	mu   sync.Mutex
-	conn *grpc.ClientConn // nil until the next call connects
+	conn *grpcSinkConn // nil until the next call connects
+}
+
+type grpcSinkConn struct {
+	*grpc.ClientConn
+
+	calls int // guarded by grpcSink.mu
 }
 
 // NewGRPCSink implements sink.GRPCHost.
@@ -48,10 +54,12 @@ func (n *node) NewGRPCSink(method string, o sink.HTTPOptions) sink.Sender {
 	return &grpcSink{o: o, method: method, health: retry.NewHealth("log", retry.ServerName(o.URL))}
 }
 
-func (s *grpcSink) connection() (*grpc.ClientConn, error) {
+// acquire returns the connection for one call, which must release it.
+func (s *grpcSink) acquire() (*grpcSinkConn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conn != nil {
+		s.conn.calls++
 		return s.conn, nil
 	}
 	u, err := url.Parse(s.o.URL)
@@ -66,24 +74,33 @@ func (s *grpcSink) connection() (*grpc.ClientConn, error) {
 		transport = credentials.NewTLS(config)
 		port = "443"
 	}
-	s.conn, err = grpc.NewClient("passthrough:///"+net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), //nolint:forbidigo // uses package dial
+	conn, err := grpc.NewClient("passthrough:///"+net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), //nolint:forbidigo // uses package dial
 		grpc.WithContextDialer(dial.TCP), grpc.WithTransportCredentials(transport), grpc.WithNoProxy(), grpc.WithDisableServiceConfig())
-	return s.conn, err
+	if err != nil {
+		return nil, err
+	}
+	s.conn = &grpcSinkConn{ClientConn: conn, calls: 1}
+	return s.conn, nil
 }
 
-// disconnect makes the next call connect anew. It then neither waits for gRPC's backoff nor uses a dead connection.
-func (s *grpcSink) disconnect() {
+// release ends a call. With retire, the next call connects anew, and so neither waits for gRPC's backoff nor uses a
+// dead connection. The calls of other senders continue, and the last one closes the connection.
+func (s *grpcSink) release(conn *grpcSinkConn, retire bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.conn != nil {
-		_ = s.conn.Close()
+
+	conn.calls--
+	if retire && s.conn == conn {
 		s.conn = nil
+	}
+	if conn.calls == 0 && s.conn != conn {
+		_ = conn.Close()
 	}
 }
 
 func (s *grpcSink) Send(ctx context.Context, body []byte) (err error) {
 	defer func() { s.health.Report(err) }()
-	conn, err := s.connection()
+	conn, err := s.acquire()
 	if err != nil {
 		return err
 	}
@@ -98,9 +115,7 @@ func (s *grpcSink) Send(ctx context.Context, body []byte) (err error) {
 	request.ProtoReflect().SetUnknown(body)
 	err = conn.Invoke(metadata.NewOutgoingContext(ctx, header), s.method, &request, &response)
 	code := status.Code(err)
-	if code == codes.Unavailable || code == codes.DeadlineExceeded {
-		s.disconnect()
-	}
+	s.release(conn, code == codes.Unavailable || code == codes.DeadlineExceeded)
 	if err != nil {
 		return sendError(err)
 	}
@@ -134,6 +149,11 @@ func sendError(err error) error {
 }
 
 func (s *grpcSink) Close() error {
-	s.disconnect()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn != nil {
+		_ = s.conn.Close()
+		s.conn = nil
+	}
 	return s.health.Close()
 }

@@ -3,6 +3,7 @@ package pluginhost
 import (
 	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,23 +12,30 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
-func TestGRPCSinkFailures(t *testing.T) {
+func newTestGRPCSink(t *testing.T, collector grpc.StreamHandler) sink.Sender {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	results := make(chan error, 1)
-	server := grpc.NewServer(grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return <-results }))
+	server := grpc.NewServer(grpc.UnknownServiceHandler(collector))
 	go func() { _ = server.Serve(listener) }()
-	defer server.Stop()
+	t.Cleanup(server.Stop)
 	sender := new(node).NewGRPCSink("/test.Collector/Export", sink.HTTPOptions{URL: "grpc://" + listener.Addr().String()})
-	defer func() { _ = sender.Close() }()
+	t.Cleanup(func() { _ = sender.Close() })
+	return sender
+}
+
+func TestGRPCSinkFailures(t *testing.T) {
+	results := make(chan error, 1)
+	sender := newTestGRPCSink(t, func(any, grpc.ServerStream) error { return <-results })
 	for _, c := range []struct {
 		code      codes.Code
 		delay     time.Duration
@@ -51,5 +59,31 @@ func TestGRPCSinkFailures(t *testing.T) {
 		if !ok || got.Permanent != c.permanent || got.RetryAfter != c.delay || retry.ClassOf(err) != c.class {
 			t.Errorf("%+v: got %#v of class %d", c, err, retry.ClassOf(err))
 		}
+	}
+}
+
+// A canceled call would be repeated, although the collector may have its batch.
+func TestGRPCSinkFailureSparesOtherCalls(t *testing.T) {
+	var calls atomic.Int32
+	arrived, release := make(chan struct{}), make(chan struct{})
+	sender := newTestGRPCSink(t, func(_ any, stream grpc.ServerStream) error {
+		if calls.Add(1) > 1 {
+			return status.Error(codes.Unavailable, "busy")
+		}
+		close(arrived)
+		<-release
+		return stream.SendMsg(&emptypb.Empty{})
+	})
+
+	first := make(chan error, 1)
+	go func() { first <- sender.Send(t.Context(), nil) }()
+	<-arrived
+	if err := sender.Send(t.Context(), nil); err == nil {
+		t.Error("the second Send() = nil, want an error")
+	}
+
+	close(release)
+	if err := <-first; err != nil {
+		t.Errorf("the first Send() = %v, want nil", err)
 	}
 }
