@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"syscall"
 	"time"
 
@@ -14,10 +15,12 @@ import (
 // maxSocketAge is how long a socket is used before the host name is resolved again.
 const maxSocketAge = 30 * time.Second
 
-// Datagram sends UDP datagrams to one address. It is not safe for concurrent use.
+// Datagram sends UDP datagrams to one address. It is safe for concurrent use.
 type Datagram struct {
-	address  string
-	timeout  time.Duration
+	address string
+	timeout time.Duration
+
+	mu       sync.Mutex
 	conn     net.Conn
 	dialedAt time.Time
 }
@@ -34,6 +37,9 @@ func NewDatagram(address string, timeout time.Duration) *Datagram {
 // Send sends one datagram. It retries once, because a write may report the failure of an earlier
 // datagram.
 func (d *Datagram) Send(ctx context.Context, p []byte) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
 	for try := 0; ; try++ {
 		if err := d.ensureConn(ctx); err != nil {
 			return err
