@@ -35,7 +35,7 @@ const (
 	// bytesPerEntry is the assumed average entry size. If MaxBytes is unset, the queue's byte limit is
 	// MaxEntries multiplied by this value.
 	bytesPerEntry = 8 << 10
-	// maxSenders is the number of concurrent sends when there is no concurrency limit.
+	// maxSenders is the number of permanent senders when there is no concurrency limit.
 	maxSenders = 32
 	// maxPooledEntry is the largest buffer that is reused, in bytes.
 	maxPooledEntry = 64 << 10
@@ -52,8 +52,11 @@ type Options struct {
 	Config Config
 	// Send delivers a batch. If it returns an error, the batch is retried until MaxRetryTime has
 	// passed; see SendError. The entries belong to the queue and are valid only during the call. Calls
-	// are concurrent if ConcurrencyLimit is -1.
+	// are concurrent if ConcurrencyLimit is -1, or with Concurrent.
 	Send func(ctx context.Context, batch []*Entry) error
+	// Concurrent lets the queue add senders, and so give up the order, once it is a quarter full or closing. Set it if
+	// Send waits for a response and is safe for concurrent use.
+	Concurrent bool
 	// Retryable reports whether a batch is retried after this error of Send. If it is nil, any error may be.
 	Retryable func(err error) bool
 	// FlushTimeout limits how long Close keeps sending. The default is DefaultFlushTimeout.
@@ -109,6 +112,8 @@ type Queue struct {
 	stages   []stagingBuffer // per-CPU buffers for new entries; nil in a small queue
 	closed   atomic.Bool     // set under mu
 
+	permanentSenders int
+
 	_        percpu.Pad
 	sequence atomic.Uint64 // sequence number of the last staged entry
 	_        percpu.Pad
@@ -119,6 +124,8 @@ type Queue struct {
 	bytes   int64         // total size of the entries in ring
 	sending int64         // total size in bytes of the batches that are being sent
 	merged  []stagedEntry // scratch space
+	pushed  int64         // entries that have entered ring
+	extra   extraSenders
 	// These flags keep the "queue full" and "80% capacity" messages from being logged for every entry.
 	full, warned                 bool
 	becameFull, becameNearlyFull bool
@@ -130,7 +137,7 @@ type Queue struct {
 	// chargedKept is the same for SetKeptBytes.
 	chargedKept atomic.Int64
 
-	wake    chan struct{} // buffered, with one slot per sender
+	wake    chan struct{} // buffered, with one slot per permanent sender
 	closing chan struct{}
 	ctx     context.Context //nolint:containedctx // bounds the sending, ended by Close
 	stop    context.CancelFunc
@@ -152,7 +159,7 @@ func New(o Options) *Queue {
 		n = maxSenders
 		c.MaxBatchSize = 1 // as in Kong, each entry is sent separately
 	}
-	q := &Queue{o: o, maxBytes: int64(c.MaxBytes), closing: make(chan struct{})}
+	q := &Queue{o: o, maxBytes: int64(c.MaxBytes), permanentSenders: n, closing: make(chan struct{})}
 	q.log, q.flushLog = logging.LimitRepeats(o.Logger)
 	if q.maxBytes <= 0 {
 		q.maxBytes = int64(c.MaxEntries) * bytesPerEntry
@@ -190,6 +197,10 @@ func (q *Queue) Put(e *Entry) {
 		q.lock()
 		q.unlock()
 	}
+	q.wakeSender()
+}
+
+func (q *Queue) wakeSender() {
 	select {
 	case q.wake <- struct{}{}:
 	default:
@@ -212,6 +223,7 @@ func (q *Queue) pushLocked(e *Entry) {
 	q.growLocked()
 	q.ring[(q.head+q.n)%len(q.ring)] = e
 	q.n++
+	q.pushed++
 	q.bytes += size
 	near := q.n*5 >= q.o.Config.MaxEntries*4 && q.o.Config.MaxEntries > 1
 	q.becameNearlyFull, q.warned = q.becameNearlyFull || near && !q.warned, near

@@ -34,22 +34,35 @@ func (q *Queue) run() {
 			}
 			return
 		}
-		size := 0
-		for _, e := range batch {
-			size += cap(e.B)
-		}
-		q.sendWithRetries(batch)
-		q.mu.Lock()
-		q.sending -= int64(size)
-		q.unlock()
-		for i, e := range batch {
-			e.Free()
-			batch[i] = nil
-		}
+		q.deliver(batch)
 		if cap(batch) > 1024 {
 			batch = nil
 		}
 	}
+}
+
+// deliver sends a batch and frees its entries. It reports whether a try failed or was slow.
+func (q *Queue) deliver(batch []*Entry) (troubled bool) {
+	size := 0
+	for _, e := range batch {
+		size += cap(e.B)
+	}
+
+	start := q.beginSend()
+	failed := q.sendWithRetries(batch, start.time)
+
+	q.mu.Lock()
+	q.sending -= int64(size)
+	q.unlock()
+	for i, e := range batch {
+		e.Free()
+		batch[i] = nil
+	}
+
+	if failed || !q.o.Concurrent {
+		return failed
+	}
+	return q.noteSuccess(start, len(batch))
 }
 
 // waitForEntries blocks until there may be entries to send. It returns false when the sender should
@@ -59,10 +72,16 @@ func (q *Queue) waitForEntries() bool {
 	case <-q.wake:
 		return true
 	case <-q.closing:
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		return q.n > 0 && q.maySendLocked() && q.ctx.Err() == nil
 	}
+
+	q.mu.Lock()
+	left := q.n > 0
+	blocked := !q.maySendLocked()
+	q.mu.Unlock()
+	if left && blocked {
+		retry.Sleep(q.ctx, maxSleepDelay) // the senders that have the bytes in flight may exit without taking the rest
+	}
+	return left && q.ctx.Err() == nil
 }
 
 // maxSleepDelay is the longest coalescing delay for which the sender simply sleeps. Waking up for each
@@ -123,33 +142,33 @@ func (q *Queue) fillBatch(batch []*Entry, size int) (_ []*Entry, full bool) {
 	left := q.n > 0 && more
 	q.unlock()
 	if left {
-		select {
-		case q.wake <- struct{}{}:
-		default:
-		}
+		q.wakeSender()
 	}
 	return batch, len(batch) == size || !more
 }
 
-// sendWithRetries sends a batch, retrying with exponential backoff.
-func (q *Queue) sendWithRetries(batch []*Entry) {
+// sendWithRetries sends a batch, retrying with exponential backoff. It reports whether any try failed.
+func (q *Queue) sendWithRetries(batch []*Entry, start time.Time) (failed bool) {
 	c := &q.o.Config
-	start := time.Now()
 	backoff := retry.Backoff{First: seconds(c.InitialRetryDelay), Max: seconds(c.MaxRetryDelay)}
 	for try := 1; ; try++ {
 		err := q.send(batch)
 		if err == nil {
 			q.sent.Add(int64(len(batch)))
 			q.clearFull()
-			return
+			return try > 1
 		}
+
+		q.noteFailure(err)
 		if try == 1 {
+			q.addFailing(1)
+			defer q.addFailing(-1)
 			q.log.Warn("failed to send entries", "entries", len(batch), "error", err)
 		}
 		if !q.backOff(err, backoff.Delay(try-1), seconds(c.MaxRetryTime)-time.Since(start)) {
 			q.lost.Add(int64(len(batch)))
 			q.log.Error("entries were lost", "entries", len(batch), "tries", try, "error", err)
-			return
+			return true
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 )
@@ -25,13 +26,15 @@ var total processTotals
 type processTotals struct {
 	limit            atomic.Int64 // in bytes; 0 means unlimited
 	waiting, sending atomic.Int64
+	extraSenders     atomic.Int64
+	count            atomic.Int64 // len(queues)
 
 	mu     sync.Mutex // locked before any Queue.mu
 	queues map[*Queue]struct{}
 }
 
 // SetTotalLimit bounds the bytes that all queues of the process hold together, and drops any excess.
-// 0 means no limit. Only the host calls it.
+// Their extra senders follow it too. 0 means no limit. Only the host calls it.
 func SetTotalLimit(bytes int64) {
 	total.limit.Store(bytes)
 	total.dropExcessEntries()
@@ -55,12 +58,24 @@ func (t *processTotals) add(q *Queue) {
 		t.queues = map[*Queue]struct{}{}
 	}
 	t.queues[q] = struct{}{}
+	t.count.Add(1)
 }
 
 func (t *processTotals) remove(q *Queue) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.queues, q)
+	t.count.Add(-1)
+}
+
+// roomFor returns about how many bytes a queue can hold before the limit drops its entries: what the others leave,
+// and at least an equal share.
+func (t *processTotals) roomFor(q *Queue) int64 {
+	limit := t.limit.Load()
+	if limit == 0 {
+		return math.MaxInt64
+	}
+	return max(q.chargedWaiting.Load()-t.excessBytes(), limit/max(t.count.Load(), 1))
 }
 
 // excessBytes returns the number of bytes above the limit. Batches in flight cannot be dropped, so they

@@ -64,10 +64,20 @@ func Concatenated(write func(ctx context.Context, body []byte) error) func(ctx c
 	}
 }
 
+// A queue without settings holds one entry per limitBytesPerEntry of the limit of all queues, within these bounds.
+const (
+	limitBytesPerEntry = 4 << 10
+	minQueueEntries    = 10_000
+	maxQueueEntries    = 1_000_000
+)
+
 // BestEffortQueueConfig returns the queue config for plugins without queue settings. Entries are sent
-// immediately, or within 2 ms if batch is above 1, and are dropped if delivery fails.
+// immediately, or within 2 ms if batch is above 1, and are dropped if delivery fails. The queue's length follows the node's memory.
 func BestEffortQueueConfig(batch int) queue.Config {
-	c := queue.Config{MaxBatchSize: batch, MaxEntries: 10000, MaxRetryTime: -1, ConcurrencyLimit: 1}
+	_, limit := queue.TotalBytes()
+	entries := min(max(limit/limitBytesPerEntry, minQueueEntries), maxQueueEntries)
+
+	c := queue.Config{MaxBatchSize: batch, MaxEntries: int(entries), MaxRetryTime: -1, ConcurrencyLimit: 1}
 	if batch > 1 {
 		c.MaxCoalescingDelay = 0.002
 	}

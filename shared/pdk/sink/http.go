@@ -71,9 +71,14 @@ func NewHTTP(o HTTPOptions) *HTTP {
 	if o.Taken == nil {
 		o.Taken = func(status int) bool { return status < 300 }
 	}
-	return &HTTP{o: o, health: retry.NewHealth("log", retry.ServerName(o.URL)), client: tlsclient.HTTP(tlsclient.HTTPOptions{
+
+	client := tlsclient.HTTP(tlsclient.HTTPOptions{
 		Connect: o.Connect, Read: o.Read, Idle: o.Idle, Verify: o.Verify, Roots: o.TrustedRoots, ClientCertificate: o.ClientCertificate,
-	})}
+	})
+	if transport, ok := client.Transport.(*http.Transport); ok {
+		transport.MaxIdleConnsPerHost = queue.MaxConcurrentSends
+	}
+	return &HTTP{o: o, health: retry.NewHealth("log", retry.ServerName(o.URL)), client: client}
 }
 
 // Send sends body in one request. It returns a *queue.SendError if the status is not accepted.

@@ -98,7 +98,7 @@ func newFeed(env pdk.Env, c *config, certificate *clientCertificate) *sink.Feed 
 	if c.Queue.MaxBatchSize <= 1 {
 		send = sink.Joined("", ",", "", output.Send)
 	}
-	return sink.NewFeed(queue.Options{Config: c.Queue, Send: send, Logger: env.Logger()}, output)
+	return sink.NewFeed(queue.Options{Config: c.Queue, Send: send, Concurrent: true, Logger: env.Logger()}, output)
 }
 
 func (p *plugin) log(x *pdk.Exchange) {

@@ -106,7 +106,7 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 		send := func(ctx context.Context, batch []*queue.Entry) error {
 			return exporter.Send(ctx, encodeRequest(resource, batch))
 		}
-		return sink.NewFeed(queue.Options{Config: p.Queue, Send: send, Logger: env.Logger()}, exporter)
+		return sink.NewFeed(queue.Options{Config: p.Queue, Send: send, Concurrent: true, Logger: env.Logger()}, exporter)
 	}).(*sink.Feed)
 	return feed, nil
 }

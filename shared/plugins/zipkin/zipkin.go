@@ -108,7 +108,8 @@ func newFeed(env pdk.Env, c *config) *sink.Feed {
 		URL: c.HTTPEndpoint, Header: http.Header{"Content-Type": {"application/json"}}, Verify: true, TrustedRoots: env.TrustedRoots(),
 		Connect: millis(c.ConnectTimeout), Send: millis(c.SendTimeout), Read: millis(c.ReadTimeout),
 	})
-	return sink.NewFeed(queue.Options{Config: c.Queue, Send: sink.Joined("[", ",", "]", exporter.Send), Logger: env.Logger()}, exporter)
+	send := sink.Joined("[", ",", "]", exporter.Send)
+	return sink.NewFeed(queue.Options{Config: c.Queue, Send: send, Concurrent: true, Logger: env.Logger()}, exporter)
 }
 
 // access extracts the client's trace context and injects it into the upstream request. It runs before

@@ -15,7 +15,8 @@ func Queue() fielddef.Field {
 		fielddef.Field{Name: "max_retry_time", Type: fielddef.Number, Default: 60, Description: "Seconds until a failing batch is dropped."},
 		fielddef.Field{Name: "initial_retry_delay", Type: fielddef.Number, Default: 0.01, Between: []float64{0.001, 1e6}, Description: "Seconds before the first retry."},
 		fielddef.Field{Name: "max_retry_delay", Type: fielddef.Number, Default: 60, Between: []float64{0.001, 1e6}, Description: "Maximum seconds between retries."},
-		fielddef.Field{Name: "concurrency_limit", Type: fielddef.Integer, Default: 1, OneOf: []any{-1, 1}, Description: "1 sends one batch at a time; -1 sends batches concurrently."},
+		fielddef.Field{Name: "concurrency_limit", Type: fielddef.Integer, Default: 1, OneOf: []any{-1, 1}}.
+			Described("1 sends one batch at a time, until an HTTP or gRPC collector has a backlog; -1 always sends concurrently."),
 	).Named("queue").Described("Batching and retries.").AsRequired()
 }
 

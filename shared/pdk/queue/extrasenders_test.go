@@ -1,0 +1,238 @@
+package queue_test
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"io"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/pdk/queue"
+	"github.com/sluice-gateway/sluice/shared/retry"
+)
+
+// smallNodeLimit is the total limit of a node with 512 MiB.
+const smallNodeLimit = 512 << 20 / 10
+
+// distantSink is a queue whose sends take time.
+type distantSink struct {
+	*queue.Queue
+	puts    uint64
+	padding int
+	workers chan struct{} // bounds the sends that make progress, unless nil
+
+	mu                  sync.Mutex
+	result              func(call int) error // nil means success
+	calls, active, peak int
+	last                uint64
+	reordered           bool
+}
+
+func newDistantSink(t *testing.T, c queue.Config, latency time.Duration) *distantSink {
+	if connlimit.Descriptors() < 16384 {
+		t.Skip("needs a limit of 16,384 file descriptors")
+	}
+	queue.SetTotalLimit(smallNodeLimit)
+	t.Cleanup(func() { queue.SetTotalLimit(0) })
+
+	s := &distantSink{}
+	s.Queue = queue.New(queue.Options{Config: c, Concurrent: true, Send: func(ctx context.Context, batch []*queue.Entry) error {
+		s.begin(binary.BigEndian.Uint64(batch[0].B))
+		if s.workers != nil {
+			s.workers <- struct{}{}
+			defer func() { <-s.workers }()
+		}
+		retry.Sleep(ctx, latency)
+		return cmp.Or(s.end(), ctx.Err())
+	}})
+	t.Cleanup(s.Close)
+	return s
+}
+
+func (s *distantSink) begin(number uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.active++
+	s.peak = max(s.peak, s.active)
+	s.reordered = s.reordered || number < s.last
+	s.last = number
+}
+
+func (s *distantSink) end() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.active--
+	s.calls++
+	if s.result == nil {
+		return nil
+	}
+	return s.result(s.calls)
+}
+
+func (s *distantSink) respond(result func(call int) error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result = result
+}
+
+func (s *distantSink) put(n int) {
+	for range n {
+		s.puts++
+		s.Put(&queue.Entry{B: binary.BigEndian.AppendUint64(make([]byte, 0, 8+s.padding), s.puts)[:8+s.padding]})
+	}
+}
+
+// load puts entries at a rate per second. It returns the most concurrent sends in that time, and whether the order changed.
+func (s *distantSink) load(rate int, d time.Duration) (peak int, reordered bool) {
+	s.mu.Lock()
+	s.peak = 0
+	s.reordered = false
+	s.mu.Unlock()
+
+	for range d / (10 * time.Millisecond) {
+		s.put(rate / 100)
+		time.Sleep(10 * time.Millisecond)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.peak, s.reordered
+}
+
+func (s *distantSink) checkAllSent(t *testing.T) {
+	t.Helper()
+	s.Close()
+	if got := s.Counts(); got.Sent != int64(s.puts) {
+		t.Errorf("Counts() = %+v, want %d sent", got, s.puts)
+	}
+}
+
+func failEvery(n int, err error) func(int) error {
+	return func(call int) error {
+		if call%n == 1%n {
+			return err
+		}
+		return nil
+	}
+}
+
+func TestDistantDestinationLosesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		rate, millis, batch, concurrency, padding int
+		result                                    func(int) error
+	}{
+		"logs at 10 ms":            {rate: 2000, millis: 10},
+		"logs at 50 ms":            {rate: 2000, millis: 50},
+		"a node's logs at 50 ms":   {rate: 5000, millis: 50},
+		"no concurrency limit":     {rate: 5000, millis: 50, concurrency: -1},
+		"large entries":            {rate: 500, millis: 50, padding: 30_000},
+		"rare failures":            {rate: 2000, millis: 50, result: failEvery(200, io.EOF)},
+		"5,000 traces of 4 spans":  {rate: 20_000, millis: 50, batch: 200},
+		"5,000 traces of 12 spans": {rate: 60_000, millis: 50, batch: 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := defaultConfig()
+				config.MaxBatchSize = c.batch
+				config.ConcurrencyLimit = c.concurrency
+				s := newDistantSink(t, config, time.Duration(c.millis)*time.Millisecond)
+				s.padding = c.padding
+				s.respond(c.result)
+
+				peak, _ := s.load(c.rate, 8*time.Second)
+				t.Logf("up to %d senders", peak)
+				s.checkAllSent(t)
+			})
+		})
+	}
+}
+
+func TestOneSenderWithoutBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
+		for _, when := range []string{"before", "after"} {
+			if peak, reordered := s.load(2400, time.Second); peak != 1 || reordered {
+				t.Errorf("%s a backlog: %d senders, reordered: %v, want one in order", when, peak, reordered)
+			}
+			if peak, _ := s.load(2400, time.Second); peak == 1 {
+				t.Error("a backlog has one sender, want more")
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
+func TestCloseAddsSenders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDistantSink(t, defaultConfig(), 200*time.Millisecond)
+		s.put(2400)
+		s.checkAllSent(t)
+	})
+}
+
+func TestTroubledDestinationGetsOneSender(t *testing.T) {
+	for name, result := range map[string]func(int) error{
+		"down":        failEvery(1, io.EOF),
+		"failing":     failEvery(4, io.EOF),
+		"rejecting":   failEvery(4, &queue.SendError{Err: io.EOF, Permanent: true}),
+		"429":         failEvery(50, &queue.SendError{Err: &retry.Failure{Class: retry.Throttled, Err: io.EOF}}),
+		"Retry-After": failEvery(5, &queue.SendError{Err: io.EOF, RetryAfter: time.Second}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := defaultConfig()
+				config.MaxRetryTime = 2
+				s := newDistantSink(t, config, 10*time.Millisecond)
+				s.load(2000, 2*time.Second)
+
+				s.respond(result)
+				s.load(2000, 5*time.Second)
+				if peak, _ := s.load(2000, 3*time.Second); peak != 1 {
+					t.Errorf("%d senders, want 1", peak)
+				}
+
+				s.respond(nil)
+				if peak, _ := s.load(2000, 3*time.Second); peak < 20 {
+					t.Errorf("%d senders after recovery, want at least 20", peak)
+				}
+			})
+		})
+	}
+}
+
+// More senders do not help a destination that handles one batch at a time. They must not reach OTLP's timeout of 5 s.
+func TestSaturatedDestinationGetsFewSenders(t *testing.T) {
+	for _, latency := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), latency)
+			s.workers = make(chan struct{}, 1)
+			peak, _ := s.load(1000, 30*time.Second)
+			if wait := time.Duration(peak) * latency; wait >= 5*time.Second {
+				t.Errorf("%d sends of %v wait for %v, want under 5s", peak, latency, wait)
+			}
+		})
+	}
+}
+
+func TestSendersShareTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := newDistantSink(t, defaultConfig(), time.Second)
+		if peak, _ := slow.load(2000, 8*time.Second); peak < 250 || peak > 300 {
+			t.Errorf("a slow destination has %d senders, want 250 to 300", peak)
+		}
+
+		other := newDistantSink(t, defaultConfig(), 50*time.Millisecond)
+		other.load(2000, 8*time.Second)
+		other.checkAllSent(t)
+
+		queue.SetTotalLimit(smallNodeLimit / 8)
+		slow.load(2000, 2*time.Second)
+		if peak, _ := slow.load(2000, 2*time.Second); peak > 300/8 {
+			t.Errorf("%d senders under memory pressure, want at most %d", peak, 300/8)
+		}
+	})
+}
