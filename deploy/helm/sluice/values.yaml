@@ -103,6 +103,7 @@ controller:
 
 store:
   # store_url for mode ha: either the URL, or a Secret that has it under the key "url".
+  # Running pods follow a new user or password in that Secret.
   url: ""
   existingSecret: ""
   # The bbolt volume of the other modes. Size and class apply when the claim is created.

@@ -76,6 +76,17 @@ An upgrade therefore changes nothing for old pods or their replacements.
 {{- toJson $env }}
 {{- end -}}
 
+{{/*
+The Secret with store_url that a pod mounts, so that it sees a rotated password. There is none if extraEnv replaces
+or refers to the variable, or for images before 0.4.0, which refuse SLUICE_*_FILE. Takes the root context and a workload.
+*/}}
+{{- define "sluice.mountedStoreSecret" -}}
+{{- $ := first . }}{{ $w := last . -}}
+{{- $usesVariable := contains "SLUICE_STORE_URL" (toJson $w.extraEnv) -}}
+{{- $oldImage := regexMatch "^v?0\\.[0-3]\\." (toString $.Values.image.tag) -}}
+{{- if and $w.control (not $usesVariable) (not $oldImage) }}{{ $.Values.store.existingSecret | default "" }}{{ end }}
+{{- end -}}
+
 {{/* A container's env. extraEnv comes last, so it can refer to the other variables. Takes the root context and a workload. */}}
 {{- define "sluice.env" -}}
 {{- $ := first . }}{{ $w := last . -}}
@@ -96,8 +107,13 @@ An upgrade therefore changes nothing for old pods or their replacements.
 {{- if $w.admin }}
 {{- $_ := set $references "SLUICE_PASSWORD" (dict "name" ($.Values.admin.existingSecret | default (print (include "sluice.name" $) "-admin")) "key" "token") }}
 {{- end }}
-{{- with and $w.control ($.Values.store.existingSecret | default ($secrets.store).name) }}
-{{- $_ := set $references "SLUICE_STORE_URL" (dict "name" . "key" "url") }}
+{{- $storeSecret := $.Values.store.existingSecret | default ($secrets.store).name }}
+{{- if include "sluice.mountedStoreSecret" . }}
+{{- $_ := set $env "SLUICE_STORE_URL_FILE" (dict "value" "/etc/sluice/store-url/url") }}
+{{- /* The empty variable hides one in envFrom, and tells validate-stateless.yaml that the pod uses PostgreSQL. */}}
+{{- $_ := set $env "SLUICE_STORE_URL" dict }}
+{{- else if and $w.control $storeSecret }}
+{{- $_ := set $references "SLUICE_STORE_URL" (dict "name" $storeSecret "key" "url") }}
 {{- end }}
 {{- range $name, $reference := $references }}
 {{- $_ := set $env $name (dict "valueFrom" (dict "secretKeyRef" $reference)) }}

@@ -50,6 +50,7 @@ must be granted the CPU at which it scales, or a busy node could keep it below t
 {{- $name := include "sluice.name" $ -}}
 {{- $clustered := ne $.Values.mode "single" -}}
 {{- $declarative := (include "sluice.revisionSecrets" . | fromYaml).config -}}
+{{- $storeSecret := include "sluice.mountedStoreSecret" . -}}
 {{- $proxyCertificate := and $w.data (($.Values.certManager).proxy).dnsNames -}}
 {{- $security := include "sluice.securityContexts" . | fromYaml -}}
 {{- $digest := get ($.Values.image.digests | default dict) $w.image -}}
@@ -134,6 +135,9 @@ spec:
         {{- if $clustered }}
         - {name: cluster, mountPath: /etc/sluice/cluster, readOnly: true}
         {{- end }}
+        {{- if $storeSecret }}
+        - {name: sluice-store-url, mountPath: /etc/sluice/store-url, readOnly: true}
+        {{- end }}
         {{- if $proxyCertificate }}
         - {name: proxy-certificate, mountPath: /etc/sluice/proxy, readOnly: true}
         {{- end }}
@@ -167,6 +171,13 @@ spec:
       secret:
         secretName: {{ include "sluice.clusterSecret" $ | quote }}
         defaultMode: 288 # 0440
+    {{- end }}
+    {{- if $storeSecret }}
+    - name: sluice-store-url
+      secret:
+        secretName: {{ quote $storeSecret }}
+        items: [{key: url, path: url}]
+        defaultMode: 288
     {{- end }}
     {{- if $proxyCertificate }}
     - name: proxy-certificate
