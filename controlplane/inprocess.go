@@ -60,6 +60,9 @@ func (p *InProcess) ReportProxy(metrics func() []byte, server func() map[string]
 	p.plane.proxy.Store(&node.Proxy{Metrics: metrics, Server: server, LogLevel: level})
 }
 
+// MergeMetrics adds the control plane's metrics to the data plane's, whose status listener serves both.
+func (p *InProcess) MergeMetrics(node []byte) []byte { return p.plane.admin.MergeMetrics(node) }
+
 // ReadyRevision returns the revision that the data plane must have applied before it reports ready. A
 // gateway waits for its Kubernetes controller. A DB-less one without that or a declarative file waits for
 // the first POST /config, as Kong does.

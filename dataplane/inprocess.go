@@ -28,6 +28,14 @@ func (d *DataPlane) reportInProcess() {
 	}
 }
 
+// controlPlaneMetrics returns status.Options.MergeMetrics, which is nil without a control plane in this process.
+func (d *DataPlane) controlPlaneMetrics() func(node []byte) []byte {
+	if control, ok := d.o.InProcess.(interface{ MergeMetrics(node []byte) []byte }); ok {
+		return control.MergeMetrics
+	}
+	return nil
+}
+
 // firstSyncTimeout bounds how long clients wait in the listen backlog at startup.
 const firstSyncTimeout = 30 * time.Second
 

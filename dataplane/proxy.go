@@ -335,7 +335,7 @@ func parseHeadersSetting(list []string) headers.Enabled {
 func (d *DataPlane) openStatus() error {
 	d.status = status.New(status.Options{
 		NodeID: d.id, Hostname: d.hostname, Version: version.Sluice(), State: d.nodeState, Targets: d.targetHealth, Metrics: d.appendMetrics,
-		DNS: d.dnsStatus, Upstream: d.upstreamHealth, UpstreamTargets: d.upstreamTargets,
+		DNS: d.dnsStatus, Upstream: d.upstreamHealth, UpstreamTargets: d.upstreamTargets, MergeMetrics: d.controlPlaneMetrics(),
 	})
 	for _, l := range d.s.Listeners("status_listen") {
 		ln, err := d.statusGuard.Listen(l)

@@ -99,7 +99,7 @@ func TestPromtool(t *testing.T) {
 	for _, args := range [][]string{
 		{"check", "config", "prometheus/prometheus.yml"},
 		{"check", "rules", "prometheus/sluice.rules.yml"},
-		{"test", "rules", "prometheus/sluice.rules.test.yml"},
+		{"test", "rules", "prometheus/sluice.rules.test.yml", "prometheus/single.rules.test.yml"},
 	} {
 		if out, err := exec.CommandContext(t.Context(), promtool, args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)

@@ -40,13 +40,17 @@ func TestChartAlerts(t *testing.T) {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
 		}
 	}
-	tests, err := os.ReadFile("../compose/prometheus/sluice.rules.test.yml")
-	if err != nil {
-		t.Fatal(err)
+	testRules := func(path, file, nodeJob string) {
+		tests, err := os.ReadFile("../compose/prometheus/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeFile(t, filepath.Dir(path), file, []byte(strings.ReplaceAll(string(tests), dataPlane, nodeJob)))
+		promtool("test", "rules", filepath.Join(filepath.Dir(path), file))
 	}
+
 	path, _ := chartAlerts(t, "hybrid")
-	writeFile(t, filepath.Dir(path), "test.yml", tests)
-	promtool("test", "rules", filepath.Join(filepath.Dir(path), "test.yml"))
+	testRules(path, "sluice.rules.test.yml", dataPlane)
 
 	path, text := chartAlerts(t, "stateless")
 	promtool("check", "rules", path)
@@ -56,6 +60,7 @@ func TestChartAlerts(t *testing.T) {
 
 	path, text = chartAlerts(t, "single")
 	promtool("check", "rules", path)
+	testRules(path, "single.rules.test.yml", "sluice-gateway")
 	if strings.Contains(text, `plane"}`) || !strings.Contains(text, `absent(up{job="sluice-gateway"} == 1)`) {
 		t.Errorf("mode single has the wrong jobs:\n%s", text)
 	}

@@ -14,6 +14,14 @@ import (
 	"github.com/prometheus/common/model"
 )
 
+// alertRules is a rule file of Prometheus.
+type alertRules struct {
+	Groups []struct {
+		Name  string
+		Rules []struct{ Alert, Expr string }
+	}
+}
+
 // metrics fetches /metrics and parses it with the Prometheus parser.
 func (c *client) metrics() (map[string]*dto.MetricFamily, error) {
 	r := c.try("GET", "/metrics", nil)

@@ -12,6 +12,17 @@ import (
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
+func (r *chartRelease) runningPods() []corev1.Pod {
+	r.t.Helper()
+	var pods corev1.PodList
+	r.must(r.cluster.Get(r.t.Context(), releaseAPI+"pods", &pods))
+	pods.Items = slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return pod.Status.Phase != corev1.PodRunning })
+	if len(pods.Items) == 0 {
+		r.t.Fatal("no pod runs")
+	}
+	return pods.Items
+}
+
 // checkPods checks that no pod has logged a secret, and that sluice check, which writes to /tmp, passes in each.
 func (r *chartRelease) checkPods() {
 	r.t.Helper()
@@ -23,13 +34,7 @@ func (r *chartRelease) checkPods() {
 			secrets = append(secrets, string(value))
 		}
 	}
-	var pods corev1.PodList
-	r.must(r.cluster.Get(r.t.Context(), releaseAPI+"pods", &pods))
-	pods.Items = slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return pod.Status.Phase != corev1.PodRunning })
-	if len(pods.Items) == 0 {
-		r.t.Fatal("no pod runs")
-	}
-	for _, pod := range pods.Items {
+	for _, pod := range r.runningPods() {
 		logs := exec.CommandContext(r.t.Context(), "kubectl", "logs", "--kubeconfig", r.cluster.Kubeconfig, pod.Name)
 		logs.Env = append(logs.Environ(), "HOME="+r.home)
 		log, err := logs.Output()
@@ -49,16 +54,19 @@ func TestPodsOfEveryInstallation(t *testing.T) {
 		toDatabase, err := relay.NewAt(sandboxNode+":0", database.Address())
 		r.must(err)
 		defer func() { _ = toDatabase.Close() }()
+		storeURL := strings.Replace(database.URL(), database.Address(), toDatabase.Address(), 1)
 		for _, values := range []string{
 			"mode=stateless,controller.enabled=true,controller.webhook.enabled=true",
-			"mode=ha,store.url=" + strings.Replace(database.URL(), database.Address(), toDatabase.Address(), 1),
+			"mode=ha,store.existingSecret=db",
 			"mode=hybrid",
 			"mode=single",
 			`mode=single,declarativeConfig=_format_version: "3.0"`,
 		} {
+			r.run("kubectl get secret db || kubectl create secret generic db --from-literal 'url=%s'", storeURL)
 			r.run("helm install sluice %s --wait --timeout=150s --set dataPlane.replicas=1,dataPlane.drainSeconds=0,controlPlane.minReadySeconds=0 --set '%s'", currentChart, values)
 			r.awaitRollout()
 			r.checkPods()
+			r.checkAlertMetrics(values)
 			r.must(r.cluster.UninstallChart(t.Context()))
 		}
 		r.run("helm template sluice %s --show-only templates/secrets.yaml | kubectl apply -f -", currentChart)

@@ -51,11 +51,7 @@ func alertQuery(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var file struct {
-		Groups []struct {
-			Rules []struct{ Alert, Expr string }
-		}
-	}
+	var file alertRules
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
@@ -110,6 +106,24 @@ func TestAlertsOnABusyCluster(t *testing.T) {
 
 	link.Set(relay.Stall)
 	awaitAlert("SluiceNodeBehind")
+}
+
+func TestNoAlertOnHealthySingleProcesses(t *testing.T) {
+	t.Parallel()
+	first, second := process.FreeAddress(), process.FreeAddress()
+	startInFrontOf(t, newEcho(t, "up").URL, "SLUICE_STATUS_LISTEN="+first)
+	ahead := newGateway(t, "SLUICE_STATUS_LISTEN="+second).startAndWait()
+	for range 3 {
+		ahead.admin.must("POST", "/services", object{"host": "127.0.0.1"}, 201)
+	}
+
+	prometheus := startPrometheus(t, map[string][]string{"sluice-dataplane": {first, second}})
+	query := func(text string) []map[string]any {
+		return prometheus.must("POST", "/api/v1/query", url.Values{"query": {text}}, 200).list("data", "result")
+	}
+	awaitEqual(t, "scraped control planes", 2, func() any { return len(query(`count by (instance) (sluice_problems offset 2s)`)) })
+	alerts := alertQuery(t)
+	awaitEqual(t, "alerts", "[]", func() any { return fmt.Sprint(query(alerts)) })
 }
 
 func TestEveryKindOfDependencyIsReported(t *testing.T) {

@@ -238,6 +238,9 @@ func (a *API) Local() http.Handler { return a.server.Local() }
 // Status returns the read-only handler of the status listener: /status, /status/ready and /metrics.
 func (a *API) Status() http.Handler { return a.server.Public(a.node.StatusRouter()) }
 
+// MergeMetrics is node.API.MergeMetrics.
+func (a *API) MergeMetrics(proxy []byte) []byte { return a.node.MergeMetrics(proxy) }
+
 // ConnState counts connections for GET /status; see http.Server.
 func (a *API) ConnState(conn net.Conn, state http.ConnState) { a.conns.ConnState(conn, state) }
 

@@ -3,6 +3,9 @@
 #
 # What a control plane can know is decided by its checks, sluice_problems. With "and on()", another of its
 # metrics adds the labels. With "or on()", the nodes' metrics also raise the alert, even while it is down.
+#
+# A process with both planes is scraped in the job sluice-dataplane. Several of them may each have their own
+# store, so their leaders and revisions are not compared.
 groups:
   - name: sluice-planes
     rules:
@@ -42,21 +45,24 @@ groups:
           summary: A control plane has stopped sending heartbeats
           description: It has crashed or cannot reach PostgreSQL. See /clustering/control-planes of the Admin API.
       - alert: SluiceLeaderCount
-        expr: sum(sluice_controlplane_leader) != 1
+        expr: sum(sluice_controlplane_leader{job!="sluice-dataplane"}) != 1
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: The control planes do not have exactly one leader
           description: With none, ACME renewals and expiry stop. With several, they use different stores or a transaction pooler.
       - alert: SluiceControlPlaneBehind
-        expr: sluice_controlplane_revision < on() group_left() max(sluice_controlplane_revision offset 1m)
+        expr: |
+          sluice_controlplane_revision{job!="sluice-dataplane"}
+            < on() group_left() max(sluice_controlplane_revision{job!="sluice-dataplane"} offset 1m)
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: A control plane is more than a minute behind
           description: Its data planes get an old configuration. Check its connection to PostgreSQL.
+      # Only a process with a control plane has sluice_store_writable.
       - alert: SluiceStoreUnreadable
-        expr: kong_datastore_reachable{job="sluice-controlplane"} == 0
+        expr: kong_datastore_reachable{job="sluice-controlplane"} == 0 or (kong_datastore_reachable == 0 and sluice_store_writable)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -125,8 +131,11 @@ groups:
         annotations:
           summary: Data planes have not left a control plane that sends no heartbeats
           description: Run sluice status for their names. They get no changes.
+      # A process with both planes may know only its own node, so any that still serves clears the alert.
       - alert: SluiceAllNodesDrained
-        expr: max by (check) (sluice_problems{check="all_nodes_drained"}) > 0
+        expr: |
+          max by (check) (sluice_problems{check="all_nodes_drained"}) > 0
+            unless on() (sluice_problems{check="all_nodes_drained"} == 0 and on(job, instance) sluice_dataplane_revision)
         for: 2m
         labels: {severity: page}
         annotations:
@@ -135,7 +144,7 @@ groups:
       # The planes are scraped at different moments, so their latest samples differ while writes continue.
       - alert: SluiceNodeBehind
         expr: |
-          sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision offset 1m)
+          sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision{job!="sluice-dataplane"} offset 1m)
             or on() max by (check) (sluice_problems{check="node_lagging"}) > 0
         for: 2m
         labels: {severity: ticket}
@@ -170,7 +179,7 @@ groups:
         annotations:
           summary: "Requests that need {{ $labels.kind }} {{ or $labels.name $labels.id }} get 503 on {{ $value }} data plane(s)"
           description: "{{ with $labels.field }}{{ . }}: {{ end }}{{ $labels.message }}"
-      # The next two stand in when no control plane is scraped, as with both planes in one process.
+      # The next two stand in when no control plane is scraped.
       - alert: SluiceNodeNotFollowing
         expr: |
           sluice_dataplane_revision != sluice_dataplane_head_revision and changes(sluice_dataplane_revision[1m]) == 0
@@ -189,7 +198,7 @@ groups:
           description: See configuration.held_back in /status on its status port for the entities and reasons.
       - alert: SluiceConfigurationNotOnDisk
         expr: |
-          kong_datastore_reachable{job="sluice-dataplane"} == 0
+          (kong_datastore_reachable{job="sluice-dataplane"} == 0 unless sluice_store_writable)
             or on() max by (check) (sluice_problems{check="disk_unwritable"}) > 0
         for: 1m
         labels: {severity: ticket}

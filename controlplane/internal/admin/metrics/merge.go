@@ -1,56 +1,66 @@
 package metrics
 
-import "strings"
+import (
+	"bytes"
+	"slices"
+)
 
 // Merge joins two texts in the Prometheus format, which allows each metric family and each series only
 // once. A series that is in both has the value from first.
-func Merge(first, second string) string {
-	var out strings.Builder
-	out.Grow(len(first) + len(second))
+func Merge(first, second []byte) []byte {
 	names, families := splitFamilies(first)
 	otherNames, others := splitFamilies(second)
+
+	out := make([]byte, 0, len(first)+len(second))
 	for _, name := range names {
-		out.WriteString(families[name])
+		out = append(out, families[name]...)
 		if other, shared := others[name]; shared {
-			writeNewSeries(&out, families[name], other)
+			out = appendNewSeries(out, families[name], other)
 			delete(others, name)
 		}
 	}
 	for _, name := range otherNames {
-		out.WriteString(others[name])
+		out = append(out, others[name]...)
 	}
-	return out.String()
+	return out
 }
 
 // splitFamilies cuts text before each HELP line. It returns the families' names in order, and their texts.
-func splitFamilies(text string) (names []string, families map[string]string) {
+func splitFamilies(text []byte) (names []string, families map[string][]byte) {
 	const help = "# HELP "
-	families = map[string]string{}
-	for text != "" {
+	families = map[string][]byte{}
+	for len(text) > 0 {
 		end := len(text)
-		if next := strings.Index(text, "\n"+help); next >= 0 {
+		if next := bytes.Index(text, []byte("\n"+help)); next >= 0 {
 			end = next + 1
 		}
-		name, _, _ := strings.Cut(strings.TrimPrefix(text[:end], help), " ")
-		if families[name] == "" {
+		family := text[:end]
+		text = text[end:]
+
+		word, _, _ := bytes.Cut(bytes.TrimPrefix(family, []byte(help)), []byte(" "))
+		name := string(word)
+		if earlier, repeated := families[name]; repeated {
+			family = slices.Concat(earlier, family)
+		} else {
 			names = append(names, name)
 		}
-		families[name] += text[:end]
-		text = text[end:]
+		families[name] = family
 	}
 	return names, families
 }
 
-// writeNewSeries writes the samples of family whose series are not in written.
-func writeNewSeries(out *strings.Builder, written, family string) {
-	seriesOf := func(line string) string { return line[:strings.LastIndexByte(line, ' ')+1] }
+// appendNewSeries appends the samples of family whose series are not in written.
+func appendNewSeries(out, written, family []byte) []byte {
+	seriesOf := func(line []byte) string { return string(line[:bytes.LastIndexByte(line, ' ')+1]) }
 	known := map[string]bool{}
-	for line := range strings.Lines(written) {
+	for line := range bytes.Lines(written) {
 		known[seriesOf(line)] = true
 	}
-	for line := range strings.Lines(family) {
+
+	for line := range bytes.Lines(family) {
 		if line[0] != '#' && !known[seriesOf(line)] {
-			out.WriteString(line)
+			out = append(out, line...)
 		}
 	}
+	return out
 }

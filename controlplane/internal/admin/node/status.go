@@ -153,6 +153,19 @@ func (a *API) handleMetrics(c *rest.Call) (rest.Response, error) {
 // renderMetrics returns the body of /metrics. withEntities includes what names the entities of any workspace:
 // the errors of the data planes, and the metrics of the proxy in this process.
 func (a *API) renderMetrics(withEntities bool) rest.RawBody {
+	text := a.ownMetrics(withEntities)
+	if proxy := a.o.Proxy(); proxy != nil && withEntities {
+		text = metrics.Merge(text, proxy.Metrics())
+	}
+	return rest.RawBody{ContentType: metrics.ContentType, Content: string(text)}
+}
+
+// MergeMetrics adds the control plane's metrics to those of the proxy in this process. A series that both have keeps
+// the proxy's value.
+func (a *API) MergeMetrics(proxy []byte) []byte { return metrics.Merge(proxy, a.ownMetrics(true)) }
+
+// ownMetrics renders the metrics of the control plane alone.
+func (a *API) ownMetrics(withEntities bool) []byte {
 	s := metrics.Snapshot{
 		NodeID: a.o.NodeID, Server: a.serverCounts(),
 		StoreReachable: a.storeHealth() == nil, StoreWritable: a.writeError() == nil, DataPlanes: a.o.Fleet.Nodes(), Stream: a.o.StreamStats(),
@@ -177,12 +190,9 @@ func (a *API) renderMetrics(withEntities bool) rest.RawBody {
 			}
 		}
 	}
-	text := s.Text()
+	text := []byte(s.Text())
 	if a.o.AppendMetrics != nil {
-		text += string(a.o.AppendMetrics(nil))
+		text = a.o.AppendMetrics(text)
 	}
-	if proxy := a.o.Proxy(); proxy != nil && withEntities {
-		text = metrics.Merge(text, string(proxy.Metrics()))
-	}
-	return rest.RawBody{ContentType: metrics.ContentType, Content: text}
+	return text
 }

@@ -17,7 +17,15 @@ const metricsContentType = "text/plain; version=0.0.4; charset=utf-8"
 
 func (h *Handler) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", metricsContentType)
-	_, _ = w.Write(h.Metrics())
+	_, _ = w.Write(h.processMetrics())
+}
+
+// processMetrics renders the metrics of every plane in this process.
+func (h *Handler) processMetrics() []byte {
+	if h.o.MergeMetrics == nil {
+		return h.Metrics()
+	}
+	return h.o.MergeMetrics(h.Metrics())
 }
 
 // Metrics renders the node's metrics, under Kong's names where they exist, followed by the plugins'
@@ -75,8 +83,10 @@ func (h *Handler) appendNodeMetrics(b []byte) []byte {
 	}
 	describe("kong_node_info", "gauge", "Node id and compatible Kong version.")
 	sample("kong_node_info", node+`,version="`+version.Kong+`"`, 1)
-	describe("kong_datastore_reachable", "gauge", "Whether the node can save its configuration to disk.")
-	sample("kong_datastore_reachable", "", boolToInt(f.CacheError == ""))
+	if h.o.MergeMetrics == nil { // otherwise the datastore is the control plane's
+		describe("kong_datastore_reachable", "gauge", "Whether the node can save its configuration to disk.")
+		sample("kong_datastore_reachable", "", boolToInt(f.CacheError == ""))
+	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	describe("kong_memory_workers_lua_vms_bytes", "gauge", "Heap bytes of the process, reported in place of Kong's workers.")

@@ -99,6 +99,8 @@ type Options struct {
 	Targets func() []Target
 	// Metrics appends the plugins' metrics. It may be nil.
 	Metrics func(b []byte) []byte
+	// MergeMetrics adds the metrics of the control plane in this process to the node's. It is nil if there is none.
+	MergeMetrics func(node []byte) []byte
 	// DNS returns the JSON body of /status/dns. If it is nil, the endpoint responds with 404.
 	DNS func() any
 	// Upstream returns the JSON value for the health of an upstream's targets or, if balancerHealth is

@@ -5,9 +5,11 @@
 {{- $text := .Files.Get "files/sluice.rules.yml" }}
 {{- $skip := list }}
 {{- if eq .Values.mode "single" }}
-{{- $text = regexReplaceAll "job=\"sluice-(control|data)plane\"" $text "job=\"sluice-gateway\"" }}
+{{- $text = regexReplaceAll "(job!?=)\"sluice-(control|data)plane\"" $text "${1}\"sluice-gateway\"" }}
 {{- /* Each pod is its own control plane: these would repeat another alert, or compare unrelated pods. */}}
-{{- $skip = list "SluiceControlPlaneDown" "SluiceNoControlPlane" "SluiceLeaderCount" "SluiceControlPlaneBehind" "SluiceNodeBehind" "SluiceConfigurationNotOnDisk" }}
+{{- $skip = list "SluiceControlPlaneDown" "SluiceNoControlPlane" "SluiceLeaderCount" "SluiceControlPlaneBehind" }}
+{{- /* Its data plane has no cluster certificate. */}}
+{{- $skip = concat $skip (list "SluiceCertificateNotRenewed" "SluiceCertificateEnds") }}
 {{- else if eq .Values.mode "stateless" }}
 {{- /* A standby has no revision. */}}
 {{- $skip = list "SluiceControlPlaneBehind" }}
