@@ -155,7 +155,7 @@ var benchmarkParts = []benchmarkPart{
 	{"latency", (*bench).measureLatency, anySize},
 	{"fleet", (*bench).measureFleet, 1_000},
 	{"load", (*bench).measureUnderLoad, 100_000},
-	{"repair", (*bench).measureRepair, largeSizes},
+	{"repair", (*bench).measureRepair, 1_000},
 	{"disk", (*bench).measureStartFromDisk, largeSizes},
 	{"memory", (*bench).measureMemory, anySize},
 	{"batch", (*bench).measureBatch, 1_000},

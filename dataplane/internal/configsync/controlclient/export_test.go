@@ -1,9 +1,5 @@
 package controlclient
 
-import (
-	"time"
-)
-
 // CorruptBody corrupts the bytes of an entity in memory, simulating a hardware fault.
 func (c *Client) CorruptBody(kind, id string) {
 	c.applyMu.Lock()
@@ -37,18 +33,6 @@ func (c *Client) Body(kind, id string) string {
 
 // ReserveHeap exports reserveHeap for tests.
 var ReserveHeap = reserveHeap
-
-// RemainingBudgets returns the integrity check's remaining budget in each time slice. used[i] is the
-// CPU time of the process at the start of slice i, and took[i] is the duration of the checks in it.
-func RemainingBudgets(used, took []time.Duration) (left []time.Duration) {
-	var p checkBudget
-	for i := range used {
-		p.startSlice(used[i])
-		left = append(left, p.remaining)
-		p.charge(took[i])
-	}
-	return left
-}
 
 // UpdateIsWaiting reports whether an update waits for the integrity check.
 func (c *Client) UpdateIsWaiting() bool { return c.waiting.Load() > 0 }

@@ -2,56 +2,36 @@ package controlclient
 
 import (
 	"context"
-	"syscall"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
-	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 const (
-	// passTime is the target duration of one full integrity check.
-	// The check runs once per sliceTime, for at most sliceBudget.
-	// If the rest of the process used more than busyThreshold of CPU time in the previous period, the
-	// check runs for only busyBudget, so that requests have priority.
-	passTime      = 8 * time.Second
-	sliceTime     = 100 * time.Millisecond
-	sliceBudget   = 8 * time.Millisecond
-	busyThreshold = sliceTime / 4
-	busyBudget    = time.Millisecond
+	// passTime is the shortest duration of one full integrity check. A large configuration takes longer.
+	passTime = 8 * time.Second
+	// The check runs once per sliceTime, for sliceBudget. That is 0.2% of a core, and so short that it
+	// need not pause for requests.
+	sliceTime   = 100 * time.Millisecond
+	sliceBudget = 200 * time.Microsecond
 	// maxDebt limits how much of an overrun is deducted from later time slices. A very long overrun
 	// usually means that the process was paused, for example with its container, and used no CPU.
-	maxDebt = time.Second
+	maxDebt = 50 * sliceBudget
 	// stepEntities is the number of built entities that are inspected without a chance to pause.
 	stepEntities = 64
 )
 
 // checkBudget tracks the time available to the integrity check. An overrun is deducted from the next
 // time slice.
-type checkBudget struct {
-	remaining time.Duration
-	// used is the CPU time of the process at the start of the time slice, plus the duration of the
-	// checks since then.
-	used time.Duration
-}
+type checkBudget struct{ remaining time.Duration }
 
-// startSlice begins a time slice. used is the total CPU time of the process so far.
-func (p *checkBudget) startSlice(used time.Duration) {
-	budget := sliceBudget
-	if used-p.used > busyThreshold {
-		budget = busyBudget
-	}
-	p.used = used
-	p.remaining = min(p.remaining+budget, budget)
-}
+// startSlice begins a time slice.
+func (p *checkBudget) startSlice() { p.remaining = min(p.remaining+sliceBudget, sliceBudget) }
 
-// charge deducts the duration of a check, which does not count towards busyThreshold.
-func (p *checkBudget) charge(d time.Duration) {
-	p.remaining = max(p.remaining-d, -maxDebt)
-	p.used += d
-}
+// charge deducts the duration of a check.
+func (p *checkBudget) charge(d time.Duration) { p.remaining = max(p.remaining-d, -maxDebt) }
 
 // checkCursor is where the integrity check continues. An update may move an entity past it, until the next pass.
 type checkCursor struct{ bucket, entry int }
@@ -69,15 +49,6 @@ type Integrity struct {
 
 	// requested counts the corrupted entities that await repair by the control plane.
 	requested int
-}
-
-// cpuTime returns the CPU time that the process has used.
-func cpuTime() time.Duration {
-	var r syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {
-		return 0
-	}
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
 // runIntegrityChecks verifies the configuration in memory incrementally, off the request path, until
@@ -98,10 +69,8 @@ func (c *Client) runIntegrityChecks(ctx context.Context) {
 		if c.o.Guard != nil {
 			c.o.Guard.Check()
 		}
-		budget.startSlice(cpuTime())
-		var pacer percpu.Pacer
+		budget.startSlice()
 		for buckets := int(roothash.Buckets*sliceTime/passTime) + 1; buckets > 0 && budget.remaining > 0; {
-			pacer.Pause()
 			if c.waiting.Load() > 0 || !c.applyMu.TryLock() {
 				break // updates have priority
 			}

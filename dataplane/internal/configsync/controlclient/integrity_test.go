@@ -1,24 +1,41 @@
-package controlclient_test
+package controlclient
 
 import (
-	"slices"
+	"math/rand/v2"
 	"testing"
 	"time"
-
-	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/controlclient"
 )
 
-func TestIntegrityChecksYieldToRequests(t *testing.T) {
-	const ms = time.Millisecond
-	for name, c := range map[string]struct{ used, took, want []time.Duration }{
-		"at rest":                 {[]time.Duration{5 * ms, 10 * ms, 15 * ms}, []time.Duration{ms, ms, ms}, []time.Duration{8 * ms, 8 * ms, 8 * ms}},
-		"its own work":            {[]time.Duration{5 * ms, 40 * ms, 75 * ms}, []time.Duration{30 * ms, 30 * ms, 0}, []time.Duration{8 * ms, -14 * ms, -36 * ms}},
-		"busy, then at rest":      {[]time.Duration{90 * ms, 180 * ms, 185 * ms}, []time.Duration{0, 0, 0}, []time.Duration{ms, ms, 8 * ms}},
-		"busy, and took too long": {[]time.Duration{90 * ms, 180 * ms, 270 * ms, 360 * ms}, []time.Duration{3 * ms, 0, 0, 0}, []time.Duration{ms, -ms, 0, ms}},
-		"stopped for an hour":     {[]time.Duration{5 * ms, 10 * ms, 15 * ms}, []time.Duration{time.Hour, 0, 0}, []time.Duration{8 * ms, 8*ms - time.Second, 16*ms - time.Second}},
-	} {
-		if got := controlclient.RemainingBudgets(c.used, c.took); !slices.Equal(got, c.want) {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
+// TestIntegrityCheckKeepsToItsShare gives the check endless work, in steps of any plausible length.
+func TestIntegrityCheckKeepsToItsShare(t *testing.T) {
+	const period = 10 * time.Minute
+	random := rand.New(rand.NewPCG(1, 2))
+	for longest := 10 * time.Microsecond; longest <= 10*time.Millisecond; longest *= 10 {
+		var budget checkBudget
+		var used time.Duration
+		for range period / sliceTime {
+			budget.startSlice()
+			for budget.remaining > 0 {
+				step := time.Duration(random.Int64N(int64(longest)))
+				budget.charge(step)
+				used += step
+			}
 		}
+
+		if percent := 100 * used.Seconds() / period.Seconds(); percent < 0.15 || percent > 0.25 {
+			t.Errorf("steps of up to %v take %.2f%% of a core, want 0.2%%", longest, percent)
+		}
+	}
+}
+
+func TestIntegrityCheckResumesAfterAStall(t *testing.T) {
+	var budget checkBudget
+	budget.charge(time.Hour)
+	for range 10 * time.Second / sliceTime {
+		budget.startSlice()
+	}
+
+	if budget.remaining != sliceBudget {
+		t.Errorf("the check has %v after 10 s, want one slice's %v", budget.remaining, sliceBudget)
 	}
 }
