@@ -73,10 +73,15 @@ func (c *wrappedConn) run(op string, t *transfer, p []byte, poll func(func(uintp
 			opErr.Op = op // instead of raw-read or raw-write
 		}
 	case t.err != nil:
-		local := c.LocalAddr()
-		err = &net.OpError{Op: op, Net: local.Network(), Source: local, Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, t.err)}
+		err = opError(c, op, t.err)
 	}
 	return t.n, err
+}
+
+// opError wraps a system call's error as package net does.
+func opError(c net.Conn, op string, err error) error {
+	local := c.LocalAddr()
+	return &net.OpError{Op: op, Net: local.Network(), Source: local, Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, err)}
 }
 
 func (t *transfer) read(fd uintptr) (done bool) {

@@ -26,6 +26,8 @@ type RecordConn struct {
 	remaining int // unread bytes of the current record's payload
 	limited   bool
 	paused    bool
+	drained   bool             // the last read emptied the socket
+	available *AvailableReader // set while reads must not wait
 }
 
 // RecordsOf returns the RecordConn that c wraps, or nil.
@@ -53,9 +55,9 @@ func (c *RecordConn) LimitReadAhead() { c.limited = true }
 func (c *RecordConn) SetPaused(paused bool) { c.paused = paused }
 
 // Read implements net.Conn.
-func (c *RecordConn) Read(p []byte) (int, error) {
+func (c *RecordConn) Read(p []byte) (n int, err error) {
 	switch {
-	case c.paused:
+	case c.paused, c.available != nil && c.drained:
 		return 0, os.ErrDeadlineExceeded
 	case !c.limited:
 	case c.remaining > 0:
@@ -65,7 +67,13 @@ func (c *RecordConn) Read(p []byte) (int, error) {
 	default:
 		p = p[:min(len(p), recordPeekSize)]
 	}
-	n, err := c.Conn.Read(p)
+
+	if c.available != nil {
+		n, err = c.available.readSocket(p)
+	} else {
+		n, err = c.Conn.Read(p)
+	}
+	c.drained = n < len(p)
 	c.scan(p[:n])
 	return n, err
 }
