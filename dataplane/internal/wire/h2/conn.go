@@ -77,6 +77,7 @@ type Conn struct {
 	spare         []byte
 	flushing      bool
 	writeDeadline rawio.Deadline // owned by the goroutine that is flushing
+	lastSent      time.Time      // owned by the goroutine that is flushing
 	drained       sync.Cond      // signaled when out has been written
 	encoder       *hpack.Encoder
 	encodeField   func(name, value string, secret bool) // encodeFieldLocked, bound once to avoid allocations
@@ -295,7 +296,7 @@ type Limits struct {
 	Idle, Partial, Start time.Duration
 }
 
-// idleBufferTTL is how long a connection without streams keeps its write buffers.
+// idleBufferTTL is how long a connection that sends nothing keeps its write buffers.
 const idleBufferTTL = time.Second
 
 // Sweep enforces the limits and frees idle buffers. The connection's owner must call it periodically.
@@ -306,7 +307,7 @@ func (c *Conn) Sweep(now time.Time, l Limits) {
 	c.mu.Lock()
 	c.rapidResets = 0
 	c.freeEmptyBuffersLocked()
-	if expired(c.idleSince, idleBufferTTL) && !c.flushing && len(c.out) == 0 {
+	if !c.flushing && len(c.out) == 0 && expired(c.lastSent, idleBufferTTL) {
 		c.out, c.spare = nil, nil // free the write buffers, which may be large
 	}
 	switch {

@@ -13,7 +13,7 @@ const (
 	lowMemoryPending = 16 << 10
 	// outputCharge is the number of bytes charged to the memory budget for a connection's two write
 	// buffers: the one being written to the socket and the one being filled.
-	outputCharge = 2 * (maxPendingBytes + 4*maxFrame)
+	outputCharge = 2 * maxWriteBuffer
 )
 
 // memoryCharges tracks the memory that a connection has reserved from Options.Budget. Conn.mu guards
@@ -33,18 +33,15 @@ type memoryCharges struct {
 // window cannot be revoked and the read goroutine must not block.
 func (s *Stream) bufferDataLocked(p []byte) {
 	c := s.c
-	if s.readPos == len(s.in) {
+	if s.in.unread == 0 {
 		s.markRecentlyReadLocked()
 	}
-	if s.readPos > 0 && len(s.in)+len(p) > cap(s.in) {
-		s.in, s.readPos = s.in[:copy(s.in, s.in[s.readPos:])], 0
-	}
-	s.in = append(s.in, p...)
+	s.in.write(p)
 	c.queueWakeup(s)
-	for s.updateChargeLocked(); !c.chargeInputLocked() && s.in != nil; {
+	for s.updateChargeLocked(); !c.chargeInputLocked() && s.in.unread > 0; {
 		stalest := s
 		for _, other := range c.streams {
-			if other.in != nil && other.lastRead < stalest.lastRead {
+			if other.in.unread > 0 && other.lastRead < stalest.lastRead {
 				stalest = other
 			}
 		}
@@ -58,13 +55,10 @@ func (s *Stream) markRecentlyReadLocked() {
 	s.lastRead = s.c.charges.clock
 }
 
-// evictLocked frees the receive buffer. If that loses data, Read returns budget.ErrExhausted; a
-// server can still respond.
+// evictLocked drops the unread data. Read then returns budget.ErrExhausted; a server can still respond.
 func (s *Stream) evictLocked() {
-	left := len(s.in) - s.readPos
-	if s.freeBufferLocked(); left == 0 {
-		return
-	}
+	left := s.in.unread
+	s.freeBufferLocked()
 	s.c.refundConnWindowLocked(left)
 	s.c.o.Budget.CountRefusal()
 	s.evicted, s.readClosed, s.dropped = true, true, true
@@ -73,7 +67,7 @@ func (s *Stream) evictLocked() {
 
 // freeBufferLocked frees the receive buffer.
 func (s *Stream) freeBufferLocked() {
-	s.in, s.readPos = nil, 0
+	s.in.reset()
 	s.updateChargeLocked()
 }
 
@@ -81,8 +75,8 @@ func (s *Stream) freeBufferLocked() {
 // no longer needed to the budget.
 func (s *Stream) updateChargeLocked() {
 	m := &s.c.charges
-	m.buffered += cap(s.in) - s.counted
-	s.counted = cap(s.in)
+	m.buffered += s.in.capacity - s.counted
+	s.counted = s.in.capacity
 	if surplus := m.input.Held() - m.inputBytesToCharge(); surplus > 0 {
 		s.c.o.Budget.Release(&m.input, surplus)
 	}
@@ -109,7 +103,7 @@ func (c *Conn) isOutputFullLocked() bool {
 	return m.lowMemory || len(c.out) > maxPendingBytes
 }
 
-// freeEmptyBuffersLocked frees empty read and write buffers, and returns their memory to the budget.
+// freeEmptyBuffersLocked frees empty write buffers, and returns their memory to the budget.
 func (c *Conn) freeEmptyBuffersLocked() {
 	m := &c.charges
 	m.lowMemory = false
@@ -118,13 +112,5 @@ func (c *Conn) freeEmptyBuffersLocked() {
 			c.out, c.spare = nil, nil
 		}
 		c.o.Budget.Release(&m.output, outputCharge)
-	}
-	if m.input.Held() == 0 {
-		return
-	}
-	for _, s := range c.streams {
-		if s.in != nil && s.readPos == len(s.in) {
-			s.freeBufferLocked()
-		}
 	}
 }

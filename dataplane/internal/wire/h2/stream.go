@@ -18,9 +18,8 @@ type Stream struct {
 	headers       [][]hpack.HeaderField  // received header blocks not yet read
 	firstHeaders  [1][]hpack.HeaderField // initial memory of headers
 	trailer       []hpack.HeaderField
-	in            []byte // receive buffer; in[readPos:] is unread
-	readPos       int
-	counted       int    // this stream's part of Conn.charges.buffered, which remains after Whole hands out the buffer
+	in            recvBuffer
+	counted       int    // this stream's part of Conn.charges.buffered, which remains after Whole hands out the data
 	lastRead      uint64 // logical time at which the receive buffer was last read or empty
 	recvWindow    int64  // bytes that the peer may still send
 	windowSize    int64  // full size of the receive window
@@ -134,7 +133,7 @@ func (s *Stream) failLocked(err error) {
 		}
 	}
 	if s.c.o.Server { // the client no longer wants a response, so drop its request
-		s.c.refundConnWindowLocked(len(s.in) - s.readPos)
+		s.c.refundConnWindowLocked(s.in.unread)
 		s.headers = nil
 		s.freeBufferLocked()
 	}
@@ -190,7 +189,7 @@ func (s *Stream) ReadHeaders(limit time.Duration) (fields []hpack.HeaderField, e
 		case len(s.headers) > 0:
 			fields = s.headers[0]
 			s.headers = s.headers[1:]
-			return fields, len(s.headers) == 0 && s.recvEnded && s.readPos == len(s.in) && s.trailer == nil && !s.evicted, nil
+			return fields, len(s.headers) == 0 && s.recvEnded && s.in.unread == 0 && s.trailer == nil && !s.evicted, nil
 		case s.err != nil:
 			return nil, false, s.err
 		case s.recvEnded:
@@ -220,13 +219,10 @@ func (s *Stream) Read(p []byte, limit time.Duration) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
-		if s.readPos < len(s.in) {
-			n := copy(p, s.in[s.readPos:])
+		if s.in.unread > 0 {
+			n := s.in.read(p)
 			s.markRecentlyReadLocked()
-			if s.readPos += n; s.readPos == len(s.in) {
-				s.in, s.readPos = reusableBuffer(s.in), 0
-				s.updateChargeLocked()
-			}
+			s.updateChargeLocked()
 			if s.recordConsumedLocked(n) {
 				c.flushLocked()
 			}
@@ -250,26 +246,40 @@ func (s *Stream) Read(p []byte, limit time.Duration) (int, error) {
 		case len(p) == 0:
 			return 0, nil
 		}
-		c.flushLocked()
-		if !s.waitLocked(s.readWake, limit) && s.readPos == len(s.in) && !s.recvEnded && !s.readClosed && s.err == nil {
+		if !s.awaitLocked(limit) {
 			return 0, ErrTimeout
 		}
 	}
 }
 
-// reusableBuffer returns b emptied for reuse, or nil if it is too large to keep.
-func reusableBuffer(b []byte) []byte {
-	if cap(b) > 64<<10 {
-		return nil
+// Await flushes pending writes and waits until Read would return without blocking. It returns false if that
+// takes longer than limit; 0 means no limit.
+func (s *Stream) Await(limit time.Duration) bool {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	return s.awaitLocked(limit)
+}
+
+func (s *Stream) awaitLocked(limit time.Duration) bool {
+	for !s.isReadyLocked() {
+		s.c.flushLocked()
+		woken := s.waitLocked(s.readWake, limit)
+		if !woken {
+			return s.isReadyLocked()
+		}
 	}
-	return b[:0]
+	return true
 }
 
 // Ready reports whether Read would return without blocking.
 func (s *Stream) Ready() bool {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	return s.readPos < len(s.in) || s.recvEnded || s.evicted || s.err != nil
+	return s.isReadyLocked()
+}
+
+func (s *Stream) isReadyLocked() bool {
+	return s.in.unread > 0 || s.recvEnded || s.readClosed || s.err != nil
 }
 
 // Came reports whether the whole body has been received.
@@ -286,8 +296,7 @@ func (s *Stream) Whole() ([]byte, bool) {
 	if !s.recvEnded || s.malformed || s.dropped || s.err != nil && s.c.o.Server {
 		return nil, false
 	}
-	b := s.in[s.readPos:]
-	s.in, s.readPos = nil, 0
+	b := s.in.readAll()
 	if s.recordConsumedLocked(len(b)) {
 		s.c.flushLocked()
 	}
@@ -306,7 +315,7 @@ func (s *Stream) recordConsumedLocked(n int) (write bool) {
 		return write
 	}
 	more := s.unacked
-	if s.readPos == len(s.in) {
+	if s.in.unread == 0 {
 		more += s.growWindowLocked()
 	}
 	c.out = appendWindowUpdate(c.out, s.id, more)
@@ -439,6 +448,7 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 			flags = flagEndStream
 		}
 		if len(p) > 0 || end {
+			c.growOutputLocked(frameHeaderSize + int(part))
 			c.out = append(appendFrameHeader(c.out, int(part), frameData, flags, s.id), p[:part]...)
 			s.sendWindow -= part
 			c.sendWindow -= part
@@ -511,7 +521,7 @@ func (s *Stream) Close() {
 	}
 	s.closed = true
 	c.running--
-	if left := len(s.in) - s.readPos; left > 0 {
+	if left := s.in.unread; left > 0 {
 		c.refundConnWindowLocked(left)
 	}
 	s.freeBufferLocked()
@@ -537,7 +547,7 @@ func (s *Stream) CloseRead() {
 	defer s.c.mu.Unlock()
 	s.readClosed = true
 	s.signalRead()
-	left := len(s.in) - s.readPos
+	left := s.in.unread
 	s.freeBufferLocked()
 	s.dropped = s.dropped || left > 0
 	if s.c.refundConnWindowLocked(left) {

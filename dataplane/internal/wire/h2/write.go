@@ -12,6 +12,9 @@ import (
 // maxPendingBytes limits the queued, unwritten bytes. It can be exceeded by one frame.
 const maxPendingBytes = 256 << 10
 
+// maxWriteBuffer is the capacity, in bytes, of the largest write buffer that is kept for reuse.
+const maxWriteBuffer = maxPendingBytes + 4*maxFrame
+
 // coalesceThresholdBytes is a size in bytes. A smaller flush first yields the processor, so that other streams
 // can add frames to the same write.
 const coalesceThresholdBytes = 1 << 10
@@ -34,7 +37,7 @@ func (c *Conn) flushLocked() {
 		c.mu.Unlock()
 		err := c.writeAll(b)
 		c.mu.Lock()
-		if cap(b) <= maxPendingBytes {
+		if cap(b) <= maxWriteBuffer {
 			c.spare = b[:0]
 		}
 		c.drained.Broadcast()
@@ -54,6 +57,15 @@ func (c *Conn) flushLocked() {
 	c.closeIfDrainedLocked()
 }
 
+// growOutputLocked makes space to queue n more bytes. Unlike append, it stops at maxWriteBuffer if it can, so
+// that the buffer is reused.
+func (c *Conn) growOutputLocked(n int) {
+	if needed := len(c.out) + n; needed > cap(c.out) {
+		size := max(needed, min(2*cap(c.out), maxWriteBuffer))
+		c.out = append(make([]byte, 0, size), c.out...)
+	}
+}
+
 // maxWriteSize is how many bytes the peer must accept within one WriteTimeout.
 const maxWriteSize = 64 << 10
 
@@ -61,7 +73,8 @@ const maxWriteSize = 64 << 10
 func (c *Conn) writeAll(b []byte) error {
 	for len(b) > 0 {
 		part := b[:min(len(b), maxWriteSize)]
-		if at, ok := c.writeDeadline.Due(clock.Now(), c.o.WriteTimeout); ok {
+		c.lastSent = clock.Now()
+		if at, ok := c.writeDeadline.Due(c.lastSent, c.o.WriteTimeout); ok {
 			_ = c.nc.SetWriteDeadline(at)
 		}
 		if _, err := c.nc.Write(part); err != nil {
