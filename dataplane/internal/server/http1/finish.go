@@ -26,7 +26,11 @@ func (c *conn) finishRequest() {
 	s.x.Request.Trailer.Reset()
 	if s.req.Length != 0 && !c.done {
 		// Move any pipelined bytes to the start of the read buffer.
-		s.w = copy(s.buf, s.body.Unread())
+		pipelined := s.body.Unread()
+		if len(pipelined) > len(s.buf) {
+			s.buf = pipelined
+		}
+		s.w = copy(s.buf, pipelined)
 		s.r = 0
 	}
 	if !c.keepAlive {

@@ -443,3 +443,28 @@ func (w largeBufferListener) Accept() (net.Conn, error) {
 	}
 	return nc, err
 }
+
+// TestRequestsAfterAChunkedBody pipelines more requests than the read buffer holds, which one read of the body
+// takes from the socket.
+func TestRequestsAfterAChunkedBody(t *testing.T) {
+	const requests = 30
+	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+		_, _ = io.ReadFull(x.Request.Body, make([]byte, 64<<10))
+		_ = x.ExitBody(200, "text/plain", []byte(x.Request.RawPath))
+		_ = r.Send(x, nil)
+	}, nil)
+
+	var wire strings.Builder
+	for i := range requests {
+		size := 1000 + i%2*9000
+		fmt.Fprintf(&wire, "POST /%d HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%*s\r\n0\r\n\r\n", i, size, size, "")
+	}
+	c := dial(t, address)
+	c.send(wire.String())
+
+	for i := range requests {
+		if status, _, body := c.readResponse("POST"); status != 200 || body != fmt.Sprint("/", i) {
+			t.Fatalf("request %d: got %d %q", i, status, body)
+		}
+	}
+}

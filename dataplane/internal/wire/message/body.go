@@ -68,11 +68,8 @@ func (b *Body) Done() bool { return b.err == io.EOF }
 // Err returns the error that ended the body, including io.EOF, or nil if it has not ended.
 func (b *Body) Err() error { return b.err }
 
-// UnreadBounds returns the range of the buffer that was read from the connection but not consumed.
-func (b *Body) UnreadBounds() (r, w int) { return b.r, b.w }
-
 // Unread returns the buffered bytes that were not consumed. After the body, they are the start of the
-// next message.
+// next message, and may be more than the buffer passed to Start can hold.
 func (b *Body) Unread() []byte { return b.buf[b.r:b.w] }
 
 // Buffered returns the number of bytes that were read from the connection but not consumed.
@@ -121,110 +118,4 @@ func (b *Body) Whole() ([]byte, bool) {
 	b.total += b.left
 	b.left, b.err = 0, io.EOF
 	return p, true
-}
-
-// Read implements io.Reader. It returns io.ErrUnexpectedEOF if the connection closes within the body,
-// and a *Refusal for malformed chunks.
-func (b *Body) Read(p []byte) (int, error) {
-	if b.err != nil {
-		return 0, b.err
-	}
-	if len(p) == 0 {
-		return 0, nil
-	}
-	var n int
-	var err error
-	switch b.kind {
-	case bodyLength:
-		n, err = b.readAtMost(p, b.left)
-		b.left -= int64(n)
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
-		if b.left == 0 {
-			err = io.EOF
-		}
-	case bodyChunked:
-		n, err = b.readChunked(p)
-	case bodyClose:
-		n, err = b.readAtMost(p, int64(len(p)))
-	}
-	b.total += int64(n)
-	b.err = err
-	if n > 0 {
-		return n, nil
-	}
-	return n, err
-}
-
-// Advance records that the caller read n bytes of a fixed-length body directly from the connection. The
-// buffer must have been empty.
-func (b *Body) Advance(n int64) {
-	b.left -= n
-	b.total += n
-	if b.left == 0 {
-		b.err = io.EOF
-	}
-}
-
-// readAtMost reads up to limit bytes. It reads from the connection only if the buffer is empty.
-func (b *Body) readAtMost(p []byte, limit int64) (int, error) {
-	if int64(len(p)) > limit {
-		p = p[:limit]
-	}
-	if b.r < b.w {
-		n := copy(p, b.buf[b.r:b.w])
-		b.r += n
-		return n, nil
-	}
-	return b.source.Read(p)
-}
-
-// fill reads more data into the buffer, after the unconsumed bytes.
-func (b *Body) fill() error {
-	if b.r == b.w {
-		b.r, b.w = 0, 0
-	}
-	if b.w == len(b.buf) {
-		b.w = copy(b.buf, b.buf[b.r:b.w])
-		b.r = 0
-	}
-	n, err := b.source.Read(b.buf[b.w:])
-	b.w += n
-	if n > 0 {
-		return nil
-	}
-	if err == io.EOF {
-		return io.ErrUnexpectedEOF
-	}
-	return err
-}
-
-func (b *Body) readChunked(p []byte) (int, error) {
-	for {
-		if b.r == b.w && b.chunks.state == chunkData && len(p) >= len(b.buf) {
-			n, err := b.source.Read(p[:min(int64(len(p)), b.chunks.left)])
-			if b.chunks.left -= int64(n); b.chunks.left == 0 {
-				b.chunks.state = chunkCR
-			}
-			if b.max > 0 && b.total+int64(n) > b.max {
-				return 0, ErrTooLarge
-			}
-			if err == io.EOF {
-				err = io.ErrUnexpectedEOF
-			}
-			return n, err
-		}
-		n, consumed, err := b.chunks.decode(p, b.buf[b.r:b.w])
-		b.r += consumed
-		if b.max > 0 && b.total+int64(n) > b.max {
-			return 0, ErrTooLarge
-		}
-		if n > 0 || err != nil {
-			return n, err
-		}
-		if err := b.fill(); err != nil {
-			return 0, err
-		}
-	}
 }

@@ -41,7 +41,7 @@ type chunkDecoder struct {
 }
 
 // decode copies chunk data from src to dst, and returns the bytes written and consumed. It returns
-// io.EOF at the end of the body.
+// io.EOF at the end of the body. dst may be src, because it never writes ahead of what it has consumed.
 func (c *chunkDecoder) decode(dst, src []byte) (n, consumed int, err error) {
 	i := 0
 	for i < len(src) {
