@@ -50,6 +50,8 @@ type testCase struct {
 	rateDivisor      int    // divides the fixed request rate for a row that cannot sustain it
 	http2, reconnect bool
 	shape            requestShape
+	// items is the length of the row's list. In path and headers, $ITEM cycles through it, and $ID numbers the requests.
+	items int
 	// sustained measures the row in long slices, to include the work that it causes every few seconds.
 	sustained bool
 	// distant puts the control plane 100 ms away.
@@ -76,8 +78,13 @@ func (c testCase) method() string {
 	return http.MethodGet
 }
 
-// distinctRequests returns how many requests it takes to use each token and key.
-func (c testCase) distinctRequests() int { return max(tokenCount, c.keys) }
+// distinctRequests returns how many requests it takes to use each token, key and list item.
+func (c testCase) distinctRequests() int {
+	if c.items > 0 {
+		return listRequests
+	}
+	return max(tokenCount, c.keys)
+}
 
 const (
 	// logFile stands for the path of a row's log in its config and nodeSettings.

@@ -78,6 +78,7 @@ func (s *stack) nginxConf(directives string) string {
 		directives += nginxUpstream(s.upstream)
 	}
 	return modules + nginxConf("nginx", s.workers(), directives+`
+  upstream bodies { server `+s.backend+`; keepalive 256; }
   server {
     listen `+s.httpAddr[nginx]+` backlog=4096 reuseport;
     listen `+s.httpsAddr[nginx]+` ssl http2 backlog=4096 reuseport;

@@ -31,7 +31,9 @@ func (s *stack) openPool(ctx context.Context, c testCase) (connPool, error) {
 	conns, errs := make([][]net.Conn, dialers), make([]error, dialers)
 	var work sync.WaitGroup
 	for i := range dialers {
-		work.Go(func() { conns[i], errs[i] = openIdleConns(ctx, s.httpAddr[c.proxy], (c.connections+i)/dialers) })
+		work.Go(func() {
+			conns[i], errs[i] = openIdleConns(ctx, s.httpAddr[c.proxy], (c.connections+i)/dialers, requestOnce)
+		})
 	}
 	work.Wait()
 	for n, conn := range slices.Concat(conns...) {

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"time"
 )
@@ -48,6 +50,10 @@ func flows() []flow {
 // measureFlows measures each flow through nginx and Sluice in interleaved rounds.
 func (s *stack) measureFlows(ctx context.Context, list []flow, rounds int, duration time.Duration) ([]*flowRow, error) {
 	if err := s.configure(ctx, testCase{name: "flows", proxy: sluice, config: s.flowConfig(), path: "/r0"}); err != nil {
+		return nil, err
+	}
+	// Under root, nginx's workers are another user, who must reach their temporary files.
+	if err := errors.Join(os.Chmod(s.files, 0o711), os.Chmod(s.dir, 0o711)); err != nil {
 		return nil, err
 	}
 	var rows []*flowRow

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/coder/websocket"
 	"google.golang.org/grpc"
@@ -49,13 +50,15 @@ func serveBackend(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	buf := make([]byte, 256<<10)
-	if r.Method == http.MethodPost {
-		if n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, r.Body, buf); err != nil || n != gib {
-			http.Error(w, fmt.Sprintf("%d bytes came: %v", n, err), http.StatusBadRequest)
-		}
+	if kind, ok := strings.CutPrefix(r.URL.Path, "/bodies/"); ok {
+		serveBody(w, r, kind)
 		return
 	}
+	if r.Method == http.MethodPost {
+		receiveUpload(w, r, gib)
+		return
+	}
+	buf := make([]byte, 256<<10)
 	w.Header().Set("Content-Length", fmt.Sprint(gib))
 	_, _ = io.CopyBuffer(struct{ io.Writer }{w}, io.LimitReader(zeroReader{}, gib), buf)
 }
@@ -65,7 +68,8 @@ func serveBackend(w http.ResponseWriter, r *http.Request) {
 func (s *stack) flowConfig() string {
 	return fmt.Sprintf(`{"_format_version":"3.0","services":[
   {"name":"upstream","url":"http://%s","routes":[{"name":"r0","paths":["/r0"]}]},
-  {"name":"backend","url":"http://%s","routes":[{"name":"flows","paths":["/socket","/large"],"strip_path":false,"request_buffering":false}]},
+  {"name":"backend","url":"http://%s","routes":[{"name":"flows","paths":["/socket","/large"],"strip_path":false,"request_buffering":false},
+    {"name":"bodies","paths":["/bodies/"],"strip_path":false}]},
   {"name":"rpc","url":"grpc://%s","routes":[{"name":"rpc","paths":["/grpc.testing."],"protocols":["grpc"],"strip_path":false}]}
 ]}`, s.upstream, s.backend, s.rpcBackend)
 }
@@ -78,6 +82,11 @@ func (s *stack) nginxFlowLocations() string {
       proxy_http_version 1.1;
       proxy_set_header Upgrade $http_upgrade;
       proxy_set_header Connection "upgrade";
+    }
+    location /bodies/ {
+      proxy_pass http://bodies;
+      proxy_http_version 1.1;
+      client_max_body_size 0;
     }
     location /large {
       proxy_pass http://` + s.backend + `;

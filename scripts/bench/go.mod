@@ -14,6 +14,7 @@ require (
 	github.com/sluice-gateway/sluice/proto v0.0.0-00010101000000-000000000000
 	github.com/sluice-gateway/sluice/scripts/e2e v0.0.0
 	github.com/sluice-gateway/sluice/shared v0.0.0
+	golang.org/x/crypto v0.58.0
 	google.golang.org/grpc v1.85.0
 )
 

@@ -68,10 +68,19 @@ func printLowLoad(out io.Writer, rows []latencyRow) {
 	printTable(out, "one connection\tp50 / p99\tadded, p50 (goal: 60)\tadded, p99 (goal: 150)", lines)
 }
 
-// idleConnections is the number of idle connections to open. Each uses a file descriptor on both sides.
-const idleConnections = 8000
+// idleCase is a kind of connection that is left open. Each uses a file descriptor on both sides.
+type idleCase struct {
+	name, goal string
+	count      int
+	use        func(net.Conn) error
+}
 
-// idleRow holds the memory cost of idle keep-alive connections.
+var (
+	idleConnections = idleCase{"connections", "8 KiB", 8000, requestOnce}
+	idleStreams     = idleCase{"event streams", "1.5 times nginx's", 2000, readEvents}
+)
+
+// idleRow holds the memory cost of idle connections.
 type idleRow struct {
 	Proxy proxyKind `json:"proxy"`
 	Count int       `json:"connections"`
@@ -81,8 +90,8 @@ type idleRow struct {
 
 // measureIdleMemory opens connections, sends one request on each, and measures the memory that they use while
 // idle.
-func (s *stack) measureIdleMemory(ctx context.Context, count int) ([]idleRow, error) {
-	if err := s.configure(ctx, testCase{proxy: sluice, config: s.declarativeConfig("", 1, 1), path: "/r0"}); err != nil {
+func (s *stack) measureIdleMemory(ctx context.Context, k idleCase) ([]idleRow, error) {
+	if err := s.configure(ctx, testCase{proxy: sluice, config: s.flowConfig(), path: "/r0"}); err != nil {
 		return nil, err
 	}
 	var rows []idleRow
@@ -96,28 +105,27 @@ func (s *stack) measureIdleMemory(ctx context.Context, count int) ([]idleRow, er
 		if err != nil {
 			return nil, err
 		}
-		conns, err := openIdleConns(ctx, s.httpAddr[p], count)
+		conns, err := openIdleConns(ctx, s.httpAddr[p], k.count, k.use)
 		if err == nil {
 			err = sleep(ctx, 3*time.Second)
 		}
 		if err == nil {
 			var after int64
 			if after, err = residentMemory(s.measured[p].PID()); err == nil {
-				rows = append(rows, idleRow{p, count, float64(after-before) / float64(count)})
+				rows = append(rows, idleRow{p, k.count, float64(after-before) / float64(k.count)})
 			}
 		}
 		for _, c := range conns {
 			_ = c.Close()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("idle connections of %s: %w", p, err)
+			return nil, fmt.Errorf("idle %s of %s: %w", k.name, p, err)
 		}
 	}
 	return rows, nil
 }
 
-func openIdleConns(ctx context.Context, address string, count int) (conns []net.Conn, err error) {
-	buf := make([]byte, 4096)
+func openIdleConns(ctx context.Context, address string, count int, use func(net.Conn) error) (conns []net.Conn, err error) {
 	for range count {
 		c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err != nil {
@@ -125,20 +133,28 @@ func openIdleConns(ctx context.Context, address string, count int) (conns []net.
 		}
 		conns = append(conns, c)
 		_ = c.SetDeadline(time.Now().Add(10 * time.Second))
-		if _, err := io.WriteString(c, "GET /r0 HTTP/1.1\r\nHost: bench\r\n\r\n"); err != nil {
+		if err := use(c); err != nil {
 			return conns, err
-		}
-		if n, err := c.Read(buf); err != nil || !strings.HasPrefix(string(buf[:n]), "HTTP/1.1 200 ") {
-			return conns, fmt.Errorf("got %.40q, %w", buf[:n], err)
 		}
 	}
 	return conns, nil
 }
 
-func printIdleMemory(out io.Writer, rows []idleRow) {
+func requestOnce(c net.Conn) error {
+	if _, err := io.WriteString(c, "GET /r0 HTTP/1.1\r\nHost: bench\r\n\r\n"); err != nil {
+		return err
+	}
+	buf := make([]byte, 4096)
+	if n, err := c.Read(buf); err != nil || !strings.HasPrefix(string(buf[:n]), "HTTP/1.1 200 ") {
+		return fmt.Errorf("got %.40q, %w", buf[:n], err)
+	}
+	return nil
+}
+
+func (k idleCase) print(out io.Writer, rows []idleRow) {
 	var lines []string
 	for _, r := range rows {
 		lines = append(lines, fmt.Sprintf("%s\t%d\t%.1f KiB", r.Proxy, r.Count, r.Bytes/1024))
 	}
-	printTable(out, "proxy\tidle connections\tresident memory per connection (goal: 8 KiB)", lines)
+	printTable(out, "proxy\tidle "+k.name+"\tresident memory of each (goal: "+k.goal+")", lines)
 }

@@ -82,6 +82,26 @@ func TestGuideUsesEveryKey(t *testing.T) {
 	}
 }
 
+func TestListRowsVaryTheirRequests(t *testing.T) {
+	var s stack
+	for _, c := range s.listRows() {
+		requests := map[string]bool{}
+		for n := range c.distinctRequests() {
+			requests[s.requestAfterPrefix(c, n)] = true
+		}
+
+		want := 1
+		if c.path != "" {
+			want = listRequests
+		} else if strings.Contains(strings.Join(c.headers, ""), "$ITEM") {
+			want = c.items
+		}
+		if len(requests) != want {
+			t.Errorf("%s has %d distinct requests, want %d", c.id, len(requests), want)
+		}
+	}
+}
+
 func TestInterleaveTakesTurns(t *testing.T) {
 	if _, err := cpuTime(os.Getpid()); err != nil {
 		t.Skipf("skipped: needs Linux's /proc: %v", err)

@@ -27,6 +27,7 @@ type options struct {
 	routers     bool
 	routerScale int
 	rowSeconds  int
+	users       int
 	rate        float64
 	tailRate    float64
 	markdown    bool
@@ -36,13 +37,14 @@ type options struct {
 // tablesOfFlag lists the tables that a flag affects, unless it affects all.
 var tablesOfFlag = map[string][]string{
 	"against":     {requestsTable, syscallsTable, latencyTable, tailTable, instructionsTable},
-	"case":        {requestsTable, syscallsTable, tailTable, instructionsTable, pluginsTable},
+	"case":        {requestsTable, syscallsTable, tailTable, instructionsTable, pluginsTable, capacityTable},
 	"connections": {requestsTable, syscallsTable, tailTable, pluginsTable},
-	"each":        {requestsTable, tailTable, pluginsTable},
+	"each":        {requestsTable, tailTable, pluginsTable, capacityTable},
 	"markdown":    {requestsTable},
 	"profile":     {requestsTable, syscallsTable, latencyTable, tailTable},
 	"rate":        {requestsTable},
 	"tail-rate":   {tailTable},
+	"users":       {capacityTable},
 }
 
 // parseOptions parses a command line and refuses what is invalid or would have no effect. Like flag.Parse,
@@ -56,9 +58,10 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.rowSeconds, "each", 0, "seconds of full load per row and round; 0 derives it from -seconds")
 	flags.Float64Var(&o.rate, "rate", 2000, "requests per second at which p99 is measured; 0 skips that")
 	flags.Float64Var(&o.tailRate, "tail-rate", 0, "requests per second of the tail table; 0 is a sixth of what nginx serves")
+	flags.IntVar(&o.users, "users", 200_000, "passwords and tokens in use in the capacity table")
 	flags.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/production/performance.md")
 	flags.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
-	flags.StringVar(&o.tables, "tables", "", "what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but the last three; with -case, requests)")
+	flags.StringVar(&o.tables, "tables", "", "what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but the last four; with -case, requests)")
 	flags.StringVar(&o.against, "against", "", "folder of another build, to measure beside this one")
 	flags.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flags.BoolVar(&o.write, "write", false, "write the result into scripts/bench/results as well")
@@ -74,7 +77,7 @@ func parseOptions(args []string) (o options, err error) {
 	}
 	problems := []error{
 		atLeast("seconds", o.seconds, 1), atLeast("rounds", o.rounds, 1), atLeast("connections", o.connections, 1),
-		atLeast("each", o.rowSeconds, 0), atLeast("router-scale", o.routerScale, 1), checkCases(o.only, tables),
+		atLeast("each", o.rowSeconds, 0), atLeast("router-scale", o.routerScale, 1), atLeast("users", o.users, 1), checkCases(o.only, tables),
 	}
 	problems = append(problems, checkRate("rate", o.rate), checkRate("tail-rate", o.tailRate))
 	flags.Visit(func(f *flag.Flag) { problems = append(problems, o.checkEffect(f, tables)) })
@@ -127,6 +130,11 @@ func checkCases(list string, tables []string) error {
 	}
 	if slices.Contains(tables, tailTable) || slices.Contains(tables, instructionsTable) {
 		if _, err := selectRawCases(s.cases(), list); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(tables, capacityTable) {
+		if _, err := selectCapacityCases(list); err != nil {
 			return err
 		}
 	}

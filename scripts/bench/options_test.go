@@ -35,6 +35,8 @@ func TestOptions(t *testing.T) {
 		"-case nope":                     `unknown case "nope"`,
 		"-tables plugins -case acl,nope": `unknown plugin "nope"`,
 		"-tables flows -profile BIN":     "-profile: applies only",
+		"-tables capacity -case bare":    `unknown case "bare"`,
+		"-users 5":                       "-users: applies only",
 		"-routers":                       "-bin: has no effect",
 		"-router-scale 2":                "needs -routers",
 		"-against BIN/none":              "none/sluice-controlplane",

@@ -51,8 +51,8 @@ func (s *stack) startLogSink(ctx context.Context) (closeAll func(), err error) {
 	return func() { _, _ = l.Close(), datagrams.Close() }, nil
 }
 
-// startLDAP starts a fake LDAP server on s.ldap that accepts every bind.
-func (s *stack) startLDAP(ctx context.Context) (closeAll func(), err error) {
+// startLDAP starts a fake LDAP server on s.ldap that accepts every bind after a delay.
+func (s *stack) startLDAP(ctx context.Context, delay time.Duration) (closeAll func(), err error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", s.ldap)
 	if err != nil {
 		return nil, err
@@ -69,6 +69,7 @@ func (s *stack) startLDAP(ctx context.Context) (closeAll func(), err error) {
 					if n, err := c.Read(b); err != nil || n < 6 {
 						return
 					}
+					time.Sleep(delay)
 					response := byte(0x61) // BindResponse
 					if b[5] == 0x63 {
 						response = 0x65 // SearchResultDone
@@ -92,7 +93,7 @@ func (s *stack) measurePlugins(ctx context.Context, o options) ([]*pluginRow, er
 		return nil, err
 	}
 	defer closeLogSink()
-	closeLDAP, err := s.startLDAP(ctx)
+	closeLDAP, err := s.startLDAP(ctx, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ return Handler
 
 // cases returns the rows of the main table.
 func (s *stack) cases() []testCase {
-	rows := slices.Concat(s.pluginRows(), s.smallRows(), s.guideRows(), s.trafficRows(), s.mcpRows(), s.luaRows())
+	rows := slices.Concat(s.pluginRows(), s.smallRows(), s.guideRows(), s.trafficRows(), s.listRows(), s.mcpRows(), s.luaRows())
 	for i := range rows {
 		if c := &rows[i]; c.proxy == "" {
 			c.proxy = sluice

@@ -20,9 +20,10 @@ const (
 	pluginsTable      = "plugins"
 	tailTable         = "tail"
 	instructionsTable = "instructions"
+	capacityTable     = "capacity"
 )
 
-var optionalTables = []string{tailTable, instructionsTable, pluginsTable}
+var optionalTables = []string{tailTable, instructionsTable, pluginsTable, capacityTable}
 
 // table is a measurement that starts its own proxies. run prints the results and returns them.
 type table struct {
@@ -32,12 +33,10 @@ type table struct {
 
 var otherTables = []table{
 	newTable(latencyTable, printLowLoad, (*stack).measureLowLoad),
-	newTable("flows", printFlows, withBothProxies(func(s *stack, ctx context.Context, o options) ([]*flowRow, error) {
-		return s.measureFlows(ctx, flows(), o.rounds, 1500*time.Millisecond)
-	})),
-	newTable("idle", printIdleMemory, withBothProxies(func(s *stack, ctx context.Context, _ options) ([]idleRow, error) {
-		return s.measureIdleMemory(ctx, idleConnections)
-	})),
+	flowTable("flows", flows()),
+	flowTable("bodies", bodyFlows),
+	idleTable("idle", idleConnections),
+	idleTable("events", idleStreams),
 	newTable("changes", printChanges, withBothProxies(func(s *stack, ctx context.Context, o options) ([]*changesRow, error) {
 		return s.measureChanges(ctx, o.rounds, 3*time.Second)
 	})),
@@ -47,6 +46,7 @@ var otherTables = []table{
 	newTable(tailTable, printTails, (*stack).measureTails),
 	newTable(instructionsTable, printInstructions, (*stack).measureInstructions),
 	newTable(pluginsTable, printPlugins, (*stack).measurePlugins),
+	newTable(capacityTable, printCapacities, (*stack).measureCapacities),
 }
 
 type measureFunc[T any] func(*stack, context.Context, options) (T, error)
@@ -59,6 +59,18 @@ func newTable[T any](name string, show func(io.Writer, T), measure measureFunc[T
 		}
 		return rows, err
 	}}
+}
+
+func flowTable(name string, list []flow) table {
+	return newTable(name, printFlows, withBothProxies(func(s *stack, ctx context.Context, o options) ([]*flowRow, error) {
+		return s.measureFlows(ctx, list, o.rounds, 1500*time.Millisecond)
+	}))
+}
+
+func idleTable(name string, k idleCase) table {
+	return newTable(name, k.print, withBothProxies(func(s *stack, ctx context.Context, _ options) ([]idleRow, error) {
+		return s.measureIdleMemory(ctx, k)
+	}))
 }
 
 // withBothProxies runs a measurement on a new stack with nginx and Sluice.

@@ -52,7 +52,9 @@ func (s *stack) requestHeaders(c testCase, n int) []string {
 	if c.shape == fromBrowser {
 		lines = append(lines, browserHeaders...)
 	}
-	lines = append(lines, c.headers...)
+	for _, line := range c.headers {
+		lines = append(lines, c.expand(line, n))
+	}
 	if c.shape != hostOnly {
 		lines = append(lines, "Authorization: Bearer "+tokens[n%len(tokens)])
 	}
@@ -66,13 +68,13 @@ func (s *stack) requestHeaders(c testCase, n int) []string {
 }
 
 func (s *stack) requestURL(c testCase, n int) string {
-	return s.url(c) + "/r" + strconv.Itoa(n*routeStep%max(1, c.routes)*max(1, c.routeGap)) + c.path
+	return s.url(c) + "/r" + strconv.Itoa(n*routeStep%max(1, c.routes)*max(1, c.routeGap)) + c.expand(c.path, n)
 }
 
 // requestAfterPrefix returns the raw text of the nth request, from the end of the route's path prefix
 // to the end of the body.
 func (s *stack) requestAfterPrefix(c testCase, n int) string {
-	lines := append([]string{c.path + " HTTP/1.1", "Host: api.example.com"}, s.requestHeaders(c, n)...)
+	lines := append([]string{c.expand(c.path, n) + " HTTP/1.1", "Host: api.example.com"}, s.requestHeaders(c, n)...)
 	return strings.Join(lines, "\r\n") + "\r\n\r\n" + c.body
 }
 
@@ -109,9 +111,14 @@ func (s *stack) newRowClient(c testCase) *rowClient {
 	}}
 }
 
-func (r *rowClient) send(ctx context.Context) error {
+var errResponse = errors.New("unexpected response")
+
+func (r *rowClient) send(ctx context.Context) error { return r.sendWith(ctx) }
+
+// sendWith sends the next request with additional headers.
+func (r *rowClient) sendWith(ctx context.Context, headers ...string) error {
 	s, c, n := r.stack, r.row, int(r.sent.Add(1))
-	request, err := newRequest(ctx, c.method(), s.requestURL(c, n), c.body, s.requestHeaders(c, n))
+	request, err := newRequest(ctx, c.method(), s.requestURL(c, n), c.body, append(s.requestHeaders(c, n), headers...))
 	if err != nil {
 		return err
 	}
@@ -126,7 +133,7 @@ func (r *rowClient) send(ctx context.Context) error {
 	}
 	switch body := string(data); {
 	case response.StatusCode != http.StatusOK || !strings.Contains(body, s.responseBody) || !strings.Contains(body, c.wantBody):
-		return fmt.Errorf("unexpected response %d: %.200s", response.StatusCode, body)
+		return fmt.Errorf("%w %d: %.200s", errResponse, response.StatusCode, body)
 	case c.wantHeader != "" && response.Header.Get(c.wantHeader) == "":
 		return fmt.Errorf("the response has no %s header", c.wantHeader)
 	case c.http2 != (response.ProtoMajor == 2):
