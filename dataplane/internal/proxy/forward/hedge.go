@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -195,6 +196,9 @@ type hedgeBody struct {
 	attempt *hedgeAttempt
 	client  *pdk.Exchange
 }
+
+// AwaitData waits for the body; see message.AwaitData.
+func (b *hedgeBody) AwaitData() bool { return message.AwaitData(b.attempt.x.Response.Body) }
 
 // Read implements pdk.Body.
 func (b *hedgeBody) Read(p []byte) (int, error) {

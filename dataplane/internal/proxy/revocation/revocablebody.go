@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
 )
@@ -73,14 +74,14 @@ func (b *revocableBody) readClosing(p []byte) (int, error) {
 
 // end sets the trailers and returns the last bytes of the body.
 func (b *revocableBody) end() string {
-	message := plan.ErrRevoked.Error()
+	reason := plan.ErrRevoked.Error()
 	b.trailer.Reset()
 	switch b.scanner.format {
 	case grpcMessages:
 		b.trailer.Add("grpc-status", grpcUnauthenticated)
-		b.trailer.Add("grpc-message", message)
+		b.trailer.Add("grpc-message", reason)
 	case grpcWebMessages, grpcWebTextMessages:
-		frame := transcode.AppendFrame(nil, transcode.Trailer, []byte("grpc-status:"+grpcUnauthenticated+"\r\ngrpc-message:"+message+"\r\n"))
+		frame := transcode.AppendFrame(nil, transcode.Trailer, []byte("grpc-status:"+grpcUnauthenticated+"\r\ngrpc-message:"+reason+"\r\n"))
 		if b.scanner.format == grpcWebTextMessages {
 			return base64.StdEncoding.EncodeToString(frame)
 		}
@@ -92,6 +93,9 @@ func (b *revocableBody) end() string {
 	}
 	return ""
 }
+
+// AwaitData waits for the body; see message.AwaitData.
+func (b *revocableBody) AwaitData() bool { return b.mustEnd() || message.AwaitData(b.Body) }
 
 // Begun reports whether the first bytes of the body have arrived.
 func (b *revocableBody) Begun() bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/diagnose"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
@@ -125,6 +126,11 @@ func (b *reroutedBody) Read(p []byte) (int, error) {
 		b.fill(p)
 	}
 	return b.pending.Read(p)
+}
+
+// AwaitData waits for the body; see message.AwaitData.
+func (b *reroutedBody) AwaitData() bool {
+	return b.pending.Len() > 0 || b.err != nil || message.AwaitData(b.source)
 }
 
 // fill reads one chunk. After the last, it passes on the trailers.

@@ -1,9 +1,8 @@
 package http1
 
 import (
-	"sync"
-
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -12,7 +11,7 @@ const (
 	bufferSize = 8 << 10
 	// writeBufferSize is the initial size of the write buffer. It fits the response headers and a small body.
 	writeBufferSize = 16 << 10
-	// maxPooledSize is the largest buffer that is returned to the pool.
+	// maxPooledSize is the largest read buffer that is returned to the pool.
 	maxPooledSize = 64 << 10
 )
 
@@ -25,26 +24,40 @@ type requestState struct {
 	buf     []byte // buf[r:w] is read but not yet consumed
 	r, w    int
 	out     []byte  // write buffer
-	outBuf  *[]byte // the entry of writeBuffers that out came from, or nil
+	outBuf  *[]byte // the borrowed buffer that out came from, or nil
 	bodyBuf []byte  // for a request body that does not fit in buf after the headers
-	copyBuf []byte  // for copying a streamed response body
 }
 
 func newState() *requestState {
 	return &requestState{buf: make([]byte, bufferSize)}
 }
 
-// writeBuffers are pooled separately from request states, so that a request holds none while it waits
-// for its upstream. A few buffers then serve many connections, and stay in the CPU cache.
-var writeBuffers = sync.Pool{New: func() any { return new(make([]byte, 0, writeBufferSize)) }}
-
-// emptyWriteBuffer returns the write buffer with length 0. It takes one from the pool on first use.
+// emptyWriteBuffer returns the write buffer with length 0. It is borrowed on first use, so that a request
+// holds none while it waits for its upstream. A few buffers then serve many connections, and stay in the CPU
+// cache.
 func (s *requestState) emptyWriteBuffer() []byte {
-	if s.outBuf == nil {
-		s.outBuf = writeBuffers.Get().(*[]byte)
-		s.out = *s.outBuf
-	}
+	s.growWriteBuffer(writeBufferSize)
 	return s.out[:0]
+}
+
+// growWriteBuffer gives the write buffer a capacity of at least size bytes, and keeps its contents.
+func (s *requestState) growWriteBuffer(size int) {
+	if cap(s.out) >= size {
+		return
+	}
+
+	larger := rawio.GetBuffer(size)
+	n := copy(*larger, s.out)
+	s.releaseWriteBuffer()
+	s.outBuf = larger
+	s.out = (*larger)[:n]
+}
+
+func (s *requestState) releaseWriteBuffer() {
+	if s.outBuf != nil {
+		rawio.PutBuffer(s.outBuf)
+	}
+	s.outBuf, s.out = nil, nil
 }
 
 // getState takes a requestState from the pool.
@@ -59,12 +72,6 @@ func (e *Engine) putState(s *requestState) {
 	if len(s.buf) > maxPooledSize {
 		s.buf = make([]byte, bufferSize)
 	}
-	if s.outBuf != nil {
-		if cap(s.out) <= maxPooledSize {
-			*s.outBuf = s.out // keep its growth
-		}
-		writeBuffers.Put(s.outBuf)
-		s.outBuf, s.out = nil, nil
-	}
+	s.releaseWriteBuffer()
 	e.statePool.Put(s)
 }

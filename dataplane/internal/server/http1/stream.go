@@ -7,7 +7,17 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+const (
+	// minReadSpace is the least free space in the write buffer, in bytes, that a body is read into.
+	minReadSpace = 1 << 10
+	// maxChunkFraming is enough bytes for a chunk's size line and end, followed by the last chunk.
+	maxChunkFraming = 32
+	// maxFilteredChunk is the number of filtered bytes sent at a time. It leaves space for the headers.
+	maxFilteredChunk = copyBufferSize - 2<<10
 )
 
 // doneReporter is a body that can report its end without another Read.
@@ -23,18 +33,13 @@ func (c *conn) copyBody(x *pdk.Exchange, length int64) error {
 	r := &x.Response
 	reporter, _ := r.Body.(doneReporter)
 	remaining := length
-	buf, at := c.out[:cap(c.out)], len(c.out)
-	for {
-		if len(buf)-at < 1024 || at == 0 && len(buf) < copyBufferSize && r.Sent > writeBufferSize {
-			// The headers or the body are large, so switch to the larger buffer.
-			if at > 0 {
-				if err := c.writeBody(r, buf[:at], 0); err != nil {
-					return err
-				}
-			}
-			buf, at = c.copyBuffer(), 0
-		}
+	for lastRead := 0; ; {
+		c.prepareToRead(r.Body, remaining, lastRead)
+		buf, at := c.out[:cap(c.out)], len(c.out)
 		n, err := c.readChunk(r, buf, &at)
+		lastRead = n
+		c.out = c.out[:0]
+
 		if length >= 0 {
 			if excess := int64(n) - remaining; excess > 0 {
 				return c.abortResponse(r, buf[:at-int(excess)], int(remaining), errBodyTooLong)
@@ -53,25 +58,41 @@ func (c *conn) copyBody(x *pdk.Exchange, length int64) error {
 			if c.chunked {
 				out = c.appendLastChunk(out, &r.Trailer)
 			}
-			c.out = c.out[:0]
 			return c.writeBody(r, out, n)
 		}
 		if err := c.writeBody(r, out, n); err != nil {
 			return err
 		}
-		if at = 0; length >= 0 && remaining == 0 {
-			c.out = c.out[:0]
+		if remaining == 0 {
 			return nil
 		}
 	}
 }
 
-// copyBuffer returns the buffer for streamed response bodies.
-func (c *conn) copyBuffer() []byte {
-	if c.copyBuf == nil {
-		c.copyBuf = make([]byte, copyBufferSize)
+// prepareToRead makes space in the write buffer for the next read of a body. remaining is -1 if the body's
+// length is unknown.
+func (c *conn) prepareToRead(body pdk.Body, remaining int64, lastRead int) {
+	large := remaining > int64(writeBufferSize-len(c.out))
+	if remaining < 0 {
+		// A body that cannot be awaited keeps the buffer while it is idle, so small events get a small one.
+		arrived := c.awaitData(body)
+		large = arrived || lastRead >= writeBufferSize/2
 	}
-	return c.copyBuf
+
+	size := writeBufferSize
+	if large {
+		size = copyBufferSize
+	}
+	c.growWriteBuffer(max(size, len(c.out)+minReadSpace))
+}
+
+// awaitData calls message.AwaitData without holding an empty write buffer. It is for bodies of unknown length,
+// such as event streams, which may stay idle for long.
+func (c *conn) awaitData(body pdk.Body) bool {
+	if len(c.out) == 0 {
+		c.releaseWriteBuffer()
+	}
+	return message.AwaitData(body)
 }
 
 // writeBody writes p and counts n of its bytes as body bytes.
@@ -149,7 +170,7 @@ func (c *conn) appendLastChunk(b []byte, trailer *pdk.Header) []byte {
 func (c *conn) copyFiltered(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byte, error), length int64) error {
 	r := &x.Response
 	reporter, _ := r.Body.(doneReporter)
-	remaining, buf := length, []byte(nil)
+	remaining := length
 	applyFilter := func(p []byte, last bool) error {
 		out, err := filter(p, last)
 		if err == nil && length >= 0 && int64(len(out)) > remaining {
@@ -159,32 +180,36 @@ func (c *conn) copyFiltered(x *pdk.Exchange, filter func(chunk []byte, last bool
 			return c.abortResponse(r, c.out, 0, err)
 		}
 		remaining -= int64(len(out))
-		for len(out) > copyBufferSize { // avoid copying all of it into c.out
-			c.appendChunk(out[:copyBufferSize])
-			if err := c.flush(r, copyBufferSize); err != nil {
+		for len(out) > maxFilteredChunk { // avoid copying all of it into c.out
+			c.appendChunk(out[:maxFilteredChunk])
+			if err := c.flush(r, maxFilteredChunk); err != nil {
 				return err
 			}
-			out = out[copyBufferSize:]
+			out = out[maxFilteredChunk:]
 		}
 		c.appendChunk(out)
 		r.Sent += int64(len(out))
 		return nil
 	}
-	switch {
-	case r.Body != nil:
-		buf = c.copyBuffer()
-	case len(r.Buffered) > 0:
+	if r.Body == nil && len(r.Buffered) > 0 {
 		if err := applyFilter(r.Buffered, false); err != nil {
 			return err
 		}
 	}
 	for done := r.Body == nil; !done; {
-		n, readErr := r.Body.Read(buf)
+		if length < 0 {
+			c.awaitData(r.Body)
+		}
+
+		buf := rawio.GetBuffer(copyBufferSize)
+		n, readErr := r.Body.Read((*buf)[:maxFilteredChunk])
 		if n > 0 {
-			if err := applyFilter(buf[:n], false); err != nil {
+			if err := applyFilter((*buf)[:n], false); err != nil {
 				return err
 			}
 		}
+		rawio.PutBuffer(buf)
+
 		switch done = readErr == io.EOF || readErr == nil && reporter != nil && reporter.Done(); {
 		case done:
 		case readErr != nil:
@@ -212,6 +237,8 @@ func (c *conn) appendChunk(p []byte) {
 	if len(p) == 0 {
 		return
 	}
+
+	c.growWriteBuffer(len(c.out) + len(p) + maxChunkFraming)
 	if !c.chunked {
 		c.out = append(c.out, p...)
 		return

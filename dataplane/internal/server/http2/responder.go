@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -150,8 +151,7 @@ var (
 // readyReporter is a body that can report whether Read would block.
 type readyReporter interface{ Ready() bool }
 
-// writeBody writes the response body, whose expected length is remaining, or -1 if unknown. It flushes
-// before any read that may block on the upstream.
+// writeBody writes the response body, whose expected length is remaining, or -1 if unknown.
 func (r *responder) writeBody(resp *pdk.Response, filter func(chunk []byte, last bool) ([]byte, error), remaining int64) error {
 	write := func(p []byte, last bool) error {
 		if filter != nil {
@@ -179,27 +179,8 @@ func (r *responder) writeBody(resp *pdk.Response, filter func(chunk []byte, last
 		if err := write(resp.Buffered, false); err != nil {
 			return err
 		}
-	} else {
-		buf := copyBuffers.get()
-		defer copyBuffers.put(buf)
-		reporter, _ := resp.Body.(readyReporter)
-		for {
-			if reporter == nil || !reporter.Ready() {
-				r.s.Flush()
-			}
-			n, err := resp.Body.Read(*buf)
-			if n > 0 {
-				if err := write((*buf)[:n], false); err != nil {
-					return err
-				}
-			}
-			if err == io.EOF { //nolint:errorlint // the error is never wrapped
-				break
-			}
-			if err != nil {
-				return &proxy.SendError{Upstream: true, Err: err}
-			}
-		}
+	} else if err := r.copyBody(resp.Body, remaining, write); err != nil {
+		return err
 	}
 	if filter != nil {
 		if err := write(nil, true); err != nil {
@@ -210,6 +191,37 @@ func (r *responder) writeBody(resp *pdk.Response, filter func(chunk []byte, last
 		return &proxy.SendError{Upstream: true, Err: errBodyTooShort}
 	}
 	return nil
+}
+
+// copyBody passes a body to write as it arrives. It flushes before any read that may block on the upstream. A
+// body of unknown length may stay idle for long, so it is awaited without a buffer.
+func (r *responder) copyBody(body pdk.Body, length int64, write func(p []byte, last bool) error) error {
+	reporter, _ := body.(readyReporter)
+	for {
+		if reporter == nil || !reporter.Ready() {
+			r.s.Flush()
+			if length < 0 {
+				message.AwaitData(body)
+			}
+		}
+
+		buf := rawio.GetBuffer(copyBufferSize)
+		n, readErr := body.Read(*buf)
+		var writeErr error
+		if n > 0 {
+			writeErr = write((*buf)[:n], false)
+		}
+		rawio.PutBuffer(buf)
+
+		switch {
+		case writeErr != nil:
+			return writeErr
+		case readErr == io.EOF: //nolint:errorlint // the error is never wrapped
+			return nil
+		case readErr != nil:
+			return &proxy.SendError{Upstream: true, Err: readErr}
+		}
+	}
 }
 
 // Informational implements proxy.Responder.

@@ -1,11 +1,13 @@
 package transport
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -25,31 +27,35 @@ func (s *storedBody) readFromClient(x *pdk.Exchange, limit int64, canStream bool
 	if cap(s.buf) == 0 || !x.TryReserve(int64(cap(s.buf)-unchargedBufferSize)) {
 		s.buf = make([]byte, 0, unchargedBufferSize)
 	}
-	var spill []byte
+
+	for len(s.buf) < min(cap(s.buf), o.MaxBuffered) || s.growBuffer(x, o.MaxBuffered) {
+		n, ended, fault := s.readFull(x, s.buf[len(s.buf):min(cap(s.buf), o.MaxBuffered)], limit)
+		s.buf = s.buf[:len(s.buf)+n]
+		s.memory = s.buf
+		if ended || fault != nil {
+			return nil, fault
+		}
+	}
+	return s.spillFromClient(x, limit, canStream, o)
+}
+
+// spillFromClient is the part of readFromClient that writes to the temporary file.
+func (s *storedBody) spillFromClient(x *pdk.Exchange, limit int64, canStream bool, o *Options) (*partlyStoredBody, *Error) {
+	buf := rawio.GetBuffer(spillBufferSize)
+	defer rawio.PutBuffer(buf)
+
 	for {
-		if spill == nil && len(s.buf) >= min(cap(s.buf), o.MaxBuffered) && !s.growBuffer(x, o.MaxBuffered) {
-			spill = make([]byte, spillBufferSize)
-		}
-		dst := spill
-		if spill == nil {
-			dst = s.buf[len(s.buf):min(cap(s.buf), o.MaxBuffered)]
-		}
-		n, err := readBody(x, x.Request.Body, dst)
-		ended := errors.Is(err, io.EOF)
+		n, ended, fault := s.readFull(x, *buf, limit)
+		data := (*buf)[:n]
 		switch {
-		case limit > 0 && s.length()+int64(n) > limit:
-			return nil, &Error{Kind: ErrBodyTooLarge, BodyConsumed: true, Err: errTooLarge}
-		case err != nil && !ended:
-			return nil, bodyError(err)
-		case spill == nil:
-			s.buf = s.buf[:len(s.buf)+n]
-			s.memory = s.buf
+		case fault != nil:
+			return nil, fault
 		case canStream && !o.TempFiles.TryReserve(&s.account, x.BudgetOwner(), int64(n)):
-			return &partlyStoredBody{prefix: s, next: dst[:n], rest: x.Request.Body, err: err}, nil
+			return &partlyStoredBody{prefix: s, next: bytes.Clone(data), rest: x.Request.Body, ended: ended}, nil
 		case !canStream && !s.reserveFileSpace(x, int64(n), o):
 			return nil, bodyError(x.Overloaded())
 		case n > 0:
-			if err := s.spillToFile(dst[:n], o); err != nil {
+			if err := s.spillToFile(data, o); err != nil {
 				return nil, &Error{Kind: ErrBodyStorage, BodyConsumed: true, Err: err}
 			}
 		}
@@ -57,6 +63,24 @@ func (s *storedBody) readFromClient(x *pdk.Exchange, limit int64, canStream bool
 			return nil, nil
 		}
 	}
+}
+
+// readFull reads from the client until p is full or the body ends, so that small chunks and TLS records do not
+// each cost a write to the file. It fails as soon as the body exceeds limit.
+func (s *storedBody) readFull(x *pdk.Exchange, p []byte, limit int64) (total int, ended bool, fault *Error) {
+	for total < len(p) && !ended {
+		n, err := readBody(x, x.Request.Body, p[total:])
+		total += n
+		ended = errors.Is(err, io.EOF)
+
+		switch {
+		case limit > 0 && s.length()+int64(total) > limit:
+			return 0, false, &Error{Kind: ErrBodyTooLarge, BodyConsumed: true, Err: errTooLarge}
+		case err != nil && !ended:
+			return 0, false, bodyError(err)
+		}
+	}
+	return total, ended, nil
 }
 
 // growBuffer doubles the buffer, up to limit bytes, if the memory budget allows it.
@@ -120,7 +144,7 @@ type partlyStoredBody struct {
 	prefix *storedBody
 	next   []byte // bytes read after prefix that could not be stored
 	rest   pdk.Body
-	err    error // error from the read that returned next
+	ended  bool // nothing follows next
 }
 
 // Read implements pdk.Body.
@@ -132,8 +156,8 @@ func (b *partlyStoredBody) Read(p []byte) (int, error) {
 		n := copy(p, b.next)
 		b.next = b.next[n:]
 		return n, nil
-	case b.err != nil:
-		return 0, b.err
+	case b.ended:
+		return 0, io.EOF
 	}
 	return b.rest.Read(p)
 }

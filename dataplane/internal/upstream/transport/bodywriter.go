@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -51,14 +52,11 @@ func newBodyWriter(s *h2.Stream, inline []byte, from pdk.Body, x *pdk.Exchange, 
 	return b
 }
 
-// chunkPool holds copy buffers for request bodies.
-var chunkPool = sync.Pool{New: func() any { b := make([]byte, 32<<10); return &b }}
-
 // run sends the body.
 func (b *bodyWriter) run() {
 	defer close(b.done)
-	buf := chunkPool.Get().(*[]byte)
-	defer chunkPool.Put(buf)
+	buf := rawio.GetBuffer(chunkSize)
+	defer rawio.PutBuffer(buf)
 	readier, _ := b.src.(interface{ Ready() bool })
 	for total := int64(0); ; {
 		if readier == nil || !readier.Ready() {

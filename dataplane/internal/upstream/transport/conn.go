@@ -16,8 +16,9 @@ import (
 // conn is an upstream connection. An idle conn has no goroutine.
 type conn struct {
 	net.Conn
-	raw       syscall.RawConn // nil unless this is a plaintext socket
-	tlsSocket syscall.RawConn // the socket under TLS; nil without TLS
+	raw       syscall.RawConn        // nil unless this is a plaintext socket
+	tlsSocket syscall.RawConn        // the socket under TLS; nil without TLS
+	available *rawio.AvailableReader // nil until readAvailable needs it
 
 	acks *dial.AckWatch
 	// leftSilent means that the upstream had not acknowledged the request when that was given up.
@@ -263,6 +264,14 @@ func (c *conn) readWithGrace(p []byte) (int, error) {
 		return c.readWithShortDeadline(p)
 	}
 	return n, err
+}
+
+// readAvailable reads without waiting. It returns 0, nil if nothing has arrived.
+func (c *conn) readAvailable(p []byte) (int, error) {
+	if c.available == nil {
+		c.available = rawio.NewAvailableReader(c.Conn)
+	}
+	return c.available.ReadAvailable(p)
 }
 
 func (c *conn) readWithShortDeadline(p []byte) (int, error) {

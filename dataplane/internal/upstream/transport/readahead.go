@@ -108,14 +108,39 @@ var readAheadPool = sync.Pool{New: func() any {
 	return a
 }}
 
-// Read implements pdk.Body.
-func (a *readAheadBody) Read(p []byte) (int, error) {
+// AwaitData waits for the body; see message.AwaitData.
+func (a *readAheadBody) AwaitData() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.awaitSpoolLocked()
+	if a.readPos < a.writePos || len(a.pending) > 0 || a.err != nil {
+		return true
+	}
+	return message.AwaitData(a.body)
+}
+
+// awaitSpoolLocked records that the sender wants data. If the background goroutine owns the body, it waits until
+// that has stored some or has stopped.
+func (a *readAheadBody) awaitSpoolLocked() {
 	if a.timer != nil {
 		a.timer.Stop()
 	}
+	a.sending = false
+
+	for a.reading && a.readPos == a.writePos && len(a.pending) == 0 {
+		a.waiting = true
+		a.progress.Wait()
+	}
+	a.waiting = false
+}
+
+// Read implements pdk.Body.
+func (a *readAheadBody) Read(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.sending = false
+
+	a.awaitSpoolLocked()
 	n, err := a.readLocked(p)
 	if errors.Is(err, io.EOF) {
 		a.copyTrailerLocked()
@@ -138,11 +163,6 @@ func (a *readAheadBody) Read(p []byte) (int, error) {
 }
 
 func (a *readAheadBody) readLocked(p []byte) (int, error) {
-	for a.reading && a.readPos == a.writePos && len(a.pending) == 0 {
-		a.waiting = true
-		a.progress.Wait()
-	}
-	a.waiting = false
 	switch {
 	case a.readPos < a.writePos:
 		offset := a.readPos % a.o.MaxReadAhead

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -39,14 +40,14 @@ type roundTrip struct {
 	// stopCancel keeps the call's context from closing cn, and reports whether that was in time.
 	stopCancel func() bool
 
-	in       []byte
-	n        int // bytes in the read buffer
-	out      []byte
-	bodyBuf  []byte // for the response body, if the headers filled the read buffer
-	chunkBuf []byte // for a streamed request body
-	resp     message.Response
-	body     message.Body
-	interim  pdk.Header
+	in      []byte
+	inBuf   *[]byte // the borrowed buffer that in began as
+	n       int     // bytes in the read buffer
+	out     []byte
+	bodyBuf []byte // for the response body, if the headers filled the read buffer
+	resp    message.Response
+	body    message.Body
+	interim pdk.Header
 
 	// inline holds the request body if it is in memory. Otherwise the body is read from stream.
 	inline  []byte
@@ -62,14 +63,25 @@ type roundTrip struct {
 	complete     bool // the whole request was sent
 	noResponse   bool // no response byte has arrived
 	bodyConsumed bool // part of the request body was consumed
+	detached     bool // see detachHeaders
+	shortRead    bool // the last read of the response did not fill its buffer
 	sent         bool
 	early        earlyResponseWatcher
 }
 
 func newRoundTrip(maxHeaderBytes int) *roundTrip {
-	t := &roundTrip{in: make([]byte, min(maxHeaderBytes, readBufferSize))}
+	t := new(roundTrip)
+	t.resetReadBuffer(maxHeaderBytes)
 	t.early.init(t)
 	return t
+}
+
+// resetReadBuffer gives the read buffer its initial size.
+func (t *roundTrip) resetReadBuffer(maxHeaderBytes int) {
+	if t.inBuf == nil {
+		t.inBuf = rawio.GetBuffer(readBufferSize)
+	}
+	t.in = (*t.inBuf)[:min(maxHeaderBytes, readBufferSize)]
 }
 
 // prepare serializes the request headers, and the body if it is small.
@@ -202,6 +214,9 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 				return fault
 			}
 		}
+		if t.resp.Length < 0 && t.resp.Status == 200 && isEventStream(&x.Response.Header) {
+			t.detachHeaders(&x.Response.Header, head, maxLine)
+		}
 		t.setResponse(x, start)
 		return nil
 	}
@@ -270,6 +285,7 @@ func (t *roundTrip) setResponse(x *pdk.Exchange, start int) {
 	}
 	t.body.Start(t, rest, 0, have, t.resp.Length, t.resp.UntilClose, &r.Trailer, 0)
 	t.body.AllowChunkPadding()
+	t.shortRead = t.n < len(t.in)
 	if t.resp.Length != 0 {
 		r.Body = &t.body
 		x.UpstreamLength().Store(int64(have))
@@ -282,8 +298,24 @@ func (t *roundTrip) setResponse(x *pdk.Exchange, start int) {
 func (t *roundTrip) Read(p []byte) (int, error) {
 	t.cn.armReadDeadline(clock.Now(), t.timeouts.Read)
 	n, err := t.cn.readWithGrace(p)
-	t.x.UpstreamLength().Add(int64(n))
+	t.recordRead(n, len(p))
 	return n, err
+}
+
+// ReadAvailable is like Read, but returns 0, nil instead of waiting.
+func (t *roundTrip) ReadAvailable(p []byte) (int, error) {
+	if t.shortRead && t.cn.raw != nil {
+		return 0, nil // that read emptied the socket, whereas TLS returns one record at a time
+	}
+
+	n, err := t.cn.readAvailable(p)
+	t.recordRead(n, len(p))
+	return n, err
+}
+
+func (t *roundTrip) recordRead(n, size int) {
+	t.shortRead = n < size
+	t.x.UpstreamLength().Add(int64(n))
 }
 
 // Release implements pdk.Releaser.
@@ -352,8 +384,9 @@ func (t *roundTrip) free() {
 	if cap(t.out) > 4*maxInlineBody {
 		t.out = nil
 	}
-	if len(t.in) > readBufferSize {
-		t.in = make([]byte, readBufferSize)
+	t.detached = false
+	if len(t.in) != readBufferSize {
+		t.resetReadBuffer(e.transport.options.MaxHeaderBytes)
 	}
 	e.transport.roundTripPool.Put(t)
 }

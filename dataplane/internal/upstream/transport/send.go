@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 )
 
 const (
@@ -137,9 +138,10 @@ func (t *roundTrip) writeRest(p []byte) error {
 
 // copyBody streams the request body. err is an upstream error, and fault a client error.
 func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,staticcheck // returns two distinct errors
-	if t.chunkBuf == nil {
-		t.chunkBuf = make([]byte, chunkSize)
-	}
+	borrowed := rawio.GetBuffer(chunkSize)
+	defer rawio.PutBuffer(borrowed)
+	buf := *borrowed
+
 	s, replayable := t.stream.(*storedBody)
 	_, closable := t.stream.(io.Closer)
 	if replayable {
@@ -150,7 +152,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 	const before, after = 8, 2
 	total := int64(0)
 	for left := t.length; ; {
-		dst := t.chunkBuf[before : len(t.chunkBuf)-after]
+		dst := buf[before : len(buf)-after]
 		if t.length >= 0 {
 			if left == 0 {
 				return nil, nil
@@ -172,7 +174,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 			}
 			p := dst[:n]
 			if t.length < 0 {
-				p = t.frameChunk(n, before)
+				p = frameChunk(buf, n, before)
 			}
 			left -= int64(n)
 			t.cn.armWriteDeadline(clock.Now(), t.timeouts.Write)
@@ -184,7 +186,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 		case readErr == nil:
 			continue
 		case ended && t.length < 0:
-			return t.write(appendLastChunk(t.chunkBuf[:0], t.request)), nil
+			return t.write(appendLastChunk(buf[:0], t.request)), nil
 		case ended && left > 0:
 			readErr = io.ErrUnexpectedEOF
 		case ended:
@@ -194,14 +196,14 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 	}
 }
 
-// frameChunk adds chunked encoding, in place, around the n bytes of chunkBuf that start at offset
+// frameChunk adds chunked encoding, in place, around the n bytes of buf that start at offset
 // before.
-func (t *roundTrip) frameChunk(n, before int) []byte {
+func frameChunk(buf []byte, n, before int) []byte {
 	var hex [8]byte
 	size := strconv.AppendUint(hex[:0], uint64(n), 16)
 	start := before - 2 - len(size)
-	copy(t.chunkBuf[start:], size)
-	copy(t.chunkBuf[before-2:], "\r\n")
-	copy(t.chunkBuf[before+n:], "\r\n")
-	return t.chunkBuf[start : before+n+2]
+	copy(buf[start:], size)
+	copy(buf[before-2:], "\r\n")
+	copy(buf[before+n:], "\r\n")
+	return buf[start : before+n+2]
 }

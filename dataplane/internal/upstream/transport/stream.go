@@ -24,6 +24,7 @@ type stream struct {
 	trailer     *pdk.Header
 	length      *atomic.Int64 // the exchange's UpstreamLength
 	readTimeout time.Duration
+	timedOut    bool // AwaitData has used up the timeout of the next Read
 	done        bool
 	// stopCancel keeps the call's context from resetting the stream. It is nil without a context.
 	stopCancel func() bool
@@ -176,9 +177,21 @@ func addRegularFields(dst *pdk.Header, fields []hpack.HeaderField) {
 	}
 }
 
+// AwaitData waits for the response body; see message.AwaitData.
+func (s *stream) AwaitData() bool {
+	s.timedOut = !s.s.Await(s.readTimeout)
+	return true
+}
+
 // Read implements pdk.Body for the response.
 func (s *stream) Read(p []byte) (int, error) {
-	n, err := s.s.Read(p, s.readTimeout)
+	timeout := s.readTimeout
+	if s.timedOut {
+		timeout = lateReadGrace
+		s.timedOut = false
+	}
+
+	n, err := s.s.Read(p, timeout)
 	if errors.Is(err, h2.ErrTimeout) {
 		n, err = s.s.Read(p, lateReadGrace)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -224,4 +225,35 @@ func TestUnacknowledgedRequest(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Awaiting a silent body and reading it share one read timeout.
+func TestAwaitedBodyTimesOutOnce(t *testing.T) {
+	test := func(t *testing.T, e *transport.Endpoint) {
+		x := newExchange(nil, 0)
+		defer x.Reset()
+		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: time.Minute}}); err != nil {
+			t.Fatal(err)
+		}
+		transport.ReadAhead(x)
+
+		start := time.Now()
+		message.AwaitData(x.Response.Body)
+		awaited := time.Since(start)
+		_, err := x.Response.Body.Read(make([]byte, 1))
+		total := time.Since(start)
+		if err == nil || errors.Is(err, io.EOF) || awaited < time.Minute || total > time.Minute+2*time.Second {
+			t.Errorf("awaited for %v and got %v after %v, want a timeout after a minute", awaited, err, total)
+		}
+	}
+
+	o := transport.Options{MaxReadAhead: 1 << 20}
+	simulateEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	}, o, test)
+	synctest.Test(t, func(t *testing.T) {
+		u := listen(t, alwaysRespond("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"))
+		test(t, plainEndpoint(newTransport(t, o), u.address()))
+	})
 }

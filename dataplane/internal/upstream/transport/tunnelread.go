@@ -3,7 +3,6 @@ package transport
 import (
 	"errors"
 	"io"
-	"sync"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/rawio"
 )
@@ -14,11 +13,6 @@ const (
 	idleBufferSize   = 2 << 10
 	recordBufferSize = 16 << 10 // the largest TLS record
 	socketBufferSize = 32 << 10
-)
-
-var (
-	recordBuffers = sync.Pool{New: func() any { return new([recordBufferSize]byte) }}
-	socketBuffers = sync.Pool{New: func() any { return new([socketBufferSize]byte) }}
 )
 
 // blockingReader returns a function that waits for data and forwards it, for sources that
@@ -49,10 +43,12 @@ func (d *tunnelDirection) blockingReader() func() error {
 // forwardRecord forwards start and the rest of its TLS record in one write. It never waits for the
 // source.
 func (d *tunnelDirection) forwardRecord(start []byte, records *rawio.RecordConn) error {
-	buf := recordBuffers.Get().(*[recordBufferSize]byte)
-	defer recordBuffers.Put(buf)
+	borrowed := rawio.GetBuffer(recordBufferSize)
+	defer rawio.PutBuffer(borrowed)
+	buf := *borrowed
+
 	records.SetPaused(true)
-	n, err := d.from.Read(buf[copy(buf[:], start):])
+	n, err := d.from.Read(buf[copy(buf, start):])
 	records.SetPaused(false)
 	d.forward(buf[:len(start)+n])
 	if isTimeout(err) { // nothing more was buffered
@@ -63,12 +59,14 @@ func (d *tunnelDirection) forwardRecord(start []byte, records *rawio.RecordConn)
 
 // forwardBurst forwards start, and then keeps copying until a read does not fill the buffer.
 func (d *tunnelDirection) forwardBurst(start []byte) (err error) {
-	buf := socketBuffers.Get().(*[socketBufferSize]byte)
-	defer socketBuffers.Put(buf)
+	borrowed := rawio.GetBuffer(socketBufferSize)
+	defer rawio.PutBuffer(borrowed)
+	buf := *borrowed
+
 	d.forward(start)
 	for n := len(buf); n == len(buf) && err == nil && d.err == nil; {
 		d.armReadDeadline()
-		n, err = d.from.Read(buf[:])
+		n, err = d.from.Read(buf)
 		d.forward(buf[:n])
 	}
 	return err
@@ -78,10 +76,12 @@ func (d *tunnelDirection) forwardBurst(start []byte) (err error) {
 // a short read it waits without reading again, because any new data wakes the edge-triggered poller. An
 // EOF that arrived with the last bytes does not wake the poller, so onHangup reports it instead.
 func (d *tunnelDirection) drainSocket(fd uintptr) bool {
-	buf := socketBuffers.Get().(*[socketBufferSize]byte)
-	defer socketBuffers.Put(buf)
+	borrowed := rawio.GetBuffer(socketBufferSize)
+	defer rawio.PutBuffer(borrowed)
+	buf := *borrowed
+
 	for {
-		n, err := rawio.Read(fd, buf[:])
+		n, err := rawio.Read(fd, buf)
 		switch {
 		case err == rawio.ErrAgain: //nolint:errorlint // the error is never wrapped
 			return false
