@@ -38,6 +38,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/logging"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/nodeid"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
@@ -225,6 +226,8 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		LastQuotaReset:   d.openQuotaResets(),
 		Lua:              luaPool,
 		AlwaysVerify:     d.s.Bool("tls_certificate_verify"),
+		AuthCacheSize:    authCacheSize(d.s, memlimit.Limit()),
+		MaxSeries:        maxSeries(d.s, memlimit.Limit()),
 		MaxRateLimitKeys: d.s.Int("rate_limiting_max_keys"),
 		NodeID:           d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: roots,
 		Logger:  d.log.Named("plugin"),

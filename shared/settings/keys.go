@@ -230,6 +230,17 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "rate_limiting_max_keys", Kind: Int, Default: "262144", Planes: BothPlanes, Min: 16, Max: 1 << 28, Own: true, Description: "Rate limit keys that a data plane keeps per plugin config or namespace, and a control plane in total; keys furthest from their limit are evicted first."},
 	{Name: "memory_budget", Kind: Size, Default: "0", Planes: DataPlane, Own: true, Description: "Memory that all requests together may use to buffer, decode and parse bodies. Past it, such requests get 503. 0 means 40% of the cgroup limit, GOMEMLIMIT or the machine's memory, whichever is smallest."},
 	{Name: "temp_file_budget", Kind: Size, Default: "0", Planes: DataPlane, Own: true, Description: "Total size of the temporary files that buffer bodies. Past it, bodies are streamed. 0 means 512m, or at most 10% of the memory limit if the prefix is on tmpfs."},
+	{
+		Name: "auth_cache_size", Kind: Size, Default: "0", Planes: DataPlane, Own: true,
+		Description: "Memory that the caches of verified tokens, logins and client certificates share, " +
+			"beyond the quarter of mem_cache_size that each has to itself. " +
+			"0 means a quarter of the node's memory limit, up to 2g, or none if mem_cache_size is set below 128m.",
+	},
+	{
+		Name: "metrics_max_series", Kind: Int, Default: "0", Planes: DataPlane, Min: 0, Max: 1 << 28, Own: true,
+		Description: "Series that the prometheus plugin keeps. A route with all metrics has about 60. " +
+			"0 means one per 3 KiB of the node's memory limit, from 100,000 to 1,000,000.",
+	},
 	{Name: "mem_cache_size", Kind: Size, Default: "128m", Planes: DataPlane, Description: "Memory limit for responses cached by plugins such as proxy-cache. Unless it is set, it is at most an eighth of the memory limit of the node."},
 	{Name: "tracing_instrumentations", Kind: List, Default: "off", Planes: DataPlane, OneOf: instruments, Description: "Instrumentations that create spans for tracing plugins: all, off, or a list."},
 	{Name: "tracing_sampling_rate", Kind: Share, Default: "0.01", Planes: DataPlane, Description: "Fraction of traces to sample, from 0 to 1."},

@@ -1,6 +1,8 @@
 // Package eviction decides which rate limit counters a full table drops, on data planes and
 // on the control plane. Dropping a counter resets its client's limit, so short windows go before
 // long ones, and the counters closest to their limit go last. It does not hold the counters.
+//
+// For caches, History tells whether their evictions do harm.
 package eviction
 
 import (

@@ -1,28 +1,25 @@
 // Package tokencache stores the result of verifying a token, so that a reused token costs a
 // hash and a comparison instead of a signature check or a network call.
 //
-// The cache knows nothing about expiry or revocation. A value must record what it depends on
+// A hit says nothing about expiry or revocation. A value must record what it depends on
 // (the key, exp and nbf), and the caller must check those on every hit.
 package tokencache
 
 import (
 	"hash/maphash"
-	"math/rand/v2"
-	"reflect"
+	"math"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 )
 
 const (
-	shardCount  = 64
-	slotsPerSet = 8
-	shardSlots  = 128 * slotsPerSet
+	shardCount = 64
 
-	// MaxEntries is the maximum number of tokens in one cache, regardless of its size in bytes.
-	MaxEntries = shardCount * shardSlots
+	// MaxEntries is the maximum number of tokens in a cache without a Pool, regardless of its size in bytes.
+	MaxEntries = 1 << 16
 )
 
 // seed is secret, so clients cannot craft tokens with a chosen hash. They can therefore neither evict a
@@ -38,46 +35,51 @@ func (s Scope) With(setting string) Scope {
 	return Scope(maphash.Comparable(seed, [2]uint64{uint64(s), maphash.String(seed, setting)}))
 }
 
-// Cache is a sharded, set-associative cache with second-chance eviction, bounded in entries
-// and bytes. Get takes no lock and does not allocate. It is safe for concurrent use.
+func (s Scope) hash(token string) uint64 { return maphash.String(seed, token) ^ uint64(s) }
+
+// Cache is a sharded cache with second-chance eviction, bounded in entries and bytes. Get takes no lock and
+// does not allocate. It is safe for concurrent use.
 type Cache[V any] struct {
+	// shardBytes is what a shard may hold without borrowing from pool.
 	shardBytes int64
+	pool       *Pool
 	shards     [shardCount]atomic.Pointer[shard[V]] // allocated on first use
+	history    eviction.History
 }
 
-type shard[V any] struct {
-	slots [shardSlots]atomic.Pointer[entry[V]]
-
-	mu        sync.Mutex // serializes writers
-	bytes     int64
-	entries   int
-	clockHand int
-}
-
-type entry[V any] struct {
-	hash         uint64 // the token's hash, XORed with its Scope
-	token        string
-	bytes        int64
-	recentlyUsed atomic.Bool
-	value        V
+// Item is a value with what the cache needs to know about it.
+type Item[V any] struct {
+	// Token is not copied, so Value may share it. It must not be request memory.
+	Token string
+	Value V
+	// Bytes is the memory that Value points to, without Token.
+	Bytes int
+	// Expires is the Unix time from which the value is no longer worth its memory. Get may still return it.
+	Expires int64
 }
 
 // New returns an empty cache whose entries take at most maxBytes.
 func New[V any](maxBytes int64) *Cache[V] {
-	return &Cache[V]{shardBytes: maxBytes / shardCount}
+	return &Cache[V]{shardBytes: maxBytes / shardCount, pool: NewPool(0)}
 }
 
-// Shared returns the cache that all configs of a plugin share on a node. It takes at most a
-// quarter of mem_cache_size.
+// Shared returns the cache that all configs of a plugin share on a node. It has a quarter of mem_cache_size
+// to itself, and borrows more from auth_cache_size.
 func Shared[V any](node pdk.Node, name string) *Cache[V] {
 	size := node.CacheSize() / 4
-	c, _ := node.Shared("tokencache/"+name, func() any { return New[V](size) }).(*Cache[V])
+	c, _ := node.Shared("tokencache/"+name, func() any {
+		created := New[V](size)
+		if host, ok := node.(Host); ok {
+			created.pool = host.TokenPool()
+		}
+		return created
+	}).(*Cache[V])
 	return c
 }
 
 // Get returns the value of a token.
 func (c *Cache[V]) Get(scope Scope, token string) (value V, ok bool) {
-	hash := maphash.String(seed, token) ^ uint64(scope)
+	hash := scope.hash(token)
 	s := c.shards[hash%shardCount].Load()
 	if s == nil {
 		return value, false
@@ -92,82 +94,74 @@ func (c *Cache[V]) Get(scope Scope, token string) (value V, ok bool) {
 	return e.value, true
 }
 
-// Put stores a value under a copy of token. extraBytes is the memory that the value points
-// to. An entry larger than 1/64 of the cache is not stored.
+// Put stores a value that does not expire under a copy of token. extraBytes is the memory that the value points to.
 func (c *Cache[V]) Put(scope Scope, token string, value V, extraBytes int) {
-	e := &entry[V]{hash: maphash.String(seed, token) ^ uint64(scope), token: strings.Clone(token), value: value}
-	e.bytes = int64(reflect.TypeFor[entry[V]]().Size()) + int64(len(token)+extraBytes)
-	shardPtr := &c.shards[e.hash%shardCount]
-	if shardPtr.Load() == nil {
-		shardPtr.CompareAndSwap(nil, new(shard[V]))
+	c.Store(scope, Item[V]{Token: strings.Clone(token), Value: value, Bytes: extraBytes, Expires: math.MaxInt64})
+}
+
+// Store adds or replaces a token's value. One that is larger than 1/64 of the cache's own memory is not stored.
+func (c *Cache[V]) Store(scope Scope, item Item[V]) {
+	e := &entry[V]{hash: scope.hash(item.Token), token: item.Token, value: item.Value, expires: item.Expires}
+	e.bytes = int64(SizeOf[entry[V]](item.Token) + slotBytes + item.Bytes)
+	c.history.RecordLoad(e.hash)
+
+	s := c.lock(e.hash)
+	defer c.unlock(s)
+	if slot, _ := s.find(e.hash, e.token); slot != nil {
+		s.removeLocked(slot)
 	}
-	s := shardPtr.Load()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	slot, old := s.find(e.hash, token)
-	if old == nil {
-		slot = s.pickSlotToEvictLocked(e.hash)
-	}
-	s.evictLocked(slot)
 	if e.bytes > c.shardBytes {
 		return
 	}
-	for steps := 0; s.bytes+e.bytes > c.shardBytes; steps++ {
-		s.clockHand = (s.clockHand + 1) % shardSlots
-		if old := s.slots[s.clockHand].Load(); old != nil && (!old.recentlyUsed.Swap(false) || steps >= shardSlots) {
-			s.evictLocked(s.clockHand)
-		}
+
+	for !c.hasRoomLocked(s, e.bytes) {
+		c.evictLocked(s)
 	}
-	s.slots[slot].Store(e)
-	s.bytes += e.bytes
-	s.entries++
+	s.insertLocked(e)
+}
+
+// Delete removes a token's value.
+func (c *Cache[V]) Delete(scope Scope, token string) {
+	hash := scope.hash(token)
+	s := c.lock(hash)
+	defer c.unlock(s)
+	if slot, _ := s.find(hash, token); slot != nil {
+		s.removeLocked(slot)
+	}
 }
 
 // Usage returns the number of entries and their size.
 func (c *Cache[V]) Usage() (entries int, bytes int64) {
-	for i := range c.shards {
-		if s := c.shards[i].Load(); s != nil {
-			s.mu.Lock()
-			entries, bytes = entries+s.entries, bytes+s.bytes
-			s.mu.Unlock()
-		}
+	for s := range c.usedShards {
+		s.mu.Lock()
+		entries += s.entries
+		bytes += s.bytes
+		s.mu.Unlock()
 	}
 	return entries, bytes
 }
 
-func firstSlot(hash uint64) int { return int(hash / shardCount * slotsPerSet % shardSlots) }
-
-func (s *shard[V]) find(hash uint64, token string) (int, *entry[V]) {
-	first := firstSlot(hash)
-	for i := first; i < first+slotsPerSet; i++ {
-		if e := s.slots[i].Load(); e != nil && e.hash == hash && e.token == token {
-			return i, e
-		}
+// lock locks and returns the shard of a hash.
+func (c *Cache[V]) lock(hash uint64) *shard[V] {
+	place := &c.shards[hash%shardCount]
+	if place.Load() == nil {
+		place.CompareAndSwap(nil, newShard[V]())
 	}
-	return 0, nil
+
+	s := place.Load()
+	s.mu.Lock()
+	return s
 }
 
-// pickSlotToEvictLocked picks the slot to overwrite among the slots that hash maps to: a free one, or else one
-// without a recent hit.
-func (s *shard[V]) pickSlotToEvictLocked(hash uint64) int {
-	first := firstSlot(hash)
-	for i := first; i < first+slotsPerSet; i++ {
-		if s.slots[i].Load() == nil {
-			return i
+func (c *Cache[V]) usedShards(yield func(*shard[V]) bool) {
+	for i := range c.shards {
+		if s := c.shards[i].Load(); s != nil && !yield(s) {
+			return
 		}
 	}
-	start := rand.IntN(slotsPerSet)
-	for n := range slotsPerSet {
-		if i := first + (start+n)%slotsPerSet; !s.slots[i].Load().recentlyUsed.Swap(false) {
-			return i
-		}
-	}
-	return first + start
 }
 
-func (s *shard[V]) evictLocked(slot int) {
-	if e := s.slots[slot].Swap(nil); e != nil {
-		s.bytes -= e.bytes
-		s.entries--
-	}
+func (c *Cache[V]) evictLocked(s *shard[V]) {
+	e := s.evictLocked()
+	c.history.RecordEviction(e.hash, e.expires)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
@@ -34,7 +35,10 @@ type identity struct {
 type upstreamToken struct{ authorization, claims string }
 
 func (id *identity) cachedUntil(until int64) idp.Entry[identity] {
-	return idp.Entry[identity]{Value: id, Until: until, Bytes: 1024 + 2*len(id.upstream.authorization) + 3*len(id.upstream.claims)}
+	token := id.credential.Token
+	bytes := tokencache.SizeOf[identity](token, id.upstream.authorization, id.upstream.claims, id.distinction, id.credential.Authority)
+	bytes += tokencache.SizeOfList(id.groups) + idp.SizeOfHeaders(id.headers)
+	return idp.Entry[identity]{Value: id, Until: until, Bytes: bytes, Token: token}
 }
 
 func (p *plugin) findIdentity(x *pdk.Exchange, l idp.Lookup, load func() (idp.Entry[identity], error)) (*identity, error) {

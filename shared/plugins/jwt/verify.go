@@ -34,6 +34,15 @@ type verifiedToken struct {
 	exp, nbf   float64
 }
 
+// cacheUntil returns the Unix time until which the token is worth keeping: its expiry, or at most an hour.
+func (t verifiedToken) cacheUntil(now time.Time) int64 {
+	until := now.Add(time.Hour).Unix()
+	if t.exp > float64(now.Unix()) && t.exp < float64(until) { // a config may accept expired tokens
+		return int64(t.exp)
+	}
+	return until
+}
+
 // refusal holds the message of a 401 response and the reason for operators. The zero value means success.
 type refusal struct{ message, reason string }
 

@@ -2,6 +2,7 @@ package jwtsigner
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"net/url"
 	"strings"
@@ -15,6 +16,9 @@ import (
 
 // maxCacheSeconds bounds how long a verified token is cached.
 const maxCacheSeconds = 3600
+
+// signatureBytes estimates what signing adds to a token's claims: a header, more claims and an RSA signature.
+const signatureBytes = 768
 
 // verifier checks the access token or the channel token.
 type verifier struct {
@@ -127,7 +131,10 @@ func (v *verifier) load(x *pdk.Exchange, raw string) (entry idp.Entry[token], er
 	}
 	v.jwtRules.nameConsumer(t, t.claims)
 	t.credential, t.distinction = idp.Caller(raw, server, response, t.claims)
-	return idp.Entry[token]{Value: t, Until: until, Bytes: 2048 + len(raw) + len(response) + 3*len(t.claims)}, nil
+
+	bytes := tokencache.SizeOf[token](raw, response, t.claims, t.distinction, t.credential.Authority)
+	bytes += signatureBytes + base64.RawURLEncoding.EncodedLen(len(t.claims)) // t.signed
+	return idp.Entry[token]{Value: t, Until: until, Bytes: bytes, Token: t.credential.Token}, nil
 }
 
 func (v *verifier) readJWT(x *pdk.Exchange, t *token, raw string, verify bool) error {

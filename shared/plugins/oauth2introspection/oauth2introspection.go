@@ -178,7 +178,10 @@ func (p *plugin) introspect(x *pdk.Exchange, token string) (entry idp.Entry[iden
 	if p.TTL > 0 {
 		until = min(until, x.Start.Unix()+int64(p.TTL))
 	}
-	return idp.Entry[identity]{Value: id, Until: until, Bytes: 1024 + len(token) + 3*len(claims)}, nil
+
+	// The identity has substrings of claims, which keep all of it in memory.
+	bytes := tokencache.SizeOf[identity](token, claims, id.distinction, id.credential.Authority) + idp.SizeOfHeaders(id.headers)
+	return idp.Entry[identity]{Value: id, Until: until, Bytes: bytes, Token: id.credential.Token}, nil
 }
 
 func (p *plugin) newIdentity(token, claims string) (*identity, error) {

@@ -29,7 +29,8 @@ func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, sing
 		if err != nil {
 			return idp.Entry[identity]{}, err
 		}
-		return idp.Entry[identity]{Value: id, Until: id.freshUntil, Bytes: id.size()}, nil
+		startsSession := r.AuthMethods.has(bySession) && !r.DisableSession.has(id.Method)
+		return idp.Entry[identity]{Value: id, Until: id.freshUntil, Bytes: id.size(startsSession), Token: id.Access}, nil
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
 )
@@ -69,14 +70,20 @@ func (r *request) newIdentity(t tokenSet) *identity {
 	return &identity{tokenSet: t, provider: r.provider, freshUntil: math.MaxInt64, revocationKey: r.revocationKey(t.Access)}
 }
 
-// size estimates the memory use of an identity in bytes, including a session issued for it.
-func (id *identity) size() int {
-	n := 1024 + 4*(len(id.Access)+len(id.IDToken)+len(id.Refresh)+len(id.Introspection)) + len(id.userInfo)
-	for _, f := range slices.Concat(id.upstream, id.downstream) {
-		n += 32 + len(f.Value)
+// size estimates the memory use of an identity in bytes. withSession includes a session issued for it.
+func (id *identity) size(withSession bool) int {
+	n := tokencache.SizeOf[identity](id.Access, id.IDToken, id.Refresh, id.Introspection, id.accessClaims, id.idClaims, id.userInfo,
+		id.revocationKey, id.claimsDigest, id.credential.Authority)
+	n += idp.SizeOfHeaders(id.upstream) + idp.SizeOfHeaders(id.downstream)
+	n += tokencache.SizeOfList(id.groups) + tokencache.SizeOfList(id.consumerGroupNames)
+	if withSession { // it has the tokens twice; their compression offsets Base64
+		n += sessionBytes + 2*(len(id.Access)+len(id.IDToken)+len(id.Refresh)+len(id.Introspection))
 	}
-	return n + 16*(len(id.groups)+len(id.consumerGroupNames))
+	return n
 }
+
+// sessionBytes estimates the memory of an issuedSession without its tokens.
+const sessionBytes = 768
 
 // accessClaim returns a claim about the access token.
 func (id *identity) accessClaim(path ...string) gjson.Result {

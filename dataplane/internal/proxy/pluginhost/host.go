@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 )
 
 // UnusedStateTTL is how long shared state is kept after its last config is dropped.
@@ -35,6 +36,10 @@ type Options struct {
 	NodeID string
 	// CacheSize is the value of pdk.Node.CacheSize, in bytes; 0 means pdk.DefaultCacheSize.
 	CacheSize int64
+	// AuthCacheSize is the size of the pool that token caches borrow from, in bytes.
+	AuthCacheSize int64
+	// MaxSeries limits the metric series of a plugin; 0 means the plugin's default.
+	MaxSeries int
 	// MaxRateLimitKeys limits the number of keys in each table of rate limit counters; 0 means
 	// eviction.DefaultMax.
 	MaxRateLimitKeys int
@@ -58,8 +63,9 @@ type Options struct {
 
 // Host builds plugin configs and owns their shared state. It is safe for concurrent use.
 type Host struct {
-	options Options
-	log     hclog.Logger
+	options   Options
+	log       hclog.Logger
+	tokenPool *tokencache.Pool
 	// workspaces returns the current configuration of each workspace. It is nil until SetWorkspaces is
 	// called.
 	workspaces func() map[string]pdk.View
@@ -93,6 +99,7 @@ func New(o Options) *Host {
 		o.Lua = pool
 	}
 	h := &Host{options: o, log: o.Logger, nodes: map[string]*node{}, slots: map[slotKey]int{}, capacities: map[string]*eviction.Capacity{}}
+	h.tokenPool = tokencache.NewPool(o.AuthCacheSize)
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.work.Go(h.runSweeper)
 	return h
@@ -271,6 +278,12 @@ func (n *node) Logger() hclog.Logger { return n.log }
 
 // CacheSize implements pdk.Node.
 func (n *node) CacheSize() int64 { return n.host.options.CacheSize }
+
+// TokenPool implements tokencache.Host.
+func (n *node) TokenPool() *tokencache.Pool { return n.host.tokenPool }
+
+// MaxSeries returns the limit on a plugin's metric series, or 0.
+func (n *node) MaxSeries() int { return n.host.options.MaxSeries }
 
 // TrustedRoots implements pdk.Node.
 func (n *node) TrustedRoots() *x509.CertPool { return n.host.options.TrustedRoots }

@@ -6,6 +6,8 @@ type shrinkable interface{ ShrinkCache(divisor int64) }
 // ShrinkCaches divides the size limit of every plugin cache by divisor. A divisor of 1 restores the
 // limits.
 func (h *Host) ShrinkCaches(divisor int64) {
+	h.tokenPool.Shrink(divisor)
+
 	var caches []shrinkable
 	h.mu.Lock()
 	for _, n := range h.nodes {

@@ -2,7 +2,9 @@ package idp
 
 import (
 	"errors"
+	"math"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sync/singleflight"
 
@@ -15,7 +17,9 @@ import (
 type Cache[V any] struct {
 	ErrorLog
 	entries *tokencache.Cache[Entry[V]]
-	loads   singleflight.Group
+	// rejections is apart from entries, so that made-up tokens neither evict valid ones nor borrow memory.
+	rejections *tokencache.Cache[Entry[V]]
+	loads      singleflight.Group
 }
 
 // Entry is a value or a rejection.
@@ -25,6 +29,8 @@ type Entry[V any] struct {
 	Until int64
 	// Bytes estimates the value's memory use.
 	Bytes int
+	// Token is a token that Value holds, and Bytes includes. If it is the key, the cache needs no copy.
+	Token string
 
 	err error
 }
@@ -40,10 +46,13 @@ type Lookup struct {
 	RejectionTTL, StaleTTL int64
 }
 
-// SharedCache returns the plugin's cache, which takes at most a quarter of mem_cache_size.
+// SharedCache returns the plugin's cache; see tokencache.Shared for its size.
 func SharedCache[V any](node pdk.Node) *Cache[V] {
-	size := node.CacheSize() / 4
-	c, _ := node.Shared("tokens", func() any { return &Cache[V]{entries: tokencache.New[Entry[V]](size)} }).(*Cache[V])
+	entries := tokencache.Shared[Entry[V]](node, "tokens")
+	rejectionBytes := node.CacheSize() / 4
+	c, _ := node.Shared("tokens", func() any {
+		return &Cache[V]{entries: entries, rejections: tokencache.New[Entry[V]](rejectionBytes)}
+	}).(*Cache[V])
 	return c
 }
 
@@ -52,6 +61,9 @@ func SharedCache[V any](node pdk.Node) *Cache[V] {
 func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load func() (Entry[V], error)) (*V, error) {
 	now := x.Start.Unix()
 	old, found := c.entries.Get(l.Scope, l.Key)
+	if !found {
+		old, _ = c.rejections.Get(l.Scope, l.Key)
+	}
 	if old.Value != nil && !trusted(old.Value) {
 		old = Entry[V]{}
 	}
@@ -70,19 +82,32 @@ func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load f
 		outage := errors.Is(err, ErrUnavailable)
 		switch {
 		case err == nil && now < e.Until:
-			c.entries.Put(l.Scope, l.Key, e, e.Bytes)
+			c.store(l, e)
 		case errors.Is(err, relay.ErrLoop): // a client can provoke it, so it must not extend an old result
 		case MayBeRejection(err):
 			if found {
-				c.entries.Put(l.Scope, l.Key, Entry[V]{}, 0) // so that no later outage revives the old value
+				c.entries.Delete(l.Scope, l.Key) // so that no later outage revives the old value
 			}
 		case outage && old.Value != nil && now < old.Until+l.StaleTTL:
 			return old.Value, nil
 		case err != nil && !outage && (found || l.RejectionTTL > 0):
-			c.entries.Put(l.Scope, l.Key, Entry[V]{err: err, Until: now + l.RejectionTTL}, len(err.Error())+len(Reason(err)))
+			c.entries.Delete(l.Scope, l.Key)
+			c.rejections.Put(l.Scope, l.Key, Entry[V]{err: err, Until: now + l.RejectionTTL}, len(err.Error())+len(Reason(err)))
 		}
 		return e.Value, err
 	})
 	value, _ := result.(*V)
 	return value, err
+}
+
+func (c *Cache[V]) store(l Lookup, e Entry[V]) {
+	stale := max(l.StaleTTL, 0)
+	item := tokencache.Item[Entry[V]]{Value: e, Bytes: e.Bytes, Expires: min(e.Until, math.MaxInt64-stale) + stale}
+	if e.Token == l.Key {
+		item.Token = e.Token
+		item.Bytes -= tokencache.SizeOf[struct{}](e.Token)
+	} else {
+		item.Token = strings.Clone(l.Key)
+	}
+	c.entries.Store(l.Scope, item)
 }

@@ -1,0 +1,37 @@
+package dataplane
+
+import (
+	"cmp"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+const (
+	// The default auth_cache_size is 1/authCacheDivisor of the memory limit, up to maxDefaultAuthCache.
+	authCacheDivisor    = 4
+	maxDefaultAuthCache = 2 << 30
+
+	// memoryPerSeries is the part of the memory limit that allows one series. A series takes far less: its
+	// counters, and a line in each scrape in progress.
+	memoryPerSeries = 3 << 10
+	// With more than maxDefaultSeries, a scrape risks the default timeout of Prometheus.
+	minDefaultSeries, maxDefaultSeries = 100_000, 1_000_000
+)
+
+// authCacheSize returns auth_cache_size on a node with the given memory limit.
+func authCacheSize(s *settings.Settings, memory int64) int64 {
+	if size := s.Size("auth_cache_size"); size > 0 {
+		return size
+	}
+	if size := s.Size("mem_cache_size"); size > 0 && size < pdk.DefaultCacheSize {
+		return 0 // the operator wants small caches
+	}
+	return min(memory/authCacheDivisor, maxDefaultAuthCache)
+}
+
+// maxSeries returns metrics_max_series on a node with the given memory limit.
+func maxSeries(s *settings.Settings, memory int64) int {
+	affordable := min(max(memory/memoryPerSeries, minDefaultSeries), maxDefaultSeries)
+	return cmp.Or(s.Int("metrics_max_series"), int(affordable))
+}
