@@ -8,11 +8,12 @@ import (
 )
 
 // Metrics keep working while routes are replaced repeatedly. In total, the routes need twice the
-// prometheus plugin's series limit, and eleven times in TestOverloadByRouteChurn.
+// prometheus plugin's series limit, and six times in TestOverloadByRouteChurn.
 func TestRouteChurnKeepsMetrics(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	churnRoutes(t, c, c.nodes[0], "default", 1, 4)
+	c := newCluster(t, 0)
+	n := c.addNode("--metrics_max_series=100000") // the default follows the machine's memory
+	churnRoutes(t, c, n, "default", 1, 4)
 }
 
 func TestOverloadByRouteChurn(t *testing.T) {

@@ -32,15 +32,16 @@ type exportedRoute struct {
 func (s *seriesSet) append(b []byte) []byte {
 	pacer := new(percpu.Pacer)
 	var all []exportedRoute
-	for key, r := range *s.routes.Load() {
+	for key, r := range s.routes.publish(&s.mu) {
 		pacer.Pause()
+		r.codes.publish(&s.mu)
+		r.traffic.publish(&s.mu)
 		labels := pdk.AppendLabel(pdk.AppendLabel(nil, "service", key.service), "route", key.route)
 		all = append(all, exportedRoute{key, r, string(labels), string(pdk.AppendLabel([]byte{','}, "workspace", key.workspace)[1:])})
 	}
-	slices.SortFunc(all, func(a, b exportedRoute) int {
-		pacer.Pause()
+	slices.SortFunc(all, paced(pacer, func(a, b exportedRoute) int {
 		return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.route, b.route), cmp.Compare(a.workspace, b.workspace))
-	})
+	}))
 	var requests, streams []exportedRoute
 	for _, r := range all {
 		pacer.Pause()
@@ -68,29 +69,37 @@ func (s *seriesSet) append(b []byte) []byte {
 func (s *seriesSet) appendSeriesUsage(b []byte) []byte {
 	const name = "sluice_dataplane_prometheus_series"
 	s.mu.Lock()
-	used := s.series
+	used, limit := s.series, s.max
 	s.mu.Unlock()
 	b = fmt.Appendf(pdk.AppendMetric(b, name, "gauge", "Series of the prometheus plugin, plus one per route."), "%s %d\n", name, used)
-	return fmt.Appendf(pdk.AppendMetric(b, name+"_limit", "gauge", "Maximum series of the prometheus plugin."), "%s_limit %d\n", name, s.max)
+	return fmt.Appendf(pdk.AppendMetric(b, name+"_limit", "gauge", "Maximum series of the prometheus plugin."), "%s_limit %d\n", name, limit)
 }
 
 func sortedKeys[V any](m map[string]V, pacer *percpu.Pacer) []string {
 	pacer.Pause()
-	return slices.SortedFunc(maps.Keys(m), func(a, b string) int {
-		pacer.Pause()
-		return cmp.Compare(a, b)
-	})
+	return slices.SortedFunc(maps.Keys(m), paced(pacer, cmp.Compare[string]))
+}
+
+// paced makes a sort pause now and then. Reading the clock takes longer than a comparison.
+func paced[T any](pacer *percpu.Pacer, compare func(a, b T) int) func(a, b T) int {
+	calls := 0
+	return func(a, b T) int {
+		calls++
+		if calls%256 == 0 {
+			pacer.Pause()
+		}
+		return compare(a, b)
+	}
 }
 
 func appendStatuses(b []byte, pacer *percpu.Pacer, all []exportedRoute, name, help string) []byte {
 	wroteHeader := false
 	for _, r := range all {
 		pacer.Pause()
-		codes := *r.codes.Load()
-		keys := slices.SortedFunc(maps.Keys(codes), func(a, b codeKey) int {
-			pacer.Pause()
+		codes := r.codes.published()
+		keys := slices.SortedFunc(maps.Keys(codes), paced(pacer, func(a, b codeKey) int {
 			return cmp.Or(cmp.Compare(a.code, b.code), cmp.Compare(a.consumer, b.consumer))
-		})
+		}))
 		for _, key := range keys {
 			pacer.Pause()
 			if !wroteHeader {
@@ -118,7 +127,7 @@ func appendStatuses(b []byte, pacer *percpu.Pacer, all []exportedRoute, name, he
 func appendBandwidth(b []byte, pacer *percpu.Pacer, all []exportedRoute) []byte {
 	wroteHeader := false
 	for _, r := range all {
-		byConsumer := *r.traffic.Load()
+		byConsumer := r.traffic.published()
 		for _, consumer := range sortedKeys(byConsumer, pacer) {
 			pacer.Pause()
 			if !wroteHeader {

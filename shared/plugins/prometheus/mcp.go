@@ -3,7 +3,6 @@ package prometheus
 import (
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/percpu"
@@ -49,7 +48,7 @@ func (s *seriesSet) observeMCPMessage(x *pdk.Exchange, r *routeMetrics, message 
 	if tool != "" && errorType == "" {
 		limit = maxMCPToolLabels
 	}
-	if known := r.mcp.load(); known[labels] == nil && len(known) >= limit {
+	if known := r.mcp.published(); known[labels] == nil && len(known) >= limit {
 		labels = otherMCPLabels
 	}
 	m := r.mcp.find(s, x, r, labels, len(upstreamBuckets)+len(sizeBuckets)+2*3, func() mcpMetrics {
@@ -69,43 +68,36 @@ func (s *seriesSet) observeMCPMessage(x *pdk.Exchange, r *routeMetrics, message 
 }
 
 // byLabels is a copy-on-write map of a route's metrics by their formatted labels. The zero value is empty.
-type byLabels[V any] struct{ all atomic.Pointer[map[string]*V] }
-
-func (l *byLabels[V]) load() map[string]*V {
-	if all := l.all.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
+type byLabels[V any] struct{ index[string, V] }
 
 // find returns the metrics with the labels, creating them if needed. It returns nil if their series do not fit.
 func (l *byLabels[V]) find(s *seriesSet, x *pdk.Exchange, r *routeMetrics, labels string, series int, create func() V) *V {
-	if v := l.load()[labels]; v != nil {
+	if v := l.published()[labels]; v != nil {
 		return v
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if v := l.load()[labels]; v != nil {
+	if v := l.published()[labels]; v != nil {
 		return v
 	}
 	if !s.reserveLocked(x, r, series) {
 		return nil
 	}
 	v := create()
-	l.all.CompareAndSwap(nil, &map[string]*V{})
-	insertCopyOnWrite(&l.all, labels, &v)
+	l.addLocked(labels, &v)
+	l.publishLocked() // readers count the labels, of which there are few
 	return &v
 }
 
 func appendMCP(b []byte, pacer *percpu.Pacer, routes []exportedRoute) []byte {
-	if !slices.ContainsFunc(routes, func(r exportedRoute) bool { return r.mcp.load() != nil }) {
+	if !slices.ContainsFunc(routes, func(r exportedRoute) bool { return r.mcp.published() != nil }) {
 		return b
 	}
 	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_latency_ms", "MCP latency, in milliseconds.", func(m *mcpMetrics) *histogram { return &m.latency })
 	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_response_body_size_bytes", "Size of MCP responses.", func(m *mcpMetrics) *histogram { return &m.size })
 	b = pdk.AppendMetric(b, "kong_ai_mcp_error_total", "counter", "MCP errors by type.")
 	for _, r := range routes {
-		all := r.mcpErrors.load()
+		all := r.mcpErrors.published()
 		for _, labels := range sortedKeys(all, pacer) {
 			pacer.Pause()
 			b = fmt.Appendf(b, "kong_ai_mcp_error_total{%s%s,%s} %d\n", r.labels, r.workspaceLabel, labels, all[labels].total())
@@ -117,7 +109,7 @@ func appendMCP(b []byte, pacer *percpu.Pacer, routes []exportedRoute) []byte {
 func appendMCPHistograms(b []byte, pacer *percpu.Pacer, routes []exportedRoute, name, help string, pick func(*mcpMetrics) *histogram) []byte {
 	b = pdk.AppendMetric(b, name, "histogram", help)
 	for _, r := range routes {
-		all := r.mcp.load()
+		all := r.mcp.published()
 		for _, labels := range sortedKeys(all, pacer) {
 			pacer.Pause()
 			b = appendHistogram(b, name, r.labels+r.workspaceLabel+","+labels, pick(all[labels]))

@@ -62,12 +62,12 @@ func (s *seriesSet) observeModels(x *pdk.Exchange, workspace string) {
 }
 
 func (s *seriesSet) metricsForModel(x *pdk.Exchange, key modelKey) *modelMetrics {
-	if m := (*s.byModel.Load())[key]; m != nil {
+	if m := s.byModel.published()[key]; m != nil {
 		return m
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if m := (*s.byModel.Load())[key]; m != nil {
+	if m := s.byModel.getLocked(key); m != nil {
 		return m
 	}
 	// Model names can come from clients, so their series count against the series limit.
@@ -77,12 +77,12 @@ func (s *seriesSet) metricsForModel(x *pdk.Exchange, key modelKey) *modelMetrics
 	}
 	s.series += seriesPerModel
 	m := &modelMetrics{newCounter(), newCounter(), newCounter(), newCounter(), newCounter(), newHistogram(modelBuckets)}
-	insertCopyOnWrite(&s.byModel, modelKey{strings.Clone(key.provider), strings.Clone(key.name), strings.Clone(key.workspace)}, m)
+	s.byModel.addLocked(modelKey{strings.Clone(key.provider), strings.Clone(key.name), strings.Clone(key.workspace)}, m)
 	return m
 }
 
 func (s *seriesSet) appendModels(b []byte) []byte {
-	all := *s.byModel.Load()
+	all := s.byModel.publish(&s.mu)
 	if len(all) == 0 {
 		return b
 	}

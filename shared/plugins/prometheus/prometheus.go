@@ -78,7 +78,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	// Create the set even if no metrics are enabled, because it exports the dropped-measurement
 	// counter.
 	config, _ := env.(pdk.WorkspacesEnv)
-	p.set, _ = env.Shared(stateKey, func() any { return newSeriesSet(maxSeries, config) }).(*seriesSet)
+	p.set, _ = env.Shared(stateKey, func() any { return newSeriesSet(seriesLimit(env), config) }).(*seriesSet)
 	if !c.StatusCodeMetrics && !c.LatencyMetrics && !c.BandwidthMetrics && !c.AIMetrics {
 		return pdk.Phases{}, nil
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"runtime/debug"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -83,7 +82,7 @@ func (s *seriesSet) hasDeletedEntities() bool {
 	var pacer percpu.Pacer
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for key, r := range *s.routes.Load() {
+	for key, r := range s.routes.publishLocked() {
 		pacer.PauseUnlocked(&s.mu)
 		view := views[key.workspace]
 		if r.configured && !hasRoute(view, key) {
@@ -96,7 +95,7 @@ func (s *seriesSet) hasDeletedEntities() bool {
 			}
 		}
 	}
-	for key := range *s.byModel.Load() {
+	for key := range s.byModel.publishLocked() {
 		if views[key.workspace] == nil {
 			return true
 		}
@@ -131,7 +130,7 @@ func (s *seriesSet) pruneIfFullLocked(x *pdk.Exchange, n int) {
 // been unused since idleSince.
 func (s *seriesSet) pruneLocked(idleSince time.Time) {
 	views := s.workspaces()
-	deleteWhere(&s.routes, func(key routeKey, r *routeMetrics) bool {
+	s.routes.deleteLocked(func(key routeKey, r *routeMetrics) bool {
 		view := views[key.workspace]
 		if r.configured && views == nil {
 			return false
@@ -143,7 +142,7 @@ func (s *seriesSet) pruneLocked(idleSince time.Time) {
 		s.pruneConsumersLocked(view, r)
 		return false
 	})
-	s.series -= seriesPerModel * deleteWhere(&s.byModel, func(key modelKey, _ *modelMetrics) bool { return views != nil && views[key.workspace] == nil })
+	s.series -= seriesPerModel * s.byModel.deleteLocked(func(key modelKey, _ *modelMetrics) bool { return views != nil && views[key.workspace] == nil })
 }
 
 func (s *seriesSet) pruneConsumersLocked(view pdk.View, r *routeMetrics) {
@@ -161,30 +160,8 @@ func (s *seriesSet) pruneConsumersLocked(view pdk.View, r *routeMetrics) {
 	if gone == nil {
 		return
 	}
-	freed := requestSeries*deleteWhere(&r.codes, func(key codeKey, _ *counter) bool { _, ok := gone[key.consumer]; return ok }) +
-		bandwidthSeries*deleteWhere(&r.traffic, func(name string, _ *byteCounters) bool { _, ok := gone[name]; return ok })
+	freed := requestSeries*r.codes.deleteLocked(func(key codeKey, _ *counter) bool { _, ok := gone[key.consumer]; return ok }) +
+		bandwidthSeries*r.traffic.deleteLocked(func(name string, _ *byteCounters) bool { _, ok := gone[name]; return ok })
 	s.series, r.series = s.series-freed, r.series-freed
 	r.consumers = maps.Collect(maps.All(r.consumers)) // copy the map to free memory, because Go maps do not shrink
-}
-
-// deleteWhere replaces a copy-on-write map by one without the matching entries, and returns their
-// number. The new map is only as large as it needs to be.
-func deleteWhere[K comparable, V any](p *atomic.Pointer[map[K]V], match func(K, V) bool) int {
-	old, gone := *p.Load(), map[K]bool{}
-	for key, value := range old {
-		if match(key, value) {
-			gone[key] = true
-		}
-	}
-	if len(gone) == 0 {
-		return 0
-	}
-	next := make(map[K]V, len(old)-len(gone))
-	for key, value := range old {
-		if !gone[key] {
-			next[key] = value
-		}
-	}
-	p.Store(&next)
-	return len(gone)
 }

@@ -1,7 +1,6 @@
 package prometheus
 
 import (
-	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,8 +9,16 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// maxSeries limits the number of series that clients and configs can add to /metrics.
+// maxSeries limits the number of series that clients and configs can add to /metrics, unless the host has a limit.
 var maxSeries = 100_000
+
+// seriesLimit returns metrics_max_series.
+func seriesLimit(env pdk.Env) int {
+	if host, ok := env.(interface{ MaxSeries() int }); ok && host.MaxSeries() > 0 {
+		return host.MaxSeries()
+	}
+	return maxSeries
+}
 
 // routeKey holds the labels that all series of a route share. Stream routes use different metric names.
 type routeKey struct {
@@ -41,8 +48,8 @@ func latencySeriesCount() int { return len(kongBuckets) + 2*len(upstreamBuckets)
 
 // routeMetrics holds the metrics of a route. Its maps are copy-on-write, and writers hold seriesSet.mu.
 type routeMetrics struct {
-	codes     atomic.Pointer[map[codeKey]*counter]
-	traffic   atomic.Pointer[map[string]*byteCounters]
+	codes     index[codeKey, counter]
+	traffic   index[string, byteCounters]
 	latencies atomic.Pointer[latencies]
 	mcp       byLabels[mcpMetrics]
 	mcpErrors byLabels[counter]
@@ -59,30 +66,37 @@ type routeMetrics struct {
 
 // seriesSet holds all metrics of a node. It is safe for concurrent use.
 type seriesSet struct {
-	routes  atomic.Pointer[map[routeKey]*routeMetrics]
-	byModel atomic.Pointer[map[modelKey]*modelMetrics]
+	routes  index[routeKey, routeMetrics]
+	byModel index[modelKey, modelMetrics]
 	dropped atomic.Uint64
-	max     int
+	fullMax int               // the limit without memory pressure
 	config  pdk.WorkspacesEnv // nil if the node's configuration is not available
 
-	mu     sync.Mutex
-	series int
+	mu          sync.Mutex
+	series, max int
 	// The fields below describe the last prune that a request triggered, and when the next may start.
 	prunedRevision      uint64
 	prunedAt, nextPrune time.Time
 }
 
 func newSeriesSet(limit int, config pdk.WorkspacesEnv) *seriesSet {
-	s := &seriesSet{max: limit, config: config}
-	s.routes.Store(&map[routeKey]*routeMetrics{})
-	s.byModel.Store(&map[modelKey]*modelMetrics{})
-	return s
+	return &seriesSet{max: limit, fullMax: limit, config: config}
 }
+
+// ShrinkCache lowers the limit for new series under memory pressure, but not below maxSeries. The host calls it.
+func (s *seriesSet) ShrinkCache(divisor int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.max = max(s.fullMax/int(divisor), min(s.fullMax, maxSeries))
+}
+
+// DroppedSamples returns the number of measurements that did not fit, for the host.
+func (s *seriesSet) DroppedSamples() int64 { return int64(s.dropped.Load()) }
 
 // findRoute returns the route's metrics, creating them if needed. It returns nil if the series limit is
 // reached.
 func (s *seriesSet) findRoute(x *pdk.Exchange, key routeKey) *routeMetrics {
-	r := (*s.routes.Load())[key]
+	r := s.routes.published()[key]
 	if r == nil {
 		if r = s.addRoute(x, key); r == nil {
 			return nil
@@ -97,7 +111,7 @@ func (s *seriesSet) findRoute(x *pdk.Exchange, key routeKey) *routeMetrics {
 func (s *seriesSet) addRoute(x *pdk.Exchange, key routeKey) *routeMetrics {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r := (*s.routes.Load())[key]; r != nil {
+	if r := s.routes.getLocked(key); r != nil {
 		return r
 	}
 	r := &routeMetrics{configured: s.config != nil && hasRoute(x.View, key)}
@@ -105,9 +119,7 @@ func (s *seriesSet) addRoute(x *pdk.Exchange, key routeKey) *routeMetrics {
 		return nil
 	}
 	r.lastUsed.Store(x.Done.Unix() / 60)
-	r.codes.Store(&map[codeKey]*counter{})
-	r.traffic.Store(&map[string]*byteCounters{})
-	insertCopyOnWrite(&s.routes, key, r)
+	s.routes.addLocked(key, r)
 	return r
 }
 
@@ -138,20 +150,13 @@ func (r *routeMetrics) trackConsumerLocked(x *pdk.Exchange, name string) string 
 	return name
 }
 
-// insertCopyOnWrite adds an entry to a copy-on-write map.
-func insertCopyOnWrite[K comparable, V any](p *atomic.Pointer[map[K]V], key K, value V) {
-	next := maps.Clone(*p.Load())
-	next[key] = value
-	p.Store(&next)
-}
-
 func (s *seriesSet) requestCounter(x *pdk.Exchange, r *routeMetrics, key codeKey) *counter {
-	if c := (*r.codes.Load())[key]; c != nil {
+	if c := r.codes.published()[key]; c != nil {
 		return c
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c := (*r.codes.Load())[key]; c != nil {
+	if c := r.codes.getLocked(key); c != nil {
 		return c
 	}
 	if !s.reserveLocked(x, r, requestSeries) {
@@ -159,24 +164,24 @@ func (s *seriesSet) requestCounter(x *pdk.Exchange, r *routeMetrics, key codeKey
 	}
 	key.consumer = r.trackConsumerLocked(x, key.consumer)
 	c := newCounter()
-	insertCopyOnWrite(&r.codes, key, &c)
+	r.codes.addLocked(key, &c)
 	return &c
 }
 
 func (s *seriesSet) bandwidthCounters(x *pdk.Exchange, r *routeMetrics, consumer string) *byteCounters {
-	if t := (*r.traffic.Load())[consumer]; t != nil {
+	if t := r.traffic.published()[consumer]; t != nil {
 		return t
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t := (*r.traffic.Load())[consumer]; t != nil {
+	if t := r.traffic.getLocked(consumer); t != nil {
 		return t
 	}
 	if !s.reserveLocked(x, r, bandwidthSeries) {
 		return nil
 	}
 	t := &byteCounters{newCounter(), newCounter()}
-	insertCopyOnWrite(&r.traffic, r.trackConsumerLocked(x, consumer), t)
+	r.traffic.addLocked(r.trackConsumerLocked(x, consumer), t)
 	return t
 }
 

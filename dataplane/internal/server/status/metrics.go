@@ -15,8 +15,13 @@ import (
 // metricsContentType is the content type of the Prometheus text format.
 const metricsContentType = "text/plain; version=0.0.4; charset=utf-8"
 
-func (h *Handler) serveMetrics(w http.ResponseWriter, _ *http.Request) {
+func (h *Handler) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", metricsContentType)
+	w.Header().Set("Vary", "Accept-Encoding")
+	if acceptsGzip(r) {
+		writeGzip(w, h.processMetrics())
+		return
+	}
 	_, _ = w.Write(h.processMetrics())
 }
 

@@ -149,7 +149,7 @@ func New(o Options) *Handler {
 func bounded(serve http.HandlerFunc) http.HandlerFunc {
 	group := scrape.NewGroup()
 	return func(w http.ResponseWriter, r *http.Request) {
-		key := fmt.Sprintf("%q %q %t", r.PathValue("name"), r.PathValue("target"), wantsBalancerHealth(r))
+		key := fmt.Sprintf("%q %q %t %t", r.PathValue("name"), r.PathValue("target"), wantsBalancerHealth(r), acceptsGzip(r))
 		group.Serve(w, r, key, func(w http.ResponseWriter) { serve(w, r) })
 	}
 }
