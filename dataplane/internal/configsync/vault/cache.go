@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxSecrets limits the cache growth that kong.vault.get can cause; at this size, unused secrets are
-	// evicted.
+	// maxSecrets limits the cache growth that kong.vault.get can cause; after so many new secrets, the unused
+	// ones are evicted.
 	maxSecrets = 10000
 	// reuseWindow is how long a read also serves new references to the same source, such as the other
 	// references of the configuration that is being built.
@@ -200,7 +200,7 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 
 // evictLocked drops the unused secrets if the cache is full.
 func (v *Vaults) evictLocked() {
-	if len(v.secrets) < maxSecrets {
+	if len(v.secrets) < v.kept+maxSecrets {
 		return
 	}
 	for text, s := range v.secrets {
@@ -208,6 +208,7 @@ func (v *Vaults) evictLocked() {
 			v.dropLocked(text)
 		}
 	}
+	v.kept = len(v.secrets)
 }
 
 func (v *Vaults) dropLocked(text string) {

@@ -11,6 +11,10 @@ import (
 // minRefreshInterval is the minimum time between two checks for expired secrets.
 const minRefreshInterval = time.Second
 
+// scanPauseFactor is how much longer Run pauses than its scan of all secrets took. Each new secret wakes it, and
+// a configuration can have thousands.
+const scanPauseFactor = 10
+
 // Run refreshes the secrets that configurations use as they expire, until ctx is done. It calls changed
 // with the references whose value changed. It also renews the tokens of remote vaults.
 func (v *Vaults) Run(ctx context.Context, changed func(ctx context.Context, references map[string]bool)) error {
@@ -31,7 +35,10 @@ func (v *Vaults) Run(ctx context.Context, changed func(ctx context.Context, refe
 			}
 			v.settleAwaited()
 		}
+
+		began := time.Now()
 		timer.Reset(v.untilNextDue())
+		retry.Sleep(ctx, min(scanPauseFactor*time.Since(began), minRefreshInterval))
 	}
 }
 

@@ -62,6 +62,7 @@ type Vaults struct {
 	mu       sync.Mutex
 	entities map[string]*entity.Vault // by prefix
 	secrets  map[string]*secret       // by reference
+	kept     int                      // the number of secrets after the last eviction
 	// references lists the keys of secrets by their source.
 	references map[source][]string
 	// reading has a channel for each source that is being read, which is closed afterwards.
