@@ -96,7 +96,8 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 			balancer: d.balancer, integrity: func() controlclient.Integrity { return d.client.Status().Integrity }, plan: d.plans.Current, cacheDir: filepath.Join(prefix, "cache"),
 			draining: func() bool { return d.status.Draining() }, counters: d.counters, cacheError: func() string { return d.nodeState().CacheError },
 			limited: &d.proxy.LimitedProxies, certificates: func() []tls.Certificate { return d.server.Certificates() }, tls: d.tls.Statuses,
-			leases: d.leases, sharedRedis: &d.sharedRedis, tracingOff: parseInstrumentations(d.s.List("tracing_instrumentations")) == 0,
+			shortages: d.host.Shortages,
+			leases:    d.leases, sharedRedis: &d.sharedRedis, tracingOff: parseInstrumentations(d.s.List("tracing_instrumentations")) == 0,
 		}).report, Logger: d.log.Named("controlclient"),
 	}
 	options.Vocabulary = describeVocabulary(registry)

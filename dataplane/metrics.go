@@ -21,6 +21,7 @@ func (d *DataPlane) appendMetrics(b []byte) []byte {
 	for _, p := range d.registry.Ordered() {
 		b = d.host.Metrics(p, b)
 	}
+	b = d.host.AppendCacheMetrics(b)
 	return d.host.AppendSinkMetrics(d.host.AppendEvictionMetrics(d.filters.Metrics(b)))
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/diagnose"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 	"github.com/sluice-gateway/sluice/shared/retry"
@@ -47,6 +48,8 @@ type statusReporter struct {
 	leases *lease.Node
 	// sharedRedis may be nil.
 	sharedRedis *sharedRedisWatch
+	// shortages returns the capacities that plugins have reached.
+	shortages func() []pluginhost.Shortage
 	// tls returns the state of the TLS settings.
 	tls func() []tlssource.Status
 	// tracingOff means that tracing_instrumentations selects no spans.
@@ -69,6 +72,9 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if expiring := p.ExpiringVaultCertificates(maxCertificates); len(expiring) > 0 {
 		fields["vault_certificates"] = expiring
+	}
+	if shortages := r.shortages(); len(shortages) > 0 {
+		fields["shortages"] = shortages
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true

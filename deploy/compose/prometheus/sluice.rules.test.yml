@@ -87,6 +87,20 @@ tests:
               summary: A cache shares 1 Redis server(s) with rate limits
               description: Cached responses can evict the counters of quotas. Move the cache to another server.
       - {eval_time: 9m, alertname: SluiceSharedRedis}
+  - name: a cache is too small, until it is enlarged
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="capacity_reached"}', values: 1x12 0x5}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: SluiceCapacityReached}
+      - eval_time: 11m
+        alertname: SluiceCapacityReached
+        exp_alerts:
+          - exp_labels: {severity: ticket, check: capacity_reached}
+            exp_annotations:
+              summary: Data planes have reached 1 capacity limit(s)
+              description: A cache, queue or table is too small for the traffic. Run sluice status for the setting to raise.
+      - {eval_time: 14m, alertname: SluiceCapacityReached}
   - name: a node uses outage shares, until its calls succeed
     interval: 1m
     input_series:

@@ -285,6 +285,13 @@ groups:
         annotations:
           summary: A cache shares {{ $value }} Redis server(s) with rate limits
           description: Cached responses can evict the counters of quotas. Move the cache to another server.
+      - alert: SluiceCapacityReached
+        expr: max by (check) (sluice_problems{check="capacity_reached"}) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: Data planes have reached {{ $value }} capacity limit(s)
+          description: A cache, queue or table is too small for the traffic. Run sluice status for the setting to raise.
       - alert: SluiceOutageShares
         expr: max by (check) (sluice_problems{check="outage_shares"}) > 0
         for: 2m

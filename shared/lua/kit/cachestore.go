@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"hash/maphash"
 	"maps"
 	"math"
 	"slices"
@@ -12,12 +13,14 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 )
 
 // nodeCache backs kong.cache. It is an LRU cache shared by all VMs and bounded in bytes. If an entry's
 // callback read entities, the entry becomes stale when any entity of the same kind changes.
 type nodeCache struct {
 	capacity int
+	history  eviction.History
 
 	mu      sync.Mutex
 	used    int
@@ -29,6 +32,8 @@ type nodeCache struct {
 }
 
 type cacheKey struct{ namespace, name string }
+
+var cacheSeed = maphash.MakeSeed()
 
 type cacheEntry struct {
 	// frozen is the VM-independent copy of the value, or nil if the value cannot leave its VM.
@@ -88,10 +93,28 @@ func (n *nodeCache) setLocal(key cacheKey, e *cacheEntry, m *lua.VM, v glua.LVal
 
 func (n *nodeCache) addLocked(key cacheKey, e *cacheEntry) {
 	key.name = strings.Clone(key.name)
+	n.history.RecordLoad(maphash.Comparable(cacheSeed, key))
 	n.entries.Add(key, e)
 	for n.used += e.sizeInBytes(key); n.used > n.capacity; {
-		n.entries.RemoveOldest()
+		n.evictLocked()
 	}
+}
+
+func (n *nodeCache) evictLocked() {
+	key, e, _ := n.entries.RemoveOldest()
+	expires := int64(math.MaxInt64)
+	if !e.expires.IsZero() {
+		expires = e.expires.Unix()
+	}
+	n.history.RecordEviction(maphash.Comparable(cacheSeed, key), expires)
+}
+
+// CacheStats returns the statistics of kong.cache.
+func CacheStats(pool *lua.Pool) eviction.CacheStats {
+	n := kitOf(pool).cache
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.history.Stats("mem_cache_size", int64(n.used))
 }
 
 // beginLoad starts a load of key. If share is set and a load is already in progress, it returns that

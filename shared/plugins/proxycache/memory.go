@@ -2,11 +2,13 @@ package proxycache
 
 import (
 	"context"
+	"encoding/binary"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
@@ -69,6 +71,7 @@ type memory struct {
 	flights *flightGroup
 	urls    urlIndex
 	writes  writeCounters
+	history eviction.History
 }
 
 // shard is a map of entries and a circular LRU list of them, with head as its sentinel.
@@ -126,6 +129,7 @@ func (m *memory) save(_ *pdk.Exchange, e *entry) error {
 	if e.computeSize(); e.size > min(m.maxEntryBytes(), m.ceiling.Load()) {
 		return nil
 	}
+	m.history.RecordLoad(binary.BigEndian.Uint64(e.id[:]))
 	s := m.shard(&e.key)
 	s.mu.Lock()
 	if old := s.entries[e.id]; old != nil {
@@ -167,7 +171,7 @@ func (m *memory) ShrinkCache(divisor int64) {
 			s := &m.shards[i]
 			s.mu.Lock()
 			if oldest := s.head.newer; oldest != &s.head {
-				m.dropLocked(s, oldest)
+				m.displaceLocked(s, oldest)
 				evicted = true
 			}
 			s.mu.Unlock()
@@ -182,8 +186,19 @@ func (m *memory) shrinkLocked(s *shard, keep *entry) {
 		if oldest == &s.head || oldest == keep {
 			return
 		}
-		m.dropLocked(s, oldest)
+		m.displaceLocked(s, oldest)
 	}
+}
+
+// displaceLocked drops an entry for lack of room.
+func (m *memory) displaceLocked(s *shard, e *entry) {
+	m.history.RecordEviction(binary.BigEndian.Uint64(e.id[:]), e.stored.Add(e.ttl).Unix())
+	m.dropLocked(s, e)
+}
+
+// CacheStats returns the statistics for the host.
+func (m *memory) CacheStats() eviction.CacheStats {
+	return m.history.Stats("mem_cache_size", m.used.Load())
 }
 
 func (m *memory) find(_ context.Context, which *entrySelector) (newest *entry, _ error) {

@@ -43,6 +43,7 @@ const (
 	handshakeFailed     check = "handshake_failed"
 	dependencyDown      check = "dependency_down"
 	limitNotEnforced    check = "limit_not_enforced"
+	capacityReached     check = "capacity_reached"
 	sharedRedis         check = "shared_redis"
 	outageShares        check = "outage_shares"
 	heldBack            check = "held_back"
@@ -106,6 +107,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	handshakeFailed:     {Warning, "TLS handshake fails", "Give both planes the same cluster_cert. In pki mode, check cluster_ca_cert, cluster_server_name and the allowed common names."},
 	dependencyDown:      {Error, "Dependency down", "Check the server and its address."},
 	limitNotEnforced:    {Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},
+	capacityReached:     {Warning, "Capacity reached", "Add data planes."},
 	sharedRedis:         {Warning, "Cache shares the rate limits' Redis", "Move the cache to another Redis server. Another database of the same server is not enough."},
 	outageShares:        {Warning, "Quotas on outage shares", "Check the load of the control planes and of PostgreSQL, and the node's link to them."},
 	heldBack:            {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},

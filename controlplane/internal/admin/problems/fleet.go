@@ -48,6 +48,9 @@ func nodeProblems(n *nodelist.NodeInfo) (found []*Problem) {
 	if since := n.Report.OutageSharesSince; since != 0 {
 		found = append(found, outageShares.at(node, "it cannot lease quota since %s, so its cluster limits admit only its share", formatTime(time.Unix(since, 0))))
 	}
+	for _, s := range n.Report.Shortages {
+		found = append(found, shortageProblem(node, s))
+	}
 	if more := n.HeldBack.Unlisted(); more > 0 {
 		found = append(found, heldBack.at(node, "it holds back %d more entities than it can list, whose requests may get 503", more).errorIf(true))
 	}

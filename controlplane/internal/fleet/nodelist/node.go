@@ -98,6 +98,7 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.CacheError = r.CacheError
 	n.report.Dependencies = r.Dependencies
 	n.report.SharedRedis = r.SharedRedis
+	n.report.Shortages = r.Shortages
 	n.report.OutageSharesSince = r.OutageSharesSince
 	n.report.TracingOff = r.TracingOff
 	n.report.LimitedProxies = r.LimitedProxies

@@ -26,6 +26,8 @@ type Report struct {
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
 	// SharedRedis lists the Redis servers with a memory limit that hold both a cache and rate limits.
 	SharedRedis []SharedRedis `json:"shared_redis,omitempty"`
+	// Shortages lists the capacities that the node's plugins have recently reached.
+	Shortages []Shortage `json:"shortages,omitempty"`
 	// LimitedProxies lists the untrusted proxies that recently reached a rate limit.
 	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
 	// TLSSettings is the state of the settings that name certificates.
@@ -46,6 +48,15 @@ type Report struct {
 type SharedRedis struct {
 	Name   string `json:"name"`
 	Policy string `json:"policy,omitempty"`
+}
+
+// Shortage is a capacity that is too small for a plugin's traffic. Setting raises it, unless the node has lowered
+// it under MemoryPressure.
+type Shortage struct {
+	Plugin         string `json:"plugin"`
+	Kind           string `json:"kind"`
+	Setting        string `json:"setting,omitempty"`
+	MemoryPressure bool   `json:"memory_pressure,omitempty"`
 }
 
 // LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from the plugin with the ID Plugin.
@@ -129,6 +140,7 @@ const (
 	maxDetail           = 256
 	maxLimitedProxies   = 16
 	maxSharedRedis      = 16
+	maxShortages        = 32
 	maxTLSSettings      = 32
 	maxCertificates     = 100
 	maxWaiting          = 300
@@ -154,6 +166,8 @@ func Parse(b []byte) (r Report) {
 	r.LimitedProxies = slices.Clone(r.LimitedProxies[:min(len(r.LimitedProxies), maxLimitedProxies)])
 	r.SharedRedis = slices.DeleteFunc(r.SharedRedis, func(s SharedRedis) bool { return len(s.Name)+len(s.Policy) > 2*maxDetail })
 	r.SharedRedis = slices.Clone(r.SharedRedis[:min(len(r.SharedRedis), maxSharedRedis)])
+	r.Shortages = slices.DeleteFunc(r.Shortages, func(s Shortage) bool { return len(s.Plugin)+len(s.Kind)+len(s.Setting) > maxDetail })
+	r.Shortages = slices.Clone(r.Shortages[:min(len(r.Shortages), maxShortages)])
 	r.Dependencies = slices.Clone(r.Dependencies[:min(len(r.Dependencies), retry.MaxStatuses)])
 	for i := range r.Dependencies {
 		d := &r.Dependencies[i]

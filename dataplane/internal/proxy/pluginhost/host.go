@@ -11,9 +11,11 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
@@ -69,6 +71,9 @@ type Host struct {
 	// workspaces returns the current configuration of each workspace. It is nil until SetWorkspaces is
 	// called.
 	workspaces func() map[string]pdk.View
+
+	shortages     shortageWatch
+	underPressure atomic.Bool
 
 	mu         sync.Mutex
 	nodes      map[string]*node
@@ -150,6 +155,7 @@ func (h *Host) Close() error {
 // Build builds one config of a plugin.
 func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases pdk.Phases, env *Env, err error) {
 	env = &Env{node: h.node(p.Name), scope: scope}
+	env.hasQueueConfig.Store(gjson.GetBytes(config, "queue.max_entries").Exists())
 	env.hideSecrets(p.Schema, config)
 	env.ctx, env.stop = context.WithCancel(h.ctx)
 	defer func() {
@@ -198,6 +204,7 @@ func (h *Host) node(plugin string) *node {
 }
 
 // runSweeper periodically drops the state of deleted entities, and state that has been unused for Linger.
+// It also looks for shortages.
 func (h *Host) runSweeper() {
 	ticker := time.NewTicker(UnusedStateTTL / 4)
 	defer ticker.Stop()
@@ -208,6 +215,7 @@ func (h *Host) runSweeper() {
 		case now := <-ticker.C:
 			h.pruneSharedState()
 			h.dropUnusedState(now)
+			h.shortages.update(h.readLosses(), h.underPressure.Load())
 		}
 	}
 }
@@ -248,6 +256,8 @@ type node struct {
 	// hadFeeds is set once any log queue has been closed.
 	closedCounts queue.Counts
 	hadFeeds     bool
+	// hasQueueConfig is set if the plugin's configs say how long its queues are.
+	hasQueueConfig atomic.Bool
 }
 
 type sharedState struct {

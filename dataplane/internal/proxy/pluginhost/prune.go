@@ -2,9 +2,9 @@ package pluginhost
 
 import "github.com/sluice-gateway/sluice/shared/pdk"
 
-// pruner is shared state that keeps data per entity.
+// pruner is shared state that keeps data per entity, or data that expires.
 type pruner interface {
-	// Prune drops the data of entities that no longer exist.
+	// Prune drops the data of entities that no longer exist, and expired data.
 	Prune()
 }
 
@@ -21,17 +21,7 @@ func (n *node) Workspaces() map[string]pdk.View {
 }
 
 func (h *Host) pruneSharedState() {
-	var all []pruner
-	h.mu.Lock()
-	for _, n := range h.nodes {
-		for _, s := range n.shared {
-			if p, ok := s.state.(pruner); ok {
-				all = append(all, p)
-			}
-		}
-	}
-	h.mu.Unlock()
-	for _, p := range all {
-		p.Prune()
+	for _, s := range statesOf[pruner](h) {
+		s.state.Prune()
 	}
 }

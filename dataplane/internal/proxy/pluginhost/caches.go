@@ -1,0 +1,84 @@
+package pluginhost
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+)
+
+// cacheReporter is shared state that is a cache.
+type cacheReporter interface{ CacheStats() eviction.CacheStats }
+
+// pluginState is shared state with its owner.
+type pluginState[T any] struct {
+	node  *node
+	key   string
+	state T
+}
+
+// statesOf returns the shared state of all plugins that is a T.
+func statesOf[T any](h *Host) (found []pluginState[T]) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, n := range h.nodes {
+		for key, s := range n.shared {
+			if state, ok := s.state.(T); ok {
+				found = append(found, pluginState[T]{n, key, state})
+			}
+		}
+	}
+	return found
+}
+
+type namedCache struct {
+	plugin, name string
+	eviction.CacheStats
+}
+
+// caches returns the statistics of the plugins' caches, and of kong.cache once it is in use.
+func (h *Host) caches() (all []namedCache) {
+	for _, s := range statesOf[cacheReporter](h) {
+		all = append(all, namedCache{s.node.plugin, strings.TrimPrefix(s.key, "tokencache/"), s.state.CacheStats()})
+	}
+	if stats := kit.CacheStats(h.options.Lua); stats.Bytes > 0 || stats.Evicted > 0 {
+		all = append(all, namedCache{"lua", "kong.cache", stats})
+	}
+
+	slices.SortFunc(all, func(a, b namedCache) int { return cmp.Or(cmp.Compare(a.plugin, b.plugin), cmp.Compare(a.name, b.name)) })
+	return all
+}
+
+// AppendCacheMetrics appends the metrics of the plugins' caches to b.
+func (h *Host) AppendCacheMetrics(b []byte) []byte {
+	caches := h.caches()
+	if len(caches) == 0 {
+		return b
+	}
+
+	family := func(name, kind, help string, value func(namedCache) int64) {
+		b = pdk.AppendMetric(b, name, kind, help)
+		for _, c := range caches {
+			labels := pdk.AppendLabel(pdk.AppendLabel(nil, "plugin", c.plugin), "cache", c.name)
+			b = fmt.Appendf(b, "%s{%s} %d\n", name, labels, value(c))
+		}
+	}
+	family("sluice_dataplane_cache_used_bytes", "gauge", "Size of a cache's entries.",
+		func(c namedCache) int64 { return c.Bytes })
+	family("sluice_dataplane_cache_evictions_total", "counter", "Entries that a full cache dropped before they expired.",
+		func(c namedCache) int64 { return c.Evicted })
+	family("sluice_dataplane_cache_reloads_total", "counter", "Recently evicted entries that were needed again before their expiry.",
+		func(c namedCache) int64 { return c.Reloaded })
+
+	gauge := func(name, help string, value int64) {
+		b = fmt.Appendf(pdk.AppendMetric(b, name, "gauge", help), "%s %d\n", name, value)
+	}
+	used, limit := h.tokenPool.Usage()
+	gauge("sluice_dataplane_auth_cache_used_bytes", "Bytes that caches have borrowed from auth_cache_size.", used)
+	gauge("sluice_dataplane_auth_cache_limit_bytes", "auth_cache_size, or less under memory pressure.", limit)
+	return b
+}

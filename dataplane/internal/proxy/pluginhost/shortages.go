@@ -1,0 +1,132 @@
+package pluginhost
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/queue"
+)
+
+const (
+	// Evictions are a shortage once there are minEvictions in each of minSweeps sweeps in a row. Dropped data is
+	// one at once.
+	minEvictions, minSweeps = 10, 3
+	// shortageLinger is how long a shortage is reported after it was last seen.
+	shortageLinger = 5 * time.Minute
+)
+
+// The values of Shortage.Kind.
+const (
+	kindCache    = "cache"
+	kindCounters = "counters"
+	kindQueue    = "queue"
+	kindSeries   = "series"
+)
+
+// Shortage is a capacity that is too small for a plugin's traffic.
+type Shortage struct {
+	Plugin string `json:"plugin"`
+	Kind   string `json:"kind"`
+	// Setting is the setting or config field that raises the capacity, or "" if it is fixed.
+	Setting string `json:"setting,omitempty"`
+	// MemoryPressure means that the node had lowered the capacity for lack of memory.
+	MemoryPressure bool `json:"memory_pressure,omitempty"`
+}
+
+// sampleDropper is shared state with a limit on its metric series.
+type sampleDropper interface{ DroppedSamples() int64 }
+
+// lossCounter identifies a count of what did not fit. name tells those of one plugin and kind apart.
+type lossCounter struct{ plugin, kind, name string }
+
+type lossReading struct {
+	total   int64
+	setting string
+}
+
+type lossTrend struct {
+	total int64
+	// sweeps is the number of sweeps in a row with at least minEvictions.
+	sweeps int
+	// shortage is reported until the time until.
+	shortage Shortage
+	until    time.Time
+}
+
+// shortageWatch finds shortages in periodic readings of loss counters.
+type shortageWatch struct {
+	mu     sync.Mutex
+	trends map[lossCounter]lossTrend
+}
+
+func (w *shortageWatch) update(readings map[lossCounter]lossReading, pressure bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	next := make(map[lossCounter]lossTrend, len(readings))
+	for c, r := range readings {
+		t := w.trends[c]
+		lost := r.total - t.total
+		t.total = r.total
+		t.sweeps++
+		if lost < minEvictions {
+			t.sweeps = 0
+		}
+
+		droppedData := lost > 0 && (c.kind == kindQueue || c.kind == kindSeries)
+		if droppedData || t.sweeps >= minSweeps {
+			t.shortage = Shortage{Plugin: c.plugin, Kind: c.kind, Setting: r.setting, MemoryPressure: pressure && c.kind != kindCounters}
+			t.until = time.Now().Add(shortageLinger)
+		}
+		next[c] = t
+	}
+	w.trends = next
+}
+
+// Shortages returns the recent shortages, in a stable order.
+func (h *Host) Shortages() (found []Shortage) {
+	h.shortages.mu.Lock()
+	defer h.shortages.mu.Unlock()
+	for _, t := range h.shortages.trends {
+		if time.Now().Before(t.until) && !slices.Contains(found, t.shortage) {
+			found = append(found, t.shortage)
+		}
+	}
+
+	slices.SortFunc(found, func(a, b Shortage) int {
+		return cmp.Or(cmp.Compare(a.Plugin, b.Plugin), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Setting, b.Setting))
+	})
+	return found
+}
+
+func (h *Host) readLosses() map[lossCounter]lossReading {
+	all := map[lossCounter]lossReading{}
+	for _, c := range h.caches() {
+		all[lossCounter{c.plugin, kindCache, c.name}] = lossReading{c.Reloaded, c.Setting}
+	}
+	for _, s := range statesOf[sampleDropper](h) {
+		all[lossCounter{s.node.plugin, kindSeries, s.key}] = lossReading{s.state.DroppedSamples(), "metrics_max_series"}
+	}
+	for _, s := range statesOf[countReporter](h) {
+		all[lossCounter{s.node.plugin, kindQueue, s.key}] = lossReading{s.state.Counts().Dropped, s.node.queueSetting()}
+	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for plugin, c := range h.capacities {
+		all[lossCounter{plugin: plugin, kind: kindCounters}] = lossReading{c.Evicted.Load(), "rate_limiting_max_keys"}
+	}
+	return all
+}
+
+// queueSetting returns what limits the plugin's queues at the moment.
+func (n *node) queueSetting() string {
+	if used, limit := queue.TotalBytes(); limit > 0 && used > limit*3/4 {
+		return "memory_budget"
+	}
+	if n.hasQueueConfig.Load() {
+		return "config.queue.max_entries"
+	}
+	return ""
+}
