@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -61,7 +62,7 @@ type user struct {
 
 // bytes estimates the memory of a user.
 func (u *user) bytes() int {
-	return logincache.StringBytes(u.refusal, u.dn, u.credentialID, u.groupsHeader) + logincache.StringBytes(u.groups...)
+	return tokencache.SizeOf[user](u.dn, u.credentialID, u.groupsHeader) + tokencache.SizeOfList(u.groups)
 }
 
 func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {

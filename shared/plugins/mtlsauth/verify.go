@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
@@ -39,8 +40,8 @@ type identity struct {
 
 // bytes estimates the memory of an identity.
 func (id *identity) bytes() int {
-	lists := logincache.StringBytes(id.names...) + logincache.StringBytes(id.lookupKeys...)
-	return lists + logincache.StringBytes(id.dn, id.commonName, id.sanHeader, id.ca, id.refusal)
+	lists := tokencache.SizeOfList(id.names) + tokencache.SizeOfList(id.lookupKeys)
+	return lists + tokencache.SizeOf[identity](id.dn, id.commonName, id.sanHeader)
 }
 
 // identifyClient returns the identity in the client's certificate, or its refusal.

@@ -6,6 +6,7 @@
 package logincache
 
 import (
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -93,15 +94,13 @@ func (c *Cache[V]) Find(k Key, check func() (Result[V], error)) (V, error) {
 }
 
 func (c *Cache[V]) keep(k Key, r Result[V]) {
-	c.verified.Put(k.slot, "", success[V]{digest: k.digest, expires: r.Expires, value: r.Value}, r.Bytes)
-}
-
-// StringBytes returns the memory of strings with their headers, for Result.Bytes.
-func StringBytes(texts ...string) int {
-	const headerBytes = 16
-	total := 0
-	for _, text := range texts {
-		total += headerBytes + len(text)
+	item := tokencache.Item[success[V]]{
+		Value:   success[V]{digest: k.digest, expires: r.Expires, value: r.Value},
+		Bytes:   r.Bytes,
+		Expires: math.MaxInt64,
 	}
-	return total
+	if !r.Expires.IsZero() {
+		item.Expires = r.Expires.Unix()
+	}
+	c.verified.Store(k.slot, item)
 }

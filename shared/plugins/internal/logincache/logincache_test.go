@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 )
 
 // logIn checks a password, of which "right" is the right one, and reports whether that took a hash.
@@ -46,6 +47,25 @@ func TestFailedLoginsEvictNothing(t *testing.T) {
 	if entries, _ := h.verified.Usage(); entries != users {
 		t.Errorf("the table has %d entries, want %d", entries, users)
 	}
+}
+
+// smallNode has the default cache sizes of a node with 512 MiB.
+type smallNode struct{ *pdktest.Node }
+
+func (smallNode) CacheSize() int64            { return 64 << 20 }
+func (smallNode) TokenPool() *tokencache.Pool { return tokencache.NewPool(128 << 20) }
+
+func TestEveryUserIsHashedOnce(t *testing.T) {
+	const users = 200_000
+	h := SharedHashes(smallNode{pdktest.NewNode(t)})
+	for i := range 2 * users {
+		if hashed := logIn(t, h, i%users, "right"); hashed != (i < users) {
+			t.Fatalf("login %d of %d users: hashed is %t", i, users, hashed)
+		}
+	}
+
+	_, bytes := h.verified.Usage()
+	t.Logf("a user is charged %d bytes", bytes/users)
 }
 
 // Caches that share a table each behave like a plain map from inputs to expiring results.
