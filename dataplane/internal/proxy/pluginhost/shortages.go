@@ -29,7 +29,7 @@ const (
 type Shortage struct {
 	Plugin string `json:"plugin"`
 	Kind   string `json:"kind"`
-	// Setting is the setting or config field that raises the capacity, or "" if it is fixed.
+	// Setting is the setting or config field that raises the capacity.
 	Setting string `json:"setting,omitempty"`
 	// MemoryPressure means that the node had lowered the capacity for lack of memory.
 	MemoryPressure bool `json:"memory_pressure,omitempty"`
@@ -122,11 +122,10 @@ func (h *Host) readLosses() map[lossCounter]lossReading {
 
 // queueSetting returns what limits the plugin's queues at the moment.
 func (n *node) queueSetting() string {
-	if used, limit := queue.TotalBytes(); limit > 0 && used > limit*3/4 {
-		return "memory_budget"
-	}
-	if n.hasQueueConfig.Load() {
+	used, limit := queue.TotalBytes()
+	nearTotalLimit := limit > 0 && used > limit*3/4
+	if n.hasQueueConfig.Load() && !nearTotalLimit {
 		return "config.queue.max_entries"
 	}
-	return ""
+	return "memory_budget"
 }
