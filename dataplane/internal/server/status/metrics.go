@@ -88,7 +88,7 @@ func (h *Handler) appendNodeMetrics(b []byte) []byte {
 	}
 	describe("kong_node_info", "gauge", "Node id and compatible Kong version.")
 	sample("kong_node_info", node+`,version="`+version.Kong+`"`, 1)
-	if h.o.MergeMetrics == nil { // otherwise the datastore is the control plane's
+	if h.o.MergeMetrics == nil || f.CacheError != "" { // otherwise the control plane in this process reports its store
 		describe("kong_datastore_reachable", "gauge", "Whether the node can save its configuration to disk.")
 		sample("kong_datastore_reachable", "", boolToInt(f.CacheError == ""))
 	}
