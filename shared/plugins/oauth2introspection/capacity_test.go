@@ -15,7 +15,8 @@ func TestTokensAreChargedWhatTheyTake(t *testing.T) {
 		_, _ = fmt.Fprintf(w, `{"active":true,"sub":"alice","client_id":"app","scope":"read write","profile":"%01100d"}`, 0)
 	}))
 	defer server.Close()
-	g := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: fmt.Sprintf(`{"introspection_url":%q,"authorization_value":"a"}`, server.URL)})
+	config := fmt.Sprintf(`{"introspection_url":%q,"authorization_value":"a"}`, server.URL)
+	g := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: config})
 	for i := range 500 {
 		g.Do(pdktest.Request{Path: fmt.Sprintf("/?access_token=%01200d", i)})
 	}

@@ -142,7 +142,9 @@ func (s *seriesSet) pruneLocked(idleSince time.Time) {
 		s.pruneConsumersLocked(view, r)
 		return false
 	})
-	s.series -= seriesPerModel * s.byModel.deleteLocked(func(key modelKey, _ *modelMetrics) bool { return views != nil && views[key.workspace] == nil })
+	s.series -= seriesPerModel * s.byModel.deleteLocked(func(key modelKey, _ *modelMetrics) bool {
+		return views != nil && views[key.workspace] == nil
+	})
 }
 
 func (s *seriesSet) pruneConsumersLocked(view pdk.View, r *routeMetrics) {

@@ -65,7 +65,10 @@ func TestShortages(t *testing.T) {
 		"memory pressure": {traffic: func(e env, _ int) { useTokens(e, 0, 3000) }, pressure: true, kind: "cache", setting: "auth_cache_size"},
 		"a busy queue":    {traffic: func(e env, _ int) { logEntries(e, 9) }},
 		"a full queue":    {traffic: func(e env, _ int) { logEntries(e, 100) }, kind: "queue", setting: "config.queue.max_entries"},
-		"too many keys":   {traffic: func(e env, _ int) { e.CounterCapacity().Evicted.Add(99) }, kind: "counters", setting: "rate_limiting_max_keys"},
+		"too many keys": {
+			traffic: func(e env, _ int) { e.CounterCapacity().Evicted.Add(99) },
+			kind:    "counters", setting: "rate_limiting_max_keys",
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h, e := newSmallHost(t, `{"queue":{"max_entries":10}}`)
