@@ -13,7 +13,7 @@ const (
 	// maxMarkTTL is the maximum lifetime of a marker, in seconds.
 	maxMarkTTL = 90 * daySeconds
 	// localMarkBytes limits the memory of a node's local markers of one kind.
-	localMarkBytes = 4 << 20
+	localMarkBytes = 8 << 20
 	// maxSharedMarks is the limit of the quota for each kind of marker. Further markers apply to this node only.
 	maxSharedMarks = 100_000
 	// logoutReserve is the reserve of the quota for logouts.
