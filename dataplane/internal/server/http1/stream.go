@@ -86,12 +86,14 @@ func (c *conn) prepareToRead(body pdk.Body, remaining int64, lastRead int) {
 	c.growWriteBuffer(max(size, len(c.out)+minReadSpace))
 }
 
-// awaitData calls message.AwaitData without holding an empty write buffer. It is for bodies of unknown length,
+// awaitData calls message.AwaitData without holding the write buffer. It is for bodies of unknown length,
 // such as event streams, which may stay idle for long.
 func (c *conn) awaitData(body pdk.Body) bool {
-	if len(c.out) == 0 {
-		c.releaseWriteBuffer()
+	if len(c.out) > 0 {
+		return false // the headers are still here because the body came with them
 	}
+
+	c.releaseWriteBuffer()
 	return message.AwaitData(body)
 }
 
