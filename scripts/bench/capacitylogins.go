@@ -109,7 +109,8 @@ func (t *trial) countRefused(ctx context.Context, requests int, interval time.Du
 func (t *trial) introspection(ctx context.Context) (string, error) {
 	groups := repeatItem(`"/departments/engineering/team-$ITEM"`, 32)
 	provider := &mockServer{response: `{"active":true,"sub":"someone","client_id":"shop","scope":"orders:read","groups":[` + groups + `]}`}
-	plugin := `{"name":"oauth2-introspection","config":{"introspection_url":"` + t.serve(provider) + `","authorization_value":"x","ttl":3600}}`
+	url := t.serve(provider)
+	plugin := `{"name":"oauth2-introspection","config":{"introspection_url":"` + url + `","authorization_value":"x","ttl":3600}}`
 	if err := t.startNode(ctx, t.withPlugins(plugin), http.StatusUnauthorized); err != nil {
 		return "", err
 	}
