@@ -166,3 +166,49 @@ func TestHTTP2LeavesDistantSilentConnections(t *testing.T) {
 		}
 	})
 }
+
+func TestHTTP2OpensDistantConnectionsTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newDistantUpstream(t, http2Keys[1], transport.Options{})
+		u.failures(1, 1, time.Minute)
+
+		u.failures(20, 1, time.Minute)
+		time.Sleep(time.Millisecond)
+		if got := u.dials.Load(); got != 8 {
+			t.Errorf("%d connections after one round trip, want 8", got)
+		}
+	})
+}
+
+func TestHTTP2SpreadsNearbyStreamsThatBeginTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := &distantUpstream{requests: map[string]int{}}
+		s := testnet.NewUnstartedServer(t, u)
+		s.Config.Protocols = new(http.Protocols)
+		s.Config.Protocols.SetUnencryptedHTTP2(true)
+		s.Start()
+		t.Cleanup(s.Close)
+
+		o := transport.Options{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			time.Sleep(2 * time.Millisecond)
+			return testnet.Dial(ctx, network, address)
+		}}
+		key := transport.EndpointKey{Protocol: transport.H2C, Network: "tcp", Address: s.Listener.Addr().String()}
+		u.Endpoint = newTransport(t, o).Endpoint(key, nil)
+		u.failures(1, 1, time.Minute)
+		synctest.Wait()
+
+		var streams sync.WaitGroup
+		for range 8 {
+			streams.Go(func() { _ = abandonAfter(u.Endpoint, "/hang", time.Second) })
+		}
+		streams.Wait()
+		time.Sleep(time.Second) // for the connections that replace the silent ones
+
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		if len(u.requests) != 8 {
+			t.Errorf("8 streams used %d connections, want one each", len(u.requests))
+		}
+	})
+}

@@ -17,12 +17,17 @@ const (
 	// growthSlack, and fails after a further growthTimeout.
 	growthSlack   = 100 * time.Millisecond
 	growthTimeout = 5 * time.Second
+	// If a handshake takes up to nearHandshake, a request waits up to maxSpreadWait for a connection of its own.
+	// Long streams that begin together would otherwise all stay on one server.
+	nearHandshake = 20 * time.Millisecond
+	maxSpreadWait = 50 * time.Millisecond
 )
 
 // growth is a connection that is being opened in the background.
 type growth struct {
 	done    chan struct{}
 	overdue time.Time
+	conn    *http2Conn // set on success; guarded by http2Client.mu
 }
 
 // wait returns when the dial has ended or is overdue, or after a timeout other than 0.
@@ -41,16 +46,36 @@ func (g *growth) wait(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// spreadLocked opens another connection beside the open ones, unless there are enough or one is being opened.
-func (h *http2Client) spreadLocked(open int) {
-	if h.dials > 0 || open >= h.spread || clock.Now().Before(h.spreadAfter) {
-		return
+// awaitOwn reserves a stream on the connection that g opens, or returns nil unless that is ready promptly.
+func (h *http2Client) awaitOwn(ctx context.Context, c *Call, g *growth) *http2Conn {
+	g.wait(ctx, maxSpreadWait)
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if g.conn == nil {
+		if ctx.Err() == nil {
+			h.spreadAfter = clock.Now().Add(spreadPause) // unless the dial succeeds after all
+		}
+		return nil
+	}
+	reserved := h.reserveLocked(g.conn, c)
+	if !reserved {
+		return nil
+	}
+	return g.conn
+}
+
+// spreadLocked opens another connection beside the open ones. It returns nil if there are enough.
+func (h *http2Client) spreadLocked(open int) *growth {
+	if open+h.dials >= h.spread || clock.Now().Before(h.spreadAfter) {
+		return nil
 	}
 	if node := h.e.transport.options.Limiter.Stats(); node.Open > node.Limit/2 {
 		h.spreadAfter = clock.Now().Add(spreadPause)
-		return // the rest is for requests that have no other connection
+		return nil // the rest is for requests that have no other connection
 	}
 	h.growLocked()
+	return h.growing
 }
 
 // growLocked opens a connection in the background. Transport.Close ends that.
@@ -70,13 +95,17 @@ func (h *http2Client) growLocked() {
 
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.growing = nil
+		if h.growing == g {
+			h.growing = nil
+		}
+		g.conn = cn
 		h.dials--
 		if cn == nil {
 			h.spreadAfter = clock.Now().Add(spreadPause)
 			h.retireOutgoingLocked() // requests must dial for the health checks to learn of the failure
 			return
 		}
+		h.spreadAfter = time.Time{}
 		h.addSpareLocked(cn, start)
 	}()
 }
@@ -123,7 +152,7 @@ func (h *http2Client) addSpareLocked(cn *http2Conn, start time.Time) {
 		streams, _ := other.Load()
 		total += streams
 	}
-	if total > len(h.conns) {
+	if total > len(h.conns)+h.dials {
 		h.spreadLocked(len(h.conns))
 	}
 }

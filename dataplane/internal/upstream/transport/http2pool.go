@@ -54,24 +54,33 @@ type requestBatch struct {
 // without waiting.
 func (h *http2Client) getConn(c *Call) (cn *http2Conn, reused bool, fault *Error) {
 	h.mu.Lock()
-	cn = h.pickLocked(c)
+	cn, own := h.pickLocked(c, true)
 	h.mu.Unlock()
 	if cn != nil {
 		return cn, true, nil
 	}
 	start := clock.Now()
-	cn, reused, fault = h.waitForConn(c, start)
+	cn, reused, fault = h.waitForConn(c, start, own)
 	c.DialTime = clock.Now().Sub(start)
 	return cn, reused, fault
 }
 
-func (h *http2Client) waitForConn(c *Call, start time.Time) (cn *http2Conn, reused bool, fault *Error) {
+func (h *http2Client) waitForConn(c *Call, start time.Time, own *growth) (cn *http2Conn, reused bool, fault *Error) {
 	ctx, stop := c.dialContext()
 	defer stop()
+
+	mayAwaitOwn := true
 	for mayAwaitGrowth := true; ctx.Err() == nil; {
+		if own != nil {
+			if cn = h.awaitOwn(ctx, c, own); cn != nil {
+				return cn, false, nil
+			}
+			mayAwaitOwn = false
+		}
+
 		h.mu.Lock()
-		cn := h.pickLocked(c)
-		if cn == nil {
+		cn, own = h.pickLocked(c, mayAwaitOwn)
+		if cn == nil && own == nil {
 			cn = h.pickDrainingLocked(c, mayAwaitGrowth)
 		}
 
@@ -81,6 +90,8 @@ func (h *http2Client) waitForConn(c *Call, start time.Time) (cn *http2Conn, reus
 		case cn != nil:
 			h.mu.Unlock()
 			return cn, cn.opened.Before(start), nil
+		case own != nil:
+			h.mu.Unlock()
 		case g != nil && mayAwaitGrowth:
 			h.mu.Unlock()
 			g.wait(ctx, c.Timeouts.Connect)
@@ -104,14 +115,14 @@ func (h *http2Client) waitForConn(c *Call, start time.Time) (cn *http2Conn, reus
 }
 
 // pickLocked reserves a stream, or returns nil if no connection has room. The pool grows if the stream shares
-// its connection.
-func (h *http2Client) pickLocked(c *Call) *http2Conn {
+// its connection. With mayAwaitOwn and a nearby upstream, it returns that growth instead, for awaitOwn.
+func (h *http2Client) pickLocked(c *Call, mayAwaitOwn bool) (*http2Conn, *growth) {
 	now := clock.Now()
 	if b := &h.batch; b.left > 0 && now.Before(b.until) {
 		b.left--
 		reserved := h.reserveLocked(b.conn, c)
 		if reserved {
-			return b.conn
+			return b.conn, nil
 		}
 	}
 
@@ -120,21 +131,27 @@ func (h *http2Client) pickLocked(c *Call) *http2Conn {
 		cn, streams, _ = leastLoaded(h.outgoing)
 	}
 	if cn == nil {
-		return nil
+		return nil, nil
 	}
 
-	if open >= h.spread || now.Before(h.spreadAfter) {
+	isNear := !cn.starting && h.handshake <= nearHandshake
+	switch {
+	case open >= h.spread || now.Before(h.spreadAfter):
 		h.batch = requestBatch{conn: cn, left: batchRequests - 1, until: now.Add(batchTime)}
-	} else if streams > 0 {
+	case streams > 0 && isNear && mayAwaitOwn:
+		if own := h.spreadLocked(open); own != nil {
+			return nil, own
+		}
+	case streams > h.dials:
 		h.spreadLocked(open)
 	}
 
 	cn.picked = now
 	reserved := h.reserveLocked(cn, c)
 	if !reserved {
-		return nil
+		return nil, nil
 	}
-	return cn
+	return cn, nil
 }
 
 // pickDrainingLocked reserves a stream on a retired connection if no other is open, as with a server that takes no
