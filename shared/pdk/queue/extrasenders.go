@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"sync"
@@ -36,6 +37,9 @@ const (
 	// then only wait at the destination, until they time out.
 	slowFactor  = 4
 	minSlowSend = 500 * time.Millisecond
+	// A destination that extra senders have overwhelmed gets none for firstHoldOff. That doubles each time, up to maxHoldOff.
+	firstHoldOff = time.Minute
+	maxHoldOff   = time.Hour
 )
 
 var descriptors = sync.OnceValue(connlimit.Descriptors)
@@ -47,6 +51,11 @@ type extraSenders struct {
 	probation   int           // sends that must still go well before senders are added
 	fastest     time.Duration // of the sends since the last one that began without extra senders
 	pausedUntil time.Time
+	holdOff     time.Duration // the last one
+}
+
+func (e *extraSenders) isSlow(took time.Duration) bool {
+	return took > max(slowFactor*e.fastest, minSlowSend)
 }
 
 // sendStart is the state of a queue when a send began.
@@ -72,7 +81,7 @@ func (q *Queue) noteSuccess(start sendStart, batchLength int) (slow bool) {
 	if start.alone || took < e.fastest {
 		e.fastest = took
 	}
-	if took > max(slowFactor*e.fastest, minSlowSend) {
+	if e.isSlow(took) {
 		e.probation = max(e.probation, probationSends)
 		return true
 	}
@@ -80,6 +89,11 @@ func (q *Queue) noteSuccess(start sendStart, batchLength int) (slow bool) {
 	e.probation = max(e.probation-1, 0)
 	healthy := e.failing == 0 && e.probation == 0 && !q.isPausedLocked()
 	if !healthy || !q.hasBacklogLocked() {
+		return false
+	}
+
+	timeAlone := took * time.Duration(q.n/batchLength+1)
+	if q.closed.Load() && timeAlone < time.Until(q.flushEnd)*9/10 {
 		return false
 	}
 
@@ -122,7 +136,7 @@ func (q *Queue) runExtra() {
 		if len(batch) == 0 {
 			break
 		}
-		if troubled := q.deliver(batch); troubled {
+		if troubled := q.deliver(batch, true); troubled {
 			break
 		}
 	}
@@ -144,8 +158,8 @@ func (q *Queue) keepExtraSender() bool {
 	return hasWork && withinShare && !q.isPausedLocked()
 }
 
-// noteFailure starts the probation. If the destination asks to slow down, it also ends the extra senders.
-func (q *Queue) noteFailure(err error) {
+// noteFailure starts the probation. If the destination asks to slow down, or fails slowly, it also ends the extra senders.
+func (q *Queue) noteFailure(err error, took time.Duration) (throttled bool) {
 	var pause time.Duration
 	if retry.ClassOf(err) == retry.Throttled {
 		pause = retry.PauseAfter(err)
@@ -156,10 +170,37 @@ func (q *Queue) noteFailure(err error) {
 
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.extra.probation = max(q.extra.probation, probationSends)
-	if pause > time.Until(q.extra.pausedUntil) {
-		q.extra.pausedUntil = time.Now().Add(pause)
+	e := &q.extra
+	e.probation = max(e.probation, probationSends)
+
+	throttled = pause > 0
+	overwhelmed := throttled || e.isSlow(took)
+	if overwhelmed && e.running > 0 && !q.isPausedLocked() {
+		if time.Since(e.pausedUntil) > maxHoldOff {
+			e.holdOff = 0
+		}
+		e.holdOff = min(max(2*e.holdOff, firstHoldOff), maxHoldOff)
+		pause += e.holdOff
 	}
+
+	if pause > time.Until(e.pausedUntil) {
+		e.pausedUntil = time.Now().Add(pause)
+	}
+	return throttled
+}
+
+// putBack queues copies of a batch's entries for the permanent senders, unless the queue is closing.
+func (q *Queue) putBack(batch []*Entry) bool {
+	q.lock()
+	defer q.unlock()
+	if q.closed.Load() {
+		return false
+	}
+
+	for _, e := range batch {
+		q.pushLocked(&Entry{B: bytes.Clone(e.B)})
+	}
+	return true
 }
 
 func (q *Queue) addFailing(batches int) {

@@ -196,6 +196,7 @@ func TestTroubledDestinationGetsOneSender(t *testing.T) {
 				}
 
 				s.respond(nil)
+				time.Sleep(time.Minute) // the hold-off after a request to slow down
 				if peak, _ := s.load(2000, 3*time.Second); peak < 20 {
 					t.Errorf("%d senders after recovery, want at least 20", peak)
 				}
@@ -233,6 +234,39 @@ func TestSendersShareTheNode(t *testing.T) {
 		slow.load(2000, 2*time.Second)
 		if peak, _ := slow.load(2000, 2*time.Second); peak > 300/8 {
 			t.Errorf("%d senders under memory pressure, want at most %d", peak, 300/8)
+		}
+	})
+}
+
+// A destination whose rate limit allows one sender gets everything, as it would from that one.
+func TestRateLimitedDestinationLosesNothing(t *testing.T) {
+	for _, wait := range []time.Duration{time.Second, 10 * time.Second, 30 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), 15*time.Millisecond)
+			perSecond := map[int64]int{}
+			s.respond(func(int) error {
+				now := time.Now().Unix()
+				perSecond[now]++
+				if perSecond[now] > 100 {
+					return &queue.SendError{Err: io.EOF, RetryAfter: wait}
+				}
+				return nil
+			})
+
+			s.put(4000)
+			time.Sleep(time.Minute + wait)
+			s.checkAllSent(t)
+		})
+	}
+}
+
+func TestCloseKeepsOneSenderThatHasTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDistantSink(t, defaultConfig(), 70*time.Millisecond)
+		s.put(55)
+		s.checkAllSent(t)
+		if s.peak != 1 {
+			t.Errorf("%d senders, want 1", s.peak)
 		}
 	})
 }

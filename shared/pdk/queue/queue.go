@@ -126,6 +126,8 @@ type Queue struct {
 	merged  []stagedEntry // scratch space
 	pushed  int64         // entries that have entered ring
 	extra   extraSenders
+	// flushEnd is when Close gives up.
+	flushEnd time.Time
 	// These flags keep the "queue full" and "80% capacity" messages from being logged for every entry.
 	full, warned                 bool
 	becameFull, becameNearlyFull bool
@@ -266,6 +268,9 @@ func (q *Queue) Counts() Counts {
 func (q *Queue) Close() {
 	q.lock()
 	closed := q.closed.Swap(true)
+	if !closed {
+		q.flushEnd = time.Now().Add(q.o.FlushTimeout)
+	}
 	q.unlock()
 	if closed {
 		return

@@ -34,7 +34,7 @@ func (q *Queue) run() {
 			}
 			return
 		}
-		q.deliver(batch)
+		q.deliver(batch, false)
 		if cap(batch) > 1024 {
 			batch = nil
 		}
@@ -42,14 +42,14 @@ func (q *Queue) run() {
 }
 
 // deliver sends a batch and frees its entries. It reports whether a try failed or was slow.
-func (q *Queue) deliver(batch []*Entry) (troubled bool) {
+func (q *Queue) deliver(batch []*Entry, isExtra bool) (troubled bool) {
 	size := 0
 	for _, e := range batch {
 		size += cap(e.B)
 	}
 
 	start := q.beginSend()
-	failed := q.sendWithRetries(batch, start.time)
+	failed := q.sendWithRetries(batch, start.time, isExtra)
 
 	q.mu.Lock()
 	q.sending -= int64(size)
@@ -148,10 +148,11 @@ func (q *Queue) fillBatch(batch []*Entry, size int) (_ []*Entry, full bool) {
 }
 
 // sendWithRetries sends a batch, retrying with exponential backoff. It reports whether any try failed.
-func (q *Queue) sendWithRetries(batch []*Entry, start time.Time) (failed bool) {
+func (q *Queue) sendWithRetries(batch []*Entry, start time.Time, isExtra bool) (failed bool) {
 	c := &q.o.Config
 	backoff := retry.Backoff{First: seconds(c.InitialRetryDelay), Max: seconds(c.MaxRetryDelay)}
 	for try := 1; ; try++ {
+		tried := time.Now()
 		err := q.send(batch)
 		if err == nil {
 			q.sent.Add(int64(len(batch)))
@@ -159,7 +160,12 @@ func (q *Queue) sendWithRetries(batch []*Entry, start time.Time) (failed bool) {
 			return try > 1
 		}
 
-		q.noteFailure(err)
+		throttled := q.noteFailure(err, time.Since(tried))
+		if throttled && isExtra { // retries of many senders at once would be refused again
+			if queued := q.putBack(batch); queued {
+				return true
+			}
+		}
 		if try == 1 {
 			q.addFailing(1)
 			defer q.addFailing(-1)
