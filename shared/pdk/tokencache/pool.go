@@ -53,12 +53,21 @@ func (p *Pool) maxEntries() int {
 
 // hasRoomLocked reports whether another entry fits into a shard. Concurrent writers can overdraw the pool by
 // one entry each.
-func (c *Cache[V]) hasRoomLocked(s *shard[V], bytes int64) bool {
+func (c *Cache[V]) hasRoomLocked(s *shard[V], bytes int64, mayBorrow bool) bool {
 	if s.entries >= c.pool.maxEntries()/shardCount {
 		return false
 	}
 	missing := s.bytes + bytes - c.shardBytes - s.borrowed
-	return missing <= 0 || missing <= c.pool.free()
+	if missing <= 0 {
+		return true
+	}
+	return mayBorrow && missing <= c.pool.free()
+}
+
+// evictedTokensReturn reports whether over 1% of the evicted tokens were needed again.
+func (c *Cache[V]) evictedTokensReturn() bool {
+	stats := c.history.Stats("", 0)
+	return 100*stats.Reloaded > stats.Evicted
 }
 
 // unlock ends a change to a shard, and charges the pool for the result.

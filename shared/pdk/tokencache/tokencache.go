@@ -56,6 +56,8 @@ type Item[V any] struct {
 	Bytes int
 	// Expires is the Unix time from which the value is no longer worth its memory. Get may still return it.
 	Expires int64
+	// Cheap marks a value that is quick to compute again. It borrows memory only if the cache evicts tokens that return.
+	Cheap bool
 }
 
 // New returns an empty cache whose entries take at most maxBytes.
@@ -114,7 +116,8 @@ func (c *Cache[V]) Store(scope Scope, item Item[V]) {
 		return
 	}
 
-	for !c.hasRoomLocked(s, e.bytes) {
+	mayBorrow := !item.Cheap || c.evictedTokensReturn()
+	for !c.hasRoomLocked(s, e.bytes, mayBorrow) {
 		c.evictLocked(s)
 	}
 	s.insertLocked(e)

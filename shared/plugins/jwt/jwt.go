@@ -108,7 +108,12 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		if token, refused = p.verify(x, text); refused.message != "" {
 			return p.failure(refused.message, true).WithReason(refused.reason), nil
 		}
-		p.tokens.Store(scope, tokencache.Item[verifiedToken]{Token: strings.Clone(text), Value: token, Expires: token.cacheUntil(x.Start)})
+		p.tokens.Store(scope, tokencache.Item[verifiedToken]{
+			Token:   strings.Clone(text),
+			Value:   token,
+			Expires: token.cacheUntil(x.Start),
+			Cheap:   true,
+		})
 	}
 	c := token.credential
 	if claimErrors := p.checkTimes(token, x.Start); claimErrors != nil {
