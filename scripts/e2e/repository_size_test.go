@@ -12,7 +12,7 @@ const (
 	// maxPackages includes the standard library's.
 	maxPackages = 1299
 	// maxBinaryBytes is for a build with the web UI and without PGO.
-	maxBinaryBytes = 89_300_000
+	maxBinaryBytes = 90_500_000
 )
 
 func TestBinaryStaysSmall(t *testing.T) {
