@@ -189,6 +189,7 @@ func TestHiddenPluginNamesTheOwnerOfTheHidingConfig(t *testing.T) {
 		{`"consumer_groups":[{"name":"gold",` + hiding + `}]`, "for consumer group gold", true},
 	} {
 		document := `{"_format_version":"3.0",` + route + `,` + c.owner + `}`
+		root.send(201, `POST /config {"_format_version":"3.0","services":[{"host":"h"}]}`) // a preview omits earlier problems
 		preview := root.send(200, "POST /config?dry_run=1 "+document).Body.String()
 		root.send(201, "POST /config "+document)
 		listed := root.send(200, "GET /clustering/problems").Body.String()
