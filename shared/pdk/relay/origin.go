@@ -106,7 +106,7 @@ func (o Origin) bind(parent context.Context, client pdk.Client, grace *dialGrace
 		end() // AfterFunc would let the request start
 	}
 	stop := context.AfterFunc(o.ctx, func() {
-		if errors.Is(context.Cause(o.ctx), pdk.ErrClientGone) {
+		if errors.Is(context.Cause(o.ctx), pdk.ErrClientGone) { //nolint:contextcheck // it only reads why the exchange ended
 			grace.wait(ctx)
 		}
 		end()

@@ -60,7 +60,7 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 	cn.starting = true
 	h.addLocked(cn)
 	h.reserveLocked(cn, c) // before waiting requests take all streams
-	go func() {            //nolint:contextcheck // other requests wait for this, also if this one ends
+	go func() {            // other requests wait for this, also if this one ends
 		cn.awaitSettings(h.e.transport.context)
 		h.mu.Lock()
 		defer h.mu.Unlock()
