@@ -97,6 +97,9 @@ func TestRolesOutlastARestart(t *testing.T) {
 func TestUpgradeFromReleaseForgetsRolesAfterARollback(t *testing.T) {
 	t.Parallel()
 	release := releaseBinaries(t)
+	if filepath.Base(release) == release080 {
+		t.Skip("needs a release before 0.8.0, which keeps no roles")
+	}
 	c, changeRole := clusterWithOptionalPlugin(t)
 	n := c.addNode()
 	n.get("/a")
