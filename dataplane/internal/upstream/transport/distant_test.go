@@ -122,6 +122,9 @@ func TestHTTP2GrowsInTheBackground(t *testing.T) {
 		if got := u.failures(4, 50, patience); got > 0 {
 			t.Errorf("%d of 200 calls failed, want none", got)
 		}
+
+		u.mu.Lock()
+		defer u.mu.Unlock()
 		for _, got := range u.requests {
 			if got > 100 {
 				t.Errorf("one connection took %d of 200 calls, want at most half", got)
@@ -141,6 +144,9 @@ func TestHTTP2ReplacesInTheBackground(t *testing.T) {
 				t.Fatalf("step %d: %d calls failed, want none", step, got)
 			}
 		}
+
+		u.mu.Lock()
+		defer u.mu.Unlock()
 		for _, got := range u.requests {
 			if got > 25 {
 				t.Errorf("one connection took %d calls, want 10 and those during a handshake", got)
