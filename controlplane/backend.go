@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 )
 
 // awaitDatabase waits up to limit for PostgreSQL, if the store is there, and logs what store_url asks for in vain.
@@ -44,7 +45,7 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
-	leases, err := clusterpg.OpenLeases(ctx, c.pool, clusterpg.LeaseOptions{Max: c.s.Int("rate_limiting_max_keys"), Key: out.key, Logger: c.log.Named("lease")})
+	leases, err := clusterpg.OpenLeases(ctx, c.pool, clusterpg.LeaseOptions{Max: c.s.RateLimitKeys(memlimit.Limit()), Key: out.key, Logger: c.log.Named("lease")})
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
@@ -75,7 +76,7 @@ func (c *ControlPlane) openLocalCoordination(ctx context.Context) coordination {
 	if err != nil {
 		// Counts that are hashed without the key must not be saved.
 		log.Warn("rate limit counts will not survive a restart", "error", err)
-		return coordination{ledger: ledger.Ledger, leases: lease.New(lease.Options{Max: c.s.Int("rate_limiting_max_keys")})}
+		return coordination{ledger: ledger.Ledger, leases: lease.New(lease.Options{Max: c.s.RateLimitKeys(memlimit.Limit())})}
 	}
 	if err := ledger.Journal.Load(); err != nil {
 		log.Warn("some rate limit counts could not be restored", "error", err)

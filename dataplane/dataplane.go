@@ -228,7 +228,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		AlwaysVerify:     d.s.Bool("tls_certificate_verify"),
 		AuthCacheSize:    authCacheSize(d.s, memlimit.Limit()),
 		MaxSeries:        maxSeries(d.s, memlimit.Limit()),
-		MaxRateLimitKeys: d.s.Int("rate_limiting_max_keys"),
+		MaxRateLimitKeys: d.s.RateLimitKeys(memlimit.Limit()),
 		NodeID:           d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: roots,
 		Logger:  d.log.Named("plugin"),
 		Control: d.controlOf,

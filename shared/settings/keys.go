@@ -227,7 +227,12 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "nginx_proxy_proxy_buffer_size", Also: []string{"nginx_http_proxy_buffer_size"}, Kind: Size, Default: "8k", Planes: DataPlane, Description: "Maximum size of one upstream response header. All headers together are limited to 64k or this value, whichever is larger."},
 	{Name: "nginx_proxy_proxy_max_temp_file_size", Also: []string{"nginx_http_proxy_max_temp_file_size"}, Kind: Size, Default: "1g", Planes: DataPlane, Description: "Maximum amount of a response buffered to a temporary file, so that a slow client does not block the upstream; 0 disables it."},
 	{Name: "client_body_buffer_size", Also: []string{"nginx_http_client_body_buffer_size", "nginx_proxy_client_body_buffer_size"}, Kind: Size, Default: "8k", Planes: DataPlane, Description: "Maximum request body size that aws-lambda forwards with skip_large_bodies."},
-	{Name: "rate_limiting_max_keys", Kind: Int, Default: "262144", Planes: BothPlanes, Min: 16, Max: 1 << 28, Own: true, Description: "Rate limit keys that a data plane keeps per plugin config or namespace, and a control plane in total; keys furthest from their limit are evicted first."},
+	{
+		Name: "rate_limiting_max_keys", Kind: Int, Default: "262144", Planes: BothPlanes, Min: 16, Max: 1 << 28, Own: true,
+		Description: "Rate limit keys that a data plane keeps per plugin config or namespace, and a control plane in total; " +
+			"keys furthest from their limit are evicted first. " +
+			"Unless it is set, a process with over 2 GiB keeps one per 8 KiB of its memory limit, up to 1,048,576.",
+	},
 	{Name: "memory_budget", Kind: Size, Default: "0", Planes: DataPlane, Own: true, Description: "Memory that all requests together may use to buffer, decode and parse bodies. Past it, such requests get 503. 0 means 40% of the cgroup limit, GOMEMLIMIT or the machine's memory, whichever is smallest."},
 	{Name: "temp_file_budget", Kind: Size, Default: "0", Planes: DataPlane, Own: true, Description: "Total size of the temporary files that buffer bodies. Past it, bodies are streamed. 0 means 512m, or at most 10% of the memory limit if the prefix is on tmpfs."},
 	{

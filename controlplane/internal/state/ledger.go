@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -85,7 +86,7 @@ func NewFileLedger(s *settings.Settings, key []byte, log hclog.Logger) *FileLedg
 }
 
 func newFileLedger(s *settings.Settings, file *bolt.Ledger, key []byte, log hclog.Logger) *FileLedger {
-	table := lease.New(lease.Options{Max: s.Int("rate_limiting_max_keys"), Key: key})
+	table := lease.New(lease.Options{Max: s.RateLimitKeys(memlimit.Limit()), Key: key})
 	journal := lease.NewJournal(lease.JournalOptions{
 		Table: table, Log: file, ReleasedFile: filepath.Join(s.Path("prefix"), releasedWindowsFile), Logger: log,
 	})

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// DefaultMax is the default of the setting rate_limiting_max_keys.
+// DefaultMax is the smallest default of the setting rate_limiting_max_keys.
 const DefaultMax = 1 << 18
 
 // LongSeconds is the length from which a window is long. Its count is a quota that customers pay for.
