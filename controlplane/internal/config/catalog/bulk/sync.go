@@ -1,23 +1,17 @@
 package bulk
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -96,24 +90,6 @@ func (r *replacer) mergeSync(kinds []string, changed func(kind, id string, befor
 	return err
 }
 
-// selectWorkspace selects the workspace's entities of a kind, except generated ones.
-func (r *selector) selectWorkspace(ctx context.Context, k *model.Kind) error {
-	var failed error
-	err := r.tx.List(k.Name, "", model.NoLimit, func(id string, body []byte) bool {
-		owned, err := r.w.isReplaceableEntity(k, body)
-		if owned && r.selection.SkipConsumers {
-			o, _ := k.Schema.Decode(body) // an invalid body has no consumer
-			owned = !r.skips(k, o)
-		}
-		if owned && !r.isGenerated(k, body) {
-			r.selected[k][strings.Clone(id)] = true
-		}
-		failed = cmp.Or(err, ctx.Err())
-		return failed == nil
-	})
-	return cmp.Or(err, failed)
-}
-
 // keepReserved unselects the reserved entities of a kind that the document omits.
 func (r *replacer) keepReserved(k *model.Kind) error {
 	if r.sync == nil || r.sync.Reserved == nil {
@@ -150,25 +126,6 @@ func (r *replacer) vaultPrefixes() (prefixes []string, err error) {
 		return true
 	})
 	return prefixes, err
-}
-
-// isGenerated reports whether an entity belongs to the Kubernetes controller, or to a plugin that writes certificates.
-func (r *selector) isGenerated(k *model.Kind, body []byte) bool {
-	if managed.Is(body) {
-		return true
-	}
-	if k.Name != model.Certificates && k.Name != model.SNIs {
-		return false
-	}
-	return slices.ContainsFunc(r.kinds.Bundled.Ordered(), func(p *pdk.Plugin) bool {
-		tag := p.Traits.CertificateTag
-		if tag == "" || !bytes.Contains(body, []byte(tag)) {
-			return false
-		}
-		o, _ := k.Schema.Decode(body) // an invalid body has no tags
-		hasOwnCertificate := r.selected[r.kinds.ByName[model.Certificates]][model.RefID(o, "certificate")]
-		return hasAllTags(o, []string{tag}) && !hasOwnCertificate
-	})
 }
 
 // staysUntagged reports whether a sync need not add the selection's tags to an entity, because it is
