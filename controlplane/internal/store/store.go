@@ -205,14 +205,23 @@ type BulkTx interface {
 	WriteTx
 	// Add stages an entity. Reads do not see it yet. Bodies and keys are copied.
 	Add(kind, id string, body []byte, indexes []Index) error
-	// Merge ends staging and replaces the given kinds with the staged entities. An existing entity that
+	// Merge ends staging and replaces the scope with the staged entities. An entity of the scope that
 	// was not staged is deleted unless keep returns true. Merge calls changed for each changed entity,
 	// ordered by kind and ID, with nil for an absent body. The callbacks' arguments are valid only
 	// during the call.
 	//
 	// Staging an entity twice causes ErrConflict. If the transaction also writes a merged kind with
 	// Put, keep must return true for those entities.
-	Merge(kinds []string, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error
+	Merge(scope MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error
+}
+
+// MergeScope is the stored entities that a Merge may delete.
+type MergeScope struct {
+	// Kinds must include those of the staged entities.
+	Kinds []string
+	// Only, unless it is nil, narrows the scope to a set of IDs for each kind. The cost of the Merge then follows their
+	// number, and not the size of the kinds. The sets may have unknown IDs, and must not change until the transaction ends.
+	Only map[string]map[string]bool
 }
 
 // Index is an index entry of an entity. If Exclusive is set, only one entity may have the key.

@@ -109,8 +109,8 @@ func (t *recordingLoad) Add(kind, id string, body []byte, indexes []store.Index)
 	return t.bulk.Add(kind, id, body, indexes)
 }
 
-func (t *recordingLoad) Merge(kinds []string, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
-	err := t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+func (t *recordingLoad) Merge(scope store.MergeScope, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
+	err := t.bulk.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		t.r.record(kind, id, before, after)
 		return changed(kind, id, before, after)
 	})

@@ -117,8 +117,8 @@ func (t *formatLoad) Add(kind, id string, body []byte, indexes []store.Index) er
 	return t.bulk.Add(kind, id, body, indexes)
 }
 
-func (t *formatLoad) Merge(kinds []string, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
-	return t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+func (t *formatLoad) Merge(scope store.MergeScope, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
+	return t.bulk.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		if err := t.admit(findingOf(t.detector, kind, id, after)); err != nil {
 			return &store.EntityError{Kind: kind, ID: strings.Clone(id), Err: err}
 		}

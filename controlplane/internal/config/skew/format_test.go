@@ -45,7 +45,7 @@ func TestFormatGuard(t *testing.T) {
 		"Merge": func(tx store.BulkTx, body []byte) error {
 			keep := func(string, string, []byte) (bool, error) { return false, nil }
 			changed := func(string, string, []byte, []byte) error { return nil }
-			return errors.Join(tx.Add("plugins", "a", body, nil), tx.Merge([]string{"plugins"}, keep, changed))
+			return errors.Join(tx.Add("plugins", "a", body, nil), tx.Merge(store.MergeScope{Kinds: []string{"plugins"}}, keep, changed))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

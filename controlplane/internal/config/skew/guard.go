@@ -134,8 +134,8 @@ func (t *guardedLoad) Add(kind, id string, body []byte, indexes []store.Index) e
 	return t.bulk.Add(kind, id, body, indexes)
 }
 
-func (t *guardedLoad) Merge(kinds []string, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
-	return t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+func (t *guardedLoad) Merge(scope store.MergeScope, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
+	return t.bulk.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		if err := t.check(kind, strings.Clone(id), before, after); err != nil {
 			return &store.EntityError{Kind: kind, ID: strings.Clone(id), Err: err}
 		}

@@ -116,20 +116,20 @@ func (l *bulkTx) Add(kind, id string, body []byte, indexes []store.Index) error 
 }
 
 // Merge implements store.BulkTx.
-func (l *bulkTx) Merge(kinds []string, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (l *bulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
 	if l.merged {
 		return errMerged
 	}
 	l.merged = true
 	for kind := range l.addedByKind {
-		if !slices.Contains(kinds, kind) {
+		if !slices.Contains(scope.Kinds, kind) {
 			return fmt.Errorf("merge: %s was added and is not merged", kind)
 		}
 	}
-	kinds = slices.Clone(kinds)
+	kinds := slices.Clone(scope.Kinds)
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
-		m := &merge{l: l, kind: kind, added: l.addedByKind[kind]}
+		m := &merge{l: l, kind: kind, added: l.addedByKind[kind], isNarrowed: scope.Only != nil, only: scope.Only[kind]}
 		if m.added == nil {
 			m.added = &partitions{}
 		}

@@ -342,7 +342,7 @@ func loadMany(t *testing.T, s *Store, n int, body string) error {
 				return err
 			}
 		}
-		return w.Merge([]string{"many"}, func(string, string, []byte) (bool, error) { return false, nil }, func(string, string, []byte, []byte) error { return nil })
+		return w.Merge(store.MergeScope{Kinds: []string{"many"}}, func(string, string, []byte) (bool, error) { return false, nil }, func(string, string, []byte, []byte) error { return nil })
 	})
 	return err
 }

@@ -3,6 +3,7 @@ package bolt
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,6 +19,8 @@ const (
 	// rewriteDivisor is a second condition for rewriting a kind: the number of changes must be at least
 	// (entities before + entities after) / rewriteDivisor.
 	rewriteDivisor = 8
+	// seekCost is about the number of entities that a cursor passes in the time that it takes to seek one.
+	seekCost = 8
 )
 
 // partitions holds the entities of one kind, partitioned by ID prefix so that they can be sorted one
@@ -115,7 +118,14 @@ type merge struct {
 	l     *bulkTx
 	kind  string
 	added *partitions
-	// kept has one bit, in ID order, for each stored entity that was not passed to Add. The bit is set
+	// isNarrowed limits the scope to the IDs in only.
+	isNarrowed bool
+	only       map[string]bool
+	// sought lists the IDs of the scope and of the added entities in order, or is nil if the whole kind is scanned.
+	sought []string
+	// visited counts the steps of all joins.
+	visited int
+	// kept has one bit, in ID order, for each entity of the scope that was not passed to Add. The bit is set
 	// if the entity is retained.
 	kept bitset
 	// changes is the number of changed entities.
@@ -123,7 +133,7 @@ type merge struct {
 	changes, countAfter int
 	// rewrites is set if the kind's bucket is rewritten as a whole instead of updated in place.
 	rewrites bool
-	// indexes holds the names of the indexes that the stored entities use.
+	// indexes holds the names of the indexes that the entities of the scope, and the overwritten ones, use.
 	indexes map[string]bool
 	list    []bufferedEntity
 }
@@ -132,7 +142,8 @@ type merge struct {
 // whether to rewrite the kind.
 func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
 	table := m.l.table(bucketEntity, m.kind)
-	before, n := table.count(), 0
+	before := table.count()
+	m.countAfter = before
 	m.indexes = map[string]bool{}
 	if len(table.pending) > 0 {
 		m.list = []bufferedEntity{}
@@ -141,9 +152,16 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 			return true
 		})
 	}
+	if err := m.planSeeks(before); err != nil {
+		return err
+	}
+
 	err := m.joinByID(m.storedEntities(), func(id string, old, value []byte) error {
-		if n++; n%1024 == 0 && m.l.ctx.Err() != nil {
+		if m.visited%1024 == 0 && m.l.ctx.Err() != nil {
 			return m.l.ctx.Err()
+		}
+		if value == nil && !m.isInScope(id) {
+			return nil
 		}
 		if err := m.recordIndexes(old); err != nil {
 			return err
@@ -159,10 +177,10 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 			}
 			m.kept.add(retained)
 			if retained {
-				m.countAfter++
 				return nil
 			}
-		} else {
+			m.countAfter--
+		} else if old == nil {
 			m.countAfter++
 		}
 		if value != nil && bytes.Equal(old, value) {
@@ -176,6 +194,25 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 		return changed(m.kind, id, oldBody, newBody)
 	})
 	m.rewrites = m.changes >= m.l.s.rewriteThreshold && m.changes >= (before+m.countAfter)/rewriteDivisor && m.list == nil
+	return err
+}
+
+func (m *merge) isInScope(id string) bool { return !m.isNarrowed || m.only[id] }
+
+// planSeeks sets m.sought if the merge concerns few of the stored entities.
+func (m *merge) planSeeks(stored int) error {
+	concerned := len(m.only) + m.added.n
+	if !m.isNarrowed || m.list != nil || concerned*seekCost > stored {
+		return nil
+	}
+
+	ids := slices.AppendSeq(make([]string, 0, concerned), maps.Keys(m.only))
+	err := m.added.each(func(id string, _ []byte) error {
+		ids = append(ids, id)
+		return nil
+	})
+	slices.Sort(ids)
+	m.sought = slices.Compact(ids)
 	return err
 }
 
@@ -210,9 +247,12 @@ type bufferedEntity struct {
 }
 
 // storedEntities iterates over the entities as the read transaction sees them, excluding the writes of
-// applyIndividually.
+// applyIndividually. It may omit those that the merge cannot change.
 func (m *merge) storedEntities() entityIterator {
 	t := m.l.table(bucketEntity, m.kind)
+	if m.sought != nil {
+		return seekInTable(t, m.sought)
+	}
 	if m.list == nil {
 		return iterateTable(t)
 	}
@@ -222,6 +262,19 @@ func (m *merge) storedEntities() entityIterator {
 			return "", nil
 		}
 		return m.list[i].id, m.list[i].value
+	}
+}
+
+func seekInTable(t *table, ids []string) entityIterator {
+	return func() (string, []byte) {
+		for len(ids) > 0 {
+			id := ids[0]
+			ids = ids[1:]
+			if value := t.storedValue([]byte(id)); value != nil {
+				return id, value
+			}
+		}
+		return "", nil
 	}
 }
 
@@ -251,6 +304,7 @@ func (m *merge) joinByID(next entityIterator, fn func(id string, old, value []by
 	id, old := next()
 	before := func(bound string) error {
 		for ; id != "" && (bound == "" || id < bound); id, old = next() {
+			m.visited++
 			if err := fn(id, old, nil); err != nil {
 				return err
 			}
@@ -261,6 +315,7 @@ func (m *merge) joinByID(next entityIterator, fn func(id string, old, value []by
 		if err := before(added); err != nil {
 			return err
 		}
+		m.visited++
 		if id != added {
 			return fn(added, nil, value)
 		}
@@ -278,6 +333,9 @@ func (m *merge) joinByID(next entityIterator, fn func(id string, old, value []by
 func (m *merge) walkMerged(next entityIterator, fn func(id string, old, value []byte) error) error {
 	n := 0
 	return m.joinByID(next, func(id string, old, value []byte) error {
+		if value == nil && !m.isInScope(id) {
+			return fn(id, old, old)
+		}
 		if value == nil {
 			if m.kept.has(n) {
 				value = old

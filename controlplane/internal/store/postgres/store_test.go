@@ -96,7 +96,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 					name := store.Index{Name: "bulk.name", Key: strconv.Itoa(i + round), Exclusive: true}
 					must(t, w.Add("bulk", strconv.Itoa(i), fmt.Appendf(nil, "%300d", i%2*round), []store.Index{name}))
 				}
-				return w.Merge([]string{"bulk"}, func(string, string, []byte) (bool, error) { return false, nil },
+				return w.Merge(store.MergeScope{Kinds: []string{"bulk"}}, func(string, string, []byte) (bool, error) { return false, nil },
 					func(string, string, []byte, []byte) error { return nil })
 			})
 			must(t, err)

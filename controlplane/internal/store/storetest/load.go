@@ -76,7 +76,7 @@ func loadAll(t *testing.T, s store.Store, m loadModel, kinds []string, then func
 			}
 		}
 		last := ""
-		if err := w.Merge(kinds, func(_, _ string, body []byte) (bool, error) {
+		if err := w.Merge(store.MergeScope{Kinds: kinds}, func(_, _ string, body []byte) (bool, error) {
 			return strings.HasPrefix(string(body), "stay"), nil
 		}, func(kind, id string, before, after []byte) error {
 			if at := kind + "\x00" + id; at <= last {
@@ -251,7 +251,7 @@ func testFailedLoad(t *testing.T, s store.Store) {
 			_, err := s.Load(t.Context(), store.Info{}, func(w store.BulkTx) error {
 				_ = w.Add("a", "2", []byte("two"), nil)
 				_ = w.Add("a", "2", []byte("three"), nil)
-				return w.Merge([]string{"a"}, func(_, _ string, _ []byte) (bool, error) { return true, nil }, func(_, _ string, _, _ []byte) error { return nil })
+				return w.Merge(store.MergeScope{Kinds: []string{"a"}}, func(_, _ string, _ []byte) (bool, error) { return true, nil }, func(_, _ string, _, _ []byte) error { return nil })
 			})
 			return err
 		}},
@@ -268,7 +268,7 @@ func testFailedLoad(t *testing.T, s store.Store) {
 						return err
 					}
 				}
-				return w.Merge([]string{"a"}, func(_, _ string, _ []byte) (bool, error) { return false, nil }, func(_, _ string, _, _ []byte) error { return nil })
+				return w.Merge(store.MergeScope{Kinds: []string{"a"}}, func(_, _ string, _ []byte) (bool, error) { return false, nil }, func(_, _ string, _, _ []byte) error { return nil })
 			})
 			return err
 		}},
@@ -304,7 +304,7 @@ func testFailedLoad(t *testing.T, s store.Store) {
 		if err := w.Add("a", "4", []byte("four"), nil); err != nil {
 			return err
 		}
-		if err := w.Merge([]string{"b"}, nil, nil); err == nil {
+		if err := w.Merge(store.MergeScope{Kinds: []string{"b"}}, nil, nil); err == nil {
 			t.Error("a kind that was added need not be merged")
 		}
 		return failure

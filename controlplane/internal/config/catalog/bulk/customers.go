@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -78,7 +79,7 @@ func (r *replacer) isAnothersID(k *model.Kind, id string, in schema.Object) bool
 func (r *replacer) merge(kinds []string, changed func(kind, id string, before, after []byte) error) error {
 	var retirement consumerdata.Retirement
 	var names consumerdata.DeletedNames
-	err := r.tx.Merge(kinds, r.keepUndeclared, func(kind, id string, before, after []byte) error {
+	err := r.tx.Merge(store.MergeScope{Kinds: kinds}, r.keepUndeclared, func(kind, id string, before, after []byte) error {
 		if kind == model.Consumers && after == nil {
 			names.Add(before)
 			if !r.isSoleFile {

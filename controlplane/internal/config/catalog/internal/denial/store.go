@@ -108,8 +108,8 @@ type denialBulkTx struct {
 }
 
 // Merge runs the check at once, because a dry run never reaches the commit.
-func (t *denialBulkTx) Merge(kinds []string, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
-	err := t.BulkTx.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+func (t *denialBulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+	err := t.BulkTx.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		t.check.note(kind, id, before, after)
 		return changed(kind, id, before, after)
 	})
