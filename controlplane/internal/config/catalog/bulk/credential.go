@@ -46,7 +46,7 @@ func (r *replacer) mayDelete(k *model.Kind) bool {
 		return found
 	}
 	found := false
-	err := r.tx.List(k.Name, "", model.NoLimit, func(_ string, body []byte) bool {
+	err := k.ListCandidates(r.tx, r.w.View.Workspace, func(_ string, body []byte) bool {
 		found = k.InWorkspace(schema.Peek(body, schema.WorkspaceID), r.w.View.Workspace)
 		return !found
 	})

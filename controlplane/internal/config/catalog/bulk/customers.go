@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -77,9 +76,14 @@ func (r *replacer) isAnothersID(k *model.Kind, id string, in schema.Object) bool
 
 // merge writes the staged entities, and retires the IDs and records the names of the consumers that this deletes.
 func (r *replacer) merge(kinds []string, changed func(kind, id string, before, after []byte) error) error {
+	scope, err := r.mergeScope(kinds)
+	if err != nil {
+		return err
+	}
+
 	var retirement consumerdata.Retirement
 	var names consumerdata.DeletedNames
-	err := r.tx.Merge(store.MergeScope{Kinds: kinds}, r.keepUndeclared, func(kind, id string, before, after []byte) error {
+	err = r.tx.Merge(scope, r.keepUndeclared, func(kind, id string, before, after []byte) error {
 		if kind == model.Consumers && after == nil {
 			names.Add(before)
 			if !r.isSoleFile {

@@ -17,6 +17,33 @@ import (
 // keepsStored reports whether the document is less than the whole workspace.
 func (r *replacer) keepsStored() bool { return r.isMerge || r.sync != nil || r.selection.isPartial() }
 
+// mergeScope returns the stored entities that the document may delete. keepUndeclared would keep all others.
+func (r *replacer) mergeScope(kinds []string) (store.MergeScope, error) {
+	scope := store.MergeScope{Kinds: kinds}
+	if !r.keepsStored() && r.w.View.Workspace == model.DefaultWorkspace {
+		return scope, nil // no index lists its entities
+	}
+
+	scope.Only = map[string]map[string]bool{}
+	for _, kind := range kinds {
+		if r.keepsStored() {
+			scope.Only[kind] = r.selected[r.kinds.ByName[kind]]
+			continue
+		}
+		scope.Only[kind] = map[string]bool{}
+		err := r.tx.Scan(model.WorkspaceIndex(kind), r.w.View.Workspace, "", model.NoLimit, func(id string) bool {
+			if !r.names[kind].isProcessed(id) {
+				scope.Only[kind][id] = true
+			}
+			return true
+		})
+		if err != nil {
+			return scope, err
+		}
+	}
+	return scope, nil
+}
+
 // resolveRetained resolves a reference among the stored entities that a merge keeps.
 func (r *replacer) resolveRetained(target *model.Kind, ref any) (id string, ok bool) {
 	findBy := func(field, value string) (string, bool) {

@@ -13,12 +13,22 @@ import (
 
 // This file handles the entities outside a selection that refer to one inside it.
 
-// eachOutsider calls fn for each unselected entity that refers to the given one.
-func (r *selector) eachOutsider(k *model.Kind, id string, fn func(ref model.Reference, child string, o schema.Object) error) error {
+// referrersOf returns the foreign fields and the ID lists that can refer to a kind.
+func referrersOf(k *model.Kind) []model.Reference {
 	referrers := slices.Clone(k.Referrers)
 	for _, s := range k.SoftReferrers {
 		referrers = append(referrers, model.Reference{Kind: s.Kind, Index: s.Index})
 	}
+	return referrers
+}
+
+// eachOutsider calls fn for each unselected entity that refers to the given one.
+func (r *selector) eachOutsider(k *model.Kind, id string, fn func(ref model.Reference, child string, o schema.Object) error) error {
+	return r.eachOutsiderIn(referrersOf(k), id, fn)
+}
+
+// eachOutsiderIn is eachOutsider for some of the fields that can refer to the entity.
+func (r *selector) eachOutsiderIn(referrers []model.Reference, id string, fn func(model.Reference, string, schema.Object) error) error {
 	for _, ref := range referrers {
 		if ref.Kind.Local {
 			continue
@@ -49,15 +59,29 @@ func (r *selector) warnOfAttached(k *model.Kind, id string) error {
 	if len(r.selection.Tags) == 0 {
 		return nil
 	}
-	return r.eachOutsider(k, id, func(ref model.Reference, child string, o schema.Object) error {
-		attached := ref.OnDelete == model.OnDeleteCascade || (ref.Kind.Name == model.Routes && isUntagged(o))
-		if attached && !ref.Kind.Schema.Runtime && !r.skips(ref.Kind, o) && ref.Kind.InWorkspace(o, r.w.View.Workspace) {
+	const format = "%s belongs to %s, but is outside _info.select_tags and so not in the document"
+	referrers := slices.DeleteFunc(referrersOf(k), func(ref model.Reference) bool {
+		mayAttach := ref.OnDelete == model.OnDeleteCascade || ref.Kind.Name == model.Routes
+		return !mayAttach || ref.Kind.Schema.Runtime || r.skips(ref.Kind, nil)
+	})
+	return r.eachOutsiderIn(referrers, id, func(ref model.Reference, child string, o schema.Object) error {
+		attached := ref.OnDelete == model.OnDeleteCascade || isUntagged(o)
+		if attached && !r.skips(ref.Kind, o) && ref.Kind.InWorkspace(o, r.w.View.Workspace) {
 			r.attached++
-			r.warnings.Add(review.Origin{}, "%s belongs to %s, but is outside _info.select_tags and so not in the document", r.describe(ref.Kind, child), r.describe(k, id))
+			r.warnings.Add(review.Origin{}, format, description{r, ref.Kind, child}, description{r, k, id})
 		}
 		return nil
 	})
 }
+
+// description puts off describe, which reads the entity, because most warnings of a sort are only counted.
+type description struct {
+	selector *selector
+	kind     *model.Kind
+	id       string
+}
+
+func (d description) String() string { return d.selector.describe(d.kind, d.id) }
 
 // cascadeSelection checks the deletion of the selected entities that the document does not declare.
 // Kinds are in dependency order, so it also visits the children that it selects.

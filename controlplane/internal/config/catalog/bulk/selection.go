@@ -83,14 +83,12 @@ func (r *selector) selectStored(ctx context.Context, k *model.Kind) error {
 		return nil
 	case r.sync != nil && r.sync.KeepVaults && k.Name == entity.Vaults.Kind():
 		return nil
+	case !k.WorkspaceScoped && r.w.View.Workspace != model.DefaultWorkspace:
+		return nil
 	case whole:
 		return r.selectWorkspace(ctx, k)
 	}
-	var filter query.ListOptions
-	if !followsParent(k) {
-		filter.Tags = r.selection.Tags
-	}
-	ids, err := r.w.View.CandidateIDs(r.tx, k, &filter, "", model.NoLimit)
+	ids, err := r.candidates(k)
 	if err != nil {
 		return err
 	}
@@ -113,6 +111,30 @@ func (r *selector) selectStored(ctx context.Context, k *model.Kind) error {
 		}
 	}
 	return nil
+}
+
+// candidates returns the sorted IDs of the entities that the selection's tags may select.
+func (r *selector) candidates(k *model.Kind) ([]string, error) {
+	refersToOwnKind := slices.ContainsFunc(k.Foreign, func(ref model.Reference) bool { return ref.Target == k })
+	if followsParent(k) && refersToOwnKind { // its parents are not known yet
+		return r.w.View.CandidateIDs(r.tx, k, &query.ListOptions{}, "", model.NoLimit)
+	}
+
+	ids, err := r.w.View.CandidateIDs(r.tx, k, &query.ListOptions{Tags: r.selection.Tags}, "", model.NoLimit)
+	if err != nil || !followsParent(k) {
+		return ids, err
+	}
+	for _, ref := range k.Foreign {
+		for parent := range r.selected[ref.Target] {
+			children, err := model.ScanAll(r.tx, ref.Index, parent)
+			if err != nil {
+				return nil, err
+			}
+			ids = append(ids, children...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
 }
 
 // skips reports whether SkipConsumers leaves out an entity, or for nil its whole kind.
@@ -139,6 +161,9 @@ func (r *selector) mayReferTo(k *model.Kind, id string) bool {
 	tags, limited := r.selection.Lookup[k.Name]
 	if !limited {
 		return true
+	}
+	if len(tags) == 0 {
+		return false
 	}
 	o, err := k.Load(r.tx, id)
 	return err == nil && hasAllTags(o, tags)

@@ -10,16 +10,21 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // selectWorkspace selects the workspace's entities of a kind, except generated ones.
 func (r *selector) selectWorkspace(ctx context.Context, k *model.Kind) error {
+	var references []string
+	for _, ref := range k.Foreign {
+		references = append(references, ref.Field)
+	}
+
 	var failed error
-	err := r.tx.List(k.Name, "", model.NoLimit, func(id string, body []byte) bool {
+	err := k.ListCandidates(r.tx, r.w.View.Workspace, func(id string, body []byte) bool {
 		owned, err := r.w.isReplaceableEntity(k, body)
 		if owned && r.selection.SkipConsumers {
-			o, _ := k.Schema.Decode(body) // an invalid body has no consumer
-			owned = !r.skips(k, o)
+			owned = !r.skips(k, schema.Peek(body, references...))
 		}
 		if owned && !r.isGenerated(k, body) {
 			r.selected[k][strings.Clone(id)] = true

@@ -106,6 +106,9 @@ func (r *replacer) checkKeyUnique(k *model.Kind, p *pendingEntity) error {
 	if !r.keepsStored() && !r.w.ProtectManaged {
 		return nil
 	}
+	if k.IsHashedKey(p.stored) && k.KeyHash(p.stored) == k.KeyHash(p.given) {
+		return nil // it was unique when it was stored, and comparing a hash reads every plain key
+	}
 	other, err := r.keys.FindOther(r.tx, k, r.w.View.Workspace, p.id, p.given)
 	if other == "" || r.names[k.Name].hasID(other) {
 		return err

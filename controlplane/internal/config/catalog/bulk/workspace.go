@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Workspace is the workspace that a document replaces, or that a dump reads. Only the catalog can make one.
@@ -37,7 +38,10 @@ func (w *Workspace) isReplaceableEntity(k *model.Kind, body []byte) (bool, error
 	case !bytes.Contains(body, model.WorkspaceIDKey):
 		return w.View.Workspace == model.DefaultWorkspace, nil
 	}
-	o, err := k.Schema.Decode(body)
+	if workspace := k.Workspace(schema.Peek(body, schema.WorkspaceID)); workspace != model.DefaultWorkspace {
+		return workspace == w.View.Workspace, nil
+	}
+	o, err := k.Schema.Decode(body) // the key is a nested one, or the body is invalid
 	return err == nil && k.InWorkspace(o, w.View.Workspace), err
 }
 

@@ -35,8 +35,12 @@ type Warnings struct {
 // Has reports whether a warning with the format was added.
 func (l *Warnings) Has(format string) bool { return l.counts[format] > 0 }
 
-// Add formats and adds a warning.
+// Add adds a warning. It formats only those that it keeps.
 func (l *Warnings) Add(origin Origin, format string, args ...any) {
+	if l.counts[format] >= maxWarnings {
+		l.counts[format]++
+		return
+	}
 	l.addOfSort(format, Warning{origin, fmt.Sprintf(format, args...)})
 }
 
