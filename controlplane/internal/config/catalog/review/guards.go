@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -52,6 +53,17 @@ func guardKeyOf(o schema.Object) guardKey {
 	}
 }
 
+// fields returns the name and the scope as a plugin has them.
+func (g guardKey) fields() schema.Object {
+	o := schema.Object{"name": g.name}
+	for field, id := range map[string]string{"route": g.route, "service": g.service, "consumer_group": g.group, "consumer": g.consumer} {
+		if id != "" {
+			o[field] = schema.Object{"id": id}
+		}
+	}
+	return o
+}
+
 // scope returns the entities of the guard's scope, the least specific first. An absent one has no ID.
 func (g guardKey) scope() []model.Ref {
 	return []model.Ref{{Kind: model.Services, ID: g.service}, {Kind: model.Routes, ID: g.route}, {Kind: entity.ConsumerGroups.Kind(), ID: g.group}, {Kind: model.Consumers, ID: g.consumer}}
@@ -69,6 +81,24 @@ func (g guardKey) precedence() int {
 func (g guardKey) overlaps(other guardKey) bool {
 	agree := func(a, b string) bool { return a == "" || b == "" || a == b }
 	return agree(g.route, other.route) && agree(g.service, other.service) && agree(g.group, other.group) && agree(g.consumer, other.consumer)
+}
+
+// anyID stands for every entity of a kind in the result of overlapping.
+const anyID = "*"
+
+// overlapping returns all keys with the guard's name that overlap it.
+func (g guardKey) overlapping() (keys []guardKey) {
+	choices := func(id string) []string { return []string{"", cmp.Or(id, anyID)} }
+	for _, route := range choices(g.route) {
+		for _, service := range choices(g.service) {
+			for _, group := range choices(g.group) {
+				for _, consumer := range choices(g.consumer) {
+					keys = append(keys, guardKey{g.workspace, g.name, route, service, group, consumer})
+				}
+			}
+		}
+	}
+	return keys
 }
 
 func (r *Reviewer) noteGuardChange(ref model.Ref, before, after []byte) {
@@ -101,35 +131,6 @@ func verdictOf(plugin schema.Object) model.Hash {
 	return model.HashOf("", model.KeyOfFields(verdictFields, plugin))
 }
 
-// storedGuards is what a review needs to know of the guards before the change.
-type storedGuards struct {
-	// byName holds their keys by workspace and plugin name.
-	byName   map[[2]string][]guardKey
-	verdicts map[guardKey]model.Hash
-	// groups is the set of groups that one denies or is scoped to, by workspace and name or ID.
-	groups map[[2]string]bool
-}
-
-func (r *Reviewer) readGuards(tx store.Tx) (storedGuards, error) {
-	stored := storedGuards{map[[2]string][]guardKey{}, map[guardKey]model.Hash{}, map[[2]string]bool{}}
-	err := tx.List(model.Plugins, "", model.NoLimit, func(_ string, body []byte) bool {
-		o, _ := schema.DecodeObject(body) // an invalid body is no guard
-		if !r.denials.IsGuard(o) {
-			return true
-		}
-		key := guardKeyOf(o)
-		name := [2]string{key.workspace, key.name}
-		stored.byName[name] = append(stored.byName[name], key)
-		stored.verdicts[key] = verdictOf(o)
-		groups := append(r.denials.Names(o), key.group)
-		for _, group := range groups {
-			stored.groups[[2]string{key.workspace, group}] = group != ""
-		}
-		return true
-	})
-	return stored, err
-}
-
 // reviewGuards notes each guard that stops running for requests that remain, or judges them differently.
 func (r *Reviewer) reviewGuards(ctx context.Context) error {
 	g := &r.guards
@@ -152,14 +153,11 @@ func (r *Reviewer) reviewGuards(ctx context.Context) error {
 		return nil
 	}
 	return r.view.Read(ctx, func(tx store.Tx) error {
-		stored, err := r.readGuards(tx)
-		if err != nil {
-			return err
-		}
+		stored := r.newStoredGuards(tx)
 		r.reviewOverrides(tx, stored, added)
 		r.reviewRoutes(stored, moves)
 		r.reviewMemberships(tx, stored)
-		return nil
+		return stored.err
 	})
 }
 
@@ -169,35 +167,51 @@ func sortedKeysOf(guards map[guardKey]guard) []guardKey {
 }
 
 // reviewOverrides notes each added guard that takes precedence over a stored one for some requests.
-func (r *Reviewer) reviewOverrides(tx store.Tx, stored storedGuards, added []guardKey) {
+func (r *Reviewer) reviewOverrides(tx store.Tx, stored *storedGuards, added []guardKey) {
 	for _, key := range added {
 		reach := key
 		if key.route != "" && key.service == "" {
 			body, _ := tx.Get(model.Routes, key.route) // it is not new
 			reach.service = model.RefID(schema.Peek(body, "service"), "service")
 		}
-		overrides := slices.ContainsFunc(stored.byName[[2]string{key.workspace, key.name}], func(other guardKey) bool {
-			if !reach.overlaps(other) || other.precedence() >= key.precedence() {
-				return false
-			}
-			_, remains := r.verdictAfter(stored, other)
-			return remains
-		})
-		if overrides {
+		if r.overrides(stored, reach, key.precedence()) {
 			r.note(r.guards.after[key].subject, "changes an access rule: it replaces a less specific config")
 		}
 	}
 }
 
+// overrides reports whether a stored guard with a lower precedence remains, and applies to some requests in reach.
+func (r *Reviewer) overrides(stored *storedGuards, reach guardKey, precedence int) bool {
+	isOverridden := func(other guardKey) bool {
+		if !reach.overlaps(other) || other.precedence() >= precedence || stored.find(other) == nil {
+			return false
+		}
+		_, remains := r.verdictAfter(stored, other)
+		return remains
+	}
+
+	needsScan := false
+	for _, other := range reach.overlapping() {
+		isOpen := slices.ContainsFunc(other.scope(), func(ref model.Ref) bool { return ref.ID == anyID })
+		if !isOpen && isOverridden(other) {
+			return true
+		}
+		if isOpen && other.precedence() < precedence {
+			needsScan = true
+		}
+	}
+	return needsScan && slices.ContainsFunc(stored.named(reach.workspace, reach.name), isOverridden)
+}
+
 // verdictAfter returns the verdict of the first of some guards that exists after the change.
-func (r *Reviewer) verdictAfter(stored storedGuards, keys ...guardKey) (verdict model.Hash, exists bool) {
+func (r *Reviewer) verdictAfter(stored *storedGuards, keys ...guardKey) (verdict model.Hash, exists bool) {
 	for _, key := range keys {
 		if written, isWritten := r.guards.after[key]; isWritten {
 			return written.verdict, true
 		}
 		_, changes := r.guards.before[key]
-		if verdict, isStored := stored.verdicts[key]; isStored && !changes {
-			return verdict, true
+		if found := stored.find(key); found != nil && !changes {
+			return found.verdict, true
 		}
 	}
 	return verdict, false

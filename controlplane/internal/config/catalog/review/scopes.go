@@ -2,6 +2,7 @@ package review
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -67,22 +68,17 @@ func (p routePlace) guardsAt(like guardKey) (keys []guardKey) {
 }
 
 // reviewRoutes reports each route whose requests lose a guard of their former route or service, or get another config of it.
-func (r *Reviewer) reviewRoutes(stored storedGuards, moves []routeMove) {
-	byParent := map[string][]guardKey{}
-	for key := range stored.verdicts {
-		if parent := cmp.Or(key.route, key.service); parent != "" {
-			byParent[parent] = append(byParent[parent], key)
-		}
-	}
+func (r *Reviewer) reviewRoutes(stored *storedGuards, moves []routeMove) {
 	for _, move := range moves {
 		var lost, changed []string
-		for _, key := range slices.Concat(byParent[move.from.route], byParent[move.from.service]) {
+		for _, former := range slices.Concat(stored.scopedTo("route", move.from.route), stored.scopedTo("service", move.from.service)) {
+			key := former.key
 			verdict, remains := r.verdictAfter(stored, move.to.guardsAt(key)...)
 			switch {
 			case !stored.decides(key, move.from), r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.consumer}]:
 			case !remains:
 				lost = append(lost, key.name)
-			case verdict != stored.verdicts[key]:
+			case verdict != former.verdict:
 				changed = append(changed, key.name)
 			}
 		}
@@ -97,9 +93,9 @@ func (r *Reviewer) reviewRoutes(stored storedGuards, moves []routeMove) {
 }
 
 // decides reports whether a guard applies to a route, and no more specific config takes its place.
-func (s storedGuards) decides(key guardKey, at routePlace) bool {
+func (s *storedGuards) decides(key guardKey, at routePlace) bool {
 	for _, candidate := range at.guardsAt(key) {
-		if _, exists := s.verdicts[candidate]; exists {
+		if s.find(candidate) != nil {
 			return candidate == key
 		}
 	}
@@ -138,13 +134,32 @@ func membershipOf(k *model.Kind, id string, body []byte) membership {
 }
 
 // reviewMemberships notes each consumer that leaves a group which a guard denies, or is scoped to.
-func (r *Reviewer) reviewMemberships(tx store.Tx, stored storedGuards) {
+func (r *Reviewer) reviewMemberships(tx store.Tx, stored *storedGuards) {
+	const text = "ends a group membership, which lifts the denials of the group's plugins"
+	undecided := map[string][]membership{} // by workspace
 	for _, m := range r.guards.memberships {
-		body, _ := tx.Get(entity.ConsumerGroups.Kind(), m.group) // an ACL group has none
-		name := schema.GetString(schema.Peek(body, "name"), "name")
-		isGuarded := stored.groups[[2]string{m.workspace, m.group}] || stored.groups[[2]string{m.workspace, name}]
-		if isGuarded && !r.guards.deleted[model.Ref{Kind: model.Consumers, ID: m.consumer}] {
-			r.note(m.subject, "ends a group membership, which lifts the denials of the group's plugins")
+		isInWorkspace := func(g *storedGuard) bool { return g.key.workspace == m.workspace }
+		switch {
+		case r.guards.deleted[model.Ref{Kind: model.Consumers, ID: m.consumer}]:
+		case slices.ContainsFunc(stored.scopedTo("consumer_group", m.group), isInWorkspace):
+			r.note(m.subject, text)
+		default:
+			undecided[m.workspace] = append(undecided[m.workspace], m)
+		}
+	}
+
+	for workspace, memberships := range undecided {
+		names := map[string]string{}
+		for _, m := range memberships {
+			body, _ := tx.Get(entity.ConsumerGroups.Kind(), m.group) // an ACL group has none
+			names[m.group] = schema.GetString(schema.Peek(body, "name"), "name")
+		}
+
+		guarded := stored.guardedGroups(workspace, slices.AppendSeq(slices.Collect(maps.Keys(names)), maps.Values(names)))
+		for _, m := range memberships {
+			if guarded[m.group] || guarded[names[m.group]] {
+				r.note(m.subject, text)
+			}
 		}
 	}
 }

@@ -110,25 +110,19 @@ func describeCycle(cycle []string) string {
 
 // orderedPlugins returns the workspace's stored plugins, skipping those for which except returns true.
 func orderedPlugins(view *query.View, tx store.Tx, k *model.Kind, except func(id string) bool) (out []orderedPlugin, err error) {
-	for after := ""; ; {
-		ids, err := view.CandidateIDs(tx, k, &query.ListOptions{}, after, 1000)
-		if err != nil {
-			return nil, err
+	err = k.ListCandidates(tx, view.Workspace, func(id string, body []byte) bool {
+		o := schema.Peek(body, orderedFields...)
+		if p, ok := toOrderedPlugin(o); ok && k.InWorkspace(o, view.Workspace) && !except(id) {
+			out = append(out, p)
 		}
-		for _, id := range ids {
-			o, err := k.Load(tx, id)
-			if err != nil {
-				return nil, err
-			}
-			if p, ok := toOrderedPlugin(o); ok && k.InWorkspace(o, view.Workspace) && !except(id) {
-				out = append(out, p)
-			}
-		}
-		if len(ids) < 1000 {
-			return out, nil
-		}
-		after = ids[len(ids)-1]
-	}
+		return true
+	})
+	return out, err
+}
+
+// orderedFields are the fields that orderedPlugins and toOrderedPlugin read.
+var orderedFields = []string{
+	schema.WorkspaceID, "name", "enabled", "log_only", "ordering", "route", "service", "consumer", "consumer_group",
 }
 
 // orderedPlugin holds the plugin fields that the cycle check needs.

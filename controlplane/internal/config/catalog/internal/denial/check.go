@@ -127,7 +127,7 @@ func (d *denialCheck) run() error {
 	return nil
 }
 
-// affectedPlugins returns the plugins that may lose a denial, by ID. Only a change of a name reads them all.
+// affectedPlugins returns the plugins that may lose a denial, by ID. Only a change of a name reads all of its workspace.
 func (d *denialCheck) affectedPlugins() (map[string]pluginChange, error) {
 	affected := map[string]pluginChange{}
 	for id, p := range d.plugins {
@@ -137,20 +137,27 @@ func (d *denialCheck) affectedPlugins() (map[string]pluginChange, error) {
 			affected[id] = p
 		}
 	}
-	if len(d.changes) == 0 {
-		return affected, nil
+
+	names := map[string][]string{} // by workspace
+	for n := range d.byName {
+		names[n.workspace] = append(names[n.workspace], n.name)
 	}
-	mentions := mentionFilter(d.changes)
-	err := d.tx.List(model.Plugins, "", model.NoLimit, func(id string, body []byte) bool {
-		if _, changed := d.plugins[id]; changed || !mentions(body) && !hasCondition(body) {
+	for workspace := range names {
+		mayName := NameFilter(names[workspace])
+		err := d.g.Entities.Kinds.ByName[model.Plugins].ListCandidates(d.tx, workspace, func(id string, body []byte) bool {
+			if _, changed := d.plugins[id]; changed || !mayName(body) {
+				return true
+			}
+			if body = d.cloneIfDenies(body); body != nil {
+				affected[strings.Clone(id)] = pluginChange{body, body, true}
+			}
 			return true
+		})
+		if err != nil {
+			return nil, err
 		}
-		if body = d.cloneIfDenies(body); body != nil {
-			affected[strings.Clone(id)] = pluginChange{body, body, true}
-		}
-		return true
-	})
-	return affected, err
+	}
+	return affected, nil
 }
 
 // deniedPlugin is one version of a plugin. It is empty if that has no denials.

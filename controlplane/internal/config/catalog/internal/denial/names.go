@@ -105,7 +105,7 @@ func isInUse(view *query.View, tx store.Tx, n entityName) (found bool, _ error) 
 		_, err := view.In(n.workspace).LookupIDByField(tx, view.Kinds.ByName[kind], field, n.name)
 		return err == nil, withoutNotFound(err)
 	}
-	err := tx.List(kind, "", model.NoLimit, func(_ string, body []byte) bool {
+	err := view.Kinds.ByName[kind].ListCandidates(tx, n.workspace, func(_ string, body []byte) bool {
 		found = gjson.GetBytes(body, field).Str == n.name && gjson.GetBytes(body, schema.WorkspaceID).Str == n.workspace
 		return !found
 	})
@@ -119,18 +119,18 @@ func withoutNotFound(err error) error {
 	return err
 }
 
-// mentionFilter returns a cheap test that is true for every body that has one of the old names as a string.
-func mentionFilter(changes []*nameChange) func(body []byte) bool {
+// NameFilter returns a cheap test that is true for every plugin that has a condition, or one of the names as a string.
+func NameFilter(names []string) func(body []byte) bool {
 	const maxSearches = 8
-	if len(changes) > maxSearches {
+	if len(names) > maxSearches {
 		return func([]byte) bool { return true }
 	}
 	var quoted [][]byte
-	for _, c := range changes {
-		text, _ := schema.EncodeJSON(c.name) // a string always encodes
+	for _, name := range names {
+		text, _ := schema.EncodeJSON(name) // a string always encodes
 		quoted = append(quoted, text)
 	}
 	return func(body []byte) bool {
-		return slices.ContainsFunc(quoted, func(text []byte) bool { return bytes.Contains(body, text) })
+		return hasCondition(body) || slices.ContainsFunc(quoted, func(text []byte) bool { return bytes.Contains(body, text) })
 	}
 }

@@ -1,0 +1,137 @@
+package review
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/denial"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// storedGuards finds the guards before the change. It reads each plugin only when a review asks for it.
+type storedGuards struct {
+	tx      store.Tx
+	plugins *model.Kind
+	denials denial.Rules
+	// err is the first error of the store. Results are incomplete if it is set.
+	err error
+
+	// byID, byParent and byName cache the results of load, scopedTo and named.
+	byID     map[string]*storedGuard
+	byParent map[[2]string][]*storedGuard
+	byName   map[[2]string][]guardKey
+}
+
+type storedGuard struct {
+	key     guardKey
+	verdict model.Hash
+}
+
+func (r *Reviewer) newStoredGuards(tx store.Tx) *storedGuards {
+	return &storedGuards{
+		tx:       tx,
+		plugins:  r.view.Kinds.ByName[model.Plugins],
+		denials:  r.denials,
+		byID:     map[string]*storedGuard{},
+		byParent: map[[2]string][]*storedGuard{},
+		byName:   map[[2]string][]guardKey{},
+	}
+}
+
+// load returns nil if the plugin is no guard.
+func (s *storedGuards) load(id string) *storedGuard {
+	found, known := s.byID[id]
+	if known {
+		return found
+	}
+
+	body, err := s.tx.Get(model.Plugins, id)
+	s.err = cmp.Or(s.err, err)
+	o, _ := schema.DecodeObject(body) // an invalid body is no guard
+	if s.denials.IsGuard(o) {
+		found = &storedGuard{guardKeyOf(o), verdictOf(o)}
+	}
+	s.byID[id] = found
+	return found
+}
+
+// find returns the guard with a key, or nil.
+func (s *storedGuards) find(key guardKey) *storedGuard {
+	tuple, err := s.plugins.TupleKey(key.workspace, key.fields())
+	s.err = cmp.Or(s.err, err)
+
+	id, err := s.tx.Lookup(s.plugins.TupleIndex, tuple)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
+	}
+	s.err = cmp.Or(s.err, err)
+	return s.load(id)
+}
+
+// scopedTo returns the guards that refer to an entity in a field. One with a route counts for that, and not for its service.
+func (s *storedGuards) scopedTo(field, parent string) []*storedGuard {
+	guards, known := s.byParent[[2]string{field, parent}]
+	if known {
+		return guards
+	}
+
+	ids, err := model.ScanAll(s.tx, model.Plugins+"."+field, parent)
+	s.err = cmp.Or(s.err, err)
+	for _, id := range ids {
+		found := s.load(id)
+		if found != nil && (field != "service" || found.key.route == "") {
+			guards = append(guards, found)
+		}
+	}
+	s.byParent[[2]string{field, parent}] = guards
+	return guards
+}
+
+// named returns the keys of a workspace's plugins with a name, guards or not. No index has them.
+func (s *storedGuards) named(workspace, name string) []guardKey {
+	keys, known := s.byName[[2]string{workspace, name}]
+	if known {
+		return keys
+	}
+
+	err := s.plugins.ListCandidates(s.tx, workspace, func(_ string, body []byte) bool {
+		if gjson.GetBytes(body, "name").Str != name {
+			return true
+		}
+		key := guardKeyOf(schema.Peek(body, schema.WorkspaceID, "name", "route", "service", "consumer_group", model.FieldConsumer))
+		if key.workspace == workspace {
+			keys = append(keys, key)
+		}
+		return true
+	})
+	s.err = cmp.Or(s.err, err)
+	s.byName[[2]string{workspace, name}] = keys
+	return keys
+}
+
+// guardedGroups returns a set that has each of the given groups, by name or ID, if a guard denies it or is scoped to it.
+// No index has the denied names.
+func (s *storedGuards) guardedGroups(workspace string, groups []string) map[string]bool {
+	guarded := map[string]bool{}
+	mayName := denial.NameFilter(slices.DeleteFunc(groups, func(group string) bool { return group == "" }))
+	err := s.plugins.ListCandidates(s.tx, workspace, func(_ string, body []byte) bool {
+		if !mayName(body) {
+			return true
+		}
+		o, _ := schema.DecodeObject(body) // an invalid body is no guard
+		if !s.denials.IsGuard(o) || s.plugins.Workspace(o) != workspace {
+			return true
+		}
+		for _, group := range append(s.denials.Names(o), guardKeyOf(o).group) {
+			guarded[group] = group != ""
+		}
+		return true
+	})
+	s.err = cmp.Or(s.err, err)
+	return guarded
+}
