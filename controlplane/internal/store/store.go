@@ -131,7 +131,7 @@ type Store interface {
 	Close() error
 }
 
-// Info is the metadata recorded in a change set.
+// Info holds the options of a write, and the metadata recorded in its change set.
 type Info struct {
 	Actor, Summary string
 	// Confirms is the standing that the write gives the store by declaring a whole configuration, or 0 for a
@@ -141,6 +141,10 @@ type Info struct {
 	ForceRevision bool
 	// DropHistory makes an Update that creates a revision delete the change log and the history before it.
 	DropHistory bool
+	// DryRun runs the write on the snapshot that View would read, discards it, and returns the snapshot's position.
+	// It blocks neither writes nor other dry runs. It has the errors of the write, except those of Admit, so that
+	// an operator can compare a lost store with a file.
+	DryRun bool
 }
 
 // Tx is a read transaction.

@@ -92,6 +92,11 @@ type Store struct {
 	// commit is tx.Commit. Tests replace it to inject faults.
 	commit func(tx *bbolt.Tx) error
 
+	// codec returns the codec that compresses the input of Load. It is created on first use.
+	codec func() *spool.Codec
+	// dryRuns is read-locked by each dry run. Close waits for it, because bbolt begins no transaction while it closes.
+	dryRuns sync.RWMutex
+
 	queue store.Queue
 	// journal receives every write if the store is a Replica. It is nil otherwise.
 	journal Journal
@@ -105,8 +110,6 @@ type Store struct {
 	writtenKinds map[string]bool
 	// staged is set if bucketStage, the staging area of Load, may exist.
 	staged bool
-	// spools is the codec that compresses the input of Load. It is created on first use.
-	spools *spool.Codec
 	// rewriteThreshold defaults to the package constant rewriteThreshold. Tests override it.
 	rewriteThreshold int
 }
@@ -123,6 +126,11 @@ func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
 
 // ViewCached implements store.Store.
 func (s *Store) ViewCached(fn func(store.Tx) error) error {
+	return s.withSnapshot(func(t *tx) error { return fn(t) })
+}
+
+// withSnapshot runs fn in a read-only transaction of the file.
+func (s *Store) withSnapshot(fn func(*tx) error) error {
 	b, err := s.db.Begin(false)
 	if err != nil {
 		return closedError(err)
@@ -211,6 +219,8 @@ func (s *Store) LastError() error {
 
 // Close implements store.Store.
 func (s *Store) Close() error {
+	s.dryRuns.Lock()
+	defer s.dryRuns.Unlock()
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	if err := s.db.Close(); err != nil {

@@ -11,7 +11,6 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 )
 
 // Load implements store.Store. Added entities stay compressed in memory until Merge compares them with
@@ -19,6 +18,11 @@ import (
 // the stage bucket. The final transaction swaps it in together with all other writes. Until then
 // readers see the old state.
 func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
+	l := &bulkTx{s: s, ctx: ctx, addedByKind: map[string]*partitions{}}
+	if info.DryRun {
+		return s.dryRun(ctx, func(w *writeTx) error { return l.rehearse(w, fn) })
+	}
+
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	if err := s.checkWritable(); err != nil {
@@ -29,15 +33,21 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 			return store.Position{}, err
 		}
 	}
-	next, tree := *s.head.Load(), s.tree.Clone()
-	l := &bulkTx{s: s, ctx: ctx, addedByKind: map[string]*partitions{}, tree: tree}
+	next := *s.head.Load()
+	l.tree = s.tree.Clone()
 	admitted := func(tx store.BulkTx) (err error) {
 		if err = fn(tx); err == nil {
 			info, err = store.Admit(tx, info, l.wroteEntities || l.changeCount > 0)
 		}
 		return err
 	}
-	if err := l.planWrites(admitted); err != nil {
+	err := s.withSnapshot(func(t *tx) error {
+		if err := l.planWrites(&writeTx{tx: t}, admitted); err != nil {
+			return err
+		}
+		return l.recordPending()
+	})
+	if err != nil {
 		return store.Position{}, err
 	}
 	if !l.hasPending() && l.changeCount == 0 && !info.ForceRevision {
@@ -46,7 +56,7 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	if err := l.commit(&next, info); err != nil {
 		return store.Position{}, err
 	}
-	s.publishCommit(next, tree)
+	s.publishCommit(next, l.tree)
 	return next.position(s.lineage), nil
 }
 
@@ -69,13 +79,8 @@ type bulkTx struct {
 }
 
 // planWrites runs the caller's function on a read-only transaction and determines what to write.
-func (l *bulkTx) planWrites(fn func(store.BulkTx) error) error {
-	b, err := l.s.db.Begin(false)
-	if err != nil {
-		return closedError(err)
-	}
-	defer func() { _ = b.Rollback() }()
-	l.writeTx = &writeTx{tx: &tx{b: b, lineage: l.s.lineage, expected: l.s.o.ExpectedLineage, head: *l.s.head.Load(), sealer: l.s.sealer}}
+func (l *bulkTx) planWrites(w *writeTx, fn func(store.BulkTx) error) error {
+	l.writeTx = w
 	if err := l.resultError(fn(l)); err != nil {
 		return err
 	}
@@ -84,15 +89,20 @@ func (l *bulkTx) planWrites(fn func(store.BulkTx) error) error {
 			continue
 		}
 		if err := l.applyIndividually(m); err != nil {
-			return l.resultError(err)
+			return err
 		}
 	}
+	return nil
+}
+
+// recordPending records the individual writes in the hash tree and the change set.
+func (l *bulkTx) recordPending() error {
 	changes, err := l.changes(l.tree)
 	l.set.limit = min(l.s.o.LogBytes/maxSetDivisor, maxBulkChangeBytes)
 	for i := range changes {
 		l.set.add(changes[i])
 	}
-	return l.resultError(err)
+	return err
 }
 
 // Add implements store.BulkTx.
@@ -276,12 +286,4 @@ func (c *changeList) add(change store.Change) {
 func (c *changeList) sorted() []store.Change {
 	sort.SliceStable(c.list, func(i, j int) bool { return c.list[i].Kind < c.list[j].Kind })
 	return c.list
-}
-
-// codec returns the spool codec, creating it on first use.
-func (s *Store) codec() *spool.Codec {
-	if s.spools == nil {
-		s.spools = spool.NewCodec()
-	}
-	return s.spools
 }

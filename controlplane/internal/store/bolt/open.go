@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
@@ -30,9 +33,11 @@ var (
 const (
 	lockTimeout = 2 * time.Second
 	fileMode    = 0o600
-	// mmapSize is the initial mapping size: address space, not memory. Growing beyond it blocks until
-	// readers finish.
-	mmapSize = 1 << 30
+	// mmapSize is the initial mapping size: address space, not memory. A write that outgrows the mapping waits
+	// for every open snapshot, so it is far larger than any store.
+	mmapSize = min(64<<30, math.MaxInt/2+1)
+	// smallMmapSize replaces it in a process whose address space is limited.
+	smallMmapSize = 1 << 30
 )
 
 // Open opens the store file, creating it if it is missing. A corrupt file returns store.ErrDamaged and
@@ -94,7 +99,8 @@ func open(ctx context.Context, o Options) (*Store, error) {
 // openForWriting opens the file for writing.
 func openForWriting(o Options, sealed *sealer, tree *store.Tree) (s *Store, err error) {
 	s = &Store{o: o, notify: &store.Notifier{}, writtenKinds: map[string]bool{}, tree: tree, sealer: sealed, commit: (*bbolt.Tx).Commit, rewriteThreshold: rewriteThreshold}
-	s.db, err = bbolt.Open(o.Path, fileMode, &bbolt.Options{
+	s.codec = sync.OnceValue(spool.NewCodec)
+	options := &bbolt.Options{
 		Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType, NoFreelistSync: true,
 		InitialMmapSize: mmapSize, NoStatistics: true,
 		OpenFile: func(name string, flag int, mode os.FileMode) (*os.File, error) {
@@ -102,7 +108,13 @@ func openForWriting(o Options, sealed *sealer, tree *store.Tree) (s *Store, err 
 			s.file = f
 			return f, err
 		},
-	})
+	}
+
+	s.db, err = bbolt.Open(o.Path, fileMode, options)
+	if errors.Is(err, syscall.ENOMEM) {
+		options.InitialMmapSize = smallMmapSize
+		s.db, err = bbolt.Open(o.Path, fileMode, options)
+	}
 	if err != nil {
 		return nil, classifyOpenError(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
@@ -83,7 +84,7 @@ func reencryptInto(ctx context.Context, path, temporary string, from, to *sealer
 		return err
 	}
 	if err := src.View(func(b *bbolt.Tx) error {
-		c := copier{batchWriter: batchWriter{ctx: ctx, begin: func() (*bbolt.Tx, error) { return dst.Begin(true) }, commit: (*bbolt.Tx).Commit}, from: from, to: to}
+		c := newCopier(ctx, dst, from, to)
 		defer c.rollback()
 		return c.copy(b)
 	}); err != nil {
@@ -97,6 +98,21 @@ type copier struct {
 	batchWriter
 	from, to *sealer
 	logBytes uint64
+	// indexes holds the unwritten index entries of kind.
+	indexes *indexBuilder
+	kind    string
+}
+
+// copyFillPercent leaves room in each page for later writes.
+const copyFillPercent = 0.9
+
+func newCopier(ctx context.Context, dst *bbolt.DB, from, to *sealer) *copier {
+	return &copier{
+		batchWriter: batchWriter{ctx: ctx, begin: func() (*bbolt.Tx, error) { return dst.Begin(true) }, commit: (*bbolt.Tx).Commit},
+		from:        from,
+		to:          to,
+		indexes:     newIndexBuilder(spool.NewCodec(), to),
+	}
 }
 
 func (c *copier) copy(src *bbolt.Tx) error {
@@ -117,7 +133,7 @@ func (c *copier) copy(src *bbolt.Tx) error {
 				return err
 			}
 			if bytes.Equal(top, bucketEntity) || bytes.Equal(top, bucketLocal) {
-				if err := c.writeIndexes(key, value); err != nil {
+				if err := c.addIndexes(name, key, value); err != nil {
 					return err
 				}
 			}
@@ -143,27 +159,44 @@ func (c *copier) copy(src *bbolt.Tx) error {
 	if err := c.copyCounts(src); err != nil {
 		return err
 	}
-	return c.flush()
+	return c.finish()
 }
 
-// writeIndexes writes the index entries of an entity.
-func (c *copier) writeIndexes(id, value []byte) error {
-	_, entries, err := decodeEntity(value)
-	if err != nil {
-		return err
-	}
-	for _, entry := range entries {
-		key := c.to.indexKey(entry.Name, entry.Key)
-		if entry.Exclusive {
-			err = c.put(bucketUnique, []byte(entry.Name), []byte(key), id)
-		} else {
-			err = c.put(bucketMulti, []byte(entry.Name), []byte(multiKey(key, string(id))), []byte{})
+// addIndexes collects the index entries of an entity. When a new kind begins, it writes those of the previous one.
+func (c *copier) addIndexes(kind, id, value []byte) error {
+	if c.kind != string(kind) {
+		if err := c.writeIndexes(); err != nil {
+			return err
 		}
+		c.kind = string(kind)
+	}
+	return c.indexes.add(string(id), value)
+}
+
+// writeIndexes writes the collected index entries.
+func (c *copier) writeIndexes() error {
+	for _, name := range c.indexes.names() {
+		bucket := []byte(name.name)
+		err := c.indexes.drain(name, func(key, value []byte) error {
+			if err := c.put(name.top(), bucket, key, value); err != nil {
+				return err
+			}
+			c.last.FillPercent = copyFillPercent
+			return nil
+		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// finish writes and commits what is left.
+func (c *copier) finish() error {
+	if err := c.writeIndexes(); err != nil {
+		return err
+	}
+	return c.flush()
 }
 
 // copyCounts copies the entity counts, which are stored as bucket sequences.

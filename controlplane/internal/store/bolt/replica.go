@@ -45,12 +45,12 @@ func (r *Replica) insertRecords(ctx context.Context, records Records) error {
 	if err := r.db.Update(createBuckets); err != nil {
 		return err
 	}
-	c := copier{batchWriter: batchWriter{ctx: ctx, begin: func() (*bbolt.Tx, error) { return r.db.Begin(true) }, commit: (*bbolt.Tx).Commit}, to: r.sealer}
+	c := newCopier(ctx, r.db, nil, r.sealer)
 	defer c.rollback()
 	if err := records(c.insert); err != nil {
 		return err
 	}
-	if err := c.flush(); err != nil {
+	if err := c.finish(); err != nil {
 		return err
 	}
 	if err := r.db.View(func(b *bbolt.Tx) (err error) {
@@ -63,7 +63,7 @@ func (r *Replica) insertRecords(ctx context.Context, records Records) error {
 	return r.migrateAndLoadState(ctx)
 }
 
-// insert writes a new record with its index entries.
+// insert writes a new record, and collects its index entries.
 func (c *copier) insert(r Record) error {
 	if err := r.check(); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (c *copier) insert(r Record) error {
 	if err := c.put(top, kind, r.Key, r.Value); err != nil {
 		return err
 	}
-	c.last.FillPercent = 0.9
+	c.last.FillPercent = copyFillPercent
 	if _, err := c.last.NextSequence(); err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (c *copier) insert(r Record) error {
 	if err != nil {
 		return err
 	}
-	if err = c.writeIndexes(r.Key, value); errors.Is(err, errCodec) {
+	if err = c.addIndexes(kind, r.Key, value); errors.Is(err, errCodec) {
 		return fmt.Errorf("%w: %s %s: %w", store.ErrDamaged, r.Kind, r.Key, err)
 	}
 	return err

@@ -2,17 +2,11 @@ package bolt
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
-
-	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 )
 
 // bucketStage holds the data of an uncommitted Load. Data left behind by a crashed process is dropped.
@@ -37,30 +31,15 @@ type bucketSwap struct {
 
 // writeKind stages all entities of a kind and their indexes.
 func (st *stage) writeKind(m *merge) error {
-	indexes := map[indexName]*spool.Spool{}
-	codec := st.l.s.codec()
-	var record []byte
+	indexes := newIndexBuilder(st.l.s.codec(), st.l.sealer)
 	n := 0
 	err := m.walkMerged(st.storedEntities(m.kind), func(id string, old, value []byte) error {
 		if err := st.recordChange(m.kind, id, old, value); err != nil || value == nil {
 			return err
 		}
 		n++
-		_, entries, err := decodeEntity(value)
-		if err != nil {
+		if err := indexes.add(id, value); err != nil {
 			return fmt.Errorf("%s: %w", id, err)
-		}
-		for _, entry := range entries {
-			name := indexName{entry.Name, entry.Exclusive}
-			if indexes[name] == nil {
-				indexes[name] = codec.New()
-			}
-			if key := st.l.sealer.indexKey(entry.Name, entry.Key); entry.Exclusive {
-				record = append(appendBytes(record[:0], key), id...)
-			} else {
-				record = appendBytes(record[:0], multiKey(key, id))
-			}
-			indexes[name].Append(record)
 		}
 		key := []byte(id)
 		if sealer := st.l.sealer; sealer != nil {
@@ -87,8 +66,8 @@ func (st *stage) writeKind(m *merge) error {
 		}
 	}
 	st.swaps = append(st.swaps, bucketSwap{bucketEntity, m.kind, n == 0})
-	for _, name := range slices.SortedFunc(maps.Keys(indexes), indexName.compare) {
-		if err := st.writeIndex(name, indexes[name]); err != nil {
+	for _, name := range indexes.names() {
+		if err := st.writeIndex(name, indexes); err != nil {
 			return err
 		}
 		delete(m.indexes, name.name)
@@ -174,103 +153,15 @@ func (st *stage) append(top []byte, name string, key, value []byte) error {
 	return b.Put(key, value)
 }
 
-type indexName struct {
-	name      string
-	exclusive bool
-}
-
-func (n indexName) compare(other indexName) int {
-	if n.name != other.name {
-		return bytes.Compare([]byte(n.name), []byte(other.name))
-	}
-	if n.exclusive == other.exclusive {
-		return 0
-	}
-	if n.exclusive {
-		return -1
-	}
-	return 1
-}
-
-// writeIndex sorts and writes the entries of an index.
-func (st *stage) writeIndex(name indexName, entries *spool.Spool) error {
-	buffer, err := entries.AppendAll(make([]byte, 0, entries.Bytes()+4*entries.Len()))
-	if err != nil {
-		return err
-	}
-	// An entry holds a record's offset and 8 bytes of its key. Most comparisons need only those 8
-	// bytes.
-	type entry struct {
-		start uint64
-		at    int
-	}
-	list := make([]entry, 0, entries.Len())
-	_ = entries.Drain(func([]byte) error { return errors.New("only its memory is given back") })
-	record := func(at int) (key, id []byte) {
-		rec, _, err := spool.Next(buffer[at:])
-		if err != nil {
-			return nil, nil
-		}
-		r := reader{rest: rec}
-		key = r.bytes()
-		return key, r.rest
-	}
-	skip := -1 // length of the prefix common to all keys
-	var first []byte
-	for at := 0; at < len(buffer); {
-		_, rest, err := spool.Next(buffer[at:])
-		if err != nil {
-			return err
-		}
-		key, _ := record(at)
-		if skip < 0 {
-			first, skip = key, len(key)
-		}
-		for skip > 0 && (len(key) < skip || !bytes.Equal(key[:skip], first[:skip])) {
-			skip--
-		}
-		list = append(list, entry{at: at})
-		at = len(buffer) - len(rest)
-	}
-	for i := range list {
-		key, _ := record(list[i].at)
-		var start [8]byte
-		copy(start[:], key[skip:])
-		list[i].start = binary.BigEndian.Uint64(start[:])
-	}
-	slices.SortFunc(list, func(a, b entry) int {
-		switch {
-		case a.start < b.start:
-			return -1
-		case a.start > b.start:
-			return 1
-		}
-		x, _ := record(a.at)
-		y, _ := record(b.at)
-		return bytes.Compare(x, y)
-	})
-	top := bucketMulti
-	if name.exclusive {
-		top = bucketUnique
-	}
-	var last []byte
-	for i, e := range list {
-		key, id := record(e.at)
-		if name.exclusive && i > 0 && bytes.Equal(last, key) {
-			_, owner := record(list[i-1].at)
-			return &store.ConflictError{Index: name.name, Key: string(key), ID: string(owner)}
-		}
-		last = key
-		value := []byte{}
-		if name.exclusive {
-			value = id
-		}
-		if err := st.append(top, name.name, key, value); err != nil {
+// writeIndex stages an index.
+func (st *stage) writeIndex(name indexName, indexes *indexBuilder) error {
+	st.swaps = append(st.swaps, bucketSwap{name.top(), name.name, false})
+	return indexes.drainDistinct(name, func(key, value []byte) error {
+		if err := st.append(name.top(), name.name, key, value); err != nil {
 			return fmt.Errorf("index %s: %w", name.name, err)
 		}
-	}
-	st.swaps = append(st.swaps, bucketSwap{top, name.name, false})
-	return nil
+		return nil
+	})
 }
 
 // swapBuckets replaces the live buckets with the staged ones.

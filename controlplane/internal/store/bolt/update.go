@@ -16,6 +16,9 @@ import (
 // waiting writers in sequence, each with its own revision, and syncs the disk once. fn must not call
 // Update.
 func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	if info.DryRun {
+		return s.dryRun(ctx, func(w *writeTx) error { return fn(w) })
+	}
 	return s.queue.Do(&store.Request{Ctx: ctx, Info: info, Fn: fn}, &s.writeMu, s.runBatch)
 }
 

@@ -23,6 +23,9 @@ const slowWriteThreshold = 50 * time.Millisecond
 //
 //nolint:contextcheck // one caller's context must not abort the shared transaction
 func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	if info.DryRun {
+		return s.dryRun(ctx, func(r *replica) (store.Position, error) { return r.Update(ctx, info, fn) })
+	}
 	return s.queue.Do(&store.Request{Ctx: ctx, Info: info, Fn: fn}, &s.writeMu, func(batch []*store.Request) error {
 		abandoned := func() error {
 			if slices.ContainsFunc(batch, func(r *store.Request) bool { return r.Ctx.Err() == nil }) {
@@ -44,10 +47,27 @@ func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.Write
 //
 //nolint:contextcheck // canceling a commit would leave its outcome unknown
 func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (p store.Position, err error) {
+	if info.DryRun {
+		return s.dryRun(ctx, func(r *replica) (store.Position, error) { return r.Load(ctx, info, fn) })
+	}
+
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	err = s.write(ctx.Err, func(r *bolt.Replica) error {
 		p, err = r.Load(ctx, info, fn)
+		return err
+	})
+	return p, err
+}
+
+// dryRun runs fn on an up-to-date replica, without a lock or a connection.
+func (s *Store) dryRun(ctx context.Context, fn func(*replica) (store.Position, error)) (p store.Position, err error) {
+	if _, err := s.Sync(ctx); err != nil {
+		return p, err
+	}
+
+	err = s.withReplica(func(r *replica) error {
+		p, err = fn(r)
 		return err
 	})
 	return p, err

@@ -51,6 +51,10 @@ func Run(t *testing.T, open func(t *testing.T) store.Store) {
 		{"load", testLoad},
 		{"load exchanges", testLoadSwapsUniqueValues},
 		{"load refused", testFailedLoad},
+		{"dry run equals write", testDryRunEqualsWrite},
+		{"dry run blocks no write", testDryRunBlocksNoWrite},
+		{"dry run during a write", testDryRunDuringWrite},
+		{"dry run of a lost store", testDryRunOfLostStore},
 		{"close", testClose},
 	} {
 		t.Run(tt.name, func(t *testing.T) { tt.run(t, open(t)) })
