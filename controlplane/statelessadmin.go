@@ -84,17 +84,17 @@ type scratchGuard struct{ store.Store }
 
 // Update implements store.Store.
 func (g scratchGuard) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
-	return g.Store.Update(ctx, info, refuseCommit(audit.RequestFrom(ctx), fn))
+	return g.Store.Update(ctx, info, refuseCommit(audit.RequestFrom(ctx), info, fn))
 }
 
 // Load implements store.Store.
 func (g scratchGuard) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
-	return g.Store.Load(ctx, info, refuseCommit(audit.RequestFrom(ctx), fn))
+	return g.Store.Load(ctx, info, refuseCommit(audit.RequestFrom(ctx), info, fn))
 }
 
-func refuseCommit[Tx any](r *audit.Request, write func(Tx) error) func(Tx) error {
+func refuseCommit[Tx any](r *audit.Request, info store.Info, write func(Tx) error) func(Tx) error {
 	ownWrite := r == nil || r.Method == ""
-	if ownWrite || r.Path == rest.PathAuth { // a login is simply repeated
+	if ownWrite || info.DryRun || r.Path == rest.PathAuth { // a login is simply repeated
 		return write
 	}
 	return func(tx Tx) error {

@@ -28,7 +28,7 @@ type auditedStore struct {
 // Update implements store.Store.
 func (s *auditedStore) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
 	r := setActor(ctx, &info)
-	if s.log == nil {
+	if s.log == nil || info.DryRun {
 		return s.Store.Update(ctx, info, fn)
 	}
 	return s.Store.Update(ctx, info, func(tx store.WriteTx) error {
@@ -43,7 +43,7 @@ func (s *auditedStore) Update(ctx context.Context, info store.Info, fn func(stor
 // Load implements store.Store.
 func (s *auditedStore) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
 	r := setActor(ctx, &info)
-	if s.log == nil {
+	if s.log == nil || info.DryRun {
 		return s.Store.Load(ctx, info, fn)
 	}
 	return s.Store.Load(ctx, info, func(tx store.BulkTx) error {

@@ -60,10 +60,19 @@ func (s *guardedStore) Update(ctx context.Context, info store.Info, fn func(stor
 func (s *guardedStore) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
 	return s.Store.Load(ctx, info, func(tx store.BulkTx) error {
 		t := &tracker{WriteTx: tx, kinds: s.kinds, plugins: s.plugins, grant: access.GrantOf(ctx)}
-		if err := fn(&bulkTracker{t, tx, func() error { return t.checkChanges(ctx) }}); err != nil {
+		check := func() error {
+			if t.passed {
+				return nil
+			}
+			err := t.checkChanges(ctx)
+			t.passed = err == nil
 			return err
 		}
-		return t.checkChanges(ctx)
+
+		if err := fn(&bulkTracker{t, tx, check}); err != nil {
+			return err
+		}
+		return check()
 	})
 }
 
@@ -106,6 +115,8 @@ type tracker struct {
 	grant   *access.Grant
 	changes []*change
 	byKey   map[entityKey]*change
+	// passed means that a Load has checked all of the changes.
+	passed bool
 }
 
 // isCallerConfined reports whether the caller is confined to a workspace. It is false for requests to
@@ -124,6 +135,7 @@ func (t *tracker) record(key entityKey, before, after []byte) {
 		t.byKey[key], t.changes = c, append(t.changes, c)
 	}
 	c.after = bytes.Clone(after)
+	t.passed = false
 }
 
 func (t *tracker) write(track bool, key entityKey, after []byte, write func() error) error {
@@ -156,7 +168,7 @@ func (t *tracker) DeleteLocal(kind, id string) error {
 type bulkTracker struct {
 	*tracker
 	bulk store.BulkTx
-	// afterMerge checks the changes right after Merge, because a dry run never reaches the commit.
+	// afterMerge checks the changes right after Merge, before the checks of the layers above.
 	afterMerge func() error
 }
 

@@ -107,7 +107,7 @@ type denialBulkTx struct {
 	check *denialCheck
 }
 
-// Merge runs the check at once, because a dry run never reaches the commit.
+// Merge runs the check once it has seen every change.
 func (t *denialBulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
 	err := t.BulkTx.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		t.check.note(kind, id, before, after)
