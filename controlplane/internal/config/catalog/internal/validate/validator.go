@@ -28,6 +28,8 @@ type Validator struct {
 	o Options
 	// slots is a semaphore that limits concurrent expensive validations across all writes.
 	slots chan struct{}
+	// previewSlots is the same for previews.
+	previewSlots chan struct{}
 	// deferred caches the expensive validations of one write. It is nil outside Retry.
 	deferred *deferredValidator
 }
@@ -35,7 +37,15 @@ type Validator struct {
 // New returns a validator that runs expensive validations at once; see Retry.
 func New(o Options) *Validator {
 	// One slot more than there are CPUs, so that a large document cannot starve other writes.
-	return &Validator{o: o, slots: make(chan struct{}, runtime.GOMAXPROCS(0)+1)}
+	slots := runtime.GOMAXPROCS(0) + 1
+	return &Validator{o: o, slots: make(chan struct{}, slots), previewSlots: make(chan struct{}, slots)}
+}
+
+// ForPreview returns a validator for whose expensive validations no write waits.
+func (v *Validator) ForPreview() *Validator {
+	preview := *v
+	preview.slots = v.previewSlots
+	return &preview
 }
 
 // WithoutDialect returns a validator with the defaults of Kong 3.9.
