@@ -188,8 +188,10 @@ func New(o Options) (*API, error) {
 	a.declareParameters()
 	a.server = rest.NewServer(a.router, rest.Options{
 		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Conns: &a.conns,
-		Middleware: func(h rest.Handler) rest.Handler { return a.changes.ShowEffect(reportSideEffects(a.reportProblems(h))) },
-		Tokens:     o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
+		Middleware: func(h rest.Handler) rest.Handler {
+			return a.changes.LimitPreviews(a.changes.ShowEffect(reportSideEffects(a.reportProblems(h))))
+		},
+		Tokens: o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
 		ServerHeader: o.Server, HideServer: o.HideServer, HideLatency: o.HideLatency, MaxBody: o.MaxBody, Logger: o.Logger,
 		WaitInProcess: o.WaitInProcess,
 	})
@@ -244,7 +246,7 @@ func (a *API) MergeMetrics(proxy []byte) []byte { return a.node.MergeMetrics(pro
 // ConnState counts connections for GET /status; see http.Server.
 func (a *API) ConnState(conn net.Conn, state http.ConnState) { a.conns.ConnState(conn, state) }
 
-// StopLoads cancels every running and future POST /config.
+// StopLoads cancels every running and future preview and POST /config.
 func (a *API) StopLoads() { a.changes.StopLoads() }
 
 // Close restores the previous log level if a temporary one is active.

@@ -42,6 +42,8 @@ type API struct {
 	o      Options
 	router *rest.Router
 	loads  configLoads
+
+	previews *batch.Previews
 }
 
 // Register adds the endpoints to router.
@@ -57,6 +59,7 @@ func Register(router *rest.Router, o Options) *API {
 	if o.Rollouts != nil {
 		a.addRolloutRoutes()
 	}
+	a.previews = batch.NewPreviews()
 	return a
 }
 

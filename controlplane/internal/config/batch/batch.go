@@ -8,20 +8,24 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // Store is a store whose reads and writes join the transaction of their context, if it has one.
-type Store struct{ store.Store }
+type Store struct {
+	store.Store
+
+	// rehearsing bounds the dry runs that Previews has not admitted, such as the one that starts a rollout.
+	rehearsing sync.Mutex
+}
 
 type (
 	txKey           struct{}
 	recordersKey    struct{}
 	preconditionKey struct{}
 )
-
-var errDryRun = errors.New("dry run")
 
 // Run calls fn with a context that carries a transaction, and commits all writes made with that context
 // as one revision. A failed write may be partly applied, so fn must return that write's error. The
@@ -30,17 +34,14 @@ func (s *Store) Run(ctx context.Context, info store.Info, fn func(context.Contex
 	return s.begin(ctx, info, func(tx store.WriteTx) error { return fn(context.WithValue(ctx, txKey{}, tx), tx) })
 }
 
-// DryRun is Run without the commit. It returns what would have changed.
+// DryRun is Run on a snapshot, without the commit. It returns what would have changed.
 func (s *Store) DryRun(ctx context.Context, fn func(context.Context, store.WriteTx) error) (*Recorder, error) {
 	r := &Recorder{}
-	_, err := s.begin(ctx, store.Info{}, func(tx store.WriteTx) error {
+	_, err := s.begin(ctx, store.Info{DryRun: true}, func(tx store.WriteTx) error {
 		tx = r.Track(tx)
-		if err := fn(context.WithValue(ctx, txKey{}, tx), tx); err != nil {
-			return err
-		}
-		return errDryRun
+		return fn(context.WithValue(ctx, txKey{}, tx), tx)
 	})
-	if !errors.Is(err, errDryRun) {
+	if err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -73,7 +74,16 @@ func Observe(ctx context.Context, fn Observer) context.Context {
 
 // begin runs fn in a new transaction.
 func (s *Store) begin(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	p := previewOf(ctx)
+	if info.DryRun && p == nil {
+		s.rehearsing.Lock()
+		defer s.rehearsing.Unlock()
+	}
+
 	return s.Store.Update(ctx, info, func(tx store.WriteTx) error {
+		if p != nil {
+			tx = &meteredTx{tx, p}
+		}
 		for _, r := range recordersOf(ctx) {
 			tx = r.Track(tx)
 		}
@@ -93,6 +103,9 @@ func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
 // because nothing is committed yet.
 func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
 	if tx, open := ctx.Value(txKey{}).(store.WriteTx); open {
+		if info.DryRun {
+			return store.Position{}, errors.New("a dry run cannot be part of a batch")
+		}
 		return tx.Position(), fn(tx)
 	}
 	return s.begin(ctx, info, fn)
@@ -103,7 +116,17 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	if ctx.Value(txKey{}) != nil {
 		return store.Position{}, errors.New("a bulk load cannot be part of a batch")
 	}
+
+	p := previewOf(ctx)
+	if info.DryRun && p == nil {
+		s.rehearsing.Lock()
+		defer s.rehearsing.Unlock()
+	}
+
 	return s.Store.Load(ctx, info, func(tx store.BulkTx) error {
+		if p != nil {
+			tx = &meteredLoad{meteredTx{tx, p}, tx}
+		}
 		for _, r := range recordersOf(ctx) {
 			tx = r.TrackBulk(tx, nil)
 		}

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
@@ -53,32 +52,28 @@ func (c *Catalog) Declare(ctx context.Context, d bulk.Declaration) (out bulk.Dec
 	return out, err
 }
 
-// errDryRun rolls back the transaction of a Preview.
-var errDryRun = errors.New("previewed")
-
-// Preview returns what Declare would change, without writing. It returns the same errors as Declare.
+// Preview returns what Declare would change, without blocking writes. It returns the same errors as Declare.
 func (c *Catalog) Preview(ctx context.Context, d bulk.Declaration) (*bulk.Preview, error) {
 	if err := c.checkDeclarable(d.Entities); err != nil {
 		return nil, err
 	}
 	out := &bulk.Preview{}
 	var reviewer *review.Reviewer
-	_, err := c.loadWithValidation(ctx, d.Info(), func(c *Catalog, tx store.BulkTx) error {
+	info := d.Info()
+	info.DryRun = true
+	_, err := c.loadWithValidation(ctx, info, func(c *Catalog, tx store.BulkTx) error {
 		reviewer = review.New(c.view, c.denials)
 		id, err := c.ensureWorkspace(tx, d.Workspace)
 		if err != nil {
 			return err
 		}
-		if err := c.bulkIn(id).Replace(ctx, tx, &d, reviewer, func(kind, id string, before, after []byte) error {
+		return c.bulkIn(id).Replace(ctx, tx, &d, reviewer, func(kind, id string, before, after []byte) error {
 			out.Add(kind, id, before, after)
 			reviewer.NoteChange(kind, id, before, after)
 			return nil
-		}); err != nil {
-			return err
-		}
-		return errDryRun
+		})
 	})
-	if !errors.Is(err, errDryRun) {
+	if err != nil {
 		return nil, err
 	}
 	out.Review, err = reviewer.Finish(ctx, d.Warn)

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -26,7 +27,12 @@ func (c *Catalog) loadWithValidation(ctx context.Context, info store.Info, fn fu
 func (c *Catalog) withDeferredValidation(ctx context.Context, try func(c *Catalog) (store.Position, error)) (store.Position, error) {
 	attempt := *c
 	attempt.client = c.clientOf(ctx)
-	return c.validator.Retry(ctx, func(v *validate.Validator) (store.Position, error) {
+	validator := c.validator
+	if batch.IsPreview(ctx) {
+		validator = validator.ForPreview()
+	}
+
+	return validator.Retry(ctx, func(v *validate.Validator) (store.Position, error) {
 		attempt.validator = v
 		return try(&attempt)
 	})

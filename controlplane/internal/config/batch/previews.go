@@ -1,0 +1,128 @@
+package batch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+)
+
+// The number of previews that run at once, and that may wait. A large one can need as much memory as an apply.
+const (
+	maxRunningSmall = 8
+	maxWaitingSmall = 1000
+	maxRunningLarge = 1
+	MaxWaitingLarge = 64
+)
+
+// ErrBusy refuses a preview because its queue is full.
+var ErrBusy = errors.New("too many previews are waiting")
+
+// errOutgrown stops a preview that must wait among the large ones.
+var errOutgrown = errors.New("the preview is large")
+
+// Previews bounds how many previews run at once. Small and large ones have separate queues, and writes use neither.
+// It is safe for concurrent use.
+type Previews struct{ small, large lane }
+
+// NewPreviews returns a Previews with empty queues.
+func NewPreviews() *Previews {
+	return &Previews{
+		small: lane{slots: make(chan struct{}, maxRunningSmall), maxWaiting: maxWaitingSmall},
+		large: lane{slots: make(chan struct{}, maxRunningLarge), maxWaiting: MaxWaitingLarge},
+	}
+}
+
+// RunLarge waits for the turn of a preview whose input is large, and calls fn once.
+func (ps *Previews) RunLarge(ctx context.Context, fn func(context.Context) error) error {
+	p := &preview{lane: &ps.large, large: &ps.large}
+	return p.run(ctx, fn)
+}
+
+// Run is RunLarge for a small input. That can still be a large job, such as an empty file that deletes everything.
+// If the transactions of fn show so while a large preview runs, they fail, and fn is called again in its turn.
+// So a preview that waits holds no snapshot.
+func (ps *Previews) Run(ctx context.Context, fn func(context.Context) error) error {
+	p := &preview{lane: &ps.small, large: &ps.large}
+	err := p.run(ctx, fn)
+	if p.outgrown {
+		return ps.RunLarge(ctx, fn)
+	}
+	return err
+}
+
+// lane is a semaphore with a bounded queue.
+type lane struct {
+	slots      chan struct{}
+	waiting    atomic.Int32
+	maxWaiting int32
+}
+
+func (l *lane) enter(ctx context.Context) error {
+	waiting := l.waiting.Add(1)
+	defer l.waiting.Add(-1)
+	if waiting > l.maxWaiting {
+		return fmt.Errorf("%w: the limit is %d", ErrBusy, l.maxWaiting)
+	}
+
+	select {
+	case l.slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (l *lane) leave() { <-l.slots }
+
+// preview is one attempt at a preview.
+type preview struct {
+	// lane is the one that it runs in.
+	lane, large *lane
+	cost        int
+	outgrown    bool
+	cancel      context.CancelFunc
+}
+
+type previewKey struct{}
+
+func previewOf(ctx context.Context) *preview {
+	p, _ := ctx.Value(previewKey{}).(*preview)
+	return p
+}
+
+// IsPreview reports whether ctx is that of a function that Previews runs.
+func IsPreview(ctx context.Context) bool { return previewOf(ctx) != nil }
+
+func (p *preview) run(ctx context.Context, fn func(context.Context) error) error {
+	if err := p.lane.enter(ctx); err != nil {
+		return err
+	}
+	defer func() { p.lane.leave() }()
+
+	ctx, p.cancel = context.WithCancel(ctx)
+	defer p.cancel()
+	return fn(context.WithValue(ctx, previewKey{}, p))
+}
+
+// charge adds to the cost. Past maxSmallCost, it moves the preview to the large lane, or stops it if that is taken.
+func (p *preview) charge(cost int) error {
+	if p.outgrown {
+		return errOutgrown
+	}
+	p.cost += cost
+	if p.cost <= maxSmallCost || p.lane == p.large {
+		return nil
+	}
+
+	select {
+	case p.large.slots <- struct{}{}:
+		p.lane.leave()
+		p.lane = p.large
+		return nil
+	default:
+		p.outgrown = true
+		p.cancel()
+		return errOutgrown
+	}
+}
