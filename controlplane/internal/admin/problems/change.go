@@ -3,7 +3,6 @@ package problems
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 
@@ -121,7 +120,7 @@ func (d *draft) Problems(ctx context.Context) (found []*Problem, err error) {
 	if len(d.changed) == 0 {
 		return nil, nil
 	}
-	err = d.checker.view(ctx, math.MaxInt, func(before *search) {
+	err = d.checker.viewSnapshot(ctx, func(before *search) {
 		after := d.checker.newSearch(before.tx, before.index.with(d.changed))
 		after.draft = d.changed
 		after.bodies = d.bodies

@@ -127,15 +127,44 @@ func (c *Checker) view(ctx context.Context, limit int, fn func(*search)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.o.Store.ViewCached(func(tx store.Tx) error {
-		c.replay(tx)
-		if c.index == nil {
-			if err := c.rebuild(ctx, tx, limit); err != nil {
-				return fmt.Errorf("check the configuration: %w", err)
-			}
+		if err := c.update(ctx, tx, limit); err != nil {
+			return err
 		}
 		fn(c.newSearch(tx, c.index))
 		return nil
 	})
+}
+
+// viewSnapshot is like view without a limit, but writes do not wait for fn.
+func (c *Checker) viewSnapshot(ctx context.Context, fn func(*search)) error {
+	c.mu.Lock()
+	unlock := sync.OnceFunc(c.mu.Unlock)
+	defer unlock()
+
+	return c.o.Store.ViewCached(func(tx store.Tx) error {
+		if err := c.update(ctx, tx, math.MaxInt); err != nil {
+			return err
+		}
+		x := c.index
+		x.readers.Add(1)
+		defer x.readers.Add(-1)
+		unlock()
+
+		fn(c.newSearch(tx, x))
+		return nil
+	})
+}
+
+// update brings the index to the state of tx.
+func (c *Checker) update(ctx context.Context, tx store.Tx, limit int) error {
+	c.replay(tx)
+	if c.index != nil {
+		return nil
+	}
+	if err := c.rebuild(ctx, tx, limit); err != nil {
+		return fmt.Errorf("check the configuration: %w", err)
+	}
+	return nil
 }
 
 // replay applies the change log to the index. It drops the index after a restore, a gap or a bulk load.
@@ -151,11 +180,15 @@ func (c *Checker) replay(tx store.Tx) {
 		for _, change := range set.Changes {
 			r := ref{change.Kind, change.ID}
 			s, _ := c.inspect(r, change.Body)
-			if s != nil || c.index.entities[r] != nil {
-				inspected++
+			if s == nil && c.index.entities[r] == nil {
+				continue
 			}
+			inspected++
 			if inspected > maxInline {
 				return false
+			}
+			if c.index.readers.Load() > 0 {
+				c.index = c.index.clone()
 			}
 			c.index.remove(r)
 			c.index.add(s)
@@ -169,23 +202,28 @@ func (c *Checker) replay(tx store.Tx) {
 }
 
 func (c *Checker) rebuild(ctx context.Context, tx store.Tx, limit int) error {
+	total := 0
+	for _, def := range c.o.Kinds.All() {
+		n, err := tx.Count(def.Kind())
+		if err != nil {
+			return err
+		}
+		total += n
+	}
+	c.behind.Store(total > maxInline)
+	if total > limit {
+		return errBehind
+	}
+
 	x := newIndex()
-	read := 0
 	for _, def := range c.o.Kinds.All() {
 		err := tx.List(def.Kind(), "", math.MaxInt, func(id string, body []byte) bool {
 			s, _ := c.inspect(ref{def.Kind(), id}, body)
 			x.add(s)
-			read++
-			if read == maxInline+1 {
-				c.behind.Store(true)
-			}
-			return read <= limit && ctx.Err() == nil
+			return ctx.Err() == nil
 		})
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
-		}
-		if read > limit {
-			return errBehind
 		}
 	}
 	c.index = x

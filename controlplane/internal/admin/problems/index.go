@@ -2,7 +2,9 @@ package problems
 
 import (
 	"hash/maphash"
+	"maps"
 	"slices"
+	"sync/atomic"
 )
 
 // group identifies the entities that have the same relation to a key. It holds a hash of the key to save memory.
@@ -42,6 +44,8 @@ func groupOf(r relation, key string) group { return group{r, maphash.String(seed
 type index struct {
 	entities map[ref]*summary
 	groups   map[group][]*summary
+	// readers counts the searches that do not hold Checker.mu. While there are any, changes go to a clone.
+	readers atomic.Int32
 }
 
 func newIndex() *index {
@@ -77,6 +81,14 @@ func (x *index) remove(r ref) {
 			delete(x.groups, g)
 		}
 	}
+}
+
+func (x *index) clone() *index {
+	out := &index{entities: maps.Clone(x.entities), groups: maps.Clone(x.groups)}
+	for g, members := range x.groups {
+		out.groups[g] = slices.Clone(members)
+	}
+	return out
 }
 
 // with returns a copy of the index with some entities replaced, or deleted if they are nil.
