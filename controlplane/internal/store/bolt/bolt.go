@@ -112,6 +112,8 @@ type Store struct {
 	staged bool
 	// rewriteThreshold defaults to the package constant rewriteThreshold. Tests override it.
 	rewriteThreshold int
+	// maxInPlace is the result of maxInPlaceChanges. Tests override it.
+	maxInPlace int
 }
 
 var _ store.Store = (*Store)(nil)

@@ -84,6 +84,8 @@ func (l *bulkTx) planWrites(w *writeTx, fn func(store.BulkTx) error) error {
 	if err := l.resultError(fn(l)); err != nil {
 		return err
 	}
+
+	l.limitInPlaceChanges()
 	for _, m := range l.merges {
 		if m.changes == 0 || m.rewrites {
 			continue

@@ -104,9 +104,15 @@ func (r *Replica) Run(batch []*store.Request) error {
 	return r.runBatch(batch)
 }
 
+var errTooManyRecords = errors.New("the changes need too much memory to apply at once")
+
 // Apply commits the latest values of the records that other replicas wrote. If the resulting root hash
-// differs from the one in the new head record, it fails and changes nothing.
+// differs from the one in the new head record, or the records are too many, it fails and changes nothing.
 func (r *Replica) Apply(records []Record) error {
+	if len(records) > r.maxInPlace {
+		return errTooManyRecords
+	}
+
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
 	if err := r.ReadOnly(); err != nil {

@@ -1,0 +1,33 @@
+package bolt
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/memlimit"
+)
+
+// inPlaceChangeBytes is about the memory that a transaction needs for each entity that it changes in a large kind:
+// bbolt copies and may split a page of the kind and of each index.
+const inPlaceChangeBytes = 32 << 10
+
+// maxInPlaceChanges returns how many such changes fit in a quarter of the memory limit: 4,096 with 512 MiB.
+func maxInPlaceChanges() int { return int(min(memlimit.Limit()/4/inPlaceChangeBytes, math.MaxInt32)) }
+
+// limitInPlaceChanges has the kinds with the most changes rewritten, which is slower but needs little memory,
+// so that the other changes fit in one transaction.
+func (l *bulkTx) limitInPlaceChanges() {
+	merges := slices.Clone(l.merges)
+	slices.SortStableFunc(merges, func(a, b *merge) int { return cmp.Compare(a.changes, b.changes) })
+
+	room := l.s.maxInPlace
+	for _, m := range merges {
+		if m.rewrites {
+			continue
+		}
+		room -= m.changes
+		hasOtherWrites := len(l.table(bucketEntity, m.kind).pending) > 0
+		m.rewrites = room < 0 && !hasOtherWrites
+	}
+}
