@@ -105,7 +105,10 @@ func TestSmallFileThatIsALargeJobWaitsItsTurn(t *testing.T) {
 		}
 		g.wantStatus(200, g.root, `POST /team/config/sync {"_format_version":"3.0","consumers":[`+strings.Join(consumers, ",")+"]}")
 
-		for _, request := range []string{"POST /team/config/sync?dry_run=1 " + smallDocument, "DELETE /workspaces/team?dry_run=1&cascade=true"} {
+		for _, request := range []string{
+			"POST /team/config/sync?dry_run=1 " + smallDocument,
+			"DELETE /workspaces/team?dry_run=1&cascade=true",
+		} {
 			want := g.wantStatus(200, g.root, request)
 			queued := make(chan *response, 1)
 			g.previewWith("POST /config?dry_run=1 "+largeDocument(), func() {
@@ -117,7 +120,8 @@ func TestSmallFileThatIsALargeJobWaitsItsTurn(t *testing.T) {
 			})
 
 			got := <-queued
-			if diff := cmp.Diff([]any{want.body, want.header["X-Sluice-Warning"]}, []any{got.body, got.header["X-Sluice-Warning"]}); diff != "" {
+			diff := cmp.Diff(want.body, got.body) + cmp.Diff(want.header["X-Sluice-Warning"], got.header["X-Sluice-Warning"])
+			if diff != "" {
 				t.Errorf("%s (-alone +queued):\n%s", request, diff)
 			}
 		}
@@ -152,7 +156,10 @@ func (g *tenants) serveHTTP2() func(status int, path string, body io.Reader) {
 	go func() { _ = server.Serve(listener) }()
 	g.Cleanup(func() { _ = server.Close() })
 
-	client := &http.Transport{Protocols: protocols, DialContext: func(context.Context, string, string) (net.Conn, error) { return near, nil }}
+	client := &http.Transport{
+		Protocols:   protocols,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return near, nil },
+	}
 	return func(status int, path string, body io.Reader) {
 		r, _ := http.NewRequestWithContext(g.Context(), "POST", "http://localhost"+path, body)
 		r.Header = http.Header{"Content-Type": {"application/json"}, "Kong-Admin-Token": {g.root}}
