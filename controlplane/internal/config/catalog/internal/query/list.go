@@ -117,32 +117,6 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 	return page, err
 }
 
-// CandidateIDs returns up to limit IDs, starting after the given one, of entities that may match the
-// list options.
-func (v *View) CandidateIDs(tx store.Tx, k *model.Kind, o *ListOptions, after string, limit int) ([]string, error) {
-	var ids []string
-	collect := func(id string) bool {
-		ids = append(ids, id)
-		return true
-	}
-	switch {
-	case o.Scope.Field != "":
-		err := tx.Scan(k.Name+"."+o.Scope.Field, o.Scope.ParentID, after, limit, collect)
-		return ids, err
-	case len(o.Tags) > 0 && !o.AnyTag, len(o.Tags) == 1:
-		err := tx.Scan(model.TagIndex(k.Name), model.IndexKey(v.tagWorkspace(k), o.Tags[0]), after, limit, collect)
-		return ids, err
-	case k.WorkspaceScoped && v.Workspace != model.DefaultWorkspace:
-		err := tx.Scan(model.WorkspaceIndex(k.Name), v.Workspace, after, limit, collect)
-		return ids, err
-	}
-	if o.NameContains != "" {
-		return idsContaining(k, tx, o.NameContains, after, limit)
-	}
-	err := tx.List(k.Name, after, limit, func(id string, _ []byte) bool { return collect(id) })
-	return ids, err
-}
-
 // matches reports whether an entity passes the scope, name and tag filters.
 func matches(k *model.Kind, o *ListOptions, e schema.Object) bool {
 	if o.Name != "" && e["name"] != o.Name {
@@ -208,11 +182,13 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 			if tag != "" {
 				index, key = model.TagIndex(k.Name), model.IndexKey(v.tagWorkspace(k), tag)
 			}
+			first := ""
+			if k.Name == from[0] {
+				first = from[1]
+			}
 			var ids []string
-			if err := tx.Scan(index, key, "", model.NoLimit, func(id string) bool {
-				if k.Name > from[0] || id >= from[1] {
-					ids = append(ids, id)
-				}
+			if err := scanFrom(tx, index, key, first, func(id string) bool {
+				ids = append(ids, id)
 				return len(ids) <= size+1 // the first may be the last one of the previous page
 			}); err != nil {
 				return err

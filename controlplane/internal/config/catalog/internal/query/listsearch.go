@@ -3,7 +3,9 @@ package query
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -56,6 +58,8 @@ type searchList struct {
 	tx store.Tx
 	k  *model.Kind
 	o  *ListOptions
+	// ids holds the keys of o.IDs, sorted.
+	ids []string
 	// text is the search in lower case.
 	text         string
 	searchFields []string
@@ -76,6 +80,7 @@ func (v *View) listSearch(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 		return page, invalidOptionError("sort_by", "expected one of: "+strings.Join(fields, ", "))
 	}
 	l := searchList{v: v, tx: tx, k: k, o: o, text: strings.ToLower(o.Search), order: fmt.Sprint(o.SortBy, " ", o.SortDesc)}
+	l.ids = slices.Sorted(maps.Keys(o.IDs))
 	if o.Search != "" {
 		l.searchFields = append(fieldsIn(k.Schema, searchable), nameFields(k)...)
 	}
@@ -120,7 +125,7 @@ func (l *searchList) scan(n int) error {
 		from = l.after.id
 	}
 	for {
-		ids, err := l.v.CandidateIDs(l.tx, l.k, l.o, from, scanBatch)
+		ids, err := l.nextBatch(from)
 		if err != nil {
 			return err
 		}
@@ -143,6 +148,16 @@ func (l *searchList) scan(n int) error {
 	}
 }
 
+// nextBatch returns up to scanBatch IDs of entities that may match, starting after the given one.
+func (l *searchList) nextBatch(after string) ([]string, error) {
+	if l.o.IDs == nil {
+		return l.v.CandidateIDs(l.tx, l.k, l.o, after, scanBatch)
+	}
+
+	start, _ := slices.BinarySearch(l.ids, successor(after))
+	return l.ids[start:min(start+scanBatch, len(l.ids))], nil
+}
+
 func (l *searchList) keepFirst(n int) {
 	slices.SortFunc(l.found, l.compare)
 	l.found = l.found[:min(n, len(l.found))]
@@ -157,10 +172,10 @@ func (l *searchList) compare(a, b position) int {
 
 // visit records the position of an entity if it matches and comes after the offset.
 func (l *searchList) visit(id string) error {
-	if l.o.IDs != nil && !l.o.IDs[id] {
-		return nil
-	}
 	body, err := l.tx.Get(l.k.Name, id)
+	if l.o.IDs != nil && errors.Is(err, store.ErrNotFound) {
+		return nil // deleted since the caller found it
+	}
 	if err != nil {
 		return err
 	}
