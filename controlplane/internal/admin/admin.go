@@ -182,6 +182,7 @@ func New(o Options) (*API, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+	o.Fleet = syncingFleet{o.Fleet}
 	a := &API{o: o, router: &rest.Router{}}
 	a.register()
 	a.declareScopes()

@@ -27,3 +27,22 @@ type Fleet interface {
 	// Stats returns the config stream's metrics since startup.
 	Stats() hub.Stats
 }
+
+// syncingFleet makes a request sync again after it has waited for data planes. They may have seen, or made, later
+// writes through another control plane.
+type syncingFleet struct{ Fleet }
+
+func (f syncingFleet) Wait(ctx context.Context, p store.Position, spec nodelist.WaitSpec) (nodelist.WaitResult, error) {
+	defer store.ExpireSync(ctx)
+	return f.Fleet.Wait(ctx, p, spec)
+}
+
+func (f syncingFleet) Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply {
+	defer store.ExpireSync(ctx)
+	return f.Fleet.Broadcast(ctx, target, name, arguments)
+}
+
+func (f syncingFleet) Command(ctx context.Context, node, target, name string, arguments any) (json.RawMessage, error) {
+	defer store.ExpireSync(ctx)
+	return f.Fleet.Command(ctx, node, target, name, arguments)
+}

@@ -91,6 +91,7 @@ type ChangeSet struct {
 // are serialized.
 type Store interface {
 	// View runs fn on a consistent state that includes every write acknowledged by any control plane.
+	// With a context of WithOneSync, other control planes' writes since the request began may be missing.
 	// Data returned by the Tx is valid only inside fn.
 	View(ctx context.Context, fn func(Tx) error) error
 	// ViewCached is like View, but reads the newest state that this process has seen. It never waits

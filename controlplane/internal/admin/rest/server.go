@@ -91,7 +91,11 @@ func (s *Server) Public(router *Router) http.Handler {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, t *Router) {
 	start := time.Now()
 	s.o.Conns.Requests.Add(1)
-	who, r := s.newCaller(w, r)
+
+	ctx, end := store.WithOneSync(r.Context())
+	defer end()
+
+	who, r := s.newCaller(w, r.WithContext(ctx))
 	if t.local {
 		who.Request.ClientIP, who.Request.UserName = "", "command line"
 	}

@@ -30,8 +30,7 @@ const (
 func (a *Authority) Sync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	_, err := a.o.Store.Sync(ctx)
-	return err
+	return store.SyncOnce(ctx, a.o.Store)
 }
 
 // Follow calls the ended callback for each node that any control plane revokes or removes with Forget.

@@ -6,6 +6,7 @@
 // depend on how much a transaction reads:
 //
 //   - A read asks for the newest commit, and fetches changed records only if the replica is behind.
+//     The reads of one request ask once; see store.WithOneSync.
 //   - A write takes an advisory lock and does the same check, then sends its records with COMMIT.
 //     The replica commits only after PostgreSQL has.
 //   - A poll keeps the replica current between reads. LISTEN/NOTIFY only wakes it.

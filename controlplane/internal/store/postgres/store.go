@@ -101,7 +101,7 @@ func (s *Store) Pool() *pgpool.Pool { return s.pool }
 
 // View implements store.Store.
 func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
-	if _, err := s.Sync(ctx); err != nil {
+	if err := store.SyncOnce(ctx, s); err != nil {
 		return err
 	}
 	return s.ViewCached(fn)
