@@ -47,13 +47,14 @@ func (a *API) listPluginChains(c *rest.Call) (rest.Response, error) {
 	if services == nil {
 		services = []string{foreignID(route, "service")}
 	}
-	configs, err := a.configsForRoute(c, route)
+	slices.Sort(services)
+	services = slices.Compact(services)
+	configs, err := a.configsForRoute(c, route, services)
 	if err != nil {
 		return rest.Response{}, err
 	}
 	var chains []schema.Object
-	slices.Sort(services)
-	for _, id := range slices.Compact(services) {
+	for _, id := range services {
 		chain := schema.Object{"service": nil, "plugins": a.sortSteps(selectSteps(configs, id))}
 		if id != "" {
 			chain["service"] = schema.Object{"id": id}
@@ -70,11 +71,10 @@ func foreignID(o schema.Object, field string) string {
 
 // configsForRoute returns the enabled plugins that the caller may read and that can apply to a route, by
 // falling precedence.
-func (a *API) configsForRoute(c *rest.Call, route schema.Object) (configs []*entity.Plugin, _ error) {
+func (a *API) configsForRoute(c *rest.Call, route schema.Object, services []string) (configs []*entity.Plugin, _ error) {
 	def := a.o.Kinds.ByKind("plugins")
-	err := rest.ForEachEntity(c, c.Catalog(), def, catalog.ListOptions{}, func(o schema.Object) error {
-		id := foreignID(o, "route")
-		applies := (id == "" || id == route["id"]) && o["enabled"] == true && coversProtocols(o, route)
+	err := forEachPluginOf(c, schema.GetString(route, "id"), services, func(o schema.Object) error {
+		applies := o["enabled"] == true && coversProtocols(o, route)
 		if !applies || a.o.Plugins.ByName(schema.GetString(o, "name")) == nil || !c.CanReadEntity(c.WorkspaceName, def, o) {
 			return nil
 		}
@@ -88,6 +88,47 @@ func (a *API) configsForRoute(c *rest.Call, route schema.Object) (configs []*ent
 	})
 	slices.SortFunc(configs, func(x, y *entity.Plugin) int { return y.Scope().Precedence() - x.Scope().Precedence() })
 	return configs, err
+}
+
+// forEachPluginOf calls fn for the plugins of a route, those for all routes of the services, and those for all services.
+func forEachPluginOf(c *rest.Call, route string, services []string, fn func(schema.Object) error) error {
+	def := c.Kinds().ByKind("plugins")
+	in := c.Catalog()
+	ofRoute := catalog.ListOptions{Scope: catalog.Scope{Field: "route", ParentID: route}}
+	if err := rest.ForEachEntity(c, in, def, ofRoute, fn); err != nil {
+		return err
+	}
+
+	ifForAllRoutes := func(o schema.Object) error {
+		if foreignID(o, "route") != "" {
+			return nil
+		}
+		return fn(o)
+	}
+	for _, service := range services {
+		ofService := catalog.ListOptions{Scope: catalog.Scope{Field: "service", ParentID: service}}
+		if err := rest.ForEachEntity(c, in, def, ofService, ifForAllRoutes); err != nil {
+			return err
+		}
+	}
+
+	ids, err := in.UnroutedPlugins(c.Ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		o, err := in.Get(c.Ctx, def, catalog.Key{ID: id}, catalog.Scope{})
+		if rest.IsNotFound(err) {
+			continue // deleted concurrently
+		}
+		if err != nil {
+			return err
+		}
+		if err := ifForAllRoutes(o); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // coversProtocols reports whether a plugin applies to a route's kind of traffic. As in Kong, the exact protocol

@@ -5,18 +5,16 @@ import (
 	"net/http"
 	"os"
 	"runtime"
-	"sync"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
 // addNodeInfoRoutes registers the endpoints that describe this control plane.
 func (a *API) addNodeInfoRoutes() {
-	inCluster := &clusterPlugins{api: a}
-	a.router.Get("/", func(c *rest.Call) (rest.Response, error) { return a.handleRoot(c, inCluster) })
+	a.router.Get("/", a.handleRoot)
 	a.router.Get("/endpoints", func(*rest.Call) (rest.Response, error) { return rest.OK(schema.Object{"data": a.router.Paths}) })
 	a.router.Get("/status", a.handleStatus)
 	a.router.Get("/status/dns", func(*rest.Call) (rest.Response, error) {
@@ -71,8 +69,8 @@ func scopesOf(plugin *schema.Schema) []string {
 }
 
 // handleRoot serves GET /, from which clients detect the version and features.
-func (a *API) handleRoot(c *rest.Call, inCluster *clusterPlugins) (rest.Response, error) {
-	enabled, err := inCluster.names(c)
+func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
+	enabled, err := a.configuredPlugins(c)
 	if err != nil {
 		return rest.Response{}, err
 	}
@@ -118,53 +116,26 @@ func (a *API) handleRoot(c *rest.Call, inCluster *clusterPlugins) (rest.Response
 	})
 }
 
-// clusterPlugins caches the names of the configured plugins, and reloads them when the revision
-// changes.
-type clusterPlugins struct {
-	api *API
-	// mu guards list and position.
-	// position identifies the store revision at which list was read. It is "" before the first read.
-	mu       sync.Mutex
-	position string
-	list     []string
-}
-
-func (p *clusterPlugins) names(c *rest.Call) ([]string, error) {
-	at := ""
-	if p.api.o.Position != nil {
-		position, err := p.api.o.Position()
-		if err != nil {
+// configuredPlugins returns the names of the enabled plugins that any workspace has. It works while the database is down.
+func (a *API) configuredPlugins(c *rest.Call) ([]string, error) {
+	if a.o.Position != nil {
+		if _, err := a.o.Position(); err != nil { // fetches other control planes' writes, if it can
 			return nil, fmt.Errorf("read position: %w", err)
 		}
-		at = fmt.Sprint(position)
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if at != "" && at == p.position {
-		return p.list, nil
-	}
-	def := c.Kinds().ByKind("plugins")
-	seen := map[string]bool{}
-	workspaces, err := c.WorkspaceIDs()
+
+	stored, err := c.RootCatalog().PluginNames()
 	if err != nil {
 		return nil, err
 	}
-	for _, workspaceID := range workspaces {
-		if err := rest.ForEachEntity(c, c.RootCatalog().In(workspaceID), def, catalog.ListOptions{}, func(e schema.Object) error {
-			name, _ := e["name"].(string)
-			seen[name] = true
-			return nil
-		}); err != nil {
-			return nil, fmt.Errorf("list plugins: %w", err)
+
+	names := []string{}
+	for _, name := range a.o.Plugins.Names() {
+		if slices.Contains(stored, name) {
+			names = append(names, name)
 		}
 	}
-	p.list, p.position = []string{}, at
-	for _, name := range p.api.o.Plugins.Names() {
-		if seen[name] {
-			p.list = append(p.list, name)
-		}
-	}
-	return p.list, nil
+	return names, nil
 }
 
 // handleTimers serves GET /timers in Kong's format, reporting goroutines as timers.

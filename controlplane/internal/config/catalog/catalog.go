@@ -67,6 +67,10 @@ type API interface {
 	Workspace(ctx context.Context, nameOrID string) (id, name string, err error)
 	// Counts returns how many entities of each kind are in the workspace.
 	Counts(ctx context.Context) (map[string]int, error)
+	// PluginNames returns the names of the plugins that any workspace has. It reads as Store.ViewCached does.
+	PluginNames() ([]string, error)
+	// UnroutedPlugins returns the IDs of the committed plugins that have neither a route nor a service.
+	UnroutedPlugins(ctx context.Context) ([]string, error)
 	// DeleteWorkspace deletes a workspace. It returns ErrNotEmpty if the workspace has entities, unless
 	// cascade is set to delete them too, and ErrDefaultWorkspace for the default workspace.
 	DeleteWorkspace(ctx context.Context, key Key, cascade bool) (WriteResult, error)

@@ -64,3 +64,14 @@ func (c *Catalog) List(ctx context.Context, def *entity.Def, o ListOptions) (Pag
 func (c *Catalog) Tagged(ctx context.Context, tag string, size int, offset string) (Page, error) {
 	return c.view.Tagged(ctx, tag, size, offset)
 }
+
+// PluginNames implements API.
+func (c *Catalog) PluginNames() ([]string, error) { return c.pluginSummary.Names() }
+
+// UnroutedPlugins implements API.
+func (c *Catalog) UnroutedPlugins(ctx context.Context) ([]string, error) {
+	if err := store.SyncOnce(ctx, c.o.Store); err != nil {
+		return nil, err
+	}
+	return c.pluginSummary.Unrouted(c.view.Workspace)
+}

@@ -69,6 +69,7 @@ type Catalog struct {
 	kinds, storedKinds *model.Kinds
 	// mayHaveOrphans means that RepairOrphans has failed.
 	mayHaveOrphans *atomic.Bool
+	pluginSummary  *query.PluginSummary
 	// view has the workspace that is read and written; see In.
 	view      *query.View
 	validator *validate.Validator
@@ -98,6 +99,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	c.validator = validate.New(validate.Options{
 		Kinds: o.Kinds, Dialect: o.Dialect, Check: o.Check, RequireTLSVerify: o.RequireTLSVerify, HashAPIKeys: o.HashAPIKeys,
 	})
+	c.pluginSummary = &query.PluginSummary{Store: o.Store}
 	c.uncascaded = o.Store
 	c.unguarded = &cascadeStore{o.Store, c}
 	c.permissions = permissionsOf(o.Store)

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -192,7 +191,7 @@ func (c *Catalog) Counts(ctx context.Context) (map[string]int, error) {
 			if !k.WorkspaceScoped || k.Local {
 				continue
 			}
-			n, err := c.count(tx, k, model.NoLimit)
+			n, err := c.count(tx, k)
 			if err != nil {
 				return err
 			}
@@ -203,26 +202,33 @@ func (c *Catalog) Counts(ctx context.Context) (map[string]int, error) {
 	return counts, err
 }
 
-// count returns the number of entities of a kind in the workspace, up to limit.
-func (c *Catalog) count(tx store.Tx, k *model.Kind, limit int) (n int, err error) {
+// count returns the number of entities of a kind in the workspace.
+func (c *Catalog) count(tx store.Tx, k *model.Kind) (n int, err error) {
 	if c.view.Workspace != model.DefaultWorkspace {
-		err = tx.Scan(model.WorkspaceIndex(k.Name), c.view.Workspace, "", limit, func(string) bool {
+		err = tx.Scan(model.WorkspaceIndex(k.Name), c.view.Workspace, "", model.NoLimit, func(string) bool {
 			n++
 			return true
 		})
 		return n, err
 	}
-	err = tx.List(k.Name, "", model.NoLimit, func(_ string, body []byte) bool {
-		if bytes.Contains(body, model.WorkspaceIDKey) {
-			o, err := k.Schema.Decode(body)
-			if err == nil && !k.InWorkspace(o, model.DefaultWorkspace) {
-				return true
-			}
+
+	// The default workspace has no index. It has what the others lack.
+	others, err := c.view.CandidateIDs(tx, c.kinds.ByName[model.Workspaces], &ListOptions{}, "", model.NoLimit)
+	if err != nil {
+		return 0, err
+	}
+	n, err = tx.Count(k.Name)
+	if err != nil {
+		return 0, err
+	}
+	for _, id := range others {
+		theirs, err := c.scopedToWorkspace(id).count(tx, k)
+		if err != nil {
+			return 0, err
 		}
-		n++
-		return n < limit
-	})
-	return n, err
+		n -= theirs
+	}
+	return n, nil
 }
 
 // DeleteWorkspace implements API.
