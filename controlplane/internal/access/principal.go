@@ -40,6 +40,14 @@ func (p *Principal) Denies(u Attributes) bool {
 	return r != nil && r.Negative
 }
 
+// MayDenyReading reports whether a negative rule could deny reading some path of a collection, in any workspace.
+func (p *Principal) MayDenyReading(collection string) bool {
+	return slices.ContainsFunc(p.Rules, func(r Rule) bool {
+		covers := r.firstSegment() == Any || r.firstSegment() == collection
+		return r.Negative && covers && slices.Contains(r.Actions, Read)
+	})
+}
+
 // HasGrantBelow reports whether a positive rule names u's path with some key, or Any, as its second segment.
 func (p *Principal) HasGrantBelow(u Attributes) bool {
 	u.Workspace = cmp.Or(u.Workspace, DefaultWorkspace)

@@ -52,6 +52,9 @@ func (a *api) list(c *rest.Call) (rest.Response, error) {
 
 // pageRows returns the rows of a page, and whether more follow. A selection adds its members to body.
 func (a *api) pageRows(ctx context.Context, c *rest.Call, q usage.Query, s selection, body schema.Object) (named []namedRow, more bool, err error) {
+	if s.needsOnlyCounts() && visibilityOf(c).showsAllCounts() {
+		return a.rankRows(ctx, c, q, s, body)
+	}
 	if s != (selection{}) {
 		named, err = a.selectRows(ctx, c, q, s, body)
 		named = named[min(len(named), q.Offset):]

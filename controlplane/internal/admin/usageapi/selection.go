@@ -20,7 +20,7 @@ const (
 	byQuota    = "quota"
 )
 
-// selection searches and sorts the list. That takes the names of all consumers, so the zero value does neither.
+// selection searches and sorts the list. The zero value does neither.
 type selection struct {
 	search, sortBy string
 	descending     bool
@@ -66,7 +66,41 @@ func (s selection) matches(row namedRow) bool {
 	return has("username") || has("custom_id") || idOf(row.consumer) == part
 }
 
-// selectRows returns all rows that match, in order. It adds their total to body.
+// needsOnlyCounts reports whether the ledger can make the selection by itself.
+func (s selection) needsOnlyCounts() bool {
+	return s.search == "" && (s.sortBy == byRequests || slices.Contains(usage.Classes[:], s.sortBy))
+}
+
+// rankRows is pageRows for such a selection. It reads the names of only the page.
+func (a *api) rankRows(ctx context.Context, c *rest.Call, q usage.Query, s selection, body schema.Object) ([]namedRow, bool, error) {
+	order := usage.Order{Ascending: !s.descending}
+	if s.sortBy != byRequests {
+		order.Class = s.sortBy
+	}
+
+	release, err := acquire(ctx, a.scans)
+	if err != nil {
+		return nil, false, a.unavailable(err)
+	}
+	defer release()
+
+	ranking, err := a.o.Ledger.Rank(ctx, q, order)
+	if err != nil {
+		return nil, false, a.unavailable(err)
+	}
+	body["total"] = renderTotal(ranking.Requests, ranking.Consumers)
+
+	named, err := a.nameRows(c, ranking.Rows)
+	return named, q.Offset+q.Size < ranking.Consumers, err
+}
+
+func renderTotal(requests usage.Requests, consumers int) schema.Object {
+	total := renderRequests(requests)
+	total["consumers"] = consumers
+	return total
+}
+
+// selectRows returns all rows that match, in order, which takes the names of all consumers. It adds their total to body.
 func (a *api) selectRows(ctx context.Context, c *rest.Call, q usage.Query, s selection, body schema.Object) ([]namedRow, error) {
 	if s.sortBy == byQuota && !c.CanRead(c.WorkspaceName, PathQuotas) {
 		return nil, errQuotasDenied
@@ -87,13 +121,9 @@ func (a *api) selectRows(ctx context.Context, c *rest.Call, q usage.Query, s sel
 		rows = append(rows, slices.DeleteFunc(named, func(row namedRow) bool { return !s.matches(row) })...)
 	}
 	for _, row := range rows {
-		for i, n := range row.requests {
-			sum[i] += n
-		}
+		sum.Add(row.requests)
 	}
-	total := renderRequests(sum)
-	total["consumers"] = len(rows)
-	body["total"] = total
+	body["total"] = renderTotal(sum, len(rows))
 
 	var shares map[string]float64
 	if s.sortBy == byQuota {

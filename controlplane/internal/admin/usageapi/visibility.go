@@ -20,6 +20,12 @@ func visibilityOf(c *rest.Call) visibility {
 	return visibility{c: c, narrowed: c.HasGrantBelow(entity.Consumers, belowConsumer)}
 }
 
+// showsAllCounts reports whether showsCounts is certain to be true of every consumer.
+func (v visibility) showsAllCounts() bool {
+	g := v.c.Caller.Grant
+	return g == nil || !v.narrowed && !g.Principal.MayDenyReading(entity.Consumers.Schema.Collection())
+}
+
 // showsCounts reports whether a consumer is listed.
 func (v visibility) showsCounts(consumer schema.Object) bool {
 	if v.narrowed {

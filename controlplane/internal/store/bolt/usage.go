@@ -48,36 +48,58 @@ func (l *Ledger) LastUses(_ context.Context, consumer uuid.UUID) (map[uuid.UUID]
 	return uses, err
 }
 
-// Top implements usage.Ledger. It scans the workspace, and keeps at most twice the rows up to the page's end.
-func (l *Ledger) Top(ctx context.Context, q usage.Query) (rows []usage.Row, err error) {
-	end := q.Offset + q.Size
-	var floor int64 // IDs ascend, so a later row needs more requests than this to enter the page
+// Top implements usage.Ledger.
+func (l *Ledger) Top(ctx context.Context, q usage.Query) ([]usage.Row, error) {
+	r, err := l.Rank(ctx, q, usage.Order{})
+	return r.Rows, err
+}
 
+// Rank implements usage.Ledger. It scans the workspace, and keeps at most twice the rows up to the page's end.
+func (l *Ledger) Rank(ctx context.Context, q usage.Query, order usage.Order) (r usage.Ranking, err error) {
+	compare := order.Comparison()
+	end := q.Offset + q.Size
+	trimmed := false // then a row must precede the one at the page's end
+	err = l.eachRow(ctx, q, func(row usage.Row) {
+		r.Consumers++
+		r.Requests.Add(row.Requests)
+		if trimmed && compare(row, r.Rows[end-1]) > 0 {
+			return
+		}
+
+		r.Rows = append(r.Rows, row)
+		if q.Size > 0 && len(r.Rows) == 2*end {
+			slices.SortFunc(r.Rows, compare)
+			r.Rows = r.Rows[:end]
+			trimmed = true
+		}
+	})
+
+	slices.SortFunc(r.Rows, compare)
+	if q.Size > 0 {
+		r.Rows = r.Rows[:min(len(r.Rows), end)]
+	}
+	r.Rows = r.Rows[min(len(r.Rows), q.Offset):]
+	return r, err
+}
+
+// eachRow calls fn for each consumer that had requests in the query's period.
+func (l *Ledger) eachRow(ctx context.Context, q usage.Query, fn func(usage.Row)) error {
 	q.To = max(q.From, min(q.To, usage.Today()+1)) // no later day has counts
 	days := make([]usage.Requests, q.To-q.From+1)
-	err = l.view(func(tx *bbolt.Tx) error {
+
+	return l.view(func(tx *bbolt.Tx) error {
 		pending := readPending(tx, nil, func(c *usage.Count) bool { return c.Workspace == q.Workspace })
 		for a := range storedAccounts(tx, q.Workspace[:], pending) {
 			if a.key.workspace() != q.Workspace || ctx.Err() != nil {
 				break
 			}
 			row := usage.Row{Consumer: a.key.consumer(), Requests: a.sum(&q, days)}
-			if row.Requests.Total() > floor {
-				rows = append(rows, row)
-			}
-			if q.Size > 0 && len(rows) == 2*end {
-				slices.SortFunc(rows, usage.CompareRows)
-				rows = rows[:end]
-				floor = rows[end-1].Requests.Total()
+			if row.Requests.Total() > 0 {
+				fn(row)
 			}
 		}
 		return ctx.Err()
 	})
-	slices.SortFunc(rows, usage.CompareRows)
-	if q.Size > 0 {
-		rows = rows[:min(len(rows), end)]
-	}
-	return rows[min(len(rows), q.Offset):], err
 }
 
 // Horizon implements usage.Ledger.

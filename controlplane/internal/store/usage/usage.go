@@ -126,6 +126,8 @@ type Ledger interface {
 	LastUses(ctx context.Context, consumer uuid.UUID) (map[uuid.UUID]int64, error)
 	// Top returns rows in the order of CompareRows.
 	Top(ctx context.Context, q Query) ([]Row, error)
+	// Rank is like Top for any order, and adds the totals of the same moment.
+	Rank(ctx context.Context, q Query, order Order) (Ranking, error)
 	// Horizon returns since when the ledger is complete.
 	Horizon(ctx context.Context) (Horizon, error)
 	// Prune deletes what has expired. It deletes days by whole months, after it has saved their total.

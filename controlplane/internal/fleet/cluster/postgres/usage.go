@@ -5,6 +5,7 @@ import (
 	_ "embed" // usage.sql and usagepast.sql
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -29,6 +30,18 @@ const (
 	hasReleasedUsage = "EXISTS (SELECT FROM sluice.usage_days) OR EXISTS (SELECT FROM sluice.usage_credentials)"
 	// requestsArray is a usage.Requests.
 	requestsArray = "ARRAY[s1xx, s2xx, s3xx, s4xx, s5xx, s429]::int8[]"
+	// allClasses is the number of a row's requests.
+	allClasses = "s1xx + s2xx + s3xx + s4xx + s5xx + s429"
+	// periodRows has a row for each consumer with requests. It takes a usage.Query's Workspace, From, To and IsMonth.
+	periodRows = `(SELECT * FROM (
+			SELECT consumer, max(s1xx) s1xx, max(s2xx) s2xx, max(s3xx) s3xx, max(s4xx) s4xx, max(s5xx) s5xx, max(s429) s429 FROM (
+				SELECT consumer, ` + sumClasses + ` FROM ` + allDays + ` WHERE workspace = $1 AND day BETWEEN $2 AND $3 GROUP BY consumer
+				UNION ALL
+				SELECT consumer, s1xx, s2xx, s3xx, s4xx, s5xx, s429 FROM sluice.usage_months WHERE $4 AND workspace = $1 AND day = $2
+			) sums GROUP BY consumer
+		) totals WHERE ` + allClasses + ` > 0)`
+	// busiestPage ends an ORDER BY of periodRows. It takes the query's Offset and Size.
+	busiestPage = allClasses + " DESC, consumer OFFSET $5 LIMIT nullif($6::int8, 0)"
 	// raiseLastUses takes consumers, credentials, times, and the ID that means no credential.
 	raiseLastUses = `INSERT INTO sluice.usage_credentials AS old
 		SELECT consumer, credential, max(at) FROM unnest($1::uuid[], $2::uuid[], $3::int8[]) AS c (consumer, credential, at)
@@ -134,16 +147,42 @@ func collectMap[K comparable, V any](rows pgx.Rows) (map[K]V, error) {
 
 // Top implements usage.Ledger.
 func (u *Usage) Top(ctx context.Context, q usage.Query) ([]usage.Row, error) {
-	rows, _ := u.pool.Query(ctx, `SELECT consumer, `+requestsArray+` FROM (
-			SELECT consumer, max(s1xx) s1xx, max(s2xx) s2xx, max(s3xx) s3xx, max(s4xx) s4xx, max(s5xx) s5xx, max(s429) s429 FROM (
-				SELECT consumer, `+sumClasses+` FROM `+allDays+` WHERE workspace = $1 AND day BETWEEN $2 AND $3 GROUP BY consumer
-				UNION ALL
-				SELECT consumer, s1xx, s2xx, s3xx, s4xx, s5xx, s429 FROM sluice.usage_months WHERE $4 AND workspace = $1 AND day = $2
-			) sums GROUP BY consumer
-		) totals WHERE s1xx + s2xx + s3xx + s4xx + s5xx + s429 > 0
-		ORDER BY s1xx + s2xx + s3xx + s4xx + s5xx + s429 DESC, consumer OFFSET $5 LIMIT nullif($6::int8, 0)`,
+	rows, _ := u.pool.Query(ctx, `SELECT consumer, `+requestsArray+` FROM `+periodRows+` listed ORDER BY `+busiestPage,
 		q.Workspace, int32(q.From), int32(q.To), q.IsMonth, q.Offset, q.Size)
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[usage.Row])
+}
+
+// Rank implements usage.Ledger.
+func (u *Usage) Rank(ctx context.Context, q usage.Query, order usage.Order) (r usage.Ranking, err error) {
+	key := allClasses
+	if slices.Contains(usage.Classes[:], order.Class) {
+		key = "s" + order.Class
+	}
+	if !order.Ascending {
+		key += " DESC"
+	}
+
+	// The row of the totals is the only one with a number of consumers.
+	rows, _ := u.pool.Query(ctx, `WITH listed AS `+periodRows+`
+		(SELECT 0, consumer, `+requestsArray+` FROM listed ORDER BY `+key+`, `+busiestPage+`)
+		UNION ALL
+		SELECT consumers, $1, `+requestsArray+` FROM (SELECT count(*) consumers, `+sumClasses+` FROM listed) total WHERE consumers > 0`,
+		q.Workspace, int32(q.From), int32(q.To), q.IsMonth, q.Offset, q.Size)
+
+	var consumers int
+	var row usage.Row
+	_, err = pgx.ForEachRow(rows, []any{&consumers, &row.Consumer, &row.Requests}, func() error {
+		if consumers == 0 {
+			r.Rows = append(r.Rows, row)
+			return nil
+		}
+		r.Consumers = consumers
+		r.Requests = row.Requests
+		return nil
+	})
+
+	slices.SortFunc(r.Rows, order.Comparison()) // a union has no order
+	return r, err
 }
 
 // Horizon implements usage.Ledger.
