@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -61,6 +63,24 @@ func (s *Spool) Append(record []byte) {
 	s.pending = append(s.pending, record...)
 	s.n++
 	s.bytes += len(record)
+}
+
+// Write appends p as records of at most one block each. It never fails.
+func (s *Spool) Write(p []byte) (int, error) {
+	for piece := range slices.Chunk(p, blockBytes) {
+		s.Append(piece)
+	}
+	return len(p), nil
+}
+
+// WriteTo writes all records, with nothing between them.
+func (s *Spool) WriteTo(w io.Writer) (total int64, err error) {
+	err = s.Each(func(record []byte) error {
+		n, err := w.Write(record)
+		total += int64(n)
+		return err
+	})
+	return total, err
 }
 
 func (s *Spool) flushBlock() {
