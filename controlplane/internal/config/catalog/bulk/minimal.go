@@ -3,6 +3,7 @@ package bulk
 import (
 	"bytes"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
@@ -62,9 +63,27 @@ func isSameJSON(a, b any) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
+	if isIdentical(a, b) {
+		return true
+	}
 	x, errX := schema.EncodeJSON(a)
 	y, errY := schema.EncodeJSON(b)
 	return errX == nil && errY == nil && bytes.Equal(x, y)
+}
+
+// isIdentical compares decoded JSON without encoding it. It is false for other types.
+func isIdentical(a, b any) bool {
+	switch a := a.(type) {
+	case nil, string, bool, int64:
+		return a == b
+	case []any:
+		list, ok := b.([]any)
+		return ok && slices.EqualFunc(a, list, isIdentical)
+	case schema.Object:
+		o, ok := b.(schema.Object)
+		return ok && maps.EqualFunc(a, o, isIdentical)
+	}
+	return false
 }
 
 // minimalInput returns the smallest input that declares a stored entity under every kong_version.
