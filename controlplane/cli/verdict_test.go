@@ -174,9 +174,11 @@ func toJSON(t *testing.T, document schema.Object) []byte {
 
 func toYAML(t *testing.T, document schema.Object) string {
 	t.Helper()
-	text, err := declarative.ToYAML(toJSON(t, document))
+	file, err := declarative.ReadDump(strings.NewReader(string(toJSON(t, document))))
 	must(t, err)
-	return string(text)
+	var text strings.Builder
+	must(t, file.WriteYAML(&text))
+	return text.String()
 }
 
 func save(t *testing.T, dir, name, text string) string {

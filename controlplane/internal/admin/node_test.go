@@ -293,12 +293,14 @@ func (d *fakeDeclarative) Preview(ctx context.Context, workspace string, in io.R
 	return &bulk.Preview{Tally: bulk.Tally{Created: 1}}, nil
 }
 
-func (d *fakeDeclarative) Dump(context.Context, string, bulk.DumpOptions) (map[string]any, error) {
-	return map[string]any{}, nil
+func (d *fakeDeclarative) WriteDump(_ context.Context, w io.Writer, _ string, _ bulk.DumpOptions) error {
+	_, err := io.WriteString(w, "{}")
+	return err
 }
 
-func (d *fakeDeclarative) Export(context.Context, string) (string, error) {
-	return "_format_version: '3.0'\n", d.err
+func (d *fakeDeclarative) WriteExport(_ context.Context, w io.Writer, _ string) error {
+	_, _ = io.WriteString(w, "_format_version: '3.0'\n")
+	return d.err
 }
 
 type invalidDocumentError struct{}

@@ -41,6 +41,7 @@ type Options struct {
 type API struct {
 	o      Options
 	router *rest.Router
+	dumps  *dumpQueue
 	loads  configLoads
 
 	previews *batch.Previews
@@ -48,7 +49,7 @@ type API struct {
 
 // Register adds the endpoints to router.
 func Register(router *rest.Router, o Options) *API {
-	a := &API{o: o, router: router}
+	a := &API{o: o, router: router, dumps: newDumpQueue()}
 	a.addConfigRoutes()
 	if o.History != nil {
 		a.addHistoryRoutes()

@@ -29,11 +29,11 @@ type Declarative interface {
 	Merge(ctx context.Context, workspace string, document io.Reader, flatten bool) (bulk.DeclareResult, error)
 	// Preview returns the changes that Load or Merge would make, and fails where they would.
 	Preview(ctx context.Context, workspace string, document io.Reader, merge, flatten bool) (*bulk.Preview, error)
-	// Export returns the configuration of a workspace, "" for the default one, as a YAML
-	// document.
-	Export(ctx context.Context, workspace string) (string, error)
-	// Dump returns a minimal document for a selection of a workspace.
-	Dump(ctx context.Context, workspace string, o bulk.DumpOptions) (schema.Object, error)
+	// WriteExport writes the configuration of a workspace, "" for the default one, as a YAML
+	// document. Each write has whole lines.
+	WriteExport(ctx context.Context, w io.Writer, workspace string) error
+	// WriteDump writes a minimal JSON document for a selection of a workspace.
+	WriteDump(ctx context.Context, w io.Writer, workspace string, o bulk.DumpOptions) error
 }
 
 const msgNoDeclarative = "this endpoint is only available when Kong is configured to not use a database"
@@ -43,17 +43,6 @@ func (a *API) addConfigRoutes() {
 	if a.o.Declarative != nil && a.o.Batches != nil {
 		a.router.Add(rest.PathSync, map[string]rest.Handler{http.MethodGet: a.dumpConfig, http.MethodPost: a.loads.cancelOnStop(a.syncConfig)})
 	}
-}
-
-func (a *API) exportConfig(c *rest.Call) (rest.Response, error) {
-	if a.o.Declarative == nil {
-		return rest.Response{}, rest.NewError(http.StatusBadRequest, msgNoDeclarative)
-	}
-	document, err := a.o.Declarative.Export(c.Ctx, c.WorkspaceName)
-	if err != nil {
-		return rest.Response{}, err
-	}
-	return rest.OK(schema.Object{"config": document})
 }
 
 func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {

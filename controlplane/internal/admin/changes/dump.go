@@ -1,6 +1,8 @@
 package changes
 
 import (
+	"io"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -22,11 +24,7 @@ func (a *API) dumpConfig(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	ctx := declarative.WithWarnings(c.Ctx, func(line string) { c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(line)) })
-	document, err := a.o.Declarative.Dump(ctx, c.WorkspaceName, o)
-	if err != nil {
-		return rest.Response{}, err
-	}
-	return rest.OK(document)
+	return a.dumps.respond(c, func(w io.Writer) error { return a.o.Declarative.WriteDump(ctx, w, c.WorkspaceName, o) })
 }
 
 func parseDumpOptions(query url.Values) (o bulk.DumpOptions, err error) {
@@ -43,4 +41,33 @@ func parseDumpOptions(query url.Values) (o bulk.DumpOptions, err error) {
 		}
 	}
 	return o, nil
+}
+
+func (a *API) exportConfig(c *rest.Call) (rest.Response, error) {
+	if a.o.Declarative == nil {
+		return rest.Response{}, rest.NewError(http.StatusBadRequest, msgNoDeclarative)
+	}
+
+	return a.dumps.respond(c, func(w io.Writer) error {
+		if _, err := io.WriteString(w, `{"config":"`); err != nil {
+			return err
+		}
+		if err := a.o.Declarative.WriteExport(c.Ctx, jsonStringWriter{w}, c.WorkspaceName); err != nil {
+			return err
+		}
+		_, err := io.WriteString(w, `"}`)
+		return err
+	})
+}
+
+// jsonStringWriter escapes the content of a JSON string. A write must not end within a character.
+type jsonStringWriter struct{ w io.Writer }
+
+// Write implements io.Writer.
+func (j jsonStringWriter) Write(p []byte) (int, error) {
+	quoted, _ := schema.EncodeJSON(string(p)) // strings always encode
+	if _, err := j.w.Write(quoted[1 : len(quoted)-1]); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }

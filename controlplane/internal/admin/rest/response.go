@@ -146,6 +146,9 @@ type Stream interface {
 type RawStream struct {
 	ContentType string
 	Write       func(w io.Writer) error
+	// Size is the length of the body in bytes, or 0 if it is unknown. It shows a truncation also to a client or
+	// proxy that uses HTTP/1.0.
+	Size int
 }
 
 func writeStream(w http.ResponseWriter, r *http.Request, status int, s RawStream) {
@@ -159,6 +162,8 @@ func writeStream(w http.ResponseWriter, r *http.Request, status int, s RawStream
 		compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 		finish = compressed.Close
 		out = compressed
+	} else if s.Size > 0 {
+		h.Set("Content-Length", strconv.Itoa(s.Size))
 	}
 	w.WriteHeader(status)
 	if err := s.Write(out); err != nil {

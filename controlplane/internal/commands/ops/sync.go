@@ -9,9 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -20,8 +18,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
-	"github.com/sluice-gateway/sluice/shared/atomicfile"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 const (
@@ -131,48 +127,6 @@ func explainMissingSync(err error) error {
 func hasStatus(err error, statuses ...int) bool {
 	refused, ok := errors.AsType[*local.ResponseError](err)
 	return ok && slices.Contains(statuses, refused.Status)
-}
-
-// Dump writes the selected entities to a file, or to s.Out for "-". noIDs omits the IDs that it can.
-func (s Sync) Dump(ctx context.Context, file string, noIDs bool) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
-	defer cancel()
-	query := url.Values{"tags": s.Tags, "skip_consumers": {strconv.FormatBool(s.SkipConsumers)}, "no_ids": {strconv.FormatBool(noIDs)}}
-	path := rest.PathSync + "?" + query.Encode()
-	var document json.RawMessage
-	stop := s.showProgress("Reading the configuration", false)
-	header, err := s.Client.Send(ctx, http.MethodGet, s.Client.InWorkspace(path), nil, nil, &document)
-	if hasStatus(err, http.StatusForbidden) && s.Client.Workspace == "" {
-		header, err = s.Client.Send(ctx, http.MethodGet, "/"+access.DefaultWorkspace+path, nil, nil, &document)
-	}
-	stop()
-	if err != nil {
-		return explainMissingSync(err)
-	}
-	if s.SkipConsumers && schema.Get(schema.Peek(document, "_info"), "_info.skip_consumers") != true {
-		return errNoSkip
-	}
-	v := verdict.Verdict{Warnings: header.Values(rest.HeaderWarning)}
-	v.Print(s.Messages)
-	document, err = declarative.ForDeck(document)
-	if err != nil {
-		return fmt.Errorf("read the dump: %w", err)
-	}
-	var text []byte
-	if s.JSON {
-		text, err = json.MarshalIndent(document, "", "  ")
-		text = append(declarative.EscapeTemplates(text), '\n')
-	} else {
-		text, err = declarative.ToYAML(document)
-	}
-	if err != nil {
-		return err
-	}
-	if file != stdio {
-		return atomicfile.Create(file, text, 0o600) // it contains credentials
-	}
-	_, err = s.Out.Write(text)
-	return err
 }
 
 func (s Sync) say(format string, args ...any) { _, _ = fmt.Fprintf(s.Messages, format+"\n", args...) }

@@ -73,7 +73,7 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 		if _, err := w.ReplaceStored(t.Context(), entities); err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		got, err := w.Dump(bulk.WithSync(t.Context(), &bulk.Sync{}), "", c.options)
+		got, err := collectDump(t, w.Catalog, c.options)
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
@@ -84,6 +84,22 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 			t.Errorf("%s: Stored = %t, want %t", c.name, got.Stored, c.isExport)
 		}
 	}
+}
+
+type collectedDump struct {
+	*bulk.Dump
+	Entities schema.Object
+}
+
+func collectDump(t *testing.T, c *catalog.Catalog, o bulk.DumpOptions) (collectedDump, error) {
+	entities := schema.Object{}
+	o.Emit = func(e bulk.Dumped) error {
+		list, _ := entities[e.Kind].([]any)
+		entities[e.Kind] = append(list, e.Fields)
+		return nil
+	}
+	dump, err := c.Dump(bulk.WithSync(t.Context(), &bulk.Sync{}), "", o)
+	return collectedDump{dump, entities}, err
 }
 
 func decodeDump(t *testing.T, text string) schema.Object {
@@ -102,7 +118,7 @@ func TestDumpLooksUpOutsideEntitiesByTheirCommonTags(t *testing.T) {
 			"consumers": [{"username": "ann", "tags": ["ann", "z", "y"]}, {"username": "bob", "tags": ` + tags + `}],
 			"acls": [{"consumer": "ann", "group": "g", "tags": ["team"]}, {"consumer": "bob", "group": "g", "tags": ["team"]}]}`)
 		selection := bulk.Selection{Tags: []string{"team"}, Lookup: map[string][]string{"consumers": nil}}
-		got, err := w.Dump(bulk.WithSync(t.Context(), &bulk.Sync{}), "", bulk.DumpOptions{Selection: selection})
+		got, err := collectDump(t, w.Catalog, bulk.DumpOptions{Selection: selection})
 		if (err != nil) != (want == nil) {
 			t.Fatalf("tags %s: got %v, want refused %t", tags, err, want == nil)
 		}
@@ -117,7 +133,7 @@ func TestDumpHasTheAgeOfRoutesOnlyIfItBreaksTies(t *testing.T) {
 	w.insert("routes", schema.Object{"paths": []any{"/"}})
 	for _, want := range []bool{false, true} {
 		w.reopen(catalog.Options{Plugins: plugins.Bundled().Set, OlderRouteWins: want})
-		dump, err := w.Dump(bulk.WithSync(t.Context(), &bulk.Sync{}), "", bulk.DumpOptions{})
+		dump, err := collectDump(t, w.Catalog, bulk.DumpOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}

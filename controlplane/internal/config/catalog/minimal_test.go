@@ -22,7 +22,7 @@ func TestDumpOmitsOnlyWhatARestoreFillsIn(t *testing.T) {
 		},
 	} {
 		w.load(`{"` + c.kind + `": [` + c.given + `]}`)
-		dump, err := w.Dump(bulk.WithSync(t.Context(), &bulk.Sync{}), "", bulk.DumpOptions{NoIDs: true})
+		dump, err := collectDump(t, w.Catalog, bulk.DumpOptions{NoIDs: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +38,7 @@ func TestDumpKeepsTheExpiryOfACredential(t *testing.T) {
 	w.load(`{
 		"consumers": [{"username": "ann"}],
 		"keyauth_credentials": [{"consumer": "ann", "key": "k", "ttl": 1000000}]}`)
-	dump, err := w.Dump(bulk.WithSync(t.Context(), &bulk.Sync{}), "", bulk.DumpOptions{})
+	dump, err := collectDump(t, w.Catalog, bulk.DumpOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

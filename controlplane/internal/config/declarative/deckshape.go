@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -23,66 +24,187 @@ var (
 	}
 	// deckGroupPluginFields are the fields that decK allows in a plugin below a consumer group.
 	deckGroupPluginFields = []string{"config", "created_at", "id", "instance_name", "name", "partials", "tags"}
+	// deckObjectReferences are the references that decK wants as objects, by kind.
+	deckObjectReferences = map[string]string{
+		"keys":                  "set",
+		"routes":                "service",
+		"upstreams":             "client_certificate",
+		"mtls_auth_credentials": "ca_certificate",
+	}
 )
 
-func shapeForDeck(document schema.Object) {
-	hoist(document, "key_sets", "keys", "set", nil)
-	hoist(document, "consumer_groups", "plugins", "consumer_group", func(plugin schema.Object) bool {
+// deckShaper adds entities to a file. They must arrive before those that they refer to.
+type deckShaper struct {
+	file *DumpFile
+	// groups, members and credentials wait for the consumer or group that they go below, by the reference to it.
+	// groups and members hold references, and credentials the JSON of mTLS credentials.
+	groups, members, credentials map[string][]string
+	// memberships are those that stay at the top level.
+	memberships []dumpedMembership
+}
+
+type dumpedMembership struct{ consumer, group, text string }
+
+func newDeckShaper(file *DumpFile) *deckShaper {
+	return &deckShaper{file: file, groups: map[string][]string{}, members: map[string][]string{}, credentials: map[string][]string{}}
+}
+
+func (s *deckShaper) add(e bulk.Dumped) (err error) {
+	if field := deckObjectReferences[e.Kind]; field != "" {
+		expandReference(e.Fields, field)
+	}
+
+	switch e.Kind {
+	case kindMembers:
+		return s.addMembership(e)
+	case "mtls_auth_credentials":
+		return s.addCredential(e)
+	case "consumers":
+		err = s.completeConsumer(e.Fields)
+	case "consumer_groups":
+		err = s.completeGroup(e.Fields)
+	case "key_sets":
+		err = s.hoist(e.Fields, "keys", "set", nil)
+	case "services":
+		for _, kind := range deckCustomKinds {
+			err = cmp.Or(err, s.hoist(e.Fields, kind, "service", nil))
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	if slices.Contains(deckCustomKinds, e.Kind) {
+		return s.file.add(e.Kind, asCustomEntity(e.Kind, e.Fields))
+	}
+	return s.file.add(e.Kind, e.Fields)
+}
+
+// finish adds the lists whose order is known only at the end.
+func (s *deckShaper) finish() error {
+	slices.SortFunc(s.memberships, func(a, b dumpedMembership) int {
+		return cmp.Or(cmp.Compare(a.consumer, b.consumer), cmp.Compare(a.group, b.group))
+	})
+	for _, m := range s.memberships {
+		s.file.addJSON(kindMembers, []byte(m.text))
+	}
+
+	for _, kind := range deckCustomKinds {
+		list := s.file.lists[kind]
+		if list == nil {
+			continue
+		}
+		delete(s.file.lists, kind)
+		err := list.Drain(func(text []byte) error {
+			s.file.addJSON(keyCustomEntities, text)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addMembership lists the group below the consumer, or else the consumer below the group. That has no place for a
+// membership's ID, which nothing refers to, nor for its tags, with which it stays where it is.
+func (s *deckShaper) addMembership(e bulk.Dumped) error {
+	consumer := schema.GetString(e.Fields, "consumer")
+	group := schema.GetString(e.Fields, "consumer_group")
+	untagged := e.Fields["tags"] == nil
+
+	switch {
+	case untagged && !slices.Contains(e.Outside, "consumer"):
+		s.groups[consumer] = append(s.groups[consumer], group)
+	case untagged && !slices.Contains(e.Outside, "consumer_group"):
+		s.members[group] = append(s.members[group], consumer)
+	default:
+		text, err := schema.EncodeJSON(e.Fields)
+		s.memberships = append(s.memberships, dumpedMembership{consumer, group, string(text)})
+		return err
+	}
+	return nil
+}
+
+// addCredential takes an mTLS credential that is not nested yet, as when it also refers to a CA.
+func (s *deckShaper) addCredential(e bulk.Dumped) error {
+	consumer := schema.GetString(e.Fields, "consumer")
+	if consumer == "" || slices.Contains(e.Outside, "consumer") {
+		return s.file.add(e.Kind, e.Fields)
+	}
+
+	delete(e.Fields, "consumer")
+	text, err := schema.EncodeJSON(e.Fields)
+	s.credentials[consumer] = append(s.credentials[consumer], string(text))
+	return err
+}
+
+func (s *deckShaper) completeConsumer(consumer schema.Object) error {
+	reference := referenceTo(consumer, "username")
+	appendReferences(consumer, "groups", s.groups[reference], "name")
+
+	for _, text := range s.credentials[reference] {
+		credential, err := schema.DecodeObject([]byte(text))
+		if err != nil {
+			return err
+		}
+		appendEntity(consumer, "mtls_auth_credentials", credential)
+	}
+
+	for kind, defaults := range deckCredentialDefaults {
+		for _, credential := range entitiesIn(consumer, kind) {
+			fillDefaults(credential, defaults)
+		}
+	}
+	return nil
+}
+
+func (s *deckShaper) completeGroup(group schema.Object) error {
+	appendReferences(group, "consumers", s.members[referenceTo(group, "name")], "username")
+	return s.hoist(group, "plugins", "consumer_group", func(plugin schema.Object) bool {
 		return len(unknownFields(plugin, deckGroupPluginFields)) == 0
 	})
-	for _, kind := range deckCustomKinds {
-		hoist(document, "services", kind, "service", nil)
-		expandReferences(document, kind, "service")
-		moveToCustomEntities(document, kind)
-	}
-	expandReferences(document, "keys", "set")
-	expandReferences(document, "routes", "service")
-	expandReferences(document, "upstreams", "client_certificate")
-	expandReferences(document, "mtls_auth_credentials", "ca_certificate")
-
-	consumers := indexByReference(document, "consumers", "username")
-	nestMemberships(document, consumers)
-	removeEntities(document, "mtls_auth_credentials", func(credential schema.Object) bool {
-		consumer := consumers[schema.GetString(credential, "consumer")]
-		if consumer != nil {
-			delete(credential, "consumer")
-			appendEntity(consumer, "mtls_auth_credentials", credential)
-		}
-		return consumer != nil
-	})
-	for _, consumer := range entitiesIn(document, "consumers") {
-		for kind, defaults := range deckCredentialDefaults {
-			for _, credential := range entitiesIn(consumer, kind) {
-				fillDefaults(credential, defaults)
-			}
-		}
-	}
 }
 
 // hoist moves the children of a kind to the top level, except those that stay, which may be nil.
-func hoist(document schema.Object, parentKind, kind, field string, stays func(schema.Object) bool) {
-	for _, parent := range entitiesIn(document, parentKind) {
-		reference := schema.GetString(parent, "name")
-		if reference == "" || uuid.Validate(reference) == nil {
-			reference = schema.GetString(parent, "id")
+func (s *deckShaper) hoist(parent schema.Object, kind, field string, stays func(schema.Object) bool) error {
+	reference := referenceTo(parent, "name")
+	children := entitiesIn(parent, kind)
+	delete(parent, kind)
+
+	for _, child := range children {
+		if reference == "" || (stays != nil && stays(child)) {
+			appendEntity(parent, kind, child)
+			continue
 		}
-		removeEntities(parent, kind, func(child schema.Object) bool {
-			if reference == "" || (stays != nil && stays(child)) {
-				return false
-			}
-			child[field] = reference
-			appendEntity(document, kind, child)
-			return true
-		})
+		child[field] = reference
+		if err := s.add(bulk.Dumped{Kind: kind, Fields: child}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// referenceTo returns the name or ID by which a dump refers to an entity.
+func referenceTo(e schema.Object, nameField string) string {
+	name := schema.GetString(e, nameField)
+	if name == "" || uuid.Validate(name) == nil {
+		return schema.GetString(e, "id")
+	}
+	return name
+}
+
+// expandReference turns the name or ID in a field into an object.
+func expandReference(e schema.Object, field string) {
+	if text, ok := e[field].(string); ok {
+		e[field] = referenceObject(text, "name")
 	}
 }
 
-// expandReferences turns the names and IDs in a field into objects.
-func expandReferences(document schema.Object, kind, field string) {
-	for _, e := range entitiesIn(document, kind) {
-		if text, ok := e[field].(string); ok {
-			e[field] = referenceObject(text, "name")
-		}
+func appendReferences(parent schema.Object, key string, references []string, nameField string) {
+	slices.Sort(references)
+	for _, text := range references {
+		appendEntity(parent, key, referenceObject(text, nameField))
 	}
 }
 
@@ -93,59 +215,14 @@ func referenceObject(text, nameField string) schema.Object {
 	return schema.Object{nameField: text}
 }
 
-func moveToCustomEntities(document schema.Object, kind string) {
-	for _, fields := range entitiesIn(document, kind) {
-		entry := schema.Object{"type": kind, "fields": fields}
-		if id := fields["id"]; id != nil {
-			entry["id"] = id
-			delete(fields, "id")
-		}
-		appendEntity(document, keyCustomEntities, entry)
+func asCustomEntity(kind string, fields schema.Object) schema.Object {
+	expandReference(fields, "service")
+	entry := schema.Object{"type": kind, "fields": fields}
+	if id := fields["id"]; id != nil {
+		entry["id"] = id
+		delete(fields, "id")
 	}
-	delete(document, kind)
-}
-
-// nestMemberships lists each consumer's groups below it, or else the consumer below the group. That has no place for a
-// membership's ID, which nothing refers to, nor for its tags, with which it stays where it is.
-func nestMemberships(document schema.Object, consumers map[string]schema.Object) {
-	groups := indexByReference(document, "consumer_groups", "name")
-	memberships, _ := document[kindMembers].([]any)
-	slices.SortFunc(memberships, func(a, b any) int {
-		x, y := a.(schema.Object), b.(schema.Object)
-		return cmp.Or(
-			cmp.Compare(schema.GetString(x, "consumer"), schema.GetString(y, "consumer")),
-			cmp.Compare(schema.GetString(x, "consumer_group"), schema.GetString(y, "consumer_group")),
-		)
-	})
-	removeEntities(document, kindMembers, func(membership schema.Object) bool {
-		consumer := schema.GetString(membership, "consumer")
-		group := schema.GetString(membership, "consumer_group")
-		switch {
-		case membership["tags"] != nil:
-			return false
-		case consumers[consumer] != nil:
-			appendEntity(consumers[consumer], "groups", referenceObject(group, "name"))
-		case groups[group] != nil:
-			appendEntity(groups[group], "consumers", referenceObject(consumer, "username"))
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-// indexByReference returns the entities of a kind by their IDs, and by the names that a reference can have.
-func indexByReference(document schema.Object, kind, nameField string) map[string]schema.Object {
-	index := map[string]schema.Object{}
-	for _, e := range entitiesIn(document, kind) {
-		if name := schema.GetString(e, nameField); name != "" && !isID(name) {
-			index[name] = e
-		}
-		if id := schema.GetString(e, "id"); id != "" {
-			index[id] = e
-		}
-	}
-	return index
+	return entry
 }
 
 func entitiesIn(parent schema.Object, kind string) (entities []schema.Object) {
@@ -159,15 +236,4 @@ func entitiesIn(parent schema.Object, kind string) (entities []schema.Object) {
 func appendEntity(parent schema.Object, kind string, e schema.Object) {
 	list, _ := parent[kind].([]any)
 	parent[kind] = append(list, e)
-}
-
-// removeEntities calls take once for each entity of a list, and removes those for which it returns true.
-func removeEntities(parent schema.Object, kind string, take func(schema.Object) bool) {
-	entities := entitiesIn(parent, kind)
-	delete(parent, kind)
-	for _, e := range entities {
-		if !take(e) {
-			appendEntity(parent, kind, e)
-		}
-	}
 }

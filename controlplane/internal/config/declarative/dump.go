@@ -4,43 +4,57 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Dump returns the smallest document that restores a selection of a workspace ("" for the default one).
-// It sets o.KindsWithID, o.Lookup and o.Warn itself. ctx must come from bulk.WithSync.
-func (s *Service) Dump(ctx context.Context, workspace string, o bulk.DumpOptions) (schema.Object, error) {
+// WriteDump writes the smallest JSON document that restores a selection of a workspace ("" for the default one),
+// after its transaction. It sets o.KindsWithID, o.Lookup, o.Warn and o.Emit itself. ctx must come from bulk.WithSync.
+func (s *Service) WriteDump(ctx context.Context, w io.Writer, workspace string, o bulk.DumpOptions) error {
 	id, name, err := s.o.Catalog.Workspace(ctx, cmp.Or(workspace, defaultWorkspace))
 	if err != nil {
-		return nil, fmt.Errorf("workspace %s: %w", workspace, err)
+		return fmt.Errorf("workspace %s: %w", workspace, err)
 	}
-	o.Warn = func(w review.Warning) { s.warn(ctx, w.Message) }
+
+	file := newDumpFile(s.codec)
+	shaper := newDeckShaper(file)
+	o.Emit = shaper.add
+	o.Warn = func(warning review.Warning) { s.warn(ctx, warning.Message) }
 	o.KindsWithID = kindsWithDeckID
 	o.Lookup = map[string][]string{}
 	for _, kind := range lookupKinds {
 		o.Lookup[kind] = nil
 	}
+
 	dump, err := s.o.Catalog.Dump(ctx, id, o)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	document := dump.Entities
-	shapeForDeck(document)
-	document["_format_version"] = versions[len(versions)-1]
+	if err := shaper.finish(); err != nil {
+		return err
+	}
+
+	file.meta = dumpMeta(dump, name)
+	return file.WriteJSON(w)
+}
+
+// dumpMeta returns the members of a dump that are not lists of entities.
+func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
+	document := schema.Object{"_format_version": versions[len(versions)-1]}
 	if dump.Stored {
 		document["_transform"] = false
 	}
-	if name != defaultWorkspace {
-		document["_workspace"] = name
+	if workspace != defaultWorkspace {
+		document["_workspace"] = workspace
 	}
 	info := schema.Object{}
-	if len(o.Tags) > 0 {
-		info["select_tags"] = o.Tags
+	if len(dump.Selection.Tags) > 0 {
+		info["select_tags"] = dump.Selection.Tags
 	}
-	if o.SkipConsumers {
+	if dump.Selection.SkipConsumers {
 		info["skip_consumers"] = true // without it, applying the dump would delete them all; so would decK, which refuses the field
 	}
 	if dump.KeepExistingIDs {
@@ -57,20 +71,5 @@ func (s *Service) Dump(ctx context.Context, workspace string, o bulk.DumpOptions
 	if len(info) > 0 {
 		document["_info"] = info
 	}
-	return document, nil
-}
-
-// ToYAML converts a JSON object to block YAML with sorted keys.
-func ToYAML(document []byte) ([]byte, error) {
-	v, err := schema.DecodeLimited(document, len(document))
-	if err != nil {
-		return nil, err
-	}
-	o, ok := v.(schema.Object)
-	if !ok {
-		return nil, errNoObject
-	}
-	var w yamlWriter
-	err = w.writeMapping(o, 0)
-	return w.b, err
+	return document
 }

@@ -1,10 +1,6 @@
 package declarative
 
-import (
-	"encoding/json"
-
-	"github.com/sluice-gateway/sluice/shared/schema"
-)
+import "github.com/sluice-gateway/sluice/shared/schema"
 
 // This file moves a dump's keep_existing_ids between its two places. 0.6.0 reads it only in _info, where decK
 // refuses it. A control plane writes both, because released commands save its response as it is.
@@ -26,24 +22,16 @@ func liftDumpMark(top schema.Object) {
 	top["_info"] = mergeObjects(schema.Object{"keep_existing_ids": keep}, info)
 }
 
-// ForDeck removes keep_existing_ids from the _info of a dump in JSON, if the dump also has it where decK
-// accepts it. A dump by 0.6.0 does not, and stays as it is.
-func ForDeck(dump json.RawMessage) (json.RawMessage, error) {
-	meta := schema.Peek(dump, "_info", "_plugin_configs")
-	if schema.Get(meta, dumpMarkPath) != true {
-		return dump, nil
+// ForDeck removes keep_existing_ids from _info, if the dump also has it where decK accepts it. A dump by 0.6.0
+// does not, and stays as it is.
+func (f *DumpFile) ForDeck() {
+	if schema.Get(f.meta, dumpMarkPath) != true {
+		return
 	}
-	var top map[string]json.RawMessage
-	err := json.Unmarshal(dump, &top)
-	if err != nil {
-		return nil, err
-	}
-	info, _ := meta["_info"].(schema.Object)
+
+	info, _ := f.meta["_info"].(schema.Object)
 	delete(info, "keep_existing_ids")
 	if len(info) == 0 {
-		delete(top, "_info")
-	} else if top["_info"], err = schema.EncodeJSON(info); err != nil {
-		return nil, err
+		delete(f.meta, "_info")
 	}
-	return json.Marshal(top)
 }

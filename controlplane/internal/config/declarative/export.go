@@ -3,6 +3,7 @@ package declarative
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
@@ -10,25 +11,25 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// versions are the supported format versions. Export writes the last.
+// versions are the supported format versions. WriteExport writes the last.
 var versions = []string{"1.1", "2.1", "3.0"}
 
-// Export returns the configuration of a workspace, "" for the default one, as a YAML document that Load
+// WriteExport writes the configuration of a workspace, "" for the default one, as a YAML document that Load
 // accepts. Global entities are exported with the default workspace. The output is deterministic. It
-// leaves out the entities of the Kubernetes controller, and those that refer to them.
-func (s *Service) Export(ctx context.Context, workspace string) (string, error) {
+// leaves out the entities of the Kubernetes controller, and those that refer to them. Each write has whole lines.
+func (s *Service) WriteExport(ctx context.Context, dst io.Writer, workspace string) error {
 	if workspace == "" {
 		workspace = defaultWorkspace
 	}
 	id, name, err := s.o.Catalog.Workspace(ctx, workspace)
 	if err != nil {
-		return "", fmt.Errorf("workspace %s: %w", workspace, err)
+		return fmt.Errorf("workspace %s: %w", workspace, err)
 	}
 	in := s.o.Catalog.In(id)
 	w := yamlWriter{fmt.Appendf(nil, "_format_version: '%s'\n_transform: false\n", versions[len(versions)-1])}
 	if name != defaultWorkspace {
 		if err := w.writeMapping(schema.Object{"_workspace": name}, 0); err != nil {
-			return "", fmt.Errorf("write the workspace: %w", err)
+			return fmt.Errorf("write the workspace: %w", err)
 		}
 	}
 	omitted := map[any]bool{}
@@ -36,16 +37,16 @@ func (s *Service) Export(ctx context.Context, workspace string) (string, error) 
 		if name != defaultWorkspace && !def.Schema.Workspaceable {
 			continue
 		}
-		if err := w.writeKind(ctx, in, def, omitted); err != nil {
-			return "", err
+		if err := w.writeKind(ctx, dst, in, def, omitted); err != nil {
+			return err
 		}
 	}
-	return string(w.b), nil
+	return w.flush(dst)
 }
 
 // writeKind writes the entities of a kind, or nothing if there are none. omitted collects the IDs of
 // those that it leaves out.
-func (w *yamlWriter) writeKind(ctx context.Context, in catalog.API, def *entity.Def, omitted map[any]bool) error {
+func (w *yamlWriter) writeKind(ctx context.Context, dst io.Writer, in catalog.API, def *entity.Def, omitted map[any]bool) error {
 	first := true
 	return eachEntity(ctx, in, def, func(o schema.Object) error {
 		omit := managed.IsObject(o)
@@ -69,8 +70,7 @@ func (w *yamlWriter) writeKind(ctx context.Context, in catalog.API, def *entity.
 			w.b = append(append(w.b, def.Kind()...), ":\n"...)
 			first = false
 		}
-		w.writeIndent(2)
-		if err := w.writeElement(o, 2); err != nil {
+		if err := w.writeEntity(dst, o); err != nil {
 			return fmt.Errorf("write %s: %w", def.Kind(), err)
 		}
 		return nil

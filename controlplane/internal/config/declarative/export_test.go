@@ -1,6 +1,8 @@
 package declarative
 
 import (
+	"context"
+	"strings"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -12,6 +14,13 @@ func ForceSplit(t *testing.T) {
 	document, entity := smallDocument, smallEntity
 	smallDocument, smallEntity = 1, 1
 	t.Cleanup(func() { smallDocument, smallEntity = document, entity })
+}
+
+// Export returns what WriteExport writes.
+func (s *Service) Export(ctx context.Context, workspace string) (string, error) {
+	var text strings.Builder
+	err := s.WriteExport(ctx, &text, workspace)
+	return text.String(), err
 }
 
 // WriteYAML writes an object as Export does.

@@ -1,6 +1,7 @@
 package declarative_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,15 +28,20 @@ func (g *gateway) dump(o configtest.Options) string {
 func (g *gateway) dumpWith(o configtest.Options, how bulk.DumpOptions) string {
 	g.t.Helper()
 	how.Tags = strings.Fields(o.Tag)
-	document, err := g.Dump(bulk.WithSync(g.context(), &bulk.Sync{}), o.Workspace, how)
+	file, err := declarative.ReadDump(bytes.NewReader(g.dumpResponse(o.Workspace, how)))
 	g.check(err)
-	text, err := schema.EncodeJSON(document)
-	g.check(err)
-	text, err = declarative.ForDeck(text)
-	g.check(err)
-	text, err = declarative.ToYAML(text)
-	g.check(err)
-	return string(text)
+	file.ForDeck()
+	var text strings.Builder
+	g.check(file.WriteYAML(&text))
+	return text.String()
+}
+
+// dumpResponse returns a dump as the Admin API does.
+func (g *gateway) dumpResponse(workspace string, how bulk.DumpOptions) []byte {
+	g.t.Helper()
+	var text bytes.Buffer
+	g.check(g.WriteDump(bulk.WithSync(g.context(), &bulk.Sync{}), &text, workspace, how))
+	return text.Bytes()
 }
 
 // withoutMembershipIDs keys each membership by its consumer and group, which are all that decK's format has of it.
@@ -140,9 +146,8 @@ func TestDumpKeepsExistingIDsHoweverItTravels(t *testing.T) {
 	if strings.Contains(dump, "_info") {
 		t.Errorf("got _info, whose unknown fields decK refuses, in:\n%s", dump)
 	}
-	object, err := staging.Dump(bulk.WithSync(staging.context(), &bulk.Sync{}), "", bulk.DumpOptions{})
-	staging.check(err)
-	asJSON, err := schema.EncodeJSON(object)
+	asJSON := staging.dumpResponse("", bulk.DumpOptions{})
+	object, err := schema.DecodeObject(asJSON)
 	staging.check(err)
 	if schema.Get(object, "_info.keep_existing_ids") != true {
 		t.Errorf("got %s, want the flag in _info too: the command of 0.6.0 saves this, and reads no other spelling", asJSON)
@@ -174,8 +179,13 @@ func TestForDeckRemovesOnlyTheRepeatedFlag(t *testing.T) {
 		`{` + mark + `}`:                       `{` + mark + `}`,                       // by 0.7.0
 		`{"_info":{"keep_existing_ids":true}}`: `{"_info":{"keep_existing_ids":true}}`, // by 0.6.0
 	} {
-		got, err := declarative.ForDeck([]byte(dump))
-		if err != nil || string(got) != want {
+		file, err := declarative.ReadDump(strings.NewReader(dump))
+		if err != nil {
+			t.Fatal(err)
+		}
+		file.ForDeck()
+		got := new(strings.Builder)
+		if err := file.WriteJSON(got); err != nil || got.String() != want {
 			t.Errorf("ForDeck(%s) = %s, %v; want %s", dump, got, err, want)
 		}
 	}

@@ -2,6 +2,7 @@ package declarative
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -19,6 +20,24 @@ var plainText = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_./-]{0,200}$`)
 
 // reservedWords are the words that some version of YAML reads as null or a boolean.
 var reservedWords = map[string]bool{"null": true, "true": true, "false": true, "yes": true, "no": true, "on": true, "off": true, "y": true, "n": true}
+
+// writeBytes is how much of a document is buffered before it is written.
+const writeBytes = 32 << 10
+
+// writeEntity writes an element of a top-level list, and flushes to dst if the buffer is full.
+func (w *yamlWriter) writeEntity(dst io.Writer, v any) error {
+	w.writeIndent(2)
+	if err := w.writeElement(v, 2); err != nil || len(w.b) < writeBytes {
+		return err
+	}
+	return w.flush(dst)
+}
+
+func (w *yamlWriter) flush(dst io.Writer) error {
+	_, err := dst.Write(w.b)
+	w.b = w.b[:0]
+	return err
+}
 
 func (w *yamlWriter) writeIndent(n int) {
 	for range n {

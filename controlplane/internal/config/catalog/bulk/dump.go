@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -15,10 +15,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Dump holds the entities that a Sync would replace, in a form that makes it change nothing.
+// Dump says how to declare the dumped entities, so that a Sync changes nothing.
 type Dump struct {
-	// Entities holds sorted lists by kind. Children are nested, and references use names.
-	Entities schema.Object
 	// Stored, KeepExistingIDs and Selection are as in a Declaration.
 	Stored, KeepExistingIDs bool
 	Selection               Selection
@@ -34,143 +32,146 @@ type DumpOptions struct {
 	KindsWithID []string
 	// Warn receives what a restore from the dump would lack. It may be nil.
 	Warn func(review.Warning)
+	// Emit receives the top-level entities: each kind sorted, and before the kinds that it refers to. It is
+	// required. It runs in the transaction, so it must not wait for a client.
+	Emit func(Dumped) error
 }
 
-type dumpedEntity struct {
-	kind       *model.Kind
-	stored, in schema.Object
-	sortKey    string
+// Dumped is a top-level entity of a dump.
+type Dumped struct {
+	Kind string
+	// Fields has the children in sorted lists by kind. References use names.
+	Fields schema.Object
+	// Outside lists the foreign fields that refer to an entity that the dump does not have.
+	Outside []string
 }
 
+// dumper reads the entities twice, so that it need not hold them: first for the outline, and then to emit them.
 type dumper struct {
 	selector
+	outline
 
-	entities map[model.Ref]*dumpedEntity
-	// referenced holds the entities outside the selection that selected ones refer to.
-	referenced map[model.Ref]schema.Object
-	// usedIDs is the set of IDs that the document mentions, whose entities must therefore keep them.
-	usedIDs map[string]bool
-	noIDs   bool
+	o      DumpOptions
+	result Dump
 }
 
-// Dump reads a selection of the workspace in one transaction. It fills in the tags for
+// dumpedEntity is an entity that is being read. in is its form in the document.
+type dumpedEntity struct {
+	*placement
+
+	stored, in schema.Object
+}
+
+// encodedEntity is an entity without its children, in a form that is small enough to sort a whole kind.
+type encodedEntity struct {
+	*placement
+
+	// sortKey is the name, a zero byte and the JSON.
+	sortKey string
+}
+
+// Dump passes the entities that a Sync would replace to o.Emit, in one transaction. It fills in the tags for
 // the kinds in o.Lookup. ctx must come from WithSync.
 func (w *Workspace) Dump(ctx context.Context, o DumpOptions) (*Dump, error) {
-	d := &dumper{usedIDs: map[string]bool{}, noIDs: o.NoIDs}
+	d := &dumper{o: o}
 	err := w.View.Read(ctx, func(tx store.Tx) error {
 		d.selector = newSelector(ctx, w, tx, o.Selection)
-		if err := d.readWithLookups(ctx); err != nil {
+		if err := d.selectWithLookups(ctx); err != nil {
 			return err
 		}
-		return d.warnOfGaps()
+		if err := d.buildOutline(ctx); err != nil {
+			return err
+		}
+
+		clear(d.selected) // it is large, and the outline has replaced it
+		return d.emit(ctx)
 	})
 	if err != nil {
 		return nil, err
 	}
-	out := &Dump{Entities: schema.Object{}, Selection: d.selection}
-	for _, e := range d.entities {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		transformed := d.minimize(e)
-		out.Stored = out.Stored || transformed
-	}
+
 	d.warnings.SendTo(o.Warn)
-	d.keepDecisiveAges()
-	for ref, e := range d.entities {
-		wanted := !o.NoIDs && slices.Contains(o.KindsWithID, ref.Kind)
-		if !wanted && !d.needsID(ref.ID, e) {
-			delete(e.in, "id")
-		} else if !d.usedIDs[ref.ID] && e.isFoundWithoutID() {
-			out.KeepExistingIDs = true
-		}
-		text, _ := schema.EncodeJSON(e.in) // it was decoded from JSON
-		e.sortKey = cmp.Or(model.UniqueValue(e.in, "name"), model.UniqueValue(e.in, e.kind.Schema.EndpointKey)) + "\x00" + string(text)
-	}
-	for _, e := range slices.SortedFunc(maps.Values(d.entities), func(a, b *dumpedEntity) int { return cmp.Compare(a.sortKey, b.sortKey) }) {
-		into := out.Entities
-		if parent, field := d.parentOf(e); parent != nil {
-			into = parent.in
-			delete(e.in, field)
-		}
-		list, _ := into[e.kind.Name].([]any)
-		into[e.kind.Name] = append(list, e.in)
-	}
-	return out, nil
+	result := d.result
+	result.Selection = d.selection
+	return &result, nil
 }
 
-func (d *dumper) readWithLookups(ctx context.Context) error {
-	if err := d.read(ctx); err != nil || len(d.selection.Tags) == 0 {
-		return err
-	}
-	if err := d.inferLookupTags(); err != nil {
-		return err
-	}
-	return d.read(ctx) // lookups can select more memberships
-}
-
-// warnOfGaps names what the selected entities have and the dump does not.
-func (d *dumper) warnOfGaps() error {
-	for _, k := range d.kinds.All {
-		for _, id := range slices.Sorted(maps.Keys(d.selected[k])) {
-			if schema.Get(d.entities[model.Ref{Kind: k.Name, ID: id}].stored, "config.generated_secret") != nil {
-				d.warnings.Add(review.Origin{}, "%s has a generated secret, which is never shown, so its sessions end with a restore; set config.secret to keep them", d.describe(k, id))
-			}
-			if err := d.warnOfAttached(k, id); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (d *dumper) read(ctx context.Context) error {
-	d.entities = map[model.Ref]*dumpedEntity{}
-	d.referenced = map[model.Ref]schema.Object{}
-	for _, k := range d.kinds.All {
-		if err := d.selectStored(ctx, k); err != nil {
-			return err
-		}
-		for id := range d.selected[k] {
-			o, err := k.Load(d.tx, id)
-			if err != nil {
-				return err
-			}
-			d.entities[model.Ref{Kind: k.Name, ID: id}] = &dumpedEntity{kind: k, stored: o}
-		}
-	}
-	for _, e := range d.entities {
-		indexes, err := e.kind.Indexes(e.stored)
+func (d *dumper) emit(ctx context.Context) error {
+	for _, k := range slices.Backward(d.kinds.All) {
+		err := d.eachSorted(ctx, d.topLevel[k], func(p *placement, fields schema.Object) error {
+			return d.o.Emit(Dumped{Kind: k.Name, Fields: fields, Outside: d.outside[p.ref()]})
+		})
 		if err != nil {
 			return err
 		}
-		for _, ref := range d.kinds.ReferencesIn(e.kind, indexes) {
-			if d.entities[ref] == nil && d.referenced[ref] == nil {
-				d.referenced[ref], _ = d.kinds.ByName[ref.Kind].Load(d.tx, ref.ID) // a list may hold a missing ID
-			}
+		delete(d.topLevel, k)
+	}
+	return nil
+}
+
+// eachSorted calls fn with one entity and its descendants at a time, in the document's order.
+func (d *dumper) eachSorted(ctx context.Context, siblings []placement, fn func(*placement, schema.Object) error) error {
+	sorted := make([]encodedEntity, len(siblings))
+	for i := range siblings {
+		var err error
+		sorted[i], err = d.encode(&siblings[i])
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(sorted, func(a, b encodedEntity) int { return strings.Compare(a.sortKey, b.sortKey) })
+
+	for _, e := range sorted {
+		fields, err := d.withChildren(ctx, e)
+		if err != nil {
+			return err
+		}
+		if err := fn(e.placement, fields); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// inferLookupTags finds, for each kind, the tags that all referenced entities share.
-func (d *dumper) inferLookupTags() error {
-	for ref, o := range d.referenced {
-		earlier, limited := d.selection.Lookup[ref.Kind]
-		if !limited {
-			continue
-		}
-		tags := slices.DeleteFunc(model.LinkedIDs(o[model.FieldTags]), func(tag string) bool { return earlier != nil && !slices.Contains(earlier, tag) })
-		if len(tags) == 0 {
-			return schema.Violate("tags", fmt.Sprintf("the selected entities refer to other %s, such as %s, which need a common tag for _info.default_lookup_tags", ref.Kind, ref.ID))
-		}
-		slices.Sort(tags)
-		d.selection.Lookup[ref.Kind] = tags
+func (d *dumper) withChildren(ctx context.Context, e encodedEntity) (schema.Object, error) {
+	text := e.sortKey[strings.LastIndexByte(e.sortKey, 0)+1:] // JSON has no zero byte
+	fields, err := e.kind.Schema.Decode([]byte(text))
+	if err != nil {
+		return nil, err
 	}
-	return nil
+
+	err = d.eachSorted(ctx, d.children[e.ref()], func(p *placement, child schema.Object) error {
+		delete(child, p.parent.Field)
+		list, _ := fields[p.kind.Name].([]any)
+		fields[p.kind.Name] = append(list, child)
+		return nil
+	})
+	return fields, err
 }
 
-// minimize sets e.in, and reports whether it needs Dump.Stored.
+// encode reads an entity, and notes in d.result what it needs of the document.
+func (d *dumper) encode(p *placement) (encodedEntity, error) {
+	stored, err := p.kind.Load(d.tx, p.id)
+	if err != nil {
+		return encodedEntity{}, err
+	}
+
+	e := &dumpedEntity{placement: p, stored: stored}
+	transformed := d.minimize(e)
+	if transformed || e.isOnlyValidAsStored() {
+		d.result.Stored = true
+	}
+	d.keepNeededIdentity(e)
+
+	name := cmp.Or(model.UniqueValue(e.in, "name"), model.UniqueValue(e.in, e.kind.Schema.EndpointKey))
+	text, err := schema.AppendJSON(make([]byte, 0, 256), e.in)
+	if err != nil {
+		return encodedEntity{}, fmt.Errorf("dump %s %s: %w", p.kind.Name, p.id, err)
+	}
+	return encodedEntity{placement: p, sortKey: name + "\x00" + string(text)}, nil
+}
+
+// minimize sets e.in. transformed is that of minimalInput.
 func (d *dumper) minimize(e *dumpedEntity) (transformed bool) {
 	e.in, transformed = minimalInput(e.kind, e.stored)
 	for _, ref := range e.kind.Foreign {
@@ -181,50 +182,33 @@ func (d *dumper) minimize(e *dumpedEntity) (transformed bool) {
 	if len(d.selection.Tags) > 0 && slices.Equal(model.LinkedIDs(e.in[model.FieldTags]), d.selection.Tags) {
 		delete(e.in, model.FieldTags)
 	}
-	for name, v := range e.in {
-		if name != "id" {
-			eachID(v, func(id string) { d.usedIDs[id] = true })
-		}
-	}
-	// An unusable credential is accepted only from an export.
-	if e.kind.NewUnsendableField(e.stored, nil) != "" {
-		transformed = true // otherwise a gateway without the entity would refuse it
-	}
-	if path, _ := e.kind.UnusableField(e.in, e.stored); path != "" {
-		d.usedIDs[e.kind.ID(e.stored)] = true
-		transformed = true
-	}
-	if hasHashSaltedWithID(e.kind, e.in, true) {
-		d.usedIDs[model.RefID(e.stored, "consumer")] = true
-		password := e.kind.Declared.Traits.Password
-		return transformed || (password.LooksPlain != nil && password.LooksPlain(model.UniqueValue(e.in, password.Field)))
-	}
 	return transformed
 }
 
-func (d *dumper) nameOrID(k *model.Kind, id string) string {
-	o := d.referenced[model.Ref{Kind: k.Name, ID: id}]
-	if e := d.entities[model.Ref{Kind: k.Name, ID: id}]; e != nil {
-		o = e.stored
+// isOnlyValidAsStored reports whether a gateway without the entity would refuse or misread it, except from an export.
+func (e *dumpedEntity) isOnlyValidAsStored() bool {
+	unusable, _ := e.kind.UnusableField(e.in, e.stored)
+	if unusable != "" || e.kind.NewUnsendableField(e.stored, nil) != "" {
+		return true
 	}
-	name := model.UniqueValue(o, k.Schema.EndpointKey)
-	if name == "" || k.FindUniqueField(k.Schema.EndpointKey) == nil || uuid.Validate(name) == nil {
+
+	password := e.kind.Declared.Traits.Password
+	if !hasHashSaltedWithID(e.kind, e.in, true) || password.LooksPlain == nil {
+		return false
+	}
+	return password.LooksPlain(model.UniqueValue(e.in, password.Field))
+}
+
+func (d *dumper) nameOrID(k *model.Kind, id string) string {
+	field := k.Schema.EndpointKey
+	if k.FindUniqueField(field) == nil {
+		return id
+	}
+
+	body, _ := d.tx.Get(k.Name, id) // a missing entity has no name
+	name := model.UniqueValue(schema.Peek(body, field), field)
+	if name == "" || uuid.Validate(name) == nil {
 		return id
 	}
 	return name
-}
-
-// parentOf returns the entity to nest e in, if e has one owner, and the field that refers to it.
-func (d *dumper) parentOf(e *dumpedEntity) (*dumpedEntity, string) {
-	refs := slices.DeleteFunc(slices.Clone(e.kind.Foreign), func(ref model.Reference) bool { return e.stored[ref.Field] == nil })
-	if len(refs) != 1 {
-		return nil, ""
-	}
-	ref := refs[0]
-	owns := ref.OnDelete == model.OnDeleteCascade || e.kind.Name == model.Routes
-	ambiguous := slices.ContainsFunc(e.kind.Foreign, func(other model.Reference) bool { return other != ref && other.Target == ref.Target })
-	if !owns || ambiguous || ref.Target == e.kind {
-		return nil, ""
-	}
-	return d.entities[model.Ref{Kind: ref.Target.Name, ID: model.RefID(e.stored, ref.Field)}], ref.Field
 }

@@ -14,11 +14,60 @@ import (
 // This file decides which IDs and creation times a dump needs. IDs break ties between routes, name counters
 // and are sent to upstreams.
 
-func (d *dumper) needsID(id string, e *dumpedEntity) bool {
-	if d.usedIDs[id] || !e.isFoundWithoutID() {
-		return true
+// noteUsedIDs adds the IDs that an entity depends on to the outline.
+func (d *dumper) noteUsedIDs(e *dumpedEntity) {
+	use := func(id string) { d.usedIDs[id] = true }
+	for _, ref := range e.kind.Foreign {
+		if id := model.RefID(e.stored, ref.Field); id != "" {
+			eachID(d.nameOrID(ref.Target, id), use)
+		}
 	}
-	return !d.noIDs && !d.isDerived(id, e)
+
+	// Minimizing is slow, and can only remove IDs.
+	if !slices.ContainsFunc(e.boundIDs(e.kind.Schema.Read(e.stored)), d.isSelectedID) {
+		return
+	}
+	d.minimize(e)
+	for _, id := range e.boundIDs(e.in) {
+		use(id)
+	}
+}
+
+// boundIDs returns the IDs that an entity with the given fields depends on, other than by a foreign field.
+func (e *dumpedEntity) boundIDs(fields schema.Object) (ids []string) {
+	for name, v := range fields {
+		isForeign := slices.ContainsFunc(e.kind.Foreign, func(ref model.Reference) bool { return ref.Field == name })
+		if name != "id" && !isForeign {
+			eachID(v, func(id string) { ids = append(ids, id) })
+		}
+	}
+	if path, _ := e.kind.UnusableField(fields, e.stored); path != "" {
+		ids = append(ids, e.id)
+	}
+	if hasHashSaltedWithID(e.kind, fields, true) {
+		ids = append(ids, model.RefID(e.stored, model.FieldConsumer))
+	}
+	return ids
+}
+
+func (d *dumper) isSelectedID(id string) bool {
+	return slices.ContainsFunc(d.kinds.All, func(k *model.Kind) bool { return d.selected[k][id] })
+}
+
+// keepNeededIdentity leaves an entity its ID and its creation time only if a restore needs them.
+func (d *dumper) keepNeededIdentity(e *dumpedEntity) {
+	if d.isAgeDecisive(e) {
+		e.in["created_at"] = e.stored["created_at"]
+	}
+
+	switch {
+	case d.usedIDs[e.id], !e.isFoundWithoutID():
+		// The document does not work without the ID.
+	case d.o.NoIDs, d.isDerived(e) && !slices.Contains(d.o.KindsWithID, e.kind.Name):
+		delete(e.in, "id")
+	default:
+		d.result.KeepExistingIDs = true
+	}
 }
 
 // isFoundWithoutID reports whether the input has a unique value or tuple that leads to the stored entity.
@@ -29,27 +78,28 @@ func (e *dumpedEntity) isFoundWithoutID() bool {
 }
 
 // isDerived reports whether an empty gateway would give the entity its ID anyway.
-func (d *dumper) isDerived(id string, e *dumpedEntity) bool {
+func (d *dumper) isDerived(e *dumpedEntity) bool {
 	given := maps.Clone(e.in)
-	if parent, field := d.parentOf(e); parent != nil {
-		given[field] = e.stored[field]
+	if e.parent != nil {
+		given[e.parent.Field] = e.stored[e.parent.Field]
 	}
 	name := cmp.Or(nameForDerivedID(e.kind, given, e.stored), model.UniqueValue(given, e.kind.Schema.EndpointKey))
-	return d.w.View.Workspace == model.DefaultWorkspace && id == deriveID(e.kind, name)
+	return d.w.View.Workspace == model.DefaultWorkspace && e.id == deriveID(e.kind, name)
 }
 
-// keepDecisiveAges adds created_at to the entities among which data planes prefer the oldest.
-func (d *dumper) keepDecisiveAges() {
-	rivals := map[string]int{}
-	for _, e := range d.entities {
-		rivals[e.contest()]++
+func (d *dumper) noteRival(e *dumpedEntity) {
+	if contest := e.contest(); contest != "" {
+		d.rivals[model.HashOf(e.kind.Name, contest)]++
 	}
-	delete(rivals, "")
-	for _, e := range d.entities {
-		if rivals[e.contest()] > 1 || (e.kind.Name == model.Routes && d.w.OlderRouteWins) {
-			e.in["created_at"] = e.stored["created_at"]
-		}
+}
+
+// isAgeDecisive reports whether an entity is one of several among which data planes prefer the oldest.
+func (d *dumper) isAgeDecisive(e *dumpedEntity) bool {
+	if e.kind.Name == model.Routes {
+		return d.w.OlderRouteWins
 	}
+	contest := e.contest()
+	return contest != "" && d.rivals[model.HashOf(e.kind.Name, contest)] > 1
 }
 
 // contest returns a text that the entity shares with those that it competes with by age, or "".
