@@ -476,6 +476,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Fitness: c.checkFitness, Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
+		MaxConfig:  max(admin.DefaultMaxConfig, c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 		Cluster: c.cluster, Proxy: c.proxy.Load, WaitInProcess: c.s.SingleProcess() && c.s.String("worker_consistency") == "strict",
 		WriteWarnings: state.StartupFileOf(c.s).WriteWarnings(), FleetWarnings: c.fleetWarnings, Release: c.releaseNodes,

@@ -128,16 +128,18 @@ type Options struct {
 	// Empty allows all origins.
 	AllowedOrigins []string
 	// MaxBody limits request bodies, in bytes (default 10 MiB). MaxConfig limits the body of POST
-	// /config (default 512 MiB).
+	// /config and /config/sync (default DefaultMaxConfig).
 	MaxBody, MaxConfig int64
 	// Logger receives unexpected request failures. Nil disables logging.
 	Logger hclog.Logger
 }
 
+// DefaultMaxConfig is the default limit of a declarative document, in bytes.
+const DefaultMaxConfig = 512 << 20
+
 const (
 	defaultTokenHeader = "Kong-Admin-Token"
 	defaultMaxBody     = 10 << 20
-	defaultMaxConfig   = 512 << 20
 )
 
 // API is the Admin API. It is safe for concurrent use.
@@ -177,7 +179,7 @@ func New(o Options) (*API, error) {
 		o.MaxBody = defaultMaxBody
 	}
 	if o.MaxConfig <= 0 {
-		o.MaxConfig = defaultMaxConfig
+		o.MaxConfig = DefaultMaxConfig
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()

@@ -28,7 +28,7 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 		limit = min(limit, declarative.MaxEmbedded)
 	}
 	if c.Request.ContentLength > limit {
-		return nil, "", &http.MaxBytesError{Limit: limit}
+		return nil, "", explainEmbeddedLimit(&http.MaxBytesError{Limit: limit})
 	}
 	body := bufio.NewReaderSize(clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit)}, 64<<10)
 	missing := rest.ResponseError{Response: rest.MessageResponse(http.StatusBadRequest, "expected a declarative configuration")}
@@ -36,7 +36,7 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 	case rest.MediaForm:
 		text, err := io.ReadAll(body)
 		if err != nil {
-			return nil, "", err
+			return nil, "", explainEmbeddedLimit(err)
 		}
 		form := string(text)
 		if rest.HasTooManyArguments(form) {
@@ -75,6 +75,16 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 		return nil, "", missing
 	}
 	return body, mime.FormatMediaType(media, nil), nil
+}
+
+// explainEmbeddedLimit says that no setting raises declarative.MaxEmbedded. It returns other errors unchanged.
+func explainEmbeddedLimit(err error) error {
+	tooLarge, ok := errors.AsType[*http.MaxBytesError](err)
+	if !ok || tooLarge.Limit != declarative.MaxEmbedded {
+		return err
+	}
+	return rest.TooLargeError(tooLarge.Limit,
+		"the limit is fixed for a rollout or a URL-encoded form; /config and /config/sync take a larger document as their body")
 }
 
 // configForm reads the "config" part of a multipart form. Read returns io.EOF only if all other parts

@@ -78,7 +78,7 @@ func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) 
 		Gates       gate.Settings    `json:"gates"`
 	}{Gates: gate.Defaults()}
 	if err := c.DecodeJSON(min(a.o.MaxConfig, declarative.MaxEmbedded), &in); err != nil {
-		return nil, err
+		return nil, explainEmbeddedLimit(err)
 	}
 	if err := cmp.Or(rollout.ValidateStages(in.Stages), in.Gates.Validate()); err != nil {
 		return nil, err

@@ -57,7 +57,7 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 	c.SetWaitScope(s)
 	out, err := a.loadConfig(c)
 	if err != nil {
-		return out, syncError(c, err)
+		return out, cmp.Or(misplacedDryRun(err), syncError(c, err))
 	}
 	warnOfKept(c, s)
 	if !c.Flags[rest.FlagDryRun] {
@@ -92,6 +92,15 @@ func warnOfKept(c *rest.Call, s *bulk.Sync) {
 	for _, description := range kept {
 		c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe("keeping "+description+", which only an operator can delete"))
 	}
+}
+
+// misplacedDryRun returns a clearer error for a document that was refused for a field such as dry_run, and nil for others.
+func misplacedDryRun(err error) error {
+	invalid, ok := errors.AsType[*declarative.Error](err)
+	if !ok {
+		return nil
+	}
+	return rest.RefuseDryRunField(slices.Sorted(maps.Keys(invalid.Fields)))
 }
 
 func syncError(c *rest.Call, err error) error {

@@ -227,11 +227,13 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 	if pattern == "/clustering/release" {
 		o["parameters"] = []any{flagParameter("dry_run", "Release nothing, and return the nodes and the lost writes.")}
 	}
-	if pattern == "/config" && method == http.MethodPost {
+	if (pattern == "/config" || pattern == "/config/sync") && method == http.MethodPost {
 		content, _ := o["requestBody"].(schema.Object)["content"].(schema.Object)
 		for _, yaml := range a.YAMLTypes {
 			content[yaml] = schema.Object{"schema": schema.Object{"type": "string"}}
 		}
+	}
+	if pattern == "/config" && method == http.MethodPost {
 		o["parameters"] = []any{
 			flagParameter("check_hash", "Return 304 if the document matches the current configuration."),
 			flagParameter("flatten_errors", "List errors by entity."),

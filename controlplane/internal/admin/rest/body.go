@@ -25,8 +25,11 @@ const (
 	MediaMultipart = "multipart/form-data"
 )
 
-// YAMLTypes are the additional media types that /config accepts.
+// YAMLTypes are the additional media types of the endpoints that take a document.
 var YAMLTypes = []string{"text/yaml", "application/yaml", "text/x-yaml", "application/x-yaml"}
+
+// takesDocument reports whether the body of an endpoint is a declarative document, which its handler reads as it arrives.
+func takesDocument(pattern string) bool { return pattern == "/config" || pattern == PathSync }
 
 // MaxArguments limits the fields of a form or query, as in Kong.
 const MaxArguments = 1000
@@ -90,7 +93,7 @@ func (c *Call) checkContentType() error {
 		}
 	}
 	for _, yaml := range YAMLTypes {
-		if media == yaml && c.Pattern == "/config" {
+		if media == yaml && takesDocument(c.Pattern) {
 			return nil
 		}
 	}
@@ -100,6 +103,20 @@ func (c *Call) checkContentType() error {
 // ReadBody reads the whole request body. It fails if the body exceeds limit bytes.
 func (c *Call) ReadBody(limit int64) ([]byte, error) {
 	return io.ReadAll(http.MaxBytesReader(c.Writer, c.Request.Body, limit))
+}
+
+// TooLargeError returns the 413 for a body of more than limit bytes. advice says what to do about it.
+func TooLargeError(limit int64, advice string) ResponseError {
+	message := fmt.Sprintf("request body is larger than %d bytes: %s", limit, advice)
+	return ResponseError{MessageResponse(http.StatusRequestEntityTooLarge, message)}
+}
+
+// tooLargeResponse answers an http.MaxBytesError. A handler whose limit is fixed returns a TooLargeError instead.
+func (s *Server) tooLargeResponse(limit int64) Response {
+	if limit == maxAnonymousBody && limit != s.o.MaxBody {
+		return TooLargeError(limit, "the limit is fixed for an endpoint that needs no authentication").Response
+	}
+	return TooLargeError(limit, "set nginx_admin_client_max_body_size to a larger size").Response
 }
 
 // DecodeBody decodes the body as an object of schema s. stored is the object being updated, or nil; it

@@ -58,7 +58,7 @@ func (s *Server) errorResponse(r *http.Request, err error) Response {
 	case errors.As(err, &known):
 		return known.Response
 	case errors.As(err, &tooLarge):
-		return MessageResponse(http.StatusRequestEntityTooLarge, fmt.Sprintf("request body is larger than %d bytes", tooLarge.Limit))
+		return s.tooLargeResponse(tooLarge.Limit)
 	}
 	if out, ok := ClientErrorResponse(err); ok {
 		return out

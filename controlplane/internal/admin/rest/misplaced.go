@@ -23,8 +23,8 @@ func (c *Call) refuseMisplacedDryRun(e *Endpoint) error {
 			return MisplacedFlagError("header", name)
 		}
 	}
-	checksOwnBody := e.Generated && c.Request.Method != http.MethodDelete || slices.Contains([]string{"/config", PathBatch, PathRollouts}, e.Pattern)
-	if checksOwnBody {
+	checksOwnBody := e.Generated && c.Request.Method != http.MethodDelete || slices.Contains([]string{PathBatch, PathRollouts}, e.Pattern)
+	if checksOwnBody || takesDocument(e.Pattern) {
 		return nil
 	}
 	body, err := c.ReadBody(c.server.o.MaxBody)
@@ -32,7 +32,12 @@ func (c *Call) refuseMisplacedDryRun(e *Endpoint) error {
 		return BodyReadError(err)
 	}
 	c.Request.Body = io.NopCloser(bytes.NewReader(body))
-	for _, name := range c.fieldNames(body) {
+	return RefuseDryRunField(c.fieldNames(body))
+}
+
+// RefuseDryRunField returns a MisplacedFlagError if one of a body's top-level fields asks for a dry run.
+func RefuseDryRunField(names []string) error {
+	for _, name := range names {
 		if mentionsDryRun(name) {
 			return MisplacedFlagError("field", name)
 		}
