@@ -325,7 +325,13 @@ func (s *sourceFile) load(in io.Reader) error {
 }
 
 func (s *sourceFile) parse(ctx context.Context, codec *spool.Codec) (err error) {
-	sp := splitter{source: &documentSource{ctx: ctx, r: bytes.NewReader(s.text)}, isKind: mayBeLongList, codec: codec, onLarge: func() {}}
+	sp := splitter{
+		source:       &documentSource{ctx: ctx, r: bytes.NewReader(s.text)},
+		isKind:       mayBeLongList,
+		kindsUnknown: true,
+		codec:        codec,
+		onLarge:      func() {},
+	}
 	s.top, err = sp.readText(sp.source)
 	if err != nil {
 		return err
@@ -337,7 +343,7 @@ func (s *sourceFile) parse(ctx context.Context, codec *spool.Codec) (err error) 
 	return decodeLists(s.top)
 }
 
-// mayBeLongList stands in for the gateway's kinds, which a client does not know. Other lists are parsed at once.
+// mayBeLongList stands in for the gateway's kinds, which a client does not know. Other nested lists are parsed at once.
 func mayBeLongList(name string) bool {
 	return strings.HasSuffix(name, "_credentials") || slices.Contains([]string{
 		"services", "routes", "consumers", "plugins", "upstreams", "targets", "certificates", "snis", "acls", "jwt_secrets", kindMembers,

@@ -46,6 +46,16 @@ type splitter struct {
 	onLarge func()
 	// verbatim allows text that looks like a decK template.
 	verbatim bool
+	// kindsUnknown means that any list at the top level may be one of entities, whatever isKind says.
+	kindsUnknown bool
+}
+
+// splitsList reports whether the list under a key is read one element at a time.
+func (sp *splitter) splitsList(name string, depth int) bool {
+	if sp.kindsUnknown && depth == 0 {
+		return !strings.HasPrefix(name, "_")
+	}
+	return depth < maxSplitDepth && sp.isKind(name)
 }
 
 func (sp *splitter) read() (schema.Object, error) {

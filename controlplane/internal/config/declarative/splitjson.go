@@ -108,7 +108,7 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 // readMember appends the next value to text. A large value is returned separately instead.
 func (j *jsonSplitter) readMember(text []byte, name string, depth int) (_ []byte, large any, err error) {
 	switch kind := j.tokens.PeekKind(); {
-	case kind == '[' && depth < maxSplitDepth && j.isKind(name):
+	case kind == '[' && j.splitsList(name, depth):
 		l, err := j.readList(depth + 1)
 		if err != nil || depth == 0 || l.nested != nil || l.texts.Bytes() > smallEntity {
 			return text, l, err

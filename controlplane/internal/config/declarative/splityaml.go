@@ -146,8 +146,8 @@ func (m *yamlMapping) endPieceIfComplete(text []byte, indent, number int) (err e
 	switch {
 	case m.start == 0, indent == m.indent && !dash && text[0] != ']' && text[0] != '}':
 		err = m.endMember()
-		if key := listKeyLine.FindSubmatch(text); key != nil && m.depth < maxSplitDepth {
-			if name := string(bytes.Join(key[1:], nil)); m.sp.isKind(name) {
+		if key := listKeyLine.FindSubmatch(text); key != nil {
+			if name := string(bytes.Join(key[1:], nil)); m.sp.splitsList(name, m.depth) {
 				m.kind = name
 			}
 		}
