@@ -62,7 +62,7 @@ func (c *Catalog) Preview(ctx context.Context, d bulk.Declaration) (*bulk.Previe
 	info := d.Info()
 	info.DryRun = true
 	_, err := c.loadWithValidation(ctx, info, func(c *Catalog, tx store.BulkTx) error {
-		reviewer = review.New(c.view, c.denials)
+		reviewer = review.New(c.view, c.denials, c.revocations)
 		id, err := c.ensureWorkspace(tx, d.Workspace)
 		if err != nil {
 			return err

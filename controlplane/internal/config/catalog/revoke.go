@@ -20,5 +20,5 @@ func (c *Catalog) GrantsAccess(name string) bool { return c.kinds.GrantsAccess(n
 
 // Review implements API.
 func (c *Catalog) Review(ctx context.Context, changes []store.Change, warn func(review.Warning)) (review.Review, error) {
-	return review.New(c.withStoredKinds().view, c.denials).Changes(ctx, changes, warn)
+	return review.New(c.withStoredKinds().view, c.denials, c.revocations).Changes(ctx, changes, warn)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/query"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
@@ -74,6 +75,8 @@ type Catalog struct {
 	view      *query.View
 	validator *validate.Validator
 	denials   denial.Rules
+	// revocations is shared by all reviews.
+	revocations *review.RevocationIndex
 	// client asked for the current write. Each write has its own copy of the Catalog.
 	client      denial.Client
 	permissions permissionStore
@@ -111,6 +114,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 		return nil, err
 	}
 	c.view = &query.View{Kinds: c.kinds, Read: o.Store.View, Dialect: o.Dialect, Now: o.Now}
+	c.revocations = review.NewRevocationIndex(c.storedKinds)
 	c.denials = denial.Rules{Kinds: c.kinds, CanRefuse: o.CanRefuse}
 	c.o.Store = &denial.Store{Store: &managedGuard{c.unguarded, c}, Rules: c.denials, Entities: c.view, Pin: c.permissions.PinDenials, ClientOf: c.clientOf}
 	if err := c.checkCanHashKeys(); err != nil {

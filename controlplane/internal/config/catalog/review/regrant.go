@@ -3,6 +3,7 @@ package review
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,8 +28,8 @@ type grant struct {
 	nameOnly bool
 }
 
-func (r *Reviewer) grantsOf(k *model.Kind, o schema.Object) []grant {
-	if o == nil || k.Schema.Runtime || !r.view.Kinds.GrantsAccess(k.Name) {
+func grantsOf(kinds *model.Kinds, k *model.Kind, o schema.Object) []grant {
+	if o == nil || k.Schema.Runtime || !kinds.GrantsAccess(k.Name) {
 		return nil
 	}
 	if hash := k.KeyHash(o); hash != "" {
@@ -51,24 +52,55 @@ func (r *Reviewer) grantsOf(k *model.Kind, o schema.Object) []grant {
 }
 
 // lostGrants returns the grants of a stored entity that a change of it ends.
-func (r *Reviewer) lostGrants(kind string, before, after []byte) []grant {
-	if before == nil || !r.view.Kinds.GrantsAccess(kind) {
+func lostGrants(kinds *model.Kinds, kind string, before, after []byte) []grant {
+	if before == nil || !kinds.GrantsAccess(kind) {
 		return nil
 	}
 	old, _ := schema.DecodeObject(before) // an invalid or absent body grants nothing
 	updated, _ := schema.DecodeObject(after)
-	return r.grantsOnlyOf(r.view.Kinds.ByName[kind], old, updated)
+	return grantsOnlyOf(kinds, kinds.ByName[kind], old, updated)
 }
 
-func (r *Reviewer) grantsOnlyOf(k *model.Kind, o, other schema.Object) []grant {
+func grantsOnlyOf(kinds *model.Kinds, k *model.Kind, o, other schema.Object) []grant {
 	if k.Name == model.Consumers && other != nil {
 		return nil // a rename revokes nothing
 	}
-	shared := r.grantsOf(k, other)
-	return slices.DeleteFunc(r.grantsOf(k, o), func(g grant) bool { return slices.Contains(shared, g) })
+	shared := grantsOf(kinds, k, other)
+	return slices.DeleteFunc(grantsOf(kinds, k, o), func(g grant) bool { return slices.Contains(shared, g) })
 }
 
-// findRevocations reads the retained history, and returns the revocations by the entity that would undo them.
+func grantsEndedBy(kinds *model.Kinds, set *store.ChangeSet) (grants []grant) {
+	if set.Summary == history.UpgradeSummary {
+		return nil
+	}
+	for _, change := range set.Changes {
+		grants = append(grants, lostGrants(kinds, change.Kind, change.Before, change.Body)...)
+	}
+	return grants
+}
+
+// eachRevoking calls fn for each retained change set that ended one of the gained grants, oldest first.
+func (r *Reviewer) eachRevoking(ctx context.Context, fn func(*store.ChangeSet) bool) error {
+	isGained := func(g grant) bool {
+		_, gained := r.gained[g]
+		return gained
+	}
+	return r.view.Read(ctx, func(tx store.Tx) error {
+		revisions, err := r.revocations.find(ctx, tx, isGained)
+		if err != nil {
+			return err
+		}
+		for _, revision := range revisions {
+			err := cmp.Or(ctx.Err(), tx.History(revision, revision, fn))
+			if err != nil && !errors.Is(err, store.ErrCompacted) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// findRevocations returns the revocations in the retained history, by the entity that would undo them.
 func (r *Reviewer) findRevocations(ctx context.Context) (map[model.Ref]Revocation, error) {
 	out := map[model.Ref]Revocation{}
 	if len(r.gained) == 0 {
@@ -76,18 +108,14 @@ func (r *Reviewer) findRevocations(ctx context.Context) (map[model.Ref]Revocatio
 	}
 	found := map[subject]Revocation{}
 	certain := map[subject]bool{}
-	err := r.view.Read(ctx, func(tx store.Tx) error {
-		return history.EachRetained(tx, func(set *store.ChangeSet) bool {
-			for _, change := range set.Changes {
-				for _, g := range r.lostGrants(change.Kind, change.Before, change.Body) {
-					if by, returns := r.gained[g]; returns && set.Summary != history.UpgradeSummary {
-						found[by] = Revocation{set.To.Revision, set.At}
-						certain[by] = certain[by] || !g.nameOnly
-					}
-				}
+	err := r.eachRevoking(ctx, func(set *store.ChangeSet) bool {
+		for _, g := range grantsEndedBy(r.view.Kinds, set) {
+			if by, returns := r.gained[g]; returns {
+				found[by] = Revocation{set.To.Revision, set.At}
+				certain[by] = certain[by] || !g.nameOnly
 			}
-			return ctx.Err() == nil
-		})
+		}
+		return true
 	})
 	inOrder := func(a, b subject) int {
 		return cmp.Or(cmp.Compare(a.ref.Kind, b.ref.Kind), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ref.ID, b.ref.ID))

@@ -22,8 +22,9 @@ type Review struct {
 
 // Reviewer builds a Review. A nil value records nothing.
 type Reviewer struct {
-	view    *query.View
-	denials denial.Rules
+	view        *query.View
+	denials     denial.Rules
+	revocations *RevocationIndex
 	// gained holds the entities that give a grant which no stored entity gives.
 	gained   map[grant]subject
 	guards   guardChanges
@@ -41,8 +42,15 @@ type subject struct {
 }
 
 // New returns a reviewer for one change of the stored configuration.
-func New(view *query.View, denials denial.Rules) *Reviewer {
-	return &Reviewer{view: view, denials: denials, gained: map[grant]subject{}, guards: newGuardChanges(), notes: map[model.Ref][]string{}}
+func New(view *query.View, denials denial.Rules, revocations *RevocationIndex) *Reviewer {
+	return &Reviewer{
+		view:        view,
+		denials:     denials,
+		revocations: revocations,
+		gained:      map[grant]subject{},
+		guards:      newGuardChanges(),
+		notes:       map[model.Ref][]string{},
+	}
 }
 
 // newSubject names only plugins and consumers, because the name of a custom credential may be secret.
@@ -82,7 +90,7 @@ func (r *Reviewer) noteWrite(k *model.Kind, s subject, before, after schema.Obje
 	if r == nil {
 		return
 	}
-	for _, g := range r.grantsOnlyOf(k, after, before) {
+	for _, g := range grantsOnlyOf(r.view.Kinds, k, after, before) {
 		r.gained[g] = s
 	}
 	if r.view.Kinds.GrantsAccess(k.Name) && !k.Schema.Runtime && outlivesExpiry(k, before, after) {
@@ -105,7 +113,7 @@ func outlivesExpiry(k *model.Kind, before, after schema.Object) bool {
 
 // NoteChange is called for each entity that changes. A nil body means absent.
 func (r *Reviewer) NoteChange(kind, id string, before, after []byte) {
-	for _, g := range r.lostGrants(kind, before, after) {
+	for _, g := range lostGrants(r.view.Kinds, kind, before, after) {
 		delete(r.gained, g) // it only moves from one entity to another
 	}
 	r.noteGuardChange(model.Ref{Kind: kind, ID: id}, before, after)
