@@ -116,6 +116,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	}
 	f.rejectUnusedLinks()
 	f.warnOfSkipped()
+	f.members = nil // free the memory before the catalog needs its own
 	return f, nil
 }
 

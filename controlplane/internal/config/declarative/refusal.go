@@ -32,7 +32,7 @@ func (f *flattener) locateRefusal(ctx context.Context, err error) error {
 	if !ok {
 		return err
 	}
-	origin, ok := bulk.OriginsOf(ctx)[catalog.Ref{Kind: refused.Kind, ID: refused.ID}]
+	origin, ok := bulk.OriginsOf(ctx).Find(catalog.Ref{Kind: refused.Kind, ID: refused.ID})
 	if !ok {
 		return err
 	}

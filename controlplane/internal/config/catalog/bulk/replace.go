@@ -106,7 +106,7 @@ type replacer struct {
 
 	tx      store.BulkTx
 	op      schema.Op
-	origins Origins
+	origins *Origins
 	began   time.Time
 	// rememberHashes is set by RememberHashes.
 	rememberHashes bool
