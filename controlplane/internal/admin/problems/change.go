@@ -91,13 +91,14 @@ func (w *write) withoutIndex() (found []*Problem, err error) {
 // Draft returns a Change that will not be committed. Its problems are those of the entities that it
 // writes, and those that it would cause in others.
 func (c *Checker) Draft() Change {
-	return &draft{checker: c, changed: map[ref]*summary{}, bodies: map[ref][]byte{}}
+	return &draft{checker: c, changed: map[ref]*summary{}, bodies: newDraftBodies(c.codec)}
 }
 
 type draft struct {
 	checker *Checker
+	// changed holds the written entities that have a summary, and nil for those that lose theirs.
 	changed map[ref]*summary
-	bodies  map[ref][]byte
+	bodies  *draftBodies
 	overlay []store.Change
 }
 
@@ -106,21 +107,41 @@ func (d *draft) Observe(kind, id string, body []byte) {
 	s, o := d.checker.inspect(r, body)
 	if s != nil {
 		s.label = new(labelOf(d.checker.o.Kinds.ByKind(kind), r.id, o))
+		d.changed[r] = s
+	} else {
+		delete(d.changed, r)
 	}
-	d.changed[r] = s
-	if kind != kindPlugins { // nothing refers to them, and they can be large
-		d.bodies[r] = slices.Clone(body)
+
+	if kind == kindPlugins { // nothing refers to them, and they can be large
+		d.bodies.add(r, nil)
+	} else {
+		d.bodies.add(r, body)
 	}
+
 	if d.checker.o.EnforceRBAC && isolation.Shapes(kind) {
 		d.overlay = append(d.overlay, store.Change{Kind: kind, ID: r.id, Body: slices.Clone(body)})
 	}
 }
 
+// noteLostSummaries finds the entities of the stored index that the draft deletes, or leaves with nothing to check.
+func (d *draft) noteLostSummaries(stored *index) {
+	for kind := range d.bodies.writes {
+		d.bodies.each(kind, func(id string, _ []byte) {
+			r := ref{kind, id}
+			_, hasSummary := d.changed[r]
+			if !hasSummary && stored.entities[r] != nil {
+				d.changed[r] = nil
+			}
+		})
+	}
+}
+
 func (d *draft) Problems(ctx context.Context) (found []*Problem, err error) {
-	if len(d.changed) == 0 {
+	if len(d.bodies.writes) == 0 {
 		return nil, nil
 	}
 	err = d.checker.viewSnapshot(ctx, func(before *search) {
+		d.noteLostSummaries(before.index)
 		after := d.checker.newSearch(before.tx, before.index.with(d.changed))
 		after.draft = d.changed
 		after.bodies = d.bodies

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -69,6 +70,7 @@ type Options struct {
 type Checker struct {
 	o       Options
 	modules luaModules
+	codec   *spool.Codec
 	// behind is set while the index needs, or is in, a rebuild that writes must not wait for.
 	behind atomic.Bool
 	// counts is the result of the last List, by check.
@@ -80,7 +82,7 @@ type Checker struct {
 }
 
 // New returns a Checker, which reads the store on first use.
-func New(o Options) *Checker { return &Checker{o: o} }
+func New(o Options) *Checker { return &Checker{o: o, codec: spool.NewCodec()} }
 
 // Report lists problems, errors first.
 type Report struct {

@@ -22,10 +22,10 @@ type search struct {
 	plugins *pluginset.Set
 	// index is nil if only single entities can be checked.
 	index *index
-	// draft holds the uncommitted entities of a dry run.
+	// draft holds the summaries of the uncommitted entities of a dry run.
 	draft map[ref]*summary
-	// bodies holds the bodies of those that a reference can name.
-	bodies map[ref][]byte
+	// bodies holds all of those entities, and is nil without a dry run.
+	bodies *draftBodies
 	// overlay holds the bodies of those that threatsTo needs.
 	overlay []store.Change
 	// threats caches isolation.Workspace.Threats by workspace ID.
@@ -178,7 +178,7 @@ func (q *search) label(r ref) label {
 	if s := q.draft[r]; s != nil {
 		return *s.label
 	}
-	if body := q.bodies[r]; body != nil {
+	if body := q.bodies.ofKind(r.kind)[r.id]; len(body) > 0 {
 		o, _ := schema.DecodeObject(body) // the catalog has encoded it
 		return labelOf(q.kinds.ByKind(r.kind), r.id, o)
 	}

@@ -87,10 +87,8 @@ func (q *search) column(target string) *column {
 	}
 	c.kind = def.Schema
 	c.field = def.Schema.Field(field)
-	for r, body := range q.bodies {
-		if r.kind == kind {
-			c.add(r.id, body)
-		}
+	for id, body := range q.bodies.ofKind(kind) {
+		c.add(id, body)
 	}
 	if field != "id" && !c.field.Unique {
 		c.scan()
@@ -124,7 +122,7 @@ func (c *column) add(id string, body []byte) {
 
 // addStored omits an entity that the dry run replaces or deletes.
 func (c *column) addStored(id string, body []byte) {
-	if _, changed := c.q.draft[ref{c.kind.Name, id}]; !changed {
+	if _, changed := c.q.bodies.ofKind(c.kind.Name)[id]; !changed {
 		c.add(id, body)
 	}
 }
