@@ -86,16 +86,21 @@ func (l *Ledger) Rank(ctx context.Context, q usage.Query, order usage.Order) (r 
 func (l *Ledger) eachRow(ctx context.Context, q usage.Query, fn func(usage.Row)) error {
 	q.To = max(q.From, min(q.To, usage.Today()+1)) // no later day has counts
 	days := make([]usage.Requests, q.To-q.From+1)
+	inWorkspace := func(c *usage.Count) bool { return c.Workspace == q.Workspace }
 
 	return l.view(func(tx *bbolt.Tx) error {
-		pending := readPending(tx, nil, func(c *usage.Count) bool { return c.Workspace == q.Workspace })
-		for a := range storedAccounts(tx, q.Workspace[:], pending) {
-			if a.key.workspace() != q.Workspace || ctx.Err() != nil {
-				break
-			}
-			row := usage.Row{Consumer: a.key.consumer(), Requests: a.sum(&q, days)}
-			if row.Requests.Total() > 0 {
-				fn(row)
+		var pending []usage.Count // of one log at a time, which is quicker to sort
+		for log := range byte(pendingLogs) {
+			pending = readPendingInto(pending[:0], tx, []byte{log}, inWorkspace)
+			first := accountKeyOf(q.Workspace, firstConsumerOf(log))
+			for a := range storedAccounts(tx, first[:], pending) {
+				if a.key.workspace() != q.Workspace || logOf(a.key.consumer()) != log || ctx.Err() != nil {
+					break
+				}
+				row := usage.Row{Consumer: a.key.consumer(), Requests: a.sum(&q, days)}
+				if row.Requests.Total() > 0 {
+					fn(row)
+				}
 			}
 		}
 		return ctx.Err()

@@ -27,6 +27,8 @@ const (
 
 func logOf(consumer uuid.UUID) byte { return consumer[0] / (256 / pendingLogs) }
 
+func firstConsumerOf(log byte) uuid.UUID { return uuid.UUID{log * (256 / pendingLogs)} }
+
 func keyOfCount(c *usage.Count) accountKey { return accountKeyOf(c.Workspace, c.Consumer) }
 
 func compareCounts(a, b *usage.Count) int {
