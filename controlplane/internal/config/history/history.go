@@ -250,7 +250,8 @@ func oldestRetainedRevision(tx store.Tx) (uint64, error) {
 	low, high := uint64(1), head+1 // the oldest is in [low, high]
 	for low < high {
 		middle := low + (high-low)/2
-		err := tx.History(middle, middle, func(*store.ChangeSet) bool { return false })
+		// The range is empty, because a change set can be as large as the whole configuration.
+		err := tx.History(middle, middle-1, func(*store.ChangeSet) bool { return false })
 		switch {
 		case errors.Is(err, store.ErrCompacted):
 			low = middle + 1
