@@ -21,6 +21,8 @@ type Query struct {
 	After, Before time.Time
 	// Equal maps response fields to the values that they must have, compared as strings.
 	Equal map[string]string
+	// OnlyFirst stops at the first entry that matches, without looking for a next page.
+	OnlyFirst bool
 }
 
 // Page is one page of entries in their API representation.
@@ -87,7 +89,7 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 			last = id
 			l.remaskStoredEntry(entry)
 			page.Entries = append(page.Entries, entry)
-			return true
+			return !q.OnlyFirst
 		})
 		return errors.Join(err, failed)
 	})

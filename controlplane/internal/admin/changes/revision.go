@@ -173,7 +173,10 @@ func (a *API) auditRequestOf(ctx context.Context, r *history.Revision) any {
 	// Audit log entries for entities are timestamped shortly before the commit, so search the preceding
 	// minute.
 	page, err := a.o.Audit.Objects(ctx, audit.Query{
-		Size: 1, After: r.At.Add(-time.Minute), Before: r.At.Add(time.Second), Equal: map[string]string{"revision": strconv.FormatUint(r.Position.Revision, 10)},
+		OnlyFirst: true,
+		After:     r.At.Add(-time.Minute),
+		Before:    r.At.Add(time.Second),
+		Equal:     map[string]string{"revision": strconv.FormatUint(r.Position.Revision, 10)},
 	})
 	if err != nil || len(page.Entries) == 0 {
 		return nil
