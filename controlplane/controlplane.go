@@ -154,6 +154,9 @@ type ControlPlane struct {
 	handshakes   handshake.Failures
 
 	pluginCheck pluginCheck
+
+	// wrapStore, if set, lets a test observe every use of the store.
+	wrapStore func(store.Store) store.Store
 }
 
 // StoreFile is the name of the store file in the prefix directory.
@@ -314,6 +317,9 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil
 	})
 	c.pool = state.Pool(c.store)
+	if c.wrapStore != nil {
+		c.store = c.wrapStore(c.store)
+	}
 	enabled, err := plugins.Load(ctx, c.o.Registry, c.s, c.log)
 	if err != nil {
 		return nil, nil, err

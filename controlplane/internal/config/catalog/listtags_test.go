@@ -26,7 +26,8 @@ func TestTagFiltersListWhatAScanFinds(t *testing.T) {
 			}
 		}
 		service := schema.Object{"id": id(rnd.IntN(2))}
-		routes = append(routes, schema.Object{"id": id(i), "name": fmt.Sprintf("r%03d", i), "paths": []any{"/"}, "tags": own, "service": service})
+		name := fmt.Sprintf("r%03d", i)
+		routes = append(routes, schema.Object{"id": id(i), "name": name, "paths": []any{"/"}, "tags": own, "service": service})
 		stored = append(stored, schema.Clone(routes[i]))
 	}
 	services := []schema.Object{{"id": id(0), "host": "h"}, {"id": id(1), "host": "h"}}
