@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -41,6 +40,17 @@ type Request struct {
 	Workspaces map[string]bool `json:"workspaces"`
 }
 
+func (r *Request) configChanges() []config.Change {
+	changes := make([]config.Change, len(r.Changes))
+	for i, c := range r.Changes {
+		changes[i] = config.Change{Op: config.Put, Kind: c.Kind, ID: c.ID, Body: c.Body}
+		if c.Body == nil {
+			changes[i].Op = config.Delete
+		}
+	}
+	return changes
+}
+
 // Report has a line for each route whose samples fare differently, up to maxLines. Those with a warning come first.
 type Report struct {
 	Routes []*Line `json:"routes"`
@@ -66,6 +76,8 @@ type Options struct {
 type Previewer struct {
 	o    Options
 	busy chan struct{}
+	// index is guarded by busy.
+	index routeIndex
 }
 
 // New returns a Previewer.
@@ -85,15 +97,18 @@ func (p *Previewer) Preview(ctx context.Context, r *Request) (*Report, error) {
 	case <-ctx.Done():
 		return nil, errors.New("it is busy with other previews")
 	}
-	changes := make([]config.Change, len(r.Changes))
-	for i, c := range r.Changes {
-		changes[i] = config.Change{Op: config.Put, Kind: c.Kind, ID: c.ID, Body: c.Body}
-		if c.Body == nil {
-			changes[i].Op = config.Delete
-		}
+
+	c, err := p.compare(ctx, current, r)
+	if err != nil {
+		return nil, err
 	}
+	return c.report(ctx, c.selectRoutes(ctx, &p.index)), nil
+}
+
+// compare builds the drafts before and after a change.
+func (p *Previewer) compare(ctx context.Context, current *plan.Plan, r *Request) (*comparison, error) {
 	before, beforeErr := p.o.Plans.Draft(ctx, current, nil)
-	after, afterErr := p.o.Plans.Draft(ctx, current, changes)
+	after, afterErr := p.o.Plans.Draft(ctx, current, r.configChanges())
 	if err := cmp.Or(beforeErr, afterErr); err != nil {
 		return nil, fmt.Errorf("build the draft: %w", err)
 	}
@@ -104,7 +119,7 @@ func (p *Previewer) Preview(ctx context.Context, r *Request) (*Report, error) {
 		o: p.o, before: before, after: after, idleBefore: before.IdlePlugins(), idleAfter: after.IdlePlugins(),
 		visible: r.Workspaces, ownHosts: ownHosts(p.o.Hostname),
 	}
-	return c.report(ctx), nil
+	return c, nil
 }
 
 func (p *Previewer) awaitRevision(ctx context.Context, revision uint64) (*plan.Plan, error) {
@@ -131,47 +146,20 @@ type comparison struct {
 	visible               map[string]bool
 	idleBefore, idleAfter idlePlugins
 	ownHosts              []string
-	// routeHosts are hosts that routes name. They are tried for the routes that accept every host.
-	routeHosts []string
 }
 
-func (c *comparison) report(ctx context.Context) *Report {
-	ids := slices.Sorted(maps.Keys(c.after.Affected))
-	if c.after.Reroutes {
-		for _, id := range slices.Sorted(c.after.RouteIDs()) {
-			if !c.after.Affected[id] {
-				ids = append(ids, id)
-			}
-		}
-	}
-	c.routeHosts = c.hostsOf(ids)
+func (c *comparison) report(ctx context.Context, s selection) *Report {
 	r := &Report{Routes: []*Line{}}
-	for _, id := range ids {
+	for _, id := range s.ids {
 		if ctx.Err() != nil {
 			r.Incomplete = true
 			break
 		}
-		if line := c.lineOf(id); line != nil {
+		if line := c.lineOf(id, s.hosts); line != nil {
 			r.add(line)
 		}
 	}
 	return r
-}
-
-// hostsOf returns the first hosts of routes, up to maxRouteHosts.
-func (c *comparison) hostsOf(ids []string) (hosts []string) {
-	for _, id := range ids {
-		route := c.after.Route(id)
-		if route == nil || !c.visible[route.WorkspaceID] {
-			continue
-		}
-		for _, host := range route.Hosts {
-			if len(hosts) < maxRouteHosts && !slices.Contains(hosts, host) {
-				hosts = append(hosts, host)
-			}
-		}
-	}
-	return hosts
 }
 
 func (r *Report) add(line *Line) {

@@ -19,15 +19,15 @@ type trial struct {
 // lineOf returns the line of a route, or nil if the change makes no difference to it and there is nothing to warn of.
 // The line shows the route's first sample, or else the first that changes. If that gives no warning, the warning is
 // about the first sample that the change takes from the route.
-func (c *comparison) lineOf(id string) *Line {
+func (c *comparison) lineOf(id string, otherHosts []string) *Line {
 	route := cmp.Or(c.after.Route(id), c.before.Route(id))
 	if route == nil || !c.visible[route.WorkspaceID] {
 		return nil
 	}
-	samples := samplesOf(c.after, route, c.routeHosts)
+	samples := samplesOf(c.after, route, otherHosts)
 	lost := c.firstLost(route, samples)
 	if old := c.before.Route(id); lost == nil && old != nil && old != route {
-		lost = c.firstLost(route, samplesOf(c.before, old, c.routeHosts))
+		lost = c.firstLost(route, samplesOf(c.before, old, otherHosts))
 	}
 	if lost == nil && !c.after.Affected[id] {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
@@ -48,6 +49,16 @@ func (q *Request) IsStream() bool {
 	return q.Scheme == "tcp" || q.Scheme == "tls" || q.Scheme == "udp"
 }
 
+// HostHeader returns the last Host in Headers, or else Host.
+func (q *Request) HostHeader() string {
+	for _, h := range slices.Backward(q.Headers) {
+		if strings.EqualFold(h[0], "Host") {
+			return h[1]
+		}
+	}
+	return q.Host
+}
+
 // NewExchange returns the exchange that a server would pass to the proxy for q.
 func (q *Request) NewExchange() (*pdk.Exchange, error) {
 	x := &pdk.Exchange{}
@@ -59,17 +70,15 @@ func (q *Request) NewExchange() (*pdk.Exchange, error) {
 	case q.Path == "" || q.Path[0] != '/' && q.Path != "*":
 		return nil, errors.New("path: must begin with /")
 	}
-	r.Method, r.Scheme, r.Host = q.Method, q.Scheme, q.Host
+	r.Method, r.Scheme, r.Host = q.Method, q.Scheme, q.HostHeader()
 	if r.Method == "" {
 		r.Method = "GET"
 	}
 	r.RawPath, r.RawQuery, r.HasQuery = strings.Cut(q.Path, "?")
 	for _, h := range q.Headers {
-		if strings.EqualFold(h[0], "Host") {
-			r.Host = h[1]
-			continue
+		if !strings.EqualFold(h[0], "Host") {
+			r.Header.Add(h[0], h[1])
 		}
-		r.Header.Add(h[0], h[1])
 	}
 	r.SNI = q.serverName(r.Host)
 	switch q.HTTP {

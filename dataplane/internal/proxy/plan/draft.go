@@ -3,7 +3,6 @@ package plan
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
@@ -82,32 +81,15 @@ func (n *buildState) addServicesOfUpstreams(p *Plan, services map[string]struct{
 			}
 		}
 	}
+	if len(hosts) == 0 {
+		return
+	}
+
 	for id, r := range p.tables["services"].byID.All {
 		if hosts[host{p.workspaceOf("services", id), r.value.(*entity.Service).Host}] {
 			services[id] = struct{}{}
 		}
 	}
-}
-
-// RouteIDs yields the ids of the routes of all workspaces, including those that are not served.
-func (d *Draft) RouteIDs() iter.Seq[string] {
-	return func(yield func(string) bool) {
-		d.tables["routes"].byID.All(func(id string, _ row) bool { return yield(id) })
-	}
-}
-
-// Route returns a route of any workspace, or nil.
-func (d *Draft) Route(id string) *entity.Route { return getEntity[entity.Route](d.Plan, "routes", id) }
-
-// WhyUnserved returns why no router has a route, or "" if one does.
-func (d *Draft) WhyUnserved(r *entity.Route) string {
-	if d.routing[trafficKindOf(r)].route(r.ID) != nil {
-		return ""
-	}
-	if d.holds.has("routes/" + r.ID) {
-		return "the data plane holds it back"
-	}
-	return "its service is disabled"
 }
 
 // IdlePlugins returns a function that lists the configs in the scope of a route and service that never
@@ -118,14 +100,16 @@ func (d *Draft) IdlePlugins() func(r *entity.Route, service string) []*entity.Pl
 		scope scope
 	}
 	configs := map[place][]*entity.Plugin{}
-	for id, r := range d.tables["plugins"].byID.All {
-		e := r.value.(*entity.Plugin)
-		at := place{d.workspaceOf("plugins", id), scopeOf(e)}
-		configs[at] = append(configs[at], e)
+	configsAt := func(at place) []*entity.Plugin {
+		if _, known := configs[at]; !known {
+			configs[at] = d.configsAt(at.space, at.scope)
+		}
+		return configs[at]
 	}
+
 	return func(r *entity.Route, service string) (idle []*entity.Plugin) {
 		for _, at := range baseScopes(r.ID, service) {
-			for _, e := range configs[place{r.WorkspaceID, at}] {
+			for _, e := range configsAt(place{r.WorkspaceID, at}) {
 				needsWebSocket := webSocketOnly(e) && !slices.ContainsFunc(r.Protocols, isWebSocket)
 				runs := e.Enabled && appliesTo(e, trafficKindOf(r)) && !needsWebSocket
 				if !runs && !slices.Contains(idle, e) {
@@ -136,6 +120,21 @@ func (d *Draft) IdlePlugins() func(r *entity.Route, service string) []*entity.Pl
 		slices.SortStableFunc(idle, func(a, b *entity.Plugin) int { return strings.Compare(a.Name, b.Name) })
 		return idle
 	}
+}
+
+// configsAt returns the plugin configs that have one of the baseScopes, whether or not they run.
+func (p *Plan) configsAt(space string, at scope) (list []*entity.Plugin) {
+	switch {
+	case at.route != "":
+		list = entitiesReferringTo[entity.Plugin](p, "plugins", "route", at.route)
+	case at.service != "":
+		list = entitiesReferringTo[entity.Plugin](p, "plugins", "service", at.service)
+	default:
+		for _, e := range p.globalConfigs.All {
+			list = append(list, e)
+		}
+	}
+	return slices.DeleteFunc(list, func(e *entity.Plugin) bool { return scopeOf(e) != at || p.workspaceOf("plugins", e.ID) != space })
 }
 
 // ConfiguredUpstream returns the entities of an upstream and its targets, or nil. Unlike UpstreamIn, it

@@ -63,6 +63,8 @@ type Plan struct {
 	tls       *UpstreamTLS
 	instances cow.Map[*Instance]             // by plugin id
 	scopes    [numTrafficKinds][]*scopeIndex // plugin configs of the default workspace, in execution order
+	// globalConfigs holds the global plugin configs of all workspaces by id, including those that do not run.
+	globalConfigs cow.Map[*entity.Plugin]
 	// groups holds each consumer's groups, by consumer id.
 	groups cow.Map[[]*entity.ConsumerGroup]
 	// spaces holds the workspaces other than the default one.

@@ -19,6 +19,7 @@ func (n *buildState) buildPlugins(p *Plan) {
 	if len(changes) == 0 {
 		return
 	}
+	p.updateGlobalConfigs(changes)
 	edit := n.from.instances.Edit()
 	for _, c := range changes {
 		e, _ := c.value.(*entity.Plugin)
@@ -51,6 +52,19 @@ func (n *buildState) buildPlugins(p *Plan) {
 			p.Rewrites = append(p.Rewrites, s.Base)
 		}
 	}
+}
+
+func (p *Plan) updateGlobalConfigs(changes []change) {
+	edit := p.globalConfigs.Edit()
+	for _, c := range changes {
+		e, _ := c.value.(*entity.Plugin)
+		if e != nil && scopeOf(e) == (scope{}) {
+			edit.Set(c.id, e)
+		} else {
+			edit.Delete(c.id)
+		}
+	}
+	p.globalConfigs = edit.Done()
 }
 
 // indexScopes groups the plugin configs for one kind of traffic by workspace and plugin.
