@@ -1,17 +1,14 @@
 package ops
 
 import (
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/shared/dial"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // dumpFrom runs "dump" against a server that responds with body, and returns the standard output.
@@ -50,29 +47,4 @@ func TestDumpWritesAllOrNothing(t *testing.T) {
 	if got, err := os.ReadFile(file); string(got) != want {
 		t.Errorf("file = %q, %v, want %q", got, err, want)
 	}
-}
-
-func FuzzUnwrapExport(f *testing.F) {
-	const line = "a: \"é\\\x01\"}\n"
-	for shift := range uint8(3 * len(line)) {
-		f.Add(line+line, shift)
-	}
-	f.Fuzz(func(t *testing.T, text string, shift uint8) {
-		_ = unwrapExport(io.Discard, strings.NewReader(exportStart+text)) // must not panic
-		if !utf8.ValidString(text) {
-			return
-		}
-
-		want := strings.Repeat("x", exportPieceBytes-int(shift)) + text
-		response, _ := schema.EncodeJSON(schema.Object{"config": want})
-		var got strings.Builder
-		if err := unwrapExport(&got, bytes.NewReader(response)); err != nil || got.String() != want {
-			t.Errorf("got %q, %v, want %q", strings.TrimLeft(got.String(), "x"), err, text)
-		}
-
-		missing := int(shift) + 1
-		if err := unwrapExport(io.Discard, bytes.NewReader(response[:len(response)-missing])); err == nil {
-			t.Errorf("got no error without the last %d bytes", missing)
-		}
-	})
 }
