@@ -73,7 +73,7 @@ func (d *DataPlane) cacheSize() int64 {
 }
 
 func (d *DataPlane) reclaimMemory(ctx context.Context) error {
-	memory.Reclaim(ctx, d.budgets.memory, d.budgets.files, &d.conns)
+	memory.Reclaim(ctx, d.budgets.memory, d.budgets.files, &d.conns, d.status)
 	return nil
 }
 

@@ -44,8 +44,20 @@ func (h *Handler) Metrics() []byte {
 	if h.o.Metrics != nil {
 		b = h.o.Metrics(b)
 	}
-	h.metricsSize.Store(int64(len(b)))
+
+	size := int64(len(b))
+	h.metricsSize.Store(size)
+	h.metricsPeak.Store(max(h.metricsPeak.Load(), size))
 	return b
+}
+
+// heapPerScrapedByte counts the rendering, its copy for the response, and as much again until the next collection.
+const heapPerScrapedByte = 4
+
+// TakePeak estimates the heap that scrapes have needed since the last call, for memory.Reclaim. It falls when
+// they shrink, and not between two of them.
+func (h *Handler) TakePeak() int64 {
+	return heapPerScrapedByte * h.metricsPeak.Swap(h.metricsSize.Load())
 }
 
 // appendNodeMetrics appends the node's own metrics.

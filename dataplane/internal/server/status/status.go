@@ -120,6 +120,8 @@ type Handler struct {
 	draining atomic.Bool
 	// metricsSize is the length of the last result of Metrics.
 	metricsSize atomic.Int64
+	// metricsPeak is the largest metricsSize since the last TakePeak.
+	metricsPeak atomic.Int64
 }
 
 // New returns a Handler.
