@@ -106,8 +106,8 @@ func (r *Reviewer) findRevocations(ctx context.Context) (map[model.Ref]Revocatio
 	if len(r.gained) == 0 {
 		return out, nil
 	}
-	found := map[subject]Revocation{}
-	certain := map[subject]bool{}
+	found := map[uint32]Revocation{}
+	certain := map[uint32]bool{}
 	err := r.eachRevoking(ctx, func(set *store.ChangeSet) bool {
 		for _, g := range grantsEndedBy(r.view.Kinds, set) {
 			if by, returns := r.gained[g]; returns {
@@ -117,16 +117,25 @@ func (r *Reviewer) findRevocations(ctx context.Context) (map[model.Ref]Revocatio
 		}
 		return true
 	})
+
+	numbers := map[subject]uint32{}
+	r.gainers.each(func(number uint32, s subject) {
+		if _, returns := found[number]; returns {
+			numbers[s] = number
+		}
+	})
+
 	inOrder := func(a, b subject) int {
 		return cmp.Or(cmp.Compare(a.ref.Kind, b.ref.Kind), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ref.ID, b.ref.ID))
 	}
-	for _, by := range slices.SortedFunc(maps.Keys(found), inOrder) {
+	for _, by := range slices.SortedFunc(maps.Keys(numbers), inOrder) {
+		revocation := found[numbers[by]]
 		format := "has the name of a credential that was revoked in revision %d, at %s; make sure that its secret is new"
-		if certain[by] {
+		if certain[numbers[by]] {
 			format = "brings back access that was revoked in revision %d, at %s"
-			out[by.ref] = found[by]
+			out[by.ref] = revocation
 		}
-		text := fmt.Sprintf(format, found[by].Revision, found[by].At.UTC().Format(time.RFC3339))
+		text := fmt.Sprintf(format, revocation.Revision, revocation.At.UTC().Format(time.RFC3339))
 		r.warnings.addOfSort(format, by.warning(text))
 	}
 	return out, cmp.Or(err, ctx.Err())

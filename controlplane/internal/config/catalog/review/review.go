@@ -25,8 +25,9 @@ type Reviewer struct {
 	view        *query.View
 	denials     denial.Rules
 	revocations *RevocationIndex
-	// gained holds the entities that give a grant which no stored entity gives.
-	gained   map[grant]subject
+	// gained holds the entities that give a grant which no stored entity gives, by their numbers in gainers.
+	gained   map[grant]uint32
+	gainers  subjectList
 	guards   guardChanges
 	notes    map[model.Ref][]string
 	warnings Warnings
@@ -47,7 +48,7 @@ func New(view *query.View, denials denial.Rules, revocations *RevocationIndex) *
 		view:        view,
 		denials:     denials,
 		revocations: revocations,
-		gained:      map[grant]subject{},
+		gained:      map[grant]uint32{},
 		guards:      newGuardChanges(),
 		notes:       map[model.Ref][]string{},
 	}
@@ -90,8 +91,11 @@ func (r *Reviewer) noteWrite(k *model.Kind, s subject, before, after schema.Obje
 	if r == nil {
 		return
 	}
-	for _, g := range grantsOnlyOf(r.view.Kinds, k, after, before) {
-		r.gained[g] = s
+	if grants := grantsOnlyOf(r.view.Kinds, k, after, before); len(grants) > 0 {
+		number := r.gainers.add(s)
+		for _, g := range grants {
+			r.gained[g] = number
+		}
 	}
 	if r.view.Kinds.GrantsAccess(k.Name) && !k.Schema.Runtime && outlivesExpiry(k, before, after) {
 		r.warn(s, "lifts or postpones the credential's expiry; to keep it, give the same expires_at")
