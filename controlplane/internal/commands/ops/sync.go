@@ -23,6 +23,8 @@ import (
 const (
 	// syncTimeout bounds one request, which may hash many passwords and then wait for the nodes.
 	syncTimeout = 15 * time.Minute
+	// syncTimePerMiB is added for each MiB of the document that is sent.
+	syncTimePerMiB = 10 * time.Second
 	// largeDocument is the size in bytes from which progress is shown at once.
 	largeDocument = 256 << 10
 )
@@ -107,7 +109,8 @@ func (s Sync) reportWarnings(p *syncPlan, header http.Header, locate func(string
 
 // post sends the document, and adds files and lines to the errors in it.
 func (p *syncPlan) post(ctx context.Context, query string, header http.Header) (_ http.Header, body json.RawMessage, err error) {
-	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	timeout := syncTimeout + time.Duration(len(p.files.JSON)>>20)*syncTimePerMiB
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	header, err = p.client.Send(ctx, http.MethodPost, p.client.InWorkspace(rest.PathSync+query), header, bytes.NewReader(p.files.JSON), &body)
 	return header, body, explainMissingSync(locateInDocument(p.files, err))
