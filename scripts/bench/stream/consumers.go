@@ -32,10 +32,13 @@ func writeConsumers(w io.Writer, count int) {
 	})
 }
 
+// keyedAPI starts a document with an open route and one that requires a key.
+const keyedAPI = `{"_format_version":"3.0","plugins":[` + respond + `],"services":[{"name":"s0","host":"127.0.0.1","port":9,"routes":[` +
+	`{"name":"open","paths":["/s0/r0"]},{"name":"keyed","paths":["/keyed"],"plugins":[{"name":"key-auth"}]}]}]`
+
 // writeKeyedAPI generates consumers, and a route that requires one of their keys.
 func writeKeyedAPI(w io.Writer, consumers int) {
-	_, _ = io.WriteString(w, `{"_format_version":"3.0","plugins":[`+respond+`],"services":[{"name":"s0","host":"127.0.0.1","port":9,"routes":[`+
-		`{"name":"open","paths":["/s0/r0"]},{"name":"keyed","paths":["/keyed"],"plugins":[{"name":"key-auth"}]}]}]`)
+	_, _ = io.WriteString(w, keyedAPI)
 	writeConsumers(w, consumers)
 	_, _ = io.WriteString(w, "}")
 }
@@ -62,7 +65,7 @@ func (b *bench) measureConsumers(ctx context.Context) (err error) {
 		return err
 	}
 	keys := min(activeKeys, b.o.consumers)
-	highest, err := p.useKeys(ctx, keys, b.o.consumers/keys)
+	highest, err := p.useKeys(ctx, keys, b.o.consumers/keys, requestsPerKey)
 	if err != nil {
 		return err
 	}
@@ -117,9 +120,9 @@ func (p *planes) steadyUsage(ctx context.Context) (resourceUsage, error) {
 }
 
 // useKeys sends requests with the key of every step-th consumer. It returns the data plane's highest RSS in bytes.
-func (p *planes) useKeys(ctx context.Context, keys, step int) (highest int64, err error) {
+func (p *planes) useKeys(ctx context.Context, keys, step, perKey int) (highest int64, err error) {
 	const requestsPerSample = 2000
-	total := keys * requestsPerKey
+	total := keys * perKey
 	for from := 0; from < total; from += requestsPerSample {
 		to := min(from+requestsPerSample, total)
 		errs := make([]error, keyConnections)

@@ -129,6 +129,16 @@ func (b *bench) runAll(ctx context.Context) error {
 			return fmt.Errorf("with %d pods: %w", b.o.pods, err)
 		}
 	}
+	if slices.Contains(b.o.only, adminPart) {
+		if err := b.measureAdmin(ctx); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(b.o.only, effectPart) {
+		if err := b.measureEffect(ctx); err != nil {
+			return err
+		}
+	}
 	if b.o.wants(sizingPart) {
 		return b.measureSizing(ctx)
 	}
@@ -170,7 +180,7 @@ func partNames() (out []string) {
 	for _, p := range benchmarkParts {
 		out = append(out, p.name)
 	}
-	return append(out, postgresPart, consumersPart, podsPart, sizingPart, kubernetesPart)
+	return append(out, postgresPart, consumersPart, podsPart, adminPart, effectPart, sizingPart, kubernetesPart)
 }
 
 // runSize runs the selected parts with a configuration of the given number of routes.

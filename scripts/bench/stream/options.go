@@ -21,6 +21,9 @@ type options struct {
 
 	postgresRoutes, kubernetesRoutes int
 	consumers, pods                  int
+
+	customers []int
+	stores    []string
 }
 
 func (o *options) setParts(list string) error {
@@ -33,14 +36,25 @@ func (o *options) setParts(list string) error {
 	return nil
 }
 
-func (o *options) setRoutes(list string) error {
-	for field := range strings.SplitSeq(list, ",") {
-		n, err := strconv.Atoi(field)
-		if err != nil || n < 1_000 {
-			return fmt.Errorf("expected a number of at least 1000, got %q", field)
+// appendSizes returns the parser of a flag that lists sizes.
+func appendSizes(sizes *[]int) func(string) error {
+	return func(list string) error {
+		for field := range strings.SplitSeq(list, ",") {
+			n, err := strconv.Atoi(field)
+			if err != nil || n < 1_000 {
+				return fmt.Errorf("expected a number of at least 1000, got %q", field)
+			}
+			*sizes = append(*sizes, n)
 		}
-		o.routes = append(o.routes, n)
+		return nil
 	}
+}
+
+func (o *options) setStore(name string) error {
+	if name != boltStore && name != postgresStore {
+		return fmt.Errorf("expected %s or %s", boltStore, postgresStore)
+	}
+	o.stores = append(o.stores, name)
 	return nil
 }
 
@@ -53,13 +67,15 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.seconds, "seconds", 240, "about how long all but the PostgreSQL, consumer, sizing and Kubernetes rows may take; what does not fit is named")
 	flags.BoolVar(&o.full, "full", false, "measure with a million routes as well, and more often; takes half an hour and 12 GB")
 	flags.Func("only", "run only these parts, separated by commas: "+strings.Join(partNames(), ", "), o.setParts)
-	flags.Func("routes", "numbers of routes to measure with, separated by commas (default 1000,100000)", o.setRoutes)
+	flags.Func("routes", "numbers of routes to measure with, separated by commas (default 1000,100000)", appendSizes(&o.routes))
 	flags.IntVar(&o.nodes, "nodes", 5000, "how many nodes the largest fleet has")
 	flags.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flags.IntVar(&o.postgresRoutes, "postgres-routes", 100_000, "how many routes the PostgreSQL rows are measured with, at least 100")
 	flags.IntVar(&o.kubernetesRoutes, "kubernetes-routes", 5000, "how many HTTPRoutes the Kubernetes rows are measured with, at least 50")
 	flags.IntVar(&o.consumers, "consumers", activeKeys, "how many consumers a data plane's memory is measured with; the goals are for 1000000")
 	flags.IntVar(&o.pods, "pods", 1000, "how many data planes come and go in the part pods, which runs only on request")
+	flags.Func("customers", "numbers of customers in the part admin, separated by commas (default 10000,100000)", appendSizes(&o.customers))
+	flags.Func("store", "the store of the part admin: bbolt or postgres (default both)", o.setStore)
 	_ = flags.Parse(args)
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
@@ -76,14 +92,22 @@ func parseOptions(args []string) (o options, err error) {
 		"routes": sized, "nodes": {"latency", "fleet"}, "postgres-routes": {postgresPart}, "kubernetes-routes": {kubernetesPart},
 		"consumers": {consumersPart},
 	}
+	requestedPartOfFlag := map[string]string{"pods": podsPart, "customers": adminPart, "store": adminPart}
 	flags.Visit(func(f *flag.Flag) {
-		if f.Name == "pods" && !slices.Contains(o.only, podsPart) {
-			problems = append(problems, errors.New("-pods: needs -only pods"))
+		if part := requestedPartOfFlag[f.Name]; part != "" && !slices.Contains(o.only, part) {
+			problems = append(problems, fmt.Errorf("-%s: needs -only %s", f.Name, part))
 		}
 		if parts := partsOfFlag[f.Name]; parts != nil && !slices.ContainsFunc(parts, o.wants) {
 			problems = append(problems, fmt.Errorf("-%s: applies only to the parts %s", f.Name, strings.Join(parts, ", ")))
 		}
 	})
+	if o.stores == nil {
+		o.stores = []string{boltStore, postgresStore}
+	}
+	if o.customers == nil {
+		o.customers = []int{10_000, goalCustomers}
+	}
+	slices.Sort(o.customers)
 	if o.routes == nil {
 		o.routes = []int{1_000, 100_000}
 	}

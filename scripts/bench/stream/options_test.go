@@ -23,6 +23,8 @@ func TestOptions(t *testing.T) {
 		"-postgres-routes 99":       "-postgres-routes: expected",
 		"-consumers 0":              "-consumers: expected",
 		"-only size -consumers 5":   "-consumers: applies only",
+		"-customers 1000":           "-customers: needs -only admin",
+		"-only effect -store bbolt": "-store: needs -only admin",
 		"-seconds 0":                "-seconds: expected",
 		"-only size extra -nodes x": `unexpected argument "extra"`,
 	} {

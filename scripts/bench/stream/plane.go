@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,6 +29,8 @@ type planes struct {
 	relay                 *relay.Relay // between the two planes
 	http                  *http.Client
 	controlArgs, dataArgs []string
+	controlEnv            []string    // added to the environment
+	header                http.Header // sent with every request
 	loadTime              time.Duration
 	servingSince          time.Time // when the data plane first responded
 }
@@ -35,9 +38,8 @@ type planes struct {
 // routesPerService is the number of routes of each service.
 const routesPerService = 100
 
-// startPlanes starts both planes and loads the configuration that write generates for the given number of
-// routes. That configuration must respond to /s0/r0.
-func startPlanes(ctx context.Context, dir, bin string, routes int, write func(w io.Writer, routes int), settings ...string) (*planes, error) {
+// newPlanes chooses the addresses and settings of planes, and starts neither.
+func newPlanes(dir, bin string, routes int, settings ...string) *planes {
 	p := &planes{
 		dir: dir, bin: bin, admin: process.FreeAddress(), stream: process.FreeAddress(), proxy: process.FreeAddress(), status: process.FreeAddress(),
 		routes: routes, http: &http.Client{Timeout: 20 * time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
@@ -45,6 +47,13 @@ func startPlanes(ctx context.Context, dir, bin string, routes int, write func(w 
 	control := filepath.Join(dir, "cp")
 	p.controlArgs = []string{"--prefix", control, "--admin_listen", p.admin, "--cluster_listen", p.stream, "--status_listen", "off", "--log_level", "warn"}
 	p.controlArgs = append(p.controlArgs, settings...)
+	return p
+}
+
+// startPlanes starts both planes and loads the configuration that write generates for the given number of
+// routes. That configuration must respond to /s0/r0.
+func startPlanes(ctx context.Context, dir, bin string, routes int, write func(w io.Writer, routes int), settings ...string) (*planes, error) {
+	p := newPlanes(dir, bin, routes, settings...)
 	if err := p.startControl(ctx); err != nil {
 		return p, err
 	}
@@ -53,18 +62,23 @@ func startPlanes(ctx context.Context, dir, bin string, routes int, write func(w 
 		return p, err
 	}
 	p.loadTime = time.Since(began)
-	var err error
-	if p.relay, err = relay.New(p.stream); err != nil {
-		return p, err
-	}
-	p.dataArgs = []string{
-		"--prefix", filepath.Join(dir, "dp"), "--proxy_listen", p.proxy, "--status_listen", p.status, "--cluster_control_plane", p.relay.Address(),
-		"--proxy_access_log", "off", "--log_level", "warn", "--nginx_http_keepalive_requests", "1000000000", "--cluster_cert", p.certificate(), "--cluster_cert_key", p.key(),
-	}
-	if err := p.startData(ctx); err != nil {
+	if err := p.addDataPlane(ctx); err != nil {
 		return p, err
 	}
 	return p, p.waitIdle(ctx)
+}
+
+// addDataPlane starts the data plane for the first time.
+func (p *planes) addDataPlane(ctx context.Context) error {
+	var err error
+	if p.relay, err = relay.New(p.stream); err != nil {
+		return err
+	}
+	p.dataArgs = []string{
+		"--prefix", filepath.Join(p.dir, "dp"), "--proxy_listen", p.proxy, "--status_listen", p.status, "--cluster_control_plane", p.relay.Address(),
+		"--proxy_access_log", "off", "--log_level", "warn", "--nginx_http_keepalive_requests", "1000000000", "--cluster_cert", p.certificate(), "--cluster_cert_key", p.key(),
+	}
+	return p.startData(ctx)
 }
 
 // waitIdle waits up to a minute until both planes are idle, apart from the background integrity scan.
@@ -101,11 +115,16 @@ func (p *planes) certificate() string { return filepath.Join(p.dir, "cp", proces
 func (p *planes) key() string         { return filepath.Join(p.dir, "cp", process.ClusterKey) }
 
 func (p *planes) startControl(ctx context.Context) (err error) {
-	p.control, err = process.Start(process.Options{Name: "sluice-controlplane", Path: filepath.Join(p.bin, "sluice-controlplane"), Args: p.controlArgs})
+	p.control, err = process.Start(process.Options{
+		Name: "sluice-controlplane",
+		Path: filepath.Join(p.bin, "sluice-controlplane"),
+		Args: p.controlArgs,
+		Env:  append(process.Environ(), p.controlEnv...),
+	})
 	if err != nil {
 		return err
 	}
-	return poll(ctx, time.Minute, func() error {
+	return poll(ctx, 5*time.Minute, func() error {
 		_, _, err := p.sendRequest(ctx, "GET", "http://"+p.admin+"/", nil, 200)
 		return err
 	}, p.control)
@@ -161,6 +180,7 @@ func (p *planes) sendRequest(ctx context.Context, method, url string, body any, 
 	if err != nil {
 		return nil, nil, err
 	}
+	maps.Copy(r.Header, p.header)
 	if reader != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
@@ -246,12 +266,14 @@ func (p *planes) applyTime(ctx context.Context) (time.Duration, error) {
 
 // resourceUsage is a process's CPU time and resident memory.
 type resourceUsage struct {
-	cpu            time.Duration
-	resident, peak int64 // in bytes
+	cpu                       time.Duration
+	resident, peak, anonymous int64 // in bytes
 }
 
-func usageOf(p *process.Process) (u resourceUsage, err error) {
-	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", p.PID()))
+func usageOf(p *process.Process) (resourceUsage, error) { return usageOfPID(p.PID()) }
+
+func usageOfPID(pid int) (u resourceUsage, err error) {
+	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	if err != nil {
 		return u, err
 	}
@@ -266,14 +288,14 @@ func usageOf(p *process.Process) (u resourceUsage, err error) {
 		}
 		u.cpu += time.Duration(ns)
 	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return u, err
 	}
-	for field, bytes := range map[string]*int64{"VmRSS:": &u.resident, "VmHWM:": &u.peak} {
+	for field, bytes := range map[string]*int64{"VmRSS:": &u.resident, "VmHWM:": &u.peak, "RssAnon:": &u.anonymous} {
 		_, rest, _ := strings.Cut(string(status), field)
 		if _, err := fmt.Sscan(rest, bytes); err != nil {
-			return u, fmt.Errorf("read %s of process %d: %w", field, p.PID(), err)
+			return u, fmt.Errorf("read %s of process %d: %w", field, pid, err)
 		}
 		*bytes <<= 10
 	}

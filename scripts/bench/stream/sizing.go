@@ -18,29 +18,40 @@ const settleTime = 8 * time.Second
 
 // measureSizing prints the memory and disk space that both planes need for typical configurations.
 func (b *bench) measureSizing(ctx context.Context) error {
-	fmt.Print("\n| Services, routes, consumers | Control plane | Data plane | Data plane after a restart | Store | Disk cache |\n|---:|---:|---:|---:|---:|---:|\n")
+	fmt.Print("\n| Services and routes; customers | Control plane | Of that, anonymous | " +
+		"Data plane | Data plane after a restart | Store | Disk cache |\n" +
+		"|---:|---:|---:|---:|---:|---:|---:|\n")
 	for _, size := range []struct {
-		label string
-		count int
-	}{{"100", 100}, {"1,000", 1_000}, {"10,000", 10_000}} {
-		p, err := startPlanes(ctx, filepath.Join(b.dir, sizingPart), b.o.bin, size.count, writeTypicalConfig)
+		label               string
+		services, customers int
+	}{{"100 each", 100, 100}, {"1,000 each", 1_000, 1_000}, {"10,000 each", 10_000, 10_000}, {"10,000; 100,000", 10_000, 100_000}} {
+		p, err := startPlanes(ctx, filepath.Join(b.dir, sizingPart), b.o.bin, size.services, typicalConfig(size.customers))
 		var cells string
 		if err == nil {
 			cells, err = p.footprint(ctx)
 		}
 		if err := errors.Join(err, p.stop()); err != nil {
-			return fmt.Errorf("sizing with %s services: %w", size.label, err)
+			return fmt.Errorf("sizing with %s: %w", size.label, err)
 		}
-		fmt.Printf("| %s each | %s |\n", size.label, cells)
+		fmt.Printf("| %s | %s |\n", size.label, cells)
 	}
 	fmt.Println()
 	return nil
 }
 
-// writeTypicalConfig generates count services with a route each, and as many consumers with a key each.
-// Every tenth service has a plugin.
-func writeTypicalConfig(w io.Writer, count int) {
-	_, _ = io.WriteString(w, `{"_format_version":"3.0","services":`)
+// typicalConfig returns a generator of services and of a number of customers.
+func typicalConfig(customers int) func(w io.Writer, services int) {
+	return func(w io.Writer, services int) {
+		_, _ = io.WriteString(w, `{"_format_version":"3.0"`)
+		writeServices(w, services)
+		writeCustomers(w, customers)
+		_, _ = io.WriteString(w, "}")
+	}
+}
+
+// writeServices adds services with a route each to a document. Every tenth service has a plugin.
+func writeServices(w io.Writer, count int) {
+	_, _ = io.WriteString(w, `,"services":`)
 	writeArray(w, count, func(i int) {
 		plugin := ""
 		if i == 0 {
@@ -50,8 +61,6 @@ func writeTypicalConfig(w io.Writer, count int) {
 		}
 		_, _ = fmt.Fprintf(w, `{"name":"s%d","host":"127.0.0.1","port":9,"routes":[{"name":"r%[1]d","paths":["/s%[1]d/r0"]}],"plugins":[%s]}`, i, plugin)
 	})
-	writeConsumers(w, count)
-	_, _ = io.WriteString(w, "}")
 }
 
 // footprint returns the cells of a row of the sizing table.
@@ -81,8 +90,9 @@ func (p *planes) footprint(ctx context.Context) (string, error) {
 	store, storeErr := directorySize(filepath.Join(p.dir, "cp"))
 	cache, cacheErr := directorySize(filepath.Join(p.dir, "dp", "cache"))
 	mb := func(bytes int64) float64 { return float64(bytes) / 1e6 }
-	return fmt.Sprintf("%.0f MB (%.0f) | %.0f MB | %.0f MB | %.0f MB | %.1f MB",
-		mb(control.resident), mb(control.peak), mb(data.resident), mb(restarted.resident), mb(store), mb(cache)), errors.Join(storeErr, cacheErr)
+	return fmt.Sprintf("%.0f MB (%.0f) | %.0f MB | %.0f MB | %.0f MB | %.0f MB | %.1f MB",
+		mb(control.resident), mb(control.peak), mb(control.anonymous),
+		mb(data.resident), mb(restarted.resident), mb(store), mb(cache)), errors.Join(storeErr, cacheErr)
 }
 
 // directorySize returns the total size of the files in a directory tree, in bytes.

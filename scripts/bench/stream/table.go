@@ -39,7 +39,10 @@ type table struct{ rows []tableRow }
 func (t *table) add(what, size string, g goal, v float64, unit, details, method string) {
 	f := tableRow{name: what, size: size, measured: formatNumber(v) + " " + unit, method: method, verdict: g.verdict(v)}
 	if g.target != 0 {
-		f.target, f.moonshot = formatNumber(g.target)+" "+unit, formatNumber(g.moonshot)+" "+unit
+		f.target = formatNumber(g.target) + " " + unit
+	}
+	if g.moonshot != 0 {
+		f.moonshot = formatNumber(g.moonshot) + " " + unit
 	}
 	if details != "" {
 		f.measured += " (" + details + ")"

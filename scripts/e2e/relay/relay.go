@@ -28,13 +28,14 @@ const (
 	Distant
 )
 
-// Distance is the least round-trip time in the mode Distant.
+// Distance is the least round-trip time in the mode Distant, unless SetDistance changes it.
 const Distance = 100 * time.Millisecond
 
 // Relay forwards the connections of one listener.
 type Relay struct {
 	listener net.Listener
 	mode     atomic.Int32
+	distance atomic.Int64 // a time.Duration
 	// Up counts bytes from clients, and Down counts bytes to them.
 	Up, Down atomic.Int64
 	work     sync.WaitGroup
@@ -61,6 +62,7 @@ func NewAt(address, target string) (*Relay, error) {
 		return nil, err
 	}
 	r := &Relay{listener: l, target: target, pairs: map[*connPair]bool{}, changed: make(chan struct{})}
+	r.SetDistance(Distance)
 	r.work.Go(r.accept)
 	return r, nil
 }
@@ -73,6 +75,9 @@ func (r *Relay) Bytes() int64 { return r.Up.Load() + r.Down.Load() }
 
 // Set sets the mode of existing and future connections.
 func (r *Relay) Set(m Mode) { r.set(m, true) }
+
+// SetDistance sets the delay of the mode Distant.
+func (r *Relay) SetDistance(d time.Duration) { r.distance.Store(int64(d)) }
 
 // SetOld sets the mode of existing connections only.
 func (r *Relay) SetOld(m Mode) { r.set(m, false) }
@@ -208,7 +213,7 @@ func (r *Relay) pump(p *connPair, to, from net.Conn, count *atomic.Int64, down b
 			return
 		}
 		if mode, _, _ := r.state(p); mode == Distant && down {
-			time.Sleep(Distance)
+			time.Sleep(time.Duration(r.distance.Load()))
 		}
 		for rest := into[:n]; len(rest) > 0; {
 			mode, changed, closed := r.state(p)
