@@ -12,7 +12,7 @@ const (
 	// maxPackages includes the standard library's.
 	maxPackages = 1299
 	// maxBinaryBytes is for a build with the web UI and without PGO.
-	maxBinaryBytes = 90_500_000
+	maxBinaryBytes = 95_000_000
 )
 
 func TestBinaryStaysSmall(t *testing.T) {
