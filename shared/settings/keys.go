@@ -126,7 +126,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "admin_invitation_expiry", Kind: Duration, Default: "259200", Planes: ControlPlane, Description: "How long an admin's invitation link is valid; 0 means no limit."},
 	{Name: "admin_gui_path", Kind: String, Default: "/", Planes: ControlPlane, Description: "Path prefix of the web UI."},
 	{Name: "admin_gui_api_url", Kind: String, Planes: ControlPlane, Description: "URL at which browsers reach the Admin API."},
-	{Name: "nginx_admin_client_max_body_size", Kind: Size, Default: "10m", Planes: ControlPlane, Description: "Maximum Admin API request body size, except for /config; 0 is unlimited."},
+	{Name: "nginx_admin_client_max_body_size", Kind: Size, Default: "10m", Planes: ControlPlane, Description: "Maximum Admin API request body size; 0 is unlimited. /config and /config/sync take 512 MiB, or this size if it is a larger number."},
 
 	// Plugins.
 	{Name: "plugins", Kind: List, Default: "bundled", Planes: BothPlanes, Description: "Enabled plugins: bundled for all built-in plugins, off for none, or names, including Lua plugins and those from plugin servers. Must be the same on both planes."},
