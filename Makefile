@@ -226,6 +226,8 @@ upgrade-test: test-binaries $(RELEASE_BIN) ## Upgrade a cluster of each of RELEA
 	done
 	DUMP_RELEASES="$$(printf '%s\n' $(foreach dir,$(dump_releases),'$(abspath $(dir))') | paste -sd: -)" E2E_BIN='$(CURDIR)/bin' \
 		go test -vet=off -count=1 -v -run '^TestDumpBetweenReleases$$' ./scripts/e2e || status=1
+	SYNC_RELEASE='$(abspath $(filter %/$(LAST_RELEASE),$(RELEASE_BIN)))' E2E_BIN='$(CURDIR)/bin' \
+		go test -vet=off -count=1 -v -run '^TestSyncLikeLastRelease$$' -timeout 2h ./scripts/e2e || status=1
 	exit $$status
 
 bin/releases/%:
