@@ -12,8 +12,21 @@ import (
 // bbolt copies and may split a page of the kind and of each index.
 const inPlaceChangeBytes = 32 << 10
 
-// maxInPlaceChanges returns how many such changes fit in a quarter of the memory limit: 4,096 with 512 MiB.
-func maxInPlaceChanges() int { return int(min(memlimit.Limit()/4/inPlaceChangeBytes, math.MaxInt32)) }
+// maxInPlaceChanges returns how many such changes fit in three quarters of the memory limit: 12,288 with 512 MiB.
+// The alternatives delay other writes, so they are only for changes that would exhaust the memory.
+func maxInPlaceChanges() int {
+	return int(min(memlimit.Limit()/4*3/inPlaceChangeBytes, math.MaxInt32))
+}
+
+// countEntities leaves out the records that are written in key order, such as the audit log's, which share their pages.
+func countEntities(records []Record) (n int) {
+	for _, r := range records {
+		if r.Bucket == string(bucketEntity) {
+			n++
+		}
+	}
+	return n
+}
 
 // limitInPlaceChanges has the kinds with the most changes rewritten, which is slower but needs little memory,
 // so that the other changes fit in one transaction.

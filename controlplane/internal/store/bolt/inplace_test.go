@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -60,7 +61,10 @@ func TestInPlaceChangesAreBounded(t *testing.T) {
 		}
 	}
 
-	if err := (&Replica{s}).Apply(make([]Record, 11)); !errors.Is(err, errTooManyRecords) {
-		t.Errorf("Apply of 11 records = %v, want %v", err, errTooManyRecords)
+	for bucket, want := range map[string]bool{"entity": true, "local": false} {
+		records := slices.Repeat([]Record{{Bucket: bucket, Kind: "d", Key: []byte("1")}}, 11)
+		if err := (&Replica{s}).Apply(records); errors.Is(err, errTooManyRecords) != want {
+			t.Errorf("Apply of 11 records of %s = %v, want too many: %t", bucket, err, want)
+		}
 	}
 }

@@ -109,7 +109,7 @@ var errTooManyRecords = errors.New("the changes need too much memory to apply at
 // Apply commits the latest values of the records that other replicas wrote. If the resulting root hash
 // differs from the one in the new head record, or the records are too many, it fails and changes nothing.
 func (r *Replica) Apply(records []Record) error {
-	if len(records) > r.maxInPlace {
+	if countEntities(records) > r.maxInPlace {
 		return errTooManyRecords
 	}
 
