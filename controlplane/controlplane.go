@@ -27,7 +27,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
-	"github.com/sluice-gateway/sluice/controlplane/internal/admin/changes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/node"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate/kongdb"
@@ -564,7 +563,6 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	adminAPI := c.forwardOnStandby(c.admin, "")
 	for _, l := range c.adminListeners {
 		server := &http.Server{Protocols: l.Protocols(), Handler: c.guards[settings.AdminServer].Handler(adminAPI), ConnState: c.adminConnState, ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: 75 * time.Second}
-		server.HTTP2 = changes.HTTP2Config()
 		server.RegisterOnShutdown(c.nodes.StopWaiting)
 		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("admin listener", c.logs.Attach("admin", server, audit.PathMasker(c.kinds)), l))

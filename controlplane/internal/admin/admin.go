@@ -249,7 +249,7 @@ func (a *API) MergeMetrics(proxy []byte) []byte { return a.node.MergeMetrics(pro
 // ConnState counts connections for GET /status; see http.Server.
 func (a *API) ConnState(conn net.Conn, state http.ConnState) { a.conns.ConnState(conn, state) }
 
-// StopLoads cancels every running and future preview and POST /config.
+// StopLoads cancels every running and future request that sends a document.
 func (a *API) StopLoads() { a.changes.StopLoads() }
 
 // Close restores the previous log level if a temporary one is active.

@@ -11,12 +11,10 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
-	"github.com/sluice-gateway/sluice/controlplane/internal/admin/changes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/testkit"
@@ -24,7 +22,7 @@ import (
 
 const smallDocument = `{"_format_version":"3.0","consumers":[{"username":"new"}]}`
 
-func largeDocument() string { return smallDocument + strings.Repeat(" ", 2<<20) }
+func largeDocument() string { return smallDocument + strings.Repeat(" ", 300<<10) }
 
 type duringKey struct{}
 
@@ -152,7 +150,7 @@ func (g *tenants) serveHTTP2() func(status int, path string, body io.Reader) {
 	listener := make(pipeListener, 1)
 	near, far := net.Pipe()
 	listener <- far
-	server := &http.Server{Handler: g.api, Protocols: protocols, HTTP2: changes.HTTP2Config()}
+	server := &http.Server{Handler: g.api, Protocols: protocols}
 	go func() { _ = server.Serve(listener) }()
 	g.Cleanup(func() { _ = server.Close() })
 
@@ -177,32 +175,7 @@ func (g *tenants) serveHTTP2() func(status int, path string, body io.Reader) {
 	}
 }
 
-func TestLargePreviewsOutlastAStalledUpload(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newTenants(t, nil)
-		post := g.serveHTTP2()
-		document := largeDocument()
-		began := time.Now()
-
-		var requests sync.WaitGroup
-		stalled, upload := io.Pipe()
-		requests.Go(func() { post(408, "/config?dry_run=1", stalled) })
-		_, _ = io.WriteString(upload, document)
-		for range 10 {
-			requests.Go(func() { post(200, "/config/sync?dry_run=1", strings.NewReader(document)) })
-			synctest.Wait()
-		}
-
-		post(200, "/config/sync?dry_run=1", strings.NewReader(smallDocument))
-		post(200, "/config/sync", strings.NewReader(document))
-		if waited := time.Since(began); waited > 0 {
-			t.Errorf("a small preview and an apply waited for %v, want no wait", waited)
-		}
-		requests.Wait()
-	})
-}
-
-func TestPreviewQueueIsBoundedAndEndsAtShutdown(t *testing.T) {
+func TestStalledUploadDelaysNoPreviewAndEndsAtShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTenants(t, nil)
 		post := g.serveHTTP2()
@@ -212,14 +185,33 @@ func TestPreviewQueueIsBoundedAndEndsAtShutdown(t *testing.T) {
 		stalled, upload := io.Pipe()
 		requests.Go(func() { post(503, "/config?dry_run=1", stalled) })
 		_, _ = io.WriteString(upload, document)
-		request := "POST /config?dry_run=1 " + document
-		for range batch.MaxWaitingLarge {
-			requests.Go(func() { g.wantStatus(503, g.root, request) })
-		}
-		synctest.Wait()
 
-		g.wantStatus(429, g.root, request).wantBody("too many previews")
+		post(200, "/config/sync?dry_run=1", strings.NewReader(document))
+
 		g.api.StopLoads()
+		requests.Wait()
+		g.wantStatus(200, g.root, "PUT /consumers/c?dry_run=1")
+	})
+}
+
+func TestPreviewQueueIsBoundedAndStallsNoUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newInterruptible(t)
+		post := g.serveHTTP2()
+		document := largeDocument()
+		request := "POST /config?dry_run=1 " + document
+
+		var requests sync.WaitGroup
+		g.previewWith(request, func() {
+			for range batch.MaxWaitingLarge {
+				requests.Go(func() { post(200, "/config?dry_run=1", strings.NewReader(document)) })
+				synctest.Wait()
+			}
+
+			g.wantStatus(429, g.root, request).wantBody("too many previews")
+			post(200, "/config/sync?dry_run=1", strings.NewReader(smallDocument))
+			post(200, "/config/sync", strings.NewReader(document))
+		})
 		requests.Wait()
 	})
 }

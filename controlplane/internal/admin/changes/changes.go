@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 )
 
 // Options holds the dependencies of the endpoints. Package admin documents which of them are optional.
@@ -41,15 +42,26 @@ type Options struct {
 type API struct {
 	o      Options
 	router *rest.Router
-	dumps  *dumpQueue
+	codec  *spool.Codec
 	loads  configLoads
 
 	previews *batch.Previews
+	// A dump of a selection is usually small, so it does not wait behind those of the whole default workspace.
+	wholeDumps, partialDumps *dumpQueue
 }
 
 // Register adds the endpoints to router.
 func Register(router *rest.Router, o Options) *API {
-	a := &API{o: o, router: router, dumps: newDumpQueue()}
+	codec := spool.NewCodec()
+	a := &API{
+		o:            o,
+		router:       router,
+		codec:        codec,
+		previews:     batch.NewPreviews(),
+		wholeDumps:   newDumpQueue(codec, 1),
+		partialDumps: newDumpQueue(codec, 2),
+	}
+
 	a.addConfigRoutes()
 	if o.History != nil {
 		a.addHistoryRoutes()
@@ -60,7 +72,6 @@ func Register(router *rest.Router, o Options) *API {
 	if o.Rollouts != nil {
 		a.addRolloutRoutes()
 	}
-	a.previews = batch.NewPreviews()
 	return a
 }
 

@@ -23,10 +23,7 @@ import (
 // or the "config" field of a form.
 func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType string, err error) {
 	media, params := c.MediaType()
-	limit := a.o.MaxConfig
-	if media == rest.MediaForm {
-		limit = min(limit, declarative.MaxEmbedded)
-	}
+	limit := a.bodyLimit(c)
 	if c.Request.ContentLength > limit {
 		return nil, "", explainEmbeddedLimit(&http.MaxBytesError{Limit: limit})
 	}

@@ -24,7 +24,15 @@ func (a *API) dumpConfig(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	ctx := declarative.WithWarnings(c.Ctx, func(line string) { c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(line)) })
-	return a.dumps.respond(c, func(w io.Writer) error { return a.o.Declarative.WriteDump(ctx, w, c.WorkspaceName, o) })
+	return a.dumpQueueOf(c, o.Selection).respond(c, func(w io.Writer) error { return a.o.Declarative.WriteDump(ctx, w, c.WorkspaceName, o) })
+}
+
+func (a *API) dumpQueueOf(c *rest.Call, s bulk.Selection) *dumpQueue {
+	isDefault := c.WorkspaceName == "" || c.WorkspaceName == access.DefaultWorkspace
+	if isDefault && len(s.Tags) == 0 && !s.SkipConsumers {
+		return a.wholeDumps
+	}
+	return a.partialDumps
 }
 
 func parseDumpOptions(query url.Values) (o bulk.DumpOptions, err error) {
@@ -48,7 +56,7 @@ func (a *API) exportConfig(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, msgNoDeclarative)
 	}
 
-	return a.dumps.respond(c, func(w io.Writer) error {
+	return a.dumpQueueOf(c, bulk.Selection{}).respond(c, func(w io.Writer) error {
 		if _, err := io.WriteString(w, `{"config":"`); err != nil {
 			return err
 		}

@@ -17,8 +17,6 @@ import (
 const (
 	// dumpMemory is the share of the memory limit, in bytes, for each dump that reads the store.
 	dumpMemory = 256 << 20
-	// minDumpReaders lets small dumps pass a large one.
-	minDumpReaders = 2
 	// heldPerReader is the number of dumps in memory for each one that may read the store.
 	heldPerReader = 4
 	// smallDump is the size in bytes up to which a dump is an ordinary response, whose client holds no slot.
@@ -37,10 +35,10 @@ type dumpQueue struct {
 	reading, held dumpSlots
 }
 
-func newDumpQueue() *dumpQueue {
+func newDumpQueue(codec *spool.Codec, minReaders int) *dumpQueue {
 	readers := min(runtime.GOMAXPROCS(0), int(memlimit.Limit()/dumpMemory))
-	readers = max(readers, minDumpReaders)
-	return &dumpQueue{codec: spool.NewCodec(), reading: make(dumpSlots, readers), held: make(dumpSlots, heldPerReader*readers)}
+	readers = max(readers, minReaders)
+	return &dumpQueue{codec: codec, reading: make(dumpSlots, readers), held: make(dumpSlots, heldPerReader*readers)}
 }
 
 // respond returns the JSON that render writes.
@@ -60,7 +58,7 @@ func (q *dumpQueue) respond(c *rest.Call, render func(io.Writer) error) (rest.Re
 	if text.Bytes() <= smallDump {
 		defer release()
 		var body strings.Builder
-		if _, err := text.WriteTo(&body); err != nil {
+		if _, err := io.Copy(&body, text.NewReader()); err != nil {
 			return rest.Response{}, err
 		}
 		return rest.OK(rest.RawBody{ContentType: rest.ContentTypeJSON, Content: body.String()})

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 )
 
 // pipedResponse is a response whose client is the other end of a net.Pipe.
@@ -47,7 +49,7 @@ func sendLargeDump(t *testing.T, q *dumpQueue, done chan<- error) net.Conn {
 
 func TestDumpsWaitForTheirTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newDumpQueue()
+		q := newDumpQueue(spool.NewCodec(), 1)
 		proceed := make(chan struct{})
 		done := make(chan error, 2*cap(q.held))
 		var started atomic.Int64
@@ -82,7 +84,7 @@ func TestDumpsWaitForTheirTurn(t *testing.T) {
 }
 
 func TestFailedDumpHasNoBodyAndHoldsNoSlot(t *testing.T) {
-	q := newDumpQueue()
+	q := newDumpQueue(spool.NewCodec(), 1)
 	failure := errors.New("damaged entity")
 	out, err := q.respond(newDumpCall(t.Context(), nil), func(w io.Writer) error { return errors.Join(renderLargeDump(w), failure) })
 	if slots := len(q.held) + len(q.reading); !errors.Is(err, failure) || out.Body != nil || slots > 0 {
@@ -92,7 +94,7 @@ func TestFailedDumpHasNoBodyAndHoldsNoSlot(t *testing.T) {
 
 func TestOnlyAStalledClientLosesItsDump(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newDumpQueue()
+		q := newDumpQueue(spool.NewCodec(), 1)
 		stalled := make(chan error, cap(q.held))
 		for range cap(stalled) {
 			sendLargeDump(t, q, stalled)
@@ -116,4 +118,15 @@ func TestOnlyAStalledClientLosesItsDump(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestPartialDumpsHaveTheirOwnQueue(t *testing.T) {
+	a := Register(&rest.Router{}, Options{})
+	whole := a.dumpQueueOf(&rest.Call{WorkspaceName: "default"}, bulk.Selection{})
+
+	for workspace, s := range map[string]bulk.Selection{"": {Tags: []string{"team"}}, "default": {SkipConsumers: true}, "tenant": {}} {
+		if a.dumpQueueOf(&rest.Call{WorkspaceName: workspace}, s) == whole {
+			t.Errorf("a dump of %+v in workspace %q waits behind whole dumps", s, workspace)
+		}
+	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 )
 
-// configLoads tracks the running previews and POST /config requests. One can take minutes, so shutdown cancels them
+// configLoads tracks the running requests that send a document. One can take minutes, so shutdown cancels them
 // instead of waiting.
 type configLoads struct {
 	mu      sync.Mutex
@@ -20,7 +20,7 @@ type configLoads struct {
 
 var errShuttingDown = rest.NewError(http.StatusServiceUnavailable, "the control plane is shutting down")
 
-// StopLoads cancels every running and future preview and POST /config.
+// StopLoads cancels every running and future request that sends a document.
 func (a *API) StopLoads() {
 	a.loads.mu.Lock()
 	defer a.loads.mu.Unlock()

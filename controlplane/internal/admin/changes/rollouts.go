@@ -14,7 +14,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -77,7 +76,7 @@ func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) 
 		Stages      []rollout.Stage  `json:"stages"`
 		Gates       gate.Settings    `json:"gates"`
 	}{Gates: gate.Defaults()}
-	if err := c.DecodeJSON(min(a.o.MaxConfig, declarative.MaxEmbedded), &in); err != nil {
+	if err := c.DecodeJSON(a.bodyLimit(c), &in); err != nil {
 		return nil, explainEmbeddedLimit(err)
 	}
 	if err := cmp.Or(rollout.ValidateStages(in.Stages), in.Gates.Validate()); err != nil {

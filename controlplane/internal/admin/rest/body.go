@@ -28,8 +28,8 @@ const (
 // YAMLTypes are the additional media types of the endpoints that take a document.
 var YAMLTypes = []string{"text/yaml", "application/yaml", "text/x-yaml", "application/x-yaml"}
 
-// takesDocument reports whether the body of an endpoint is a declarative document, which its handler reads as it arrives.
-func takesDocument(pattern string) bool { return pattern == "/config" || pattern == PathSync }
+// TakesDocument reports whether the body of an endpoint is a declarative document, which its handler reads as it arrives.
+func TakesDocument(pattern string) bool { return pattern == "/config" || pattern == PathSync }
 
 // MaxArguments limits the fields of a form or query, as in Kong.
 const MaxArguments = 1000
@@ -93,7 +93,7 @@ func (c *Call) checkContentType() error {
 		}
 	}
 	for _, yaml := range YAMLTypes {
-		if media == yaml && takesDocument(c.Pattern) {
+		if media == yaml && TakesDocument(c.Pattern) {
 			return nil
 		}
 	}

@@ -24,7 +24,7 @@ func (c *Call) refuseMisplacedDryRun(e *Endpoint) error {
 		}
 	}
 	checksOwnBody := e.Generated && c.Request.Method != http.MethodDelete || slices.Contains([]string{PathBatch, PathRollouts}, e.Pattern)
-	if checksOwnBody || takesDocument(e.Pattern) {
+	if checksOwnBody || TakesDocument(e.Pattern) {
 		return nil
 	}
 	body, err := c.ReadBody(c.server.o.MaxBody)

@@ -9,7 +9,7 @@ import (
 
 // The number of previews that run at once, and that may wait. A large one can need as much memory as an apply.
 const (
-	maxRunningSmall = 8
+	maxRunningSmall = 3
 	maxWaitingSmall = 1000
 	maxRunningLarge = 1
 	MaxWaitingLarge = 64

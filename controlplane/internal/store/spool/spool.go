@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
@@ -71,16 +70,6 @@ func (s *Spool) Write(p []byte) (int, error) {
 		s.Append(piece)
 	}
 	return len(p), nil
-}
-
-// WriteTo writes all records, with nothing between them.
-func (s *Spool) WriteTo(w io.Writer) (total int64, err error) {
-	err = s.Each(func(record []byte) error {
-		n, err := w.Write(record)
-		total += int64(n)
-		return err
-	})
-	return total, err
 }
 
 func (s *Spool) flushBlock() {
