@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -42,7 +41,7 @@ func TestModel(t *testing.T) {
 	}
 	seeds, shrinkTime := chooseModelSeeds(t)
 	parallel := min(4*runtime.GOMAXPROCS(0), 24) // each plan reserves a block of ports, and those are limited
-	slots := make(chan struct{}, max(1, modelNumber(t, "MODEL_PARALLEL", uint64(parallel))))
+	slots := make(chan struct{}, max(1, numberFromEnv(t, "MODEL_PARALLEL", uint64(parallel))))
 	failures := runModelSeeds(t, seeds, slots)
 	deadline := time.Now().Add(shrinkTime)
 	for _, f := range failures {
@@ -62,8 +61,8 @@ func chooseModelSeeds(t *testing.T) (iter.Seq[uint64], time.Duration) {
 	end := time.Now()
 	switch {
 	case os.Getenv("MODEL_SEED") != "" || os.Getenv("MODEL_SEEDS") != "":
-		first = modelNumber(t, "MODEL_SEED", first)
-		count = modelNumber(t, "MODEL_SEEDS", 1)
+		first = numberFromEnv(t, "MODEL_SEED", first)
+		count = numberFromEnv(t, "MODEL_SEEDS", 1)
 	case chaosDuration(t) > 0:
 		end = end.Add(chaosDuration(t))
 	default:
@@ -80,16 +79,6 @@ func chooseModelSeeds(t *testing.T) (iter.Seq[uint64], time.Duration) {
 			}
 		}
 	}, shrinkTime
-}
-
-// modelNumber returns the number in an environment variable, or fallback if the variable is empty.
-func modelNumber(t *testing.T, name string, fallback uint64) uint64 {
-	t.Helper()
-	n, err := strconv.ParseUint(cmp.Or(os.Getenv(name), fmt.Sprint(fallback)), 10, 64)
-	if err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	return n
 }
 
 // runModelSeeds runs each seed as a subtest once a slot is free, and returns the results of those that failed.

@@ -29,8 +29,8 @@ func TestSyncLikeLastRelease(t *testing.T) {
 		t.Skip("run make upgrade-test")
 	}
 
-	first := modelNumber(t, "SYNC_SEED", 1)
-	for i := range modelNumber(t, "SYNC_SEEDS", 2) {
+	first := numberFromEnv(t, "SYNC_SEED", 1)
+	for i := range numberFromEnv(t, "SYNC_SEEDS", 2) {
 		t.Run(fmt.Sprint("seed ", first+i), func(t *testing.T) {
 			t.Parallel()
 			p := newSyncPair(t, release, first+i)
