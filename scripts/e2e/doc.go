@@ -50,6 +50,7 @@
 //	harness_auth          a protected route, and revoking its keys
 //	harness_build         building binaries, Wasm filters and npm projects
 //	harness_deck          decK's sync and dump
+//	harness_env           numbers in environment variables
 //	harness_fault         relays and small disks
 //	harness_files         reading, writing and copying files
 //	harness_fleet         the state of nodes, peers and control planes
