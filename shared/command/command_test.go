@@ -121,12 +121,7 @@ func TestHealth(t *testing.T) {
 			}
 		})
 	}
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dead := []settings.Listener{{Network: "tcp", Address: gone.Addr().String()}}
-	_ = gone.Close()
+	dead := []settings.Listener{{Network: "tcp", Address: testkit.RefusingAddress(t)}}
 	if err := command.Health(t.Context(), dead, nil, io.Discard); err == nil {
 		t.Error("a dead program is healthy")
 	}

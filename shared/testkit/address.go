@@ -1,7 +1,6 @@
 package testkit
 
 import (
-	"errors"
 	"net"
 	"net/netip"
 	"os"
@@ -40,24 +39,20 @@ func SocketPath(t testing.TB) string {
 	return filepath.Join(dir, "s")
 }
 
-// FreeAddress returns a loopback address for a program that the test is about to start. Nothing accepts
-// connections there, so a successful dial shows that the program listens.
+// The ports of FreeAddress are below the ephemeral range, from which any connection or listener on port 0 could take one.
+const (
+	firstFreePort = 15000
+	freePortCount = 2000
+)
+
+// FreeAddress returns a loopback address for a program that the test is about to start, and reserves it until the test
+// ends. Nothing accepts connections there, so a successful dial shows that the program listens.
 func FreeAddress(t testing.TB) *net.TCPAddr {
 	t.Helper()
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	port, reservation, err := ReservePort(firstFreePort, freePortCount)
 	if err != nil {
 		t.Fatal(err)
 	}
-	address, _ := l.Addr().(*net.TCPAddr)
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	// A process that another test is forking keeps the listener open until it has started its program.
-	Eventually(t, func() error {
-		if conn, err := net.DialTCP("tcp", nil, address); err == nil { //nolint:forbidigo // a loopback address needs no DNS
-			return errors.Join(errors.New("the closed listener still accepts connections"), conn.Close())
-		}
-		return nil
-	})
-	return address
+	t.Cleanup(func() { _ = reservation.Close() })
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port}
 }

@@ -16,3 +16,15 @@ func TestReservedPortIsGivenOnce(t *testing.T) {
 		t.Errorf("ReservePort(%d, 1) = %d, want an error", port, again)
 	}
 }
+
+func TestFreeAddressIsNotEphemeral(t *testing.T) {
+	const firstEphemeralPort = 32768 // on Linux; it is higher elsewhere
+
+	address := testkit.FreeAddress(t)
+	if address.Port >= firstEphemeralPort {
+		t.Errorf("FreeAddress() = %v, which any connection can take", address)
+	}
+	if again, _, err := testkit.ReservePort(address.Port, 1); err == nil {
+		t.Errorf("ReservePort(%d, 1) = %d, want an error", address.Port, again)
+	}
+}

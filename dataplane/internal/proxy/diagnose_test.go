@@ -136,14 +136,10 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 			_, _ = io.Copy(io.Discard, c)
 		}
 	})
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = closed.Close()
+	closed := testkit.RefusingAddress(t)
 	g.serve(
 		g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/up"],"service":1`),
-		g.put("services", 2, `"url":"http://%s","retries":1`, closed.Addr()), g.put("routes", 2, `"paths":["/down"],"service":2`),
+		g.put("services", 2, `"url":"http://%s","retries":1`, closed), g.put("routes", 2, `"paths":["/down"],"service":2`),
 		g.put("upstreams", 3, `"name":"empty"`), g.put("services", 3, `"host":"empty"`), g.put("routes", 3, `"paths":["/empty"],"service":3`),
 		g.put("routes", 4, `"paths":["/secure"],"protocols":["https"],"service":1`),
 		g.put("services", 5, `"url":"grpc://%s"`, up.Listener.Addr()), g.put("routes", 5, `"paths":["/grpc"],"protocols":["grpc"],"strip_path":false,"service":5`),
@@ -160,8 +156,8 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 		g.expectFor(g.get(path+"?q="+secret).Response, want)
 	}
 	g.expectFor(g.get("/up", "Content-Length: 1001").Response, "413 refused gateway | the body has 1001 bytes, more than nginx_http_client_max_body_size (1000)")
-	down := g.expectFor(g.get("/down").Response, "502 failed gateway | connect: connection refused; "+closed.Addr().String()+" is on the gateway's own host or container")
-	if try := down.Tries[1]; down.NumTries != 2 || try.Target != closed.Addr().String() || try.Error != "connect: connection refused" {
+	down := g.expectFor(g.get("/down").Response, "502 failed gateway | connect: connection refused; "+closed+" is on the gateway's own host or container")
+	if try := down.Tries[1]; down.NumTries != 2 || try.Target != closed || try.Error != "connect: connection refused" {
 		t.Errorf("tries: %+v", down.Tries)
 	}
 

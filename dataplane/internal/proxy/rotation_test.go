@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -24,15 +23,11 @@ import (
 func startRotatingNginx(t *testing.T, backend string) (address string) {
 	t.Helper()
 	binary := testkit.Program(t, "nginx")
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
+	free := testkit.FreeAddress(t)
 	dir := t.TempDir()
 	conf := fmt.Sprintf(`daemon off; master_process off; pid pid; events {} http { access_log off;
 		client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
-		server { listen %s http2; keepalive_requests 3; location / { proxy_pass %s; add_trailer grpc-status 0; } } }`, l.Addr(), backend)
+		server { listen %s http2; keepalive_requests 3; location / { proxy_pass %s; add_trailer grpc-status 0; } } }`, free, backend)
 	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +41,7 @@ func startRotatingNginx(t *testing.T, backend string) (address string) {
 		_, err := os.Stat(filepath.Join(dir, "pid"))
 		return err == nil
 	})
-	return l.Addr().String()
+	return free.String()
 }
 
 // Every POST arrives once and whole, without the service's retries.

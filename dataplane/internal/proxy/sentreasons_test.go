@@ -213,12 +213,7 @@ server { listen 127.0.0.1:%s ssl; ssl_certificate %s; ssl_certificate_key %s; } 
 	} {
 		t.Run(c.program, func(t *testing.T) {
 			program := testkit.Program(t, c.program)
-			free, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			_ = free.Close()
-			address := free.Addr().String()
+			address := testkit.FreeAddress(t).String()
 			file := filepath.Join(t.TempDir(), "server")
 			if err := os.WriteFile(file, fmt.Appendf(nil, c.script, strings.TrimPrefix(address, "127.0.0.1:"), cert, key), 0o600); err != nil {
 				t.Fatal(err)

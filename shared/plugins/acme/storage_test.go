@@ -143,18 +143,14 @@ func (s *fakeKV) expire(key string) {
 func startVault(t *testing.T) serverConfig {
 	t.Helper()
 	binary := testkit.Program(t, "vault")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
-	cmd := exec.Command(binary, "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", l.Addr().String())
+	free := testkit.FreeAddress(t)
+	cmd := exec.Command(binary, "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", free.String())
 	cmd.Env = []string{"HOME=" + t.TempDir()}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	r := serverConfig{Port: l.Addr().(*net.TCPAddr).Port, KVPath: "secret/a b", Token: "root", Timeout: 30_000}
+	r := serverConfig{Port: free.Port, KVPath: "secret/a b", Token: "root", Timeout: 30_000}
 	s, err := newVault(t.Context(), &r, nil)
 	if err != nil {
 		t.Fatal(err)

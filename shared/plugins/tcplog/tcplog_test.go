@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/tcplog"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
@@ -114,9 +115,7 @@ func TestTLS(t *testing.T) {
 
 // An unreachable server loses log entries but does not affect requests.
 func TestServerDown(t *testing.T) {
-	l := newListener(t)
-	port := l.Addr().(*net.TCPAddr).Port
-	_ = l.Close()
+	port := testkit.FreeAddress(t).Port
 	p := pdktest.Build(t, pdktest.Options{Plugin: tcplog.Plugin, Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"timeout":1000}`, port)})
 	for range 100 {
 		if r := p.Do(pdktest.Request{}); r.Err != nil || r.Status != 200 {

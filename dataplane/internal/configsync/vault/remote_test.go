@@ -7,7 +7,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
@@ -37,16 +36,15 @@ func must[T any](v T, err error) T {
 // startVault runs a HashiCorp Vault dev server with TLS and the root token "root".
 func startVault(t *testing.T) (client *api.Client, port int, stop func()) {
 	binary := testkit.Program(t, "vault")
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	_ = l.Close()
-	cmd := exec.Command(binary, "server", "-dev-tls", "-dev-tls-cert-dir", t.TempDir(), "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", l.Addr().String())
+	free := testkit.FreeAddress(t)
+	cmd := exec.Command(binary, "server", "-dev-tls", "-dev-tls-cert-dir", t.TempDir(), "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", free.String())
 	cmd.Env = []string{"HOME=" + t.TempDir()}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
 	t.Cleanup(stop)
-	config := &api.Config{Address: "https://" + l.Addr().String()}
+	config := &api.Config{Address: "https://" + free.String()}
 	if err := config.ConfigureTLS(&api.TLSConfig{Insecure: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +54,7 @@ func startVault(t *testing.T) (client *api.Client, port int, stop func()) {
 		_, err := client.KVv2("secret").Put(t.Context(), "app/db", fields{"password": "one"})
 		return err
 	})
-	return client, l.Addr().(*net.TCPAddr).Port, stop
+	return client, free.Port, stop
 }
 
 func (r *fixture) expect(t *testing.T, reference, want string) {

@@ -77,7 +77,7 @@ directory %[5]s
 rootdn "%[6]s"
 rootpw %[7]s
 `, schemaDir(), write("cert.pem", certificate), write("key.pem", key), filepath.Join(dir, "pid"), data, root, rootPassword))
-	s := &Server{t: t, Port: freePort(t), SecurePort: freePort(t), Certificate: certificate}
+	s := &Server{t: t, Port: testkit.FreeAddress(t).Port, SecurePort: testkit.FreeAddress(t).Port, Certificate: certificate}
 	s.start = func() *exec.Cmd {
 		urls := fmt.Sprintf("ldap://127.0.0.1:%d ldaps://127.0.0.1:%d", s.Port, s.SecurePort)
 		return exec.Command(binary, "-d", "0", "-f", config, "-h", urls) // -d keeps slapd in the foreground
@@ -200,14 +200,4 @@ func (s *Server) Set(dn, attribute string, values ...string) {
 		change.Replace(attribute, values)
 		return c.Modify(change)
 	})
-}
-
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
 }
