@@ -83,9 +83,10 @@ func (d *DataPlane) openConnLimiters() error {
 	return nil
 }
 
-// TakePeak implements memory.Usage. It estimates the peak memory use of connections.
+// TakePeak implements memory.Usage. It estimates the peak memory use of connections and their requests.
 func (c *connLimiters) TakePeak() int64 {
-	clients := int64(c.client.TakePeak()) * (estimatedClientBytes / 2)
+	requests := c.client.TakePeak() + c.client.TakeStreamPeak() + c.quic.TakeStreamPeak()
+	clients := int64(requests) * (estimatedClientBytes / 2)
 	quic := int64(c.quic.TakePeak()) * (memoryPerQUIC / 4)
 	headers := int64(c.largeHeader.TakePeak()) * estimatedLargeHeaderBytes
 	return clients + quic + headers

@@ -36,3 +36,19 @@ func TestPeakMemoryIncludesLargeHeaders(t *testing.T) {
 		t.Errorf("TakePeak() = %d, want 32 MiB", got)
 	}
 }
+
+func TestPeakMemoryIncludesStreams(t *testing.T) {
+	o := connlimit.Options{Connections: 128, Streams: 1023}
+	c := connLimiters{client: connlimit.New(o), quic: connlimit.New(o), largeHeader: connlimit.New(o)}
+	slot, _ := c.client.Admit(func() {})
+	for range 1 + o.Streams {
+		slot.Begin()
+	}
+	slot.Release()
+
+	for _, want := range []int64{32 << 20, 0} {
+		if got := c.TakePeak(); got != want {
+			t.Errorf("TakePeak() = %d, want %d", got, want)
+		}
+	}
+}

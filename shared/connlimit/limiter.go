@@ -62,6 +62,7 @@ type Limiter struct {
 	epoch time.Time
 
 	streams, streamsRefused atomic.Int64
+	streamPeak              atomic.Int64 // about the highest streams since the last call to TakeStreamPeak
 
 	mu               sync.Mutex
 	slots            []*Slot             // open and not evicted
@@ -117,6 +118,17 @@ func (l *Limiter) TakePeak() int {
 	peak := l.peak
 	l.peak = len(l.slots)
 	return peak
+}
+
+// TakeStreamPeak is like TakePeak for the requests that count toward Options.Streams.
+func (l *Limiter) TakeStreamPeak() int {
+	return int(l.streamPeak.Swap(l.streams.Load()))
+}
+
+func (l *Limiter) noteStreamPeak() {
+	if open := l.streams.Load(); open > l.streamPeak.Load() {
+		l.streamPeak.Store(open)
+	}
 }
 
 // Admit registers a connection that has not sent a request yet, or returns false if it must be refused.

@@ -67,6 +67,7 @@ func (s *Slot) Begin() bool {
 			s.l.streamsRefused.Add(1)
 			return false
 		case s.state.CompareAndSwap(state, state-1):
+			s.l.noteStreamPeak()
 			return true
 		default:
 			s.l.streams.Add(-1)
