@@ -40,6 +40,9 @@ const (
 	// A destination that extra senders have overwhelmed gets none for firstHoldOff. That doubles each time, up to maxHoldOff.
 	firstHoldOff = time.Minute
 	maxHoldOff   = time.Hour
+	// provokedPause replaces a longer Retry-After that extra senders may have caused. Many destinations limit the rate
+	// per second and name a fixed pause, in which one sender would have kept delivering.
+	provokedPause = time.Second
 )
 
 var descriptors = sync.OnceValue(connlimit.Descriptors)
@@ -52,6 +55,7 @@ type extraSenders struct {
 	fastest     time.Duration // of the sends since the last one that began without extra senders
 	pausedUntil time.Time
 	holdOff     time.Duration // the last one
+	lastExit    time.Time
 }
 
 func (e *extraSenders) isSlow(took time.Duration) bool {
@@ -93,7 +97,7 @@ func (q *Queue) noteSuccess(start sendStart, batchLength int) (slow bool) {
 	}
 
 	timeAlone := took * time.Duration(q.n/batchLength+1)
-	if q.closed.Load() && timeAlone < time.Until(q.flushEnd)*9/10 {
+	if q.closed.Load() && timeAlone < time.Until(q.flushEnd) {
 		return false
 	}
 
@@ -143,6 +147,7 @@ func (q *Queue) runExtra() {
 
 	q.mu.Lock()
 	q.extra.running--
+	q.extra.lastExit = time.Now()
 	q.extra.probation = min(q.extra.probation, max(q.extra.running, probationSends))
 	total.extraSenders.Add(-1)
 	q.mu.Unlock()
@@ -189,16 +194,31 @@ func (q *Queue) noteFailure(err error, took time.Duration) (throttled bool) {
 	return throttled
 }
 
-// putBack queues copies of a batch's entries for the permanent senders, unless the queue is closing.
+// shortenProvokedPause lowers the error's RetryAfter to provokedPause if extra senders have just been running.
+func (q *Queue) shortenProvokedPause(err error) error {
+	sendErr, ok := errors.AsType[*SendError](err)
+	if !ok || sendErr.RetryAfter <= provokedPause {
+		return err
+	}
+
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.extra.running == 0 && time.Since(q.extra.lastExit) > provokedPause {
+		return err
+	}
+	return &SendError{Err: err, Permanent: sendErr.Permanent, RetryAfter: provokedPause}
+}
+
+// putBack queues copies of a batch's entries for the permanent senders, unless Close has given up.
 func (q *Queue) putBack(batch []*Entry) bool {
 	q.lock()
 	defer q.unlock()
-	if q.closed.Load() {
+	if q.ctx.Err() != nil {
 		return false
 	}
 
 	for _, e := range batch {
-		q.pushLocked(&Entry{B: bytes.Clone(e.B)})
+		q.appendLocked(&Entry{B: bytes.Clone(e.B)})
 	}
 	return true
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -238,26 +240,62 @@ func TestSendersShareTheNode(t *testing.T) {
 	})
 }
 
-// A destination whose rate limit allows one sender gets everything, as it would from that one.
-func TestRateLimitedDestinationLosesNothing(t *testing.T) {
-	for _, wait := range []time.Duration{time.Second, 10 * time.Second, 30 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newDistantSink(t, defaultConfig(), 15*time.Millisecond)
-			perSecond := map[int64]int{}
-			s.respond(func(int) error {
-				now := time.Now().Unix()
-				perSecond[now]++
-				if perSecond[now] > 100 {
-					return &queue.SendError{Err: io.EOF, RetryAfter: wait}
-				}
-				return nil
-			})
+// limitRate refuses the calls beyond a number in each second.
+func limitRate(limit int, retryAfter time.Duration) func(int) error {
+	perSecond := map[int64]int{}
+	return func(int) error {
+		now := time.Now().Unix()
+		perSecond[now]++
+		if perSecond[now] > limit {
+			return &queue.SendError{Err: io.EOF, RetryAfter: retryAfter}
+		}
+		return nil
+	}
+}
 
-			s.put(4000)
-			time.Sleep(time.Minute + wait)
-			s.checkAllSent(t)
+// A destination whose rate limit allows one sender gets everything that this one would deliver, whenever the node stops.
+func TestRateLimitedDestinationLosesNothing(t *testing.T) {
+	const flushTime = queue.DefaultFlushTimeout
+	random := rand.New(rand.NewPCG(1, 2))
+
+	for range 60 {
+		latency := time.Duration(10+random.IntN(90)) * time.Millisecond
+		limit := int(time.Second/latency) * (130 + random.IntN(200)) / 100
+		retryAfter := time.Duration(1+random.IntN(50)) * time.Second
+		entries := int((flushTime - latency) / latency) // they are all left for the stop
+		if random.IntN(2) == 0 {
+			entries = 2500 + random.IntN(2000)
+		}
+		stopAfter := max(time.Duration(entries)*latency-flushTime/2, 0)
+		if stopAfter < flushTime {
+			stopAfter = 0
+		}
+
+		t.Run(fmt.Sprintf("%d entries of %v, %d a second, Retry-After %v", entries, latency, limit, retryAfter), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newDistantSink(t, defaultConfig(), latency)
+				s.respond(limitRate(limit, retryAfter))
+
+				s.put(entries)
+				time.Sleep(stopAfter)
+				s.checkAllSent(t)
+			})
 		})
 	}
+}
+
+// Only the first refusal may be due to the extra senders.
+func TestRepeatedRetryAfterIsHonored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
+		s.load(2000, 2*time.Second)
+		s.respond(failEvery(1, &queue.SendError{Err: io.EOF, RetryAfter: 30 * time.Second}))
+		s.load(2000, 2*time.Second)
+
+		if peak, _ := s.load(100, 28*time.Second); peak > 0 {
+			t.Errorf("%d sends during the pause, want none", peak)
+		}
+	})
 }
 
 func TestCloseKeepsOneSenderThatHasTime(t *testing.T) {

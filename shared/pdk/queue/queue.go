@@ -209,13 +209,18 @@ func (q *Queue) wakeSender() {
 	}
 }
 
-// pushLocked appends an entry to the ring.
+// pushLocked appends a new entry to the ring, unless the queue is closed.
 func (q *Queue) pushLocked(e *Entry) {
 	if q.closed.Load() {
 		q.dropped.Add(1)
 		e.Free()
 		return
 	}
+	q.appendLocked(e)
+}
+
+// appendLocked appends an entry to the ring, and drops the oldest ones to make room.
+func (q *Queue) appendLocked(e *Entry) {
 	size := int64(cap(e.B))
 	for q.n >= q.o.Config.MaxEntries || q.n > 0 && q.bytes+size > q.maxBytes {
 		q.popOldestLocked().Free()

@@ -75,10 +75,11 @@ func (q *Queue) waitForEntries() bool {
 	}
 
 	q.mu.Lock()
-	left := q.n > 0
-	blocked := !q.maySendLocked()
+	left := q.n > 0 || q.extra.running > 0 // an extra sender may put its batch back
+	canSend := q.n > 0 && q.maySendLocked()
 	q.mu.Unlock()
-	if left && blocked {
+
+	if left && !canSend {
 		retry.Sleep(q.ctx, maxSleepDelay) // the senders that have the bytes in flight may exit without taking the rest
 	}
 	return left && q.ctx.Err() == nil
@@ -170,6 +171,7 @@ func (q *Queue) sendWithRetries(batch []*Entry, start time.Time, isExtra bool) (
 			q.addFailing(1)
 			defer q.addFailing(-1)
 			q.log.Warn("failed to send entries", "entries", len(batch), "error", err)
+			err = q.shortenProvokedPause(err)
 		}
 		if !q.backOff(err, backoff.Delay(try-1), seconds(c.MaxRetryTime)-time.Since(start)) {
 			q.lost.Add(int64(len(batch)))
