@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -123,6 +124,46 @@ func TestSmallFileThatIsALargeJobWaitsItsTurn(t *testing.T) {
 				t.Errorf("%s (-alone +queued):\n%s", request, diff)
 			}
 		}
+	})
+}
+
+// oneCoreStore makes each write of an entity take the only core for half a second, as hashing a password would.
+type oneCoreStore struct {
+	store.Store
+	core chan struct{}
+}
+
+type oneCoreTx struct {
+	store.WriteTx
+	core chan struct{}
+}
+
+func (s oneCoreStore) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	return s.Store.Update(ctx, info, func(tx store.WriteTx) error { return fn(oneCoreTx{tx, s.core}) })
+}
+
+func (tx oneCoreTx) Put(kind, id string, body []byte, indexes []store.Index) error {
+	if kind == "consumers" {
+		tx.core <- struct{}{}
+		time.Sleep(time.Second / 2)
+		<-tx.core
+	}
+	return tx.WriteTx.Put(kind, id, body, indexes)
+}
+
+func TestConcurrentDryRunsOfASlowBatchKeepItsTimeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newTenants(t, func(o *admin.Options) { o.Batches.Store = oneCoreStore{o.Batches.Store, make(chan struct{}, 1)} })
+		var operations []string
+		for i := range 40 {
+			operations = append(operations, fmt.Sprintf("PUT /consumers/u%d", i))
+		}
+
+		var requests sync.WaitGroup
+		for range 4 {
+			requests.Go(func() { g.wantStatus(200, g.root, "POST /batch?dry_run=1 "+batchBody(operations...)) })
+		}
+		requests.Wait()
 	})
 }
 

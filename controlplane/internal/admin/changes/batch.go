@@ -16,6 +16,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// slowBatch is how long the dry run of a batch may take, as when it hashes passwords, before it is a large preview.
+// Beside other slow ones, it would exceed batch.MaxDuration where the write does not.
+const slowBatch = time.Second
+
 // handleBatch applies operations as one revision.
 func (a *API) handleBatch(c *rest.Call) (rest.Response, error) {
 	var in struct {
@@ -94,6 +98,13 @@ func (b *batchRun) apply(ctx context.Context, tx store.WriteTx) error {
 		if len(b.results) > batch.MaxResults || time.Since(began) > batch.MaxDuration {
 			return errorWithIndex(rest.MessageResponse(http.StatusRequestEntityTooLarge,
 				fmt.Sprintf("the batch exceeds the limit of %v or %d MiB of results: split it", batch.MaxDuration, batch.MaxResults>>20)), i)
+		}
+
+		remaining := i < len(b.operations)-1
+		if remaining && time.Since(began) > slowBatch {
+			if err := batch.MarkLarge(ctx); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ package changes
 
 import (
 	"net/http"
+	"runtime"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
@@ -16,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 )
 
 // Options holds the dependencies of the endpoints. Package admin documents which of them are optional.
@@ -45,21 +47,30 @@ type API struct {
 	codec  *spool.Codec
 	loads  configLoads
 
-	previews *batch.Previews
-	// A dump of a selection is usually small, so it does not wait behind those of the whole default workspace.
-	wholeDumps, partialDumps *dumpQueue
+	// Previews and dumps have separate queues, so that neither delays the other.
+	previews, dumps *batch.Previews
+	transfers       *transfers
 }
+
+// Shares of the process's memory limit.
+const (
+	// memoryPerLargeDump is in bytes.
+	memoryPerLargeDump = 256 << 20
+	// transfersDivisor limits all transfers together to 1/transfersDivisor.
+	transfersDivisor = 8
+)
 
 // Register adds the endpoints to router.
 func Register(router *rest.Router, o Options) *API {
-	codec := spool.NewCodec()
+	memory := memlimit.Limit()
+	largeDumps := min(runtime.GOMAXPROCS(0), int(memory/memoryPerLargeDump))
 	a := &API{
-		o:            o,
-		router:       router,
-		codec:        codec,
-		previews:     batch.NewPreviews(),
-		wholeDumps:   newDumpQueue(codec, 1),
-		partialDumps: newDumpQueue(codec, 2),
+		o:         o,
+		router:    router,
+		codec:     spool.NewCodec(),
+		previews:  batch.NewPreviews(),
+		dumps:     batch.NewDumps(max(largeDumps, 1)),
+		transfers: newTransfers(memory / transfersDivisor),
 	}
 
 	a.addConfigRoutes()

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/url"
@@ -12,8 +13,12 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
+
+// maxSmallDump is the size in bytes up to which a dump is an ordinary response, and not a transfer.
+const maxSmallDump = 1 << 20
 
 func (a *API) dumpConfig(c *rest.Call) (rest.Response, error) {
 	if _, err := beginSync(c, "", access.Read); err != nil {
@@ -23,16 +28,48 @@ func (a *API) dumpConfig(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
-	ctx := declarative.WithWarnings(c.Ctx, func(line string) { c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(line)) })
-	return a.dumpQueueOf(c, o.Selection).respond(c, func(w io.Writer) error { return a.o.Declarative.WriteDump(ctx, w, c.WorkspaceName, o) })
+
+	return a.respondWithDump(c, func(ctx context.Context, w io.Writer) error {
+		ctx = declarative.WithWarnings(ctx, func(line string) { c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(line)) })
+		return a.o.Declarative.WriteDump(ctx, w, c.WorkspaceName, o)
+	})
 }
 
-func (a *API) dumpQueueOf(c *rest.Call, s bulk.Selection) *dumpQueue {
-	isDefault := c.WorkspaceName == "" || c.WorkspaceName == access.DefaultWorkspace
-	if isDefault && len(s.Tags) == 0 && !s.SkipConsumers {
-		return a.wholeDumps
+// respondWithDump waits for a turn, and returns the JSON that render writes.
+//
+// A dump is complete before its first byte is sent, so a failure gets its own status and no client holds a
+// transaction. Meanwhile it is compressed in memory, because its secrets must not reach a disk.
+func (a *API) respondWithDump(c *rest.Call, render func(context.Context, io.Writer) error) (rest.Response, error) {
+	var text *spool.Spool
+	err := takeTurn(c, a.dumps.Run, func(ctx context.Context) error {
+		text = a.codec.New()
+		return render(ctx, text)
+	})
+	if err != nil {
+		return rest.Response{}, err
 	}
-	return a.partialDumps
+
+	if text.Bytes() <= maxSmallDump {
+		var body strings.Builder
+		if _, err := io.Copy(&body, text.NewReader()); err != nil {
+			return rest.Response{}, err
+		}
+		return rest.OK(rest.RawBody{ContentType: rest.ContentTypeJSON, Content: body.String()})
+	}
+
+	download := a.transfers.begin(http.NewResponseController(c.Writer).SetWriteDeadline)
+	if err := download.resize(text.Memory()); err != nil {
+		return rest.Response{}, err
+	}
+	context.AfterFunc(c.Request.Context(), download.end) // the response may never be written
+
+	return rest.OK(rest.RawStream{ContentType: rest.ContentTypeJSON, Size: text.Bytes(), Write: func(w io.Writer) error {
+		defer download.end()
+		return text.Drain(func(piece []byte) error {
+			_, err := download.awaitClient(w.Write, piece)
+			return err
+		})
+	}})
 }
 
 func parseDumpOptions(query url.Values) (o bulk.DumpOptions, err error) {
@@ -56,11 +93,11 @@ func (a *API) exportConfig(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, msgNoDeclarative)
 	}
 
-	return a.dumpQueueOf(c, bulk.Selection{}).respond(c, func(w io.Writer) error {
+	return a.respondWithDump(c, func(ctx context.Context, w io.Writer) error {
 		if _, err := io.WriteString(w, `{"config":"`); err != nil {
 			return err
 		}
-		if err := a.o.Declarative.WriteExport(c.Ctx, jsonStringWriter{w}, c.WorkspaceName); err != nil {
+		if err := a.o.Declarative.WriteExport(ctx, jsonStringWriter{w}, c.WorkspaceName); err != nil {
 			return err
 		}
 		_, err := io.WriteString(w, `"}`)

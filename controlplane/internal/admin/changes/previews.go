@@ -33,7 +33,9 @@ func (a *API) LimitPreviews(handle rest.Handler) rest.Handler {
 }
 
 func (a *API) runPreview(c *rest.Call, handle rest.Handler) (out rest.Response, err error) {
-	body, err := a.receiveBody(c)
+	upload := a.transfers.begin(http.NewResponseController(c.Writer).SetReadDeadline)
+	defer upload.end()
+	body, err := a.receiveBody(c, upload)
 	if err != nil {
 		return out, explainEmbeddedLimit(err)
 	}
@@ -43,11 +45,7 @@ func (a *API) runPreview(c *rest.Call, handle rest.Handler) (out rest.Response, 
 		run = a.previews.RunLarge
 	}
 
-	header := c.Writer.Header().Clone()
-	err = run(c.Ctx, func(ctx context.Context) (err error) {
-		clear(c.Writer.Header()) // an earlier attempt may have added warnings
-		maps.Copy(c.Writer.Header(), header)
-
+	err = takeTurn(c, run, func(ctx context.Context) (err error) {
 		attempt := *c
 		attempt.Ctx = ctx
 		attempt.Request = c.Request.WithContext(ctx)
@@ -55,24 +53,54 @@ func (a *API) runPreview(c *rest.Call, handle rest.Handler) (out rest.Response, 
 		out, err = handle(&attempt)
 		return err
 	})
-	if errors.Is(err, batch.ErrBusy) {
-		busy := rest.MessageResponse(http.StatusTooManyRequests, err.Error())
-		busy.Header = [][2]string{{"Retry-After", "30"}}
-		return rest.Response{}, rest.ResponseError{Response: busy}
-	}
 	return out, err
 }
 
+// takeTurn calls job through run, a method of batch.Previews, which may call it a second time.
+func takeTurn(c *rest.Call, run func(context.Context, func(context.Context) error) error, job func(context.Context) error) error {
+	header := c.Writer.Header().Clone()
+	err := run(c.Ctx, func(ctx context.Context) error {
+		clear(c.Writer.Header()) // an earlier attempt may have added warnings
+		maps.Copy(c.Writer.Header(), header)
+		return job(ctx)
+	})
+
+	if errors.Is(err, batch.ErrBusy) {
+		return busyError(err.Error())
+	}
+	return err
+}
+
+func busyError(message string) error {
+	busy := rest.MessageResponse(http.StatusTooManyRequests, message)
+	busy.Header = [][2]string{{"Retry-After", "30"}}
+	return rest.ResponseError{Response: busy}
+}
+
 // receiveBody reads the whole body before a preview takes its turn, so that a slow client delays no other.
-func (a *API) receiveBody(c *rest.Call) (*spool.Spool, error) {
+func (a *API) receiveBody(c *rest.Call, upload *transfer) (*spool.Spool, error) {
 	limit := a.bodyLimit(c)
 	if c.Request.ContentLength > limit {
 		return nil, &http.MaxBytesError{Limit: limit}
 	}
 
+	client := clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit)}
 	body := a.codec.New()
-	_, err := io.Copy(body, clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit)})
-	return body, err
+	buffer := make([]byte, 32<<10)
+	for {
+		n, err := upload.awaitClient(client.Read, buffer)
+		_, _ = body.Write(buffer[:n]) // it never fails
+		if errors.Is(err, io.EOF) {
+			return body, nil
+		}
+
+		if err == nil && body.Bytes() > maxSmallBody {
+			err = upload.resize(body.Memory())
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 }
 
 // bodyLimit returns the largest body of a call, in bytes.

@@ -96,6 +96,9 @@ func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
 	if tx, open := ctx.Value(txKey{}).(store.WriteTx); open {
 		return fn(tx)
 	}
+	if p := previewOf(ctx); p != nil && p.queues.metersViews {
+		return s.Store.View(ctx, func(tx store.Tx) error { return fn(meteredView{tx, p}) })
+	}
 	return s.Store.View(ctx, fn)
 }
 

@@ -14,28 +14,42 @@ const (
 	maxSmallCost = 100_000
 )
 
-// meteredTx charges a preview for the work of its transaction.
-type meteredTx struct {
-	store.WriteTx
+// meteredView charges a preview for what a transaction reads.
+type meteredView struct {
+	store.Tx
 	p *preview
 }
 
-func (t *meteredTx) List(kind, after string, limit int, fn func(id string, body []byte) bool) error {
+func (t meteredView) List(kind, after string, limit int, fn func(id string, body []byte) bool) error {
 	var stopped error
-	err := t.WriteTx.List(kind, after, limit, func(id string, body []byte) bool {
+	err := t.Tx.List(kind, after, limit, func(id string, body []byte) bool {
 		stopped = t.p.charge(visitCost)
 		return stopped == nil && fn(id, body)
 	})
 	return cmp.Or(err, stopped)
 }
 
-func (t *meteredTx) Scan(index, key, after string, limit int, fn func(id string) bool) error {
+func (t meteredView) Scan(index, key, after string, limit int, fn func(id string) bool) error {
 	var stopped error
-	err := t.WriteTx.Scan(index, key, after, limit, func(id string) bool {
+	err := t.Tx.Scan(index, key, after, limit, func(id string) bool {
 		stopped = t.p.charge(visitCost)
 		return stopped == nil && fn(id)
 	})
 	return cmp.Or(err, stopped)
+}
+
+// meteredTx also charges for the writes.
+type meteredTx struct {
+	store.WriteTx
+	p *preview
+}
+
+func (t *meteredTx) List(kind, after string, limit int, fn func(id string, body []byte) bool) error {
+	return meteredView{t.WriteTx, t.p}.List(kind, after, limit, fn)
+}
+
+func (t *meteredTx) Scan(index, key, after string, limit int, fn func(id string) bool) error {
+	return meteredView{t.WriteTx, t.p}.Scan(index, key, after, limit, fn)
 }
 
 func (t *meteredTx) Put(kind, id string, body []byte, indexes []store.Index) error {

@@ -16,14 +16,18 @@ const (
 )
 
 // ErrBusy refuses a preview because its queue is full.
-var ErrBusy = errors.New("too many previews are waiting")
+var ErrBusy = errors.New("too many previews or dumps are waiting")
 
 // errOutgrown stops a preview that must wait among the large ones.
 var errOutgrown = errors.New("the preview is large")
 
 // Previews bounds how many previews run at once. Small and large ones have separate queues, and writes use neither.
 // It is safe for concurrent use.
-type Previews struct{ small, large lane }
+type Previews struct {
+	small, large lane
+	// metersViews charges for read-only transactions too.
+	metersViews bool
+}
 
 // NewPreviews returns a Previews with empty queues.
 func NewPreviews() *Previews {
@@ -33,9 +37,17 @@ func NewPreviews() *Previews {
 	}
 }
 
+// NewDumps returns a Previews for dumps, which only read. The given number of large ones run at once.
+func NewDumps(large int) *Previews {
+	ps := NewPreviews()
+	ps.large.slots = make(chan struct{}, large)
+	ps.metersViews = true
+	return ps
+}
+
 // RunLarge waits for the turn of a preview whose input is large, and calls fn once.
 func (ps *Previews) RunLarge(ctx context.Context, fn func(context.Context) error) error {
-	p := &preview{lane: &ps.large, large: &ps.large}
+	p := &preview{queues: ps, lane: &ps.large}
 	return p.run(ctx, fn)
 }
 
@@ -43,7 +55,7 @@ func (ps *Previews) RunLarge(ctx context.Context, fn func(context.Context) error
 // If the transactions of fn show so while a large preview runs, they fail, and fn is called again in its turn.
 // So a preview that waits holds no snapshot.
 func (ps *Previews) Run(ctx context.Context, fn func(context.Context) error) error {
-	p := &preview{lane: &ps.small, large: &ps.large}
+	p := &preview{queues: ps, lane: &ps.small}
 	err := p.run(ctx, fn)
 	if p.outgrown {
 		return ps.RunLarge(ctx, fn)
@@ -77,11 +89,12 @@ func (l *lane) leave() { <-l.slots }
 
 // preview is one attempt at a preview.
 type preview struct {
+	queues *Previews
 	// lane is the one that it runs in.
-	lane, large *lane
-	cost        int
-	outgrown    bool
-	cancel      context.CancelFunc
+	lane     *lane
+	cost     int
+	outgrown bool
+	cancel   context.CancelFunc
 }
 
 type previewKey struct{}
@@ -93,6 +106,14 @@ func previewOf(ctx context.Context) *preview {
 
 // IsPreview reports whether ctx is that of a function that Previews runs.
 func IsPreview(ctx context.Context) bool { return previewOf(ctx) != nil }
+
+// MarkLarge makes the preview of ctx, if it has one, a large one. The caller must return the error, like that of a transaction.
+func MarkLarge(ctx context.Context) error {
+	if p := previewOf(ctx); p != nil {
+		return p.charge(maxSmallCost + 1)
+	}
+	return nil
+}
 
 func (p *preview) run(ctx context.Context, fn func(context.Context) error) error {
 	if err := p.lane.enter(ctx); err != nil {
@@ -110,15 +131,20 @@ func (p *preview) charge(cost int) error {
 	if p.outgrown {
 		return errOutgrown
 	}
+
+	large := &p.queues.large
+	if p.lane == large {
+		return nil
+	}
 	p.cost += cost
-	if p.cost <= maxSmallCost || p.lane == p.large {
+	if p.cost <= maxSmallCost {
 		return nil
 	}
 
 	select {
-	case p.large.slots <- struct{}{}:
+	case large.slots <- struct{}{}:
 		p.lane.leave()
-		p.lane = p.large
+		p.lane = large
 		return nil
 	default:
 		p.outgrown = true

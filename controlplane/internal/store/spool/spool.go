@@ -42,6 +42,8 @@ type Spool struct {
 	pending []byte // length-prefixed records that are not compressed yet
 	n       int
 	bytes   int
+	// compressed is the size of all blocks.
+	compressed int
 }
 
 // New returns an empty spool.
@@ -52,6 +54,9 @@ func (s *Spool) Len() int { return s.n }
 
 // Bytes returns the uncompressed size of all records.
 func (s *Spool) Bytes() int { return s.bytes }
+
+// Memory returns about how many bytes the spool takes.
+func (s *Spool) Memory() int { return s.compressed + cap(s.pending) }
 
 // Append adds a copy of record.
 func (s *Spool) Append(record []byte) {
@@ -75,6 +80,7 @@ func (s *Spool) Write(p []byte) (int, error) {
 func (s *Spool) flushBlock() {
 	compressed := s.codec.encoder.EncodeAll(s.pending, make([]byte, 0, len(s.pending)/4))
 	s.blocks = append(s.blocks, append(make([]byte, 0, len(compressed)), compressed...))
+	s.compressed += len(compressed)
 	s.pending = s.pending[:0]
 	if cap(s.pending) > 2*blockBytes {
 		s.pending = nil
@@ -91,7 +97,7 @@ func (s *Spool) Each(fn func(record []byte) error) error { return s.each(false, 
 // Drain is like Each, but frees the blocks as it goes and leaves the spool empty.
 func (s *Spool) Drain(fn func(record []byte) error) error {
 	err := s.each(true, fn)
-	s.blocks, s.pending, s.n, s.bytes = nil, nil, 0, 0
+	*s = Spool{codec: s.codec}
 	return err
 }
 
