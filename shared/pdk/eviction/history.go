@@ -9,6 +9,10 @@ import (
 // historySlots is the number of evicted entries that a History remembers.
 const historySlots = 1 << 14
 
+// displaceEvery makes a full History keep a sample: only one hash in so many displaces an unexpired one. Otherwise it
+// would forget every entry before that returns, if there are far more clients than slots.
+const displaceEvery = 16
+
 // CacheStats describes a cache. The host reads it from each value in pdk.Node.Shared that has a method
 // CacheStats() CacheStats.
 type CacheStats struct {
@@ -32,15 +36,22 @@ type History struct {
 
 // RecordEviction notes that an entry was dropped for lack of room. expires is in Unix seconds.
 func (h *History) RecordEviction(hash uint64, expires int64) {
-	if expires <= time.Now().Unix() {
+	now := time.Now().Unix()
+	if expires <= now {
 		return
 	}
+	h.evicted.Add(1)
 
 	if h.slots.Load() == nil {
 		h.slots.CompareAndSwap(nil, new([historySlots]atomic.Uint64))
 	}
-	h.slots.Load()[hash%historySlots].Store(hash&^math.MaxUint32 | uint64(min(expires, math.MaxUint32)))
-	h.evicted.Add(1)
+	slot := &h.slots.Load()[hash%historySlots]
+
+	isTaken := now < int64(slot.Load()&math.MaxUint32)
+	if isTaken && hash/historySlots%displaceEvery != 0 {
+		return
+	}
+	slot.Store(hash&^math.MaxUint32 | uint64(min(expires, math.MaxUint32)))
 }
 
 // RecordLoad notes that an entry is being added.
