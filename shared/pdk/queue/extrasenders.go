@@ -31,6 +31,9 @@ const (
 	// One round of sends may add firstGrowth senders, or growthFactor for each extra one if that is more.
 	firstGrowth  = 16
 	growthFactor = 2
+	// maxFirstRound bounds the time in which a destination with one worker would serve those first senders. It is
+	// below OTLP's timeout of 5 s, after which they would send their batches twice.
+	maxFirstRound = 3 * time.Second
 	// probationSends is how many sends must go well in a row after one that did not, before senders are added.
 	probationSends = 8
 	// A send is slow if it takes slowFactor times as long as the fastest, and at least minSlowSend. More senders would
@@ -40,9 +43,10 @@ const (
 	// A destination that extra senders have overwhelmed gets none for firstHoldOff. That doubles each time, up to maxHoldOff.
 	firstHoldOff = time.Minute
 	maxHoldOff   = time.Hour
-	// provokedPause replaces a longer Retry-After that extra senders may have caused. Many destinations limit the rate
-	// per second and name a fixed pause, in which one sender would have kept delivering.
-	provokedPause = time.Second
+	// After a refusal that extra senders may have caused, one sender tries again after firstProbe, and then doubles
+	// the pause. Many destinations name a fixed Retry-After that is far longer than the window of their limit.
+	firstProbe = time.Second
+	maxProbe   = time.Minute
 )
 
 var descriptors = sync.OnceValue(connlimit.Descriptors)
@@ -111,7 +115,8 @@ func (q *Queue) noteSuccess(start sendStart, batchLength int) (slow bool) {
 
 func (q *Queue) addSendersLocked(wanted int) {
 	e := &q.extra
-	for range min(wanted, max(firstGrowth, growthFactor*e.running)) {
+	first := min(firstGrowth, max(int(maxFirstRound/max(e.fastest, time.Millisecond)), 1))
+	for range min(wanted, max(first, growthFactor*e.running)) {
 		if e.running >= total.unusedSenders() {
 			return
 		}
@@ -169,7 +174,8 @@ func (q *Queue) noteFailure(err error, took time.Duration) (throttled bool) {
 	if retry.ClassOf(err) == retry.Throttled {
 		pause = retry.PauseAfter(err)
 	}
-	if sendErr, ok := errors.AsType[*SendError](err); ok {
+	sendErr, isSendErr := errors.AsType[*SendError](err)
+	if isSendErr {
 		pause = max(pause, min(sendErr.RetryAfter, seconds(q.o.Config.MaxRetryTime)))
 	}
 
@@ -178,7 +184,8 @@ func (q *Queue) noteFailure(err error, took time.Duration) (throttled bool) {
 	e := &q.extra
 	e.probation = max(e.probation, probationSends)
 
-	throttled = pause > 0
+	forbidden := isSendErr && sendErr.Forbidden && e.running > 0
+	throttled = pause > 0 || forbidden
 	overwhelmed := throttled || e.isSlow(took)
 	if overwhelmed && e.running > 0 && !q.isPausedLocked() {
 		if time.Since(e.pausedUntil) > maxHoldOff {
@@ -194,19 +201,29 @@ func (q *Queue) noteFailure(err error, took time.Duration) (throttled bool) {
 	return throttled
 }
 
-// shortenProvokedPause lowers the error's RetryAfter to provokedPause if extra senders have just been running.
-func (q *Queue) shortenProvokedPause(err error) error {
+// hadExtraSenders reports whether extra senders run, or have just exited.
+func (q *Queue) hadExtraSenders() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.extra.running > 0 || time.Since(q.extra.lastExit) < firstProbe
+}
+
+// probeAfter returns the error to act on, if extra senders may have caused err. try counts from 1.
+func probeAfter(err error, try int) error {
 	sendErr, ok := errors.AsType[*SendError](err)
-	if !ok || sendErr.RetryAfter <= provokedPause {
+	if !ok {
 		return err
 	}
 
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.extra.running == 0 && time.Since(q.extra.lastExit) > provokedPause {
-		return err
+	backoff := retry.Backoff{First: firstProbe, Max: maxProbe}
+	pause := backoff.Delay(try - 1)
+	switch {
+	case sendErr.Forbidden:
+		return &SendError{Err: err, RetryAfter: pause}
+	case sendErr.RetryAfter > pause:
+		return &SendError{Err: err, Permanent: sendErr.Permanent, RetryAfter: pause}
 	}
-	return &SendError{Err: err, Permanent: sendErr.Permanent, RetryAfter: provokedPause}
+	return err
 }
 
 // putBack queues copies of a batch's entries for the permanent senders, unless Close has given up.

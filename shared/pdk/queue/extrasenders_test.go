@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -209,7 +210,7 @@ func TestTroubledDestinationGetsOneSender(t *testing.T) {
 
 // More senders do not help a destination that handles one batch at a time. They must not reach OTLP's timeout of 5 s.
 func TestSaturatedDestinationGetsFewSenders(t *testing.T) {
-	for _, latency := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond} {
+	for _, latency := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newDistantSink(t, defaultConfig(), latency)
 			s.workers = make(chan struct{}, 1)
@@ -240,14 +241,14 @@ func TestSendersShareTheNode(t *testing.T) {
 	})
 }
 
-// limitRate refuses the calls beyond a number in each second.
-func limitRate(limit int, retryAfter time.Duration) func(int) error {
-	perSecond := map[int64]int{}
+// limitRate refuses the calls beyond a number in each window.
+func limitRate(limit int, window time.Duration, refusal error) func(int) error {
+	calls := map[time.Time]int{}
 	return func(int) error {
-		now := time.Now().Unix()
-		perSecond[now]++
-		if perSecond[now] > limit {
-			return &queue.SendError{Err: io.EOF, RetryAfter: retryAfter}
+		start := time.Now().Truncate(window)
+		calls[start]++
+		if calls[start] > limit {
+			return refusal
 		}
 		return nil
 	}
@@ -274,7 +275,7 @@ func TestRateLimitedDestinationLosesNothing(t *testing.T) {
 		t.Run(fmt.Sprintf("%d entries of %v, %d a second, Retry-After %v", entries, latency, limit, retryAfter), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newDistantSink(t, defaultConfig(), latency)
-				s.respond(limitRate(limit, retryAfter))
+				s.respond(limitRate(limit, time.Second, &queue.SendError{Err: io.EOF, RetryAfter: retryAfter}))
 
 				s.put(entries)
 				time.Sleep(stopAfter)
@@ -284,18 +285,46 @@ func TestRateLimitedDestinationLosesNothing(t *testing.T) {
 	}
 }
 
-// Only the first refusal may be due to the extra senders.
-func TestRepeatedRetryAfterIsHonored(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
-		s.load(2000, 2*time.Second)
-		s.respond(failEvery(1, &queue.SendError{Err: io.EOF, RetryAfter: 30 * time.Second}))
-		s.load(2000, 2*time.Second)
+func TestProvokedRefusalsLoseNothing(t *testing.T) {
+	for name, refusal := range map[string]error{
+		"403":         &queue.SendError{Err: io.EOF, Permanent: true, Forbidden: true},
+		"Retry-After": &queue.SendError{Err: io.EOF, RetryAfter: time.Minute},
+	} {
+		for _, seconds := range []int{1, 5, 10, 20} {
+			t.Run(fmt.Sprintf("%s in windows of %d s", name, seconds), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := newDistantSink(t, defaultConfig(), 20*time.Millisecond)
+					s.respond(limitRate(100*seconds, time.Duration(seconds)*time.Second, refusal))
 
-		if peak, _ := s.load(100, 28*time.Second); peak > 0 {
-			t.Errorf("%d sends during the pause, want none", peak)
+					s.put(3000)
+					time.Sleep(time.Minute) // what one sender needs
+					s.checkAllSent(t)
+				})
+			})
 		}
-	})
+	}
+}
+
+// A pause is shortened only if extra senders may have caused it, and then by a few single tries.
+func TestRetryAfterIsHonored(t *testing.T) {
+	for rate, maxTries := range map[int]int{100: 0, 2000: 4} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
+			s.load(rate, 2*time.Second)
+			s.respond(failEvery(1, &queue.SendError{Err: io.EOF, RetryAfter: 30 * time.Second}))
+			s.load(rate, time.Second/2)
+
+			var tries atomic.Int64
+			s.respond(func(int) error {
+				tries.Add(1)
+				return &queue.SendError{Err: io.EOF, RetryAfter: 30 * time.Second}
+			})
+			time.Sleep(29 * time.Second)
+			if got := int(tries.Load()); got > maxTries {
+				t.Errorf("after %d entries a second: %d tries during the pause, want at most %d", rate, got, maxTries)
+			}
+		})
+	}
 }
 
 func TestCloseKeepsOneSenderThatHasTime(t *testing.T) {

@@ -124,7 +124,7 @@ type Queue struct {
 	bytes   int64         // total size of the entries in ring
 	sending int64         // total size in bytes of the batches that are being sent
 	merged  []stagedEntry // scratch space
-	pushed  int64         // entries that have entered ring
+	pushed  int64         // new entries that have entered ring
 	extra   extraSenders
 	// flushEnd is when Close gives up.
 	flushEnd time.Time
@@ -216,6 +216,7 @@ func (q *Queue) pushLocked(e *Entry) {
 		e.Free()
 		return
 	}
+	q.pushed++
 	q.appendLocked(e)
 }
 
@@ -230,7 +231,6 @@ func (q *Queue) appendLocked(e *Entry) {
 	q.growLocked()
 	q.ring[(q.head+q.n)%len(q.ring)] = e
 	q.n++
-	q.pushed++
 	q.bytes += size
 	near := q.n*5 >= q.o.Config.MaxEntries*4 && q.o.Config.MaxEntries > 1
 	q.becameNearlyFull, q.warned = q.becameNearlyFull || near && !q.warned, near

@@ -16,6 +16,9 @@ type SendError struct {
 	Permanent bool
 	// RetryAfter is the minimum delay before the next attempt. If it is 0, only the backoff applies.
 	RetryAfter time.Duration
+	// Forbidden marks a refusal that a firewall also sends for too many requests, such as 403. Even if it is
+	// permanent, the batch is retried when extra senders may have caused it.
+	Forbidden bool
 }
 
 func (r *SendError) Error() string { return r.Err.Error() }
@@ -152,6 +155,7 @@ func (q *Queue) fillBatch(batch []*Entry, size int) (_ []*Entry, full bool) {
 func (q *Queue) sendWithRetries(batch []*Entry, start time.Time, isExtra bool) (failed bool) {
 	c := &q.o.Config
 	backoff := retry.Backoff{First: seconds(c.InitialRetryDelay), Max: seconds(c.MaxRetryDelay)}
+	provoked := false
 	for try := 1; ; try++ {
 		tried := time.Now()
 		err := q.send(batch)
@@ -171,7 +175,10 @@ func (q *Queue) sendWithRetries(batch []*Entry, start time.Time, isExtra bool) (
 			q.addFailing(1)
 			defer q.addFailing(-1)
 			q.log.Warn("failed to send entries", "entries", len(batch), "error", err)
-			err = q.shortenProvokedPause(err)
+			provoked = q.hadExtraSenders()
+		}
+		if provoked {
+			err = probeAfter(err, try)
 		}
 		if !q.backOff(err, backoff.Delay(try-1), seconds(c.MaxRetryTime)-time.Since(start)) {
 			q.lost.Add(int64(len(batch)))

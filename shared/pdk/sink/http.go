@@ -119,7 +119,12 @@ func (h *HTTP) statusError(resp *http.Response, body []byte) error {
 	if h.o.Retryable != nil {
 		permanent = !h.o.Retryable(resp.StatusCode)
 	}
-	return &queue.SendError{Err: failure, Permanent: permanent, RetryAfter: failure.RetryAfter}
+	return &queue.SendError{
+		Err:        failure,
+		Permanent:  permanent,
+		RetryAfter: failure.RetryAfter,
+		Forbidden:  resp.StatusCode == http.StatusForbidden,
+	}
 }
 
 // Close closes the connections.
