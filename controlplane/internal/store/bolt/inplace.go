@@ -10,12 +10,12 @@ import (
 
 // inPlaceChangeBytes is about the memory that a transaction needs for each entity that it changes in a large kind:
 // bbolt copies and may split a page of the kind and of each index.
-const inPlaceChangeBytes = 32 << 10
+const inPlaceChangeBytes = 24 << 10
 
-// maxInPlaceChanges returns how many such changes fit in three quarters of the memory limit: 12,288 with 512 MiB.
+// maxInPlaceChanges returns how many such changes fit in the memory limit: 21,845 with 512 MiB.
 // The alternatives delay other writes, so they are only for changes that would exhaust the memory.
 func maxInPlaceChanges() int {
-	return int(min(memlimit.Limit()/4*3/inPlaceChangeBytes, math.MaxInt32))
+	return int(min(memlimit.Limit()/inPlaceChangeBytes, math.MaxInt32))
 }
 
 // countEntities leaves out the records that are written in key order, such as the audit log's, which share their pages.
