@@ -236,6 +236,7 @@ func TestStalledUploadDelaysNoPreviewAndEndsAtShutdown(t *testing.T) {
 }
 
 func TestPreviewQueueIsBoundedAndStallsNoUpload(t *testing.T) {
+	testkit.Integration(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newInterruptible(t)
 		post := g.serveHTTP2()
@@ -244,8 +245,13 @@ func TestPreviewQueueIsBoundedAndStallsNoUpload(t *testing.T) {
 
 		var requests sync.WaitGroup
 		g.previewWith(request, func() {
-			for range batch.MaxWaitingLarge {
+			const onOneConnection = 64
+			for range onOneConnection {
 				requests.Go(func() { post(200, "/config?dry_run=1", strings.NewReader(document)) })
+				synctest.Wait()
+			}
+			for range batch.MaxWaiting - onOneConnection {
+				requests.Go(func() { g.wantStatus(200, g.root, request) })
 				synctest.Wait()
 			}
 

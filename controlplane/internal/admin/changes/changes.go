@@ -70,7 +70,7 @@ func Register(router *rest.Router, o Options) *API {
 		codec:     spool.NewCodec(),
 		previews:  batch.NewPreviews(),
 		dumps:     batch.NewDumps(max(largeDumps, 1)),
-		transfers: newTransfers(memory / transfersDivisor),
+		transfers: &transfers{limit: memory / transfersDivisor},
 	}
 
 	a.addConfigRoutes()

@@ -40,12 +40,19 @@ func (a *API) dumpConfig(c *rest.Call) (rest.Response, error) {
 // A dump is complete before its first byte is sent, so a failure gets its own status and no client holds a
 // transaction. Meanwhile it is compressed in memory, because its secrets must not reach a disk.
 func (a *API) respondWithDump(c *rest.Call, render func(context.Context, io.Writer) error) (rest.Response, error) {
+	download := a.transfers.begin(http.NewResponseController(c.Writer).SetWriteDeadline)
+	context.AfterFunc(c.Request.Context(), download.end) // the response may never be written
+
 	var text *spool.Spool
 	err := takeTurn(c, a.dumps.Run, func(ctx context.Context) error {
 		text = a.codec.New()
-		return render(ctx, text)
+		if err := render(ctx, text); err != nil || text.Bytes() <= maxSmallDump {
+			return err
+		}
+		return download.resize(ctx, text.Memory()) // it keeps its turn, which bounds the dumps that wait here
 	})
 	if err != nil {
+		download.end()
 		return rest.Response{}, err
 	}
 
@@ -56,12 +63,6 @@ func (a *API) respondWithDump(c *rest.Call, render func(context.Context, io.Writ
 		}
 		return rest.OK(rest.RawBody{ContentType: rest.ContentTypeJSON, Content: body.String()})
 	}
-
-	download := a.transfers.begin(http.NewResponseController(c.Writer).SetWriteDeadline)
-	if err := download.resize(text.Memory()); err != nil {
-		return rest.Response{}, err
-	}
-	context.AfterFunc(c.Request.Context(), download.end) // the response may never be written
 
 	return rest.OK(rest.RawStream{ContentType: rest.ContentTypeJSON, Size: text.Bytes(), Write: func(w io.Writer) error {
 		defer download.end()

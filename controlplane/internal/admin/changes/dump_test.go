@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,7 +34,7 @@ func renderLargeDump(_ context.Context, w io.Writer) error {
 
 // newTightAPI returns an API with room for one transfer.
 func newTightAPI() *API {
-	a := Register(&rest.Router{}, Options{})
+	a := Register(&rest.Router{}, Options{MaxBody: 1 << 20})
 	a.transfers.limit = 0
 	return a
 }
@@ -68,22 +69,16 @@ func startUpload(t *testing.T, a *API) (client net.Conn, result <-chan error) {
 	server, client := net.Pipe()
 	c := newDumpCall(t.Context(), pipedResponse{server})
 	c.Request.Body = server
-	a.o.MaxBody = 1 << 20
 
 	done := make(chan error, 1)
 	go func() {
 		_, err := a.runPreview(c, func(*rest.Call) (rest.Response, error) { return rest.OK(nil) })
 		done <- errors.Join(err, server.Close())
 	}()
-	_, _ = client.Write(make([]byte, 2*maxSmallBody)) // it fails if the preview is refused
-	return client, done
-}
-
-func wantStatus(t *testing.T, what string, err error, status int) {
-	t.Helper()
-	if got, _ := errors.AsType[rest.ResponseError](err); got.Status != status {
-		t.Errorf("%s: got %v, want %d", what, err, status)
+	if _, err := client.Write(make([]byte, 2*maxSmallBody)); err != nil {
+		t.Error(err)
 	}
+	return client, done
 }
 
 func TestFailedDumpHasNoBodyAndHoldsNoMemory(t *testing.T) {
@@ -99,7 +94,7 @@ func TestFailedDumpHasNoBodyAndHoldsNoMemory(t *testing.T) {
 
 func TestPausedTransfersContinueWhileThereIsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := Register(&rest.Router{}, Options{})
+		a := Register(&rest.Router{}, Options{MaxBody: 1 << 20})
 		paused := startDownload(t, a)
 		upload, uploaded := startUpload(t, a)
 		time.Sleep(time.Hour)
@@ -114,23 +109,51 @@ func TestPausedTransfersContinueWhileThereIsRoom(t *testing.T) {
 	})
 }
 
-func TestSlowClientKeepsItsMemory(t *testing.T) {
+func TestTransfersWaitForASlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newTightAPI()
 		slow := startDownload(t, a)
-		for range 5 {
-			time.Sleep(stallTime / 2)
-			_, err := a.respondWithDump(newDumpCall(t.Context(), httptest.NewRecorder()), renderLargeDump)
-			wantStatus(t, "a dump", err, http.StatusTooManyRequests)
-			_, refused := startUpload(t, a)
-			wantStatus(t, "a preview", <-refused, http.StatusTooManyRequests)
+		waited := make(chan error, 1)
+		go func() {
+			upload, uploaded := startUpload(t, a)
+			waited <- errors.Join(upload.Close(), <-uploaded, startDownload(t, a).finish())
+		}()
 
-			_, _ = io.CopyN(io.Discard, slow.client, 64<<10)
+		for range 3 {
+			time.Sleep(stallTime / 2)
+			_, _ = io.CopyN(io.Discard, slow.client, minProgress+64<<10)
+		}
+		if len(waited) > 0 {
+			t.Error("a large preview ran past the limit")
 		}
 
 		_, err := a.respondWithDump(newDumpCall(t.Context(), httptest.NewRecorder()), func(context.Context, io.Writer) error { return nil })
-		if err := errors.Join(err, slow.finish()); err != nil {
-			t.Errorf("a small dump and the slow one: got %v, want both", err)
+		if err := errors.Join(err, slow.finish(), <-waited); err != nil {
+			t.Errorf("got %v, want a small dump, the slow one and those that waited", err)
+		}
+	})
+}
+
+func TestUploadsThatFillTheMemoryAllFinish(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newTightAPI()
+		began := time.Now()
+
+		var all sync.WaitGroup
+		for range 20 {
+			all.Go(func() {
+				upload, uploaded := startUpload(t, a)
+				time.Sleep(time.Second)
+				_, err := upload.Write(make([]byte, maxSmallBody))
+				if err := errors.Join(err, upload.Close(), <-uploaded); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
+
+		if took := time.Since(began); took >= stallTime {
+			t.Errorf("the uploads took %v, want no wait for a stall", took)
 		}
 	})
 }
@@ -139,17 +162,25 @@ func TestStalledClientGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newTightAPI()
 		stalled := startDownload(t, a)
-		time.Sleep(stallTime + time.Second)
 
-		_, uploaded := startUpload(t, a)
+		upload, uploaded := startUpload(t, a)
 		if err := <-stalled.result; err == nil {
 			t.Error("the stalled download succeeded, want an error")
 		}
-		time.Sleep(stallTime + time.Second)
+
+		var trickle sync.WaitGroup
+		defer trickle.Wait()
+		trickle.Go(func() {
+			for err := error(nil); err == nil; _, err = upload.Write([]byte("x")) {
+				time.Sleep(7 * time.Second)
+			}
+		})
 
 		if err := startDownload(t, a).finish(); err != nil {
 			t.Error(err)
 		}
-		wantStatus(t, "the stalled upload", <-uploaded, http.StatusRequestTimeout)
+		if got, _ := errors.AsType[rest.ResponseError](<-uploaded); got.Status != http.StatusRequestTimeout {
+			t.Errorf("the trickling upload got %v, want 408", got)
+		}
 	})
 }

@@ -66,15 +66,11 @@ func takeTurn(c *rest.Call, run func(context.Context, func(context.Context) erro
 	})
 
 	if errors.Is(err, batch.ErrBusy) {
-		return busyError(err.Error())
+		busy := rest.MessageResponse(http.StatusTooManyRequests, err.Error())
+		busy.Header = [][2]string{{"Retry-After", "30"}}
+		return rest.ResponseError{Response: busy}
 	}
 	return err
-}
-
-func busyError(message string) error {
-	busy := rest.MessageResponse(http.StatusTooManyRequests, message)
-	busy.Header = [][2]string{{"Retry-After", "30"}}
-	return rest.ResponseError{Response: busy}
 }
 
 // receiveBody reads the whole body before a preview takes its turn, so that a slow client delays no other.
@@ -95,7 +91,7 @@ func (a *API) receiveBody(c *rest.Call, upload *transfer) (*spool.Spool, error) 
 		}
 
 		if err == nil && body.Bytes() > maxSmallBody {
-			err = upload.resize(body.Memory())
+			err = upload.resize(c.Ctx, body.Memory())
 		}
 		if err != nil {
 			return nil, err

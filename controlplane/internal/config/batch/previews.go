@@ -7,13 +7,15 @@ import (
 	"sync/atomic"
 )
 
-// The number of previews that run at once, and that may wait. A large one can need as much memory as an apply.
+// The number of jobs that run at once. A large preview can need as much memory as an apply.
 const (
-	maxRunningSmall = 3
-	maxWaitingSmall = 1000
-	maxRunningLarge = 1
-	MaxWaitingLarge = 64
+	maxSmallPreviews = 3
+	maxLargePreviews = 1
+	maxSmallDumps    = 8
 )
+
+// MaxWaiting is the length of each queue.
+const MaxWaiting = 1000
 
 // ErrBusy refuses a preview because its queue is full.
 var ErrBusy = errors.New("too many previews or dumps are waiting")
@@ -24,30 +26,24 @@ var errOutgrown = errors.New("the preview is large")
 // Previews bounds how many previews run at once. Small and large ones have separate queues, and writes use neither.
 // It is safe for concurrent use.
 type Previews struct {
-	small, large lane
+	small, large *lane
 	// metersViews charges for read-only transactions too.
 	metersViews bool
 }
 
 // NewPreviews returns a Previews with empty queues.
 func NewPreviews() *Previews {
-	return &Previews{
-		small: lane{slots: make(chan struct{}, maxRunningSmall), maxWaiting: maxWaitingSmall},
-		large: lane{slots: make(chan struct{}, maxRunningLarge), maxWaiting: MaxWaitingLarge},
-	}
+	return &Previews{small: newLane(maxSmallPreviews), large: newLane(maxLargePreviews)}
 }
 
 // NewDumps returns a Previews for dumps, which only read. The given number of large ones run at once.
 func NewDumps(large int) *Previews {
-	ps := NewPreviews()
-	ps.large.slots = make(chan struct{}, large)
-	ps.metersViews = true
-	return ps
+	return &Previews{small: newLane(maxSmallDumps), large: newLane(large), metersViews: true}
 }
 
 // RunLarge waits for the turn of a preview whose input is large, and calls fn once.
 func (ps *Previews) RunLarge(ctx context.Context, fn func(context.Context) error) error {
-	p := &preview{queues: ps, lane: &ps.large}
+	p := &preview{queues: ps, lane: ps.large}
 	return p.run(ctx, fn)
 }
 
@@ -55,7 +51,7 @@ func (ps *Previews) RunLarge(ctx context.Context, fn func(context.Context) error
 // If the transactions of fn show so while a large preview runs, they fail, and fn is called again in its turn.
 // So a preview that waits holds no snapshot.
 func (ps *Previews) Run(ctx context.Context, fn func(context.Context) error) error {
-	p := &preview{queues: ps, lane: &ps.small}
+	p := &preview{queues: ps, lane: ps.small}
 	err := p.run(ctx, fn)
 	if p.outgrown {
 		return ps.RunLarge(ctx, fn)
@@ -65,16 +61,17 @@ func (ps *Previews) Run(ctx context.Context, fn func(context.Context) error) err
 
 // lane is a semaphore with a bounded queue.
 type lane struct {
-	slots      chan struct{}
-	waiting    atomic.Int32
-	maxWaiting int32
+	slots   chan struct{}
+	waiting atomic.Int32
 }
+
+func newLane(slots int) *lane { return &lane{slots: make(chan struct{}, slots)} }
 
 func (l *lane) enter(ctx context.Context) error {
 	waiting := l.waiting.Add(1)
 	defer l.waiting.Add(-1)
-	if waiting > l.maxWaiting {
-		return fmt.Errorf("%w: the limit is %d", ErrBusy, l.maxWaiting)
+	if waiting > MaxWaiting {
+		return fmt.Errorf("%w: the limit is %d", ErrBusy, MaxWaiting)
 	}
 
 	select {
@@ -132,7 +129,7 @@ func (p *preview) charge(cost int) error {
 		return errOutgrown
 	}
 
-	large := &p.queues.large
+	large := p.queues.large
 	if p.lane == large {
 		return nil
 	}

@@ -38,8 +38,8 @@ func TestPreviewsAreBounded(t *testing.T) {
 			all.Go(func() { start(maxSmallCost, &small) })
 		}
 		synctest.Wait()
-		if large.Load() != maxRunningLarge || small.Load() != maxRunningSmall {
-			t.Errorf("%d large and %d small previews run, want %d and %d", large.Load(), small.Load(), maxRunningLarge, maxRunningSmall)
+		if large.Load() != maxLargePreviews || small.Load() != maxSmallPreviews {
+			t.Errorf("%d large and %d small previews run, want %d and %d", large.Load(), small.Load(), maxLargePreviews, maxSmallPreviews)
 		}
 
 		close(finish)
@@ -80,7 +80,7 @@ func TestDumpsQueueByWhatTheyRead(t *testing.T) {
 		finish := make(chan struct{})
 		var all sync.WaitGroup
 
-		for _, c := range []struct{ entities, want int }{{maxSmallCost + 1, largeSlots}, {maxSmallCost, maxRunningSmall}} {
+		for _, c := range []struct{ entities, want int }{{maxSmallCost + 1, largeSlots}, {maxSmallCost, maxSmallDumps}} {
 			var reading atomic.Int64
 			pause := func() {
 				reading.Add(1)
