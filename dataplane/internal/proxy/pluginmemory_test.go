@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -130,6 +132,13 @@ func heapStats() (live, total int64) {
 	return int64(m.HeapAlloc), int64(m.TotalAlloc)
 }
 
+// poolsKeepItems is false under the race detector, which makes sync.Pool drop items at random. The bytes that a
+// request allocates then depend on chance, and on how many reads its body takes.
+func poolsKeepItems() bool {
+	build, _ := debug.ReadBuildInfo()
+	return !slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+}
+
 // TestPluginsReserveWhatTheyUse sends large bodies through every plugin, and checks that the heap does
 // not exceed what was reserved from the memory budget. It measures while the upstream is working, while
 // the client is not reading, and over the whole request.
@@ -186,11 +195,13 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 						t.Error(err)
 					}
 					testkit.WaitFor(t, "the budget to be released", func() bool { return memory.Stats().Used == 0 })
+
 					var m runtime.MemStats
 					runtime.ReadMemStats(&m)
 					peak = memory.Stats().Peak
 					allocated := int64(m.TotalAlloc) - totalBefore
-					if t.Logf("%d KiB allocated, at most %d KiB reserved", allocated>>10, peak>>10); allocated > garbage*peak+2*slack {
+					t.Logf("%d KiB allocated, at most %d KiB reserved", allocated>>10, peak>>10)
+					if poolsKeepItems() && allocated > garbage*peak+2*slack {
 						t.Errorf("allocated over %d times what was reserved", garbage)
 					}
 				})
