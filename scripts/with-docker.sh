@@ -5,13 +5,16 @@
 #
 #   scripts/with-docker.sh COMMAND...
 #
-# If no engine can run, it prints the reason and exits with 77, or with 1 if CI=true and a program is missing.
+# The running engine is used only if it can mount this machine's files. A GitHub job's container has the socket of its
+# host's engine, which cannot, and whose published ports are on the host.
+#
+# If no engine can run, it prints the reason and exits with 77, or with 1 if CI=true.
 set -euo pipefail
 PATH="$PATH:/usr/sbin:/sbin"
 
 without_engine() {
   echo "with-docker: NOT RUN: $1" >&2
-  if [ "${CI:-}" = true ] && [ "${2:-}" = missing ]; then exit 1; fi
+  if [ "${CI:-}" = true ]; then exit 1; fi
   exit 77
 }
 
@@ -24,15 +27,15 @@ stop_engine() {
   done
 }
 
-# can_run checks that the engine can run containers here, using a trivial image.
-can_run() {
-  printf 'package main\n\nfunc main() {}\n' >"$1/main.go"
-  mkdir "$1/probe"
-  (cd "$1" && GOWORK=off CGO_ENABLED=0 go build -o probe/probe main.go) || return 1
-  tar -C "$1/probe" -cf - probe | docker import - probe >/dev/null || return 1
-  docker run --rm --publish 127.0.0.1::1 probe /probe || return 1
-  docker rmi probe >/dev/null
-}
+# can_run checks that the engine can run a trivial program that it mounts from this machine into an empty image.
+can_run() (
+  probe=$(mktemp -d) image=
+  trap 'rm -rf "$probe"; [ -z "$image" ] || docker rmi "$image" >/dev/null' EXIT
+  printf 'package main\n\nfunc main() {}\n' >"$probe/main.go"
+  GOWORK=off GOOS=linux CGO_ENABLED=0 go -C "$probe" build -o probe main.go || exit 1
+  image=$(tar -cf - -T /dev/null | docker import -) || exit 1
+  docker run --rm --publish 127.0.0.1::1 --mount "type=bind,source=$probe/probe,target=/probe" "$image" /probe
+)
 
 # inside runs in the namespaces. It starts the engine, runs the command and stops the engine.
 inside() {
@@ -57,7 +60,7 @@ inside() {
     exit 77
   fi
   echo "--- a private Docker engine runs at $DOCKER_HOST: $(docker version --format '{{.Server.Version}}')"
-  if ! can_run "$folder" >"$folder/why" 2>&1; then exit 77; fi
+  if ! can_run >"$folder/why" 2>&1; then exit 77; fi
   "${@:2}" || status=$?
   exit "$status"
 }
@@ -66,9 +69,9 @@ inside() {
 own_engine() {
   local program
   for program in dockerd docker ip iptables unshare slirp4netns; do
-    command -v "$program" >/dev/null 2>&1 || without_engine "no Docker engine runs, and $program, which starting one needs, is not installed" missing
+    command -v "$program" >/dev/null 2>&1 || without_engine "no usable Docker engine runs, and $program, which starting one needs, is not installed"
   done
-  [ "$(id -u)" = 0 ] || without_engine 'no Docker engine runs, and only root can start one'
+  [ "$(id -u)" = 0 ] || without_engine 'no usable Docker engine runs, and only root can start one'
   local status=0 child why
   folder=$(mktemp -d /tmp/sluice-docker.XXXXXX)
   trap remove_engine EXIT
@@ -102,8 +105,11 @@ remove_engine() {
 
 if [ "${1:?expected a command}" = --inside ]; then
   inside "${@:2}"
-elif docker info >/dev/null 2>&1; then
+elif ! docker info >/dev/null 2>&1; then
+  own_engine "$@"
+elif why=$(can_run 2>&1); then
   exec "$@"
 else
+  echo "with-docker: not using the running engine, which failed to run a file of this machine: $why" >&2
   own_engine "$@"
 fi
