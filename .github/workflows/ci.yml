@@ -31,6 +31,10 @@ jobs:
           fetch-depth: 0 # make breaking, api-check and upgrade-test need earlier commits
           persist-credentials: false
       - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.job }}
+          # No other run could read a pull request's caches, and they would evict those of main.
+          save-cache: ${{ github.event_name == 'push' }}
       - run: .ci/run ${{ matrix.job }}
         env:
           # A push is compared with the commit before it, however many commits it has.

@@ -26,6 +26,8 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # upgrade-test and api-check build earlier releases
       - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.target == 'race' && 'race' || matrix.target == 'api-check' && 'lint' || 'upgrade' }}
       - run: make deps ${{ matrix.target }} FUZZTIME=2m
         env:
           GIT_CONFIG_COUNT: 1

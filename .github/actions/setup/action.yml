@@ -4,14 +4,53 @@ inputs:
   test-tools:
     description: Whether to install micromamba, which only tests need.
     default: "true"
+  cache:
+    description: >-
+      The job of ci.yml whose Go build cache, bin/tools and bin/releases to restore. The default is none.
+      Only for jobs in a container, because the archive has the container's paths.
+    default: ""
+  save-cache:
+    description: Whether to save that cache if the job succeeds.
+    default: "false"
 runs:
   using: composite
   steps:
-    - uses: actions/setup-go@v6
+    - id: go
+      uses: actions/setup-go@v6
       with:
         go-version: "1.26"
         check-latest: true
-        cache-dependency-path: "**/go.sum"
+        cache: false # its key is the same for all jobs, so only the first to finish would save
+    # A saved cache never changes, and Go deletes entries that were last used five days ago, so the key changes daily.
+    # Older files are safe: make checks the stamp of bin/tools, and bin/releases has a folder for each commit.
+    # Modules are downloaded each time, which saves seven copies of them in the repository's 10 GB.
+    - id: key
+      if: inputs.cache != ''
+      shell: bash
+      run: |
+        echo "prefix=$PREFIX" >>"$GITHUB_OUTPUT"
+        echo "today=$PREFIX$(date -u +%F)" >>"$GITHUB_OUTPUT"
+      env:
+        PREFIX: ${{ inputs.cache }}-${{ runner.arch }}-go${{ steps.go.outputs.go-version }}-
+    - if: inputs.cache != '' && inputs.save-cache == 'true'
+      uses: actions/cache@v5
+      with:
+        key: ${{ steps.key.outputs.today }}
+        restore-keys: ${{ steps.key.outputs.prefix }}
+        path: |
+          ~/.cache/go-build
+          bin/tools
+          bin/releases
+    - if: inputs.cache != '' && inputs.save-cache != 'true'
+      uses: actions/cache/restore@v5
+      with:
+        key: ${{ steps.key.outputs.today }}
+        restore-keys: ${{ steps.key.outputs.prefix }}
+        # The paths identify a cache too, so they must equal those above.
+        path: |
+          ~/.cache/go-build
+          bin/tools
+          bin/releases
     - uses: actions/setup-node@v5
       with:
         node-version: 22
