@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/proto, /shared, /controlplane, /dataplane, /deploy, /deploy/sluice, /scripts/e2e, /scripts/bench, /scripts/bench/routers, /scripts/conformance, /scripts/tools]
+    directories: [/proto, /shared, /controlplane, /dataplane, /deploy, /deploy/sluice, /scripts/e2e, /scripts/bench, /scripts/conformance, /scripts/tools]
     schedule:
       interval: weekly
     commit-message:

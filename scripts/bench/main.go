@@ -23,18 +23,14 @@ func main() {
 	// Pdeathsig kills a child when the thread that started it exits, so keep this thread alive.
 	runtime.LockOSThread()
 	o, err := parseOptions(os.Args[1:])
-	if err == nil && !o.routers {
+	if err == nil {
 		err = o.checkFiles()
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(2)
 	}
-	start := run
-	if o.routers {
-		start = compareRouters
-	}
-	if err := start(o); err != nil {
+	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}

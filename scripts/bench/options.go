@@ -24,8 +24,6 @@ type options struct {
 	against     string
 	bin         string
 	write       bool
-	routers     bool
-	routerScale int
 	rowSeconds  int
 	users       int
 	rate        float64
@@ -65,8 +63,6 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.against, "against", "", "folder of another build, to measure beside this one")
 	flags.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flags.BoolVar(&o.write, "write", false, "write the result into scripts/bench/results as well")
-	flags.BoolVar(&o.routers, "routers", false, "compare the router with those of Go instead, in a table of its own")
-	flags.IntVar(&o.routerScale, "router-scale", 1, "divide the sizes of the routers' sets by this")
 	_ = flags.Parse(args)
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
@@ -77,7 +73,7 @@ func parseOptions(args []string) (o options, err error) {
 	}
 	problems := []error{
 		atLeast("seconds", o.seconds, 1), atLeast("rounds", o.rounds, 1), atLeast("connections", o.connections, 1),
-		atLeast("each", o.rowSeconds, 0), atLeast("router-scale", o.routerScale, 1), atLeast("users", o.users, 1), checkCases(o.only, tables),
+		atLeast("each", o.rowSeconds, 0), atLeast("users", o.users, 1), checkCases(o.only, tables),
 	}
 	problems = append(problems, checkRate("rate", o.rate), checkRate("tail-rate", o.tailRate))
 	flags.Visit(func(f *flag.Flag) { problems = append(problems, o.checkEffect(f, tables)) })
@@ -104,13 +100,7 @@ func (o options) checkEffect(f *flag.Flag, tables []string) error {
 	switch {
 	case f.Value.String() == "":
 		return fmt.Errorf("-%s: the value is empty", f.Name)
-	case f.Name == "seconds" || f.Name == "routers": // make always passes -seconds
-	case f.Name == "router-scale":
-		if !o.routers {
-			return errors.New("-router-scale: needs -routers")
-		}
-	case o.routers:
-		return fmt.Errorf("-%s: has no effect with -routers", f.Name)
+	case f.Name == "seconds": // make always passes -seconds
 	case affected != nil && !slices.ContainsFunc(tables, func(name string) bool { return slices.Contains(affected, name) }):
 		return fmt.Errorf("-%s: applies only to the tables %s", f.Name, strings.Join(affected, ", "))
 	}

@@ -37,8 +37,6 @@ func TestOptions(t *testing.T) {
 		"-tables flows -profile BIN":     "-profile: applies only",
 		"-tables capacity -case bare":    `unknown case "bare"`,
 		"-users 5":                       "-users: applies only",
-		"-routers":                       "-bin: has no effect",
-		"-router-scale 2":                "needs -routers",
 		"-against BIN/none":              "none/sluice-controlplane",
 		"-profile BIN/none":              "is not a directory",
 		"-profile BIN":                   "-tags profile",
