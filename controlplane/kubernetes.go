@@ -1,18 +1,19 @@
 package controlplane
 
 import (
+	"context"
+
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
-	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
 // openKubernetes creates the Kubernetes controller if it is on.
-func (c *ControlPlane) openKubernetes(registry *plugins.Registry) (err error) {
+func (c *ControlPlane) openKubernetes(context.Context) (err error) {
 	if !c.s.Bool("kubernetes_controller") {
 		return nil
 	}
 	c.kubernetes, err = kubernetes.New(kubernetes.Options{
-		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry.Set, Store: c.store, Acknowledged: c.nodes.Acknowledged, Logger: c.log.Named("kubernetes"),
+		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: c.registry.Set, Store: c.store, Acknowledged: c.nodes.Acknowledged, Logger: c.log.Named("kubernetes"),
 		Unsupported: c.nodes.Unsupported,
 	})
 	if err == nil {

@@ -16,7 +16,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
-	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/serverblock/listen"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -25,7 +24,8 @@ import (
 )
 
 // listen opens all listeners.
-func (c *ControlPlane) listen(ctx context.Context, prefix string, registry *plugins.Registry) error {
+func (c *ControlPlane) listen(ctx context.Context) error {
+	prefix := c.s.Path("prefix")
 	err := c.followClusterIdentity(ctx, prefix)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string, registry *plug
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
 		Hub: c.hub, Nodes: c.nodes, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
 		Usage: c.coordination.ledger.Usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes, DefaultWorkspaceID: schema.GetString(workspace, "id"),
-		Replicated: c.cluster.Shared() || state.Stateless(c.s), Version: version.Sluice(), Plugins: registry.Ordered(), Logger: c.log.Named("rpc"),
+		Replicated: c.cluster.Shared() || state.Stateless(c.s), Version: version.Sluice(), Plugins: c.registry.Ordered(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {
 		return err

@@ -116,12 +116,12 @@ func (c *ControlPlane) confirmStore(p store.Position) store.Position {
 
 // openMembers opens the certificate authority. If that is new and the operator has supplied no
 // cluster_cert, it creates the first join token.
-func (c *ControlPlane) openMembers(ctx context.Context, writeStore store.Store) error {
+func (c *ControlPlane) openMembers(ctx context.Context) error {
 	advertised, err := state.Advertised(c.s, c.hostname)
 	if err != nil {
 		return err
 	}
-	authority, err := state.OpenAuthority(ctx, c.s, writeStore, c.store, identity.Options{Logger: c.log.Named("identity")})
+	authority, err := state.OpenAuthority(ctx, c.s, c.writeStore, c.store, identity.Options{Logger: c.log.Named("identity")})
 	if err != nil {
 		return err
 	}

@@ -38,21 +38,20 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 		}
 		return loaded.Set, nil
 	}
-	var registry *plugins.Registry
 	result, err := kubecheck.Check(ctx, o.Settings, c.log, kubecheck.Options{
 		From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace,
 		Lua: oldcontroller.LuaOptions{Folder: luaFolder, Run: m.RunLua, Load: load},
 		Open: func(s *settings.Settings) (opened kubernetes.Options, err error) {
-			if registry, err = c.openScratchCatalog(ctx, s, scratch); err != nil {
+			if err := c.openScratchCatalog(ctx, s, scratch); err != nil {
 				return opened, err
 			}
-			return kubernetes.Options{Catalog: c.catalog, Kinds: c.kinds, Plugins: registry.Set, Store: c.store}, nil
+			return kubernetes.Options{Catalog: c.catalog, Kinds: c.kinds, Plugins: c.registry.Set, Store: c.store}, nil
 		},
 	})
 	if err != nil {
 		return err
 	}
-	stateful, err := problems.New(c.configurationChecks(registry)).PluginsNeedingStore()
+	stateful, err := problems.New(c.configurationChecks()).PluginsNeedingStore()
 	if err != nil {
 		return err
 	}
@@ -61,14 +60,13 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 }
 
 // openScratchCatalog replaces the settings, and opens a catalog for the controller in an empty folder.
-func (c *ControlPlane) openScratchCatalog(ctx context.Context, s *settings.Settings, folder string) (registry *plugins.Registry, err error) {
+func (c *ControlPlane) openScratchCatalog(ctx context.Context, s *settings.Settings, folder string) (err error) {
 	for name, value := range map[string]string{"prefix": folder, "store_url": "", "kubernetes_lease": "", "kubernetes_controller": "on"} {
 		if s, err = s.With(name, value); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	c.s = s
 	c.o.Settings = s
-	registry, _, err = c.openCatalog(ctx)
-	return registry, err
+	return c.openCatalog(ctx)
 }

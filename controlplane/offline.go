@@ -8,18 +8,17 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/memlimit"
-	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
 // withCatalog calls use with a control plane that can load and check documents, but serves nothing.
 func (o Options) withCatalog(ctx context.Context, use func(*ControlPlane) error) error {
 	memlimit.Limit()
 	c := newWithDefaults(o)
-	registry, _, err := c.openCatalog(ctx)
+	err := c.openCatalog(ctx)
 	if err != nil {
 		return errors.Join(err, c.Abort())
 	}
-	c.problems = problems.New(c.configurationChecks(registry))
+	c.problems = problems.New(c.configurationChecks())
 	err = use(c)
 	if err != nil {
 		c.failed = true
@@ -39,9 +38,9 @@ func (o Options) withEmptyCatalog(ctx context.Context, use func(*ControlPlane) e
 }
 
 // configurationChecks returns the options for the problems that do not depend on a running gateway.
-func (c *ControlPlane) configurationChecks(registry *plugins.Registry) problems.Options {
+func (c *ControlPlane) configurationChecks() problems.Options {
 	return problems.Options{
 		CheckPlugin: c.pluginCheck.build,
-		Store:       c.store, Kinds: c.kinds, Plugins: registry.Set, Settings: c.s, EnforceRBAC: c.s.Bool("enforce_rbac"), Logger: c.log.Named("problems"),
+		Store:       c.store, Kinds: c.kinds, Plugins: c.registry.Set, Settings: c.s, EnforceRBAC: c.s.Bool("enforce_rbac"), Logger: c.log.Named("problems"),
 	}
 }

@@ -48,11 +48,12 @@ func (c *ControlPlane) openAudit(kinds *entity.Kinds, plugins *pluginset.Set) (s
 
 // openTokens opens the admin token directory. It creates the first admin token if RBAC is enforced and
 // no existing token has the right to create tokens.
-func (c *ControlPlane) openTokens(ctx context.Context, writeStore store.Store, prefix string) error {
-	c.tokens = access.NewDirectory(writeStore, nil)
+func (c *ControlPlane) openTokens(ctx context.Context) error {
+	c.tokens = access.NewDirectory(c.writeStore, nil)
 	if !c.s.Bool("enforce_rbac") {
 		return nil
 	}
+	prefix := c.s.Path("prefix")
 	path, created := filepath.Join(prefix, TokenFile), ""
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "control plane", Path: "start"})
 	switch u, err := c.tokens.RevokeReplacedPassword(ctx, c.s.String("password")); {

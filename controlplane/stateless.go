@@ -23,7 +23,7 @@ import (
 var errStandby = errors.New("this control plane stands by; the holder of kubernetes_lease serves")
 
 // openElection creates the elector of a stateless control plane. The listeners must be open.
-func (c *ControlPlane) openElection() error {
+func (c *ControlPlane) openElection(context.Context) error {
 	if !state.Stateless(c.s) {
 		return nil
 	}

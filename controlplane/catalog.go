@@ -1,0 +1,160 @@
+package controlplane
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/condition"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/lifecycle"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
+
+// openCatalog opens the store and the components that write configuration to it. Commands that serve nothing run only
+// this stage.
+func (c *ControlPlane) openCatalog(ctx context.Context) error {
+	return runStages(ctx,
+		c.lockPrefix,
+		c.copyKongDatabase,
+		c.openStore,
+		c.loadPlugins,
+		c.openKongWatcher,
+		c.prepareWrites,
+		c.createCatalog,
+	)
+}
+
+func (c *ControlPlane) lockPrefix(context.Context) error {
+	prefix := c.s.Path("prefix")
+	if err := os.MkdirAll(prefix, 0o750); err != nil {
+		return fmt.Errorf("prefix: %w", err)
+	}
+
+	unlock, err := lifecycle.Lock(prefix, state.LockName, c.log)
+	if err != nil {
+		return err
+	}
+	c.onClose(unlock)
+	return nil
+}
+
+func (c *ControlPlane) openStore(ctx context.Context) error {
+	opened, created, err := state.OpenOrCreate(ctx, c.s, c.storeRecord, c.log.Named("store"))
+	if err != nil {
+		return err
+	}
+	c.onClose(opened.Close)
+	c.onClose(func() error {
+		if c.failed {
+			return created.Remove()
+		}
+		return nil
+	})
+
+	c.store = opened
+	c.pool = state.Pool(opened)
+	if c.wrapStore != nil {
+		c.store = c.wrapStore(opened)
+	}
+	return nil
+}
+
+// loadPlugins loads the enabled plugins and filters, and derives the entity kinds from them.
+func (c *ControlPlane) loadPlugins(ctx context.Context) error {
+	enabled, err := plugins.Load(ctx, c.o.Registry, c.s, c.log)
+	if err != nil {
+		return err
+	}
+	c.luaPlugins = enabled.LuaOptions().Plugins
+
+	registry, rules, err := c.openFilters(enabled) //nolint:contextcheck // not tied to the startup context
+	if err != nil {
+		return err
+	}
+	c.registry = registry
+
+	c.kinds = entity.NewKinds(entity.Options{
+		Filters:             rules,
+		Flavor:              entity.Flavor(c.s.String("router_flavor")),
+		Plugins:             registry.Schema,
+		PartialSlots:        registry.PartialSlots(),
+		Expression:          condition.Validate,
+		ExpressionHints:     expression.Hints,
+		ConditionHints:      condition.Hints,
+		ExpressionRegexSize: condition.RegexSize,
+		Extra:               registry.Entities(),
+	})
+	enabled.ExplainMissing(c.kinds)
+	c.skew.Checker = skew.NewChecker(c.kinds, enabled.Set)
+	return nil
+}
+
+// prepareWrites opens what a write passes through: the memo of password hashes, the audit log and the check of plugins.
+func (c *ControlPlane) prepareWrites(ctx context.Context) error {
+	key, err := c.s.AESKey("store_encryption_key")
+	if err != nil {
+		return err
+	}
+	c.hashes = hashmemo.Open(filepath.Join(c.s.Path("prefix"), hashMemoFile), key)
+
+	c.writeStore, err = c.openAudit(c.kinds, c.registry.Set)
+	if err != nil {
+		return err
+	}
+
+	luaPool, err := c.newLuaPool()
+	if err != nil {
+		return err
+	}
+	c.pluginCheck.build = catalog.PluginLoadCheck(c.registry.Set, luaPool)
+	if err := c.store.View(ctx, c.pluginCheck.readStored); err != nil {
+		return fmt.Errorf("read plugins: %w", err)
+	}
+	return nil
+}
+
+func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
+	c.catalog, err = catalog.New(ctx, catalog.Options{
+		Store:            c.writeStore,
+		Kinds:            c.kinds,
+		Plugins:          c.registry.Set,
+		Dialect:          dialect.Of(c.s.String("kong_version")),
+		OlderRouteWins:   entity.Flavor(c.s.String("router_flavor")) == entity.Traditional,
+		Hashes:           c.hashes,
+		HashAPIKeys:      c.s.Bool("hash_api_keys"),
+		Check:            c.pluginCheck.check,
+		RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
+		CanRefuse:        catalog.RefusingPlugins(c.registry.Set),
+		OnConfirm:        c.confirmStore,
+		ProtectManaged:   c.s.Bool("kubernetes_controller"),
+		GatewayPorts:     kubernetes.GatewayPorts(c.s),
+		Logger:           c.log.Named("catalog"),
+	})
+	if err != nil {
+		return err
+	}
+	c.guard.Catalog = c.catalog
+
+	if err := c.catalog.RepairOrphans(ctx); err != nil { // a store that refuses writes must not prevent a start
+		c.log.Warn("cannot yet delete the entities that refer to deleted ones", "error", err)
+	}
+
+	c.declarative = declarative.New(declarative.Options{
+		Catalog: c.catalog,
+		Kinds:   c.kinds,
+		Plugins: c.registry.Set,
+		DBLess:  c.s.String("database") == "off",
+		Logger:  c.log,
+	})
+	return nil
+}
