@@ -1,5 +1,5 @@
 example: {host: datadog-agent.internal}
-failure: Requests never wait for the [queue](../extend/plugins.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
+failure: Requests never wait for the [queue](../production/logs.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
 reach_reviewed: true
 harmless_fields: [host] # falls back to the agent's address, which is not revealed
 cases:

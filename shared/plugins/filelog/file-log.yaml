@@ -1,5 +1,5 @@
 example: {path: /var/log/sluice/requests.log}
-failure: Requests are unaffected. Entries wait in a bounded [queue](../extend/plugins.md#log-and-trace-queues), and losses are counted.
+failure: Requests are unaffected. Entries wait in a bounded [queue](../production/logs.md#log-and-trace-queues), and losses are counted.
 reach_reviewed: true
 form: {path: /tmp/walk.log}
 cases:

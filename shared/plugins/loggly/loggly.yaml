@@ -1,5 +1,5 @@
 example: {key: "{vault://env/loggly-token}"}
-failure: Requests never wait for the [queue](../extend/plugins.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
+failure: Requests never wait for the [queue](../production/logs.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
 reach_reviewed: true
 form: {key: walk}
 cases:

@@ -1,6 +1,6 @@
 example: {traces_endpoint: "http://collector.internal:4318/v1/traces"}
 failure: |
-  Requests are unaffected. Batches are retried from a bounded [queue](../extend/plugins.md#log-and-trace-queues), but only after network
+  Requests are unaffected. Batches are retried from a bounded [queue](../production/logs.md#log-and-trace-queues), but only after network
   errors, 429, 502, 503 and 504, or their gRPC counterparts. Partial success is logged.
 reach_reviewed: true
 form: {traces_endpoint: "http://127.0.0.1:9/v1/traces"}

@@ -1,5 +1,5 @@
 example: {host: logs.internal, port: 5140, tls: true}
-failure: Requests are unaffected. Entries wait in a bounded [queue](../extend/plugins.md#log-and-trace-queues), and losses are counted.
+failure: Requests are unaffected. Entries wait in a bounded [queue](../production/logs.md#log-and-trace-queues), and losses are counted.
 reach_reviewed: true
 form: {host: 127.0.0.1, port: 9}
 cases:

@@ -1,5 +1,5 @@
 example: {host: logs.internal, port: 5140}
-failure: Requests never wait for the [queue](../extend/plugins.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
+failure: Requests never wait for the [queue](../production/logs.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
 reach_reviewed: true
 form: {host: 127.0.0.1, port: 9}
 cases:

@@ -1,6 +1,6 @@
 example: {http_endpoint: "http://zipkin.internal:9411/api/v2/spans", sample_ratio: 0.1}
 failure: |
-  Requests are unaffected. Failed batches are retried from a bounded [queue](../extend/plugins.md#log-and-trace-queues).
+  Requests are unaffected. Failed batches are retried from a bounded [queue](../production/logs.md#log-and-trace-queues).
   A 4xx other than 408 or 429 drops the batch.
 reach_reviewed: true
 cases:
