@@ -19,10 +19,16 @@ import (
 )
 
 // loadProject loads files as `docker compose` v2 does, with all profiles enabled.
+// The registry defaults to that of make images, even at a release's tag.
 func loadProject(t *testing.T, dir string, files ...string) *types.Project {
 	t.Helper()
+	registry := os.Getenv("DEMO_REGISTRY")
+	if registry == "" {
+		registry = "sluice"
+	}
+
 	details := types.ConfigDetails{WorkingDir: dir, Environment: map[string]string{
-		"STORE_PASSWORD": os.Getenv("STORE_PASSWORD"), "DEMO_REGISTRY": os.Getenv("DEMO_REGISTRY"),
+		"STORE_PASSWORD": os.Getenv("STORE_PASSWORD"), "DEMO_REGISTRY": registry,
 	}}
 	for _, name := range files {
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: dir + "/" + name})

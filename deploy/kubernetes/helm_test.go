@@ -245,7 +245,7 @@ func TestChartModes(t *testing.T) {
 	findObject[*corev1.PersistentVolumeClaim](t, renderChart(t, "single"), "state-sluice-gateway-0")
 	dbless := renderChart(t, "dbless")
 	gateway := findObject[*appsv1.Deployment](t, dbless, "sluice-gateway").Spec.Template.Spec.Containers[0]
-	if !strings.HasPrefix(gateway.Image, "sluice/sluice:") || loadContainerSettings(t, dbless, &gateway, settings.ControlPlane).String("database") != "off" {
+	if !strings.Contains(gateway.Image, "/sluice:") || loadContainerSettings(t, dbless, &gateway, settings.ControlPlane).String("database") != "off" {
 		t.Errorf("the DB-less container is %+v", gateway)
 	}
 }

@@ -167,8 +167,9 @@ func TestPods(t *testing.T) {
 				t.Fatal("not one container")
 			}
 			container := spec.Containers[0]
-			if want := strings.Replace(w.name, "-", "/", 1) + ":" + version; container.Image != want {
-				t.Errorf("image %s, want %s, which make images builds", container.Image, want)
+			// A release's tag has another registry.
+			if want := strings.Replace(w.name, "sluice-", "/", 1) + ":" + version; !strings.HasSuffix(container.Image, want) {
+				t.Errorf("image %s, want REGISTRY%s, which make images builds", container.Image, want)
 			}
 			s := container.SecurityContext
 			if s == nil || s.AllowPrivilegeEscalation == nil || *s.AllowPrivilegeEscalation || s.ReadOnlyRootFilesystem == nil || !*s.ReadOnlyRootFilesystem ||
