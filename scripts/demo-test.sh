@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the demo, and a Kong deployment that uses our images, with a real Docker engine. See with-docker.sh.
 #
-# If no engine can run, it prints the reason and succeeds, unless CI=true and Docker is not installed.
+# If no engine can run, it prints the reason and succeeds, unless CI=true.
 # DEMO_ONLY=kong builds and tests only the image sluice/kong. Its base is DEBIAN_IMAGE, or else is made from Debian's packages.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -215,8 +215,9 @@ demo() {
   say 'all of it works, and nothing is left behind'
 }
 
-unset DEMO_REGISTRY QUICKSTART_REGISTRY
-export DEMO_TAG=0.1.0-demo DEMO_NEXT_TAG=0.1.1-demo
+unset QUICKSTART_REGISTRY
+# At a release's tag, the Compose files default to the published images.
+export DEMO_REGISTRY=sluice DEMO_TAG=0.1.0-demo DEMO_NEXT_TAG=0.1.1-demo
 case ${1:-} in
   --demo)
     find_compose

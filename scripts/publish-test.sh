@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 host=127.0.0.1:$PUBLISH_PORT
 export REGISTRY=$host/team VERSION COMPOSE_PROJECT_NAME=sluice-publish-test
-compose=(env "DEMO_REGISTRY=$REGISTRY" DEMO_TAG= "$@" -f deploy/compose/docker-compose.yml)
+compose=(env "DEMO_REGISTRY=$REGISTRY" DEMO_TAG=latest "$@" -f deploy/compose/docker-compose.yml)
 images=({sluice,kong,controlplane,dataplane,demo}:TAG sluice:TAG-shell)
 # The login stays out of the user's configuration.
 DOCKER_HOST=${DOCKER_HOST:-$(docker context inspect --format '{{.Endpoints.docker.Host}}')}

@@ -53,7 +53,7 @@ push_chart() (
   stage=$(mktemp -d)
   trap 'rm -rf "$stage"' EXIT
   cp -RL deploy/helm/sluice "$stage/"
-  sed "s|^  registry: sluice\$|  registry: $registry|" deploy/helm/sluice/values.yaml >"$stage/sluice/values.yaml"
+  sed "s|^  registry: .*|  registry: $registry|" deploy/helm/sluice/values.yaml >"$stage/sluice/values.yaml"
   helm package "$stage/sluice" --version "$version" --app-version "$version" --destination "$stage"
   helm push "${helm_flags[@]}" "$stage/sluice-$version.tgz" "oci://$registry/charts"
 )

@@ -10,8 +10,32 @@ permissions:
   contents: read
 
 jobs:
+  # The images and the chart go to ghcr.io/OWNER, or to the registry in the variable REGISTRY. Only ghcr.io is sent the
+  # workflow's token; another registry needs the variable REGISTRY_USERNAME and the secret REGISTRY_PASSWORD.
+  destination:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      registry: ${{ steps.check.outputs.registry }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: check
+        name: Check that the tag names the images in this registry
+        run: |
+          registry=${REGISTRY,,} # an owner's name can have capitals, and an image's cannot
+          if ! grep -qxF "  registry: $registry" deploy/helm/sluice/values.yaml; then
+            echo "::error::The tag's chart does not name $registry. Tag with: make release-tags REGISTRY=$registry"
+            exit 1
+          fi
+          echo "registry=$registry" >>"$GITHUB_OUTPUT"
+        env:
+          REGISTRY: ${{ vars.REGISTRY || format('ghcr.io/{0}', github.repository_owner) }}
+
   # The tagged commit is on no branch and has different go.mod files, so CI has not seen it.
   test:
+    needs: destination
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
@@ -22,6 +46,8 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
+        with:
+          cache: integration
       - run: .ci/run test integration
         env:
           GIT_CONFIG_COUNT: 1
@@ -45,12 +71,10 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
 
-  # The variable REGISTRY names where the images and the chart go, such as ghcr.io/example. Only ghcr.io is sent the
-  # workflow's token; another registry needs the variable REGISTRY_USERNAME and the secret REGISTRY_PASSWORD.
   # Each architecture has its own runner and Debian container, because the images copy files from Debian's packages
   # and sluice/kong runs commands while it is built.
   images:
-    needs: test
+    needs: [destination, test]
     permissions:
       contents: read
       packages: write
@@ -61,7 +85,7 @@ jobs:
     timeout-minutes: 90
     container:
       image: buildpack-deps:bookworm
-      options: --privileged --init
+      options: --privileged --init --cgroupns=host --volume /tmp # for a private Docker engine, as in ci.yml
     steps:
       - uses: actions/checkout@v5
         with:
@@ -72,15 +96,15 @@ jobs:
       - run: scripts/deps.sh --images
       - run: scripts/with-docker.sh make release-images VERSION="${GITHUB_REF_NAME#v}"
         env:
-          REGISTRY: ${{ vars.REGISTRY }}
+          REGISTRY: ${{ needs.destination.outputs.registry }}
           REGISTRY_USERNAME: ${{ vars.REGISTRY_USERNAME || github.actor }}
-          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || startsWith(vars.REGISTRY, 'ghcr.io/') && github.token || '' }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || startsWith(needs.destination.outputs.registry, 'ghcr.io/') && github.token || '' }}
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
           GIT_CONFIG_VALUE_0: "*"
 
   registry:
-    needs: [release, images]
+    needs: [destination, release, images]
     permissions:
       contents: read
       packages: write
@@ -92,6 +116,6 @@ jobs:
           persist-credentials: false
       - run: VERSION="${GITHUB_REF_NAME#v}" scripts/publish.sh release
         env:
-          REGISTRY: ${{ vars.REGISTRY }}
+          REGISTRY: ${{ needs.destination.outputs.registry }}
           REGISTRY_USERNAME: ${{ vars.REGISTRY_USERNAME || github.actor }}
-          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || startsWith(vars.REGISTRY, 'ghcr.io/') && github.token || '' }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || startsWith(needs.destination.outputs.registry, 'ghcr.io/') && github.token || '' }}

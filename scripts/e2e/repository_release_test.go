@@ -78,17 +78,50 @@ func TestReleasePackages(t *testing.T) {
 		` + dpkg + `--purge sluice; test -s root/etc/kong/kong.conf`)
 }
 
+// checkTaggedNames checks that the tag v1.2.3 in the folder origin names no development version,
+// and that its deployment files name the images that the release workflow pushes.
+func checkTaggedNames(t *testing.T, run func(script string) string) {
+	t.Helper()
+	const grep = `git -C origin grep -IE `
+	// Lock files have other projects' versions, and Go code has a fallback for builds without one.
+	leftovers := run(grep + `'[0-9]\.[0-9]+-dev' v1.2.3 -- ':!*.sum' ':!*/package-lock.json' ':!*.go' ':!*/testdata/*' ':!*/dist/*' || test $? = 1
+		` + grep + `'(image|name|registry): "?sluice/|registry: sluice|:-(sluice|latest)[}]' v1.2.3 -- deploy ':!*.go' || test $? = 1`)
+	if leftovers != "" {
+		t.Errorf("the tag names a development version or an image that is not pushed:\n%s", leftovers)
+	}
+
+	for file, lines := range map[string][]string{
+		"Makefile":                                  {"VERSION ?= 1.2.3\n"},
+		"deploy/helm/sluice/Chart.yaml":             {"version: 1.2.3\n", "appVersion: 1.2.3\n"},
+		"deploy/helm/sluice/values.yaml":            {"registry: ghcr.io/some-owner\n"},
+		"deploy/kubernetes/base/dataplane.yaml":     {"image: ghcr.io/some-owner/dataplane\n"},
+		"deploy/kubernetes/base/kustomization.yaml": {"name: ghcr.io/some-owner/dataplane\n    newTag: 1.2.3\n"},
+		"deploy/compose/docker-compose.yml":         {"${DEMO_REGISTRY:-ghcr.io/some-owner}/dataplane:${DEMO_TAG:-1.2.3}\n"},
+	} {
+		text := run("git -C origin show v1.2.3:" + file)
+		for _, want := range lines {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s at the tag lacks %q", file, want)
+			}
+		}
+	}
+}
+
 // TestReleaseModules tags a copy of the repository and uses it through a git URL, as a user without
 // a checkout does: go install of the binaries, and the build of the Go plugin tutorial.
+// The tag must name only the release's version and the images that are pushed for it.
 func TestReleaseModules(t *testing.T) {
 	dir, run := releaseShell(t)
 	run(`mkdir origin; cd origin
 		(cd "$CHECKOUT"; git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -cf - -T -) | tar -xf -
 		cp -R "$CHECKOUT/controlplane/internal/admin/manager/dist" controlplane/internal/admin/manager/
 		git init -q; git config user.name Test; git config user.email test@example.com; git add .; git commit -qm test
-		scripts/tag.sh 1.2.3
+		git remote add origin git@github.com:Some-Owner/sluice.git
+		REGISTRY= scripts/tag.sh 1.2.3
 		test -z "$(git status --porcelain)"
 		for refused in 1.2.3 2.0.0 1.2 0.1.0-dev; do if scripts/tag.sh $refused; then exit 1; fi; done`)
+	checkTaggedNames(t, run)
+
 	untilBuilt, _, _ := strings.Cut(readDoc(t, goPluginTutorial), "## Run it")
 	// The module cache is temporary, so that the test's version never reaches the real one.
 	run(`export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GOMODCACHE="$PWD/modules" GOBIN="$PWD/bin"
