@@ -24,7 +24,8 @@ jobs:
     # The tests install Debian's packages, and create namespaces, cgroups and a Docker engine as root.
     container:
       image: buildpack-deps:bookworm
-      options: --privileged --init
+      # That engine cannot nest its cgroups in the container's, nor its overlay file systems on the container's.
+      options: --privileged --init ${{ matrix.job == 'release' && '--cgroupns=host --volume /tmp' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
