@@ -47,54 +47,6 @@ func HopByHop(name string) bool {
 	return false
 }
 
-// DropConnectionListed removes the headers that the Connection headers of h list, except those that
-// frame or route the message.
-func DropConnectionListed(h *pdk.Header) {
-	for nth := 0; ; nth++ {
-		list, ok := nthConnectionHeader(h, nth)
-		if !ok {
-			return
-		}
-		for list != "" {
-			var token string
-			token, list = NextToken(list)
-			if token != "" && !isProtectedToken(token) {
-				h.Del(token)
-			}
-		}
-	}
-}
-
-func nthConnectionHeader(h *pdk.Header, nth int) (string, bool) {
-	for _, f := range h.Fields() {
-		if len(f.Name) == 10 && pdk.EqualFold(f.Name, "Connection") {
-			if nth == 0 {
-				return f.Value, true
-			}
-			nth--
-		}
-	}
-	return "", false
-}
-
-func isProtectedToken(token string) bool {
-	switch len(token) {
-	case 4:
-		return pdk.EqualFold(token, "Host")
-	case 5:
-		return pdk.EqualFold(token, "close")
-	case 7:
-		return pdk.EqualFold(token, "Upgrade")
-	case 10:
-		return pdk.EqualFold(token, "keep-alive") || pdk.EqualFold(token, "Connection")
-	case 14:
-		return pdk.EqualFold(token, "Content-Length")
-	case 17:
-		return pdk.EqualFold(token, "Transfer-Encoding")
-	}
-	return false
-}
-
 // IsForbiddenTrailer reports whether a field is not allowed in a trailer section. That covers framing,
 // routing, authentication, request modifiers, response controls and content format (RFC 9110, 6.5.1).
 func IsForbiddenTrailer(name string) bool {
