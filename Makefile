@@ -46,6 +46,10 @@ MUTATE ?= shared/pdk/counter shared/plugins/proxycache controlplane/internal/acc
   $(wildcard $(addprefix controlplane/internal/config/catalog/,bulk reject review internal/*)) \
   dataplane/internal/upstream/balancer
 RUN_ARGS ?=
+# The packages to which make test, test-integration and test-reference are limited, such as ./shared/plugins/acl or ./shared/...
+PKG ?=
+# Only the end-to-end tests need the binaries.
+tests_e2e := $(if $(PKG),$(filter %/scripts/e2e,$(shell GOFLAGS= go list -e -find $(PKG))),all)
 # The images that make images builds, such as "sluice kong". The default is all.
 IMAGES ?=
 # A regular expression that selects the tests of make conformance, such as HTTPRouteRedirect.
@@ -128,20 +132,20 @@ test-binaries:
 	@$(build_without_pgo) bin sluice sluice-controlplane sluice-dataplane upstream run
 
 .PHONY: test
-test: test-binaries ## Run each package's tests and the main end-to-end tests (needs only Go)
-	@scripts/test.sh quick
+test: $(if $(tests_e2e),test-binaries) ## Run each package's tests and the main end-to-end tests, or only those of PKG (needs only Go)
+	@scripts/test.sh quick $(PKG)
 
 .PHONY: test-integration
-test-integration: web test-binaries ## Run the tests that are slow or need other programs, and the conformance suite
+test-integration: $(if $(tests_e2e),web test-binaries) ## Run the tests that are slow or need other programs, and the conformance suite; or only those of PKG
 	@trap 'exit 130' INT
 	status=0
-	scripts/test.sh integration || status=$$?
-	$(submake) conformance
+	scripts/test.sh integration $(PKG) || status=$$?
+	$(if $(PKG),,$(submake) conformance)
 	exit $$status
 
 .PHONY: test-reference
-test-reference: test-binaries ## Compare Sluice with recordings from Kong in the folder SLUICE_REFERENCE (they are not in the repository)
-	@scripts/test.sh reference
+test-reference: $(if $(tests_e2e),test-binaries) ## Compare Sluice with recordings from Kong in the folder SLUICE_REFERENCE (they are not in the repository)
+	@scripts/test.sh reference $(PKG)
 
 .PHONY: e2e
 e2e: web test-binaries ## Run the end-to-end tests of every tier
@@ -387,11 +391,8 @@ tidy-check: ## Fail if a go.mod is not tidy
 	done
 
 .PHONY: modules-check
-modules-check: ## Build each module separately, without go.work
-	@for dir in $(modules); do
-	  echo "go build in $$dir"
-	  (cd "$$dir" && GOWORK=off go vet ./...)
-	done
+modules-check: ## Fail if a module does not build without go.work
+	@scripts/modules-check.sh $(modules)
 
 .PHONY: vuln
 vuln: ## Look for known vulnerabilities (needs the network)

@@ -5,17 +5,22 @@
 #   test.sh quick          every test that names no tier, and the end-to-end tests in quick-tests.txt
 #   test.sh integration    the tests that call testkit.Integration, and the other end-to-end tests
 #   test.sh reference      the tests that call testkit.Reference
+#
+# Package patterns after the tier, such as ./shared/..., limit it to those packages.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # A failed run does not stop the next one, but Ctrl-C does.
 trap 'exit 130' INT
 
 tier=${1:-}
+patterns=("${@:2}")
+[ $# -gt 1 ] || patterns=(work)
 e2e=./scripts/e2e
 quick_list=$e2e/testdata/quick-tests.txt
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 report=$results/report.json
+touch "$report"
 # Most tests wait for sockets and timers, so more of them run at once than there are cores. The cap is for
 # containers, whose CPU quota nproc does not see.
 cores=${GOMAXPROCS:-$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)}
@@ -25,8 +30,11 @@ export TESTKIT_TIER=$tier E2E_BIN=$PWD/bin
 PLUGINTEST_CHECKSUM=$(cksum shared/plugins/*/*.yaml | cksum)
 export PLUGINTEST_CHECKSUM
 
-test_files=$(go list -f '{{$p := .ImportPath}}{{range .TestGoFiles}}{{$p}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$p}}/{{.}} {{end}}' work |
+test_files=$(go list -f '{{$p := .ImportPath}}{{range .TestGoFiles}}{{$p}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$p}}/{{.}} {{end}}' "${patterns[@]}" |
   sed 's|github.com/sluice-gateway/sluice|.|g')
+[[ $test_files == *_test.go* ]] || { echo "test.sh: ${patterns[*]} has no tests" >&2 && exit 2; }
+
+includes_e2e() { grep -qE "^$e2e/[^/]+_test.go " <<<"$test_files"; }
 
 # tests_matching prints the folder and name of each test whose function has a line that matches a regular expression.
 tests_matching() {
@@ -47,7 +55,7 @@ files_running_programs() {
 
 # files_reading_outside prints the test files that may read a file of another module.
 files_reading_outside() {
-  echo "$test_files" | xargs grep -lE -e '[^A-Za-z](os|filepath|t)\.[A-Za-z]+\(.*"\.\.["/]' -e '= "\.\./'
+  echo "$test_files" | xargs grep -lE -e '[^A-Za-z](os|filepath|t)\.[A-Za-z]+\(.*"\.\.["/]' -e '= "\.\./' || true
 }
 
 # uncacheable_folders prints the folders whose quick tests have inputs that Go's test cache does not see.
@@ -72,6 +80,7 @@ run() {
 run_short() {
   local folders
   read -ra folders <<<"$(tr '\n' ' ' <<<"$1")"
+  [ ${#folders[@]} != 0 ] || return 0
   echo "running the $tier tests of ${#folders[@]} packages; the first time compiles them"
   # Test processes have small heaps, which the default collects too often.
   GOGC=400 run pkgname -short "${@:2}" "${folders[@]}"
@@ -94,6 +103,7 @@ run_packages() {
 run_marked() {
   local tests folders
   tests=$(tests_matching "testkit[.]$1[(]")
+  [ -n "$tests" ] || return 0
   read -ra folders <<<"$(cut -d ' ' -f 1 <<<"$tests" | sort -u | tr '\n' ' ')"
   echo "running the $tier tests of ${#folders[@]} packages; the first time compiles them"
   run pkgname -count=1 -run "$(cut -d ' ' -f 2 <<<"$tests" | any_of)" "${folders[@]}"
@@ -101,6 +111,10 @@ run_marked() {
 
 # summarize prints the failures and skips, without the tests whose skip message ends in "runs it".
 summarize() {
+  if [ ! -s "$report" ]; then
+    echo "${patterns[*]} has no $tier tests"
+    return
+  fi
   printf '\nTotal of the %s tier:\n' "$tier"
   awk '
     { test = match($0, /"Package":"[^"]*","Test":"[^"]*"/) ? substr($0, RSTART, RLENGTH) : "" }
@@ -114,17 +128,17 @@ status=0
 case $tier in
   quick)
     all=$(tests_matching '^func ')
-    for name in $(quick_e2e_tests); do
+    for name in $(includes_e2e && quick_e2e_tests); do
       grep -qxF "$e2e $name" <<<"$all" || { echo "test.sh: $quick_list lists $name, which is not a test in $e2e" >&2 && exit 2; }
     done
     both=$(sort <(tests_matching 'testkit[.]Integration[(]') <(tests_matching 'testkit[.]Reference[(]') | uniq -d)
     [ -z "$both" ] || { echo "test.sh: split these tests, which name two tiers: $both" >&2 && exit 2; }
     run_packages "$(grep -v "^$e2e " <<<"$all")"
-    run testname -count=1 -run "$(quick_e2e_tests | any_of)" "$e2e"
+    if includes_e2e; then run testname -count=1 -run "$(quick_e2e_tests | any_of)" "$e2e"; fi
     ;;
   integration)
     run_marked Integration
-    run testname -count=1 -skip "$(quick_e2e_tests | any_of)" "$e2e"
+    if includes_e2e; then run testname -count=1 -skip "$(quick_e2e_tests | any_of)" "$e2e"; fi
     ;;
   reference) run_marked Reference ;;
   *) echo "test.sh: unknown tier \"$tier\", expected quick, integration or reference" >&2 && exit 2 ;;
