@@ -37,6 +37,7 @@ export function showFieldErrors(body: unknown): void {
   clearFieldErrors()
   const form = document.querySelector('.modal-container')
   const fields = body && typeof body === 'object' && 'fields' in body ? fieldMessages(body.fields).filter(([path]) => !path.includes('@')) : []
+
   // Elements of an array share one input.
   const byInput = new Map<HTMLElement, Array<[path: string, text: string]>>()
   for (const [path, text] of fields) {
@@ -45,6 +46,7 @@ export function showFieldErrors(body: unknown): void {
       byInput.set(input, [...byInput.get(input) ?? [], [path, text]])
     }
   }
+
   for (const [index, [input, errors]] of [...byInput].entries()) {
     const note = document.createElement('p')
     note.className = mark
@@ -61,6 +63,7 @@ export function showFieldErrors(body: unknown): void {
       unmark(input)
     }, { once: true })
   }
+
   const [first] = byInput.keys()
   first?.focus({ preventScroll: true })
   first?.scrollIntoView({ block: 'center' })

@@ -1,7 +1,21 @@
 // Routes and navigation items of the pages that are specific to Sluice.
 import {
-  BarChartIcon, BookIcon, DeployIcon, DeviceHubIcon, GroupsIcon, HistoryIcon, KeyIcon, LinkIcon, OrganizationIcon, PeopleIcon, ProfileIcon, RegexIcon, SecurityIcon,
-  SwapIcon, VitalsIcon, WarningOutlineIcon,
+  BarChartIcon,
+  BookIcon,
+  DeployIcon,
+  DeviceHubIcon,
+  GroupsIcon,
+  HistoryIcon,
+  KeyIcon,
+  LinkIcon,
+  OrganizationIcon,
+  PeopleIcon,
+  ProfileIcon,
+  RegexIcon,
+  SecurityIcon,
+  SwapIcon,
+  VitalsIcon,
+  WarningOutlineIcon,
 } from '@kong/icons'
 import type { Component } from 'vue'
 import type { Area } from '@/api/rights'
@@ -31,10 +45,22 @@ const { access, changes } = groups
 
 const roleAssignment = () => import('@/pages/access/UserRoles.vue')
 const adminsPage: FleetPage = {
-  name: 'admins', title: 'Admins', icon: PeopleIcon, area: 'security', group: access, component: () => import('@/pages/access/Admins.vue'), detail: roleAssignment,
+  name: 'admins',
+  title: 'Admins',
+  icon: PeopleIcon,
+  area: 'security',
+  group: access,
+  component: () => import('@/pages/access/Admins.vue'),
+  detail: roleAssignment,
 }
 const groupsPage: FleetPage = {
-  name: 'groups', title: 'Admin Groups', icon: GroupsIcon, area: 'security', group: access, component: () => import('@/pages/access/Groups.vue'), detail: roleAssignment,
+  name: 'groups',
+  title: 'Admin Groups',
+  icon: GroupsIcon,
+  area: 'security',
+  group: access,
+  component: () => import('@/pages/access/Groups.vue'),
+  detail: roleAssignment,
 }
 
 export const fleetPages: FleetPage[] = [
@@ -55,8 +81,22 @@ export const fleetPages: FleetPage[] = [
     component: () => import('@/pages/rollouts/Rollouts.vue'), detail: () => import('@/pages/rollouts/RolloutDetail.vue'),
   },
   { name: 'explain', title: 'Explain', icon: RegexIcon, component: () => import('@/pages/explain/Explain.vue') },
-  { name: 'import-export', title: 'Import and Export', icon: SwapIcon, component: () => import('@/pages/import-export/ImportExport.vue'), area: 'configuration', group: changes },
-  { name: 'workspaces', title: 'Workspaces', icon: OrganizationIcon, component: () => import('@/pages/access/Workspaces.vue'), area: 'workspaces', group: access },
+  {
+    name: 'import-export',
+    title: 'Import and Export',
+    icon: SwapIcon,
+    component: () => import('@/pages/import-export/ImportExport.vue'),
+    area: 'configuration',
+    group: changes,
+  },
+  {
+    name: 'workspaces',
+    title: 'Workspaces',
+    icon: OrganizationIcon,
+    component: () => import('@/pages/access/Workspaces.vue'),
+    area: 'workspaces',
+    group: access,
+  },
   ...config.auth ? [adminsPage] : [],
   ...config.auth && config.auth !== 'basic-auth' ? [groupsPage] : [],
   {
@@ -67,7 +107,14 @@ export const fleetPages: FleetPage[] = [
     name: 'rbac/roles', title: 'Roles', icon: SecurityIcon, area: 'rbac', group: access,
     component: () => import('@/pages/access/Roles.vue'), detail: () => import('@/pages/access/RoleRules.vue'),
   },
-  { name: 'admin-tokens', title: 'Admin Tokens', icon: KeyIcon, component: () => import('@/pages/admin-tokens/AdminTokens.vue'), area: 'security', group: access },
+  {
+    name: 'admin-tokens',
+    title: 'Admin Tokens',
+    icon: KeyIcon,
+    component: () => import('@/pages/admin-tokens/AdminTokens.vue'),
+    area: 'security',
+    group: access,
+  },
   { name: 'audit', title: 'Audit Log', icon: BookIcon, component: () => import('@/pages/audit/AuditLog.vue'), area: 'security', group: access },
 ]
 

@@ -80,7 +80,8 @@ export function relative(seconds: number | null | undefined, now = Date.now() / 
 }
 
 /** Formats the time of day, with seconds. */
-export const clock = (seconds: number): string => new Date(seconds * 1000).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit', second: '2-digit', hour12: false })
+export const clock = (seconds: number): string =>
+  new Date(seconds * 1000).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit', second: '2-digit', hour12: false })
 
 /** Formats a date and time. */
 export const moment = (seconds: number): string => new Date(seconds * 1000).toLocaleString()

@@ -33,7 +33,14 @@ const items: NavItem[] = [
   { route: 'vault-list', entity: 'vault', name: 'Vaults', icon: LockIcon, group: groups.secrets },
   { route: 'key-list', entity: 'key', name: 'Keys', icon: KeyIcon, group: groups.secrets },
   { route: 'key-set-list', entity: 'key-set', name: 'Key Sets', icon: StackIcon, group: groups.secrets },
-  ...fleetPages.map((page) => ({ route: page.name, entity: page.name, name: page.title, icon: page.icon, group: page.group ?? groups.monitoring, area: page.area })),
+  ...fleetPages.map((page) => ({
+    route: page.name,
+    entity: page.name,
+    name: page.title,
+    icon: page.icon,
+    group: page.group ?? groups.monitoring,
+    area: page.area,
+  })),
 ]
 
 export const navItems: NavItem[] = [undefined, ...Object.values(groups)].flatMap((group) => items.filter((item) => item.group === group))

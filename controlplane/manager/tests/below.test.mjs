@@ -12,12 +12,56 @@ const workspace = `below-${run}`
 const api = (method, path, body) => admin(method, `/${workspace}${path}`, body)
 
 const credentials = [
-  { plugin: 'key-auth', path: 'key-auth', row: () => 'walk-key', fill: { key: 'walk-key' }, change: { key: 'other-key' }, changed: (e) => assert.equal(e.key, 'other-key') },
-  { plugin: 'basic-auth', path: 'basic-auth', row: () => 'walker', fill: { username: 'walker', password: 'secret' }, change: { username: 'runner' }, changed: (e) => assert.equal(e.username, 'runner') },
-  { plugin: 'hmac-auth', path: 'hmac-auth', row: () => 'walker', fill: { username: 'walker', secret: 's3cret' }, change: { secret: 'other' }, changed: (e) => assert.equal(e.secret, 'other') },
-  { plugin: 'jwt', path: 'jwt', row: () => 'issuer', fill: { key: 'issuer', secret: 's3cret' }, change: { tags: 'walked' }, changed: (e) => assert.deepEqual(e.tags, ['walked']) },
-  { plugin: 'acl', path: 'acls', config: { allow: ['walkers'] }, row: () => 'walkers', fill: { group: 'walkers' }, change: { group: 'runners' }, changed: (e) => assert.equal(e.group, 'runners') },
-  { plugin: 'oauth2', path: 'oauth2', config: { enable_client_credentials: true }, row: () => 'walk-app', fill: { name: 'walk-app', client_id: 'app', client_secret: 'secret' }, change: { name: 'other-app' }, changed: (e) => assert.equal(e.name, 'other-app') },
+  {
+    plugin: 'key-auth',
+    path: 'key-auth',
+    row: () => 'walk-key',
+    fill: { key: 'walk-key' },
+    change: { key: 'other-key' },
+    changed: (e) => assert.equal(e.key, 'other-key'),
+  },
+  {
+    plugin: 'basic-auth',
+    path: 'basic-auth',
+    row: () => 'walker',
+    fill: { username: 'walker', password: 'secret' },
+    change: { username: 'runner' },
+    changed: (e) => assert.equal(e.username, 'runner'),
+  },
+  {
+    plugin: 'hmac-auth',
+    path: 'hmac-auth',
+    row: () => 'walker',
+    fill: { username: 'walker', secret: 's3cret' },
+    change: { secret: 'other' },
+    changed: (e) => assert.equal(e.secret, 'other'),
+  },
+  {
+    plugin: 'jwt',
+    path: 'jwt',
+    row: () => 'issuer',
+    fill: { key: 'issuer', secret: 's3cret' },
+    change: { tags: 'walked' },
+    changed: (e) => assert.deepEqual(e.tags, ['walked']),
+  },
+  {
+    plugin: 'acl',
+    path: 'acls',
+    config: { allow: ['walkers'] },
+    row: () => 'walkers',
+    fill: { group: 'walkers' },
+    change: { group: 'runners' },
+    changed: (e) => assert.equal(e.group, 'runners'),
+  },
+  {
+    plugin: 'oauth2',
+    path: 'oauth2',
+    config: { enable_client_credentials: true },
+    row: () => 'walk-app',
+    fill: { name: 'walk-app', client_id: 'app', client_secret: 'secret' },
+    change: { name: 'other-app' },
+    changed: (e) => assert.equal(e.name, 'other-app'),
+  },
 ]
 
 describe('below others', () => {

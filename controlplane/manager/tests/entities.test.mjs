@@ -146,7 +146,11 @@ const kinds = [
   },
   {
     kind: 'hcv-vault', path: 'vaults', api: 'vaults', edits: 'config', label: (e) => e.prefix,
-    input: () => ({ name: 'hcv', prefix: name('hcv-vault'), config: { port: 9, auth_method: 'approle', approle_role_id: 'role', approle_secret_id: 'secret' } }),
+    input: () => ({
+      name: 'hcv',
+      prefix: name('hcv-vault'),
+      config: { port: 9, auth_method: 'approle', approle_role_id: 'role', approle_secret_id: 'secret' },
+    }),
     fill: async (page) => {
       await choose(page, 'provider-select', 'hcv')
       await page.getByTestId('vault-form-config-port').fill('9')

@@ -67,14 +67,32 @@ describe('errors', () => {
 
   // For each kind, one invalid value that only the control plane detects.
   const wrong = [
-    { kind: 'service', path: 'services', form: 'service', fill: { 'gateway-service-url-input': 'http://a.example/ok', 'gateway-service-name-input': 'a b' }, at: 'name' },
+    {
+      kind: 'service',
+      path: 'services',
+      form: 'service',
+      fill: { 'gateway-service-url-input': 'http://a.example/ok', 'gateway-service-name-input': 'a b' },
+      at: 'name',
+    },
     { kind: 'route', path: 'routes', form: 'route', fill: { 'route-form-name': 'a b', 'route-form-paths-input-1': '/a' }, at: 'name' },
     { kind: 'consumer group', path: 'consumer-groups', form: 'consumer_group', fill: { 'consumer-group-form-name': 'taken' }, at: 'name' },
     { kind: 'CA certificate', path: 'ca-certificates', form: 'ca_certificate', fill: { 'ca-certificate-form-cert': 'nothing' }, at: 'cert' },
-    { kind: 'certificate', path: 'certificates', form: 'certificate', fill: { 'certificate-form-cert': 'nothing', 'certificate-form-key': 'nothing' }, at: 'cert' },
+    {
+      kind: 'certificate',
+      path: 'certificates',
+      form: 'certificate',
+      fill: { 'certificate-form-cert': 'nothing', 'certificate-form-key': 'nothing' },
+      at: 'cert',
+    },
     { kind: 'vault', path: 'vaults', form: 'vault', fill: { 'vault-form-prefix': 'a b' }, at: 'prefix' },
     { kind: 'vault config', path: 'vaults', form: 'vault', fill: { 'vault-form-prefix': 'wrong', 'vault-form-config-prefix': '1 2' }, at: 'config.prefix' },
-    { kind: 'key', path: 'keys', form: 'key', fill: { 'key-form-id': 'kid', 'key-form-name': 'taken', 'key-form-jwk': JSON.stringify(jwk('kid')) }, at: 'name' },
+    {
+      kind: 'key',
+      path: 'keys',
+      form: 'key',
+      fill: { 'key-form-id': 'kid', 'key-form-name': 'taken', 'key-form-jwk': JSON.stringify(jwk('kid')) },
+      at: 'name',
+    },
     { kind: 'key set', path: 'key-sets', form: 'set', fill: { 'key-set-form-name': 'taken' }, at: 'name' },
   ]
   for (const w of wrong) {

@@ -49,7 +49,11 @@ describe('extra fields', () => {
     assert.deepEqual([saved.protocols, saved.condition], [plugin.protocols, plugin.condition])
   })
 
-  const model = { route_type: 'llm/v1/chat', model: { provider: 'openai', name: 'm', options: { upstream_url: 'http://127.0.0.1:9' } }, auth: { header_name: 'a', header_value: 'b' } }
+  const model = {
+    route_type: 'llm/v1/chat',
+    model: { provider: 'openai', name: 'm', options: { upstream_url: 'http://127.0.0.1:9' } },
+    auth: { header_name: 'a', header_value: 'b' },
+  }
   const redis = { host: '127.0.0.1', port: 9 }
   for (const [name, config, type, shared, number] of [
     ['rate-limiting', { minute: 1 }, 'redis-ce', redis, 'minute'],

@@ -39,7 +39,18 @@ describe('pages of our own', () => {
     test(`every page by ${theme} at ${width}`, async () => {
       const own = await tab({ theme, width })
       try {
-        for (const path of ['/', '/data-planes', '/health', '/history', `/explain?path=/${service}`, '/import-export', '/admin-tokens', '/workspaces', '/rbac/users', '/rbac/roles']) {
+        for (const path of [
+          '/',
+          '/data-planes',
+          '/health',
+          '/history',
+          `/explain?path=/${service}`,
+          '/import-export',
+          '/admin-tokens',
+          '/workspaces',
+          '/rbac/users',
+          '/rbac/roles',
+        ]) {
           await own.page.goto('about:blank')
           await own.open(path)
           await own.page.getByRole('heading', { level: 1 }).waitFor()

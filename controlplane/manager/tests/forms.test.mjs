@@ -115,7 +115,11 @@ describe('forms', () => {
   })
 
   test('maps and optional records can be emptied', async () => {
-    const plugin = await create('plugins', { name: 'http-log', config: { http_endpoint: 'http://127.0.0.1:9', headers: { 'X-A': '1', 'X-B': '2' } }, enabled: false })
+    const plugin = await create('plugins', {
+      name: 'http-log',
+      config: { http_endpoint: 'http://127.0.0.1:9', headers: { 'X-A': '1', 'X-B': '2' } },
+      enabled: false,
+    })
     await t.go(`/plugins/http-log/${plugin.id}/edit`)
     await page.getByRole('button', { name: 'Remove Headers 1' }).click()
     assert.deepEqual((await save(page, 200)).config, { ...plugin.config, headers: { 'X-B': '2' } })

@@ -127,7 +127,11 @@ describe('lists', () => {
     const service = `/${workspace}/services/a-payments-production-eu-west`
     const paths = ['refunds', 'orders', 'cards', 'payouts'].map((name) => `/api/v2/payments/${name}`)
     await admin('PUT', service, { host: 'payments.test' })
-    await admin('PUT', `${service}/routes/httproute.payments-production.checkout-api.0.0`, { paths, hosts: ['checkout.payments.test'], methods: ['GET', 'POST'] })
+    await admin('PUT', `${service}/routes/httproute.payments-production.checkout-api.0.0`, {
+      paths,
+      hosts: ['checkout.payments.test'],
+      methods: ['GET', 'POST'],
+    })
     await admin('PUT', `/${workspace}/services/db`, { url: 'tcp://127.0.0.1:9' })
     await admin('PUT', `/${workspace}/services/db/routes/db`, { protocols: ['tcp'], destinations: [{ port: 5432 }] })
     const own = await tab({ workspace })

@@ -37,9 +37,14 @@ const summaries = {
 const foreignTexts = (page) => page.evaluate(() => {
   const body = document.body.cloneNode(true)
   body.querySelectorAll('script, style').forEach((element) => element.remove())
-  const attributes = [...body.querySelectorAll('*')].flatMap((element) => ['title', 'alt', 'placeholder', 'aria-label', 'href'].map((name) => element.getAttribute(name) ?? ''))
-  const texts = [body.innerHTML.replace(/<[^>]*>/g, '\n'), ...attributes].join('\n').match(/.*((?<!-)\bKong\b(?!-)|Konnect|konghq|Enterprise|[Ss]emantic).*/g) ?? []
-  return [...texts, ...[...body.querySelectorAll('img, .kong-icon, [class*="kong-gradient"], [class*="kong-logo"]')].map((logo) => logo.outerHTML.slice(0, 120))]
+  const attributes = [...body.querySelectorAll('*')]
+    .flatMap((element) => ['title', 'alt', 'placeholder', 'aria-label', 'href'].map((name) => element.getAttribute(name) ?? ''))
+  const texts = [body.innerHTML.replace(/<[^>]*>/g, '\n'), ...attributes].join('\n')
+    .match(/.*((?<!-)\bKong\b(?!-)|Konnect|konghq|Enterprise|[Ss]emantic).*/g) ?? []
+  return [
+    ...texts,
+    ...[...body.querySelectorAll('img, .kong-icon, [class*="kong-gradient"], [class*="kong-logo"]')].map((logo) => logo.outerHTML.slice(0, 120)),
+  ]
 })
 
 describe('pages', () => {

@@ -86,7 +86,9 @@ test('the audit log is filtered and paged, and shows details', async () => {
 
 const { LOCKED_URL: base, LOCKED_ADMIN_URL: locked, LOCKED_TOKEN: token } = process.env
 
-test('a reader sees partials, but cannot change them or see the audit log', { skip: !base && 'LOCKED_URL is not set: the Go test TestManager sets it' }, async () => {
+test('a reader sees partials, but cannot change them or see the audit log', {
+  skip: !base && 'LOCKED_URL is not set: the Go test TestManager sets it',
+}, async () => {
   const { id } = await admin('POST', '/partials', { name: workspace, type: 'redis-ce', config: { host: '127.0.0.1' } }, locked, token)
   const reader = await admin('POST', '/admin-tokens', { name: workspace, role: 'read-only' }, locked, token)
   const t = await tab({ base, api: locked, token: reader.token })

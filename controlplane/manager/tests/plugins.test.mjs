@@ -62,7 +62,8 @@ describe('plugins', () => {
       const { id } = await create(collection, entity)
       const accepted = []
       for (const name of plugins) {
-        await create(`${collection}/${id}/plugins`, { name, config: configs[name] ?? {} }).then(() => accepted.push(name), (error) => assert.equal(error.status, 400))
+        await create(`${collection}/${id}/plugins`, { name, config: configs[name] ?? {} })
+          .then(() => accepted.push(name), (error) => assert.equal(error.status, 400))
       }
       await admin('DELETE', `/${workspace}/${collection}/${id}`)
       await t.open(`/plugins/select?${parameter}=${id}`)

@@ -132,7 +132,11 @@ describe('state', { skip: !proxyURL && 'needs a data plane' }, () => {
     const { page } = t
     await page.getByRole('link', { name: 'Latest change' }).click()
     await page.getByTestId('changes').getByText('plugin cors of route down-api').waitFor()
-    assert.deepEqual(await page.locator('td.words').allInnerTexts(), ['added plugin cors to route down-api', 'added route down-api to service down', 'created service down'])
+    assert.deepEqual(await page.locator('td.words').allInnerTexts(), [
+      'added plugin cors to route down-api',
+      'added route down-api to service down',
+      'created service down',
+    ])
     await page.getByTestId('history-service').getByRole('link', { name: 'down' }).click()
     await page.getByTestId('latest-change').getByRole('link', { name: 'added plugin cors to route down-api' }).waitFor()
     await t.check()
@@ -225,7 +229,8 @@ test('a role that may not read traffic or health gets its lists', { skip: !proce
   const token = `${workspace}-0123456789abcdefghijklmnopqrstuvwxyz`
   await as(`/${workspace}/rbac/roles`, { name: 'lister' })
   await as(`/${workspace}/rbac/roles/lister/endpoints`, { endpoint: '*', actions: 'read' })
-  for (const endpoint of ['/clustering/*', '/upstreams/*/health']) await as(`/${workspace}/rbac/roles/lister/endpoints`, { endpoint, actions: 'read', negative: true })
+  for (const endpoint of ['/clustering/*', '/upstreams/*/health'])
+    await as(`/${workspace}/rbac/roles/lister/endpoints`, { endpoint, actions: 'read', negative: true })
   await as(`/${workspace}/rbac/users`, { name: `${workspace}-user`, user_token: token })
   await as(`/${workspace}/rbac/users/${workspace}-user/roles`, { roles: 'lister' })
   const t = await tab({ base, api, token, workspace })

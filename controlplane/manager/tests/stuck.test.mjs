@@ -22,7 +22,10 @@ for (const [theme, width] of [['light', 1280], ['dark', 380]]) {
   test(`stuck nodes and held-back entities, ${theme} at ${width}`, async () => {
     const t = await tab({ theme, width })
     try {
-      await t.page.route(/clustering\/data-planes/, async (route) => route.fulfill({ response: await route.fetch(), json: { data: Object.values(nodes), next: null } }))
+      await t.page.route(/clustering\/data-planes/, async (route) => route.fulfill({
+        response: await route.fetch(),
+        json: { data: Object.values(nodes), next: null },
+      }))
       await t.open('/data-planes')
       for (const [text, { id }] of Object.entries(nodes)) {
         await t.page.getByTestId(`data-plane-${id}`).getByText(text, { exact: true }).waitFor()

@@ -64,7 +64,8 @@ describe('usage', { skip: !proxyURL && 'needs a data plane' }, () => {
     const table = page.getByTestId('usage-table')
     await t.open('/consumers')
     const requests = []
-    page.on('request', (request) => request.resourceType() === 'xhr' && request.method() === 'GET' && /usage|consumer/.test(request.url()) && requests.push(request.url()))
+    page.on('request', (request) =>
+      request.resourceType() === 'xhr' && request.method() === 'GET' && /usage|consumer/.test(request.url()) && requests.push(request.url()))
     await page.getByRole('link', { name: 'Usage', exact: true }).click()
     await table.getByRole('link', { name: 'gold' }).waitFor()
     await settled(page)
@@ -116,7 +117,10 @@ describe('usage', { skip: !proxyURL && 'needs a data plane' }, () => {
     await table.getByText('No consumer has recorded requests').waitFor()
 
     // The ledger has no past, so this month's rows stand in for it.
-    await page.route('**/usage?month=*', async (route) => route.fulfill({ response: await route.fetch(), json: await call('GET', 'usage?size=2&sort_by=requests&sort_desc=true') }))
+    await page.route('**/usage?month=*', async (route) => route.fulfill({
+      response: await route.fetch(),
+      json: await call('GET', 'usage?size=2&sort_by=requests&sort_desc=true'),
+    }))
     await page.getByLabel('Month').selectOption({ index: 1 })
     await table.getByRole('link', { name: 'gold' }).waitFor()
     assert.match(await table.innerText(), /Plan today/)

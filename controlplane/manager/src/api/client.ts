@@ -78,10 +78,12 @@ axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
     request.withCredentials = true
     request.headers.set('Kong-Admin-User', 'session') // without this header, the Admin API ignores the cookie
   }
+
   const writes = request.method !== 'get' && (request.url ?? '').startsWith(config.adminURL)
   if (request.method === 'get' && (request.url ?? '').startsWith(config.adminURL)) {
     translateSearch(request)
   }
+
   try {
     const response = await send(request)
     if (writes) {

@@ -30,7 +30,9 @@ async function submitPassword() {
   }
   await logIn(username.value.trim(), given.value)
   await adminAPI.get('whoami', { global: true }).catch((failure: unknown) => {
-    throw statusOf(failure) === 401 ? new Error('The browser refused the session cookie. Check cookie_secure and cookie_same_site in admin_gui_session_conf.') : failure
+    throw statusOf(failure) === 401
+      ? new Error('The browser refused the session cookie. Check cookie_secure and cookie_same_site in admin_gui_session_conf.')
+      : failure
   })
 }
 

@@ -26,7 +26,13 @@ const all = ref(false)
 const shown = computed(() => all.value ? listed.value : listed.value.filter((p, i, list) => list[i - perCheck]?.check !== p.check))
 
 const pages: Record<string, string> = {
-  services: 'service', routes: 'route', plugins: 'plugin', upstreams: 'upstream', consumers: 'consumer', certificates: 'certificate', ca_certificates: 'ca-certificate',
+  services: 'service',
+  routes: 'route',
+  plugins: 'plugin',
+  upstreams: 'upstream',
+  consumers: 'consumer',
+  certificates: 'certificate',
+  ca_certificates: 'ca-certificate',
 }
 const tone = (p: Problem) => p.severity === 'error' ? 'bad' : 'warning'
 

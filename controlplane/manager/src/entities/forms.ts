@@ -90,7 +90,11 @@ const upstream = simple('upstreams', 'upstream', 'upstreams', 'name algorithm ha
     group('Limits', 'limits'),
     group('Other settings', '*'),
   ],
-  conditions: [...hashInputs, onlyIf('sticky_*', 'algorithm', 'sticky-sessions'), onlyIf('healthchecks.active.https_*', 'healthchecks.active.type', 'https', 'grpcs')],
+  conditions: [
+    ...hashInputs,
+    onlyIf('sticky_*', 'algorithm', 'sticky-sessions'),
+    onlyIf('healthchecks.active.https_*', 'healthchecks.active.type', 'https', 'grpcs'),
+  ],
 })
 
 const cache = group('Cache', '*ttl')
@@ -130,7 +134,10 @@ export const forms: Record<string, FormSpec> = {
   consumer: simple('consumers', 'consumer', 'consumer', '*'),
   'consumer-group': simple('consumer_groups', 'consumer_group', 'consumer-group', '*'),
   certificate: {
-    ...simple('certificates', 'certificate', 'certificate', 'cert key snis tags', { groups: [group('Second certificate', '*_alt')], multiline: list('cert* key*') }),
+    ...simple('certificates', 'certificate', 'certificate', 'cert key snis tags', {
+      groups: [group('Second certificate', '*_alt')],
+      multiline: list('cert* key*'),
+    }),
     fields: () => ({ cert: { label: 'Certificate' }, key: { label: 'Private key' }, snis: { testID: 'sni-field-input' } }),
   },
   'ca-certificate': {

@@ -35,7 +35,9 @@ function nameIn(c: EntityChange, value: unknown) {
   const reference = c.references?.find(({ id }) => id === value)
   return reference?.name ? `${reference.name} (${reference.id})` : undefined
 }
-const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'not set' : f.secret && v === '******' ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
+const text = (f: FieldChange, v: unknown) => v === undefined || v === null
+  ? 'not set'
+  : f.secret && v === '******' ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
 </script>
 
 <template>

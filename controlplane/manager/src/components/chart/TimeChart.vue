@@ -68,7 +68,9 @@ function line(values: Array<number | null>): string {
 /** The SVG path of a rectangle for each time at which top is above below. */
 function rectangles(top: number[], below: number[]): string {
   const size = 0.8 * pitch.value
-  return top.map((v, i) => v > below[i]! ? `M${(x(i) - size / 2).toFixed(1)} ${y(below[i]!).toFixed(1)}V${y(v).toFixed(1)}h${size.toFixed(1)}V${y(below[i]!).toFixed(1)}Z` : '').join('')
+  return top.map((v, i) => v > below[i]!
+    ? `M${(x(i) - size / 2).toFixed(1)} ${y(below[i]!).toFixed(1)}V${y(v).toFixed(1)}h${size.toFixed(1)}V${y(below[i]!).toFixed(1)}Z`
+    : '').join('')
 }
 
 const shapes = computed(() => props.series.map((s, i) => {
@@ -94,7 +96,9 @@ const dots = computed(() => props.stacked
 const hours = computed(() => {
   const n = props.times.length
   const places = Math.min(5, Math.max(2, Math.floor(width.value / 110)))
-  return n < 2 ? [] : Array.from({ length: places }, (_, k) => Math.round(k * (n - 1) / (places - 1))).map((i) => ({ i, text: props.formatTime(props.times[i]!) }))
+  return n < 2
+    ? []
+    : Array.from({ length: places }, (_, k) => Math.round(k * (n - 1) / (places - 1))).map((i) => ({ i, text: props.formatTime(props.times[i]!) }))
 })
 
 const at = ref<number>()

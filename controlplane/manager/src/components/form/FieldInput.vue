@@ -26,13 +26,17 @@ const id = useId()
 const nested = computed(() => !!recordIn(props.field))
 const several = computed(() => nested.value || isList(props.field) && props.path !== 'tags' || props.field.type === 'map')
 const checkbox = computed(() => props.field.type === 'boolean' && typeof props.field.default === 'boolean')
-const wide = computed(() => nested.value || props.multiline || ['map', 'json', 'any'].includes(props.field.type ?? '') || (props.field.elements?.one_of?.length ?? 0) > 4)
+const wide = computed(() =>
+  nested.value || props.multiline || ['map', 'json', 'any'].includes(props.field.type ?? '') || (props.field.elements?.one_of?.length ?? 0) > 4)
 const required = computed(() => props.field.required && props.field.type !== 'record' && !props.field.auto && (props.field.default ?? null) === null)
 const unframed = computed(() => props.field.type === 'record' && props.bare)
 
 // The members of records, and of lists of records, show their own messages.
 const ownsInner = computed(() => !nested.value || props.field.type === 'map')
-const error = computed(() => form.errors.value.filter(([path]) => ownsInner.value ? within(path, props.path) : path === props.path).map(([, text]) => text).join('; '))
+const error = computed(() => form.errors.value
+  .filter(([path]) => ownsInner.value ? within(path, props.path) : path === props.path)
+  .map(([, text]) => text)
+  .join('; '))
 const description = computed(() => {
   const { referenceable, encrypted } = { ...props.field, ...props.field.elements }
   const secret = referenceable && encrypted
@@ -78,7 +82,10 @@ function change(value: unknown) {
     />
     <ValueInput
       :attributes="{
-        'id': several ? undefined : id, 'aria-describedby': `${id}-about`, 'aria-invalid': error ? true : undefined, 'aria-required': required && !several || undefined,
+        'id': several ? undefined : id,
+        'aria-describedby': `${id}-about`,
+        'aria-invalid': error ? true : undefined,
+        'aria-required': required && !several || undefined,
       }"
       :field="field"
       :label="label"

@@ -15,7 +15,8 @@ const listID = useId()
 const collection = props.field.reference!.replace('key_sets', 'key-sets')
 const unnamed = collection.endsWith('certificates')
 const titleOf = (item: Item) => item.name || item.username || item.custom_id || unnamed && (item.snis?.join(', ') || item.tags?.join(', ')) || item.id
-const fetchOne = (id: string) => adminAPI.get<Item & { consumer_group?: Item }>(`${collection}/${encodeURIComponent(id)}`).then((body) => body.consumer_group ?? body)
+const fetchOne = (id: string) => adminAPI.get<Item & { consumer_group?: Item }>(`${collection}/${encodeURIComponent(id)}`)
+  .then((body) => body.consumer_group ?? body)
 
 const id = computed(() => (typeof props.value === 'string' ? props.value : (props.value as Item | null | undefined)?.id) ?? '')
 const selected = shallowRef<Item>()

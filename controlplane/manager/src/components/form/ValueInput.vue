@@ -28,7 +28,9 @@ const choices = computed(() => props.field.elements?.one_of && !ordered.test(pro
 const choose = (choice: unknown, on: boolean) => emit('change', on ? [...list.value, choice] : list.value.filter((element) => element !== choice))
 
 // An empty list of plain values has one row to type in.
-const rows = computed(() => isMap.value ? entriesOf(current.value) : (list.value.length || ofRecords.value ? list.value : [null]).map((v): [string, unknown] => ['', v]))
+const rows = computed(() => isMap.value
+  ? entriesOf(current.value)
+  : (list.value.length || ofRecords.value ? list.value : [null]).map((v): [string, unknown] => ['', v]))
 function splice(index: number, ...replacement: Array<[string, unknown]>) {
   const next = [...rows.value.slice(0, index), ...replacement, ...rows.value.slice(index + 1)]
   emit('change', isMap.value ? next : next.map(([, v]) => v))

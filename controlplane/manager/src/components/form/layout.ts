@@ -65,7 +65,10 @@ export function sectionsOf(record: Field): Section[] {
   }
   const records = new Set(left.filter(([path, f]) => path.includes('.') || f.type === 'record').map(([path]) => path.split('.')[0]!))
   sections.push(...[...records].map((name) => ({ title: labelOf(name), members: take([name]) })))
-  sections.push({ title: 'Other settings', members: left.filter(([, f]) => !f.deprecation) }, { title: 'Deprecated', members: left.filter(([, f]) => f.deprecation) })
+  sections.push(
+    { title: 'Other settings', members: left.filter(([, f]) => !f.deprecation) },
+    { title: 'Deprecated', members: left.filter(([, f]) => f.deprecation) },
+  )
 
   return sections.filter(({ members }) => members.length).map(({ title, members }) => {
     // Labels omit the records that contain the whole group, because its title names them.

@@ -44,10 +44,14 @@ export function cleaned(field: Field | undefined, value: unknown): unknown {
   if (value instanceof Unresolved) {
     throw new Error(`"${value.text}" was typed but not chosen. Choose an entry from the list, or clear the field.`)
   }
+
   if (isList(field)) {
-    const list = (Array.isArray(value) ? value : splitTags(String(value))).filter((element) => !isEmpty(element)).map((element) => cleaned(field.elements, element))
+    const list = (Array.isArray(value) ? value : splitTags(String(value)))
+      .filter((element) => !isEmpty(element))
+      .map((element) => cleaned(field.elements, element))
     return list.length || field.required || field.default ? list : null
   }
+
   if (field.type === 'map') {
     const rows = entriesOf(value).filter(([key, v]) => key !== '' || !isEmpty(v))
     if (new Set(rows.map(([key]) => key)).size < rows.length) {
@@ -55,9 +59,11 @@ export function cleaned(field: Field | undefined, value: unknown): unknown {
     }
     return rows.length || field.required || field.default ? Object.fromEntries(rows.map(([key, v]) => [key, cleaned(field.values, v) ?? null])) : null
   }
+
   if (field.type === 'record') {
     return { ...value as Values, ...Object.fromEntries(membersOf(field).map(([name, member]) => [name, cleaned(member, (value as Values)[name])])) }
   }
+
   if (typeof value === 'string' && (field.type === 'integer' || field.type === 'number')) {
     return value.trim() === '' ? null : Number.isFinite(Number(value)) ? Number(value) : value
   }

@@ -29,7 +29,8 @@ const { data, error } = usePolling(() => impactOf(props.kind, key), 60_000)
           v-for="(r, i) in data.routes"
           :key="i"
         >
-          {{ r.id ? `Route ${r.name ?? r.id}` : 'Other routes' }}{{ r.service ? `, service ${r.service.name ?? r.service.id}` : '' }}: {{ plural(r.requests, 'request') }}
+          {{ r.id ? `Route ${r.name ?? r.id}` : 'Other routes' }}{{ r.service ? `, service ${r.service.name ?? r.service.id}` : '' }}:
+          {{ plural(r.requests, 'request') }}
         </li>
       </ul>
     </template>

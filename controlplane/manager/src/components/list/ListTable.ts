@@ -101,8 +101,17 @@ export default defineComponent({
         // The packages' toolbar is one element with their filter, which is dropped, and their buttons.
         (slots.toolbar?.()[0]?.children as VNode[]).slice(1),
       ]),
-      ...Object.fromEntries([...replaced, ...stateColumns?.value ?? []].map(({ key, cell }) => [key, ({ row }: { row: Record<string, unknown> }) => cell(row)])),
-      ...references && { [references.key]: ({ row }: { row: Record<string, unknown> }) => h(ReferenceLinks, { row, names: list.names, fields: references.fields, none: references.none }) },
+      ...Object.fromEntries(
+        [...replaced, ...stateColumns?.value ?? []].map(({ key, cell }) => [key, ({ row }: { row: Record<string, unknown> }) => cell(row)]),
+      ),
+      ...references && {
+        [references.key]: ({ row }: { row: Record<string, unknown> }) => h(ReferenceLinks, {
+          row,
+          names: list.names,
+          fields: references.fields,
+          none: references.none,
+        }),
+      },
     })
   },
 })

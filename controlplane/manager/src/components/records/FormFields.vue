@@ -9,7 +9,11 @@ const values = defineModel<Values>({ required: true })
 const numeric = (f: FormField) => f.type === 'integer' || f.type === 'number'
 const text = (f: FormField) => String(values.value[f.name] ?? '')
 const selected = (f: FormField) => (values.value[f.name] ?? []) as unknown[]
-const common = (f: FormField) => ({ 'data-testid': f.testID ?? `record-form-${f.name.replaceAll('_', '-')}`, disabled: props.editing && f.immutable, label: f.label })
+const common = (f: FormField) => ({
+  'data-testid': f.testID ?? `record-form-${f.name.replaceAll('_', '-')}`,
+  disabled: props.editing && f.immutable,
+  label: f.label,
+})
 
 function set(f: FormField, value: unknown) {
   values.value = { ...values.value, [f.name]: value === '' ? null : numeric(f) ? Number(value) : value }

@@ -12,8 +12,20 @@ const path = `rbac/roles/${encodeURIComponent(String(useRoute().params.id))}`
 const { data: role, error } = usePolling(() => adminAPI.get<Role>(path), 30_000)
 
 const fields: FormField[] = [
-  { name: 'endpoint', label: 'Endpoint', required: true, immutable: true, description: '* for all endpoints, or a path in which * matches one segment: /services/*' },
-  { name: 'workspace', label: 'Workspace', default: workspace.value, immutable: true, description: 'A name, or * for all. Only roles of the default workspace can name others.' },
+  {
+    name: 'endpoint',
+    label: 'Endpoint',
+    required: true,
+    immutable: true,
+    description: '* for all endpoints, or a path in which * matches one segment: /services/*',
+  },
+  {
+    name: 'workspace',
+    label: 'Workspace',
+    default: workspace.value,
+    immutable: true,
+    description: 'A name, or * for all. Only roles of the default workspace can name others.',
+  },
   { name: 'actions', label: 'Actions', type: 'set', one_of: ['read', 'create', 'update', 'delete'] },
   { name: 'negative', label: 'Deny', type: 'boolean', description: 'A negative rule denies these actions instead of allowing them.' },
   commentField,

@@ -6,7 +6,12 @@ import RecordTable from '@/components/records/RecordTable.vue'
 defineProps<{ consumer: string }>()
 
 const fields: FormField[] = [
-  { name: 'subject_name', label: 'Subject name', required: true, description: 'A subject alternative name, or the common name of a certificate that has none.' },
+  {
+    name: 'subject_name',
+    label: 'Subject name',
+    required: true,
+    description: 'A subject alternative name, or the common name of a certificate that has none.',
+  },
   { name: 'ca_certificate', label: 'CA certificate ID', description: 'The CA that the certificate must chain to. Leave empty for any CA of the plugin.' },
   { name: 'tags', label: 'Tags', description: 'Comma-separated.' },
 ]

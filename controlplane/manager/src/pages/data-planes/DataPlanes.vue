@@ -45,9 +45,17 @@ const problems = (n: DataPlane) => [
 ]
 type Action = 'drain' | 'undrain' | 'revoke' | 'forget'
 const prompts: Record<Action, { button: string, about: string, done: string }> = {
-  drain: { button: 'Drain', about: 'The node fails its readiness check, so load balancers stop sending it traffic. It still serves any requests it receives.', done: 'is draining' },
+  drain: {
+    button: 'Drain',
+    about: 'The node fails its readiness check, so load balancers stop sending it traffic. It still serves any requests it receives.',
+    done: 'is draining',
+  },
   undrain: { button: 'Stop draining', about: 'The node passes its readiness check again.', done: 'is no longer draining' },
-  revoke: { button: 'Revoke', about: 'Revokes the certificate. The node keeps serving its current configuration but receives no updates.', done: 'was revoked' },
+  revoke: {
+    button: 'Revoke',
+    about: 'Revokes the certificate. The node keeps serving its current configuration but receives no updates.',
+    done: 'was revoked',
+  },
   forget: { button: 'Remove', about: 'Removes the node from this list. If it had its own certificate, it needs a new one to reconnect.', done: 'was removed' },
 }
 const pendingAction = ref<{ node: DataPlane, action: Action }>()

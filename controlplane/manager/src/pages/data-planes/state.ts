@@ -29,4 +29,9 @@ export function state(n: DataPlane): { text: string, tone: Tone } {
 }
 
 export const why = (r: Refusal) => `${r.kind} ${r.name || r.id}${r.field ? `, ${r.field}` : ''}: ${r.message}`
-export const outcomes: Record<string, string> = { previous: 'Previous version in use', omitted: 'Not in use', blocking: 'Requests get 503', unsupported: 'Needs an upgrade' }
+export const outcomes: Record<string, string> = {
+  previous: 'Previous version in use',
+  omitted: 'Not in use',
+  blocking: 'Requests get 503',
+  unsupported: 'Needs an upgrade',
+}

@@ -65,7 +65,8 @@ const groups = computed(() => (data.value ?? [])
   .map((g) => ({
     ...g,
     targets: unhealthyOnly.value ? g.targets.filter(bad) : g.targets,
-    nodes: [...new Map(g.targets.flatMap((t) => t.nodes ?? []).map((n) => [n.node_id, n])).values()].sort((a, b) => a.hostname.localeCompare(b.hostname) || a.node_id.localeCompare(b.node_id)),
+    nodes: [...new Map(g.targets.flatMap((t) => t.nodes ?? []).map((n) => [n.node_id, n])).values()]
+      .sort((a, b) => a.hostname.localeCompare(b.hostname) || a.node_id.localeCompare(b.node_id)),
   }))
   .filter((g) => !unhealthyOnly.value || g.targets.length > 0))
 const view = (t: Target, node: string) => (t.nodes ?? []).find((n) => n.node_id === node)

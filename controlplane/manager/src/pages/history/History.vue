@@ -233,7 +233,8 @@ async function showRollback() {
             data-testid="revision-delivery"
           >
             Applied by {{ count(delivery.nodes.applied) }} of
-            {{ count(delivery.nodes.applied + delivery.nodes.refused + delivery.nodes.missing) }} data planes{{ delivery.last_applied_ms === null ? '' : ` within ${milliseconds(delivery.last_applied_ms)}` }}.
+            {{ count(delivery.nodes.applied + delivery.nodes.refused + delivery.nodes.missing) }}
+            data planes{{ delivery.last_applied_ms === null ? '' : ` within ${milliseconds(delivery.last_applied_ms)}` }}.
             <template v-if="delivery.missing.length">
               Missing: {{ delivery.missing.map((n) => n.hostname).join(', ') }}.
             </template>
@@ -246,7 +247,8 @@ async function showRollback() {
               v-for="n in delivery.refused"
               :key="n.id"
             >
-              {{ n.hostname }} rejected it: {{ (n.errors ?? []).map((e) => `${e.kind} ${e.name ?? e.id}${e.field ? `, ${e.field}` : ''}: ${e.message}`).join('; ') }}
+              {{ n.hostname }} rejected it:
+              {{ (n.errors ?? []).map((e) => `${e.kind} ${e.name ?? e.id}${e.field ? `, ${e.field}` : ''}: ${e.message}`).join('; ') }}
             </li>
           </ul>
           <KAlert

@@ -14,7 +14,12 @@ import { effectHeader, type Changes } from '@/components/changes/changes'
 import { bytes } from '@/format'
 
 interface Preview extends Changes { revision: number }
-interface Flattened { entity_type: string, entity_id?: string, entity_name?: string, errors: Array<{ field?: string, message: string | string[], type: string }> }
+interface Flattened {
+  entity_type: string
+  entity_id?: string
+  entity_name?: string
+  errors: Array<{ field?: string, message: string | string[], type: string }>
+}
 
 const { done, failed } = useNotify()
 

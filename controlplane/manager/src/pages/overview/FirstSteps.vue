@@ -27,7 +27,9 @@ const { data } = usePolling(async () => {
 const steps = computed(() => {
   const { service, route } = data.value ?? {}
   return [
-    ...props.connected === false ? [{ title: 'Connect a data plane', about: 'Data planes serve the traffic. "sluice start" includes one.', done: false, to: undefined }] : [],
+    ...props.connected === false
+      ? [{ title: 'Connect a data plane', about: 'Data planes serve the traffic. "sluice start" includes one.', done: false, to: undefined }]
+      : [],
     { title: 'Add a service', about: 'A service is the URL of an API that the gateway proxies to.', done: !!service, to: { name: 'service-create' } },
     {
       title: 'Add a route', about: 'A route sends requests with a path or host to the service.', done: !!route,

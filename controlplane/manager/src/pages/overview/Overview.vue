@@ -16,7 +16,12 @@ import TopConsumers from './TopConsumers.vue'
 import TrafficTable from './TrafficTable.vue'
 
 const { info } = useInfo()
-const windows = [{ seconds: 60, name: 'Last minute' }, { seconds: 300, name: 'Last 5 minutes' }, { seconds: 900, name: 'Last 15 minutes' }, { seconds: 3600, name: 'Last hour' }]
+const windows = [
+  { seconds: 60, name: 'Last minute' },
+  { seconds: 300, name: 'Last 5 minutes' },
+  { seconds: 900, name: 'Last 15 minutes' },
+  { seconds: 3600, name: 'Last hour' },
+]
 const chosen = ref(300)
 const service = ref('')
 const node = ref('')
@@ -55,7 +60,9 @@ const planes = computed(() => {
     holding: connected.filter((n) => n.held_back_total > 0).length,
   }
 })
-const planesTone = computed(() => planes.value.refused + planes.value.stuck > 0 ? 'bad' : planes.value.connected < Math.max(1, planes.value.all) || planes.value.behind + planes.value.holding > 0 ? 'warning' : 'good')
+const planesTone = computed(() => planes.value.refused + planes.value.stuck > 0
+  ? 'bad'
+  : planes.value.connected < Math.max(1, planes.value.all) || planes.value.behind + planes.value.holding > 0 ? 'warning' : 'good')
 const planesAbout = computed(() => {
   const { all, connected, behind, refused, stuck, holding } = planes.value
   if (!all) {
@@ -63,7 +70,10 @@ const planesAbout = computed(() => {
   }
   return [
     all > connected && `${all - connected} disconnected`,
-    refused && `${refused} rejected the configuration`, stuck && `${stuck} not advancing`, holding && `${holding} holding back entities`, behind && `${behind} behind`,
+    refused && `${refused} rejected the configuration`,
+    stuck && `${stuck} not advancing`,
+    holding && `${holding} holding back entities`,
+    behind && `${behind} behind`,
   ].filter(Boolean).join(', ') || 'connected, up to date'
 })
 </script>

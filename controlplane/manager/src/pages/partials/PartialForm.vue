@@ -12,7 +12,9 @@ const id = String(useRoute().params.id ?? '')
 
 <template>
   <PageHeader
-    :about="id ? 'Saving changes every plugin that uses this partial.' : 'Use redis-ce for acme, rate-limiting and response-ratelimiting, redis-ee for other plugins with Redis, and model for AI plugins.'"
+    :about="id
+      ? 'Saving changes every plugin that uses this partial.'
+      : 'Use redis-ce for acme, rate-limiting and response-ratelimiting, redis-ee for other plugins with Redis, and model for AI plugins.'"
     :title="`${id ? 'Edit' : 'New'} Partial`"
   />
   <EntityForm

@@ -12,7 +12,14 @@ const gates: Record<string, string> = {
   success: 'Successful requests', '3xx': 'Redirects', tls_handshake: 'Failed TLS handshakes',
 }
 const tones = { passed: 'success', failed: 'danger', insufficient: 'neutral' } as const
-const columns = computed(() => ['Gate', 'Route', 'Result', 'Staged nodes', props.evidence?.baseline === 'before_rollout' ? 'Before the rollout' : 'Other nodes', 'Limit'])
+const columns = computed(() => [
+  'Gate',
+  'Route',
+  'Result',
+  'Staged nodes',
+  props.evidence?.baseline === 'before_rollout' ? 'Before the rollout' : 'Other nodes',
+  'Limit',
+])
 const checks = computed(() => [...props.evidence?.checks ?? []].sort((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed')))
 const countsNodes = (c: Check) => c.gate === 'rejected_config' || c.gate === 'lost_nodes'
 const show = (c: Check, value: number) => countsNodes(c) ? plural(value, 'node') : c.gate === 'p99' ? milliseconds(value) : percent(value)
