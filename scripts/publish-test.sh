@@ -43,7 +43,8 @@ load_stand_in() {
   if [ "$(docker version --format '{{.Server.Arch}}')" = arm64 ]; then arch=amd64; fi
   tar -cf "$work/layer.tar" --files-from /dev/null
   layer=$(sha256sum <"$work/layer.tar")
-  printf '{"os": "linux", "architecture": "%s", "config": {}, "rootfs": {"type": "layers", "diff_ids": ["sha256:%s"]}}' "$arch" "${layer%% *}" >"$work/image.json"
+  printf '{"os": "linux", "architecture": "%s", "config": {}, "rootfs": {"type": "layers", "diff_ids": ["sha256:%s"]}}' \
+    "$arch" "${layer%% *}" >"$work/image.json"
   echo '[{"Config": "image.json", "RepoTags": ["sluice-test/other:latest"], "Layers": ["layer.tar"]}]' >"$work/manifest.json"
   tar -C "$work" -cf - manifest.json image.json layer.tar | quietly docker load
 }

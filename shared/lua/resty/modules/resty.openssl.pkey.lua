@@ -118,7 +118,12 @@ end
 
 -- Go uses one digest for the message and for MGF1.
 local function refused(o, digest)
-  return unsupported.option(o, { ecdsa_use_raw = true, pss_saltlen = o.pss_saltlen ~= 0, oaep_md = true, mgf1_md = tostring(o.mgf1_md):lower() == digest:lower() })
+  return unsupported.option(o, {
+    ecdsa_use_raw = true,
+    pss_saltlen = o.pss_saltlen ~= 0,
+    oaep_md = true,
+    mgf1_md = tostring(o.mgf1_md):lower() == digest:lower(),
+  })
 end
 
 -- Go has OpenSSL's -1 for the digest's length, and 0 for its negative numbers that mean "maximum" or "any".

@@ -19,7 +19,15 @@ function Client:connect(host, port, options)
   if type(port) == "table" then return self:connect(host, nil, port) end
   local o = options or {}
   self._subscribed = false
-  local pool = o.pool or table.concat({ "redis", host, port or "", o.ssl and tostring(o.ssl_verify) or "", o.db or "", o.username or "", o.password or "" }, " ")
+  local pool = o.pool or table.concat({
+    "redis",
+    host,
+    port or "",
+    o.ssl and tostring(o.ssl_verify) or "",
+    o.db or "",
+    o.username or "",
+    o.password or "",
+  }, " ")
   local ok, err = self._sock:connect(host, port, { pool = pool, pool_size = o.pool_size, backlog = o.backlog })
   if ok and o.ssl then ok, err = self._sock:sslhandshake(nil, o.server_name, o.ssl_verify) end
   if not ok or self:get_reused_times() > 0 then return ok, err end
