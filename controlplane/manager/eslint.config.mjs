@@ -17,6 +17,8 @@ export default typescript.config(
       '@typescript-eslint/no-non-null-assertion': 'off',
       'vue/block-order': ['error', { order: ['script', 'template', 'style'] }],
       'vue/html-self-closing': ['error', { html: { void: 'never', normal: 'always', component: 'always' } }],
+      // Only a line that ends in one long literal is exempt: ignoreStrings would exempt every line that has a string.
+      'vue/max-len': ['error', { code: 160, ignorePattern: /('[^']{140,}'|`.{140,}`[")]?)$/.source }],
       'vue/multi-word-component-names': 'off',
       'vue/no-v-html': 'error',
       'vue/singleline-html-element-content-newline': 'off',
