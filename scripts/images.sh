@@ -135,6 +135,17 @@ gateway_image() { # gateway_image NAME BINARY PREFIX LIMIT_MB
   make_image "$1" '' "$4" Dockerfile "$stage/$1" --build-arg "PLANE=$3"
 }
 
+# add_kong_files installs the entrypoints and the command of Kong's images. None is a link, because a Dockerfile's COPY
+# would write through it and replace another file.
+add_kong_files() { # add_kong_files ROOTFS ENTRYPOINT
+  install -m 755 "deploy/docker/$2" "$1/docker-entrypoint.sh"
+  install -m 755 "deploy/docker/$2" "$1/entrypoint.sh"
+
+  mkdir -p "$1/usr/local/bin"
+  rm -f "$1/usr/local/bin/kong"
+  install -m 755 deploy/docker/kong.sh "$1/usr/local/bin/kong"
+}
+
 # shell_image LIMIT_MB takes static binaries from this machine, or from BUSYBOX and BASH_STATIC.
 shell_image() {
   local rootfs=$stage/shell/rootfs busybox=${BUSYBOX:-} bash=${BASH_STATIC:-} name
@@ -164,8 +175,7 @@ shell_image() {
       >"$rootfs/usr/share/doc/SOURCES" 2>/dev/null || rm "$rootfs/usr/share/doc/SOURCES"
   fi
   ln -s ../bin "$rootfs/usr/bin"
-  install -m 755 deploy/docker/entrypoint.sh "$rootfs/docker-entrypoint.sh"
-  ln -s docker-entrypoint.sh "$rootfs/entrypoint.sh"
+  add_kong_files "$rootfs" entrypoint.sh
   make_image sluice -shell "$1" shell.Dockerfile "$stage/shell" --build-arg "BASE=$repository/sluice:$version"
 }
 
@@ -174,9 +184,8 @@ kong_image() { # kong_image LIMIT_MB
   if [ -n "${DEBIAN_IMAGE:-}" ]; then base=(--build-arg "BASE=$DEBIAN_IMAGE"); fi
   stage_gateway kong sluice gateway
   rm -r "${rootfs:?}"/{bin,tmp,etc/{passwd,group,ssl}} # Debian has its own
-  install -m 755 deploy/docker/kong-entrypoint.sh "$rootfs/docker-entrypoint.sh"
+  add_kong_files "$rootfs" kong-entrypoint.sh
   install -m 755 deploy/docker/entrypoint.sh "$rootfs/sluice-entrypoint.sh"
-  ln -s docker-entrypoint.sh "$rootfs/entrypoint.sh"
   install -m 755 deploy/docker/luarocks.lua "$rootfs/usr/local/bin/luarocks"
   mkdir "$rootfs/usr/share/sluice"
   awk '/^[^#]/ { print $1 }' shared/lua/kit/rocks.txt "$rootfs.rocks" | LC_ALL=C sort -u >"$rootfs/usr/share/sluice/rocks"

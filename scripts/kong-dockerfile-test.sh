@@ -27,8 +27,23 @@ done
 id kong
 SCRIPT
 
+# COPY writes through a link. Kong's image has no logs folder, and the others are Debian's.
+prints "has no link where Kong's image has a file" 'links: .' "$image" <<'SCRIPT'
+links=$(find /* /usr/local/* /usr/local/{bin,kong}/* /etc/kong /home/kong -maxdepth 0 -type l)
+echo "links: $(grep -vxE '/(s?bin|lib[x0-9]*)|/usr/local/(man|kong/logs)' <<<"$links")."
+SCRIPT
+
 docker build --quiet --force-rm --build-arg "IMAGE=$image" --tag "$built" deploy/docker/testdata >/dev/null
 trap 'docker rmi "$built" >/dev/null' EXIT
+
+prints "runs a team's own /entrypoint.sh, which calls the image's" 'prepared: version' "$built" <<'SCRIPT'
+timeout 60 /entrypoint.sh version
+SCRIPT
+
+prints 'runs the command kong under another name, as a wrapper of it does' 'has started' "$image" <<'SCRIPT'
+cp /usr/local/bin/kong /tmp/kong.real
+KONG_DATABASE=off KONG_NGINX_DAEMON=on /tmp/kong.real start
+SCRIPT
 
 prints 'runs a plugin that was installed with apt-get and LuaRocks' 'Hello world!' "$built" <<'SCRIPT'
 KONG_NGINX_DAEMON=on kong start

@@ -16,6 +16,7 @@ RUN /usr/local/bin/luarocks install /tmp/words-1.0-1.all.rock
 RUN luarocks install lua-resty-jwt 0.2.2 && luarocks install openresty/lua-cjson
 COPY --chown=kong:nogroup greeter greeter
 RUN cd /greeter && luarocks make
+COPY entrypoint.sh /entrypoint.sh
 USER kong
 COPY kong.yml .
 RUN GREETING=hello envsubst <kong.yml >/etc/kong/kong.yml && echo 'plugins = bundled,greeter' >>/etc/kong/kong.conf
