@@ -20,7 +20,7 @@ const (
 // writeMethod matches the methods of kong.db that change entities.
 var writeMethod = regexp.MustCompile(`^(insert|update|upsert|delete|truncate)(_by_\w+)?$`)
 
-// reference is a mention of an unsupported function, or of a write to kong.db.
+// reference is a mention of an unsupported function, of a write to kong.db, or of Connector.
 type reference struct {
 	name string
 	use  referenceUse
@@ -78,12 +78,23 @@ func findReferences(source string) (found []reference, uses map[string]reference
 					r.end = f.ends[next-1]
 				}
 				found, uses[name] = append(found, r), uses[name]|r.use
+			} else if name == Connector || strings.HasPrefix(name, Connector+".") {
+				found = withConnector(found, t.line)
 			} else if strings.HasPrefix(name, "kong.db.") && f.kind(next) == ":" && writeMethod.MatchString(f.at(next+1).text) {
 				found = append(found, reference{name: name + ":" + f.at(next+1).text, use: f.useOf(i, next+2), line: t.line})
 			}
 		}
 	}
 	return found, uses
+}
+
+// withConnector adds a source's first mention of Connector. Any use counts as a call, even a test or one under
+// pcall: Kong always has a connector, so no plugin has a fallback that works without one.
+func withConnector(found []reference, line int) []reference {
+	if slices.ContainsFunc(found, func(r reference) bool { return r.name == Connector }) {
+		return found
+	}
+	return append(found, reference{name: Connector, use: useCall, line: line})
 }
 
 func (f *referenceFinder) at(i int) token {

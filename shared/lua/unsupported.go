@@ -23,6 +23,9 @@ var unsupportedNames = strings.Fields(`
 	tcpsock.bind tcpsock.getoption udpsock.bind
 `)
 
+// Connector is the name of Kong's SQL connection, which is nil in Sluice.
+const Connector = "kong.db.connector"
+
 func isUnsupported(name string) bool { return slices.Contains(unsupportedNames, name) }
 
 // AddUnsupported adds the unsupported functions of a library, such as "ngx" or "ngx.ssl", to its table.
@@ -56,7 +59,8 @@ type UnsupportedCall struct {
 
 // UnsupportedCalls lists the calls of unsupported functions in a file, without running it. It follows
 // local aliases. It leaves out calls under pcall, and functions that the file tests for or defines. It also
-// lists writes such as kong.db.keys:insert, which work only in the plugin that defines the entity.
+// lists writes such as kong.db.keys:insert, which work only in the plugin that defines the entity, and the
+// first mention of Connector.
 func UnsupportedCalls(file string) ([]UnsupportedCall, error) {
 	source, err := readSource(file)
 	if err != nil {

@@ -39,6 +39,9 @@ func (p Problem) Error() string {
 	if writtenKind(p.Function) != "" {
 		return fmt.Sprintf("%s: %s is not supported by Sluice and returns an error: a plugin can write only the entities of its own daos.lua", where, p.Function)
 	}
+	if p.Function == lua.Connector {
+		return fmt.Sprintf("%s: %s is not supported by Sluice and is nil: use the entities of kong.db instead of SQL", where, p.Function)
+	}
 	if p.Function != "" {
 		return fmt.Sprintf("%s: %s is not supported by Sluice; a request that reaches this call fails", where, p.Function)
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 func TestLibraries(t *testing.T) {
-	for _, name := range []string{"openssl", "libraries"} {
+	for _, name := range []string{"openssl", "libraries", "jsonschema"} {
 		t.Run(name, func(t *testing.T) { runScript(t, name, "") })
 	}
 }

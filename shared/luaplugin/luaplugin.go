@@ -100,8 +100,7 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 		convert := converter{s.run}
 		role = convert.fromLua(l, l.GetField(handler, "SLUICE_ROLE"), 0)
 		definition = convert.fromLua(l, s.requireSchema(l), 0)
-		if hasFile(s.options, s.name, "daos") {
-			definitions := s.require(l, "daos")
+		if definitions := s.requireDAOs(l); definitions != glua.LNil {
 			checkCustomDAOs(l, definitions)
 			daos = convert.fromLua(l, definitions, 0)
 		}
@@ -151,6 +150,19 @@ func (s *pluginLoader) require(l *glua.LState, file string) glua.LValue {
 		l.Error(glua.LString(file+".lua must return a table"), 0)
 	}
 	return module
+}
+
+// requireDAOs returns the table of daos.lua, or nil if the plugin has none.
+func (s *pluginLoader) requireDAOs(l *glua.LState) glua.LValue {
+	if !hasFile(s.options, s.name, "daos") {
+		return glua.LNil
+	}
+
+	definitions := kit.RequireDAOs(l, s.name)
+	if definitions != glua.LNil && definitions.Type() != glua.LTTable {
+		l.Error(glua.LString("daos.lua must return a table"), 0)
+	}
+	return definitions
 }
 
 func buildPhases(env pdk.Env, name string, phases []kit.Phase, config []byte) (p pdk.Phases, err error) {

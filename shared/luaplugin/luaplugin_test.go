@@ -208,3 +208,25 @@ func TestCredentialKeepsItsFields(t *testing.T) {
 		t.Errorf("got %q, %v, want name7", r.Body, r.Err)
 	}
 }
+
+// Kong recognizes a missing daos.lua by the text of the error, so a file can declare itself missing.
+func TestDAOsReportedAsNotFound(t *testing.T) {
+	content := accessPlugin(`assert(kong.db.consumers) kong.response.exit(204)`)
+	content["daos.lua"] = `error("module '" .. ... .. "' not found")`
+	o := pluginOptions(t, content)
+	if len(o.Plugin.Entities) > 0 {
+		t.Errorf("the plugin has %d entities, want none", len(o.Plugin.Entities))
+	}
+	if r := pdktest.Build(t, o).Do(pdktest.Request{}); r.Status != 204 {
+		t.Errorf("status %d: %v", r.Status, r.Err)
+	}
+
+	for source, want := range map[string]string{
+		`error("module 'other' not found")`: "module 'other' not found",
+		`error("broken")`:                   "daos.lua:1: broken",
+		`return 1`:                          "daos.lua must return a table",
+	} {
+		_, _, err := loadPlugin(installPlugin(t, files{"daos.lua": source}))
+		wantError(t, err, want)
+	}
+}

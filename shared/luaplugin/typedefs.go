@@ -17,6 +17,7 @@ func schemaModules() map[string]glua.LGFunction {
 	return map[string]glua.LGFunction{
 		"kong.db.schema.typedefs": typedefModule(typedefs),
 		"kong.tools.redis.schema": typedefModule(func() map[string]schema.Field { return map[string]schema.Field{"config_schema": schema.Redis()} }),
+		"sluice.jsonschema":       openJSONSchema,
 		"sluice.schema": func(l *glua.LState) int {
 			return lua.Return(l, l.SetFuncs(l.NewTable(), map[string]glua.LGFunction{"process": processValue}))
 		},

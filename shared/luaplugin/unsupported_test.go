@@ -53,3 +53,27 @@ func TestUnsupportedFunctions(t *testing.T) {
 		}
 	}
 }
+
+// TestConnectorIsReported checks that every use of kong.db.connector warns once, and that the plugin still loads.
+func TestConnectorIsReported(t *testing.T) {
+	for code, want := range map[string]int{
+		`kong.db.connector:query("SELECT 1")`:                                        1,
+		`kong.db.connector:truncate()`:                                               1,
+		`local db = kong.db local sql = db.connector sql:connect() sql:query("")`:    1,
+		`print(kong.db["connector"].config)`:                                         1,
+		`pcall(function() return kong.db.connector:query("SELECT 1") end)`:           1,
+		`if not kong.db.connector then return kong.response.exit(500) end`:           1,
+		`local db = {} print(db.connector, kong.db.connectors) -- kong.db.connector`: 0,
+	} {
+		s := installPlugin(t, accessPlugin("\n"+code))
+		problems := luaplugin.Inspect(s, []string{"mine"})
+		warnings := strings.Count(fmt.Sprint(problems), "handler.lua:2: kong.db.connector is not supported by Sluice and is nil")
+		if len(problems) != want || warnings != want {
+			t.Errorf("%s: reported %v, want %d warnings about kong.db.connector", code, problems, want)
+		}
+
+		if _, _, err := loadPlugin(s); err != nil {
+			t.Errorf("%s: %v", code, err)
+		}
+	}
+}

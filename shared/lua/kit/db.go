@@ -147,11 +147,10 @@ func daoGet(c call) int {
 func (c call) customDAO(kind string) (module glua.LValue) {
 	module = glua.LNil
 	for _, plugin := range c.k.o.Plugins {
-		name := PluginModule(plugin, "daos")
-		if _, err := c.k.o.Loader.Find(name); err != nil || !c.s.installed {
+		if _, err := c.k.o.Loader.Find(PluginModule(plugin, "daos")); err != nil || !c.s.installed {
 			continue
 		}
-		if definitions, ok := lua.Require(c.LState, name).(*glua.LTable); ok {
+		if definitions, ok := RequireDAOs(c.LState, plugin).(*glua.LTable); ok {
 			definitions.ForEach(func(_, definition glua.LValue) {
 				if c.GetField(definition, "name") == glua.LString(kind) && module == glua.LNil {
 					module = c.GetField(definition, "dao")
@@ -160,6 +159,20 @@ func (c call) customDAO(kind string) (module glua.LValue) {
 		}
 	}
 	return module
+}
+
+// RequireDAOs returns the result of a plugin's daos.lua, or nil if the file raises the error that it was not found.
+// Kong cannot tell such a file from a missing one, and plugins use that to define no entities.
+func RequireDAOs(l *glua.LState, plugin string) glua.LValue {
+	l.Push(l.GetField(lua.Require(l, "kong.tools.module"), "load_module_if_exists"))
+	l.Push(glua.LString(PluginModule(plugin, "daos")))
+	l.Call(1, 2)
+	defer l.Pop(2)
+
+	if found := l.ToBool(-2); !found {
+		return glua.LNil
+	}
+	return l.Get(-1)
 }
 
 // warnOfUpgradedPassword warns once if Lua code reads a basic-auth password that is not Kong's hash.

@@ -55,6 +55,7 @@ func kongModuleMethods() map[string]method {
 		"register_metric": registerMetric, "update_metric": updateMetric,
 		"balancer_span_id": func(c call) int { return lua.Return(c.LState, spanIDValue(c.s.x.Trace.Balancer)) },
 		"encode_field":     encodeProtoField,
+		"resolve_ipv4":     resolveIPv4,
 		"namespace":        func(c call) int { return c.pushString(c.s.Namespace()) },
 		"phase":            func(c call) int { return c.pushString(cmp.Or(c.s.backgroundPhase, c.s.phase.String())) },
 		"workspace_name":   func(c call) int { return c.pushString(cmp.Or(c.s.x.WorkspaceName, "default")) },

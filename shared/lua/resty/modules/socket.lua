@@ -22,6 +22,12 @@ function M.tcp() return adapt(ngx.socket.tcp()) end
 function M.udp() return adapt(ngx.socket.udp()) end
 function M.skip(count, ...) return select(count + 1, ...) end
 
+function M.dns.toip(name)
+  local addresses, err = require("sluice.kong").resolve_ipv4(name)
+  if not addresses then return nil, err end
+  return addresses[1], { name = name, alias = {}, ip = addresses }
+end
+
 function M.connect(host, port)
   local client = M.tcp()
   local ok, err = client:connect(host, port)
