@@ -14,7 +14,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -48,6 +47,8 @@ var (
 type host struct {
 	server   settings.PluginServer
 	protocol protocol
+	// fallbackSocket is dialed if nothing listens on server.Socket; "" means none.
+	fallbackSocket string
 
 	// mu guards users and writes to current.
 	mu      sync.Mutex
@@ -101,6 +102,8 @@ type serverRun struct {
 	// epoch identifies the server process behind the socket by the socket's modification time. Each
 	// connection and instance belongs to one epoch.
 	epoch atomic.Int64
+	// usesFallback is set if the last connection went to the host's fallbackSocket.
+	usesFallback atomic.Bool
 	// socketFree is closed when the previous run's server has exited.
 	// done is closed when this run's server has exited.
 	socketFree, done chan struct{}
@@ -277,7 +280,7 @@ func (l *serverRun) acquireSlot(w *clientWatcher) error {
 // refreshEpoch returns the current epoch. If the server has changed, it closes the idle connections.
 func (l *serverRun) refreshEpoch() int64 {
 	modTime := int64(0)
-	if socket, err := os.Stat(l.host.server.Socket); err == nil {
+	if socket, err := os.Stat(l.currentSocket()); err == nil {
 		modTime = socket.ModTime().UnixNano()
 	}
 	if l.epoch.Swap(modTime) != modTime {
@@ -328,10 +331,9 @@ func (l *serverRun) getConn(w *clientWatcher) (*conn, error) {
 // dial connects to the server. It retries while a server that the node started is starting, and while
 // the listen backlog is full, because the kernel does not wait in that case.
 func (l *serverRun) dial(w *clientWatcher) (net.Conn, error) {
-	d := dial.Dialer{Timeout: startTimeout}
 	began := time.Now()
 	for {
-		socket, err := d.DialContext(l.ctx, "unix", l.host.server.Socket)
+		socket, err := l.dialOnce()
 		busy := errors.Is(err, syscall.EAGAIN) && time.Since(began) < startTimeout
 		if err == nil || !busy && (l.process == nil || !l.process.isStarting()) {
 			return socket, err

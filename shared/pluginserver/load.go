@@ -53,8 +53,10 @@ func parseQueryOutput(text []byte, server settings.PluginServer, wanted func(nam
 		return nil, nil, fmt.Errorf("the output is not valid JSON: %w", err)
 	}
 	p, list := protocol(&msgpackProtocol{}), v
+	var socket string
 	if o, ok := v.(schema.Object); ok {
 		list = o["Plugins"]
+		socket, _ = o["SocketPath"].(string)
 		switch name := o["Protocol"]; name {
 		case nil, "MsgPack:1":
 		case "ProtoBuf:1":
@@ -68,6 +70,7 @@ func parseQueryOutput(text []byte, server settings.PluginServer, wanted func(nam
 		return nil, nil, errors.New("the output lists no plugins")
 	}
 	h := newHost(server, p)
+	h.fallbackSocket = fallbackSocket(server, socket)
 	var out []*pdk.Plugin
 	for i, item := range all {
 		o, ok := item.(schema.Object)

@@ -53,6 +53,7 @@ func (s *Settings) Rehearsal(dir string) *Settings {
 	out.parsed["prefix"], out.servers = dir, slices.Clone(s.servers)
 	for i := range out.servers {
 		out.servers[i].Socket = filepath.Join(dir, "server"+strconv.Itoa(i))
+		out.servers[i].SocketIsDefault = false
 	}
 	for name, v := range s.parsed {
 		switch v := v.(type) {

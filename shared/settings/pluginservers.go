@@ -18,6 +18,8 @@ type PluginServer struct {
 	Name string `json:"name"`
 	// Socket is the path of the Unix socket that the server listens on.
 	Socket string `json:"socket"`
+	// SocketIsDefault is set if no setting names the socket. The server may then listen where its query says instead.
+	SocketIsDefault bool `json:"-"`
 	// Start is the command that runs the server, or "" if it is managed externally.
 	Start string `json:"start_command,omitempty"`
 	// Query is the command that prints the server's plugin information.
@@ -79,6 +81,7 @@ func (l *loader) checkServers() {
 		s := PluginServer{Name: name, Socket: own("socket"), Start: own("start_cmd"), Query: own("query_cmd")}
 		if s.Socket == "" {
 			s.Socket = filepath.Join(l.Path("prefix"), name+".socket")
+			s.SocketIsDefault = true
 		}
 		program := filepath.Join(defaultServerDir, name)
 		if _, err := os.Stat(program); err == nil {

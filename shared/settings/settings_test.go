@@ -415,7 +415,7 @@ func TestPluginServers(t *testing.T) {
 		"KONG_PLUGINSERVER_PY_START_CMD=/opt/py", "KONG_PLUGINSERVER_PY_SOCKET=/run/py.sock",
 	}, "--prefix=/var/sluice")
 	want := []settings.PluginServer{
-		{Name: "my-go", Socket: "/var/sluice/my-go.socket", Query: "/opt/go -dump"},
+		{Name: "my-go", Socket: "/var/sluice/my-go.socket", SocketIsDefault: true, Query: "/opt/go -dump"},
 		{Name: "py", Socket: "/run/py.sock", Start: "/opt/py", Query: "/opt/py --dump"},
 	}
 	if diff := cmp.Diff(want, s.PluginServers()); diff != "" {
