@@ -85,6 +85,8 @@ type DataPlane struct {
 	// roots returns the current CAs of lua_ssl_trusted_certificate, and upstreamRoots those that verify
 	// upstreams. A nil pool means the system CAs.
 	roots, upstreamRoots func() *x509.CertPool
+	// pluginRoots verify the servers that plugins and Lua code call; nil means the system CAs.
+	pluginRoots *x509.CertPool
 	// directives holds the settings whose nginx directives apply. A reload replaces it.
 	directives atomic.Pointer[settings.Settings]
 
@@ -205,6 +207,9 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	if err := d.followUpstreamTLS(); err != nil {
 		return nil, err
 	}
+	if err := d.followPluginRoots(); err != nil {
+		return nil, err
+	}
 	roots := d.roots()
 	d.vaults = vault.New(vault.Options{
 		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots, Starting: d.isStarting,
@@ -229,7 +234,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		AuthCacheSize:    authCacheSize(d.s, memlimit.Limit()),
 		MaxSeries:        maxSeries(d.s, memlimit.Limit()),
 		MaxRateLimitKeys: d.s.RateLimitKeys(memlimit.Limit()),
-		NodeID:           d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: roots,
+		NodeID:           d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: d.pluginRoots,
 		Logger:  d.log.Named("plugin"),
 		Control: d.controlOf,
 	})

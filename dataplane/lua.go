@@ -22,6 +22,7 @@ func (d *DataPlane) openLuaPool(registry *plugins.Registry, kinds *entity.Kinds)
 	o.NodeID, o.Kinds, o.Vault, o.CacheSize = d.id, kinds, d.vaults.Get, d.cacheSize()
 	o.ClusterID = func() string { return d.plans.Current().Position.Lineage }
 	o.Statistics = d.luaStatistics
+	o.Roots = d.pluginRoots
 	proxies := ipset.New(trusted)
 	o.Trusted = proxies.Contains
 	pool, err := kit.NewPool(o)

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -38,6 +39,18 @@ func (d *DataPlane) followUpstreamTLS() (err error) {
 	}
 	d.upstreamCert = &balancer.ClientCertificate{ID: "client_ssl"}
 	return d.tls.Follow("client_ssl_cert", d.loadClientCertificate)
+}
+
+// followPluginRoots sets d.pluginRoots. Kong puts the directive in the proxy's server block, where it replaces
+// lua_ssl_trusted_certificate for the sockets that plugins open.
+func (d *DataPlane) followPluginRoots() error {
+	own, err := d.tls.FollowCAs("nginx_proxy_lua_ssl_trusted_certificate", "plugins")
+	if err != nil {
+		return err
+	}
+
+	d.pluginRoots = cmp.Or(own(), d.roots())
+	return nil
 }
 
 func (d *DataPlane) loadClientCertificate(f *tlssource.Files) error {

@@ -43,6 +43,37 @@ func TestUpstreamTrustedCAs(t *testing.T) {
 	}
 }
 
+// TestPluginTrustedCAs checks that nginx_proxy_lua_ssl_trusted_certificate replaces lua_ssl_trusted_certificate for Lua
+// sockets and bundled plugins, but not for upstreams.
+func TestPluginTrustedCAs(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	theirs := saveText(t, filepath.Join(t.TempDir(), "ca.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	others := newClientCA(t, "others").file
+
+	const sandbox = "--untrusted_lua_sandbox_requires=resty.http"
+	c := newCluster(t, 0, sandbox)
+	for _, name := range []string{"upstream", "lua", "bundled"} {
+		c.must("POST", "/services", object{"name": name, "url": server.URL, "retries": 0, "tls_verify": name == "upstream"}, 201)
+		c.must("POST", "/services/"+name+"/routes", form("paths[]", "/"+name), 201)
+	}
+	code := `if not require("resty.http").new():request_uri("` + server.URL + `") then kong.response.exit(502) end`
+	c.must("POST", "/services/lua/plugins", object{"name": "pre-function", "config": object{"access": []string{code}}}, 201)
+	c.must("POST", "/services/bundled/plugins", object{"name": "forward-auth", "config": object{"url": server.URL}}, 201)
+
+	for _, test := range []struct{ general, proxy string }{{others, theirs}, {theirs, others}} {
+		n := c.addNode(sandbox, "--lua_ssl_trusted_certificate", test.general, "--nginx_proxy_lua_ssl_trusted_certificate", test.proxy)
+		for path, cas := range map[string]string{"/upstream": test.general, "/lua": test.proxy, "/bundled": test.proxy} {
+			r := n.try("GET", path, nil)
+			if trusted := cas == theirs; trusted != (r.status == 200) {
+				t.Errorf("GET %s = %d %s, want success: %t", path, r.status, r.body, trusted)
+			}
+		}
+		n.stop()
+	}
+}
+
 func TestServiceTLSSANs(t *testing.T) {
 	t.Parallel()
 	_, key, _ := ed25519.GenerateKey(rand.Reader)

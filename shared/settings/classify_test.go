@@ -58,6 +58,7 @@ func TestClassification(t *testing.T) {
 		{"nginx_proxy_ssl_ocsp", "on", "starts", "stops"},
 		{"nginx_proxy_ssl_ciphers", "HIGH", "starts", "stops"},
 		{"nginx_http_proxy_ssl_crl", "/a.crl", "starts", "stops"},
+		{"nginx_http_lua_ssl_trusted_certificate", "/a.crt", "stops", "stops"},
 		{"nginx_http_grpc_ssl_verify", "on", "starts", "stops"},
 		{"nginx_proxy_modsecurity", "on", "starts", "stops"},
 		{"nginx_proxy_never_heard_of", "1", "starts", "stops"},

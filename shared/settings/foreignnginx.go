@@ -53,6 +53,7 @@ var directiveHints = []struct{ names, hint string }{
 	{"more_set_headers more_clear_headers", "use add_header and proxy_hide_header, or response-transformer"},
 	{"*_set_header more_*_input_headers", "use request-transformer"},
 	{"ssl_ciphers", "set ssl_cipher_suite = custom and ssl_ciphers"},
+	{"lua_ssl_trusted_certificate", "set lua_ssl_trusted_certificate"},
 	{"*_ssl_verify *_ssl_trusted_certificate", "nginx_proxy_proxy_ssl_verify and nginx_proxy_proxy_ssl_trusted_certificate apply to all services"},
 	{"*_ssl_certificate *_ssl_certificate_key", "use client_ssl"},
 	{"brotli", "use nginx_http_gzip"},

@@ -228,6 +228,9 @@ func addBlockAliases(table []Key) []Key {
 				continue
 			}
 			more := []string{"nginx_http_" + word}
+			if word == "lua_ssl_trusted_certificate" {
+				more = nil // in the http block, it would also apply to vaults and to the control plane
+			}
 			if !strings.HasPrefix(word, "ssl_") && !strings.Contains(word, "client_header") {
 				more = append(more, "nginx_location_"+word)
 			}

@@ -103,15 +103,24 @@ func (f *Files) trustedRoots() (*x509.CertPool, error) {
 // CAs, or nil for the system CAs. The plugin API hands out a pool that cannot change, so every change is
 // also reported as needing a restart for the users that fixed names.
 func (s *Set) FollowTrustedRoots(fixed string) (func() *x509.CertPool, error) {
+	return s.followRoots(trustedSetting, fixed, (*Files).trustedRoots)
+}
+
+// FollowCAs is like FollowTrustedRoots for another setting. Its CAs are nil if it is unset.
+func (s *Set) FollowCAs(setting, fixed string) (func() *x509.CertPool, error) {
+	return s.followRoots(setting, fixed, func(f *Files) (*x509.CertPool, error) { return f.CAs(setting) })
+}
+
+func (s *Set) followRoots(setting, fixed string, read func(*Files) (*x509.CertPool, error)) (func() *x509.CertPool, error) {
 	var current atomic.Pointer[x509.CertPool]
-	return current.Load, s.Follow(trustedSetting, func(f *Files) error {
-		pool, err := f.trustedRoots()
+	return current.Load, s.Follow(setting, func(f *Files) error {
+		pool, err := read(f)
 		if err != nil {
 			return err
 		}
 		current.Store(pool)
 		if f.previous != nil && f.previous.digest() != f.digest() {
-			return fmt.Errorf("%s: the changed CAs apply to %s only after a restart", trustedSetting, fixed)
+			return fmt.Errorf("%s: the changed CAs apply to %s only after a restart", setting, fixed)
 		}
 		return nil
 	})
