@@ -26,7 +26,12 @@ func (c *ControlPlane) kubernetesStatus() problems.KubernetesStatus {
 	if c.kubernetes == nil {
 		return problems.KubernetesStatus{}
 	}
-	return problems.KubernetesStatus{Behind: !c.kubernetes.Synced(), Unwatched: c.kubernetes.Unwatched(), Rejected: c.kubernetes.Rejected(), Election: c.checkElection()}
+	return problems.KubernetesStatus{
+		Behind:    !c.kubernetes.Synced(),
+		Unwatched: c.kubernetes.Unwatched(),
+		Rejected:  c.kubernetes.Rejected(),
+		Election:  c.checkElection(),
+	}
 }
 
 func (c *ControlPlane) appendKubernetesMetrics(b []byte) []byte {

@@ -95,7 +95,11 @@ func TestAdminRolesAndAudit(t *testing.T) {
 		ann.send(403, request)
 	}
 	for path, want := range map[string]string{
-		"/history": `"ann"`, "/audit/objects": `"rbac_user_name":"ann"`, "/team/admins/ann/roles": "workspace-super-admin", "/admins/ann/workspaces": `"team"`, "/userinfo": "kong_admin",
+		"/history":               `"ann"`,
+		"/audit/objects":         `"rbac_user_name":"ann"`,
+		"/team/admins/ann/roles": "workspace-super-admin",
+		"/admins/ann/workspaces": `"team"`,
+		"/userinfo":              "kong_admin",
 	} {
 		if got := root.send(200, "GET "+path).Body.String(); !strings.Contains(got, want) || strings.Contains(got, "$2a$") {
 			t.Errorf("%s = %s, want %s and no hash", path, got, want)

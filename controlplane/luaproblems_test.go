@@ -11,7 +11,11 @@ func TestLuaProblemsFollowTheSettings(t *testing.T) {
 	const gzip = "return require 'kong.tools.gzip'"
 	for setting, cases := range map[string]map[string]string{
 		"--untrusted_lua=sandbox": {
-			gzip: "lua_module", "require 'a s3cr3t'": "lua_module", "pcall(require, 'cjson')": "", "-- require 'ffi'": "", "ngx.exec('s3cr3t')": "lua_unsupported",
+			gzip:                      "lua_module",
+			"require 'a s3cr3t'":      "lua_module",
+			"pcall(require, 'cjson')": "",
+			"-- require 'ffi'":        "",
+			"ngx.exec('s3cr3t')":      "lua_unsupported",
 		},
 		"--untrusted_lua_sandbox_requires=kong.tools.gzip": {gzip: "", "require 'cjson'": "lua_module"},
 		"--untrusted_lua=on": {gzip: "", "require 'string'": "", "require 'ffi'": "lua_module", "require 'acme.absent'": "lua_module"},

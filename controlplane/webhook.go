@@ -43,8 +43,12 @@ func (c *ControlPlane) listenWebhook() error {
 		c.onClose(func() error { _ = listener.Close(); return nil })
 		c.log.Info("admission webhook listening", "address", listener.Addr().String())
 		server := &http.Server{
-			Handler: c.kubernetes.Webhook(), ConnState: connlimit.ConnState, ErrorLog: c.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
-			ReadTimeout: webhookTimeout, WriteTimeout: webhookTimeout, IdleTimeout: 2 * time.Minute,
+			Handler:      c.kubernetes.Webhook(),
+			ConnState:    connlimit.ConnState,
+			ErrorLog:     c.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
+			ReadTimeout:  webhookTimeout,
+			WriteTimeout: webhookTimeout,
+			IdleTimeout:  2 * time.Minute,
 		}
 		own := config.Clone()
 		own.NextProtos = listen.ALPN(l)

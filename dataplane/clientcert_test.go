@@ -86,7 +86,10 @@ func TestRenewedCertificates(t *testing.T) {
 	} {
 		change.change()
 		d.Reload()
-		got, err := config.GetClientCertificate(&tls.CertificateRequestInfo{Version: tls.VersionTLS13, SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256}})
+		got, err := config.GetClientCertificate(&tls.CertificateRequestInfo{
+			Version:          tls.VersionTLS13,
+			SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
+		})
 		if err != nil || got.Leaf == nil || got.Leaf.Subject.CommonName != change.want {
 			t.Errorf("%s: %v, %v, want %s", change.name, got.Leaf, err, change.want)
 		}

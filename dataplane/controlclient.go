@@ -67,9 +67,23 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	d.onClose(d.logLevel.Close)
 	previews := d.newPreviewer()
 	options := controlclient.Options{
-		Address: auth.address, Dial: dial, TLSFor: auth.tls, Credentials: auth.credentials(), JoinedName: auth.joinedName,
-		NodeID: d.id, BootID: uuid.NewString(), Hostname: d.hostname, Kinds: allKinds(registry), Declarations: registry.Set,
-		Version: version.Sluice(), Labels: d.s.Labels("cluster_dp_labels"), Plugins: pluginList, Applier: d.plans, Cache: cache, Guard: d.crashGuard, Fallback: d.fallbackLoader(key, previous),
+		Address:      auth.address,
+		Dial:         dial,
+		TLSFor:       auth.tls,
+		Credentials:  auth.credentials(),
+		JoinedName:   auth.joinedName,
+		NodeID:       d.id,
+		BootID:       uuid.NewString(),
+		Hostname:     d.hostname,
+		Kinds:        allKinds(registry),
+		Declarations: registry.Set,
+		Version:      version.Sluice(),
+		Labels:       d.s.Labels("cluster_dp_labels"),
+		Plugins:      pluginList,
+		Applier:      d.plans,
+		Cache:        cache,
+		Guard:        d.crashGuard,
+		Fallback:     d.fallbackLoader(key, previous),
 		Command: func(ctx context.Context, target, name string, arguments json.RawMessage) (any, error) {
 			if target == "balancer" {
 				return d.runBalancerCommand(ctx, name, arguments)
@@ -93,12 +107,22 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 			return host.Command(ctx, p, name, arguments)
 		},
 		Report: (&statusReporter{
-			balancer: d.balancer, integrity: func() controlclient.Integrity { return d.client.Status().Integrity }, plan: d.plans.Current, cacheDir: filepath.Join(prefix, "cache"),
-			draining: func() bool { return d.status.Draining() }, counters: d.counters, cacheError: func() string { return d.nodeState().CacheError },
-			limited: &d.proxy.LimitedProxies, certificates: func() []tls.Certificate { return d.server.Certificates() }, tls: d.tls.Statuses,
-			shortages: d.host.Shortages,
-			leases:    d.leases, sharedRedis: &d.sharedRedis, tracingOff: parseInstrumentations(d.s.List("tracing_instrumentations")) == 0,
-		}).report, Logger: d.log.Named("controlclient"),
+			balancer:     d.balancer,
+			integrity:    func() controlclient.Integrity { return d.client.Status().Integrity },
+			plan:         d.plans.Current,
+			cacheDir:     filepath.Join(prefix, "cache"),
+			draining:     func() bool { return d.status.Draining() },
+			counters:     d.counters,
+			cacheError:   func() string { return d.nodeState().CacheError },
+			limited:      &d.proxy.LimitedProxies,
+			certificates: func() []tls.Certificate { return d.server.Certificates() },
+			tls:          d.tls.Statuses,
+			shortages:    d.host.Shortages,
+			leases:       d.leases,
+			sharedRedis:  &d.sharedRedis,
+			tracingOff:   parseInstrumentations(d.s.List("tracing_instrumentations")) == 0,
+		}).report,
+		Logger: d.log.Named("controlclient"),
 	}
 	options.Vocabulary = describeVocabulary(registry)
 	options.AnnounceRoles = d.plans.AnnounceRoles

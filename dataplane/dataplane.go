@@ -241,17 +241,31 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	d.host = host
 	d.onClose(host.Close)
 	lb := balancer.New(balancer.Options{
-		Resolver: d.resolver, Labels: d.s.Labels("cluster_dp_labels"), TrustedRoots: d.roots, ClientCertificate: d.upstreamCert, Logger: d.log.Named("balancer"),
+		Resolver:          d.resolver,
+		Labels:            d.s.Labels("cluster_dp_labels"),
+		TrustedRoots:      d.roots,
+		ClientCertificate: d.upstreamCert,
+		Logger:            d.log.Named("balancer"),
 	})
 	d.balancer = lb
 	d.onClose(func() error { lb.Close(); return nil })
 	options := plan.Options{
-		Lua:             luaPool,
-		Filters:         d.filters,
-		VerifyUpstreams: d.s.Bool("nginx_proxy_proxy_ssl_verify"), ClientCertificate: d.upstreamCert,
-		AlwaysVerify: d.s.Bool("tls_certificate_verify"), VerifyDepth: new(d.s.Int("nginx_proxy_proxy_ssl_verify_depth")),
-		Flavor: entity.Flavor(d.s.String("router_flavor")), Sockets: serverSockets{d},
-		Kinds: kinds, Plugin: findPlugin(registry), Bundled: registry.Bundled(), Host: host, Balancer: lb, TrustedRoots: d.upstreamRoots, Secrets: d.vaults, Logger: d.log.Named("plan"),
+		Lua:               luaPool,
+		Filters:           d.filters,
+		VerifyUpstreams:   d.s.Bool("nginx_proxy_proxy_ssl_verify"),
+		ClientCertificate: d.upstreamCert,
+		AlwaysVerify:      d.s.Bool("tls_certificate_verify"),
+		VerifyDepth:       new(d.s.Int("nginx_proxy_proxy_ssl_verify_depth")),
+		Flavor:            entity.Flavor(d.s.String("router_flavor")),
+		Sockets:           serverSockets{d},
+		Kinds:             kinds,
+		Plugin:            findPlugin(registry),
+		Bundled:           registry.Bundled(),
+		Host:              host,
+		Balancer:          lb,
+		TrustedRoots:      d.upstreamRoots,
+		Secrets:           d.vaults,
+		Logger:            d.log.Named("plan"),
 	}
 	if d.sandbox != nil {
 		d.sandbox.ConfigurePlans(registry.Set, &options)
@@ -312,7 +326,13 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		statusAPI = procmetrics.WithProfiles(ctx, statusAPI)
 	}
 	for _, l := range d.statusListeners {
-		server := &http.Server{Protocols: l.Protocols(), Handler: d.statusGuard.Handler(statusAPI), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: statusMaxHeader}
+		server := &http.Server{
+			Protocols:         l.Protocols(),
+			Handler:           d.statusGuard.Handler(statusAPI),
+			ReadHeaderTimeout: 10 * time.Second,
+			IdleTimeout:       time.Minute,
+			MaxHeaderBytes:    statusMaxHeader,
+		}
 		group.Add(lifecycle.HTTP("status listener", d.logs.Attach("status", server, nil), l))
 	}
 	group.Add(lifecycle.Actor{

@@ -59,7 +59,10 @@ func (d *DataPlane) targetHealth() []status.Target {
 			}
 			for _, a := range h.Addresses {
 				out = append(out, status.Target{
-					Upstream: u.Entity.Name, Target: t.Entity.Target, Address: net.JoinHostPort(strings.Trim(a.IP, "[]"), strconv.Itoa(a.Port)), Health: a.Health,
+					Upstream: u.Entity.Name,
+					Target:   t.Entity.Target,
+					Address:  net.JoinHostPort(strings.Trim(a.IP, "[]"), strconv.Itoa(a.Port)),
+					Health:   a.Health,
 				})
 			}
 		}

@@ -92,17 +92,40 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 	log, flushLog := logging.LimitRepeats(d.log.Named("proxy"))
 	d.onClose(func() error { flushLog(); return nil })
 	d.proxy = proxy.New(proxy.Options{
-		Plan: d.plans.Current, Balancer: lb, Transport: up, Product: "sluice/" + version.Sluice(),
-		TrustedIPs: trusted, TrustUnix: slices.Contains(d.s.List("trusted_ips"), "unix:"), RealIPHeader: d.s.String("real_ip_header"), RealIPRecursive: d.s.Bool("real_ip_recursive"),
+		Plan:                d.plans.Current,
+		Balancer:            lb,
+		Transport:           up,
+		Product:             "sluice/" + version.Sluice(),
+		TrustedIPs:          trusted,
+		TrustUnix:           slices.Contains(d.s.List("trusted_ips"), "unix:"),
+		RealIPHeader:        d.s.String("real_ip_header"),
+		RealIPRecursive:     d.s.Bool("real_ip_recursive"),
 		TrustProxiedHeaders: trustsProxiedHeaders(d.s),
-		Tracing:             parseInstrumentations(d.s.List("tracing_instrumentations")), TraceRate: d.s.Share("tracing_sampling_rate"),
-		Headers: parseHeadersSetting(d.s.List("headers")), UpstreamID: slices.Contains(d.s.List("headers_upstream"), "X-Kong-Request-Id"),
-		RequestDebug: d.s.Bool("request_debug"), DebugToken: d.debugToken(),
-		AltSvc: altSvc(d.s.Listeners("proxy_listen"), ports),
-		Ports:  ports, AllowDebug: d.s.Bool("allow_debug_header"), ErrorType: errorType, Errors: templates, MaxBody: d.s.Size("nginx_http_client_max_body_size"), Gzip: d.gzipOptions(),
-		Charset: d.s.String("nginx_http_charset"), AccessLog: access, StreamLog: streams, Counters: d.counters, Memory: d.budgets.memory, Logger: log,
-		Recent: d.recent, SlowRequest: d.s.Duration("debug_requests_slow"), KeepRevoked: !d.s.Bool("close_revoked_streams"),
-		MaxMirrors: max(int(d.conns.upstream.Stats().Limit)/8, 1), Clients: d.conns.client, Usage: d.meter,
+		Tracing:             parseInstrumentations(d.s.List("tracing_instrumentations")),
+		TraceRate:           d.s.Share("tracing_sampling_rate"),
+		Headers:             parseHeadersSetting(d.s.List("headers")),
+		UpstreamID:          slices.Contains(d.s.List("headers_upstream"), "X-Kong-Request-Id"),
+		RequestDebug:        d.s.Bool("request_debug"),
+		DebugToken:          d.debugToken(),
+		AltSvc:              altSvc(d.s.Listeners("proxy_listen"), ports),
+		Ports:               ports,
+		AllowDebug:          d.s.Bool("allow_debug_header"),
+		ErrorType:           errorType,
+		Errors:              templates,
+		MaxBody:             d.s.Size("nginx_http_client_max_body_size"),
+		Gzip:                d.gzipOptions(),
+		Charset:             d.s.String("nginx_http_charset"),
+		AccessLog:           access,
+		StreamLog:           streams,
+		Counters:            d.counters,
+		Memory:              d.budgets.memory,
+		Logger:              log,
+		Recent:              d.recent,
+		SlowRequest:         d.s.Duration("debug_requests_slow"),
+		KeepRevoked:         !d.s.Bool("close_revoked_streams"),
+		MaxMirrors:          max(int(d.conns.upstream.Stats().Limit)/8, 1),
+		Clients:             d.conns.client,
+		Usage:               d.meter,
 	})
 	d.onClose(d.proxy.Close)
 	return nil
@@ -346,9 +369,13 @@ func (d *DataPlane) openStatus() error {
 		d.log.Info("status API listening", "address", l.URL(ln.Addr()))
 		served := d.conns.status.Listener(ln)
 		if l.TLS {
-			config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: listen.ALPN(l), GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-				return tlsutil.Chooser(d.server.Certificates())(hello)
-			}}
+			config := &tls.Config{
+				MinVersion: tls.VersionTLS12,
+				NextProtos: listen.ALPN(l),
+				GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+					return tlsutil.Chooser(d.server.Certificates())(hello)
+				},
+			}
 			served = tls.NewListener(served, d.statusGuard.TLS(config))
 		}
 		d.statusListeners = append(d.statusListeners, listen.HTTP{Listener: served, Setting: l})

@@ -69,7 +69,11 @@ func (s *stack) startWrk(ctx context.Context, url, script string, connections in
 	if err := os.WriteFile(path, []byte(script), 0o600); err != nil {
 		return nil, err
 	}
-	wrk, err := process.Start(process.Options{Name: "wrk", Path: "wrk", Args: []string{"-t", "1", "-c", strconv.Itoa(connections), "-d", "1h", "-s", path, url}})
+	wrk, err := process.Start(process.Options{
+		Name: "wrk",
+		Path: "wrk",
+		Args: []string{"-t", "1", "-c", strconv.Itoa(connections), "-d", "1h", "-s", path, url},
+	})
 	if err != nil {
 		return nil, err
 	}

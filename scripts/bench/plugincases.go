@@ -63,8 +63,18 @@ func (s *stack) computedPluginCases() []pluginCase {
 	_, ldapPort, _ := net.SplitHostPort(s.ldap)
 	const spec = `{"openapi":"3.0.3","info":{"title":"t","version":"1"},"paths":{"/r0":{"get":{"responses":{"200":{"description":"ok"}}}}}}`
 	cases := []pluginCase{
-		{name: "acl", config: `{"name":"key-auth"},{"name":"acl","config":{"allow":["g"]}}`, consumer: `"keyauth_credentials":[{"key":"k"}],"acls":[{"group":"g"}]`, headers: []string{"apikey: k"}},
-		{name: "basic-auth", config: `{"name":"basic-auth"}`, consumer: `"basicauth_credentials":[{"username":"u","password":"p"}]`, headers: []string{"Authorization: Basic dTpw"}},
+		{
+			name:     "acl",
+			config:   `{"name":"key-auth"},{"name":"acl","config":{"allow":["g"]}}`,
+			consumer: `"keyauth_credentials":[{"key":"k"}],"acls":[{"group":"g"}]`,
+			headers:  []string{"apikey: k"},
+		},
+		{
+			name:     "basic-auth",
+			config:   `{"name":"basic-auth"}`,
+			consumer: `"basicauth_credentials":[{"username":"u","password":"p"}]`,
+			headers:  []string{"Authorization: Basic dTpw"},
+		},
 		{name: "datadog", config: `{"name":"datadog","config":{"host":"` + host + `","port":` + port + `}}`},
 		hmacCase(),
 		{name: "http-log", config: `{"name":"http-log","config":{"http_endpoint":"http://` + sink + `/log","queue":{"max_batch_size":200,"max_coalescing_delay":1}}}`},
@@ -94,7 +104,10 @@ func (s *stack) computedPluginCases() []pluginCase {
 		{name: "rate-limiting-advanced", config: slidingLimit},
 		{name: "rate-limiting local", config: `{"name":"rate-limiting","config":{"policy":"local","hour":1000000000}}`},
 		{name: "rate-limiting cluster", config: `{"name":"rate-limiting","config":{"policy":"cluster","hour":1000000000}}`},
-		{name: "request-termination", config: `{"name":"request-termination","config":{"status_code":200,"content_type":"text/plain","body":"` + s.responseBody + `"}}`},
+		{
+			name:   "request-termination",
+			config: `{"name":"request-termination","config":{"status_code":200,"content_type":"text/plain","body":"` + s.responseBody + `"}}`,
+		},
 		{
 			name:           "session",
 			config:         `{"name":"key-auth","config":{"anonymous":"` + anonymousID + `"}},{"name":"session","config":{"secret":"0123456789abcdef","cookie_secure":false}}`,

@@ -91,8 +91,12 @@ func (c *checkedClient) route(r *http.Request) *openapi3filter.RequestValidation
 		if operation := item.GetOperation(r.Method); operation != nil && strings.Join(parts, "/") == r.URL.Path {
 			return &openapi3filter.RequestValidationInput{
 				Request: r, PathParams: params,
-				Route:   &routers.Route{Spec: c.document, Path: template, PathItem: item, Method: r.Method, Operation: operation},
-				Options: &openapi3filter.Options{IncludeResponseStatus: true, SkipSettingDefaults: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+				Route: &routers.Route{Spec: c.document, Path: template, PathItem: item, Method: r.Method, Operation: operation},
+				Options: &openapi3filter.Options{
+					IncludeResponseStatus: true,
+					SkipSettingDefaults:   true,
+					AuthenticationFunc:    openapi3filter.NoopAuthenticationFunc,
+				},
 			}
 		}
 	}

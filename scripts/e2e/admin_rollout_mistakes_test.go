@@ -164,7 +164,11 @@ func TestRolloutCatchesFailuresWithoutStatus(t *testing.T) {
 		})
 	}
 	expectRollback(c, "deleted SNI", "gate (tls_handshake|success) failed", operation("DELETE", "/snis/shop.example", nil))
-	expectRollback(c, "gRPC method not found", "gate success failed", operation("PATCH", "/routes/grpc", object{"paths": []string{"/grpc.testing.TestService/"}, "protocols": []string{"https"}, "strip_path": true}))
+	expectRollback(c, "gRPC method not found", "gate success failed", operation("PATCH", "/routes/grpc", object{
+		"paths":      []string{"/grpc.testing.TestService/"},
+		"protocols":  []string{"https"},
+		"strip_path": true,
+	}))
 	expectRollback(c, "wrong TCP port", "gate success failed", operation("PATCH", "/services/tcp", object{"port": tlsOnlyPort}))
 }
 

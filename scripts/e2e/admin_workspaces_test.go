@@ -129,7 +129,10 @@ func TestConsumerGroups(t *testing.T) {
 		}
 	}
 	limit("/consumers/own/plugins", 700)
-	c.must("POST", "/services/api/plugins", object{"name": "acl", "config": object{"deny": []string{"barred"}, "include_consumer_groups": true}}, 201, waitForAll)
+	c.must("POST", "/services/api/plugins", object{
+		"name":   "acl",
+		"config": object{"deny": []string{"barred"}, "include_consumer_groups": true},
+	}, 201, waitForAll)
 	n := c.nodes[0]
 	limits := func(want map[string]int) {
 		t.Helper()

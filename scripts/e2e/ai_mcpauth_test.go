@@ -34,7 +34,11 @@ func TestOfficialMCPClient(t *testing.T) {
 			allowed := restTool("test_simple_text")
 			allowed["acl"] = object{"allow": []string{"alice"}}
 			s.addService(route, server, "/"+route)
-			s.addRoutePlugin(route, "ai-mcp-oauth2", object{"resource": resource, "authorization_servers": []string{s.issuer}, "scopes_supported": []string{"read"}})
+			s.addRoutePlugin(route, "ai-mcp-oauth2", object{
+				"resource":              resource,
+				"authorization_servers": []string{s.issuer},
+				"scopes_supported":      []string{"read"},
+			})
 			s.addRoutePlugin(route, "ai-mcp-proxy", object{
 				"mode": mode, "tools": []object{allowed, restTool("test_image_content")}, "default_acl": []object{{"allow": []string{"bob"}}},
 				"acl_attribute_type": "oauth_access_token", "access_token_claim_field": "sub",

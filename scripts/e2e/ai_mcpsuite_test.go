@@ -164,8 +164,11 @@ func TestOfficialMCPSuitePassthrough(t *testing.T) {
 		c := newCluster(t, 1)
 		direct := runMCPSuite(t, project, startEverythingServer(t, revision)+"/direct", revision)
 		for route, config := range map[string]object{
-			"plain":     {},
-			"inspected": {"default_acl": []object{{"deny": []string{"mallory"}}}, "logging": object{"log_statistics": true, "log_payloads": true, "log_audits": true}},
+			"plain": {},
+			"inspected": {
+				"default_acl": []object{{"deny": []string{"mallory"}}},
+				"logging":     object{"log_statistics": true, "log_payloads": true, "log_audits": true},
+			},
 		} {
 			config["mode"] = "passthrough-listener"
 			c.addService(route, startEverythingServer(t, revision), "/"+route)

@@ -162,7 +162,12 @@ func TestAIProxyAndTransformers(t *testing.T) {
 		}
 		return nil
 	}, n.program)
-	plugin("/routes/plain", "ai-response-transformer", object{"prompt": "Again:", "https_verify": false, "llm": llm, "transformation_extract_pattern": "again: "})
+	plugin("/routes/plain", "ai-response-transformer", object{
+		"prompt":                         "Again:",
+		"https_verify":                   false,
+		"llm":                            llm,
+		"transformation_extract_pattern": "again: ",
+	})
 	eventually(t, waitTimeout, func() error {
 		if r := n.try("POST", "/plain", "text"); r.err != nil || string(r.body) != "Again: " {
 			return fmt.Errorf("the client got %s, %w", r.body, r.err)

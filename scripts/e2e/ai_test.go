@@ -86,16 +86,29 @@ func TestAIFailover(t *testing.T) {
 		c.must("PUT", "/plugins/00000000-0000-4000-8000-0000000000a1", object{"name": "ai-proxy-advanced", "config": object{
 			"balancer": balancer, "max_request_body_size": 8192, "targets": []object{{
 				"route_type": "llm/v1/chat", "weight": 2, "model": object{"provider": "openai", "name": "gpt", "options": object{"upstream_url": first}},
-				"auth": object{"header_name": "api-key", "header_value": "primary-secret", "param_name": "key", "param_value": "primary-secret", "param_location": "query"},
+				"auth": object{
+					"header_name":    "api-key",
+					"header_value":   "primary-secret",
+					"param_name":     "key",
+					"param_value":    "primary-secret",
+					"param_location": "query",
+				},
 			}, {
-				"route_type": "llm/v1/chat", "weight": 1, "logging": object{"log_statistics": true}, "auth": object{"header_name": "x-api-key", "header_value": "secret"},
-				"model": object{"provider": "anthropic", "name": "claude", "options": object{"upstream_url": second, "anthropic_version": "2023-06-01"}},
+				"route_type": "llm/v1/chat",
+				"weight":     1,
+				"logging":    object{"log_statistics": true},
+				"auth":       object{"header_name": "x-api-key", "header_value": "secret"},
+				"model":      object{"provider": "anthropic", "name": "claude", "options": object{"upstream_url": second, "anthropic_version": "2023-06-01"}},
 			}},
 		}}, 200, wait)
 		calls.Store(0)
 	}
 	chat := func(stream bool, size int) object {
-		return object{"model": "gpt", "stream": stream, "messages": []object{{"role": "system", "content": "Echo"}, {"role": "user", "content": strings.Repeat("x", size)}}}
+		return object{
+			"model":    "gpt",
+			"stream":   stream,
+			"messages": []object{{"role": "system", "content": "Echo"}, {"role": "user", "content": strings.Repeat("x", size)}},
+		}
 	}
 	criteria := []string{"error", "timeout", "invalid_header", "http_429", "http_404", "non_idempotent"}
 	for _, test := range []struct {

@@ -94,7 +94,10 @@ func TestWasm(t *testing.T) {
 	}
 
 	// A failing filter fails only its own request, with Kong's error message.
-	c.must("POST", "/services/two/filter-chains", object{"name": "two", "filters": []any{object{"name": "probe", "config": "response answer X-Filter two"}}}, 201)
+	c.must("POST", "/services/two/filter-chains", object{
+		"name":    "two",
+		"filters": []any{object{"name": "probe", "config": "response answer X-Filter two"}},
+	}, 201)
 	n.awaitHeaderValues("/two", "X-Filter", "two")
 	if r := n.must("GET", "/two", nil, 500, headers{"X-Probe", "request trap now"}); !strings.Contains(string(r.body), "An unexpected error occurred") {
 		t.Errorf("a trap is answered with %d %s", r.status, r.body)

@@ -99,7 +99,9 @@ func TestOneDamagedCacheFile(t *testing.T) {
 	}
 	for damaged, data := range original {
 		for how, left := range map[string][]byte{
-			"gone": nil, "cut": data[:len(data)/2], "flipped bit": append(append([]byte{}, data[:len(data)/2]...), append([]byte{data[len(data)/2] ^ 1}, data[len(data)/2+1:]...)...),
+			"gone":        nil,
+			"cut":         data[:len(data)/2],
+			"flipped bit": append(append([]byte{}, data[:len(data)/2]...), append([]byte{data[len(data)/2] ^ 1}, data[len(data)/2+1:]...)...),
 		} {
 			t.Run(filepath.Base(damaged)+" "+how, func(t *testing.T) {
 				for path, data := range original {

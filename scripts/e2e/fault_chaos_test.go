@@ -291,7 +291,11 @@ func (x *chaos) churnEntities(ctx context.Context, rnd *rand.Rand) {
 			if rnd.IntN(3) == 0 {
 				_ = x.c.try("DELETE", "/routes/"+name, nil)
 			} else {
-				_ = x.c.try("PUT", "/routes/"+name, object{"service": object{"name": "one"}, "paths": []string{"/" + name}, "tags": []string{strings.Repeat("t", 1+rnd.IntN(2000))}})
+				_ = x.c.try("PUT", "/routes/"+name, object{
+					"service": object{"name": "one"},
+					"paths":   []string{"/" + name},
+					"tags":    []string{strings.Repeat("t", 1+rnd.IntN(2000))},
+				})
 			}
 		}
 		time.Sleep(100 * time.Millisecond) // limits the write rate

@@ -105,14 +105,20 @@ func TestLargeEntities(t *testing.T) {
 	large := incompressibleText(3 << 20)
 	c.must("POST", "/services", object{"name": "large", "host": "h"}, 201)
 	c.must("POST", "/services/large/routes", form("paths[]", "/large"), 201)
-	c.must("POST", "/services/large/plugins", object{"name": "request-termination", "config": object{"status_code": 200, "body": large, "content_type": "text/plain"}}, 201, waitForAll)
+	c.must("POST", "/services/large/plugins", object{
+		"name":   "request-termination",
+		"config": object{"status_code": 200, "body": large, "content_type": "text/plain"},
+	}, 201, waitForAll)
 	if got := n.get("/large"); string(got.body) != large {
 		t.Errorf("%d bytes arrived of %d", len(got.body), len(large))
 	}
 	// More than 20 MB in total, for a node that joins later and one that starts from its cache.
 	for i := range 7 {
 		c.must("POST", "/services", object{"name": fmt.Sprintf("large%d", i), "host": "h"}, 201)
-		c.must("POST", fmt.Sprintf("/services/large%d/plugins", i), object{"name": "request-termination", "config": object{"status_code": 200, "body": incompressibleText(3 << 20)}}, 201)
+		c.must("POST", fmt.Sprintf("/services/large%d/plugins", i), object{
+			"name":   "request-termination",
+			"config": object{"status_code": 200, "body": incompressibleText(3 << 20)},
+		}, 201)
 	}
 	late := c.addNode()
 	if got := late.get("/large"); string(got.body) != large {

@@ -37,7 +37,10 @@ func configPosition(c *cluster) *configv1.Position {
 		c.t.Fatal(err)
 	}
 	return &configv1.Position{
-		Lineage: r.text("sluice", "lineage"), Generation: uint64(r.number("sluice", "generation")), Revision: uint64(r.number("sluice", "revision")), Root: root,
+		Lineage:    r.text("sluice", "lineage"),
+		Generation: uint64(r.number("sluice", "generation")),
+		Revision:   uint64(r.number("sluice", "revision")),
+		Root:       root,
 	}
 }
 

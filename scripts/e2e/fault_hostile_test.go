@@ -234,19 +234,35 @@ func TestDecompressionBomb(t *testing.T) {
 	farAhead := &configv1.Position{Lineage: strings.Repeat("b", 32), Generation: 1, Revision: 77, Root: make([]byte, 32)}
 	// The expected error for each case, which shows that the node hit the intended check.
 	reported := map[string]string{
-		"frame that says so": "decompressed size of 1073741824 bytes", "frame that does not": "size exceeds", "chunk": "size exceeds", "chunks beyond any number": "2147483648 chunks",
+		"frame that says so":       "decompressed size of 1073741824 bytes",
+		"frame that does not":      "size exceeds",
+		"chunk":                    "size exceeds",
+		"chunks beyond any number": "2147483648 chunks",
 	}
 	for name, m := range map[string]*configv1.SyncResponse{
-		"frame that says so":       {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1 << 30, RemovalIntended: true}}},
-		"frame that does not":      {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1000, RemovalIntended: true}}},
-		"chunk":                    {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{To: farAhead, Count: 1, Encoding: "zstd", Payload: bomb, RawLength: 1 << 20, RemovalIntended: true}}},
+		"frame that says so":  {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1 << 30, RemovalIntended: true}}},
+		"frame that does not": {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1000, RemovalIntended: true}}},
+		"chunk": {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{
+			To:              farAhead,
+			Count:           1,
+			Encoding:        "zstd",
+			Payload:         bomb,
+			RawLength:       1 << 20,
+			RemovalIntended: true,
+		}}},
 		"chunks beyond any number": {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{To: farAhead, Count: 1 << 31, RemovalIntended: true}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var streamEnded atomic.Bool
 			l := &fakeControlPlane{acks: make(chan *configv1.Ack, 100)}
 			l.respond = func(hello *configv1.Hello, st grpc.BidiStreamingServer[configv1.SyncRequest, configv1.SyncResponse]) error {
-				err := st.Send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: &configv1.Welcome{Protocol: 1, Plan: configv1.Welcome_PLAN_SNAPSHOT, Head: farAhead, Version: "0.1.0", BeatIntervalMs: 5000}}})
+				err := st.Send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: &configv1.Welcome{
+					Protocol:       1,
+					Plan:           configv1.Welcome_PLAN_SNAPSHOT,
+					Head:           farAhead,
+					Version:        "0.1.0",
+					BeatIntervalMs: 5000,
+				}}})
 				if f := m.GetFrame(); f != nil {
 					f.From = hello.GetPosition() // without a matching base version, the node rejects the message before reading the rest
 				}

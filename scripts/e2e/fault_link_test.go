@@ -125,7 +125,12 @@ func newNamespace(t *testing.T) *namespace {
 	testkit.Program(t, "ip")
 	testkit.Program(t, "iptables")
 	number := os.Getpid() % 250
-	ns := &namespace{t: t, name: fmt.Sprintf("sluice%d", os.Getpid()), hostIP: fmt.Sprintf("10.231.%d.1", number), namespaceIP: fmt.Sprintf("10.231.%d.2", number)}
+	ns := &namespace{
+		t:           t,
+		name:        fmt.Sprintf("sluice%d", os.Getpid()),
+		hostIP:      fmt.Sprintf("10.231.%d.1", number),
+		namespaceIP: fmt.Sprintf("10.231.%d.2", number),
+	}
 	hostLink, peerLink := "sl"+strconv.Itoa(os.Getpid())+"a", "sl"+strconv.Itoa(os.Getpid())+"b"
 	t.Cleanup(func() {
 		_ = exec.Command("ip", "link", "del", hostLink).Run()

@@ -214,7 +214,11 @@ func TestSoak(t *testing.T) {
 	c.must("PATCH", "/routes/left", object{"name": "turning"}, 200)
 	c.must("POST", "/services", form("name", "right", "url", echo+"/right"), 201)
 	s := &soak{
-		t: t, c: c, n: n, seeds: rand.New(rand.NewPCG(1, 1)), keepAlive: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}, Timeout: time.Minute},
+		t:         t,
+		c:         c,
+		n:         n,
+		seeds:     rand.New(rand.NewPCG(1, 1)),
+		keepAlive: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}, Timeout: time.Minute},
 		secure: &http.Client{Timeout: time.Minute, Transport: &http.Transport{
 			ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		}},

@@ -139,7 +139,11 @@ func TestDivergedStoreCopies(t *testing.T) {
 	c.control.start()
 	c.awaitAdminAPI()
 	admin, stream := process.FreeAddress(), process.FreeAddress()
-	second := &program{t: t, name: c.control.name, args: []string{"--prefix", other, "--admin_listen", admin, "--cluster_listen", stream, "--status_listen", "off"}}
+	second := &program{
+		t:    t,
+		name: c.control.name,
+		args: []string{"--prefix", other, "--admin_listen", admin, "--cluster_listen", stream, "--status_listen", "off"},
+	}
 	second.start()
 	api := &client{t: t, base: "http://" + admin}
 	eventually(t, waitTimeout, func() error { return api.try("GET", "/", nil).checkStatus(200) }, second)

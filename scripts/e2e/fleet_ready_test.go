@@ -51,7 +51,10 @@ func TestNewNodeIsReadyOnceItHasItsSecrets(t *testing.T) {
 			upstream := newEcho(t, "up").URL
 			c.addService("plain", upstream, "/plain")
 			c.addService("secret", upstream, "/secret")
-			c.must("PUT", "/vaults/team", object{"name": "hcv", "config": object{"host": "127.0.0.1", "port": vault.Listener.Addr().(*net.TCPAddr).Port, "token": "t"}}, 200)
+			c.must("PUT", "/vaults/team", object{
+				"name":   "hcv",
+				"config": object{"host": "127.0.0.1", "port": vault.Listener.Addr().(*net.TCPAddr).Port, "token": "t"},
+			}, 200)
 			c.must("POST", "/services/secret/plugins", object{"name": "session", "config": object{"secret": "{vault://team/api/secret}"}}, 201)
 
 			n := c.newNode()

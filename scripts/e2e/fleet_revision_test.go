@@ -149,7 +149,11 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.must("POST", "/routes", object{"name": "r", "paths": []string{"/r"}}, 201)
-	c.must("POST", "/routes/r/plugins", object{"name": "request-termination", "config": object{"status_code": 200, "message": "0"}, "instance_name": "answer"}, 201, waitForAll)
+	c.must("POST", "/routes/r/plugins", object{
+		"name":          "request-termination",
+		"config":        object{"status_code": 200, "message": "0"},
+		"instance_name": "answer",
+	}, 201, waitForAll)
 	plugin := c.get("/routes/r/plugins").list("data")[0]["id"].(string)
 	var written atomic.Int64 // the last value that all nodes confirmed
 	var wait sync.WaitGroup

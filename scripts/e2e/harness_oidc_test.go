@@ -60,9 +60,21 @@ func newOIDCSetup(t *testing.T, withNginx bool, redirects ...string) *oidcSetup 
 		redirects = append(redirects, s.nodes[1].base+"/"+name+"/callback")
 	}
 	settings, _ := json.Marshal(object{
-		"port": port, "tlsPort": tlsPort, "cert": string(s.cert), "key": string(s.key), "clientKey": s.clientKey.Public(), "secret": oidcSecret, "redirects": redirects,
+		"port":      port,
+		"tlsPort":   tlsPort,
+		"cert":      string(s.cert),
+		"key":       string(s.key),
+		"clientKey": s.clientKey.Public(),
+		"secret":    oidcSecret,
+		"redirects": redirects,
 	})
-	s.provider = &program{t: t, dir: filepath.Dir(node), name: "node", args: []string{filepath.Join(s.project, "provider.js")}, env: []string{"SETTINGS=" + string(settings)}}
+	s.provider = &program{
+		t:    t,
+		dir:  filepath.Dir(node),
+		name: "node",
+		args: []string{filepath.Join(s.project, "provider.js")},
+		env:  []string{"SETTINGS=" + string(settings)},
+	}
 	s.startProvider()
 	return s
 }

@@ -38,7 +38,11 @@ func TestTraceAndLogOnly(t *testing.T) {
 		}
 	}
 	c.must("POST", "/team/routes/orders/plugins", object{"name": "cors"}, 201, team)
-	c.must("POST", "/team/routes/orders/plugins", object{"name": "ip-restriction", "tags": []string{"sluice-log-only"}, "config": object{"deny": []string{"127.0.0.1"}}}, 201, team)
+	c.must("POST", "/team/routes/orders/plugins", object{
+		"name":   "ip-restriction",
+		"tags":   []string{"sluice-log-only"},
+		"config": object{"deny": []string{"127.0.0.1"}},
+	}, 201, team)
 	c.must("POST", "/team/routes/orders/trace", nil, 503, team)
 	node := c.addNode()
 	c.must("POST", "/team/routes/orders/trace", nil, 403, observer)

@@ -93,7 +93,8 @@ func TestACME(t *testing.T) {
 
 	redis := redistest.Start(t)
 	c.must("PATCH", "/plugins/"+plugin, object{"config": object{
-		"storage": "redis", "storage_config": object{"redis": object{"host": "127.0.0.1", "port": redis.Port, "password": redistest.Password, "namespace": "gate:"}},
+		"storage":        "redis",
+		"storage_config": object{"redis": object{"host": "127.0.0.1", "port": redis.Port, "password": redistest.Password, "namespace": "gate:"}},
 	}}, 200, waitForAll)
 	eventually(t, waitTimeout, func() error { return c.try("GET", "/acme/certificates", nil).checkStatus(200) }, c.control)
 	if list := c.must("GET", "/acme/certificates", nil, 200).list("data"); len(list) != 0 {

@@ -23,7 +23,14 @@ func TestProxyCache(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	plugin := c.must("POST", "/plugins", object{
-		"name": "proxy-cache", "config": object{"strategy": "memory", "content_type": []string{"application/json"}, "cache_ttl": 300, "cache_control": true, "vary_headers": []string{"x-vary"}},
+		"name": "proxy-cache",
+		"config": object{
+			"strategy":      "memory",
+			"content_type":  []string{"application/json"},
+			"cache_ttl":     300,
+			"cache_control": true,
+			"vary_headers":  []string{"x-vary"},
+		},
 	}, 201).text("id")
 	for _, n := range c.nodes {
 		eventually(t, waitTimeout, func() error {

@@ -105,8 +105,15 @@ func TestCloudFunctions(t *testing.T) {
 	host, port := splitHostPort(t, aws.Listener.Addr().String())
 	for name, config := range map[string]object{
 		"aws-lambda": {
-			"host": host, "port": port, "function_name": "hello:live", "qualifier": "1", "aws_key": "{vault://env/lambda-key}", "aws_secret": "{vault://env/lambda-secret}",
-			"awsgateway_compatible": true, "is_proxy_integration": true, "base64_encode_body": false,
+			"host":                  host,
+			"port":                  port,
+			"function_name":         "hello:live",
+			"qualifier":             "1",
+			"aws_key":               "{vault://env/lambda-key}",
+			"aws_secret":            "{vault://env/lambda-secret}",
+			"awsgateway_compatible": true,
+			"is_proxy_integration":  true,
+			"base64_encode_body":    false,
 		},
 		"azure-functions": {"appname": azure.address()[:3], "hostdomain": azure.address()[4:], "https": false, "functionname": "hello", "apikey": "key"},
 	} {

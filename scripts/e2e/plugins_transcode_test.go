@@ -105,7 +105,12 @@ func TestTranscoding(t *testing.T) {
 		"web":    {"name": "grpc-web", "config": object{"proto": file}},
 		"broken": {"name": "grpc-gateway", "config": object{"proto": file + ".missing"}},
 	} {
-		c.must("POST", "/services/books/routes", object{"name": name, "protocols": []string{"http", "https"}, "paths": []string{"/"}, "headers": object{"x-as": []string{name}}}, 201)
+		c.must("POST", "/services/books/routes", object{
+			"name":      name,
+			"protocols": []string{"http", "https"},
+			"paths":     []string{"/"},
+			"headers":   object{"x-as": []string{name}},
+		}, 201)
 		c.must("POST", "/routes/"+name+"/plugins", config, 201)
 	}
 	rest, web := headers{"X-As", "rest"}, headers{"X-As", "web"}
@@ -176,7 +181,12 @@ func TestTranscoding(t *testing.T) {
 	h2.CloseIdleConnections()
 
 	// A native gRPC client sees a failed call immediately, even when a plugin inspects bodies.
-	c.must("POST", "/services/books/routes", object{"name": "native", "protocols": []string{"grpc", "grpcs"}, "paths": []string{"/books."}, "headers": object{"x-as": []string{"native"}}}, 201)
+	c.must("POST", "/services/books/routes", object{
+		"name":      "native",
+		"protocols": []string{"grpc", "grpcs"},
+		"paths":     []string{"/books."},
+		"headers":   object{"x-as": []string{"native"}},
+	}, 201)
 	c.must("POST", "/routes/native/plugins", object{"name": "zipkin", "config": object{"http_endpoint": newCollector(t).url}}, 201)
 	cc, err := grpc.NewClient(n.tls, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
 	if err != nil {

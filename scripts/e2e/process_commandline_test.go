@@ -237,7 +237,10 @@ func TestUsageErrors(t *testing.T) {
 		}
 	}
 	for name, line := range map[string]string{
-		"no address": "sluicejoin.a.b.c", "cut": "sluicejoin.7e636f08fa8cb508.C81b15Ayz_3@127.0.0.1:8005", "no token": "secret@127.0.0.1:8005", "no file": "/not/there",
+		"no address": "sluicejoin.a.b.c",
+		"cut":        "sluicejoin.7e636f08fa8cb508.C81b15Ayz_3@127.0.0.1:8005",
+		"no token":   "secret@127.0.0.1:8005",
+		"no file":    "/not/there",
 	} {
 		p := &program{t: t, name: "sluice-dataplane", args: []string{"--prefix", t.TempDir(), "--join", line}}
 		if out := p.expectFailure(); !strings.Contains(out, "join: ") || strings.Contains(out, "C81b15Ayz") {

@@ -27,7 +27,11 @@ func TestTCPAndUDPListeners(t *testing.T) {
 	upstreams := map[string]net.Addr{"tcp": s.upstream.Listener.Addr(), "udp": echo.LocalAddr()}
 	for _, protocol := range []string{"udp", "tcp", "udp"} { // one port changes its protocol
 		s.write("PUT", "/services/"+protocol, object{"url": protocol + "://" + upstreams[protocol].String()})
-		s.write("PUT", "/services/"+protocol+"/routes/"+protocol, object{"protocols": []string{protocol}, "expression": `net.protocol == "` + protocol + `"`, "listeners": []string{"plain"}})
+		s.write("PUT", "/services/"+protocol+"/routes/"+protocol, object{
+			"protocols":  []string{protocol},
+			"expression": `net.protocol == "` + protocol + `"`,
+			"listeners":  []string{"plain"},
+		})
 		s.write("PUT", "/listeners/plain", object{"protocol": protocol, "port": netip.MustParseAddrPort(address).Port()})
 		conn, err := net.Dial(protocol, address)
 		if err != nil {

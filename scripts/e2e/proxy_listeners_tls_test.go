@@ -86,7 +86,13 @@ func TestListenerVerifiesClients(t *testing.T) {
 	ours, other, good, foreign := s.trust(ca), s.trust(otherCA), ca.client("good"), otherCA.client("foreign")
 	s.listen("open", address, object{"protocol": "https", "certificates": certificates})
 	for name, mode := range map[string]string{"strict": "required", "lax": "optional_no_ca"} {
-		s.listen(name, address, object{"protocol": "https", "hostname": name, "certificates": certificates, "verify_client": mode, "ca_certificates": []string{ours}})
+		s.listen(name, address, object{
+			"protocol":        "https",
+			"hostname":        name,
+			"certificates":    certificates,
+			"verify_client":   mode,
+			"ca_certificates": []string{ours},
+		})
 	}
 	dial := func(config *tls.Config) *listenerClient { return newListenerClient(t, address, config, false) }
 	dial(clientTLS("strict", good)).expect(t, "strict", "strict")

@@ -51,11 +51,27 @@ func must(t *testing.T, err error) {
 
 func TestErrorsNameInvalidParameters(t *testing.T) {
 	for value, want := range map[string]string{
-		"a combined buffer=lots": "buffer=lots", "a combined buffer=1g": "buffer=1g", "a combined flush=0": "flush=0", "a combined gzip=10": "gzip=10",
-		"a combined bufer=1k": "bufer", "a combined if=$loggable": "$loggable", "a combined if=": "if=", "a-$host.log": "variables", "a; access_log b": "one destination",
-		"syslog:tag=a": "server=", "syslog:server=": "HOST", "syslog:server=a:0": "HOST", "syslog:server=udp://a": "HOST", "syslog:server=a,server=b": "more than once",
-		"syslog:server=a,facility=x": "local7", "syslog:server=a,severity=err": "error", "syslog:server=a,tag=a-b": "tag=a-b", "syslog:server=a,tcp": "tcp",
-		"syslog:server=a combined buffer=1k": "syslog cannot", "a combined if=$loop": "depends on itself", "a combined if=$perl": "(?!",
+		"a combined buffer=lots":             "buffer=lots",
+		"a combined buffer=1g":               "buffer=1g",
+		"a combined flush=0":                 "flush=0",
+		"a combined gzip=10":                 "gzip=10",
+		"a combined bufer=1k":                "bufer",
+		"a combined if=$loggable":            "$loggable",
+		"a combined if=":                     "if=",
+		"a-$host.log":                        "variables",
+		"a; access_log b":                    "one destination",
+		"syslog:tag=a":                       "server=",
+		"syslog:server=":                     "HOST",
+		"syslog:server=a:0":                  "HOST",
+		"syslog:server=udp://a":              "HOST",
+		"syslog:server=a,server=b":           "more than once",
+		"syslog:server=a,facility=x":         "local7",
+		"syslog:server=a,severity=err":       "error",
+		"syslog:server=a,tag=a-b":            "tag=a-b",
+		"syslog:server=a,tcp":                "tcp",
+		"syslog:server=a combined buffer=1k": "syslog cannot",
+		"a combined if=$loop":                "depends on itself",
+		"a combined if=$perl":                "(?!",
 	} {
 		_, _, err := openProxyLog(t, "proxy_access_log="+value, `nginx_http_map=$loop $loop { default 1; } map $uri $perl { "~^/(?!a)" 1; }`)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "proxy_access_log") {

@@ -51,7 +51,9 @@ var Listeners = &Def{
 		},
 		Rules: listenerRules,
 		Checks: []schema.EntityCheck{{
-			FuncName: "listener_tls", Func: checkListenerTLS, Fields: []string{"protocol", "certificates", "ca_certificates", "verify_client", "hostname", "proxy_protocol"},
+			FuncName: "listener_tls",
+			Func:     checkListenerTLS,
+			Fields:   []string{"protocol", "certificates", "ca_certificates", "verify_client", "hostname", "proxy_protocol"},
 		}},
 	}),
 	Traits: trait.Entity{Additive: true},

@@ -25,7 +25,12 @@ func nginxFilterField() schema.Field {
 		extraField(schema.HeaderName().Named("real_ip_header"), "Header that lists the client and its proxies. Unset means X-Forwarded-For."),
 		extraField(flag.Named("use_forwarded_headers"), "Obey X-Forwarded-Proto and X-Forwarded-Port, and the X-Forwarded-Host of the proxies in real_ip_from."),
 		extraField(flag.Named("drop_underscore_headers"), "Remove request headers with an underscore in their name."),
-		extraField(schema.Field{Name: "hsts", Type: schema.String, Visibility: schema.Public, Check: checkFilterHeaderValue}, "Strict-Transport-Security of responses over TLS."),
+		extraField(schema.Field{
+			Name:       "hsts",
+			Type:       schema.String,
+			Visibility: schema.Public,
+			Check:      checkFilterHeaderValue,
+		}, "Strict-Transport-Security of responses over TLS."),
 		extraField(networks.Named("block_cidrs"), "Clients that get 403."),
 		extraField(pattern.Named("block_user_agents"), "Regular expression for the User-Agent values that get 403."),
 		extraField(pattern.Named("block_referers"), "Regular expression for the Referer values that get 403."),

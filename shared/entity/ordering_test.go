@@ -27,7 +27,10 @@ func TestOrder(t *testing.T) {
 		{"after", map[string]*entity.Ordering{"auth": after("limit")}, "limit auth acl log", ""},
 		{"after an earlier one", map[string]*entity.Ordering{"acl": after("auth")}, "auth acl limit log", ""},
 		{"two", map[string]*entity.Ordering{"limit": before("auth"), "log": before("limit")}, "log limit auth acl", ""},
-		{"both", map[string]*entity.Ordering{"log": {Before: map[string][]string{"access": {"acl"}}, After: map[string][]string{"access": {"auth"}}}}, "auth log acl limit", ""},
+		{"both", map[string]*entity.Ordering{"log": {
+			Before: map[string][]string{"access": {"acl"}},
+			After:  map[string][]string{"access": {"auth"}},
+		}}, "auth log acl limit", ""},
 		{"before all", map[string]*entity.Ordering{"log": before("*")}, "log auth acl limit", ""},
 		{"before all but one", map[string]*entity.Ordering{"log": before("*"), "limit": before("log")}, "limit log auth acl", ""},
 		{"unknown", map[string]*entity.Ordering{"log": before("none")}, "auth acl limit log", ""},

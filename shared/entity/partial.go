@@ -170,7 +170,12 @@ func partialsField() schema.Field {
 	f := schema.ArrayOf(schema.RecordOf(
 		schema.UUID().Named("id").Described("ID of the partial."),
 		schema.Name().Named("name").Described("Name of the partial, instead of its ID."),
-		schema.Field{Name: "path", Type: schema.String, Visibility: schema.Public, Description: "Part of the plugin that the partial fills, such as config.redis."},
+		schema.Field{
+			Name:        "path",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Description: "Part of the plugin that the partial fills, such as config.redis.",
+		},
 	)).Named("partials")
 	f.LenMax = new(maxPartialLinks)
 	return extraField(f, "Partials whose configuration the plugin uses.")

@@ -35,7 +35,12 @@ var TargetMarks = &Def{
 			schema.TimestampMillis().Named("created_at"),
 			schema.TimestampMillis().Named("updated_at"),
 			schema.ForeignTo("targets", "cascade").Named("target").AsRequired().Described("The target that was marked."),
-			{Name: "address", Type: schema.String, Visibility: schema.Public, Description: "Marked address, as ip:port. Unset marks all addresses of the target."},
+			{
+				Name:        "address",
+				Type:        schema.String,
+				Visibility:  schema.Public,
+				Description: "Marked address, as ip:port. Unset marks all addresses of the target.",
+			},
 			{Name: "healthy", Type: schema.Boolean, Required: true, Description: "Whether the target was marked as healthy."},
 			{Name: "at", Type: schema.Integer, Required: true, Description: "Time of the mark, in Unix milliseconds."},
 		},

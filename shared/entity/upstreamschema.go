@@ -144,13 +144,37 @@ func outlierDetectionField() schema.Field {
 	}
 	return extraField(
 		schema.RecordOf(
-			schema.Field{Name: "consecutive_errors", Type: schema.Integer, Default: 5, Between: []float64{0, 65535}, Description: "Consecutive failures, including 5xx responses, that eject a target. 0 disables this rule."},
-			schema.Field{Name: "error_percent", Type: schema.Number, Default: 0, Between: []float64{0, 100}, Description: "Failure percentage per interval that ejects a target. 0 disables this rule."},
-			schema.Field{Name: "min_requests", Type: schema.Integer, Default: 20, Between: []float64{1, 1000000}, Description: "Minimum requests per interval for error_percent to apply."},
+			schema.Field{
+				Name:        "consecutive_errors",
+				Type:        schema.Integer,
+				Default:     5,
+				Between:     []float64{0, 65535},
+				Description: "Consecutive failures, including 5xx responses, that eject a target. 0 disables this rule.",
+			},
+			schema.Field{
+				Name:        "error_percent",
+				Type:        schema.Number,
+				Default:     0,
+				Between:     []float64{0, 100},
+				Description: "Failure percentage per interval that ejects a target. 0 disables this rule.",
+			},
+			schema.Field{
+				Name:        "min_requests",
+				Type:        schema.Integer,
+				Default:     20,
+				Between:     []float64{1, 1000000},
+				Description: "Minimum requests per interval for error_percent to apply.",
+			},
 			seconds("interval", 10, "Window for error_percent, in seconds."),
 			seconds("ejection_time", 30, "Base ejection time in seconds, multiplied by the number of ejections."),
 			seconds("max_ejection_time", 300, "Maximum ejection time, in seconds."),
-			schema.Field{Name: "max_ejected_percent", Type: schema.Number, Default: 50, Between: []float64{0, 100}, Description: "Maximum percentage of the upstream's weight that can be ejected at once."},
+			schema.Field{
+				Name:        "max_ejected_percent",
+				Type:        schema.Number,
+				Default:     50,
+				Between:     []float64{0, 100},
+				Description: "Maximum percentage of the upstream's weight that can be ejected at once.",
+			},
 		).Named("outlier_detection"),
 		"Temporarily ejects targets that fail too often.",
 	)
@@ -165,7 +189,13 @@ func limitsField() schema.Field {
 			count("max_connections", "Maximum connections in use per node; further requests wait. Each HTTP/2 request counts as one. 0 is unlimited."),
 			count("max_pending", "Maximum requests waiting for a connection. Further requests get 503."),
 			count("max_requests", "Maximum concurrent requests, including waiting ones. Further requests get 503; 0 is unlimited."),
-			schema.Field{Name: "pending_timeout", Type: schema.Number, Default: 1, Between: []float64{0, 3600}, Description: "Maximum wait for a connection, in seconds."},
+			schema.Field{
+				Name:        "pending_timeout",
+				Type:        schema.Number,
+				Default:     1,
+				Between:     []float64{0, 3600},
+				Description: "Maximum wait for a connection, in seconds.",
+			},
 		).Named("limits"),
 		"Concurrency limits per node.",
 	)

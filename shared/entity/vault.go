@@ -102,7 +102,11 @@ var fileVault = &schema.Schema{
 	Name: "file",
 	Fields: []schema.Field{
 		schema.PluginConfig(secretFields(schema.Field{
-			Name: "path", Type: schema.String, Visibility: schema.Public, Match: "^/", Description: "Directory of the secrets on each data plane. Defaults to the vault_file_path setting.",
+			Name:        "path",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Match:       "^/",
+			Description: "Directory of the secrets on each data plane. Defaults to the vault_file_path setting.",
 		})...),
 	},
 }
@@ -111,7 +115,13 @@ var fileVault = &schema.Schema{
 var fsVault = &schema.Schema{
 	Name: "fs",
 	Fields: []schema.Field{schema.PluginConfig(
-		schema.Field{Name: "prefix", Type: schema.String, Visibility: schema.Public, Match: "^/", Description: "Directory of the secrets on each data plane. Defaults to the vault_file_path setting."},
+		schema.Field{
+			Name:        "prefix",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Match:       "^/",
+			Description: "Directory of the secrets on each data plane. Defaults to the vault_file_path setting.",
+		},
 		vaultSecondsField("ttl", "Seconds after which a secret is read again. Defaults to 60; 0 turns rotation off."),
 		vaultSecondsField("neg_ttl", "Seconds after which a failed read is tried again. Defaults to 60."),
 		vaultSecondsField("resurrect_ttl", "Seconds for which an expired secret stays in use while it cannot be read. Unset means no limit."),
@@ -123,6 +133,12 @@ var fsVault = &schema.Schema{
 var envVault = &schema.Schema{
 	Name: "env",
 	Fields: []schema.Field{
-		schema.PluginConfig(secretFields(schema.Field{Name: "prefix", Type: schema.String, Visibility: schema.Public, Match: `^[%a_-][%a%d_-]*$`, Description: "Prefix of the variable names."})...),
+		schema.PluginConfig(secretFields(schema.Field{
+			Name:        "prefix",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Match:       `^[%a_-][%a%d_-]*$`,
+			Description: "Prefix of the variable names.",
+		})...),
 	},
 }

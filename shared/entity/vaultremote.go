@@ -14,7 +14,12 @@ var hcvVault = &schema.Schema{
 		schema.OneOf("http", "https").Named("protocol").Defaults("http").Described("Protocol of the Vault server."),
 		schema.Host().Named("host").Defaults("127.0.0.1").Described("Host of the Vault server."),
 		schema.Port().Named("port").Defaults(8200).Described("Port of the Vault server."),
-		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Description: "Whether the server's certificate is verified against lua_ssl_trusted_certificate."},
+		{
+			Name:        "ssl_verify",
+			Type:        schema.Boolean,
+			Default:     true,
+			Description: "Whether the server's certificate is verified against lua_ssl_trusted_certificate.",
+		},
 		vaultStringField("namespace", "Vault Enterprise namespace."),
 		vaultStringField("mount", "Mount path of the KV engine.").Defaults("secret"),
 		schema.OneOf("v1", "v2").Named("kv").Defaults("v1").Described("Version of the KV engine."),

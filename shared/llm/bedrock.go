@@ -24,8 +24,12 @@ func toBedrock(c *Call, r Object) (Object, error) {
 		return nil, errors.New("system prompts are unsupported for model '" + c.Model.Name + "'")
 	}
 	fields, maxTokens := c.bedrockModelFields(r)
-	out := Object{"anthropic_version": cmp.Or(c.Model.Options.AnthropicVersion, "bedrock-2023-05-31"), "messages": messages, "inferenceConfig": putNonNil(Object{},
-		"maxTokens", maxTokens, "stopSequences", stopSequences(r), "temperature", r["temperature"], "topP", r["top_p"])}
+	out := Object{
+		"anthropic_version": cmp.Or(c.Model.Options.AnthropicVersion, "bedrock-2023-05-31"),
+		"messages":          messages,
+		"inferenceConfig": putNonNil(Object{},
+			"maxTokens", maxTokens, "stopSequences", stopSequences(r), "temperature", r["temperature"], "topP", r["top_p"]),
+	}
 	if system != nil {
 		out["system"] = system
 	}

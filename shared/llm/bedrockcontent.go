@@ -96,7 +96,11 @@ func (b *bedrockConverter) part(part any) (any, error) {
 			return nil, fmt.Errorf("files of type %.100q are not supported", mediaType)
 		}
 		b.documents++ // names must be unique, and few characters are allowed
-		return Object{"document": Object{"format": bedrockDocumentFormats[mediaType], "name": fmt.Sprint("document ", b.documents), "source": Object{"bytes": data}}}, nil
+		return Object{"document": Object{
+			"format": bedrockDocumentFormats[mediaType],
+			"name":   fmt.Sprint("document ", b.documents),
+			"source": Object{"bytes": data},
+		}}, nil
 	case nil:
 		return part, nil // one of Bedrock's own blocks
 	}
@@ -128,5 +132,9 @@ func bedrockThinking(reasoning any) Object {
 	if data := valueAt(reasoning, "redactedContent"); data != nil {
 		return Object{"type": "redacted_thinking", "data": data}
 	}
-	return Object{"type": "thinking", "thinking": text(valueAt(reasoning, "reasoningText", "text")), "signature": text(valueAt(reasoning, "reasoningText", "signature"))}
+	return Object{
+		"type":      "thinking",
+		"thinking":  text(valueAt(reasoning, "reasoningText", "text")),
+		"signature": text(valueAt(reasoning, "reasoningText", "signature")),
+	}
 }

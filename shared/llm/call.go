@@ -56,13 +56,28 @@ type dialect struct {
 
 // dialects is keyed by the result of Model.format.
 var dialects = map[string]*dialect{
-	"openai":      {request: toOpenAI, event: fromOpenAIEvent},
-	"anthropic":   {request: toAnthropic, response: fromAnthropic, event: fromAnthropicEvent, members: anthropicResponseMembers, reportsUsage: true, hasFinalEvent: true},
-	"cohere":      {request: toCohere, response: fromCohere, event: fromCohereEvent, members: cohereResponseMembers, reportsUsage: true},
-	"ollama":      {request: toOllama, response: fromOllama, event: fromOllamaEvent, members: ollamaResponseMembers, reportsUsage: true},
-	"raw":         {request: toLlama2Raw, response: fromLlama2Raw, event: fromHuggingfaceEvent, members: huggingfaceResponseMembers},
-	"gemini":      {request: toGemini, response: fromGemini, event: fromGeminiEvent, members: geminiResponseMembers, chatOnly: true, reportsUsage: true},
-	"bedrock":     {request: toBedrock, response: fromBedrock, event: fromBedrockEvent, members: bedrockResponseMembers, chatOnly: true, reportsUsage: true, hasFinalEvent: true},
+	"openai": {request: toOpenAI, event: fromOpenAIEvent},
+	"anthropic": {
+		request:       toAnthropic,
+		response:      fromAnthropic,
+		event:         fromAnthropicEvent,
+		members:       anthropicResponseMembers,
+		reportsUsage:  true,
+		hasFinalEvent: true,
+	},
+	"cohere": {request: toCohere, response: fromCohere, event: fromCohereEvent, members: cohereResponseMembers, reportsUsage: true},
+	"ollama": {request: toOllama, response: fromOllama, event: fromOllamaEvent, members: ollamaResponseMembers, reportsUsage: true},
+	"raw":    {request: toLlama2Raw, response: fromLlama2Raw, event: fromHuggingfaceEvent, members: huggingfaceResponseMembers},
+	"gemini": {request: toGemini, response: fromGemini, event: fromGeminiEvent, members: geminiResponseMembers, chatOnly: true, reportsUsage: true},
+	"bedrock": {
+		request:       toBedrock,
+		response:      fromBedrock,
+		event:         fromBedrockEvent,
+		members:       bedrockResponseMembers,
+		chatOnly:      true,
+		reportsUsage:  true,
+		hasFinalEvent: true,
+	},
 	"huggingface": {request: toHuggingface, response: fromHuggingface, event: fromHuggingfaceEvent, members: huggingfaceResponseMembers},
 }
 

@@ -74,7 +74,10 @@ func toCohereV2(out, r Object) Object {
 		out["messages"] = append(list(out["messages"]), message)
 	}
 	tools := mapFunctions(r, func(f Object) Object {
-		return Object{"type": "function", "function": putNonNil(Object{"name": f["name"], "parameters": functionParameters(f)}, "description", f["description"])}
+		return Object{
+			"type":     "function",
+			"function": putNonNil(Object{"name": f["name"], "parameters": functionParameters(f)}, "description", f["description"]),
+		}
 	})
 	if mode, name := toolChoice(r); tools != nil {
 		// Cohere's tool_choice cannot name a function, so remove all functions except the requested
@@ -99,7 +102,11 @@ func fromCohere(c *Call, v any) (Object, error) {
 		out := Object{"object": "text_completion", "model": c.Model.Name}
 		var choices []any
 		for i, g := range generations {
-			choices = append(choices, Object{"index": int64(i), "text": text(valueAt(g, "text")), "finish_reason": finishReason(firstNonNil(valueAt(g, "finish_reason"), "stop"), false)})
+			choices = append(choices, Object{
+				"index":         int64(i),
+				"text":          text(valueAt(g, "text")),
+				"finish_reason": finishReason(firstNonNil(valueAt(g, "finish_reason"), "stop"), false),
+			})
 		}
 		out["choices"] = choices
 		if tokens != nil {

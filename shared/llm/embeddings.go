@@ -41,7 +41,12 @@ func (c *Call) embeddingsRequest(r Object) (Object, error) {
 	inputType := firstNonNil(r["input_type"], cmp.Or(o.Cohere.EmbeddingInputType, "classification"))
 	switch format := m.format(); {
 	case format == "cohere":
-		return putNonNil(Object{"model": m.Name, "texts": inputs, "input_type": inputType, "embedding_types": []any{"float"}}, "output_dimension", dimensions), nil
+		return putNonNil(Object{
+			"model":           m.Name,
+			"texts":           inputs,
+			"input_type":      inputType,
+			"embedding_types": []any{"float"},
+		}, "output_dimension", dimensions), nil
 	case format == "ollama":
 		return putNonNil(Object{"model": m.Name, "input": inputs}, "dimensions", dimensions), nil
 	case format == "gemini":
@@ -69,7 +74,10 @@ func (c *Call) geminiEmbeddings(inputs []any, dimensions any) Object {
 		return Object{"instances": items, "parameters": putNonNil(Object{}, "outputDimensionality", dimensions)}
 	}
 	for i, input := range inputs {
-		items[i] = putNonNil(Object{"model": "models/" + c.Model.Name, "content": Object{"parts": []any{Object{"text": input}}}}, "outputDimensionality", dimensions)
+		items[i] = putNonNil(Object{
+			"model":   "models/" + c.Model.Name,
+			"content": Object{"parts": []any{Object{"text": input}}},
+		}, "outputDimensionality", dimensions)
 	}
 	return Object{"requests": items}
 }
@@ -101,7 +109,10 @@ func (c *Call) embeddingsResponse(body []byte, v any) ([]byte, error) {
 		data[i] = Object{"object": "embedding", "index": firstNonNil(valueAt(item, "index"), int64(i)), "embedding": vector}
 	}
 	return []byte(jsonString(Object{
-		"object": "list", "data": data, "model": firstNonNil(valueAt(v, "model"), c.Model.Name), "usage": Object{"prompt_tokens": u.Prompt, "total_tokens": u.Prompt},
+		"object": "list",
+		"data":   data,
+		"model":  firstNonNil(valueAt(v, "model"), c.Model.Name),
+		"usage":  Object{"prompt_tokens": u.Prompt, "total_tokens": u.Prompt},
 	})), nil
 }
 

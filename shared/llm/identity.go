@@ -61,7 +61,13 @@ func NewIdentity(env pdk.Env, c *Config) (*Identity, error) {
 		if configured := c.Model.Options.Bedrock.AWSRegion; checkHost(configured) == nil { // the region is a literal, not a request template
 			region = cmp.Or(region, configured)
 		}
-		i.amazon = amazon.New(amazon.Options{Keys: keys, Region: region, Endpoint: aws.STSEndpointURL, Session: aws.RoleSessionName, Machine: amazon.DefaultCredentials(env, region, false)})
+		i.amazon = amazon.New(amazon.Options{
+			Keys:     keys,
+			Region:   region,
+			Endpoint: aws.STSEndpointURL,
+			Session:  aws.RoleSessionName,
+			Machine:  amazon.DefaultCredentials(env, region, false),
+		})
 	}
 	return i, nil
 }

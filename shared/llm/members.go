@@ -23,7 +23,14 @@ const (
 )
 
 var dialectSets = map[string]dialectSet{
-	"openai": inOpenAI, "huggingface": inOpenAI, "anthropic": inAnthropic, "bedrock": inBedrock, "cohere": inCohere, "gemini": inGemini, "ollama": inOllama, "raw": inRaw,
+	"openai":      inOpenAI,
+	"huggingface": inOpenAI,
+	"anthropic":   inAnthropic,
+	"bedrock":     inBedrock,
+	"cohere":      inCohere,
+	"gemini":      inGemini,
+	"ollama":      inOllama,
+	"raw":         inRaw,
 }
 
 // memberRule says what happens to a member of a translated request. A provider that neither translates

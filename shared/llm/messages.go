@@ -214,5 +214,10 @@ func emptyMessage(completion any, u Usage) Object {
 }
 
 func (u Usage) toAnthropic() Object {
-	return Object{"input_tokens": u.uncachedTokens(), "output_tokens": u.Completion, "cache_read_input_tokens": u.CacheRead, "cache_creation_input_tokens": u.CacheWrite}
+	return Object{
+		"input_tokens":                u.uncachedTokens(),
+		"output_tokens":               u.Completion,
+		"cache_read_input_tokens":     u.CacheRead,
+		"cache_creation_input_tokens": u.CacheWrite,
+	}
 }

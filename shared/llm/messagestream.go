@@ -51,7 +51,10 @@ func (w *messageWriter) write(chunk []byte) {
 		for len(w.waiting) > 0 {
 			w.stopBlock()
 		}
-		w.writeEvent("message_delta", w.s.output.reportOmitted(Object{"delta": Object{"stop_reason": reason, "stop_sequence": nil}, "usage": w.s.Usage.toAnthropic()}))
+		w.writeEvent("message_delta", w.s.output.reportOmitted(Object{
+			"delta": Object{"stop_reason": reason, "stop_sequence": nil},
+			"usage": w.s.Usage.toAnthropic(),
+		}))
 		w.writeEvent("message_stop", Object{})
 		return
 	}

@@ -113,7 +113,11 @@ func messageCitations(message any) (citations []any) {
 	for _, annotation := range list(valueAt(message, "annotations")) {
 		if page := object(valueAt(annotation, "url_citation")); page != nil {
 			citations = append(citations, Object{
-				"type": "web_search_result_location", "url": text(page["url"]), "title": page["title"], "cited_text": text(page["content"]), "encrypted_index": "",
+				"type":            "web_search_result_location",
+				"url":             text(page["url"]),
+				"title":           page["title"],
+				"cited_text":      text(page["content"]),
+				"encrypted_index": "",
 			})
 		}
 	}

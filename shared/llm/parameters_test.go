@@ -36,22 +36,36 @@ func TestParametersAreTranslatedOrRefused(t *testing.T) {
 	const tools = `"tools":[{"type":"function","function":{"name":"a"}},{"type":"function","function":{"name":"b"}}],`
 	for parameter, wants := range map[string]map[string]string{
 		tools + `"tool_choice":"required"`: {
-			"anthropic": `"tool_choice":{"type":"any"}`, "bedrock": `"toolChoice":{"any":{}}`, "gemini": `{"mode":"ANY"}`, "cohere": `"REQUIRED"`, "ollama": "tool_choice must be auto or none",
+			"anthropic": `"tool_choice":{"type":"any"}`,
+			"bedrock":   `"toolChoice":{"any":{}}`,
+			"gemini":    `{"mode":"ANY"}`,
+			"cohere":    `"REQUIRED"`,
+			"ollama":    "tool_choice must be auto or none",
 		},
 		tools + `"tool_choice":"none"`: {
 			"anthropic": `{"type":"none"}`, "bedrock": `"role":"user"}]}`, "gemini": `{"mode":"NONE"}`, "cohere": `"NONE"`, "ollama": `"stream":false}`,
 		},
 		tools + `"tool_choice":{"type":"function","function":{"name":"b"}}`: {
-			"anthropic": `{"name":"b","type":"tool"}`, "bedrock": `{"tool":{"name":"b"}}`, "gemini": `"allowedFunctionNames":["b"]`, "cohere": `"REQUIRED","tools":[{"function":{"name":"b"`,
+			"anthropic": `{"name":"b","type":"tool"}`,
+			"bedrock":   `{"tool":{"name":"b"}}`,
+			"gemini":    `"allowedFunctionNames":["b"]`,
+			"cohere":    `"REQUIRED","tools":[{"function":{"name":"b"`,
 		},
 		tools + `"tool_choice":{"type":"allowed_tools"}`: {"gemini": "tool_choice must be", "openai": "allowed_tools"},
 		tools + `"parallel_tool_calls":false`:            {"anthropic": `"disable_parallel_tool_use":true`},
 		`"response_format":{"type":"json_object"}`: {
-			"anthropic": "use json_schema", "bedrock": "use json_schema", "gemini": `"responseMimeType":"application/json"`, "cohere": `{"type":"json_object"}`, "ollama": `"format":"json"`,
+			"anthropic": "use json_schema",
+			"bedrock":   "use json_schema",
+			"gemini":    `"responseMimeType":"application/json"`,
+			"cohere":    `{"type":"json_object"}`,
+			"ollama":    `"format":"json"`,
 		},
 		`"response_format":{"type":"json_schema","json_schema":{"schema":{"type":"string"}}}`: {
-			"anthropic": `"output_config":{"format":{"schema":{"type":"string"},"type":"json_schema"}}`, "bedrock": `"jsonSchema":{"schema":"{\"type\":\"string\"}"}`,
-			"gemini": `"responseSchema":{"type":"string"}`, "cohere": `{"schema":{"type":"string"},"type":"json_object"}`, "ollama": `"format":{"type":"string"}`,
+			"anthropic": `"output_config":{"format":{"schema":{"type":"string"},"type":"json_schema"}}`,
+			"bedrock":   `"jsonSchema":{"schema":"{\"type\":\"string\"}"}`,
+			"gemini":    `"responseSchema":{"type":"string"}`,
+			"cohere":    `{"schema":{"type":"string"},"type":"json_object"}`,
+			"ollama":    `"format":{"type":"string"}`,
 		},
 		`"response_format":{"type":"json_schema","json_schema":{"schema":{"type":["string","null"]}}}`: {"gemini": `"responseJsonSchema"`},
 		`"response_format":"xml"`:   {"anthropic": "response_format must be"},

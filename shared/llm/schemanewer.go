@@ -22,7 +22,13 @@ func BalancedTarget() schema.Field {
 		// Invert the allow_override check, because Kong 3.9's version also rejects a target that has no
 		// auth.
 		if c := check.Conditional; c != nil && c.Then == "auth.allow_override" {
-			*c = schema.Conditional{If: c.Then, IfMatch: schema.Field{Eq: schema.Must(true)}, Then: c.If, ThenMatch: schema.Field{NotOneOf: c.IfMatch.OneOf}, ThenErr: c.ThenErr}
+			*c = schema.Conditional{
+				If:        c.Then,
+				IfMatch:   schema.Field{Eq: schema.Must(true)},
+				Then:      c.If,
+				ThenMatch: schema.Field{NotOneOf: c.IfMatch.OneOf},
+				ThenErr:   c.ThenErr,
+			}
 		}
 	}
 	return f

@@ -58,7 +58,16 @@ const maxKeptTextBytes = 1 << 20
 // NewStream returns a Stream that reads a provider's response body from r. If native is set, the body
 // passes through unchanged. If keepText is set, the generated text is kept for the Whole method.
 func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keepText bool) *Stream {
-	s := &Stream{call: c, from: r, raw: native, keepText: keepText, model: c.Model.Name, created: time.Now().Unix(), calls: map[int64]streamedCall{}, counts: Object{}}
+	s := &Stream{
+		call:     c,
+		from:     r,
+		raw:      native,
+		keepText: keepText,
+		model:    c.Model.Name,
+		created:  time.Now().Unix(),
+		calls:    map[int64]streamedCall{},
+		counts:   Object{},
+	}
 	c.output = &output{}
 	s.output = c.output
 	s.keepText = keepText || !native && c.Model.Provider == Gemini // its citations have byte offsets

@@ -112,7 +112,13 @@ func (c *Call) Target() Target { return Target{c.Model.Provider, c.Model.Name} }
 // Meta returns the metadata of a call for log entries. requestModel and responseModel are the model
 // names in the request and the response. latency is in milliseconds.
 func (c *Call) Meta(pluginID, requestModel, responseModel string, latency int64) Object {
-	out := Object{"plugin_id": pluginID, "provider_name": c.Model.Provider, "request_model": requestModel, "response_model": responseModel, "llm_latency": latency}
+	out := Object{
+		"plugin_id":      pluginID,
+		"provider_name":  c.Model.Provider,
+		"request_model":  requestModel,
+		"response_model": responseModel,
+		"llm_latency":    latency,
+	}
 	if c.Model.Provider == "azure" {
 		o := &c.Model.Options
 		out["azure_instance_id"], out["azure_deployment_id"], out["azure_api_version"] = o.AzureInstance, o.AzureDeploymentID, o.AzureAPIVersion

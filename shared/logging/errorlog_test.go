@@ -17,7 +17,11 @@ func TestErrorLogDestinations(t *testing.T) {
 	prefix := t.TempDir()
 	var stderr bytes.Buffer
 	write := func(value string) error {
-		s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Files: []string{}, Args: []string{"--prefix=" + prefix, "--proxy_error_log=" + value}})
+		s, err := settings.Load(settings.Options{
+			Plane: settings.ControlPlane,
+			Files: []string{},
+			Args:  []string{"--prefix=" + prefix, "--proxy_error_log=" + value},
+		})
 		if err != nil {
 			return err
 		}

@@ -80,7 +80,11 @@ func inspectPlugins(o kit.Options, names []string) (problems []Problem) {
 		problems = append(problems, slices.DeleteFunc(walk.problems, func(p Problem) bool { return own[writtenKind(p.Function)] })...)
 		for _, api := range [][2]string{{"api", "Admin"}, {"status_api", "Status"}} {
 			if hasFile(o, name, api[0]) {
-				problems = append(problems, Problem{Plugin: name, Module: kit.PluginModule(name, api[0]), Reason: "custom " + api[1] + " API endpoints are not supported"})
+				problems = append(problems, Problem{
+					Plugin: name,
+					Module: kit.PluginModule(name, api[0]),
+					Reason: "custom " + api[1] + " API endpoints are not supported",
+				})
 			}
 		}
 	}

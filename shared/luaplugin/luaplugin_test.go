@@ -84,15 +84,18 @@ func wantError(t *testing.T, err error, parts ...string) {
 func TestRefusedAtLoad(t *testing.T) {
 	for want, content := range map[string]files{
 		"handler.lua:1: module 'ffi' cannot run": accessPlugin(`if conf.x then require "ffi" end`),
-		"deep.lua:2: module 'ffi' cannot run":    {"handler.lua": `require("kong.plugins.mine." .. "deep") return {PRIORITY = 1}`, "deep.lua": "return function()\nrequire('ffi') end"},
-		"C modules are not supported":            {"handler.lua": `require "kong.plugins.mine.fast"`, "fast.so": ""},
-		"module 'absent' cannot run":             accessPlugin(`require "absent"`),
-		"handler.lua:1: unexpected symbol":       {"handler.lua": "return = 1"},
-		"must return a table":                    {"handler.lua": ""},
-		"PRIORITY":                               {"handler.lua": "return {}"},
-		"loop loading":                           {"handler.lua": `require "kong.plugins.mine.handler"`},
-		"schema.config.colour":                   {"schema.lua": `return {fields = {{config = {type = "record", fields = {}, colour = 1}}}}`},
-		`the key "x" is not a field`:             {"daos.lua": `return {{name = "things", primary_key = {"x"}, fields = {}}}`},
+		"deep.lua:2: module 'ffi' cannot run": {
+			"handler.lua": `require("kong.plugins.mine." .. "deep") return {PRIORITY = 1}`,
+			"deep.lua":    "return function()\nrequire('ffi') end",
+		},
+		"C modules are not supported":      {"handler.lua": `require "kong.plugins.mine.fast"`, "fast.so": ""},
+		"module 'absent' cannot run":       accessPlugin(`require "absent"`),
+		"handler.lua:1: unexpected symbol": {"handler.lua": "return = 1"},
+		"must return a table":              {"handler.lua": ""},
+		"PRIORITY":                         {"handler.lua": "return {}"},
+		"loop loading":                     {"handler.lua": `require "kong.plugins.mine.handler"`},
+		"schema.config.colour":             {"schema.lua": `return {fields = {{config = {type = "record", fields = {}, colour = 1}}}}`},
+		`the key "x" is not a field`:       {"daos.lua": `return {{name = "things", primary_key = {"x"}, fields = {}}}`},
 	} {
 		_, _, err := loadPlugin(installPlugin(t, content))
 		wantError(t, err, `plugin "mine"`, want)

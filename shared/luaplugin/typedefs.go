@@ -114,7 +114,14 @@ func typedefAttribute(l *glua.LState) int {
 	}
 	f, _ := holder.Value.(schema.Field)
 	nested := map[string]*schema.Field{"elements": f.Elements, "keys": f.Keys, "values": f.Values}[name]
-	plain := map[string]any{"between": f.Between, "default": f.Default, "description": f.Description, "match": f.Match, "one_of": f.OneOf, "required": f.Required}[name]
+	plain := map[string]any{
+		"between":     f.Between,
+		"default":     f.Default,
+		"description": f.Description,
+		"match":       f.Match,
+		"one_of":      f.OneOf,
+		"required":    f.Required,
+	}[name]
 	switch {
 	case nested != nil:
 		t.RawSetString(name, newTypedef(l, *nested, t.Metatable)) // stored, so that changes to it apply

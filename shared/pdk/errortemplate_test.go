@@ -7,7 +7,12 @@ import (
 )
 
 func TestErrorTemplates(t *testing.T) {
-	forms := map[string]pdk.ErrorType{"text/plain": pdk.ErrorText, "text/html": pdk.ErrorHTML, "application/json": pdk.ErrorJSON, "application/xml": pdk.ErrorXML}
+	forms := map[string]pdk.ErrorType{
+		"text/plain":       pdk.ErrorText,
+		"text/html":        pdk.ErrorHTML,
+		"application/json": pdk.ErrorJSON,
+		"application/xml":  pdk.ErrorXML,
+	}
 	for _, tt := range []struct{ accept, template, message, want string }{
 		{"text/plain", "%s (%s)\n", "it failed", "it failed (id)\n"},
 		{"text/plain", "100%% %s", "sure", "100% sure"},

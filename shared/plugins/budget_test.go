@@ -22,7 +22,10 @@ func TestRequestsDoNotAllocate(t *testing.T) {
 	const bobID = "00000000-0000-4000-8000-0000000000b0"
 	view := pdktest.NewView(
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": bobID, "username": "bob", "custom_id": "b"}),
-		pdktest.NewEntity(t, keyauth.Credentials, schema.Object{"key_hash": (&keyauth.Credential{Key: "hashed"}).Hash(), "consumer": schema.Object{"id": bobID}}),
+		pdktest.NewEntity(t, keyauth.Credentials, schema.Object{
+			"key_hash": (&keyauth.Credential{Key: "hashed"}).Hash(),
+			"consumer": schema.Object{"id": bobID},
+		}),
 		pdktest.NewEntity(t, keyauth.Credentials, schema.Object{"key": "k", "consumer": schema.Object{"id": bobID}}),
 		pdktest.NewEntity(t, acl.Groups, schema.Object{"group": "staff", "consumer": schema.Object{"id": bobID}}),
 		pdktest.NewEntity(t, acl.Groups, schema.Object{"group": "admins", "consumer": schema.Object{"id": bobID}}),
@@ -69,7 +72,12 @@ func TestRequestsDoNotAllocate(t *testing.T) {
 		{plugin: "correlation-id", name: "counted", config: `{"generator":"uuid#counter"}`, prepare: get()},
 		{plugin: "correlation-id", name: "given", config: `{"echo_downstream":true}`, prepare: get("Kong-Request-ID", "x")},
 		{plugin: "correlation-id", name: "echoed", config: `{"echo_downstream":true}`, prepare: get()},
-		{plugin: "request-transformer", name: "no templates", config: `{"add":{"headers":["X-A:b"]},"remove":{"headers":["Cookie"]}}`, prepare: get("Cookie", "a=b")},
+		{
+			plugin:  "request-transformer",
+			name:    "no templates",
+			config:  `{"add":{"headers":["X-A:b"]},"remove":{"headers":["Cookie"]}}`,
+			prepare: get("Cookie", "a=b"),
+		},
 		{plugin: "request-termination", name: "message", config: `{"status_code":503,"message":"away"}`, prepare: get(), exits: true},
 		{plugin: "request-termination", name: "not triggered", config: `{"trigger":"x-stop"}`, prepare: get("x-go", "1")},
 		{plugin: "bot-detection", name: "known browser", prepare: get("User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:120.0) Gecko/20100101 Firefox/120.0")},

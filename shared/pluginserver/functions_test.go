@@ -239,7 +239,13 @@ func TestFunctions(t *testing.T) {
 			close(done)
 		}
 	})
-	x := p.NewExchange(pdktest.Request{Method: "POST", Path: "/a/b?x=1&y=2&x=3", Host: "Example.com:8000", Body: "body", Header: [][2]string{{"X-One", "1\xff"}}})
+	x := p.NewExchange(pdktest.Request{
+		Method: "POST",
+		Path:   "/a/b?x=1&y=2&x=3",
+		Host:   "Example.com:8000",
+		Body:   "body",
+		Header: [][2]string{{"X-One", "1\xff"}},
+	})
 	x.View, x.Route, x.Service = fakeView{}, &entity.Route{ID: "r"}, &entity.Service{ID: "s"}
 	x.Captures = pdk.Captures{Names: []string{"", "", "n"}, Values: []string{"/a/b", "", "b"}, Absent: 1 << 1}
 	r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response {

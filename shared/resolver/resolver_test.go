@@ -137,7 +137,12 @@ func TestQueriedRecordTypes(t *testing.T) {
 func TestTTLs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := resolvertest.NewInMemory(t, "a.test. 60 A 10.0.0.1")
-		r, c := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}, StaleTTL: time.Minute, NotFoundTTL: 30 * time.Second, ErrorTTL: 2 * time.Second}, "options attempts:1", s)
+		r, c := newInMemoryResolver(t, resolver.Options{
+			Order:       []resolver.Type{resolver.A},
+			StaleTTL:    time.Minute,
+			NotFoundTTL: 30 * time.Second,
+			ErrorTTL:    2 * time.Second,
+		}, "options attempts:1", s)
 		expect := func(want string, questions int) {
 			t.Helper()
 			if got := lookup(t, r, "a.test"); !strings.HasPrefix(got, want) {
@@ -366,7 +371,12 @@ func TestHostsFile(t *testing.T) {
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := resolvertest.NewInMemory(t, "a.test. 1 A 10.0.0.1")
-		r, err := resolver.New(resolver.Options{Servers: []string{s.Address}, Dial: resolvertest.Dialer(s), Order: []resolver.Type{resolver.A}, ResolvConf: filepath.Join(t.TempDir(), "none")})
+		r, err := resolver.New(resolver.Options{
+			Servers:    []string{s.Address},
+			Dial:       resolvertest.Dialer(s),
+			Order:      []resolver.Type{resolver.A},
+			ResolvConf: filepath.Join(t.TempDir(), "none"),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -452,7 +462,16 @@ func TestLookupAllocatesNothing(t *testing.T) {
 
 func TestParseServer(t *testing.T) {
 	for in, want := range map[string]string{
-		"10.0.0.1": "10.0.0.1:53", "10.0.0.1:54": "10.0.0.1:54", "::1": "[::1]:53", "[::1]": "[::1]:53", "[::1]:5353": "[::1]:5353", "name": "", "name:53": "", "10.0.0.1:0": "", "10.0.0.1:70000": "", "": "",
+		"10.0.0.1":       "10.0.0.1:53",
+		"10.0.0.1:54":    "10.0.0.1:54",
+		"::1":            "[::1]:53",
+		"[::1]":          "[::1]:53",
+		"[::1]:5353":     "[::1]:5353",
+		"name":           "",
+		"name:53":        "",
+		"10.0.0.1:0":     "",
+		"10.0.0.1:70000": "",
+		"":               "",
 	} {
 		if got, err := resolver.ParseServer(in); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v", in, got, err)

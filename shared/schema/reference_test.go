@@ -61,7 +61,11 @@ func TestReplaceReferences(t *testing.T) {
 	n := 0
 	referenceSchema().ReplaceReferences(o, func(string) string { n++; return "secret" })
 	want := schema.Object{
-		"a": "secret", "plain": r, "none": r, "record": schema.Object{"b": "secret", "list": []any{"y", "secret"}}, "map": schema.Object{"k": "secret", "l": "z"},
+		"a":      "secret",
+		"plain":  r,
+		"none":   r,
+		"record": schema.Object{"b": "secret", "list": []any{"y", "secret"}},
+		"map":    schema.Object{"k": "secret", "l": "z"},
 	}
 	if diff := cmp.Diff(want, o); diff != "" || n != 4 {
 		t.Errorf("replaced %d: %s", n, diff)

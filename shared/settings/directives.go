@@ -245,7 +245,13 @@ func setRetryConditions(b *ServerBlock, d *directive) (err error) {
 		conditions.Timeout = conditions.Error
 		return err
 	}
-	flags := map[string]*bool{"error": &conditions.Error, "timeout": &conditions.Timeout, "invalid_header": &conditions.InvalidHeader, "non_idempotent": &conditions.NonIdempotent, "off": new(false)}
+	flags := map[string]*bool{
+		"error":          &conditions.Error,
+		"timeout":        &conditions.Timeout,
+		"invalid_header": &conditions.InvalidHeader,
+		"non_idempotent": &conditions.NonIdempotent,
+		"off":            new(false),
+	}
 	for _, word := range d.Args {
 		if flag := flags[strings.ToLower(word)]; flag != nil {
 			*flag = true

@@ -21,8 +21,16 @@ func TestParseListeners(t *testing.T) {
 		{"127.0.0.1:8000, 0.0.0.0:8443 ssl http2 reuseport backlog=16384 proxy_protocol", []settings.Listener{
 			{Network: "tcp", Address: "127.0.0.1:8000", IP: "127.0.0.1", Port: 8000, Flags: []string{}},
 			{
-				Network: "tcp", Address: "0.0.0.0:8443", IP: "0.0.0.0", Port: 8443, TLS: true, HTTP2: true, ReusePort: true, Backlog: 16384, ProxyProtocol: true,
-				Flags: []string{"ssl", "http2", "reuseport", "backlog=16384", "proxy_protocol"},
+				Network:       "tcp",
+				Address:       "0.0.0.0:8443",
+				IP:            "0.0.0.0",
+				Port:          8443,
+				TLS:           true,
+				HTTP2:         true,
+				ReusePort:     true,
+				Backlog:       16384,
+				ProxyProtocol: true,
+				Flags:         []string{"ssl", "http2", "reuseport", "backlog=16384", "proxy_protocol"},
 			},
 		}},
 		{"[::1]:8000 ipv6only=off so_keepalive=30m::10 deferred bind", []settings.Listener{{

@@ -93,7 +93,10 @@ func TestTLSVersionsOfServers(t *testing.T) {
 
 		"KONG_SSL_CIPHER_SUITE=old KONG_NGINX_PROXY_SSL_PROTOCOLS=TLSv1.3": {v13, v10, v10, v10},
 	} {
-		control, data, err := settings.LoadSingle(settings.Options{Files: []string{}, Environ: append(strings.Fields(setting), "KONG_STREAM_LISTEN=127.0.0.1:9000")})
+		control, data, err := settings.LoadSingle(settings.Options{
+			Files:   []string{},
+			Environ: append(strings.Fields(setting), "KONG_STREAM_LISTEN=127.0.0.1:9000"),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,11 +28,21 @@ func TestJoinLine(t *testing.T) {
 	}
 	good := sampleJoinToken.String()
 	for name, text := range map[string]string{
-		"empty": "", "no address": sampleJoinToken.Token(), "no host": sampleJoinToken.Token() + "@:8005", "no port": sampleJoinToken.Token() + "@cp", "port 0": sampleJoinToken.Token() + "@cp:0",
-		"two addresses": good + "@cp:1", "path": sampleJoinToken.Token() + "@cp/x:80", "other mark": strings.Replace(good, "sluicejoin", "join", 1),
-		"short id": strings.Replace(good, "7e636f08", "7e636f0", 1), "capital id": strings.Replace(good, "7e636f08", "7E636f08", 1),
-		"cut secret": strings.Replace(good, "C81b15", "C81b1", 1), "strange secret": strings.Replace(good, "C81b15", "C8!b15", 1),
-		"cut hash": strings.Replace(good, ".AQID", ".AQI", 1), "another part": strings.Replace(good, "@", ".x@", 1), "endless": good + strings.Repeat("0", 1000),
+		"empty":          "",
+		"no address":     sampleJoinToken.Token(),
+		"no host":        sampleJoinToken.Token() + "@:8005",
+		"no port":        sampleJoinToken.Token() + "@cp",
+		"port 0":         sampleJoinToken.Token() + "@cp:0",
+		"two addresses":  good + "@cp:1",
+		"path":           sampleJoinToken.Token() + "@cp/x:80",
+		"other mark":     strings.Replace(good, "sluicejoin", "join", 1),
+		"short id":       strings.Replace(good, "7e636f08", "7e636f0", 1),
+		"capital id":     strings.Replace(good, "7e636f08", "7E636f08", 1),
+		"cut secret":     strings.Replace(good, "C81b15", "C81b1", 1),
+		"strange secret": strings.Replace(good, "C81b15", "C8!b15", 1),
+		"cut hash":       strings.Replace(good, ".AQID", ".AQI", 1),
+		"another part":   strings.Replace(good, "@", ".x@", 1),
+		"endless":        good + strings.Repeat("0", 1000),
 	} {
 		got, err := tlsutil.ParseJoinLine(text)
 		if err == nil || got != (tlsutil.JoinLine{}) {

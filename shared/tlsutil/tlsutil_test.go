@@ -109,7 +109,13 @@ func newAuthority(t *testing.T) *authority {
 
 func (a *authority) issue(t *testing.T, name string, life time.Duration, alternatives ...string) *tlsutil.Identity {
 	t.Helper()
-	c := tlstest.Issue(t, tlstest.Options{Name: name, Hosts: alternatives, Issuer: a.ca, NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(life)})
+	c := tlstest.Issue(t, tlstest.Options{
+		Name:      name,
+		Hosts:     alternatives,
+		Issuer:    a.ca,
+		NotBefore: time.Now().Add(-2 * time.Hour),
+		NotAfter:  time.Now().Add(life),
+	})
 	id, err := tlsutil.Load(tlsutil.PKI, []byte(c.PEM), []byte(c.KeyPEM), []byte(a.ca.PEM))
 	if err != nil {
 		t.Fatal(err)

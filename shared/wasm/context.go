@@ -85,7 +85,17 @@ func (g *filterContext) lockInstance() error {
 		i.mu.Unlock()
 		return err
 	}
-	*g = filterContext{i: i, f: g.f, id: i.nextID(), root: root, run: g.run, sawBody: g.sawBody, buffered: g.buffered, buffering: g.buffering, wasBuffered: g.wasBuffered}
+	*g = filterContext{
+		i:           i,
+		f:           g.f,
+		id:          i.nextID(),
+		root:        root,
+		run:         g.run,
+		sawBody:     g.sawBody,
+		buffered:    g.buffered,
+		buffering:   g.buffering,
+		wasBuffered: g.wasBuffered,
+	}
 	i.contexts[g.id] = g
 	root.users++
 	if i.onContextCreate != nil {

@@ -60,11 +60,22 @@ func (m *module) instantiate() (*instance, error) {
 	}
 	i.mod = mod
 	for name, field := range map[string]*api.Function{
-		"proxy_on_context_create": &i.onContextCreate, "proxy_on_vm_start": &i.onVMStart, "proxy_on_configure": &i.onConfigure,
-		"proxy_on_done": &i.onDone, "proxy_on_delete": &i.onDelete, "proxy_on_log": &i.onLog,
-		"proxy_on_request_headers": &i.onRequestHeaders, "proxy_on_request_body": &i.onRequestBody, "proxy_on_request_trailers": &i.onRequestTrailers,
-		"proxy_on_response_headers": &i.onResponseHeaders, "proxy_on_response_body": &i.onResponseBody, "proxy_on_response_trailers": &i.onResponseTrailers,
-		"proxy_on_http_call_response": &i.onHTTPCallResponse, "proxy_on_foreign_function": &i.onForeignFunction, "proxy_on_tick": &i.onTick, "proxy_on_queue_ready": &i.onQueueReady,
+		"proxy_on_context_create":     &i.onContextCreate,
+		"proxy_on_vm_start":           &i.onVMStart,
+		"proxy_on_configure":          &i.onConfigure,
+		"proxy_on_done":               &i.onDone,
+		"proxy_on_delete":             &i.onDelete,
+		"proxy_on_log":                &i.onLog,
+		"proxy_on_request_headers":    &i.onRequestHeaders,
+		"proxy_on_request_body":       &i.onRequestBody,
+		"proxy_on_request_trailers":   &i.onRequestTrailers,
+		"proxy_on_response_headers":   &i.onResponseHeaders,
+		"proxy_on_response_body":      &i.onResponseBody,
+		"proxy_on_response_trailers":  &i.onResponseTrailers,
+		"proxy_on_http_call_response": &i.onHTTPCallResponse,
+		"proxy_on_foreign_function":   &i.onForeignFunction,
+		"proxy_on_tick":               &i.onTick,
+		"proxy_on_queue_ready":        &i.onQueueReady,
 	} {
 		*field = mod.ExportedFunction(name)
 	}

@@ -83,8 +83,13 @@ func newRuntime(t *testing.T, change func(o *wasm.Options)) (*wasm.Runtime, *log
 	}
 	log := &logBuffer{}
 	o := wasm.Options{
-		Files: files, Cache: filepath.Join(buildDir, "cache"), Settings: map[string]string{"role": "data_plane"}, Instances: 2, MaxMemory: 32 << 20, MaxTime: time.Minute, // test machines may be heavily loaded
-		Logger: hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: log}),
+		Files:     files,
+		Cache:     filepath.Join(buildDir, "cache"),
+		Settings:  map[string]string{"role": "data_plane"},
+		Instances: 2,
+		MaxMemory: 32 << 20,
+		MaxTime:   time.Minute, // test machines may be heavily loaded
+		Logger:    hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: log}),
 	}
 	if change != nil {
 		change(&o)
@@ -180,7 +185,12 @@ func TestCommands(t *testing.T) {
 		upstreamBody     string
 	}{
 		{name: "variable", do: "response show request.method", client: "x-show: GET"},
-		{name: "header", do: "response show request.headers.user-agent", request: pdktest.Request{Header: [][2]string{{"User-Agent", "me"}}}, client: "x-show: me"},
+		{
+			name:    "header",
+			do:      "response show request.headers.user-agent",
+			request: pdktest.Request{Header: [][2]string{{"User-Agent", "me"}}},
+			client:  "x-show: me",
+		},
 		{name: "route", do: "request show kong.route_name", client: "x-show: a-route"},
 		{name: "service as JSON", do: "request show kong.router.service", client: `x-show: "name":"a-service"`},
 		{name: "node", do: "request show kong.node.id", client: "x-show: 00000000-0000-4000-8000-00000000000d"},
@@ -199,12 +209,22 @@ func TestCommands(t *testing.T) {
 		{name: "property that is none yet", do: "response property kong.response.status 101", status: 200},
 		{name: "local response after the upstream", do: "response reply 419 late", status: 419, body: "late\n"},
 		{name: "request body", do: "body request-upper", request: pdktest.Request{Method: "POST", Body: "some text"}, upstreamBody: "SOME TEXT"},
-		{name: "request body that says it is a stream", do: "body request-upper", request: pdktest.Request{Method: "POST", Body: "some text", Proto: 20, Header: [][2]string{{"Content-Type", "application/grpc"}}}, upstreamBody: "SOME TEXT"},
+		{
+			name:         "request body that says it is a stream",
+			do:           "body request-upper",
+			request:      pdktest.Request{Method: "POST", Body: "some text", Proto: 20, Header: [][2]string{{"Content-Type", "application/grpc"}}},
+			upstreamBody: "SOME TEXT",
+		},
 		{name: "response body", do: "body upper", body: "HELLO"},
 		{name: "held response body", do: "body hold", body: "5:hello"},
 		{name: "call", do: "request call " + at + " /p tok", upstream: "x-call: 207 POST /p probe.test tok from the filter"},
 		{name: "call of nobody", do: "request call " + closed.Listener.Addr().String() + " /p tok", upstream: "x-call: broken connection"},
-		{name: "call from a body", do: "request-body call " + at + " /b tok", request: pdktest.Request{Method: "POST", Body: "b"}, upstream: "x-call: 207 POST /b"},
+		{
+			name:     "call from a body",
+			do:       "request-body call " + at + " /b tok",
+			request:  pdktest.Request{Method: "POST", Body: "b"},
+			upstream: "x-call: 207 POST /b",
+		},
 		{name: "name", do: "request resolve localhost", upstream: "x-resolved: [4 127 0 0 1]"},
 		{name: "address", do: "request resolve 10.0.0.1", upstream: "x-resolved: [10 0 0 1]"},
 		{name: "let go by a tick", do: "request pause", upstream: "x-woken: by a tick"},
@@ -390,7 +410,9 @@ func TestFind(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"oops!": "JSON decode error", `{"metrics":{"label_patterns":["invalid"]}}`: "file contains invalid metadata", `{"metrics":{"label_patterns":[{"label":"l"}]}}`: "needs a label and a pattern",
+		"oops!": "JSON decode error",
+		`{"metrics":{"label_patterns":["invalid"]}}`:     "file contains invalid metadata",
+		`{"metrics":{"label_patterns":[{"label":"l"}]}}`: "needs a label and a pattern",
 	} {
 		write("b.meta.json", text)
 		if _, err := wasm.Find(dir, []string{"user"}); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "b.meta.json") {

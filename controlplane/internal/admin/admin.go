@@ -209,12 +209,35 @@ func (a *API) register() {
 		evictedLeases = o.NodeRequests.EvictedLeases
 	}
 	a.node = node.Register(a.router, node.Options{
-		NodeID: o.NodeID, Hostname: o.Hostname, DBLess: o.DBLess, Dialect: o.Dialect, Plugins: o.Plugins, Fleet: o.Fleet, Conns: &a.conns, Proxy: o.Proxy, Cluster: o.Cluster,
-		StreamStats: o.Fleet.Stats, EvictedLeases: evictedLeases, ControlPlanes: o.ControlPlanes, Configuration: o.Configuration,
-		AppendMetrics: o.AppendMetrics, Position: o.Position, Fitness: o.Fitness, Health: o.Health, WriteError: o.WriteError, LogLevel: o.LogLevel, Logger: o.Logger,
+		NodeID:        o.NodeID,
+		Hostname:      o.Hostname,
+		DBLess:        o.DBLess,
+		Dialect:       o.Dialect,
+		Plugins:       o.Plugins,
+		Fleet:         o.Fleet,
+		Conns:         &a.conns,
+		Proxy:         o.Proxy,
+		Cluster:       o.Cluster,
+		StreamStats:   o.Fleet.Stats,
+		EvictedLeases: evictedLeases,
+		ControlPlanes: o.ControlPlanes,
+		Configuration: o.Configuration,
+		AppendMetrics: o.AppendMetrics,
+		Position:      o.Position,
+		Fitness:       o.Fitness,
+		Health:        o.Health,
+		WriteError:    o.WriteError,
+		LogLevel:      o.LogLevel,
+		Logger:        o.Logger,
 	})
 	a.addOpenAPI()
-	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Dialect: o.Dialect, Plugins: o.Plugins, Filters: o.Filters, OtherSchemas: accesscontrol.Schemas()})
+	a.entities = entities.Register(a.router, entities.Options{
+		Kinds:        o.Kinds,
+		Dialect:      o.Dialect,
+		Plugins:      o.Plugins,
+		Filters:      o.Filters,
+		OtherSchemas: accesscontrol.Schemas(),
+	})
 	clustering.Register(a.router, clustering.Options{
 		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
 		Collisions: o.Collisions, NodeID: o.NodeID, MaxBody: o.MaxBody,

@@ -51,7 +51,12 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 	g.tokens = access.NewDirectory(g.log.Store(), nil)
 	batches := &batch.Store{Store: g.log.Store()}
 	guard := &rollout.Guard{Store: batches}
-	c, err := catalog.New(t.Context(), catalog.Options{Plugins: plugins.Bundled().Set, Store: isolation.Store(guard, kinds, plugins.Bundled().Set), Kinds: kinds, CanRefuse: catalog.RefusingPlugins(plugins.Bundled().Set)})
+	c, err := catalog.New(t.Context(), catalog.Options{
+		Plugins:   plugins.Bundled().Set,
+		Store:     isolation.Store(guard, kinds, plugins.Bundled().Set),
+		Kinds:     kinds,
+		CanRefuse: catalog.RefusingPlugins(plugins.Bundled().Set),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,8 +168,11 @@ func TestCustomTokenHeader(t *testing.T) {
 func TestRolesByMethodAndPath(t *testing.T) {
 	g := newAuthServer(t, nil)
 	tokens := map[string]string{
-		"r": g.createToken(access.TokenRequest{Role: access.ReadOnly}), "e": g.createToken(access.TokenRequest{Role: access.Editor}), "a": g.createToken(access.TokenRequest{Role: access.Admin}),
-		"d": g.createToken(access.TokenRequest{Role: access.Editor, Workspace: "default"}), "o": g.createToken(access.TokenRequest{Role: access.Admin, Workspace: "other"}),
+		"r": g.createToken(access.TokenRequest{Role: access.ReadOnly}),
+		"e": g.createToken(access.TokenRequest{Role: access.Editor}),
+		"a": g.createToken(access.TokenRequest{Role: access.Admin}),
+		"d": g.createToken(access.TokenRequest{Role: access.Editor, Workspace: "default"}),
+		"o": g.createToken(access.TokenRequest{Role: access.Admin, Workspace: "other"}),
 	}
 	for _, test := range []struct {
 		method, path, body, may string

@@ -34,7 +34,11 @@ var largeAPI = sync.OnceValues(func() (*admin.API, error) {
 	document := map[string][]schema.Object{}
 	for i := range services {
 		name := fmt.Sprintf("service-%05d", i)
-		document["services"] = append(document["services"], schema.Object{"name": name, "host": name + ".example", "tags": []any{"bench", fmt.Sprintf("team-%d", i%100)}})
+		document["services"] = append(document["services"], schema.Object{
+			"name": name,
+			"host": name + ".example",
+			"tags": []any{"bench", fmt.Sprintf("team-%d", i%100)},
+		})
 		document["consumers"] = append(document["consumers"], schema.Object{"username": fmt.Sprintf("consumer-%05d", i), "custom_id": fmt.Sprint(i)})
 		for j := range routes {
 			document["routes"] = append(document["routes"], schema.Object{
@@ -55,7 +59,15 @@ var largeAPI = sync.OnceValues(func() (*admin.API, error) {
 	if _, err := c.Replace(benchContext, document); err != nil {
 		return nil, err
 	}
-	return admin.New(admin.Options{Catalog: c, Kinds: kinds, Plugins: plugins.Bundled().Set, Fleet: &fakeFleet{}, Position: st.Position, NodeID: nodeID, Hostname: "host"})
+	return admin.New(admin.Options{
+		Catalog:  c,
+		Kinds:    kinds,
+		Plugins:  plugins.Bundled().Set,
+		Fleet:    &fakeFleet{},
+		Position: st.Position,
+		NodeID:   nodeID,
+		Hostname: "host",
+	})
 })
 
 // call sends one request directly to the handler.

@@ -12,7 +12,12 @@ import (
 // newCatalog creates a real catalog on a store.
 func newCatalog(t *testing.T, st store.Store, kinds *entity.Kinds) *catalog.Catalog {
 	t.Helper()
-	c, err := catalog.New(t.Context(), catalog.Options{Plugins: plugins.Bundled().Set, Store: st, Kinds: kinds, CanRefuse: catalog.RefusingPlugins(plugins.Bundled().Set)})
+	c, err := catalog.New(t.Context(), catalog.Options{
+		Plugins:   plugins.Bundled().Set,
+		Store:     st,
+		Kinds:     kinds,
+		CanRefuse: catalog.RefusingPlugins(plugins.Bundled().Set),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

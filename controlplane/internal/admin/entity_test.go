@@ -73,7 +73,10 @@ func TestWritesReturnRevision(t *testing.T) {
 }
 
 func TestWaitParameter(t *testing.T) {
-	f := &fakeFleet{result: nodelist.WaitResult{Applied: 1, Total: 3, Missing: []string{"n2"}, Refused: map[string]string{"n3": "no", "n1": "no"}}, err: nodelist.ErrNotApplied}
+	f := &fakeFleet{
+		result: nodelist.WaitResult{Applied: 1, Total: 3, Missing: []string{"n2"}, Refused: map[string]string{"n3": "no", "n1": "no"}},
+		err:    nodelist.ErrNotApplied,
+	}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	for _, bad := range []headers{
 		{"X-Sluice-Wait": "some"},
@@ -92,7 +95,11 @@ func TestWaitParameter(t *testing.T) {
 	}
 	s.do("GET", "/services/x", nil, "").wantStatus(404) // rejected before the write
 	for _, spec := range []string{"all", "quorum", "50%", "2"} {
-		r := s.do("POST", "/services", headers{"Content-Type": "application/json", "X-Sluice-Wait": spec, "X-Sluice-Wait-Timeout": "0.5"}, `{"host":"h"}`).wantStatus(201)
+		r := s.do("POST", "/services", headers{
+			"Content-Type":          "application/json",
+			"X-Sluice-Wait":         spec,
+			"X-Sluice-Wait-Timeout": "0.5",
+		}, `{"host":"h"}`).wantStatus(201)
 		for name, want := range map[string]string{"X-Sluice-Applied": "1/3", "X-Sluice-Missing": "n2", "X-Sluice-Refused": "n1, n3"} {
 			if got := r.header.Get(name); got != want {
 				t.Errorf("%s: %s is %q, want %q", spec, name, got, want)

@@ -38,8 +38,12 @@ func TestExplain(t *testing.T) {
 	}
 	json := headers{"Content-Type": "application/json"}
 	for body, says := range map[string]string{
-		`{"method":"GET"}`: "path: required", `{"path":"a"}`: "path: should start", `{"path":1}`: "path: a number", `{"path":"/","headers":{"a":1}}`: "headers.a",
-		`{"path":"/","scheme":"ftp"}`: "scheme", `{`: "Cannot parse JSON body",
+		`{"method":"GET"}`:               "path: required",
+		`{"path":"a"}`:                   "path: should start",
+		`{"path":1}`:                     "path: a number",
+		`{"path":"/","headers":{"a":1}}`: "headers.a",
+		`{"path":"/","scheme":"ftp"}`:    "scheme",
+		`{`:                              "Cannot parse JSON body",
 	} {
 		s.do("POST", "/routes/explain", json, body).wantStatus(400).wantBody(says).wantAbsent("ExplainArguments")
 	}

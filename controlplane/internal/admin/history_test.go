@@ -222,7 +222,9 @@ func TestRestoreWhileOthersWrite(t *testing.T) {
 func TestHistoryPermissions(t *testing.T) {
 	g := newAuthServer(t, nil)
 	tokens := map[string]string{
-		"admin": g.createToken(access.TokenRequest{Role: access.Admin}), "editor": g.createToken(access.TokenRequest{Role: access.Editor}), "reader": g.createToken(access.TokenRequest{Role: access.ReadOnly}),
+		"admin":  g.createToken(access.TokenRequest{Role: access.Admin}),
+		"editor": g.createToken(access.TokenRequest{Role: access.Editor}),
+		"reader": g.createToken(access.TokenRequest{Role: access.ReadOnly}),
 	}
 	if w := g.send("POST", "/workspaces", tokens["admin"], `{"name":"team"}`); w.Code != 201 {
 		t.Fatal(w.Body)

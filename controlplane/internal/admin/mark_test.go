@@ -132,7 +132,12 @@ func TestHealthOfNodes(t *testing.T) {
 	report := nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{
 		{Upstream: upstream.ID, Target: target.ID, Health: "DNS_ERROR", Since: 5, Reason: "names"}, {Upstream: "other", Target: "t", Health: "UNHEALTHY"},
 	}}
-	f.nodes = []*nodelist.NodeInfo{{Row: nodelist.Row{ID: "b", Hostname: "host-b"}, State: nodelist.Away, Missing: true, Report: nodereport.Report{Balancer: &report}}, {State: nodelist.Applied}}
+	f.nodes = []*nodelist.NodeInfo{{
+		Row:     nodelist.Row{ID: "b", Hostname: "host-b"},
+		State:   nodelist.Away,
+		Missing: true,
+		Report:  nodereport.Report{Balancer: &report},
+	}, {State: nodelist.Applied}}
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`).
 		wantBody(`"nodes":[{"addresses":[],"health":"DNS_ERROR","hostname":"host-b","node_id":"b","reported":true,"since":5,"why":"names"}]`)
 	f.nodes[0].State = nodelist.Applied

@@ -48,7 +48,13 @@ func (f *fakeFleet) Revision(uint64) nodelist.Revision { return f.revision }
 func (f *fakeFleet) RevisionCounts(revisions []uint64) []nodelist.Counts {
 	out := make([]nodelist.Counts, len(revisions))
 	for i := range out {
-		out[i] = nodelist.Counts{Known: true, Applied: len(f.revision.Applied), Refused: len(f.revision.Refused), Missing: len(f.revision.Missing), PropagationTime: f.revision.PropagationTime}
+		out[i] = nodelist.Counts{
+			Known:           true,
+			Applied:         len(f.revision.Applied),
+			Refused:         len(f.revision.Refused),
+			Missing:         len(f.revision.Missing),
+			PropagationTime: f.revision.PropagationTime,
+		}
 	}
 	return out
 }

@@ -29,7 +29,12 @@ func (a *API) openAPI() schema.Object {
 	for _, e := range a.router.Endpoints {
 		d := a.entities.Paths[e.Pattern]
 		out := &openapi.Endpoint{
-			Pattern: e.Pattern, PathParameters: rest.ParamNames(e.Pattern), Methods: slices.Collect(maps.Keys(e.Methods)), Entity: d.Def, Role: d.Role, Parent: d.Related,
+			Pattern:        e.Pattern,
+			PathParameters: rest.ParamNames(e.Pattern),
+			Methods:        slices.Collect(maps.Keys(e.Methods)),
+			Entity:         d.Def,
+			Role:           d.Role,
+			Parent:         d.Related,
 		}
 		out.Membership = a.entities.Memberships[e.Pattern]
 		switch e.Pattern {

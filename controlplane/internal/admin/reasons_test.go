@@ -47,7 +47,12 @@ func TestRefusedReasonsHideOtherWorkspaces(t *testing.T) {
 	if own, all := g.refusedEntityNames(g.team), g.refusedEntityNames(g.root); !slices.Equal(own, []string{"own"}) || len(all) != 5 {
 		t.Errorf("the tenant sees %q and the operator %q", own, all)
 	}
-	f.stats.EntityErrors = []heldback.EntityError{{Refusal: heldback.Refusal{Kind: "plugins", ID: "7", Name: "foreign", Message: "a \"b\"\nc"}, Outcome: "blocking", Workspace: pay, Nodes: 2}}
+	f.stats.EntityErrors = []heldback.EntityError{{
+		Refusal:   heldback.Refusal{Kind: "plugins", ID: "7", Name: "foreign", Message: "a \"b\"\nc"},
+		Outcome:   "blocking",
+		Workspace: pay,
+		Nodes:     2,
+	}}
 	g.wantStatus(200, g.team, "GET /team/metrics").wantAbsent("foreign")
 	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.Observer}), "GET /metrics").
 		wantBody(`sluice_config_entity_error{kind="plugins",id="7",name="foreign",workspace_id="` + pay + `",outcome="blocking",field="",message="a \"b\"\nc"} 2`)

@@ -18,9 +18,16 @@ func TestRevisions(t *testing.T) {
 	f := &fakeFleet{revision: nodelist.Revision{
 		Known: true, AnnouncedAt: time.Now(), PropagationTime: 0,
 		Applied: []nodelist.NodeRevision{{ID: "n1", Hostname: "east", Connected: true, At: time.Now().Add(time.Minute), Serving: store.Position{Revision: 3}}},
-		Refused: []nodelist.NodeRevision{{ID: "n2", Hostname: "west", Connected: true, At: time.Now(), Serving: store.Position{Revision: 1}, Errors: []heldback.Refusal{
-			{Kind: "plugins", ID: "p", Name: "rate-limiting", Field: "config.minute", Message: "too large"},
-		}}},
+		Refused: []nodelist.NodeRevision{{
+			ID:        "n2",
+			Hostname:  "west",
+			Connected: true,
+			At:        time.Now(),
+			Serving:   store.Position{Revision: 1},
+			Errors: []heldback.Refusal{
+				{Kind: "plugins", ID: "p", Name: "rate-limiting", Field: "config.minute", Message: "too large"},
+			},
+		}},
 		Missing: []nodelist.NodeRevision{{ID: "n3"}},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })

@@ -43,10 +43,19 @@ func TestRolloutRequestErrors(t *testing.T) {
 	g := newTenants(t, nil)
 	change := "POST /rollouts " + strings.TrimSuffix(batchBody("PUT /consumers/c"), "}")
 	for rest, field := range map[string]string{
-		`[]`: "stages", `[{}]`: "percent or labels", `[{"percent":0}]`: "percent", `[{"percent":101}]`: "percent", `[{"percent":"1"}]`: "percent",
-		`[{"percent":50},{"percent":25}]`: "index 1", `[{"percent":1,"bake_seconds":-1}]`: "bake_seconds", `[{"percent":1,"bake":1}]`: "bake",
-		`[{"percent":1}],"config":{}`: "either", `[{"percent":1}],"gates":{"disabled":["rejected_config"]}`: "disabled", `[{"labels":[]}]`: "labels",
-		`[{"percent":1}],"gates":{"expected_statuses":[200]}`: "expected_statuses", `[{"percent":1}],"gates":{"max_success_decrease":2}`: "max_success_decrease",
+		`[]`:                                "stages",
+		`[{}]`:                              "percent or labels",
+		`[{"percent":0}]`:                   "percent",
+		`[{"percent":101}]`:                 "percent",
+		`[{"percent":"1"}]`:                 "percent",
+		`[{"percent":50},{"percent":25}]`:   "index 1",
+		`[{"percent":1,"bake_seconds":-1}]`: "bake_seconds",
+		`[{"percent":1,"bake":1}]`:          "bake",
+		`[{"percent":1}],"config":{}`:       "either",
+		`[{"percent":1}],"gates":{"disabled":["rejected_config"]}`: "disabled",
+		`[{"labels":[]}]`: "labels",
+		`[{"percent":1}],"gates":{"expected_statuses":[200]}`: "expected_statuses",
+		`[{"percent":1}],"gates":{"max_success_decrease":2}`:  "max_success_decrease",
 	} {
 		g.wantStatus(400, g.root, change+`,"stages":`+rest+"}").wantBody(field)
 	}

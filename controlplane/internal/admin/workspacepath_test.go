@@ -14,7 +14,11 @@ func TestEndpointsDoNotShadowWorkspaces(t *testing.T) {
 	g := newTenants(t, func(o *admin.Options) {
 		// A catalog without plugins allows workspaces named like a plugin's collection, as an older
 		// release would.
-		old, err := catalog.New(t.Context(), catalog.Options{Plugins: plugins.Bundled().Set, Store: o.Batches, Kinds: entity.NewKinds(entity.Options{Flavor: entity.Expressions})})
+		old, err := catalog.New(t.Context(), catalog.Options{
+			Plugins: plugins.Bundled().Set,
+			Store:   o.Batches,
+			Kinds:   entity.NewKinds(entity.Options{Flavor: entity.Expressions}),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -56,7 +56,11 @@ func (r *reporter) warn(ctx context.Context, ref graph.Ref, reason, message stri
 	event, err := encode(eventKind, &corev1.Event{
 		ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%s.%.8x", prefix, hash), Namespace: cmp.Or(ref.Name.Namespace, metav1.NamespaceDefault)},
 		InvolvedObject: corev1.ObjectReference{
-			APIVersion: ref.Kind.Resource.GroupVersion().String(), Kind: ref.Kind.Name, Namespace: ref.Name.Namespace, Name: ref.Name.Name, UID: object.GetUID(),
+			APIVersion: ref.Kind.Resource.GroupVersion().String(),
+			Kind:       ref.Kind.Name,
+			Namespace:  ref.Name.Namespace,
+			Name:       ref.Name.Name,
+			UID:        object.GetUID(),
 		},
 		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Count: 1, FirstTimestamp: now, LastTimestamp: now,
 		Source: corev1.EventSource{Component: fieldManager},

@@ -28,7 +28,12 @@ type objectCache struct {
 }
 
 func newObjectCache(all []*graph.Kind) *objectCache {
-	c := &objectCache{wake: make(chan struct{}, 1), objects: map[*graph.Kind]map[graph.Name]*item{}, changed: map[graph.Ref]*item{}, wanted: map[graph.Ref]bool{}}
+	c := &objectCache{
+		wake:    make(chan struct{}, 1),
+		objects: map[*graph.Kind]map[graph.Name]*item{},
+		changed: map[graph.Ref]*item{},
+		wanted:  map[graph.Ref]bool{},
+	}
 	for _, kind := range all {
 		c.objects[kind] = map[graph.Name]*item{}
 	}

@@ -44,11 +44,16 @@ func TestProgrammedFollowsTheDataPlanes(t *testing.T) {
 				ref := kinds.KongConsumer.Ref(object)
 				r := newReporter(nil, newObjectCache(kinds.All), graph.Name{}, hclog.NewNullLogger(), &metrics{})
 				defer r.stop()
-				r.update(map[string]*report{"unit": {revision: needed, at: time.Now().Add(-time.Hour), translated: []metav1.Object{object}, statuses: []graph.Status{{
-					Object: ref, Update: func(o metav1.Object, p graph.Progress) {
-						o.(*kinds.Consumer).Status.Conditions[0].Status = map[bool]metav1.ConditionStatus{true: "True", false: "False"}[p.Programmed]
-					},
-				}}}}, maps.Keys(map[graph.Ref]bool{}))
+				r.update(map[string]*report{"unit": {
+					revision:   needed,
+					at:         time.Now().Add(-time.Hour),
+					translated: []metav1.Object{object},
+					statuses: []graph.Status{{
+						Object: ref, Update: func(o metav1.Object, p graph.Progress) {
+							o.(*kinds.Consumer).Status.Conditions[0].Status = map[bool]metav1.ConditionStatus{true: "True", false: "False"}[p.Programmed]
+						},
+					}},
+				}}, maps.Keys(map[graph.Ref]bool{}))
 				for _, f := range test.fleets {
 					r.setFleet(f)
 				}

@@ -41,7 +41,11 @@ func modernize(kind *graph.Kind, u *unstructured.Unstructured) {
 	spec, _ := u.Object["spec"].(map[string]any)
 	if tls, ok := spec["tls"].(map[string]any); ok && kind == kinds.BackendTLSPolicy.Kind { // v1alpha2
 		spec["targetRefs"] = []any{spec["targetRef"]}
-		spec["validation"] = map[string]any{"hostname": tls["hostname"], "caCertificateRefs": tls["caCertRefs"], "wellKnownCACertificates": tls["wellKnownCACerts"]}
+		spec["validation"] = map[string]any{
+			"hostname":                tls["hostname"],
+			"caCertificateRefs":       tls["caCertRefs"],
+			"wellKnownCACertificates": tls["wellKnownCACerts"],
+		}
 	}
 	replaceCoreGroup(spec)
 }

@@ -18,7 +18,11 @@ import (
 func newReviewer(t *testing.T) *Controller {
 	t.Helper()
 	v, st := graphtest.NewValidatorAndStore(t)
-	c := &Controller{o: Options{Catalog: v.Catalog, Kinds: v.Kinds, Store: st, Logger: hclog.NewNullLogger()}, config: graphtest.Config, cache: newObjectCache(kinds.All)}
+	c := &Controller{
+		o:      Options{Catalog: v.Catalog, Kinds: v.Kinds, Store: st, Logger: hclog.NewNullLogger()},
+		config: graphtest.Config,
+		cache:  newObjectCache(kinds.All),
+	}
 	c.addWatchers([]string{"default"})
 	for _, w := range c.watchers {
 		w.listed.Store(true)
@@ -57,10 +61,22 @@ func TestAdmission(t *testing.T) {
 		{name: "typo", object: typo, denial: "config.typo"},
 		{name: "bad edit", old: globalPlugin("plugin: key-auth"), object: typo, denial: "config.typo"},
 		{name: "unused plugin", object: object("KongPlugin", "plugin: crs"), denial: "crs"},
-		{name: "unused plugin without a class", object: strings.Replace(object("KongPlugin", "plugin: crs"), "kubernetes.io/ingress.class", "a", 1), warning: "crs"},
+		{
+			name:    "unused plugin without a class",
+			object:  strings.Replace(object("KongPlugin", "plugin: crs"), "kubernetes.io/ingress.class", "a", 1),
+			warning: "crs",
+		},
 		{name: "error after a missing plugin", object: broken, denial: "whitelist-source-range"},
-		{name: "bad regex", object: object("HTTPRoute", "spec: {parentRefs: [{name: x}], rules: [{matches: [{path: {type: RegularExpression, value: '/('}}]}]}"), denial: "spec.rules[0]"},
-		{name: "fault that mentions a kind", object: shopIngress("nginx.ingress.kubernetes.io/whitelist-source-range: Ingress", "/a"), denial: "whitelist-source-range"},
+		{
+			name:   "bad regex",
+			object: object("HTTPRoute", "spec: {parentRefs: [{name: x}], rules: [{matches: [{path: {type: RegularExpression, value: '/('}}]}]}"),
+			denial: "spec.rules[0]",
+		},
+		{
+			name:   "fault that mentions a kind",
+			object: shopIngress("nginx.ingress.kubernetes.io/whitelist-source-range: Ingress", "/a"),
+			denial: "whitelist-source-range",
+		},
 		{name: "partial repair", old: globalPlugin("plugin: crs"), object: typo, warning: "config.typo"},
 		{name: "disabled", object: globalPlugin("plugin: crs, disabled: true"), warning: "crs"},
 		{name: "ignored annotation", object: shopIngress("haproxy.org/x: z", "/a"), warning: "haproxy.org/x"},
@@ -76,9 +92,18 @@ func TestAdmission(t *testing.T) {
 		{name: "early member", object: object("KongConsumer", "username: a, consumerGroups: [later]")},
 		{name: "early CA", object: object("KongPlugin", "plugin: mtls-auth, config: {ca_certificates: [00000000-0000-4000-8000-000000000001]}")},
 		{name: "early Gateway", object: object("Gateway", listener)},
-		{name: "early client CA", object: object("Gateway", strings.Replace(listener, "{", "{tls: {frontend: {default: {validation: {caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}}}, ", 1))},
-		{name: "early policy", object: object("BackendTLSPolicy", "spec: {targetRefs: [{group: '', kind: Service, name: web}], validation: {hostname: a.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}")},
-		{name: "early route", object: object("HTTPRoute", "spec: {parentRefs: [{name: x, sectionName: later}], rules: [{backendRefs: [{name: later, port: 80}]}]}")},
+		{
+			name:   "early client CA",
+			object: object("Gateway", strings.Replace(listener, "{", "{tls: {frontend: {default: {validation: {caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}}}, ", 1)),
+		},
+		{
+			name:   "early policy",
+			object: object("BackendTLSPolicy", "spec: {targetRefs: [{group: '', kind: Service, name: web}], validation: {hostname: a.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}"),
+		},
+		{
+			name:   "early route",
+			object: object("HTTPRoute", "spec: {parentRefs: [{name: x, sectionName: later}], rules: [{backendRefs: [{name: later, port: 80}]}]}"),
+		},
 	} {
 		r := c.admit(&admissionv1.AdmissionRequest{Object: raw(test.object), OldObject: raw(test.old)})
 		if r.Allowed != (test.denial == "") || !strings.Contains(r.Result.String(), test.denial) {

@@ -31,10 +31,16 @@ var testTranslator = graph.NewTranslator("test", kinds.ConfigMap, func(v *graph.
 		panic("broken translator")
 	}
 	service := v.Add("", graph.Entity{Kind: "services", Fields: schema.Object{"host": "example.test"}})
-	route := v.Add("", graph.Entity{Kind: "routes", Fields: schema.Object{"name": m.Data["name"], "paths": []string{"/" + m.Name}, "service": graph.Reference(service)}})
+	route := v.Add("", graph.Entity{
+		Kind:   "routes",
+		Fields: schema.Object{"name": m.Data["name"], "paths": []string{"/" + m.Name}, "service": graph.Reference(service)},
+	})
 	if password := m.Data["password"]; password != "" {
 		consumer := v.Add("", graph.Entity{Kind: "consumers", Fields: schema.Object{"username": m.Name}})
-		v.Add("", graph.Entity{Kind: "basicauth_credentials", Fields: schema.Object{"username": m.Name, "password": password, "consumer": graph.Reference(consumer)}})
+		v.Add("", graph.Entity{
+			Kind:   "basicauth_credentials",
+			Fields: schema.Object{"username": m.Name, "password": password, "consumer": graph.Reference(consumer)},
+		})
 	}
 	if config := m.Data["config"]; config != "" {
 		fields, _ := schema.DecodeObject([]byte(config))

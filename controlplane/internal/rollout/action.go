@@ -131,7 +131,11 @@ func (m *Manager) commit(ctx context.Context, tx store.WriteTx, r *Rollout) erro
 		return err
 	}
 	if r.isTenantRollout() { // check workspace isolation again: another workspace may have added a colliding route
-		ctx = access.WithGrant(ctx, &access.Grant{Principal: &access.Principal{}, Confined: true, Attributes: access.Attributes{Area: access.Entities, Workspace: r.Workspace.Name}})
+		ctx = access.WithGrant(ctx, &access.Grant{
+			Principal:  &access.Principal{},
+			Confined:   true,
+			Attributes: access.Attributes{Area: access.Entities, Workspace: r.Workspace.Name},
+		})
 	}
 	entities := catalog.EntriesOf(set.changes)
 	_, _, err = m.o.Store.Catalog.Restore(ctx, "", func(store.Tx) ([]catalog.RestoreEntry, error) { return entities, nil })

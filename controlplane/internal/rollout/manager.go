@@ -91,7 +91,13 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		changes[i].Before = nil // the store already has the old version
 	}
 	r := &Rollout{
-		ID: uuid.NewString(), Workspace: q.Workspace, CreatedBy: actorFromContext(ctx), CreatedAt: now(), Stages: q.Stages, Gates: q.Gates, Changes: len(changes),
+		ID:         uuid.NewString(),
+		Workspace:  q.Workspace,
+		CreatedBy:  actorFromContext(ctx),
+		CreatedAt:  now(),
+		Stages:     q.Stages,
+		Gates:      q.Gates,
+		Changes:    len(changes),
 		Scope:      scopeOf(q.Change.Changes()),
 		Evidence:   Evidence{Verdict: gate.Insufficient, Baseline: otherNodes, Checks: []gate.Check{}},
 		DiffMasked: true,

@@ -234,7 +234,10 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		{"hmac-auth", `{"algorithms":["hmac-sha512"]}`, signed(time.Now(), "hmac-sha256", "date"), "algorithm is 'hmac-sha256', but algorithms has 'hmac-sha512'"},
 		{"hmac-auth", "", signed(time.Now(), "hmac-sha256", "date X-Customer-Number"), "the header 'X-Customer-Number', which the request does not have; the string to sign is…"},
 		{"oauth2", grants, plugintest.Request{Method: "POST", Path: "/oauth2/token?grant_type=password&client_id=id&client_secret=s"}, "application 'shop' has no redirect_uris…"},
-		{"oauth2", grants, plugintest.Request{Method: "POST", Path: "/oauth2/token?grant_type=client_credentials&client_id=id&client_secret=x"}, "wrong client_secret for application 'shop'"},
+		{"oauth2", grants, plugintest.Request{
+			Method: "POST",
+			Path:   "/oauth2/token?grant_type=client_credentials&client_id=id&client_secret=x",
+		}, "wrong client_secret for application 'shop'"},
 		{"oauth2", grants, plugintest.Request{Method: "POST", Path: "/oauth2/authorize"}, "no provision_key in the parameters"},
 		{"openid-connect", fmt.Sprintf(oidc, ""), authorized("a.b.c"), "with the scheme Bearer, but got header 'Authorization' without a scheme"},
 		{"openid-connect", fmt.Sprintf(oidc, ""), issued("k1", "https://other.test", now+60), "the issuer is 'https://other.test', but the provider's discovery document has 'https://idp.test'"},

@@ -47,7 +47,12 @@ func maskingGateway(t *testing.T, routeProtocol, serviceProtocol string, upstrea
 	g := newGatewayOn(t, settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", HTTP2: true}, nil, maskingPlugin)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": serviceProtocol + "://" + up.Listener.Addr().String()}),
-		g.change("routes", schema.Object{"paths": []any{"/"}, "protocols": []any{routeProtocol}, "strip_path": false, "service": schema.Object{"id": serviceID}}),
+		g.change("routes", schema.Object{
+			"paths":      []any{"/"},
+			"protocols":  []any{routeProtocol},
+			"strip_path": false,
+			"service":    schema.Object{"id": serviceID},
+		}),
 		g.change("plugins", schema.Object{"name": "masking"}),
 	)
 	return g

@@ -63,7 +63,11 @@ func TestClientCertificates(t *testing.T) {
 		g.serve(
 			pair(ofService, "service"), pair(ofUpstream, "upstream"), g.change("services", service), g.change("upstreams", upstream),
 			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": ref(serviceID)}),
-			g.change("targets", schema.Object{"id": "00000002-0000-4000-8000-000000000000", "target": server.Listener.Addr().String(), "upstream": ref(upstreamID)}),
+			g.change("targets", schema.Object{
+				"id":       "00000002-0000-4000-8000-000000000000",
+				"target":   server.Listener.Addr().String(),
+				"upstream": ref(upstreamID),
+			}),
 		)
 		const get = "GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
 		if r := g.do(get); r.body != c.want {

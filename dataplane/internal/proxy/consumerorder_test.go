@@ -163,8 +163,20 @@ func (l *phaseLog) plugins() []*pdk.Plugin {
 		return pdk.Phases{Log: func(*pdk.Exchange) { l.logged <- struct{}{} }}, nil
 	}
 	return []*pdk.Plugin{
-		{Name: "witness", Priority: 900, Role: pdk.RolePolicy, Build: pdk.Build(witness), Schema: &schema.Schema{Name: "witness", Fields: []schema.Field{fields}}},
-		{Name: "last", Priority: -1, Role: pdk.RoleOptional, Build: pdk.Build(last), Schema: &schema.Schema{Name: "last", Fields: []schema.Field{schema.PluginConfig()}}},
+		{
+			Name:     "witness",
+			Priority: 900,
+			Role:     pdk.RolePolicy,
+			Build:    pdk.Build(witness),
+			Schema:   &schema.Schema{Name: "witness", Fields: []schema.Field{fields}},
+		},
+		{
+			Name:     "last",
+			Priority: -1,
+			Role:     pdk.RoleOptional,
+			Build:    pdk.Build(last),
+			Schema:   &schema.Schema{Name: "last", Fields: []schema.Field{schema.PluginConfig()}},
+		},
 	}
 }
 

@@ -58,9 +58,13 @@ func (g recordingGateway) expectFor(r *http.Response, want string) *requestlog.R
 }
 
 func TestReasonsOfPlugins(t *testing.T) {
-	failing := &pdk.Plugin{Name: "failing", Schema: &schema.Schema{Name: "failing", Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig()}}, Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) {
-		return pdk.Phases{Access: func(x *pdk.Exchange) error { return errors.New("cannot use " + x.Request.RawQuery) }}, nil
-	})}
+	failing := &pdk.Plugin{
+		Name:   "failing",
+		Schema: &schema.Schema{Name: "failing", Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig()}},
+		Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) {
+			return pdk.Phases{Access: func(x *pdk.Exchange) error { return errors.New("cannot use " + x.Request.RawQuery) }}, nil
+		}),
+	}
 	g := newRecordingGateway(t, 0, failing)
 	url := testServer(t, func(http.ResponseWriter, *http.Request) {})
 	lua := func(phase, code string) string {

@@ -100,7 +100,12 @@ func TestClientDisconnect(t *testing.T) {
 				"unhealthy": schema.Object{"http_failures": 1, "tcp_failures": 1, "timeouts": 1, "http_statuses": []any{499, 502, 504}},
 			}}}
 			g.serveBalanced(schema.Object{"read_timeout": 60000}, upstream, []string{address}, schema.Object{"name": "listening"})
-			g.apply(g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "request_buffering": false}))
+			g.apply(g.change("routes", schema.Object{
+				"id":                routeID,
+				"paths":             []any{"/"},
+				"service":           schema.Object{"id": serviceID},
+				"request_buffering": false,
+			}))
 			nc := g.dialAndSend(test.request, testkit.Timeout)
 			<-entered
 			if test.status == 200 {
@@ -211,7 +216,12 @@ func TestTruncatedUpload(t *testing.T) {
 					statuses := make(chan int, 9)
 					g := newGateway(t, nil, statusRecorderPlugin(statuses))
 					g.serveBalanced(schema.Object{"read_timeout": 60000, "write_timeout": 60000}, nil, []string{newFaultyServer(t, "ok").address()}, schema.Object{"name": "listening"})
-					g.apply(g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "request_buffering": buffered}))
+					g.apply(g.change("routes", schema.Object{
+						"id":                routeID,
+						"paths":             []any{"/"},
+						"service":           schema.Object{"id": serviceID},
+						"request_buffering": buffered,
+					}))
 					nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\n"+body, testkit.Timeout)
 					defer func() { _ = nc.Close() }()
 					if half {

@@ -72,7 +72,12 @@ func (f *pluginFixture) entities(g *gateway, c *pluginCase, routeProtocol, servi
 		g.change("hmacauth_credentials", schema.Object{"username": "c", "secret": "secret", "consumer": schema.Object{"id": plugintest.ConsumerID}}),
 		g.change("ca_certificates", schema.Object{"id": plugintest.CAID, "cert": f.ca.PEM}),
 		g.change("services", schema.Object{"id": serviceID, "url": serviceURL}),
-		g.change("routes", schema.Object{"paths": []any{"/"}, "protocols": []any{routeProtocol}, "strip_path": false, "service": schema.Object{"id": serviceID}}),
+		g.change("routes", schema.Object{
+			"paths":      []any{"/"},
+			"protocols":  []any{routeProtocol},
+			"strip_path": false,
+			"service":    schema.Object{"id": serviceID},
+		}),
 		g.change("plugins", schema.Object{"name": c.plugin(), "config": o}),
 	}
 }

@@ -239,8 +239,13 @@ func TestExplainStreams(t *testing.T) {
 func TestExplainRejectsInvalidInput(t *testing.T) {
 	g := newGateway(t, nil)
 	for want, q := range map[string]explain.Request{
-		"path": {Path: "a", Scheme: "http"}, "scheme": {Path: "/", Scheme: "ftp"}, "http": {Path: "/", Scheme: "http", HTTP: "4"},
-		"source": {Path: "/", Scheme: "http", Source: "x"}, "destination": {Scheme: "tcp", Destination: "x"}, "port": {Path: "/", Scheme: "http", Port: 70000}, "consumer": {Path: "/", Scheme: "http", Consumer: "nobody"},
+		"path":        {Path: "a", Scheme: "http"},
+		"scheme":      {Path: "/", Scheme: "ftp"},
+		"http":        {Path: "/", Scheme: "http", HTTP: "4"},
+		"source":      {Path: "/", Scheme: "http", Source: "x"},
+		"destination": {Scheme: "tcp", Destination: "x"},
+		"port":        {Path: "/", Scheme: "http", Port: 70000},
+		"consumer":    {Path: "/", Scheme: "http", Consumer: "nobody"},
 	} {
 		if _, err := g.proxy.Explain(&q); err == nil || !strings.HasPrefix(err.Error(), want+":") {
 			t.Errorf("%s: %v", want, err)

@@ -61,15 +61,30 @@ func TestOnlyCountedStatusesUseQuota(t *testing.T) {
 	}
 	for _, c := range []struct{ name, config, fields, other, paths, want string }{
 		{name: "upstream", paths: "/500 /broken /403 /404 /broken /200 /500 /200", want: "500:2 502:2 403:2 404:1 502:1 200:0 429:0 429:0"},
-		{name: "hidden headers", config: `,"hide_client_headers":true`, paths: "/broken /broken /broken /200 /200 /200", want: "502:- 502:- 502:- 200:- 200:- 429:-"},
 		{
-			name: "request-termination on a consumer", other: `"name":"request-termination","consumer":{"id":"` + numberedID(1) + `"},"config":{"status_code":403}` + onRefused,
-			paths: "/other /other /other /200", want: "403:2 403:2 403:2 200:1",
+			name:   "hidden headers",
+			config: `,"hide_client_headers":true`,
+			paths:  "/broken /broken /broken /200 /200 /200",
+			want:   "502:- 502:- 502:- 200:- 200:- 429:-",
 		},
-		{name: "acl before", other: `"name":"acl","config":{"allow":["paid"]}` + onRefused, paths: "/other /other /other /200", want: "401:- 401:- 401:- 200:1"},
 		{
-			name: "acl after", fields: `,"ordering":{"before":{"access":["acl"]},"after":{"access":["key-auth"]}}`, other: `"name":"acl","config":{"allow":["paid"]}` + onRefused,
-			paths: "/other /other /other /200", want: "401:2 401:2 401:2 200:1",
+			name:  "request-termination on a consumer",
+			other: `"name":"request-termination","consumer":{"id":"` + numberedID(1) + `"},"config":{"status_code":403}` + onRefused,
+			paths: "/other /other /other /200",
+			want:  "403:2 403:2 403:2 200:1",
+		},
+		{
+			name:  "acl before",
+			other: `"name":"acl","config":{"allow":["paid"]}` + onRefused,
+			paths: "/other /other /other /200",
+			want:  "401:- 401:- 401:- 200:1",
+		},
+		{
+			name:   "acl after",
+			fields: `,"ordering":{"before":{"access":["acl"]},"after":{"access":["key-auth"]}}`,
+			other:  `"name":"acl","config":{"allow":["paid"]}` + onRefused,
+			paths:  "/other /other /other /200",
+			want:   "401:2 401:2 401:2 200:1",
 		},
 		{
 			name: "cache hits", other: `"name":"proxy-cache","config":{"strategy":"memory"}`,
@@ -78,7 +93,13 @@ func TestOnlyCountedStatusesUseQuota(t *testing.T) {
 		{name: "a later filter makes it fail", other: lua("post-function", "kong.response.set_status(500)"), paths: "/other/200 /200", want: "500:2 200:1"},
 		{name: "a later filter makes it succeed", other: lua("post-function", "kong.response.set_status(200)"), paths: "/other/500 /200", want: "200:1 200:0"},
 		{name: "an earlier filter fails", other: lua("pre-function", "error('broken')"), paths: "/other/200 /200", want: "500:2 200:1"},
-		{name: "log-only", fields: `,"log_only":true`, other: lua("post-function", "kong.response.set_status(500)"), paths: "/other/200 /200", want: "500:- 200:-"},
+		{
+			name:   "log-only",
+			fields: `,"log_only":true`,
+			other:  lua("post-function", "kong.response.set_status(500)"),
+			paths:  "/other/200 /200",
+			want:   "500:- 200:-",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			forEachLimiter(t, func(t *testing.T, limiter func(string) string) {

@@ -53,14 +53,26 @@ func newGatewayOn(t testing.TB, l settings.Listener, edit func(o *proxy.Options)
 func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runtime, edit func(o *proxy.Options), more ...*pdk.Plugin) *gateway {
 	t.Helper()
 	registry := plugins.NewRegistry(append(more, plugins.All...))
-	g := &gateway{t: t, plugins: registry, kinds: entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities(), Filters: entity.FilterRules{Names: []string{"probe"}}})}
+	g := &gateway{
+		t:       t,
+		plugins: registry,
+		kinds:   entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities(), Filters: entity.FilterRules{Names: []string{"probe"}}}),
+	}
 	host := pluginhost.New(pluginhost.Options{NodeID: "00000000-0000-4000-8000-00000000000d"})
 	names := balancer.New(balancer.Options{})
 	up := transport.New(transport.Options{Dial: testnet.Dial})
-	g.plans = plan.New(plan.Options{Bundled: plugins.Bundled().Set, Kinds: g.kinds, Host: host, Balancer: names, Secrets: hexVault{}, Filters: filters, Plugin: func(name string) (*pdk.Plugin, bool) {
-		p := registry.ByName(name)
-		return p, p != nil
-	}})
+	g.plans = plan.New(plan.Options{
+		Bundled:  plugins.Bundled().Set,
+		Kinds:    g.kinds,
+		Host:     host,
+		Balancer: names,
+		Secrets:  hexVault{},
+		Filters:  filters,
+		Plugin: func(name string) (*pdk.Plugin, bool) {
+			p := registry.ByName(name)
+			return p, p != nil
+		},
+	})
 	o := proxy.Options{
 		Plan: g.plans.Current, Balancer: names, Transport: up, Product: "sluice/test",
 		Headers: headers.Default, UpstreamID: true, ErrorType: pdk.ErrorText,

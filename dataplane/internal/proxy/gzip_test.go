@@ -21,9 +21,16 @@ func TestGzip(t *testing.T) {
 		o.Gzip = &respond.Gzip{Types: []string{"application/json"}, MinLength: 20, Level: 1, Vary: true}
 	})
 	g.serve(
-		g.change("services", schema.Object{"id": serviceID, "url": scriptedUpstream(t, func(nc net.Conn, _ string) { _, _ = io.WriteString(nc, head+"Connection: close\r\n\r\n"+body) })}),
+		g.change("services", schema.Object{
+			"id":  serviceID,
+			"url": scriptedUpstream(t, func(nc net.Conn, _ string) { _, _ = io.WriteString(nc, head+"Connection: close\r\n\r\n"+body) }),
+		}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
-		g.change("plugins", schema.Object{"id": "00000003-0000-4000-8000-000000000001", "name": "response-transformer", "config": schema.Object{"add": schema.Object{"json": []any{"added:1"}}}}),
+		g.change("plugins", schema.Object{
+			"id":     "00000003-0000-4000-8000-000000000001",
+			"name":   "response-transformer",
+			"config": schema.Object{"add": schema.Object{"json": []any{"added:1"}}},
+		}),
 	)
 	const ok, json, takes = "HTTP/1.1 200 OK\r\n", "Content-Type: application/json\r\n", "Accept-Encoding: br, gzip\r\n"
 	for _, test := range []struct {

@@ -149,7 +149,11 @@ func TestRetryOfChangedMethod(t *testing.T) {
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": url}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
-		g.change("plugins", schema.Object{"id": "00000003-0000-4000-8000-000000000001", "name": "request-transformer", "config": schema.Object{"http_method": "POST"}}),
+		g.change("plugins", schema.Object{
+			"id":     "00000003-0000-4000-8000-000000000001",
+			"name":   "request-transformer",
+			"config": schema.Object{"http_method": "POST"},
+		}),
 	)
 	a := g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
 	if n := posts.Load(); n != 1 {

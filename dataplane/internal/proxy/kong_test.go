@@ -49,7 +49,12 @@ func TestRequestsMatchKong(t *testing.T) {
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": "http://" + up.Address()}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/echo"}, "service": schema.Object{"id": serviceID}}),
-		g.change("routes", schema.Object{"id": "00000002-0000-4000-8000-0000000000f1", "paths": []any{"/secure"}, "protocols": []any{"https"}, "https_redirect_status_code": 301}),
+		g.change("routes", schema.Object{
+			"id":                         "00000002-0000-4000-8000-0000000000f1",
+			"paths":                      []any{"/secure"},
+			"protocols":                  []any{"https"},
+			"https_redirect_status_code": 301,
+		}),
 		g.change("routes", schema.Object{"id": "00000002-0000-4000-8000-0000000000f2", "paths": []any{"/upgrade"}, "protocols": []any{"https"}}),
 	)
 	for _, test := range []struct{ text, url, name, value string }{
@@ -97,7 +102,11 @@ func TestEscapedPathsMatchKong(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": "http://" + up.Address()}),
-		g.change("routes", schema.Object{"id": routeID, "paths": []any{"~/names/(?<who>[a-z ]+)/in", "~/any/[^/]+", "/{a b}"}, "service": schema.Object{"id": serviceID}}),
+		g.change("routes", schema.Object{
+			"id":      routeID,
+			"paths":   []any{"~/names/(?<who>[a-z ]+)/in", "~/any/[^/]+", "/{a b}"},
+			"service": schema.Object{"id": serviceID},
+		}),
 	)
 	for _, test := range []struct{ path, url, prefix string }{
 		{"/names/%6aohn%20doe/in/a%2fb%20c", "/a%2Fb%20c", "/names/john doe/in"},
@@ -137,7 +146,8 @@ func TestGatewayHeadersMatchKong(t *testing.T) {
 		g.change("services", schema.Object{"id": serviceID, "url": "http://" + up.Address()}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/echo"}, "service": schema.Object{"id": serviceID}}),
 		g.change("plugins", schema.Object{"id": serviceID, "name": "response-transformer", "config": schema.Object{
-			"remove": schema.Object{"headers": []any{"Server", "Via", "X-Kong-Upstream-Status"}}, "add": schema.Object{"headers": []any{"X-Kong-Request-Id:mine", "X-Kong-Upstream-Latency:mine"}},
+			"remove": schema.Object{"headers": []any{"Server", "Via", "X-Kong-Upstream-Status"}},
+			"add":    schema.Object{"headers": []any{"X-Kong-Request-Id:mine", "X-Kong-Upstream-Latency:mine"}},
 		}}),
 	)...)
 	for text, want := range map[string]string{
@@ -176,7 +186,12 @@ func TestTrustedPeersMatchKong(t *testing.T) {
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": "http://" + up.Address()}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/echo"}, "service": schema.Object{"id": serviceID}}),
-		g.change("routes", schema.Object{"id": "00000002-0000-4000-8000-0000000000f1", "paths": []any{"/secure"}, "protocols": []any{"https"}, "https_redirect_status_code": 301}),
+		g.change("routes", schema.Object{
+			"id":                         "00000002-0000-4000-8000-0000000000f1",
+			"paths":                      []any{"/secure"},
+			"protocols":                  []any{"https"},
+			"https_redirect_status_code": 301,
+		}),
 	)
 	for lines, want := range map[string]string{
 		"":                             "127.0.0.1",

@@ -88,7 +88,10 @@ func TestLargeBodiesAreRefusedFirst(t *testing.T) {
 	g.serve(
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/over"}}),
 		g.change("plugins", schema.Object{
-			"id": "00000003-0000-4000-8000-000000000001", "name": "request-termination", "route": schema.Object{"id": routeID}, "config": schema.Object{"status_code": 200},
+			"id":     "00000003-0000-4000-8000-000000000001",
+			"name":   "request-termination",
+			"route":  schema.Object{"id": routeID},
+			"config": schema.Object{"status_code": 200},
 		}),
 	)
 	for _, test := range []struct {

@@ -34,7 +34,12 @@ func TestRetryPolicies(t *testing.T) {
 	}{
 		{"statuses", "500", "GET", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 100}, 0, 0},
 		{"statuses of methods that may not be repeated", "500", "POST", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
-		{"statuses of methods that may", "500", "POST", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "methods": []any{"POST"}, "budget_percent": 100}, 0, 0},
+		{"statuses of methods that may", "500", "POST", schema.Object{
+			"on":             []any{"status"},
+			"statuses":       []any{500},
+			"methods":        []any{"POST"},
+			"budget_percent": 100,
+		}, 0, 0},
 		{"other statuses", "500", "GET", schema.Object{"on": []any{"status"}, "statuses": []any{503}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
 		{"statuses that are not on", "500", "GET", schema.Object{"statuses": []any{500}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
 		{"resets", "reset", "GET", schema.Object{"on": []any{"reset"}, "budget_percent": 100}, 0, 0},
@@ -86,7 +91,15 @@ func TestRetriedResponse(t *testing.T) {
 	g := newGateway(t, nil)
 	good, bad, bad2 := referencetest.NewUpstream(t, 1), newFaultyServer(t, "500"), newFaultyServer(t, "500")
 	policy := func(retries int) schema.Object {
-		return retryPlugin(schema.Object{"on": []any{"status"}, "statuses": []any{500}, "methods": []any{"POST"}, "retries": retries, "backoff": 1, "budget_percent": 100, "budget_min": 1000})
+		return retryPlugin(schema.Object{
+			"on":             []any{"status"},
+			"statuses":       []any{500},
+			"methods":        []any{"POST"},
+			"retries":        retries,
+			"backoff":        1,
+			"budget_percent": 100,
+			"budget_min":     1000,
+		})
 	}
 	g.serveBalanced(hourTimeouts(), nil, []string{bad.address(), bad2.address(), good.Address()}, policy(2))
 	for range 6 {

@@ -307,8 +307,9 @@ func TestTargetRecovers(t *testing.T) {
 	g := newGateway(t, nil)
 	a, b := newFaultyServer(t, "ok"), newFaultyServer(t, "ok")
 	up := schema.Object{"healthchecks": schema.Object{"active": schema.Object{
-		"timeout": 60,
-		"healthy": schema.Object{"interval": 0.02, "successes": 1}, "unhealthy": schema.Object{"interval": 0.02, "tcp_failures": 1, "http_failures": 1, "timeouts": 1},
+		"timeout":   60,
+		"healthy":   schema.Object{"interval": 0.02, "successes": 1},
+		"unhealthy": schema.Object{"interval": 0.02, "tcp_failures": 1, "http_failures": 1, "timeouts": 1},
 	}}}
 	g.serveBalanced(schema.Object{"retries": 0}, up, []string{a.address(), b.address()})
 	servedBy := func(want map[string]bool) func() bool {

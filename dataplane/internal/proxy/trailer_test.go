@@ -38,7 +38,13 @@ func TestTrailers(t *testing.T) {
 	for _, buffering := range []bool{true, false} {
 		g.serve(
 			g.change("services", schema.Object{"id": serviceID, "url": "http://" + ln.Addr().String()}),
-			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "request_buffering": buffering, "response_buffering": buffering}),
+			g.change("routes", schema.Object{
+				"id":                 routeID,
+				"paths":              []any{"/"},
+				"service":            schema.Object{"id": serviceID},
+				"request_buffering":  buffering,
+				"response_buffering": buffering,
+			}),
 		)
 		for _, te := range []string{"", "TE: trailers\r\n", "TE: gzip, Trailers;q=0.5\r\nConnection: TE\r\n"} {
 			t.Run(fmt.Sprintf("HTTP/1.1, buffering %v, %q", buffering, te), func(t *testing.T) {

@@ -37,7 +37,10 @@ func newBalancedGateway(t *testing.T, o proxy.Options, trusted, filter string) *
 		to.RealIPRecursive = true
 		to.TrustProxiedHeaders = o.TrustProxiedHeaders
 	})
-	listening := server.Options{Handler: g.proxy, Listeners: []settings.Listener{{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", ProxyProtocol: true}}}
+	listening := server.Options{
+		Handler:   g.proxy,
+		Listeners: []settings.Listener{{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", ProxyProtocol: true}},
+	}
 	if o.RealIPHeader == "proxy_protocol" {
 		listening.TrustedProxies = o.TrustedIPs
 	}

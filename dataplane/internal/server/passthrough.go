@@ -31,7 +31,10 @@ func (s *Server) handshakeOrPassThrough(setup tlsSetup, nc net.Conn, buffered []
 	if err != nil {
 		return nil, false, err
 	}
-	x := &pdk.Exchange{Start: time.Now(), Request: pdk.Request{Scheme: "tls", SNI: strings.ToLower(name), Peer: i.Peer, Local: i.Local, Client: i.Client, ProxyHeader: i.ProxyHeader}}
+	x := &pdk.Exchange{
+		Start:   time.Now(),
+		Request: pdk.Request{Scheme: "tls", SNI: strings.ToLower(name), Peer: i.Peer, Local: i.Local, Client: i.Client, ProxyHeader: i.ProxyHeader},
+	}
 	if !s.o.Ports.Proxy.PassesThrough(x) {
 		return s.handshakeTLS(setup, nc, buffered, i)
 	}

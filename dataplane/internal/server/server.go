@@ -203,8 +203,16 @@ func New(o Options) (*Server, error) {
 		s.SetTicketKey(*o.TicketKey)
 	}
 	s.http1 = http1.New(http1.Options{
-		Handler: o.Handler, HTTP2: slices.ContainsFunc(o.Listeners, func(l settings.Listener) bool { return l.HTTP2 }), MaxRequests: o.MaxRequests, Limits: o.Limits, Logger: o.Logger,
-		HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, BodyTimeout: o.BodyTimeout, WriteTimeout: o.WriteTimeout, OnTLSFailure: o.OnTLSFailure,
+		Handler:       o.Handler,
+		HTTP2:         slices.ContainsFunc(o.Listeners, func(l settings.Listener) bool { return l.HTTP2 }),
+		MaxRequests:   o.MaxRequests,
+		Limits:        o.Limits,
+		Logger:        o.Logger,
+		HeaderTimeout: o.HeaderTimeout,
+		IdleTimeout:   o.IdleTimeout,
+		BodyTimeout:   o.BodyTimeout,
+		WriteTimeout:  o.WriteTimeout,
+		OnTLSFailure:  o.OnTLSFailure,
 	})
 	s.http2 = http2.New(http2.Options{
 		Handler: o.Handler, Limits: o.Limits, Memory: o.Memory, Logger: o.Logger,

@@ -508,7 +508,12 @@ func TestClientCAReload(t *testing.T) {
 		} {
 			s.SetClientAuth(authWithCA(tt.now), nil)
 			// A separate server name for each client keeps their cached sessions apart.
-			config := &tls.Config{ServerName: tt.client.Leaf.SerialNumber.Text(36) + ".test", InsecureSkipVerify: true, ClientSessionCache: sessions, Certificates: []tls.Certificate{tt.client}}
+			config := &tls.Config{
+				ServerName:         tt.client.Leaf.SerialNumber.Text(36) + ".test",
+				InsecureSkipVerify: true,
+				ClientSessionCache: sessions,
+				Certificates:       []tls.Certificate{tt.client},
+			}
 			c, err := tls.Dial("tcp", s.Addrs()[0].String(), config)
 			if err != nil {
 				t.Fatal(err)

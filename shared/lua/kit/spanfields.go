@@ -132,7 +132,10 @@ func (c call) pushTrySpan(i int) int {
 		"start_time_ns": try.Start.Add(-try.Latency).UnixNano(), "end_time_ns": end.UnixNano(),
 	})
 	for name, v := range map[string]glua.LValue{
-		"trace_id": glua.LString(x.Trace.TraceID[:]), "span_id": spanIDValue(id), "parent_id": spanIDValue(x.Trace.Spans[0].ID), "attributes": c.entityValue(attributes),
+		"trace_id":   glua.LString(x.Trace.TraceID[:]),
+		"span_id":    spanIDValue(id),
+		"parent_id":  spanIDValue(x.Trace.Spans[0].ID),
+		"attributes": c.entityValue(attributes),
 	} {
 		c.SetField(span, name, v)
 	}

@@ -43,11 +43,26 @@ func Fields() []schema.Field {
 	return []schema.Field{
 		schema.HeaderName().Named("header_name").Described("Header for the identifier header."),
 		schema.Path().Named("path").Described("Path for the identifier path."),
-		{Name: "namespace", Type: schema.String, Visibility: schema.Public, Description: "Configs of one workspace with the same namespace share counters. When unset, this config has its own."},
-		{Name: "dictionary_name", Type: schema.String, Visibility: schema.Public, Default: "kong_rate_limiting_counters", Description: "Local counters of a namespace are shared only within one dictionary. It needs no declaration."},
+		{
+			Name:        "namespace",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Description: "Configs of one workspace with the same namespace share counters. When unset, this config has its own.",
+		},
+		{
+			Name:        "dictionary_name",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Default:     "kong_rate_limiting_counters",
+			Description: "Local counters of a namespace are shared only within one dictionary. It needs no declaration.",
+		},
 		schema.OneOf(Cluster, Redis, Local).Named("strategy").Defaults(Local).AsRequired().
 			Described("Where to count: on each node, through the control plane, or in Redis."),
-		{Name: "sync_rate", Type: schema.Number, Description: "Most seconds between synchronizations of counters. 0 or unset synchronizes every request, -1 never."},
+		{
+			Name:        "sync_rate",
+			Type:        schema.Number,
+			Description: "Most seconds between synchronizations of counters. 0 or unset synchronizes every request, -1 never.",
+		},
 		{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Description: "Omit the rate limit response headers."},
 		{Name: "error_code", Type: schema.Number, Default: 429, Required: true, Between: []float64{200, 599}, Description: "Status of a denied request."},
 	}

@@ -91,11 +91,21 @@ type library = map[string]Function
 func Functions() map[string]Function {
 	all := map[string]Function{}
 	for path, functions := range map[string]library{
-		"client": restrictToPhases(anyPhase, clientFunctions()), "client.tls": restrictToPhases(anyPhase, tlsFunctions()), "cluster": clusterFunctions(), "ip": ipFunctions(),
-		"log": logFunctions(), "nginx": nginxFunctions(), "node": nodeFunctions(), "plugin": pluginFunctions(),
-		"request": restrictToPhases(anyPhase, requestFunctions()), "response": responseFunctions(), "router": restrictToPhases(anyPhase, routerFunctions()),
-		"service":         serviceFunctions(),
-		"service.request": upstreamRequestFunctions(), "service.response": upstreamResponseFunctions(), "vault": vaultFunctions(),
+		"client":           restrictToPhases(anyPhase, clientFunctions()),
+		"client.tls":       restrictToPhases(anyPhase, tlsFunctions()),
+		"cluster":          clusterFunctions(),
+		"ip":               ipFunctions(),
+		"log":              logFunctions(),
+		"nginx":            nginxFunctions(),
+		"node":             nodeFunctions(),
+		"plugin":           pluginFunctions(),
+		"request":          restrictToPhases(anyPhase, requestFunctions()),
+		"response":         responseFunctions(),
+		"router":           restrictToPhases(anyPhase, routerFunctions()),
+		"service":          serviceFunctions(),
+		"service.request":  upstreamRequestFunctions(),
+		"service.response": upstreamResponseFunctions(),
+		"vault":            vaultFunctions(),
 	} {
 		for name, fn := range functions {
 			all[path+"."+name] = fn

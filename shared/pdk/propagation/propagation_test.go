@@ -139,7 +139,12 @@ func TestWrite(t *testing.T) {
 		log    string
 	}{
 		{"w3c", "", out(nil), map[string]string{"traceparent": "00-" + traceID128 + "-" + span + "-01"}, "trace_id.w3c=" + traceID128},
-		{"b3", "", out(nil), map[string]string{"x-b3-traceid": traceID128, "x-b3-spanid": span, "x-b3-parentspanid": parentID, "x-b3-sampled": "1"}, "trace_id.b3=" + traceID128},
+		{"b3", "", out(nil), map[string]string{
+			"x-b3-traceid":      traceID128,
+			"x-b3-spanid":       span,
+			"x-b3-parentspanid": parentID,
+			"x-b3-sampled":      "1",
+		}, "trace_id.b3=" + traceID128},
 		{"b3", "", out(func(c *propagation.Context) { c.Size, c.Debug, c.Parent = 8, true, pdk.SpanID{} }), map[string]string{"x-b3-traceid": traceID64, "x-b3-spanid": span, "x-b3-flags": "1"}, "trace_id.b3=" + traceID64},
 		{"b3-single", "", out(nil), map[string]string{"b3": traceID128 + "-" + span + "-1-" + parentID}, "trace_id.b3=" + traceID128},
 		{"b3-single", "", out(func(c *propagation.Context) { c.Debug = true }), map[string]string{"b3": traceID128 + "-" + span + "-d-" + parentID}, "trace_id.b3=" + traceID128},
@@ -151,11 +156,18 @@ func TestWrite(t *testing.T) {
 		{"ot", "", out(func(c *propagation.Context) { c.Size = 0 }), map[string]string{"ot-tracer-traceid": traceID64, "ot-tracer-spanid": span, "ot-tracer-sampled": "1"}, "trace_id.ot=" + traceID64},
 		{"aws", "", out(nil), map[string]string{"x-amzn-trace-id": "Root=1-0af76519-16cd43dd8448eb211c80319c;Parent=" + span + ";Sampled=1"}, "trace_id.aws=" + traceID128},
 		{"gcp", "", out(nil), map[string]string{"x-cloud-trace-context": traceID128 + "/13235353014750950193;o=1"}, "trace_id.gcp=" + traceID128},
-		{"datadog", "", out(nil), map[string]string{"x-datadog-trace-id": "9532127138774266268", "x-datadog-parent-id": "13235353014750950193", "x-datadog-sampling-priority": "1"}, "trace_id.datadog=9532127138774266268"},
+		{"datadog", "", out(nil), map[string]string{
+			"x-datadog-trace-id":          "9532127138774266268",
+			"x-datadog-parent-id":         "13235353014750950193",
+			"x-datadog-sampling-priority": "1",
+		}, "trace_id.datadog=9532127138774266268"},
 		{"preserve", "", out(nil), map[string]string{"traceparent": "00-" + traceID128 + "-" + span + "-01"}, "trace_id.w3c=" + traceID128},
 		{"preserve", "gcp", out(nil), map[string]string{"x-cloud-trace-context": traceID128 + "/13235353014750950193;o=1"}, "trace_id.gcp=" + traceID128},
 		{"preserve", "b3", out(func(c *propagation.Context) { c.Single = true }), map[string]string{"b3": traceID128 + "-" + span + "-1-" + parentID}, "trace_id.b3=" + traceID128},
-		{"w3c preserve", "aws", out(nil), map[string]string{"traceparent": "00-" + traceID128 + "-" + span + "-01", "x-amzn-trace-id": "Root=1-0af76519-16cd43dd8448eb211c80319c;Parent=" + span + ";Sampled=1"}, "trace_id.w3c=" + traceID128 + " trace_id.aws=" + traceID128},
+		{"w3c preserve", "aws", out(nil), map[string]string{
+			"traceparent":     "00-" + traceID128 + "-" + span + "-01",
+			"x-amzn-trace-id": "Root=1-0af76519-16cd43dd8448eb211c80319c;Parent=" + span + ";Sampled=1",
+		}, "trace_id.w3c=" + traceID128 + " trace_id.aws=" + traceID128},
 		{"", "w3c", out(nil), map[string]string{}, ""},
 	} {
 		x := new(pdk.Exchange)

@@ -59,7 +59,15 @@ func put(q *queue.Queue, text string) {
 
 // defaultConfig returns the schema's default config.
 func defaultConfig() queue.Config {
-	return queue.Config{MaxBatchSize: 1, MaxCoalescingDelay: 1, MaxEntries: 10000, MaxRetryTime: 60, InitialRetryDelay: 0.01, MaxRetryDelay: 60, ConcurrencyLimit: 1}
+	return queue.Config{
+		MaxBatchSize:       1,
+		MaxCoalescingDelay: 1,
+		MaxEntries:         10000,
+		MaxRetryTime:       60,
+		InitialRetryDelay:  0.01,
+		MaxRetryDelay:      60,
+		ConcurrencyLimit:   1,
+	}
 }
 
 func TestBatches(t *testing.T) {

@@ -26,8 +26,31 @@ func proxiedExchange() *pdk.Exchange {
 		Method: "POST", Path: "/a%20b/c?x=1&y&x=%41+2&z=", Host: "Proxy.Test:8000", Client: "10.1.2.3",
 		Header: [][2]string{{"User-Agent", "curl"}, {"Authorization", "Bearer secret"}, {"X-Two", "1"}, {"x-two", "2"}, {"Proxy-Authorization", "a"}},
 	})
-	x.Route = &entity.Route{ID: "r1", Name: "route", Paths: []string{"/a b"}, Protocols: []string{"http"}, Service: &entity.Ref{ID: "s1"}, HTTPSRedirectStatusCode: 426, StripPath: true, PathHandling: "v0", CreatedAt: 1, UpdatedAt: 2}
-	x.Service = &entity.Service{ID: "s1", Host: "up.test", Port: 80, Protocol: "http", Retries: 5, Enabled: true, ConnectTimeout: 1, WriteTimeout: 2, ReadTimeout: 3, CreatedAt: 3, UpdatedAt: 4}
+	x.Route = &entity.Route{
+		ID:                      "r1",
+		Name:                    "route",
+		Paths:                   []string{"/a b"},
+		Protocols:               []string{"http"},
+		Service:                 &entity.Ref{ID: "s1"},
+		HTTPSRedirectStatusCode: 426,
+		StripPath:               true,
+		PathHandling:            "v0",
+		CreatedAt:               1,
+		UpdatedAt:               2,
+	}
+	x.Service = &entity.Service{
+		ID:             "s1",
+		Host:           "up.test",
+		Port:           80,
+		Protocol:       "http",
+		Retries:        5,
+		Enabled:        true,
+		ConnectTimeout: 1,
+		WriteTimeout:   2,
+		ReadTimeout:    3,
+		CreatedAt:      3,
+		UpdatedAt:      4,
+	}
 	x.Upstream.Path = "/up/c"
 	at := func(ms int) time.Time { return x.Start.Add(time.Duration(ms) * time.Millisecond) }
 	x.AccessDone, x.UpstreamSent, x.UpstreamFirst, x.Done = at(2), at(5), at(12), at(20)

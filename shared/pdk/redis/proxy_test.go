@@ -27,7 +27,14 @@ func TestCloudLoginsObeyProxyVariables(t *testing.T) {
 		for _, c := range []Cloud{
 			{Provider: "azure", AzureClientID: "c", AzureClientSecret: "s", AzureTenantID: "tenant"},
 			{Provider: "gcp", GCPServiceAccount: &account},
-			{Provider: "aws", AWSCacheName: "c", AWSRegion: "eu-west-1", AWSAccessKeyID: new("a"), AWSSecretAccessKey: new("s"), AWSRole: new("arn:aws:iam::1:role/r")},
+			{
+				Provider:           "aws",
+				AWSCacheName:       "c",
+				AWSRegion:          "eu-west-1",
+				AWSAccessKeyID:     new("a"),
+				AWSSecretAccessKey: new("s"),
+				AWSRole:            new("arn:aws:iam::1:role/r"),
+			},
 		} {
 			if _, _, err := c.credentials("app", testkit.Timeout)(t.Context()); err == nil {
 				t.Errorf("%s: got a password from an unreachable endpoint", c.Provider)

@@ -128,7 +128,10 @@ func (s *fakeKV) vault(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 		_, _ = fmt.Fprintf(w, `{"data":{"data":null,"metadata":{"version":%d}}}`, s.versions[key])
 	default:
-		_ = json.NewEncoder(w).Encode(map[string]any{"data": map[string]any{"data": map[string]any{"value": value}, "metadata": map[string]any{"version": s.versions[key]}}})
+		_ = json.NewEncoder(w).Encode(map[string]any{"data": map[string]any{
+			"data":     map[string]any{"value": value},
+			"metadata": map[string]any{"version": s.versions[key]},
+		}})
 	}
 }
 

@@ -10,8 +10,18 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			sizeField("max_request_body_size", 0, "Most bytes in a request body that is examined or logged. Larger ones are still proxied. 0 means no limit."),
 			schema.RecordOf(
-				schema.Field{Name: "log_statistics", Type: schema.Boolean, Default: false, Description: "Include each call's method, task and latency in log entries and traces."},
-				schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false, Description: "Include request and response bodies in log entries. Requires log_statistics."},
+				schema.Field{
+					Name:        "log_statistics",
+					Type:        schema.Boolean,
+					Default:     false,
+					Description: "Include each call's method, task and latency in log entries and traces.",
+				},
+				schema.Field{
+					Name:        "log_payloads",
+					Type:        schema.Boolean,
+					Default:     false,
+					Description: "Include request and response bodies in log entries. Requires log_statistics.",
+				},
 				sizeField("max_payload_size", 1, "Most bytes that are logged of each body."),
 			).Named("logging").Described("What log entries include.").AsRequired().DefaultingNulls(),
 		).DefaultingNulls(),

@@ -9,7 +9,11 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 )
 
-var rebindingRefusal = &mcprpc.Refusal{Status: http.StatusForbidden, Code: http.StatusForbidden, Text: "possible DNS rebinding: add the host to the route's hosts"}
+var rebindingRefusal = &mcprpc.Refusal{
+	Status: http.StatusForbidden,
+	Code:   http.StatusForbidden,
+	Text:   "possible DNS rebinding: add the host to the route's hosts",
+}
 
 func (p *plugin) read(x *pdk.Exchange) (mcprpc.Message, *mcprpc.Refusal) {
 	if mayBeRebound(x) {

@@ -46,7 +46,13 @@ var pluginSchema = &schema.Schema{
 			schema.RecordOf(
 				textField("tag", "A listener serves the tools of the configs that have this tag."),
 				textField("tool_prefix", "What a listener puts before the tool names of this MCP server. Defaults to the route's name and an underscore.").AsExtra(),
-				schema.Field{Name: "timeout", Type: schema.Number, Default: 10000, Between: []float64{1, 1 << 31}, Description: "Milliseconds that a converted or merged call may take."},
+				schema.Field{
+					Name:        "timeout",
+					Type:        schema.Number,
+					Default:     10000,
+					Between:     []float64{1, 1 << 31},
+					Description: "Milliseconds that a converted or merged call may take.",
+				},
 				flagField("forward_client_headers", "Send the client's headers with converted and merged calls.").Defaults(true),
 				sessionField(),
 			).Named("server").AsRequired().Described("How the gateway acts as an MCP server."),
@@ -95,7 +101,12 @@ func sessionField() schema.Field {
 	return schema.RecordOf(
 		flagField("managed", "Keep sessions, if client.secrets is set.").Defaults(true),
 		schema.OneOf("client", "redis").Named("strategy").Described(unused),
-		schema.Field{Name: "session_ttl", Type: schema.Number, Default: 86400, Description: "Seconds from the start of a session to its end. 0 means no limit."},
+		schema.Field{
+			Name:        "session_ttl",
+			Type:        schema.Number,
+			Default:     86400,
+			Description: "Seconds from the start of a session to its end. 0 means no limit.",
+		},
 		schema.RecordOf(schema.ArrayOf(secret).Named("secrets").Described("Long random texts. The first one encrypts sessions, and all decrypt them.")).
 			Named("client").AsOptional().Described("How sessions are sealed."),
 		schema.RedisEnterprise().AsOptional().Described(unused),

@@ -154,7 +154,11 @@ func (r *request) checkMethod() *mcprpc.Refusal {
 	endsSession := r.x.Request.Method == http.MethodDelete && r.hasSession()
 	if r.x.Request.Method != http.MethodPost && !endsSession {
 		r.x.Response.Header.Set("Allow", http.MethodPost)
-		return &mcprpc.Refusal{Status: http.StatusMethodNotAllowed, Code: jsonrpc.CodeInvalidRequest, Text: "this MCP server has no event stream, and no session to end"}
+		return &mcprpc.Refusal{
+			Status: http.StatusMethodNotAllowed,
+			Code:   jsonrpc.CodeInvalidRequest,
+			Text:   "this MCP server has no event stream, and no session to end",
+		}
 	}
 	if r.ID == "" || r.Method == "" || slices.Contains(servedMethods, r.Method) {
 		return nil

@@ -115,5 +115,9 @@ func (s *servedRequest) checkStateless(ctx context.Context) error {
 	}
 	older := slices.DeleteFunc(slices.Clone(mcp.SupportedProtocolVersions()), func(revision string) bool { return revision >= statelessRevision })
 	data := mcp.UnsupportedProtocolVersionData{Supported: older, Requested: s.x.Request.Header.Get(mcprpc.VersionHeader)}
-	return &jsonrpc.Error{Code: mcp.CodeUnsupportedProtocolVersion, Message: "the merged servers need a revision with sessions", Data: json.RawMessage(jsonText(data))}
+	return &jsonrpc.Error{
+		Code:    mcp.CodeUnsupportedProtocolVersion,
+		Message: "the merged servers need a revision with sessions",
+		Data:    json.RawMessage(jsonText(data)),
+	}
 }

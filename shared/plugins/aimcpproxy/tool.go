@@ -60,7 +60,12 @@ func (t *tool) compile(usage *validation.Usage) (err error) {
 	if err := t.addBody(&arguments); err != nil {
 		return fmt.Errorf("request_body: %w", err)
 	}
-	t.input, err = compileSchema(usage, object{"type": "object", "properties": arguments.properties, "required": arguments.required, "additionalProperties": false})
+	t.input, err = compileSchema(usage, object{
+		"type":                 "object",
+		"properties":           arguments.properties,
+		"required":             arguments.required,
+		"additionalProperties": false,
+	})
 	if err != nil {
 		return fmt.Errorf("parameters or request_body: %w", err)
 	}

@@ -60,7 +60,10 @@ func TestMessages(t *testing.T) {
 		{"too long", "openai", "application/json", `{"messages":[{"role":"user","content":"` + strings.Repeat("x", 500) + `"}]}`, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := pdktest.Build(t, pdktest.Options{Plugin: aipromptdecorator.Plugin, Config: `{"max_request_body_size":400,"llm_format":"` + test.format + `",` + prompts + `}`})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: aipromptdecorator.Plugin,
+				Config: `{"max_request_body_size":400,"llm_format":"` + test.format + `",` + prompts + `}`,
+			})
 			r := pdktest.Request{Method: "POST", Body: test.body}
 			if test.contentType != "" {
 				r.Header = [][2]string{{"Content-Type", test.contentType}}

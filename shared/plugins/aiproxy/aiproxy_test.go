@@ -227,14 +227,27 @@ func TestResponses(t *testing.T) {
 		want, contentType     string
 		model                 string
 	}{
-		{"turned", anthropic, chatRequestBody, pdktest.Response{Header: [][2]string{{"Content-Type", "application/json"}, {"Set-Cookie", "__cf_bm=x; path=/; Domain=.anthropic.com"}}, Body: `{"id":"m1","content":[{"type":"text","text":"Hi"}],"stop_reason":"end_turn"}`}, 200, translated, "application/json", "anthropic/c"},
-		{"compressed", anthropic, chatRequestBody, pdktest.Response{Header: [][2]string{{"Content-Encoding", "gzip"}}, Body: gzipped(`{"id":"m1","content":[{"type":"text","text":"Hi"}],"stop_reason":"end_turn"}`)}, 200, translated, "", "anthropic/c"},
+		{"turned", anthropic, chatRequestBody, pdktest.Response{
+			Header: [][2]string{{"Content-Type", "application/json"}, {"Set-Cookie", "__cf_bm=x; path=/; Domain=.anthropic.com"}},
+			Body:   `{"id":"m1","content":[{"type":"text","text":"Hi"}],"stop_reason":"end_turn"}`,
+		}, 200, translated, "application/json", "anthropic/c"},
+		{"compressed", anthropic, chatRequestBody, pdktest.Response{
+			Header: [][2]string{{"Content-Encoding", "gzip"}},
+			Body:   gzipped(`{"id":"m1","content":[{"type":"text","text":"Hi"}],"stop_reason":"end_turn"}`),
+		}, 200, translated, "", "anthropic/c"},
 		{"broken", openAI, chatRequestBody, pdktest.Response{Body: `{}`}, 500, `{"error":{"message":"transformation failed from type openai://llm/v1/chat: 'choices' not in llm/v1/chat response"}}`, "application/json; charset=utf-8", "openai/gpt"},
 		{"badly compressed", openAI, chatRequestBody, pdktest.Response{Header: [][2]string{{"Content-Encoding", "gzip"}}, Body: `{}`}, 500, `{"error":{"message":"response body does not match its Content-Encoding"}}`, "application/json; charset=utf-8", "openai/gpt"},
 		{"refused", openAI, chatRequestBody, pdktest.Response{Status: 401, Body: `{"error":{"code":"invalid_api_key"}}`}, 401, `{"error":{"code":"invalid_api_key"}}`, "", ""},
 		{"as it is", preserve, `{"model":"e","input":"x"}`, pdktest.Response{Header: [][2]string{{"Content-Type", "audio/mp3"}}, Body: "\x00\x01"}, 200, "\x00\x01", "audio/mp3", "openai/e"},
-		{"stream", anthropic, stream, pdktest.Response{Header: [][2]string{{"Content-Type", "text/event-stream"}}, Body: "event: message_stop\ndata: {}\n\n"}, 200, "data: [DONE]\n\n", "text/event-stream", "anthropic/c"},
-		{"stream refused", anthropic, stream, pdktest.Response{Status: 429, Header: [][2]string{{"Content-Type", "application/json"}}, Body: `{"type":"error","error":{"type":"rate_limit_error"}}`}, 429, `{"type":"error","error":{"type":"rate_limit_error"}}`, "application/json", ""},
+		{"stream", anthropic, stream, pdktest.Response{
+			Header: [][2]string{{"Content-Type", "text/event-stream"}},
+			Body:   "event: message_stop\ndata: {}\n\n",
+		}, 200, "data: [DONE]\n\n", "text/event-stream", "anthropic/c"},
+		{"stream refused", anthropic, stream, pdktest.Response{
+			Status: 429,
+			Header: [][2]string{{"Content-Type", "application/json"}},
+			Body:   `{"type":"error","error":{"type":"rate_limit_error"}}`,
+		}, 429, `{"type":"error","error":{"type":"rate_limit_error"}}`, "application/json", ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r, _ := send(t, test.config, pdktest.Request{Body: test.request}, test.response)
@@ -318,7 +331,11 @@ func TestCachedResponses(t *testing.T) {
 	chain := []*pdktest.Plugin{
 		pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Node: node, Config: `{"route_type":"llm/v1/chat","logging":{"log_statistics":true},
 			"model":{"provider":"anthropic","name":"claude","options":{"anthropic_version":"1","max_tokens":9}}}`}),
-		pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Node: node, Config: `{"strategy":"memory","request_method":["POST"],"content_type":["application/json"]}`}),
+		pdktest.Build(t, pdktest.Options{
+			Plugin: proxycache.Plugin,
+			Node:   node,
+			Config: `{"strategy":"memory","request_method":["POST"],"content_type":["application/json"]}`,
+		}),
 	}
 	var first string
 	for _, want := range []string{"Miss", "Hit"} {

@@ -17,11 +17,26 @@ var pluginSchema = &schema.Schema{
 		schema.OneOf("ip", "credential", "consumer", "service", "header", "path", "consumer-group").Named("identifier").Defaults("consumer").AsRequired().
 			Described("Whose usage is counted together, for llm_providers and for policies without conditions."),
 	}, counter.Fields(), []schema.Field{
-		{Name: "error_message", Type: schema.String, Default: "AI token rate limit exceeded for provider(s): ", Description: "Message of a denied request, followed by the exhausted providers or policies."},
+		{
+			Name:        "error_message",
+			Type:        schema.String,
+			Default:     "AI token rate limit exceeded for provider(s): ",
+			Description: "Message of a denied request, followed by the exhausted providers or policies.",
+		},
 		{Name: "error_hide_providers", Type: schema.Boolean, Default: false, Description: "Omit providers and policies from the message."},
 		counter.JitterField(),
-		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Do not charge denied requests. They use no tokens, so they are free even when this is false."},
-		{Name: "decrease_by_fractions_in_redis", Type: schema.Boolean, Default: false, Description: "Count fractions of costs in Redis. Sluice counts them even when this is false."},
+		{
+			Name:        "disable_penalty",
+			Type:        schema.Boolean,
+			Default:     false,
+			Description: "Do not charge denied requests. They use no tokens, so they are free even when this is false.",
+		},
+		{
+			Name:        "decrease_by_fractions_in_redis",
+			Type:        schema.Boolean,
+			Default:     false,
+			Description: "Count fractions of costs in Redis. Sluice counts them even when this is false.",
+		},
 		schema.OneOf("openai", "anthropic", "bedrock", "cohere", "gemini", "huggingface").Named("llm_format").
 			Described("Format of the requests. The AI proxy reports usage in every format that it serves."),
 		schema.Field{Name: "request_prompt_count_function", Type: schema.String}.AsUnsupported(),
@@ -56,7 +71,11 @@ func policiesField() schema.Field {
 	limits.LenMin, limits.LenMax = new(1), new(counter.MaxWindows)
 	match := schema.RecordOf(
 		schema.OneOf("consumer", "consumer_group", "header", "ip", "model", "path", "provider").Named("type").AsRequired().Described("Attribute to match."),
-		schema.Field{Name: "key", Type: schema.String, Description: "Header name; id, username or custom_id of a consumer; id or name of a group. Defaults to id."},
+		schema.Field{
+			Name:        "key",
+			Type:        schema.String,
+			Description: "Header name; id, username or custom_id of a consumer; id or name of a group. Defaults to id.",
+		},
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("values").Described("Values that match. When unset, any value does."),
 		schema.Field{Name: "partition_by", Type: schema.Boolean, Default: false, Description: "Give each value its own budget."},
 	)

@@ -80,8 +80,11 @@ func TestRequests(t *testing.T) {
 		{"too long", `"max_request_body_size":3,`, "openai", s.URL + "/chat", `{"n":1}`, "request body exceeds the limit of 3 bytes: raise max_request_body_size or client_body_buffer_size"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := pdktest.Build(t, pdktest.Options{Plugin: airequesttransformer.Plugin, Config: `{"prompt":"Double it.",` + test.more + `"llm":{"route_type":"llm/v1/chat","logging":{"log_statistics":true},` + auth +
-				`,"model":{"provider":"` + test.provider + `","name":"gpt","options":{"upstream_url":"` + test.url + `","input_cost":10,"output_cost":10}}}}`})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: airequesttransformer.Plugin,
+				Config: `{"prompt":"Double it.",` + test.more + `"llm":{"route_type":"llm/v1/chat","logging":{"log_statistics":true},` + auth +
+					`,"model":{"provider":"` + test.provider + `","name":"gpt","options":{"upstream_url":"` + test.url + `","input_cost":10,"output_cost":10}}}}`,
+			})
 			r := p.Do(pdktest.Request{Method: "POST", Body: test.body})
 			if !r.Called {
 				if r.Status != 400 || r.Body != `{"error":{"message":"`+test.want+`"}}` {
@@ -107,8 +110,11 @@ func TestProxy(t *testing.T) {
 	}))
 	defer proxy.Close()
 	host, port, _ := strings.Cut(strings.TrimPrefix(proxy.URL, "http://"), ":")
-	p := pdktest.Build(t, pdktest.Options{Plugin: airequesttransformer.Plugin, Config: `{"prompt":"x","http_proxy_host":"` + host + `","http_proxy_port":` + port +
-		`,"llm":{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt","options":{"upstream_url":"http://model.test/"}}}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: airequesttransformer.Plugin,
+		Config: `{"prompt":"x","http_proxy_host":"` + host + `","http_proxy_port":` + port +
+			`,"llm":{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt","options":{"upstream_url":"http://model.test/"}}}}`,
+	})
 	if r := p.Do(pdktest.Request{Method: "POST", Body: "x"}); r.Upstream.Body != "by model.test" {
 		t.Errorf("got %d %s, the upstream gets %s", r.Status, r.Body, r.Upstream.Body)
 	}

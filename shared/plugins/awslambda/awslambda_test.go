@@ -132,8 +132,11 @@ func TestGatewayEvents(t *testing.T) {
 
 func TestInvoke(t *testing.T) {
 	server := newFakeAWS(t)
-	p := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: strings.Replace(server.config(`"qualifier":"a b","invocation_type":"Event","log_type":"None"`),
-		`"shout"`, `"arn:aws:lambda:eu-west-1:1:function:shout"`, 1)})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: awslambda.Plugin,
+		Config: strings.Replace(server.config(`"qualifier":"a b","invocation_type":"Event","log_type":"None"`),
+			`"shout"`, `"arn:aws:lambda:eu-west-1:1:function:shout"`, 1),
+	})
 	if r := p.Do(pdktest.Request{}); r.Err != nil {
 		t.Fatal(r.Err)
 	}
@@ -281,8 +284,11 @@ func TestCertificates(t *testing.T) {
 		{"an endpoint of AWS", `,"host":"vpce-1.lambda.eu-west-1.vpce.amazonaws.com"`, "certificate"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: `{"function_name":"f","aws_region":"eu-west-1","aws_key":"OWN","aws_secret":"own-secret",
-				"proxy_url":"` + proxy.URL + `"` + test.host + `}`})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: awslambda.Plugin,
+				Config: `{"function_name":"f","aws_region":"eu-west-1","aws_key":"OWN","aws_secret":"own-secret",
+				"proxy_url":"` + proxy.URL + `"` + test.host + `}`,
+			})
 			r := p.Do(pdktest.Request{})
 			if test.err == "" && r.Err != nil || test.err != "" && (r.Err == nil || !strings.Contains(r.Err.Error(), test.err)) {
 				t.Errorf("got %d, %v; want %q", r.Status, r.Err, test.err)

@@ -79,7 +79,12 @@ func TestCredentials(t *testing.T) {
 		err          string
 	}{
 		{name: "config", config: `,"aws_key":"OWN","aws_secret":"own-secret"`, env: box, key: "OWN"},
-		{name: "environment", env: append([]string{"AWS_ACCESS_KEY_ID", "ENV", "AWS_SECRET_ACCESS_KEY", "env-secret", "AWS_SESSION_TOKEN", "t"}, box...), key: "ENV", token: "t"},
+		{
+			name:  "environment",
+			env:   append([]string{"AWS_ACCESS_KEY_ID", "ENV", "AWS_SECRET_ACCESS_KEY", "env-secret", "AWS_SESSION_TOKEN", "t"}, box...),
+			key:   "ENV",
+			token: "t",
+		},
 		{name: "old environment", env: []string{"AMAZON_ACCESS_KEY_ID", "OLD", "AMAZON_SECRET_ACCESS_KEY", "old-secret"}, key: "OLD"},
 		{name: "credentials file", env: append([]string{"AWS_SHARED_CREDENTIALS_FILE", file("credentials", keys("[default]", "FILE"))}, box...), key: "FILE"},
 		{name: "profile of the config file", env: []string{"AWS_PROFILE", "x", "AWS_CONFIG_FILE", file("config", keys("[profile x]", "FILE"))}, key: "FILE"},
@@ -90,11 +95,20 @@ func TestCredentials(t *testing.T) {
 		{name: "instance without session tokens", env: ec2(false), key: "EC2", token: "token-EC2"},
 		{name: "v2 needs session tokens", config: `,"aws_imds_protocol_version":"v2"`, env: ec2(false), err: "instance: "},
 		{name: "v2", config: `,"aws_imds_protocol_version":"v2"`, env: ec2(true), key: "EC2", token: "token-EC2"},
-		{name: "role", config: role + `,"aws_key":"OWN","aws_secret":"own-secret","aws_sts_endpoint_url":"` + server.URL + `"`, key: "ROLE", token: "token-ROLE-OWN"},
+		{
+			name:   "role",
+			config: role + `,"aws_key":"OWN","aws_secret":"own-secret","aws_sts_endpoint_url":"` + server.URL + `"`,
+			key:    "ROLE",
+			token:  "token-ROLE-OWN",
+		},
 		{name: "role by web identity", config: role, env: web, key: "ROLE", token: "token-ROLE-WEB"},
 		{name: "none", err: "none found on this host"},
 		{name: "wrong secret", config: `,"aws_key":"OWN","aws_secret":"wrong"`, err: "403 The signature does not match. (cut)"},
-		{name: "wrong secret with a session", env: []string{"AWS_ACCESS_KEY_ID", "ENV", "AWS_SECRET_ACCESS_KEY", "wrong", "AWS_SESSION_TOKEN", "hidden"}, err: "does not match. (cut)"},
+		{
+			name: "wrong secret with a session",
+			env:  []string{"AWS_ACCESS_KEY_ID", "ENV", "AWS_SECRET_ACCESS_KEY", "wrong", "AWS_SESSION_TOKEN", "hidden"},
+			err:  "does not match. (cut)",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			clearAWSEnv(t)
@@ -139,8 +153,11 @@ func TestSTSEndpoints(t *testing.T) {
 			if test.endpoint != "" {
 				endpoint = `,"aws_sts_endpoint_url":"` + test.endpoint + `"`
 			}
-			p := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: `{"function_name":"f","aws_region":"eu-west-1","proxy_url":"` + proxy.URL + `",
-				"aws_key":"k","aws_secret":"s","aws_assume_role_arn":"arn:aws:iam::1:role/own"` + endpoint + `}`})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: awslambda.Plugin,
+				Config: `{"function_name":"f","aws_region":"eu-west-1","proxy_url":"` + proxy.URL + `",
+				"aws_key":"k","aws_secret":"s","aws_assume_role_arn":"arn:aws:iam::1:role/own"` + endpoint + `}`,
+			})
 			if r := p.Do(pdktest.Request{}); r.Status != 500 || r.Err == nil || !strings.Contains(r.Err.Error(), "get AWS credentials") {
 				t.Errorf("got %d, %v", r.Status, r.Err)
 			}

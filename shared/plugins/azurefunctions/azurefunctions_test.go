@@ -135,9 +135,12 @@ func TestFailures(t *testing.T) {
 }
 
 func TestHead(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: azurefunctions.Plugin, Config: `{"functionname":"f",` + startApp(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Length", "7")
-	}) + `}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: azurefunctions.Plugin,
+		Config: `{"functionname":"f",` + startApp(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "7")
+		}) + `}`,
+	})
 	if r := p.Do(pdktest.Request{Method: "HEAD"}); r.Status != 200 || r.Exchange.Response.ContentLength != 7 {
 		t.Errorf("got %d with the length %d, %v", r.Status, r.Exchange.Response.ContentLength, r.Err)
 	}

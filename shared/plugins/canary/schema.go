@@ -19,9 +19,25 @@ var pluginSchema = &schema.Schema{
 				Described("Use the service while upstream_host names an upstream without a healthy target."),
 			schema.Field{Name: "percentage", Type: schema.Number, Between: []float64{0, 100}}.
 				Described("Fixed share of buckets that go to the canary. Overrides start and duration."),
-			schema.Field{Name: "start", Type: schema.Number, Description: "Start of a gradual rollout, in Unix seconds. Defaults to when the plugin is first saved without a percentage."},
-			schema.Field{Name: "duration", Type: schema.Number, Default: 3600, Gt: new(0.0), Description: "Seconds from start until all traffic goes to the canary."},
-			schema.Field{Name: "steps", Type: schema.Number, Default: 1000, Between: []float64{1, 1 << 31}, Description: "Number of buckets that clients are hashed into."},
+			schema.Field{
+				Name:        "start",
+				Type:        schema.Number,
+				Description: "Start of a gradual rollout, in Unix seconds. Defaults to when the plugin is first saved without a percentage.",
+			},
+			schema.Field{
+				Name:        "duration",
+				Type:        schema.Number,
+				Default:     3600,
+				Gt:          new(0.0),
+				Description: "Seconds from start until all traffic goes to the canary.",
+			},
+			schema.Field{
+				Name:        "steps",
+				Type:        schema.Number,
+				Default:     1000,
+				Between:     []float64{1, 1 << 31},
+				Description: "Number of buckets that clients are hashed into.",
+			},
 			schema.OneOf(byConsumer, byIP, "none", allow, deny, byHeader).Named("hash").Defaults(byConsumer).
 				Described("What assigns a request to a bucket. allow and deny decide by groups instead."),
 			schema.HeaderName().Named("hash_header").Described("Header to hash when hash is header."),

@@ -20,14 +20,19 @@ func TestCORSHeaders(t *testing.T) {
 	}{
 		{"any", ``, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "*", "Vary": ""}},
 		{"any, preflight", ``, "OPTIONS", ask("http://z.example"), false, map[string]string{
-			"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Headers": "x-a, x-b", "Access-Control-Allow-Methods": "GET,HEAD,PUT,PATCH,POST,DELETE,OPTIONS,TRACE,CONNECT",
-			"Access-Control-Max-Age": "",
+			"Access-Control-Allow-Origin":  "*",
+			"Access-Control-Allow-Headers": "x-a, x-b",
+			"Access-Control-Allow-Methods": "GET,HEAD,PUT,PATCH,POST,DELETE,OPTIONS,TRACE,CONNECT",
+			"Access-Control-Max-Age":       "",
 		}},
 		{"any with credentials", `{"credentials":true}`, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{
 			"Access-Control-Allow-Origin": "http://z.example", "Access-Control-Allow-Credentials": "true", "Vary": "Origin",
 		}},
 		{"listed", listed, "GET", [][2]string{{"Origin", "http://a.example"}}, true, map[string]string{
-			"Access-Control-Allow-Origin": "http://a.example", "Access-Control-Allow-Credentials": "true", "Access-Control-Expose-Headers": "x-e,x-f", "Vary": "Origin",
+			"Access-Control-Allow-Origin":      "http://a.example",
+			"Access-Control-Allow-Credentials": "true",
+			"Access-Control-Expose-Headers":    "x-e,x-f",
+			"Vary":                             "Origin",
 		}},
 		{"expression", listed, "GET", [][2]string{{"Origin", "https://x.b.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "https://x.b.example"}},
 		{"expression is anchored", listed, "GET", [][2]string{{"Origin", "https://x.b.example.evil"}}, true, map[string]string{"Access-Control-Allow-Origin": ""}},
@@ -39,7 +44,10 @@ func TestCORSHeaders(t *testing.T) {
 		{"not listed", listed, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "", "Access-Control-Allow-Credentials": "true", "Vary": "Origin"}},
 		{"own port", listed, "GET", [][2]string{{"Origin", "http://a.example:80"}}, true, map[string]string{"Access-Control-Allow-Origin": "http://a.example"}},
 		{"listed, preflight", listed, "OPTIONS", ask("http://a.example"), false, map[string]string{
-			"Access-Control-Allow-Origin": "http://a.example", "Access-Control-Allow-Headers": "x-h", "Access-Control-Allow-Methods": "GET,PUT", "Access-Control-Max-Age": "600",
+			"Access-Control-Allow-Origin":  "http://a.example",
+			"Access-Control-Allow-Headers": "x-h",
+			"Access-Control-Allow-Methods": "GET,PUT",
+			"Access-Control-Max-Age":       "600",
 		}},
 		{"not listed, preflight", listed, "OPTIONS", ask("http://z.example"), false, map[string]string{"Access-Control-Allow-Origin": "", "Access-Control-Allow-Methods": "GET,PUT"}},
 		{"any among several", `{"origins":["http://a.example","*"]}`, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "*", "Vary": "Origin"}},

@@ -47,9 +47,26 @@ func configField() schema.Field {
 			Described("Whose queries are counted together. The client's IP address is used when a request has no such identity."),
 		schema.OneOf(counter.Cluster, counter.Redis).Named("strategy").Defaults(counter.Cluster).Described("Where to count: through the control plane, or in Redis."),
 		schema.OneOf("default", "node_quantifier").Named("cost_strategy").Defaults("default").Described("Whether every field has a cost, or only decorated ones."),
-		schema.Field{Name: "score_factor", Type: schema.Number, Default: 1, Gt: new(0.0), Description: "Factor for each request's cost. The result is rounded up."},
-		schema.Field{Name: "max_cost", Type: schema.Number, Default: 0, Between: []float64{0, maxQueryCost}, Description: "Highest cost of one request, after score_factor. 0 means no limit."},
-		schema.Field{Name: "pass_all_downstream_headers", Type: schema.Boolean, Default: false, Description: "Introspect with all of the client's headers, and not only Authorization."},
+		schema.Field{
+			Name:        "score_factor",
+			Type:        schema.Number,
+			Default:     1,
+			Gt:          new(0.0),
+			Description: "Factor for each request's cost. The result is rounded up.",
+		},
+		schema.Field{
+			Name:        "max_cost",
+			Type:        schema.Number,
+			Default:     0,
+			Between:     []float64{0, maxQueryCost},
+			Description: "Highest cost of one request, after score_factor. 0 means no limit.",
+		},
+		schema.Field{
+			Name:        "pass_all_downstream_headers",
+			Type:        schema.Boolean,
+			Default:     false,
+			Description: "Introspect with all of the client's headers, and not only Authorization.",
+		},
 		schema.Field{Name: "schema", Type: schema.String, LenMax: new(2 << 20), Visibility: schema.Public}.AsExtra().
 			Described("The service's schema in SDL. It replaces introspection."),
 		schema.Field{Name: "websocket_cost", Type: schema.Number, Between: []float64{1, maxQueryCost}}.AsExtra().

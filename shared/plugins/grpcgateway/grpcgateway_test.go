@@ -79,7 +79,12 @@ func TestCalls(t *testing.T) {
 		{"POST", "/v1/books/7/next", `{"title":"t"}`, "Next", book(`"title":""`, `"title":"","next":`+book(`"id":""`, `"id":"7"`, `"title":""`, `"title":"t"`))},
 		{"DELETE", "/v1/b.oks", "", "Drop", book()},
 	} {
-		r := p.DoWith(pdktest.Request{Method: test.method, Path: test.path, Body: test.body, Header: [][2]string{{"Content-Type", "application/json"}, {"grpc-accept-encoding", "gzip"}}}, echoUpstream)
+		r := p.DoWith(pdktest.Request{
+			Method: test.method,
+			Path:   test.path,
+			Body:   test.body,
+			Header: [][2]string{{"Content-Type", "application/json"}, {"grpc-accept-encoding", "gzip"}},
+		}, echoUpstream)
 		if diff := cmp.Diff(test.want, r.Body); diff != "" || r.Status != 200 || r.Err != nil {
 			t.Errorf("%s %s: %d, %v, -want +got:\n%s", test.method, test.path, r.Status, r.Err, diff)
 		}

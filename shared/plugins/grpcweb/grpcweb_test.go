@@ -81,7 +81,12 @@ func TestCalls(t *testing.T) {
 		}, "sorry"},
 	} {
 		p := pdktest.Build(t, pdktest.Options{Plugin: grpcweb.Plugin, Config: `{"proto":"` + protoFile(t) + `"}`})
-		x := p.NewExchange(pdktest.Request{Method: "POST", Path: "/greet.Greeter/Greet", Header: [][2]string{{"Content-Type", test.contentType}}, Body: test.body})
+		x := p.NewExchange(pdktest.Request{
+			Method: "POST",
+			Path:   "/greet.Greeter/Greet",
+			Header: [][2]string{{"Content-Type", test.contentType}},
+			Body:   test.body,
+		})
 		x.Upstream.Path = "/stripped"
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, test.upstream)
 		if diff := cmp.Diff(test.want, r.Body); diff != "" || r.Err != nil {
@@ -147,7 +152,12 @@ func TestPreflight(t *testing.T) {
 
 func TestStrippedPath(t *testing.T) {
 	p := pdktest.Build(t, pdktest.Options{Plugin: grpcweb.Plugin, Config: `{"pass_stripped_path":true,"proto":"` + protoFile(t) + `"}`})
-	x := p.NewExchange(pdktest.Request{Method: "POST", Path: "/prefix/greet.Greeter/Greet", Header: [][2]string{{"Content-Type", "application/json"}}, Body: "{}"})
+	x := p.NewExchange(pdktest.Request{
+		Method: "POST",
+		Path:   "/prefix/greet.Greeter/Greet",
+		Header: [][2]string{{"Content-Type", "application/json"}},
+		Body:   "{}",
+	})
 	x.Upstream.Path = "/greet.Greeter/Greet"
 	if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith(nil, wordsFrame("hi"))); r.Upstream.URL != "/greet.Greeter/Greet" || r.Body != `{"text":"hi"}` {
 		t.Errorf("%s gets %s", r.Upstream.URL, r.Body)
@@ -169,7 +179,13 @@ func TestGatewayErrors(t *testing.T) {
 	} {
 		p := pdktest.Build(t, pdktest.Options{Plugin: grpcweb.Plugin, Config: file})
 		away := pdktest.Build(t, pdktest.Options{Plugin: requesttermination.Plugin, Config: `{"status_code":503,"message":"away"}`})
-		x := p.NewExchange(pdktest.Request{Method: "POST", Path: "/greet.Greeter/Greet", Proto: test.proto, Header: [][2]string{{"Content-Type", test.contentType}}, Body: "{}"})
+		x := p.NewExchange(pdktest.Request{
+			Method: "POST",
+			Path:   "/greet.Greeter/Greet",
+			Proto:  test.proto,
+			Header: [][2]string{{"Content-Type", test.contentType}},
+			Body:   "{}",
+		})
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p, away}, nil)
 		if r.Status != test.status || r.Get("Content-Type") != test.wantType || r.Get("Access-Control-Allow-Origin") != "*" || strings.Contains(r.Body, "grpc-status") {
 			t.Errorf("%+v: got %d %v %q", test, r.Status, r.Header, r.Body)

@@ -83,13 +83,19 @@ func TestAccess(t *testing.T) {
 		{"signature without padding", ``, request(strings.TrimSuffix(good, `="`)+`"`, date), 200, ""},
 		{"quoted as a whole", ``, request(`"`+good+`"`, date), 200, ""},
 		{"bad x-date", ``, pdktest.Request{Path: "/a?b=c", Header: [][2]string{{"X-Date", "x"}, {"Date", date}, {"Authorization", good}}}, 200, ""},
-		{"the other header", ``, pdktest.Request{Path: "/a?b=c", Header: [][2]string{{"Proxy-Authorization", "Basic x"}, {"Date", date}, {"Authorization", good}}}, 200, ""},
+		{"the other header", ``, pdktest.Request{
+			Path:   "/a?b=c",
+			Header: [][2]string{{"Proxy-Authorization", "Basic x"}, {"Date", date}, {"Authorization", good}},
+		}, 200, ""},
 		{"no headers named", ``, request(`hmac username="bob", algorithm="hmac-sha256", signature="eA=="`, date), 401, unverified},
 		{"another secret", ``, request(authorizationHeader("date", "date: "+date, "x"), date), 401, "HMAC signature does not match"},
 		{"body", `{"validate_request_body":true}`, post("hello", digest("hello")), 200, ""},
 		{"another body", `{"validate_request_body":true}`, post("hello", digest("x")), 401, "HMAC signature does not match"},
 		{"credential without a secret", ``, request(strings.Replace(authorizationHeader("date", "date: "+date, ""), "bob", "none", 1), date), 401, unverified},
-		{"line added to a signed header", ``, pdktest.Request{Path: "/a?b=c", Header: [][2]string{{"Date", date}, {"Date", old}, {"Authorization", good}}}, 401, "does not match"},
+		{"line added to a signed header", ``, pdktest.Request{
+			Path:   "/a?b=c",
+			Header: [][2]string{{"Date", date}, {"Date", old}, {"Authorization", good}},
+		}, 401, "does not match"},
 		{"replay with an unsigned x-date", ``, pdktest.Request{
 			Header: [][2]string{{"X-Date", date}, {"Date", old}, {"Authorization", authorizationHeader("date", "date: "+old, "s3cret")}},
 		}, 401, "a valid date or x-date header is required"},

@@ -35,7 +35,13 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.Field{Name: "htpasswd", Type: schema.String, Required: true, Referenceable: true, Encrypted: true}.
 				Described("Lines of the form user:hash. A hash is bcrypt, $apr1$, $1$, $5$, $6$, {SHA}, {SSHA} or {PLAIN}."),
-			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true, MatchNone: []schema.Pattern{{Pattern: "%c", Err: "contains a control character"}}}.
+			schema.Field{
+				Name:      "realm",
+				Type:      schema.String,
+				Default:   "service",
+				Required:  true,
+				MatchNone: []schema.Pattern{{Pattern: "%c", Err: "contains a control character"}},
+			}.
 				Described("Realm in WWW-Authenticate."),
 			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.Described("Remove the Authorization header before proxying."),
 		).With(schema.Public, "realm"),

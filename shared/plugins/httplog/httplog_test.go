@@ -86,7 +86,10 @@ func TestSendsLogEntry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, start)
 			endpoint := strings.Replace(s.URL, "://", "://us%40er:pass@", 1) + "/logs?to=x"
-			p := pdktest.Build(t, pdktest.Options{Plugin: httplog.Plugin, Config: `{"http_endpoint":"` + endpoint + `","method":"PUT","headers":{"X-Mine":"1"}}`})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: httplog.Plugin,
+				Config: `{"http_endpoint":"` + endpoint + `","method":"PUT","headers":{"X-Mine":"1"}}`,
+			})
 			p.Do(pdktest.Request{Path: "/a"})
 			p.Do(pdktest.Request{Path: "/b"})
 			s.wait(t, 2)
@@ -109,7 +112,10 @@ func TestSendsLogEntry(t *testing.T) {
 
 func TestBatch(t *testing.T) {
 	s := newServer(t, httptest.NewServer)
-	p := pdktest.Build(t, pdktest.Options{Plugin: httplog.Plugin, Config: `{"http_endpoint":"` + s.URL + `","queue":{"max_batch_size":3,"max_coalescing_delay":3600}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: httplog.Plugin,
+		Config: `{"http_endpoint":"` + s.URL + `","queue":{"max_batch_size":3,"max_coalescing_delay":3600}}`,
+	})
 	for range 3 {
 		p.Do(pdktest.Request{})
 	}
@@ -123,7 +129,10 @@ func TestBatch(t *testing.T) {
 // The deprecated names of the queue fields still work.
 func TestLegacyQueueFields(t *testing.T) {
 	s := newServer(t, httptest.NewServer)
-	p := pdktest.Build(t, pdktest.Options{Plugin: httplog.Plugin, Config: `{"http_endpoint":"` + s.URL + `","queue_size":2,"flush_timeout":3600,"retry_count":3}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: httplog.Plugin,
+		Config: `{"http_endpoint":"` + s.URL + `","queue_size":2,"flush_timeout":3600,"retry_count":3}`,
+	})
 	for range 2 {
 		p.Do(pdktest.Request{})
 	}
@@ -173,7 +182,10 @@ func TestSharedQueue(t *testing.T) {
 func TestCloseFlushes(t *testing.T) {
 	s := newServer(t, httptest.NewServer)
 	t.Run("node", func(t *testing.T) {
-		p := pdktest.Build(t, pdktest.Options{Plugin: httplog.Plugin, Config: `{"http_endpoint":"` + s.URL + `","queue":{"max_batch_size":10,"max_coalescing_delay":3600}}`})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin: httplog.Plugin,
+			Config: `{"http_endpoint":"` + s.URL + `","queue":{"max_batch_size":10,"max_coalescing_delay":3600}}`,
+		})
 		p.Do(pdktest.Request{})
 	})
 	if len(s.bodies) != 1 {
@@ -184,7 +196,10 @@ func TestCloseFlushes(t *testing.T) {
 func BenchmarkLog(b *testing.B) {
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer s.Close()
-	p := pdktest.Build(b, pdktest.Options{Plugin: httplog.Plugin, Config: `{"http_endpoint":"` + s.URL + `","queue":{"max_batch_size":1000,"max_coalescing_delay":10,"max_entries":1000}}`})
+	p := pdktest.Build(b, pdktest.Options{
+		Plugin: httplog.Plugin,
+		Config: `{"http_endpoint":"` + s.URL + `","queue":{"max_batch_size":1000,"max_coalescing_delay":10,"max_entries":1000}}`,
+	})
 	x := p.NewExchange(pdktest.Request{Path: "/a?b=c", Header: [][2]string{{"User-Agent", "x"}, {"Accept", "*/*"}}})
 	x.Response.Status = 200
 	x.Response.Header.Add("Content-Type", "text/plain")

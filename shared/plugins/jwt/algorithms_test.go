@@ -65,10 +65,18 @@ func TestAlgorithms(t *testing.T) {
 	}
 	type pair struct{ key, other any }
 	pairs := map[string]pair{
-		"HS256": {[]byte("s3cret"), []byte("x")}, "HS384": {[]byte("s3cret"), []byte("x")}, "HS512": {[]byte("s3cret"), []byte("x")},
-		"RS256": {rsaKey, otherRSA}, "RS384": {rsaKey, otherRSA}, "RS512": {rsaKey, otherRSA},
-		"PS256": {rsaKey, otherRSA}, "PS384": {rsaKey, otherRSA}, "PS512": {rsaKey, otherRSA},
-		"ES256": {ec(elliptic.P256()), ec(elliptic.P256())}, "ES384": {ec(elliptic.P384()), ec(elliptic.P384())}, "ES512": {ec(elliptic.P521()), ec(elliptic.P521())},
+		"HS256": {[]byte("s3cret"), []byte("x")},
+		"HS384": {[]byte("s3cret"), []byte("x")},
+		"HS512": {[]byte("s3cret"), []byte("x")},
+		"RS256": {rsaKey, otherRSA},
+		"RS384": {rsaKey, otherRSA},
+		"RS512": {rsaKey, otherRSA},
+		"PS256": {rsaKey, otherRSA},
+		"PS384": {rsaKey, otherRSA},
+		"PS512": {rsaKey, otherRSA},
+		"ES256": {ec(elliptic.P256()), ec(elliptic.P256())},
+		"ES384": {ec(elliptic.P384()), ec(elliptic.P384())},
+		"ES512": {ec(elliptic.P521()), ec(elliptic.P521())},
 		"EdDSA": {edKey, otherEd},
 	}
 	aliases := map[string]string{"ESP256": "ES256", "ESP384": "ES384", "ESP512": "ES512", "Ed25519": "EdDSA"}
@@ -93,8 +101,17 @@ func TestAlgorithms(t *testing.T) {
 			"key": "certificate", "algorithm": "EdDSA", "consumer": consumer,
 			"rsa_public_key": certificate.PEM,
 		}),
-		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "mixed", "algorithm": "RS256", "consumer": consumer, "rsa_public_key": publicPEM(t, edPublic)}),
-		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "base64", "consumer": consumer, "secret": base64.URLEncoding.EncodeToString([]byte("s3cret"))}),
+		pdktest.NewEntity(t, jwt.Credentials, schema.Object{
+			"key":            "mixed",
+			"algorithm":      "RS256",
+			"consumer":       consumer,
+			"rsa_public_key": publicPEM(t, edPublic),
+		}),
+		pdktest.NewEntity(t, jwt.Credentials, schema.Object{
+			"key":      "base64",
+			"consumer": consumer,
+			"secret":   base64.URLEncoding.EncodeToString([]byte("s3cret")),
+		}),
 	)
 	view := pdktest.NewView(entities...)
 	check := func(config, token string, status int, wantBody string) {

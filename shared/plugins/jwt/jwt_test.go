@@ -64,11 +64,19 @@ func TestContextForLaterPlugins(t *testing.T) {
 		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "iss1", "secret": "s3cret", "consumer": schema.Object{"id": bobID}}),
 	)
 	chain := []*pdktest.Plugin{
-		pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Node: node, Config: `{"access":["kong.ctx.shared.before = tostring(kong.ctx.shared.authenticated_jwt_token)"]}`}),
+		pdktest.Build(t, pdktest.Options{
+			Plugin: prefunction.Plugin,
+			Node:   node,
+			Config: `{"access":["kong.ctx.shared.before = tostring(kong.ctx.shared.authenticated_jwt_token)"]}`,
+		}),
 		pdktest.Build(t, pdktest.Options{Plugin: jwt.Plugin, Node: node, View: view}),
-		pdktest.Build(t, pdktest.Options{Plugin: postfunction.Plugin, Node: node, Config: `{"access":["local s, c = kong.ctx.shared, kong.client.get_credential() ` +
-			`kong.service.request.set_header('X-Out', table.concat({s.before, s.authenticated_jwt_token, c.key, c.algorithm, c.consumer.id == c.consumer_id and 'one', ` +
-			`ngx.ctx.authenticated_credential.id == c.id and 'same', ngx.ctx.authenticated_consumer.username, ngx.ctx.route.id, ngx.ctx.router_matches.uri_captures.n}, ' '))"]}`}),
+		pdktest.Build(t, pdktest.Options{
+			Plugin: postfunction.Plugin,
+			Node:   node,
+			Config: `{"access":["local s, c = kong.ctx.shared, kong.client.get_credential() ` +
+				`kong.service.request.set_header('X-Out', table.concat({s.before, s.authenticated_jwt_token, c.key, c.algorithm, c.consumer.id == c.consumer_id and 'one', ` +
+				`ngx.ctx.authenticated_credential.id == c.id and 'same', ngx.ctx.authenticated_consumer.username, ngx.ctx.route.id, ngx.ctx.router_matches.uri_captures.n}, ' '))"]}`,
+		}),
 	}
 	token := sign(t, gojwt.SigningMethodHS256, []byte("s3cret"), gojwt.MapClaims{"iss": "iss1"})
 	x := chain[1].NewExchange(pdktest.Request{Path: "/?jwt=" + token})

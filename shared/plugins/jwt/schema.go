@@ -23,7 +23,12 @@ var pluginSchema = &schema.Schema{
 			schema.SetOf(schema.OneOf("exp", "nbf")).Named("claims_to_verify").Described("Time claims that a token must have and meet, or it gets 401. Without exp here, expired tokens are accepted."),
 			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
 			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.Described("Also authenticate OPTIONS requests. If false, every OPTIONS request passes without credentials."),
-			schema.Field{Name: "maximum_expiration", Type: schema.Number, Default: 0, Between: []float64{0, 31536000}}.Described("Maximum remaining lifetime of a token, in seconds; one that expires later gets 401. 0 is unlimited."),
+			schema.Field{
+				Name:    "maximum_expiration",
+				Type:    schema.Number,
+				Default: 0,
+				Between: []float64{0, 31536000},
+			}.Described("Maximum remaining lifetime of a token, in seconds; one that expires later gets 401. 0 is unlimited."),
 			schema.SetOf(schema.Field{Type: schema.String}).Named("header_names").Defaults([]any{"authorization"}).Described("Headers to read the token from. A value that does not start with Bearer is ignored."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
 		).With(schema.Public, "uri_param_names cookie_names key_claim_name anonymous header_names realm"),

@@ -66,7 +66,12 @@ func newGateway(t *testing.T, plane *pdktest.ControlPlane, members string) *pdkt
 	if err := json.Unmarshal([]byte(`{"channel_token_optional":true,"access_token_signing_algorithm":"ES256",`+strings.Trim(members, ",")+`}`), &merged); err != nil {
 		t.Fatal(err)
 	}
-	return pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: string(must(json.Marshal(merged))), View: plane, Node: pdktest.NewNode(t).WithControl(plane)})
+	return pdktest.Build(t, pdktest.Options{
+		Plugin: Plugin,
+		Config: string(must(json.Marshal(merged))),
+		View:   plane,
+		Node:   pdktest.NewNode(t).WithControl(plane),
+	})
 }
 
 func TestChecks(t *testing.T) {

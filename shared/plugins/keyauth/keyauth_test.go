@@ -101,7 +101,11 @@ func TestAccess(t *testing.T) {
 		{"json number", `{"key_in_body":true}`, pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"apikey":1}`}, 401, none, "", ""},
 		{"json broken", `{"key_in_body":true}`, pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"apikey`}, 401, none, "", ""},
 		{"other body", `{"key_in_body":true}`, pdktest.Request{Method: "POST", Body: `apikey=bobkey`}, 401, none, "", ""},
-		{"multipart", `{"key_in_body":true}`, pdktest.Request{Method: "POST", Header: [][2]string{parts}, Body: "--b\r\nContent-Disposition: form-data; name=apikey\r\n\r\nbobkey\r\n--b--"}, 200, "", "", ""},
+		{"multipart", `{"key_in_body":true}`, pdktest.Request{
+			Method: "POST",
+			Header: [][2]string{parts},
+			Body:   "--b\r\nContent-Disposition: form-data; name=apikey\r\n\r\nbobkey\r\n--b--",
+		}, 200, "", "", ""},
 		{"hide header", `{"hide_credentials":true}`, pdktest.Request{Path: "/?z=1", Header: [][2]string{key("bobkey")}}, 200, "", "/?z=1", ""},
 		{"hide header with a hyphen", `{"hide_credentials":true,"key_names":["api_key"]}`, pdktest.Request{Header: [][2]string{{"Api-Key", "bobkey"}}}, 200, "", "", ""},
 		{"hide query", `{"hide_credentials":true}`, pdktest.Request{Path: "/p?apikey=bobkey"}, 200, "", "/p", ""},

@@ -36,16 +36,43 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "api_specification", Type: schema.String, Required: true, Description: "OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document, in JSON or YAML."},
+			schema.Field{
+				Name:        "api_specification",
+				Type:        schema.String,
+				Required:    true,
+				Description: "OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document, in JSON or YAML.",
+			},
 			schema.Field{Name: "api_specification_filename", Type: schema.String}.AsUnsupported(),
-			schema.Field{Name: "include_base_path", Type: schema.Boolean, Default: false, Description: "Request paths start with the path of one of the document's servers."},
+			schema.Field{
+				Name:        "include_base_path",
+				Type:        schema.Boolean,
+				Default:     false,
+				Description: "Request paths start with the path of one of the document's servers.",
+			},
 			schema.Path().Named("custom_base_path").Described("Replaces the servers' paths when include_base_path is true."),
-			schema.Field{Name: "random_examples", Type: schema.Boolean, Default: false, Description: "Choose an example at random instead of the first by name."},
+			schema.Field{
+				Name:        "random_examples",
+				Type:        schema.Boolean,
+				Default:     false,
+				Description: "Choose an example at random instead of the first by name.",
+			},
 			schema.Field{Name: "random_status_code", Type: schema.Boolean, Default: false, Description: "Choose a status at random instead of the lowest."},
 			schema.ArrayOf(schema.Field{Type: schema.Integer}).Named("included_status_codes").Described("Statuses that may be chosen. Empty means all."),
 			schema.Field{Name: "random_delay", Type: schema.Boolean, Default: false, Description: "Delay each response by a random time."},
-			schema.Field{Name: "min_delay_time", Type: schema.Number, Default: 0.001, Between: []float64{0, 3600}, Description: "Shortest random delay, in seconds."},
-			schema.Field{Name: "max_delay_time", Type: schema.Number, Default: 1, Between: []float64{0, 3600}, Description: "Longest random delay, in seconds."},
+			schema.Field{
+				Name:        "min_delay_time",
+				Type:        schema.Number,
+				Default:     0.001,
+				Between:     []float64{0, 3600},
+				Description: "Shortest random delay, in seconds.",
+			},
+			schema.Field{
+				Name:        "max_delay_time",
+				Type:        schema.Number,
+				Default:     1,
+				Between:     []float64{0, 3600},
+				Description: "Longest random delay, in seconds.",
+			},
 		).With(schema.Public, "api_specification custom_base_path").DefaultingNulls(),
 	},
 }

@@ -25,7 +25,13 @@ func FuzzStatus(f *testing.F) {
 	ca := issued.Leaf
 	key := issued.Key
 	now := time.Now()
-	f.Add(check(ocsp.CreateResponse(ca, ca, ocsp.Response{Status: ocsp.Revoked, SerialNumber: ca.SerialNumber, ThisUpdate: now, RevokedAt: now, Certificate: ca}, key)))
+	f.Add(check(ocsp.CreateResponse(ca, ca, ocsp.Response{
+		Status:       ocsp.Revoked,
+		SerialNumber: ca.SerialNumber,
+		ThisUpdate:   now,
+		RevokedAt:    now,
+		Certificate:  ca,
+	}, key)))
 	f.Add(check(x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 		Number: big.NewInt(1), ThisUpdate: now, NextUpdate: now.Add(time.Hour),
 		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: ca.SerialNumber, RevocationTime: now, ReasonCode: ocsp.KeyCompromise}},

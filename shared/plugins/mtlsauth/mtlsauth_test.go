@@ -76,7 +76,11 @@ func TestAuthentication(t *testing.T) {
 	}
 	view := pdktest.NewView(caEntity(t, 1, root), caEntity(t, 2, other), caEntity(t, 3, middle), consumer(4, "one"), consumer(5, "two"),
 		pdktest.NewEntity(t, mtlsauth.Credentials, schema.Object{"subject_name": "a@example.test", "consumer": schema.Object{"id": testUUID(4)}}),
-		pdktest.NewEntity(t, mtlsauth.Credentials, schema.Object{"subject_name": "a@example.test", "consumer": schema.Object{"id": testUUID(5)}, "ca_certificate": schema.Object{"id": testUUID(2)}}),
+		pdktest.NewEntity(t, mtlsauth.Credentials, schema.Object{
+			"subject_name":   "a@example.test",
+			"consumer":       schema.Object{"id": testUUID(5)},
+			"ca_certificate": schema.Object{"id": testUUID(2)},
+		}),
 	)
 	email := cert{EmailAddresses: []string{"a@example.test"}}
 	for _, tt := range []struct {

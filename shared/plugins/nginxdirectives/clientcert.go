@@ -27,7 +27,11 @@ const (
 )
 
 var (
-	verifyModes = map[string]tls.ClientAuthType{"on": tls.RequireAndVerifyClientCert, "optional": tls.VerifyClientCertIfGiven, "optional_no_ca": tls.RequestClientCert}
+	verifyModes = map[string]tls.ClientAuthType{
+		"on":             tls.RequireAndVerifyClientCert,
+		"optional":       tls.VerifyClientCertIfGiven,
+		"optional_no_ca": tls.RequestClientCert,
+	}
 
 	subjectDN          = ops.Lookup("ssl_client_s_dn")
 	issuerDN           = ops.Lookup("ssl_client_i_dn")

@@ -145,7 +145,11 @@ func TestResponses(t *testing.T) {
 	} {
 		body := payloadtest.Encode(t, test.encoding, test.body)
 		r := pdktest.Build(t, pluginOptions(ordersSpec, test.config)).DoWith(get("/orders"), func(*pdk.Exchange) pdktest.Response {
-			return pdktest.Response{Status: test.status, Body: body, Header: [][2]string{{"Content-Type", "application/json"}, {"Content-Encoding", test.encoding}}}
+			return pdktest.Response{
+				Status: test.status,
+				Body:   body,
+				Header: [][2]string{{"Content-Type", "application/json"}, {"Content-Encoding", test.encoding}},
+			}
 		})
 		if r.Status != test.want || r.Status != 406 && r.Body != body || r.Status == 406 && r.Get("Content-Encoding") != "" {
 			t.Errorf("%+v: got %d %q", test, r.Status, r.Body)

@@ -8,7 +8,12 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "api_spec", Type: schema.String, Required: true, Description: "OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document, in JSON or YAML."},
+			schema.Field{
+				Name:        "api_spec",
+				Type:        schema.String,
+				Required:    true,
+				Description: "OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document, in JSON or YAML.",
+			},
 			boolField("api_spec_encoded", true, "api_spec may be URL-encoded."),
 			boolField("include_base_path", false, "Request paths start with the path of one of the document's servers."),
 			schema.Path().Named("custom_base_path").Described("Replaces the servers' paths when include_base_path is true."),
@@ -26,7 +31,12 @@ var pluginSchema = &schema.Schema{
 			boolField("verbose_response", false, "Tell the client what is invalid."),
 			boolField("collect_all_errors", false, "Report all schema errors instead of the first."),
 			boolField("structured_errors", false, "With verbose_response, list the errors in an errors array."),
-			schema.Field{Name: "max_structured_errors", Type: schema.Integer, Gt: new(0.0), Description: "Maximum length of the errors array, which never exceeds 100."},
+			schema.Field{
+				Name:        "max_structured_errors",
+				Type:        schema.Integer,
+				Gt:          new(0.0),
+				Description: "Maximum length of the errors array, which never exceeds 100.",
+			},
 		).With(schema.Public, "api_spec custom_base_path allowed_header_parameters").DefaultingNulls(),
 	},
 }

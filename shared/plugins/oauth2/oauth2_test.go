@@ -41,7 +41,13 @@ func newControlPlane(t *testing.T) *pdktest.ControlPlane {
 		}
 		return pdktest.NewEntity(t, oauth2.Credentials, o)
 	}
-	bare := pdktest.NewEntity(t, oauth2.Credentials, schema.Object{"id": bareID, "name": "bare", "client_id": "bare", "client_secret": "s", "consumer": schema.Object{"id": bobID}})
+	bare := pdktest.NewEntity(t, oauth2.Credentials, schema.Object{
+		"id":            bareID,
+		"name":          "bare",
+		"client_id":     "bare",
+		"client_secret": "s",
+		"consumer":      schema.Object{"id": bobID},
+	})
 	return pdktest.NewControlPlane(t, oauth2.Plugin,
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": bobID, "username": "bob", "custom_id": "b"}),
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": anonID, "username": "anon"}),
@@ -229,18 +235,60 @@ func TestPKCE(t *testing.T) {
 		authorizeError, error             string
 	}{
 		{name: "public", authorize: "client_id=pub&code_challenge=" + challenge, exchange: "client_id=pub&code_verifier=" + verifier},
-		{name: "method in small letters", authorize: "client_id=pub&code_challenge_method=s256&code_challenge=" + challenge, exchange: "client_id=pub&code_verifier=" + verifier},
+		{
+			name:      "method in small letters",
+			authorize: "client_id=pub&code_challenge_method=s256&code_challenge=" + challenge,
+			exchange:  "client_id=pub&code_verifier=" + verifier,
+		},
 		{name: "public without challenge", authorize: "client_id=pub", authorizeError: "code_challenge is required for public clients"},
 		{name: "public without pkce", config: `"pkce":"none"`, authorize: "client_id=pub", exchange: "client_id=pub"},
 		{name: "confidential, lax", authorize: "client_id=app", exchange: "client_id=app&client_secret=secret"},
-		{name: "confidential, strict", config: `"pkce":"strict"`, authorize: "client_id=app", authorizeError: "code_challenge is required for confidential clients"},
-		{name: "confidential by choice", authorize: "client_id=app&code_challenge=" + challenge, exchange: "client_id=app&client_secret=secret", error: "code_verifier is required for PKCE authorization requests"},
-		{name: "method without challenge", authorize: "client_id=app&code_challenge_method=S256", authorizeError: "code_challenge is required when code_method is present"},
-		{name: "plain", authorize: "client_id=app&code_challenge_method=plain&code_challenge=x", authorizeError: "code_challenge_method is not supported, must be S256"},
-		{name: "wrong verifier", authorize: "client_id=pub&code_challenge=" + challenge, exchange: "client_id=pub&code_verifier=" + strings.Repeat("w", 50), error: "Invalid code"},
-		{name: "short verifier", authorize: "client_id=pub&code_challenge=" + challenge, exchange: "client_id=pub&code_verifier=v", error: "code_verifier must be between 43 and 128 characters"},
-		{name: "two verifiers", authorize: "client_id=pub&code_challenge=" + challenge, exchange: "client_id=pub&code_verifier=a&code_verifier=b", error: "code_verifier is not a string"},
-		{name: "public with a secret", authorize: "client_id=pub&code_challenge=" + challenge, exchange: "client_id=pub&client_secret=x&code_verifier=" + verifier, error: "client_secret is disallowed for public clients"},
+		{
+			name:           "confidential, strict",
+			config:         `"pkce":"strict"`,
+			authorize:      "client_id=app",
+			authorizeError: "code_challenge is required for confidential clients",
+		},
+		{
+			name:      "confidential by choice",
+			authorize: "client_id=app&code_challenge=" + challenge,
+			exchange:  "client_id=app&client_secret=secret",
+			error:     "code_verifier is required for PKCE authorization requests",
+		},
+		{
+			name:           "method without challenge",
+			authorize:      "client_id=app&code_challenge_method=S256",
+			authorizeError: "code_challenge is required when code_method is present",
+		},
+		{
+			name:           "plain",
+			authorize:      "client_id=app&code_challenge_method=plain&code_challenge=x",
+			authorizeError: "code_challenge_method is not supported, must be S256",
+		},
+		{
+			name:      "wrong verifier",
+			authorize: "client_id=pub&code_challenge=" + challenge,
+			exchange:  "client_id=pub&code_verifier=" + strings.Repeat("w", 50),
+			error:     "Invalid code",
+		},
+		{
+			name:      "short verifier",
+			authorize: "client_id=pub&code_challenge=" + challenge,
+			exchange:  "client_id=pub&code_verifier=v",
+			error:     "code_verifier must be between 43 and 128 characters",
+		},
+		{
+			name:      "two verifiers",
+			authorize: "client_id=pub&code_challenge=" + challenge,
+			exchange:  "client_id=pub&code_verifier=a&code_verifier=b",
+			error:     "code_verifier is not a string",
+		},
+		{
+			name:      "public with a secret",
+			authorize: "client_id=pub&code_challenge=" + challenge,
+			exchange:  "client_id=pub&client_secret=x&code_verifier=" + verifier,
+			error:     "client_secret is disallowed for public clients",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := build(t, newControlPlane(t), test.config, "")
@@ -363,7 +411,10 @@ func TestPasswordAndRefresh(t *testing.T) {
 		if r, _ := narrow.post("/oauth2/token", "grant_type=refresh_token&client_id=app&client_secret=secret&refresh_token="+stringMember(third, "refresh_token")); !strings.Contains(r.Body, "Scope mismatch") {
 			t.Errorf("a scope that is no more: %d %s", r.Status, r.Body)
 		}
-		x := s.NewExchange(pdktest.Request{At: time.Now().Add(7 * time.Second), Header: [][2]string{{"Authorization", "Bearer " + stringMember(third, "access_token")}}})
+		x := s.NewExchange(pdktest.Request{
+			At:     time.Now().Add(7 * time.Second),
+			Header: [][2]string{{"Authorization", "Bearer " + stringMember(third, "access_token")}},
+		})
 		if r, _ := s.run(x); r.Status != 401 {
 			t.Errorf("an old token: %d", r.Status)
 		}
@@ -376,7 +427,10 @@ func TestNonExpiringTokens(t *testing.T) {
 	if response["expires_in"] != nil || response["refresh_token"] != nil {
 		t.Errorf("%s", r.Body)
 	}
-	x := s.NewExchange(pdktest.Request{At: time.Now().Add(10000 * time.Hour), Header: [][2]string{{"Authorization", "token " + stringMember(response, "access_token")}}})
+	x := s.NewExchange(pdktest.Request{
+		At:     time.Now().Add(10000 * time.Hour),
+		Header: [][2]string{{"Authorization", "token " + stringMember(response, "access_token")}},
+	})
 	if r, _ := s.run(x); r.Status != 200 {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
@@ -389,21 +443,103 @@ func TestEndpointErrors(t *testing.T) {
 		error, description       string
 		redirected               bool
 	}{
-		{name: "provision key", path: "authorize", form: strings.Replace(good, "=pk", "=x", 1), error: "invalid_provision_key", description: "Invalid provision_key"},
-		{name: "no user", path: "authorize", form: strings.Replace(good, "=u", "=", 1), error: "invalid_authenticated_userid", description: "Missing authenticated_userid parameter"},
-		{name: "no client", path: "authorize", form: strings.Replace(good, "=app", "=nobody", 1), error: "invalid_client", description: "Invalid client authentication"},
+		{
+			name:        "provision key",
+			path:        "authorize",
+			form:        strings.Replace(good, "=pk", "=x", 1),
+			error:       "invalid_provision_key",
+			description: "Invalid provision_key",
+		},
+		{
+			name:        "no user",
+			path:        "authorize",
+			form:        strings.Replace(good, "=u", "=", 1),
+			error:       "invalid_authenticated_userid",
+			description: "Missing authenticated_userid parameter",
+		},
+		{
+			name:        "no client",
+			path:        "authorize",
+			form:        strings.Replace(good, "=app", "=nobody", 1),
+			error:       "invalid_client",
+			description: "Invalid client authentication",
+		},
 		{name: "client without redirect_uris", path: "authorize", form: strings.Replace(good, "=app", "=bare", 1), error: "invalid_client"},
-		{name: "response type", path: "authorize", form: strings.Replace(good, "=code", "=x", 1), error: "unsupported_response_type", description: "Invalid response_type", redirected: true},
-		{name: "grant is off", config: `"enable_authorization_code":false`, path: "authorize", form: good, error: "unsupported_response_type", redirected: true},
+		{
+			name:        "response type",
+			path:        "authorize",
+			form:        strings.Replace(good, "=code", "=x", 1),
+			error:       "unsupported_response_type",
+			description: "Invalid response_type",
+			redirected:  true,
+		},
+		{
+			name:       "grant is off",
+			config:     `"enable_authorization_code":false`,
+			path:       "authorize",
+			form:       good,
+			error:      "unsupported_response_type",
+			redirected: true,
+		},
 		{name: "scope", path: "authorize", form: good + "&scope=x", error: "invalid_scope", description: `"x" is an invalid scope`, redirected: true},
-		{name: "mandatory scope", config: `"mandatory_scope":true`, path: "authorize", form: good, error: "invalid_scope", description: "You must specify a scope", redirected: true},
-		{name: "redirect_uri", path: "authorize", form: good + "&redirect_uri=http%3A%2F%2Fevil", error: "invalid_request", description: "Invalid redirect_uri that does not match with any redirect_uri created with the application", redirected: true},
-		{name: "grant type", path: "token", form: "grant_type=x&client_id=app&client_secret=secret", error: "unsupported_grant_type", description: "Invalid grant_type"},
-		{name: "client credentials off", config: `"enable_client_credentials":false`, path: "token", form: "grant_type=client_credentials&client_id=app&client_secret=secret", error: "unsupported_grant_type"},
-		{name: "password off", config: `"enable_password_grant":false`, path: "token", form: "grant_type=password&client_id=app&client_secret=secret", error: "unsupported_grant_type"},
-		{name: "token's redirect_uri", path: "token", form: "grant_type=authorization_code&client_id=app&client_secret=secret&redirect_uri=x", error: "invalid_request"},
-		{name: "no code", path: "token", form: "grant_type=authorization_code&client_id=app&client_secret=secret", error: "invalid_request", description: "Invalid code"},
-		{name: "no refresh token", path: "token", form: "grant_type=refresh_token&client_id=app&client_secret=secret", error: "invalid_request", description: "Invalid refresh_token"},
+		{
+			name:        "mandatory scope",
+			config:      `"mandatory_scope":true`,
+			path:        "authorize",
+			form:        good,
+			error:       "invalid_scope",
+			description: "You must specify a scope",
+			redirected:  true,
+		},
+		{
+			name:        "redirect_uri",
+			path:        "authorize",
+			form:        good + "&redirect_uri=http%3A%2F%2Fevil",
+			error:       "invalid_request",
+			description: "Invalid redirect_uri that does not match with any redirect_uri created with the application",
+			redirected:  true,
+		},
+		{
+			name:        "grant type",
+			path:        "token",
+			form:        "grant_type=x&client_id=app&client_secret=secret",
+			error:       "unsupported_grant_type",
+			description: "Invalid grant_type",
+		},
+		{
+			name:   "client credentials off",
+			config: `"enable_client_credentials":false`,
+			path:   "token",
+			form:   "grant_type=client_credentials&client_id=app&client_secret=secret",
+			error:  "unsupported_grant_type",
+		},
+		{
+			name:   "password off",
+			config: `"enable_password_grant":false`,
+			path:   "token",
+			form:   "grant_type=password&client_id=app&client_secret=secret",
+			error:  "unsupported_grant_type",
+		},
+		{
+			name:  "token's redirect_uri",
+			path:  "token",
+			form:  "grant_type=authorization_code&client_id=app&client_secret=secret&redirect_uri=x",
+			error: "invalid_request",
+		},
+		{
+			name:        "no code",
+			path:        "token",
+			form:        "grant_type=authorization_code&client_id=app&client_secret=secret",
+			error:       "invalid_request",
+			description: "Invalid code",
+		},
+		{
+			name:        "no refresh token",
+			path:        "token",
+			form:        "grant_type=refresh_token&client_id=app&client_secret=secret",
+			error:       "invalid_request",
+			description: "Invalid refresh_token",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := build(t, newControlPlane(t), test.config, "")
@@ -439,11 +575,23 @@ func TestHTTPSAndMethods(t *testing.T) {
 		{name: "not trusted", scheme: "http", proto: []string{"https"}, description: "You must use HTTPS"},
 		{name: "http before", scheme: "http", trusted: true, proto: []string{"http"}, description: "You must use HTTPS"},
 		{name: "twice", scheme: "http", trusted: true, proto: []string{"https", "https"}, description: "Only one X-Forwarded-Proto header allowed"},
-		{name: "not accepted", config: `"accept_http_if_already_terminated":false`, scheme: "http", trusted: true, proto: []string{"https"}, description: "You must use HTTPS"},
+		{
+			name:        "not accepted",
+			config:      `"accept_http_if_already_terminated":false`,
+			scheme:      "http",
+			trusted:     true,
+			proto:       []string{"https"},
+			description: "You must use HTTPS",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := build(t, plane, test.config, "")
-			x := s.NewExchange(pdktest.Request{Method: "POST", Path: "/oauth2/token", Body: form, Header: [][2]string{{"Content-Type", "application/x-www-form-urlencoded"}}})
+			x := s.NewExchange(pdktest.Request{
+				Method: "POST",
+				Path:   "/oauth2/token",
+				Body:   form,
+				Header: [][2]string{{"Content-Type", "application/x-www-form-urlencoded"}},
+			})
 			x.Request.Scheme, x.Request.Trusted = test.scheme, test.trusted
 			for _, p := range test.proto {
 				x.Request.Header.Add("X-Forwarded-Proto", p)
@@ -491,14 +639,50 @@ func TestBearer(t *testing.T) {
 		{name: "query", request: pdktest.Request{Path: "/?a=1&access_token=" + token}, url: "/?a=1&access_token=" + token, username: "bob"},
 		{name: "form", request: pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "access_token=" + token}, username: "bob"},
 		{name: "form of a GET", request: pdktest.Request{Header: [][2]string{form}, Body: "access_token=" + token}, error: missing},
-		{name: "JSON", request: pdktest.Request{Method: "PUT", Header: [][2]string{{"Content-Type", "application/json"}}, Body: `{"access_token":"` + token + `"}`}, username: "bob"},
-		{name: "other header", config: `"auth_header_name":"X-Token"`, request: pdktest.Request{Header: [][2]string{{"x-token", "Bearer " + token}}}, username: "bob"},
-		{name: "hyphens for underscores", config: `"auth_header_name":"x_token"`, request: pdktest.Request{Header: [][2]string{{"X-Token", "Bearer " + token}}}, username: "bob"},
-		{name: "hide header", config: `"hide_credentials":true`, request: pdktest.Request{Path: "/?access_token=x", Header: [][2]string{{"Authorization", "Bearer " + token}}}, url: "/?access_token=x", username: "bob"},
+		{
+			name:     "JSON",
+			request:  pdktest.Request{Method: "PUT", Header: [][2]string{{"Content-Type", "application/json"}}, Body: `{"access_token":"` + token + `"}`},
+			username: "bob",
+		},
+		{
+			name:     "other header",
+			config:   `"auth_header_name":"X-Token"`,
+			request:  pdktest.Request{Header: [][2]string{{"x-token", "Bearer " + token}}},
+			username: "bob",
+		},
+		{
+			name:     "hyphens for underscores",
+			config:   `"auth_header_name":"x_token"`,
+			request:  pdktest.Request{Header: [][2]string{{"X-Token", "Bearer " + token}}},
+			username: "bob",
+		},
+		{
+			name:     "hide header",
+			config:   `"hide_credentials":true`,
+			request:  pdktest.Request{Path: "/?access_token=x", Header: [][2]string{{"Authorization", "Bearer " + token}}},
+			url:      "/?access_token=x",
+			username: "bob",
+		},
 		{name: "hide query", config: `"hide_credentials":true`, request: pdktest.Request{Path: "/?a=1&access_token=" + token}, url: "/?a=1", username: "bob"},
-		{name: "hide form", config: `"hide_credentials":true`, request: pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "b=%20&access_token=" + token}, body: "b=%20", username: "bob"},
-		{name: "anonymous", config: `"anonymous":"anon"`, request: pdktest.Request{Header: [][2]string{{"Authorization", "Bearer x"}, {"X-Authenticated-UserId", "forged"}}}, username: "anon"},
-		{name: "before anonymous", config: `"anonymous":"anon"`, request: pdktest.Request{Header: [][2]string{{"Authorization", "Bearer " + token}}}, username: "bob"},
+		{
+			name:     "hide form",
+			config:   `"hide_credentials":true`,
+			request:  pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "b=%20&access_token=" + token},
+			body:     "b=%20",
+			username: "bob",
+		},
+		{
+			name:     "anonymous",
+			config:   `"anonymous":"anon"`,
+			request:  pdktest.Request{Header: [][2]string{{"Authorization", "Bearer x"}, {"X-Authenticated-UserId", "forged"}}},
+			username: "anon",
+		},
+		{
+			name:     "before anonymous",
+			config:   `"anonymous":"anon"`,
+			request:  pdktest.Request{Header: [][2]string{{"Authorization", "Bearer " + token}}},
+			username: "bob",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := build(t, plane, test.config, "")
@@ -550,7 +734,12 @@ func TestControlPlaneUnreachable(t *testing.T) {
 		}
 	}
 	plane.Fail(pdk.ErrWriteRefused)
-	x := s.NewExchange(pdktest.Request{Method: "POST", Path: "/oauth2/token", Body: "grant_type=client_credentials&client_id=app&client_secret=secret", Header: [][2]string{{"Content-Type", "application/x-www-form-urlencoded"}}})
+	x := s.NewExchange(pdktest.Request{
+		Method: "POST",
+		Path:   "/oauth2/token",
+		Body:   "grant_type=client_credentials&client_id=app&client_secret=secret",
+		Header: [][2]string{{"Content-Type", "application/x-www-form-urlencoded"}},
+	})
 	x.Request.Scheme = "https"
 	if r := pdktest.Run(t, x, []*pdktest.Plugin{s.Plugin}, emptyResponse); r.Err == nil {
 		t.Errorf("a write that is refused is a fault, got %d %s", r.Status, r.Body)

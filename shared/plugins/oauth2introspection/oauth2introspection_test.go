@@ -41,7 +41,11 @@ func TestUpstreamRequest(t *testing.T) {
 	} {
 		sent := g.Do(r).Upstream
 		for name, want := range map[string]string{
-			"X-Consumer-Username": "shop", "X-Credential-Identifier": "alice", "X-Credential-Client-ID": "app", "X-Credential-Echo": "ab", "X-Credential-Scope": "",
+			"X-Consumer-Username":     "shop",
+			"X-Credential-Identifier": "alice",
+			"X-Credential-Client-ID":  "app",
+			"X-Credential-Echo":       "ab",
+			"X-Credential-Scope":      "",
 		} {
 			if got := sent.Get(name); got != want {
 				t.Errorf("%v: %s = %q, want %q", r, name, got, want)

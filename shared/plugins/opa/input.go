@@ -24,7 +24,11 @@ func (c *config) input(x *pdk.Exchange) (schema.Object, error) {
 		"path": authserver.PolicyPath(q.Path), "querystring": payload.Query(x.Upstream.RawQuery), "headers": payload.Headers(q), "tls": schema.Object{},
 	}
 	if q.TLSVersion != 0 {
-		request["tls"] = schema.Object{"version": record.TLSVersion(q.TLSVersion), "cipher": record.TLSCipher(q.TLSCipher), "client_verify": record.ClientVerify(q)}
+		request["tls"] = schema.Object{
+			"version":       record.TLSVersion(q.TLSVersion),
+			"cipher":        record.TLSCipher(q.TLSCipher),
+			"client_verify": record.ClientVerify(q),
+		}
 	}
 	if c.Captures {
 		request["uri_captures"] = describeCaptures(&x.Captures)

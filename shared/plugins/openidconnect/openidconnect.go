@@ -40,7 +40,12 @@ var Plugin = &pdk.Plugin{
 	Build:    build,
 	Entities: []*entity.Def{Records},
 	Partial:  entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous", AlwaysDumped: []string{"config." + saltField}},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Anonymous:    "config.anonymous",
+		AlwaysDumped: []string{"config." + saltField},
+	},
 }
 
 type plugin struct {

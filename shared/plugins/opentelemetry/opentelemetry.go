@@ -99,8 +99,15 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 		}
 		millis := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 		exporter := newExporter(env, kind, sink.HTTPOptions{
-			URL: endpoint, Header: header, Verify: true, TrustedRoots: env.TrustedRoots(), Connect: millis(p.ConnectTimeout), Send: millis(p.SendTimeout), Read: millis(p.ReadTimeout),
-			Retryable: isRetryableStatus, OnSuccess: func(body []byte) { logPartialSuccess(env.Logger(), kind, body) },
+			URL:          endpoint,
+			Header:       header,
+			Verify:       true,
+			TrustedRoots: env.TrustedRoots(),
+			Connect:      millis(p.ConnectTimeout),
+			Send:         millis(p.SendTimeout),
+			Read:         millis(p.ReadTimeout),
+			Retryable:    isRetryableStatus,
+			OnSuccess:    func(body []byte) { logPartialSuccess(env.Logger(), kind, body) },
 		})
 		resource := encodeResource(env.ID(), p.ResourceAttributes)
 		send := func(ctx context.Context, batch []*queue.Entry) error {

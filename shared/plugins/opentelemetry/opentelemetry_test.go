@@ -198,8 +198,15 @@ func TestSpans(t *testing.T) {
 			"http.request.method": "POST", "network.peer.address": "10.0.0.1", "server.address": "up.test", "server.port": int64(80), "error.type": "connect",
 		}},
 		{"kong.balancer", root, trace.Span_SPAN_KIND_CLIENT, false, 31, map[string]any{
-			"try_count": 2.0, "net.peer.ip": "10.0.0.2", "net.peer.port": 80.0, "net.peer.name": "up.test",
-			"http.request.method": "POST", "network.peer.address": "10.0.0.2", "server.address": "up.test", "server.port": int64(80), "http.response.status_code": int64(200),
+			"try_count":                 2.0,
+			"net.peer.ip":               "10.0.0.2",
+			"net.peer.port":             80.0,
+			"net.peer.name":             "up.test",
+			"http.request.method":       "POST",
+			"network.peer.address":      "10.0.0.2",
+			"server.address":            "up.test",
+			"server.port":               int64(80),
+			"http.response.status_code": int64(200),
 		}},
 	}
 	if len(list) != len(want) {
@@ -241,7 +248,10 @@ func TestSampling(t *testing.T) {
 		{"client says yes", `,"sampling_rate":1`, 0, []string{"b3", long + "-" + id + "-1"}, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `"` + test.config + `,"queue":{"max_batch_size":1}}`})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: opentelemetry.Plugin,
+				Config: `{"traces_endpoint":"` + url + `"` + test.config + `,"queue":{"max_batch_size":1}}`,
+			})
 			x := tracedExchange(p, test.rate, test.lines...)
 			if err := p.Phases.Access(x); err != nil {
 				t.Fatal(err)
@@ -264,7 +274,10 @@ func TestSampling(t *testing.T) {
 // Without instrumentations, trace context is propagated and nothing is exported.
 func TestPropagationOnly(t *testing.T) {
 	url, _ := startCollector(t)
-	p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"http_response_header_for_traceid":"X-Trace"}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: opentelemetry.Plugin,
+		Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"http_response_header_for_traceid":"X-Trace"}`,
+	})
 	r := p.Do(pdktest.Request{Header: [][2]string{{"b3", long + "-" + id + "-1"}}})
 	b3 := r.Upstream.Get("b3")
 	if !strings.HasPrefix(b3, long+"-") || !strings.HasSuffix(b3, "-0-"+id) || strings.Contains(b3[33:49], id) || r.Get("X-Trace") != long {
@@ -284,7 +297,10 @@ func TestPropagationOnly(t *testing.T) {
 func TestRetry(t *testing.T) {
 	for status, want := range map[int]bool{202: false, 204: false, 400: false, 408: false, 500: false, 429: true, 502: true, 503: true, 504: true} {
 		url, next := startCollector(t, status)
-		p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600,"initial_retry_delay":0.001}}`})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin: opentelemetry.Plugin,
+			Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600,"initial_retry_delay":0.001}}`,
+		})
 		for _, path := range []string{"/first", "/second"} {
 			x := tracedExchange(p, 1)
 			x.Request.RawPath = path
@@ -302,7 +318,10 @@ func TestRetry(t *testing.T) {
 
 func TestAttributesOfPlugins(t *testing.T) {
 	url, next := startCollector(t)
-	p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: opentelemetry.Plugin,
+		Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600}}`,
+	})
 	x := tracedExchange(p, 1)
 	_ = p.Phases.Access(x)
 	finishExchange(x)
@@ -325,7 +344,10 @@ func TestAttributesOfPlugins(t *testing.T) {
 // Invalid UTF-8 does not make a batch undecodable.
 func TestInvalidUTF8(t *testing.T) {
 	url, next := startCollector(t)
-	p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: opentelemetry.Plugin,
+		Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600}}`,
+	})
 	x := tracedExchange(p, 1)
 	x.Request.RawPath, x.Request.Host = "/\xff", "\xfe"
 	_ = p.Phases.Access(x)
@@ -398,7 +420,10 @@ func benchmark(b *testing.B, rate float64) {
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer s.Close()
 	url := s.URL
-	p := pdktest.Build(b, pdktest.Options{Plugin: opentelemetry.Plugin, Config: fmt.Sprintf(`{"traces_endpoint":"%s","sampling_rate":%v,"queue":{"max_entries":1000}}`, url, rate)})
+	p := pdktest.Build(b, pdktest.Options{
+		Plugin: opentelemetry.Plugin,
+		Config: fmt.Sprintf(`{"traces_endpoint":"%s","sampling_rate":%v,"queue":{"max_entries":1000}}`, url, rate),
+	})
 	x := new(pdk.Exchange)
 	b.ReportAllocs()
 	for b.Loop() {

@@ -50,10 +50,17 @@ func configField() schema.Field {
 		With(schema.Secret, "traces_endpoint logs_endpoint") // some vendors put a token in the path
 	f.Checks = []schema.EntityCheck{{AtLeastOneOf: []string{"traces_endpoint", "logs_endpoint"}}}
 	f.Shorthands = []schema.Shorthand{{
-		Field: schema.Field{Name: "endpoint", Type: schema.String, Referenceable: true, Check: schema.URL().Check, CheckName: "url", Deprecation: &schema.Deprecation{
-			Message:          "OpenTelemetry: config.endpoint is deprecated, please use config.traces_endpoint instead",
-			RemovalInVersion: "4.0",
-		}},
+		Field: schema.Field{
+			Name:          "endpoint",
+			Type:          schema.String,
+			Referenceable: true,
+			Check:         schema.URL().Check,
+			CheckName:     "url",
+			Deprecation: &schema.Deprecation{
+				Message:          "OpenTelemetry: config.endpoint is deprecated, please use config.traces_endpoint instead",
+				RemovalInVersion: "4.0",
+			},
+		},
 		Expand: func(v any) (schema.Object, error) { return schema.Object{"traces_endpoint": v}, nil },
 	}}
 	return f

@@ -49,7 +49,19 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 	}()
 	for i := range t.Spans {
 		source := &t.Spans[i]
-		*s = span{x: x, trace: t.TraceID, id: source.ID, parent: source.Parent, name: source.Name, plugin: source.Plugin, kind: source.Kind, failed: source.Failed, start: source.Start, end: source.End, source: source}
+		*s = span{
+			x:      x,
+			trace:  t.TraceID,
+			id:     source.ID,
+			parent: source.Parent,
+			name:   source.Name,
+			plugin: source.Plugin,
+			kind:   source.Kind,
+			failed: source.Failed,
+			start:  source.Start,
+			end:    source.End,
+			source: source,
+		}
 		switch {
 		case i == 0:
 			s.attributes, s.end = appendRequestAttributes, x.Done
@@ -68,8 +80,15 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 	for i := range x.Tries {
 		try := &x.Tries[i]
 		*s = span{
-			x: x, trace: t.TraceID, parent: t.Spans[0].ID, name: "kong.balancer", kind: pdk.SpanClient, failed: x.TryFailed(i) || try.Code >= http.StatusInternalServerError,
-			start: try.Start.Add(-try.Latency), attributes: appendTryAttributes, try: i + 1,
+			x:          x,
+			trace:      t.TraceID,
+			parent:     t.Spans[0].ID,
+			name:       "kong.balancer",
+			kind:       pdk.SpanClient,
+			failed:     x.TryFailed(i) || try.Code >= http.StatusInternalServerError,
+			start:      try.Start.Add(-try.Latency),
+			attributes: appendTryAttributes,
+			try:        i + 1,
 		}
 		if i == len(x.Tries)-1 {
 			s.id, s.end = t.Balancer, x.Done

@@ -171,7 +171,12 @@ func TestMetricToggles(t *testing.T) {
 		}
 	}
 	// Without per_consumer, all consumers share one series.
-	p := pdktest.Build(t, pdktest.Options{Plugin: prometheus.Plugin, Config: `{"status_code_metrics":true}`, Route: &entity.Route{ID: "r9"}, Service: &entity.Service{Host: "host"}})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin:  prometheus.Plugin,
+		Config:  `{"status_code_metrics":true}`,
+		Route:   &entity.Route{ID: "r9"},
+		Service: &entity.Service{Host: "host"},
+	})
 	x := newExchange(p, 200, pdk.SourceUpstream)
 	x.Consumer = &entity.Consumer{Username: "bob"}
 	p.Phases.Log(x)

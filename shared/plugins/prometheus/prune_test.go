@@ -40,9 +40,12 @@ type entityNames struct{ workspace, service, route, consumer string }
 
 func newNode(t *testing.T) *node {
 	t.Helper()
-	n := &node{plugin: pdktest.Build(t, pdktest.Options{Plugin: prometheus.Plugin, Config: allMetricsConfig}), Env: pdktest.Build(t, pdktest.Options{Plugin: &pdk.Plugin{
-		Name: "host", Schema: prometheus.Plugin.Schema, Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) { return pdk.Phases{}, nil }),
-	}}).Env}
+	n := &node{
+		plugin: pdktest.Build(t, pdktest.Options{Plugin: prometheus.Plugin, Config: allMetricsConfig}),
+		Env: pdktest.Build(t, pdktest.Options{Plugin: &pdk.Plugin{
+			Name: "host", Schema: prometheus.Plugin.Schema, Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) { return pdk.Phases{}, nil }),
+		}}).Env,
+	}
 	phases, err := prometheus.Plugin.Instantiate(n, []byte(allMetricsConfig))
 	if err != nil {
 		t.Fatal(err)

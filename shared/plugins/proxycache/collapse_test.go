@@ -38,8 +38,12 @@ func TestMissesCollapse(t *testing.T) {
 			calls: 20, duration: 2 * time.Second,
 		},
 		{
-			name: "fresh for nobody", config: `,"cache_control":true`, latency: time.Second,
-			response: pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}, {"Cache-Control", "no-store"}}, Body: "b"}, calls: 20, duration: 2 * time.Second,
+			name:     "fresh for nobody",
+			config:   `,"cache_control":true`,
+			latency:  time.Second,
+			response: pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}, {"Cache-Control", "no-store"}}, Body: "b"},
+			calls:    20,
+			duration: 2 * time.Second,
 		},
 		{
 			name: "too slow", latency: 8 * time.Second, response: pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}}, Body: "b"},

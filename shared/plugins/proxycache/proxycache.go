@@ -120,7 +120,13 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 		}
 	}
 	return pdk.Phases{
-		Access: p.access, Postponed: p.postpone, Capture: p.captureResponse, HeaderFilter: p.headerFilter, BodyFilter: p.bodyFilter, KeepsBody: true, Log: p.log,
+		Access:       p.access,
+		Postponed:    p.postpone,
+		Capture:      p.captureResponse,
+		HeaderFilter: p.headerFilter,
+		BodyFilter:   p.bodyFilter,
+		KeepsBody:    true,
+		Log:          p.log,
 	}, nil
 }
 

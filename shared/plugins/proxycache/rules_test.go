@@ -94,8 +94,13 @@ func TestHTTPCachingRules(t *testing.T) {
 		"revalidation": {
 			tagged,
 			{
-				at: 20, request: `If-None-Match: "x"`, status: 304, response: cc + "max-age=100|A: 2|Set-Cookie: s=1|Content-Encoding: br", want: "200 Refresh 0",
-				wantSent: `If-None-Match: "a"|If-Modified-Since: ` + date(-50), wantSeen: "A: 2|B: 1|Set-Cookie: s=1|Content-Encoding: ",
+				at:       20,
+				request:  `If-None-Match: "x"`,
+				status:   304,
+				response: cc + "max-age=100|A: 2|Set-Cookie: s=1|Content-Encoding: br",
+				want:     "200 Refresh 0",
+				wantSent: `If-None-Match: "a"|If-Modified-Since: ` + date(-50),
+				wantSeen: "A: 2|B: 1|Set-Cookie: s=1|Content-Encoding: ",
 			},
 			{at: 110, want: "200 Hit 0", wantSeen: "A: 2|B: 1|Set-Cookie: |Age: 90|Date: " + date(20)},
 			{at: 130, request: `If-None-Match: "a"`, status: 304, want: "304 Refresh"},

@@ -87,7 +87,11 @@ func TestRemainingLeavesOutLeases(t *testing.T) {
 		plane.OnLease = func([]pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
 			return []pdk.LeaseGrant{{Granted: 1, Taken: 2016, Unused: 2000, Nodes: 2}}, nil
 		}
-		p := pdktest.Build(t, pdktest.Options{Plugin: ratelimiting.Plugin, Node: pdktest.NewNode(t).WithControl(plane), Config: `{"policy":"cluster","month":100000}`})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin: ratelimiting.Plugin,
+			Node:   pdktest.NewNode(t).WithControl(plane),
+			Config: `{"policy":"cluster","month":100000}`,
+		})
 		if got := p.Do(pdktest.Request{}).Get("RateLimit-Remaining"); got != "99984" {
 			t.Errorf("RateLimit-Remaining = %s, want 99984", got)
 		}

@@ -72,9 +72,34 @@ func TestHeaders(t *testing.T) {
 	p := build(t, `{"minute":2,"hour":100.5,"limit_by":"ip"}`)
 	at := time.Date(2026, 11, 23, 16, 15, 1, 5e8, time.UTC)
 	for i, want := range []map[string]string{
-		{"X-RateLimit-Limit-Minute": "2", "X-RateLimit-Remaining-Minute": "1", "X-RateLimit-Limit-Hour": "100.5", "X-RateLimit-Remaining-Hour": "99.5", "RateLimit-Limit": "2", "RateLimit-Remaining": "1", "RateLimit-Reset": "59"},
-		{"X-RateLimit-Limit-Minute": "2", "X-RateLimit-Remaining-Minute": "0", "X-RateLimit-Limit-Hour": "100.5", "X-RateLimit-Remaining-Hour": "98.5", "RateLimit-Limit": "2", "RateLimit-Remaining": "0", "RateLimit-Reset": "59"},
-		{"X-RateLimit-Limit-Minute": "2", "X-RateLimit-Remaining-Minute": "0", "X-RateLimit-Limit-Hour": "100.5", "X-RateLimit-Remaining-Hour": "98.5", "RateLimit-Limit": "2", "RateLimit-Remaining": "0", "RateLimit-Reset": "59", "Retry-After": "59"},
+		{
+			"X-RateLimit-Limit-Minute":     "2",
+			"X-RateLimit-Remaining-Minute": "1",
+			"X-RateLimit-Limit-Hour":       "100.5",
+			"X-RateLimit-Remaining-Hour":   "99.5",
+			"RateLimit-Limit":              "2",
+			"RateLimit-Remaining":          "1",
+			"RateLimit-Reset":              "59",
+		},
+		{
+			"X-RateLimit-Limit-Minute":     "2",
+			"X-RateLimit-Remaining-Minute": "0",
+			"X-RateLimit-Limit-Hour":       "100.5",
+			"X-RateLimit-Remaining-Hour":   "98.5",
+			"RateLimit-Limit":              "2",
+			"RateLimit-Remaining":          "0",
+			"RateLimit-Reset":              "59",
+		},
+		{
+			"X-RateLimit-Limit-Minute":     "2",
+			"X-RateLimit-Remaining-Minute": "0",
+			"X-RateLimit-Limit-Hour":       "100.5",
+			"X-RateLimit-Remaining-Hour":   "98.5",
+			"RateLimit-Limit":              "2",
+			"RateLimit-Remaining":          "0",
+			"RateLimit-Reset":              "59",
+			"Retry-After":                  "59",
+		},
 	} {
 		r := p.Do(pdktest.Request{At: at})
 		if diff := cmp.Diff(want, headers(r)); diff != "" {

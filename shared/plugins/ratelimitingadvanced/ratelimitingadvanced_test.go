@@ -125,7 +125,12 @@ func TestNamespaces(t *testing.T) {
 		{`"a","dictionary_name":"other"`, 200},
 		{`"b"`, 200},
 	} {
-		p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Node: node, ID: strconv.Itoa(i), Config: `{` + onePerMinute + `,"namespace":` + step.namespace + `}`})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin: Plugin,
+			Node:   node,
+			ID:     strconv.Itoa(i),
+			Config: `{` + onePerMinute + `,"namespace":` + step.namespace + `}`,
+		})
 		if got := p.Do(pdktest.Request{}).Status; got != step.want {
 			t.Errorf("config %d: got %d, want %d", i, got, step.want)
 		}

@@ -21,7 +21,11 @@ func TestRequestSizeLimit(t *testing.T) {
 	}{
 		{"fits", `{` + limit + `}`, pdktest.Request{Method: "POST", Header: contentLengthHeader(10), Body: "0123456789"}, 200, ""},
 		{"too large", `{` + limit + `}`, pdktest.Request{Method: "POST", Header: contentLengthHeader(11), Body: "0123456789a"}, 413, "Request size limit exceeded"},
-		{"too large, asked before", `{` + limit + `}`, pdktest.Request{Method: "POST", Header: append(contentLengthHeader(11), [2]string{"Expect", "100-continue"}), Body: "0123456789a"}, 417, ""},
+		{"too large, asked before", `{` + limit + `}`, pdktest.Request{
+			Method: "POST",
+			Header: append(contentLengthHeader(11), [2]string{"Expect", "100-continue"}),
+			Body:   "0123456789a",
+		}, 417, ""},
 		{"no body", `{` + limit + `}`, pdktest.Request{}, 200, ""},
 		{"chunks that fit", `{` + limit + `}`, pdktest.Request{Method: "POST", Body: "0123456789", Chunked: true}, 200, ""},
 		{"chunks that do not", `{` + limit + `}`, pdktest.Request{Method: "POST", Body: "0123456789a", Chunked: true}, 413, ""},

@@ -56,7 +56,11 @@ func TestAccess(t *testing.T) {
 		},
 		{
 			"parts are not appended to", `{"append":{"body":["p:2"]}}`,
-			pdktest.Request{Method: "POST", Header: [][2]string{{"Content-Type", "multipart/form-data; boundary=b"}}, Body: "--b\r\nContent-Disposition: form-data; name=\"p\"\r\n\r\n1\r\n--b--\r\n"},
+			pdktest.Request{
+				Method: "POST",
+				Header: [][2]string{{"Content-Type", "multipart/form-data; boundary=b"}},
+				Body:   "--b\r\nContent-Disposition: form-data; name=\"p\"\r\n\r\n1\r\n--b--\r\n",
+			},
 			"/", nil, "", "--b\r\nContent-Disposition: form-data; name=\"p\"\r\n\r\n1\r\n--b--\r\n",
 		},
 		{"a body of another kind", `{"add":{"body":["a:1"]}}`, pdktest.Request{Method: "POST", Body: "x"}, "/", nil, "", "x"},
@@ -102,7 +106,10 @@ func TestAccess(t *testing.T) {
 }
 
 func TestPathAndMethod(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"http_method":"PUT","replace":{"uri":"/new/$(uri_captures.id)/$(uri_captures[1])/a b"}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: requesttransformer.Plugin,
+		Config: `{"http_method":"PUT","replace":{"uri":"/new/$(uri_captures.id)/$(uri_captures[1])/a b"}}`,
+	})
 	x := p.NewExchange(pdktest.Request{Path: "/old"})
 	x.Captures = pdk.Captures{Names: []string{"", "id"}, Values: []string{"/old/7", "7"}}
 	r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
@@ -134,7 +141,10 @@ func TestTemplatesInLua(t *testing.T) {
 		`$(string.sub(query_params.user, 1, 3))-$(query_params.user)`:                     "bob-bobby",
 		`$(#headers['x-rm'])`: "4",
 	} {
-		config, err := json.Marshal(map[string]any{"remove": map[string]any{"headers": []string{"x-rm"}}, "add": map[string]any{"headers": []string{"x-out:" + template}}})
+		config, err := json.Marshal(map[string]any{
+			"remove": map[string]any{"headers": []string{"x-rm"}},
+			"add":    map[string]any{"headers": []string{"x-out:" + template}},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

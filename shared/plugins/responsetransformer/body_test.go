@@ -62,7 +62,10 @@ func TestRemovalNeverFailsOpen(t *testing.T) {
 		{"large gzip", removal, encoded("gzip", payloadtest.Encode(t, "gzip", "{"+large+secret[1:])), 200, "{" + large + public[1:]},
 		{"type removed", `{"remove":{"json":["secret"],"headers":["content-type"]}}`, encoded("", secret), 200, public},
 		{"list of types", removal, pdktest.Response{Header: [][2]string{{"Content-Type", "application/json, application/json"}}, Body: secret}, 200, public},
-		{"two types", removal, pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}, {"Content-Type", "application/json"}}, Body: secret}, 200, public},
+		{"two types", removal, pdktest.Response{
+			Header: [][2]string{{"Content-Type", "text/plain"}, {"Content-Type", "application/json"}},
+			Body:   secret,
+		}, 200, public},
 		{"harmless text", removal, encoded("", "not found"), 200, "not found"},
 		{"whole range", removal, ranged("Content-Range", fmt.Sprintf("bytes 0-%d/%d", len(secret)-1, len(secret)), secret), 200, public},
 		{"pagination", removal, ranged("Content-Range", "items 0-1/9", secret), 206, public},

@@ -37,7 +37,10 @@ func TestJSONBodies(t *testing.T) {
 
 // Underscores in configured names stand for hyphens, and clients receive hyphens.
 func TestUnderscores(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: responsetransformer.Plugin, Config: `{"remove":{"headers":["x_rm"]},"rename":{"headers":["x_old:x_new"]},"replace":{"headers":["x_rep:R"]},"add":{"headers":["x_add:A"]},"append":{"headers":["x_app:2"]}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: responsetransformer.Plugin,
+		Config: `{"remove":{"headers":["x_rm"]},"rename":{"headers":["x_old:x_new"]},"replace":{"headers":["x_rep:R"]},"add":{"headers":["x_add:A"]},"append":{"headers":["x_app:2"]}}`,
+	})
 	r := p.DoWith(pdktest.Request{}, func(*pdk.Exchange) pdktest.Response {
 		return pdktest.Response{Header: [][2]string{{"X-Rm", "1"}, {"X-Old", "o"}, {"X-Rep", "r"}}}
 	})
@@ -50,7 +53,10 @@ func TestUnderscores(t *testing.T) {
 
 // Later operations check presence against the upstream's original headers.
 func TestStepsSeeOriginalHeaders(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: responsetransformer.Plugin, Config: `{"remove":{"headers":["x-gone:1","x-back"]},"rename":{"headers":["x-old:x-new"]},"replace":{"headers":["x-back:R"]},"add":{"headers":["x-gone:A","x-new:A"]}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: responsetransformer.Plugin,
+		Config: `{"remove":{"headers":["x-gone:1","x-back"]},"rename":{"headers":["x-old:x-new"]},"replace":{"headers":["x-back:R"]},"add":{"headers":["x-gone:A","x-new:A"]}}`,
+	})
 	r := p.DoWith(pdktest.Request{}, func(*pdk.Exchange) pdktest.Response {
 		return pdktest.Response{Header: [][2]string{{"X-Gone", "1"}, {"X-Back", "1"}, {"X-Old", "o"}}}
 	})
@@ -69,7 +75,10 @@ func TestInvalidRenames(t *testing.T) {
 }
 
 func TestHeaders(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: responsetransformer.Plugin, Config: `{"remove":{"headers":["x-rm"]},"rename":{"headers":["x-old:x-new"]},"replace":{"headers":["x-rep:R","x-none:R"]},"add":{"headers":["x-add:A","x-rep:no"]},"append":{"headers":["x-app:2"]}}`})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: responsetransformer.Plugin,
+		Config: `{"remove":{"headers":["x-rm"]},"rename":{"headers":["x-old:x-new"]},"replace":{"headers":["x-rep:R","x-none:R"]},"add":{"headers":["x-add:A","x-rep:no"]},"append":{"headers":["x-app:2"]}}`,
+	})
 	r := p.DoWith(pdktest.Request{}, func(*pdk.Exchange) pdktest.Response {
 		return pdktest.Response{Header: [][2]string{{"X-Rm", "1"}, {"X-Old", "o"}, {"X-Rep", "r"}, {"X-App", "1"}}}
 	})

@@ -33,7 +33,11 @@ func TestPolicy(t *testing.T) {
 			Methods: []string{"DELETE", "GET", "HEAD", "OPTIONS", "PUT", "TRACE"}, Backoff: 25 * time.Millisecond, MaxBackoff: 250 * time.Millisecond,
 		},
 		`{"retries":0,"on":["status","invalid"],"statuses":[500],"methods":["POST"],"per_try_timeout":1500,"backoff":0,"max_backoff":0,"hedge_after":40}`: {
-			On: pdk.FaultStatus | pdk.FaultInvalid, Statuses: []int{500}, Methods: []string{"POST"}, PerTry: 1500 * time.Millisecond, Hedge: 40 * time.Millisecond,
+			On:       pdk.FaultStatus | pdk.FaultInvalid,
+			Statuses: []int{500},
+			Methods:  []string{"POST"},
+			PerTry:   1500 * time.Millisecond,
+			Hedge:    40 * time.Millisecond,
 		},
 	} {
 		if diff := cmp.Diff(want, *policyOf(t, config), ignore); diff != "" {

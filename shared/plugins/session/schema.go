@@ -26,7 +26,13 @@ func configField() schema.Field {
 	f := schema.PluginConfig(
 		schema.Field{Name: "secret", Type: schema.String, Referenceable: true, Encrypted: true}.AsOptional().
 			Described("Secret that encrypts cookies and stored sessions. Unset, each config gets a random one that is never shown. Configs with the same secret share sessions."),
-		schema.Field{Name: generatedSecretField, Type: schema.String, Encrypted: true, Hidden: true, Extra: true}.Described("Internal. The secret of a config without one."),
+		schema.Field{
+			Name:      generatedSecretField,
+			Type:      schema.String,
+			Encrypted: true,
+			Hidden:    true,
+			Extra:     true,
+		}.Described("Internal. The secret of a config without one."),
 		schema.OneOf(storageCookie, storageKong).Named("storage").Defaults(storageCookie).
 			Described("Session storage: the cookie, or the control plane's store, replicated to all nodes."),
 		text("audience", "default", "Application for which the session is valid."),

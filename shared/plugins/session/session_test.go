@@ -150,9 +150,17 @@ func TestSessionLifecycle(t *testing.T) {
 				t.Errorf("a session in use is told again: %v", lines)
 			}
 			for name, want := range map[string]string{
-				"X-Consumer-ID": bobID, "X-Consumer-Username": "bob", "X-Consumer-Custom-ID": "b", "X-Credential-Identifier": "key1", "X-Authenticated-Groups": "g1, g2",
-				"Session-Audience": "default", "Session-Subject": "bob", "Session-Timeout": "900", "Session-Idling-Timeout": "900",
-				"Session-Rolling-Timeout": "3600", "Session-Absolute-Timeout": "86400",
+				"X-Consumer-ID":            bobID,
+				"X-Consumer-Username":      "bob",
+				"X-Consumer-Custom-ID":     "b",
+				"X-Credential-Identifier":  "key1",
+				"X-Authenticated-Groups":   "g1, g2",
+				"Session-Audience":         "default",
+				"Session-Subject":          "bob",
+				"Session-Timeout":          "900",
+				"Session-Idling-Timeout":   "900",
+				"Session-Rolling-Timeout":  "3600",
+				"Session-Absolute-Timeout": "86400",
 			} {
 				if got := r.Upstream.Get(name); got != want {
 					t.Errorf("%s: got %q, want %q", name, got, want)
@@ -275,7 +283,11 @@ func TestLogout(t *testing.T) {
 		{"other argument", `,"logout_query_arg":"bye"`, pdktest.Request{Method: "POST", Path: "/?bye"}, true},
 		{"body not read", ``, pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "session_logout=1"}, false},
 		{"body", `,"read_body_for_logout":true`, pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "session_logout=1"}, true},
-		{"JSON", `,"read_body_for_logout":true,"logout_post_arg":"bye"`, pdktest.Request{Method: "DELETE", Header: [][2]string{{"Content-Type", "application/json"}}, Body: `{"bye":true}`}, true},
+		{"JSON", `,"read_body_for_logout":true,"logout_post_arg":"bye"`, pdktest.Request{
+			Method: "DELETE",
+			Header: [][2]string{{"Content-Type", "application/json"}},
+			Body:   `{"bye":true}`,
+		}, true},
 		{"body without it", `,"read_body_for_logout":true`, pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "x=1"}, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -309,7 +321,12 @@ func TestForgedCookies(t *testing.T) {
 			t.Errorf("%s: believed", name)
 		}
 	}
-	other := &browser{Plugin: pdktest.Build(t, pdktest.Options{Plugin: session.Plugin, Config: `{"secret":"other"}`, View: plane}), t: t, cookies: map[string]string{"session": good}, at: b.at}
+	other := &browser{
+		Plugin:  pdktest.Build(t, pdktest.Options{Plugin: session.Plugin, Config: `{"secret":"other"}`, View: plane}),
+		t:       t,
+		cookies: map[string]string{"session": good},
+		at:      b.at,
+	}
 	if other.authenticated() {
 		t.Error("another secret: believed")
 	}

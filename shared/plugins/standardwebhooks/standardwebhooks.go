@@ -34,8 +34,20 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "secret_v1", Type: schema.String, Required: true, Referenceable: true, Encrypted: true}.Described("Signing secret, used verbatim without decoding."),
-			schema.Field{Name: "tolerance_second", Type: schema.Integer, Default: 300, Required: true, Gt: new(float64(-1))}.Described("Maximum age of a signature, in seconds."),
+			schema.Field{
+				Name:          "secret_v1",
+				Type:          schema.String,
+				Required:      true,
+				Referenceable: true,
+				Encrypted:     true,
+			}.Described("Signing secret, used verbatim without decoding."),
+			schema.Field{
+				Name:     "tolerance_second",
+				Type:     schema.Integer,
+				Default:  300,
+				Required: true,
+				Gt:       new(float64(-1)),
+			}.Described("Maximum age of a signature, in seconds."),
 		),
 	},
 }

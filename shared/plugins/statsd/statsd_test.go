@@ -125,7 +125,12 @@ func TestConfigVariants(t *testing.T) {
 		`"allow_status_codes":["300-399","200-201"],"metrics":[{"name":"status_count","stat_type":"counter","sample_rate":1}]`:                                          "kong.service.my_service.status.201:1|c",
 	} {
 		port, next := startUDPServer(t)
-		p := pdktest.Build(t, pdktest.Options{Plugin: statsd.Plugin, Route: route, Service: service, Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,%s}`, port, config)})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin:  statsd.Plugin,
+			Route:   route,
+			Service: service,
+			Config:  fmt.Sprintf(`{"host":"127.0.0.1","port":%d,%s}`, port, config),
+		})
 		p.Phases.Log(newExchange(p, bob))
 		if got := next(); got != want {
 			t.Errorf("%s: got %s, want %s", config, got, want)
@@ -179,7 +184,12 @@ func TestTCP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
-	p := pdktest.Build(t, pdktest.Options{Plugin: statsd.Plugin, Route: route, Service: service, Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"use_tcp":true}`, l.Addr().(*net.TCPAddr).Port)})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin:  statsd.Plugin,
+		Route:   route,
+		Service: service,
+		Config:  fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"use_tcp":true}`, l.Addr().(*net.TCPAddr).Port),
+	})
 	p.Phases.Log(newExchange(p, nil))
 	c, err := l.Accept()
 	if err != nil {

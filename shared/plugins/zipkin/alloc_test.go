@@ -20,7 +20,10 @@ func TestAllocations(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	t.Cleanup(s.Close)
 	for ratio := range 2 {
-		p := pdktest.Build(t, pdktest.Options{Plugin: zipkin.Plugin, Config: fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":%d,"queue":{"max_entries":10,"max_batch_size":100,"max_coalescing_delay":60}}`, s.URL, ratio)})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin: zipkin.Plugin,
+			Config: fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":%d,"queue":{"max_entries":10,"max_batch_size":100,"max_coalescing_delay":60}}`, s.URL, ratio),
+		})
 		x := new(pdk.Exchange)
 		if n := testing.AllocsPerRun(200, func() {
 			x.Reset()

@@ -198,13 +198,28 @@ func TestSpans(t *testing.T) {
 			RemoteEndpoint: &endpoint{ServiceName: "backend", IPv6: "2001:db8::1", Port: 82}, Tags: with("peer.hostname", "two.test"),
 		}},
 		{one, span{
-			TraceID: long, ID: one.ID, ParentID: id, Kind: "CLIENT", Name: "POST (balancer try 1)", Timestamp: start + 5000, Duration: 3000, LocalEndpoint: edge,
+			TraceID:        long,
+			ID:             one.ID,
+			ParentID:       id,
+			Kind:           "CLIENT",
+			Name:           "POST (balancer try 1)",
+			Timestamp:      start + 5000,
+			Duration:       3000,
+			LocalEndpoint:  edge,
 			RemoteEndpoint: &endpoint{ServiceName: "backend", IPv4: "10.0.0.1", Port: 81},
 			Tags:           with("kong.balancer.try", "1", "error", "true", "kong.balancer.state", "failed", "http.status_code", "502"),
 		}},
 		{two, span{
-			TraceID: long, ID: two.ID, ParentID: id, Kind: "CLIENT", Name: "POST (balancer try 2)", Timestamp: start + 9000, Duration: 1000, LocalEndpoint: edge,
-			RemoteEndpoint: &endpoint{ServiceName: "backend", IPv6: "2001:db8::1", Port: 82}, Tags: with("kong.balancer.try", "2"),
+			TraceID:        long,
+			ID:             two.ID,
+			ParentID:       id,
+			Kind:           "CLIENT",
+			Name:           "POST (balancer try 2)",
+			Timestamp:      start + 9000,
+			Duration:       1000,
+			LocalEndpoint:  edge,
+			RemoteEndpoint: &endpoint{ServiceName: "backend", IPv6: "2001:db8::1", Port: 82},
+			Tags:           with("kong.balancer.try", "2"),
 		}},
 	} {
 		if diff := cmp.Diff(test.want, test.got); diff != "" {
@@ -268,7 +283,11 @@ func TestWithoutRoute(t *testing.T) {
 	s := newServer(t)
 	p := build(t, fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":0}`, s.url))
 	p.Phases.Access = nil
-	x := p.NewExchange(pdktest.Request{Path: "/nowhere", Header: [][2]string{{"traceparent", "00-" + long + "-" + id + "-01"}, {"Zipkin-Tags", "error = true"}}, At: time.Now()})
+	x := p.NewExchange(pdktest.Request{
+		Path:   "/nowhere",
+		Header: [][2]string{{"traceparent", "00-" + long + "-" + id + "-01"}, {"Zipkin-Tags", "error = true"}},
+		At:     time.Now(),
+	})
 	x.Route, x.Service = nil, nil
 	_ = x.Fail(404, "")
 	pdktest.Run(t, x, []*pdktest.Plugin{p}, nil)

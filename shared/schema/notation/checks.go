@@ -42,13 +42,18 @@ func (r *schemaParser) parseCheck(path, name string, v any) (c schema.EntityChec
 		return r.parseExclusiveSets(path, o)
 	case "conditional":
 		c.Conditional = &schema.Conditional{
-			If: r.parseString(path+".if_field", o["if_field"]), IfMatch: match("if_match"),
-			Then: r.parseString(path+".then_field", o["then_field"]), ThenMatch: match("then_match"), ThenErr: r.parseOptionalString(path+".then_err", o["then_err"]),
+			If:        r.parseString(path+".if_field", o["if_field"]),
+			IfMatch:   match("if_match"),
+			Then:      r.parseString(path+".then_field", o["then_field"]),
+			ThenMatch: match("then_match"),
+			ThenErr:   r.parseOptionalString(path+".then_err", o["then_err"]),
 		}
 	case "conditional_at_least_one_of":
 		c.ConditionalAtLeastOneOf = &schema.ConditionalAtLeastOneOf{
-			If: r.parseString(path+".if_field", o["if_field"]), IfMatch: match("if_match"),
-			ThenAtLeastOneOf: r.parseStringList(path+".then_at_least_one_of", o["then_at_least_one_of"]), ThenErr: r.parseOptionalString(path+".then_err", o["then_err"]),
+			If:               r.parseString(path+".if_field", o["if_field"]),
+			IfMatch:          match("if_match"),
+			ThenAtLeastOneOf: r.parseStringList(path+".then_at_least_one_of", o["then_at_least_one_of"]),
+			ThenErr:          r.parseOptionalString(path+".then_err", o["then_err"]),
 		}
 		if o["else_match"] != nil {
 			c.ConditionalAtLeastOneOf.ElseMatch = new(match("else_match"))

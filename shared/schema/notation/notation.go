@@ -178,7 +178,10 @@ func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.F
 			var patterns []schema.Pattern
 			for _, e := range r.parseList(at, v) {
 				p, _ := e.(schema.Object)
-				patterns = append(patterns, schema.Pattern{Pattern: r.parseString(at+".pattern", p["pattern"]), Err: r.parseOptionalString(at+".err", p["err"])})
+				patterns = append(patterns, schema.Pattern{
+					Pattern: r.parseString(at+".pattern", p["pattern"]),
+					Err:     r.parseOptionalString(at+".err", p["err"]),
+				})
 			}
 			if key == "match_all" {
 				f.MatchAll = patterns
@@ -202,7 +205,11 @@ func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.F
 			f.Shorthands = r.parseShorthands(at, v)
 		case "deprecation":
 			d, _ := v.(schema.Object)
-			f.Deprecation = &schema.Deprecation{Message: r.parseOptionalString(at, d["message"]), RemovalInVersion: r.parseOptionalString(at, d["removal_in_version"]), OldDefault: d["old_default"]}
+			f.Deprecation = &schema.Deprecation{
+				Message:          r.parseOptionalString(at, d["message"]),
+				RemovalInVersion: r.parseOptionalString(at, d["removal_in_version"]),
+				OldDefault:       d["old_default"],
+			}
 		case Typedef, "examples", "generate_admin_api", "indexed", "legacy":
 		default:
 			r.parseScalarAttribute(at, key, v, &f)

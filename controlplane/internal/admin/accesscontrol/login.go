@@ -16,7 +16,10 @@ var (
 	passwordField  = schema.Field{Name: "password", Type: schema.String, Required: true, LenMax: new(1024)}
 	passwordSchema = &schema.Schema{Name: "admin_password", Fields: []schema.Field{passwordField, passwordField.Named("old_password")}}
 	// registrationSchema has the fields of an admin, because Kong's Go client sends them all.
-	registrationSchema = &schema.Schema{Name: "admin_registration", Fields: slices.Concat(adminSchema.Fields, []schema.Field{passwordField, passwordField.Named("token")})}
+	registrationSchema = &schema.Schema{
+		Name:   "admin_registration",
+		Fields: slices.Concat(adminSchema.Fields, []schema.Field{passwordField, passwordField.Named("token")}),
+	}
 
 	errNotAdmin = rest.NewError(http.StatusBadRequest, "the caller is not an admin")
 )

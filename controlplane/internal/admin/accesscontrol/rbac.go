@@ -22,17 +22,30 @@ func (a *api) addRBACRoutes() {
 	const user, role = "/rbac/users/{rbac_users}", "/rbac/roles/{rbac_roles}"
 	const get, post, put, patch, remove = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete
 	for pattern, methods := range map[string]map[string]rest.Handler{
-		"/rbac/users":         {get: a.realmHandler(nil, listUsers), post: a.saveUser},
-		user:                  {get: a.realmHandler(nil, getUser), put: a.saveUser, patch: a.saveUser, remove: a.realmHandler(nil, deleteUser)},
-		user + "/roles":       {get: a.realmHandler(nil, handleUserRoles), post: a.realmHandler(userRolesSchema, handleUserRoles), remove: a.realmHandler(userRolesSchema, handleUserRoles)},
+		"/rbac/users": {get: a.realmHandler(nil, listUsers), post: a.saveUser},
+		user:          {get: a.realmHandler(nil, getUser), put: a.saveUser, patch: a.saveUser, remove: a.realmHandler(nil, deleteUser)},
+		user + "/roles": {
+			get:    a.realmHandler(nil, handleUserRoles),
+			post:   a.realmHandler(userRolesSchema, handleUserRoles),
+			remove: a.realmHandler(userRolesSchema, handleUserRoles),
+		},
 		user + "/permissions": {get: a.realmHandler(nil, userPermissions)},
 		"/rbac/roles":         {get: a.realmHandler(nil, listRoles), post: a.realmHandler(roleSchema, saveRole)},
-		role:                  {get: a.roleHandler(nil, getRole), put: a.realmHandler(roleSchema, saveRole), patch: a.realmHandler(roleSchema, saveRole), remove: a.realmHandler(nil, deleteRole)},
+		role: {
+			get:    a.roleHandler(nil, getRole),
+			put:    a.realmHandler(roleSchema, saveRole),
+			patch:  a.realmHandler(roleSchema, saveRole),
+			remove: a.realmHandler(nil, deleteRole),
+		},
 		role + "/permissions": {get: a.roleHandler(nil, rolePermissions)},
 		role + "/entities":    {get: a.roleHandler(nil, handleRoleEntities), post: a.roleHandler(nil, handleRoleEntities)},
 		role + "/endpoints":   {get: a.roleHandler(nil, listRules), post: a.roleHandler(ruleSchema, addRule)},
 
-		role + "/endpoints/{workspace}/{endpoint}": {get: a.roleHandler(nil, handleRule), patch: a.roleHandler(ruleSchema, handleRule), remove: a.roleHandler(nil, handleRule)},
+		role + "/endpoints/{workspace}/{endpoint}": {
+			get:    a.roleHandler(nil, handleRule),
+			patch:  a.roleHandler(ruleSchema, handleRule),
+			remove: a.roleHandler(nil, handleRule),
+		},
 	} {
 		a.router.Add(pattern, methods)
 	}
@@ -156,8 +169,15 @@ func uniqueViolation(field string, value any) error {
 const msgMissingField = "required field missing"
 
 var (
-	rbacID      = schema.Field{Name: "id", Type: schema.String, UUID: true}
-	rbacName    = schema.Field{Name: "name", Type: schema.String, Required: true, LenMax: new(128), NotMatch: "[%c,/]", Err: "must not contain commas, slashes or control characters"}
+	rbacID   = schema.Field{Name: "id", Type: schema.String, UUID: true}
+	rbacName = schema.Field{
+		Name:     "name",
+		Type:     schema.String,
+		Required: true,
+		LenMax:   new(128),
+		NotMatch: "[%c,/]",
+		Err:      "must not contain commas, slashes or control characters",
+	}
 	rbacComment = schema.Field{Name: "comment", Type: schema.String, LenMin: new(0), LenMax: new(1024)}
 )
 

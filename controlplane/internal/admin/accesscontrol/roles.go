@@ -17,7 +17,14 @@ var (
 	ruleSchema = &schema.Schema{Name: "rbac_role_endpoints", Fields: []schema.Field{
 		{Name: "workspace", Type: schema.String, LenMax: new(256)},
 		{Name: "endpoint", Type: schema.String, Required: true, LenMax: new(1024), Check: checkEndpoint},
-		{Name: "actions", Type: schema.Array, Elements: new(schema.OneOf(access.Any, "read", "create", "update", "delete")), Required: true, LenMin: new(1), LenMax: new(16)},
+		{
+			Name:     "actions",
+			Type:     schema.Array,
+			Elements: new(schema.OneOf(access.Any, "read", "create", "update", "delete")),
+			Required: true,
+			LenMin:   new(1),
+			LenMax:   new(16),
+		},
 		{Name: "negative", Type: schema.Boolean, Default: false},
 		rbacComment,
 	}}

@@ -16,7 +16,10 @@ var tokenSchema = &schema.Schema{
 	Fields: []schema.Field{
 		{Name: "name", Type: schema.String, Required: true, Description: "Unique token name, shown in authorization errors and the audit log."},
 		{
-			Name: "role", Type: schema.String, Required: true, OneOf: []any{string(access.Observer), string(access.ReadOnly), string(access.Editor), string(access.Admin)},
+			Name:        "role",
+			Type:        schema.String,
+			Required:    true,
+			OneOf:       []any{string(access.Observer), string(access.ReadOnly), string(access.Editor), string(access.Admin)},
 			Description: "Role granted to the token.",
 		},
 		{Name: "workspace", Type: schema.String, Description: "Workspace that the token is limited to; unset means all."},

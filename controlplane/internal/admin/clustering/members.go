@@ -46,9 +46,18 @@ var joinTokenSchema = &schema.Schema{
 	Name: identity.KindTokens,
 	Fields: []schema.Field{
 		{Name: "ttl", Type: schema.Integer, Gt: new(float64), Description: "Token lifetime in seconds. Defaults to one hour."},
-		{Name: "uses", Type: schema.Integer, Between: []float64{0, 1 << 30}, Description: "Maximum number of nodes that can join; 0 is unlimited. Defaults to 1."},
+		{
+			Name:        "uses",
+			Type:        schema.Integer,
+			Between:     []float64{0, 1 << 30},
+			Description: "Maximum number of nodes that can join; 0 is unlimited. Defaults to 1.",
+		},
 		{Name: "comment", Type: schema.String, Description: "Free text."},
-		{Name: "address", Type: schema.String, Description: "Comma-separated host:port addresses at which nodes reach the control planes. Defaults to cluster_advertise."},
+		{
+			Name:        "address",
+			Type:        schema.String,
+			Description: "Comma-separated host:port addresses at which nodes reach the control planes. Defaults to cluster_advertise.",
+		},
 	},
 }
 

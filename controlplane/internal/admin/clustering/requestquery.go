@@ -124,9 +124,16 @@ func RequestSchemas() (one, list schema.Object) {
 		"protocol": text, "scheme": text, "method": text, "host": text, "path": text, "client_ip": text,
 		"sni": of("string", "null"), "port": of("integer", "null"),
 		"workspace": named, "route": named, "service": named, "consumer": named, "plugin": named, "upstream_path": of("string", "null"),
-		"tool":    of("string", "null"),
-		"tries":   array(object(schema.Object{"target": text, "status": integer, "error": text, "duration_ms": number})),
-		"plugins": array(object(schema.Object{"id": text, "name": text, "result": text, "notes": array(text), "log_only": of("boolean"), "duration_ms": number})),
+		"tool":  of("string", "null"),
+		"tries": array(object(schema.Object{"target": text, "status": integer, "error": text, "duration_ms": number})),
+		"plugins": array(object(schema.Object{
+			"id":          text,
+			"name":        text,
+			"result":      text,
+			"notes":       array(text),
+			"log_only":    of("boolean"),
+			"duration_ms": number,
+		})),
 		"timings": object(schema.Object{"total_ms": number, "gateway_ms": number, "upstream_ms": of("number", "null")}),
 	})
 	return one, object(schema.Object{

@@ -36,7 +36,10 @@ func (a *api) startTrace(c *rest.Call) (rest.Response, error) {
 	trace["workspace"] = c.WorkspaceID
 	s := a.sendToNodes(c.Ctx, "trace", trace, 0, a.o.Fleet.Nodes())
 	if s.searched == 0 {
-		return rest.Response{Status: http.StatusServiceUnavailable, Body: schema.Object{"message": "no data plane started the trace", "nodes_missing": s.missing}}, nil
+		return rest.Response{
+			Status: http.StatusServiceUnavailable,
+			Body:   schema.Object{"message": "no data plane started the trace", "nodes_missing": s.missing},
+		}, nil
 	}
 	return rest.Response{Status: http.StatusCreated, Body: schema.Object{
 		"id": trace["id"], "count": trace["count"], "timeout": trace["timeout"], "nodes_tracing": s.searched, "nodes_missing": s.missing,

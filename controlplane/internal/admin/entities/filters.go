@@ -26,13 +26,22 @@ func (a *API) addFilterRoutes() {
 		return
 	}
 	collection := map[string]rest.Handler{http.MethodGet: wasmDisabledHandler, http.MethodPost: wasmDisabledHandler}
-	one := map[string]rest.Handler{http.MethodGet: wasmDisabledHandler, http.MethodPatch: wasmDisabledHandler, http.MethodPut: wasmDisabledHandler, http.MethodDelete: wasmDisabledHandler}
+	one := map[string]rest.Handler{
+		http.MethodGet:    wasmDisabledHandler,
+		http.MethodPatch:  wasmDisabledHandler,
+		http.MethodPut:    wasmDisabledHandler,
+		http.MethodDelete: wasmDisabledHandler,
+	}
 	for _, parent := range []string{"", "/routes/{routes}", "/services/{services}"} {
 		a.router.Add(parent+"/filter-chains", collection)
 		a.router.Add(parent+"/filter-chains/{filter_chains}", one)
 	}
 	for _, seen := range []string{"route", "service"} {
-		a.router.Add("/filter-chains/{filter_chains}/"+seen, map[string]rest.Handler{http.MethodGet: wasmDisabledHandler, http.MethodPatch: wasmDisabledHandler, http.MethodPut: wasmDisabledHandler})
+		a.router.Add("/filter-chains/{filter_chains}/"+seen, map[string]rest.Handler{
+			http.MethodGet:   wasmDisabledHandler,
+			http.MethodPatch: wasmDisabledHandler,
+			http.MethodPut:   wasmDisabledHandler,
+		})
 	}
 }
 

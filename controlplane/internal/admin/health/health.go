@@ -112,7 +112,12 @@ type Fleet interface {
 
 // Collect queries all data planes until ctx ends. For those that do not respond it uses their last report.
 func Collect(ctx context.Context, fleet Fleet, upstream string) Report {
-	out := Report{merged: map[string]targetHealth{}, nodes: map[string]map[string]targetHealth{}, hostnames: map[string]string{}, fromLastReport: map[string]bool{}}
+	out := Report{
+		merged:         map[string]targetHealth{},
+		nodes:          map[string]map[string]targetHealth{},
+		hostnames:      map[string]string{},
+		fromLastReport: map[string]bool{},
+	}
 	for _, reply := range fleet.Broadcast(ctx, commandTarget, commandName, commandArguments{upstream}) {
 		var result map[string]targetHealth
 		if reply.Err != nil || json.Unmarshal(reply.Result, &result) != nil {

@@ -147,7 +147,11 @@ func parseSizeFormat(c *rest.Call) (func(bytes uint64) any, error) {
 // handleMetrics serves /metrics.
 func (a *API) handleMetrics(c *rest.Call) (rest.Response, error) {
 	withEntities := c.CanReadDataPlanes()
-	return rest.OK(rest.SharedBody{Group: a.scrapes, Key: strconv.FormatBool(withEntities), Render: func() rest.RawBody { return a.renderMetrics(withEntities) }})
+	return rest.OK(rest.SharedBody{
+		Group:  a.scrapes,
+		Key:    strconv.FormatBool(withEntities),
+		Render: func() rest.RawBody { return a.renderMetrics(withEntities) },
+	})
 }
 
 // renderMetrics returns the body of /metrics. withEntities includes what names the entities of any workspace:

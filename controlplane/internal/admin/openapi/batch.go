@@ -21,7 +21,10 @@ func describeTransaction(o schema.Object, pattern string) {
 	case "/rollouts":
 		stage := object(schema.Object{"percent": typeSchema("number"), "labels": typeSchema("object"), "bake_seconds": typeSchema("number")})
 		o["summary"], body = "Start a staged rollout of operations or a declarative config", object(schema.Object{
-			"operations": operations, "config": typeSchema("object", "string"), "gates": typeSchema("object"), "stages": schema.Object{"type": "array", "minItems": 1, "items": stage},
+			"operations": operations,
+			"config":     typeSchema("object", "string"),
+			"gates":      typeSchema("object"),
+			"stages":     schema.Object{"type": "array", "minItems": 1, "items": stage},
 		}, "stages")
 	case "/rollouts/{rollout}/promote":
 		o["summary"], o["parameters"] = "Start the next stage of a rollout, or complete it", []any{flagParameter("full", "Skip all remaining stages.")}

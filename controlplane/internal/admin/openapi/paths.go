@@ -25,7 +25,11 @@ func (a *API) pathItem(e *Endpoint) schema.Object {
 	var list []any
 	for _, name := range e.PathParameters {
 		list = append(list, schema.Object{
-			"name": name, "in": "path", "required": true, "schema": schema.Object{"type": "string", "minLength": 1}, "description": a.parameterDescription(name),
+			"name":        name,
+			"in":          "path",
+			"required":    true,
+			"schema":      schema.Object{"type": "string", "minLength": 1},
+			"description": a.parameterDescription(name),
 		})
 	}
 	if list != nil {
@@ -160,35 +164,64 @@ func pageSchema(items schema.Object) schema.Object {
 
 // summaries describe the operations that are not generated from an entity schema.
 var summaries = map[string]string{
-	"GET /": "Get control plane information", "GET /status": "Get control plane status", "GET /endpoints": "List all endpoints",
-	"GET /whoami": "Get the current token's identity and permissions", "GET /openapi.json": "Get this OpenAPI document", "GET /timers": "Get timer statistics", "GET /plugins/enabled": "List plugin names",
-	"GET /status/dns": "Get DNS status", "DELETE /cache": "Purge the cache", "GET /cache/{key}": "Get a cache entry",
-	"DELETE /cache/{key}": "Delete a cache entry", "GET /config": "Export the whole configuration",
-	"POST /config": "Replace the whole configuration", "GET /schemas/{name}": "Get an entity schema",
-	"GET /config/sync": "Dump a workspace as a minimal document", "POST /config/sync": "Make a workspace, or its tagged part, match a document",
-	"GET /schemas/plugins/{name}": "Get a plugin schema", "GET /schemas/vaults/{name}": "Get a vault schema",
-	"GET /schemas/filters/{name}": "Get a filter schema", "GET /plugins/schema/{name}": "Get a plugin's config schema",
-	"POST /schemas/{db_entity_name}/validate": "Validate an entity without storing it", "POST /schemas/plugins/validate": "Validate a plugin without storing it",
-	"POST /schemas/vaults/validate": "Validate a vault without storing it", "GET /tags": "List tagged entities", "GET /tags/{tags}": "List entities by tag",
-	"GET /clustering/data-planes": "List data planes", "GET /clustering/status": "List data planes by id", "GET /clustering/control-planes": "List control planes",
-	"GET /clustering/revisions": "List revisions and how many data planes have applied them", "GET /clustering/revisions/{revision}": "Get which data planes applied a revision, and when",
-	"GET /history": "List changes with their author and time", "GET /history/{revision}": "Get a revision's field-level diff",
-	"GET /history/{revision}/preview": "Preview a rollback to a revision", "POST /history/{revision}/restore": "Roll back to a revision",
-	"GET /rollouts": "List rollouts", "GET /rollouts/{rollout}": "Get a rollout and its evidence", "POST /rollouts/{rollout}/abort": "Roll a rollout back",
-	"POST /rollouts/{rollout}/pause": "Pause a rollout", "POST /rollouts/{rollout}/resume": "Resume a rollout",
-	"POST /clustering/release": "Make held data planes follow the store",
-	"GET /clustering/traffic":  "Get traffic metrics for the last hour",
-	"GET /routes/explain":      "Explain how a request would be handled", "POST /routes/explain": "Explain how a request would be handled",
-	"GET /clustering/problems":          "List configuration mistakes and current faults, with their fixes",
-	"GET /clustering/route-collisions":  "List the routes that could take requests from another workspace",
-	"GET /clustering/unhealthy-targets": "List the targets that data planes report as unhealthy",
-	"GET /upstreams/{upstreams}/health": "Get an upstream's target health as seen by data planes",
-	"GET /debug/requests":               "List recent refused, failed and slow requests", "GET /debug/requests/{id}": "Get a recent request by its X-Kong-Request-Id",
-	"POST /routes/{routes}/trace": "Trace a route's next requests", "GET /routes/{routes}/plugin-chain": "List the plugins that run for a route, in order",
-	"GET /usage/quotas": "Get the quotas of several consumers",
+	"GET /":                                   "Get control plane information",
+	"GET /status":                             "Get control plane status",
+	"GET /endpoints":                          "List all endpoints",
+	"GET /whoami":                             "Get the current token's identity and permissions",
+	"GET /openapi.json":                       "Get this OpenAPI document",
+	"GET /timers":                             "Get timer statistics",
+	"GET /plugins/enabled":                    "List plugin names",
+	"GET /status/dns":                         "Get DNS status",
+	"DELETE /cache":                           "Purge the cache",
+	"GET /cache/{key}":                        "Get a cache entry",
+	"DELETE /cache/{key}":                     "Delete a cache entry",
+	"GET /config":                             "Export the whole configuration",
+	"POST /config":                            "Replace the whole configuration",
+	"GET /schemas/{name}":                     "Get an entity schema",
+	"GET /config/sync":                        "Dump a workspace as a minimal document",
+	"POST /config/sync":                       "Make a workspace, or its tagged part, match a document",
+	"GET /schemas/plugins/{name}":             "Get a plugin schema",
+	"GET /schemas/vaults/{name}":              "Get a vault schema",
+	"GET /schemas/filters/{name}":             "Get a filter schema",
+	"GET /plugins/schema/{name}":              "Get a plugin's config schema",
+	"POST /schemas/{db_entity_name}/validate": "Validate an entity without storing it",
+	"POST /schemas/plugins/validate":          "Validate a plugin without storing it",
+	"POST /schemas/vaults/validate":           "Validate a vault without storing it",
+	"GET /tags":                               "List tagged entities",
+	"GET /tags/{tags}":                        "List entities by tag",
+	"GET /clustering/data-planes":             "List data planes",
+	"GET /clustering/status":                  "List data planes by id",
+	"GET /clustering/control-planes":          "List control planes",
+	"GET /clustering/revisions":               "List revisions and how many data planes have applied them",
+	"GET /clustering/revisions/{revision}":    "Get which data planes applied a revision, and when",
+	"GET /history":                            "List changes with their author and time",
+	"GET /history/{revision}":                 "Get a revision's field-level diff",
+	"GET /history/{revision}/preview":         "Preview a rollback to a revision",
+	"POST /history/{revision}/restore":        "Roll back to a revision",
+	"GET /rollouts":                           "List rollouts",
+	"GET /rollouts/{rollout}":                 "Get a rollout and its evidence",
+	"POST /rollouts/{rollout}/abort":          "Roll a rollout back",
+	"POST /rollouts/{rollout}/pause":          "Pause a rollout",
+	"POST /rollouts/{rollout}/resume":         "Resume a rollout",
+	"POST /clustering/release":                "Make held data planes follow the store",
+	"GET /clustering/traffic":                 "Get traffic metrics for the last hour",
+	"GET /routes/explain":                     "Explain how a request would be handled",
+	"POST /routes/explain":                    "Explain how a request would be handled",
+	"GET /clustering/problems":                "List configuration mistakes and current faults, with their fixes",
+	"GET /clustering/route-collisions":        "List the routes that could take requests from another workspace",
+	"GET /clustering/unhealthy-targets":       "List the targets that data planes report as unhealthy",
+	"GET /upstreams/{upstreams}/health":       "Get an upstream's target health as seen by data planes",
+	"GET /debug/requests":                     "List recent refused, failed and slow requests",
+	"GET /debug/requests/{id}":                "Get a recent request by its X-Kong-Request-Id",
+	"POST /routes/{routes}/trace":             "Trace a route's next requests",
+	"GET /routes/{routes}/plugin-chain":       "List the plugins that run for a route, in order",
+	"GET /usage/quotas":                       "Get the quotas of several consumers",
 
-	"GET /usage": "List consumers by requests", "GET /consumers/{consumers}/usage": "Get a consumer's usage and quotas", "DELETE /consumers/{consumers}/usage": "Reset a consumer's quotas",
-	"GET /debug/node/log-level": "Get the log level", "PUT /debug/node/log-level/{log_level}": "Change the log level temporarily",
+	"GET /usage":                            "List consumers by requests",
+	"GET /consumers/{consumers}/usage":      "Get a consumer's usage and quotas",
+	"DELETE /consumers/{consumers}/usage":   "Reset a consumer's quotas",
+	"GET /debug/node/log-level":             "Get the log level",
+	"PUT /debug/node/log-level/{log_level}": "Change the log level temporarily",
 }
 
 // describeNonEntityEndpoint fills in an operation that is not generated from an entity schema.
@@ -201,7 +234,13 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 	o["tags"] = []any{tagNode}
 	o["summary"] = summaries[method+" "+pattern]
 	if o["summary"] == "" {
-		verbs := map[string]string{http.MethodGet: "Read", http.MethodPost: "Run", http.MethodPut: "Set", http.MethodPatch: "Change", http.MethodDelete: "Delete"}
+		verbs := map[string]string{
+			http.MethodGet:    "Read",
+			http.MethodPost:   "Run",
+			http.MethodPut:    "Set",
+			http.MethodPatch:  "Change",
+			http.MethodDelete: "Delete",
+		}
 		o["summary"] = verbs[method] + " " + strings.Trim(pattern, "/")
 	}
 	anything := schema.Object{"description": "Done.", "content": schema.Object{mediaJSON: schema.Object{"schema": schema.Object{}}}}
@@ -256,7 +295,10 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 			})
 		}
 		responses, _ := o["responses"].(schema.Object)
-		responses["200"] = schema.Object{"description": "One page.", "content": schema.Object{mediaJSON: schema.Object{"schema": pageSchema(schema.Object{"type": "object"})}}}
+		responses["200"] = schema.Object{
+			"description": "One page.",
+			"content":     schema.Object{mediaJSON: schema.Object{"schema": pageSchema(schema.Object{"type": "object"})}},
+		}
 		delete(responses, "2XX")
 	}
 }
@@ -308,7 +350,10 @@ func (s *Membership) describe(o schema.Object, method string, item bool) {
 		})
 		responses["201"] = successResponse("Both entities of the membership.", schema.Object{"schema": schema.Object{
 			"type": "object", "required": []any{s.ParentField, s.MembersField}, "additionalProperties": false,
-			"properties": schema.Object{s.ParentField: ref("schemas/" + parent), s.MembersField: schema.Object{"type": "array", "items": ref("schemas/" + member)}},
+			"properties": schema.Object{
+				s.ParentField:  ref("schemas/" + parent),
+				s.MembersField: schema.Object{"type": "array", "items": ref("schemas/" + member)},
+			},
 		}}, revision)
 		responses["409"], responses["413"], responses["415"] = ref("responses/Conflict"), ref("responses/TooLarge"), ref("responses/UnsupportedMediaType")
 	default:

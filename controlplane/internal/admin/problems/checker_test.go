@@ -79,7 +79,10 @@ func TestFaultsOfTheFleet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		proxy := netip.MustParseAddr("10.0.0.1")
 		held := func(outcome string) heldback.List {
-			return heldback.List{Entities: []heldback.Entity{{Refusal: heldback.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"}, Outcome: outcome}}}
+			return heldback.List{Entities: []heldback.Entity{{
+				Refusal: heldback.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"},
+				Outcome: outcome,
+			}}}
 		}
 		c := newChecker(t,
 			&nodelist.NodeInfo{Row: nodelist.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: nodelist.Away, Missing: true, HeldBack: held("omitted")},

@@ -47,8 +47,17 @@ type search struct {
 
 func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 	return &search{
-		tx: tx, kinds: c.o.Kinds, plugins: c.o.Plugins, index: x, logins: map[loginQuery]bool{}, counts: map[[2]string]int{}, threats: map[string]map[string]isolation.Threats{},
-		columns: map[string]*column{}, options: map[group]bool{}, covered: map[coverQuery][][]placedGuard{}, open: map[place]bool{},
+		tx:       tx,
+		kinds:    c.o.Kinds,
+		plugins:  c.o.Plugins,
+		index:    x,
+		logins:   map[loginQuery]bool{},
+		counts:   map[[2]string]int{},
+		threats:  map[string]map[string]isolation.Threats{},
+		columns:  map[string]*column{},
+		options:  map[group]bool{},
+		covered:  map[coverQuery][][]placedGuard{},
+		open:     map[place]bool{},
 		partials: map[group][][]*summary{},
 	}
 }

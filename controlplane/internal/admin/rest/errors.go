@@ -101,7 +101,10 @@ func ClientErrorResponse(err error) (Response, bool) {
 	case errors.As(err, &withBody):
 		return Response{Status: http.StatusBadRequest, Body: withBody.Body()}, true
 	case errors.As(err, &violation):
-		return Response{Status: http.StatusBadRequest, Body: errorBody(reject.CodeSchemaViolation, "schema violation", violation.Error(), violation.Fields)}, true
+		return Response{
+			Status: http.StatusBadRequest,
+			Body:   errorBody(reject.CodeSchemaViolation, "schema violation", violation.Error(), violation.Fields),
+		}, true
 	case errors.As(err, &failure):
 		return Response{Status: statusForCode(failure.Code), Body: errorBody(failure.Code, failure.Name, failure.Message, failure.Fields)}, true
 	case errors.Is(err, reject.ErrNotFound), errors.Is(err, store.ErrNotFound):

@@ -72,14 +72,26 @@ func (c *Call) isDeniedConsumers(aliases access.Aliases) bool {
 		path = append(path, aliases.Names[0])
 	}
 	g := c.Caller.Grant
-	return g != nil && g.Principal.Denies(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: c.WorkspaceName, Path: path, Aliases: aliases})
+	return g != nil && g.Principal.Denies(access.Attributes{
+		Action:    access.Read,
+		Area:      access.Entities,
+		Workspace: c.WorkspaceName,
+		Path:      path,
+		Aliases:   aliases,
+	})
 }
 
 // IsDeniedEntity reports whether a negative rule denies reading the path below an entity of the path's workspace.
 func (c *Call) IsDeniedEntity(def *entity.Def, o schema.Object, below string) bool {
 	g := c.Caller.Grant
 	path := []string{def.Schema.Collection(), schema.GetString(o, "id"), below}
-	return g != nil && g.Principal.Denies(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: c.WorkspaceName, Path: path, Aliases: aliasesOf(def, o)})
+	return g != nil && g.Principal.Denies(access.Attributes{
+		Action:    access.Read,
+		Area:      access.Entities,
+		Workspace: c.WorkspaceName,
+		Path:      path,
+		Aliases:   aliasesOf(def, o),
+	})
 }
 
 // HasGrantBelow reports whether a rule of the caller names that path, for one entity or for all.

@@ -83,7 +83,13 @@ func parseTokenCommand(args []string) (c tokenCommand, ok bool) {
 }
 
 func (c tokenCommand) request(now time.Time) (access.TokenRequest, error) {
-	r := access.TokenRequest{Name: c.name, Role: access.Role(c.options["role"]), Workspace: c.options["workspace"], Comment: c.options["comment"], CreatedBy: "command line"}
+	r := access.TokenRequest{
+		Name:      c.name,
+		Role:      access.Role(c.options["role"]),
+		Workspace: c.options["workspace"],
+		Comment:   c.options["comment"],
+		CreatedBy: "command line",
+	}
 	if r.Role == "" {
 		r.Role = access.Admin
 	}

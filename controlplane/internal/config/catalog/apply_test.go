@@ -42,9 +42,14 @@ func TestApply(t *testing.T) {
 		t.Error(err)
 	}
 	for name, changes := range map[string][]catalog.Change{
-		"taken":           {token("x", nil), token("a", nil)},
-		"gone":            {token("x", nil), {Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: "22222222-2222-4222-8222-222222222222"}},
-		"update of none":  {token("x", nil), {Op: catalog.UpdateChange, Def: w.def("oauth2_tokens"), ID: "22222222-2222-4222-8222-222222222222", In: schema.Object{}}},
+		"taken": {token("x", nil), token("a", nil)},
+		"gone":  {token("x", nil), {Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: "22222222-2222-4222-8222-222222222222"}},
+		"update of none": {token("x", nil), {
+			Op:  catalog.UpdateChange,
+			Def: w.def("oauth2_tokens"),
+			ID:  "22222222-2222-4222-8222-222222222222",
+			In:  schema.Object{},
+		}},
 		"not valid":       {token("x", nil), token("y", schema.Object{"expires_in": "soon"})},
 		"no such service": {token("x", nil), token("y", schema.Object{"service": schema.Object{"id": id}})},
 		"no operation":    {token("x", nil), {Def: w.def("oauth2_tokens")}},
@@ -73,7 +78,11 @@ func TestApplyEach(t *testing.T) {
 	bob := w.insert("consumers", schema.Object{"username": "bob"})
 	app := w.insert("oauth2_credentials", schema.Object{"name": "app", "consumer": ref(bob)})
 	token := func(access string) catalog.Change {
-		return catalog.Change{Op: catalog.InsertChange, Def: w.def("oauth2_tokens"), In: schema.Object{"access_token": access, "expires_in": 10, "credential": ref(app)}}
+		return catalog.Change{
+			Op:  catalog.InsertChange,
+			Def: w.def("oauth2_tokens"),
+			In:  schema.Object{"access_token": access, "expires_in": 10, "credential": ref(app)},
+		}
 	}
 	gone := catalog.Change{Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: "22222222-2222-4222-8222-222222222222"}
 	before := w.revision()

@@ -504,7 +504,10 @@ func TestUpperCaseStoredIDs(t *testing.T) {
 			return err
 		},
 		"declare": func(w *fixture) error {
-			_, err := w.Replace(t.Context(), map[string][]schema.Object{"services": {{"name": "s", "host": "new"}}, "routes": {{"name": "r", "paths": []any{"/"}, "service": "s"}}})
+			_, err := w.Replace(t.Context(), map[string][]schema.Object{
+				"services": {{"name": "s", "host": "new"}},
+				"routes":   {{"name": "r", "paths": []any{"/"}, "service": "s"}},
+			})
 			return err
 		},
 	} {

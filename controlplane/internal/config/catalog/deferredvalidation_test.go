@@ -102,7 +102,10 @@ func TestDeferredValidation(t *testing.T) {
 		{
 			name: "document",
 			write: func(w *fixture, _, _ schema.Object) error {
-				_, err := w.Replace(t.Context(), map[string][]schema.Object{"plugins": {expensivePlugin(nil), expensivePlugin(schema.Object{"instance_name": "other", "service": "s"})}, "services": {{"name": "s", "host": "h"}}})
+				_, err := w.Replace(t.Context(), map[string][]schema.Object{
+					"plugins":  {expensivePlugin(nil), expensivePlugin(schema.Object{"instance_name": "other", "service": "s"})},
+					"services": {{"name": "s", "host": "h"}},
+				})
 				return err
 			},
 			wantChecks: 2,
@@ -110,7 +113,10 @@ func TestDeferredValidation(t *testing.T) {
 		{
 			name: "document that is refused",
 			write: func(w *fixture, _, _ schema.Object) error {
-				_, err := w.Replace(t.Context(), map[string][]schema.Object{"plugins": {expensivePlugin(schema.Object{"instance_name": "unloadable"})}, "services": {{"name": "s"}}})
+				_, err := w.Replace(t.Context(), map[string][]schema.Object{
+					"plugins":  {expensivePlugin(schema.Object{"instance_name": "unloadable"})},
+					"services": {{"name": "s"}},
+				})
 				if refused, ok := errors.AsType[*bulk.ReplaceError](err); !ok || len(refused.Failures) != 2 {
 					t.Errorf("got %v, want two failures", err)
 				}

@@ -40,7 +40,12 @@ func TestRememberedSecretIsNotHashed(t *testing.T) {
 		want     int
 	}{{"a", 1}, {"a", 1}, {"a", 1}, {"b", 2}, {"a", 3}} {
 		memo := hashmemo.Open(filepath.Join(dir, "memo"), nil)
-		c, err := catalog.New(t.Context(), catalog.Options{Plugins: plugins.Bundled().Set, Store: st, Kinds: entity.NewKinds(entity.Options{Extra: []*entity.Def{def}}), Hashes: memo})
+		c, err := catalog.New(t.Context(), catalog.Options{
+			Plugins: plugins.Bundled().Set,
+			Store:   st,
+			Kinds:   entity.NewKinds(entity.Options{Extra: []*entity.Def{def}}),
+			Hashes:  memo,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

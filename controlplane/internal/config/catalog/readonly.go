@@ -64,7 +64,12 @@ func (r readOnly) Delete(_ context.Context, def *entity.Def, key Key, _ Scope) (
 
 // Restore implements API.
 func (r readOnly) Restore(context.Context, string, func(store.Tx) ([]RestoreEntry, error)) (store.Position, int, error) {
-	return store.Position{}, 0, &reject.Error{Code: reject.CodeUnsupported, Name: "operation unsupported", Message: "cannot restore entities when not using a database", Fields: nil}
+	return store.Position{}, 0, &reject.Error{
+		Code:    reject.CodeUnsupported,
+		Name:    "operation unsupported",
+		Message: "cannot restore entities when not using a database",
+		Fields:  nil,
+	}
 }
 
 // DeleteAll implements API.

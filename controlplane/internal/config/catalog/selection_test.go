@@ -117,10 +117,23 @@ func TestOwnershipOfEntitiesWithoutTheSelectedTags(t *testing.T) {
 		{name: "skipped group", stored: member, selection: skipping},
 		{name: "skipped plugin", stored: plugins, selection: skipping, want: "-cors"},
 		{name: "skipped plugin with the tags", stored: plugins, selection: bulk.Selection{Tags: team.Tags, SkipConsumers: true}, want: "-cors"},
-		{name: "ID of a skipped plugin", stored: plugins, selection: skipping, document: `"plugins": [{"id": "` + syncedID + `", "name": "request-termination"}]`, refused: "skip_consumers"},
+		{
+			name:      "ID of a skipped plugin",
+			stored:    plugins,
+			selection: skipping,
+			document:  `"plugins": [{"id": "` + syncedID + `", "name": "request-termination"}]`,
+			refused:   "skip_consumers",
+		},
 		{name: "apply over an untagged entity", stored: `"consumers": [{"username": "ann"}]`, document: ann, selection: team, refused: "already exists"},
 		{name: "merge over an untagged entity", stored: `"consumers": [{"username": "ann"}]`, document: ann, selection: team, merge: true, want: "~ann"},
-		{name: "merge over other tags", stored: `"consumers": [{"username": "ann", "tags": ["other"]}]`, document: ann, selection: team, merge: true, refused: "already exists"},
+		{
+			name:      "merge over other tags",
+			stored:    `"consumers": [{"username": "ann", "tags": ["other"]}]`,
+			document:  ann,
+			selection: team,
+			merge:     true,
+			refused:   "already exists",
+		},
 	})
 }
 

@@ -35,10 +35,15 @@ func TestSessionSecretWarnings(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var lines []string
-	c, err := catalog.New(ctx, catalog.Options{Plugins: plugins.Bundled().Set, Store: w.store, Kinds: w.kinds, Logger: hclog.New(&hclog.LoggerOptions{Output: lineWriter(func(line string) {
-		lines = append(lines, line)
-		cancel()
-	})})})
+	c, err := catalog.New(ctx, catalog.Options{
+		Plugins: plugins.Bundled().Set,
+		Store:   w.store,
+		Kinds:   w.kinds,
+		Logger: hclog.New(&hclog.LoggerOptions{Output: lineWriter(func(line string) {
+			lines = append(lines, line)
+			cancel()
+		})}),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

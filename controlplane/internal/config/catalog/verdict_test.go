@@ -31,7 +31,12 @@ func drawConflicts(random *rand.Rand, cert, key string) (list []drawn) {
 	service := add("services", schema.Object{"host": "h"})
 	var routes, certificates []any
 	for range 2 {
-		o := schema.Object{"name": pick("a", "b", nil, nil), "service": pick(service, nil), "snis": []any{"a.test"}, "protocols": []any{pick("https", "wss", "tls")}}
+		o := schema.Object{
+			"name":      pick("a", "b", nil, nil),
+			"service":   pick(service, nil),
+			"snis":      []any{"a.test"},
+			"protocols": []any{pick("https", "wss", "tls")},
+		}
 		routes = append(routes, add("routes", o))
 		certificates = append(certificates, add("certificates", schema.Object{"cert": cert, "key": key, "snis": []any{fmt.Sprint("s", random.IntN(9), ".test")}}))
 	}
@@ -47,7 +52,12 @@ func drawConflicts(random *rand.Rand, cert, key string) (list []drawn) {
 			other := list[4-2*i].o["snis"].([]any)[0]
 			add("snis", schema.Object{"name": pick(other, "x.test", "y.test"), "certificate": certificates[i]})
 		case 3:
-			add("plugins", schema.Object{"name": pick(names...), "route": pick(routes[0], nil), "service": pick(service, nil), "protocols": []any{pick("https", "tls")}})
+			add("plugins", schema.Object{
+				"name":      pick(names...),
+				"route":     pick(routes[0], nil),
+				"service":   pick(service, nil),
+				"protocols": []any{pick("https", "tls")},
+			})
 		case 4:
 			ordering := schema.Object{pick("before", "after").(string): schema.Object{"access": []any{names[1-i]}}}
 			add("plugins", schema.Object{"name": names[i], "route": pick(routes[i], nil), "ordering": ordering, "enabled": pick(true, true, false)})

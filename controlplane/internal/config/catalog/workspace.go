@@ -16,8 +16,22 @@ import (
 // reservedNames are the first segments of Admin API paths that are not entity collections. A workspace
 // with such a name would be ambiguous.
 var reservedNames = map[string]bool{
-	"admin-tokens": true, "audit": true, "cache": true, "clustering": true, "config": true, "debug": true, "endpoints": true, "history": true, "kong": true, "metrics": true,
-	"openapi.json": true, "rbac": true, "schemas": true, "status": true, "timers": true, "tokens": true,
+	"admin-tokens": true,
+	"audit":        true,
+	"cache":        true,
+	"clustering":   true,
+	"config":       true,
+	"debug":        true,
+	"endpoints":    true,
+	"history":      true,
+	"kong":         true,
+	"metrics":      true,
+	"openapi.json": true,
+	"rbac":         true,
+	"schemas":      true,
+	"status":       true,
+	"timers":       true,
+	"tokens":       true,
 }
 
 // In implements API.

@@ -44,7 +44,11 @@ func writeDocument(to io.Writer, services int) (int64, error) {
 	})
 	_ = w.WriteByte(',')
 	list("consumers", func(i int) object {
-		return object{"username": fmt.Sprintf("consumer-%06d", i), "custom_id": fmt.Sprint("id-", i), "keyauth_credentials": []object{{"key": fmt.Sprintf("key-%06d", i)}}}
+		return object{
+			"username":            fmt.Sprintf("consumer-%06d", i),
+			"custom_id":           fmt.Sprint("id-", i),
+			"keyauth_credentials": []object{{"key": fmt.Sprintf("key-%06d", i)}},
+		}
 	})
 	_ = w.WriteByte('}')
 	return counted.n, w.Flush()

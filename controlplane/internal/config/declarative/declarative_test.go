@@ -332,7 +332,10 @@ func TestDuplicateEntity(t *testing.T) {
 	const id = "4428ad3c-3e10-5136-8429-e58812740a10"
 	want := []any{schema.Object{
 		"entity": schema.Object{"id": id, "target": "a:80", "tags": []any{"again"}}, "entity_id": id, "entity_tags": []any{"again"}, "entity_type": "target",
-		"errors": []any{schema.Object{"type": "entity", "message": "uniqueness violation: 'targets' entity with primary key set to '" + id + "' already declared"}},
+		"errors": []any{schema.Object{
+			"type":    "entity",
+			"message": "uniqueness violation: 'targets' entity with primary key set to '" + id + "' already declared",
+		}},
 	}}
 	if diff := cmp.Diff(want, rejected.Flattened); diff != "" {
 		t.Error(diff)

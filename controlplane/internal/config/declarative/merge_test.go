@@ -169,7 +169,12 @@ func TestMergeKeepsSNITags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	certificate, err := schema.EncodeJSON(schema.Object{"cert": string(c), "key": string(k), "id": "11111111-1111-4111-8111-111111111111", "snis": []any{"a.test"}})
+	certificate, err := schema.EncodeJSON(schema.Object{
+		"cert": string(c),
+		"key":  string(k),
+		"id":   "11111111-1111-4111-8111-111111111111",
+		"snis": []any{"a.test"},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,11 @@ import (
 )
 
 func TestCheck(t *testing.T) {
-	f, err := filters.New([]wasm.File{{Name: "plain"}, {Name: "strict", Schema: json.RawMessage(`{"type":"object","required":["add"],"additionalProperties":false,
-		"properties":{"add":{"type":"object","properties":{"headers":{"type":"array","items":{"type":"string"}}}},"mode":{"enum":["a","b"]},"n":{"type":"integer","minimum":3}}}`)}},
+	f, err := filters.New([]wasm.File{{Name: "plain"}, {
+		Name: "strict",
+		Schema: json.RawMessage(`{"type":"object","required":["add"],"additionalProperties":false,
+		"properties":{"add":{"type":"object","properties":{"headers":{"type":"array","items":{"type":"string"}}}},"mode":{"enum":["a","b"]},"n":{"type":"integer","minimum":3}}}`),
+	}},
 		func(_ string, config json.RawMessage) error {
 			if strings.Contains(string(config), "bad") {
 				return errors.New("filter refuses its configuration")
@@ -56,7 +59,10 @@ func TestCheck(t *testing.T) {
 
 func TestBadSchemas(t *testing.T) {
 	for name, text := range map[string]string{
-		"type": `{"type":"i am not a valid type"}`, "draft": `{"$schema":"https://json-schema.org/draft/2020-12/schema"}`, "file": `{"$ref":"file:///etc/passwd"}`, "list": `[1]`,
+		"type":  `{"type":"i am not a valid type"}`,
+		"draft": `{"$schema":"https://json-schema.org/draft/2020-12/schema"}`,
+		"file":  `{"$ref":"file:///etc/passwd"}`,
+		"list":  `[1]`,
 	} {
 		_, err := filters.New([]wasm.File{{Name: name, Path: "/f/" + name + ".wasm", Schema: json.RawMessage(text)}}, nil)
 		if err == nil || !strings.Contains(err.Error(), "* "+name+" (/f/"+name+".meta.json) file contains invalid metadata") {

@@ -266,8 +266,16 @@ func oldestRetainedRevision(tx store.Tx) (uint64, error) {
 
 func (h *History) summarize(c *store.ChangeSet, changes []store.Change) Revision {
 	r := Revision{
-		Position: c.To, At: c.At, Actor: c.Actor, Summary: c.Summary, Changes: len(changes), Reversible: c.Reversible, Kinds: map[string]int{}, Omitted: c.Omitted,
-		Author: authorOf(c), OperatorChange: h.isOperatorChange(c, changes),
+		Position:       c.To,
+		At:             c.At,
+		Actor:          c.Actor,
+		Summary:        c.Summary,
+		Changes:        len(changes),
+		Reversible:     c.Reversible,
+		Kinds:          map[string]int{},
+		Omitted:        c.Omitted,
+		Author:         authorOf(c),
+		OperatorChange: h.isOperatorChange(c, changes),
 	}
 	r.ConsumersOnly = r.OperatorChange && !c.Omitted && !slices.ContainsFunc(changes, func(change store.Change) bool {
 		return h.isRestorable(change.Kind, nil) && !h.belongsToConsumers(change)

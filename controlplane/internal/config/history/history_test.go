@@ -31,7 +31,11 @@ func newFixture(t *testing.T, o bolt.Options) *fixture {
 	}
 	t.Cleanup(func() { _ = st.Close() })
 	kinds := entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()})
-	h, err := history.New(history.Options{Store: st, Kinds: kinds, Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) }})
+	h, err := history.New(history.Options{
+		Store: st,
+		Kinds: kinds,
+		Mask:  func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

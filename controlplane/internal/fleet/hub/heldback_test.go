@@ -24,7 +24,11 @@ import (
 func heldServices(revision uint64, ids ...string) *heldback.List {
 	b := &heldback.List{Total: len(ids)}
 	for _, id := range ids {
-		b.Entities = append(b.Entities, heldback.Entity{Refusal: heldback.Refusal{Kind: "services", ID: id, Message: "broken " + id}, Revision: revision, Outcome: "omitted"})
+		b.Entities = append(b.Entities, heldback.Entity{
+			Refusal:  heldback.Refusal{Kind: "services", ID: id, Message: "broken " + id},
+			Revision: revision,
+			Outcome:  "omitted",
+		})
 	}
 	return b
 }
@@ -193,13 +197,23 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
 				first := st.write(t, "services", "x", "{}")
-				overlay := &snapshot.Overlay{ID: "r", Since: first.Revision + 1, Bodies: map[snapshot.Key][]byte{{Kind: "services", ID: "changed"}: []byte("{}")}, Nodes: map[string]bool{"n": true}}
-				source, err := snapshot.New(snapshot.Options{Store: st, Encoder: &countingEncoder{}, Kinds: []string{"services"}, Overlay: func(tx store.Tx) (*snapshot.Overlay, error) {
-					if tx.Position().Revision < overlay.Since {
-						return nil, nil
-					}
-					return overlay, nil
-				}})
+				overlay := &snapshot.Overlay{
+					ID:     "r",
+					Since:  first.Revision + 1,
+					Bodies: map[snapshot.Key][]byte{{Kind: "services", ID: "changed"}: []byte("{}")},
+					Nodes:  map[string]bool{"n": true},
+				}
+				source, err := snapshot.New(snapshot.Options{
+					Store:   st,
+					Encoder: &countingEncoder{},
+					Kinds:   []string{"services"},
+					Overlay: func(tx store.Tx) (*snapshot.Overlay, error) {
+						if tx.Position().Revision < overlay.Since {
+							return nil, nil
+						}
+						return overlay, nil
+					},
+				})
 				if err != nil {
 					t.Fatal(err)
 				}

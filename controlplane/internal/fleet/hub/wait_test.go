@@ -43,7 +43,12 @@ func TestWaitCountsNodes(t *testing.T) {
 		err    error
 	}{
 		{name: "one serves it", spec: "1", want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}},
-		{name: "revoked", spec: "all", before: func(s state) { s.hub.Evict(s.ids[1], "revoked", time.Minute) }, want: nodelist.WaitResult{Applied: 1, Total: 1}},
+		{
+			name:   "revoked",
+			spec:   "all",
+			before: func(s state) { s.hub.Evict(s.ids[1], "revoked", time.Minute) },
+			want:   nodelist.WaitResult{Applied: 1, Total: 1},
+		},
 		{name: "revoked and gone", spec: "all", before: func(s state) {
 			s.hub.Evict(s.ids[1], "revoked", time.Minute)
 			s.sessions[1].Close(nil)
@@ -88,7 +93,13 @@ func TestWaitCountsNodes(t *testing.T) {
 				t.Fatal(err)
 			}
 		}, want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}, err: nodelist.ErrNotApplied},
-		{name: "the control plane stops", spec: "all", before: func(s state) { s.hub.StopWaiting() }, want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}, err: nodelist.ErrNotApplied},
+		{
+			name:   "the control plane stops",
+			spec:   "all",
+			before: func(s state) { s.hub.StopWaiting() },
+			want:   nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}},
+			err:    nodelist.ErrNotApplied,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := state{clock: &atomic.Int64{}}

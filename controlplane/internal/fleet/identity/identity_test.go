@@ -52,7 +52,13 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) open() {
 	c.t.Helper()
 	var err error
-	c.Authority, err = identity.New(identity.Options{Dir: c.dir, Store: c.store, Life: time.Hour, Grace: 10 * time.Hour, Now: func() time.Time { return c.now }})
+	c.Authority, err = identity.New(identity.Options{
+		Dir:   c.dir,
+		Store: c.store,
+		Life:  time.Hour,
+		Grace: 10 * time.Hour,
+		Now:   func() time.Time { return c.now },
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -94,7 +100,13 @@ func (n *node) request() []byte {
 }
 
 func (n *node) join(line tlsutil.JoinLine) error {
-	issued, err := n.c.Join(n.c.t.Context(), identity.JoinRequest{TokenID: line.TokenID, Secret: line.Secret, NodeID: n.id, Hostname: "h", Request: n.request()})
+	issued, err := n.c.Join(n.c.t.Context(), identity.JoinRequest{
+		TokenID:  line.TokenID,
+		Secret:   line.Secret,
+		NodeID:   n.id,
+		Hostname: "h",
+		Request:  n.request(),
+	})
 	if err != nil {
 		return err
 	}

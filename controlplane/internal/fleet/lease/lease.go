@@ -126,7 +126,13 @@ func New(o Options) *QuotaTable {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	b := &QuotaTable{capacity: eviction.Capacity{Max: o.Max}, now: o.Now, seed: maphash.MakeSeed(), mac: hmac.New(sha256.New, o.Key), groups: map[digest][]*window{}}
+	b := &QuotaTable{
+		capacity: eviction.Capacity{Max: o.Max},
+		now:      o.Now,
+		seed:     maphash.MakeSeed(),
+		mac:      hmac.New(sha256.New, o.Key),
+		groups:   map[digest][]*window{},
+	}
 	b.stopped = map[uint64]time.Time{}
 	b.id = rand.Uint64() | 1
 	count, _ := b.capacity.Shards()

@@ -107,7 +107,13 @@ func handleAck(session *hub.Session, a *configv1.Ack) error {
 func decodeRefusals(errs []*configv1.EntityError) []heldback.Refusal {
 	var why []heldback.Refusal
 	for _, e := range errs[:min(len(errs), maxErrors)] {
-		why = append(why, heldback.Refusal{Kind: truncateMessage(e.GetKind()), ID: truncateMessage(e.GetId()), Name: truncateMessage(e.GetName()), Field: truncateMessage(e.GetField()), Message: truncateMessage(e.GetMessage())})
+		why = append(why, heldback.Refusal{
+			Kind:    truncateMessage(e.GetKind()),
+			ID:      truncateMessage(e.GetId()),
+			Name:    truncateMessage(e.GetName()),
+			Field:   truncateMessage(e.GetField()),
+			Message: truncateMessage(e.GetMessage()),
+		})
 	}
 	return why
 }
@@ -128,7 +134,11 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 		e := held.GetError()
 		out.Entities = append(out.Entities, heldback.Entity{
 			Refusal: heldback.Refusal{
-				Kind: truncateTo(e.GetKind(), maxText), ID: truncateTo(e.GetId(), maxText), Name: truncateTo(e.GetName(), maxText), Field: truncateTo(e.GetField(), maxText), Message: truncateMessage(e.GetMessage()),
+				Kind:    truncateTo(e.GetKind(), maxText),
+				ID:      truncateTo(e.GetId(), maxText),
+				Name:    truncateTo(e.GetName(), maxText),
+				Field:   truncateTo(e.GetField(), maxText),
+				Message: truncateMessage(e.GetMessage()),
 			},
 			Revision: held.GetRevision(), Outcome: truncateTo(held.GetOutcome(), maxText), Workspace: truncateTo(held.GetWorkspace(), maxText),
 		})
@@ -154,7 +164,14 @@ func truncateTo(s string, limit int) string {
 
 // decodeHello validates and converts a node's hello.
 func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
-	h := hub.Hello{NodeID: m.GetNodeId(), BootID: m.GetBootId(), Hostname: m.GetHostname(), Version: m.GetVersion(), Source: m.GetSource(), Labels: m.GetLabels()}
+	h := hub.Hello{
+		NodeID:   m.GetNodeId(),
+		BootID:   m.GetBootId(),
+		Hostname: m.GetHostname(),
+		Version:  m.GetVersion(),
+		Source:   m.GetSource(),
+		Labels:   m.GetLabels(),
+	}
 	if size := proto.Size(m); size > maxHello {
 		return h, fmt.Errorf("hello has %d bytes; the limit is %d", size, maxHello)
 	}

@@ -33,7 +33,12 @@ func TestHeldBackReports(t *testing.T) {
 		return p.nodes.Nodes()[0].JSON()["held_back"].([]map[string]any)
 	}
 	long := strings.Repeat("é", 600)
-	huge := &configv1.HeldEntity{Error: &configv1.EntityError{Kind: long, Id: long, Name: long, Field: long, Message: long}, Revision: math.MaxUint64, Outcome: long, Workspace: long}
+	huge := &configv1.HeldEntity{
+		Error:     &configv1.EntityError{Kind: long, Id: long, Name: long, Field: long, Message: long},
+		Revision:  math.MaxUint64,
+		Outcome:   long,
+		Workspace: long,
+	}
 	list := repeat(&configv1.HeldBack{Entities: append(slices.Repeat([]*configv1.HeldEntity{huge}, 60), nil)})
 	if size := len(fmt.Sprint(list)); len(list) != 32 || size > 32*2700 || list[0]["revision"] != head.Revision {
 		t.Errorf("an oversized report is kept as %d entities in %d bytes, at revision %v", len(list), size, list[0]["revision"])

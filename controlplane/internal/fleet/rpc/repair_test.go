@@ -82,7 +82,14 @@ func (n *node) applyRepair() (f *configv1.Frame) {
 			if c.GetFrom() == nil {
 				n.t.Fatalf("neither a frame nor its parts: %v", m)
 			}
-			f = &configv1.Frame{From: c.GetFrom(), To: c.GetTo(), Changes: c.GetChanges(), Encoding: c.GetEncoding(), Payload: c.GetPayload(), Dropped: c.GetDropped()}
+			f = &configv1.Frame{
+				From:     c.GetFrom(),
+				To:       c.GetTo(),
+				Changes:  c.GetChanges(),
+				Encoding: c.GetEncoding(),
+				Payload:  c.GetPayload(),
+				Dropped:  c.GetDropped(),
+			}
 		}
 		for b := f.GetDropped(); len(b) >= 8; b = b[8:] {
 			id, has := by[binary.LittleEndian.Uint64(b)]

@@ -148,7 +148,15 @@ func servePlane(t *testing.T, o bolt.Options, l net.Listener) *testPlane {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	server, err := rpc.New(rpc.Options{Hub: h, Nodes: nodes, Requests: p, Traffic: p.traffic, TLS: p.members.Server(p.identity.Server()), Members: p.members, Version: "test"})
+	server, err := rpc.New(rpc.Options{
+		Hub:      h,
+		Nodes:    nodes,
+		Requests: p,
+		Traffic:  p.traffic,
+		TLS:      p.members.Server(p.identity.Server()),
+		Members:  p.members,
+		Version:  "test",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

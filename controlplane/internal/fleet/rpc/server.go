@@ -118,7 +118,14 @@ func New(o Options) (*Server, error) {
 	s.sync.pluginRoles = rolesOf(o.Plugins)
 	s.sync.usage = o.Usage
 	s.sync.quotaResets = o.QuotaResets
-	join := &joinService{members: o.Members, nodes: o.Nodes, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, maxConcurrentIssues)}
+	join := &joinService{
+		members:  o.Members,
+		nodes:    o.Nodes,
+		audit:    o.Audit,
+		log:      o.Logger,
+		throttle: access.NewThrottle(nil),
+		slots:    make(chan struct{}, maxConcurrentIssues),
+	}
 	for _, server := range []*grpc.Server{s.nodes, s.anonymous} {
 		configv1.RegisterSyncServiceServer(server, s.sync)
 		healthpb.RegisterHealthServer(server, s.health)

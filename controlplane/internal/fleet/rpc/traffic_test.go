@@ -18,7 +18,14 @@ func trafficReport(sequence uint64, series ...*configv1.TrafficSeries) *configv1
 }
 
 func series() *configv1.TrafficSeries {
-	return &configv1.TrafficSeries{Service: id("s"), Route: id("r"), Statuses: []uint32{200, 3, 5, 1}, Failures: []uint32{traffic.Truncated, 1}, BytesIn: 10, Total: []uint32{40, 1, 0, 2, 3, 1}}
+	return &configv1.TrafficSeries{
+		Service:  id("s"),
+		Route:    id("r"),
+		Statuses: []uint32{200, 3, 5, 1},
+		Failures: []uint32{traffic.Truncated, 1},
+		BytesIn:  10,
+		Total:    []uint32{40, 1, 0, 2, 3, 1},
+	}
 }
 
 // awaitTrafficAck returns the next heartbeat that acknowledges traffic.

@@ -78,7 +78,14 @@ func (s *Source) buildSnapshot(v variant, view func(func(store.Tx) error) error)
 	}
 	w.Messages = make([][]byte, len(parts))
 	for i := range parts {
-		w.Messages[i], err = s.o.Encoder.Chunk(&Chunk{To: w.To, Index: i, Count: len(parts), Part: parts[i], Replaces: v.replaces, ForcedAt: v.forcedAt}, v.form)
+		w.Messages[i], err = s.o.Encoder.Chunk(&Chunk{
+			To:       w.To,
+			Index:    i,
+			Count:    len(parts),
+			Part:     parts[i],
+			Replaces: v.replaces,
+			ForcedAt: v.forcedAt,
+		}, v.form)
 		if err != nil {
 			return nil, fmt.Errorf("encode snapshot of revision %d: %w", w.To.Revision, err)
 		}

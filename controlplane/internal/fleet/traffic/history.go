@@ -31,7 +31,14 @@ func (s *Store) export() *history {
 		}
 		return out
 	}
-	h := &history{Seconds: slots(s.seconds), Minutes: slots(s.minutes), FineFrom: s.fineFrom, Since: s.since, Lost: s.droppedBefore, Sequences: map[string]uint64{}}
+	h := &history{
+		Seconds:   slots(s.seconds),
+		Minutes:   slots(s.minutes),
+		FineFrom:  s.fineFrom,
+		Since:     s.since,
+		Lost:      s.droppedBefore,
+		Sequences: map[string]uint64{},
+	}
 	for _, k := range s.keys {
 		h.Keys = append(h.Keys, historyKey{k.node, k.Key})
 	}

@@ -29,8 +29,12 @@ func newFixture(t *testing.T, bytes int64) *fixture {
 // cell returns n requests of 10 ms, of which one in ten failed.
 func cell(k traffic.Key, n uint32) traffic.Cell {
 	return traffic.Cell{
-		Key: k, Statuses: []traffic.Count{{Of: 200, N: n - n/10}, {Of: 5, N: n / 10}}, BytesIn: uint64(n), BytesOut: 2 * uint64(n), UpstreamErrs: uint64(n / 10),
-		Total: []traffic.Count{{Of: uint32(sketch.Bucket(10 * time.Millisecond)), N: n}},
+		Key:          k,
+		Statuses:     []traffic.Count{{Of: 200, N: n - n/10}, {Of: 5, N: n / 10}},
+		BytesIn:      uint64(n),
+		BytesOut:     2 * uint64(n),
+		UpstreamErrs: uint64(n / 10),
+		Total:        []traffic.Count{{Of: uint32(sketch.Bucket(10 * time.Millisecond)), N: n}},
 	}
 }
 

@@ -75,7 +75,14 @@ func (c *candidate) serves() bool { return c.term.Load() > 0 && !c.finished.Load
 func (s *server) start(t *testing.T, name string) *candidate {
 	ctx, stop := context.WithCancel(t.Context())
 	c := &candidate{server: s, stop: stop}
-	c.Elector = New(Options{Lock: c, Identity: name, Address: name, Eligible: c.eligible, CanHandOver: func() bool { return true }, Logger: hclog.NewNullLogger()})
+	c.Elector = New(Options{
+		Lock:        c,
+		Identity:    name,
+		Address:     name,
+		Eligible:    c.eligible,
+		CanHandOver: func() bool { return true },
+		Logger:      hclog.NewNullLogger(),
+	})
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() {

@@ -114,7 +114,13 @@ func (m match) expression() string {
 }
 
 func (m match) priority() int64 {
-	p := routing.Precedence{Host: routing.HostRank(m.host), ACMESolver: m.path.solver, Conditions: m.conditions, Path: routing.PrefixPath, Length: m.path.length}
+	p := routing.Precedence{
+		Host:       routing.HostRank(m.host),
+		ACMESolver: m.path.solver,
+		Conditions: m.conditions,
+		Path:       routing.PrefixPath,
+		Length:     m.path.length,
+	}
 	switch m.path.kind {
 	case anyPath:
 		p.Path = routing.AnyPath

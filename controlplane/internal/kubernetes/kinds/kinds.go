@@ -25,27 +25,78 @@ var (
 
 // The built-in resources.
 var (
-	Namespace     = graph.NewType[corev1.Namespace](graph.Kind{Name: "Namespace", Resource: core.WithResource("namespaces"), ClusterScoped: true})
-	Service       = graph.NewType[corev1.Service](graph.Kind{Name: "Service", Resource: core.WithResource("services"), ReadsStatus: true, FiltersAnnotations: true})
+	Namespace = graph.NewType[corev1.Namespace](graph.Kind{Name: "Namespace", Resource: core.WithResource("namespaces"), ClusterScoped: true})
+	Service   = graph.NewType[corev1.Service](graph.Kind{
+		Name:               "Service",
+		Resource:           core.WithResource("services"),
+		ReadsStatus:        true,
+		FiltersAnnotations: true,
+	})
 	Secret        = graph.NewType[corev1.Secret](graph.Kind{Name: "Secret", Resource: core.WithResource("secrets"), OnDemand: true})
 	ConfigMap     = graph.NewType[corev1.ConfigMap](graph.Kind{Name: "ConfigMap", Resource: core.WithResource("configmaps"), OnDemand: true})
-	EndpointSlice = graph.NewType[discoveryv1.EndpointSlice](graph.Kind{Name: "EndpointSlice", Resource: discoveryv1.SchemeGroupVersion.WithResource("endpointslices")})
-	Ingress       = graph.NewType[networkingv1.Ingress](graph.Kind{Name: "Ingress", Resource: networking.WithResource("ingresses"), FiltersAnnotations: true})
-	IngressClass  = graph.NewType[networkingv1.IngressClass](graph.Kind{Name: "IngressClass", Resource: networking.WithResource("ingressclasses"), ClusterScoped: true})
+	EndpointSlice = graph.NewType[discoveryv1.EndpointSlice](graph.Kind{
+		Name:     "EndpointSlice",
+		Resource: discoveryv1.SchemeGroupVersion.WithResource("endpointslices"),
+	})
+	Ingress      = graph.NewType[networkingv1.Ingress](graph.Kind{Name: "Ingress", Resource: networking.WithResource("ingresses"), FiltersAnnotations: true})
+	IngressClass = graph.NewType[networkingv1.IngressClass](graph.Kind{
+		Name:          "IngressClass",
+		Resource:      networking.WithResource("ingressclasses"),
+		ClusterScoped: true,
+	})
 )
 
 // The resources of the Gateway API.
 var (
-	GatewayClass     = graph.NewType[gatewayv1.GatewayClass](graph.Kind{Name: "GatewayClass", Resource: gateway.WithResource("gatewayclasses"), OlderVersions: []string{"v1beta1", "v1alpha2"}, ClusterScoped: true})
-	Gateway          = graph.NewType[gatewayv1.Gateway](graph.Kind{Name: "Gateway", Resource: gateway.WithResource("gateways"), OlderVersions: []string{"v1beta1", "v1alpha2"}})
-	ListenerSet      = graph.NewType[gatewayv1.ListenerSet](graph.Kind{Name: "ListenerSet", Resource: gateway.WithResource("listenersets")})
-	HTTPRoute        = graph.NewType[gatewayv1.HTTPRoute](graph.Kind{Name: "HTTPRoute", Resource: gateway.WithResource("httproutes"), OlderVersions: []string{"v1beta1", "v1alpha2"}})
-	GRPCRoute        = graph.NewType[gatewayv1.GRPCRoute](graph.Kind{Name: "GRPCRoute", Resource: gateway.WithResource("grpcroutes"), OlderVersions: []string{"v1alpha2"}})
-	TLSRoute         = graph.NewType[gatewayv1.TLSRoute](graph.Kind{Name: "TLSRoute", Resource: gateway.WithResource("tlsroutes"), OlderVersions: []string{"v1alpha3", "v1alpha2"}})
-	TCPRoute         = graph.NewType[gatewayv1.TCPRoute](graph.Kind{Name: "TCPRoute", Resource: gateway.WithResource("tcproutes"), OlderVersions: []string{"v1alpha2"}, Optional: true})
-	UDPRoute         = graph.NewType[gatewayv1.UDPRoute](graph.Kind{Name: "UDPRoute", Resource: gateway.WithResource("udproutes"), OlderVersions: []string{"v1alpha2"}, Optional: true})
-	ReferenceGrant   = graph.NewType[gatewayv1.ReferenceGrant](graph.Kind{Name: "ReferenceGrant", Resource: gateway.WithResource("referencegrants"), OlderVersions: []string{"v1beta1", "v1alpha2"}})
-	BackendTLSPolicy = graph.NewType[gatewayv1.BackendTLSPolicy](graph.Kind{Name: "BackendTLSPolicy", Resource: gateway.WithResource("backendtlspolicies"), OlderVersions: []string{"v1alpha3", "v1alpha2"}})
+	GatewayClass = graph.NewType[gatewayv1.GatewayClass](graph.Kind{
+		Name:          "GatewayClass",
+		Resource:      gateway.WithResource("gatewayclasses"),
+		OlderVersions: []string{"v1beta1", "v1alpha2"},
+		ClusterScoped: true,
+	})
+	Gateway = graph.NewType[gatewayv1.Gateway](graph.Kind{
+		Name:          "Gateway",
+		Resource:      gateway.WithResource("gateways"),
+		OlderVersions: []string{"v1beta1", "v1alpha2"},
+	})
+	ListenerSet = graph.NewType[gatewayv1.ListenerSet](graph.Kind{Name: "ListenerSet", Resource: gateway.WithResource("listenersets")})
+	HTTPRoute   = graph.NewType[gatewayv1.HTTPRoute](graph.Kind{
+		Name:          "HTTPRoute",
+		Resource:      gateway.WithResource("httproutes"),
+		OlderVersions: []string{"v1beta1", "v1alpha2"},
+	})
+	GRPCRoute = graph.NewType[gatewayv1.GRPCRoute](graph.Kind{
+		Name:          "GRPCRoute",
+		Resource:      gateway.WithResource("grpcroutes"),
+		OlderVersions: []string{"v1alpha2"},
+	})
+	TLSRoute = graph.NewType[gatewayv1.TLSRoute](graph.Kind{
+		Name:          "TLSRoute",
+		Resource:      gateway.WithResource("tlsroutes"),
+		OlderVersions: []string{"v1alpha3", "v1alpha2"},
+	})
+	TCPRoute = graph.NewType[gatewayv1.TCPRoute](graph.Kind{
+		Name:          "TCPRoute",
+		Resource:      gateway.WithResource("tcproutes"),
+		OlderVersions: []string{"v1alpha2"},
+		Optional:      true,
+	})
+	UDPRoute = graph.NewType[gatewayv1.UDPRoute](graph.Kind{
+		Name:          "UDPRoute",
+		Resource:      gateway.WithResource("udproutes"),
+		OlderVersions: []string{"v1alpha2"},
+		Optional:      true,
+	})
+	ReferenceGrant = graph.NewType[gatewayv1.ReferenceGrant](graph.Kind{
+		Name:          "ReferenceGrant",
+		Resource:      gateway.WithResource("referencegrants"),
+		OlderVersions: []string{"v1beta1", "v1alpha2"},
+	})
+	BackendTLSPolicy = graph.NewType[gatewayv1.BackendTLSPolicy](graph.Kind{
+		Name:          "BackendTLSPolicy",
+		Resource:      gateway.WithResource("backendtlspolicies"),
+		OlderVersions: []string{"v1alpha3", "v1alpha2"},
+	})
 )
 
 // Kong's resources.
@@ -55,9 +106,14 @@ var (
 	KongConsumer       = graph.NewType[Consumer](graph.Kind{Name: "KongConsumer", Resource: kong.WithResource("kongconsumers")})
 	KongConsumerGroup  = graph.NewType[ConsumerGroup](graph.Kind{Name: "KongConsumerGroup", Resource: kongBeta.WithResource("kongconsumergroups")})
 	KongUpstreamPolicy = graph.NewType[UpstreamPolicy](graph.Kind{Name: "KongUpstreamPolicy", Resource: kongBeta.WithResource("kongupstreampolicies")})
-	KongVault          = graph.NewType[Vault](graph.Kind{Name: "KongVault", Resource: kongAlpha.WithResource("kongvaults"), ClusterScoped: true, Optional: true})
-	TCPIngress         = graph.NewType[StreamIngress](graph.Kind{Name: "TCPIngress", Resource: kongBeta.WithResource("tcpingresses"), Optional: true})
-	UDPIngress         = graph.NewType[StreamIngress](graph.Kind{Name: "UDPIngress", Resource: kongBeta.WithResource("udpingresses"), Optional: true})
+	KongVault          = graph.NewType[Vault](graph.Kind{
+		Name:          "KongVault",
+		Resource:      kongAlpha.WithResource("kongvaults"),
+		ClusterScoped: true,
+		Optional:      true,
+	})
+	TCPIngress = graph.NewType[StreamIngress](graph.Kind{Name: "TCPIngress", Resource: kongBeta.WithResource("tcpingresses"), Optional: true})
+	UDPIngress = graph.NewType[StreamIngress](graph.Kind{Name: "UDPIngress", Resource: kongBeta.WithResource("udpingresses"), Optional: true})
 )
 
 // FormerService is not a resource. The controller keeps the last version of a Gateway's Service under

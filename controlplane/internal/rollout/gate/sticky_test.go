@@ -103,7 +103,13 @@ func (f stickyFleet) runRollout(rnd *rand.Rand, scope gate.Scope, change func(*t
 			}
 		}
 	}
-	trial := gate.Trial{Staged: &gate.Sample{}, Baseline: &gate.Sample{}, Opening: &gate.Period{}, Past: make([]gate.Period, len(gate.PastSeconds)), Scope: &scope}
+	trial := gate.Trial{
+		Staged:   &gate.Sample{},
+		Baseline: &gate.Sample{},
+		Opening:  &gate.Period{},
+		Past:     make([]gate.Period, len(gate.PastSeconds)),
+		Scope:    &scope,
+	}
 	for ago := gate.PastSeconds[0]; ago > 0; ago-- {
 		cells := f.simulateSecond(rnd, clients, 0, nil)
 		for i, length := range gate.PastSeconds {

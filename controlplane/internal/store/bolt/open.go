@@ -98,7 +98,15 @@ func open(ctx context.Context, o Options) (*Store, error) {
 
 // openForWriting opens the file for writing.
 func openForWriting(o Options, sealed *sealer, tree *store.Tree) (s *Store, err error) {
-	s = &Store{o: o, notify: &store.Notifier{}, writtenKinds: map[string]bool{}, tree: tree, sealer: sealed, commit: (*bbolt.Tx).Commit, rewriteThreshold: rewriteThreshold}
+	s = &Store{
+		o:                o,
+		notify:           &store.Notifier{},
+		writtenKinds:     map[string]bool{},
+		tree:             tree,
+		sealer:           sealed,
+		commit:           (*bbolt.Tx).Commit,
+		rewriteThreshold: rewriteThreshold,
+	}
 	s.maxInPlace = maxInPlaceChanges()
 	s.codec = sync.OnceValue(spool.NewCodec)
 	options := &bbolt.Options{

@@ -244,7 +244,10 @@ func testFailedLoad(t *testing.T, s store.Store) {
 			return err
 		}},
 		{"unique value twice", store.ErrConflict, func() error {
-			_, err := loadAll(t, s, loadModel{"a": {"2": {"two", []store.Index{unique("a.u", "y")}}, "3": {"three", []store.Index{unique("a.u", "y")}}}}, []string{"a"}, nil)
+			_, err := loadAll(t, s, loadModel{"a": {
+				"2": {"two", []store.Index{unique("a.u", "y")}},
+				"3": {"three", []store.Index{unique("a.u", "y")}},
+			}}, []string{"a"}, nil)
 			return err
 		}},
 		{"id twice", store.ErrConflict, func() error {

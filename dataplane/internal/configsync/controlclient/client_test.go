@@ -447,11 +447,17 @@ func TestInvalidMessagesCloseStream(t *testing.T) {
 		return &configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: c}}
 	}
 	for name, m := range map[string]*configv1.SyncResponse{
-		"second chunk first":   chunk(&configv1.SnapshotChunk{Index: 1, Count: 2}),
-		"no chunks":            chunk(&configv1.SnapshotChunk{Count: 0}),
-		"unknown encoding":     chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "rot13"}),
-		"not compressed":       chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "zstd", Payload: []byte("x"), RawLength: 9}),
-		"another checksum":     chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "zstd", Payload: encoder.EncodeAll([]byte("x"), nil), RawLength: 1, Checksum: []byte("no")}),
+		"second chunk first": chunk(&configv1.SnapshotChunk{Index: 1, Count: 2}),
+		"no chunks":          chunk(&configv1.SnapshotChunk{Count: 0}),
+		"unknown encoding":   chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "rot13"}),
+		"not compressed":     chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "zstd", Payload: []byte("x"), RawLength: 9}),
+		"another checksum": chunk(&configv1.SnapshotChunk{
+			Count:     1,
+			Encoding:  "zstd",
+			Payload:   encoder.EncodeAll([]byte("x"), nil),
+			RawLength: 1,
+			Checksum:  []byte("no"),
+		}),
 		"bomb":                 chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "zstd", Payload: packed, RawLength: uint64(len(bomb))}),
 		"bomb that lies":       chunk(&configv1.SnapshotChunk{Count: 1, Encoding: "zstd", Payload: packed, RawLength: 10}),
 		"frame without a root": {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: &configv1.Position{Root: []byte{1}}}}},

@@ -70,7 +70,12 @@ func (d *decoder) decode(plain []*configv1.Change, encoding string, payload []by
 func (d *decoder) convertChanges(in []*configv1.Change) ([]config.Change, error) {
 	out := make([]config.Change, len(in))
 	for i, c := range in {
-		out[i] = config.Change{Kind: d.internKind(c.GetKind()), ID: config.ShareText(c.GetBody(), c.GetId()), Body: c.GetBody(), MustUnderstand: c.GetMustUnderstand()}
+		out[i] = config.Change{
+			Kind:           d.internKind(c.GetKind()),
+			ID:             config.ShareText(c.GetBody(), c.GetId()),
+			Body:           c.GetBody(),
+			MustUnderstand: c.GetMustUnderstand(),
+		}
 		switch c.GetOp() {
 		case configv1.Change_OP_PUT:
 			out[i].Op = config.Put

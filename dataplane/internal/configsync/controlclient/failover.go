@@ -58,7 +58,12 @@ func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 		tlsFor = func(string) *tls.Config { return config }
 	}
 	conn, err := controldial.Dial(ctx, controldial.Options{
-		Addresses: c.o.Address, Avoid: append([]string{c.dialed}, c.formerAddresses...), TLS: c.announceConfigured(tlsFor), Proxy: c.o.Dial, JoinedName: c.o.JoinedName, Logger: c.log,
+		Addresses:  c.o.Address,
+		Avoid:      append([]string{c.dialed}, c.formerAddresses...),
+		TLS:        c.announceConfigured(tlsFor),
+		Proxy:      c.o.Dial,
+		JoinedName: c.o.JoinedName,
+		Logger:     c.log,
 		GRPC: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)),
 			grpc.WithReadBufferSize(bufferSize), grpc.WithWriteBufferSize(bufferSize),

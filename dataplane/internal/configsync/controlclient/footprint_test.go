@@ -60,7 +60,11 @@ func cachedConsumers(t testing.TB, count int) config.Update {
 func loadSnapshot(t testing.TB, u config.Update) (*state, *plan.Plan) {
 	upstreams := balancer.New(balancer.Options{})
 	t.Cleanup(upstreams.Close)
-	builder := plan.New(plan.Options{Bundled: pluginset.NewBundled(keyauth.Plugin), Kinds: entity.NewKinds(entity.Options{Extra: keyauth.Plugin.Entities}), Balancer: upstreams})
+	builder := plan.New(plan.Options{
+		Bundled:  pluginset.NewBundled(keyauth.Plugin),
+		Kinds:    entity.NewKinds(entity.Options{Extra: keyauth.Plugin.Entities}),
+		Balancer: upstreams,
+	})
 	s, err := newState().stateAfter(&u)
 	if err != nil {
 		t.Fatal(err)

@@ -89,7 +89,11 @@ func TestPluginRequests(t *testing.T) {
 			if len(r) != 1 || r[0].GetCounter() != "c" || r[0].GetLimit() != 9 || r[0].GetWaiting() != 2 {
 				t.Errorf("asked %v", q)
 			}
-			s.sendAnswer(&configv1.Answer{Id: q.GetId(), Outcome: configv1.Answer_OUTCOME_DONE, Grants: []*configv1.LeaseGrant{{Granted: 2, Taken: 5, Nodes: 3}}})
+			s.sendAnswer(&configv1.Answer{
+				Id:      q.GetId(),
+				Outcome: configv1.Answer_OUTCOME_DONE,
+				Grants:  []*configv1.LeaseGrant{{Granted: 2, Taken: 5, Nodes: 3}},
+			})
 			q = s.nextAsk()
 			s.sendAnswer(&configv1.Answer{Id: q.GetId(), Outcome: configv1.Answer_OUTCOME_DONE})
 		})

@@ -226,7 +226,13 @@ func (s *session) acknowledge(state configv1.Ack_State, p, serving config.Positi
 
 func errorsToProto(reasons []config.EntityError) (out []*configv1.EntityError) {
 	for _, r := range reasons[:min(len(reasons), maxReasons)] {
-		out = append(out, &configv1.EntityError{Kind: truncate(r.Kind), Id: truncate(r.ID), Name: truncate(r.Name), Field: truncate(r.Field), Message: truncate(r.Message)})
+		out = append(out, &configv1.EntityError{
+			Kind:    truncate(r.Kind),
+			Id:      truncate(r.ID),
+			Name:    truncate(r.Name),
+			Field:   truncate(r.Field),
+			Message: truncate(r.Message),
+		})
 	}
 	return out
 }

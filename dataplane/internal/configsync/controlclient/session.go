@@ -246,10 +246,21 @@ func (s *session) sendHello() error {
 		s.ackedHeld = nil // so that watchHeldBack sends the whole list
 	}
 	h := &configv1.Hello{
-		NodeId: o.NodeID, BootId: o.BootID, Hostname: o.Hostname, Version: o.Version,
-		ProtocolMin: protocolVersion, ProtocolMax: protocolVersion, Labels: o.Labels, Vocabulary: o.Vocabulary,
-		Position: positionToProto(at), Features: supportedFeatures(), Source: f.Source.String(), Refused: positionToProto(f.Refused), Refusals: helloErrors(f.Reasons),
-		HeldBack: heldToProto(held, maxHelloHeld), StableRoot: stableRoot,
+		NodeId:      o.NodeID,
+		BootId:      o.BootID,
+		Hostname:    o.Hostname,
+		Version:     o.Version,
+		ProtocolMin: protocolVersion,
+		ProtocolMax: protocolVersion,
+		Labels:      o.Labels,
+		Vocabulary:  o.Vocabulary,
+		Position:    positionToProto(at),
+		Features:    supportedFeatures(),
+		Source:      f.Source.String(),
+		Refused:     positionToProto(f.Refused),
+		Refusals:    helloErrors(f.Reasons),
+		HeldBack:    heldToProto(held, maxHelloHeld),
+		StableRoot:  stableRoot,
 	}
 	for _, p := range o.Plugins {
 		h.Plugins = append(h.Plugins, &configv1.Plugin{Name: p.Name, Version: p.Version, SchemaHash: p.SchemaHash})

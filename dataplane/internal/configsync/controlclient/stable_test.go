@@ -30,7 +30,14 @@ func peerUpdate(lines ...string) config.Update {
 
 func bootstrapFromPeer(t *testing.T, u config.Update) (*Client, error) {
 	t.Helper()
-	c, err := New(Options{Declarations: pluginset.NewBundled(), Address: "unused:1", TLS: &tls.Config{MinVersion: tls.VersionTLS13}, NodeID: "n", BootID: "b", Applier: acceptAll{}})
+	c, err := New(Options{
+		Declarations: pluginset.NewBundled(),
+		Address:      "unused:1",
+		TLS:          &tls.Config{MinVersion: tls.VersionTLS13},
+		NodeID:       "n",
+		BootID:       "b",
+		Applier:      acceptAll{},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

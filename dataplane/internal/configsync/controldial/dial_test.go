@@ -77,7 +77,12 @@ func TestDial(t *testing.T) {
 			{"none is serving", degraded + "," + frozen, "", degraded},
 			{"no health service", old + "," + a, "", old},
 		} {
-			expectChoice(t, test.name, controldial.Options{Addresses: test.addresses, Avoid: []string{test.avoid}, TLS: id.Client, Proxy: testnet.DialTCP}, test.want)
+			expectChoice(t, test.name, controldial.Options{
+				Addresses: test.addresses,
+				Avoid:     []string{test.avoid},
+				TLS:       id.Client,
+				Proxy:     testnet.DialTCP,
+			}, test.want)
 		}
 	})
 }

@@ -402,7 +402,10 @@ func TestDamagedFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{
-		"empty": "", "torn": string(whole[:len(whole)/2]), "noise": strings.Repeat("x", 1000), "key alone": string(whole[:strings.Index(string(whole), "-----BEGIN CERT")]),
+		"empty":              "",
+		"torn":               string(whole[:len(whole)/2]),
+		"noise":              strings.Repeat("x", 1000),
+		"key alone":          string(whole[:strings.Index(string(whole), "-----BEGIN CERT")]),
 		"certificates alone": string(whole[strings.Index(string(whole), "-----BEGIN CERT"):]),
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -113,7 +113,13 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 		return stream.Send(full)
 	}
 	for _, c := range u.Changes {
-		batch.Entities = append(batch.Entities, &configv1.Change{Op: configv1.Change_OP_PUT, Kind: c.Kind, Id: c.ID, Body: c.Body, MustUnderstand: c.MustUnderstand})
+		batch.Entities = append(batch.Entities, &configv1.Change{
+			Op:             configv1.Change_OP_PUT,
+			Kind:           c.Kind,
+			Id:             c.ID,
+			Body:           c.Body,
+			MustUnderstand: c.MustUnderstand,
+		})
 		if err := sendIfFull(len(c.ID) + len(c.Body)); err != nil {
 			return err
 		}
@@ -126,7 +132,13 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 	}
 	for _, c := range counts {
 		batch.QuotaCounts = append(batch.QuotaCounts, &clusterv1.QuotaCount{
-			Table: []byte(c.Table), Counter: []byte(c.Counter), WindowStart: c.Window.Start, WindowEnd: c.Window.End, Limit: c.Limit, Taken: c.Taken, Overdraft: c.Overdraft,
+			Table:       []byte(c.Table),
+			Counter:     []byte(c.Counter),
+			WindowStart: c.Window.Start,
+			WindowEnd:   c.Window.End,
+			Limit:       c.Limit,
+			Taken:       c.Taken,
+			Overdraft:   c.Overdraft,
 		})
 		if err := sendIfFull(len(c.Table) + len(c.Counter)); err != nil {
 			return err

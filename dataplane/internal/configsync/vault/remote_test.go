@@ -113,8 +113,22 @@ func TestHashiCorpVault(t *testing.T) {
 		{"auth_method": "approle", "approle_role_id": "dp", "approle_secret_id": secretID},
 		{"auth_method": "approle", "approle_role_id": "dp", "approle_secret_id_file": filepath.Join(files.dir, "wrapped"), "approle_response_wrapping": true},
 		{"auth_method": "cert", "cert_auth_role_name": "dp", "cert_auth_cert": string(cert), "cert_auth_cert_key": string(key)},
-		{"auth_method": "jwt", "jwt_role": "dp", "oauth2_token_endpoint": provider.URL, "oauth2_client_id": "a", "oauth2_client_secret": "b", "oauth2_audiences": "vault"},
-		{"auth_method": "oauth2", "oauth2_role_name": "dp", "oauth2_token_endpoint": provider.URL, "oauth2_client_id": "a", "oauth2_client_secret": "b", "oauth2_audiences": "vault"},
+		{
+			"auth_method":           "jwt",
+			"jwt_role":              "dp",
+			"oauth2_token_endpoint": provider.URL,
+			"oauth2_client_id":      "a",
+			"oauth2_client_secret":  "b",
+			"oauth2_audiences":      "vault",
+		},
+		{
+			"auth_method":           "oauth2",
+			"oauth2_role_name":      "dp",
+			"oauth2_token_endpoint": provider.URL,
+			"oauth2_client_id":      "a",
+			"oauth2_client_secret":  "b",
+			"oauth2_audiences":      "vault",
+		},
 		{"token": "root", "aws_login_path": "/v1/auth/aws/login", "oauth2_role_name": nil},
 		// Vault's JWT method accepts the same login request as its Kubernetes method, so no Kubernetes
 		// API server is needed.
@@ -128,7 +142,11 @@ func TestHashiCorpVault(t *testing.T) {
 	// A denied path must not discard the login, because this secret ID works only once.
 	write("sys/policies/acl/db", fields{"policy": `path "secret/data/app/db" { capabilities = ["read"] }`})
 	write("auth/approle/role/once", fields{"policies": "db", "role_id": "once", "secret_id_num_uses": 1})
-	once := open(fields{"auth_method": "approle", "approle_role_id": "once", "approle_secret_id": write("auth/approle/role/once/secret-id", nil).Data["secret_id"]})
+	once := open(fields{
+		"auth_method":       "approle",
+		"approle_role_id":   "once",
+		"approle_secret_id": write("auth/approle/role/once/secret-id", nil).Data["secret_id"],
+	})
 	once.expect(t, password, "one")
 	once.expect(t, "{vault://kv/other/password}", "error: permission denied")
 	once.now = once.now.Add(2 * time.Second)

@@ -57,7 +57,10 @@ func TestStartAwaitsSecrets(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
 				starting := !test.started
-				v := New(Options{Starting: func() bool { return starting }, Settings: func(string) map[string]string { return map[string]string{"token": "t"} }})
+				v := New(Options{
+					Starting: func() bool { return starting },
+					Settings: func(string) map[string]string { return map[string]string{"token": "t"} },
+				})
 				defer v.Keep(nil)
 				config, err := v.completeConfig("hcv", nil, nil)
 				if err != nil {

@@ -164,7 +164,13 @@ func (out *Explanation) AddCandidates(r *Routed) {
 		candidates = r.Plan.ExplainStream
 	}
 	for i, c := range candidates(r.Search.Listener, &r.Search.Query) {
-		candidate := Candidate{Route: EntityRef{c.Route().ID, c.Route().Name}, Path: c.Path, Prefix: c.Prefix, Wins: i == 0 && out.Matched, LossReason: c.LossReason}
+		candidate := Candidate{
+			Route:      EntityRef{c.Route().ID, c.Route().Name},
+			Path:       c.Path,
+			Prefix:     c.Prefix,
+			Wins:       i == 0 && out.Matched,
+			LossReason: c.LossReason,
+		}
 		candidate.Undecided = c.Undecided != nil
 		out.Candidates = append(out.Candidates, candidate)
 	}
@@ -279,7 +285,14 @@ func pluginStep(i *plan.Instance) PluginStep {
 // explainUpstream describes where the request would go, without making the balancer pick a target.
 func (r *Routed) explainUpstream() *Upstream {
 	up := &r.Exchange.Upstream
-	out := &Upstream{Scheme: up.Scheme, Host: up.Host, Port: up.Port, Path: strings.Clone(up.Path), HostHeader: strings.Clone(up.HostHeader), Targets: []Target{}}
+	out := &Upstream{
+		Scheme:     up.Scheme,
+		Host:       up.Host,
+		Port:       up.Port,
+		Path:       strings.Clone(up.Path),
+		HostHeader: strings.Clone(up.HostHeader),
+		Targets:    []Target{},
+	}
 	if up.HasQuery {
 		out.Path += "?" + up.RawQuery
 	}

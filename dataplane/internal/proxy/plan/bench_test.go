@@ -18,7 +18,9 @@ func BenchmarkApply(b *testing.B) {
 			var all []config.Change
 			route := func(i, version int) config.Change {
 				return put("routes", fmt.Sprintf("00000000-0000-4000-8000-%012d", i), object{
-					"name": fmt.Sprint("route-", i), "paths": []string{fmt.Sprintf("/s%d/r%d/%d", i/perService, i, version)}, "service": ref(fmt.Sprint("s", i/perService)),
+					"name":    fmt.Sprint("route-", i),
+					"paths":   []string{fmt.Sprintf("/s%d/r%d/%d", i/perService, i, version)},
+					"service": ref(fmt.Sprint("s", i/perService)),
 				})
 			}
 			for i := range routes {

@@ -118,7 +118,11 @@ func (n *buildState) addChange(c *config.Change, d *decodedChange) {
 		// because they can fall back to their last good version.
 		if why := d.secrets.unresolvedFailure(); why != nil && c.Kind != "plugins" && c.Kind != "certificates" {
 			name := n.b.schemas[c.Kind].name.text(d.value)
-			_ = n.recordBuildFailure(config.Held{EntityError: config.EntityError{Kind: c.Kind, ID: c.ID, Name: name}, Outcome: config.Omitted, Workspace: d.space}, why)
+			_ = n.recordBuildFailure(config.Held{
+				EntityError: config.EntityError{Kind: c.Kind, ID: c.ID, Name: name},
+				Outcome:     config.Omitted,
+				Workspace:   d.space,
+			}, why)
 			d.value = nil
 		}
 	}

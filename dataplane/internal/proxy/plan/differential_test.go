@@ -138,7 +138,11 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 		case 12:
 			n := d.IntN(4)
 			set("upstreams", fmt.Sprint("up", n), n, object{"name": fmt.Sprint("N", n)})
-			set("targets", fmt.Sprint("t", d.IntN(8)/2*2+n%2), n, object{"target": fmt.Sprintf("127.0.0.1:%d", 1000+d.IntN(4)), "weight": d.IntN(200), "upstream": ref(same("up", n, 4))})
+			set("targets", fmt.Sprint("t", d.IntN(8)/2*2+n%2), n, object{
+				"target":   fmt.Sprintf("127.0.0.1:%d", 1000+d.IntN(4)),
+				"weight":   d.IntN(200),
+				"upstream": ref(same("up", n, 4)),
+			})
 			p := pems[d.IntN(len(pems))]
 			c := d.IntN(2)
 			set("ca_certificates", fmt.Sprint("ca", c), c, object{"cert": p.cert, "cert_digest": p.cert[100:140]})
@@ -179,7 +183,13 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 }
 
 func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
-	out := map[string]any{"routes": p.RouteCount(), "entities": p.EntityCount(), "global": configIDs(&p.Global, ""), "hand": len(p.Handshakes), "rew": len(p.Rewrites)}
+	out := map[string]any{
+		"routes":   p.RouteCount(),
+		"entities": p.EntityCount(),
+		"global":   configIDs(&p.Global, ""),
+		"hand":     len(p.Handshakes),
+		"rew":      len(p.Rewrites),
+	}
 	users := []string{"", "u0", "u1", "u2", "u3"}
 	for _, path := range []string{"/a", "/a/b", "/b", "/c", "/ab"} {
 		for _, host := range []string{"x.com", "y.com", "z.com", "other"} {

@@ -56,7 +56,10 @@ func (n *node) restart(suspects map[config.Key][]byte) {
 	define := func(name string, priority int) *pdk.Plugin {
 		return &pdk.Plugin{
 			Name: name, Priority: priority,
-			Schema: &schema.Schema{Name: name, Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(schema.Field{Name: "value", Type: schema.String, Referenceable: true})}},
+			Schema: &schema.Schema{
+				Name:   name,
+				Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(schema.Field{Name: "value", Type: schema.String, Referenceable: true})},
+			},
 			Build: func(_ pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
 				var c struct{ Value string }
 				if err := json.Unmarshal(raw, &c); err != nil || strings.HasPrefix(c.Value, "bad") || c.Value == "flaky" && n.broken.Load() {

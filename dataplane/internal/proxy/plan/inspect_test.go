@@ -13,7 +13,13 @@ import (
 func sampleEntities() []config.Change {
 	return []config.Change{
 		put("services", "s", object{"name": "s", "host": "h.test", "port": 80, "protocol": "http", "tags": []string{"a", "b"}, "connect_timeout": 60000}),
-		put("routes", "r", object{"name": "r", "paths": []string{"/"}, "headers": object{"x-a": []string{"1", "2"}, "x-b": []string{"3"}}, "service": ref("s"), "methods": nil}),
+		put("routes", "r", object{
+			"name":    "r",
+			"paths":   []string{"/"},
+			"headers": object{"x-a": []string{"1", "2"}, "x-b": []string{"3"}},
+			"service": ref("s"),
+			"methods": nil,
+		}),
 		put("consumers", "c", object{"username": "c"}),
 		put("plugins", "p", object{"name": "alpha", "config": object{"deep": []any{object{"x": 1}}}, "service": ref("s")}),
 		put("upstreams", "u", object{"name": "u", "slots": 10}),

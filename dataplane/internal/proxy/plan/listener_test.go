@@ -85,7 +85,9 @@ func TestListenerRouteChangeIsIncremental(t *testing.T) {
 	const changes = 50
 	route := func(i, priority int) config.Change {
 		return put("routes", fmt.Sprint(i), object{
-			"expression": fmt.Sprintf(`http.host == "h" && (http.path == "/%d" || http.path ^= "/%d/")`, i, i), "priority": priority, "listeners": []string{"l"},
+			"expression": fmt.Sprintf(`http.host == "h" && (http.path == "/%d" || http.path ^= "/%d/")`, i, i),
+			"priority":   priority,
+			"listeners":  []string{"l"},
 		})
 	}
 	allocated := func(routes int) uint64 {

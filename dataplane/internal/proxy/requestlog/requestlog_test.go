@@ -14,7 +14,13 @@ import (
 var epoch = time.Unix(1_800_000_000, 0)
 
 func record(n int, outcome string, status int, route string) *Record {
-	return &Record{ID: strconv.Itoa(n), Start: epoch.Add(time.Duration(n) * time.Millisecond), Outcome: outcome, Status: status, Route: Ref{route, route + "-name"}}
+	return &Record{
+		ID:      strconv.Itoa(n),
+		Start:   epoch.Add(time.Duration(n) * time.Millisecond),
+		Outcome: outcome,
+		Status:  status,
+		Route:   Ref{route, route + "-name"},
+	}
 }
 
 func TestFloodLeavesRareFailures(t *testing.T) {

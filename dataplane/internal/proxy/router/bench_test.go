@@ -28,7 +28,11 @@ func cataloguePath(i int) string {
 func catalogueRoutes(n int) []*entity.Route {
 	out := make([]*entity.Route, n)
 	for i := range out {
-		out[i] = &entity.Route{ID: uuid.NewSHA1(uuid.NameSpaceOID, []byte(fmt.Sprint(i))).String(), Paths: []string{cataloguePath(i)}, Protocols: []string{"http", "https"}}
+		out[i] = &entity.Route{
+			ID:        uuid.NewSHA1(uuid.NameSpaceOID, []byte(fmt.Sprint(i))).String(),
+			Paths:     []string{cataloguePath(i)},
+			Protocols: []string{"http", "https"},
+		}
 	}
 	return out
 }

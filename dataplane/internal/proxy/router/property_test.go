@@ -113,9 +113,13 @@ func (d generator) routes(flavor entity.Flavor, n int) *naiveMatcher {
 func (d generator) request() *router.Request {
 	q := &router.Request{HostPort: d.IntN(2) * (8000 + 1000*d.IntN(2))}
 	q.Request = expression.Request{
-		Method: d.pick("GET", "POST", "DELETE"), Host: d.pick("", "a.example", "b.example", "x.a.example", "y.example", "a.com", "x.a.net", "other", "example", ".example", "a."),
-		Port: 8000, Path: d.pick("/", "/a", "/A", "/ab", "/abcd", "/a/", "/a/b", "/a/bb/", "/a/b/c/d", "/b", "/b/b", "/c", "/c/b", "*"),
-		Protocol: d.pick("http", "https"), Header: &pdk.Header{}, RawQuery: d.pick("", "q=1", "q", "q=a+b&r=1", "r=&q=2&q=1"),
+		Method:      d.pick("GET", "POST", "DELETE"),
+		Host:        d.pick("", "a.example", "b.example", "x.a.example", "y.example", "a.com", "x.a.net", "other", "example", ".example", "a."),
+		Port:        8000,
+		Path:        d.pick("/", "/a", "/A", "/ab", "/abcd", "/a/", "/a/b", "/a/bb/", "/a/b/c/d", "/b", "/b/b", "/c", "/c/b", "*"),
+		Protocol:    d.pick("http", "https"),
+		Header:      &pdk.Header{},
+		RawQuery:    d.pick("", "q=1", "q", "q=a+b&r=1", "r=&q=2&q=1"),
 		Source:      netip.AddrPortFrom(netip.MustParseAddr(d.pick("10.0.0.1", "10.9.9.9", "::1")), uint16(1000*d.IntN(2))),
 		Destination: netip.MustParseAddrPort(d.pick("127.0.0.1:8000", "127.0.0.2:8000")),
 	}

@@ -122,7 +122,12 @@ func TestMatchesAllocateNothing(t *testing.T) {
 			routes,
 			&entity.Route{ID: fmt.Sprint("p", i), Paths: []string{fmt.Sprintf("/svc%d", i)}},
 			&entity.Route{ID: fmt.Sprint("h", i), Hosts: []string{fmt.Sprintf("h%d.example", i)}, Methods: []string{"GET"}},
-			&entity.Route{ID: fmt.Sprint("w", i), Hosts: []string{fmt.Sprintf("*.w%d.example", i)}, Paths: []string{"/w"}, Headers: map[string][]string{"x-v": {"One"}}},
+			&entity.Route{
+				ID:      fmt.Sprint("w", i),
+				Hosts:   []string{fmt.Sprintf("*.w%d.example", i)},
+				Paths:   []string{"/w"},
+				Headers: map[string][]string{"x-v": {"One"}},
+			},
 			&entity.Route{ID: fmt.Sprint("e", i), Hosts: []string{fmt.Sprintf("e%d.*", i)}, SNIs: []string{"*.example"}},
 			&entity.Route{ID: fmt.Sprint("r", i), Paths: []string{fmt.Sprintf(`~/re%d/\d+$`, i)}},
 		)

@@ -31,8 +31,18 @@ func (t *Table) Update(put []*entity.Route, removed []string) (_ *Table, slots [
 // UpdateShared is Update for one of several tables that get the same routes.
 func (t *Table) UpdateShared(put []*entity.Route, removed []string, shared *Shared) (_ *Table, slots []uint32, _ []Error) {
 	next := editor{
-		flavor: t.flavor, exact: t.exact.Edit(), suffixes: t.suffixes.Edit(), prefixes: t.prefixes.Edit(),
-		any: t.any, routes: t.routes.Edit(), slots: t.slots, free: slices.Clone(t.free), owner: &owner{}, suffixDots: t.suffixDots, prefixDots: t.prefixDots, slashes: t.slashes,
+		flavor:     t.flavor,
+		exact:      t.exact.Edit(),
+		suffixes:   t.suffixes.Edit(),
+		prefixes:   t.prefixes.Edit(),
+		any:        t.any,
+		routes:     t.routes.Edit(),
+		slots:      t.slots,
+		free:       slices.Clone(t.free),
+		owner:      &owner{},
+		suffixDots: t.suffixDots,
+		prefixDots: t.prefixDots,
+		slashes:    t.slashes,
 	}
 	if next.flavor == "" {
 		next.flavor = entity.TraditionalCompatible

@@ -54,12 +54,30 @@ func TestResponses(t *testing.T) {
 		chunked      bool
 		length       string // expected Content-Length header
 	}{
-		{name: "length", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 200, 5, &chunkReader{[]string{"he", "llo"}, io.EOF}) }, status: 200, body: "hello", length: "5"},
-		{name: "no length", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 200, -1, &chunkReader{[]string{"he", "llo"}, io.EOF}) }, status: 200, body: "hello", chunked: true},
+		{
+			name:   "length",
+			fill:   func(x *pdk.Exchange) { setUpstreamResponse(x, 200, 5, &chunkReader{[]string{"he", "llo"}, io.EOF}) },
+			status: 200,
+			body:   "hello",
+			length: "5",
+		},
+		{
+			name:    "no length",
+			fill:    func(x *pdk.Exchange) { setUpstreamResponse(x, 200, -1, &chunkReader{[]string{"he", "llo"}, io.EOF}) },
+			status:  200,
+			body:    "hello",
+			chunked: true,
+		},
 		{name: "large", fill: func(x *pdk.Exchange) {
 			setUpstreamResponse(x, 200, int64(len(large)), &chunkReader{[]string{large}, io.EOF})
 		}, status: 200, body: large, length: "500000"},
-		{name: "large chunks", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 200, -1, &chunkReader{[]string{large, "x"}, io.EOF}) }, status: 200, body: large + "x", chunked: true},
+		{
+			name:    "large chunks",
+			fill:    func(x *pdk.Exchange) { setUpstreamResponse(x, 200, -1, &chunkReader{[]string{large, "x"}, io.EOF}) },
+			status:  200,
+			body:    large + "x",
+			chunked: true,
+		},
 		{name: "large header", fill: func(x *pdk.Exchange) {
 			for range 30 {
 				x.Response.Header.Add("A", large[:1000])
@@ -68,9 +86,30 @@ func TestResponses(t *testing.T) {
 		}, status: 200, body: "x", chunked: true},
 		{name: "empty", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 200, 0, nil) }, status: 200, length: "0"},
 		{name: "buffered", fill: func(x *pdk.Exchange) { _ = x.ExitBody(418, "", []byte("tea")) }, status: 418, body: "tea", length: "3"},
-		{name: "filtered", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 200, -1, &chunkReader{[]string{"he", "llo"}, io.EOF}) }, filter: upper, status: 200, body: "HELLO!", chunked: true},
-		{name: "buffered and filtered", fill: func(x *pdk.Exchange) { _ = x.ExitBody(200, "", []byte("tea")); x.Response.ContentLength = -1 }, filter: upper, status: 200, body: "TEA!", chunked: true},
-		{name: "kept by the filter", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 200, 5, &chunkReader{[]string{"he", "llo"}, io.EOF}) }, filter: func(p []byte, _ bool) ([]byte, error) { return p, nil }, status: 200, body: "hello", length: "5"},
+		{
+			name:    "filtered",
+			fill:    func(x *pdk.Exchange) { setUpstreamResponse(x, 200, -1, &chunkReader{[]string{"he", "llo"}, io.EOF}) },
+			filter:  upper,
+			status:  200,
+			body:    "HELLO!",
+			chunked: true,
+		},
+		{
+			name:    "buffered and filtered",
+			fill:    func(x *pdk.Exchange) { _ = x.ExitBody(200, "", []byte("tea")); x.Response.ContentLength = -1 },
+			filter:  upper,
+			status:  200,
+			body:    "TEA!",
+			chunked: true,
+		},
+		{
+			name:   "kept by the filter",
+			fill:   func(x *pdk.Exchange) { setUpstreamResponse(x, 200, 5, &chunkReader{[]string{"he", "llo"}, io.EOF}) },
+			filter: func(p []byte, _ bool) ([]byte, error) { return p, nil },
+			status: 200,
+			body:   "hello",
+			length: "5",
+		},
 		{name: "HEAD", method: "HEAD", fill: func(x *pdk.Exchange) {
 			x.Response.Header.Add("Content-Length", "77")
 			setUpstreamResponse(x, 200, 77, nil)
@@ -78,7 +117,13 @@ func TestResponses(t *testing.T) {
 		{name: "HEAD of our own", method: "HEAD", fill: func(x *pdk.Exchange) { _ = x.ExitBody(404, "", []byte("none")) }, status: 404, length: "4"},
 		{name: "204", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 204, 0, nil) }, status: 204},
 		{name: "304", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 304, 0, nil) }, status: 304},
-		{name: "no reason phrase", fill: func(x *pdk.Exchange) { setUpstreamResponse(x, 799, 1, &chunkReader{[]string{"x"}, io.EOF}) }, status: 799, body: "x", length: "1"},
+		{
+			name:   "no reason phrase",
+			fill:   func(x *pdk.Exchange) { setUpstreamResponse(x, 799, 1, &chunkReader{[]string{"x"}, io.EOF}) },
+			status: 799,
+			body:   "x",
+			length: "1",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {

@@ -252,7 +252,11 @@ func TestSlowClientsGetLargeResponses(t *testing.T) {
 		var p http.Protocols
 		p.SetUnencryptedHTTP2(true)
 		// A small window makes the server wait for the client.
-		tr := &http.Transport{Protocols: &p, DialContext: testnet.Dial, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 256 << 10}}
+		tr := &http.Transport{
+			Protocols:   &p,
+			DialContext: testnet.Dial,
+			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 256 << 10},
+		}
 		t.Cleanup(tr.CloseIdleConnections)
 		resp, err := (&http.Client{Transport: tr}).Get("http://" + address + "/")
 		if err != nil {

@@ -122,7 +122,12 @@ type Listener struct {
 
 // Listen starts QUIC on socket. The listener takes ownership of the socket.
 func (s *Server) Listen(socket net.PacketConn) (*Listener, error) {
-	t := &quic.Transport{Conn: socket, VerifySourceAddress: s.needsAddressValidation, ConnContext: s.admit, StatelessResetKey: s.resetKeyFor(socket.LocalAddr())}
+	t := &quic.Transport{
+		Conn:                socket,
+		VerifySourceAddress: s.needsAddressValidation,
+		ConnContext:         s.admit,
+		StatelessResetKey:   s.resetKeyFor(socket.LocalAddr()),
+	}
 	ln, err := t.Listen(http3.ConfigureTLSConfig(&tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {

@@ -29,7 +29,12 @@ func TestStatelessResetAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	tickets := tls.NewLRUClientSessionCache(1)
-	qc, err := quic.DialAddr(t.Context(), l.Addr().String(), &tls.Config{InsecureSkipVerify: true, ServerName: "a.test", ClientSessionCache: tickets, NextProtos: []string{"h3"}}, nil)
+	qc, err := quic.DialAddr(t.Context(), l.Addr().String(), &tls.Config{
+		InsecureSkipVerify: true,
+		ServerName:         "a.test",
+		ClientSessionCache: tickets,
+		NextProtos:         []string{"h3"},
+	}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

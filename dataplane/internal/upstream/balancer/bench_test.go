@@ -19,7 +19,11 @@ func manyUpstreams(t testing.TB, b *balancer.Balancer, algorithm string) []*bala
 	for i := range out {
 		var list []*entity.Target
 		for j := range 10 {
-			list = append(list, &entity.Target{ID: fmt.Sprintf("%08d-0000-4000-8000-%012d", i, j), Target: fmt.Sprintf("10.%d.%d.%d:8080", i/250, i%250, j+1), Weight: 100 + 10*j})
+			list = append(list, &entity.Target{
+				ID:     fmt.Sprintf("%08d-0000-4000-8000-%012d", i, j),
+				Target: fmt.Sprintf("10.%d.%d.%d:8080", i/250, i%250, j+1),
+				Weight: 100 + 10*j,
+			})
 		}
 		e := withPassiveChecks(1, 5, 5, 5)
 		e.ID, e.Name, e.Algorithm, e.HashOn, e.HashOnHeader = fmt.Sprint("u", i), fmt.Sprintf("u%d.test", i), algorithm, "header", "X-Key"

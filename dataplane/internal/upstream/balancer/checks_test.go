@@ -184,7 +184,10 @@ func TestChecksUseNodeTLSDefaults(t *testing.T) {
 	e.ID, e.HealthChecks.Active.HTTPSVerifyCertificate = "u", true
 	roots := x509.NewCertPool()
 	roots.AddCert(server.Certificate())
-	b := newBalancer(t, balancer.Options{TrustedRoots: func() *x509.CertPool { return roots }, ClientCertificate: &balancer.ClientCertificate{ID: "own", Pair: server.TLS.Certificates[0]}})
+	b := newBalancer(t, balancer.Options{
+		TrustedRoots:      func() *x509.CertPool { return roots },
+		ClientCertificate: &balancer.ClientCertificate{ID: "own", Pair: server.TLS.Certificates[0]},
+	})
 	list := []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)}
 	mark := []*entity.TargetMark{{Target: &entity.Ref{ID: list[0].ID}, At: 1}} // the target starts as unhealthy
 	waitForHealth(t, &fixture{Upstream: b.Upstream(e, list, mark, nil)}, list[0].ID, balancer.Healthy)

@@ -21,7 +21,11 @@ func remoteOnlyPicker(t *testing.T, dnsServer string) func() string {
 	t.Helper()
 	target := namedTarget("a.test:80", 1)
 	target.Tags = []string{resolver.RemoteOnlyTag}
-	r, err := resolver.New(resolver.Options{Servers: []string{dnsServer}, Order: []resolver.Type{resolver.SRV, resolver.A, resolver.AAAA}, ResolvConf: filepath.Join(t.TempDir(), "none")})
+	r, err := resolver.New(resolver.Options{
+		Servers:    []string{dnsServer},
+		Order:      []resolver.Type{resolver.SRV, resolver.A, resolver.AAAA},
+		ResolvConf: filepath.Join(t.TempDir(), "none"),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,15 +42,43 @@ func TestTimeouts(t *testing.T) {
 		}},
 		{name: "read", calls: transport.Timeouts{Read: shortTimeout}, want: transport.ErrReadTimeout, sent: true},
 		{name: "read after a body", body: 100 << 10, calls: transport.Timeouts{Read: shortTimeout}, want: transport.ErrReadTimeout, sent: true},
-		{name: "read after a buffered body", body: 100 << 10, buffer: true, calls: transport.Timeouts{Read: shortTimeout}, want: transport.ErrReadTimeout, sent: true},
-		{name: "read after half a head", calls: transport.Timeouts{Read: shortTimeout}, want: transport.ErrReadTimeout, sent: true, serve: func(*testing.T) func(net.Conn, int) {
-			return func(c net.Conn, _ int) {
-				_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nA: ")
-				silent(c, 0)
-			}
-		}},
-		{name: "write", body: 64 << 20, calls: transport.Timeouts{Write: shortTimeout, Read: time.Minute}, want: transport.ErrWriteTimeout, sent: true, serve: holdOpen},
-		{name: "write of a buffered body", body: 64 << 20, buffer: true, calls: transport.Timeouts{Write: shortTimeout, Read: time.Minute}, want: transport.ErrWriteTimeout, sent: true, serve: holdOpen},
+		{
+			name:   "read after a buffered body",
+			body:   100 << 10,
+			buffer: true,
+			calls:  transport.Timeouts{Read: shortTimeout},
+			want:   transport.ErrReadTimeout,
+			sent:   true,
+		},
+		{
+			name:  "read after half a head",
+			calls: transport.Timeouts{Read: shortTimeout},
+			want:  transport.ErrReadTimeout,
+			sent:  true,
+			serve: func(*testing.T) func(net.Conn, int) {
+				return func(c net.Conn, _ int) {
+					_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nA: ")
+					silent(c, 0)
+				}
+			},
+		},
+		{
+			name:  "write",
+			body:  64 << 20,
+			calls: transport.Timeouts{Write: shortTimeout, Read: time.Minute},
+			want:  transport.ErrWriteTimeout,
+			sent:  true,
+			serve: holdOpen,
+		},
+		{
+			name:   "write of a buffered body",
+			body:   64 << 20,
+			buffer: true,
+			calls:  transport.Timeouts{Write: shortTimeout, Read: time.Minute},
+			want:   transport.ErrWriteTimeout,
+			sent:   true,
+			serve:  holdOpen,
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			handle := silent

@@ -145,7 +145,12 @@ func TestRequestTrailers(t *testing.T) {
 			if s.ended {
 				requests <- s
 				s = seen{}
-				_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: frame.Header().StreamID, BlockFragment: encodeHeaders(":status", "204"), EndStream: true, EndHeaders: true})
+				_ = f.WriteHeaders(http2.HeadersFrameParam{
+					StreamID:      frame.Header().StreamID,
+					BlockFragment: encodeHeaders(":status", "204"),
+					EndStream:     true,
+					EndHeaders:    true,
+				})
 			}
 		}
 	})
@@ -208,7 +213,11 @@ func TestUnexpectedResponseBody(t *testing.T) {
 			if !ok {
 				continue
 			}
-			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: h.StreamID, BlockFragment: encodeHeaders(":status", status, "content-length", "3"), EndHeaders: true})
+			_ = f.WriteHeaders(http2.HeadersFrameParam{
+				StreamID:      h.StreamID,
+				BlockFragment: encodeHeaders(":status", status, "content-length", "3"),
+				EndHeaders:    true,
+			})
 			_ = f.WriteData(h.StreamID, false, []byte("HTTP/1.1 200 OK\r\n\r\n"))
 			_ = f.WriteData(h.StreamID, true, []byte("abc"))
 		}

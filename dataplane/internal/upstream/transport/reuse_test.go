@@ -85,7 +85,10 @@ func TestSlowBufferedBody(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				u := listen(t, checksumHandler())
 				e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
-				c := &transport.Call{BufferRequest: true, Timeouts: transport.Timeouts{Connect: time.Second, Write: 300 * time.Millisecond, Read: 300 * time.Millisecond}}
+				c := &transport.Call{
+					BufferRequest: true,
+					Timeouts:      transport.Timeouts{Connect: time.Second, Write: 300 * time.Millisecond, Read: 300 * time.Millisecond},
+				}
 				for i := range 2 {
 					pr, pw := io.Pipe()
 					go func() {

@@ -121,7 +121,13 @@ func TestTLSErrors(t *testing.T) {
 func TestClientCertificateIsMissing(t *testing.T) {
 	a := newTestCA(t)
 	u := listenTLS(t, &tls.Config{Certificates: []tls.Certificate{a.issue(t, "good.test")}, ClientAuth: tls.RequireAnyClientCert}, alwaysRespond(okResponse))
-	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.HTTP1, TLS: true, ServerName: "good.test"},
+	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{
+		Network:    "tcp",
+		Address:    u.address(),
+		Protocol:   transport.HTTP1,
+		TLS:        true,
+		ServerName: "good.test",
+	},
 		func() *tls.Config { return &tls.Config{RootCAs: a.pool} })
 	// With TLS 1.3 the rejection arrives after the client has finished its handshake.
 	if _, err := get(t, e); err == nil || err.Kind != transport.ErrTLS && err.Kind != transport.ErrRead && err.Kind != transport.ErrWrite {
@@ -132,7 +138,13 @@ func TestClientCertificateIsMissing(t *testing.T) {
 func TestHandshakeTimeout(t *testing.T) {
 	u := listen(t, holdOpen(t))
 	for _, protocol := range []string{transport.HTTP1, transport.H2} {
-		e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: protocol, TLS: true, ServerName: "a.test"}, nil)
+		e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{
+			Network:    "tcp",
+			Address:    u.address(),
+			Protocol:   protocol,
+			TLS:        true,
+			ServerName: "a.test",
+		}, nil)
 		x := newExchange(nil, 0)
 		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Connect: shortTimeout}}); err == nil || err.Kind != transport.ErrConnectTimeout || err.Sent {
 			t.Errorf("%s: RoundTrip = %+v, want ErrConnectTimeout", protocol, err)
@@ -149,7 +161,13 @@ func TestStaleTLSConnection(t *testing.T) {
 			_, _ = c.Write([]byte(okResponse))
 		}
 	})
-	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.HTTP1, TLS: true, ServerName: "good.test"},
+	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{
+		Network:    "tcp",
+		Address:    u.address(),
+		Protocol:   transport.HTTP1,
+		TLS:        true,
+		ServerName: "good.test",
+	},
 		func() *tls.Config { return &tls.Config{RootCAs: a.pool} })
 	for range 3 {
 		if body, err := get(t, e); err != nil || body != "ok" {

@@ -142,9 +142,19 @@ func New(nc net.Conn, o Options) *Conn {
 	}
 	now := time.Now()
 	c := &Conn{
-		o: o, nc: nc, streams: map[uint32]*Stream{}, nextID: 1, sendWindow: defaultWindow, recvWindow: connWindow, interned: map[hpack.HeaderField]hpack.HeaderField{},
-		peer:    peerSettings{maxStreams: defaultMaxStreams, window: defaultWindow, maxFrame: maxFrame},
-		started: now, idleSince: now, lastReceived: now, done: make(chan struct{}), settingsDone: make(chan struct{}),
+		o:            o,
+		nc:           nc,
+		streams:      map[uint32]*Stream{},
+		nextID:       1,
+		sendWindow:   defaultWindow,
+		recvWindow:   connWindow,
+		interned:     map[hpack.HeaderField]hpack.HeaderField{},
+		peer:         peerSettings{maxStreams: defaultMaxStreams, window: defaultWindow, maxFrame: maxFrame},
+		started:      now,
+		idleSince:    now,
+		lastReceived: now,
+		done:         make(chan struct{}),
+		settingsDone: make(chan struct{}),
 	}
 	c.drained.L = &c.mu
 	c.encoder = hpack.NewEncoder(&c.encoded)

@@ -26,7 +26,13 @@ func (p *pod) reportTerminated(ctx context.Context, exitCode int) {
 func (p *pod) report(ctx context.Context, state corev1.ContainerState) {
 	status := corev1.PodStatus{
 		Phase: corev1.PodRunning, PodIP: p.ip.String(), PodIPs: []corev1.PodIP{{IP: p.ip.String()}},
-		ContainerStatuses: []corev1.ContainerStatus{{Name: p.container().Name, Image: p.container().Image, State: state, Ready: p.ready, RestartCount: p.restarts}},
+		ContainerStatuses: []corev1.ContainerStatus{{
+			Name:         p.container().Name,
+			Image:        p.container().Image,
+			State:        state,
+			Ready:        p.ready,
+			RestartCount: p.restarts,
+		}},
 	}
 	switch {
 	case state.Terminated != nil && state.Terminated.ExitCode == 0:

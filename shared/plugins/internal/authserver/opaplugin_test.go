@@ -72,7 +72,12 @@ allow if {
 		{"", `{"n":1}`, 403},
 	} {
 		p := buildOPA(t, server, c.config)
-		x := p.NewExchange(pdktest.Request{Method: "POST", Path: "/7?a=1&b=2&b=3&c", Body: c.body, Header: [][2]string{{"Content-Type", "application/json; charset=utf-8"}}})
+		x := p.NewExchange(pdktest.Request{
+			Method: "POST",
+			Path:   "/7?a=1&b=2&b=3&c",
+			Body:   c.body,
+			Header: [][2]string{{"Content-Type", "application/json; charset=utf-8"}},
+		})
 		x.Consumer = &entity.Consumer{Username: "alice"}
 		x.Captures = pdk.Captures{Names: []string{"", "id"}, Values: []string{"/7", "7"}}
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })

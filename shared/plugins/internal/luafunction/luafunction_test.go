@@ -30,9 +30,17 @@ func TestMatchesKongRecordings(t *testing.T) {
 		source string
 		want   pdktest.Result
 	}{
-		{"kong.response.exit(201, {a=1}, {['X-A']='b'})", pdktest.Result{Status: 201, Header: [][2]string{{"X-A", "b"}, {"Content-Type", "application/json; charset=utf-8"}}, Body: `{"a":1}`}},
+		{"kong.response.exit(201, {a=1}, {['X-A']='b'})", pdktest.Result{
+			Status: 201,
+			Header: [][2]string{{"X-A", "b"}, {"Content-Type", "application/json; charset=utf-8"}},
+			Body:   `{"a":1}`,
+		}},
 		{"error('boom')", pdktest.Result{Status: 500}},
-		{"kong.response.error(400)", pdktest.Result{Status: 400, Header: [][2]string{{"Content-Type", "application/json; charset=utf-8"}}, Body: "{\n  \"message\":\"Bad request\",\n  \"request_id\":\"0123456789abcdef0123456789abcdef\"\n}"}},
+		{"kong.response.error(400)", pdktest.Result{
+			Status: 400,
+			Header: [][2]string{{"Content-Type", "application/json; charset=utf-8"}},
+			Body:   "{\n  \"message\":\"Bad request\",\n  \"request_id\":\"0123456789abcdef0123456789abcdef\"\n}",
+		}},
 	} {
 		p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: config(t, map[string][]string{"access": {test.source}})})
 		r := p.Do(pdktest.Request{})
@@ -74,9 +82,11 @@ func TestInvalidConfigs(t *testing.T) {
 // request.
 func TestLuaAPI(t *testing.T) {
 	node := pdktest.NewNode(t).WithLua(t, kit.Options{
-		NodeID: "node", ClusterID: func() string { return "cluster" }, Sandbox: lua.Sandbox{Requires: []string{"cjson.safe", "resty.sha256", "resty.string", "ngx.base64", "kong.plugins.jwt.jwt_parser"}},
-		Settings: map[string]any{"plugins": []string{"bundled"}, "proxy_listen": nil},
-		Vault:    func(reference string) (string, error) { return "secret of " + reference, nil },
+		NodeID:    "node",
+		ClusterID: func() string { return "cluster" },
+		Sandbox:   lua.Sandbox{Requires: []string{"cjson.safe", "resty.sha256", "resty.string", "ngx.base64", "kong.plugins.jwt.jwt_parser"}},
+		Settings:  map[string]any{"plugins": []string{"bundled"}, "proxy_listen": nil},
+		Vault:     func(reference string) (string, error) { return "secret of " + reference, nil },
 	})
 	request := pdktest.Request{
 		Method: "POST", Path: "/a/b?x=1&y=2&x=3&flag&e=%20z", Host: "Example.com:8080", Body: "name=joe&n=1",
@@ -143,7 +153,12 @@ func TestLuaAPI(t *testing.T) {
 	} {
 		t.Run(source, func(t *testing.T) {
 			wrapped := "local v = (function() " + source + " end)() kong.service.request.set_header('X-Out', tostring(v))"
-			p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Node: node, ID: "00000000-0000-4000-8000-000000000001", Config: config(t, map[string][]string{"access": {wrapped}})})
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: prefunction.Plugin,
+				Node:   node,
+				ID:     "00000000-0000-4000-8000-000000000001",
+				Config: config(t, map[string][]string{"access": {wrapped}}),
+			})
 			r := p.Do(request)
 			if got := r.Upstream.Get("X-Out"); got != want || r.Err != nil {
 				t.Errorf("got %q, want %q, %v", got, want, r.Err)
@@ -205,7 +220,10 @@ func TestSyntheticConsumer(t *testing.T) {
 
 // Unnamed capture groups are encoded as a JSON array.
 func TestCapturesAsJSON(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: config(t, map[string][]string{"access": {"kong.response.exit(200, kong.request.get_uri_captures())"}})})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: prefunction.Plugin,
+		Config: config(t, map[string][]string{"access": {"kong.response.exit(200, kong.request.get_uri_captures())"}}),
+	})
 	for want, captures := range map[string]pdk.Captures{
 		`{"named":{"id":"7"},"unnamed":["7","x"]}`: {Names: []string{"", "id", ""}, Values: []string{"/old/7/x", "7", "x"}},
 		`{"named":{},"unnamed":[]}`:                {},
@@ -230,7 +248,10 @@ func TestContext(t *testing.T) {
 		"tostring(ngx.ctx.other)":                                   "nil",
 		"(function() ngx.ctx = {} return ngx.ctx.route.name end)()": "r",
 	} {
-		p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: config(t, map[string][]string{"access": {"kong.response.exit(200, " + source + ")"}})})
+		p := pdktest.Build(t, pdktest.Options{
+			Plugin: prefunction.Plugin,
+			Config: config(t, map[string][]string{"access": {"kong.response.exit(200, " + source + ")"}}),
+		})
 		x := p.NewExchange(pdktest.Request{})
 		x.Route, x.Service, x.Consumer = &entity.Route{Name: "r"}, &entity.Service{Host: "h"}, &entity.Consumer{Username: "jo"}
 		x.Credential.ID = "c"
@@ -243,7 +264,10 @@ func TestContext(t *testing.T) {
 
 // A target set by a function becomes the Host header, even with preserve_host.
 func TestSetTargetSetsHostHeader(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: config(t, map[string][]string{"access": {"kong.service.set_target('b.test', 8080)"}})})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: prefunction.Plugin,
+		Config: config(t, map[string][]string{"access": {"kong.service.set_target('b.test', 8080)"}}),
+	})
 	r := p.Do(pdktest.Request{Host: "a.test"})
 	if up := r.Exchange.Upstream; up.HostHeader != "b.test" || up.Host != "b.test" || up.Port != 8080 || r.Err != nil {
 		t.Errorf("the upstream is %+v, %v", up, r.Err)
@@ -334,7 +358,10 @@ func TestTracing(t *testing.T) {
 
 // ngx.status carries over to the next function of the same phase.
 func TestStatusForTheNextFunction(t *testing.T) {
-	p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: config(t, map[string][]string{"access": {"ngx.status = 400", "ngx.exit(ngx.status)"}})})
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: prefunction.Plugin,
+		Config: config(t, map[string][]string{"access": {"ngx.status = 400", "ngx.exit(ngx.status)"}}),
+	})
 	if r := p.Do(pdktest.Request{}); r.Status != 400 || !strings.HasPrefix(r.Body, "Bad request") {
 		t.Errorf("got %d %q, %v", r.Status, r.Body, r.Err)
 	}
@@ -390,12 +417,22 @@ func TestGRPCResponses(t *testing.T) {
 
 func TestSharedContext(t *testing.T) {
 	node := pdktest.NewNode(t)
-	pre := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Node: node, ID: "00000000-0000-4000-8000-00000000000a", Config: config(t, map[string][]string{
-		"access": {"kong.ctx.shared.list = {'x'} kong.ctx.plugin.mine = 'pre' ngx.ctx.n = 1"},
-	})})
-	post := pdktest.Build(t, pdktest.Options{Plugin: postfunction.Plugin, Node: node, ID: "00000000-0000-4000-8000-00000000000b", Config: config(t, map[string][]string{
-		"access": {"kong.service.request.set_header('X-Out', kong.ctx.shared.list[1] .. tostring(kong.ctx.plugin.mine) .. ngx.ctx.n)"},
-	})})
+	pre := pdktest.Build(t, pdktest.Options{
+		Plugin: prefunction.Plugin,
+		Node:   node,
+		ID:     "00000000-0000-4000-8000-00000000000a",
+		Config: config(t, map[string][]string{
+			"access": {"kong.ctx.shared.list = {'x'} kong.ctx.plugin.mine = 'pre' ngx.ctx.n = 1"},
+		}),
+	})
+	post := pdktest.Build(t, pdktest.Options{
+		Plugin: postfunction.Plugin,
+		Node:   node,
+		ID:     "00000000-0000-4000-8000-00000000000b",
+		Config: config(t, map[string][]string{
+			"access": {"kong.service.request.set_header('X-Out', kong.ctx.shared.list[1] .. tostring(kong.ctx.plugin.mine) .. ngx.ctx.n)"},
+		}),
+	})
 	for range 3 {
 		r := pdktest.Run(t, pre.NewExchange(pdktest.Request{}), []*pdktest.Plugin{pre, post}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 		if got := r.Upstream.Get("X-Out"); got != "xnil1" || r.Err != nil {
@@ -435,7 +472,11 @@ func TestFailures(t *testing.T) {
 			if r := p.Do(test.request); r.Err == nil || !strings.Contains(r.Err.Error(), test.want) {
 				t.Errorf("got %v, want %q", r.Err, test.want)
 			}
-			next := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Node: node, Config: config(t, map[string][]string{"access": {"kong.service.request.set_header('X-Ok', '1')"}})})
+			next := pdktest.Build(t, pdktest.Options{
+				Plugin: prefunction.Plugin,
+				Node:   node,
+				Config: config(t, map[string][]string{"access": {"kong.service.request.set_header('X-Ok', '1')"}}),
+			})
 			if r := next.Do(pdktest.Request{}); r.Upstream.Get("X-Ok") != "1" {
 				t.Errorf("afterwards: %v", r.Err)
 			}

@@ -30,7 +30,13 @@ func ConfigField() schema.Field {
 		schema.OneOf("consumer.id", "consumer.username", "consumer.custom_id").Named("counter_key").
 			Described("Attribute that identifies a consumer. Defaults to the ID."),
 	}, counter.Fields(), []schema.Field{
-		{Name: "error_message", Type: schema.String, Visibility: schema.Public, Default: "API rate limit exceeded", Description: "Message of a denied request."},
+		{
+			Name:        "error_message",
+			Type:        schema.String,
+			Visibility:  schema.Public,
+			Default:     "API rate limit exceeded",
+			Description: "Message of a denied request.",
+		},
 		counter.StatusesField(),
 		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Do not count denied requests in sliding windows."},
 		{Name: "enforce_consumer_groups", Type: schema.Boolean, Default: false, Description: "Apply the overrides of the groups in consumer_groups."},

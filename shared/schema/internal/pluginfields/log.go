@@ -9,12 +9,36 @@ import (
 func Queue() fielddef.Field {
 	return fielddef.RecordOf(
 		fielddef.Field{Name: "max_batch_size", Type: fielddef.Integer, Default: 1, Between: []float64{1, 1e6}, Description: "Maximum entries per batch."},
-		fielddef.Field{Name: "max_coalescing_delay", Type: fielddef.Number, Default: 1, Between: []float64{0, 3600}, Description: "Maximum seconds to wait for a batch to fill."},
-		fielddef.Field{Name: "max_entries", Type: fielddef.Integer, Default: 10000, Between: []float64{1, 1e6}, Description: "Maximum queued entries. The oldest are dropped first."},
+		fielddef.Field{
+			Name:        "max_coalescing_delay",
+			Type:        fielddef.Number,
+			Default:     1,
+			Between:     []float64{0, 3600},
+			Description: "Maximum seconds to wait for a batch to fill.",
+		},
+		fielddef.Field{
+			Name:        "max_entries",
+			Type:        fielddef.Integer,
+			Default:     10000,
+			Between:     []float64{1, 1e6},
+			Description: "Maximum queued entries. The oldest are dropped first.",
+		},
 		fielddef.Field{Name: "max_bytes", Type: fielddef.Integer, Description: "Maximum queued bytes. Defaults to 8 KiB times max_entries."},
 		fielddef.Field{Name: "max_retry_time", Type: fielddef.Number, Default: 60, Description: "Seconds until a failing batch is dropped."},
-		fielddef.Field{Name: "initial_retry_delay", Type: fielddef.Number, Default: 0.01, Between: []float64{0.001, 1e6}, Description: "Seconds before the first retry."},
-		fielddef.Field{Name: "max_retry_delay", Type: fielddef.Number, Default: 60, Between: []float64{0.001, 1e6}, Description: "Maximum seconds between retries."},
+		fielddef.Field{
+			Name:        "initial_retry_delay",
+			Type:        fielddef.Number,
+			Default:     0.01,
+			Between:     []float64{0.001, 1e6},
+			Description: "Seconds before the first retry.",
+		},
+		fielddef.Field{
+			Name:        "max_retry_delay",
+			Type:        fielddef.Number,
+			Default:     60,
+			Between:     []float64{0.001, 1e6},
+			Description: "Maximum seconds between retries.",
+		},
 		fielddef.Field{Name: "concurrency_limit", Type: fielddef.Integer, Default: 1, OneOf: []any{-1, 1}}.
 			Described("1 sends one batch at a time, until an HTTP or gRPC collector has a backlog; -1 always sends concurrently."),
 	).Named("queue").Described("Batching and retries.").AsRequired()
@@ -51,7 +75,11 @@ func Propagation(format string) fielddef.Field {
 	f := fielddef.RecordOf(
 		fielddef.ArrayOf(fielddef.OneOf("b3", "gcp", "jaeger", "aws", "ot", "w3c", "datadog")).Except("instana").Named("extract").
 			Described("Formats to extract the trace context from, in order. Without any, a new trace starts."),
-		fielddef.ArrayOf(fielddef.Field{Type: fielddef.String, Check: syntax.StringCheck(syntax.CheckHeaderName), CheckName: "header_name"}).Named("clear").As(fielddef.Public).
+		fielddef.ArrayOf(fielddef.Field{
+			Type:      fielddef.String,
+			Check:     syntax.StringCheck(syntax.CheckHeaderName),
+			CheckName: "header_name",
+		}).Named("clear").As(fielddef.Public).
 			Described("Headers to remove after extraction."),
 		fielddef.ArrayOf(fielddef.OneOf(append([]string{"preserve"}, formats...)...)).Except("instana").Named("inject").
 			Described("Formats to inject into the upstream request. preserve uses the incoming format."),

@@ -36,7 +36,13 @@ func RedisServer() []fielddef.Field {
 		{Name: "password", Type: fielddef.String, LenMin: new(0), Referenceable: true, Encrypted: true, Description: "Password."},
 		{Name: "database", Type: fielddef.Integer, Default: 0, Description: "Database number."},
 		{Name: "ssl", Type: fielddef.Boolean, Default: false, NotRequired: true, Description: "Connect with TLS."},
-		{Name: "ssl_verify", Type: fielddef.Boolean, Default: false, NotRequired: true, Description: "Verify the server's certificate against lua_ssl_trusted_certificate."},
+		{
+			Name:        "ssl_verify",
+			Type:        fielddef.Boolean,
+			Default:     false,
+			NotRequired: true,
+			Description: "Verify the server's certificate against lua_ssl_trusted_certificate.",
+		},
 		fielddef.SNI().Named("server_name").AsOptional().Described("Name for SNI and certificate verification. Defaults to each server's own host."),
 		redisCloudAuth().AsExtra(),
 	}
@@ -64,10 +70,26 @@ func RedisEnterprise(more ...fielddef.Field) fielddef.Field {
 		fielddef.Timeout().Named("connect_timeout").Defaults(2000).Described("Timeout for connecting, in milliseconds."),
 		fielddef.Timeout().Named("send_timeout").Defaults(2000).Described("Timeout for sending a command, in milliseconds."),
 		fielddef.Timeout().Named("read_timeout").Defaults(2000).Described("Timeout for reading a reply, in milliseconds."),
-		{Name: "keepalive_pool_size", Type: fielddef.Integer, Default: 256, Between: []float64{1, math.MaxInt32 - 1}, Description: "Maximum number of connections to each server."},
-		{Name: "keepalive_backlog", Type: fielddef.Integer, Between: []float64{0, math.MaxInt32 - 1}, Description: "Maximum number of commands that wait for a free connection. Unlimited when unset."},
+		{
+			Name:        "keepalive_pool_size",
+			Type:        fielddef.Integer,
+			Default:     256,
+			Between:     []float64{1, math.MaxInt32 - 1},
+			Description: "Maximum number of connections to each server.",
+		},
+		{
+			Name:        "keepalive_backlog",
+			Type:        fielddef.Integer,
+			Between:     []float64{0, math.MaxInt32 - 1},
+			Description: "Maximum number of commands that wait for a free connection. Unlimited when unset.",
+		},
 		{Name: "cluster_max_redirections", Type: fielddef.Integer, Default: 5, Description: "Maximum number of Cluster redirections that a command follows."},
-		{Name: "connection_is_proxied", Type: fielddef.Boolean, Default: false, Description: "host is a Redis proxy: scripts are sent whole and related keys share a hash tag."},
+		{
+			Name:        "connection_is_proxied",
+			Type:        fielddef.Boolean,
+			Default:     false,
+			Description: "host is a Redis proxy: scripts are sent whole and related keys share a hash tag.",
+		},
 	}, more))
 	f.Shorthands = []fielddef.Shorthand{
 		// A config exported from Kong sets timeout to the value of connect_timeout. On import, it must

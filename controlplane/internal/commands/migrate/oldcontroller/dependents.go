@@ -100,7 +100,10 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 		}
 	}
 	if unrendered != nil {
-		in.Unchecked = append(in.Unchecked, Difference{Message: "what these install or patch was checked only if you rendered it: " + some(unrendered), Fix: fixRender})
+		in.Unchecked = append(in.Unchecked, Difference{
+			Message: "what these install or patch was checked only if you rendered it: " + some(unrendered),
+			Fix:     fixRender,
+		})
 	}
 	d.reportIsolation()
 	d.reportAddresses()

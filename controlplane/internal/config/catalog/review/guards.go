@@ -48,8 +48,12 @@ func newGuardChanges() guardChanges {
 
 func guardKeyOf(o schema.Object) guardKey {
 	return guardKey{
-		workspace: schema.GetString(o, schema.WorkspaceID), name: schema.GetString(o, "name"),
-		route: model.RefID(o, "route"), service: model.RefID(o, "service"), group: model.RefID(o, "consumer_group"), consumer: model.RefID(o, model.FieldConsumer),
+		workspace: schema.GetString(o, schema.WorkspaceID),
+		name:      schema.GetString(o, "name"),
+		route:     model.RefID(o, "route"),
+		service:   model.RefID(o, "service"),
+		group:     model.RefID(o, "consumer_group"),
+		consumer:  model.RefID(o, model.FieldConsumer),
 	}
 }
 

@@ -178,7 +178,15 @@ func TestLeases(t *testing.T) {
 			}
 			node, batch := fmt.Sprint(random.IntN(3)), make([]lease.Request, 4)
 			for j := range batch {
-				batch[j] = lease.Request{Counter: fmt.Sprint("\x00", random.IntN(20)), End: end, Limit: 300 + 1000*random.Uint64N(2), Used: amount(), Held: amount(), Waiting: amount(), Ahead: amount()}
+				batch[j] = lease.Request{
+					Counter: fmt.Sprint("\x00", random.IntN(20)),
+					End:     end,
+					Limit:   300 + 1000*random.Uint64N(2),
+					Used:    amount(),
+					Held:    amount(),
+					Waiting: amount(),
+					Ahead:   amount(),
+				}
 				batch[j].Fresh = amount()
 				batch[j].Foldable = random.IntN(4) > 0
 				batch[j].Recallable = random.IntN(2) == 0

@@ -67,7 +67,13 @@ func checkLedger(t *testing.T, ledger usage.Ledger) {
 		if i == 15 {
 			check(t, ledger.Prune(ctx, today, longest))
 		}
-		q := usage.Query{Workspace: uuid.UUID{byte(rnd.IntN(2))}, From: today - 20, To: today - usage.Day(rnd.IntN(10)), Offset: rnd.IntN(40), Size: 1 + rnd.IntN(20)}
+		q := usage.Query{
+			Workspace: uuid.UUID{byte(rnd.IntN(2))},
+			From:      today - 20,
+			To:        today - usage.Day(rnd.IntN(10)),
+			Offset:    rnd.IntN(40),
+			Size:      1 + rnd.IntN(20),
+		}
 		rows := make([]usage.Row, 256)
 		for _, c := range all {
 			if day := usage.DayOf(c.LastUsed); c.Workspace == q.Workspace && q.From <= day && day <= q.To {

@@ -56,7 +56,12 @@ func TestRetentionHoldsThroughCopies(t *testing.T) {
 	consumer := uuid.UUID{1}
 	batch := usage.Batch{Source: "node", Sequence: 1}
 	for age := range usage.Day(500) {
-		batch.Counts = append(batch.Counts, usage.Count{Consumer: consumer, Credential: uuid.UUID{2}, LastUsed: (today - age).Unix(), Requests: usage.Requests{1: 1}})
+		batch.Counts = append(batch.Counts, usage.Count{
+			Consumer:   consumer,
+			Credential: uuid.UUID{2},
+			LastUsed:   (today - age).Unix(),
+			Requests:   usage.Requests{1: 1},
+		})
 	}
 	late := usage.Batch{Source: "late", Sequence: 1, Counts: batch.Counts[50:51]}
 	expect := func(name string, ledger usage.Ledger) {

@@ -60,7 +60,13 @@ func (r *windowRow) saved() (lease.Saved, error) {
 		}
 		values := [8]int64{4: r.LastRequest}
 		copy(values[:], stored)
-		w.Shares = append(w.Shares, lease.SavedShare{Process: process, Used: uint64(values[0]), Taken: uint64(values[1]), LastReport: values[4], Foldable: values[7] == 1})
+		w.Shares = append(w.Shares, lease.SavedShare{
+			Process:    process,
+			Used:       uint64(values[0]),
+			Taken:      uint64(values[1]),
+			LastReport: values[4],
+			Foldable:   values[7] == 1,
+		})
 	}
 	return w, nil
 }

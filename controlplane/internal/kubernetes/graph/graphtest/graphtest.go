@@ -161,9 +161,19 @@ func NewValidatorAndStore(t testing.TB) (validation.Validator, store.Store) {
 	must(t, err)
 	registry := plugins.Bundled().Set
 	entityKinds := entity.NewKinds(entity.Options{
-		Flavor: "traditional_compatible", Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Expression: condition.Validate, Extra: registry.Entities(),
+		Flavor:       "traditional_compatible",
+		Plugins:      registry.Schema,
+		PartialSlots: registry.PartialSlots(),
+		Expression:   condition.Validate,
+		Extra:        registry.Entities(),
 	})
-	c, err := catalog.New(t.Context(), catalog.Options{Store: st, Kinds: entityKinds, Plugins: registry, Check: catalog.PluginLoadCheck(registry, luaPool), ProtectManaged: true})
+	c, err := catalog.New(t.Context(), catalog.Options{
+		Store:          st,
+		Kinds:          entityKinds,
+		Plugins:        registry,
+		Check:          catalog.PluginLoadCheck(registry, luaPool),
+		ProtectManaged: true,
+	})
 	must(t, err)
 	return validation.Validator{Catalog: c, Kinds: entityKinds}, st
 }

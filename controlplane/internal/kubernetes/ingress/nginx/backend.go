@@ -23,9 +23,11 @@ func (r *reader) backendOptions() backend.Options {
 	}
 	o := backend.Options{
 		Protocol:       strings.ToLower(r.text("backend-protocol")),
-		ConnectTimeout: milliseconds("proxy-connect-timeout"), ReadTimeout: milliseconds("proxy-read-timeout"), WriteTimeout: milliseconds("proxy-send-timeout"),
-		Tries:    r.number("proxy-next-upstream-tries", 1, 32767, 0),
-		Upstream: backend.UpstreamOptions{ServiceUpstream: r.boolean("service-upstream", false)},
+		ConnectTimeout: milliseconds("proxy-connect-timeout"),
+		ReadTimeout:    milliseconds("proxy-read-timeout"),
+		WriteTimeout:   milliseconds("proxy-send-timeout"),
+		Tries:          r.number("proxy-next-upstream-tries", 1, 32767, 0),
+		Upstream:       backend.UpstreamOptions{ServiceUpstream: r.boolean("service-upstream", false)},
 	}
 	switch o.Protocol {
 	case "", "http", "https", "grpc", "grpcs":

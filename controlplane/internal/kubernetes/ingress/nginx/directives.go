@@ -99,7 +99,12 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 		config["prefix_length"] = int64(len(p.Prefix))
 	}
 	if config["error_url"] != nil {
-		config["error_headers"] = schema.Object{"X-Namespace": d.ing.Namespace, "X-Ingress-Name": d.ing.Name, "X-Service-Name": p.Service, "X-Service-Port": p.Port}
+		config["error_headers"] = schema.Object{
+			"X-Namespace":    d.ing.Namespace,
+			"X-Ingress-Name": d.ing.Name,
+			"X-Service-Name": p.Service,
+			"X-Service-Port": p.Port,
+		}
 	}
 	if len(config) == 0 {
 		return plugins, err

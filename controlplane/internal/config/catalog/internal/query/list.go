@@ -238,9 +238,19 @@ func sortedTags(tags []any) []string {
 }
 
 func invalidOffsetError(offset, reason string) error {
-	return &reject.Error{Code: reject.CodeInvalidOffset, Name: "invalid offset", Message: fmt.Sprintf("'%s' is not a valid offset: %s", offset, reason), Fields: nil}
+	return &reject.Error{
+		Code:    reject.CodeInvalidOffset,
+		Name:    "invalid offset",
+		Message: fmt.Sprintf("'%s' is not a valid offset: %s", offset, reason),
+		Fields:  nil,
+	}
 }
 
 func invalidSizeError() error {
-	return &reject.Error{Code: reject.CodeInvalidSize, Name: "invalid size", Message: fmt.Sprintf("size must be an integer between 1 and %d", MaxPageSize), Fields: nil}
+	return &reject.Error{
+		Code:    reject.CodeInvalidSize,
+		Name:    "invalid size",
+		Message: fmt.Sprintf("size must be an integer between 1 and %d", MaxPageSize),
+		Fields:  nil,
+	}
 }

@@ -240,5 +240,10 @@ func sortKey(v any) string {
 }
 
 func invalidOptionError(name, reason string) error {
-	return &reject.Error{Code: reject.CodeInvalidOptions, Name: "invalid options", Message: "invalid option (" + name + ": " + reason + ")", Fields: schema.Object{name: reason}}
+	return &reject.Error{
+		Code:    reject.CodeInvalidOptions,
+		Name:    "invalid options",
+		Message: "invalid option (" + name + ": " + reason + ")",
+		Fields:  schema.Object{name: reason},
+	}
 }

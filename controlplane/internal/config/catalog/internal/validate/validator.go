@@ -171,5 +171,10 @@ func TTL(k *model.Kind, in schema.Object) error {
 		}
 	}
 	reason := fmt.Sprintf("must be an integer between 0 and %d", maxTTL)
-	return &reject.Error{Code: reject.CodeInvalidOptions, Name: "invalid options", Message: "invalid option (ttl: " + reason + ")", Fields: schema.Object{"ttl": reason}}
+	return &reject.Error{
+		Code:    reject.CodeInvalidOptions,
+		Name:    "invalid options",
+		Message: "invalid option (ttl: " + reason + ")",
+		Fields:  schema.Object{"ttl": reason},
+	}
 }
