@@ -45,7 +45,11 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
-	leases, err := clusterpg.OpenLeases(ctx, c.pool, clusterpg.LeaseOptions{Max: c.s.RateLimitKeys(memlimit.Limit()), Key: out.key, Logger: c.log.Named("lease")})
+	leases, err := clusterpg.OpenLeases(ctx, c.pool, clusterpg.LeaseOptions{
+		Max:    c.s.RateLimitKeys(memlimit.Limit()),
+		Key:    out.key,
+		Logger: c.log.Named("lease"),
+	})
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}

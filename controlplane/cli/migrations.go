@@ -63,5 +63,8 @@ func reportEmptyDatabase(out io.Writer, subcommand string) error {
 	if _, err := fmt.Fprintln(out, text); err != nil {
 		return err
 	}
-	return command.WithExitCode(errors.New("Database needs bootstrapping: it has neither Kong's tables nor a store"), exitNeedsBootstrap) //nolint:staticcheck // scripts search for Kong's words
+	return command.WithExitCode(
+		errors.New("Database needs bootstrapping: it has neither Kong's tables nor a store"), //nolint:staticcheck // scripts search for Kong's words
+		exitNeedsBootstrap,
+	)
 }

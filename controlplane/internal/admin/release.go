@@ -48,7 +48,8 @@ func (a *API) releaseNodes(c *rest.Call) (rest.Response, error) {
 		return rest.OK(renderRelease(c, r, lost))
 	}
 	if len(r.Released) > 0 {
-		a.o.Logger.Warn("released data planes; they discard what the store lacks", "nodes", len(r.Released), "generation", r.Position.Generation, "revision", r.Position.Revision)
+		a.o.Logger.Warn("released data planes; they discard what the store lacks",
+			"nodes", len(r.Released), "generation", r.Position.Generation, "revision", r.Position.Revision)
 	}
 	for _, p := range lost.Problems {
 		a.o.Logger.Warn("released despite lost writes", "actor", c.Caller.Request.UserName, "id", p.Entity.ID, "problem", p.String())

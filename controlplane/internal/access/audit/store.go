@@ -145,7 +145,11 @@ func (w *trackingBulkTx) Add(kind, id string, body []byte, indexes []store.Index
 	return w.bulk.Add(kind, id, body, indexes)
 }
 
-func (w *trackingBulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (w *trackingBulkTx) Merge(
+	scope store.MergeScope,
+	keep func(kind, id string, body []byte) (bool, error),
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	return w.bulk.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		if o := (objectKey{kind, id}); w.shouldTrack(o, false) {
 			w.add(trackedObject{objectKey: o, before: slices.Clone(before), merged: true, after: slices.Clone(after)})

@@ -176,7 +176,11 @@ func (t *bulkTracker) Add(kind, id string, body []byte, indexes []store.Index) e
 	return t.bulk.Add(kind, id, body, indexes)
 }
 
-func (t *bulkTracker) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (t *bulkTracker) Merge(
+	scope store.MergeScope,
+	keep func(kind, id string, body []byte) (bool, error),
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	err := t.bulk.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		if t.isCallerConfined() {
 			t.record(entityKey{kind, id}, before, after)

@@ -29,7 +29,8 @@ func (l *limits) checkUnreserved(s *schema.Schema, stored schema.Object) error {
 		err = &Error{Field: "name", Reason: msgDefaultCertificate}
 	}
 	if refused, ok := errors.AsType[*Error](err); ok {
-		refused.Reason = fmt.Sprintf("%s, so only an operator can change or delete %s", strings.TrimSuffix(refused.Reason, msgNeedsOperatorRole), describeStored(s, stored))
+		refused.Reason = fmt.Sprintf("%s, so only an operator can change or delete %s",
+			strings.TrimSuffix(refused.Reason, msgNeedsOperatorRole), describeStored(s, stored))
 	}
 	return err
 }

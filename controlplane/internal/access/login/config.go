@@ -50,12 +50,16 @@ type mapping struct {
 }
 
 var (
-	sessionField = regexp.MustCompile(`^(cookie_(name|path|domain|same_?site|http_?only|secure|lifetime|idletime|persistent)|(remember_)?(idling|rolling|absolute)_timeout|remember)$`)
+	sessionField = regexp.MustCompile(
+		`^(cookie_(name|path|domain|same_?site|http_?only|secure|lifetime|idletime|persistent)|(remember_)?(idling|rolling|absolute)_timeout|remember)$`,
+	)
 	mappingField = regexp.MustCompile(`^((admin|consumer)_(claim|by)|admin_auto_create(_rbac_token_disabled)?|by_username_ignore_case|login_redirect_uri|` +
 		`authenticated_groups_delimiter|admin_require_verified_email)$`)
 	unusedLDAPField = regexp.MustCompile(`^(cache_ttl|authenticated_groups_delimiter|admin_require_verified_email)$`)
 	// proxyField matches the plugins' fields that apply only to proxied requests.
-	proxyField = regexp.MustCompile(`^((anonymous|auth_methods|response_mode|credential_claim)$|(consumer|login|logout|upstream|downstream|unauthorized|forbidden|unexpected)_)`)
+	proxyField = regexp.MustCompile(
+		`^((anonymous|auth_methods|response_mode|credential_claim)$|(consumer|login|logout|upstream|downstream|unauthorized|forbidden|unexpected)_)`,
+	)
 )
 
 // matcher returns a function that reports whether an admin has the given login name.

@@ -74,7 +74,9 @@ func (a *api) runInTransaction(c *rest.Call, in schema.Object, fn func(*rbacCall
 	return a.runInRealm(c, cmp.Or(c.WorkspaceName, access.DefaultWorkspace), rest.ActionOf(c.Request.Method), in, fn)
 }
 
-func (a *api) runInRealm(c *rest.Call, workspace string, action access.Action, in schema.Object, fn func(*rbacCall) (rest.Response, error)) (out rest.Response, err error) {
+func (a *api) runInRealm(
+	c *rest.Call, workspace string, action access.Action, in schema.Object, fn func(*rbacCall) (rest.Response, error),
+) (out rest.Response, err error) {
 	run := func(r *access.Realm) (err error) {
 		out, err = fn(&rbacCall{c, r, in})
 		return err
@@ -258,7 +260,8 @@ func listPage[T any](c *rbacCall, all func() ([]T, error), show func(T) schema.O
 	id := func(row schema.Object) string { return fmt.Sprint(row["id"]) }
 	for _, v := range list {
 		row := show(v)
-		if id(row) > offset && strings.Contains(strings.ToLower(fmt.Sprint(cmp.Or(row["name"], row["username"]))), strings.ToLower(query.Get(rest.ParamNameContains))) {
+		if id(row) > offset &&
+			strings.Contains(strings.ToLower(fmt.Sprint(cmp.Or(row["name"], row["username"]))), strings.ToLower(query.Get(rest.ParamNameContains))) {
 			p.Entities = append(p.Entities, row)
 		}
 	}

@@ -16,7 +16,11 @@ const enabledByDefault = true
 
 var (
 	userSchema = &schema.Schema{Name: access.KindUsers, Fields: []schema.Field{
-		rbacID, rbacName, rbacComment, {Name: "user_token", Type: schema.String, Required: true}, {Name: "enabled", Type: schema.Boolean, Default: enabledByDefault},
+		rbacID,
+		rbacName,
+		rbacComment,
+		{Name: "user_token", Type: schema.String, Required: true},
+		{Name: "enabled", Type: schema.Boolean, Default: enabledByDefault},
 	}}
 	userRolesSchema = &schema.Schema{Name: "rbac_user_roles", Fields: []schema.Field{
 		{Name: "roles", Type: schema.Array, Elements: &schema.Field{Type: schema.String}, Required: true, LenMin: new(1), LenMax: new(1000)},

@@ -49,7 +49,9 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 		c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(w.Message))
 	}
 	if lost := countDeletedOfConsumers(c, undo.Changes); lost > 0 && !r.Alone {
-		warn(review.Warning{Message: fmt.Sprintf("deletes consumers or what belongs to them (%d), created after revision %d; skip consumers to keep them", lost, r.Revision)})
+		warn(review.Warning{
+			Message: fmt.Sprintf("deletes consumers or what belongs to them (%d), created after revision %d; skip consumers to keep them", lost, r.Revision),
+		})
 	}
 	preview.Review, err = c.RootCatalog().Review(c.Ctx, changes, warn)
 	if err != nil {

@@ -35,7 +35,9 @@ func (a *API) addRolloutRoutes() {
 		return rest.OK(renderRollout(c, r, diff))
 	})
 	for _, action := range []rollout.Action{rollout.Pause, rollout.Resume, rollout.Promote, rollout.Abort} {
-		a.router.Add(rest.PathRollout+"/"+string(action), map[string]rest.Handler{http.MethodPost: func(c *rest.Call) (rest.Response, error) { return a.controlRollout(c, action) }})
+		a.router.Add(rest.PathRollout+"/"+string(action), map[string]rest.Handler{
+			http.MethodPost: func(c *rest.Call) (rest.Response, error) { return a.controlRollout(c, action) },
+		})
 	}
 }
 

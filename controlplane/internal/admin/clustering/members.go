@@ -66,7 +66,10 @@ func (a *api) addMemberRoutes() {
 	a.router.Add("/clustering/tokens/{join_tokens}", map[string]rest.Handler{http.MethodGet: a.withSync(a.getJoinToken), http.MethodDelete: a.revokeJoinToken})
 	a.router.Add("/clustering/data-planes/{data_planes}", map[string]rest.Handler{http.MethodGet: a.getDataPlane, http.MethodDelete: a.withSync(a.forgetNode)})
 	a.router.Add("/clustering/data-planes/{data_planes}/revoke", map[string]rest.Handler{http.MethodPost: a.withSync(a.revokeNode)})
-	a.router.Add("/clustering/data-planes/{data_planes}/drain", map[string]rest.Handler{http.MethodPost: a.drainHandler(true), http.MethodDelete: a.drainHandler(false)})
+	a.router.Add("/clustering/data-planes/{data_planes}/drain", map[string]rest.Handler{
+		http.MethodPost:   a.drainHandler(true),
+		http.MethodDelete: a.drainHandler(false),
+	})
 }
 
 // withSync syncs tokens and nodes before running a handler.

@@ -220,14 +220,16 @@ func showGroup(c *rest.Call) (rest.Response, error) {
 	}
 	s := membership{child: c.Kinds().ByKind(rest.KindConsumers), childField: "consumer"}
 	consumers := []any{}
-	err = rest.ForEachEntity(c, c.Catalog(), members, catalog.ListOptions{Scope: catalog.Scope{Field: "consumer_group", ParentID: id}}, func(m schema.Object) error {
-		o, err := s.findChild(c, m)
-		if rest.IsNotFound(err) {
-			return nil // deleted concurrently
-		}
-		consumers = append(consumers, o)
-		return err
-	})
+	err = rest.ForEachEntity(c, c.Catalog(), members,
+		catalog.ListOptions{Scope: catalog.Scope{Field: "consumer_group", ParentID: id}},
+		func(m schema.Object) error {
+			o, err := s.findChild(c, m)
+			if rest.IsNotFound(err) {
+				return nil // deleted concurrently
+			}
+			consumers = append(consumers, o)
+			return err
+		})
 	if err != nil {
 		return rest.Response{}, err
 	}

@@ -62,8 +62,10 @@ func showOverrides(c *rest.Call, groupID string, body schema.Object) error {
 	if def == nil {
 		return nil
 	}
-	return rest.ForEachEntity(c, c.Catalog(), def, catalog.ListOptions{Scope: catalog.Scope{Field: "consumer_group", ParentID: groupID}}, func(o schema.Object) error {
-		body["plugins"] = []any{o}
-		return nil
-	})
+	return rest.ForEachEntity(c, c.Catalog(), def,
+		catalog.ListOptions{Scope: catalog.Scope{Field: "consumer_group", ParentID: groupID}},
+		func(o schema.Object) error {
+			body["plugins"] = []any{o}
+			return nil
+		})
 }

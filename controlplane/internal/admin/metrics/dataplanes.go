@@ -12,30 +12,33 @@ import (
 )
 
 func appendDataPlanes(b []byte, rows []*nodelist.NodeInfo) []byte {
-	b = appendNodes(b, rows, "sluice_data_plane_lag_revisions", "Number of revisions by which the data plane lags.", func(n *nodelist.NodeInfo) (string, string) {
-		if n.Lag == nil {
-			return "", ""
-		}
-		return "", strconv.FormatUint(*n.Lag, 10)
-	})
-	b = appendNodes(b, rows, "sluice_data_plane_lag_seconds", "Time for which the data plane has been out of date.", func(n *nodelist.NodeInfo) (string, string) {
-		if n.LagSeconds == nil {
-			return "", ""
-		}
-		return "", strconv.FormatFloat(*n.LagSeconds, 'f', -1, 64)
-	})
+	b = appendNodes(b, rows, "sluice_data_plane_lag_revisions", "Number of revisions by which the data plane lags.",
+		func(n *nodelist.NodeInfo) (string, string) {
+			if n.Lag == nil {
+				return "", ""
+			}
+			return "", strconv.FormatUint(*n.Lag, 10)
+		})
+	b = appendNodes(b, rows, "sluice_data_plane_lag_seconds", "Time for which the data plane has been out of date.",
+		func(n *nodelist.NodeInfo) (string, string) {
+			if n.LagSeconds == nil {
+				return "", ""
+			}
+			return "", strconv.FormatFloat(*n.LagSeconds, 'f', -1, 64)
+		})
 	b = appendNodes(b, rows, "sluice_data_plane_connected", "Whether the data plane is connected.", func(n *nodelist.NodeInfo) (string, string) {
 		if n.Connected() {
 			return "", "1"
 		}
 		return "", "0"
 	})
-	b = appendNodes(b, rows, "sluice_data_plane_stuck", "Whether the data plane is connected but does not follow the configuration; state says why.", func(n *nodelist.NodeInfo) (string, string) {
-		if n.State.Stuck() {
-			return `,state="` + string(n.State) + `"`, "1"
-		}
-		return "", "0"
-	})
+	b = appendNodes(b, rows, "sluice_data_plane_stuck", "Whether the data plane is connected but does not follow the configuration; state says why.",
+		func(n *nodelist.NodeInfo) (string, string) {
+			if n.State.Stuck() {
+				return `,state="` + string(n.State) + `"`, "1"
+			}
+			return "", "0"
+		})
 	b = appendNodes(b, rows, "kong_data_plane_last_seen", "Unix time at which the data plane was last seen.", func(n *nodelist.NodeInfo) (string, string) {
 		return "", strconv.FormatInt(n.LastSeen.Unix(), 10)
 	})
@@ -43,14 +46,15 @@ func appendDataPlanes(b []byte, rows []*nodelist.NodeInfo) []byte {
 		hash, _ := new(big.Int).SetString(n.ConfigHash(), 16)
 		return "", new(big.Float).SetInt(hash).Text('g', 17)
 	})
-	b = appendNodes(b, rows, "kong_data_plane_version_compatible", "Whether the data plane is compatible with the configuration; 0 if its version is too old.", func(n *nodelist.NodeInfo) (string, string) {
-		compatible := "1"
-		switch n.SyncStatus() {
-		case "kong_version_incompatible", "plugin_set_incompatible", "plugin_version_incompatible":
-			compatible = "0"
-		}
-		return string(pdk.AppendLabel([]byte(","), "kong_version", version.Kong)[1:]), compatible
-	})
+	b = appendNodes(b, rows, "kong_data_plane_version_compatible", "Whether the data plane is compatible with the configuration; 0 if its version is too old.",
+		func(n *nodelist.NodeInfo) (string, string) {
+			compatible := "1"
+			switch n.SyncStatus() {
+			case "kong_version_incompatible", "plugin_set_incompatible", "plugin_version_incompatible":
+				compatible = "0"
+			}
+			return string(pdk.AppendLabel([]byte(","), "kong_version", version.Kong)[1:]), compatible
+		})
 	return b
 }
 

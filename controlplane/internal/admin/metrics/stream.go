@@ -12,8 +12,10 @@ import (
 
 // appendStream appends the metrics of the config stream.
 func appendStream(b []byte, f hub.Stats) []byte {
-	b = appendHistogram(b, "sluice_config_applied_seconds", "Time from a commit to its acknowledgement, per connected data plane.", f.Bounds, f.NodeBuckets, f.NodeSum)
-	b = appendHistogram(b, "sluice_config_applied_by_all_seconds", "Time from a commit until all connected data planes acknowledged it.", f.Bounds, f.FleetBuckets, f.FleetSum)
+	b = appendHistogram(b, "sluice_config_applied_seconds", "Time from a commit to its acknowledgement, per connected data plane.",
+		f.Bounds, f.NodeBuckets, f.NodeSum)
+	b = appendHistogram(b, "sluice_config_applied_by_all_seconds", "Time from a commit until all connected data planes acknowledged it.",
+		f.Bounds, f.FleetBuckets, f.FleetSum)
 	value := func(name, kind, help string, n uint64) {
 		b = pdk.AppendMetric(b, name, kind, help)
 		b = append(strconv.AppendUint(append(append(b, name...), ' '), n, 10), '\n')

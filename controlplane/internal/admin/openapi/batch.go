@@ -31,6 +31,7 @@ func describeTransaction(o schema.Object, pattern string) {
 	}
 	if body != nil {
 		o["requestBody"] = schema.Object{"required": true, "content": schema.Object{mediaJSON: schema.Object{"schema": body}}}
-		o["parameters"] = append(refs("parameters", "If-Match", "Wait", "Effect"), flagParameter("dry_run", "Change nothing, and return the diff and the traffic that it would touch."))
+		o["parameters"] = append(refs("parameters", "If-Match", "Wait", "Effect"),
+			flagParameter("dry_run", "Change nothing, and return the diff and the traffic that it would touch."))
 	}
 }

@@ -178,19 +178,24 @@ func (a *API) parameters() schema.Object {
 		return schema.Object{"name": name, "in": "header", "description": description, "schema": schema.Object{"type": "string"}}
 	}
 	return schema.Object{
-		"size":          query("size", "Number of entities per page.", schema.Object{"type": "integer", "minimum": 1, "maximum": a.MaxPageSize, "default": a.PageSize}),
-		"offset":        query("offset", "Pagination cursor: the offset returned with the previous page.", schema.Object{"type": "string", "minLength": 1}),
-		"tags":          query("tags", "Filter by tags: a,b matches all tags, a/b matches any; "+strconv.Itoa(a.MaxTags)+" at most.", schema.Object{"type": "string", "minLength": 1}),
+		"size": query("size", "Number of entities per page.",
+			schema.Object{"type": "integer", "minimum": 1, "maximum": a.MaxPageSize, "default": a.PageSize}),
+		"offset": query("offset", "Pagination cursor: the offset returned with the previous page.", schema.Object{"type": "string", "minLength": 1}),
+		"tags": query("tags", "Filter by tags: a,b matches all tags, a/b matches any; "+strconv.Itoa(a.MaxTags)+" at most.",
+			schema.Object{"type": "string", "minLength": 1}),
 		"plugin_name":   query("name", "Only the configs of this plugin.", schema.Object{"type": "string"}),
 		"name_contains": query("name_contains", "Case-insensitive substring of the name.", schema.Object{"type": "string"}),
-		"search":        query("search", "Case-insensitive substring of the name, paths, hosts, tags or a similar field, or the whole id.", schema.Object{"type": "string"}),
-		"sort_by":       query("sort_by", "The field to sort by, such as name or updated_at. The error for another field lists the valid ones.", schema.Object{"type": "string"}),
+		"search": query("search", "Case-insensitive substring of the name, paths, hosts, tags or a similar field, or the whole id.",
+			schema.Object{"type": "string"}),
+		"sort_by": query("sort_by", "The field to sort by, such as name or updated_at. The error for another field lists the valid ones.",
+			schema.Object{"type": "string"}),
 		"sort_desc":     query("sort_desc", "Reverse the order of sort_by.", schema.Object{"enum": []any{"true", "false", "1", "0"}}),
 		"expand":        query("expand", "Add the names of referenced entities to the response.", schema.Object{"enum": []any{"names"}}),
 		"If-Match":      header("If-Match", "Write only if the current ETag is one of these."),
 		"If-None-Match": header("If-None-Match", "Return 304 if the current ETag is one of these. On writes, * requires that the entity does not exist."),
 		"Wait":          header("X-Sluice-Wait", "Wait until all connected data planes, or the given number, have applied the write."),
-		"Effect":        header("X-Sluice-Effect", "If true, the response's headers of this name show what happens to a sample request of each affected route."),
+		"Effect": header("X-Sluice-Effect",
+			"If true, the response's headers of this name show what happens to a sample request of each affected route."),
 	}
 }
 

@@ -122,7 +122,11 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 		}
 		o["parameters"] = refs("parameters", "If-Match", "Wait", "Effect")
 		if kind == entity.Workspaces.Kind() {
-			o["parameters"] = []any{boolParameter("cascade", "Also delete the workspace's entities. Without it, the workspace must be empty."), ref("parameters/Wait"), ref("parameters/Effect")}
+			o["parameters"] = []any{
+				boolParameter("cascade", "Also delete the workspace's entities. Without it, the workspace must be empty."),
+				ref("parameters/Wait"),
+				ref("parameters/Effect"),
+			}
 		}
 		responses["204"] = schema.Object{"description": "Deleted, or did not exist.", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
 		responses["412"] = ref("responses/PreconditionFailed")
@@ -286,7 +290,9 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 			boolParameter("skip_consumers", "Leave consumers, their groups and what belongs to them alone."),
 		}
 	}
-	if slices.Contains([]string{"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health"}, pattern) && method == http.MethodGet {
+	if slices.Contains([]string{
+		"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health",
+	}, pattern) && method == http.MethodGet {
 		o["parameters"] = refs("parameters", "size", "offset")
 		if pattern == "/history" {
 			o["parameters"] = append(refs("parameters", "size", "offset", "search"), schema.Object{

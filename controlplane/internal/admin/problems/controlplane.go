@@ -38,7 +38,8 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	}
 	if c.o.QuotaEvictedAt != nil {
 		if at := c.o.QuotaEvictedAt(); time.Since(at) < 24*time.Hour {
-			found = append(found, quotaEvicted.at(self, "its counter table was full at %s, and dropped counts of windows of a day or more", at.UTC().Format(time.RFC3339)))
+			found = append(found, quotaEvicted.at(self, "its counter table was full at %s, and dropped counts of windows of a day or more",
+				at.UTC().Format(time.RFC3339)))
 		}
 	}
 	if len(c.o.IgnoredStoreOptions) > 0 {

@@ -46,7 +46,8 @@ func nodeProblems(n *nodelist.NodeInfo) (found []*Problem) {
 		found = append(found, diskUnwritable.at(node, "its configuration would not survive a restart: %s", n.Report.CacheError))
 	}
 	if since := n.Report.OutageSharesSince; since != 0 {
-		found = append(found, outageShares.at(node, "it cannot lease quota since %s, so its cluster limits admit only its share", formatTime(time.Unix(since, 0))))
+		found = append(found, outageShares.at(node, "it cannot lease quota since %s, so its cluster limits admit only its share",
+			formatTime(time.Unix(since, 0))))
 	}
 	for _, s := range n.Report.Shortages {
 		found = append(found, shortageProblem(node, s))
@@ -118,7 +119,8 @@ func (q *search) checkHeldBack(nodes []*nodelist.NodeInfo) {
 		if worst.Field != "" {
 			reason = worst.Field + ": " + reason
 		}
-		q.add(heldBack, r, "held back on %s, and %s: %s", plural(len(list), "data plane"), cmp.Or(heldOutcomes[worst.Outcome], worst.Outcome), reason).errorIf(blocking >= 0)
+		q.add(heldBack, r, "held back on %s, and %s: %s",
+			plural(len(list), "data plane"), cmp.Or(heldOutcomes[worst.Outcome], worst.Outcome), reason).errorIf(blocking >= 0)
 	}
 }
 

@@ -57,7 +57,8 @@ func (x *index) add(s *summary) {
 	if s == nil {
 		return
 	}
-	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved || s.validity != nil || s.needsConsumer || s.withoutOptions != nil || s.exportsSpans
+	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved ||
+		s.validity != nil || s.needsConsumer || s.withoutOptions != nil || s.exportsSpans
 	affectsOthers := len(s.groups) > 0 || s.disabled
 	if !mayBeFaulty && !affectsOthers {
 		return

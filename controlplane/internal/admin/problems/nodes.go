@@ -28,7 +28,8 @@ func disconnectedNodes(nodes []*nodelist.NodeInfo, members []cluster.Member) (fo
 	}
 	for _, n := range nodes {
 		if m := silentControlPlane(n, members); m != nil {
-			found = append(found, nodeUnknown.at(nodeEntity(n), "its state is unknown, because no heartbeats arrive from its control plane %s", m.Hostname).errorIf(noneConnected))
+			found = append(found, nodeUnknown.at(nodeEntity(n), "its state is unknown, because no heartbeats arrive from its control plane %s", m.Hostname).
+				errorIf(noneConnected))
 		} else if n.Missing {
 			report(n)
 		}

@@ -8,7 +8,10 @@ import (
 // Several logins become alternatives when each has an anonymous consumer. Something else must then refuse that
 // consumer. A single login is not checked, because its anonymous consumer has no other use than to open the route.
 
-var openFinding = finding{openAuthentication, "every authentication plugin of a route lets requests without credentials pass, and nothing refuses the anonymous consumer"}
+var openFinding = finding{
+	openAuthentication,
+	"every authentication plugin of a route lets requests without credentials pass, and nothing refuses the anonymous consumer",
+}
 
 func (q *search) openLogins(s *summary) []finding {
 	if q.openRouteOf(s) == "" {

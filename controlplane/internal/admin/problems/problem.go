@@ -110,7 +110,14 @@ func (p *Problem) identity() identity { return identity{p.Check, p.Entity.Kind, 
 // sortProblems puts errors first.
 func sortProblems(list []*Problem) {
 	slices.SortFunc(list, func(a, b *Problem) int {
-		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Check, b.Check), cmp.Compare(a.rank, b.rank), cmp.Compare(a.Entity.Name, b.Entity.Name),
-			cmp.Compare(a.Entity.On, b.Entity.On), cmp.Compare(a.Entity.ID, b.Entity.ID), cmp.Compare(a.Message, b.Message))
+		return cmp.Or(
+			cmp.Compare(a.Severity, b.Severity),
+			cmp.Compare(a.Check, b.Check),
+			cmp.Compare(a.rank, b.rank),
+			cmp.Compare(a.Entity.Name, b.Entity.Name),
+			cmp.Compare(a.Entity.On, b.Entity.On),
+			cmp.Compare(a.Entity.ID, b.Entity.ID),
+			cmp.Compare(a.Message, b.Message),
+		)
 	})
 }

@@ -20,7 +20,8 @@ func sharedRedisProblems(nodes []*nodelist.NodeInfo) (found []*Problem) {
 			effect = "refuses to count"
 		}
 		server := Entity{Kind: kindDependencies, ID: name, Name: name}
-		found = append(found, sharedRedis.at(server, "a cache and rate limits share its maxmemory; when responses have filled it, it %s (policy %s)", effect, cmp.Or(policy, "unknown")))
+		found = append(found, sharedRedis.at(server, "a cache and rate limits share its maxmemory; when responses have filled it, it %s (policy %s)",
+			effect, cmp.Or(policy, "unknown")))
 	}
 	return found
 }

@@ -27,7 +27,10 @@ func (x *index) uncoveredSNI(s *summary) []finding {
 	}
 	for _, names := range certificate.validity.dnsNames {
 		if len(names) == 0 && s.sni.name != "*" {
-			return []finding{{uncoveredSNI, "its certificate does not cover it, because it has no subject alternative names and browsers ignore the common name"}}
+			return []finding{{
+				uncoveredSNI,
+				"its certificate does not cover it, because it has no subject alternative names and browsers ignore the common name",
+			}}
 		}
 		if !covers(names, s.sni.name) {
 			return []finding{{uncoveredSNI, "its certificate does not cover it, so clients that verify the name refuse the connection"}}

@@ -34,7 +34,8 @@ func (c *Checker) findTolerated(s *summary, def *entity.Def, o schema.Object) {
 	case s.kind == entity.ConsumerGroups.Kind():
 		group := entity.ConsumerGroup{Name: text(o, "name")}
 		if group.NameInHeader() != group.Name {
-			s.report(oddName, "name %q has a comma or a space at one end; it matches only as written, and X-Consumer-Groups has %s", group.Name, group.NameInHeader())
+			s.report(oddName, "name %q has a comma or a space at one end; it matches only as written, and X-Consumer-Groups has %s",
+				group.Name, group.NameInHeader())
 		}
 	case s.kind == kindPlugins, c.namesGroup(s.kind):
 		s.findOddNames(&schema.Field{Fields: def.Schema.FieldsOf(o)}, o, "")

@@ -94,7 +94,8 @@ func (c *Call) authorize(p *access.Principal, attrs access.Attributes) (err erro
 			return err
 		}
 	}
-	if who.Grant = p.Authorize(attrs); who.Grant == nil && (c.Pattern == PathWhoami && attrs.Action == access.Read || c.Pattern == PathBatch && p.MayBatch(attrs)) {
+	if who.Grant = p.Authorize(attrs); who.Grant == nil &&
+		(c.Pattern == PathWhoami && attrs.Action == access.Read || c.Pattern == PathBatch && p.MayBatch(attrs)) {
 		who.Grant = &access.Grant{Principal: p, Attributes: attrs, Confined: true, Masked: true}
 	}
 	if who.Grant == nil {

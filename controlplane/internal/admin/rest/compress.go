@@ -68,7 +68,8 @@ const (
 )
 
 var errDecompressionLimit = NewError(http.StatusRequestEntityTooLarge,
-	fmt.Sprintf("compressed request body is too large: the limit is %d MiB plus %d times its compressed size; send it uncompressed", inflateBurst>>20, inflateRatio))
+	fmt.Sprintf("compressed request body is too large: the limit is %d MiB plus %d times its compressed size; send it uncompressed",
+		inflateBurst>>20, inflateRatio))
 
 // expansionLimitedBody limits the expansion of a compressed body with a token bucket. Reading compressed bytes
 // adds credit, and gzipBody subtracts the decompressed bytes.

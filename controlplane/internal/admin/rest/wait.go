@@ -45,7 +45,8 @@ func (c *Call) parseWait() error {
 			timeout, err = time.Duration(seconds*float64(time.Second)), nil
 		}
 		if err != nil || timeout < 0 || timeout > maxWaitTimeout {
-			return NewError(http.StatusBadRequest, fmt.Sprintf("%s: %q is not a number of seconds from 0 to %.0f", headerWaitTimeout, text, maxWaitTimeout.Seconds()))
+			return NewError(http.StatusBadRequest,
+				fmt.Sprintf("%s: %q is not a number of seconds from 0 to %.0f", headerWaitTimeout, text, maxWaitTimeout.Seconds()))
 		}
 	}
 	requested, given := c.headerValue(headerWait)

@@ -44,7 +44,12 @@ func writeCSVHeader(w io.Writer) error {
 func writeCSVRows(w io.Writer, rows []namedRow) error {
 	var records [][]string
 	for _, row := range rows {
-		record := []string{idOf(row.consumer), textCell(row.consumer["username"]), textCell(row.consumer["custom_id"]), strconv.FormatInt(row.requests.Total(), 10)}
+		record := []string{
+			idOf(row.consumer),
+			textCell(row.consumer["username"]),
+			textCell(row.consumer["custom_id"]),
+			strconv.FormatInt(row.requests.Total(), 10),
+		}
 		for _, n := range row.requests {
 			record = append(record, strconv.FormatInt(n, 10))
 		}

@@ -118,7 +118,8 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 		return nil, nil, err
 	}
 	if n := len(c.unprotected); n > 0 {
-		c.warn("the gateway does not enforce the security of %d of %d operations, such as %s; add a plugin, such as x-kong-plugin-key-auth", n, len(d.Operations), c.unprotected[0])
+		c.warn("the gateway does not enforce the security of %d of %d operations, such as %s; add a plugin, such as x-kong-plugin-key-auth",
+			n, len(d.Operations), c.unprotected[0])
 	}
 	return c.out, c.warnings, nil
 }

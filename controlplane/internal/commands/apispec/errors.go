@@ -32,7 +32,11 @@ var (
 	quoted      = regexp.MustCompile(`"([^"]+)"`)
 	lastPointer = regexp.MustCompile(`(?s).*[ ']/((?:paths|components|servers|definitions)/[^ ']+)`)
 	// swaggerPlaces undoes the conversion to OpenAPI 3 in references.
-	swaggerPlaces = strings.NewReplacer("/components/schemas/", "/definitions/", "/components/parameters/", "/parameters/", "/components/responses/", "/responses/")
+	swaggerPlaces = strings.NewReplacer(
+		"/components/schemas/", "/definitions/",
+		"/components/parameters/", "/parameters/",
+		"/components/responses/", "/responses/",
+	)
 )
 
 // locate returns a *PathError at the $ref, server URL or JSON Pointer that err mentions, or else err. An operation

@@ -43,7 +43,10 @@ func Listen(prefix string) (net.Listener, error) {
 		return nil, fmt.Errorf("create %s: %w", File, err)
 	}
 	path := filepath.Join(prefix, File)
-	err = errors.Join(os.Chmod(filepath.Join(folder, File), 0o600), os.Rename(filepath.Join(folder, File), path)) //nolint:forbidigo // a socket need not be durable
+	err = errors.Join(
+		os.Chmod(filepath.Join(folder, File), 0o600),
+		os.Rename(filepath.Join(folder, File), path), //nolint:forbidigo // a socket need not be durable
+	)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("create %s: %w", File, err), l.Close())
 	}

@@ -17,7 +17,10 @@ const keyringPrefix = "$ke$1$"
 func keyringErrors(kind string, o schema.Object) (lines []string) {
 	for _, field := range encryptedFields(nil, "", o) {
 		label := cmp.Or(schema.GetString(o, "id"), "no-id")
-		lines = append(lines, fmt.Sprintf("%s[%s]: %s: encrypted by Kong's keyring; copy from Kong's Admin API, which decrypts it: sluice migrate --from http://HOST:8001", kind, label, field))
+		lines = append(lines, fmt.Sprintf(
+			"%s[%s]: %s: encrypted by Kong's keyring; copy from Kong's Admin API, which decrypts it: sluice migrate --from http://HOST:8001",
+			kind, label, field,
+		))
 	}
 	slices.Sort(lines)
 	return slices.Compact(lines)

@@ -146,7 +146,8 @@ func (m *migration) run(ctx context.Context) error {
 	case len(checked.Errors) > 0:
 		return ErrBlocked
 	case m.DryRun && m.Replace:
-		verdict.PrintLine(m.Report, "Dry run: would create %d, update %d and delete %d entities. Nothing was copied.", checked.Created, checked.Updated, checked.Deleted)
+		verdict.PrintLine(m.Report, "Dry run: would create %d, update %d and delete %d entities. Nothing was copied.",
+			checked.Created, checked.Updated, checked.Deleted)
 		return nil
 	case m.DryRun:
 		verdict.PrintLine(m.Report, "Dry run: would create %d and update %d entities. Nothing was copied.", checked.Created, checked.Updated)

@@ -87,7 +87,8 @@ func ListNodes(ctx context.Context, client *local.Client, asJSON bool, out io.Wr
 		if r.Joined {
 			identity = "own"
 		}
-		table.addRow(r.ID, r.Hostname, r.IP, r.Version, r.State, revision, lag, seen, identity, formatTime(r.Certificate.Expiry), strconv.Itoa(r.HeldBack), orDash(&r.Reason))
+		table.addRow(r.ID, r.Hostname, r.IP, r.Version, r.State, revision, lag, seen,
+			identity, formatTime(r.Certificate.Expiry), strconv.Itoa(r.HeldBack), orDash(&r.Reason))
 	}
 	return table.flush()
 }

@@ -52,7 +52,8 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		_, _ = fmt.Fprintln(out, "Data planes of another store would drop what this one lacks, including plugins; \"nodes\" gives their reasons.")
 	}
 	if result.Confirmed && !o.DryRun {
-		_, _ = fmt.Fprintln(out, "confirmed the store: it takes all writes, and data planes that refuse it, or reach this control plane within a minute, drop whatever it lacks")
+		_, _ = fmt.Fprintln(out,
+			"confirmed the store: it takes all writes, and data planes that refuse it, or reach this control plane within a minute, drop whatever it lacks")
 		_, _ = fmt.Fprintln(out, "if a data plane comes later and refuses it, run this command again")
 	}
 	if result.Opened {
@@ -73,7 +74,10 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		_, err = fmt.Fprintf(out, "released %d data plane(s) to revision %d\n", len(result.Released), result.Position.Revision)
 	}
 	if len(result.Foreign) > 0 {
-		return fmt.Errorf("not released, because they serve another store's configuration: %s; --force replaces it with this store's, which may lack revocations", strings.Join(result.Foreign, ", "))
+		return fmt.Errorf(
+			"not released, because they serve another store's configuration: %s; --force replaces it with this store's, which may lack revocations",
+			strings.Join(result.Foreign, ", "),
+		)
 	}
 	return err
 }
@@ -129,7 +133,8 @@ func awaitNodes(ctx context.Context, client *local.Client, ids []string, want no
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%d of %d released data planes have not applied revision %d after %v; node %s is %s", len(rows), len(ids), want.Revision, releaseTimeout, rows[0].ID, rows[0].State)
+			return fmt.Errorf("%d of %d released data planes have not applied revision %d after %v; node %s is %s",
+				len(rows), len(ids), want.Revision, releaseTimeout, rows[0].ID, rows[0].State)
 		}
 	}
 }

@@ -74,7 +74,8 @@ func (c Requests) List(ctx context.Context, query url.Values) error {
 	t := newTable(c.Out, "TIME", "ID", "STATUS", "REQUEST", "ROUTE", "CONSUMER", "REASON")
 	for i := range page.Data {
 		r := &page.Data[i]
-		t.addRow(r.startTime(), r.ID, strconv.Itoa(r.Status), fmt.Sprintf("%s %.40s", cmp.Or(r.Method, r.Protocol), r.Path), r.Route.String(), r.Consumer.String(), r.Reason)
+		t.addRow(r.startTime(), r.ID, strconv.Itoa(r.Status), fmt.Sprintf("%s %.40s", cmp.Or(r.Method, r.Protocol), r.Path),
+			r.Route.String(), r.Consumer.String(), r.Reason)
 	}
 	return t.flush()
 }

@@ -116,7 +116,8 @@ func (c Rollouts) call(ctx context.Context, method, path string, body, into any)
 func rolloutTable(out io.Writer, list ...*rollout.Rollout) table {
 	t := newTable(out, "ID", "STATE", "STAGE", "NODES", "STARTED", "REASON")
 	for _, r := range list {
-		t.addRow(r.ID, string(r.State), fmt.Sprintf("%d/%d", r.Stage+1, len(r.Stages)), strconv.Itoa(len(r.Nodes)), formatTime(int64(r.CreatedAt)), orDash(&r.Reason))
+		t.addRow(r.ID, string(r.State), fmt.Sprintf("%d/%d", r.Stage+1, len(r.Stages)),
+			strconv.Itoa(len(r.Nodes)), formatTime(int64(r.CreatedAt)), orDash(&r.Reason))
 	}
 	return t
 }

@@ -109,7 +109,11 @@ func (t *recordingLoad) Add(kind, id string, body []byte, indexes []store.Index)
 	return t.bulk.Add(kind, id, body, indexes)
 }
 
-func (t *recordingLoad) Merge(scope store.MergeScope, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
+func (t *recordingLoad) Merge(
+	scope store.MergeScope,
+	keep func(string, string, []byte) (bool, error),
+	changed func(string, string, []byte, []byte) error,
+) error {
 	err := t.bulk.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		t.r.record(kind, id, before, after)
 		return changed(kind, id, before, after)

@@ -129,7 +129,11 @@ type cascadeBulkTx struct {
 }
 
 // Merge cascades at once, so that previews and the checks that follow a merge see the dependents too.
-func (t *cascadeBulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (t *cascadeBulkTx) Merge(
+	scope store.MergeScope,
+	keep func(kind, id string, body []byte) (bool, error),
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	cascade := t.c.newDormantCascade(t.BulkTx, changed)
 	return t.BulkTx.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		if err := changed(kind, id, before, after); err != nil || after != nil {

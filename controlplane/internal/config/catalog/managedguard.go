@@ -129,6 +129,10 @@ func (t *guardedBulkTx) Add(kind, id string, body []byte, indexes []store.Index)
 }
 
 // Merge needs no check, because package bulk keeps the managed entities.
-func (t *guardedBulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (t *guardedBulkTx) Merge(
+	scope store.MergeScope,
+	keep func(kind, id string, body []byte) (bool, error),
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	return t.bulk.Merge(scope, keep, changed)
 }

@@ -71,7 +71,8 @@ func (r *restorer) keptWorkspace(k *model.Kind, o schema.Object) (schema.Object,
 	}
 	needsName := func(e *restoredEntity) bool { return e.o["name"] == name }
 	if slices.ContainsFunc(r.list[r.c.kinds.ByName[model.WorkspaceNames]], needsName) {
-		return nil, fmt.Errorf("an earlier workspace needs the name %q, and a rollback does not delete %s: rename or delete the workspace first", name, firstFew(dependents))
+		return nil, fmt.Errorf("an earlier workspace needs the name %q, and a rollback does not delete %s: rename or delete the workspace first",
+			name, firstFew(dependents))
 	}
 	r.c.client.Warn(fmt.Sprintf("keeping workspace %q, because a rollback does not delete %s", name, firstFew(dependents)))
 	return o, r.c.publishWorkspaceName(r.tx, k, o)

@@ -143,7 +143,9 @@ func (s *Service) Preview(ctx context.Context, workspace string, document io.Rea
 }
 
 // parseAndDeclare parses a document, passes its content to declare, and converts a rejection to an *Error.
-func (s *Service) parseAndDeclare(ctx context.Context, workspace string, document io.Reader, merge, flatten bool, declare func(bulk.Declaration) error) (*flattener, error) {
+func (s *Service) parseAndDeclare(
+	ctx context.Context, workspace string, document io.Reader, merge, flatten bool, declare func(bulk.Declaration) error,
+) (*flattener, error) {
 	end := func() {}
 	defer func() { end() }()
 	sp := splitter{

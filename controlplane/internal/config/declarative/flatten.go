@@ -225,7 +225,8 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 		}
 	}
 	for _, nested := range members {
-		if err := f.addMembers(nested, given[nested.key], f.referenceForChildren(def, fields), fields[def.Schema.EndpointKey], &pathNode{at, nested.key, -1}); err != nil {
+		if err := f.addMembers(nested, given[nested.key],
+			f.referenceForChildren(def, fields), fields[def.Schema.EndpointKey], &pathNode{at, nested.key, -1}); err != nil {
 			return err
 		}
 	}

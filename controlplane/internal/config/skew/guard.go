@@ -33,13 +33,16 @@ func (e *Error) Error() string {
 	if m := e.controlPlane; m != nil {
 		advice := "upgrade it or stop it"
 		if !m.Up {
-			advice = fmt.Sprintf("it is down: if it will not come back, override with the header \"%s: true\" or the setting cluster_allow_unsupported", HeaderAllow)
+			advice = fmt.Sprintf("it is down: if it will not come back, override with the header \"%s: true\" or the setting cluster_allow_unsupported",
+				HeaderAllow)
 		}
 		return fmt.Sprintf("%s %s: control plane %s (%s, version %s) would misread %s; %s",
 			e.Kind, cmp.Or(e.Name, e.ID), m.NodeID, m.Hostname, m.Version, strings.Join(e.Terms, ", "), advice)
 	}
-	return fmt.Sprintf("%s %s: data plane %s does not support %s; upgrade it, or override with the header \"%s: true\" or the setting cluster_allow_unsupported",
-		e.Kind, cmp.Or(e.Name, e.ID), e.Node, strings.Join(e.Terms, ", "), HeaderAllow)
+	return fmt.Sprintf(
+		"%s %s: data plane %s does not support %s; upgrade it, or override with the header \"%s: true\" or the setting cluster_allow_unsupported",
+		e.Kind, cmp.Or(e.Name, e.ID), e.Node, strings.Join(e.Terms, ", "), HeaderAllow,
+	)
 }
 
 type allowKey struct{}

@@ -286,7 +286,13 @@ func Summarize(nodes [][]Entity) []EntityError {
 	}
 	rank := map[string]int{OutcomeBlocking: -1}
 	slices.SortFunc(out, func(a, b EntityError) int {
-		return cmp.Or(rank[a.Outcome]-rank[b.Outcome], b.Nodes-a.Nodes, strings.Compare(a.Kind, b.Kind), strings.Compare(a.ID, b.ID), strings.Compare(a.Outcome, b.Outcome))
+		return cmp.Or(
+			rank[a.Outcome]-rank[b.Outcome],
+			b.Nodes-a.Nodes,
+			strings.Compare(a.Kind, b.Kind),
+			strings.Compare(a.ID, b.ID),
+			strings.Compare(a.Outcome, b.Outcome),
+		)
 	})
 	return out[:min(len(out), maxEntityErrors)]
 }

@@ -98,7 +98,8 @@ func (s *Session) Rejected(p, serving store.Position, why []heldback.Refusal) {
 	if len(why) > 0 {
 		message = why[0].Message
 	}
-	h.log.Warn("node rejected the configuration", "node_id", s.nodeID, "hostname", s.hostname, "revision", p.Revision, "serving", serving.Revision, "errors", len(why), "first", message)
+	h.log.Warn("node rejected the configuration",
+		"node_id", s.nodeID, "hostname", s.hostname, "revision", p.Revision, "serving", serving.Revision, "errors", len(why), "first", message)
 }
 
 // Diverged records that the node's configuration does not match its root hash. p is either the position

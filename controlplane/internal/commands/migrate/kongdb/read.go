@@ -114,6 +114,7 @@ func (s *snapshot) accountTables(ctx context.Context) ([]string, error) {
 	if !consumers.has("type") {
 		return nil, nil
 	}
-	rows, _ := s.tx.Query(ctx, "SELECT DISTINCT CASE type WHEN 1 THEN 'developers' WHEN 2 THEN 'admins' ELSE 'applications' END FROM "+consumers.sql+" WHERE type <> 0")
+	rows, _ := s.tx.Query(ctx,
+		"SELECT DISTINCT CASE type WHEN 1 THEN 'developers' WHEN 2 THEN 'admins' ELSE 'applications' END FROM "+consumers.sql+" WHERE type <> 0")
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }

@@ -29,7 +29,8 @@ func (s *snapshot) readVersion(ctx context.Context) (v version, refusal string, 
 	var isUnfinished bool
 	// A plugin's unfinished migration leaves old fields in its configs, which are read like those of an older Kong.
 	if meta := s.tables["schema_meta"]; meta != nil {
-		rows, _ := s.tx.Query(ctx, "SELECT array_remove(executed || last_executed, NULL), coalesce(cardinality(pending), 0) > 0 FROM "+meta.sql+" WHERE subsystem = 'core'")
+		rows, _ := s.tx.Query(ctx,
+			"SELECT array_remove(executed || last_executed, NULL), coalesce(cardinality(pending), 0) > 0 FROM "+meta.sql+" WHERE subsystem = 'core'")
 		_, err = pgx.ForEachRow(rows, []any{&executed, &isUnfinished}, func() error {
 			v = newestVersion(executed)
 			return nil

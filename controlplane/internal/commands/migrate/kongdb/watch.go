@@ -133,7 +133,8 @@ func (w *Watcher) check(ctx context.Context) error {
 		next := &observation{at: time.Now(), copiedAt: copied.CopiedAt}
 		// In its own transaction, so that the snapshot has every write that was counted.
 		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_stat_get_tuples_inserted(oid) + pg_stat_get_tuples_updated(oid) + pg_stat_get_tuples_deleted(oid)
-			+ pg_relation_filenode(oid)::bigint), 0)::bigint FROM pg_class WHERE relname = ANY ($1::name[]) AND relkind = 'r'`, w.tableNames()).Scan(&next.writes)
+			+ pg_relation_filenode(oid)::bigint), 0)::bigint FROM pg_class WHERE relname = ANY ($1::name[]) AND relkind = 'r'`, w.tableNames()).
+			Scan(&next.writes)
 		if err != nil {
 			return err
 		}

@@ -152,7 +152,8 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 			checked.keys = report.Keys
 		}
 		if c.moves(u) {
-			checked.note(Different, "it was checked as if it had the class "+oldcontroller.ChartClass, "copy it with that class, add the copy to its routes' parentRefs, and point DNS at the copy")
+			checked.note(Different, "it was checked as if it had the class "+oldcontroller.ChartClass,
+				"copy it with that class, add the copy to its routes' parentRefs, and point DNS at the copy")
 			u = u.DeepCopy()
 			_ = unstructured.SetNestedField(u.Object, oldcontroller.ChartClass, "spec", "gatewayClassName") // moves has read it
 		}
@@ -253,7 +254,8 @@ func (c *checker) conclude() {
 		case !c.used[ref] && ref.Kind == kinds.Gateway.Kind:
 			checked.note(Skipped, "it has another class", "to check it and its routes, run again with --gateway-class "+gatewayClassOf(checked.object))
 		case !c.used[ref]:
-			checked.note(Skipped, "it has another class, or is attached to nothing that is served", "if Sluice should serve it, compare its class with ingress_class, or check its Gateway")
+			checked.note(Skipped, "it has another class, or is attached to nothing that is served",
+				"if Sluice should serve it, compare its class with ingress_class, or check its Gateway")
 		}
 		c.result.Objects = append(c.result.Objects, checked)
 	}

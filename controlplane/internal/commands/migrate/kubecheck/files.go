@@ -79,7 +79,8 @@ func (c *checker) readDocuments(file string, r io.Reader) error {
 	}
 	if !errors.Is(err, io.EOF) && bytes.Contains(text, []byte("apiVersion")) {
 		// The parser's message could quote a Secret.
-		c.refuse(&Checked{Kind: "File", Name: file}, fmt.Sprintf("document %d is not valid YAML or JSON", documents), "correct it, or render it first if it is a template")
+		c.refuse(&Checked{Kind: "File", Name: file}, fmt.Sprintf("document %d is not valid YAML or JSON", documents),
+			"correct it, or render it first if it is a template")
 	} else if objects == 0 {
 		c.result.OtherFiles = append(c.result.OtherFiles, file)
 	}

@@ -29,7 +29,8 @@ func (c *checker) readInstallation(s *settings.Settings) {
 	c.result.Values = c.installation.Values
 	c.result.TakeoverValues = c.installation.Takeover
 	if c.installation.Settings.String("kubernetes_default_certificate") != "" {
-		c.result.Warnings = append(c.result.Warnings, "clients that send no SNI get ssl_cert, not the default certificate; set it in dataPlane.settings if they verify it")
+		c.result.Warnings = append(c.result.Warnings,
+			"clients that send no SNI get ssl_cert, not the default certificate; set it in dataPlane.settings if they verify it")
 	}
 }
 
@@ -49,8 +50,9 @@ func (c *checker) reportUnchecked() {
 	var gaps []oldcontroller.Difference
 	if product := c.installation.Missing(); product != "" {
 		gaps = append(gaps, oldcontroller.Difference{
-			Message: "found no Deployment or DaemonSet of " + product + " for this class, so its flags and settings, and what selects its pods, were not checked",
-			Fix:     "include its namespace, or its rendered manifests",
+			Message: "found no Deployment or DaemonSet of " + product +
+				" for this class, so its flags and settings, and what selects its pods, were not checked",
+			Fix: "include its namespace, or its rendered manifests",
 		})
 	}
 	for reason, names := range c.unlisted {

@@ -128,9 +128,11 @@ func (in *Installation) Compare(u *unstructured.Unstructured, servedBySluice boo
 	}
 	switch reason := in.whyIgnored(&ing); {
 	case servedBySluice && reason != "":
-		in.report(u).differ("delete it or change its class, unless it should be reachable", "Sluice would serve it, but ingress-nginx ignores it because of %s", reason)
+		in.report(u).differ("delete it or change its class, unless it should be reachable",
+			"Sluice would serve it, but ingress-nginx ignores it because of %s", reason)
 	case !servedBySluice && reason == "":
-		in.report(u).differ("give it the class "+in.class+" and watch its namespace, if it should be reachable", "ingress-nginx serves it, but Sluice would not")
+		in.report(u).differ("give it the class "+in.class+" and watch its namespace, if it should be reachable",
+			"ingress-nginx serves it, but Sluice would not")
 	case servedBySluice:
 		in.compareGated(u)
 	}
@@ -141,7 +143,8 @@ func (in *Installation) compareServerName(u *unstructured.Unstructured) {
 	annotations := u.GetAnnotations()
 	usesTLS := isOneOf(strings.ToUpper(annotations[annotationPrefix+"/backend-protocol"]), "HTTPS GRPCS")
 	if in.product == ingressNginx && usesTLS && annotations[annotationPrefix+"/proxy-ssl-server-name"] == "" {
-		in.report(u).differ("if the backend chooses by SNI, set proxy-ssl-name, and proxy-ssl-server-name to on", "Sluice sends the backend an SNI, and ingress-nginx by default does not")
+		in.report(u).differ("if the backend chooses by SNI, set proxy-ssl-name, and proxy-ssl-server-name to on",
+			"Sluice sends the backend an SNI, and ingress-nginx by default does not")
 	}
 }
 

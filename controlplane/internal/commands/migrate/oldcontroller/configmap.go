@@ -46,7 +46,8 @@ func (in *Installation) readConfigMap() {
 	u, data := in.configMap("kubernetes_nginx_configmap")
 	if u == nil {
 		if name := in.Settings.String("kubernetes_nginx_configmap"); name != "" {
-			in.report(in.controller.object).differ("create it, even if empty, or add it to the manifests", "ConfigMap %s was not found, and Sluice serves no Ingress without it", name)
+			in.report(in.controller.object).differ("create it, even if empty, or add it to the manifests",
+				"ConfigMap %s was not found, and Sluice serves no Ingress without it", name)
 		}
 		return
 	}
@@ -60,7 +61,8 @@ func (in *Installation) readConfigMap() {
 	}
 	const crossNamespace = "allow-cross-namespace-resources"
 	if v := in.controller.version(); data[crossNamespace] == "" && v != nil && v.LessThan(version.MajorMinor(1, 12)) {
-		r.differ(`set it to "true" if annotations name objects of other namespaces`, "key %s is on by default before ingress-nginx 1.12, but not in Sluice", crossNamespace)
+		r.differ(`set it to "true" if annotations name objects of other namespaces`,
+			"key %s is on by default before ingress-nginx 1.12, but not in Sluice", crossNamespace)
 	}
 }
 
@@ -82,7 +84,8 @@ func (in *Installation) readRealIP(r *Report) {
 	switch v := in.controller.version(); {
 	case in.Settings.IsSet(setting):
 	case v == nil:
-		r.differ("for 1.13 or later, set controller.nginxRealIP=header", "ingress-nginx's version is unknown, so the client's address comes from the PROXY header, as before 1.13")
+		r.differ("for 1.13 or later, set controller.nginxRealIP=header",
+			"ingress-nginx's version is unknown, so the client's address comes from the PROXY header, as before 1.13")
 	case v.AtLeast(version.MajorMinor(1, 13)):
 		source = "header"
 	}
@@ -96,7 +99,8 @@ func (in *Installation) readKey(r *Report, key, value string) {
 	case nodeKeys[key] != "":
 		in.configure(r, key, nodeSettings{nodeKeys[key]: value})
 	case key == "plugins":
-		r.block("replace them with plugins of Sluice, then remove the key", "key plugins: Sluice does not run the Lua plugins %s, which may turn requests away", value)
+		r.block("replace them with plugins of Sluice, then remove the key",
+			"key plugins: Sluice does not run the Lua plugins %s, which may turn requests away", value)
 	case key == "allowlist-source-range":
 		r.differ("remove the key, unless you want it to apply", "Sluice would obey key %s, which ingress-nginx knows only as whitelist-source-range", key)
 		return

@@ -66,7 +66,8 @@ func (in *Installation) readFlags() {
 		in.readFlag(r, name, value)
 	}
 	flags := in.controller.flags
-	in.derive(r, "--enable-ssl-passthrough="+strconv.FormatBool(isTrue(flags["enable-ssl-passthrough"])), "kubernetes_nginx_ssl_passthrough", onOff(flags["enable-ssl-passthrough"]))
+	in.derive(r, "--enable-ssl-passthrough="+strconv.FormatBool(isTrue(flags["enable-ssl-passthrough"])),
+		"kubernetes_nginx_ssl_passthrough", onOff(flags["enable-ssl-passthrough"]))
 	in.derive(r, "--health-check-path", "kubernetes_nginx_health_path", cmp.Or(flags["health-check-path"], "/healthz"))
 	in.readAliases(r)
 	in.readScope(r)
@@ -108,7 +109,8 @@ func (in *Installation) carryFlag(r *Report, flag, value string) {
 	case "--validating-webhook":
 		in.carryLater(r, flag, "controller.webhook.enabled", true)
 	case "--annotations-prefix":
-		r.block("repeat the annotations under "+annotationPrefix+", then remove the flag", "%s: Sluice ignores the annotations under %s, even those that restrict access", flag, value)
+		r.block("repeat the annotations under "+annotationPrefix+", then remove the flag",
+			"%s: Sluice ignores the annotations under %s, even those that restrict access", flag, value)
 	default:
 		r.differ(fixByHand, "%s is unknown", flag)
 	}

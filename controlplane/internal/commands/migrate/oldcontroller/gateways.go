@@ -64,7 +64,8 @@ func (d *dependents) findGatewayControllers() {
 		d.addParameters(gateway)
 	}
 	if len(d.old.domains)+len(d.old.gatewayClasses) == 0 {
-		d.Warnings = append(d.Warnings, "found no other implementation of the Gateways; if they come from one, check the unchanged objects with --gateway-class")
+		d.Warnings = append(d.Warnings,
+			"found no other implementation of the Gateways; if they come from one, check the unchanged objects with --gateway-class")
 		return
 	}
 	d.old.podsKnown = false
@@ -148,7 +149,8 @@ func (d *dependents) reportConfiguration(u *unstructured.Unstructured) {
 		return
 	}
 	for _, gateway := range d.gateways {
-		d.report(gateway).differ("compare the old parameters with the chart's values", "it gets its own Service and address, to which the old controller's parameters do not apply")
+		d.report(gateway).differ("compare the old parameters with the chart's values",
+			"it gets its own Service and address, to which the old controller's parameters do not apply")
 	}
 }
 
@@ -174,7 +176,8 @@ func (d *dependents) reportAddresses() {
 	if len(d.gateways) < 2 {
 		return
 	}
-	d.Warnings = append(d.Warnings, fmt.Sprintf("the %d Gateways get a Service each, which by default means as many load balancers and addresses", len(d.gateways)))
+	d.Warnings = append(d.Warnings,
+		fmt.Sprintf("the %d Gateways get a Service each, which by default means as many load balancers and addresses", len(d.gateways)))
 	users := map[string][]*unstructured.Unstructured{}
 	for _, u := range d.gateways {
 		for _, name := range d.namesOfGateway(u) {
@@ -191,7 +194,8 @@ func (d *dependents) reportAddresses() {
 		}
 	}
 	for u, names := range shared {
-		d.report(u).differ("if clients need one address, move the listeners to one Gateway or its ListenerSets", "it shares %s with another Gateway, but gets an address of its own", some(names))
+		d.report(u).differ("if clients need one address, move the listeners to one Gateway or its ListenerSets",
+			"it shares %s with another Gateway, but gets an address of its own", some(names))
 	}
 }
 

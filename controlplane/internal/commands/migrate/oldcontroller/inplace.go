@@ -167,7 +167,8 @@ func (d *dependents) reportSelectorsInPlace(u *unstructured.Unstructured, fields
 		}
 	}
 	if distinguishing != nil {
-		d.report(u).differ("treat the service account sluice-dataplane like the old one before Sluice joins", "%s treats the old controller's pods and Sluice's differently", some(distinguishing))
+		d.report(u).differ("treat the service account sluice-dataplane like the old one before Sluice joins",
+			"%s treats the old controller's pods and Sluice's differently", some(distinguishing))
 	}
 }
 

@@ -35,8 +35,10 @@ func (d *dependents) keepFirewalls(unjoined labeled) {
 	general := d.firewallsOf(controlPlane, egress)
 	if limitEgress(general) && (isExempt || !slices.Equal(general, outgoing)) {
 		for _, u := range general {
-			d.report(u).differ("set networkPolicy.apiServer; with Cilium, allow the entity kube-apiserver for app.kubernetes.io/name=sluice-controlplane instead",
-				"it may keep Sluice's control planes from the API server")
+			d.report(u).differ(
+				"set networkPolicy.apiServer; with Cilium, allow the entity kube-apiserver for app.kubernetes.io/name=sluice-controlplane instead",
+				"it may keep Sluice's control planes from the API server",
+			)
 		}
 	}
 }
@@ -55,7 +57,8 @@ func (d *dependents) relyOn(policies []*unstructured.Unstructured, source, path 
 
 // isAdditive reports whether an object is a network policy whose rules add up with the chart's.
 func isAdditive(u *unstructured.Unstructured) bool {
-	return isOneOf(u.GroupVersionKind().GroupKind().String(), "NetworkPolicy.networking.k8s.io CiliumNetworkPolicy.cilium.io CiliumClusterwideNetworkPolicy.cilium.io")
+	return isOneOf(u.GroupVersionKind().GroupKind().String(),
+		"NetworkPolicy.networking.k8s.io CiliumNetworkPolicy.cilium.io CiliumClusterwideNetworkPolicy.cilium.io")
 }
 
 // networkPolicies returns those of any implementation that can apply in the old namespace, other than Sluice's own.
@@ -79,8 +82,10 @@ func isOfSluice(u *unstructured.Unstructured) bool {
 func (d *dependents) reportOrderedPolicies(pods ...labeled) {
 	for _, u := range d.networkPolicies() {
 		if subject, _ := subjectOf(u); !isAdditive(u) && slices.ContainsFunc(pods, subject.selects) {
-			d.report(u).differ("if it limits clients, set networkPolicy.admitClients=false; if it limits egress, let Sluice's pods reach each other and the API server",
-				"it may select Sluice's pods, and was not compared with the chart's NetworkPolicies, which admit all clients")
+			d.report(u).differ(
+				"if it limits clients, set networkPolicy.admitClients=false; if it limits egress, let Sluice's pods reach each other and the API server",
+				"it may select Sluice's pods, and was not compared with the chart's NetworkPolicies, which admit all clients",
+			)
 		}
 	}
 }

@@ -52,7 +52,8 @@ func (in *Installation) readLua(r *Report, values map[string]string) {
 		r.lack("add custom plugins to luaPlugins", "KONG_PLUGINS comes from another object and was not read, so exactly the bundled plugins are enabled")
 		names = nil
 	case len(names) > 0 && !slices.Contains(names, "bundled"):
-		r.differ("list them and request-termination in settings.plugins, if the others must stay off", "KONG_PLUGINS enables only some plugins, and Sluice all bundled ones")
+		r.differ("list them and request-termination in settings.plugins, if the others must stay off",
+			"KONG_PLUGINS enables only some plugins, and Sluice all bundled ones")
 	}
 	for _, name := range names {
 		switch {

@@ -27,14 +27,16 @@ func (in *Installation) readKongSettings() {
 	values := in.controller.variables("KONG_")
 	if in.controller.hasDatabase() {
 		in.Stateful = true
-		r.differ("check and copy them with migrate --from and the URL of Kong's Admin API", "Kong has a database or a control plane, whose entities were not checked unless they come from Kubernetes")
+		r.differ("check and copy them with migrate --from and the URL of Kong's Admin API",
+			"Kong has a database or a control plane, whose entities were not checked unless they come from Kubernetes")
 	}
 	in.readProxyListen(r, cmp.Or(values["proxy_listen"], "0.0.0.0:8000, 0.0.0.0:8443 http2 ssl"))
 	in.readStreamListen(r, cmp.Or(values["stream_listen"], "off"))
 	ports := in.controller.flags
 	for entry := range strings.FieldsSeq(strings.ReplaceAll(values["port_maps"], ",", " ")) {
 		if entry != "80:"+ports["http-port"] && entry != "443:"+ports["https-port"] {
-			r.differ("set port_maps in dataPlane.settings if upstreams read X-Forwarded-Port", "KONG_PORT_MAPS is not carried over: the chart maps the ports of its Service")
+			r.differ("set port_maps in dataPlane.settings if upstreams read X-Forwarded-Port",
+				"KONG_PORT_MAPS is not carried over: the chart maps the ports of its Service")
 		}
 	}
 	in.readLua(r, values)

@@ -13,7 +13,9 @@ const fixRender = "add the rendered manifests, or check the cluster"
 
 var (
 	// sourcePath matches the fields that name a chart or a folder to install, as those of Flux, Argo CD and kustomize.
-	sourcePath = regexp.MustCompile(`^spec\.(template\.spec\.)?(chart|chart\.name|chart\.spec\.chart|chartRef\.name|sources?(\[\d+\])?\.(chart|path)|sourceRef\.name)$|^helmCharts\[\d+\]\.name$`)
+	sourcePath = regexp.MustCompile(
+		`^spec\.(template\.spec\.)?(chart|chart\.name|chart\.spec\.chart|chartRef\.name|sources?(\[\d+\])?\.(chart|path)|sourceRef\.name)$|^helmCharts\[\d+\]\.name$`,
+	)
 	patchPath  = regexp.MustCompile(`^(patches\w*|components|replacements|\w+Generator)\[|^(namespace|namePrefix|nameSuffix|commonAnnotations)$`)
 	valuesPath = regexp.MustCompile(`\.values(Object|Content|Inline|\.ya?ml)?\.`)
 	classPath  = regexp.MustCompile(`(?i)(ingress|gateway).*class_?(name)?$`)
@@ -63,7 +65,8 @@ func (d *dependents) reportClassNames(u *unstructured.Unstructured, fields []fie
 	for _, f := range fields {
 		isIngressClass := slices.Contains(classes, f.text()) && classPath.MatchString(f.path)
 		isAnnotation := strings.HasPrefix(f.key, annotationPrefix+"/") || strings.HasPrefix(f.key, "konghq.com/")
-		enablesIngress := f.value == true && strings.HasSuffix(f.path, ".ingress.enabled") && f.parent["className"] == nil && f.parent["ingressClassName"] == nil
+		enablesIngress := f.value == true && strings.HasSuffix(f.path, ".ingress.enabled") &&
+			f.parent["className"] == nil && f.parent["ingressClassName"] == nil
 		hasIngressRule := f.key == "pathType" && f.parent["backend"] != nil
 		switch {
 		case slices.Contains(d.old.gatewayClasses, f.text()) && strings.Contains(strings.ToLower(f.key), "gatewayclass"):

@@ -122,9 +122,11 @@ func (in *Installation) readService(s service, prefix string) {
 	for key, value := range sorted(withoutBookkeeping(s.object.GetAnnotations())) {
 		switch {
 		case probed && strings.Contains(key, "health"):
-			r.differ("use a TCP check, or externalTrafficPolicy Local", "annotation %s is not carried over: Sluice lacks the old controller's health endpoint", key)
+			r.differ("use a TCP check, or externalTrafficPolicy Local",
+				"annotation %s is not carried over: Sluice lacks the old controller's health endpoint", key)
 		case balancerID.MatchString(key):
-			r.differ("to reuse it, follow your provider's steps for moving a load balancer to another Service", "annotation %s is not carried over, so Sluice gets a new load balancer", key)
+			r.differ("to reuse it, follow your provider's steps for moving a load balancer to another Service",
+				"annotation %s is not carried over, so Sluice gets a new load balancer", key)
 		case isExclusive(key, value):
 			claimed[key] = value
 		default:

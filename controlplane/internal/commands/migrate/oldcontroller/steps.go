@@ -52,7 +52,9 @@ func (d *dependents) planInPlace() {
 }
 
 func (d *dependents) installStep(unjoined labeled) Step {
-	install := Step{Action: "Install Sluice with the values in the namespace " + namespaceOf(d.controller.object) + ", and compare through its own proxy Service."}
+	install := Step{
+		Action: "Install Sluice with the values in the namespace " + namespaceOf(d.controller.object) + ", and compare through its own proxy Service.",
+	}
 	var waiting []string
 	for _, s := range d.policySelections() {
 		isSubject := strings.Count(s.path, ".") == 1
@@ -88,7 +90,8 @@ func (d *dependents) stopStep() Step {
 	if d.product == ingressNginx && c.shutdownDelay() == 0 {
 		for _, u := range d.kept {
 			if u.GetKind() == "Service" {
-				stop.note("first add Sluice's label %s to the selector of %s, and remove it once the old pods are gone: they close their ports without waiting", inPlaceLabel, idOf(u))
+				stop.note("first add Sluice's label %s to the selector of %s, and remove it once the old pods are gone: they close their ports without waiting",
+					inPlaceLabel, idOf(u))
 			}
 		}
 	}

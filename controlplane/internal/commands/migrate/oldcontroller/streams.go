@@ -40,7 +40,10 @@ func (in *Installation) stream(port int32, protocol corev1.Protocol) *stream {
 }
 
 func (in *Installation) readStreams() {
-	for setting, protocol := range sorted(map[string]corev1.Protocol{"kubernetes_tcp_services": corev1.ProtocolTCP, "kubernetes_udp_services": corev1.ProtocolUDP}) {
+	for setting, protocol := range sorted(map[string]corev1.Protocol{
+		"kubernetes_tcp_services": corev1.ProtocolTCP,
+		"kubernetes_udp_services": corev1.ProtocolUDP,
+	}) {
 		u, data := in.configMap(setting)
 		for key, value := range sorted(data) {
 			port, err := strconv.ParseUint(key, 10, 16)

@@ -132,7 +132,8 @@ func (in *Installation) readPodMetadata(r *Report) {
 		namesContainer := containsName(key, in.controller.container.Name)
 		namesPorts := strings.HasSuffix(strings.ToLower(key), "ports") && annotations[key] != "" && !in.o.InPlace
 		if namesContainer || namesPorts {
-			r.differ("adapt it in dataPlane.podAnnotations: the container dataplane listens on 8000 and 8443, unless inPlace.ports is set", "the pod's annotation %s is not carried over", key)
+			r.differ("adapt it in dataPlane.podAnnotations: the container dataplane listens on 8000 and 8443, unless inPlace.ports is set",
+				"the pod's annotation %s is not carried over", key)
 			delete(annotations, key)
 		}
 	}
@@ -146,7 +147,8 @@ func (in *Installation) reportInjection(u *unstructured.Unstructured, all ...map
 	for _, metadata := range all {
 		for key, value := range sorted(metadata) {
 			if strings.Contains(key, "inject") && isOneOf(value, "true enabled ingress") {
-				in.report(u).differ("check that it works in pods without a service account token, which data planes lack", "%s may add a sidecar, which was not checked", key)
+				in.report(u).differ("check that it works in pods without a service account token, which data planes lack",
+					"%s may add a sidecar, which was not checked", key)
 			}
 		}
 	}
@@ -217,7 +219,8 @@ func (in *Installation) readHostPorts(r *Report) {
 		// In the node's network a pod can set no sysctl, so ports below 1024 need root.
 		in.Takeover.set("dataPlane.podSecurityContext", Values{"runAsUser": 0, "sysctls": []any{}})
 		if in.product == ingressNginx && !isTrue(in.config["disable-ipv6"]) {
-			in.Warnings = append(in.Warnings, "if clients reach the nodes over IPv6, set proxy.ipFamilyPolicy=PreferDualStack; otherwise Sluice listens only on IPv4")
+			in.Warnings = append(in.Warnings,
+				"if clients reach the nodes over IPv6, set proxy.ipFamilyPolicy=PreferDualStack; otherwise Sluice listens only on IPv4")
 		}
 	default:
 		in.carryLater(r, "hostPort", "dataPlane.hostPorts", true)
@@ -228,7 +231,8 @@ func (in *Installation) readHostPorts(r *Report) {
 			old = s.ContainerPort
 		}
 		if old != s.Port {
-			r.differ("change it in proxy.streams, or close it with a firewall", "Sluice opens the port %d on the node, which the old controller does not", s.Port)
+			r.differ("change it in proxy.streams, or close it with a firewall",
+				"Sluice opens the port %d on the node, which the old controller does not", s.Port)
 		}
 	}
 	if in.o.InPlace {

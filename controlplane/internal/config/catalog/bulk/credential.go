@@ -78,6 +78,7 @@ func (r *replacer) checkHeaderFields(k *model.Kind, p *pendingEntity) error {
 // warnOfUnseenKey reports a key that a document generates, because no response can show it.
 func (r *replacer) warnOfUnseenKey(k *model.Kind, p *pendingEntity) {
 	if k.IsHashedKey(p.out) && p.given[k.KeyField] == nil && !k.IsHashedKey(p.given) && !k.IsHashedKey(p.stored) {
-		r.warnings.Add(originAt(k, p.index), "%s: no client can use this credential: hash_api_keys is on, so a generated key cannot be read; give a value", k.KeyField)
+		r.warnings.Add(originAt(k, p.index),
+			"%s: no client can use this credential: hash_api_keys is on, so a generated key cannot be read; give a value", k.KeyField)
 	}
 }

@@ -54,7 +54,8 @@ func (r *replacer) checkCustomer(k *model.Kind, p *pendingEntity) error {
 	if namesake == "" || r.names[k.Name].hasID(namesake) {
 		return nil
 	}
-	return schema.Violate("id", fmt.Sprintf("custom_id is that of %s, but username that of %s; give the id of the one that stays", r.describe(k, p.id), r.describe(k, namesake)))
+	return schema.Violate("id", fmt.Sprintf("custom_id is that of %s, but username that of %s; give the id of the one that stays",
+		r.describe(k, p.id), r.describe(k, namesake)))
 }
 
 // statesID reports whether an entity has the ID that the document gives it.

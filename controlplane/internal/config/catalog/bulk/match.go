@@ -167,7 +167,8 @@ func (r *replacer) checkCopy(k *model.Kind, p *pendingEntity) (err error) {
 	}
 	consumer := cmp.Or(model.RefID(p.given, model.FieldConsumer), schema.GetString(p.given, model.FieldConsumer))
 	if r.copiedIDs[model.CanonicalID(consumer)] && hasHashSaltedWithID(k, p.given, false) {
-		return schema.Violate(k.Declared.Traits.Password.Field, "this hash works only with the consumer's id, which another workspace has; write the password itself")
+		return schema.Violate(k.Declared.Traits.Password.Field,
+			"this hash works only with the consumer's id, which another workspace has; write the password itself")
 	}
 	eachID(p.out["config"], func(id string) {
 		if r.copiedIDs[id] {

@@ -76,7 +76,8 @@ func (m *matcher) assignByNaturalKey(ctx context.Context) error {
 			return old.id
 		}
 		if uniqueName(m.k, in) != "" {
-			m.warnings.Add(originAt(m.k, i), "name: replaces %s, whose counters, tokens and cache entries are lost; for a rename, give it that id", m.describe(m.k, old.id))
+			m.warnings.Add(originAt(m.k, i), "name: replaces %s, whose counters, tokens and cache entries are lost; for a rename, give it that id",
+				m.describe(m.k, old.id))
 		}
 		return ""
 	})

@@ -121,15 +121,18 @@ func (r *replacer) cascadeFrom(k *model.Kind, id string) error {
 		case r.isReplaced(ref.Kind, child):
 			return nil
 		case r.sync != nil && r.sync.Kept[model.Ref{Kind: ref.Kind.Name, ID: child}] != "":
-			return refuse(", but only an operator can delete its %s: declare it, with its id if you rename it", r.sync.Kept[model.Ref{Kind: ref.Kind.Name, ID: child}])
+			return refuse(", but only an operator can delete its %s: declare it, with its id if you rename it",
+				r.sync.Kept[model.Ref{Kind: ref.Kind.Name, ID: child}])
 		case ref.Kind.Schema.Runtime:
 		case !cascades:
 			return refuse(", but %s is outside %s and refers to it", r.describe(ref.Kind, child), scope)
 		case k.Name == model.Services && r.moves.fromServices[id]:
 			return refuse(" but not its routes, which would lose %s from outside %s: move or delete that first", r.describe(ref.Kind, child), scope)
 		case r.mayBeRenamed(k, id):
-			return refuse(" and creates other %s, which would lose %s from outside %s: for a rename, give the new one this id; otherwise apply the deletion first",
-				k.Name, r.describe(ref.Kind, child), scope)
+			return refuse(
+				" and creates other %s, which would lose %s from outside %s: for a rename, give the new one this id; otherwise apply the deletion first",
+				k.Name, r.describe(ref.Kind, child), scope,
+			)
 		default:
 			r.warnings.Add(review.Origin{}, "%s is outside %s, but is deleted with %s", r.describe(ref.Kind, child), scope, r.describe(k, id))
 		}

@@ -19,7 +19,13 @@ const replaceSummary = "replace the configuration"
 
 // Replace validates a declaration and writes it to tx. It calls changed for each entity that
 // changes. reviewer is nil except in a preview.
-func (w *Workspace) Replace(ctx context.Context, tx store.BulkTx, d *Declaration, reviewer *review.Reviewer, changed func(kind, id string, before, after []byte) error) error {
+func (w *Workspace) Replace(
+	ctx context.Context,
+	tx store.BulkTx,
+	d *Declaration,
+	reviewer *review.Reviewer,
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	r := &replacer{
 		selector: newSelector(ctx, w, tx, d.Selection), tx: tx, op: d.op(), isMigration: d.Migration,
 		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[model.Hash]int{},

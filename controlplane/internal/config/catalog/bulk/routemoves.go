@@ -51,8 +51,10 @@ func (r *replacer) checkTakeovers() error {
 			continue
 		}
 		err := r.eachOutsider(k, id, func(ref model.Reference, child string, _ schema.Object) error {
-			message := fmt.Sprintf("another route takes the conditions of %s, but not %s from outside the document: give this id to the route that should have it",
-				r.describe(k, id), r.describe(ref.Kind, child))
+			message := fmt.Sprintf(
+				"another route takes the conditions of %s, but not %s from outside the document: give this id to the route that should have it",
+				r.describe(k, id), r.describe(ref.Kind, child),
+			)
 			return &reject.Error{Code: reject.CodeReferencedByOthers, Name: "referenced by others", Message: message, Fields: nil}
 		})
 		if err != nil {

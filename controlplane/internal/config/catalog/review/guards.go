@@ -70,7 +70,12 @@ func (g guardKey) fields() schema.Object {
 
 // scope returns the entities of the guard's scope, the least specific first. An absent one has no ID.
 func (g guardKey) scope() []model.Ref {
-	return []model.Ref{{Kind: model.Services, ID: g.service}, {Kind: model.Routes, ID: g.route}, {Kind: entity.ConsumerGroups.Kind(), ID: g.group}, {Kind: model.Consumers, ID: g.consumer}}
+	return []model.Ref{
+		{Kind: model.Services, ID: g.service},
+		{Kind: model.Routes, ID: g.route},
+		{Kind: entity.ConsumerGroups.Kind(), ID: g.group},
+		{Kind: model.Consumers, ID: g.consumer},
+	}
 }
 
 func (g guardKey) isScopedToAny(entities map[model.Ref]bool) bool {

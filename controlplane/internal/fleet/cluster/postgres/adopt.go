@@ -53,7 +53,8 @@ func (a adoptingLeases) adopt(ctx context.Context, process string, requests []le
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	// Rows are locked in order, as for a lease.
-	_, err := a.pool.Leases.Exec(ctx, `UPDATE sluice.cluster_leases l SET shares = (l.shares - found.name) || jsonb_build_object($1::text, l.shares -> found.name)
+	_, err := a.pool.Leases.Exec(ctx,
+		`UPDATE sluice.cluster_leases l SET shares = (l.shares - found.name) || jsonb_build_object($1::text, l.shares -> found.name)
 		FROM (
 			SELECT c.key, u.name FROM unnest($2::bytea[], $3::text[]) u (key, name) JOIN sluice.cluster_leases c USING (key)
 			WHERE c.shares ? u.name AND NOT c.shares ? $1 ORDER BY c.key FOR UPDATE OF c

@@ -77,13 +77,17 @@ var _ lease.Ledger = (*Leases)(nil)
 
 // OpenLeases creates or upgrades the table.
 func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases, error) {
-	err := createMissing(ctx, pool, "sluice.cluster_stopped_holders", strings.Replace(leaseSchema, "CREATE INDEX", "CREATE INDEX IF NOT EXISTS", 1)+allowanceSchema+grantFunction+releasedFunctions)
+	err := createMissing(ctx, pool, "sluice.cluster_stopped_holders",
+		strings.Replace(leaseSchema, "CREATE INDEX", "CREATE INDEX IF NOT EXISTS", 1)+allowanceSchema+grantFunction+releasedFunctions)
 	if err != nil {
 		return nil, err
 	}
 	err = upgradeFunctions(ctx, pool)
 	if err != nil {
-		o.Logger.Warn("could not upgrade the quota functions, so counts are less exact after a crash or a restore; start one control plane as the owner of the schema", "error", err)
+		o.Logger.Warn(
+			"could not upgrade the quota functions, so counts are less exact after a crash or a restore; start one control plane as the owner of the schema",
+			"error", err,
+		)
 	}
 	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
 	keyID := binary.BigEndian.Uint64(hmac.New(sha256.New, o.Key).Sum(nil))
@@ -122,7 +126,8 @@ var (
 
 // lacksFunction returns the SQL condition that the schema has no function with a name whose source has a text.
 func lacksFunction(name, text string) string {
-	return fmt.Sprintf(`NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND proname = '%s' AND strpos(prosrc, '%s') > 0)`, name, text)
+	return fmt.Sprintf(`NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND proname = '%s' AND strpos(prosrc, '%s') > 0)`,
+		name, text)
 }
 
 // Evicted implements lease.Ledger.
@@ -260,7 +265,8 @@ func (l *Leases) Run(ctx context.Context) error {
 func (l *Leases) Sweep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	_, err := l.deleteRows(ctx, `WHERE window_end < (SELECT extract(epoch FROM now())::bigint - 10) AND asked_at < now() - interval '10 seconds' LIMIT $1`, sweepBatch)
+	_, err := l.deleteRows(ctx,
+		`WHERE window_end < (SELECT extract(epoch FROM now())::bigint - 10) AND asked_at < now() - interval '10 seconds' LIMIT $1`, sweepBatch)
 	if err != nil {
 		return err
 	}

@@ -119,7 +119,8 @@ func ReadMembers(ctx context.Context, pool *pgpool.Pool) ([]cluster.Member, erro
 	if err != nil || !exists[0] {
 		return nil, err
 	}
-	members, err := collect(ctx, pool.Quick, scanMember, "SELECT member, greatest(now() - seen_at, '0') FROM sluice.cluster_members WHERE seen_at >= now() - "+memberLifetime)
+	members, err := collect(ctx, pool.Quick, scanMember,
+		"SELECT member, greatest(now() - seen_at, '0') FROM sluice.cluster_members WHERE seen_at >= now() - "+memberLifetime)
 	return cluster.WithoutReplaced(members), err
 }
 

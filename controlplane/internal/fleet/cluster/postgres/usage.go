@@ -192,7 +192,8 @@ func (u *Usage) Horizon(ctx context.Context) (h usage.Horizon, err error) {
 }
 
 func (u *Usage) raiseHorizon(ctx context.Context, h usage.Horizon) error {
-	_, err := u.pool.Exec(ctx, `UPDATE sluice.ledger SET first_day = greatest(first_day, $1), first_month = greatest(first_month, $2)`, int32(h.Day), int32(h.Month))
+	_, err := u.pool.Exec(ctx, `UPDATE sluice.ledger SET first_day = greatest(first_day, $1), first_month = greatest(first_month, $2)`,
+		int32(h.Day), int32(h.Month))
 	return err
 }
 

@@ -108,7 +108,11 @@ type denialBulkTx struct {
 }
 
 // Merge runs the check once it has seen every change.
-func (t *denialBulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (t *denialBulkTx) Merge(
+	scope store.MergeScope,
+	keep func(kind, id string, body []byte) (bool, error),
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	err := t.BulkTx.Merge(scope, keep, func(kind, id string, before, after []byte) error {
 		t.check.note(kind, id, before, after)
 		return changed(kind, id, before, after)

@@ -99,7 +99,8 @@ func (l *jsonList) matches(body []byte) bool {
 	if len(l.filterFields) == 0 {
 		return true
 	}
-	if len(l.filterFields) == 1 && l.filterFields[0] == schema.WorkspaceID && l.v.Workspace == model.DefaultWorkspace && !bytes.Contains(body, model.WorkspaceIDKey) {
+	if len(l.filterFields) == 1 && l.filterFields[0] == schema.WorkspaceID &&
+		l.v.Workspace == model.DefaultWorkspace && !bytes.Contains(body, model.WorkspaceIDKey) {
 		return true // fast path for the common case
 	}
 	fields := schema.Peek(body, l.filterFields...)

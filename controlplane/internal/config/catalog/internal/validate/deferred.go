@@ -122,7 +122,8 @@ func isExpensive(k *model.Kind, in schema.Object, op schema.Op, stored schema.Ob
 	if k.Schema.IsExpensive(in, op, stored) {
 		return true
 	}
-	return k.Name == model.Plugins && (stringBytes(in["config"]) >= largeConfigBytes || op == schema.Update && stringBytes(stored["config"]) >= largeConfigBytes)
+	return k.Name == model.Plugins &&
+		(stringBytes(in["config"]) >= largeConfigBytes || op == schema.Update && stringBytes(stored["config"]) >= largeConfigBytes)
 }
 
 // stringBytes returns the total length of the strings in a value.
