@@ -55,8 +55,10 @@ func (r *Registry) shareEntities(custom []*pdk.Plugin, log hclog.Logger) error {
 			}
 			for _, f := range own.Schema.Fields {
 				if other := known[at].Schema.Field(f.Name); other == nil || other.Type != f.Type {
-					return fmt.Errorf("load plugin %q: daos.lua: another enabled plugin defines %s without the %s field %q; rename the entity or disable that plugin",
-						p.Name, own.Kind(), f.Type, f.Name)
+					return fmt.Errorf(
+						"load plugin %q: daos.lua: another enabled plugin defines %s without the %s field %q; rename the entity or disable that plugin",
+						p.Name, own.Kind(), f.Type, f.Name,
+					)
 				}
 			}
 			log.Warn("another enabled plugin defines the same entity; its defaults, checks and transformations apply", "plugin", p.Name, "entity", own.Kind())

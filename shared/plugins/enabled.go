@@ -22,7 +22,9 @@ func Enabled(ctx context.Context, compiled *Registry, names []string, servers []
 }
 
 // enable is Enabled without the names that the installed Lua plugins have taken.
-func enable(ctx context.Context, compiled *Registry, names []string, installed []*pdk.Plugin, servers []settings.PluginServer, log hclog.Logger) (*Registry, error) {
+func enable(
+	ctx context.Context, compiled *Registry, names []string, installed []*pdk.Plugin, servers []settings.PluginServer, log hclog.Logger,
+) (*Registry, error) {
 	if len(names) == 1 && names[0] == "bundled" && len(servers) == 0 {
 		return compiled, nil
 	}

@@ -108,8 +108,9 @@ func (r *Registry) ExplainMissing(kinds *entity.Kinds) {
 		return ""
 	}
 	if len(r.missing) > 0 {
-		kinds.ByKind("plugins").Schema.SubschemaError = "plugin '%s' not enabled or not installed; listed in 'plugins' but not found in 'lua_package_path' or at a plugin server: " +
-			strings.ReplaceAll(strings.Join(r.missing, ", "), "%", "%%")
+		kinds.ByKind("plugins").Schema.SubschemaError =
+			"plugin '%s' not enabled or not installed; listed in 'plugins' but not found in 'lua_package_path' or at a plugin server: " +
+				strings.ReplaceAll(strings.Join(r.missing, ", "), "%", "%%")
 	}
 }
 

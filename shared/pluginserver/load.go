@@ -36,7 +36,12 @@ func load(ctx context.Context, server settings.PluginServer, wanted func(name st
 	key := "pluginserver_" + strings.ReplaceAll(server.Name, "-", "_") + "_query_cmd"
 	text, err := runQuery(ctx, server.Query)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %s: %w (the binary must be installed here as well as on the data planes; alternatively, save the command's output in a .json file and set its path)", key, programName(server.Query), err)
+		return nil, nil, fmt.Errorf(
+			"%s: %s: %w (the binary must be installed here as well as on the data planes; alternatively, save the command's output in a .json file and set its path)",
+			key,
+			programName(server.Query),
+			err,
+		)
 	}
 	plugins, h, err := parseQueryOutput(text, server, wanted)
 	if err != nil {

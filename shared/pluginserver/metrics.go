@@ -87,7 +87,9 @@ func metricsFunc(hosts []*host) func(pdk.Node, []byte) []byte {
 			value      func(c *eventCount) string
 		}{
 			{"events_total", "Plugin phases run by plugin servers.", func(c *eventCount) string { return strconv.FormatInt(c.all.Load(), 10) }},
-			{"events_failed_total", "Plugin phases that failed in plugin servers.", func(c *eventCount) string { return strconv.FormatInt(c.failed.Load(), 10) }},
+			{"events_failed_total", "Plugin phases that failed in plugin servers.", func(c *eventCount) string {
+				return strconv.FormatInt(c.failed.Load(), 10)
+			}},
 			{"events_seconds_total", "Time spent in plugin servers, excluding PDK calls.", func(c *eventCount) string {
 				return strconv.FormatFloat(time.Duration(c.nanoseconds.Load()).Seconds(), 'f', 6, 64)
 			}},

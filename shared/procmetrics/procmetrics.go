@@ -37,7 +37,10 @@ var runtimeMetrics = []struct {
 	{"go_memstats_heap_inuse_bytes", gauge, "Heap bytes in spans that are in use.", []string{heapObjectsMetric, heapUnusedMetric}},
 	{"go_memstats_heap_idle_bytes", gauge, "Heap bytes waiting to be used.", []string{heapFreeMetric, heapReleasedMetric}},
 	{"go_memstats_heap_released_bytes", gauge, "Heap bytes returned to the operating system.", []string{heapReleasedMetric}},
-	{"go_memstats_heap_sys_bytes", gauge, "Heap bytes obtained from the operating system.", []string{heapObjectsMetric, heapUnusedMetric, heapFreeMetric, heapReleasedMetric}},
+	{
+		"go_memstats_heap_sys_bytes", gauge, "Heap bytes obtained from the operating system.",
+		[]string{heapObjectsMetric, heapUnusedMetric, heapFreeMetric, heapReleasedMetric},
+	},
 	{"go_memstats_heap_objects", gauge, "Heap objects allocated and not yet freed.", []string{"/gc/heap/objects:objects"}},
 	{"go_memstats_stack_inuse_bytes", gauge, "Bytes of goroutine stacks.", []string{"/memory/classes/heap/stacks:bytes"}},
 	{"go_memstats_next_gc_bytes", gauge, "Heap size at which the next garbage collection should end.", []string{"/gc/heap/goal:bytes"}},

@@ -159,7 +159,8 @@ func (l *lookup) send(ctx context.Context, network, address string, m *dns.Msg) 
 	if err != nil {
 		return nil, err
 	}
-	if !answer.Response || len(answer.Question) > 0 && (answer.Question[0].Qtype != m.Question[0].Qtype || !equalName(answer.Question[0].Name, m.Question[0].Name)) {
+	if !answer.Response ||
+		len(answer.Question) > 0 && (answer.Question[0].Qtype != m.Question[0].Qtype || !equalName(answer.Question[0].Name, m.Question[0].Name)) {
 		return nil, errors.New("DNS response does not match the query")
 	}
 	return answer, nil

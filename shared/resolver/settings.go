@@ -36,10 +36,12 @@ func optionsFromSettings(s *settings.Settings) (Options, error) {
 	if s.Bool("new_dns_client") {
 		servers, hosts, order = "resolver_address", "resolver_hosts_file", "resolver_family"
 		o.StrictSRV = true
-		o.ValidTTL, o.StaleTTL, o.ErrorTTL = s.Duration("resolver_valid_ttl"), zeroAsDisabled(s.Duration("resolver_stale_ttl")), zeroAsDisabled(s.Duration("resolver_error_ttl"))
+		o.ValidTTL, o.StaleTTL, o.ErrorTTL = s.Duration("resolver_valid_ttl"),
+			zeroAsDisabled(s.Duration("resolver_stale_ttl")), zeroAsDisabled(s.Duration("resolver_error_ttl"))
 		o.NotFoundTTL, o.CacheSize = o.ErrorTTL, s.Int("resolver_lru_cache_size")
 	} else {
-		o.ValidTTL, o.StaleTTL, o.ErrorTTL = s.Duration("dns_valid_ttl"), zeroAsDisabled(s.Duration("dns_stale_ttl")), zeroAsDisabled(s.Duration("dns_error_ttl"))
+		o.ValidTTL, o.StaleTTL, o.ErrorTTL = s.Duration("dns_valid_ttl"),
+			zeroAsDisabled(s.Duration("dns_stale_ttl")), zeroAsDisabled(s.Duration("dns_error_ttl"))
 		o.NotFoundTTL, o.CacheSize, o.NoSync = zeroAsDisabled(s.Duration("dns_not_found_ttl")), s.Int("dns_cache_size"), s.Bool("dns_no_sync")
 	}
 	o.Hosts = s.Path(hosts)

@@ -114,8 +114,10 @@ func HeaderEntry(both bool) func(v any) error {
 
 func checkCookieName(s string) error {
 	if !syntax.AllBytes(s, func(c byte) bool { return syntax.IsAlnum(c) || strings.IndexByte("!#$%&'*+-.^_`|~", c) >= 0 }) {
-		return errors.New("contains one or more invalid characters. ASCII control characters (0-31;127), space, tab and the characters " + //nolint:staticcheck // Kong's exact message
-			`()<>@,;:\"/?={}[] are not allowed.`)
+		return errors.New( //nolint:staticcheck // Kong's exact message
+			"contains one or more invalid characters. ASCII control characters (0-31;127), space, tab and the characters " +
+				`()<>@,;:\"/?={}[] are not allowed.`,
+		)
 	}
 	return nil
 }

@@ -77,7 +77,8 @@ func newClientAuth(c *settings.ClientCertificates, read pemReader) (*ClientAuth,
 		}
 	}
 	if a.Mode >= tls.VerifyClientCertIfGiven && a.CAs == nil {
-		return nil, fmt.Errorf("%s: is required with %s, and must be set to the client CAs", strings.Replace(c.Setting, "verify_client", "client_certificate", 1), c.Setting)
+		return nil, fmt.Errorf("%s: is required with %s, and must be set to the client CAs",
+			strings.Replace(c.Setting, "verify_client", "client_certificate", 1), c.Setting)
 	}
 	blocks, err := readPEMBlocks(read, c.CRL, "X509 CRL")
 	if err != nil {

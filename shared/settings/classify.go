@@ -123,7 +123,8 @@ func (l *loader) reportInvalidDirective(d *directive, err error) {
 func (l *loader) addFinding(key, setting, source string, class Class, message string) {
 	l.named[setting] = true
 	// Skip duplicates and cap the list, because a file can have thousands of directives of one kind.
-	if slices.ContainsFunc(l.findings, func(f Finding) bool { return f.Key == key && f.Message == message }) || len(l.findings) >= maxFindings && class != Restricts {
+	if slices.ContainsFunc(l.findings, func(f Finding) bool { return f.Key == key && f.Message == message }) ||
+		len(l.findings) >= maxFindings && class != Restricts {
 		return
 	}
 	f := Finding{Problem{Key: key, Source: source, Message: message}, class}
@@ -211,7 +212,8 @@ func (l *loader) warnAboutHarmlessSettings() {
 			}
 		}
 		if slices.Sort(forPlugins); len(forPlugins) > 0 {
-			l.warnings = append(l.warnings, "these environment variables are not settings, and apply only if a custom plugin reads them: "+strings.Join(forPlugins, ", "))
+			l.warnings = append(l.warnings,
+				"these environment variables are not settings, and apply only if a custom plugin reads them: "+strings.Join(forPlugins, ", "))
 		}
 		if slices.Sort(names); len(names) > 0 {
 			l.warnings = append(l.warnings, fmt.Sprintf("ignored %s that have no effect here: %s", group.sourceName, strings.Join(names, ", ")))

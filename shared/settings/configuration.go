@@ -49,7 +49,8 @@ func (s *Settings) displayValue(k *Key) any {
 	if k.Secret && text != "" {
 		return maskedValue
 	}
-	if strings.HasPrefix(k.Name, "nginx_") || slices.Contains([]string{"client_body_buffer_size", "lua_package_cpath", "mem_cache_size", "real_ip_recursive", "ssl_session_timeout"}, k.Name) {
+	if strings.HasPrefix(k.Name, "nginx_") ||
+		slices.Contains([]string{"client_body_buffer_size", "lua_package_cpath", "mem_cache_size", "real_ip_recursive", "ssl_session_timeout"}, k.Name) {
 		return text // nginx directives are shown as written
 	}
 	switch v := s.parsed[k.Name].(type) {

@@ -36,7 +36,10 @@ var directiveSpecs = []directiveSpec{
 	{"include", inAll + " main events upstream supstream", true, nil, "File or pattern with further nginx directives for the block, relative to the prefix."},
 	{"allow", inAll, true, addAccessRule, "Admits clients from an IP address, a CIDR range, unix: or all. The first matching allow or deny rule applies."},
 	{"deny", inAll, true, addAccessRule, "Refuses clients from an IP address, a CIDR range, unix: or all. Requests get 403, and streams are closed."},
-	{"set_real_ip_from", inAll, true, addRealIPPeer, "Peer that may name the client's IP address. Unlike with trusted_ips, its X-Forwarded-* headers are not trusted."},
+	{
+		"set_real_ip_from", inAll, true, addRealIPPeer,
+		"Peer that may name the client's IP address. Unlike with trusted_ips, its X-Forwarded-* headers are not trusted.",
+	},
 	{
 		"real_ip_header", inRequests, false, setField(parseText, func(b *ServerBlock) *string { return &b.RealIP.Header }),
 		"Header in which a peer in set_real_ip_from sends the client's IP address. Defaults to X-Real-IP.",
@@ -46,19 +49,34 @@ var directiveSpecs = []directiveSpec{
 		"Use the last address in real_ip_header that is not in set_real_ip_from: on or off.",
 	},
 	{"ssl_verify_client", inTLS, false, setVerifyClient, "Client certificate (mTLS) mode of ssl addresses: off, optional_no_ca, optional or on."},
-	{"ssl_client_certificate", inTLS, false, setPEMFile(func(c *ClientCertificates) *PEMFile { return &c.CAs }), "CAs that verify client certificates and are named to clients."},
-	{"ssl_trusted_certificate", inTLS, false, setPEMFile(func(c *ClientCertificates) *PEMFile { return &c.Trusted }), "Further CAs that verify client certificates but are not named to clients."},
-	{"ssl_crl", inTLS, false, setPEMFile(func(c *ClientCertificates) *PEMFile { return &c.CRL }), "Revocation lists for client certificates. Every CA of a chain needs a current one."},
+	{
+		"ssl_client_certificate", inTLS, false, setPEMFile(func(c *ClientCertificates) *PEMFile { return &c.CAs }),
+		"CAs that verify client certificates and are named to clients.",
+	},
+	{
+		"ssl_trusted_certificate", inTLS, false, setPEMFile(func(c *ClientCertificates) *PEMFile { return &c.Trusted }),
+		"Further CAs that verify client certificates but are not named to clients.",
+	},
+	{
+		"ssl_crl", inTLS, false, setPEMFile(func(c *ClientCertificates) *PEMFile { return &c.CRL }),
+		"Revocation lists for client certificates. Every CA of a chain needs a current one.",
+	},
 	{
 		"ssl_verify_depth", inTLS, false, setField(parseCount, func(b *ServerBlock) *int { return &b.Clients.Depth }),
 		"Maximum number of intermediate CAs above a client certificate. Defaults to 1.",
 	},
 	{"ssl_protocols", inTLS, false, setProtocols, "TLS versions accepted from clients, separated by spaces. Defaults to ssl_protocols."},
-	{"add_header", inRequests, true, addHeader, "Response header to add, as a name, a value that may contain variables, and optionally always to cover error responses."},
+	{
+		"add_header", inRequests, true, addHeader,
+		"Response header to add, as a name, a value that may contain variables, and optionally always to cover error responses.",
+	},
 	{"proxy_hide_header", inProxy, true, hideHeader, "Header to remove from upstream responses."},
 	{"grpc_hide_header", inProxy, true, hideHeader, "Like proxy_hide_header, for grpc and grpcs services."},
 	{
-		"proxy_next_upstream", inProxies, false, setRetryConditions,
+		"proxy_next_upstream",
+		inProxies,
+		false,
+		setRetryConditions,
 		"When a request is retried: off, or any of error, timeout, invalid_header, non_idempotent and statuses such as http_502. Defaults to error timeout. For streams, on or off.",
 	},
 	{"proxy_next_upstream_tries", inProxies, false, setRetryTries, "Maximum number of attempts, whatever the service's retries; 0 is unlimited."},
@@ -258,7 +276,10 @@ func setRetryConditions(b *ServerBlock, d *directive) (err error) {
 		} else if status := retryStatuses[strings.ToLower(word)]; status != 0 {
 			conditions.Statuses = append(conditions.Statuses, status)
 		} else {
-			return fmt.Errorf("%q is not one of: error, timeout, invalid_header, http_403, http_404, http_429, http_500, http_502, http_503, http_504, non_idempotent, off", word)
+			return fmt.Errorf(
+				"%q is not one of: error, timeout, invalid_header, http_403, http_404, http_429, http_500, http_502, http_503, http_504, non_idempotent, off",
+				word,
+			)
 		}
 	}
 	if *flags["off"] {

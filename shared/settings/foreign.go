@@ -91,7 +91,10 @@ var kongRules = []kongSettingRule{
 	{"admin_gui_ssl_cert", ControlPlane, classUnlessDisabled(Changes), "the web UI uses admin_ssl_cert"},
 	{"admin_gui_csp_header admin_gui_csp_header_value", ControlPlane, classUnlessDisabled(Changes), "use nginx_http_add_header"},
 	{"audit_log_signing_key", ControlPlane, classUnlessDisabled(Changes), "audit log entries are not signed"},
-	{"audit_log_payload_exclude", ControlPlane, classUnlessDisabled(Changes, "token, secret, password"), "the audit log masks the fields that schemas mark as secret"},
+	{
+		"audit_log_payload_exclude", ControlPlane, classUnlessDisabled(Changes, "token, secret, password"),
+		"the audit log masks the fields that schemas mark as secret",
+	},
 	{"keyring_enabled", ControlPlane, classUnlessDisabled(Changes), "set store_encryption_key to encrypt the store"},
 	{"pg_iam_auth* pg_azure_* pg_gcp_* pg_oauth_*", ControlPlane, classifyTokenLogin, tokenLoginHint},
 	{"portal custom_plugin_streaming_enabled", ControlPlane, classUnlessDisabled(Changes), ""},

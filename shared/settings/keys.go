@@ -10,7 +10,9 @@ var (
 	flavors  = []string{"traditional_compatible", "traditional", "expressions"}
 	tlsNames = []string{"TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"}
 	// instruments are Kong's tracing instrumentations. db_query and http_client create no spans here.
-	instruments = []string{"off", "all", "request", "router", "balancer", "plugin_rewrite", "plugin_access", "plugin_header_filter", "dns_query", "db_query", "http_client"}
+	instruments = []string{
+		"off", "all", "request", "router", "balancer", "plugin_rewrite", "plugin_access", "plugin_header_filter", "dns_query", "db_query", "http_client",
+	}
 	recordTypes = []string{"LAST", "SRV", "A", "AAAA", "CNAME"}
 	// headerNames are the valid values of the headers setting, including the two token groups.
 	headerNames = []string{
@@ -115,7 +117,14 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 		OneOf:       []string{"3.9", "3.15"},
 		Description: "Kong version whose number, fields and defaults the Admin API and declarative files have. 3.15 is Kong Enterprise. Stored entities keep their values until they are replaced.",
 	},
-	{Name: "store_url", Kind: String, Planes: ControlPlane, Secret: true, Own: true, Description: "PostgreSQL URL of a store that several control planes share, such as postgres://user:password@host1,host2/database; unset keeps the store in a file in the prefix."},
+	{
+		Name:        "store_url",
+		Kind:        String,
+		Planes:      ControlPlane,
+		Secret:      true,
+		Own:         true,
+		Description: "PostgreSQL URL of a store that several control planes share, such as postgres://user:password@host1,host2/database; unset keeps the store in a file in the prefix.",
+	},
 	{
 		Name:        "use_kong_database",
 		Kind:        Bool,
@@ -743,7 +752,14 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 
 	// Secrets.
 	{Name: "vault_env_prefix", Kind: String, Planes: DataPlane, Description: "Prefix added to environment variable names in {vault://env/...}."},
-	{Name: "vault_file_path", Kind: Path, Default: "/run/secrets", Planes: DataPlane, Own: true, Description: "Directory of the secrets in {vault://file/...}."},
+	{
+		Name:        "vault_file_path",
+		Kind:        Path,
+		Default:     "/run/secrets",
+		Planes:      DataPlane,
+		Own:         true,
+		Description: "Directory of the secrets in {vault://file/...}.",
+	},
 
 	// Clustering.
 	{
@@ -814,7 +830,13 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 		Description: "Server name (SNI) that a joined node, or one with cluster_mtls=pki, sends to the control plane. With pki, the certificate must have it, and it defaults to the host of cluster_control_plane. A joined node's default ends in .cluster.sluice.internal.",
 	},
 	{Name: "cluster_use_proxy", Kind: Bool, Default: "off", Planes: DataPlane, Description: "Connect to the control plane through proxy_server."},
-	{Name: "proxy_server", Kind: URL, Planes: DataPlane, Secret: true, Description: "HTTP proxy for cluster_use_proxy, as http://user:password@host:port or with https."},
+	{
+		Name:        "proxy_server",
+		Kind:        URL,
+		Planes:      DataPlane,
+		Secret:      true,
+		Description: "HTTP proxy for cluster_use_proxy, as http://user:password@host:port or with https.",
+	},
 	{
 		Name:        "proxy_server_ssl_verify",
 		Kind:        Bool,

@@ -138,7 +138,8 @@ func (l *Listener) checkUDP() error {
 		case datagrams:
 			return fmt.Errorf("%s: udp cannot be combined with %s", l.Address, flag)
 		default:
-			return fmt.Errorf("%s: quic uses UDP and cannot be combined with %s; repeat the address for TCP, as in 0.0.0.0:8443 ssl http2, 0.0.0.0:8443 quic", l.Address, flag)
+			return fmt.Errorf("%s: quic uses UDP and cannot be combined with %s; repeat the address for TCP, as in 0.0.0.0:8443 ssl http2, 0.0.0.0:8443 quic",
+				l.Address, flag)
 		}
 	}
 	return nil
@@ -182,7 +183,10 @@ func (l *Listener) applyFlag(flag string) error {
 			l.KeepAlive = v
 			return nil
 		}
-		return fmt.Errorf("unknown flag %q; expected ssl, http2, quic, udp, proxy_protocol, reuseport, bind, deferred, backlog=N, ipv6only=on|off, so_keepalive=on|off|idle:interval:count", flag)
+		return fmt.Errorf(
+			"unknown flag %q; expected ssl, http2, quic, udp, proxy_protocol, reuseport, bind, deferred, backlog=N, ipv6only=on|off, so_keepalive=on|off|idle:interval:count",
+			flag,
+		)
 	}
 	return nil
 }

@@ -289,7 +289,9 @@ func (l *loader) setFromFile(key, path, name string, environ []string) {
 		return
 	}
 	source := "environment " + name
-	if without := strings.TrimSuffix(name, "_FILE"); slices.ContainsFunc(environ, func(pair string) bool { return strings.HasPrefix(pair, without+"=") && pair != without+"=" }) {
+	if without := strings.TrimSuffix(name, "_FILE"); slices.ContainsFunc(environ, func(pair string) bool {
+		return strings.HasPrefix(pair, without+"=") && pair != without+"="
+	}) {
 		l.addProblem(key, source, "%s is also set", without)
 		return
 	}
@@ -519,7 +521,9 @@ func (l *loader) warnAboutKongFallback() {
 	for _, name := range []string{"declarative_config", "declarative_config_string"} {
 		if _, isSet := l.values[name]; isSet {
 			l.named[sluiceEnvPrefix+strings.ToUpper(name)] = true
-			l.warnings = append(l.warnings, "ignored "+name+": a data plane does not load it; to start without a control plane or disk cache, set cluster_fallback_config to a copy of another node's cache directory")
+			l.warnings = append(l.warnings,
+				"ignored "+name+
+					": a data plane does not load it; to start without a control plane or disk cache, set cluster_fallback_config to a copy of another node's cache directory")
 		}
 	}
 }

@@ -14,7 +14,8 @@ var (
 	kongSecrets = []string{"pg_ro_password", "license_data", "admin_gui_ssl_cert_key", "status_ssl_cert_key"}
 	// prefixSecrets are the files and directories in a plane's prefix that hold secrets.
 	prefixSecrets = []string{
-		".reload-*", ".request_debug_token", "admin.token*", "cache", "cluster-ca.key", "cluster-identity.*", "cluster.key", "sluice.db*", "ssl/default*.key", "ssl/admin-default*.key", "tmp",
+		".reload-*", ".request_debug_token", "admin.token*", "cache", "cluster-ca.key", "cluster-identity.*", "cluster.key", "sluice.db*",
+		"ssl/default*.key", "ssl/admin-default*.key", "tmp",
 	}
 )
 

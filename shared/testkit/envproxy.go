@@ -31,7 +31,9 @@ func WithEnvProxy(t *testing.T, test func(p *EnvProxy)) {
 	t.Helper()
 	const marker = "TESTKIT_ENV_PROXY"
 	if os.Getenv(marker) == "" {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short())) //nolint:gosec // the test binary
+		cmd := exec.CommandContext( //nolint:gosec // the test binary
+			t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short()),
+		)
 		cmd.Env = append(os.Environ(), marker+"=1")
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
 			t.Fatalf("%v\n%s", err, out)

@@ -158,7 +158,8 @@ func (c chain) access(x *pdk.Exchange) error {
 		r.phase = phaseRequest
 		n, end := len(x.Request.Header.Fields())+requestPseudoHeaders, !hasBody
 		paused, err := g.invokeCallback(func(i *instance) api.Function { return i.onRequestHeaders }, true, g.headerArgs(n, end)...)
-		if paused && hasBody && g.f.m.wantsRequestBody && err == nil { // a filter may pause on the headers to wait for the body, as other Proxy-Wasm hosts allow
+		// a filter may pause on the headers to wait for the body, as other Proxy-Wasm hosts allow
+		if paused && hasBody && g.f.m.wantsRequestBody && err == nil {
 			paused, err = r.filterRequestBody(g, true)
 		}
 		if paused && err == nil {

@@ -126,7 +126,8 @@ func (c *call) kongProperty(x *pdk.Exchange, name string) (string, bool) {
 	case "request.port":
 		return strconv.Itoa(int(q.Local.Port())), true
 	case "response.source":
-		return map[pdk.Source]string{pdk.SourceUpstream: "service", pdk.SourceExit: "exit"}[x.Source], x.Source == pdk.SourceUpstream || x.Source == pdk.SourceExit
+		return map[pdk.Source]string{pdk.SourceUpstream: "service", pdk.SourceExit: "exit"}[x.Source],
+			x.Source == pdk.SourceUpstream || x.Source == pdk.SourceExit
 	case "router.route":
 		return encodeEntity(x.Route), x.Route != nil
 	case "router.service":

@@ -33,10 +33,12 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "header_name", Type: schema.String, Default: "Kong-Request-ID"}.Described("Request header for the ID. A value that the client sent is kept."),
+			schema.Field{Name: "header_name", Type: schema.String, Default: "Kong-Request-ID"}.
+				Described("Request header for the ID. A value that the client sent is kept."),
 			schema.OneOf("uuid", "uuid#counter", "tracker").Named("generator").Defaults("uuid#counter").AsRequired().
 				Described("ID format: a random UUID, a per-process UUID with a counter, or a tracker made of connection details and the time."),
-			schema.Field{Name: "echo_downstream", Type: schema.Boolean, Default: false, Required: true}.Described("Also return the ID to the client, in the same header."),
+			schema.Field{Name: "echo_downstream", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Also return the ID to the client, in the same header."),
 		).With(schema.Public, "header_name"),
 	},
 }

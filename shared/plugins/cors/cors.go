@@ -41,15 +41,22 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.ArrayOf(schema.Field{Type: schema.String, RegexSize: schema.RegexSize, Check: checkOrigin, CheckName: "origin"}).Named("origins").
 				Described("Origins whose scripts may read responses: *, exact values with scheme and port, or regular expressions that match in full. Unset allows any."),
-			schema.ArrayOf(schema.Field{Type: schema.String}).Named("headers").Described("Request headers that preflight responses allow. Unset allows all that the browser asks for."),
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("headers").
+				Described("Request headers that preflight responses allow. Unset allows all that the browser asks for."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("exposed_headers").Described("Response headers that scripts may read."),
-			schema.ArrayOf(schema.OneOf(methods...)).Named("methods").Defaults(allMethods()).Described("Methods that preflight responses allow. Browsers always allow GET, HEAD and POST, and the plugin refuses no method."),
+			schema.ArrayOf(schema.OneOf(methods...)).Named("methods").Defaults(allMethods()).
+				Described("Methods that preflight responses allow. Browsers always allow GET, HEAD and POST, and the plugin refuses no method."),
 			schema.Field{Name: "max_age", Type: schema.Number}.Described("Seconds for which browsers may cache a preflight response."),
-			schema.Field{Name: "credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Let the allowed origins send cookies and read the responses. If origins is unset or has *, that is every site."),
-			schema.Field{Name: "private_network", Type: schema.Boolean, Default: false, Required: true}.Described("Allow private network access from public sites."),
-			schema.Field{Name: "preflight_continue", Type: schema.Boolean, Default: false, Required: true}.Described("Pass preflight requests on to later plugins and the upstream, which must then set the CORS headers."),
-			schema.Field{Name: "allow_origin_absent", Type: schema.Boolean, Default: true}.AsExtra().Described("Whether requests without an Origin header get CORS headers."),
-			schema.Field{Name: "allow_requested_method", Type: schema.Boolean}.AsExtra().Described("Allow the method that a preflight request asks for, in place of methods."),
+			schema.Field{Name: "credentials", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Let the allowed origins send cookies and read the responses. If origins is unset or has *, that is every site."),
+			schema.Field{Name: "private_network", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Allow private network access from public sites."),
+			schema.Field{Name: "preflight_continue", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Pass preflight requests on to later plugins and the upstream, which must then set the CORS headers."),
+			schema.Field{Name: "allow_origin_absent", Type: schema.Boolean, Default: true}.AsExtra().
+				Described("Whether requests without an Origin header get CORS headers."),
+			schema.Field{Name: "allow_requested_method", Type: schema.Boolean}.AsExtra().
+				Described("Allow the method that a preflight request asks for, in place of methods."),
 			schema.Field{Name: "preflight_exposed_headers", Type: schema.Boolean}.AsExtra().Described("Send exposed_headers in preflight responses too."),
 			schema.Field{Name: "ingress_nginx", Type: schema.Boolean}.AsExtra().
 				Described("Respond to allowed origins as ingress-nginx does: all headers on every response, 204 to every OPTIONS request, and * even with credentials."),

@@ -47,7 +47,8 @@ func configField() schema.Field {
 		schema.OneOf("counter", "gauge", "histogram", "meter", "set", "timer", "distribution").Named("stat_type").AsRequired().
 			Described("Metric type."),
 		schema.ArrayOf(schema.Field{Type: schema.String, Match: "^.*[^:]$"}).Named("tags").Described("Additional tags."),
-		schema.Field{Name: "sample_rate", Type: schema.Number, Between: []float64{0, 1}}.Described("Sample rate reported to the agent. The metric is still sent for every request."),
+		schema.Field{Name: "sample_rate", Type: schema.Number, Between: []float64{0, 1}}.
+			Described("Sample rate reported to the agent. The metric is still sent for every request."),
 		schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Described("Field that identifies the consumer. Unset omits the tag."),
 	)
 	metric.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
@@ -77,8 +78,12 @@ func configField() schema.Field {
 		[]schema.Field{
 			schema.Queue(),
 			schema.ArrayOf(metric).Named("metrics").AsRequired().Defaults([]any{
-				defaultMetric("request_count", "counter"), defaultMetric("latency", "timer"), defaultMetric("request_size", "timer"), defaultMetric("response_size", "timer"),
-				defaultMetric("upstream_latency", "timer"), defaultMetric("kong_latency", "timer"),
+				defaultMetric("request_count", "counter"),
+				defaultMetric("latency", "timer"),
+				defaultMetric("request_size", "timer"),
+				defaultMetric("response_size", "timer"),
+				defaultMetric("upstream_latency", "timer"),
+				defaultMetric("kong_latency", "timer"),
 			}).Described("Metrics to send. A list replaces all of the default ones."),
 		},
 	)...).With(schema.Public, "prefix service_name_tag status_tag consumer_tag route_name_tag metrics.tags")
@@ -123,7 +128,13 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	for _, d := range []struct {
 		field *string
 		value string
-	}{{&c.Host, cmp.Or(os.Getenv("KONG_DATADOG_AGENT_HOST"), "localhost")}, {&c.Prefix, "kong"}, {&c.ServiceNameTag, "name"}, {&c.StatusTag, "status"}, {&c.ConsumerTag, "consumer"}} {
+	}{
+		{&c.Host, cmp.Or(os.Getenv("KONG_DATADOG_AGENT_HOST"), "localhost")},
+		{&c.Prefix, "kong"},
+		{&c.ServiceNameTag, "name"},
+		{&c.StatusTag, "status"},
+		{&c.ConsumerTag, "consumer"},
+	} {
 		if *d.field == "" {
 			*d.field = d.value
 		}

@@ -31,7 +31,8 @@ var Plugin = &pdk.Plugin{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Path().Named("graphql_server_path").Defaults("/graphql").AsRequired().Described("Path of the GraphQL endpoint. It replaces the service's path."),
+			schema.Path().Named("graphql_server_path").Defaults("/graphql").AsRequired().
+				Described("Path of the GraphQL endpoint. It replaces the service's path."),
 		).DefaultingNulls(),
 	}},
 	Build:    pdk.Build(func(_ pdk.Env, c config) (pdk.Phases, error) { return pdk.Phases{Access: c.access}, nil }),

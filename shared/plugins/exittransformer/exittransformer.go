@@ -36,8 +36,10 @@ var pluginSchema = &schema.Schema{
 			Reach:       schema.ReachEnvironment | schema.ReachAllTraffic,
 			Description: "Lua chunks that each return a function, which takes and returns status, body and headers.",
 		},
-		schema.Field{Name: "handle_unknown", Type: schema.Boolean, Default: false}.Described("Also transforms the 404 for a request without a route. The plugin must be global."),
-		schema.Field{Name: "handle_unexpected", Type: schema.Boolean, Default: false}.Described("Also transforms a 400 that precedes routing. The plugin must be global."),
+		schema.Field{Name: "handle_unknown", Type: schema.Boolean, Default: false}.
+			Described("Also transforms the 404 for a request without a route. The plugin must be global."),
+		schema.Field{Name: "handle_unexpected", Type: schema.Boolean, Default: false}.
+			Described("Also transforms a 400 that precedes routing. The plugin must be global."),
 	)},
 }
 

@@ -11,5 +11,7 @@ var Hints = schema.Hints{
 	Category:  layout.Transformations,
 	First:     layout.Paths("functions handle_unknown handle_unexpected"),
 	Multiline: layout.Paths("functions"),
-	Rules:     []schema.Rule{schema.Ignored("handle_*").If("/route /service /consumer /consumer_group").Because("only a global plugin sees requests without a route")},
+	Rules: []schema.Rule{
+		schema.Ignored("handle_*").If("/route /service /consumer /consumer_group").Because("only a global plugin sees requests without a route"),
+	},
 }

@@ -30,7 +30,9 @@ var pluginSchema = &schema.Schema{
 				Described("Header of the authorization response that names the user for rate limits, caches and logs. Defaults to the first of upstream_headers with a usual name, such as X-Auth-Request-User, Remote-User or X-User-Id."),
 			authserver.PolicyOnlyField(),
 			schema.Field{Name: "signin_url", Type: schema.String, LenMin: new(1)}.
-				Described("URL or path to redirect to instead of responding 401. It may contain $scheme, $host, $http_host, $remote_addr, $request_method, $uri, $is_args, $args, $request_uri and $escaped_request_uri."),
+				Described(
+					"URL or path to redirect to instead of responding 401. It may contain $scheme, $host, $http_host, $remote_addr, $request_method, $uri, $is_args, $args, $request_uri and $escaped_request_uri.",
+				),
 			schema.Field{Name: "timeout", Type: schema.Integer, Default: 5000, Required: true, Between: []float64{1, 300000}}.
 				Described("Timeout of the whole authorization request, in milliseconds."),
 			schema.Field{Name: "ssl_verify", Type: schema.Boolean, Default: true, Required: true}.

@@ -45,8 +45,10 @@ func configField() schema.Field {
 	f.Fields = append(slices.DeleteFunc(f.Fields, func(field schema.Field) bool { return !slices.Contains(shared, field.Name) }),
 		schema.OneOf("ip", "credential", "consumer").Named("identifier").Defaults("consumer").
 			Described("Whose queries are counted together. The client's IP address is used when a request has no such identity."),
-		schema.OneOf(counter.Cluster, counter.Redis).Named("strategy").Defaults(counter.Cluster).Described("Where to count: through the control plane, or in Redis."),
-		schema.OneOf("default", "node_quantifier").Named("cost_strategy").Defaults("default").Described("Whether every field has a cost, or only decorated ones."),
+		schema.OneOf(counter.Cluster, counter.Redis).Named("strategy").Defaults(counter.Cluster).
+			Described("Where to count: through the control plane, or in Redis."),
+		schema.OneOf("default", "node_quantifier").Named("cost_strategy").Defaults("default").
+			Described("Whether every field has a cost, or only decorated ones."),
 		schema.Field{
 			Name:        "score_factor",
 			Type:        schema.Number,

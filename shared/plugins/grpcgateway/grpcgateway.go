@@ -156,7 +156,8 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, last bool) ([]byte, e
 			out, err = transcode.AppendJSONFor(x, out, c.rule.method.Output(), message)
 		}
 		if err != nil {
-			p.env.Logger().Warn("cannot convert the upstream message to JSON", "request_id", strings.Clone(x.ID), "method", c.rule.method.FullName(), "error", err)
+			p.env.Logger().Warn("cannot convert the upstream message to JSON",
+				"request_id", strings.Clone(x.ID), "method", c.rule.method.FullName(), "error", err)
 			return nil, err
 		}
 	}

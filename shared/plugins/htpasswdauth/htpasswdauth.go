@@ -43,7 +43,8 @@ var pluginSchema = &schema.Schema{
 				MatchNone: []schema.Pattern{{Pattern: "%c", Err: "contains a control character"}},
 			}.
 				Described("Realm in WWW-Authenticate."),
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.Described("Remove the Authorization header before proxying."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.
+				Described("Remove the Authorization header before proxying."),
 		).With(schema.Public, "realm"),
 	},
 }

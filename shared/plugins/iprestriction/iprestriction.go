@@ -36,7 +36,8 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.IPOrCIDR()).Named("allow").Described("IP addresses and CIDR ranges to allow. If any are listed, all others are denied."),
 			schema.ArrayOf(schema.IPOrCIDR()).Named("deny").Described("IP addresses and CIDR ranges to deny, even if allow includes them."),
 			schema.Field{Name: "status", Type: schema.Number}.AsOptional().Described("Status for denied requests. Defaults to 403."),
-			schema.Field{Name: "message", Type: schema.String}.AsOptional().Described("Message for denied requests. The default includes the client's address."),
+			schema.Field{Name: "message", Type: schema.String}.AsOptional().
+				Described("Message for denied requests. The default includes the client's address."),
 		).With(schema.Public, "message"),
 	},
 	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.allow", "config.deny"}}},
@@ -99,7 +100,8 @@ func unmapPrefix(p netip.Prefix) netip.Prefix {
 func (p *plugin) checkClientIP(x *pdk.Exchange) error {
 	a := x.Request.Client.Addr().Unmap().WithZone("") // drop the IPv6 zone, because netip.Prefix.Contains is false for addresses with one
 	if !a.IsValid() {
-		return x.WithReason("the client has no IP address, as on a Unix socket, to compare with allow and deny").Fail(403, "Cannot identify the client IP address, unix domain sockets are not supported.")
+		return x.WithReason("the client has no IP address, as on a Unix socket, to compare with allow and deny").
+			Fail(403, "Cannot identify the client IP address, unix domain sockets are not supported.")
 	}
 	if !p.deny.Contains(a) && (p.allow.Len() == 0 || p.allow.Contains(a)) {
 		return nil

@@ -95,7 +95,8 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	text, count := p.findToken(x)
 	switch {
 	case count > 1:
-		return p.failure("Multiple tokens provided", true).WithReason(reason.Format(&x.Text, "different tokens in the request: expected one, but got %v", p.missing.Arrived(x))), nil
+		return p.failure("Multiple tokens provided", true).
+			WithReason(reason.Format(&x.Text, "different tokens in the request: expected one, but got %v", p.missing.Arrived(x))), nil
 	case count == 0:
 		return p.noToken.WithReason(p.missing.Reason(x)), nil
 	}
@@ -124,7 +125,8 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	}
 	consumer := auth.Consumer(x, c.Consumer.ID)
 	if consumer == nil {
-		return p.failure(fmt.Sprintf("Could not find consumer for '%s=%s'", p.KeyClaimName, c.Key), true).WithReason("the credential's consumer does not exist"), nil
+		return p.failure(fmt.Sprintf("Could not find consumer for '%s=%s'", p.KeyClaimName, c.Key), true).
+			WithReason("the credential's consumer does not exist"), nil
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Key, Token: text, Entity: c})
 	return auth.Failure{}, nil

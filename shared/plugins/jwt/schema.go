@@ -16,20 +16,26 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.SetOf(schema.Field{Type: schema.String}).Named("uri_param_names").Defaults([]any{"jwt"}).Described("Query parameters to read the token from."),
+			schema.SetOf(schema.Field{Type: schema.String}).Named("uri_param_names").Defaults([]any{"jwt"}).
+				Described("Query parameters to read the token from."),
 			schema.SetOf(schema.Field{Type: schema.String}).Named("cookie_names").Defaults([]any{}).Described("Cookies to read the token from."),
-			schema.Field{Name: "key_claim_name", Type: schema.String, Default: "iss"}.Described("Claim whose value must equal the key of a consumer's JWT credential. That credential verifies the signature."),
+			schema.Field{Name: "key_claim_name", Type: schema.String, Default: "iss"}.
+				Described("Claim whose value must equal the key of a consumer's JWT credential. That credential verifies the signature."),
 			schema.Field{Name: "secret_is_base64", Type: schema.Boolean, Default: false, Required: true}.Described("Decode credential secrets from base64."),
-			schema.SetOf(schema.OneOf("exp", "nbf")).Named("claims_to_verify").Described("Time claims that a token must have and meet, or it gets 401. Without exp here, expired tokens are accepted."),
-			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
-			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.Described("Also authenticate OPTIONS requests. If false, every OPTIONS request passes without credentials."),
+			schema.SetOf(schema.OneOf("exp", "nbf")).Named("claims_to_verify").
+				Described("Time claims that a token must have and meet, or it gets 401. Without exp here, expired tokens are accepted."),
+			schema.Field{Name: "anonymous", Type: schema.String}.
+				Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
+			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.
+				Described("Also authenticate OPTIONS requests. If false, every OPTIONS request passes without credentials."),
 			schema.Field{
 				Name:    "maximum_expiration",
 				Type:    schema.Number,
 				Default: 0,
 				Between: []float64{0, 31536000},
 			}.Described("Maximum remaining lifetime of a token, in seconds; one that expires later gets 401. 0 is unlimited."),
-			schema.SetOf(schema.Field{Type: schema.String}).Named("header_names").Defaults([]any{"authorization"}).Described("Headers to read the token from. A value that does not start with Bearer is ignored."),
+			schema.SetOf(schema.Field{Type: schema.String}).Named("header_names").Defaults([]any{"authorization"}).
+				Described("Headers to read the token from. A value that does not start with Bearer is ignored."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
 		).With(schema.Public, "uri_param_names cookie_names key_claim_name anonymous header_names realm"),
 	},

@@ -57,7 +57,10 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	}
 	method := gojwt.GetSigningMethod(cmp.Or(algorithmAliases[header.alg], header.alg))
 	if header.alg == "none" || method == nil {
-		return v, refusal{"Bad token; invalid alg", reason.Format(t, "the token's alg is %v, which is not a supported signature algorithm", reason.Unverified(header.alg))}
+		return v, refusal{
+			"Bad token; invalid alg",
+			reason.Format(t, "the token's alg is %v, which is not a supported signature algorithm", reason.Unverified(header.alg)),
+		}
 	}
 	signature, err := decodeSegment(signatureText)
 	if err != nil {
@@ -69,7 +72,10 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	}
 	switch {
 	case name.Type == gjson.Null:
-		return v, refusal{"No mandatory '" + p.KeyClaimName + "' in claims", reason.Format(t, "the token has no claim %v, which key_claim_name requires", p.KeyClaimName)}
+		return v, refusal{
+			"No mandatory '" + p.KeyClaimName + "' in claims",
+			reason.Format(t, "the token has no claim %v, which key_claim_name requires", p.KeyClaimName),
+		}
 	case name.Str == "":
 		return v, refusal{"Invalid '" + p.KeyClaimName + "' in claims", reason.Format(t, "the token's claim %v is empty or not a string", p.KeyClaimName)}
 	}

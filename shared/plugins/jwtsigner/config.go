@@ -87,7 +87,8 @@ func checkConfig(v any) error {
 	for _, kind := range []string{accessToken, channelToken} {
 		algorithm := kind + "_signing_algorithm"
 		if usesGeneratedKeys(o, kind) && strings.HasPrefix(schema.GetString(o, algorithm), "HS") {
-			return schema.Violate(algorithm, "HMAC with a generated keyset is "+schema.MsgUnsupported+", because its JWKS would publish the secret; use a keyset URL")
+			return schema.Violate(algorithm,
+				"HMAC with a generated keyset is "+schema.MsgUnsupported+", because its JWKS would publish the secret; use a keyset URL")
 		}
 		for _, source := range []string{kind + "_jwks_uri", kind + "_keyset"} {
 			if (o[source+"_client_username"] == nil) != (o[source+"_client_password"] == nil) {

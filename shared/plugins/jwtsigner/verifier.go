@@ -159,7 +159,8 @@ func (v *verifier) readJWT(x *pdk.Exchange, t *token, raw string, verify bool) e
 // introspect fills in t for an opaque token, and returns the introspection response.
 func (v *verifier) introspect(x *pdk.Exchange, t *token, raw string) (string, error) {
 	if v.introspection == nil {
-		return "", idp.Explain(errors.New("the token is opaque, but introspection is not configured"), "%v; introspection is not configured", reason.Plain(reason.Malformed(nil, raw)))
+		return "", idp.Explain(errors.New("the token is opaque, but introspection is not configured"),
+			"%v; introspection is not configured", reason.Plain(reason.Malformed(nil, raw)))
 	}
 	call := idp.NewCall(x, &idp.Client{Authorization: v.Authorization})
 	call.Args, _ = url.ParseQuery(v.BodyArgs) // the schema has checked it

@@ -119,7 +119,8 @@ func (a *advancedPlugin) authorize(x *pdk.Exchange, username, password string) (
 				x.Request.Header.Del("Authorization")
 				x.Request.Header.Del("Proxy-Authorization")
 			}
-			return a.unauthorized.WithReason(reason.Format(&x.Text, "no consumer matches the LDAP user %v by %v, and consumer_optional is false", reason.Unverified(username), a.c.ConsumerBy)), nil
+			return a.unauthorized.WithReason(reason.Format(&x.Text, "no consumer matches the LDAP user %v by %v, and consumer_optional is false",
+				reason.Unverified(username), a.c.ConsumerBy)), nil
 		}
 		credential.ConsumerID = consumer.ID
 	}

@@ -49,7 +49,9 @@ func (r *revocationChecker) crlStatus(c, issuer *x509.Certificate) (revocationSt
 
 // distributionPointStatus returns the status of c from the complete CRL at an address and its delta
 // CRL, if there is one. reasons is the mask of revocation reasons that these CRLs cover.
-func (r *revocationChecker) distributionPointStatus(address string, point distributionPoint, c, issuer *x509.Certificate) (s revocationStatus, reasons int, _ error) {
+func (r *revocationChecker) distributionPointStatus(
+	address string, point distributionPoint, c, issuer *x509.Certificate,
+) (s revocationStatus, reasons int, _ error) {
 	complete, err := r.loadCRL(address, "", issuer)
 	if err != nil || complete.crl == nil {
 		return complete.status(c), 0, err

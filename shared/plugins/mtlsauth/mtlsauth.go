@@ -100,7 +100,9 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	}
 	consumer, credential := p.findConsumer(x, id)
 	if consumer == nil {
-		why := reason.Format(&x.Text, "no consumer matches the client certificate: its names are %v, which no credential for its CA has as subject_name, and no consumer in %v", id.names, p.ConsumerBy)
+		why := reason.Format(&x.Text,
+			"no consumer matches the client certificate: its names are %v, which no credential for its CA has as subject_name, and no consumer in %v",
+			id.names, p.ConsumerBy)
 		return auth.Failure{Status: 401, Message: "Unauthorized", Reason: why}, nil
 	}
 	credential.ConsumerID = consumer.ID

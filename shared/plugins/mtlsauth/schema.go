@@ -18,10 +18,13 @@ var pluginSchema = &schema.Schema{
 			boolField("send_ca_dn", false, "Whether the handshake sends the names of the CAs to the client."),
 			schema.ArrayOf(schema.OneOf("username", "custom_id")).Named("consumer_by").Defaults([]any{"username", "custom_id"}).
 				Described("Consumer fields that are compared with the subject names when no credential matches."),
-			schema.Field{Name: "default_consumer", Type: schema.String}.Described("ID or username of the consumer for trusted certificates that match no other."),
-			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer for requests that fail authentication. Without it they get 401."),
+			schema.Field{Name: "default_consumer", Type: schema.String}.
+				Described("ID or username of the consumer for trusted certificates that match no other."),
+			schema.Field{Name: "anonymous", Type: schema.String}.
+				Described("ID or username of the consumer for requests that fail authentication. Without it they get 401."),
 			boolField("skip_consumer_lookup", false, "Whether every trusted certificate is accepted without a consumer."),
-			schema.OneOf("CN", "DN").Named("authenticated_group_by").Defaults("CN").Described("Part of the subject that acl sees as a group, with skip_consumer_lookup."),
+			schema.OneOf("CN", "DN").Named("authenticated_group_by").Defaults("CN").
+				Described("Part of the subject that acl sees as a group, with skip_consumer_lookup."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("san_dirname_matcher").Defaults([]any{}).AsUnsupported(),
 			numberField("cache_ttl", 60, "Seconds for which the verification of a certificate chain is cached."),
 			schema.OneOf(modeSkip, modeBestEffort, modeStrict).Named("revocation_check_mode").Defaults(modeBestEffort).
@@ -85,7 +88,8 @@ var Credentials = &entity.Def{
 				Required:    true,
 				Description: "Subject alternative name, or the common name of a certificate without any.",
 			},
-			schema.ForeignTo("ca_certificates", "cascade").Named("ca_certificate").Described("CA that the certificate must chain to. Without it, any CA of the plugin matches."),
+			schema.ForeignTo("ca_certificates", "cascade").Named("ca_certificate").
+				Described("CA that the certificate must chain to. Without it, any CA of the plugin matches."),
 			{Name: "lookup_key", Type: schema.String, Hidden: true, Extra: true},
 			schema.Tags(),
 		},

@@ -63,7 +63,8 @@ func (p *plugin) identifyClient(x *pdk.Exchange) (*identity, error) {
 		if err != nil {
 			leaf := x.Request.ClientChain[0]
 			p.log.Info("client certificate rejected", "subject", leaf.Subject.String(), "error", err)
-			id = &identity{refusal: reason.Format(nil, "the client certificate %v, issued by %v, failed verification against ca_certificates: %v", leaf.Subject.String(), leaf.Issuer.String(), err.Error())}
+			id = &identity{refusal: reason.Format(nil, "the client certificate %v, issued by %v, failed verification against ca_certificates: %v",
+				leaf.Subject.String(), leaf.Issuer.String(), err.Error())}
 			until = time.Now().Add(failureTTL)
 		}
 		return logincache.Result[*identity]{Value: id, Verified: err == nil, Expires: earlier(expires, until), Bytes: id.bytes()}, nil

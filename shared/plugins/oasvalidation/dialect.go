@@ -68,7 +68,9 @@ func (d *document) dropRequired(s object, absentKeyword string) {
 	isAbsent := func(v any) bool {
 		name, _ := v.(string)
 		return slices.ContainsFunc(parts, func(part object) bool {
-			return slices.ContainsFunc(d.includedSchemas(asObject(part["properties"])[name]), func(property object) bool { return property[absentKeyword] == true })
+			return slices.ContainsFunc(d.includedSchemas(asObject(part["properties"])[name]), func(property object) bool {
+				return property[absentKeyword] == true
+			})
 		})
 	}
 	for _, member := range inlineParts(s) {

@@ -79,7 +79,11 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	const invalid = "The access token is invalid or has expired"
 	p.missingToken = unauthorized("invalid_request", "The access token is missing", challenge(c.Realm, "", ""))
 	p.invalidToken = unauthorized("invalid_token", invalid, challenge(c.Realm, "invalid_token", invalid))
-	p.globalToken = unauthorized("invalid_token", "The access token is global, but the current plugin is configured without 'global_credentials'", p.invalidToken.Challenge)
+	p.globalToken = unauthorized(
+		"invalid_token",
+		"The access token is global, but the current plugin is configured without 'global_credentials'",
+		p.invalidToken.Challenge,
+	)
 	p.attempt = p.authenticate // store the method value once, to avoid an allocation per request
 	c.ProvisionKey = ""        // each config generates its own
 	key, err := pdk.SharedKey(c)

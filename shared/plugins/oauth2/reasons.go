@@ -96,7 +96,8 @@ func invalidRedirect(x *pdk.Exchange, client *Credential, in *parameters) schema
 	for _, uri := range client.RedirectURIs {
 		registered = append(registered, publicURL(uri))
 	}
-	why := reason.Format(&x.Text, "redirect_uri is %v, but application %v has %v", reason.Unverified(publicURL(in.get("redirect_uri"))), client.Name, registered)
+	why := reason.Format(&x.Text, "redirect_uri is %v, but application %v has %v",
+		reason.Unverified(publicURL(in.get("redirect_uri"))), client.Name, registered)
 	return withReason(errorResponse("invalid_request", "Invalid redirect_uri that does not match with any redirect_uri created with the application"), why)
 }
 

@@ -10,6 +10,8 @@ var Hints = schema.Hints{
 	Summary:  "Authenticates bearer tokens at an OAuth 2.0 introspection endpoint.",
 	Category: layout.Authentication,
 	First:    layout.Paths("introspection_url authorization_value ttl consumer_by"),
-	Groups:   []schema.FieldGroup{layout.Group("Introspection requests", "token_type_hint require_access_token timeout keepalive introspect_request custom_introspection_headers")},
-	Rules:    []schema.Rule{layout.Consumer("anonymous")},
+	Groups: []schema.FieldGroup{
+		layout.Group("Introspection requests", "token_type_hint require_access_token timeout keepalive introspect_request custom_introspection_headers"),
+	},
+	Rules: []schema.Rule{layout.Consumer("anonymous")},
 }

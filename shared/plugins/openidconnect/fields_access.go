@@ -33,7 +33,9 @@ func credentialFields() []schema.Field {
 		boolField("search_user_info", false, "Adds the userinfo response to the claims."),
 		stringField("jwt_session_cookie", nil, "Cookie that must equal the jwt_session_claim of a bearer JWT."),
 		stringField("jwt_session_claim", "sid", "Claim to compare with jwt_session_cookie."),
-		enumField("proof_of_possession_mtls", "off", "Checks that tokens are bound to the client certificate: all (strict) or those with a cnf claim (optional).", "off", "optional", "strict"),
+		enumField("proof_of_possession_mtls", "off",
+			"Checks that tokens are bound to the client certificate: all (strict) or those with a cnf claim (optional).",
+			"off", "optional", "strict"),
 		boolField("proof_of_possession_auth_methods_validation", true, "Refuses auth_methods that cannot prove possession."),
 	}
 }

@@ -128,7 +128,8 @@ func cacheFields() []schema.Field {
 		numberField("cache_ttl_neg", nil, "Seconds to cache a rejection."),
 		numberField("cache_ttl_resurrect", nil, "Seconds to keep using an outdated response while the provider is down."),
 		enumField("cluster_cache_strategy", "off", "Shares introspection responses between data planes through Redis.", "off", "redis"),
-		schema.SetOf(schema.OneOf("introspection", "tokens")).Defaults([]any{"introspection"}).Except("tokens").OnlyWhen("cluster_cache_strategy", "redis").Named("cluster_cache_items").
+		schema.SetOf(schema.OneOf("introspection", "tokens")).Defaults([]any{"introspection"}).Except("tokens").
+			OnlyWhen("cluster_cache_strategy", "redis").Named("cluster_cache_items").
 			Described("What the cluster cache holds."),
 		schema.RedisEnterprise().Named("cluster_cache_redis").Described("Redis for the cluster cache."),
 	}

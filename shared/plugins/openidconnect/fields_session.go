@@ -29,7 +29,8 @@ func loginFields() []schema.Field {
 		boolField("preserve_query_args", false, "Restores the original query string after a login."),
 		enumListField("login_methods", []string{"authorization_code"}, "Methods that trigger login_action.", methodNames...),
 		enumField("login_action", "upstream", "After a login: proxy the request, respond with login_tokens, or redirect.", "redirect", "response", "upstream"),
-		enumListField("login_tokens", []string{"id_token"}, "What the login response or redirect contains.", "access_token", "id_token", "introspection", "refresh_token", "tokens"),
+		enumListField("login_tokens", []string{"id_token"}, "What the login response or redirect contains.",
+			"access_token", "id_token", "introspection", "refresh_token", "tokens"),
 		urlListField("login_redirect_uri", "Redirect target after a login; unset means the URL first requested."),
 		enumField("login_redirect_mode", "fragment", "Part of the redirect URL that carries login_tokens.", "fragment", "query"),
 		enumListField("logout_methods", []string{"DELETE", "POST"}, "HTTP methods that can log out.", "DELETE", "GET", "POST"),
@@ -79,8 +80,10 @@ type loginConfig struct {
 // sessionFields returns the fields that control sessions.
 func sessionFields() []schema.Field {
 	return []schema.Field{
-		stringField("session_secret", nil, "Encrypts cookies and stored sessions; unset uses a random key that all data planes share.").AsReferenceable().AsEncrypted(),
-		schema.OneOf("cookie", "memcache", "memcached", "redis").Defaults("cookie").Except("memcache", "memcached").OnlyWhen("auth_methods", "session").Named("session_storage").
+		stringField("session_secret", nil, "Encrypts cookies and stored sessions; unset uses a random key that all data planes share.").
+			AsReferenceable().AsEncrypted(),
+		schema.OneOf("cookie", "memcache", "memcached", "redis").Defaults("cookie").Except("memcache", "memcached").
+			OnlyWhen("auth_methods", "session").Named("session_storage").
 			Described("Where a session's tokens are stored."),
 		schema.RedisEnterprise(
 			stringField("prefix", nil, "Prefix of session keys."),

@@ -13,7 +13,8 @@ var Hints = schema.Hints{
 	Groups: []schema.FieldGroup{
 		layout.Group("Required claims", "scopes_* audience_claim groups_* roles_* claims_forbidden domains"),
 		layout.Group("Consumer mapping", "consumer_* by_username_ignore_case credential_claim authenticated_groups_claim anonymous"),
-		layout.Group("Token verification", "issuers_allowed leeway max_age verify_signature verify_claims require_access_token *_hs_signatures ignore_signature jwt_session_* proof_of_*"),
+		layout.Group("Token verification",
+			"issuers_allowed leeway max_age verify_signature verify_claims require_access_token *_hs_signatures ignore_signature jwt_session_* proof_of_*"),
 		layout.Group("Credential location", "*_param_type bearer_token_* refresh_token_param_name hide_credentials run_on_preflight"),
 		layout.Group("Browser login", "response_mode authorization_* require_* pushed_* verify_nonce verify_parameters preserve_query_args login_*"),
 		layout.Group("Logout", "logout_* revocation_* end_session_endpoint"),
@@ -31,7 +32,8 @@ var Hints = schema.Hints{
 		layout.Group("Connection to the provider", "timeout keepalive ssl_verify *_proxy*"),
 	},
 	Conditions: []schema.FieldCondition{
-		layout.OnlyIf("redirect_uri response_mode authorization_* require_p* require_signed_* pushed_* verify_nonce preserve_query_args", "auth_methods", "authorization_code"),
+		layout.OnlyIf("redirect_uri response_mode authorization_* require_p* require_signed_* pushed_* verify_nonce preserve_query_args",
+			"auth_methods", "authorization_code"),
 		layout.OnlyIf("disable_session reverify", "auth_methods", "session"),
 		layout.OnlyIf("session_* redis", "auth_methods", "session", "authorization_code"),
 		layout.OnlyIf("password_param_type", "auth_methods", "password"),
@@ -58,7 +60,9 @@ var Hints = schema.Hints{
 		schema.Ignored("bearer_token_cookie_name").Unless("bearer_token_param_type", "cookie"),
 		schema.Ignored("http_proxy_authorization").Unless("http_proxy"),
 		schema.Ignored("https_proxy_authorization").Unless("https_proxy"),
-		schema.NeedsStore("the generated key of its cookies, unless config.session_secret is set").If("auth_methods", "session", "authorization_code").Unless("session_secret"),
+		schema.NeedsStore("the generated key of its cookies, unless config.session_secret is set").
+			If("auth_methods", "session", "authorization_code").
+			Unless("session_secret"),
 		schema.NeedsStore("the sessions that exceed a cookie's 3,000 bytes, as most do, unless config.session_storage is redis").
 			If("auth_methods", "session").If("auth_methods", "authorization_code", "password").Unless("session_storage", "redis"),
 		schema.NeedsStore("its record of logouts, so a copied cookie or token can work again").If("logout_uri_suffix logout_query_arg logout_post_arg"),

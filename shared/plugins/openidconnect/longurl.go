@@ -40,5 +40,6 @@ func (r *request) redirectWithPage(target string) error {
 	target = html.EscapeString(target)
 	r.x.Response.Header.Set("Cache-Control", "no-store")
 	r.x.Response.Header.Set("Referrer-Policy", "no-referrer") // the current URL has the authorization code
-	return r.x.ExitBody(200, "text/html; charset=utf-8", []byte(`<!DOCTYPE html><meta http-equiv="refresh" content="0;url=`+target+`"><a href="`+target+`">Continue</a>`))
+	return r.x.ExitBody(200, "text/html; charset=utf-8",
+		[]byte(`<!DOCTYPE html><meta http-equiv="refresh" content="0;url=`+target+`"><a href="`+target+`">Continue</a>`))
 }

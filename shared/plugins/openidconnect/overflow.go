@@ -52,7 +52,8 @@ func (r *request) loadOverflow() {
 func (r *request) saveOverflow() error {
 	s, ttl := &r.session, r.sessionTTL()
 	if len(s.tokens) > maxOverflowBytes {
-		return idp.Unavailable("store session", fmt.Errorf("%d bytes of tokens exceed the limit of %d; use session_storage redis", len(s.tokens), maxOverflowBytes))
+		return idp.Unavailable("store session",
+			fmt.Errorf("%d bytes of tokens exceed the limit of %d; use session_storage redis", len(s.tokens), maxOverflowBytes))
 	}
 	record := r.overflowRecord()
 	unchanged := record != nil && record.Secret == s.tokens

@@ -138,7 +138,8 @@ func (s *recordStore) currentKey(x *pdk.Exchange) string {
 	if x.Start.Sub(s.published) > 10*writeTimeout {
 		s.published = x.Start
 		if err := s.insert(schema.Object{"name": "key:" + s.localKey.Name, "secret": s.localKey.Secret}); err == nil || errors.Is(err, pdk.ErrWriteConflict) {
-			_ = s.insert(schema.Object{"name": "key:" + primaryKeyName, "secret": s.localKey.Secret}) // insert logs a failure, and a later call retries while there is no primary key
+			// insert logs a failure, and a later call retries while there is no primary key
+			_ = s.insert(schema.Object{"name": "key:" + primaryKeyName, "secret": s.localKey.Secret})
 		}
 	}
 	return s.localKey.Name

@@ -14,7 +14,8 @@ var pluginSchema = &schema.Schema{
 func configField() schema.Field {
 	queue := schema.Queue()
 	queue.Default = schema.Object{"max_batch_size": 200}
-	attributes := schema.MapOf(schema.Field{Type: schema.String, Required: true}, schema.Field{Type: schema.String, Required: true}).Named("resource_attributes").
+	attributes := schema.MapOf(schema.Field{Type: schema.String, Required: true}, schema.Field{Type: schema.String, Required: true}).
+		Named("resource_attributes").
 		Described("Resource attributes. They override service.name (kong), service.version and service.instance.id.")
 	attributes.Check, attributes.CheckName = notEmpty, "resource_attributes"
 	header := schema.HeaderType("opentelemetry")
@@ -26,8 +27,10 @@ func configField() schema.Field {
 		}}.Described("Deprecated alias of queue." + replacement + ".")
 	}
 	f := schema.PluginConfig(
-		schema.URL().Named("traces_endpoint").AsReferenceable().Described("OTLP endpoint for spans: an HTTP URL, grpc://host:4317, or grpcs://host:443 for gRPC over TLS."),
-		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().Described("OTLP endpoint for the node's own log, like traces_endpoint."),
+		schema.URL().Named("traces_endpoint").AsReferenceable().
+			Described("OTLP endpoint for spans: an HTTP URL, grpc://host:4317, or grpcs://host:443 for gRPC over TLS."),
+		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().
+			Described("OTLP endpoint for the node's own log, like traces_endpoint."),
 		schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Additional headers to send."),
 		attributes,
 		queue,
@@ -40,7 +43,8 @@ func configField() schema.Field {
 		header,
 		schema.Field{Name: "sampling_rate", Type: schema.Number, Between: []float64{0, 1}, NotRequired: true}.
 			Described("Fraction of traces to sample. Overrides the tracing_sampling_rate setting."),
-		schema.OneOf("parent_drop_probability_fallback", parentSamplingStrategy).Named("sampling_strategy").Defaults("parent_drop_probability_fallback").AsExtra().
+		schema.OneOf("parent_drop_probability_fallback", parentSamplingStrategy).Named("sampling_strategy").
+			Defaults("parent_drop_probability_fallback").AsExtra().
 			Described("A trace that the client dropped is never sampled. With parent_probability_fallback, one that it sampled always is."),
 		schema.RecordOf().Named("access_logs").AsUnsupported().OnlyWhen("access_logs.endpoint").AsExtra(),
 		schema.URL().Named("access_logs_endpoint").AsUnsupported().AsExtra(), // only in Kong 3.13

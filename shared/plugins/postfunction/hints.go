@@ -7,11 +7,13 @@ import (
 
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
-	Summary:         "Runs sandboxed Lua after all other plugins. Its access code is skipped if one of them has responded.",
-	Category:        layout.Serverless,
-	First:           layout.Paths("access header_filter"),
-	Groups:          []schema.FieldGroup{layout.Group("Other phases", "*")},
-	Multiline:       layout.Paths("*"),
-	Rules:           []schema.Rule{schema.Ignored("rewrite").If("/route /service /consumer /consumer_group").Because("that phase runs only for global plugins")},
+	Summary:   "Runs sandboxed Lua after all other plugins. Its access code is skipped if one of them has responded.",
+	Category:  layout.Serverless,
+	First:     layout.Paths("access header_filter"),
+	Groups:    []schema.FieldGroup{layout.Group("Other phases", "*")},
+	Multiline: layout.Paths("*"),
+	Rules: []schema.Rule{
+		schema.Ignored("rewrite").If("/route /service /consumer /consumer_group").Because("that phase runs only for global plugins"),
+	},
 	MayAuthenticate: true,
 }

@@ -54,10 +54,14 @@ func (s *seriesSet) append(b []byte) []byte {
 	b = appendStatuses(b, pacer, requests, "kong_http_requests_total", "Requests by service, route, status, response source and consumer.")
 	b = appendStatuses(b, pacer, streams, "kong_stream_sessions_total", "Streams by service, route, status and source.")
 	b = appendBandwidth(b, pacer, all)
-	b = appendLatency(b, pacer, all, "kong_kong_latency_ms", "Gateway latency before the upstream call, in milliseconds.", func(l *latencies) *histogram { return &l.kong })
-	b = appendLatency(b, pacer, requests, "kong_upstream_latency_ms", "Upstream latency, in milliseconds.", func(l *latencies) *histogram { return &l.upstream })
-	b = appendLatency(b, pacer, requests, "kong_request_latency_ms", "Milliseconds from the first byte of a request to the last one of the response.", func(l *latencies) *histogram { return &l.request })
-	b = appendLatency(b, pacer, streams, "kong_session_duration_ms", "Milliseconds that streams were open.", func(l *latencies) *histogram { return &l.request })
+	b = appendLatency(b, pacer, all, "kong_kong_latency_ms", "Gateway latency before the upstream call, in milliseconds.",
+		func(l *latencies) *histogram { return &l.kong })
+	b = appendLatency(b, pacer, requests, "kong_upstream_latency_ms", "Upstream latency, in milliseconds.",
+		func(l *latencies) *histogram { return &l.upstream })
+	b = appendLatency(b, pacer, requests, "kong_request_latency_ms", "Milliseconds from the first byte of a request to the last one of the response.",
+		func(l *latencies) *histogram { return &l.request })
+	b = appendLatency(b, pacer, streams, "kong_session_duration_ms", "Milliseconds that streams were open.",
+		func(l *latencies) *histogram { return &l.request })
 	b = appendMCP(b, pacer, requests)
 	b = s.appendSeriesUsage(s.appendModels(b))
 	b = pdk.AppendMetric(b, "kong_nginx_metric_errors_total", "counter", "Measurements that were not counted because there are too many series.")

@@ -94,7 +94,8 @@ func appendMCP(b []byte, pacer *percpu.Pacer, routes []exportedRoute) []byte {
 		return b
 	}
 	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_latency_ms", "MCP latency, in milliseconds.", func(m *mcpMetrics) *histogram { return &m.latency })
-	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_response_body_size_bytes", "Size of MCP responses.", func(m *mcpMetrics) *histogram { return &m.size })
+	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_response_body_size_bytes", "Size of MCP responses.",
+		func(m *mcpMetrics) *histogram { return &m.size })
 	b = pdk.AppendMetric(b, "kong_ai_mcp_error_total", "counter", "MCP errors by type.")
 	for _, r := range routes {
 		all := r.mcpErrors.published()

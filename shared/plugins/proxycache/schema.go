@@ -20,12 +20,17 @@ func configFields(strategies ...string) []schema.Field {
 	return []schema.Field{
 		responseCodes(),
 		schema.ArrayOf(schema.OneOf("HEAD", "GET", "POST", "PATCH", "PUT")).Named("request_method").AsRequired().
-			Defaults([]any{"GET", "HEAD"}).Described("Request methods to cache; others bypass the cache. Responses to HEAD are never stored, even if it is listed. The request body is not part of the cache key."),
+			Defaults([]any{"GET", "HEAD"}).
+			Described("Request methods to cache; others bypass the cache. Responses to HEAD are never stored, even if it is listed. The request body is not part of the cache key."),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").As(schema.Public).AsRequired().
-			Defaults([]any{"text/plain", "application/json"}).Described("Content types to cache, with exactly these parameters: application/json does not match application/json; charset=utf-8. * matches any type or subtype."),
+			Defaults([]any{"text/plain", "application/json"}).
+			Described("Content types to cache, with exactly these parameters: application/json does not match application/json; charset=utf-8. * matches any type or subtype."),
 		schema.Field{Name: "cache_ttl", Type: schema.Integer, Default: 300, Gt: new(float64(0))}.
-			Described("Seconds for which a response is fresh. With cache_control, the response's headers decide, and this is how long a stale response is kept for revalidation."),
-		schema.OneOf(strategies...).Named("strategy").AsRequired().Described("Where responses are stored. With memory, each node has its own cache, which a restart empties."),
+			Described(
+				"Seconds for which a response is fresh. With cache_control, the response's headers decide, and this is how long a stale response is kept for revalidation.",
+			),
+		schema.OneOf(strategies...).Named("strategy").AsRequired().
+			Described("Where responses are stored. With memory, each node has its own cache, which a restart empties."),
 		schema.Field{Name: "cache_control", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Obey Cache-Control, and store only what the upstream marks as cacheable. If false, even private and no-store responses are cached."),
 		schema.Field{Name: "ignore_uri_case", Type: schema.Boolean, Default: false}.AsOptional().

@@ -21,7 +21,8 @@ var pluginSchema = &schema.Schema{
 
 func configField() schema.Field {
 	limit := func(name string) schema.Field {
-		return schema.Field{Name: name, Type: schema.Number, Gt: new(float64(0))}.Described("Requests allowed per calendar " + name + " (UTC), for each value of limit_by.")
+		return schema.Field{Name: name, Type: schema.Number, Gt: new(float64(0))}.
+			Described("Requests allowed per calendar " + name + " (UTC), for each value of limit_by.")
 	}
 	policy := schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
 		Described("With local, each node counts by itself and allows the full limit. With cluster or redis, the nodes share the limit.")
@@ -30,8 +31,10 @@ func configField() schema.Field {
 		limit("second"), limit("minute"), limit("hour"), limit("day"), limit("month"), limit("year"),
 		schema.OneOf("consumer", "credential", "ip", "service", "header", "path").Named("limit_by").Defaults("consumer").
 			Described("What gets a counter of its own. Requests that lack it, as unauthenticated ones lack a consumer, are counted per IP address."),
-		schema.HeaderName().Named("header_name").Described("With limit_by header, each value of this header has its own counter. Requests without it are limited per IP address."),
-		schema.Path().Named("path").Described("With limit_by path, all clients share one counter for exactly this path. All other paths are limited too, per IP address."),
+		schema.HeaderName().Named("header_name").
+			Described("With limit_by header, each value of this header has its own counter. Requests without it are limited per IP address."),
+		schema.Path().Named("path").
+			Described("With limit_by path, all clients share one counter for exactly this path. All other paths are limited too, per IP address."),
 		policy,
 		schema.Field{Name: "fault_tolerant", Type: schema.Boolean, Default: true, Required: true}.
 			Described("Proxy requests uncounted while Redis is unreachable, instead of returning 500."),

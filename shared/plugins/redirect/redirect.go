@@ -33,8 +33,10 @@ var pluginSchema = &schema.Schema{
 				Required: true,
 				Between:  []float64{100, 599},
 			}.Described("Status of the redirect. Browsers cache 301 and 308, and turn a POST into a GET after 301, 302 and 303."),
-			schema.URL().Named("location").AsRequired().Described("URL to redirect to. The request's path and query are dropped unless keep_incoming_path is set."),
-			schema.Field{Name: "keep_incoming_path", Type: schema.Boolean, Default: false}.Described("Use the request's whole path and query in place of those in location. The route's strip_path does not apply."),
+			schema.URL().Named("location").AsRequired().
+				Described("URL to redirect to. The request's path and query are dropped unless keep_incoming_path is set."),
+			schema.Field{Name: "keep_incoming_path", Type: schema.Boolean, Default: false}.
+				Described("Use the request's whole path and query in place of those in location. The route's strip_path does not apply."),
 		),
 	},
 }

@@ -26,9 +26,12 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "allowed_payload_size", Type: schema.Integer, Default: 128}.Described("Maximum body size, in size_unit. A larger body gets 413, or 417 with Expect: 100-continue."),
-			schema.OneOf("megabytes", "kilobytes", "bytes").Named("size_unit").Defaults("megabytes").AsRequired().Described("Unit of allowed_payload_size. A kilobyte is 1024 bytes."),
-			schema.Field{Name: "require_content_length", Type: schema.Boolean, Default: false, Required: true}.Described("Respond 411 to requests without Content-Length, even a GET without a body. Chunked HTTP/1.1 requests are exempt."),
+			schema.Field{Name: "allowed_payload_size", Type: schema.Integer, Default: 128}.
+				Described("Maximum body size, in size_unit. A larger body gets 413, or 417 with Expect: 100-continue."),
+			schema.OneOf("megabytes", "kilobytes", "bytes").Named("size_unit").Defaults("megabytes").AsRequired().
+				Described("Unit of allowed_payload_size. A kilobyte is 1024 bytes."),
+			schema.Field{Name: "require_content_length", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Respond 411 to requests without Content-Length, even a GET without a body. Chunked HTTP/1.1 requests are exempt."),
 		),
 	},
 }

@@ -42,7 +42,8 @@ func configField() schema.Field {
 		schema.Field{Name: "body", Type: schema.String}.Described("Raw response body, instead of message."),
 		schema.Field{Name: "echo", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Show the client its request with all headers, and the route and service with the upstream's address. For debugging."),
-		schema.HeaderName().Named("trigger").Described("Terminate only requests with a header or query parameter of this name, whatever its value. Unset terminates all."),
+		schema.HeaderName().Named("trigger").
+			Described("Terminate only requests with a header or query parameter of this name, whatever its value. Unset terminates all."),
 	).With(schema.Public, "message content_type trigger")
 	f.Check, f.CheckName = checkConfig, "termination"
 	return f

@@ -72,7 +72,8 @@ func advancedSchema() *schema.Schema {
 	body := schema.ArrayOf(schema.Field{Type: schema.String}).Named("body").Described("Fields of a JSON, form or multipart body. Empty keeps all.")
 	c.Fields = append(c.Fields,
 		schema.RecordOf(body).Named("allow").AsRequired().Described("Names to keep after the other edits."),
-		schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.Described("If false, JSON names are paths that also reach below the top level, such as `a.b`, `a[*].b` or `a[1]`."),
+		schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.
+			Described("If false, JSON names are paths that also reach below the top level, such as `a.b`, `a[*].b` or `a[1]`."),
 	)
 	return &schema.Schema{
 		Name:      "request-transformer-advanced",

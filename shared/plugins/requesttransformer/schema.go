@@ -42,7 +42,11 @@ func checkHeader(v any) error {
 // operationField returns the schema of one operation, such as add or rename, whose entries have the
 // form "name:value".
 func operationField(name, description string, header func(v any) error, more ...schema.Field) schema.Field {
-	fields := append([]schema.Field{entriesField("body", "", checkValue), entriesField("headers", pairPattern, header), entriesField("querystring", "", checkValue)}, more...)
+	fields := append([]schema.Field{
+		entriesField("body", "", checkValue),
+		entriesField("headers", pairPattern, header),
+		entriesField("querystring", "", checkValue),
+	}, more...)
 	return schema.RecordOf(fields...).Named(name).AsRequired().Described(description).
 		ReachingWhen(schema.ReachEnvironment|schema.ReachAllTraffic, func(config schema.Object) bool { return template.RunsLua(config[name]) })
 }
@@ -58,7 +62,8 @@ var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schem
 				Named("remove").AsRequired().Described("Names to remove."),
 			operationField("rename", "Names to change, as old:new.", schema.HeaderEntry(true)),
 			operationField("replace", "Values to set only if present, as name:value.", checkHeader,
-				schema.Field{Name: "uri", Type: schema.String, Check: template.Check, CheckName: "template"}.Described("Replaces the whole upstream path, including the service's path. The query is kept.")),
+				schema.Field{Name: "uri", Type: schema.String, Check: template.Check, CheckName: "template"}.
+					Described("Replaces the whole upstream path, including the service's path. The query is kept.")),
 			operationField("add", "Values to set only if absent, as name:value.", checkHeader),
 			operationField("append", "Values to add alongside existing ones, as name:value.", checkHeader),
 		).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append").With(schema.PublicURL, "replace.uri"),

@@ -63,7 +63,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	in := validation.NewInput(x, &x.Captures)
 	for _, parameter := range p.parameters {
 		if faults := parameter.Validate(in, p.parameters); faults != nil {
-			return p.rejectRequest(x.WithReason(faults.Reason(parameter.In+" parameter "+parameter.Name)), "request param doesn't conform to schema", parameter.Failure(faults))
+			return p.rejectRequest(x.WithReason(faults.Reason(parameter.In+" parameter "+parameter.Name)),
+				"request param doesn't conform to schema", parameter.Failure(faults))
 		}
 	}
 	if p.validateBody == nil {

@@ -19,7 +19,8 @@ func configField() schema.Field {
 	names := make([]string, 0, calendar.Count)
 	for _, p := range calendar.Periods {
 		names = append(names, p.Name)
-		periods = append(periods, schema.Field{Name: p.Name, Type: schema.Number, Gt: new(float64(0))}.Described("Usage allowed per calendar "+p.Name+" (UTC)."))
+		periods = append(periods, schema.Field{Name: p.Name, Type: schema.Number, Gt: new(float64(0))}.
+			Described("Usage allowed per calendar "+p.Name+" (UTC)."))
 	}
 	limit := schema.RecordOf(periods...).AsRequired()
 	limit.Checks = []schema.EntityCheck{{AtLeastOneOf: names}}
@@ -38,7 +39,9 @@ func configField() schema.Field {
 			Described("Proxy requests uncounted while Redis is unreachable, instead of returning 500."),
 		schema.Redis(),
 		schema.Field{Name: "block_on_first_violation", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Respond 429 before proxying once any limit is exhausted. Otherwise the upstream still handles the request, and a response that needs that limit becomes a 429."),
+			Described(
+				"Respond 429 before proxying once any limit is exhausted. Otherwise the upstream still handles the request, and a response that needs that limit becomes a 429.",
+			),
 		schema.Field{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Omit the rate limit response headers."),
 		limits,

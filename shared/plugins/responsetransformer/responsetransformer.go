@@ -59,9 +59,12 @@ var pluginSchema = schema.Describe(responseTransformerDescriptions, &schema.Sche
 		schema.PluginConfig(
 			operationField("remove", "Names to remove.", listField("json", ""), removeHeadersField()),
 			operationField("rename", "Names to change, as old:new.", listField("json", pairPattern), renameHeadersField()),
-			operationField("replace", "Values to set only if present, as name:value.", listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
-			operationField("add", "Values to set only if absent, as name:value.", listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
-			operationField("append", "Values to add alongside existing ones, as name:value.", listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
+			operationField("replace", "Values to set only if present, as name:value.",
+				listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
+			operationField("add", "Values to set only if absent, as name:value.",
+				listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
+			operationField("append", "Values to add alongside existing ones, as name:value.",
+				listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
 		).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append"),
 	},
 })
@@ -160,11 +163,17 @@ func (p *plugin) editsBody() bool { return p.editsJSON() || len(p.replacement) >
 func newPlugin(c config) *plugin {
 	p := &plugin{
 		headers: edits{
-			entryNames(c.Remove.Headers), parseHeaderEntries(c.Rename.Headers, true), parseHeaderEntries(c.Replace.Headers, false), parseHeaderEntries(c.Add.Headers, false),
+			entryNames(c.Remove.Headers),
+			parseHeaderEntries(c.Rename.Headers, true),
+			parseHeaderEntries(c.Replace.Headers, false),
+			parseHeaderEntries(c.Add.Headers, false),
 			parseHeaderEntries(c.Append.Headers, false),
 		},
 		members: edits{
-			entryNames(c.Remove.JSON), parseEntries(c.Rename.JSON, nil), parseEntries(c.Replace.JSON, c.Replace.JSONTypes), parseEntries(c.Add.JSON, c.Add.JSONTypes),
+			entryNames(c.Remove.JSON),
+			parseEntries(c.Rename.JSON, nil),
+			parseEntries(c.Replace.JSON, c.Replace.JSONTypes),
+			parseEntries(c.Add.JSON, c.Add.JSONTypes),
 			parseEntries(c.Append.JSON, c.Append.JSONTypes),
 		},
 	}

@@ -32,13 +32,15 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.Field{Name: "retries", Type: schema.Integer, Default: 2, Required: true, Between: []float64{0, 100}}.
 				Described("Maximum number of retries after the first attempt."),
-			schema.SetOf(schema.OneOf("connect", "timeout", "reset", "invalid", "status")).Named("on").Defaults([]any{"connect", "timeout", "reset"}).AsRequired().
+			schema.SetOf(schema.OneOf("connect", "timeout", "reset", "invalid", "status")).Named("on").
+				Defaults([]any{"connect", "timeout", "reset"}).AsRequired().
 				Described("Failures to retry: a connect error, a timeout, a reset before the response, an invalid response, or a status in statuses."),
 			schema.ArrayOf(schema.Field{Type: schema.Integer, Between: []float64{100, 599}}).Named("statuses").Defaults([]any{502, 503, 504}).
 				Described("Statuses to retry when on includes status."),
 			schema.SetOf(schema.HTTPMethod()).Named("methods").Defaults([]any{"DELETE", "GET", "HEAD", "OPTIONS", "PUT", "TRACE"}).AsRequired().
 				Described("Methods that are safe to retry after a target may have received the request. Others are retried only if nothing was sent."),
-			millisecondsField("per_try_timeout", "Milliseconds per attempt until the response headers, including connecting. Defaults to the service's timeouts."),
+			millisecondsField("per_try_timeout",
+				"Milliseconds per attempt until the response headers, including connecting. Defaults to the service's timeouts."),
 			millisecondsField("backoff", "Delay before the first retry, in milliseconds. It doubles with each retry; 0 disables it.").Defaults(25),
 			millisecondsField("max_backoff", "Maximum delay between attempts, in milliseconds.").Defaults(250),
 			schema.Field{Name: "budget_percent", Type: schema.Number, Default: 20, Required: true, Between: []float64{0, 100}}.

@@ -200,7 +200,8 @@ func (p *plugin) saveSession(x *pdk.Exchange, s *sessionData, old string, now in
 		return lines
 	}
 	previous, _ := p.remember.load(x, p.Audience, now)
-	if previous != nil && previous.Consumer == s.Consumer && previous.Credential == s.Credential && previous.Fingerprint == s.Fingerprint && !previous.NeedsRenewal(p.remember.timeouts, now) {
+	if previous != nil && previous.Consumer == s.Consumer && previous.Credential == s.Credential && previous.Fingerprint == s.Fingerprint &&
+		!previous.NeedsRenewal(p.remember.timeouts, now) {
 		return lines
 	}
 	persistent, oldPersistentID := *s, ""

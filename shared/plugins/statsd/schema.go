@@ -21,7 +21,8 @@ func configField() schema.Field {
 			"shdict_usage").And("cache_datastore_hits_total", "cache_datastore_misses_total").Named("name").AsRequired().
 			Described("Metric name. The cache_datastore metrics are never sent, because requests do not read the datastore."),
 		schema.OneOf("counter", "gauge", "histogram", "meter", "set", "timer").Named("stat_type").AsRequired().Described("Metric type."),
-		schema.Field{Name: "sample_rate", Type: schema.Number, Gt: new(float64(0))}.Described("Sample rate reported to the server. The metric is still sent for every request."),
+		schema.Field{Name: "sample_rate", Type: schema.Number, Gt: new(float64(0))}.
+			Described("Sample rate reported to the server. The metric is still sent for every request."),
 		consumer.Named("consumer_identifier").Described("Overrides consumer_identifier_default for this metric."),
 		service.Named("service_identifier").Described("Overrides service_identifier_default for this metric."),
 		workspace.Named("workspace_identifier").Described("Overrides workspace_identifier_default for this metric."),
@@ -42,10 +43,19 @@ func configField() schema.Field {
 			schema.Port().Named("port").Defaults(8125).Described("Port of the server."),
 			schema.Field{Name: "prefix", Type: schema.String, Default: "kong"}.Described("Prefix of all metric names."),
 			schema.ArrayOf(metric).Named("metrics").Defaults([]any{
-				defaultMetric("request_count", "counter"), defaultMetric("latency", "timer"), defaultMetric("request_size", "counter"), defaultMetric("status_count", "counter"),
-				defaultMetric("response_size", "counter"), defaultMetric("unique_users", "set"), defaultMetric("request_per_user", "counter"), defaultMetric("upstream_latency", "timer"),
-				defaultMetric("kong_latency", "timer"), defaultMetric("status_count_per_user", "counter"), defaultMetric("status_count_per_workspace", "counter"),
-				defaultMetric("status_count_per_user_per_route", "counter"), defaultMetric("shdict_usage", "gauge"),
+				defaultMetric("request_count", "counter"),
+				defaultMetric("latency", "timer"),
+				defaultMetric("request_size", "counter"),
+				defaultMetric("status_count", "counter"),
+				defaultMetric("response_size", "counter"),
+				defaultMetric("unique_users", "set"),
+				defaultMetric("request_per_user", "counter"),
+				defaultMetric("upstream_latency", "timer"),
+				defaultMetric("kong_latency", "timer"),
+				defaultMetric("status_count_per_user", "counter"),
+				defaultMetric("status_count_per_workspace", "counter"),
+				defaultMetric("status_count_per_user_per_route", "counter"),
+				defaultMetric("shdict_usage", "gauge"),
 			}).Described("Metrics to send. A list replaces all of the default ones."),
 			schema.ArrayOf(schema.Field{Type: schema.String, Match: "^[0-9]+-[0-9]+$"}).Named("allow_status_codes").
 				Described("Status ranges to report. Unset reports all."),

@@ -48,7 +48,8 @@ func oauthFields() []schema.Field {
 
 func clientFields() []schema.Field {
 	return append([]schema.Field{
-		schema.OneOf(idp.SecretPost, idp.SecretBasic, idp.SecretJWT, idp.None).Named("auth_method").Defaults(idp.SecretPost).Described("How the client authenticates."),
+		schema.OneOf(idp.SecretPost, idp.SecretBasic, idp.SecretJWT, idp.None).Named("auth_method").Defaults(idp.SecretPost).
+			Described("How the client authenticates."),
 		schema.OneOf("HS512", "HS256").Named("client_secret_jwt_alg").Defaults("HS512").Described("Signature algorithm for client_secret_jwt."),
 		schema.Timeout().Named("timeout").Defaults(10000).Described("Timeout of a token request, in milliseconds; 0 means the default."),
 		{Name: "keep_alive", Type: schema.Boolean, Default: true, Description: "Reuses connections to the provider."},
@@ -75,7 +76,8 @@ func behaviorFields() []schema.Field {
 	}
 	maybeEmpty := schema.Field{Type: schema.String, Visibility: schema.Public, LenMin: new(0)}
 	return []schema.Field{
-		schema.HeaderName().Named("upstream_access_token_header_name").Defaults("Authorization").Described("Request header for the token, which follows the word Bearer."),
+		schema.HeaderName().Named("upstream_access_token_header_name").Defaults("Authorization").
+			Described("Request header for the token, which follows the word Bearer."),
 		schema.ArrayOf(status(100)).Named("purge_token_on_upstream_status_codes").Defaults([]any{401}).Described("Upstream statuses that discard the token."),
 		status(500).Named("idp_error_response_status_code").Defaults(502).Described("Status of the response if no token can be obtained."),
 		text.Named("idp_error_response_content_type").Defaults("application/json; charset=utf-8").Described("Content-Type of that response."),

@@ -38,7 +38,8 @@ func configField() schema.Field {
 		schema.Field{Name: "sample_ratio", Type: schema.Number, Default: 0.001, Between: []float64{0, 1}}.
 			Described("Fraction of requests to sample when the client made no sampling decision."),
 		text("default_service_name", "Remote service name for requests without a service."),
-		schema.Field{Name: "include_credential", Type: schema.Boolean, Default: true, Required: true}.Described("Tag spans with the ID of the consumer's credential."),
+		schema.Field{Name: "include_credential", Type: schema.Boolean, Default: true, Required: true}.
+			Described("Tag spans with the ID of the consumer's credential."),
 		schema.Field{Name: "traceid_byte_count", Type: schema.Integer, Default: 16, Required: true, OneOf: []any{8, 16}}.
 			Described("Length of generated trace IDs, in bytes."),
 		header,

@@ -81,7 +81,9 @@ var requiredAttributes = map[schema.Type][]string{
 	schema.Array: {"elements"}, schema.Set: {"elements"}, schema.Map: {"keys", "values"}, schema.Record: {"fields"}, schema.Foreign: {"reference"},
 }
 
-var supportedTypes = []schema.Type{schema.String, schema.Integer, schema.Number, schema.Boolean, schema.Set, schema.Array, schema.Map, schema.Record, schema.Foreign, schema.Any}
+var supportedTypes = []schema.Type{
+	schema.String, schema.Integer, schema.Number, schema.Boolean, schema.Set, schema.Array, schema.Map, schema.Record, schema.Foreign, schema.Any,
+}
 
 func (r *schemaParser) parseField(path string, v any) schema.Field {
 	o, ok := v.(schema.Object)

@@ -92,7 +92,8 @@ func (p *Client) access(x *pdk.Exchange) error {
 		return err
 	case err != nil:
 		p.log.Error("the authorization server did not decide", "request_id", strings.Clone(x.ID), "error", err)
-		return x.WithReason("the authorization server did not decide: "+idp.Reason(err)).Fail(http.StatusServiceUnavailable, "The authorization server is unavailable")
+		return x.WithReason("the authorization server did not decide: "+idp.Reason(err)).
+			Fail(http.StatusServiceUnavailable, "The authorization server is unavailable")
 	case response.Status >= http.StatusMultipleChoices:
 		return p.deny(x, request, response)
 	}

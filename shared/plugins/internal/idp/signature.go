@@ -41,7 +41,8 @@ func (t *JWT) explainSignature(keys []*Key) error {
 	case i < 0:
 		return Explain(errSignature, "invalid signature: the token's kid is %v, but the provider's keys have %v", header.KeyID, ids)
 	case keys[i].jwk.Algorithm != "" && keys[i].jwk.Algorithm != header.Algorithm:
-		return Explain(errSignature, "invalid signature: the token's alg is %v, but the provider's key %v has %v", header.Algorithm, header.KeyID, keys[i].jwk.Algorithm)
+		return Explain(errSignature, "invalid signature: the token's alg is %v, but the provider's key %v has %v",
+			header.Algorithm, header.KeyID, keys[i].jwk.Algorithm)
 	}
 	return Explain(errSignature, "invalid signature: the provider's key %v, which the token names, did not sign it", header.KeyID)
 }

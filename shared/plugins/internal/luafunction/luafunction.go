@@ -49,8 +49,13 @@ func newSchema(name string) *schema.Schema {
 			return nil
 		}}
 		fields[i] = schema.Field{
-			Name: phase, Type: schema.Array, Elements: &element, Default: []any{}, Required: true,
-			Reach:       schema.ReachEnvironment | schema.ReachAllTraffic, // Lua code can read secrets with kong.vault, and it runs in VMs that all routes share
+			Name:     phase,
+			Type:     schema.Array,
+			Elements: &element,
+			Default:  []any{},
+			Required: true,
+			// Lua code can read secrets with kong.vault, and it runs in VMs that all routes share
+			Reach:       schema.ReachEnvironment | schema.ReachAllTraffic,
 			Description: phaseDescriptions[phase],
 		}
 		paths[i] = "config." + phase

@@ -40,7 +40,8 @@ func ConfigField() schema.Field {
 		counter.StatusesField(),
 		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Do not count denied requests in sliding windows."},
 		{Name: "enforce_consumer_groups", Type: schema.Boolean, Default: false, Description: "Apply the overrides of the groups in consumer_groups."},
-		schema.ArrayOf(schema.Field{Type: schema.String}).Named("consumer_groups").As(schema.Public).Described("Groups whose overrides apply, in order of precedence."),
+		schema.ArrayOf(schema.Field{Type: schema.String}).Named("consumer_groups").As(schema.Public).
+			Described("Groups whose overrides apply, in order of precedence."),
 		schema.Field{Name: "lock_dictionary_name", Type: schema.String, Default: "kong_locks"}.AsUnsupported(),
 		schema.RecordOf(
 			schema.Field{Name: "enabled", Type: schema.Boolean, Default: false, Description: "Delay and retry requests over the limit before denying them."},

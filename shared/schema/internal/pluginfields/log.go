@@ -92,7 +92,8 @@ func Propagation(format string) fielddef.Field {
 
 // HeaderType is the deprecated field "header_type", which Propagation replaced.
 func HeaderType(plugin string) fielddef.Field {
-	f := fielddef.OneOf("preserve", "ignore", "b3", "b3-single", "w3c", "jaeger", "ot", "aws", "gcp", "datadog").Except("instana").Named("header_type").Defaults("preserve").
+	f := fielddef.OneOf("preserve", "ignore", "b3", "b3-single", "w3c", "jaeger", "ot", "aws", "gcp", "datadog").Except("instana").
+		Named("header_type").Defaults("preserve").
 		Described("Trace header format. Deprecated: use propagation.")
 	f.Deprecation = &fielddef.Deprecation{
 		Message: plugin + ": config.header_type is deprecated, please use config.propagation options instead", RemovalInVersion: "4.0", OldDefault: "preserve",
