@@ -44,7 +44,10 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 	}
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
-		return nil, errors.Join(fmt.Errorf("prefix: %s is in use by another process%s: stop it, or give this one a prefix of its own", prefix, describeLockHolder(f)), f.Close())
+		return nil, errors.Join(
+			fmt.Errorf("prefix: %s is in use by another process%s: stop it, or give this one a prefix of its own", prefix, describeLockHolder(f)),
+			f.Close(),
+		)
 	case err != nil:
 		log.Warn("the prefix is not locked: nothing prevents another process from using it", "path", path, "error", err)
 		return f.Close, nil

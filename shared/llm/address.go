@@ -162,7 +162,8 @@ func (c *Call) path() (string, error) {
 	case m.Provider == "bedrock":
 		return "/model/" + escapeSegment(m.Name) + c.operationSuffix(), nil
 	case c.isVertex():
-		return "/v1/projects/" + escapeSegment(g.ProjectID) + "/locations/" + escapeSegment(g.LocationID) + "/publishers/google/models/" + name + c.operationSuffix(), nil
+		return "/v1/projects/" + escapeSegment(g.ProjectID) + "/locations/" + escapeSegment(g.LocationID) +
+			"/publishers/google/models/" + name + c.operationSuffix(), nil
 	case m.Provider == "gemini":
 		return "/v1beta/models/" + name + c.operationSuffix(), nil
 	case m.Provider == "huggingface" && c.RouteType == Embeddings:

@@ -34,7 +34,8 @@ func toAnthropic(c *Call, r Object) (Object, error) {
 	var tools []any
 	for _, t := range list(r["tools"]) {
 		if f := object(valueAt(t, "function")); f != nil {
-			t = putNonNil(copyStrict(Object{"input_schema": functionParameters(f)}, f), "name", f["name"], "description", f["description"], "cache_control", toolCacheControl(t))
+			t = putNonNil(copyStrict(Object{"input_schema": functionParameters(f)}, f),
+				"name", f["name"], "description", f["description"], "cache_control", toolCacheControl(t))
 		}
 		tools = append(tools, t)
 	}
@@ -54,7 +55,8 @@ func addAnthropicMessages(out Object, chat []any) error {
 	for i, v := range chat {
 		m := object(v)
 		if m["role"] == "tool" {
-			result := putNonNil(Object{"type": "tool_result"}, "tool_use_id", m["tool_call_id"], "is_error", m["is_error"], "cache_control", messageCacheControl(m))
+			result := putNonNil(Object{"type": "tool_result"},
+				"tool_use_id", m["tool_call_id"], "is_error", m["is_error"], "cache_control", messageCacheControl(m))
 			if content := contentText(m["content"]); strings.TrimSpace(content) != "" {
 				result["content"] = content
 			} else if m["is_error"] == true { // an error must have content
@@ -94,7 +96,8 @@ func isPlainText(blocks []any) bool {
 // toToolUseBlock converts a tool call to a content block.
 func toToolUseBlock(call any) (Object, error) {
 	input, err := decodeToolArguments(call)
-	return putNonNil(Object{"type": "tool_use", "input": input}, "id", valueAt(call, "id"), "name", valueAt(call, "function", "name"), "cache_control", valueAt(call, "cache_control")), err
+	return putNonNil(Object{"type": "tool_use", "input": input},
+		"id", valueAt(call, "id"), "name", valueAt(call, "function", "name"), "cache_control", valueAt(call, "cache_control")), err
 }
 
 func anthropicContent(m Object) ([]any, error) {

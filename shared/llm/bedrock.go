@@ -9,7 +9,9 @@ import (
 )
 
 // noSystemPromptModel matches the Bedrock models that do not support system prompts.
-var noSystemPromptModel = regexp.MustCompile(`amazon\.titan-|cohere\.command-text-|cohere\.command-light-text-|mistral\.mistral-7b-instruct-|mistral\.mixtral-8x7b-instruct-`)
+var noSystemPromptModel = regexp.MustCompile(
+	`amazon\.titan-|cohere\.command-text-|cohere\.command-light-text-|mistral\.mistral-7b-instruct-|mistral\.mixtral-8x7b-instruct-`,
+)
 
 func toBedrock(c *Call, r Object) (Object, error) {
 	b := &bedrockConverter{caches: c.Model.isClaude()}

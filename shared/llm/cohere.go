@@ -19,7 +19,8 @@ func toCohere(c *Call, r Object) (Object, error) {
 	}
 	messages := list(r["messages"])
 	_, thinks := thinkingBudget(r)
-	if c.RouteType == Chat && (len(list(r["tools"])) > 0 || hasToolResults(r) || thinks || slices.ContainsFunc(messages, hasMedia) || strings.HasSuffix(c.Model.Options.UpstreamURL, cohereV2)) {
+	if c.RouteType == Chat && (len(list(r["tools"])) > 0 || hasToolResults(r) || thinks ||
+		slices.ContainsFunc(messages, hasMedia) || strings.HasSuffix(c.Model.Options.UpstreamURL, cohereV2)) {
 		c.operation = cohereV2
 		return toCohereV2(out, r), nil
 	}
@@ -116,7 +117,8 @@ func fromCohere(c *Call, v any) (Object, error) {
 	}
 	if content, ok := valueAt(v, "text").(string); ok {
 		c.output.cohereV1Citations(v)
-		return putNonNil(c.completion(Object{"content": content}, firstNonNil(valueAt(v, "finish_reason"), "stop"), tokens), "id", valueAt(v, "generation_id")), nil
+		return putNonNil(c.completion(Object{"content": content}, firstNonNil(valueAt(v, "finish_reason"), "stop"), tokens),
+			"id", valueAt(v, "generation_id")), nil
 	}
 	if message := object(valueAt(v, "message")); message != nil { // v2 API
 		content := text(message["tool_plan"]) + contentText(message["content"])
@@ -124,7 +126,11 @@ func fromCohere(c *Call, v any) (Object, error) {
 		for _, citation := range list(message["citations"]) {
 			c.output.cohereCitation("message.citations", citation)
 		}
-		out := c.completion(withThinking(putNonNil(Object{"content": content}, "tool_calls", message["tool_calls"]), list(message["content"])), valueAt(v, "finish_reason"), tokens)
+		out := c.completion(
+			withThinking(putNonNil(Object{"content": content}, "tool_calls", message["tool_calls"]), list(message["content"])),
+			valueAt(v, "finish_reason"),
+			tokens,
+		)
 		return putNonNil(out, "id", valueAt(v, "id")), nil
 	}
 	return nil, errors.New("'text' or 'generations' missing from cohere response body")
@@ -152,7 +158,8 @@ func (o *output) cohereCitation(path string, citation any) {
 	}
 	for _, from := range list(valueAt(citation, "sources")) {
 		page := object(firstNonNil(valueAt(from, "document"), valueAt(from, "tool_output")))
-		o.cite(path, source{text(page["url"]), text(page["title"])}, o.blockStart+number(valueAt(citation, "start")), o.blockStart+number(valueAt(citation, "end")))
+		o.cite(path, source{text(page["url"]), text(page["title"])},
+			o.blockStart+number(valueAt(citation, "start")), o.blockStart+number(valueAt(citation, "end")))
 	}
 }
 

@@ -16,15 +16,26 @@ func toGemini(c *Call, r Object) (Object, error) {
 		return nil, err
 	}
 	google := object(valueAt(r, "extra_body", "google"))
-	config := putNonNil(cloneObject(r["generationConfig"]), "maxOutputTokens", r["max_tokens"], "stopSequences", stopSequences(r), "temperature", r["temperature"],
-		"topK", r["top_k"], "topP", r["top_p"], "seed", r["seed"], "frequencyPenalty", nonZero(r["frequency_penalty"]), "presencePenalty", nonZero(r["presence_penalty"]))
+	config := putNonNil(cloneObject(r["generationConfig"]),
+		"maxOutputTokens", r["max_tokens"],
+		"stopSequences", stopSequences(r),
+		"temperature", r["temperature"],
+		"topK", r["top_k"],
+		"topP", r["top_p"],
+		"seed", r["seed"],
+		"frequencyPenalty", nonZero(r["frequency_penalty"]),
+		"presencePenalty", nonZero(r["presence_penalty"]),
+	)
 	putNonNil(config, "thinkingConfig", firstNonNil(r["thinkingConfig"], google["thinking_config"], config["thinkingConfig"], c.geminiThinking(r)))
 	if isJSON, schema := responseFormat(r); isJSON {
 		config["responseMimeType"] = "application/json"
 		putSchema(config, schema, "responseSchema", "responseJsonSchema")
 	}
-	out := putNonNil(Object{"contents": contents, "generationConfig": config}, "labels", r["labels"],
-		"safetySettings", firstNonNil(r["safetySettings"], google["safety_settings"]), "cachedContent", firstNonNil(r["cachedContent"], google["cached_content"]))
+	out := putNonNil(Object{"contents": contents, "generationConfig": config},
+		"labels", r["labels"],
+		"safetySettings", firstNonNil(r["safetySettings"], google["safety_settings"]),
+		"cachedContent", firstNonNil(r["cachedContent"], google["cached_content"]),
+	)
 	if instruction := strings.Join(system, "\n"); instruction != "" {
 		if strings.HasPrefix(c.Model.Name, "gemini-1.0") {
 			return nil, errors.New("system prompts aren't supported on gemini-1.0 models")

@@ -19,7 +19,10 @@ func (o *output) geminiCandidate(v any) (content, thinking string, calls []any, 
 			texts.WriteString(text(valueAt(part, "text")))
 		}
 		if f := valueAt(part, "functionCall"); f != nil {
-			calls = append(calls, addSignature(newToolCall(valueAt(f, "id"), valueAt(f, "name"), encodedArguments(valueAt(f, "args"))), text(valueAt(part, "thoughtSignature"))))
+			calls = append(calls, addSignature(
+				newToolCall(valueAt(f, "id"), valueAt(f, "name"), encodedArguments(valueAt(f, "args"))),
+				text(valueAt(part, "thoughtSignature")),
+			))
 		}
 		if data := object(valueAt(part, "inlineData")); data != nil && isThought {
 			o.omit(inlineData) // a draft

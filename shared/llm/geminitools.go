@@ -141,7 +141,8 @@ func openAPISubset(schema any) (Object, bool) {
 				continue
 			}
 			ok = false
-		case "description", "title", "required", "nullable", "default", "minimum", "maximum", "minItems", "maxItems", "minLength", "maxLength", "pattern", "propertyOrdering":
+		case "description", "title", "required", "nullable", "default",
+			"minimum", "maximum", "minItems", "maxItems", "minLength", "maxLength", "pattern", "propertyOrdering":
 		case "type":
 			ok = text(v) != ""
 		case "enum":

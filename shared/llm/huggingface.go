@@ -56,7 +56,10 @@ func fromHuggingface(c *Call, v any) (Object, error) {
 	for i, m := range replies {
 		message := putNonNil(Object{"role": "assistant", "content": contentText(valueAt(m, "content"))}, "tool_calls", valueAt(m, "tool_calls"))
 		copyMembers(message, object(m), "reasoning", "reasoning_content", "refusal")
-		reason := finishReason(firstNonNil(valueAt(v, "choices", i, "finish_reason"), valueAt(v, i, "details", "finish_reason"), "stop"), valueAt(m, "tool_calls", 0) != nil)
+		reason := finishReason(
+			firstNonNil(valueAt(v, "choices", i, "finish_reason"), valueAt(v, i, "details", "finish_reason"), "stop"),
+			valueAt(m, "tool_calls", 0) != nil,
+		)
 		choices[i] = Object{"index": int64(i), "finish_reason": reason, "message": message}
 		if c.RouteType == Completions {
 			choices[i].(Object)["text"] = message["content"]

@@ -38,7 +38,8 @@ type inflater struct {
 
 func (i *inflater) Read(p []byte) (_ int, err error) {
 	if i.decoded == nil {
-		if i.decoded, err = payload.NewDecoderFor(i.stream.memory.x, i.from, payload.Codings([]pdk.Field{{Name: "Content-Encoding", Value: i.encoding}})); err != nil {
+		if i.decoded, err = payload.NewDecoderFor(i.stream.memory.x, i.from,
+			payload.Codings([]pdk.Field{{Name: "Content-Encoding", Value: i.encoding}})); err != nil {
 			return 0, err
 		}
 	}

@@ -23,7 +23,9 @@ var chatMembers = newMemberTable(map[string]memberRule{
 	"response_format":                    {translated: inAllChat, neutral: `{"type":"text"}`},
 	"*.cache_control":                    {translated: inClaude, dropped: inAll},
 
-	"user safety_identifier metadata store service_tier prediction verbosity prompt_cache_key prompt_cache_retention prompt_cache_options *.prompt_cache_breakpoint": {dropped: inAll},
+	"user safety_identifier metadata store service_tier prediction verbosity prompt_cache_key prompt_cache_retention prompt_cache_options *.prompt_cache_breakpoint": {
+		dropped: inAll,
+	},
 
 	"messages messages.role messages.content messages.content[text] messages.content[text].text": {translated: inAll},
 
@@ -34,7 +36,9 @@ var chatMembers = newMemberTable(map[string]memberRule{
 	"messages.images":                           {translated: inOllama | inGemini},
 	"messages.tool_name":                        {translated: inOllama},
 
-	"messages.name messages.refusal messages.annotations messages.parsed messages.reasoning messages.reasoning_content messages.provider_specific_fields": {dropped: inAll},
+	"messages.name messages.refusal messages.annotations messages.parsed messages.reasoning messages.reasoning_content messages.provider_specific_fields": {
+		dropped: inAll,
+	},
 
 	"messages.content[image_url] messages.content[image_url].image_url messages.content[image_url].image_url.url": {translated: inAllChat},
 	"messages.content[file] messages.content[file].file messages.content[file].file.file_data":                    {translated: inClaude | inGemini},

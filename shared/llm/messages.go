@@ -34,7 +34,8 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		}
 		messages = append(messages, converted...)
 	}
-	out := c.keepCacheControl(putNonNil(Object{"messages": messages}, "stop", r["stop_sequences"], "reasoning_effort", valueAt(r, "output_config", "effort")), r)
+	out := c.keepCacheControl(putNonNil(Object{"messages": messages},
+		"stop", r["stop_sequences"], "reasoning_effort", valueAt(r, "output_config", "effort")), r)
 	if err := checkThinking(copyMembers(out, r, "max_tokens", "temperature", "top_p", "top_k", "thinking")); err != nil {
 		return nil, err
 	}

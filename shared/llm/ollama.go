@@ -34,7 +34,14 @@ func toOllama(c *Call, r Object) (Object, error) {
 		}
 		out["messages"] = append(list(out["messages"]), m)
 	}
-	options := putNonNil(Object{}, "num_predict", r["max_tokens"], "temperature", r["temperature"], "top_p", r["top_p"], "top_k", r["top_k"], "stop", stopSequences(r), "seed", r["seed"])
+	options := putNonNil(Object{},
+		"num_predict", r["max_tokens"],
+		"temperature", r["temperature"],
+		"top_p", r["top_p"],
+		"top_k", r["top_k"],
+		"stop", stopSequences(r),
+		"seed", r["seed"],
+	)
 	if copyMembers(options, r, "frequency_penalty", "presence_penalty"); len(options) > 0 {
 		out["options"] = options
 	}

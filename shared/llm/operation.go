@@ -31,7 +31,11 @@ type api struct {
 }
 
 var apis = map[string]api{
-	OpenAI: {operation: regexp.MustCompile(`/v1/(moderations|responses(/input_tokens|/compact)?|images/(generations|edits|variations)|audio/speech|messages/count_tokens)$`)},
+	OpenAI: {
+		operation: regexp.MustCompile(
+			`/v1/(moderations|responses(/input_tokens|/compact)?|images/(generations|edits|variations)|audio/speech|messages/count_tokens)$`,
+		),
+	},
 	Anthropic: {
 		operation: regexp.MustCompile(`/count_tokens$|/messages/batches(/.*)?$|/v1/(complete|files|skills)(/.*)?$`),
 		passed:    []string{"/count_tokens"},

@@ -23,8 +23,10 @@ func Fields(more ...schema.Field) schema.Field {
 			optionsField(),
 		).Named("model").Described("Model to call.").AsRequired(),
 		schema.RecordOf(
-			schema.Field{Name: "log_statistics", Type: schema.Boolean, Default: false}.AsRequired().Described("Include tokens, cost and latency in log entries."),
-			schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false}.AsRequired().Described("Include prompts and responses in log entries."),
+			schema.Field{Name: "log_statistics", Type: schema.Boolean, Default: false}.AsRequired().
+				Described("Include tokens, cost and latency in log entries."),
+			schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false}.AsRequired().
+				Described("Include prompts and responses in log entries."),
 		).Named("logging").Described("What log entries include.").AsRequired(),
 	}, more...)...).With(schema.Public, "model.name model.model_alias auth.header_name auth.param_name").
 		With(schema.PublicURL, "auth.gcp_metadata_url auth.gcp_oauth_token_url")
@@ -47,7 +49,8 @@ func authField() schema.Field {
 		secret("param_value", "Value of the authentication parameter."),
 		schema.OneOf("query", "body").Named("param_location").AsOptional().Described("Location of the authentication parameter."),
 		optionalField("gcp_use_service_account", schema.Boolean, "Authenticate to Gemini with a Google Cloud service account.").Defaults(false),
-		optionalField("gcp_service_account_json", schema.String, "Service account key, as JSON. Defaults to GCP_SERVICE_ACCOUNT, then to the node's own account.").AsReferenceable(),
+		optionalField("gcp_service_account_json", schema.String,
+			"Service account key, as JSON. Defaults to GCP_SERVICE_ACCOUNT, then to the node's own account.").AsReferenceable(),
 		secret("aws_access_key_id", "Access key ID for Bedrock. Defaults to the node's AWS credentials."),
 		secret("aws_secret_access_key", "Secret access key for Bedrock."),
 		optionalField("allow_override", schema.Boolean, "Keep credentials that the client sends in the same header or parameter.").Defaults(false),

@@ -11,7 +11,8 @@ import (
 
 // Category returns the schema field genai_category.
 func Category() schema.Field {
-	return schema.OneOf(TextGeneration, "text/embeddings", "audio/speech", "audio/transcription", "image/generation", "video/generation", "realtime/generation").
+	return schema.OneOf(TextGeneration, "text/embeddings", "audio/speech", "audio/transcription",
+		"image/generation", "video/generation", "realtime/generation").
 		Except("realtime/generation").Named("genai_category").Defaults(TextGeneration).Described("The kind of content that requests ask for.")
 }
 

@@ -127,7 +127,10 @@ func (s *Span) SetResponse(body []byte) {
 	s.setText("gen_ai.response.id", firstNonNil(valueAt(v, "id"), valueAt(v, "responseId")))
 	s.setText("gen_ai.response.model", firstNonNil(valueAt(v, "model"), valueAt(v, "modelVersion")))
 	for _, choice := range asList(firstNonNil(valueAt(v, "choices"), valueAt(v, "candidates"), v)) {
-		s.addReason(firstNonNil(valueAt(choice, "finish_reason"), valueAt(choice, "finishReason"), valueAt(choice, "stop_reason"), valueAt(choice, "stopReason")))
+		s.addReason(firstNonNil(
+			valueAt(choice, "finish_reason"), valueAt(choice, "finishReason"),
+			valueAt(choice, "stop_reason"), valueAt(choice, "stopReason"),
+		))
 	}
 }
 

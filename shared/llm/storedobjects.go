@@ -28,7 +28,8 @@ func UncheckedField(name, description string) schema.Field {
 
 // StoredObjects returns the schema field stored_objects. whenUnset is a sentence about the default.
 func StoredObjects(whenUnset string) schema.Field {
-	return UncheckedField("stored_objects", "Whether clients may list, read, cancel and delete responses, uploads and other objects that the provider has stored. "+whenUnset)
+	return UncheckedField("stored_objects",
+		"Whether clients may list, read, cancel and delete responses, uploads and other objects that the provider has stored. "+whenUnset)
 }
 
 // PromptPhase is [WithPrompt], but also applies a config's choice for stored objects. limit is the config's [BodyLimit].

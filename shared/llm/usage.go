@@ -46,7 +46,15 @@ func UsageOf(body []byte) (u Usage, model string) {
 
 // readUsage reads the usage of a decoded response or event, and reports whether it has any.
 func readUsage(v any) (u Usage, found bool) {
-	o := object(firstNonNil(valueAt(v, "meta", "billed_units"), valueAt(v, "usage", "billed_units"), valueAt(v, "usage"), valueAt(v, "usageMetadata"), valueAt(v, "token_count"), valueAt(v, "details"), v))
+	o := object(firstNonNil(
+		valueAt(v, "meta", "billed_units"),
+		valueAt(v, "usage", "billed_units"),
+		valueAt(v, "usage"),
+		valueAt(v, "usageMetadata"),
+		valueAt(v, "token_count"),
+		valueAt(v, "details"),
+		v,
+	))
 	count := func(in any, names ...string) int64 {
 		for _, name := range names {
 			if n := valueAt(in, name); n != nil {
@@ -61,11 +69,13 @@ func readUsage(v any) (u Usage, found bool) {
 	u.CacheRead = count(o, "cache_read_input_tokens", "cacheReadInputTokens", "cacheReadInputTokenCount")
 	u.CacheWrite = count(o, "cache_creation_input_tokens", "cacheWriteInputTokens", "cacheWriteInputTokenCount")
 	u.Reasoning = count(o, "thoughtsTokenCount")
-	u.Prompt = count(o, "prompt_tokens", "input_tokens", "inputTokens", "promptTokenCount", "prompt_eval_count", "inputTextTokenCount", "inputTokenCount") + count(o, "toolUsePromptTokenCount")
+	u.Prompt = count(o, "prompt_tokens", "input_tokens", "inputTokens", "promptTokenCount", "prompt_eval_count", "inputTextTokenCount", "inputTokenCount") +
+		count(o, "toolUsePromptTokenCount")
 	if o["prompt_tokens"] == nil {
 		u.Prompt += u.CacheRead + u.CacheWrite
 	}
-	u.Completion = u.Reasoning + count(o, "completion_tokens", "output_tokens", "outputTokens", "candidatesTokenCount", "eval_count", "response_tokens", "generated_tokens", "outputTokenCount")
+	u.Completion = u.Reasoning + count(o, "completion_tokens", "output_tokens", "outputTokens", "candidatesTokenCount",
+		"eval_count", "response_tokens", "generated_tokens", "outputTokenCount")
 
 	// The counts in the details objects are already included in the prompt and completion counts.
 	details := firstNonNil(o["prompt_tokens_details"], o["input_tokens_details"])

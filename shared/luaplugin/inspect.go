@@ -37,7 +37,8 @@ func (p Problem) Error() string {
 		where += fmt.Sprintf(": %s:%d", p.File, p.Line)
 	}
 	if writtenKind(p.Function) != "" {
-		return fmt.Sprintf("%s: %s is not supported by Sluice and returns an error: a plugin can write only the entities of its own daos.lua", where, p.Function)
+		return fmt.Sprintf("%s: %s is not supported by Sluice and returns an error: a plugin can write only the entities of its own daos.lua",
+			where, p.Function)
 	}
 	if p.Function == lua.Connector {
 		return fmt.Sprintf("%s: %s is not supported by Sluice and is nil: use the entities of kong.db instead of SQL", where, p.Function)

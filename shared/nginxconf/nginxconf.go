@@ -54,7 +54,8 @@ func Parse(text string) ([]Directive, error) {
 	if strings.ContainsFunc(text, func(r rune) bool { return r >= firstPlaceholder }) {
 		return nil, errors.New("unexpected private-use character")
 	}
-	parsed, err := parser.NewStringParser(hideEscapes.Replace(text)+"\n"+endOfInputMarker+";", parser.WithSkipValidDirectivesErr(), parser.WithSkipComments()).Parse()
+	parsed, err := parser.NewStringParser(hideEscapes.Replace(text)+"\n"+endOfInputMarker+";",
+		parser.WithSkipValidDirectivesErr(), parser.WithSkipComments()).Parse()
 	if err != nil {
 		message, _, _ := strings.Cut(err.Error(), "\n")
 		return nil, errors.New(restoreEscapes.Replace(message))

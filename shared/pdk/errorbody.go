@@ -64,7 +64,8 @@ func (e ErrorType) appendBody(b []byte, message, requestID string) []byte {
 		b = append(b, requestID...)
 		return append(b, '\n')
 	case ErrorHTML:
-		b = append(b, "<!doctype html>\n<html>\n  <head>\n    <meta charset=\"utf-8\">\n    <title>Error</title>\n  </head>\n  <body>\n    <h1>Error</h1>\n    <p>"...)
+		b = append(b,
+			"<!doctype html>\n<html>\n  <head>\n    <meta charset=\"utf-8\">\n    <title>Error</title>\n  </head>\n  <body>\n    <h1>Error</h1>\n    <p>"...)
 		b = appendMarkupEscaped(b, message)
 		b = append(b, ".</p>\n    <p>request_id: "...)
 		b = append(b, requestID...)

@@ -72,7 +72,9 @@ func (x *Exchange) CallerSince(before *Caller) (c Caller, authenticated bool) {
 
 // Clone returns a copy that shares no memory with the exchange.
 func (c Caller) Clone() Caller {
-	for _, s := range []*string{&c.Credential.ID, &c.Credential.Authority, &c.Credential.ConsumerID, &c.Credential.Key, &c.Credential.Token, &c.Credential.Secret} {
+	for _, s := range []*string{
+		&c.Credential.ID, &c.Credential.Authority, &c.Credential.ConsumerID, &c.Credential.Key, &c.Credential.Token, &c.Credential.Secret,
+	} {
 		*s = strings.Clone(*s)
 	}
 	c.consumerGroups = slices.Clone(c.consumerGroups)

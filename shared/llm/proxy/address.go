@@ -40,7 +40,8 @@ func (r *request) setDestination(x *pdk.Exchange, a *attempt, identity *llm.Iden
 	}
 	if a.Translated() || (a.CountTokens || a.Logging.LogPayloads) && !a.Binary() {
 		encodings := "gzip, identity"
-		if a.Stream || a.Model.Provider == "gemini" || !r.gzip && !a.Translated() || a.RouteType == llm.Embeddings { // these responses may be passed through without decompression
+		if a.Stream || a.Model.Provider == "gemini" ||
+			!r.gzip && !a.Translated() || a.RouteType == llm.Embeddings { // these responses may be passed through without decompression
 			encodings = "identity"
 		}
 		a.setHeader("Accept-Encoding", encodings)

@@ -90,13 +90,16 @@ func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) 
 	if result.Fault != 0 || status >= 500 || slices.Contains([]int{401, 403, 404, 408, 429, 498}, status) {
 		previous.lease.Demote()
 	}
-	repeatable := !result.Sent || !slices.Contains([]string{"POST", "PATCH", "LOCK"}, x.Upstream.Method) || slices.Contains(b.FailoverCriteria, "non_idempotent")
+	repeatable := !result.Sent ||
+		!slices.Contains([]string{"POST", "PATCH", "LOCK"}, x.Upstream.Method) ||
+		slices.Contains(b.FailoverCriteria, "non_idempotent")
 	if !listed || !repeatable || !result.Replayable || r.retries >= b.Retries {
 		return nil
 	}
 	redirect := r.nextAttempt(x, strings.TrimPrefix(outcome, "http_"))
 	if redirect != nil {
-		r.log.Warn("failing over to another model", "request_id", strings.Clone(x.ID), "reason", outcome, "from_target", previous.lease.Index, "to_target", r.current.lease.Index)
+		r.log.Warn("failing over to another model",
+			"request_id", strings.Clone(x.ID), "reason", outcome, "from_target", previous.lease.Index, "to_target", r.current.lease.Index)
 		r.retries++
 	}
 	return redirect
@@ -108,7 +111,8 @@ func (r *request) nextAttempt(x *pdk.Exchange, errorType string) func(*pdk.Excha
 	previous := r.current
 	defer x.ReleaseTemporary()
 	if r.bodyErr == nil {
-		if r.body, _ = llm.DecodeOrdered(x, r.contentType, r.raw); x.Overloaded() != nil { // the body decoded successfully before, so the only possible error is an exhausted memory budget
+		// the body decoded successfully before, so the only possible error is an exhausted memory budget
+		if r.body, _ = llm.DecodeOrdered(x, r.contentType, r.raw); x.Overloaded() != nil {
 			return nil
 		}
 	}

@@ -166,7 +166,8 @@ func (r *request) releaseBodies(x *pdk.Exchange) error {
 	if !a.Logging.LogPayloads {
 		a.logged = nil
 	}
-	return r.reservation.Update(x, int64(cap(r.raw)+cap(a.logged)+a.RetainedBytes()+3*len(r.model))) // the model name counts three times, because the URL has copies of it
+	// the model name counts three times, because the URL has copies of it
+	return r.reservation.Update(x, int64(cap(r.raw)+cap(a.logged)+a.RetainedBytes()+3*len(r.model)))
 }
 
 var (

@@ -162,7 +162,11 @@ func (k *kit) deliverChange(change Change, cacheKeys []string) {
 		}
 		return t
 	}
-	events := []event{{source: "dao:crud", name: operation, data: data}, {source: "crud", name: kind, data: data}, {source: "crud", name: kind + ":" + operation, data: data}}
+	events := []event{
+		{source: "dao:crud", name: operation, data: data},
+		{source: "crud", name: kind, data: data},
+		{source: "crud", name: kind + ":" + operation, data: data},
+	}
 	channel := "mlcache:invalidations:kong_db_cache"
 	if slices.Contains([]string{"certificates", "plugins", "routes", "services", "snis", "targets", "upstreams"}, kind) {
 		channel = "mlcache:invalidations:kong_core_db_cache"

@@ -99,7 +99,13 @@ func logTelemetry(c call) int {
 	for i, expected := range []struct {
 		name string
 		kind ops.Kind
-	}{{"plugin_name", ops.KindString}, {"plugin_config", ops.KindTable}, {"message_type", ops.KindString}, {"message", ops.KindString}, {"attributes", ops.KindTable}} {
+	}{
+		{"plugin_name", ops.KindString},
+		{"plugin_config", ops.KindTable},
+		{"message_type", ops.KindString},
+		{"message", ops.KindString},
+		{"attributes", ops.KindTable},
+	} {
 		if kind := argOf(c.Get(i + 1)).Kind; kind != expected.kind && (i < 3 || kind != ops.KindNil) {
 			return c.fail(expected.name + " must be a " + string(expected.kind))
 		}

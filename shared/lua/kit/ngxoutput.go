@@ -113,7 +113,9 @@ func ngxRedirect(c call) int {
 	switch status {
 	case 301, 302, 303, 307, 308:
 	default:
-		c.errorf("only ngx.HTTP_MOVED_TEMPORARILY, ngx.HTTP_MOVED_PERMANENTLY, ngx.HTTP_PERMANENT_REDIRECT, ngx.HTTP_SEE_OTHER, and ngx.HTTP_TEMPORARY_REDIRECT are allowed")
+		c.errorf(
+			"only ngx.HTTP_MOVED_TEMPORARILY, ngx.HTTP_MOVED_PERMANENTLY, ngx.HTTP_PERMANENT_REDIRECT, ngx.HTTP_SEE_OTHER, and ngx.HTTP_TEMPORARY_REDIRECT are allowed",
+		)
 	}
 	c.s.x.Response.Header.Set("Location", ops.SingleLine(uri))
 	c.operationCall().ExitStatus(status)

@@ -58,7 +58,11 @@ func udpMethods() socketMethods {
 // also pass CAs, a client certificate and its key, all in PEM.
 func sslHandshake(s *socket, l *glua.LState) int {
 	verify := l.ToBool(4) || s.library.options.AlwaysVerify
-	config := &tls.Config{ServerName: cmp.Or(l.ToString(3), s.host), RootCAs: s.library.options.Roots, InsecureSkipVerify: !verify} //nolint:gosec // the Lua caller chooses
+	config := &tls.Config{
+		ServerName:         cmp.Or(l.ToString(3), s.host),
+		RootCAs:            s.library.options.Roots,
+		InsecureSkipVerify: !verify, //nolint:gosec // the Lua caller chooses
+	}
 	config.Certificates = s.certificates
 	if cas := l.ToString(6); cas != "" {
 		config.RootCAs = x509.NewCertPool()
@@ -82,7 +86,9 @@ func sslHandshake(s *socket, l *glua.LState) int {
 		return lua.Return(l, glua.LTrue)
 	}
 	c, client, deadline := s.conn, tls.Client(s.conn.Conn, config), time.Now().Add(s.connectTimeout)
-	if err := s.runBlockingIO(l, reading|writing, func(*connection) error { return errors.Join(client.SetDeadline(deadline), client.Handshake()) }); err != nil {
+	if err := s.runBlockingIO(l, reading|writing, func(*connection) error {
+		return errors.Join(client.SetDeadline(deadline), client.Handshake())
+	}); err != nil {
 		return pushStatus(l, err)
 	}
 	c.Conn, c.verified = client, verify

@@ -37,7 +37,9 @@ type hostProvider struct {
 // DefaultCredentials returns the host's own credentials, shared by all configs of a plugin.
 // region is the STS region for a web identity. requireIMDSv2 disables the fallback to IMDSv1.
 func DefaultCredentials(env pdk.Env, region string, requireIMDSv2 bool) aws.CredentialsProvider {
-	creds, _ := env.Shared("machine "+region+" "+strconv.FormatBool(requireIMDSv2), func() any { return newHostCredentials(region, requireIMDSv2) }).(*cachedProvider)
+	creds, _ := env.Shared("machine "+region+" "+strconv.FormatBool(requireIMDSv2), func() any {
+		return newHostCredentials(region, requireIMDSv2)
+	}).(*cachedProvider)
 	return creds
 }
 

@@ -60,7 +60,13 @@ func countJSON(text []byte, maxValues int64) (s jsonCounts) {
 			}
 		}
 	}
-	return jsonCounts{s.values + nested.values + 1, s.objects + nested.objects, s.nonEmptyObjects + nested.nonEmptyObjects, s.members + nested.members, s.topLevel + 1}
+	return jsonCounts{
+		s.values + nested.values + 1,
+		s.objects + nested.objects,
+		s.nonEmptyObjects + nested.nonEmptyObjects,
+		s.members + nested.members,
+		s.topLevel + 1,
+	}
 }
 
 // stringContent returns the bytes before the closing quote of a JSON string.

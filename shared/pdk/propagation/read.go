@@ -196,7 +196,9 @@ func readJaeger(h *pdk.Header, c *Context) {
 	var found Context
 	var f [1]byte
 	found.Size = decodeHexRightAligned(found.Trace[:], trace)
-	if found.Size == 0 || found.Trace.IsZero() || decodeHexRightAligned(found.Span[:], span) == 0 || found.Span.IsZero() || decodeHexRightAligned(f[:], flags) == 0 {
+	if found.Size == 0 || found.Trace.IsZero() ||
+		decodeHexRightAligned(found.Span[:], span) == 0 || found.Span.IsZero() ||
+		decodeHexRightAligned(f[:], flags) == 0 {
 		return
 	}
 	if decodeHexRightAligned(found.Parent[:], parent) == 0 {

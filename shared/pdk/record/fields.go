@@ -112,7 +112,8 @@ type headerKey struct{ name, key string }
 // commonKeys holds the keys of frequent headers that are never redacted, by nameHash.
 var commonKeys = func() (keys [256]*headerKey) {
 	for _, name := range []string{
-		"Accept", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Length", "Content-Type", "Date", "Origin", "Referer", "Server", "User-Agent", "Vary", "Via",
+		"Accept", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Length", "Content-Type",
+		"Date", "Origin", "Referer", "Server", "User-Agent", "Vary", "Via",
 		"X-Kong-Proxy-Latency", "X-Kong-Request-Id", "X-Kong-Upstream-Latency", "X-Consumer-ID", "X-Consumer-Username", "X-Credential-Identifier",
 		"RateLimit-Limit", "RateLimit-Remaining", "RateLimit-Reset", "Access-Control-Allow-Credentials", "Access-Control-Allow-Origin",
 		"X-RateLimit-Limit-Minute", "X-RateLimit-Remaining-Minute", "X-RateLimit-Limit-Hour", "X-RateLimit-Remaining-Hour",

@@ -30,7 +30,12 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 		return dial.Context(ctx, network, address)
 	}
 	handshake := func(name string) (net.Conn, error) {
-		config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, RootCAs: d.roots, InsecureSkipVerify: !d.SSLVerify} //nolint:gosec // follows ssl_verify
+		config := &tls.Config{
+			MinVersion:         tls.VersionTLS12,
+			ServerName:         name,
+			RootCAs:            d.roots,
+			InsecureSkipVerify: !d.SSLVerify, //nolint:gosec // follows ssl_verify
+		}
 		plain, err := dial.Context(ctx, network, address)
 		if err != nil {
 			return nil, err

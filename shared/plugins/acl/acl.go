@@ -30,9 +30,12 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.Field{Type: schema.String, CheckName: "group_name"}).Named("allow").Described("ACL groups to allow, by exact name. A consumer in none of them gets 403."),
-			schema.ArrayOf(schema.Field{Type: schema.String, CheckName: "group_name"}).Named("deny").Described("ACL groups whose members get 403. All other consumers pass."),
-			schema.Field{Name: "hide_groups_header", Type: schema.Boolean, Default: false, Required: true}.Described("Do not send the consumer's groups upstream."),
+			schema.ArrayOf(schema.Field{Type: schema.String, CheckName: "group_name"}).Named("allow").
+				Described("ACL groups to allow, by exact name. A consumer in none of them gets 403."),
+			schema.ArrayOf(schema.Field{Type: schema.String, CheckName: "group_name"}).Named("deny").
+				Described("ACL groups whose members get 403. All other consumers pass."),
+			schema.Field{Name: "hide_groups_header", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Do not send the consumer's groups upstream."),
 			schema.Field{Name: "always_use_authenticated_groups", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Use the groups from an authentication plugin even when the request has a consumer."),
 			schema.Field{Name: "include_consumer_groups", Type: schema.Boolean, Extra: true}.

@@ -33,7 +33,10 @@ var (
 	// RFC 4514 has no quotes. These replacers keep what is already escaped.
 	fromQuoted = strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, `"`, ``, ` `, `\20`, `#`, `\#`, `+`, `\+`, `,`, `\,`, `;`, `\;`, `<`, `\<`, `>`, `\>`)
 	// fromSlashes converts the form /O=M\xC3\xBCller/CN=a, which escapes only bytes, "/" and "+".
-	fromSlashes = strings.NewReplacer(`\x`, `\`, `\/`, `/`, `\+`, `\+`, `\`, `\\`, `/`, `,`, `"`, `\"`, ` `, `\20`, `#`, `\#`, `,`, `\,`, `;`, `\;`, `<`, `\<`, `>`, `\>`)
+	fromSlashes = strings.NewReplacer(
+		`\x`, `\`, `\/`, `/`, `\+`, `\+`, `\`, `\\`, `/`, `,`,
+		`"`, `\"`, ` `, `\20`, `#`, `\#`, `,`, `\,`, `;`, `\;`, `<`, `\<`, `>`, `\>`,
+	)
 )
 
 // toRFC4514 respells a name as OpenSSL prints it, and keeps its order.

@@ -31,7 +31,8 @@ func (p *plugin) describeGroups(x *pdk.Exchange, groups []string, external bool)
 		return "the authentication plugin gave the caller neither a consumer nor groups"
 	}
 	if len(p.Deny) == 0 {
-		return reason.Format(t, "consumer is in none of the allowed groups: allow has %v, and its %v are %v%v", p.Allow, kind, groups, p.unusedGroup(x, external))
+		return reason.Format(t, "consumer is in none of the allowed groups: allow has %v, and its %v are %v%v",
+			p.Allow, kind, groups, p.unusedGroup(x, external))
 	}
 	if i := slices.IndexFunc(groups, p.isListed); i >= 0 {
 		return reason.Format(t, "consumer is in a denied group: %v", groups[i])

@@ -23,7 +23,8 @@ var Hints = schema.Hints{
 		layout.OnlyIf("storage_config.redis", "storage", "redis"),
 		layout.OnlyIf("storage_config.consul", "storage", "consul"),
 		layout.OnlyIf("storage_config.vault", "storage", "vault"),
-		layout.OnlyIf("storage_config.vault.auth_path storage_config.vault.auth_role storage_config.vault.jwt_path", "storage_config.vault.auth_method", "kubernetes"),
+		layout.OnlyIf("storage_config.vault.auth_path storage_config.vault.auth_role storage_config.vault.jwt_path",
+			"storage_config.vault.auth_method", "kubernetes"),
 	},
 	Rules: []schema.Rule{
 		schema.RefersTo("account_key.key_id", "keys.kid"),

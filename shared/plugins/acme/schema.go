@@ -36,8 +36,10 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 			schema.Field{Name: "renew_threshold_days", Type: schema.Number, Default: 14}.
 				Described("Renew a certificate this many days before it expires."),
 			schema.ArrayOf(schema.WildcardHost()).Named("domains").Described("Domains to issue certificates for. *.example.com allows all subdomains."),
-			schema.Field{Name: "allow_any_domain", Type: schema.Boolean, Default: false}.Described("Issue a certificate for any domain that a client requests."),
-			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.Described("Minutes to wait before retrying a failed domain. The wait doubles with each failure, up to a day."),
+			schema.Field{Name: "allow_any_domain", Type: schema.Boolean, Default: false}.
+				Described("Issue a certificate for any domain that a client requests."),
+			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.
+				Described("Minutes to wait before retrying a failed domain. The wait doubles with each failure, up to a day."),
 			schema.OneOf("kong", "shm", "redis", "consul", "vault").Named("storage").Defaults("shm").
 				Described("Storage for accounts and certificates. kong is the control plane's store; shm is not supported."),
 			storageConfig(),
@@ -45,7 +47,8 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow an IPv4 address as the common name."),
 		).With(schema.Public, `domains preferred_chain account_key.key_id account_key.key_set storage_config.shm.shm_name storage_config.consul.kv_path
 		storage_config.vault.kv_path storage_config.vault.tls_server_name storage_config.vault.auth_path
-		storage_config.vault.auth_role storage_config.vault.jwt_path`).Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path reads a file, and the plugin runs in every TLS handshake
+		storage_config.vault.auth_role storage_config.vault.jwt_path`).
+			Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path reads a file, and the plugin runs in every TLS handshake
 	},
 	Checks: []schema.EntityCheck{
 		{Conditional: &schema.Conditional{

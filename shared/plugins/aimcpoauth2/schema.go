@@ -37,7 +37,8 @@ func resourceFields() []schema.Field {
 		schema.URL().Named("resource").AsRequired().Described("The URL that MCP clients connect to, and the audience of their tokens."),
 		oneOrMore(schema.URL()).Named("authorization_servers").AsRequired().Described("Issuers whose tokens are accepted."),
 		oneOrMore(text).Named("scopes_supported").Described("Scopes that clients should request. They are not enforced."),
-		schema.Path().Named("metadata_endpoint").Described("Where the resource metadata is served; by default, /.well-known/oauth-protected-resource below the resource."),
+		schema.Path().Named("metadata_endpoint").
+			Described("Where the resource metadata is served; by default, /.well-known/oauth-protected-resource below the resource."),
 		schema.ArrayOf(text).Named("extra_audiences").AsExtra().
 			Described("Audiences to accept besides resource, such as an application ID of Entra ID. Kong does not have this field."),
 		idp.TokenPolicyField(),
@@ -86,7 +87,8 @@ func mappingFields() []schema.Field {
 	path := oneOrMore(text).Named("path").AsRequired().Described("Names that lead to the claim.")
 	return []schema.Field{
 		oneOrMore(text).Named("consumer_claim").Described("Claim that selects the consumer. Several names lead to a nested claim."),
-		oneOrMore(schema.OneOf("id", "username", "custom_id")).Named("consumer_by").Defaults([]any{"username", "custom_id"}).Described("Consumer fields to match, in order."),
+		oneOrMore(schema.OneOf("id", "username", "custom_id")).Named("consumer_by").Defaults([]any{"username", "custom_id"}).
+			Described("Consumer fields to match, in order."),
 		off.Named("consumer_optional").Described("Admits a token that matches no consumer."),
 		oneOrMore(text).Named("consumer_groups_claim").Described("Claim that names consumer groups."),
 		off.Named("consumer_groups_optional").Described("Admits a token that matches no consumer group."),

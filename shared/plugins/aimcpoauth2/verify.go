@@ -124,7 +124,8 @@ func (p *plugin) checkPurpose(token, claims string) error {
 	forResource := p.AnyAudience || slices.ContainsFunc(audiences, isResource)
 	if !forResource && !slices.ContainsFunc(audiences, isExtra) {
 		err := errors.New("the token's audience is not the resource or in extra_audiences")
-		return idp.Mismatch(err, []string{"aud"}, idp.ClaimValues(gjson.Get(claims, "aud")), "resource or extra_audiences", append([]string{p.Resource}, p.ExtraAudiences...))
+		return idp.Mismatch(err, []string{"aud"}, idp.ClaimValues(gjson.Get(claims, "aud")),
+			"resource or extra_audiences", append([]string{p.Resource}, p.ExtraAudiences...))
 	}
 	if p.introspector != nil {
 		return p.CheckKind(token, claims, p.Args["token_type_hint"])

@@ -185,7 +185,8 @@ func (s *servedRequest) callServer(ctx context.Context, c *client, params *mcp.C
 			return errSessionLost
 		case c.stateful && len(s.ciphers) == 0:
 			s.sessionWarning.Do(func() {
-				s.logger.Warn("a merged MCP server gets a new session for each call; set server.session.client.secrets on the listener", "route", c.server.routeName())
+				s.logger.Warn("a merged MCP server gets a new session for each call; set server.session.client.secrets on the listener",
+					"route", c.server.routeName())
 			})
 		case session.InitializeResult().ProtocolVersion >= statelessRevision:
 			// The list tells the SDK which arguments to repeat in headers.

@@ -32,9 +32,11 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(toolField()).Named("tools").Described("REST operations to convert. In the other two modes, only name and acl apply."),
 			schema.ArrayOf(rulesField(schema.OneOf("tools").Named("scope").Defaults("tools").Described("What the rules protect."))).
 				Named("default_acl").Described("Rules for the tools that have no acl."),
-			schema.OneOf("consumer", byToken).Named("acl_attribute_type").Defaults("consumer").Described("Whether ACLs name consumers or the values of a claim."),
+			schema.OneOf("consumer", byToken).Named("acl_attribute_type").Defaults("consumer").
+				Described("Whether ACLs name consumers or the values of a claim."),
 			textField("access_token_claim_field", "Claim that ACLs match: a name, or a path such as .user.email."),
-			schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Defaults("username").Described("Attribute by which ACLs name a consumer."),
+			schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Defaults("username").
+				Described("Attribute by which ACLs name a consumer."),
 			flagField("include_consumer_groups", "ACLs also match the names of consumer groups.").Defaults(false),
 			schema.Field{Name: "max_request_body_size", Type: schema.Integer, Default: 1 << 20, Between: []float64{0, 1 << 53}}.
 				Described("Most bytes in an MCP request. 0 leaves only the node's limits."),
@@ -45,7 +47,8 @@ var pluginSchema = &schema.Schema{
 			).Named("logging").AsRequired().Described("What logging plugins receive."),
 			schema.RecordOf(
 				textField("tag", "A listener serves the tools of the configs that have this tag."),
-				textField("tool_prefix", "What a listener puts before the tool names of this MCP server. Defaults to the route's name and an underscore.").AsExtra(),
+				textField("tool_prefix", "What a listener puts before the tool names of this MCP server. Defaults to the route's name and an underscore.").
+					AsExtra(),
 				schema.Field{
 					Name:        "timeout",
 					Type:        schema.Number,
@@ -65,17 +68,20 @@ func toolField() schema.Field {
 	return schema.RecordOf(
 		textField("name", "Name of the tool. Defaults to annotations.title, or else to the route's name and a number."),
 		textField("description", "Tells the model what the tool does.").AsRequired(),
-		schema.OneOf("DELETE", "GET", "PATCH", "POST", "PUT").Named("method").Described("Method of the request. Defaults to the route's only method, or else GET."),
+		schema.OneOf("DELETE", "GET", "PATCH", "POST", "PUT").Named("method").
+			Described("Method of the request. Defaults to the route's only method, or else GET."),
 		textField("path", "URL path on the gateway, with {name} for parameters. Without a leading slash, it follows the route's.").As(schema.PublicURL),
 		schema.HostWithOptionalPort().Named("host").Described("Host header for routing. Defaults to one that the route matches."),
-		schema.OneOf("http", "https").Named("scheme").Described("With https, a call passes as HTTPS whatever the client uses. That is the default if the route requires it."),
+		schema.OneOf("http", "https").Named("scheme").
+			Described("With https, a call passes as HTTPS whatever the client uses. That is the default if the route requires it."),
 		schema.MapOf(schema.HeaderName(), values).Named("headers").Described("Fixed request headers."),
 		schema.MapOf(schema.Field{Type: schema.String}, values).Named("query").Described("Fixed query arguments."),
 		schema.Field{Name: "parameters", Type: schema.JSON, Description: "List of OpenAPI parameter objects."},
 		schema.Field{Name: "request_body", Type: schema.JSON, Description: "OpenAPI request body object, for JSON or a form."},
 		schema.Field{Name: "responses", Type: schema.JSON, Description: "OpenAPI responses object, for structured output."},
 		flagField("events", "Read an event stream as progress, log messages, questions and the result.").AsExtra(),
-		textField("answer_path", "Where to POST the client's answers to the questions among the events. It is resolved like path.").As(schema.PublicURL).AsExtra(),
+		textField("answer_path", "Where to POST the client's answers to the questions among the events. It is resolved like path.").
+			As(schema.PublicURL).AsExtra(),
 		schema.RecordOf(
 			textField("title", "Name to show to people."),
 			flagField("read_only_hint", "The tool changes nothing."),

@@ -33,7 +33,8 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.ArrayOf(schema.RecordOf(
 				schema.Field{Name: "name", Type: schema.String}.AsRequired().Described("Template name, referenced as {template://name}."),
-				schema.Field{Name: "template", Type: schema.String}.AsRequired().Described("JSON request body, with placeholders such as {{language}} in its strings."),
+				schema.Field{Name: "template", Type: schema.String}.AsRequired().
+					Described("JSON request body, with placeholders such as {{language}} in its strings."),
 			).AsRequired()).Named("templates").AsRequired().Described("Templates available to clients."),
 			schema.Field{Name: "allow_untemplated_requests", Type: schema.Boolean, Default: true}.AsRequired().
 				Described("Allow requests that use no template."),

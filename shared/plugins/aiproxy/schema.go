@@ -15,7 +15,8 @@ var pluginSchema = &schema.Schema{
 		configField(),
 	},
 	Checks: []schema.EntityCheck{
-		nativeFormatCheck([]any{"bedrock", "gemini"}, "config.route_type", llm.Chat, "native provider options in llm_format can only be used with the 'llm/v1/chat' route_type"),
+		nativeFormatCheck([]any{"bedrock", "gemini"}, "config.route_type", llm.Chat,
+			"native provider options in llm_format can only be used with the 'llm/v1/chat' route_type"),
 		nativeFormatCheck(nil, "config.model.provider", "bedrock", "native llm_format 'bedrock' can only be used with the 'bedrock' model.provider"),
 		nativeFormatCheck(nil, "config.model.provider", "gemini", "native llm_format 'gemini' can only be used with the 'gemini' model.provider"),
 	},

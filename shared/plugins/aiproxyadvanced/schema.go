@@ -54,7 +54,8 @@ func balancerField() schema.Field {
 	}
 	const maxTimeout = math.MaxInt32 - 1
 	return schema.RecordOf(
-		schema.OneOf(balancer.RoundRobin, balancer.Priority, balancer.ConsistentHashing, balancer.LeastConnections, balancer.LowestLatency, balancer.LowestUsage, "semantic").
+		schema.OneOf(balancer.RoundRobin, balancer.Priority, balancer.ConsistentHashing,
+			balancer.LeastConnections, balancer.LowestLatency, balancer.LowestUsage, "semantic").
 			Except("semantic").Named("algorithm").Defaults(balancer.RoundRobin).Described("How a target is chosen."),
 		schema.HeaderName().Named("hash_on_header").Defaults("X-Kong-LLM-Request-ID").Described("The header that consistent-hashing hashes."),
 		integer("slots", proxy.DefaultSlots, 10, 65536, "Number of hash buckets for consistent-hashing."),
@@ -62,7 +63,8 @@ func balancerField() schema.Field {
 		schema.OneOf("total-tokens", "prompt-tokens", "completion-tokens", "cost", "llm-accuracy").Except("llm-accuracy").
 			Named("tokens_count_strategy").Defaults("total-tokens").Described("What lowest-usage measures."),
 		integer("retries", 5, 0, math.MaxInt16, "Further attempts after a failure."),
-		schema.ArrayOf(schema.OneOf("error", "timeout", "invalid_header", "http_403", "http_404", "http_429", "http_500", "http_502", "http_503", "http_504", "non_idempotent")).
+		schema.ArrayOf(schema.OneOf("error", "timeout", "invalid_header",
+			"http_403", "http_404", "http_429", "http_500", "http_502", "http_503", "http_504", "non_idempotent")).
 			Named("failover_criteria").Defaults([]any{"error", "timeout"}).
 			Described("Failures that lead to another attempt. A POST that was already sent is repeated only with non_idempotent."),
 		integer("max_fails", 0, 0, math.MaxInt16, "Failures that open a target's circuit breaker; 0 disables it."),

@@ -69,7 +69,8 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 	f.header = http.Header{"X-Amz-Invocation-Type": {c.InvocationType}, "X-Amz-Log-Type": {c.LogType}}
 	defaultCredentials := amazon.DefaultCredentials(env, f.region, c.IMDSVersion == "v2")
 	key, err := pdk.SharedKey([]any{
-		c.Timeout, c.Keepalive, c.Key, c.Secret, c.RoleARN, c.RoleSession, c.STSEndpoint, f.region, c.ProxyURL, c.IMDSVersion, amazon.IsAWSHost(host), c.SSLVerify,
+		c.Timeout, c.Keepalive, c.Key, c.Secret, c.RoleARN, c.RoleSession, c.STSEndpoint,
+		f.region, c.ProxyURL, c.IMDSVersion, amazon.IsAWSHost(host), c.SSLVerify,
 	})
 	if err != nil {
 		return nil, err

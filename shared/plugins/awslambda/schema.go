@@ -27,8 +27,9 @@ func configField() schema.Field {
 		schema.Field{Name: "timeout", Type: schema.Number, Required: true, Default: 60000}.
 			Described("Timeout in milliseconds, applied separately to connecting, the response headers and the body."),
 		schema.Field{Name: "keepalive", Type: schema.Number, Required: true, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
-		secret("aws_key").ReachingWhen(schema.ReachEnvironment, usesNodeCredentials).Described("Access key ID. Defaults to the first source that is configured on the data plane: environment, "+
-			"shared files, container, web identity or instance."),
+		secret("aws_key").ReachingWhen(schema.ReachEnvironment, usesNodeCredentials).
+			Described("Access key ID. Defaults to the first source that is configured on the data plane: environment, "+
+				"shared files, container, web identity or instance."),
 		secret("aws_secret").Described("Secret access key of aws_key."),
 		secret("aws_assume_role_arn").Described("IAM role to assume before invoking the function."),
 		schema.Field{Name: "aws_role_session_name", Type: schema.String, Default: "kong"}.Described("Session name for the assumed role."),
@@ -49,7 +50,8 @@ func configField() schema.Field {
 		boolean("forward_request_uri", false).Described("Send the path and query as request_uri and request_uri_args."),
 		boolean("forward_request_headers", false).Described("Send the headers as request_headers."),
 		boolean("forward_request_body", false).Described("Send the body as request_body, and parsed forms or JSON as request_body_args."),
-		boolean("is_proxy_integration", false).Described("Take the status, headers and body from the function's result, like an Amazon API Gateway proxy integration."),
+		boolean("is_proxy_integration", false).
+			Described("Take the status, headers and body from the function's result, like an Amazon API Gateway proxy integration."),
 		boolean("awsgateway_compatible", false).Described("Send the request in Amazon API Gateway's payload format 1.0."),
 		schema.URL().Named("proxy_url").Described("URL of an HTTP proxy."),
 		boolean("skip_large_bodies", true).Described("Omit bodies larger than the client_body_buffer_size setting."),

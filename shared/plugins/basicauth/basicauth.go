@@ -34,8 +34,10 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Remove the credentials before proxying. Otherwise the upstream receives the password."),
+			schema.Field{Name: "anonymous", Type: schema.String}.
+				Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.
+				Described("Remove the credentials before proxying. Otherwise the upstream receives the password."),
 			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true}.Described("Realm in WWW-Authenticate."),
 			schema.Principals(),
 			schema.RecordOf(

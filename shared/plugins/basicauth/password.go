@@ -47,7 +47,8 @@ const (
 
 var (
 	errMalformedHash = errors.New("the hash is malformed")
-	errTooExpensive  = fmt.Errorf("the hash is too expensive to verify: the limits are %d KiB, %d passes and %d threads for argon2id, and cost %d for bcrypt", maxMemory, maxPasses, maxThreads, maxBcryptCost)
+	errTooExpensive  = fmt.Errorf("the hash is too expensive to verify: the limits are %d KiB, %d passes and %d threads for argon2id, and cost %d for bcrypt",
+		maxMemory, maxPasses, maxThreads, maxBcryptCost)
 )
 
 // argonHash is a parsed Argon2id hash.
@@ -69,7 +70,8 @@ func (d *argonHash) deriveKey(text string) []byte {
 
 func (d *argonHash) encode(hashPrefix string) string {
 	b64 := base64.RawStdEncoding
-	return fmt.Sprintf("%sv=%d$m=%d,t=%d,p=%d$%s$%s", hashPrefix, argon2.Version, d.memory, d.passes, d.threads, b64.EncodeToString(d.salt), b64.EncodeToString(d.key))
+	return fmt.Sprintf("%sv=%d$m=%d,t=%d,p=%d$%s$%s",
+		hashPrefix, argon2.Version, d.memory, d.passes, d.threads, b64.EncodeToString(d.salt), b64.EncodeToString(d.key))
 }
 
 // parseArgonHash parses an Argon2id hash without its prefix.

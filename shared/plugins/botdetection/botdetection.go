@@ -30,8 +30,10 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.ValidRegex()).Named("allow").Defaults([]any{}).Described("Regular expressions that let a User-Agent pass, whatever else it matches. A client need not match one to pass."),
-			schema.ArrayOf(schema.ValidRegex()).Named("deny").Defaults([]any{}).Described("Case-sensitive regular expressions that deny a User-Agent if they match any part of it. Requests without the header pass."),
+			schema.ArrayOf(schema.ValidRegex()).Named("allow").Defaults([]any{}).
+				Described("Regular expressions that let a User-Agent pass, whatever else it matches. A client need not match one to pass."),
+			schema.ArrayOf(schema.ValidRegex()).Named("deny").Defaults([]any{}).
+				Described("Case-sensitive regular expressions that deny a User-Agent if they match any part of it. Requests without the header pass."),
 		).With(schema.Public, "allow deny"),
 	},
 }

@@ -202,7 +202,8 @@ func startCluster(t testing.TB, masters int) []*Server {
 	waitUntilReady(t, "cluster works", func() error {
 		for _, s := range servers {
 			reply, err := s.Do("CLUSTER", "INFO")
-			if text := fmt.Sprint(reply); err != nil || !strings.Contains(text, "cluster_state:ok") || !strings.Contains(text, fmt.Sprint("cluster_known_nodes:", masters)) {
+			if text := fmt.Sprint(reply); err != nil || !strings.Contains(text, "cluster_state:ok") ||
+				!strings.Contains(text, fmt.Sprint("cluster_known_nodes:", masters)) {
 				return fmt.Errorf("node %d says %v, %w", s.Port, reply, err)
 			}
 		}
