@@ -43,7 +43,9 @@ func (d *DataPlane) openPeers(prefix string, hasConfig bool) error {
 			return fmt.Errorf("cluster_peer_listen: %w", err)
 		}
 		d.onClose(func() error { _ = ln.Close(); return nil })
-		d.peerServers = append(d.peerServers, lifecycle.Func("peer listener", func(ctx context.Context) error { return d.peers.Serve(ctx, d.conns.peer.Listener(ln), d.client) }))
+		d.peerServers = append(d.peerServers, lifecycle.Func("peer listener", func(ctx context.Context) error {
+			return d.peers.Serve(ctx, d.conns.peer.Listener(ln), d.client)
+		}))
 	}
 	return nil
 }

@@ -80,5 +80,6 @@ func (b *budgets) appendPressureMetrics(out []byte) []byte {
 	}
 	out = appendGauge(out, "sluice_dataplane_memory_limit_bytes", "Memory that the process may use.", memlimit.Limit())
 	out = appendGauge(out, "sluice_dataplane_memory_used_bytes", "Estimate of the memory in use, without garbage.", used)
-	return appendGauge(out, "sluice_dataplane_memory_pressure", "0: none. 1: caches and log queues are shrunk. 2: new connections only replace idle ones.", level)
+	return appendGauge(out, "sluice_dataplane_memory_pressure",
+		"0: none. 1: caches and log queues are shrunk. 2: new connections only replace idle ones.", level)
 }

@@ -70,7 +70,9 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 		return err
 	}
 	if slices.ContainsFunc(trusted, func(network netip.Prefix) bool { return network.Bits() == 0 }) {
-		d.log.Warn("trusted_ips covers every address, so whoever can connect chooses the client address that ip-restriction and rate limits see: list only your load balancers")
+		d.log.Warn(
+			"trusted_ips covers every address, so whoever can connect chooses the client address that ip-restriction and rate limits see: list only your load balancers",
+		)
 	}
 	errorType, ok := pdk.ParseErrorType(d.s.String("error_default_type"))
 	if !ok {

@@ -109,7 +109,8 @@ func printFlows(out io.Writer, rows []*flowRow) {
 	var lines []string
 	for pair := range slices.Chunk(rows, 2) {
 		base, r := pair[0], pair[1]
-		lines = append(lines, fmt.Sprintf("%s\t%.1f µs per %s\t%s\t%s\t%s", r.Name, median(r.CPU), r.Unit, ratios(r.CPU, base.CPU), formatGoal(r.Goal), ratios(r.PerSecond, base.PerSecond)))
+		lines = append(lines, fmt.Sprintf("%s\t%.1f µs per %s\t%s\t%s\t%s",
+			r.Name, median(r.CPU), r.Unit, ratios(r.CPU, base.CPU), formatGoal(r.Goal), ratios(r.PerSecond, base.PerSecond)))
 	}
 	printTable(out, "traffic\tCPU\tratio to nginx\tgoal\tthroughput, ratio to nginx", lines)
 }

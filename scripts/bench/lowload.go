@@ -63,7 +63,8 @@ func printLowLoad(out io.Writer, rows []latencyRow) {
 	}
 	var lines []string
 	for _, r := range rows {
-		lines = append(lines, fmt.Sprintf("%s\t%.0f / %.0f µs\t%s\t%s", r.Name, median(r.P50), median(r.P99), added(r.P50, rows[0].P50), added(r.P99, rows[0].P99)))
+		lines = append(lines, fmt.Sprintf("%s\t%.0f / %.0f µs\t%s\t%s",
+			r.Name, median(r.P50), median(r.P99), added(r.P50, rows[0].P50), added(r.P99, rows[0].P99)))
 	}
 	printTable(out, "one connection\tp50 / p99\tadded, p50 (goal: 60)\tadded, p99 (goal: 150)", lines)
 }

@@ -59,7 +59,8 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.users, "users", 200_000, "passwords and tokens in use in the capacity table")
 	flags.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/production/performance.md")
 	flags.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
-	flags.StringVar(&o.tables, "tables", "", "what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but the last four; with -case, requests)")
+	flags.StringVar(&o.tables, "tables", "",
+		"what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but the last four; with -case, requests)")
 	flags.StringVar(&o.against, "against", "", "folder of another build, to measure beside this one")
 	flags.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flags.BoolVar(&o.write, "write", false, "write the result into scripts/bench/results as well")

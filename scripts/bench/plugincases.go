@@ -77,24 +77,30 @@ func (s *stack) computedPluginCases() []pluginCase {
 		},
 		{name: "datadog", config: `{"name":"datadog","config":{"host":"` + host + `","port":` + port + `}}`},
 		hmacCase(),
-		{name: "http-log", config: `{"name":"http-log","config":{"http_endpoint":"http://` + sink + `/log","queue":{"max_batch_size":200,"max_coalescing_delay":1}}}`},
+		{
+			name:   "http-log",
+			config: `{"name":"http-log","config":{"http_endpoint":"http://` + sink + `/log","queue":{"max_batch_size":200,"max_coalescing_delay":1}}}`,
+		},
 		jwtCase(),
 		{name: "key-auth", config: `{"name":"key-auth"}`, consumer: `"keyauth_credentials":[{"key":"k"}]`, headers: []string{"apikey: k"}},
 		{
-			name:    "ldap-auth",
-			config:  `{"name":"ldap-auth","config":{"ldap_host":"127.0.0.1","ldap_port":` + ldapPort + `,"base_dn":"dc=test","attribute":"cn","cache_ttl":3600}}`,
+			name: "ldap-auth",
+			config: `{"name":"ldap-auth","config":{"ldap_host":"127.0.0.1","ldap_port":` + ldapPort +
+				`,"base_dn":"dc=test","attribute":"cn","cache_ttl":3600}}`,
 			headers: []string{"Authorization: LDAP dTpw"},
 		},
 		{
-			name:    "ldap-auth-advanced",
-			config:  `{"name":"ldap-auth-advanced","config":{"ldap_host":"127.0.0.1","ldap_port":` + ldapPort + `,"base_dn":"dc=test","attribute":"cn","cache_ttl":3600,"consumer_optional":true}}`,
+			name: "ldap-auth-advanced",
+			config: `{"name":"ldap-auth-advanced","config":{"ldap_host":"127.0.0.1","ldap_port":` + ldapPort +
+				`,"base_dn":"dc=test","attribute":"cn","cache_ttl":3600,"consumer_optional":true}}`,
 			headers: []string{"Authorization: LDAP dTpw"},
 		},
 		{name: "loggly", config: `{"name":"loggly","config":{"key":"k","host":"` + host + `","port":` + port + `}}`},
 		{name: "oas-validation", config: `{"name":"oas-validation","config":{"api_spec_encoded":false,"api_spec":` + strconv.Quote(spec) + `}}`},
 		{
 			name: "oauth2", config: `{"name":"oauth2","config":{"enable_client_credentials":true,"provision_key":"p","global_credentials":true}}`,
-			consumer: `"oauth2_credentials":[{"id":"` + clientID + `","name":"app","client_id":"app","client_secret":"s","redirect_uris":["http://a.example"]}]`,
+			consumer: `"oauth2_credentials":[{"id":"` + clientID +
+				`","name":"app","client_id":"app","client_secret":"s","redirect_uris":["http://a.example"]}]`,
 			entities: `"oauth2_tokens":[{"access_token":"token","expires_in":0,"token_type":"bearer","credential":{"id":"` + clientID + `"}}]`,
 			headers:  []string{"Authorization: Bearer token"},
 		},
@@ -109,8 +115,9 @@ func (s *stack) computedPluginCases() []pluginCase {
 			config: `{"name":"request-termination","config":{"status_code":200,"content_type":"text/plain","body":"` + s.responseBody + `"}}`,
 		},
 		{
-			name:           "session",
-			config:         `{"name":"key-auth","config":{"anonymous":"` + anonymousID + `"}},{"name":"session","config":{"secret":"0123456789abcdef","cookie_secure":false}}`,
+			name: "session",
+			config: `{"name":"key-auth","config":{"anonymous":"` + anonymousID +
+				`"}},{"name":"session","config":{"secret":"0123456789abcdef","cookie_secure":false}}`,
 			consumer:       `"keyauth_credentials":[{"key":"k"}]`,
 			extraConsumers: `,{"id":"` + anonymousID + `","username":"stranger"}`,
 			loginHeaders:   []string{"apikey: k"},
@@ -119,7 +126,10 @@ func (s *stack) computedPluginCases() []pluginCase {
 		{name: "statsd", config: `{"name":"statsd","config":{"host":"` + host + `","port":` + port + `}}`},
 		{name: "tcp-log", config: `{"name":"tcp-log","config":{"host":"` + host + `","port":` + port + `}}`},
 		{name: "udp-log", config: `{"name":"udp-log","config":{"host":"` + host + `","port":` + port + `}}`},
-		{name: "zipkin", config: `{"name":"zipkin","config":{"http_endpoint":"http://` + sink + `/api/v2/spans","sample_ratio":0.01,"queue":{"max_batch_size":200}}}`},
+		{
+			name:   "zipkin",
+			config: `{"name":"zipkin","config":{"http_endpoint":"http://` + sink + `/api/v2/spans","sample_ratio":0.01,"queue":{"max_batch_size":200}}}`,
+		},
 	}
 	if _, err := os.Stat("/dev/log"); err == nil {
 		cases = append(cases, pluginCase{name: "syslog", config: `{"name":"syslog"}`})

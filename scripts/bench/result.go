@@ -106,7 +106,8 @@ func (r *result) print(out io.Writer) {
 	_, _ = fmt.Fprintf(out, "\n%s, %s, %s; %d connections, medians of %d rounds of %d s\n\n",
 		r.Machine["cpu"], r.Machine["cores"]+" cores", r.Machine["commit"], r.Connections, r.Rounds, r.Seconds)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "case\tbaseline\tCPU us/request\tratio (min-max)\tgoal\tuser us/request\tratio (min-max)\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
+	_, _ = fmt.Fprintln(table,
+		"case\tbaseline\tCPU us/request\tratio (min-max)\tgoal\tuser us/request\tratio (min-max)\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
 	for _, current := range r.Comparisons {
 		p99 := "-"
 		if current.FixedP99 > 0 {
@@ -127,7 +128,8 @@ func (r *result) printMarkdown(out io.Writer) {
 	}
 	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 %s.\n\n",
 		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, rate)
-	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | user mode | ratio | throughput | compared with | p99 |\n|---|---|---:|---:|---:|---:|---:|---|---:|\n")
+	_, _ = fmt.Fprint(out,
+		"| id | case | CPU per request | ratio | user mode | ratio | throughput | compared with | p99 |\n|---|---|---:|---:|---:|---:|---:|---|---:|\n")
 	for _, c := range r.Comparisons {
 		p99 := "-"
 		var total, user, throughput string
@@ -138,7 +140,8 @@ func (r *result) printMarkdown(out io.Writer) {
 			total, user = c.CPURatio.String(), c.UserRatio.String()
 			throughput = fmt.Sprintf("%.2f", c.RateRatio)
 		}
-		_, _ = fmt.Fprintf(out, "| `%s` | %s | %.1f µs | %s | %.1f µs | %s | %s | `%s` | %s |\n", c.ID, c.Name, c.CPU, total, c.User, user, throughput, c.Base, p99)
+		_, _ = fmt.Fprintf(out, "| `%s` | %s | %.1f µs | %s | %.1f µs | %s | %s | `%s` | %s |\n",
+			c.ID, c.Name, c.CPU, total, c.User, user, throughput, c.Base, p99)
 	}
 }
 

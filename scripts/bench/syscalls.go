@@ -123,7 +123,8 @@ func parsePerfStat(report string, requests int64) (row syscallRow, err error) {
 func printSyscalls(out io.Writer, rows []syscallRow) {
 	var lines []string
 	for _, r := range rows {
-		lines = append(lines, fmt.Sprintf("`%s`\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f", r.ID, r.All, r.Reads, r.Writes, r.Polls, max(0, r.All-r.Reads-r.Writes-r.Polls)))
+		lines = append(lines, fmt.Sprintf("`%s`\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f",
+			r.ID, r.All, r.Reads, r.Writes, r.Polls, max(0, r.All-r.Reads-r.Writes-r.Polls)))
 	}
 	printTable(out, "id\tsystem calls per request\treads\twrites\tepoll waits\tother", lines)
 }

@@ -23,7 +23,8 @@ func nginxFilterField() schema.Field {
 		schema.OneOf("replace", "append").Named("forwarded_for").AsRequired().Described("What to do with the X-Forwarded-For of a peer outside trusted_ips."),
 		extraField(networks.Named("real_ip_from"), "Proxies that may name the client in real_ip_header."),
 		extraField(schema.HeaderName().Named("real_ip_header"), "Header that lists the client and its proxies. Unset means X-Forwarded-For."),
-		extraField(flag.Named("use_forwarded_headers"), "Obey X-Forwarded-Proto and X-Forwarded-Port, and the X-Forwarded-Host of the proxies in real_ip_from."),
+		extraField(flag.Named("use_forwarded_headers"),
+			"Obey X-Forwarded-Proto and X-Forwarded-Port, and the X-Forwarded-Host of the proxies in real_ip_from."),
 		extraField(flag.Named("drop_underscore_headers"), "Remove request headers with an underscore in their name."),
 		extraField(schema.Field{
 			Name:       "hsts",

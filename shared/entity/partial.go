@@ -90,7 +90,10 @@ func Partials(lookup func(name string) (*schema.Schema, bool)) *Def {
 
 func newPartialsDef(o Options) *Def {
 	types := partialTypes(o.Plugins, o.slots())
-	kind := schema.OneOf(PartialRedisCE, PartialRedisEE, PartialModel).Named("type").AsRequired().Described("What the partial configures. It cannot be changed.")
+	kind := schema.OneOf(PartialRedisCE, PartialRedisEE, PartialModel).
+		Named("type").
+		AsRequired().
+		Described("What the partial configures. It cannot be changed.")
 	kind.Immutable = true
 	return &Def{
 		New: func() any { return new(Partial) },

@@ -67,7 +67,8 @@ func routeFiltersField(description string) schema.Field {
 		nginxFilterField(),
 		extraField(schema.Field{Name: "preserve_path", Type: schema.Boolean}, "Forward the path as the client sent it, with its repeated slashes and escapes."),
 		extraField(schema.Field{Name: "forward_host_port", Type: schema.Boolean}, "Keep the port of the client's Host header in X-Forwarded-Host."),
-		extraField(schema.Field{Name: "rewrite_redirects", Type: schema.Boolean}, "Map the upstream's redirects and cookie paths back to the client's host and path prefix."),
+		extraField(schema.Field{Name: "rewrite_redirects", Type: schema.Boolean},
+			"Map the upstream's redirects and cookie paths back to the client's host and path prefix."),
 	).Named("filters")
 	f.Checks = []schema.EntityCheck{{MutuallyExclusive: []string{"rewrite", "redirect"}}}
 	return extraField(f, description)
@@ -148,7 +149,8 @@ func rewriteFilterField() schema.Field {
 		[]schema.Field{extraField(schema.HostWithOptionalPort().Named("host"), "Replaces the Host header.")},
 		pathFilterFields(),
 		[]schema.Field{
-			extraField(schema.ValidRegex().Named("regex").As(schema.Public), "If this regular expression matches the path, substitution replaces the whole path."),
+			extraField(schema.ValidRegex().Named("regex").As(schema.Public),
+				"If this regular expression matches the path, substitution replaces the whole path."),
 			extraField(schema.Field{Name: "substitution", Type: schema.String, Visibility: schema.PublicURL, Check: checkSubstitution},
 				"New path, with $1 to $9 for the groups of regex. It may end with a query string, which precedes the request's."),
 		},
@@ -190,7 +192,8 @@ func checkSubstitution(v any) error {
 
 func redirectFilterField() schema.Field {
 	f := schema.RecordOf(append([]schema.Field{
-		extraField(schema.Field{Name: "status_code", Type: schema.Integer, OneOf: []any{301, 302, 303, 307, 308}}, "Status of the response. The default is 302."),
+		extraField(schema.Field{Name: "status_code", Type: schema.Integer, OneOf: []any{301, 302, 303, 307, 308}},
+			"Status of the response. The default is 302."),
 		extraField(schema.OneOf("http", "https").Named("scheme"), "Replaces the scheme."),
 		extraField(schema.Host().Named("host"), "Replaces the host."),
 		extraField(schema.Field{Name: "port", Type: schema.Integer, Between: []float64{1, 65535}},

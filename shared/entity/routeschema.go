@@ -159,14 +159,22 @@ func headerRegexSize(value string) int {
 const expressionErrorPrefix = "Router Expression failed validation: "
 
 var (
-	errExpressionAndFields = errors.New(expressionErrorPrefix + "cannot set 'expression' with 'methods', 'hosts', 'paths', " + //nolint:staticcheck // Kong's exact message
-		"'headers', 'snis', 'sources' or 'destinations' simultaneously")
-	errExpressionAndRegexPriority = errors.New(expressionErrorPrefix + "cannot set 'regex_priority' with 'expression' simultaneously") //nolint:staticcheck // Kong's exact message
-	errPriorityAndFields          = errors.New(expressionErrorPrefix + "cannot set 'priority' with 'methods', 'hosts', 'paths', " +    //nolint:staticcheck // Kong's exact message
-		"'headers', 'snis', 'sources' or 'destinations' simultaneously")
+	errExpressionAndFields = errors.New( //nolint:staticcheck // Kong's exact message
+		expressionErrorPrefix + "cannot set 'expression' with 'methods', 'hosts', 'paths', " +
+			"'headers', 'snis', 'sources' or 'destinations' simultaneously",
+	)
+	errExpressionAndRegexPriority = errors.New( //nolint:staticcheck // Kong's exact message
+		expressionErrorPrefix + "cannot set 'regex_priority' with 'expression' simultaneously",
+	)
+	errPriorityAndFields = errors.New( //nolint:staticcheck // Kong's exact message
+		expressionErrorPrefix + "cannot set 'priority' with 'methods', 'hosts', 'paths', " +
+			"'headers', 'snis', 'sources' or 'destinations' simultaneously",
+	)
 	// errNoHeaderValues is Kong's error for a header without values, which it compiles to an empty
 	// expression.
-	errNoHeaderValues = errors.New(expressionErrorPrefix + " --> 1:2\n  |\n1 | ()\n  |  ^---\n  |\n  = expected term") //nolint:staticcheck // Kong's exact message
+	errNoHeaderValues = errors.New( //nolint:staticcheck // Kong's exact message
+		expressionErrorPrefix + " --> 1:2\n  |\n1 | ()\n  |  ^---\n  |\n  = expected term",
+	)
 )
 
 // checkHeaderPatterns returns an error if a regex header value, such as "~*^a", would not compile in

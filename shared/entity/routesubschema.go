@@ -14,8 +14,10 @@ func routeSubschemas(flavor Flavor) map[string]*schema.Schema {
 	}
 
 	http := &schema.Schema{Name: "http", Checks: []schema.EntityCheck{
-		requireOneOfWhen(containsProtocol("https"), orExpression("methods", "hosts", "headers", "paths", "snis"), "must set one of %s when 'protocols' is 'https'",
-			containsProtocol("http"), orExpression("methods", "hosts", "headers", "paths"), "must set one of %s when 'protocols' is 'http'"),
+		requireOneOfWhen(
+			containsProtocol("https"), orExpression("methods", "hosts", "headers", "paths", "snis"), "must set one of %s when 'protocols' is 'https'",
+			containsProtocol("http"), orExpression("methods", "hosts", "headers", "paths"), "must set one of %s when 'protocols' is 'http'",
+		),
 	}}
 	if !expressions {
 		http.Fields = forbiddenFields("'http' or 'https'", "sources", "destinations")

@@ -39,7 +39,8 @@ var Targets = &Def{
 			{Name: "target", Type: schema.String, Visibility: schema.Public, Required: true, Check: checkTarget, CheckName: "target"},
 			{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{0, 65535}},
 			schema.Tags(),
-			extraField(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Use this target only while no regular target is available, or once a request has tried them all."),
+			extraField(schema.Field{Name: "failover", Type: schema.Boolean, Default: false},
+				"Use this target only while no regular target is available, or once a request has tried them all."),
 		},
 		Transform: func(o schema.Object) error {
 			s, _ := o["target"].(string)

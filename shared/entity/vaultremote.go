@@ -79,7 +79,8 @@ var gcpVault = &schema.Schema{
 	Name: "gcp",
 	Fields: []schema.Field{remoteVaultConfig([]schema.Field{
 		vaultStringField("project_id", "ID or number of the Google Cloud project.").AsRequired(),
-		schema.URL().Named("endpoint_url").AsExtra().Described("Secret Manager endpoint, such as a private one. Defaults to https://secretmanager.googleapis.com."),
+		schema.URL().Named("endpoint_url").AsExtra().
+			Described("Secret Manager endpoint, such as a private one. Defaults to https://secretmanager.googleapis.com."),
 		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Extra: true, Description: "Whether the certificate of Secret Manager is verified."},
 	}).With(schema.Public, "project_id").Reaching(schema.ReachEnvironment)},
 }
@@ -93,7 +94,8 @@ var azureVault = &schema.Schema{
 		schema.OneOf("secrets").Named("type").Defaults("secrets").Described("Type of the objects that are read."),
 		vaultStringField("client_id", "Client ID of the application or managed identity. Defaults to AZURE_CLIENT_ID of the data plane."),
 		vaultStringField("tenant_id", "Microsoft Entra tenant. Defaults to AZURE_TENANT_ID of the data plane."),
-		vaultStringField("credentials_prefix", "Replaces AZURE in the names of the variables with the credentials, such as AZURE_CLIENT_SECRET.").Defaults("AZURE"),
+		vaultStringField("credentials_prefix", "Replaces AZURE in the names of the variables with the credentials, such as AZURE_CLIENT_SECRET.").
+			Defaults("AZURE"),
 		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Extra: true, Description: "Whether the certificate of vault_uri is verified."},
 	}).With(schema.Public, "location client_id tenant_id credentials_prefix").Reaching(schema.ReachEnvironment)},
 }

@@ -52,7 +52,8 @@ var Workspaces = &Def{
 				schema.Field{Name: "thumbnail", Type: schema.String, Visibility: schema.PublicURL, Extra: true, Description: "URL of the workspace's image."},
 			).Named("meta").AsRequired(),
 			schema.RecordOf(
-				workspaceConfigField("meta", schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}).As(schema.PublicName), "Arbitrary metadata for API clients."),
+				workspaceConfigField("meta", schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}).As(schema.PublicName),
+					"Arbitrary metadata for API clients."),
 				workspaceConfigField("portal", schema.Field{Type: schema.Boolean}, "Stored for compatibility. Sluice has no developer portal."),
 			).Named("config").AsRequired(),
 		},

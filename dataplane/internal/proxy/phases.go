@@ -128,7 +128,8 @@ func (rc *requestContext) failIfCallsAborted(i *plan.Instance) bool {
 func (rc *requestContext) recoverPlugin(i *plan.Instance, ok *bool) {
 	if r := recover(); r != nil {
 		rc.p.Counts.Panics.Add(1)
-		rc.p.log.Error("plugin panicked", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "panic", redact.Failure(rc.x, r, i), "stack", string(debug.Stack()))
+		rc.p.log.Error("plugin panicked",
+			"plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "panic", redact.Failure(rc.x, r, i), "stack", string(debug.Stack()))
 		rc.failInternalError(i, "the plugin panicked; see the error log")
 		*ok = false
 	}
@@ -146,7 +147,8 @@ func (rc *requestContext) handlePluginError(i *plan.Instance, err error) {
 		_ = rc.x.Exit(respond.StatusClientClosed, "") // skip the remaining phases
 		return
 	}
-	rc.p.log.Error("plugin failed", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "request_id", strings.Clone(rc.x.ID), "error", redact.Failure(rc.x, err, i))
+	rc.p.log.Error("plugin failed",
+		"plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "request_id", strings.Clone(rc.x.ID), "error", redact.Failure(rc.x, err, i))
 	rc.failInternalError(i, "error: "+i.Redact(err.Error()))
 }
 

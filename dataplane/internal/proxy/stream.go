@@ -131,7 +131,8 @@ func (p *Proxy) rejectStream(x *pdk.Exchange, status int, err error) bool {
 	if x.Request.Scheme == "udp" {
 		level = hclog.Debug // datagrams are easy to spoof and could flood the log
 	}
-	p.log.Log(level, "stream refused", "request_id", strings.Clone(x.ID), "client", x.Request.Client.String(), "port", x.Request.Port, "sni", strings.Clone(x.Request.SNI), "error", err)
+	p.log.Log(level, "stream refused",
+		"request_id", strings.Clone(x.ID), "client", x.Request.Client.String(), "port", x.Request.Port, "sni", strings.Clone(x.Request.SNI), "error", err)
 	return false
 }
 

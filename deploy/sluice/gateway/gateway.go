@@ -60,7 +60,10 @@ func singleProcessProgram(registry *plugins.Registry) *command.Program {
 type runFunc = func(context.Context, *command.Invocation) error
 
 // withBothPlanes returns a command that passes the settings of both planes to run.
-func withBothPlanes(newCommand func(runFunc) command.Command, run func(ctx context.Context, c *command.Invocation, control, data *settings.Settings) error) command.Command {
+func withBothPlanes(
+	newCommand func(runFunc) command.Command,
+	run func(ctx context.Context, c *command.Invocation, control, data *settings.Settings) error,
+) command.Command {
 	out := newCommand(func(ctx context.Context, c *command.Invocation) error {
 		control, data, err := settings.LoadSingle(c.Sources)
 		if err != nil {

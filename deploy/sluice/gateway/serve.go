@@ -45,7 +45,12 @@ func (b bothPlanes) serve(ctx context.Context, c *command.Invocation, control, d
 	if err != nil {
 		return errors.Join(err, plane.Abort())
 	}
-	node, err := dataplane.New(dataplane.Options{Settings: data, Registry: b.registry, Logger: errorLog.Logger, InProcess: link}) //nolint:contextcheck // New takes no context
+	node, err := dataplane.New(dataplane.Options{ //nolint:contextcheck // New takes no context
+		Settings:  data,
+		Registry:  b.registry,
+		Logger:    errorLog.Logger,
+		InProcess: link,
+	})
 	if err != nil {
 		return errors.Join(err, plane.Abort())
 	}
@@ -60,7 +65,11 @@ func (b bothPlanes) serve(ctx context.Context, c *command.Invocation, control, d
 func (b bothPlanes) check(ctx context.Context, c *command.Invocation, control, data *settings.Settings) error {
 	return command.CheckStart(c.Stdout, func(log hclog.Logger) error {
 		entities, controlErr := controlplane.CheckAndExport(ctx, controlplane.Options{Settings: control, Registry: b.registry, Logger: log})
-		dataErr := dataplane.CheckEntities(dataplane.Options{Settings: data, Registry: b.registry, Logger: log}, entities) //nolint:contextcheck // the callee takes no context
+		dataErr := dataplane.CheckEntities(dataplane.Options{ //nolint:contextcheck // the callee takes no context
+			Settings: data,
+			Registry: b.registry,
+			Logger:   log,
+		}, entities)
 		return errors.Join(controlErr, dataErr)
 	}, control, data)
 }

@@ -24,6 +24,7 @@ func (b *bench) measureBatch(ctx context.Context, p *planes, size string) error 
 		}
 		took = append(took, time.Since(began).Seconds())
 	}
-	b.table.add("batch of 10,000 operations", size, goal{3, 1}, took[0], "s", formatNumber(took[1])+" s to delete", "5,000 services with one route each, fsync included")
+	b.table.add("batch of 10,000 operations", size, goal{3, 1}, took[0], "s",
+		formatNumber(took[1])+" s to delete", "5,000 services with one route each, fsync included")
 	return nil
 }

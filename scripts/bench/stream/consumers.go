@@ -87,7 +87,8 @@ func (b *bench) addSettledMemory(ctx context.Context, p *planes, size, event str
 		settled = goal{800, 600}
 		peak = goal{1.2 * 1024, 1024}
 	}
-	b.table.add("data plane memory after "+event, size, settled, toMiB(u.resident), "MiB", formatNumber(u.cpu.Seconds())+" s of CPU", "steady RSS; one key for each consumer")
+	b.table.add("data plane memory after "+event, size, settled, toMiB(u.resident), "MiB",
+		formatNumber(u.cpu.Seconds())+" s of CPU", "steady RSS; one key for each consumer")
 	b.table.add("data plane peak during "+event, size, peak, toMiB(u.peak), "MiB", "", "highest RSS of the process")
 	return nil
 }

@@ -81,7 +81,9 @@ func (k *kubernetesBench) measureAll(ctx context.Context, routes int) error {
 		return err
 	}
 	k.table.add("Kubernetes: endpoint change, p50, to that at 50 routes", k.size(), goal{1.25, 1.1}, many/few, "x", "", "")
-	for _, measure := range []func(context.Context) error{k.measureRouteChanges, k.measureRollingUpdate, k.measureMemory, k.deleteUnrelatedSecrets, k.measureLeaderChange} {
+	for _, measure := range []func(context.Context) error{
+		k.measureRouteChanges, k.measureRollingUpdate, k.measureMemory, k.deleteUnrelatedSecrets, k.measureLeaderChange,
+	} {
 		if err := measure(ctx); err != nil {
 			return err
 		}
@@ -90,7 +92,9 @@ func (k *kubernetesBench) measureAll(ctx context.Context, routes int) error {
 }
 
 // repeat makes changeCount changes and returns their latencies, and the control plane's CPU time for each.
-func (k *kubernetesBench) repeat(ctx context.Context, change func(context.Context, int) (time.Duration, error)) (took []time.Duration, cpu time.Duration, err error) {
+func (k *kubernetesBench) repeat(
+	ctx context.Context, change func(context.Context, int) (time.Duration, error),
+) (took []time.Duration, cpu time.Duration, err error) {
 	control := k.controlPlane()
 	before, err := usageOf(control)
 	if err != nil {
@@ -128,7 +132,8 @@ func (k *kubernetesBench) measureRouteChanges(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		k.table.add("Kubernetes: route change, p50", k.size(), goal{30, 10}, toMilliseconds(quantile(took, 0.5)), "ms", "control plane CPU "+formatNumber(toMilliseconds(cpu)),
+		k.table.add("Kubernetes: route change, p50", k.size(), goal{30, 10}, toMilliseconds(quantile(took, 0.5)), "ms",
+			"control plane CPU "+formatNumber(toMilliseconds(cpu)),
 			fmt.Sprintf("%d PATCHes of HTTPRoutes, from the API server's response to the first 200 of the new path", changeCount))
 		k.table.add("Kubernetes: route change, p99", k.size(), goal{100, 30}, toMilliseconds(quantile(took, 0.99)), "ms", "", "")
 		return nil
@@ -176,7 +181,8 @@ func (k *kubernetesBench) measureLeaderChange(ctx context.Context) error {
 	if _, err := k.changeRoute(ctx, 0); err != nil {
 		return err
 	}
-	k.table.add("Kubernetes: install on PostgreSQL", k.size(), goal{}, time.Since(began).Seconds(), "s", "", "from helm install, with the routes in place, until a change is served")
+	k.table.add("Kubernetes: install on PostgreSQL", k.size(), goal{}, time.Since(began).Seconds(), "s", "",
+		"from helm install, with the routes in place, until a change is served")
 	return k.withTraffic(ctx, "changes of leader", func() error {
 		const kills = 3
 		var took []time.Duration
@@ -192,7 +198,8 @@ func (k *kubernetesBench) measureLeaderChange(ctx context.Context) error {
 			}
 			took = append(took, d)
 		}
-		k.table.add("Kubernetes: route change after kill -9 of the leader", k.size(), goal{}, quantile(took, 1).Seconds(), "s", "", fmt.Sprintf("the slowest of %d", kills))
+		k.table.add("Kubernetes: route change after kill -9 of the leader", k.size(), goal{}, quantile(took, 1).Seconds(), "s", "",
+			fmt.Sprintf("the slowest of %d", kills))
 		return nil
 	})
 }

@@ -85,7 +85,8 @@ func (k *kubernetesBench) withTraffic(ctx context.Context, what string, disturb 
 	stop()
 	work.Wait()
 	if err == nil {
-		k.table.addFailures("Kubernetes: failed requests during "+what, k.size(), failed.Load(), sent.Load(), fmt.Sprintf("%d POSTs per second through the Gateway's load balancer", trafficRate))
+		k.table.addFailures("Kubernetes: failed requests during "+what, k.size(), failed.Load(), sent.Load(),
+			fmt.Sprintf("%d POSTs per second through the Gateway's load balancer", trafficRate))
 	}
 	return err
 }

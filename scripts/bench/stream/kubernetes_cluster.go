@@ -209,7 +209,8 @@ func routeSpec(route int, extraPaths ...string) string {
 		matches = append(matches, "{path: {value: "+path+"}}")
 	}
 	service := []string{"pods", "moving"}[route%2]
-	return fmt.Sprintf("spec: {parentRefs: [{name: bench}], rules: [{matches: [%s], backendRefs: [{name: %s, port: 80}]}]}", strings.Join(matches, ", "), service)
+	return fmt.Sprintf("spec: {parentRefs: [{name: bench}], rules: [{matches: [%s], backendRefs: [{name: %s, port: 80}]}]}",
+		strings.Join(matches, ", "), service)
 }
 
 // addRoutes creates HTTPRoutes until there are total, and waits until all have a status.

@@ -42,7 +42,8 @@ func (k *kubernetesBench) measureUnrelatedSecrets(ctx context.Context) error {
 	}
 	added := max(watched.peak, listed.peak) - without.peak
 	k.table.add("Kubernetes: memory added by 500 MiB of unrelated Secrets", k.size(), goal{50, 25}, float64(added)/(1<<20), "MiB",
-		fmt.Sprintf("restart %s s", formatNumber(time.Since(began).Seconds())), "peak resident, while watching or listing them; they stay until the change of leader")
+		fmt.Sprintf("restart %s s", formatNumber(time.Since(began).Seconds())),
+		"peak resident, while watching or listing them; they stay until the change of leader")
 	return nil
 }
 

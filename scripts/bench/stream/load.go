@@ -49,9 +49,21 @@ func (b *bench) measureUnderLoad(ctx context.Context, p *planes, size string) er
 		c := toMilliseconds(quantile(took, 0.99))
 		quiet, changed, ratio = append(quiet, q), append(changed, c), append(ratio, c/q)
 	}
-	b.table.add("request p99 during 100 changes/s to that without", size, goal{1.1, 1.05}, median(ratio), "x",
-		fmt.Sprintf("%s ms to %s ms at %.0f requests/s, %.0f changes/s", formatNumber(median(changed)), formatNumber(median(quiet)), rate, float64(changeCount)/(float64(rounds)*length.Seconds())),
-		fmt.Sprintf("%d connections at the rate at which the machine is busy to %.0f %% without changes; %d rounds; Admin API, load and both planes share the cores", l.Connections, busy*100, rounds))
+	b.table.add(
+		"request p99 during 100 changes/s to that without",
+		size,
+		goal{1.1, 1.05},
+		median(ratio),
+		"x",
+		fmt.Sprintf("%s ms to %s ms at %.0f requests/s, %.0f changes/s",
+			formatNumber(median(changed)), formatNumber(median(quiet)), rate, float64(changeCount)/(float64(rounds)*length.Seconds())),
+		fmt.Sprintf(
+			"%d connections at the rate at which the machine is busy to %.0f %% without changes; %d rounds; Admin API, load and both planes share the cores",
+			l.Connections,
+			busy*100,
+			rounds,
+		),
+	)
 	return nil
 }
 

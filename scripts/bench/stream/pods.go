@@ -67,7 +67,8 @@ func (b *bench) measurePods(ctx context.Context) error {
 		add("control plane memory", toMiB(few.memory), toMiB(many.memory), "MiB", "RSS once the last pod's entries are folded")
 		add("ledger", toMiB(few.ledger), toMiB(many.ledger), "MiB", "usage.db, or the tables of quotas and usage with their indexes")
 		add("control plane start", toMilliseconds(few.start), toMilliseconds(many.start), "ms", "CPU time until the Admin API responds")
-		add("first request", toMilliseconds(few.firstRequest), toMilliseconds(many.firstRequest), "ms", "median latency of each customer's first request to a new pod")
+		add("first request", toMilliseconds(few.firstRequest), toMilliseconds(many.firstRequest), "ms",
+			"median latency of each customer's first request to a new pod")
 	}
 	return nil
 }

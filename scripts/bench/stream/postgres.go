@@ -62,9 +62,11 @@ func (b *bench) measurePostgres(ctx context.Context) (err error) {
 			fmt.Print(line)
 		}
 	}
-	b.table.add("PostgreSQL: durable Admin write, p50", size, goal{10, 4}, toMilliseconds(quantile(writes, 0.5)), "ms", "p99 "+formatNumber(toMilliseconds(quantile(writes, 0.99))),
+	b.table.add("PostgreSQL: durable Admin write, p50", size, goal{10, 4}, toMilliseconds(quantile(writes, 0.5)), "ms",
+		"p99 "+formatNumber(toMilliseconds(quantile(writes, 0.99))),
 		"300 sequential PATCHes of a route; PostgreSQL on loopback with fsync")
-	b.table.add("PostgreSQL: write on A to serving on B's node, p99", size, goal{50, 20}, toMilliseconds(quantile(served, 0.99)), "ms", "p50 "+formatNumber(toMilliseconds(quantile(served, 0.5))),
+	b.table.add("PostgreSQL: write on A to serving on B's node, p99", size, goal{50, 20}, toMilliseconds(quantile(served, 0.99)), "ms",
+		"p50 "+formatNumber(toMilliseconds(quantile(served, 0.5))),
 		"from sending each PATCH to the first 200 of the new path")
 	return nil
 }
@@ -74,7 +76,8 @@ func (b *bench) measurePostgres(ctx context.Context) (err error) {
 func (p *planes) changeRoutePath(ctx context.Context, i int) (write, propagation time.Duration, err error) {
 	began := time.Now()
 	path := fmt.Sprintf("/fresh-%d-%d", began.UnixNano(), i)
-	if _, _, err := p.sendRequest(ctx, "PATCH", fmt.Sprintf("http://%s/routes/r0-%d", p.admin, 1+i%50), map[string]any{"paths": []string{path}}, 200); err != nil {
+	if _, _, err := p.sendRequest(ctx, "PATCH", fmt.Sprintf("http://%s/routes/r0-%d", p.admin, 1+i%50),
+		map[string]any{"paths": []string{path}}, 200); err != nil {
 		return 0, 0, err
 	}
 	for written := time.Now(); ; {

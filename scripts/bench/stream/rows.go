@@ -115,7 +115,8 @@ func (b *bench) measureLatency(ctx context.Context, p *planes, size string) erro
 		method := fmt.Sprintf("%d writes; played nodes on connections of their own", fl.rounds)
 		b.table.add("Admin answer to applied on the last of "+key+", p99", size, fl.goal, p99, "ms", details, method)
 		if b.small != size && b.latencies[key] > 0 {
-			b.table.add("the same, to that of "+b.small, size, goal{1.5, 1.1}, p50/max(b.latencies[key], 1), "x", "", "ratio of the medians; what is below 1 ms counts as 1 ms")
+			b.table.add("the same, to that of "+b.small, size, goal{1.5, 1.1}, p50/max(b.latencies[key], 1), "x", "",
+				"ratio of the medians; what is below 1 ms counts as 1 ms")
 		}
 	}
 	return nil
@@ -200,7 +201,8 @@ func (b *bench) measureFleet(ctx context.Context, p *planes, size string) error 
 	b.table.add("control plane memory an idle node", fmt.Sprintf("%d nodes", n), goal{128, 96}, kib(idle), "KiB",
 		fmt.Sprintf("%s right after they joined, in %.1f s", formatNumber(kib(after)), joined.Seconds()),
 		fmt.Sprintf("resident memory above that without nodes, %v after they joined", settle))
-	b.table.add("control plane CPU for an idle fleet", fmt.Sprintf("%d nodes", n), goal{}, 100*(idle.cpu-after.cpu).Seconds()/settle.Seconds(), "% of a core", "",
+	b.table.add("control plane CPU for an idle fleet", fmt.Sprintf("%d nodes", n), goal{},
+		100*(idle.cpu-after.cpu).Seconds()/settle.Seconds(), "% of a core", "",
 		"heartbeats both ways every 5 s")
 	if err := b.measureDeliveries(ctx, p, f, n); err != nil {
 		return err
@@ -278,7 +280,8 @@ func (b *bench) measureDeliveries(ctx context.Context, p *planes, f *simulator, 
 	if delivered == 0 {
 		return errors.New("nothing was delivered")
 	}
-	b.table.add("control plane CPU a delivery with its acks", fmt.Sprintf("%d nodes", n), goal{120, 90}, float64((cpu-base).Microseconds())/float64(delivered), "us",
+	b.table.add("control plane CPU a delivery with its acks", fmt.Sprintf("%d nodes", n), goal{120, 90},
+		float64((cpu-base).Microseconds())/float64(delivered), "us",
 		fmt.Sprintf("%d deliveries in %.1f s", delivered, took.Seconds()),
 		"scheduler time of the process for frame, APPLIED and PERSISTED (with the next heartbeat), without what heartbeats and the writes take")
 	return nil
@@ -380,6 +383,7 @@ func (b *bench) measureStartFromDisk(ctx context.Context, p *planes, size string
 	}
 	slices.Sort(took)
 	b.table.add("start to the first 200 from disk, no control plane", size, g, median(took), "s",
-		fmt.Sprintf("%.2f to %.2f, CPU %.2f", took[0], took[len(took)-1], median(cpu)), fmt.Sprintf("median of %d; exec of the data plane to a proxied answer", rounds))
+		fmt.Sprintf("%.2f to %.2f, CPU %.2f", took[0], took[len(took)-1], median(cpu)),
+		fmt.Sprintf("median of %d; exec of the data plane to a proxied answer", rounds))
 	return p.startControl(ctx)
 }

@@ -120,9 +120,20 @@ func (c *Cluster) start(ctx context.Context, o Options) error {
 		}
 	}
 	if o.ControllerManager {
-		_, err = c.run("kube-controller-manager", "--kubeconfig", c.Kubeconfig, "--leader-elect=false", "--secure-port=0", "--root-ca-file", c.CertFile,
-			"--kube-api-qps=200", "--kube-api-burst=400", "--flex-volume-plugin-dir", filepath.Join(c.dir, "flex"),
-			"--controllers=deployment,replicaset,statefulset,endpointslice,serviceaccount,namespace,garbagecollector,root-ca-cert-publisher,pvc-protection,disruption")
+		_, err = c.run(
+			"kube-controller-manager",
+			"--kubeconfig",
+			c.Kubeconfig,
+			"--leader-elect=false",
+			"--secure-port=0",
+			"--root-ca-file",
+			c.CertFile,
+			"--kube-api-qps=200",
+			"--kube-api-burst=400",
+			"--flex-volume-plugin-dir",
+			filepath.Join(c.dir, "flex"),
+			"--controllers=deployment,replicaset,statefulset,endpointslice,serviceaccount,namespace,garbagecollector,root-ca-cert-publisher,pvc-protection,disruption",
+		)
 	}
 	return err
 }

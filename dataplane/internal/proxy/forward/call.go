@@ -192,7 +192,8 @@ func (u *Call) decide(x *pdk.Exchange, try int, fault *transport.Error) Outcome 
 		x.Source = pdk.SourceNone
 		return tryAgain
 	case x.Request.WebSocket && x.Response.Status/100 == 2: // over HTTP/2 and HTTP/3, 2xx opens the tunnel
-		u.Node.Errors.FailGateway(x, 502, x.Text.Concat("the upstream responded to the WebSocket upgrade with ", x.Text.Int(int64(x.Response.Status)), ", not 101"))
+		u.Node.Errors.FailGateway(x, 502,
+			x.Text.Concat("the upstream responded to the WebSocket upgrade with ", x.Text.Int(int64(x.Response.Status)), ", not 101"))
 		return ResponseReady
 	default:
 		u.readAhead(x)

@@ -190,8 +190,8 @@ func sanitizeUpstreamHeaders(x *pdk.Exchange) {
 				hasPlainConnection = true // the common case
 				continue
 			}
-			hasHopByHop = hasHopByHop || pdk.EqualFold(name, "Connection") || pdk.EqualFold(name, "Keep-Alive") || pdk.EqualFold(name, "Upgrade") || pdk.EqualFold(name, "Proxy-Connection") ||
-				pdk.EqualFold(name, "Trailer")
+			hasHopByHop = hasHopByHop || pdk.EqualFold(name, "Connection") || pdk.EqualFold(name, "Keep-Alive") ||
+				pdk.EqualFold(name, "Upgrade") || pdk.EqualFold(name, "Proxy-Connection") || pdk.EqualFold(name, "Trailer")
 		}
 		hasAccel = hasAccel || isAccelHeader(name)
 	}
@@ -215,7 +215,8 @@ func sanitizeUpstreamHeaders(x *pdk.Exchange) {
 	}
 	for _, list := range h.Values(nil, "Connection") {
 		for token := range strings.SplitSeq(list, ",") {
-			if token = strings.TrimSpace(token); token != "" && !pdk.EqualFold(token, "close") && !pdk.EqualFold(token, "keep-alive") && !pdk.EqualFold(token, "upgrade") {
+			if token = strings.TrimSpace(token); token != "" &&
+				!pdk.EqualFold(token, "close") && !pdk.EqualFold(token, "keep-alive") && !pdk.EqualFold(token, "upgrade") {
 				h.Del(token)
 			}
 		}

@@ -104,7 +104,9 @@ func (n *buildState) routeToService(p *Plan, traffic trafficKind, e *entity.Rout
 }
 
 // compileRules compiles a route that has Rules.
-func (n *buildState) compileRules(p *Plan, traffic trafficKind, e *entity.Route, s *Service, backends []*entity.RouteBackend, mirrors []*entity.RouteMirror) (*Route, *failure) {
+func (n *buildState) compileRules(
+	p *Plan, traffic trafficKind, e *entity.Route, s *Service, backends []*entity.RouteBackend, mirrors []*entity.RouteMirror,
+) (*Route, *failure) {
 	rules := Rules{RequestTimeout: time.Duration(e.RequestTimeout) * time.Millisecond, TryTimeout: time.Duration(e.TryTimeout) * time.Millisecond}
 	var err error
 	if rules.Filters, err = rules.Filters.With(e.Filters); err != nil {

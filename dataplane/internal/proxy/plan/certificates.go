@@ -102,7 +102,8 @@ func (n *buildState) buildCertificates(p *Plan) {
 		name, certificate := strings.ToLower(sni.Name), entity.RefID(sni.Certificate)
 		n.holds.unbuilt.Delete("snis/" + id)
 		if _, ok := p.keyPairs.Get(certificate); !ok {
-			h := n.recordBuildFailure(p.heldEntity("snis", id, sni.Name, config.Omitted), &failure{field: "certificate", message: "no usable certificate " + certificate})
+			h := n.recordBuildFailure(p.heldEntity("snis", id, sni.Name, config.Omitted),
+				&failure{field: "certificate", message: "no usable certificate " + certificate})
 			certificate = n.old.serverNames[name]
 			if _, ok := p.keyPairs.Get(certificate); !ok {
 				continue

@@ -59,7 +59,8 @@ func (n *buildState) buildFilters(p *Plan) {
 			continue
 		}
 		scope := pluginhost.Scope{PluginID: e.ID, RouteID: entity.RefID(e.Route), ServiceID: entity.RefID(e.Service)}
-		edit.Set(key, n.buildFilterSet(key, config.EntityError{Kind: "plugins", ID: e.ID, Name: e.Name, Field: "config"}, scope, []entity.Filter{{Name: e.Name, Enabled: true, Config: e.Config}}))
+		edit.Set(key, n.buildFilterSet(key, config.EntityError{Kind: "plugins", ID: e.ID, Name: e.Name, Field: "config"},
+			scope, []entity.Filter{{Name: e.Name, Enabled: true, Config: e.Config}}))
 	}
 	p.filters, p.filtered = edit.Done(), nil
 }

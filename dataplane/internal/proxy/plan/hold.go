@@ -177,7 +177,8 @@ func (n *buildState) recordHeld(m *cow.Edit[*heldEntry], h *heldEntry) {
 	h.Revision = n.revision
 	// Keep the revision at which this version was first held back, unless it is higher than the current
 	// revision, as can happen after a restore from backup.
-	if old := n.old.holds.get(key); old != nil && old.Revision <= n.revision && (old.change.Body == nil && n.full || bytes.Equal(old.change.Body, h.change.Body)) {
+	if old := n.old.holds.get(key); old != nil && old.Revision <= n.revision &&
+		(old.change.Body == nil && n.full || bytes.Equal(old.change.Body, h.change.Body)) {
 		h.Revision = old.Revision
 	}
 	m.Set(key, h)

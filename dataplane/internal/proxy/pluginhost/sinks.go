@@ -33,7 +33,8 @@ func (h *Host) AppendSinkMetrics(b []byte) []byte {
 	const total, waiting = "sluice_dataplane_log_entries_total", "sluice_dataplane_log_entries_waiting"
 	for i, name := range names {
 		if i == 0 {
-			b = pdk.AppendMetric(b, total, "counter", "Log plugin entries by outcome: sent, dropped from a full queue, or lost because the destination was unreachable.")
+			b = pdk.AppendMetric(b, total, "counter",
+				"Log plugin entries by outcome: sent, dropped from a full queue, or lost because the destination was unreachable.")
 		}
 		c := all[name]
 		for _, r := range []struct {

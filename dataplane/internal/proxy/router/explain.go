@@ -141,9 +141,19 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	}
 	out := []criterion{named("expression routes before traditional routes", yes(false))}
 	if t.flavor == entity.Traditional {
-		out = append(out, kinds, named("hosts, headers, paths, methods, snis count in this order", criterion{text: fmt.Sprintf("%07b", rank.kinds), value: uint64(rank.kinds)}),
-			named("without server names first over plain HTTP", yes(!e.ignoresSNI)), plain, named("wildcard hosts with a port first", yes(rank.wildcardPort)), isRegex, headers)
-		out = append(append(out, rest...), named("a host with its port first", yes(e.tieBreak.high&explicitPortBit != 0)), named("older created_at first", criterion{text: fmt.Sprint(r.CreatedAt), value: e.tieBreak.high}))
+		out = append(out,
+			kinds,
+			named("hosts, headers, paths, methods, snis count in this order", criterion{text: fmt.Sprintf("%07b", rank.kinds), value: uint64(rank.kinds)}),
+			named("without server names first over plain HTTP", yes(!e.ignoresSNI)),
+			plain,
+			named("wildcard hosts with a port first", yes(rank.wildcardPort)),
+			isRegex,
+			headers,
+		)
+		out = append(append(out, rest...),
+			named("a host with its port first", yes(e.tieBreak.high&explicitPortBit != 0)),
+			named("older created_at first", criterion{text: fmt.Sprint(r.CreatedAt), value: e.tieBreak.high}),
+		)
 	} else {
 		out = append(append(out, kinds, plain, headers, isRegex), rest...)
 		out = append(out, named("larger id first", criterion{text: r.ID, value: e.tieBreak.high}))

@@ -45,7 +45,8 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 	}
 	if r.GRPC != 0 {
 		if !strings.HasPrefix(q.Header.Get("Content-Type"), "application/grpc") {
-			return fail(415, "Non-gRPC request matched gRPC route", x.Text.Concat("the route accepts only gRPC, and the Content-Type is ", describeContentType(x)))
+			return fail(415, "Non-gRPC request matched gRPC route",
+				x.Text.Concat("the route accepts only gRPC, and the Content-Type is ", describeContentType(x)))
 		}
 		if q.Proto < 20 {
 			x.Response.Header.Set("Connection", "Upgrade")

@@ -47,7 +47,9 @@ func parseExpect(v value) (checks []check) {
 	for _, name := range v.names("status", "route", "service", "consumer", "headers", "body", "upstream") {
 		switch field := v.field(name); name {
 		case "status":
-			checks = append(checks, newCheck(field, fmt.Sprint(field.integer(100, 999)), func(r *sandbox.Result) string { return fmt.Sprint(r.Response.Status) }))
+			checks = append(checks, newCheck(field, fmt.Sprint(field.integer(100, 999)), func(r *sandbox.Result) string {
+				return fmt.Sprint(r.Response.Status)
+			}))
 		case "route":
 			checks = append(checks, textCheck(field, func(r *sandbox.Result) string { return r.Route }))
 		case "service":

@@ -106,7 +106,8 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 				declaredLength = f.Value
 				continue
 			}
-			if pdk.EqualFold(f.Name, "Connection") && !pdk.EqualFold(f.Value, "Upgrade") || pdk.EqualFold(f.Name, "Transfer-Encoding") || pdk.EqualFold(f.Name, "Keep-Alive") {
+			if pdk.EqualFold(f.Name, "Connection") && !pdk.EqualFold(f.Value, "Upgrade") ||
+				pdk.EqualFold(f.Name, "Transfer-Encoding") || pdk.EqualFold(f.Name, "Keep-Alive") {
 				continue
 			}
 		}
@@ -132,7 +133,8 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 			b = append(b, "Content-Length: "...)
 			b = append(b, message.EscapeValue(declaredLength)...)
 			b = append(b, "\r\n"...)
-		} else if c.req.Method == "HEAD" && r.ContentLength >= 0 && r.Status != 204 && r.Status != 304 && (r.ContentLength > 0 || x.Source != pdk.SourceUpstream) {
+		} else if c.req.Method == "HEAD" && r.ContentLength >= 0 && r.Status != 204 && r.Status != 304 &&
+			(r.ContentLength > 0 || x.Source != pdk.SourceUpstream) {
 			b = append(b, "Content-Length: "...)
 			b = strconv.AppendInt(b, r.ContentLength, 10)
 			b = append(b, "\r\n"...)

@@ -89,7 +89,8 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	}
 	if float64(out)*100 > d.MaxEjectedPercent*float64(total) {
 		if u.group.b.log.IsDebug() {
-			u.group.b.log.Debug("target not ejected: the upstream's ejection limit is reached", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail)
+			u.group.b.log.Debug("target not ejected: the upstream's ejection limit is reached",
+				"upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail)
 		}
 		return
 	}

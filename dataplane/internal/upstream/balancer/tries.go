@@ -80,7 +80,8 @@ func (u *Upstream) recordTry(s *addressState, o Outcome, status int) {
 	before, after := s.tries.extendFailure(o, now)
 	if after.staysDown() && !before.staysDown() {
 		length := time.Duration(after.last-after.since) * time.Second
-		u.group.b.log.Warn("target is not responding", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", after.cause(), "for", length.String())
+		u.group.b.log.Warn("target is not responding",
+			"upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", after.cause(), "for", length.String())
 	}
 }
 

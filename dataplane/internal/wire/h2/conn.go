@@ -516,7 +516,8 @@ func (c *Conn) handleFrames(wantPreface *bool) error {
 	switch {
 	case len(b) == 0 && !c.block.open:
 		c.partialSince = time.Time{}
-	case c.partialSince.IsZero(), progressed && !c.block.open: // restart the timer after each complete frame, since every read of a continuous body may end mid-frame
+	case c.partialSince.IsZero(),
+		progressed && !c.block.open: // restart the timer after each complete frame, since every read of a continuous body may end mid-frame
 		c.partialSince = c.lastReceived
 	}
 	if len(c.out) > 4*maxPendingBytes && err == nil {
