@@ -109,7 +109,9 @@ func (c *ControlPlane) generatedIdentity(ctx context.Context, prefix string) (*t
 	err := state.StoredPair(c.s, c.store, identity.SharedPair, c.log).Open(ctx, func() (_ bool, err error) {
 		var certificate, key []byte
 		if certificate, key, generated, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
-			return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or remove the other file too to generate a new pair for all data planes", err)
+			return false, fmt.Errorf(
+				"%w; copy the file from a data plane or a backup, or remove the other file too to generate a new pair for all data planes", err,
+			)
 		}
 		id, err = tlsutil.Load(tlsutil.Shared, certificate, key, nil) // a damaged pair must not reach the store
 		return generated, err

@@ -160,12 +160,16 @@ func (c *ControlPlane) checkAdminListeners() error {
 	for _, l := range admin.Listeners {
 		protected := c.s.Bool("enforce_rbac") || l.TLS && admin.Clients.Mode == tls.RequireAndVerifyClientCert || denyAll
 		if l.Network != "unix" && !isLoopback(l.IP) && !protected {
-			c.log.Warn("anyone who can reach the Admin API can change the configuration: set enforce_rbac, require client certificates (mTLS), or listen on 127.0.0.1",
-				"admin_listen", net.JoinHostPort(l.IP, strconv.Itoa(l.Port)))
+			c.log.Warn(
+				"anyone who can reach the Admin API can change the configuration: set enforce_rbac, require client certificates (mTLS), or listen on 127.0.0.1",
+				"admin_listen", net.JoinHostPort(l.IP, strconv.Itoa(l.Port)),
+			)
 		}
 	}
 	if len(c.s.Listeners("admin_listen")) > 0 && len(c.s.List("admin_gui_url")) == 0 && !c.s.Bool("enforce_rbac") {
-		c.log.Warn("the Admin API accepts any origin unless it is called as localhost, so a web page can change the configuration through another host name: set admin_gui_url or enforce_rbac")
+		c.log.Warn(
+			"the Admin API accepts any origin unless it is called as localhost, so a web page can change the configuration through another host name: set admin_gui_url or enforce_rbac",
+		)
 	}
 	if c.s.Bool("tls_certificate_verify") && !c.s.SingleProcess() {
 		c.log.Warn("tls_certificate_verify must also be set on every data plane, which is where certificates are verified")

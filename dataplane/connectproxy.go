@@ -46,7 +46,13 @@ func controlPlaneDialer(s *settings.Settings, roots func() *x509.CertPool) (func
 		t.header = http.Header{"Proxy-Authorization": t.header["Authorization"]}
 	}
 	if proxy.Scheme == "https" {
-		t.tls = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: proxy.Hostname(), InsecureSkipVerify: !s.Bool("proxy_server_ssl_verify")} //nolint:gosec // follows proxy_server_ssl_verify; the tunneled connection is verified separately
+		t.tls = &tls.Config{
+			MinVersion: tls.VersionTLS12,
+			ServerName: proxy.Hostname(),
+			InsecureSkipVerify: !s.Bool( //nolint:gosec // follows proxy_server_ssl_verify; the tunneled connection is verified separately
+				"proxy_server_ssl_verify",
+			),
+		}
 	}
 	return t.dial, nil
 }

@@ -115,8 +115,11 @@ func (c *connLimiters) appendMetrics(b []byte) []byte {
 	family("connections_open", "gauge", "Open connections.", all, func(s connlimit.Stats) int64 { return s.Open })
 	family("connections_evicted_total", "counter", "Idle connections closed to make room.", all, func(s connlimit.Stats) int64 { return s.Evicted })
 	family("connections_refused_total", "counter", "Connections refused because none was idle.", all, func(s connlimit.Stats) int64 { return s.Refused })
-	family("streams_limit", "gauge", "Limit of HTTP/2 and HTTP/3 requests beyond the first of each connection.", multiplexed, func(s connlimit.Stats) int64 { return s.StreamLimit })
-	family("streams_open", "gauge", "HTTP/2 and HTTP/3 requests beyond the first of each connection.", multiplexed, func(s connlimit.Stats) int64 { return s.StreamsOpen })
-	family("streams_refused_total", "counter", "HTTP/2 and HTTP/3 requests refused at the limit.", multiplexed, func(s connlimit.Stats) int64 { return s.StreamsRefused })
+	family("streams_limit", "gauge", "Limit of HTTP/2 and HTTP/3 requests beyond the first of each connection.",
+		multiplexed, func(s connlimit.Stats) int64 { return s.StreamLimit })
+	family("streams_open", "gauge", "HTTP/2 and HTTP/3 requests beyond the first of each connection.",
+		multiplexed, func(s connlimit.Stats) int64 { return s.StreamsOpen })
+	family("streams_refused_total", "counter", "HTTP/2 and HTTP/3 requests refused at the limit.",
+		multiplexed, func(s connlimit.Stats) int64 { return s.StreamsRefused })
 	return b
 }

@@ -149,7 +149,8 @@ func (d *DataPlane) fallbackLoader(key []byte, previous [][]byte) func() (config
 		return nil
 	}
 	if why := diskcache.WhyOutdated(path); why != "" {
-		d.log.Warn("cluster_fallback_config may accept credentials that were revoked before it was copied; copy and name a node's whole cache directory", "path", path, "reason", why)
+		d.log.Warn("cluster_fallback_config may accept credentials that were revoked before it was copied; copy and name a node's whole cache directory",
+			"path", path, "reason", why)
 	}
 	return func() (config.Update, error) {
 		u, err := diskcache.ReadFile(path, key, previous...)

@@ -345,7 +345,8 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		},
 		Interrupt: d.drain,
 	})
-	d.log.Info("data plane started", "node_id", d.id, "version", version.Sluice(), "proxy", fmt.Sprint(d.server.Addrs()), "revision", d.client.Status().Position.Revision)
+	d.log.Info("data plane started",
+		"node_id", d.id, "version", version.Sluice(), "proxy", fmt.Sprint(d.server.Addrs()), "revision", d.client.Status().Position.Revision)
 	return group.Run(ctx)
 }
 

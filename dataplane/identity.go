@@ -152,7 +152,9 @@ func (d *DataPlane) authFromJoin(prefix string, line *tlsutil.JoinLine) (*cluste
 // connects when they are repaired.
 func (d *DataPlane) authFromSettings(hasConfig bool) (*clusterAuth, error) {
 	if !d.s.IsSet("cluster_cert") {
-		return nil, errors.New("join must be set to the output of sluice-controlplane token create, or cluster_cert and cluster_cert_key to the files that the control plane creates in its prefix at first startup")
+		return nil, errors.New(
+			"join must be set to the output of sluice-controlplane token create, or cluster_cert and cluster_cert_key to the files that the control plane creates in its prefix at first startup",
+		)
 	}
 	mode, checkNames := d.s.ClusterMTLS()
 	servesPeers := len(d.s.Listeners("cluster_peer_listen")) > 0

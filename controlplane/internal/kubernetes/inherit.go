@@ -36,7 +36,8 @@ func (c *Controller) inherit(ctx context.Context, records []lastvalid.Record) {
 	byName := map[string]lastvalid.Record{}
 	for _, r := range records {
 		if slices.ContainsFunc(r.Inputs, c.hasChanged) {
-			c.o.Logger.Warn("a broken object changed after its last valid version was saved; if it is still broken, it is treated as at a first start", "unit", r.Name)
+			c.o.Logger.Warn("a broken object changed after its last valid version was saved; if it is still broken, it is treated as at a first start",
+				"unit", r.Name)
 			continue
 		}
 		byName[r.Name] = r

@@ -44,7 +44,10 @@ func (c *Controller) AppendMetrics(b []byte) []byte {
 	}{
 		{"sluice_kubernetes_synced", "gauge", "Whether all objects were listed and the last write to the store succeeded.", number[c.Synced()]},
 		{"sluice_kubernetes_rejected_objects", "gauge", "Objects that the leader refuses in whole or in part.", c.metrics.rejected.Load()},
-		{"sluice_kubernetes_update_errors_total", "counter", "Failed updates of statuses, Events and Services, apart from conflicts.", c.metrics.reportErrors.Load()},
+		{
+			"sluice_kubernetes_update_errors_total", "counter", "Failed updates of statuses, Events and Services, apart from conflicts.",
+			c.metrics.reportErrors.Load(),
+		},
 	} {
 		b = fmt.Appendf(pdk.AppendMetric(b, m.name, m.kind, m.help), "%s %d\n", m.name, m.value)
 	}

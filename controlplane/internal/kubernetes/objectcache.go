@@ -66,7 +66,8 @@ func (c *objectCache) decodeOnce(kind *graph.Kind, u *unstructured.Unstructured)
 	c.mu.Lock()
 	i := c.objects[kind][graph.NameOf(u)]
 	c.mu.Unlock()
-	if i != nil && i.object != nil && i.version == u.GetResourceVersion() && i.object.GetUID() == u.GetUID() && resourceOf(kind, i.object) == resourceOf(kind, u) {
+	if i != nil && i.object != nil && i.version == u.GetResourceVersion() &&
+		i.object.GetUID() == u.GetUID() && resourceOf(kind, i.object) == resourceOf(kind, u) {
 		return i
 	}
 	return decode(kind, u)

@@ -164,7 +164,8 @@ func (p *partialWriter) readStored(ctx context.Context, missing missingLists) (p
 			}
 			switch source, _ := managed.SourceOf(body); ref.Kind {
 			case "upstreams": // one that is not translated may belong to a route that was not listed
-				parents[ref.ID] = translated[ref.ID] && !missing.has(kinds.Service.Kind, source.Namespace) && !missing.has(kinds.EndpointSlice.Kind, source.Namespace)
+				parents[ref.ID] = translated[ref.ID] &&
+					!missing.has(kinds.Service.Kind, source.Namespace) && !missing.has(kinds.EndpointSlice.Kind, source.Namespace)
 			case "consumers":
 				parents[ref.ID] = source.Kind == kinds.KongConsumer.Name && !missing.has(kinds.KongConsumer.Kind, source.Namespace) && !uncertain[source]
 			default:

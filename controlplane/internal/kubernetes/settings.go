@@ -72,7 +72,8 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 	config.DefaultCertificate = object("Secret", "kubernetes_default_certificate")
 	config.DefaultBackend = object("Service", "kubernetes_default_backend")
 	for _, address := range config.StatusAddresses {
-		expect(net.ParseIP(address) != nil || len(validation.IsDNS1123Subdomain(address)) == 0, "kubernetes_status_addresses", address, "an IP address or a DNS name")
+		expect(net.ParseIP(address) != nil || len(validation.IsDNS1123Subdomain(address)) == 0,
+			"kubernetes_status_addresses", address, "an IP address or a DNS name")
 	}
 	ports := s.String("kubernetes_gateway_ports")
 	from, to, _ := strings.Cut(ports, "-")

@@ -83,7 +83,8 @@ func (r *reporter) planStatus(t task, object metav1.Object) (updates []statusUpd
 		case !r.fleet.connected:
 			update.progress.Message, update.uncertain, waited = "no data plane is connected", true, time.Since(r.fleetSince)
 		case r.fleet.revision < report.revision:
-			update.progress.Message, update.uncertain, waited = "waiting for the data planes to apply the configuration", true, min(time.Since(report.at), time.Since(r.fleetSince))
+			update.progress.Message, update.uncertain, waited = "waiting for the data planes to apply the configuration", true,
+				min(time.Since(report.at), time.Since(r.fleetSince))
 			r.waiting[t] = struct{}{}
 		case r.fleet.incomplete:
 			update.progress.Message = "a data plane holds back more entities than it can list; see GET /clustering/data-planes"
@@ -130,7 +131,9 @@ func (r *reporter) updateStatus(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.client.Resource(resourceOf(t.object.Kind, updated)).Namespace(t.object.Name.Namespace).UpdateStatus(ctx, u, metav1.UpdateOptions{FieldManager: fieldManager})
+	_, err = r.client.Resource(resourceOf(t.object.Kind, updated)).
+		Namespace(t.object.Name.Namespace).
+		UpdateStatus(ctx, u, metav1.UpdateOptions{FieldManager: fieldManager})
 	if apierrors.IsNotFound(err) { // deleted, or the CRD has no status
 		return nil
 	}

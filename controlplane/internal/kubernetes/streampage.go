@@ -16,7 +16,9 @@ import (
 
 // streamPage lists one page of an OnDemand kind. A page can have 500 MiB, so it holds only one unwanted
 // object at a time.
-func streamPage(ctx context.Context, api rest.Interface, cache *objectCache, kind *graph.Kind, namespace string, o metav1.ListOptions) (*internalversion.List, error) {
+func streamPage(
+	ctx context.Context, api rest.Interface, cache *objectCache, kind *graph.Kind, namespace string, o metav1.ListOptions,
+) (*internalversion.List, error) {
 	body, err := api.Get().AbsPath("/api", kind.Resource.Version).NamespaceIfScoped(namespace, namespace != "").Resource(kind.Resource.Resource).
 		SpecificallyVersionedParams(&o, metav1.ParameterCodec, metav1.SchemeGroupVersion).SetHeader("Accept", runtime.ContentTypeJSON).Stream(ctx)
 	if err != nil {

@@ -75,7 +75,8 @@ func (w *watcher) attempt(ctx context.Context) error {
 	}
 	if apierrors.IsForbidden(err) && w.kind.Optional && (w.absent || !w.listed.Load()) {
 		if !w.absent {
-			w.log.Warn("objects of this kind are not served until the controller's role allows list and watch", "resource", w.kind.Resource.GroupResource().String())
+			w.log.Warn("objects of this kind are not served until the controller's role allows list and watch",
+				"resource", w.kind.Resource.GroupResource().String())
 		}
 		return w.markAbsent()
 	}
@@ -110,7 +111,8 @@ func (w *watcher) namespaceIsGone(ctx context.Context) bool {
 func (w *watcher) listAndWatch(ctx context.Context, resource schema.GroupVersionResource) error {
 	w.resource.Store(&resource)
 	backoff := &wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 10, Cap: relistInterval}
-	return cache.NewReflectorWithOptions(w, &unstructured.Unstructured{}, w, cache.ReflectorOptions{Name: w.kind.Name, Backoff: backoff}).ListAndWatchWithContext(ctx)
+	return cache.NewReflectorWithOptions(w, &unstructured.Unstructured{}, w, cache.ReflectorOptions{Name: w.kind.Name, Backoff: backoff}).
+		ListAndWatchWithContext(ctx)
 }
 
 // confirmAbsence returns nil if a ready API server does not serve the kind. A 404 alone could come from

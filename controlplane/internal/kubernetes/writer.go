@@ -217,7 +217,9 @@ func (w *writer) byAge() []*graph.Unit {
 
 // apply writes the changes unless one is rejected. It returns a revision that has them. confirms is 0
 // unless they follow from complete lists.
-func (w *writer) apply(ctx context.Context, changes []*change, deletes []catalog.Ref, confirms store.Standing) (revision uint64, rejected []catalog.Rejection, err error) {
+func (w *writer) apply(
+	ctx context.Context, changes []*change, deletes []catalog.Ref, confirms store.Standing,
+) (revision uint64, rejected []catalog.Rejection, err error) {
 	var writes []catalog.ManagedWrite
 	sources := map[graph.Ref]bool{}
 	for _, c := range changes {

@@ -166,7 +166,8 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past [
 	m.o.Traffic.Each(from, to, func(node string, c *traffic.Cell) { sampleOf(node).Add(c) })
 	for i := range fleet {
 		if n := &fleet[i]; n.Waiting != nil {
-			addWaiting(sampleOf(n.ID), n.Waiting, from.Add(-m.edgeMargin()-transitTime)) // include the very start of the stage: a blocked client sends only one request, at that time
+			addWaiting(sampleOf(n.ID), n.Waiting,
+				from.Add(-m.edgeMargin()-transitTime)) // include the very start of the stage: a blocked client sends only one request, at that time
 		}
 	}
 	if needed := max(1, r.Gates.MinRequests); baseline.Requests() < needed && (alone || to.Sub(from) >= minObservation) {

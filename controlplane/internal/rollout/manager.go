@@ -124,7 +124,12 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		if err := q.checkStillValid(tx, set); err != nil {
 			return err
 		}
-		if err := errors.Join(pruneOldRollouts(tx, earlier), tx.SetMeta(metaActive, []byte(r.ID)), tx.SetMeta(metaChanges, encoded), tx.SetMeta(metaDiff+r.ID, q.Diff)); err != nil {
+		if err := errors.Join(
+			pruneOldRollouts(tx, earlier),
+			tx.SetMeta(metaActive, []byte(r.ID)),
+			tx.SetMeta(metaChanges, encoded),
+			tx.SetMeta(metaDiff+r.ID, q.Diff),
+		); err != nil {
 			return err
 		}
 		r.FirstRevision = tx.Position().Revision + 1

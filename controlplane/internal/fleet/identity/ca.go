@@ -64,7 +64,11 @@ func openCA(dir string, now time.Time) (c *ca, generated bool, err error) {
 		}
 		generated = true
 	case keyErr != nil:
-		return nil, false, fmt.Errorf("read cluster CA: %w; nodes cannot join or renew without its key: restore the file, or move %s away to create a new CA, which all nodes must rejoin", keyErr, certFile)
+		return nil, false, fmt.Errorf(
+			"read cluster CA: %w; nodes cannot join or renew without its key: restore the file, or move %s away to create a new CA, which all nodes must rejoin",
+			keyErr,
+			certFile,
+		)
 	default:
 		// A missing certificate is reissued from the key.
 		if err := c.read(cert, certErr, key, certFile, now); err != nil {

@@ -90,7 +90,8 @@ func (r *WaitResult) addRefused(id string, why []heldback.Entity) {
 	}
 	for i := range why {
 		e := &why[i]
-		if len(r.Reasons) < maxReasons && !slices.ContainsFunc(r.Reasons, func(o heldback.Entity) bool { return o.Refusal == e.Refusal && o.Outcome == e.Outcome }) {
+		if len(r.Reasons) < maxReasons &&
+			!slices.ContainsFunc(r.Reasons, func(o heldback.Entity) bool { return o.Refusal == e.Refusal && o.Outcome == e.Outcome }) {
 			r.Reasons = append(r.Reasons, *e)
 		}
 	}

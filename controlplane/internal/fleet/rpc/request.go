@@ -86,7 +86,9 @@ func (q *requestDispatcher) dispatch(ctx context.Context, m *configv1.Ask) {
 
 // respondForOwnStore is respondInBackground for records that belong to the store that the node serves. A node of
 // another store keeps its own, as in an outage.
-func (q *requestDispatcher) respondForOwnStore(ctx context.Context, slots chan struct{}, m *configv1.Ask, respond func(context.Context, *configv1.Ask) *configv1.Answer) {
+func (q *requestDispatcher) respondForOwnStore(
+	ctx context.Context, slots chan struct{}, m *configv1.Ask, respond func(context.Context, *configv1.Ask) *configv1.Answer,
+) {
 	if q.session.ServesOtherStore() {
 		q.answer(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "the node serves another store's configuration"})
 		return

@@ -254,7 +254,8 @@ func (t *nodeStream) handleHello(first *configv1.SyncRequest) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	if hello.GetProtocolMin() > Protocol || hello.GetProtocolMax() < Protocol {
-		return status.Errorf(codes.FailedPrecondition, "the control plane uses protocol %d, but the node supports %d to %d", Protocol, hello.GetProtocolMin(), hello.GetProtocolMax())
+		return status.Errorf(codes.FailedPrecondition, "the control plane uses protocol %d, but the node supports %d to %d",
+			Protocol, hello.GetProtocolMin(), hello.GetProtocolMax())
 	}
 	if err := t.admit(t.link, h.NodeID); err != nil {
 		return err

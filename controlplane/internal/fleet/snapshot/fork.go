@@ -27,7 +27,8 @@ func (s *Source) forkStep(n *StepRequest, head store.Position) (*Step, error) {
 	}
 	return &Step{Plan: Held, To: head, Forked: true, Reason: fmt.Sprintf(
 		"the node serves a revision %d that this store never had: the store was replaced by an older copy; restore a newer one, or run `nodes release` to make nodes follow it",
-		from.Revision)}, nil
+		from.Revision,
+	)}, nil
 }
 
 // hasForked reports whether a node's position is not in the store's history. If the change log is

@@ -301,7 +301,10 @@ func heldStep(head, from store.Position, what string) *Step {
 	}
 	return &Step{Plan: Held, To: head, Reason: fmt.Sprintf(
 		"the node serves %s %d but the store has %d: the store was replaced by an older copy; restore a newer one, or run `nodes release` to make nodes follow it",
-		what, theirs, ours)}
+		what,
+		theirs,
+		ours,
+	)}
 }
 
 // Trim frees the cached snapshot, index and repairs if they have not been used recently.

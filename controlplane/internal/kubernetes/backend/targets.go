@@ -84,7 +84,8 @@ func endpoints(v *graph.View, s *corev1.Service, servicePort corev1.ServicePort)
 		if !hasName && len(s.Spec.Selector) == 0 {
 			port = misnamedPort(slice, servicePort)
 			if port == 0 {
-				v.Warn(kinds.Service.Ref(s), "IgnoredEndpoints", "EndpointSlice %s has no port with the name %q or the number of its targetPort", slice.Name, servicePort.Name)
+				v.Warn(kinds.Service.Ref(s), "IgnoredEndpoints",
+					"EndpointSlice %s has no port with the name %q or the number of its targetPort", slice.Name, servicePort.Name)
 			}
 		}
 		for _, e := range slice.Endpoints {

@@ -152,7 +152,8 @@ func checkTLSPolicy(v *graph.View, policy *gatewayv1.BackendTLSPolicy) []metav1.
 		if winner := oldestTLSPolicy(v, target); winner != policy {
 			err := fmt.Errorf("the older BackendTLSPolicy %s applies to Service %s", winner.Name, target.service.Name)
 			refuse(gatewayv1.PolicyReasonConflicted, err)
-		} else if s != nil && target.portName != "" && !slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Name == target.portName }) {
+		} else if s != nil && target.portName != "" &&
+			!slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Name == target.portName }) {
 			err := kinds.Service.Ref(s).Blamef("the Service %s has no port named %s", s.Name, target.portName)
 			refuse(gatewayv1.PolicyReasonTargetNotFound, err)
 		}

@@ -107,7 +107,8 @@ func (a *attachment) selectSections(v *graph.View, route graph.Ref, hostnames []
 	case !named:
 		a.refused = newProblem(gatewayv1.RouteReasonNoMatchingParent, "%s has no listener that matches sectionName and port", a.key.name)
 	case !allowed:
-		a.refused = newProblem(gatewayv1.RouteReasonNotAllowedByListeners, "no listener of %s allows kind %s from namespace %s", a.key.name, route.Kind.Name, route.Name.Namespace)
+		a.refused = newProblem(gatewayv1.RouteReasonNotAllowedByListeners,
+			"no listener of %s allows kind %s from namespace %s", a.key.name, route.Kind.Name, route.Name.Namespace)
 	case len(a.sections) == 0:
 		a.refused = newProblem(gatewayv1.RouteReasonNoMatchingListenerHostname, "no listener of %s matches spec.hostnames", a.key.name)
 	}

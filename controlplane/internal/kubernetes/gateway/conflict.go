@@ -49,7 +49,8 @@ func yields(l, to *listener) bool {
 func (c portClaims) addUnsupported(listeners []*listener) {
 	for _, l := range listeners {
 		others := c[l.socket()]
-		if l.protocol == "" && l.hostname != "" && len(others) > 0 && !slices.ContainsFunc(others, func(other *listener) bool { return other.hostname == l.hostname }) {
+		if l.protocol == "" && l.hostname != "" && len(others) > 0 &&
+			!slices.ContainsFunc(others, func(other *listener) bool { return other.hostname == l.hostname }) {
 			c.claim(l, others[0].protocol)
 		}
 	}

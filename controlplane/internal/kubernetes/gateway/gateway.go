@@ -74,7 +74,9 @@ var resolveGateway = graph.NewFunc("resolve-gateway", nil, func(v *graph.View, n
 	ref, tls := kinds.Gateway.Ref(object), ptr.Deref(object.Spec.TLS, gatewayv1.GatewayTLSConfig{})
 	g.refused = checkGateway(object, g.class)
 	if tls.Backend != nil && tls.Backend.ClientCertificateRef != nil {
-		g.clientCertificate, g.clientCertificateProblem = resolveCertificate(v, ref, *tls.Backend.ClientCertificateRef, gatewayv1.GatewayReasonInvalidClientCertificateRef)
+		g.clientCertificate, g.clientCertificateProblem = resolveCertificate(
+			v, ref, *tls.Backend.ClientCertificateRef, gatewayv1.GatewayReasonInvalidClientCertificateRef,
+		)
 	}
 	for _, spec := range object.Spec.Listeners {
 		g.listeners = append(g.listeners, resolveListener(v, object, g.class, ref, spec))
@@ -110,7 +112,8 @@ func checkGateway(object *gatewayv1.Gateway, c class) *problem {
 	case c.missing:
 		return missingClass(object)
 	case c.refused != nil:
-		cause := kinds.GatewayClass.Blamef(graph.Name{Name: string(spec.GatewayClassName)}, "GatewayClass %s is not accepted: %s", spec.GatewayClassName, c.refused.message)
+		cause := kinds.GatewayClass.Blamef(graph.Name{Name: string(spec.GatewayClassName)},
+			"GatewayClass %s is not accepted: %s", spec.GatewayClassName, c.refused.message)
 		return newProblem(gatewayv1.GatewayReasonInvalidParameters, "%v", cause)
 	case spec.Infrastructure != nil && spec.Infrastructure.ParametersRef != nil:
 		return newProblem(gatewayv1.GatewayReasonInvalidParameters, "spec.infrastructure.parametersRef is not supported")

@@ -125,7 +125,8 @@ func (l *listener) restrictKinds(wanted []gatewayv1.RouteGroupKind) {
 	for _, k := range wanted {
 		switch group := ptr.Deref(k.Group, gatewayv1.GroupName); {
 		case group != gatewayv1.GroupName || !slices.Contains(supported, k.Kind):
-			l.unresolved = cmp.Or(l.unresolved, newProblem(gatewayv1.ListenerReasonInvalidRouteKinds, "allowedRoutes.kinds: %s in group %q is not supported, only %v", k.Kind, group, supported))
+			l.unresolved = cmp.Or(l.unresolved, newProblem(gatewayv1.ListenerReasonInvalidRouteKinds,
+				"allowedRoutes.kinds: %s in group %q is not supported, only %v", k.Kind, group, supported))
 		case !slices.Contains(l.kinds, k.Kind):
 			l.kinds = append(l.kinds, k.Kind)
 		}
@@ -208,7 +209,8 @@ func resolveCACertificates(v *graph.View, from graph.Ref, ref gatewayv1.ObjectRe
 		to.Kind = kinds.Secret.Kind
 	}
 	if ref.Group != "" || string(ref.Kind) != to.Kind.Name {
-		return nil, newProblem(gatewayv1.ListenerReasonInvalidCACertificateKind, "CA certificate %s: kind %s in group %q is not supported, only ConfigMap and Secret", ref.Name, ref.Kind, ref.Group)
+		return nil, newProblem(gatewayv1.ListenerReasonInvalidCACertificateKind,
+			"CA certificate %s: kind %s in group %q is not supported, only ConfigMap and Secret", ref.Name, ref.Kind, ref.Group)
 	}
 	if p := checkGrant(v, from, to); p != nil {
 		return nil, p

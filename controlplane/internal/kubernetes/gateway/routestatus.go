@@ -59,7 +59,10 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 				continue
 			}
 			if i < 0 {
-				i, status.Parents = len(status.Parents), append(status.Parents, gatewayv1.RouteParentStatus{ParentRef: p.ParentRef, ControllerName: p.ControllerName})
+				i, status.Parents = len(status.Parents), append(status.Parents, gatewayv1.RouteParentStatus{
+					ParentRef:      p.ParentRef,
+					ControllerName: p.ControllerName,
+				})
 			}
 			// Kong's controller sets Programmed, which would go stale.
 			meta.RemoveStatusCondition(&status.Parents[i].Conditions, programmed)

@@ -39,7 +39,8 @@ type rule struct {
 func (r *route) newRule(index int, spec ruleSpec, broken error) *rule {
 	names := kong.PluginNames(r.object.GetAnnotations())
 	rule := &rule{ruleSpec: spec, index: index}
-	rule.guarded = len(names) > 0 || slices.ContainsFunc(spec.Filters, func(f gatewayv1.HTTPRouteFilter) bool { return f.ExtensionRef != nil || f.ExternalAuth != nil })
+	rule.guarded = len(names) > 0 ||
+		slices.ContainsFunc(spec.Filters, func(f gatewayv1.HTTPRouteFilter) bool { return f.ExtensionRef != nil || f.ExternalAuth != nil })
 	rule.invalid = cmp.Or(broken, rule.parse(r.v))
 
 	var err error

@@ -34,7 +34,8 @@ func translateGateway(v *graph.View, object *gatewayv1.Gateway) {
 	}
 	conditions := []metav1.Condition{acceptance, condition(resolvedRefs, cmp.Or(g.clientCertificateProblem, served.unresolved))}
 	if allowsInvalidClients(object) {
-		conditions = append(conditions, trueBecause(insecureFrontend, newProblem(gatewayv1.GatewayReasonConfigurationChanged, "clients without a valid certificate are accepted")))
+		conditions = append(conditions, trueBecause(insecureFrontend,
+			newProblem(gatewayv1.GatewayReasonConfigurationChanged, "clients without a valid certificate are accepted")))
 	}
 	notProgrammed := cmp.Or(served.stopped, served.exhausted)
 	if acceptance.Status == metav1.ConditionFalse {
@@ -48,7 +49,8 @@ func translateGateway(v *graph.View, object *gatewayv1.Gateway) {
 	}
 	v.KeepStatusIf(leavesStatus(v.Config(), g.class.controller))
 	kinds.Gateway.SetStatus(v, object, func(o *gatewayv1.Gateway, p graph.Progress) {
-		setConditions(&o.Status.Conditions, object.Generation, append(slices.Clip(conditions), condition(programmed, cmp.Or(notProgrammed, exposed.unreachable, pending(p))))...)
+		setConditions(&o.Status.Conditions, object.Generation,
+			append(slices.Clip(conditions), condition(programmed, cmp.Or(notProgrammed, exposed.unreachable, pending(p))))...)
 		o.Status.Addresses, o.Status.AttachedListenerSets = exposed.addresses, &sets
 		o.Status.Listeners = served.statuses(o.Status.Listeners, object.Generation, p)
 	})
@@ -193,7 +195,8 @@ func (s *servedListeners) statuses(current []gatewayv1.ListenerStatus, generatio
 			condition(programmed, cmp.Or(l.invalid(), s.stopped, pending(p))),
 		}
 		if l.overlaps {
-			conditions = append(conditions, trueBecause(overlappingTLS, newProblem(gatewayv1.ListenerReasonOverlappingHostnames, "a client that reuses a connection for another listener's hostname gets 421")))
+			conditions = append(conditions, trueBecause(overlappingTLS,
+				newProblem(gatewayv1.ListenerReasonOverlappingHostnames, "a client that reuses a connection for another listener's hostname gets 421")))
 		}
 		setConditions(&status.Conditions, generation, conditions...)
 		list = append(list, status)

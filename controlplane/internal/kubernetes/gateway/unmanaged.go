@@ -19,7 +19,8 @@ func serveUnmanaged(v *graph.View, owner graph.Ref, l *listener, proxy *corev1.S
 		return
 	}
 	if proxy != nil && !slices.ContainsFunc(proxy.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == l.port }) {
-		cause := kinds.Service.Ref(proxy).Blamef("listener %s: Service %s has no port %d; routes are served on the ports that it has", l.name, graph.NameOf(proxy), l.port)
+		cause := kinds.Service.Ref(proxy).Blamef("listener %s: Service %s has no port %d; routes are served on the ports that it has",
+			l.name, graph.NameOf(proxy), l.port)
 		v.Warn(owner, string(gatewayv1.ListenerReasonPortUnavailable), "%v", cause)
 	}
 	if slices.ContainsFunc(l.certificates, func(id string) bool { return !backend.SameCertificate(v, id, l.certificates[0]) }) {

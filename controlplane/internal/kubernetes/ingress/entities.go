@@ -50,7 +50,8 @@ func (t *translation) add(r route) {
 		}
 		if !redirects(r) && !t.plugins.Has("request-termination") {
 			if nginx.ServerSnippetOf(t.ing).Text == "" && !t.nginx.Directives.Responds() {
-				t.v.Warn(t.ref, "NoBackend", "spec.rules: %s has no paths and spec.defaultBackend is not set, so its requests get 404", describeHost(r.match.host))
+				t.v.Warn(t.ref, "NoBackend",
+					"spec.rules: %s has no paths and spec.defaultBackend is not set, so its requests get 404", describeHost(r.match.host))
 			}
 			r.plugins = append(slices.Clip(r.plugins), termination(http.StatusNotFound))
 		}

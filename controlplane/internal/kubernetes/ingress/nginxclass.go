@@ -24,7 +24,8 @@ func warnClass(v *graph.View, c *networkingv1.IngressClass) {
 	ref := kinds.IngressClass.Ref(c)
 	switch class := classOf(v); {
 	case class.foreign:
-		v.Warn(ref, "UnsupportedController", "no Ingress is served, because spec.controller is %s; if that is ingress-nginx, set kubernetes_nginx_configmap", c.Spec.Controller)
+		v.Warn(ref, "UnsupportedController",
+			"no Ingress is served, because spec.controller is %s; if that is ingress-nginx, set kubernetes_nginx_configmap", c.Spec.Controller)
 	case !class.nginx:
 	case !v.Supports(nginx.FilterTerm):
 		v.Warn(ref, "OldDataPlane", "paths and request headers are treated as in Kong, and HSTS is off, until all data planes are upgraded")

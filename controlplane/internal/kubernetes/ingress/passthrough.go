@@ -78,7 +78,8 @@ func (t *translation) checkPassthrough(root rule) error {
 		}
 		for _, r := range rules {
 			if r.host == root.host && (name != t.ref.Name || r.backend.String() != root.backend.String()) {
-				t.v.Warn(kinds.Ingress.Ref(ing), "PassedThrough", "path %s on host %s gets no TLS connections while Ingress %s passes them through", r.path, r.host, t.ref.Name)
+				t.v.Warn(kinds.Ingress.Ref(ing), "PassedThrough",
+					"path %s on host %s gets no TLS connections while Ingress %s passes them through", r.path, r.host, t.ref.Name)
 			}
 		}
 	}

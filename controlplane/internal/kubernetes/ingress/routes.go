@@ -128,7 +128,9 @@ func (t *translation) rules() []rule {
 			// The rule has no backend. That of another Ingress must not be reached without its plugins.
 			rules = append(rules, r)
 		default:
-			t.v.Warn(t.ref, "NoBackend", "spec.rules: %s has no paths and spec.defaultBackend is not set, so other routes serve it, without this Ingress's annotations", describeHost(host))
+			t.v.Warn(t.ref, "NoBackend",
+				"spec.rules: %s has no paths and spec.defaultBackend is not set, so other routes serve it, without this Ingress's annotations",
+				describeHost(host))
 		}
 	}
 	return rules

@@ -109,7 +109,8 @@ func findPlugin(v *graph.View, from graph.Ref, text string) (key graph.Name, p p
 		if shared := kinds.KongClusterPlugin.Get(v, "", key.Name); shared == nil {
 			return key, p, absentError{kinds.KongPlugin.Blamef(key, "there is no KongPlugin %s or KongClusterPlugin %s", key, key.Name)}
 		} else if !inClass(v, shared) {
-			return key, p, kinds.KongClusterPlugin.Blamef(name, "KongClusterPlugin %s needs the annotation kubernetes.io/ingress.class: %s", key.Name, v.Config().IngressClass)
+			return key, p, kinds.KongClusterPlugin.Blamef(name,
+				"KongClusterPlugin %s needs the annotation kubernetes.io/ingress.class: %s", key.Name, v.Config().IngressClass)
 		}
 	}
 	if p = loadScopedPlugin.Call(v, scopedPlugin{name, scopeOf(from.Kind)}); p.err != nil {

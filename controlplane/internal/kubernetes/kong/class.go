@@ -57,13 +57,15 @@ func reportClasslessGlobal(v *graph.View, p *kinds.Plugin) {
 	class := v.Config().IngressClass
 	if !inClass(v, p) {
 		if !slices.ContainsFunc(kinds.IngressClass.List(v), isDefault) {
-			cause := kinds.IngressClass.Blamef(graph.Name{Name: class}, "it names no class, and does not apply because IngressClass %s is not the default; %s", class, advice)
+			cause := kinds.IngressClass.Blamef(graph.Name{Name: class},
+				"it names no class, and does not apply because IngressClass %s is not the default; %s", class, advice)
 			v.Warn(ref, "NoClass", "%v", cause)
 		}
 		return
 	}
 	if !hasDefaultClass(v) {
-		cause := kinds.IngressClass.Blamef(graph.Name{Name: class}, "it names no class, and applies only because IngressClass %s was the default; %s", class, advice)
+		cause := kinds.IngressClass.Blamef(graph.Name{Name: class},
+			"it names no class, and applies only because IngressClass %s was the default; %s", class, advice)
 		v.Warn(ref, "NoClass", "%v", cause)
 	}
 	v.KeepStatusIf(IsTrial(v))

@@ -114,7 +114,8 @@ func (s *Secret) Run(ctx context.Context, term uint64) {
 		case records := <-s.latest:
 			next, left := Encode(records)
 			if len(left) > 0 && !slices.Equal(left, omitted) {
-				s.log.Error("the last valid versions exceed the size of a Secret; a takeover would lose some", "count", len(left), "first", left[:min(len(left), loggedNames)])
+				s.log.Error("the last valid versions exceed the size of a Secret; a takeover would lose some",
+					"count", len(left), "first", left[:min(len(left), loggedNames)])
 			}
 			omitted = left
 			if started && bytes.Equal(next, data) {

@@ -113,7 +113,9 @@ func (v Validator) SecretPaths(e graph.Entity) []string {
 }
 
 // safeMessages start the messages that never quote a value.
-var safeMessages = []string{"required field missing", "unknown field", "expected a ", "expected an ", "length must be ", "value should be between ", "not supported for "}
+var safeMessages = []string{
+	"required field missing", "unknown field", "expected a ", "expected an ", "length must be ", "value should be between ", "not supported for ",
+}
 
 // redactMessages replaces the messages about secret fields, and about the records that contain them.
 func redactMessages(path string, messages any, secret []string) any {

@@ -135,7 +135,9 @@ func (s *Settings) latencyCheck(t *Trial, route *Route) Check {
 	if c.Staged.Value <= c.Limit {
 		return c
 	}
-	if p := t.metricBeforeChange(func(s *Sample) proportion { return s.countsFor(route).proportionSlowerThan(c.Limit) }); p.own.evidenceAbove(p.others) >= notableEvidence {
+	if p := t.metricBeforeChange(func(s *Sample) proportion {
+		return s.countsFor(route).proportionSlowerThan(c.Limit)
+	}); p.own.evidenceAbove(p.others) >= notableEvidence {
 		own := p.period.Staged.countsFor(route)
 		c.Before, c.Limit = &Measurement{own.requests, own.p99()}, max(c.Limit, limit(own.p99()))
 	}

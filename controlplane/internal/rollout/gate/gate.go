@@ -122,7 +122,8 @@ func CheckHangingRequests(s *Settings, t *Trial, ratio float64) (checks []Check)
 // load balancer that sends the route's traffic elsewhere.
 func CheckSilentRoutes(s *Settings, staged, baseline *Sample, routes []string) (checks []Check) {
 	for route, baselineCounts := range baseline.routes {
-		if stagedCounts := staged.routes[route]; stagedCounts != nil && stagedCounts.requests > 0 || s.MinRequests == 0 || s.isGateDisabled(ServerErrors) || !slices.Contains(routes, route.ID) {
+		if stagedCounts := staged.routes[route]; stagedCounts != nil && stagedCounts.requests > 0 ||
+			s.MinRequests == 0 || s.isGateDisabled(ServerErrors) || !slices.Contains(routes, route.ID) {
 			continue
 		}
 		if expected := baselineCounts.requests * staged.total.requests / max(1, baseline.total.requests); expected >= float64(s.MinRequests) {

@@ -27,7 +27,8 @@ func (t *Trial) metricBeforeChange(metric func(*Sample) proportion) (p pastMetri
 	for i := range t.Past {
 		period := &t.Past[i]
 		next := pastMetric{metric(&period.Staged), metric(&period.Others), period}
-		if i == 0 || next.own.differsNotably(p.own) || next.others.differsNotably(p.others) || next.stagedTrafficShare().differsNotably(p.stagedTrafficShare()) {
+		if i == 0 || next.own.differsNotably(p.own) || next.others.differsNotably(p.others) ||
+			next.stagedTrafficShare().differsNotably(p.stagedTrafficShare()) {
 			p = next
 		}
 	}

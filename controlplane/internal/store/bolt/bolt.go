@@ -197,7 +197,8 @@ func (s *Store) checkFile() error {
 	deleted := errors.Is(err, fs.ErrNotExist)
 	replaced := err == nil && !os.SameFile(found, s.identity)
 	if deleted || replaced {
-		return fmt.Errorf("%w: %s was deleted, moved or replaced; move it back, or run `backup` before a restart and then restore that", store.ErrUnavailable, s.o.Path)
+		return fmt.Errorf("%w: %s was deleted, moved or replaced; move it back, or run `backup` before a restart and then restore that",
+			store.ErrUnavailable, s.o.Path)
 	}
 	return nil
 }

@@ -128,7 +128,11 @@ func (l *bulkTx) Add(kind, id string, body []byte, indexes []store.Index) error 
 }
 
 // Merge implements store.BulkTx.
-func (l *bulkTx) Merge(scope store.MergeScope, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+func (l *bulkTx) Merge(
+	scope store.MergeScope,
+	keep func(kind, id string, body []byte) (bool, error),
+	changed func(kind, id string, before, after []byte) error,
+) error {
 	if l.merged {
 		return errMerged
 	}

@@ -49,7 +49,8 @@ func NewConnector(url string, timeout time.Duration) (*Connector, error) {
 	}
 	c := &Connector{url: url, timeout: cmp.Or(timeout, DefaultTimeout), config: config}
 	if path := ignoredSearchPath(&config.ConnConfig.Config); path != "" {
-		c.ignored = append(c.ignored, fmt.Sprintf("search_path=%s is ignored: the store is always in the schema sluice, so a separate store needs its own database", path))
+		c.ignored = append(c.ignored,
+			fmt.Sprintf("search_path=%s is ignored: the store is always in the schema sluice, so a separate store needs its own database", path))
 	}
 	return c, c.sizePool()
 }

@@ -12,7 +12,9 @@ import (
 const PoolingAdvice = "connect directly, or use session pooling (pool_mode = session in PgBouncer)"
 
 // ErrTransactionPooling means that connections share server processes.
-var ErrTransactionPooling = errors.New("the connection goes through a pooler in transaction or statement mode, which breaks advisory locks and LISTEN; " + PoolingAdvice)
+var ErrTransactionPooling = errors.New(
+	"the connection goes through a pooler in transaction or statement mode, which breaks advisory locks and LISTEN; " + PoolingAdvice,
+)
 
 // checkSessionPooling refuses a pooler that does not give each connection its own server process. Newer
 // poolers support prepared statements, so nothing would fail visibly, while the locks protect nothing.

@@ -254,7 +254,11 @@ func testFailedLoad(t *testing.T, s store.Store) {
 			_, err := s.Load(t.Context(), store.Info{}, func(w store.BulkTx) error {
 				_ = w.Add("a", "2", []byte("two"), nil)
 				_ = w.Add("a", "2", []byte("three"), nil)
-				return w.Merge(store.MergeScope{Kinds: []string{"a"}}, func(_, _ string, _ []byte) (bool, error) { return true, nil }, func(_, _ string, _, _ []byte) error { return nil })
+				return w.Merge(
+					store.MergeScope{Kinds: []string{"a"}},
+					func(_, _ string, _ []byte) (bool, error) { return true, nil },
+					func(_, _ string, _, _ []byte) error { return nil },
+				)
 			})
 			return err
 		}},
@@ -271,7 +275,11 @@ func testFailedLoad(t *testing.T, s store.Store) {
 						return err
 					}
 				}
-				return w.Merge(store.MergeScope{Kinds: []string{"a"}}, func(_, _ string, _ []byte) (bool, error) { return false, nil }, func(_, _ string, _, _ []byte) error { return nil })
+				return w.Merge(
+					store.MergeScope{Kinds: []string{"a"}},
+					func(_, _ string, _ []byte) (bool, error) { return false, nil },
+					func(_, _ string, _, _ []byte) error { return nil },
+				)
 			})
 			return err
 		}},

@@ -174,7 +174,9 @@ func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []b
 		return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: reason}}, false, nil
 	}
 	if at := c.state.position; u.To.Lineage == at.Lineage && u.To.Generation < at.Generation {
-		return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: fmt.Sprintf("generation %d is lower than the active generation %d", u.To.Generation, at.Generation)}}, false, nil
+		return configv1.Ack_STATE_REJECTED, []config.EntityError{{
+			Message: fmt.Sprintf("generation %d is lower than the active generation %d", u.To.Generation, at.Generation),
+		}}, false, nil
 	}
 	s.addRepairDeletions(u, dropped)
 	next, err := c.state.stateAfter(u)

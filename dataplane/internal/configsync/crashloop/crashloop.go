@@ -184,7 +184,10 @@ func (g *Guard) countCrash() {
 
 func (r *record) valid() bool {
 	ok := func(p *position) bool { return p == nil || len(p.Root) == roothash.Size }
-	good := ok(r.Trusted) && ok(r.Trying) && ok(r.Floor) && (r.Retrying == nil || ok(&r.Retrying.Last)) && (r.Refused == nil || ok(&r.Refused.Last)) && len(r.Crashes) <= maxCrashes
+	good := ok(r.Trusted) && ok(r.Trying) && ok(r.Floor) &&
+		(r.Retrying == nil || ok(&r.Retrying.Last)) &&
+		(r.Refused == nil || ok(&r.Refused.Last)) &&
+		len(r.Crashes) <= maxCrashes
 	for i := range r.Crashes {
 		good = good && ok(&r.Crashes[i])
 	}

@@ -296,7 +296,8 @@ func (i *Identity) Run(ctx context.Context) error {
 		}
 		if err := i.refreshCertificate(ctx, current); err != nil && ctx.Err() == nil {
 			failed++
-			i.log.Warn("failed to renew the node's certificate; continuing with the current one", "expires", current.leaf.NotAfter.UTC().Format(time.RFC3339), "tries", failed, "error", err)
+			i.log.Warn("failed to renew the node's certificate; continuing with the current one",
+				"expires", current.leaf.NotAfter.UTC().Format(time.RFC3339), "tries", failed, "error", err)
 		} else {
 			failed = 0
 		}

@@ -75,7 +75,8 @@ func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error
 			err = apply(u)
 		}
 		if err == nil {
-			n.log.Info("serving configuration from a peer", "address", o.address, "node_id", o.GetNodeId(), "revision", u.To.Revision, "entities", len(u.Changes))
+			n.log.Info("serving configuration from a peer",
+				"address", o.address, "node_id", o.GetNodeId(), "revision", u.To.Revision, "entities", len(u.Changes))
 			return nil
 		}
 		if status.Code(err) == codes.ResourceExhausted {
@@ -199,7 +200,8 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 	if err != nil {
 		return u, err
 	}
-	if remote, ok := grpcpeer.FromContext(stream.Context()); !ok || !leafOf(remote).Equal(o.leaf) { //nolint:contextcheck // the stream's context derives from ctx
+	if remote, ok := grpcpeer.FromContext(stream.Context()); !ok || //nolint:contextcheck // the stream's context derives from ctx
+		!leafOf(remote).Equal(o.leaf) {
 		return u, errors.New("the peer's certificate changed after its offer")
 	}
 	resets := map[string]string{}

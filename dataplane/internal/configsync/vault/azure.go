@@ -119,7 +119,9 @@ func (a *azure) read(ctx context.Context, r schema.Reference, _ []byte) (string,
 // workload identity, and a managed identity.
 func (v *Vaults) azureCredential(c *azureConfig, authority string) (azcore.TokenCredential, error) {
 	env := map[string]string{}
-	for _, name := range []string{"CLIENT_ID", "TENANT_ID", "CLIENT_SECRET", "CLIENT_CERTIFICATE_PATH", "CLIENT_CERTIFICATE_PASSWORD", "FEDERATED_TOKEN_FILE", "AUTHORITY_HOST"} {
+	for _, name := range []string{
+		"CLIENT_ID", "TENANT_ID", "CLIENT_SECRET", "CLIENT_CERTIFICATE_PATH", "CLIENT_CERTIFICATE_PASSWORD", "FEDERATED_TOKEN_FILE", "AUTHORITY_HOST",
+	} {
 		value, err := v.variable(c.Prefix + "_" + name)
 		if errors.Is(err, ErrOwnSecret) {
 			return nil, fmt.Errorf("credentials_prefix: %w", err)
@@ -139,16 +141,19 @@ func (v *Vaults) azureCredential(c *azureConfig, authority string) (azcore.Token
 	case client == "" || tenant == "":
 		return nil, fmt.Errorf("set config.client_id and config.tenant_id, or %[1]s_CLIENT_ID and %[1]s_TENANT_ID", c.Prefix)
 	case env["CLIENT_SECRET"] != "":
-		return azidentity.NewClientSecretCredential(tenant, client, env["CLIENT_SECRET"], &azidentity.ClientSecretCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
+		return azidentity.NewClientSecretCredential(tenant, client, env["CLIENT_SECRET"],
+			&azidentity.ClientSecretCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
 	case env["CLIENT_CERTIFICATE_PATH"] != "":
 		chain, key, err := readAzureCertificate(env["CLIENT_CERTIFICATE_PATH"], env["CLIENT_CERTIFICATE_PASSWORD"])
 		if err != nil {
 			return nil, fmt.Errorf("%s_CLIENT_CERTIFICATE_PATH: %w", c.Prefix, err)
 		}
-		return azidentity.NewClientCertificateCredential(tenant, client, chain, key, &azidentity.ClientCertificateCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
+		return azidentity.NewClientCertificateCredential(tenant, client, chain, key,
+			&azidentity.ClientCertificateCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
 	}
 	assertion := func(context.Context) (string, error) { return readToken(env["FEDERATED_TOKEN_FILE"]) } // Kubernetes rotates it
-	return azidentity.NewClientAssertionCredential(tenant, client, assertion, &azidentity.ClientAssertionCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
+	return azidentity.NewClientAssertionCredential(tenant, client, assertion,
+		&azidentity.ClientAssertionCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
 }
 
 // readAzureCertificate reads a certificate and its key from a PEM or PKCS #12 file.

@@ -53,7 +53,13 @@ type remoteBackend struct {
 }
 
 // remoteKinds has the constructor of each kind of remote vault.
-var remoteKinds = map[string]func(v *Vaults, config []byte) (backend, error){"hcv": newHCV, "aws": newAWS, "gcp": newGCP, "azure": newAzure, "conjur": newConjur}
+var remoteKinds = map[string]func(v *Vaults, config []byte) (backend, error){
+	"hcv":    newHCV,
+	"aws":    newAWS,
+	"gcp":    newGCP,
+	"azure":  newAzure,
+	"conjur": newConjur,
+}
 
 func isRemote(kind string) bool { return remoteKinds[kind] != nil }
 

@@ -204,7 +204,8 @@ func (m *monitor) recordCollection(s sample, load Load) {
 		m.divisor, m.resized, m.pause = m.divisor*2, time.Now(), 0
 	case m.baseline > high && !m.warned:
 		m.warned = true
-		m.o.Logger.Warn("the configuration and plugin state use most of the memory limit: still serving, with small caches; raise the limit", "used", m.baseline, "limit", m.o.Limit)
+		m.o.Logger.Warn("the configuration and plugin state use most of the memory limit: still serving, with small caches; raise the limit",
+			"used", m.baseline, "limit", m.o.Limit)
 	case m.baseline < m.percentOfLimit(restorePercent):
 		m.warned = false
 	}

@@ -227,7 +227,8 @@ func RefusalReason(x *pdk.Exchange, status int, maxBody int64) string {
 	case 408:
 		return "the request headers did not arrive within nginx_http_client_header_timeout"
 	case 413:
-		return x.Text.Concat("the body has ", x.Text.Int(x.Request.ContentLength), " bytes, more than nginx_http_client_max_body_size (", x.Text.Int(maxBody), ")")
+		return x.Text.Concat("the body has ", x.Text.Int(x.Request.ContentLength),
+			" bytes, more than nginx_http_client_max_body_size (", x.Text.Int(maxBody), ")")
 	case pdk.StatusBadCertificate:
 		return "the client certificate is not trusted"
 	case pdk.StatusNoCertificate:

@@ -93,7 +93,8 @@ func (r *reader) cors() []graph.Entity {
 	config := schema.Object{
 		"origins": kong.Array(origins), "credentials": r.boolean("cors-allow-credentials", true), "allow_origin_absent": false,
 		"max_age": int64(r.number("cors-max-age", 0, 1<<31-1, 1728000)),
-		"headers": kong.Array(r.list("cors-allow-headers", "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization")),
+		"headers": kong.Array(r.list("cors-allow-headers",
+			"DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization")),
 	}
 	// ingress-nginx also uses its default methods for an invalid list, such as "*".
 	methods := kong.Split(strings.ToUpper(r.text("cors-allow-methods")))
