@@ -38,6 +38,7 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	if !state.Shared(c.s) {
 		return c.openLocalCoordination(ctx), nil
 	}
+
 	if out.key, err = cluster.LoadKey(ctx, c.store); err != nil {
 		return out, err
 	}
@@ -45,6 +46,7 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
+
 	leases, err := clusterpg.OpenLeases(ctx, c.pool, clusterpg.LeaseOptions{
 		Max:    c.s.RateLimitKeys(memlimit.Limit()),
 		Key:    out.key,
@@ -53,11 +55,13 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
+
 	ledger, err := clusterpg.OpenUsage(ctx, c.pool)
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	out.ledger = state.Ledger{Usage: ledger, Windows: ledger.Windows()}
+
 	if out.leases, err = leases.Adopting(ctx); err != nil {
 		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}

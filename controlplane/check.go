@@ -59,16 +59,19 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 		default:
 			c.copyStore(ctx, s.Path("prefix"))
 		}
+
 		errorLog, err := OpenErrorLog(s, io.Discard) //nolint:contextcheck // a syslog connection has its own timeout
 		if err != nil {
 			return err
 		}
 		errorLog.Close()
+
 		o.Settings = s
 		plane, err := New(ctx, o)
 		if err != nil {
 			return err
 		}
+
 		var claimErr error
 		if databaseErr == nil {
 			claimErr = c.rehearseClaim(ctx, plane.store)

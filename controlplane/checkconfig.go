@@ -40,6 +40,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 	if err != nil || len(stored) == 0 {
 		return err
 	}
+
 	registry, err := plugins.Load(ctx, c.o.Registry, c.s, c.log)
 	if err != nil {
 		return err
@@ -48,6 +49,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 	if err != nil {
 		return err
 	}
+
 	build := catalog.PluginLoadCheck(registry.Set, luaPool)
 	needed := 0
 	for _, e := range stored {
@@ -59,6 +61,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 		if err == nil || !counts(err) || o["enabled"] == false {
 			continue
 		}
+
 		p := registry.ByName(schema.GetString(o, "name"))
 		reason := mask.SecretsOf(p.Schema, schema.Object{"config": o["config"]}).Redact(err.Error())
 		c.log.Warn("entity would be held back", "kind", e.Kind, "id", e.ID, "name", p.Name, "reason", reason)
@@ -66,5 +69,6 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 			needed++
 		}
 	}
+
 	return command.LostRoutesError(needed, c.log)
 }

@@ -18,6 +18,7 @@ func (c *ControlPlane) openFilters(registry *plugins.Registry) (*plugins.Registr
 	if !c.s.Bool("wasm") {
 		return registry, entity.FilterRules{Off: "wasm support is not enabled"}, nil
 	}
+
 	files, err := wasm.Find(c.s.Path("wasm_filters_path"), c.s.List("wasm_filters"))
 	if err != nil {
 		return nil, entity.FilterRules{}, err
@@ -26,12 +27,14 @@ func (c *ControlPlane) openFilters(registry *plugins.Registry) (*plugins.Registr
 	if err != nil {
 		return nil, entity.FilterRules{}, err
 	}
+
 	runtime := wasm.New(wasm.Options{
 		Files: files, MaxMemory: c.s.Size("wasm_max_memory"), MaxTime: c.s.Duration("wasm_max_time"), Instances: 1,
 		Cache: filepath.Join(c.s.Path("prefix"), ".wasm_cache"), Logger: c.log.Named("wasm"),
 	})
 	c.onClose(runtime.Close)
 	runtime.Warm() // otherwise the first write would compile the filters and block other writes
+
 	c.filters, err = filters.New(files, func(name string, config json.RawMessage) error {
 		_, err := runtime.NewFilter(pdk.ValidatingEnv(nil, luaPool), name, config)
 		return err
@@ -39,6 +42,7 @@ func (c *ControlPlane) openFilters(registry *plugins.Registry) (*plugins.Registr
 	if err != nil {
 		return nil, entity.FilterRules{}, err
 	}
+
 	rules := entity.FilterRules{Check: c.filters.Check}
 	if len(files) == 0 {
 		rules.Off = "no wasm filters are available"
@@ -49,6 +53,7 @@ func (c *ControlPlane) openFilters(registry *plugins.Registry) (*plugins.Registr
 		}
 		rules.Names = append(rules.Names, f.Name)
 	}
+
 	if len(files) > 0 {
 		registry = plugins.NewRegistry(append(slices.Clone(registry.Ordered()), wasm.Plugins(files, c.filters.Check)...))
 	}

@@ -85,6 +85,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		Kubernetes: c.Bool("kubernetes"), JSON: c.Bool("json"), Values: c.Flag("values"), TakeoverValues: c.Flag("takeover-values"),
 		GatewayClass: c.Flag("gateway-class"), InPlace: c.Bool("in-place"), RunLua: c.Bool("run-lua"), All: c.Bool("all"),
 	}
+
 	for line := range strings.Lines(c.Flag("header")) {
 		name, value, ok := strings.Cut(line, ":")
 		if !ok {
@@ -92,6 +93,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		}
 		m.Header.Add(name, strings.TrimSpace(value))
 	}
+
 	fromDatabase := m.IsDatabase() && !m.Kubernetes
 	switch {
 	case m.Kubernetes && m.IsURL():
@@ -131,9 +133,11 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 			return command.UsageError("migrate: --kong-version: %w", err)
 		}
 	}
+
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal kills the process if a read is blocked
+
 	if err := controlplane.Migrate(ctx, o.controlPlaneOptions(c), m); err != nil {
 		if !m.Kubernetes && !fromDatabase {
 			err = command.DeclarativeFile.Explain(err, m.From)

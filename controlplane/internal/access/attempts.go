@@ -38,12 +38,14 @@ func (a *Attempts) Reserve(name string, from netip.Addr, knownBrowser bool, now 
 	if knownBrowser {
 		limits = map[attemptKey]int{{name: name, knownBrowser: true}: attemptsPerClient}
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now.Sub(a.since) >= AttemptWindow {
 		a.since = now
 		a.counts = map[attemptKey]int{}
 	}
+
 	counts := a.counts
 	if len(counts) >= maxAddresses && !knownBrowser {
 		return nil, false
@@ -53,6 +55,7 @@ func (a *Attempts) Reserve(name string, from netip.Addr, knownBrowser bool, now 
 			return nil, false
 		}
 	}
+
 	for key := range limits {
 		counts[key]++
 	}

@@ -54,6 +54,7 @@ func (d *Directory) authenticate(view func(func(store.Tx) error) error, token st
 	case len(token) > maxTokenLength:
 		return nil, ErrUnknown
 	}
+
 	var tokens []*Token
 	users := map[*User]*Principal{}
 	err := view(func(tx store.Tx) (err error) {
@@ -73,6 +74,7 @@ func (d *Directory) authenticate(view func(func(store.Tx) error) error, token st
 	if err != nil {
 		return nil, fmt.Errorf("authenticate: %w", err)
 	}
+
 	for _, t := range tokens {
 		switch {
 		case !t.hasDigest(tokenDigest(token)):
@@ -82,6 +84,7 @@ func (d *Directory) authenticate(view func(func(store.Tx) error) error, token st
 			return t.Principal(), nil
 		}
 	}
+
 	for u, p := range users {
 		switch {
 		case !d.verifier.verify(u.TokenHash, token):

@@ -74,6 +74,7 @@ func (r *Realm) AddRule(role *RBACRole, rule *Rule) error {
 	if rule.Workspace == "" || rule.Workspace == r.workspace.ID {
 		rule.Workspace = r.workspace.Name
 	}
+
 	// Check permissions before looking up the workspace, so that a confined caller cannot find out
 	// which workspaces exist.
 	if err := r.grant.checkCanManage([]Rule{*rule}); err != nil {
@@ -87,6 +88,7 @@ func (r *Realm) AddRule(role *RBACRole, rule *Rule) error {
 	case r.workspace.Name != DefaultWorkspace && rule.Workspace != r.workspace.Name:
 		return schema.Violate("workspace", "expected '"+r.workspace.Name+"': only roles of the default workspace can cover other workspaces")
 	}
+
 	name, err := r.WorkspaceName(rule.Workspace)
 	if errors.Is(err, ErrNoWorkspace) {
 		return schema.Violate("workspace", "there is no workspace '"+rule.Workspace+"'")
@@ -97,6 +99,7 @@ func (r *Realm) AddRule(role *RBACRole, rule *Rule) error {
 	if slices.ContainsFunc(role.Rules, func(other Rule) bool { return other.Is(name, rule.Endpoint) }) {
 		return ErrNameTaken
 	}
+
 	now := r.d.now().Unix()
 	rule.Workspace, rule.CreatedAt, rule.UpdatedAt = name, now, now
 	role.Rules = append(role.Rules, *rule)

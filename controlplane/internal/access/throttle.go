@@ -97,6 +97,7 @@ func (t *Throttle) Delay(ctx context.Context, address netip.Addr) bool {
 func (t *Throttle) RecordFailure(address netip.Addr) (hold time.Duration, release func()) {
 	address = addressKey(address)
 	now := t.now()
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.addresses[address]
@@ -109,6 +110,7 @@ func (t *Throttle) RecordFailure(address netip.Addr) (hold time.Duration, releas
 		e = t.recent.PushFront(&addressFailures{address: address})
 		t.addresses[address] = e
 	}
+
 	f := e.Value.(*addressFailures)
 	if now.Sub(f.last) > resetAfter {
 		f.count = 0
@@ -116,6 +118,7 @@ func (t *Throttle) RecordFailure(address netip.Addr) (hold time.Duration, releas
 	f.count++
 	f.last = now
 	t.recent.MoveToFront(e)
+
 	hold = backoffDelay(f.count)
 	switch {
 	case hold == 0:
@@ -123,6 +126,7 @@ func (t *Throttle) RecordFailure(address netip.Addr) (hold time.Duration, releas
 	case f.delayed >= maxDelayed:
 		return TooMany, func() {}
 	}
+
 	f.delayed++
 	return hold, func() {
 		t.mu.Lock()

@@ -129,10 +129,12 @@ func (d *Directory) Bootstrap(ctx context.Context, password string, save func(na
 	if has || err != nil {
 		return err
 	}
+
 	return d.Update(ctx, DefaultWorkspace, "create the first admin token", func(r *Realm) error {
 		if has, err := d.hasAdmin(r.tx); has || err != nil {
 			return err
 		}
+
 		exists, err := r.hasBootstrapUser()
 		if err != nil {
 			return err
@@ -147,6 +149,7 @@ func (d *Directory) Bootstrap(ctx context.Context, password string, save func(na
 				return fmt.Errorf("password: %w", err)
 			}
 		}
+
 		record, token := d.newToken(&TokenRequest{Name: "first", Role: Admin, Comment: "created at startup", CreatedBy: "control plane"})
 		for n := 2; ; n++ {
 			if _, err := r.tx.Lookup(KindTokens+nameIndex, record.Name); err != nil {
@@ -154,6 +157,7 @@ func (d *Directory) Bootstrap(ctx context.Context, password string, save func(na
 			}
 			record.Name = fmt.Sprintf("first-%d", n)
 		}
+
 		if err := record.put(r.write); err != nil {
 			return err
 		}

@@ -83,6 +83,7 @@ func (r *Realm) SaveUser(u *User, token *UserToken) error {
 	if err := r.checkCanManageUsers(stored, u); err != nil {
 		return err
 	}
+
 	if stored == nil { // an earlier release may have deleted an admin with this id, and left the identity
 		if err := r.deleteIdentity(u.ID); err != nil {
 			return err
@@ -94,10 +95,12 @@ func (r *Realm) SaveUser(u *User, token *UserToken) error {
 	if token == nil {
 		return u.put(r.write)
 	}
+
 	u.setToken(token.hash, token.plaintext)
 	if err := u.put(r.write); err != nil {
 		return err
 	}
+
 	others, err := scanIndex[User](r.tx, KindUsers, bucketIndex, u.TokenBucket)
 	for _, other := range others {
 		if other.ID != u.ID && r.d.verifier.verify(other.TokenHash, token.plaintext) {

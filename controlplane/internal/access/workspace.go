@@ -70,6 +70,7 @@ func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) erro
 			return err
 		}
 	}
+
 	for _, c := range changes {
 		if isRename := c.Before != "" && c.After != "" && c.Before != c.After; !isRename {
 			continue
@@ -78,6 +79,7 @@ func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) erro
 			return err
 		}
 	}
+
 	if len(moved) == 0 && len(added) == 0 {
 		return nil
 	}
@@ -92,6 +94,7 @@ func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) erro
 func WorkspaceDependents(tx store.Tx, id, name string) (found []string, _ error) {
 	inWorkspace := func(ref RoleRef) bool { return ref.WorkspaceID == id }
 	grants := func(r Rule) bool { return r.Workspace == name && !r.Negative }
+
 	users, usersErr := readAll[User](tx, KindUsers, id)
 	for _, u := range users {
 		if u.WorkspaceID == id {
@@ -100,6 +103,7 @@ func WorkspaceDependents(tx store.Tx, id, name string) (found []string, _ error)
 			found = append(found, "the roles of admin "+u.Name)
 		}
 	}
+
 	roles, rolesErr := readAll[RBACRole](tx, KindRoles, "")
 	for _, role := range roles {
 		if role.WorkspaceID == id {
@@ -108,18 +112,21 @@ func WorkspaceDependents(tx store.Tx, id, name string) (found []string, _ error)
 			found = append(found, "the rules of role "+role.Name)
 		}
 	}
+
 	groups, groupsErr := readAll[Group](tx, KindGroups, id)
 	for _, g := range groups {
 		if slices.ContainsFunc(g.Roles, inWorkspace) {
 			found = append(found, "the roles of group "+g.Name)
 		}
 	}
+
 	tokens, tokensErr := readAll[Token](tx, KindTokens, "")
 	for _, t := range tokens {
 		if t.Workspace == name {
 			found = append(found, "admin token "+t.Name)
 		}
 	}
+
 	return found, errors.Join(usersErr, rolesErr, groupsErr, tokensErr)
 }
 
@@ -208,6 +215,7 @@ func (r *Rule) afterChanges(changes []WorkspaceChange) []Rule {
 			return nil
 		}
 	}
+
 	rules := []Rule{moved}
 	for _, name := range returned {
 		if name != moved.Workspace {

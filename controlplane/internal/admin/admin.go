@@ -169,6 +169,7 @@ func New(o Options) (*API, error) {
 	case o.Tokens == nil && o.EnforceTokens:
 		return nil, errors.New("create Admin API: no tokens, which are enforced")
 	}
+
 	if o.Server == "" {
 		o.Server = "kong/" + version.Kong
 	}
@@ -184,11 +185,13 @@ func New(o Options) (*API, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+
 	o.Fleet = syncingFleet{o.Fleet}
 	a := &API{o: o, router: &rest.Router{}}
 	a.register()
 	a.declareScopes()
 	a.declareParameters()
+
 	a.server = rest.NewServer(a.router, rest.Options{
 		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Conns: &a.conns,
 		Middleware: func(h rest.Handler) rest.Handler {
@@ -231,6 +234,7 @@ func (a *API) register() {
 		Logger:        o.Logger,
 	})
 	a.addOpenAPI()
+
 	a.entities = entities.Register(a.router, entities.Options{
 		Kinds:        o.Kinds,
 		Dialect:      o.Dialect,
@@ -238,18 +242,22 @@ func (a *API) register() {
 		Filters:      o.Filters,
 		OtherSchemas: accesscontrol.Schemas(),
 	})
+
 	clustering.Register(a.router, clustering.Options{
 		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
 		Collisions: o.Collisions, NodeID: o.NodeID, MaxBody: o.MaxBody,
 	})
+
 	o.Usage.Plugins = o.Plugins
 	usageapi.Register(a.router, o.Usage)
 	a.router.Get(pathProblems, a.listProblems)
 	a.router.Add(pathRelease, map[string]rest.Handler{http.MethodPost: a.releaseNodes})
+
 	a.changes = changes.Register(a.router, changes.Options{
 		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Fleet: o.Fleet, Audit: o.Audit,
 		Position: o.Position, Revision: o.Fleet.Revision, RevisionCounts: o.Fleet.RevisionCounts, MaxBody: o.MaxBody, MaxConfig: o.MaxConfig,
 	})
+
 	pluginapi.Register(a.router, pluginapi.Options{Plugins: o.Plugins, Fleet: o.Fleet, NodeRequests: o.NodeRequests, MaxBody: o.MaxBody})
 	accesscontrol.Register(a.router, accesscontrol.Options{
 		Tokens: o.Tokens, Logins: o.Logins, Audit: o.Audit, EnforceTokens: o.EnforceTokens, Kinds: o.Kinds, Logger: o.Logger,

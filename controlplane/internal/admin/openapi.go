@@ -26,6 +26,7 @@ func (a *API) openAPI() schema.Object {
 		Kinds: a.o.Kinds, Variants: a.subschemas, TokenHeader: a.o.TokenHeader, YAMLTypes: rest.YAMLTypes,
 		PageSize: rest.DefaultPageSize, MaxPageSize: rest.MaxPageSize, MaxTags: rest.MaxTags,
 	}
+
 	for _, e := range a.router.Endpoints {
 		d := a.entities.Paths[e.Pattern]
 		out := &openapi.Endpoint{
@@ -37,6 +38,7 @@ func (a *API) openAPI() schema.Object {
 			Parent:         d.Related,
 		}
 		out.Membership = a.entities.Memberships[e.Pattern]
+
 		switch e.Pattern {
 		case "/routes/" + clustering.CommandExplain:
 			out.Query = clustering.ExplainParameters()
@@ -58,6 +60,7 @@ func (a *API) openAPI() schema.Object {
 		}
 		api.Endpoints = append(api.Endpoints, out)
 	}
+
 	return api.Document()
 }
 

@@ -89,6 +89,7 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		if a.o.Problems == nil || (!changes.WritesConfiguration(c) && c.Pattern != changes.PathRollbackPreview) {
 			return handle(c)
 		}
+
 		isImport := c.Local && c.Pattern == "/config" && c.Flags[rest.FlagMerge]
 		var change problems.Change
 		switch {
@@ -101,12 +102,14 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		default:
 			change = a.o.Problems.Write()
 		}
+
 		inBody := dryRun || isImport
 		ctx := c.Ctx // a handler may replace it with one that ends earlier
 		var warnings []string
 		if a.o.FleetWarnings != nil {
 			warnings = a.o.FleetWarnings()
 		}
+
 		wroteEntity := false
 		c.Ctx = batch.Observe(ctx, func(kind, id string, body []byte) {
 			wroteEntity = true
@@ -116,14 +119,17 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		if err != nil || out.Status >= http.StatusBadRequest {
 			return out, err
 		}
+
 		if wroteEntity {
 			warnings = slices.Concat(a.o.WriteWarnings, warnings)
 		}
 		prependWarnings(c.Writer.Header(), warnings)
+
 		found, err := change.Problems(ctx)
 		if err != nil && ctx.Err() == nil { // the write has succeeded anyway
 			a.o.Logger.Warn("cannot check a write for problems", "error", err)
 		}
+
 		found = visibleProblems(c, found)
 		if body, ok := out.Body.(schema.Object); ok && inBody && len(found) > 0 {
 			listed := renderProblems(found)

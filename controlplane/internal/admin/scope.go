@@ -92,6 +92,7 @@ func (a *API) declareScopes() {
 			}
 		}
 	}
+
 	for _, e := range a.router.Endpoints {
 		d, generated := a.entities.Paths[e.Pattern]
 		_, isMembership := a.entities.Memberships[e.Pattern]

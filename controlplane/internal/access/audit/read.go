@@ -51,6 +51,7 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 	if q.Size <= 0 {
 		q.Size = 100
 	}
+
 	start := q.Offset
 	if start != "" && (len(start) != len(timeKey(time.Time{}))+9 || strings.Trim(start, "0123456789abcdef-") != "") {
 		return page, ErrOffset
@@ -63,6 +64,7 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 	if !q.After.IsZero() {
 		oldest = timeKey(q.After) + "~"
 	}
+
 	page.Entries = []schema.Object{}
 	last := ""
 	err = l.o.Store.View(ctx, func(tx store.Tx) error {
@@ -70,6 +72,7 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 		if page.Total, failed = tx.Count(kind); failed != nil {
 			return failed
 		}
+
 		err := tx.List(kind, start, page.Total+1, func(id string, body []byte) bool {
 			if oldest != "" && id > oldest {
 				return false
@@ -82,6 +85,7 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 			if !q.matches(entry) {
 				return true
 			}
+
 			if len(page.Entries) == q.Size {
 				page.Next = last
 				return false

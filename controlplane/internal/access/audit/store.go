@@ -191,6 +191,7 @@ func (l *Log) recordChanges(tx store.WriteTx, w *trackingTx, r *Request, info st
 				return err
 			}
 		}
+
 		entry := ObjectEntry{At: at.UnixNano(), Summary: info.Summary, Kind: t.kind, ID: t.id}
 		switch {
 		case t.before == nil && after == nil, t.before != nil && string(t.before) == string(after):
@@ -202,18 +203,22 @@ func (l *Log) recordChanges(tx store.WriteTx, w *trackingTx, r *Request, info st
 		default:
 			entry.Operation = "update"
 		}
+
 		streamed = streamed || !t.local
 		l.describeEntity(&entry, t.before, after)
 		entries = append(entries, entry)
 	}
+
 	if len(entries) == 0 {
 		return nil
 	}
+
 	entries[len(entries)-1].More = w.overflow
 	revision := tx.Position().Revision
 	if streamed {
 		revision++ // the store increments it on commit
 	}
+
 	records := make([]record, len(entries))
 	for i := range entries {
 		entry := &entries[i]
@@ -224,6 +229,7 @@ func (l *Log) recordChanges(tx store.WriteTx, w *trackingTx, r *Request, info st
 		}
 		records[i] = l.encode(at, entry)
 	}
+
 	if err := putRecords(tx, KindObjects, records); err != nil {
 		return err
 	}

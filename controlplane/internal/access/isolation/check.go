@@ -78,6 +78,7 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var workspaces []access.WorkspaceChange
 	for _, c := range t.changes {
 		switch {
@@ -89,6 +90,7 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 		default:
 			err = in.check(ctx, c)
 		}
+
 		if refused, ok := errors.AsType[*Error](err); ok {
 			refused.Action = c.action()
 			return &store.EntityError{Kind: c.kind, ID: c.id, Field: refused.Field, Err: err}
@@ -97,6 +99,7 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := in.checkRisks(); err != nil {
 		return err
 	}
@@ -170,6 +173,7 @@ func (in *confinement) check(ctx context.Context, c *change) error {
 		}
 		return &Error{Reason: "the request changes " + c.kind + msgNeedsOperatorRole}
 	}
+
 	var versions [2]schema.Object
 	for i, body := range [][]byte{c.before, c.after} {
 		if body == nil {
@@ -184,12 +188,14 @@ func (in *confinement) check(ctx context.Context, c *change) error {
 		}
 		versions[i] = o
 	}
+
 	before, after := versions[0], versions[1]
 	if def == entity.Vaults {
 		// Vault prefixes are shared by all workspaces, so even deleting a vault changes what other
 		// workspaces' references resolve to.
 		return &Error{Field: "name", Reason: "a vault reads secrets with the node's permissions" + msgNeedsOperatorRole}
 	}
+
 	if before != nil {
 		if err := in.checkUnreserved(def.Schema, before); err != nil {
 			return err
@@ -198,6 +204,7 @@ func (in *confinement) check(ctx context.Context, c *change) error {
 	if after == nil {
 		return nil
 	}
+
 	if err := in.checkFields(def.Schema, after); err != nil {
 		return err
 	}

@@ -68,6 +68,7 @@ func (w *Workspace) movesAhead(p *member, ordered []*member) map[reordering]bool
 			moves[reordering{name, by}] = true
 		}
 	}
+
 	for count := -1; count < len(moved); {
 		count = len(moved)
 		for _, q := range ordered {
@@ -82,6 +83,7 @@ func (w *Workspace) movesAhead(p *member, ordered []*member) map[reordering]bool
 			}
 		}
 	}
+
 	return moves
 }
 

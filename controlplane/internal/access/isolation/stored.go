@@ -60,6 +60,7 @@ func (r *storedRoute) ref() RouteRef { return RouteRef{r.ID, r.Name, r.Workspace
 func (s *Scanner) Scan(ctx context.Context) (Report, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	var routes []*storedRoute
 	err := s.Store.ViewCached(func(tx store.Tx) error {
 		s.hash.Reset()
@@ -72,6 +73,7 @@ func (s *Scanner) Scan(ctx context.Context) (Report, error) {
 		if err != nil || !usesWorkspaces || s.hash.Sum64() == s.sum {
 			return err
 		}
+
 		var invalid error
 		err = tx.List(kindRoutes, "", math.MaxInt, func(_ string, body []byte) bool {
 			r, err := decode[storedRoute](body)
@@ -84,6 +86,7 @@ func (s *Scanner) Scan(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, fmt.Errorf("read routes: %w", err)
 	}
+
 	if s.hash.Sum64() != s.sum {
 		s.report = findCollisions(routes)
 		s.sum = s.hash.Sum64()

@@ -72,6 +72,7 @@ func (s *exposureSearch) calledPrefixes(caller *member) (prefixes []string) {
 	if !strings.HasPrefix(schema.GetString(caller.fields, "config.mode"), "conversion-") {
 		return []string{""} // its config does not list them
 	}
+
 	var relative []string
 	routes, _ := s.scopeOf(caller)
 	for _, id := range routes {
@@ -79,6 +80,7 @@ func (s *exposureSearch) calledPrefixes(caller *member) (prefixes []string) {
 			relative = append(relative, pathPrefixes(route)...)
 		}
 	}
+
 	tools, _ := schema.Get(caller.fields, "config.tools").([]any)
 	for _, entry := range tools {
 		tool, _ := entry.(schema.Object)
@@ -86,6 +88,7 @@ func (s *exposureSearch) calledPrefixes(caller *member) (prefixes []string) {
 		if answers := schema.GetString(tool, "answer_path"); answers != "" {
 			paths = append(paths, answers)
 		}
+
 		for _, path := range paths {
 			switch {
 			case strings.Contains(path, ".."):

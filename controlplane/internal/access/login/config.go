@@ -127,6 +127,7 @@ func (s *Service) configureProvider(config schema.Object, key string) error {
 		s.reportUnused(Basic, config)
 		return nil
 	}
+
 	if s.o.Method == LDAP {
 		s.reportUnused(LDAP, extract(config, unusedLDAPField))
 	}
@@ -134,6 +135,7 @@ func (s *Service) configureProvider(config schema.Object, key string) error {
 		return err
 	}
 	s.reportUnused(s.o.Method, extract(config, proxyField))
+
 	plugin := ldapauth.Advanced
 	// Nothing is cached, so that a changed password or group applies to the next login.
 	own := schema.Object{"header_type": "Basic", "consumer_optional": true, "cache_ttl": json.Number("0")}
@@ -150,6 +152,7 @@ func (s *Service) configureProvider(config schema.Object, key string) error {
 			return errors.New("tls_client_auth_cert_id: " + schema.MsgUnsupported)
 		}
 	}
+
 	maps.Copy(config, own)
 	raw, err := validate(plugin, config)
 	if err != nil {
@@ -182,6 +185,7 @@ func (s *Service) configureMapping(fields schema.Object) error {
 			fields[name] = []any{v}
 		}
 	}
+
 	raw, err := schema.EncodeJSON(fields)
 	if err != nil {
 		return err
@@ -190,6 +194,7 @@ func (s *Service) configureMapping(fields schema.Object) error {
 	if err := json.Unmarshal(raw, &s.mapping); err != nil {
 		return err
 	}
+
 	if s.mapping.RequireVerified && !slices.Equal(s.mapping.Claim, []string{"email"}) {
 		return errors.New("admin_require_verified_email: requires admin_claim to be email")
 	}

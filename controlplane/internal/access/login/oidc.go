@@ -28,6 +28,7 @@ func (s *Service) WithProvider(w http.ResponseWriter, r *http.Request) (location
 	if err := s.provider.run(x); err != nil {
 		return "", err
 	}
+
 	if x.Exited() {
 		for _, f := range x.Response.Header.Fields() {
 			if pdk.EqualFold(f.Name, "Set-Cookie") {
@@ -36,11 +37,13 @@ func (s *Service) WithProvider(w http.ResponseWriter, r *http.Request) (location
 		}
 		return strings.Clone(x.Response.Header.Get("Location")), nil
 	}
+
 	name := x.Credential.Key
 	claim := strings.Join(s.mapping.Claim, ".")
 	if name == "" || len(name) > access.MaxNameLength {
 		return "", fmt.Errorf("%w: the claim %s is missing or too long; check admin_claim, scopes and search_user_info", ErrNotAdmitted, claim)
 	}
+
 	h := &x.Request.Header
 	attribute(r, "", name)
 	l := &access.Login{
@@ -51,6 +54,7 @@ func (s *Service) WithProvider(w http.ResponseWriter, r *http.Request) (location
 		l.Template = &access.User{Record: access.Record{Name: name}, Account: access.NewAccount()}
 		l.Template.Account.TokenEnabled = !s.mapping.TokenDisabled
 	}
+
 	return s.ReturnURL(r), s.admit(w, r, l)
 }
 

@@ -158,6 +158,7 @@ func handleAdminRoles(c *rbacCall) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	workspace := cmp.Or(c.WorkspaceName, access.DefaultWorkspace)
 	names, changes := c.in["roles"].([]any)
 	for _, name := range names {
@@ -172,6 +173,7 @@ func handleAdminRoles(c *rbacCall) (rest.Response, error) {
 			return rest.Response{}, err
 		}
 	}
+
 	assigned, mapped, err := c.realm.AllRolesOf(u)
 	shown := []any{}
 	for i, role := range slices.Concat(assigned, mapped) {

@@ -38,6 +38,7 @@ func auditLogHandler(read func(context.Context, audit.Query) (audit.Page, error)
 				return rest.Response{}, err
 			}
 		}
+
 		page, err := read(c.Ctx, q)
 		if errors.Is(err, audit.ErrOffset) {
 			return rest.Response{}, rest.InvalidOffset(q.Offset)
@@ -45,6 +46,7 @@ func auditLogHandler(read func(context.Context, audit.Query) (audit.Page, error)
 		if err != nil {
 			return rest.Response{}, err
 		}
+
 		lines := make([]any, len(page.Entries))
 		for i, line := range page.Entries {
 			lines[i] = line

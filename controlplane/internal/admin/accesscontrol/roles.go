@@ -164,6 +164,7 @@ func handleRule(c *rbacCall, role *access.RBACRole) (rest.Response, error) {
 	} else if err != nil {
 		return rest.Response{}, err
 	}
+
 	// Clients put either one or two slashes between the workspace and the endpoint, so try both.
 	i := slices.IndexFunc(role.Rules, func(r access.Rule) bool { return r.Is(workspace, c.Params[2][1:]) })
 	if i < 0 {
@@ -172,6 +173,7 @@ func handleRule(c *rbacCall, role *access.RBACRole) (rest.Response, error) {
 	if i < 0 {
 		return rest.Response{}, rest.ErrNotFound
 	}
+
 	rule := &role.Rules[i]
 	switch c.Request.Method {
 	case http.MethodDelete:

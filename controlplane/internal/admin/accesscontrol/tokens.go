@@ -81,6 +81,7 @@ func (a *api) createToken(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	text := func(name string) string { s, _ := o[name].(string); return s }
 	request := access.TokenRequest{
 		Name: text("name"), Role: access.Role(text("role")), Workspace: text("workspace"), Comment: text("comment"), CreatedBy: c.Caller.Request.UserName,
@@ -95,6 +96,7 @@ func (a *api) createToken(c *rest.Call) (rest.Response, error) {
 	if field, err := request.Check(time.Now()); err != nil {
 		return rest.Response{}, schema.Violate(field, err.Error())
 	}
+
 	record, token, err := a.o.Tokens.CreateToken(c.Ctx, request)
 	if errors.Is(err, access.ErrNoWorkspace) {
 		return rest.Response{}, schema.Violate("workspace", "there is no workspace '"+request.Workspace+"'")
@@ -102,6 +104,7 @@ func (a *api) createToken(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, accessError(err, o)
 	}
+
 	body := renderToken(record)
 	body["token"] = token
 	return rest.Response{Status: http.StatusCreated, Body: body, Header: [][2]string{{"Cache-Control", "no-store"}}}, nil

@@ -52,6 +52,7 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	var token *access.UserToken
 	if text, given := in["user_token"].(string); given && text != audit.Masked {
 		if token, err = access.NewUserToken(text); err != nil {
@@ -62,6 +63,7 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 			a.o.Logger.Warn("a user_token "+access.GuessableAdvice, "path", a.maskPath(c.Request.URL.Path), "name", in["name"])
 		}
 	}
+
 	return a.runInTransaction(c, in, func(c *rbacCall) (rest.Response, error) {
 		u, err := findOrNewRecord(c, userSchema, c.realm.User)
 		if err != nil {
@@ -71,6 +73,7 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 		if created && token == nil {
 			return rest.Response{}, schema.Violate("user_token", msgMissingField)
 		}
+
 		c.assignRecord(&u.Record)
 		assignField(c, "enabled", &u.Enabled, enabledByDefault)
 		// As in Kong, a new user gets the role of the same name, such as super-admin.
@@ -80,6 +83,7 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 		case err != nil && !errors.Is(err, access.ErrNotFound):
 			return rest.Response{}, err
 		}
+
 		err = c.realm.SaveUser(u, token)
 		return c.respond(renderUser(u)), err
 	})
@@ -111,6 +115,7 @@ func handleUserRoles(c *rbacCall) (rest.Response, error) {
 	if id := schema.GetString(c.in, "user.id"); id != "" && id != u.ID && id != u.Name {
 		return rest.Response{}, schema.Violate("user", "must be the user in the path")
 	}
+
 	names, changes := c.in["roles"].([]any)
 	for _, name := range names {
 		role, err := c.realm.Role(fmt.Sprint(name))
@@ -120,6 +125,7 @@ func handleUserRoles(c *rbacCall) (rest.Response, error) {
 		if err != nil {
 			return rest.Response{}, err
 		}
+
 		u.Roles = slices.DeleteFunc(u.Roles, func(id string) bool {
 			// Compare by name, not by id: a custom role can shadow a built-in role of the same name
 			// that the user still has.
@@ -135,11 +141,13 @@ func handleUserRoles(c *rbacCall) (rest.Response, error) {
 			return rest.Response{}, err
 		}
 	}
+
 	roles, err := c.realm.RolesOf(u)
 	// Terraform takes the first role of the response for the one that it added.
 	if i := slices.IndexFunc(roles, func(r *access.RBACRole) bool { return slices.Contains(names, any(r.Name)) }); i > 0 {
 		roles[0], roles[i] = roles[i], roles[0]
 	}
+
 	shown := make([]any, len(roles))
 	for i, role := range roles {
 		row := renderRole(role)

@@ -34,6 +34,7 @@ func (a *api) handleWhoami(c *rest.Call) (rest.Response, error) {
 		if p.Token == nil {
 			body["user"] = schema.Object{"admin": p.Account != nil, "workspaces": p.Workspaces(), "weak_token": c.HasWeakToken()}
 		}
+
 		if read := p.Authorize(access.Attributes{
 			Area:      access.Entities,
 			Action:    access.Read,
@@ -43,6 +44,7 @@ func (a *api) handleWhoami(c *rest.Call) (rest.Response, error) {
 			body["masked"] = true
 		}
 	}
+
 	may := schema.Object{}
 	for _, attrs := range whoamiAreas {
 		attrs.Workspace = c.WorkspaceName

@@ -53,6 +53,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	if c.Confined() {
 		c.WorkspaceName = c.Caller.Grant.Attributes.Workspace // the document must not select another workspace
 	}
@@ -61,6 +62,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	}
 	warnAboutDocument(c)
 	c.Ctx = batch.LoadIf(c.Ctx, c.MatchRevision)
+
 	merge, flatten := c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]
 	switch {
 	case c.Flags[rest.FlagDryRun]:
@@ -68,6 +70,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	case merge:
 		return a.mergeConfig(c, document, flatten)
 	}
+
 	before, known := a.position()
 	result, p, err := a.o.Declarative.Load(c.Ctx, c.WorkspaceName, document, contentType, flatten)
 	if err != nil {

@@ -27,6 +27,7 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 	if c.Request.ContentLength > limit {
 		return nil, "", explainEmbeddedLimit(&http.MaxBytesError{Limit: limit})
 	}
+
 	body := bufio.NewReaderSize(clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit)}, 64<<10)
 	missing := rest.ResponseError{Response: rest.MessageResponse(http.StatusBadRequest, "expected a declarative configuration")}
 	switch media {
@@ -39,6 +40,7 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 		if rest.HasTooManyArguments(form) {
 			return nil, "", rest.NewError(http.StatusBadRequest, rest.MsgTooManyArguments)
 		}
+
 		pairs := schema.ParseForm(form)
 		at := slices.IndexFunc(pairs, func(p schema.Pair) bool { return p.Name == "config" })
 		if at < 0 {
@@ -46,6 +48,7 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 				"the body was sent as a form without the field config: use curl -F config=@FILE, or set Content-Type to application/json or application/yaml")
 			return nil, "", missing
 		}
+
 		for i, pair := range pairs {
 			if err := checkConfigField(pair.Name); err != nil && i != at {
 				return nil, "", err
@@ -64,6 +67,7 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 		}
 		return form, "", nil
 	}
+
 	// Peek instead of skipping leading blank lines, so that line numbers in errors stay correct.
 	switch start, err := body.Peek(body.Size()); {
 	case err != nil && !errors.Is(err, io.EOF):

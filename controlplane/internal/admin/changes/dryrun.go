@@ -61,9 +61,11 @@ func (a *API) renderPreview(c *rest.Call, p *bulk.Preview) schema.Object {
 			change.Name, change.Fields = "", nil
 		}
 	}
+
 	if c.Pattern == PathRollbackPreview || c.Pattern == "/config" {
 		_ = names.nameReferences(a.o.History, pointersTo(changes), 0) // the preview is complete without them
 	}
+
 	rows := names.renderChanges(changes)
 	for i, change := range p.Changes {
 		ref := catalog.Ref{Kind: change.Kind, ID: change.ID}
@@ -79,6 +81,7 @@ func (a *API) renderPreview(c *rest.Call, p *bulk.Preview) schema.Object {
 			row["notes"] = notesOf(def.Schema, change)
 		}
 	}
+
 	return schema.Object{
 		"created": p.Created, "updated": p.Updated, "deleted": p.Deleted, "changes": p.Created + p.Updated + p.Deleted,
 		"entities": rows,

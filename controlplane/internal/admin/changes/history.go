@@ -42,6 +42,7 @@ func (a *API) listHistory(c *rest.Call) (rest.Response, error) {
 			return rest.Response{}, err
 		}
 	}
+
 	list, more, err := a.o.History.Search(c.Ctx, filter, before, size)
 	if err != nil {
 		return rest.Response{}, err
@@ -50,6 +51,7 @@ func (a *API) listHistory(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	names := newChangeRenderer(c)
 	var shown []*history.Change
 	var since uint64
@@ -60,6 +62,7 @@ func (a *API) listHistory(c *rest.Call) (rest.Response, error) {
 	if err := names.nameReferences(a.o.History, shown, since); err != nil {
 		return rest.Response{}, err
 	}
+
 	p := catalog.Page{}
 	for i := range list {
 		row := renderRevision(&list[i])
@@ -74,6 +77,7 @@ func (a *API) listHistory(c *rest.Call) (rest.Response, error) {
 	if more {
 		p.Next = strconv.FormatUint(list[len(list)-1].Position.Revision, 10)
 	}
+
 	body := rest.PageBody(c, p, query, true)
 	if next, ok := body["next"].(string); ok && filter.Service != nil {
 		body["next"] = next + "&" + paramService + "=" + schema.GetString(filter.Service.Entity, "id")

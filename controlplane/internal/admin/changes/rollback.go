@@ -43,6 +43,7 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 	}
 	changes, refusal := a.tryRollback(c, undo.Changes)
 	preview := bulk.PreviewOf(changes)
+
 	warnings := []string{}
 	warn := func(w review.Warning) {
 		warnings = append(warnings, w.Message)
@@ -57,6 +58,7 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	body := a.renderPreview(c, preview)
 	for _, count := range []string{"created", "updated", "deleted"} {
 		delete(body, count) // the command line of 0.5.0 would add its own counts to them
@@ -72,6 +74,7 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 	if len(undo.Revisions) > 1 {
 		body["first_undone"] = int64(undo.Revisions[0])
 	}
+
 	if err := a.addParents(c, body, changes); err != nil {
 		return rest.Response{}, err
 	}

@@ -84,10 +84,12 @@ func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) 
 	if err := cmp.Or(rollout.ValidateStages(in.Stages), in.Gates.Validate()); err != nil {
 		return nil, err
 	}
+
 	q := &rollout.Request{Stages: in.Stages, Gates: in.Gates, Precondition: c.MatchRevision}
 	if id := c.WorkspaceFilter(); id != nil {
 		q.Workspace = &rollout.Workspace{ID: *id, Name: cmp.Or(c.WorkspaceName, access.DefaultWorkspace), Confined: c.Confined()}
 	}
+
 	switch {
 	case (in.Operations == nil) == (in.Config == nil):
 		err = schema.Violate("operations", "expected either operations or config")

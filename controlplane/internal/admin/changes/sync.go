@@ -136,6 +136,7 @@ func (a *API) makeReadable(c *rest.Call, tx store.Tx, rows []any, changes []stor
 		}
 		return cmp.Or(names[ref], ref.ID)
 	}
+
 	for i, change := range changes {
 		body := change.Body
 		if body == nil {
@@ -145,6 +146,7 @@ func (a *API) makeReadable(c *rest.Call, tx store.Tx, rows []any, changes []stor
 		if def == nil { // the history may have a kind of a removed plugin
 			continue
 		}
+
 		s := def.Schema
 		o, _ := s.Decode(body) // an invalid body has no parents
 		given := bulk.WithoutDefaults(s, o)
@@ -156,6 +158,7 @@ func (a *API) makeReadable(c *rest.Call, tx store.Tx, rows []any, changes []stor
 				delete(given, f.Name)
 			}
 		}
+
 		row := rows[i].(schema.Object)
 		row["parents"] = parents
 		row["fields"] = slices.DeleteFunc(row["fields"].([]any), func(field any) bool {

@@ -30,6 +30,7 @@ func (a *api) listRouteCollisions(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	names := &trafficNames{c: c, workspaceNames: map[string]any{}}
 	describe := func(r isolation.RouteRef) collidingRoute {
 		if only := c.WorkspaceFilter(); only != nil && *only != r.Workspace {
@@ -41,6 +42,7 @@ func (a *api) listRouteCollisions(c *rest.Call) (rest.Response, error) {
 		}
 		return collidingRoute{r.ID, rest.OrNull(r.Name), workspace}
 	}
+
 	list := []routeCollision{}
 	seen := map[routeCollision]bool{} // repeated rows would reveal how many routes are hidden
 	for _, found := range report.Collisions {
@@ -50,6 +52,7 @@ func (a *api) listRouteCollisions(c *rest.Call) (rest.Response, error) {
 			list = append(list, row)
 		}
 	}
+
 	return rest.OK(struct {
 		Data       []routeCollision `json:"data"`
 		Incomplete bool             `json:"incomplete"`

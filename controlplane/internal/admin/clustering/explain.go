@@ -128,6 +128,7 @@ func (a *api) parseExplainRequest(c *rest.Call) (*ExplainArguments, error) {
 		if refusal := rest.JSONLimitError(err); refusal != nil {
 			return nil, refusal
 		}
+
 		in := struct {
 			*ExplainArguments
 			Headers map[string]any `json:"headers"`
@@ -145,6 +146,7 @@ func (a *api) parseExplainRequest(c *rest.Call) (*ExplainArguments, error) {
 	} else if err := q.fromQuery(c.Request.URL.Query()); err != nil {
 		return nil, err
 	}
+
 	switch q.Scheme {
 	case "tcp", "tls", "udp":
 		return q, nil
@@ -152,6 +154,7 @@ func (a *api) parseExplainRequest(c *rest.Call) (*ExplainArguments, error) {
 	default:
 		return nil, rest.NewError(http.StatusBadRequest, "scheme: expected one of: http, https, tcp, tls, udp")
 	}
+
 	switch {
 	case q.Path == "":
 		return nil, rest.NewError(http.StatusBadRequest, "path: required field missing")

@@ -19,6 +19,7 @@ func (a *api) upstreamHealth(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	id, _ := upstream["id"].(string)
 	query := c.Request.URL.Query()
 	o, err := rest.ParseList(query, catalog.Scope{Field: "upstream", ParentID: id})
@@ -29,6 +30,7 @@ func (a *api) upstreamHealth(c *rest.Call) (rest.Response, error) {
 	if query.Get("balancer_health") == "1" {
 		return a.balancerHealth(c, upstream, o.Scope)
 	}
+
 	page, err := c.Catalog().List(c.Ctx, targets, o)
 	if err != nil {
 		return rest.Response{}, err
@@ -37,6 +39,7 @@ func (a *api) upstreamHealth(c *rest.Call) (rest.Response, error) {
 	for _, target := range page.Entities {
 		report.Annotate(upstream, target)
 	}
+
 	body := rest.PageBody(c, page, query, false)
 	body["node_id"] = a.o.NodeID
 	return rest.OK(body)

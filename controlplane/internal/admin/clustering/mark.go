@@ -24,6 +24,7 @@ func (a *api) markHealth(healthy bool) rest.Handler {
 		if upstreams == nil || targets == nil || marks == nil {
 			return rest.Response{}, rest.ErrNotFound
 		}
+
 		upstream, err := c.FindEntity(upstreams, c.Params[0])
 		if err != nil {
 			return rest.Response{}, err
@@ -34,12 +35,14 @@ func (a *api) markHealth(healthy bool) rest.Handler {
 			return rest.Response{}, rest.MapNotFound(err, targets, c.Params[1])
 		}
 		targetID, _ := target["id"].(string)
+
 		address := ""
 		if len(c.Params) > 2 {
 			if address, err = parseMarkAddress(target, c.Params[2]); err != nil {
 				return rest.Response{}, err
 			}
 		}
+
 		at, err := nextMarkTime(c, marks, targetID)
 		if err != nil {
 			return rest.Response{}, err
@@ -48,6 +51,7 @@ func (a *api) markHealth(healthy bool) rest.Handler {
 		if address != "" {
 			in["address"] = address
 		}
+
 		key := catalog.Key{ID: uuid.NewSHA1(healthMarkUUIDNamespace, []byte(targetID+" "+address)).String()}
 		written, err := c.Catalog().Upsert(c.Ctx, marks, key, catalog.Scope{}, in)
 		if err != nil {

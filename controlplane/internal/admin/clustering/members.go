@@ -121,6 +121,7 @@ func (a *api) createJoinToken(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	request := identity.TokenRequest{By: c.Caller.Request.UserName}
 	request.Comment, _ = o["comment"].(string)
 	if seconds, given := o["ttl"].(int64); given {
@@ -134,6 +135,7 @@ func (a *api) createJoinToken(c *rest.Call) (rest.Response, error) {
 	if field, err := request.Check(); err != nil {
 		return rest.Response{}, schema.Violate(field, err.Error())
 	}
+
 	address, _ := o["address"].(string)
 	_, _, err = a.o.Members.JoinLine(&identity.Token{}, "", address)
 	if errors.Is(err, identity.ErrNoAddress) {
@@ -142,10 +144,12 @@ func (a *api) createJoinToken(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, schema.Violate("address", err.Error())
 	}
+
 	known, secret, err := a.o.Members.CreateToken(c.Ctx, request)
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	body := renderJoinToken(known)
 	if body["token"], body["join"], err = a.o.Members.JoinLine(known, secret, address); err != nil {
 		return rest.Response{}, err

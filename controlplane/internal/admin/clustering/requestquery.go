@@ -54,6 +54,7 @@ func (q *requestQuery) set(name, value string) (problem string) {
 	if rest.IsUUID(value) {
 		value = strings.ToLower(value)
 	}
+
 	switch name {
 	case "route":
 		q.Route = value
@@ -116,6 +117,7 @@ func RequestSchemas() (one, list schema.Object) {
 	array := func(items schema.Object) schema.Object { return schema.Object{"type": "array", "items": items} }
 	text, integer, number := of("string"), of("integer"), of("number")
 	named := object(schema.Object{"id": text, "name": text}, "null")
+
 	one = object(schema.Object{
 		"id": text, "started_at": schema.Object{"type": "integer", "description": "Unix time in milliseconds."}, "revision": integer,
 		"node":    object(schema.Object{"id": text, "hostname": text}),
@@ -136,6 +138,7 @@ func RequestSchemas() (one, list schema.Object) {
 		})),
 		"timings": object(schema.Object{"total_ms": number, "gateway_ms": number, "upstream_ms": of("number", "null")}),
 	})
+
 	return one, object(schema.Object{
 		"data": array(one), "nodes_searched": integer, "nodes_missing": array(object(schema.Object{"id": text, "hostname": text, "reason": text})),
 	})

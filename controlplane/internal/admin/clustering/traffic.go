@@ -76,6 +76,7 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	rows := a.o.Fleet.Nodes()
 	hostnames := make(map[string]any, len(rows))
 	named := ""
@@ -85,6 +86,7 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 			named = n.ID
 		}
 	}
+
 	_, listed := hostnames[q.Node]
 	isHostname := q.Node != "" && !listed && !rest.IsUUID(q.Node)
 	if isHostname {
@@ -93,6 +95,7 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 		}
 		q.Node = named
 	}
+
 	q.Delay = traffic.ReportInterval(len(rows)) + time.Second
 	q.Delay += (a.o.Traffic.Resolution() - time.Second) / 2 // a long interval counts at its midpoint, and is reported after its end
 	r, err := a.o.Traffic.Query(q)
@@ -102,6 +105,7 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	n := &trafficNames{c: c, hostnames: hostnames, workspaceNames: map[string]any{}, entityNames: map[string]any{}}
 	out := trafficResponse{
 		Window: r.To - r.From, Step: r.Step, From: r.From, To: r.To, Oldest: r.Oldest, SecondsSince: r.Fine,
@@ -120,6 +124,7 @@ func parseTrafficQuery(c *rest.Call) (q traffic.Query, err error) {
 	if c.WorkspacePrefix != "" {
 		q.Workspace = &c.WorkspaceID
 	}
+
 	for name, values := range c.Request.URL.Query() {
 		text := values[0]
 		switch name {

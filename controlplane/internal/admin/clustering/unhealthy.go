@@ -62,12 +62,14 @@ func (a *api) reportedTargets(c *rest.Call, listOf func(*nodelist.NodeInfo) []no
 			}
 		}
 	}
+
 	workspaces := []string{c.WorkspaceID}
 	if c.WorkspacePrefix == "" && len(reported) > 0 {
 		if workspaces, err = c.WorkspaceIDs(); err != nil {
 			return nil, err
 		}
 	}
+
 	list := []*unhealthyTarget{}
 	names := &trafficNames{c: c, workspaceNames: map[string]any{}}
 	for _, workspace := range workspaces {
@@ -85,6 +87,7 @@ func (a *api) reportedTargets(c *rest.Call, listOf func(*nodelist.NodeInfo) []no
 			}
 		}
 	}
+
 	slices.SortFunc(list, func(a, b *unhealthyTarget) int { return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.ID, b.ID)) })
 	return list, nil
 }

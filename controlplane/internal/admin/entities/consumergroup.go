@@ -75,6 +75,7 @@ func (s membership) list(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	query := c.Request.URL.Query()
 	o, err := rest.ParseList(query, scope)
 	if err != nil {
@@ -86,10 +87,12 @@ func (s membership) list(c *rest.Call) (rest.Response, error) {
 	if o.Search != "" || o.SortBy != "" || o.NameContains != "" || o.Tags != nil {
 		return s.search(c, o)
 	}
+
 	page, err := c.Catalog().List(c.Ctx, s.members, o)
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	shown := make([]schema.Object, 0, len(page.Entities))
 	for _, link := range page.Entities {
 		o, err := s.findChild(c, link)
@@ -206,11 +209,13 @@ func showGroup(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	body := schema.Object{"consumer_group": group}
 	id, _ := group["id"].(string)
 	if err := showOverrides(c, id, body); err != nil {
 		return rest.Response{}, err
 	}
+
 	switch text := c.Request.URL.Query().Get("list_consumers"); text {
 	case "false":
 		return rest.OK(body)
@@ -218,6 +223,7 @@ func showGroup(c *rest.Call) (rest.Response, error) {
 	default:
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, "list_consumers: expected true or false")
 	}
+
 	s := membership{child: c.Kinds().ByKind(rest.KindConsumers), childField: "consumer"}
 	consumers := []any{}
 	err = rest.ForEachEntity(c, c.Catalog(), members,
@@ -233,6 +239,7 @@ func showGroup(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	body["consumers"] = consumers
 	return rest.OK(body)
 }

@@ -22,9 +22,11 @@ func (a *API) addFilterRoutes() {
 		}
 		a.router.Get("/routes/{routes}/filters/"+which, show)
 	}
+
 	if a.o.Filters != nil {
 		return
 	}
+
 	collection := map[string]rest.Handler{http.MethodGet: wasmDisabledHandler, http.MethodPost: wasmDisabledHandler}
 	one := map[string]rest.Handler{
 		http.MethodGet:    wasmDisabledHandler,
@@ -36,6 +38,7 @@ func (a *API) addFilterRoutes() {
 		a.router.Add(parent+"/filter-chains", collection)
 		a.router.Add(parent+"/filter-chains/{filter_chains}", one)
 	}
+
 	for _, seen := range []string{"route", "service"} {
 		a.router.Add("/filter-chains/{filter_chains}/"+seen, map[string]rest.Handler{
 			http.MethodGet:   wasmDisabledHandler,
@@ -56,6 +59,7 @@ func listRouteFilters(c *rest.Call, wanted func(enabled bool) bool) (rest.Respon
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	service, _ := route["service"].(schema.Object)
 	out := []any{}
 	for _, from := range []struct {
@@ -66,6 +70,7 @@ func listRouteFilters(c *rest.Call, wanted func(enabled bool) bool) (rest.Respon
 		if id == "" {
 			continue
 		}
+
 		scope := catalog.Scope{Field: from.field, ParentID: id}
 		if err := rest.ForEachEntity(c, c.Catalog(), kinds.ByKind(rest.KindFilterChains), catalog.ListOptions{Scope: scope}, func(chain schema.Object) error {
 			list, _ := chain["filters"].([]any)
@@ -84,5 +89,6 @@ func listRouteFilters(c *rest.Call, wanted func(enabled bool) bool) (rest.Respon
 			return rest.Response{}, err
 		}
 	}
+
 	return rest.OK(schema.Object{"filters": out})
 }

@@ -18,6 +18,7 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	query := c.Request.URL.Query()
 	if field := lookupFields[k.def.Kind()]; field != "" && k.parent == nil && query.Has(field) {
 		if query.Get(field) == "" {
@@ -25,6 +26,7 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 		}
 		return findOne(c, k.def, field, query.Get(field))
 	}
+
 	o, err := rest.ParseList(query, scope)
 	if err != nil {
 		return rest.Response{}, err
@@ -35,6 +37,7 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 	if o.JSON = !withNames; withNames && query.Get(rest.ParamExpand) != "names" {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, rest.ParamExpand+": expected names")
 	}
+
 	if isNonUUIDOffset(o.Offset) {
 		return rest.Response{}, rest.NewError(http.StatusInternalServerError, rest.MsgUnexpected)
 	}
@@ -44,10 +47,12 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 	if k.parent != nil {
 		o.Newest = k.def.Kind() == rest.KindTargets && !k.all
 	}
+
 	p, err := c.Catalog().List(c.Ctx, k.def, o)
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	body := rest.PageBody(c, p, query, k.parent == nil)
 	if withNames {
 		if body["names"], err = referencedNames(c, k.def, p.Entities); err != nil {

@@ -23,11 +23,13 @@ func partialLinks(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	query := c.Request.URL.Query()
 	o, err := rest.ParseList(query, scope)
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	page, err := c.Catalog().List(c.Ctx, k.def, o)
 	if err != nil {
 		return rest.Response{}, err
@@ -35,6 +37,7 @@ func partialLinks(c *rest.Call) (rest.Response, error) {
 	for i, p := range page.Entities {
 		page.Entities[i] = schema.Object{"id": p["id"], "name": p["name"], "instance_name": p["instance_name"]}
 	}
+
 	body, count := rest.PageBody(c, page, query, true), 0
 	for o.Size, o.Offset = rest.MaxPageSize, ""; ; o.Offset = page.Next {
 		if page, err = c.Catalog().List(c.Ctx, k.def, o); err != nil {

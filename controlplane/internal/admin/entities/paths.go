@@ -41,6 +41,7 @@ func (a *API) addEntityRoutes() {
 	for _, path := range disabledPaths {
 		a.router.Add(path, nil)
 	}
+
 	for _, def := range a.o.Kinds.All() {
 		switch {
 		case def.Schema.NoAdmin:
@@ -54,6 +55,7 @@ func (a *API) addEntityRoutes() {
 				continue
 			}
 		}
+
 		top := "/" + def.Schema.Collection()
 		if !def.Schema.NoTopLevel {
 			k := resource{def: def}
@@ -61,6 +63,7 @@ func (a *API) addEntityRoutes() {
 			a.router.Add(top+itemSegment(def), topLevelItemHandlers(k))
 			a.Paths[top], a.Paths[top+itemSegment(def)] = Path{def, openapi.Collection, nil}, Path{def, openapi.Item, nil}
 		}
+
 		for i := range def.Schema.Fields {
 			f := &def.Schema.Fields[i]
 			if f.Type != schema.Foreign {
@@ -70,6 +73,7 @@ func (a *API) addEntityRoutes() {
 			if parent == nil || parent.Schema.NoAdmin {
 				continue
 			}
+
 			a.addNestedRoutes(resource{def: def, parent: parent, field: f.Name})
 			if !def.Schema.NoTopLevel && !hiddenReferences[def.Kind()+"."+f.Name] {
 				a.router.Add(top+itemSegment(def)+"/"+f.Name, reference{def: def, field: f.Name, target: parent}.methods())

@@ -35,6 +35,7 @@ func (a *API) listPluginChains(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	var services []string
 	backends := catalog.ListOptions{Scope: catalog.Scope{Field: "route", ParentID: schema.GetString(route, "id")}}
 	err = rest.ForEachEntity(c, c.Catalog(), entity.RouteBackends, backends, func(backend schema.Object) error {
@@ -44,15 +45,18 @@ func (a *API) listPluginChains(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	if services == nil {
 		services = []string{foreignID(route, "service")}
 	}
 	slices.Sort(services)
 	services = slices.Compact(services)
+
 	configs, err := a.configsForRoute(c, route, services)
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	var chains []schema.Object
 	for _, id := range services {
 		chain := schema.Object{"service": nil, "plugins": a.sortSteps(selectSteps(configs, id))}

@@ -22,6 +22,7 @@ func (a *API) addSchemaRoutes() {
 		}
 		return rest.PageResponse(rendered)
 	})
+
 	a.router.Add("/schemas/{db_entity_name}/validate", map[string]rest.Handler{http.MethodPost: func(c *rest.Call) (rest.Response, error) {
 		def, err := a.lookupKind(c.Params[0])
 		if err != nil {
@@ -29,15 +30,18 @@ func (a *API) addSchemaRoutes() {
 		}
 		return a.validate(c, def)
 	}})
+
 	a.addSubschemaRoutes("plugins", "plugin")
 	a.addSubschemaRoutes("vaults", "vault")
 	a.addPartialRoutes()
+
 	a.router.Get("/schemas/filters/{name}", func(c *rest.Call) (rest.Response, error) {
 		if s, found := a.o.Filters.Schema(c.Params[0]); found {
 			return rest.OK(s)
 		}
 		return rest.MessageResponse(http.StatusNotFound, "Filter '"+c.Params[0]+"' not found"), nil
 	})
+
 	a.router.Get("/plugins/schema/{name}", func(c *rest.Call) (rest.Response, error) {
 		s, found := a.o.Plugins.Schema(c.Params[0])
 		if !found {

@@ -32,12 +32,14 @@ func (s Report) Balancer(upstream schema.Object, targets []schema.Object) schema
 			list[i] = schema.Object{"ip": at.IP, "port": at.Port, "weight": at.Weight, "healthy": at.Health == healthy || at.Health == notChecked}
 		}
 		data["addresses"] = list
+
 		weight, _ := data["weight"].(schema.Object)
 		n, _ := weight["total"].(int)
 		bad, _ := weight["unavailable"].(int)
 		total, unavailable = total+n, unavailable+bad
 		hosts = append(hosts, data)
 	}
+
 	threshold := 0.0
 	switch n := schema.Get(upstream, "healthchecks.threshold").(type) {
 	case int64:
@@ -45,6 +47,7 @@ func (s Report) Balancer(upstream schema.Object, targets []schema.Object) schema
 	case float64:
 		threshold = n
 	}
+
 	usable := total > 0 && float64(total-unavailable)/float64(total)*100 > threshold
 	whole, state := unhealthy, notChecked
 	if usable {
@@ -53,6 +56,7 @@ func (s Report) Balancer(upstream schema.Object, targets []schema.Object) schema
 	if hasHealthChecks(upstream) {
 		state = whole
 	}
+
 	return schema.Object{
 		"id": upstream["id"], "health": state, "balancer_health": whole,
 		"details": schema.Object{

@@ -102,11 +102,13 @@ func (f *file) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		etag = "W/" + etag
 		h.Set("Vary", "Accept-Encoding")
 	}
+
 	h.Set("ETag", etag)
 	if match := r.Header.Get("If-None-Match"); match == "*" || strings.Contains(match, f.etag) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
+
 	body := f.body
 	if f.compressed {
 		if accepted, _ := payload.AcceptsEncoding(r.Header.Get("Accept-Encoding"), "gzip"); accepted {
@@ -119,6 +121,7 @@ func (f *file) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
+
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	if r.Method != http.MethodHead {
 		_, _ = w.Write(body)

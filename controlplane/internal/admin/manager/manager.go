@@ -43,6 +43,7 @@ func New(o Options) (http.Handler, error) {
 	if prefix != "/" {
 		prefix += "/"
 	}
+
 	files, err := loadFiles(o.Files, prefix)
 	if err != nil {
 		return nil, fmt.Errorf("load manager: %w", err)
@@ -55,6 +56,7 @@ func New(o Options) (http.Handler, error) {
 	if !built {
 		index = newFile("index.html", []byte(notBuiltPage), false)
 	}
+
 	mux := http.NewServeMux()
 	mux.Handle("GET "+prefix+"kconfig.js", newFile("kconfig.js", settings, false))
 	mux.HandleFunc("GET "+prefix, func(w http.ResponseWriter, r *http.Request) {
@@ -72,6 +74,7 @@ func New(o Options) (http.Handler, error) {
 	if prefix != "/" {
 		mux.Handle("GET /{$}", http.RedirectHandler(prefix, http.StatusFound))
 	}
+
 	policy := newPolicy(o)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		policy.write(w.Header(), r)

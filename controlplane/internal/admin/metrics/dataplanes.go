@@ -26,6 +26,7 @@ func appendDataPlanes(b []byte, rows []*nodelist.NodeInfo) []byte {
 			}
 			return "", strconv.FormatFloat(*n.LagSeconds, 'f', -1, 64)
 		})
+
 	b = appendNodes(b, rows, "sluice_data_plane_connected", "Whether the data plane is connected.", func(n *nodelist.NodeInfo) (string, string) {
 		if n.Connected() {
 			return "", "1"
@@ -39,6 +40,7 @@ func appendDataPlanes(b []byte, rows []*nodelist.NodeInfo) []byte {
 			}
 			return "", "0"
 		})
+
 	b = appendNodes(b, rows, "kong_data_plane_last_seen", "Unix time at which the data plane was last seen.", func(n *nodelist.NodeInfo) (string, string) {
 		return "", strconv.FormatInt(n.LastSeen.Unix(), 10)
 	})

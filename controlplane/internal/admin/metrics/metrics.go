@@ -55,6 +55,7 @@ func (s *Snapshot) appendProcess(b []byte) []byte {
 		}
 		b = append(strconv.AppendInt(append(b, ' '), value, 10), '\n')
 	}
+
 	b = pdk.AppendMetric(b, "kong_nginx_connections_total", "gauge", "Client connections by state; accepted, handled and total are cumulative.")
 	requests := s.Server["total_requests"]
 	line("kong_nginx_connections_total", id+`,subsystem="http",state="total"`, requests)
@@ -63,27 +64,33 @@ func (s *Snapshot) appendProcess(b []byte) []byte {
 	}
 	b = pdk.AppendMetric(b, "kong_nginx_requests_total", "gauge", "Total requests.")
 	line("kong_nginx_requests_total", id+`,subsystem="http"`, requests)
+
 	b = pdk.AppendMetric(b, "kong_node_info", "gauge", "Node id and compatible Kong version.")
 	line("kong_node_info", id+`,version="`+version.Kong+`"`, 1)
+
 	b = pdk.AppendMetric(b, "kong_datastore_reachable", "gauge", "Whether the store can be read.")
 	reachable := int64(0)
 	if s.StoreReachable {
 		reachable = 1
 	}
 	line("kong_datastore_reachable", "", reachable)
+
 	b = pdk.AppendMetric(b, "sluice_store_writable", "gauge", "Whether the last write reached the disk; /status reports the error.")
 	writable := int64(0)
 	if s.StoreWritable {
 		writable = 1
 	}
 	line("sluice_store_writable", "", writable)
+
 	const name = "sluice_controlplane_rate_limiting_evictions_total"
 	b = pdk.AppendMetric(b, name, "counter", "Cluster rate limit counters dropped early because rate_limiting_max_keys was reached.")
 	line(name, "", s.EvictedLeases)
+
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	b = pdk.AppendMetric(b, "kong_memory_workers_lua_vms_bytes", "gauge", "Heap bytes of the process, reported in place of Kong's workers.")
 	line("kong_memory_workers_lua_vms_bytes", id+`,pid="`+strconv.Itoa(os.Getpid())+`",kong_subsystem="http"`, int64(m.HeapAlloc))
+
 	if s.Revision != nil {
 		b = pdk.AppendMetric(b, "sluice_controlplane_revision", "gauge", "Revision of the configuration.")
 		line("sluice_controlplane_revision", "", int64(*s.Revision))

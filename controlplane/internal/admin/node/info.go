@@ -74,6 +74,7 @@ func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	available := schema.Object{}
 	for _, p := range a.o.Plugins.Ordered() {
 		v := p.Version
@@ -82,6 +83,7 @@ func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
 		}
 		available[p.Name] = schema.Object{"version": v, "priority": p.Priority}
 	}
+
 	configuration := map[string]any{}
 	if a.o.Configuration != nil {
 		configuration = a.o.Configuration()
@@ -91,6 +93,7 @@ func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
 		loaded[name] = true
 	}
 	configuration["loaded_plugins"] = loaded
+
 	if a.o.Dialect != nil {
 		// Clients of Kong Enterprise expect these.
 		configuration["portal"] = false
@@ -99,6 +102,7 @@ func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
 			configuration["rbac"] = "on"
 		}
 	}
+
 	return rest.OK(schema.Object{
 		"version":        a.o.Dialect.Version(),
 		"sluice_version": version.Sluice(),

@@ -100,6 +100,7 @@ func (a *API) setLevel(c *rest.Call, reach levelReach) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	toPeers := reach != thisProcess && a.o.Cluster.Shared()
 	if a.o.LogLevel.Get() == level && !toPeers && reach != allNodes {
 		return rest.MessageResponse(http.StatusOK, "log level is already "+level), nil
@@ -108,6 +109,7 @@ func (a *API) setLevel(c *rest.Call, reach levelReach) (rest.Response, error) {
 	if err := a.setOwnLevel(change); err != nil {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, "unknown log level: "+level)
 	}
+
 	ctx, cancel := context.WithTimeout(c.Ctx, rest.CommandTimeout)
 	defer cancel()
 	failed := schema.Object{}
@@ -118,6 +120,7 @@ func (a *API) setLevel(c *rest.Call, reach levelReach) (rest.Response, error) {
 			}
 		}
 	}
+
 	if toPeers {
 		ctx, cancel := context.WithTimeout(c.Ctx, rest.CommandTimeout) // a silent node may have used up the first
 		defer cancel()
@@ -125,6 +128,7 @@ func (a *API) setLevel(c *rest.Call, reach levelReach) (rest.Response, error) {
 			failed["control_planes"] = err.Error()
 		}
 	}
+
 	body := schema.Object{"message": "log level changed"}
 	if len(failed) > 0 {
 		body["failed"] = failed

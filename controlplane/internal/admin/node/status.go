@@ -43,6 +43,7 @@ func (a *API) handleStatus(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	server := schema.Object{}
@@ -56,12 +57,14 @@ func (a *API) handleStatus(c *rest.Call) (rest.Response, error) {
 		},
 		"server": server,
 	}
+
 	reachable := a.storeHealth() == nil
 	if err := a.writeError(); err != nil {
 		body["database"] = schema.Object{"reachable": reachable, "error": err.Error()}
 	} else if !a.o.DBLess || !reachable {
 		body["database"] = schema.Object{"reachable": reachable}
 	}
+
 	if a.o.Position != nil {
 		if p, err := a.o.Position(); err == nil {
 			body["sluice"] = schema.Object{
@@ -73,6 +76,7 @@ func (a *API) handleStatus(c *rest.Call) (rest.Response, error) {
 			}
 		}
 	}
+
 	return rest.OK(body)
 }
 
@@ -185,6 +189,7 @@ func (a *API) ownMetrics(withEntities bool) []byte {
 			s.Revision = &p.Revision
 		}
 	}
+
 	if a.o.ControlPlanes != nil {
 		s.ControlPlanes = map[string]int{}
 		for _, m := range a.o.ControlPlanes() {
@@ -194,6 +199,7 @@ func (a *API) ownMetrics(withEntities bool) []byte {
 			}
 		}
 	}
+
 	text := []byte(s.Text())
 	if a.o.AppendMetrics != nil {
 		text = a.o.AppendMetrics(text)

@@ -70,6 +70,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 	if e.Role != Collection || e.Parent != nil {
 		responses["404"] = ref("responses/NotFound")
 	}
+
 	if !methodsWithoutBody[method] {
 		form := suffixNew
 		if method == http.MethodPatch {
@@ -80,6 +81,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 		responses["415"] = ref("responses/UnsupportedMediaType")
 		headers["X-Sluice-Revision"] = ref("headers/Revision")
 	}
+
 	switch {
 	case e.Role == Collection && method == http.MethodGet:
 		o["summary"] = "List " + kind
@@ -91,6 +93,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 			list = append(list, "plugin_name")
 		}
 		o["parameters"] = refs("parameters", append(list, "search", "sort_by", "sort_desc", "expand", "If-None-Match")...)
+
 		page := pageSchema(ref("schemas/" + kind))
 		page["properties"].(schema.Object)["names"] = schema.Object{
 			"type": "object", "additionalProperties": schema.Object{"type": []any{"string", "null"}},
@@ -120,6 +123,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 			responses["405"] = ref("responses/Error")
 			return
 		}
+
 		o["parameters"] = refs("parameters", "If-Match", "Wait", "Effect")
 		if kind == entity.Workspaces.Kind() {
 			o["parameters"] = []any{
@@ -235,6 +239,7 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 		e.Membership.describe(o, method, strings.HasSuffix(pattern, "}"))
 		return
 	}
+
 	o["tags"] = []any{tagNode}
 	o["summary"] = summaries[method+" "+pattern]
 	if o["summary"] == "" {
@@ -247,11 +252,13 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 		}
 		o["summary"] = verbs[method] + " " + strings.Trim(pattern, "/")
 	}
+
 	anything := schema.Object{"description": "Done.", "content": schema.Object{mediaJSON: schema.Object{"schema": schema.Object{}}}}
 	o["responses"] = schema.Object{"2XX": anything, "default": ref("responses/Error")}
 	if pattern == "/metrics" {
 		anything["content"] = schema.Object{"text/plain": schema.Object{"schema": schema.Object{"type": "string"}}}
 	}
+
 	if !methodsWithoutBody[method] {
 		o["requestBody"] = requestBody(schema.Object{})
 	}
@@ -267,6 +274,7 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 	if e.Response != nil {
 		anything["content"] = schema.Object{mediaJSON: schema.Object{"schema": e.Response}}
 	}
+
 	if pattern == "/clustering/release" {
 		o["parameters"] = []any{flagParameter("dry_run", "Release nothing, and return the nodes and the lost writes.")}
 	}
@@ -290,6 +298,7 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 			boolParameter("skip_consumers", "Leave consumers, their groups and what belongs to them alone."),
 		}
 	}
+
 	if slices.Contains([]string{
 		"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health",
 	}, pattern) && method == http.MethodGet {
@@ -300,6 +309,7 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 				"description": "Name or id of a service. Lists only the revisions that affected it.",
 			})
 		}
+
 		responses, _ := o["responses"].(schema.Object)
 		responses["200"] = schema.Object{
 			"description": "One page.",
@@ -338,6 +348,7 @@ func (s *Membership) describe(o schema.Object, method string, item bool) {
 	o["responses"] = responses
 	one := schema.Object{"schema": ref("schemas/" + member)}
 	revision := schema.Object{"X-Sluice-Revision": ref("headers/Revision")}
+
 	switch {
 	case method == http.MethodGet && item:
 		o["summary"] = "Get one of the " + member + ", when it is a member"

@@ -39,6 +39,7 @@ func Register(router *rest.Router, o Options) {
 		if o.NodeRequests != nil {
 			records = o.NodeRequests.Fleet(p)
 		}
+
 		for _, e := range p.Endpoints {
 			params := rest.ParamNames(e.Path)
 			router.Add(e.Path, map[string]rest.Handler{e.Method: func(c *rest.Call) (rest.Response, error) {
@@ -47,11 +48,13 @@ func Register(router *rest.Router, o Options) {
 						return rest.Response{}, err
 					}
 				}
+
 				ctx, cancel := context.WithTimeout(c.Ctx, cmp.Or(e.Timeout, rest.CommandTimeout))
 				defer cancel()
 				if workspace := c.WorkspaceFilter(); workspace != nil {
 					ctx = pdk.WithEndpointWorkspace(ctx, *workspace)
 				}
+
 				values := make(map[string]string, len(params))
 				for i, name := range params {
 					values[name] = c.Params[i]
@@ -61,6 +64,7 @@ func Register(router *rest.Router, o Options) {
 				if err != nil {
 					return rest.Response{}, fmt.Errorf("endpoint %s %s of plugin %s: %w", e.Method, e.Path, p.Name, err)
 				}
+
 				if body == nil && status >= http.StatusBadRequest {
 					return rest.HTMLResponse(status, http.StatusText(status)), nil
 				}

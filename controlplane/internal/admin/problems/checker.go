@@ -97,11 +97,13 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
+
 	nodes := c.o.Nodes()
 	members := c.o.ControlPlanes()
 	statuses := recentStatuses(c.o.Traffic)
 	own := c.controlPlaneProblems(members)
 	lost := c.knownLostWrites()
+
 	var r Report
 	err = c.view(ctx, math.MaxInt, func(q *search) {
 		q.checkAll()
@@ -115,6 +117,7 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
+
 	sortProblems(r.Problems)
 	counts := map[check]int{}
 	for _, p := range r.Problems {
@@ -174,6 +177,7 @@ func (c *Checker) replay(tx store.Tx) {
 	if c.index == nil || c.at == tx.Position() {
 		return
 	}
+
 	inspected := 0
 	err := tx.ChangeSets(c.at.Revision, func(set *store.ChangeSet) bool {
 		if set.Omitted || set.From != c.at {
@@ -185,6 +189,7 @@ func (c *Checker) replay(tx store.Tx) {
 			if s == nil && c.index.entities[r] == nil {
 				continue
 			}
+
 			inspected++
 			if inspected > maxInline {
 				return false
@@ -195,9 +200,11 @@ func (c *Checker) replay(tx store.Tx) {
 			c.index.remove(r)
 			c.index.add(s)
 		}
+
 		c.at = set.To
 		return true
 	})
+
 	if err != nil || c.at != tx.Position() {
 		c.index = nil
 	}

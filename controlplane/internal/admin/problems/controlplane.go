@@ -28,6 +28,7 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	if i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.Self }); i >= 0 {
 		self = memberEntity(&members[i])
 	}
+
 	if err := c.storeError(); err != nil {
 		found = append(found, storeUnwritable.at(self, "it cannot write its store: %v", err))
 	} else { // heartbeats go through the store's database
@@ -42,6 +43,7 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 				at.UTC().Format(time.RFC3339)))
 		}
 	}
+
 	if len(c.o.IgnoredStoreOptions) > 0 {
 		found = append(found, ignoredStoreOption.at(self, "in its store_url, %s", strings.Join(c.o.IgnoredStoreOptions, "; ")))
 	}
@@ -53,6 +55,7 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 			found = append(found, kongChanged.at(self, "%s", difference))
 		}
 	}
+
 	if c.o.OverwrittenBy != nil {
 		if setting := c.o.OverwrittenBy(); setting != "" {
 			found = append(found, startUndoesWrites.at(self, "it has accepted writes, but each start replaces a workspace with %s", setting))
@@ -61,9 +64,11 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	if c.o.ReloadFailed != nil && c.o.ReloadFailed() {
 		found = append(found, fileNotLoaded.at(self, "the last reload of declarative_config failed, so it keeps the previous configuration"))
 	}
+
 	if c.o.Kubernetes == nil {
 		return found
 	}
+
 	k := c.o.Kubernetes()
 	if k.Behind {
 		found = append(found, kubernetesBehind.at(self, "its Kubernetes controller is not in sync"))

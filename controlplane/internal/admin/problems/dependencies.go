@@ -41,6 +41,7 @@ func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster
 			}
 		}
 	}
+
 	for _, n := range nodes {
 		add(n.Report.Dependencies)
 	}
@@ -49,6 +50,7 @@ func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster
 			add(members[i].Dependencies)
 		}
 	}
+
 	for name, d := range failures {
 		server := Entity{Kind: kindDependencies, ID: name, Name: name}
 		state, fix := describeFault(d)

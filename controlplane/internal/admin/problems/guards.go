@@ -39,6 +39,7 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	if o["log_only"] == true || plugins.Role(name) == pdk.RoleOptional {
 		return
 	}
+
 	traits := plugins.Declared(name).Traits
 	scope := entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
 	condition := text(o, "condition")
@@ -55,12 +56,14 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {
 		g.filter = maphash.String(seed, condition+"\n"+trigger)
 	}
+
 	s.guard = g
 	s.public = allows(o, openAuthentication)
 	s.groups = append(s.groups, groupOf(guardsOn, g.owner+s.scope()))
 	if named := cmp.Or(s.route, s.service); named != "" {
 		s.groups = append(s.groups, groupOf(guardsNaming, named))
 	}
+
 	if g.filter != 0 && !g.mayHide {
 		on := partialOn
 		if g.owner != "" {

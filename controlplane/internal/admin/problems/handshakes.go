@@ -27,6 +27,7 @@ func (q *search) checkHandshakes(nodes []*nodelist.NodeInfo, members []cluster.M
 			if expired && !f.Joined {
 				continue // memberTLSProblems reports it
 			}
+
 			p := handshakeFailed.at(Entity{Kind: kindNodes, ID: f.IP, Name: f.IP}, "it cannot connect: %s", f.Reason)
 			if f.Joined {
 				p.Fix = rejoinFix
@@ -34,6 +35,7 @@ func (q *search) checkHandshakes(nodes []*nodelist.NodeInfo, members []cluster.M
 			found = append(found, p)
 		}
 	}
+
 	cutOff := map[string]bool{}
 	for _, n := range nodes {
 		cutOff[n.ID] = failing[handshake.Peer{IP: n.IP, Joined: n.Joined}]
@@ -43,5 +45,6 @@ func (q *search) checkHandshakes(nodes []*nodelist.NodeInfo, members []cluster.M
 			p.Fix = "TLS handshakes from a disconnected node's address fail. Solve that address's problem first."
 		}
 	}
+
 	q.found = append(q.found, mergeNodes(found)...)
 }

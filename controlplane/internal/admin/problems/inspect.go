@@ -101,16 +101,19 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	if def == nil || !c.needsInspection(r.kind, body) {
 		return nil, nil
 	}
+
 	o, err := schema.DecodeObject(body)
 	if err != nil {
 		return nil, nil // data planes report it as held back
 	}
+
 	s := &summary{ref: ref{def.Kind(), strings.Clone(r.id)}, workspace: text(o, schema.WorkspaceID), route: text(o, "route.id"), service: text(o, "service.id")}
 	c.findTolerated(s, def, o)
 	if o["enabled"] == false {
 		s.disabled = true
 		return s, o
 	}
+
 	if r.kind == kindPlugins || o["consumer"] == nil || mayBreakRules(def.Schema, body) { // credentials are too many to keep all their references
 		s.applyRules(def.Schema, o)
 	}
@@ -119,6 +122,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 			s.report(needsStore, "the control plane is stateless, so each takeover loses %s", what)
 		}
 	}
+
 	switch r.kind {
 	case kindRoutes:
 		s.inspectRoute(o)
@@ -140,6 +144,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	case kindCertificates, kindCACertificates:
 		s.validity = validityOf(o)
 	}
+
 	if def.Hints != nil {
 		s.addHints(def, o)
 	}

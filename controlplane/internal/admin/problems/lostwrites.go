@@ -45,6 +45,7 @@ func (q *search) checkLostWrites(r lostwrites.Report) {
 		message += " (their list is incomplete: " + r.Err.Error() + ")"
 		q.incomplete = true
 	}
+
 	var held []*Problem
 	for i := range r.Nodes {
 		held = append(held, writesLost.at(Entity{Kind: kindNodes, ID: r.Nodes[i].ID, Name: r.Nodes[i].Hostname}, "%s", message))
@@ -53,10 +54,12 @@ func (q *search) checkLostWrites(r lostwrites.Report) {
 	if r.Err != nil && len(held) == 0 {
 		q.found = append(q.found, writesLost.at(Entity{Kind: kindControlPlanes}, "the list of the writes that its store has lost is incomplete: %v", r.Err))
 	}
+
 	for i, w := range r.Writes {
 		if slices.Contains(texts(w.Entity["tags"]), allowTag+string(writesLost)) {
 			continue
 		}
+
 		var p *Problem
 		def := q.kinds.ByKind(w.Kind)
 		switch {
@@ -68,6 +71,7 @@ func (q *search) checkLostWrites(r lostwrites.Report) {
 			q.incomplete = true
 			continue
 		}
+
 		p.rank = 1 + i
 		if def != nil && def.Schema.Runtime { // sessions and tokens are many, and expire
 			p.rank += len(r.Writes)

@@ -26,6 +26,7 @@ type position struct {
 func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 	perConsumer := o["consumer"] != nil || o["consumer_group"] != nil
 	s.needsConsumer = s.needsConsumer || perConsumer
+
 	s.position.name = text(o, "name")
 	switch {
 	case p != nil && o["ordering"] == nil:
@@ -35,6 +36,7 @@ func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 	default:
 		s.position.priority = math.MaxInt
 	}
+
 	s.position.perConsumer = perConsumer
 	s.position.builtIn = s.position.priority
 	if p != nil {
@@ -46,6 +48,7 @@ func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 			After:  map[string][]string{entity.OrderedPhase: texts(schema.Get(o, "ordering.after.access"))},
 		}
 	}
+
 	if !s.needsConsumer && mayAuthenticate(p) {
 		s.groups = []group{groupOf(loginsOn, s.scope()), groupOf(loginsIn, s.workspace)}
 	}

@@ -152,6 +152,7 @@ func (c *Call) authenticate(t *Router, attrs *access.Attributes) (*access.Princi
 	if t.local && !asksForToken {
 		return (&access.Token{Name: who.Request.UserName, Role: access.Admin}).Principal(), nil
 	}
+
 	p, err := c.identify(attrs)
 	if p != nil {
 		who.Request.UserID, who.Request.UserName = p.ID, p.Name
@@ -165,12 +166,14 @@ func (c *Call) authenticate(t *Router, attrs *access.Attributes) (*access.Princi
 	case p == nil && !errors.Is(err, access.ErrNoToken) && !errors.Is(err, access.ErrUnknown):
 		return nil, err
 	}
+
 	// Only failures are throttled: a valid token from the same address is never delayed.
 	who.DenyReason = err.Error()
 	address, _ := netip.ParseAddr(who.Request.ClientIP)
 	if !errors.Is(err, access.ErrNoToken) && !s.throttle.Delay(c.Ctx, address) {
 		return nil, ResponseError{s.throttledResponse(who, address)}
 	}
+
 	m := MessageResponse(http.StatusUnauthorized, msgBadCredentials)
 	m.Header = [][2]string{{"WWW-Authenticate", "Bearer"}}
 	return nil, ResponseError{m}

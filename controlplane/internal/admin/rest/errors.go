@@ -87,6 +87,7 @@ func ClientErrorResponse(err error) (Response, bool) {
 		isManaged *catalog.ManagedError
 		tooNew    *skew.Error
 	)
+
 	switch {
 	case errors.As(err, &isManaged):
 		body := schema.Object{"message": isManaged.Message}

@@ -91,6 +91,7 @@ func (c *Call) Precondition() (func(now schema.Object) error, error) {
 	if len(match) == 0 && len(noneMatch) == 0 {
 		return nil, nil
 	}
+
 	wanted, err := parseETags(headerIfMatch, strings.Join(match, ","))
 	if err != nil {
 		return nil, err
@@ -99,6 +100,7 @@ func (c *Call) Precondition() (func(now schema.Object) error, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return func(now schema.Object) error {
 		if now == nil {
 			if len(match) > 0 {
@@ -106,6 +108,7 @@ func (c *Call) Precondition() (func(now schema.Object) error, error) {
 			}
 			return nil
 		}
+
 		tag, err := entityTag(now)
 		if err != nil {
 			return err
@@ -119,6 +122,7 @@ func (c *Call) Precondition() (func(now schema.Object) error, error) {
 		default:
 			return nil
 		}
+
 		failed := MessageResponse(http.StatusPreconditionFailed, reason)
 		failed.Header = [][2]string{{HeaderETag, tag}}
 		return ResponseError{failed}

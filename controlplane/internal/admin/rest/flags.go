@@ -54,6 +54,7 @@ func (c *Call) ParseFlags(e *Endpoint) error {
 	if err != nil {
 		return NewError(http.StatusBadRequest, "cannot parse the query: "+err.Error())
 	}
+
 	accepted := e.Parameters[c.Request.Method]
 	var ignored []string
 	for _, name := range slices.Sorted(maps.Keys(query)) {
@@ -73,6 +74,7 @@ func (c *Call) ParseFlags(e *Endpoint) error {
 			ignored = append(ignored, name)
 		}
 	}
+
 	c.warnOfIgnored(ignored)
 	return c.refuseMisplacedDryRun(e)
 }

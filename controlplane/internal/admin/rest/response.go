@@ -84,6 +84,7 @@ func (out Response) write(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(out.Status)
 		return
 	}
+
 	if s, ok := out.Body.(Stream); ok {
 		out.Body = RawStream{ContentType: ContentTypeJSON, Write: s.WriteJSON}
 	}
@@ -91,6 +92,7 @@ func (out Response) write(w http.ResponseWriter, r *http.Request) {
 		writeStream(w, r, out.Status, s)
 		return
 	}
+
 	contentType, body := ContentTypeJSON, []byte(nil)
 	switch b := out.Body.(type) {
 	case SharedBody:
@@ -105,6 +107,7 @@ func (out Response) write(w http.ResponseWriter, r *http.Request) {
 			out.Status, body = http.StatusInternalServerError, []byte(`{"message":"`+MsgUnexpected+`"}`)
 		}
 	}
+
 	tag := out.etag(body)
 	if out.entity && r.Header.Get("Origin") != "" {
 		h.Set("Access-Control-Expose-Headers", HeaderETag) // the web UI sends it back in If-Match
@@ -114,6 +117,7 @@ func (out Response) write(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
+
 	if len(body) >= minCompressSize && acceptsGzip(r.Header) {
 		if compressed, ok := compress(body); ok {
 			h.Set("Content-Encoding", encodingGzip)
@@ -124,6 +128,7 @@ func (out Response) write(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
+
 	if tag != "" {
 		h.Set(HeaderETag, tag)
 	}

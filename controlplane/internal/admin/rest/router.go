@@ -68,12 +68,14 @@ func (t *Router) Add(pattern string, methods map[string]Handler) {
 		}
 		s = next
 	}
+
 	if s.endpoint == nil {
 		s.endpoint = &Endpoint{Pattern: pattern, Methods: map[string]Handler{}}
 		at, _ := slices.BinarySearchFunc(t.Paths, pattern, comparePaths)
 		t.Paths = slices.Insert(t.Paths, at, pattern)
 		t.Endpoints = slices.Insert(t.Endpoints, at, s.endpoint)
 	}
+
 	for method, h := range methods {
 		if s.endpoint.Methods[method] != nil {
 			panic("duplicate Admin API endpoint " + method + " " + pattern)

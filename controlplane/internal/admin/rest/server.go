@@ -129,11 +129,13 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 			out = MessageResponse(http.StatusInternalServerError, MsgUnexpected)
 		}
 	}()
+
 	if r.Method == http.MethodTrace {
 		m := HTMLResponse(http.StatusMethodNotAllowed, "Not Allowed")
 		m.bare, m.Header = true, [][2]string{{"Connection", "close"}}
 		return m
 	}
+
 	c := &Call{server: s, Writer: w, Request: r, Ctx: r.Context(), Caller: who, Local: t.local}
 	e, found := c.matchEndpoint(t)
 	workspaceErr := c.resolveWorkspace() // reported after authorization, to hide which workspaces exist
@@ -145,6 +147,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 	if !found || len(e.Methods) == 0 && r.Method != http.MethodOptions {
 		return MessageResponse(http.StatusNotFound, "Not found")
 	}
+
 	handle := e.Methods[r.Method]
 	switch {
 	case handle != nil:
@@ -157,12 +160,14 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 		m.Header = [][2]string{{"Allow", e.allow}}
 		return m
 	}
+
 	if HasTooManyArguments(r.URL.RawQuery) {
 		return MessageResponse(http.StatusBadRequest, MsgTooManyArguments)
 	}
 	if workspaceErr != nil {
 		return s.errorResponse(r, workspaceErr)
 	}
+
 	if err := c.decompress(); err != nil {
 		return s.errorResponse(r, err)
 	}
@@ -172,6 +177,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 	if err := c.checkContentType(); err != nil {
 		return s.errorResponse(r, err)
 	}
+
 	if err := c.parseWait(); err != nil {
 		return s.errorResponse(r, err)
 	}
@@ -181,12 +187,14 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 	if err := c.ParseFlags(e); err != nil {
 		return s.errorResponse(r, err)
 	}
+
 	if c.Flags[FlagDryRun] && e.Transactional {
 		handle = s.o.DryRun(handle)
 	}
 	if s.o.Middleware != nil {
 		handle = s.o.Middleware(handle)
 	}
+
 	out, err := handle(c)
 	if err != nil {
 		return c.HandlerErrorResponse(err)

@@ -24,6 +24,7 @@ func (a *api) show(c *rest.Call) (rest.Response, error) {
 	for name := range c.Request.URL.Query() {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, name+": unknown field")
 	}
+
 	consumer, err := c.FindEntity(entity.Consumers, c.Params[0])
 	if err != nil {
 		return rest.Response{}, err
@@ -32,6 +33,7 @@ func (a *api) show(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	ctx, cancel := context.WithTimeout(c.Ctx, ledgerTimeout)
 	defer cancel()
 	id := idOf(consumer)
@@ -43,6 +45,7 @@ func (a *api) show(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, a.unavailable(err)
 	}
+
 	var credentialIDs []string
 	for _, credential := range credentials {
 		credentialIDs = append(credentialIDs, idOf(credential))
@@ -50,6 +53,7 @@ func (a *api) show(c *rest.Call) (rest.Response, error) {
 			credential["last_used_at"] = at
 		}
 	}
+
 	out := renderDays(daily)
 	out["consumer"] = pick(consumer, "id", "username", "custom_id")
 	out["credentials"] = credentials

@@ -76,6 +76,7 @@ func (a *api) page(ctx context.Context, c *rest.Call, q usage.Query, s selection
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	out := rest.Response{Status: http.StatusOK, Body: body}
 	if more {
 		offset := strconv.Itoa(q.Offset + q.Size)
@@ -84,6 +85,7 @@ func (a *api) page(ctx context.Context, c *rest.Call, q usage.Query, s selection
 		body["next"] = next
 		out.Header = [][2]string{{"Link", "<" + next + `>; rel="next"`}}
 	}
+
 	if asCSV {
 		var text strings.Builder // which never fails
 		_ = writeCSVHeader(&text)
@@ -91,6 +93,7 @@ func (a *api) page(ctx context.Context, c *rest.Call, q usage.Query, s selection
 		out.Body = rest.RawBody{ContentType: contentTypeCSV, Content: text.String()}
 		return out, nil
 	}
+
 	data := []any{}
 	for _, row := range named {
 		entry := renderRequests(row.requests)

@@ -60,6 +60,7 @@ func parseQuery(query url.Values, today usage.Day, kept usage.Horizon) (q usage.
 			err = badParameter(name, "unknown field")
 		}
 	}
+
 	if err == nil && q.From > q.To {
 		err = badParameter("from", "must not be after %s", q.To)
 	}

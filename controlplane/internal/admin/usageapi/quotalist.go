@@ -30,6 +30,7 @@ func (a *api) listQuotas(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+
 	unrestricted := c.RootCatalog().In(c.WorkspaceID) // a rule may know a consumer by a name that the caller must not see
 	visible := visibilityOf(c)
 	var reads []*quotaRead
@@ -44,6 +45,7 @@ func (a *api) listQuotas(c *rest.Call) (rest.Response, error) {
 		if !visible.showsCounts(consumer) {
 			continue
 		}
+
 		credentials, err := a.listCredentials(c, consumer)
 		if err != nil {
 			return rest.Response{}, err
@@ -54,7 +56,9 @@ func (a *api) listQuotas(c *rest.Call) (rest.Response, error) {
 		}
 		reads = append(reads, read)
 	}
+
 	a.askNodes(c.Ctx, c, reads)
+
 	data := []any{}
 	plugins := newPluginDescriber(c)
 	for _, read := range reads {

@@ -61,11 +61,13 @@ func (a *api) readShares(ctx context.Context, c *rest.Call, rows []namedRow) (sh
 		return nil, 0, rest.NewError(http.StatusServiceUnavailable, "too many lists are being sorted by quota")
 	}
 	defer release()
+
 	rows = slices.DeleteFunc(slices.Clone(rows), func(row namedRow) bool { return row.deleted })
 	unread = len(rows)
 	shares = map[string]float64{}
 	plugins := newPluginDescriber(c)
 	end := time.Now().Add(rankingTime)
+
 	for batch := range slices.Chunk(rows, rankingBatch) {
 		if time.Now().After(end) || ctx.Err() != nil {
 			break
@@ -74,6 +76,7 @@ func (a *api) readShares(ctx context.Context, c *rest.Call, rows []namedRow) (sh
 		if err != nil {
 			return nil, 0, err
 		}
+
 		for _, read := range reads {
 			if read.unknown == "" {
 				unread--

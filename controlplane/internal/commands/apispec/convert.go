@@ -76,6 +76,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 	if _, err := parseServer(&openapi3.Server{URL: o.Server}, ""); err != nil {
 		return nil, nil, fmt.Errorf("--%w", err)
 	}
+
 	root, err := openapi.Parse(string(text), true)
 	if err != nil {
 		return nil, nil, err
@@ -85,6 +86,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 	if err != nil {
 		return nil, nil, err
 	}
+
 	c := &converter{o: o, document: d, out: object{"_format_version": "3.0"}, names: map[string]bool{}}
 	if isSwagger(root) {
 		c.completeSwagger()
@@ -92,6 +94,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 	if len(o.SelectTags) > 0 {
 		c.out["_info"] = object{"select_tags": o.SelectTags}
 	}
+
 	top, err := c.documentScope()
 	if err != nil {
 		return nil, nil, err
@@ -109,6 +112,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 			return nil, nil, errorAt(fmt.Errorf("%s %s: %w", op.Method, op.Path, err), "paths", op.Path, strings.ToLower(op.Method))
 		}
 	}
+
 	if o.MCP {
 		if err := c.addMCPRoute(top); err != nil {
 			return nil, nil, fmt.Errorf("--mcp: %w", err)
@@ -117,6 +121,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 	if err := c.embedDocuments(); err != nil {
 		return nil, nil, err
 	}
+
 	if n := len(c.unprotected); n > 0 {
 		c.warn("the gateway does not enforce the security of %d of %d operations, such as %s; add a plugin, such as x-kong-plugin-key-auth",
 			n, len(d.Operations), c.unprotected[0])

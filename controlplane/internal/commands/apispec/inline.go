@@ -59,16 +59,19 @@ func (in *inliner) inline(node any) any {
 		}
 		return in.inline(child), true
 	})
+
 	fields, ok := node.(object)
 	if !ok {
 		return node
 	}
+
 	// Without the discriminator, or with a reference cut off, several branches may match.
 	if fields["oneOf"] != nil && fields["anyOf"] == nil {
 		fields["anyOf"] = fields["oneOf"]
 		delete(fields, "oneOf")
 	}
 	removeReadOnly(fields)
+
 	ref, ok := fields["$ref"].(string)
 	if !ok {
 		return fields

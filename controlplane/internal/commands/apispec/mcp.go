@@ -82,10 +82,12 @@ func (c *converter) newTool(op *Operation) (object, error) {
 			return nil, errorAt(fmt.Errorf("%s: expected a string, got %v", key, op.Extensions[key]), key)
 		}
 	}
+
 	tool := object{
 		"name": c.uniqueName("tools", texts[toolName]), "description": texts[toolDescription], "method": op.Method, "path": op.Path,
 		"annotations": object{"title": cmp.Or(op.Summary, title), "read_only_hint": op.Method == http.MethodGet},
 	}
+
 	parameters := slices.DeleteFunc(slices.Clone(op.AllParameters), func(p *openapi3.Parameter) bool {
 		return p.In == openapi3.ParameterInHeader && slices.Contains(ignoredHeaders, strings.ToLower(p.Name))
 	})
@@ -100,6 +102,7 @@ func (c *converter) newTool(op *Operation) (object, error) {
 	if op.RequestBody != nil {
 		tool["request_body"] = op.RequestBody.Value
 	}
+
 	tool, err := schema.DecodeObject([]byte(embed(tool, "")))
 	if err != nil {
 		return nil, err
@@ -109,6 +112,7 @@ func (c *converter) newTool(op *Operation) (object, error) {
 	if in.err != nil {
 		return nil, in.err
 	}
+
 	// Decoding undoes the escaping of decK's templates, so a space disables them.
 	return schema.DecodeObject([]byte(strings.ReplaceAll(text, `\u0024{{`, `\u0024 {{`)))
 }

@@ -31,6 +31,7 @@ func (c *converter) addRoute(top, path *scope, op *Operation) error {
 	if id := slug(op.OperationID, "-"); id != "" && givenName(op.Extensions) == "" {
 		name = top.name + "_" + id
 	}
+
 	extensions := maps.Clone(op.Extensions)
 	for _, key := range []string{toolExclude, toolName, toolDescription} {
 		delete(extensions, key)
@@ -43,6 +44,7 @@ func (c *converter) addRoute(top, path *scope, op *Operation) error {
 	if err != nil {
 		return err
 	}
+
 	pattern, captures := c.pathRegex(op)
 	route := merged(object{"strip_path": false}, s.defaults[routeDefaults])
 	maps.Copy(route, object{"name": s.name, "methods": []string{op.Method}, "paths": []string{"~" + pattern}})
@@ -51,12 +53,14 @@ func (c *converter) addRoute(top, path *scope, op *Operation) error {
 	if err != nil {
 		return err
 	}
+
 	if plugin := s.plugins[validator]; plugin != nil {
 		s.routePlugins[validator], err = c.completeValidator(plugin, op, captures)
 		if err != nil {
 			return err
 		}
 	}
+
 	s.serviceOwner.paths = append(s.serviceOwner.paths, op.Path)
 	c.addPlugins(route, s.routePlugins, &scope{paths: []string{op.Path}})
 	c.add(service, "routes", route)

@@ -83,6 +83,7 @@ func (c *converter) completeValidator(plugin object, op *Operation, captures map
 			c.warn("request-validator does not check the cookie %q; --validate does", p.Name)
 			continue
 		}
+
 		parameter, err := c.validatorParameter(p)
 		if err != nil {
 			return nil, fmt.Errorf("parameter %q: %w", p.Name, err)
@@ -93,9 +94,11 @@ func (c *converter) completeValidator(plugin object, op *Operation, captures map
 		parameters = append(parameters, parameter)
 		config["parameter_schema"] = parameters
 	}
+
 	if err := c.describeBody(config, op.RequestBody); err != nil {
 		return nil, fmt.Errorf("requestBody: %w", err)
 	}
+
 	given, _ := plugin["config"].(object)
 	if given["body_schema"] == nil { // which is in Kong's notation by default
 		config["version"] = "draft4"
@@ -105,11 +108,13 @@ func (c *converter) completeValidator(plugin object, op *Operation, captures map
 	} else if text, _ := given["body_schema"].(string); strings.HasPrefix(text, "{") {
 		config["version"] = "draft4"
 	}
+
 	for name, v := range given {
 		if v != nil {
 			config[name] = v
 		}
 	}
+
 	if config["body_schema"] == nil && config["parameter_schema"] == nil {
 		if given["allowed_content_types"] == nil {
 			return nil, nil

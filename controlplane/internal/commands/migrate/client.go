@@ -122,11 +122,13 @@ func (c *client) list(ctx context.Context, path string, visit func(object) error
 		if page.Data == nil {
 			return true, fmt.Errorf("GET %s: the response has no data array", path)
 		}
+
 		for _, o := range page.Data {
 			if err := visit(o); err != nil {
 				return true, err
 			}
 		}
+
 		if page.Offset == "" && page.Next == "" {
 			return true, nil
 		}
@@ -136,6 +138,7 @@ func (c *client) list(ctx context.Context, path string, visit func(object) error
 		if page.Offset == "" || seen[page.Offset] {
 			return true, fmt.Errorf("GET %s: pagination does not advance", path)
 		}
+
 		seen[page.Offset] = true
 		query.Set("offset", page.Offset)
 	}

@@ -23,10 +23,12 @@ func (m *migration) readDatabase(ctx context.Context) (from source, err error) {
 	if err != nil {
 		return from, err
 	}
+
 	from = source{errors: kong.Errors, warnings: kong.Warnings, version: kong.Record.Version}
 	if from.version == "3.14" { // a lower bound, and 3.15 reads conditions differently
 		from.version = ""
 	}
+
 	wasCopied := stored.Record.ID != "" && stored.Record.ID == kong.Record.ID
 	copiesTwice := wasCopied && !m.Replace && m.Output == ""
 	switch {
@@ -53,6 +55,7 @@ func (m *migration) readDatabase(ctx context.Context) (from source, err error) {
 			}
 		}
 	}
+
 	err = m.addWorkspaces(&from, kong)
 	return from, err
 }

@@ -38,6 +38,7 @@ func readKong(ctx context.Context, o Options, collections []collection) (from so
 		return from, err
 	}
 	defer c.http.CloseIdleConnections()
+
 	var node struct {
 		Version       string
 		Configuration map[string]any
@@ -49,17 +50,20 @@ func readKong(ctx context.Context, o Options, collections []collection) (from so
 		return from, fmt.Errorf("%s is not Kong's Admin API: GET / has no version", c.base.Redacted())
 	}
 	verdict.PrintLine(o.Progress, "Reading Kong %s at %s", node.Version, c.base.Redacted())
+
 	// The Admin API returns passwords already hashed.
 	document := map[string]any{"_format_version": "3.0", "_transform": false}
 	if isBeforeKong3(node.Version) {
 		document["_format_version"] = "2.1" // before Kong 3.0, regex paths have no ~ prefix
 	}
+
 	d := &kongDump{client: c, progress: o.Progress, entities: map[string][]json.RawMessage{}}
 	d.conditions.version, from.version = node.Version, node.Version
 	workspace := cmp.Or(o.Workspace, "default")
 	if workspace != "default" {
 		d.root, document["_workspace"] = "/"+url.PathEscape(workspace), workspace
 	}
+
 	for _, col := range collections {
 		if col.Kind == "filter_chains" && node.Configuration["wasm"] == false {
 			continue // the endpoint responds with 400
@@ -75,6 +79,7 @@ func readKong(ctx context.Context, o Options, collections []collection) (from so
 			verdict.PrintLine(o.Progress, "  %s: %d", col.Kind, n)
 		}
 	}
+
 	for kind, list := range d.entities {
 		document[kind] = list
 	}

@@ -23,12 +23,14 @@ func printKubernetes(o Options, r *kubecheck.Result) {
 			verdict.PrintLine(o.Report, "  %s", note)
 		}
 	}
+
 	if o.All || o.Values == "" {
 		printValues(o, "Helm values to run beside the old controller (--values FILE writes them):", r.Values)
 	}
 	if o.All || o.TakeoverValues == "" {
 		printValues(o, "Helm values to add once the old controller has stopped (--takeover-values FILE writes them):", r.TakeoverValues)
 	}
+
 	if o.All && len(r.UnreadKinds) > 0 {
 		verdict.PrintLine(o.Report, "Kinds that Sluice does not read: %s", formatCounts(r.UnreadKinds))
 	}
@@ -38,6 +40,7 @@ func printKubernetes(o Options, r *kubecheck.Result) {
 	if !o.All {
 		verdict.PrintLine(o.Report, "--all also lists what is served and carried over.")
 	}
+
 	var counts []string
 	for _, verdict := range kubecheck.Verdicts {
 		counts = append(counts, fmt.Sprintf("%d %s", r.Counts[verdict], verdict))
@@ -80,6 +83,7 @@ func printGroup(o Options, group []*kubecheck.Checked) {
 		}
 		verdict.PrintLine(o.Report, "%s: %s %s", object.Verdict, object.Kind, name)
 	}
+
 	object := group[0]
 	for i, f := range object.Findings {
 		verdict.PrintLine(o.Report, "  %s", f.Message)
@@ -87,6 +91,7 @@ func printGroup(o Options, group []*kubecheck.Checked) {
 			verdict.PrintLine(o.Report, "    fix: %s", f.Fix)
 		}
 	}
+
 	if !o.All {
 		return
 	}

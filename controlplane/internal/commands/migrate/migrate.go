@@ -124,6 +124,7 @@ func (m *migration) run(ctx context.Context) error {
 	if err != nil || from.isSettled {
 		return err
 	}
+
 	verdict.PrintLine(m.Progress, "Checking the configuration")
 	r := request{
 		DryRun: true, Replace: m.Replace, SkipPlugins: m.SkipPlugins, KongVersion: cmp.Or(from.version, m.KongVersion),
@@ -133,6 +134,7 @@ func (m *migration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if err := m.writeOutput(from.documents, checked.Cleaned); err != nil {
 		return fmt.Errorf("--output: %w", err)
 	}
@@ -140,6 +142,7 @@ func (m *migration) run(ctx context.Context) error {
 	if err := m.report(&from, &checked); err != nil {
 		return err
 	}
+
 	switch {
 	case len(checked.Errors) > 0 && m.Output != "":
 		return blockedError("fix the errors above in " + m.Output + " before you load it")
@@ -155,6 +158,7 @@ func (m *migration) run(ctx context.Context) error {
 	case checked.DBLess:
 		return errDBLess
 	}
+
 	verdict.PrintLine(m.Progress, "Copying %d entities", checked.Created+checked.Updated)
 	r.DryRun = false
 	return m.copy(ctx, r, &from)

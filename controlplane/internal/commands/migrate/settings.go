@@ -17,6 +17,7 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 	if err != nil {
 		return nil, nil, err
 	}
+
 	type supported struct {
 		settings.Key
 		defaults *settings.Settings
@@ -31,9 +32,11 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 	}
 	add(settings.DataPlane, data)
 	add(settings.ControlPlane, control)
+
 	values := flattenSettings(configuration)
 	given := maps.Clone(values)
 	maps.DeleteFunc(given, func(name, _ string) bool { return isGeneratedSetting(name, values) })
+
 	reported := map[string]bool{}
 	for _, f := range settings.Review(given) {
 		reported[f.Key] = true
@@ -43,6 +46,7 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 		}
 		unsupported = append(unsupported, line)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		k, ok := known[name]
 		text := values[name]
@@ -60,6 +64,7 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 			}
 		}
 	}
+
 	return unsupported, changed, nil
 }
 

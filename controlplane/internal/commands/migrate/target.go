@@ -93,16 +93,19 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	if r.WantsCleaned {
 		out.Cleaned = map[string]json.RawMessage{}
 	}
+
 	stale := leftovers{version: r.KongVersion, luaPlugins: t.LuaPlugins, dropped: map[string]bool{}, cleaned: out.Cleaned}
 	isOld := isBeforeKong3(r.KongVersion)
 	ignoresV1 := isOld && t.Settings.String("router_flavor") != string(entity.Traditional)
 	v1 := v1Routes{servicePaths: map[string]string{}}
+
 	m := declarative.Migration{DryRun: r.DryRun, Replace: r.Replace, Keep: func(kind string, o schema.Object) bool {
 		name, _ := o["name"].(string)
 		if kind == "plugins" && slices.Contains(r.SkipPlugins, name) {
 			skipped[name]++
 			return false
 		}
+
 		if r.FromTables || isOld {
 			stale.clean(t.Kinds.ByKind(kind).Schema, o)
 		}
@@ -114,10 +117,12 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 			used.add(name, o, t.Problems.LuaChunks(o))
 			adapted.adaptDeclared(o)
 		}
+
 		encrypted = append(encrypted, keyringErrors(kind, o)...)
 		out.Counts[kind]++
 		return true
 	}}
+
 	var change problems.Change
 	if r.DryRun {
 		change = t.Problems.Draft()
@@ -131,6 +136,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	if err != nil {
 		return out, err
 	}
+
 	if hasKeysets {
 		out.Warnings = append(out.Warnings, keysetsWarning)
 	}
@@ -143,6 +149,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	for _, name := range r.SkipPlugins {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("plugin %q: %d left out by --skip-plugins", name, skipped[name]))
 	}
+
 	if !r.DryRun {
 		return out, nil
 	}

@@ -50,6 +50,7 @@ func adminTransport(s *settings.Settings) (*http.Transport, string, error) {
 	if len(listeners) == 0 {
 		return nil, "", errors.New("a control plane is running, but admin_listen is off")
 	}
+
 	l := listeners[0]
 	for _, other := range listeners {
 		if !other.TLS {
@@ -57,6 +58,7 @@ func adminTransport(s *settings.Settings) (*http.Transport, string, error) {
 			break
 		}
 	}
+
 	address := l.Address
 	if l.Network != "unix" {
 		host := l.IP
@@ -65,6 +67,7 @@ func adminTransport(s *settings.Settings) (*http.Transport, string, error) {
 		}
 		address = net.JoinHostPort(host, strconv.Itoa(l.Port))
 	}
+
 	transport := dial.NewTransport(0)
 	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return dial.Dialer{Timeout: 5 * time.Second}.DialContext(ctx, l.Network, address)
@@ -72,6 +75,7 @@ func adminTransport(s *settings.Settings) (*http.Transport, string, error) {
 	if !l.TLS {
 		return transport, "http://admin", nil
 	}
+
 	// Pin the certificate: the server must present one of those in admin_ssl_cert.
 	pairs, err := state.AdminCertificates(s, s.Path("prefix"))
 	if err != nil {

@@ -186,6 +186,7 @@ func runViaAPI(ctx context.Context, call func(ctx context.Context, method, path 
 		if err != nil {
 			return err
 		}
+
 		in := map[string]any{"name": request.Name, "role": request.Role}
 		for name, value := range map[string]string{"workspace": request.Workspace, "comment": request.Comment} {
 			if value != "" {
@@ -197,6 +198,7 @@ func runViaAPI(ctx context.Context, call func(ctx context.Context, method, path 
 		}
 		body, method, path = in, http.MethodPost, "/admin-tokens"
 	}
+
 	var response struct {
 		Token string     `json:"token"`
 		Data  []tokenRow `json:"data"`
@@ -204,6 +206,7 @@ func runViaAPI(ctx context.Context, call func(ctx context.Context, method, path 
 	if err := call(ctx, method, path, body, &response); err != nil {
 		return err
 	}
+
 	switch c.verb {
 	case "list":
 		return printTokens(response.Data, out)

@@ -41,12 +41,14 @@ func Backup(ctx context.Context, s *settings.Settings, file string, out io.Write
 	default:
 		return fmt.Errorf("backup: %w", err)
 	}
+
 	if file == stdio {
 		if _, err = io.Copy(out, from); err != nil {
 			err = fmt.Errorf("backup: the output is incomplete: %w", explainCutOff(err))
 		}
 		return errors.Join(err, from.Close())
 	}
+
 	err = atomicfile.CreateFunc(file, 0o600, func(w io.Writer) error {
 		if _, err := io.Copy(w, from); err != nil {
 			return explainCutOff(err)
@@ -120,10 +122,12 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 		return fmt.Errorf("restore: %w", err)
 	}
 	defer func() { _ = in.Close() }()
+
 	backup, err := readBackup(ctx, in)
 	if err != nil {
 		return fmt.Errorf("restore: read the backup: %w", err)
 	}
+
 	backend, err := state.Backend(s, nil)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
@@ -136,6 +140,7 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
+
 	var theirs identity.Snapshot
 	restored, err := backend.Restore(ctx, backup.store, store.Replacing(record.Lineage()), func(tx store.WriteTx) (err error) {
 		theirs, err = identity.ReadSnapshot(tx)
@@ -150,12 +155,14 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 	if err != nil {
 		return err
 	}
+
 	_, _ = io.WriteString(notices, identityNotice(prefix, own.CAKey, theirs.CAKey, o.KeepIdentity)) // the restore must finish
 	if o.KeepIdentity {
 		if err = state.Compact(ctx, s); err != nil {
 			return fmt.Errorf("restore: the store is restored, but its free pages may have the backup's keys; repeat the command: %w", err)
 		}
 	}
+
 	ledgerErr := restoreLedger(ctx, s, backup, !o.KeepIdentity || own.HasKeyOf(theirs), notices)
 	if err = state.RestoreOwner(prefix); err != nil {
 		return fmt.Errorf("restore: change the store's owner to the control plane's user: %w", err)
@@ -166,6 +173,7 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 	if ledgerErr != nil {
 		return fmt.Errorf("restore: the store is restored, but not usage and quotas; repeat the command: %w", ledgerErr)
 	}
+
 	// A generation is the Unix time plus one. Once the clock has reached it, the next restore gets a
 	// higher one even if this store is lost too.
 	time.Sleep(min(time.Until(time.Unix(int64(restored.Generation), 0)), maxClockWait))

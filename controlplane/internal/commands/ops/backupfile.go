@@ -79,6 +79,7 @@ func readBackup(ctx context.Context, f *os.File) (*backupFile, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	head := make([]byte, markEnd)
 	if _, err := f.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
@@ -90,6 +91,7 @@ func readBackup(ctx context.Context, f *os.File) (*backupFile, error) {
 	if version[0] > ledgerVersion {
 		return nil, fmt.Errorf("%w: the backup's ledger has version %d, and this binary reads up to %d", store.ErrNewer, version[0], ledgerVersion)
 	}
+
 	var footer [footerSize]byte
 	ledgerEnd := info.Size() - footerSize
 	if _, err := f.ReadAt(footer[:], ledgerEnd); err != nil {
@@ -99,6 +101,7 @@ func readBackup(ctx context.Context, f *os.File) (*backupFile, error) {
 	if storeSize < int64(markEnd) || storeSize >= ledgerEnd {
 		return nil, fmt.Errorf("%w: the end of the backup is missing", store.ErrDamaged)
 	}
+
 	clear(head[markOffset:]) // the restored store is followed by nothing
 	b := &backupFile{
 		store:  io.MultiReader(bytes.NewReader(head), io.NewSectionReader(f, int64(markEnd), storeSize-int64(markEnd))),

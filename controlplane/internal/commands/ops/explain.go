@@ -114,6 +114,7 @@ func (x *explanation) print(out io.Writer) error {
 	if x.Route == nil && x.Answer == nil { // the Admin API hides the winner
 		route = "a route of another workspace"
 	}
+
 	t := newTable(out, "Route", route)
 	if x.Listener != nil {
 		t.addRow("Listener", x.Listener.String())
@@ -124,6 +125,7 @@ func (x *explanation) print(out io.Writer) error {
 	if a := x.Answer; a != nil {
 		t.addRow("Response", fmt.Sprintf("%d %s", a.Status, cmp.Or(a.Location, a.Message)))
 	}
+
 	if x.Upstream != nil {
 		x.Upstream.addRows(t)
 	}
@@ -136,6 +138,7 @@ func (x *explanation) print(out io.Writer) error {
 	for _, p := range x.Plugins {
 		t.addRow("Plugin", p.String())
 	}
+
 	for _, c := range x.Candidates {
 		if c.Lost != "" {
 			t.addRow("Loses", fmt.Sprintf("route %s: %s", c.Route, c.Lost))

@@ -22,6 +22,7 @@ func (g Get) printRows(def *entity.Def, list *entityList) error {
 		_, err := fmt.Fprintf(g.Out, "No %s.\n", def.Schema.Collection())
 		return err
 	}
+
 	columns := slices.Clone(mainFields)
 	for i := range def.Schema.Fields {
 		if f := &def.Schema.Fields[i]; f.Type == schema.Foreign {
@@ -31,6 +32,7 @@ func (g Get) printRows(def *entity.Def, list *entityList) error {
 	columns = slices.DeleteFunc(append(columns, "tags", "id"), func(field string) bool {
 		return !slices.ContainsFunc(list.entities, func(o schema.Object) bool { return list.cell(o[field]) != "" })
 	})
+
 	rows := make([][]string, len(list.entities))
 	for i, o := range list.entities {
 		masked, _ := audit.Mask(g.Kinds, def.Kind(), o)
@@ -39,6 +41,7 @@ func (g Get) printRows(def *entity.Def, list *entityList) error {
 		}
 	}
 	slices.SortFunc(rows, slices.Compare)
+
 	for i, field := range columns {
 		columns[i] = strings.ToUpper(field)
 	}

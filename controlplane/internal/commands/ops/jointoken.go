@@ -56,6 +56,7 @@ func CreateJoinToken(ctx context.Context, s *settings.Settings, t JoinToken, asJ
 	if field, err := request.Check(); err != nil {
 		return invalidArgument("--%s: %w", field, err)
 	}
+
 	var row joinTokenRow
 	err := withControlPlane(ctx, s, true, func(c *local.Client) error {
 		body := map[string]any{"uses": t.Uses}
@@ -76,6 +77,7 @@ func CreateJoinToken(ctx context.Context, s *settings.Settings, t JoinToken, asJ
 		if err != nil {
 			return invalidArgument("--address: %w", err)
 		}
+
 		token, secret, err := m.CreateToken(withAuditRequest(ctx, "token create"), request)
 		if err != nil {
 			return err
@@ -87,6 +89,7 @@ func CreateJoinToken(ctx context.Context, s *settings.Settings, t JoinToken, asJ
 	if err != nil {
 		return err
 	}
+
 	row.Command = identity.JoinCommand(row.Join)
 	if asJSON {
 		return printJSON(out, row)
@@ -172,11 +175,13 @@ func withControlPlane(ctx context.Context, s *settings.Settings, create bool, if
 	case !errors.Is(err, local.ErrNotRunning):
 		return err
 	}
+
 	if !create {
 		if err := state.Require(ctx, s); err != nil {
 			return err
 		}
 	}
+
 	return withStore(ctx, s, func(st, auditedStore store.Store) error {
 		hostname, err := os.Hostname()
 		if err != nil {
@@ -186,6 +191,7 @@ func withControlPlane(ctx context.Context, s *settings.Settings, create bool, if
 		if err != nil {
 			return err
 		}
+
 		authority, err := state.OpenAuthority(ctx, s, auditedStore, st, identity.Options{})
 		if err != nil {
 			return err

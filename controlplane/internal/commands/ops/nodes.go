@@ -61,6 +61,7 @@ func readNodes[T any](ctx context.Context, client *local.Client) ([]T, error) {
 func ListNodes(ctx context.Context, client *local.Client, asJSON bool, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	all, err := readNodes[json.RawMessage](ctx, client)
 	if err != nil {
 		return err
@@ -68,12 +69,14 @@ func ListNodes(ctx context.Context, client *local.Client, asJSON bool, out io.Wr
 	if asJSON {
 		return printJSON(out, all)
 	}
+
 	table := newTable(out, "ID", "HOSTNAME", "IP", "VERSION", "STATE", "REVISION", "LAG", "LAST SEEN", "IDENTITY", "CERTIFICATE UNTIL", "HELD BACK", "REASON")
 	for _, raw := range all {
 		var r nodeRow
 		if err := json.Unmarshal(raw, &r); err != nil {
 			return fmt.Errorf("read the control plane's response: %w", err)
 		}
+
 		revision, lag, seen, identity := "-", "-", formatTime(r.LastSeen), "shared"
 		if r.Position != nil {
 			revision = strconv.FormatUint(r.Position.Revision, 10)
@@ -87,6 +90,7 @@ func ListNodes(ctx context.Context, client *local.Client, asJSON bool, out io.Wr
 		if r.Joined {
 			identity = "own"
 		}
+
 		table.addRow(r.ID, r.Hostname, r.IP, r.Version, r.State, revision, lag, seen,
 			identity, formatTime(r.Certificate.Expiry), strconv.Itoa(r.HeldBack), orDash(&r.Reason))
 	}

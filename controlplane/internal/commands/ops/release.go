@@ -28,6 +28,7 @@ type ReleaseOptions struct {
 func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout+time.Minute)
 	defer cancel()
+
 	var result struct {
 		Position   nodePosition `json:"position"`
 		Released   []string     `json:"released"`
@@ -37,6 +38,7 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		Opened     bool         `json:"opened"`
 		Incomplete bool         `json:"incomplete"`
 	}
+
 	path := "/clustering/release"
 	if o.DryRun {
 		path += "?dry_run=1"
@@ -45,6 +47,7 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 	if err != nil {
 		return err
 	}
+
 	if err := printLostWrites(out, result.LostWrites, result.Incomplete); err != nil {
 		return err
 	}
@@ -62,6 +65,7 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 	if o.Force && !o.DryRun {
 		_, _ = fmt.Fprintln(out, "data planes that have left this store may return, and then lose the revocations made elsewhere")
 	}
+
 	switch {
 	case len(result.Released)+len(result.Foreign) == 0:
 		_, err = fmt.Fprintln(out, "no connected data plane is held")
@@ -73,6 +77,7 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		}
 		_, err = fmt.Fprintf(out, "released %d data plane(s) to revision %d\n", len(result.Released), result.Position.Revision)
 	}
+
 	if len(result.Foreign) > 0 {
 		return fmt.Errorf(
 			"not released, because they serve another store's configuration: %s; --force replaces it with this store's, which may lack revocations",

@@ -86,6 +86,7 @@ func (c Requests) Show(ctx context.Context, id string) error {
 	if err := c.fetch(ctx, "/"+url.PathEscape(id), &r); err != nil || c.JSON {
 		return err
 	}
+
 	t := newTable(c.Out, "Reason:", r.Reason)
 	t.addRow("Status:", fmt.Sprintf("%d (%s)", r.Status, r.Outcome))
 	t.addRow("Request:", strings.TrimSpace(fmt.Sprintf("%s %s%s %s from %s", r.Method, r.Host, r.Path, r.Protocol, r.ClientIP)))
@@ -94,6 +95,7 @@ func (c Requests) Show(ctx context.Context, id string) error {
 	if r.Workspace.ID != "" {
 		t.addRow("Workspace:", r.Workspace.String())
 	}
+
 	t.addRow("Route:", r.Route.String())
 	if strings.HasPrefix(r.Reason, noRouteReason) {
 		c.addNearest(ctx, t, &r)
@@ -109,6 +111,7 @@ func (c Requests) Show(ctx context.Context, id string) error {
 	if r.UpstreamPath != "" {
 		t.addRow("Upstream path:", r.UpstreamPath)
 	}
+
 	for i, try := range r.Tries {
 		t.addRow(fmt.Sprintf("Try %d:", i+1), fmt.Sprintf("%s, %.1f ms, %s", try.Target, try.Duration, cmp.Or(try.Error, "status "+strconv.Itoa(try.Status))))
 	}

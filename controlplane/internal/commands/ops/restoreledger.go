@@ -53,6 +53,7 @@ func restoreLedger(ctx context.Context, s *settings.Settings, backup *backupFile
 	if aside != "" {
 		_, _ = fmt.Fprintf(notices, "Warning: the ledger of usage and quotas was damaged, and is now %s.\n", aside)
 	}
+
 	if err := state.MoveLedger(ctx, s); err != nil {
 		return err
 	}
@@ -60,6 +61,7 @@ func restoreLedger(ctx context.Context, s *settings.Settings, backup *backupFile
 		_, _ = io.WriteString(notices, ledgerMissing)
 		return nil
 	}
+
 	omitted := false
 	err = state.MergeLedger(ctx, s, func(ctx context.Context, fn func(*state.LedgerPart) error) error {
 		return backup.exportLedger(ctx, func(p *state.LedgerPart) error {

@@ -103,6 +103,7 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case r.summary != "":
 		a.say("Undoing revision %d: %s.", r.Revision, rest.HeaderSafe(r.summary))
@@ -115,6 +116,7 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	if err := a.show(&p.syncPlan); err != nil {
 		return err
 	}
+
 	if p.Refusal != "" && r.Alone {
 		return fmt.Errorf("%s; nothing was rolled back: to undo the later changes too, roll back to revision %d", p.Refusal, r.Revision-1)
 	}
@@ -124,12 +126,14 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	if p.Changes == 0 && r.summary != "" {
 		return errors.New(`the latest change cannot be undone: choose a revision from "history"`)
 	}
+
 	question := applyQuestion
 	first, offered := a.firstAlone(ctx, p)
 	if offered {
 		a.say("This undoes several changes. \"rollback --only %d\" undoes only the first.", first.Revision)
 		question = fmt.Sprintf("Apply these changes, or undo only revision %d? [y/N/only] ", first.Revision)
 	}
+
 	answer := a.ask(&p.syncPlan, question)
 	if offered && (answer == "o" || answer == "only") {
 		return a.RollBack(ctx, first)
@@ -137,6 +141,7 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	if err := requireYes(answer); err != nil {
 		return err
 	}
+
 	return a.commitRollback(ctx, p)
 }
 

@@ -70,6 +70,7 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p := &syncPlan{files: files, client: *s.Client}
 	stop = s.showProgress("Comparing with the gateway", len(files.JSON) > largeDocument)
 	header, body, err := p.post(ctx, "?dry_run=1", s.previewHeader())
@@ -82,6 +83,7 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	err = errors.Join(json.Unmarshal(body, p), json.Unmarshal(body, &p.members))
 	if err != nil || p.Fingerprint == "" {
 		return nil, errNoSync
@@ -92,6 +94,7 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	if p.Deleted > 0 && !files.HasList() {
 		return nil, errors.New(`the files list no entities, so everything in their scope would be deleted; to do that, add "services: []"`)
 	}
+
 	s.explainMissingEffect(p)
 	s.reportWarnings(p, header, files.Locate)
 	return p, nil

@@ -71,9 +71,11 @@ func (p *syncPlan) print(out io.Writer) error {
 		_, err := fmt.Fprintln(out, "No changes."+p.notCompared())
 		return err
 	}
+
 	var lines []string
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	slices.SortFunc(p.Entities, func(a, b plannedChange) int { return cmp.Compare(a.label(), b.label()) })
+
 	noted := map[string]bool{}
 	for _, c := range p.Entities {
 		switch c.Operation {
@@ -97,6 +99,7 @@ func (p *syncPlan) print(out io.Writer) error {
 				add("    %s: %s -> %s", f.Field, f.Before, f.After)
 			}
 		}
+
 		for _, note := range c.Notes {
 			if !noted[note] {
 				add("    # %s", note)
@@ -110,12 +113,14 @@ func (p *syncPlan) print(out io.Writer) error {
 			add("    ! %s", warning)
 		}
 	}
+
 	if more := p.Changes - len(p.Entities); more > 0 {
 		add("... and %d more changes", more)
 	}
 	add("%d to create, %d to update, %d to delete.%s", p.Created, p.Updated, p.Deleted, p.notCompared())
 	lines = append(lines, trafficLines(&p.Impact)...)
 	lines = append(lines, p.Effect.lines()...)
+
 	t := newTable(out, lines[0]) // it removes control characters
 	for _, line := range lines[1:] {
 		t.addRow(line)

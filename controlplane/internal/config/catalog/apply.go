@@ -65,6 +65,7 @@ func (c *Catalog) ApplyEach(ctx context.Context, lists [][]Change) (at store.Pos
 			}
 			return nil
 		})
+
 		switch {
 		case bad >= 0:
 			errs[bad] = err

@@ -22,10 +22,12 @@ func (c *Catalog) Delete(ctx context.Context, def *entity.Def, key Key, scope Sc
 	if k.Name == model.Workspaces {
 		return c.DeleteWorkspace(ctx, key, false)
 	}
+
 	w.Position, err = c.o.Store.Update(ctx, store.Info{Summary: "delete " + k.Name}, func(tx store.WriteTx) error {
 		if err := store.RefuseIfLost(tx); err != nil { // the nodes may serve an entity that is not found here
 			return err
 		}
+
 		o, err := c.view.Find(tx, k, key, scope)
 		if errors.Is(err, reject.ErrNotFound) {
 			if scope.Field == "" {
@@ -36,6 +38,7 @@ func (c *Catalog) Delete(ctx context.Context, def *entity.Def, key Key, scope Sc
 		if err != nil {
 			return err
 		}
+
 		if w.Before, err = c.view.ToResponse(tx, k, o); err != nil {
 			return err
 		}
@@ -87,6 +90,7 @@ func (c *Catalog) removeOnce(tx store.WriteTx, k *model.Kind, id string, path ma
 	}
 	path[self] = true
 	defer delete(path, self)
+
 	for _, s := range k.SoftReferrers {
 		other := ""
 		if err := tx.Scan(s.Index, id, "", 1, func(id string) bool {
@@ -99,6 +103,7 @@ func (c *Catalog) removeOnce(tx store.WriteTx, k *model.Kind, id string, path ma
 			return reject.StillReferenced(k.Name, id, s.Kind.Name, other)
 		}
 	}
+
 	for _, r := range k.Referrers {
 		var ids []string
 		if err := tx.Scan(r.Index, id, "", model.NoLimit, func(id string) bool {
@@ -110,6 +115,7 @@ func (c *Catalog) removeOnce(tx store.WriteTx, k *model.Kind, id string, path ma
 		if len(ids) == 0 {
 			continue
 		}
+
 		for _, other := range ids {
 			var err error
 			switch r.OnDelete {
@@ -125,6 +131,7 @@ func (c *Catalog) removeOnce(tx store.WriteTx, k *model.Kind, id string, path ma
 			}
 		}
 	}
+
 	return deleteOne(k, tx, id)
 }
 

@@ -123,12 +123,14 @@ func (w *managedWriter) putAll(writes []ManagedWrite) error {
 			conflicting = append(conflicting, write)
 		}
 	}
+
 	// These entities may want each other's values, so all release those they do not keep before the second try.
 	for _, write := range conflicting {
 		if err := w.delete(write.Ref); err != nil {
 			return err
 		}
 	}
+
 	for _, write := range conflicting {
 		conflict, err := w.put(write)
 		if err != nil {
@@ -148,6 +150,7 @@ func (w *managedWriter) put(write ManagedWrite) (*Rejection, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var conflict *Rejection
 	for _, index := range indexes {
 		if !index.Exclusive {
@@ -169,6 +172,7 @@ func (w *managedWriter) put(write ManagedWrite) (*Rejection, error) {
 	if conflict != nil {
 		return conflict, nil
 	}
+
 	body, err := k.Schema.Encode(write.Entity)
 	if err != nil {
 		return &Rejection{Ref: write.Ref, Err: err}, nil

@@ -34,6 +34,7 @@ type orphan struct {
 // If it fails, Run tries again.
 func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
 	defer func() { c.mayHaveOrphans.Store(err != nil) }()
+
 	var repaired []orphan
 	err = c.o.Store.View(ctx, func(tx store.Tx) error {
 		repaired, err = c.findOrphans(ctx, tx)
@@ -42,6 +43,7 @@ func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
 	if err != nil || len(repaired) == 0 {
 		return err
 	}
+
 	// This searches again, because another control plane may have written since. Each round can orphan more entities.
 	p, err := c.uncascaded.Update(ctx, store.Info{Summary: history.OrphansSummary}, func(tx store.WriteTx) error {
 		if err := store.RefuseIfLost(tx); err != nil {
@@ -61,6 +63,7 @@ func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
 			}
 		}
 	})
+
 	if err == nil {
 		c.logRepair(repaired, p.Revision)
 	}

@@ -20,6 +20,7 @@ func PluginLoadCheck(registry *pluginset.Set, luaPool *lua.Pool) func(schema.Obj
 		if p == nil || !ok {
 			return nil
 		}
+
 		if o["log_only"] == true {
 			if err := p.CheckLogOnly(); err != nil {
 				return schema.Violate("log_only", err.Error())
@@ -28,11 +29,13 @@ func PluginLoadCheck(registry *pluginset.Set, luaPool *lua.Pool) func(schema.Obj
 		if o["enabled"] == false {
 			return nil
 		}
+
 		references := countReferences(p, schema.Object{"config": config})
 		isBundled := slices.ContainsFunc(registry.Bundled().Ordered(), func(b *pdk.Plugin) bool { return b.Schema == p.Schema })
 		if references > 0 && !isBundled {
 			return nil // a custom plugin may expect resolved values, which only data planes have
 		}
+
 		raw, err := schema.EncodeJSON(config)
 		if err != nil {
 			return err

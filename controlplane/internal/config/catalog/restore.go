@@ -90,6 +90,7 @@ func (r *restorer) decodeAll(list []RestoreEntry) error {
 	for _, e := range list {
 		written[e.ID] = written[e.ID] || e.Body != nil
 	}
+
 	for _, e := range list {
 		k := r.c.kinds.ByName[e.Kind]
 		if k == nil {
@@ -98,6 +99,7 @@ func (r *restorer) decodeAll(list []RestoreEntry) error {
 			}
 			continue
 		}
+
 		entry := &restoredEntity{RestoreEntry: e}
 		if e.Body != nil {
 			o, err := k.Schema.Decode(e.Body)
@@ -112,11 +114,13 @@ func (r *restorer) decodeAll(list []RestoreEntry) error {
 				}
 			}
 		}
+
 		if err := r.settleKey(k, entry); err != nil {
 			return &RestoreError{e.Kind, e.ID, err}
 		}
 		r.list[k] = append(r.list[k], entry)
 	}
+
 	if retry {
 		return validate.ErrRetry
 	}
@@ -163,6 +167,7 @@ func (r *restorer) run() error {
 			}
 		}
 	}
+
 	for _, k := range r.c.kinds.All {
 		for _, e := range r.list[k] {
 			if e.o == nil {
@@ -173,9 +178,11 @@ func (r *restorer) run() error {
 			}
 		}
 	}
+
 	if err := r.restoreWorkspaces(); err != nil {
 		return err
 	}
+
 	for _, k := range r.c.kinds.All {
 		for _, e := range r.list[k] {
 			check := r.checkReferences

@@ -98,6 +98,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+
 	c := &Catalog{o: o, log: o.Logger, mayHaveOrphans: new(atomic.Bool)}
 	c.validator = validate.New(validate.Options{
 		Kinds: o.Kinds, Dialect: o.Dialect, Check: o.Check, RequireTLSVerify: o.RequireTLSVerify, HashAPIKeys: o.HashAPIKeys,
@@ -106,6 +107,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	c.uncascaded = o.Store
 	c.unguarded = &cascadeStore{o.Store, c}
 	c.permissions = permissionsOf(o.Store)
+
 	var err error
 	if c.kinds, err = model.Compile(o.Kinds.All(), o.Plugins); err != nil {
 		return nil, err
@@ -113,10 +115,12 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	if c.storedKinds, err = model.Compile(StoredKinds(o.Kinds, o.Plugins).All(), o.Plugins); err != nil {
 		return nil, err
 	}
+
 	c.view = &query.View{Kinds: c.kinds, Read: o.Store.View, Dialect: o.Dialect, Now: o.Now}
 	c.revocations = review.NewRevocationIndex(c.storedKinds)
 	c.denials = denial.Rules{Kinds: c.kinds, CanRefuse: o.CanRefuse}
 	c.o.Store = &denial.Store{Store: &managedGuard{c.unguarded, c}, Rules: c.denials, Entities: c.view, Pin: c.permissions.PinDenials, ClientOf: c.clientOf}
+
 	if err := c.checkCanHashKeys(); err != nil {
 		return nil, err
 	}
@@ -198,6 +202,7 @@ func (c *Catalog) Expire(ctx context.Context) error {
 		kind *model.Kind
 		id   string
 	}
+
 	var list []expiredEntity
 	err := c.o.Store.View(ctx, func(tx store.Tx) error {
 		for _, k := range c.kinds.All {
@@ -222,6 +227,7 @@ func (c *Catalog) Expire(ctx context.Context) error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
+
 	_, err = c.o.Store.Update(ctx, store.Info{Summary: history.ExpirySummary}, func(tx store.WriteTx) error {
 		for _, e := range list {
 			o, err := e.kind.Load(tx, e.id)

@@ -70,12 +70,14 @@ func (c *Catalog) setServerNames(tx store.WriteTx, certificate string, names []a
 	if err != nil {
 		return err
 	}
+
 	want := map[string]bool{}
 	for _, n := range names {
 		if name, ok := n.(string); ok {
 			want[name] = true
 		}
 	}
+
 	for _, s := range have {
 		if want[s.Name] {
 			delete(want, s.Name)
@@ -85,12 +87,14 @@ func (c *Catalog) setServerNames(tx store.WriteTx, certificate string, names []a
 			return err
 		}
 	}
+
 	for _, n := range names {
 		name, _ := n.(string)
 		if !want[name] {
 			continue
 		}
 		delete(want, name)
+
 		o, err := snis.Schema.Process(schema.Object{"name": name, "certificate": schema.Object{"id": certificate}}, schema.Insert, nil)
 		if err != nil {
 			return err

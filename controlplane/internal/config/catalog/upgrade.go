@@ -26,6 +26,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 		was  []byte
 		now  schema.Object
 	}
+
 	var list []upgrade
 	err := c.o.Store.View(ctx, func(tx store.Tx) error {
 		for _, k := range c.kinds.All {
@@ -39,6 +40,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 			}); err != nil {
 				return err
 			}
+
 			for _, id := range ids {
 				body, err := tx.Get(k.Name, id)
 				if err != nil {
@@ -52,6 +54,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 	if err != nil || len(list) == 0 {
 		return 0, err
 	}
+
 	for i := range list {
 		if ctx.Err() != nil {
 			return 0, ctx.Err()
@@ -63,6 +66,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 		list[i].now = list[i].kind.Schema.Upgrade(o)
 		c.rememberUpgrade(list[i].kind, o, list[i].now)
 	}
+
 	_, err = c.unguarded.Update(ctx, store.Info{Summary: history.UpgradeSummary}, func(tx store.WriteTx) error {
 		for _, b := range list {
 			body, err := tx.Get(b.kind.Name, b.id)

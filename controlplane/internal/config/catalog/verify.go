@@ -37,15 +37,18 @@ func verifyEntity(tx store.Tx, k *model.Kind, id string, body []byte, found func
 		found(fmt.Sprintf("%s %s is not a JSON object: %v", k.Name, id, err))
 		return nil
 	}
+
 	var bodyID string
 	if json.Unmarshal(fields[k.PK], &bodyID) != nil || bodyID != id {
 		found(fmt.Sprintf("%s %s has %s as its %s", k.Name, id, fields[k.PK], k.PK))
 	}
+
 	for _, r := range k.Foreign {
 		raw := fields[r.Field]
 		if len(raw) == 0 || string(raw) == "null" {
 			continue
 		}
+
 		var to struct {
 			ID string `json:"id"`
 		}
@@ -53,6 +56,7 @@ func verifyEntity(tx store.Tx, k *model.Kind, id string, body []byte, found func
 			found(fmt.Sprintf("%s %s has no reference in %s", k.Name, id, r.Field))
 			continue
 		}
+
 		_, err := tx.Get(r.Target.Name, to.ID)
 		if errors.Is(err, store.ErrNotFound) {
 			found(fmt.Sprintf("%s %s refers to %s %s in %s, which does not exist", k.Name, id, r.Target.Name, to.ID, r.Field))

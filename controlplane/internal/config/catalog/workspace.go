@@ -251,6 +251,7 @@ func (c *Catalog) DeleteWorkspace(ctx context.Context, key Key, cascade bool) (w
 	if k == nil {
 		return w, reject.ErrNotFound
 	}
+
 	w.Position, err = c.o.Store.Update(ctx, store.Info{Summary: "delete " + k.Name}, func(tx store.WriteTx) error {
 		o, err := c.view.Find(tx, k, key, Scope{})
 		if errors.Is(err, reject.ErrNotFound) {
@@ -259,10 +260,12 @@ func (c *Catalog) DeleteWorkspace(ctx context.Context, key Key, cascade bool) (w
 		if err != nil {
 			return err
 		}
+
 		w.Before = k.Schema.Read(o)
 		if err := checkPrecondition(key, w.Before); err != nil {
 			return err
 		}
+
 		workspace := workspaceID(k, o)
 		if workspace == model.DefaultWorkspace {
 			return reject.ErrDefaultWorkspace
@@ -270,6 +273,7 @@ func (c *Catalog) DeleteWorkspace(ctx context.Context, key Key, cascade bool) (w
 		if err := c.scopedToWorkspace(workspace).clearWorkspace(tx, cascade); err != nil {
 			return err
 		}
+
 		if names := c.kinds.ByName[model.WorkspaceNames]; names != nil {
 			if err := c.remove(tx, names, workspace); err != nil && !errors.Is(err, store.ErrNotFound) {
 				return err

@@ -83,6 +83,7 @@ func (c *Catalog) resolveReferences(tx store.Tx, k *model.Kind, in schema.Object
 	if err := validate.TTL(k, in); err != nil {
 		return nil, err
 	}
+
 	out := schema.Clone(in)
 	var missing reject.UnresolvedRefs
 	for _, r := range k.Foreign {
@@ -90,12 +91,14 @@ func (c *Catalog) resolveReferences(tx store.Tx, k *model.Kind, in schema.Object
 		if id, _ := ref["id"].(string); !ok || model.IsUUID(id) {
 			continue
 		}
+
 		for i := range r.Target.Uniques {
 			u := &r.Target.Uniques[i]
 			value, ok := ref[u.Name].(string)
 			if !ok || r.Target.Schema.Partial(schema.Object{u.Name: value}) != nil {
 				continue // schema validation reports the error
 			}
+
 			id, err := c.view.LookupIDByField(tx, r.Target, u.Name, value)
 			if errors.Is(err, reject.ErrNotFound) {
 				missing.Add(r.Field, u.Name, value, r.Target.Name)
@@ -108,6 +111,7 @@ func (c *Catalog) resolveReferences(tx store.Tx, k *model.Kind, in schema.Object
 			break
 		}
 	}
+
 	return out, missing.Err()
 }
 

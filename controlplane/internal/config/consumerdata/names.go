@@ -129,6 +129,7 @@ func ForgetNames(ctx context.Context, st store.Store, before int64) error {
 		var names Names
 		return json.Unmarshal(body, &names) != nil || names.DeletedAt < before
 	}
+
 	var expired []string
 	err := st.View(ctx, func(tx store.Tx) error {
 		return tx.List(kindDeletedNames, "", math.MaxInt, func(key string, body []byte) bool {
@@ -141,6 +142,7 @@ func ForgetNames(ctx context.Context, st store.Store, before int64) error {
 	if err != nil {
 		return err
 	}
+
 	for keys := range slices.Chunk(expired, forgetBatch) {
 		_, err := st.Update(ctx, store.Info{Summary: "forget the names of deleted consumers"}, func(tx store.WriteTx) error {
 			for _, key := range keys {

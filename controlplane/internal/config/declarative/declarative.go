@@ -148,12 +148,14 @@ func (s *Service) parseAndDeclare(
 ) (*flattener, error) {
 	end := func() {}
 	defer func() { end() }()
+
 	sp := splitter{
 		source: &documentSource{ctx: ctx, r: document},
 		isKind: func(name string) bool { return s.names[name] != nil }, codec: s.codec,
 		onLarge: sync.OnceFunc(func() { end = lowerGCPercent() }),
 	}
 	_, sp.verbatim = document.(verbatim)
+
 	top, err := sp.read()
 	var f *flattener
 	if err == nil {
@@ -165,6 +167,7 @@ func (s *Service) parseAndDeclare(
 	if err != nil {
 		return nil, fmt.Errorf("read document: %w", err)
 	}
+
 	selection := f.info.Selection
 	if s.ignoredInfo != nil {
 		selection = bulk.Selection{SkipConsumers: selection.SkipConsumers}
@@ -177,12 +180,14 @@ func (s *Service) parseAndDeclare(
 		Merge: merge, Selection: selection, Migration: s.keep != nil, InventedIDs: f.inventedIDs, Warn: f.warnOfEntity,
 		KeepExistingIDs: f.info.keepExistingIDs, ForcedIDs: f.info.forcedIDs,
 	}
+
 	if f.errorCount > schema.MaxErrors {
 		return nil, f.buildError(nil, flatten)
 	}
 	if f.sampler.isErrorListFull() {
 		return nil, f.buildError(&f.sampler.rejected, flatten)
 	}
+
 	if len(f.errs) > 0 {
 		_, err = s.o.Catalog.Preview(ctx, declaration) // collect the entity errors too
 	} else {

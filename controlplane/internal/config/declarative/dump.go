@@ -50,6 +50,7 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 	if workspace != defaultWorkspace {
 		document["_workspace"] = workspace
 	}
+
 	info := schema.Object{}
 	if len(dump.Selection.Tags) > 0 {
 		info["select_tags"] = dump.Selection.Tags
@@ -61,6 +62,7 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 		info["keep_existing_ids"] = true
 		document["_plugin_configs"] = schema.Object{dumpMark: schema.Object{"keep_existing_ids": true}}
 	}
+
 	lookup := schema.Object{}
 	for kind, tags := range dump.Selection.Lookup {
 		if len(tags) > 0 {
@@ -68,6 +70,7 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 			info["default_lookup_tags"] = lookup
 		}
 	}
+
 	if len(info) > 0 {
 		document["_info"] = info
 	}

@@ -51,6 +51,7 @@ func writeLuaTable(b *strings.Builder, v any) {
 	switch v := v.(type) {
 	case schema.Object:
 		b.WriteByte('{')
+
 		names := slices.Sorted(maps.Keys(v))
 		for i, name := range names {
 			if i > 0 {
@@ -62,9 +63,11 @@ func writeLuaTable(b *strings.Builder, v any) {
 			b.WriteString(name + "=")
 			writeLuaTable(b, v[names[i]])
 		}
+
 		b.WriteByte('}')
 	case []any:
 		b.WriteByte('{')
+
 		first, gap := true, false
 		for i, e := range v {
 			if e == nil {
@@ -79,6 +82,7 @@ func writeLuaTable(b *strings.Builder, v any) {
 			}
 			writeLuaTable(b, e)
 		}
+
 		b.WriteByte('}')
 	case string:
 		b.WriteString(luaQuote(v))

@@ -26,6 +26,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 			e.Lines[i] += suggestName(name, append(slices.Sorted(maps.Keys(f.s.names)), "_format_version", "_workspace", "_transform", "_info"))
 		}
 	}
+
 	var failures []bulk.Failure
 	if rejected != nil {
 		failures = rejected.Failures
@@ -34,6 +35,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 		bulk.Failure
 		errorEntity
 	}
+
 	wanted := map[string]map[int]bool{}
 	for _, failure := range failures {
 		if wanted[failure.Kind] == nil {
@@ -45,16 +47,19 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 	for kind, indexes := range wanted {
 		found[kind] = f.entitiesAt(kind, indexes)
 	}
+
 	list := make([]explained, len(failures))
 	for i, failure := range failures {
 		list[i] = explained{failure, f.describeFailure(failure, found[failure.Kind])}
 	}
 	sort.SliceStable(list, func(i, j int) bool { return list[i].order < list[j].order })
+
 	hasViolations := len(f.errs) > 0 || slices.ContainsFunc(list, func(e explained) bool { _, ok := errors.AsType[*schema.Violation](e.Err); return ok })
 	for _, failure := range list {
 		def := f.s.names[failure.Kind]
 		masked := reject.Mask(failure.Err, def.Schema, f.s.o.Plugins, failure.Entity)
 		errs, named := f.entityErrors(def, masked, failure.errorEntity)
+
 		lines := errorLines(failure.label(), errs)
 		if text := describeDuplicate(def, masked, failure.errorEntity); text != "" {
 			lines = errorLines(failure.label(), text)
@@ -63,6 +68,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 			e.Lines = append(e.Lines, f.suggestInEntity(line, def, failure.errorEntity))
 		}
 		e.addHints(def, failure.errorEntity)
+
 		switch {
 		case flatten:
 			e.Flattened = append(e.Flattened, flattenedError(def, failure.errorEntity, errs))
@@ -72,6 +78,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 			putErrorAt(e.Fields, docPath{failure.Kind, failure.name(def)}, errs)
 		}
 	}
+
 	if f.errorCount > schema.MaxErrors || rejected != nil && rejected.Truncated {
 		putErrorAt(e.Fields, docPath{"@entity"}, []any{schema.MsgMoreErrors})
 		e.Lines = append(e.Lines, schema.MsgMoreErrors)
@@ -223,6 +230,7 @@ func flattenMessages(errs any) []any {
 	case []any:
 		errs = schema.Object{"@entity": messages}
 	}
+
 	var out []any
 	var walk func(path string, errs any)
 	walk = func(path string, errs any) {
@@ -247,6 +255,7 @@ func flattenMessages(errs any) []any {
 			out = append(out, schema.Object{"type": "field", "field": path, "message": errs})
 		}
 	}
+
 	walk("", errs)
 	return out
 }

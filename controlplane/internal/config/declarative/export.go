@@ -61,10 +61,12 @@ func (w *yamlWriter) writeKind(ctx context.Context, dst io.Writer, in catalog.AP
 				omit = omit || omitted[ref["id"]]
 			}
 		}
+
 		if omit {
 			omitted[o["id"]] = true
 			return nil
 		}
+
 		removeDeprecated(def, o)
 		if first {
 			w.b = append(append(w.b, def.Kind()...), ":\n"...)

@@ -56,6 +56,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	f := &flattener{s: s, source: from, records: map[string]*spool.Spool{}, duplicates: map[uuid.UUID]int{}, errs: schema.Object{}}
 	f.inventedIDs = map[string]bool{}
 	f.skipped = map[string]int{}
+
 	switch version := top["_format_version"].(type) {
 	case nil:
 		f.errs["_format_version"] = "required field missing"
@@ -71,6 +72,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	if f.version != "" && !slices.Contains(versions, f.version) {
 		f.errs["_format_version"] = "expected one of: 1.1, 2.1, 3.0"
 	}
+
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.transform = top["_transform"]
 	liftDumpMark(top)
@@ -81,6 +83,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	if from.large && s.keep == nil {
 		f.sampler = newSampler(top["_transform"] == false)
 	}
+
 	for _, name := range sortedKeys(top) {
 		if isMetaKey(name) {
 			continue
@@ -99,6 +102,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 			f.errs[name] = "expected an array"
 		}
 	}
+
 	for _, def := range s.kinds {
 		items := top[def.Kind()]
 		delete(top, def.Kind())
@@ -111,6 +115,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	if err := f.addCustomEntities(top[keyCustomEntities]); err != nil && !errors.Is(err, errTooManyErrors) {
 		return nil, err
 	}
+
 	if f.teams != nil {
 		f.info = deckInfo{} // no team's applies to the whole document
 	}
@@ -159,11 +164,13 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 			return nil
 		}
 	}
+
 	if f.info.SkipConsumers && consumerdata.Includes(f.s.o.Kinds, def.Kind(), given) {
 		f.skipped[def.Kind()]++
 		delete(f.links, schema.GetString(given, "id"))
 		return nil
 	}
+
 	fields := schema.Object{}
 	children := map[*entity.Def]any{}
 	var order []*entity.Def
@@ -177,6 +184,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 			members = append(members, nested)
 			continue
 		}
+
 		if l, ok := v.(*spooledList); ok && f.childKind(def, name, nil) == nil {
 			if v, err = l.values(); err != nil {
 				return err
@@ -194,6 +202,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 		}
 		fields[name] = v
 	}
+
 	added := ""
 	if outer != nil {
 		if field := foreignField(def, outer.def); fields[field] == nil {
@@ -203,6 +212,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 			}
 		}
 	}
+
 	f.info.applyTagsAndDefaults(def, fields)
 	f.warnOfDeprecated(def, fields, at)
 	f.upgradeEntity(def, fields, at)
@@ -212,6 +222,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 		return err
 	}
 	f.warnOfDropped(def, given, fields, at)
+
 	if len(order) > 0 {
 		known, hasID := isID(fields["id"]), fields["id"] != nil
 		p := &parent{def, f.referenceForChildren(def, fields), known}
@@ -224,12 +235,14 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 			}
 		}
 	}
+
 	for _, nested := range members {
 		if err := f.addMembers(nested, given[nested.key],
 			f.referenceForChildren(def, fields), fields[def.Schema.EndpointKey], &pathNode{at, nested.key, -1}); err != nil {
 			return err
 		}
 	}
+
 	f.add(def, fields, added, at)
 	return nil
 }

@@ -91,6 +91,7 @@ func (s *valueSize) add(v any, depth int) error {
 	if depth > schema.MaxDepth {
 		return errJSONTooDeep
 	}
+
 	switch v := v.(type) {
 	case string:
 		s.text += len(v)
@@ -108,6 +109,7 @@ func (s *valueSize) add(v any, depth int) error {
 			}
 		}
 	}
+
 	switch {
 	case s.values > maxPieceValues:
 		return errPieceValues

@@ -54,11 +54,13 @@ func (l *loadResult) WriteJSON(dst io.Writer) error {
 	w := bufio.NewWriterSize(dst, 64<<10)
 	var buffer []byte
 	separator := "{"
+
 	for _, def := range l.kinds {
 		if _, err := fmt.Fprintf(w, "%s%q:", separator, def.Kind()); err != nil {
 			return err
 		}
 		separator = ","
+
 		first := byte('{')
 		if err := eachJSON(l.ctx, l.in, def, func(id string, entity []byte) error {
 			var err error
@@ -72,11 +74,13 @@ func (l *loadResult) WriteJSON(dst io.Writer) error {
 		}); err != nil {
 			return err
 		}
+
 		if first == '{' {
 			_ = w.WriteByte('{') // Flush reports write errors
 		}
 		_ = w.WriteByte('}')
 	}
+
 	_ = w.WriteByte('}')
 	return w.Flush()
 }

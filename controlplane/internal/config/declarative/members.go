@@ -42,6 +42,7 @@ func (f *flattener) addMembers(n nestedMembers, v any, parentRef schema.Object, 
 		}
 		return nil
 	}
+
 	return eachItem(v, func(i int, e any) error {
 		at := &pathNode{at.parent, at.key, i}
 		child := schema.Object{}
@@ -55,10 +56,12 @@ func (f *flattener) addMembers(n nestedMembers, v any, parentRef schema.Object, 
 				}
 			}
 		}
+
 		if len(child) == 0 {
 			f.addError(at.path(), "expected a "+n.name+" or an object with id or "+n.name)
 			return nil
 		}
+
 		fields := schema.Object{n.parentField: parentRef, n.childField: child}
 		f.info.applyTagsAndDefaults(f.s.names[kindMembers], fields)
 		if err := f.checkLimits(fields, at); err != nil {

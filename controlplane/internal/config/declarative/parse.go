@@ -77,17 +77,20 @@ func (p *yamlParser) parseWithLibrary(text []byte, line int) (any, error) {
 			text[at[1]-1] = '1'
 		}
 	}
+
 	p.offset, p.merged = line-1, 0
 	loader, err := yaml.NewLoader(bytes.NewReader(text), yaml.WithPlugin(p.names))
 	if err != nil {
 		return nil, fmt.Errorf("create YAML loader: %w", err)
 	}
+
 	var root yaml.Node
 	if err := loader.Load(&root); errors.Is(err, io.EOF) {
 		return nil, errNoObject
 	} else if err != nil {
 		return nil, libraryError(err, text, p.offset)
 	}
+
 	for {
 		var next yaml.Node
 		if err := loader.Load(&next); errors.Is(err, io.EOF) {
@@ -100,6 +103,7 @@ func (p *yamlParser) parseWithLibrary(text []byte, line int) (any, error) {
 			return nil, atLine(p.offset+n.Line, errSecondDocument)
 		}
 	}
+
 	return p.convertValue(root.Content[0], 0)
 }
 
@@ -165,6 +169,7 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 		if key.Kind != yaml.ScalarNode {
 			return nil, p.errorAtNode(key, "expected a string as key")
 		}
+
 		if p.expanded += len(key.Value); key.Anchor != "" {
 			if _, err := p.convertValue(key, depth); err != nil {
 				return nil, err
@@ -174,6 +179,7 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		items, isList := v.([]any)
 		switch _, repeated := out[key.Value]; {
 		case key.Tag == "!!merge" && isList:
@@ -190,6 +196,7 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 			out[key.Value] = v
 		}
 	}
+
 	return out, atLine(p.offset+n.Line, p.merge(out, bases))
 }
 
@@ -221,6 +228,7 @@ func convertScalar(n *yaml.Node) (any, error) {
 			return false, nil
 		}
 	}
+
 	switch n.ShortTag() {
 	case "!!null":
 		return nil, nil

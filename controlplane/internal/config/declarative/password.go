@@ -55,6 +55,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 	if !ok {
 		return
 	}
+
 	migrating := f.s.keep != nil
 	saysHashed := f.info.hashedPasswords || f.transform == false
 	switch {
@@ -75,6 +76,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 		f.reportOnce(f.warn, at, msgTakenAsPassword)
 		return
 	}
+
 	switch {
 	case consumerHasID:
 	case migrating:

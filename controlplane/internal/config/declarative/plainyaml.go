@@ -213,6 +213,7 @@ func plainScalar(text string) (any, bool) {
 	case "[]":
 		return []any{}, true
 	}
+
 	switch c := text[0]; {
 	case c == '"':
 		if quotedEnd(text) != len(text) {
@@ -264,12 +265,14 @@ func unquote(text string) (string, bool) {
 	if strings.IndexByte(text, '\\') < 0 {
 		return text, true
 	}
+
 	var b strings.Builder
 	for i := 0; i < len(text); i++ {
 		if text[i] != '\\' {
 			b.WriteByte(text[i])
 			continue
 		}
+
 		if i++; i == len(text) {
 			return "", false
 		}

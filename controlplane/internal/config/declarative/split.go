@@ -87,6 +87,7 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 	if n < smallDocument && in.fitsPiece() {
 		return sp.parse(in.text)
 	}
+
 	sp.source.large = true
 	sp.onLarge()
 	split, isJSON := sp.readYAML, looksLikeJSON(in.text)
@@ -97,6 +98,7 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 	if !errors.As(err, new(parseError)) || errors.As(err, new(limitError)) {
 		return top, err
 	}
+
 	// Some valid YAML cannot be split by lines, such as a quoted string that continues at the margin.
 	if _, err := io.Copy(io.Discard, io.LimitReader(in, maxPieceBytes)); err != nil {
 		return nil, err

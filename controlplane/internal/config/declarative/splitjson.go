@@ -77,17 +77,20 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 	} else if token.Kind() != '{' {
 		return nil, nil, errNoObject
 	}
+
 	text = append(text, '{')
 	for first := true; ; first = false {
 		token, err := j.tokens.ReadToken()
 		if err != nil || token.Kind() == '}' {
 			return append(text, '}'), separate, err
 		}
+
 		if !first {
 			text = append(text, ',')
 		}
 		name := token.String()
 		text, _ = jsontext.AppendQuote(text, name) // the decoder has checked its UTF-8
+
 		var large any
 		if text, large, err = j.readMember(append(text, ':'), name, depth); err != nil {
 			return nil, nil, err
@@ -95,6 +98,7 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 		if len(text) > maxPieceBytes {
 			return nil, nil, errPieceBytes
 		}
+
 		delete(separate, name) // the last duplicate key wins
 		if large != nil {
 			if separate == nil {
@@ -113,6 +117,7 @@ func (j *jsonSplitter) readMember(text []byte, name string, depth int) (_ []byte
 		if err != nil || depth == 0 || l.nested != nil || l.texts.Bytes() > smallEntity {
 			return text, l, err
 		}
+
 		text = append(text, '[')
 		separator := ""
 		err = l.texts.Each(func(item []byte) error {
@@ -135,6 +140,7 @@ func (j *jsonSplitter) readMember(text []byte, name string, depth int) (_ []byte
 		j.embedded = false
 		return text, token.String(), err
 	}
+
 	value, err := j.tokens.ReadValue()
 	return append(text, value...), nil, err
 }

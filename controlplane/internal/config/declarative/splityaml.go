@@ -25,6 +25,7 @@ func (sp *splitter) readYAML(r io.Reader) (schema.Object, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxPieceBytes)
 	lines.Split(lineSplitter())
+
 	ended := false
 	for number := 1; lines.Scan() && lines.Err() == nil; number++ {
 		line := lines.Bytes()
@@ -38,6 +39,7 @@ func (sp *splitter) readYAML(r io.Reader) (schema.Object, error) {
 			}
 			continue
 		}
+
 		if !started && startsWithWord(line, "%YAML") {
 			continue
 		}
@@ -45,6 +47,7 @@ func (sp *splitter) readYAML(r io.Reader) (schema.Object, error) {
 			return nil, err
 		}
 	}
+
 	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
 		return nil, errPieceBytes
 	} else if err != nil {
@@ -53,6 +56,7 @@ func (sp *splitter) readYAML(r io.Reader) (schema.Object, error) {
 	if top.indent < 0 {
 		return nil, errNoObject
 	}
+
 	err := top.endMember()
 	maps.Copy(top.fields, top.lists)
 	return top.fields, err

@@ -29,6 +29,7 @@ func mergeTeams(sources []*sourceFile) (*Files, error) {
 	if len(tagged) < 2 {
 		return mergeSources(sources)
 	}
+
 	var teams []*Files
 	var withoutInfo []*sourceFile
 	for _, key := range slices.Sorted(maps.Keys(byTags)) {
@@ -44,6 +45,7 @@ func mergeTeams(sources []*sourceFile) (*Files, error) {
 			withoutInfo = append(withoutInfo, &bare)
 		}
 	}
+
 	files, err := mergeSources(withoutInfo)
 	if err != nil {
 		return nil, err

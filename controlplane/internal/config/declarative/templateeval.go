@@ -203,6 +203,7 @@ func (e *evaluator) evalCommand(n *parse.CommandNode, piped any, vars variables)
 	} else if !isCall {
 		return e.evalOperand(n.Args[0], vars)
 	}
+
 	var args []any
 	for _, arg := range n.Args[1:] {
 		v, err := e.evalOperand(arg, vars)
@@ -217,6 +218,7 @@ func (e *evaluator) evalCommand(n *parse.CommandNode, piped any, vars variables)
 	if len(args) == 0 {
 		return nil, e.errorAtNode(n, errors.New("expected an argument"))
 	}
+
 	if err := e.budget.spend(callCost(name.Ident, args)); err != nil {
 		return nil, e.errorAtNode(n, err)
 	}

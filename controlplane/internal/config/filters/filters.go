@@ -118,6 +118,7 @@ func formatValidationError(e *jsonschema.ValidationError, config any) string {
 	for len(e.Causes) > 0 {
 		e = e.Causes[0]
 	}
+
 	var b strings.Builder
 	at := config
 	for _, part := range e.InstanceLocation {
@@ -133,6 +134,7 @@ func formatValidationError(e *jsonschema.ValidationError, config any) string {
 		o, _ := at.(schema.Object)
 		at = o[part]
 	}
+
 	switch k := e.ErrorKind.(type) {
 	case *kind.Required:
 		return b.String() + "property " + k.Missing[0] + " is required"

@@ -89,11 +89,13 @@ func (h *hints) walk(f *schema.Field, description string, value any, path string
 	if f == nil || len(*h) == Max {
 		return
 	}
+
 	isForbiddenScope := f.Type == schema.Foreign && f.Eq != nil
 	if isForbiddenScope && value != nil {
 		*h = append(*h, Hint{path, "this plugin cannot be scoped to a " + f.Name + "; give it another scope, or none"})
 		return
 	}
+
 	switch v := value.(type) {
 	case schema.Object:
 		if f.Type == schema.String {

@@ -119,11 +119,13 @@ func (h *History) Search(ctx context.Context, f Filter, before uint64, size int)
 		if err != nil {
 			return err
 		}
+
 		names := h.newStoredNames(tx)
 		last := head
 		if before > 0 {
 			last = min(head, before-1)
 		}
+
 		// The log can only be read forwards, so read it in page-sized windows. One window suffices
 		// unless most revisions are filtered out.
 		window := windowSize(size)
@@ -131,6 +133,7 @@ func (h *History) Search(ctx context.Context, f Filter, before uint64, size int)
 			if err := ctx.Err(); err != nil {
 				return err
 			}
+
 			first := max(oldest, last-min(last-1, window-1))
 			window *= 2 // to cross a long run of dropped endpoint changes
 			var part []Revision
@@ -142,6 +145,7 @@ func (h *History) Search(ctx context.Context, f Filter, before uint64, size int)
 			}); err != nil {
 				return err
 			}
+
 			slices.Reverse(part)
 			out = append(out, part...)
 			last = first - 1
@@ -151,6 +155,7 @@ func (h *History) Search(ctx context.Context, f Filter, before uint64, size int)
 	if err != nil {
 		return nil, false, fmt.Errorf("read change log: %w", err)
 	}
+
 	if len(out) > size {
 		return out[:size], true, nil
 	}
@@ -280,6 +285,7 @@ func (h *History) summarize(c *store.ChangeSet, changes []store.Change) Revision
 	r.ConsumersOnly = r.OperatorChange && !c.Omitted && !slices.ContainsFunc(changes, func(change store.Change) bool {
 		return h.isRestorable(change.Kind, nil) && !h.belongsToConsumers(change)
 	})
+
 	for i := range changes {
 		change := &changes[i]
 		r.Bytes += len(change.Body) + len(change.Kind) + len(change.ID)

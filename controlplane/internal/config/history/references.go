@@ -80,6 +80,7 @@ func (h *History) NameReferences(ctx context.Context, changes []*Change, since u
 				known.names[key] = &c.Name
 			}
 		}
+
 		missing := map[nameKey][]*Reference{}
 		for _, c := range changes {
 			for i := range c.References {
@@ -91,6 +92,7 @@ func (h *History) NameReferences(ctx context.Context, changes []*Change, since u
 				}
 			}
 		}
+
 		if len(missing) == 0 || since == 0 {
 			return nil
 		}

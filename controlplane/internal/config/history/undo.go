@@ -74,12 +74,14 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 	if err != nil {
 		return Undo{}, err
 	}
+
 	out := Undo{Head: tx.Position()}
 	for key, t := range trails {
 		now, err := currentBody(tx, key.kind, key.id)
 		if err != nil {
 			return Undo{}, err
 		}
+
 		old := t.before
 		if old != nil && !h.inWorkspace(key.kind, nil, old, r.Workspace) {
 			old = nil // the ID belonged to another workspace then
@@ -88,15 +90,18 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 		if isUnchanged || managed.Is(now) || managed.Is(old) || !h.inWorkspace(key.kind, now, old, r.Workspace) {
 			continue
 		}
+
 		change := store.Change{Op: store.Put, Kind: key.kind, ID: key.id, Before: slices.Clone(now), Body: old}
 		if old == nil {
 			change.Op = store.Delete
 		}
 		out.Changes = append(out.Changes, change)
 	}
+
 	if r.SkipConsumers {
 		out.Changes = h.withoutConsumers(tx, out.Changes, trails)
 	}
+
 	SortChanges(out.Changes)
 	for _, change := range out.Changes {
 		t := trails[entityKey{change.Kind, change.ID}]
@@ -106,6 +111,7 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 		}
 		out.Revisions = append(out.Revisions, t.revisions...)
 	}
+
 	slices.Sort(out.Revisions)
 	out.Revisions = slices.Compact(out.Revisions)
 	return out, nil
@@ -126,6 +132,7 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 	if err != nil {
 		return nil, err
 	}
+
 	first := r.Revision + 1
 	if r.Alone {
 		first = r.Revision
@@ -134,6 +141,7 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 	if first < oldest {
 		return nil, &GoneError{r.Revision, max(oldest, h.lastIrreversible(tx, oldest-1)+1) - lead}
 	}
+
 	trails := map[entityKey]*trail{}
 	irreversible := uint64(0)
 	err = eachChangeSet(tx, first, head, func(set *store.ChangeSet) {
@@ -141,6 +149,7 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 		if isUndone && !set.Reversible {
 			irreversible = set.To.Revision
 		}
+
 		for i := range set.Changes {
 			change := &set.Changes[i]
 			key := entityKey{change.Kind, change.ID}
@@ -158,6 +167,7 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 	if err != nil {
 		return nil, fmt.Errorf("read change log: %w", err)
 	}
+
 	if irreversible > 0 {
 		return nil, &GoneError{r.Revision, irreversible + 1 - lead}
 	}

@@ -49,6 +49,7 @@ func (d *Downgrade) inspect(tx store.Tx, detector *vocabulary.Detector, format u
 	}
 	slices.Sort(kinds)
 	slices.Sort(keys)
+
 	for _, kind := range slices.Compact(kinds) {
 		err := tx.List(kind, "", math.MaxInt, func(id string, body []byte) bool {
 			d.add(format, findingOf(detector, kind, id, body))
@@ -58,6 +59,7 @@ func (d *Downgrade) inspect(tx store.Tx, detector *vocabulary.Detector, format u
 			return err
 		}
 	}
+
 	for _, key := range slices.Compact(keys) {
 		value, err := tx.Meta(key)
 		if errors.Is(err, store.ErrNotFound) {

@@ -46,6 +46,7 @@ func identify(b Build) (*node, error) {
 		terms, err := vocabulary.Decode(b.Vocabulary)
 		return &node{Build: b, terms: terms}, err
 	}
+
 	var best *node
 	bestScore := -1
 	for _, release := range releases {
@@ -57,10 +58,12 @@ func identify(b Build) (*node, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		n := &node{b, terms, release.rejectsRevisions}
 		if strings.Contains(b.Version, release.commit) {
 			return n, nil
 		}
+
 		score := 0
 		for plugin := range b.Plugins {
 			if n.describes(plugin) {

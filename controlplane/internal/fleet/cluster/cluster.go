@@ -174,14 +174,17 @@ func (c *Cluster) Lead(ctx context.Context, jobs ...func(context.Context) error)
 		c.leader.Store(false)
 		work.Wait()
 	}
+
 	if !c.Shared() {
 		run(ctx)
 		return nil
 	}
+
 	runPeriodically(ctx, retryInterval, nil, func(ctx context.Context) {
 		if c.reasonToYield() != nil {
 			return
 		}
+
 		var watching sync.WaitGroup
 		defer watching.Wait()
 		ctx, resign := context.WithCancelCause(ctx)
@@ -193,6 +196,7 @@ func (c *Cluster) Lead(ctx context.Context, jobs ...func(context.Context) error)
 				}
 			})
 		})
+
 		err := c.o.Backend.Lead(ctx, func(ctx context.Context) {
 			c.o.Logger.Info("this control plane is the leader")
 			run(ctx)

@@ -148,8 +148,10 @@ func (c *Cluster) checkMembers(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
+
 	c.dispatchMu.Lock()
 	defer c.dispatchMu.Unlock()
+
 	c.mu.Lock()
 	if err != nil {
 		c.failedAt = time.Now()
@@ -160,6 +162,7 @@ func (c *Cluster) checkMembers(ctx context.Context) {
 	if time.Since(c.heartbeatAt) < DownAfter {
 		err = nil
 	}
+
 	changed := (err == nil) != (c.unreachable == nil)
 	c.unreachable = err
 	var down []string
@@ -169,9 +172,11 @@ func (c *Cluster) checkMembers(ctx context.Context) {
 		}
 	}
 	c.mu.Unlock()
+
 	for _, id := range down {
 		c.markDown(id)
 	}
+
 	switch {
 	case !changed:
 		return

@@ -84,20 +84,24 @@ func (c *Cluster) Call(ctx context.Context, to, topic string, request, response 
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+
 	timeout := time.Until(deadline)
 	m := &message{Topic: topic, Call: uuid.NewString(), Timeout: timeout - min(replyMargin, timeout/4)}
 	replies := make(chan *message, 1)
+
 	c.mu.Lock()
 	p := c.peers[to]
 	c.calls[m.Call] = replies
 	c.mu.Unlock()
 	defer c.removePendingCall(m.Call)
+
 	if p == nil {
 		return ErrPeerDown
 	}
 	if err := c.sendBody(ctx, to, m, request); err != nil {
 		return err
 	}
+
 	select {
 	case reply := <-replies:
 		return json.Unmarshal(reply.Body, response)

@@ -85,6 +85,7 @@ func (f *Finder) findCauses(held []*Entity, before map[snapshot.Key]*Entity, t *
 	if exact {
 		after = max(after, t.From.Revision)
 	}
+
 	var keys []snapshot.Key
 	for _, e := range held {
 		if e.Revision > after || t.LeavesRollout {
@@ -92,16 +93,19 @@ func (f *Finder) findCauses(held []*Entity, before map[snapshot.Key]*Entity, t *
 		}
 	}
 	log := f.lookups.findEntityWrites(f.Store, after, t.To, keys)
+
 	for _, e := range held {
 		old, written, related := before[e.key()], log.written[e.key()], log.related[e.key()]
 		if old != nil {
 			e.Causes, e.Written, e.Rollout = old.Causes, old.Written, old.Rollout
 		}
+
 		staged := t.Rollout != nil && t.Rollout.Bodies[e.key()] != nil
 		byRollout := staged || t.EntersRollout && old == nil && len(written) == 0 && e.Revision == t.To.Revision
 		if byRollout {
 			e.Rollout = t.Rollout.ID
 		}
+
 		fresh := exact && e.Revision > after
 		if fresh && (byRollout || !log.complete && len(written) == 0) { // the change log cannot identify the cause
 			e.addCauses(revisionsBetween(after, e.Revision), false)

@@ -262,6 +262,7 @@ func Summarize(nodes [][]Entity) []EntityError {
 		snapshot.Key
 		outcome string
 	}
+
 	var out []EntityError
 	index, counted := map[group]int{}, map[int]int{}
 	for n, list := range nodes {
@@ -270,6 +271,7 @@ func Summarize(nodes [][]Entity) []EntityError {
 			if e.Kind == "" {
 				continue
 			}
+
 			at, found := index[group{e.key(), e.Outcome}]
 			if !found {
 				at, index[group{e.key(), e.Outcome}] = len(out), len(out)
@@ -284,6 +286,7 @@ func Summarize(nodes [][]Entity) []EntityError {
 			}
 		}
 	}
+
 	rank := map[string]int{OutcomeBlocking: -1}
 	slices.SortFunc(out, func(a, b EntityError) int {
 		return cmp.Or(

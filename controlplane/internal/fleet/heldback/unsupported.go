@@ -14,10 +14,12 @@ func (f *Finder) addUnsupported(held *List, lacks skew.Lacks, t *Transition) *Li
 	if len(lacks) == 0 || t.To.Revision == 0 {
 		return held
 	}
+
 	stored, err := f.Skew.FindStored(f.Store, lacks)
 	if err != nil {
 		f.Logger.Error("cannot find the entities that a node does not support", "error", err)
 	}
+
 	var staged []skew.StoredUse
 	if t.Rollout != nil {
 		for key, body := range t.Rollout.Bodies {
@@ -27,6 +29,7 @@ func (f *Finder) addUnsupported(held *List, lacks skew.Lacks, t *Transition) *Li
 		}
 		slices.SortFunc(staged, func(a, b skew.StoredUse) int { return cmp.Compare(a.ID, b.ID) })
 	}
+
 	limit := len(held.Listed()) + MaxListed
 	listed := held.byKey()
 	for _, use := range slices.Concat(staged, stored) {
@@ -41,6 +44,7 @@ func (f *Finder) addUnsupported(held *List, lacks skew.Lacks, t *Transition) *Li
 			held.UnlistedUpTo = max(held.UnlistedUpTo, min(use.Revision, t.To.Revision))
 			continue
 		}
+
 		why := Refusal{Kind: use.Kind, ID: use.ID, Name: use.Name, Message: "this node does not support " + strings.Join(use.Terms, ", ")}
 		e := Entity{Refusal: why, Revision: use.Revision, Outcome: OutcomeUnsupported, Workspace: use.Workspace}
 		held.Entities = append(held.Entities, e)

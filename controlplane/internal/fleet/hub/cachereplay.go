@@ -56,6 +56,7 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 	if s.endedLocked() || len(h.o.Caches) == 0 {
 		return false
 	}
+
 	latest := h.latestMarkLocked(s.purgeMark.Boot)
 	for !s.replaying && s.purgeMark != latest {
 		missed, known := h.purges.After(s.purgeMark.Last)
@@ -63,6 +64,7 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 			s.emptyCachesLocked(latest)
 			break
 		}
+
 		first := missed[0]
 		r := dispatch.Request{Target: first.Target, Name: first.Name, Arguments: first.Arguments, Purge: first.Purge}
 		next := latest
@@ -73,6 +75,7 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 			s.setMarkLocked(next)
 			continue
 		}
+
 		s.replayLocked([]dispatch.Request{{Target: r.Target, Name: r.Name, Arguments: cache.MemoryOnly(r.Arguments)}}, func() {
 			s.setMarkLocked(next)
 			if cache.Shared { // the node may have stored a response there that was in flight during the purge

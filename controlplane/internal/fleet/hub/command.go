@@ -69,6 +69,7 @@ func (h *Hub) sendCommand(ctx context.Context, r dispatch.Request) []pdk.NodeRep
 	if r.Purge != "" {
 		h.followPurges() // or a burst of purges would overrun the nodes' marks
 	}
+
 	var replies []pdk.NodeReply
 	var sessions []*Session
 	var commands []*Command
@@ -90,6 +91,7 @@ func (h *Hub) sendCommand(ctx context.Context, r dispatch.Request) []pdk.NodeRep
 		commands = append(commands, c)
 	}
 	h.mu.Unlock()
+
 	for i, c := range commands {
 		replies[i].Result, replies[i].Err = sessions[i].awaitCommandResult(ctx, c)
 	}

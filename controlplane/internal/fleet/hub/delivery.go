@@ -182,6 +182,7 @@ func (s *Session) Greet() (Greeting, error) {
 	if err := s.joinConfirmation(); err != nil {
 		return Greeting{}, err
 	}
+
 	h := s.hub
 	h.mu.Lock()
 	need := s.stepRequestLocked()
@@ -190,6 +191,7 @@ func (s *Session) Greet() (Greeting, error) {
 	if err != nil {
 		return Greeting{}, err
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	g := Greeting{Plan: snapshot.Held, Head: s.desiredLocked(h.head)}
@@ -198,6 +200,7 @@ func (s *Session) Greet() (Greeting, error) {
 		g.Plan = step.Plan
 		s.planLocked(step)
 	}
+
 	g.Reason = s.state.reason
 	switch {
 	case s.state.hold == holdStoreLost:

@@ -114,17 +114,21 @@ const maintenanceInterval = 5 * time.Second
 func (h *Hub) Run(ctx context.Context) error {
 	positions, cancel := h.o.Store.Notify()
 	defer cancel()
+
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { h.runMaintenance(ctx) })
+
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
 	roundTimer := time.NewTimer(roundTimeout)
 	defer roundTimer.Stop()
+
 	// Pick up commits made before Notify.
 	if p, err := h.o.Store.Position(); err == nil {
 		h.setHead(p)
 	}
+
 	for {
 		select {
 		case <-ctx.Done():

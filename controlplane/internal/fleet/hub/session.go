@@ -107,17 +107,20 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 			return nil, err
 		}
 	}
+
 	h.followPurges()
 	h.keeper.Refresh()
 	process, err := h.processOf(&hello)
 	if err != nil {
 		return nil, err
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stopping {
 		return nil, ErrStopping
 	}
+
 	s := &Session{
 		hub: h, process: nodelist.ProcessName(hello.NodeID, hello.BootID), signal: make(chan struct{}, 1), pending: map[uint64]*Command{},
 		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, compares: hello.ComparesStores,
@@ -128,15 +131,18 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, conn := range listing.Replaced {
 		old := h.sessions[conn]
 		old.dismissLocked("the node has reconnected", 0)
 		h.leaveRoundLocked(old)
 	}
+
 	s.conn = listing.Conn
 	s.nodeID = listing.ID
 	s.connection = listing.Connection
 	h.sessions[s.conn] = s
+
 	s.inheritLocked(&listing)
 	s.resumeMarkLocked(&hello, listing.Purged)
 	s.replayPurgesLocked()

@@ -39,6 +39,7 @@ func Read(ctx context.Context, conn *pgx.Conn, o Options) (*Configuration, error
 		if err != nil {
 			return err
 		}
+
 		if c.Record, err = s.state(ctx, o.Kinds); err != nil {
 			return err
 		}
@@ -49,6 +50,7 @@ func Read(ctx context.Context, conn *pgx.Conn, o Options) (*Configuration, error
 			c.Errors = []string{refusal}
 			return nil
 		}
+
 		if err := c.reportUncopied(ctx, s, o); err != nil {
 			return err
 		}
@@ -60,6 +62,7 @@ func Read(ctx context.Context, conn *pgx.Conn, o Options) (*Configuration, error
 		}
 		return nil
 	})
+
 	return c, explainNoKong(ctx, conn, err)
 }
 

@@ -125,10 +125,12 @@ func (w *Watcher) Run(ctx context.Context) error {
 func (w *Watcher) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+
 	copied, err := cachedRecord(w.Store)
 	if err != nil {
 		return err
 	}
+
 	return w.Pool.Slow.Do(ctx, func(conn *pgx.Conn) error {
 		next := &observation{at: time.Now(), copiedAt: copied.CopiedAt}
 		// In its own transaction, so that the snapshot has every write that was counted.
@@ -138,11 +140,13 @@ func (w *Watcher) check(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		last := w.current.Load()
 		isUnchanged := last != nil && last.writes == next.writes && last.copiedAt.Equal(next.copiedAt)
 		if isUnchanged && time.Since(last.at) < rehashInterval {
 			return nil
 		}
+
 		err = inSnapshot(ctx, conn, w.Schema, func(s *snapshot) (err error) {
 			next.difference, err = w.compare(ctx, s)
 			return err

@@ -81,6 +81,7 @@ func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check Op
 	if err != nil {
 		return nil, err
 	}
+
 	if c.fromFiles {
 		err = c.readManifests(from)
 	} else {
@@ -92,6 +93,7 @@ func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check Op
 	if gatewayClass != "" && !slices.ContainsFunc(c.manifests, func(m manifest) bool { return c.moves(m.object) }) {
 		return nil, fmt.Errorf("--gateway-class: no Gateway has the class %q", gatewayClass)
 	}
+
 	c.readInstallation(s)
 	if err := c.installation.CarryLua(check.Lua); err != nil {
 		return nil, err
@@ -100,6 +102,7 @@ func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check Op
 	if err != nil {
 		return nil, err
 	}
+
 	o, err := check.Open(c.installation.Settings)
 	if err != nil {
 		return nil, err
@@ -111,12 +114,14 @@ func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check Op
 	for _, m := range c.manifests {
 		c.add(m.object, m.file)
 	}
+
 	if err := c.dryRun.Write(ctx); err != nil {
 		return nil, err
 	}
 	for u := range c.graph.Units() {
 		c.collect(u)
 	}
+
 	c.reportInstallation()
 	c.reportUnchecked()
 	c.conclude()
@@ -133,6 +138,7 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 	kind := u.GroupVersionKind().GroupKind()
 	ref := graph.Ref{Kind: kinds.Find(kind), Name: graph.NameOf(u)}
 	checked := &Checked{Kind: kind.Kind, Name: ref.Name.String(), File: file, Verdict: Served, object: u}
+
 	switch {
 	case kind.Kind == "Ingress" && u.GroupVersionKind().Version == "v1beta1":
 		c.refuse(checked, "Kubernetes 1.22 removed this apiVersion", "convert it to networking.k8s.io/v1")
@@ -151,12 +157,14 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 		if report := c.installation.Reports[u]; report != nil {
 			checked.keys = report.Keys
 		}
+
 		if c.moves(u) {
 			checked.note(Different, "it was checked as if it had the class "+oldcontroller.ChartClass,
 				"copy it with that class, add the copy to its routes' parentRefs, and point DNS at the copy")
 			u = u.DeepCopy()
 			_ = unstructured.SetNestedField(u.Object, oldcontroller.ChartClass, "spec", "gatewayClassName") // moves has read it
 		}
+
 		if name := c.uncheckedPluginOf(u); name != "" {
 			checked.note(Incomplete, "its config was not validated, because the code of the plugin "+name+" did not run",
 				"pass --run-lua if you trust that code with your files, or look for Events once Sluice is installed")
@@ -165,6 +173,7 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 				delete(u.Object, field)
 			}
 		}
+
 		if c.dryRun.Watches(ref) {
 			if err := c.dryRun.Add(ref, u); err != nil {
 				checked.note(Refused, err.Error(), fixFor("Rejected", Refused))
@@ -208,6 +217,7 @@ func (c *checker) collect(u *graph.Unit) {
 			c.used[s.Object] = true
 		}
 	}
+
 	for _, e := range kubernetes.EventsOf(u) {
 		if c.objects[e.Object] == nil {
 			c.objects[e.Object] = &Checked{Kind: e.Object.Kind.Name, Name: e.Object.Name.String(), Verdict: Served}
@@ -215,6 +225,7 @@ func (c *checker) collect(u *graph.Unit) {
 		if strings.HasSuffix(e.Object.Kind.Name, "Route") {
 			c.used[e.Object] = true
 		}
+
 		switch checked := c.objects[e.Object]; {
 		case c.fromFiles && e.Reason == "NoEndpoints":
 		case slices.Contains(checked.keys, e.Key):

@@ -27,6 +27,7 @@ func (c *checker) readCluster(ctx context.Context, kubeconfig string, namespaces
 	if err != nil {
 		return fmt.Errorf("discover the cluster's kinds: %w", err)
 	}
+
 	for name, r := range resources {
 		c.hasKongCRDs = c.hasKongCRDs || name.Group == kinds.KongGroup
 		for _, namespace := range c.namespacesOf(name, r.Namespaced, namespaces) {
@@ -43,6 +44,7 @@ func (c *checker) readCluster(ctx context.Context, kubeconfig string, namespaces
 			}
 		}
 	}
+
 	if len(namespaces) > 0 {
 		c.result.Warnings = append(c.result.Warnings, "only kubernetes_namespaces were searched for the old controller and for what depends on it")
 	}
@@ -73,6 +75,7 @@ func (c *checker) discover(ctx context.Context, api *kubernetes.Reader) (map[sch
 	if err := api.Get(ctx, "/apis", &all); err != nil {
 		return nil, err
 	}
+
 	resources := map[schema.GroupKind]metav1.APIResource{}
 	for _, group := range append(all.Groups, metav1.APIGroup{Versions: []metav1.GroupVersionForDiscovery{{Version: "v1"}}}) {
 		watched := slices.ContainsFunc(kinds.All, func(kind *graph.Kind) bool { return kind.Resource.Group == group.Name })
@@ -80,6 +83,7 @@ func (c *checker) discover(ctx context.Context, api *kubernetes.Reader) (map[sch
 		if !required && oldcontroller.IsInert(schema.GroupKind{Group: group.Name}) {
 			continue
 		}
+
 		root := "/apis"
 		if group.Name == "" {
 			root = "/api"
@@ -93,6 +97,7 @@ func (c *checker) discover(ctx context.Context, api *kubernetes.Reader) (map[sch
 			if err != nil {
 				c.skipListing(group.Name, err)
 			}
+
 			for _, r := range list.APIResources {
 				if slices.Contains(r.Verbs, "list") {
 					r.Version = version.Version
@@ -101,5 +106,6 @@ func (c *checker) discover(ctx context.Context, api *kubernetes.Reader) (map[sch
 			}
 		}
 	}
+
 	return resources, nil
 }

@@ -82,16 +82,19 @@ func (c *checker) reportInstallation() {
 	c.result.Warnings = append(c.result.Warnings, c.installation.Warnings...)
 	c.result.Steps = c.installation.Steps
 	c.result.OnlyKong = c.installation.IsKong() && len(c.result.Values) > 0 && len(served) == 0
+
 	refused := map[*unstructured.Unstructured]*Checked{}
 	for _, checked := range c.result.Objects {
 		refused[checked.object] = checked
 	}
+
 	for _, m := range c.manifests {
 		ref := graph.Ref{Kind: kinds.Find(m.object.GroupVersionKind().GroupKind()), Name: graph.NameOf(m.object)}
 		checked := cmp.Or(refused[m.object], c.objects[ref])
 		if ref.Kind == kinds.Ingress.Kind && c.objects[ref] != nil && c.objects[ref].object == m.object {
 			c.installation.Compare(m.object, c.used[ref])
 		}
+
 		report := c.installation.Reports[m.object]
 		if report == nil {
 			continue
@@ -100,6 +103,7 @@ func (c *checker) reportInstallation() {
 			checked = &Checked{Kind: m.object.GetKind(), Name: ref.Name.String(), File: m.file, Verdict: Served}
 			c.result.Objects = append(c.result.Objects, checked)
 		}
+
 		checked.Carried = report.Carried
 		checked.Harmless = report.Harmless
 		for _, d := range report.Differences {

@@ -80,6 +80,7 @@ func (in *Installation) readScope(r *Report) {
 	default:
 		return
 	}
+
 	watched := append(slices.Clone(in.namespaces), namespaceOf(in.controller.object))
 	for _, setting := range objectFlags {
 		if namespace, _, found := strings.Cut(in.Settings.String(setting), "/"); found {

@@ -20,6 +20,7 @@ func (c *controller) reportContainers(r *Report, p *product) {
 			r.differ(fix, "the sidecar %s (%s) is not carried over", other.Name, other.Image)
 		}
 	}
+
 	if !p.image.MatchString(c.container.Image) {
 		r.differ(fix, "the image %s may add modules to %s", c.container.Image, p.name)
 	}
@@ -29,6 +30,7 @@ func (c *controller) reportContainers(r *Report, p *product) {
 	if c.container.Lifecycle != nil && c.container.Lifecycle.PostStart != nil {
 		r.differ(fix, "the postStart hook is not carried over")
 	}
+
 	webhookFiles := path.Dir(c.flags["validating-webhook-certificate"])
 	for _, mount := range c.container.VolumeMounts {
 		switch at := path.Clean(mount.MountPath); {
@@ -39,6 +41,7 @@ func (c *controller) reportContainers(r *Report, p *product) {
 			r.differ(fix, "the mount at %s is not carried over", at)
 		}
 	}
+
 	for _, e := range c.container.Env {
 		isSetting := p == kong && strings.HasPrefix(e.Name, "KONG_")
 		if !isSetting && !slices.Contains(c.carriedVariables, e.Name) && !isOneOf(e.Name, "POD_NAME POD_NAMESPACE LD_PRELOAD TZ GOMAXPROCS GOMEMLIMIT") {
@@ -48,5 +51,6 @@ func (c *controller) reportContainers(r *Report, p *product) {
 	if len(c.container.EnvFrom) > 0 {
 		r.differ(fixByHand, "envFrom is not carried over")
 	}
+
 	r.Harmless = append(r.Harmless, "probes, update strategy and smaller resources (the chart has its own)")
 }

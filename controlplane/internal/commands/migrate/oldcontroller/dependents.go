@@ -78,16 +78,19 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 	if len(served) == 0 && in.controller == nil {
 		return
 	}
+
 	d := newDependents(in)
 	for _, u := range served {
 		d.addServed(u)
 	}
 	d.findIngressController()
 	d.findGatewayControllers()
+
 	understood := map[id]bool{}
 	for u := range in.Reports {
 		understood[idOf(u)] = true
 	}
+
 	var unrendered []string
 	for _, u := range in.o.Objects {
 		if understood[idOf(u)] || IsInert(u.GroupVersionKind().GroupKind()) || (in.isInPlace() && isOfSluice(u)) {
@@ -105,6 +108,7 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 			Fix:     fixRender,
 		})
 	}
+
 	d.reportIsolation()
 	d.reportAddresses()
 	d.avoidCollisions()

@@ -48,15 +48,18 @@ func allFields(u *unstructured.Unstructured) (fields []field) {
 			}
 			return
 		}
+
 		fields = append(fields, f)
 		members, _ := f.value.(map[string]any)
 		for key, value := range sorted(members) {
 			visit(field{f.path + "." + key, key, value, members})
 		}
 	}
+
 	for key, value := range sorted(withoutBookkeeping(u.GetAnnotations())) {
 		visit(field{path: "metadata.annotations." + key, key: key, value: value})
 	}
+
 	if u.GetKind() == "Secret" { // never parsed, so that no path quotes its content
 		data, _, _ := unstructured.NestedStringMap(u.Object, "data")
 		for key, encoded := range sorted(data) {
@@ -65,6 +68,7 @@ func allFields(u *unstructured.Unstructured) (fields []field) {
 		}
 		return fields
 	}
+
 	for key, value := range sorted(u.Object) {
 		if !isOneOf(key, "apiVersion kind metadata status") {
 			visit(field{key, key, value, u.Object})

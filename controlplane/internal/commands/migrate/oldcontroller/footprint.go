@@ -164,6 +164,7 @@ func (d *dependents) referent(u *unstructured.Unstructured, f field) string {
 	if text == "" || strings.Contains(f.path, ".clientConfig.") { // its admission webhook is removed with it
 		return ""
 	}
+
 	beside := referenceAt(u, field{value: f.parent}, "")
 	for _, object := range d.old.objects {
 		isLocal := beside.namespace == object.namespace
@@ -180,11 +181,13 @@ func (d *dependents) referent(u *unstructured.Unstructured, f field) string {
 			return "namespace"
 		}
 	}
+
 	for mention, object := range sorted(d.old.mentions) {
 		if containsName(text, mention) {
 			return object.String()
 		}
 	}
+
 	if d.product == ingressNginx && strings.Contains(text, "nginx_ingress_controller_") {
 		return "metrics"
 	}

@@ -33,6 +33,7 @@ func (d *dependents) findGatewayControllers() {
 	if len(d.gateways) == 0 {
 		return
 	}
+
 	var passed, abandoned []*unstructured.Unstructured
 	gateways := d.list("Gateway")
 	for _, class := range d.list("GatewayClass") {
@@ -45,6 +46,7 @@ func (d *dependents) findGatewayControllers() {
 			abandoned = append(abandoned, class)
 		}
 	}
+
 	if passed == nil && d.o.GatewayClass == "" {
 		passed = abandoned
 	}
@@ -54,6 +56,7 @@ func (d *dependents) findGatewayControllers() {
 	if passed == nil && len(gateways) == len(d.gateways) {
 		d.addGatewayGroups()
 	}
+
 	if d.o.GatewayClass != "" {
 		d.old.gatewayClasses = append(d.old.gatewayClasses, d.o.GatewayClass)
 	}
@@ -63,11 +66,13 @@ func (d *dependents) findGatewayControllers() {
 	for _, gateway := range d.gateways {
 		d.addParameters(gateway)
 	}
+
 	if len(d.old.domains)+len(d.old.gatewayClasses) == 0 {
 		d.Warnings = append(d.Warnings,
 			"found no other implementation of the Gateways; if they come from one, check the unchanged objects with --gateway-class")
 		return
 	}
+
 	d.old.podsKnown = false
 	d.Values.set("controller.enabled", true)
 	d.copySettings()
@@ -75,6 +80,7 @@ func (d *dependents) findGatewayControllers() {
 		Message: "the Gateways' old controller has its own flags, configuration file and defaults, such as timeouts, which were not read",
 		Fix:     "compare them with the chart's values",
 	})
+
 	for _, u := range d.workloads() {
 		if d.runsGateway(u) && d.Reports[u] == nil {
 			d.report(u).differ("compare it with the chart's dataPlane values", "it seems to run the old controller or its proxies, and is not carried over")

@@ -113,6 +113,7 @@ func (d *dependents) copyLabels() labeled {
 		}
 		return count
 	}
+
 	early := d.podOf(d.controller.object).own
 	late := map[string]string{}
 	for _, service := range d.servicesOf(d.controller.object) {
@@ -124,6 +125,7 @@ func (d *dependents) copyLabels() labeled {
 		late[key] = early[key]
 		delete(early, key)
 	}
+
 	r := d.report(d.controller.object)
 	if len(early) > 0 {
 		d.carry(r, "the pod's labels", "dataPlane.podLabels", early)

@@ -111,6 +111,7 @@ func Read(o Options) *Installation {
 		Settings: o.Settings, Values: Values{}, Takeover: Values{}, Reports: map[*unstructured.Unstructured]*Report{},
 		o: o, class: o.Settings.String("ingress_class"),
 	}
+
 	in.classes = in.list("IngressClass")
 	in.product = in.productOfClass()
 	in.findController()
@@ -123,11 +124,13 @@ func Read(o Options) *Installation {
 	if in.controller == nil {
 		return in
 	}
+
 	in.Values.set("controller.enabled", true)
 	in.Values.set("controller.publishStatus", false)
 	if in.Takeover.get("controller.publishStatus") == nil {
 		in.Takeover.set("controller.publishStatus", true)
 	}
+
 	in.copySettings()
 	in.readServices()
 	in.addStreams()

@@ -105,6 +105,7 @@ func (d *dependents) reportIsolation() {
 	if d.isInPlace() && !d.controller.pod.Spec.HostNetwork { // Sluice's pods are admitted like the old ones
 		return
 	}
+
 	var firewalls []firewall
 	for _, u := range d.o.Objects {
 		if w, ok := d.asFirewall(u); ok {
@@ -114,15 +115,18 @@ func (d *dependents) reportIsolation() {
 	if firewalls == nil {
 		return
 	}
+
 	fix := "admit the pods labeled app.kubernetes.io/name=sluice-dataplane"
 	if d.isInPlace() {
 		fix = "admit the pods with the label " + inPlaceLabel + ", which are outside the nodes' network until the takeover"
 	}
+
 	for _, service := range d.list("Service") {
 		routes := d.affects[idOf(service)]
 		if routes == nil {
 			continue
 		}
+
 		var names, listed []string
 		for _, w := range d.closedFirewalls(service, firewalls) {
 			names = append(names, idOf(w.object).String())
@@ -133,6 +137,7 @@ func (d *dependents) reportIsolation() {
 		if names == nil {
 			continue
 		}
+
 		if listed != nil { // they name the old controller, so they are the ones to change
 			names = listed
 		}

@@ -83,14 +83,17 @@ func (in *Installation) findKong() (found *controller) {
 			nodes = append(nodes, node)
 		}
 	}
+
 	if found == nil {
 		return nil
 	}
+
 	in.product = kong
 	nodes = slices.DeleteFunc(nodes, func(node *controller) bool { return in.closeness(found, node) == 0 })
 	if len(nodes) == 0 {
 		return nil
 	}
+
 	slices.SortStableFunc(nodes, func(a, b *controller) int { return in.closeness(found, b) - in.closeness(found, a) })
 	in.controller = nodes[0]
 	in.reportDecoded(nodes[0].object, nodes[0].decodeErr)
@@ -148,8 +151,10 @@ func (in *Installation) readKongFlags(c *controller) {
 	if len(c.container.EnvFrom) > 0 {
 		r.differ(fixByHand, "envFrom of %s is not carried over", c.container.Name)
 	}
+
 	in.derive(r, "the annotations that it reads", "kubernetes_annotations", kong.annotations)
 	in.controller.flags["publish-service"] = c.flags["publish-service"]
+
 	for _, u := range in.list("Service") {
 		switch {
 		case namespaceOf(u) == namespaceOf(c.object) && selectsPod(u, c.pod.Labels) && c.hasAllPorts(u):

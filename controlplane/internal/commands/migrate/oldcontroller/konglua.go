@@ -55,6 +55,7 @@ func (in *Installation) readLua(r *Report, values map[string]string) {
 		r.differ("list them and request-termination in settings.plugins, if the others must stay off",
 			"KONG_PLUGINS enables only some plugins, and Sluice all bundled ones")
 	}
+
 	for _, name := range names {
 		switch {
 		case name == "bundled", name == "off", slices.Contains(c.lua.enabled, name):
@@ -64,6 +65,7 @@ func (in *Installation) readLua(r *Report, values map[string]string) {
 			r.differ("rename it, and add it to luaPlugins", "KONG_PLUGINS: %q is not a name that the chart accepts for a plugin", name)
 		}
 	}
+
 	for _, m := range c.mounts() {
 		module, onPath := moduleOf(m.MountPath, values["lua_package_path"])
 		if !onPath {
@@ -124,6 +126,7 @@ func (in *Installation) carryLuaMounts(r *Report, plugins []string) {
 		}
 		objects = append(objects, m.String())
 	}
+
 	// The chart sets both for its luaPlugins.
 	if needsPath && in.Values.get("luaPlugins") == nil {
 		in.Values.set("settings.lua_package_path", packagePath(luaFolder))
@@ -132,6 +135,7 @@ func (in *Installation) carryLuaMounts(r *Report, plugins []string) {
 	if len(others) > 0 {
 		in.carry(r, "KONG_PLUGINS", "settings.plugins", "bundled,"+strings.Join(others, ","))
 	}
+
 	if len(objects) > 0 && !in.o.InPlace {
 		slices.Sort(objects)
 		r.differ("copy them to Sluice's namespace before you install it, or use --in-place",

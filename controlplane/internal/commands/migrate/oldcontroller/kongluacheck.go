@@ -30,16 +30,19 @@ func (in *Installation) CarryLua(o LuaOptions) error {
 	if in.controller == nil || len(in.controller.lua.enabled)+len(in.controller.lua.mounts) == 0 {
 		return nil
 	}
+
 	r := in.report(in.controller.object)
 	available, err := o.Load(in.Settings)
 	if err != nil {
 		return err
 	}
+
 	folder := filepath.Join(o.Folder, "code")
 	incomplete, err := in.writeLua(r, folder)
 	if err != nil {
 		return fmt.Errorf("write Kong's Lua plugins: %w", err)
 	}
+
 	var mounted []string
 	for _, name := range in.controller.lua.enabled {
 		_, err := os.Stat(filepath.Join(folder, pluginFolder, name, "handler.lua"))
@@ -54,6 +57,7 @@ func (in *Installation) CarryLua(o LuaOptions) error {
 				"the plugin %s is not bundled with Sluice, and no ConfigMap or Secret has its handler.lua, so it is probably built into the image", name)
 		}
 	}
+
 	withCode, err := in.searchLuaIn(folder)
 	if err != nil {
 		return err
@@ -63,6 +67,7 @@ func (in *Installation) CarryLua(o LuaOptions) error {
 		in.Settings = withCode
 		working = in.enableLua(r, working, folder, o)
 	}
+
 	in.carryLuaMounts(r, slices.Concat(in.UncheckedPlugins, working))
 	if !o.Run {
 		in.UncheckedPlugins = append(in.UncheckedPlugins, working...)

@@ -30,6 +30,7 @@ func (in *Installation) readKongSettings() {
 		r.differ("check and copy them with migrate --from and the URL of Kong's Admin API",
 			"Kong has a database or a control plane, whose entities were not checked unless they come from Kubernetes")
 	}
+
 	in.readProxyListen(r, cmp.Or(values["proxy_listen"], "0.0.0.0:8000, 0.0.0.0:8443 http2 ssl"))
 	in.readStreamListen(r, cmp.Or(values["stream_listen"], "off"))
 	ports := in.controller.flags
@@ -39,10 +40,12 @@ func (in *Installation) readKongSettings() {
 				"KONG_PORT_MAPS is not carried over: the chart maps the ports of its Service")
 		}
 	}
+
 	in.readLua(r, values)
 	if values["plugins"] == "bundled" {
 		r.Harmless = append(r.Harmless, kongVariable("plugins"))
 	}
+
 	delete(values, "plugins")
 	delete(values, "port_maps")
 	delete(values, "proxy_listen")
@@ -53,6 +56,7 @@ func (in *Installation) readKongSettings() {
 			delete(values, name)
 		}
 	}
+
 	for _, f := range settings.Review(values) {
 		note := r.differ
 		if f.Class == settings.Restricts {
@@ -61,6 +65,7 @@ func (in *Installation) readKongSettings() {
 		note(fixByHand, "%s: %s", kongVariable(f.Key), f.Message)
 		delete(values, f.Key)
 	}
+
 	in.carryReferences(r, values)
 	portable := nodeSettings{}
 	for name, value := range sorted(values) {
@@ -71,6 +76,7 @@ func (in *Installation) readKongSettings() {
 			portable[name] = value
 		}
 	}
+
 	allValid := portable.validate() == nil
 	for name, value := range sorted(portable) {
 		if allValid || (nodeSettings{name: value}).validate() == nil {
@@ -118,6 +124,7 @@ func (in *Installation) readProxyListen(r *Report, text string) {
 	const source = "KONG_PROXY_LISTEN"
 	ports := in.controller.flags
 	listeners := parseListeners(r, source, text)
+
 	for _, l := range listeners {
 		name := "http-port"
 		if l.TLS {
@@ -135,11 +142,13 @@ func (in *Installation) readProxyListen(r *Report, text string) {
 		case l.HTTP2 && !l.TLS:
 			r.differ(fixByHand, "%s: http2 without TLS is not carried over", source)
 		}
+
 		ports[name] = port
 		if l.TLS {
 			in.carry(r, source, "proxy.http2", l.HTTP2)
 		}
 	}
+
 	if len(listeners) > 0 && listeners[0].ProxyProtocol {
 		in.carry(r, source, "proxy.proxyProtocol", true)
 	}

@@ -107,11 +107,13 @@ func (in *Installation) readMainPorts(s service) {
 			s.report.Carried = append(s.report.Carried, source+" -> proxy.streams")
 			continue
 		}
+
 		target := in.target(port, p.Protocol)
 		name := "http"
 		if target == httpsTarget || p.Name == "https" || p.Port == 443 {
 			name = "https"
 		}
+
 		redirects := name == "http" && target == "" && in.hasServerBlock(port)
 		supported := redirects || target == httpTarget || target == httpsTarget
 		switch {
@@ -126,12 +128,14 @@ func (in *Installation) readMainPorts(s service) {
 		case name == "https" && target == httpTarget:
 			in.carry(s.report, "the target of "+source, "proxy.httpsTarget", "http")
 		}
+
 		unused = slices.DeleteFunc(unused, func(other string) bool { return other == name })
 		in.carry(s.report, source, "proxy."+name+"Port", p.Port)
 		if nodePort := in.fixedNodePort(s, p); nodePort != 0 {
 			in.carryLater(s.report, fmt.Sprint("nodePort ", nodePort), "proxy."+name+"NodePort", nodePort)
 		}
 	}
+
 	for _, stream := range in.streams {
 		switch {
 		case !stream.published:

@@ -17,17 +17,20 @@ func (in *Installation) readAutoscaler() {
 		if namespaceOf(u)+"/"+spec.ScaleTargetRef.Name != nameOf(workload) || workload.GetKind() != "Deployment" {
 			continue
 		}
+
 		r := in.reportDecoded(u, err)
 		minimum := int32(1)
 		if spec.MinReplicas != nil {
 			minimum = max(1, *spec.MinReplicas)
 		}
+
 		in.Values.set("dataPlane.autoscaling.enabled", true)
 		in.carry(r, "minReplicas", "dataPlane.replicas", minimum)
 		if in.o.InPlace {
 			in.holdReplicas(minimum, spec.MaxReplicas)
 			in.replaced = append(in.replaced, u)
 		}
+
 		in.carry(r, "maxReplicas", "dataPlane.autoscaling.maxReplicas", spec.MaxReplicas)
 		if spec.Behavior != nil {
 			in.carry(r, "behavior", "dataPlane.autoscaling.behavior", spec.Behavior)
@@ -35,6 +38,7 @@ func (in *Installation) readAutoscaler() {
 		if spec.CPU != 0 {
 			in.carry(r, "targetCPUUtilizationPercentage", "dataPlane.autoscaling.targetCPUUtilization", spec.CPU)
 		}
+
 		var metrics []autoscalingv2.MetricSpec
 		for _, m := range spec.Metrics {
 			if m.Resource == nil || m.Resource.Target.Type == "" {

@@ -31,6 +31,7 @@ func selectionAt(u *unstructured.Unstructured, f field) (selection, bool) {
 	if !isSelector(f.key, f.value) {
 		return selection{}, false
 	}
+
 	s := selection{path: f.path, own: labels.Everything(), namespace: labels.Everything()}
 	if isNamespaceKey(f.key) {
 		for key, value := range f.parent {
@@ -41,6 +42,7 @@ func selectionAt(u *unstructured.Unstructured, f field) (selection, bool) {
 		s.namespace = parseSelector(f.value)
 		return s, true
 	}
+
 	requirements, _ := parseSelector(f.value).Requirements()
 	for _, r := range requirements {
 		if key, found := namespaceLabel(r.Key()); found {
@@ -49,6 +51,7 @@ func selectionAt(u *unstructured.Unstructured, f field) (selection, bool) {
 			s.own = s.own.Add(r)
 		}
 	}
+
 	switch {
 	case !s.namespace.Empty():
 	case f.parent["namespaceSelector"] != nil:
@@ -110,6 +113,7 @@ func parseSelector(value any) labels.Selector {
 		Labels     map[string]string
 	}
 	_ = convert(value, &written)
+
 	values := map[string][]string{corev1.LabelMetadataName: written.MatchNames}
 	for key, text := range labels.Merge(written.MatchLabels, written.Labels) {
 		values[key] = []string{text}
@@ -126,10 +130,12 @@ func parseSelector(value any) labels.Selector {
 			}
 		}
 	}
+
 	terms := written.MatchExpressions
 	for key, texts := range values {
 		terms = append(terms, metav1.LabelSelectorRequirement{Key: key, Operator: metav1.LabelSelectorOpIn, Values: texts})
 	}
+
 	selector := labels.NewSelector()
 	for _, term := range terms {
 		term.Key = strings.TrimPrefix(strings.TrimPrefix(term.Key, "k8s:"), "any:")
@@ -162,6 +168,7 @@ func (d *dependents) reportSelectors(u *unstructured.Unstructured, fields []fiel
 		d.reportSelectorsInPlace(u, fields)
 		return
 	}
+
 	selections := selectionsOf(u, fields)
 	var certain, likely, exempt []string
 	for _, s := range selections {
@@ -182,11 +189,13 @@ func (d *dependents) reportSelectors(u *unstructured.Unstructured, fields []fiel
 			likely = append(likely, s.path)
 		}
 	}
+
 	fix := "select Sluice too: its pods have the label app.kubernetes.io/name=sluice-dataplane, and listen on 8000 and 8443, with metrics on 8007"
 	if w, ok := d.asFirewall(u); ok && slices.ContainsFunc(d.old.labeled, w.subject.selects) {
 		fix = "the chart's own policy admits all clients, and policies add up: to keep a ban, use a global ip-restriction plugin, " +
 			"or set networkPolicy.enabled=false and write policies for Sluice's namespace"
 	}
+
 	if certain != nil {
 		d.report(u).differ(fix, "%s selects the old controller's pods, Service or namespace, but not Sluice's", some(certain))
 	}

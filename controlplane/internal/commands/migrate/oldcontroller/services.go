@@ -133,6 +133,7 @@ func (in *Installation) readService(s service, prefix string) {
 			shared[key] = value
 		}
 	}
+
 	if len(shared) > 0 {
 		in.carry(r, "annotations", prefix+"annotations", shared)
 	}
@@ -142,6 +143,7 @@ func (in *Installation) readService(s service, prefix string) {
 	if labels := withoutBookkeeping(s.object.GetLabels()); len(labels) > 0 {
 		in.carry(r, "labels", prefix+"labels", labels)
 	}
+
 	in.carry(r, "type", prefix+"type", s.spec.Type)
 	in.Values.set(prefix+"externalTrafficPolicy", corev1.ServiceExternalTrafficPolicyCluster)
 	for field, value := range fieldsOf(s.object, "spec") {

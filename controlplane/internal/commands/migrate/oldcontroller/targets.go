@@ -20,6 +20,7 @@ func (d *dependents) addServed(served *unstructured.Unstructured) {
 	if !carriesTraffic(served.GetKind()) || served.GetKind() == "GatewayClass" {
 		return
 	}
+
 	seen := map[id]bool{}
 	var visit func(ref id)
 	visit = func(ref id) {
@@ -28,6 +29,7 @@ func (d *dependents) addServed(served *unstructured.Unstructured) {
 		}
 		seen[ref] = true
 		d.affects[ref] = append(d.affects[ref], served)
+
 		u := d.byID[ref]
 		if u == nil || !carriesTraffic(ref.kind) {
 			return
@@ -45,6 +47,7 @@ func (d *dependents) addServed(served *unstructured.Unstructured) {
 			}
 		}
 	}
+
 	visit(idOf(served))
 	visit(newID("Namespace", "", namespaceOf(served)))
 	if served.GetKind() == "Gateway" && !d.isUnmanaged(served) {

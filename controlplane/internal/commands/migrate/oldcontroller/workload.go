@@ -31,11 +31,13 @@ func (in *Installation) readWorkload() {
 	default:
 		r.differ("set dataPlane.replicas", "it is scaled to zero")
 	}
+
 	for field, value := range fieldsOf(c.object, "spec") {
 		if field == "minReadySeconds" && fmt.Sprint(value) != "0" {
 			in.carry(r, field, "dataPlane."+field, value)
 		}
 	}
+
 	for field, value := range fieldsOf(c.object, "spec", "template", "spec") {
 		switch {
 		case value == false, isOneOf(field, "containers initContainers hostNetwork terminationGracePeriodSeconds"): // read below
@@ -56,6 +58,7 @@ func (in *Installation) readWorkload() {
 			r.differ(fixByHand, "the pod's %s is not carried over", field)
 		}
 	}
+
 	in.readPodMetadata(r)
 	in.readGracePeriod(r)
 	in.readHostPorts(r)
@@ -207,6 +210,7 @@ func (in *Installation) readHostPorts(r *Report) {
 			return
 		}
 	}
+
 	switch {
 	case len(ports) == 0 && !c.pod.Spec.HostNetwork:
 		return
@@ -225,6 +229,7 @@ func (in *Installation) readHostPorts(r *Report) {
 	default:
 		in.carryLater(r, "hostPort", "dataPlane.hostPorts", true)
 	}
+
 	for _, s := range in.streams {
 		old := c.declaredPort(s.ContainerPort, s.Protocol).HostPort
 		if c.pod.Spec.HostNetwork {
@@ -235,6 +240,7 @@ func (in *Installation) readHostPorts(r *Report) {
 				"Sluice opens the port %d on the node, which the old controller does not", s.Port)
 		}
 	}
+
 	if in.o.InPlace {
 		in.keepPortMaps(r, ports)
 	}

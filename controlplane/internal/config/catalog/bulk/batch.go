@@ -71,6 +71,7 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 	}); err != nil {
 		return err
 	}
+
 	for _, p := range list {
 		if err := r.addRegexSizeToTotal(k, p); err != nil {
 			return err
@@ -79,6 +80,7 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 			return err
 		}
 	}
+
 	if err := validate.InParallel(list, func(p *pendingEntity) error {
 		if p.err == nil {
 			p.err = r.validateEntity(k, p)
@@ -87,6 +89,7 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 	}); err != nil {
 		return err
 	}
+
 	for _, p := range list {
 		if errors.Is(p.err, validate.ErrRetry) {
 			r.needsRetry = true
@@ -95,6 +98,7 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 		if p.err == nil && r.skipsExpired(k, p) {
 			continue
 		}
+
 		if p.err == nil {
 			p.err = r.review(k, p)
 		}
@@ -111,6 +115,7 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 			r.recordRejection(k, p.index, p.given, k.Mask(p.err, p.in)) // in has the values of partials too
 			continue
 		}
+
 		if k.Name == model.Partials {
 			r.partials[p.id] = p
 		}
@@ -148,6 +153,7 @@ func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
 	if p.err = missing.Err(); p.err != nil {
 		return nil
 	}
+
 	id := r.names[k.Name].id(p.index)
 	if id == "" {
 		var err error
@@ -158,6 +164,7 @@ func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
 	if text, isText := in[k.PK].(string); in[k.PK] == nil || isText && text != "" {
 		in[k.PK] = id // the schema rejects any other value
 	}
+
 	stored, err := k.Load(r.tx, id)
 	if err != nil && !errors.Is(err, store.ErrNotFound) {
 		return err
@@ -166,6 +173,7 @@ func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
 		p.err = r.crossWorkspaceConflict(k, id, p.given, stored)
 		return nil
 	}
+
 	if r.staysUntagged(k, id, in, stored) {
 		delete(in, model.FieldTags)
 	}
@@ -173,6 +181,7 @@ func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
 		delete(in, "ttl")
 		in[schema.ExpiresAt] = stored[schema.ExpiresAt]
 	}
+
 	p.in = in
 	p.id = id
 	p.stored = stored

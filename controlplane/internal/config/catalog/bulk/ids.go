@@ -118,10 +118,12 @@ func (r *replacer) unnamedID(k *model.Kind, p *pendingEntity, in schema.Object) 
 		if stored, err := r.tx.Lookup(k.TupleIndex, key); err == nil && r.names[k.Name].reserve(model.CanonicalID(stored)) {
 			return model.CanonicalID(stored), nil
 		}
+
 		written := model.CanonicalID(k.ID(p.given))
 		if _, err := r.tx.Get(k.Name, written); err != nil && r.isFallbackID(written) && r.names[k.Name].reserve(written) {
 			return written, nil
 		}
+
 		// An entity that has an ID here is a copy; see wasCopied.
 		if name := cmp.Or(written, nameForDerivedID(k, p.given, in)); name != "" {
 			id := r.idFromName(k, name)
@@ -143,6 +145,7 @@ func (r *replacer) unnamedID(k *model.Kind, p *pendingEntity, in schema.Object) 
 		}
 		name = "body\x00" + string(b)
 	}
+
 	key := model.HashOf(k.Name, name)
 	for n := r.repeats[key]; ; n++ {
 		id := r.idFromName(k, fmt.Sprintf("%s\x00%d", name, n))

@@ -47,11 +47,13 @@ func (m *matcher) assignByNaturalKey(ctx context.Context) error {
 	if natural.fields == "" || m.left == 0 {
 		return nil
 	}
+
 	fields := strings.Fields(natural.fields)
 	stored, err := m.undeclaredByKey(fields)
 	if err != nil || len(stored) == 0 {
 		return err
 	}
+
 	declared := map[string][]int{}
 	err = m.eachUnassigned(ctx, append(slices.Clone(fields), natural.unless), func(i int, in schema.Object) {
 		if in[natural.unless] != nil {
@@ -64,12 +66,14 @@ func (m *matcher) assignByNaturalKey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	pairs := map[int]namedID{}
 	for key, list := range declared {
 		if len(list) == 1 {
 			pairs[list[0]] = stored[key][0]
 		}
 	}
+
 	return m.assign(ctx, func(i int, in schema.Object) string {
 		old := pairs[i]
 		if old.name == "" {

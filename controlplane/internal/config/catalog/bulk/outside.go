@@ -110,10 +110,12 @@ func (r *replacer) cascadeFrom(k *model.Kind, id string) error {
 		message := "the document deletes " + r.describe(k, id) + fmt.Sprintf(format, args...)
 		return &reject.Error{Code: reject.CodeReferencedByOthers, Name: "referenced by others", Message: message, Fields: nil}
 	}
+
 	scope := "_info.select_tags"
 	if len(r.selection.Tags) == 0 || r.selection.SkipConsumers {
 		scope = "its scope"
 	}
+
 	return r.eachOutsider(k, id, func(ref model.Reference, child string, o schema.Object) error {
 		onlySkipped := r.skips(ref.Kind, o) && (len(r.selection.Tags) == 0 || hasAllTags(o, r.selection.Tags))
 		cascades := ref.OnDelete == model.OnDeleteCascade && (isUntagged(o) || onlySkipped)
@@ -136,6 +138,7 @@ func (r *replacer) cascadeFrom(k *model.Kind, id string) error {
 		default:
 			r.warnings.Add(review.Origin{}, "%s is outside %s, but is deleted with %s", r.describe(ref.Kind, child), scope, r.describe(k, id))
 		}
+
 		r.selected[ref.Kind][child] = true
 		if ref.Kind == k { // cascadeSelection has already listed this kind
 			return r.cascadeFrom(k, child)

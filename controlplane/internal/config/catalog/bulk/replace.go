@@ -33,6 +33,7 @@ func (w *Workspace) Replace(
 		inventedIDs: d.InventedIDs, copiedIDs: map[string]bool{}, creates: map[*model.Kind]bool{}, hasStored: map[*model.Kind]bool{}, reviewer: reviewer,
 		listedSNIs: map[string][]string{}, began: time.Now(),
 	}
+
 	r.isMerge = d.Merge
 	r.isDump = (d.Stored || d.KeepExistingIDs) && !d.Migration
 	r.isStartupFile = IsStartupFile(ctx)
@@ -42,11 +43,13 @@ func (w *Workspace) Replace(
 			return err
 		}
 	}
+
 	r.rememberHashes = w.Hashes != nil && ctx.Value(rememberKey{}) != nil
 	r.conflicts = conflict.Document{
 		View: w.View, Tx: tx, KeepsStored: r.keepsStored(), IsReplaced: r.isReplaced,
 		HasRouteChildren: d.Entities.Len(model.RouteBackends)+d.Entities.Len(model.RouteMirrors) > 0,
 	}
+
 	var kinds []string
 	for _, k := range w.View.Kinds.All {
 		if k.Local {
@@ -63,6 +66,7 @@ func (w *Workspace) Replace(
 			return err
 		}
 	}
+
 	// Process the kinds with expensive validation first, because they may force a retry of the
 	// transaction.
 	for _, first := range []bool{true, false} {
@@ -78,6 +82,7 @@ func (w *Workspace) Replace(
 			return validate.ErrRetry
 		}
 	}
+
 	if err := r.refreshRetained(); err != nil {
 		return err
 	}
@@ -93,10 +98,12 @@ func (w *Workspace) Replace(
 	if err := r.cascadeSelection(); err != nil {
 		return err
 	}
+
 	r.warnings.SendTo(d.Warn)
 	if r.origins == nil && r.reviewer == nil {
 		d.Entities.Done()
 	}
+
 	if r.keepsStored() {
 		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !r.added[kind] && len(r.selected[w.View.Kinds.ByName[kind]]) == 0 })
 	}

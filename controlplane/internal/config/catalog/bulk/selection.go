@@ -88,10 +88,12 @@ func (r *selector) selectStored(ctx context.Context, k *model.Kind) error {
 	case whole:
 		return r.selectWorkspace(ctx, k)
 	}
+
 	ids, err := r.candidates(k)
 	if err != nil {
 		return err
 	}
+
 	for _, id := range ids {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -100,6 +102,7 @@ func (r *selector) selectStored(ctx context.Context, k *model.Kind) error {
 		if err != nil {
 			return err
 		}
+
 		if k.Workspace(o) != r.w.View.Workspace || r.w.isProtected(r.tx, k.Name, id) || (r.sync != nil && managed.IsObject(o)) {
 			continue
 		}
@@ -180,6 +183,7 @@ func (r *replacer) checkSelection(k *model.Kind, p *pendingEntity) error {
 		message := fmt.Sprintf("already exists (id = %s) for a consumer or group, which _info.skip_consumers leaves alone", p.id)
 		return &reject.Error{Code: reject.CodeUniqueViolation, Name: "unique constraint violation", Message: message, Fields: nil}
 	}
+
 	if len(r.selection.Tags) == 0 {
 		return nil
 	}
@@ -188,9 +192,11 @@ func (r *replacer) checkSelection(k *model.Kind, p *pendingEntity) error {
 			p.id, strings.Join(r.selection.Tags, ", "))
 		return &reject.Error{Code: reject.CodeUniqueViolation, Name: "unique constraint violation", Message: message, Fields: nil}
 	}
+
 	if r.isMerge {
 		return nil
 	}
+
 	indexes, err := k.Indexes(p.out)
 	if err != nil {
 		return err

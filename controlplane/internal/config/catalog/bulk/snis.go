@@ -21,6 +21,7 @@ func (r *replacer) addSNIs(k *model.Kind, index int, o schema.Object) error {
 			r.listedSNIs[name] = append(r.listedSNIs[name], k.ID(o))
 			continue
 		}
+
 		id := r.unusedID(snis, name, nil)
 		if stored, err := r.tx.Lookup(snis.Name+".name", snis.FindUniqueField("name").Key(r.w.View.Workspace, name)); err == nil {
 			id = model.CanonicalID(stored)
@@ -29,6 +30,7 @@ func (r *replacer) addSNIs(k *model.Kind, index int, o schema.Object) error {
 		if err != nil && !errors.Is(err, store.ErrNotFound) {
 			return err
 		}
+
 		if stored != nil && !snis.InWorkspace(stored, r.w.View.Workspace) {
 			r.recordRejection(k, index, o, reject.UniqueViolation(schema.Object{"name": name}))
 			continue
@@ -37,6 +39,7 @@ func (r *replacer) addSNIs(k *model.Kind, index int, o schema.Object) error {
 			r.recordRejection(k, index, o, reject.SNITaken(name, other))
 			continue
 		}
+
 		in := schema.Object{"id": id, "name": name, "certificate": schema.Object{"id": k.ID(o)}}
 		if r.keepsStored() && stored != nil {
 			in["tags"] = stored["tags"] // a list of names cannot carry tags
@@ -46,10 +49,12 @@ func (r *replacer) addSNIs(k *model.Kind, index int, o schema.Object) error {
 			return err
 		}
 		r.w.View.SetWorkspace(snis, s)
+
 		if err := r.checkUnique(snis, s, ""); err != nil {
 			r.recordRejection(k, index, o, err)
 			continue
 		}
+
 		body, err := snis.Schema.Encode(s)
 		if err != nil {
 			return err

@@ -41,9 +41,11 @@ func (r *replacer) checkUnique(k *model.Kind, o schema.Object, preferredID strin
 			return reject.UniqueViolation(schema.Object{u.Name: value})
 		}
 	}
+
 	if n.markTaken("", id) {
 		return declaredTwiceError(k, k.PK, id)
 	}
+
 	if k.Tuple != nil {
 		tuple, err := k.TupleKey(r.w.View.Workspace, o)
 		if err != nil {

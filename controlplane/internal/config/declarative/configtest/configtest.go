@@ -59,10 +59,12 @@ func Generate(t testing.TB, o Options) schema.Object {
 	pool, err := lua.NewPool(lua.Options{Machines: 1})
 	check(t, err)
 	g := generator{rand.New(rand.NewPCG(o.Seed, 0)), catalog.PluginLoadCheck(plugins.Bundled().Set, pool)}
+
 	document := readSkeleton(t)
 	for _, p := range plugins.All {
 		document["plugins"] = append(document["plugins"].([]any), g.plugin(t, p.Name))
 	}
+
 	for _, def := range Kinds().All() {
 		for _, e := range List(document, def.Kind()) {
 			g.vary(def.Schema, e)
@@ -75,6 +77,7 @@ func Generate(t testing.TB, o Options) schema.Object {
 			delete(document, def.Kind())
 		}
 	}
+
 	if !o.Filters {
 		delete(document, "filter_chains")
 	}

@@ -199,6 +199,7 @@ func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, 
 	var longs, recallables, foldables []bool
 	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
 	mac := hmac.New(sha256.New, l.o.Key)
+
 	for _, r := range requests {
 		keys = append(keys, r.Sum(mac, r.Counter))
 		groups = append(groups, r.Sum(mac, r.Group))
@@ -213,18 +214,21 @@ func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, 
 		maybeCounteds = append(maybeCounteds, count(r.MaybeCounted()))
 		foldables = append(foldables, r.Foldable)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	hasV4, err := l.hasLeaseV4(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	call := "cluster_lease_v3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)"
 	args := []any{holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables}
 	if hasV4 {
 		call = "cluster_lease_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)"
 		args = append(args, maybeCounteds, foldables)
 	}
+
 	rows, _ := l.pool.Leases.Query(ctx, `
 		SELECT granted, taken, ahead, unused, recalling, changed, recalled, `+ledgerID+`
 		FROM sluice.`+call+` ORDER BY ordinal`, args...)
@@ -236,6 +240,7 @@ func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, 
 	if err != nil {
 		return nil, err
 	}
+
 	for i, r := range requests {
 		if !r.Recallable {
 			grants[i].Ahead = r.AheadLimit(nodes)

@@ -98,12 +98,14 @@ func (u *Usage) Add(ctx context.Context, b usage.Batch) error {
 			classes[i] = append(classes[i], n)
 		}
 	}
+
 	return pgx.BeginFunc(ctx, u.pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, `INSERT INTO sluice.usage_sources AS s VALUES ($1, $2, $3)
 			ON CONFLICT (source) DO UPDATE SET sequence = $2, day = $3 WHERE s.sequence < $2`, b.Source, b.Sequence, int32(usage.Today()))
 		if err != nil || tag.RowsAffected() == 0 {
 			return err
 		}
+
 		_, err = tx.Exec(ctx, `INSERT INTO sluice.usage_days AS d
 			SELECT workspace, consumer, at / 86400, sum(s1xx), sum(s2xx), sum(s3xx), sum(s4xx), sum(s5xx), sum(s429)
 			FROM unnest($1::uuid[], $2::uuid[], $3::int8[], $4::int8[], $5::int8[], $6::int8[], $7::int8[], $8::int8[], $9::int8[])
@@ -116,6 +118,7 @@ func (u *Usage) Add(ctx context.Context, b usage.Batch) error {
 		if err != nil {
 			return err
 		}
+
 		_, err = tx.Exec(ctx, raiseLastUses, consumers, credentials, times, uuid.Nil)
 		return err
 	})

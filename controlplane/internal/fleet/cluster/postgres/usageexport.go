@@ -29,6 +29,7 @@ func (u *Usage) Export(ctx context.Context, fn func(*usage.Part) error) error {
 	if err != nil {
 		return err
 	}
+
 	tables := []countTable{{from: "sluice.usage_days"}}
 	if migrated {
 		tables = []countTable{{from: recentWithPast}, {from: "sluice.usage_past_days"}, {from: "sluice.usage_months", isMonths: true}}
@@ -38,9 +39,11 @@ func (u *Usage) Export(ctx context.Context, fn func(*usage.Part) error) error {
 			return err
 		}
 	}
+
 	if err := u.exportLastUses(ctx, fn); err != nil {
 		return err
 	}
+
 	var last usage.Part
 	rows, _ := u.pool.Query(ctx, `SELECT source, sequence FROM sluice.usage_sources`)
 	if last.Sources, err = collectMap[string, int64](rows); err != nil {

@@ -50,6 +50,7 @@ func CheckOrderings(view *query.View, tx store.Tx, written []schema.Object, refu
 	if len(written) == 0 {
 		return nil
 	}
+
 	k := view.Kinds.ByName[model.Plugins]
 	ids := map[string]bool{}
 	for _, o := range written {
@@ -61,6 +62,7 @@ func CheckOrderings(view *query.View, tx store.Tx, written []schema.Object, refu
 	}
 	var index orderingIndex
 	index.add(others...)
+
 	// A later plugin may override a part of a cycle, so those that close one are checked again at the end.
 	var closing []orderedPlugin
 	var closingIDs []string
@@ -76,6 +78,7 @@ func CheckOrderings(view *query.View, tx store.Tx, written []schema.Object, refu
 		closing = append(closing, own)
 		closingIDs = append(closingIDs, k.ID(o))
 	}
+
 	index.add(closing...)
 	for i, own := range closing {
 		if err := cycleError(index.cycleOnAnyRoute(own)); err != nil {
@@ -230,6 +233,7 @@ func findCycle(own orderedPlugin, others []orderedPlugin) []string {
 	if unvisited[own.name] != own {
 		return nil
 	}
+
 	names := slices.Sorted(maps.Keys(unvisited))
 	var pathFrom func(p orderedPlugin) []string
 	pathFrom = func(p orderedPlugin) []string {
@@ -248,6 +252,7 @@ func findCycle(own orderedPlugin, others []orderedPlugin) []string {
 		}
 		return nil
 	}
+
 	return pathFrom(own)
 }
 

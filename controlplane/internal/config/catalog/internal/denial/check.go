@@ -197,11 +197,13 @@ func (d *denialCheck) checkPlugin(id string, change pluginChange) error {
 	if err != nil {
 		return err
 	}
+
 	if change.isUpdate && isEnforced(before.o) {
 		if err := d.warnOfDropped(&before, &after); err != nil {
 			return err
 		}
 	}
+
 	// An old name may have passed to another entity, which the new version of the plugin means to deny.
 	wasDenied := func(c *nameChange) bool {
 		if change.isUpdate {
@@ -209,6 +211,7 @@ func (d *denialCheck) checkPlugin(id string, change pluginChange) error {
 		}
 		return !d.taken[c.entityName]
 	}
+
 	var followed *nameChange
 	for _, denial := range after.denials {
 		d.warnOfPattern(&after, denial)
@@ -222,11 +225,13 @@ func (d *denialCheck) checkPlugin(id string, change pluginChange) error {
 				}
 				continue
 			}
+
 			denial.follow(c.name, c.newName)
 			d.client.Warn(fmt.Sprintf("%s: %s names the renamed %s, so it now names %q", &after, denial.path, c, schema.Shorten(c.newName)))
 			followed = c
 		}
 	}
+
 	if followed == nil {
 		return nil
 	}

@@ -99,6 +99,7 @@ func (k *Kind) Indexes(o schema.Object) ([]store.Index, error) {
 	if workspace != DefaultWorkspace {
 		out = append(out, store.Index{Name: WorkspaceIndex(k.Name), Key: workspace})
 	}
+
 	for i := range k.Uniques {
 		if v := UniqueValue(o, k.Uniques[i].Name); v != "" {
 			out = append(out, store.Index{Name: k.Uniques[i].Index, Key: k.Uniques[i].Key(workspace, v), Exclusive: true})
@@ -111,6 +112,7 @@ func (k *Kind) Indexes(o schema.Object) ([]store.Index, error) {
 		}
 		out = append(out, store.Index{Name: k.TupleIndex, Key: key, Exclusive: true})
 	}
+
 	for i := range k.Foreign {
 		if id := RefID(o, k.Foreign[i].Field); id != "" {
 			out = append(out, store.Index{Name: k.Foreign[i].Index, Key: id})
@@ -121,6 +123,7 @@ func (k *Kind) Indexes(o schema.Object) ([]store.Index, error) {
 			out = append(out, store.Index{Name: k.Name + "." + path, Key: id})
 		}
 	}
+
 	if tags, _ := o[FieldTags].([]any); k.Tagged && len(tags) > 0 {
 		out = append(out, store.Index{Name: TaggedIndex(k.Name), Key: IndexKey(workspace, "")})
 		for _, v := range tags {
@@ -129,6 +132,7 @@ func (k *Kind) Indexes(o schema.Object) ([]store.Index, error) {
 			}
 		}
 	}
+
 	if k.Schema.TTL && o[schema.ExpiresAt] != nil {
 		out = append(out, store.Index{Name: ExpiryIndex(k.Name)})
 	}

@@ -101,6 +101,7 @@ func (k *Kind) compile(byName map[string]*Kind) error {
 			k.Uniques = append(k.Uniques, NewUniqueField(k.Schema, f))
 		}
 	}
+
 	if key := k.Declared.Traits.APIKey; key != nil && k.FindUniqueField(key.HashField) != nil {
 		k.KeyField = key.Field
 		k.KeyHashField = key.HashField
@@ -109,6 +110,7 @@ func (k *Kind) compile(byName map[string]*Kind) error {
 		k.addSoftField(byName[CACertificates], PathPluginCAs)
 		k.addSoftField(byName[Partials], FieldPartials)
 	}
+
 	if tuple := k.Schema.CacheKey; len(tuple) > 1 {
 		k.Tuple, k.TupleIndex, k.optionalInTuple = tuple, k.Name, map[string]bool{}
 		for _, name := range tuple {

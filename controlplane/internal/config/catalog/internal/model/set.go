@@ -22,10 +22,12 @@ func Compile(defs []*entity.Def, plugins *pluginset.Set) (*Kinds, error) {
 	byName := make(map[string]*Kind, len(defs))
 	var all []*Kind
 	core := entity.All(entity.Options{})
+
 	for _, def := range defs {
 		if byName[def.Kind()] != nil {
 			return nil, fmt.Errorf("two kinds are named %s", def.Kind())
 		}
+
 		k := &Kind{
 			Def:             def,
 			Declared:        plugins.DeclaredEntity(def.Kind()),
@@ -40,9 +42,11 @@ func Compile(defs []*entity.Def, plugins *pluginset.Set) (*Kinds, error) {
 		if len(def.Schema.PrimaryKey) > 0 {
 			k.PK = def.Schema.PrimaryKey[0]
 		}
+
 		byName[k.Name] = k
 		all = append(all, k)
 	}
+
 	for _, k := range all {
 		if err := k.compile(byName); err != nil {
 			return nil, fmt.Errorf("kind %s: %w", k.Name, err)

@@ -53,6 +53,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 	if o.NameContains != "" && nameFields(k) == nil {
 		return page, invalidOptionError("name_contains", "cannot be used with '"+k.Name+"'")
 	}
+
 	if o.Search != "" || o.SortBy != "" || o.IDs != nil {
 		err = v.Read(ctx, func(tx store.Tx) error {
 			page, err = v.listSearch(tx, k, &o, size)
@@ -67,6 +68,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 		})
 		return page, err
 	}
+
 	after := ""
 	if o.Offset != "" {
 		parts, err := parseOffset(o.Offset)
@@ -75,6 +77,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 		}
 		after = parts[0]
 	}
+
 	if o.JSON && k.Name != model.Certificates && k.Schema.CanRenderStored() {
 		err = v.Read(ctx, func(tx store.Tx) error {
 			page, err = v.listJSON(tx, k, &o, size, after)
@@ -82,6 +85,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 		})
 		return page, err
 	}
+
 	err = v.Read(ctx, func(tx store.Tx) error {
 		page.Entities = make([]schema.Object, 0, min(size, DefaultPageSize))
 		for {
@@ -89,6 +93,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 			if err != nil {
 				return err
 			}
+
 			for _, id := range ids {
 				stored, err := k.Load(tx, id)
 				if err != nil {
@@ -98,6 +103,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 					after = id
 					continue
 				}
+
 				if len(page.Entities) == size {
 					page.Next = makeOffset(after)
 					return nil
@@ -109,6 +115,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 				}
 				page.Entities = append(page.Entities, response)
 			}
+
 			if len(ids) <= size {
 				return nil
 			}
@@ -155,6 +162,7 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 			return page, err
 		}
 	}
+
 	from := []string{"", "", ""} // kind, id, tag
 	if offset != "" {
 		if from, err = parseOffset(offset); err != nil {
@@ -164,6 +172,7 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 			return page, invalidOffsetError(offset, "bad json encoding")
 		}
 	}
+
 	kinds := slices.Clone(v.Kinds.All)
 	slices.SortFunc(kinds, func(a, b *model.Kind) int {
 		if a.Name < b.Name {
@@ -171,6 +180,7 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 		}
 		return 1
 	})
+
 	page.Entities = []schema.Object{}
 	err = v.Read(ctx, func(tx store.Tx) error {
 		last := from
@@ -178,6 +188,7 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 			if !k.Tagged || k.Name < from[0] {
 				continue
 			}
+
 			index, key := model.TaggedIndex(k.Name), model.IndexKey(v.tagWorkspace(k), "")
 			if tag != "" {
 				index, key = model.TagIndex(k.Name), model.IndexKey(v.tagWorkspace(k), tag)
@@ -186,6 +197,7 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 			if k.Name == from[0] {
 				first = from[1]
 			}
+
 			var ids []string
 			if err := scanFrom(tx, index, key, first, func(id string) bool {
 				ids = append(ids, id)
@@ -193,6 +205,7 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 			}); err != nil {
 				return err
 			}
+
 			for _, id := range ids {
 				o, err := k.Load(tx, id)
 				if err != nil {

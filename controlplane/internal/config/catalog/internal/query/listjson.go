@@ -16,6 +16,7 @@ func (v *View) listJSON(tx store.Tx, k *model.Kind, o *ListOptions, size int, af
 	l := jsonList{v: v, tx: tx, k: k, o: o, size: size, after: after, filterFields: filterFields(k, o)}
 	l.page.JSON = make([]byte, 0, 1<<16)
 	l.page.Ends = make([]EntityEnd, 0, min(size, DefaultPageSize))
+
 	if isUnfilteredList(k, o) && v.Workspace == model.DefaultWorkspace {
 		var failed error
 		err := tx.List(k.Name, after, model.NoLimit, func(id string, body []byte) bool {
@@ -25,6 +26,7 @@ func (v *View) listJSON(tx store.Tx, k *model.Kind, o *ListOptions, size int, af
 		})
 		return l.page, errors.Join(err, failed)
 	}
+
 	for {
 		ids, err := v.CandidateIDs(tx, k, o, l.after, size+1)
 		if err != nil {

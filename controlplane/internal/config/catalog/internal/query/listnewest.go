@@ -18,6 +18,7 @@ func (v *View) listNewest(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 			return page, invalidOffsetError(o.Offset, "not a number")
 		}
 	}
+
 	ids, err := v.CandidateIDs(tx, k, o, "", model.NoLimit)
 	if err != nil {
 		return page, err
@@ -33,6 +34,7 @@ func (v *View) listNewest(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 		}
 		all = append(all, stored)
 	}
+
 	sort.Slice(all, func(i, j int) bool {
 		a, b := createdAt(all[i]), createdAt(all[j])
 		if a != b {
@@ -40,6 +42,7 @@ func (v *View) listNewest(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 		}
 		return k.ID(all[i]) > k.ID(all[j])
 	})
+
 	page.Entities = []schema.Object{}
 	start = min(start, len(all))
 	for _, stored := range all[start:min(start+size, len(all))] {

@@ -79,6 +79,7 @@ func (v *View) listSearch(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 	if fields := sortFields(k); o.SortBy != "" && !slices.Contains(fields, o.SortBy) {
 		return page, invalidOptionError("sort_by", "expected one of: "+strings.Join(fields, ", "))
 	}
+
 	l := searchList{v: v, tx: tx, k: k, o: o, text: strings.ToLower(o.Search), order: fmt.Sprint(o.SortBy, " ", o.SortDesc)}
 	l.ids = slices.Sorted(maps.Keys(o.IDs))
 	if o.Search != "" {
@@ -88,6 +89,7 @@ func (v *View) listSearch(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 	if o.Redact != nil {
 		l.peekFields = append(l.peekFields, model.FieldTags) // tags can declare fields as secret
 	}
+
 	if o.Offset != "" {
 		parts, err := parseOffset(o.Offset)
 		if err != nil {
@@ -98,6 +100,7 @@ func (v *View) listSearch(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 		}
 		l.after = &position{id: parts[0], key: parts[1]}
 	}
+
 	if err := l.scan(size + 1); err != nil {
 		return page, err
 	}
@@ -105,6 +108,7 @@ func (v *View) listSearch(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 		l.found = l.found[:size]
 		page.Next = makeOffset(l.found[size-1].id, l.found[size-1].key, l.order)
 	}
+
 	page.Entities = make([]schema.Object, len(l.found))
 	for i, at := range l.found {
 		stored, err := k.Load(tx, at.id)
@@ -179,11 +183,13 @@ func (l *searchList) visit(id string) error {
 	if err != nil {
 		return err
 	}
+
 	hasSNIs := l.text != "" && l.k.Name == model.Certificates && l.v.Kinds.ByName[model.SNIs] != nil
 	// Most entities are ruled out without decoding. Escaped text has to be decoded.
 	if l.text != "" && !hasSNIs && bytes.IndexByte(body, '\\') < 0 && !bytes.Contains(bytes.ToLower(body), []byte(l.text)) {
 		return nil
 	}
+
 	e := schema.Peek(body, l.peekFields...)
 	if l.v.IsExpired(l.k, e) || !l.k.InWorkspace(e, l.v.Workspace) || !matches(l.k, l.o, e) {
 		return nil
@@ -191,6 +197,7 @@ func (l *searchList) visit(id string) error {
 	if l.o.Redact != nil {
 		e = l.o.Redact(e)
 	}
+
 	found := l.text == "" || l.text == id || slices.ContainsFunc(l.searchFields, func(name string) bool { return valueContains(e[name], l.text) })
 	if !found && hasSNIs {
 		names, err := l.v.ServerNames(l.tx, id)
@@ -199,6 +206,7 @@ func (l *searchList) visit(id string) error {
 		}
 		found = slices.ContainsFunc(names, func(n ServerName) bool { return containsFold(n.Name, l.text) })
 	}
+
 	at := position{id: id}
 	if l.o.SortBy != "" {
 		key := sortKey(e[l.o.SortBy])

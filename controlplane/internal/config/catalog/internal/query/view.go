@@ -121,6 +121,7 @@ func (v *View) resolveKeyToID(tx store.Tx, k *model.Kind, key Key, scope Scope) 
 	if err := v.checkKey(k, key, scope); err != nil {
 		return "", err
 	}
+
 	endpoint := k.Schema.EndpointKey
 	if paired := k.PairedField(scope.Field); paired != "" {
 		tuple, err := k.TupleKey(v.Workspace, schema.Object{scope.Field: schema.Object{"id": scope.ParentID}, paired: key.Value})
@@ -135,6 +136,7 @@ func (v *View) resolveKeyToID(tx store.Tx, k *model.Kind, key Key, scope Scope) 
 			return id, err
 		}
 	}
+
 	if k.Name == model.Certificates {
 		return v.CertificateIDBySNI(tx, key.Value)
 	}

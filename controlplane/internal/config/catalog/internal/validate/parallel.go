@@ -21,6 +21,7 @@ func InParallel[T any](list []T, fn func(T) error) error {
 		}
 		return nil
 	}
+
 	var wg sync.WaitGroup
 	var next atomic.Int64
 	errs := make([]error, workers)
@@ -39,6 +40,7 @@ func InParallel[T any](list []T, fn func(T) error) error {
 		})
 	}
 	wg.Wait()
+
 	if message := panicked.Load(); message != nil {
 		panic(*message)
 	}
