@@ -31,10 +31,12 @@ func enable(
 	if len(names) > 0 && names[0] == "off" {
 		names = nil
 	}
+
 	var list []*pdk.Plugin
 	if slices.Contains(names, "bundled") {
 		list = slices.Clone(compiled.Ordered())
 	}
+
 	var missing []string
 	for _, name := range names {
 		p := compiled.ByName(name)
@@ -46,6 +48,7 @@ func enable(
 		}
 	}
 	list = slices.DeleteFunc(list, func(p *pdk.Plugin) bool { return named(installed, p.Name) != nil })
+
 	needsServers := len(missing) > 0
 	found, err := pluginserver.Load(ctx, servers, func(name string) bool {
 		if i := slices.Index(missing, name); i >= 0 {
@@ -64,6 +67,7 @@ func enable(
 		log.Warn("cannot query a plugin server; the plugins setting needs none", "error", err)
 	}
 	list = append(list, found...)
+
 	missing = slices.DeleteFunc(missing, func(name string) bool { return compiled.ByName(name) != nil })
 	for _, name := range missing {
 		hint := "install kong/plugins/" + name + "/handler.lua in lua_package_path"
@@ -74,6 +78,7 @@ func enable(
 		}
 		log.Warn(notInstalledMessage, "plugin", name, "hint", hint)
 	}
+
 	r := NewRegistry(list)
 	r.missing = missing
 	return r, nil

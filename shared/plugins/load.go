@@ -30,6 +30,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 		return nil, err
 	}
 	o.Logger = log.Named("plugin.lua")
+
 	var installed []string
 	names := s.List("plugins")
 	for _, name := range names {
@@ -42,6 +43,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 	if err != nil {
 		return nil, err
 	}
+
 	enabled, err := enable(ctx, compiled, names, custom, servers, log)
 	if err != nil {
 		return nil, err
@@ -51,6 +53,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 			warnOfShadowed(log, p, strings.Join(files, " "))
 		}
 	}
+
 	enabled = enabled.applyPasswordHash(s, custom, log)
 	if err := enabled.shareEntities(custom, log); err != nil {
 		return nil, err
@@ -60,6 +63,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 		return nil, err
 	}
 	r.guardCustomPlugins(log)
+
 	slices.SortFunc(custom, ByPriority)
 	for _, p := range custom {
 		o.Plugins = append(o.Plugins, p.Name)

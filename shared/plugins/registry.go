@@ -37,6 +37,7 @@ func compile(list []*pdk.Plugin) (compiled []*pdk.Plugin) {
 		}
 		owners[what] = p.Name
 	}
+
 	for _, p := range list {
 		if yields(p) && slices.ContainsFunc(list, func(other *pdk.Plugin) bool { return other != p && other.Name == p.Name }) {
 			continue
@@ -44,6 +45,7 @@ func compile(list []*pdk.Plugin) (compiled []*pdk.Plugin) {
 		if reason := incompleteReason(p); reason != "" {
 			panic(fmt.Sprintf("plugin %q %s", p.Name, reason))
 		}
+
 		claim(p, "name "+p.Name)
 		for _, d := range p.Entities {
 			if d.Schema.Compile(); !slices.Contains(kinds, d) {
@@ -54,6 +56,7 @@ func compile(list []*pdk.Plugin) (compiled []*pdk.Plugin) {
 		for _, e := range p.Endpoints {
 			claim(p, "endpoint "+e.Method+" "+e.Path)
 		}
+
 		p.Schema.Compile()
 		compiled = append(compiled, p)
 	}

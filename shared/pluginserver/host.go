@@ -300,6 +300,7 @@ func (l *serverRun) getConn(w *clientWatcher) (*conn, error) {
 		return c, nil
 	}
 	l.mu.Unlock()
+
 	select {
 	case <-l.socketFree:
 	case <-w.done():
@@ -307,6 +308,7 @@ func (l *serverRun) getConn(w *clientWatcher) (*conn, error) {
 	case <-l.ctx.Done():
 		return nil, errStopped
 	}
+
 	epoch := l.refreshEpoch()
 	socket, err := l.dial(w)
 	for err == nil && l.refreshEpoch() != epoch { // the server restarted during the dial, so it is unknown which process accepted it
@@ -317,6 +319,7 @@ func (l *serverRun) getConn(w *clientWatcher) (*conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the plugin server %s: %w", l.host.server.Name, err)
 	}
+
 	c := newConn(socket, epoch)
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -57,6 +57,7 @@ func parseQueryOutput(text []byte, server settings.PluginServer, wanted func(nam
 	if err != nil {
 		return nil, nil, fmt.Errorf("the output is not valid JSON: %w", err)
 	}
+
 	p, list := protocol(&msgpackProtocol{}), v
 	var socket string
 	if o, ok := v.(schema.Object); ok {
@@ -70,10 +71,12 @@ func parseQueryOutput(text []byte, server settings.PluginServer, wanted func(nam
 			return nil, nil, fmt.Errorf("the protocol %v is neither ProtoBuf:1 nor MsgPack:1", name)
 		}
 	}
+
 	all, _ := list.([]any)
 	if len(all) == 0 {
 		return nil, nil, errors.New("the output lists no plugins")
 	}
+
 	h := newHost(server, p)
 	h.fallbackSocket = fallbackSocket(server, socket)
 	var out []*pdk.Plugin
@@ -111,6 +114,7 @@ func parsePlugin(o schema.Object, h *host) (*pdk.Plugin, error) {
 	if number == "" || strings.Count(number, ".") > 2 {
 		return nil, fmt.Errorf("its Version is not of the form x.y.z: %v", o["Version"])
 	}
+
 	notation, ok := o["Schema"].(schema.Object)
 	if !ok {
 		return nil, errors.New("it has no Schema")
@@ -119,6 +123,7 @@ func parsePlugin(o schema.Object, h *host) (*pdk.Plugin, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	list, _ := o["Phases"].([]any)
 	var phases []string
 	for _, v := range list {
@@ -128,6 +133,7 @@ func parsePlugin(o schema.Object, h *host) (*pdk.Plugin, error) {
 		}
 		phases = append(phases, phase)
 	}
+
 	p := newPlugin(h, name, number, int(priority), s, phases)
 	if p.Role, err = ops.ParseRole(o["SluiceRole"]); err != nil {
 		return nil, fmt.Errorf("its SluiceRole: %w", err)

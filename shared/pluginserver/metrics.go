@@ -81,6 +81,7 @@ func metricsFunc(hosts []*host) func(pdk.Node, []byte) []byte {
 		if len(all) == 0 {
 			return b
 		}
+
 		keys := slices.SortedFunc(maps.Keys(all), func(a, b eventKey) int { return strings.Compare(a.plugin+" "+a.phase, b.plugin+" "+b.phase) })
 		for _, family := range []struct {
 			name, help string
@@ -101,6 +102,7 @@ func metricsFunc(hosts []*host) func(pdk.Node, []byte) []byte {
 				b = append(append(append(b, "} "...), family.value(all[k])...), '\n')
 			}
 		}
+
 		const lost = "sluice_dataplane_pluginserver_logs_dropped_total"
 		b = pdk.AppendMetric(b, lost, "counter", "Log phases dropped because the queue was full.")
 		return append(strconv.AppendInt(append(b, lost+" "...), dropped, 10), '\n')

@@ -64,17 +64,20 @@ func (p *msgpackProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkC
 	if err != nil {
 		return nil, err
 	}
+
 	event := response["EventId"]
 	for first := true; ; first = false {
 		if response["Data"] == eventDone {
 			return nil, nil
 		}
+
 		pdkCall, _ := response["Data"].(map[string]any)
 		name, _ := pdkCall["Method"].(string)
 		args, _ := pdkCall["Args"].([]any)
 		if name == "" {
 			return nil, errors.New("invalid response from the plugin server")
 		}
+
 		results, ended, err := callPDK(name, args)
 		switch {
 		case err != nil:
@@ -85,6 +88,7 @@ func (p *msgpackProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkC
 		case ended:
 			return nil, nil
 		}
+
 		var result any
 		if len(results) > 0 {
 			result = results[0]
@@ -286,6 +290,7 @@ func appendMsgpack(b []byte, v any, depth int) []byte {
 	if depth > maxNesting+envelope {
 		return msgp.AppendNil(b)
 	}
+
 	switch v := v.(type) {
 	case bool:
 		return msgp.AppendBool(b, v)

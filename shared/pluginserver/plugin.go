@@ -56,12 +56,14 @@ func buildPhases(h *host, env pdk.Env, name string, phases []string, config json
 	if i.config, err = ops.PluginConfig(env, config); err != nil {
 		return p, err
 	}
+
 	u, _ := env.Shared("server", func() any { return &hostRef{host: h} }).(*hostRef)
 	i.server = u.start(env.Logger())
 	env.Go(func(ctx context.Context) {
 		<-ctx.Done()
 		i.closeWhenUnused()
 	})
+
 	for _, phase := range phases {
 		run := func(x *pdk.Exchange) error { return i.runEvent(x, phaseNames[phase], phase, "") }
 		switch phase {
@@ -79,6 +81,7 @@ func buildPhases(h *host, env pdk.Env, name string, phases []string, config json
 			p.Log = i.logAsync
 		}
 	}
+
 	ops.BufferForResponse(&p)
 	return p, nil
 }
@@ -101,11 +104,13 @@ func (i *instance) logAsync(x *pdk.Exchange) {
 		l.counters.waiting.Add(-1)
 		l.counters.heldBytes.Add(-held)
 	}
+
 	if waiting, all := l.counters.waiting.Add(1), l.counters.heldBytes.Add(held); waiting > maxPendingLogs || all > maxHeldBytes {
 		release()
 		l.counters.dropped.Add(1)
 		return
 	}
+
 	copied := x.Detach()
 	entry := ops.PrepareDetachedLog(i.host, copied, x)
 	if copied.Overloaded() != nil || copied.Retain(len(entry)) != nil {
@@ -114,6 +119,7 @@ func (i *instance) logAsync(x *pdk.Exchange) {
 		l.counters.dropped.Add(1)
 		return
 	}
+
 	if !l.runInBackground(func() {
 		defer release()
 		defer copied.Reset()

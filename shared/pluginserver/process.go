@@ -101,6 +101,7 @@ func (p *process) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	out, in := io.Pipe()
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = in, in, sysProcAttr(), time.Second
 	if err := cmd.Start(); err != nil {
@@ -108,17 +109,20 @@ func (p *process) run(ctx context.Context) error {
 	}
 	pid := cmd.Process.Pid
 	p.log.Info("plugin server started", "pid", pid)
+
 	var reading sync.WaitGroup
 	reading.Go(func() { p.logOutput(out, pid) })
 	exited := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() { p.terminateOnCancel(ctx, pid, exited) })
+
 	err = cmd.Wait()
 	close(exited)
 	watching.Wait()
 	_ = syscall.Kill(-pid, syscall.SIGKILL) // kill any leftover children; usually there are none
 	_ = in.Close()
 	reading.Wait()
+
 	if ctx.Err() != nil {
 		p.log.Info("plugin server stopped", "pid", pid)
 		return ctx.Err()

@@ -56,6 +56,7 @@ func (protobufProtocol) closeInstance(c *conn, id int64) error {
 func (protobufProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkCaller) (finish func() error, err error) {
 	command := protowire.AppendString(protowire.AppendTag(appendInt(nil, 1, id), 2, protowire.BytesType), phase)
 	err = c.sendCommand(callEvent, command)
+
 	for first := true; ; first = false {
 		var name, arguments []byte
 		if err == nil {
@@ -71,6 +72,7 @@ func (protobufProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkCal
 			_, err = c.readResponse()
 			return nil, err
 		}
+
 		if arguments, err = c.readFrame(); err != nil {
 			return nil, err
 		}
@@ -82,10 +84,12 @@ func (protobufProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkCal
 		if err != nil {
 			return nil, fmt.Errorf("arguments of %s: %w", name, err)
 		}
+
 		results, ended, err := callPDK(string(name), args)
 		if err != nil {
 			return nil, err
 		}
+
 		c.out = append(c.out[:0], 0, 0, 0, 0)
 		if !ended {
 			c.out = f.result.encode(c.out, results)
@@ -121,6 +125,7 @@ func (c *conn) readFrame() ([]byte, error) {
 	if err := c.awaitData(c.r.Peek); err != nil {
 		return nil, err
 	}
+
 	var prefix [4]byte
 	if _, err := io.ReadFull(c.r, prefix[:]); err != nil {
 		return nil, err
@@ -129,17 +134,20 @@ func (c *conn) readFrame() ([]byte, error) {
 	if n > maxMessageBytes {
 		return nil, fmt.Errorf("a message of %d bytes is too long", n)
 	}
+
 	if err := c.countReceived(int(n)); err != nil {
 		return nil, err
 	}
 	if err := c.reserveMessage(int(n)); err != nil {
 		return nil, err
 	}
+
 	if n <= 64<<10 {
 		b := make([]byte, n)
 		_, err := io.ReadFull(c.r, b)
 		return b, err
 	}
+
 	// Allocate as data arrives, rather than trusting the declared length.
 	var b bytes.Buffer
 	if _, err := io.CopyN(&b, c.r, int64(n)); err != nil {

@@ -17,6 +17,7 @@ func forEachProtoField(b []byte, fn func(number protowire.Number, v uint64, byte
 			return protowire.ParseError(n)
 		}
 		b = b[n:]
+
 		switch kind {
 		case protowire.VarintType:
 			v, m := protowire.ConsumeVarint(b)
@@ -36,6 +37,7 @@ func forEachProtoField(b []byte, fn func(number protowire.Number, v uint64, byte
 		default:
 			n = protowire.ConsumeFieldValue(number, kind, b)
 		}
+
 		if n < 0 {
 			return protowire.ParseError(n)
 		}

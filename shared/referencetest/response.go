@@ -103,6 +103,7 @@ func (m *Masks) maskBody(text string) any {
 	if json.Unmarshal([]byte(text), &echo) != nil {
 		return m.maskText(text)
 	}
+
 	if lines, ok := echo["headers"].([]any); ok {
 		var out []string
 		for _, l := range lines {
@@ -122,6 +123,7 @@ func (m *Masks) maskBody(text string) any {
 		slices.Sort(out)
 		echo["headers"] = out
 	}
+
 	for k, v := range echo {
 		if s, ok := v.(string); ok {
 			echo[k] = m.maskText(s)

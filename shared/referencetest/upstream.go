@@ -106,6 +106,7 @@ func (u *Upstream) serveRequest(nc net.Conn, r *bufio.Reader) error {
 	if len(parts) != 3 {
 		return io.ErrUnexpectedEOF
 	}
+
 	var headers [][2]string
 	length, chunked := 0, false
 	var up instructions
@@ -118,6 +119,7 @@ func (u *Upstream) serveRequest(nc net.Conn, r *bufio.Reader) error {
 		if line == "" {
 			break
 		}
+
 		name, value, _ := strings.Cut(line, ":")
 		value = strings.TrimSpace(value)
 		headers = append(headers, [2]string{name, latin1(value)})
@@ -132,10 +134,12 @@ func (u *Upstream) serveRequest(nc net.Conn, r *bufio.Reader) error {
 			}
 		}
 	}
+
 	body, err := readBody(r, length, chunked)
 	if err != nil {
 		return err
 	}
+
 	time.Sleep(time.Duration(up.Delay) * time.Millisecond) // simulates a slow upstream
 	switch {
 	case up.Hang:
@@ -147,6 +151,7 @@ func (u *Upstream) serveRequest(nc net.Conn, r *bufio.Reader) error {
 		_, _ = io.WriteString(nc, *up.Raw)
 		return io.EOF
 	}
+
 	var echo strings.Builder
 	encoder := json.NewEncoder(&echo)
 	encoder.SetEscapeHTML(false)
@@ -173,6 +178,7 @@ func readBody(r *bufio.Reader, length int, chunked bool) (string, error) {
 		_, err := io.ReadFull(r, b)
 		return string(b), err
 	}
+
 	var all strings.Builder
 	for {
 		line, err := r.ReadString('\n')
@@ -183,6 +189,7 @@ func readBody(r *bufio.Reader, length int, chunked bool) (string, error) {
 		if err != nil {
 			return "", err
 		}
+
 		if _, err := io.CopyN(&all, r, n); err != nil {
 			return "", err
 		}
@@ -211,6 +218,7 @@ func writeResponse(nc net.Conn, up *instructions, body string) error {
 	if up.Big > 0 {
 		big = fmt.Sprintf("X-Big: %s\r\n", strings.Repeat("b", up.Big))
 	}
+
 	reason := map[int]string{
 		200: "OK", 204: "No Content", 301: "Moved Permanently", 304: "Not Modified", 404: "Not Found", 500: "Internal Server Error",
 		502: "Bad Gateway", 503: "Service Unavailable",
@@ -218,6 +226,7 @@ func writeResponse(nc net.Conn, up *instructions, body string) error {
 	if reason == "" {
 		reason = "unknown"
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", status, reason)
 	typed, closing := false, false
@@ -232,6 +241,7 @@ func writeResponse(nc net.Conn, up *instructions, body string) error {
 	} else if !typed {
 		b.WriteString("Content-Type: application/json\r\n")
 	}
+
 	switch {
 	case status == 204 || status == 304:
 		b.WriteString("\r\n")
@@ -240,6 +250,7 @@ func writeResponse(nc net.Conn, up *instructions, body string) error {
 	default:
 		fmt.Fprintf(&b, "Content-Length: %d\r\n\r\n%s", len(body), body)
 	}
+
 	if _, err := io.WriteString(nc, b.String()); err != nil {
 		return err
 	}

@@ -131,12 +131,14 @@ func (r *Resolver) Names() []State {
 		watched[name] = true
 	}
 	r.mu.Unlock()
+
 	out := []State{}
 	for name, e := range r.entries {
 		a := e.answer.Load()
 		if a.Until.IsZero() {
 			continue
 		}
+
 		s := State{
 			Name: name, Type: a.Type.String(), Records: []StateRecord{}, TTL: a.TTL.Seconds(), ExpiresIn: a.Until.Sub(now).Round(time.Millisecond).Seconds(),
 			Stale: a.Err == nil && (a.TTL > 0 || a.failing) && !now.Before(a.Until), Watched: watched[name],
@@ -148,6 +150,7 @@ func (r *Resolver) Names() []State {
 		if last := e.lastError.Load(); last != nil {
 			s.LastError = *last
 		}
+
 		for _, rec := range a.Records {
 			sr := StateRecord{Address: rec.Addr.String(), Port: rec.Port, Target: rec.Target}
 			if a.Type == SRV {
@@ -157,6 +160,7 @@ func (r *Resolver) Names() []State {
 		}
 		out = append(out, s)
 	}
+
 	slices.SortFunc(out, func(a, b State) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }

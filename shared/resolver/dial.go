@@ -24,11 +24,13 @@ func (r *Resolver) ownAddresses(ctx context.Context, host string, port uint16, r
 	if refresh {
 		lookup = r.lookupFresh
 	}
+
 	var out []netip.AddrPort
 	a, err := lookup(ctx, host)
 	if err == nil {
 		out = a.Endpoints(int(port)).addressesFromNext()
 	}
+
 	// SRV records need not list every port of a host: a Kubernetes headless Service may declare only
 	// its metrics port. If the requested port is not listed, and is not the default 80 or 443, try it
 	// first on the host's A and AAAA records.
@@ -41,6 +43,7 @@ func (r *Resolver) ownAddresses(ctx context.Context, host string, port uint16, r
 			out = append(first, out...)
 		}
 	}
+
 	if slices.Contains(r.o.Order, AAAA) || err == nil && (!refresh || a.Type == SRV) || errors.Is(err, errNoResponse) || ctx.Err() != nil {
 		return out, err
 	}

@@ -26,16 +26,19 @@ func (r *Resolver) buildAnswer(name string, previous *Answer, o searchResult) *A
 	if a == nil {
 		return r.failureAnswer(name, previous, o.errorAnswer(previous), now)
 	}
+
 	if r.o.ValidTTL > 0 && a.Type != Hosts {
 		a.TTL = r.o.ValidTTL
 	}
 	a.fetched, a.Until = now, now.Add(a.TTL)
 	a.Stale = a.Until.Add(r.o.StaleTTL)
 	a.refresh = a.Until.Add(-min(a.TTL/10, 30*time.Second))
+
 	a.ports = new(endpointCache)
 	if previous != nil && previous.Err == nil && slices.Equal(previous.Records, a.Records) {
 		a.ports = previous.ports // keep the round-robin position, even with a TTL of 0
 	}
+
 	if o.usedLast && previous.source == a.source {
 		a.recheck, a.backoff = previous.recheck, previous.backoff
 	} else {
@@ -84,6 +87,7 @@ func (r *Resolver) failureAnswer(name string, previous, failure *Answer, now tim
 	if shortage {
 		ttl = 0 // the next lookup queries again
 	}
+
 	if previous.isUsable(now) && (!failure.nxdomain || now.Before(previous.Until)) {
 		if !previous.failing {
 			r.log.Warn("DNS refresh failed; using the previous records", "name", name, "error", failure.Err)
@@ -95,6 +99,7 @@ func (r *Resolver) failureAnswer(name string, previous, failure *Answer, now tim
 		}
 		return &a
 	}
+
 	if previous == nil || previous.Err == nil {
 		r.log.Warn("name does not resolve", "name", name, "error", failure.Err)
 	}

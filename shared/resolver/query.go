@@ -79,9 +79,11 @@ func (l *lookup) exchange(ctx context.Context, name string, code uint16) (*dns.M
 	if _, ok := dns.IsDomainName(name); !ok || len(name) > 254 {
 		return nil, fmt.Errorf("%w: %q is not a domain name", ErrNotFound, name)
 	}
+
 	m := new(dns.Msg)
 	m.SetQuestion(name, code)
 	m.SetEdns0(udpSize, false)
+
 	var last, responded error
 	for attempt := range l.conf.attempts {
 		for _, s := range l.serverOrder(int(m.Id) + attempt) {
@@ -105,6 +107,7 @@ func (l *lookup) exchange(ctx context.Context, name string, code uint16) (*dns.M
 			s.failed.Add(1)
 		}
 	}
+
 	return nil, fmt.Errorf("%w: %s %s: %w", ErrServer, dns.TypeToString[code], name, cmp.Or(responded, last))
 }
 

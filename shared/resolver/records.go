@@ -79,10 +79,12 @@ func (l *lookup) addressesOf(ctx context.Context, fqdn string, t Type, depth int
 	if found := filterFamily(l.system.hostsAddresses(fqdn, l.o.Now()), t == AAAA); len(found) > 0 {
 		return hostsAnswer(found), nil
 	}
+
 	m, err := l.exchange(ctx, fqdn, t.code())
 	if err != nil {
 		return nil, err
 	}
+
 	chain := cnameChain(m, fqdn)
 	owner := chain[len(chain)-1]
 	a := &Answer{Type: t, TTL: ttlOf(m, chain)}
@@ -91,6 +93,7 @@ func (l *lookup) addressesOf(ctx context.Context, fqdn string, t Type, depth int
 			a.Records = append(a.Records, Record{Addr: addr, Weight: 1})
 		}
 	}
+
 	switch {
 	case len(a.Records) > 0:
 		a.Records = sortRecords(a.Records)
@@ -100,6 +103,7 @@ func (l *lookup) addressesOf(ctx context.Context, fqdn string, t Type, depth int
 	case depth >= maxDepth:
 		return nil, tooManyIndirectionsError(fqdn)
 	}
+
 	// The server did not follow the CNAME itself.
 	target, err := l.addressesOf(ctx, owner, t, depth+1)
 	if err == nil {
@@ -131,6 +135,7 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 	if len(list) == 0 {
 		return nil, noRecordsError(m)
 	}
+
 	// Ignore SRV records that all point at the name itself, which is how Kubernetes lists the ports of
 	// a Service. StrictSRV skips this rule, as Kong's new DNS client does.
 	if !l.o.StrictSRV && !slices.ContainsFunc(list, func(s *dns.SRV) bool { return !equalName(s.Target, owner) }) {
@@ -138,6 +143,7 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 	}
 	l.sawSRV.Store(true)
 	slices.SortStableFunc(list, func(a, b *dns.SRV) int { return cmp.Compare(a.Priority, b.Priority) })
+
 	a := &Answer{Type: SRV, TTL: ttlOf(m, chain)}
 	var queryErr, missing error
 	for i, s := range list {
@@ -153,6 +159,7 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 			queryErr = err
 			continue
 		}
+
 		a.TTL = min(a.TTL, ttl)
 		record := Record{
 			Port: s.Port, Priority: s.Priority, Target: strings.TrimSuffix(s.Target, "."), subdomain: dns.IsSubDomain(owner, s.Target),
@@ -165,6 +172,7 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 	if len(a.Records) == 0 {
 		return nil, finalError{cmp.Or(queryErr, missing)}
 	}
+
 	// A dual-stack Kubernetes headless Service has one SRV target for each address of a pod. Keep only
 	// the IP families in Options.Order, unless that leaves none.
 	enabled := func(r Record) bool {

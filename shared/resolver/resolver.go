@@ -142,6 +142,7 @@ func (o Options) withDefaults() Options {
 	if len(o.Order) == 0 {
 		o.Order = []Type{Last, SRV, A, CNAME}
 	}
+
 	for _, d := range []struct {
 		value    *time.Duration
 		standard time.Duration
@@ -151,6 +152,7 @@ func (o Options) withDefaults() Options {
 		}
 		*d.value = max(*d.value, 0)
 	}
+
 	if o.CacheSize == 0 {
 		o.CacheSize = 10000
 	}

@@ -203,11 +203,13 @@ func (l *lookup) hedgeSRV(ctx context.Context, try func(context.Context) searchR
 	defer work.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	headStart := time.NewTimer(srvHeadStart)
 	defer headStart.Stop()
 	if l.previous.kind != 0 {
 		headStart.Reset(srvRefreshHeadStart)
 	}
+
 	srv, others := make(chan searchResult, 1), make(chan searchResult, 1)
 	work.Go(func() { srv <- try(ctx) })
 	var later func() searchResult
@@ -241,6 +243,7 @@ func (l *lookup) tryNames(ctx context.Context, name string, names []string, t Ty
 		if timedOut && fqdn != dns.Fqdn(name) {
 			continue
 		}
+
 		a, err := l.queryType(ctx, fqdn, t, depth)
 		_, final := errors.AsType[finalError](err)
 		switch {

@@ -44,6 +44,7 @@ func optionsFromSettings(s *settings.Settings) (Options, error) {
 			zeroAsDisabled(s.Duration("dns_stale_ttl")), zeroAsDisabled(s.Duration("dns_error_ttl"))
 		o.NotFoundTTL, o.CacheSize, o.NoSync = zeroAsDisabled(s.Duration("dns_not_found_ttl")), s.Int("dns_cache_size"), s.Bool("dns_no_sync")
 	}
+
 	o.Hosts = s.Path(hosts)
 	for _, text := range s.List(servers) {
 		address, err := ParseServer(text)
@@ -52,6 +53,7 @@ func optionsFromSettings(s *settings.Settings) (Options, error) {
 		}
 		o.Servers = append(o.Servers, address)
 	}
+
 	var err error
 	if o.Order, err = ParseOrder(s.List(order)); err != nil {
 		return o, fmt.Errorf("%s: %w", order, err)

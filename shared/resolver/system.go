@@ -129,6 +129,7 @@ func parseResolvConf(text string) resolvConf {
 		if len(fields) < 2 {
 			continue
 		}
+
 		switch fields[0] {
 		case "nameserver":
 			if address, err := ParseServer(fields[1]); err == nil && len(c.servers) < 3 { // Kong allows a port
@@ -144,6 +145,7 @@ func parseResolvConf(text string) resolvConf {
 			}
 		}
 	}
+
 	if len(c.servers) == 0 {
 		c.servers = []string{"127.0.0.1:53", "[::1]:53"}
 	}

@@ -107,12 +107,14 @@ func (r *Resolver) refreshDue() time.Duration {
 	now := r.o.Now()
 	wait := time.Hour
 	var due []string
+
 	r.mu.Lock()
 	capacity := maxWatchLookups - len(r.pending)
 	for name := range r.watched {
 		if r.pending[name] != nil {
 			continue
 		}
+
 		at := now
 		if a := r.Peek(name); a != nil {
 			switch {
@@ -124,6 +126,7 @@ func (r *Resolver) refreshDue() time.Duration {
 				at = a.refresh
 			}
 		}
+
 		if d := at.Sub(now); d > 0 {
 			wait = min(wait, d)
 			continue
@@ -135,6 +138,7 @@ func (r *Resolver) refreshDue() time.Duration {
 		due = append(due, name)
 	}
 	r.mu.Unlock()
+
 	for _, name := range due {
 		if _, err := r.startLookup(name, false); err != nil {
 			wait = minWatchInterval

@@ -72,11 +72,13 @@ func (h *Health) ReportRetry(err error, wait time.Duration) {
 	if h == nil || class == Local || (up && h.up.Load()) {
 		return
 	}
+
 	registry.Lock()
 	defer registry.Unlock()
 	if h.closed {
 		return
 	}
+
 	next := Status{Kind: h.status.Kind, Name: h.status.Name, Up: up}
 	if !up {
 		next.Cause = causeOf(err)
@@ -92,6 +94,7 @@ func (h *Health) ReportRetry(err error, wait time.Duration) {
 		h.expires = h.failed.Add(wait).Add(failureLifetime)
 		h.fading.Store(false)
 	}
+
 	h.status = next
 	h.up.Store(next.Up)
 	registry.all[h] = struct{}{}

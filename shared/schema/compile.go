@@ -123,6 +123,7 @@ func compileRecord(path string, fields []Field, checks []EntityCheck, shorthands
 		if r.index[f.Name] != nil {
 			panic(path + ": two fields are named " + f.Name)
 		}
+
 		r.fields = append(r.fields, f)
 		r.index[f.Name] = f
 		if f.record != nil && (len(f.record.shorthands) > 0 || len(f.record.nested) > 0) {
@@ -135,6 +136,7 @@ func compileRecord(path string, fields []Field, checks []EntityCheck, shorthands
 			r.filled++
 		}
 	}
+
 	for i := range shorthands {
 		r.shorthands = append(r.shorthands, compileShorthand(path, &shorthands[i]))
 	}
@@ -170,6 +172,7 @@ func compileField(path string, f *Field) *field {
 	if f.NotOneOf != nil {
 		out.notOneOfMessage = out.messageOr("must not be one of: " + luaStringList(f.NotOneOf))
 	}
+
 	pattern := func(source string) *luapattern.Pattern {
 		p, err := luapattern.Compile(source)
 		if err != nil {
@@ -194,6 +197,7 @@ func compileField(path string, f *Field) *field {
 			out.matchAny = append(out.matchAny, pattern(p))
 		}
 	}
+
 	if f.Elements != nil {
 		out.elements = compileField(path+".elements", requiredCopy(f.Elements))
 	}
@@ -206,6 +210,7 @@ func compileField(path string, f *Field) *field {
 	if f.Type == Record && !f.Abstract {
 		out.record = compileRecord(path, f.Fields, f.Checks, f.Shorthands)
 	}
+
 	out.compileDefault(path)
 	return out
 }

@@ -95,6 +95,7 @@ func AppendJSON(b []byte, v any) ([]byte, error) {
 	case []string:
 		return AppendJSON(b, normalizeValue(v))
 	}
+
 	n, ok := normalizeNumber(v)
 	if !ok {
 		return nil, fmt.Errorf("a value is of type %T", v)

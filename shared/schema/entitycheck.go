@@ -45,6 +45,7 @@ func compileCheck(path string, r *record, e *EntityCheck) compiledCheck {
 			c.names = append(c.names, list...)
 		}
 	}
+
 	if len(c.names) == 0 {
 		panic(path + ": a check across fields names no fields")
 	}
@@ -82,6 +83,7 @@ func (c *compiledCheck) run(o, errs Object, ctx *processState) Object {
 			}
 		}
 	}
+
 	switch {
 	case c.Conditional != nil:
 		return c.runConditional(o, errs)
@@ -90,6 +92,7 @@ func (c *compiledCheck) run(o, errs Object, ctx *processState) Object {
 	case c.Func != nil:
 		return c.runFunc(o, errs, ctx)
 	}
+
 	message := ""
 	switch given := c.countSetFields(o); {
 	case c.AtLeastOneOf != nil && given == 0:
@@ -227,6 +230,7 @@ func (c *compiledCheck) runFunc(o, errs Object, ctx *processState) Object {
 	if !c.RunWithMissing && c.countSetFields(o) == 0 {
 		return errs
 	}
+
 	err := c.Func(o)
 	if err == nil || ctx.excuses(err) {
 		return errs
@@ -238,6 +242,7 @@ func (c *compiledCheck) runFunc(o, errs Object, ctx *processState) Object {
 		}
 		return errs
 	}
+
 	v := asViolation(err)
 	for name, message := range v.Fields {
 		if name != "@entity" {

@@ -21,6 +21,7 @@ func (s *Schema) DecodeForm(pairs []Pair, stored Object) (Object, error) {
 		}
 		return nil, Violate(Shorten(strings.TrimLeft(strings.Join(path, "."), ".")), "is given both as a value and as a table")
 	}
+
 	hint := Object{}
 	if s.SubschemaKey != "" {
 		if n := root.Fields[s.SubschemaKey]; n != nil {
@@ -34,6 +35,7 @@ func (s *Schema) DecodeForm(pairs []Pair, stored Object) (Object, error) {
 	if err != nil {
 		r = s.compileOnce().base // Process reports the unknown subschema later
 	}
+
 	out := make(Object, len(root.Fields))
 	for name, n := range root.Fields {
 		out[name] = r.formField(name, n)

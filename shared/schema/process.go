@@ -114,6 +114,7 @@ func (s *Schema) mergeAndValidate(r *record, in Object, op Op, stored Object) (O
 	if stored != nil && op != Insert {
 		c.id = stored["id"]
 	}
+
 	merged := in
 	if op == Update {
 		merged = r.merge(in, stored)
@@ -123,6 +124,7 @@ func (s *Schema) mergeAndValidate(r *record, in Object, op Op, stored Object) (O
 	if errs := r.addRegexSizes(merged, new(int)); errs != nil {
 		return nil, &Violation{Fields: errs}
 	}
+
 	out, errs := r.validateAndFill(merged, &c)
 	if workspace := stored[WorkspaceID]; workspace != nil && op != Insert {
 		out[WorkspaceID] = workspace
@@ -207,6 +209,7 @@ func (s *Schema) selectRecord(in Object, op Op, stored Object) (*record, *Schema
 	if s.SubschemaKey == "" {
 		return c.base, nil, nil
 	}
+
 	key, given := in[s.SubschemaKey]
 	if !given && op == Update {
 		key = stored[s.SubschemaKey]
@@ -218,6 +221,7 @@ func (s *Schema) selectRecord(in Object, op Op, stored Object) (*record, *Schema
 		}
 		key = f.def
 	}
+
 	names := []any{key}
 	if list, ok := key.([]any); ok {
 		names = list
@@ -229,6 +233,7 @@ func (s *Schema) selectRecord(in Object, op Op, stored Object) (*record, *Schema
 			}
 		}
 	}
+
 	format := s.SubschemaError
 	if format == "" {
 		format = "unknown type: %s"
@@ -240,6 +245,7 @@ func (s *Schema) selectRecord(in Object, op Op, stored Object) (*record, *Schema
 	if _, ok := key.(Object); ok {
 		first = "nil"
 	}
+
 	if message, ok := s.SubschemaErrors[first]; ok {
 		if s.isDisabled(in, op, stored) {
 			return c.withSubschema(s, lackingPlugin), lackingPlugin, nil

@@ -42,6 +42,7 @@ func (r *record) toResponseObject(stored Object, shorthands bool) Object {
 		}
 		out[f.Name] = f.toResponseValue(v, shorthands)
 	}
+
 	for i := range r.shorthands {
 		s := &r.shorthands[i]
 		switch {

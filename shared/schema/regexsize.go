@@ -46,6 +46,7 @@ func (f *field) addRegexSizes(v any, total *int) any {
 	if f == nil {
 		return nil
 	}
+
 	switch v := v.(type) {
 	case string:
 		size := 0

@@ -119,6 +119,7 @@ func (t *responseTemplate) append(dst, in []byte) (out, rest []byte, ok bool) {
 	if len(in) < 2 || in[0] != '{' {
 		return dst, nil, false
 	}
+
 	in = in[1:]
 	dst = append(dst, '{')
 	first := len(dst)
@@ -128,16 +129,19 @@ func (t *responseTemplate) append(dst, in []byte) (out, rest []byte, ok bool) {
 			dst = append(append(appendComma(dst, first), f.key...), f.absent...)
 		}
 	}
+
 	for last := []byte(nil); in[0] != '}'; {
 		name, value, ok := readMember(in)
 		if !ok || last != nil && bytes.Compare(name, last) <= 0 {
 			return dst, nil, false
 		}
 		last = name
+
 		for next < len(t.fields) && t.fields[next].name < string(name) {
 			missing(&t.fields[next])
 			next++
 		}
+
 		if next == len(t.fields) || t.fields[next].name != string(name) {
 			if in = skipValue(value); in == nil { // unknown member
 				return dst, nil, false
@@ -159,12 +163,14 @@ func (t *responseTemplate) append(dst, in []byte) (out, rest []byte, ok bool) {
 				return dst, nil, false
 			}
 		}
+
 		if len(in) > 1 && in[0] == ',' && in[1] == '"' {
 			in = in[1:]
 		} else if len(in) == 0 || in[0] != '}' {
 			return dst, nil, false
 		}
 	}
+
 	for ; next < len(t.fields); next++ {
 		missing(&t.fields[next])
 	}
@@ -270,10 +276,12 @@ func skipValue(in []byte) []byte {
 		default:
 			continue // literals and numbers end at the next delimiter
 		}
+
 		if depth == 0 {
 			return in[i+1:]
 		}
 	}
+
 	if depth == 0 && len(in) > 0 {
 		return in[len(in):]
 	}

@@ -16,6 +16,7 @@ func (r *record) expandShorthands(in Object) (Object, error) {
 			out, copied = maps.Clone(in), true
 		}
 	}
+
 	var invalid *Violation
 	for i := range r.shorthands {
 		s := &r.shorthands[i]
@@ -34,6 +35,7 @@ func (r *record) expandShorthands(in Object) (Object, error) {
 	if invalid != nil {
 		return nil, invalid
 	}
+
 	for _, f := range r.nested {
 		below, ok := out[f.Name].(Object)
 		if !ok {

@@ -27,6 +27,7 @@ func (f *field) validateAndNormalize(v any, c *processState) (out, errs any) {
 	if errs := f.checkSupported(v); errs != nil && !c.featureOff && !c.disabled {
 		return nil, errs
 	}
+
 	switch f.Type {
 	case String:
 		s, ok := v.(string)
@@ -75,6 +76,7 @@ func (f *field) validateAndNormalize(v any, c *processState) (out, errs any) {
 	if errs != nil {
 		return out, errs
 	}
+
 	errs = f.validateValue(out, c)
 	if a, ok := errs.(*Amendment); ok {
 		if errs = nil; c.amend {
@@ -114,6 +116,7 @@ func (f *field) processList(v any, c *processState) (any, any) {
 	if f.Type == Set {
 		in = dedupe(in)
 	}
+
 	out := make([]any, 0, len(in))
 	var elementErrs []any
 	failed := 0
@@ -134,6 +137,7 @@ func (f *field) processList(v any, c *processState) (any, any) {
 			}
 		}
 	}
+
 	if elementErrs != nil {
 		return out, elementErrs
 	}
@@ -192,18 +196,21 @@ func (f *field) processMap(v any, c *processState) (any, any) {
 			return nil, typeMessage(f.keys.Type) // in Lua, a list is a map with numeric keys
 		}
 	}
+
 	out := make(Object, len(in))
 	names := make([]string, 0, len(in))
 	for k := range in {
 		names = append(names, k)
 	}
 	sort.Strings(names)
+
 	for _, k := range names {
 		if f.keys != nil {
 			if _, errs := f.keys.validateAndNormalize(k, c); errs != nil {
 				return nil, errs
 			}
 		}
+
 		value := in[k]
 		if f.values == nil {
 			out[k] = normalizeValue(value)

@@ -28,6 +28,7 @@ func (f *field) validateValue(v any, c *processState) any {
 			return f.messageOr("value should be between " + luaString(f.Between[0]) + " and " + luaString(f.Between[1]))
 		}
 	}
+
 	switch v := v.(type) {
 	case []any:
 		if errs := f.checkLength(len(v)); errs != nil {
@@ -46,6 +47,7 @@ func (f *field) validateValue(v any, c *processState) any {
 			return errs
 		}
 	}
+
 	return f.runCheck(v, c)
 }
 
@@ -104,6 +106,7 @@ func (f *field) validateString(v any, c *processState) any {
 			return f.messageOr("not a valid regex: " + s)
 		}
 	}
+
 	if f.LenMin == nil && s == "" {
 		return f.messageOr("length must be at least 1")
 	}
@@ -113,6 +116,7 @@ func (f *field) validateString(v any, c *processState) any {
 	if f.StartsWith != "" && !strings.HasPrefix(s, f.StartsWith) {
 		return f.messageOr("should start with: " + f.StartsWith)
 	}
+
 	undecided := false
 	errs := f.checkPatterns(s, func(p *luapattern.Pattern) bool {
 		ok, err := p.Test(s)

@@ -208,6 +208,7 @@ func equal(a, b any) bool {
 		}
 		return true
 	}
+
 	switch b.(type) {
 	case Object, []any:
 		return false

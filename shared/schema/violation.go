@@ -88,6 +88,7 @@ func writeLuaTable(b *strings.Builder, v any, indent string) {
 		b.WriteString("\n" + inner + key)
 		writeLuaTable(b, e, inner)
 	}
+
 	switch v := v.(type) {
 	case Object:
 		b.WriteByte('{')

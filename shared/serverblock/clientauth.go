@@ -72,6 +72,7 @@ func newClientAuth(c *settings.ClientCertificates, read pemReader) (*ClientAuth,
 				a.intermediates = append(a.intermediates, ca)
 			}
 		}
+
 		if a.CAs != nil && file == c.CAs {
 			a.Named = a.CAs.Clone()
 		}
@@ -80,6 +81,7 @@ func newClientAuth(c *settings.ClientCertificates, read pemReader) (*ClientAuth,
 		return nil, fmt.Errorf("%s: is required with %s, and must be set to the client CAs",
 			strings.Replace(c.Setting, "verify_client", "client_certificate", 1), c.Setting)
 	}
+
 	blocks, err := readPEMBlocks(read, c.CRL, "X509 CRL")
 	if err != nil {
 		return nil, err
@@ -148,6 +150,7 @@ func (a *ClientAuth) verify(sent []*x509.Certificate) error {
 	if a.CAs == nil {
 		return errNoCAs
 	}
+
 	intermediates := x509.NewCertPool()
 	for _, c := range slices.Concat(sent[1:], a.intermediates) {
 		intermediates.AddCert(c)
@@ -156,6 +159,7 @@ func (a *ClientAuth) verify(sent []*x509.Certificate) error {
 	if err != nil {
 		return err
 	}
+
 	// Go ends a chain at any trusted CA, whereas OpenSSL continues to the root and applies the depth
 	// limit and the CRLs to the whole chain. To match OpenSSL, prefer the chains that end at a root.
 	rooted := func(chain []*x509.Certificate) bool { return isRoot(chain[len(chain)-1]) }

@@ -120,11 +120,13 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 			local, _ = netip.ParseAddrPort(tcp.String()) // unlike AddrPort, String unmaps IPv4
 			peer, _ = netip.ParseAddrPort(r.RemoteAddr)  // always valid, because net/http formatted it
 		}
+
 		client := peer
 		trusted := func(a netip.Addr) bool { return Contains(p.RealIP.From, a) }
 		if !p.usesProxyProtocol() && trusted(peer.Addr()) {
 			client = RealIP(peer, r.Header.Values(p.RealIP.Header), p.RealIP.Recursive, trusted)
 		}
+
 		if len(p.Headers) > 0 {
 			hw := &headerWriter{ResponseWriter: w, headers: p.Headers, x: accesslog.ExchangeOf(r)}
 			hw.x.ID = rand.Text()
@@ -132,6 +134,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 			defer hw.addHeadersOnce(http.StatusOK) // if the handler has written nothing
 			w = hw
 		}
+
 		if client != peer {
 			r = r.WithContext(r.Context()) // a copy, because a handler must not change its request
 			r.RemoteAddr = client.String()
@@ -140,6 +143,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 			next.ServeHTTP(w, withVerifiedLeaf(r, p.ClientAuth))
 			return
 		}
+
 		var page pdk.Exchange
 		_ = page.ExitStatus(http.StatusForbidden)
 		w.Header().Set("Content-Type", page.Response.Header.Get("Content-Type"))

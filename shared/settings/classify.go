@@ -68,12 +68,14 @@ func (l *loader) classifyUnimplementedSettings() {
 	}
 	l.protocols = cmp.Or(l.resolvedText("ssl_protocols"), defaultProtocols)
 	l.nginxPrefix, _ = filepath.Abs(l.resolvedText("prefix")) // parseAndValidate reports any error later
+
 	l.readDirectives()
 	l.readDaemon()
 	l.classifyLoginSettings()
 	if l.hasTemplate {
 		l.addFinding(templateFlag, templateFlag, "flag --nginx-conf", Restricts, unsupportedMessage(Restricts, templateHint))
 	}
+
 	for _, s := range stricterValues {
 		if text := l.resolvedText(s.name); slices.Contains(s.values, text) && lookupKey(l.plane, s.name) != nil {
 			source := l.values[s.name].source
@@ -81,6 +83,7 @@ func (l *loader) classifyUnimplementedSettings() {
 			l.values[s.name] = value{text: s.closest, source: source}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(l.values)) {
 		r, ok := kongRule(name)
 		if !ok || lookupKey(BothPlanes, name) != nil || r.planes&l.plane == 0 {
@@ -90,6 +93,7 @@ func (l *loader) classifyUnimplementedSettings() {
 			l.addFinding(name, name, l.values[name].source, class, unsupportedMessage(class, r.hint))
 		}
 	}
+
 	for _, name := range l.ignored {
 		if _, set := l.values[name]; set && lookupKey(l.plane, name) != nil && !l.skipped[name] {
 			l.warnings = append(l.warnings, "ignore_settings lists "+name+", which Sluice supports and still applies")

@@ -27,6 +27,7 @@ func (s *Settings) Configuration() map[string]any {
 			}
 			continue
 		}
+
 		out[k.Name] = s.displayValue(&k)
 		if k.Kind != Listeners {
 			continue
@@ -36,6 +37,7 @@ func (s *Settings) Configuration() map[string]any {
 		out[base+"_listeners"] = toJSONArray(mapSlice(listeners, listenerFields))
 		out[base+"_ssl_enabled"] = slices.ContainsFunc(listeners, func(l Listener) bool { return l.TLS })
 	}
+
 	out["pluginservers"] = toJSONArray(s.pluginServersForDisplay())
 	delete(out, "cluster_ssl_enabled")
 	out["stream_proxy_ssl_enabled"] = out["stream_ssl_enabled"]
@@ -53,6 +55,7 @@ func (s *Settings) displayValue(k *Key) any {
 		slices.Contains([]string{"client_body_buffer_size", "lua_package_cpath", "mem_cache_size", "real_ip_recursive", "ssl_session_timeout"}, k.Name) {
 		return text // nginx directives are shown as written
 	}
+
 	switch v := s.parsed[k.Name].(type) {
 	case []string:
 		if k.Kind == List && strings.HasPrefix(k.Name, "headers") {

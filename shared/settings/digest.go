@@ -60,6 +60,7 @@ func NewDigest(planes ...*Settings) (*Digest, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d := &Digest{Salt: rand.Text()}
 	for _, s := range planes {
 		d.Planes |= s.plane
@@ -67,6 +68,7 @@ func NewDigest(planes ...*Settings) (*Digest, error) {
 	for _, a := range all {
 		d.add(a.kind(), a.name, a.text)
 	}
+
 	for _, v := range Effective(planes...) {
 		if last[v.Name].text == "" {
 			d.add(inEffect, v.Name, "")
@@ -82,11 +84,13 @@ func NewDigest(planes ...*Settings) (*Digest, error) {
 			d.FromFile = append(d.FromFile, name)
 		}
 	}
+
 	for _, k := range keys {
 		if isKongDatabaseKey(k.Name) && !planes[0].UsesKongDatabase() {
 			d.Unused = append(d.Unused, k.Name)
 		}
 	}
+
 	slices.Sort(d.Hashes)
 	slices.Sort(d.FromFile)
 	return d, nil
@@ -103,12 +107,14 @@ func (d *Digest) Differences(command Options) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var out []string
 	report := func(name, source string) {
 		if d.reads(name) {
 			out = append(out, name+" ("+source+")")
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(last)) {
 		a := last[name]
 		if a.isForClients() {
@@ -119,6 +125,7 @@ func (d *Digest) Differences(command Options) ([]string, error) {
 			report(name, a.source)
 		}
 	}
+
 	flags, _ := newLoader(command).readFlags(command.Args) // readAssignments has reported any error
 	for _, name := range d.FromFile {
 		if _, isGiven := last[name]; !isGiven && flags.conf != "" {

@@ -263,6 +263,7 @@ func setRetryConditions(b *ServerBlock, d *directive) (err error) {
 		conditions.Timeout = conditions.Error
 		return err
 	}
+
 	flags := map[string]*bool{
 		"error":          &conditions.Error,
 		"timeout":        &conditions.Timeout,
@@ -282,6 +283,7 @@ func setRetryConditions(b *ServerBlock, d *directive) (err error) {
 			)
 		}
 	}
+
 	if *flags["off"] {
 		*conditions = RetryConditions{}
 	}

@@ -31,6 +31,7 @@ func Effective(planes ...*Settings) []Value {
 	for _, s := range planes {
 		plane |= s.plane
 	}
+
 	var out []Value
 	add := func(name string, k *Key, v value) {
 		if slices.ContainsFunc(out, func(old Value) bool { return old.Name == name }) {
@@ -41,6 +42,7 @@ func Effective(planes ...*Settings) []Value {
 		}
 		out = append(out, Value{Name: name, Text: hidePEM(v.text), Source: v.source})
 	}
+
 	for _, k := range Documented(plane) {
 		// Of a setting that both planes have, the data plane's value counts unless k is the control plane's.
 		for _, s := range slices.Backward(planes) {
@@ -49,6 +51,7 @@ func Effective(planes ...*Settings) []Value {
 			}
 		}
 	}
+
 	// Directives in other blocks, and the settings of plugin servers, are listed only if they are set.
 	for _, s := range planes {
 		for _, name := range slices.Sorted(maps.Keys(s.values)) {

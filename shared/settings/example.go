@@ -16,10 +16,12 @@ func Example(plane Plane, program string) string {
 	b.WriteString("# Lines that start with # are comments, and the values shown are the defaults. To change a setting,\n" +
 		"# remove the # and edit the value. Environment variables (SLUICE_ plus the key in upper case, or\n" +
 		"# KONG_ for keys that Kong has) and flags (--key value) override this file.\n")
+
 	listed := Keys(plane)
 	if plane == BothPlanes {
 		listed = singleProcessKeys()
 	}
+
 	for _, k := range listed {
 		b.WriteString("\n")
 		text := k.Description
@@ -38,6 +40,7 @@ func Example(plane Plane, program string) string {
 		if k.Own {
 			text += " Kong has no such setting."
 		}
+
 		for _, line := range wrapLines(text, exampleWidth-2) {
 			b.WriteString("# " + line + "\n")
 		}

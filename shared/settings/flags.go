@@ -27,10 +27,12 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 			l.args = append(l.args, arg)
 			continue
 		}
+
 		name, text, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		// Commands spell their flags with hyphens, so migrate takes both --kong-version and --kong_version.
 		onlySetting := strings.Contains(name, "_") && slices.ContainsFunc(Keys(l.plane), func(k Key) bool { return k.Name == name })
 		name = normalizeKey(name)
+
 		if ignored, hasValue := isIgnoredKongFlag(l.args, name); ignored {
 			if hasValue && !inline {
 				i++
@@ -47,6 +49,7 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 		if name == "watch" && takesWatchFlag(l.args) {
 			name = "declarative_config_watch"
 		}
+
 		if len(l.args) > 0 && !onlySetting && slices.Contains(l.passThroughFlags, name) {
 			l.args = append(l.args, arg)
 			continue
@@ -61,6 +64,7 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 		case "p":
 			name = "prefix"
 		}
+
 		key := lookupKey(l.plane, name)
 		if key == nil && l.single {
 			key = lookupKey(BothPlanes, name)
@@ -72,6 +76,7 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 			l.reportUnknownFlag(name)
 			continue
 		}
+
 		if !inline {
 			next := i + 1
 			has := next < len(args) && !startsFlag(args[next], "--")
@@ -85,6 +90,7 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 				continue
 			}
 		}
+
 		if name == "conf" {
 			set.conf = text
 		} else {

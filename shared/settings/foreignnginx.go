@@ -86,6 +86,7 @@ func (l *loader) classifyDirective(d *directive) {
 	if matchesAnyPattern("server location if", d.Name) {
 		d.Block = l.inlineIncludes(d.Block, new(maxNestedFiles))
 	}
+
 	class, text := classOfDirective(d.Name), strings.Join(d.Args, " ")
 	// isSSLDirective matches a directive of any module that makes outgoing connections, such as
 	// proxy_ssl_<suffix> or grpc_ssl_<suffix>.
@@ -105,6 +106,7 @@ func (l *loader) classifyDirective(d *directive) {
 	case d.Name == "server" && d.IsBlock && !l.sharesListener(d), d.Name == "client_max_body_size", isOpenBlock(&d.Directive):
 		class = Changes
 	}
+
 	// If a semicolon is missing, an access restriction on the next line becomes an argument of this
 	// directive and would be lost.
 	if class != Restricts && !d.IsBlock && slices.ContainsFunc(d.Args, func(arg string) bool { return arg == "deny" || arg == "ssl_verify_client" }) {
@@ -114,6 +116,7 @@ func (l *loader) classifyDirective(d *directive) {
 	if class == Harmless {
 		return
 	}
+
 	hint := ""
 	for _, h := range directiveHints {
 		if hint == "" && matchesAnyPattern(h.names, d.Name) {

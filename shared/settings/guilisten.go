@@ -22,6 +22,7 @@ func (l *loader) followAdminHosts() {
 	if l.plane != ControlPlane || l.IsSet(guiListen) || l.otherListenerUses(fallback.Port) {
 		return
 	}
+
 	hosts := []string{fallback.IP}
 	for _, admin := range l.Listeners("admin_listen") {
 		ip := net.ParseIP(admin.IP) // nil for localhost and Unix sockets
@@ -33,6 +34,7 @@ func (l *loader) followAdminHosts() {
 			hosts = append(hosts, "0.0.0.0")
 		}
 	}
+
 	var addresses []string
 	for _, host := range hosts {
 		wildcard := "0.0.0.0"
@@ -46,6 +48,7 @@ func (l *loader) followAdminHosts() {
 			addresses = append(addresses, address)
 		}
 	}
+
 	text := strings.Join(addresses, ", ")
 	l.values[guiListen] = value{text: text, source: "default"}
 	l.parsed[guiListen], _ = ParseListeners(text) // the hosts are those of valid listeners

@@ -31,12 +31,14 @@ func (l *loader) includeFiles(d *directive) {
 		l.reportDirective(d, Changes, "its files are on the Kong node and were not checked; run sluice check there")
 		return
 	}
+
 	paths, err := includedPaths(l.nginxPrefix, d.Args[0])
 	if err != nil {
 		l.reportInvalidDirective(d, err)
 	} else if len(paths) == 0 {
 		l.reportDirective(d, Changes, "no file matches "+d.Args[0])
 	}
+
 	for _, path := range paths {
 		if l.included++; l.included > maxIncludeFiles {
 			l.reportInvalidDirective(d, fmt.Errorf("more than %d files are included", maxIncludeFiles))
@@ -46,6 +48,7 @@ func (l *loader) includeFiles(d *directive) {
 			l.reportInvalidDirective(d, fmt.Errorf("%s includes itself", path))
 			continue
 		}
+
 		list, err := readInclude(path)
 		if err != nil {
 			l.reportInvalidDirective(d, err)
@@ -100,6 +103,7 @@ func includedPaths(prefix, pattern string) ([]string, error) {
 	if relative {
 		pattern = filepath.Join(prefix, pattern)
 	}
+
 	const wildcards = "*?["
 	if !strings.ContainsAny(pattern, wildcards) {
 		return []string{pattern}, nil
@@ -108,6 +112,7 @@ func includedPaths(prefix, pattern string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", pattern, err)
 	}
+
 	// Glob ignores a directory that it cannot read, so check the directory here. A missing directory is
 	// an error for a relative pattern, because the cause may be that Sluice's prefix differs from
 	// Kong's.
@@ -115,6 +120,7 @@ func includedPaths(prefix, pattern string) ([]string, error) {
 	if _, err := os.ReadDir(fixed); err != nil && (relative || !errors.Is(err, fs.ErrNotExist)) {
 		return nil, err
 	}
+
 	wanted := strings.Split(filepath.Clean(pattern), "/")
 	return slices.DeleteFunc(paths, func(path string) bool {
 		for i, part := range strings.Split(filepath.Clean(path), "/") {

@@ -131,6 +131,7 @@ func (l *loader) warnOfUnusedDatabase() {
 			}
 		}
 	}
+
 	for name, v := range l.values {
 		if isKongDatabaseKey(name) && strings.HasPrefix(v.source, "flag ") {
 			names = append(names, "--"+name)
@@ -139,6 +140,7 @@ func (l *loader) warnOfUnusedDatabase() {
 	if len(names) == 0 {
 		return
 	}
+
 	slices.Sort(names)
 	l.unusedDatabase = fmt.Sprintf("ignored %s: the configuration is stored in a file in %s, not in PostgreSQL; %s",
 		strings.Join(names, ", "), l.resolvedText("prefix"), remedy)

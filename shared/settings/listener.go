@@ -91,6 +91,7 @@ func parseListener(text string) (Listener, error) {
 	if len(fields) == 0 {
 		return Listener{}, errors.New("must be of the form off or ip:port with flags, such as 0.0.0.0:8000 or 0.0.0.0:8443 ssl http2")
 	}
+
 	l := Listener{Network: "tcp", Address: fields[0], Flags: fields[1:]}
 	if path, ok := strings.CutPrefix(l.Address, "unix:"); ok {
 		if !strings.HasPrefix(path, "/") {
@@ -115,6 +116,7 @@ func parseListener(text string) (Listener, error) {
 		l.IP = host
 		l.Address = net.JoinHostPort(host, port)
 	}
+
 	for i, flag := range l.Flags {
 		if slices.Contains(l.Flags[:i], flag) {
 			return Listener{}, fmt.Errorf("%s: %s is given twice", l.Address, flag)

@@ -110,12 +110,14 @@ func load(o Options, running *Settings) (*loader, error) {
 	if o.Plane != ControlPlane && o.Plane != DataPlane {
 		panic("settings: Load needs one plane")
 	}
+
 	l := newLoader(o)
 	if err := l.readSources(running); err != nil {
 		return nil, err
 	}
 	l.selectDatabase()
 	l.fallBackToKongPrefix(imageStateDir)
+
 	for _, k := range Keys(l.plane) {
 		if running != nil && (k.Kind == Listeners || k.Name == "prefix") {
 			old := running.values[k.Name]
@@ -127,6 +129,7 @@ func load(o Options, running *Settings) (*loader, error) {
 			l.values[k.Name] = old
 		}
 	}
+
 	l.classifyUnimplementedSettings()
 	l.parseAndValidate()
 	if len(l.problems) > 0 {
@@ -240,6 +243,7 @@ func (l *loader) readText(path string, text []byte) {
 	l.file = path
 	ignored := l.addIgnoredGroup("settings in " + path)
 	strict := !l.options.AsKong && !isKongFile(path)
+
 	lines, bad := parseFile(string(text))
 	for _, line := range bad {
 		if l.ownerOf(line.key) == unknownOwner {
@@ -247,6 +251,7 @@ func (l *loader) readText(path string, text []byte) {
 		}
 		l.addProblem(line.key, fmt.Sprintf("%s:%d", path, line.number), "the line is not of the form key = value")
 	}
+
 	for _, line := range lines {
 		source := fmt.Sprintf("%s:%d", path, line.number)
 		switch l.ownerOf(line.key) {
@@ -325,6 +330,7 @@ func (l *loader) readEnviron() {
 		if !hasValue || !isSetting {
 			continue
 		}
+
 		source := "environment " + name
 		strict := strings.HasPrefix(name, sluiceEnvPrefix)
 		owner := l.ownerOf(key)
@@ -335,6 +341,7 @@ func (l *loader) readEnviron() {
 		if isKongDatabaseKey(inFile) && !isLinkAddress(text) {
 			ignored[inFile] = name // unless selectDatabase uses it
 		}
+
 		switch {
 		case !strict && (isOwn(key) || isOwn(inFile)):
 			ignored[key] = name
@@ -421,6 +428,7 @@ func (l *loader) parseAndValidate() {
 		if k.Planes&l.plane == 0 {
 			continue
 		}
+
 		v, ok := l.innermostValue(k)
 		if !ok {
 			v = value{text: k.Default, source: "default"}
@@ -429,6 +437,7 @@ func (l *loader) parseAndValidate() {
 			v = l.singleProcessValue(k.Name, v)
 		}
 		l.values[k.Name] = v
+
 		text, err := resolveEnvReference(v.text, l.environ)
 		if err == nil {
 			l.parsed[k.Name], err = parseValue(k, text)
@@ -441,6 +450,7 @@ func (l *loader) parseAndValidate() {
 			l.addProblem(k.Name, v.source, "%s: %s", shown, err)
 		}
 	}
+
 	if len(l.problems) == 0 {
 		l.checkRelatedSettings()
 	}
@@ -472,6 +482,7 @@ func (l *loader) checkRelatedSettings() {
 	l.checkServers()
 	l.warnAboutListenerFlags()
 	l.warnAboutKongFallback()
+
 	for _, cert := range []string{"cluster_cert", "ssl_cert", "admin_ssl_cert"} {
 		key := cert + "_key"
 		if lookupKey(l.plane, cert) == nil {
@@ -489,9 +500,11 @@ func (l *loader) checkRelatedSettings() {
 			}
 		}
 	}
+
 	if _, _, err := tlsVersions(strings.Fields(l.protocols)); err != nil {
 		l.addProblem("ssl_protocols", s.Source("ssl_protocols"), "%s", err)
 	}
+
 	mode, _ := s.ClusterMTLS()
 	if mode != "pki" && l.plane == ControlPlane && s.IsSet("cluster_allowed_common_names") {
 		l.warnings = append(l.warnings, "cluster_allowed_common_names has no effect with cluster_mtls = shared, where only cluster_cert itself is accepted")
@@ -505,6 +518,7 @@ func (l *loader) checkRelatedSettings() {
 			}
 		}
 	}
+
 	if l.plane == DataPlane && s.Bool("cluster_use_proxy") && !s.IsSet("proxy_server") {
 		l.addProblem("proxy_server", "default", "must be set with cluster_use_proxy (%s)", s.Source("cluster_use_proxy"))
 	}

@@ -59,6 +59,7 @@ func (l *loader) readDirectives() {
 		if b := nginxBlocks[block]; b.planes&l.plane == 0 || b.listen != "" && l.resolvedText(b.listen) == "off" {
 			continue
 		}
+
 		d := directive{Directive: nginxconf.Directive{Name: word}, block: block, setting: name, source: given[name].source}
 		k := lookupKey(BothPlanes, name)
 		checked := k != nil && k.Kind != Directive // parseAndValidate checks this setting's value
@@ -69,6 +70,7 @@ func (l *loader) readDirectives() {
 		} else if err == nil {
 			list, err = nginxconf.Parse(word + " " + text + "\n;")
 		}
+
 		switch {
 		case err != nil && checked && word != "log_format" && !strings.Contains(text, ";"):
 		case err != nil:
@@ -76,6 +78,7 @@ func (l *loader) readDirectives() {
 		case len(list) > 1 && checked && !l.assigned[name]:
 			delete(l.values, name) // assign sets the value again from the first directive alone
 		}
+
 		for _, d.Directive = range list {
 			if _, err := parseSize(d.Raw); word == sharedDict && err == nil && classOfDirective(d.Name) == Restricts {
 				d.Name, d.Raw = sharedDict, d.Name+" "+d.Raw // expand the short form "tokens 10m; locks 1m", which omits the directive name
@@ -92,6 +95,7 @@ func (l *loader) applyDirective(d *directive) {
 	if d.Name == "map" || d.Name == "log_format" || d.declaresVariable() {
 		l.definitions, l.named[d.setting] = append(l.definitions, d), true
 	}
+
 	k := lookupKey(l.plane, d.key())
 	switch {
 	case d.declaresVariable():
@@ -107,6 +111,7 @@ func (l *loader) applyDirective(d *directive) {
 		if k.Kind != Directive {
 			l.setFromDirective(d)
 		}
+
 		spec := serverDirective(d.block, d.Name)
 		if spec == nil {
 			return

@@ -150,10 +150,12 @@ func parseDuration(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
+
 	errInvalid := errors.New("expected seconds, or a duration such as 500ms, 30s, 5m, 1h or 1d")
 	if seconds, err := strconv.ParseFloat(text, 64); err == nil {
 		return scaleDuration(seconds, time.Second, errInvalid)
 	}
+
 	var total time.Duration
 	for rest := text; rest != ""; {
 		digits := len(rest) - len(strings.TrimLeft(rest, "0123456789."))
@@ -162,6 +164,7 @@ func parseDuration(text string) (time.Duration, error) {
 			return 0, errInvalid
 		}
 		rest = rest[digits:]
+
 		letters := strings.IndexAny(rest, "0123456789.")
 		if letters < 0 {
 			letters = len(rest)
@@ -170,6 +173,7 @@ func parseDuration(text string) (time.Duration, error) {
 		if !ok {
 			return 0, errInvalid
 		}
+
 		part, err := scaleDuration(number, unit, errInvalid)
 		if err != nil || total+part < total {
 			return 0, errInvalid

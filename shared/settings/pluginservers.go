@@ -78,11 +78,13 @@ func (l *loader) checkServers() {
 			}
 			return text
 		}
+
 		s := PluginServer{Name: name, Socket: own("socket"), Start: own("start_cmd"), Query: own("query_cmd")}
 		if s.Socket == "" {
 			s.Socket = filepath.Join(l.Path("prefix"), name+".socket")
 			s.SocketIsDefault = true
 		}
+
 		program := filepath.Join(defaultServerDir, name)
 		if _, err := os.Stat(program); err == nil {
 			if s.Start == "" {
@@ -92,6 +94,7 @@ func (l *loader) checkServers() {
 				s.Query = program + " -dump"
 			}
 		}
+
 		if s.Query == "" {
 			l.addProblem(serverKey(name, "query_cmd"), "default", "must be set with pluginserver_names (%s)", l.Source("pluginserver_names"))
 		}

@@ -165,6 +165,7 @@ func (s *Settings) Server(server Server) *ServerBlock {
 	b := &ServerBlock{RealIP: RealIP{Header: "X-Real-IP"}, Clients: ClientCertificates{Depth: 1}, Proxy: DefaultUpstreams(), GRPC: DefaultUpstreams()}
 	b.MinTLS, b.MaxTLS, _ = tlsVersions(strings.Fields(s.protocols)) // Load has checked it
 	b.Listeners = s.Listeners(serverListeners[server])
+
 	from := map[string]string{} // maps each directive name to the block that set it
 	if server == ProxyServer || server == StreamServer {
 		// Kong writes trusted_ips as set_real_ip_from directives of the server.
@@ -174,6 +175,7 @@ func (s *Settings) Server(server Server) *ServerBlock {
 			}
 		}
 	}
+
 	for _, block := range serverBlocks[server] {
 		outer := block == "http" || block == "stream"
 		if outer && len(b.RealIP.From) > 0 {
@@ -190,6 +192,7 @@ func (s *Settings) Server(server Server) *ServerBlock {
 			_ = serverDirective(block, d.Name).apply(b, d) // Load has checked it
 		}
 	}
+
 	if server == ProxyServer {
 		b.RealIP.Header, b.RealIP.Recursive = s.String("real_ip_header"), s.Bool("real_ip_recursive")
 	}
@@ -198,6 +201,7 @@ func (s *Settings) Server(server Server) *ServerBlock {
 		b.Access = admin.Access
 		b.RealIP = admin.RealIP
 	}
+
 	// As in Kong, the cipher suite's TLS versions override those of the outer block.
 	if versions, ok := suiteVersions[s.String("ssl_cipher_suite")]; ok && slices.Contains([]string{"", "http", "stream"}, from["ssl_protocols"]) {
 		b.MinTLS, b.MaxTLS = versions[0], versions[1]

@@ -37,6 +37,7 @@ func LoadSingle(o Options) (control, data *Settings, err error) {
 	if _, _, err := Peek(o); err != nil { // its error lists all roles, not one plane's
 		return nil, nil, err
 	}
+
 	o.SingleProcess, o.Plane = true, ControlPlane
 	first, err := load(o, nil)
 	if err != nil {
@@ -47,11 +48,13 @@ func LoadSingle(o Options) (control, data *Settings, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	// A setting is harmless only if it is harmless for both planes.
 	maps.Copy(first.named, second.named)
 	second.named = first.named
 	first.warnAboutHarmlessSettings()
 	second.warnAboutHarmlessSettings()
+
 	control, data = &first.Settings, &second.Settings
 	if data.IsSet("join") {
 		return nil, nil, &Error{Problems: []Problem{{Key: "join", Source: data.Source("join"), Message: "requires role = data_plane"}}}
@@ -59,12 +62,14 @@ func LoadSingle(o Options) (control, data *Settings, err error) {
 	if data.IsSet("cluster_control_plane") {
 		data.warnings = append(data.warnings, "ignored cluster_control_plane: it requires role = data_plane")
 	}
+
 	// As in Kong, the web UI does not listen without an Admin API to call.
 	if len(control.Listeners("admin_listen")) == 0 && !control.IsSet("admin_gui_listen") && !control.IsSet("admin_gui_api_url") {
 		if control, err = control.With("admin_gui_listen", "off"); err != nil {
 			return nil, nil, err
 		}
 	}
+
 	// Encrypt the data plane's disk cache with the store's key by default, because both hold the same
 	// secrets.
 	if cache, store := "cache_encryption_key", "store_encryption_key"; !data.IsSet(cache) {

@@ -47,6 +47,7 @@ func generate(newKey func() (crypto.Signer, error), name string, life time.Durat
 	if err != nil {
 		return nil, nil, fmt.Errorf("generate serial number: %w", err)
 	}
+
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: name},
 		// Allow for clock skew.
@@ -57,6 +58,7 @@ func generate(newKey func() (crypto.Signer, error), name string, life time.Durat
 	if _, ok := private.(*rsa.PrivateKey); ok {
 		template.KeyUsage |= x509.KeyUsageKeyEncipherment // ssl_cipher_suite = old allows RSA key exchange
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		return nil, nil, fmt.Errorf("create certificate: %w", err)
@@ -65,6 +67,7 @@ func generate(newKey func() (crypto.Signer, error), name string, life time.Durat
 	if err != nil {
 		return nil, nil, fmt.Errorf("encode key: %w", err)
 	}
+
 	certificate = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	return certificate, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}), nil
 }

@@ -141,6 +141,7 @@ func (id *Identity) verify(s tls.ConnectionState, usage x509.ExtKeyUsage, name s
 	if len(s.PeerCertificates) == 0 {
 		return ErrNoCertificate
 	}
+
 	leaf := s.PeerCertificates[0]
 	if id.Mode == Shared {
 		// The key pair acts as a shared secret, so only equality is checked. Expiry must not disconnect
@@ -150,6 +151,7 @@ func (id *Identity) verify(s tls.ConnectionState, usage x509.ExtKeyUsage, name s
 		}
 		return nil
 	}
+
 	intermediates := x509.NewCertPool()
 	for _, c := range s.PeerCertificates[1:] {
 		intermediates.AddCert(c)
@@ -158,6 +160,7 @@ func (id *Identity) verify(s tls.ConnectionState, usage x509.ExtKeyUsage, name s
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrForeignCertificate, err)
 	}
+
 	if name == "" {
 		return nil
 	}

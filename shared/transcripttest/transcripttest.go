@@ -50,6 +50,7 @@ func Run(t testing.TB, path string, variables map[string]string, send func(*Requ
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got strings.Builder
 	show := regexp.MustCompile("")
 	for _, entry := range entryPattern.FindAllString(string(want), -1) {
@@ -57,6 +58,7 @@ func Run(t testing.TB, path string, variables map[string]string, send func(*Requ
 			continue
 		}
 		got.WriteString(entry)
+
 		entry = strings.TrimSpace(entry)
 		if entry == "" || entry[0] == '#' {
 			continue
@@ -69,6 +71,7 @@ func Run(t testing.TB, path string, variables map[string]string, send func(*Requ
 			got.WriteString(response.format(show))
 		}
 	}
+
 	if *update {
 		if err := os.WriteFile(path, []byte(got.String()), 0o600); err != nil {
 			t.Fatal(err)

@@ -15,6 +15,7 @@ func Normalize(s string) string {
 	if !needsNormalizing(s) {
 		return s
 	}
+
 	s = normalizeEscapes(s, reserved)
 	out := make([]byte, 0, len(s))
 	for i := 0; i < len(s); {
@@ -23,6 +24,7 @@ func Normalize(s string) string {
 			i++
 			continue
 		}
+
 		for i < len(s) && s[i] == '/' {
 			i++
 		}
@@ -48,6 +50,7 @@ func Normalize(s string) string {
 			out = append(out, '/')
 		}
 	}
+
 	if len(out) == 0 {
 		return "/"
 	}

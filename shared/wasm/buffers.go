@@ -86,6 +86,7 @@ func setBuffer(c *call) status {
 	if kind != bufferRequestBody && kind != bufferResponseBody {
 		return statusBadArgument
 	}
+
 	c.markBodyUsed(kind)
 	current := c.phase()
 	if kind == bufferRequestBody && current != phaseRequest && current != phaseRequestBody {
@@ -97,6 +98,7 @@ func setBuffer(c *call) status {
 	if c.g.run.probing {
 		return statusOK // this is only a probe; the filter will be called again with the real body
 	}
+
 	x := c.exchange()
 	old := x.Request.Buffered
 	if kind == bufferResponseBody {
@@ -105,6 +107,7 @@ func setBuffer(c *call) status {
 	from := min(uint64(c.arg(1)), uint64(len(old)))
 	to := min(from+uint64(c.arg(2)), uint64(len(old)))
 	c.checkMemoryLimit(int64(len(old)+len(data)) - int64(to-from))
+
 	body := slices.Concat(old[:from], data, old[to:])
 	if kind == bufferResponseBody {
 		c.g.run.chunk, c.g.run.replacedBytes = body, cap(body)

@@ -140,6 +140,7 @@ func httpCall(c *call) status {
 	if c.g.run != nil && c.exchange() == nil || c.phase() > phaseRequestBody {
 		return c.fail("can only send HTTP dispatch during requests and in the background")
 	}
+
 	request, target, err := newRequest(server, headers, bytes.Clone(body))
 	if err != nil {
 		return c.fail("dispatch failed: " + err.Error())
@@ -148,6 +149,7 @@ func httpCall(c *call) status {
 	if timeout == 0 {
 		timeout = timeoutOrDefault(c.i.m.r.o.ReadTimeout)
 	}
+
 	s, filter := &c.i.m.r.calls, c.g.f.Name
 	token, memory := s.tokens.Add(1), c.newMemoryAccount()
 	if !memory.TryReserve(int64(len(body))) {
@@ -157,6 +159,7 @@ func httpCall(c *call) status {
 	if x := c.exchange(); x != nil {
 		origin = relay.OriginOf(x)
 	}
+
 	if !c.runAsync(func(ctx context.Context) *callResult {
 		defer memory.Reset() // release the reservation: the filter receives the response right after this returns
 		ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -242,6 +245,7 @@ func newRequest(server string, headers []pdk.Field, body []byte) (r *http.Reques
 	if scheme != "https" {
 		scheme = "http"
 	}
+
 	switch {
 	case method == "":
 		return nil, target, errors.New("no :method")
@@ -253,6 +257,7 @@ func newRequest(server string, headers []pdk.Field, body []byte) (r *http.Reques
 	if authority == "" {
 		authority = server
 	}
+
 	target.address = withPort(server, scheme)
 	r, err = http.NewRequest(method, scheme+"://"+target.address+path, bytes.NewReader(body))
 	if err != nil {
@@ -261,6 +266,7 @@ func newRequest(server string, headers []pdk.Field, body []byte) (r *http.Reques
 		}
 		return nil, target, err
 	}
+
 	if scheme == "https" { // verify the certificate against the authority, not the address
 		target.serverName, _, _ = net.SplitHostPort(withPort(authority, scheme))
 		r.URL.Host = target.serverName + " " + target.address // the connection pool key must include both name and address
@@ -350,6 +356,7 @@ func callForeign(c *call) status {
 		c.i.log(levelError, "unknown foreign function "+name)
 		return statusNotFound
 	}
+
 	if host == "" {
 		return statusBadArgument
 	}
@@ -359,6 +366,7 @@ func callForeign(c *call) status {
 	if c.g.run != nil && c.exchange() == nil || c.phase() > phaseRequestBody {
 		return c.fail("can only call resolve_lua during requests and in the background")
 	}
+
 	s := &c.i.m.r.calls
 	if !c.runAsync(func(ctx context.Context) *callResult {
 		ctx, cancel := context.WithTimeout(ctx, timeoutOrDefault(s.r.o.ConnectTimeout))

@@ -152,6 +152,7 @@ func (c chain) access(x *pdk.Exchange) error {
 			return r.fail(&r.contexts[i], f.loadErr)
 		}
 	}
+
 	hasBody := x.Request.Body != nil || len(x.Request.Buffered) > 0
 	for i := range r.contexts {
 		g := &r.contexts[i]
@@ -172,6 +173,7 @@ func (c chain) access(x *pdk.Exchange) error {
 			return nil
 		}
 	}
+
 	for i := range r.contexts {
 		g := &r.contexts[i]
 		if !hasBody || g.sawBody || !g.f.m.wantsRequestBody {
@@ -188,6 +190,7 @@ func (c chain) access(x *pdk.Exchange) error {
 			return nil
 		}
 	}
+
 	r.phase = phaseNone
 	return nil
 }
@@ -230,6 +233,7 @@ func (r *chainRun) filterRequestBody(g *filterContext, wasPaused bool) (paused b
 			return wasPaused, nil
 		}
 	}
+
 	body, err := x.BufferBody(maxBodyBytes)
 	size, tooLarge := int64(len(body)), errors.Is(err, pdk.ErrBodyTooLarge)
 	switch {
@@ -238,6 +242,7 @@ func (r *chainRun) filterRequestBody(g *filterContext, wasPaused bool) (paused b
 	case err != nil:
 		return false, x.Fail(400, "") // otherwise the upstream would get a truncated body
 	}
+
 	if err := reserveGuestCopy(x, len(body)); err != nil {
 		return false, err
 	}
@@ -266,6 +271,7 @@ func (c chain) filterHeaders(x *pdk.Exchange, selected func(name string) bool) e
 	if r == nil {
 		return nil
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.streamRejection != nil {
@@ -275,6 +281,7 @@ func (c chain) filterHeaders(x *pdk.Exchange, selected func(name string) bool) e
 	if r.failed {
 		return nil
 	}
+
 	r.applyPendingEdits(selected)
 	r.phase = phaseResponse
 	for i := range r.contexts {
@@ -328,6 +335,7 @@ func (r *chainRun) filterResponseChunk(g *filterContext, chunk []byte, last bool
 		chunk, g.buffered, g.buffering, g.wasBuffered = g.buffered, nil, false, true
 		r.replacedBytes = cap(chunk)
 	}
+
 	if err := reserveGuestCopy(r.x, len(chunk)); err != nil {
 		return nil, err
 	}
@@ -337,6 +345,7 @@ func (r *chainRun) filterResponseChunk(g *filterContext, chunk []byte, last bool
 	if err != nil {
 		return nil, err
 	}
+
 	switch {
 	case paused && g.wasBuffered && !last:
 		return nil, fmt.Errorf("cannot buffer the response body again, or beyond %d bytes", maxBodyBytes)
@@ -348,6 +357,7 @@ func (r *chainRun) filterResponseChunk(g *filterContext, chunk []byte, last bool
 		g.buffered, g.buffering = append(g.buffered, r.chunk...), true
 		return nil, nil
 	}
+
 	chunk = r.chunk
 	if n := r.x.Response.Trailer.Len(); last && n > 0 {
 		_, err = g.invokeCallback(func(i *instance) api.Function { return i.onResponseTrailers }, false, uint64(n))

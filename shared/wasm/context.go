@@ -76,6 +76,7 @@ func (g *filterContext) lockInstance() error {
 			return errInstanceLost
 		}
 	}
+
 	i, err := g.f.m.acquire()
 	if err != nil {
 		return err
@@ -85,6 +86,7 @@ func (g *filterContext) lockInstance() error {
 		i.mu.Unlock()
 		return err
 	}
+
 	*g = filterContext{
 		i:           i,
 		f:           g.f,
@@ -98,6 +100,7 @@ func (g *filterContext) lockInstance() error {
 	}
 	i.contexts[g.id] = g
 	root.users++
+
 	if i.onContextCreate != nil {
 		if _, err := i.call(g, i.onContextCreate, uint64(g.id), uint64(root.id)); err != nil {
 			i.mu.Unlock()
@@ -163,11 +166,13 @@ func (g *filterContext) awaitResume() error {
 	if g.root.stopTick == nil {
 		return errStuck
 	}
+
 	g.woken = make(chan struct{}, 1)
 	g.active = true
 	defer func() { g.active, g.woken = false, nil }()
 	timer := time.NewTimer(maxPauseDuration)
 	defer timer.Stop()
+
 	for !g.resumed && !g.run.x.Exited() {
 		woken, timedOut := g.woken, false
 		g.i.mu.Unlock()

@@ -112,6 +112,7 @@ func (i *instance) rootContext(f *Filter) (*filterContext, error) {
 	if g := i.roots[f]; g != nil {
 		return g, nil
 	}
+
 	g := &filterContext{i: i, f: f, id: i.nextID()}
 	i.contexts[g.id], i.roots[f] = g, g
 	if i.onContextCreate != nil {
@@ -119,6 +120,7 @@ func (i *instance) rootContext(f *Filter) (*filterContext, error) {
 			return nil, fmt.Errorf("filter %s: %w", f.Name, err)
 		}
 	}
+
 	for _, step := range []struct {
 		fn     api.Function
 		size   int

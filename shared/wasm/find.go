@@ -38,6 +38,7 @@ func Find(dir string, allowed []string) ([]File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("wasm_filters_path '%s' is not a valid directory: %w", dir, err)
 	}
+
 	var files []File
 	var errs []error
 	for _, e := range entries {
@@ -50,10 +51,12 @@ func Find(dir string, allowed []string) ([]File, error) {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
+
 		f := File{Name: name, Path: path}
 		errs = append(errs, f.readMeta(strings.TrimSuffix(path, extension)+".meta.json"))
 		files = append(files, f)
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("Failed to load metadata for one or more filters:\n%w", err) //nolint:staticcheck // Kong's exact message
 	}
@@ -77,10 +80,12 @@ func (f *File) readMeta(path string) error {
 	case !info.Mode().IsRegular():
 		return failed("invalid type", "path exists but is not a file")
 	}
+
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return failed("I/O error", err)
 	}
+
 	var meta struct {
 		Schema  json.RawMessage `json:"config_schema"`
 		Metrics struct {
@@ -93,6 +98,7 @@ func (f *File) readMeta(path string) error {
 		}
 		return failed("JSON decode error", err)
 	}
+
 	f.Schema = meta.Schema
 	for i, p := range meta.Metrics.Patterns {
 		if p.Label == nil || p.Pattern == nil {

@@ -81,6 +81,7 @@ func (b *streamedBody) filterChunk(chunk []byte, readErr error) error {
 	case len(b.held)+len(chunk) > maxBodyBytes:
 		return r.rejectStream(func(x *pdk.Exchange) { _ = x.Fail(413, "") })
 	}
+
 	defer x.ReleaseTemporary()
 	x.SetBody(append(b.held, chunk...))
 	paused, err := b.invokeFilter(last)
@@ -98,6 +99,7 @@ func (b *streamedBody) filterChunk(chunk []byte, readErr error) error {
 		}
 		return nil
 	}
+
 	if b.pauseTimer != nil {
 		b.pauseTimer.Stop()
 	}

@@ -37,10 +37,12 @@ func (c *call) headerMap(kind uint32) ([]pdk.Field, bool) {
 		}
 		return a.trailer, true
 	}
+
 	x := c.exchange()
 	if x == nil {
 		return nil, false
 	}
+
 	var out []pdk.Field
 	var h *pdk.Header
 	switch kind {
@@ -60,6 +62,7 @@ func (c *call) headerMap(kind uint32) ([]pdk.Field, bool) {
 	default:
 		return nil, false
 	}
+
 	for _, f := range h.Fields() {
 		out = append(out, pdk.Field{Name: strings.ToLower(f.Name), Value: f.Value})
 	}
@@ -181,6 +184,7 @@ func (c *call) applyEdit(h *pdk.Header, kind uint32, e headerEdit) status {
 func applyPseudoHeader(x *pdk.Exchange, kind uint32, e headerEdit) status {
 	up := &x.Upstream
 	value, _ := ops.HeaderValue("x", e.value)
+
 	switch name := strings.ToLower(e.name); {
 	case e.op == editRemove:
 	case kind == mapRequest && name == ":path":

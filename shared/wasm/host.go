@@ -281,6 +281,7 @@ func sendLocalResponse(c *call) status {
 	if !bodyOK || !headersOK {
 		return statusInvalidMemory
 	}
+
 	headers, ok := unmarshalHeaders(headerBytes)
 	code := int(c.arg(0))
 	switch {
@@ -293,6 +294,7 @@ func sendLocalResponse(c *call) status {
 	case r.phase < phaseResponse && x.Exited():
 		return c.fail("local response already stashed")
 	}
+
 	if r.phase == phaseResponse {
 		x.Response.Header.Del("Content-Encoding") // the upstream's encoding does not apply to the new body
 	}
@@ -307,10 +309,12 @@ func sendLocalResponse(c *call) status {
 	} else {
 		body = append(append(make([]byte, 0, len(body)+1), body...), '\n') // Kong appends a newline too
 	}
+
 	var details string
 	if text, ok := c.bytesArg(1); ok && code >= 400 {
 		details = string(text[:min(len(text), 1024)])
 	}
+
 	r.reply = func(x *pdk.Exchange) {
 		for _, l := range headers {
 			(&headerEdit{editReplace, l.Name, l.Value}).apply(&x.Response.Header)
@@ -319,6 +323,7 @@ func sendLocalResponse(c *call) status {
 		_ = x.ExitBody(code, contentType, body) // always nil
 		x.Ending.Message = details
 	}
+
 	r.reply(x)
 	r.replied = true
 	c.g.wakeExchange()

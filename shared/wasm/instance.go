@@ -50,6 +50,7 @@ func (m *module) instantiate() (*instance, error) {
 	i := &instance{m: m, contexts: map[uint32]*filterContext{}, roots: map[*Filter]*filterContext{}}
 	i.out.i = i
 	i.ctx = context.WithValue(m.r.ctx, instanceKey{}, i)
+
 	ctx, cancel := context.WithTimeout(i.ctx, m.r.o.MaxTime)
 	defer cancel()
 	config := wazero.NewModuleConfig().WithName("").WithStartFunctions().WithArgs(m.file.Name).
@@ -59,6 +60,7 @@ func (m *module) instantiate() (*instance, error) {
 		return nil, fmt.Errorf("start filter %s: %w", m.file.Name, trimStackTrace(err))
 	}
 	i.mod = mod
+
 	for name, field := range map[string]*api.Function{
 		"proxy_on_context_create":     &i.onContextCreate,
 		"proxy_on_vm_start":           &i.onVMStart,
@@ -79,6 +81,7 @@ func (m *module) instantiate() (*instance, error) {
 	} {
 		*field = mod.ExportedFunction(name)
 	}
+
 	if i.allocate = mod.ExportedFunction("proxy_on_memory_allocate"); i.allocate == nil {
 		i.allocate = mod.ExportedFunction("malloc")
 	}
@@ -86,6 +89,7 @@ func (m *module) instantiate() (*instance, error) {
 		i.discard()
 		return nil, fmt.Errorf("start filter %s: it exports neither proxy_on_memory_allocate nor malloc", m.file.Name)
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	entryPoints := []string{"_initialize", "main"}

@@ -52,6 +52,7 @@ func defineMetric(c *call) status {
 	if c.isValidatingConfig() {
 		return c.writeUint32(3, 1)
 	}
+
 	s, file := &c.i.m.r.metrics, &c.i.m.file
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,6 +64,7 @@ func defineMetric(c *call) status {
 			return c.writeUint32(3, uint32(i+1))
 		}
 	}
+
 	if len(s.list) >= maxMetrics {
 		c.i.log(levelError, "could not define metric: there are too many")
 		return statusFailure

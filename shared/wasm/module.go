@@ -38,10 +38,12 @@ func (m *module) ensureCompiled() error {
 	if m.compiled != nil {
 		return nil
 	}
+
 	code, err := os.ReadFile(m.file.Path)
 	if err != nil {
 		return fmt.Errorf("read filter: %w", err)
 	}
+
 	useCache := m.r.o.Cache != ""
 	compiled, err := m.compile(code, useCache)
 	if err != nil && useCache { // retry without the cache: its file may be corrupt, or the disk full
@@ -53,6 +55,7 @@ func (m *module) ensureCompiled() error {
 	if err != nil {
 		return fmt.Errorf("compile filter %s: %w", m.file.Path, err)
 	}
+
 	exports := compiled.ExportedFunctions()
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return exports[name] != nil })

@@ -70,6 +70,7 @@ func (c *call) property(path string) (string, bool) {
 	if name, ok := strings.CutPrefix(path, "response.headers."); ok {
 		return x.Response.Header.Get(name), x.Response.Header.Has(name)
 	}
+
 	switch path {
 	case "request.time":
 		return strconv.FormatFloat(float64(x.Start.UnixMilli())/1000, 'f', 3, 64), true
@@ -101,6 +102,7 @@ func (c *call) kongProperty(x *pdk.Exchange, name string) (string, bool) {
 		v, ok := c.i.m.r.o.Settings[key]
 		return v, ok
 	}
+
 	q := &x.Request
 	switch name {
 	case "client.protocol":
@@ -185,6 +187,7 @@ func setProperty(c *call) status {
 	if x == nil {
 		return c.fail("cannot set scoped properties outside of a request")
 	}
+
 	inRequestPhase := c.phase() == phaseRequest || c.phase() == phaseRequestBody
 	if name, ok := strings.CutPrefix(path, "kong.ctx.shared."); ok {
 		newValue := &value
@@ -196,6 +199,7 @@ func setProperty(c *call) status {
 		}
 		return statusOK
 	}
+
 	switch path {
 	case "request.query", "ngx.args":
 		if !inRequestPhase || strings.ContainsAny(value, " \t\r\n\x00#") {

@@ -158,6 +158,7 @@ func (r *Runtime) getEngine(useCache bool) (wazero.Runtime, error) {
 	if *field != nil {
 		return *field, nil
 	}
+
 	pages := min(max(r.o.MaxMemory/pageBytes, 1), 1<<16)
 	config := wazero.NewRuntimeConfig().WithCloseOnContextDone(true).WithMemoryLimitPages(uint32(pages))
 	if useCache {
@@ -168,6 +169,7 @@ func (r *Runtime) getEngine(useCache bool) (wazero.Runtime, error) {
 			r.cache, config = cache, config.WithCompilationCache(cache)
 		}
 	}
+
 	ctx := r.ctx
 	engine := wazero.NewRuntimeWithConfig(ctx, config)
 	host := engine.NewHostModuleBuilder("env")
@@ -185,6 +187,7 @@ func (r *Runtime) getEngine(useCache bool) (wazero.Runtime, error) {
 	if _, err := host.Instantiate(ctx); err != nil {
 		return nil, fmt.Errorf("create the filter host: %w", err)
 	}
+
 	for _, name := range []string{wasi_snapshot_preview1.ModuleName, "wasi_unstable"} { // older filters import the second name
 		wasi := engine.NewHostModuleBuilder(name)
 		wasi_snapshot_preview1.NewFunctionExporter().ExportFunctions(wasi)
@@ -192,6 +195,7 @@ func (r *Runtime) getEngine(useCache bool) (wazero.Runtime, error) {
 			return nil, fmt.Errorf("create the filter host: %w", err)
 		}
 	}
+
 	*field = engine
 	return engine, nil
 }

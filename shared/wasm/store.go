@@ -59,6 +59,7 @@ func (s *sharedStore) get(key string) (value []byte, cas uint32, ok bool) {
 func (s *sharedStore) set(key string, value []byte, cas uint32) status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	old := s.byKey[key]
 	if cas != 0 && (old == nil || old.Value.(*sharedItem).cas != cas) {
 		return statusCasMismatch
@@ -67,18 +68,21 @@ func (s *sharedStore) set(key string, value []byte, cas uint32) status {
 	if value != nil && next.size() > s.limit {
 		return statusFailure
 	}
+
 	if old != nil {
 		s.removeLocked(old)
 	}
 	if value == nil {
 		return statusOK
 	}
+
 	for s.size+next.size() > s.limit && s.order.Len() > 0 {
 		s.removeLocked(s.order.Back())
 	}
 	if s.size+next.size() > s.limit {
 		return statusFailure // queues use the remaining space
 	}
+
 	if s.cas++; s.cas == 0 {
 		s.cas = 1
 	}
@@ -202,6 +206,7 @@ func enqueue(c *call) status {
 	if c.isValidatingConfig() {
 		return statusOK
 	}
+
 	r := c.i.m.r
 	s := &r.data
 	s.mu.Lock()
@@ -210,6 +215,7 @@ func enqueue(c *call) status {
 	if q == nil {
 		return statusNotFound
 	}
+
 	size := int64(len(value)) + itemOverhead
 	if s.queued+size > s.limit/2 {
 		return statusFailure
@@ -217,6 +223,7 @@ func enqueue(c *call) status {
 	for s.size+size > s.limit {
 		s.removeLocked(s.order.Back())
 	}
+
 	s.size, s.queued = s.size+size, s.queued+size
 	q.items = append(q.items, append(make([]byte, 0, len(value)), value...))
 	if q.unnotified++; !q.notifying {

@@ -37,6 +37,7 @@ func unmarshalHeaders(b []byte) ([]pdk.Field, bool) {
 	if n*10 > uint64(len(b)-4) {
 		return nil, false
 	}
+
 	lengths, text := b[4:4+n*8], b[4+n*8:]
 	next := func() (string, bool) {
 		size := uint64(binary.LittleEndian.Uint32(lengths))
@@ -48,6 +49,7 @@ func unmarshalHeaders(b []byte) ([]pdk.Field, bool) {
 		text = text[size+1:]
 		return s, true
 	}
+
 	out := make([]pdk.Field, n)
 	for i := range out {
 		var nameOK, valueOK bool

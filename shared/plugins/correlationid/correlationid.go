@@ -102,6 +102,7 @@ func (p *plugin) generateID(x *pdk.Exchange) string {
 		var b [16]byte
 		_, _ = rand.Read(b[:])
 		b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+
 		out := x.Text.Reserve(36)
 		for i, part := range [][]byte{b[:4], b[4:6], b[6:8], b[8:10], b[10:]} {
 			if i > 0 {

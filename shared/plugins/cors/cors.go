@@ -137,6 +137,7 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	if c.MaxAge != nil {
 		p.maxAge = strconv.FormatFloat(*c.MaxAge, 'f', -1, 64)
 	}
+
 	var origins []origin
 	for _, text := range c.Origins {
 		if text == "*" {
@@ -154,10 +155,12 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 		}
 		origins = append(origins, origin{regex: r, hostOnly: !strings.Contains(text, ":")})
 	}
+
 	p.origins = literal.NewFilter(origins, origin.requiredLiterals)
 	if len(c.Origins) == 1 && len(origins) == 1 && origins[0].regex == nil {
 		p.single = c.Origins[0]
 	}
+
 	if c.IngressNginx {
 		p.methods = strings.ReplaceAll(p.methods, ",", ", ")
 		return pdk.Phases{Access: p.nginxAccess, HeaderFilter: p.nginxHeaderFilter}, nil
@@ -185,8 +188,10 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		x.Note("headers withheld: preflight_continue leaves the preflight request to the upstream")
 		return nil
 	}
+
 	p.notePreflight(x)
 	p.setOriginHeaders(x)
+
 	q, h := &x.Request, &x.Response.Header
 	switch {
 	case p.headers != "":
@@ -201,6 +206,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	} else {
 		h.Set("Access-Control-Allow-Methods", p.methods)
 	}
+
 	if p.PreflightExposedHeaders && p.exposed != "" {
 		h.Set("Access-Control-Expose-Headers", p.exposed)
 	}
@@ -210,6 +216,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if p.PrivateNetwork && q.Header.Get("Access-Control-Request-Private-Network") == "true" {
 		h.Set("Access-Control-Allow-Private-Network", "true")
 	}
+
 	return x.ExitBody(200, "", []byte{})
 }
 

@@ -54,6 +54,7 @@ func configField() schema.Field {
 	metric.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
 		If: "stat_type", IfMatch: schema.Field{OneOf: []any{"counter", "gauge"}}, Then: "sample_rate", ThenMatch: schema.Field{Required: true},
 	}}}
+
 	defaultMetric := func(name, kind string) any {
 		o := schema.Object{"name": name, "stat_type": kind, "tags": []any{"app:kong"}, "consumer_identifier": "custom_id"}
 		if kind == "counter" {
@@ -64,6 +65,7 @@ func configField() schema.Field {
 	text := func(name, value, description string) schema.Field {
 		return schema.Field{Name: name, Type: schema.String, Default: value}.Described(description)
 	}
+
 	return schema.PluginConfig(slices.Concat(
 		[]schema.Field{
 			schema.Host().Named("host").Defaults("localhost").AsReferenceable().Described("Host name or address of the agent."),
@@ -121,6 +123,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if env.Validating() {
 		return pdk.Phases{}, nil
 	}
+
 	c.Queue = c.Apply(c.Queue)
 	if port, err := strconv.Atoi(os.Getenv("KONG_DATADOG_AGENT_PORT")); c.Port == 0 && err == nil {
 		c.Port = port
@@ -139,6 +142,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			*d.field = d.value
 		}
 	}
+
 	c.Prefix = statsdtext.Prefix.Clean(c.Prefix)
 	for _, name := range []*string{&c.ServiceNameTag, &c.StatusTag, &c.ConsumerTag, &c.RouteNameTag} {
 		*name = statsdtext.DogTagList.Clean(*name)
@@ -152,10 +156,12 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			m.tags += "," + statsdtext.DogTagList.Clean(tag)
 		}
 	}
+
 	key, err := pdk.SharedKey([]any{env.PluginID(), c.Host, c.Port, c.Queue})
 	if err != nil {
 		return pdk.Phases{}, err
 	}
+
 	p := &plugin{config: c}
 	p.feed, _ = env.Shared(key, func() any {
 		conn := sink.NewDatagram(net.JoinHostPort(c.Host, strconv.Itoa(c.Port)), time.Second)
@@ -171,6 +177,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		}
 		return sink.NewFeed(queue.Options{Config: c.Queue, Send: send, Logger: env.Logger()}, conn)
 	}).(*sink.Feed)
+
 	return pdk.Phases{Log: p.log}, nil
 }
 
@@ -207,9 +214,11 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 	if value < 0 {
 		return b
 	}
+
 	b = append(append(append(append(b, p.Prefix...), '.'), name...), ':')
 	b = append(strconv.AppendInt(b, value, 10), '|')
 	b = append(append(append(b, typeCode(m.StatType)...), m.rate...), "|#"...)
+
 	b = append(append(b, p.ServiceNameTag...), ':')
 	if s := x.Service; s != nil {
 		from := len(b)
@@ -218,6 +227,7 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 	}
 	b = append(append(append(b, ','), p.StatusTag...), ':')
 	b = strconv.AppendInt(b, int64(x.Response.Status), 10)
+
 	if id := consumerIdentifier(x.Consumer, m.ConsumerIdentifier); id != "" {
 		b = append(append(append(b, ','), p.ConsumerTag...), ':')
 		from := len(b)
@@ -230,6 +240,7 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 		b = append(append(append(b, ','), p.RouteNameTag...), ':')
 		b = statsdtext.DogTag.Append(b, cmp.Or(x.Route.Name, x.Route.ID))
 	}
+
 	return append(append(b, m.tags...), '\n')
 }
 

@@ -150,6 +150,7 @@ func coerce(x *pdk.Exchange, t *ast.Type, texts []string) (_ any, ok bool) {
 	if len(texts) > 1 {
 		return nil, false
 	}
+
 	switch t.NamedType {
 	case "String", "ID":
 		return text, true
@@ -162,6 +163,7 @@ func coerce(x *pdk.Exchange, t *ast.Type, texts []string) (_ any, ok bool) {
 		n, err := strconv.ParseFloat(text, 64)
 		return n, err == nil && math.Abs(n) <= math.MaxFloat64
 	}
+
 	if strings.IndexAny(text, "{[") != 0 {
 		return text, true // an enum or a custom scalar
 	}

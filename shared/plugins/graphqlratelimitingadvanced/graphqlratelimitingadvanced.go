@@ -41,6 +41,7 @@ var Plugin = &pdk.Plugin{
 
 func configField() schema.Field {
 	shared := strings.Fields("limit window_size window_type namespace dictionary_name sync_rate hide_client_headers")
+
 	f := windowlimit.ConfigField()
 	f.Fields = append(slices.DeleteFunc(f.Fields, func(field schema.Field) bool { return !slices.Contains(shared, field.Name) }),
 		schema.OneOf("ip", "credential", "consumer").Named("identifier").Defaults("consumer").

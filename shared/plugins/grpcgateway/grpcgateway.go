@@ -65,11 +65,13 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		h.Set("Access-Control-Allow-Headers", "content-type")
 		return x.ExitBody(200, "application/json", []byte("OK"))
 	}
+
 	c := new(requestState)
 	*x.Slot(p.slot) = c
 	if p.file == nil {
 		return transcode.Refuse(x, 400, "text/plain", "transcoding requests require a .proto file defining the service")
 	}
+
 	all, err := p.file.Get()
 	if err != nil {
 		return err
@@ -78,6 +80,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if r == nil {
 		return transcode.Refuse(x, 400, "text/plain", "failed to transcode .proto file "+reason)
 	}
+
 	refuse := func(reason string) error { return transcode.Refuse(x, 400, "application/json", reason) }
 	fields := map[string]any{}
 	if r.body == "" {
@@ -92,6 +95,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	for i, name := range r.names {
 		r.setField(fields, name, values[i]) // path variables are set last, so they take precedence
 	}
+
 	message, err := transcode.Encode(r.method.Input(), fields)
 	if err != nil {
 		if p.env.Logger().IsDebug() {
@@ -99,6 +103,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 		return refuse("failed to encode payload")
 	}
+
 	c.rule = r
 	x.SetBody(transcode.AppendFrame(nil, 0, message))
 	x.Request.Header.Del("grpc-accept-encoding") // compressed messages cannot be converted to JSON

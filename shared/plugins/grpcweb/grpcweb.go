@@ -103,11 +103,13 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if x.Request.Method == "OPTIONS" {
 		return p.respondToPreflight(x)
 	}
+
 	c := &requestState{contentType: x.Request.Header.Get("Content-Type")}
 	*x.Slot(p.slot) = c
 	if !p.PassStrippedPath {
 		x.Upstream.Path = urlpath.Escape(x.Request.Path)
 	}
+
 	media, _, _ := strings.Cut(c.contentType, ";")
 	known := false
 	c.encoding, known = encodings[strings.ToLower(strings.TrimSpace(media))]
@@ -119,6 +121,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		if !known {
 			return refuse(fmt.Sprintf("Unknown content type %q", c.contentType))
 		}
+
 		all, err := p.file.Get()
 		if err != nil {
 			return err
@@ -127,6 +130,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			return refuse(fmt.Sprintf("Unknown path %q", x.Upstream.Path))
 		}
 	}
+
 	if c.text || c.json {
 		body, ok := transcode.Body(x)
 		if !ok {
@@ -138,6 +142,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 		x.SetBody(body)
 	}
+
 	if c.json {
 		x.Request.Header.Del("grpc-accept-encoding") // compressed messages cannot be converted to JSON
 	}
@@ -167,12 +172,14 @@ func (c *requestState) grpcBody(x *pdk.Exchange, body []byte) ([]byte, error) {
 		}
 		body = plain
 	}
+
 	if !c.json {
 		return body, nil
 	}
 	if !c.framed {
 		return c.appendProtoFrame(x, nil, body)
 	}
+
 	var frames transcode.Frames
 	frames.Add(body)
 	var out []byte

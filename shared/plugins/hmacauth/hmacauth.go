@@ -88,6 +88,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	refuse := func(message, why string) (auth.Failure, error) {
 		return auth.Failure{Status: 401, Message: message, Challenge: p.challenge, Reason: why}, nil
 	}
+
 	h := &x.Request.Header
 	if !h.Has("Proxy-Authorization") && !h.Has("Authorization") {
 		return refuse("Unauthorized", p.missing.Reason(x))
@@ -98,12 +99,14 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		}
 		return refuse(msgInvalidDate, p.describeDate(x, h.Has("X-Date")))
 	}
+
 	from := "Proxy-Authorization"
 	s, ok := parseSignature(h.Get(from))
 	if !ok {
 		from = "Authorization"
 		s, ok = parseSignature(h.Get(from))
 	}
+
 	var violation string
 	if ok {
 		violation = p.checkPolicy(x, s)
@@ -116,11 +119,13 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if violation != "" {
 		return refuse(msgUnverified, violation)
 	}
+
 	// Prevent replay attacks: if a date header is signed, that header must be recent, and not just an
 	// unsigned one.
 	if date, xDate := s.covers("Date"), s.covers("X-Date"); (date || xDate) && !(date && p.hasValidDate(x, "Date") || xDate && p.hasValidDate(x, "X-Date")) {
 		return refuse(msgInvalidDate, p.describeDate(x, xDate))
 	}
+
 	c, _ := x.View.ByKey(Credentials, "username", s.username).(*Credential)
 	if c == nil || c.Consumer == nil {
 		return refuse(msgUnverified, "unknown username: no hmac-auth credential has it") // it may be a secret in the wrong place
@@ -128,6 +133,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if !auth.IsUsableSecret(c.Secret) {
 		return refuse(msgUnverified, reason.Format(&x.Text, "the secret of %v is empty or a vault reference, which credentials do not resolve", c.Username))
 	}
+
 	given, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(s.value, "="))
 	if err != nil {
 		return refuse(msgMismatch, describeEncoding(s.value))
@@ -143,6 +149,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			return refuse(msgMismatch, why)
 		}
 	}
+
 	consumer := auth.Consumer(x, c.Consumer.ID)
 	if consumer == nil {
 		return refuse(msgUnverified, "the credential's consumer does not exist")
@@ -194,6 +201,7 @@ func parseSignature(text string) (*signature, bool) {
 	if len(text) < len(scheme) || !strings.EqualFold(text[:len(scheme)], scheme) {
 		return nil, false
 	}
+
 	s := &signature{}
 	for text = text[len(scheme):]; ; {
 		text = strings.TrimLeft(text, " \t,\"")
@@ -205,6 +213,7 @@ func parseSignature(text string) (*signature, bool) {
 		if !ok || strings.Trim(after, ` "`) != "" && after[0] != ',' {
 			return nil, false
 		}
+
 		switch strings.ToLower(strings.TrimSpace(name)) {
 		case "username":
 			s.username = value

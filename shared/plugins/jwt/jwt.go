@@ -100,6 +100,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	case count == 0:
 		return p.noToken.WithReason(p.missing.Reason(x)), nil
 	}
+
 	// A cache hit is valid only if the credential is unchanged. Entities are immutable, so comparing
 	// pointers detects an edit or a deletion.
 	scope := p.scope.With(x.Workspace)
@@ -116,6 +117,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			Cheap:   true,
 		})
 	}
+
 	c := token.credential
 	if claimErrors := p.checkTimes(token, x.Start); claimErrors != nil {
 		f := p.failure("", true)
@@ -123,6 +125,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		f.Reason = p.describeTimes(x, token, claimErrors)
 		return f, nil
 	}
+
 	consumer := auth.Consumer(x, c.Consumer.ID)
 	if consumer == nil {
 		return p.failure(fmt.Sprintf("Could not find consumer for '%s=%s'", p.KeyClaimName, c.Key), true).
@@ -140,6 +143,7 @@ func (p *plugin) findToken(x *pdk.Exchange) (token string, count int) {
 			count++
 		}
 	}
+
 	q := &x.Request
 	for _, name := range p.URIParamNames {
 		raw := q.RawQuery
@@ -152,6 +156,7 @@ func (p *plugin) findToken(x *pdk.Exchange) (token string, count int) {
 			}
 		}
 	}
+
 	for _, name := range p.CookieNames {
 		add(websession.CookieFold(&q.Header, name))
 	}
@@ -161,5 +166,6 @@ func (p *plugin) findToken(x *pdk.Exchange) (token string, count int) {
 			add(v[len(scheme):])
 		}
 	}
+
 	return token, count
 }

@@ -55,6 +55,7 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	if !complete || !header.decode(headerText, p.KeyClaimName) || !claims.decode(claimsText, p.KeyClaimName) {
 		return v, refusal{"Bad token; invalid JSON", reason.Malformed(t, text)}
 	}
+
 	method := gojwt.GetSigningMethod(cmp.Or(algorithmAliases[header.alg], header.alg))
 	if header.alg == "none" || method == nil {
 		return v, refusal{
@@ -66,6 +67,7 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	if err != nil {
 		return v, refusal{"Bad token; invalid signature", reason.Format(t, "the token's signature is not base64url%v", reason.Flaw(text))}
 	}
+
 	name := claims.key
 	if !name.Exists() {
 		name = header.key
@@ -79,6 +81,7 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	case name.Str == "":
 		return v, refusal{"Invalid '" + p.KeyClaimName + "' in claims", reason.Format(t, "the token's claim %v is empty or not a string", p.KeyClaimName)}
 	}
+
 	signed := signedText{method, text[:len(text)-len(signatureText)-1], signature}
 	c, _ := x.View.ByKey(Credentials, "key", name.Str).(*Credential)
 	if c == nil || c.Consumer == nil {
@@ -87,6 +90,7 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	if header.alg != c.Algorithm {
 		return v, refusal{"Invalid algorithm", describeAlgorithm(t, header.alg, c)}
 	}
+
 	key, ok := p.verificationKey(c)
 	if !ok {
 		return v, refusal{"Invalid key/secret", p.describeUnusableKey(t, c)}

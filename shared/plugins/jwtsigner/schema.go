@@ -53,6 +53,7 @@ func configField() schema.Field {
 		claimMap.Named("add_claims").Described("Claims to add to both tokens if absent. A value that is JSON is decoded."),
 		claimMap.Named("set_claims").Described("Claims to set in both tokens."),
 	}
+
 	add := func(prefix string, templates []schema.Field) {
 		for _, f := range templates {
 			f.Name = strings.Replace(f.Name, "*", prefix, 1)
@@ -62,6 +63,7 @@ func configField() schema.Field {
 			fields = append(fields, f)
 		}
 	}
+
 	for _, kind := range []string{accessToken, channelToken} {
 		add(kind, verificationFields())
 		add(kind+"_jwks_uri", keySourceFields("Seconds between fetches of the JWKS; 0 means 3600."))
@@ -70,6 +72,7 @@ func configField() schema.Field {
 		add(kind, signingFields(kind))
 		add(kind+"_keyset", keySourceFields("Seconds between rotations; 0 means never. For a URL, seconds between fetches; 0 means 3600."))
 	}
+
 	f := schema.PluginConfig(fields...)
 	f.Check = checkConfig
 	f.CheckName = "jwt_signer"

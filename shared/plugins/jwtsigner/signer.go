@@ -94,6 +94,7 @@ func (s *signer) newClaims(original string) map[string]any {
 			claims[name.Str] = json.RawMessage(value.Raw)
 		}
 	}
+
 	if issuer := claims["iss"]; issuer != nil {
 		claims["original_iss"] = issuer
 	}
@@ -101,6 +102,7 @@ func (s *signer) newClaims(original string) map[string]any {
 	if expires, _ := idp.TimeClaim(original, "exp"); expires != 0 {
 		claims["exp"] = expires + int64(s.Leeway)
 	}
+
 	for _, name := range s.Remove {
 		delete(claims, name)
 	}
@@ -116,6 +118,7 @@ func (s *signer) newClaims(original string) map[string]any {
 			claims[name] = claimValue(value)
 		}
 	}
+
 	return claims
 }
 

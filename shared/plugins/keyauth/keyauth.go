@@ -80,6 +80,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			removeBearerKeys(x)
 		}
 	}
+
 	switch {
 	case count > 1:
 		return p.unauthorized("Duplicate API key found", "more than one API key: the header, parameter or field that has it is repeated"), nil
@@ -88,6 +89,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	case key == "":
 		return p.unauthorized("No API key found in request", p.missing.Reason(x)), nil
 	}
+
 	c, expired := lookUp(x, key)
 	switch {
 	case expired:
@@ -95,6 +97,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	case c == nil || c.Consumer == nil || !auth.IsUsableSecret(key):
 		return p.unauthorized("Unauthorized", describeUnknown(x, key)), nil
 	}
+
 	consumer := auth.Consumer(x, c.Consumer.ID)
 	if consumer == nil {
 		return p.unauthorized("Unauthorized", "the credential's consumer does not exist"), nil
@@ -135,6 +138,7 @@ func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
 				key, found = p.keyInHeader(x, header), true
 			}
 		}
+
 		if !found && p.KeyInQuery && x.Request.RawQuery != "" {
 			if count = pdk.QueryCount(x.Request.RawQuery, name); count > 0 {
 				arg, _ := pdk.QueryArg(x.Request.RawQuery, name)
@@ -144,6 +148,7 @@ func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
 				key, found = pdk.Unescape(&x.Text, arg.Value), true
 			}
 		}
+
 		if !found && p.KeyInBody {
 			if !parsed {
 				body, parsed = readBody(x), true
@@ -162,6 +167,7 @@ func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
 				found = true
 			}
 		}
+
 		if !found {
 			continue
 		}

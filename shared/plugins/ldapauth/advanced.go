@@ -68,6 +68,7 @@ func (u *user) bytes() int {
 func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 	c.GroupName, c.GroupMember = cmp.Or(c.GroupName, c.Attribute), cmp.Or(c.GroupMember, "memberOf")
 	a := &advancedPlugin{c: c}
+
 	var err error
 	if a.groupBase, err = ldap.ParseDN(c.BaseDN); err != nil {
 		return pdk.Phases{}, schema.Violate("config.base_dn", "invalid DN: "+err.Error())
@@ -77,12 +78,14 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 			return pdk.Phases{}, schema.Violate("config.group_base_dn", "invalid DN: "+err.Error())
 		}
 	}
+
 	if _, err := ldap.CompileFilter(a.userSearchFilter("user")); err != nil {
 		return pdk.Phases{}, schema.Violate("config.attribute", "invalid attribute name")
 	}
 	if c.BindDN != "" && c.BindPassword == "" {
 		return pdk.Phases{}, schema.Violate("config.ldap_password", "required when bind_dn is set")
 	}
+
 	if a.plugin, err = newPlugin(env, c.config); err != nil {
 		return pdk.Phases{}, err
 	}
@@ -90,6 +93,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 		a.users = logincache.New(logincache.SharedTable[*user](env, "users"))
 	}
 	a.login = a.authorize
+
 	login := &pdk.Login{Reads: []string{"Authorization", "Proxy-Authorization"}, Writes: []string{headerGroups}, Yields: c.Anonymous != ""}
 	return pdk.Phases{Login: login, Access: func(x *pdk.Exchange) error {
 		auth.StripHeaders(x, headerGroups)
@@ -111,6 +115,7 @@ func (a *advancedPlugin) authorize(x *pdk.Exchange, username, password string) (
 			a.c.GroupsRequired, reason.Unverified(username), cmp.Or(a.c.GroupBaseDN, a.BaseDN), u.groups)
 		return auth.Failure{Status: 403, Message: "User not in authorized LDAP Group", Reason: why}, nil
 	}
+
 	var consumer *entity.Consumer
 	credential := pdk.Credential{ID: u.credentialID, Authority: a.authority, Key: username}
 	if !a.c.ConsumerOptional {
@@ -124,6 +129,7 @@ func (a *advancedPlugin) authorize(x *pdk.Exchange, username, password string) (
 		}
 		credential.ConsumerID = consumer.ID
 	}
+
 	if x.Groups == nil {
 		x.Groups = []string{}
 	}
@@ -131,6 +137,7 @@ func (a *advancedPlugin) authorize(x *pdk.Exchange, username, password string) (
 		x.Groups = slices.Clone(u.groups)
 		x.Request.Header.Set(headerGroups, u.groupsHeader)
 	}
+
 	auth.Succeed(x, consumer, credential)
 	x.DistinguishCaller("ldap", u.dn)
 	return auth.Failure{}, nil

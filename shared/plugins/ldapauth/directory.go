@@ -123,6 +123,7 @@ func (d *directory) withConnection(operations func(c *connection, deadline time.
 	}
 	defer func() { <-d.slots }()
 	defer func() { d.health.Report(err) }()
+
 	if c := d.getIdle(); c != nil {
 		err := operations(c, deadline)
 		if serverResponded(err) {
@@ -135,6 +136,7 @@ func (d *directory) withConnection(operations func(c *connection, deadline time.
 			return "", fmt.Errorf("request to %s: %w", d.address, err)
 		}
 	}
+
 	c, err := d.dial(deadline)
 	if err != nil {
 		return "", err
@@ -201,6 +203,7 @@ func (d *directory) dial(deadline time.Time) (*connection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the LDAP server: %w", err)
 	}
+
 	c := &connection{raw: plain}
 	_ = plain.SetDeadline(deadline)
 	if d.LDAPS {
@@ -211,6 +214,7 @@ func (d *directory) dial(deadline time.Time) (*connection, error) {
 		}
 		plain = secure
 	}
+
 	c.readBudget.Store(maxBindResponse)
 	c.ldap = ldap.NewConn(&limitedConn{Conn: plain, c: c}, d.LDAPS)
 	c.ldap.Start()

@@ -97,6 +97,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			why = "the password is empty"
 			continue
 		}
+
 		failure, err := p.login(x, username, password)
 		if err != nil {
 			return auth.Failure{}, err
@@ -105,12 +106,14 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			why = failure.Reason
 			continue
 		}
+
 		if p.HideCredentials {
 			h.Del("Authorization")
 			h.Del("Proxy-Authorization")
 		}
 		return failure, nil
 	}
+
 	if why == "" {
 		why = p.missing.Reason(x)
 	}

@@ -19,12 +19,14 @@ func completeRanges(e *ldap.Entry, attribute string, search func(*ldap.SearchReq
 	if bounds == "" {
 		return nil
 	}
+
 	var values []string
 	for next, size := 0, 0; ; {
 		low, high, _ := strings.Cut(bounds, "-")
 		if low != strconv.Itoa(next) {
 			return fmt.Errorf("read %s: got range %q, expected one from %d", attribute, bounds, next)
 		}
+
 		for _, v := range part {
 			size += len(v) + 1
 		}
@@ -36,11 +38,13 @@ func completeRanges(e *ldap.Entry, attribute string, search func(*ldap.SearchReq
 			e.Attributes = []*ldap.EntryAttribute{{Name: attribute, Values: values}}
 			return nil
 		}
+
 		last, err := strconv.Atoi(high)
 		if err != nil || last < next {
 			return fmt.Errorf("read %s: invalid range %q", attribute, bounds)
 		}
 		next = last + 1
+
 		name := fmt.Sprintf("%s;range=%d-*", attribute, next)
 		result, err := search(&ldap.SearchRequest{BaseDN: e.DN, Scope: ldap.ScopeBaseObject, Filter: "(objectClass=*)", Attributes: []string{name}})
 		if err != nil {

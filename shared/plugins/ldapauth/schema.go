@@ -55,6 +55,7 @@ func advancedConfigField() schema.Field {
 			field.Default, field.LenMin = "", new(0)
 		}
 	}
+
 	text := func(name, description string) schema.Field {
 		return schema.Field{Name: name, Type: schema.String, Description: description}
 	}

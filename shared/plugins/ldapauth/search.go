@@ -51,6 +51,7 @@ func (a *advancedPlugin) queryUser(username, password string) (*user, error) {
 			}
 			return err
 		}
+
 		if accountErr = c.bind(a.c.BindDN, a.c.BindPassword, deadline); accountErr != nil {
 			return accountErr
 		}
@@ -59,6 +60,7 @@ func (a *advancedPlugin) queryUser(username, password string) (*user, error) {
 		}
 		return c.bind(entry.DN, password, deadline)
 	})
+
 	if accountErr != nil && serverResponded(accountErr) {
 		return nil, fmt.Errorf("bind to %s as bind_dn: %w", a.directory.address, accountErr)
 	}
@@ -68,6 +70,7 @@ func (a *advancedPlugin) queryUser(username, password string) (*user, error) {
 	if result != "" || entry == nil {
 		return &user{refusal: a.describeRefusal(entry, result, password)}, nil
 	}
+
 	groups := a.groupsOf(entry)
 	name := entry.DN
 	if name == a.directory.userDN(username) { // the client's spelling, whose outer spaces are escaped

@@ -55,6 +55,7 @@ func (g *generator) value(node any) any {
 		g.bytesLeft -= len(text)
 		return given
 	}
+
 	var value any
 	if ref, ok := s["$ref"].(string); ok {
 		if g.expanding[ref] {
@@ -68,6 +69,7 @@ func (g *generator) value(node any) any {
 		value = g.value(target)
 		delete(g.expanding, ref)
 	}
+
 	parts, _ := s["allOf"].([]any)
 	for _, part := range parts {
 		value = merge(value, g.value(part))
@@ -83,6 +85,7 @@ func (g *generator) valueOfType(s object) any {
 	if !isList {
 		types = []any{s["type"]}
 	}
+
 	switch {
 	case slices.Contains(types, "object"), s["properties"] != nil:
 		return g.members(asObject(s["properties"]))

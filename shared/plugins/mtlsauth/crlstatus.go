@@ -56,6 +56,7 @@ func (r *revocationChecker) distributionPointStatus(
 	if err != nil || complete.crl == nil {
 		return complete.status(c), 0, err
 	}
+
 	deltas, unreadable := distributionPoints(c, oidFreshestCRL)
 	deltas = append(deltas, complete.deltas...)
 	var delta fetchedCRL
@@ -71,6 +72,7 @@ func (r *revocationChecker) distributionPointStatus(
 			break
 		}
 	}
+
 	if delta.err == nil && delta.crl != nil && delta.base != nil && delta.base.Cmp(complete.number) > 0 {
 		// The delta CRL extends a newer complete CRL than the cached one, so download the complete CRL
 		// again.
@@ -78,12 +80,14 @@ func (r *revocationChecker) distributionPointStatus(
 			return complete.status(c), 0, err
 		}
 	}
+
 	s = complete.status(c)
 	s.err = cmp.Or(s.err, unreadable, complete.checkScope(c, point))
 	if complete.base != nil {
 		s.err = errors.New("the distribution point serves a delta CRL instead of a complete one")
 	}
 	reasons = reasonMask(point.Reasons) & reasonMask(complete.scope.Reasons)
+
 	if len(deltas) == 0 {
 		return s, reasons, nil
 	}

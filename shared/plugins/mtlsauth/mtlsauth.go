@@ -74,6 +74,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if len(x.Request.ClientChain) == 0 {
 		return auth.Failure{Status: 401, Message: "No required TLS certificate was sent", Reason: p.describeMissing(x)}, nil
 	}
+
 	id, err := p.identifyClient(x)
 	if err != nil {
 		return auth.Failure{}, err
@@ -81,6 +82,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if id.refusal != "" {
 		return auth.Failure{Status: 401, Message: "TLS certificate failed verification", Reason: id.refusal}, nil
 	}
+
 	if p.SkipConsumer {
 		x.Request.Header.Set(headerDN, id.dn)
 		if id.sanHeader != "" {
@@ -90,6 +92,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		if p.GroupBy == "DN" {
 			x.Groups[0] = id.dn
 		}
+
 		if x.Credential == (pdk.Credential{}) {
 			auth.Succeed(x, nil, pdk.Credential{ID: cmp.Or(id.dn, id.sanHeader), Authority: id.ca})
 		}
@@ -98,6 +101,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		x.DistinguishCaller(headerSAN, id.sanHeader)
 		return auth.Failure{}, nil
 	}
+
 	consumer, credential := p.findConsumer(x, id)
 	if consumer == nil {
 		why := reason.Format(&x.Text,
@@ -105,6 +109,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			id.names, p.ConsumerBy)
 		return auth.Failure{Status: 401, Message: "Unauthorized", Reason: why}, nil
 	}
+
 	credential.ConsumerID = consumer.ID
 	auth.Succeed(x, consumer, credential)
 	return auth.Failure{}, nil

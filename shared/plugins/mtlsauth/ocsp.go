@@ -120,12 +120,14 @@ func parseOCSP(der []byte, c, issuer *x509.Certificate) (s revocationStatus, _ *
 	case response.Body.Type.String() != oidOCSPBasic:
 		return s, nil, fmt.Errorf("unsupported type %s", response.Body.Type)
 	}
+
 	if err := unmarshalDER(response.Body.Bytes, &envelope); err != nil {
 		return s, nil, err
 	}
 	if err := unmarshalDER(envelope.Content.FullBytes, &data); err != nil {
 		return s, nil, err
 	}
+
 	s.err = errors.New("the OCSP responder does not know the certificate")
 	for _, single := range data.Responses {
 		if bool(single.Unknown) || !single.ID.matchesCertificate(c, issuer) {

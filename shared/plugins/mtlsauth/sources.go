@@ -56,11 +56,13 @@ func (s *sources) download(address string, ocspRequest []byte, limit int64) ([]b
 		request.Method = http.MethodPost
 		request.Header.Set("Content-Type", "application/ocsp-request")
 	}
+
 	from := s.source(kind, address)
 	from.latest.Store(request)
 	if err := from.breaker.Err(); err != nil {
 		return nil, err
 	}
+
 	start := time.Now()
 	client := relay.Client{HTTP: s.client, MaxBody: limit}
 	response, err := client.Do(request)
@@ -71,6 +73,7 @@ func (s *sources) download(address string, ocspRequest []byte, limit int64) ([]b
 	if err == nil {
 		return response.Body, nil
 	}
+
 	if s.wasSlow(start) {
 		from.breaker.Trip(err, func(ctx context.Context) error { return s.probe(ctx, from, limit) })
 	}

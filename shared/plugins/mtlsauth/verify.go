@@ -76,6 +76,7 @@ func (p *plugin) verifyChain(sent []*x509.Certificate, cas []*entity.CACertifica
 	if len(cas) == 0 {
 		return nil, until, errors.New("none of the plugin's ca_certificates exists")
 	}
+
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	ids := map[string]string{} // CA entity IDs by DER encoding
 	for _, ca := range cas {
@@ -87,6 +88,7 @@ func (p *plugin) verifyChain(sent []*x509.Certificate, cas []*entity.CACertifica
 		if err != nil {
 			return nil, until, fmt.Errorf("CA certificate %s: %w", ca.ID, err)
 		}
+
 		ids[string(c.Raw)] = ca.ID
 		if p.PartialChain || bytes.Equal(c.RawIssuer, c.RawSubject) {
 			options.Roots.AddCert(c)
@@ -96,11 +98,13 @@ func (p *plugin) verifyChain(sent []*x509.Certificate, cas []*entity.CACertifica
 	for _, c := range sent[1:] {
 		options.Intermediates.AddCert(c)
 	}
+
 	chains, err := sent[0].Verify(options)
 	if err != nil {
 		return nil, until, err
 	}
 	chain := slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return len(a) - len(b) })
+
 	until = chain[0].NotAfter
 	var issuers []string
 	for i, c := range chain {
@@ -116,6 +120,7 @@ func (p *plugin) verifyChain(sent []*x509.Certificate, cas []*entity.CACertifica
 			until = earlier(until, expires)
 		}
 	}
+
 	id, err = identityOf(chain[0], issuers)
 	return id, until, err
 }

@@ -97,10 +97,12 @@ func (p *plugin) checkClient(x *pdk.Exchange) error {
 	if p.clients == nil {
 		return nil
 	}
+
 	q := &x.Request
 	if q.SNI != "" && !strings.EqualFold(q.SNI, strings.TrimSuffix(pdk.HostName(q.Host), ".")) {
 		return x.WithReason("the TLS server name differs from the host").Fail(http.StatusMisdirectedRequest, "Misdirected request")
 	}
+
 	v, err := p.clients.verify(q.ClientChain)
 	switch {
 	case err != nil:
@@ -112,15 +114,18 @@ func (p *plugin) checkClient(x *pdk.Exchange) error {
 	case v.refusal != 0:
 		return x.WithReason(v.err.Error()).Fail(http.StatusBadRequest, pdk.StatusMessage(v.refusal))
 	}
+
 	subject, _ := subjectDN(x)
 	if match, err := p.clients.subject.Search(subject); err != nil || match == nil {
 		return x.WithReason("the certificate's subject does not match").Fail(http.StatusForbidden, "client certificate unauthorized")
 	}
+
 	q.ClientVerified = v.err == nil
 	q.Header.Set(headerVerify, record.ClientVerify(q))
 	if len(q.ClientChain) == 0 {
 		return nil
 	}
+
 	x.DistinguishCaller(headerCertificate, string(q.ClientChain[0].Raw))
 	issuer, _ := issuerDN(x)
 	q.Header.Set(headerSubject, subject)

@@ -17,10 +17,12 @@ func (p *plugin) errorPage(r *request) *relay.Response {
 	if !slices.Contains(p.ErrorCodes, x.Response.Status) || x.IsGRPC() {
 		return nil
 	}
+
 	call, err := http.NewRequestWithContext(context.Background(), http.MethodGet, p.ErrorURL, http.NoBody)
 	if err != nil {
 		return nil
 	}
+
 	// The request's other headers may by now hold credentials that are meant for its backend.
 	for name, value := range map[string]string{
 		"X-Code":          strconv.Itoa(x.Response.Status),
@@ -39,6 +41,7 @@ func (p *plugin) errorPage(r *request) *relay.Response {
 		call.Header.Set(name, value)
 	}
 	call.Host = strings.Clone(x.Request.Host)
+
 	page, err := p.errorClient.DoFor(x, call)
 	if err != nil {
 		p.log.Warn("cannot fetch the error page", "request_id", strings.Clone(x.ID), "error", err)

@@ -178,6 +178,7 @@ func (r *request) setResponseHeaders() {
 			added = append(added, pdk.Field{Name: e.name, Value: value})
 		}
 	}
+
 	if x.Source == pdk.SourceUpstream {
 		for _, e := range inherited(r.block, func(b *block) []headerEdit { return b.hiddenHeaders }) {
 			h.Del(e.name)
@@ -185,6 +186,7 @@ func (r *request) setResponseHeaders() {
 		r.rewriteCookies(h)
 		r.rewriteRedirects(h)
 	}
+
 	for _, e := range inherited(r.block, func(b *block) []expiry { return b.expires }) {
 		if e.date == "" {
 			e.date = x.Start.Add(e.after).UTC().Format(http.TimeFormat)
@@ -194,6 +196,7 @@ func (r *request) setResponseHeaders() {
 			h.Set("Cache-Control", e.cacheControl)
 		}
 	}
+
 	for _, f := range added {
 		if pdk.EqualFold(f.Name, "Content-Type") {
 			h.Del(f.Name) // nginx sends both, of which browsers use the last

@@ -57,6 +57,7 @@ func (r *request) find(list []location, rival *int) *location {
 	if rival != nil {
 		longest = *rival
 	}
+
 	for i, l := range list {
 		switch {
 		case l.modifier == "=" && l.path == r.uri:
@@ -70,6 +71,7 @@ func (r *request) find(list []location, rival *int) *location {
 	if prefix != nil && prefix.modifier == "^~" {
 		return prefix
 	}
+
 	for i, l := range list {
 		if l.regex == nil {
 			continue
@@ -78,6 +80,7 @@ func (r *request) find(list []location, rival *int) *location {
 			return &list[i]
 		}
 	}
+
 	if rival == nil {
 		return nil
 	}

@@ -80,6 +80,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p.server.parent = &block{context: inHTTP}
 	// Every location of ingress-nginx has its own proxy_set_header, so it inherits none.
 	p.location = &block{context: inLocation, parent: p.server, proxyHeaders: []headerEdit{}}
+
 	compiler := &compiler{declared: map[string]bool{}, maps: map[string]func(*request) string{}, zones: map[string]zoneLimit{}}
 	if err := compiler.compile(p.server.parent, c.HTTP); err != nil {
 		return pdk.Phases{}, schema.Violate("config.http", err.Error())
@@ -90,6 +91,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err := compiler.compile(p.location, c.Location); err != nil {
 		return pdk.Phases{}, schema.Violate("config.location", err.Error())
 	}
+
 	var exempt []accessRule
 	for _, network := range c.ConnectionExempt {
 		exempt = append(exempt, compiler.accessRule(network, true))
@@ -98,10 +100,12 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err := compiler.finish(); err != nil {
 		return pdk.Phases{}, schema.Violate("config.location", err.Error())
 	}
+
 	if c.ConnectionLimit > 0 && !env.Validating() {
 		p.connections, _ = env.Shared("zone "+c.ConnectionZone, func() any { return &connections{open: map[client]int{}} }).(*connections)
 	}
 	p.buckets = openBuckets(env, c.RequestLimit, len(compiler.zones))
+
 	if len(c.ErrorCodes) > 0 {
 		if u, err := url.Parse(c.ErrorURL); err != nil || u.Scheme != "http" || u.Host == "" {
 			return pdk.Phases{}, schema.Violate("config.error_url", "expected an http URL")
@@ -110,6 +114,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			p.errorClient, _ = env.Shared("client", func() any { return relay.New(relay.Options{Timeout: 5 * time.Second}) }).(*relay.Client)
 		}
 	}
+
 	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}
 	if c.VerifyClient == "" || c.VerifyClient == "off" {
 		return phases, nil
@@ -138,6 +143,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if err != nil || x.Exited() {
 		return err
 	}
+
 	r := p.requestOf(x)
 	proxied := p.rewritePhases(r)
 	switch {
@@ -152,6 +158,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	case !proxied:
 		return x.WithReason("the snippet's location has no backend").Fail(http.StatusNotFound, "Not found")
 	}
+
 	err = p.limitRequests(x)
 	if err != nil || x.Exited() {
 		return err
@@ -164,6 +171,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if !admitted {
 		return x.WithReason("the client has too many requests in flight").Fail(http.StatusServiceUnavailable, "")
 	}
+
 	r.setUpstreamPath()
 	r.editHeaders(&x.Request.Header, r.block, func(b *block) []headerEdit { return b.inputHeaders })
 	// Authentication must see the client's headers, and the gateway must not overwrite the new ones.

@@ -133,16 +133,19 @@ func (c *compiler) rewrite(d directive) {
 	if !slices.Contains([]string{"", "last", "break", "redirect", "permanent"}, flag) {
 		c.failf("unknown flag %s", flag)
 	}
+
 	c.step(func(r *request) {
 		matched := r.test(regex, r.uri)
 		if !matched {
 			return
 		}
+
 		path := r.expand(pathTemplate)
 		query := r.expand(queryTemplate)
 		if !dropsQuery {
 			query = join(query, "&", r.x.Upstream.RawQuery)
 		}
+
 		switch {
 		case flag == "permanent":
 			r.redirect(http.StatusMovedPermanently, join(path, "?", query))

@@ -74,9 +74,11 @@ func (c *compiler) variable(name string, escape *strings.Replacer) func(*request
 			return r.captures[group]
 		}
 	}
+
 	if own := ownVariables[name]; own != nil {
 		return own
 	}
+
 	builtIn := ops.Lookup(name)
 	if builtIn == nil {
 		c.used = append(c.used, name)

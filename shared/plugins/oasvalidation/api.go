@@ -55,11 +55,13 @@ func compileSpec(c *config) (_ *api, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	defer func() {
 		if err != nil && d != nil {
 			err = d.restoreLocations(err)
 		}
 	}()
+
 	var b builder
 	if b.requests, err = d.newCompiler("readOnly"); err != nil {
 		return nil, err
@@ -74,6 +76,7 @@ func compileSpec(c *config) (_ *api, err error) {
 		}
 		defer b.responses.Close()
 	}
+
 	base := oasmatch.BasePath{Include: c.IncludeBasePath, Custom: c.CustomBasePath}
 	paths, err := oasmatch.NewPaths(spec, base, func(template, method string) (*operation, error) {
 		item := spec.Paths.Value(template)
@@ -101,12 +104,14 @@ func (b *builder) buildOperation(from *openapi3.Operation, inherited openapi3.Pa
 			op.parameters, seen[id] = append(op.parameters, p), true
 		}
 	}
+
 	if body := from.RequestBody; body != nil {
 		op.bodyRequired = body.Value.Required
 		if op.body, err = b.buildContent(b.requests, body.Value.Content); err != nil {
 			return nil, fmt.Errorf("request body: %w", err)
 		}
 	}
+
 	if b.responses == nil {
 		return op, nil
 	}

@@ -24,6 +24,7 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 	if q.ContentLength == 0 || len(op.body) == 0 {
 		return 0, nil
 	}
+
 	contentType := strings.Join(q.Header.Values(nil, "Content-Type"), ", ")
 	s, ok := oasmatch.FindMediaType(op.body, contentType)
 	if !ok || q.Header.Count("Content-Type") > 1 {
@@ -32,6 +33,7 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 	if s == nil || !payload.IsJSON(contentType) && payload.KindOf(contentType) == payload.None {
 		return 0, nil
 	}
+
 	body, err := payload.ReadRequest(x, validation.MaxBody)
 	if err != nil {
 		status, message := payload.ErrorResponse(err, validation.MaxBody)
@@ -40,6 +42,7 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 	if payload.IsJSON(contentType) {
 		return 400, s.ValidateBody(x, payload.TrimBOM(body))
 	}
+
 	form, err := payload.ParseFor(x, contentType, body)
 	if err != nil {
 		return 400, validation.Invalid(err.Error())

@@ -102,6 +102,7 @@ func (d *document) translate(s object, absentKeyword string) {
 			maps.DeleteFunc(s, func(keyword string, _ any) bool { return keyword != "$ref" && keyword != "nullable" })
 		}
 	}
+
 	// Drop annotations. They do not affect validation, and real documents often give them invalid
 	// types.
 	for _, keyword := range []string{"examples", "description", "title"} {
@@ -110,6 +111,7 @@ func (d *document) translate(s object, absentKeyword string) {
 	if dialect, _ := s["$schema"].(string); strings.HasPrefix(dialect, "https://spec.openapis.org/") {
 		delete(s, "$schema")
 	}
+
 	for exclusive, bound := range map[string]string{"exclusiveMinimum": "minimum", "exclusiveMaximum": "maximum"} {
 		if on, ok := s[exclusive].(bool); ok {
 			if delete(s, exclusive); on && s[bound] != nil {
@@ -117,6 +119,7 @@ func (d *document) translate(s object, absentKeyword string) {
 			}
 		}
 	}
+
 	switch s["format"] { // no need to check "type": minimum and maximum apply only to numbers
 	case "int32":
 		addAllOf(s, object{"minimum": math.MinInt32, "maximum": math.MaxInt32})
@@ -126,6 +129,7 @@ func (d *document) translate(s object, absentKeyword string) {
 	if d.IsV31 && s[absentKeyword] == true {
 		addAllOf(s, false)
 	}
+
 	applyDiscriminator(s)
 	if s["nullable"] == true {
 		allowNull(s)
@@ -177,6 +181,7 @@ func applyDiscriminator(s object) {
 	if property == "" || len(branches) == 0 {
 		return
 	}
+
 	targets := map[string]string{}
 	for _, branch := range branches {
 		ref, ok := asObject(branch)["$ref"].(string)
@@ -188,6 +193,7 @@ func applyDiscriminator(s object) {
 	for value, ref := range mappedSchemas(s) {
 		targets[value] = rewriteRef(ref)
 	}
+
 	delete(s, keyword)
 	having := func(values ...any) object {
 		return object{"type": "object", "required": []any{property}, "properties": object{property: object{"enum": values}}}

@@ -32,6 +32,7 @@ func (d *document) breakInheritanceCycles() {
 			}
 		}
 	}
+
 	for name := range needBase {
 		for _, part := range inlineParts(asObject(d.Schemas[name])) {
 			for value, ref := range mappedSchemas(part) {
@@ -40,6 +41,7 @@ func (d *document) breakInheritanceCycles() {
 				}
 			}
 		}
+
 		base := schema.Clone(asObject(d.Schemas[name]))
 		for _, part := range inlineParts(base) {
 			maps.DeleteFunc(part, func(keyword string, _ any) bool { return keyword == "oneOf" || keyword == "anyOf" })

@@ -133,6 +133,7 @@ func (p *plugin) reportFailures(x *pdk.Exchange, notifyOnly bool, failures ...fa
 	if len(failures) == 0 {
 		return nil
 	}
+
 	first := failures[0]
 	if notifyOnly || first.summary == msgResponse {
 		reason := first.faults[0].Message
@@ -144,6 +145,7 @@ func (p *plugin) reportFailures(x *pdk.Exchange, notifyOnly bool, failures ...fa
 	if notifyOnly {
 		return nil
 	}
+
 	if first.part == "" {
 		x.WithReason(first.summary)
 	} else {
@@ -152,6 +154,7 @@ func (p *plugin) reportFailures(x *pdk.Exchange, notifyOnly bool, failures ...fa
 	if !p.Verbose {
 		return x.Exit(first.status, first.summary)
 	}
+
 	var listed validation.Faults
 	var messages []string
 	for _, f := range failures {
@@ -160,6 +163,7 @@ func (p *plugin) reportFailures(x *pdk.Exchange, notifyOnly bool, failures ...fa
 			messages = append(messages, fmt.Sprintf("%s validation failed with error: '%s'", cmp.Or(f.part, "request"), faults))
 		}
 	}
+
 	if p.StructuredErrors {
 		return x.ExitJSON(first.status, map[string]any{"message": strings.Join(messages, "; "), "errors": listed})
 	}

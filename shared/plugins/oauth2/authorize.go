@@ -55,6 +55,7 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 	if strings.TrimSpace(user) == "" {
 		return errorResponse("invalid_authenticated_userid", "Missing authenticated_userid parameter"), "", false, nil
 	}
+
 	// If several checks fail, the last error is reported.
 	kind := in.get("response_type")
 	if !(kind == "code" && p.EnableAuthorizationCode || kind == "token" && p.EnableImplicitGrant) {
@@ -64,6 +65,7 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 	if scopeErr != nil {
 		response = p.invalidScope(x, in, scopeErr)
 	}
+
 	client := findClient(x, in.get("client_id"))
 	if client == nil || len(client.RedirectURIs) == 0 {
 		response = invalidClient(x, in.get("client_id"), client, true)
@@ -74,6 +76,7 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 			response = invalidRedirect(x, client, in)
 		}
 	}
+
 	challenge, method, reason := codeChallenge(in)
 	switch {
 	case reason != "":
@@ -81,6 +84,7 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 	case client != nil && challenge == "" && p.requiresPKCE(client):
 		response = errorResponse("invalid_request", "code_challenge is required for "+client.ClientType+" clients")
 	}
+
 	if response != nil {
 		return response, redirect, false, nil
 	}
@@ -88,6 +92,7 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 		response, err = p.issueToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope})
 		return response, redirect, true, err
 	}
+
 	code := schema.RandomString()
 	body := schema.Object{
 		"code": code, "credential": schema.Object{"id": client.ID}, "authenticated_userid": user, "scope": nullIfEmpty(scope),

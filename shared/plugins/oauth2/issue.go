@@ -35,6 +35,7 @@ func (p *plugin) issueToken(g grant, extra ...pdk.EntityWrite) (schema.Object, e
 	if g.refreshable && g.refresh == "" && expires > 0 {
 		g.refresh = schema.RandomString()
 	}
+
 	access := schema.RandomString()
 	body := schema.Object{
 		"access_token": access, "refresh_token": nullIfEmpty(g.refresh), "expires_in": expires,
@@ -49,9 +50,11 @@ func (p *plugin) issueToken(g grant, extra ...pdk.EntityWrite) (schema.Object, e
 	if expires > 0 && p.RefreshTokenTTL > 0 {
 		body["ttl"] = int64(p.RefreshTokenTTL)
 	}
+
 	if err := p.writeEntities(append(extra, insertWrite(Tokens, body))...); err != nil {
 		return nil, err
 	}
+
 	response := schema.Object{"access_token": access, "token_type": "bearer"}
 	if expires > 0 {
 		response["expires_in"] = expires

@@ -177,6 +177,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if text == "" {
 		return p.missingToken.WithReason(p.missing.Reason(x)), nil
 	}
+
 	token, _ := x.View.ByKey(Tokens, "access_token", text).(*Token)
 	if token == nil {
 		return p.invalidToken.WithReason(describeUnknownToken(x, text)), nil
@@ -184,6 +185,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if ttlExpired(x, token.ExpiresAt) {
 		return p.invalidToken.WithReason(describeExpired(x, "token", token.ExpiresAt)), nil
 	}
+
 	bound := entity.RefID(token.Service)
 	switch {
 	case bound == "" && !p.GlobalCredentials:
@@ -193,6 +195,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	case token.ExpiresIn > 0 && x.Start.UnixMilli() > (token.CreatedAt+token.ExpiresIn)*1000:
 		return p.invalidToken.WithReason(describeExpired(x, "token", float64(token.CreatedAt+token.ExpiresIn))), nil
 	}
+
 	client, _ := x.View.ByID(Credentials, entity.RefID(token.Credential)).(*Credential)
 	if client == nil {
 		return p.invalidToken.WithReason("the token's application does not exist"), nil
@@ -201,6 +204,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if consumer == nil {
 		return p.invalidToken.WithReason("the application's consumer does not exist"), nil
 	}
+
 	auth.Succeed(x, consumer, pdk.Credential{ID: client.ID, ConsumerID: consumer.ID, Key: client.ClientID, Secret: text, Entity: client})
 	// The consumer is the application, which acts for many users.
 	x.DistinguishCaller(headerUserID, token.AuthenticatedUserID)

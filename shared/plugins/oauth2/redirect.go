@@ -19,6 +19,7 @@ func addRedirectParams(uri string, response schema.Object, fragment bool) string
 	if fragment {
 		old = tail
 	}
+
 	var b []byte
 	add := func(name, value string, hasValue bool) {
 		if len(b) > 0 {
@@ -29,6 +30,7 @@ func addRedirectParams(uri string, response schema.Object, fragment bool) string
 			b = pdk.AppendEscaped(append(b, '='), value)
 		}
 	}
+
 	for arg, more, ok := pdk.NextArg(old); ok; arg, more, ok = pdk.NextArg(more) {
 		name := string(pdk.AppendUnescaped(nil, arg.Name))
 		if _, replaced := response[name]; !replaced {
@@ -38,6 +40,7 @@ func addRedirectParams(uri string, response schema.Object, fragment bool) string
 	for _, name := range slices.Sorted(maps.Keys(response)) {
 		add(name, fmt.Sprint(response[name]), true)
 	}
+
 	if fragment {
 		return rest + "#" + string(b)
 	}

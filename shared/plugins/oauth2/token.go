@@ -56,6 +56,7 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 	if ok, description := p.checkHTTPS(x); !ok {
 		return withReason(errorResponse("access_denied", description), p.describeInsecure(x)), 0, nil
 	}
+
 	kind := in.get("grant_type")
 	switch {
 	case kind == grantCode, kind == grantRefresh:
@@ -63,6 +64,7 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 	default:
 		response = withReason(errorResponse("unsupported_grant_type", "Invalid grant_type"), describeGrantType(x, kind))
 	}
+
 	id, secret, fromHeader := p.clientCredentials(x, in)
 	client := findClient(x, id)
 	rejectClient := func() {
@@ -71,6 +73,7 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 			status = 401
 		}
 	}
+
 	if kind != grantClient {
 		if client == nil || len(client.RedirectURIs) == 0 {
 			rejectClient()
@@ -78,6 +81,7 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 			response = invalidRedirect(x, client, in)
 		}
 	}
+
 	if client != nil {
 		switch client.ClientType {
 		case public:
@@ -97,6 +101,7 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 	if response != nil {
 		return response, status, nil
 	}
+
 	switch kind {
 	case grantCode:
 		response, err = p.codeGrant(x, in, client)
@@ -147,6 +152,7 @@ func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) 
 	case entity.RefID(code.Credential) != client.ID:
 		return withReason(invalid, "the code was issued to another application"), nil
 	}
+
 	service, ok := p.inheritedServiceID(x, entity.RefID(code.Service))
 	if !ok {
 		return withReason(invalid, "the code was issued for another service"), nil
@@ -159,6 +165,7 @@ func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) 
 	if plugin := entity.RefID(code.Plugin); p.GlobalCredentials && plugin != "" && plugin != p.id {
 		return withReason(invalid, "the code was issued by another oauth2 plugin"), nil
 	}
+
 	response, err := p.issueToken(grant{
 		client: client, service: service, user: code.AuthenticatedUserID, scope: code.Scope, refreshable: true,
 	}, deleteWrite(Codes, code.ID))
@@ -230,6 +237,7 @@ func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credentia
 	if ttlExpired(x, old.ExpiresAt) {
 		return withReason(invalid, describeExpired(x, "refresh token", old.ExpiresAt)), nil
 	}
+
 	service, ok := p.inheritedServiceID(x, entity.RefID(old.Service))
 	if !ok {
 		return withReason(invalid, "the refresh token was issued for another service"), nil
@@ -241,11 +249,13 @@ func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credentia
 		why := reason.Format(&x.Text, "the refresh token has the scope %v, but scopes has %v", old.Scope, p.Scopes)
 		return withReason(errorResponse("invalid_scope", "Scope mismatch"), why), nil
 	}
+
 	g := grant{client: client, service: service, user: old.AuthenticatedUserID, scope: old.Scope, refreshable: true}
 	g.id = refreshedID(old.ID)
 	if p.ReuseRefreshToken {
 		g.id, g.refresh = old.ID, old.RefreshToken
 	}
+
 	response, err := p.issueToken(g, deleteWrite(Tokens, old.ID))
 	if errors.Is(err, pdk.ErrWriteNotFound) {
 		return withReason(invalid, "a concurrent request redeemed the refresh token"), nil

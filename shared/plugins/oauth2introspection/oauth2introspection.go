@@ -106,6 +106,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 	if token == "" {
 		return idp.NoCredential(x, p.missing)
 	}
+
 	lookup := idp.Lookup{Scope: p.scope.With(x.Workspace), Key: token}
 	if p.IntrospectRequest {
 		lookup.Scope = lookup.Scope.With(x.Request.Method).With(x.Request.Path)
@@ -117,9 +118,11 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 	if err := id.validity.Check(x.Start.Unix()); err != nil {
 		return err
 	}
+
 	if p.HideCredentials {
 		hide(x)
 	}
+
 	field := "username"
 	if p.ConsumerBy == "client_id" {
 		field = "custom_id"

@@ -33,6 +33,7 @@ func (c *config) input(x *pdk.Exchange) (schema.Object, error) {
 	if c.Captures {
 		request["uri_captures"] = describeCaptures(&x.Captures)
 	}
+
 	input := schema.Object{"client_ip": client, "request": schema.Object{"http": request}}
 	route, service, consumer := record.Entities(x)
 	if c.Route && route != nil {
@@ -44,6 +45,7 @@ func (c *config) input(x *pdk.Exchange) (schema.Object, error) {
 	if c.Consumer && consumer != nil {
 		input["consumer"] = consumer
 	}
+
 	return input, c.addBody(x, request)
 }
 

@@ -35,6 +35,7 @@ func (c *config) checkClaims(id *identity) error {
 		if len(rule.required) == 0 {
 			continue
 		}
+
 		have := idp.ClaimValues(rule.find(rule.path...))
 		if len(have) == 0 && id.accessClaims == "" && id.Introspection == "" {
 			have = strings.Fields(rule.fallback)
@@ -43,6 +44,7 @@ func (c *config) checkClaims(id *identity) error {
 			return idp.Mismatch(idp.ForbiddenError("required "+rule.name+" not found"), rule.path, have, rule.field, rule.required)
 		}
 	}
+
 	// Enforcing claims_forbidden requires the access token's own claims. An ID token does not reveal
 	// the claims of an opaque access token.
 	known := id.accessClaims != "" || id.Introspection != "" || id.Method == byUserInfo && id.userInfo != ""

@@ -25,6 +25,7 @@ func (r *request) finishLogin() (*identity, error) {
 	if login == nil || r.records.logins.has(r.x, stateKey(login.ID)) || !r.useClient(login.Client) {
 		return nil, nil
 	}
+
 	r.login = login
 	if err := r.checkCallback(); err != nil {
 		return nil, err
@@ -34,12 +35,14 @@ func (r *request) finishLogin() (*identity, error) {
 		r.login = nil
 		return nil, err
 	}
+
 	c := r.tokenCall("authorization_code")
 	c.Args.Set("code", r.callbackArg("code"))
 	c.Args.Set("redirect_uri", r.login.callbackURL())
 	if r.login.Verifier != "" {
 		c.Args.Set("code_verifier", r.login.Verifier)
 	}
+
 	granted, err := r.requestTokens(byCode, c)
 	if err == nil && r.VerifyNonce && gjson.Get(granted.idClaims, "nonce").Str != login.nonce() {
 		err = errors.New("the ID token is missing or has the wrong nonce")
@@ -51,6 +54,7 @@ func (r *request) finishLogin() (*identity, error) {
 		}
 		return nil, operatorError{err}
 	}
+
 	// Mark the OAuth state parameter as used only after the grant succeeds, so that anonymous callers
 	// cannot cause control plane writes.
 	if r.sessions.redis == nil && !r.records.logins.set(r.x, "", stateKey(login.ID), r.login.Expires-r.now) {
@@ -108,14 +112,17 @@ func (r *request) respondToLogin(id *identity) error {
 	if err != nil {
 		return err
 	}
+
 	if r.LoginAction == "response" {
 		r.x.Response.Header.Set("Cache-Control", "no-store")
 		return r.x.ExitJSON(200, tokens)
 	}
+
 	target := cmp.Or(nthOrFirst(r.LoginRedirectURI, r.client), r.returnURL())
 	if target == "" {
 		return nil // the caller is already at the URL that it wanted
 	}
+
 	fits := len(target)+r.issuedBytes() <= websession.MaxIssuedBytes
 	args := url.Values{}
 	for name, value := range tokens {
@@ -127,6 +134,7 @@ func (r *request) respondToLogin(id *identity) error {
 		target, _, _ = strings.Cut(target, "#")
 		target += "#" + args.Encode()
 	}
+
 	if !fits && r.login != nil && len(r.login.Path)+len(r.login.Query) > maxStateURL {
 		return r.redirectWithPage(target)
 	}

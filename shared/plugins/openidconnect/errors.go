@@ -38,6 +38,7 @@ func (r *request) failureFor(err error) auth.Failure {
 	if errors.Is(err, idp.ErrNoCredential) {
 		f.Reason = r.missing.Reason(r.x)
 	}
+
 	redirects := r.UnexpectedRedirectURI
 	destroy := false
 	switch f.Status {
@@ -53,11 +54,13 @@ func (r *request) failureFor(err error) auth.Failure {
 	if f.Challenge != "" && !r.ExposeErrorCode {
 		f.Challenge = auth.Challenge("Bearer", r.realm)
 	}
+
 	if _, misconfigured := errors.AsType[operatorError](err); misconfigured || isOutage(err) {
 		r.logError(err)
 	} else if r.log.IsDebug() {
 		r.log.Debug("request refused", "request_id", strings.Clone(r.x.ID), "status", f.Status, "error", err)
 	}
+
 	if destroy {
 		r.discardSession()
 	}
@@ -66,6 +69,7 @@ func (r *request) failureFor(err error) auth.Failure {
 		r.redirect(target)
 		return auth.Failure{}
 	}
+
 	if r.DisplayErrors {
 		f.Message += " (" + err.Error() + ")"
 	}

@@ -29,10 +29,12 @@ func (r *request) tryGrants() (*identity, error) {
 	if max(len(refresh), len(user.name)+len(user.secret), len(caller.name)+len(caller.secret)) > idp.MaxCredentialBytes {
 		return nil, errors.New("credential too long")
 	}
+
 	granted, err := r.cachedIdentity("grant", idp.Digest(refresh, user.name, user.secret, caller.name, caller.secret), func() (*identity, error) {
 		if refresh != "" {
 			return r.refreshGrant(strings.Clone(refresh))
 		}
+
 		// Basic credentials may belong to a user or to an OAuth client. Try the password grant first,
 		// unless the name is a configured client ID.
 		if user.name == "" || user == caller && slices.Contains(r.ClientID, user.name) {
@@ -43,6 +45,7 @@ func (r *request) tryGrants() (*identity, error) {
 		if err == nil || user != caller || isOutage(err) && refusal == nil {
 			return id, err
 		}
+
 		id, callerErr := r.clientCredentialsGrant(caller)
 		// A client that is merely not allowed the password grant is usual, and not the reason for the failure.
 		if callerErr != nil && refusal != nil && (refusal.Code != "unauthorized_client" || refusal.Status == 401) {
@@ -53,12 +56,14 @@ func (r *request) tryGrants() (*identity, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch granted.Method {
 	case byPassword:
 		r.source = user.source
 	case byClientCredentials:
 		r.source = caller.source
 	}
+
 	// Cache the identity separately from the tokens, because introspection and userinfo have their own
 	// cache settings.
 	return r.cachedIdentity("granted", r.x.Text.Concat(granted.Access, " ", granted.IDToken, " ", granted.Refresh), func() (*identity, error) {
@@ -118,12 +123,14 @@ func (r *request) requestTokens(m authMethod, c *idp.Call) (*identity, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	id := r.newIdentity(tokenSet{Method: m, Client: r.clients[r.client].ID, Access: token.AccessToken, Refresh: token.RefreshToken})
 	id.IDToken, _ = token.Extra("id_token").(string)
 	id.Scope, _ = token.Extra("scope").(string)
 	if !token.Expiry.IsZero() {
 		id.Expires = r.now + int64(time.Until(token.Expiry).Round(time.Second).Seconds())
 	}
+
 	if err := r.readTokens(id, !r.IgnoreSignature.has(m)); err != nil {
 		return nil, operatorError{err}
 	}
@@ -132,6 +139,7 @@ func (r *request) requestTokens(m authMethod, c *idp.Call) (*identity, error) {
 			return nil, operatorError{fmt.Errorf("ID token: %w", err)}
 		}
 	}
+
 	if id.accessClaims == "" && r.readsClaims() {
 		// The claims of an opaque token are available only through introspection, if the provider
 		// supports it.
@@ -149,6 +157,7 @@ func (r *request) requestTokens(m authMethod, c *idp.Call) (*identity, error) {
 			id.Introspection = body
 		}
 	}
+
 	if err := id.applyTimeClaims(); err != nil {
 		return nil, err
 	}

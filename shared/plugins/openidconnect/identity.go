@@ -125,6 +125,7 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 	if err := id.applyTimeClaims(); err != nil {
 		return nil, err
 	}
+
 	wantsUserInfo := r.SearchUserInfo || r.UpstreamUserInfoHeader != "" || r.DownstreamUserInfoHeader != ""
 	if wantsUserInfo && id.userInfo == "" && id.Method != byKongOAuth2 && !r.isExpired(id) {
 		// Ignore errors other than outages. The userinfo endpoint rejects tokens that have no user, and
@@ -133,6 +134,7 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 			return nil, err
 		}
 	}
+
 	if r.MaxAge != nil {
 		claim := id.claim("auth_time")
 		if id.authTime = claim.Int(); id.authTime == 0 && claim.Type == gjson.String {
@@ -145,6 +147,7 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 	if r.JWTSessionCookie != "" {
 		id.sessionClaim = id.accessClaim(r.JWTSessionClaim).String()
 	}
+
 	id.forbidden = r.checkClaims(id)
 	for _, path := range r.ConsumerClaims {
 		if v := id.claim(path...); v.Type == gjson.String || v.Type == gjson.Number {
@@ -153,6 +156,7 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 	}
 	id.consumerGroupNames = idp.ClaimValues(id.claim(r.ConsumerGroupsClaim...))
 	id.groups = slices.Clip(idp.ClaimValues(id.claim(r.AuthenticatedGroupsClaim...)))
+
 	name := idp.HeaderValue(id.claim(r.CredentialClaim...))
 	id.credential = pdk.Credential{ID: name, Key: name, Token: id.Access}
 	if id.Method != byKongOAuth2 {

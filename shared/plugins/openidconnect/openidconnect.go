@@ -84,6 +84,7 @@ func (p *plugin) configure(env pdk.Env, raw json.RawMessage) (pdk.Phases, error)
 	if err := json.Unmarshal(raw, &p.config); err != nil {
 		return pdk.Phases{}, fmt.Errorf("decode config: %w", err)
 	}
+
 	var err error
 	if p.clients, err = newClients(&p.config); err != nil || env.Validating() {
 		return pdk.Phases{}, err
@@ -92,6 +93,7 @@ func (p *plugin) configure(env pdk.Env, raw json.RawMessage) (pdk.Phases, error)
 	if err != nil {
 		return pdk.Phases{}, err
 	}
+
 	log, control := env.Logger(), env.Control()
 	p.records, _ = env.Shared("records", func() any { return newRecordStore(control, log) }).(*recordStore)
 	p.cache = idp.SharedCache[identity](env)
@@ -101,18 +103,21 @@ func (p *plugin) configure(env pdk.Env, raw json.RawMessage) (pdk.Phases, error)
 	if p.ClusterCacheStrategy == "redis" && p.CacheIntrospection && len(p.ClusterCacheItems) > 0 {
 		p.clusterCache = redis.Shared(env, &p.ClusterCacheRedis)
 	}
+
 	if len(p.ConsumerClaim) > 0 {
 		p.ConsumerClaims = append(p.ConsumerClaims, p.ConsumerClaim)
 	}
 	if u, err := url.Parse(p.Issuer); err == nil {
 		p.realm = u.Hostname()
 	}
+
 	p.missing = reason.NewMissing("credentials", p.sources()).WithAnonymous(p.Anonymous)
 	p.calls = newCallExtras(&p.config)
 	p.buildHeaderRules()
 	if err := p.buildSessions(env); err != nil {
 		return pdk.Phases{}, err
 	}
+
 	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, Login: p.subrequestLogin()}
 	if p.ProofMTLS != "off" {
 		phases.ClientCertificate = &pdk.CertificateRequest{}
@@ -227,6 +232,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 			r.logError(err)
 		}
 	}
+
 	r.admitted = id
 	if r.HideCredentials {
 		r.hideCredential()
@@ -237,6 +243,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 		r.x.ConsumerGroups = groups
 	}
 	r.setUpstreamHeaders(id)
+
 	if r.LoginAction != "upstream" && r.LoginMethods.has(r.method) {
 		return r.respondToLogin(id)
 	}

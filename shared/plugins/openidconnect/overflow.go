@@ -55,16 +55,19 @@ func (r *request) saveOverflow() error {
 		return idp.Unavailable("store session",
 			fmt.Errorf("%d bytes of tokens exceed the limit of %d; use session_storage redis", len(s.tokens), maxOverflowBytes))
 	}
+
 	record := r.overflowRecord()
 	unchanged := record != nil && record.Secret == s.tokens
 	if s.saved || unchanged && s.OverflowUntil >= r.now+ttl {
 		return nil
 	}
+
 	s.saved, ttl = true, ttl+overflowSlack
 	body := schema.Object{"name": overflowPrefix + s.ID, "ttl": ttl}
 	if !unchanged { // otherwise leave the tokens alone, as another request may have refreshed them
 		body["secret"] = s.tokens
 	}
+
 	var err error
 	switch {
 	case record != nil:
@@ -76,6 +79,7 @@ func (r *request) saveOverflow() error {
 	default:
 		err = r.records.write(pdk.WriteInsert, "", body)
 	}
+
 	s.OverflowUntil, s.LocalTokens = r.now+ttl, ""
 	if err != nil && !errors.Is(err, pdk.ErrWriteConflict) { // on a conflict, a concurrent request wrote the record
 		s.LocalTokens = websession.NewID()

@@ -28,6 +28,7 @@ func (r *request) refreshSession(old *identity) (*identity, error) {
 		return nil, err
 	}
 	defer unlock()
+
 	before := r.session.tokens
 	if err := r.loadStoredTokens(); err != nil {
 		return nil, err
@@ -35,6 +36,7 @@ func (r *request) refreshSession(old *identity) (*identity, error) {
 	if r.session.tokens != before {
 		return r.sessionIdentity() // a concurrent request already refreshed the session
 	}
+
 	// The cache scope omits the config, so routes that share a session also share its refresh.
 	scope := tokencache.Scope(0).With(r.sessions.context).With(r.x.Workspace)
 	fresh, err := r.cachedIdentityInScope(scope, idp.Digest(old.Refresh, old.Access), true, func() (*identity, error) {
@@ -50,6 +52,7 @@ func (r *request) refreshSession(old *identity) (*identity, error) {
 	if fresh.idClaims != "" && old.idClaims != "" && gjson.Get(fresh.idClaims, "sub").Str != gjson.Get(old.idClaims, "sub").Str {
 		return nil, errors.New("the refreshed ID token has another subject")
 	}
+
 	t := fresh.tokenSet
 	t.Method, t.IDToken, t.Scope = old.Method, cmp.Or(t.IDToken, old.IDToken), cmp.Or(t.Scope, old.Scope)
 	if err := r.storeTokens(t, false); err != nil {

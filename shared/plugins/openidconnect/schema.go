@@ -79,9 +79,11 @@ func unsupportedFields() []schema.Field {
 		memcached(stringField("session_memcached_prefix", nil, "Prefix of Memcached keys.")),
 		memcached(boolField("session_memcached_ssl_verify", true, "Verifies Memcached's TLS certificate.")),
 	}
+
 	for i := range fields {
 		fields[i] = fields[i].AsUnsupported()
 	}
+
 	return append(fields,
 		memcached(boolField("session_memcached_ssl", nil, "Connects to Memcached with TLS.").Except(true)),
 		boolField("require_signed_request_object", nil, "Signs authorization requests (RFC 9101).").Except(true).OnlyWhen("auth_methods", "authorization_code"),
@@ -99,6 +101,7 @@ func renamedFields() []schema.Shorthand {
 		if kind == schema.String {
 			f.LenMin = new(0) // the new field decides
 		}
+
 		read := func(config schema.Object) any { return schema.Get(config, strings.Join(path, ".")) }
 		replaced := &schema.Deprecation{ReplacedWith: []schema.Replacement{{Path: path}}}
 		all = append(all, schema.Shorthand{Field: f, Deprecation: replaced, Translate: read, Expand: func(v any) (schema.Object, error) {
@@ -113,12 +116,14 @@ func renamedFields() []schema.Shorthand {
 			return schema.Object{path[0]: v}, nil
 		}})
 	}
+
 	for _, cookie := range []string{"authorization", "session"} {
 		rename(cookie+"_cookie_lifetime", schema.Number, cookie+"_rolling_timeout")
 		rename(cookie+"_cookie_samesite", schema.String, cookie+"_cookie_same_site")
 		rename(cookie+"_cookie_httponly", schema.Boolean, cookie+"_cookie_http_only")
 	}
 	rename("session_cookie_idletime", schema.Number, "session_idling_timeout")
+
 	for _, name := range []string{"host", "socket", "prefix", "username", "password", "server_name"} {
 		rename("session_redis_"+name, schema.String, "redis", name)
 	}
@@ -133,6 +138,7 @@ func renamedFields() []schema.Shorthand {
 	rename("session_redis_ssl", schema.Boolean, "redis", "ssl")
 	rename("session_redis_ssl_verify", schema.Boolean, "redis", "ssl_verify")
 	rename("session_redis_cluster_nodes", schema.Array, "redis", "cluster_nodes")
+
 	// Kong 3.2 removed these without a replacement.
 	for _, f := range []schema.Field{
 		stringField("session_strategy", "default", ""), stringField("session_compressor", "none", ""),

@@ -53,6 +53,7 @@ func (r *request) startSession(id *identity) error {
 	if id.Method == byKongOAuth2 {
 		return nil // tokens of the oauth2 plugin need no session: they are looked up locally, and may be valid for only one service
 	}
+
 	binding, timeouts := websession.Binding(r.x, r.SessionBind), r.sessions.cookie.timeouts
 	reusable := r.method != byCode && len(r.cookies) == 0
 	if s := id.issued.Load(); reusable && s != nil && s.binding == binding && s.https == r.isHTTPS() {
@@ -65,6 +66,7 @@ func (r *request) startSession(id *identity) error {
 			return nil
 		}
 	}
+
 	r.session = session{Client: id.Client, LoggedIn: r.now, Session: websession.Session{
 		ID: websession.NewID(), Audience: r.SessionAudience, Subject: idp.HeaderValue(id.claim("sub")), Created: r.now, Rolled: r.now, Touched: r.now,
 	}}
@@ -76,6 +78,7 @@ func (r *request) startSession(id *identity) error {
 		r.session, err = session{}, nil
 		r.log.Debug("no session started", "error", errNoSession)
 	}
+
 	if err != nil {
 		r.session = session{}
 	} else if reusable {
@@ -90,6 +93,7 @@ func (r *request) resumeSession() (*identity, error) {
 	if err := r.loadSession(); err != nil || r.session.ID == "" {
 		return nil, err
 	}
+
 	s, timeouts := &r.session, r.sessions.cookie.timeouts
 	changed := s.restored || s.NeedsTouch(timeouts, r.now) || s.NeedsRenewal(timeouts, r.now)
 	id, err := r.sessionIdentity()
@@ -100,6 +104,7 @@ func (r *request) resumeSession() (*identity, error) {
 	if err == nil {
 		err = r.checkTimes(id)
 	}
+
 	if isOutage(err) {
 		return nil, err
 	}
@@ -111,6 +116,7 @@ func (r *request) resumeSession() (*identity, error) {
 		r.session = session{}
 		return nil, nil
 	}
+
 	r.method = bySession
 	if !changed {
 		return id, nil

@@ -78,6 +78,7 @@ func (m *logSink) Accept(name string, level hclog.Level, message string, args ..
 	if level < m.log.GetLevel() || strings.HasSuffix(name, "opentelemetry") {
 		return
 	}
+
 	now := uint64(time.Now().UnixNano())
 	number, text := severity(level)
 	e := queue.NewEntry()
@@ -88,6 +89,7 @@ func (m *logSink) Accept(name string, level hclog.Level, message string, args ..
 	b = protowire.AppendVarint(b, uint64(1+protowire.SizeBytes(len(message))))
 	b = protowire.AppendString(protowire.AppendTag(b, valueString, protowire.BytesType), message)
 	b = appendStringAttribute(b, recordAttributes, "logger", name)
+
 	for i := 0; i+1 < len(args); i += 2 {
 		key := fmt.Sprint(args[i])
 		if field, ok := idFields[key]; ok {
@@ -101,6 +103,7 @@ func (m *logSink) Accept(name string, level hclog.Level, message string, args ..
 		}
 		b = appendStringAttribute(b, recordAttributes, key, strings.ToValidUTF8(fmt.Sprint(args[i+1]), "\uFFFD"))
 	}
+
 	e.B = protowire.AppendFixed64(protowire.AppendTag(b, recordObserved, protowire.Fixed64Type), now)
 	m.feed.Put(e)
 }

@@ -92,11 +92,13 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 	if err != nil {
 		return nil, err
 	}
+
 	feed, _ := env.Shared(key, func() any {
 		header := http.Header{"Content-Type": {"application/x-protobuf"}}
 		for name, value := range p.Headers {
 			header.Set(name, value)
 		}
+
 		millis := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 		exporter := newExporter(env, kind, sink.HTTPOptions{
 			URL:          endpoint,
@@ -109,6 +111,7 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 			Retryable:    isRetryableStatus,
 			OnSuccess:    func(body []byte) { logPartialSuccess(env.Logger(), kind, body) },
 		})
+
 		resource := encodeResource(env.ID(), p.ResourceAttributes)
 		send := func(ctx context.Context, batch []*queue.Entry) error {
 			return exporter.Send(ctx, encodeRequest(resource, batch))
@@ -148,6 +151,7 @@ func (p *plugin) joinTrace(x *pdk.Exchange) {
 		return
 	}
 	*joined = true
+
 	c, from := p.propagation.Read(&x.Request.Header)
 	t := &x.Trace
 	if c.Size > 0 {
@@ -159,6 +163,7 @@ func (p *plugin) joinTrace(x *pdk.Exchange) {
 	if parentID.IsZero() {
 		parentID = c.Parent
 	}
+
 	if t.On == 0 {
 		// No instrumentation is enabled: propagate the trace as unsampled.
 		c.Parent, c.Span = parentID, pdk.NewSpanID()
@@ -168,6 +173,7 @@ func (p *plugin) joinTrace(x *pdk.Exchange) {
 		if !parentID.IsZero() {
 			root.Parent = parentID
 		}
+
 		rate := t.Rate
 		if p.SamplingRate != nil {
 			rate = *p.SamplingRate
@@ -179,6 +185,7 @@ func (p *plugin) joinTrace(x *pdk.Exchange) {
 			c.Parent, c.Span = root.ID, t.Balancer
 		}
 	}
+
 	t.Flags = c.Flags
 	c.Trace, c.Sampling = t.TraceID, propagation.Dropped
 	if t.Sampled {

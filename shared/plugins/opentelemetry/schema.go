@@ -20,12 +20,14 @@ func configField() schema.Field {
 	attributes.Check, attributes.CheckName = notEmpty, "resource_attributes"
 	header := schema.HeaderType("opentelemetry")
 	header.NotRequired = true
+
 	deprecatedField := func(name string, oldDefault any, replacement string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Integer, Deprecation: &schema.Deprecation{
 			Message:          "opentelemetry: config." + name + " is deprecated, please use config.queue." + replacement + " instead",
 			RemovalInVersion: "4.0", OldDefault: oldDefault,
 		}}.Described("Deprecated alias of queue." + replacement + ".")
 	}
+
 	f := schema.PluginConfig(
 		schema.URL().Named("traces_endpoint").AsReferenceable().
 			Described("OTLP endpoint for spans: an HTTP URL, grpc://host:4317, or grpcs://host:443 for gRPC over TLS."),
@@ -52,6 +54,7 @@ func configField() schema.Field {
 		schema.Propagation("w3c"),
 	).With(schema.Public, "resource_attributes http_response_header_for_traceid").
 		With(schema.Secret, "traces_endpoint logs_endpoint") // some vendors put a token in the path
+
 	f.Checks = []schema.EntityCheck{{AtLeastOneOf: []string{"traces_endpoint", "logs_endpoint"}}}
 	f.Shorthands = []schema.Shorthand{{
 		Field: schema.Field{

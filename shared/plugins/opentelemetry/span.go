@@ -47,6 +47,7 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 		*s = span{}
 		spanPool.Put(s)
 	}()
+
 	for i := range t.Spans {
 		source := &t.Spans[i]
 		*s = span{
@@ -62,6 +63,7 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 			end:    source.End,
 			source: source,
 		}
+
 		switch {
 		case i == 0:
 			s.attributes, s.end = appendRequestAttributes, x.Done
@@ -74,6 +76,7 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 		}
 		fn(s)
 	}
+
 	if t.On&pdk.TraceBalancer == 0 {
 		return
 	}
@@ -115,6 +118,7 @@ func (s *span) appendProto(b []byte) []byte {
 	if !s.parent.IsZero() {
 		b = appendBytes(b, spanParent, s.parent[:])
 	}
+
 	b = protowire.AppendTag(b, spanName, protowire.BytesType)
 	if s.plugin == "" {
 		b = protowire.AppendString(b, s.name)
@@ -122,9 +126,11 @@ func (s *span) appendProto(b []byte) []byte {
 		b = protowire.AppendVarint(b, uint64(len(s.name)+1+len(s.plugin)))
 		b = append(append(append(b, s.name...), '.'), s.plugin...)
 	}
+
 	b = protowire.AppendVarint(protowire.AppendTag(b, spanKind, protowire.VarintType), uint64(s.kind))
 	b = protowire.AppendFixed64(protowire.AppendTag(b, spanStart, protowire.Fixed64Type), uint64(s.start.UnixNano()))
 	b = protowire.AppendFixed64(protowire.AppendTag(b, spanEnd, protowire.Fixed64Type), uint64(max(s.end.UnixNano(), s.start.UnixNano())))
+
 	if s.attributes != nil {
 		b = s.attributes(s, b)
 	}

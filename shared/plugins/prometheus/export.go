@@ -42,6 +42,7 @@ func (s *seriesSet) append(b []byte) []byte {
 	slices.SortFunc(all, paced(pacer, func(a, b exportedRoute) int {
 		return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.route, b.route), cmp.Compare(a.workspace, b.workspace))
 	}))
+
 	var requests, streams []exportedRoute
 	for _, r := range all {
 		pacer.Pause()
@@ -51,6 +52,7 @@ func (s *seriesSet) append(b []byte) []byte {
 			requests = append(requests, r)
 		}
 	}
+
 	b = appendStatuses(b, pacer, requests, "kong_http_requests_total", "Requests by service, route, status, response source and consumer.")
 	b = appendStatuses(b, pacer, streams, "kong_stream_sessions_total", "Streams by service, route, status and source.")
 	b = appendBandwidth(b, pacer, all)
@@ -64,6 +66,7 @@ func (s *seriesSet) append(b []byte) []byte {
 		func(l *latencies) *histogram { return &l.request })
 	b = appendMCP(b, pacer, requests)
 	b = s.appendSeriesUsage(s.appendModels(b))
+
 	b = pdk.AppendMetric(b, "kong_nginx_metric_errors_total", "counter", "Measurements that were not counted because there are too many series.")
 	b = append(b, "kong_nginx_metric_errors_total "...)
 	return append(strconv.AppendUint(b, s.dropped.Load(), 10), '\n')
@@ -110,6 +113,7 @@ func appendStatuses(b []byte, pacer *percpu.Pacer, all []exportedRoute, name, he
 				b = pdk.AppendMetric(b, name, "counter", help)
 				wroteHeader = true
 			}
+
 			source := "kong"
 			if key.upstream {
 				source = "service"

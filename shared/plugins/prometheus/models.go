@@ -33,6 +33,7 @@ func (s *seriesSet) observeModels(x *pdk.Exchange, workspace string) {
 		if !ok || meta == nil || !strings.HasPrefix(call, "ai.") {
 			continue
 		}
+
 		key := modelKey{workspace: workspace}
 		key.provider, _ = meta["provider_name"].(string)
 		key.name, _ = meta["request_model"].(string)
@@ -40,10 +41,12 @@ func (s *seriesSet) observeModels(x *pdk.Exchange, workspace string) {
 		if m == nil {
 			continue
 		}
+
 		m.requests.add(1)
 		if latency, _ := meta["llm_latency"].(int64); latency > 0 {
 			m.latency.observe(latency)
 		}
+
 		for j := range edits {
 			usage, _ := edits[j].Value.(map[string]any)
 			if usage == nil || edits[j].Key != call+".usage" {
@@ -86,6 +89,7 @@ func (s *seriesSet) appendModels(b []byte) []byte {
 	if len(all) == 0 {
 		return b
 	}
+
 	keys := slices.SortedFunc(maps.Keys(all), func(a, b modelKey) int {
 		return cmp.Or(cmp.Compare(a.provider, b.provider), cmp.Compare(a.name, b.name), cmp.Compare(a.workspace, b.workspace))
 	})
@@ -109,10 +113,12 @@ func (s *seriesSet) appendModels(b []byte) []byte {
 	for _, key := range keys {
 		line("kong_ai_llm_requests_total", key, "", "", count(all[key].requests.total()))
 	}
+
 	b = pdk.AppendMetric(b, "kong_ai_llm_cost_total", "counter", "Cost of LLM requests.")
 	for _, key := range keys {
 		line("kong_ai_llm_cost_total", key, "", "", strconv.AppendFloat(nil, float64(all[key].cost.total())/1e9, 'g', -1, 64))
 	}
+
 	b = pdk.AppendMetric(b, "kong_ai_llm_tokens_total", "counter", "Tokens used by LLM requests.")
 	for _, key := range keys {
 		m := all[key]
@@ -120,6 +126,7 @@ func (s *seriesSet) appendModels(b []byte) []byte {
 		line("kong_ai_llm_tokens_total", key, "token_type", "completion_tokens", count(m.completion.total()))
 		line("kong_ai_llm_tokens_total", key, "token_type", "total_tokens", count(m.total.total()))
 	}
+
 	const latency = "kong_ai_llm_provider_latency_ms"
 	b = pdk.AppendMetric(b, latency, "histogram", "LLM provider latency, in milliseconds.")
 	for _, key := range keys {

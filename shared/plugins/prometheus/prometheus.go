@@ -89,15 +89,18 @@ func (p *plugin) log(x *pdk.Exchange) {
 	if x.Route == nil {
 		return
 	}
+
 	key := routeKey{service: serviceLabel(x.Service), route: cmp.Or(x.Route.Name, x.Route.ID), workspace: record.Workspace(x), stream: x.Request.IsStream()}
 	r := p.set.findRoute(x, key)
 	if r == nil {
 		return
 	}
+
 	consumer := ""
 	if p.PerConsumer && x.Consumer != nil {
 		consumer = x.Consumer.Username
 	}
+
 	if p.AIMetrics {
 		p.set.observeModels(x, key.workspace)
 		p.set.observeMCP(x, r)

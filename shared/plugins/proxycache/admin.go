@@ -31,6 +31,7 @@ func (a adminAPI) endpoint(method, path, command string) pdk.Endpoint {
 		if which.purgeFilter, err = filterOf(r, command); err != nil {
 			return http.StatusBadRequest, map[string]string{"message": err.Error()}, nil
 		}
+
 		if routes, ok := fleet.(routeFinder); ok && which.Route != "" {
 			if which.Route, err = routes.RouteID(which.Route); err != nil {
 				return 0, nil, err
@@ -47,6 +48,7 @@ func (a adminAPI) endpoint(method, path, command string) pdk.Endpoint {
 		if _, valid := parseKey(which.Key); !valid && command == commandDelete {
 			return http.StatusNotFound, nil, nil // the control plane would store the text
 		}
+
 		replies := fleet.Broadcast(ctx, string(a), name, which)
 		if len(replies) == 0 && a == advancedName && (which.Workspace != nil || usesRedis(ctx, fleet)) {
 			return http.StatusServiceUnavailable, map[string]string{"message": "no data plane is connected to reach the cache"}, nil
@@ -54,6 +56,7 @@ func (a adminAPI) endpoint(method, path, command string) pdk.Endpoint {
 		status, body := combineReplies(command, replies)
 		return status, body, nil
 	}
+
 	return pdk.Endpoint{Method: method, Path: "/" + string(a) + path, Scope: pdk.WorkspaceScope, Handle: handle}
 }
 

@@ -102,6 +102,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	if w == nil {
 		return nil
 	}
+
 	if w.invalidates {
 		p.invalidateAfterWrite(x, w.url)
 	}
@@ -117,12 +118,14 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	case p.CacheControl && w.entry.status == 204: // body filters do not run for it
 		p.save(x, w)
 	}
+
 	if w.freshened {
 		applyConditions(x)
 	}
 	if own := w.flight; own != nil && !w.recorder.ended {
 		w.recorder.client = stopwatch{timer: time.AfterFunc(slowClientTimeout, func() { p.flights.abandon(own) }), started: time.Now()}
 	}
+
 	if w.keyText != "" && (p.ResponseHeaders.Key || wantsDebug(x)) {
 		x.Response.Header.Set("X-Cache-Key", w.keyText)
 	}

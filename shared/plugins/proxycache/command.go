@@ -53,6 +53,7 @@ func handleCommand(ctx context.Context, node pdk.Node, name string, arguments js
 	if name != commandGet && name != commandDelete && name != commandPurge {
 		return nil, fmt.Errorf("unknown cache command %q", name)
 	}
+
 	var which entrySelector
 	if len(arguments) > 0 {
 		if err := json.Unmarshal(arguments, &which); err != nil {
@@ -63,12 +64,14 @@ func handleCommand(ctx context.Context, node pdk.Node, name string, arguments js
 	if which.key, valid = parseKey(which.Key); !valid && name != commandPurge {
 		return nil, nil
 	}
+
 	stores := storesOf(node, which.Plugin)
 	for _, s := range stores {
 		if m, ok := s.(*memory); ok && name != commandGet {
 			m.writes.countPurge(&which) // before any store is purged
 		}
 	}
+
 	var result any
 	var failure error
 	for _, s := range stores {

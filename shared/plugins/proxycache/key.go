@@ -39,6 +39,7 @@ func (p *plugin) addressOf(x *pdk.Exchange) cacheAddress {
 		arguments = p.arguments(x, arguments)
 	}
 	added := p.addedArguments(x)
+
 	b := x.Text.Reserve(512)
 	if x.Route == nil {
 		b = append(b, "default"...)
@@ -52,6 +53,7 @@ func (p *plugin) addressOf(x *pdk.Exchange) cacheAddress {
 		}
 		b = append(b, x.Route.ID...)
 	}
+
 	b = append(b, '|')
 	b = append(b, x.Upstream.Method...)
 	b = append(b, '|')
@@ -66,11 +68,13 @@ func (p *plugin) addressOf(x *pdk.Exchange) cacheAddress {
 	if p.IgnoreURICase {
 		lowercaseInPlace(b[line:])
 	}
+
 	b = append(b, '|')
 	b = appendArguments(b, arguments)
 	b = append(b, '|')
 	b = p.appendHeaders(b, x)
 	a := cacheAddress{key: sha256.Sum256(b), workspace: x.Workspace}
+
 	b = p.appendIdentity(append(b[:0], a.key[:]...), x, arguments)
 	for _, text := range added {
 		b = binary.AppendUvarint(b, uint64(len(text)))
@@ -121,11 +125,13 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 		b = append(strconv.AppendInt(b, int64(x.Upstream.Port), 10), 0)
 	}
 	lowercaseInPlace(b[start:])
+
 	start = len(b)
 	b = append(append(b, x.Upstream.Path...), 0) // a plugin may have chosen it
 	if p.IgnoreURICase {
 		lowercaseInPlace(b[start:])
 	}
+
 	b = binary.AppendUvarint(b, uint64(len(q.RawPath)))
 	b = binary.AppendUvarint(b, uint64(len(arguments)))
 	for i := range arguments {
@@ -141,6 +147,7 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 		}
 		b = binary.AppendUvarint(b, uint64(size))
 	}
+
 	for _, group := range x.Groups {
 		b = binary.AppendUvarint(b, uint64(len(group)))
 		b = append(b, group...)

@@ -99,6 +99,7 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 	if c.Strategy == strategyRedis && !c.Redis.IsSet() {
 		return pdk.Phases{}, schema.Violate("config.redis", "host, sentinel_nodes or cluster_nodes is required for the redis strategy")
 	}
+
 	p := &plugin{config: c.config, bypassOnErr: c.BypassOnErr, logger: env.Logger(), slot: env.Slot()}
 	p.CacheTTL = min(p.CacheTTL, maxTTL)
 	p.StorageTTL = min(p.StorageTTL, maxTTL)
@@ -108,6 +109,7 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 			p.types = append(p.types, m)
 		}
 	}
+
 	if !env.Validating() {
 		m, _ := env.Shared(memoryKey, func() any { return newMemory(env.CacheSize()) }).(*memory)
 		env.Every(sweepInterval, func(context.Context) { m.sweep(time.Now()) })
@@ -119,6 +121,7 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 			}
 		}
 	}
+
 	return pdk.Phases{
 		Access:       p.access,
 		Postponed:    p.postpone,
@@ -236,6 +239,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 		p.newState(x, statusBypass)
 		return nil
 	}
+
 	if p.CacheControl && p.Strategy == strategyRedis && url == (key{}) {
 		url = p.urlOf(x) // a hit in memory does not need it
 	}
@@ -252,6 +256,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 		p.newState(x, statusBypass)
 		return nil
 	}
+
 	e, status := variants.selectVariant(&x.Request.Header, x.Start), statusMiss
 	if e != nil || variants != nil && p.CacheControl {
 		status = statusRefresh
@@ -266,6 +271,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 		}
 		return x.WithReason("only-if-cached, and the response is not cached").FailWithDefault(504, "", pdk.ErrorText)
 	}
+
 	if p.CacheControl && url == (key{}) {
 		url = p.urlOf(x)
 	}
@@ -301,17 +307,20 @@ func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, url key, d *directives
 	case r == nil || r.stale.ttl > 0: // a response that is never fresh is of no use to requests that wait
 		hit, own = p.awaitConcurrentRequest(x, a, url, d)
 	}
+
 	if hit != nil {
 		if r != nil {
 			x.Release(r.held)
 		}
 		return p.serveCachedResponse(x, hit)
 	}
+
 	if status == statusMiss {
 		x.Note("miss: no response is stored for this request")
 	} else {
 		x.Note("refresh: the stored response is stale or another variant")
 	}
+
 	w := p.newState(x, status)
 	w.address, w.keyText, w.flight, w.url, w.writes = a, a.key.text(&x.Text), own, url, writes
 	w.own = slices.Clone(x.Response.Header.Fields())
@@ -364,6 +373,7 @@ func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 			return err
 		}
 	}
+
 	h := &x.Response.Header
 	for _, f := range e.overwritten {
 		h.Del(f.Name)
@@ -380,6 +390,7 @@ func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 	if p.ResponseHeaders.Key || wantsDebug(x) {
 		h.Set("X-Cache-Key", e.key.text(&x.Text))
 	}
+
 	x.Note("hit")
 	err := x.ExitBody(e.status, "", e.body)
 	x.Source = pdk.SourceUpstream

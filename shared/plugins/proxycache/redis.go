@@ -111,6 +111,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		return pdk.ErrOverloaded
 	}
 	defer x.Release(needed)
+
 	now := later(x.Start, x.UpstreamFirst)
 	lifetime := max(e.expires.Sub(now), time.Millisecond)
 	keepVariants := e.isNegotiated()
@@ -121,6 +122,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		}
 		keepVariants = keepVariants && !added // those outside the index may have missed an invalidation
 	}
+
 	ctx, cancel := s.client.Context()
 	defer cancel()
 	name, field := e.key.redisKey(), e.redisField()
@@ -134,6 +136,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 	for v := e.next; v != nil; v = v.next {
 		lifetime = max(lifetime, v.expires.Sub(now))
 	}
+
 	pipe := s.client.Pipeline()
 	left := pipe.PTTL(ctx, name)
 	written := pipe.HSet(ctx, name, field, encodeVariants(e), field+labelsSuffix, encodeLabels(e))
@@ -143,6 +146,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 	if fields.Val() > 0 { // Redis has replied, so each command has its own error
 		err = cmp.Or(written.Err(), expiry.Err())
 	}
+
 	switch {
 	case err != nil:
 		return err

@@ -29,11 +29,13 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
 	if !e.recordVary(own, &x.Request.Header) || !e.recordVary(e.header, &x.Request.Header) {
 		return notStored(x, reasonVary)
 	}
+
 	now := later(x.Start, x.UpstreamFirst)
 	e.stored, e.ttl = now, time.Duration(p.CacheTTL)*time.Second
 	if p.CacheControl && !p.applyCacheControl(x, e, now) {
 		return false
 	}
+
 	keep := e.ttl + max(e.staleWhileRevalidate, e.staleIfError)
 	if p.CacheControl && e.hasValidator() {
 		keep = max(keep, e.ttl+duration(p.CacheTTL))
@@ -76,6 +78,7 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 	case d.mustUnderstand && http.StatusText(e.status) == "":
 		return notStored(x, "the response has must-understand and an unknown status")
 	}
+
 	if e.ttl = duration(lifetime); d.noCache {
 		e.ttl = 0
 	}
@@ -83,6 +86,7 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 	if !e.mustRevalidate {
 		e.staleWhileRevalidate, e.staleIfError = duration(d.staleWhileRevalidate), duration(d.staleIfError)
 	}
+
 	authorized := x.Request.Header.Has("Authorization")
 	if authorized && !d.public && !d.mustRevalidate && d.sharedMaxAge == unset {
 		return notStored(x, "the request has Authorization, and the response is not public")
@@ -96,6 +100,7 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 			return notStored(x, "the response is never fresh, and is personal or has no ETag")
 		}
 	}
+
 	var delay time.Duration
 	if !x.UpstreamSent.IsZero() {
 		delay = now.Sub(x.UpstreamSent)

@@ -89,14 +89,17 @@ func (r *revalidation) Detach(x, refresh *pdk.Exchange) (finish func()) {
 	refresh.Request.Header.DelFunc(func(f *pdk.Field) bool { // the cache needs the whole response
 		return isOneOf(f.Name, "Range", "If-Range", "If-Match", "If-Unmodified-Since") || isCondition(f) && !r.conditional
 	})
+
 	late := slices.DeleteFunc(w.own.others(x), func(f pdk.Field) bool { return hasHeader(r.stale.header, f.Name) })
 	w.own.restore(&x.Response.Header, late) // as on any hit, the headers of later plugins come from the entry
 	for i, f := range w.own {
 		w.own[i] = pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)}
 	}
+
 	x.Release(r.held)
 	_ = refresh.Retain(int(r.held))       // a failure ends the refresh
 	_ = p.serveCachedResponse(x, r.stale) // the host handles an exhausted budget
+
 	return func() {
 		defer p.log(refresh)
 		if *refresh.Slot(p.slot) == nil || w.recorder == nil || refresh.Overloaded() != nil {

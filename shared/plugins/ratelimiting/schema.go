@@ -27,6 +27,7 @@ func configField() schema.Field {
 	policy := schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
 		Described("With local, each node counts by itself and allows the full limit. With cluster or redis, the nodes share the limit.")
 	policy.LenMin = new(0)
+
 	f := schema.PluginConfig(
 		limit("second"), limit("minute"), limit("hour"), limit("day"), limit("month"), limit("year"),
 		schema.OneOf("consumer", "credential", "ip", "service", "header", "path").Named("limit_by").Defaults("consumer").
@@ -49,6 +50,7 @@ func configField() schema.Field {
 			Described("Seconds between counter syncs with Redis, during which the nodes together can exceed a limit. -1 syncs on every request."),
 		counter.StatusesField(),
 	).With(schema.Public, "error_message")
+
 	f.Shorthands = schema.RedisShorthands()
 	f.Check, f.CheckName = checkConfig, "rate_limits"
 	return f

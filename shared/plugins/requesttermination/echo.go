@@ -69,6 +69,7 @@ func describeRequest(x *pdk.Exchange) map[string]any {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
+
 	unnamed, named := []string{}, map[string]string{}
 	for i, v := range x.Captures.Values {
 		if i == 0 {
@@ -79,11 +80,13 @@ func describeRequest(x *pdk.Exchange) map[string]any {
 			named[x.Captures.Names[i]] = v
 		}
 	}
+
 	out := map[string]any{
 		"scheme": r.Scheme, "host": host, "port": r.Local.Port(), "method": r.Method, "path": r.Path,
 		"headers": payload.Headers(r), "query": payload.Query(r.RawQuery),
 		"uri_captures": map[string]any{"unnamed": unnamed, "named": named},
 	}
+
 	// A body that is too large or unreadable is omitted.
 	if body, err := x.BufferBody(maxEchoBodyBytes); err == nil && x.ReserveTemporary(echoCost(x, body)) == nil {
 		out["raw_body"] = string(body)

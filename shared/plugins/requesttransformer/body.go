@@ -33,6 +33,7 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 	if slices.ContainsFunc(h.Values(nil, "Content-Type"), func(other string) bool { return other != contentType }) {
 		return fmt.Errorf("%w: conflicting Content-Type headers", payload.ErrMalformed)
 	}
+
 	kind, isJSON := payload.KindOf(contentType), payload.IsJSON(contentType)
 	if isJSON {
 		kind = payload.JSON
@@ -45,6 +46,7 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 	if kind == payload.None {
 		return nil
 	}
+
 	raw, err := payload.ReadRequest(s.Exchange, MaxBody)
 	addsFields := len(p.body.add) > 0 || len(p.body.append) > 0 && kind != payload.Multipart
 	if err != nil || len(raw) == 0 && !addsFields {
@@ -56,6 +58,7 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 	if len(raw) == 0 {
 		raw = bodyWithoutFields(kind, contentType)
 	}
+
 	switch {
 	case isJSON && p.document != nil:
 		if raw, err = p.document.apply(s, raw); err != nil {
@@ -74,6 +77,7 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 		p.dropUnlisted(body)
 		raw = body.Encode()
 	}
+
 	s.Exchange.SetBody(raw)
 	payload.RemoveEncodingHeaders(h)
 	return nil

@@ -75,6 +75,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if p.uri, err = template.ParsePath(c.Replace.URI, &scripts); err != nil {
 		return pdk.Phases{}, err
 	}
+
 	part := func(selectEntries func(s *stepConfig) []string) (e edits) {
 		e.remove = entryNames(selectEntries(&c.Remove))
 		for _, step := range []struct {
@@ -90,15 +91,18 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		}
 		return e
 	}
+
 	p.headers = part(func(s *stepConfig) []string { return s.Headers })
 	p.query = part(func(s *stepConfig) []string { return s.Querystring })
 	p.body = part(func(s *stepConfig) []string { return s.Body })
+
 	if err == nil && len(scripts) > 0 {
 		p.script, err = kit.Compile(env, "request-transformer", "template", template.LuaChunk(scripts))
 	}
 	if err != nil {
 		return pdk.Phases{}, err
 	}
+
 	p.document, err = newDocumentRules(&c, &p.body)
 	return pdk.Phases{Access: p.access}, err
 }
@@ -165,6 +169,7 @@ func (p *plugin) editHeaders(s *template.Scope) {
 	for _, name := range p.headers.remove {
 		h.Del(name)
 	}
+
 	for _, r := range p.headers.rename {
 		values := h.Values(nil, r.name)
 		if len(values) == 0 {
@@ -177,6 +182,7 @@ func (p *plugin) editHeaders(s *template.Scope) {
 			addHeader(x, newName, v)
 		}
 	}
+
 	for _, r := range p.headers.replace {
 		switch {
 		case pdk.EqualFold(r.name, "host"):
@@ -187,6 +193,7 @@ func (p *plugin) editHeaders(s *template.Scope) {
 			x.ConfiguredHeader().Set(r.name, value)
 		}
 	}
+
 	for _, a := range p.headers.add {
 		if !h.Has(a.name) && !pdk.EqualFold(a.name, "host") {
 			addHeader(x, a.name, a.value.Value(s))
@@ -221,6 +228,7 @@ func (p *plugin) editQuery(s *template.Scope) {
 		raw = rest
 		args = append(args, argument{pdk.Unescape(&x.Text, a.Name), pdk.Unescape(&x.Text, a.Value), a.HasValue})
 	}
+
 	has := func(name string) bool {
 		for i := range args {
 			if args[i].name == name {
@@ -238,9 +246,11 @@ func (p *plugin) editQuery(s *template.Scope) {
 		}
 		args = kept
 	}
+
 	for _, name := range p.query.remove {
 		del(name)
 	}
+
 	for _, r := range p.query.rename {
 		newName := r.value.Value(s)
 		if newName == r.name || !has(r.name) {
@@ -253,6 +263,7 @@ func (p *plugin) editQuery(s *template.Scope) {
 			}
 		}
 	}
+
 	for _, r := range p.query.replace {
 		if !has(r.name) {
 			continue
@@ -271,6 +282,7 @@ func (p *plugin) editQuery(s *template.Scope) {
 		}
 		args = kept
 	}
+
 	for _, a := range p.query.add {
 		if !has(a.name) {
 			args = append(args, newArgument(s, a.name, a.value))
@@ -279,6 +291,7 @@ func (p *plugin) editQuery(s *template.Scope) {
 	for _, a := range p.query.append {
 		args = append(args, newArgument(s, a.name, a.value))
 	}
+
 	var b []byte
 	for i, a := range args {
 		if i > 0 {

@@ -135,9 +135,11 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		return nil
 	}
 	defer u.Release()
+
 	h := &x.Response.Header
 	p.parseUsage(h, u)
 	cached := x.Exited() && x.Source == pdk.SourceUpstream // a hit needs quota, but consumes none
+
 	denied, used := false, false
 	for _, q := range p.quotas {
 		for _, w := range u.Windows[q.start:q.end] {
@@ -155,6 +157,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 			h.Set(q.header, counter.Decimal(x, q.remaining(u)))
 		}
 	}
+
 	h.Del(p.HeaderName)
 	if denied {
 		h.Del("Content-Length")

@@ -22,12 +22,14 @@ func configField() schema.Field {
 		periods = append(periods, schema.Field{Name: p.Name, Type: schema.Number, Gt: new(float64(0))}.
 			Described("Usage allowed per calendar "+p.Name+" (UTC)."))
 	}
+
 	limit := schema.RecordOf(periods...).AsRequired()
 	limit.Checks = []schema.EntityCheck{{AtLeastOneOf: names}}
 	limit.Check, limit.CheckName = checkLimit, "periods_order"
 	limits := schema.MapOf(schema.Field{Type: schema.String}, limit).Named("limits").AsRequired().
 		Described("Limits, by the exact name that the upstream reports. Usage under other names is not counted.")
 	limits.LenMin = new(1)
+
 	f := schema.PluginConfig(
 		schema.Field{Name: "header_name", Type: schema.String, Default: "x-kong-limit"}.
 			Described("Response header in which the upstream reports usage, as comma-separated name=value pairs."),

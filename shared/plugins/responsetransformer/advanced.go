@@ -73,6 +73,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (phases pdk.Phases, err error)
 	if err != nil {
 		return pdk.Phases{}, err
 	}
+
 	slot := env.Slot()
 	variants := map[selection]*plugin{}
 	for status := minStatus - 1; status <= maxStatus; status++ { // the first stands for all invalid ones
@@ -84,6 +85,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (phases pdk.Phases, err error)
 		if err != nil {
 			return pdk.Phases{}, err
 		}
+
 		p.slot = slot
 		p.log = env.Logger()
 		variants[selected] = p
@@ -92,6 +94,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (phases pdk.Phases, err error)
 			phases.BodyFilter = bodyFilter(slot)
 		}
 	}
+
 	if len(variants) > 1 {
 		phases.HeaderFilter = func(x *pdk.Exchange) error {
 			return variants[conditions.selectFor(x.Response.Status)].headerFilter(x)

@@ -134,6 +134,7 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 		raw = &rewindableReader{x: x, source: source}
 		source = raw
 	}
+
 	decoded, err := payload.NewDecoderFor(x, source, codings)
 	if errors.Is(err, payload.ErrCoding) {
 		return p.errIfFieldsMustBeHidden(err)
@@ -141,6 +142,7 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 	if err != nil {
 		return raw.rewind(r, err)
 	}
+
 	g, length := getBodyBuffer(x, p), r.ContentLength
 	if len(codings) > 0 {
 		length = -1
@@ -149,11 +151,13 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 		return raw.rewind(r, err)
 	}
 	raw.stop()
+
 	body := g.read.bytes
 	payload.RemoveEncodingHeaders(&r.Header)
 	if tag := r.Header.Get("ETag"); len(codings) > 0 && strings.HasPrefix(tag, `"`) {
 		r.Header.Set("ETag", x.Text.Concat("W/", tag))
 	}
+
 	if len(body) <= MaxBody {
 		// The edit also checks the body. The body filter sends the result, or repeats the edit if an
 		// earlier plugin's filter has changed the body.
@@ -161,6 +165,7 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 		*x.Slot(p.slot) = g
 		return g.edit(x, body)
 	}
+
 	r.Buffered, r.Body = nil, io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
 	x.Upstream.BufferResponse = false
 	switch {
@@ -244,6 +249,7 @@ func (p *plugin) editBody(body *payload.Payload) {
 	for _, r := range p.members.rename {
 		body.Rename(r.name, r.value)
 	}
+
 	set := func(e entry) {
 		if e.raw {
 			body.SetJSON(e.name, e.value)
@@ -251,6 +257,7 @@ func (p *plugin) editBody(body *payload.Payload) {
 			body.Set(e.name, e.value)
 		}
 	}
+
 	for _, r := range p.members.replace {
 		if body.Has(r.name) {
 			set(r)

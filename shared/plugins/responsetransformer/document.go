@@ -28,6 +28,7 @@ func newDocumentRules(c *advancedConfig, functions kit.Chain) (r *documentRules,
 	if r.allow, err = jsonedit.ParseAll(c.Allow.JSON, literal); err != nil {
 		return nil, schema.Violate("config.allow.json", err.Error())
 	}
+
 	nested := slices.ContainsFunc(r.remove, jsonedit.Path.IsNested)
 	for _, step := range []struct {
 		name   string
@@ -49,6 +50,7 @@ func newDocumentRules(c *advancedConfig, functions kit.Chain) (r *documentRules,
 			r.edits = append(r.edits, func(d *jsonedit.Document) { step.edit(d, path, encoded) })
 		}
 	}
+
 	if !nested && !r.hidesUnnamedFields() {
 		return nil, nil
 	}

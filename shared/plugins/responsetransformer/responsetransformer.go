@@ -217,12 +217,14 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	h := &x.Response.Header
 	var buf [24]pdk.Field
 	before := headerSnapshot(append(buf[:0], h.Fields()...))
+
 	for _, name := range p.headers.remove {
 		h.Del(h.ResolveName(name))
 	}
 	for _, r := range p.removedValues {
 		r.apply(h)
 	}
+
 	for _, r := range p.headers.rename {
 		if !before.has(r.name) {
 			continue
@@ -235,6 +237,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		}
 		h.Del(h.ResolveName(r.name))
 	}
+
 	for _, r := range p.headers.replace {
 		if before.has(r.name) {
 			h.Set(r.name, r.value)
@@ -248,6 +251,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	for _, a := range p.headers.append {
 		h.Add(a.name, a.value)
 	}
+
 	if p.editsBody() {
 		if err := p.prepareBody(x, before); err != nil {
 			return p.failResponse(x, err)

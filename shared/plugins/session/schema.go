@@ -23,6 +23,7 @@ func configField() schema.Field {
 	flag := func(name string, value bool, text string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Boolean, Default: value}.Described(text)
 	}
+
 	f := schema.PluginConfig(
 		schema.Field{Name: "secret", Type: schema.String, Referenceable: true, Encrypted: true}.AsOptional().
 			Described("Secret that encrypts cookies and stored sessions. Unset, each config gets a random one that is never shown. Configs with the same secret share sessions."),
@@ -74,6 +75,7 @@ func shorthands() []schema.Shorthand {
 			Expand: func(v any) (schema.Object, error) { return schema.Object{to: v}, nil },
 		}
 	}
+
 	idle := renamed("cookie_idletime", "idling_timeout", schema.Number)
 	idle.Expand = func(v any) (schema.Object, error) {
 		if v == nil {
@@ -81,6 +83,7 @@ func shorthands() []schema.Shorthand {
 		}
 		return schema.Object{"idling_timeout": v}, nil
 	}
+
 	site := renamed("cookie_samesite", "cookie_same_site", schema.String)
 	site.Expand = func(v any) (schema.Object, error) {
 		if v == "off" {
@@ -88,8 +91,10 @@ func shorthands() []schema.Shorthand {
 		}
 		return schema.Object{"cookie_same_site": v}, nil
 	}
+
 	renew := renamed("cookie_renew", "", schema.Number)
 	renew.Expand = func(any) (schema.Object, error) { return schema.Object{}, nil }
+
 	return []schema.Shorthand{
 		renamed("cookie_lifetime", "rolling_timeout", schema.Number), idle, renew,
 		renamed("cookie_discard", "stale_ttl", schema.Number), site,

@@ -143,15 +143,18 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 		return nil
 	}
+
 	if p.wantsLogout(x) {
 		return p.logout(x)
 	}
+
 	v := &requestState{state: s}
 	*x.Slot(p.slot) = v
 	if s == nil { // restore the session from the remember cookie
 		v.state = p.newSession(persistent, now)
 		v.setCookies = p.saveSession(x, v.state, "", now)
 	}
+
 	consumer := auth.Consumer(x, v.state.Consumer)
 	if consumer == nil || v.state.isRevoked(x.View) {
 		x.Host().RecordAuthFailure("the session's consumer or credential was deleted or changed", "")
@@ -162,12 +165,14 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		v.setCookies = []string{p.session.expiredCookie()}
 		return nil
 	}
+
 	if s != nil {
 		p.refreshSession(x, v, now)
 	}
 	v.state.SetHeaders(x, &x.Request.Header, p.RequestHeaders, p.session.timeouts, now)
 	auth.Succeed(x, consumer, pdk.Credential{ID: v.state.Credential, Authority: v.state.Authority, ConsumerID: consumer.ID, Key: v.state.Credential})
 	x.DistinguishCaller("session", v.state.ID) // many users may have logged in with that credential
+
 	// An earlier plugin's empty list stays, or acl would use the consumer's groups.
 	if v.state.Groups != nil || len(x.Groups) > 0 {
 		x.Groups = v.state.Groups
@@ -199,11 +204,13 @@ func (p *plugin) saveSession(x *pdk.Exchange, s *sessionData, old string, now in
 	if !p.Remember {
 		return lines
 	}
+
 	previous, _ := p.remember.load(x, p.Audience, now)
 	if previous != nil && previous.Consumer == s.Consumer && previous.Credential == s.Credential && previous.Fingerprint == s.Fingerprint &&
 		!previous.NeedsRenewal(p.remember.timeouts, now) {
 		return lines
 	}
+
 	persistent, oldPersistentID := *s, ""
 	persistent.ID, persistent.Rolled, persistent.Touched, persistent.Created = websession.NewID(), now, now, now
 	if previous != nil {
@@ -212,6 +219,7 @@ func (p *plugin) saveSession(x *pdk.Exchange, s *sessionData, old string, now in
 			persistent.Created = previous.Created
 		}
 	}
+
 	if line, err = p.remember.save(x, &persistent, oldPersistentID, now); err == nil && len(lines[0])+len(line) > maxCookies {
 		err = errCookieTooLarge
 	}
@@ -309,12 +317,14 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	if v == nil {
 		v = &requestState{}
 	}
+
 	now := x.Start.Unix()
 	if x.Consumer != nil && x.Credential != (pdk.Credential{}) {
 		id := x.Credential.ID
 		if id == "" {
 			id = x.Consumer.ID
 		}
+
 		if v.state == nil || v.state.Consumer != x.Consumer.ID || v.state.Credential != id {
 			old := ""
 			if v.state != nil {
@@ -331,6 +341,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 			}
 		}
 	}
+
 	for _, line := range v.setCookies {
 		x.Response.Header.Add("Set-Cookie", line)
 	}

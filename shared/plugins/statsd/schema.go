@@ -15,6 +15,7 @@ func configField() schema.Field {
 	consumer := schema.OneOf("consumer_id", "custom_id", "username")
 	service := schema.OneOf("service_id", "service_name", "service_host", "service_name_or_host")
 	workspace := schema.OneOf("workspace_id", "workspace_name")
+
 	metric := schema.RecordOf(
 		schema.OneOf("kong_latency", "latency", "request_count", "request_per_user", "request_size", "response_size", "status_count",
 			"status_count_per_user", "unique_users", "upstream_latency", "status_count_per_workspace", "status_count_per_user_per_route",
@@ -30,6 +31,7 @@ func configField() schema.Field {
 	metric.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
 		If: "stat_type", IfMatch: schema.Field{OneOf: []any{"counter", "gauge"}}, Then: "sample_rate", ThenMatch: schema.Field{Required: true},
 	}}}
+
 	defaultMetric := func(name, kind string) any {
 		o := schema.Object{"name": name, "stat_type": kind}
 		if kind == "counter" || kind == "gauge" {
@@ -37,6 +39,7 @@ func configField() schema.Field {
 		}
 		return o
 	}
+
 	return schema.PluginConfig(slices.Concat(
 		[]schema.Field{
 			schema.Host().Named("host").Defaults("localhost").Described("Host name or address of the server."),

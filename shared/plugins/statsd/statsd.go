@@ -74,11 +74,13 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if env.Validating() {
 		return pdk.Phases{}, nil
 	}
+
 	c.Queue = c.Apply(c.Queue)
 	hostname, err := os.Hostname()
 	if err != nil {
 		hostname = "unknown"
 	}
+
 	p := &plugin{config: c, prefix: statsdtext.Prefix.Clean(c.Prefix), node: strings.ReplaceAll(hostname, ".", "_")}
 	if p.prefix == "" {
 		p.prefix = "kong"
@@ -86,6 +88,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.HostnameInPrefix && c.TagStyle == "" {
 		p.prefix += ".node." + statsdtext.Name.Clean(p.node)
 	}
+
 	for i := range p.Metrics {
 		if m := &p.Metrics[i]; m.SampleRate > 0 && m.SampleRate != 1 {
 			m.rate = "|@" + strconv.FormatFloat(m.SampleRate, 'g', 14, 64)
@@ -97,6 +100,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		high, _ := strconv.Atoi(to)
 		p.ranges = append(p.ranges, [2]int{low, high})
 	}
+
 	key, err := pdk.SharedKey([]any{env.PluginID(), c.Host, c.Port, c.UseTCP, c.UDPPacketSize, c.Queue})
 	if err != nil {
 		return pdk.Phases{}, err
@@ -197,11 +201,13 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 	if value < 0 {
 		return b
 	}
+
 	b = append(append(b, p.prefix...), '.')
 	if p.TagStyle == "" {
 		b = append(p.appendScope(b, x, m), '.')
 	}
 	b = append(b, name...)
+
 	tagged := p.TagStyle != "" && p.serviceOf(x, m) != ""
 	if tagged {
 		switch p.TagStyle {
@@ -213,6 +219,7 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 			b = append(p.appendTags(append(b, '['), x, m, '='), ']')
 		}
 	}
+
 	b = strconv.AppendInt(append(b, ':'), value, 10)
 	b = append(append(append(b, '|'), typeCode(m.StatType)...), m.rate...)
 	if tagged && p.TagStyle == "dogstatsd" {
@@ -233,6 +240,7 @@ func (p *plugin) appendCount(b []byte, x *pdk.Exchange, m *metric) []byte {
 	default:
 		return b
 	}
+
 	from := len(b)
 	b = append(append(b, p.prefix...), '.')
 	status := int64(x.Response.Status)

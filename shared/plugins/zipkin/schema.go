@@ -15,6 +15,7 @@ func configField() schema.Field {
 	text := func(name, description string) schema.Field {
 		return schema.Field{Name: name, Type: schema.String}.Described(description)
 	}
+
 	static := schema.ArrayOf(schema.RecordOf(
 		schema.Field{Name: "name", Type: schema.String, Required: true, NotOneOf: []any{
 			"error", "http.method", "http.path", "http.status_code", "kong.balancer.state", "kong.balancer.try", "kong.consumer",
@@ -23,6 +24,7 @@ func configField() schema.Field {
 		text("value", "Value of the tag.").AsRequired(),
 	)).Named("static_tags").Described("Tags added to every request span.")
 	static.Check, static.CheckName = checkDistinctTags, "static_tags"
+
 	formats := []string{"b3", "b3-single", "w3c", "jaeger", "ot", "aws", "datadog", "gcp"}
 	header := schema.HeaderType("zipkin").AsRequired()
 	header.OneOf = schema.OneOf(append([]string{"preserve", "ignore"}, formats...)...).OneOf
@@ -32,6 +34,7 @@ func configField() schema.Field {
 		Message:          "zipkin: config.default_header_type is deprecated, please use config.propagation.default_format instead",
 		RemovalInVersion: "4.0", OldDefault: "b3",
 	}
+
 	return schema.PluginConfig(
 		text("local_service_name", "Service name of the gateway in spans.").Defaults("kong").AsRequired(),
 		schema.URL().Named("http_endpoint").Described("URL to send spans to, such as http://zipkin:9411/api/v2/spans. Unset sends none."),

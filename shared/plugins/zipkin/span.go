@@ -99,12 +99,14 @@ func (p *plugin) addPhaseTimings(x *pdk.Exchange, t *trace, proxy, request *span
 	if accessed.Before(began) {
 		accessed = began // without a route there was no access phase
 	}
+
 	tag := func(name string, from, to time.Time) {
 		if !from.IsZero() {
 			t.tags.set(name, x.Text.Int(max(0, to.Sub(from).Milliseconds())))
 		}
 	}
 	annotated := p.PhaseDurationFlavor == "annotations"
+
 	if x.Request.IsStream() {
 		if annotated {
 			proxy.annotations = [6]annotation{{"kps", began}, {"kpf", accessed}}
@@ -113,6 +115,7 @@ func (p *plugin) addPhaseTimings(x *pdk.Exchange, t *trace, proxy, request *span
 		}
 		return
 	}
+
 	filtered := x.HeaderDone
 	if filtered.IsZero() {
 		filtered = x.Done // the response had no body
@@ -151,12 +154,14 @@ func (p *plugin) addRequestTags(x *pdk.Exchange, t *trace) {
 		t.tags.set("http.path", q.Path)
 		t.tags.set("http.protocol", strings.TrimSuffix(q.Protocol(), ".0"))
 	}
+
 	for i := range p.StaticTags {
 		t.tags.set(p.StaticTags[i].Name, p.StaticTags[i].Value)
 	}
 	if bad := t.tags.addClientTags(t.lines); bad > 0 && p.env.Logger().IsDebug() {
 		p.env.Logger().Debug("client tags are invalid or too many", "request_id", strings.Clone(x.ID), "header", p.TagsHeader, "tags", bad)
 	}
+
 	if p.PhaseDurationFlavor == "tags" && !stream {
 		t.tags.set("kong.rewrite.duration_ms", x.Text.Int(max(0, t.proxyStart(x).Sub(x.Start).Milliseconds())))
 	}

@@ -42,6 +42,7 @@ func (s *Server) serveMsgpack(c net.Conn) {
 		}
 		phases.Wait()
 	}()
+
 	r, w := msgp.NewReader(c), msgp.NewWriter(c)
 	for {
 		v, err := r.ReadIntf()
@@ -49,6 +50,7 @@ func (s *Server) serveMsgpack(c net.Conn) {
 		if err != nil || len(message) != 4 {
 			return
 		}
+
 		args, _ := message[3].([]any)
 		in, _ := args[0].(map[string]any)
 		var response map[string]any
@@ -59,6 +61,7 @@ func (s *Server) serveMsgpack(c net.Conn) {
 				delete(events, id)
 			}
 		}
+
 		err = nil
 		switch message[2] {
 		case "plugin.StartInstance":
@@ -75,6 +78,7 @@ func (s *Server) serveMsgpack(c net.Conn) {
 			if config, err = s.instance(id); err != nil {
 				break
 			}
+
 			phase, _ := in["EventName"].(string)
 			k := &msgpackKong{calls: make(chan any, 8), results: make(chan result, 8)}
 			event := int64(len(events) + 1)
@@ -99,6 +103,7 @@ func (s *Server) serveMsgpack(c net.Conn) {
 			}
 			next(id, k)
 		}
+
 		var errValue any
 		if err != nil {
 			errValue, response = err.Error(), nil

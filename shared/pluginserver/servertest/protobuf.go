@@ -74,6 +74,7 @@ func (s *Server) serveProtobuf(c net.Conn) {
 		if err != nil {
 			return
 		}
+
 		numbers, calls := parseFields(b)
 		response := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), uint64(numbers[1]))
 		switch {
@@ -101,6 +102,7 @@ func (s *Server) serveProtobuf(c net.Conn) {
 		default:
 			return
 		}
+
 		if writeFrame(c, response) != nil {
 			return
 		}

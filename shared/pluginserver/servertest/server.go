@@ -60,16 +60,19 @@ func (s *Server) Serve(l net.Listener, protocol string) {
 	s.mu.Lock()
 	s.instances, s.conns = map[int64]map[string]any{}, map[net.Conn]struct{}{}
 	s.mu.Unlock()
+
 	var work sync.WaitGroup
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			break
 		}
+
 		s.mu.Lock()
 		s.conns[c] = struct{}{}
 		s.accepted++
 		s.mu.Unlock()
+
 		work.Go(func() {
 			if protocol == "ProtoBuf:1" {
 				s.serveProtobuf(c)
@@ -82,6 +85,7 @@ func (s *Server) Serve(l net.Listener, protocol string) {
 			s.mu.Unlock()
 		})
 	}
+
 	s.mu.Lock()
 	for c := range s.conns {
 		_ = c.Close() // as if the process had exited

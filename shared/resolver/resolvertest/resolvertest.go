@@ -146,6 +146,7 @@ func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 	s.mu.Lock()
 	name, kind := strings.ToLower(q.Question[0].Name), dns.TypeToString[q.Question[0].Qtype]
 	s.queries[name+" "+kind+" "+network]++
+
 	m := new(dns.Msg)
 	m.SetReply(q)
 	m.Answer = slices.Clone(s.records[name+" "+kind])
@@ -157,6 +158,7 @@ func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 			}
 		}
 	}
+
 	known := false
 	for k := range s.records {
 		known = known || strings.HasPrefix(k, name+" ")
@@ -172,6 +174,7 @@ func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 	}
 	silent, broken, hold := s.faults.Silent || m.Rcode == Drop, s.faults.Broken, s.faults.Hold
 	s.mu.Unlock()
+
 	if hold != nil {
 		<-hold
 	}
@@ -188,6 +191,7 @@ func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 		_, _ = w.Write([]byte{1, 2, 3})
 		return
 	}
+
 	if network == "udp" && broken != "oversize" {
 		size := dns.MinMsgSize
 		if e := q.IsEdns0(); e != nil {

@@ -161,6 +161,7 @@ func (c *compiler) parseItem() error {
 			return err
 		}
 	}
+
 	set, err := c.parseClass()
 	if err != nil {
 		return err
@@ -239,6 +240,7 @@ func (c *compiler) parseBracketSet(set *[4]uint64) error {
 	if negate {
 		c.pos++
 	}
+
 	for first := true; ; first = false {
 		if c.pos >= len(c.src) {
 			return errMissingBracket
@@ -294,6 +296,7 @@ func classPredicate(class byte) func(byte) bool {
 	upper := func(c byte) bool { return c >= 'A' && c <= 'Z' }
 	digit := func(c byte) bool { return c >= '0' && c <= '9' }
 	graph := func(c byte) bool { return c > ' ' && c < 0x7f }
+
 	switch class {
 	case 'a':
 		return func(c byte) bool { return lower(c) || upper(c) }

@@ -17,6 +17,7 @@ func (m *matcher) match(si, i int) int {
 		if m.steps--; m.steps <= 0 {
 			return -1
 		}
+
 		it := &items[i]
 		switch it.kind {
 		case openGroup:
@@ -88,6 +89,7 @@ func (m *matcher) matchRepetition(si, i int) int {
 			si++
 		}
 	}
+
 	low, high := si, len(m.s)
 	switch it.quant {
 	case '+':
@@ -100,6 +102,7 @@ func (m *matcher) matchRepetition(si, i int) int {
 		n++
 	}
 	m.steps -= n - si
+
 	for ; n >= low; n-- {
 		if e := m.match(n, i+1); e >= 0 {
 			return e

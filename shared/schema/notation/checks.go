@@ -25,6 +25,7 @@ func (r *schemaParser) parseCheck(path, name string, v any) (c schema.EntityChec
 		m, _ := o[key].(schema.Object)
 		return r.parseAttributes(path+"."+key, m)
 	}
+
 	switch name {
 	case "at_least_one_of":
 		c.AtLeastOneOf = r.parseStringList(path, v)

@@ -31,11 +31,13 @@ func Read(name string, o schema.Object) (s *schema.Schema, err error) {
 			r.fail("schema."+key, "this part of a schema cannot be expressed in JSON")
 		}
 	}
+
 	adaptEntityChecks(s.Fields, s.Checks)
 	if len(r.problems) > 0 {
 		slices.Sort(r.problems)
 		return nil, errors.New(strings.Join(r.problems, "; "))
 	}
+
 	// Compile panics on an inconsistent schema. This one comes from a user, so return an error instead.
 	defer func() {
 		if p := recover(); p != nil {
@@ -91,6 +93,7 @@ func (r *schemaParser) parseField(path string, v any) schema.Field {
 		r.fail(path, "expected an object")
 		return schema.Field{}
 	}
+
 	f := r.parseAttributes(path, o)
 	if o["entity_checks"] != nil {
 		adaptEntityChecks(f.Fields, f.Checks)
@@ -101,6 +104,7 @@ func (r *schemaParser) parseField(path string, v any) schema.Field {
 	if o["default"] != nil {
 		f.Default = restoreEmptyLists(&f, f.Default)
 	}
+
 	if _, ok := o[Typedef].(schema.Field); ok {
 		return f
 	}
@@ -124,6 +128,7 @@ func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.F
 	if o["referenceable"] == true {
 		f.Visibility = schema.Secret // whatever its typedef says: a webhook's URL has the secret in its path
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(o)) {
 		v, at := o[key], path+"."+key
 		switch key {

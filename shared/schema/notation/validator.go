@@ -55,6 +55,7 @@ func (c luaChange) applyTo(f *schema.Field, v any) any {
 	if f == nil {
 		f = &schema.Field{}
 	}
+
 	switch after := c.after.(type) {
 	case []any:
 		before, _ := c.before.([]any)

@@ -43,6 +43,7 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 			required = append(required, f.Name)
 		}
 	}
+
 	alternatives := []any{}
 	for i := range shorthandFields {
 		s := &shorthandFields[i]
@@ -58,6 +59,7 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 			alternatives = append(alternatives, schema.Object{"required": []any{s.Field.Name}})
 		}
 	}
+
 	out := schema.Object{"type": "object", "properties": properties, "additionalProperties": false}
 	if required != nil {
 		sort.Slice(required, func(i, j int) bool { return required[i].(string) < required[j].(string) })
@@ -68,6 +70,7 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 		delete(out, "required")
 		out["anyOf"] = append([]any{schema.Object{"required": required}}, alternatives...)
 	}
+
 	if len(rules) > 0 && form != Answer {
 		out["x-entity-checks"] = renderChecks(rules)
 	}
@@ -158,6 +161,7 @@ func stringSchema(f *schema.Field) schema.Object {
 	if f.LenMax != nil {
 		o["maxLength"] = *f.LenMax
 	}
+
 	addEnum(f, o)
 	if f.UUID {
 		o["format"] = "uuid"
@@ -170,6 +174,7 @@ func stringSchema(f *schema.Field) schema.Object {
 	} else if len(all) > 1 {
 		o["allOf"] = all
 	}
+
 	if !f.Referenceable {
 		return o
 	}

@@ -63,6 +63,7 @@ func (t *translator) translateItem() bool {
 	default:
 		t.out.WriteString(quoteRegex(string(c)))
 	}
+
 	if t.pos == len(t.in) {
 		return true
 	}
@@ -82,6 +83,7 @@ func (t *translator) translateClass(inSet bool) bool {
 	if t.pos == len(t.in) {
 		return false
 	}
+
 	c := t.in[t.pos]
 	t.pos++
 	lower := c | 0x20

@@ -50,6 +50,7 @@ func renderAttributes(f *schema.Field) schema.Object {
 			o[name] = value
 		}
 	}
+
 	text("type", string(f.Type))
 	text("description", f.Description)
 	flag("required", f.Required)
@@ -62,6 +63,7 @@ func renderAttributes(f *schema.Field) schema.Object {
 	case f.Default != nil:
 		o["default"] = f.Default
 	}
+
 	flag("auto", f.Auto)
 	flag("uuid", f.UUID)
 	flag("timestamp", f.Timestamp)
@@ -79,6 +81,7 @@ func renderAttributes(f *schema.Field) schema.Object {
 	flag("transient", f.Transient)
 	flag("indexed", f.Indexed)
 	flag("unsupported", f.Unsupported)
+
 	// Show unsupported_values only if one_of lists one of them. Otherwise the output would differ from
 	// Kong 3.9's for fields that it already has.
 	listed := f.OneOf
@@ -88,6 +91,7 @@ func renderAttributes(f *schema.Field) schema.Object {
 	if slices.ContainsFunc(f.UnsupportedValues, func(v any) bool { return slices.Contains(listed, v) }) {
 		o["unsupported_values"] = f.UnsupportedValues
 	}
+
 	addConstraints(f, o)
 	if f.Elements != nil {
 		o["elements"] = renderField(f.Elements)
@@ -121,6 +125,7 @@ func addConstraints(f *schema.Field, o schema.Object) {
 	if f.Gt != nil {
 		o["gt"] = *f.Gt
 	}
+
 	for name, n := range map[string]*int{"len_eq": f.LenEq, "len_min": f.LenMin, "len_max": f.LenMax} {
 		if n != nil {
 			o[name] = *n
@@ -133,6 +138,7 @@ func addConstraints(f *schema.Field, o schema.Object) {
 			o[name] = s
 		}
 	}
+
 	if f.MatchAll != nil {
 		o["match_all"] = renderPatterns(f.MatchAll)
 	}
@@ -146,6 +152,7 @@ func addConstraints(f *schema.Field, o schema.Object) {
 		}
 		o["match_any"] = anyOf
 	}
+
 	if f.Eq != nil {
 		o["eq"] = *f.Eq
 	}
@@ -238,6 +245,7 @@ func renderCheck(c *schema.EntityCheck) schema.Object {
 			return schema.Object{name: toAnySlice(names)}
 		}
 	}
+
 	switch {
 	case c.Conditional != nil:
 		o := schema.Object{
@@ -251,6 +259,7 @@ func renderCheck(c *schema.EntityCheck) schema.Object {
 	case c.ConditionalAtLeastOneOf != nil:
 		return schema.Object{"conditional_at_least_one_of": renderConditionalAtLeastOneOf(c.ConditionalAtLeastOneOf)}
 	}
+
 	o := schema.Object{"field_sources": toAnySlice(c.Fields)}
 	if c.RunWithMissing {
 		o["run_with_missing_fields"] = true

@@ -26,6 +26,7 @@ func AsRecorded(t testing.TB, s *schema.Schema, file string, extras ...string) {
 	if err := json.Unmarshal(data, &want); err != nil {
 		t.Fatal(err)
 	}
+
 	rendered, err := schema.EncodeJSON(render.Schema(s))
 	if err != nil {
 		t.Fatal(err)
@@ -34,6 +35,7 @@ func AsRecorded(t testing.TB, s *schema.Schema, file string, extras ...string) {
 	if err := json.Unmarshal(rendered, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	var own []string
 	for i := range s.Fields {
 		if s.Fields[i].Extra {
@@ -43,6 +45,7 @@ func AsRecorded(t testing.TB, s *schema.Schema, file string, extras ...string) {
 	if diff := cmp.Diff(extras, own); diff != "" {
 		t.Errorf("schema %s has other fields beyond Kong's than listed (-listed +schema):\n%s", s.Name, diff)
 	}
+
 	stripDescriptions(got, false)
 	stripDescriptions(want, false)
 	updateBodySize(want)

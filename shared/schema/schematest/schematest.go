@@ -94,6 +94,7 @@ func checkType(t testing.TB, where, name string, f *schema.Field, typ reflect.Ty
 	if typ.Kind() == reflect.Slice && typ.Elem().Kind() == reflect.Uint8 && typ.Name() != "" {
 		return // json.RawMessage and the like
 	}
+
 	kind := typ.Kind()
 	bad := false
 	switch f.Type {
@@ -129,6 +130,7 @@ func checkType(t testing.TB, where, name string, f *schema.Field, typ reflect.Ty
 	default:
 		bad = kind != reflect.Interface
 	}
+
 	if bad {
 		t.Errorf("%s: field %s is of type %s, which a Go %s cannot hold", where, name, f.Type, typ)
 	}

@@ -136,11 +136,13 @@ func (f *Files) ClusterIdentity(checkNames bool) (*tlsutil.Identity, error) {
 	if len(pairs) == 0 {
 		return nil, errors.New("cluster_cert: must be set")
 	}
+
 	mode, _ := f.settings.ClusterMTLS()
 	id := &tlsutil.Identity{Mode: tlsutil.Mode(mode), Certificate: pairs[0]}
 	if id.Mode == tlsutil.Shared {
 		return id, nil
 	}
+
 	f.report("cluster_cert", chain...)
 	cas, err := f.readCAs("cluster_ca_cert")
 	if err != nil {
@@ -152,6 +154,7 @@ func (f *Files) ClusterIdentity(checkNames bool) (*tlsutil.Identity, error) {
 		cas = issuers
 	}
 	f.reportBundle("cluster_ca_cert", cas)
+
 	if id.Authorities == nil && f.settings.Plane() == settings.ControlPlane {
 		return nil, errors.New("cluster_ca_cert: must be set when cluster_mtls is pki")
 	}
@@ -160,6 +163,7 @@ func (f *Files) ClusterIdentity(checkNames bool) (*tlsutil.Identity, error) {
 			return nil, err
 		}
 	}
+
 	if checkNames {
 		if err := id.AllowCommonNames(f.settings.List("cluster_allowed_common_names")); err != nil {
 			return nil, fmt.Errorf("cluster_cert: %w", err)

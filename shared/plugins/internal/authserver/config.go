@@ -61,6 +61,7 @@ func (c *Config) validate() error {
 			return schema.Violate("config.upstream_headers", "cannot contain "+name)
 		}
 	}
+
 	u, err := url.Parse(c.URL)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":

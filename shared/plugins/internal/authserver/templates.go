@@ -58,12 +58,14 @@ func (p *Client) setTemplateHeaders(x *pdk.Exchange, request original, header ht
 		case name == "uri": // a policy on /admin/ must see /admin%2Fx
 			value = urlpath.Decode(request.path)
 		}
+
 		size += len(value)
 		if size > maxTemplateBytes {
 			return ""
 		}
 		return value
 	}
+
 	for name, template := range p.HeaderTemplates {
 		value := strings.TrimSpace(os.Expand(template, lookup)) // a copy, which may outlive the exchange
 		if size > maxTemplateBytes || !httpguts.ValidHeaderFieldValue(value) {

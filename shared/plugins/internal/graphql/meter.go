@@ -188,6 +188,7 @@ func (m *Meter) refreshIfDue(x *pdk.Exchange, s *cachedSchema, callerHash uint64
 func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, old *typeSystem, callerHash uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, introspectionTimeout)
 	defer cancel()
+
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
@@ -197,6 +198,7 @@ func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, o
 	if s.types.Load() != old {
 		return nil
 	}
+
 	var header pdk.Header
 	hash := callerHash
 	for _, f := range x.Request.Header.Fields() {
@@ -205,10 +207,12 @@ func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, o
 			hash += maphash.Comparable(callerSeed, [2]string{f.Name, f.Value})
 		}
 	}
+
 	last := &s.attempts[hash%uint64(len(s.attempts))]
 	if last.answers(hash) {
 		return last.err
 	}
+
 	types, err := introspect(ctx, x, &header, introspection)
 	if err != nil && ctx.Err() == nil && !isDenial(err) { // older servers cannot deprecate arguments
 		types, err = introspect(ctx, x, &header, strings.Replace(introspection, allArguments, "args", 1))
@@ -218,6 +222,7 @@ func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, o
 		m.recordFailure(x, s, err)
 		return err
 	}
+
 	if old != nil {
 		types.inherit(old)
 	}

@@ -96,6 +96,7 @@ func (m *Meter) readBatch(x *pdk.Exchange) ([]any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	inURL, err := readURL(x)
 	name, named := inURL["operationName"].(string)
 	onlyNamed := named && len(inURL) == 1 && media == JSONType
@@ -115,6 +116,7 @@ func (m *Meter) readBatch(x *pdk.Exchange) ([]any, error) {
 	case media != JSONType:
 		return nil, errors.New("expected application/json, application/graphql or an upload")
 	}
+
 	v, err := DecodeJSON(x, body)
 	if err != nil {
 		return nil, err
@@ -122,6 +124,7 @@ func (m *Meter) readBatch(x *pdk.Exchange) ([]any, error) {
 	if o, _ := v.(schema.Object); named && o["operationName"] != name {
 		return nil, errors.New("the URL's operationName differs from the body's")
 	}
+
 	batch, err := asBatch(v)
 	if err != nil {
 		return nil, err
@@ -216,6 +219,7 @@ func readOperation(x *pdk.Exchange, v any) (*Operation, error) {
 			return nil, errors.New("expected only the strings query and operationName, and the objects variables and extensions")
 		}
 	}
+
 	query := schema.GetString(o, "query")
 	hash := schema.GetString(o, "extensions.persistedQuery.sha256Hash")
 	if query == "" && hash != "" {
@@ -224,12 +228,14 @@ func readOperation(x *pdk.Exchange, v any) (*Operation, error) {
 	if query == "" {
 		return nil, errors.New("the request has no GraphQL query")
 	}
+
 	if err := x.ReserveTemporary(parseMemory(query)); err != nil {
 		return nil, err
 	}
 	if hash != "" && hash != fmt.Sprintf("%x", sha256.Sum256([]byte(query))) {
 		return nil, errors.New("the persisted query's hash does not match the query")
 	}
+
 	op, err := Parse(query, schema.GetString(o, "operationName"))
 	if err != nil {
 		return nil, err

@@ -37,9 +37,11 @@ func readUpload(x *pdk.Exchange, body []byte) ([]any, error) {
 	if match == nil {
 		return nil, errors.New("expected a boundary without spaces or escapes")
 	}
+
 	boundary := strings.Trim(match[1], `"`)
 	delimiter := []byte("--" + boundary)
 	parts := multipart.NewReader(bytes.NewReader(body), boundary)
+
 	operations, err := readJSONPart(x, parts, "operations")
 	if err != nil {
 		return nil, err
@@ -52,11 +54,13 @@ func readUpload(x *pdk.Exchange, body []byte) ([]any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Another parser must not find a part in a file, or after the end.
 	endsThere := bytes.HasSuffix(bytes.TrimSpace(body), []byte(string(delimiter)+"--"))
 	if !bytes.HasPrefix(body, delimiter) || !endsThere || bytes.Count(body, delimiter) != files+3 {
 		return nil, errUpload
 	}
+
 	batch, err := asBatch(operations)
 	if err != nil {
 		return nil, err

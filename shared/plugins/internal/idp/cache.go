@@ -70,14 +70,17 @@ func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load f
 	if now < old.Until {
 		return old.Value, old.err
 	}
+
 	hops := ""
 	if !l.SingleUse {
 		hops = relay.OriginOf(x).SharingKey()
 	}
+
 	result, err, _ := c.loads.Do(strconv.FormatUint(uint64(l.Scope), 36)+" "+hops+" "+l.Key, func() (any, error) {
 		if e, _ := c.entries.Get(l.Scope, l.Key); e.Value != nil && now < e.Until && trusted(e.Value) {
 			return e.Value, nil // another load has just finished
 		}
+
 		e, err := load()
 		outage := errors.Is(err, ErrUnavailable)
 		switch {
@@ -96,6 +99,7 @@ func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load f
 		}
 		return e.Value, err
 	})
+
 	value, _ := result.(*V)
 	return value, err
 }

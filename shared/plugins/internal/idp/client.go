@@ -58,6 +58,7 @@ func (c *Client) Assertion(method, audience string, now time.Time) (string, erro
 			algorithm = "RS256"
 		}
 	}
+
 	options := new(jose.SignerOptions).WithType("JWT")
 	// Entra ID finds the key by its certificate's thumbprint.
 	for name, sum := range map[jose.HeaderKey][]byte{"x5t": key.CertificateThumbprintSHA1, "x5t#S256": key.CertificateThumbprintSHA256} {
@@ -65,12 +66,14 @@ func (c *Client) Assertion(method, audience string, now time.Time) (string, erro
 			options.WithHeader(name, base64.RawURLEncoding.EncodeToString(sum))
 		}
 	}
+
 	algorithm = cmp.Or(c.Algorithm, key.Algorithm, algorithm)
 	key.Key = JOSEKey(key.Key)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(algorithm), Key: key}, options)
 	if err != nil {
 		return "", fmt.Errorf("sign with %s: %w", algorithm, err)
 	}
+
 	return jwt.Signed(signer).Claims(jwt.Claims{
 		Issuer: c.ID, Subject: c.ID, Audience: jwt.Audience{audience}, ID: rand.Text(),
 		IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(time.Minute)),

@@ -52,6 +52,7 @@ func (d *document[T]) startFetch(now time.Time, force bool) <-chan struct{} {
 	c := &d.provider.config
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	old := d.value.Load()
 	switch {
 	case d.inFlight != nil:
@@ -63,15 +64,18 @@ func (d *document[T]) startFetch(now time.Time, force bool) <-chan struct{} {
 	case now.UnixNano() < d.due.Load():
 		return nil
 	}
+
 	schedule := func(after time.Duration) { d.due.Store(now.Add(max(after, minFetchInterval)).UnixNano()) }
 	schedule(Seconds(c.CacheTTL))
 	d.inFlight = make(chan struct{})
+
 	d.provider.fetches.Go(func() {
 		began := time.Now()
 		v, err := d.fetch(now, old)
 		if err != nil {
 			d.provider.log.Warn("cannot fetch provider metadata or keys", "issuer", d.provider.Issuer, "cached", old != nil, "error", err)
 		}
+
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if pause := retry.PauseAfter(err); pause > 0 {
@@ -85,6 +89,7 @@ func (d *document[T]) startFetch(now time.Time, force bool) <-chan struct{} {
 		default:
 			schedule(time.Since(began) + Seconds(c.RediscoveryLifetime))
 		}
+
 		close(d.inFlight)
 		d.inFlight, d.err = nil, err
 	})

@@ -64,6 +64,7 @@ func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Ke
 	if old != nil {
 		before = *old
 	}
+
 	primary := address == p.config.JWKSEndpoint
 	if address == "" {
 		m, err := p.Metadata(now)
@@ -76,6 +77,7 @@ func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Ke
 	} else if !strings.Contains(address, "://") {
 		address = "https://" + address
 	}
+
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
@@ -85,6 +87,7 @@ func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Ke
 	if set.Keys == nil {
 		return nil, Unavailable("fetch JWKS", errors.New(`the document has no "keys"`))
 	}
+
 	for _, raw := range set.Keys {
 		k := &Key{JSON: raw}
 		if i := slices.IndexFunc(before, func(k *Key) bool { return bytes.Equal(k.JSON, raw) }); i >= 0 {
@@ -93,6 +96,7 @@ func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Ke
 			keys = append(keys, k) // RFC 7517, section 5: keys that are not understood are skipped
 		}
 	}
+
 	for _, k := range before {
 		k.retired.Store(!slices.Contains(keys, k))
 	}
@@ -162,6 +166,7 @@ func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
 		}
 		return nil, nil
 	}
+
 	tried := make([]*[]*Key, len(p.keySets))
 	for i, set := range p.keySets {
 		tried[i] = set.cached(now)
@@ -169,6 +174,7 @@ func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
 			return k, nil
 		}
 	}
+
 	// The provider may have added a key, so refetch the key sets. Force the refetch only for an unknown
 	// key ID, because forced refetches are rate-limited and bad signatures must not use them up.
 	unknown := !slices.ContainsFunc(tried, t.keyIDIn)
@@ -184,6 +190,7 @@ func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
 			results <- result{keys, err}
 		})
 	}
+
 	var outage error
 	var published []*Key
 	for range p.keySets {
@@ -200,6 +207,7 @@ func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
 			return k, nil
 		}
 	}
+
 	if outage != nil && len(published) == 0 {
 		return nil, outage
 	}

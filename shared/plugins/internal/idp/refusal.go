@@ -44,6 +44,7 @@ func (c *Call) statusError(endpoint string, response *relay.Response) error {
 	// The texts are cut, because a paused call keeps its error.
 	member := func(name string) string { return fmt.Sprintf("%.300s", gjson.GetBytes(response.Body, name).Str) }
 	r := &Refusal{Status: status, Code: member("error"), description: member("error_description")}
+
 	hasHeader := c.Client.Authorization != ""
 	switch {
 	case c.FromCaller || (c.Client.ID == "" && !hasHeader) || endpoint == userInfoEndpoint:
@@ -55,6 +56,7 @@ func (c *Call) statusError(endpoint string, response *relay.Response) error {
 		// For a wrong secret, Keycloak sends unauthorized_client, and Auth0 access_denied with status 401.
 		r.OfClient = r.Code == "invalid_client" || r.Code == "unauthorized_client" || r.Code == "access_denied" && status == http.StatusUnauthorized
 	}
+
 	input := retry.CallerCredential
 	if c.own || r.OfClient {
 		input = retry.NoInput
@@ -64,6 +66,7 @@ func (c *Call) statusError(endpoint string, response *relay.Response) error {
 	if input == retry.CallerCredential && failure.Class == retry.Misconfigured && r.blamesCredential(endpoint) {
 		failure.Class = retry.Rejected
 	}
+
 	if failure.Class.IsOutage() {
 		return Unavailable(endpoint, failure)
 	}

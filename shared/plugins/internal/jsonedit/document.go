@@ -149,6 +149,7 @@ func (d *Document) update(value []byte, path Path, fn func(old []byte) []byte) [
 		d.grow(max(len(result)-len(value), 0))
 		return result
 	}
+
 	first := path[0]
 	found := false
 	if value != nil {
@@ -166,6 +167,7 @@ func (d *Document) update(value []byte, path Path, fn func(old []byte) []byte) [
 	if found || first.isElement() {
 		return value
 	}
+
 	child := d.update(nil, path[1:], fn)
 	if child == nil {
 		return value
@@ -173,6 +175,7 @@ func (d *Document) update(value []byte, path Path, fn func(old []byte) []byte) [
 	if value == nil {
 		value = []byte("{}")
 	}
+
 	name := pdk.AppendQuoted(nil, first.name)
 	d.grow(len(name) + len("{:}"))
 	return appendChild(value, name, child)

@@ -37,6 +37,7 @@ func newSchema(name string) *schema.Schema {
 	phases := []string{"certificate", "rewrite", "access", "header_filter", "body_filter", "log"}
 	fields := make([]schema.Field, len(phases))
 	paths := make([]string, len(phases))
+
 	for i, phase := range phases {
 		element := schema.Field{Type: schema.String, NotRequired: true, Check: func(v any) error {
 			source, ok := v.(string)
@@ -48,6 +49,7 @@ func newSchema(name string) *schema.Schema {
 			}
 			return nil
 		}}
+
 		fields[i] = schema.Field{
 			Name:     phase,
 			Type:     schema.Array,
@@ -60,9 +62,11 @@ func newSchema(name string) *schema.Schema {
 		}
 		paths[i] = "config." + phase
 	}
+
 	for _, phase := range []string{"ws_handshake", "ws_client_frame", "ws_upstream_frame", "ws_close"} {
 		fields = append(fields, schema.ArrayOf(schema.Field{Type: schema.String}).Named(phase).AsUnsupported().AsExtra())
 	}
+
 	return &schema.Schema{
 		Name:      name,
 		Slow:      schema.Always, // compiling Lua takes about a millisecond per few lines
@@ -111,10 +115,12 @@ func build(env pdk.Env, name string, priority int, c config) (phases pdk.Phases,
 		}
 		return functions
 	}
+
 	phases.Certificate = phaseHandler(compile("certificate", c.Certificate), kit.Certificate)
 	phases.Rewrite = phaseHandler(compile("rewrite", c.Rewrite), kit.Rewrite)
 	phases.Access = phaseHandler(compile("access", c.Access), kit.Access)
 	phases.HeaderFilter = phaseHandler(compile("header_filter", c.HeaderFilter), kit.HeaderFilter)
+
 	if functions := compile("body_filter", c.BodyFilter); len(functions) > 0 {
 		slot := env.Slot()
 		phases.BodyFilter = func(x *pdk.Exchange, chunk []byte, last bool) ([]byte, error) {
@@ -122,6 +128,7 @@ func build(env pdk.Env, name string, priority int, c config) (phases pdk.Phases,
 		}
 	}
 	phases.SkipsCacheHits = kit.SkipsCacheHits(priority, strings.Join(slices.Concat(c.HeaderFilter, c.BodyFilter), "\n"))
+
 	if log := phaseHandler(compile("log", c.Log), kit.Log); log != nil {
 		logger := env.Logger()
 		phases.Log = func(x *pdk.Exchange) {
@@ -130,6 +137,7 @@ func build(env pdk.Env, name string, priority int, c config) (phases pdk.Phases,
 			}
 		}
 	}
+
 	return phases, err
 }
 

@@ -45,6 +45,7 @@ func parse(body []byte) (m Message, _ *Refusal) {
 	if !pick(View(body), found[:], "jsonrpc", "id", "method", "params", "result", "error") {
 		return m, invalid("expected one JSON-RPC message with lowercase member names; batches are not supported")
 	}
+
 	version, id, method, params := &found[0], &found[1], &found[2], &found[3]
 	isResponse := found[4].Exists() || found[5].Exists()
 	if id.Type == gjson.String || id.Type == gjson.Number {
@@ -62,10 +63,12 @@ func parse(body []byte) (m Message, _ *Refusal) {
 	case !ValidName(method.Str), isVariant(method.Str, CallTool), isVariant(method.Str, ListTools):
 		return m, invalid("invalid method name")
 	}
+
 	m.Method = method.Str
 	if m.Method != CallTool {
 		return m, nil
 	}
+
 	var name [1]gjson.Result
 	unambiguous := pick(*params, name[:], "name")
 	if !unambiguous || !ValidName(name[0].Str) {

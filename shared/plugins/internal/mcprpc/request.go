@@ -65,6 +65,7 @@ func Read(x *pdk.Exchange, limit int64) (Message, *Refusal) {
 	case !isPlainJSON(&q.Header):
 		return Message{}, &Refusal{415, jsonrpc.CodeInvalidRequest, "expected uncompressed application/json in UTF-8"}
 	}
+
 	body, err := x.BufferBody(limit)
 	if err == nil && len(body) > 1<<10 {
 		err = x.ReserveTemporary(payload.TreeCost(body, 0)) // for finding duplicate members
@@ -75,6 +76,7 @@ func Read(x *pdk.Exchange, limit int64) (Message, *Refusal) {
 	if err != nil {
 		return Message{}, invalid("the body could not be read")
 	}
+
 	m, refusal := parse(body)
 	if m.Tool != "" {
 		x.SetLogText("ai.mcp.tool_name", m.Tool)

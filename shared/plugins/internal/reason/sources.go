@@ -196,6 +196,7 @@ func (m *Missing) isCredentialName(name string) bool {
 			return true
 		}
 	}
+
 	if name == "" {
 		return false
 	}
@@ -204,6 +205,7 @@ func (m *Missing) isCredentialName(name string) bool {
 	default:
 		return false
 	}
+
 	var letters [len("proxyauthorization")]byte
 	n := 0
 	for _, c := range []byte(name) {
@@ -216,6 +218,7 @@ func (m *Missing) isCredentialName(name string) bool {
 		letters[n] = c | 0x20
 		n++
 	}
+
 	switch strings.TrimPrefix(string(letters[:n]), "x") {
 	case "authorization", "proxyauthorization", "authorisation", "authentication", "auth", "apikey", "key", "authkey", "accesskey", "appkey",
 		"token", "apitoken", "authtoken", "accesstoken", "idtoken", "jwt", "jwttoken", "bearer":

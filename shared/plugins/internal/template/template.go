@@ -178,6 +178,7 @@ func (s *scanner) parseOperand() (operand, error) {
 	if s.text == "" {
 		return operand{}, errors.New("unterminated expression")
 	}
+
 	if s.text[0] == '\'' || s.text[0] == '"' {
 		text, err := s.scanQuotedString()
 		return operand{literal: &text}, err
@@ -187,10 +188,12 @@ func (s *scanner) parseOperand() (operand, error) {
 		n = lua.Number(f)
 		return operand{literal: &n}, nil
 	}
+
 	o := operand{table: s.scanWord()}
 	if !templateTableNames[o.table] {
 		return o, fmt.Errorf("%q is not one of headers, query_params, uri_captures or consumer", o.table)
 	}
+
 	var err error
 	switch {
 	case strings.HasPrefix(s.text, "."):
@@ -209,6 +212,7 @@ func (s *scanner) parseOperand() (operand, error) {
 	default:
 		err = fmt.Errorf("expected .name or [name] after %s", o.table)
 	}
+
 	if err == nil && o.key == "" && o.index == 0 {
 		err = fmt.Errorf("expected a name after %s", o.table)
 	}
@@ -287,6 +291,7 @@ func (o *operand) value(s *Scope) (string, bool) {
 	if o.literal != nil {
 		return *o.literal, true
 	}
+
 	switch o.table {
 	case "headers":
 		if pdk.EqualFold(o.key, "host") {

@@ -22,6 +22,7 @@ func ConfigField() schema.Field {
 	number := func(name string, value int, description string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Number, Default: value, Required: true, Between: []float64{1, 1e6}, Description: description}
 	}
+
 	return WindowsConfig(slices.Concat([]schema.Field{
 		identifier.Named("identifier").Defaults("consumer").AsRequired().
 			Described("Whose requests are counted together. The client's IP address is used when a request has no such identity."),

@@ -58,6 +58,7 @@ func Start(t testing.TB) *Server {
 		}
 		return path
 	}
+
 	certificate, key, err := tlsutil.Generate("localhost", time.Hour, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -66,6 +67,7 @@ func Start(t testing.TB) *Server {
 	if err := os.Mkdir(data, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	config := write("slapd.conf", fmt.Appendf(nil, `include %[1]s/core.schema
 include %[1]s/cosine.schema
 TLSCertificateFile %[2]s
@@ -77,11 +79,13 @@ directory %[5]s
 rootdn "%[6]s"
 rootpw %[7]s
 `, schemaDir(), write("cert.pem", certificate), write("key.pem", key), filepath.Join(dir, "pid"), data, root, rootPassword))
+
 	s := &Server{t: t, Port: testkit.FreeAddress(t).Port, SecurePort: testkit.FreeAddress(t).Port, Certificate: certificate}
 	s.start = func() *exec.Cmd {
 		urls := fmt.Sprintf("ldap://127.0.0.1:%d ldaps://127.0.0.1:%d", s.Port, s.SecurePort)
 		return exec.Command(binary, "-d", "0", "-f", config, "-h", urls) // -d keeps slapd in the foreground
 	}
+
 	s.Restart()
 	t.Cleanup(s.Stop)
 	s.populate()

@@ -85,6 +85,7 @@ func splitName(name string) (parts []string, list bool) {
 			parts = append(parts, rest[:end])
 		}
 		rest = rest[end:]
+
 		for strings.HasPrefix(rest, "[") {
 			inside, after, ok := strings.Cut(rest[1:], "]")
 			if !ok || len(parts) > maxNameParts {
@@ -100,6 +101,7 @@ func splitName(name string) (parts []string, list bool) {
 			}
 			parts = append(parts, inside)
 		}
+
 		if len(parts) > maxNameParts {
 			return nil, false
 		}

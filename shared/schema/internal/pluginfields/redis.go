@@ -66,6 +66,7 @@ func RedisEnterprise(more ...fielddef.Field) fielddef.Field {
 		f.Extra = false
 		server = append(server, f)
 	}
+
 	f := redisRecord(slices.Concat(server, redisTopologyFields(fielddef.OneOf("master", "slave", "any").Except("slave")), []fielddef.Field{
 		fielddef.Timeout().Named("connect_timeout").Defaults(2000).Described("Timeout for connecting, in milliseconds."),
 		fielddef.Timeout().Named("send_timeout").Defaults(2000).Described("Timeout for sending a command, in milliseconds."),
@@ -91,6 +92,7 @@ func RedisEnterprise(more ...fielddef.Field) fielddef.Field {
 			Description: "host is a Redis proxy: scripts are sent whole and related keys share a hash tag.",
 		},
 	}, more))
+
 	f.Shorthands = []fielddef.Shorthand{
 		// A config exported from Kong sets timeout to the value of connect_timeout. On import, it must
 		// not overwrite send_timeout and read_timeout.
@@ -163,6 +165,7 @@ func redisAddresses(kind, hostField string) fielddef.Shorthand {
 		Field:       fielddef.ArrayOf(fielddef.Field{Type: fielddef.String}).Named(kind + "_addresses"),
 		Deprecation: &fielddef.Deprecation{ReplacedWith: []fielddef.Replacement{{Path: []string{kind + "_nodes"}}}},
 	}
+
 	s.Translate = func(redis fielddef.Object) any {
 		nodes, set := redis[kind+"_nodes"].([]any)
 		if !set {
@@ -176,6 +179,7 @@ func redisAddresses(kind, hostField string) fielddef.Shorthand {
 		}
 		return addresses
 	}
+
 	s.Expand = func(v any) (fielddef.Object, error) {
 		addresses, _ := v.([]any)
 		if texts, ok := v.([]string); ok {
@@ -186,6 +190,7 @@ func redisAddresses(kind, hostField string) fielddef.Shorthand {
 		if len(addresses) == 0 {
 			return fielddef.Object{}, nil
 		}
+
 		nodes := make([]any, len(addresses))
 		for i, address := range addresses {
 			host, port, _ := net.SplitHostPort(fmt.Sprint(address)) // on error the port is empty, and ParseInt fails
@@ -197,6 +202,7 @@ func redisAddresses(kind, hostField string) fielddef.Shorthand {
 		}
 		return fielddef.Object{kind + "_nodes": nodes}, nil
 	}
+
 	return s
 }
 

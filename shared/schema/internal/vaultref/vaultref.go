@@ -32,6 +32,7 @@ func Parse(s string) (r Reference, err error) {
 	if !IsReference(s) {
 		return r, fmt.Errorf("not a reference [%s]", s)
 	}
+
 	inner := s[1 : len(s)-1]
 	u, err := url.Parse(inner)
 	if err != nil {
@@ -45,12 +46,14 @@ func Parse(s string) (r Reference, err error) {
 	case u.Path == "/":
 		return r, fmt.Errorf("reference url has empty path [%s]", s)
 	}
+
 	r.Vault = u.Host
 	if _, fragment, has := strings.Cut(inner, "#"); has {
 		if r.Version, err = strconv.Atoi(fragment); err != nil || r.Version < 0 {
 			return r, fmt.Errorf("reference url has invalid version [%s]", s)
 		}
 	}
+
 	var parts []string
 	for part := range strings.SplitSeq(u.EscapedPath(), "/") { // %2F is part of a name
 		if part, _ = url.PathUnescape(part); part != "" {
@@ -65,6 +68,7 @@ func Parse(s string) (r Reference, err error) {
 	if last := len(parts) - 1; last > 0 && !strings.HasSuffix(u.Path, "/") {
 		r.Resource, r.Key = strings.Join(parts[:last], "/"), parts[last]
 	}
+
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return r, fmt.Errorf("reference url has invalid query [%s]", s)
