@@ -69,6 +69,7 @@ func (g *Group) Run(ctx context.Context) error {
 	if timeout == 0 {
 		timeout = 10 * time.Second
 	}
+
 	exits := make(chan actorExit, len(g.actors))
 	done := make([]chan struct{}, len(g.actors))
 	for i, a := range g.actors {
@@ -82,6 +83,7 @@ func (g *Group) Run(ctx context.Context) error {
 			exits <- actorExit{index: i, err: err}
 		}()
 	}
+
 	var first error
 	select {
 	case e := <-exits:
@@ -90,6 +92,7 @@ func (g *Group) Run(ctx context.Context) error {
 	case <-ctx.Done():
 		log.Info("stopping", "because", context.Cause(ctx).Error())
 	}
+
 	stop, finish := grace.FromContext(ctx).Start(ctx, timeout)
 	defer finish()
 	for i, a := range slices.Backward(g.actors) {
@@ -98,6 +101,7 @@ func (g *Group) Run(ctx context.Context) error {
 			first = errors.Join(first, err)
 		}
 	}
+
 	return first
 }
 

@@ -28,6 +28,7 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 	if log == nil {
 		log = hclog.NewNullLogger()
 	}
+
 	// The file is never removed. Otherwise two processes could lock two different files of the same
 	// name.
 	path := lockFile(prefix, program)
@@ -36,6 +37,7 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 		log.Warn("the prefix is not locked: nothing prevents another process from using it", "error", err)
 		return func() error { return nil }, nil
 	}
+
 	for end := time.Now().Add(lockTimeout); ; time.Sleep(lockRetry) {
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) || time.Now().After(end) {
@@ -52,6 +54,7 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 		log.Warn("the prefix is not locked: nothing prevents another process from using it", "path", path, "error", err)
 		return f.Close, nil
 	}
+
 	// Record the holder, for the error that another process would get. This is best effort.
 	host, _ := os.Hostname()
 	_ = f.Truncate(0)

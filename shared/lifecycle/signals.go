@@ -24,10 +24,12 @@ import (
 func Signals(parent context.Context, reload func()) (context.Context, func()) {
 	period := grace.FromContext(parent)
 	ctx, cancel := context.WithCancelCause(grace.NewContext(parent, period))
+
 	received := make(chan os.Signal, 8)
 	signal.Notify(received, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1)
 	broken := make(chan os.Signal, 1) // never read: registering it keeps SIGPIPE from killing the process
 	signal.Notify(broken, syscall.SIGPIPE)
+
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -55,6 +57,7 @@ func Signals(parent context.Context, reload func()) (context.Context, func()) {
 			}
 		}
 	}()
+
 	stop := func() {
 		signal.Stop(received)
 		signal.Stop(broken)

@@ -48,6 +48,7 @@ func (c *Call) URL(path, region string) (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch name := c.Model.Provider; {
 	case name == "huggingface" && address != "":
 		address = strings.TrimRight(address, "/") + c.operation
@@ -65,9 +66,11 @@ func (c *Call) URL(path, region string) (*url.URL, error) {
 		}
 		address = host + operation
 	}
+
 	if address, err = c.adjustOperation(address, path); err != nil {
 		return nil, err
 	}
+
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, errors.New("the model's address is not a valid URL") // omit the URL from the error, because it may contain client input
@@ -122,6 +125,7 @@ func (c *Call) origin(region string) (string, error) {
 		}
 		return "https://" + prefix + label + suffix, nil
 	}
+
 	switch name, o := c.Model.Provider, &c.Model.Options; {
 	case o.UpstreamURL != "":
 		scheme, rest, _ := strings.Cut(o.UpstreamURL, "://")

@@ -16,9 +16,11 @@ func toAnthropic(c *Call, r Object) (Object, error) {
 		putNonNil(out, "prompt", "Human: "+text(r["prompt"])+"\n\nAssistant:", "max_tokens_to_sample", r["max_tokens"], "stop_sequences", stopSequences(r))
 		return out, nil
 	}
+
 	thinking, effort, maxTokens := c.claudeThinking(r)
 	putNonNil(out, "max_tokens", firstNonNil(maxTokens, defaultAnthropicMaxTokens), "stop_sequences", stopSequences(r), "thinking", thinking)
 	copyMembers(out, r, "cache_control", "context_management", "mcp_servers", "container")
+
 	config := putNonNil(cloneObject(r["output_config"]), "effort", effort)
 	if isJSON, schema := responseFormat(r); schema != nil {
 		config["format"] = Object{"type": "json_schema", "schema": schema}
@@ -28,9 +30,11 @@ func toAnthropic(c *Call, r Object) (Object, error) {
 	if len(config) > 0 {
 		out["output_config"] = config
 	}
+
 	if err := addAnthropicMessages(out, list(r["messages"])); err != nil {
 		return nil, err
 	}
+
 	var tools []any
 	for _, t := range list(r["tools"]) {
 		if f := object(valueAt(t, "function")); f != nil {
@@ -65,6 +69,7 @@ func addAnthropicMessages(out Object, chat []any) error {
 			messages = appendTurn(messages, valueAt(chat, i-1, "role") == "tool", "user", "content", []any{result})
 			continue
 		}
+
 		blocks, err := anthropicContent(m)
 		switch _, plain := m["content"].(string); {
 		case err != nil:
@@ -79,6 +84,7 @@ func addAnthropicMessages(out Object, chat []any) error {
 			messages = append(messages, Object{"role": "user", "content": placeholderText})
 		}
 	}
+
 	out["messages"] = messages
 	if isPlainText(system) {
 		out["system"] = contentText(system)
@@ -194,10 +200,12 @@ func fromAnthropicEvent(s *Stream, e *event) {
 	if v == nil {
 		return
 	}
+
 	kind := e.name
 	if kind == "" {
 		kind = text(valueAt(v, "type"))
 	}
+
 	// Token counts are running totals, and a later event may omit some of them, so keep the maximum of
 	// each.
 	if counts := firstNonNil(valueAt(v, "message", "usage"), valueAt(v, "usage")); counts != nil {
@@ -206,6 +214,7 @@ func fromAnthropicEvent(s *Stream, e *event) {
 		}
 		s.updateUsage(copyMembers(s.counts, object(counts), "output_tokens_details", "iterations"))
 	}
+
 	switch kind {
 	case "message_start":
 		s.id = valueAt(v, "message", "id")

@@ -18,6 +18,7 @@ func toBedrock(c *Call, r Object) (Object, error) {
 	tools := b.toolConfig(r) // only Claude has cache points among the tools
 	b.caches, b.toolsAsText = b.caches || strings.Contains(c.Model.Name, "amazon.nova"), tools == nil
 	b.marksErrors = b.caches
+
 	system, messages, err := b.chat(r)
 	if err != nil {
 		return nil, err
@@ -25,6 +26,7 @@ func toBedrock(c *Call, r Object) (Object, error) {
 	if system != nil && noSystemPromptModel.MatchString(c.Model.Name) {
 		return nil, errors.New("system prompts are unsupported for model '" + c.Model.Name + "'")
 	}
+
 	fields, maxTokens := c.bedrockModelFields(r)
 	out := Object{
 		"anthropic_version": cmp.Or(c.Model.Options.AnthropicVersion, "bedrock-2023-05-31"),
@@ -38,6 +40,7 @@ func toBedrock(c *Call, r Object) (Object, error) {
 	if len(fields) > 0 {
 		out["additionalModelRequestFields"] = fields
 	}
+
 	if isJSON, schema := responseFormat(r); schema != nil {
 		definition := putNonNil(Object{"schema": jsonString(schema)}, "name", valueAt(r, "response_format", "json_schema", "name"))
 		out["outputConfig"] = Object{"textFormat": Object{"type": "json_schema", "structure": Object{"jsonSchema": definition}}}
@@ -165,6 +168,7 @@ func fromBedrockEvent(s *Stream, e *event) {
 	if v == nil {
 		return
 	}
+
 	index := number(valueAt(v, "contentBlockIndex"))
 	switch e.name {
 	case "messageStart":

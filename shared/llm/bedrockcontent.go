@@ -45,6 +45,7 @@ func (b *bedrockConverter) message(m Object) (out []any, err error) {
 	if m["role"] == "tool" {
 		return b.appendCachePoint([]any{b.toolResult(m)}, Object{"cache_control": messageCacheControl(m)}), nil
 	}
+
 	for _, block := range signedThinking(m) {
 		reasoning := Object{"reasoningText": Object{"text": text(valueAt(block, "thinking")), "signature": valueAt(block, "signature")}}
 		if data := valueAt(block, "data"); data != nil {
@@ -52,6 +53,7 @@ func (b *bedrockConverter) message(m Object) (out []any, err error) {
 		}
 		out = append(out, Object{"reasoningContent": reasoning})
 	}
+
 	for _, part := range contentParts(m["content"]) {
 		if !isBlankText(part) {
 			block, err := b.part(part)
@@ -62,6 +64,7 @@ func (b *bedrockConverter) message(m Object) (out []any, err error) {
 		}
 		out = b.appendCachePoint(out, part)
 	}
+
 	for _, call := range list(m["tool_calls"]) {
 		input, err := decodeToolArguments(call)
 		if err != nil {
@@ -74,6 +77,7 @@ func (b *bedrockConverter) message(m Object) (out []any, err error) {
 		}
 		out = b.appendCachePoint(append(out, block), call)
 	}
+
 	return b.appendCachePoint(out, m), nil
 }
 

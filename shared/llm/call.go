@@ -161,9 +161,11 @@ func (c *Call) convertResponse(body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("failed to decode %s response", c.RouteType)
 	}
+
 	if c.RouteType == Embeddings {
 		return c.embeddingsResponse(body, v)
 	}
+
 	d := c.Model.dialect()
 	if d.response == nil {
 		if valueAt(v, "choices") == nil {
@@ -174,10 +176,12 @@ func (c *Call) convertResponse(body []byte) ([]byte, error) {
 		}
 		return EncodeJSON(c.output.reportOmitted(object(v)))
 	}
+
 	o, err := d.response(c, v)
 	if err != nil {
 		return nil, err
 	}
+
 	c.output.omitUnknown(d.members, v)
 	// Typed SDKs reject a completion without these members.
 	o["id"], o["created"] = firstNonNil(o["id"], newID("chatcmpl-")), firstNonNil(o["created"], time.Now().Unix())

@@ -46,6 +46,7 @@ func (m *Model) fitThinking(r Object) {
 	if kind := valueAt(holder[key], "type"); kind != "enabled" && kind != "adaptive" {
 		return
 	}
+
 	o := &m.Options
 	if o.MaxTokens != nil && number(valueAt(holder[key], "budget_tokens")) >= *o.MaxTokens {
 		thinking := putNonNil(cloneObject(holder[key]), "budget_tokens", max(*o.MaxTokens/2, minClaudeBudget))
@@ -55,12 +56,14 @@ func (m *Model) fitThinking(r Object) {
 			r["additionalModelRequestFields"] = putNonNil(cloneObject(holder), key, thinking)
 		}
 	}
+
 	topP := "top_p"
 	if r["inferenceConfig"] != nil { // Bedrock's Converse API
 		config := cloneObject(r["inferenceConfig"])
 		r["inferenceConfig"] = config
 		r, topP = config, "topP"
 	}
+
 	if o.Temperature != nil {
 		delete(r, "temperature")
 	}

@@ -95,10 +95,12 @@ func (a *Client) Ask(x *pdk.Exchange, body, clientBody []byte) (output string, o
 	if err == nil {
 		return output, true
 	}
+
 	if x.Overloaded() != nil || errors.Is(err, pdk.ErrClientGone) {
 		_ = x.Fail(503, "") // the data plane replaces this response
 		return "", false
 	}
+
 	if errors.Is(err, errOverBudget) {
 		if x.Source == pdk.SourceUpstream {
 			x.Response.Header.Reset()
@@ -107,6 +109,7 @@ func (a *Client) Ask(x *pdk.Exchange, body, clientBody []byte) (output string, o
 			return "", false
 		}
 	}
+
 	a.log.Error("model request failed", "request_id", string([]byte(x.ID)), "provider", a.LLM.Model.Provider, "error", err)
 	status, message := 400, err.Error()
 	if errors.Is(err, ErrIdentity) {
@@ -135,10 +138,12 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 	if err := c.Model.resolveTemplates(x); err != nil {
 		return "", err
 	}
+
 	meter := MeterOf(x)
 	if meter != nil && !meter.Admit(x, c.Target()) {
 		return "", errOverBudget
 	}
+
 	messages := []any{Object{"role": "system", "content": a.Prompt}, Object{"role": "user", "content": input}}
 	if c.Model.Provider == "bedrock" && noSystemPromptModel.MatchString(c.Model.Name) {
 		messages = []any{
@@ -152,6 +157,7 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 		return "", err
 	}
 	c.Credential(body, nil)
+
 	began := time.Now()
 	span := c.StartSpan(x)
 	span.SetRequest(body)
@@ -164,6 +170,7 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 		span.End(x, nil, Usage{}, nil, "_OTHER")
 		return "", err
 	}
+
 	latency := time.Since(began).Milliseconds()
 	if meter != nil || span != nil {
 		u, _ := UsageOf(raw)
@@ -174,6 +181,7 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 			meter.Record(x, Result{Target: c.Target(), Usage: u, Cost: c.Cost(u)})
 		}
 	}
+
 	if v, err := schema.DecodeJSON(raw); err == nil && c.Model.Provider == "gemini" && valueAt(v, "candidates", 0, "finishReason") == "SAFETY" {
 		return "", errors.New("failed to convert AI response to Kong format: transformation generation candidate breached Gemini content safety")
 	}
@@ -182,6 +190,7 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 		return "", fmt.Errorf("failed to convert AI response to Kong format: %w", err)
 	}
 	a.logCall(x, c, response, clientBody, latency)
+
 	v, err := schema.DecodeJSON(response)
 	if err != nil {
 		return "", fmt.Errorf("failed to convert AI response to JSON: %w", err)
@@ -191,10 +200,12 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 	} else if reason == "refusal" {
 		return "", errors.New("the AI service blocked the prompt or its response")
 	}
+
 	output, ok := valueAt(v, "choices", 0, "message", "content").(string)
 	if !ok {
 		return "", errors.New("no 'choices' in upstream AI service response")
 	}
+
 	if a.extract != nil {
 		match, err := a.extract.Search(output)
 		if err != nil {
@@ -214,6 +225,7 @@ func (a *Client) post(x *pdk.Exchange, c *Call, o Object) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	region, err := a.identity.Region(&c.Model)
 	if err != nil {
 		return nil, err
@@ -223,10 +235,12 @@ func (a *Client) post(x *pdk.Exchange, c *Call, o Object) ([]byte, error) {
 		return nil, err
 	}
 	u.RawQuery = Query(new(pdk.Arena), u.RawQuery, c.Arguments())
+
 	r, err := http.NewRequestWithContext(context.Background(), http.MethodPost, u.String(), bytes.NewReader(body))
 	if err != nil {
 		return nil, &requestError{failed + "request to ai service failed", err}
 	}
+
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("Content-Type", "application/json")
 	if c.Model.Provider == "anthropic" {
@@ -235,6 +249,7 @@ func (a *Client) post(x *pdk.Exchange, c *Call, o Object) ([]byte, error) {
 	if c.Auth.HeaderName != "" {
 		r.Header.Set(c.Auth.HeaderName, c.Auth.HeaderValue)
 	}
+
 	fields, err := a.identity.Fields(r.Method, r.URL, body, region)
 	if err != nil {
 		return nil, err
@@ -242,6 +257,7 @@ func (a *Client) post(x *pdk.Exchange, c *Call, o Object) ([]byte, error) {
 	for _, f := range fields {
 		r.Header.Set(f[0], f[1])
 	}
+
 	response, err := a.server.DoFor(x, r)
 	switch {
 	case response == nil:
@@ -249,6 +265,7 @@ func (a *Client) post(x *pdk.Exchange, c *Call, o Object) ([]byte, error) {
 	case response.Status > 299:
 		return nil, fmt.Errorf("%sstatus code %d", failed, response.Status)
 	}
+
 	x.ReleaseAfterPhase(int64(cap(response.Body)))
 	return response.Body, ReserveResponse(x, response.Body)
 }

@@ -17,6 +17,7 @@ func toCohere(c *Call, r Object) (Object, error) {
 			out[key] = v
 		}
 	}
+
 	messages := list(r["messages"])
 	_, thinks := thinkingBudget(r)
 	if c.RouteType == Chat && (len(list(r["tools"])) > 0 || hasToolResults(r) || thinks ||
@@ -24,12 +25,15 @@ func toCohere(c *Call, r Object) (Object, error) {
 		c.operation = cohereV2
 		return toCohereV2(out, r), nil
 	}
+
 	if isJSON, schema := responseFormat(r); isJSON {
 		out["response_format"] = putNonNil(Object{"type": "json_object"}, "schema", schema)
 	}
+
 	if len(messages) == 0 {
 		return out, nil
 	}
+
 	var history []any
 	for _, m := range messages[:len(messages)-1] {
 		role := "USER"
@@ -44,6 +48,7 @@ func toCohere(c *Call, r Object) (Object, error) {
 	if history != nil {
 		out["chat_history"] = history
 	}
+
 	out["message"] = contentText(valueAt(messages[len(messages)-1], "content"))
 	return out, nil
 }
@@ -57,11 +62,13 @@ func toCohereV2(out, r Object) Object {
 	case ok:
 		out["thinking"] = putNonNil(Object{"type": "enabled"}, "token_budget", valueAt(r, "thinking", "token_budget"))
 	}
+
 	for _, m := range list(r["messages"]) {
 		message := putNonNil(Object{"content": toolResultText(m)}, "role", valueAt(m, "role"), "tool_call_id", valueAt(m, "tool_call_id"))
 		if hasMedia(m) {
 			message["content"] = withoutCacheControl(list(valueAt(m, "content")))
 		}
+
 		var calls []any
 		for _, call := range list(valueAt(m, "tool_calls")) {
 			calls = append(calls, newToolCall(valueAt(call, "id"), valueAt(call, "function", "name"), text(valueAt(call, "function", "arguments"))))
@@ -74,6 +81,7 @@ func toCohereV2(out, r Object) Object {
 		}
 		out["messages"] = append(list(out["messages"]), message)
 	}
+
 	tools := mapFunctions(r, func(f Object) Object {
 		return Object{
 			"type":     "function",
@@ -91,6 +99,7 @@ func toCohereV2(out, r Object) Object {
 			out["tool_choice"] = strings.ToUpper(mode)
 		}
 	}
+
 	if isJSON, schema := responseFormat(r); isJSON {
 		out["response_format"] = putNonNil(Object{"type": "json_object"}, "json_schema", schema)
 	}
@@ -115,11 +124,13 @@ func fromCohere(c *Call, v any) (Object, error) {
 		}
 		return putNonNil(out, "id", valueAt(v, "id")), nil
 	}
+
 	if content, ok := valueAt(v, "text").(string); ok {
 		c.output.cohereV1Citations(v)
 		return putNonNil(c.completion(Object{"content": content}, firstNonNil(valueAt(v, "finish_reason"), "stop"), tokens),
 			"id", valueAt(v, "generation_id")), nil
 	}
+
 	if message := object(valueAt(v, "message")); message != nil { // v2 API
 		content := text(message["tool_plan"]) + contentText(message["content"])
 		c.output.addBlock("", text(message["tool_plan"]), nil)
@@ -133,6 +144,7 @@ func fromCohere(c *Call, v any) (Object, error) {
 		)
 		return putNonNil(out, "id", valueAt(v, "id")), nil
 	}
+
 	return nil, errors.New("'text' or 'generations' missing from cohere response body")
 }
 
@@ -168,6 +180,7 @@ func fromCohereEvent(s *Stream, e *event) {
 	if v == nil {
 		return
 	}
+
 	finish := func(reason any) {
 		if reason == "ERROR" || reason == "TIMEOUT" {
 			s.endWithError(firstNonNil(valueAt(v, "delta", "error"), ErrGenerationFailed.Error()))
@@ -176,6 +189,7 @@ func fromCohereEvent(s *Stream, e *event) {
 		s.writeDelta(Object{}, firstNonNil(reason, "stop"))
 		s.endSuccessfully()
 	}
+
 	kind := text(valueAt(v, "event_type"))
 	if kind == "" {
 		kind = text(valueAt(v, "type")) // v2 API

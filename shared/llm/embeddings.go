@@ -18,6 +18,7 @@ func (c *Call) embeddingsRequest(r Object) (Object, error) {
 	}
 	r["model"], c.base64 = m.Name, r["encoding_format"] == "base64"
 	dimensions := r["dimensions"]
+
 	if m.format() == "openai" {
 		if m.Provider == "mistral" {
 			delete(r, "dimensions")
@@ -28,6 +29,7 @@ func (c *Call) embeddingsRequest(r Object) (Object, error) {
 		}
 		return r, nil
 	}
+
 	if err := embeddingsMembers.check(m, r); err != nil {
 		return nil, err
 	}
@@ -38,6 +40,7 @@ func (c *Call) embeddingsRequest(r Object) (Object, error) {
 	if slices.ContainsFunc(inputs, func(v any) bool { return text(v) == "" }) {
 		return nil, errors.New("input must be a string or a list of strings")
 	}
+
 	inputType := firstNonNil(r["input_type"], cmp.Or(o.Cohere.EmbeddingInputType, "classification"))
 	switch format := m.format(); {
 	case format == "cohere":
@@ -87,6 +90,7 @@ func (c *Call) embeddingsResponse(body []byte, v any) ([]byte, error) {
 	if vector := valueAt(v, "data", 0, "embedding"); vector != nil && (!c.base64 || text(vector) != "") {
 		return body, nil
 	}
+
 	items := list(firstNonNil(valueAt(v, "data"), valueAt(v, "embeddings", "float"), valueAt(v, "embeddings"), valueAt(v, "predictions"), v))
 	if valueAt(v, "embedding") != nil {
 		items = []any{v}
@@ -94,6 +98,7 @@ func (c *Call) embeddingsResponse(body []byte, v any) ([]byte, error) {
 	if len(items) == 0 {
 		return nil, errors.New("the response contains no embeddings")
 	}
+
 	u, _ := readUsage(v)
 	data := make([]any, len(items))
 	for i, item := range items {
@@ -108,6 +113,7 @@ func (c *Call) embeddingsResponse(body []byte, v any) ([]byte, error) {
 		}
 		data[i] = Object{"object": "embedding", "index": firstNonNil(valueAt(item, "index"), int64(i)), "embedding": vector}
 	}
+
 	return []byte(jsonString(Object{
 		"object": "list",
 		"data":   data,

@@ -180,12 +180,14 @@ func jsonEventReader(r *bufio.Reader) func() (event, error) {
 				}
 			}
 		}
+
 		if inList && !d.More() {
 			if _, err := d.Token(); err != nil {
 				return event{}, jsonReadError(err)
 			}
 			inList = false
 		}
+
 		var data json.RawMessage
 		if err := d.Decode(&data); err != nil {
 			if errors.Is(err, io.EOF) && !inList {

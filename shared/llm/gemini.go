@@ -15,6 +15,7 @@ func toGemini(c *Call, r Object) (Object, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	google := object(valueAt(r, "extra_body", "google"))
 	config := putNonNil(cloneObject(r["generationConfig"]),
 		"maxOutputTokens", r["max_tokens"],
@@ -31,6 +32,7 @@ func toGemini(c *Call, r Object) (Object, error) {
 		config["responseMimeType"] = "application/json"
 		putSchema(config, schema, "responseSchema", "responseJsonSchema")
 	}
+
 	out := putNonNil(Object{"contents": contents, "generationConfig": config},
 		"labels", r["labels"],
 		"safetySettings", firstNonNil(r["safetySettings"], google["safety_settings"]),
@@ -42,6 +44,7 @@ func toGemini(c *Call, r Object) (Object, error) {
 		}
 		out["systemInstruction"] = Object{"parts": []any{Object{"text": instruction}}}
 	}
+
 	addGeminiTools(out, r)
 	return out, nil
 }
@@ -83,12 +86,14 @@ func (c *Call) geminiContents(messages []any) (contents []any, system []string, 
 		default:
 			parts, err = geminiParts(valueAt(m, "content"), i+1)
 		}
+
 		if err == nil {
 			parts, err = c.appendGeminiImages(parts, m)
 		}
 		if err != nil {
 			return nil, nil, err
 		}
+
 		// Gemini rejects empty text and turns without parts.
 		if parts = slices.DeleteFunc(parts, func(part any) bool { return valueAt(part, "text") == "" }); len(parts) == 0 {
 			if role == "model" {
@@ -132,6 +137,7 @@ func geminiParts(content any, position int) ([]any, error) {
 	default:
 		return nil, fmt.Errorf("message at position %d does not match expected array format", position)
 	}
+
 	var out []any
 	for _, part := range list(content) {
 		switch kind := valueAt(part, "type"); kind {

@@ -53,10 +53,12 @@ func (c *Call) geminiResults(results, calls []any) ([]any, error) {
 		positions[text(valueAt(call, "id"))] = i
 	}
 	delete(positions, "")
+
 	results = slices.Clone(results)
 	slices.SortStableFunc(results, func(a, b any) int {
 		return cmp.Compare(positions[text(valueAt(a, "tool_call_id"))], positions[text(valueAt(b, "tool_call_id"))])
 	})
+
 	for i, m := range results {
 		position, known := positions[text(valueAt(m, "tool_call_id"))]
 		if !known {
@@ -66,6 +68,7 @@ func (c *Call) geminiResults(results, calls []any) ([]any, error) {
 		if name == nil {
 			return nil, fmt.Errorf("tool_call_id %q matches no preceding tool call", text(valueAt(m, "tool_call_id")))
 		}
+
 		content := valueAt(m, "content")
 		if object(content) == nil {
 			content = contentText(content)
@@ -164,6 +167,7 @@ func openAPISubset(schema any) (Object, bool) {
 		default:
 			ok = false
 		}
+
 		if !ok {
 			return nil, false
 		}

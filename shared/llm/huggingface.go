@@ -34,6 +34,7 @@ func fromHuggingface(c *Call, v any) (Object, error) {
 			return nil, errors.New("API error: " + jsonString(apiErr))
 		}
 	}
+
 	var replies []any
 	if s, ok := valueAt(v, 0, "generated_text").(string); ok {
 		replies = []any{Object{"content": s}}
@@ -45,6 +46,7 @@ func fromHuggingface(c *Call, v any) (Object, error) {
 	if replies == nil {
 		return nil, errors.New("invalid response format")
 	}
+
 	out := Object{"model": c.Model.Name, "object": "chat.completion"}
 	if c.RouteType == Completions {
 		out["object"] = "text_completion"
@@ -52,6 +54,7 @@ func fromHuggingface(c *Call, v any) (Object, error) {
 	if tokens := object(valueAt(v, "usage")); len(tokens) > 0 {
 		out["usage"] = tokens
 	}
+
 	choices := make([]any, len(replies))
 	for i, m := range replies {
 		message := putNonNil(Object{"role": "assistant", "content": contentText(valueAt(m, "content"))}, "tool_calls", valueAt(m, "tool_calls"))
@@ -65,6 +68,7 @@ func fromHuggingface(c *Call, v any) (Object, error) {
 			choices[i].(Object)["text"] = message["content"]
 		}
 	}
+
 	out["choices"] = choices
 	return putNonNil(out, "object", valueAt(v, "object"), "id", valueAt(v, "id"), "created", valueAt(v, "created")), nil
 }
@@ -76,6 +80,7 @@ func fromHuggingfaceEvent(s *Stream, e *event) {
 		s.endSuccessfully()
 		return
 	}
+
 	v := e.decode(s)
 	if v == nil {
 		return
@@ -84,6 +89,7 @@ func fromHuggingfaceEvent(s *Stream, e *event) {
 		s.endWithError(apiErr)
 		return
 	}
+
 	s.setModel(valueAt(v, "model"))
 	s.updateUsage(v)
 	if token := valueAt(v, "token"); token != nil {
@@ -95,6 +101,7 @@ func fromHuggingfaceEvent(s *Stream, e *event) {
 		}
 		return
 	}
+
 	choice := valueAt(v, "choices", 0)
 	s.writeThinking(reasoningText(valueAt(choice, "delta")), "")
 	for _, call := range asList(valueAt(choice, "delta", "tool_calls")) {

@@ -55,6 +55,7 @@ func NewIdentity(env pdk.Env, c *Config) (*Identity, error) {
 			return nil, errors.New("gcp_metadata_url or gcp_oauth_token_url is empty")
 		}
 	}
+
 	i := &Identity{config: c}
 	if c.Model.Provider == "bedrock" && !env.Validating() {
 		region := amazon.Region()

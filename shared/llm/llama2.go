@@ -10,10 +10,12 @@ func toLlama2Raw(c *Call, r Object) (Object, error) {
 	if isJSON, _ := responseFormat(r); isJSON || len(list(r["tools"])) > 0 {
 		return nil, errors.New("tools, tool_choice and response_format are not supported in the raw format")
 	}
+
 	messages := list(r["messages"])
 	if c.RouteType == Completions {
 		messages = []any{Object{"role": "system", "content": "You are a helpful assistant."}, Object{"role": "user", "content": r["prompt"]}}
 	}
+
 	var out strings.Builder
 	system := ""
 	for _, m := range messages {
@@ -35,6 +37,7 @@ func toLlama2Raw(c *Call, r Object) (Object, error) {
 			out.WriteString(content + " [/INST]")
 		}
 	}
+
 	return Object{"inputs": out.String(), "parameters": putNonNil(Object{"stream": c.Stream},
 		"max_new_tokens", r["max_tokens"], "top_p", r["top_p"], "top_k", r["top_k"], "temperature", r["temperature"], "stop", stopSequences(r))}, nil
 }

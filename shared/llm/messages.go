@@ -23,6 +23,7 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 	if err := messagesMembers.check(&c.Model, r); err != nil {
 		return nil, err
 	}
+
 	var messages, tools []any
 	if system := contentParts(r["system"]); len(system) > 0 {
 		messages = append(messages, Object{"role": "system", "content": c.chatContent(system)})
@@ -34,11 +35,13 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		}
 		messages = append(messages, converted...)
 	}
+
 	out := c.keepCacheControl(putNonNil(Object{"messages": messages},
 		"stop", r["stop_sequences"], "reasoning_effort", valueAt(r, "output_config", "effort")), r)
 	if err := checkThinking(copyMembers(out, r, "max_tokens", "temperature", "top_p", "top_k", "thinking")); err != nil {
 		return nil, err
 	}
+
 	c.showThinking = r["thinking"] != nil && valueAt(r, "thinking", "type") != "disabled" || c.Model.isClaude() || c.Model.Provider == "deepseek"
 	if c.usesOpenAIMessages() {
 		effort := thinkingEffort(out)
@@ -46,6 +49,7 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		delete(out, "reasoning_effort")
 		putNonNil(out, "reasoning_effort", effort)
 	}
+
 	for _, t := range list(r["tools"]) {
 		function := putNonNil(copyMembers(copyStrict(Object{}, t), object(t), "description"), "parameters", valueAt(t, "input_schema"))
 		putNonNil(function, "name", c.providerToolName(valueAt(t, "name")))
@@ -64,6 +68,7 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 			out["parallel_tool_calls"] = false
 		}
 	}
+
 	if format := firstNonNil(valueAt(r, "output_config", "format", "schema"), valueAt(r, "output_format", "schema")); format != nil {
 		out["response_format"] = Object{"type": "json_schema", "json_schema": Object{"name": "response", "schema": format}}
 	}
@@ -100,6 +105,7 @@ func (c *Call) fromMessage(m Object) (out []any, err error) {
 	if content, ok := m["content"].(string); ok {
 		return []any{c.keepCacheControl(Object{"role": m["role"], "content": content}, m)}, nil
 	}
+
 	var parts, calls, thinking []any
 	for _, block := range asList(m["content"]) {
 		blocks := []any{block}
@@ -120,6 +126,7 @@ func (c *Call) fromMessage(m Object) (out []any, err error) {
 			// OpenAI's tool messages hold only text, so other content moves to the user message.
 			blocks = slices.DeleteFunc(slices.Clone(list(valueAt(block, "content"))), func(b any) bool { return valueAt(b, "type") == "text" })
 		}
+
 		for _, block := range blocks {
 			part, err := fromBlock(block)
 			if err != nil {
@@ -128,6 +135,7 @@ func (c *Call) fromMessage(m Object) (out []any, err error) {
 			parts = append(parts, c.keepCacheControl(part, block))
 		}
 	}
+
 	message := Object{"role": m["role"], "content": c.chatContent(parts)}
 	if thinking != nil && c.Model.Provider == Bedrock {
 		message["thinking_blocks"] = thinking
@@ -170,6 +178,7 @@ func (c *Call) toMessage(body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.output.omitUnknown(completionMembers, v)
 	choice, content := valueAt(v, "choices", 0), []any{}
 	if blocks := signedThinking(object(valueAt(choice, "message"))); blocks != nil && c.showThinking {
@@ -177,6 +186,7 @@ func (c *Call) toMessage(body []byte) ([]byte, error) {
 	} else if reasoning := reasoningText(valueAt(choice, "message")); reasoning != "" && c.showThinking {
 		content = append(content, Object{"type": "thinking", "thinking": reasoning, "signature": ""})
 	}
+
 	refusal := text(valueAt(choice, "message", "refusal"))
 	citations := messageCitations(valueAt(choice, "message"))
 	if s := contentText(valueAt(choice, "message", "content")) + refusal; s != "" && citations != nil {
@@ -186,6 +196,7 @@ func (c *Call) toMessage(body []byte) ([]byte, error) {
 	} else if citations != nil {
 		c.output.omit("choices.message.annotations")
 	}
+
 	calls := list(valueAt(choice, "message", "tool_calls"))
 	reason, err := stopReason(valueAt(choice, "finish_reason"), len(calls) > 0, refusal != "")
 	if err != nil {
@@ -203,6 +214,7 @@ func (c *Call) toMessage(body []byte) ([]byte, error) {
 			c.output.omit("choices.message.tool_calls") // cut off by the token limit
 		}
 	}
+
 	u, _ := readUsage(v)
 	return EncodeJSON(putNonNil(c.output.reportOmitted(emptyMessage(v, u)), "content", content, "stop_reason", reason))
 }

@@ -38,16 +38,19 @@ func (w *messageWriter) write(chunk []byte) {
 		w.writeEvent("error", object(parseJSON(string(MessagesError(502, chunk)))))
 		return
 	}
+
 	if !w.started {
 		w.started = true
 		w.writeEvent("message_start", Object{"message": putNonNil(emptyMessage(v, Usage{}), "model", w.s.model)})
 	}
+
 	if string(chunk) == doneEventData {
 		reason, err := stopReason(w.s.finish, len(w.tools) > 0, w.refused)
 		if err != nil {
 			w.s.endWithError(err.Error())
 			return
 		}
+
 		for len(w.waiting) > 0 {
 			w.stopBlock()
 		}
@@ -58,12 +61,14 @@ func (w *messageWriter) write(chunk []byte) {
 		w.writeEvent("message_stop", Object{})
 		return
 	}
+
 	w.s.output.omitUnknown(completionMembers, v)
 	delta := valueAt(v, "choices", 0, "delta")
 	w.refused = w.refused || text(valueAt(delta, "refusal")) != ""
 	if w.s.call.showThinking {
 		w.writeThinking(delta)
 	}
+
 	if content := text(valueAt(delta, "content")) + text(valueAt(delta, "refusal")); content != "" {
 		if w.open != "text" {
 			w.openBlock(Object{"type": "text", "text": ""})
@@ -71,6 +76,7 @@ func (w *messageWriter) write(chunk []byte) {
 		}
 		w.writeDelta(w.blocks-1, Object{"type": "text_delta", "text": content})
 	}
+
 	for _, citation := range messageCitations(delta) {
 		if w.lastText == 0 {
 			w.s.output.omit("choices.delta.annotations")
@@ -78,11 +84,13 @@ func (w *messageWriter) write(chunk []byte) {
 		}
 		w.writeDelta(w.lastText-1, Object{"type": "citations_delta", "citation": citation})
 	}
+
 	for _, call := range list(valueAt(delta, "tool_calls")) {
 		if !w.s.done {
 			w.writeToolCall(call)
 		}
 	}
+
 	if w.heldBytes > maxOutputBytes {
 		w.s.endWithError("the model sent too much after an unfinished tool call")
 	}

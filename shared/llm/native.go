@@ -100,6 +100,7 @@ func (c *Call) Tune(format string, r Object) {
 	if format == Anthropic {
 		removeUnsigned(r)
 	}
+
 	o := &c.Model.Options
 	nested := func(name, maxTokens, topP, topK string) {
 		config := cloneObject(r[name])
@@ -107,6 +108,7 @@ func (c *Call) Tune(format string, r Object) {
 			r[name] = config
 		}
 	}
+
 	switch {
 	case c.passesBody():
 		if c.invokes() { // checkPassedBody allows options only for Anthropic's format
@@ -127,6 +129,7 @@ func (c *Call) Tune(format string, r Object) {
 	case c.operation == "":
 		o.applySampling(r, "max_tokens", "top_p", "top_k")
 	}
+
 	if r["model"] = c.Model.Name; c.Stream {
 		r["stream"] = true
 	}

@@ -28,6 +28,7 @@ func (o *Options) applySampling(r Object, maxTokens, topP, topK string) {
 func (c *Call) normalize(r Object) {
 	m := &c.Model
 	openAI := slices.Contains(openAIAndAzure, m.Provider)
+
 	limit, other := "max_tokens", "max_completion_tokens"
 	tokens := firstNonNil(r[other], r[limit])
 	if openAI && c.RouteType == Chat && (r[other] != nil || reasoningModel.MatchString(m.Name)) {
@@ -36,11 +37,13 @@ func (c *Call) normalize(r Object) {
 	delete(r, other)
 	putNonNil(r, limit, tokens)
 	m.Options.applySampling(r, limit, "top_p", "top_k")
+
 	r["model"], r["stream"] = m.Name, c.Stream
 	c.includeUsage = valueAt(r, "stream_options", "include_usage") == true
 	if !c.Stream {
 		delete(r, "stream_options")
 	}
+
 	messages := slices.Clone(list(r["messages"]))
 	for i, v := range messages {
 		if object(v) == nil {
@@ -61,6 +64,7 @@ func (c *Call) normalize(r Object) {
 		}
 		messages[i] = message
 	}
+
 	if messages != nil {
 		r["messages"] = messages
 	}

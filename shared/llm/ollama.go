@@ -16,6 +16,7 @@ func toOllama(c *Call, r Object) (Object, error) {
 			out["tools"] = tools
 		}
 	}
+
 	if isJSON, schema := responseFormat(r); isJSON {
 		out["format"] = firstNonNil(schema, "json")
 	}
@@ -26,6 +27,7 @@ func toOllama(c *Call, r Object) (Object, error) {
 		}
 	}
 	copyMembers(out, r, "think")
+
 	names := Object{} // function names by call ID
 	for _, v := range list(r["messages"]) {
 		m, err := ollamaMessage(object(v), names)
@@ -34,6 +36,7 @@ func toOllama(c *Call, r Object) (Object, error) {
 		}
 		out["messages"] = append(list(out["messages"]), m)
 	}
+
 	options := putNonNil(Object{},
 		"num_predict", r["max_tokens"],
 		"temperature", r["temperature"],

@@ -47,6 +47,7 @@ func fromOpenAIEvent(s *Stream, e *event) {
 		s.endSuccessfully()
 		return
 	}
+
 	v := e.decode(s)
 	if v == nil {
 		return
@@ -55,9 +56,11 @@ func fromOpenAIEvent(s *Stream, e *event) {
 		observeEvent(s, e)
 		return
 	}
+
 	if s.call.Model.Provider == "mistral" && !s.raw && s.output.fromMistral(v) {
 		e.data = []byte(jsonString(s.output.reportOmitted(object(v))))
 	}
+
 	choices := list(valueAt(v, "choices"))
 	for _, choice := range choices {
 		s.recordOutput(text(valueAt(choice, "delta", "content"))+text(valueAt(choice, "text")), valueAt(choice, "finish_reason"))
@@ -66,6 +69,7 @@ func fromOpenAIEvent(s *Stream, e *event) {
 	if text(s.id) == "" { // Azure's first chunk has an empty ID
 		s.id = valueAt(v, "id")
 	}
+
 	if s.updateUsage(v) && len(choices) == 0 && s.call.hideUsage {
 		return
 	}

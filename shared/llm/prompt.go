@@ -64,14 +64,17 @@ func Messages(format string, request Object) (out []Message, ok bool) {
 	if !isNative {
 		layout = messageLayout{messages: "messages", content: "content"}
 	}
+
 	if object(request[layout.messages]) == nil && list(request[layout.messages]) == nil {
 		return nil, false
 	}
+
 	for _, name := range layout.system {
 		if parts := contentParts(request[name]); len(parts) > 0 {
 			out = append(out, messageFromParts("system", parts))
 		}
 	}
+
 	for _, v := range asList(request[layout.messages]) {
 		role := text(valueAt(v, "role"))
 		switch {
@@ -82,6 +85,7 @@ func Messages(format string, request Object) (out []Message, ok bool) {
 		case role == layout.assistant:
 			role = "assistant"
 		}
+
 		content := valueAt(v, layout.content)
 		if s, plain := content.(string); plain {
 			out = append(out, Message{Role: role, Text: s})
@@ -174,11 +178,13 @@ func messageFromParts(role string, parts []any) Message {
 		if kind := o["type"]; kind == "tool_use" || kind == "tool_result" || kind == "thinking" {
 			texts, found = append(texts, jsonString(firstNonNil(o["input"], o["content"], o["thinking"]))), true
 		}
+
 		if !found {
 			m.OnlyImages = isImage(o) && (m.OnlyImages || !m.Opaque)
 			m.Opaque = true
 		}
 	}
+
 	// A message with text next to a tool result keeps its original role.
 	if slices.ContainsFunc(parts, func(part any) bool { return valueAt(part, "text") != nil }) {
 		m.Role = role
@@ -214,6 +220,7 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 			}
 			key, old = "input", inputItems(request)
 		}
+
 		if len(old) == 0 && !ContinuesResponse(request) {
 			return false
 		}
@@ -221,10 +228,12 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 		request[key] = slices.Concat(mapPrompts(before, wrap), old, mapPrompts(after, wrap))
 		return true
 	}
+
 	old := asList(request[layout.messages])
 	if len(old) == 0 {
 		return false
 	}
+
 	part := func(p Prompt) Object {
 		if format == Anthropic {
 			return Object{"type": "text", "text": p.Content}
@@ -239,7 +248,9 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 		return Object{"role": role, layout.content: []any{part(p)}}, p.Role != "system"
 	}
 	system := func(p Prompt) (any, bool) { return part(p), p.Role == "system" }
+
 	request[layout.messages] = slices.Concat(mapPrompts(before, chat), old, mapPrompts(after, chat))
+
 	name := layout.system[0]
 	for _, other := range layout.system[1:] {
 		if request[other] != nil {

@@ -74,6 +74,7 @@ func optionsField() schema.Field {
 		f.Gt = new(0.0)
 		return f
 	}
+
 	gemini := schema.RecordOf(
 		optionalField("api_endpoint", schema.String, "Vertex AI host."),
 		optionalField("project_id", schema.String, "Vertex AI project ID."),
@@ -81,6 +82,7 @@ func optionsField() schema.Field {
 		unsupportedField("endpoint_id", schema.String),
 	).Named("gemini").Described("Gemini and Vertex AI options.").AsOptional()
 	gemini.Checks = []schema.EntityCheck{{MutuallyRequired: []string{"api_endpoint", "project_id", "location_id"}}}
+
 	return schema.RecordOf(append([]schema.Field{
 		optionalField("max_tokens", schema.Integer, "Maximum number of tokens in a response."),
 		cost("input_cost", "Cost per million input tokens."),

@@ -146,11 +146,13 @@ func (s *Span) End(x *pdk.Exchange, server *url.URL, u Usage, stream *Stream, er
 	if s == nil || len(x.Trace.Spans) == 0 {
 		return
 	}
+
 	if server != nil {
 		port, _ := strconv.ParseInt(cmp.Or(server.Port(), map[string]string{"http": "80", "https": "443"}[server.Scheme]), 10, 64)
 		s.setText("server.address", server.Hostname())
 		s.span.Set("server.port", port)
 	}
+
 	if stream != nil {
 		s.setText("gen_ai.response.id", stream.id)
 		s.setText("gen_ai.response.model", stream.model)
@@ -162,6 +164,7 @@ func (s *Span) End(x *pdk.Exchange, server *url.URL, u Usage, stream *Stream, er
 	if s.reasons != nil {
 		s.span.Set("gen_ai.response.finish_reasons", s.reasons)
 	}
+
 	count := func(name string, n int64) {
 		if n > 0 {
 			s.span.Set("gen_ai.usage."+name, n)
@@ -172,6 +175,7 @@ func (s *Span) End(x *pdk.Exchange, server *url.URL, u Usage, stream *Stream, er
 	count("cache_read.input_tokens", u.CacheRead)
 	count("cache_write.input_tokens", u.CacheWrite)
 	count("reasoning.output_tokens", u.Reasoning)
+
 	s.setText("error.type", errorType)
 	s.span.Parent, s.span.End, s.span.Failed = x.Trace.Spans[0].ID, time.Now(), errorType != ""
 	x.Trace.Spans = append(x.Trace.Spans, s.span)

@@ -68,12 +68,14 @@ func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keep
 		calls:    map[int64]streamedCall{},
 		counts:   Object{},
 	}
+
 	c.output = &output{}
 	s.output = c.output
 	s.keepText = keepText || !native && c.Model.Provider == Gemini // its citations have byte offsets
 	if c.FromMessages {
 		s.messages = &messageWriter{s: s}
 	}
+
 	if native {
 		r, s.output = &passthroughReader{s}, &output{size: maxOutputBytes} // holds nothing
 	} else {
@@ -84,6 +86,7 @@ func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keep
 	}
 	s.memory = streamMemory{x: new(pdk.Exchange), stream: s, from: r}
 	r = &s.memory
+
 	var ok bool
 	if s.next, ok = newEventReader(contentType, r); !ok && !native {
 		s.next = func() (event, error) { return event{}, io.EOF }
@@ -124,12 +127,14 @@ func (s *Stream) processEvent() {
 		s.writePing()
 		return
 	}
+
 	if err == nil && s.memory.updateCharge(payload.TreeCost(e.data, 0)) != nil {
 		return // Read returns the memory budget error
 	}
 	if err == nil && s.firstEvent.IsZero() {
 		s.firstEvent = time.Now()
 	}
+
 	switch {
 	case err == nil && s.call.invokes():
 		observeInvokeEvent(s, &e)

@@ -70,6 +70,7 @@ func expandTemplates(x *pdk.Exchange, s *string, escape func(before, value strin
 	if !strings.Contains(*s, "$(") {
 		return nil
 	}
+
 	var out strings.Builder
 	for rest := *s; ; {
 		before, after, found := strings.Cut(rest, "$(")
@@ -78,11 +79,13 @@ func expandTemplates(x *pdk.Exchange, s *string, escape func(before, value strin
 			*s = out.String()
 			return nil
 		}
+
 		name, next, closed := strings.Cut(after, ")")
 		source, key, dotted := strings.Cut(name, ".")
 		if !closed || !dotted || strings.Contains(key, ".") {
 			return fmt.Errorf("cannot parse expression for field '%s'", *s)
 		}
+
 		value, ok, err := templateValue(x, source, key)
 		if err != nil {
 			return err
@@ -93,6 +96,7 @@ func expandTemplates(x *pdk.Exchange, s *string, escape func(before, value strin
 		if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 			return fmt.Errorf("%s key %s contains invalid characters", source, key)
 		}
+
 		if value, err = escape(out.String(), value); err != nil {
 			return fmt.Errorf("%s key %s %w", source, key, err)
 		}

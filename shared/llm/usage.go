@@ -55,6 +55,7 @@ func readUsage(v any) (u Usage, found bool) {
 		valueAt(v, "details"),
 		v,
 	))
+
 	count := func(in any, names ...string) int64 {
 		for _, name := range names {
 			if n := valueAt(in, name); n != nil {
@@ -64,6 +65,7 @@ func readUsage(v any) (u Usage, found bool) {
 		}
 		return 0
 	}
+
 	// Anthropic and Bedrock exclude cached tokens from the prompt count, and Gemini excludes thinking
 	// tokens from the completion count.
 	u.CacheRead = count(o, "cache_read_input_tokens", "cacheReadInputTokens", "cacheReadInputTokenCount")

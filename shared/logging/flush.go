@@ -58,6 +58,7 @@ func (w *Writer) run() {
 	if w.target.Flush == 0 && w.target.Buffer > 0 {
 		ticker.Stop()
 	}
+
 	working := true
 	for closing := false; !closing; {
 		select {
@@ -65,12 +66,14 @@ func (w *Writer) run() {
 		case <-w.wake:
 		case <-w.beginFlush:
 		}
+
 		// Check for close and reopen requests before flushing, so that the flush includes every entry
 		// added before the request.
 		closing = w.closed.Load()
 		w.mu.Lock()
 		reopening := w.reopening
 		w.mu.Unlock()
+
 		working = w.flush(working, closing)
 		w.external.report(w)
 		if reopening != nil {
@@ -78,10 +81,12 @@ func (w *Writer) run() {
 		}
 		w.blockedSince.Store(nil)
 	}
+
 	if working {
 		w.internal.report(w)
 		w.flush(working, true)
 	}
+
 	if w.syslog != nil {
 		w.closing.err = w.syslog.close()
 	} else {
@@ -128,18 +133,21 @@ func (w *Writer) flush(working, last bool) bool {
 	if w.file != nil && !w.file.ensureOpen() && !last {
 		return working // the entries wait for the FIFO's first reader
 	}
+
 	w.mu.Lock()
 	b := w.buffer
 	if len(b) > 0 {
 		w.buffer, w.spare = w.spare, nil
 	}
 	w.mu.Unlock()
+
 	if working {
 		w.internal.report(w) // the buffer was just emptied, so the report itself will not be dropped
 	}
 	if len(b) == 0 {
 		return working
 	}
+
 	var dropped int
 	var err error
 	if w.syslog != nil {
@@ -151,6 +159,7 @@ func (w *Writer) flush(working, last bool) bool {
 		w.countDropped(dropped)
 		w.lastError = err
 	}
+
 	if cap(b) <= 4*max(w.flushAt, defaultBuffer) {
 		w.mu.Lock()
 		w.spare = b[:0]

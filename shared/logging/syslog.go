@@ -55,6 +55,7 @@ func parseSyslog(destination string) (*syslog, error) {
 	if name, err := os.Hostname(); err == nil {
 		s.hostname = strings.ToLower(name) + " "
 	}
+
 	var seen []string
 	for word := range strings.SplitSeq(strings.TrimPrefix(destination, syslogScheme), ",") {
 		name, value, _ := strings.Cut(word, "=")
@@ -82,6 +83,7 @@ func parseSyslog(destination string) (*syslog, error) {
 		}
 		seen = append(seen, name)
 	}
+
 	if s.address == "" {
 		return nil, errors.New("syslog: expected the parameter server=")
 	}

@@ -57,9 +57,11 @@ func ParseAccess(log settings.LogTarget) (t Target, condition string, err error)
 			return t, "", fmt.Errorf("%q: %w", word, err)
 		}
 	}
+
 	if t.Gzip > 0 && t.Buffer == 0 {
 		t.Buffer = defaultBuffer
 	}
+
 	switch {
 	case t.isSyslog() && t != Target{Destination: t.Destination}:
 		err = errors.New("a log to syslog cannot have buffer, flush or gzip")

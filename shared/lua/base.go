@@ -28,14 +28,17 @@ func (m *VM) openGlobals() {
 			return pushValues(l, l.Get(1))
 		},
 	})
+
 	l.SetFuncs(globals, map[string]glua.LGFunction{
 		"pairs":  iteration("__pairs", globals.RawGetString("next"), glua.LNil),
 		"ipairs": iteration("__ipairs", l.NewFunction(nextItem), glua.LNumber(0)),
 	})
+
 	m.pcall, _ = globals.RawGetString("pcall").(*glua.LFunction)
 	m.xpcall, _ = globals.RawGetString("xpcall").(*glua.LFunction)
 	l.SetGlobal("_G", globals)
 	l.SetGlobal("_VERSION", glua.LString("Lua 5.1"))
+
 	for _, library := range []struct {
 		name  string
 		table *glua.LTable
@@ -51,6 +54,7 @@ func (m *VM) openGlobals() {
 	} {
 		l.SetGlobal(library.name, library.table)
 	}
+
 	meta := l.CreateTable(0, 1)
 	meta.RawSetString("__index", l.GetGlobal("string"))
 	l.SetMetatable(glua.LString(""), meta)

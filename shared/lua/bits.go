@@ -19,9 +19,11 @@ func bitLibrary() map[string]glua.LGFunction {
 			return pushBits(l, v)
 		}
 	}
+
 	shift := func(op func(v uint32, n uint) uint32) glua.LGFunction {
 		return func(l *glua.LState) int { return pushBits(l, op(uint32Arg(l, 1), uint(uint32Arg(l, 2)&31))) }
 	}
+
 	return map[string]glua.LGFunction{
 		"band":    fold(func(a, b uint32) uint32 { return a & b }),
 		"bor":     fold(func(a, b uint32) uint32 { return a | b }),

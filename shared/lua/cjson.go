@@ -102,6 +102,7 @@ func (s *jsonSettings) setters() map[string]glua.LGFunction {
 	integer := func(setting *int, upper int) glua.LGFunction {
 		return func(l *glua.LState) int { l.Push(setInteger(l, 1, setting, 1, upper)); return 1 }
 	}
+
 	return map[string]glua.LGFunction{
 		"decode_array_with_array_mt":          flag(&s.markArrays),
 		"decode_invalid_numbers":              flag(&s.decodeInvalid),

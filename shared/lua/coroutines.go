@@ -105,15 +105,18 @@ func resume(l, th *glua.LState, first int) glua.LValue {
 	if status := statusOf(th, l); status != suspended {
 		return glua.LString("cannot resume " + status + " coroutine")
 	}
+
 	if c.next == nil {
 		r.Alloc(l, coroutineBytes)
 		c.next, c.stop = iter.Pull(c.run)
 		r.m.coroutines[c] = struct{}{}
 	}
+
 	if caller != nil {
 		caller.chargeStack()
 		caller.status = normal
 	}
+
 	// The run pays for the coroutine, even if another run has created it.
 	c.meter.run = r
 	l.XMoveTo(th, l.GetTop()-first+1)
@@ -124,9 +127,11 @@ func resume(l, th *glua.LState, first int) glua.LValue {
 		c.status = dead
 		delete(r.m.coroutines, c)
 	}
+
 	if caller != nil {
 		caller.status = running
 	}
+
 	if c.failure != nil {
 		return c.failure
 	}

@@ -127,6 +127,7 @@ func debugInfo(l *glua.LState) int {
 	} else if frame = frameAt(th, checkInt(l, 1)); frame == nil {
 		return pushValues(l, glua.LNil)
 	}
+
 	RunOf(l).Alloc(l, tableBytes+12*entryBytes)
 	t, proto := l.CreateTable(0, 12), frame.Fn.Proto
 	source, what, line := "=[C]", "C", -1
@@ -140,6 +141,7 @@ func debugInfo(l *glua.LState) int {
 			line = frame.line()
 		}
 	}
+
 	for _, option := range options {
 		switch option {
 		case 'f':

@@ -151,6 +151,7 @@ func (f *file) read(l *glua.LState, n int) (glua.LValue, error) {
 		text, err := f.readWhile(l, int(min(count, math.MaxInt32)), nil)
 		return glua.LString(text), err
 	}
+
 	switch format := strings.TrimPrefix(optString(l, n, "l"), "*") + " "; format[0] {
 	case 'a':
 		text, err := f.readWhile(l, math.MaxInt, nil)
@@ -180,6 +181,7 @@ func (f *file) read(l *glua.LState, n int) (glua.LValue, error) {
 			return glua.LNil, err
 		}
 	}
+
 	l.ArgError(n, "invalid format")
 	return nil, nil
 }

@@ -120,6 +120,7 @@ func (c conversion) formatInteger(f float64) string {
 	} else if f > 0 && f < 1<<64 && c.verb != 'd' && c.verb != 'i' {
 		n = uint64(f)
 	}
+
 	switch c.verb {
 	case 'd', 'i':
 		if prefix = c.sign(int64(n) < 0); int64(n) < 0 {
@@ -132,6 +133,7 @@ func (c conversion) formatInteger(f float64) string {
 			prefix = "0" + string(c.verb)
 		}
 	}
+
 	digits := strconv.FormatUint(n, base)
 	switch {
 	case c.verb == 'X':
@@ -142,6 +144,7 @@ func (c conversion) formatInteger(f float64) string {
 	if n == 0 && c.precision == 0 && (c.verb != 'o' || !c.has('#')) {
 		digits = ""
 	}
+
 	return c.pad(prefix, strings.Repeat("0", max(c.precision-len(digits), 0))+digits, c.precision < 0)
 }
 

@@ -16,6 +16,7 @@ func stringGsub(l *glua.LState) int {
 		l.ArgError(3, "string/function/table expected")
 	}
 	limit := optInt(l, 4, len(s)+1)
+
 	b := newBuffer(l)
 	var c luapattern.Captures
 	offset, n := 0, 0
@@ -23,9 +24,11 @@ func stringGsub(l *glua.LState) int {
 		if !r.searchPattern(l, p, &c, s, offset) {
 			break
 		}
+
 		n++
 		b.write(s[offset:c.Start[0]])
 		writeReplacement(l, b, &c, s, replacement)
+
 		if c.End[0] > c.Start[0] {
 			offset = c.End[0]
 		} else {
@@ -39,9 +42,11 @@ func stringGsub(l *glua.LState) int {
 			break
 		}
 	}
+
 	if offset < len(s) {
 		b.write(s[offset:])
 	}
+
 	l.Push(glua.LString(b.finishString()))
 	l.Push(glua.LNumber(n))
 	return 2
@@ -64,6 +69,7 @@ func writeReplacement(l *glua.LState, b *buffer, c *luapattern.Captures, s strin
 		v = l.Get(-1)
 		l.Pop(1)
 	}
+
 	var out string
 	switch v := v.(type) {
 	case glua.LString:

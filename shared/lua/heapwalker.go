@@ -126,10 +126,12 @@ func (w *heapWalker) visit(v glua.LValue) {
 		if w.skipEnvironments && len(f.keys) > 0 {
 			w.bytes += hashPartOverheadBytes
 		}
+
 		weakKeys, weakValues := weakness(v)
 		if weakKeys || weakValues {
 			w.weak = append(w.weak, v)
 		}
+
 		w.add(v.Metatable)
 		v.ForEach(func(key, value glua.LValue) {
 			if !weakKeys || objectAddress(key) == nil {
@@ -149,6 +151,7 @@ func (w *heapWalker) visit(v glua.LValue) {
 				w.add(held)
 			}
 		}
+
 		w.add(v.Metatable)
 		if v.Env != nil && !w.skipEnvironments {
 			w.add(v.Env)
@@ -165,6 +168,7 @@ func (w *heapWalker) visit(v glua.LValue) {
 			w.add(m.lightThread.failure)
 		}
 		w.bytes, w.threadBytes = w.bytes+size, w.threadBytes+size
+
 		for _, register := range t.reg.array[:t.reg.top] {
 			w.add(register)
 		}

@@ -23,19 +23,23 @@ func (m *VM) openInstalled() {
 	m.installedGlobals = l.NewTable()
 	env := m.installedGlobals
 	m.Keep(env)
+
 	l.G.Global.ForEach(func(name, v glua.LValue) {
 		if name == glua.LString("kong") || name == glua.LString("ngx") || name == glua.LString("os") {
 			v = copyLibrary(l, v)
 		}
 		env.RawSet(name, v)
 	})
+
 	env.RawSetString("_G", env)
 	env.RawSetString("io", m.newIOLibrary())
 	env.RawSetString("debug", newLibrary(l, debugLibrary()))
 	l.SetFuncs(asTable(env.RawGetString("os")), osFileFunctions())
+
 	m.packages = newLibrary(l, map[string]glua.LGFunction{"searchpath": packageSearchPath, "seeall": packageSeeAll})
 	setStrings(m.packages, map[string]string{"path": strings.Join(m.pool.options.Loader.Path, ";"), "cpath": "", "config": "/\n;\n?\n!\n-\n"})
 	env.RawSetString("package", m.packages)
+
 	loaded := l.NewTable()
 	for _, name := range standardLibraries {
 		// A pool that package kit did not create has no ngx.
@@ -46,6 +50,7 @@ func (m *VM) openInstalled() {
 	}
 	m.packages.RawSetString("loaded", loaded)
 	m.packages.RawSetString("preload", l.NewTable())
+
 	loadString := func(l *glua.LState) int { return loadWithEnv(l, env) }
 	l.SetFuncs(env, map[string]glua.LGFunction{
 		"require": func(l *glua.LState) int { l.Push(Require(l, checkString(l, 1))); return 1 },

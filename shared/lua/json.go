@@ -85,6 +85,7 @@ func (e *encoder) encode(v glua.LValue, depth int) error {
 			return jsonError(fmt.Sprintf("Cannot serialise %s: type not supported", v.Type().String()))
 		}
 	}
+
 	e.r.reserveBytes(e.l, len(e.b)-before)
 	return nil
 }
@@ -146,12 +147,14 @@ func (e *encoder) encodeTable(t *glua.LTable, depth int) error {
 	if depth > min(e.encodeDepth, maxDepth) {
 		return jsonError(fmt.Sprintf("Cannot serialise, excessive nesting (%d)", depth))
 	}
+
 	length, err := e.arrayLength(t)
 	first := true
 	member := func(key, value glua.LValue) {
 		if err != nil || e.skipUnsupported && !hasJSONForm(value) {
 			return
 		}
+
 		if !first {
 			e.b = append(e.b, ',')
 		}
@@ -161,6 +164,7 @@ func (e *encoder) encodeTable(t *glua.LTable, depth int) error {
 				return
 			}
 		}
+
 		if literal := e.numbers.Literal(t, key, value); literal != "" {
 			e.r.reserveBytes(e.l, len(literal))
 			e.b = append(e.b, literal...)
@@ -168,12 +172,14 @@ func (e *encoder) encodeTable(t *glua.LTable, depth int) error {
 		}
 		err = e.encode(value, depth)
 	}
+
 	if length < 0 {
 		e.b = append(e.b, '{')
 		forEachEntry(e.l, t, member)
 		e.b = append(e.b, '}')
 		return err
 	}
+
 	e.b = append(e.b, '[')
 	for i := 1; i <= length && err == nil; i++ {
 		key := glua.LValue(glua.LNumber(i))

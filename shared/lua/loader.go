@@ -88,6 +88,7 @@ func (d *Loader) load(name, packagePath string) (*glua.FunctionProto, error) {
 	if proto, ok := cached.(*glua.FunctionProto); ok {
 		return proto, nil
 	}
+
 	file, err := d.Find(name)
 	if err != nil {
 		// Some plugins extend package.path to find the libraries that they ship.
@@ -95,6 +96,7 @@ func (d *Loader) load(name, packagePath string) (*glua.FunctionProto, error) {
 			return nil, fmt.Errorf("module '%s' not found: %w", name, err)
 		}
 	}
+
 	var source string
 	if file == "" {
 		var b []byte
@@ -107,6 +109,7 @@ func (d *Loader) load(name, packagePath string) (*glua.FunctionProto, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load module '%s': %w", name, err)
 	}
+
 	proto, err := compileNamed(file, source)
 	if err != nil {
 		return nil, fmt.Errorf("load module '%s': %w", name, err)
@@ -159,6 +162,7 @@ func SourceDependencies(name, source string) (found []Dependency, err error) {
 	if _, err := compileNamed(name, source); err != nil {
 		return nil, err
 	}
+
 	var blocks []string
 	var previous, beforePrevious token
 	s := scanner{src: source, line: 1}

@@ -31,6 +31,7 @@ func newMathLibrary(l *glua.LState) *glua.LTable {
 			return pushNumber(l, whole) + pushNumber(l, fraction)
 		},
 	}
+
 	for name, fn := range map[string]func(float64) float64{
 		"abs": math.Abs, "acos": acos, "asin": asin, "atan": atan, "ceil": math.Ceil, "cos": cos, "cosh": cosh,
 		"exp": exp, "floor": math.Floor, "log10": log10, "sin": sin, "sinh": sinh, "sqrt": math.Sqrt, "tan": tan,
@@ -41,6 +42,7 @@ func newMathLibrary(l *glua.LState) *glua.LTable {
 	for name, fn := range map[string]func(a, b float64) float64{"atan2": atan2, "fmod": math.Mod, "pow": power} {
 		functions[name] = func(l *glua.LState) int { return pushNumber(l, fn(checkNumber(l, 1), checkNumber(l, 2))) }
 	}
+
 	t := newLibrary(l, functions)
 	t.RawSetString("pi", glua.LNumber(math.Pi))
 	t.RawSetString("huge", glua.LNumber(math.Inf(1)))

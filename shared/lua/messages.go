@@ -72,6 +72,7 @@ func rewordInstructionError(l *glua.LState, frame *callFrame, message string) st
 	describe := func(action string, register int) string {
 		return operandError(frame, action, register, meterOf(l).operand(frame, register))
 	}
+
 	if rest, ok := strings.CutPrefix(message, "attempt to index a non-table object("); ok {
 		kind, _, _ := strings.Cut(rest, ")")
 		register := i.b()
@@ -86,11 +87,13 @@ func rewordInstructionError(l *glua.LState, frame *callFrame, message string) st
 		}
 		return describe("index", register)
 	}
+
 	if types, ok := strings.CutPrefix(message, "attempt to compare "); ok {
 		if a, b, _ := strings.Cut(types, " with "); a == b {
 			return "attempt to compare two " + a + " values"
 		}
 	}
+
 	switch op := i.opcode(); {
 	case message == "attempt to call a non-function object" && (op == glua.OP_CALL || op == glua.OP_TAILCALL || op == glua.OP_TFORLOOP):
 		return describe("call", i.a())
@@ -138,6 +141,7 @@ func registerName(proto *glua.FunctionProto, pc, register int) (kind, name strin
 	if names := localNames(proto, pc); register < len(names) && names[register][0] != '(' {
 		return "local", names[register]
 	}
+
 	// The search for the instruction that loaded the register is bounded, because it is not metered.
 	for first := max(pc-1000, 0); pc > first; {
 		pc--

@@ -106,6 +106,7 @@ func (m *instructionMeter) concatenate(frame *callFrame, first, last int) glua.L
 		for ; from > first && glua.LVCanConvToString(values[from-1]); from-- {
 			size += stringLength(values[from-1])
 		}
+
 		if from >= last {
 			v, ok := callBinaryMetamethod(m.state, "__concat", values[last-1], values[last])
 			if !ok {
@@ -118,6 +119,7 @@ func (m *instructionMeter) concatenate(frame *callFrame, first, last int) glua.L
 			m.thread.reg.array[frame.LocalBase+last] = v
 			continue
 		}
+
 		var buffer [8]string
 		pieces := buffer[:0]
 		for _, v := range values[from : last+1] {

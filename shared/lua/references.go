@@ -49,6 +49,7 @@ func findReferences(source string) (found []reference, uses map[string]reference
 	if !slices.ContainsFunc(unsupportedNames, mentions) && !mentions("kong.db") {
 		return nil, nil
 	}
+
 	globals := map[string]string{}
 	for _, name := range append([]string{"kong"}, standardLibraries...) {
 		globals[name] = name
@@ -58,6 +59,7 @@ func findReferences(source string) (found []reference, uses map[string]reference
 	for t := s.next(); t.kind != kindEnd; t = s.next() {
 		f.tokens, f.ends = append(f.tokens, t), append(f.ends, s.pos)
 	}
+
 	uses = map[string]referenceUse{}
 	bind, bindAt := func() {}, 0
 	for i, t := range f.tokens {
@@ -135,10 +137,12 @@ func (f *referenceFinder) declaration(i int) (bind func(), at int) {
 	if f.kind(i) == "function" {
 		f.blocks[len(f.blocks)-1].aliases[f.at(i+1).text] = ""
 	}
+
 	for more := f.kind(i) == kindName; more; i += 2 {
 		variables, more = append(variables, f.at(i).text), f.kind(i+1) == ","
 	}
 	at = i - 1
+
 	if f.kind(i-1) == "=" && f.at(i).text == "pcall" && f.at(i+2).text == "require" && f.kind(i+4) == kindString {
 		values = []string{"", stringValue(f.at(i + 4))}
 	}
@@ -151,6 +155,7 @@ func (f *referenceFinder) declaration(i int) (bind func(), at int) {
 			values = append(values, name)
 		}
 	}
+
 	aliases := f.blocks[len(f.blocks)-1].aliases
 	return func() {
 		for n, variable := range variables {
@@ -181,6 +186,7 @@ func (f *referenceFinder) resolve(i int) (name string, next int) {
 			}
 		}
 	}
+
 	known := name != ""
 	for range maxSyntaxDepth {
 		if f.kind(next) == "." {
@@ -191,6 +197,7 @@ func (f *referenceFinder) resolve(i int) (name string, next int) {
 			break
 		}
 	}
+
 	if !known || len(name) > 200 {
 		return "", next
 	}

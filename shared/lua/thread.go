@@ -70,6 +70,7 @@ func (r *Run) Spawn(l *glua.LState, fn glua.LValue, args []glua.LValue, failed f
 	if r.IsExclusive() {
 		l.RaiseError("threads cannot be spawned while a module or worker is initialized")
 	}
+
 	if r.group == nil {
 		r.group = &threadGroup{root: r, running: map[*Thread]struct{}{}, ended: make(chan struct{})}
 	}
@@ -77,17 +78,20 @@ func (r *Run) Spawn(l *glua.LState, fn glua.LValue, args []glua.LValue, failed f
 	if len(g.running) >= maxThreads {
 		l.RaiseError("too many threads: the limit is %d", maxThreads)
 	}
+
 	r.Work(l, spawnCost)
 	child, yielded := m.beginRun(r.Value), make(chan struct{})
 	t, budget := &Thread{run: child}, min(r.instructionsLeft, g.root.instructionsLeft)
 	child.group, child.instructionsLeft, child.yielded, child.Background = g, budget, yielded, r.Background
 	child.meter.lightThread = t
 	g.running[t] = struct{}{}
+
 	go func() { // the goroutine takes over the VM's lock; joinThreads waits for it to end
 		t.Results, t.Err = child.Apply(fn, args...)
 		if t.Done = true; t.Err != nil && (t.failure == nil || child.stopErr != nil) {
 			t.failure = glua.LString(t.Err.Error())
 		}
+
 		g.root.instructionsLeft -= max(budget-child.instructionsLeft, 0)
 		switch {
 		case errors.Is(child.stopErr, ErrKilled):
@@ -97,12 +101,14 @@ func (r *Run) Spawn(l *glua.LState, fn glua.LValue, args []glua.LValue, failed f
 		case t.Err != nil:
 			failed(fmt.Errorf("%w\n%s", t.Err, child.traceback))
 		}
+
 		delete(g.running, t)
 		close(g.ended)
 		g.ended = make(chan struct{})
 		m.endRun(child)
 		child.unlock()
 	}()
+
 	<-yielded
 	return t
 }

@@ -31,6 +31,7 @@ func (c converter) fromLua(l *glua.LState, v glua.LValue, depth int) any {
 	if lua.RunOf(l).Work(l, 1); depth > maxDepth {
 		l.RaiseError("a table is nested deeper than %d levels", maxDepth)
 	}
+
 	switch v := v.(type) {
 	case glua.LString:
 		return string(v)
@@ -55,6 +56,7 @@ func (c converter) fromLua(l *glua.LState, v glua.LValue, depth int) any {
 			}
 			return list
 		}
+
 		o := schema.Object{}
 		v.ForEach(func(key, member glua.LValue) { o[key.String()] = c.fromLua(l, member, depth+1) })
 		if fn, ok := v.RawGetString("custom_validator").(*glua.LFunction); ok {
@@ -64,6 +66,7 @@ func (c converter) fromLua(l *glua.LState, v glua.LValue, depth int) any {
 			sources, _ := o["field_sources"].([]any)
 			o["fn"] = c.wrapValidator(fn, sources)
 		}
+
 		if o["type"] == "record" && o["fields"] != nil && o["required"] == nil && o[notation.Typedef] == nil {
 			o["required"] = true // Kong's default for records, which makes their fields' defaults apply
 		}

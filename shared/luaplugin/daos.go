@@ -87,6 +87,7 @@ func readDAO(o schema.Object) (*schema.Schema, error) {
 		attributes[name] = o[name]
 		delete(o, name)
 	}
+
 	a := daoAttributes{GenerateAdmin: true, Export: true}
 	if err := schema.Into(attributes, &a); err != nil {
 		return nil, err
@@ -97,6 +98,7 @@ func readDAO(o schema.Object) (*schema.Schema, error) {
 	if o["subschema_key"] != nil {
 		return nil, fmt.Errorf("subschema_key is %s", schema.MsgUnsupported)
 	}
+
 	read, err := readWithTransformations(a.Name, o)
 	if err != nil {
 		return nil, err
@@ -107,11 +109,13 @@ func readDAO(o schema.Object) (*schema.Schema, error) {
 		TransformFor: read.TransformFor, Slow: read.Slow,
 		Workspaceable: a.Workspaceable, TTL: a.TTL, Fields: slices.Clone(read.Fields), Checks: read.Checks, Shorthands: read.Shorthands,
 	}
+
 	for _, name := range slices.Concat(a.PrimaryKey, a.CacheKey, strings.Fields(a.EndpointKey)) {
 		if s.Field(name) == nil {
 			return nil, fmt.Errorf("the key %q is not a field", name)
 		}
 	}
+
 	for _, f := range s.Fields {
 		// An entity that references another must not be visible outside that entity's workspace.
 		s.Workspaceable = s.Workspaceable || f.Type == schema.Foreign

@@ -74,11 +74,13 @@ func inspectPlugins(o kit.Options, names []string) (problems []Problem) {
 				roots = append(roots, module)
 			}
 		}
+
 		for _, module := range roots {
 			walk.visit(Problem{Plugin: name, Module: module, Fatal: true}, true)
 		}
 		own := definedKinds(o, name)
 		problems = append(problems, slices.DeleteFunc(walk.problems, func(p Problem) bool { return own[writtenKind(p.Function)] })...)
+
 		for _, api := range [][2]string{{"api", "Admin"}, {"status_api", "Status"}} {
 			if hasFile(o, name, api[0]) {
 				problems = append(problems, Problem{
@@ -89,6 +91,7 @@ func inspectPlugins(o kit.Options, names []string) (problems []Problem) {
 			}
 		}
 	}
+
 	if o.Sandbox.Mode != lua.Sandboxed {
 		return problems
 	}
@@ -145,6 +148,7 @@ func (w *dependencyWalker) visit(p Problem, direct bool) {
 	if needed, ok := w.seen[p.Module]; ok && (needed || !p.Fatal) || kit.IsNative(p.Module) || w.options.Modules[p.Module] != nil {
 		return
 	}
+
 	var dependencies []lua.Dependency
 	file, err := w.options.Loader.Find(p.Module)
 	if file != "" {
@@ -160,6 +164,7 @@ func (w *dependencyWalker) visit(p Problem, direct bool) {
 		w.seen[p.Module] = p.Fatal
 		dependencies, err = lua.Dependencies(file)
 	}
+
 	if err != nil {
 		missing := errors.Is(err, lua.ErrNoModule)
 		p.Reason, p.Fatal = err.Error(), p.Fatal || direct && !missing
@@ -168,6 +173,7 @@ func (w *dependencyWalker) visit(p Problem, direct bool) {
 		}
 		w.problems = append(w.problems, p)
 	}
+
 	for _, d := range dependencies {
 		next := Problem{Plugin: p.Plugin, File: file, Line: d.Line, Module: d.Module, Fatal: p.Fatal && !d.Conditional}
 		w.visit(next, strings.HasPrefix(p.Module, "kong.plugins."))

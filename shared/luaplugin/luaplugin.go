@@ -92,11 +92,13 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 		}
 		priority = max(min(priority, math.MaxInt32), math.MinInt32) // math.huge would overflow
 		p.Priority, p.Version = int(priority), glua.LVAsString(l.GetField(handler, "VERSION"))
+
 		for phase := kit.Phase(1); phase != 0; phase <<= 1 {
 			if glua.LVAsBool(l.GetField(handler, phase.String())) {
 				phases = append(phases, phase)
 			}
 		}
+
 		convert := converter{s.run}
 		role = convert.fromLua(l, l.GetField(handler, "SLUICE_ROLE"), 0)
 		definition = convert.fromLua(l, s.requireSchema(l), 0)
@@ -108,6 +110,7 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if p.Role, err = ops.ParseRole(role); err != nil {
 		return nil, fmt.Errorf("handler.lua: SLUICE_ROLE: %w", err)
 	}
@@ -117,6 +120,7 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 	if p.Entities, err = readDAOs(daos); err != nil {
 		return nil, fmt.Errorf("daos.lua: %w", err)
 	}
+
 	p.Metrics = func(node pdk.Node, b []byte) []byte { return kit.AppendMetrics(node.Lua(), s.name, b) }
 	hasFilters := slices.Contains(phases, kit.HeaderFilter) || slices.Contains(phases, kit.BodyFilter)
 	skipsCacheHits := hasFilters && kit.SkipsCacheHits(p.Priority, s.source())
@@ -172,6 +176,7 @@ func buildPhases(env pdk.Env, name string, phases []kit.Phase, config []byte) (p
 	if config, err = ops.PluginConfig(env, config); err != nil {
 		return p, err
 	}
+
 	h := kit.NewHandler(env, name, config)
 	var log func(x *pdk.Exchange) error
 	for phase, into := range map[kit.Phase]*func(x *pdk.Exchange) error{
@@ -182,12 +187,14 @@ func buildPhases(env pdk.Env, name string, phases []kit.Phase, config []byte) (p
 			*into = h.Phase(phase)
 		}
 	}
+
 	if slices.Contains(phases, kit.BodyFilter) {
 		slot := env.Slot()
 		p.BodyFilter = func(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
 			return h.Filter(x, kit.CollectedIn(x, slot), piece, last)
 		}
 	}
+
 	if log != nil {
 		p.Log = func(x *pdk.Exchange) {
 			if err := log(x); err != nil {
@@ -195,6 +202,7 @@ func buildPhases(env pdk.Env, name string, phases []kit.Phase, config []byte) (p
 			}
 		}
 	}
+
 	ops.BufferForResponse(&p)
 	return p, nil
 }

@@ -22,6 +22,7 @@ func aliasOriginalModules(o kit.Options, plugin string) (original string) {
 		_, err := o.Loader.Find(module)
 		return errors.Is(err, lua.ErrNoModule) && !kit.IsNative(module) && o.Modules[module] == nil
 	}
+
 	// A plugin that requires another's handler, or a file's namesake from that file, wants the other plugin's code.
 	foreign := map[string]bool{"handler": true}
 	for own, file := range files {
@@ -40,6 +41,7 @@ func aliasOriginalModules(o kit.Options, plugin string) (original string) {
 	if original == "" {
 		return ""
 	}
+
 	for module := range files {
 		if alias := kit.PluginModule(original, module); isMissing(alias) && !foreign[module] {
 			o.Modules[alias] = func(l *glua.LState) int { return lua.Return(l, lua.Require(l, kit.PluginModule(plugin, module))) }

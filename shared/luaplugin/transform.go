@@ -28,6 +28,7 @@ func readWithTransformations(name string, o schema.Object) (*schema.Schema, erro
 	if err != nil || len(entries) == 0 {
 		return s, err
 	}
+
 	list := make([]transformation, len(entries))
 	for i, entry := range entries {
 		attributes, _ := entry.(schema.Object)
@@ -37,12 +38,14 @@ func readWithTransformations(name string, o schema.Object) (*schema.Schema, erro
 		if list[i].onWrite, _ = attributes["on_write"].(notation.Function); list[i].onWrite == nil {
 			return nil, errors.New("transformations: expected a function on_write")
 		}
+
 		input, _ := attributes["input"].([]any)
 		needs, _ := attributes["needs"].([]any)
 		for _, path := range slices.Concat(input, needs) {
 			list[i].paths = append(list[i].paths, fmt.Sprint(path))
 		}
 	}
+
 	s.Slow = schema.Always
 	s.TransformFor = func(o schema.Object, op schema.Op, stored schema.Object) error {
 		for i := 0; i < len(list) && op != schema.DeclareStored; i++ {
@@ -69,15 +72,18 @@ func (t transformation) apply(o, stored schema.Object) error {
 			unchanged = append(unchanged, path)
 		}
 	}
+
 	if len(values) == 0 {
 		values = arguments{o}
 	} else if len(unchanged) == len(values) {
 		return nil
 	}
+
 	result, err := t.onWrite(values)
 	if err != nil {
 		return fmt.Errorf("transformation failed: %w", err)
 	}
+
 	fields, _ := result.(schema.Object)
 	for _, path := range unchanged {
 		if v := schema.Get(fields, path); v != nil && !reflect.DeepEqual(v, schema.Get(o, path)) { // it would hash a hash

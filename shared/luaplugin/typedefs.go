@@ -30,6 +30,7 @@ func typedefs() map[string]schema.Field {
 	endpoint.Checks = []schema.EntityCheck{{AtLeastOneOf: []string{"ip", "port"}}}
 	name := schema.Name()
 	name.Unique = true
+
 	all := map[string]schema.Field{
 		"auto_timestamp_ms": schema.TimestampMillis(), "auto_timestamp_s": schema.CreatedAt(), "uuid": schema.ID(),
 		"certificate": schema.Certificate(), "key": schema.Key(), "pem": *entity.Keys.Schema.Field("pem"), "jwk": jwkTypedef(),
@@ -47,6 +48,7 @@ func typedefs() map[string]schema.Field {
 		"protocols_http": schema.ProtocolsHTTP(), "lua_code": schema.CustomFieldsByLua(), "queue": schema.Queue(), "propagation": schema.Propagation("w3c"),
 		"semantic_version": {Type: schema.String, Match: "^%d+[%.%d]*[%-%w.]*$"}, "ttl": {Type: schema.Number, Between: []float64{0, 1e8}},
 	}
+
 	for _, name := range []string{"destinations", "headers", "hosts", "methods", "paths", "sources"} {
 		f := all[name]
 		f.Eq = schema.Must(nil)
@@ -112,6 +114,7 @@ func typedefAttribute(l *glua.LState) int {
 	if !ok {
 		return 0
 	}
+
 	f, _ := holder.Value.(schema.Field)
 	nested := map[string]*schema.Field{"elements": f.Elements, "keys": f.Keys, "values": f.Values}[name]
 	plain := map[string]any{
@@ -122,6 +125,7 @@ func typedefAttribute(l *glua.LState) int {
 		"one_of":      f.OneOf,
 		"required":    f.Required,
 	}[name]
+
 	switch {
 	case nested != nil:
 		t.RawSetString(name, newTypedef(l, *nested, t.Metatable)) // stored, so that changes to it apply

@@ -114,6 +114,7 @@ func (m *masker) value(at location, f *schema.Field, v any) any {
 	if at.encrypted {
 		at.visibility = schema.Secret
 	}
+
 	switch v := v.(type) {
 	case string:
 		if f.Unsupported && f.Default == v {

@@ -60,6 +60,7 @@ func maskURL(text string, hide func(string) string) string {
 			return hide(text) // a password with "/", "?" or "#" has no clear end
 		}
 	}
+
 	rest, fragment, hasFragment := strings.Cut(text, "#")
 	rest, query, hasQuery := strings.Cut(rest, "?")
 	var b []byte
@@ -67,12 +68,14 @@ func maskURL(text string, hide func(string) string) string {
 		b = append(b, scheme+"//"...)
 		rest = after
 	}
+
 	authority, _, _ := strings.Cut(rest, "/")
 	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
 		b = append(b, hide(rest[:at])...)
 		rest = rest[at:]
 	}
 	b = append(b, rest...)
+
 	if hasQuery {
 		b = appendQuery(append(b, '?'), query, hide)
 	}

@@ -32,6 +32,7 @@ func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 		}
 		return configured, nil
 	}
+
 	if log == nil {
 		log = hclog.NewNullLogger()
 	}
@@ -40,10 +41,12 @@ func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 	if id := strings.TrimSpace(string(b)); err == nil && isUUID(id) {
 		return id, nil
 	}
+
 	if known != "" {
 		_ = saveID(path, known) // on failure, the caller passes the same ID at the next start
 		return known, nil
 	}
+
 	id, damaged := uuid.NewString(), err == nil
 	if damaged || errors.Is(err, fs.ErrNotExist) { // after other errors the file may be intact, so do not overwrite it
 		err = saveID(path, id)

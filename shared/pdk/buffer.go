@@ -38,6 +38,7 @@ func (x *Exchange) BufferBody(limit int64) ([]byte, error) {
 		x.Note("not checked: the gRPC call is still sending")
 		return nil, ErrOpenStream
 	}
+
 	b, err := x.readAll(x.bodyForBuffering(), r.ContentLength, limit, true)
 	switch {
 	case err == nil:
@@ -75,6 +76,7 @@ func (x *Exchange) readAll(body Body, length, limit int64, fromClient bool) ([]b
 			b = append(make([]byte, 0, size), b...)
 			x.Release(old)
 		}
+
 		n, err := body.Read(b[len(b):cap(b)])
 		b = b[:len(b)+n]
 		if err == nil && fromClient && x.evictSlowUpload(len(b)) {

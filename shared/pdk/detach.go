@@ -23,6 +23,7 @@ func (x *Exchange) Detach() *Exchange {
 		forwarded: x.forwarded, hasForwarded: x.hasForwarded, caller: x.caller.clone(),
 	}
 	d.upstreamLength.Store(x.upstreamLength.Load())
+
 	cloneStrings := func(texts ...*string) {
 		for _, s := range texts {
 			*s = d.Text.Concat(*s)
@@ -34,6 +35,7 @@ func (x *Exchange) Detach() *Exchange {
 			cloneStrings(&to.fields[i].Name, &to.fields[i].Value)
 		}
 	}
+
 	q, up, r := &d.Request, &d.Upstream, &d.Response
 	cloneStrings(&q.Method, &q.Scheme, &q.Host, &q.RawPath, &q.Path, &q.RawQuery, &q.ReceivedURI, &q.RawHeader, &q.SNI, &q.ForwardedProto, &q.ForwardedHost)
 	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.RawQuery, &r.Reason)
@@ -41,12 +43,14 @@ func (x *Exchange) Detach() *Exchange {
 	cloneStrings(&d.MatchedPrefix, &d.Workspace, &d.WorkspaceName, &d.DefaultWorkspaceID, &d.ID)
 	f := &d.forwarded
 	cloneStrings(&f.For, &f.Proto, &f.Host, &f.Port, &f.Path, &f.Prefix)
+
 	for i := range d.Groups {
 		cloneStrings(&d.Groups[i])
 	}
 	for i := range d.Tries {
 		cloneStrings(&d.Tries[i].Address, &d.Tries[i].Host, &d.Tries[i].Err, &d.Tries[i].Reason)
 	}
+
 	for i := range x.Captures.Values {
 		d.Captures.Values = append(d.Captures.Values, d.Text.Concat(x.Captures.Values[i]))
 	}
@@ -54,15 +58,18 @@ func (x *Exchange) Detach() *Exchange {
 		d.Captures.Names = append(d.Captures.Names, d.Text.Concat(x.Captures.Names[i]))
 	}
 	d.Captures.Absent = x.Captures.Absent
+
 	header(&q.Header, &x.Request.Header)
 	header(&q.logHeader, &x.Request.logHeader)
 	header(&r.Header, &x.Response.Header)
 	if x.hasUpstreamHeader {
 		d.keepUpstreamHeader(x.upstreamHeader.fields)
 	}
+
 	q.Body, q.Buffered, q.Trailer = nil, nil, Header{}
 	q.PrivatePools = nil
 	r.Body, r.Buffered, r.Trailer = nil, nil, Header{}
+
 	d.SetBudget(x.memory.budget)
 	if up.BufferResponse && d.Reserve(int64(len(x.Response.Buffered))) == nil {
 		r.Buffered = slices.Clone(x.Response.Buffered)

@@ -79,6 +79,7 @@ func GRPCStatus(status int) int {
 	case 504:
 		return 4
 	}
+
 	switch status / 100 {
 	case 2:
 		return 0

@@ -19,6 +19,7 @@ func (x *Exchange) Reset() {
 		v.Release()
 	}
 	x.Release(x.memory.account.Held())
+
 	clear(x.releasers)
 	clear(x.slots)
 	clear(x.Captures.Names)
@@ -32,6 +33,7 @@ func (x *Exchange) Reset() {
 	x.configuredHeader.Reset()
 	x.Text.reset()
 	x.Trace.reset()
+
 	// Save the reusable fields in locals and zero x in place. Assigning a composite literal that refers
 	// to x would build the whole Exchange, which is large, on the stack first.
 	header, trailer, logged := x.Request.Header, x.Request.Trailer, x.Request.logHeader
@@ -40,6 +42,7 @@ func (x *Exchange) Reset() {
 	tries, slots, releasers, logEdits := x.Tries, x.slots, x.releasers, x.logEdits
 	configured := x.configuredHeader
 	host := x.host
+
 	*x = Exchange{}
 	x.host = host
 	x.configuredHeader = configured

@@ -76,6 +76,7 @@ func (p *Period) Start(parent context.Context, timeout time.Duration) (_ context
 	if timeout >= 0 {
 		configured = time.Now().Add(timeout)
 	}
+
 	ctx, cancel := context.WithCancelCause(NewContext(context.WithoutCancel(parent), p))
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
@@ -86,6 +87,7 @@ func (p *Period) Start(parent context.Context, timeout time.Duration) (_ context
 			if deadline.IsZero() {
 				expired = nil
 			}
+
 			select {
 			case <-expired:
 				cancel(context.DeadlineExceeded)
@@ -95,9 +97,11 @@ func (p *Period) Start(parent context.Context, timeout time.Duration) (_ context
 			timer.Stop()
 		}
 	})
+
 	return ctx, func() {
 		cancel(context.Canceled)
 		watcher.Wait()
+
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.status.Drained = true

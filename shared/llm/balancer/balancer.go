@@ -98,10 +98,12 @@ func (b *Balancer) Pick(candidates []int, key string) *Lease {
 	if key != "" {
 		key = strconv.FormatUint(hashString(key)%uint64(b.o.Slots), 10)
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.picks++
 	b.decayLocked()
+
 	var best []int
 	lowest := math.Inf(1)
 	for _, i := range candidates {
@@ -118,6 +120,7 @@ func (b *Balancer) Pick(candidates []int, key string) *Lease {
 	if best == nil {
 		return nil
 	}
+
 	index := b.roundRobinLocked(best)
 	t := &b.targets[index]
 	t.active++

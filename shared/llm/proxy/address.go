@@ -84,11 +84,13 @@ func (a *attempt) rewriteRequest(x *pdk.Exchange, previous *attempt) {
 			h.Add(f.Name, f.Value)
 		}
 	}
+
 	for _, f := range h.Fields() {
 		if a.setsHeader(f.Name) {
 			a.replaced = append(a.replaced, f)
 		}
 	}
+
 	for _, f := range a.headers {
 		if f[1] == "" {
 			h.Del(f[0])
@@ -99,11 +101,13 @@ func (a *attempt) rewriteRequest(x *pdk.Exchange, previous *attempt) {
 	if a.body != nil {
 		x.SetBody(a.body)
 	}
+
 	up.Scheme, up.Host, up.Port, up.HostHeader = a.url.Scheme, a.url.Hostname(), portOrDefault(a.url), ""
 	if a.Model.Provider == "bedrock" {
 		up.HostHeader = a.url.Host // the Host header is signed
 	}
 	up.Path, up.RawQuery, up.HasQuery = a.url.EscapedPath(), a.url.RawQuery, a.url.RawQuery != ""
+
 	up.BufferResponse = up.BufferResponse || a.buffer
 	a.start = time.Now()
 	a.redactCredentials(x, previous != nil)

@@ -46,6 +46,7 @@ func (r *request) prepareAttempt(x *pdk.Exchange, lease *balancer.Lease) (*attem
 	if err != nil {
 		return nil, err
 	}
+
 	a := &attempt{Call: call, lease: lease}
 	if r.listsModels {
 		if err := a.ListModels(r.LLMFormat, r.modelID); err != nil {
@@ -53,17 +54,20 @@ func (r *request) prepareAttempt(x *pdk.Exchange, lease *balancer.Lease) (*attem
 		}
 		return a, r.setDestination(x, a, t.identity)
 	}
+
 	a.Model.Name = cmp.Or(a.Model.Name, r.model)
 	a.FromMessages = r.LLMFormat == llm.Anthropic && a.Model.Provider != llm.Anthropic
 	a.translate = a.FromMessages || r.LLMFormat == llm.OpenAI && a.Translated()
 	if err := r.validateForTarget(x, a); err != nil {
 		return nil, err
 	}
+
 	a.span = a.StartSpan(x)
 	a.CountTokens = a.FromMessages || a.Logging.LogStatistics || r.meter != nil || r.Balancing.needsUsage() || a.span != nil
 	if a.CountTokens || a.Logging.LogPayloads {
 		a.CountPrompt(r.body)
 	}
+
 	if err := r.encodeBody(x, a); err != nil {
 		return nil, err
 	}
@@ -78,12 +82,14 @@ func (r *request) validateForTarget(x *pdk.Exchange, a *attempt) (err error) {
 	if err := a.SelectOperation(r.LLMFormat, x); err != nil {
 		return err
 	}
+
 	needsModel := a.NeedsModel(x.Upstream.Method, x.Request.Path)
 	generatesText := a.RouteType == llm.Chat || a.RouteType == llm.Completions || a.RouteType == llm.Responses && needsModel
 	a.Stream = r.stream && a.RouteType != llm.Embeddings || r.ResponseStreaming == "always" && (generatesText || a.RouteType == llm.Preserve)
 	if value, _ := pdk.QueryValue(r.query, "stream"); a.RouteType == llm.Responses && !needsModel && value == "true" {
 		a.Stream = true // the client is resuming the stream of a stored response
 	}
+
 	switch {
 	case a.Opaque():
 	case r.bodyErr != nil:
@@ -95,6 +101,7 @@ func (r *request) validateForTarget(x *pdk.Exchange, a *attempt) (err error) {
 	case r.body == nil && len(r.raw) > 0:
 		err = errors.New("request body must be a JSON object or a form")
 	}
+
 	switch {
 	case err != nil:
 		return err
@@ -111,6 +118,7 @@ func (r *request) encodeBody(x *pdk.Exchange, a *attempt) (err error) {
 	if r.ClientSampling {
 		preferClientSampling(&a.Model.Options, r.body)
 	}
+
 	body := maps.Clone(r.body)
 	switch kind := payload.KindOf(r.contentType); {
 	case a.translate:
@@ -129,6 +137,7 @@ func (r *request) encodeBody(x *pdk.Exchange, a *attempt) (err error) {
 	default:
 		body["model"] = a.Complete(body)
 	}
+
 	if a.Logging.LogPayloads {
 		if err := x.ReserveTemporary(int64(len(r.raw))); err != nil {
 			return err
@@ -139,6 +148,7 @@ func (r *request) encodeBody(x *pdk.Exchange, a *attempt) (err error) {
 		}
 		a.logged, _ = llm.EncodeJSON(logged) // an error would recur when body is encoded below
 	}
+
 	a.span.SetRequest(body)
 	a.Credential(body, r.body)
 	a.setHeader("Content-Type", "application/json")

@@ -78,24 +78,28 @@ func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) 
 		r.ruleOutAccount()
 		return r.nextAttempt(x, strconv.Itoa(status))
 	}
+
 	if result.Fault == 0 && r.affinity.asked > 0 && status == 200 {
 		r.accountsDiffer.Store(true)
 	}
 	if result.Fault == 0 && b.lists(failoverCriterion(0, statusOverloaded)) && previous.startsOverloaded(x) {
 		status = statusOverloaded
 	}
+
 	outcome := failoverCriterion(result.Fault, status)
 	listed := b.lists(outcome)
 	previous.lease.Report(result.Fault != 0 || listed && status != 403 && status != 404)
 	if result.Fault != 0 || status >= 500 || slices.Contains([]int{401, 403, 404, 408, 429, 498}, status) {
 		previous.lease.Demote()
 	}
+
 	repeatable := !result.Sent ||
 		!slices.Contains([]string{"POST", "PATCH", "LOCK"}, x.Upstream.Method) ||
 		slices.Contains(b.FailoverCriteria, "non_idempotent")
 	if !listed || !repeatable || !result.Replayable || r.retries >= b.Retries {
 		return nil
 	}
+
 	redirect := r.nextAttempt(x, strings.TrimPrefix(outcome, "http_"))
 	if redirect != nil {
 		r.log.Warn("failing over to another model",

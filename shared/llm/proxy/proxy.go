@@ -115,6 +115,7 @@ func (p *proxy) access(x *pdk.Exchange) error {
 	if operation == llm.OpTunnel && !p.AllowWebSocket {
 		return llm.RefuseWebSocket(x, p.LLMFormat)
 	}
+
 	r := &request{proxy: p, meter: llm.MeterOf(x), gzip: acceptsGzip(x), query: x.Upstream.RawQuery, contentType: x.Request.Header.Get("Content-Type")}
 	r.operation = operation
 	r.path = x.Request.Path
@@ -123,6 +124,7 @@ func (p *proxy) access(x *pdk.Exchange) error {
 			return p.serveModels(x, models, r.modelID)
 		}
 	}
+
 	r.body, r.bodyErr = llm.DecodeBodyOrdered(x, p.MaxRequestBodySize)
 	r.raw = x.Request.Buffered
 	r.removeTag()
@@ -130,6 +132,7 @@ func (p *proxy) access(x *pdk.Exchange) error {
 	if p.Balancing != nil {
 		r.enableFailover(x)
 	}
+
 	err := r.selectTargets(x)
 	if err == nil {
 		r.current, err = r.pickTarget(x)
@@ -145,11 +148,13 @@ func (p *proxy) access(x *pdk.Exchange) error {
 	case err != nil:
 		return llm.RefuseAs(x, p.LLMFormat, 400, err.Error())
 	}
+
 	*x.Slot(p.slot) = r
 	reads := x.Upstream.Method == "GET" || x.Upstream.Method == "HEAD"
 	if x.PromptsOnly && reads && !r.current.Translated() && operation != llm.OpListModels {
 		return llm.RefuseStoredObject(x, p.LLMFormat) // the provider would ignore the prompt that was checked
 	}
+
 	r.current.rewriteRequest(x, nil)
 	return r.releaseBodies(x)
 }

@@ -30,6 +30,7 @@ func (p *proxy) headerFilter(x *pdk.Exchange) error {
 		llm.ReshapeGatewayError(x, p.LLMFormat)
 		return nil
 	}
+
 	a, h := r.current, &x.Response.Header
 	a.succeeded = x.Response.Status == 200
 	if a.succeeded && p.ModelNameHeader && a.Model.Name != "" {
@@ -40,6 +41,7 @@ func (p *proxy) headerFilter(x *pdk.Exchange) error {
 			return pdk.EqualFold(f.Name, "Set-Cookie") && cookieMatchesHost(f.Value, x.Upstream.Host)
 		})
 	}
+
 	// Also check the response's Content-Type, because a request body that was too large to parse may
 	// have requested a stream.
 	streamed := a.Stream || !a.Translated() && strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
@@ -117,6 +119,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 	if err := x.Overloaded(); err != nil {
 		return err
 	}
+
 	original := body
 	switch {
 	case err != nil && !a.Translated():
@@ -131,6 +134,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 			out.Header.Set("Content-Type", pdk.JSONType)
 		}
 	}
+
 	billed := body
 	if err != nil {
 		r.log.Error("invalid response from the model", "provider", a.Model.Provider, "error", err)
@@ -146,6 +150,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 		}
 		body = a.ErrorResponse(out.Status, body)
 	}
+
 	if a.Logging.LogPayloads {
 		a.response = body
 	}
@@ -163,6 +168,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 		body = r.addTags(body)
 	}
 	r.recordUsage(x, true)
+
 	out.Header.Del("Content-Encoding")
 	if r.gzip && len(body) > 0 {
 		if err := cmp.Or(x.Retain(cap(a.response)), x.ReserveTemporary(gzipWriterSize+2*int64(len(body)))); err != nil {
@@ -175,6 +181,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 		body = b.Bytes()
 		out.Header.Set("Content-Encoding", "gzip")
 	}
+
 	out.Header.Del("Content-Length")
 	unchanged := sameBuffer(body, out.Buffered)
 	out.Buffered, out.ContentLength = body, int64(len(body))

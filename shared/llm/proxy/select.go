@@ -30,6 +30,7 @@ func (r *request) selectTargets(x *pdk.Exchange) error {
 			choices = append(choices, m.Alias)
 		}
 	}
+
 	switch {
 	case aliased != nil:
 		r.tiers[0] = aliased
@@ -45,6 +46,7 @@ func (r *request) selectTargets(x *pdk.Exchange) error {
 	default:
 		r.tiers[0] = all
 	}
+
 	r.selectAccount()
 	r.untried = r.tiers
 	return nil

@@ -24,6 +24,7 @@ func (r *request) addTags(data []byte) []byte {
 	if r.operation == llm.OpManage {
 		tags["id"] = r.affinity.tag
 	}
+
 	d := jsontext.NewDecoder(bytes.NewBuffer(slices.Clip(data)), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	var out []byte
 	copied := 0
@@ -38,6 +39,7 @@ func (r *request) addTags(data []byte) []byte {
 			if name == "response" {
 				break
 			}
+
 			value, err := d.ReadValue()
 			if err != nil {
 				return data
@@ -49,6 +51,7 @@ func (r *request) addTags(data []byte) []byte {
 			}
 		}
 	}
+
 	return append(out, data[copied:]...)
 }
 

@@ -23,6 +23,7 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 	a.counted = true
 	defer a.lease.Release()
 	defer a.endSpan(x)
+
 	if a.stream != nil {
 		a.usage, a.responseModel = a.stream.Usage, a.stream.Model()
 		a.backgroundID = a.stream.BackgroundID
@@ -30,6 +31,7 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 	if a.usage == (llm.Usage{}) {
 		a.backgroundID = "" // the response is still running
 	}
+
 	if a.Free() || !a.Translated() && x.Upstream.Method != "POST" {
 		if a.backgroundID != "" && r.meter != nil {
 			r.meter.Record(x, a.result())
@@ -37,12 +39,14 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 		a.usage = llm.Usage{} // fetching a stored response consumes no tokens, although it includes the original usage
 		return
 	}
+
 	if a.CountTokens || a.Logging.LogPayloads {
 		a.usage = a.EstimateUsage(a.usage, nil, a.stream)
 	}
 	if !a.succeeded {
 		return
 	}
+
 	result := a.result()
 	if r.meter != nil {
 		r.meter.Record(x, result)
@@ -121,6 +125,7 @@ func (p *proxy) logPhase(x *pdk.Exchange) {
 	if r == nil {
 		return
 	}
+
 	a := r.current
 	if r.Balancing != nil && len(x.Tries) > 0 {
 		a.lease.Abandon()
@@ -129,10 +134,12 @@ func (p *proxy) logPhase(x *pdk.Exchange) {
 	if !llm.IsUpstreamResponse(x) {
 		return
 	}
+
 	if a.stream != nil && a.stream.Broken > 0 {
 		p.log.Warn("skipped invalid events in the model's stream", "provider", a.Model.Provider, "events", a.stream.Broken)
 	}
 	p.logOmitted(x, a)
+
 	if a.Logging.LogStatistics {
 		latency := x.UpstreamFirst.Sub(x.UpstreamSent).Milliseconds()
 		usage := a.usage.Object()
@@ -144,6 +151,7 @@ func (p *proxy) logPhase(x *pdk.Exchange) {
 		x.SetLogValue("ai.proxy.meta", a.Meta(p.id, requested, cmp.Or(a.responseModel, requested), latency), pdk.LogSet)
 		x.SetLogValue("ai.proxy.usage", usage, pdk.LogSet)
 	}
+
 	if a.Logging.LogPayloads {
 		if a.stream != nil {
 			a.response, _ = schema.EncodeJSON(a.stream.Whole(a.usage)) // strings and integers always encode

@@ -20,6 +20,7 @@ func toLua(l *glua.LState, v any, depth int) (glua.LValue, error) {
 	if depth > maxDepth {
 		return nil, errTooDeep
 	}
+
 	switch v := v.(type) {
 	case nil:
 		return glua.LNil, nil
@@ -69,12 +70,14 @@ func fromLua(l *glua.LState, v glua.LValue, depth int) (_ any, err error) {
 	if depth > maxDepth {
 		return nil, errTooDeep
 	}
+
 	element := func(v glua.LValue) (e any) {
 		if err == nil {
 			e, err = fromLua(l, v, depth+1)
 		}
 		return e
 	}
+
 	n, numericKeys, maxKey := 0, 0, 0.0
 	t.ForEach(func(key, _ glua.LValue) {
 		if !isScalarKey(key) {
@@ -89,6 +92,7 @@ func fromLua(l *glua.LState, v glua.LValue, depth int) (_ any, err error) {
 			maxKey = math.Max(maxKey, float64(k))
 		}
 	})
+
 	switch {
 	case (n > 0 || lua.IsArray(l, t)) && numericKeys == n && int(maxKey) == n:
 		list := make([]any, n)
@@ -105,6 +109,7 @@ func fromLua(l *glua.LState, v glua.LValue, depth int) (_ any, err error) {
 		})
 		return m, err
 	}
+
 	m := make(map[any]any, n)
 	t.ForEach(func(key, value glua.LValue) {
 		if isScalarKey(key) {

@@ -218,11 +218,13 @@ func daoFind(c call) int {
 	if !c.s.installed && !def.Schema.Workspaceable && def != entity.CACertificates {
 		c.errorf("kong.db.%s is not allowed within sandbox", def.Kind())
 	}
+
 	c.s.recordEntityReads(def.Kind())
 	current := c.k.snapshot.Load()
 	if current == nil || field != "" && value == "" {
 		return lua.Return(c.LState, rows)
 	}
+
 	index, key := field, value
 	if parts := strings.Split(value, ":"); field == "cache_key" && len(parts) == 7 && parts[1] != "" {
 		index, key = cacheKeyFields(def)[0], parts[1]
@@ -231,6 +233,7 @@ func daoFind(c call) int {
 	if len(candidates) == 0 && def.Kind() == "keyauth_credentials" && index == "key" {
 		candidates = findHashedKey(current, def, workspace, key)
 	}
+
 	for _, e := range candidates {
 		lua.RunOf(c.LState).Work(c.LState, 50)
 		encoded := encodeEntity(e)
@@ -240,6 +243,7 @@ func daoFind(c call) int {
 		if !matches || expiring && left <= 0 {
 			continue
 		}
+
 		c.warnOfUpgradedPassword(def, encoded)
 		row := c.entityValue(encoded)
 		if expiring {

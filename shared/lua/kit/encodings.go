@@ -148,6 +148,7 @@ func goModules() map[string]glua.LGFunction {
 			return 1
 		}
 	}
+
 	hasher := func(newHash func() hash.Hash) glua.LGFunction {
 		return func(l *glua.LState) int {
 			t := l.NewTable()
@@ -156,6 +157,7 @@ func goModules() map[string]glua.LGFunction {
 			return 1
 		}
 	}
+
 	return map[string]glua.LGFunction{
 		"ngx.base64": library(map[string]glua.LGFunction{
 			"encode_base64url": base64URLFunction(func(s string) (string, bool) { return base64.RawURLEncoding.EncodeToString([]byte(s)), true }),

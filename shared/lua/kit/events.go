@@ -155,6 +155,7 @@ func (k *kit) deliverChange(change Change, cacheKeys []string) {
 		payload["old_entity"] = change.Old
 	}
 	payload["operation"] = operation
+
 	data := func(c call) glua.LValue {
 		t := c.CreateTable(0, len(payload))
 		for name, member := range payload {
@@ -162,11 +163,13 @@ func (k *kit) deliverChange(change Change, cacheKeys []string) {
 		}
 		return t
 	}
+
 	events := []event{
 		{source: "dao:crud", name: operation, data: data},
 		{source: "crud", name: kind, data: data},
 		{source: "crud", name: kind + ":" + operation, data: data},
 	}
+
 	channel := "mlcache:invalidations:kong_db_cache"
 	if slices.Contains([]string{"certificates", "plugins", "routes", "services", "snis", "targets", "upstreams"}, kind) {
 		channel = "mlcache:invalidations:kong_core_db_cache"
@@ -174,6 +177,7 @@ func (k *kit) deliverChange(change Change, cacheKeys []string) {
 	for _, key := range cacheKeys {
 		events = append(events, event{source: "mlcache", name: channel, data: func(call) glua.LValue { return glua.LString(key) }})
 	}
+
 	for i := range events {
 		events[i].workspace = change.Workspace
 	}

@@ -19,6 +19,7 @@ func (c call) copyOutOfVM(v glua.LValue) (frozen glua.LValue, size int) {
 		lua.RunOf(c.LState).Work(c.LState, 4)
 		lua.RunOf(c.LState).Alloc(c.LState, valueSize)
 		size += valueSize
+
 		switch v := v.(type) {
 		case *glua.LNilType, glua.LBool, glua.LNumber:
 		case glua.LString:
@@ -38,6 +39,7 @@ func (c call) copyOutOfVM(v glua.LValue) (frozen glua.LValue, size int) {
 		}
 		return v
 	}
+
 	if frozen = walk(v); !ok {
 		return nil, size
 	}

@@ -154,12 +154,14 @@ func CustomFields(env pdk.Env, plugin string, fields map[string]string) (func(x 
 			return nil, schema.Violate("config.custom_fields_by_lua", err.Error())
 		}
 	}
+
 	var functions []*Function
 	names := make([]string, 0, len(fields))
 	for name := range fields {
 		names = append(names, name)
 	}
 	slices.Sort(names)
+
 	for _, name := range names {
 		f, err := Compile(env, plugin, "custom_fields_by_lua."+name, fields[name])
 		if err != nil {
@@ -167,6 +169,7 @@ func CustomFields(env pdk.Env, plugin string, fields map[string]string) (func(x 
 		}
 		functions = append(functions, f)
 	}
+
 	return func(x *pdk.Exchange) {
 		for i, f := range functions {
 			v, err := f.Eval(x, Log)

@@ -26,10 +26,12 @@ func newToken(l *glua.LState, metatable *glua.LTable) int {
 		l.Push(glua.LString(message))
 		return 2
 	}
+
 	parts := strings.SplitN(text, ".", 3)
 	if len(parts) != 3 {
 		return fail("invalid JSON")
 	}
+
 	t := l.CreateTable(0, 7)
 	t.Metatable = metatable
 	t.RawSetString("token", glua.LString(text))
@@ -48,6 +50,7 @@ func newToken(l *glua.LState, metatable *glua.LTable) int {
 		t.RawSetString(name, value)
 		t.RawSetString(name+"_64", glua.LString(parts[i]))
 	}
+
 	l.Push(t)
 	return 1
 }

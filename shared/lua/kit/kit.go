@@ -147,19 +147,23 @@ type method func(c call) int
 // openGlobals creates the kong and ngx globals in a VM.
 func (k *kit) openGlobals(m *lua.VM, l *glua.LState) {
 	m.Value = k.newWorker(m)
+
 	kong := l.NewTable()
 	l.SetGlobal("kong", kong)
 	kong.RawSetString("version", glua.LString(version.Kong))
 	kong.RawSetString("version_num", glua.LNumber(3009003))
 	kong.RawSetString("default_workspace", glua.LString(defaultWorkspace))
+
 	configuration := l.NewTable()
 	k.setIndexHandlers(l, configuration, configurationGet, nil)
 	kong.RawSetString("configuration", configuration)
+
 	operations := ops.Functions()
 	for _, name := range slices.Sorted(maps.Keys(operations)) {
 		dot := strings.LastIndexByte(name, '.')
 		tableAt(l, kong, name[:dot]).RawSetString(name[dot+1:], l.NewFunction(k.luaFunction(methodFromOperation(operations[name]))))
 	}
+
 	for path, library := range map[string]map[string]method{
 		"response": {"get_raw_body": getRawBody, "set_raw_body": setRawBody}, "client": clientMethods(operations),
 		"table": tableMethods(), "log": {"serialize": logSerialize}, "cache": cacheMethods(),
@@ -167,14 +171,17 @@ func (k *kit) openGlobals(m *lua.VM, l *glua.LState) {
 	} {
 		k.registerMethods(l, tableAt(l, kong, path), library)
 	}
+
 	k.setCallHandler(l, tableAt(l, kong, "log"), logAt(hclog.Info))
 	k.setCallHandler(l, tableAt(l, kong, "log.inspect"), logInspect)
 	k.openKongExtras(l, kong)
 	k.openTracing(l, tableAt(l, kong, "tracing"))
+
 	ctx := tableAt(l, kong, "ctx")
 	k.setIndexHandlers(l, ctx, kongCtxGet, kongCtxSet)
 	k.setIndexHandlers(l, tableAt(l, kong, "db"), daoGet, nil)
 	lua.AddUnsupported(l, "kong", kong)
+
 	k.openNgx(l)
 	external := l.NewTable()
 	k.registerMethods(l, external, externalMethods())

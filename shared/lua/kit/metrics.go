@@ -57,10 +57,12 @@ func registerMetric(c call) int {
 		c.CheckTable(5).ForEach(func(_, bound glua.LValue) { m.bounds = append(m.bounds, float64(glua.LVAsNumber(bound))) })
 		m.bounds = slices.Compact(slices.Sorted(slices.Values(append(m.bounds, math.Inf(1)))))
 	}
+
 	isInvalid := func(label string) bool { return !metricName.MatchString(label) || label == "le" }
 	set := &c.k.metrics
 	set.mu.Lock()
 	defer set.mu.Unlock()
+
 	switch old := set.byName[name]; {
 	case !c.s.installed:
 		return c.fail("metrics are not allowed within sandbox")
@@ -87,16 +89,19 @@ func updateMetric(c call) int {
 	set := &c.k.metrics
 	set.mu.Lock()
 	defer set.mu.Unlock()
+
 	m := set.byName[name]
 	if m == nil || !c.s.installed {
 		return c.fail("unknown metric " + name)
 	}
+
 	size := len(m.bounds) + 1
 	if operation == "reset" {
 		set.values -= size * len(m.series)
 		clear(m.series)
 		return c.pushBool(true)
 	}
+
 	if labels.Len() != len(m.labels) {
 		return c.fail(fmt.Sprintf("metric %s: got %d label values, expected %d", name, labels.Len(), len(m.labels)))
 	}
@@ -105,12 +110,14 @@ func updateMetric(c call) int {
 		value, _ := scalarString(labels.RawGetInt(i + 1))
 		key = pdk.AppendLabel(key, label, value)
 	}
+
 	values := m.series[string(key)]
 	if operation == "del" {
 		set.values -= len(values)
 		delete(m.series, string(key))
 		return c.pushBool(true)
 	}
+
 	if values == nil {
 		if set.values+size > maxMetricValues || len(key) > maxLabelBytes {
 			return c.fail(fmt.Sprintf("metric %s: the limits are %d values per node and %d bytes of labels", name, maxMetricValues, maxLabelBytes))
@@ -118,6 +125,7 @@ func updateMetric(c call) int {
 		values = make([]float64, size)
 		m.series[string(key)], set.values = values, set.values+size
 	}
+
 	for i, bound := range m.bounds {
 		if v <= bound {
 			values[i]++

@@ -85,6 +85,7 @@ func (k *kit) openNgx(l *glua.LState) {
 		ngx.RawSetString(name, glua.LNumber(n))
 	}
 	ngx.RawSetString("null", lua.Null())
+
 	for path, library := range map[string]map[string]method{
 		"req": ngxRequestMethods(), "resp": {"get_headers": func(c call) int { return c.returnHeaders(&c.s.x.Response.Header, "") }},
 		"config": configMethods(),
@@ -98,17 +99,20 @@ func (k *kit) openNgx(l *glua.LState) {
 	for name, fn := range encodingFunctions() {
 		ngx.RawSetString(name, l.NewFunction(fn))
 	}
+
 	config := tableAt(l, ngx, "config")
 	k.setIndexHandlers(l, config, configGet, nil)
 	config.RawSetString("debug", glua.LFalse)
 	config.RawSetString("nginx_version", glua.LNumber(1025003))
 	config.RawSetString("ngx_lua_version", glua.LNumber(10026))
+
 	k.setIndexHandlers(l, tableAt(l, ngx, "var"), varGet, varSet)
 	k.setIndexHandlers(l, tableAt(l, ngx, "arg"), argGet, argSet)
 	k.setIndexHandlers(l, tableAt(l, ngx, "header"), headerGet, headerSet)
 	disableByContext(l, ngx)
 	lua.AddUnsupported(l, "ngx", ngx)
 	k.setIndexHandlers(l, ngx, ngxGet, ngxSet)
+
 	context := l.NewTable()
 	context.RawSetString("__index", l.NewFunction(k.luaFunction(ngxCtxGet)))
 	context.RawSetString("__newindex", l.NewFunction(k.luaFunction(ngxCtxSet)))

@@ -36,12 +36,14 @@ func (c call) writeOutput(end string) int {
 		case !ok:
 			c.errorf("string, number, boolean, nil, ngx.null, or array table expected, but got %s", v.Type())
 		}
+
 		lua.RunOf(c.LState).Alloc(c.LState, len(s))
 		if len(output)+len(s) > MaxBody {
 			c.errorf("%s", tooLargeMessage("printed output"))
 		}
 		output = append(output, s...)
 	}
+
 	for i := 1; i <= c.GetTop(); i++ {
 		add(c.Get(i), 0)
 	}

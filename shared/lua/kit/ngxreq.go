@@ -69,6 +69,7 @@ func ngxRequestMethods() map[string]method {
 		"start_time":   func(c call) int { return c.pushNumber(float64(c.s.x.Start.UnixMilli()) / 1000) },
 		"is_internal":  func(c call) int { return c.pushBool(false) },
 	}
+
 	for name, m := range methods {
 		methods[name] = func(c call) int { c.requireRequest(); return m(c) }
 	}

@@ -21,6 +21,7 @@ func (k *kit) openSSL(l *glua.LState) int {
 	} {
 		t.RawSetString(name, glua.LNumber(version))
 	}
+
 	negotiated := func(m method) method {
 		return func(c call) int {
 			if c.s.x.Request.TLSVersion == 0 {
@@ -42,11 +43,13 @@ func (k *kit) openSSL(l *glua.LState) int {
 		"get_tls1_version":     negotiated(func(c call) int { return c.pushNumber(float64(c.s.x.Request.TLSVersion)) }),
 		"get_tls1_version_str": negotiated(func(c call) int { return c.pushString(record.TLSVersion(c.s.x.Request.TLSVersion)) }),
 	})
+
 	parsers := lua.Require(l, "sluice.ssl")
 	for _, name := range []string{"parse_pem_cert", "parse_der_cert", "parse_pem_priv_key", "parse_der_priv_key", "cert_pem_to_der", "priv_key_pem_to_der"} {
 		t.RawSetString(name, l.GetField(parsers, name))
 	}
 	k.registerMethods(l, t, certificateMethods(parsers))
+
 	lua.AddUnsupported(l, "ngx.ssl", t)
 	return lua.Return(l, t)
 }
@@ -88,6 +91,7 @@ func certificateMethods(parsers glua.LValue) map[string]method {
 		defer c.Pop(1)
 		return c.Get(-1)
 	}
+
 	const chain, key = 0, 1
 	set := func(part int, parser string) method {
 		return func(c call) int {
@@ -99,6 +103,7 @@ func certificateMethods(parsers glua.LValue) map[string]method {
 			if value.Type() != glua.LTUserData {
 				return c.fail("expected a valid certificate or private key")
 			}
+
 			pair := &c.s.certificatePEM
 			pair[part], c.s.x.Certificate = []byte(apply(c, "to_pem", value).String()), &tls.Certificate{}
 			if pair[chain] != nil && pair[key] != nil {
@@ -112,6 +117,7 @@ func certificateMethods(parsers glua.LValue) map[string]method {
 			return c.pushBool(true)
 		}
 	}
+
 	return map[string]method{
 		"set_cert": set(chain, ""), "set_der_cert": set(chain, "parse_der_cert"),
 		"set_priv_key": set(key, ""), "set_der_priv_key": set(key, "parse_der_priv_key"),

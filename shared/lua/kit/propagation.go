@@ -47,6 +47,7 @@ func extractTrace(c call) int {
 	if c.Push(t); format == "" {
 		return 1
 	}
+
 	if found.Size > 0 {
 		t.RawSetString("trace_id", glua.LString(found.Trace[:]))
 		t.RawSetString("trace_id_original_size", glua.LNumber(found.Size))
@@ -55,6 +56,7 @@ func extractTrace(c call) int {
 	t.RawSetString("parent_id", spanIDValue(found.Parent))
 	t.RawSetString("reuse_span_id", glua.LBool(found.Shared))
 	t.RawSetString("single_header", glua.LBool(found.Single))
+
 	if found.Sampling != propagation.Undecided {
 		t.RawSetString("should_sample", glua.LBool(found.Sampling == propagation.Sampled))
 	}
@@ -64,6 +66,7 @@ func extractTrace(c call) int {
 	if format == propagation.W3C {
 		t.RawSetString("w3c_flags", glua.LNumber(found.Flags))
 	}
+
 	if len(found.Baggage) > 0 {
 		baggage := map[string]string{}
 		for _, item := range found.Baggage {

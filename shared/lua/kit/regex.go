@@ -176,6 +176,7 @@ func regexSubstitute(c call, limit int) int {
 	if err != nil {
 		return c.pushNil() + c.fail(err.Error())
 	}
+
 	var out strings.Builder
 	write := func(text string) {
 		lua.RunOf(c.LState).Work(c.LState, 1)
@@ -184,12 +185,14 @@ func regexSubstitute(c call, limit int) int {
 		}
 		out.WriteString(text)
 	}
+
 	copied, n := 0, 0
 	for from := 0; n < limit; n++ {
 		match := c.searchRegex(re, s, from)
 		if match == nil {
 			break
 		}
+
 		write(s[copied:match[0]])
 		if isFunction {
 			c.Push(fn)
@@ -205,6 +208,7 @@ func regexSubstitute(c call, limit int) int {
 		}
 		copied, from = match[1], offsetAfter(match)
 	}
+
 	return lua.Return(c.LState, glua.LString(out.String()+s[copied:]), glua.LNumber(n))
 }
 

@@ -73,6 +73,7 @@ func (c call) compileRegex(n int) (regex, error) {
 	if c.ToBool(n) {
 		flags = c.CheckString(n)
 	}
+
 	for _, flag := range []byte(flags) {
 		switch flag {
 		case 'o', 'j': // every pattern is cached
@@ -98,6 +99,7 @@ func (c call) compileRegex(n int) (regex, error) {
 			c.errorf(`unknown flag "%c" (flags "%s")`, flag, flags)
 		}
 	}
+
 	s, cost, err := patterns.get(key)
 	lua.RunOf(c.LState).Work(c.LState, cost+len(key.pattern)/16)
 	if err != nil {

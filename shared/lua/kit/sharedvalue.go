@@ -64,6 +64,7 @@ func copyValue(v glua.LValue, depth int, left *int) any {
 		*left = -1
 		return nil
 	}
+
 	switch v := v.(type) {
 	case *glua.LNilType:
 		return nil
@@ -86,6 +87,7 @@ func copyValue(v glua.LValue, depth int, left *int) any {
 				members[key.String()] = copied
 			}
 		}
+
 		if len(list) > 0 && len(members) == 0 {
 			return list
 		}

@@ -122,11 +122,13 @@ func (c call) pushTrySpan(i int) int {
 	if i+1 < len(x.Tries) {
 		id, end = pdk.NewSpanID(), x.Tries[i+1].Start.Add(-x.Tries[i+1].Latency)
 	}
+
 	peer, _ := netip.ParseAddrPort(try.Address) // a Unix socket has neither address nor port
 	attributes := map[string]any{"try_count": i + 1, "net.peer.ip": peer.Addr(), "net.peer.port": peer.Port(), "net.peer.name": try.Host}
 	if x.TryFailed(i) {
 		status, attributes["http.status_code"] = 2, try.Code
 	}
+
 	span := c.entityValue(map[string]any{
 		"name": "kong.balancer", "kind": pdk.SpanClient, "status": status, "should_sample": x.Trace.Sampled,
 		"start_time_ns": try.Start.Add(-try.Latency).UnixNano(), "end_time_ns": end.UnixNano(),
@@ -139,6 +141,7 @@ func (c call) pushTrySpan(i int) int {
 	} {
 		c.SetField(span, name, v)
 	}
+
 	ignore := c.NewFunction(func(*glua.LState) int { return 0 }) // exporters build this span from the attempt
 	methods := c.NewTable()
 	for _, name := range []string{"finish", "set_attribute", "set_status", "record_error", "add_event"} {

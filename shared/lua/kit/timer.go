@@ -123,6 +123,7 @@ func (k *kit) runTimer(t *timer, refs *glua.LTable) {
 		if t.vm.Retired() {
 			break // init_worker has started new timers on the replacement VM
 		}
+
 		wakeup.Reset(t.delay)
 		b.pending.Add(-1)
 		b.running.Add(1)
@@ -135,6 +136,7 @@ func (k *kit) runTimer(t *timer, refs *glua.LTable) {
 		b.pending.Add(1)
 		again = t.repeat && !premature
 	}
+
 	t.vm.Lock()
 	defer t.vm.Unlock()
 	b.pending.Add(-1)

@@ -39,11 +39,13 @@ func (k *kit) openTracing(l *glua.LState, tracing *glua.LTable) {
 		"get_spans":    call.pushSpans,
 		"process_span": processSpans,
 	})
+
 	k.setCallHandler(l, tracing, func(c call) int {
 		c.Insert(tracing.RawGetString("new"), 1)
 		c.Call(c.GetTop()-1, 1)
 		return 1
 	})
+
 	methods := l.NewTable()
 	k.registerMethods(l, methods, refreshingStoredFields(map[string]method{
 		"finish":        finishSpan,
@@ -71,6 +73,7 @@ func (k *kit) openTracing(l *glua.LState, tracing *glua.LTable) {
 			return 0
 		},
 	}))
+
 	spans := l.NewTable()
 	spans.RawSetString("__index", l.NewFunction(k.luaFunction(func(c call) int {
 		if method := methods.RawGet(c.Get(2)); method != glua.LNil {
@@ -80,6 +83,7 @@ func (k *kit) openTracing(l *glua.LState, tracing *glua.LTable) {
 	})))
 	spans.RawSetString("__newindex", l.NewFunction(k.luaFunction(setSpanField)))
 	l.G.Registry.RawSetString(spanKey, spans)
+
 	k.setIndexHandlers(l, tracing, func(c call) int {
 		if c.Get(2) != glua.LString("name") {
 			return c.pushNil()

@@ -40,6 +40,7 @@ func varGet(c call) int {
 		}
 		return c.pushNil()
 	}
+
 	name := c.variableName()
 	if c.s.uri != "" && (name == "uri" || name == "document_uri") {
 		return c.pushString(c.s.uri)
@@ -47,12 +48,14 @@ func varGet(c call) int {
 	if name == "pid" {
 		return c.pushString(strconv.FormatInt(workerOf(lua.RunOf(c.LState)).pid, 10))
 	}
+
 	if initial, declared := c.k.o.Variables[name]; declared && c.s.backgroundPhase == "" {
 		if assigned, ok := c.s.variables[name]; ok {
 			return c.pushString(assigned)
 		}
 		return c.pushString(initial)
 	}
+
 	if value := ops.Lookup(name); value != nil {
 		if v, ok := value(c.s.x); ok {
 			return c.pushString(v)
@@ -79,6 +82,7 @@ func varSet(c call) int {
 		v = lua.ToString(c.LState, c.Get(3))
 	}
 	lua.RunOf(c.LState).Work(c.LState, 1+len(v)/16)
+
 	if _, declared := c.k.o.Variables[name]; declared {
 		if c.s.variables == nil {
 			c.s.variables = map[string]string{}
@@ -86,6 +90,7 @@ func varSet(c call) int {
 		c.s.variables[name] = v
 		return 0
 	}
+
 	switch name {
 	case "upstream_uri":
 		// As in Kong, the request's query is appended later, even if the value has a query of its own.

@@ -52,6 +52,7 @@ func applyBig(l *glua.LState, operation string, a, b, m *big.Int) (*big.Int, err
 	z := new(big.Int)
 	// exponentiationCost is the cost of a modular exponentiation, in Lua instructions.
 	exponentiationCost := func(exponentBits, modulusBits int) int { return exponentBits * (1 + modulusBits*modulusBits>>16) }
+
 	switch operation {
 	case "add":
 		return z.Add(a, b), nil

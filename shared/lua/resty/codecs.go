@@ -30,6 +30,7 @@ func httpRequest(s *socket, l *glua.LState) int {
 	if err != nil {
 		return pushStatus(l, err)
 	}
+
 	var origin relay.Origin
 	if caller, ok := callerOf(l).(RequestCaller); ok {
 		origin = caller.Origin()
@@ -49,6 +50,7 @@ func httpRequest(s *socket, l *glua.LState) int {
 	if err != nil {
 		return pushStatus(l, err)
 	}
+
 	// net/http removes the headers that it interprets.
 	if len(response.TransferEncoding) > 0 {
 		response.Header["Transfer-Encoding"] = response.TransferEncoding
@@ -59,12 +61,14 @@ func httpRequest(s *socket, l *glua.LState) int {
 	if response.Close && response.ProtoAtLeast(1, 1) {
 		response.Header.Set("Connection", "close")
 	}
+
 	_, reason, _ := strings.Cut(response.Status, " ")
 	t := l.CreateTable(0, 8)
 	t.RawSetString("status", glua.LNumber(response.StatusCode))
 	t.RawSetString("reason", glua.LString(reason))
 	t.RawSetString("headers", headerTable(l, response.Header))
 	t.RawSetString("has_body", glua.LBool(response.Body != http.NoBody))
+
 	trailers := l.NewFunction(func(l *glua.LState) int {
 		if s.busy != 0 {
 			return pushStatus(l, errBusy)
@@ -127,6 +131,7 @@ func newRequest(l *glua.LState) (*http.Request, error) {
 			header[name] = append(header[name], lua.ToString(l, value))
 		}
 	})
+
 	body := appendFlattened(l, nil, l.CheckAny(5), 0)
 	// With lua-resty-http, a caller that sets this header also frames the chunks.
 	chunked := strings.EqualFold(header.Get("Transfer-Encoding"), "chunked")
@@ -135,6 +140,7 @@ func newRequest(l *glua.LState) (*http.Request, error) {
 			body = decoded
 		}
 	}
+
 	request, err := http.NewRequest(l.CheckString(2), "/", bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -142,6 +148,7 @@ func newRequest(l *glua.LState) (*http.Request, error) {
 	if request.Header, request.Host = header, header.Get("Host"); chunked {
 		request.TransferEncoding = []string{"chunked"}
 	}
+
 	target := strings.ReplaceAll(l.CheckString(3), " ", "%20")
 	if request.URL = (&url.URL{Opaque: target}); strings.HasPrefix(target, "//") { // which Opaque would take for a host
 		request.URL, err = url.ParseRequestURI(target)

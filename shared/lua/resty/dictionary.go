@@ -63,6 +63,7 @@ func (d *dictionary) methods() functions {
 			return lua.Return(l, glua.LNumber(d.forEach(l, true, l.OptInt(2, 0), func(key entryKey, _ *entry) { d.entries.Remove(key) })))
 		}),
 	}
+
 	for name, method := range map[string]keyedMethod{
 		"get": getEntry, "get_stale": d.getStale, "incr": d.increment, "ttl": d.timeToLive, "expire": d.setExpiry,
 		"set": d.set(true), "safe_set": d.set(false), "add": onlyIf(false, d.set(true)), "safe_add": onlyIf(false, d.set(false)),

@@ -117,6 +117,7 @@ func parseKey(data []byte) (any, error) {
 		err := key.UnmarshalJSON(data)
 		return key.Key, err
 	}
+
 	found := false
 	for block, rest := pem.Decode(pemdata.Bytes(bytes.TrimSpace(data))); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "" {
@@ -131,6 +132,7 @@ func parseKey(data []byte) (any, error) {
 			data, found = block.Bytes, true
 		}
 	}
+
 	for _, parse := range []func([]byte) (any, error){
 		x509.ParsePKIXPublicKey, x509.ParsePKCS8PrivateKey,
 		func(b []byte) (any, error) { return x509.ParsePKCS1PrivateKey(b) },
@@ -141,6 +143,7 @@ func parseKey(data []byte) (any, error) {
 			return key, nil
 		}
 	}
+
 	if certificate, err := x509.ParseCertificate(data); err == nil {
 		return certificate.PublicKey, nil
 	}

@@ -108,6 +108,7 @@ func (item packItem) appendValue(l *glua.LState, out []byte, n int) []byte {
 		out, _ = hex.AppendDecode(out, append(digits, "0"[:len(digits)%2]...)) // cannot fail: pairs of valid digits
 		return out
 	}
+
 	switch v := float64(l.CheckNumber(n)); {
 	case item.code == 'f':
 		return item.appendInteger(out, uint64(math.Float32bits(float32(v))))
@@ -152,6 +153,7 @@ func (item packItem) read(data string) (glua.LValue, int) {
 	if !isNumeric {
 		size = item.count
 	}
+
 	switch {
 	case item.code == 'x':
 		return nil, size
@@ -161,6 +163,7 @@ func (item packItem) read(data string) (glua.LValue, int) {
 	case size > len(data):
 		return nil, -1
 	}
+
 	field := []byte(data[:size])
 	switch item.code {
 	case 'A':
@@ -174,6 +177,7 @@ func (item packItem) read(data string) (glua.LValue, int) {
 		}
 		return glua.LString(digits), size
 	}
+
 	if item.bigEndian {
 		slices.Reverse(field)
 	}

@@ -173,12 +173,14 @@ func (s *socket) connect(l *glua.LState, network string) int {
 	default:
 		network = "unix"
 	}
+
 	s.close()
 	s.pool = poolKey{sandboxed: caller.Sandboxed(), namespace: caller.Namespace(), network: network, name: address}
 	if options, ok := l.Get(l.GetTop()).(*glua.LTable); ok {
 		s.pool.name = cmp.Or(glua.LVAsString(options.RawGetString("pool")), address)
 		s.poolSize = int(glua.LVAsNumber(options.RawGetString("pool_size")))
 	}
+
 	var c *connection
 	var err error
 	dialer, key := dial.Dialer{Timeout: s.connectTimeout}, s.pool
@@ -191,6 +193,7 @@ func (s *socket) connect(l *glua.LState, network string) int {
 		}
 	})
 	s.busy = 0
+
 	if err == nil {
 		s.conn, s.owner = c, caller.Sockets()
 		s.owner.open = append(s.owner.open, s)
@@ -207,12 +210,14 @@ func (s *socket) runBlockingIO(l *glua.LState, d ioDirection, operation func(c *
 	if s.busy&d != 0 {
 		return errBusy
 	}
+
 	if d&reading != 0 {
 		c.readTimeout, c.budget = s.readTimeout, maxRead
 	}
 	if d&writing != 0 {
 		_ = c.SetWriteDeadline(time.Now().Add(s.sendTimeout)) // if the connection is closed, the write reports it
 	}
+
 	s.busy |= d
 	raw := c.Conn
 	abort := func() { _ = raw.Close() }
@@ -222,6 +227,7 @@ func (s *socket) runBlockingIO(l *glua.LState, d ioDirection, operation func(c *
 		err = operation(c)
 	})
 	s.busy &^= d
+
 	if d&reading != 0 && isTimeout(err) {
 		s.library.idle.closeIdleSince(s.pool, c.unansweredSince)
 	}

@@ -64,6 +64,7 @@ func sslHandshake(s *socket, l *glua.LState) int {
 		InsecureSkipVerify: !verify, //nolint:gosec // the Lua caller chooses
 	}
 	config.Certificates = s.certificates
+
 	if cas := l.ToString(6); cas != "" {
 		config.RootCAs = x509.NewCertPool()
 		config.RootCAs.AppendCertsFromPEM(pemdata.Bytes(cas))
@@ -75,6 +76,7 @@ func sslHandshake(s *socket, l *glua.LState) int {
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
+
 	if s.conn == nil {
 		return pushStatus(l, net.ErrClosed)
 	}
@@ -85,6 +87,7 @@ func sslHandshake(s *socket, l *glua.LState) int {
 		}
 		return lua.Return(l, glua.LTrue)
 	}
+
 	c, client, deadline := s.conn, tls.Client(s.conn.Conn, config), time.Now().Add(s.connectTimeout)
 	if err := s.runBlockingIO(l, reading|writing, func(*connection) error {
 		return errors.Join(client.SetDeadline(deadline), client.Handshake())
@@ -187,6 +190,7 @@ func receiveUntil(s *socket, l *glua.LState) int {
 	if len(delimiter) == 0 {
 		return pushError(l, "pattern is empty")
 	}
+
 	options := l.OptTable(3, nil)
 	inclusive, found := options != nil && glua.LVAsBool(options.RawGetString("inclusive")), false
 	return lua.Return(l, l.NewFunction(func(l *glua.LState) int {
@@ -195,6 +199,7 @@ func receiveUntil(s *socket, l *glua.LState) int {
 			found = false
 			return lua.Return(l, glua.LNil)
 		}
+
 		return s.read(l, func(c *connection) (data []byte, _ error) {
 			for size <= 0 || len(data) < size {
 				next, err := c.reader.Peek(len(delimiter))

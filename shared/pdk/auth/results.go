@@ -133,12 +133,14 @@ func (c *Results[V]) FindUntil(k VerdictKey, check func() (V, time.Time, error))
 	if value, known := c.Known(k); known {
 		return value, nil
 	}
+
 	c.mu.Lock()
 	value, known := c.lookupLocked(k)
 	if known {
 		c.mu.Unlock()
 		return value, nil
 	}
+
 	f := c.inFlight[k]
 	leader := f == nil
 	tooManyChecks := leader && len(c.inFlight) >= maxPendingChecks
@@ -146,12 +148,14 @@ func (c *Results[V]) FindUntil(k VerdictKey, check func() (V, time.Time, error))
 		c.mu.Unlock()
 		return value, ErrBusy
 	}
+
 	c.waiting++
 	if leader {
 		f = &inFlightCheck[V]{done: make(chan struct{}), err: errors.New("the credential check panicked")}
 		c.inFlight[k] = f
 	}
 	c.mu.Unlock()
+
 	if !leader {
 		<-f.done
 		c.mu.Lock()
@@ -159,6 +163,7 @@ func (c *Results[V]) FindUntil(k VerdictKey, check func() (V, time.Time, error))
 		c.mu.Unlock()
 		return f.value, f.err
 	}
+
 	defer func() {
 		c.mu.Lock()
 		if f.err == nil {

@@ -133,6 +133,7 @@ func (s *bufferedStore) beginSendLocked(e *entry, u *Usage) func(error) {
 		w.Amount = b.unsent
 		b.unsent, b.sending = 0, b.sending+b.unsent
 	}
+
 	return func(err error) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -173,6 +174,7 @@ func (s *bufferedStore) sync(context.Context) {
 	if s.remote.batcher.client.Paused() || !s.table.unsynced.Swap(false) {
 		return
 	}
+
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
 	sent := 0
@@ -186,6 +188,7 @@ func (s *bufferedStore) sync(context.Context) {
 			if e.pendingSyncs.Add(-1) > 0 {
 				s.table.unsynced.Store(true)
 			}
+
 			e.mu.Lock()
 			u := e.usageLocked(time.Now())
 			onResult := s.beginSendLocked(e, u)
@@ -193,6 +196,7 @@ func (s *bufferedStore) sync(context.Context) {
 			if len(u.Windows) == 0 {
 				continue
 			}
+
 			inFlight.Add(1)
 			s.remote.submitAsync(u, func(err error) { onResult(err); inFlight.Done() })
 			if sent++; sent%maxPipeline == 0 {

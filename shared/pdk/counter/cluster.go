@@ -78,6 +78,7 @@ func (s *clusterStore) Take(u *Usage) error {
 	denied := -1
 	cost := uint64(u.cost())
 	penalty := u.Penalty
+
 	for i := len(u.Windows) - 1; i >= 0; i-- {
 		w := &u.Windows[i]
 		s.readPrevious(u, w)
@@ -96,11 +97,13 @@ func (s *clusterStore) Take(u *Usage) error {
 			}
 			denied = i
 		}
+
 		if penalty {
 			c.Penalize(window, w.leaseUnits(w.Max))
 		}
 		w.current = max(float64(quota)-u.extra, float64(c.Known(window)))
 	}
+
 	if u.Denied = denied >= 0; u.Denied && !penalty {
 		for i := denied + 1; i < len(u.Windows); i++ {
 			c, window := s.leaseCounter(u, &u.Windows[i], 0)

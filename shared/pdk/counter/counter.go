@@ -81,6 +81,7 @@ func Open(env pdk.Env, o Options) Store {
 	if env.Validating() {
 		return nil
 	}
+
 	workspace, capacity := "", new(eviction.Capacity)
 	if h, ok := env.(Host); ok {
 		id, group := h.CounterScope()
@@ -93,14 +94,17 @@ func Open(env pdk.Env, o Options) Store {
 		}
 		capacity = h.CounterCapacity()
 	}
+
 	if pdk.IsLogOnly(env) {
 		o.separateFromEnforcing(env)
 	}
+
 	name := env.PluginID() // unique across workspaces
 	if o.Namespace != "" {
 		name = workspace + "ns:" + shortHash(o.Namespace)
 	}
 	byScope := o.KongKeys && o.Namespace == ""
+
 	switch o.Strategy {
 	case Cluster:
 		leases, _ := env.Shared("leases/"+name, func() any { return newLeases(env, name, capacity) }).(*lease.Table)
@@ -122,6 +126,7 @@ func Open(env pdk.Env, o Options) Store {
 		}
 		return openBuffered(env, &o, openTable(env, name, capacity), remote)
 	}
+
 	if byScope {
 		name = workspace + scopeKey(env)
 	}

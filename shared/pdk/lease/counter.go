@@ -124,9 +124,11 @@ func (c *Counter) Acquire(w Window, limit, n uint64) (before uint64, outcome Out
 func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Outcome, fromShare bool) {
 	c = c.lockLive()
 	defer c.mu.Unlock()
+
 	c.advanceWindowLocked(w, limit)
 	limit = c.limit // concurrent requests may change c.limit while this one waits
 	c.fitAllowanceLocked(limit)
+
 	failures := c.failures
 	began := time.Now()
 	for now, calls := began, 0; c.used+n <= limit; now = time.Now() {
@@ -141,6 +143,7 @@ func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Out
 			c.reportTakeLocked(now)
 			return min(before, limit-n), Admitted, false
 		}
+
 		noLease := c.table.node.offline.Load() || c.failures != failures
 		refused := now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, c.others+c.used) && n > c.held+c.returned
 		waited := now.Sub(began)
@@ -164,6 +167,7 @@ func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Out
 				continue
 			}
 		}
+
 		calls++
 		c.limit = limit
 		c.waiting += n

@@ -103,6 +103,7 @@ func (t *Table) continueScan(now time.Time) (listed int) {
 	s := &t.scan
 	epoch := t.epoch()
 	generation := t.node.generation.Load()
+
 	interval := followedReportInterval
 	s.unfollowed += maintenanceInterval
 	if epoch != 0 {
@@ -111,6 +112,7 @@ func (t *Table) continueScan(now time.Time) (listed int) {
 	if s.unfollowed >= reportInterval { // after a failover, notices may resume a little later than calls
 		interval = reportInterval
 	}
+
 	due := s.left == 0 && now.Sub(s.began) >= min(interval, followedScanInterval)
 	if due || epoch != s.epoch || generation != s.generation {
 		s.began = now
@@ -118,6 +120,7 @@ func (t *Table) continueScan(now time.Time) (listed int) {
 		s.generation = generation
 		s.left = len(t.shards)
 	}
+
 	visited := 0
 	for range percpu.Paced(s.left) {
 		if visited >= scanBudget || listed >= batchSize {

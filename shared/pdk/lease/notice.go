@@ -73,6 +73,7 @@ func (n *Node) Follow(ctx context.Context, source NoticeSource) {
 	case <-ctx.Done():
 		return
 	}
+
 	var cursor Cursor
 	heard := time.Now()
 	for ctx.Err() == nil {
@@ -84,6 +85,7 @@ func (n *Node) Follow(ctx context.Context, source NoticeSource) {
 			pauseAfter(ctx, err)
 			continue
 		}
+
 		if notices.Gap {
 			n.setFollowing(true) // first, so that each call of the next generation asks for an allowance
 			if time.Since(heard) > maxNoticeGap {
@@ -94,6 +96,7 @@ func (n *Node) Follow(ctx context.Context, source NoticeSource) {
 		cursor = notices.Cursor
 		n.deliver(&notices)
 	}
+
 	n.setFollowing(false)
 	if n.offline.Load() {
 		return

@@ -75,15 +75,18 @@ func (c *Counter) keepsQuotaLocked(now time.Time, recallable bool) bool {
 func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, reportsSaved bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.queued = false
 	c.inFlight = true
 	c.inDoubt = false
 	c.returnedAtCall = c.returned
 	c.dropVoidAllowanceLocked()
+
 	recallable := epoch != 0 && !c.removed
 	if c.waiting == 0 && !c.keepsQuotaLocked(now, recallable) {
 		c.held = 0
 	}
+
 	r = pdk.LeaseRequest{
 		Counter: c.name, Group: c.groupLocked(), Start: c.window.Start, End: c.window.End, Limit: c.limit,
 		Used: c.used, Held: c.held, Waiting: excess(c.waiting, c.held), Recallable: recallable,
@@ -97,6 +100,7 @@ func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, 
 		// keep that usage counted, so returning the last unit takes a second call.
 		r.Held = 1
 	}
+
 	if r.Recallable {
 		c.subscribeLocked(r.Group)
 	}
@@ -106,6 +110,7 @@ func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, 
 	case c.inDemand:
 		r.Ahead = c.limit // the control plane decides
 	}
+
 	c.acknowledged = min(c.acknowledged, r.Used+r.Held) // returned quota is gone even if the response is lost
 	reportsSaved = c.recordLocked().unsent > 0
 	r.Fresh = excess(r.Used, c.sent)
@@ -133,6 +138,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	if c.window.Start != r.Start || c.window.End != r.End {
 		return
 	}
+
 	c.held += g.Granted
 	c.target = min(g.Ahead, r.Held+r.Ahead)
 	c.lastSync = sent
@@ -142,6 +148,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	c.sent = c.shown
 	c.acknowledged = r.Used + r.Held + g.Granted
 	c.recorded = c.acknowledged - c.shown
+
 	c.epoch = 0
 	if g.Recallable {
 		c.epoch = epoch
@@ -149,6 +156,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 		c.acknowledged = c.shown
 		c.held = min(c.held, c.waiting+g.Ahead)
 	}
+
 	c.others = excess(g.Taken, c.acknowledged)
 	c.othersUnused = min(g.Unused, c.others)
 	c.recalling = g.Recalling
@@ -157,6 +165,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 		c.exhaustedLimit = r.Limit
 		c.returned -= c.returnedAtCall
 	}
+
 	c.inherited = 0
 	c.saveLocked()
 	if c.recorded > 0 && (c.epoch == 0 || !c.inDemand) {

@@ -31,9 +31,11 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 	if len(list) == 0 {
 		return true
 	}
+
 	sent := time.Now()
 	generation := t.node.generation.Load() // if another begins during the call, the counters are read again
 	epoch := t.epoch()
+
 	s.requests = slices.Grow(s.requests[:0], len(list))
 	requests := s.requests[:len(list)]
 	mustFlush := false
@@ -45,6 +47,7 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 	if mustFlush {
 		t.node.file.flushPaced() // the next process must not report the same usage
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	grants, err := t.control.Lease(ctx, requests)
@@ -59,6 +62,7 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 		}
 		return false
 	}
+
 	if err != nil {
 		// A request that has waited for a report must not wait again for a control plane that hangs.
 		hangs := ctx.Err() != nil && !t.node.respondedSince(sent)
@@ -69,6 +73,7 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 		t.postpone(list, outage)
 		return false
 	}
+
 	if !s.reports {
 		t.node.roundTrip.Store(int64(time.Since(sent)))
 	}

@@ -26,6 +26,7 @@ func (f *stateFile) load() error {
 		return err
 	}
 	defer func() { _ = file.Close() }()
+
 	in := bufio.NewReaderSize(file, 64*slotSize)
 	if _, err := io.ReadFull(in, f.slot[:]); err != nil {
 		return fmt.Errorf("read the header: %w", err)
@@ -36,6 +37,7 @@ func (f *stateFile) load() error {
 		return errors.New("the file is damaged or has another version, and will be replaced")
 	}
 	f.nodes = int(binary.BigEndian.Uint32(nodes))
+
 	skipped := 0
 	for f.slots < maxRecords {
 		if _, err = io.ReadFull(in, f.slot[:]); err != nil {
@@ -47,6 +49,7 @@ func (f *stateFile) load() error {
 		}
 	}
 	f.loaded = int64(1+f.slots) * slotSize
+
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
@@ -113,11 +116,13 @@ func (f *stateFile) writeChanges(limit int) {
 	nodesChanged := f.nodesChanged
 	f.nodesChanged = false
 	f.mu.Unlock()
+
 	var err error
 	mustOpen := f.file == nil && len(batch) > 0
 	if nodesChanged || mustOpen {
 		err = f.writeHeader(nodes)
 	}
+
 	for _, e := range batch {
 		f.mu.Lock()
 		r := e.record
@@ -130,9 +135,11 @@ func (f *stateFile) writeChanges(limit int) {
 			err = cmp.Or(err, f.writeSlot(e.slot, f.encode(&r)))
 		}
 	}
+
 	f.mu.Lock()
 	f.changed = slices.Delete(f.changed, 0, len(batch))
 	f.mu.Unlock()
+
 	if err == nil {
 		return
 	}

@@ -91,6 +91,7 @@ func appendJSON(b []byte, v any, depth int) (_ []byte, err error) {
 	if depth > maxDepth+1 {
 		return nil, errTooDeep
 	}
+
 	switch v := v.(type) {
 	case []any:
 		b = append(b, '[')
@@ -111,6 +112,7 @@ func appendJSON(b []byte, v any, depth int) (_ []byte, err error) {
 		}
 		return append(b, '}'), nil
 	}
+
 	switch a := argOf(v); {
 	case a.Kind == KindNil:
 		return append(b, "null"...), nil

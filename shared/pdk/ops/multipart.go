@@ -22,6 +22,7 @@ func (c *Call) pushParts(body []byte, contentType string) error {
 	if err != nil || parameters["boundary"] == "" {
 		return errMultipart
 	}
+
 	c.Charge(2 * len(body))
 	var fields [][2]string
 	headers := map[string][]textproto.MIMEHeader{}
@@ -33,6 +34,7 @@ func (c *Call) pushParts(body []byte, contentType string) error {
 		if err != nil || len(fields) == maxParts {
 			return errMultipart
 		}
+
 		var value strings.Builder
 		if _, err := io.Copy(&value, part); err != nil {
 			return errMultipart
@@ -40,6 +42,7 @@ func (c *Call) pushParts(body []byte, contentType string) error {
 		fields = append(fields, [2]string{part.FormName(), value.String()})
 		headers[part.FormName()] = append(headers[part.FormName()], part.Header)
 	}
+
 	c.X.PartHeaders = headers
 	c.PushMap(len(fields), false)
 	for _, f := range fields {

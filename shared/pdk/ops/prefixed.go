@@ -58,6 +58,7 @@ func prefixedVariable(name string) Value {
 	case prefix == "cookie":
 		return func(x *pdk.Exchange) (string, bool) { return cookieValue(&x.Request.Header, n) }
 	}
+
 	for _, source := range []struct {
 		prefix string
 		header func(x *pdk.Exchange) *pdk.Header
@@ -78,6 +79,7 @@ func prefixedVariable(name string) Value {
 			}
 		}
 	}
+
 	if n, ok := strings.CutPrefix(name, "upstream_cookie_"); ok {
 		return func(x *pdk.Exchange) (string, bool) {
 			for _, line := range x.UpstreamHeader().Values(nil, "Set-Cookie") {

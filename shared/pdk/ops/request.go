@@ -17,6 +17,7 @@ func requestFunctions() library {
 			c.PushString(getter(c.X))
 		}
 	}
+
 	return library{
 		"get_scheme":           get(func(x *pdk.Exchange) string { return x.Request.Scheme }),
 		"get_host":             get(func(x *pdk.Exchange) string { return hostName(x.Request.Host) }),

@@ -14,6 +14,7 @@ func responseFunctions() library {
 		"get_headers": getResponseHeaders,
 		"get_source":  func(c *Call) { c.PushString(responseSource(c.X)) },
 	})
+
 	for name, fn := range (library{
 		"set_status": func(c *Call) { c.X.Response.Status = c.Status(1, 100) },
 		"set_header": func(c *Call) { c.SetResponseHeader(c.headerArgs()) },
@@ -31,6 +32,7 @@ func responseFunctions() library {
 			fn(c)
 		}
 	}
+
 	for _, name := range []string{"exit", "error"} {
 		respond := functions[name]
 		functions[name] = func(c *Call) {
@@ -87,17 +89,20 @@ func responseExit(c *Call) {
 	if body.Kind != KindNil && body.Kind != KindString && body.Kind != KindTable {
 		c.errorf("body must be a nil, string or table")
 	}
+
 	h := &x.Response.Header
 	if x.Source == pdk.SourceUpstream && (body.Kind != KindString || body.Text != string(x.Response.Buffered)) {
 		h.Del("Content-Encoding") // the upstream's encoding does not apply to the new body
 	}
 	hasType := c.setExitHeaders(3)
+
 	message := ""
 	if status >= 400 && body.Kind == KindTable {
 		message = body.Table.Field("message").Text
 		message = x.Text.Concat(message[:min(len(message), 512)])
 	}
 	defer func() { x.Ending.Message = cmp.Or(x.Ending.Message, message) }() // ending the phase does not return
+
 	if respondsToGRPC(x) {
 		body = Arg{Kind: KindString, Text: c.grpcBody(status, body)}
 	}
@@ -119,6 +124,7 @@ func responseExit(c *Call) {
 			return
 		}
 	}
+
 	x.Response.Trailer.Reset()
 	_ = x.Retain(cap(content))          // if the memory budget is exceeded, the gateway fails the request itself
 	_ = x.ExitBody(status, "", content) // never fails

@@ -100,6 +100,7 @@ func upstreamRequestFunctions() library {
 		"set_raw_body": func(c *Call) { c.X.SetBody([]byte(c.String(1, "body"))) },
 		"set_body":     setBody,
 	})
+
 	functions["disable_tls"] = func(c *Call) {
 		if c.Allow(RequestPhases | Preread); c.X.Upstream.Scheme == "tls" { // as in Kong, only for streams
 			c.X.Upstream.Scheme = "tcp"

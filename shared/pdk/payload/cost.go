@@ -60,6 +60,7 @@ func countJSON(text []byte, maxValues int64) (s jsonCounts) {
 			}
 		}
 	}
+
 	return jsonCounts{
 		s.values + nested.values + 1,
 		s.objects + nested.objects,

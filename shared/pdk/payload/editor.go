@@ -126,6 +126,7 @@ func (s *editStream) copyNextToken() error {
 	case depth == 1 && count%2 == 0:
 		return s.readMemberName()
 	}
+
 	var token []byte
 	var err error
 	switch next {
@@ -135,6 +136,7 @@ func (s *editStream) copyNextToken() error {
 	default:
 		token, err = s.in.ReadValue()
 	}
+
 	switch {
 	case err != nil || s.dropping:
 		return err

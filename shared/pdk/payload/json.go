@@ -60,6 +60,7 @@ func (p *Payload) readMembers(d *jsontext.Decoder, body []byte, detach bool) err
 	if open.Kind() != '{' {
 		return errors.New("not a JSON object")
 	}
+
 	for {
 		key, err := d.ReadToken()
 		if err != nil {
@@ -68,6 +69,7 @@ func (p *Payload) readMembers(d *jsontext.Decoder, body []byte, detach bool) err
 		if key.Kind() == '}' {
 			break
 		}
+
 		it := argument{name: key.String()}
 		value, err := d.ReadValue()
 		if err != nil {
@@ -76,6 +78,7 @@ func (p *Payload) readMembers(d *jsontext.Decoder, body []byte, detach bool) err
 		if len(p.items) == MaxArguments {
 			return fmt.Errorf("more than %d arguments", MaxArguments)
 		}
+
 		end := int(d.InputOffset())
 		if it.raw, it.isString = text[end-len(value):end], value.Kind() == '"'; detach {
 			it.raw = strings.Clone(it.raw)
@@ -85,6 +88,7 @@ func (p *Payload) readMembers(d *jsontext.Decoder, body []byte, detach bool) err
 		p.Del(it.name)
 		p.items = append(p.items, it)
 	}
+
 	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
 		return errors.New("unexpected data after the JSON object")
 	}

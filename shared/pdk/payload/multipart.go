@@ -18,11 +18,13 @@ func (p *Payload) parseMultipart(body string) error {
 	} else {
 		body = body[len(delimiter):]
 	}
+
 	for {
 		if strings.HasPrefix(body, "--") {
 			p.epilogue = strings.TrimPrefix(body[2:], "\r\n")
 			return nil
 		}
+
 		start, ok := strings.CutPrefix(strings.TrimLeft(body, " \t"), "\r\n")
 		if !ok {
 			return fmt.Errorf("%w: unexpected data after a multipart boundary", ErrMalformed)
@@ -34,6 +36,7 @@ func (p *Payload) parseMultipart(body string) error {
 		if len(p.items) == MaxArguments {
 			return fmt.Errorf("%w: more than %d parts", ErrMalformed, MaxArguments)
 		}
+
 		header, value, ok := strings.Cut(raw, "\r\n\r\n")
 		if !ok {
 			if value, ok = strings.CutPrefix(raw, "\r\n"); !ok {
@@ -41,6 +44,7 @@ func (p *Payload) parseMultipart(body string) error {
 			}
 			header = ""
 		}
+
 		p.items = append(p.items, argument{name: partName(header), value: value, isString: true, raw: raw})
 		body = after
 	}

@@ -88,6 +88,7 @@ func TryBuild(t testing.TB, o Options) (*Plugin, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if o.Node == nil {
 		o.Node = NewNode(t)
 	}
@@ -97,6 +98,7 @@ func TryBuild(t testing.TB, o Options) (*Plugin, error) {
 	if o.View == nil {
 		o.View = NewView()
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	env := &Env{Node: o.Node, pluginID: o.ID, slots: new(int), ctx: ctx, running: new(sync.WaitGroup)}
 	if o.Route != nil {
@@ -108,6 +110,7 @@ func TryBuild(t testing.TB, o Options) (*Plugin, error) {
 	if o.Consumer != nil {
 		env.consumerID = o.Consumer.ID
 	}
+
 	// Slot numbers must be unique across the configs of a chain.
 	slots.Lock()
 	*env.slots = slots.next

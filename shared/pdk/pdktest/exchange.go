@@ -117,6 +117,7 @@ func Fill(x *pdk.Exchange, r Request) {
 		}
 		return s
 	}
+
 	hostOf(x).reset()
 	path, query, hasQuery := strings.Cut(or(r.Path, "/"), "?")
 	q := &x.Request
@@ -126,6 +127,7 @@ func Fill(x *pdk.Exchange, r Request) {
 	if r.Proto != 0 {
 		q.Proto = r.Proto
 	}
+
 	for _, l := range r.Header {
 		q.Header.Add(l[0], l[1])
 	}
@@ -135,10 +137,12 @@ func Fill(x *pdk.Exchange, r Request) {
 			q.ContentLength = -1
 		}
 	}
+
 	q.Client = netip.AddrPortFrom(netip.MustParseAddr(or(r.Client, "127.0.0.1")), 40000)
 	q.Peer, q.Local = q.Client, netip.MustParseAddrPort("127.0.0.1:8000")
 	q.Port = 8000
 	q.ForwardedProto, q.ForwardedHost, q.ForwardedPort = "http", q.Host, 8000
+
 	x.Upstream = pdk.Upstream{Scheme: "http", Method: q.Method, Path: path, RawQuery: query, HasQuery: hasQuery}
 	x.ID = "0123456789abcdef0123456789abcdef"
 	x.Start = r.At
@@ -169,6 +173,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 	slices.SortStableFunc(chain, func(a, b *Plugin) int { return b.Order - a.Order })
 	r := &Result{Exchange: x}
 	h := hostOf(x)
+
 	handleErr := func(err error) {
 		x.ReleaseTemporary()
 		if x.FailOverloaded() || h.failIfCallsAborted() || err == nil {
@@ -179,6 +184,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 		}
 		_ = x.Fail(500, "")
 	}
+
 	for _, phase := range []func(p *Plugin) func(*pdk.Exchange) error{
 		func(p *Plugin) func(*pdk.Exchange) error { return p.Phases.Rewrite },
 		func(p *Plugin) func(*pdk.Exchange) error { return p.Phases.Access },
@@ -190,12 +196,14 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 			}
 		}
 	}
+
 	x.AccessDone = x.Start
 	if !x.Exited() {
 		h.runAfterAccess()
 		h.runRechecks(handleErr)
 	}
 	r.Host = h.record
+
 	if !x.Exited() {
 		if x.Cache != nil {
 			x.Cache.Prepare(x, true) // the upstream is always called in the foreground
@@ -206,6 +214,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 			x.Source = pdk.SourceError
 		}
 	}
+
 	if !x.Exited() {
 		r.Called = true
 		setUpstreamResponse(x, upstream(x))
@@ -215,12 +224,14 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 				respond()
 			}
 		}
+
 		for _, p := range chain {
 			if fn := p.Phases.Response; fn != nil && x.Upstream.BufferResponse && !x.Exited() {
 				handleErr(fn(x))
 			}
 		}
 	}
+
 	cached := !x.Exited() && slices.ContainsFunc(chain, func(p *Plugin) bool { return p.Phases.Capture != nil })
 	for i, p := range chain {
 		if !cached || !p.Phases.SkipsCacheHits {
@@ -232,6 +243,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 		}
 		x.Response.Buffered, x.Response.Body = []byte(runBodyFilters(t, x, []*Plugin{p})), nil
 	}
+
 	for _, p := range chain {
 		if fn := p.Phases.Capture; fn != nil && !x.Exited() {
 			handleErr(fn(x))
@@ -242,11 +254,13 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 			handleErr(fn(x))
 		}
 	}
+
 	r.Body = runBodyFilters(t, x, chain)
 	r.Status, r.Aborted = x.Response.Status, x.Overloaded() != nil
 	for _, f := range x.Response.Header.Fields() {
 		r.Header = append(r.Header, [2]string{f.Name, f.Value})
 	}
+
 	for _, p := range chain {
 		if p.Phases.Log != nil {
 			p.Phases.Log(x)
@@ -318,6 +332,7 @@ func runBodyFilters(t testing.TB, x *pdk.Exchange, chain []*Plugin) string {
 	if x.Request.Method == "HEAD" {
 		return ""
 	}
+
 	var out []byte
 	pass := func(chunk []byte, last bool) {
 		for _, p := range chain {
@@ -327,12 +342,14 @@ func runBodyFilters(t testing.TB, x *pdk.Exchange, chain []*Plugin) string {
 			if p.Phases.BodyFilter == nil {
 				continue
 			}
+
 			before := string(chunk)
 			next, err := p.Phases.BodyFilter(x, chunk, last)
 			x.ReleaseTemporary()
 			if x.Overloaded() != nil {
 				return
 			}
+
 			if err != nil {
 				t.Errorf("%s: body filter: %v", p.Name, err)
 			}
@@ -343,6 +360,7 @@ func runBodyFilters(t testing.TB, x *pdk.Exchange, chain []*Plugin) string {
 		}
 		out = append(out, chunk...)
 	}
+
 	for len(all) > 0 {
 		n := min(len(all), 100)
 		chunk := slices.Clone(all[:n])

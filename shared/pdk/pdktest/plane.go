@@ -137,18 +137,21 @@ func (p *ControlPlane) applyWrite(entities []Entity, w pdk.EntityWrite) ([]Entit
 	if def == nil {
 		return nil, fmt.Errorf("%w: %s is not of the plugin", pdk.ErrWriteRefused, w.Kind)
 	}
+
 	index := -1
 	for i, e := range entities {
 		if e.Def == def && idOf(e) == w.ID {
 			index = i
 		}
 	}
+
 	if w.Op == pdk.WriteDelete {
 		if index < 0 {
 			return nil, pdk.ErrWriteNotFound
 		}
 		return append(entities[:index:index], entities[index+1:]...), nil
 	}
+
 	in, err := schema.DecodeObject(w.Body)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
@@ -163,6 +166,7 @@ func (p *ControlPlane) applyWrite(entities []Entity, w pdk.EntityWrite) ([]Entit
 	default:
 		in["id"] = w.ID
 	}
+
 	op, stored := schema.Insert, schema.Object(nil)
 	if w.Op == pdk.WriteUpdate {
 		op, stored = schema.Update, entities[index].object
@@ -171,6 +175,7 @@ func (p *ControlPlane) applyWrite(entities []Entity, w pdk.EntityWrite) ([]Entit
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
 	}
+
 	created := Entity{Def: def, Value: def.New(), object: done}
 	if err := schema.Into(done, created.Value); err != nil {
 		return nil, err

@@ -68,11 +68,13 @@ func idOf(e Entity) string {
 
 func (v *View) add(e Entity) {
 	putNested(v.byID, e.Def, idOf(e), e.Value)
+
 	s := reflect.ValueOf(e.Value).Elem()
 	for i := range s.NumField() {
 		if !s.Type().Field(i).IsExported() {
 			continue // unexported fields hold derived state
 		}
+
 		name, _, _ := strings.Cut(s.Type().Field(i).Tag.Get("json"), ",")
 		switch f := s.Field(i).Interface().(type) {
 		case string:

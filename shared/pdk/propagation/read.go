@@ -108,6 +108,7 @@ func readB3Single(s string, c *Context) {
 		c.Sampling = Dropped
 		return
 	}
+
 	var found Context
 	trace, rest, _ := strings.Cut(s, "-")
 	span, rest, _ := strings.Cut(rest, "-")
@@ -115,6 +116,7 @@ func readB3Single(s string, c *Context) {
 	if !hasParent && len(sampled) == 16 {
 		sampled, parent = "", sampled // no sampling decision
 	}
+
 	size, ok := decodeHexID(found.Trace[:], trace, 16, 32)
 	if !ok {
 		return
@@ -127,6 +129,7 @@ func readB3Single(s string, c *Context) {
 			return
 		}
 	}
+
 	switch sampled {
 	case "1":
 		c.Sampling = Sampled
@@ -151,9 +154,11 @@ func readB3Multi(h *pdk.Header, c *Context) {
 		c.Sampling = sampled
 	}
 	c.Debug = c.Debug || debug
+
 	if c.Size > 0 {
 		return
 	}
+
 	var found Context
 	if s := h.Get("x-b3-traceid"); s != "" {
 		size, ok := decodeHexID(found.Trace[:], s, 16, 32)
@@ -162,6 +167,7 @@ func readB3Multi(h *pdk.Header, c *Context) {
 		}
 		found.Size = size
 	}
+
 	for _, id := range []struct {
 		name string
 		to   *pdk.SpanID
@@ -172,6 +178,7 @@ func readB3Multi(h *pdk.Header, c *Context) {
 			}
 		}
 	}
+
 	c.Trace, c.Size, c.Span, c.Parent = found.Trace, found.Size, found.Span, found.Parent
 }
 
@@ -265,6 +272,7 @@ func readAWS(h *pdk.Header, c *Context) {
 			found.Sampling = samplingFromBool(value == "1")
 		}
 	}
+
 	*c = found
 }
 

@@ -37,6 +37,7 @@ func injectFormat(x *pdk.Exchange, h *pdk.Header, c *Context, format string) {
 		sampled = "1"
 	}
 	span := hexText(t, c.Span[:])
+
 	switch format {
 	case W3C:
 		trace := hexText(t, c.Trace[:])

@@ -156,11 +156,13 @@ func New(o Options) *Queue {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+
 	n := 1
 	if c.ConcurrencyLimit == -1 {
 		n = maxSenders
 		c.MaxBatchSize = 1 // as in Kong, each entry is sent separately
 	}
+
 	q := &Queue{o: o, maxBytes: int64(c.MaxBytes), permanentSenders: n, closing: make(chan struct{})}
 	q.log, q.flushLog = logging.LimitRepeats(o.Logger)
 	if q.maxBytes <= 0 {
@@ -169,6 +171,7 @@ func New(o Options) *Queue {
 			q.stages = make([]stagingBuffer, min(maxStages, percpu.Shards()))
 		}
 	}
+
 	q.wake = make(chan struct{}, n)
 	q.ctx, q.stop = context.WithCancel(context.Background())
 	total.add(q)
@@ -280,21 +283,25 @@ func (q *Queue) Close() {
 	if closed {
 		return
 	}
+
 	close(q.closing)
 	timer := time.AfterFunc(q.o.FlushTimeout, q.stop)
 	q.awaitSenders()
 	timer.Stop()
 	q.stop()
+
 	q.lock()
 	left := q.n
 	for q.n > 0 {
 		q.popOldestLocked().Free()
 	}
 	q.unlock()
+
 	total.remove(q)
 	if left > 0 {
 		q.lost.Add(int64(left))
 	}
+
 	q.flushLog()
 	if lost := q.lost.Load() + q.dropped.Load(); lost > 0 {
 		q.log.Warn("entries were not delivered", "dropped", q.dropped.Load(), "lost", q.lost.Load(), "sent", q.sent.Load())

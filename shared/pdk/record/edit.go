@@ -52,6 +52,7 @@ func appendNewFields(b []byte, edits []pdk.LogEdit) ([]byte, bool) {
 			}
 		}
 	}
+
 	b = b[:len(b)-1]
 	inside := ""
 	for i := range edits {
@@ -60,6 +61,7 @@ func appendNewFields(b []byte, edits []pdk.LogEdit) ([]byte, bool) {
 			b = append(b, '}')
 			inside = ""
 		}
+
 		b = append(b, ',')
 		if rest != "" && inside == "" {
 			b = append(AppendString(b, top), `:{`...)
@@ -69,6 +71,7 @@ func appendNewFields(b []byte, edits []pdk.LogEdit) ([]byte, bool) {
 		if rest != "" {
 			name = rest
 		}
+
 		b = append(AppendString(b, name), ':')
 		if edits[i].IsAny {
 			b = appendValue(b, edits[i].Value, 0)
@@ -76,6 +79,7 @@ func appendNewFields(b []byte, edits []pdk.LogEdit) ([]byte, bool) {
 			b = AppendString(b, edits[i].Text)
 		}
 	}
+
 	if inside != "" {
 		b = append(b, '}')
 	}
@@ -112,11 +116,13 @@ func applyEdit(root map[string]any, e *pdk.LogEdit) {
 		}
 		node = object
 	}
+
 	last := parts[len(parts)-1]
 	_, exists := node[last]
 	if e.Mode == pdk.LogAdd && exists || e.Mode == pdk.LogReplace && !exists {
 		return
 	}
+
 	switch {
 	case !e.IsAny:
 		node[last] = e.Text
@@ -134,6 +140,7 @@ func appendValue(b []byte, v any, depth int) []byte {
 	if depth > maxDepth {
 		return append(b, "null"...)
 	}
+
 	switch v := v.(type) {
 	case string:
 		return AppendString(b, v)

@@ -14,6 +14,7 @@ func appendRoute(b []byte, r *entity.Route) []byte {
 	b = AppendString(b, r.ID)
 	b = appendMember(b, `,"name":`, r.Name)
 	b = appendRef(b, `,"service":{"id":`, r.Service)
+
 	b = appendStrings(b, `,"protocols":`, r.Protocols)
 	b = appendStrings(b, `,"methods":`, r.Methods)
 	b = appendStrings(b, `,"hosts":`, r.Hosts)
@@ -32,6 +33,7 @@ func appendRoute(b []byte, r *entity.Route) []byte {
 	}
 	b = appendEndpoints(b, `,"sources":[`, r.Sources)
 	b = appendEndpoints(b, `,"destinations":[`, r.Destinations)
+
 	if r.Expression != "" {
 		b = appendMember(b, `,"expression":`, r.Expression)
 		b = strconv.AppendUint(append(b, `,"priority":`...), r.Priority, 10)
@@ -39,11 +41,13 @@ func appendRoute(b []byte, r *entity.Route) []byte {
 		b = appendInt(b, `,"regex_priority":`, int64(r.RegexPriority))
 		b = appendMember(b, `,"path_handling":`, r.PathHandling)
 	}
+
 	b = appendInt(b, `,"https_redirect_status_code":`, int64(r.HTTPSRedirectStatusCode))
 	b = appendBool(b, `,"strip_path":`, r.StripPath)
 	b = appendBool(b, `,"preserve_host":`, r.PreserveHost)
 	b = appendBool(b, `,"request_buffering":`, r.RequestBuffering)
 	b = appendBool(b, `,"response_buffering":`, r.ResponseBuffering)
+
 	b = appendStrings(b, `,"tags":`, r.Tags)
 	b = appendInt(b, `,"created_at":`, r.CreatedAt)
 	b = appendInt(b, `,"updated_at":`, r.UpdatedAt)

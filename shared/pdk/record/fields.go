@@ -69,6 +69,7 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 		hashes[i] = nameHash(fields[i].Name)
 		counts[hashes[i]]++
 	}
+
 	for i := range fields {
 		f := &fields[i]
 		hash := hashes[i]
@@ -76,6 +77,7 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 		if exclude != "" && pdk.EqualFold(f.Name, exclude) || mayRepeat && hasHeader(fields[:i], f.Name) {
 			continue
 		}
+
 		if comma {
 			b = append(b, ',')
 		}
@@ -89,10 +91,12 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 				continue
 			}
 		}
+
 		if !mayRepeat || !hasHeader(fields[i+1:n], f.Name) {
 			b = AppendString(b, f.Value)
 			continue
 		}
+
 		b = append(b, '[')
 		b = AppendString(b, f.Value)
 		for j := i + 1; j < n; j++ {
@@ -150,6 +154,7 @@ func appendQuery(b []byte, raw string) []byte {
 		if hasArg(raw, arg.Name, n-1) {
 			continue
 		}
+
 		if b[len(b)-1] != '{' {
 			b = append(b, ',')
 		}
@@ -157,6 +162,7 @@ func appendQuery(b []byte, raw string) []byte {
 		b = append(b, ':')
 		first := len(b)
 		b = appendArg(b, arg)
+
 		count, m := 1, n
 		for next, rest, more := pdk.NextArg(rest); more && m < maxHeadersOrArgs; next, rest, more = pdk.NextArg(rest) {
 			m++

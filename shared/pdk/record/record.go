@@ -88,10 +88,12 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 	} else {
 		b = appendExchange(b, x)
 	}
+
 	if x.Service != nil || x.Route != nil && x.Source == pdk.SourceExit { // a plugin may respond in place of a service
 		b = append(b, `,"tries":`...)
 		b = appendTries(b, x)
 	}
+
 	if id := cmp.Or(x.Credential.ID, x.CallerName()); id != "" {
 		b = append(b, `,"authenticated_entity":{"id":`...)
 		b = AppendString(b, id)
@@ -102,11 +104,13 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = appendMember(b, `,"consumer_id":`, owner)
 		b = append(b, '}')
 	}
+
 	b = appendRouteAndService(b, x)
 	if x.Consumer != nil {
 		b = append(b, `,"consumer":`...)
 		b = appendConsumer(b, x.Consumer)
 	}
+
 	b = append(b, `,"client_ip":"`...)
 	b = x.Request.Client.Addr().Unmap().AppendTo(b)
 	b = append(b, `","started_at":`...)
@@ -116,6 +120,7 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = append(b, Source(x)...)
 		b = append(b, '"')
 	}
+
 	b = appendMember(b, `,"workspace":`, WorkspaceID(x))
 	if x.Workspace == "" {
 		b = append(b, `,"workspace_name":"default"`...)
@@ -127,6 +132,7 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = strconv.AppendUint(b, x.Revision, 10)
 	}
 	b = append(b, '}')
+
 	if edits := x.LogEdits(); len(edits) > 0 {
 		return applyEdits(b, from, edits)
 	}
@@ -260,6 +266,7 @@ func appendTries(b []byte, x *pdk.Exchange) []byte {
 		if i > 0 {
 			b = append(b, ',')
 		}
+
 		began := t.Start.Add(-t.Latency)
 		b = append(b, `{"balancer_start":`...)
 		b = strconv.AppendInt(b, began.UnixMilli(), 10)
@@ -269,6 +276,7 @@ func appendTries(b []byte, x *pdk.Exchange) []byte {
 		b = appendNumber(b, millis(t.Latency))
 		b = append(b, `,"balancer_latency_ns":`...)
 		b = strconv.AppendInt(b, max(0, t.Latency.Nanoseconds()), 10)
+
 		if a, err := netip.ParseAddrPort(t.Address); err == nil {
 			b = append(b, `,"ip":"`...)
 			b = a.Addr().AppendTo(b)

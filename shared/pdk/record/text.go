@@ -55,6 +55,7 @@ func copyPlain(to []byte, s string, lower bool) bool {
 		}
 		return true
 	}
+
 	from := []byte(s) // only read, so the compiler makes no copy
 	last := len(from) - 8
 	to = to[:len(from)]

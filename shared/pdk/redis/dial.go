@@ -22,6 +22,7 @@ type dialer struct {
 func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout(d.ConnectTimeout))
 	defer cancel()
+
 	name, fallback := d.serverNames(address)
 	if d.Socket != "" {
 		network, address = "unix", strings.TrimPrefix(d.Socket, "unix:")
@@ -29,6 +30,7 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 	if !d.SSL {
 		return dial.Context(ctx, network, address)
 	}
+
 	handshake := func(name string) (net.Conn, error) {
 		config := &tls.Config{
 			MinVersion:         tls.VersionTLS12,
@@ -36,6 +38,7 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 			RootCAs:            d.roots,
 			InsecureSkipVerify: !d.SSLVerify, //nolint:gosec // follows ssl_verify
 		}
+
 		plain, err := dial.Context(ctx, network, address)
 		if err != nil {
 			return nil, err
@@ -47,6 +50,7 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 		}
 		return conn, nil
 	}
+
 	conn, err := handshake(name)
 	if _, wrongName := errors.AsType[x509.HostnameError](err); wrongName && fallback != "" {
 		return handshake(fallback)

@@ -63,6 +63,7 @@ func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 	client.outage = &outage{Breaker: retry.Breaker{Interval: probeInterval, Timeout: probeTimeout}}
 	client.refusals = &refusals{server: c.Name(), log: log}
 	client.evalOnly.Store(c.Proxied)
+
 	o := client.dialer.options()
 	o.DB = c.Database
 	o.PoolSize = min(c.PoolSize, maxPoolSize)
@@ -70,6 +71,7 @@ func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 		o.CredentialsProviderContext = c.Cloud.credentials(c.Username, client.Timeout)
 		o.ConnMaxLifetime = cloudConnLifetime
 	}
+
 	var server *redis.Client
 	switch {
 	case len(c.ClusterNodes) > 0:
@@ -85,6 +87,7 @@ func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 	default:
 		server = redis.NewClient(o.Simple()) //nolint:forbidigo // uses package dial
 	}
+
 	client.UniversalClient = server
 	client.AddHook(client.refusals)
 	client.breaker = client.addBreaker(server, c.Name(), nil)

@@ -21,9 +21,11 @@ func (d dialer) hedged(dial redis.DialHook) redis.DialHook {
 	if len(d.SentinelNodes) == 0 || len(d.ClusterNodes) > 0 {
 		return dial
 	}
+
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
+
 		connected := make(chan net.Conn)
 		failed := make(chan error, 1)
 		offer := func(conn net.Conn) {
@@ -33,6 +35,7 @@ func (d dialer) hedged(dial redis.DialHook) redis.DialHook {
 				_ = conn.Close()
 			}
 		}
+
 		go func() {
 			// This continues after losing the race, so that go-redis subscribes to a working Sentinel.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*d.longestTimeout())
@@ -44,6 +47,7 @@ func (d dialer) hedged(dial redis.DialHook) redis.DialHook {
 			}
 			offer(conn)
 		}()
+
 		for _, sentinel := range d.addresses() {
 			go func() {
 				if !retry.Sleep(ctx, min(d.longestTimeout()/4, maxHedgeDelay)) {
@@ -54,6 +58,7 @@ func (d dialer) hedged(dial redis.DialHook) redis.DialHook {
 				}
 			}()
 		}
+
 		select {
 		case conn := <-connected:
 			return conn, nil

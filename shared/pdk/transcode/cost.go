@@ -31,6 +31,7 @@ func messageCost(kind protoreflect.MessageDescriptor, wire []byte, depth int) in
 		fieldCost = 96  // a slot in a list or map, and a number as text
 		groupCost = 288 // the first eight slots of a map
 	)
+
 	fields, cost := kind.Fields(), int64(emptyCost)
 	for i := range fields.Len() {
 		cost += 2 * int64(len(fields.Get(i).Name())+len(`"":false,`))
@@ -38,6 +39,7 @@ func messageCost(kind protoreflect.MessageDescriptor, wire []byte, depth int) in
 	if len(wire) > 0 {
 		cost += groupCost
 	}
+
 	for len(wire) > 0 && depth > 0 {
 		number, wireType, size := protowire.ConsumeField(wire)
 		if size < 0 {
@@ -48,6 +50,7 @@ func messageCost(kind protoreflect.MessageDescriptor, wire []byte, depth int) in
 		if wire = wire[size:]; wireType == protowire.BytesType {
 			value, _ = protowire.ConsumeBytes(value)
 		}
+
 		switch cost += fieldCost; {
 		case field == nil:
 			cost += 2 * int64(size)

@@ -31,6 +31,7 @@ func appendMessage(b []byte, m protoreflect.Message) []byte {
 		at := time.Unix(m.Get(fields.ByName("seconds")).Int(), 0)
 		return append(at.UTC().AppendFormat(append(b, '"'), "2006-01-02T15:04:05"), '"')
 	}
+
 	b = append(b, '{')
 	first := true
 	for i := range fields.Len() {
@@ -38,11 +39,13 @@ func appendMessage(b []byte, m protoreflect.Message) []byte {
 		if f.HasPresence() && !m.Has(f) {
 			continue
 		}
+
 		if !first {
 			b = append(b, ',')
 		}
 		first = false
 		b = append(pdk.AppendQuoted(b, string(f.Name())), ':')
+
 		switch v := m.Get(f); {
 		case f.IsMap():
 			b = appendMap(b, f, v.Map())

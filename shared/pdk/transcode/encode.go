@@ -126,6 +126,7 @@ func fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect
 	} else if !isText && f.Kind() != protoreflect.BoolKind && f.Message() == nil {
 		return out, errTypeMismatch
 	}
+
 	switch f.Kind() {
 	case protoreflect.BoolKind:
 		if b, ok := v.(bool); ok {
@@ -170,6 +171,7 @@ func fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect
 		n, err := strconv.ParseFloat(text, 64)
 		return protoreflect.ValueOfFloat64(n), err
 	}
+
 	out = empty()
 	if f.Message().FullName() == timestampType {
 		return out, setTime(out.Message(), text)

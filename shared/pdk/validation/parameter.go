@@ -100,6 +100,7 @@ func (p *Parameter) decode(sent url.Values) (any, error) {
 	case p.JSON:
 		return DecodeJSON([]byte(texts[0]))
 	}
+
 	prefix, separator := p.delimiters(object)
 	text, ok := strings.CutPrefix(strings.Join(texts, ","), prefix)
 	if !ok {
@@ -108,6 +109,7 @@ func (p *Parameter) decode(sent url.Values) (any, error) {
 	if !array && !object {
 		return schemas.convertScalar(text), nil
 	}
+
 	if p.Style == "label" && !strings.Contains(text, separator) {
 		separator = "." // the separator before OpenAPI 3.0.4
 	}
@@ -118,6 +120,7 @@ func (p *Parameter) decode(sent url.Values) (any, error) {
 	for i := 0; p.In == InHeader && i < len(parts); i++ {
 		parts[i] = strings.TrimSpace(parts[i])
 	}
+
 	if array {
 		return schemas.convertValues(parts), nil
 	}

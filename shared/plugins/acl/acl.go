@@ -121,6 +121,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	sent := sentBuf[:0] // the groups as the header spells them
 	authenticated := x.Credential != (pdk.Credential{})
 	external := p.usesAuthenticatedGroups(x, authenticated)
+
 	if external {
 		groups, header = append(groups, x.Groups...), "X-Authenticated-Groups"
 		sent = groups
@@ -140,9 +141,11 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			}
 		}
 	}
+
 	if p.logOnly { // a refused request is proxied too, and must not keep the client's header
 		p.setGroupsHeader(x, header, sent)
 	}
+
 	if len(groups) == 0 && (x.Consumer == nil || len(p.Deny) == 0) {
 		if !authenticated && !external {
 			return x.WithReason(describeUnauthenticated(x)).Fail(401, "")
@@ -153,6 +156,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if hasDeniedDN || p.isBlocked(groups) {
 		return x.WithReason(p.describeGroups(x, groups, external)).Fail(403, "You cannot consume this service")
 	}
+
 	if len(p.Deny) > 0 {
 		x.Note("consumer is in none of the denied groups")
 	} else {

@@ -30,6 +30,7 @@ func (j *job) loadAccountKey(ctx context.Context) (crypto.Signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the account: %w", err)
 	}
+
 	var stored struct {
 		Key string `json:"key"`
 	}
@@ -39,6 +40,7 @@ func (j *job) loadAccountKey(ctx context.Context) (crypto.Signer, error) {
 		}
 		return pemdata.ParseKey(stored.Key)
 	}
+
 	key, err := j.newAccountKey(ctx)
 	if err != nil {
 		return nil, err
@@ -46,6 +48,7 @@ func (j *job) loadAccountKey(ctx context.Context) (crypto.Signer, error) {
 	if stored.Key, err = keyPEM(key); err != nil {
 		return nil, err
 	}
+
 	body, err := json.Marshal(stored)
 	if err != nil {
 		return nil, err
@@ -88,6 +91,7 @@ func findKey(ctx context.Context, fleet pdk.Records, wanted *accountKey) (crypto
 		}
 		set = s.ID
 	}
+
 	all, err := fleet.List(ctx, entity.Keys.Kind())
 	if err != nil {
 		return nil, err
@@ -145,6 +149,7 @@ func parseJWK(text string) (crypto.Signer, error) {
 	if err := json.Unmarshal([]byte(text), &k); err != nil {
 		return nil, errors.New("the JWK cannot be read")
 	}
+
 	curves := map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
 	switch curve := curves[k.Curve]; {
 	case len(k.D) == 0:

@@ -69,6 +69,7 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 	if err != nil {
 		return messageResponse(http.StatusBadRequest, "%v", err)
 	}
+
 	// Finish the order even if the client disconnects.
 	ctx = context.WithoutCancel(ctx)
 	j, err := newJob(ctx, fleet, true)
@@ -76,6 +77,7 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 		return errorResponse(err)
 	}
 	defer j.close()
+
 	host, _ := args["host"].(string)
 	switch {
 	case host == "":
@@ -86,12 +88,14 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 		return messageResponse(http.StatusBadRequest, "host is not a valid server name")
 	}
 	host = strings.ToLower(host)
+
 	if test := args["test_http_challenge_flow"]; test == true || test == "true" {
 		if err := j.probeHost(ctx, host); err != nil {
 			return messageResponse(http.StatusBadRequest, "problem found running sanity check for %s: %v", host, err)
 		}
 		return messageResponse(http.StatusOK, "sanity test for host %s passed", host)
 	}
+
 	j.byOperator = true
 	if err := j.issueWithLock(ctx, host, nil); err != nil && !errors.Is(err, errLocked) {
 		return messageResponse(http.StatusInternalServerError, "failed to update certificate: %v", err)
@@ -104,11 +108,13 @@ func (j *job) probeHost(ctx context.Context, host string) error {
 	if !j.matchesDomains(host) {
 		return errors.New("host is not included in plugin config.domains")
 	}
+
 	challengeURL := "http://" + host + challengePath
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, challengeURL+"x", nil)
 	if err != nil {
 		return err
 	}
+
 	transport := dial.NewTransport(10 * time.Second)
 	defer transport.CloseIdleConnections()
 	client := dial.NewClient(transport, 20*time.Second)
@@ -118,6 +124,7 @@ func (j *job) probeHost(ctx context.Context, host string) error {
 		return err
 	}
 	defer func() { _ = response.Body.Close() }()
+
 	body, err := io.ReadAll(io.LimitReader(response.Body, 4<<10))
 	switch {
 	case err != nil:
@@ -190,10 +197,12 @@ func handleList(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *ht
 		return errorResponse(err)
 	}
 	defer j.close()
+
 	keys, err := j.storage.list(ctx, renewPrefix)
 	if err != nil {
 		return errorResponse(err)
 	}
+
 	query := r.URL.Query()
 	invalidOnly := query.Has("invalid_only") && query.Get("invalid_only") != "false"
 	data := []*certificateInfo{}
@@ -207,6 +216,7 @@ func handleList(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *ht
 			j.log.Warn("certificate due for renewal not found", "host", host)
 			continue
 		}
+
 		d, err := newCertificateInfo(host, p)
 		if err != nil {
 			return errorResponse(err)

@@ -33,6 +33,7 @@ func (j *job) backoffEnd(ctx context.Context, host string) (time.Time, error) {
 			reason = pause.reason
 		}
 	}
+
 	f, err := j.currentFailure(ctx, host)
 	if err != nil {
 		return end, err
@@ -41,6 +42,7 @@ func (j *job) backoffEnd(ctx context.Context, host string) (time.Time, error) {
 		end = time.Unix(f.RetryAt, 0)
 		reason = "the wait doubles with each failure"
 	}
+
 	if wait := end.Unix() - time.Now().Unix(); wait > 0 {
 		return end, fmt.Errorf("please try again in %d seconds for host %s %w; %s", wait, host, errBackoff, reason)
 	}

@@ -109,6 +109,7 @@ func (s *issuer) withJob(ctx context.Context, limit *semaphore.Weighted, do func
 func (s *issuer) trackCertificates(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	failures := 0
 	forced := false
 	for {
@@ -124,6 +125,7 @@ func (s *issuer) trackCertificates(ctx context.Context) {
 			forced = true
 		case <-timer.C:
 		}
+
 		if err := s.startRenewers(ctx, forced); err != nil && ctx.Err() == nil {
 			s.fleet.Logger().Warn("cannot list the certificates to renew; retrying", "error", err)
 			timer.Reset(errorBackoff.Delay(failures))
@@ -133,6 +135,7 @@ func (s *issuer) trackCertificates(ctx context.Context) {
 			}
 			continue
 		}
+
 		_ = clearFailure(ctx, s.fleet, "") // the next listing does it again
 		failures = 0
 		forced = false

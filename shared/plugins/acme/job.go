@@ -140,6 +140,7 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 	if _, err := j.backoffEnd(ctx, host); err != nil {
 		return err
 	}
+
 	err := j.storage.add(ctx, lockPrefix+host, "placeholder", orderTimeout)
 	if errors.Is(err, errExists) {
 		return errLocked
@@ -147,9 +148,11 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 	if err != nil {
 		return err
 	}
+
 	ca := newCAClient(j.fleet.TrustedRoots())
 	defer ca.close()
 	p, err := j.obtainCertificate(ctx, ca, host, previous)
+
 	// A shutdown must neither lose an issued certificate nor leave the lock behind.
 	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), propagationTimeout+cleanupTimeout)
 	defer cancel()
@@ -160,6 +163,7 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 		j.health.Report(nil)
 		return nil
 	}
+
 	if ctx.Err() == nil {
 		pause := j.startBackoff(cleanupCtx, host, previous, ca.transport.last, err)
 		ca.report(j.health, pause)

@@ -40,6 +40,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 	if err != nil {
 		return nil, fmt.Errorf("failed to create account: %w", err)
 	}
+
 	id := acme.Identifier{Type: "dns", Value: host}
 	request := x509.CertificateRequest{DNSNames: []string{host}}
 	if ip := net.ParseIP(host); ip != nil {
@@ -49,6 +50,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 	if len(host) <= maxCommonName {
 		request.Subject = pkix.Name{CommonName: host}
 	}
+
 	order := acme.Order{Identifiers: []acme.Identifier{id}, Replaces: j.replacedID(ca, previous)}
 	order, err = ca.NewOrder(ctx, account, order)
 	if problem, ok := errors.AsType[acme.Problem](err); ok && order.Replaces != "" && problem.Status != http.StatusTooManyRequests {
@@ -58,6 +60,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 	if err != nil {
 		return nil, fmt.Errorf("failed to create new order: %w", err)
 	}
+
 	for _, at := range order.Authorizations {
 		if err := j.authorize(ctx, ca, account, at); err != nil {
 			return nil, err
@@ -69,6 +72,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 			return nil, fmt.Errorf("wait for the order: %w", err)
 		}
 	}
+
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &request, key)
 	if err != nil {
 		return nil, fmt.Errorf("failed to create csr: %w", err)
@@ -76,6 +80,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 	if order, err = ca.FinalizeOrder(ctx, account, order, csr); err != nil {
 		return nil, fmt.Errorf("finalize the order: %w", err)
 	}
+
 	chains, err := ca.download(ctx, account, order.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("download the certificate: %w", err)
@@ -157,10 +162,12 @@ func (j *job) authorize(ctx context.Context, ca *caClient, account acme.Account,
 	if a.Status == acme.StatusValid {
 		return nil
 	}
+
 	for _, c := range a.Challenges {
 		if c.Type != "http-01" {
 			continue
 		}
+
 		nodes := entityStorage{j.fleet}
 		if err := nodes.publish(ctx, c.Token+challengeSuffix, c.KeyAuthorization, challengeTTL, propagationTimeout); err != nil {
 			return fmt.Errorf("error registering challenge: %w", err)
@@ -170,6 +177,7 @@ func (j *job) authorize(ctx context.Context, ca *caClient, account acme.Account,
 				j.log.Warn("failed to remove a challenge; it will expire", "error", err)
 			}
 		}()
+
 		if _, err := ca.InitiateChallenge(ctx, account, c); err != nil {
 			return fmt.Errorf("error start challenge check: %w", err)
 		}

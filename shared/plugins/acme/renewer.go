@@ -50,6 +50,7 @@ type trackedCertificate struct {
 func (r *renewer) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	failures := 0
 	for {
 		forced := false
@@ -61,6 +62,7 @@ func (r *renewer) run(ctx context.Context) {
 		case <-r.changed:
 		case <-timer.C:
 		}
+
 		next, err := r.check(ctx, forced)
 		wait := time.Until(next)
 		switch {
@@ -78,6 +80,7 @@ func (r *renewer) run(ctx context.Context) {
 				}
 			}
 		}
+
 		timer.Reset(min(wait, rereadInterval))
 	}
 }
@@ -97,20 +100,24 @@ func (r *renewer) check(ctx context.Context, forced bool) (time.Time, error) {
 	if err := s.withJob(ctx, s.reads, func(j *job) error { return r.load(ctx, j) }); err != nil {
 		return time.Time{}, err
 	}
+
 	c := s.config.Load()
 	if r.cert.leaf == nil || (forced && c.needsRenewal(&r.cert.pair)) {
 		return r.renew(ctx)
 	}
+
 	queryDue := forced || !time.Now().Before(r.cert.nextQuery)
 	if queryDue && time.Now().Before(r.dueTime(c)) {
 		r.queryCA(ctx, c)
 	}
+
 	if due := r.dueTime(c); time.Now().Before(due) {
 		if r.cert.failedQueries == 0 { // otherwise the CA may want it renewed
 			_ = clearFailure(ctx, s.fleet, r.host) // the next check does it again
 		}
 		return earliest(due, r.cert.nextQuery), nil
 	}
+
 	if !forced && time.Now().Before(s.reconnectBy) {
 		if time.Until(r.cert.leaf.NotAfter) > time.Hour {
 			return s.reconnectBy, nil
@@ -132,6 +139,7 @@ func (r *renewer) load(ctx context.Context, j *job) error {
 	if entry == "" {
 		return errDeleted
 	}
+
 	// Read the lock first: an order writes the entry before the certificate.
 	lock, err := j.storage.get(ctx, lockPrefix+r.host)
 	if err != nil {
@@ -147,6 +155,7 @@ func (r *renewer) load(ctx context.Context, j *job) error {
 		j.log.Warn("certificate due for renewal not found; removing its renewal entry", "host", r.host)
 		return errors.Join(errDeleted, j.storage.remove(ctx, renewPrefix+r.host))
 	}
+
 	if *p != r.cert.pair {
 		from, err := j.originOf(ctx, p)
 		if err != nil {
@@ -155,6 +164,7 @@ func (r *renewer) load(ctx context.Context, j *job) error {
 		leaf, _ := p.leaf()
 		r.cert = trackedCertificate{pair: *p, leaf: leaf, origin: from}
 	}
+
 	if j.Storage == storageKong || text == "" || r.cert.leaf == nil {
 		return nil
 	}
@@ -186,10 +196,12 @@ func (r *renewer) queryCA(ctx context.Context, c *config) {
 	defer cancel()
 	giveUp := time.AfterFunc(time.Until(r.dueTime(c)), cancel)
 	defer giveUp.Stop()
+
 	if err := r.issuer.queries.Acquire(ctx, 1); err != nil {
 		return
 	}
 	defer r.issuer.queries.Release(1)
+
 	ca := newCAClient(r.issuer.fleet.TrustedRoots())
 	defer ca.close()
 	var info acme.RenewalInfo
@@ -197,6 +209,7 @@ func (r *renewer) queryCA(ctx context.Context, c *config) {
 	if err == nil {
 		info, err = ca.GetRenewalInfo(ctx, r.cert.leaf)
 	}
+
 	wait := defaultQueryInterval
 	switch {
 	case errors.Is(err, acme.ErrUnsupported):
@@ -211,6 +224,7 @@ func (r *renewer) queryCA(ctx context.Context, c *config) {
 			wait = time.Until(*info.RetryAfter)
 		}
 	}
+
 	wait = min(max(wait, minQueryInterval), maxQueryInterval)
 	r.cert.nextQuery = time.Now().Add(wait)
 	ca.report(r.issuer.health, wait)

@@ -86,6 +86,7 @@ func storageConfig() schema.Field {
 	}
 	token := schema.Field{Name: "token", Type: schema.String, Referenceable: true}.Described("Authentication token.")
 	timeout := schema.Field{Name: "timeout", Type: schema.Number}.Described("Request timeout, in milliseconds. Defaults to 2000.")
+
 	redis := schema.RecordOf(append(schema.RedisServer(),
 		schema.RecordOf(
 			schema.Field{Name: "namespace", Type: schema.String, Default: "", LenMin: new(0), Required: true, CheckName: "namespace", Check: checkNamespace}.
@@ -99,6 +100,7 @@ func storageConfig() schema.Field {
 		renamedField("namespace", schema.Field{Type: schema.String, LenMin: new(0)}, "extra_options", "namespace"),
 		renamedField("scan_count", schema.Field{Type: schema.Integer}, "extra_options", "scan_count"),
 	}
+
 	return schema.RecordOf(
 		schema.RecordOf(text("shm_name", "Unused, because shm storage is not supported.").Defaults("kong")).Named("shm").AsRequired(),
 		schema.RecordOf().Named(storageKong).AsRequired(),

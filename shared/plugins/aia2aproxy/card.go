@@ -43,6 +43,7 @@ func (c *call) rewriteCard(x *pdk.Exchange) error {
 	if strings.HasSuffix(x.Request.Path, "/card") && card["capabilities"] == nil {
 		return nil // other APIs have this path too
 	}
+
 	m := newMapping(c.gateway, urlpath.Escape(x.Request.Path), x.Upstream.Path)
 	m.agentHost = x.Upstream.Host
 	m.agentPort = strconv.Itoa(x.Upstream.Port)
@@ -57,11 +58,13 @@ func (c *call) rewriteCard(x *pdk.Exchange) error {
 	if !changed {
 		return nil
 	}
+
 	delete(card, "signatures")
 	body, err := pdk.EncodeJSON(document)
 	if err != nil {
 		return err
 	}
+
 	r := &x.Response
 	r.Buffered = body
 	r.ContentLength = int64(len(body))

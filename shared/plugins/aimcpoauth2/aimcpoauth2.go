@@ -88,6 +88,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 	if !found {
 		return idp.NoCredential(x, missing)
 	}
+
 	lookup := idp.Lookup{Scope: p.scope.With(x.Workspace), Key: token}
 	id, err := p.findIdentity(x, lookup, func() (idp.Entry[identity], error) { return p.verify(x, token) })
 	if err != nil {
@@ -96,10 +97,12 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 	if err := id.validity.Check(x.Start.Unix()); err != nil {
 		return err
 	}
+
 	consumer, groups, err := p.findConsumer(x, id)
 	if err != nil {
 		return err
 	}
+
 	upstream := id.upstream
 	if p.Exchange.Enabled {
 		upstream, err = p.exchangeToken(x, lookup, id)
@@ -107,6 +110,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 			return err
 		}
 	}
+
 	credential := id.credential
 	credential.Entity = idp.Claims(upstream.claims)
 	idp.Admit(x, consumer, credential)

@@ -24,6 +24,7 @@ func newProviders(node pdk.Node, c *config) (p providers, err error) {
 			return p, err
 		}
 	}
+
 	if endpoint := cmp.Or(c.Introspection, c.MTLSIntrospection); endpoint != "" {
 		server := c.serverAt(endpoint)
 		server.Introspection = endpoint
@@ -31,6 +32,7 @@ func newProviders(node pdk.Node, c *config) (p providers, err error) {
 		p.introspector, err = idp.Shared(node, server)
 		return p, err
 	}
+
 	for _, issuer := range c.Servers {
 		server := c.serverAt(cmp.Or(c.JWKSEndpoint, issuer))
 		server.UsingPseudoIssuer = false

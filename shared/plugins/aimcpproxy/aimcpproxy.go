@@ -65,6 +65,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		return pdk.Phases{}, err
 	}
+
 	if c.Mode == conversionOnly {
 		route, _, _ := env.Scope()
 		if route == "" {
@@ -72,6 +73,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		}
 		return pdk.Phases{}, nil
 	}
+
 	p := &plugin{toolSet: set, viaToken: rand.Text(), logger: env.Logger(), slot: env.Slot()}
 	if c.AttributeType == byToken && p.naming.claimPath == "" {
 		return pdk.Phases{}, schema.Violate("config.access_token_claim_field", "expected the name of a claim, or a path such as .user.email")
@@ -83,6 +85,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		return pdk.Phases{}, err
 	}
+
 	phases := pdk.Phases{Access: p.listen, HeaderFilter: p.headerFilter}
 	if c.Mode == passthrough {
 		phases.Access = p.passThrough

@@ -92,6 +92,7 @@ func (c *client) inSession(ctx context.Context, use func(*mcp.ClientSession) err
 func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.trips++
 	deadline := c.deadline
 	switch {
@@ -104,6 +105,7 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	default:
 		c.lastResponse = lastResponse{}
 	}
+
 	ctx, cancel := context.WithDeadline(context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects, c.owner}), deadline)
 	defer cancel()
 	call := r.Clone(relay.WithTool(ctx, relay.Tool{Route: c.server.route}))
@@ -111,6 +113,7 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	call.Host = c.host
 	call.Header = c.header.Clone()
 	maps.Copy(call.Header, r.Header)
+
 	response, err := relay.OwnRoutes().Stream(c.x, call)
 	if err != nil {
 		return nil, err
@@ -120,6 +123,7 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read response: %w", err)
 	}
+
 	c.received += len(reply)
 	if r.Method == http.MethodPost {
 		c.lastResponse = lastResponse{response.StatusCode, response.Header, reply}

@@ -31,6 +31,7 @@ func (s *servedRequest) callREST(ctx context.Context, text json.RawMessage) *cal
 	if err != nil {
 		return failure("Invalid arguments: " + err.Error())
 	}
+
 	call, err := s.newRESTRequest(ctx, s.target, arguments)
 	if err != nil {
 		return failure("Cannot call the tool: " + err.Error())
@@ -39,11 +40,13 @@ func (s *servedRequest) callREST(ctx context.Context, text json.RawMessage) *cal
 	if err != nil {
 		return callFailure(err)
 	}
+
 	contentType := response.Header.Get("Content-Type")
 	succeeded := response.StatusCode < http.StatusMultipleChoices
 	if t.Events && succeeded && mediaType(contentType) == eventStreamType {
 		return s.readEvents(ctx, arguments, response)
 	}
+
 	body, err := s.x.ReadAll(response.Body, response.ContentLength, relay.MaxResponseSize)
 	if err == nil {
 		body, err = payload.DecodeFor(s.x, encodingOf(response.Header), body, relay.MaxResponseSize)
@@ -110,11 +113,13 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	if err != nil {
 		return nil, err
 	}
+
 	q := restRequest{path: path, query: url.Values{}, header: r.headerFor(to.source)}
 	q.header.Set("Accept", "application/json, */*;q=0.8")
 	if t.Events {
 		q.header.Set("Accept", eventStreamType+", */*;q=0.8")
 	}
+
 	if idp.Identified(r.x) {
 		t.dropIdentityArguments(arguments)
 	}
@@ -125,6 +130,7 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	if err != nil {
 		return nil, err
 	}
+
 	method := t.Method
 	if method == "" && len(to.route.Methods) == 1 {
 		method = to.route.Methods[0]
@@ -134,6 +140,7 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	if err != nil {
 		return nil, errors.New("its path is invalid")
 	}
+
 	call.URL.RawQuery = strings.Trim(call.URL.RawQuery+"&"+q.query.Encode(), "&")
 	call.URL.Scheme = cmp.Or(t.Scheme, to.scheme())
 	call.Host = cmp.Or(t.Host, r.hostFor(to.source))

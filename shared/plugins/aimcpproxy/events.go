@@ -98,6 +98,7 @@ func (e *eventStream) convertNext() error {
 	case e.frames.event().IsBlank():
 		return nil
 	}
+
 	name := e.frames.event().Field("event")
 	data, _ := e.frames.event().Data()
 	var err error
@@ -121,6 +122,7 @@ func (e *eventStream) convertNext() error {
 			e.pending = []byte(":\n\n") // keeps load balancers from closing a stream that waits
 		}
 	}
+
 	if err != nil {
 		return fmt.Errorf("event %q: %w", schema.Shorten(cmp.Or(name, "message")), err)
 	}

@@ -179,6 +179,7 @@ func (s *servedRequest) callServer(ctx context.Context, c *client, params *mcp.C
 		}
 		return reply, err
 	}
+
 	err := c.inSession(ctx, func(session *mcp.ClientSession) (err error) {
 		switch {
 		case c.stateful && s.hasSession(): // the server was missing when the client initialized
@@ -194,6 +195,7 @@ func (s *servedRequest) callServer(ctx context.Context, c *client, params *mcp.C
 				return err
 			}
 		}
+
 		reply, err = session.CallTool(ctx, params)
 		return err
 	})

@@ -36,6 +36,7 @@ func newParameter(spec object) (parameter, error) {
 	if p.name == "" || styles[p.in] == nil {
 		return p, errors.New(`each needs a name, and "in" with path, query, header or cookie`)
 	}
+
 	p.argument = p.in + "_" + p.name
 	if name, renamed := spec["x-mcp-argument"]; renamed {
 		p.argument = as[string](name)
@@ -43,6 +44,7 @@ func newParameter(spec object) (parameter, error) {
 	if p.argument == "" || p.argument == bodyArgument {
 		return p, fmt.Errorf("x-mcp-argument of %q must be a name other than %s", p.name, bodyArgument)
 	}
+
 	p.style = cmp.Or(as[string](spec["style"]), styles[p.in][0])
 	if !slices.Contains(styles[p.in], p.style) {
 		return p, fmt.Errorf("%q has the style %q, expected one of %v", p.name, p.style, styles[p.in])
@@ -51,6 +53,7 @@ func newParameter(spec object) (parameter, error) {
 	if explode, ok := spec["explode"].(bool); ok {
 		p.explode = explode
 	}
+
 	// As in Swagger 2, these keywords may be outside the schema.
 	for keyword := range strings.FieldsSeq("type format enum default items pattern minimum maximum minLength maxLength minItems maxItems") {
 		if spec[keyword] != nil {
@@ -58,6 +61,7 @@ func newParameter(spec object) (parameter, error) {
 		}
 	}
 	maps.Copy(p.schema, schemaOf(spec))
+
 	if content, ok := spec["content"].(object); ok {
 		media := findJSONType(content)
 		if media == "" {

@@ -149,10 +149,12 @@ func (s *servedRequest) serveAnswer() error {
 		refusal := mcprpc.Refusal{Status: http.StatusBadRequest, Code: jsonrpc.CodeInvalidRequest, Text: "id is not that of a tool's question"}
 		return refusal.Exit(s.x, s.Message, refusal.Text)
 	}
+
 	s.Tool = name
 	if !s.permits(s.x, name, s.target) {
 		return s.forbid(s.x, s.Message, s.target)
 	}
+
 	if err := s.x.ReserveTemporary(encodingCopies * int64(len(s.x.Request.Buffered))); err != nil {
 		return err
 	}
@@ -164,6 +166,7 @@ func (s *servedRequest) serveAnswer() error {
 		refusal := mcprpc.Refusal{Status: http.StatusBadRequest, Code: jsonrpc.CodeInvalidParams, Text: "expected the result of a question, or an error"}
 		return refusal.Exit(s.x, s.Message, refusal.Text)
 	}
+
 	if err := s.deliver(s.limit(context.Background()), a); err != nil {
 		refusal := mcprpc.Refusal{Status: http.StatusBadGateway, Code: jsonrpc.CodeInternalError, Text: "the answer could not be delivered"}
 		if status, ok := errors.AsType[answerRefusedError](err); ok && status/100 == 4 {

@@ -148,6 +148,7 @@ func (r *request) appendFiltered(b []byte, value gjson.Result, path string) []by
 	case path != "" && path != "/result":
 		return append(b, value.Raw...)
 	}
+
 	b = append(b, value.Raw[0])
 	for key, member := range value.ForEach {
 		switch {
@@ -163,6 +164,7 @@ func (r *request) appendFiltered(b []byte, value gjson.Result, path string) []by
 		}
 		b = append(b, ',')
 	}
+
 	b = bytes.TrimSuffix(b, []byte(","))
 	if value.IsObject() {
 		return append(b, '}')

@@ -125,6 +125,7 @@ func (r *request) serve() error {
 	if r.ID == "" && r.x.Request.Method == http.MethodPost { // no node remembers what a notification refers to
 		return r.x.ExitBody(http.StatusAccepted, "", nil)
 	}
+
 	sources, err := r.findSources()
 	if err != nil {
 		return err
@@ -135,6 +136,7 @@ func (r *request) serve() error {
 			return err
 		}
 	}
+
 	if r.Method == "" {
 		return s.serveAnswer()
 	}
@@ -144,6 +146,7 @@ func (r *request) serve() error {
 			return r.forbid(r.x, r.Message, s.target)
 		}
 	}
+
 	if err := s.runSDK(); err != nil {
 		return err
 	}
@@ -265,6 +268,7 @@ func (s *servedRequest) acceptLogLevel() (mcp.Result, error) {
 func (s *servedRequest) list(ctx context.Context) (mcp.Result, error) {
 	result := &toolList{Tools: []any{}}
 	result.CacheScope = "private"
+
 	subjects := s.appendSubjects(nil, s.x)
 	seen := map[string]bool{}
 	add := func(name string, entry any, to target) {
@@ -275,6 +279,7 @@ func (s *servedRequest) list(ctx context.Context) (mcp.Result, error) {
 		}
 		seen[name] = true
 	}
+
 	size := 0
 	for _, from := range s.sources {
 		for name, t := range from.converted {
@@ -282,12 +287,14 @@ func (s *servedRequest) list(ctx context.Context) (mcp.Result, error) {
 			size += len(t.Description) + len(t.input.text) + len(t.output.text)
 		}
 	}
+
 	clients := s.askServers(ctx, s.listServer)
 	for _, c := range clients {
 		for _, t := range c.tools {
 			add(t.name, t.members, target{})
 		}
 	}
+
 	if err := s.reportFailures(result, clients); err != nil {
 		return nil, err
 	}

@@ -61,6 +61,7 @@ func (s *toolSet) add(t *tool, usage *validation.Usage) error {
 	default:
 		s.byName[t.Name] = t
 	}
+
 	if t.ACL.isSet() {
 		t.ACL.ofTool = true
 		s.hasRules = true
@@ -68,6 +69,7 @@ func (s *toolSet) add(t *tool, usage *validation.Usage) error {
 		t.ACL = s.defaults
 	}
 	s.tools = append(s.tools, t)
+
 	switch {
 	case t.Events && !s.converts():
 		return errors.New("events needs a conversion mode")
@@ -78,6 +80,7 @@ func (s *toolSet) add(t *tool, usage *validation.Usage) error {
 	case !s.converts():
 		return nil
 	}
+
 	s.hasEvents = s.hasEvents || t.Events
 	return t.compile(usage)
 }

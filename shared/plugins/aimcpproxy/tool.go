@@ -101,6 +101,7 @@ func (t *tool) addParameters(arguments *argumentSchemas) error {
 	if err != nil {
 		return err
 	}
+
 	for _, entry := range specs {
 		spec := as[object](entry)
 		p, err := newParameter(spec)
@@ -119,6 +120,7 @@ func (t *tool) addParameters(arguments *argumentSchemas) error {
 		t.parameters = append(t.parameters, p)
 		arguments.add(p.argument, spec, p.schema)
 	}
+
 	for _, name := range placeholder.FindAllString(t.Path, -1) {
 		if !t.hasParameter("path", strings.Trim(name, "{}")) {
 			return fmt.Errorf("%s in the path is not declared", name)

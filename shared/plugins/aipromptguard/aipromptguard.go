@@ -148,10 +148,12 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		}
 		return strings.Join(texts, " "), request["messages"] == nil && request["prompt"] == nil
 	}
+
 	if prompt := request["prompt"]; prompt != nil {
 		text, ok = prompt.(string)
 		return text, ok && request["messages"] == nil && request["input"] == nil && request["contents"] == nil // with two prompt fields, one would go unchecked
 	}
+
 	if llm.ContinuesResponse(request) && !p.allowsStoredObjects {
 		return "", false
 	}
@@ -159,6 +161,7 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 	if !ok {
 		return "", false
 	}
+
 	var out strings.Builder
 	for i := len(messages) - 1; i >= 0; i-- {
 		m := &messages[i]
@@ -172,6 +175,7 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		if skipsImages && m.Text == "" {
 			continue
 		}
+
 		out.WriteString(m.Text)
 		if p.AllowAllConversationHistory {
 			break

@@ -72,12 +72,14 @@ func (c *config) access(x *pdk.Exchange) error {
 	if err != nil {
 		return refuse(err.Error())
 	}
+
 	if c.LogOriginalRequest {
 		if err := x.Reserve(int64(len(raw))); err != nil {
 			return err
 		}
 		x.SetLogText("ai.payload.original_request", string(raw))
 	}
+
 	request, err := llm.DecodeFor(x, "application/json", raw)
 	if err != nil {
 		return refuse(err.Error())
@@ -85,6 +87,7 @@ func (c *config) access(x *pdk.Exchange) error {
 	if request == nil {
 		return refuse("this LLM route only supports application/json requests")
 	}
+
 	reference := request["messages"]
 	switch prompt := request["prompt"]; {
 	case reference != nil && prompt != nil:
@@ -94,6 +97,7 @@ func (c *config) access(x *pdk.Exchange) error {
 	case reference == nil:
 		reference = prompt
 	}
+
 	name, named := templateName(reference)
 	switch {
 	case !named && c.AllowUntemplatedRequests:
@@ -105,6 +109,7 @@ func (c *config) access(x *pdk.Exchange) error {
 	if i < 0 {
 		return refuse("could not find template name [" + name + "]")
 	}
+
 	// In the worst case, every placeholder expands to the longest property. The result is built in a
 	// growing buffer and copied twice.
 	if err := x.ReserveTemporary(3 * int64(strings.Count(c.Templates[i].Template, "{{")) * longestProperty(request["properties"])); err != nil {

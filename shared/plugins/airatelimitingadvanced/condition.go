@@ -102,6 +102,7 @@ func (c *condition) attributes(x *pdk.Exchange, t llm.Target) (values []string) 
 		}
 		return values
 	}
+
 	switch {
 	case x.CountedConsumer() == nil && c.PartitionBy && len(c.Values) == 0:
 		return []string{x.CallerKey()}

@@ -143,6 +143,7 @@ func (m *meter) setHeaders(x *pdk.Exchange) {
 				continue
 			}
 			shown = w
+
 			precision := 1.0
 			if measureOf(w.Limit) == "cost" {
 				precision = 1e9
@@ -155,6 +156,7 @@ func (m *meter) setHeaders(x *pdk.Exchange) {
 			}
 		}
 	}
+
 	if m.rejected {
 		h.Set("X-AI-RateLimit-Reset", x.Text.Int(m.retryAfter))
 		h.Set("X-AI-RateLimit-Retry-After", x.Text.Int(m.retryAfter+jitter))

@@ -50,6 +50,7 @@ func (c *config) compile() ([]*rule, error) {
 	case len(c.Policies) > 0 && c.WindowType != "sliding":
 		return nil, schema.Violate("config.window_type", perPolicy)
 	}
+
 	var rules []*rule
 	for _, p := range c.Providers {
 		r := &rule{name: p.Name, id: p.Name, perClient: true, onTarget: []condition{{Type: "provider", Values: []string{p.Name}}}}
@@ -58,6 +59,7 @@ func (c *config) compile() ([]*rule, error) {
 		}
 		rules = append(rules, r)
 	}
+
 	for i, p := range c.Policies {
 		r, err := p.compile("policy-" + strconv.Itoa(i+1))
 		if err != nil {
@@ -65,6 +67,7 @@ func (c *config) compile() ([]*rule, error) {
 		}
 		rules = append(rules, r)
 	}
+
 	seen := map[string]int{}
 	for _, r := range rules {
 		seen[r.id]++ // make the IDs unique, so that rules with equal conditions do not share a counter

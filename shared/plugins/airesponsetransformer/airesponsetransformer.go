@@ -121,10 +121,12 @@ func (p *plugin) applyInstructions(x *pdk.Exchange, output []byte) ([]byte, erro
 	if err := llm.ReserveResponse(x, output); err != nil {
 		return nil, err
 	}
+
 	o, err := schema.DecodeObject(output)
 	if err != nil {
 		return nil, err
 	}
+
 	status := int64(200)
 	if o["status"] != nil {
 		n, ok := o["status"].(int64)
@@ -133,6 +135,7 @@ func (p *plugin) applyInstructions(x *pdk.Exchange, output []byte) ([]byte, erro
 		}
 		status = n
 	}
+
 	h := &x.Response.Header
 	headers, _ := o["headers"].(schema.Object)
 	text, isText := o["body"].(string)
@@ -147,6 +150,7 @@ func (p *plugin) applyInstructions(x *pdk.Exchange, output []byte) ([]byte, erro
 		}
 	}
 	x.Response.Status = int(status)
+
 	if isText {
 		return []byte(text), nil
 	}

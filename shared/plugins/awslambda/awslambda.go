@@ -50,11 +50,13 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if err != nil || x.Exited() {
 		return err
 	}
+
 	var charge pdk.Reservation // memory for the event, and later for the response body
 	if err := charge.Update(x, int64(cap(event))); err != nil {
 		return err
 	}
 	x.ReleaseTemporary()
+
 	start := time.Now()
 	resp, err := p.function.invoke(x, event)
 	x.Waited = max(time.Since(start), 1)
@@ -65,6 +67,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if err != nil {
 		return amazon.SanitizeError(err)
 	}
+
 	// Reserve memory for up to four copies of the body: it may be unquoted twice and then decoded from
 	// base64.
 	x.ReleaseAfterPhase(int64(cap(resp.Body)))
@@ -72,6 +75,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return err
 	}
 	defer func() { _ = charge.Update(x, int64(cap(x.Response.Buffered))) }() // the data plane handles a failed reservation
+
 	if p.IsProxyIntegration {
 		if err := applyProxyResponse(resp); err != nil {
 			p.log.Error("the function's response is not in the format that is_proxy_integration requires", "request_id", strings.Clone(x.ID), "error", err)
@@ -79,6 +83,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 		return resp.Exit(x)
 	}
+
 	if p.UnhandledStatus != 0 && resp.Header.Get("X-Amz-Function-Error") == "Unhandled" {
 		resp.Status = p.UnhandledStatus
 	}

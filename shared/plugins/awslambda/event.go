@@ -63,6 +63,7 @@ func (p *plugin) buildEvent(x *pdk.Exchange) ([]byte, error) {
 		}
 		out = mergedArguments(x, body)
 	}
+
 	event, err := pdk.EncodeJSON(out)
 	if err != nil {
 		return nil, fmt.Errorf("encode event: %w", err)
@@ -148,12 +149,14 @@ func (p *plugin) gatewayEvent(x *pdk.Exchange, body []byte) map[string]any {
 	q := &x.Request
 	headers, allHeaders := splitMultiValue(eventHeaders(x))
 	query, allQuery := splitMultiValue(payload.Query(x.Upstream.RawQuery))
+
 	captures := map[string]string{}
 	for i, name := range x.Captures.Names {
 		if name != "" && i < len(x.Captures.Values) {
 			captures[name] = x.Captures.Values[i]
 		}
 	}
+
 	path, _, _ := strings.Cut(x.Upstream.Path, "?")
 	host, _ := expression.SplitHost(strings.ToLower(q.Host))
 	prefix, _, _ := strings.Cut(host, ".")
@@ -161,6 +164,7 @@ func (p *plugin) gatewayEvent(x *pdk.Exchange, body []byte) map[string]any {
 	if agent, ok := headers["user-agent"]; ok {
 		identity["userAgent"] = agent
 	}
+
 	out := map[string]any{
 		"version": "1.0", "path": path, "httpMethod": x.Upstream.Method,
 		"headers": headers, "multiValueHeaders": allHeaders, "pathParameters": captures,
@@ -173,6 +177,7 @@ func (p *plugin) gatewayEvent(x *pdk.Exchange, body []byte) map[string]any {
 			"requestTime": x.Start.UTC().Format("02/Jan/2006:15:04:05 -0700"), "requestTimeEpoch": x.Start.UnixMilli(),
 		},
 	}
+
 	if p.Base64EncodeBody {
 		out["body"] = base64.StdEncoding.EncodeToString(body)
 	} else if body != nil {

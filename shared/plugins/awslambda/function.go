@@ -52,6 +52,7 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 			return nil, schema.Violate("config.proxy_url", "is not a valid URL")
 		}
 	}
+
 	f := &function{region: cmp.Or(c.Region, amazon.Region())}
 	switch {
 	case env.Validating():
@@ -64,9 +65,11 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 	if f.configErr != nil {
 		return f, nil
 	}
+
 	host := cmp.Or(c.Host, "lambda."+f.region+amazon.Domain(f.region))
 	f.url = invokeURL(host, c)
 	f.header = http.Header{"X-Amz-Invocation-Type": {c.InvocationType}, "X-Amz-Log-Type": {c.LogType}}
+
 	defaultCredentials := amazon.DefaultCredentials(env, f.region, c.IMDSVersion == "v2")
 	key, err := pdk.SharedKey([]any{
 		c.Timeout, c.Keepalive, c.Key, c.Secret, c.RoleARN, c.RoleSession, c.STSEndpoint,
@@ -75,6 +78,7 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	f.lambdaClient, _ = env.Shared(key, func() any {
 		millis := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
 		options := relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: amazon.IsAWSHost(host)}
@@ -88,6 +92,7 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 			}),
 		}
 	}).(*lambdaClient)
+
 	f.server = f.client.Server(env, "function", f.url, retry.CallerContent)
 	return f, nil
 }

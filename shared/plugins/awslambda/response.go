@@ -85,10 +85,12 @@ func applyProxyResponse(resp *relay.Response) error {
 	if trimmed := bytes.TrimLeft(content, " \t\r\n"); json.Valid(content) && trimmed[0] != '{' {
 		return errors.New("proxy response must be json format")
 	}
+
 	var result proxyResponse
 	if err := json.Unmarshal(content, &result); err != nil {
 		return err
 	}
+
 	status, ok := parseStatus(result.StatusCode)
 	if !ok {
 		return errors.New("statusCode validation failed")
@@ -97,6 +99,7 @@ func applyProxyResponse(resp *relay.Response) error {
 	if err != nil {
 		return errors.New("headers must be a table")
 	}
+
 	var body string
 	if result.Body != nil && (json.Unmarshal(result.Body, &body) != nil || result.Body[0] != '"') {
 		return errors.New("body must be a string")
@@ -107,10 +110,12 @@ func applyProxyResponse(resp *relay.Response) error {
 	default:
 		return errors.New("isBase64Encoded must be a boolean")
 	}
+
 	multiValue, err := parseHeaders(result.MultiValueHeaders)
 	if err != nil && string(result.MultiValueHeaders) != "null" {
 		return errors.New("multiValueHeaders must be a table")
 	}
+
 	resp.Status, resp.Body = status, []byte(body)
 	if encoded == "true" {
 		if resp.Body, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(body, "=")); err != nil {
@@ -141,6 +146,7 @@ func parseHeaders(raw json.RawMessage) (http.Header, error) {
 	if raw == nil || string(raw) == "[]" {
 		return nil, nil
 	}
+
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(raw, &members); err != nil {
 		return nil, err
@@ -148,6 +154,7 @@ func parseHeaders(raw json.RawMessage) (http.Header, error) {
 	if members == nil {
 		return nil, errors.New("null")
 	}
+
 	h := http.Header{}
 	for name, member := range members {
 		values := []json.RawMessage{member}
@@ -157,6 +164,7 @@ func parseHeaders(raw json.RawMessage) (http.Header, error) {
 				return nil, err
 			}
 		}
+
 		for _, value := range values {
 			switch text := string(value); {
 			case text == "null":

@@ -23,6 +23,7 @@ func configField() schema.Field {
 	secret := func(name string) schema.Field {
 		return schema.Field{Name: name, Type: schema.String, Referenceable: true, Encrypted: true}
 	}
+
 	return schema.PluginConfig(
 		schema.Field{Name: "timeout", Type: schema.Number, Required: true, Default: 60000}.
 			Described("Timeout in milliseconds, applied separately to connecting, the response headers and the body."),

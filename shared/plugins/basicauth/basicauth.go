@@ -128,6 +128,7 @@ func (p *plugin) access(x *pdk.Exchange) error { return auth.Access(x, p.Anonymo
 func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	unauthorized := auth.Failure{Status: 401, Message: "Unauthorized", Challenge: p.challenge}
 	h := &x.Request.Header
+
 	var c *Credential
 	var password string
 	var why string
@@ -142,6 +143,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		if !ok {
 			continue
 		}
+
 		if c, _ = x.View.ByKey(Credentials, "username", username).(*Credential); c != nil {
 			password = given
 			break
@@ -151,12 +153,14 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			why = reason.Format(&x.Text, "unknown username: %v is a consumer, but no basic-auth credential has that username", username)
 		}
 	}
+
 	if c == nil {
 		return unauthorized.WithReason(why), nil
 	}
 	if c.Consumer == nil || !auth.IsUsableSecret(password) {
 		return unauthorized.WithReason(wrongPassword(x, c, password)), nil
 	}
+
 	valid, err := p.verdicts.check(c.ID, c.Password, password, c.Consumer.ID)
 	if err != nil {
 		return auth.Failure{Status: 503, Reason: err.Error()}, nil
@@ -164,6 +168,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if !valid {
 		return unauthorized.WithReason(wrongPassword(x, c, password)), nil
 	}
+
 	consumer := auth.Consumer(x, c.Consumer.ID)
 	if consumer == nil {
 		return unauthorized.WithReason("the credential's consumer does not exist"), nil

@@ -80,6 +80,7 @@ func parseArgonHash(text string) (d argonHash, err error) {
 	if len(parts) != 4 || parts[0] != "v="+strconv.Itoa(argon2.Version) {
 		return d, errMalformedHash
 	}
+
 	numbers := strings.Split(parts[1], ",")
 	if len(numbers) != 3 {
 		return d, errMalformedHash
@@ -94,12 +95,14 @@ func parseArgonHash(text string) (d argonHash, err error) {
 			return d, errMalformedHash
 		}
 	}
+
 	if d.salt, err = base64.RawStdEncoding.Strict().DecodeString(parts[2]); err != nil || len(d.salt) < 8 || len(d.salt) > maxKeyLen {
 		return d, errMalformedHash
 	}
 	if d.key, err = base64.RawStdEncoding.Strict().DecodeString(parts[3]); err != nil || len(d.key) < 16 || len(d.key) > maxKeyLen {
 		return d, errMalformedHash
 	}
+
 	if values[0] > maxMemory || values[1] > maxPasses || values[2] > maxThreads {
 		return d, errTooExpensive
 	}

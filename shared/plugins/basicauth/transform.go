@@ -27,6 +27,7 @@ func hashPasswordField(o schema.Object, op schema.Op, stored schema.Object) erro
 	storedHash, _ := stored["password"].(string)
 	old, _ := stored["consumer"].(schema.Object)
 	sameConsumer := storedHash != "" && old["id"] == consumerID
+
 	if password == storedHash && storedHash != "" {
 		if op == schema.Update && !sameConsumer && !strings.HasPrefix(storedHash, argonPrefix) {
 			// Kong's hash is salted with the consumer ID, so the password would stop matching.
@@ -34,12 +35,14 @@ func hashPasswordField(o schema.Object, op schema.Op, stored schema.Object) erro
 		}
 		return nil
 	}
+
 	alreadyHashed, err := isHash(password)
 	if err != nil {
 		return schema.Violate("password", err.Error())
 	}
 	kongHash, marked := strings.CutPrefix(password, KongMark)
 	marked = marked && isKongHash(kongHash)
+
 	switch {
 	case alreadyHashed:
 	case op == schema.DeclareStored && isKongHash(password), marked:

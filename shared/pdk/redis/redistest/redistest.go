@@ -128,6 +128,7 @@ func StartSentinelGroup(t testing.TB) *SentinelGroup {
 		}
 		return err
 	})
+
 	for range 3 {
 		port := freePort(t)
 		file := filepath.Join(t.TempDir(), "sentinel.conf")
@@ -147,6 +148,7 @@ sentinel failover-timeout %s 2000
 		}
 		w.Sentinels = append(w.Sentinels, startProcess(t, port, file, "--sentinel"))
 	}
+
 	waitUntilReady(t, "sentinels agree", func() error {
 		for _, s := range w.Sentinels {
 			reply, err := s.Do("SENTINEL", "MASTER", Master)
@@ -187,6 +189,7 @@ func startCluster(t testing.TB, masters int) []*Server {
 	for range masters {
 		servers = append(servers, startWithDefaults(t, freePort(t), clusterArguments...))
 	}
+
 	for i, s := range servers {
 		first, last := i*slots/len(servers), (i+1)*slots/len(servers)-1
 		if _, err := s.Do("CLUSTER", "ADDSLOTSRANGE", first, last); err != nil {
@@ -199,6 +202,7 @@ func startCluster(t testing.TB, masters int) []*Server {
 			t.Fatal(err)
 		}
 	}
+
 	waitUntilReady(t, "cluster works", func() error {
 		for _, s := range servers {
 			reply, err := s.Do("CLUSTER", "INFO")

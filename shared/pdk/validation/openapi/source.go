@@ -42,6 +42,7 @@ func specJSON(source string, encoded bool) ([]byte, error) {
 		}
 		source = string(pdk.AppendUnescaped(nil, trimmed))
 	}
+
 	text := payload.TrimBOM([]byte(source))
 	if len(text) > maxSpecBytes {
 		return nil, ErrTooLarge
@@ -49,6 +50,7 @@ func specJSON(source string, encoded bool) ([]byte, error) {
 	if json.Valid(text) {
 		return text, nil
 	}
+
 	// Limit the size before parsing, because the YAML parser builds the whole tree at once. The number
 	// of values is estimated by counting the YAML indicator characters that precede values.
 	indicators := 0
@@ -58,6 +60,7 @@ func specJSON(source string, encoded bool) ([]byte, error) {
 	if indicators > 2*schema.MaxValues {
 		return nil, ErrTooLarge
 	}
+
 	var root yaml.Node
 	if err := yaml.Unmarshal(text, &root); err != nil {
 		if e, ok := errors.AsType[*yaml.LoadError](err); ok && e.Mark.Index >= len(text) {
@@ -69,6 +72,7 @@ func specJSON(source string, encoded bool) ([]byte, error) {
 	if len(root.Content) == 0 {
 		return nil, errors.New("the document is empty")
 	}
+
 	v, err := new(yamlConverter).convertNode(root.Content[0], 0)
 	if err != nil {
 		return nil, err
@@ -124,6 +128,7 @@ func (e *yamlConverter) convertMapping(n *yaml.Node, depth int) (any, error) {
 			merged = append(merged, v)
 		}
 	}
+
 	for _, defaults := range merged {
 		for name, v := range asObject(defaults) {
 			if _, set := o[name]; !set {

@@ -59,6 +59,7 @@ func (m *matcher) nestedValues(i int) []glua.LValue {
 func (m *matcher) evaluate(i int) {
 	m.depth++
 	step(m.l, m.depth)
+
 	switch c := m.captures[i]; c.kind {
 	case captureText:
 		m.push(m.text(i))
@@ -109,6 +110,7 @@ func (m *matcher) evaluate(i int) {
 	default:
 		m.push(m.call(c.values[0], m.nestedValues(i)...)...)
 	}
+
 	m.depth--
 }
 
@@ -210,6 +212,7 @@ func (m *matcher) format(i int) glua.LValue {
 			j = m.captures[j].after
 		}
 	}
+
 	var b strings.Builder
 	for template := c.text; template != ""; {
 		before, rest, _ := strings.Cut(template, "%")

@@ -67,6 +67,7 @@ func constructors() map[string]constructor {
 	withFunction := func(k kind) constructor {
 		return func(l *glua.LState) *pattern { return withValue(unary(k)(l), l.CheckFunction(2)) }
 	}
+
 	return map[string]constructor{
 		"P": func(l *glua.LState) *pattern { return patternArg(l, 1) },
 		"S": newSet, "R": newRanges, "utfR": newCodePointRange, "B": newLookBehind,

@@ -179,6 +179,7 @@ func newGrammar(l *glua.LState, t *glua.LTable) *pattern {
 			initial = v
 			return
 		}
+
 		body := convert(v)
 		if nested, ok := v.(*glua.LTable); ok { // through a Lua call, which bounds the recursion
 			body = asPattern(call(l, l.NewFunction(func(l *glua.LState) int {
@@ -191,11 +192,13 @@ func newGrammar(l *glua.LState, t *glua.LTable) *pattern {
 		g.rules[name] = &pattern{kind: reference, a: body, values: []glua.LValue{name}}
 		rules = append(rules, g.rules[name])
 	})
+
 	if g.rules[initial] == nil && initial.Type() == glua.LTString {
 		l.RaiseError("initial rule '%s' is not defined in given grammar", initial)
 	} else if g.rules[initial] == nil {
 		l.RaiseError("grammar has no initial rule")
 	}
+
 	for _, rule := range rules {
 		rule.a = g.resolve(rule.a, 0)
 	}
@@ -207,6 +210,7 @@ func newGrammar(l *glua.LState, t *glua.LTable) *pattern {
 			l.RaiseError("empty loop in rule")
 		}
 	}
+
 	g.rules[initial].copies = len(g.copies) + 2*len(rules)
 	return g.rules[initial]
 }
@@ -248,6 +252,7 @@ func acceptsEmpty(l *glua.LState, p *pattern, entered []*pattern, depth int) boo
 		}
 		return p.a != nil && acceptsEmpty(l, p.a, append(entered, p), depth+1)
 	}
+
 	switch first := acceptsEmpty(l, p.a, entered, depth+1); p.kind {
 	case sequence:
 		return first && acceptsEmpty(l, p.b, entered, depth+1)
