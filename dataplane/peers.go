@@ -20,6 +20,7 @@ func (d *DataPlane) openPeers(prefix string, hasConfig bool) error {
 		_ = peer.RemoveList(prefix) // a read-only prefix must not stop the node
 		return nil
 	}
+
 	trust, err := d.auth.peerTrust()
 	if err != nil && hasConfig && d.auth.static != nil {
 		d.log.Error("cluster_peers and cluster_peer_listen do not work until cluster_cert is usable", "error", err)
@@ -33,10 +34,12 @@ func (d *DataPlane) openPeers(prefix string, hasConfig bool) error {
 	if err != nil {
 		return fmt.Errorf("cluster_peers, cluster_peer_listen: %w", err)
 	}
+
 	d.peers = peer.New(peer.Options{
 		NodeID: d.id, Dir: prefix, Trust: trust, Addresses: addresses, LookupHost: dial.LookupHost, QuotaResets: d.quotaResets, Leases: d.leases,
 		Logger: d.log.Named("peer"),
 	})
+
 	for _, l := range listeners {
 		ln, err := listen.Open(l, func(netip.Addr) bool { return false }) // peers are known by their certificates
 		if err != nil {

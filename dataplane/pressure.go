@@ -25,6 +25,7 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 	// A multiplexed request takes about as much memory as a connection.
 	clients := func() int64 { return max(c.client.Stats().Open, d.proxy.Shares.Active.Load()) }
 	var shrunk, shed time.Time
+
 	memlimit.AllowHeapGrowth()
 	memory.Monitor(ctx, memory.MonitorOptions{
 		Limit: memlimit.Limit(), Logger: d.log,
@@ -39,6 +40,7 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 			guaranteed := d.proxy.Shares.Active.Load() + maxRequests/spareRequestsDivisor + 1
 			c.client.SetHeadroom(max(a.Headroom/estimatedClientBytes, guaranteed-c.client.Stats().Open, 0))
 			d.proxy.Shares.SetCapacity(min(max(affordable, guaranteed), maxRequests))
+
 			if a.Excess > 0 {
 				d.shedTunnels(a.Excess, maxRequests)
 			}
@@ -48,6 +50,7 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 				c.quic.Shed()
 				c.upstream.Shed()
 			}
+
 			// Under pressure, shrink again every second, so that newly created caches are included.
 			if a.Divisor != divisor || divisor > 1 && time.Since(shrunk) >= time.Second {
 				divisor, shrunk = a.Divisor, time.Now()

@@ -44,6 +44,7 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 	if err := d.openBudgets(tempDir); err != nil {
 		return err
 	}
+
 	maxLine := int(min(d.s.Size("nginx_proxy_proxy_buffer_size"), 16<<20))
 	transportLog, flushTransportLog := logging.LimitRepeats(d.log.Named("transport"))
 	d.onClose(func() error { flushTransportLog(); return nil })
@@ -61,10 +62,12 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 	}
 	up := transport.New(options)
 	d.onClose(up.Close)
+
 	access, streams, err := d.openLogs()
 	if err != nil {
 		return err
 	}
+
 	trusted, err := parseTrustedIPs(d.s.List("trusted_ips"))
 	if err != nil {
 		return err
@@ -74,6 +77,7 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 			"trusted_ips covers every address, so whoever can connect chooses the client address that ip-restriction and rate limits see: list only your load balancers",
 		)
 	}
+
 	errorType, ok := pdk.ParseErrorType(d.s.String("error_default_type"))
 	if !ok {
 		return fmt.Errorf("error_default_type: unknown type %q", d.s.String("error_default_type"))
@@ -86,11 +90,13 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 	if err != nil {
 		return err
 	}
+
 	if d.s.Bool("traffic_report") {
 		d.meter = usage.NewMeter()
 		d.counters = counters.New(counters.Options{Exists: func(k counters.Key) bool { return d.plans.Current().HasRoute(k.Route, k.Service) }})
 	}
 	d.recent = requestlog.New(d.s.Int("debug_requests_max"))
+
 	log, flushLog := logging.LimitRepeats(d.log.Named("proxy"))
 	d.onClose(func() error { flushLog(); return nil })
 	d.proxy = proxy.New(proxy.Options{
@@ -138,6 +144,7 @@ func (d *DataPlane) openServer(prefix string) error {
 	if err != nil {
 		return err
 	}
+
 	var proxies []netip.Prefix
 	if strings.EqualFold(d.s.String("real_ip_header"), "proxy_protocol") {
 		proxies = realIPPeers(p.proxy)
@@ -146,6 +153,7 @@ func (d *DataPlane) openServer(prefix string) error {
 	if d.s.Duration("nginx_http_keepalive_timeout") == 0 {
 		requests = 1
 	}
+
 	d.server, err = server.New(server.Options{
 		Listeners: d.s.Listeners("proxy_listen"), Streams: d.s.Listeners("stream_listen"), Handler: d.proxy,
 		Ports:     d.portOptions(),
@@ -166,6 +174,7 @@ func (d *DataPlane) openServer(prefix string) error {
 	if err != nil {
 		return err
 	}
+
 	d.onClose(func() error {
 		// Run has already drained the server, so this only matters for a node that never ran.
 		ctx, cancel := context.WithCancel(context.Background())

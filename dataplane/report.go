@@ -70,6 +70,7 @@ func (r *statusReporter) report(force bool) []byte {
 		"tls_settings":  r.tls(),
 		"configuration": map[string]any{"entities": p.EntityCount(), "routes": p.RouteCount(), "disk_bytes": dirSize(r.cacheDir)},
 	}
+
 	if expiring := p.ExpiringVaultCertificates(maxCertificates); len(expiring) > 0 {
 		fields["vault_certificates"] = expiring
 	}
@@ -85,6 +86,7 @@ func (r *statusReporter) report(force bool) []byte {
 	if r.cacheError != nil {
 		fields["cache_error"] = r.cacheError()
 	}
+
 	if r.leases != nil {
 		if began := r.leases.OutageBegan(); !began.IsZero() {
 			fields["outage_shares_since"] = began.Unix()
@@ -99,6 +101,7 @@ func (r *statusReporter) report(force bool) []byte {
 	if r.certificates != nil {
 		fields["ssl_cert_expiry"] = firstExpiry(r.certificates())
 	}
+
 	if r.integrity != nil {
 		if i := r.integrity(); i.Found > 0 {
 			fields["integrity"] = map[string]any{
@@ -111,6 +114,7 @@ func (r *statusReporter) report(force bool) []byte {
 			fields["waiting"], force = map[string]any{"groups": waiting}, true // an identical list now describes different requests
 		}
 	}
+
 	b, err := json.Marshal(fields)
 	if err != nil {
 		return nil // cannot happen with strings and numbers

@@ -87,19 +87,23 @@ func (d *DataPlane) openInSandbox() (err error) {
 			return err
 		}
 	}
+
 	d.tls = tlssource.New(d.s, d.log)
 	if err := d.openConnLimiters(); err != nil {
 		return err
 	}
+
 	d.resolver, err = resolver.New(resolver.Options{Static: sandbox.UpstreamIP})
 	if err != nil {
 		return err
 	}
 	d.onClose(func() error { d.resolver.Close(); return nil })
+
 	d.registry, err = plugins.Load(context.Background(), d.o.Registry, d.s, d.log)
 	if err != nil {
 		return err
 	}
+
 	lb, err := d.openPlanBuilder(d.registry)
 	if err != nil {
 		return err
@@ -107,6 +111,7 @@ func (d *DataPlane) openInSandbox() (err error) {
 	if err := d.openProxy(lb); err != nil {
 		return err
 	}
+
 	_, err = d.followDirectives()
 	return err
 }

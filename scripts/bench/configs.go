@@ -77,6 +77,7 @@ func (s *stack) nginxConf(directives string) string {
 	if !strings.Contains(directives, "upstream backend ") {
 		directives += nginxUpstream(s.upstream)
 	}
+
 	return modules + nginxConf("nginx", s.workers(), directives+`
   upstream bodies { server `+s.backend+`; keepalive 256; }
   server {

@@ -60,11 +60,13 @@ func (s *stack) countInstructions(ctx context.Context, c testCase, o options) (r
 	if err := r.stack.tellCallgrind(ctx, "instrumentation", "on"); err != nil {
 		return row, err
 	}
+
 	for dump := 1; dump <= 1+o.rounds; dump++ {
 		took, err := r.runRaw(ctx, 16, 0, 4*time.Second)
 		if err != nil {
 			return row, err
 		}
+
 		if err := r.stack.tellCallgrind(ctx, "dump"); err != nil {
 			return row, err
 		}
@@ -76,10 +78,12 @@ func (s *stack) countInstructions(ctx context.Context, c testCase, o options) (r
 		if err != nil {
 			return row, err
 		}
+
 		if dump > 1 { // the first round fills the pools
 			row.PerRequest = append(row.PerRequest, total/float64(len(took)))
 		}
 	}
+
 	return row, r.stack.tellCallgrind(ctx, "instrumentation", "off")
 }
 

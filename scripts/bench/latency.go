@@ -24,6 +24,7 @@ func (s *stack) measureWriteLatency(ctx context.Context, count int) (writeStats,
 	if err := s.configure(ctx, testCase{name: "writes", proxy: sluice, config: s.declarativeConfig("", 1, 1), path: "/r0"}); err != nil {
 		return writeStats{}, err
 	}
+
 	var admin, served []time.Duration
 	for i := range count {
 		path := fmt.Sprintf("/written%d", i)
@@ -33,6 +34,7 @@ func (s *stack) measureWriteLatency(ctx context.Context, count int) (writeStats,
 		if err != nil {
 			return writeStats{}, err
 		}
+
 		respondedAt := time.Now()
 		for deadline := respondedAt.Add(5 * time.Second); ; {
 			if _, err = fetch(ctx, "GET", "http://"+s.httpAddr[sluice]+path, "", nil, http.StatusOK); err == nil {
@@ -44,6 +46,7 @@ func (s *stack) measureWriteLatency(ctx context.Context, count int) (writeStats,
 		}
 		admin, served = append(admin, respondedAt.Sub(start)), append(served, time.Since(respondedAt))
 	}
+
 	slices.Sort(admin)
 	slices.Sort(served)
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }

@@ -34,10 +34,12 @@ func (s *stack) measureLowLoad(ctx context.Context, o options) ([]latencyRow, er
 	if err != nil {
 		return nil, err
 	}
+
 	rows := []latencyRow{{Name: "direct", address: s.upstream}}
 	for _, p := range proxies {
 		rows = append(rows, latencyRow{Name: p.row.id, address: p.stack.httpAddr[p.row.proxy]})
 	}
+
 	for range o.rounds {
 		took := make([][]time.Duration, len(rows))
 		for turn := range slicesPerRound * len(rows) {
@@ -53,6 +55,7 @@ func (s *stack) measureLowLoad(ctx context.Context, o options) ([]latencyRow, er
 			rows[i].P50, rows[i].P99 = append(rows[i].P50, percentile(took[i], 50)), append(rows[i].P99, percentile(took[i], 99))
 		}
 	}
+
 	return rows, nil
 }
 
@@ -95,6 +98,7 @@ func (s *stack) measureIdleMemory(ctx context.Context, k idleCase) ([]idleRow, e
 	if err := s.configure(ctx, testCase{proxy: sluice, config: s.flowConfig(), path: "/r0"}); err != nil {
 		return nil, err
 	}
+
 	var rows []idleRow
 	for _, p := range []proxyKind{nginx, sluice} {
 		// Serve load first, so that the memory that a proxy needs in any case is not attributed to the connections.
@@ -102,10 +106,12 @@ func (s *stack) measureIdleMemory(ctx context.Context, k idleCase) ([]idleRow, e
 		if _, err := warmUp.Run(ctx, 0, 2*time.Second); err != nil {
 			return nil, err
 		}
+
 		before, err := residentMemory(s.measured[p].PID())
 		if err != nil {
 			return nil, err
 		}
+
 		conns, err := openIdleConns(ctx, s.httpAddr[p], k.count, k.use)
 		if err == nil {
 			err = sleep(ctx, 3*time.Second)
@@ -116,6 +122,7 @@ func (s *stack) measureIdleMemory(ctx context.Context, k idleCase) ([]idleRow, e
 				rows = append(rows, idleRow{p, k.count, float64(after-before) / float64(k.count)})
 			}
 		}
+
 		for _, c := range conns {
 			_ = c.Close()
 		}

@@ -46,6 +46,7 @@ func run(o options) (err error) {
 			return fmt.Errorf("%w; make deps installs it", err)
 		}
 	}
+
 	// Go raises its own limit of open files; child processes inherit that only once it is set explicitly.
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
@@ -54,6 +55,7 @@ func run(o options) (err error) {
 	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return err
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	dir, err := os.MkdirTemp("", "sluice-bench")
@@ -61,6 +63,7 @@ func run(o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
 	if o.bin, err = filepath.Abs(o.bin); err != nil {
 		return err
 	}
@@ -69,6 +72,7 @@ func run(o options) (err error) {
 	if err := s.start(ctx); err != nil {
 		return err
 	}
+
 	r := &result{Machine: machineInfo(), Connections: o.connections, Rounds: o.rounds, Rate: o.rate, Tables: map[string]any{}}
 	began := time.Now()
 	if err := s.measureTables(ctx, tables, o, r); err != nil {
@@ -77,6 +81,7 @@ func run(o options) (err error) {
 	if o.profile != "" && !hasProfileSince(o.profile, began) {
 		return fmt.Errorf("-profile: nothing was written to %s; only the rows of Sluice are profiled", o.profile)
 	}
+
 	if o.write {
 		return r.save(filepath.Join("scripts", "bench", "results"))
 	}

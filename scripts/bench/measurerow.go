@@ -21,6 +21,7 @@ func (s *stack) startRow(ctx context.Context, c testCase, o options) (*rowClient
 	if err != nil {
 		return nil, err
 	}
+
 	own.bin, own.settings, own.nodeSettings = cmp.Or(c.bin, s.bin), c.settings, slices.Clone(c.nodeSettings)
 	own.distant = c.distant
 	ownLog := strings.NewReplacer(logFile, filepath.Join(own.dir, logName))
@@ -31,6 +32,7 @@ func (s *stack) startRow(ctx context.Context, c testCase, o options) (*rowClient
 	if o.profile != "" {
 		own.env = []string{"PROFILE_PREFIX=" + filepath.Join(o.profile, c.id)}
 	}
+
 	switch c.proxy {
 	case nginx:
 		err = own.startNginx(c.config)
@@ -46,6 +48,7 @@ func (s *stack) startRow(ctx context.Context, c testCase, o options) (*rowClient
 	if err != nil {
 		return nil, err
 	}
+
 	r := own.newRowClient(c)
 	defer r.disconnect()
 	return r, r.warmUp(ctx)

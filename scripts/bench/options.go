@@ -72,6 +72,7 @@ func parseOptions(args []string) (o options, err error) {
 	if err != nil {
 		return o, err
 	}
+
 	problems := []error{
 		atLeast("seconds", o.seconds, 1), atLeast("rounds", o.rounds, 1), atLeast("connections", o.connections, 1),
 		atLeast("each", o.rowSeconds, 0), atLeast("users", o.users, 1), checkCases(o.only, tables),
@@ -113,6 +114,7 @@ func checkCases(list string, tables []string) error {
 	if list == "" {
 		return nil
 	}
+
 	var s stack // the names do not depend on what runs
 	if slices.Contains(tables, requestsTable) || slices.Contains(tables, syscallsTable) {
 		if _, err := selectCases(s.cases(), list); err != nil {
@@ -129,6 +131,7 @@ func checkCases(list string, tables []string) error {
 			return err
 		}
 	}
+
 	if slices.Contains(tables, pluginsTable) {
 		cases, err := s.pluginCases()
 		if err != nil {

@@ -62,6 +62,7 @@ func (s *stack) computedPluginCases() []pluginCase {
 	host, port, _ := net.SplitHostPort(s.logSink)
 	_, ldapPort, _ := net.SplitHostPort(s.ldap)
 	const spec = `{"openapi":"3.0.3","info":{"title":"t","version":"1"},"paths":{"/r0":{"get":{"responses":{"200":{"description":"ok"}}}}}}`
+
 	cases := []pluginCase{
 		{
 			name:     "acl",
@@ -131,6 +132,7 @@ func (s *stack) computedPluginCases() []pluginCase {
 			config: `{"name":"zipkin","config":{"http_endpoint":"http://` + sink + `/api/v2/spans","sample_ratio":0.01,"queue":{"max_batch_size":200}}}`,
 		},
 	}
+
 	if _, err := os.Stat("/dev/log"); err == nil {
 		cases = append(cases, pluginCase{name: "syslog", config: `{"name":"syslog"}`})
 	}
@@ -196,10 +198,12 @@ func (c *pluginCase) cookies(ctx context.Context, s *stack, t testCase) ([]strin
 	if c.loginHeaders == nil {
 		return nil, nil
 	}
+
 	t.headers = c.loginHeaders
 	if err := s.configure(ctx, t); err != nil {
 		return nil, err
 	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url(t)+t.path, nil)
 	if err != nil {
 		return nil, err
@@ -208,6 +212,7 @@ func (c *pluginCase) cookies(ctx context.Context, s *stack, t testCase) ([]strin
 		name, value, _ := strings.Cut(line, ": ")
 		request.Header.Set(name, value)
 	}
+
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
@@ -219,6 +224,7 @@ func (c *pluginCase) cookies(ctx context.Context, s *stack, t testCase) ([]strin
 	if err := response.Body.Close(); err != nil {
 		return nil, err
 	}
+
 	if len(pairs) == 0 {
 		return nil, fmt.Errorf("%s sets no cookie", s.url(t)+t.path)
 	}

@@ -29,6 +29,7 @@ func (s *stack) startLogSink(ctx context.Context) (closeAll func(), err error) {
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
+
 	go func() {
 		for b := make([]byte, 1<<16); ; {
 			if _, _, err := datagrams.ReadFrom(b); err != nil {
@@ -36,6 +37,7 @@ func (s *stack) startLogSink(ctx context.Context) (closeAll func(), err error) {
 			}
 		}
 	}()
+
 	go func() {
 		for {
 			c, err := l.Accept()
@@ -48,6 +50,7 @@ func (s *stack) startLogSink(ctx context.Context) (closeAll func(), err error) {
 			}()
 		}
 	}()
+
 	return func() { _, _ = l.Close(), datagrams.Close() }, nil
 }
 
@@ -57,6 +60,7 @@ func (s *stack) startLDAP(ctx context.Context, delay time.Duration) (closeAll fu
 	if err != nil {
 		return nil, err
 	}
+
 	go func() {
 		for {
 			c, err := l.Accept()
@@ -69,6 +73,7 @@ func (s *stack) startLDAP(ctx context.Context, delay time.Duration) (closeAll fu
 					if n, err := c.Read(b); err != nil || n < 6 {
 						return
 					}
+
 					time.Sleep(delay)
 					response := byte(0x61) // BindResponse
 					if b[5] == 0x63 {
@@ -82,6 +87,7 @@ func (s *stack) startLDAP(ctx context.Context, delay time.Duration) (closeAll fu
 			}()
 		}
 	}()
+
 	return func() { _ = l.Close() }, nil
 }
 
@@ -93,11 +99,13 @@ func (s *stack) measurePlugins(ctx context.Context, o options) ([]*pluginRow, er
 		return nil, err
 	}
 	defer closeLogSink()
+
 	closeLDAP, err := s.startLDAP(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer closeLDAP()
+
 	cases, err := s.pluginCases()
 	if err != nil {
 		return nil, err
@@ -106,6 +114,7 @@ func (s *stack) measurePlugins(ctx context.Context, o options) ([]*pluginRow, er
 		return o.only != "" && !slices.Contains(strings.Split(o.only, ","), c.name)
 	})
 	o.rowSeconds = cmp.Or(o.rowSeconds, max(1, o.seconds/(2*o.rounds*len(cases))))
+
 	var rows []*pluginRow
 	for i := range cases {
 		fmt.Printf("%s: %d rounds of %d s\n", cases[i].name, o.rounds, o.rowSeconds)
@@ -129,6 +138,7 @@ func (s *stack) measurePlugin(ctx context.Context, c *pluginCase, o options) (*p
 			return nil, err
 		}
 	}
+
 	t := testCase{proxy: sluice, config: c.declarativeConfig(s), path: "/r0", headers: c.headers, body: c.body}
 	cookies, err := c.cookies(ctx, with, t)
 	if err != nil {
@@ -139,6 +149,7 @@ func (s *stack) measurePlugin(ctx context.Context, c *pluginCase, o options) (*p
 	if err := errors.Join(with.configure(ctx, t), without.configure(ctx, bare)); err != nil {
 		return nil, err
 	}
+
 	row, script := &pluginRow{Name: c.name}, fixedScript(t)
 	for range o.rounds {
 		plugin, base := with.wrkLoad(t, script, o.connections), without.wrkLoad(t, script, o.connections)

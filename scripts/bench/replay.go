@@ -53,6 +53,7 @@ func (s *stack) recordChanges(ctx context.Context, n int) (*replayServer, error)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, conn.Close)()
+
 	err = conn.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: &configv1.Hello{
 		NodeId: uuid.NewString(), BootId: uuid.NewString(), Hostname: "recorder", Version: "0.1.0", ProtocolMin: 1, ProtocolMax: 1,
 		// The features of a real data plane, except those that make the control plane query the node.
@@ -61,10 +62,12 @@ func (s *stack) recordChanges(ctx context.Context, n int) (*replayServer, error)
 	if err != nil {
 		return nil, err
 	}
+
 	f := &replayServer{pending: make(chan *configv1.SyncResponse)}
 	if f.initial, err = receiveUpdate(conn); err != nil {
 		return nil, fmt.Errorf("record the configuration: %w", err)
 	}
+
 	for i := range n {
 		if err := s.putRoute(ctx, i); err != nil {
 			return nil, err
@@ -136,11 +139,13 @@ func (f *replayServer) Sync(stream grpc.BidiStreamingServer[configv1.SyncRequest
 		f.failure.Store(&reason)
 		return errors.New("the feed is for one node that comes once")
 	}
+
 	for _, m := range f.initial {
 		if err := stream.Send(m); err != nil {
 			return err
 		}
 	}
+
 	go f.readAcks(stream)
 	beat := time.NewTicker(heartbeatInterval)
 	defer beat.Stop()

@@ -59,6 +59,7 @@ func (s *stack) pluginRows() []testCase {
 		return s.withPlugins(`{"name":"rate-limiting","config":{"policy":"redis","hour":1000000000,"fault_tolerant":false,` +
 			by + `,"redis":{"host":"` + host + `","port":` + port + `}}}`)
 	}
+
 	return []testCase{
 		{id: "nginx", name: "plain proxy", proxy: nginx},
 		{id: "haproxy", name: "plain proxy", proxy: haproxy},

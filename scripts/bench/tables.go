@@ -144,6 +144,7 @@ func (s *stack) measureCases(ctx context.Context, names []string, o options, r *
 	if o.rowSeconds == 0 { // subtract a second per case for the fixed-rate run
 		o.rowSeconds = max(1, o.seconds/(o.rounds*len(cases))-1)
 	}
+
 	rows, failures := s.startRows(ctx, cases, o)
 	if slices.Contains(names, requestsTable) {
 		for round := 0; round < o.rounds && ctx.Err() == nil; round++ {
@@ -157,6 +158,7 @@ func (s *stack) measureCases(ctx context.Context, names []string, o options, r *
 			r.printMarkdown(os.Stdout)
 		}
 	}
+
 	if !slices.Contains(names, syscallsTable) || ctx.Err() != nil {
 		return failures
 	}

@@ -37,16 +37,19 @@ func newTokenSet(issuer string) (tokenSet, error) {
 	if err != nil {
 		return tokenSet{}, err
 	}
+
 	encode, now := base64.RawURLEncoding.EncodeToString, time.Now().Unix()
 	set := tokenSet{
 		publicKey: string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})),
 		jwks:      `{"keys":[{"kty":"RSA","kid":"1","use":"sig","alg":"RS256","e":"AQAB","n":"` + encode(key.N.Bytes()) + `"}]}`,
 	}
+
 	unsigned := func(algorithm, iss string, user, padding int) string {
 		return encode(fmt.Appendf(nil, `{"alg":%q,"typ":"JWT","kid":"1"}`, algorithm)) + "." +
 			encode(fmt.Appendf(nil, `{"iss":%q,"sub":"user-%d%s","aud":"orders","scope":"openid orders:read","iat":%d,"nbf":%[4]d,"exp":%d}`,
 				iss, user, strings.Repeat("x", padding), now-60, now+86400))
 	}
+
 	for user := range tokenCount {
 		text := unsigned("RS256", issuer, user, 0)
 		digest := sha256.Sum256([]byte(text))
@@ -55,6 +58,7 @@ func newTokenSet(issuer string) (tokenSet, error) {
 			return tokenSet{}, err
 		}
 		set.rs256[user] = text + "." + encode(signature)
+
 		// Pad the claims to the length of the RS256 token, so that all rows get requests of the same size.
 		short := unsigned("HS256", hmacIssuer, user, 0)
 		missing := len(set.rs256[user]) - len(short) - len(".") - len(encode(make([]byte, sha256.Size)))

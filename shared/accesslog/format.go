@@ -45,6 +45,7 @@ func newFormat(args []string, variables variableScope) (f *Format, err error) {
 	if len(args) == 0 {
 		return nil, errors.New("expected a name and a format, such as: short '$remote_addr $status'")
 	}
+
 	f.parts = template{}
 	for _, text := range args { // parsed separately, because a variable name ends with its string
 		parts, err := parseTemplate(text, func(name string) (templatePart, error) {

@@ -49,6 +49,7 @@ func (set *Set) open(setting string) (*Log, error) {
 	if given.Off {
 		return nil, nil
 	}
+
 	target, condition, err := logging.ParseAccess(given)
 	if err != nil {
 		return nil, err
@@ -57,6 +58,7 @@ func (set *Set) open(setting string) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// As in nginx, logs in the same file share its buffer.
 	for _, w := range set.writers {
 		if w.Target().Destination != target.Destination {
@@ -67,6 +69,7 @@ func (set *Set) open(setting string) (*Log, error) {
 		}
 		return newLog(w.Writer, format), nil
 	}
+
 	w, err := logging.OpenWriter(target, logKind, set.log)
 	if err != nil {
 		return nil, err
@@ -87,6 +90,7 @@ func (set *Set) resolveFormat(setting, name, condition string) (f *Format, err e
 			f.ReadsUpstreamHeader = *variables.readsUpstreamHeader
 		}
 	}()
+
 	formats := set.s.Definitions(block, "log_format")
 	index := slices.IndexFunc(formats, func(d settings.Definition) bool { return len(d.Args) > 0 && d.Args[0] == name })
 	switch {
@@ -100,11 +104,13 @@ func (set *Set) resolveFormat(setting, name, condition string) (f *Format, err e
 	case name != "" && !slices.Contains([]string{"combined", "kong_log_format", "basic"}, name):
 		set.log.Warn("using the default access log format: nginx_"+block+"_log_format does not define the format named in "+setting, "format", name)
 	}
+
 	// Only proxy traffic has request IDs and revisions, so other logs default to nginx's combined
 	// format.
 	if f == nil && (name == "combined" || !strings.HasPrefix(setting, "proxy_")) {
 		f, err = newFormat([]string{"combined", Combined}, variables)
 	}
+
 	if condition == "" || err != nil {
 		return f, err
 	}

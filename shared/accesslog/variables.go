@@ -38,6 +38,7 @@ func parseTemplate(text string, variable func(name string) (templatePart, error)
 		if !found {
 			break
 		}
+
 		name, braced := strings.CutPrefix(rest, "{")
 		end := 0
 		for end < len(name) && isWordByte(name[end]) {
@@ -55,6 +56,7 @@ func parseTemplate(text string, variable func(name string) (templatePart, error)
 		if end == 0 {
 			return nil, errors.New(`expected a variable name after "$"`)
 		}
+
 		p, err := variable(name[:end])
 		if err != nil {
 			return nil, err

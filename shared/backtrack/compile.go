@@ -77,6 +77,7 @@ func (c *compiler) compileNode(n *node) error {
 	if c.visits++; c.visits > maxNodeVisits {
 		return &SyntaxError{"regular expression is too large", 0}
 	}
+
 	switch n.op {
 	case opEmpty:
 		return nil
@@ -220,6 +221,7 @@ func (c *compiler) compileRepeat(n *node) error {
 		greedy.possessive, greedy.lazy = false, false
 		return c.compileSubprogram(inst{op: instAtomic}, func() error { return c.compileRepeat(&greedy) })
 	}
+
 	for range n.minCount {
 		if err := c.compileNode(sub); err != nil {
 			return err
@@ -228,6 +230,7 @@ func (c *compiler) compileRepeat(n *node) error {
 	if n.maxCount < 0 {
 		return c.compileLoop(sub, n.lazy)
 	}
+
 	var splits []int
 	for range n.maxCount - n.minCount {
 		splits = append(splits, c.nextPC())
@@ -258,6 +261,7 @@ func (c *compiler) compileLoop(sub *node, lazy bool) error {
 	if err := c.emit(inst{op: instSplit}); err != nil {
 		return err
 	}
+
 	least, _ := widthRange(sub)
 	number := c.loops
 	if least == 0 {
@@ -269,6 +273,7 @@ func (c *compiler) compileLoop(sub *node, lazy bool) error {
 	if err := c.compileNode(sub); err != nil {
 		return err
 	}
+
 	check := c.nextPC()
 	if least == 0 {
 		if err := c.emit(inst{op: instLoopEnd, n: number}); err != nil {
@@ -278,6 +283,7 @@ func (c *compiler) compileLoop(sub *node, lazy bool) error {
 	if err := c.emit(inst{op: instJump, x: start}); err != nil {
 		return err
 	}
+
 	c.patchSplit(start, lazy, start+1, c.nextPC())
 	if least == 0 {
 		c.program[check].x = c.nextPC()

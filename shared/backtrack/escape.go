@@ -11,10 +11,12 @@ func (p *parser) parseEscape() (*node, error) {
 	if !p.hasMoreInput() {
 		return nil, p.fail(`\ at end of pattern`)
 	}
+
 	offset := p.pos - 1
 	if s := p.parseShorthandClass(); s != nil {
 		return &node{op: opSet, set: s}, nil
 	}
+
 	switch c := p.text[p.pos]; c {
 	case 'p', 'P':
 		s, err := p.parseUnicodeProperty()
@@ -61,6 +63,7 @@ func (p *parser) parseEscape() (*node, error) {
 		p.pos++
 		return p.parseNumberedReference(offset)
 	}
+
 	if n := p.backReference(offset); n != nil {
 		return n, nil
 	}
@@ -167,6 +170,7 @@ func (p *parser) parseUnicodeProperty() (*charSet, error) {
 	if strings.HasPrefix(name, "^") {
 		name, not = name[1:], !not
 	}
+
 	table := unicode.Categories[name]
 	if table == nil {
 		table = unicode.Scripts[name]
@@ -179,6 +183,7 @@ func (p *parser) parseUnicodeProperty() (*charSet, error) {
 	case table == nil:
 		return nil, p.fail(`unknown property after \P or \p`)
 	}
+
 	var s charSet
 	for _, r := range table.R16 {
 		s.addTable(rune(r.Lo), rune(r.Hi), rune(r.Stride))

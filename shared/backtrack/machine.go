@@ -107,6 +107,7 @@ func (m *machine) run(pc, at int) (end int, ok bool) {
 			m.limitReached = true
 			return 0, false
 		}
+
 		i := &m.re.program[pc]
 		next, nextAt := pc+1, at
 		matched := true
@@ -163,6 +164,7 @@ func (m *machine) run(pc, at int) (end int, ok bool) {
 		case instAssert:
 			matched = m.matchesAssertion(i.assertion, at)
 		}
+
 		if matched {
 			pc, at = next, nextAt
 			continue
@@ -234,6 +236,7 @@ func (m *machine) backtrack(base int) (pc, at int, ok bool) {
 			m.stack = m.stack[:len(m.stack)-1]
 			return pc, at, true
 		}
+
 		m.stack = m.stack[:len(m.stack)-1]
 	}
 	return 0, 0, false
@@ -245,6 +248,7 @@ func (m *machine) matchRun(i *inst, pc, at int) (int, bool) {
 	if most < 0 {
 		most = len(m.subject)
 	}
+
 	count := 0
 	want := most
 	if i.lazy && !i.possessive {
@@ -259,6 +263,7 @@ func (m *machine) matchRun(i *inst, pc, at int) (int, bool) {
 		count++
 	}
 	m.steps += count / 8
+
 	switch {
 	case count < i.n:
 		return at, false
@@ -279,11 +284,13 @@ func (m *machine) runSubprogram(i *inst, pc, at int) (nextAt int, matched bool) 
 	if !ok {
 		return at, i.negated
 	}
+
 	// Invalid UTF-8 can decode differently backward, so a lookbehind may end elsewhere.
 	ok = !i.behind || end == at
 	if i.op == instLookaround {
 		end = at
 	}
+
 	if i.negated || !ok {
 		for len(m.stack) > base {
 			switch p := &m.stack[len(m.stack)-1]; p.kind {
@@ -296,6 +303,7 @@ func (m *machine) runSubprogram(i *inst, pc, at int) (nextAt int, matched bool) 
 		}
 		return at, i.negated != ok
 	}
+
 	kept := m.stack[:base]
 	for _, p := range m.stack[base:] {
 		if p.kind == frameUndoGroup || p.kind == frameUndoLoop {

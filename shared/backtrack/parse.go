@@ -269,6 +269,7 @@ func (p *parser) applyQuantifier(n *node) (*node, error) {
 				break
 			}
 		}
+
 		least, most, ok, err := p.parseQuantifier()
 		if err != nil || !ok {
 			return n, err
@@ -277,6 +278,7 @@ func (p *parser) applyQuantifier(n *node) (*node, error) {
 			p.pos-- // the offset that PCRE reports
 			return nil, p.fail("quantifier does not follow a repeatable item")
 		}
+
 		r := &node{op: opRepeat, subs: []*node{n}, minCount: least, maxCount: most, lazy: p.flags.ungreedy}
 		switch {
 		case p.accept("?"):
@@ -305,6 +307,7 @@ func (p *parser) parseQuantifier() (least, most int, ok bool, err error) {
 	case !p.accept("{"):
 		return 0, 0, false, nil
 	}
+
 	least, digits := p.parseNumber()
 	most = least
 	if p.accept(",") {
@@ -313,6 +316,7 @@ func (p *parser) parseQuantifier() (least, most int, ok bool, err error) {
 			most = -1
 		}
 	}
+
 	if !digits || !p.accept("}") {
 		p.pos = start // a brace that starts no quantifier is a literal
 		return 0, 0, false, nil
@@ -344,6 +348,7 @@ func (p *parser) parseGroup() (*node, error) {
 	if !p.accept("?") {
 		return p.parseCapture("")
 	}
+
 	switch {
 	case p.accept(":"):
 		return p.parseGroupBody(nil)
@@ -368,6 +373,7 @@ func (p *parser) parseGroup() (*node, error) {
 	case p.accept("|"), p.accept("R"), p.accept("P>"), p.accept("&"), p.accept("C"):
 		return nil, p.fail("recursion, callouts and branch resets are not supported")
 	}
+
 	if p.hasMoreInput() && (p.text[p.pos] >= '0' && p.text[p.pos] <= '9' || p.text[p.pos] == '+') {
 		return nil, p.fail("recursion, callouts and branch resets are not supported")
 	}
@@ -468,11 +474,13 @@ func (p *parser) parseConditional(offset int) (*node, error) {
 		}
 		n.name = name
 	}
+
 	p.addReference(n)
 	sub, err := p.parseGroupBody(nil)
 	if err != nil {
 		return nil, err
 	}
+
 	n.subs = []*node{sub.subs[0], {op: opEmpty}}
 	if alt := sub.subs[0]; alt.op == opAlt {
 		if len(alt.subs) > 2 {

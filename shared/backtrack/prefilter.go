@@ -62,6 +62,7 @@ func (b *prefilterBuilder) visit(pc, offset int) {
 		b.length = offset
 		return
 	}
+
 	b.seen[state] = true
 	switch i := &b.re.program[pc]; i.op {
 	case instText, instFold:

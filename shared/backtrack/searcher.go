@@ -164,6 +164,7 @@ func (s *Searcher) writeGoSyntax(b *strings.Builder, n *node) bool {
 	default:
 		return false
 	}
+
 	b.WriteString(open)
 	for i, sub := range n.subs {
 		if i > 0 {
@@ -173,6 +174,7 @@ func (s *Searcher) writeGoSyntax(b *strings.Builder, n *node) bool {
 			return false
 		}
 	}
+
 	if n.op == opRepeat {
 		b.WriteString(strings.Replace(fmt.Sprintf("{%d,%d}", n.minCount, n.maxCount), "-1", "", 1))
 		if n.lazy {

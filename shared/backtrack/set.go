@@ -63,6 +63,7 @@ func (s *charSet) build(not, fold bool) *charSet {
 	if fold {
 		pairs = addCaseFolds(pairs)
 	}
+
 	slices.SortFunc(pairs, func(a, b [2]rune) int { return int(a[0] - b[0]) })
 	joined := pairs[:0]
 	for _, p := range pairs {
@@ -72,6 +73,7 @@ func (s *charSet) build(not, fold bool) *charSet {
 			joined = append(joined, p)
 		}
 	}
+
 	if not {
 		var opposite [][2]rune
 		next := rune(0)
@@ -86,6 +88,7 @@ func (s *charSet) build(not, fold bool) *charSet {
 		}
 		joined = opposite
 	}
+
 	out := &charSet{}
 	for _, p := range joined {
 		for r := p[0]; r <= min(p[1], 0x7f); r++ {
@@ -157,6 +160,7 @@ func (p *parser) parseClass() (*charSet, error) {
 		if p.accept(`\E`) {
 			continue
 		}
+
 		low, whole, err := p.parseClassMember(s)
 		if err != nil {
 			return nil, err
@@ -167,6 +171,7 @@ func (p *parser) parseClass() (*charSet, error) {
 			}
 			continue
 		}
+
 		p.pos++
 		high, whole, err := p.parseClassMember(s)
 		switch {
@@ -188,6 +193,7 @@ func (p *parser) parseClassMember(s *charSet) (r rune, whole bool, err error) {
 	if !p.hasMoreInput() {
 		return 0, false, p.fail("missing terminating ] for character class")
 	}
+
 	if rest := p.text[p.pos:]; strings.HasPrefix(rest, "[:") {
 		if name, _, ok := strings.Cut(rest[2:], ":]"); ok && strings.Trim(name, "^abcdefghijklmnopqrstuvwxyz") == "" {
 			not := strings.HasPrefix(name, "^")
@@ -200,6 +206,7 @@ func (p *parser) parseClassMember(s *charSet) (r rune, whole bool, err error) {
 			return 0, true, nil
 		}
 	}
+
 	if p.accept(`\Q`) {
 		text, _, ended := strings.Cut(p.text[p.pos:], `\E`)
 		p.pos += len(text)
@@ -211,6 +218,7 @@ func (p *parser) parseClassMember(s *charSet) (r rune, whole bool, err error) {
 		}
 		return 0, true, nil
 	}
+
 	if !p.accept(`\`) {
 		return p.readRune(), false, nil
 	}
@@ -221,6 +229,7 @@ func (p *parser) parseClassMember(s *charSet) (r rune, whole bool, err error) {
 		s.addSet(short)
 		return 0, true, nil
 	}
+
 	switch p.text[p.pos] {
 	case 'p', 'P':
 		property, err := p.parseUnicodeProperty()

@@ -121,6 +121,7 @@ func showSettings(_ context.Context, c *Invocation) error {
 	if err != nil {
 		return err
 	}
+
 	values := settings.Effective(planes...)
 	var names []string
 	for _, v := range values {
@@ -133,12 +134,14 @@ func showSettings(_ context.Context, c *Invocation) error {
 			return UsageError("config show: unknown setting %s; did you mean %s?", name, near)
 		}
 	}
+
 	values = slices.DeleteFunc(values, func(v settings.Value) bool {
 		return len(c.Args) > 0 && !slices.Contains(c.Args, v.Name) || c.Bool("changed") && v.Source == "default"
 	})
 	if err := printLines(c.Stderr, Warnings(planes...)); err != nil {
 		return err
 	}
+
 	if c.Bool("json") {
 		return json.NewEncoder(c.Stdout).Encode(values)
 	}

@@ -68,6 +68,7 @@ func (p *Program) complete(args []string) []string {
 	if n := len(before); n > 0 && before[n-1] == "=" { // bash splits --name=value into three words
 		before = before[:n-1]
 	}
+
 	words, _ := settings.Split(p.SourcesFor(before)) // an incomplete command line still has its words
 	words = NormalizeArgs(words)
 	values, isValue := p.flagValues(before, words)
@@ -88,6 +89,7 @@ func (p *Program) complete(args []string) []string {
 	default:
 		values = p.nextWords(words)
 	}
+
 	return slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !strings.HasPrefix(v, current) })
 }
 

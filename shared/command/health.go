@@ -25,6 +25,7 @@ const requestTimeout = 5 * time.Second
 func Health(ctx context.Context, status, other []settings.Listener, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+
 	if len(status) == 0 {
 		i := slices.IndexFunc(other, func(l settings.Listener) bool { return l.Network != "udp" })
 		if i < 0 {
@@ -37,6 +38,7 @@ func Health(ctx context.Context, status, other []settings.Listener, out io.Write
 		_, err = fmt.Fprintf(out, "%s accepts connections; status_listen is off\n", other[i].Address)
 		return errors.Join(err, conn.Close())
 	}
+
 	code, body, err := requestReadiness(ctx, status[0], http.MethodGet, nil)
 	// Treat a refusal by the listener's access rules as healthy. "kong health" does not use the status
 	// listener, so rules written for Kong may not allow this host.
@@ -50,6 +52,7 @@ func Health(ctx context.Context, status, other []settings.Listener, out io.Write
 	if code != http.StatusOK {
 		return fmt.Errorf("health: %d: %s", code, body)
 	}
+
 	_, err = fmt.Fprintln(out, body)
 	return err
 }
@@ -71,9 +74,11 @@ func Drain(ctx context.Context, args []string, status []settings.Listener, out i
 	default:
 		return UsageError("drain: expected at most one argument, a number of seconds")
 	}
+
 	if len(status) == 0 {
 		return errors.New("drain: status_listen is off")
 	}
+
 	requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	code, body, err := requestReadiness(requestCtx, status[0], http.MethodPost, url.Values{"status": {"draining"}})
@@ -83,6 +88,7 @@ func Drain(ctx context.Context, args []string, status []settings.Listener, out i
 	if code != http.StatusNoContent {
 		return fmt.Errorf("drain: %d: %s", code, body)
 	}
+
 	if _, err := fmt.Fprintf(out, "marked as not ready; waiting %v\n", wait); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ func (p *Program) find(words []string) (found *Command, rest []string, err error
 	if len(group) == 0 {
 		return nil, nil, p.unknownCommand(words)
 	}
+
 	var names, subcommands []string
 	for i, c := range group {
 		names = append(names, c.Name)
@@ -31,11 +32,13 @@ func (p *Program) find(words []string) (found *Command, rest []string, err error
 			subcommands = append(subcommands, subcommand)
 		}
 	}
+
 	// A word after a command such as "nodes" must name one of its subcommands.
 	hasWord := len(words) > 1 && !isFlag(words[1])
 	if found != nil && (!hasWord || len(subcommands) == 0) {
 		return found, words[1:], nil
 	}
+
 	if hasWord {
 		if found != nil && slices.Contains([]string{"list", "ls"}, words[1]) {
 			return nil, nil, UsageError("unknown command %q; did you mean %q?", words[0]+" "+words[1], found.Name)
@@ -105,6 +108,7 @@ func (c *Command) parse(words []string) (args []string, flags *flag.FlagSet, err
 		}
 		args, words = append(args, flags.Arg(0)), flags.Args()[1:]
 	}
+
 	if slices.Contains(args, "") { // usually an unset variable in a script
 		return nil, nil, UsageError("%s: an argument is empty", c.Name)
 	}
@@ -116,6 +120,7 @@ func (c *Command) parse(words []string) (args []string, flags *flag.FlagSet, err
 			return nil, nil, UsageError("%s: %s is missing", c.Name, name)
 		}
 	}
+
 	if len(args) > len(c.Args) && c.Name == "start" {
 		return nil, nil, UsageError("start: unexpected argument %q; %s", args[len(c.Args)], startFilesHint)
 	}

@@ -117,6 +117,7 @@ func (p *Program) run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == completeCommand {
 		return printLines(p.Stdout, p.complete(args[1:]))
 	}
+
 	c := &Invocation{Program: p, Sources: p.SourcesFor(args)}
 	words, err := settings.Split(c.Sources)
 	words = NormalizeArgs(words)
@@ -131,6 +132,7 @@ func (p *Program) run(ctx context.Context, args []string) error {
 	if name := misplacedFlag(err, c.Sources.Pass); name != "" {
 		return UsageError("%s must come after the command", withDashes(name))
 	}
+
 	found, rest, findErr := p.find(words)
 	if findErr != nil {
 		return findErr
@@ -141,6 +143,7 @@ func (p *Program) run(ctx context.Context, args []string) error {
 	if c.Args, c.Flags, err = found.parse(rest); err != nil {
 		return err
 	}
+
 	if found.Validates && c.Bool("json") {
 		return c.reportAsJSON(func() error { return c.executeAndExplain(ctx, found) })
 	}

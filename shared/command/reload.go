@@ -162,10 +162,12 @@ func (t target) reload(ctx context.Context, sources settings.Options, out io.Wri
 	if err := printLine(out, t.name+" is reloading"); err != nil {
 		return err
 	}
+
 	for deadline := sent.Add(confirmTimeout); time.Now().Before(deadline); {
 		if ended, _ := t.waitForExit(ctx, process, pollInterval/4); ended {
 			return fmt.Errorf("reload: %s has stopped", t.name)
 		}
+
 		var result reloadResult
 		text, err := os.ReadFile(resultFile(t.prefix, process.Pid))
 		switch {
@@ -178,6 +180,7 @@ func (t target) reload(ctx context.Context, sources settings.Options, out io.Wri
 			return result.report(out, t.name)
 		}
 	}
+
 	return fmt.Errorf("reload: %s did not report a result; see its log (it may be an older version, or unable to write to %s)", t.name, t.prefix)
 }
 

@@ -34,9 +34,11 @@ func rm(args []string, out io.Writer) error {
 		recursive = recursive || strings.Contains(letters, "r")
 		verbose = verbose || strings.Contains(letters, "v")
 	}
+
 	if len(paths) == 0 && !force {
 		return errors.New("expected a path")
 	}
+
 	var errs []error
 	for _, path := range paths {
 		err := removePath(path, recursive)

@@ -60,6 +60,7 @@ func (t target) quit(ctx context.Context, flags *flag.FlagSet, out io.Writer) er
 	if err != nil {
 		return fmt.Errorf("quit: %w", err)
 	}
+
 	ended, err := t.waitForExit(ctx, process, durationOf(flags, "wait"))
 	if err != nil {
 		return err
@@ -67,6 +68,7 @@ func (t target) quit(ctx context.Context, flags *flag.FlagSet, out io.Writer) er
 	if ended {
 		return printLine(out, t.name+" has stopped already")
 	}
+
 	files, deadline := grace.FilesOf(t.prefix, t.lock), time.Now().Add(durationOf(flags, "timeout"))
 	explicit := false
 	flags.Visit(func(f *flag.Flag) { explicit = explicit || f.Name == "timeout" || f.Name == "t" })
@@ -75,9 +77,11 @@ func (t target) quit(ctx context.Context, flags *flag.FlagSet, out io.Writer) er
 			return fmt.Errorf("quit: cannot pass --timeout to %s, which keeps running; try without it: %w", t.name, err)
 		}
 	}
+
 	if err := process.Signal(syscall.SIGQUIT); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("quit: %w", err)
 	}
+
 	for earliest := time.Now(); ; {
 		if ended, err = t.waitForExit(ctx, process, pollInterval/4); err != nil {
 			return err
@@ -93,6 +97,7 @@ func (t target) quit(ctx context.Context, flags *flag.FlagSet, out io.Writer) er
 			break
 		}
 	}
+
 	if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("quit: %w", err)
 	}

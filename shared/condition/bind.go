@@ -30,6 +30,7 @@ func bindFields(root ast.Expr) (fields map[string]variable, err error) {
 		if e.Kind() == ast.ComprehensionKind && slices.Contains(namespaces, e.AsComprehension().IterVar()) {
 			err = fmt.Errorf("the variable %s hides the fields of that name", e.AsComprehension().IterVar())
 		}
+
 		path, test := presenceTest(e)
 		if !test {
 			path = pathOf(e)
@@ -37,6 +38,7 @@ func bindFields(root ast.Expr) (fields map[string]variable, err error) {
 		if len(path) == 0 || !slices.Contains(namespaces, path[0]) {
 			return
 		}
+
 		name := strings.Join(path, ".")
 		f, ok := lookupField(path)
 		if !ok {
@@ -45,6 +47,7 @@ func bindFields(root ast.Expr) (fields map[string]variable, err error) {
 			}
 			return
 		}
+
 		if test {
 			name, f = "has("+name+")", f.presenceField()
 		}

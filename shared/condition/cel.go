@@ -68,6 +68,7 @@ func compileCEL(source string) (*celProgram, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p, root := &celProgram{}, tree.NativeRep().Expr()
 	if p.fallback, err = unwrapDefault(root); err != nil {
 		return nil, err
@@ -80,6 +81,7 @@ func compileCEL(source string) (*celProgram, error) {
 	if p.fields, err = bindFields(root); err != nil {
 		return nil, err
 	}
+
 	var declarations []cel.EnvOption
 	for name, v := range p.fields {
 		declarations = append(declarations, cel.Variable(name, v.typ))
@@ -87,6 +89,7 @@ func compileCEL(source string) (*celProgram, error) {
 	if env, err = env.Extend(declarations...); err != nil {
 		return nil, err
 	}
+
 	tree, issues := env.Check(tree)
 	if err := firstIssue(issues); err != nil {
 		return nil, err
@@ -94,6 +97,7 @@ func compileCEL(source string) (*celProgram, error) {
 	if t := tree.OutputType(); t.Kind() != types.BoolKind && t.Kind() != types.DynKind {
 		return nil, fmt.Errorf("the result is of type %s, expected bool", t)
 	}
+
 	p.program, err = env.Program(tree, cel.CostLimit(maxCost), cel.MemoryLimit(maxMemory), cel.OptimizeRegex(interpreter.MatchesRegexOptimization))
 	return p, err
 }

@@ -118,6 +118,7 @@ func lookupField(path []string) (field, bool) {
 	if len(path) == 3 && path[0] == "plugins" {
 		return pluginField(path[1], path[2])
 	}
+
 	name := path[len(path)-1]
 	switch strings.Join(path[:len(path)-1], ".") {
 	case "http.headers":

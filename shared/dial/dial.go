@@ -58,16 +58,19 @@ func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn,
 	if err := Blocked(address); err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
+
 	r := currentResolver()
 	host, port, named := splitNamedAddress(network, address)
 	if r == nil || !named {
 		return (&net.Dialer{Timeout: d.Timeout}).DialContext(ctx, network, address)
 	}
+
 	if d.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, d.Timeout)
 		defer cancel()
 	}
+
 	cached, err := r.Addresses(ctx, host, port, false)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: lookupError(host, err)}
@@ -76,6 +79,7 @@ func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn,
 	if err == nil || errors.Is(ctx.Err(), context.Canceled) {
 		return conn, err
 	}
+
 	// If ctx has timed out, this call returns at once, but it still starts a DNS query whose result the
 	// next connection can use.
 	fresh, _ := r.Addresses(ctx, host, port, true)

@@ -38,6 +38,7 @@ func upstreamRules() []schema.Rule {
 		passiveFailures = passive + "unhealthy.http_failures " + passive + "unhealthy.tcp_failures " + passive + "unhealthy.timeouts"
 		staysUnhealthy  = "A target that becomes unhealthy gets no requests until it is marked healthy through the Admin API."
 	)
+
 	rules := []schema.Rule{
 		schema.Ignored("healthchecks.active").Unless(probesHealthy + " " + probesUnhealthy),
 		schema.Ignored(activeFailures).Unless(probesHealthy),
@@ -55,6 +56,7 @@ func upstreamRules() []schema.Rule {
 		schema.Ignored("limits.max_pending").Unless("limits.max_connections"),
 		schema.Ignored("limits.pending_timeout").Unless("limits.max_pending"),
 	}
+
 	for _, input := range []string{"header", "query_arg", "uri_capture"} {
 		rules = append(rules,
 			schema.Ignored("hash_on_"+input).Unless("hash_on", input),

@@ -43,6 +43,7 @@ func FilterChains(r FilterRules) *Def {
 	uniqueForeignKey := func(kind, field string) schema.Field {
 		return schema.ForeignTo(kind, "cascade").Named(field).Defaults(schema.Null).AsUnique()
 	}
+
 	return &Def{
 		New: func() any { return new(FilterChain) },
 		Schema: schema.Describe(filterChainsDescriptions, &schema.Schema{

@@ -112,6 +112,7 @@ func checkPEM(v any) error {
 	if schema.IsReference(public) || schema.IsReference(private) {
 		return nil
 	}
+
 	var fromPublic, fromPrivate []byte
 	if public != "" {
 		block, _ := pem.Decode(pemdata.Bytes(public))
@@ -128,6 +129,7 @@ func checkPEM(v any) error {
 			return errors.New("could not load public key")
 		}
 	}
+
 	if private != "" {
 		key, err := pemdata.ParseKey(private)
 		if err != nil {
@@ -137,6 +139,7 @@ func checkPEM(v any) error {
 			return errors.New("could not load private key")
 		}
 	}
+
 	if fromPublic != nil && fromPrivate != nil && !bytes.Equal(fromPublic, fromPrivate) {
 		return errors.New("public key does not match private key")
 	}

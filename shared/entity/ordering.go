@@ -80,6 +80,7 @@ func Order(names []string, orderingOf func(i int) *Ordering) (order []int, cycle
 		if o == nil {
 			continue
 		}
+
 		if slices.Contains(o.Before[OrderedPhase], allPlugins) {
 			first = append(first, i)
 		}
@@ -94,6 +95,7 @@ func Order(names []string, orderingOf func(i int) *Ordering) (order []int, cycle
 			}
 		}
 	}
+
 	s := topologicalSort{names: names, dependencies: dependencies, state: make([]visitState, len(names))}
 	for _, i := range append(first, rest...) {
 		if s.visit(i); s.cycle != nil {

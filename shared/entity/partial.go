@@ -95,6 +95,7 @@ func newPartialsDef(o Options) *Def {
 		AsRequired().
 		Described("What the partial configures. It cannot be changed.")
 	kind.Immutable = true
+
 	return &Def{
 		New: func() any { return new(Partial) },
 		Schema: schema.Describe(partialsDescriptions, &schema.Schema{

@@ -28,6 +28,7 @@ func (k *Kinds) LinkPartials(in schema.Object, op schema.Op, stored schema.Objec
 	if in["partials"] == nil && kept["partials"] == nil {
 		return in, stored, nil
 	}
+
 	given, replaced := in["partials"]
 	if !replaced {
 		given = kept["partials"]
@@ -36,12 +37,14 @@ func (k *Kinds) LinkPartials(in schema.Object, op schema.Op, stored schema.Objec
 	if why := plugins.Partial(schema.Object{"partials": given}); why != nil {
 		return nil, nil, (&schema.Violation{Fields: why}).Bounded()
 	}
+
 	linked, base = schema.Clone(in), stored
 	if kept["partials"] != nil {
 		kept = k.withoutPartials(kept)
 		base = kept
 	}
 	linked["partials"] = nil
+
 	name := cmp.Or(schema.GetString(in, "name"), schema.GetString(kept, "name"))
 	plugin, known := plugins.Subschema(name)
 	links, _ := given.([]any)
@@ -50,6 +53,7 @@ func (k *Kinds) LinkPartials(in schema.Object, op schema.Op, stored schema.Objec
 	if len(links) == 0 || refusedByName {
 		return linked, base, nil
 	}
+
 	slot, ok := k.slots[name]
 	if !known || !ok || slot.recordField(plugin) == nil {
 		return nil, nil, schema.Violate("partials", "plugin '"+name+"' does not take partials")
@@ -59,10 +63,12 @@ func (k *Kinds) LinkPartials(in schema.Object, op schema.Op, stored schema.Objec
 		return nil, nil, err
 	}
 	linked["partials"] = links
+
 	if slot.isList() {
 		k.appendConfigs(slot, linked, kept, configs)
 		return linked, base, nil
 	}
+
 	// Reject values that conflict with the partial only for POST and PATCH. A PUT body or declarative
 	// file may be an export that still has the partial's old values.
 	strict := op == schema.Insert || op == schema.Update

@@ -42,6 +42,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 	if lookup == nil {
 		lookup = func(string) (*schema.Schema, bool) { return nil, false }
 	}
+
 	return &Def{
 		New: func() any { return new(Plugin) },
 		Schema: schema.Describe(pluginsDescriptions, &schema.Schema{

@@ -15,12 +15,14 @@ func routeHints(s *schema.Schema, expression func(string, []string) []string) fu
 		if _, err := s.RegexSize(o); err != nil {
 			return nil
 		}
+
 		var out []string
 		regex := func(field, pattern string) {
 			if r, err := schema.CompileRegex(pattern); err == nil && r.Linear() == nil {
 				out = append(out, field+": "+schema.Backtracking(pattern))
 			}
 		}
+
 		for i, p := range stringElements(o["paths"]) {
 			if pattern, ok := strings.CutPrefix(p, "~"); ok {
 				regex("paths."+strconv.Itoa(i+1), pattern)
@@ -35,6 +37,7 @@ func routeHints(s *schema.Schema, expression func(string, []string) []string) fu
 			}
 		}
 		slices.Sort(out)
+
 		if text, ok := o["expression"].(string); ok && expression != nil {
 			for _, hint := range expression(text, stringElements(o["protocols"])) {
 				out = append(out, "expression: "+hint)

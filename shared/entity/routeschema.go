@@ -26,6 +26,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 	if flavor == Traditional {
 		sni = schema.SNI()
 	}
+
 	families := routeSubschemas(flavor)
 	s := &schema.Schema{
 		Name:          "routes",
@@ -83,6 +84,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 			return family, ok
 		},
 	}
+
 	s.Fields = append(s.Fields, expressionFields(flavor)...)
 	s.Fields = append(s.Fields,
 		schema.Field{Name: "tie_break", Type: schema.String, Visibility: schema.Public, LenMax: new(1024), Extra: true},
@@ -211,6 +213,7 @@ func checkMatchFields(flavor Flavor, compile func(string, []string) error) func(
 				return err
 			}
 		}
+
 		expression, _ := o["expression"].(string)
 		fields := false
 		for _, name := range []string{"snis", "sources", "destinations", "methods", "hosts", "paths"} {
@@ -218,6 +221,7 @@ func checkMatchFields(flavor Flavor, compile func(string, []string) error) func(
 			fields = fields || len(list) > 0
 		}
 		fields = fields || len(headers) > 0
+
 		zero := func(name string) bool { return o[name] == nil || o[name] == int64(0) }
 		switch {
 		case expression == "" && o["fallback"] == true:
@@ -231,6 +235,7 @@ func checkMatchFields(flavor Flavor, compile func(string, []string) error) func(
 		case expression == "" || compile == nil:
 			return nil
 		}
+
 		list, _ := o["protocols"].([]any)
 		protocols := make([]string, 0, len(list))
 		for _, p := range list {

@@ -171,10 +171,12 @@ func expandURL(v any) (schema.Object, error) {
 	if !ok {
 		return schema.Object{}, nil
 	}
+
 	out := schema.Object{"protocol": nil, "host": nil, "path": nil}
 	if i := strings.IndexByte(rest, ':'); i > 0 && isScheme(rest[:i]) {
 		out["protocol"], rest = rest[:i], rest[i+1:]
 	}
+
 	port, hasPort := "", false
 	if after, ok := strings.CutPrefix(rest, "//"); ok {
 		authority := after
@@ -192,12 +194,14 @@ func expandURL(v any) (schema.Object, error) {
 			out["host"] = host
 		}
 	}
+
 	if i := strings.IndexAny(rest, "#?;"); i >= 0 {
 		rest = rest[:i]
 	}
 	if rest != "" {
 		out["path"] = rest
 	}
+
 	if out["protocol"] == nil {
 		out["protocol"] = "http"
 		if port == "443" {

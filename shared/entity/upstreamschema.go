@@ -115,6 +115,7 @@ func normalizeAlgorithm(o schema.Object) error {
 			}
 		}
 	}
+
 	switch o["algorithm"] {
 	case "least-connections", "latency":
 		o["hash_on"] = "none"
@@ -147,6 +148,7 @@ func outlierDetectionField() schema.Field {
 	seconds := func(name string, defaultValue float64, description string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Number, Default: defaultValue, Between: []float64{0, 86400}, Description: description}
 	}
+
 	return extraField(
 		schema.RecordOf(
 			schema.Field{

@@ -204,6 +204,7 @@ func (c *compiler) compilePredicate(t term) *predicate {
 	if c.err != nil {
 		return p // stop early: building each further error would copy the whole source line
 	}
+
 	c.compileLiteral(p, t)
 	if p.op == opRegex && c.err == nil {
 		if p.typ != typeString {
@@ -316,6 +317,7 @@ func (c *compiler) typeCheck(n *node, fields Set) {
 		}
 		return
 	}
+
 	p := n.predicate
 	fail := func(message string) { c.fail(typeError(c.source, p.source, message)) }
 	f, known, wellFormed := fields.lookup(c.source[p.source.start:p.source.end])
@@ -327,6 +329,7 @@ func (c *compiler) typeCheck(n *node, fields Set) {
 		c.illFormed = typeError(c.source, p.source, "illformed http.path.segments.* field")
 	}
 	p.field = f
+
 	if p.op != opRegex && p.op != opIn && p.op != opNotIn && f.typ != p.typ {
 		fail("Type mismatch between the LHS and RHS values of predicate")
 		return
@@ -335,6 +338,7 @@ func (c *compiler) typeCheck(n *node, fields Set) {
 		fail("lower-case transformation function only supported with String type fields")
 		return
 	}
+
 	switch p.op {
 	case opRegex:
 		if f.typ != typeString {

@@ -98,6 +98,7 @@ func (s Set) lookup(name string) (f field, known, wellFormed bool) {
 	if f, known = plainFields[name]; known {
 		return f, s == HTTP || !strings.HasPrefix(name, "http."), true
 	}
+
 	dot := strings.LastIndexByte(name, '.')
 	if dot < 0 || s != HTTP {
 		return f, false, false

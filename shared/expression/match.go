@@ -201,6 +201,7 @@ func (p *predicate) matchString(q *Request, s string, r *Result, b *backtrack.Bu
 	if p.lower {
 		s = q.Lower(s)
 	}
+
 	matched := false
 	switch p.op {
 	case opEqual:
@@ -223,6 +224,7 @@ func (p *predicate) matchString(q *Request, s string, r *Result, b *backtrack.Bu
 		}
 		return outcomeOf(ok)
 	}
+
 	if matched && r != nil && p.field.kind == fieldPath {
 		r.Path, r.HasPath = p.text, true
 	}
@@ -236,10 +238,12 @@ func (r *Result) captureGroups(p *predicate, s string) error {
 	if found == nil {
 		return err
 	}
+
 	s = strings.Clone(s) // s may point into a reused buffer
 	if p.field.kind == fieldPath {
 		r.Path, r.HasPath = s[found[0]:found[1]], true
 	}
+
 	first := len(r.Values) == 0
 	names := p.regex.Names()
 	for i := 0; 2*i+1 < len(found); i++ {
@@ -253,6 +257,7 @@ func (r *Result) captureGroups(p *predicate, s string) error {
 			}
 			continue
 		}
+
 		r.Absent &^= 1 << i
 		value := s[found[2*i]:found[2*i+1]]
 		if first || names[i] == r.Names[i] {

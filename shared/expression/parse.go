@@ -101,9 +101,11 @@ func parse(source string) (*sequence, *Error) {
 			return s, nil
 		}
 	}
+
 	if p.tooDeep {
 		return nil, errorAt(source, p.furthest, "parentheses are nested too deeply")
 	}
+
 	slices.Sort(p.tried)
 	names := make([]string, 0, len(p.tried))
 	for _, r := range slices.Compact(p.tried) {
@@ -185,6 +187,7 @@ func (p *parser) parseExpression() (s *sequence, ok bool) {
 		return nil, false
 	}
 	defer func() { p.depth-- }()
+
 	s = &sequence{}
 	ok = p.tryRule(ruleExpression, func() bool {
 		t, ok := p.parseTerm()
@@ -192,6 +195,7 @@ func (p *parser) parseExpression() (s *sequence, ok bool) {
 			return false
 		}
 		s.terms = append(s.terms, t)
+
 		for {
 			before := p.pos
 			p.skipSpace()
@@ -203,6 +207,7 @@ func (p *parser) parseExpression() (s *sequence, ok bool) {
 					return true
 				}
 			}
+
 			p.skipSpace()
 			t, ok := p.parseTerm()
 			if !ok {
@@ -282,6 +287,7 @@ func (p *parser) parseLeftSide() (l leftSide, ok bool) {
 		return l, false
 	}
 	defer func() { p.depth-- }()
+
 	ok = p.tryRule(ruleLHS, func() bool {
 		if p.tryRule(ruleTransform, func() bool {
 			start := p.pos
@@ -307,6 +313,7 @@ func (p *parser) parseLeftSide() (l leftSide, ok bool) {
 		}) {
 			return true
 		}
+
 		name, ok := p.parseIdentifier()
 		l = leftSide{name: name}
 		return ok

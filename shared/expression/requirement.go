@@ -27,6 +27,7 @@ func (p *Program) appendRequirements(list []Requirement, n *node) []Requirement 
 		}
 		return list
 	}
+
 	r := Requirement{Field: p.source[n.source.start:n.source.end], Operator: "==", Value: n.text}
 	switch n.op {
 	case opNotEqual, opNotIn, opGreater, opLess:
@@ -38,6 +39,7 @@ func (p *Program) appendRequirements(list []Requirement, n *node) []Requirement 
 	case opRegex:
 		r.Operator = "~"
 	}
+
 	switch {
 	case n.typ == typeInt:
 		r.Value = strconv.FormatInt(n.number, 10)

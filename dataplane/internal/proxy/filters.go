@@ -63,12 +63,14 @@ func (resp *clientResponse) runHeaderFilter(i *plan.Instance) (ok bool) {
 		defer rc.endPhase(i, &ok)
 	}
 	defer rc.recoverPlugin(i, &ok)
+
 	before := rc.x.Ending.Status
 	err := i.Phases.HeaderFilter(rc.x)
 	if rc.x.Exited() {
 		diagnose.AttributeExit(rc.x, i, before)
 	}
 	rc.x.ReleaseTemporary()
+
 	switch {
 	case rc.p.errors.ShedIfOverloaded(rc.x), rc.calls.IsStarted() && rc.failIfCallsAborted(i):
 		resp.shedInFilter = true
@@ -125,6 +127,7 @@ func (resp *clientResponse) bodyFilter(chunk []byte, last bool) (out []byte, err
 			err = fmt.Errorf("body filter panicked: %v", r)
 		}
 	}()
+
 	for _, i := range rc.plugins {
 		if i.Phases.BodyFilter == nil {
 			continue
@@ -136,11 +139,13 @@ func (resp *clientResponse) bodyFilter(chunk []byte, last bool) (out []byte, err
 		if rc.x.Overloaded() != nil {
 			break // logged below
 		}
+
 		resp.filterFailed = true
 		rc.x.Ending.Plugin = i.Plugin.Name
 		rc.x.Ending.PluginID = i.Entity.ID
 		return nil, err
 	}
+
 	rc.x.ReleaseTemporary()
 	if err := rc.x.Overloaded(); err != nil {
 		rc.p.errors.LogOverload(rc.x, err)

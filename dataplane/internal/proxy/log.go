@@ -16,6 +16,7 @@ func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {
 	if rc.access != nil {
 		rc.response.sendErr = rc.access.End(rc.response.sendErr)
 	}
+
 	failure := diagnose.FailureCode(x, &rc.upstream, rc.response.sendErr, rc.stream)
 	failed := p.recorder.NeedsDiagnosis(x, failure, rc.response.sendErr) || diagnose.IsRedirectLoop(x, rc.ignoredHTTPS)
 	if failed || rc.traced || rc.observer.WouldRefuse() {
@@ -24,6 +25,7 @@ func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {
 	if rc.secrets != nil {
 		rc.secrets.RedactForLogs(x, rc.lineage.IsSubrequest())
 	}
+
 	rc.timing.BeginStep("log")
 	for _, i := range rc.plugins {
 		if i.Phases.Log != nil {
@@ -34,10 +36,12 @@ func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {
 	if rc.timing != nil {
 		rc.timing.Log(x, p.log)
 	}
+
 	p.traffic.Record(&rc.traffic, x, rc.route, failure, rc.stream)
 	if x.Consumer != nil && p.o.Usage != nil {
 		p.recordUsage(rc, x)
 	}
+
 	log := p.o.AccessLog
 	if rc.stream {
 		log = p.o.StreamLog

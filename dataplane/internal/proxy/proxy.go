@@ -87,11 +87,13 @@ func New(o Options) *Proxy {
 	if o.MaxMirrors <= 0 || o.MaxMirrors > mirror.MaxInFlight {
 		o.MaxMirrors = mirror.MaxInFlight
 	}
+
 	p := &Proxy{o: o, log: o.Logger, ids: requestid.New()}
 	p.background = background.NewGroup()
 	p.refreshes = background.NewSlots(min(caching.MaxRefreshes, o.MaxMirrors))
 	p.SetDirectives(directives.Default())
 	p.errors = respond.Errors{Type: o.ErrorType, Log: o.Logger}
+
 	p.clients = clientaddr.Resolver{
 		TrustedIPs: directives.NewProxies(o.TrustedIPs),
 		TrustUnix:  o.TrustUnix, RealIPHeader: o.RealIPHeader, RealIPRecursive: o.RealIPRecursive,
@@ -101,12 +103,14 @@ func New(o Options) *Proxy {
 		Product: o.Product, Headers: o.Headers, UpstreamID: o.UpstreamID, AltSvc: o.AltSvc, AllowDebug: o.AllowDebug,
 		Charset: o.Charset, Directives: &p.directives,
 	})
+
 	p.gate = admission.Gate{Pool: &p.Shares, Clients: o.Clients}
 	p.upstreams = forward.Node{
 		Balancer: o.Balancer, Transport: o.Transport, Directives: &p.directives, Errors: &p.errors,
 		Memory: o.Memory, MaxBody: o.MaxBody, AccessLog: o.AccessLog, Log: o.Logger,
 	}
 	p.mirrors = mirror.NewPool(&p.upstreams, p.background, o.MaxMirrors)
+
 	p.recorder = diagnose.Recorder{Recent: o.Recent, SlowRequest: o.SlowRequest, LimitedProxies: &p.LimitedProxies, Log: o.Logger}
 	p.traffic = traffic.Meter{Counters: o.Counters}
 	return p

@@ -121,18 +121,21 @@ func (resp *clientResponse) serveTunnel(x *pdk.Exchange, r Responder) {
 	rc := resp.rc
 	p := rc.p
 	upgraded := rc.upstream.Tunnel()
+
 	resp.processBuffered(x) // response phases see the handshake and can reject it
 	via := p.headers.PrepareResponse(x)
 	resp.runHeaderFilters()
 	rc.announceStatus(x)
 	p.headers.AddGateway(x, via, rc.search.Conn != nil)
 	resp.applyRouteFilters(x)
+
 	if x.Response.Status != 101 { // a plugin replaced the response, so there is no tunnel
 		_ = upgraded.Close()
 		resp.sendInsteadOfTunnel(x, r)
 		p.runLogPhase(rc, x)
 		return
 	}
+
 	rc.traffic.EndPending()
 	rc.share.TrackTunnel(rc.upstream.Tunnel())
 	conn, buffered, err := r.Hijack(x)
@@ -142,6 +145,7 @@ func (resp *clientResponse) serveTunnel(x *pdk.Exchange, r Responder) {
 		p.runLogPhase(rc, x)
 		return
 	}
+
 	if rc.access != nil {
 		upgraded.Revoked = rc.access.BeginTunnel()
 	}

@@ -66,17 +66,20 @@ func (p *Proxy) runPrereadPhase(rc *requestContext, x *pdk.Exchange, c StreamCli
 		rc.selectGlobalPlugins()
 		return p.rejectStream(x, 508, loop.ErrStream)
 	}
+
 	if x.Request.Scheme == "tls" && !rc.search.IsTLSPassthrough(x) {
 		if err := c.Secure(x); err != nil {
 			return p.rejectStream(x, 400, err)
 		}
 	}
+
 	if rc.route.Service != nil {
 		rc.search.ApplyToStream(x, rc.route) // before the plugins, which may change the target
 	}
 	if x.Request.Scheme != "udp" { // the connection limiter evicts UDP sessions instead
 		rc.share.Admit(x, &p.gate, rc.route.Service)
 	}
+
 	rc.runAccessPhase()
 	switch {
 	case x.Exited():

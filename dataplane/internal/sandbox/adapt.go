@@ -23,6 +23,7 @@ func (s *Sandbox) Adapt(registry *pluginset.Set, entities []command.StoredEntity
 		if err != nil {
 			return nil, fmt.Errorf("decode %s %s: %w", e.Kind, e.ID, err)
 		}
+
 		name := schema.GetString(o, "name")
 		switch e.Kind {
 		case "route_mirrors":
@@ -39,6 +40,7 @@ func (s *Sandbox) Adapt(registry *pluginset.Set, entities []command.StoredEntity
 			}
 			s.useLocalStore(name, offline, o)
 		}
+
 		body, err := pdk.EncodeJSON(o)
 		if err != nil {
 			return nil, fmt.Errorf("encode %s %s: %w", e.Kind, e.ID, err)

@@ -140,6 +140,7 @@ func roundTrip(conn net.Conn, r *Request) (Message, error) {
 	text := bytes.NewBufferString(r.Method + " " + r.Target + " HTTP/1.1\r\n")
 	_ = header.Write(text)
 	text.WriteString("\r\n" + r.Body)
+
 	_ = conn.SetDeadline(time.Now().Add(requestTimeout))
 	written := make(chan struct{})
 	go func() {
@@ -150,6 +151,7 @@ func roundTrip(conn net.Conn, r *Request) (Message, error) {
 		_ = conn.Close()
 		<-written
 	}()
+
 	reader := bufio.NewReader(conn)
 	for {
 		response, err := http.ReadResponse(reader, &http.Request{Method: r.Method})

@@ -24,6 +24,7 @@ func (s *Server) configForClient(c *tls.Config, hello *tls.ClientHelloInfo, hand
 	if handshake != nil {
 		certificate, o, err = handshake(hello)
 	}
+
 	if meter, ok := hello.Conn.(*handshakeMeter); ok && o.ClientCAs != nil && c.ClientAuth == tls.NoClientCert {
 		meter.auth = &serverblock.ClientAuth{Mode: tls.RequestClientCert, CAs: o.ClientCAs}
 	}
@@ -36,6 +37,7 @@ func (s *Server) configForClient(c *tls.Config, hello *tls.ClientHelloInfo, hand
 	if certificate == nil && err == nil && o == (pdk.HandshakeOptions{}) {
 		return c
 	}
+
 	clone := c.Clone()
 	if certificate != nil || err != nil {
 		clone.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return certificate, err }

@@ -193,6 +193,7 @@ func New(o Options) (*Server, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+
 	s := &Server{o: o, log: o.Logger, stopped: make(chan struct{}), portAddresses: portAddresses(o.Listeners, o.Streams)}
 	s.streams.ctx, s.streams.stop = context.WithCancel(context.Background())
 	s.proxies = ipset.New(o.TrustedProxies)
@@ -202,6 +203,7 @@ func New(o Options) (*Server, error) {
 	if o.TicketKey != nil {
 		s.SetTicketKey(*o.TicketKey)
 	}
+
 	s.http1 = http1.New(http1.Options{
 		Handler:       o.Handler,
 		HTTP2:         slices.ContainsFunc(o.Listeners, func(l settings.Listener) bool { return l.HTTP2 }),
@@ -218,6 +220,7 @@ func New(o Options) (*Server, error) {
 		Handler: o.Handler, Limits: o.Limits, Memory: o.Memory, Logger: o.Logger,
 		HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, BodyTimeout: o.BodyTimeout, WriteTimeout: o.WriteTimeout, OnTLSFailure: o.OnTLSFailure,
 	})
+
 	err := s.openListeners("proxy_listen", o.Listeners, s.openHTTP)
 	if err == nil {
 		err = s.openListeners("stream_listen", o.Streams, openStream)
@@ -371,12 +374,14 @@ func (s *Server) accept(l *listener) error {
 			return err
 		}
 	}
+
 	switch {
 	case l.quic != nil:
 		return l.quic.Serve()
 	case l.udp != nil:
 		return s.serveUDP(l)
 	}
+
 	failures := 0
 	for {
 		nc, err := l.ln.Accept()
@@ -403,10 +408,12 @@ func (s *Server) accept(l *listener) error {
 			}
 			continue
 		}
+
 		slot, ok := s.admitConn(l, nc)
 		if !ok {
 			continue
 		}
+
 		if l.port != nil {
 			s.startPortConn(l.port, nc, slot)
 			continue
@@ -416,6 +423,7 @@ func (s *Server) accept(l *listener) error {
 			s.streams.wg.Go(func() { s.serveStream(l, nc, slot) })
 			continue
 		}
+
 		s.accepted.Add(1)
 		if l.TLS {
 			s.startTLSConn(l, nc, slot)

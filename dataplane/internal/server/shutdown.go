@@ -38,6 +38,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if alreadyClosing {
 		return nil
 	}
+
 	if serving {
 		s.drainAcceptQueues(ctx)
 	}
@@ -53,9 +54,11 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		stop := drainWebSockets(ctx, h)
 		defer stop()
 	}
+
 	setupCtx, cancel := context.WithTimeout(ctx, setupGracePeriod)
 	defer cancel()
 	context.AfterFunc(setupCtx, s.abortSetups)
+
 	var errs [4]error
 	var wg sync.WaitGroup
 	wg.Go(func() { errs[3] = s.streams.drain(ctx) })
@@ -67,10 +70,12 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if s.http3 != nil {
 		wg.Go(func() { errs[2] = s.http3.Drain(ctx) })
 	}
+
 	waitContext(ctx, &s.conns) // wait first, because connections in setup may still be handed to an engine
 	wg.Go(func() { errs[0] = s.http1.Drain(ctx) })
 	wg.Go(func() { errs[1] = s.http2.Drain(ctx) })
 	wg.Wait()
+
 	// Handlers may still be running after their clients have disconnected, for example in the log
 	// phase.
 	var handlers sync.WaitGroup
@@ -78,6 +83,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if waitContext(ctx, &handlers) {
 		return errors.Join(errs[:]...)
 	}
+
 	abortCtx, cancelAbort := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout/2)
 	defer cancelAbort()
 	waitContext(abortCtx, &handlers)

@@ -26,6 +26,7 @@ func tryBind(l settings.Listener, reusePort bool) error {
 	if err != nil {
 		return err
 	}
+
 	family, kind := unix.AF_INET6, unix.SOCK_STREAM
 	var to unix.Sockaddr
 	if ip := address.IP.To4(); ip != nil {
@@ -36,6 +37,7 @@ func tryBind(l settings.Listener, reusePort bool) error {
 	if l.Network == "udp" {
 		kind = unix.SOCK_DGRAM
 	}
+
 	syscall.ForkLock.RLock() // no child process may inherit the socket
 	defer syscall.ForkLock.RUnlock()
 	fd, err := unix.Socket(family, kind, 0)
@@ -43,6 +45,7 @@ func tryBind(l settings.Listener, reusePort bool) error {
 		return err
 	}
 	defer func() { _ = unix.Close(fd) }()
+
 	// Errors from setting these options are ignored, because Bind then fails if they matter.
 	if kind == unix.SOCK_STREAM {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) // ignore connections in TIME_WAIT
@@ -53,6 +56,7 @@ func tryBind(l settings.Listener, reusePort bool) error {
 	if reusePort {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
 	}
+
 	return unix.Bind(fd, to)
 }
 

@@ -132,6 +132,7 @@ func (s *Server) serveUDP(l *listener) error {
 		case err != nil:
 			continue // the error affects only one datagram, as with an ICMP error
 		}
+
 		key := sessionKey{netip.AddrPortFrom(from.Addr().Unmap(), from.Port()), p.local.Addr().Unmap()}
 		if p.wildcard {
 			key.local = p.destination(control[:m])
@@ -145,6 +146,7 @@ func (s *Server) serveUDP(l *listener) error {
 		if c == nil {
 			continue
 		}
+
 		c.deliver(b[:n])
 		if created {
 			s.streams.accepted.Add(1)

@@ -23,14 +23,17 @@ func (t *fieldTables) addRecord(prefix string, record *schema.Field, defaults an
 	if record == nil {
 		return
 	}
+
 	for _, s := range record.Shorthands {
 		t.aliases = append(t.aliases, inlineCode(prefix+s.Field.Name))
 	}
+
 	for _, f := range record.Fields {
 		name := prefix + f.Name
 		if o, ok := defaults.(schema.Object); ok && o[f.Name] != nil {
 			f.Default = o[f.Name]
 		}
+
 		if f.Unsupported {
 			t.unsupported = append(t.unsupported, tableRow(inlineCode(name), "any but the default", defaultCell(f)))
 			continue
@@ -39,6 +42,7 @@ func (t *fieldTables) addRecord(prefix string, record *schema.Field, defaults an
 		if len(rejected) > 0 {
 			t.unsupported = append(t.unsupported, tableRow(inlineCode(name), strings.Join(rejected, ", "), defaultCell(f)))
 		}
+
 		text := escapeMarkdown.Replace(f.Description)
 		if len(allowed) > 0 {
 			text += " Values: " + strings.Join(allowed, ", ") + "."
@@ -47,6 +51,7 @@ func (t *fieldTables) addRecord(prefix string, record *schema.Field, defaults an
 			text += fmt.Sprintf(" Range: %s to %s.", inlineCode(f.Between[0]), inlineCode(f.Between[1]))
 		}
 		t.supported = append(t.supported, tableRow(inlineCode(name), typeCell(f), defaultCell(f), text))
+
 		t.addRecord(name+".", &f, f.Default)
 		t.addRecord(name+"[].", f.Elements, nil)
 		t.addRecord(name+".NAME.", f.Values, nil)

@@ -54,18 +54,21 @@ func (l *Load) runConn(ctx context.Context, interval time.Duration, due, until t
 	if l.Send != nil {
 		return sendOnSchedule(ctx, interval, due, until, l.Send)
 	}
+
 	nc, err := new(net.Dialer).DialContext(ctx, "tcp", l.Address)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(until.Add(10 * time.Second))
+
 	request := []byte("GET " + l.Path + " HTTP/1.1\r\nHost: bench\r\n\r\n")
 	in := bufio.NewReaderSize(nc, 4<<10)
 	return sendOnSchedule(ctx, interval, due, until, func(context.Context) error {
 		if _, err := nc.Write(request); err != nil {
 			return err
 		}
+
 		resp, err := http.ReadResponse(in, nil)
 		if err != nil {
 			return err

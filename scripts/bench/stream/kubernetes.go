@@ -64,6 +64,7 @@ func (k *kubernetesBench) measureAll(ctx context.Context, routes int) error {
 	if err := k.addRoutes(ctx, fewRoutes); err != nil {
 		return err
 	}
+
 	if err := k.measureUnrelatedSecrets(ctx); err != nil {
 		return err
 	}
@@ -71,16 +72,19 @@ func (k *kubernetesBench) measureAll(ctx context.Context, routes int) error {
 	if err != nil {
 		return err
 	}
+
 	began := time.Now()
 	if err := k.addRoutes(ctx, routes); err != nil {
 		return err
 	}
 	k.table.add("Kubernetes: bulk load", k.size(), goal{}, time.Since(began).Seconds(), "s", "", "from the first POST until every HTTPRoute has a status")
+
 	many, err := k.measureEndpointChanges(ctx)
 	if err != nil {
 		return err
 	}
 	k.table.add("Kubernetes: endpoint change, p50, to that at 50 routes", k.size(), goal{1.25, 1.1}, many/few, "x", "", "")
+
 	for _, measure := range []func(context.Context) error{
 		k.measureRouteChanges, k.measureRollingUpdate, k.measureMemory, k.deleteUnrelatedSecrets, k.measureLeaderChange,
 	} {
@@ -170,10 +174,12 @@ func (k *kubernetesBench) measureLeaderChange(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	fmt.Println("Kubernetes: installing two control planes on PostgreSQL")
 	if err := k.cluster.UninstallChart(ctx); err != nil {
 		return err
 	}
+
 	began := time.Now()
 	if err := k.install(ctx, "--set", "mode=ha", "--set-string", "store.url="+strings.Replace(db.URL(), db.Address(), address, 1)); err != nil {
 		return err
@@ -183,6 +189,7 @@ func (k *kubernetesBench) measureLeaderChange(ctx context.Context) error {
 	}
 	k.table.add("Kubernetes: install on PostgreSQL", k.size(), goal{}, time.Since(began).Seconds(), "s", "",
 		"from helm install, with the routes in place, until a change is served")
+
 	return k.withTraffic(ctx, "changes of leader", func() error {
 		const kills = 3
 		var took []time.Duration
@@ -198,6 +205,7 @@ func (k *kubernetesBench) measureLeaderChange(ctx context.Context) error {
 			}
 			took = append(took, d)
 		}
+
 		k.table.add("Kubernetes: route change after kill -9 of the leader", k.size(), goal{}, quantile(took, 1).Seconds(), "s", "",
 			fmt.Sprintf("the slowest of %d", kills))
 		return nil

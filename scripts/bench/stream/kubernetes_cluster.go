@@ -90,6 +90,7 @@ func (k *kubernetesBench) startBackends(ctx context.Context) error {
 	})}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 	go func() { _ = server.Serve(listener) }()
+
 	if err := k.cluster.Apply(ctx, `
 apiVersion: v1
 kind: Service
@@ -133,6 +134,7 @@ spec:
           lifecycle: {preStop: {sleep: {seconds: 1}}}`, replicas, version)); err != nil {
 		return err
 	}
+
 	return await(ctx, func() error {
 		ready, all, err := k.listPods(ctx, "default", "app=pods")
 		if err != nil {

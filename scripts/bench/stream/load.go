@@ -22,10 +22,12 @@ func (b *bench) measureUnderLoad(ctx context.Context, p *planes, size string) er
 	if err != nil {
 		return err
 	}
+
 	rounds, length := 7, 3*time.Second
 	if b.o.full {
 		rounds, length = 7, 10*time.Second
 	}
+
 	var quiet, changed, ratio []float64
 	changeCount := 0
 	for range rounds {
@@ -34,6 +36,7 @@ func (b *bench) measureUnderLoad(ctx context.Context, p *planes, size string) er
 			return err
 		}
 		q := toMilliseconds(quantile(took, 0.99))
+
 		changing, stop := context.WithCancel(ctx)
 		var work sync.WaitGroup
 		var n int
@@ -45,10 +48,12 @@ func (b *bench) measureUnderLoad(ctx context.Context, p *planes, size string) er
 		if err := errors.Join(err, changeErr); err != nil {
 			return err
 		}
+
 		changeCount += n
 		c := toMilliseconds(quantile(took, 0.99))
 		quiet, changed, ratio = append(quiet, q), append(changed, c), append(ratio, c/q)
 	}
+
 	b.table.add(
 		"request p99 during 100 changes/s to that without",
 		size,

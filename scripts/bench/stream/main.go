@@ -56,6 +56,7 @@ func run(o options) (err error) {
 	if sandbox.Inside() {
 		return measureKubernetes(ctx, o)
 	}
+
 	dir, err := os.MkdirTemp("", "sluice-bench-stream")
 	if err != nil {
 		return err
@@ -65,6 +66,7 @@ func run(o options) (err error) {
 	if err != nil {
 		return err
 	}
+
 	b := &bench{o: o, dir: dir, self: self, deadline: time.Now().Add(time.Duration(o.seconds) * time.Second), latencies: map[string]float64{}}
 	fmt.Printf("%d cores, load %s, commit %s\n", runtime.NumCPU(), loadAverage(), gitCommit())
 	for _, part := range benchmarkParts {
@@ -72,6 +74,7 @@ func run(o options) (err error) {
 			b.table.skip(part.name, "", needs)
 		}
 	}
+
 	err = b.runAll(ctx)
 	if err == nil && o.wants(kubernetesPart) {
 		err = b.runKubernetes(ctx)
@@ -79,6 +82,7 @@ func run(o options) (err error) {
 	if err == nil && !b.hasMeasured() {
 		err = errors.New("nothing was measured")
 	}
+
 	fmt.Printf("load at the end %s\n\n", loadAverage())
 	return errors.Join(err, b.table.writeTo(os.Stdout))
 }
@@ -114,11 +118,13 @@ func (b *bench) runAll(ctx context.Context) error {
 		}
 		b.deadline = b.deadline.Add(time.Since(began))
 	}
+
 	for _, routes := range b.o.routes {
 		if err := b.runSize(ctx, routes); err != nil {
 			return fmt.Errorf("with %s routes: %w", formatCount(routes), err)
 		}
 	}
+
 	if b.o.wants(consumersPart) {
 		if err := b.measureConsumers(ctx); err != nil {
 			return fmt.Errorf("with %s consumers: %w", formatCount(b.o.consumers), err)

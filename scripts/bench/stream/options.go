@@ -76,14 +76,17 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.pods, "pods", 1000, "how many data planes come and go in the part pods, which runs only on request")
 	flags.Func("customers", "numbers of customers in the part admin, separated by commas (default 10000,100000)", appendSizes(&o.customers))
 	flags.Func("store", "the store of the part admin: bbolt or postgres (default both)", o.setStore)
+
 	_ = flags.Parse(args)
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
+
 	problems := []error{
 		atLeast("seconds", o.seconds, 1), atLeast("nodes", o.nodes, 1), atLeast("consumers", o.consumers, 1), atLeast("pods", o.pods, livePods),
 		atLeast("postgres-routes", o.postgresRoutes, 100), atLeast("kubernetes-routes", o.kubernetesRoutes, fewRoutes),
 	}
+
 	var sized []string
 	for _, part := range benchmarkParts {
 		sized = append(sized, part.name)
@@ -101,6 +104,7 @@ func parseOptions(args []string) (o options, err error) {
 			problems = append(problems, fmt.Errorf("-%s: applies only to the parts %s", f.Name, strings.Join(parts, ", ")))
 		}
 	})
+
 	if o.stores == nil {
 		o.stores = []string{boltStore, postgresStore}
 	}
@@ -108,6 +112,7 @@ func parseOptions(args []string) (o options, err error) {
 		o.customers = []int{10_000, goalCustomers}
 	}
 	slices.Sort(o.customers)
+
 	if o.routes == nil {
 		o.routes = []int{1_000, 100_000}
 	}
@@ -118,6 +123,7 @@ func parseOptions(args []string) (o options, err error) {
 	if o.routes = slices.Compact(o.routes); slices.Max(o.routes) >= 1_000_000 {
 		o.seconds = max(o.seconds, 3600)
 	}
+
 	o.bin, err = filepath.Abs(o.bin)
 	return o, errors.Join(append(problems, err, o.checkSelection())...)
 }

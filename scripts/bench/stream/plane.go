@@ -177,6 +177,7 @@ func (p *planes) sendRequest(ctx context.Context, method, url string, body any, 
 		}
 		reader = bytes.NewReader(encoded)
 	}
+
 	r, err := http.NewRequestWithContext(ctx, method, url, reader)
 	if err != nil {
 		return nil, nil, err
@@ -185,6 +186,7 @@ func (p *planes) sendRequest(ctx context.Context, method, url string, body any, 
 	if reader != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
+
 	resp, err := p.http.Do(r)
 	if err != nil {
 		return nil, nil, err

@@ -86,11 +86,13 @@ func (b *bench) costsAfter(ctx context.Context, store string, pods int) (costs p
 		defer db.Close()
 		settings = []string{"--store_url", db.URL()}
 	}
+
 	p, err := startPlanes(ctx, filepath.Join(b.dir, podsPart), b.o.bin, podCustomers, writeQuotaAPI, settings...)
 	defer func() { err = errors.Join(err, p.stop()) }()
 	if err != nil {
 		return costs, err
 	}
+
 	for i := 1; i <= pods; i++ {
 		for range b.o.pods / pods {
 			if _, err := p.callAsEachCustomer(ctx); err != nil {
@@ -101,6 +103,7 @@ func (b *bench) costsAfter(ctx context.Context, store string, pods int) (costs p
 			return costs, err
 		}
 	}
+
 	if slept := retry.Sleep(ctx, foldTime); !slept {
 		return costs, ctx.Err()
 	}

@@ -33,6 +33,7 @@ func (b *bench) measureRepair(ctx context.Context, p *planes, size string) error
 			return err
 		}
 		time.Sleep(time.Second) // wait for the disk write and its acknowledgement
+
 		before, err := p.fetchIntegrityStats(ctx)
 		if err != nil {
 			return err
@@ -44,6 +45,7 @@ func (b *bench) measureRepair(ctx context.Context, p *planes, size string) error
 		if copies == 0 {
 			return errors.New("the data plane does not have the entity in its memory")
 		}
+
 		// The integrity scan is limited to a fraction of one CPU, so it is slow with many entities.
 		if err := poll(ctx, 5*time.Minute, func() error {
 			now, err := p.fetchIntegrityStats(ctx)
@@ -56,6 +58,7 @@ func (b *bench) measureRepair(ctx context.Context, p *planes, size string) error
 		}
 		took, read = append(took, time.Since(began).Seconds()), append(read, float64(p.relay.Bytes()-bytes)/1e3)
 	}
+
 	method := fmt.Sprintf("a byte of a service's host is written to the process's memory; median of %d, from there to repaired", rounds)
 	b.table.add("one flipped entity, found and repaired", size, goal{10, 5}, median(took), "s", fmt.Sprintf("%d copies were changed", copies), method)
 	b.table.add("the same, on the wire", size, goal{64, 16}, median(read), "KB", "", "TCP payload both ways between both planes meanwhile, heartbeats included")
@@ -90,11 +93,13 @@ func overwriteMemory(pid int, text, with string) (copies int, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, maps.Close()) }()
+
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", pid), os.O_RDWR, 0)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, memory.Close()) }()
+
 	buffer := make([]byte, 1<<20)
 	overlap := len(text) - 1
 	for lines := bufio.NewScanner(maps); lines.Scan(); {
@@ -102,6 +107,7 @@ func overwriteMemory(pid int, text, with string) (copies int, err error) {
 		if len(fields) != 5 || !strings.HasPrefix(fields[1], "rw-p") {
 			continue // file-backed or not writable
 		}
+
 		from, to, _ := strings.Cut(fields[0], "-")
 		start, err := strconv.ParseInt(from, 16, 64)
 		if err != nil {
@@ -111,6 +117,7 @@ func overwriteMemory(pid int, text, with string) (copies int, err error) {
 		if err != nil {
 			return copies, err
 		}
+
 		for ; start+int64(overlap) < end; start += int64(len(buffer) - overlap) {
 			n, _ := memory.ReadAt(buffer[:min(int64(len(buffer)), end-start)], start)
 			for i := 0; ; {

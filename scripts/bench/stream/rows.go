@@ -50,6 +50,7 @@ func (b *bench) measureSingleChange(ctx context.Context, p *planes, size string)
 		time.Sleep(150 * time.Millisecond) // wait for the disk write and its acknowledgement
 		bytes, up = append(bytes, float64(p.relay.Bytes()-before)), append(up, float64(p.relay.Up.Load()-sent))
 	}
+
 	// Make enough changes for a p99. Do not poll while the node applies one, because that would take a
 	// core that the node needs.
 	for i := range 400 {
@@ -63,6 +64,7 @@ func (b *bench) measureSingleChange(ctx context.Context, p *planes, size string)
 		}
 		applied = append(applied, d)
 	}
+
 	b.table.add("bytes a node for a change of one route", size, goal{700, 400}, median(bytes), "B", formatNumber(median(up))+" of them from the node",
 		"TCP payload both ways between both planes, TLS and acks included; median of 60, so without heartbeats")
 	b.table.add("change in the node, p99", size, goal{1, 0.1}, toMilliseconds(quantile(applied, 0.99)), "ms", fmt.Sprintf("p50 %s", quantile(applied, 0.5)),
@@ -76,11 +78,13 @@ func (b *bench) measureLatency(ctx context.Context, p *planes, size string) erro
 	if err := b.measureTimeToServe(ctx, p, size); err != nil {
 		return err
 	}
+
 	f, err := b.startFleet(ctx, p)
 	if err != nil {
 		return err
 	}
 	defer f.stop()
+
 	fleets := []struct {
 		nodes  int
 		goal   goal
@@ -91,6 +95,7 @@ func (b *bench) measureLatency(ctx context.Context, p *planes, size string) erro
 		if _, err := f.sendCommand(command{Resize: &nodes, Timeout: 3 * time.Minute}); err != nil {
 			return err
 		}
+
 		var last []time.Duration
 		for range fl.rounds {
 			time.Sleep(30 * time.Millisecond) // let the system become idle before each change
@@ -104,6 +109,7 @@ func (b *bench) measureLatency(ctx context.Context, p *planes, size string) erro
 			}
 			last = append(last, max(0, time.Unix(0, a.Last).Sub(written)))
 		}
+
 		key := strconv.Itoa(nodes)
 		p99 := toMilliseconds(quantile(last, 0.99))
 		p50 := toMilliseconds(quantile(last, 0.5))
@@ -112,6 +118,7 @@ func (b *bench) measureLatency(ctx context.Context, p *planes, size string) erro
 			b.small = size
 			b.latencies[key] = p50
 		}
+
 		method := fmt.Sprintf("%d writes; played nodes on connections of their own", fl.rounds)
 		b.table.add("Admin answer to applied on the last of "+key+", p99", size, fl.goal, p99, "ms", details, method)
 		if b.small != size && b.latencies[key] > 0 {
@@ -170,6 +177,7 @@ func (b *bench) measureFleet(ctx context.Context, p *planes, size string) error 
 	}
 	defer f.stop()
 	n := b.o.nodes
+
 	// Restart the control plane so that earlier work does not inflate its heap.
 	if err := b.restartControlPlane(ctx, p); err != nil {
 		return err
@@ -179,6 +187,7 @@ func (b *bench) measureFleet(ctx context.Context, p *planes, size string) error 
 	if err != nil {
 		return err
 	}
+
 	began := time.Now()
 	if _, err := f.sendCommand(command{Resize: &n, Timeout: 5 * time.Minute}); err != nil {
 		return err
@@ -188,6 +197,7 @@ func (b *bench) measureFleet(ctx context.Context, p *planes, size string) error 
 	if err != nil {
 		return err
 	}
+
 	settle := 20 * time.Second
 	if b.o.full {
 		settle = 150 * time.Second
@@ -197,6 +207,7 @@ func (b *bench) measureFleet(ctx context.Context, p *planes, size string) error 
 	if err != nil {
 		return err
 	}
+
 	kib := func(u resourceUsage) float64 { return float64(u.resident-empty.resident) / float64(n) / 1024 }
 	b.table.add("control plane memory an idle node", fmt.Sprintf("%d nodes", n), goal{128, 96}, kib(idle), "KiB",
 		fmt.Sprintf("%s right after they joined, in %.1f s", formatNumber(kib(after)), joined.Seconds()),
@@ -204,6 +215,7 @@ func (b *bench) measureFleet(ctx context.Context, p *planes, size string) error 
 	b.table.add("control plane CPU for an idle fleet", fmt.Sprintf("%d nodes", n), goal{},
 		100*(idle.cpu-after.cpu).Seconds()/settle.Seconds(), "% of a core", "",
 		"heartbeats both ways every 5 s")
+
 	if err := b.measureDeliveries(ctx, p, f, n); err != nil {
 		return err
 	}
@@ -229,6 +241,7 @@ func (b *bench) measureDeliveries(ctx context.Context, p *planes, f *simulator, 
 		if err != nil {
 			return 0, 0, 0, err
 		}
+
 		began := time.Now()
 		for i := range changes {
 			revision, _, _, err := p.updateRoute(ctx, i)
@@ -241,6 +254,7 @@ func (b *bench) measureDeliveries(ctx context.Context, p *planes, f *simulator, 
 				}
 			}
 		}
+
 		time.Sleep(heartbeatWait) // heartbeats carry the PERSISTED acknowledgements
 		took = time.Since(began)
 		after, err := usageOf(p.control)
@@ -250,10 +264,12 @@ func (b *bench) measureDeliveries(ctx context.Context, p *planes, f *simulator, 
 		now, err := f.sendCommand(command{})
 		return after.cpu - before.cpu, took, now.Seen.Deliveries - seen.Seen.Deliveries, err
 	}
+
 	cpu, took, delivered, err := cost(n)
 	if err != nil {
 		return err
 	}
+
 	// Subtract the cost of the idle fleet and of the writes without a fleet.
 	idleStart, err := usageOf(p.control)
 	if err != nil {
@@ -265,6 +281,7 @@ func (b *bench) measureDeliveries(ctx context.Context, p *planes, f *simulator, 
 		return err
 	}
 	cpu -= idleEnd.cpu - idleStart.cpu
+
 	zero := 0
 	if _, err := f.sendCommand(command{Resize: &zero}); err != nil {
 		return err
@@ -274,6 +291,7 @@ func (b *bench) measureDeliveries(ctx context.Context, p *planes, f *simulator, 
 	if err != nil {
 		return err
 	}
+
 	if _, err := f.sendCommand(command{Resize: &n, Timeout: 5 * time.Minute}); err != nil {
 		return err
 	}
@@ -298,6 +316,7 @@ func (b *bench) measureReconnect(ctx context.Context, p *planes, f *simulator, n
 		return err
 	}
 	up := time.Since(began)
+
 	// The old connections closed with the process, so wait for n new Welcome messages.
 	var a response
 	for a.Seen.Welcomes < before.Seen.Welcomes+int64(n) {
@@ -309,11 +328,13 @@ func (b *bench) measureReconnect(ctx context.Context, p *planes, f *simulator, n
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+
 	took := time.Unix(0, a.Seen.LastWelcome).Sub(began)
 	used, err := usageOf(p.control)
 	if err != nil {
 		return err
 	}
+
 	chunks := a.Seen.Chunks - before.Seen.Chunks
 	what := strconv.FormatInt(chunks, 10) + " snapshot chunks sent"
 	b.table.add("all nodes come back after a restart", fmt.Sprintf("%d nodes", n), goal{12, 6}, took.Seconds(), "s",

@@ -62,6 +62,7 @@ func runSimulator(in io.Reader, out io.Writer) error {
 			f.Close()
 		}
 	}()
+
 	lines := json.NewDecoder(in)
 	for {
 		var o command
@@ -70,6 +71,7 @@ func runSimulator(in io.Reader, out io.Writer) error {
 		} else if err != nil {
 			return err
 		}
+
 		var a response
 		err := func() error {
 			ctx, cancel := context.WithTimeout(context.Background(), o.Timeout)

@@ -69,6 +69,7 @@ func (p *planes) footprint(ctx context.Context) (string, error) {
 		time.Sleep(time.Until(p.servingSince.Add(settleTime)))
 		return usageOf(p.data)
 	}
+
 	data, err := settled()
 	if err != nil {
 		return "", err
@@ -77,6 +78,7 @@ func (p *planes) footprint(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	if err := p.data.Stop(30 * time.Second); err != nil {
 		return "", err
 	}
@@ -87,6 +89,7 @@ func (p *planes) footprint(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	store, storeErr := directorySize(filepath.Join(p.dir, "cp"))
 	cache, cacheErr := directorySize(filepath.Join(p.dir, "dp", "cache"))
 	mb := func(bytes int64) float64 { return float64(bytes) / 1e6 }

@@ -169,6 +169,7 @@ func (w *Conn) readFrame() error {
 	if err != nil {
 		return err
 	}
+
 	switch f := f.(type) {
 	case *http2.DataFrame:
 		if cap(w.buf)-len(w.buf) < len(f.Data()) || len(w.buf) == 0 {

@@ -100,6 +100,7 @@ func (n *Node) session(ctx context.Context) (welcomed bool, retryAfter time.Dura
 		return false, 0, err
 	}
 	defer w.Close()
+
 	err = w.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: &configv1.Hello{
 		NodeId: n.id, BootId: n.boot, Hostname: "played", Version: "0.1.0", ProtocolMin: 1, ProtocolMax: 1,
 		Position: n.currentPosition(), Features: []string{"zstd"}, Source: "stream",
@@ -107,11 +108,13 @@ func (n *Node) session(ctx context.Context) (welcomed bool, retryAfter time.Dura
 	if err != nil {
 		return false, 0, err
 	}
+
 	n.setConn(w)
 	defer n.setConn(nil)
 	if ctx.Err() != nil {
 		return false, 0, ctx.Err()
 	}
+
 	m := &configv1.SyncResponse{}
 	for {
 		b, err := w.receive()
@@ -122,6 +125,7 @@ func (n *Node) session(ctx context.Context) (welcomed bool, retryAfter time.Dura
 			return welcomed, 0, fmt.Errorf("decode: %w", err)
 		}
 		f.received.Add(int64(len(b)))
+
 		if m.GetWelcome() != nil {
 			welcomed = true
 			f.welcomes.Add(1)

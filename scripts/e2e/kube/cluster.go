@@ -97,11 +97,13 @@ func (c *Cluster) start(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	etcd, peer := "http://"+process.FreeAddress(), "http://"+process.FreeAddress()
 	if _, err := c.run("etcd", "--data-dir", filepath.Join(c.dir, "etcd"), "--unsafe-no-fsync", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer); err != nil {
 		return err
 	}
+
 	c.apiServerArgs = []string{
 		"--etcd-servers", etcd, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port", port,
 		"--endpoint-reconciler-type=none", "--service-cluster-ip-range", serviceRange, "--kubelet-preferred-address-types=InternalIP",
@@ -114,6 +116,7 @@ func (c *Cluster) start(ctx context.Context, o Options) error {
 	if err := c.StartAPIServer(ctx); err != nil {
 		return err
 	}
+
 	if o.GatewayAPI != "" {
 		if err := c.InstallGatewayAPI(ctx, o.GatewayAPI); err != nil {
 			return err

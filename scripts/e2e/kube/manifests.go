@@ -131,6 +131,7 @@ func (c *Cluster) InstallCRDs(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
+
 	var installed []objectHeader
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -141,6 +142,7 @@ func (c *Cluster) InstallCRDs(ctx context.Context, dir string) error {
 			if !strings.Contains("\n"+document, "\nkind: CustomResourceDefinition") {
 				continue
 			}
+
 			var crd struct {
 				Spec struct {
 					Group string
@@ -154,6 +156,7 @@ func (c *Cluster) InstallCRDs(ctx context.Context, dir string) error {
 			installed = append(installed, objectHeader{APIVersion: crd.Spec.Group + "/" + crd.Status.StoredVersions[0], Kind: crd.Spec.Names.Kind})
 		}
 	}
+
 	if len(installed) == 0 {
 		return fmt.Errorf("no CustomResourceDefinitions in %s", dir)
 	}

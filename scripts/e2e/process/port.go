@@ -101,6 +101,7 @@ func portOwner(port string) string {
 	if err != nil {
 		return ""
 	}
+
 	inodes := map[string]bool{}
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		data, err := os.ReadFile(table)
@@ -117,6 +118,7 @@ func portOwner(port string) string {
 			}
 		}
 	}
+
 	links, _ := filepath.Glob("/proc/[0-9]*/fd/*")
 	for _, link := range links {
 		target, err := os.Readlink(link)

@@ -157,11 +157,13 @@ func (r *Relay) forward(client net.Conn) {
 	if Mode(r.mode.Load()) == Refuse {
 		return
 	}
+
 	server, err := net.Dial("tcp", target)
 	if err != nil {
 		return
 	}
 	defer func() { _ = server.Close() }()
+
 	p := &connPair{client: client, server: server}
 	r.mu.Lock()
 	p.mode = Mode(r.mode.Load())
@@ -176,6 +178,7 @@ func (r *Relay) forward(client net.Conn) {
 		delete(r.pairs, p)
 		r.mu.Unlock()
 	}()
+
 	var both sync.WaitGroup
 	both.Go(func() { r.pump(p, server, client, &r.Up, false) })
 	both.Go(func() { r.pump(p, client, server, &r.Down, true) })
@@ -204,6 +207,7 @@ func (r *Relay) pump(p *connPair, to, from net.Conn, count *atomic.Int64, down b
 			<-changed
 			continue
 		}
+
 		into := buf
 		if mode == Trickle && down {
 			into = buf[:1]
@@ -215,6 +219,7 @@ func (r *Relay) pump(p *connPair, to, from net.Conn, count *atomic.Int64, down b
 		if mode, _, _ := r.state(p); mode == Distant && down {
 			time.Sleep(time.Duration(r.distance.Load()))
 		}
+
 		for rest := into[:n]; len(rest) > 0; {
 			mode, changed, closed := r.state(p)
 			if closed {
@@ -224,6 +229,7 @@ func (r *Relay) pump(p *connPair, to, from net.Conn, count *atomic.Int64, down b
 				<-changed
 				continue
 			}
+
 			chunk := rest
 			if mode == Trickle && down {
 				chunk = rest[:1]

@@ -70,6 +70,7 @@ func (q *Request) NewExchange() (*pdk.Exchange, error) {
 	case q.Path == "" || q.Path[0] != '/' && q.Path != "*":
 		return nil, errors.New("path: must begin with /")
 	}
+
 	r.Method, r.Scheme, r.Host = q.Method, q.Scheme, q.HostHeader()
 	if r.Method == "" {
 		r.Method = "GET"
@@ -81,6 +82,7 @@ func (q *Request) NewExchange() (*pdk.Exchange, error) {
 		}
 	}
 	r.SNI = q.serverName(r.Host)
+
 	switch q.HTTP {
 	case "", "1.1":
 		r.Proto = 11
@@ -93,6 +95,7 @@ func (q *Request) NewExchange() (*pdk.Exchange, error) {
 	default:
 		return nil, fmt.Errorf("http: %q is not 1.0, 1.1, 2 or 3", q.HTTP)
 	}
+
 	var err error
 	if r.Peer, err = parseAddrOptionalPort("source", q.Source); err != nil {
 		return nil, err
@@ -100,6 +103,7 @@ func (q *Request) NewExchange() (*pdk.Exchange, error) {
 	if r.Local, err = parseAddrOptionalPort("destination", q.Destination); err != nil || r.Local.Port() != 0 {
 		return x, err
 	}
+
 	port := q.Port
 	if port == 0 {
 		if _, port = expression.SplitHost(r.Host); port == 0 {

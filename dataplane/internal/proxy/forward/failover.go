@@ -23,10 +23,12 @@ func (u *Call) Failover(x *pdk.Exchange, r respond.Responder, pluginHeaders *pdk
 		default:
 			a = pdk.Attempt{Fault: faultOf(e.Kind), Sent: e.Sent, Replayable: !e.BodyConsumed}
 		}
+
 		redirect := x.Failover.Next(x, a)
 		if redirect == nil {
 			return ResponseReady
 		}
+
 		u.Release()
 		if a.Fault == 0 {
 			x.Tries[len(x.Tries)-1].Err = "status"
@@ -39,6 +41,7 @@ func (u *Call) Failover(x *pdk.Exchange, r respond.Responder, pluginHeaders *pdk
 		x.Source = pdk.SourceNone
 		u.skip = balancer.Skip{}
 		u.lastError = nil
+
 		redirect(x)
 		if u.Node.Errors.ShedIfOverloaded(x) {
 			return ResponseReady
@@ -46,10 +49,12 @@ func (u *Call) Failover(x *pdk.Exchange, r respond.Responder, pluginHeaders *pdk
 		if u.call.ClientGone() {
 			return ClientLeft
 		}
+
 		result := u.Run(x, r)
 		if result != ResponseReady {
 			return result
 		}
 	}
+
 	return ResponseReady
 }

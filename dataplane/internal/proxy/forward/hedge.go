@@ -46,6 +46,7 @@ func (u *Call) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *trans
 	if u.call.Client != nil {
 		u.call.Client.Watch(transport.WatcherFunc(cancel))
 	}
+
 	var attempts []*hedgeAttempt
 	start := func() error {
 		attempt, err := u.newHedgeAttempt(clientCtx, x)
@@ -61,9 +62,11 @@ func (u *Call) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *trans
 		})
 		return nil
 	}
+
 	if err := start(); err != nil {
 		return nil, err
 	}
+
 	timer := time.NewTimer(policy.Hedge)
 	defer timer.Stop()
 	for done := 0; done < len(attempts); {
@@ -78,12 +81,14 @@ func (u *Call) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *trans
 			u.peer, u.held.peer, x.UpstreamSent, x.UpstreamFirst = attempt.peer, true, attempt.x.UpstreamSent, attempt.firstByte
 			u.hedgedHost = attempt.x.Upstream.HostHeader
 			u.call.ErrorPage = attempt.call.ErrorPage
+
 			if attempt.fault == nil {
 				u.readAhead(&attempt.x)
 				adoptHedgeResponse(x, attempt)
 				u.Node.cancelHedgeLosers(attempts, attempt, finished, len(attempts)-done)
 				return nil, nil
 			}
+
 			fault = attempt.fault
 			if clientCtx.Err() != nil {
 				fault.Kind = transport.ErrClient
@@ -95,6 +100,7 @@ func (u *Call) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *trans
 			}
 		}
 	}
+
 	return fault, nil
 }
 

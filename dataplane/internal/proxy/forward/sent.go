@@ -58,10 +58,12 @@ func (u *Call) describeConnection(x *pdk.Exchange, fault *transport.Error) strin
 	up.HostHeader = u.sentHost(x)
 	endpoint := u.endpointFor(x, &up, u.peer)
 	key := endpoint.Key()
+
 	alert := remoteAlert(fault)
 	closed := errors.Is(fault, io.EOF) || errors.Is(fault, syscall.ECONNRESET) || errors.Is(fault, syscall.EPIPE)
 	turnedAway := alert != "" || fault.Unconfirmed || fault.Kind == transport.ErrTLS && closed
 	record, notTLS := errors.AsType[tls.RecordHeaderError](fault)
+
 	switch {
 	case notTLS:
 		return fmt.Sprintf("the response begins with %+q, but %s", record.RecordHeader[:], u.DescribeProtocol(x))

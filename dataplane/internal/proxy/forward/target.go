@@ -30,17 +30,20 @@ func (u *Call) tryTarget(x *pdk.Exchange) (fault *transport.Error, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	u.peer = peer
 	if !u.hostFixed {
 		x.Upstream.HostHeader = hostHeader
 	}
 	endpoint := u.endpointFor(x, &x.Upstream, peer)
+
 	if x.Request.Body != nil && len(x.Tries) == 0 {
 		// Time spent reading the client's body counts toward neither upstream nor balancer latency.
 		picked := clock.Now()
 		fault = u.prepareBody(x, endpoint)
 		start = start.Add(clock.Now().Sub(picked))
 	}
+
 	x.UpstreamSent = clock.Now()
 	x.Tries = append(x.Tries, pdk.Try{Address: peer.Address, Host: peer.Host, Start: x.UpstreamSent, Latency: x.UpstreamSent.Sub(start)})
 	u.peer.Start()
@@ -53,6 +56,7 @@ func (u *Call) tryTarget(x *pdk.Exchange) (fault *transport.Error, err error) {
 		u.call.Context = u.Deadlines.beginTry()
 		fault = endpoint.RoundTrip(x, &u.call)
 	}
+
 	x.UpstreamFirst = clock.Now()
 	last := &x.Tries[len(x.Tries)-1]
 	last.Connect = u.call.DialTime
@@ -64,12 +68,14 @@ func (u *Call) tryTarget(x *pdk.Exchange) (fault *transport.Error, err error) {
 		last.Code = x.Response.Status
 		return nil, nil
 	}
+
 	markResourceShortage(fault)
 	u.Deadlines.reclassify(x, fault)
 	if u.Access.Interrupted() {
 		fault.Kind = transport.ErrClient
 		fault.Err = plan.ErrRevoked
 	}
+
 	last.Err = failedStepName(fault.Kind)
 	last.Code = statusForError(fault.Kind)
 	last.Reason = u.describeFault(x, fault)
@@ -105,10 +111,12 @@ func (u *Call) pickPeer(ctx context.Context, x *pdk.Exchange) (balancer.Peer, st
 		}
 		return peer, headers.Host(&x.Text, up.Scheme, peer.Host, peer.Port), nil
 	}
+
 	if u.Proxies != nil { // the proxy resolves the name, which this node may be unable to do
 		peer := balancer.Peer{Address: headers.Host(&x.Text, "", up.Host, up.Port), Host: up.Host, Port: up.Port}
 		return peer, headers.Host(&x.Text, up.Scheme, up.Host, up.Port), nil
 	}
+
 	span := -1
 	if x.Trace.On&pdk.TraceDNS != 0 {
 		span = startDNSSpan(x)
@@ -121,6 +129,7 @@ func (u *Call) pickPeer(ctx context.Context, x *pdk.Exchange) (balancer.Peer, st
 	if err != nil {
 		return peer, "", err
 	}
+
 	return peer, headers.Host(&x.Text, up.Scheme, up.Host, peer.Port), nil
 }
 
@@ -149,6 +158,7 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		address = headers.Host(&x.Text, "", peer.Host, peer.Port) // proxies allow servers by name
 		key = x.Text.Concat("via ", f.Plain, " ", f.Secure, " ", f.Authorization, " ", strconv.FormatBool(u.call.Upgrade), " ", address)
 	}
+
 	serverName := ""
 	var client *balancer.ClientCertificate
 	settings, schemeChanged := s.TLS, up.Scheme != s.Entity.Scheme()
@@ -169,6 +179,7 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 			key = x.Text.Concat(key, " ", overrides)
 		}
 	}
+
 	if schemeChanged {
 		key = x.Text.Concat(up.Scheme, " ", key)
 	}
@@ -176,6 +187,7 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 	if http2 && u.call.Upgrade { // the transport upgrades only HTTP/1.1 connections
 		http2, key = false, x.Text.Concat("upgrade ", key)
 	}
+
 	if e := s.Endpoints.Find(key); e != nil {
 		return e
 	}

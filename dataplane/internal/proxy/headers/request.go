@@ -104,6 +104,7 @@ func RemoveConnectionListed(h *pdk.Header) {
 func removeHopByHopHeaders(x *pdk.Exchange) (upgrade bool) {
 	h := &x.Request.Header
 	upgrade = x.Request.OpensTunnel()
+
 	fields := h.Fields()
 	found := false
 	for i := range fields {
@@ -119,6 +120,7 @@ func removeHopByHopHeaders(x *pdk.Exchange) (upgrade bool) {
 	if !found {
 		return upgrade
 	}
+
 	trailers := h.HasToken("TE", "trailers")
 	h.DelFunc(func(f *pdk.Field) bool {
 		switch len(f.Name) {
@@ -135,6 +137,7 @@ func removeHopByHopHeaders(x *pdk.Exchange) (upgrade bool) {
 		}
 		return false
 	})
+
 	if trailers {
 		h.Set("TE", "trailers")
 	}

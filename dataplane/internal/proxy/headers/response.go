@@ -55,6 +55,7 @@ func (w *Writer) AddGateway(x *pdk.Exchange, via string, onListener bool) {
 	h, enabled := &x.Response.Header, &w.o.Headers
 	proxied := len(x.Tries) > 0
 	generated := !proxied && x.Source != pdk.SourceUpstream
+
 	switch {
 	case generated && enabled.Via && h.Get("Via") == w.o.Product: // a plugin's response that already names the gateway in Via
 	case enabled.Server && (generated || !h.Has("Server")):
@@ -62,6 +63,7 @@ func (w *Writer) AddGateway(x *pdk.Exchange, via string, onListener bool) {
 	case generated && !enabled.Server:
 		h.Del("Server")
 	}
+
 	if proxied {
 		if enabled.UpstreamLatency {
 			h.Set("X-Kong-Upstream-Latency", x.Text.Int(millis(x.UpstreamFirst.Sub(x.UpstreamSent))))
@@ -69,6 +71,7 @@ func (w *Writer) AddGateway(x *pdk.Exchange, via string, onListener bool) {
 		if enabled.ProxyLatency {
 			h.Set("X-Kong-Proxy-Latency", x.Text.Int(millis(x.UpstreamSent.Sub(x.Start))))
 		}
+
 		if enabled.Via {
 			own := w.via
 			if strings.HasPrefix(x.Upstream.Scheme, "grpc") {
@@ -93,6 +96,7 @@ func (w *Writer) AddGateway(x *pdk.Exchange, via string, onListener bool) {
 			setVia(x, via, w.viaHTTP2) // regardless of the client's protocol, as in Kong
 		}
 	}
+
 	if w.o.AltSvc != "" && x.Request.Proto < 30 && x.Request.Scheme == "https" && !h.Has("Alt-Svc") && !onListener {
 		h.Set("Alt-Svc", w.o.AltSvc)
 	}
@@ -195,6 +199,7 @@ func sanitizeUpstreamHeaders(x *pdk.Exchange) {
 		}
 		hasAccel = hasAccel || isAccelHeader(name)
 	}
+
 	if repeated {
 		removeRepeatedSingletons(h)
 	}
@@ -204,6 +209,7 @@ func sanitizeUpstreamHeaders(x *pdk.Exchange) {
 		}
 		h.DelFunc(func(f *pdk.Field) bool { return isAccelHeader(f.Name) })
 	}
+
 	if x.Response.Status == 101 {
 		return
 	}
@@ -213,6 +219,7 @@ func sanitizeUpstreamHeaders(x *pdk.Exchange) {
 		}
 		return
 	}
+
 	for _, list := range h.Values(nil, "Connection") {
 		for token := range strings.SplitSeq(list, ",") {
 			if token = strings.TrimSpace(token); token != "" &&
@@ -221,6 +228,7 @@ func sanitizeUpstreamHeaders(x *pdk.Exchange) {
 			}
 		}
 	}
+
 	// The Trailer header is kept only for clients that accept trailers. The trailers themselves are
 	// sent either way.
 	acceptsTrailers := x.Request.Proto >= 20 || x.Request.Header.HasToken("TE", "trailers")

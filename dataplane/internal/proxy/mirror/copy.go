@@ -45,6 +45,7 @@ func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Servic
 	q, up := &x.Request, &x.Upstream
 	c := &requestCopy{pool: m, plan: from.Plan, services: services, route: x.Route, client: q.Client}
 	c.users.Store(1)
+
 	size := len(services)*background.RequestMemory + len(up.Path) + len(up.RawQuery)
 	for _, f := range q.Header.Fields() {
 		size += len(f.Name) + len(f.Value)
@@ -56,6 +57,7 @@ func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Servic
 	if !c.reserve(size) {
 		return
 	}
+
 	c.consumer, c.workspace, c.proto, c.base = x.Consumer, x.Workspace, q.Proto, "/"
 	if s := from.Route.Service; s != nil {
 		c.base = s.Base
@@ -64,15 +66,18 @@ func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Servic
 	c.path, c.query = strings.Clone(up.Path), strings.Clone(up.RawQuery)
 	cloneFields(&c.header, &q.Header)
 	c.header.Set(relay.HopsHeader, from.Hops.ForMirror(from.Route))
+
 	body := q.Buffered
 	if s := from.Secrets; s.HiddenFromMirrors() {
 		s.RedactRequest(&c.header, &c.path, &c.query)
 		body = s.RedactBody(body)
 	}
+
 	if body != nil || q.Body == nil {
 		c.addBody(body, true, &q.Trailer)
 		return
 	}
+
 	tee := &teeBody{source: q.Body, length: q.ContentLength, trailer: &q.Trailer, copy: c}
 	q.Body = tee
 	x.OnRelease(tee)

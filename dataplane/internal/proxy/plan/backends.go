@@ -112,6 +112,7 @@ func (n *buildState) compileRules(
 	if rules.Filters, err = rules.Filters.With(e.Filters); err != nil {
 		return nil, &failure{field: "filters", message: err.Error()}
 	}
+
 	for _, m := range mirrors {
 		s, _ := p.services.Get(entity.RefID(m.Service))
 		if s != nil && (s.blocked || !s.Entity.Enabled) {
@@ -119,12 +120,14 @@ func (n *buildState) compileRules(
 		}
 		rules.Mirrors = append(rules.Mirrors, Mirror{m, s})
 	}
+
 	switch {
 	case len(backends) == 0:
 		return n.routeToService(p, traffic, e, s, entity.RefID(e.Service)).withRules(rules), nil
 	case e.Service != nil:
 		return nil, &failure{field: "service", message: "a route cannot have both a service and backends"}
 	}
+
 	backends = slices.DeleteFunc(backends, func(b *entity.RouteBackend) bool { return b.Weight <= 0 })
 	if len(backends) == 0 {
 		backends = append(backends, &entity.RouteBackend{Weight: 1}) // all requests fail
@@ -132,6 +135,7 @@ func (n *buildState) compileRules(
 	slices.SortFunc(backends, func(a, b *entity.RouteBackend) int {
 		return cmp.Or(cmp.Compare(b.Weight, a.Weight), strings.Compare(a.ID, b.ID))
 	})
+
 	split, total := make([]Backend, len(backends)), uint64(0)
 	for i, b := range backends {
 		r, why := n.compileBackend(p, traffic, e, b, rules)
@@ -141,6 +145,7 @@ func (n *buildState) compileRules(
 		total += uint64(b.Weight)
 		split[i] = Backend{b, r, total}
 	}
+
 	r := newRoute(n.b.options.Flavor, e, nil)
 	r.Workspace, r.Chain = p.workspaceOf("routes", e.ID), &Chain{Rules: &Rules{Backends: split}}
 	return r, nil

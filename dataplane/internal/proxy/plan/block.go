@@ -187,6 +187,7 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 	old := n.old.routing[traffic].route(id).forService(service)
 	continues := old != nil && (was == nil || !was.allRequests) && old.Workspace == r.Workspace &&
 		SameTraffic(old.Entity, r.Entity) && keepsEnforcingPlugins(old.Chain, r.Chain)
+
 	var blocked blockedRoute
 	chain := r.Chain
 	for _, s := range missing {
@@ -198,11 +199,13 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 			chain = chain.omitting(step)
 			continue
 		}
+
 		step.name = blockerPlugin
 		if b := step.Base; b != nil && !r.Chain.overrides(b.Entity) && (!continues || p.required[b.Entity.ID]) {
 			blocked.allRequests, blocked.missingKeys = true, append(blocked.missingKeys, b.Entity.ID)
 			chain = chain.withStep(0, Step{Base: b, name: blockerPlugin})
 		}
+
 		keys := step.consumerConfigs()
 		if len(keys) > 0 && (!continues || was != nil || slices.ContainsFunc(keys, func(key string) bool { return p.required[key] })) {
 			blocked.missingKeys = append(blocked.missingKeys, keys...)
@@ -213,6 +216,7 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 			chain = chain.withStep(len(chain.Steps), step)
 		}
 	}
+
 	if len(blocked.missingKeys) > 0 {
 		n.setBlocked(traffic, r, &blocked)
 	}

@@ -133,6 +133,7 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 	n.holds = n.from.holds.edit()
 	u.Changes = n.configureVaults(n.changesToBuild(u, rebuilt))
 	n.bodies = u.Changes
+
 	// The lineage (the random id of the configuration store) is the cookie signing key, because all
 	// nodes of a cluster know it and clients do not.
 	b.options.Balancer.SignCookies(u.To.Lineage)
@@ -140,10 +141,12 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 		n.restoreVaults()
 		return nil, err
 	}
+
 	p := n.build(u) //nolint:contextcheck // filters live longer than the build
 	if u.BeforeSwap != nil {
 		u.BeforeSwap()
 	}
+
 	if b.options.Lua != nil {
 		kit.Publish(b.options.Lua, p, n.changedEntities(p)) //nolint:contextcheck // Lua code has limits of its own
 	}
@@ -151,6 +154,7 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 	if n.portsChanged {
 		b.options.Sockets.AcceptOnPorts()
 	}
+
 	n.releaseUnused(p)
 	n.retainUsedSecrets(p)
 	b.reportHeldBack(old, p)
@@ -262,6 +266,7 @@ func (n *buildState) releaseUnused(p *Plan) {
 	if r := n.old.routing[requests].cache; r != nil && r != p.routing[requests].cache {
 		r.table.Store(nil) // a long-lived request can keep the old plan alive for days
 	}
+
 	kept := func(i *Instance) bool {
 		now, ok := p.instances.Get(i.Entity.ID)
 		return ok && now.env == i.env
@@ -281,6 +286,7 @@ func (n *buildState) releaseUnused(p *Plan) {
 		}
 	}
 	n.dropFilters(p)
+
 	if !n.full && n.changes["upstreams"] == nil && n.changes["targets"] == nil && n.changes["target_marks"] == nil && n.changes["certificates"] == nil {
 		return
 	}

@@ -86,6 +86,7 @@ func (n *buildState) buildCertificates(p *Plan) {
 	if n.changes["snis"] == nil && n.changes["certificates"] == nil {
 		return
 	}
+
 	edit := n.from.keyPairs.Edit()
 	for _, c := range n.changes["certificates"] {
 		edit.Delete(c.id)
@@ -96,6 +97,7 @@ func (n *buildState) buildCertificates(p *Plan) {
 		}
 	}
 	p.keyPairs = edit.Done()
+
 	p.serverNames = map[string]string{}
 	for id, e := range p.tables["snis"].byID.All {
 		sni := e.value.(*entity.SNI)

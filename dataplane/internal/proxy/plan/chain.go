@@ -285,12 +285,14 @@ func (s *scopeIndex) step(route, service string) (Step, bool) {
 			break
 		}
 	}
+
 	if s.logOnly && !st.Base.IsLogOnly() {
 		st.Base = nil
 	}
 	if wide {
 		st.wide, st.wideGroups = s.consumers, s.groups
 	}
+
 	for _, pair := range [][2]string{{route, service}, {route, ""}, {"", service}} {
 		if pair == ([2]string{}) {
 			continue
@@ -305,6 +307,7 @@ func (s *scopeIndex) step(route, service string) (Step, bool) {
 			}
 		}
 	}
+
 	return st, st.Base != nil || st.dependsOnConsumer()
 }
 

@@ -44,12 +44,14 @@ func (n *buildState) buildCertificateRequests(p *Plan) {
 	} else if len(p.certificatePlugins) == 0 || n.changes["routes"] == nil && n.changes["route_backends"] == nil && n.changes["ca_certificates"] == nil {
 		return
 	}
+
 	ids := map[string][]string{}
 	for _, i := range p.certificatePlugins {
 		for _, name := range serverNamesOf(p, i.Entity) {
 			ids[name] = append(ids[name], i.Phases.ClientCertificate.CAs...)
 		}
 	}
+
 	p.certificateRequests = make(map[string]*x509.CertPool, len(ids))
 	pools := map[string]*x509.CertPool{} // names with the same CAs share a pool
 	for name, own := range ids {

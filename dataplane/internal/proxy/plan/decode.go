@@ -39,6 +39,7 @@ func (n *buildState) decode(ctx context.Context, changes []config.Change) error 
 			n.changes[kind] = make([]change, 0, count)
 		}
 	}
+
 	results := make([]decodedChange, min(len(changes), decodeWindow))
 	for window := range slices.Chunk(changes, decodeWindow) {
 		clear(results)
@@ -53,6 +54,7 @@ func (n *buildState) decode(ctx context.Context, changes []config.Change) error 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	if !n.full { // a full update has no duplicate ids
 		for kind, list := range n.changes {
 			n.changes[kind] = lastChangePerID(list)
@@ -106,6 +108,7 @@ func (n *buildState) addChange(c *config.Change, d *decodedChange) {
 		}
 		return
 	}
+
 	if d.err != nil {
 		*d = n.holdUndecodable(c, d.err)
 	}
@@ -126,6 +129,7 @@ func (n *buildState) addChange(c *config.Change, d *decodedChange) {
 			d.value = nil
 		}
 	}
+
 	n.changes[c.Kind] = append(n.changes[c.Kind], change{c.ID, d.row})
 	if d.space != "" && d.value != nil {
 		n.setWorkspace(c.Kind, c.ID, d.space)

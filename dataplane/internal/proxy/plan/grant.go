@@ -73,9 +73,11 @@ func (g *Grant) Check(p *Plan) error {
 		}
 		g.consumer = current
 	}
+
 	if g.credential == nil {
 		return nil
 	}
+
 	versions := g.versionsIn(p, g.kind, g.credential)
 	for _, current := range versions {
 		sameOwner := current == g.credential || ownerOf(current) == g.owner
@@ -84,6 +86,7 @@ func (g *Grant) Check(p *Plan) error {
 			return nil
 		}
 	}
+
 	switch {
 	case len(versions) > 0:
 		return fmt.Errorf("%w: the credential was changed", ErrRevoked)

@@ -70,6 +70,7 @@ func (g *group) update(s *tableSchema, removed []string, added []change) *group 
 		for _, c := range added {
 			edit.Set(c.id, c.value)
 		}
+
 		byID := edit.Done()
 		switch {
 		case byID.Len() >= largeGroupSize/2:
@@ -79,12 +80,14 @@ func (g *group) update(s *tableSchema, removed []string, added []change) *group 
 		}
 		return &group{list: sortedEntities(byID)}
 	}
+
 	members := slices.Grow(added, len(g.all()))
 	for _, v := range g.all() {
 		if id := s.id.text(v); !slices.Contains(removed, id) {
 			members = append(members, change{id, row{value: v}})
 		}
 	}
+
 	switch {
 	case len(members) == 0:
 		return nil

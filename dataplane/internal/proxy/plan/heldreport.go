@@ -80,12 +80,14 @@ func (p *Plan) HeldBack() (list []config.Held, unready *config.Held) {
 			list = append(list, e)
 		}
 	}
+
 	suspectRoutes := 0
 	for h := range p.holds.all {
 		key := h.Kind + "/" + h.ID
 		if unbuilt, ok := p.holds.unbuilt.Get(key); ok && unbuilt != h {
 			continue
 		}
+
 		e := h.Held
 		m := h.missing
 		global := m != nil && m.required && (m.space == "" || m.everywhere) && scopeOf(m.entity) == scope{}
@@ -100,6 +102,7 @@ func (p *Plan) HeldBack() (list []config.Held, unready *config.Held) {
 		}
 		list = append(list, e)
 	}
+
 	slices.SortFunc(list, func(a, b config.Held) int {
 		return cmp.Or(cmp.Compare(b.Revision, a.Revision), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID))
 	})
@@ -152,6 +155,7 @@ func (b *Builder) Retry(ctx context.Context) error {
 			repaired[key] = h
 		}
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if p = b.Current(); p.hasClosedPorts {
@@ -159,6 +163,7 @@ func (b *Builder) Retry(ctx context.Context) error {
 			return err
 		}
 	}
+
 	var changes []config.Change
 	for key, h := range repaired {
 		if now, _ := b.Current().holds.unbuilt.Get(key); now == h {

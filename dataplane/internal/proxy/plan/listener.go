@@ -120,6 +120,7 @@ func (l *Listener) loadClientAuth(p *Plan, old *Listener) *failure {
 	default:
 		return &failure{field: "verify_client", message: "this node does not support " + e.VerifyClient}
 	}
+
 	var cas []string
 	for _, id := range e.CACertificates {
 		ca := getEntity[entity.CACertificate](p, "ca_certificates", id)
@@ -128,11 +129,13 @@ func (l *Listener) loadClientAuth(p *Plan, old *Listener) *failure {
 		}
 		cas = append(cas, ca.Cert)
 	}
+
 	sum := sha256.Sum256([]byte(e.ID + " " + e.VerifyClient + " " + strings.Join(cas, " ")))
 	if l.Policy = string(sum[:]); old != nil && old.Policy == l.Policy && !old.Blocked {
 		l.ClientAuth = old.ClientAuth
 		return nil
 	}
+
 	// The pool is never nil, which crypto/tls would take for the system CAs.
 	auth.CAs = x509.NewCertPool()
 	for i, text := range cas {

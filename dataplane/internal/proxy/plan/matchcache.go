@@ -66,6 +66,7 @@ func (r *matchCache) match(routes *routeTable, q *router.Request, m *router.Matc
 		}
 		return routes.search(q, m)
 	}
+
 	path, host := routes.router.SignificantPrefix(q.Path), ""
 	if routes.router.HasHosts() {
 		host = q.Host
@@ -73,6 +74,7 @@ func (r *matchCache) match(routes *routeTable, q *router.Request, m *router.Matc
 	if len(host)+len(path) > maxKeySize {
 		return routes.search(q, m)
 	}
+
 	hash := maphash.String(cacheSeed, path)
 	if host != "" {
 		hash ^= bits.RotateLeft64(maphash.String(cacheSeed, host), 1)
@@ -81,6 +83,7 @@ func (r *matchCache) match(routes *routeTable, q *router.Request, m *router.Matc
 		m.LoadCached(&k.match, q.Path)
 		return &k.route, true
 	}
+
 	found, ok := routes.search(q, m)
 	if ok && p.shouldCache(hash) {
 		if match, ok := routes.router.CacheMatch(q, m); ok {

@@ -35,6 +35,7 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 	}
 	routing := &p.routing[traffic]
 	search := routing.router.NewNearestSearch(q, o.Matched)
+
 	deadline, checked := time.Now().Add(nearestTimeLimit), 0
 	complete = true
 	more := func() bool {
@@ -50,6 +51,7 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 		obstacle := &router.Mismatch{Condition: "listener", Message: "the route has no listeners, so it is served only on proxy_listen or stream_listen"}
 		search.AddTable(routing.router, more, func(e *entity.Route) (bool, *router.Mismatch) { return visible(e), obstacle })
 	}
+
 	for name, t := range routing.byListener.All {
 		if t == own {
 			continue
@@ -61,6 +63,7 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 			return true, &router.Mismatch{Condition: "listener", Message: "the route is served only on the listeners " + strings.Join(e.Listeners, ", ")}
 		})
 	}
+
 	for _, s := range p.services.All {
 		if s.Entity.Enabled {
 			continue
@@ -72,6 +75,7 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 			}
 		}
 	}
+
 	for h := range p.holds.all {
 		if h.Kind != "routes" || h.Outcome == config.Blocking || o.Workspace != nil && h.Workspace != *o.Workspace {
 			continue // a blocking route matches, and responds with 503
@@ -80,6 +84,7 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 			search.AddRoute(e, &router.Mismatch{Condition: "held_back", Message: "this node holds back the route's current version: " + h.Message})
 		}
 	}
+
 	return search.End(), complete
 }
 

@@ -19,6 +19,7 @@ func (n *buildState) buildPlugins(p *Plan) {
 	if len(changes) == 0 {
 		return
 	}
+
 	p.updateGlobalConfigs(changes)
 	edit := n.from.instances.Edit()
 	for _, c := range changes {
@@ -34,6 +35,7 @@ func (n *buildState) buildPlugins(p *Plan) {
 		}
 	}
 	p.instances = edit.Done()
+
 	p.scopes, p.chains = [numTrafficKinds][]*scopeIndex{}, nil
 	for _, s := range p.spaces {
 		s.scopes = [numTrafficKinds][]*scopeIndex{}
@@ -41,6 +43,7 @@ func (n *buildState) buildPlugins(p *Plan) {
 	for traffic := range numTrafficKinds {
 		p.indexScopes(traffic)
 	}
+
 	p.Global = resolveChain(p.scopes[requests], "", "").withoutLateVisits()
 	p.GlobalStreams = resolveChain(p.scopes[streams], "", "").withoutLateVisits()
 	p.Handshakes, p.Rewrites = nil, nil

@@ -86,6 +86,7 @@ func (n *buildState) buildPorts(p *Plan) {
 	if !n.full && !changed && !(p.hasClosedPorts && len(n.bodies) == 0) {
 		return
 	}
+
 	p.ports = map[uint16]*Port{}
 	var numbers []uint16
 	udp := map[uint16]bool{}
@@ -95,6 +96,7 @@ func (n *buildState) buildPorts(p *Plan) {
 			n.holdListener(p, e, config.Omitted, &failure{field: "protocol", message: "this node does not support " + e.Protocol})
 			continue
 		}
+
 		number := uint16(e.Port)
 		if p.ports[number] == nil {
 			p.ports[number] = &Port{TLS: usesTLS(e), ProxyProtocol: e.ProxyProtocol, oldest: e.Name, listeners: map[string]*Listener{}}
@@ -106,6 +108,7 @@ func (n *buildState) buildPorts(p *Plan) {
 		}
 		n.addListener(p, p.ports[number], e)
 	}
+
 	if n.b.options.Sockets == nil {
 		return
 	}

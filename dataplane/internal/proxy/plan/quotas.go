@@ -47,6 +47,7 @@ func (p *Plan) Quotas(ctx context.Context, q QuotaQuery) (out []LimiterQuotas, e
 	if x.Consumer == nil {
 		return nil, fmt.Errorf("this node has no consumer %s", q.Consumer)
 	}
+
 	x.ConsumerGroups = p.ConsumerGroups(q.Consumer)
 	configs := p.limitersOf(q, x.ConsumerGroups)
 	early := p.configsBeforeLogin(configs)
@@ -55,6 +56,7 @@ func (p *Plan) Quotas(ctx context.Context, q QuotaQuery) (out []LimiterQuotas, e
 		runsAnyway := early[lower] && isPerConsumer(higher)
 		return higher.Plugin == lower.Plugin && (!higher.IsLogOnly() || lower.IsLogOnly()) && !runsAnyway
 	}
+
 	var running []*Instance
 	for n, i := range configs {
 		if err := ctx.Err(); err != nil {
@@ -64,6 +66,7 @@ func (p *Plan) Quotas(ctx context.Context, q QuotaQuery) (out []LimiterQuotas, e
 		if neverRuns {
 			continue
 		}
+
 		running = append(running, i)
 		l := LimiterQuotas{Plugin: i.Entity.ID}
 		for _, lower := range configs[n+1:] {
@@ -73,6 +76,7 @@ func (p *Plan) Quotas(ctx context.Context, q QuotaQuery) (out []LimiterQuotas, e
 		}
 		out = append(out, l)
 	}
+
 	var reads errgroup.Group // so that the timeouts of stores that hang do not add up
 	reads.SetLimit(maxQuotaReads)
 	for n, i := range running {

@@ -35,6 +35,7 @@ func isRoute(c change, traffic trafficKind) bool {
 // buildRouting updates the affected routes for one kind of traffic.
 func (n *buildState) buildRouting(p *Plan, traffic trafficKind, affected []change) {
 	edit := n.from.routing[traffic].edit(n.b.options.Flavor, len(affected))
+
 	type serving struct {
 		route   *entity.Route
 		service *Service
@@ -49,6 +50,7 @@ func (n *buildState) buildRouting(p *Plan, traffic trafficKind, affected []chang
 			edit.replace(c.id, nil)
 			continue
 		}
+
 		s := n.serviceOf(p, e, e.Service)
 		if s != nil && !s.Entity.Enabled {
 			edit.replace(c.id, nil)
@@ -57,10 +59,12 @@ func (n *buildState) buildRouting(p *Plan, traffic trafficKind, affected []chang
 		edit.replace(c.id, e)
 		kept = append(kept, serving{e, s})
 	}
+
 	if n.b.draft && edit.combinations() > maxDraftCombinations {
 		n.draftTooLarge = true
 		return
 	}
+
 	var errs []router.Error
 	built := make([]*Route, len(kept))
 	runParts(len(kept) >= minChangesForParallelBuild, func() {
@@ -77,6 +81,7 @@ func (n *buildState) buildRouting(p *Plan, traffic trafficKind, affected []chang
 		n.buildRouting(p, traffic, affected) // retry without the failed routes
 		return
 	}
+
 	p.routing[traffic] = edit.apply(traffic, built)
 }
 
@@ -124,6 +129,7 @@ func (n *buildState) affectedRoutes(p *Plan, services map[string]struct{}) []cha
 	if n.full {
 		return n.changes["routes"] // a full update lists every route
 	}
+
 	ids := map[string]struct{}{}
 	for _, c := range n.changes["routes"] {
 		ids[c.id] = struct{}{}
@@ -134,6 +140,7 @@ func (n *buildState) affectedRoutes(p *Plan, services map[string]struct{}) []cha
 		}
 	}
 	n.addAffectedByRules(p, services, ids)
+
 	if spaces := n.addAffectedByPlugins(p, ids); len(spaces) > 0 {
 		p.tables["routes"].byID.All(func(id string, _ row) bool {
 			if _, ok := spaces[p.workspaceOf("routes", id)]; ok {
@@ -142,6 +149,7 @@ func (n *buildState) affectedRoutes(p *Plan, services map[string]struct{}) []cha
 			return true
 		})
 	}
+
 	affected := make([]change, 0, len(ids))
 	for id := range ids {
 		c := change{id: id}
@@ -169,6 +177,7 @@ func (n *buildState) addAffectedByPlugins(p *Plan, ids map[string]struct{}) (spa
 			spaces[space] = struct{}{}
 		}
 	}
+
 	for _, c := range n.changes["plugins"] {
 		if e, _ := c.value.(*entity.Plugin); e != nil {
 			reach(e, p.workspaceOf("plugins", c.id))
@@ -177,6 +186,7 @@ func (n *buildState) addAffectedByPlugins(p *Plan, ids map[string]struct{}) (spa
 			reach(old, n.from.workspaceOf("plugins", c.id))
 		}
 	}
+
 	for _, m := range n.holds.missingChanged {
 		reach(m.entity, m.space)
 		if m.everywhere {
@@ -185,6 +195,7 @@ func (n *buildState) addAffectedByPlugins(p *Plan, ids map[string]struct{}) (spa
 			}
 		}
 	}
+
 	for _, c := range n.changes["filter_chains"] {
 		if e, _ := c.value.(*entity.FilterChain); e != nil {
 			reach(&entity.Plugin{Route: e.Route, Service: e.Service}, "")
@@ -193,5 +204,6 @@ func (n *buildState) addAffectedByPlugins(p *Plan, ids map[string]struct{}) (spa
 			reach(&entity.Plugin{Route: old.Route, Service: old.Service}, "")
 		}
 	}
+
 	return spaces
 }

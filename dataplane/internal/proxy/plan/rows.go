@@ -57,6 +57,7 @@ func (r *rows) withChanges(id column, changes []change) rows {
 			others.Set(c.id, c.row)
 		}
 	}
+
 	if r.indexed.Len() == 0 {
 		indexed := cow.MakeIndex(id.field, len(changes), func(i int) (any, uint32) {
 			if !isIndexed[i] {
@@ -66,6 +67,7 @@ func (r *rows) withChanges(id column, changes []change) rows {
 		})
 		return rows{indexed, others.Done()}
 	}
+
 	indexed := r.indexed.Edit(id.field)
 	for i, c := range changes {
 		if isIndexed[i] {

@@ -104,6 +104,7 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 	if err != nil {
 		return c.Body, nil // decode reports the error
 	}
+
 	s := &entityWithReferences{change: *c}
 	failed := map[string]error{}
 	def.Schema.ReplaceReferences(o, func(reference string) string {
@@ -122,6 +123,7 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 	if len(s.references) == 0 {
 		return c.Body, nil
 	}
+
 	if len(failed) > 0 {
 		removeUnusedSecrets(def.Schema, o)
 		for _, reference := range usedReferences(def.Schema, c.Body) {
@@ -130,6 +132,7 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 			}
 		}
 	}
+
 	body, err := schema.EncodeJSON(o)
 	if err != nil {
 		return c.Body, nil
@@ -162,6 +165,7 @@ func (n *buildState) configureVaults(changes []config.Change) []config.Change {
 	if n.b.options.Secrets == nil {
 		return changes
 	}
+
 	touched := n.full
 	for i := range changes {
 		touched = touched || changes[i].Kind == entity.Vaults.Kind()
@@ -169,6 +173,7 @@ func (n *buildState) configureVaults(changes []config.Change) []config.Change {
 	if !touched {
 		return changes
 	}
+
 	vaults := vaultsOf(n.from)
 	inUpdate := map[string]bool{}
 	for i := range changes {
@@ -179,6 +184,7 @@ func (n *buildState) configureVaults(changes []config.Change) []config.Change {
 		if c.Kind != entity.Vaults.Kind() {
 			continue
 		}
+
 		for prefix, v := range vaults {
 			if v.ID == c.ID {
 				delete(vaults, prefix)
@@ -188,10 +194,12 @@ func (n *buildState) configureVaults(changes []config.Change) []config.Change {
 			vaults[v.Prefix] = v
 		}
 	}
+
 	changed := n.b.options.Secrets.Configure(vaults)
 	if n.full || len(changed) == 0 {
 		return changes
 	}
+
 	moved := n.from.entitiesUsingSecrets(func(text string) bool {
 		r, err := schema.ParseReference(text)
 		return err == nil && changed[r.Vault]

@@ -25,6 +25,7 @@ func (n *buildState) buildServices(p *Plan) map[string]struct{} {
 	if len(ids) == 0 {
 		return ids
 	}
+
 	edit := n.from.services.Edit()
 	for id := range ids {
 		e := getEntity[entity.Service](p, "services", id)
@@ -32,6 +33,7 @@ func (n *buildState) buildServices(p *Plan) map[string]struct{} {
 			edit.Delete(id)
 			continue
 		}
+
 		s := &Service{Entity: e, Base: e.Path, Usage: new(fairshare.Usage)}
 		if old, ok := n.old.services.Get(id); ok {
 			s.Usage = old.Usage
@@ -39,6 +41,7 @@ func (n *buildState) buildServices(p *Plan) map[string]struct{} {
 		if s.Base == "" {
 			s.Base = "/"
 		}
+
 		var err error
 		n.holds.unbuilt.Delete("services/" + id)
 		if s.TLS, err = n.b.upstreamTLS(p, e); err != nil && !n.b.draft {
@@ -47,6 +50,7 @@ func (n *buildState) buildServices(p *Plan) map[string]struct{} {
 		}
 		edit.Set(id, s)
 	}
+
 	p.services = edit.Done()
 	return ids
 }
@@ -57,6 +61,7 @@ func (n *buildState) affectedUpstreams(p *Plan) map[string]struct{} {
 	for _, c := range n.changes["upstreams"] {
 		ids[c.id] = struct{}{}
 	}
+
 	for _, c := range n.changes["targets"] {
 		if t, ok := c.value.(*entity.Target); ok && t != nil {
 			ids[entity.RefID(t.Upstream)] = struct{}{}
@@ -65,6 +70,7 @@ func (n *buildState) affectedUpstreams(p *Plan) map[string]struct{} {
 			ids[entity.RefID(old.Upstream)] = struct{}{}
 		}
 	}
+
 	// Deleting a manual health mark has no effect, because the mark has already been applied to its
 	// target.
 	for _, c := range n.changes["target_marks"] {
@@ -74,6 +80,7 @@ func (n *buildState) affectedUpstreams(p *Plan) map[string]struct{} {
 			}
 		}
 	}
+
 	if n.changes["certificates"] != nil {
 		p.tables["upstreams"].byID.All(func(id string, e row) bool {
 			if e.value.(*entity.Upstream).ClientCertificate != nil {
@@ -91,6 +98,7 @@ func (n *buildState) buildUpstreams(p *Plan) {
 	if len(ids) == 0 {
 		return
 	}
+
 	edits := map[string]*cow.Edit[*balancer.Upstream]{}
 	edit := func(space string) *cow.Edit[*balancer.Upstream] {
 		if edits[space] == nil {
@@ -98,11 +106,13 @@ func (n *buildState) buildUpstreams(p *Plan) {
 		}
 		return edits[space]
 	}
+
 	for id := range ids {
 		if old := getEntity[entity.Upstream](n.from, "upstreams", id); old != nil {
 			edit(n.from.workspaceOf("upstreams", id)).Delete(old.Name)
 		}
 	}
+
 	for id := range ids {
 		if e := getEntity[entity.Upstream](p, "upstreams", id); e != nil {
 			targets := entitiesReferringTo[entity.Target](p, "targets", "upstream", id)
@@ -119,6 +129,7 @@ func (n *buildState) buildUpstreams(p *Plan) {
 			edit(p.workspaceOf("upstreams", id)).Set(e.Name, view)
 		}
 	}
+
 	for space, edit := range edits {
 		if space == "" {
 			p.upstreams = edit.Done()

@@ -21,6 +21,7 @@ func (p *Plan) Select(def *entity.Def, workspace, field, value string) (entities
 	if !def.Schema.Workspaceable {
 		workspace = ""
 	}
+
 	named := func(c column) bool { return c.name == field }
 	indexed = true
 	switch {
@@ -42,6 +43,7 @@ func (p *Plan) Select(def *entity.Def, workspace, field, value string) (entities
 		}
 		entities = sortByID(members)
 	}
+
 	return slices.DeleteFunc(entities, func(e any) bool { return e == nil }), indexed
 }
 
@@ -53,6 +55,7 @@ func (n *buildState) changedEntities(next *Plan) iter.Seq[kit.Change] {
 			if before == after {
 				continue
 			}
+
 			var ids []string
 			for _, c := range n.changes[def.Kind()] {
 				ids = append(ids, c.id)
@@ -64,6 +67,7 @@ func (n *buildState) changedEntities(next *Plan) iter.Seq[kit.Change] {
 					}
 				}
 			}
+
 			for _, id := range ids {
 				old, oldWorkspace := before.lookup(id)
 				current, workspace := after.lookup(id)

@@ -151,6 +151,7 @@ func updateKeyIndex(t *table, keys cow.Index, keyColumn column, space string, ch
 			return changes[i].value, 0
 		})
 	}
+
 	edit := keys.Edit(keyColumn.field)
 	// Delete all old keys first, because a key may move from one entity to another.
 	for _, c := range changes {
@@ -163,6 +164,7 @@ func updateKeyIndex(t *table, keys cow.Index, keyColumn column, space string, ch
 			}
 		}
 	}
+
 	for _, c := range changes {
 		if c.value != nil && spaces[c.id] == space && keyColumn.text(c.value) != "" {
 			edit.Set(c.value, 0)
@@ -246,6 +248,7 @@ func (t *table) updateRefIndex(byRef cow.Map[*group], refColumn column, changes 
 		}
 		return g
 	}
+
 	if t.isInitialLoad(changes) {
 		sizes := map[string]int{}
 		for _, c := range changes {
@@ -257,6 +260,7 @@ func (t *table) updateRefIndex(byRef cow.Map[*group], refColumn column, changes 
 			membersOf(ref).with = make([]change, 0, n)
 		}
 	}
+
 	for _, c := range changes {
 		if old, ok := t.byID.Get(c.id); ok {
 			if ref := refColumn.ref(old.value); ref != "" {
@@ -271,6 +275,7 @@ func (t *table) updateRefIndex(byRef cow.Map[*group], refColumn column, changes 
 			}
 		}
 	}
+
 	if byRef.Len() == 0 {
 		type made struct {
 			ref   string
@@ -284,6 +289,7 @@ func (t *table) updateRefIndex(byRef cow.Map[*group], refColumn column, changes 
 		}
 		return cow.Make(len(groups), func(i int) (string, *group) { return groups[i].ref, groups[i].group })
 	}
+
 	edit := byRef.Edit()
 	for ref, c := range touched {
 		old, _ := byRef.Get(ref)

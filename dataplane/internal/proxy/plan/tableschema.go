@@ -47,17 +47,20 @@ func newTableSchema(def *entity.Def) *tableSchema {
 	s := &tableSchema{def: def, id: column{index: -1}, name: column{index: -1}, lazyIndex: def.Schema.Name == "routes" || def.Schema.Name == "services"}
 	t := reflect.TypeOf(def.New()).Elem()
 	s.hasher = newHasher(t)
+
 	fields := map[string]int{}
 	for i := range t.NumField() {
 		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
 		fields[name] = i
 	}
+
 	for i := range def.Schema.Fields {
 		f := &def.Schema.Fields[i]
 		index, ok := fields[f.Name]
 		if !ok {
 			continue
 		}
+
 		c := column{name: f.Name, index: index}
 		if t.Field(index).Type.Kind() == reflect.String {
 			c.field = cow.FieldOf(t, index)
@@ -68,6 +71,7 @@ func newTableSchema(def *entity.Def) *tableSchema {
 		case kind.Kind() == reflect.String && (f.Unique || f.Indexed || slices.Contains(def.Indexes, f.Name) || f.Name == def.Schema.EndpointKey):
 			s.keys = append(s.keys, c)
 		}
+
 		if f.Name == "id" && t.Field(index).Type.Kind() == reflect.String {
 			s.id = c
 		}
@@ -75,6 +79,7 @@ func newTableSchema(def *entity.Def) *tableSchema {
 			s.name = c
 		}
 	}
+
 	s.sharesKeys = def.Kind() == entity.Consumers.Kind() || s.isCredential()
 	s.lazyRefs.Store(s.isCredential())
 	hasDefaults := !reflect.ValueOf(def.New()).Elem().IsZero()

@@ -165,15 +165,18 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 	if !isTLSScheme(s.Scheme()) {
 		return nil, nil
 	}
+
 	c := tlsclient.Config()
 	c.ClientSessionCache = tls.NewLRUClientSessionCache(64)
 	id := sha256.New()
+
 	verify := b.options.VerifyUpstreams
 	if s.TLSVerify != nil {
 		verify = *s.TLSVerify
 	}
 	verify = verify || b.options.AlwaysVerify
 	_, _ = fmt.Fprintf(id, "%v", verify)
+
 	var roots *x509.CertPool
 	if len(s.CACertificates) > 0 {
 		roots = x509.NewCertPool()
@@ -191,6 +194,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 			_, _ = fmt.Fprintf(id, " ca %s %s", ca, e.CertDigest)
 		}
 	}
+
 	u := &UpstreamTLS{config: c, verify: verify, roots: roots, defaultRoots: b.options.TrustedRoots, depth: -1, alwaysVerify: b.options.AlwaysVerify}
 	if depth := cmp.Or(s.TLSVerifyDepth, b.options.VerifyDepth); depth != nil {
 		u.depth = *depth
@@ -202,6 +206,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 	if verify {
 		_, _ = fmt.Fprintf(id, " depth %d", u.depth)
 	}
+
 	client := b.options.ClientCertificate
 	if s.ClientCertificate != nil {
 		var err error
@@ -213,6 +218,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 		client.ApplyTo(c)
 		_, _ = fmt.Fprintf(id, " client %s", client.ID)
 	}
+
 	u.ID = hex.EncodeToString(id.Sum(nil)[:16])
 	return u, nil
 }

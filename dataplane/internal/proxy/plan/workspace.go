@@ -132,6 +132,7 @@ func (n *buildState) buildGroups(p *Plan) {
 	if len(members) == 0 && len(groups) == 0 {
 		return
 	}
+
 	affected := map[string]struct{}{}
 	for _, c := range members {
 		if m, ok := c.value.(*entity.GroupMember); ok && m != nil {
@@ -146,6 +147,7 @@ func (n *buildState) buildGroups(p *Plan) {
 			affected[entity.RefID(m.Consumer)] = struct{}{}
 		}
 	}
+
 	edit := n.from.groups.Edit()
 	for consumer := range affected {
 		var list []*entity.ConsumerGroup
@@ -158,6 +160,7 @@ func (n *buildState) buildGroups(p *Plan) {
 			edit.Delete(consumer)
 			continue
 		}
+
 		slices.SortFunc(list, func(a, b *entity.ConsumerGroup) int {
 			return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 		})

@@ -29,6 +29,7 @@ func (h *Host) AppendSinkMetrics(b []byte) []byte {
 		}
 	}
 	h.mu.Unlock()
+
 	names := slices.Sorted(maps.Keys(all))
 	const total, waiting = "sluice_dataplane_log_entries_total", "sluice_dataplane_log_entries_waiting"
 	for i, name := range names {
@@ -45,6 +46,7 @@ func (h *Host) AppendSinkMetrics(b []byte) []byte {
 			b = append(strconv.AppendInt(b, r.n, 10), '\n')
 		}
 	}
+
 	for i, name := range names {
 		if i == 0 {
 			b = pdk.AppendMetric(b, waiting, "gauge", "Log entries waiting to be sent.")

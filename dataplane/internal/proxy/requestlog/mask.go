@@ -25,16 +25,19 @@ func Mask(x *pdk.Exchange, message string) string {
 	if len(q.Buffered) > 0 && q.Header.Has("Content-Encoding") {
 		return ""
 	}
+
 	message, _, _ = strings.Cut(message, "\n")
 	if strings.ContainsAny(message, "?@") {
 		message = urlSecrets.ReplaceAllString(message[:min(len(message), 4*MaxReason)], "$1$2")
 	}
+
 	var m masker
 	for word, rest := nextWord(message); word != "" && m.n < len(m.words); word, rest = nextWord(rest) {
 		m.words[m.n], m.ends[m.n] = word, len(message)-len(rest)
 		m.n++
 	}
 	m.scanRequest(x)
+
 	b, done := x.Text.Reserve(MaxReason), 0
 	for i, word := range m.words[:m.n] {
 		gap := message[done : m.ends[i]-len(word)]
@@ -46,6 +49,7 @@ func Mask(x *pdk.Exchange, message string) string {
 		}
 		b = append(append(b, gap...), word...)
 	}
+
 	if tail := message[done:]; m.n < len(m.words) && len(b)+len(tail) <= MaxReason {
 		b = append(b, tail...)
 	}

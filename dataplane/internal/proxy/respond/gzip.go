@@ -103,6 +103,7 @@ func (g *Gzip) compress(x *pdk.Exchange, pluginFilter Filter) Filter {
 	if tag := r.Header.Get("ETag"); strings.HasPrefix(tag, `"`) {
 		r.Header.Set("ETag", x.Text.Concat("W/", tag))
 	}
+
 	var out bytes.Buffer
 	reserved := gzipOutput
 	z, ok := g.writers.Get().(*gzip.Writer)
@@ -111,6 +112,7 @@ func (g *Gzip) compress(x *pdk.Exchange, pluginFilter Filter) Filter {
 	} else {
 		z, _ = gzip.NewWriterLevel(&out, g.Level) // the level was validated with the settings
 	}
+
 	return func(chunk []byte, last bool) (_ []byte, err error) {
 		if pluginFilter != nil {
 			chunk, err = pluginFilter(chunk, last)
@@ -118,6 +120,7 @@ func (g *Gzip) compress(x *pdk.Exchange, pluginFilter Filter) Filter {
 				return nil, err
 			}
 		}
+
 		out.Reset()
 		if len(chunk) > 0 {
 			_, _ = z.Write(chunk) // writing to a bytes.Buffer cannot fail
@@ -127,6 +130,7 @@ func (g *Gzip) compress(x *pdk.Exchange, pluginFilter Filter) Filter {
 			_ = z.Close()
 			g.writers.Put(z)
 		}
+
 		if more := out.Cap() - reserved; more > 0 { // the output can outgrow the reservation, because a buffered body arrives as one large chunk
 			reserved, err = out.Cap(), x.Reserve(int64(more))
 		}

@@ -128,6 +128,7 @@ func (c *compiler) compileHeaders() []headerCondition {
 			name = strings.ReplaceAll(name, "-", "_") // the spelling used in expressions
 		}
 		h := headerCondition{name: expression.NewHeaderName(name)}
+
 		for _, v := range values {
 			pattern, isRegex := strings.CutPrefix(v, "~*")
 			if c.flavor == entity.Traditional {
@@ -139,6 +140,7 @@ func (c *compiler) compileHeaders() []headerCondition {
 			if !isRegex {
 				continue
 			}
+
 			regex, err := schema.CompileRegex(pattern)
 			if err != nil {
 				c.recordError("headers."+rawName, "invalid regex: "+err.Error())
@@ -146,9 +148,11 @@ func (c *compiler) compileHeaders() []headerCondition {
 			}
 			h.regexes = append(h.regexes, regex)
 		}
+
 		slices.Sort(h.values)
 		out = append(out, h)
 	}
+
 	slices.SortFunc(out, func(a, b headerCondition) int { return strings.Compare(a.name.String(), b.name.String()) })
 	return out
 }
@@ -211,6 +215,7 @@ func (c *compiler) compileClassic() {
 	r := c.route
 	rank := c.rank()
 	sortKeys := c.pathSortKeys()
+
 	var paths []*entry
 	for i, p := range r.Paths {
 		e := &entry{index: uint16(min(i, 1<<16-1))}
@@ -227,6 +232,7 @@ func (c *compiler) compileClassic() {
 	if len(paths) == 0 {
 		paths = []*entry{{priority: rank.priority(c.flavor, false, 0, 0), tieBreak: sortKeys[0]}}
 	}
+
 	switch {
 	case c.isStream():
 		paths[0].priority = rank.streamPriority(c.flavor, r)
@@ -237,10 +243,12 @@ func (c *compiler) compileClassic() {
 			paths = append(paths, &e)
 		}
 	}
+
 	if len(r.Hosts) == 0 {
 		c.out.entries = paths
 		return
 	}
+
 	for i, h := range r.Hosts {
 		kind, name, port, ok := parseHost(h)
 		if !ok {

@@ -142,6 +142,7 @@ func (e *entry) matches(q *Request, rest string) bool {
 	if !e.hasChecks {
 		return true
 	}
+
 	var undecided error
 	if c := e.route.conditions; c != nil {
 		if !c.matches(q, e) {
@@ -155,6 +156,7 @@ func (e *entry) matches(q *Request, rest string) bool {
 			}
 		}
 	}
+
 	if s := e.matcher; s != nil {
 		if ok, err := s.match(q); err != nil {
 			undecided = err
@@ -162,6 +164,7 @@ func (e *entry) matches(q *Request, rest string) bool {
 			return false
 		}
 	}
+
 	if undecided != nil {
 		q.undecided = e
 	}

@@ -25,6 +25,7 @@ type Candidate struct {
 func (t *Table) Explain(q *Request) []Candidate {
 	var all []*entry
 	undecided := map[*entry]bool{}
+
 	// Find the winner in a search of its own. Otherwise, losing routes could use up the backtracking
 	// budget before the winner is tested.
 	var winner Match
@@ -33,6 +34,7 @@ func (t *Table) Explain(q *Request) []Candidate {
 	if first != nil {
 		all, undecided[first] = append(all, first), winner.Undecided != nil
 	}
+
 	t.eachTree(q, func(tr *tree) {
 		tr.eachMatch(q, func(e *entry) {
 			if first != nil && first.outranks(e) {
@@ -42,12 +44,14 @@ func (t *Table) Explain(q *Request) []Candidate {
 	})
 	q.endSearch()
 	slices.SortStableFunc(all, (*entry).compare)
+
 	var out []Candidate
 	var shown []*entry
 	for _, e := range all {
 		if slices.ContainsFunc(shown, func(o *entry) bool { return o.route == e.route }) {
 			continue
 		}
+
 		c := Candidate{Path: e.path()}
 		if undecided[e] {
 			c.hit, c.Undecided = bestMatch{entry: e}, e.entity
@@ -107,6 +111,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	}
 	number := func(n int) criterion { return criterion{text: fmt.Sprint(n), value: toOrderedUint32(n)} }
 	named := func(name string, a criterion) criterion { a.name = name; return a }
+
 	if r.Expression != "" {
 		return []criterion{
 			named("expression routes before traditional routes", yes(true)),
@@ -115,6 +120,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 			{name: "larger id first", text: r.ID, value: e.tieBreak.low},
 		}
 	}
+
 	c := compiler{flavor: t.flavor, route: r}
 	rank := c.rank()
 	if e.ignoresSNI && rank.kinds != kindSNIs {
@@ -125,6 +131,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	if path.Regex {
 		length, regexPriority = 0, r.RegexPriority
 	}
+
 	kinds := named("more kinds of conditions first", number(bits.OnesCount8(uint8(rank.kinds))))
 	plain := named("hosts without wildcard first", yes(rank.plainHosts))
 	headers := named("more headers first", number(rank.headers))
@@ -139,6 +146,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 			kinds = named("server names, or sources with destinations, first", yes(rank.hasSNIOrBothEndpoints()))
 		}
 	}
+
 	out := []criterion{named("expression routes before traditional routes", yes(false))}
 	if t.flavor == entity.Traditional {
 		out = append(out,

@@ -56,6 +56,7 @@ func (c *checker) check(r *compiledRoute) {
 			c.failed = append(c.failed, failedCheck{condition: condition})
 		}
 	}
+
 	switch {
 	case r.entity.Expression == "":
 		require(conditionHost, slices.ContainsFunc(r.entries, c.hostMatches))
@@ -70,6 +71,7 @@ func (c *checker) check(r *compiledRoute) {
 			c.failed = append(c.failed, failedCheck{condition: conditionOfField(m.Field()), operand: m})
 		}
 	}
+
 	other := r.conditions
 	if other == nil {
 		return
@@ -165,9 +167,11 @@ func (f *failedCheck) message(r *entity.Route, q *Request) string {
 	notOneOf := func(subject, value string, allowed []string) string {
 		return fmt.Sprintf("%s %.100s is not one of %s", subject, cmp.Or(value, "(none)"), strings.Join(allowed, ", "))
 	}
+
 	if f.operand != (expression.Mismatch{}) {
 		return f.operand.String() + " is false"
 	}
+
 	switch f.condition {
 	case conditionMethod:
 		return notOneOf("method", q.Method, r.Methods)

@@ -228,11 +228,13 @@ func (h *bestMatch) fillMatch(q *Request, m *Match) {
 		m.Slot, m.Prefix = h.plain.slot, q.Path[:h.size]
 		return
 	}
+
 	e := h.entry
 	m.Slot = e.slot
 	// Take the prefix from the request path instead of e.key, because the path is already in the CPU
 	// cache.
 	m.Prefix = q.Path[:len(e.key)]
+
 	switch s := e.matcher; {
 	case s == nil:
 	case s.program != nil:
@@ -247,6 +249,7 @@ func (h *bestMatch) fillMatch(q *Request, m *Match) {
 		if found == nil {
 			return
 		}
+
 		m.Prefix = q.Path[found[0]:found[1]]
 		for i := 0; i+1 < len(found); i += 2 {
 			value := ""

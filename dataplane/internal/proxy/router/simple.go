@@ -193,6 +193,7 @@ func (s *simpleRegex) match(path string, found []int) (ok, decided bool) {
 			}
 		}
 	}
+
 	if found != nil {
 		found[0], found[1] = 0, at
 	}

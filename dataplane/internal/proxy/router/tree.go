@@ -200,6 +200,7 @@ func (t *tree) match(q *Request, best bestMatch) bestMatch {
 		if rest, ok = t.cutLabel(rest); !ok {
 			break
 		}
+
 		switch t.storage {
 		case storageNone:
 		case storagePlain:
@@ -215,6 +216,7 @@ func (t *tree) match(q *Request, best bestMatch) bestMatch {
 		case storageIndex:
 			best.update(t.extra.index.match(q, rest, best.matchedEntry()))
 		}
+
 		if rest == "" {
 			break
 		}

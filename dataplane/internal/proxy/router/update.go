@@ -47,10 +47,12 @@ func (t *Table) UpdateShared(put []*entity.Route, removed []string, shared *Shar
 	if next.flavor == "" {
 		next.flavor = entity.TraditionalCompatible
 	}
+
 	var errs []Error
 	for _, id := range removed {
 		next.remove(id)
 	}
+
 	results := compileAll(next.flavor, put, shared)
 	for i := range results {
 		if err := results[i].err; err != nil {
@@ -60,6 +62,7 @@ func (t *Table) UpdateShared(put []*entity.Route, removed []string, shared *Shar
 	if len(errs) > 0 {
 		return nil, nil, errs
 	}
+
 	slots = make([]uint32, len(put))
 	if next.routes.Len() == 0 {
 		next.bulkLoad(put, results, slots)
@@ -71,10 +74,12 @@ func (t *Table) UpdateShared(put []*entity.Route, removed []string, shared *Shar
 		next.routes.Set(r.ID, results[i].route)
 		next.insertRoute(results[i].route)
 	}
+
 	for _, list := range next.dirty {
 		slices.SortStableFunc(list.entries, (*entry).compare)
 		list.dirty = false
 	}
+
 	return &Table{
 		flavor: next.flavor, exact: next.exact.Done(), suffixes: next.suffixes.Done(), prefixes: next.prefixes.Done(),
 		any: next.any, routes: next.routes.Done(), slots: next.slots, free: next.free, suffixDots: next.suffixDots, prefixDots: next.prefixDots,

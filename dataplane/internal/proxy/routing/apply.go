@@ -43,6 +43,7 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 		respond.Fail(x.WithReason(reason), status, message)
 		return true
 	}
+
 	if r.GRPC != 0 {
 		if !strings.HasPrefix(q.Header.Get("Content-Type"), "application/grpc") {
 			return fail(415, "Non-gRPC request matched gRPC route",
@@ -62,6 +63,7 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 		}
 		return false
 	}
+
 	if r.HTTPS && !r.HTTP && !secure {
 		status := r.Entity.HTTPSRedirectStatusCode
 		if status == 0 || status == 426 {
@@ -69,6 +71,7 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 			x.Response.Header.Set("Upgrade", "TLS/1.2, HTTP/1.1")
 			return fail(426, "Please use HTTPS protocol", describeTLSOnly(x, "HTTPS"))
 		}
+
 		uri := q.RawPath
 		if q.HasQuery {
 			uri = x.Text.Concat(uri, "?", q.RawQuery)
@@ -81,6 +84,7 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 		respond.ExitWithHTMLPage(x, status)
 		return true
 	}
+
 	if r.WebSocket && !q.OpensWebSocket() {
 		x.Response.Header.Set("Connection", "Upgrade")
 		x.Response.Header.Set("Upgrade", "websocket")

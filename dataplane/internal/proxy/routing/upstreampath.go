@@ -61,6 +61,7 @@ func UpstreamPath(t *pdk.Arena, base, path, prefix string, strip, v1 bool) strin
 		}
 		return concat(t, base, path)
 	}
+
 	rest := trimDotSegment(path[min(max(len(prefix), 1), len(path)):])
 	switch {
 	case v1 && slash && strings.HasPrefix(rest, "/"):

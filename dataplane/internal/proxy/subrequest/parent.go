@@ -44,6 +44,7 @@ func (lin *Lineage) asParentOf(x *pdk.Exchange, tool relay.Tool) *parentRequest 
 	if x.Route == nil {
 		return nil
 	}
+
 	p := &parentRequest{
 		workspace: x.Workspace,
 		route:     x.Route,
@@ -55,6 +56,7 @@ func (lin *Lineage) asParentOf(x *pdk.Exchange, tool relay.Tool) *parentRequest 
 	if x.CallerAnonymous() {
 		p.caller.Consumer = nil // only the parent's route has chosen to admit such callers
 	}
+
 	for i := range lin.logins {
 		if l := &lin.logins[i]; l.by != nil {
 			p.logins = append(p.logins, l.detach(x))

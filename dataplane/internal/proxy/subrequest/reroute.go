@@ -79,12 +79,14 @@ func (r *Reroute) RelayResponse(filter respond.Filter) {
 	from := &child.Response
 	to := &x.Response
 	r.RelayHeaders()
+
 	body := &reroutedBody{source: from.Body, filter: filter, from: from, to: to}
 	if from.Body == nil {
 		body.source = bytes.NewReader(from.Buffered)
 	}
 	to.ContentLength = from.ContentLength
 	to.Body = body
+
 	switch {
 	case x.Request.Method == http.MethodHead:
 		if length, err := strconv.ParseInt(from.Header.Get("Content-Length"), 10, 64); err == nil {

@@ -97,6 +97,7 @@ func newExchange(r *http.Request, from *pdk.Request, realIPHeader string) (*pdk.
 	if from.IsStream() {
 		return nil, errors.New("a stream cannot call HTTP routes")
 	}
+
 	target := strings.Clone(r.URL.RequestURI())
 	x := &pdk.Exchange{Request: requestOnConnectionOf(from, target)}
 	q := &x.Request
@@ -105,6 +106,7 @@ func newExchange(r *http.Request, from *pdk.Request, realIPHeader string) (*pdk.
 	if !message.ValidMethod(q.Method) || !httpguts.ValidHostHeader(q.Host) || !message.ValidTarget(target) || target[0] != '/' {
 		return nil, errors.New("invalid method, host or path")
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
 		for _, value := range r.Header[name] {
 			if !message.ValidName(name) || !message.ValidValue(value) {
@@ -115,6 +117,7 @@ func newExchange(r *http.Request, from *pdk.Request, realIPHeader string) (*pdk.
 			}
 		}
 	}
+
 	if from.Trusted || from.ForwardedProto != from.Scheme { // the ingress_nginx filter may have trusted the peer
 		q.Header.Set("X-Forwarded-Proto", strings.Clone(from.ForwardedProto))
 		q.Header.Set("X-Forwarded-Port", strconv.Itoa(from.ForwardedPort))
@@ -123,6 +126,7 @@ func newExchange(r *http.Request, from *pdk.Request, realIPHeader string) (*pdk.
 		q.Scheme = "https"
 		q.Header.Del("X-Forwarded-Proto")
 	}
+
 	if r.Body != nil && r.Body != http.NoBody {
 		q.Body = r.Body
 		q.ContentLength = cmp.Or(r.ContentLength, -1)
@@ -166,6 +170,7 @@ func (s *Call) sendBody(r *pdk.Response, filter func(chunk []byte, last bool) ([
 		r.Bytes += int64(n)
 		return err
 	}
+
 	body := r.Body
 	if body == nil {
 		body = bytes.NewReader(r.Buffered)

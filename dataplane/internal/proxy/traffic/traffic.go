@@ -72,6 +72,7 @@ func (m *Meter) Record(t *Tracker, x *pdk.Exchange, route *plan.Route, failure i
 	if m.Counters == nil {
 		return
 	}
+
 	ref, series := &m.unmatched, t.series
 	if route != nil {
 		ref = &route.Counters
@@ -86,6 +87,7 @@ func (m *Meter) Record(t *Tracker, x *pdk.Exchange, route *plan.Route, failure i
 	if series == nil {
 		series = m.Counters.Series(ref, counterKey(x))
 	}
+
 	sample := counters.Sample{
 		Status: x.Response.Status, Failure: failure, In: x.Request.Bytes, Out: max(x.Response.Bytes, x.Response.Sent),
 		Total: total, Upstream: -1,
@@ -103,11 +105,13 @@ func (m *Meter) Record(t *Tracker, x *pdk.Exchange, route *plan.Route, failure i
 	default:
 		sample.Gateway = x.AccessDone.Sub(x.Start)
 	}
+
 	for i := range x.Tries {
 		if x.Tries[i].Err != "" && x.Tries[i].Code != respond.StatusClientClosed { // a client disconnect is not the target's fault
 			sample.Failed++
 		}
 	}
+
 	m.Counters.Add(t.worker, series, &sample)
 }
 

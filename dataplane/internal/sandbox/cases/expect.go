@@ -74,6 +74,7 @@ func upstreamChecks(v value) []check {
 		v.fail("expected true, false, or an object such as {host: orders.internal, path: /orders}")
 		return checks
 	}
+
 	details := messageChecks(v, func(r *sandbox.Result) *sandbox.Message { return r.Upstream })
 	for _, name := range v.names("method", "host", "path", "headers", "body") {
 		switch field := v.field(name); name {
@@ -85,6 +86,7 @@ func upstreamChecks(v value) []check {
 			details = append(details, textCheck(field, func(r *sandbox.Result) string { return r.Upstream.Target }))
 		}
 	}
+
 	for _, detail := range details {
 		checks = append(checks, func(r *sandbox.Result) string {
 			if r.Upstream == nil {

@@ -39,6 +39,7 @@ func Parse(text []byte, locate func(line string) string, hasPlugin func(name str
 	if err != nil {
 		return nil, err
 	}
+
 	var invalid []string
 	root := value{v: decoded, errors: &invalid}
 	root.names("tests", "secrets", "skip_plugins")
@@ -48,6 +49,7 @@ func Parse(text []byte, locate func(line string) string, hasPlugin func(name str
 			root.field("skip_plugins").fail("the configuration has no plugin %q", name)
 		}
 	}
+
 	secrets := root.field("secrets")
 	for _, reference := range secrets.names() {
 		if _, err := schema.ParseReference(reference); err != nil {
@@ -55,12 +57,14 @@ func Parse(text []byte, locate func(line string) string, hasPlugin func(name str
 		}
 		f.Secrets[reference] = secrets.field(reference).text()
 	}
+
 	for _, v := range root.field("tests").list() {
 		f.cases = append(f.cases, parseCase(v))
 	}
 	if len(f.cases) == 0 {
 		root.field("tests").fail("expected at least one case")
 	}
+
 	for _, line := range invalid {
 		err = errors.Join(err, errors.New(locate(line)))
 	}
@@ -85,10 +89,12 @@ func parseRequest(v value) sandbox.Request {
 	if !httpguts.ValidHeaderFieldName(r.Method) {
 		v.field("method").fail("expected a method such as GET")
 	}
+
 	r.Target = cmp.Or(v.field("path").text(), "/")
 	if r.Target[0] != '/' || strings.ContainsAny(r.Target, " \t\r\n") {
 		v.field("path").fail("must start with / and have no spaces")
 	}
+
 	host := v.field("host").text()
 	if !httpguts.ValidHostHeader(host) {
 		v.field("host").fail("expected a name such as example.com")
@@ -97,6 +103,7 @@ func parseRequest(v value) sandbox.Request {
 		v.field("host").fail("cannot be used with a Host header")
 	}
 	r.Header.Set("Host", cmp.Or(host, r.Header.Get("Host"), "localhost"))
+
 	switch v.field("scheme").text() {
 	case "", "http":
 	case "https":
@@ -104,6 +111,7 @@ func parseRequest(v value) sandbox.Request {
 	default:
 		v.field("scheme").fail("expected http or https")
 	}
+
 	if ip := v.field("client_ip"); ip.given {
 		address, err := netip.ParseAddr(ip.text())
 		if err != nil {

@@ -77,6 +77,7 @@ func (c *conn) serve() {
 		c.refuse(c.info.RefuseStatus, nil)
 		return
 	}
+
 	if buffered := c.info.Buffered; len(buffered) > 0 {
 		c.info.Buffered = nil
 		c.requestState = c.e.getState()
@@ -85,6 +86,7 @@ func (c *conn) serve() {
 		}
 		c.w = copy(c.buf, buffered)
 	}
+
 	for !c.done {
 		c.needsBlocking = false
 		if c.raw == nil {
@@ -155,11 +157,13 @@ func (c *conn) onReadable(fd uintptr) bool {
 			}
 			continue
 		}
+
 		if c.drained {
 			c.prepareToWait()
 			c.drained = false
 			return false
 		}
+
 		c.ensureReadSpace()
 		s := c.requestState
 		n, err := rawio.Read(fd, s.buf[s.w:])
@@ -173,6 +177,7 @@ func (c *conn) onReadable(fd uintptr) bool {
 			c.done = true
 			return true
 		}
+
 		s.w += n
 		// After a short read, the socket is assumed to be empty. However, a FIN that arrives together
 		// with a request triggers no separate poller event. To catch it, read once more after the first
@@ -279,6 +284,7 @@ func (c *conn) setReadDeadline() {
 	if c.lastDone = (time.Time{}); now.IsZero() {
 		now = clock.Now()
 	}
+
 	switch {
 	case c.requestState != nil && c.w > c.r:
 		timeout = max(c.e.o.HeaderTimeout-now.Sub(c.requestStart), time.Nanosecond)
@@ -297,6 +303,7 @@ func (c *conn) setReadDeadline() {
 			timeout = min(timeout, firstRequestWindow)
 		}
 	}
+
 	if at, ok := c.readDeadline.Due(now, timeout); ok {
 		_ = c.nc.SetReadDeadline(at)
 		if c.woken.Load() {
@@ -352,6 +359,7 @@ func (c *conn) parseRequest() bool {
 			return false // possibly the first half of a CRLF
 		}
 	}
+
 	n, err := message.FindHeaderEnd(s.buf[s.r:s.w], c.scanned, c.e.o.Limits)
 	if err == nil && n == 0 {
 		c.scanned = s.w - s.r
@@ -360,6 +368,7 @@ func (c *conn) parseRequest() bool {
 		}
 		return c.done
 	}
+
 	c.scanned = 0
 	header := s.buf[s.r:s.w]
 	if err == nil {
@@ -371,11 +380,13 @@ func (c *conn) parseRequest() bool {
 			return true
 		}
 	}
+
 	if string(header) == http2Preface && c.requests == 0 && c.e.o.HTTP2 && !c.info.TLS {
 		c.preface = append([]byte(http2Preface), s.buf[s.r:s.w]...)
 		c.done, c.hijacked = true, true
 		return true
 	}
+
 	status := 400
 	if refusal, ok := errors.AsType[*message.Refusal](err); ok {
 		status, s.x.Ending.Reason = refusal.Status, refusal.Reason
@@ -393,11 +404,13 @@ func (c *conn) startRequest() {
 	x, m := &s.x, &s.req
 	x.Start = c.requestStart
 	c.requests++
+
 	q := &x.Request
 	q.Method, q.Host, q.RawPath, q.RawQuery, q.HasQuery, q.Proto = m.Method, m.Host, m.Path, m.Query, m.HasQuery, m.Proto
 	q.RawHeader = m.Raw
 	c.setConnInfo()
 	c.keepAlive = m.KeepAlive && c.allowsKeepAlive() && (c.e.o.MaxRequests < 0 || c.requests < c.e.o.MaxRequests)
+
 	q.ContentLength = m.Length
 	q.Bytes += max(m.Length, 0)
 	if m.Length == 0 {
@@ -405,6 +418,7 @@ func (c *conn) startRequest() {
 		c.needsBlocking = m.Upgrade
 		return
 	}
+
 	q.Body = &s.body
 	// The headers must stay in place, because the request's strings point into them. The body is read
 	// into the rest of the buffer, or into a separate one.
@@ -419,6 +433,7 @@ func (c *conn) startRequest() {
 		buffered = copy(s.bodyBuf, rest[:buffered])
 		rest = s.bodyBuf
 	}
+
 	s.body.begin(c, rest, buffered, m.Length, m.Continue)
 	c.needsBlocking = m.Upgrade || !s.body.FullyBuffered()
 }

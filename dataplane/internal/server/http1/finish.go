@@ -54,6 +54,7 @@ func (c *conn) discardBody() bool {
 		}
 		return true
 	}
+
 	if c.done || !c.keepAlive || b.Err() != nil || b.closed.Load() {
 		return false
 	}
@@ -63,6 +64,7 @@ func (c *conn) discardBody() bool {
 	if b.Remaining() > maxDiscardBytes {
 		return false
 	}
+
 	c.phase.Store(phaseWaiting) // count as idle, so that Drain interrupts the reads below
 	var buf [4 << 10]byte
 	for total := 0; total <= maxDiscardBytes; {
@@ -91,6 +93,7 @@ func (c *conn) linger() {
 	if !ok || half.CloseWrite() != nil {
 		return
 	}
+
 	c.phase.Store(phaseWaiting)
 	var buf [4 << 10]byte
 	var unacked rawio.Unacked
@@ -104,6 +107,7 @@ func (c *conn) linger() {
 			end, draining = time.Now().Add(lingerDraining), true
 			continue
 		}
+
 		_, err := c.nc.Read(buf[:])
 		switch {
 		case err == nil:

@@ -53,6 +53,7 @@ func (c *conn) Hijack(x *pdk.Exchange) (net.Conn, []byte, error) {
 	if !c.Watch(nil) { // the tunnel detects disconnects itself
 		return nil, nil, errClientDisconnected
 	}
+
 	r := &x.Response
 	sanitizeHeaders(&r.Header)
 	b := message.AppendStatusLine(c.emptyWriteBuffer(), r.Status, "")
@@ -65,6 +66,7 @@ func (c *conn) Hijack(x *pdk.Exchange) (net.Conn, []byte, error) {
 		b = append(b, f.Value...)
 		b = append(b, "\r\n"...)
 	}
+
 	if !r.Header.Has("Date") {
 		b = append(b, "Date: "...)
 		b = append(b, message.Date(x.Start)...)
@@ -74,6 +76,7 @@ func (c *conn) Hijack(x *pdk.Exchange) (net.Conn, []byte, error) {
 	if err := c.flush(r, 0); err != nil {
 		return nil, nil, err
 	}
+
 	c.hijacked = true
 	_ = c.nc.SetDeadline(time.Time{})
 	return c.nc, bytes.Clone(buffered), nil

@@ -33,6 +33,7 @@ func (c *conn) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byt
 	if c.req.Length != 0 && !c.body.beginResponse() {
 		c.keepAlive = false // the unread body would precede the next request
 	}
+
 	if r.Buffered != nil && filter == nil && !bodiless {
 		// Fast path for a buffered body, as in most responses that the gateway generates.
 		if c.chunked = r.Trailer.Len() > 0 && c.req.Proto >= 11; c.chunked {
@@ -41,6 +42,7 @@ func (c *conn) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byt
 			c.out = c.appendLastChunk(c.out, &r.Trailer)
 			return c.flush(r, int64(len(r.Buffered)))
 		}
+
 		c.appendHeaders(x, int64(len(r.Buffered)), false)
 		n := min(len(r.Buffered), max(writeBufferSize-len(c.out), 0))
 		c.out = append(c.out, r.Buffered[:n]...)
@@ -49,10 +51,12 @@ func (c *conn) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byt
 		}
 		return c.writeBody(r, r.Buffered[n:], len(r.Buffered)-n)
 	}
+
 	if bodiless {
 		c.appendHeaders(x, -1, true)
 		return c.flush(r, 0)
 	}
+
 	// With a filter, ContentLength is -1 unless the filter preserves the body's length.
 	length := r.ContentLength
 	if r.Buffered == nil && r.Body == nil && filter == nil {
@@ -62,6 +66,7 @@ func (c *conn) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byt
 	if length < 0 && !c.chunked {
 		c.keepAlive = false
 	}
+
 	c.appendHeaders(x, length, false)
 	if length != 0 && r.Body != nil && !bodyStarted(r.Body) {
 		// Send the headers now: the body may be slow to start, as in an event stream.
@@ -69,6 +74,7 @@ func (c *conn) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byt
 			return err
 		}
 	}
+
 	if filter != nil {
 		return c.copyFiltered(x, filter, length)
 	}
@@ -94,6 +100,7 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 	}
 	b := message.AppendStatusLine(c.emptyWriteBuffer(), r.Status, reason)
 	start := len(b)
+
 	hasDate, declaredLength, lines := false, "", 0
 	fields := r.Header.Fields()
 	for i := range fields {
@@ -111,22 +118,26 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 				continue
 			}
 		}
+
 		b = append(b, f.Name...)
 		b = append(b, ": "...)
 		b = append(b, f.Value...)
 		b = append(b, "\r\n"...)
 		lines++
 	}
+
 	if bytes.Count(b[start:], lineFeed) != lines || bytes.Count(b[start:], carriageReturn) != lines {
 		sanitizeHeaders(&r.Header) // a header contains CR or LF, possibly from user input through a plugin
 		c.appendHeaders(x, length, bodiless)
 		return
 	}
+
 	if !hasDate {
 		b = append(b, "Date: "...)
 		b = append(b, message.Date(x.Start)...)
 		b = append(b, "\r\n"...)
 	}
+
 	switch {
 	case bodiless:
 		if declaredLength != "" && r.Status != 204 && r.Status >= 200 {
@@ -146,6 +157,7 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 	case c.chunked:
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
 	}
+
 	r.KeepAlive = c.keepAlive
 	if c.req.Length < 0 {
 		x.Request.Bytes += c.body.chunkedRead.Swap(0)

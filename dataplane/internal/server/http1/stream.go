@@ -181,6 +181,7 @@ func (c *conn) copyFiltered(x *pdk.Exchange, filter func(chunk []byte, last bool
 		if err != nil {
 			return c.abortResponse(r, c.out, 0, err)
 		}
+
 		remaining -= int64(len(out))
 		for len(out) > maxFilteredChunk { // avoid copying all of it into c.out
 			c.appendChunk(out[:maxFilteredChunk])
@@ -193,11 +194,13 @@ func (c *conn) copyFiltered(x *pdk.Exchange, filter func(chunk []byte, last bool
 		r.Sent += int64(len(out))
 		return nil
 	}
+
 	if r.Body == nil && len(r.Buffered) > 0 {
 		if err := applyFilter(r.Buffered, false); err != nil {
 			return err
 		}
 	}
+
 	for done := r.Body == nil; !done; {
 		if length < 0 {
 			c.awaitData(r.Body)
@@ -222,6 +225,7 @@ func (c *conn) copyFiltered(x *pdk.Exchange, filter func(chunk []byte, last bool
 			}
 		}
 	}
+
 	if err := applyFilter(nil, true); err != nil {
 		return err
 	}

@@ -184,6 +184,7 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 			e.dispatch(streamJob{s, &info})
 		},
 	})
+
 	e.mu.Lock()
 	if e.closed {
 		e.mu.Unlock()
@@ -197,6 +198,7 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 		startGoAway(c)
 	}
 	e.mu.Unlock()
+
 	go func() {
 		defer e.conns.Done()
 		defer info.Slot.Release()
@@ -204,12 +206,14 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 		if info.Owner != nil {
 			defer info.Owner.Watch(func() { startGoAway(c) }, c.Close)()
 		}
+
 		if err := c.Serve(); err != nil && e.o.Logger.IsDebug() {
 			e.o.Logger.Debug("connection ended", "peer", info.Peer.String(), "error", err)
 		}
 		if info.TLS && !used.Load() && e.o.OnTLSFailure != nil {
 			e.o.OnTLSFailure()
 		}
+
 		e.mu.Lock()
 		delete(e.open, c)
 		e.mu.Unlock()
@@ -348,10 +352,12 @@ func (e *Engine) handle(s Stream, info *Info) {
 	defer e.streams.Done()
 	defer s.Close() // resets the stream if the response is incomplete
 	defer info.Slot.End()
+
 	fields, ended, err := s.ReadHeaders(e.o.HeaderTimeout)
 	if err != nil {
 		return // the stream ended before its headers were read
 	}
+
 	r := &responder{e: e, s: s}
 	var x *pdk.Exchange
 	defer func() {
@@ -361,12 +367,14 @@ func (e *Engine) handle(s Stream, info *Info) {
 			x.ResetAfterPanic() // x is not returned to the pool
 		}
 	}()
+
 	x = e.exchanges.Get().(*pdk.Exchange)
 	x.Start = clock.Now()
 	h := e.o.Handler
 	if info.Owner != nil {
 		h = info.Owner
 	}
+
 	status := e.readRequest(x, fields, ended, info, r)
 	h2.ReleaseFields(fields)
 	if status != 0 {
@@ -374,6 +382,7 @@ func (e *Engine) handle(s Stream, info *Info) {
 	} else {
 		h.Serve(x, r)
 	}
+
 	x.Reset()
 	e.exchanges.Put(x)
 }

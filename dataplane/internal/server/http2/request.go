@@ -27,6 +27,7 @@ func (e *Engine) readRequest(x *pdk.Exchange, fields []hpack.HeaderField, ended 
 	if info.TLS {
 		q.Scheme = "https"
 	}
+
 	var p pseudoHeaders
 	for i := range fields {
 		if f := &fields[i]; f.Name[0] == ':' {
@@ -37,12 +38,14 @@ func (e *Engine) readRequest(x *pdk.Exchange, fields []hpack.HeaderField, ended 
 	if refusal := checkHeaderLimits(fields, r.s.TooLarge(), e.o.Limits); refusal != nil {
 		return refuse(x, refusal)
 	}
+
 	websocket := p.protocol == "websocket" && p.method == "CONNECT"
 	if websocket {
 		p.method = "GET"
 	} else if p.protocol != "" && p.method == "CONNECT" {
 		return refuse(x, message.ErrMethodRefused)
 	}
+
 	host, refusal := p.host(fields)
 	if refusal != nil {
 		return refuse(x, refusal)
@@ -52,6 +55,7 @@ func (e *Engine) readRequest(x *pdk.Exchange, fields []hpack.HeaderField, ended 
 		return refuse(x, refusal)
 	}
 	q.Method, q.Host, q.RawPath, q.RawQuery, q.HasQuery = m.Method, m.Host, m.Path, m.Query, m.HasQuery
+
 	// Count the size that the request would have in HTTP/1, without header compression.
 	q.Bytes = int64(len(p.method) + len(p.path) + len(" HTTP/2\r\nHost: \r\n\r\n") + len(host))
 	expectContinue, length := e.addHeaders(x, fields)
@@ -171,6 +175,7 @@ func (e *Engine) addHeaders(x *pdk.Exchange, fields []hpack.HeaderField) (expect
 				continue
 			}
 		}
+
 		forwardable := message.IsForwardableName(f.Name)
 		if !forwardable && e.o.Limits.PunctuatedNames {
 			forwardable = message.IsHarmlessName(f.Name)

@@ -84,6 +84,7 @@ func (r *responder) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) (
 	if r.body != nil && resp.Status/100 == 2 {
 		resp.Status = 502 // a plugin's 2xx would complete the WebSocket handshake, which only Hijack may do
 	}
+
 	bodiless := r.isHead || resp.Status == 204 || resp.Status == 304
 	if filter != nil && !bodiless && resp.Body == nil && len(resp.Buffered) == 0 && resp.Trailer.Len() == 0 {
 		// Run the filter before sending the headers, so that they can end the stream if the body stays
@@ -95,6 +96,7 @@ func (r *responder) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) (
 		}
 		resp.Buffered, resp.ContentLength, filter = p, int64(len(p)), nil
 	}
+
 	length := resp.ContentLength
 	switch {
 	case filter != nil:
@@ -107,6 +109,7 @@ func (r *responder) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) (
 	if length >= 0 && (!bodiless || r.isHead && x.Source != pdk.SourceUpstream) && resp.Trailer.Len() == 0 && !(length == 0 && x.IsGRPC()) {
 		declaredLength = length
 	}
+
 	endStream := bodiless || length == 0 && filter == nil && resp.Body == nil && resp.Trailer.Len() == 0
 	skip := isContentLength
 	if (r.isHead || resp.Status == 304) && declaredLength < 0 && resp.Status != 204 {
@@ -119,10 +122,12 @@ func (r *responder) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) (
 	if endStream {
 		return nil
 	}
+
 	if err := r.writeBody(resp, filter, length); err != nil {
 		r.s.Reset(h2.InternalError) // so that the client cannot mistake a partial body for a complete one
 		return err
 	}
+
 	var err error
 	if resp.Trailer.Len() > 0 {
 		err = r.s.WriteHeaders(func(add func(name, value string, secret bool)) {
@@ -168,6 +173,7 @@ func (r *responder) writeBody(resp *pdk.Response, filter func(chunk []byte, last
 		if len(p) == 0 {
 			return nil
 		}
+
 		n, err := r.s.Write(p, false, r.e.o.WriteTimeout)
 		resp.Bytes += int64(n)
 		if resp.Sent += int64(n); err != nil {
@@ -175,6 +181,7 @@ func (r *responder) writeBody(resp *pdk.Response, filter func(chunk []byte, last
 		}
 		return nil
 	}
+
 	if resp.Body == nil {
 		if err := write(resp.Buffered, false); err != nil {
 			return err
@@ -182,6 +189,7 @@ func (r *responder) writeBody(resp *pdk.Response, filter func(chunk []byte, last
 	} else if err := r.copyBody(resp.Body, remaining, write); err != nil {
 		return err
 	}
+
 	if filter != nil {
 		if err := write(nil, true); err != nil {
 			return err

@@ -75,6 +75,7 @@ func (c *conn) acceptStreams() error {
 	defer pools.Close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
+
 	wg.Go(func() {
 		for {
 			str, err := c.qc.AcceptUniStream(context.Background())
@@ -84,6 +85,7 @@ func (c *conn) acceptStreams() error {
 			wg.Go(func() { c.handleUniStream(str) })
 		}
 	})
+
 	for {
 		str, err := c.qc.AcceptStream(context.Background())
 		if err != nil {
@@ -92,6 +94,7 @@ func (c *conn) acceptStreams() error {
 			}
 			return err
 		}
+
 		if !c.beginRequest(str) {
 			str.CancelRead(quic.StreamErrorCode(http3.ErrCodeRequestRejected))
 			str.CancelWrite(quic.StreamErrorCode(http3.ErrCodeRequestRejected))
@@ -211,6 +214,7 @@ func (c *conn) readControlStream(f *frameReader) http3.ErrCode {
 		if err == nil && isKnownFrame(kind) {
 			payload, err = io.ReadAll(io.LimitReader(f, maxControlFrameBytes))
 		}
+
 		switch {
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			return http3.ErrCodeFrameError
@@ -237,6 +241,7 @@ func (c *conn) readControlStream(f *frameReader) http3.ErrCode {
 		case isKnownFrame(kind) && kind != frameGoAway && kind != frameMaxPushID:
 			return http3.ErrCodeFrameUnexpected
 		}
+
 		c.recordWastedWork() // clients need few control frames, and quic-go queues state for each PRIORITY_UPDATE
 	}
 }

@@ -149,6 +149,7 @@ func (s *stream) ReadHeaders(timeout time.Duration) (fields []hpack.HeaderField,
 	if err != nil {
 		return nil, false, err
 	}
+
 	method, priority, hasPriority, hasExpect := "", "", false, false
 	for i := range h.Fields {
 		switch f := &h.Fields[i]; f.Name {
@@ -164,11 +165,13 @@ func (s *stream) ReadHeaders(timeout time.Duration) (fields []hpack.HeaderField,
 	}
 	s.c.setPriority(s.str, priority, hasPriority)
 	s.tooLarge, s.bodyRemaining, s.window.length = h.TooLarge, h.Length, h.Length
+
 	defer func() {
 		if err == nil && !ended {
 			s.budgetErr = s.chargeWindow(0)
 		}
 	}()
+
 	switch {
 	case s.malformed:
 		return h.Fields, true, nil
@@ -177,6 +180,7 @@ func (s *stream) ReadHeaders(timeout time.Duration) (fields []hpack.HeaderField,
 	case s.bodyRemaining == 0:
 		return h.Fields, true, nil
 	}
+
 	// The end of the stream arrives separately from the headers. Wait for it if the method rarely has a
 	// body, or if the stream's final size is already known.
 	switch method {
@@ -186,6 +190,7 @@ func (s *stream) ReadHeaders(timeout time.Duration) (fields []hpack.HeaderField,
 			return h.Fields, false, nil
 		}
 	}
+
 	_, err = s.readBody(nil)
 	if ended = err == io.EOF; ended || err == nil { //nolint:errorlint // the error is never wrapped
 		return h.Fields, ended && s.trailer == nil, nil

@@ -72,6 +72,7 @@ func (h *Handler) appendNodeMetrics(b []byte) []byte {
 		}
 		b = append(strconv.AppendInt(append(b, ' '), value, 10), '\n')
 	}
+
 	describe("kong_nginx_connections_total", "gauge", "Client connections by state; accepted, handled and total are cumulative.")
 	connections := func(subsystem string, c *Connections, total int64) {
 		for _, s := range []struct {
@@ -93,27 +94,32 @@ func (h *Handler) appendNodeMetrics(b []byte) []byte {
 	if f.Streams != nil {
 		connections("stream", f.Streams, f.Streams.Accepted)
 	}
+
 	describe("kong_nginx_requests_total", "gauge", "Total requests and streams.")
 	sample("kong_nginx_requests_total", node+`,subsystem="http"`, f.Requests)
 	if f.Streams != nil {
 		sample("kong_nginx_requests_total", node+`,subsystem="stream"`, f.Streams.Accepted)
 	}
+
 	describe("kong_node_info", "gauge", "Node id and compatible Kong version.")
 	sample("kong_node_info", node+`,version="`+version.Kong+`"`, 1)
 	if h.o.MergeMetrics == nil || f.CacheError != "" { // otherwise the control plane in this process reports its store
 		describe("kong_datastore_reachable", "gauge", "Whether the node can save its configuration to disk.")
 		sample("kong_datastore_reachable", "", boolToInt(f.CacheError == ""))
 	}
+
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	describe("kong_memory_workers_lua_vms_bytes", "gauge", "Heap bytes of the process, reported in place of Kong's workers.")
 	sample("kong_memory_workers_lua_vms_bytes", node+`,pid="`+strconv.Itoa(os.Getpid())+`",kong_subsystem="http"`, int64(m.HeapAlloc))
+
 	describe("kong_control_plane_connected", "gauge", "Whether the node is connected to the control plane.")
 	sample("kong_control_plane_connected", "", boolToInt(f.Connected))
 	if !f.CertificateExpires.IsZero() {
 		describe("kong_data_plane_cluster_cert_expiry_timestamp", "gauge", "Unix time at which the node's cluster certificate expires.")
 		sample("kong_data_plane_cluster_cert_expiry_timestamp", "", f.CertificateExpires.Unix())
 	}
+
 	for _, g := range []struct {
 		name, kind, help string
 		value            int64

@@ -223,6 +223,7 @@ func (h *Handler) serveStatus(w http.ResponseWriter, _ *http.Request) {
 	f := h.o.State()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
+
 	var age any
 	if !f.AppliedAt.IsZero() {
 		age = time.Since(f.AppliedAt).Seconds()
@@ -231,6 +232,7 @@ func (h *Handler) serveStatus(w http.ResponseWriter, _ *http.Request) {
 	if !f.Position.IsZero() && !f.Unconfigured {
 		hash = f.Position.Root.String()[:32]
 	}
+
 	writeJSON(w, 200, map[string]any{
 		"node_id": h.o.NodeID, "hostname": h.o.Hostname, "version": h.o.Version, "uptime_seconds": time.Since(h.started).Seconds(),
 		"server": h.ServerCounts(),

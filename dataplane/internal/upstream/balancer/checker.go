@@ -150,12 +150,14 @@ func (c *healthChecker) startDueProbes(now time.Time) time.Duration {
 		if wait := next.dueAt.Sub(now); wait > 0 {
 			return wait
 		}
+
 		u := next.group.newestVersion()
 		if u == nil || !u.checks || !u.hasAddress(next.state) {
 			heap.Pop(&c.due)
 			next.state.checked.Store(false)
 			continue
 		}
+
 		interval := secondsToDuration(u.Entity.HealthChecks.Active.Healthy.Interval)
 		if next.state.down.Load() {
 			interval = secondsToDuration(u.Entity.HealthChecks.Active.Unhealthy.Interval)

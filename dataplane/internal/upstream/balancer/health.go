@@ -61,6 +61,7 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	if !u.isCheckCurrent(why) {
 		return false
 	}
+
 	healthy := status == statusPassed || slices.Contains(good.HTTPStatuses, status)
 	if o == Responded && healthy {
 		if good.Successes <= 0 {
@@ -72,6 +73,7 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 		}
 		return false
 	}
+
 	listed := status == statusNotServing || slices.Contains(bad.HTTPStatuses, status)
 	if o == Responded && !listed {
 		return false
@@ -80,6 +82,7 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	if s.down.Load() {
 		return false
 	}
+
 	switch {
 	case o == Failed && incrementReachesLimit(&h.tcpFailures, bad.TCPFailures):
 		return h.setDownLocked(s, true, why, fmt.Sprintf("%d connection failures", bad.TCPFailures))
@@ -258,6 +261,7 @@ func (t *Target) health(checked bool, now int64) TargetHealth {
 	if checked && t.Weight > 0 {
 		normal = Healthy
 	}
+
 	h := TargetHealth{Health: normal, DNS: "A", Addresses: []AddressHealth{}}
 	h.Tries = t.tries(now / int64(time.Second))
 	if t.answer != nil {
@@ -269,6 +273,7 @@ func (t *Target) health(checked bool, now int64) TargetHealth {
 	if t.literal && len(t.addresses) == 0 {
 		h.Addresses = append(h.Addresses, AddressHealth{IP: t.Host, Port: t.Port, Health: normal, Weight: t.Weight})
 	}
+
 	up := 0
 	for _, a := range t.addresses {
 		ah := a.state.healthReport(normal, now)
@@ -284,6 +289,7 @@ func (t *Target) health(checked bool, now int64) TargetHealth {
 		}
 		h.Addresses = append(h.Addresses, ah)
 	}
+
 	switch {
 	case t.dnsError:
 		h.Health, h.DNS = DNSError, ""

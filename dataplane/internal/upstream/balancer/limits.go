@@ -57,6 +57,7 @@ func (u *Upstream) Admit(ctx context.Context) (admitted bool, why Refusal) {
 	if !l.enabled.Load() {
 		return false, ""
 	}
+
 	l.mu.Lock()
 	switch {
 	case l.limits.MaxRequests > 0 && l.requests >= l.limits.MaxRequests:
@@ -71,11 +72,13 @@ func (u *Upstream) Admit(ctx context.Context) (admitted bool, why Refusal) {
 		l.mu.Unlock()
 		return false, RefusedPending
 	}
+
 	l.requests++
 	turn := make(chan struct{})
 	l.waiting = append(l.waiting, turn)
 	timeout := secondsToDuration(l.limits.PendingTimeout)
 	l.mu.Unlock()
+
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
@@ -84,6 +87,7 @@ func (u *Upstream) Admit(ctx context.Context) (admitted bool, why Refusal) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, w := range l.waiting {

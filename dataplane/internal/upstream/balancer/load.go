@@ -36,11 +36,13 @@ func (u *Upstream) pickLeastCost(l *pickTable, x *pdk.Exchange, skip *Skip, cost
 	if x.Start.IsZero() {
 		now = time.Now().UnixNano()
 	}
+
 	if len(l.usable) > maxFullScan {
 		if a := u.pickBetterOfTwo(l, skip, costOf, now); a != nil {
 			return a
 		}
 	}
+
 	assumed := u.assumedLatency(l.usable, now)
 	var best *address
 	var lowest float64

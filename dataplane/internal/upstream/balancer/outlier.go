@@ -71,6 +71,7 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	if s.ejected.Load() > at {
 		return // already ejected; this request was in flight
 	}
+
 	total, out := uint64(0), uint64(a.weight)
 	for _, b := range u.current.Load().all {
 		if b.target.Entity.Failover == a.target.Entity.Failover {
@@ -80,6 +81,7 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 			}
 		}
 	}
+
 	o := &s.outlier
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -87,6 +89,7 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	if !u.isCheckCurrent(byOutliers) {
 		return
 	}
+
 	if float64(out)*100 > d.MaxEjectedPercent*float64(total) {
 		if u.group.b.log.IsDebug() {
 			u.group.b.log.Debug("target not ejected: the upstream's ejection limit is reached",
@@ -94,6 +97,7 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 		}
 		return
 	}
+
 	longest := secondsToDuration(d.MaxEjectionTime)
 	if now.Sub(o.lastEjection) > longest+secondsToDuration(d.EjectionTime)*time.Duration(o.ejections+1) {
 		o.ejections = 0
@@ -101,6 +105,7 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	o.ejections++
 	duration := min(secondsToDuration(d.EjectionTime)*time.Duration(o.ejections), max(longest, secondsToDuration(d.EjectionTime)))
 	o.lastEjection, o.detail = now, detail
+
 	until := now.Add(duration)
 	s.rampFrom.Store(until.UnixNano())
 	s.ejected.Store(until.UnixNano())

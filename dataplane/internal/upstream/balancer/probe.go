@@ -111,10 +111,12 @@ func (p *prober) check(ctx context.Context, u *Upstream, s *addressState) {
 	within, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer context.AfterFunc(p.ctx, cancel)() //nolint:contextcheck // the view may end before the check
+
 	code, err := probeNetwork(within, p, u, s)
 	if ctx.Err() != nil || p.ctx.Err() != nil || dial.IsShortage(err) {
 		return
 	}
+
 	outcome := Responded
 	switch {
 	case err == nil:
@@ -123,6 +125,7 @@ func (p *prober) check(ctx context.Context, u *Upstream, s *addressState) {
 	default:
 		outcome = Failed
 	}
+
 	if err != nil {
 		host, _ := SplitTarget(s.key.target)
 		u.group.b.o.Resolver.Refresh(host)
@@ -130,6 +133,7 @@ func (p *prober) check(ctx context.Context, u *Upstream, s *addressState) {
 	if err != nil && u.group.b.log.IsDebug() {
 		u.group.b.log.Debug("health check failed", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "error", err)
 	}
+
 	s.health.setProbeError(err)
 	if s.health.record(u, s, outcome, code, &c.Healthy, &c.Unhealthy, byChecks) {
 		u.onHealthChange(s)
@@ -150,6 +154,7 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code 
 	case "grpc", "grpcs":
 		return p.probeGRPC(ctx, c, u, s)
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Type+"://"+s.address+c.HTTPPath, nil)
 	if err != nil {
 		return 0, fmt.Errorf("create health check: %w", err)
@@ -162,6 +167,7 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code 
 	if host := req.Header.Get("Host"); host != "" {
 		req.Host = host
 	}
+
 	client := p.client
 	if c.Type == "https" && c.HTTPSSNI == "" {
 		client = p.newClient(u.probeServerName(s))
@@ -183,6 +189,7 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 		config.ServerName = "" // gRPC refuses one that differs from the authority
 		transport = namedCredentials{credentials.NewTLS(config), name}
 	}
+
 	var shortage atomic.Pointer[error] // gRPC keeps only the text of a dial error
 	connect := func(ctx context.Context, address string) (net.Conn, error) {
 		nc, err := dial.TCP(ctx, address)
@@ -191,6 +198,7 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 		}
 		return nc, err
 	}
+
 	conn, err := grpc.NewClient( //nolint:forbidigo // uses package dial
 		"passthrough:///"+s.address, grpc.WithTransportCredentials(transport), grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
 		grpc.WithAuthority(u.probeHostHeader(s)), grpc.WithContextDialer(connect),
@@ -199,6 +207,7 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 		return 0, fmt.Errorf("create health check: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
+
 	for name, values := range c.Headers {
 		for _, v := range values {
 			ctx = metadata.AppendToOutgoingContext(ctx, name, v)
@@ -208,6 +217,7 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 	if len(c.HTTPPath) > 1 {
 		request.Service = c.HTTPPath[1:]
 	}
+
 	response, err := healthv1.NewHealthClient(conn).Check(ctx, request)
 	switch {
 	case err != nil && shortage.Load() != nil:

@@ -38,12 +38,14 @@ func (u *Upstream) whyUnusable(l *pickTable, now int64) string {
 	if len(u.Targets) == 0 {
 		return "no targets"
 	}
+
 	var weighted, unhealthy, ejected, unresolved int
 	var firstUnhealthy, firstEjected, firstUnresolved string
 	for _, t := range u.Targets {
 		if t.Weight == 0 {
 			continue
 		}
+
 		weighted++
 		down := slices.IndexFunc(t.addresses, func(a *address) bool { return a.state.down.Load() })
 		out := slices.IndexFunc(t.addresses, func(a *address) bool { return a.state.ejected.Load() > now })
@@ -69,9 +71,11 @@ func (u *Upstream) whyUnusable(l *pickTable, now int64) string {
 			}
 		}
 	}
+
 	if weighted == 0 {
 		return "all targets have weight 0"
 	}
+
 	var causes []string
 	if unhealthy > 0 {
 		causes = append(causes, fmt.Sprintf("%d of %d targets unhealthy (%s)", unhealthy, weighted, firstUnhealthy))

@@ -42,6 +42,7 @@ func (b *Balancer) Report(limit int) Report {
 		groups = append(groups, g)
 	}
 	b.mu.Unlock()
+
 	now := time.Now().UnixNano()
 	var pacer percpu.Pacer
 	for _, g := range groups {
@@ -50,6 +51,7 @@ func (b *Balancer) Report(limit int) Report {
 		if u == nil {
 			continue
 		}
+
 		r.Upstreams++
 		r.Targets += len(u.Targets)
 		l := u.table()
@@ -57,6 +59,7 @@ func (b *Balancer) Report(limit int) Report {
 		if !l.degraded && !hasFailure {
 			continue
 		}
+
 		u.mu.Lock()
 		for _, t := range u.Targets {
 			if t.Weight <= 0 {
@@ -77,6 +80,7 @@ func (b *Balancer) Report(limit int) Report {
 		}
 		u.mu.Unlock()
 	}
+
 	r.UnhealthyTargets = firstTargets(r.UnhealthyTargets, limit)
 	r.Failing = firstTargets(r.Failing, limit-len(r.UnhealthyTargets))
 	return r

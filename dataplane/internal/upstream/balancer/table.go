@@ -96,6 +96,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		}
 		return
 	}
+
 	answer := u.group.b.o.Resolver.Peek(t.Host)
 	switch {
 	case answer == nil:
@@ -114,6 +115,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 	case answer == t.answer:
 		return
 	}
+
 	t.dnsError = false
 	if answer.TTL == 0 && !answer.Until.IsZero() {
 		if len(t.addresses) != 1 || !t.addresses[0].dynamic {
@@ -124,6 +126,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		t.answer = answer
 		return
 	}
+
 	if err := t.checkAnswer(answer); err != nil {
 		t.answer = &resolver.Answer{Err: err, Until: now}
 		t.addresses = nil
@@ -131,6 +134,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		l.degraded = true
 		return
 	}
+
 	before := t.addresses
 	t.answer, t.addresses = answer, make([]*address, 0, len(answer.Records))
 	for _, rec := range answer.Endpoints(t.Port).List {
@@ -138,6 +142,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		if answer.Type == resolver.SRV {
 			weight = uint32(rec.Weight) // SRV weights override the target's, as in Kong
 		}
+
 		at := netip.AddrPortFrom(rec.Addr, rec.Port)
 		same := false
 		for _, a := range before {
@@ -197,6 +202,7 @@ func (u *Upstream) selectUsable(l *pickTable, now int64) {
 		case usable:
 			tiers[i] = failover
 		}
+
 		if primary {
 			l.total += weight
 			if usable {
@@ -206,6 +212,7 @@ func (u *Upstream) selectUsable(l *pickTable, now int64) {
 		count[tiers[i]]++
 		l.degraded = l.degraded || !usable
 	}
+
 	from, to := inZone, otherZone
 	switch limit := u.Entity.HealthChecks.Threshold; {
 	case limit > 0 && l.total > 0 && float64(l.available)*100/float64(l.total) <= limit:
@@ -215,6 +222,7 @@ func (u *Upstream) selectUsable(l *pickTable, now int64) {
 	case count[inZone]+count[otherZone] == 0:
 		from, to = failover, failover
 	}
+
 	n := 0
 	for c := from; c <= to; c++ {
 		n += count[c]
@@ -223,6 +231,7 @@ func (u *Upstream) selectUsable(l *pickTable, now int64) {
 		l.usable = l.all
 		return
 	}
+
 	l.usable = addressesIn(l.all, tiers, from, to)
 	last := l
 	for tier := to + 1; tier <= failover; tier++ {
@@ -272,10 +281,12 @@ func (u *Upstream) prepareAlgorithm(l *pickTable) {
 	if len(l.usable) == 0 {
 		return
 	}
+
 	l.equal = true
 	for _, a := range l.usable {
 		l.equal = l.equal && a.weight == l.usable[0].weight
 	}
+
 	switch u.algorithm {
 	case stickySessions:
 		l.cookies = u.stickyCookies(l.usable)
@@ -296,6 +307,7 @@ func (u *Upstream) prepareAlgorithm(l *pickTable) {
 			return
 		}
 	}
+
 	if l.wheel == nil {
 		sum := uint64(0)
 		l.sums = make([]uint64, len(l.usable))

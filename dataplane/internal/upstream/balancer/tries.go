@@ -147,6 +147,7 @@ func (t *Target) tries(now int64) (out Tries) {
 				out.Failed += uint64(c.failed.Load())
 			}
 		}
+
 		f := log.currentFailure(now)
 		if f == nil {
 			continue
@@ -159,6 +160,7 @@ func (t *Target) tries(now int64) (out Tries) {
 			newest = f
 		}
 	}
+
 	if newest == nil || failing < len(t.addresses) {
 		return out
 	}

@@ -77,11 +77,13 @@ func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks 
 		Entity: u, Client: client, algorithm: algorithmOf(u), passive: hasPassiveChecks(u) || u.OutlierDetection != nil, checks: hasActiveChecks(u),
 		slowStart: secondsToDuration(u.SlowStart),
 	}
+
 	// Sort oldest first, so that the order is the same in every plan and on every node.
 	targets = slices.Clone(targets)
 	slices.SortStableFunc(targets, func(a, c *entity.Target) int {
 		return cmp.Or(cmp.Compare(a.CreatedAt, c.CreatedAt), strings.Compare(a.Target, c.Target))
 	})
+
 	byTarget := map[string][]*entity.TargetMark{}
 	for _, m := range marks {
 		id := entity.RefID(m.Target)
@@ -94,6 +96,7 @@ func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks 
 		_, t.literal = addrPort(host, port)
 		view.Targets = append(view.Targets, t)
 	}
+
 	if view.checks {
 		view.prober = newProber(view, &b.o)
 	}
@@ -106,6 +109,7 @@ func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks 
 			view.watches = append(view.watches, b.o.Resolver.Watch(t.Host, func(*resolver.Answer) { view.onDNSChange(t) }))
 		}
 	}
+
 	view.rebuildPickTable()
 	view.configureGroup()
 	view.group.invalidate()

@@ -103,6 +103,7 @@ func prepareBody(x *pdk.Exchange, c *Call, buffer, canStream bool, o *Options) *
 	if r.Body == nil {
 		return nil
 	}
+
 	switch b := r.Body.(type) {
 	case *storedBody:
 		b.offset = 0
@@ -112,9 +113,11 @@ func prepareBody(x *pdk.Exchange, c *Call, buffer, canStream bool, o *Options) *
 			return nil
 		}
 	}
+
 	if c.MaxBody > 0 && r.ContentLength > c.MaxBody {
 		return &Error{Kind: ErrBodyTooLarge, Err: errTooLarge}
 	}
+
 	// A body that arrived with the headers can be replayed, even without buffering.
 	if w, ok := r.Body.(inMemoryBody); ok {
 		if b, ok := w.Whole(); ok {
@@ -127,6 +130,7 @@ func prepareBody(x *pdk.Exchange, c *Call, buffer, canStream bool, o *Options) *
 			return nil
 		}
 	}
+
 	if !buffer {
 		return nil
 	}

@@ -57,11 +57,13 @@ func (b *bodyWriter) run() {
 	defer close(b.done)
 	buf := rawio.GetBuffer(chunkSize)
 	defer rawio.PutBuffer(buf)
+
 	readier, _ := b.src.(interface{ Ready() bool })
 	for total := int64(0); ; {
 		if readier == nil || !readier.Ready() {
 			b.s.Flush()
 		}
+
 		n, err := b.readChunk(*buf)
 		if total += int64(n); b.limit > 0 && total > b.limit {
 			n, err = 0, errTooLarge
@@ -69,6 +71,7 @@ func (b *bodyWriter) run() {
 		if n > 0 && b.streaming {
 			b.consumed = true
 		}
+
 		end := errors.Is(err, io.EOF)
 		if err != nil && !end {
 			if !b.stopped.Load() { // an error after stop only means that stop interrupted the read
@@ -77,6 +80,7 @@ func (b *bodyWriter) run() {
 			}
 			return
 		}
+
 		if n > 0 || end {
 			if err := sendChunk(b.s, (*buf)[:n], end, &b.x.Request, b.timeout); err != nil {
 				if b.stalled = errors.Is(err, h2.ErrStalled); b.stalled {

@@ -207,6 +207,7 @@ func (c *conn) writeThenReadStep(fd uintptr) bool {
 			c.phase = phaseBlocked
 			return true
 		}
+
 		c.phase = phaseRead
 		if c.reused {
 			return false
@@ -214,6 +215,7 @@ func (c *conn) writeThenReadStep(fd uintptr) bool {
 		// On a new connection, read before waiting. The peer may have sent data already, and the
 		// edge-triggered poller would not report it again.
 	}
+
 	n, err := rawio.Read(fd, c.in)
 	switch {
 	case err == rawio.ErrAgain: //nolint:errorlint // the error is never wrapped

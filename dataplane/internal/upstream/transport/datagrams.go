@@ -41,6 +41,7 @@ func RelayDatagrams(client DatagramClient, u *Upgraded, t Timeouts) error {
 	if err != nil {
 		return err
 	}
+
 	s := &udpSession{client: client, lastActivity: lastActivity{start: time.Now()}}
 	end := func(reason error) {
 		s.closed.CompareAndSwap(nil, &reason)
@@ -57,6 +58,7 @@ func RelayDatagrams(client DatagramClient, u *Upgraded, t Timeouts) error {
 			end(err)
 		}
 	}, func() { end(nil) })
+
 	for {
 		left := t.Read - s.idleTime()
 		if left <= 0 {
@@ -71,6 +73,7 @@ func RelayDatagrams(client DatagramClient, u *Upgraded, t Timeouts) error {
 			break
 		}
 	}
+
 	u.Sent, u.Received = s.sent.Load(), s.received
 	return s.err
 }

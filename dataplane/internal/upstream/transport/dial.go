@@ -63,6 +63,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+
 	nc, err := e.dialSocket(ctx) //nolint:contextcheck // canceled by the transport and by the call
 	turn.end(err == nil)
 	if err != nil {
@@ -74,10 +75,12 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 		}
 		nc = &countedConn{nc, slot}
 	}
+
 	if !e.key.TLS || e.transport.options.SkipTLS {
 		e.successfulDials.Add(1)
 		return newConn(nc, nil), nil
 	}
+
 	tc := tls.Client(&rawio.RecordConn{Conn: nc}, forConnection(e.clientConfig()))
 	if err := tc.HandshakeContext(ctx); err != nil { //nolint:contextcheck // same reason as above
 		_ = nc.Close()
@@ -86,6 +89,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 		}
 		return nil, dialError(ErrTLS, err)
 	}
+
 	e.successfulDials.Add(1)
 	return newConn(tc, nc), nil
 }

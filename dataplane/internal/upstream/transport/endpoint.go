@@ -59,27 +59,32 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 	if e.unregistered.Load() {
 		e.transport.reregisterEndpoint(e)
 	}
+
 	c.Upgraded, c.DialTime, c.ErrorPage = nil, 0, ""
 	if err := e.PrepareBody(x, c); err != nil {
 		return err
 	}
+
 	p := e.poolFor(x)
 	x.Response.Private = p != e.shared
 	if p.http2 != nil {
 		return p.http2.roundTrip(x, c)
 	}
+
 	t := e.transport.roundTripPool.Get().(*roundTrip)
 	t.pool = p
 	if err := t.prepare(e, x, c); err != nil {
 		t.free()
 		return err
 	}
+
 	for fresh := false; ; fresh = true {
 		cn, reused, err := p.getConn(c, fresh)
 		if err != nil {
 			t.free()
 			return err.withoutConnection(c)
 		}
+
 		cn.acks.SetTimeout(c.Timeouts.Write)
 		stop := cn.closeOnCancel(c.Context)
 		switch {
@@ -89,6 +94,7 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 		default:
 			c.Client.Watch(cn)
 		}
+
 		err = t.run(cn, reused, x, c)
 		if err == nil {
 			if c.Upgraded != nil {
@@ -104,6 +110,7 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 			}
 			return nil
 		}
+
 		stop()
 		t.abandon(x)
 		err.Unconfirmed = t.noResponse && !e.responded.Load()
@@ -114,6 +121,7 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 		if !reused && p == e.shared {
 			e.redialIfAbandoned(c)
 		}
+
 		if c.Context != nil && c.Context.Err() != nil {
 			t.free()
 			return err

@@ -14,11 +14,13 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 	if fault != nil {
 		return fault
 	}
+
 	for try := 0; ; try++ {
 		cn, reused, fault := h.getConn(c)
 		if fault != nil {
 			return fault.withoutConnection(c)
 		}
+
 		began := clock.Now()
 		s, ok, fault := h.send(cn.Conn, fields, x, c)
 		if !ok && try < retryLimit(cn) {
@@ -27,6 +29,7 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 		if !ok {
 			return &Error{Kind: ErrConnect, Err: errors.New("upstream does not accept streams")}
 		}
+
 		if fault == nil {
 			x.OnRelease(s)
 			if h.e.unregistered.Load() {
@@ -34,9 +37,11 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 			}
 			return nil
 		}
+
 		fault.markUnacknowledged(cn.socket.acks)
 		h.replaceIfSilent(cn, began)
 		s.Release()
+
 		stale := reused && errors.Is(fault.Err, errConnClosed) && isRetryableMethod(x.Upstream.Method)
 		if c.Context != nil && c.Context.Err() != nil {
 			return fault
@@ -67,6 +72,7 @@ func retryLimit(cn *http2Conn) int {
 func (h *http2Client) requestFields(x *pdk.Exchange) (h2.Fields, *Error) {
 	u := &x.Upstream
 	refuse := func(err error) (h2.Fields, *Error) { return nil, &Error{Kind: ErrRequest, Err: err} }
+
 	path := u.Path
 	if path == "" {
 		path = "/"
@@ -80,6 +86,7 @@ func (h *http2Client) requestFields(x *pdk.Exchange) (h2.Fields, *Error) {
 	if u.HasQuery {
 		path = x.Text.Concat(path, "?", u.RawQuery)
 	}
+
 	host := u.HostHeader
 	if host == "" {
 		host = h.e.key.ServerName
@@ -90,16 +97,19 @@ func (h *http2Client) requestFields(x *pdk.Exchange) (h2.Fields, *Error) {
 	if !message.ValidValue(host) {
 		return refuse(errInvalidHeader)
 	}
+
 	scheme := "http"
 	if h.e.key.TLS {
 		scheme = "https"
 	}
+
 	list := x.Request.Header.Fields()
 	for i := range list {
 		if f := &list[i]; isForwardedOverHTTP2(f) && (!message.ValidName(f.Name) || !message.ValidValue(f.Value)) {
 			return refuse(errInvalidHeader)
 		}
 	}
+
 	return func(add func(name, value string, secret bool)) {
 		add(":method", u.Method, false)
 		add(":scheme", scheme, false)

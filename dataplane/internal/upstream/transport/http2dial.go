@@ -47,6 +47,7 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 	if fault == nil {
 		cn, fault = h.open(socket)
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if fault != nil {
@@ -57,6 +58,7 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 		h.endDialLocked(d)
 		return nil, fault
 	}
+
 	cn.starting = true
 	h.addLocked(cn)
 	h.reserveLocked(cn, c) // before waiting requests take all streams

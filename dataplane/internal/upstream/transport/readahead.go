@@ -28,6 +28,7 @@ func ReadAhead(x *pdk.Exchange) {
 	if !CanReadAhead(x) {
 		return
 	}
+
 	var o *Options
 	var source responseSource
 	switch b := r.Body.(type) {
@@ -45,6 +46,7 @@ func ReadAhead(x *pdk.Exchange) {
 	if o.MaxReadAhead < readAheadMin {
 		return
 	}
+
 	a := readAheadPool.Get().(*readAheadBody)
 	a.mu.Lock()
 	a.o, a.x, a.body, a.source, a.dstTrailer = o, x, r.Body, source, &r.Trailer
@@ -222,6 +224,7 @@ func (a *readAheadBody) spool() {
 		a.storeLocked(a.pending)
 		a.reading = len(a.pending) == 0
 	}
+
 	switch {
 	case a.buf != nil:
 	case a.x.TryReserve(readAheadMin):
@@ -229,6 +232,7 @@ func (a *readAheadBody) spool() {
 	default:
 		a.full, a.reading = true, false
 	}
+
 	for ; a.reading; a.progress.Signal() {
 		a.mu.Unlock()
 		n, err := a.body.Read(a.buf)
@@ -242,6 +246,7 @@ func (a *readAheadBody) spool() {
 		a.storeLocked(a.buf[:n])
 		a.reading = err == nil && len(a.pending) == 0 && a.hasSpaceLocked()
 	}
+
 	a.progress.Signal()
 	if len(a.pending) == 0 {
 		a.x.Release(int64(len(a.buf)))

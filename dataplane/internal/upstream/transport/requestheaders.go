@@ -25,6 +25,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 	}
 	b = append(b, u.Method...)
 	b = append(b, ' ')
+
 	path := u.Path
 	if path == "" {
 		path = "/"
@@ -38,6 +39,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 		b = append(b, "http://"...)
 		b = append(b, strings.TrimSuffix(key.Address, ":80")...)
 	}
+
 	b = append(b, path...)
 	if !message.ValidTarget(path) || u.HasQuery && u.RawQuery != "" && !message.ValidTarget(u.RawQuery) {
 		return b, errInvalidTarget
@@ -46,6 +48,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 		b = append(b, '?')
 		b = append(b, u.RawQuery...)
 	}
+
 	host := u.HostHeader
 	if host == "" {
 		host = cmp.Or(key.ServerName, key.Address)
@@ -55,6 +58,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 	}
 	b = append(b, " HTTP/1.1\r\nHost: "...)
 	b = append(b, host...)
+
 	if upgrade {
 		b = append(b, "\r\nConnection: keep-alive, Upgrade\r\n"...)
 	} else {
@@ -63,6 +67,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 	if toProxy {
 		b = key.Proxy.appendAuthorization(b)
 	}
+
 	framed := false
 	for i, fields := 0, x.Request.Header.Fields(); i < len(fields); i++ {
 		f := &fields[i]
@@ -88,6 +93,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 			}
 			continue
 		}
+
 		if !message.ValidValue(f.Value) {
 			return b, errInvalidHeader
 		}
@@ -96,6 +102,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 		b = append(b, f.Value...)
 		b = append(b, '\r', '\n')
 	}
+
 	if !framed && (length != 0 || x.Request.Body != nil) { // a body that arrived chunked may be empty
 		b = appendFraming(b, length)
 	}
@@ -126,6 +133,7 @@ func classifyHeader(name string) int {
 		"X-Real-IP", "Via", "X-Kong-Request-Id", "X-Consumer-ID", "X-Consumer-Username", "X-Consumer-Custom-ID", "X-Credential-Identifier":
 		return headerGateway
 	}
+
 	switch len(name) {
 	case 4:
 		if pdk.EqualFold(name, "Host") {

@@ -179,6 +179,7 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 				}
 				start = 0
 			}
+
 			t.cn.armReadDeadline(clock.Now(), t.timeouts.headerTimeout())
 			n, err := t.cn.readWithGrace(t.in[t.n:])
 			t.n += n
@@ -189,6 +190,7 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 			}
 			continue
 		}
+
 		head := t.in[start : start+end]
 		start, seen = start+end, 0
 		if len(head) > 12 && head[9] == '1' {
@@ -202,10 +204,12 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 			}
 			continue
 		}
+
 		maxLine := max(t.e.transport.options.MaxLine, c.MaxLine)
 		if err := t.resp.Parse(head, &x.Response.Header, x.Upstream.Method == "HEAD", maxLine); err != nil {
 			return t.badResponse(describeBadHead(err, head, maxLine))
 		}
+
 		if t.resp.Status == 400 || t.resp.Status == 403 {
 			c.ErrorPage = findErrorPage(t.in[start:t.n])
 		}
@@ -217,6 +221,7 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 		if t.resp.Length < 0 && t.resp.Status == 200 && isEventStream(&x.Response.Header) {
 			t.detachHeaders(&x.Response.Header, head, maxLine)
 		}
+
 		t.setResponse(x, start)
 		return nil
 	}

@@ -69,6 +69,7 @@ func (t *roundTrip) finishSend(err error, fault *Error) *Error {
 	if t.n > 0 {
 		t.noResponse = false
 	}
+
 	t.complete = err == nil && fault == nil
 	switch {
 	case hasFinalResponse(t.in[:t.n]):
@@ -88,6 +89,7 @@ func (t *roundTrip) finishSend(err error, fault *Error) *Error {
 	case isTimeout(err):
 		return t.writeError(err)
 	}
+
 	// The upstream may have responded before it stopped reading.
 	cn := t.cn
 	cn.readDeadline = zeroDeadline
@@ -149,6 +151,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 	} else if closable || t.cn.raw == nil {
 		t.early.start() // an early response can interrupt the wait for the client
 	}
+
 	const before, after = 8, 2
 	total := int64(0)
 	for left := t.length; ; {
@@ -159,6 +162,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 			}
 			dst = dst[:min(int64(len(dst)), left)]
 		}
+
 		n, readErr := readBody(t.x, t.stream, dst)
 		if !replayable && !t.early.running && t.cn.isStale() {
 			t.early.start() // data has arrived and may be an early response
@@ -167,6 +171,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 			t.bodyConsumed = t.bodyConsumed || n > 0 && !replayable
 			return errEarlyResponse, nil
 		}
+
 		if n > 0 {
 			t.bodyConsumed = t.bodyConsumed || !replayable
 			if total += int64(n); t.limit > 0 && total > t.limit {
@@ -182,6 +187,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 				return err, nil
 			}
 		}
+
 		switch ended := errors.Is(readErr, io.EOF); {
 		case readErr == nil:
 			continue

@@ -50,6 +50,7 @@ func (h *http2Client) send(cn *h2.Conn, fields h2.Fields, x *pdk.Exchange, c *Ca
 	if !ok {
 		return nil, false, nil
 	}
+
 	s = &stream{s: opened, options: &h.e.transport.options, trailer: &x.Response.Trailer, length: x.UpstreamLength(), readTimeout: c.Timeouts.Read}
 	if c.Context != nil {
 		s.stopCancel = context.AfterFunc(c.Context, s.Gone)
@@ -57,6 +58,7 @@ func (h *http2Client) send(cn *h2.Conn, fields h2.Fields, x *pdk.Exchange, c *Ca
 	if c.Client != nil {
 		c.Client.Watch(s)
 	}
+
 	switch {
 	case err != nil || bodiless:
 	case from == nil && len(inline) <= maxSyncBodyBytes:
@@ -68,12 +70,14 @@ func (h *http2Client) send(cn *h2.Conn, fields h2.Fields, x *pdk.Exchange, c *Ca
 	if err != nil && !errors.Is(err, h2.ErrStalled) {
 		err = nil // ignore the write error: reading the headers returns either its cause or an early response
 	}
+
 	if err == nil {
 		err = s.readResponseHeaders(x, c)
 	}
 	if err != nil {
 		return s, true, h.wrapError(s, cn, c, err)
 	}
+
 	if s.body != nil {
 		s.body.responded.Store(true)
 		s.body.replay.drop()
@@ -249,6 +253,7 @@ func (h *http2Client) wrapError(s *stream, cn *h2.Conn, c *Call, err error) *Err
 		s.body.stop()
 		e.BodyConsumed = s.body.consumed
 	}
+
 	if c.ClientGone() {
 		return e.asClientClosed()
 	}
@@ -262,6 +267,7 @@ func (h *http2Client) wrapError(s *stream, cn *h2.Conn, c *Call, err error) *Err
 			err = h2.ErrStalled
 		}
 	}
+
 	switch {
 	case errors.Is(err, h2.ErrTimeout):
 		e.Kind, e.Err = ErrReadTimeout, errReadTimeout

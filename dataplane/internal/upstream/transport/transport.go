@@ -151,6 +151,7 @@ func New(o Options) *Transport {
 	if o.Dial == nil {
 		o.Dial = dial.Unwatched
 	}
+
 	t := &Transport{options: o, log: o.Logger, endpoints: map[EndpointKey]*Endpoint{}, swept: map[*Endpoint]struct{}{}}
 	t.roundTripPool.New = func() any { return newRoundTrip(o.MaxHeaderBytes) }
 	t.context, t.stop = context.WithCancel(context.Background())

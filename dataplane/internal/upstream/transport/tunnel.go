@@ -205,6 +205,7 @@ func (d *tunnelDirection) copy() error {
 	if read == nil {
 		read = d.blockingReader()
 	}
+
 	for {
 		d.armReadDeadline()
 		err := read()

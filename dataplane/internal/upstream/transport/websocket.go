@@ -46,6 +46,7 @@ func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, 
 	w := &webSocket{lastMessage: lastActivity{start: up.start}}
 	w.up.socket, w.up.direction, w.up.masked, up.frames = w, up, true, &w.up
 	w.down.socket, w.down.direction, down.frames = w, down, &w.down
+
 	all := &t.webSockets
 	all.mu.Lock()
 	if all.open == nil {
@@ -60,10 +61,12 @@ func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, 
 		w.up.release()
 		w.down.release()
 	}()
+
 	if u.Revoked != nil {
 		stop := context.AfterFunc(u.Revoked, w.revoke)
 		defer stop()
 	}
+
 	err := runTunnel(up, down, ahead, u)
 	switch {
 	case w.received.Load() > 0, w.isClosing():
@@ -169,6 +172,7 @@ func (f *frameWriter) write(p []byte) error {
 		n += f.scanner.scan(p[n:])
 		hasMessage = hasMessage || f.scanner.isDataFrame()
 	}
+
 	if n > 0 {
 		if _, err := f.direction.send(p[:n]); err != nil {
 			return err
@@ -181,6 +185,7 @@ func (f *frameWriter) write(p []byte) error {
 			f.socket.sent.Add(1)
 		}
 	}
+
 	f.advanceCloseLocked(false)
 	for n < len(p) {
 		n += f.scanner.scan(p[n:])

@@ -140,6 +140,7 @@ func New(nc net.Conn, o Options) *Conn {
 	if o.WriteTimeout == 0 {
 		o.WriteTimeout = time.Minute
 	}
+
 	now := time.Now()
 	c := &Conn{
 		o:            o,
@@ -156,12 +157,14 @@ func New(nc net.Conn, o Options) *Conn {
 		done:         make(chan struct{}),
 		settingsDone: make(chan struct{}),
 	}
+
 	c.drained.L = &c.mu
 	c.encoder = hpack.NewEncoder(&c.encoded)
 	c.encodeField = c.encodeFieldLocked
 	c.decoder = hpack.NewDecoder(4096, c.block.addField)
 	c.decoder.SetMaxStringLength(2 * maxHeaderBlockBytes)
 	c.block.limit = o.MaxHeaderBytes
+
 	if !o.Server {
 		c.out = append(c.out, preface...)
 	}
@@ -450,6 +453,7 @@ func (c *Conn) readLoop() error {
 		if len(c.in) == cap(c.in) {
 			c.in = slices.Grow(c.in, min(max(cap(c.in), initialReadBuffer), 32<<10))
 		}
+
 		n, err := c.nc.Read(c.in[len(c.in):cap(c.in)])
 		c.in = c.in[:len(c.in)+n]
 		if n > 0 {
@@ -457,6 +461,7 @@ func (c *Conn) readLoop() error {
 				return err
 			}
 		}
+
 		if err != nil {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -490,12 +495,14 @@ func (c *Conn) handleFrames(wantPreface *bool) error {
 		}
 		b, *wantPreface = b[n:], false
 	}
+
 	c.mu.Lock()
 	if c.err != nil { // discard input while waiting for the peer to close
 		c.mu.Unlock()
 		c.in = c.in[:0]
 		return nil
 	}
+
 	c.lastReceived = clock.Now()
 	var err error
 	progressed := false
@@ -513,6 +520,7 @@ func (c *Conn) handleFrames(wantPreface *bool) error {
 			err = connErr
 		}
 	}
+
 	switch {
 	case len(b) == 0 && !c.block.open:
 		c.partialSince = time.Time{}
@@ -520,6 +528,7 @@ func (c *Conn) handleFrames(wantPreface *bool) error {
 		progressed && !c.block.open: // restart the timer after each complete frame, since every read of a continuous body may end mid-frame
 		c.partialSince = c.lastReceived
 	}
+
 	if len(c.out) > 4*maxPendingBytes && err == nil {
 		// The peer is not reading our replies to PING and similar frames.
 		err = &ConnError{EnhanceYourCalm, "too many queued frames: peer is not reading"}
@@ -527,6 +536,7 @@ func (c *Conn) handleFrames(wantPreface *bool) error {
 	if c.o.Server && c.rapidResets > MaxRapidResetFactor*c.o.MaxStreams && err == nil {
 		err = &ConnError{EnhanceYourCalm, "too many rapid stream resets"}
 	}
+
 	c.flushAsyncLocked()
 	c.mu.Unlock()
 	c.in = c.in[:copy(c.in[:cap(c.in)], b)]

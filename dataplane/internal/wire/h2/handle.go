@@ -12,6 +12,7 @@ func (c *Conn) handleFrameLocked(f *frame) *ConnError {
 	case c.block.open && (f.kind != frameContinuation || f.stream != c.block.stream):
 		return protocolErrorf("header block interrupted by another frame")
 	}
+
 	switch f.kind {
 	case frameData:
 		return c.handleDataLocked(f)
@@ -94,10 +95,12 @@ func (c *Conn) handleDataLocked(f *frame) *ConnError {
 	if c.recvWindow -= int64(size); c.recvWindow < 0 {
 		return &ConnError{FlowControlError, "connection flow-control window exceeded"}
 	}
+
 	p, err := f.unpad()
 	if err != nil {
 		return err
 	}
+
 	s := c.streams[f.stream]
 	switch {
 	case s == nil:
@@ -119,6 +122,7 @@ func (c *Conn) handleDataLocked(f *frame) *ConnError {
 		c.resetStreamLocked(f.stream, ProtocolError)
 		return nil
 	}
+
 	if s.recvWindow -= int64(size); s.recvWindow < 0 {
 		c.refundConnWindowLocked(size)
 		c.resetStreamLocked(f.stream, FlowControlError)
@@ -127,12 +131,14 @@ func (c *Conn) handleDataLocked(f *frame) *ConnError {
 	if padding := size - len(p); padding > 0 {
 		s.recordConsumedLocked(padding)
 	}
+
 	s.received += int64(len(p))
 	if s.contentLength >= 0 && s.received > s.contentLength {
 		c.refundConnWindowLocked(len(p))
 		c.markMalformedLocked(s)
 		return nil
 	}
+
 	switch {
 	case len(p) == 0:
 	case s.readClosed: // the data is unwanted: return its window to the connection
@@ -217,6 +223,7 @@ func (c *Conn) handleHeaderBlockLocked(block []byte) *ConnError {
 	if err := c.decoder.Close(); err != nil {
 		return &ConnError{CompressionError, err.Error()}
 	}
+
 	s := c.streams[b.stream]
 	switch {
 	case s == nil && c.isIdleStream(b.stream) && c.o.Server:
@@ -252,6 +259,7 @@ func (c *Conn) acceptRequestLocked() *ConnError {
 	if c.sentFinalGoAway {
 		return nil // the final GOAWAY told the client that this stream is not processed
 	}
+
 	c.lastID = b.stream
 	switch {
 	case b.selfDependent:
@@ -267,6 +275,7 @@ func (c *Conn) acceptRequestLocked() *ConnError {
 		c.rapidResets-- // a refusal caused by the node's request limit does not count against the client
 		return nil
 	}
+
 	s := c.newStreamLocked(b.stream, b.endStream)
 	c.peerStreams++
 	c.running++
@@ -290,6 +299,7 @@ func (c *Conn) acceptResponseLocked(s *Stream) {
 		c.removeStreamLocked(s)
 		return
 	}
+
 	status, reason := b.validateResponse()
 	if reason != "" || status < 200 && b.endStream {
 		c.resetStreamLocked(s.id, ProtocolError)
@@ -299,11 +309,13 @@ func (c *Conn) acceptResponseLocked(s *Stream) {
 		c.resetStreamLocked(s.id, EnhanceYourCalm)
 		return
 	}
+
 	s.headers = append(s.headers, b.fields)
 	c.queueWakeup(s)
 	if status < 200 {
 		return
 	}
+
 	s.gotHeaders = true
 	if !s.bodiless && status != 204 && status != 304 {
 		s.contentLength = b.length
@@ -367,6 +379,7 @@ func (c *Conn) handleSettingsLocked(f *frame) *ConnError {
 	case f.has(flagAck):
 		return nil
 	}
+
 	window := c.peer.window
 	for p := f.payload; len(p) > 0; p = p[settingSize:] {
 		if err := c.applySettingLocked(binary.BigEndian.Uint16(p), binary.BigEndian.Uint32(p[2:])); err != nil {
@@ -381,6 +394,7 @@ func (c *Conn) handleSettingsLocked(f *frame) *ConnError {
 			s.signalWrite()
 		}
 	}
+
 	if !c.gotSettings {
 		c.gotSettings = true
 		close(c.settingsDone)
@@ -456,6 +470,7 @@ func (c *Conn) handleWindowUpdateLocked(f *frame) *ConnError {
 	if len(f.payload) != windowUpdateSize {
 		return &ConnError{FrameSizeError, "invalid WINDOW_UPDATE length"}
 	}
+
 	n := int64(binary.BigEndian.Uint32(f.payload) & maxID)
 	switch {
 	case f.stream == 0 && n == 0, f.stream != 0 && c.isIdleStream(f.stream):
@@ -472,6 +487,7 @@ func (c *Conn) handleWindowUpdateLocked(f *frame) *ConnError {
 		c.resetStreamLocked(f.stream, ProtocolError)
 		return nil
 	}
+
 	s := c.streams[f.stream]
 	if s == nil {
 		return nil

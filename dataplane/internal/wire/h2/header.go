@@ -116,6 +116,7 @@ func (b *headerBlock) validateField(f *hpack.HeaderField) {
 			}
 		}
 	}
+
 	if b.malformed == "" && !isValidValue(f.Value) {
 		b.malformed = "invalid header value"
 	}
@@ -193,6 +194,7 @@ func (b *headerBlock) validateRequest() string {
 	case b.pseudo&pseudoMethod == 0:
 		return "no :method"
 	}
+
 	var method, scheme, path string
 	for i := range b.fields {
 		switch f := &b.fields[i]; f.Name {
@@ -204,6 +206,7 @@ func (b *headerBlock) validateRequest() string {
 			path = f.Value
 		}
 	}
+
 	switch {
 	case method == "CONNECT" && b.pseudo&pseudoProtocol == 0:
 		if b.pseudo&(pseudoScheme|pseudoPath) != 0 || b.pseudo&pseudoAuthority == 0 {

@@ -218,6 +218,7 @@ func (s *Stream) Read(p []byte, limit time.Duration) (int, error) {
 	c := s.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for {
 		if s.in.unread > 0 {
 			n := s.in.read(p)
@@ -228,6 +229,7 @@ func (s *Stream) Read(p []byte, limit time.Duration) (int, error) {
 			}
 			return n, nil
 		}
+
 		switch {
 		case s.err != nil && c.o.Server:
 			return 0, s.err // any buffered data was dropped
@@ -246,6 +248,7 @@ func (s *Stream) Read(p []byte, limit time.Duration) (int, error) {
 		case len(p) == 0:
 			return 0, nil
 		}
+
 		if !s.awaitLocked(limit) {
 			return 0, ErrTimeout
 		}
@@ -413,11 +416,13 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 	c := s.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	var deadline time.Time // deadline for this stream's progress, regardless of other activity on the connection
 	for {
 		if err := s.waitWritableLocked(); err != nil {
 			return n, err
 		}
+
 		part := int64(min(len(p), c.peer.maxFrame))
 		part = max(min(part, s.sendWindow, c.sendWindow), 0) // the window can be negative after a SETTINGS change
 		if part == 0 && len(p) > 0 {
@@ -428,6 +433,7 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 			if min(s.sendWindow, c.sendWindow) > 0 || s.err != nil {
 				continue
 			}
+
 			rest := limit
 			if limit > 0 {
 				now := time.Now()
@@ -441,6 +447,7 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 			}
 			continue
 		}
+
 		deadline = time.Time{}
 		last := int(part) == len(p)
 		flags := uint8(0)
@@ -454,6 +461,7 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 			c.sendWindow -= part
 			n += int(part)
 		}
+
 		if p = p[part:]; last {
 			if end {
 				s.endSendLocked()

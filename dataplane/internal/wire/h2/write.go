@@ -25,12 +25,14 @@ func (c *Conn) flushLocked() {
 	if c.flushing || len(c.out) == 0 {
 		return
 	}
+
 	c.flushing = true
 	if len(c.out) < coalesceThresholdBytes && len(c.streams) > 1 {
 		c.mu.Unlock()
 		runtime.Gosched() // let other streams add frames to this write
 		c.mu.Lock()
 	}
+
 	for len(c.out) > 0 {
 		b := c.out
 		c.out, c.spare = c.spare[:0], nil
@@ -41,6 +43,7 @@ func (c *Conn) flushLocked() {
 			c.spare = b[:0]
 		}
 		c.drained.Broadcast()
+
 		if err != nil {
 			c.out = nil
 			if c.err == nil {
@@ -52,6 +55,7 @@ func (c *Conn) flushLocked() {
 			break
 		}
 	}
+
 	c.flushing = false
 	c.drained.Broadcast()
 	c.closeIfDrainedLocked()

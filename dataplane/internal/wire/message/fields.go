@@ -49,6 +49,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 		if f.maxLine > 0 && i > f.maxLine {
 			return lineTooLarge(b)
 		}
+
 		line := unsafeString(b[:i-1])
 		b = b[i+1:]
 		if line == "" {
@@ -60,6 +61,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 		if n == MaxFields {
 			return ErrTooManyFields
 		}
+
 		name, value, forwardable, err := cutField(line)
 		if err != nil {
 			if f.lenient && err == ErrFieldName && hasVisibleName(line) {
@@ -71,6 +73,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 		if err != nil {
 			return err
 		}
+
 		if request {
 			if isHost && !validHost(value) {
 				return ErrHost

@@ -130,6 +130,7 @@ func (r *Request) Parse(b []byte, h *pdk.Header, limits Limits) error {
 	if i < 1 || b[i-1] != '\r' {
 		return ErrLineEnd
 	}
+
 	r.Raw = unsafeString(b)
 	target, err := r.parseRequestLine(r.Raw[:i-1])
 	if err != nil {
@@ -138,6 +139,7 @@ func (r *Request) Parse(b []byte, h *pdk.Header, limits Limits) error {
 	if err := r.parseTarget(target); err != nil {
 		return err
 	}
+
 	f := framingHeaders{maxLine: limits.Line, punctuatedNames: limits.PunctuatedNames}
 	if err := f.parseFields(b[i+1:], h, true); err != nil {
 		return err
@@ -148,6 +150,7 @@ func (r *Request) Parse(b []byte, h *pdk.Header, limits Limits) error {
 	if err := r.applyFraming(&f); err != nil {
 		return err
 	}
+
 	if r.Method == "CONNECT" || r.Method == "TRACE" {
 		return ErrMethodRefused
 	}
@@ -186,11 +189,13 @@ func (r *Request) parseRequestLine(s string) (target string, err error) {
 	if i == 0 || i == len(s) || s[i] != ' ' {
 		return "", ErrMethod
 	}
+
 	r.Method, s = s[:i], s[i+1:]
 	i = strings.IndexByte(s, ' ')
 	if i <= 0 {
 		return "", ErrRequestLine
 	}
+
 	target, s = s[:i], s[i+1:]
 	switch s {
 	case "HTTP/1.1":
@@ -226,6 +231,7 @@ func (r *Request) parseTarget(s string) error {
 		if i < 0 {
 			i = len(s)
 		}
+
 		// Some parsers percent-decode the host of a URL, so reject a percent sign, as nginx does.
 		if r.Host = s[:i]; !validHost(r.Host) || strings.IndexByte(r.Host, '%') >= 0 {
 			return ErrHost
@@ -239,6 +245,7 @@ func (r *Request) parseTarget(s string) error {
 			return nil
 		}
 	}
+
 	i := 0
 	for i < len(s) && s[i] != '?' {
 		c := s[i]
@@ -250,6 +257,7 @@ func (r *Request) parseTarget(s string) error {
 		}
 		i++
 	}
+
 	r.Path, r.Query, r.HasQuery = s[:i], "", false
 	if (strings.Contains(r.Path, "..") || strings.IndexByte(r.Path, '%') >= 0) && escapesRoot(r.Path) {
 		return ErrPathEscapesRoot

@@ -72,6 +72,7 @@ func (r *Response) parseStatusLine(s string) error {
 	if s[7] == '0' {
 		r.Proto = 10
 	}
+
 	s = s[9:]
 	for s != "" && s[0] == ' ' {
 		s = s[1:]
@@ -80,6 +81,7 @@ func (r *Response) parseStatusLine(s string) error {
 		return ErrStatusLine
 	}
 	r.Status = int(s[0]-'0')*100 + int(s[1]-'0')*10 + int(s[2]-'0')
+
 	switch {
 	case len(s) == 3:
 		r.Reason = ""

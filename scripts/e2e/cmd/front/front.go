@@ -63,18 +63,21 @@ func (f *balancer) watch(ctx context.Context) {
 	client := http.Client{Timeout: f.dialTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	ticker := time.NewTicker(f.interval)
 	defer ticker.Stop()
+
 	for {
 		addresses, err := f.lookup(ctx, f.name)
 		if err != nil {
 			f.log.Debug("no nodes", "error", err)
 		}
 		slices.Sort(addresses)
+
 		good := make([]bool, len(addresses))
 		var checks sync.WaitGroup
 		for i, a := range addresses {
 			checks.Go(func() { good[i] = isReady(ctx, &client, net.JoinHostPort(a, f.statusPort)) })
 		}
 		checks.Wait()
+
 		nodes := []string{}
 		for i, a := range addresses {
 			if good[i] {
@@ -85,6 +88,7 @@ func (f *balancer) watch(ctx context.Context) {
 			f.log.Info("nodes", "ready", strings.Join(nodes, " "), "known", len(addresses))
 			f.nodes.Store(&nodes)
 		}
+
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

@@ -44,9 +44,11 @@ func (s *stack) start(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := s.launch("upstream", "-listen", s.upstream); err != nil {
 		return err
 	}
+
 	_, uiPort, _ := net.SplitHostPort(s.manager) // the error is ignored, because the control plane reports an invalid address
 	err := s.launch("sluice-controlplane", "--admin_gui_url", "http://"+s.manager+",http://localhost:"+uiPort,
 		"--prefix", control, "--admin_listen", s.admin, "--admin_gui_listen", s.manager, "--cluster_listen", s.cluster, "--status_listen", s.controlStatus,
@@ -57,6 +59,7 @@ func (s *stack) start(ctx context.Context) error {
 	if err := s.waitReady(ctx, "http://"+s.admin+"/"); err != nil {
 		return err
 	}
+
 	// With cluster_mtls=shared, both planes use the certificate that the control plane generated.
 	err = s.launch("sluice-dataplane",
 		"--prefix", data, "--proxy_listen", s.proxy+", "+s.proxyTLS+" ssl http2", "--status_listen", s.dataStatus,

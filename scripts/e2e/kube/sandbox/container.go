@@ -29,6 +29,7 @@ func (p *pod) start(ctx context.Context) (err error) {
 	if len(p.Spec.Containers) != 1 || len(p.Spec.InitContainers) != 0 || p.Spec.HostNetwork {
 		return errors.New("the sandbox runs only pods with one container, without init containers or host network")
 	}
+
 	c := p.container()
 	image, err := findImage(c.Image)
 	if err != nil {
@@ -42,6 +43,7 @@ func (p *pod) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	command := slices.Concat(c.Command, c.Args)
 	if len(command) == 0 || image.standIn {
 		command = image.args
@@ -49,6 +51,7 @@ func (p *pod) start(ctx context.Context) (err error) {
 	if len(c.Command) == 0 {
 		command = slices.Concat([]string{image.entrypoint}, command)
 	}
+
 	// As with runc, the user owns the output pipe, so that /dev/stdout can be opened.
 	script := fmt.Sprintf(`command -p chown %d /dev/stdout && exec "$(command -pv nsenter)" "$@"`, p.user())
 	args := append([]string{"-c", script, "sh"}, p.enterArgs(command)...)
@@ -61,6 +64,7 @@ func (p *pod) start(ctx context.Context) (err error) {
 		defer func() { _ = input.Close() }()
 		options.Input = input
 	}
+
 	started, err := process.Start(options)
 	p.process.Store(started)
 	return err
@@ -137,6 +141,7 @@ func (p *pod) createNetwork(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	pid := strconv.Itoa(pause.PID())
 	err = process.Poll(ctx, func() error {
 		if !strings.Contains(pause.Output(), "started") {
@@ -144,6 +149,7 @@ func (p *pod) createNetwork(ctx context.Context) error {
 		}
 		return nil
 	}, pause)
+
 	if err == nil {
 		err = run(ctx, "", "ip", "link", "add", "veth"+pid, "up", "master", "br0", "type", "veth", "peer", "name", "eth0", "netns", pid)
 	}
@@ -158,6 +164,7 @@ func (p *pod) createNetwork(ctx context.Context) error {
 		pause.Kill()
 		return err
 	}
+
 	p.pause = pause
 	return nil
 }

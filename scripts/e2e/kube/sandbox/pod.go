@@ -61,6 +61,7 @@ func (p *pod) run(ctx context.Context) {
 		binding.Name = p.Name
 		s.warn(ctx, "cannot schedule a pod", s.Do(ctx, http.MethodPost, p.path()+"/binding", binding, nil))
 	}
+
 	err := os.MkdirAll(p.dir, 0o700)
 	if err == nil {
 		p.output.file, err = os.Create(filepath.Join(p.dir, logFile))
@@ -70,6 +71,7 @@ func (p *pod) run(ctx context.Context) {
 		return
 	}
 	defer p.release()
+
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -98,6 +100,7 @@ func (p *pod) sync(ctx context.Context) time.Duration {
 		p.reportRunning(ctx)
 		return 0
 	}
+
 	select {
 	case <-running.Done():
 		if p.Spec.RestartPolicy == corev1.RestartPolicyNever {
@@ -110,6 +113,7 @@ func (p *pod) sync(ctx context.Context) time.Duration {
 		return retryDelay
 	default:
 	}
+
 	probe := p.container().ReadinessProbe
 	if ready := probe == nil || p.probe(ctx, probe) == nil; ready != p.ready {
 		p.ready = ready
