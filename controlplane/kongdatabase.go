@@ -36,6 +36,7 @@ func (c *ControlPlane) backUpKong(ctx context.Context, backup io.Writer) error {
 	if err := state.RequireNoLocalStore(ctx, c.s); err != nil {
 		return err
 	}
+
 	record, err := state.OpenRecord(c.s)
 	if err != nil {
 		return err
@@ -44,6 +45,7 @@ func (c *ControlPlane) backUpKong(ctx context.Context, backup io.Writer) error {
 		log.Warn("Kong's configuration is not copied, because this control plane has used another store", "to_copy_it", "sluice migrate --replace")
 		return nil
 	}
+
 	var report strings.Builder
 	err = c.o.migrateToBackup(ctx, Migration{Report: &report, Progress: io.Discard}, backup)
 	switch {
@@ -57,6 +59,7 @@ func (c *ControlPlane) backUpKong(ctx context.Context, backup io.Writer) error {
 	case err != nil:
 		return err
 	}
+
 	for line := range strings.Lines(report.String()) {
 		level := hclog.Info
 		if strings.HasPrefix(line, " ") { // an item of the warnings or problems

@@ -30,6 +30,7 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	workspace, err := c.catalog.Get(ctx, entity.Workspaces, catalog.Key{Value: "default"}, catalog.Scope{})
 	if err != nil {
 		return fmt.Errorf("read default workspace: %w", err)
@@ -42,14 +43,17 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if c.localListener, err = local.Listen(prefix); err != nil {
 		c.log.Warn("CLI commands cannot reach the running control plane", "error", err)
 	} else {
 		c.onClose(func() error { _ = c.localListener.Close(); return nil })
 	}
+
 	if err := c.followListenerSettings(); err != nil {
 		return err
 	}
+
 	for _, group := range []struct {
 		key    string
 		name   string
@@ -79,11 +83,13 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 				return fmt.Errorf("%s: %w", group.key, err)
 			}
 			c.onClose(func() error { _ = listener.Close(); return nil })
+
 			if group.server == settings.ClusterServer { // no connection limiter here: package rpc has its own
 				c.log.Info(group.name+" listening", "address", listener.Addr().String())
 				c.clusterListeners = append(c.clusterListeners, c.guards[group.server].Listener(listener, c.log))
 				continue
 			}
+
 			address := l.URL(listener.Addr())
 			served := limiter.Listener(listener)
 			if l.TLS {
@@ -96,6 +102,7 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 			*group.into = append(*group.into, listen.HTTP{Listener: served, Setting: l})
 		}
 	}
+
 	if len(c.managerListeners) > 0 {
 		c.ui, err = c.newManagerHandler()
 	}

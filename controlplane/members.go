@@ -126,6 +126,7 @@ func (c *ControlPlane) openMembers(ctx context.Context) error {
 		return err
 	}
 	c.members = members{authority, c.hub, c.nodes, advertised}
+
 	if len(c.s.Listeners("cluster_listen")) == 0 {
 		if c.s.SingleProcess() {
 			return nil // no other node can join, so no token is needed
@@ -138,12 +139,14 @@ func (c *ControlPlane) openMembers(ctx context.Context) error {
 	if c.s.IsSet("cluster_cert") {
 		return nil // nodes have a certificate, and a token would give the configuration to whoever reads the log
 	}
+
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "control plane", Path: "start"})
 	request := identity.TokenRequest{Life: firstTokenTTL, Uses: firstTokenUses, Comment: "created at first startup", By: "control plane"}
 	known, secret, err := authority.CreateToken(ctx, request)
 	if err != nil {
 		return err
 	}
+
 	// This is the only secret that is ever logged. The token expires, and can only be used to join
 	// nodes.
 	_, line, err := c.members.JoinLine(known, secret, "")

@@ -29,6 +29,7 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 	if err := os.Mkdir(luaFolder, 0o700); err != nil {
 		return err
 	}
+
 	c := newWithDefaults(o)
 	defer func() { err = errors.Join(err, c.Close()) }()
 	load := func(s *settings.Settings) (*pluginset.Set, error) {

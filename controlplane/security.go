@@ -62,9 +62,11 @@ func (c *ControlPlane) openTokens(ctx context.Context) error {
 	case !errors.Is(err, access.ErrNotFound):
 		return fmt.Errorf("enforce_rbac: %w", err)
 	}
+
 	if err := state.ReconcileTokenFile(ctx, prefix, c.tokens, c.log); err != nil {
 		c.log.Warn("could not check the admin token in the prefix", "file", path, "error", err)
 	}
+
 	if err := c.tokens.Bootstrap(ctx, c.s.String("password"), func(name, token string) error {
 		created = name
 		return state.WriteTokenFile(prefix, token)

@@ -46,11 +46,13 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 		c.log.Warn("ignored " + file.Setting + `: database is set to postgres; set database = off to run from it, or load it once with "apply"`)
 		return nil
 	}
+
 	in, err := open(ctx, file)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file.Setting, err)
 	}
 	defer in.Close()
+
 	c.pluginCheck.loadingFile.Store(true)
 	defer c.pluginCheck.loadingFile.Store(false)
 	deleted := deletions{}
@@ -63,6 +65,7 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 	if err != nil {
 		return err
 	}
+
 	deleted.log(c.log, file)
 	if err := c.hashes.Save(); err != nil {
 		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)

@@ -48,6 +48,7 @@ func (c *ControlPlane) watchStartupFile(ctx context.Context) error {
 	c.log.Info("watching declarative_config", "file", file.Path)
 	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
+
 	handled := c.startup.firstVersion
 	var current, awaited string
 	for {
@@ -56,12 +57,14 @@ func (c *ControlPlane) watchStartupFile(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
+
 		previous := current
 		current = filewatch.Version(file.Path)
 		tick.Reset(watchInterval)
 		if current != previous || current == handled {
 			continue
 		}
+
 		if name := filewatch.Unfinished(file.Path); name != "" {
 			if current != awaited {
 				c.log.Info("waiting for the writer of declarative_config to close it", "file", name)
@@ -69,6 +72,7 @@ func (c *ControlPlane) watchStartupFile(ctx context.Context) error {
 			awaited = current
 			continue
 		}
+
 		err := c.reloadStartupFile(ctx, openVersion(current))
 		if errors.Is(err, errStillChanging) || ctx.Err() != nil {
 			continue
@@ -77,6 +81,7 @@ func (c *ControlPlane) watchStartupFile(ctx context.Context) error {
 		if err == nil {
 			continue
 		}
+
 		c.log.Error("reload failed; keeping the last good configuration", "error", err)
 		if health := c.store.Health(); health.Unavailable != nil || health.LastWrite != nil {
 			handled = ""

@@ -30,19 +30,23 @@ func (c *ControlPlane) forwardOnStandby(own http.Handler, token string) http.Han
 	if c.elector == nil {
 		return own
 	}
+
 	tokenHeader := c.s.String("rbac_auth_header")
 	transport := dial.NewTransport(leaderDialTimeout)
 	transport.DisableKeepAlives = true // a request on an idle connection to a failed node would hang
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !c.isStandby() {
 			own.ServeHTTP(w, r)
 			return
 		}
+
 		leader := c.elector.Leader()
 		if leader == "" || r.Header.Get(headerForwarded) != "" {
 			respondWithoutLeader(w)
 			return
 		}
+
 		proxy := httputil.ReverseProxy{ //nolint:forbidigo // its transport uses package dial
 			Transport: transport,
 			ErrorLog:  c.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),

@@ -30,10 +30,12 @@ func (c *ControlPlane) listenWebhook() error {
 	if c.kubernetes == nil {
 		return errors.New("kubernetes_webhook_listen requires kubernetes_controller = on")
 	}
+
 	config, err := c.webhookTLS()
 	if err != nil {
 		return err
 	}
+
 	limiter := newConnLimiter(settings.StatusServer)
 	for _, l := range listeners {
 		listener, err := listen.Open(l, func(netip.Addr) bool { return false }) // the webhook does not use its client's address
@@ -42,6 +44,7 @@ func (c *ControlPlane) listenWebhook() error {
 		}
 		c.onClose(func() error { _ = listener.Close(); return nil })
 		c.log.Info("admission webhook listening", "address", listener.Addr().String())
+
 		server := &http.Server{
 			Handler:      c.kubernetes.Webhook(),
 			ConnState:    connlimit.ConnState,

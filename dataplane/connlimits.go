@@ -104,12 +104,14 @@ func (c *connLimiters) appendMetrics(b []byte) []byte {
 		{"peer", c.peer.Stats()},
 		{"large_header", c.largeHeader.Stats()},
 	}
+
 	family := func(name, kind, help string, count int, value func(connlimit.Stats) int64) {
 		b = pdk.AppendMetric(b, "sluice_dataplane_"+name, kind, help)
 		for _, p := range pools[:count] {
 			b = fmt.Appendf(b, "sluice_dataplane_%s{pool=%q} %d\n", name, p.name, value(p.Stats))
 		}
 	}
+
 	all, multiplexed := len(pools), 2
 	family("connections_limit", "gauge", "Connection limit.", all, func(s connlimit.Stats) int64 { return s.Limit })
 	family("connections_open", "gauge", "Open connections.", all, func(s connlimit.Stats) int64 { return s.Open })

@@ -43,19 +43,23 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		return err
 	}
 	d.onClose(cache.Close)
+
 	hasConfig := !cache.Empty() || d.s.IsSet("cluster_fallback_config")
 	auth, err := d.openClusterAuth(prefix, hasConfig)
 	if err != nil {
 		return err
 	}
+
 	if d.crashGuard, err = crashloop.Open(crashloop.Options{Dir: prefix}); err != nil {
 		return err
 	}
 	d.onClose(d.crashGuard.Close)
+
 	pluginList, err := describePlugins(registry)
 	if err != nil {
 		return err
 	}
+
 	dial, err := controlPlaneDialer(d.s, d.roots)
 	if err != nil {
 		return err
@@ -63,8 +67,10 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	if d.o.InProcess != nil {
 		dial = d.o.InProcess.Dial
 	}
+
 	d.logLevel = logging.NewSwitch(logging.LevelOf(d.log, d.s.String("log_level")))
 	d.onClose(d.logLevel.Close)
+
 	previews := d.newPreviewer()
 	options := controlclient.Options{
 		Address:      auth.address,
@@ -124,6 +130,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		}).report,
 		Logger: d.log.Named("controlclient"),
 	}
+
 	options.Vocabulary = describeVocabulary(registry)
 	options.AnnounceRoles = d.plans.AnnounceRoles
 	options.QuotaResets = d.quotaResets
@@ -132,12 +139,14 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	if d.counters != nil {
 		options.Traffic = d.counters
 	}
+
 	if err := d.openPeers(prefix, hasConfig); err != nil {
 		return err
 	}
 	if d.peers != nil {
 		options.Peers = d.peers
 	}
+
 	d.client, err = controlclient.New(options)
 	return err
 }

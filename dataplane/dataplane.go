@@ -167,18 +167,21 @@ func (d *DataPlane) open() error {
 		return err
 	}
 	d.onClose(unlock)
+
 	if err := d.openConnLimiters(); err != nil {
 		return err
 	}
 	if err := d.openResolver(); err != nil {
 		return err
 	}
+
 	if d.hostname, err = os.Hostname(); err != nil {
 		return fmt.Errorf("read hostname: %w", err)
 	}
 	if d.id, err = nodeid.Load(prefix, d.s.String("node_id"), identity.NodeID(prefix), d.log); err != nil {
 		return err
 	}
+
 	if d.registry, err = plugins.Load(context.Background(), d.o.Registry, d.s, d.log); err != nil {
 		return err
 	}
@@ -186,6 +189,7 @@ func (d *DataPlane) open() error {
 	if err != nil {
 		return err
 	}
+
 	if err := d.openProxy(lb); err != nil {
 		return err
 	}
@@ -204,6 +208,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	kinds := entity.NewKinds(entity.Options{
 		Flavor: entity.Flavor(d.s.String("router_flavor")), Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Extra: registry.Entities(),
 	})
+
 	if err := d.followUpstreamTLS(); err != nil {
 		return nil, err
 	}
@@ -215,6 +220,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots, Starting: d.isStarting,
 		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
 	})
+
 	luaPool, err := d.openLuaPool(registry, kinds)
 	if err != nil {
 		return nil, err
@@ -226,6 +232,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	if err != nil {
 		return nil, err
 	}
+
 	host := pluginhost.New(pluginhost.Options{
 		Leases:           d.leases,
 		LastQuotaReset:   d.openQuotaResets(),
@@ -240,6 +247,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	})
 	d.host = host
 	d.onClose(host.Close)
+
 	lb := balancer.New(balancer.Options{
 		Resolver:          d.resolver,
 		Labels:            d.s.Labels("cluster_dp_labels"),
@@ -249,6 +257,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	})
 	d.balancer = lb
 	d.onClose(func() error { lb.Close(); return nil })
+
 	options := plan.Options{
 		Lua:               luaPool,
 		Filters:           d.filters,
@@ -296,9 +305,11 @@ func (d *DataPlane) Run(ctx context.Context) error {
 			d.log.Warn("closing", "error", err)
 		}
 	}()
+
 	d.saveCrashOutput()
 	// Load the cached configuration before contacting the control plane.
 	d.client.Restore(ctx)
+
 	group := lifecycle.Group{StopTimeout: d.gracePeriod(), Logger: d.log}
 	group.Add(lifecycle.Func("vaults", d.watchSecrets))              //nolint:contextcheck // actors are stopped by Interrupt, in order
 	group.Add(lifecycle.Func("held-back entities", d.retryHeldBack)) //nolint:contextcheck // same reason as above
@@ -309,6 +320,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	if d.auth.issued != nil {
 		group.Add(lifecycle.Func("identity", d.auth.issued.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}
+
 	group.Add(lifecycle.Func("control client", d.client.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	group.Add(lifecycle.Func("allowances", d.followCounters)) //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("plugins", d.host.Run))          //nolint:contextcheck // same reason as above
@@ -321,6 +333,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	for _, actor := range d.peerServers {
 		group.Add(actor)
 	}
+
 	var statusAPI http.Handler = d.status
 	if d.s.Bool("status_pprof") {
 		statusAPI = procmetrics.WithProfiles(ctx, statusAPI)
@@ -335,6 +348,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		}
 		group.Add(lifecycle.HTTP("status listener", d.logs.Attach("status", server, nil), l))
 	}
+
 	group.Add(lifecycle.Actor{
 		Name: "proxy listeners",
 		Execute: func() error {
@@ -345,6 +359,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		},
 		Interrupt: d.drain,
 	})
+
 	d.log.Info("data plane started",
 		"node_id", d.id, "version", version.Sluice(), "proxy", fmt.Sprint(d.server.Addrs()), "revision", d.client.Status().Position.Revision)
 	return group.Run(ctx)

@@ -156,6 +156,7 @@ func (d *DataPlane) authFromSettings(hasConfig bool) (*clusterAuth, error) {
 			"join must be set to the output of sluice-controlplane token create, or cluster_cert and cluster_cert_key to the files that the control plane creates in its prefix at first startup",
 		)
 	}
+
 	mode, checkNames := d.s.ClusterMTLS()
 	servesPeers := len(d.s.Listeners("cluster_peer_listen")) > 0
 	static := &staticIdentity{}
@@ -173,6 +174,7 @@ func (d *DataPlane) authFromSettings(hasConfig bool) (*clusterAuth, error) {
 	if err != nil {
 		d.log.Error("serving the cached configuration without a control plane; fix the error, or restart with a join token", "error", err)
 	}
+
 	name := d.s.String("cluster_server_name")
 	if mode == "shared" && name != "" && name != tlsutil.Name {
 		d.log.Warn("ignored cluster_server_name: with cluster_mtls = shared, the server name is " + tlsutil.Name)

@@ -95,6 +95,7 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 			c.err = errors.New("internal error while validating " + c.entity.Kind)
 		}
 	}()
+
 	body, err := w.read(c.ref())
 	if err != nil {
 		return err
@@ -105,6 +106,7 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 		}
 		return nil
 	}
+
 	def := w.validator.Kinds.ByKind(c.entity.Kind)
 	var stored schema.Object
 	if def != nil && body != nil {
@@ -117,6 +119,7 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 			return nil
 		}
 	}
+
 	if c.prepared, c.err = w.validator.Prepare(c.entity, stored); c.err == nil && body != nil {
 		if encoded, _ := def.Schema.Encode(c.prepared); string(encoded) == string(body) {
 			c.same, c.prepared = true, nil

@@ -235,18 +235,21 @@ func (c *Controller) writeChanges(ctx context.Context) {
 	}
 	c.o.Logger.Info("listed all Kubernetes objects; applying them", "duration", time.Since(started).Round(time.Millisecond))
 	c.inheritOnce(ctx)
+
 	positions, unsubscribe := c.o.Store.Notify()
 	defer unsubscribe()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	evictions := time.NewTicker(evictInterval)
 	defer evictions.Stop()
+
 	ctx, cancel := context.WithCancel(ctx)
 	reporter := newReporter(c.clients.writes, c.cache, c.config.ProxyService, c.o.Logger, &c.metrics)
 	reporter.start(ctx)
 	defer reporter.stop()
 	defer cancel()
 	defer c.metrics.rejected.Store(0)
+
 	for pending := true; ctx.Err() == nil; {
 		var err error
 		if pending {
@@ -259,6 +262,7 @@ func (c *Controller) writeChanges(ctx context.Context) {
 			sleep(ctx, writeRetryInterval)
 			continue
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-c.cache.wake:
@@ -361,10 +365,12 @@ func (c *Controller) sync(ctx context.Context, r *reporter) error {
 	if c.recordWrite(ctx, err); err != nil {
 		return err
 	}
+
 	if c.lastValid != nil {
 		c.lastValid.Publish(c.lastValidRecords())
 	}
 	c.metrics.rejected.Store(int64(c.writer.countRefused()))
+
 	reports := make(map[string]*report, len(ran))
 	for name, u := range ran {
 		reports[name] = newReport(c.graph, u, c.writer.revisionOf(u))
@@ -377,6 +383,7 @@ func (c *Controller) sync(ctx context.Context, r *reporter) error {
 func (c *Controller) fleet() fleet {
 	a := c.o.Acknowledged()
 	f := fleet{connected: a.Nodes > 0, revision: a.Revision, heldBack: map[string]string{}, incomplete: a.Incomplete}
+
 	var mark func(u *graph.Unit, message string)
 	mark = func(u *graph.Unit, message string) {
 		if _, marked := f.heldBack[u.Name]; !marked {
@@ -386,6 +393,7 @@ func (c *Controller) fleet() fleet {
 			}
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(a.HeldBack)) {
 		held := a.HeldBack[id]
 		if u := c.writer.units[c.writer.owners[catalog.Ref{Kind: held.Kind, ID: id}]]; u != nil {
@@ -399,6 +407,7 @@ func (c *Controller) fleet() fleet {
 			}
 		}
 	}
+
 	for _, b := range c.writer.blocked {
 		if b.origin != "" {
 			f.heldBack[b.origin] = "a data plane does not support it; see the Events of the objects that name it"

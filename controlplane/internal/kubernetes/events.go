@@ -48,6 +48,7 @@ func (r *reporter) warn(ctx context.Context, ref graph.Ref, reason, message stri
 	if object == nil {
 		return nil
 	}
+
 	if message = graph.OneLine(message); len(message) > maxEventMessage {
 		message = strings.ToValidUTF8(message[:maxEventMessage-3], "") + "..."
 	}
@@ -68,6 +69,7 @@ func (r *reporter) warn(ctx context.Context, ref graph.Ref, reason, message stri
 	if err != nil {
 		return err
 	}
+
 	events := r.client.Resource(eventKind.Resource).Namespace(event.GetNamespace())
 	_, err = events.Create(ctx, event, metav1.CreateOptions{FieldManager: fieldManager})
 	switch {

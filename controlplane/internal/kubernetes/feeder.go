@@ -90,6 +90,7 @@ func (f *feeder) feed(ctx context.Context) map[graph.Ref]*item {
 	defer cancel()
 	maps.DeleteFunc(f.absent, func(ref graph.Ref, _ bool) bool { return !f.graph.IsRead(ref) || f.graph.Object(ref) != nil })
 	f.fetching = false
+
 	changes := map[graph.Ref]*item{}
 	originals := map[graph.Ref]*item{}
 	for {
@@ -98,6 +99,7 @@ func (f *feeder) feed(ctx context.Context) map[graph.Ref]*item {
 			earlier := f.set(ref, i)
 			originals[ref] = cmp.Or(originals[ref], earlier)
 		}
+
 		if len(f.unloaded()) == 0 {
 			return changes
 		}
@@ -109,6 +111,7 @@ func (f *feeder) feed(ctx context.Context) map[graph.Ref]*item {
 		case <-ctx.Done():
 		}
 	}
+
 	for ref, i := range originals {
 		f.set(ref, i)
 	}

@@ -40,6 +40,7 @@ func (c *Controller) inherit(ctx context.Context, records []lastvalid.Record) {
 				"unit", r.Name)
 			continue
 		}
+
 		byName[r.Name] = r
 		for _, e := range r.Entities {
 			w.inherited.entities[catalog.Ref{Kind: e.Kind, ID: e.ID}] = e.Body
@@ -50,21 +51,25 @@ func (c *Controller) inherit(ctx context.Context, records []lastvalid.Record) {
 			w.inherited.routes[route] = true
 		}
 	}
+
 	if err := c.storeConfigMaps(ctx, byName[keptKey].ConfigMaps); err != nil {
 		c.o.Logger.Error("cannot inherit the last valid ConfigMaps; they are treated as at a first start", "error", err)
 	}
+
 	for u := range c.graph.Units() {
 		if _, found := byName[u.Name]; found {
 			c.graph.Reject(u, nil)
 		}
 	}
 	w.translate()
+
 	// The inherited routes were not served without any other plugin.
 	for name := range w.waits.since {
 		if u := w.units[name]; u.Output.Wait.Global && !byName[name].Waits {
 			c.graph.EndWait(u)
 		}
 	}
+
 	if len(byName) > 0 {
 		c.o.Logger.Info("inherited the last valid versions of broken objects", "count", len(byName))
 	}

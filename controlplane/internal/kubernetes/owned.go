@@ -21,6 +21,7 @@ func (r *reporter) applyOwned(ctx context.Context, t task) error {
 	current := r.cache.get(t.object)
 	ours := current != nil && r.proxyService.Name != "" && current.GetLabels()[ownerLabel] == r.proxyService.Name
 	client := r.client.Resource(t.object.Kind.Resource).Namespace(t.object.Name.Namespace)
+
 	if desired == nil {
 		if !ours || current.GetDeletionTimestamp() != nil {
 			return nil
@@ -31,9 +32,11 @@ func (r *reporter) applyOwned(ctx context.Context, t task) error {
 		}
 		return err
 	}
+
 	if current != nil && !ours {
 		return r.warn(ctx, source, "ServiceConflict", t.object.String()+" exists without the label "+ownerLabel+"="+r.proxyService.Name+", so it is left alone")
 	}
+
 	u, err := encode(t.object.Kind, desired)
 	if err != nil {
 		return err
@@ -43,6 +46,7 @@ func (r *reporter) applyOwned(ctx context.Context, t task) error {
 	maps.Copy(labels, u.GetLabels())
 	labels[ownerLabel] = r.proxyService.Name
 	u.SetLabels(labels)
+
 	// Server-side apply keeps what others set, such as node ports, and changes nothing if nothing differs.
 	_, err = client.Apply(ctx, u.GetName(), u, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
 	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {

@@ -62,6 +62,7 @@ func (p *partialWriter) write(ctx context.Context, missing missingLists) (more b
 	if err != nil {
 		return false, err
 	}
+
 	stale := maps.Clone(children)
 	var changes []*change
 	for _, u := range p.units {
@@ -78,6 +79,7 @@ func (p *partialWriter) write(ctx context.Context, missing missingLists) (more b
 	if changes, more, err = p.compare(ctx, changes); err != nil {
 		return false, err
 	}
+
 	for accepted := slices.Clone(changes); ; {
 		_, rejected, err := p.apply(ctx, accepted, slices.Collect(maps.Keys(stale)), 0)
 		if err != nil {
@@ -86,6 +88,7 @@ func (p *partialWriter) write(ctx context.Context, missing missingLists) (more b
 		if len(rejected) == 0 {
 			break
 		}
+
 		// A credential whose new value is refused must not keep its old one.
 		before := len(accepted)
 		for _, r := range rejected {
@@ -97,6 +100,7 @@ func (p *partialWriter) write(ctx context.Context, missing missingLists) (more b
 			return false, rejected[0].Err
 		}
 	}
+
 	maps.DeleteFunc(p.compared, func(ref catalog.Ref, _ digest) bool { return stale[ref] })
 	for _, c := range changes {
 		p.compared[c.ref()] = c.digest
@@ -139,6 +143,7 @@ func (p *partialWriter) readStored(ctx context.Context, missing missingLists) (p
 			}
 		}
 	}
+
 	unloaded := p.unloaded()
 	isHidden := func(read graph.Ref) bool { return unloaded[read] || missing.hides(read) }
 	for u := range p.graph.Units() {
@@ -146,6 +151,7 @@ func (p *partialWriter) readStored(ctx context.Context, missing missingLists) (p
 			uncertain[sourceOf(u)] = true
 		}
 	}
+
 	parents, children = map[string]bool{}, map[catalog.Ref]bool{}
 	parentOf := map[catalog.Ref]string{}
 	err = p.store.View(ctx, func(tx store.Tx) error {
@@ -153,11 +159,13 @@ func (p *partialWriter) readStored(ctx context.Context, missing missingLists) (p
 		if err != nil {
 			return err
 		}
+
 		for _, ref := range refs {
 			field := p.parentField(ref.Kind)
 			if field == "" && ref.Kind != "upstreams" && ref.Kind != "consumers" {
 				continue
 			}
+
 			body, err := tx.Get(ref.Kind, ref.ID)
 			if err != nil {
 				return err
@@ -177,6 +185,7 @@ func (p *partialWriter) readStored(ctx context.Context, missing missingLists) (p
 		}
 		return nil
 	})
+
 	for ref, parent := range parentOf {
 		if parents[parent] {
 			children[ref] = true

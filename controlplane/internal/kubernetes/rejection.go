@@ -31,6 +31,7 @@ func (w *writer) reject(rejected []catalog.Rejection, changes []*change) error {
 	for _, c := range changes {
 		byRef[c.ref()] = c
 	}
+
 	done := map[*graph.Unit]bool{}
 	for _, r := range rejected {
 		u, err := w.units[w.owners[r.Ref]], r.Err
@@ -39,11 +40,13 @@ func (w *writer) reject(rejected []catalog.Rejection, changes []*change) error {
 		} else if u == nil {
 			return fmt.Errorf("%s %s belongs to no object: %w", r.Kind, r.ID, err)
 		}
+
 		delete(w.inherited.entities, r.Ref)
 		if done[u] {
 			continue
 		}
 		done[u] = true
+
 		if _, known := w.blocked[u.Name]; !known {
 			b := blocker{cause: r.Cause, retryAt: time.Now().Add(retryRejectedAfter)}
 			if r.Cause.ID != "" {
@@ -89,15 +92,18 @@ func (w *writer) adoptRoutes(tx store.Tx) error {
 	if len(failed) == 0 {
 		return nil
 	}
+
 	for _, u := range w.units {
 		for _, e := range u.Output.Entities {
 			claimed[e.ID] = true
 		}
 	}
+
 	for _, ref := range w.orphans {
 		if ref.Kind != "routes" || claimed[ref.ID] {
 			continue
 		}
+
 		body, err := tx.Get(ref.Kind, ref.ID)
 		if err != nil {
 			return err

@@ -35,6 +35,7 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		IgnoredAnnotations:   ignoredAnnotations[s.String("kubernetes_annotations")],
 		IgnoreSSLPassthrough: !s.Bool("kubernetes_nginx_ssl_passthrough"), HealthPath: s.String("kubernetes_nginx_health_path"),
 	}
+
 	var errs []error
 	expect := func(ok bool, key, value, what string) {
 		if !ok {
@@ -42,9 +43,11 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		}
 	}
 	isLabel := func(text string) bool { return len(validation.IsDNS1123Label(text)) == 0 }
+
 	expect(len(validation.IsDNS1123Subdomain(config.IngressClass)) == 0, "ingress_class", config.IngressClass, "the name of an IngressClass")
 	expect(len(validation.IsDNS1123Subdomain(config.ClusterDomain)) == 0, "kubernetes_cluster_domain", config.ClusterDomain, "a DNS name")
 	expect(config.HealthPath == "" || healthPath.MatchString(config.HealthPath), "kubernetes_nginx_health_path", config.HealthPath, "a path such as /healthz")
+
 	namespaces = slices.Compact(slices.Sorted(slices.Values(s.List("kubernetes_namespaces"))))
 	for _, namespace := range namespaces {
 		expect(isLabel(namespace), "kubernetes_namespaces", namespace, "the name of a namespace")
@@ -52,11 +55,13 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 	for _, namespace := range config.TrustedNamespaces {
 		expect(namespace == "*" || isLabel(namespace), "kubernetes_trusted_namespaces", namespace, "the name of a namespace, or *")
 	}
+
 	if service := s.String("kubernetes_proxy_service"); service != "" {
 		namespace, name, _ := strings.Cut(service, "/")
 		config.ProxyService = graph.Name{Namespace: namespace, Name: name}
 		expect(isLabel(namespace) && isLabel(name), "kubernetes_proxy_service", service, "namespace/name")
 	}
+
 	object := func(kind, key string) graph.Name {
 		value := s.String(key)
 		namespace, name, _ := strings.Cut(value, "/")
@@ -71,16 +76,19 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 	config.UDPServices = object("ConfigMap", "kubernetes_udp_services")
 	config.DefaultCertificate = object("Secret", "kubernetes_default_certificate")
 	config.DefaultBackend = object("Service", "kubernetes_default_backend")
+
 	for _, address := range config.StatusAddresses {
 		expect(net.ParseIP(address) != nil || len(validation.IsDNS1123Subdomain(address)) == 0,
 			"kubernetes_status_addresses", address, "an IP address or a DNS name")
 	}
+
 	ports := s.String("kubernetes_gateway_ports")
 	from, to, _ := strings.Cut(ports, "-")
 	first, firstErr := strconv.ParseUint(strings.TrimSpace(from), 10, 16)
 	last, lastErr := strconv.ParseUint(strings.TrimSpace(to), 10, 16)
 	config.FirstGatewayPort, config.LastGatewayPort = int(first), int(last)
 	expect(firstErr == nil && lastErr == nil && first >= 1 && first <= last, "kubernetes_gateway_ports", ports, "a range of ports, such as 10000-19999")
+
 	return config, namespaces, errors.Join(errs...)
 }
 

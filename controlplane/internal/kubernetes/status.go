@@ -72,6 +72,7 @@ func (r *reporter) planStatus(t task, object metav1.Object) (updates []statusUpd
 	if object == nil {
 		return nil, 0
 	}
+
 	for _, unit := range r.unitsLocked(t) {
 		report, update := r.reports[unit], statusUpdate{}
 		var waited time.Duration
@@ -93,12 +94,14 @@ func (r *reporter) planStatus(t task, object metav1.Object) (updates []statusUpd
 		default:
 			update.progress.Programmed = true
 		}
+
 		if update.uncertain && waited < ackPatience {
 			return nil, ackPatience - waited
 		}
 		if update.uncertain = update.uncertain && waited < ackGrace; update.uncertain {
 			recheckIn = max(recheckIn, ackGrace-waited)
 		}
+
 		for i, s := range report.statuses {
 			if s.Object != t.object {
 				continue

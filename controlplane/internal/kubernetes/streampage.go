@@ -25,6 +25,7 @@ func streamPage(
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
+
 	list := &internalversion.List{}
 	d := json.NewDecoder(body)
 	err = eachElement(d, func() error {
@@ -37,6 +38,7 @@ func streamPage(
 		case key != "items":
 			return d.Decode(new(json.RawMessage))
 		}
+
 		return eachElement(d, func() error {
 			i, err := decodeNext(d, cache, kind)
 			list.Items = append(list.Items, i)
@@ -46,6 +48,7 @@ func streamPage(
 	if err != nil {
 		return nil, fmt.Errorf("read the list of %s: %w", kind.Resource.Resource, err)
 	}
+
 	if list.ResourceVersion == "" {
 		return nil, fmt.Errorf("read the list of %s: the response has no resourceVersion", kind.Resource.Resource)
 	}

@@ -66,11 +66,13 @@ func (w *writer) confineWaits(changes []*change, deletes []catalog.Ref) (changed
 	if len(w.waits.since) == 0 {
 		return false, nil
 	}
+
 	e, err := w.effectOf(changes, deletes)
 	if err != nil {
 		return false, err
 	}
 	w.untouchInherited(e)
+
 	var global string
 	for name := range w.waits.since {
 		if u := w.units[name]; !e.allowsWait(u) {
@@ -83,6 +85,7 @@ func (w *writer) confineWaits(changes []*change, deletes []catalog.Ref) (changed
 	if changed {
 		return true, nil
 	}
+
 	for _, u := range w.dirty {
 		plugin := max(global, u.Output.Wait.Plugin)
 		if plugin != "" && !w.waits.closed[u.Name] && u.Rejection() == nil && slices.ContainsFunc(u.Output.Entities, e.touchesRoute) {
@@ -112,14 +115,17 @@ func (w *writer) effectOf(changes []*change, deletes []catalog.Ref) (effect, err
 			}
 		}
 	}
+
 	deleted := map[string]bool{}
 	for _, ref := range deletes {
 		deleted[ref.ID] = true
 	}
+
 	for _, ref := range deletes {
 		if ref.Kind != "plugins" {
 			continue
 		}
+
 		body, err := w.read(ref)
 		if err != nil {
 			return e, err
@@ -130,11 +136,13 @@ func (w *writer) effectOf(changes []*change, deletes []catalog.Ref) (effect, err
 		if slices.ContainsFunc(scopes, func(id string) bool { return deleted[id] }) {
 			continue
 		}
+
 		e.stripsShared = e.stripsShared || len(scopes) == 0 || fields["service"] != nil
 		for _, id := range scopes {
 			e.stripped[id] = true
 		}
 	}
+
 	maps.Copy(e.touched, e.stripped)
 	return e, nil
 }

@@ -82,6 +82,7 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 	if !isWatched(c.watchers, ref) {
 		return nil, nil
 	}
+
 	validator := validation.Validator{Catalog: c.o.Catalog, Kinds: c.o.Kinds}
 	checks := slices.Concat(translators(), kong.PluginChecks, []*graph.Translator{nginx.ConfigMapCheck})
 	g := graph.New(graph.Options{Config: c.config, Translators: checks, Validate: validator.Validate, OnPanic: c.logPanic})
@@ -90,6 +91,7 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 	} else if ref.Kind == kinds.ConfigMap.Kind { // so that even a first version is checked as an edit
 		g.Set(nginx.KeptRef, &kinds.ConfigMaps{Data: kinds.ConfigMapData{ref.Name.String(): nil}})
 	}
+
 	i := decode(ref.Kind, object)
 	g.SetPartial(ref, i.object, i.err)
 	for ran := g.Flush(); len(ran) > 0; ran = g.Flush() {
@@ -102,6 +104,7 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 			})
 		}
 	}
+
 	mayBeForeign := ref.Kind == kinds.KongPlugin.Kind && !c.servesPlugin(object)
 	for u := range g.Units() {
 		for _, e := range EventsOf(u) {
@@ -117,6 +120,7 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 			}
 		}
 	}
+
 	slices.Sort(faults)
 	slices.Sort(warnings)
 	return slices.Compact(faults), slices.Compact(warnings)

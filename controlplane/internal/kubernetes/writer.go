@@ -107,6 +107,7 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 		}
 		w.inherited = inheritance{}
 	}()
+
 	w.translate()
 	loading := w.written == nil
 	if loading {
@@ -114,15 +115,18 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 			return nil, fmt.Errorf("read managed entities: %w", err)
 		}
 	}
+
 	known := map[digest]*change{}
 	for ; len(w.dirty)+len(w.orphans) > 0; w.translate() {
 		if len(w.unloaded()) > 0 {
 			return nil, errUnloaded
 		}
+
 		next, changes, deletes := w.diff()
 		if err := w.prepare(ctx, changes, known, loading); err != nil {
 			return nil, fmt.Errorf("read managed entities: %w", err)
 		}
+
 		confined, err := w.confineWaits(changes, deletes)
 		if err != nil {
 			return nil, fmt.Errorf("read managed entities: %w", err)
@@ -130,10 +134,12 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 		if confined {
 			continue
 		}
+
 		revision, rejected, err := w.apply(ctx, changes, deletes, store.Confirmed)
 		if err != nil {
 			return nil, fmt.Errorf("write managed entities: %w", err)
 		}
+
 		if len(rejected) == 0 {
 			for _, c := range changes {
 				if c.unverified {
@@ -147,6 +153,7 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 			w.orphans = nil
 			return ran, nil
 		}
+
 		if err := w.reject(rejected, changes); err != nil {
 			return nil, err
 		}
@@ -230,20 +237,24 @@ func (w *writer) apply(
 			sources[c.unit.Source] = true
 		}
 	}
+
 	for _, ref := range deletes {
 		writes = append(writes, catalog.ManagedWrite{Ref: ref})
 		if owner := w.dirty[w.owners[ref]]; owner != nil {
 			sources[owner.Source] = true
 		}
 	}
+
 	before, err := w.store.Position()
 	if err != nil || len(rejected) > 0 || len(writes) == 0 {
 		return before.Revision, rejected, err
 	}
+
 	p, rejected, err := w.validator.Catalog.WriteManaged(ctx, store.Info{Actor: managed.Actor, Summary: summarize(sources), Confirms: confirms}, writes)
 	if err != nil || len(rejected) > 0 {
 		return p.Revision, rejected, err
 	}
+
 	w.ownRevisions[p.Revision] = true
 	followsSeen := p.Generation == w.seen.Generation && p.Revision == w.seen.Revision+1
 	if followsSeen {

@@ -62,6 +62,7 @@ func (m *Manager) applyAction(ctx context.Context, seen *Rollout, action Action,
 	if action == Complete {
 		info.Actor = seen.CreatedBy
 	}
+
 	p, err = m.o.Store.Run(ctx, info, func(ctx context.Context, tx store.WriteTx) error {
 		if r, err = loadRollout(tx, seen.ID); err != nil {
 			return err
@@ -69,6 +70,7 @@ func (m *Manager) applyAction(ctx context.Context, seen *Rollout, action Action,
 		if r.restored && !seen.restored && action != Abort {
 			return &ConflictError{r.ID, "rollout " + r.ID + " was paused: " + r.Reason}
 		}
+
 		r.Reason, r.Evidence = reason, seen.Evidence
 		switch {
 		case !r.Active():
@@ -92,6 +94,7 @@ func (m *Manager) applyAction(ctx context.Context, seen *Rollout, action Action,
 		}
 		return saveRollout(ctx, tx, r, action)
 	})
+
 	if err == nil {
 		log := m.o.Logger.Info
 		if action == rollback {

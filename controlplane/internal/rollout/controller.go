@@ -65,6 +65,7 @@ func (c *controller) advanceRollout(ctx context.Context) (active bool, err error
 	if o == nil {
 		return false, err
 	}
+
 	if o.reconnecting {
 		c.graceUntil = time.Now().Add(takeoverGrace)
 	}
@@ -72,6 +73,7 @@ func (c *controller) advanceRollout(ctx context.Context) (active bool, err error
 		_, _, err = c.applyAction(ctx, r, Pause, reasonRestored)
 		return true, err
 	}
+
 	action, reason := nextAction(r, o)
 	// A new leader may not have the nodes' current state yet, so during the grace period it acts only
 	// on a clear gate failure.
@@ -79,6 +81,7 @@ func (c *controller) advanceRollout(ctx context.Context) (active bool, err error
 	if action == "" || !certain && r.StageStartedAt < c.leaderSince && time.Now().Before(c.graceUntil) {
 		return true, nil
 	}
+
 	_, _, err = c.applyAction(ctx, r, action, reason)
 	if invalid, ok := errors.AsType[commitError](err); ok && ctx.Err() == nil {
 		_, _, err = c.applyAction(ctx, r, rollback, "the change is no longer valid: "+invalid.reason())
@@ -91,6 +94,7 @@ func nextAction(r *Rollout, o *observation) (action Action, reason string) {
 	worst := &r.Evidence.Checks[0]
 	bake := time.Duration(*r.Stages[r.Stage].BakeSeconds * float64(time.Second))
 	applied := o.missing == nil && o.serving > 0
+
 	switch {
 	case r.Reason == reasonRestored: // do not roll back: the new revision could overwrite nodes that are ahead of the store, without the operator's consent
 		return "", ""

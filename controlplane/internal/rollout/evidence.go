@@ -67,6 +67,7 @@ func (m *Manager) evaluateGates(tx store.Tx, r *Rollout) (*observation, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	fleet, members, o := m.o.Fleet(), r.members(), &observation{}
 	for i := range fleet {
 		n := &fleet[i]
@@ -82,12 +83,14 @@ func (m *Manager) evaluateGates(tx store.Tx, r *Rollout) (*observation, error) {
 			o.serving++
 		}
 	}
+
 	margin := m.edgeMargin()
 	o.from, o.to = r.StageStartedAt.add(margin), time.Now().Add(-margin-traffic.ReportInterval(o.others+len(members)))
 	past, err := m.trafficBeforeChange(tx, r, o.to)
 	if err != nil {
 		return nil, err
 	}
+
 	evaluate := func(revoked bool) Evidence {
 		e := m.evaluatePeriod(r, fleet, past, o.from, o.to, o.others, revoked)
 		if o.to.Sub(o.from) > recentWindow {
@@ -97,10 +100,12 @@ func (m *Manager) evaluateGates(tx store.Tx, r *Rollout) (*observation, error) {
 		}
 		return e
 	}
+
 	e := evaluate(false)
 	if len(e.Checks) > 0 && e.Checks[0].Verdict == gate.Failed && m.revokedSince(tx, r.FirstRevision) {
 		e = evaluate(true)
 	}
+
 	e.Checks = slices.Concat([]gate.Check{checkRejections(r, set, fleet)}, o.checkLostNodes(r, fleet), e.Checks)
 	gate.Sort(e.Checks)
 	e.Verdict = e.Checks[0].Verdict
@@ -109,6 +114,7 @@ func (m *Manager) evaluateGates(tx store.Tx, r *Rollout) (*observation, error) {
 			c.Route.Name = routeName(tx, set, c.Route.ID)
 		}
 	}
+
 	r.Evidence = e
 	return o, nil
 }
@@ -149,6 +155,7 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past [
 	var staged, baseline gate.Sample
 	members, e, alone := r.members(), Evidence{Baseline: otherNodes}, others == 0
 	trial := &gate.Trial{Staged: &staged, Baseline: &baseline, Opening: &gate.Period{}, Past: past, Scope: r.Scope, Alone: alone, Revoked: revoked}
+
 	opened := r.StageStartedAt.add(m.edgeMargin() + time.Second - 1).Truncate(time.Second)
 	m.o.Traffic.Each(opened, opened.Add(gate.OpeningSeconds*time.Second), func(node string, c *traffic.Cell) {
 		if _, member := members[node]; member {
@@ -157,6 +164,7 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past [
 			trial.Opening.Others.Add(c)
 		}
 	})
+
 	sampleOf := func(node string) *gate.Sample {
 		if _, member := members[node]; member {
 			return &staged
@@ -170,6 +178,7 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past [
 				from.Add(-m.edgeMargin()-transitTime)) // include the very start of the stage: a blocked client sends only one request, at that time
 		}
 	}
+
 	if needed := max(1, r.Gates.MinRequests); baseline.Requests() < needed && (alone || to.Sub(from) >= minObservation) {
 		var before gate.Sample
 		if len(past) > 0 {
@@ -180,6 +189,7 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past [
 			trial.Baseline, trial.Past, e.Baseline = &before, nil, beforeRollout
 		}
 	}
+
 	e.Checks = gate.Evaluate(&r.Gates, trial)
 	if e.Baseline == otherNodes {
 		hanging := gate.CheckHangingRequests(&r.Gates, trial, float64(len(members))/float64(max(1, others)))
@@ -213,11 +223,13 @@ func checkRejections(r *Rollout, set *changeSet, fleet []nodelist.NodeStatus) ga
 			}
 		}
 	}
+
 	for i := range fleet {
 		n := &fleet[i]
 		if _, member := members[n.ID]; !member {
 			continue
 		}
+
 		var reasons []heldback.Refusal
 		if n.RefusedAt != nil && n.RefusedAt.Revision >= r.FirstRevision {
 			reasons = slices.DeleteFunc(slices.Clone(n.Refusals), func(why heldback.Refusal) bool { return common[why] })
@@ -227,6 +239,7 @@ func checkRejections(r *Rollout, set *changeSet, fleet []nodelist.NodeStatus) ga
 				reasons = append(reasons, why)
 			}
 		}
+
 		if len(reasons) > 0 {
 			check.Staged.Value++
 			check.Verdict, check.Message = gate.Failed, fmt.Sprintf("node %s rejected the configuration: %s", n.ID, reasons[0].Message)

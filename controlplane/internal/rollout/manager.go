@@ -90,6 +90,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 	for i := range changes {
 		changes[i].Before = nil // the store already has the old version
 	}
+
 	r := &Rollout{
 		ID:         uuid.NewString(),
 		Workspace:  q.Workspace,
@@ -102,6 +103,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		Evidence:   Evidence{Verdict: gate.Insufficient, Baseline: otherNodes, Checks: []gate.Check{}},
 		DiffMasked: true,
 	}
+
 	set, err := newChangeSet(r.ID, m.o.Store.Catalog, changes)
 	if err != nil {
 		return nil, store.Position{}, err
@@ -113,6 +115,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 	if err != nil {
 		return nil, store.Position{}, fmt.Errorf("encode changes: %w", err)
 	}
+
 	p, err := m.o.Store.Run(ctx, start.info(r), func(ctx context.Context, tx store.WriteTx) error {
 		earlier, err := loadAll(tx)
 		if err != nil {
@@ -124,6 +127,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		if err := q.checkStillValid(tx, set); err != nil {
 			return err
 		}
+
 		if err := errors.Join(
 			pruneOldRollouts(tx, earlier),
 			tx.SetMeta(metaActive, []byte(r.ID)),
@@ -132,6 +136,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		); err != nil {
 			return err
 		}
+
 		r.FirstRevision = tx.Position().Revision + 1
 		if r.beginStage(m.o.Fleet()); len(changes) == 0 {
 			r.State, r.Reason, r.Nodes = Completed, "nothing to change", []Node{}

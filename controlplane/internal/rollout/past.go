@@ -42,6 +42,7 @@ func (m *Manager) readPastTraffic(r *Rollout, all []*Rollout) []gate.Period {
 	members := r.members()
 	cohorts := slices.Compact(slices.Sorted(maps.Values(members)))
 	slices.Reverse(cohorts)
+
 	periods := make([]gate.Period, len(gate.PastSeconds))
 	for i, seconds := range gate.PastSeconds {
 		for j, since := range cohorts {
@@ -55,10 +56,12 @@ func (m *Manager) readPastTraffic(r *Rollout, all []*Rollout) []gate.Period {
 					}
 				})
 			}
+
 			if j == 0 {
 				periods[i] = p
 				continue
 			}
+
 			weight := 1.0
 			if then, last := p.Others.Requests(), periods[i].Others.Requests(); min(then, last) >= max(1, r.Gates.MinRequests) {
 				weight = float64(last) / float64(then)

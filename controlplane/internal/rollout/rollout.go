@@ -128,12 +128,14 @@ func ValidateStages(stages []Stage) error {
 	if len(stages) == 0 || len(stages) > maxStages {
 		return schema.Violate("stages", fmt.Sprintf("expected an array of 1 to %d stages", maxStages))
 	}
+
 	reached := 0.0
 	for i := range stages {
 		s, problem := &stages[i], ""
 		if s.BakeSeconds == nil {
 			s.BakeSeconds = new(defaultBakeSeconds)
 		}
+
 		switch {
 		case s.Percent == nil && len(s.Labels) == 0:
 			problem = "expected percent or labels"

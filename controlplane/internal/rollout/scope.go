@@ -22,11 +22,13 @@ func scopeOf(changes []store.Change) *gate.Scope {
 			*ids = append(*ids, id)
 		}
 	}
+
 	for _, c := range changes {
 		before, after := behaviorFields(c.Before), behaviorFields(c.Body)
 		if before != nil && reflect.DeepEqual(before, after) {
 			continue
 		}
+
 		switch c.Kind {
 		case "routes": // a route can take requests from any other route, or lose requests to it
 			name(&s.Routes, c.ID)

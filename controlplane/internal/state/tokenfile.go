@@ -40,10 +40,12 @@ func ReconcileTokenFile(ctx context.Context, prefix string, directory *access.Di
 	if known, err := directory.HasToken(ctx, current); known || err != nil {
 		return err
 	}
+
 	aside, err := setTokenFileAside(prefix)
 	if err != nil {
 		return err
 	}
+
 	entries, err := os.ReadDir(prefix)
 	if err != nil {
 		return err
@@ -62,6 +64,7 @@ func ReconcileTokenFile(ctx context.Context, prefix string, directory *access.Di
 			return atomicfile.Rename(earlier, path)
 		}
 	}
+
 	log.Warn("the store does not have the admin token in the prefix: use one of the store's, or run `admin-token create`", "old_file", aside)
 	return nil
 }

@@ -62,9 +62,11 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if !rc.conditionMet(inst) {
 			continue
 		}
+
 		if rc.lookup.IsWaiting() && !rc.cachesMustWait(steps[i:]) {
 			rc.runCaches()
 		}
+
 		rc.selectPlugin(inst)
 		if inst.Phases.Rewrite != nil && steps[i].Visit != plan.LateVisit {
 			inst.InheritSlots(rc.x)
@@ -76,6 +78,7 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if rc.x.Exited() {
 			continue
 		}
+
 		rc.accessed = len(rc.plugins)
 		switch {
 		case phase == nil:

@@ -47,6 +47,7 @@ func (resp *clientResponse) readBody(x *pdk.Exchange) forward.Outcome {
 	if r.Body == nil {
 		return forward.ResponseReady
 	}
+
 	body, err := x.ReadAll(bufferingReader{x}, r.ContentLength, pdk.MaxBufferedResponse)
 	switch tooLarge := errors.Is(err, pdk.ErrBodyTooLarge); {
 	case rc.p.errors.ShedIfOverloaded(x):
@@ -110,12 +111,14 @@ func (resp *clientResponse) processBuffered(x *pdk.Exchange) {
 	if x.Source != pdk.SourceUpstream || !resp.hasResponsePhase(x) {
 		return
 	}
+
 	r := &x.Response
 	codings := payload.Codings(r.Header.Fields())
 	if len(codings) == 0 || len(r.Buffered) == 0 {
 		resp.runResponsePhases()
 		return
 	}
+
 	encoded := r.Buffered
 	decoded, err := payload.DecodeFor(x, &r.Header, encoded, pdk.MaxBufferedResponse)
 	var charge pdk.Reservation
@@ -130,6 +133,7 @@ func (resp *clientResponse) processBuffered(x *pdk.Exchange) {
 		resp.reject(x, err)
 		return
 	}
+
 	r.Header.Del("Content-Encoding")
 	setBufferedBody(x, decoded)
 	seed := maphash.MakeSeed()

@@ -25,6 +25,7 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 	if err != nil {
 		return nil, err
 	}
+
 	rc := p.newContext(in, x)
 	x.View = rc.plan
 	p.clients.Resolve(x)
@@ -33,6 +34,7 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 	if err := q.Authenticate(x, in); err != nil {
 		return nil, err
 	}
+
 	out := explain.New(x, in, rc.search.Listener)
 	rc.explanation = out
 	chain := &rc.plan.Global
@@ -43,12 +45,14 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 	} else {
 		out.Matched = p.matchRoute(rc, x)
 	}
+
 	routed := &explain.Routed{Exchange: x, Plan: in, Search: &rc.search, Route: rc.route, Stream: rc.stream}
 	out.AddCandidates(routed)
 	if withNearest {
 		out.AddNearest(routed, q)
 	}
 	out.AddRoute(routed)
+
 	if out.Matched && !x.Exited() {
 		chain = rc.route.Chain
 	}
@@ -70,6 +74,7 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 	consumer, groups := x.Consumer, x.ConsumerGroups
 	defer func() { x.Consumer, x.ConsumerGroups = consumer, groups }()
 	login := chain.FirstLogin()
+
 	for i := range chain.Steps {
 		x.Consumer, x.ConsumerGroups = nil, nil
 		if hasRoute && i > login && !chain.Steps[i].BeforeLogin {
@@ -82,6 +87,7 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 		if inst == nil || (inst.WebSocketOnly && !webSocket) {
 			continue
 		}
+
 		step := out.AddPlugin(routed, inst)
 		runs := true
 		if inst.Condition != nil {
@@ -95,6 +101,7 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 				limitErr = fmt.Errorf("condition of plugin %s: %w", inst.Plugin.Name, err)
 			}
 		}
+
 		if runs && !rc.x.Exited() {
 			rc.selectPlugin(inst)
 			rc.accessed = len(rc.plugins)

@@ -232,6 +232,7 @@ func (s *Session) planLocked(step *snapshot.Step) bool {
 	if s.endedLocked() {
 		return false
 	}
+
 	switch step.Plan {
 	case snapshot.Held:
 		s.holdAheadLocked(step)
@@ -246,10 +247,12 @@ func (s *Session) planLocked(step *snapshot.Step) bool {
 	case snapshot.FullSnapshot, snapshot.Repair:
 		s.served.verified = false
 	}
+
 	if s.rejectsLocked(step.To) {
 		s.reportLocked()
 		return false
 	}
+
 	if step.Snapshot != nil { // a reduced snapshot is due even if the node serves the head
 		s.served.needs = snapshot.FullSnapshot
 	}
@@ -257,6 +260,7 @@ func (s *Session) planLocked(step *snapshot.Step) bool {
 		s.enterLocked(state{phase: queued})
 		return false
 	}
+
 	s.enterLocked(state{phase: idle})
 	return true
 }

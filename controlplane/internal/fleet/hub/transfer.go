@@ -165,6 +165,7 @@ func (s *Session) Inventory(in Inventory) error {
 	t := s.state.transfer
 	isNodesTurn := s.state.phase == negotiating && s.state.next == nil
 	h.mu.Unlock()
+
 	var d Delivery
 	var err error
 	switch {
@@ -183,6 +184,7 @@ func (s *Session) Inventory(in Inventory) error {
 	if err != nil {
 		return err
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if d.empty() {

@@ -112,6 +112,7 @@ func (c *ca) read(cert []byte, certErr error, key []byte, certFile string, now t
 		return fmt.Errorf("%s: expected an EC key, got %T", CAKeyFile, private)
 	}
 	c.key = signer
+
 	if block, _ := pem.Decode(cert); certErr == nil && block != nil {
 		if c.cert, err = x509.ParseCertificate(block.Bytes); err != nil {
 			return fmt.Errorf("%s: %w", CAFile, err)
@@ -125,6 +126,7 @@ func (c *ca) read(cert []byte, certErr error, key []byte, certFile string, now t
 	} else if certErr != nil && !errors.Is(certErr, fs.ErrNotExist) {
 		return certErr
 	}
+
 	if err := c.selfSign(now); err != nil {
 		return err
 	}

@@ -71,6 +71,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 	if _, err := uuid.Parse(r.NodeID); err != nil || len(r.NodeID) != 36 {
 		return nil, fmt.Errorf("%w: the node id is not a UUID", ErrRequest)
 	}
+
 	key, err := parseCSRKey(r.Request)
 	if err != nil {
 		return nil, err
@@ -79,6 +80,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	now := a.o.Now()
 	var issued *Issued
 	err = a.update(ctx, a.o.Store, "node "+r.NodeID+" joins with token "+record.ID, func(tx store.WriteTx) error {
@@ -90,6 +92,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 		if err != nil {
 			return err
 		}
+
 		if token == nil {
 			return ErrTokenUnknown
 		}
@@ -99,6 +102,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 		if node.RevokedAt != 0 {
 			return ErrRevoked
 		}
+
 		isRetry := node.ForgottenAt == 0 && node.TokenID == token.ID && node.Key == keyHash
 		next := &Node{
 			ID: r.NodeID, Epoch: node.Epoch, Hostname: r.Hostname[:min(len(r.Hostname), maxHostnameLength)],
@@ -120,6 +124,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 				return err
 			}
 		}
+
 		if issued, err = a.issueCertificate(r.NodeID, next.Epoch, key, now); err != nil {
 			return err
 		}
@@ -128,6 +133,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 	if err != nil {
 		return nil, fmt.Errorf("join: %w", err)
 	}
+
 	a.log.Info("node joined", "node_id", r.NodeID, "hostname", r.Hostname, "with", record.ID, "expires", issued.Expires.UTC().Format(time.RFC3339))
 	return issued, nil
 }
@@ -140,6 +146,7 @@ func (a *Authority) Renew(ctx context.Context, presented *x509.Certificate, requ
 	if presented == nil {
 		return nil, ErrNoCertificate
 	}
+
 	now := a.o.Now()
 	var id string
 	var epoch uint64
@@ -153,16 +160,19 @@ func (a *Authority) Renew(ctx context.Context, presented *x509.Certificate, requ
 	if err := a.checkRenewRate(id, now); err != nil {
 		return nil, err
 	}
+
 	key, err := parseCSRKey(request)
 	if err != nil {
 		return nil, err
 	}
+
 	var issued *Issued
 	err = a.update(ctx, a.o.Unaudited, "node "+id+" renews", func(tx store.WriteTx) error {
 		// The node may have been revoked in the meantime.
 		if _, _, err := a.verifyNode(tx, presented); err != nil {
 			return err
 		}
+
 		record, err := getRecord[Node](tx, KindNodes, id)
 		if err != nil {
 			return err
@@ -170,6 +180,7 @@ func (a *Authority) Renew(ctx context.Context, presented *x509.Certificate, requ
 		if issued, err = a.issueCertificate(id, epoch, key, now); err != nil {
 			return err
 		}
+
 		next := Node{ID: id, JoinedAt: now.Unix()} // the node may have no record; see the package comment
 		if record != nil {
 			next = *record
@@ -180,6 +191,7 @@ func (a *Authority) Renew(ctx context.Context, presented *x509.Certificate, requ
 	if err != nil {
 		return nil, fmt.Errorf("renew: %w", err)
 	}
+
 	a.log.Debug("node renewed its certificate", "node_id", id, "expires", issued.Expires.UTC().Format(time.RFC3339))
 	return issued, nil
 }

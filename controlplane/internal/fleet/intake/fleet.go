@@ -145,6 +145,7 @@ func (h pluginFleet) Write(ctx context.Context, wait time.Duration, writes ...pd
 			return fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
 		}
 	}
+
 	// Do not batch this write with those of nodes, because it may be made on behalf of an Admin API
 	// user.
 	at, err := h.handler.o.Catalog.Apply(ctx, changes)
@@ -154,6 +155,7 @@ func (h pluginFleet) Write(ctx context.Context, wait time.Duration, writes ...pd
 	if h.notifies {
 		h.handler.notifyJob(ctx, h.plugin, writes)
 	}
+
 	if wait <= 0 {
 		return nil
 	}

@@ -116,6 +116,7 @@ func (d *NodeRequestHandler) Write(ctx context.Context, plugin string, writes []
 	if p == nil {
 		return store.Position{}, fmt.Errorf("%w: unknown plugin %.64q", ErrForbidden, plugin)
 	}
+
 	changes := make([]catalog.Change, len(writes))
 	for i := range writes {
 		def, err := kindOf(p, writes[i].Kind)
@@ -126,6 +127,7 @@ func (d *NodeRequestHandler) Write(ctx context.Context, plugin string, writes []
 			return store.Position{}, err
 		}
 	}
+
 	at, err := d.batch.write(ctx, changes)
 	if err == nil {
 		d.notifyJob(ctx, plugin, writes)
@@ -133,10 +135,12 @@ func (d *NodeRequestHandler) Write(ctx context.Context, plugin string, writes []
 	if err != nil || wait <= 0 {
 		return at, err
 	}
+
 	wait = min(wait, maxWait)
 	if time.Since(time.Unix(0, d.lastWaitFailure.Load())) < shortWaitPeriod {
 		wait = min(wait, shortWait)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	if r, err := d.o.Nodes.Wait(ctx, at, d.waitAll); err != nil {

@@ -73,10 +73,12 @@ func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin
 			batch[i].Group = plugin + "\x00" + r.Group
 		}
 	}
+
 	grants, err := b.ledger.LeaseAll(ctx, holder, nodes, batch)
 	if err != nil {
 		return nil, err
 	}
+
 	out := make([]pdk.LeaseGrant, len(grants))
 	notices := make([]Notice, 0, len(grants))
 	for i, g := range grants {
@@ -87,6 +89,7 @@ func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin
 		}
 		notices = appendNotices(notices, plugin, r, g)
 	}
+
 	b.feed.Publish(notices)
 	if b.outbox != nil {
 		b.outbox.Publish(notices)

@@ -95,6 +95,7 @@ type Folder struct {
 func (f Folder) Run(ctx context.Context) error {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
+
 	// missed has how long each live process has been absent.
 	missed := map[string]time.Duration{}
 	untilFold := goneAfter
@@ -104,6 +105,7 @@ func (f Folder) Run(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 		}
+
 		untilFold -= watchInterval
 		for process := range missed {
 			missed[process] += watchInterval
@@ -111,11 +113,13 @@ func (f Folder) Run(ctx context.Context) error {
 		for _, process := range f.Connected() {
 			missed[process] = 0
 		}
+
 		known := len(missed)
 		maps.DeleteFunc(missed, func(_ string, absence time.Duration) bool { return absence > goneAfter })
 		if len(missed) == known && untilFold > 0 {
 			continue
 		}
+
 		untilFold = foldInterval
 		err := f.Ledger.FoldExcept(ctx, slices.Collect(maps.Keys(missed)))
 		if err != nil && ctx.Err() == nil {

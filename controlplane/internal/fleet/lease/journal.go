@@ -79,6 +79,7 @@ func (j *Journal) Load() error {
 	if j.loaded {
 		return nil
 	}
+
 	var fromLog, fromFile lineReader
 	logErr := j.o.Log.ReadWindows(fromLog.read)
 	file, fileErr := os.ReadFile(j.o.ReleasedFile)
@@ -91,12 +92,14 @@ func (j *Journal) Load() error {
 	if n := fromLog.damaged + fromFile.damaged; n > 0 {
 		j.o.Logger.Warn("some rate limit counts could not be restored", "damaged_lines", n)
 	}
+
 	for _, w := range fromLog.windows {
 		j.o.Table.merge(w)
 	}
 	for _, w := range fromFile.windows {
 		j.o.Table.merge(w)
 	}
+
 	if err := errors.Join(logErr, fileErr); err != nil {
 		return fmt.Errorf("read rate limit counts: %w", err)
 	}

@@ -61,6 +61,7 @@ func (v *inventory) read(tx store.Tx, kinds []string, revision uint64) error {
 	for i := range v {
 		v[i] = map[key]uint64{}
 	}
+
 	for _, kind := range kinds {
 		err := tx.List(kind, "", math.MaxInt, func(id string, body []byte) bool {
 			v.set(key{kind, strings.Clone(id)}, body)
@@ -70,6 +71,7 @@ func (v *inventory) read(tx store.Tx, kinds []string, revision uint64) error {
 			return fmt.Errorf("list %s: %w", kind, err)
 		}
 	}
+
 	undone := map[key]bool{}
 	err := tx.ChangeSets(revision, func(set *store.ChangeSet) bool {
 		if !set.Reversible {
@@ -96,10 +98,12 @@ func (f *Finder) compareNode(ctx context.Context, node *nodelist.NodeStatus, sin
 	if err := f.ask(ctx, node, "bucket-hashes", request{}, &sums); err != nil {
 		return nil, err
 	}
+
 	var stored inventory
 	if err := f.o.Store.ViewCached(func(tx store.Tx) error { return stored.read(tx, f.o.Kinds, since) }); err != nil {
 		return nil, err
 	}
+
 	l := newLoss(node.Position, since)
 	var onlyStored []key
 	for number, bucket := range &stored {
@@ -112,10 +116,12 @@ func (f *Finder) compareNode(ctx context.Context, node *nodelist.NodeStatus, sin
 		if sum == sums[number] {
 			continue
 		}
+
 		var r reply
 		if err := f.ask(ctx, node, "compare-bucket", request{Bucket: number, Hashes: slices.Collect(maps.Keys(byHash))}, &r); err != nil {
 			return nil, err
 		}
+
 		l.Truncated = l.Truncated || r.TooLarge
 		for _, e := range r.Entities {
 			short, isStored := bucket[key{e.Kind, e.ID}]
@@ -128,6 +134,7 @@ func (f *Finder) compareNode(ctx context.Context, node *nodelist.NodeStatus, sin
 			}
 		}
 	}
+
 	if err := f.o.Store.ViewCached(func(tx store.Tx) error { return l.addReturned(tx, onlyStored) }); err != nil {
 		return nil, err
 	}

@@ -218,6 +218,7 @@ func (f *Finder) settle(ctx context.Context) error {
 	} else if head, err := f.o.Store.Position(); err != nil || head == f.settled {
 		return err
 	}
+
 	l, err := f.prune(ctx)
 	if err == nil && !l.covers(held) {
 		if err = f.compareHeld(ctx, held); err == nil {
@@ -227,6 +228,7 @@ func (f *Finder) settle(ctx context.Context) error {
 	if err != nil || !l.isRepaired() {
 		return err
 	}
+
 	if len(held) > 0 {
 		if !l.covers(held) || f.awaitsNodes() {
 			return nil
@@ -236,6 +238,7 @@ func (f *Finder) settle(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return f.update(ctx, func(_ store.Tx, stored *loss) (*loss, error) {
 		if stored.isRepaired() {
 			return nil, nil

@@ -55,12 +55,14 @@ func (d *difference) check(tx store.Tx, traits Traits) (*Write, error) {
 	if stored == nil && d.Effect != Missing { // deleted after the loss
 		return nil, nil
 	}
+
 	if d.Effect == Returned {
 		if isExpired(stored) {
 			return nil, nil
 		}
 		return &Write{Effect: Returned, Kind: d.Kind, ID: d.ID, Entity: stored}, nil
 	}
+
 	lost, err := schema.DecodeObject(slices.Clone(d.Body))
 	if err != nil {
 		return nil, err
@@ -71,6 +73,7 @@ func (d *difference) check(tx store.Tx, traits Traits) (*Write, error) {
 	if stored == nil {
 		return &Write{Effect: Missing, Kind: d.Kind, ID: d.ID, Entity: lost}, nil
 	}
+
 	d.narrow(content(d.Kind, stored), content(d.Kind, lost), traits.generatedFields(d.Kind, lost))
 	if len(d.Fields) == 0 {
 		return nil, nil

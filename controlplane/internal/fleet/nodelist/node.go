@@ -94,6 +94,7 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	if r.Waiting != nil {
 		r.Waiting.At = n.LastSeen
 	}
+
 	n.report.Draining = r.Draining
 	n.report.Waiting = r.Waiting
 	n.report.CacheError = r.CacheError
@@ -106,11 +107,13 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.SSLCertExpiry = r.SSLCertExpiry
 	n.report.VaultCertificates = r.VaultCertificates
 	n.report.TLSSettings = r.TLSSettings
+
 	for _, t := range r.TLSSettings {
 		if t.Setting == "cluster_cert" && t.NotAfter != 0 { // the connection outlives a renewal
 			n.CertExpiry = time.Unix(t.NotAfter, 0)
 		}
 	}
+
 	if r.Balancer != nil {
 		n.report.Balancer = r.Balancer
 	}
@@ -120,5 +123,6 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	if r.Integrity != nil {
 		n.report.Integrity = r.Integrity
 	}
+
 	n.list.markChangedLocked(n, stateChanged)
 }

@@ -100,6 +100,7 @@ func (n *NodeInfo) JSON() map[string]any {
 	if !n.CertExpiry.IsZero() {
 		cert["expiry_timestamp"] = n.CertExpiry.Unix()
 	}
+
 	row := map[string]any{
 		"id": n.ID, "hostname": n.Hostname, "ip": n.IP, "version": version.Kong, "sluice_version": n.Version, "sync_status": n.SyncStatus(),
 		"config_hash": n.ConfigHash(), "last_seen": n.LastSeen.Unix(), "updated_at": n.LastSeen.Unix(), "created_at": n.CreatedAt.Unix(),
@@ -112,6 +113,7 @@ func (n *NodeInfo) JSON() map[string]any {
 		"draining": n.Connected() && n.Report.Draining, "configuration": valueOrNil(n.Report.Configuration),
 		"applied_at": nil, "applied_revision": nil, "reason": nil, "refused": nil, "refused_revision": nil, "control_plane": nil,
 	}
+
 	setIf := func(present bool, name string, value any) {
 		if present {
 			row[name] = value
@@ -126,6 +128,7 @@ func (n *NodeInfo) JSON() map[string]any {
 	setIf(n.DuplicateOf != "", "duplicate_of", n.DuplicateOf)
 	setIf(n.Report.Integrity != nil, "integrity", valueOrNil(n.Report.Integrity))
 	setIf(n.Report.Balancer != nil, "balancer", valueOrNil(n.Report.Balancer))
+
 	if n.Connected() {
 		row["control_plane"] = n.ControlPlane
 		setIf(len(n.Report.Dependencies) > 0, "dependencies", n.Report.Dependencies)

@@ -79,6 +79,7 @@ func (l *List) persistNodes(ctx context.Context) error {
 		l.mu.Unlock()
 		return nil
 	}
+
 	rows := make([]Row, 0, len(l.nodes))
 	for _, n := range l.nodes {
 		row := n.Row
@@ -87,11 +88,13 @@ func (l *List) persistNodes(ctx context.Context) error {
 	}
 	l.dirty = false
 	l.mu.Unlock()
+
 	slices.SortFunc(rows, func(a, b Row) int { return strings.Compare(a.ID, b.ID) })
 	b, err := json.Marshal(rows)
 	if err != nil {
 		return fmt.Errorf("encode list of nodes: %w", err)
 	}
+
 	_, err = l.o.Store.Update(ctx, store.Info{Summary: "list of nodes"}, func(tx store.WriteTx) error { return tx.SetMeta(store.MetaNodes, b) })
 	if err != nil {
 		l.mu.Lock()

@@ -61,15 +61,18 @@ func (l *List) pruneLocked() {
 			disconnected = append(disconnected, n)
 		}
 	}
+
 	slices.SortFunc(shortLived, func(a, b *Node) int { return b.LastSeen.Compare(a.LastSeen) })
 	for len(shortLived) > maxShortLived {
 		l.removeLocalNodeLocked(shortLived[len(shortLived)-1])
 		shortLived = shortLived[:len(shortLived)-1]
 	}
+
 	disconnected = append(disconnected, shortLived...)
 	slices.SortFunc(disconnected, func(a, b *Node) int {
 		return cmp.Or(cmp.Compare(b.lifetime(), a.lifetime()), b.LastSeen.Compare(a.LastSeen))
 	})
+
 	size, reportSize := 0, 0
 	for _, n := range disconnected {
 		if reportSize += n.report.Size() + n.heldBack.Size(); reportSize > maxDisconnectedBytes {

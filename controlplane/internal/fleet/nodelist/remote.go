@@ -42,6 +42,7 @@ func (l *List) mergeUpdate(peer string, u nodesUpdate) {
 	if !slices.Contains(l.o.Cluster.Peers(), peer) {
 		return // a stale update from a peer that is now down
 	}
+
 	l.mu.Lock()
 	defer l.unlockAndDismiss()
 	now := l.o.Now()
@@ -51,6 +52,7 @@ func (l *List) mergeUpdate(peer string, u nodesUpdate) {
 			l.removeNodeEverywhereLocked(n) // republish the removal, as one of our updates may have listed the node again
 		}
 	}
+
 	connected := make(map[string]bool, len(u.Nodes))
 	for i := range u.Nodes {
 		connected[u.Nodes[i].Row.ID] = u.Nodes[i].Connected
@@ -59,6 +61,7 @@ func (l *List) mergeUpdate(peer string, u nodesUpdate) {
 	if u.Complete {
 		l.disconnectLocked(peer, connected)
 	}
+
 	for _, a := range u.Applied {
 		for id, took := range a.ApplyTimes {
 			if n := l.nodes[id]; n != nil && n.connectedTo(peer) {
@@ -68,6 +71,7 @@ func (l *List) mergeUpdate(peer string, u nodesUpdate) {
 			}
 		}
 	}
+
 	if u.Resync {
 		l.outbox.sendConnected, l.outbox.sendDisconnected = true, true
 		l.wakePublisher()

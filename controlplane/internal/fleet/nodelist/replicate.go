@@ -179,6 +179,7 @@ func (l *List) publish(ctx context.Context) bool {
 func (l *List) takeUpdate() nodesUpdate {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	out := l.outbox
 	l.outbox = outbox{changed: map[*Node]changeKind{}, removed: map[string]int64{}}
 	if out.sendConnected {
@@ -188,6 +189,7 @@ func (l *List) takeUpdate() nodesUpdate {
 			}
 		}
 	}
+
 	u := nodesUpdate{Complete: out.sendConnected, Removed: out.removed, Resync: out.resync}
 	for n, c := range out.changed {
 		switch {

@@ -114,6 +114,7 @@ func (l *List) Wait(ctx context.Context, p store.Position, spec WaitSpec) (WaitR
 		defer l.mu.Unlock()
 		delete(l.waiters, w)
 	}()
+
 	for expired := false; ; {
 		l.mu.Lock()
 		result, never, recheckIn := l.countAppliedLocked(p, spec)
@@ -127,12 +128,14 @@ func (l *List) Wait(ctx context.Context, p store.Position, spec WaitSpec) (WaitR
 			l.waiters[w] = struct{}{}
 		}
 		l.mu.Unlock()
+
 		switch {
 		case result.Applied >= need && !impossible:
 			return result, nil
 		case result.Applied >= need, expired, disabled:
 			return result, ErrNotApplied
 		}
+
 		timer := time.NewTimer(recheckIn)
 		select {
 		case <-ctx.Done():
@@ -207,6 +210,7 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 		if spec.inProcess && !n.status().InProcess {
 			continue
 		}
+
 		q := n.Position
 		ahead := q.Lineage == p.Lineage && store.Compare(q, p) > 0
 		applied := ahead || q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
@@ -220,6 +224,7 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 			}
 			recheckIn = min(recheckIn, left)
 		}
+
 		r.Total++
 		var held []heldback.Entity
 		if applied && store.SameHistory(q, p) {
@@ -229,6 +234,7 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 			r.Applied++
 			continue
 		}
+
 		r.Missing = append(r.Missing, n.ID)
 		forked := n.Forked && store.SameHistory(q, p) // a later generation replaces the fork
 		switch {
@@ -242,6 +248,7 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 			r.addRefused(n.ID, held)
 		}
 	}
+
 	slices.Sort(r.Missing)
 	return r, never, recheckIn
 }

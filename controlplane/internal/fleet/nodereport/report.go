@@ -152,22 +152,26 @@ func Parse(b []byte) (r Report) {
 	if len(b) == 0 || len(b) > maxReport || json.Unmarshal(b, &r) != nil {
 		return Report{}
 	}
+
 	r.CacheError = strings.ToValidUTF8(r.CacheError[:min(len(r.CacheError), maxDetail)], "")
 	if i := r.Integrity; i != nil {
 		for _, s := range []*string{&i.Kind, &i.ID, &i.Message} {
 			*s = (*s)[:min(len(*s), maxDetail)]
 		}
 	}
+
 	if w := r.Waiting; w != nil {
 		w.Groups = slices.DeleteFunc(w.Groups, func(g Waiting) bool { return len(g.Workspace)+len(g.Route) > maxDetail })
 		w.Groups = slices.Clone(w.Groups[:min(len(w.Groups), maxWaiting)])
 	}
+
 	r.LimitedProxies = slices.DeleteFunc(r.LimitedProxies, func(l LimitedProxy) bool { return len(l.Plugin)+len(l.Address.Zone()) > maxDetail })
 	r.LimitedProxies = slices.Clone(r.LimitedProxies[:min(len(r.LimitedProxies), maxLimitedProxies)])
 	r.SharedRedis = slices.DeleteFunc(r.SharedRedis, func(s SharedRedis) bool { return len(s.Name)+len(s.Policy) > 2*maxDetail })
 	r.SharedRedis = slices.Clone(r.SharedRedis[:min(len(r.SharedRedis), maxSharedRedis)])
 	r.Shortages = slices.DeleteFunc(r.Shortages, func(s Shortage) bool { return len(s.Plugin)+len(s.Kind)+len(s.Setting) > maxDetail })
 	r.Shortages = slices.Clone(r.Shortages[:min(len(r.Shortages), maxShortages)])
+
 	r.Dependencies = slices.Clone(r.Dependencies[:min(len(r.Dependencies), retry.MaxStatuses)])
 	for i := range r.Dependencies {
 		d := &r.Dependencies[i]
@@ -175,8 +179,10 @@ func Parse(b []byte) (r Report) {
 			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
 		}
 	}
+
 	r.TLSSettings = truncateStatuses(r.TLSSettings, maxTLSSettings)
 	r.VaultCertificates = truncateStatuses(r.VaultCertificates, maxCertificates)
+
 	out := r.Balancer
 	if out == nil {
 		return r

@@ -62,10 +62,12 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	if err != nil {
 		return r, err
 	}
+
 	mayServeOthers := id.Unexpected && max(id.Standing, id.Goal) >= store.InUse
 	if mayServeOthers && !request.Force { // to open it would stop that cluster
 		return r, store.ErrUnexpected
 	}
+
 	generation, lineages := r.addNodes(nodes)
 	// The nodes that have the lost writes may be disconnected.
 	raises := len(r.Released) > 0 || lost.Generation >= r.Position.Generation && lost != store.Position{}
@@ -77,9 +79,11 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	}
 	slices.Sort(r.Released)
 	slices.Sort(r.Foreign)
+
 	if request.DryRun {
 		return r, nil
 	}
+
 	if raises {
 		// Disconnected nodes may have generations that the store has never seen. As in a restore, the
 		// current Unix time exceeds them.
@@ -87,6 +91,7 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 			return r, err
 		}
 	}
+
 	mayHaveLeft := func(n nodelist.NodeStatus) bool { return n.State == nodelist.Away }
 	forces := r.Confirmed || request.Force && slices.ContainsFunc(nodes, mayHaveLeft)
 	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: forces}

@@ -19,6 +19,7 @@ const acceptRetryDelay = 50 * time.Millisecond
 func (s *Server) accept(ctx context.Context, l net.Listener, nodes, anonymous *handoffListener) error {
 	var handshakes sync.WaitGroup
 	defer handshakes.Wait()
+
 	for {
 		raw, err := l.Accept()
 		if e, ok := errors.AsType[syscall.Errno](err); ok && e.Temporary() {
@@ -28,6 +29,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, nodes, anonymous *h
 		if err != nil {
 			return err
 		}
+
 		s.limiter.admit(raw)
 		handshakes.Go(func() {
 			_ = raw.SetDeadline(time.Now().Add(handshakeTimeout)) // grpc-go resets it
@@ -37,6 +39,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, nodes, anonymous *h
 				authenticated = secure
 			}
 			s.limiter.handshakeDone(raw, authenticated)
+
 			switch {
 			case err != nil:
 				_ = raw.Close()

@@ -124,6 +124,7 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 	if len(list) == 0 {
 		return nil
 	}
+
 	out := &heldback.List{Total: max(len(list), int(min(m.GetTotal(), math.MaxInt32)))}
 	size := 0
 	for _, held := range list[:min(len(list), heldback.MaxListed)] {
@@ -131,6 +132,7 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 		if size > maxHeldBytes {
 			break
 		}
+
 		e := held.GetError()
 		out.Entities = append(out.Entities, heldback.Entity{
 			Refusal: heldback.Refusal{
@@ -143,6 +145,7 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 			Revision: held.GetRevision(), Outcome: truncateTo(held.GetOutcome(), maxText), Workspace: truncateTo(held.GetWorkspace(), maxText),
 		})
 	}
+
 	// The node's workspaces do not cover entities that it listed and that were dropped here.
 	workspaces := m.GetUnlistedWorkspaces()
 	if len(out.Entities) == len(list) && len(workspaces) <= heldback.MaxUnlistedWorkspaces {
@@ -172,6 +175,7 @@ func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 		Source:   m.GetSource(),
 		Labels:   m.GetLabels(),
 	}
+
 	if size := proto.Size(m); size > maxHello {
 		return h, fmt.Errorf("hello has %d bytes; the limit is %d", size, maxHello)
 	}
@@ -191,6 +195,7 @@ func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 			return h, fmt.Errorf("labels: %w", errTooLong)
 		}
 	}
+
 	var err error
 	if h.Position, err = positionFromProto(m.GetPosition()); err != nil {
 		return h, fmt.Errorf("position: %w", err)
@@ -203,11 +208,13 @@ func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 	if h.Refused, err = positionFromProto(m.GetRefused()); err != nil {
 		return h, fmt.Errorf("refused: %w", err)
 	}
+
 	h.Refusals, h.HeldBack = decodeRefusals(m.GetRefusals()), decodeHeldBack(m.GetHeldBack())
 	h.Build = skew.Build{Version: h.Version, Plugins: map[string][]byte{}, Vocabulary: m.GetVocabulary()}
 	for _, p := range m.GetPlugins() {
 		h.Build.Plugins[p.GetName()] = p.GetSchemaHash()
 	}
+
 	_, h.InProcess = link.conn.raw.(interface{ InProcess() })
 	applyFeatures(&h, m.GetFeatures())
 	h.IP, _, _ = net.SplitHostPort(link.conn.RemoteAddr().String())

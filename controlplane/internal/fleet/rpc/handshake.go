@@ -33,6 +33,7 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 		}
 		return s.tls.GetConfigForClient(hello)
 	}
+
 	secure := tls.Server(raw, config)
 	err := secure.HandshakeContext(ctx)
 	if err == nil {
@@ -41,6 +42,7 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 		}
 		return secure, nil
 	}
+
 	if ctx.Err() == nil {
 		otherStore := configured && s.sync.hub.IsOtherStore(offeredLineage(offered))
 		s.reportHandshake(handshake.Failure{Peer: peer, Reason: err.Error(), OtherStore: otherStore}, isNode, err)

@@ -92,6 +92,7 @@ func (j *joinService) join(ctx context.Context, m *clusterv1.JoinRequest, r *aud
 	if err := j.members.Sync(ctx); err != nil { // another control plane may have just created the token
 		return nil, err
 	}
+
 	token, err := j.members.Authenticate(truncateMessage(m.GetTokenId()), m.GetSecret())
 	if token != nil {
 		r.UserID, r.UserName = token.ID, "join token "+token.ID
@@ -102,6 +103,7 @@ func (j *joinService) join(ctx context.Context, m *clusterv1.JoinRequest, r *aud
 		}
 		return nil, err
 	}
+
 	if j.nodes.Online(m.GetNodeId()) {
 		return nil, errConnected
 	}
@@ -111,6 +113,7 @@ func (j *joinService) join(ctx context.Context, m *clusterv1.JoinRequest, r *aud
 	default:
 		return nil, errBusy
 	}
+
 	issued, err := j.members.Join(ctx, identity.JoinRequest{
 		TokenID: m.GetTokenId(), Secret: m.GetSecret(), NodeID: m.GetNodeId(), Hostname: m.GetHostname(), Request: m.GetRequest(),
 	})

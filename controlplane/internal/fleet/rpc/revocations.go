@@ -63,11 +63,13 @@ func (f *revocationFeed) Watch(m *clusterv1.WatchRequest, stream clusterv1.Revoc
 	if err != nil {
 		return err
 	}
+
 	// Sync first: a control plane that is cut off from the database must not send a list older than the
 	// one that the node has.
 	if err := f.members.Sync(ctx); err != nil {
 		return status.Error(codes.Unavailable, "the store is unreachable")
 	}
+
 	f.start()
 	for {
 		version := f.current.Load()
@@ -76,11 +78,13 @@ func (f *revocationFeed) Watch(m *clusterv1.WatchRequest, stream clusterv1.Revoc
 		if err := f.members.Admit(link.State, truncateMessage(m.GetNodeId())); err != nil && !errors.Is(err, identity.ErrExpired) {
 			return joinStatus(err)
 		}
+
 		if version.list != nil {
 			if err := stream.Send(&clusterv1.WatchResponse{Revocations: version.list}); err != nil {
 				return err
 			}
 		}
+
 		select {
 		case <-ctx.Done():
 			return nil

@@ -20,6 +20,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 	if err != nil {
 		return status.Error(codes.Internal, err.Error())
 	}
+
 	welcome := &configv1.Welcome{
 		Protocol: Protocol, Plan: planToProto[greeting.Plan], Head: positionToProto(greeting.Head), Version: t.version, Features: features,
 		BeatIntervalMs: uint32(nodelist.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place), StoreLost: greeting.StoreLost,
@@ -32,6 +33,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 		return err
 	}
 	close(t.welcomed)
+
 	ticker := time.NewTicker(nodelist.BeatInterval)
 	defer ticker.Stop()
 	for {

@@ -105,12 +105,14 @@ func New(o Options) (*Server, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+
 	s := &Server{
 		nodes: newGRPCServer(maxReceive), anonymous: newGRPCServer(maxAnonymousReceive),
 		tls: o.TLS.Clone(), health: health.NewServer(), limiter: newConnLimiter(connLimits()),
 	}
 	s.failures = cmp.Or(o.Failures, &handshake.Failures{})
 	s.tls.NextProtos = []string{"h2"}
+
 	s.sync = &syncService{
 		hub: o.Hub, nodes: o.Nodes, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated,
 		defaultWorkspaceID: o.DefaultWorkspaceID, log: o.Logger, watchdog: newWatchdog(),
@@ -118,6 +120,7 @@ func New(o Options) (*Server, error) {
 	s.sync.pluginRoles = rolesOf(o.Plugins)
 	s.sync.usage = o.Usage
 	s.sync.quotaResets = o.QuotaResets
+
 	join := &joinService{
 		members:  o.Members,
 		nodes:    o.Nodes,
@@ -126,6 +129,7 @@ func New(o Options) (*Server, error) {
 		throttle: access.NewThrottle(nil),
 		slots:    make(chan struct{}, maxConcurrentIssues),
 	}
+
 	for _, server := range []*grpc.Server{s.nodes, s.anonymous} {
 		configv1.RegisterSyncServiceServer(server, s.sync)
 		healthpb.RegisterHealthServer(server, s.health)
@@ -133,10 +137,12 @@ func New(o Options) (*Server, error) {
 			clusterv1.RegisterJoinServiceServer(server, join)
 		}
 	}
+
 	s.revocations = newRevocationFeed(o.Members)
 	if o.Members != nil {
 		clusterv1.RegisterRevocationServiceServer(s.nodes, s.revocations)
 	}
+
 	s.SetServing(true)
 	return s, nil
 }

@@ -114,6 +114,7 @@ func (s *syncService) Sync(stream configv1.SyncService_SyncServer) error {
 	if len(link.State.PeerCertificates) == 0 {
 		return joinStatus(identity.ErrNoCertificate)
 	}
+
 	defer link.conn.holdOpen()()
 	t := &nodeStream{
 		syncService: s, stream: stream, link: link, liveness: s.watchdog.add(link.conn.raw),
@@ -122,10 +123,12 @@ func (s *syncService) Sync(stream configv1.SyncService_SyncServer) error {
 	defer s.watchdog.remove(t.liveness)
 	t.ctx, t.cancel = context.WithCancelCause(stream.Context())
 	s.work.Go(func() { t.close(t.receive()) })
+
 	session, err := t.awaitSession()
 	if err == nil {
 		err = t.send(session)
 	}
+
 	// Prefer the receiver's error, which is the cause of the sender's.
 	if cause := context.Cause(t.ctx); cause != nil {
 		err = cause
@@ -133,6 +136,7 @@ func (s *syncService) Sync(stream configv1.SyncService_SyncServer) error {
 	if why := t.liveness.closeReason.Load(); why != nil {
 		err = status.Error(codes.DeadlineExceeded, *why)
 	}
+
 	t.close(err)
 	if errors.Is(err, io.EOF) || errors.Is(err, errGoodbye) {
 		return nil
@@ -171,6 +175,7 @@ func (t *nodeStream) handle(message []byte) error {
 	if t.ctx.Err() != nil {
 		return context.Cause(t.ctx)
 	}
+
 	if t.session == nil && len(message) > maxHello {
 		return status.Errorf(codes.InvalidArgument, "hello has %d bytes; the limit is %d", len(message), maxHello)
 	}
@@ -184,6 +189,7 @@ func (t *nodeStream) handle(message []byte) error {
 	if t.session == nil {
 		return t.handleHello(m)
 	}
+
 	now := time.Now()
 	t.liveness.lastReceived.Store(t.liveness.nanosSinceStart(now))
 	if m.GetAsk() != nil {
@@ -191,6 +197,7 @@ func (t *nodeStream) handle(message []byte) error {
 	} else if !t.rateLimit.allow(now, len(message)) {
 		return status.Error(codes.ResourceExhausted, errRateLimited.Error())
 	}
+
 	var err error
 	switch {
 	case t.session.Ended():
@@ -257,9 +264,11 @@ func (t *nodeStream) handleHello(first *configv1.SyncRequest) error {
 		return status.Errorf(codes.FailedPrecondition, "the control plane uses protocol %d, but the node supports %d to %d",
 			Protocol, hello.GetProtocolMin(), hello.GetProtocolMax())
 	}
+
 	if err := t.admit(t.link, h.NodeID); err != nil {
 		return err
 	}
+
 	h.Ahead = t.hub.CatchUp(t.ctx, h.Position)
 	session, err := t.hub.Connect(h)
 	switch {
@@ -269,6 +278,7 @@ func (t *nodeStream) handleHello(first *configv1.SyncRequest) error {
 		return status.Error(codes.Unavailable, err.Error())
 	}
 	t.session = session
+
 	// Check again: if the node was revoked since the first check, the revocation found no session to
 	// end.
 	if err := t.admit(t.link, h.NodeID); err != nil {
@@ -279,6 +289,7 @@ func (t *nodeStream) handleHello(first *configv1.SyncRequest) error {
 			t.log.Warn("failed to store a joined node", "error", err)
 		}
 	}
+
 	t.liveness.session.Store(session)
 	t.dispatcher = newRequestDispatcher(t, session)
 	t.rateLimit = newRateLimiter(time.Now())

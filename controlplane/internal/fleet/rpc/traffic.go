@@ -47,11 +47,13 @@ func toSlices(m *configv1.Traffic) ([]traffic.Slice, error) {
 	if len(m.GetSlices()) > traffic.MaxSlices {
 		return nil, errors.New("traffic report has too many slices")
 	}
+
 	out := make([]traffic.Slice, len(m.GetSlices()))
 	for i, in := range m.GetSlices() {
 		s := &out[i]
 		s.Sequence, s.Lost = in.GetSequence(), in.GetLost()
 		s.Age, s.Length = time.Duration(in.GetAgeMs())*time.Millisecond, time.Duration(in.GetLengthMs())*time.Millisecond
+
 		s.Cells = make([]traffic.Cell, len(in.GetSeries()))
 		for j, c := range in.GetSeries() {
 			to := &s.Cells[j]

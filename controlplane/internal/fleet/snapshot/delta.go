@@ -62,6 +62,7 @@ func (s *Source) buildDeltaStep(from, to store.Position, form Form) (*Step, erro
 	if step := s.frames.find(from, to, form); step != nil {
 		return step, nil
 	}
+
 	m := newMerger(from)
 	var broken bool
 	var entities int
@@ -78,6 +79,7 @@ func (s *Source) buildDeltaStep(from, to store.Position, form Form) (*Step, erro
 			return c.To.Revision < to.Revision && !m.hasTooManyChanges(entities)
 		})
 	})
+
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read changes after revision %d: %w", from.Revision, err)
@@ -88,6 +90,7 @@ func (s *Source) buildDeltaStep(from, to store.Position, form Form) (*Step, erro
 	case m.isTooLarge(entities, form):
 		return nil, errDeltaTooLarge
 	}
+
 	step, err := s.encode(&m.frame, m.size, form)
 	if err != nil {
 		return nil, err
@@ -119,6 +122,7 @@ func (s *Source) encode(f *Frame, size int, form Form) (*Step, error) {
 		step.Messages = [][]byte{b}
 		return step, nil
 	}
+
 	var parts []Part
 	for rest := f.Changes; len(rest) > 0; {
 		n, size := 0, 0
@@ -132,6 +136,7 @@ func (s *Source) encode(f *Frame, size int, form Form) (*Step, error) {
 		}
 		parts, rest = append(parts, part), rest[n:]
 	}
+
 	for i := range parts {
 		c := &Chunk{From: f.From, To: f.To, Index: i, Count: len(parts), Part: parts[i], Replaces: ReplacesAll}
 		if i == 0 {

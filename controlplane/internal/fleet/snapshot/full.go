@@ -72,10 +72,12 @@ func (s *Source) buildSnapshot(v variant, view func(func(store.Tx) error) error)
 	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
+
 	m.To = w.To
 	if w.Manifest, err = s.o.Encoder.Manifest(m); err != nil {
 		return nil, fmt.Errorf("encode manifest of revision %d: %w", w.To.Revision, err)
 	}
+
 	w.Messages = make([][]byte, len(parts))
 	for i := range parts {
 		w.Messages[i], err = s.o.Encoder.Chunk(&Chunk{
@@ -129,6 +131,7 @@ func (s *Source) encodeChunks(tx store.Tx, m *Manifest, form Form) ([]Part, erro
 		parts, changes = append(parts, part), changes[:0]
 		m.Chunks[len(m.Chunks)-1].Sum = part.Sum
 	}
+
 	chunks := newChunker(s.o.ChunkSize)
 	for number, kind := range s.o.Kinds {
 		err := tx.List(kind, "", math.MaxInt, func(id string, body []byte) bool {
@@ -145,6 +148,7 @@ func (s *Source) encodeChunks(tx store.Tx, m *Manifest, form Form) ([]Part, erro
 			return nil, fmt.Errorf("list %s: %w", kind, err)
 		}
 	}
+
 	if len(changes) > 0 || len(parts) == 0 {
 		if len(changes) == 0 {
 			m.Chunks = append(m.Chunks, ManifestChunk{})

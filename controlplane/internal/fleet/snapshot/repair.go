@@ -93,6 +93,7 @@ func (s *Source) indexLocked(tx store.Tx) (*hashIndex, error) {
 			x.position = c.To
 			return true
 		})
+
 		if err == nil && !broken && x.position == at {
 			x.used = s.o.Now()
 			return x, nil
@@ -102,6 +103,7 @@ func (s *Source) indexLocked(tx store.Tx) (*hashIndex, error) {
 			return nil, err
 		}
 	}
+
 	x := &hashIndex{position: at, kinds: map[string]uint16{}, used: s.o.Now()}
 	for number, kind := range s.o.Kinds {
 		x.kinds[kind] = uint16(number)
@@ -116,6 +118,7 @@ func (s *Source) indexLocked(tx store.Tx) (*hashIndex, error) {
 			return nil, fmt.Errorf("list %s: %w", kind, err)
 		}
 	}
+
 	s.index = x
 	return x, nil
 }
@@ -159,6 +162,7 @@ func (s *Source) Compare(hashes []roothash.BucketHash) (d Difference, err error)
 func (s *Source) Repair(from store.Position, d Difference, inventory map[uint32][]uint64, form Form) (*Step, error) {
 	s.indexMu.Lock()
 	defer s.indexMu.Unlock()
+
 	m := newMerger(from)
 	var entities int
 	var key [sha256.Size]byte
@@ -168,12 +172,14 @@ func (s *Source) Repair(from store.Position, d Difference, inventory map[uint32]
 		if err != nil {
 			return err
 		}
+
 		m.frame.To = x.position
 		key = repairKey(from, x.position, d, inventory, form)
 		if i := slices.IndexFunc(s.repairs, func(o cachedRepair) bool { return o.key == key }); i >= 0 {
 			cached = s.repairs[i].step
 			return nil
 		}
+
 		if entities, err = s.countEntities(tx); err != nil {
 			return err
 		}
@@ -183,6 +189,7 @@ func (s *Source) Repair(from store.Position, d Difference, inventory map[uint32]
 				return err
 			}
 		}
+
 		// Add changes to other buckets made since the comparison.
 		return tx.ChangeSets(d.At.Revision, func(c *store.ChangeSet) bool {
 			for _, change := range c.Changes {
@@ -194,6 +201,7 @@ func (s *Source) Repair(from store.Position, d Difference, inventory map[uint32]
 			return true
 		})
 	})
+
 	switch {
 	case errors.Is(err, store.ErrCompacted):
 		return &Step{Plan: FullSnapshot, To: d.At}, nil
@@ -204,11 +212,13 @@ func (s *Source) Repair(from store.Position, d Difference, inventory map[uint32]
 	case m.isTooLarge(entities, form):
 		return &Step{Plan: FullSnapshot, To: m.frame.To}, nil
 	}
+
 	step, err := s.encode(&m.frame, m.size, form)
 	if err != nil {
 		return nil, err
 	}
 	step.Plan = Repair
+
 	if m.size > maxCachedRepairSize {
 		return step, nil
 	}
@@ -226,6 +236,7 @@ func (s *Source) repairBucket(tx store.Tx, b *bucket, inventory []uint64, m *mer
 	for _, short := range inventory {
 		theirs[short] = true
 	}
+
 	missing := []indexEntry{}
 	for _, e := range b.entities {
 		if theirs[e.short] {
@@ -234,6 +245,7 @@ func (s *Source) repairBucket(tx store.Tx, b *bucket, inventory []uint64, m *mer
 		}
 		missing = append(missing, e)
 	}
+
 	slices.SortFunc(missing, func(a, b indexEntry) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.id, b.id)) })
 	for _, e := range missing {
 		kind := s.o.Kinds[e.kind]
@@ -243,6 +255,7 @@ func (s *Source) repairBucket(tx store.Tx, b *bucket, inventory []uint64, m *mer
 		}
 		m.add(store.Change{Op: store.Put, Kind: kind, ID: e.id, Body: body})
 	}
+
 	for _, short := range inventory {
 		if theirs[short] {
 			m.frame.Dropped = append(m.frame.Dropped, short)

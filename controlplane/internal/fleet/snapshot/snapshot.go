@@ -242,6 +242,7 @@ func (s *Source) Step(n StepRequest) (*Step, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read position: %w", err)
 	}
+
 	staged := n.stable() != n.From // a staged delta does not check the position that it starts from
 	if !n.Verified || staged {
 		if step, err := s.forkStep(&n, head); step != nil || err != nil {
@@ -251,6 +252,7 @@ func (s *Source) Step(n StepRequest) (*Step, error) {
 	if step, err := s.stagedStep(&n, head); step != nil || err != nil {
 		return step, err
 	}
+
 	from := n.From
 	switch {
 	case n.ForceSnapshot, from.Lineage != head.Lineage:
@@ -266,6 +268,7 @@ func (s *Source) Step(n StepRequest) (*Step, error) {
 	case from.Revision > head.Revision:
 		return heldStep(head, from, "revision"), nil
 	}
+
 	to := n.To
 	if to.Lineage != head.Lineage || to.Generation != head.Generation || to.Revision <= from.Revision || to.Revision > head.Revision {
 		to = head

@@ -176,6 +176,7 @@ func (s *Source) stagedStep(n *StepRequest, head store.Position) (step *Step, er
 	if n.From == v.Position {
 		return &Step{Plan: UpToDate, To: v.Position, Overlay: v.Overlay, stableRoot: v.stable.Root}, nil
 	}
+
 	s.stagedMu.Lock()
 	defer s.stagedMu.Unlock()
 	var m *merger
@@ -191,6 +192,7 @@ func (s *Source) stagedStep(n *StepRequest, head store.Position) (step *Step, er
 	if m == nil || err != nil {
 		return step, err
 	}
+
 	if step, err = s.encode(&m.frame, m.size, n.Form); err == nil {
 		step.Overlay = v.Overlay
 		step.stableRoot = v.stable.Root

@@ -101,6 +101,7 @@ func (k *Keeper) Extend(lineages []string) (store.Position, error) {
 	if !isDue(k.Refresh()) {
 		return store.Position{}, nil
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	info := store.Info{Summary: "confirm the store for the data planes of another one", ForceRevision: true}
@@ -117,12 +118,14 @@ func (k *Keeper) Extend(lineages []string) (store.Position, error) {
 		}
 		return store.SetIdentity(tx, id)
 	})
+
 	switch {
 	case errors.Is(err, errNotDue):
 		return store.Position{}, nil
 	case err != nil:
 		return store.Position{}, fmt.Errorf("record the stores that this one replaces: %w", err)
 	}
+
 	k.Refresh()
 	return head, nil
 }

@@ -172,6 +172,7 @@ func mergeBuckets(parts []*timeBucket) *timeBucket {
 			cells[key] = append(cells[key], body)
 		})
 	}
+
 	var total cellSum
 	var c Cell
 	for _, key := range order {
@@ -180,6 +181,7 @@ func mergeBuckets(parts []*timeBucket) *timeBucket {
 			out.cells = appendRaw(out.cells, key, list[0])
 			continue
 		}
+
 		total = cellSum{}
 		for _, body := range list {
 			decodeCell(body, &c)
@@ -187,6 +189,7 @@ func mergeBuckets(parts []*timeBucket) *timeBucket {
 		}
 		out.cells = appendCell(out.cells, key, total.cell())
 	}
+
 	out.cells = slices.Clip(append([]byte(nil), out.cells...))
 	return out
 }

@@ -213,15 +213,18 @@ func (q *Query) matches(k *nodeKey) bool {
 func (s *Store) collectBuckets(q *Query, r *Result) (parts []bucketData, keys []nodeKey, since int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	now := s.o.Now()
 	s.rollUpAndExpireLocked(now.Unix())
 	r.Fine, r.Oldest = s.fineFrom, s.fineFrom
+
 	r.To = now.Add(-q.Delay).Unix()
 	from := r.To - int64(q.Window/time.Second)
 	if from-from%r.Step < s.fineFrom && r.Step%60 != 0 {
 		r.Step = (r.Step/60 + 1) * 60
 	}
 	r.From = from - from%r.Step
+
 	for minute, c := range s.minutes {
 		r.Oldest = min(r.Oldest, minute*60)
 		if minute*60 >= r.From && minute*60 < r.To {
@@ -235,6 +238,7 @@ func (s *Store) collectBuckets(q *Query, r *Result) (parts []bucketData, keys []
 			r.Lost += c.lost
 		}
 	}
+
 	slices.SortFunc(parts, func(a, b bucketData) int { return cmp.Compare(a.start, b.start) })
 	since = max(s.since, s.droppedBefore, (now.Unix()/60-retainedMinutes+1)*60)
 	r.Oldest = max(r.Oldest, since)
@@ -286,6 +290,7 @@ type groupKey struct{ workspace, service, route, node string }
 func newAggregator(q *Query, r *Result, keys []nodeKey, wanted []bool, parts []bucketData) *aggregator {
 	v := &aggregator{q: q, r: r, targets: make([][]*cellSum, len(keys)), total: &group{}}
 	v.withSeries = []*group{v.total}
+
 	requests, failed := make([]uint64, len(keys)), make([]uint64, len(keys))
 	for _, p := range parts {
 		eachCell(p.cells, func(key uint32, body []byte) {
@@ -296,6 +301,7 @@ func newAggregator(q *Query, r *Result, keys []nodeKey, wanted []bool, parts []b
 			}
 		})
 	}
+
 	by := [3]func(k *nodeKey) (groupKey, bool){
 		func(k *nodeKey) (groupKey, bool) {
 			return groupKey{workspace: k.Workspace, service: k.Service}, k.Service != ""
@@ -309,12 +315,14 @@ func newAggregator(q *Query, r *Result, keys []nodeKey, wanted []bool, parts []b
 	for i, of := range by {
 		groups[i] = v.topGroups(i, of, keys, requests, failed)
 	}
+
 	if i := slices.Index([]By{ByService, ByRoute, ByNode}, q.By); i >= 0 {
 		v.withSeries = append(v.withSeries, v.lists[i][:min(len(v.lists[i]), maxSeries)]...)
 	}
 	for _, g := range v.withSeries {
 		g.step, g.Points = &cellSum{}, &Points{}
 	}
+
 	for i := range keys {
 		if requests[i] == 0 {
 			continue
@@ -322,6 +330,7 @@ func newAggregator(q *Query, r *Result, keys []nodeKey, wanted []bool, parts []b
 		if keys[i].Route == "" {
 			r.Unmatched += requests[i]
 		}
+
 		list := []*group{v.total}
 		for j, of := range by {
 			if at, ok := of(&keys[i]); ok && groups[j][at] != nil {
@@ -352,6 +361,7 @@ func (v *aggregator) topGroups(list int, groupOf func(k *nodeKey) (groupKey, boo
 			}
 		}
 	}
+
 	order := make([]groupKey, 0, len(counts))
 	for at := range counts {
 		order = append(order, at)
@@ -361,6 +371,7 @@ func (v *aggregator) topGroups(list int, groupOf func(k *nodeKey) (groupKey, boo
 		return cmp.Or(cmp.Compare(errorRate(b), errorRate(a)), cmp.Compare(counts[b], counts[a]),
 			cmp.Compare(a.node, b.node), cmp.Compare(a.service, b.service), cmp.Compare(a.route, b.route), cmp.Compare(a.workspace, b.workspace))
 	})
+
 	out := map[groupKey]*group{}
 	for _, at := range order[:min(len(order), v.q.Top)] {
 		g := &group{Group: Group{Key: Key{at.workspace, at.service, at.route}, Node: at.node}}

@@ -304,6 +304,7 @@ func (s *Store) internKeyLocked(k nodeKey) (uint32, bool) {
 	if k.Service == "" {
 		byService = k.Key
 	}
+
 	for _, level := range [...]struct {
 		key   Key
 		limit int
@@ -386,10 +387,12 @@ func (s *Store) enforceLimitLocked(now int64) {
 	if !full {
 		return
 	}
+
 	limit := s.o.MaxBytes / 10 * 9
 	for s.bytes > limit && s.fineFrom < now-minFineSeconds {
 		s.rollUpLocked(s.fineFrom - s.fineFrom%60 + 60)
 	}
+
 	minutes := make([]int64, 0, len(s.minutes))
 	for minute := range s.minutes {
 		minutes = append(minutes, minute)
@@ -403,6 +406,7 @@ func (s *Store) enforceLimitLocked(now int64) {
 		delete(s.minutes, minute)
 		s.droppedBefore = (minute + 1) * 60
 	}
+
 	// Only recent seconds remain; drop the oldest of them.
 	for at := s.fineFrom; s.bytes > limit && at < now; at++ {
 		if c := s.seconds[at]; c != nil {
@@ -421,6 +425,7 @@ func (s *Store) sweepKeysLocked() {
 		return
 	}
 	s.swept, s.kept = now, len(s.keys)
+
 	used := make([]bool, len(s.keys))
 	all := make([]*timeBucket, 0, len(s.seconds)+len(s.minutes))
 	for _, c := range s.seconds {
@@ -429,6 +434,7 @@ func (s *Store) sweepKeysLocked() {
 	for _, c := range s.minutes {
 		all = append(all, c)
 	}
+
 	n := 0
 	for _, c := range all {
 		eachCell(c.cells, func(key uint32, _ []byte) {
@@ -441,6 +447,7 @@ func (s *Store) sweepKeysLocked() {
 	if n > len(s.keys)*3/4 {
 		return
 	}
+
 	next, to := make([]nodeKey, 0, n), make([]uint32, len(s.keys))
 	s.keyIndex = make(map[nodeKey]uint32, n)
 	for i, k := range s.keys {
@@ -452,6 +459,7 @@ func (s *Store) sweepKeysLocked() {
 	}
 	s.bytes -= int64(len(s.keys)-n) * keyBytes
 	s.keys, s.kept = next, len(next)
+
 	for _, c := range all {
 		before := cap(c.cells)
 		renumbered := make([]byte, 0, len(c.cells))

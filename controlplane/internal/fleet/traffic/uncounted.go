@@ -13,6 +13,7 @@ func (q *Query) uncounted(keys []nodeKey, parts []bucketData) (total uint64) {
 	if q.Service == "" && q.Route == "" && q.Services == nil && q.Routes == nil {
 		return 0
 	}
+
 	service := cmp.Or(q.Service, q.ServiceOfRoute)
 	anyRoute := Query{Node: q.Node, Workspace: q.Workspace}
 	isCandidate := make([]bool, len(keys))
@@ -26,6 +27,7 @@ func (q *Query) uncounted(keys []nodeKey, parts []bucketData) (total uint64) {
 	if !found {
 		return 0
 	}
+
 	byNode, reportsRoute := map[string]uint64{}, map[string]bool{}
 	for _, p := range parts {
 		eachCell(p.cells, func(key uint32, body []byte) {
@@ -38,6 +40,7 @@ func (q *Query) uncounted(keys []nodeKey, parts []bucketData) (total uint64) {
 			}
 		})
 	}
+
 	for node, requests := range byNode {
 		if !reportsRoute[node] {
 			total += requests

@@ -41,6 +41,7 @@ func checkTenantHost(v *graph.View, s *corev1.Service, host string) error {
 		}
 		return nil
 	}
+
 	relative, inCluster := strings.CutSuffix(host, "."+v.Config().ClusterDomain)
 	labels := strings.Split(relative, ".")
 	last := len(labels) - 1
@@ -53,6 +54,7 @@ func checkTenantHost(v *graph.View, s *corev1.Service, host string) error {
 	if len(labels) < 2 {
 		return errors.New("a name without a domain is not allowed")
 	}
+
 	// The search path of a pod completes "service.namespace" and "pod.service.namespace".
 	name := graph.Name{Namespace: labels[len(labels)-1], Name: labels[len(labels)-2]}
 	other := kinds.Service.Get(v, name.Namespace, name.Name)

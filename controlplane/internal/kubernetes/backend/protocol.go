@@ -43,6 +43,7 @@ func chooseProtocol(s *corev1.Service, port corev1.ServicePort, o Options) (prot
 	if o.Protocol == "udp" {
 		return protocol{family: "udp"}, nil
 	}
+
 	name := s.Annotations[kong.Prefix+"protocol"]
 	if name == "" && port.AppProtocol != nil && !o.ignoreAppProtocol {
 		// Meshes and cloud load balancers define many other values, which say nothing to a gateway.
@@ -51,11 +52,13 @@ func chooseProtocol(s *corev1.Service, port corev1.ServicePort, o Options) (prot
 			name = hint
 		}
 	}
+
 	name = cmp.Or(name, "http")
 	declared, known := protocols[name]
 	if !known {
 		return declared, kinds.Service.Ref(s).Blamef("port %d of Service %s: %w %q", port.Port, graph.NameOf(s), ErrUnsupportedProtocol, name)
 	}
+
 	switch {
 	case o.Passthrough:
 		return protocol{family: "tcp"}, nil
@@ -66,6 +69,7 @@ func chooseProtocol(s *corev1.Service, port corev1.ServicePort, o Options) (prot
 	case o.Protocol == "grpc", o.Protocol == "tcp":
 		return protocol{family: o.Protocol, tls: declared.tls}, nil
 	}
+
 	forced, known := protocols[o.Protocol]
 	if !known {
 		return forced, fmt.Errorf("%w %q", ErrUnsupportedProtocol, o.Protocol)

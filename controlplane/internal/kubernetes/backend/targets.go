@@ -80,6 +80,7 @@ func endpoints(v *graph.View, s *corev1.Service, servicePort corev1.ServicePort)
 			v.Warn(kinds.Service.Ref(s), "IgnoredEndpoints", "EndpointSlice %s: addressType FQDN is not supported; use an ExternalName Service", slice.Name)
 			continue
 		}
+
 		port := slicePort(slice, servicePort)
 		if !hasName && len(s.Spec.Selector) == 0 {
 			port = misnamedPort(slice, servicePort)
@@ -88,6 +89,7 @@ func endpoints(v *graph.View, s *corev1.Service, servicePort corev1.ServicePort)
 					"EndpointSlice %s has no port with the name %q or the number of its targetPort", slice.Name, servicePort.Name)
 			}
 		}
+
 		for _, e := range slice.Endpoints {
 			if port == 0 || len(e.Addresses) == 0 || !usable(e.Conditions) {
 				continue
@@ -99,6 +101,7 @@ func endpoints(v *graph.View, s *corev1.Service, servicePort corev1.ServicePort)
 			}
 		}
 	}
+
 	for _, group := range slices.Concat(groups[0][:], groups[1][:]) {
 		if len(group) > 0 {
 			slices.SortFunc(group, netip.AddrPort.Compare)

@@ -132,6 +132,7 @@ func checkTLSPolicy(v *graph.View, policy *gatewayv1.BackendTLSPolicy) []metav1.
 		accepted = falseCondition(accepted.Type, reason, err)
 		refusal = err
 	}
+
 	fields := schema.Object{"protocol": "https", "host": "policy.invalid"}
 	cas, unresolved := policyCAs(v, policy)
 	if unresolved != nil {
@@ -147,6 +148,7 @@ func checkTLSPolicy(v *graph.View, policy *gatewayv1.BackendTLSPolicy) []metav1.
 	} else if err := v.Validate(graph.Entity{Kind: "services", Fields: fields}); err != nil {
 		refuse(gatewayv1.PolicyReasonInvalid, fmt.Errorf("spec.validation: %w", err))
 	}
+
 	for _, target := range policyTargets(policy) {
 		s := kinds.Service.Get(v, target.service.Namespace, target.service.Name)
 		if winner := oldestTLSPolicy(v, target); winner != policy {
@@ -158,6 +160,7 @@ func checkTLSPolicy(v *graph.View, policy *gatewayv1.BackendTLSPolicy) []metav1.
 			refuse(gatewayv1.PolicyReasonTargetNotFound, err)
 		}
 	}
+
 	ref := kinds.BackendTLSPolicy.Ref(policy)
 	switch {
 	case refusal != nil:

@@ -47,6 +47,7 @@ func upstreamPolicyFields(v *graph.View, policy *kinds.UpstreamPolicy) (fields s
 			return nil, fmt.Errorf("spec: %w", err)
 		}
 	}
+
 	fields = schema.Object{"name": "policy.invalid"}
 	for _, key := range slices.Sorted(maps.Keys(spec)) {
 		record, _ := spec[key].(schema.Object)
@@ -70,6 +71,7 @@ func upstreamPolicyFields(v *graph.View, policy *kinds.UpstreamPolicy) (fields s
 			return nil, err
 		}
 	}
+
 	return fields, nameSpecFields(v.Validate(graph.Entity{Kind: "upstreams", Fields: fields}), spec)
 }
 

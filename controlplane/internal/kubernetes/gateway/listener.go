@@ -80,6 +80,7 @@ func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner gr
 		entity:     fmt.Sprintf("%s.%s.%s_%s", strings.ToLower(owner.Kind.Name), owner.Name.Namespace, owner.Name.Name, spec.Name),
 		namespaces: namespaceRule{ptr.Deref(namespaces.From, gatewayv1.NamespacesFromSame), namespaces.Selector, owner.Name.Namespace},
 	}}
+
 	passthrough := ptr.Deref(tls.Mode, gatewayv1.TLSModeTerminate) == gatewayv1.TLSModePassthrough
 	switch spec.Protocol {
 	case gatewayv1.HTTPProtocolType, gatewayv1.HTTPSProtocolType:
@@ -100,6 +101,7 @@ func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner gr
 		l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedProtocol, "protocol %s is not supported, only HTTP, HTTPS, TLS, TCP and UDP", spec.Protocol)
 		return l
 	}
+
 	if len(tls.Options) > 0 {
 		l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedValue, "tls.options %v are not supported", slices.Sorted(maps.Keys(tls.Options)))
 	}
@@ -112,6 +114,7 @@ func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner gr
 			l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedValue, "an unmanaged Gateway does not support spec.tls.frontend")
 		}
 	}
+
 	l.restrictKinds(allowed.Kinds)
 	return l
 }

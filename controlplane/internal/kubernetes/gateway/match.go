@@ -61,15 +61,18 @@ func httpMatch(spec gatewayv1.HTTPRouteMatch) match {
 	default:
 		return match{invalid: fmt.Errorf("path type %s is not supported", kind)}
 	}
+
 	if !utf8.ValidString(value) { // an expression is JSON text
 		directory := value[:strings.LastIndex(value[:strings.IndexRune(value, utf8.RuneError)], "/")+1]
 		m.terms, m.invalid = []string{routing.Predicate("http.path", "^=", directory)}, fmt.Errorf("the escapes in path %s are not UTF-8", *path.Value)
 	}
 	m.precedence.Length = len(value)
+
 	if spec.Method != nil {
 		m.terms = append(m.terms, routing.Predicate("http.method", "==", string(*spec.Method)))
 		m.method = 1
 	}
+
 	var headers, parameters []valueMatch
 	for _, h := range spec.Headers {
 		headers = append(headers, valueMatch{routing.Header(string(h.Name)), string(ptr.Deref(h.Type, "Exact")), h.Value})

@@ -48,16 +48,19 @@ func (r *route) translate(common gatewayv1.CommonRouteSpec, hostnames []gatewayv
 			hostnames = append(hostnames, gatewayv1.Hostname(alias))
 		}
 	}
+
 	r.attachments = attach(r.v, r.ref, common.ParentRefs, hostnames)
 	if !slices.ContainsFunc(r.attachments, func(a attachment) bool { return a.parent.class.served }) {
 		return r.status(nil, nil)
 	}
+
 	foreignpolicy.Warn(r.v, r.ref, r.object)
 	r.warnIgnoredAnnotations()
 	broken := cmp.Or(r.v.Rejection(), invalidAnnotation)
 	if common.UseDefaultGateways == gatewayv1.GatewayDefaultScopeAll {
 		broken = errors.New("spec.useDefaultGateways is not supported")
 	}
+
 	placements := place(r.attachments, hostnames)
 	var dropped []string
 	var usable bool
@@ -74,6 +77,7 @@ func (r *route) translate(common gatewayv1.CommonRouteSpec, hostnames []gatewayv
 		}
 		usable = usable || rule.invalid == nil
 	}
+
 	switch {
 	case broken != nil:
 		return r.status(newProblem(gatewayv1.RouteReasonUnsupportedValue, "%v", broken), nil)
@@ -118,6 +122,7 @@ func (r *route) addRule(rule *rule, index int, p *placement) {
 		if m.terms == nil || m.invalid != nil && !rule.guarded {
 			continue
 		}
+
 		// As in Kong's controller. The name ends in exactly two numbers, so dots in it are harmless.
 		name := fmt.Sprintf("%s.%s.%s.%d.%d", strings.ToLower(r.ref.Kind.Name), r.ref.Name.Namespace, r.ref.Name.Name, rule.index, i)
 		if index > 0 {
@@ -127,11 +132,13 @@ func (r *route) addRule(rule *rule, index int, p *placement) {
 		if r.v.Rejection() == nil { // the name may be what is taken
 			fields["name"] = name
 		}
+
 		if rule.denied || p.closed {
 			id := r.v.Add(name, graph.Entity{Kind: "routes", Fields: fields})
 			r.deny(name, id)
 			continue
 		}
+
 		maps.Copy(fields, r.annotated)
 		maps.Copy(fields, rule.timeouts)
 		rule.filters.setOn(fields, m.prefix)
@@ -177,6 +184,7 @@ func (r *route) matchFields(rule *rule, m match, p *placement) schema.Object {
 	default:
 		fields["protocols"] = []any{"https"}
 	}
+
 	hosts := slices.Clone(p.ports) // a placement has ports or hostnames
 	for _, hostname := range p.hostnames {
 		hosts = append(hosts, routing.Hostname(host, hostname))
@@ -185,6 +193,7 @@ func (r *route) matchFields(rule *rule, m match, p *placement) schema.Object {
 		hosts = []string{routing.AnyOf(hosts...)}
 	}
 	fields["expression"] = strings.Join(slices.Concat(hosts, m.terms, r.conditions.Terms), " && ")
+
 	if m.precedence.Host, m.precedence.Conditions = p.rank, r.conditions; m.precedence.Path == routing.RegexPath {
 		m.precedence.Order = r.conditions.RegexPriority
 	}
@@ -193,6 +202,7 @@ func (r *route) matchFields(rule *rule, m match, p *placement) schema.Object {
 	if p.closed {
 		fields["tie_break"] = fmt.Sprint(fields["tie_break"], " closed") // the route's valid listeners win
 	}
+
 	setList(fields, "listeners", p.listeners)
 	if len(p.listeners) == 0 && p.rank == 0 {
 		fields["fallback"] = true // a route for all hosts must not hide those of the Admin API

@@ -19,6 +19,7 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 	for _, p := range []*problem{refused, partial, r.unresolved} {
 		p.warn(r.v, r.ref)
 	}
+
 	type listenerKey struct {
 		parent parentKey
 		name   gatewayv1.SectionName
@@ -32,6 +33,7 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 			others = append(others, status)
 			continue
 		}
+
 		a.refused.warn(r.v, r.ref)
 		status.Conditions = []metav1.Condition{condition(accepted, cmp.Or(a.refused, refused)), condition(resolvedRefs, r.unresolved)}
 		if partial != nil && a.refused == nil {
@@ -40,6 +42,7 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 		if !leavesStatus(r.v.Config(), status.ControllerName) {
 			ours = append(ours, status)
 		}
+
 		for _, s := range a.sections {
 			if key := (listenerKey{a.key, s.name}); refused == nil && !counted[key] {
 				counted[key] = true
@@ -47,12 +50,14 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 			}
 		}
 	}
+
 	generation, config := r.object.GetGeneration(), r.v.Config()
 	return func(status *gatewayv1.RouteStatus) {
 		status.Parents = slices.DeleteFunc(status.Parents, func(p gatewayv1.RouteParentStatus) bool {
 			owned := ownsController(config, p.ControllerName) && !leavesStatus(config, p.ControllerName)
 			return owned && indexOfParent(ours, p) < 0 && !slices.ContainsFunc(others, func(o gatewayv1.RouteParentStatus) bool { return sameParent(o, p) })
 		})
+
 		for _, p := range ours {
 			i := indexOfParent(status.Parents, p)
 			if i < 0 && len(status.Parents) >= maxParents {

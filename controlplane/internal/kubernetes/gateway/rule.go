@@ -66,12 +66,14 @@ func (rule *rule) parse(v *graph.View) (err error) {
 	case rule.SessionPersistence != nil:
 		return errors.New("sessionPersistence is not supported; use a KongUpstreamPolicy")
 	}
+
 	if rule.filters, err = rule.checkFilters(v, rule.Filters); err != nil {
 		return err
 	}
 	if rule.filters.fields["redirect"] != nil && len(rule.BackendRefs) > 0 {
 		return errors.New("filter RequestRedirect cannot be combined with backendRefs")
 	}
+
 	for i, ref := range rule.BackendRefs {
 		f, err := rule.checkFilters(v, ref.Filters)
 		if err == nil && (f.mirrors != nil || f.cors != nil || f.plugins != nil) {
@@ -82,6 +84,7 @@ func (rule *rule) parse(v *graph.View) (err error) {
 		}
 		rule.backendFilters = append(rule.backendFilters, f)
 	}
+
 	return rule.parseTimeouts()
 }
 

@@ -73,10 +73,12 @@ func translateListenerSet(v *graph.View, object *gatewayv1.ListenerSet) {
 	if g == nil || !g.class.served {
 		return
 	}
+
 	foreignpolicy.Warn(v, ref, object)
 	listeners, allowed := g.sets[ref.Name]
 	served := serve(v, ref, g, listeners, gatewayPorts.Call(v, parent))
 	acceptance := served.acceptance()
+
 	var refused *problem
 	switch {
 	case !allowed:
@@ -92,6 +94,7 @@ func translateListenerSet(v *graph.View, object *gatewayv1.ListenerSet) {
 		refused.warn(v, ref)
 		acceptance = condition(accepted, refused)
 	}
+
 	v.KeepStatusIf(leavesStatus(v.Config(), g.class.controller))
 	kinds.ListenerSet.SetStatus(v, object, func(o *gatewayv1.ListenerSet, p graph.Progress) {
 		setConditions(&o.Status.Conditions, object.Generation, acceptance, condition(programmed, cmp.Or(refused, served.stopped, served.exhausted, pending(p))))
@@ -118,6 +121,7 @@ func serve(v *graph.View, owner graph.Ref, g *gateway, listeners []*listener, po
 		s.stopped = newProblem(gatewayv1.GatewayReasonInvalid, "%v", err)
 		s.stopped.warn(v, owner)
 	}
+
 	template := serviceTemplate(v, g.name)
 	proxyProtocol := template != nil && template.Annotations[proxyProtocolAnnotation] == "true"
 	for _, shared := range listeners {
@@ -131,6 +135,7 @@ func serve(v *graph.View, owner graph.Ref, g *gateway, listeners []*listener, po
 		}
 		cmp.Or(l.conflict, l.unresolved, l.refused).in("listener %s", l.name).warn(v, owner)
 		s.listeners = append(s.listeners, l)
+
 		switch valid := s.stopped == nil && l.invalid() == nil; {
 		case valid && g.class.unmanaged:
 			serveUnmanaged(v, owner, &l, proxyService(v))

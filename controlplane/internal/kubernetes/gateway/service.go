@@ -88,6 +88,7 @@ func expose(v *graph.View, object *gatewayv1.Gateway, g *gateway, ports portMap)
 			v.Warn(kinds.Gateway.Ref(object), "ProxyServiceMissing", "%v; Service %s keeps its settings", cause, graph.NameOf(template))
 		}
 	}
+
 	switch {
 	case config.ProxyService == graph.Name{}:
 		return exposure{unreachable: newProblem(gatewayv1.GatewayReasonAddressNotAssigned, "the setting kubernetes_proxy_service is empty")}
@@ -96,11 +97,13 @@ func expose(v *graph.View, object *gatewayv1.Gateway, g *gateway, ports portMap)
 	case g.class.unmanaged:
 		return exposureOf(template, object.Spec.Addresses)
 	}
+
 	current := ownService(v, g.name)
 	address, unusable := requestedAddress(object, template)
 	if len(ports) == 0 || current == nil && (g.refused != nil || unusable != nil) {
 		return exposure{unreachable: cmp.Or(unusable, newProblem(gatewayv1.GatewayReasonNoResources, "the Gateway has no port on the data planes"))}
 	}
+
 	service := newService(template, serviceName(config, g.name), ports)
 	service.OwnerReferences = owners(v, template)
 	if service.Spec.LoadBalancerIP = address; unusable != nil {
@@ -108,6 +111,7 @@ func expose(v *graph.View, object *gatewayv1.Gateway, g *gateway, ports portMap)
 	}
 	addMetadata(v, service, object)
 	kinds.Service.Own(v, service)
+
 	if current == nil {
 		return exposure{unreachable: newProblem(gatewayv1.GatewayReasonAddressNotAssigned, "waiting for Service %s to be created", graph.NameOf(service))}
 	}
@@ -201,6 +205,7 @@ func exposureOf(service *corev1.Service, requested []gatewayv1.GatewaySpecAddres
 	for _, ingress := range service.Status.LoadBalancer.Ingress {
 		values = append(values, ingress.IP, ingress.Hostname)
 	}
+
 	var e exposure
 	for i, value := range values {
 		if value == "" || value == corev1.ClusterIPNone || slices.Contains(values[:i], value) || len(e.addresses) == maxAddresses {
@@ -212,6 +217,7 @@ func exposureOf(service *corev1.Service, requested []gatewayv1.GatewaySpecAddres
 		}
 		e.addresses = append(e.addresses, gatewayv1.GatewayStatusAddress{Type: &kind, Value: value})
 	}
+
 	if len(e.addresses) == 0 {
 		e.unreachable = newProblem(gatewayv1.GatewayReasonAddressNotAssigned, "Service %s has no address yet", graph.NameOf(service))
 		return e

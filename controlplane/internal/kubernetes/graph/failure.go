@@ -55,6 +55,7 @@ func (g *Graph) runIsolated(u *Unit) (*View, any, error) {
 	if v.dismissed {
 		u.problem = nil
 	}
+
 	if failure != nil && u.rejection == nil {
 		u.rejection, u.problem = failure, failure
 		v, result, failure = g.attempt(u, v.dependencies)
@@ -63,6 +64,7 @@ func (g *Graph) runIsolated(u *Unit) (*View, any, error) {
 	if u.problem != nil && len(v.output.Owned) == 0 {
 		v.output.Owned = u.Output.Owned // deleting a Service would lose its address
 	}
+
 	switch {
 	case failure != nil:
 		routes = slices.Concat(v.output.Entities, routes, u.Output.Entities)
@@ -71,6 +73,7 @@ func (g *Graph) runIsolated(u *Unit) (*View, any, error) {
 	default:
 		return v, result, nil
 	}
+
 	v.output.Entities = nil
 	seen := map[string]bool{}
 	for _, e := range routes {

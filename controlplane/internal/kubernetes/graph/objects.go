@@ -20,9 +20,11 @@ func (g *Graph) SetPartial(ref Ref, object metav1.Object, decodeErr error) {
 	if old == nil && object == nil {
 		return
 	}
+
 	object, ignored := g.withoutIgnored(ref.Kind, object)
 	changed := old == nil || object == nil || !sameInput(ref.Kind, old, object) || !reflect.DeepEqual(decodeErr, g.undecodable[ref])
 	changed = changed || !slices.Equal(ignored, g.ignored[ref])
+
 	delete(g.ignored, ref)
 	if ignored != nil {
 		g.ignored[ref] = ignored
@@ -30,6 +32,7 @@ func (g *Graph) SetPartial(ref Ref, object metav1.Object, decodeErr error) {
 	if delete(g.undecodable, ref); decodeErr != nil {
 		g.undecodable[ref] = decodeErr
 	}
+
 	var touched []indexEntry
 	if old != nil {
 		deleteNested(g.objects, ref.Kind, ref.Name)
@@ -45,6 +48,7 @@ func (g *Graph) SetPartial(ref Ref, object metav1.Object, decodeErr error) {
 			touched = append(touched, entry)
 		}
 	}
+
 	if !changed {
 		return
 	}

@@ -83,6 +83,7 @@ func (t *translation) canaryVariants(r route, mainID string, canary *networkingv
 	if err != nil {
 		return nil, err
 	}
+
 	rules := rulesOf(canary)
 	target := rules[slices.IndexFunc(rules, func(other rule) bool { return other.ruleKey == r.rule.ruleKey })].backend
 	upstream := t.upstreamFields(*r.rule)
@@ -93,11 +94,13 @@ func (t *translation) canaryVariants(r route, mainID string, canary *networkingv
 	if err != nil {
 		return nil, fmt.Errorf("the backend of %s: %w", r, err)
 	}
+
 	// As in ingress-nginx, the main backend takes the requests of a canary without endpoints.
 	if (c.Weight > 0 || len(c.Rules) > 0) && !backend.HasEndpoints(t.v, t.backendRef(target.Service)) {
 		t.v.Warn(kinds.Ingress.Ref(canary), "NoEndpoints", "%s goes to Ingress %s while Service %s has no ready endpoints", r, t.ing.Name, target.Service.Name)
 		c.Weight, c.Rules = 0, nil
 	}
+
 	// Both backends stay at weight 0 too, so that a rollout only changes weights.
 	list := []variant{{backends: []weightedService{{mainID, c.Total - c.Weight}, {canaryID, c.Weight}}}}
 	for i, rule := range c.Rules {

@@ -48,6 +48,7 @@ func (t *translation) add(r route) {
 			t.addVariant(r, variant{backends: []weightedService{{id: service}}})
 			return
 		}
+
 		if !redirects(r) && !t.plugins.Has("request-termination") {
 			if nginx.ServerSnippetOf(t.ing).Text == "" && !t.nginx.Directives.Responds() {
 				t.v.Warn(t.ref, "NoBackend",

@@ -64,11 +64,13 @@ func (t *translation) checkPassthrough(root rule) error {
 	if service != nil && len(kong.PluginNames(service.Annotations)) > 0 {
 		return kinds.Service.Ref(service).Blamef("would skip the plugins of Service %s", graph.NameOf(service))
 	}
+
 	for _, ing := range ours(t.v, byHost.List(t.v, root.host)) {
 		rules := rulesOf(ing)
 		if len(rules) > 0 && !slices.ContainsFunc(rules, func(r rule) bool { return !nginx.IsChallenge(r.path) }) {
 			continue // ACME challenges use plain HTTP
 		}
+
 		name := graph.NameOf(ing)
 		switch skipped := nginx.SkippedRestriction(ing, t.ing); {
 		case ing.Namespace != t.ing.Namespace && graph.CompareAge(ing, t.ing) < 0:
@@ -76,6 +78,7 @@ func (t *translation) checkPassthrough(root rule) error {
 		case ing.Namespace == t.ing.Namespace && skipped != "":
 			return fmt.Errorf("would skip annotation %s of Ingress %s", skipped, name)
 		}
+
 		for _, r := range rules {
 			if r.host == root.host && (name != t.ref.Name || r.backend.String() != root.backend.String()) {
 				t.v.Warn(kinds.Ingress.Ref(ing), "PassedThrough",

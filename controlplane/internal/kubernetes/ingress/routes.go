@@ -52,6 +52,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	if !isOurs(v, ing) {
 		return
 	}
+
 	foreignpolicy.Warn(v, kinds.Ingress.Ref(ing), ing)
 	warnForeign(v, ing)
 	v.WarnIgnoredAnnotations(kinds.Ingress.Ref(ing))
@@ -59,10 +60,12 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 		checkCanary(v, ing)
 		return
 	}
+
 	t := &translation{v: v, ing: ing, ref: kinds.Ingress.Ref(ing), class: classOf(v), err: v.Rejection()}
 	t.readAnnotations()
 	t.warnIneffective()
 	t.warnUnverified()
+
 	t.planRedirects()
 	for _, r := range t.rules() {
 		t.planRule(r)
@@ -73,6 +76,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	t.dropForeignHosts()
 	t.dropConflicts()
 	passedThrough := t.planPassthrough()
+
 	for _, r := range t.routes {
 		if err := t.validate(r); err != nil { // the other routes would repeat it
 			t.fail(err)
@@ -82,6 +86,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	for _, cause := range graph.Causes(t.err) {
 		v.Warn(t.ref, "NotServed", "all requests are refused: %v", cause)
 	}
+
 	for _, r := range t.routes {
 		t.add(r)
 	}

@@ -55,6 +55,7 @@ func (s *streamSource) add(v *graph.View, port int, host string, to backend.Ref)
 		v.Warn(s.ref, "PortConflict", "port %d of %s is already served by an earlier rule or an older object", port, describeHost(host))
 		return
 	}
+
 	closed := schema.Object{
 		"expression": expression, "protocols": []any{"tcp", "tls"}, "tie_break": routing.TieBreak(s.object),
 		"priority": routing.Precedence{Host: routing.HostRank(host), Conditions: s.conditions}.Priority(),
@@ -62,15 +63,18 @@ func (s *streamSource) add(v *graph.View, port int, host string, to backend.Ref)
 	if s.protocol == "udp" {
 		closed["protocols"] = []any{"udp"}
 	}
+
 	key := s.protocol + " " + expression
 	e := graph.Entity{Kind: "routes", Fields: maps.Clone(closed)}
 	maps.Copy(e.Fields, s.annotated)
 	e.Fields["name"] = fmt.Sprintf("%s.%s.%s.%d_%s", s.protocol, s.ref.Name.Namespace, s.ref.Name.Name, port, strings.ReplaceAll(host, "*", "_"))
 	protocols, _ := e.Fields["protocols"].([]any)
+
 	to.Options.Protocol = s.protocol
 	to.Options.Passthrough = slices.Contains(protocols, "tls_passthrough")
 	service, err := backend.Resolve(v, to)
 	e.Fields["service"] = graph.Reference(service)
+
 	if err := cmp.Or(v.Rejection(), s.err, err, v.Validate(e)); err != nil {
 		v.Warn(s.ref, "NotServed", "streams on port %d are refused: %v", port, err)
 		id := v.Add(key, graph.Entity{Kind: "routes", Fields: closed})

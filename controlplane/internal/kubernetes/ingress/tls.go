@@ -62,8 +62,10 @@ func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
 	if !isOurs(v, ing) {
 		return
 	}
+
 	addDefaults(v)
 	addImpliedSNIs(v, ing)
+
 	ref := kinds.Ingress.Ref(ing)
 	for _, entry := range ing.Spec.TLS {
 		if entry.SecretName == "" {
@@ -74,6 +76,7 @@ func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
 			v.Warn(ref, "InvalidCertificate", "%v", err)
 			continue
 		}
+
 		hosts := tlsHosts(ing, entry)
 		if len(hosts) == 0 {
 			v.Warn(ref, "InvalidCertificate", "the Secret %s is not used, because the Ingress names no host", entry.SecretName)

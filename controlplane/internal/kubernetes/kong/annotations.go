@@ -140,6 +140,7 @@ func ApplyRouteAnnotations(all map[string]string, fields schema.Object) error {
 	if err := applyAnnotations("route", all, fields); err != nil {
 		return err
 	}
+
 	if aliases := Split(all[Prefix+"host-aliases"]); len(aliases) > 0 {
 		hosts, _ := fields["hosts"].([]any)
 		hosts = slices.Clone(hosts)
@@ -153,6 +154,7 @@ func ApplyRouteAnnotations(all map[string]string, fields schema.Object) error {
 	if headers := headerMatches(all); len(headers) > 0 {
 		fields["headers"] = headers
 	}
+
 	protocols, _ := fields["protocols"].([]any)
 	grpc := slices.Contains(protocols, "grpc") || slices.Contains(protocols, "grpcs")
 	if all["ingress.kubernetes.io/force-ssl-redirect"] == "true" {

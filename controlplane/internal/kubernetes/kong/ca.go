@@ -66,10 +66,12 @@ func CACertificates(v *graph.View, source graph.Ref) (ids []string, err error) {
 	if object == nil {
 		return nil, source.Blamef("%s does not exist", source)
 	}
+
 	certificates, err := pemdata.ParseCertificates(dataValue(object, "ca.crt", "cert"))
 	if err != nil {
 		return nil, source.Blamef("%s has no PEM certificate under the key ca.crt or cert", source)
 	}
+
 	var skipped error
 	for i, c := range certificates {
 		if ca := sharedCA.Call(v, caCertificate(c.Raw)); ca.err != nil {
@@ -78,6 +80,7 @@ func CACertificates(v *graph.View, source graph.Ref) (ids []string, err error) {
 			ids = append(ids, ca.id)
 		}
 	}
+
 	if len(ids) == 0 {
 		return nil, skipped
 	}

@@ -24,6 +24,7 @@ func pluginConfig(v *graph.View, p *kinds.Plugin) (config schema.Object, sensiti
 			return nil, nil, fmt.Errorf("config: %w", err)
 		}
 	}
+
 	if p.ConfigFrom != nil {
 		if len(config) > 0 || len(p.ConfigPatches) > 0 {
 			return nil, nil, errors.New("configFrom cannot be combined with config or configPatches")
@@ -32,6 +33,7 @@ func pluginConfig(v *graph.View, p *kinds.Plugin) (config schema.Object, sensiti
 		if err != nil {
 			return nil, nil, fmt.Errorf("configFrom: %w", err)
 		}
+
 		if config, err = schema.DecodeObject(data); err != nil {
 			if data, err = yaml.YAMLToJSONStrict(data); err == nil {
 				config, err = schema.DecodeObject(data)
@@ -42,6 +44,7 @@ func pluginConfig(v *graph.View, p *kinds.Plugin) (config schema.Object, sensiti
 		}
 		return config, leafPaths("config", config), nil
 	}
+
 	for _, patch := range p.ConfigPatches {
 		paths, err := applyPatch(v, p, &config, patch)
 		if err != nil {
@@ -83,6 +86,7 @@ func applyPatch(v *graph.View, p *kinds.Plugin, config *schema.Object, patch kin
 	if err != nil {
 		return nil, errors.New("the Secret's value is not JSON; a string needs double quotes")
 	}
+
 	tokens := strings.Split(patch.Path, "/")
 	if tokens[0] != "" {
 		return nil, errors.New("the path must start with /")
@@ -91,6 +95,7 @@ func applyPatch(v *graph.View, p *kinds.Plugin, config *schema.Object, patch kin
 	for i, token := range tokens {
 		tokens[i] = pointerEscapes.Replace(token)
 	}
+
 	patched, err := addAt(*config, tokens, value)
 	if err != nil {
 		return nil, err
@@ -99,6 +104,7 @@ func applyPatch(v *graph.View, p *kinds.Plugin, config *schema.Object, patch kin
 	if *config, ok = patched.(schema.Object); !ok {
 		return nil, errors.New("the config must be an object")
 	}
+
 	// A field path cannot point into an array, so such a patch makes the whole array sensitive.
 	path := "config"
 	for _, token := range tokens {
@@ -116,6 +122,7 @@ func addAt(node any, tokens []string, value any) (_ any, err error) {
 	if len(tokens) == 0 {
 		return value, nil
 	}
+
 	token, rest := tokens[0], tokens[1:]
 	if node == nil {
 		node = schema.Object{}
@@ -123,6 +130,7 @@ func addAt(node any, tokens []string, value any) (_ any, err error) {
 			node = []any{}
 		}
 	}
+
 	switch node := node.(type) {
 	case schema.Object:
 		node[token], err = addAt(node[token], rest, value)

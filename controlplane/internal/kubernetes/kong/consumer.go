@@ -40,11 +40,13 @@ func addConsumer(v *graph.View, c *kinds.Consumer) error {
 		}
 		fields[identity.field] = identity.value
 	}
+
 	ref := kinds.KongConsumer.Ref(c)
 	id, plugins, err := addSubject(v, ref, c.Annotations, c.Spec, graph.Entity{Kind: "consumers", Fields: fields})
 	if id == "" {
 		return err
 	}
+
 	for _, name := range distinct(c.ConsumerGroups) {
 		target := graph.Name{Namespace: c.Namespace, Name: name}
 		group := consumerGroup.Call(v, target)
@@ -57,6 +59,7 @@ func addConsumer(v *graph.View, c *kinds.Consumer) error {
 			Fields: schema.Object{"consumer": graph.Reference(id), "consumer_group": graph.Reference(group.id)},
 		})
 	}
+
 	if err != nil {
 		// The consumer also loses its credentials: a plugin that is scoped to a consumer cannot run first.
 		deny(v, "", "consumer", id, http.StatusInternalServerError)

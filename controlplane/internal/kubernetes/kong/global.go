@@ -52,10 +52,12 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 	if !isGlobal(object) || !inClass(v, object) {
 		return
 	}
+
 	p := loadPlugin.Call(v, graph.NameOf(object))
 	if graph.IsUnsupported(v.Rejection()) {
 		p.err = v.Rejection()
 	}
+
 	winner := oldestInClass(v, globalPlugins.List(v, object.Plugin))
 	switch {
 	case object.Disabled:
@@ -82,6 +84,7 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 		delete(p.entity.Fields, "instance_name")
 		v.Add("plugin", p.entity)
 	}
+
 	reportPlugin(v, object, cmp.Or(p.err, v.Rejection()))
 }
 

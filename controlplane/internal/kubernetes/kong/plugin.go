@@ -72,6 +72,7 @@ func pluginEntity(v *graph.View, object *kinds.Plugin) (graph.Entity, error) {
 	case object.RunOn != "":
 		return e, errors.New("run_on is not supported")
 	}
+
 	config, sensitive, err := pluginConfig(v, object)
 	if err != nil {
 		return e, err
@@ -80,6 +81,7 @@ func pluginEntity(v *graph.View, object *kinds.Plugin) (graph.Entity, error) {
 	if err := resolveCAIDs(v, pluginRef(graph.NameOf(object)), config); err != nil {
 		return e, err
 	}
+
 	if object.InstanceName != "" {
 		fields["instance_name"] = object.InstanceName
 	}
@@ -91,6 +93,7 @@ func pluginEntity(v *graph.View, object *kinds.Plugin) (graph.Entity, error) {
 			return e, fmt.Errorf("ordering: %w", err)
 		}
 	}
+
 	setTags(object.Annotations, fields)
 	if e.Tenant && object.Plugin == "ai-mcp-proxy" {
 		confineMCPTags(object.Namespace, fields, config)

@@ -26,6 +26,7 @@ func addVault(v *graph.View, object *kinds.Vault) error {
 	if winner := oldestInClass(v, vaultsByPrefix.List(v, spec.Prefix)); winner != nil && winner.Name != object.Name {
 		return fmt.Errorf("the older KongVault %s has the prefix %q", winner.Name, spec.Prefix)
 	}
+
 	fields := schema.Object{"name": spec.Backend, "prefix": spec.Prefix}
 	if spec.Description != "" {
 		fields["description"] = spec.Description
@@ -40,6 +41,7 @@ func addVault(v *graph.View, object *kinds.Vault) error {
 		}
 		fields["config"] = config
 	}
+
 	err := addValid(v, graph.Entity{Kind: "vaults", Fields: fields}).err
 	if err == nil {
 		return nil

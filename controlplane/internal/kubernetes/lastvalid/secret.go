@@ -106,6 +106,7 @@ func (s *Secret) Run(ctx context.Context, term uint64) {
 	again := time.NewTimer(checkInterval)
 	again.Stop()
 	defer again.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -124,11 +125,13 @@ func (s *Secret) Run(ctx context.Context, term uint64) {
 			started = true
 			data = next
 		}
+
 		err := s.write(ctx, data, term)
 		if err != nil && !s.Failing() && ctx.Err() == nil {
 			s.log.Error("cannot save the last valid versions; a takeover would treat broken objects as at a first start", "error", err)
 		}
 		s.failing.Store(err != nil)
+
 		switch {
 		case err != nil:
 			again.Reset(retryInterval)

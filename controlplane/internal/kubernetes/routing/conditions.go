@@ -34,6 +34,7 @@ func TakeConditions(fields schema.Object) (c Conditions, err error) {
 	c.kinds += c.add(fields["snis"], func(name string) string {
 		return AnyOf(Predicate("net.protocol", "==", "http"), Hostname("tls.sni", strings.ToLower(name)))
 	})
+
 	headers, _ := fields["headers"].(schema.Object)
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		if invalid := checkHeader(name, texts(headers[name])); invalid != nil {
@@ -48,6 +49,7 @@ func TakeConditions(fields schema.Object) (c Conditions, err error) {
 		})
 	}
 	c.kinds += min(c.headers, 1)
+
 	for _, alias := range texts(fields["hosts"]) {
 		if host := strings.ToLower(alias); len(validation.IsDNS1123Subdomain(strings.TrimPrefix(host, "*."))) == 0 {
 			c.Aliases = append(c.Aliases, host)
@@ -55,11 +57,13 @@ func TakeConditions(fields schema.Object) (c Conditions, err error) {
 			err = fmt.Errorf("annotation %shost-aliases: %q is not a host name, with an optional leading wildcard", kong.Prefix, alias)
 		}
 	}
+
 	if priority, _ := fields["regex_priority"].(int64); priority < math.MinInt16 || priority > math.MaxInt16 {
 		err = fmt.Errorf("annotation %sregex-priority: expected a number from %d to %d", kong.Prefix, math.MinInt16, math.MaxInt16)
 	} else {
 		c.RegexPriority = int(priority)
 	}
+
 	for _, name := range []string{"methods", "snis", "headers", "hosts", "regex_priority"} {
 		delete(fields, name)
 	}

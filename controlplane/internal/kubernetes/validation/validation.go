@@ -38,6 +38,7 @@ func (v Validator) Prepare(e graph.Entity, stored schema.Object) (schema.Object,
 	if def == nil {
 		return nil, fmt.Errorf("entity type %s does not exist; is its plugin enabled?", e.Kind)
 	}
+
 	// Translators use Go's types, such as []string, and schemas expect those of decoded JSON.
 	text, err := json.Marshal(e.Fields)
 	if err != nil {
@@ -49,6 +50,7 @@ func (v Validator) Prepare(e graph.Entity, stored schema.Object) (schema.Object,
 			return nil, fmt.Errorf("decode %s: %w", e.Kind, err)
 		}
 	}
+
 	if e.ID != "" {
 		in["id"] = e.ID
 	}
@@ -57,6 +59,7 @@ func (v Validator) Prepare(e graph.Entity, stored schema.Object) (schema.Object,
 		in["tie_break"] = cmp.Or(schema.GetString(in, "name"), "-")
 	}
 	addMissingGroups(in)
+
 	o, err := v.Catalog.Prepare(def, in, stored)
 	if err == nil && e.Tenant {
 		err = isolation.CheckTenant(def.Schema, o, "which needs the namespace in kubernetes_trusted_namespaces")

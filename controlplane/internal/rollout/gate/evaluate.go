@@ -169,6 +169,7 @@ func (e *evaluation) checkDisplacedTraffic(route *Route) {
 	if now.bad > 0 && !named {
 		return
 	}
+
 	if p := e.metricBeforeChange(metric); p.own.differsNotably(p.others) {
 		usual = p.own
 	}
@@ -177,6 +178,7 @@ func (e *evaluation) checkDisplacedTraffic(route *Route) {
 	if !certain && (!named || evidence < notableEvidence) {
 		return
 	}
+
 	missing := usual.rate() - now.rate()
 	lost := named && now.bad == 0 && e.Scope.All && !e.isGateDisabled(NoRoute) && !e.trafficMovedToTarget(missing)
 	for _, gate := range []string{NoRoute, Success, Redirects} {
@@ -225,6 +227,7 @@ func (e *evaluation) recordVerdict(c *comparison) {
 	if e.isGateDisabled(c.Gate) {
 		return
 	}
+
 	above, sampled := c.Staged.Value > c.Limit, e.hasEnoughSamples(c)
 	worse := above && c.evidence >= e.significant
 	verdict, why := Passed, ""
@@ -234,6 +237,7 @@ func (e *evaluation) recordVerdict(c *comparison) {
 	if c.trafficVanished && (verdict != Failed || !worse) {
 		verdict, why = Insufficient, "the route gets no more requests"
 	}
+
 	switch {
 	case verdict == Failed && worse && sampled && !c.cannotFail:
 		c.Verdict, c.Message = Failed, c.describe()
@@ -247,6 +251,7 @@ func (e *evaluation) recordVerdict(c *comparison) {
 		c.Verdict = Insufficient
 		c.Message = fmt.Sprintf("%.0f requests with the change and %.0f without; each side needs %d", c.Staged.Requests, c.Baseline.Requests, e.MinRequests)
 	}
+
 	if c.Gate == Success {
 		c.Staged.Value, c.Baseline.Value, c.Limit = 1-c.Staged.Value, 1-c.Baseline.Value, 1-c.Limit
 		if c.Before != nil {

@@ -78,6 +78,7 @@ func (s *Settings) Validate() error {
 	case len(s.Disabled) > len(optional) || slices.ContainsFunc(s.Disabled, func(name string) bool { return !slices.Contains(optional, name) }):
 		return schema.Violate("gates.disabled", "expected any of: "+strings.Join(optional, ", "))
 	}
+
 	for i, status := range s.ExpectedStatuses {
 		if !hasOwnCounter(status) || slices.Contains(s.ExpectedStatuses[:i], status) {
 			return schema.Violate("gates.expected_statuses", fmt.Sprintf("%d: expected distinct, commonly used statuses from 300 to 599", status))

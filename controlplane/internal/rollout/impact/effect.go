@@ -91,10 +91,12 @@ func Effect(ctx context.Context, fleet Fleet, d Draft) (json.RawMessage, error) 
 	if len(changes) == 0 {
 		return json.RawMessage(`{"routes":[],"total":0,"warnings":0}`), nil
 	}
+
 	nodes, err := nodesToAsk(fleet)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
 	arguments := map[string]any{"revision": d.Revision, "changes": changes, "undo": d.Stored, "workspaces": d.Workspaces}
@@ -108,6 +110,7 @@ func Effect(ctx context.Context, fleet Fleet, d Draft) (json.RawMessage, error) 
 			return nil, fmt.Errorf("no data plane responded within %v", effectTimeout)
 		}
 	}
+
 	if errors.As(err, new(*dispatch.UnknownCommandError)) {
 		return nil, errors.New("it needs a newer data plane")
 	}

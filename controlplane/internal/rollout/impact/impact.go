@@ -77,6 +77,7 @@ func Preview(tx store.Tx, metrics *traffic.Store, changes []store.Change, visibl
 			s.addChangedEntity(c, c.Body)
 		}
 	}
+
 	requests, now := map[traffic.Key]uint64{}, time.Now()
 	sums := newOverflows(s)
 	covered := metrics.Each(now.Add(-window), now.Add(time.Second), func(node string, c *traffic.Cell) {
@@ -87,6 +88,7 @@ func Preview(tx store.Tx, metrics *traffic.Store, changes []store.Change, visibl
 		requests[c.Key] += n
 		sums.add(node, c.Key, n)
 	})
+
 	r := &Report{WindowSeconds: int(window.Seconds())}
 	for k, n := range requests {
 		if visible(k.Workspace) && s.covers(k) {

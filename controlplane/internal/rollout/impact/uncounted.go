@@ -36,6 +36,7 @@ func (o *overflows) setUncounted(r *Report) {
 	if len(o.requests) == 0 {
 		return
 	}
+
 	s := o.scope
 	touchedWorkspaces := map[string]bool{}
 	touchedRoutes := map[traffic.Key][]string{} // by workspace and service
@@ -49,6 +50,7 @@ func (o *overflows) setUncounted(r *Report) {
 			touchedRoutes[k] = append(touchedRoutes[k], target.name)
 		}
 	}
+
 	uncertain := map[traffic.Key]uint64{}
 	for series, n := range o.requests {
 		if !touchedWorkspaces[series.Workspace] {
@@ -60,6 +62,7 @@ func (o *overflows) setUncounted(r *Report) {
 			uncertain[series.Key] += n
 		}
 	}
+
 	for k, n := range uncertain {
 		if !s.covers(k) { // otherwise Requests has them
 			r.Uncounted += n

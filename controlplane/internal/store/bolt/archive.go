@@ -78,6 +78,7 @@ func (s *Store) archive(b *bbolt.Tx, h head, end uint64) error {
 	if err != nil {
 		return err
 	}
+
 	extent.End = end
 	if s.o.IsTransient == nil {
 		if extent.Count == 0 {
@@ -85,6 +86,7 @@ func (s *Store) archive(b *bbolt.Tx, h head, end uint64) error {
 		}
 		extent.First = end
 	}
+
 	err = w.readLog(max(h.logFirst, extent.First), end-1, func(set *store.ChangeSet) bool {
 		if !s.o.IsTransient(set) {
 			value := encodeChangeSet(set)
@@ -97,6 +99,7 @@ func (s *Store) archive(b *bbolt.Tx, h head, end uint64) error {
 	if err != nil {
 		return err
 	}
+
 	w.trimArchive(&extent, &s.o)
 	value, err := json.Marshal(extent)
 	if err != nil {

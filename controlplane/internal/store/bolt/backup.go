@@ -112,11 +112,13 @@ func Restore(ctx context.Context, backup io.Reader, o Options, edits ...store.Ed
 func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64, edits ...store.Edit) (store.Position, error) {
 	path := o.Path
 	fail := func(err error) (store.Position, error) { return store.Position{}, err }
+
 	temporary := path + ".restore"
 	if err := writeFileSynced(backup, temporary); err != nil {
 		return fail(err)
 	}
 	defer func() { _ = os.Remove(temporary) }() // already renamed on success
+
 	o.Path = temporary
 	if err := o.setDefaults(); err != nil {
 		return fail(err)
@@ -126,11 +128,13 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 		return fail(fmt.Errorf("read the backup: %w", err))
 	}
 	defer func() { _ = s.Close() }()
+
 	for _, edit := range edits {
 		if _, err := s.Update(ctx, store.Info{Summary: "restore"}, edit); err != nil {
 			return fail(err)
 		}
 	}
+
 	before, err := peekHead(path)
 	if err != nil {
 		return fail(err)
@@ -142,6 +146,7 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 	if _, err := s.Update(ctx, store.Info{Summary: "restore"}, confirmRestored); err != nil {
 		return fail(err)
 	}
+
 	if err := s.Close(); err != nil {
 		return fail(err)
 	}

@@ -33,6 +33,7 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 			return store.Position{}, err
 		}
 	}
+
 	next := *s.head.Load()
 	l.tree = s.tree.Clone()
 	admitted := func(tx store.BulkTx) (err error) {
@@ -41,6 +42,7 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 		}
 		return err
 	}
+
 	err := s.withSnapshot(func(t *tx) error {
 		if err := l.planWrites(&writeTx{tx: t}, admitted); err != nil {
 			return err
@@ -50,9 +52,11 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	if err != nil {
 		return store.Position{}, err
 	}
+
 	if !l.hasPending() && l.changeCount == 0 && !info.ForceRevision {
 		return next.position(s.lineage), nil
 	}
+
 	if err := l.commit(&next, info); err != nil {
 		return store.Position{}, err
 	}
@@ -217,6 +221,7 @@ func (l *bulkTx) commitFinal(st *stage, next *head, info store.Info) error {
 		return closedError(err)
 	}
 	defer func() { _ = b.Rollback() }() // no-op after a commit
+
 	if err := st.swapBuckets(b); err != nil {
 		return fmt.Errorf("update store: %w", err)
 	}
@@ -229,6 +234,7 @@ func (l *bulkTx) commitFinal(st *stage, next *head, info store.Info) error {
 	if l.decryptErr != nil {
 		return l.decryptErr
 	}
+
 	if l.set.n > 0 || info.ForceRevision {
 		from := next.position(s.lineage)
 		next.revision++
@@ -241,6 +247,7 @@ func (l *bulkTx) commitFinal(st *stage, next *head, info store.Info) error {
 			return fmt.Errorf("update store: %w", err)
 		}
 	}
+
 	return s.commitHead(b, next)
 }
 

@@ -167,12 +167,14 @@ func encodeChangeSet(c *store.ChangeSet) []byte {
 	for i := range c.Changes {
 		n += len(c.Changes[i].Kind) + len(c.Changes[i].ID) + len(c.Changes[i].Body) + len(c.Changes[i].Before) + 20
 	}
+
 	b := append(make([]byte, 0, n), changeSetVersion)
 	b = binary.AppendUvarint(b, c.To.Generation)
 	b = binary.AppendUvarint(b, c.From.Revision)
 	b = append(b, c.From.Root[:]...)
 	b = append(b, c.To.Root[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.At.UnixNano()))
+
 	flags := byte(0)
 	if c.Omitted {
 		flags |= flagOmitted
@@ -183,6 +185,7 @@ func encodeChangeSet(c *store.ChangeSet) []byte {
 	b = append(b, flags)
 	b = appendBytes(b, c.Actor)
 	b = appendBytes(b, c.Summary)
+
 	b = binary.AppendUvarint(b, uint64(len(c.Changes)))
 	for i := range c.Changes {
 		change := &c.Changes[i]
@@ -196,6 +199,7 @@ func encodeChangeSet(c *store.ChangeSet) []byte {
 			b = appendBefore(b, change.Before)
 		}
 	}
+
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crcTable))
 }
 
@@ -231,6 +235,7 @@ func decodeChangeSet(lineage string, b []byte) (*store.ChangeSet, error) {
 	if err != nil || r.byte() != changeSetVersion {
 		return nil, fmt.Errorf("decode change set: %w", errCodec)
 	}
+
 	generation, from := r.uvarint(), r.uvarint()
 	c := &store.ChangeSet{
 		From: store.Position{Lineage: lineage, Generation: generation, Revision: from, Root: r.root()},
@@ -241,6 +246,7 @@ func decodeChangeSet(lineage string, b []byte) (*store.ChangeSet, error) {
 	c.Omitted = flags&flagOmitted != 0
 	c.Reversible = flags&flagReversible != 0
 	c.Actor, c.Summary = r.text(), r.text()
+
 	n := r.uvarint()
 	if n > uint64(len(r.rest)) { // each change takes at least three bytes
 		r.fail()
@@ -262,6 +268,7 @@ func decodeChangeSet(lineage string, b []byte) (*store.ChangeSet, error) {
 		}
 		c.Changes = append(c.Changes, change)
 	}
+
 	if r.err != nil || len(r.rest) > 0 {
 		return nil, fmt.Errorf("decode change set: %w", errCodec)
 	}

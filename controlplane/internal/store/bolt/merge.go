@@ -80,16 +80,19 @@ func (p *partitions) each(fn func(id string, value []byte) error) error {
 		id    string
 		value []byte
 	}
+
 	var buffer []byte
 	var entries []entry
 	for _, s := range p.parts {
 		if s == nil {
 			continue
 		}
+
 		var err error
 		if buffer, err = s.AppendAll(buffer[:0]); err != nil {
 			return err
 		}
+
 		entries = entries[:0]
 		for rest := buffer; len(rest) > 0; {
 			var record []byte
@@ -100,6 +103,7 @@ func (p *partitions) each(fn func(id string, value []byte) error) error {
 			id := r.text()
 			entries = append(entries, entry{id, r.rest})
 		}
+
 		slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.id, b.id) })
 		for i, e := range entries {
 			if i > 0 && entries[i-1].id == e.id {
@@ -163,6 +167,7 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 		if value == nil && !m.isInScope(id) {
 			return nil
 		}
+
 		if err := m.recordIndexes(old); err != nil {
 			return err
 		}
@@ -170,6 +175,7 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 		if err != nil {
 			return fmt.Errorf("%s: %w", id, err)
 		}
+
 		if value == nil {
 			retained, err := keep(m.kind, id, oldBody)
 			if err != nil {
@@ -183,6 +189,7 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 		} else if old == nil {
 			m.countAfter++
 		}
+
 		if value != nil && bytes.Equal(old, value) {
 			return nil
 		}
@@ -193,6 +200,7 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 		}
 		return changed(m.kind, id, oldBody, newBody)
 	})
+
 	m.rewrites = m.changes >= m.l.s.rewriteThreshold && m.changes >= (before+m.countAfter)/rewriteDivisor && m.list == nil
 	return err
 }

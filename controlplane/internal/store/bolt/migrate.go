@@ -46,6 +46,7 @@ func migrate(db *bbolt.DB, steps []migration, to uint32) (migrated bool, err err
 		}); err != nil || version >= to {
 			return migrated, err
 		}
+
 		step := -1
 		for i := range steps {
 			if steps[i].from == version {
@@ -55,6 +56,7 @@ func migrate(db *bbolt.DB, steps []migration, to uint32) (migrated bool, err err
 		if step < 0 {
 			return migrated, fmt.Errorf("no migration from layout %d", version)
 		}
+
 		err := db.Update(func(b *bbolt.Tx) error {
 			if err := steps[step].run(b); err != nil {
 				return err

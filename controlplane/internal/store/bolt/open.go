@@ -71,6 +71,7 @@ func open(ctx context.Context, o Options) (*Store, error) {
 	case info.Size() == 0:
 		return nil, fmt.Errorf("%w: the file is empty", store.ErrDamaged)
 	}
+
 	sealed, tree, err := verifyAndRekey(ctx, &o)
 	if err != nil {
 		return nil, err
@@ -79,6 +80,7 @@ func open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if s.identity, err = s.file.Stat(); err == nil {
 		err = s.migrateAndLoadState(ctx)
 	}
@@ -86,10 +88,12 @@ func open(ctx context.Context, o Options) (*Store, error) {
 		_ = s.db.Close()
 		return nil, err
 	}
+
 	_ = s.db.View(func(b *bbolt.Tx) error {
 		s.releasePages(b) // verification has read every page
 		return nil
 	})
+
 	p := s.head.Load().position(s.lineage)
 	o.Logger.Info("store opened", "path", o.Path, "lineage", p.Lineage, "generation", p.Generation,
 		"revision", p.Revision, "entities", s.tree.Count(), "duration_ms", time.Since(started).Milliseconds())

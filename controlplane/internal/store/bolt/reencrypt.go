@@ -128,6 +128,7 @@ func (c *copier) copy(src *bbolt.Tx) error {
 			h, err = decodeHead(value)
 			return err
 		}
+
 		if isSealed(top) {
 			if value, err = c.from.open(top, name, key, value); err != nil {
 				return err
@@ -139,6 +140,7 @@ func (c *copier) copy(src *bbolt.Tx) error {
 			}
 			value = c.to.seal(top, name, key, value)
 		}
+
 		if bytes.Equal(top, bucketLog) {
 			c.logBytes += uint64(len(value))
 		}
@@ -147,6 +149,7 @@ func (c *copier) copy(src *bbolt.Tx) error {
 	if err != nil {
 		return err
 	}
+
 	h.logBytes = c.logBytes
 	if err := c.put(bucketMeta, nil, keyHead, h.encode()); err != nil {
 		return err
@@ -156,6 +159,7 @@ func (c *copier) copy(src *bbolt.Tx) error {
 			return err
 		}
 	}
+
 	if err := c.copyCounts(src); err != nil {
 		return err
 	}

@@ -118,11 +118,13 @@ func (r *Replica) Apply(records []Record) error {
 	if err := r.ReadOnly(); err != nil {
 		return err
 	}
+
 	b, err := r.db.Begin(true)
 	if err != nil {
 		return closedError(err)
 	}
 	defer func() { _ = b.Rollback() }()
+
 	w := &writeTx{tx: &tx{b: b, sealer: r.sealer}}
 	if err := w.replay(records); err != nil {
 		return err
@@ -134,6 +136,7 @@ func (r *Replica) Apply(records []Record) error {
 	if err := w.resultError(w.apply(r.Store)); err != nil {
 		return err
 	}
+
 	next, err := decodeHead(b.Bucket(bucketMeta).Get(keyHead))
 	if err != nil {
 		return err
@@ -141,6 +144,7 @@ func (r *Replica) Apply(records []Record) error {
 	if tree.Root() != next.root {
 		return fmt.Errorf("%w: the entities have root hash %s, but revision %d has %s", store.ErrDamaged, tree.Root(), next.revision, next.root)
 	}
+
 	if err := r.commitTo(b); err != nil {
 		return err
 	}

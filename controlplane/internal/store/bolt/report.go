@@ -86,6 +86,7 @@ func verifyContents(ctx context.Context, r *store.Report, b *bbolt.Tx, s *sealer
 	} else if err != nil {
 		return err
 	}
+
 	meta := b.Bucket(bucketMeta)
 	if meta == nil {
 		return nil
@@ -96,11 +97,13 @@ func verifyContents(ctx context.Context, r *store.Report, b *bbolt.Tx, s *sealer
 	}
 	r.Position = t.Position()
 	r.Format = t.Format()
+
 	for _, name := range topBuckets {
 		if b.Bucket(name) == nil {
 			return nil // verify has reported it
 		}
 	}
+
 	if err := eachBucket(ctx, b, func(top, _, _, _ []byte) error {
 		switch string(top) {
 		case "entity":
@@ -114,12 +117,14 @@ func verifyContents(ctx context.Context, r *store.Report, b *bbolt.Tx, s *sealer
 	}); err != nil {
 		return err
 	}
+
 	if err := checkDerived(ctx, b, s, func(problem error) error {
 		r.AddProblem(problem.Error())
 		return nil
 	}); err != nil {
 		return err
 	}
+
 	if extra == nil {
 		return nil
 	}

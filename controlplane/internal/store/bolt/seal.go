@@ -85,6 +85,7 @@ func openSealer(meta []byte, keys ...[]byte) (*sealer, error) {
 	if len(meta) < 1+keyIDBytes || meta[0] != cipherVersion {
 		return nil, fmt.Errorf("%w: the data key is malformed", store.ErrDamaged)
 	}
+
 	id, sealed := meta[1:1+keyIDBytes], meta[1+keyIDBytes:]
 	var given []string
 	for _, key := range keys {
@@ -95,6 +96,7 @@ func openSealer(meta []byte, keys ...[]byte) (*sealer, error) {
 			given = append(given, hex.EncodeToString(keyID(key)))
 			continue
 		}
+
 		outer, err := newAEAD(key)
 		if err != nil {
 			return nil, err
@@ -105,6 +107,7 @@ func openSealer(meta []byte, keys ...[]byte) (*sealer, error) {
 		}
 		return sealerFromDataKey(data, bytes.Clone(meta))
 	}
+
 	if len(given) == 0 {
 		return nil, fmt.Errorf("%w: it is encrypted with key %x, but no key is configured", store.ErrKey, id)
 	}

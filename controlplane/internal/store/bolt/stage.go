@@ -41,6 +41,7 @@ func (st *stage) writeKind(m *merge) error {
 		if err := indexes.add(id, value); err != nil {
 			return fmt.Errorf("%s: %w", id, err)
 		}
+
 		key := []byte(id)
 		if sealer := st.l.sealer; sealer != nil {
 			value = sealer.seal(bucketEntity, []byte(m.kind), key, value)
@@ -56,6 +57,7 @@ func (st *stage) writeKind(m *merge) error {
 		return err
 	}
 	m.added = &partitions{} // free the memory
+
 	if n > 0 {
 		b, err := st.bucket(bucketEntity, []byte(m.kind))
 		if err != nil {
@@ -66,6 +68,7 @@ func (st *stage) writeKind(m *merge) error {
 		}
 	}
 	st.swaps = append(st.swaps, bucketSwap{bucketEntity, m.kind, n == 0})
+
 	for _, name := range indexes.names() {
 		if err := st.writeIndex(name, indexes); err != nil {
 			return err
@@ -108,10 +111,12 @@ func (st *stage) storedEntities(kind string) entityIterator {
 	last, ended := "", false
 	t := &table{}
 	*t = *st.l.table(bucketEntity, kind)
+
 	return func() (string, []byte) {
 		if ended || t.bucket == nil {
 			return "", nil
 		}
+
 		var key, value []byte
 		switch {
 		case st.tx == nil || st.tx != tx:
@@ -134,6 +139,7 @@ func (st *stage) storedEntities(kind string) entityIterator {
 		default:
 			key, value = cursor.Next()
 		}
+
 		if ended = key == nil; ended {
 			return "", nil
 		}

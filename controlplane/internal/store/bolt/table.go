@@ -165,6 +165,7 @@ func (t *table) each(after, prefix []byte, fn func(key, value []byte) bool) {
 		cursor = t.bucket.Cursor()
 		key, value = cursor.Seek(from)
 	}
+
 	if len(t.pending) == 0 {
 		for ; key != nil && bytes.HasPrefix(key, prefix); key, value = cursor.Next() {
 			if !bytes.Equal(key, after) && !fn(key, t.decryptValue(key, value)) {
@@ -173,6 +174,7 @@ func (t *table) each(after, prefix []byte, fn func(key, value []byte) bool) {
 		}
 		return
 	}
+
 	for _, k := range append(t.keys(from, prefix), "") {
 		last := k == ""
 		for ; key != nil && bytes.HasPrefix(key, prefix) && (last || string(key) < k); key, value = cursor.Next() {
@@ -183,6 +185,7 @@ func (t *table) each(after, prefix []byte, fn func(key, value []byte) bool) {
 		if last {
 			return
 		}
+
 		if key != nil && string(key) == k {
 			key, value = cursor.Next()
 		}

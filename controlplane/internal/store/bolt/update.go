@@ -66,6 +66,7 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	if r.Err = r.Ctx.Err(); r.Err != nil {
 		return false, nil
 	}
+
 	w := &writeTx{tx: &tx{b: b, lineage: s.lineage, expected: s.o.ExpectedLineage, head: *next, sealer: s.sealer}}
 	func() {
 		defer func() { r.Panicked = recover() }()
@@ -79,11 +80,13 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	if r.Err != nil || r.Panicked != nil {
 		return false, nil
 	}
+
 	r.Position = next.position(s.lineage)
 	forced := r.Info.ForceRevision
 	if !w.hasPending() && !forced {
 		return false, nil
 	}
+
 	changes, err := w.changes(tree)
 	if err != nil {
 		return true, err
@@ -94,11 +97,13 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	if w.decryptErr != nil {
 		return true, w.decryptErr
 	}
+
 	if w.formatLowered || r.Info.DropHistory {
 		if err := s.dropHistory(b, next); err != nil {
 			return true, fmt.Errorf("drop the history: %w", err)
 		}
 	}
+
 	if len(changes) == 0 && !forced {
 		return true, nil
 	}

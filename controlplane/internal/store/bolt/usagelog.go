@@ -49,11 +49,13 @@ func (l *Ledger) Add(_ context.Context, batch usage.Batch) error {
 		entry = append(entry, c.Credential[:]...)
 		entries[logOf(c.Consumer)] = appendRequests(entry, c.LastUsed, c.Requests)
 	}
+
 	return l.update(func(tx *bbolt.Tx) error {
 		isNew, err := raiseSource(tx.Bucket(bucketRecent).Cursor(), batch.Source, batch.Sequence)
 		if err != nil || !isNew {
 			return err
 		}
+
 		var fullest byte
 		var sizes [pendingLogs]uint64
 		for log := range byte(pendingLogs) {
@@ -64,6 +66,7 @@ func (l *Ledger) Add(_ context.Context, batch usage.Batch) error {
 				fullest = log
 			}
 		}
+
 		if sizes[fullest] < foldBytes {
 			return nil
 		}

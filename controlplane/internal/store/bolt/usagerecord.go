@@ -124,6 +124,7 @@ func storedAccounts(tx *bbolt.Tx, from []byte, pending []usage.Count) iter.Seq[*
 		past := seekPrefix(tx, bucketPast, nil, from)
 		var a storedAccount
 		var firstPending accountKey
+
 		for {
 			lowest := lowerKey(recent.key, past.key)
 			if len(pending) > 0 {
@@ -133,6 +134,7 @@ func storedAccounts(tx *bbolt.Tx, from []byte, pending []usage.Count) iter.Seq[*
 			if lowest == nil {
 				return
 			}
+
 			a.key = accountKey(lowest)
 			a.recent = withoutExpiry(recent.take(lowest))
 			a.past = past.take(lowest)
@@ -142,6 +144,7 @@ func storedAccounts(tx *bbolt.Tx, from []byte, pending []usage.Count) iter.Seq[*
 			}
 			a.pending = pending[:n]
 			pending = pending[n:]
+
 			if !yield(&a) {
 				return
 			}

@@ -59,6 +59,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	damaged := func(format string, arguments ...any) error {
 		return fmt.Errorf("%w: "+format, append([]any{store.ErrDamaged}, arguments...)...)
 	}
+
 	version, err := readVersion(b) // first, because a newer format may have other buckets
 	if err != nil {
 		return nil, err
@@ -68,6 +69,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 			return nil, damaged("bucket %s is missing", name)
 		}
 	}
+
 	meta := b.Bucket(bucketMeta)
 	h, err := decodeHead(meta.Get(keyHead))
 	if err != nil {
@@ -76,6 +78,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	if len(meta.Get(keyLineage)) == 0 {
 		return nil, damaged("the lineage is missing")
 	}
+
 	tree := new(store.Tree)
 	err = eachBucket(ctx, b, func(top, name, key, value []byte) error {
 		if isSealed(top) {
@@ -92,6 +95,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 		case !bytes.Equal(top, bucketEntity):
 			return nil
 		}
+
 		content, err := entityBody(value)
 		if err != nil {
 			return damaged("%s %s: %w", name, key, err)
@@ -102,6 +106,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if version >= layoutVersion && tree.Root() != h.root {
 		return nil, damaged("the entities have root hash %s, but revision %d has %s", tree.Root(), h.revision, h.root)
 	}
@@ -123,6 +128,7 @@ func eachBucket(ctx context.Context, b *bbolt.Tx, fn func(top, name, key, value 
 			if n++; n%1024 == 0 && ctx.Err() != nil {
 				return ctx.Err()
 			}
+
 			if value == nil {
 				if name != nil {
 					return fmt.Errorf("%w: %s %s contains a nested bucket", store.ErrDamaged, top, name)
@@ -136,11 +142,13 @@ func eachBucket(ctx context.Context, b *bbolt.Tx, fn func(top, name, key, value 
 				return err
 			}
 		}
+
 		if counted := bytes.Equal(top, bucketEntity) || bytes.Equal(top, bucketLocal); counted && name != nil && bucket.Sequence() != uint64(n) {
 			return fmt.Errorf("%w: %s %s has %d keys, expected %d", store.ErrDamaged, top, name, n, bucket.Sequence())
 		}
 		return nil
 	}
+
 	for _, top := range topBuckets {
 		if err := walk(b.Bucket(top), top, nil); err != nil {
 			return err
@@ -170,6 +178,7 @@ func checkDerived(ctx context.Context, b *bbolt.Tx, s *sealer, found func(proble
 	if err != nil {
 		return err
 	}
+
 	entries, expected := 0, 0
 	logged, logBytes := uint64(0), uint64(0)
 	err = eachBucket(ctx, b, func(top, name, key, value []byte) error {
@@ -199,6 +208,7 @@ func checkDerived(ctx context.Context, b *bbolt.Tx, s *sealer, found func(proble
 		}
 		return nil
 	})
+
 	if err == nil && entries != expected {
 		err = found(fmt.Errorf("%w: found %d index entries, but entities refer to %d", store.ErrDamaged, entries, expected))
 	}

@@ -43,6 +43,7 @@ func (w *writeTx) put(top, other []byte, kind, id string, content []byte, indexe
 	if w.table(other, kind).count() > 0 {
 		return fmt.Errorf("put %s: %w", kind, store.ErrWrongKind)
 	}
+
 	for i := range indexes {
 		if !indexes[i].Exclusive {
 			continue
@@ -51,12 +52,14 @@ func (w *writeTx) put(top, other []byte, kind, id string, content []byte, indexe
 			return &store.ConflictError{Index: indexes[i].Name, Key: indexes[i].Key, ID: string(owner)}
 		}
 	}
+
 	entities := w.table(top, kind)
 	value := encodeEntity(content, indexes)
 	old := entities.get(id)
 	if bytes.Equal(old, value) {
 		return nil
 	}
+
 	if err := w.unindex(id, old); err != nil {
 		return fmt.Errorf("put %s %s: %w", kind, id, err)
 	}

@@ -28,6 +28,7 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	if !strings.HasPrefix(url, "postgres://") && !strings.HasPrefix(url, "postgresql://") {
 		return nil, errors.New(expected)
 	}
+
 	config, err := pgxpool.ParseConfig(url) //nolint:forbidigo // its dialer is replaced below
 	if err != nil {
 		// Errors about files and options are safe to show, but URL syntax errors may quote the
@@ -40,6 +41,7 @@ func parseURL(url string) (*pgxpool.Config, error) {
 		}
 		return nil, errors.New("invalid URL: " + expected)
 	}
+
 	c := config.ConnConfig
 	if strings.Contains(c.Host+c.Database, "@") { // an unescaped password was parsed as host or database
 		return nil, errors.New("invalid URL: " + expected)
@@ -47,6 +49,7 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	if wantsStandby.MatchString(url) {
 		return nil, errors.New("invalid option: target_session_attrs: the store needs a server that accepts writes")
 	}
+
 	if c.ConnectTimeout == 0 {
 		c.ConnectTimeout = connectTimeout
 	}

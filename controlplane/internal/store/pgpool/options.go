@@ -48,6 +48,7 @@ func applyClientOptions(c *pgconn.Config) error {
 			c.RuntimeParams[name], labels[name] = os.Getenv(variable), variable
 		}
 	}
+
 	socket := socketOptions{keepAlive: net.KeepAliveConfig{Enable: true}}
 	hosts := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
 	for _, name := range slices.Sorted(maps.Keys(c.RuntimeParams)) { // "hostaddr" needs the hosts before they are shuffled
@@ -85,6 +86,7 @@ func applyClientOptions(c *pgconn.Config) error {
 		}
 		delete(c.RuntimeParams, name)
 	}
+
 	c.Host, c.Port, c.TLSConfig, c.Fallbacks = hosts[0].Host, hosts[0].Port, hosts[0].TLSConfig, hosts[1:]
 	c.DialFunc = socket.wrap(c.DialFunc)
 	return nil

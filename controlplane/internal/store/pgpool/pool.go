@@ -54,6 +54,7 @@ func (c *Connector) Open(ctx context.Context, setup string) (*Pool, error) {
 	// With these timeouts the server aborts the transaction of a frozen control plane, which releases its locks.
 	timeout := c.timeout.Milliseconds()
 	setup = fmt.Sprintf("%s%s; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d", SessionSQL, setup, timeout/2, timeout*2)
+
 	config := c.config.Copy()
 	config.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
 		fresh, err := c.writableConfig()
@@ -68,15 +69,18 @@ func (c *Connector) Open(ctx context.Context, setup string) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	size := int(config.MaxConns)
 	p := &Pool{connector: c, conns: conns, kept: make(semaphore, config.MinConns), extra: make(semaphore, config.MaxConns-config.MinConns)}
 	p.doubtedAt.Store(&time.Time{})
+
 	allButOne := make(semaphore, size-1)
 	p.Quick = &Lane{p, nil}
 	p.Messages = &Lane{p, []semaphore{make(semaphore, size/2)}}
 	p.Write = &Lane{p, []semaphore{allButOne}}
 	p.Leases = &Lane{p, []semaphore{make(semaphore, size-2), allButOne}}
 	p.Slow = &Lane{p, []semaphore{make(semaphore, size/2-1), allButOne}}
+
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
 	p.work.Go(func() { p.listen(ctx) })
 	return p, nil

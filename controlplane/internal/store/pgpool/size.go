@@ -32,6 +32,7 @@ func (c *Connector) sizePool() error {
 	if err != nil {
 		return errors.New("a file that the URL names changed while it was read")
 	}
+
 	given, config := plain.RuntimeParams, c.config
 	switch {
 	case given["pool_max_conns"] == "":
@@ -43,9 +44,11 @@ func (c *Connector) sizePool() error {
 	if max(config.MinConns, config.MinIdleConns) > config.MaxConns {
 		c.ignored = append(c.ignored, fmt.Sprintf("pool_min_conns and pool_min_idle_conns are ignored above pool_max_conns, which is %d", config.MaxConns))
 	}
+
 	config.MaxConns -= sessionConns
 	config.MinConns = min(max(config.MinConns-sessionConns, keptConns), config.MaxConns)
 	config.MinIdleConns = min(config.MinIdleConns, config.MaxConns)
+
 	if given["pool_max_conn_idle_time"] == "" {
 		config.MaxConnIdleTime = idleTime
 	}

@@ -146,6 +146,7 @@ func (b *Backend) download(ctx context.Context, conn *pgx.Conn, notify *store.No
 	defer cancel()
 	stalled := time.AfterFunc(bulkTimeout, cancel)
 	defer stalled.Stop()
+
 	var h head
 	if err := h.scan(conn.QueryRow(reading, selectHead, 0, 0)); err != nil {
 		return nil, err
@@ -154,11 +155,13 @@ func (b *Backend) download(ctx context.Context, conn *pgx.Conn, notify *store.No
 	if err != nil {
 		return nil, err
 	}
+
 	o, remove, err := b.tempFileOptions()
 	if err != nil {
 		return nil, err
 	}
 	defer remove()
+
 	r, err := bolt.NewReplica(ctx, o, meta, func(yield func(bolt.Record) error) error {
 		rows, _ := conn.Query(reading, selectRecords+"WHERE value IS NOT NULL ORDER BY bucket, kind, key") // a query error is returned when rows is read
 		return eachRecord(rows, func(r bolt.Record) error {

@@ -91,6 +91,7 @@ func (b *Backend) createOrReencrypt(ctx context.Context, conn *pgx.Conn) error {
 	if ready, err := meta.HasKey(b.o.Replica); err != nil || ready && meta != nil {
 		return err
 	}
+
 	// Check again under the lock: other control planes may be starting at the same time.
 	if meta, err = lockSchema(ctx, conn); err != nil {
 		return err
@@ -101,16 +102,19 @@ func (b *Backend) createOrReencrypt(ctx context.Context, conn *pgx.Conn) error {
 	if ready, err := meta.HasKey(b.o.Replica); err != nil || ready {
 		return err
 	}
+
 	if err := excludeOthers(ctx, conn); err != nil {
 		return fmt.Errorf("change the encryption key: %w", err)
 	}
 	b.log.Info("changing the store's encryption key", "encrypted", b.o.Replica.Key != nil)
+
 	return b.replaceStore(ctx, conn, func(o bolt.Options) error {
 		r, err := b.download(ctx, conn, &store.Notifier{})
 		if err != nil {
 			return err
 		}
 		defer func() { _ = r.Close() }()
+
 		f, err := os.OpenFile(o.Path, os.O_WRONLY, 0)
 		if err != nil {
 			return err

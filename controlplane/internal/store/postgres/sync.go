@@ -75,6 +75,7 @@ func (s *Store) catchUp(ctx context.Context, h head) error {
 	if reached() {
 		return nil
 	}
+
 	wasUsable := s.checkUsable() == nil
 	if err := s.lockReplica(ctx); err != nil {
 		return err
@@ -87,6 +88,7 @@ func (s *Store) catchUp(ctx context.Context, h head) error {
 		s.unlockReplica()
 		return err
 	}
+
 	done := make(chan error, 1)
 	s.background.Go(func() { // pull in the background: other callers need the result even if this one is canceled
 		defer s.unlockReplica()

@@ -85,11 +85,13 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 	}
 	locked := time.Now()
 	defer s.releaseConn(ctx, conn)
+
 	j := s.b.newJournal(ctx, conn.Conn, h.commitID)
 	defer j.keepAlive()()
 	if err := s.catchUp(ctx, h); err != nil {
 		return err
 	}
+
 	if err := s.lockReplica(ctx); err != nil {
 		return err
 	}
@@ -98,6 +100,7 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 	if r.lastCommit != h.commitID {
 		return unavailableError(errors.New("the connection with the write lock was lost"))
 	}
+
 	s.ownToken.Store(j.id.token)
 	caughtUp := time.Now()
 	err = r.Journaled(j, func() error { return fn(r.Replica) })
@@ -105,6 +108,7 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 		s.b.log.Debug("slow write", "lock_ms", locked.Sub(began).Milliseconds(), "catch_up_ms", caughtUp.Sub(locked).Milliseconds(),
 			"local_ms", (time.Since(caughtUp) - j.sending).Milliseconds(), "commit_ms", j.sending.Milliseconds())
 	}
+
 	switch {
 	case j.err != nil:
 		s.lastWrite.set(j.err)

@@ -92,6 +92,7 @@ func testConcurrent(t *testing.T, s store.Store) {
 	var revisions []uint64
 	var wg sync.WaitGroup
 	failure := errors.New("no")
+
 	for i := range writers {
 		wg.Go(func() {
 			for j := range perWriter {
@@ -106,6 +107,7 @@ func testConcurrent(t *testing.T, s store.Store) {
 					}
 					return nil
 				})
+
 				switch {
 				case fails != errors.Is(err, failure), !fails && err != nil:
 					t.Errorf("%s: %v", id, err)
@@ -117,6 +119,7 @@ func testConcurrent(t *testing.T, s store.Store) {
 			}
 		})
 	}
+
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
 	readers.Go(func() {
@@ -135,9 +138,11 @@ func testConcurrent(t *testing.T, s store.Store) {
 			})
 		}
 	})
+
 	wg.Wait()
 	close(stop)
 	readers.Wait()
+
 	slices.Sort(revisions)
 	for i, r := range revisions {
 		if r != uint64(i+1) {
@@ -149,6 +154,7 @@ func testConcurrent(t *testing.T, s store.Store) {
 			t.Errorf("change set %+v", set)
 		}
 	}
+
 	view(t, s, func(r store.Tx) error {
 		equal(t, "entries", len(scan(t, r, "k.m", "x", "", 1000)), writers*perWriter*3/4)
 		equal(t, "failed", lookup(t, r, "k.u", "0-3"), "-")
@@ -169,12 +175,14 @@ func testRandom(t *testing.T, s store.Store) {
 	kinds := []string{"a", "b", "c"}
 	model := map[key]entity{}
 	name := func(n int) string { return string(rune('a' + rnd.IntN(n))) }
+
 	for range 300 {
 		next := map[key]entity{}
 		maps.Copy(next, model)
 		fails := rnd.IntN(4) == 0
 		failure := errors.New("no")
 		before, _ := s.Position()
+
 		after, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error {
 			for range 1 + rnd.IntN(6) {
 				k := key{kinds[rnd.IntN(3)], name(8)}
@@ -186,6 +194,7 @@ func testRandom(t *testing.T, s store.Store) {
 					delete(next, k)
 					continue
 				}
+
 				e := entity{name(4), []store.Index{unique(k.kind+".u", name(10)), multi(k.kind+".m", name(3))}}
 				conflict := false
 				for other, o := range next {
@@ -206,6 +215,7 @@ func testRandom(t *testing.T, s store.Store) {
 		if fails != errors.Is(err, failure) {
 			t.Fatal(err)
 		}
+
 		wanted := map[key]string{} // expected changes: the body, or "-" if deleted
 		if !fails {
 			for k, v := range next {
@@ -222,6 +232,7 @@ func testRandom(t *testing.T, s store.Store) {
 		} else {
 			after = before
 		}
+
 		got := map[key]string{}
 		for _, set := range changeSets(t, s, before.Revision) {
 			for _, c := range set.Changes {
@@ -240,6 +251,7 @@ func testRandom(t *testing.T, s store.Store) {
 			}
 		}
 	}
+
 	view(t, s, func(r store.Tx) error {
 		checkRoot(t, r, kinds...)
 		for _, kind := range kinds {
@@ -252,6 +264,7 @@ func testRandom(t *testing.T, s store.Store) {
 					equal(t, "unique", lookup(t, r, kind+".u", v.indexes[0].Key), k.id)
 				}
 			}
+
 			slices.Sort(want)
 			equal(t, "entities of "+kind, list(t, r, kind, "", 100), want)
 			equal(t, "number of "+kind, count(t, r, kind), len(want))

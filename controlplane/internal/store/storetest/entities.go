@@ -66,6 +66,7 @@ func testListing(t *testing.T, s store.Store) {
 		}
 		return w.Put("kk", "z", []byte("z"), nil)
 	})
+
 	for _, tt := range []struct {
 		after string
 		limit int
@@ -83,6 +84,7 @@ func testListing(t *testing.T, s store.Store) {
 			return nil
 		})
 	}
+
 	view(t, s, func(r store.Tx) error {
 		n := 0
 		return errors.Join(r.List("k", "", 9, func(string, []byte) bool { n++; return n < 2 }), func() error {
@@ -96,6 +98,7 @@ func testExclusiveIndexes(t *testing.T, s store.Store) {
 	update(t, s, func(w store.WriteTx) error {
 		return w.Put("k", "1", []byte("1"), []store.Index{unique("k.name", "x"), unique("k.code", "x")})
 	})
+
 	_, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error {
 		return w.Put("k", "2", []byte("2"), []store.Index{unique("k.code", "y"), unique("k.name", "x")})
 	})
@@ -104,6 +107,7 @@ func testExclusiveIndexes(t *testing.T, s store.Store) {
 		t.Fatalf("a conflict gave %v", err)
 	}
 	equal(t, "conflict", *conflict, store.ConflictError{Index: "k.name", Key: "x", ID: "1"})
+
 	update(t, s, func(w store.WriteTx) error { // the transaction continues after a conflict, and the failed Put has no effect
 		if err := w.Put("k", "2", []byte("2"), []store.Index{unique("k.code", "y"), unique("k.name", "x")}); !errors.Is(err, store.ErrConflict) {
 			t.Errorf("a conflict gave %v", err)
@@ -118,6 +122,7 @@ func testExclusiveIndexes(t *testing.T, s store.Store) {
 		equal(t, "entity of the conflict", get(t, r, "k", "2"), "-")
 		return nil
 	})
+
 	update(t, s, func(w store.WriteTx) error { // a deleted entity's unique key can be reused in the same transaction
 		if err := w.Delete("k", "1"); err != nil {
 			return err
@@ -174,15 +179,18 @@ func testLocalKinds(t *testing.T, s store.Store) {
 		equal(t, "count", count(t, r, "l"), 1)
 		return nil
 	})
+
 	_, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.Put("l", "2", nil, nil) })
 	if !errors.Is(err, store.ErrWrongKind) {
 		t.Errorf("streaming a local kind gave %v", err)
 	}
+
 	update(t, s, func(w store.WriteTx) error { return w.Put("k", "1", []byte("1"), nil) })
 	_, err = s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.PutLocal("k", "2", nil, nil) })
 	if !errors.Is(err, store.ErrWrongKind) {
 		t.Errorf("a streamed kind made local gave %v", err)
 	}
+
 	p = update(t, s, func(w store.WriteTx) error { return w.DeleteLocal("l", "1") })
 	equal(t, "revision", p.Revision, uint64(1))
 	view(t, s, func(r store.Tx) error {
@@ -190,6 +198,7 @@ func testLocalKinds(t *testing.T, s store.Store) {
 		checkRoot(t, r, "k")
 		return nil
 	})
+
 	_, err = s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.DeleteLocal("l", "1") })
 	if !errors.Is(err, store.ErrNotFound) {
 		t.Errorf("deleting what is not there gave %v", err)

@@ -44,6 +44,7 @@ func (m loadModel) check(t *testing.T, s store.Store, kinds ...string) {
 					entries[index.Name+"\x00"+index.Key] = append(entries[index.Name+"\x00"+index.Key], id)
 				}
 			}
+
 			slices.Sort(want)
 			equal(t, "entities of "+kind, list(t, r, kind, "", 1<<20), want)
 			equal(t, "number of "+kind, count(t, r, kind), len(want))
@@ -67,6 +68,7 @@ func loadAll(t *testing.T, s store.Store, m loadModel, kinds []string, then func
 		}
 		return string(b)
 	}
+
 	_, err = s.Load(t.Context(), store.Info{Summary: "load"}, func(w store.BulkTx) error {
 		for kind, entities := range m {
 			for id, e := range entities {
@@ -75,6 +77,7 @@ func loadAll(t *testing.T, s store.Store, m loadModel, kinds []string, then func
 				}
 			}
 		}
+
 		last := ""
 		if err := w.Merge(store.MergeScope{Kinds: kinds}, func(_, _ string, body []byte) (bool, error) {
 			return strings.HasPrefix(string(body), "stay"), nil
@@ -89,6 +92,7 @@ func loadAll(t *testing.T, s store.Store, m loadModel, kinds []string, then func
 		}); err != nil {
 			return err
 		}
+
 		if then != nil {
 			return then(w)
 		}
@@ -108,6 +112,7 @@ func testLoad(t *testing.T, s store.Store) {
 		}
 		return fmt.Sprintf("%08x-%04x", rnd.Uint32(), rnd.IntN(4))
 	}
+
 	model := loadModel{"a": {}, "b": {}}
 	for step := range 40 {
 		next := loadModel{"a": {}, "b": {}}
@@ -127,6 +132,7 @@ func testLoad(t *testing.T, s store.Store) {
 				}
 				next[kind][id] = e
 			}
+
 			for range rnd.IntN(120) {
 				n++
 				e := entity{fmt.Sprint("body ", rnd.IntN(1000), strings.Repeat("x", rnd.IntN(300))), []store.Index{
@@ -137,6 +143,7 @@ func testLoad(t *testing.T, s store.Store) {
 				}
 				next[kind][newID()] = e
 			}
+
 			if rnd.IntN(8) == 0 {
 				next[kind] = map[string]entity{}
 				for id, e := range model[kind] {
@@ -146,6 +153,7 @@ func testLoad(t *testing.T, s store.Store) {
 				}
 			}
 		}
+
 		added := next.clone()
 		for _, kind := range kinds {
 			for id, e := range model[kind] {
@@ -154,11 +162,13 @@ func testLoad(t *testing.T, s store.Store) {
 				}
 			}
 		}
+
 		before, _ := s.Position()
 		got, err := loadAll(t, s, added, kinds, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := map[string][2]string{}
 		for _, kind := range kinds {
 			for id, e := range next[kind] {
@@ -175,6 +185,7 @@ func testLoad(t *testing.T, s store.Store) {
 			}
 		}
 		equal(t, "changes", got, want)
+
 		logged := map[string]string{}
 		for _, set := range changeSets(t, s, before.Revision) {
 			for _, c := range set.Changes {
@@ -189,12 +200,15 @@ func testLoad(t *testing.T, s store.Store) {
 				t.Errorf("the log has %q for %s, want %q", logged[at], at, c[1])
 			}
 		}
+
 		after, _ := s.Position()
 		if len(logged) != len(want) || (after.Revision != before.Revision) != (len(want) > 0) {
 			t.Errorf("the log has %d changes from revision %d to %d, want %d", len(logged), before.Revision, after.Revision, len(want))
 		}
+
 		model = next
 		model.check(t, s, kinds...)
+
 		update(t, s, func(w store.WriteTx) error { // regular updates still work afterwards
 			e := entity{fmt.Sprint("update ", step), []store.Index{unique("a.u", fmt.Sprint("update", step))}}
 			model["a"]["update"] = e
@@ -226,10 +240,12 @@ func testFailedLoad(t *testing.T, s store.Store) {
 		}
 		return w.Put("a", "1", []byte("stay"), []store.Index{unique("a.u", "x")})
 	})
+
 	failure := errors.New("no")
 	model := loadModel{"a": {"1": {"stay", []store.Index{unique("a.u", "x")}}}}
 	before, _ := s.Position()
 	two := loadModel{"a": {"2": {"two", nil}, "3": {"three", nil}}}
+
 	for _, tt := range []struct {
 		name string
 		want error
@@ -292,6 +308,7 @@ func testFailedLoad(t *testing.T, s store.Store) {
 		}
 		model.check(t, s, "a")
 	}
+
 	func() {
 		defer func() {
 			if recover() == nil {
@@ -300,6 +317,7 @@ func testFailedLoad(t *testing.T, s store.Store) {
 		}()
 		_, _ = s.Load(t.Context(), store.Info{}, func(store.BulkTx) error { panic("no") })
 	}()
+
 	if _, err := loadAll(t, s, two, []string{"a"}, func(w store.BulkTx) error {
 		return w.PutLocal("local", "2", []byte("beside"), nil)
 	}); err != nil {
@@ -311,6 +329,7 @@ func testFailedLoad(t *testing.T, s store.Store) {
 		equal(t, "written beside", get(t, r, "local", "2"), "beside")
 		return nil
 	})
+
 	if _, err := s.Load(t.Context(), store.Info{}, func(w store.BulkTx) error {
 		if err := w.Add("a", "4", []byte("four"), nil); err != nil {
 			return err

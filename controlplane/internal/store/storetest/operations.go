@@ -35,6 +35,7 @@ func Transfer(t *testing.T, from, to store.Backend) {
 	if exists, err := from.Exists(t.Context()); exists || err != nil {
 		t.Fatalf("Exists = %v, %v for an empty backend", exists, err)
 	}
+
 	s := Open(t, from)
 	var before store.Position
 	for _, body := range []string{"old", "new"} {
@@ -43,10 +44,12 @@ func Transfer(t *testing.T, from, to store.Backend) {
 				w.PutLocal("l", "1", []byte(body), nil), w.SetMeta("m", []byte(body)), w.SetFormat(raised))
 		})
 	}
+
 	var backup bytes.Buffer
 	if _, err := s.Backup(t.Context(), &backup); err != nil {
 		t.Fatal(err)
 	}
+
 	generation := before.Generation
 	for range 2 { // into an empty backend, then over an existing store
 		p, err := to.Restore(t.Context(), bytes.NewReader(backup.Bytes()))
@@ -55,15 +58,18 @@ func Transfer(t *testing.T, from, to store.Backend) {
 		}
 		generation = p.Generation
 	}
+
 	for _, size := range []int{0, backup.Len() / 2} {
 		if _, err := to.Restore(t.Context(), bytes.NewReader(backup.Bytes()[:size])); !errors.Is(err, store.ErrDamaged) {
 			t.Errorf("restore of %d bytes: got %v, want ErrDamaged", size, err)
 		}
 	}
+
 	restored := Open(t, to)
 	if _, err := to.Restore(t.Context(), &backup); !errors.Is(err, store.ErrInUse) {
 		t.Errorf("restore over an open store: got %v, want ErrInUse", err)
 	}
+
 	before.Generation = generation
 	equal(t, "history", changeSets(t, restored, 0), changeSets(t, s, 0))
 	report, err := restored.Verify(t.Context(), func(r store.Tx, _ func(string)) error {

@@ -11,6 +11,7 @@ func testStanding(t *testing.T, s store.Store) {
 	t.Helper()
 	put := func(tx store.BulkTx) error { return tx.Put("services", "a", []byte("{}"), nil) }
 	nothing := func(store.BulkTx) error { return nil }
+
 	for _, step := range []struct {
 		name     string
 		info     store.Info
@@ -31,6 +32,7 @@ func testStanding(t *testing.T, s store.Store) {
 		if _, err := s.Load(t.Context(), step.info, step.write); !errors.Is(err, step.err) {
 			t.Errorf("%s: Load = %v, want %v", step.name, err, step.err)
 		}
+
 		err := s.View(t.Context(), func(tx store.Tx) error {
 			id, err := store.IdentityOf(tx)
 			standing := id.Standing

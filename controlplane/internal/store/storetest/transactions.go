@@ -16,6 +16,7 @@ func testReadYourWrites(t *testing.T, s store.Store) {
 			w.Put("k", "d", []byte("d"), []store.Index{multi("k.m", "x"), unique("k.u", "d")}),
 		)
 	})
+
 	update(t, s, func(w store.WriteTx) error {
 		err := errors.Join(
 			w.Put("k", "a", []byte("a"), []store.Index{multi("k.m", "x"), unique("k.u", "a")}),
@@ -25,6 +26,7 @@ func testReadYourWrites(t *testing.T, s store.Store) {
 			w.Delete("k", "b"),
 			w.SetMeta("m", []byte("v")),
 		)
+
 		equal(t, "list", list(t, w, "k", "", 9), []string{"a=a", "c=c", "d=D", "e=e"})
 		equal(t, "list after", list(t, w, "k", "a", 2), []string{"c=c", "d=D"})
 		equal(t, "list after what is gone", list(t, w, "k", "b", 1), []string{"c=c"})
@@ -38,6 +40,7 @@ func testReadYourWrites(t *testing.T, s store.Store) {
 		}
 		return err
 	})
+
 	update(t, s, func(w store.WriteTx) error { // writing while listing
 		return w.List("k", "", 9, func(id string, _ []byte) bool {
 			if err := w.Delete("k", id); err != nil {
@@ -162,6 +165,7 @@ func testChangeSets(t *testing.T, s store.Store) {
 		t.Fatal(err)
 	}
 	equal(t, "revisions", []uint64{one.Revision, two.Revision}, []uint64{start.Revision + 1, start.Revision + 2})
+
 	three := update(t, s, func(w store.WriteTx) error { return w.Put("k", "2", []byte("2"), nil) })
 	want := []store.ChangeSet{
 		{From: start, To: one, Actor: "me", Summary: "first", Reversible: true, Changes: []store.Change{
@@ -172,6 +176,7 @@ func testChangeSets(t *testing.T, s store.Store) {
 		}},
 		{From: two, To: three, Reversible: true, Changes: []store.Change{{Op: store.Put, Kind: "k", ID: "2", Body: []byte("2"), Before: []byte{}}}},
 	}
+
 	for after, want := range [][]store.ChangeSet{want, want[1:], want[2:], nil, nil} {
 		got := changeSets(t, s, uint64(after))
 		for i := range got {
@@ -185,6 +190,7 @@ func testChangeSets(t *testing.T, s store.Store) {
 		}
 		equal(t, "change sets", got, want)
 	}
+
 	n := 0
 	view(t, s, func(r store.Tx) error {
 		return r.ChangeSets(0, func(*store.ChangeSet) bool { n++; return false })

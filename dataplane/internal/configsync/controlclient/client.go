@@ -212,6 +212,7 @@ func New(o Options) (*Client, error) {
 	case o.Declarations == nil:
 		return nil, errors.New("control client needs the declarations of plugins")
 	}
+
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
@@ -224,6 +225,7 @@ func New(o Options) (*Client, error) {
 	if o.MaxBackoff == 0 {
 		o.MaxBackoff = 15 * time.Second
 	}
+
 	c := &Client{o: o, log: o.Logger, state: newState(), trimSignal: make(chan struct{}, 1), retrySignal: make(chan struct{}, 1)}
 	var err error
 	if c.decoder, err = newDecoder(); err != nil {
@@ -294,11 +296,13 @@ func (c *Client) attempt(ctx context.Context, wait *backoff) {
 	c.mu.Lock()
 	c.cancelAttempt = cancel
 	c.mu.Unlock()
+
 	connected, hint, err := c.runSession(ctx)
 	if ctx.Err() != nil {
 		c.updateStatus(func(f *Status) { f.Connected = false })
 		return
 	}
+
 	backoffErr := err
 	if c.o.Credentials != nil && c.o.Credentials.SessionEnded(err) {
 		backoffErr = nil // recoverable, so skip the long backoff
@@ -310,6 +314,7 @@ func (c *Client) attempt(ctx context.Context, wait *backoff) {
 	if c.hurried.Load() {
 		d = hurriedBackoff
 	}
+
 	c.updateStatus(func(f *Status) {
 		f.Connected, f.Behind = false, false
 		f.ControlError = "disconnected"

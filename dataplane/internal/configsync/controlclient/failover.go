@@ -47,6 +47,7 @@ func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 		c.dialed = conn.Address
 		return conn, nil
 	}
+
 	config, tlsFor := c.o.TLS, c.o.TLSFor
 	if c.o.Credentials != nil {
 		var err error
@@ -57,6 +58,7 @@ func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 	if config != nil {
 		tlsFor = func(string) *tls.Config { return config }
 	}
+
 	conn, err := controldial.Dial(ctx, controldial.Options{
 		Addresses:  c.o.Address,
 		Avoid:      append([]string{c.dialed}, c.formerAddresses...),

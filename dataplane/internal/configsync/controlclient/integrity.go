@@ -57,6 +57,7 @@ type Integrity struct {
 func (c *Client) runIntegrityChecks(ctx context.Context) {
 	ticker := time.NewTicker(sliceTime)
 	defer ticker.Stop()
+
 	scratch := roothash.New()
 	var next checkCursor
 	var budget checkBudget
@@ -66,25 +67,30 @@ func (c *Client) runIntegrityChecks(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
+
 		if c.o.Guard != nil {
 			c.o.Guard.Check()
 		}
+
 		budget.startSlice()
 		for buckets := int(roothash.Buckets*sliceTime/passTime) + 1; buckets > 0 && budget.remaining > 0; {
 			if c.waiting.Load() > 0 || !c.applyMu.TryLock() {
 				break // updates have priority
 			}
+
 			began := time.Now()
 			needsRepair, done := c.checkBucket(ctx, &next, scratch)
 			at := c.state.position
 			c.applyMu.Unlock()
 			budget.charge(time.Since(began))
+
 			if needsRepair {
 				c.requestRepair(at)
 			}
 			if !done {
 				continue
 			}
+
 			buckets--
 			next = checkCursor{bucket: (next.bucket + 1) % roothash.Buckets}
 			if next.bucket == 0 {
@@ -141,6 +147,7 @@ func (c *Client) checkBuilt(ctx context.Context, next *checkCursor) (done bool) 
 	if !ok {
 		return true
 	}
+
 	entries := c.state.buckets[next.bucket].entries
 	end := min(next.entry+stepEntities, len(entries))
 	var rebuild []config.Change
@@ -156,6 +163,7 @@ func (c *Client) checkBuilt(ctx context.Context, next *checkCursor) (done bool) 
 	if len(rebuild) == 0 {
 		return done
 	}
+
 	u := config.Update{From: c.state.position, To: c.state.position, Changes: rebuild, Source: c.Status().Source}
 	reasons, err := c.build(ctx, u)
 	if err != nil {

@@ -31,6 +31,7 @@ func (s *session) handleInventoryQuery(m *configv1.InventoryQuery) error {
 	if len(buckets) > roothash.Buckets || slices.Max(buckets) >= roothash.Buckets {
 		return badMessageError("inventory query", fmt.Errorf("there are %d buckets", roothash.Buckets))
 	}
+
 	s.c.lockForApply()
 	at := s.c.state.position
 	s.listed = map[uint64]key{}
@@ -47,6 +48,7 @@ func (s *session) handleInventoryQuery(m *configv1.InventoryQuery) error {
 		parts = append(parts, part)
 	}
 	s.c.applyMu.Unlock()
+
 	for len(parts) > 0 {
 		n, size := 0, 0
 		for n < len(parts) && size < maxInventory {
@@ -131,6 +133,7 @@ func (s *session) handleManifest(m *configv1.Manifest) error {
 			return badMessageError("manifest", fmt.Errorf("unknown entity type %d", c.GetFirstKind()))
 		}
 	}
+
 	a := &partialUpdate{to: to, chunks: make([]chunk, len(m.GetChunks()))}
 	held := make([]byte, (len(a.chunks)+7)/8)
 	own := s.c.localChunks(m)
@@ -145,6 +148,7 @@ func (s *session) handleManifest(m *configv1.Manifest) error {
 			held[i/8] |= 1 << (i % 8)
 		}
 	}
+
 	s.assembly = a
 	return s.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{Inventory: &configv1.Inventory{HeldChunks: held, Last: true}}})
 }
@@ -156,6 +160,7 @@ func (c *Client) localChunks(m *configv1.Manifest) chunkSet {
 	if c.state.count() == 0 {
 		return nil
 	}
+
 	number := make(map[string]int, len(m.GetKinds()))
 	for i, kind := range m.GetKinds() {
 		number[kind] = i
@@ -164,6 +169,7 @@ func (c *Client) localChunks(m *configv1.Manifest) chunkSet {
 	for _, kind := range m.GetMustUnderstand() {
 		must[kind] = true
 	}
+
 	all := make([]config.Change, 0, c.state.count())
 	for _, change := range c.state.all() {
 		if _, known := number[change.Kind]; known {
@@ -176,6 +182,7 @@ func (c *Client) localChunks(m *configv1.Manifest) chunkSet {
 		}
 		return compareStrings(a.ID, b.ID)
 	})
+
 	out := chunkSet{}
 	for i, first := range m.GetChunks() {
 		// A chunk extends to the first entity of the next chunk.
@@ -188,6 +195,7 @@ func (c *Client) localChunks(m *configv1.Manifest) chunkSet {
 				return k > kind || k == kind && all[j].ID >= id
 			})
 		}
+
 		part := all[:n:n]
 		all = all[n:]
 		if len(part) > 0 && chunkChecksum(part, must) == string(first.GetChecksum()) {

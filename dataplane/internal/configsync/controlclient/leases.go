@@ -21,6 +21,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	defer leaseMessages.Put(pooled)
 	*pooled = slices.Grow(*pooled, len(requests))
 	messages := (*pooled)[:len(requests)]
+
 	m := &configv1.LeaseRequests{Requests: make([]*configv1.LeaseRequest, len(requests)), Foldable: true}
 	for i, r := range requests {
 		m.Requests[i] = &messages[i]
@@ -29,6 +30,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable, Fresh: r.Fresh,
 		}
 	}
+
 	ask := &configv1.Ask{Plugin: c.plugin, Question: &configv1.Ask_LeaseRequests{LeaseRequests: m}}
 	a, err := c.roundTrip(ctx, ask)
 	wasSent := !errors.Is(err, lease.ErrNotSent)
@@ -44,6 +46,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	if len(a.GetGrants()) != len(requests) {
 		return nil, fmt.Errorf("the control plane responded to %d of %d lease requests", len(a.GetGrants()), len(requests))
 	}
+
 	out := make([]pdk.LeaseGrant, len(requests))
 	for i, g := range a.GetGrants() {
 		out[i] = pdk.LeaseGrant{

@@ -57,6 +57,7 @@ func (c *Client) bootstrap(ctx context.Context) {
 func (c *Client) applyFromPeer(ctx context.Context, u config.Update, abort func()) error {
 	c.lockForApply()
 	defer c.applyMu.Unlock()
+
 	f := c.Status()
 	if !c.state.position.IsZero() || f.controlPlaneHasConfig() {
 		abort()
@@ -72,6 +73,7 @@ func (c *Client) applyFromPeer(ctx context.Context, u config.Update, abort func(
 		c.updateStatus(func(f *Status) { f.CacheError = "a peer's " + err.Error() })
 		return err
 	}
+
 	reasons, err := c.serveRestoredConfig(ctx, u)
 	if err == nil && c.o.Guard != nil && c.o.Guard.FloorUnknown() {
 		c.o.Guard.RecordRevocation(u.To) // the peer's configuration replaces the doubtful cache

@@ -133,6 +133,7 @@ func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.
 		return nil, err
 	}
 	defer func() { <-a.slots }()
+
 	response := make(chan *configv1.Answer, 1)
 	a.mu.Lock()
 	a.lastID++
@@ -144,6 +145,7 @@ func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.
 		delete(a.pending, m.Id)
 		a.mu.Unlock()
 	}()
+
 	err := a.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: m}})
 	if errors.Is(err, errTooLarge) {
 		return nil, fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
@@ -155,6 +157,7 @@ func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.
 		}
 		return nil, fmt.Errorf("%w: %w", pdk.ErrControlPlaneUnreachable, err)
 	}
+
 	select {
 	case m := <-response:
 		return m, nil

@@ -64,6 +64,7 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 	if err != nil {
 		return badMessageError("position of a snapshot", err)
 	}
+
 	a := s.assembly
 	if a == nil || to != a.to || int(m.GetCount()) != len(a.chunks) {
 		// This is the first chunk of a transfer without a manifest.
@@ -73,6 +74,7 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 		if m.GetCount() == 0 || m.GetCount() > maxChunks {
 			return badMessageError("snapshot", fmt.Errorf("it has %d chunks", m.GetCount()))
 		}
+
 		a = &partialUpdate{to: to, chunks: make([]chunk, m.GetCount())}
 		s.assembly = a
 		if m.GetFrom() != nil {
@@ -82,6 +84,7 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 		}
 		a.dropped = m.GetDropped()
 	}
+
 	if m.GetIndex() < a.next || m.GetIndex() >= uint32(len(a.chunks)) {
 		return badMessageError("snapshot", errors.New("chunks are out of order"))
 	}
@@ -93,6 +96,7 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 	if a.next = m.GetIndex() + 1; int(a.next) < len(a.chunks) {
 		return nil
 	}
+
 	s.assembly = nil
 	u := config.Update{Full: a.from.IsZero(), From: a.from, To: a.to, Source: config.SourceStream}
 	count := 0
@@ -106,6 +110,7 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 	}
 	memory.EndLoadStage(count)
 	u.Changes = slices.Concat(parts...)
+
 	if !s.c.mayReturn(u.To, m) {
 		return s.refuseFormerStore(ctx, u.To)
 	}
@@ -128,6 +133,7 @@ func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, be
 		defer s.ackMu.Unlock()
 		return s.acknowledgeApplied(s.postponed.To, nil, 0) // the ack triggers the remaining deltas
 	}
+
 	c.lockForApply()
 	state, reasons, revokes, err := s.applyLocked(ctx, &u, dropped)
 	serving, sequence := c.state.position, c.state.sequence
@@ -142,12 +148,14 @@ func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, be
 	case state == configv1.Ack_STATE_REJECTED:
 		return s.reject(u.To, serving, reasons)
 	}
+
 	took := time.Since(began)
 	c.updateStatus(func(f *Status) {
 		if f.Head.Lineage != u.To.Lineage || isOlderRevision(f.Head, u.To) {
 			f.Head = u.To
 		}
 	})
+
 	s.ackMu.Lock()
 	c.saver.add(pendingSave{u, sequence})
 	if revokes {
@@ -155,6 +163,7 @@ func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, be
 	}
 	err = s.acknowledgeApplied(u.To, reasons, uint64(took.Microseconds()))
 	s.ackMu.Unlock()
+
 	c.log.Debug("configuration applied", "revision", u.To.Revision, "changes", len(u.Changes), "whole", u.Full, "duration", took.String())
 	return err
 }
@@ -178,12 +187,14 @@ func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []b
 			Message: fmt.Sprintf("generation %d is lower than the active generation %d", u.To.Generation, at.Generation),
 		}}, false, nil
 	}
+
 	s.addRepairDeletions(u, dropped)
 	next, err := c.state.stateAfter(u)
 	if err != nil {
 		c.log.Warn("configuration failed verification; requesting a repair", "revision", u.To.Revision, "error", err)
 		return configv1.Ack_STATE_DIVERGED, nil, false, nil
 	}
+
 	revokes = c.state.mayRevokeAccess(u, next, c.o.Declarations)
 	// A node that is killed just after it has refused a request must remember why.
 	updateFloor := sync.OnceFunc(func() { c.updateFloor(c.state.position, u, revokes) })
@@ -199,6 +210,7 @@ func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []b
 		}
 		return configv1.Ack_STATE_REJECTED, reasons, false, nil
 	}
+
 	updateFloor()
 	next.commit()
 	c.state, c.partialChunks = next, nil

@@ -29,9 +29,11 @@ func (c *Client) restoreLocked(ctx context.Context) {
 			}
 		}()
 	}
+
 	if c.o.Cache != nil && c.restoreCache(ctx) || c.o.Fallback == nil {
 		return
 	}
+
 	u, err := c.o.Fallback()
 	if err == nil && c.allEntitiesSuspect(u.To) {
 		return
@@ -59,10 +61,12 @@ func (c *Client) restoreCache(ctx context.Context) (served bool) {
 			c.scheduleTrim() // also restores the GC target
 		}()
 	}
+
 	var suspects map[key]suspect
 	if _, _, ok := c.lastCrash(); ok {
 		suspects = c.loadSuspects() // must precede the Load below, because later saves append to whatever the cache loaded last
 	}
+
 	loaded := c.loadCache()
 	for _, fault := range loaded.Faults {
 		c.log.Warn("disk cache is damaged", "fault", fault)
@@ -72,12 +76,14 @@ func (c *Client) restoreCache(ctx context.Context) (served bool) {
 	if u.To.IsZero() || suspects == nil && c.baseline == nil && c.includesCrash(u.To) { // every entity would be a suspect
 		return false
 	}
+
 	u.Source, c.suspects = config.SourceCache, suspects
 	position := u.To // using u below would keep its hashes in memory during the build
 	reasons, err := c.serveRestoredConfig(ctx, u)
 	if err == nil || ctx.Err() != nil { // try nothing else during shutdown
 		return true
 	}
+
 	c.log.Error("cannot use the cached configuration", "revision", position.Revision, "error", err, "reason", firstReason(reasons))
 	c.updateStatus(func(f *Status) {
 		f.CacheError = err.Error()

@@ -165,6 +165,7 @@ func (s *saver) run(ctx context.Context, c *Client) {
 	defer retry.Stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for {
 		s.mu.Lock()
 		var u pendingSave
@@ -174,6 +175,7 @@ func (s *saver) run(ctx context.Context, c *Client) {
 			s.queue = slices.Delete(s.queue, 0, 1) // also drops the reference
 		}
 		s.mu.Unlock()
+
 		if waiting {
 			s.save(u, c)
 			s.tried.Store(u.sequence)
@@ -186,6 +188,7 @@ func (s *saver) run(ctx context.Context, c *Client) {
 			}
 			continue
 		}
+
 		var due <-chan time.Time
 		if !s.written.IsZero() {
 			timer.Reset(time.Until(s.synced.Add(syncInterval)))
@@ -252,6 +255,7 @@ func (s *saver) save(u pendingSave, c *Client) {
 	if s.broken && time.Now().Before(s.nextAttempt) {
 		return // the retry writes a full snapshot
 	}
+
 	sequence := u.sequence
 	err := s.cache.Save(u.Update, func() (config.Position, []config.Change) {
 		now, changes := s.snapshot()
@@ -262,9 +266,11 @@ func (s *saver) save(u pendingSave, c *Client) {
 		s.recordFailure(err, c)
 		return
 	}
+
 	if u.Full && len(u.Changes) >= trimMinEntities {
 		c.scheduleTrim()
 	}
+
 	if s.cache.Position() == u.To {
 		sequence = u.sequence // the disk is at u, whether or not Save wrote a full snapshot
 	}

@@ -105,31 +105,37 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		return false, 0, err
 	}
 	defer func() { _ = conn.Close() }()
+
 	stopping := ctx
 	defer func() {
 		if c.o.Peers != nil && mayBeRevoked(err) {
 			c.o.Peers.CheckMembership(stopping, conn)
 		}
 	}()
+
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(stopping, func() { c.closeStreamGracefully(cancel) })()
 	c.mu.Lock()
 	c.cancelSession = cancel
 	c.mu.Unlock()
+
 	stream, err := configv1.NewSyncServiceClient(conn).Sync(ctx)
 	if err != nil {
 		return false, 0, err
 	}
+
 	s := &session{c: c, stream: stream, began: time.Now(), slots: make(chan struct{}, maxCommands), saved: make(chan struct{}, 1), budget: newSendBudget()}
 	defer s.work.Wait()
 	defer cancel(nil)
+
 	s.work.Go(func() { c.leaveWhenUnfit(ctx, conn, cancel) })
 	watchSilence := func() { conn.WatchSilence(ctx, cancel) }
 	if conn.HasAlternatives {
 		c.canFailOver.Store(true) // a standby sends no Welcome
 		s.work.Go(watchSilence)
 	}
+
 	if err := s.sendHello(); err != nil {
 		return false, 0, s.cancelCauseOr(ctx, err)
 	}
@@ -137,10 +143,12 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	if err != nil {
 		return false, 0, s.cancelCauseOr(ctx, err)
 	}
+
 	if s.replicated && !conn.HasAlternatives { // possibly behind a load balancer
 		s.work.Go(watchSilence)
 	}
 	c.canFailOver.Store(s.replicated || conn.HasAlternatives)
+
 	defer c.saver.onSaved(nil)
 	c.saver.onSaved(func(p config.Position) {
 		s.persisted.Store(&p)
@@ -153,6 +161,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	case <-s.saved: // drop the signal: the next heartbeat reports the saved revision, which spreads the load when all nodes reconnect
 	default:
 	}
+
 	if c.o.Peers != nil {
 		s.work.Go(func() { c.o.Peers.WatchRevocations(ctx, conn) })
 	}
@@ -164,6 +173,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	if c.o.Traffic != nil {
 		s.work.Go(func() { s.runTrafficSender(ctx) })
 	}
+
 	c.updateStatus(func(f *Status) { f.Connected, f.ControlError = true, "" })
 	s.requests = newRequestMux(s.send)
 	c.setSession(s, s.requests)
@@ -175,12 +185,14 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		s.requests.shutdown()
 		s.keepPartialChunks()
 	}()
+
 	queue := make(chan *configv1.SyncResponse, maxQueuedMessages)
 	var readErr error
 	s.work.Go(func() {
 		defer close(queue)
 		readErr = s.readMessages(ctx, queue)
 	})
+
 	for m := range queue {
 		if err := s.handleMessage(ctx, m); err != nil {
 			if stopping.Err() != nil {
@@ -226,6 +238,7 @@ func (s *session) cancelCauseOr(ctx context.Context, err error) error {
 func (s *session) sendHello() error {
 	o := &s.c.o
 	f := s.c.Status()
+
 	s.c.lockForApply()
 	at := s.c.state.position
 	s.acked = at
@@ -241,10 +254,12 @@ func (s *session) sendHello() error {
 	}
 	held, _ := s.c.heldBack()
 	s.c.applyMu.Unlock()
+
 	s.ackedHeld = held
 	if held != nil && len(held.Entities) > maxHelloHeld && at == s.acked {
 		s.ackedHeld = nil // so that watchHeldBack sends the whole list
 	}
+
 	h := &configv1.Hello{
 		NodeId:      o.NodeID,
 		BootId:      o.BootID,
@@ -272,6 +287,7 @@ func (s *session) sendHello() error {
 func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCauseFunc) (time.Duration, error) {
 	timer := time.AfterFunc(welcomeTimeout, func() { cancel(status.Error(codes.DeadlineExceeded, "no welcome")) })
 	defer timer.Stop()
+
 	m, err := s.stream.Recv()
 	if err != nil {
 		return 0, err
@@ -283,6 +299,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 		}
 		return 0, status.Error(codes.FailedPrecondition, "the first message of the control plane is not a welcome")
 	}
+
 	if w.GetProtocol() != protocolVersion {
 		return 0, status.Errorf(codes.FailedPrecondition, "the control plane uses protocol %d, but this node uses %d", w.GetProtocol(), protocolVersion)
 	}
@@ -290,9 +307,11 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 	if err != nil {
 		return 0, status.Errorf(codes.InvalidArgument, "head of the control plane: %v", err)
 	}
+
 	s.head, s.short = head, slices.Contains(w.GetFeatures(), featureShort)
 	s.replicated = slices.Contains(w.GetFeatures(), featureReplicated)
 	s.supportsHeldBack = slices.Contains(w.GetFeatures(), featureHeldBack)
+
 	held := ""
 	if w.GetPlan() == configv1.Welcome_PLAN_HELD {
 		held = w.GetReason()
@@ -302,6 +321,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 		}
 		s.c.log.Log(level, "the control plane is holding updates; this node keeps its current configuration", "reason", held)
 	}
+
 	s.c.updateStatus(func(f *Status) {
 		f.Head, f.initialHead, f.HoldReason = head, head, held
 		if f.Position.Lineage == head.Lineage && f.Refused.Lineage != head.Lineage { // the node is back at its own store
@@ -309,6 +329,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 			f.Reasons = nil
 		}
 	})
+
 	if !s.c.hasLeft(head.Lineage) {
 		s.c.formerAddresses = nil
 	}
@@ -320,6 +341,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 	if err := s.announceRoles(ctx, w.GetPluginRoles()); err != nil {
 		return 0, err
 	}
+
 	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
 	interval := time.Duration(w.GetBeatIntervalMs()) * time.Millisecond
 	return min(max(interval, 100*time.Millisecond), time.Minute), nil
@@ -329,6 +351,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 func (s *session) sendHeartbeats(ctx context.Context, interval time.Duration) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
+
 	var reportedAt time.Time // when the persisted position was last reported
 	full := true
 	reportPersisted := func() error {
@@ -341,6 +364,7 @@ func (s *session) sendHeartbeats(ctx context.Context, interval time.Duration) {
 		defer s.ackMu.Unlock()
 		return s.acknowledge(configv1.Ack_STATE_PERSISTED, *p, config.Position{}, nil)
 	}
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -353,6 +377,7 @@ func (s *session) sendHeartbeats(ctx context.Context, interval time.Duration) {
 			if reportPersisted() != nil {
 				return
 			}
+
 			b := &configv1.Beat{Position: positionToProto(s.c.Status().Position), SentAtNs: now.UnixNano()}
 			if s.c.o.Report != nil {
 				b.Report, full = s.c.o.Report(full), false

@@ -68,6 +68,7 @@ func (s *state) stateAfter(u *config.Update) (*state, error) {
 	if u.From != s.position {
 		return nil, fmt.Errorf("%w: it starts at %s, expected %s", errStart, u.From, s.position)
 	}
+
 	sum := s.tree.Sum()
 	n := &state{position: u.To, tree: s.tree, buckets: s.buckets, sequence: s.sequence + 1, pending: make([]pendingChange, 0, len(u.Changes))}
 	kept := make([]config.Change, 0, len(u.Changes))
@@ -91,6 +92,7 @@ func (s *state) stateAfter(u *config.Update) (*state, error) {
 		}
 		kept = append(kept, c)
 	}
+
 	u.Changes = kept
 	return n, n.checkRoot(sum.Root())
 }
@@ -98,12 +100,14 @@ func (s *state) stateAfter(u *config.Update) (*state, error) {
 func (s *state) fromSnapshot(u *config.Update) (*state, error) {
 	n := newState()
 	n.position, n.sequence = u.To, s.sequence+1
+
 	hashes := u.Hashes
 	u.Hashes = nil // free them before the build
 	hasHashes := len(hashes) == len(u.Changes)
 	if !hasHashes {
 		hashes = make([]roothash.Hash, len(u.Changes))
 	}
+
 	entries := make([]entry, len(u.Changes))
 	numbers := make([]uint16, len(u.Changes))
 	inParallel(len(u.Changes), entitiesPerBatch, func(i int) {
@@ -114,12 +118,14 @@ func (s *state) fromSnapshot(u *config.Update) (*state, error) {
 			hashes[i] = roothash.Entity(c.Kind, c.ID, c.Body)
 		}
 	})
+
 	for i, c := range u.Changes {
 		if c.Op != config.Put {
 			return nil, fmt.Errorf("%w: %s %s is deleted", errRoot, c.Kind, c.ID)
 		}
 		n.tree.Add(c.Kind, c.ID, hashes[i])
 	}
+
 	if err := n.fillBuckets(entries, numbers); err != nil {
 		return nil, err
 	}

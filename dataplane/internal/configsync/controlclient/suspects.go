@@ -78,11 +78,13 @@ func (c *Client) markSuspects(u *config.Update, all bool) map[key]suspect {
 	if !all && len(c.suspects) == 0 {
 		return nil
 	}
+
 	next := map[key]suspect{}
 	if !u.Full {
 		maps.Copy(next, c.suspects)
 	}
 	u.Suspects = config.Suspects{Previous: map[config.Key][]byte{}, Reason: c.suspectReason}
+
 	for _, change := range u.Changes {
 		k := key{change.Kind, change.ID}
 		delete(next, k)
@@ -90,6 +92,7 @@ func (c *Client) markSuspects(u *config.Update, all bool) map[key]suspect {
 		if change.Op != config.Put || !known && !all {
 			continue
 		}
+
 		if hash := roothash.Entity(k.kind, k.id, change.Body); !known || hash != s.hash {
 			before, existed := c.comparisonBase().get(k)
 			if !all || existed && before.hash() == hash {
@@ -136,6 +139,7 @@ func (c *Client) retrySuspects(ctx context.Context) {
 			return
 		case <-c.retrySignal:
 		}
+
 		wait := c.o.CrashRetryDelay // a node that serves nothing retries sooner, because another crash loses no traffic
 		if !c.Status().Position.IsZero() {
 			wait *= holdFactor
@@ -143,6 +147,7 @@ func (c *Client) retrySuspects(ctx context.Context) {
 				wait = retry.Backoff{First: wait, Max: maxHold}.Delay(c.o.Guard.FailedRetries())
 			}
 		}
+
 		timer := time.NewTimer(min(wait, maxHold))
 		select {
 		case <-ctx.Done():
@@ -150,6 +155,7 @@ func (c *Client) retrySuspects(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
+
 		if c.releaseSuspects(ctx) {
 			c.mu.Lock()
 			if c.cancelSession != nil {
@@ -177,12 +183,14 @@ var errRetryRejected = errors.New("retrying the rejected configuration")
 func (c *Client) releaseSuspects(ctx context.Context) (reconnect bool) {
 	c.lockForApply()
 	defer c.applyMu.Unlock()
+
 	last, reason, crashed := c.lastCrash()
 	at := c.state.position
 	if at.IsZero() {
 		if !crashed || c.baseline != nil { // nothing to retry; the node is just waiting for a configuration
 			return false
 		}
+
 		c.log.Warn("no other configuration is available; retrying the rejected one", "revision", last.Revision, "reason", reason)
 		if c.isCrashRevision(c.Status().Refused) {
 			c.updateStatus(func(f *Status) { f.Refused, f.Reasons = config.Position{}, nil })
@@ -191,10 +199,12 @@ func (c *Client) releaseSuspects(ctx context.Context) (reconnect bool) {
 		c.restoreLocked(ctx)
 		return true
 	}
+
 	suspects := c.suspects
 	if len(suspects) == 0 {
 		return false
 	}
+
 	c.log.Warn("retrying the entities that were held back after a crash", "entities", len(suspects), "reason", c.suspectReason)
 	u := config.Update{From: at, To: at, Source: c.Status().Source}
 	for k := range suspects {
@@ -202,6 +212,7 @@ func (c *Client) releaseSuspects(ctx context.Context) (reconnect bool) {
 			u.Changes = append(u.Changes, e.change())
 		}
 	}
+
 	if crashed {
 		c.o.Guard.AllowRetry()
 	}

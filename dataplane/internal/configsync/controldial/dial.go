@@ -97,6 +97,7 @@ func (o *Options) raceEndpoints(ctx context.Context, queue []endpoint) (*Conn, e
 	results := make(chan attemptResult)
 	next := time.NewTicker(stagger)
 	defer next.Stop()
+
 	hasAlternatives := len(queue) > 1
 	var best *Conn
 	var failures []string
@@ -112,6 +113,7 @@ func (o *Options) raceEndpoints(ctx context.Context, queue []endpoint) (*Conn, e
 		if running == 0 {
 			break
 		}
+
 		select {
 		case <-next.C:
 		case r := <-results:
@@ -135,6 +137,7 @@ func (o *Options) raceEndpoints(ctx context.Context, queue []endpoint) (*Conn, e
 			}
 		}
 	}
+
 	if best == nil {
 		return nil, status.Errorf(codes.Unavailable, "no control plane is reachable: %s", strings.Join(failures, "; "))
 	}

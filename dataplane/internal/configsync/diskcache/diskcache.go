@@ -182,10 +182,12 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 	if exclude == nil {
 		exclude = func(config.Position) bool { return false }
 	}
+
 	var out LoadResult
 	if c.rekeyErr != nil {
 		out.Faults = append(out.Faults, c.rekeyErr.Error())
 	}
+
 	serials := c.serials()
 	for _, serial := range serials {
 		c.serial = max(c.serial, serial)
@@ -195,6 +197,7 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 			out.Faults = append(out.Faults, fmt.Sprintf("disk cache %08d.log: its base is missing", serial))
 		}
 	}
+
 	_ = c.closeLog() // there are no buffered writes
 	c.validLogSize, c.position = 0, config.Position{}
 	for _, serial := range slices.Backward(serials) {
@@ -210,6 +213,7 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 		if exclude(state.position) {
 			continue
 		}
+
 		out.Base = state.position
 		reader := c.sealerOf(c.path(serial, "log"))
 		validSize, fault := state.replayLog(c.path(serial, "log"), reader, exclude)
@@ -219,6 +223,7 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 				continue
 			}
 		}
+
 		out.Update = state.toUpdate()
 		out.Update.OptionalPlugins = c.OptionalPlugins(state.position.Lineage)
 		c.position = state.position
@@ -285,10 +290,12 @@ func (c *Cache) Save(u config.Update, snapshot func() (config.Position, []config
 	if u.Full {
 		return c.saveBase(u.To, u.Changes)
 	}
+
 	c.reopenLog()
 	if c.log == nil || !c.filesExist() || u.From != c.position {
 		return c.saveBase(snapshot())
 	}
+
 	isNewGeneration := u.To.Generation > c.position.Generation
 	neededBefore := c.newUses.highest()
 	need := c.newUses.apply(c.detector(), u.Changes, noPause)
@@ -300,11 +307,13 @@ func (c *Cache) Save(u config.Update, snapshot func() (config.Position, []config
 		}
 		c.logLimit = 2 * c.logSize // the update alone may still fit
 	}
+
 	if need.Format > c.format {
 		if err := c.raise(need); err != nil {
 			return c.saveBase(snapshot())
 		}
 	}
+
 	b := c.sealer.sealRecord(c.sealer.logMagic(), encodeUpdate(u))
 	if _, err := c.log.Write(b); err != nil {
 		_ = c.closeLog()
@@ -353,6 +362,7 @@ func (c *Cache) replaceBase(p config.Position, changes []config.Change, pause fu
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return fmt.Errorf("write disk cache: %w", err)
 	}
+
 	uses := newUses{}
 	need := uses.apply(c.detector(), changes, pause)
 	keep := maxBases
@@ -362,6 +372,7 @@ func (c *Cache) replaceBase(p config.Position, changes []config.Change, pause fu
 	if err := c.raise(need); err != nil {
 		keep = 1 // older releases must not find a base that they can read
 	}
+
 	serial := c.serial + 1
 	final := c.path(serial, "base")
 	size, err := writeBase(final, p, changes, c.sealer, need.Format, pause)
@@ -375,12 +386,14 @@ func (c *Cache) replaceBase(p config.Position, changes []config.Change, pause fu
 	if err != nil {
 		return fmt.Errorf("write disk cache: %w", err)
 	}
+
 	if err := c.closeLog(); err != nil {
 		return fmt.Errorf("close disk cache log: %w", err)
 	}
 	c.serial, c.logLimit, c.position = serial, max(size/2, minLogLimit), p
 	c.format = max(need.Format, vocabulary.FirstFormat)
 	c.newUses = uses
+
 	f, err := os.OpenFile(c.path(serial, "log"), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("create disk cache log: %w", err)
@@ -396,6 +409,7 @@ func (c *Cache) replaceBase(p config.Position, changes []config.Change, pause fu
 	if err := atomicfile.SyncDir(c.dir); err != nil {
 		return fmt.Errorf("sync disk cache: %w", err)
 	}
+
 	serials := c.serials()
 	for i, old := range serials {
 		// Also remove files that use another key, or are plaintext from before encryption was enabled.
@@ -489,6 +503,7 @@ func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *seal
 		_, err := w.Write(b)
 		return err
 	}
+
 	if err = write([]byte(withFormat(magic, format))); err != nil {
 		return 0, err
 	}
@@ -496,6 +511,7 @@ func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *seal
 	if err = write(s.sealRecord(magic, binary.AppendUvarint(header, uint64(len(changes))))); err != nil {
 		return 0, err
 	}
+
 	var part, record []byte
 	for i, c := range changes {
 		pause()
@@ -508,6 +524,7 @@ func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *seal
 			part = part[:0]
 		}
 	}
+
 	if err = write(s.sealRecord(magic, nil)); err != nil {
 		return 0, err
 	}

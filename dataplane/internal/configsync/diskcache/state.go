@@ -58,6 +58,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	header, _, err := sealed.readRecord(r, magic)
 	if err != nil {
 		return nil, fmt.Errorf("header: %w", err)
@@ -69,6 +70,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	if d.err != nil {
 		return nil, fmt.Errorf("header: %w", d.err)
 	}
+
 	records := make(chan *batch)
 	var batches []*batch
 	var work sync.WaitGroup
@@ -88,6 +90,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 			}
 		})
 	}
+
 	for {
 		var payload []byte
 		if payload, _, err = sealed.readRecordInto(<-buffers, r, magic); err != nil || len(payload) == 0 {
@@ -102,6 +105,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	if err != nil {
 		return nil, fmt.Errorf("entities: %w", toUnexpectedEOF(err))
 	}
+
 	n := 0
 	for _, p := range batches {
 		if p.err != nil {
@@ -112,6 +116,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	if uint64(n) != count {
 		return nil, fmt.Errorf("found %d entities, but the header declares %d", n, count)
 	}
+
 	s.changes, s.hashes = make([]config.Change, 0, n), make([]roothash.Hash, 0, n)
 	for _, p := range batches {
 		s.changes, s.hashes = append(s.changes, p.changes...), append(s.hashes, p.hashes...)
@@ -188,6 +193,7 @@ func (s *state) replayLog(path string, sealed *sealer, exclude func(config.Posit
 		return 0, "disk cache " + name + ": " + err.Error()
 	}
 	defer func() { _ = f.Close() }()
+
 	r := bufio.NewReaderSize(f, chunkSize)
 	magic, other := logMagic, sealedLogMagic
 	if sealed != nil {
@@ -196,6 +202,7 @@ func (s *state) replayLog(path string, sealed *sealer, exclude func(config.Posit
 	if _, err := sealed.checkMagic(r, magic, other, "log"); err != nil {
 		return 0, "disk cache " + name + ": " + err.Error()
 	}
+
 	validSize = int64(len(logMagic))
 	for {
 		payload, size, err := sealed.readRecord(r, magic)
@@ -205,6 +212,7 @@ func (s *state) replayLog(path string, sealed *sealer, exclude func(config.Posit
 		if err != nil {
 			return validSize, fmt.Sprintf("disk cache %s: truncated after %d bytes: %v", name, validSize, err)
 		}
+
 		d := decoder{b: payload}
 		from, to := d.position(), d.position()
 		var changes []config.Change
@@ -217,6 +225,7 @@ func (s *state) replayLog(path string, sealed *sealer, exclude func(config.Posit
 		if exclude(to) {
 			return validSize, ""
 		}
+
 		undo := s.applyAll(changes)
 		if s.tree.Root() != to.Root {
 			undo()

@@ -96,6 +96,7 @@ func Open(o Options) (*Identity, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
+
 	i := &Identity{o: o, log: o.Logger, changed: make(chan struct{}, 1)}
 	found, err := loadBundle(filepath.Join(o.Dir, File), o.NodeID)
 	switch {
@@ -110,6 +111,7 @@ func Open(o Options) (*Identity, error) {
 			i.log.Warn("rejoining the cluster", "because", rejoinReason(err))
 		}
 	}
+
 	switch {
 	case o.Address != "":
 		i.address = o.Address
@@ -271,6 +273,7 @@ func (i *Identity) Run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	failed := 0
+
 	for {
 		i.mu.Lock()
 		current, at := i.current, i.renewAt
@@ -283,6 +286,7 @@ func (i *Identity) Run(ctx context.Context) error {
 		default:
 			timer.Reset(at.Sub(i.o.Now()))
 		}
+
 		select {
 		case <-ctx.Done():
 			return nil
@@ -291,6 +295,7 @@ func (i *Identity) Run(ctx context.Context) error {
 			continue
 		case <-timer.C:
 		}
+
 		if current == nil {
 			continue
 		}

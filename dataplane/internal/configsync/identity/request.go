@@ -40,6 +40,7 @@ func (i *Identity) join(ctx context.Context) error {
 	if line == nil {
 		return errNoToken
 	}
+
 	key, err := pendingKey(i.o.Dir)
 	if err != nil {
 		return err
@@ -48,6 +49,7 @@ func (i *Identity) join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var response *clusterv1.JoinResponse
 	err = i.callOnNewConn(ctx, nil, func(ctx context.Context, c clusterv1.JoinServiceClient) (err error) {
 		response, err = c.Join(ctx, &clusterv1.JoinRequest{
@@ -58,6 +60,7 @@ func (i *Identity) join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	next, err := i.verifyIssued(key, response.GetIssued())
 	if err != nil {
 		return err
@@ -65,6 +68,7 @@ func (i *Identity) join(ctx context.Context) error {
 	if i.installCertificate(next) {
 		_ = os.Remove(filepath.Join(i.o.Dir, pendingFile))
 	}
+
 	i.log.Info("joined the cluster", "address", i.address, "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
 	return nil
 }

@@ -57,6 +57,7 @@ func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error
 	if _, err := n.o.Trust.ownCertificate(); err != nil {
 		return err
 	}
+
 	offers, known, errs := n.trustedOffers(ctx)
 	// An empty store may have replaced a lost one, so use its followers only if there are no others.
 	if slices.ContainsFunc(offers, (*offer).isWritten) {
@@ -64,11 +65,13 @@ func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error
 	}
 	order := newestFirst(offers)
 	slices.SortStableFunc(offers, order)
+
 	var busy *offer
 	for _, o := range offers {
 		if busy != nil && order(busy, o) < 0 {
 			break // wait for the busy peer rather than take an older configuration
 		}
+
 		u, err := n.download(ctx, o)
 		if err == nil {
 			n.updateRevocationList(func(old *revocationList) *revocationList { return mergeRevocationLists(old, known) })
@@ -79,6 +82,7 @@ func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error
 				"address", o.address, "node_id", o.GetNodeId(), "revision", u.To.Revision, "entities", len(u.Changes))
 			return nil
 		}
+
 		if status.Code(err) == codes.ResourceExhausted {
 			busy = o
 		}
@@ -192,10 +196,12 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		return u, err
 	}
 	defer func() { _ = conn.Close() }()
+
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	stalled := time.AfterFunc(stallTimeout, cancel)
 	defer stalled.Stop()
+
 	stream, err := clusterv1.NewPeerServiceClient(conn).Fetch(ctx, &clusterv1.FetchRequest{NodeId: n.o.NodeID}, grpc.MaxCallRecvMsgSize(maxMessage))
 	if err != nil {
 		return u, err
@@ -204,6 +210,7 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		!leafOf(remote).Equal(o.leaf) {
 		return u, errors.New("the peer's certificate changed after its offer")
 	}
+
 	resets := map[string]string{}
 	var nodes int
 	var counts []lease.Count
@@ -217,11 +224,13 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		if err != nil {
 			return u, err
 		}
+
 		p := m.GetPosition()
 		u.To = config.Position{Lineage: p.GetLineage(), Generation: p.GetGeneration(), Revision: p.GetRevision()}
 		if u.To.Root, err = roothash.RootFrom(p.GetRoot()); err != nil {
 			return u, err
 		}
+
 		for _, name := range m.GetOptionalPlugins() {
 			size += entityOverhead + len(name)
 			u.OptionalPlugins = append(u.OptionalPlugins, name)
@@ -230,6 +239,7 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 			size += entityOverhead + len(r.GetConsumer()) + len(r.GetId())
 			resets[r.GetConsumer()] = r.GetId()
 		}
+
 		nodes = int(m.GetNodes())
 		for _, c := range m.GetQuotaCounts() {
 			size += entityOverhead + len(c.GetTable()) + len(c.GetCounter())
@@ -238,6 +248,7 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 				Limit: c.GetLimit(), Taken: c.GetTaken(), Overdraft: c.GetOverdraft(),
 			})
 		}
+
 		for _, e := range m.GetEntities() {
 			size += entityOverhead + len(e.GetKind()) + len(e.GetId()) + len(e.GetBody())
 			u.Changes = append(u.Changes, config.Change{

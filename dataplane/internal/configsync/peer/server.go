@@ -94,11 +94,13 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 	default:
 		return status.Errorf(codes.ResourceExhausted, "the peer is already sending to %d nodes", maxTransfers)
 	}
+
 	u, err := s.source.Stable()
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}
 	s.node.log.Info("sending the configuration to a peer", "node_id", m.GetNodeId(), "revision", u.To.Revision)
+
 	nodes, counts := s.node.o.Leases.Counts()
 	batch := &clusterv1.FetchResponse{Position: encodePosition(u.To), OptionalPlugins: u.OptionalPlugins, Nodes: uint32(nodes)}
 	size := 0
@@ -112,6 +114,7 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 		size = 0
 		return stream.Send(full)
 	}
+
 	for _, c := range u.Changes {
 		batch.Entities = append(batch.Entities, &configv1.Change{
 			Op:             configv1.Change_OP_PUT,
@@ -124,12 +127,14 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 			return err
 		}
 	}
+
 	for consumer, reset := range s.node.o.QuotaResets.All() {
 		batch.QuotaResets = append(batch.QuotaResets, &configv1.QuotaReset{Id: reset, Consumer: consumer})
 		if err := sendIfFull(len(reset) + len(consumer)); err != nil {
 			return err
 		}
 	}
+
 	for _, c := range counts {
 		batch.QuotaCounts = append(batch.QuotaCounts, &clusterv1.QuotaCount{
 			Table:       []byte(c.Table),
@@ -144,6 +149,7 @@ func (s *service) Fetch(m *clusterv1.FetchRequest, stream clusterv1.PeerService_
 			return err
 		}
 	}
+
 	return stream.Send(batch)
 }
 

@@ -128,9 +128,11 @@ func (v *Vaults) azureCredential(c *azureConfig, authority string) (azcore.Token
 		}
 		env[name] = value
 	}
+
 	client, tenant := cmp.Or(c.ClientID, env["CLIENT_ID"]), cmp.Or(c.TenantID, env["TENANT_ID"])
 	options := azureOptions(v.cloudClient(true))
 	options.Cloud.ActiveDirectoryAuthorityHost = cmp.Or(env["AUTHORITY_HOST"], v.getenv("AZURE_AUTHORITY_HOST"), authority)
+
 	switch {
 	case env["CLIENT_SECRET"] == "" && env["CLIENT_CERTIFICATE_PATH"] == "" && env["FEDERATED_TOKEN_FILE"] == "":
 		managed := &azidentity.ManagedIdentityCredentialOptions{ClientOptions: azureOptions(metadataClient())}
@@ -151,6 +153,7 @@ func (v *Vaults) azureCredential(c *azureConfig, authority string) (azcore.Token
 		return azidentity.NewClientCertificateCredential(tenant, client, chain, key,
 			&azidentity.ClientCertificateCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
 	}
+
 	assertion := func(context.Context) (string, error) { return readToken(env["FEDERATED_TOKEN_FILE"]) } // Kubernetes rotates it
 	return azidentity.NewClientAssertionCredential(tenant, client, assertion,
 		&azidentity.ClientAssertionCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})

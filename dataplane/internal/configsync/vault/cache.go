@@ -102,12 +102,14 @@ func (v *Vaults) refreshLocked(text string) {
 		v.unlocked(func() { <-done })
 		return
 	}
+
 	done := make(chan struct{})
 	v.reading[from] = done
 	defer func() {
 		delete(v.reading, from)
 		close(done)
 	}()
+
 	texts := slices.Clone(v.references[from])
 	if v.secrets[text] == nil {
 		if len(texts) > 0 && v.reuseLocked(text, v.secrets[texts[0]].document) {
@@ -115,6 +117,7 @@ func (v *Vaults) refreshLocked(text string) {
 		}
 		texts = append(texts, text)
 	}
+
 	d := &document{readAt: v.o.Now(), generation: v.generation}
 	results := make([]result, len(texts))
 	v.unlocked(func() {
@@ -169,17 +172,20 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 	} else if r.config.ResurrectTTL != nil {
 		next.expires = next.due.Add(secondsOrDefault(r.config.ResurrectTTL, 0))
 	}
+
 	if r.err == nil {
 		retry.Conceal(text, r.value)
 	}
 	v.awaitLocked(text, next)
 	defer v.wakeRun()
+
 	old := v.secrets[text]
 	if old == nil {
 		v.evictLocked()
 		v.secrets[text], v.references[next.source] = next, append(v.references[next.source], text)
 		return
 	}
+
 	v.secrets[text], next.used = next, old.used
 	if r.err != nil && old.err == nil && (old.expires.IsZero() || now.Before(old.expires)) {
 		next.value, next.err, next.expires = old.value, nil, old.expires
@@ -188,6 +194,7 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 		}
 		v.log.Warn("failed to refresh secret; keeping the previous value", "reference", text, "error", r.err)
 	}
+
 	if old.used && (old.value != next.value || (old.err == nil) != (next.err == nil)) {
 		v.rotated[text] = true
 		if next.err != nil {

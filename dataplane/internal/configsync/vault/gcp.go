@@ -97,6 +97,7 @@ func (g *gcp) access(ctx context.Context, name string) (*gcpPayload, error) {
 		}
 		g.token = token
 	}
+
 	status, body, err := g.get(ctx, "/v1/"+name+":access")
 	if err != nil {
 		return nil, err
@@ -110,6 +111,7 @@ func (g *gcp) access(ctx context.Context, name string) (*gcpPayload, error) {
 	if status >= http.StatusMultipleChoices {
 		return nil, apiError("Secret Manager", status, body)
 	}
+
 	var version struct {
 		Payload *gcpPayload `json:"payload"`
 	}

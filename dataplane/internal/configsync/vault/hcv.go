@@ -75,6 +75,7 @@ func newHCV(v *Vaults, config []byte) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	tlsConfig := &tls.Config{RootCAs: v.o.TrustedRoots, InsecureSkipVerify: !h.Verify} //nolint:gosec // follows ssl_verify
 	if h.AuthMethod == "cert" {
 		pair, err := pemdata.KeyPair(h.Cert, h.CertKey)
@@ -83,6 +84,7 @@ func newHCV(v *Vaults, config []byte) (backend, error) {
 		}
 		tlsConfig.Certificates = []tls.Certificate{pair}
 	}
+
 	transport := dial.NewTransport(0)
 	transport.TLSClientConfig, transport.IdleConnTimeout = tlsConfig, time.Minute
 	h.http = classifying(dial.NewClient(transport, 0))
@@ -91,6 +93,7 @@ func newHCV(v *Vaults, config []byte) (backend, error) {
 	if h.client, err = api.NewClient(&api.Config{Address: address, HttpClient: h.http}); err != nil { //nolint:forbidigo // uses a client from package dial
 		return nil, err
 	}
+
 	// Discard the token, headers and response wrapping that the library takes from VAULT_* environment
 	// variables. They are not part of this vault's config.
 	h.client.SetWrappingLookupFunc(func(_, _ string) string { return "" })
@@ -110,11 +113,13 @@ func (h *hcv) read(ctx context.Context, r schema.Reference, config []byte) (stri
 	if slices.Contains(strings.Split(r.Resource, "/"), "..") {
 		return "", invalidReference(`the path of a secret must not contain ".."`)
 	}
+
 	secretPath, query := path.Join(engine.Mount, r.Resource), url.Values{}
 	if engine.KV == "v2" {
 		secretPath = path.Join(engine.Mount, "data", r.Resource)
 		query.Set("version", strconv.Itoa(r.Version))
 	}
+
 	h.replaceEndingToken(ctx)
 	secret, err := h.get(ctx, secretPath, query)
 	if err != nil {
@@ -123,6 +128,7 @@ func (h *hcv) read(ctx context.Context, r schema.Reference, config []byte) (stri
 	if secret != nil && secret.Data == nil && engine.KV != "v2" && len(secret.Warnings) > 0 {
 		return "", fmt.Errorf("%w (check config.kv: %s)", ErrNotFound, secret.Warnings[0])
 	}
+
 	var fields map[string]any
 	if secret != nil {
 		fields, h.cacheLimit = secret.Data, h.refreshAfter(secret)

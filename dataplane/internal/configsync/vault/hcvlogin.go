@@ -96,6 +96,7 @@ func (h *hcv) authenticate(ctx context.Context) (_ *api.SecretAuth, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	secret, err := h.client.Logical().WriteWithContext(ctx, path.Join("auth", mount, "login"), body)
 	if err != nil {
 		return nil, err

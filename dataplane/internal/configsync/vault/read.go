@@ -25,9 +25,11 @@ func (v *Vaults) read(text string, d *document) (value string, c entity.VaultCon
 	if err != nil {
 		return "", c, err
 	}
+
 	v.mu.Lock()
 	e := v.entities[r.Vault]
 	v.mu.Unlock()
+
 	kind := r.Vault
 	switch {
 	case e != nil:
@@ -54,6 +56,7 @@ func (v *Vaults) read(text string, d *document) (value string, c entity.VaultCon
 	if err := applyOptions(&c, r.Options); err != nil {
 		return "", c, err
 	}
+
 	key := r.Key
 	switch {
 	case kind == "env":
@@ -73,6 +76,7 @@ func (v *Vaults) read(text string, d *document) (value string, c entity.VaultCon
 	default:
 		err = fmt.Errorf("could not find vault (%s)", kind)
 	}
+
 	if err == nil && key != "" {
 		value, err = jsonField(value, key)
 	}
@@ -83,6 +87,7 @@ func (v *Vaults) read(text string, d *document) (value string, c entity.VaultCon
 		}
 		value = string(b)
 	}
+
 	if err != nil {
 		return "", c, err // never return a partial value
 	}

@@ -134,12 +134,14 @@ func (v *Vaults) renewLogins(ctx context.Context) {
 	defer ticker.Stop()
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
+
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
+
 		v.mu.Lock()
 		current := maps.Clone(v.current)
 		v.mu.Unlock()
@@ -152,6 +154,7 @@ func (v *Vaults) renewLogins(ctx context.Context) {
 				server.mu.Unlock()
 				continue
 			}
+
 			renewals.Go(func() {
 				defer server.mu.Unlock()
 				if err := h.renew(ctx); err != nil && ctx.Err() == nil {
@@ -174,21 +177,25 @@ func (v *Vaults) completeConfig(kind string, e *entity.Vault, options map[string
 	case e == nil && v.o.Settings != nil:
 		setFields(s, config, v.o.Settings(kind))
 	}
+
 	for name := range options {
 		if !slices.Contains(remoteOptions, name) {
 			return nil, fmt.Errorf("a reference cannot set %q", name)
 		}
 	}
 	setFields(s, config, options)
+
 	o, err := s.Process(schema.Object{"config": config}, schema.Insert, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	s.ReplaceReferences(o, func(reference string) string {
 		value, failure := v.resolveLocal(reference)
 		err = errors.Join(err, failure)
 		return value
 	})
+
 	config, _ = o["config"].(schema.Object)
 	if err = errors.Join(err, v.checkLoginFiles(kind, config)); err != nil {
 		return nil, err

@@ -113,6 +113,7 @@ func New(o Options) *Vaults {
 func (v *Vaults) Configure(entities map[string]*entity.Vault) (changed map[string]bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	changed = map[string]bool{}
 	onlyTTLs := map[string]bool{}
 	for prefix, e := range entities {
@@ -127,6 +128,7 @@ func (v *Vaults) Configure(entities map[string]*entity.Vault) (changed map[strin
 			delete(v.current, prefix)
 		}
 	}
+
 	v.entities = maps.Clone(entities)
 	if len(changed) > 0 {
 		v.generation++

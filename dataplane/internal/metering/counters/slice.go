@@ -60,17 +60,20 @@ type backlog struct {
 func (s *Set) EndInterval() {
 	s.intervalMu.Lock()
 	defer s.intervalMu.Unlock()
+
 	for _, b := range s.shards {
 		b.mu.Lock()
 		s.flushShard(b)
 		b.mu.Unlock()
 	}
+
 	now := s.o.Now()
 	length := now.Sub(s.since)
 	s.since = now
 	s.mu.Lock()
 	all := s.collected
 	s.mu.Unlock()
+
 	kept := make([]*Series, 0, len(all))
 	out := Slice{End: now, Length: length}
 	var pacer percpu.Pacer
@@ -87,6 +90,7 @@ func (s *Set) EndInterval() {
 	if len(out.Deltas) > 0 {
 		s.backlog.add(out, len(all))
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	kept = append(kept, s.collected[len(all):]...)

@@ -158,21 +158,25 @@ func (m *monitor) sampleOnce() time.Duration {
 		m.recordCollection(s, load)
 	}
 	m.load = load
+
 	added := max(load.Bodies-m.measuredLoad.Bodies, 0) + max(load.Connections-m.measuredLoad.Connections, 0)
 	used := min(s.allocated, m.measured.live+added)
 	raise := max(m.baseline+m.percentOfLimit(workingPercent)-m.percentOfLimit(connectionPercent), 0)
 	other := max(m.measured.live-m.measuredLoad.Bodies, 0)
+
 	if m.divisor > 1 && used < m.percentOfLimit(restorePercent) && time.Since(m.resized) >= restorePause {
 		if m.divisor, m.resized = m.divisor/2, time.Now(); m.divisor == 1 {
 			m.o.Logger.Info("memory pressure has ended", "used", used, "limit", m.o.Limit)
 		}
 	}
+
 	m.o.Apply(Allowance{
 		Bodies:   max(m.percentOfLimit(bodyPercent)+raise-other, m.o.Limit/minBodyDivisor),
 		Headroom: m.percentOfLimit(connectionPercent) + raise - used,
 		Excess:   max(confirmed-m.percentOfLimit(connectionPercent)-raise, 0),
 		Divisor:  m.divisor, Used: used,
 	})
+
 	if used >= m.percentOfLimit(restorePercent) {
 		m.collectIfDue(load)
 	}

@@ -146,6 +146,7 @@ func (f *Facts) classify(x *pdk.Exchange, status int) (outcome, source, reason s
 	case e.Reason == "" && (x.Relayed || r.UpstreamStatus == r.Status && e.Status <= r.Status || x.Source == pdk.SourceUpstream && e.Status == r.Status):
 		return requestlog.UpstreamError, sourceUpstream, f.describeUpstreamError(x, status)
 	}
+
 	outcome, source, reason = requestlog.Refused, sourceGateway, e.Reason
 	if status >= 500 {
 		outcome = requestlog.Failed
@@ -156,6 +157,7 @@ func (f *Facts) classify(x *pdk.Exchange, status int) (outcome, source, reason s
 	case x.Source == pdk.SourceUpstream:
 		return outcome, sourcePlugin, x.Text.Concat("a plugin changed the upstream's status from ", x.Text.Int(int64(r.UpstreamStatus)))
 	}
+
 	if reason == "" && e.Message != "" {
 		reason = requestlog.Mask(x, e.Message)
 	}

@@ -66,12 +66,14 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 			e.Source = sourceUpstream
 		}
 	}
+
 	if status == http.StatusTooManyRequests {
 		rec.LimitedProxies.record(x)
 	}
 	if rec.Log.IsDebug() {
 		rec.Log.Debug("request ended", "request_id", strings.Clone(x.ID), "outcome", e.Outcome, "status", status, "reason", strings.Clone(e.Reason))
 	}
+
 	if rec.Recent == nil {
 		return
 	}
@@ -90,6 +92,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 	if failure >= 400 {
 		r.GRPCStatus = grpcStatus(x)
 	}
+
 	if x.Workspace != "" {
 		r.Workspace = requestlog.Ref{ID: x.Workspace, Name: x.WorkspaceName}
 	}
@@ -107,6 +110,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 			r.Tool = edit.Text
 		}
 	}
+
 	r.Gateway, r.Upstream = splitLatency(x)
 	upstreamEnd := x.UpstreamFirst
 	if len(x.Tries) > 0 {
@@ -117,6 +121,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 			upstreamEnd, r.Upstream = x.Done, x.Done.Sub(x.Tries[0].Start)
 		}
 	}
+
 	for i := max(0, len(x.Tries)-requestlog.MaxTries); i < len(x.Tries); i++ {
 		t, end := &x.Tries[i], upstreamEnd
 		if i+1 < len(x.Tries) {
@@ -125,6 +130,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 		r.Tries[r.NumTries] = requestlog.Try{Target: t.Address, Error: t.Reason, Status: t.Code, Duration: max(end.Sub(t.Start), 0)}
 		r.NumTries++
 	}
+
 	rec.Recent.Add(&r)
 }
 

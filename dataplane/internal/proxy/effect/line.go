@@ -47,6 +47,7 @@ func (c *comparison) describe(route *entity.Route, t *trial) *Line {
 		l.Text += `found no request that matches it; try one with "explain"`
 		return l
 	}
+
 	l.Request = describeRequest(t.request)
 	l.Text += l.Request + " -> "
 	e := t.after
@@ -64,6 +65,7 @@ func (c *comparison) describe(route *entity.Route, t *trial) *Line {
 		}
 		l.Text += " -> " + l.setOutcome(winner, e, c.idleAfter)
 	}
+
 	movesElsewhere := winner != nil && !t.endsAlike()
 	if !deleted || movesElsewhere {
 		l.Warning = c.warningOf(route, e)
@@ -209,6 +211,7 @@ func (l *Line) setPlugins(winner *entity.Route, e *explain.Explanation, idleAt i
 		if p.Workspace != winner.WorkspaceID { // a refused request gets the plugins of the default workspace
 			continue
 		}
+
 		notes := []string{strings.Join(p.Scope, "+")}
 		for _, scope := range p.Replaces {
 			notes = append(notes, "replaces the "+strings.Join(scope, "+")+" one")
@@ -222,6 +225,7 @@ func (l *Line) setPlugins(winner *entity.Route, e *explain.Explanation, idleAt i
 		l.Plugins = append(l.Plugins, p.Name)
 		running = append(running, p.Name+inParentheses(notes))
 	}
+
 	for _, p := range idleAt(winner, idOf(e.Service)) {
 		reason := "disabled"
 		if p.Enabled {
@@ -229,6 +233,7 @@ func (l *Line) setPlugins(winner *entity.Route, e *explain.Explanation, idleAt i
 		}
 		idle = append(idle, p.Name+" ("+reason+")")
 	}
+
 	text := "; plugins: " + cmp.Or(strings.Join(running, ", "), "none")
 	if len(e.ConsumerPlugins) > 0 {
 		text += "; for some consumers: " + strings.Join(e.ConsumerPlugins, ", ")

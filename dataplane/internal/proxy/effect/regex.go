@@ -37,6 +37,7 @@ func (e exampler) appendTo(b []byte, re *syntax.Regexp) []byte {
 	if len(b) >= maxExample {
 		return b
 	}
+
 	switch re.Op {
 	case syntax.OpLiteral:
 		text := string(re.Rune)

@@ -83,6 +83,7 @@ func firstSample(d *plan.Draft, r *entity.Route) explain.Request {
 		}
 		q.Headers = append(q.Headers, [2]string{name, value})
 	}
+
 	source := firstOf(r.Sources)
 	q.Source, _, _ = strings.Cut(source.IP, "/")
 	if source.Port != 0 {
@@ -90,6 +91,7 @@ func firstSample(d *plan.Draft, r *entity.Route) explain.Request {
 	}
 	q.Destination, _, _ = strings.Cut(firstOf(r.Destinations).IP, "/")
 	q.Port = firstOf(r.Destinations).Port
+
 	protocols := r.Protocols
 	if l, _ := d.ByKey(entity.Listeners, "name", firstOf(r.Listeners)).(*entity.Listener); l != nil {
 		protocols = []string{l.Protocol}
@@ -99,6 +101,7 @@ func firstSample(d *plan.Draft, r *entity.Route) explain.Request {
 	if r.Expression != "" {
 		meetExpression(&q, r)
 	}
+
 	q.Scheme = cmp.Or(q.Scheme, schemeOf(protocols, q.SNI != ""))
 	q.Host = cmp.Or(q.Host, q.SNI, anyHost)
 	switch protocol := firstOf(r.Protocols); {
@@ -131,6 +134,7 @@ func meetExpression(q *explain.Request, r *entity.Route) {
 	if err != nil {
 		return // the route is held back
 	}
+
 	texts := map[string]*string{
 		"http.method": &q.Method, "http.host": &q.Host, "http.path": &q.Path, "tls.sni": &q.SNI, "net.src.ip": &q.Source, "net.dst.ip": &q.Destination,
 	}
@@ -143,6 +147,7 @@ func meetExpression(q *explain.Request, r *entity.Route) {
 		case "=^":
 			value = "x" + value
 		}
+
 		header, isHeader := strings.CutPrefix(need.Field, "http.headers.")
 		parameter, isParameter := strings.CutPrefix(need.Field, "http.queries.")
 		switch text := texts[need.Field]; {
@@ -160,6 +165,7 @@ func meetExpression(q *explain.Request, r *entity.Route) {
 			q.Port, _ = strconv.Atoi(value) // the field is an integer
 		}
 	}
+
 	q.Path = rooted(q.Path)
 	if len(query) > 0 {
 		q.Path += "?" + query.Encode()

@@ -24,6 +24,7 @@ func (c *comparison) lineOf(id string, otherHosts []string) *Line {
 	if route == nil || !c.visible[route.WorkspaceID] {
 		return nil
 	}
+
 	samples := samplesOf(c.after, route, otherHosts)
 	lost := c.firstLost(route, samples)
 	if old := c.before.Route(id); lost == nil && old != nil && old != route {
@@ -32,6 +33,7 @@ func (c *comparison) lineOf(id string, otherHosts []string) *Line {
 	if lost == nil && !c.after.Affected[id] {
 		return nil
 	}
+
 	shown := c.firstTrial(route, samples)
 	isQuiet := false
 	before, after := c.before.Route(id), c.after.Route(id)
@@ -40,6 +42,7 @@ func (c *comparison) lineOf(id string, otherHosts []string) *Line {
 		shown = cmp.Or(different, shown)
 		isQuiet = different == nil && plan.SameTraffic(before, after) // no sample shows a protocol or a path that is gone
 	}
+
 	line := c.describe(route, shown)
 	isServed := shown != nil && winnerOf(shown.after) == id
 	if isQuiet && (line.Warning == "" || !isServed) {

@@ -296,6 +296,7 @@ func (r *Routed) explainUpstream() *Upstream {
 	if up.HasQuery {
 		out.Path += "?" + up.RawQuery
 	}
+
 	e, targets := r.Plan.ConfiguredUpstream(r.Exchange.Workspace, up.Host)
 	if e == nil {
 		out.Targets = append(out.Targets, Target{Target: net.JoinHostPort(up.Host, strconv.Itoa(up.Port)), Weight: 100, Health: "HEALTHCHECKS_OFF"})
@@ -304,10 +305,12 @@ func (r *Routed) explainUpstream() *Upstream {
 		}
 		return out
 	}
+
 	out.Entity = &EntityRef{e.ID, e.Name}
 	if out.HostHeader == "" {
 		out.HostHeader = e.HostHeader
 	}
+
 	u, ok := r.Plan.UpstreamIn(r.Exchange.Workspace, up.Host)
 	if !ok { // a draft has no balancers
 		for _, t := range targets {
@@ -315,6 +318,7 @@ func (r *Routed) explainUpstream() *Upstream {
 		}
 		return out
 	}
+
 	health := u.Health()
 	for _, t := range u.Targets {
 		out.Targets = append(out.Targets, Target{Target: t.Entity.Target, Weight: t.Weight, Health: health.Targets[t.Entity.ID].Health})

@@ -120,16 +120,19 @@ func checkEntities(t testing.TB, validator validation.Validator, entities []grap
 		}
 		exists[catalog.Ref{Kind: e.Kind, ID: e.ID}] = true
 	}
+
 	for _, e := range entities {
 		o, err := validator.Prepare(e, nil)
 		if err != nil {
 			t.Errorf("%s %v: %v", e.Kind, e.Fields, err)
 			continue
 		}
+
 		body, err := validator.Kinds.ByKind(e.Kind).Schema.Encode(o)
 		must(t, err)
 		constraints, err := validator.Catalog.Constraints(e.Kind, body)
 		must(t, err)
+
 		for _, ref := range constraints.References {
 			if !exists[ref] {
 				t.Errorf("%s %v references a missing entity in %s", e.Kind, e.Fields, ref.Kind)
@@ -196,18 +199,21 @@ func Parse(t testing.TB, manifests string) (objects []Object) {
 		if string(text) == "null" {
 			continue
 		}
+
 		var header metav1.TypeMeta
 		must(t, json.Unmarshal(text, &header))
 		i := slices.IndexFunc(kinds.All, func(k *graph.Kind) bool { return k.Name == header.Kind })
 		if i < 0 {
 			t.Fatalf("kind %q is not watched", header.Kind)
 		}
+
 		kind, decoder := kinds.All[i], json.NewDecoder(strings.NewReader(string(text)))
 		o := kind.New()
 		decoder.DisallowUnknownFields()
 		if err := decoder.Decode(o); err != nil {
 			t.Fatal(fmt.Errorf("%s %s: %w", kind.Name, o.GetName(), err))
 		}
+
 		if o.GetNamespace() == "" && !kind.ClusterScoped {
 			o.SetNamespace("default")
 		}
@@ -220,6 +226,7 @@ func Parse(t testing.TB, manifests string) (objects []Object) {
 			}
 			secret.StringData = nil
 		}
+
 		objects = append(objects, Object{graph.Ref{Kind: kind, Name: graph.NameOf(o)}, o})
 	}
 	return objects

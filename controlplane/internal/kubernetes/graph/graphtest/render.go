@@ -32,6 +32,7 @@ func render(t testing.TB, g *graph.Graph, units map[string]*graph.Unit) (r Resul
 		if len(out.Entities)+len(out.Events)+len(out.Owned) > 0 {
 			fmt.Fprintf(&text, "# %s\n", name)
 		}
+
 		for _, e := range out.Entities {
 			counts[e.Kind]++
 			labels = append(labels, e.ID, fmt.Sprintf("<%s %d>", e.Kind, counts[e.Kind]))
@@ -44,12 +45,14 @@ func render(t testing.TB, g *graph.Graph, units map[string]*graph.Unit) (r Resul
 			}
 			text.WriteString("\n")
 		}
+
 		for _, e := range out.Events {
 			fmt.Fprintf(&text, "event %s: %s: %s\n", e.Object, e.Reason, e.Message)
 		}
 		for _, o := range out.Owned {
 			fmt.Fprintf(&text, "owned %s %s\n", o.Kind.Name, encode(t, o.Object))
 		}
+
 		for _, s := range out.Statuses {
 			o := statuses[s.Object.String()]
 			if o == nil {
@@ -63,9 +66,11 @@ func render(t testing.TB, g *graph.Graph, units map[string]*graph.Unit) (r Resul
 				t.Errorf("the status update of %s is not idempotent", s.Object)
 			}
 		}
+
 		r.Entities, r.Events = append(r.Entities, out.Entities...), append(r.Events, out.Events...)
 		r.Statuses, r.Owned = append(r.Statuses, out.Statuses...), append(r.Owned, out.Owned...)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(statuses)) {
 		var o struct{ Status json.RawMessage }
 		must(t, json.Unmarshal([]byte(encode(t, statuses[name])), &o))
@@ -73,6 +78,7 @@ func render(t testing.TB, g *graph.Graph, units map[string]*graph.Unit) (r Resul
 			fmt.Fprintf(&text, "status %s: %s\n", name, status)
 		}
 	}
+
 	r.Text = pemText.ReplaceAllStringFunc(strings.NewReplacer(labels...).Replace(text.String()), func(pem string) string {
 		return fmt.Sprintf(`"<PEM %.4x>"`, sha256.Sum256([]byte(pem)))
 	})

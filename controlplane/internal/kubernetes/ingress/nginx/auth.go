@@ -21,6 +21,7 @@ func (r *reader) access(s *Settings) {
 		r.shareCredentials(s, authentication[0], authentication[1])
 	}
 	s.access = slices.Concat(s.sourceRanges, authentication)
+
 	switch satisfy := r.text("satisfy"); {
 	case satisfy == "", satisfy == "all":
 		return
@@ -33,21 +34,25 @@ func (r *reader) access(s *Settings) {
 	case len(authentication) == 0 || len(s.sourceRanges) == 0:
 		return
 	}
+
 	copied := copiedHeaders(authentication[0])
 	canClear := r.nginxClass && r.v.Supports(directivesTerm) && !slices.ContainsFunc(copied, isCredential)
 	if copied != nil && !canClear {
 		r.ignore("satisfy", "a client that skips auth-url could forge auth-response-headers, so every check must pass")
 		return
 	}
+
 	config := s.sourceRanges[0].Fields["config"].(schema.Object)
 	allow, _ := config["allow"].([]any)
 	if len(allow) == 0 {
 		r.ignore("satisfy", "it needs allowlist-source-range, so every check must pass")
 		return
 	}
+
 	if copied != nil { // a client that skips auth-url could forge them
 		s.Directives.location = slices.Concat([]directive{newDirective("more_clear_input_headers", copied...)}, s.Directives.location)
 	}
+
 	ranges := make([]string, len(allow))
 	for i, network := range allow {
 		ranges[i], _ = network.(string)

@@ -49,6 +49,7 @@ func (r *reader) authRequestHeaders(config schema.Object) {
 	if asNginx {
 		fixed["X-Sent-From"] = "nginx-ingress-controller" // forward-auth then adds ingress-nginx's other headers
 	}
+
 	addHeader := func(annotation, name, value string) {
 		value = strings.TrimSpace(value)
 		delete(templates, http.CanonicalHeaderKey(name))
@@ -63,6 +64,7 @@ func (r *reader) authRequestHeaders(config schema.Object) {
 			r.refuse(annotation, "the value of %s is empty or has a variable, which a data plane does not support", name)
 		}
 	}
+
 	if value := r.text("auth-request-redirect"); value != "" {
 		addHeader("auth-request-redirect", "X-Auth-Request-Redirect", value)
 	}
@@ -71,6 +73,7 @@ func (r *reader) authRequestHeaders(config schema.Object) {
 		addHeader("auth-proxy-set-headers", name, data[name])
 	}
 	r.authSnippet(config, addHeader)
+
 	if len(fixed) > 0 {
 		config["headers"] = fixed
 	}

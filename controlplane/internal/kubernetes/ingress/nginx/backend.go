@@ -29,6 +29,7 @@ func (r *reader) backendOptions() backend.Options {
 		Tries:          r.number("proxy-next-upstream-tries", 1, 32767, 0),
 		Upstream:       backend.UpstreamOptions{ServiceUpstream: r.boolean("service-upstream", false)},
 	}
+
 	switch o.Protocol {
 	case "", "http", "https", "grpc", "grpcs":
 	default:
@@ -38,6 +39,7 @@ func (r *reader) backendOptions() backend.Options {
 		r.text("proxy-next-upstream")
 		o.Tries = 1
 	}
+
 	r.proxySSL(&o)
 	if fields := r.balancing(); fields != nil {
 		upstream := schema.Clone(fields)
@@ -66,6 +68,7 @@ func (r *reader) balancing() schema.Object {
 	if annotation(r.ing, "affinity") == "cookie" {
 		return r.affinity()
 	}
+
 	key := strings.NewReplacer("{", "", "}", "").Replace(r.text("upstream-hash-by"))
 	fields := schema.Object{"algorithm": "consistent-hashing"}
 	switch match := hashVariable.FindStringSubmatch(key); {
@@ -83,6 +86,7 @@ func (r *reader) balancing() schema.Object {
 	if fields["hash_on"] != nil {
 		return fields
 	}
+
 	switch r.text("load-balance") {
 	case "ewma":
 		return schema.Object{"algorithm": "latency"}
@@ -102,10 +106,12 @@ func (r *reader) affinity() schema.Object {
 	if isTrue(annotation(r.ing, "session-cookie-change-on-failure")) {
 		r.text("session-cookie-change-on-failure")
 	}
+
 	fields := schema.Object{"algorithm": "sticky-sessions", "sticky_sessions_cookie": cmp.Or(r.text("session-cookie-name"), "INGRESSCOOKIE")}
 	if path := r.text("session-cookie-path"); path != "" {
 		fields["sticky_sessions_cookie_path"] = path
 	}
+
 	var attributes []string
 	if age := r.number("session-cookie-max-age", 1, 1<<31-1, r.number("session-cookie-expires", 1, 1<<31-1, 0)); age > 0 {
 		attributes = append(attributes, "Max-Age="+strconv.Itoa(age))
@@ -123,6 +129,7 @@ func (r *reader) affinity() schema.Object {
 	if r.boolean("session-cookie-secure", false) {
 		attributes = append(attributes, "Secure")
 	}
+
 	if attributes == nil && r.nginxClass {
 		attributes = []string{"HttpOnly"} // instead of the default, SameSite=Lax
 	}

@@ -41,12 +41,14 @@ var tokenPattern = regexp.MustCompile(`^[\w-]*$`)
 func ParseCanary(v *graph.View, canary, main *networkingv1.Ingress, nginxClass bool) (*Canary, error) {
 	r := newReader(v, canary)
 	r.text("canary")
+
 	c := &Canary{Total: r.number("canary-weight-total", 1, 1e6, 100)}
 	if nginxClass && c.Total < 100 {
 		r.ignoreInert("canary-weight-total", "it is at least 100")
 		c.Total = 100
 	}
 	c.Weight = min(r.number("canary-weight", 0, 1e6, 0), c.Total)
+
 	if header := r.text("canary-by-header"); !tokenPattern.MatchString(header) {
 		r.refuse("canary-by-header", "expected a header name")
 	} else if header != "" {
@@ -58,6 +60,7 @@ func ParseCanary(v *graph.View, canary, main *networkingv1.Ingress, nginxClass b
 			c.Rules = append(c.Rules, CanaryRule{"cookie-" + value, "cookie", pattern, value == "always"})
 		}
 	}
+
 	switch r.text("affinity-canary-behavior") {
 	case "", "sticky":
 	case "legacy":
@@ -65,6 +68,7 @@ func ParseCanary(v *graph.View, canary, main *networkingv1.Ingress, nginxClass b
 	default:
 		r.ignore("affinity-canary-behavior", "expected sticky or legacy")
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := r.text(name); {
 		case value == annotation(main, name):
@@ -74,11 +78,13 @@ func ParseCanary(v *graph.View, canary, main *networkingv1.Ingress, nginxClass b
 			r.ignore(name, "a canary inherits the annotations of Ingress "+main.Name)
 		}
 	}
+
 	for _, name := range kong.PluginNames(canary.Annotations) {
 		if !slices.Contains(kong.PluginNames(main.Annotations), name) {
 			return nil, fmt.Errorf("annotation %splugins: %s is not on Ingress %s, whose plugins apply", kong.Prefix, name, main.Name)
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(canary.Annotations)) {
 		switch name, isKong := strings.CutPrefix(key, kong.Prefix); {
 		case !isKong && key != "ingress.kubernetes.io/force-ssl-redirect", name == "plugins", canary.Annotations[key] == main.Annotations[key]:

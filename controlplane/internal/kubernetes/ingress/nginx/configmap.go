@@ -88,6 +88,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 	r := newReader(v, asIngress(v, data))
 	r.globals.sources = kinds.ConfigMapData{v.Config().NginxConfigMap.String(): data}
 	r.readSnippets()
+
 	g := globals{
 		sources:         r.globals.sources,
 		snippets:        r.globals.snippets,
@@ -100,6 +101,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 		forbidsSnippets: !r.boolean("allow-snippet-annotations", true),
 		crossNamespace:  r.boolean("allow-cross-namespace-resources", false),
 	}
+
 	if !slices.Contains([]int{301, 302, 307, 308}, g.redirectStatus) {
 		r.ignore("http-redirect-code", "expected 301, 302, 307 or 308")
 		g.redirectStatus = http.StatusPermanentRedirect
@@ -109,6 +111,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 	if r.boolean("proxy-add-original-uri-header", false) {
 		g.directives = slices.Insert(g.directives, 0, newDirective("proxy_set_header", "X-Original-URI", "$request_uri"))
 	}
+
 	authKeys := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := r.text(key); {
@@ -121,6 +124,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 			r.reportKey(key, value)
 		}
 	}
+
 	auth := newReader(v, asIngress(v, authKeys))
 	g.auth = auth.externalAuth()
 	_, err := newReader(v, asIngress(v, g.defaults)).settings(true) // reports the defaults once, instead of on each Ingress

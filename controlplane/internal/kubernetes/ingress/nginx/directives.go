@@ -81,6 +81,7 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 	if err != nil {
 		return nil, graph.Collect(p.Server.blame(d.ing, err), p.Clients.Err)
 	}
+
 	global := &d.globals.snippets
 	config := global.config(c, server, d.resolveContent(v, p, "configuration-snippet", d.locationDirectives(p.Path)))
 	maps.Copy(config, d.config)
@@ -91,6 +92,7 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 		ref := configMapRef(v.Config().NginxConfigMap)
 		err = graph.Collect(err, ref.Blamef("host %s belongs to a server in the http-snippet of %s", p.Host, ref))
 	}
+
 	server = slices.Concat(server, global.server)
 	if hasDirective(server, "location") && p.Exact != "" {
 		config["exact_match"] = p.Exact
@@ -98,6 +100,7 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 	if hasDirective(server, "location") && p.Prefix != "" {
 		config["prefix_length"] = int64(len(p.Prefix))
 	}
+
 	if config["error_url"] != nil {
 		config["error_headers"] = schema.Object{
 			"X-Namespace":    d.ing.Namespace,
@@ -106,6 +109,7 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 			"X-Service-Port": p.Port,
 		}
 	}
+
 	if len(config) == 0 {
 		return plugins, err
 	}

@@ -22,10 +22,12 @@ func (r *reader) errorPages(d *Directives) {
 	if codes == nil || (inherited && r.hasSignin()) { // the sign-in page is an error_page, which hides inherited ones
 		return
 	}
+
 	if global := r.v.Config().DefaultBackend; global.Name != "" && (service == nil || inherited) {
 		service = kinds.Service.Get(r.v, global.Namespace, global.Name)
 		source = global
 	}
+
 	const needsService = "it needs the Service of default-backend, or of the setting kubernetes_default_backend"
 	switch {
 	case source.Name == "":

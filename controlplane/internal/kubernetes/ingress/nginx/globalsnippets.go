@@ -144,12 +144,14 @@ func (r *reader) addSnippet(key string, list *[]directive, tree []directive) {
 		r.refuseSnippet(key, err)
 		return
 	}
+
 	for _, d := range s.settings {
 		o, _ := omissionOf(d)
 		s.omissions = append(s.omissions, o)
 	}
 	r.reportOmissions(key, s.omissions)
 	r.warnUnproxied(key, tree)
+
 	var resolver contentResolver
 	added := resolver.resolve(s.directives, "")
 	for _, block := range resolver.closed {
@@ -158,6 +160,7 @@ func (r *reader) addSnippet(key string, list *[]directive, tree []directive) {
 	if added == nil {
 		return
 	}
+
 	before := *list
 	*list = slices.Concat(before, added)
 	protects := protectiveDirective.MatchString(r.text(key))
@@ -167,6 +170,7 @@ func (r *reader) addSnippet(key string, list *[]directive, tree []directive) {
 	if err == nil || (inForce && errors.Is(err, errOldDataPlane)) {                          // an old node that joins must not stop the others
 		return
 	}
+
 	*list = before
 	switch {
 	case mayRestrict(added):

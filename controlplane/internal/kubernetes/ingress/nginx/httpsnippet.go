@@ -80,6 +80,7 @@ func (r *reader) ownServer(block []directive) {
 	if ports == nil {
 		ports = []string{"80"}
 	}
+
 	g := &r.globals.snippets
 	for _, port := range slices.Compact(ports) {
 		if len(body) == 1 && body[0].Name == "return" && !slices.Contains(ingressPorts, port) {
@@ -106,10 +107,12 @@ func (r *reader) takeRealIP(key string, tree []directive) (rest []directive) {
 			rest = append(rest, d)
 		}
 	}
+
 	header := strings.Join(values["real_ip_header"], " ")
 	if len(values) == 0 || header == "proxy_protocol" || isTrue(annotation(r.ing, "use-proxy-protocol")) {
 		return tree
 	}
+
 	ranges := values["set_real_ip_from"]
 	switch enabled := isTrue(annotation(r.ing, "enable-real-ip")) || isTrue(annotation(r.ing, "use-forwarded-headers")); {
 	case !enabled && ranges == nil: // no peer is trusted
@@ -121,10 +124,12 @@ func (r *reader) takeRealIP(key string, tree []directive) (rest []directive) {
 	case key == "http-snippet" || ranges == nil: // a server's own ranges replace those of the http block
 		ranges = append(ranges, cmp.Or(annotation(r.ing, "proxy-real-ip-cidr"), "0.0.0.0/0"))
 	}
+
 	header = cmp.Or(header, annotation(r.ing, "forwarded-for-header"), "X-Forwarded-For")
 	if slices.Index(values["real_ip_recursive"], "off") == 0 && strings.EqualFold(header, "X-Forwarded-For") {
 		return tree // the keys search recursively, which would believe more of the list
 	}
+
 	r.override("enable-real-ip", "true")
 	r.override("proxy-real-ip-cidr", strings.Join(ranges, ","))
 	r.override("forwarded-for-header", header)

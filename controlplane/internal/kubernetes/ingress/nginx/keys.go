@@ -92,6 +92,7 @@ func (r *reader) reportKey(key, value string) {
 		}
 		return "on the data planes, set " + replacements[key]
 	}
+
 	largeBuffers := cmp.Or(annotation(r.ing, "large-client-header-buffers"), defaultHeaderBuffers)
 	switch rules := annotation(r.ing, "modsecurity-snippet"); {
 	case !slices.Contains(knownKeys, strings.ToLower(key)) && !looksProtective(key, value):

@@ -138,6 +138,7 @@ func withNewDenials(v *graph.View, valid, edit map[string]string) map[string]str
 			valid = next
 		}
 	}
+
 	auth := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(edit)) {
 		switch value := edit[key]; key {
@@ -161,6 +162,7 @@ func withNewDenials(v *graph.View, valid, edit map[string]string) map[string]str
 			}
 		}
 	}
+
 	try(auth)
 	return valid
 }

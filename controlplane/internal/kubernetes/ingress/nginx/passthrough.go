@@ -31,6 +31,7 @@ func (r *reader) passthrough(s *Settings) *Passthrough {
 		}
 		return nil
 	}
+
 	if slices.ContainsFunc(s.access, func(e graph.Entity) bool { return e.Fields["name"] != "ip-restriction" }) {
 		r.refuse(name, "would skip the authentication of auth-type, auth-url or global-auth-url")
 	}
@@ -38,6 +39,7 @@ func (r *reader) passthrough(s *Settings) *Passthrough {
 	if class["block_user_agents"] != nil || class["block_referers"] != nil {
 		r.refuse(name, "would skip block-user-agents or block-referers")
 	}
+
 	config := schema.Object{}
 	for _, e := range s.sourceRanges {
 		maps.Copy(config, e.Fields["config"].(schema.Object))
@@ -49,6 +51,7 @@ func (r *reader) passthrough(s *Settings) *Passthrough {
 	if len(config) == 0 {
 		return &Passthrough{}
 	}
+
 	e := plugin("ip-restriction", config)
 	e.Fields["protocols"] = []any{"tls", "tls_passthrough"}
 	return &Passthrough{Plugins: []graph.Entity{e}}

@@ -72,6 +72,7 @@ func (r *reader) cors() []graph.Entity {
 	if !r.boolean("enable-cors", false) {
 		return nil
 	}
+
 	var origins []string
 	for _, origin := range r.list("cors-allow-origin", "*") {
 		switch {
@@ -90,12 +91,14 @@ func (r *reader) cors() []graph.Entity {
 	if slices.Contains(origins, "*") {
 		origins = []string{"*"}
 	}
+
 	config := schema.Object{
 		"origins": kong.Array(origins), "credentials": r.boolean("cors-allow-credentials", true), "allow_origin_absent": false,
 		"max_age": int64(r.number("cors-max-age", 0, 1<<31-1, 1728000)),
 		"headers": kong.Array(r.list("cors-allow-headers",
 			"DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization")),
 	}
+
 	// ingress-nginx also uses its default methods for an invalid list, such as "*".
 	methods := kong.Split(strings.ToUpper(r.text("cors-allow-methods")))
 	known := []string{"GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS", "HEAD", "TRACE", "CONNECT"}
@@ -107,6 +110,7 @@ func (r *reader) cors() []graph.Entity {
 		methods = known[:6]
 	}
 	config["methods"] = kong.Array(methods)
+
 	if exposed := r.list("cors-expose-headers", ""); exposed != nil {
 		config["exposed_headers"] = kong.Array(exposed)
 	}
@@ -149,6 +153,7 @@ func (r *reader) rateLimit(d *Directives) []graph.Entity {
 	if perSecond == 0 && perMinute == 0 {
 		return nil
 	}
+
 	burst := r.number("limit-burst-multiplier", 1, 1000, 5)
 	status := int64(cmp.Or(r.globals.limitStatus, http.StatusServiceUnavailable))
 	switch err := r.checkField(requestLimitTerm, false); {
@@ -160,12 +165,14 @@ func (r *reader) rateLimit(d *Directives) []graph.Entity {
 		r.limitZone(d)
 		return nil
 	}
+
 	var limits, windows []any
 	for _, limit := range [][2]int{{perSecond, 1}, {perMinute, 60}} {
 		if limit[0] > 0 {
 			limits, windows = append(limits, int64(limit[0])*int64(burst)), append(windows, int64(limit[1]*burst))
 		}
 	}
+
 	e := plugin("rate-limiting-advanced", schema.Object{
 		"limit": limits, "window_size": windows, "identifier": "ip", "strategy": "local", "namespace": "ingress " + graph.NameOf(r.ing).String(),
 		"error_code": status, "hide_client_headers": true, "disable_penalty": true,

@@ -81,6 +81,7 @@ func (r *contentResolver) resolveBlock(opening directive, body []directive, upst
 	if opening.Name == "location" {
 		upstream = "" // it does not run the "set" of the location around it
 	}
+
 	var content, rest, remaining []directive
 	for _, part := range statements(body) {
 		switch d := part[0]; {
@@ -95,6 +96,7 @@ func (r *contentResolver) resolveBlock(opening directive, body []directive, upst
 			rest = append(rest, part...)
 		}
 	}
+
 	if content == nil {
 		return r.resolve(body, upstream)
 	}
@@ -104,6 +106,7 @@ func (r *contentResolver) resolveBlock(opening directive, body []directive, upst
 	if pass, own := r.routePass(content[0], upstream); own && len(content) == 1 {
 		return append(r.resolve(rest, upstream), pass)
 	}
+
 	r.closed = append(r.closed, opening.Name+" "+strings.Join(opening.Args, " ")+" has "+content[0].Name)
 	return append(r.resolve(remaining, ""), newDirective("return", "502"))
 }

@@ -61,6 +61,7 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 	if nginxClass {
 		r.dropInert()
 	}
+
 	directives := r.directives()
 	s := &Settings{
 		Directives: directives,
@@ -71,12 +72,14 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 		sourceRanges: r.sourceRanges(), plugins: slices.Concat(r.cors(), r.bodySize(), r.rateLimit(directives)),
 	}
 	s.sslRedirectStatus = cmp.Or(r.globals.redirectStatus, http.StatusPermanentRedirect)
+
 	// UsesRegex, Aliases and IsCanary read these.
 	r.boolean("use-regex", false)
 	r.text("server-alias")
 	if canary := r.text("canary"); canary != "" && !strings.EqualFold(canary, "false") {
 		r.refuse("canary", `expected "true" or "false"`)
 	}
+
 	if s.upstreamHost == "$host" || s.upstreamHost == "$http_host" {
 		s.upstreamHost = ""
 	}
@@ -85,6 +88,7 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 			s.fields[pair[1]] = r.text(pair[0]) == "on"
 		}
 	}
+
 	r.headers(s)
 	r.access(s)
 	s.Passthrough = r.passthrough(s)
@@ -189,13 +193,16 @@ func (s *Settings) Apply(l Location, fields schema.Object) (plugins []graph.Enti
 	if len(filters) > 0 {
 		fields["filters"] = filters
 	}
+
 	if IsChallenge(l.Path) {
 		return slices.Concat(s.sourceRanges, s.plugins), nil
 	}
+
 	needsHTTPS := s.forceSSLRedirect || s.sslRedirect && l.TLS
 	if needsHTTPS && !s.Directives.globals.noRedirect.covers(l.Path) {
 		fields["protocols"], fields["https_redirect_status_code"] = kong.Array([]string{"https"}), int64(s.sslRedirectStatus)
 	}
+
 	if s.Directives.globals.noAuth.covers(l.Path) {
 		return slices.Concat(s.sourceRanges, s.plugins), nil
 	}
