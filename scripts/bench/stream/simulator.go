@@ -101,6 +101,7 @@ func runSimulator(in io.Reader, out io.Writer) error {
 		if err != nil {
 			a.Error = err.Error()
 		}
+
 		if f != nil {
 			a.Seen = f.Seen()
 		}
