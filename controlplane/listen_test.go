@@ -19,7 +19,12 @@ import (
 func TestClusterListenOff(t *testing.T) {
 	for listen, warned := range map[string]bool{"off": true, "127.0.0.1:0": false} {
 		s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Files: []string{}, Args: []string{
-			"--prefix=" + t.TempDir(), "--cluster_listen=" + listen, "--cluster_advertise=localhost:8005", "--admin_listen=off", "--admin_gui_listen=off", "--status_listen=off",
+			"--prefix=" + t.TempDir(),
+			"--cluster_listen=" + listen,
+			"--cluster_advertise=localhost:8005",
+			"--admin_listen=off",
+			"--admin_gui_listen=off",
+			"--status_listen=off",
 		}})
 		if err != nil {
 			t.Fatal(err)

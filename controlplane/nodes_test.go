@@ -172,7 +172,8 @@ func TestRestartRemembersHashes(t *testing.T) {
 	prefix := t.TempDir()
 	start := func(secret string) *testPlane {
 		return openTestPlane(t, prefix, "--database=off", fmt.Sprintf(`--declarative_config_string={_format_version: "3.0", consumers: [{username: u,
-			basicauth_credentials: [{username: u, password: %s}], oauth2_credentials: [{name: a, client_id: a, hash_secret: true, client_secret: %[1]s}]}]}`, secret))
+			basicauth_credentials: [{username: u, password: %s}], oauth2_credentials: [{name: a, client_id: a, hash_secret: true, client_secret: %[1]s}]}]}`,
+			secret))
 	}
 	// stored stops a control plane, and returns its hashes.
 	stored := func(p *testPlane) [2]string {

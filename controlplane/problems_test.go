@@ -37,7 +37,8 @@ func TestProblemsOfDocuments(t *testing.T) {
 		return fmt.Sprintf(`"certificates":[{"cert":%q,"key":%q,"tags":[%q]}]`, c.PEM, c.KeyPEM, tag)
 	}
 	plugins := func(list string) string {
-		return `"consumers":[{"username":"c"}],"services":[{"name":"s","host":"h","routes":[{"name":"a","paths":["/a"]},{"name":"b","paths":["/b"]}]}],"plugins":[` + list + `]`
+		return `"consumers":[{"username":"c"}],"services":[{"name":"s","host":"h","routes":[{"name":"a","paths":["/a"]},{"name":"b","paths":["/b"]}]}],"plugins":[` +
+			list + `]`
 	}
 	const limit = `{"name":"rate-limiting","consumer":"c","config":{"minute":1}`
 	const mcp = `{"name":"ai-mcp-proxy","config":{"tools":[{"name":"t","description":"d","path":"/t"}],"mode":`

@@ -39,7 +39,12 @@ func TestClientCertificate(t *testing.T) {
 		{"off", pair, false, ""},
 		{"on", append([]string{"--client_ssl", "on"}, pair...), true, ""},
 		{"without files", []string{"--client_ssl", "on"}, false, "client_ssl needs client_ssl_cert and client_ssl_cert_key"},
-		{"another key", []string{"--client_ssl", "on", "--client_ssl_cert", file("a", cert), "--client_ssl_cert_key", file("b", cert)}, false, "client_ssl_cert: "},
+		{
+			"another key",
+			[]string{"--client_ssl", "on", "--client_ssl_cert", file("a", cert), "--client_ssl_cert_key", file("b", cert)},
+			false,
+			"client_ssl_cert: ",
+		},
 	} {
 		s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Args: c.args})
 		if err != nil {

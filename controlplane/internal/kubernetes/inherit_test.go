@@ -47,7 +47,8 @@ func versionsOfObjects(t *testing.T) [][]string {
 	}
 	pair := func(cert, key string) string { return fmt.Sprintf("tls.crt: %q, tls.key: %q", cert, key) }
 	global := func(name string, values ...string) []string {
-		return each(`{kind: KongClusterPlugin, metadata: {name: `+name+`, labels: {global: "true"}, annotations: {kubernetes.io/ingress.class: sluice}}, %s}`, values...)
+		return each(`{kind: KongClusterPlugin, metadata: {name: `+name+`, labels: {global: "true"}, annotations: {kubernetes.io/ingress.class: sluice}}, %s}`,
+			values...)
 	}
 	consumer := func(name string, values ...string) []string {
 		return each(`{kind: KongConsumer, metadata: {name: `+name+`, annotations: {kubernetes.io/ingress.class: sluice}}, %s}`, values...)
@@ -63,7 +64,8 @@ func versionsOfObjects(t *testing.T) [][]string {
 		each(`{kind: Secret, metadata: {name: config}, stringData: {c: '%s'}}`, `{"key_names": ["a"]}`, `{"key_names": ["b"]}`, `{"unknown": 1}`),
 		each(`{kind: KongVault, metadata: {name: v, annotations: {kubernetes.io/ingress.class: sluice}}, spec: {backend: env, prefix: mine, config: {%s}}}`,
 			"prefix: A", "prefix: B", "unknown: 1"),
-		each(`{kind: Secret, metadata: {name: tls}, stringData: {%s}}`, pair(one.PEM, one.KeyPEM), pair(two.PEM, two.KeyPEM), pair(two.PEM, one.KeyPEM), pair("", "")),
+		each(`{kind: Secret, metadata: {name: tls}, stringData: {%s}}`,
+			pair(one.PEM, one.KeyPEM), pair(two.PEM, two.KeyPEM), pair(two.PEM, one.KeyPEM), pair("", "")),
 		each(`{kind: ConfigMap, metadata: {name: nginx}, data: {%s}}`, "proxy-set-headers: default/headers", "block-cidrs: 10.1.0.0/16",
 			"whitelist-source-range: 10.0.0.0/33", "block-cidrs: '10.2.0.0/16,10.0.0.0/33'", "location-snippet: 'unknown on;'"),
 		each(`{kind: ConfigMap, metadata: {name: headers}, data: {%s}}`, "X-A: a", "X-A: b"),

@@ -39,7 +39,8 @@ func TestTheClientAddressBehindTheProxyProtocol(t *testing.T) {
 		config.NginxRealIP = c.choice
 		s := newScenario(t, config)
 		s.replace(scenarioService, scenarioIngress("a", "a.test", "", ""),
-			fmt.Sprintf("{kind: ConfigMap, metadata: {name: nginx}, data: {use-proxy-protocol: 'true', use-forwarded-headers: 'true', proxy-real-ip-cidr: %q}}", c.ranges))
+			fmt.Sprintf("{kind: ConfigMap, metadata: {name: nginx}, data: {use-proxy-protocol: 'true', use-forwarded-headers: 'true', proxy-real-ip-cidr: %q}}",
+				c.ranges))
 		s.check("real_ip_header:"+c.header, c.event)
 	}
 }

@@ -74,7 +74,9 @@ func TestProgrammedFollowsTheDataPlanes(t *testing.T) {
 
 func TestUndecodableObjectIsBrokenButPresent(t *testing.T) {
 	plugin := func(field string) *item {
-		return decode(kinds.KongPlugin.Kind, &unstructured.Unstructured{Object: map[string]any{"metadata": map[string]any{"name": "p"}, "plugin": "cors", field: 1}})
+		return decode(kinds.KongPlugin.Kind, &unstructured.Unstructured{
+			Object: map[string]any{"metadata": map[string]any{"name": "p"}, "plugin": "cors", field: 1},
+		})
 	}
 	if i := plugin("status"); i.err != nil {
 		t.Errorf("a foreign status broke the object: %v", i.err)

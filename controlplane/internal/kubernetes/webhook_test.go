@@ -39,7 +39,8 @@ func TestAdmission(t *testing.T) {
 		if strings.HasPrefix(kind, "Kong") {
 			group = kinds.KongGroup
 		}
-		return fmt.Sprintf("{apiVersion: %s/v1, kind: %s, metadata: {name: x, namespace: default, annotations: {kubernetes.io/ingress.class: sluice}}, %s}", group, kind, fields)
+		return fmt.Sprintf("{apiVersion: %s/v1, kind: %s, metadata: {name: x, namespace: default, annotations: {kubernetes.io/ingress.class: sluice}}, %s}",
+			group, kind, fields)
 	}
 	for _, o := range graphtest.Parse(t, `{kind: GatewayClass, metadata: {name: sluice}, spec: {controllerName: sluice-gateway.github.io/controller}}
 ---
@@ -93,12 +94,14 @@ func TestAdmission(t *testing.T) {
 		{name: "early CA", object: object("KongPlugin", "plugin: mtls-auth, config: {ca_certificates: [00000000-0000-4000-8000-000000000001]}")},
 		{name: "early Gateway", object: object("Gateway", listener)},
 		{
-			name:   "early client CA",
-			object: object("Gateway", strings.Replace(listener, "{", "{tls: {frontend: {default: {validation: {caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}}}, ", 1)),
+			name: "early client CA",
+			object: object("Gateway", strings.Replace(listener, "{",
+				"{tls: {frontend: {default: {validation: {caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}}}, ", 1)),
 		},
 		{
-			name:   "early policy",
-			object: object("BackendTLSPolicy", "spec: {targetRefs: [{group: '', kind: Service, name: web}], validation: {hostname: a.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}"),
+			name: "early policy",
+			object: object("BackendTLSPolicy",
+				"spec: {targetRefs: [{group: '', kind: Service, name: web}], validation: {hostname: a.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}"),
 		},
 		{
 			name:   "early route",

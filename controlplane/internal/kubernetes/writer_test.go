@@ -247,12 +247,17 @@ func TestOtherWritersAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want an error that names ConfigMap shop/a", name, err)
 		}
 	}
-	if _, err := c.Insert(ctx, f.def("consumers"), schema.Object{"username": "b", "tags": []any{"managed-by-sluice-controller", "k8s-kind:Ingress"}}); err == nil {
+	if _, err := c.Insert(ctx, f.def("consumers"), schema.Object{
+		"username": "b",
+		"tags":     []any{"managed-by-sluice-controller", "k8s-kind:Ingress"},
+	}); err == nil {
 		t.Error("the marker tag was accepted")
 	}
 	// Kong's controller replaces the configuration, with the same source tags.
 	for _, name := range []string{"b", "c"} {
-		f.must(errorOf(c.Replace(ctx, map[string][]schema.Object{"consumers": {{"username": name, "tags": []any{"k8s-kind:KongConsumer", "k8s-name:" + name}}}})))
+		f.must(errorOf(c.Replace(ctx, map[string][]schema.Object{
+			"consumers": {{"username": name, "tags": []any{"k8s-kind:KongConsumer", "k8s-name:" + name}}},
+		})))
 	}
 	f.restart()
 	if f.expect(0, "/a one"); len(f.list("consumers")) != 2 {

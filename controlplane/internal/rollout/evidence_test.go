@@ -74,7 +74,8 @@ func TestBlockedClient(t *testing.T) {
 		fleet := []nodelist.NodeStatus{{Row: nodelist.Row{ID: "staged"}, Waiting: &nodereport.WaitingReport{
 			At: r.StageStartedAt.add(12 * time.Second), Groups: []nodereport.Waiting{{Route: "r", Seconds: 12, Requests: 1}},
 		}}}
-		if got := m.evaluatePeriod(r, fleet, nil, r.StageStartedAt.add(m.edgeMargin()), time.Now(), 1, false).Checks[0]; got.Gate != gate.P99 || got.Verdict != gate.Failed {
+		if got := m.evaluatePeriod(r, fleet, nil, r.StageStartedAt.add(m.edgeMargin()), time.Now(), 1, false).Checks[0]; got.Gate != gate.P99 ||
+			got.Verdict != gate.Failed {
 			t.Errorf("slices of %v: got %+v", slice, got)
 		}
 	}

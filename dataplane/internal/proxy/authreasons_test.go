@@ -174,7 +174,8 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		return authorized("Bearer " + sign(gojwt.SigningMethodHS256, []byte(secret), "", claims))
 	}
 	issued := func(kid, issuer string, exp int64) plugintest.Request {
-		return authorized("Bearer " + sign(gojwt.SigningMethodEdDSA, private, kid, gojwt.MapClaims{"iss": issuer, "exp": exp, "sub": "carol", "aud": "web", "scope": "read"}))
+		return authorized("Bearer " + sign(gojwt.SigningMethodEdDSA, private, kid,
+			gojwt.MapClaims{"iss": issuer, "exp": exp, "sub": "carol", "aud": "web", "scope": "read"}))
 	}
 	header := func(name, value string) plugintest.Request {
 		return plugintest.Request{Headers: headerMap{name: value}}
@@ -216,13 +217,21 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		{"key-auth", "", header("Apikey", `"valid"`), "unknown API key; the value is in quotes"},
 		{"key-auth", "", header("Apikey", "Bearer valid"), "unknown API key; the value has the extra prefix Bearer"},
 		{"key-auth", "", header("Apikey", plugintest.ConsumerID), "the value is the ID of a consumer, not a key"},
-		{"key-auth", "", plugintest.Request{Method: "OPTIONS", Headers: headerMap{"Origin": "https://a.test", "Access-Control-Request-Method": "GET"}}, "but got a CORS preflight…"},
+		{
+			"key-auth",
+			"",
+			plugintest.Request{Method: "OPTIONS", Headers: headerMap{"Origin": "https://a.test", "Access-Control-Request-Method": "GET"}},
+			"but got a CORS preflight…",
+		},
 		{"basic-auth", `{"hide_credentials":true}`, authorized("Basic user:pw"), "a value that is not base64 of username:password"},
 		{"basic-auth", "", authorized(`Basic {{base64 "user:pw\n"}}`), "wrong password for 'user'; the password ends with a line break"},
 		{"basic-auth", "", authorized(`Basic {{base64 "app:pw"}}`), "'app' is a consumer, but no basic-auth credential has that username"},
 		{"jwt", "", authorized("a.b.c"), noToken + ", but got header 'Authorization' without a scheme"},
 		{"jwt", "", authorized("Bearer opaque"), "expected 3 parts between dots, but got 1"},
-		{"jwt", "", shared("x", gojwt.MapClaims{"iss": "https://a.test"}), "claim 'iss' is 'https://a.test', but no jwt credential has that key; one has 'https://a.test/'"},
+		{
+			"jwt", "", shared("x", gojwt.MapClaims{"iss": "https://a.test"}),
+			"claim 'iss' is 'https://a.test', but no jwt credential has that key; one has 'https://a.test/'",
+		},
 		{"jwt", "", shared("x", gojwt.MapClaims{"iss": misplaced}), "claim 'iss' is *** (withheld…"},
 		{"jwt", "", shared("x", gojwt.MapClaims{"iss": "correct-horse-battery"}), "claim 'iss' is *** (withheld…"},
 		{"jwt", "", shared("hunter", gojwt.MapClaims{"iss": "hunter"}), "claim 'iss' is the secret that signed it…"},
@@ -231,31 +240,72 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		{"jwt", "", shared("secret", gojwt.MapClaims{"iss": "https://a.test/"}), "it would with secret_is_base64 set to true"},
 		{"jwt", `{"claims_to_verify":["exp"]}`, shared("c2VjcmV0", gojwt.MapClaims{"iss": "https://a.test/", "exp": now - 7200}), "token expired 2h…s ago"},
 		{"hmac-auth", "", signed(time.Now().Add(-time.Hour), "hmac-sha256", "date"), "is 1h…s behind this node's clock, but clock_skew is 5m0s"},
-		{"hmac-auth", `{"algorithms":["hmac-sha512"]}`, signed(time.Now(), "hmac-sha256", "date"), "algorithm is 'hmac-sha256', but algorithms has 'hmac-sha512'"},
-		{"hmac-auth", "", signed(time.Now(), "hmac-sha256", "date X-Customer-Number"), "the header 'X-Customer-Number', which the request does not have; the string to sign is…"},
-		{"oauth2", grants, plugintest.Request{Method: "POST", Path: "/oauth2/token?grant_type=password&client_id=id&client_secret=s"}, "application 'shop' has no redirect_uris…"},
+		{
+			"hmac-auth", `{"algorithms":["hmac-sha512"]}`, signed(time.Now(), "hmac-sha256", "date"),
+			"algorithm is 'hmac-sha256', but algorithms has 'hmac-sha512'",
+		},
+		{
+			"hmac-auth", "", signed(time.Now(), "hmac-sha256", "date X-Customer-Number"),
+			"the header 'X-Customer-Number', which the request does not have; the string to sign is…",
+		},
+		{
+			"oauth2", grants,
+			plugintest.Request{Method: "POST", Path: "/oauth2/token?grant_type=password&client_id=id&client_secret=s"},
+			"application 'shop' has no redirect_uris…",
+		},
 		{"oauth2", grants, plugintest.Request{
 			Method: "POST",
 			Path:   "/oauth2/token?grant_type=client_credentials&client_id=id&client_secret=x",
 		}, "wrong client_secret for application 'shop'"},
 		{"oauth2", grants, plugintest.Request{Method: "POST", Path: "/oauth2/authorize"}, "no provision_key in the parameters"},
 		{"openid-connect", fmt.Sprintf(oidc, ""), authorized("a.b.c"), "with the scheme Bearer, but got header 'Authorization' without a scheme"},
-		{"openid-connect", fmt.Sprintf(oidc, ""), issued("k1", "https://other.test", now+60), "the issuer is 'https://other.test', but the provider's discovery document has 'https://idp.test'"},
-		{"openid-connect", fmt.Sprintf(oidc, ""), issued("k2", "https://other.test", now+60), "issuer is 'https://other.test'…kid is 'k2', but the provider's keys have 'k1'"},
+		{
+			"openid-connect", fmt.Sprintf(oidc, ""), issued("k1", "https://other.test", now+60),
+			"the issuer is 'https://other.test', but the provider's discovery document has 'https://idp.test'",
+		},
+		{
+			"openid-connect", fmt.Sprintf(oidc, ""), issued("k2", "https://other.test", now+60),
+			"issuer is 'https://other.test'…kid is 'k2', but the provider's keys have 'k1'",
+		},
 		{"openid-connect", fmt.Sprintf(oidc, ""), issued("k1", issuer, now-3*86400), "token expired 3 days ago"},
 		{"openid-connect", fmt.Sprintf(oidc, `,"audience_required":["api"]`), valid, "claim 'aud' has 'web', but audience_required has 'api'"},
 		{"openid-connect", fmt.Sprintf(oidc, `,"roles_required":["admin"]`), valid, "no claim 'roles', but roles_required has 'admin'"},
-		{"openid-connect", fmt.Sprintf(oidc, `,"consumer_claim":["sub"]`), valid, "the consumer claim is 'carol', and no consumer has that in 'custom_id', 'username'"},
-		{"openid-connect", fmt.Sprintf(oidc, `,"anonymous":"app","client_id":["id"],"client_secret":["read"],"scopes_required":["write"]`), valid, "(anonymous after openid-connect: the token's claim 'scope' has '******'…"},
+		{
+			"openid-connect", fmt.Sprintf(oidc, `,"consumer_claim":["sub"]`), valid,
+			"the consumer claim is 'carol', and no consumer has that in 'custom_id', 'username'",
+		},
+		{
+			"openid-connect", fmt.Sprintf(oidc, `,"anonymous":"app","client_id":["id"],"client_secret":["read"],"scopes_required":["write"]`), valid,
+			"(anonymous after openid-connect: the token's claim 'scope' has '******'…",
+		},
 		{"session", "", header("Cookie", "session=damaged"), "(anonymous after session: the cookie cannot be decrypted…"},
 		{"mtls-auth", `{"ca_certificates":["$CA"]}`, plugintest.Request{}, "no certificate, and no server name, in the TLS handshake"},
-		{"mtls-auth", `{"ca_certificates":["$CA"],"consumer_by":["custom_id"]}`, plugintest.Request{Certificate: true}, "its names are 'alice'…no consumer in 'custom_id'"},
-		{"ldap-auth-advanced", fmt.Sprintf(directory, `"bind_dn":"cn=a","ldap_password":"pw"`), ldapUser, "the search for '(cn=USERNAME)' in 'dc=a' found no entry, or more than one"},
-		{"ldap-auth-advanced", fmt.Sprintf(directory, `"groups_required":["staff"]`), ldapUser, "which has 'staff'; the groups of 'alice' directly below 'dc=a' are none"},
-		{"jwt-signer", fmt.Sprintf(signer, `,"access_token_scopes_required":["write"]`), valid, "access_token: the token's claim 'scope' has 'read', but scopes_required has 'write'"},
-		{"ai-mcp-oauth2", `{"resource":"https://mcp.test","authorization_servers":["https://idp.test"]}`, valid, "claim 'aud' has 'web', but resource or extra_audiences has 'https://mcp.test'"},
+		{
+			"mtls-auth", `{"ca_certificates":["$CA"],"consumer_by":["custom_id"]}`,
+			plugintest.Request{Certificate: true},
+			"its names are 'alice'…no consumer in 'custom_id'",
+		},
+		{
+			"ldap-auth-advanced", fmt.Sprintf(directory, `"bind_dn":"cn=a","ldap_password":"pw"`), ldapUser,
+			"the search for '(cn=USERNAME)' in 'dc=a' found no entry, or more than one",
+		},
+		{
+			"ldap-auth-advanced", fmt.Sprintf(directory, `"groups_required":["staff"]`), ldapUser,
+			"which has 'staff'; the groups of 'alice' directly below 'dc=a' are none",
+		},
+		{
+			"jwt-signer", fmt.Sprintf(signer, `,"access_token_scopes_required":["write"]`), valid,
+			"access_token: the token's claim 'scope' has 'read', but scopes_required has 'write'",
+		},
+		{
+			"ai-mcp-oauth2", `{"resource":"https://mcp.test","authorization_servers":["https://idp.test"]}`, valid,
+			"claim 'aud' has 'web', but resource or extra_audiences has 'https://mcp.test'",
+		},
 		{"acl", `{"allow":["gold"]}`, header("Apikey", "valid"), "allow has 'gold', and its ACL groups are 'silver'"},
-		{"ip-restriction", `{"allow":["192.0.2.0/24"]}`, header("X-Forwarded-For", "192.0.2.1"), "got 127.0.0.1, expected '192.0.2.0/24'; that is the address of a trusted proxy…"},
+		{
+			"ip-restriction", `{"allow":["192.0.2.0/24"]}`, header("X-Forwarded-For", "192.0.2.1"),
+			"got 127.0.0.1, expected '192.0.2.0/24'; that is the address of a trusted proxy…",
+		},
 	} {
 		setup := plugintest.Setup{Config: plugintest.JSON(cmp.Or(c.config, "{}")), Peer: provider, Entities: entities}
 		switch {

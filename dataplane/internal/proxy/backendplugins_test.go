@@ -73,7 +73,8 @@ func TestFunctionsReceiveFilteredHeaders(t *testing.T) {
 		_ = json.NewEncoder(w).Encode([]any{r.Header, string(event)})
 	})
 	port := url[strings.LastIndex(url, ":")+1:]
-	lambda := `"name":"aws-lambda","config":{"aws_region":"r","aws_key":"k","aws_secret":"s","function_name":"f","host":"127.0.0.1","disable_https":true,"port":` + port
+	lambda := `"name":"aws-lambda","config":{"aws_region":"r","aws_key":"k","aws_secret":"s","function_name":"f","host":"127.0.0.1","disable_https":true,"port":` +
+		port
 	for _, plugin := range []string{
 		lambda + `,"forward_request_headers":true}`,
 		lambda + `,"awsgateway_compatible":true}`,

@@ -47,7 +47,8 @@ func TestRegexStepLimitInRouteAndCondition(t *testing.T) {
 	g.wantStatus("/private", 401)
 	g.wantStatus(slowPath, 500)
 	explained, err := g.proxy.Explain(&explain.Request{Scheme: "http", Host: "x", Path: slowPath})
-	if err != nil || explained.Matched || explained.Response.Status != 500 || !explained.Candidates[0].Undecided || explained.Candidates[0].Wins || explained.Candidates[1].Wins {
+	if err != nil || explained.Matched || explained.Response.Status != 500 ||
+		!explained.Candidates[0].Undecided || explained.Candidates[0].Wins || explained.Candidates[1].Wins {
 		t.Errorf("got %+v, %v", explained, err)
 	}
 	// A higher-priority route now matches, so the route with the slow pattern no longer matters. The
@@ -62,7 +63,8 @@ func TestRegexStepLimitInCondition(t *testing.T) {
 		g := conditionGateway(t, schema.Object{"name": "key-auth", "condition": text})
 		g.wantStatus(slowPath, 500)
 		explained, err := g.proxy.Explain(&explain.Request{Scheme: "http", Host: "x", Path: slowPath})
-		if err != nil || explained.Response == nil || explained.Response.Status != 500 || explained.Plugins[0].ConditionError == "" || explained.Upstream != nil {
+		if err != nil || explained.Response == nil || explained.Response.Status != 500 ||
+			explained.Plugins[0].ConditionError == "" || explained.Upstream != nil {
 			t.Errorf("%s: got %+v, %v", text, explained, err)
 		}
 	}
@@ -97,7 +99,8 @@ func TestRegexStepLimitInPlugins(t *testing.T) {
 	} {
 		g := conditionGateway(t, schema.Object{"name": c.plugin, "config": c.config})
 		body := `{"prompt":"` + text + `"}`
-		r := g.do(fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nUser-Agent: %s\r\nOrigin: %[1]s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", text, len(body), body))
+		r := g.do(fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nUser-Agent: %s\r\nOrigin: %[1]s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
+			text, len(body), body))
 		if r.StatusCode != c.want || r.Header.Get("Access-Control-Allow-Origin") != "" {
 			t.Errorf("%s %v: got %d %v %s, want %d", c.plugin, c.config, r.StatusCode, r.Header, r.body, c.want)
 		}

@@ -202,7 +202,8 @@ func loginSetups(t *testing.T, g *secureGateway) map[string]func(address string)
 			return direct(a, loginCache(g))
 		},
 		"forward-auth": func(a string) []config.Change {
-			return append(service(`"url":%q`, showUser), g.put("plugins", 1, `"name":"forward-auth","config":{"url":"http://%s","upstream_headers":["X-User"]}`, a))
+			return append(service(`"url":%q`, showUser),
+				g.put("plugins", 1, `"name":"forward-auth","config":{"url":"http://%s","upstream_headers":["X-User"]}`, a))
 		},
 		"azure-functions": func(a string) []config.Change {
 			const plugin = `"name":"azure-functions","config":{"appname":"127","hostdomain":%q,"https":false,"functionname":"f"}`

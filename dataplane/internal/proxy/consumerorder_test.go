@@ -202,16 +202,22 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 		configs   []string
 		key, want string
 	}{
-		"both run":             {[]string{login, witness("all", "", beforeLogin), witness("alice", "", alice)}, "alice", both},
-		"other consumer":       {[]string{login, witness("all", "", beforeLogin), witness("alice", "", alice)}, "bob", onlyAll},
-		"refused":              {[]string{login, witness("all", "", beforeLogin), witness("alice", "", alice)}, "none", onlyAll},
-		"ordered after login":  {[]string{login, guard, witness("all", "", beforeACL), witness("alice", "", alice)}, "alice", onlyAlice},
-		"no general config":    {[]string{login + `,"ordering":{"after":{"access":["witness"]}}`, witness("alice", "", alice)}, "alice", onlyAlice},
-		"no access phase":      {[]string{login, witness("all", "none", beforeLogin), witness("alice", "", alice)}, "alice", onlyAlice},
-		"false condition":      {[]string{login, witness("all", "", beforeLogin+`,"condition":"consumer.username == \"bob\""`), witness("alice", "", alice)}, "bob", ""},
-		"second login":         {twoLogins, "alice", both},
-		"anonymous":            {twoLogins, "none", "all anon header:all=all header:anon=anon log:all log:anon"},
-		"state from a rewrite": {[]string{login, witness("all", "rewrite", noMembers), witness("alice", "rewrite", alice)}, "alice", "all header:alice=all log:alice"},
+		"both run":            {[]string{login, witness("all", "", beforeLogin), witness("alice", "", alice)}, "alice", both},
+		"other consumer":      {[]string{login, witness("all", "", beforeLogin), witness("alice", "", alice)}, "bob", onlyAll},
+		"refused":             {[]string{login, witness("all", "", beforeLogin), witness("alice", "", alice)}, "none", onlyAll},
+		"ordered after login": {[]string{login, guard, witness("all", "", beforeACL), witness("alice", "", alice)}, "alice", onlyAlice},
+		"no general config":   {[]string{login + `,"ordering":{"after":{"access":["witness"]}}`, witness("alice", "", alice)}, "alice", onlyAlice},
+		"no access phase":     {[]string{login, witness("all", "none", beforeLogin), witness("alice", "", alice)}, "alice", onlyAlice},
+		"false condition": {
+			[]string{login, witness("all", "", beforeLogin+`,"condition":"consumer.username == \"bob\""`), witness("alice", "", alice)},
+			"bob", "",
+		},
+		"second login": {twoLogins, "alice", both},
+		"anonymous":    {twoLogins, "none", "all anon header:all=all header:anon=anon log:all log:anon"},
+		"state from a rewrite": {
+			[]string{login, witness("all", "rewrite", noMembers), witness("alice", "rewrite", alice)},
+			"alice", "all header:alice=all log:alice",
+		},
 	} {
 		g.serveForAlice(upstream, nil, append(c.configs, `"name":"last"`)...)
 		g.get("/", "Apikey: "+c.key)

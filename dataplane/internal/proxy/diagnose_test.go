@@ -80,7 +80,11 @@ func TestReasonsOfPlugins(t *testing.T) {
 		{[]string{`"name":"jwt"`}, "A: b", "401 refused plugin | jwt: " + noToken},
 		{[]string{`"name":"key-auth"`}, "apikey: " + secret, "401 refused plugin | key-auth: unknown API key"},
 		{[]string{`"name":"basic-auth"`}, "Authorization: Basic YTpi", "401 refused plugin | basic-auth: unknown username: no basic-auth credential has it"},
-		{[]string{`"name":"key-auth"`, `"name":"acl","config":{"allow":["a"]}`}, "apikey: valid", "403 refused plugin | acl: consumer is in none of the allowed groups" + noGroups},
+		{
+			[]string{`"name":"key-auth"`, `"name":"acl","config":{"allow":["a"]}`},
+			"apikey: valid",
+			"403 refused plugin | acl: consumer is in none of the allowed groups" + noGroups,
+		},
 		{
 			[]string{`"name":"key-auth",` + anonymous, `"name":"basic-auth",` + anonymous, `"name":"request-termination","config":{"status_code":401}`},
 			"apikey: " + secret,
@@ -93,17 +97,35 @@ func TestReasonsOfPlugins(t *testing.T) {
 			"403 refused plugin | acl: consumer is in none of the allowed groups" + noGroups,
 		},
 		{[]string{`"name":"rate-limiting","config":{"year":1}`}, "A: b", "429 refused plugin | rate-limiting: year limit of 1 reached"},
-		{[]string{`"name":"ip-restriction","config":{"deny":["127.0.0.1"]}`}, "A: b", "403 refused plugin | ip-restriction: the client address is in deny: 127.0.0.1 matches '127.0.0.1'"},
+		{
+			[]string{`"name":"ip-restriction","config":{"deny":["127.0.0.1"]}`},
+			"A: b",
+			"403 refused plugin | ip-restriction: the client address is in deny: 127.0.0.1 matches '127.0.0.1'",
+		},
 		{[]string{`"name":"request-termination","config":{"echo":true}`}, "A: b", "503 failed plugin | request-termination: configured to end the request"},
 		{[]string{`"name":"failing"`}, "A: b", "500 failed plugin | failing: error: cannot use q=***"},
-		{[]string{lua("access", `kong.response.exit(403, {message = "no plan for " .. kong.request.get_query_arg("q")})`)}, "A: b", "403 refused plugin | pre-function: no plan for ***"},
+		{
+			[]string{lua("access", `kong.response.exit(403, {message = "no plan for " .. kong.request.get_query_arg("q")})`)},
+			"A: b",
+			"403 refused plugin | pre-function: no plan for ***",
+		},
 		{[]string{lua("access", `kong.response.exit(403, "a private body")`)}, "A: b", "403 refused plugin | pre-function: responded with 403"},
-		{[]string{lua("access", `kong.response.exit(403, "No", {["X-Sluice-Reason"] = "trial ended"})`)}, "A: b", "403 refused plugin | pre-function: trial ended"},
+		{
+			[]string{lua("access", `kong.response.exit(403, "No", {["X-Sluice-Reason"] = "trial ended"})`)},
+			"A: b",
+			"403 refused plugin | pre-function: trial ended",
+		},
 		{[]string{lua("header_filter", `kong.response.set_status(410)`)}, "A: b", "410 refused plugin | a plugin changed the upstream's status from 200"},
-		{[]string{`"name":"key-auth"`, lua("header_filter", `kong.response.exit(401, "reformatted", {["X-Sluice-Reason"] = "b"})`)}, "A: b", "401 refused plugin | key-auth: " + noKey},
+		{
+			[]string{`"name":"key-auth"`, lua("header_filter", `kong.response.exit(401, "reformatted", {["X-Sluice-Reason"] = "b"})`)},
+			"A: b",
+			"401 refused plugin | key-auth: " + noKey,
+		},
 	} {
 		changes := []config.Change{
-			g.put("services", 1, `"name":"s","url":%q`, url), g.put("routes", 1, `"name":"r","paths":["/"],"service":1`), g.put("consumers", 1, `"username":"alice"`),
+			g.put("services", 1, `"name":"s","url":%q`, url),
+			g.put("routes", 1, `"name":"r","paths":["/"],"service":1`),
+			g.put("consumers", 1, `"username":"alice"`),
 			g.put("consumers", 2, `"username":"guest"`), g.put("keyauth_credentials", 1, `"key":"valid",%s`, owner),
 		}
 		for i, p := range c.plugins {
@@ -146,7 +168,8 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 		g.put("services", 2, `"url":"http://%s","retries":1`, closed), g.put("routes", 2, `"paths":["/down"],"service":2`),
 		g.put("upstreams", 3, `"name":"empty"`), g.put("services", 3, `"host":"empty"`), g.put("routes", 3, `"paths":["/empty"],"service":3`),
 		g.put("routes", 4, `"paths":["/secure"],"protocols":["https"],"service":1`),
-		g.put("services", 5, `"url":"grpc://%s"`, up.Listener.Addr()), g.put("routes", 5, `"paths":["/grpc"],"protocols":["grpc"],"strip_path":false,"service":5`),
+		g.put("services", 5, `"url":"grpc://%s"`, up.Listener.Addr()),
+		g.put("routes", 5, `"paths":["/grpc"],"protocols":["grpc"],"strip_path":false,"service":5`),
 	)
 	ok := g.get("/up/ok")
 	for path, want := range map[string]string{
@@ -159,7 +182,8 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 	} {
 		g.expectFor(g.get(path+"?q="+secret).Response, want)
 	}
-	g.expectFor(g.get("/up", "Content-Length: 1001").Response, "413 refused gateway | the body has 1001 bytes, more than nginx_http_client_max_body_size (1000)")
+	g.expectFor(g.get("/up", "Content-Length: 1001").Response,
+		"413 refused gateway | the body has 1001 bytes, more than nginx_http_client_max_body_size (1000)")
 	down := g.expectFor(g.get("/down").Response, "502 failed gateway | connect: connection refused; "+closed+" is on the gateway's own host or container")
 	if try := down.Tries[1]; down.NumTries != 2 || try.Target != closed || try.Error != "connect: connection refused" {
 		t.Errorf("tries: %+v", down.Tries)
@@ -231,7 +255,8 @@ func TestFailedHandshakeIsNotTimeToFirstByte(t *testing.T) {
 	g := newGatewayOn(t, settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1"}, func(o *proxy.Options) { o.RequestDebug = true })
 	url := strings.Replace(testServer(t, http.NotFound), "http:", "https:", 1)
 	g.serve(g.put("services", 1, `"url":%q,"retries":0`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
-	if out := g.get("/", "X-Kong-Request-Debug: *").Header.Get("X-Kong-Request-Debug-Output"); !strings.Contains(out, `"failed_tls"`) || strings.Contains(out, "first_byte") {
+	if out := g.get("/", "X-Kong-Request-Debug: *").Header.Get("X-Kong-Request-Debug-Output"); !strings.Contains(out, `"failed_tls"`) ||
+		strings.Contains(out, "first_byte") {
 		t.Errorf("got %s", out)
 	}
 }

@@ -215,7 +215,8 @@ func TestTruncatedUpload(t *testing.T) {
 					t.Parallel()
 					statuses := make(chan int, 9)
 					g := newGateway(t, nil, statusRecorderPlugin(statuses))
-					g.serveBalanced(schema.Object{"read_timeout": 60000, "write_timeout": 60000}, nil, []string{newFaultyServer(t, "ok").address()}, schema.Object{"name": "listening"})
+					g.serveBalanced(schema.Object{"read_timeout": 60000, "write_timeout": 60000}, nil,
+						[]string{newFaultyServer(t, "ok").address()}, schema.Object{"name": "listening"})
 					g.apply(g.change("routes", schema.Object{
 						"id":                routeID,
 						"paths":             []any{"/"},

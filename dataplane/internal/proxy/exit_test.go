@@ -42,7 +42,8 @@ func markerPlugin(name string, priority int, exitIn string) *pdk.Plugin {
 func TestHeaderFiltersAfterAnExit(t *testing.T) {
 	up := referencetest.NewUpstream(t, 0)
 	for phase, status := range map[string]int{"rewrite": 403, "access": 403, "header": 429, "": 200} {
-		g := newGateway(t, nil, markerPlugin("first", 3000, ""), markerPlugin("second", 2900, phase), markerPlugin("third", 2800, ""), markerPlugin("fourth", 2700, ""))
+		g := newGateway(t, nil,
+			markerPlugin("first", 3000, ""), markerPlugin("second", 2900, phase), markerPlugin("third", 2800, ""), markerPlugin("fourth", 2700, ""))
 		changes := []schema.Object{}
 		for i, name := range []string{"first", "second", "third", "fourth"} {
 			changes = append(changes, schema.Object{"id": "00000000-0000-4000-8000-00000000000" + string(rune('1'+i)), "name": name})

@@ -147,7 +147,8 @@ func TestExplainMatchesLiveTraffic(t *testing.T) {
 // diffExplanation describes how an explanation differs from the live response.
 func diffExplanation(explained *explain.Explanation, live *response) string {
 	route := live.Header.Get("Kong-Route-Id")
-	if explained.Matched != (route != "") || explained.Matched && (explained.Route.ID != route || explained.Candidates[0].Route.ID != route || !explained.Candidates[0].Wins) {
+	if explained.Matched != (route != "") ||
+		explained.Matched && (explained.Route.ID != route || explained.Candidates[0].Route.ID != route || !explained.Candidates[0].Wins) {
 		return "another route: " + route
 	}
 	scope := ""
@@ -160,7 +161,9 @@ func diffExplanation(explained *explain.Explanation, live *response) string {
 		return "other plugins: " + got
 	}
 	if explained.Response != nil {
-		if explained.Response.Status != live.StatusCode || explained.Response.Location != live.Header.Get("Location") || explained.Response.Status != 301 && explained.Response.Status != 308 && !strings.Contains(live.body, explained.Response.Message) {
+		if explained.Response.Status != live.StatusCode ||
+			explained.Response.Location != live.Header.Get("Location") ||
+			explained.Response.Status != 301 && explained.Response.Status != 308 && !strings.Contains(live.body, explained.Response.Message) {
 			return "another answer"
 		}
 		return ""
@@ -231,7 +234,8 @@ func TestExplainStreams(t *testing.T) {
 		}
 	}
 	explained, err := g.proxy.Explain(&explain.Request{Scheme: "tcp", Port: 5432, Source: "192.0.2.8"})
-	if err != nil || len(explained.Candidates) != 2 || explained.Candidates[1].LossReason != "server names, or sources with destinations, first: no, the other has yes" {
+	if err != nil || len(explained.Candidates) != 2 ||
+		explained.Candidates[1].LossReason != "server names, or sources with destinations, first: no, the other has yes" {
 		t.Errorf("got %+v, %v", explained, err)
 	}
 }

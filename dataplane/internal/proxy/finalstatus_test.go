@@ -15,7 +15,10 @@ import (
 // config that admits 2 requests a year, and counts 2xx and 404.
 func forEachLimiter(t *testing.T, test func(t *testing.T, limiter func(more string) string)) {
 	t.Helper()
-	for name, limits := range map[string]string{"rate-limiting": `"year":2`, "rate-limiting-advanced": `"limit":[2],"window_size":[31536000],"window_type":"fixed"`} {
+	for name, limits := range map[string]string{
+		"rate-limiting":          `"year":2`,
+		"rate-limiting-advanced": `"limit":[2],"window_size":[31536000],"window_type":"fixed"`,
+	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, func(more string) string {
 				return fmt.Sprintf(`"name":%q,"config":{%s,"counted_statuses":["2xx",404]%s}`, name, limits, more)
@@ -104,7 +107,9 @@ func TestOnlyCountedStatusesUseQuota(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			forEachLimiter(t, func(t *testing.T, limiter func(string) string) {
 				g := newGateway(t, nil)
-				g.serve(g.put("services", 1, `"url":%q,"retries":0`, api), g.put("routes", 1, `"paths":["/"],"service":1`), g.put("routes", 2, `"paths":["/other"],"service":1`),
+				g.serve(g.put("services", 1, `"url":%q,"retries":0`, api),
+					g.put("routes", 1, `"paths":["/"],"service":1`),
+					g.put("routes", 2, `"paths":["/other"],"service":1`),
 					g.put("consumers", 1, `"username":"guest"`), g.put("plugins", 1, `"name":"key-auth","config":{"anonymous":"guest"}`),
 					g.put("plugins", 2, "%s", limiter(c.config)+c.fields))
 				if c.other != "" {
@@ -156,7 +161,11 @@ func TestRefundSkipsAWindowThatHasEnded(t *testing.T) {
 				}
 			})
 			g := newGateway(t, nil)
-			g.serve(g.put("services", 1, `"url":%q`, api), g.put("routes", 1, `"paths":["/"],"service":1`), g.put("plugins", 1, `%s,"counted_statuses":["2xx"]}`, limiter))
+			g.serve(
+				g.put("services", 1, `"url":%q`, api),
+				g.put("routes", 1, `"paths":["/"],"service":1`),
+				g.put("plugins", 1, `%s,"counted_statuses":["2xx"]}`, limiter),
+			)
 			time.Sleep(50 * time.Second) // the clock starts at a full minute
 			got := g.quotaAfter("/slow / / /")
 			time.Sleep(time.Minute)

@@ -130,7 +130,11 @@ func TestForwardProxy(t *testing.T) {
 		{"/2", "", "502"},
 		{"/3", proxyLogin + trust, "200 HTTP/1.1 hello."},
 		{"/3", trust, "502"},
-		{"/3", proxyLogin + trust + `,"https_proxy_host":"127.0.0.1","https_proxy_port":` + strings.TrimPrefix(testkit.RefusingAddress(t), "127.0.0.1:"), "502"},
+		{
+			"/3",
+			proxyLogin + trust + `,"https_proxy_host":"127.0.0.1","https_proxy_port":` + strings.TrimPrefix(testkit.RefusingAddress(t), "127.0.0.1:"),
+			"502",
+		},
 		{"/3", proxyLogin + `,"https_verify":false`, "200"},
 		{"/3", proxyLogin, "502"},
 		{"/4", proxyLogin + trust, "200 HTTP/2.0 hello."},

@@ -31,7 +31,8 @@ func (g *gateway) serveGraphQL(t *testing.T) {
 		g.change("targets", schema.Object{"target": strings.TrimPrefix(url, "http://"), "upstream": schema.Object{"id": numberedID(1)}}),
 		g.put("services", 1, `"url":"http://pool/graphql"`), g.put("routes", 1, `"paths":["/api"],"service":1`),
 		g.put("plugins", 1, `"name":"degraphql"`),
-		g.put("degraphql_routes", 1, `"service":1,"uri":"/a/:s","methods":["GET","POST"],"query":"query($s:ID $n:Int $l:[Float]! $b:Boolean $query:In){a(n:$n)}"`),
+		g.put("degraphql_routes", 1,
+			`"service":1,"uri":"/a/:s","methods":["GET","POST"],"query":"query($s:ID $n:Int $l:[Float]! $b:Boolean $query:In){a(n:$n)}"`),
 		g.put("degraphql_routes", 2, `"service":1,"uri":"/a/me","query":"{me}"`))
 }
 
@@ -66,7 +67,8 @@ func TestDegraphqlCachesOnlyEqualQueries(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, nil)
 	g.serveGraphQL(t)
-	g.apply(g.put("plugins", 2, `"name":"proxy-cache","config":{"strategy":"memory","request_method":["POST"],"vary_query_params":["z"],"content_type":["text/plain; charset=utf-8"]}`))
+	g.apply(g.put("plugins", 2,
+		`"name":"proxy-cache","config":{"strategy":"memory","request_method":["POST"],"vary_query_params":["z"],"content_type":["text/plain; charset=utf-8"]}`))
 	for i, c := range []struct{ operation, n, want string }{
 		{"query", "1", "Miss"}, {"query", "1", "Hit"}, {"query", "2", "Miss"}, {"query other", "2", "Miss"}, {"mutation", "2", "Bypass"},
 	} {
@@ -76,7 +78,8 @@ func TestDegraphqlCachesOnlyEqualQueries(t *testing.T) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
-	g.apply(g.put("plugins", 2, `"name":"proxy-cache","ordering":{"before":{"access":["degraphql"]}},"config":{"strategy":"memory","content_type":["text/plain; charset=utf-8"]}`))
+	g.apply(g.put("plugins", 2,
+		`"name":"proxy-cache","ordering":{"before":{"access":["degraphql"]}},"config":{"strategy":"memory","content_type":["text/plain; charset=utf-8"]}`))
 	if got := g.get("/api/b").Header.Get("X-Cache-Status"); got != "Bypass" {
 		t.Errorf("a mutation behind the cache: got %s, want Bypass", got)
 	}
@@ -104,7 +107,8 @@ func TestGraphQLCostLimit(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serveGraphQL(t)
 	g.apply(g.put("graphql_ratelimiting_cost_decorations", 1, `"type_path":"Query.a","add_arguments":["n"]`),
-		g.put("plugins", 2, `"name":"graphql-rate-limiting-advanced","config":{"limit":[10],"window_size":[315360000],"sync_rate":-1,"max_cost":8,"score_factor":0.01}`))
+		g.put("plugins", 2,
+			`"name":"graphql-rate-limiting-advanced","config":{"limit":[10],"window_size":[315360000],"sync_rate":-1,"max_cost":8,"score_factor":0.01}`))
 	for _, c := range [][2]string{{"698", "200 7 3"}, {"799", "403 9 "}, {"-1", "400  "}, {"300", "429 4 3"}, {"200", "200 3 0"}, {"0", "429 1 0"}} {
 		r := g.get("/api/a/1?n="+c[0], "Authorization: t", "Cookie: c")
 		if got := fmt.Sprint(r.StatusCode, " ", r.Header.Get("X-Gql-Query-Cost"), " ", r.Header.Get("RateLimit-Remaining")); got != c[1] {
@@ -165,7 +169,10 @@ func TestGraphQLClientsWithoutIntrospection(t *testing.T) {
 	g.wantStatus("/api", 400, upgrade)
 	g.apply(g.put("plugins", 1, limiter, `,"websocket_cost":5`))
 	for _, c := range []struct{ line, header, body, want string }{
-		{"POST /api", json, `{"id":"Q","query":"{a(n:8)}","variables":{"v":9007199254740993}}`, `200 10 POST /graphql {"query":"{a(n:8)}","variables":{"v":9007199254740993}}`},
+		{
+			"POST /api", json, `{"id":"Q","query":"{a(n:8)}","variables":{"v":9007199254740993}}`,
+			`200 10 POST /graphql {"query":"{a(n:8)}","variables":{"v":9007199254740993}}`,
+		},
 		{"POST /api", json, `{"id":"Q"}`, `400  {"errors":[`},
 		{"GET /api", page, "", "200 1 GET"},
 		{"GET /api/stored/1", page, "", "400"},

@@ -63,7 +63,8 @@ func TestGzip(t *testing.T) {
 			}
 			got, etag = string(plain), `W/"1"`
 		}
-		if zipped != test.zipped || (r.Header.Get("Vary") != "") != test.varies || r.Header.Get("ETag") != etag || (r.Header.Get("Accept-Ranges") == "") != zipped {
+		if zipped != test.zipped || (r.Header.Get("Vary") != "") != test.varies ||
+			r.Header.Get("ETag") != etag || (r.Header.Get("Accept-Ranges") == "") != zipped {
 			t.Errorf("%s: compressed %t, want %t; %v", test.name, zipped, test.zipped, r.Header)
 		}
 		if !strings.Contains(got, "sluice sluice") || zipped && strings.Contains(test.answer, json) && !strings.Contains(got, "added") {

@@ -61,7 +61,10 @@ func TestUpgradeToH2C(t *testing.T) {
 		g.change("services", schema.Object{"id": serviceID, "url": url}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 	)
-	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n\r\n", testkit.Timeout)
+	nc := g.dialAndSend(
+		"GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n\r\n",
+		testkit.Timeout,
+	)
 	defer func() { _ = nc.Close() }()
 	br := bufio.NewReader(nc)
 	r, err := http.ReadResponse(br, nil)
@@ -109,8 +112,9 @@ func TestRefusedTunnel(t *testing.T) {
 // Framing headers are removed from an interim response.
 func TestInterimFraming(t *testing.T) {
 	url := scriptedUpstream(t, func(c net.Conn, _ string) {
-		_, _ = io.WriteString(c, "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\nConnection: close, X-Hop\r\nX-Hop: 1\r\nKeep-Alive: timeout=1\r\nTransfer-Encoding: chunked\r\n\r\n"+
-			"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+		_, _ = io.WriteString(c,
+			"HTTP/1.1 103 Early Hints\r\nLink: </a>\r\nConnection: close, X-Hop\r\nX-Hop: 1\r\nKeep-Alive: timeout=1\r\nTransfer-Encoding: chunked\r\n\r\n"+
+				"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 		_, _ = io.Copy(io.Discard, c)
 	})
 	g := newGateway(t, nil)
@@ -175,7 +179,13 @@ func TestSlowUpload(t *testing.T) {
 		t.Cleanup(func() { _ = s.Close() })
 		g := newGateway(t, nil)
 		g.serve(
-			g.change("services", schema.Object{"id": serviceID, "url": "http://" + ln.Addr().String(), "read_timeout": 300, "write_timeout": 300, "retries": 0}),
+			g.change("services", schema.Object{
+				"id":            serviceID,
+				"url":           "http://" + ln.Addr().String(),
+				"read_timeout":  300,
+				"write_timeout": 300,
+				"retries":       0,
+			}),
 			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 		)
 		if a := g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"); a.StatusCode != 200 {

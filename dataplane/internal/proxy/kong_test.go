@@ -23,15 +23,35 @@ func TestMalformedRequestsMatchKong(t *testing.T) {
 	g := newGateway(t, nil)
 	for _, test := range []struct{ name, text, status, kind, body string }{
 		{"nothing said", "TRACE / HTTP/1.1\r\nHost: h\r\n\r\n", "405 Not Allowed", plain, "Method not allowed\nrequest_id: ID\n"},
-		{"TRACE", "TRACE / HTTP/1.1\r\nHost: h\r\nAccept: */*\r\n\r\n", "405 Not Allowed", "application/json; charset=utf-8", "{\n  \"message\":\"Method not allowed\",\n  \"request_id\":\"ID\"\n}"},
-		{"no host", "GET / HTTP/1.1\r\nContent-Type: application/grpc\r\n\r\n", "400 Bad Request", "application/json; charset=utf-8", `{"message":"Bad request"}`},
+		{
+			"TRACE", "TRACE / HTTP/1.1\r\nHost: h\r\nAccept: */*\r\n\r\n",
+			"405 Not Allowed", "application/json; charset=utf-8", "{\n  \"message\":\"Method not allowed\",\n  \"request_id\":\"ID\"\n}",
+		},
+		{
+			"no host", "GET / HTTP/1.1\r\nContent-Type: application/grpc\r\n\r\n",
+			"400 Bad Request", "application/json; charset=utf-8", `{"message":"Bad request"}`,
+		},
 		{"target", "GET /% HTTP/1.1\r\nHost: h\r\nAccept: */*\r\n\r\n", "400 Bad Request", plain, "Bad request\nrequest_id: ID\n"},
-		{"before a large field", "GET / HTTP/1.1\r\nHost: h\r\nAccept: text/xml\r\n" + big + "\r\n", "400 Bad Request", "application/json; charset=utf-8", "{\n  \"message\":\"Request header or cookie too large\",\n  \"request_id\":\"ID\"\n}"},
-		{"behind a large field", "GET / HTTP/1.1\r\nHost: h\r\n" + big + "Accept: text/xml\r\n\r\n", "400 Bad Request", plain, "Request header or cookie too large\nrequest_id: ID\n"},
+		{
+			"before a large field", "GET / HTTP/1.1\r\nHost: h\r\nAccept: text/xml\r\n" + big + "\r\n",
+			"400 Bad Request", "application/json; charset=utf-8", "{\n  \"message\":\"Request header or cookie too large\",\n  \"request_id\":\"ID\"\n}",
+		},
+		{
+			"behind a large field", "GET / HTTP/1.1\r\nHost: h\r\n" + big + "Accept: text/xml\r\n\r\n",
+			"400 Bad Request", plain, "Request header or cookie too large\nrequest_id: ID\n",
+		},
 		{"HEAD", "HEAD / HTTP/1.1\r\n\r\n", "400 Bad Request", plain, ""},
 		{"HEAD of a long target", "HEAD /" + big + "\r\n", "414 Request-URI Too Large", plain, ""},
-		{"coding", "GET / HTTP/1.1\r\nHost: h\r\nAccept: */*\r\nTransfer-Encoding: gzip\r\n\r\n", "501 Not Implemented", page, "<html>\r\n<head><title>501 Not Implemented</title></head>\r\n<body>\r\n<center><h1>501 Not Implemented</h1></center>\r\n</body>\r\n</html>\r\n"},
-		{"version", "GET / HTTP/3.0\r\n\r\n", "505 HTTP Version Not Supported", page, "<html>\r\n<head><title>505 HTTP Version Not Supported</title></head>\r\n<body>\r\n<center><h1>505 HTTP Version Not Supported</h1></center>\r\n</body>\r\n</html>\r\n"},
+		{
+			"coding", "GET / HTTP/1.1\r\nHost: h\r\nAccept: */*\r\nTransfer-Encoding: gzip\r\n\r\n",
+			"501 Not Implemented", page,
+			"<html>\r\n<head><title>501 Not Implemented</title></head>\r\n<body>\r\n<center><h1>501 Not Implemented</h1></center>\r\n</body>\r\n</html>\r\n",
+		},
+		{
+			"version", "GET / HTTP/3.0\r\n\r\n",
+			"505 HTTP Version Not Supported", page,
+			"<html>\r\n<head><title>505 HTTP Version Not Supported</title></head>\r\n<body>\r\n<center><h1>505 HTTP Version Not Supported</h1></center>\r\n</body>\r\n</html>\r\n",
+		},
 	} {
 		r := g.do(test.text)
 		body := strings.ReplaceAll(r.body, r.Header.Get("X-Kong-Request-Id"), "ID")
@@ -131,7 +151,9 @@ func TestEscapedPathsMatchKong(t *testing.T) {
 // TestGatewayHeadersMatchKong checks that plugins cannot remove the headers that the gateway adds.
 func TestGatewayHeadersMatchKong(t *testing.T) {
 	up := referencetest.NewUpstream(t, 0)
-	own := []string{"Server", "Via", "X-Kong-Upstream-Latency", "X-Kong-Proxy-Latency", "X-Kong-Response-Latency", "X-Kong-Request-Id", "X-Kong-Upstream-Status"}
+	own := []string{
+		"Server", "Via", "X-Kong-Upstream-Latency", "X-Kong-Proxy-Latency", "X-Kong-Response-Latency", "X-Kong-Request-Id", "X-Kong-Upstream-Status",
+	}
 	g := newGateway(t, func(o *proxy.Options) { o.Headers.UpstreamStatus = true })
 	const ownID = "00000002-0000-4000-8000-0000000000f1"
 	changes := []config.Change{

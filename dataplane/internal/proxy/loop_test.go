@@ -41,19 +41,23 @@ func TestLoopsStaySmall(t *testing.T) {
 		service, route, plugin, header string
 		mirrors                        int
 	}{
-		"service":        {},
-		"h2c":            {service: `,"http2":true`},
-		"grpc service":   {service: `,"protocol":"grpc"`},
-		"websocket":      {header: "\r\nConnection: upgrade\r\nUpgrade: websocket"},
-		"two mirrors":    {mirrors: 2},
-		"header filter":  {route: `,"filters":{"request_headers":{"remove":["via","x-sluice-hops"]}}`, mirrors: 1},
-		"transformer":    {plugin: `"request-transformer","config":{"remove":{"headers":["via","x-sluice-hops"]}}`},
-		"retry, hedge":   {plugin: `"retry","config":{"on":["status"],"statuses":[508],"retries":9,"budget_min":9999,"hedge_after":1}`},
-		"forward-auth":   {plugin: `"forward-auth","config":{"url":"http://NEXT","request_headers":["a"]}`, mirrors: 1},
-		"opa":            {plugin: `"forward-auth","config":{"url":"http://NEXT","mode":"opa"}`},
-		"azure":          {plugin: `"azure-functions","config":{"appname":"127","hostdomain":"0.0.1:PORT","https":false,"functionname":"f"}`},
-		"lambda":         {plugin: `"aws-lambda","config":{"host":"127.0.0.1","port":PORT,"disable_https":true,"aws_region":"us-east-1","aws_key":"k","aws_secret":"s","function_name":"f"}`},
-		"ai transformer": {plugin: `"ai-request-transformer","config":{"prompt":"p","max_request_body_size":99999,"llm":{"route_type":"llm/v1/chat","auth":{"header_name":"a","header_value":"b"},"model":{"provider":"openai","name":"m","options":{"upstream_url":"http://NEXT"}}}}`},
+		"service":       {},
+		"h2c":           {service: `,"http2":true`},
+		"grpc service":  {service: `,"protocol":"grpc"`},
+		"websocket":     {header: "\r\nConnection: upgrade\r\nUpgrade: websocket"},
+		"two mirrors":   {mirrors: 2},
+		"header filter": {route: `,"filters":{"request_headers":{"remove":["via","x-sluice-hops"]}}`, mirrors: 1},
+		"transformer":   {plugin: `"request-transformer","config":{"remove":{"headers":["via","x-sluice-hops"]}}`},
+		"retry, hedge":  {plugin: `"retry","config":{"on":["status"],"statuses":[508],"retries":9,"budget_min":9999,"hedge_after":1}`},
+		"forward-auth":  {plugin: `"forward-auth","config":{"url":"http://NEXT","request_headers":["a"]}`, mirrors: 1},
+		"opa":           {plugin: `"forward-auth","config":{"url":"http://NEXT","mode":"opa"}`},
+		"azure":         {plugin: `"azure-functions","config":{"appname":"127","hostdomain":"0.0.1:PORT","https":false,"functionname":"f"}`},
+		"lambda": {
+			plugin: `"aws-lambda","config":{"host":"127.0.0.1","port":PORT,"disable_https":true,"aws_region":"us-east-1","aws_key":"k","aws_secret":"s","function_name":"f"}`,
+		},
+		"ai transformer": {
+			plugin: `"ai-request-transformer","config":{"prompt":"p","max_request_body_size":99999,"llm":{"route_type":"llm/v1/chat","auth":{"header_name":"a","header_value":"b"},"model":{"provider":"openai","name":"m","options":{"upstream_url":"http://NEXT"}}}}`,
+		},
 		"own route":      {plugin: `"caller","config":{"url":"/","ignore":true}`},
 		"before routing": {plugin: `"caller","config":{"url":"/","ignore":true,"rewrite":true}`},
 	} {
@@ -97,7 +101,8 @@ func TestOpenIDConnectLoops(t *testing.T) {
 			})
 			g.serve(
 				g.put("routes", 1, `"paths":["/"]`), g.put("routes", 2, `"paths":["/provider"]`),
-				g.put("plugins", 1, `"name":"openid-connect","config":{"issuer":%q,"client_id":["a"],"client_secret":["b"],"auth_methods":[%s]}`, issuer, methods),
+				g.put("plugins", 1, `"name":"openid-connect","config":{"issuer":%q,"client_id":["a"],"client_secret":["b"],"auth_methods":[%s]}`,
+					issuer, methods),
 			)
 			r := g.get("/", "Authorization: Bearer t")
 			if requests := awaitIdle(t, g); r.StatusCode != 508 || requests > 10 {
@@ -162,7 +167,10 @@ func TestStreamLoops(t *testing.T) {
 		go func() { _ = s.Serve() }()
 		t.Cleanup(func() { _ = s.Shutdown(t.Context()) })
 		address := s.Addrs()[0].String()
-		g.serve(g.put("services", 1, `"url":"%s://%s"`, network, address), g.put("routes", 1, `"protocols":[%q],"sources":[{"ip":"127.0.0.1"}],"service":1`, network))
+		g.serve(
+			g.put("services", 1, `"url":"%s://%s"`, network, address),
+			g.put("routes", 1, `"protocols":[%q],"sources":[{"ip":"127.0.0.1"}],"service":1`, network),
+		)
 		conn, err := net.Dial(network, address)
 		if err != nil {
 			t.Fatal(err)

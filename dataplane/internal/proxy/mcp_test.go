@@ -27,7 +27,10 @@ func mcpServer(t *testing.T, stateless bool) string {
 			return &mcp.CallToolResult{StructuredContent: r.Params.Arguments}, nil
 		})
 	}
-	return testServer(t, mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, &mcp.StreamableHTTPOptions{Stateless: stateless}).ServeHTTP)
+	return testServer(t, mcp.NewStreamableHTTPHandler(
+		func(*http.Request) *mcp.Server { return server },
+		&mcp.StreamableHTTPOptions{Stateless: stateless},
+	).ServeHTTP)
 }
 
 // serveMCP serves a REST API at /api, MCP servers at /old and /new, a broken one, and all their tools at /all.
@@ -41,7 +44,11 @@ func (g *gateway) serveMCP(t *testing.T, broken http.HandlerFunc) {
 	})...)
 	for i, c := range []struct{ name, url, config string }{
 		{"all", api, `"mode":"listener","server":{"tag":"mcp"}`},
-		{"api", api, `"mode":"conversion-listener","tools":[{"name":"add","description":"d","method":"POST","path":"items"},{"description":"d","acl":{"allow":["alice"]}}]`},
+		{
+			"api",
+			api,
+			`"mode":"conversion-listener","tools":[{"name":"add","description":"d","method":"POST","path":"items"},{"description":"d","acl":{"allow":["alice"]}}]`,
+		},
 		{"old", mcpServer(t, false), passthrough},
 		{"new", mcpServer(t, true), passthrough},
 		{"broken", testServer(t, broken), passthrough},
@@ -59,7 +66,8 @@ func (g *gateway) wantMCP(path, key, method, tool string, status int, want strin
 		arguments = `{"region":"eu","n":9007199254740993}`
 	}
 	body := fmt.Sprintf(`{"jsonrpc":"2.0","id":7,"method":%q,"params":{"name":%q,"arguments":%s}}`, method, tool, arguments)
-	r := g.do(fmt.Sprintf("POST %s HTTP/1.1\r\nHost: a\r\napikey: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", path, key, len(body), body))
+	r := g.do(fmt.Sprintf("POST %s HTTP/1.1\r\nHost: a\r\napikey: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
+		path, key, len(body), body))
 	if r.StatusCode != status || !strings.Contains(r.body, want) {
 		g.t.Errorf("%s %s at %s as %s: got %d %s, want %d %s", method, tool, path, key, r.StatusCode, r.body, status, want)
 	}
@@ -72,7 +80,8 @@ func TestMCPRevisions(t *testing.T) {
 	for path, want := range map[string]string{"/api": "add", "/new": "echo", "/old": "echo"} {
 		for _, revision := range mcp.SupportedProtocolVersions() {
 			transport := &mcp.StreamableClientTransport{Endpoint: "http://" + g.address + path}
-			session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(t.Context(), transport, &mcp.ClientSessionOptions{ProtocolVersion: revision})
+			session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).
+				Connect(t.Context(), transport, &mcp.ClientSessionOptions{ProtocolVersion: revision})
 			if err != nil {
 				t.Fatalf("%s in %s: %v", path, revision, err)
 			}
@@ -121,7 +130,8 @@ func TestMCPListener(t *testing.T) {
 		g.wantMCP("/all", "bob", "tools/call", "add", 200, "HTTP 503")
 		g.apply(g.put("plugins", 2, `"name":"ai-mcp-proxy","route":2,"tags":["mcp"],"config":{"mode":"conversion-only"}`))
 		g.wantMCP("/all", "bob", "tools/call", "add", 200, "Unknown tool")
-		g.apply(g.put("plugins", 1, `"name":"ai-mcp-proxy","route":1,"config":{"mode":"listener","server":{"tag":"mcp","timeout":500},"default_acl":[{"deny":["bob"]}]}`))
+		g.apply(g.put("plugins", 1,
+			`"name":"ai-mcp-proxy","route":1,"config":{"mode":"listener","server":{"tag":"mcp","timeout":500},"default_acl":[{"deny":["bob"]}]}`))
 		g.wantMCP("/all", "bob", "tools/list", "", 200, `"tools":[]`)
 		g.wantMCP("/all", "alice", "tools/call", "broken_echo", 200, `"isError":true`)
 	})
@@ -133,7 +143,8 @@ func TestMCPLimitsPerToolAndConsumer(t *testing.T) {
 		recent := requestlog.New(100)
 		g := newGateway(t, func(o *proxy.Options) { o.Recent = recent })
 		g.serveMCP(t, http.NotFound)
-		g.apply(g.put("plugins", 20, `"name":"key-auth"`), g.put("plugins", 21, `"name":"rate-limiting-advanced","config":{"limit":[1],"window_size":[315360000],
+		g.apply(g.put("plugins", 20, `"name":"key-auth"`),
+			g.put("plugins", 21, `"name":"rate-limiting-advanced","config":{"limit":[1],"window_size":[315360000],
 			"compound_identifier":["consumer","mcp-tool"],"mcp_tools":[{"name":"add","limit":[2],"window_size":[315360000]}]}`))
 		for _, key := range []string{"alice", "alice", "bob"} {
 			g.wantMCP("/api", key, "tools/list", "", 200, "add")

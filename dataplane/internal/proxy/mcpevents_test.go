@@ -100,7 +100,8 @@ func TestMCPQuestionIsAnsweredAtAnyNode(t *testing.T) {
 		{"2026-07-28", nil, "-32601;-32601;"},
 	} {
 		transport := &mcp.StreamableClientTransport{Endpoint: "http://localhost/api", HTTPClient: &http.Client{Transport: nodes}}
-		session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, c.options).Connect(t.Context(), transport, &mcp.ClientSessionOptions{ProtocolVersion: c.revision})
+		session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, c.options).
+			Connect(t.Context(), transport, &mcp.ClientSessionOptions{ProtocolVersion: c.revision})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +132,10 @@ func TestMCPEvents(t *testing.T) {
 		hangs                   bool
 		want                    []string // part of each message
 	}{
-		"all":           {listens, call(`"progressToken":9007199254740993`), progress + logs + result, false, []string{`9007199254740993,"progress":1}`, "info", "error", text}},
+		"all": {
+			listens, call(`"progressToken":9007199254740993`), progress + logs + result, false,
+			[]string{`9007199254740993,"progress":1}`, "info", "error", text},
+		},
 		"no token":      {listens, call(""), progress + result, false, []string{text}},
 		"JSON only":     {"", call(`"progressToken":1`), progress + logs + result, false, []string{text}},
 		"level":         {stateless, call(newMeta + `,"io.modelcontextprotocol/logLevel":"warning"`), logs + result, false, []string{"error", "serverInfo"}},
@@ -161,7 +165,8 @@ func TestMCPEvents(t *testing.T) {
 					}
 				}))
 				body := `{"jsonrpc":"2.0",` + c.message + "}"
-				r := g.do(fmt.Sprintf("POST /api HTTP/1.1\r\nHost: a\r\n%sContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", c.header, len(body), body))
+				r := g.do(fmt.Sprintf("POST /api HTTP/1.1\r\nHost: a\r\n%sContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
+					c.header, len(body), body))
 				if !slices.EqualFunc(strings.Split(strings.TrimSpace(r.body), "\n\n"), c.want, strings.Contains) {
 					t.Errorf("got %s, want messages with %q", r.body, c.want)
 				}

@@ -27,10 +27,13 @@ const (
 func statefulMCPServer(t *testing.T, wait func()) (_ *mcp.Server, url string) {
 	t.Helper()
 	server := mcp.NewServer(&mcp.Implementation{Name: "test"}, nil)
-	server.AddTool(&mcp.Tool{Name: "session", InputSchema: map[string]any{"type": "object"}}, func(_ context.Context, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
-		wait()
-		return &mcp.CallToolResult{StructuredContent: map[string]string{"id": r.Session.ID()}}, nil
-	})
+	server.AddTool(
+		&mcp.Tool{Name: "session", InputSchema: map[string]any{"type": "object"}},
+		func(_ context.Context, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
+			wait()
+			return &mcp.CallToolResult{StructuredContent: map[string]string{"id": r.Session.ID()}}, nil
+		},
+	)
 	return server, testServer(t, mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, nil).ServeHTTP)
 }
 
@@ -42,8 +45,15 @@ func newMergingGateway(t *testing.T, url, secrets string) *gateway {
 		`consumers 11 "username":"alice"`, `keyauth_credentials 11 "consumer":@11,"key":"alice"`,
 		`consumers 12 "username":"bob"`, `keyauth_credentials 12 "consumer":@12,"key":"bob"`,
 	})...)
-	g.apply(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/all"],"service":1`), g.put("routes", 2, `"name":"s","paths":["/s"],"service":1`),
-		g.put("plugins", 1, `"name":"ai-mcp-proxy","route":1,"config":{"mode":"listener","server":{"tag":"mcp","timeout":600000,"session":{"session_ttl":600,"client":{"secrets":[%s]}}}}`, secrets),
+	g.apply(g.put("services", 1, `"url":%q`, url),
+		g.put("routes", 1, `"paths":["/all"],"service":1`),
+		g.put("routes", 2, `"name":"s","paths":["/s"],"service":1`),
+		g.put(
+			"plugins",
+			1,
+			`"name":"ai-mcp-proxy","route":1,"config":{"mode":"listener","server":{"tag":"mcp","timeout":600000,"session":{"session_ttl":600,"client":{"secrets":[%s]}}}}`,
+			secrets,
+		),
 		g.put("plugins", 2, `"name":"ai-mcp-proxy","route":2,"tags":["mcp"],"config":{"mode":"passthrough-listener"}`))
 	return g
 }
@@ -136,7 +146,13 @@ func TestMCPClientCallsConcurrentlyInOneSession(t *testing.T) {
 
 func TestMCPListSaysWhatServersSaid(t *testing.T) {
 	t.Parallel()
-	for status, want := range map[int]string{200: `"execution":{"taskSupport":"optional"}`, 401: "401 Bearer", 403: `"tools":[]`, 429: "429 Bearer7", 503: "-32603"} {
+	for status, want := range map[int]string{
+		200: `"execution":{"taskSupport":"optional"}`,
+		401: "401 Bearer",
+		403: `"tools":[]`,
+		429: "429 Bearer7",
+		503: "-32603",
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			server := func(w http.ResponseWriter, r *http.Request) {
 				var m map[string]json.RawMessage

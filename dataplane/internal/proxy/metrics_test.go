@@ -141,7 +141,8 @@ func zeroAllocUpstream(t testing.TB) string {
 			}
 			go func() {
 				defer func() { _ = c.Close() }()
-				buf, resp := make([]byte, 16<<10), []byte("HTTP/1.1 200 OK\r\nConnection: keep-alive\r\nContent-Length: 5\r\nContent-Type: text/plain\r\n\r\nhello")
+				buf, resp := make([]byte, 16<<10),
+					[]byte("HTTP/1.1 200 OK\r\nConnection: keep-alive\r\nContent-Length: 5\r\nContent-Type: text/plain\r\n\r\nhello")
 				for {
 					if _, err := c.Read(buf); err != nil {
 						return

@@ -57,7 +57,8 @@ func TestTracedDecisions(t *testing.T) {
 		{secret, secret, "200 succeeded upstream | the request succeeded", []string{
 			"cors passed [headers withheld: the Origin is not in origins]", anonymous, "key-auth passed [authenticated as consumer alice]",
 			"acl passed [consumer is in none of the denied groups]", "rate-limiting passed [1 of 5 used in the window Year]",
-			"proxy-cache passed [miss: no response is stored for this request bypass: the Content-Type, with its parameters such as charset, is not in content_type]", unmet,
+			"proxy-cache passed [miss: no response is stored for this request bypass: the Content-Type, with its parameters such as charset, is not in content_type]",
+			unmet,
 		}},
 		{"wrong", "http://a.test", "401 refused plugin | key-auth: unknown API key (anonymous after jwt: " + withKey + ")", []string{
 			"cors passed [the Origin is in origins]", anonymous, "key-auth refused [responded with 401: unknown API key]",

@@ -47,7 +47,11 @@ func TestPathTemplatesKeepTheirPrefix(t *testing.T) {
 		}
 	}
 
-	g.serve(g.put("services", 1, `"url":%q`, upstream), g.put("routes", 1, `"paths":["/"],"service":1`), plugin("forward-auth", `{"url":"$URL/check/$request_uri"}`))
+	g.serve(
+		g.put("services", 1, `"url":%q`, upstream),
+		g.put("routes", 1, `"paths":["/"],"service":1`),
+		plugin("forward-auth", `{"url":"$URL/check/$request_uri"}`),
+	)
 	for target, want := range map[string]int{"/a?b=/../": 418, "/..;/health": 400, "/..%5Chealth": 400} {
 		if r := g.get(target); r.StatusCode != want {
 			t.Errorf("forward-auth: %s got %d, want %d", target, r.StatusCode, want)

@@ -199,7 +199,8 @@ func TestReasonsNameAPreflightAndASharedAddress(t *testing.T) {
 	const limited = "429 refused plugin | rate-limiting: year limit of 1 reached"
 	g.get("/limited")
 	g.expectFor(g.get("/limited").Response, limited)
-	g.expectFor(g.get("/limited", "X-Forwarded-For: 192.0.2.1").Response, limited+"; the client has its proxy's address, because that proxy is not in trusted_ips")
+	g.expectFor(g.get("/limited", "X-Forwarded-For: 192.0.2.1").Response,
+		limited+"; the client has its proxy's address, because that proxy is not in trusted_ips")
 }
 
 func TestReasonOfAnUpstreamErrorIsWholeAndMasked(t *testing.T) {

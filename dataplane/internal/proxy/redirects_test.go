@@ -56,7 +56,13 @@ func (s redirectSite) nginxLocation() string {
 }
 
 func (s redirectSite) expand(text string) string {
-	return strings.NewReplacer("UPSTREAM", s.upstream.String(), "SCHEME", s.upstream.Scheme, "PORT", s.upstream.Port(), "/BASE/", s.base, "/PREFIX/", s.prefix).Replace(text)
+	return strings.NewReplacer(
+		"UPSTREAM", s.upstream.String(),
+		"SCHEME", s.upstream.Scheme,
+		"PORT", s.upstream.Port(),
+		"/BASE/", s.base,
+		"/PREFIX/", s.prefix,
+	).Replace(text)
 }
 
 func TestRedirectsAreRewrittenAsInNginx(t *testing.T) {
@@ -94,7 +100,9 @@ func TestRedirectsAreRewrittenAsInNginx(t *testing.T) {
 // redirectHeaders returns the names and values of headers that an upstream may send.
 func redirectHeaders(s redirectSite, host string) (headers [][2]string) {
 	targets := []string{"login", "../up", "?page=2"}
-	for _, origin := range []string{"", "UPSTREAM", "http://" + host, "https://" + host, "SCHEME://" + host + ":PORT", "https://" + host + ":1", "https://other.test"} {
+	for _, origin := range []string{
+		"", "UPSTREAM", "http://" + host, "https://" + host, "SCHEME://" + host + ":PORT", "https://" + host + ":1", "https://other.test",
+	} {
 		for _, path := range []string{"", "login", "a%20b/?to=https://c//d#e"} {
 			targets = append(targets, s.expand(origin+"/BASE/"+path))
 		}

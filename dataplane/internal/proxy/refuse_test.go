@@ -34,7 +34,8 @@ func TestGlobalPluginsSeeRefusals(t *testing.T) {
 					return nil, nil
 				},
 				Log: func(x *pdk.Exchange) {
-					logged <- fmt.Sprint(x.Response.Status, " ", x.Request.Method, " ", x.Request.RawPath, " ", x.Request.RawQuery, " ", x.Request.Header.Get("A"))
+					logged <- fmt.Sprint(x.Response.Status, " ", x.Request.Method, " ",
+						x.Request.RawPath, " ", x.Request.RawQuery, " ", x.Request.Header.Get("A"))
 				},
 			}, nil
 		}),

@@ -57,7 +57,10 @@ func (g *secureGateway) checkChange(t *testing.T, name string, change *plugintes
 			{fmt.Sprintf(`{"after":{"access":[%q]}}`, name), "bob", "alice"},
 			{`{"before":{"access":["cors"]}}`, "alice", "bob"},
 		} {
-			serve(g.put("plugins", g.next(), `"name":"cors"`), g.put("plugins", g.next(), `"name":%q,"config":%s,"ordering":%s`, cache.Name, settings, c.ordering))
+			serve(
+				g.put("plugins", g.next(), `"name":"cors"`),
+				g.put("plugins", g.next(), `"name":%q,"config":%s,"ordering":%s`, cache.Name, settings, c.ordering),
+			)
 			users := []string{c.first, c.second, c.first, c.second}
 			got := g.cacheOutcomesOf(users, change.Body)
 			if change.Cached == "never" && !strings.Contains(fmt.Sprint(got), "Hit") {

@@ -74,7 +74,8 @@ func TestResponseHeaders(t *testing.T) {
 			},
 		},
 		{
-			"fields that there may be more of", hello, "Vary: a\r\nVary: b\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nLink: a\r\nLink: b\r\nX-Mine: a\r\nX-Mine: b\r\n",
+			"fields that there may be more of", hello,
+			"Vary: a\r\nVary: b\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nLink: a\r\nLink: b\r\nX-Mine: a\r\nX-Mine: b\r\n",
 			map[string][]string{"Vary": {"a", "b"}, "Set-Cookie": {"a=1", "b=2"}, "Link": {"a", "b"}, "X-Mine": {"a", "b"}},
 		},
 		{"text", hello, "Content-Type: text/plain\r\n", map[string][]string{"Content-Type": {"text/plain; charset=UTF-8"}}},
@@ -84,11 +85,19 @@ func TestResponseHeaders(t *testing.T) {
 			"fields of the connection in lines of their own", hello, "Connection: keep-alive\r\nX-Hop: 1\r\nConnection: X-Hop\r\nConnection: close\r\n",
 			map[string][]string{"X-Hop": nil, "Connection": {"keep-alive"}},
 		},
-		{"nothing but the connection's way to go on", hello, "Connection: Keep-Alive\r\nConnection: keep-alive\r\n", map[string][]string{"Connection": {"keep-alive"}}},
-		{"an upgrade that nobody asked for", hello, "Connection: Upgrade\r\nUpgrade: websocket\r\n", map[string][]string{"Upgrade": nil}},
-		{"another upgrade than asked for", hello + "Connection: Upgrade\r\nUpgrade: websocket\r\n", "Connection: Upgrade\r\nUpgrade: h2c\r\n", map[string][]string{"Upgrade": nil}},
 		{
-			"the upgrade that was asked for", hello + "Connection: Upgrade\r\nUpgrade: WebSocket\r\n", "Connection: Upgrade\r\nUpgrade: WebSocket\r\nSec-WebSocket-Version: 13\r\n",
+			"nothing but the connection's way to go on", hello, "Connection: Keep-Alive\r\nConnection: keep-alive\r\n",
+			map[string][]string{"Connection": {"keep-alive"}},
+		},
+		{"an upgrade that nobody asked for", hello, "Connection: Upgrade\r\nUpgrade: websocket\r\n", map[string][]string{"Upgrade": nil}},
+		{
+			"another upgrade than asked for", hello + "Connection: Upgrade\r\nUpgrade: websocket\r\n", "Connection: Upgrade\r\nUpgrade: h2c\r\n",
+			map[string][]string{"Upgrade": nil},
+		},
+		{
+			"the upgrade that was asked for",
+			hello + "Connection: Upgrade\r\nUpgrade: WebSocket\r\n",
+			"Connection: Upgrade\r\nUpgrade: WebSocket\r\nSec-WebSocket-Version: 13\r\n",
 			map[string][]string{"Upgrade": {"WebSocket"}, "Sec-Websocket-Version": {"13"}},
 		},
 	} {
@@ -138,7 +147,9 @@ func TestHashCookieReplacesUpstreamCookie(t *testing.T) {
 	g.serveBalanced(nil, schema.Object{"hash_on": "cookie", "hash_on_cookie": "ck"}, []string{strings.TrimPrefix(url, "http://")})
 	r := g.do("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	got := r.Header.Values("Set-Cookie")
-	if len(got) != 3 || got[0] != "cks=1" || !strings.HasPrefix(got[1], "ck=") || !strings.HasSuffix(got[1], "; Path=/; Same-Site=Lax; HttpOnly") || got[2] != "b=2" {
+	if len(got) != 3 || got[0] != "cks=1" ||
+		!strings.HasPrefix(got[1], "ck=") || !strings.HasSuffix(got[1], "; Path=/; Same-Site=Lax; HttpOnly") ||
+		got[2] != "b=2" {
 		t.Errorf("Set-Cookie = %q", got)
 	}
 	r = g.do("GET / HTTP/1.1\r\nHost: h\r\nCookie: ck=mine\r\n\r\n")

@@ -33,21 +33,33 @@ func TestRetryPolicies(t *testing.T) {
 		low, high int64
 	}{
 		{"statuses", "500", "GET", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 100}, 0, 0},
-		{"statuses of methods that may not be repeated", "500", "POST", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
+		{
+			"statuses of methods that may not be repeated", "500", "POST",
+			schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 100},
+			int64(all/3 - 2), int64(all/3 + 2),
+		},
 		{"statuses of methods that may", "500", "POST", schema.Object{
 			"on":             []any{"status"},
 			"statuses":       []any{500},
 			"methods":        []any{"POST"},
 			"budget_percent": 100,
 		}, 0, 0},
-		{"other statuses", "500", "GET", schema.Object{"on": []any{"status"}, "statuses": []any{503}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
+		{
+			"other statuses", "500", "GET",
+			schema.Object{"on": []any{"status"}, "statuses": []any{503}, "budget_percent": 100},
+			int64(all/3 - 2), int64(all/3 + 2),
+		},
 		{"statuses that are not on", "500", "GET", schema.Object{"statuses": []any{500}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
 		{"resets", "reset", "GET", schema.Object{"on": []any{"reset"}, "budget_percent": 100}, 0, 0},
 		{"resets that are not on", "reset", "GET", schema.Object{"on": []any{"connect"}, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
 		{"per try timeout", "hang", "GET", schema.Object{"per_try_timeout": 50, "budget_percent": 100, "backoff": 0}, 0, 0},
 		{"no retries", "reset", "GET", schema.Object{"retries": 0, "budget_percent": 100}, int64(all/3 - 2), int64(all/3 + 2)},
 		// The budget allows retries for a tenth of the requests, fewer than are needed.
-		{"budget", "500", "GET", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 10, "budget_min": 1}, int64(all/3 - all/10 - 3), int64(all/3 - 2)},
+		{
+			"budget", "500", "GET",
+			schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 10, "budget_min": 1},
+			int64(all/3 - all/10 - 3), int64(all/3 - 2),
+		},
 	} {
 		test := func(t *testing.T) {
 			g := newGateway(t, nil)
@@ -164,7 +176,11 @@ func testHedging(t *testing.T) {
 func TestHedgingUnderLoad(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, nil)
-	g.serveBalanced(hourTimeouts(), nil, []string{newFaultyServer(t, "ok").address(), newFaultyServer(t, "slow").address(), newFaultyServer(t, "reset").address()}, retryPlugin(schema.Object{
+	g.serveBalanced(hourTimeouts(), nil, []string{
+		newFaultyServer(t, "ok").address(),
+		newFaultyServer(t, "slow").address(),
+		newFaultyServer(t, "reset").address(),
+	}, retryPlugin(schema.Object{
 		"hedge_after": 1, "retries": 5, "budget_percent": 100, "budget_min": 10000, "backoff": 0,
 	}))
 	if failed := g.sendLoad("GET", 4, 60, nil); failed > 0 {

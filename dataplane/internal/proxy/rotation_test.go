@@ -69,7 +69,8 @@ func TestNginxKeepaliveRequests(t *testing.T) {
 		})
 		for version, client := range g.clients {
 			clients.Go(func() {
-				r, err := client.RoundTrip(g.newHTTPRequest(t.Context(), clientProtocol{"http", version, "https"}, http.Header{}, plugintest.Request{Body: body}))
+				r, err := client.RoundTrip(g.newHTTPRequest(t.Context(), clientProtocol{"http", version, "https"}, http.Header{},
+					plugintest.Request{Body: body}))
 				if err != nil {
 					t.Error(err)
 					return

@@ -207,9 +207,14 @@ context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 context.load_cert_chain(%q, %q)
 server.socket = context.wrap_socket(server.socket, server_side=True)
 server.serve_forever()`, unanswered},
-		{"nginx", []string{"-p", t.TempDir(), "-e", "stderr", "-c"}, `daemon off; master_process off; pid pid; events {} http { access_log off;
+		{
+			"nginx",
+			[]string{"-p", t.TempDir(), "-e", "stderr", "-c"},
+			`daemon off; master_process off; pid pid; events {} http { access_log off;
 client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
-server { listen 127.0.0.1:%s ssl; ssl_certificate %s; ssl_certificate_key %s; } }`, `"The plain HTTP request was sent to HTTPS port"; the service's protocol is http`},
+server { listen 127.0.0.1:%s ssl; ssl_certificate %s; ssl_certificate_key %s; } }`,
+			`"The plain HTTP request was sent to HTTPS port"; the service's protocol is http`,
+		},
 	} {
 		t.Run(c.program, func(t *testing.T) {
 			program := testkit.Program(t, c.program)

@@ -76,7 +76,10 @@ var snippetCases = [][2]string{
 	{`location ^~ /a/ { allow 127.0.0.1; deny all; } location ~ "^/\w{1,7}/" { deny all; } location /missing { internal; return 200; }`, ``},
 	{`if ($uri ~* "(PNG)" ){ return 403; } if ($arg_q = "0"){return 410;} if ($uri ~ (priv|miss)){ return 302 /x; }`, ``},
 	{"# it's a comment\nlocation /priv{ return 200 '{\"a\": \"b;#\"}'; } # another\n", `rewrite ^/a$ /#/start? redirect;`},
-	{``, `add_header X-A "default-src 'self'; img-src *" always; if ($uri ~ ^/a/(.*)) { set $a $1; } if ($uri ~ ^/none) { return 400; } add_header X-B "$a,$1";`},
+	{
+		``,
+		`add_header X-A "default-src 'self'; img-src *" always; if ($uri ~ ^/a/(.*)) { set $a $1; } if ($uri ~ ^/none) { return 400; } add_header X-B "$a,$1";`,
+	},
 	{``, `location ~ ^/a/b { deny all; }`},
 	{``, `location ~* \.png$ { expires 1y; add_header X-A static; }`},
 	{``, `rewrite ^(/a)$ $1/ redirect; rewrite ^/a/(.*) https://other.test/$1?x=1 permanent; rewrite ^/m /n? permanent;`},

@@ -367,7 +367,8 @@ func TestUpstreamConcurrencyLimits(t *testing.T) {
 		<-release
 	}))
 	defer slow.Close()
-	g.serveBalanced(nil, schema.Object{"limits": schema.Object{"max_connections": 1, "max_pending": 1, "pending_timeout": 60}}, []string{slow.Listener.Addr().String()})
+	g.serveBalanced(nil, schema.Object{"limits": schema.Object{"max_connections": 1, "max_pending": 1, "pending_timeout": 60}},
+		[]string{slow.Listener.Addr().String()})
 	const get = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
 	statuses := make(chan int, 2)
 	for range 2 {

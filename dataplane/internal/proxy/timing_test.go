@@ -119,7 +119,8 @@ func TestRequestDebug(t *testing.T) {
 				if access, _ := m.at("access"); !strings.Contains(output, `"total_time_without_upstream":`) || access.Total > m.Own {
 					t.Errorf("the gateway took %v ms in %s", m.Own, output)
 				}
-				if logged := strings.Contains(log.String(), "[request-debug]: request_id="+m.RequestID) && strings.Contains(log.String(), `streaming`); logged != (len(tt.headers) == 3) {
+				if logged := strings.Contains(log.String(), "[request-debug]: request_id="+m.RequestID) &&
+					strings.Contains(log.String(), `streaming`); logged != (len(tt.headers) == 3) {
 					t.Errorf("%v: logged %v: %s", tt, logged, log.String())
 				}
 			}

@@ -146,7 +146,8 @@ func respondWithTrailers(nc net.Conn, requests chan<- string) {
 			}
 		}
 		requests <- head
-		_, _ = io.WriteString(nc, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Md5\r\n\r\n2\r\nhi\r\n0\r\nX-Md5: 9\r\nSet-Cookie: a=b\r\nContent-Length: 3\r\n\r\n")
+		_, _ = io.WriteString(nc,
+			"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Md5\r\n\r\n2\r\nhi\r\n0\r\nX-Md5: 9\r\nSet-Cookie: a=b\r\nContent-Length: 3\r\n\r\n")
 	}
 }
 

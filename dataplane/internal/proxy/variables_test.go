@@ -133,7 +133,8 @@ func TestWritingVariables(t *testing.T) {
 		{"rewrite", `var.args = "c=3" assert(var.request_uri == "/api/admin?page=1")`, "/base/admin?c=3" + forwarded},
 		{"rewrite", `var.upstream_uri = "/new" var.upstream_x_forwarded_host = "b"`, "/base/admin?page=1" + forwarded},
 		{
-			"access", `var.upstream_x_forwarded_for = nil var.upstream_x_forwarded_proto = "https" var.upstream_x_forwarded_host = "b\nc" var.upstream_x_forwarded_prefix = ""`,
+			"access",
+			`var.upstream_x_forwarded_for = nil var.upstream_x_forwarded_proto = "https" var.upstream_x_forwarded_host = "b\nc" var.upstream_x_forwarded_prefix = ""`,
 			"/base/admin?page=1 [] [https] [b%0Ac] []",
 		},
 		{"access", `var.remote_addr = "1"`, `variable "remote_addr" not changeable`},

@@ -140,7 +140,9 @@ func (g *secureGateway) serveInWorkspaces(setup *runningSetup, sharing string) [
 		for r := range hosts[w] {
 			n := g.next()
 			hosts[w][r] = fmt.Sprintf("r%d.test", n)
-			changes = append(changes, g.put("services", n, `"url":"http://%s"`, setup.upstream), g.put("routes", n, `"hosts":[%q],"service":%d`, hosts[w][r], n))
+			changes = append(changes,
+				g.put("services", n, `"url":"http://%s"`, setup.upstream),
+				g.put("routes", n, `"hosts":[%q],"service":%d`, hosts[w][r], n))
 			switch {
 			case sharing == "counter_scope":
 				changes = append(changes, setup.changes(g, fmt.Sprintf(`"route":%d,"counter_scope":%q`, n, numberedID(900)))...)

@@ -140,10 +140,19 @@ func TestAnnotationsInNginxClass(t *testing.T) {
 		{annotations: "nginx/custom-headers: other/headers", want: `{"name":"A","value":"$host"}`},
 		{annotations: auth + "nginx/auth-snippet: proxy_set_header A $service_name:$proxy_add_x_forwarded_for;", want: `"A":"web:$proxy_add_x_forwarded_for"`},
 		{annotations: auth, want: "X-Sent-From", unwanted: "header_templates"},
-		{annotations: auth + "nginx/auth-request-redirect: $scheme://$host$request_uri", unsupported: "plugins:forward-auth.config.header_templates", want: "sso.test", unwanted: "header_templates"},
+		{
+			annotations: auth + "nginx/auth-request-redirect: $scheme://$host$request_uri",
+			unsupported: "plugins:forward-auth.config.header_templates",
+			want:        "sso.test",
+			unwanted:    "header_templates",
+		},
 		{annotations: anyOf + "Remote-User", want: `{"args":["Remote-User"],"name":"more_clear_input_headers"}`, unwanted: "ip-restriction"},
 		{annotations: anyOf + "Authorization", want: "every check must pass", unwanted: "condition"},
-		{annotations: "nginx/configuration-snippet: auth_request_set $a $upstream_http_a;", keys: "global-auth-url: 'http://sso.test'", want: `"upstream_headers":["a"]`},
+		{
+			annotations: "nginx/configuration-snippet: auth_request_set $a $upstream_http_a;",
+			keys:        "global-auth-url: 'http://sso.test'",
+			want:        `"upstream_headers":["a"]`,
+		},
 	} {
 		web := service
 		if c.port != "" {

@@ -85,7 +85,10 @@ func TestNginxConfigMap(t *testing.T) {
 		{annotations: "nginx/server-snippet: 'location /a { proxy_pass http://web.default:81; }'", want: `["502"]`, unwanted: "route_pass"},
 		{annotations: "nginx/server-snippet: 'location /a { proxy_pass http://web.other; }'", want: `["502"]`, unwanted: "route_pass"},
 		{annotations: "nginx/server-snippet: 'location /a { proxy_pass http://upstream_balancer; }'", want: `["502"]`, unwanted: "route_pass"},
-		{annotations: "nginx/server-snippet: 'location /a { set $proxy_upstream_name default-web-80; proxy_pass http://upstream_balancer; }'", want: "route_pass"},
+		{
+			annotations: "nginx/server-snippet: 'location /a { set $proxy_upstream_name default-web-80; proxy_pass http://upstream_balancer; }'",
+			want:        "route_pass",
+		},
 		{annotations: "nginx/backend-protocol: HTTPS, nginx/server-snippet: 'location /a { proxy_pass http://web.default; }'", want: `["http://web.default"]`},
 		{unsupported: noHTTP, annotations: "nginx/server-snippet: 'location /a { proxy_pass http://web.default; }'", want: `"http":[]`}, // the store keeps or rejects it
 		{unsupported: noHTTP, data: "http-snippet: 'add_header A a;'", want: "too old"},
@@ -114,7 +117,8 @@ func TestNginxConfigMap(t *testing.T) {
 		config.NginxConfigMap = graph.Name{Namespace: "default", Name: "nginx"}
 		g := graph.New(graph.Options{Config: config, Translators: ingress.Translators, Validate: validator.Validate})
 		g.SetUnsupported(c.unsupported)
-		manifests := service + manifest("a", "a.test", "Prefix", "/", c.annotations, "") + "{kind: ConfigMap, metadata: {name: headers}, data: {A: a, B: $geoip_city, C: $host}}"
+		manifests := service + manifest("a", "a.test", "Prefix", "/", c.annotations, "") +
+			"{kind: ConfigMap, metadata: {name: headers}, data: {A: a, B: $geoip_city, C: $host}}"
 		if c.data != "missing" {
 			manifests += "\n---\n{kind: ConfigMap, metadata: {name: nginx}, data: {" + c.data + "}}"
 		}

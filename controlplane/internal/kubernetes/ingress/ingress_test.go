@@ -198,7 +198,10 @@ func TestAChangeRerunsOnlyTheIngressesThatItAffects(t *testing.T) {
 		}
 		return ran
 	}
-	apply(service + manifest("a", "a.test", "Prefix", "/a", "", "") + manifest("b", "a.test", "Prefix", "/b", "", "") + manifest("c", "c.test", "Prefix", "/", "", ""))
+	apply(service +
+		manifest("a", "a.test", "Prefix", "/a", "", "") +
+		manifest("b", "a.test", "Prefix", "/b", "", "") +
+		manifest("c", "c.test", "Prefix", "/", "", ""))
 	for _, c := range []struct {
 		manifests string
 		want      []string
@@ -216,7 +219,8 @@ func TestAChangeRerunsOnlyTheIngressesThatItAffects(t *testing.T) {
 
 func TestACanaryRerunsItsIngressOnlyForTheFirstAndLastEndpoint(t *testing.T) {
 	g := graph.New(graph.Options{Config: graphtest.Config, Translators: ingress.Translators, Validate: graphtest.NewValidator(t).Validate})
-	base := service + manifest("a", "a.test", "Prefix", "/", "", "") + manifest("b", "a.test", "Prefix", "/", "nginx/canary: 'true', nginx/canary-weight: '30'", "")
+	base := service + manifest("a", "a.test", "Prefix", "/", "", "") +
+		manifest("b", "a.test", "Prefix", "/", "nginx/canary: 'true', nginx/canary-weight: '30'", "")
 	for i, step := range []struct {
 		endpoints string
 		// weights is empty if the Ingress must not rerun.
@@ -224,7 +228,8 @@ func TestACanaryRerunsItsIngressOnlyForTheFirstAndLastEndpoint(t *testing.T) {
 	}{
 		{"", "[100 0]"}, {"{addresses: [10.0.0.1]}", "[70 30]"}, {"{addresses: [10.0.0.2]}", ""}, {"", "[100 0]"},
 	} {
-		manifests := "{kind: EndpointSlice, metadata: {name: web, labels: {kubernetes.io/service-name: web}}, addressType: IPv4, ports: [{port: 80}], endpoints: [" + step.endpoints + "]}"
+		manifests := "{kind: EndpointSlice, metadata: {name: web, labels: {kubernetes.io/service-name: web}}, addressType: IPv4, ports: [{port: 80}], endpoints: [" +
+			step.endpoints + "]}"
 		if i == 0 {
 			manifests = base + manifests
 		}

@@ -37,15 +37,18 @@ func TestBindHosts(t *testing.T) {
 		steps          []string
 		want, unwanted string
 	}{
-		"oldest at the start":  {[]string{a + b}, ofB, ofA},
-		"first user":           {after(a, b), ofA, ofB},
-		"released":             {[]string{a, a + b, b}, ofB, "HostConflict"},
-		"server-alias":         {after(a, in("b", "b.test", "nginx/server-alias: a.test", "")), conflict, ofB},
-		"host-aliases":         {after(a, in("b", "b.test", "konghq.com/host-aliases: A.test", "")), `"b.test" && http.path == "/b"`, ofB},
-		"alias first":          {after(in("a", "c.test", "nginx/server-alias: a.test", ""), b), ofA, ofB},
-		"redirect first":       {after(in("a", "www.a.test", "nginx/from-to-www-redirect: 'true'", ""), b), conflict, ofB},
-		"server-snippet":       {after(a, in("b", "a.test", "nginx/server-snippet: return 418;", "")), ofA, "return"},
-		"snippet without host": {after(in("a", "", "konghq.com/host-aliases: a.test", ""), in("b", "", "konghq.com/host-aliases: a.test, nginx/server-snippet: return 418;", "")), ofA, "return"},
+		"oldest at the start": {[]string{a + b}, ofB, ofA},
+		"first user":          {after(a, b), ofA, ofB},
+		"released":            {[]string{a, a + b, b}, ofB, "HostConflict"},
+		"server-alias":        {after(a, in("b", "b.test", "nginx/server-alias: a.test", "")), conflict, ofB},
+		"host-aliases":        {after(a, in("b", "b.test", "konghq.com/host-aliases: A.test", "")), `"b.test" && http.path == "/b"`, ofB},
+		"alias first":         {after(in("a", "c.test", "nginx/server-alias: a.test", ""), b), ofA, ofB},
+		"redirect first":      {after(in("a", "www.a.test", "nginx/from-to-www-redirect: 'true'", ""), b), conflict, ofB},
+		"server-snippet":      {after(a, in("b", "a.test", "nginx/server-snippet: return 418;", "")), ofA, "return"},
+		"snippet without host": {
+			after(in("a", "", "konghq.com/host-aliases: a.test", ""), in("b", "", "konghq.com/host-aliases: a.test, nginx/server-snippet: return 418;", "")),
+			ofA, "return",
+		},
 		"use-regex":            {after(a, in("b", "a.test", "nginx/use-regex: 'true'", "")), ofA, "(?i)"},
 		"certificate":          {after(a, in("b", "b.test", "", "tls: [{hosts: [a.test], secretName: tls}]")), conflict, "name:a.test"},
 		"wildcard first":       {after(in("a", "*.test", "", ""), b), conflict, ofB},

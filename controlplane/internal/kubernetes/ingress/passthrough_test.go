@@ -23,7 +23,11 @@ func TestPassthroughSkipsNoRestriction(t *testing.T) {
 		{"nginx/auth-url: 'http://auth.test'", "", "would skip the authentication"},
 		{"nginx/server-snippet: deny all;", "", "server-snippet of Ingress default/a"},
 		{"nginx/limit-rps: '1'", "", "limit-rps of Ingress default/a"},
-		{"", "{kind: KongClusterPlugin, metadata: {name: keys, labels: {global: 'true'}, annotations: {kubernetes.io/ingress.class: sluice}}, plugin: key-auth}", "KongClusterPlugin keys"},
+		{
+			"",
+			"{kind: KongClusterPlugin, metadata: {name: keys, labels: {global: 'true'}, annotations: {kubernetes.io/ingress.class: sluice}}, plugin: key-auth}",
+			"KongClusterPlugin keys",
+		},
 		{"konghq.com/methods: GET", "", "would skip annotation konghq.com/methods"},
 	} {
 		r := graphtest.Translate(t, ingress.Translators, service+sibling("a", "/", "nginx/ssl-passthrough: 'true', "+c.annotations)+c.others)

@@ -161,7 +161,10 @@ func TestWaitingRequests(t *testing.T) {
 			samples[i].AddWaiting(traffic.Key{Route: "r"}, 7*time.Second, s.waiting)
 		}
 		verdict := func(s gate.Settings) gate.Check {
-			return append(gate.CheckHangingRequests(&s, &gate.Trial{Staged: &samples[0], Baseline: &samples[1]}, 1.0/3), gate.Evaluate(&s, &gate.Trial{Staged: &samples[0], Baseline: &samples[1]})...)[0]
+			return append(
+				gate.CheckHangingRequests(&s, &gate.Trial{Staged: &samples[0], Baseline: &samples[1]}, 1.0/3),
+				gate.Evaluate(&s, &gate.Trial{Staged: &samples[0], Baseline: &samples[1]})...,
+			)[0]
 		}
 		settings := gate.Defaults()
 		if got := verdict(settings); got.Verdict != test.want {

@@ -280,7 +280,9 @@ func FuzzDecodeChangeSet(f *testing.F) {
 	})
 	f.Add(seed[:len(seed)-4])
 	seed = encodeChangeSet(&store.ChangeSet{Reversible: true, Changes: []store.Change{
-		{Op: store.Put, Kind: "k", ID: "1", Body: []byte("{}"), Before: []byte{}}, {Op: store.Delete, Kind: "k", ID: "2", Before: []byte("[]")}, {Op: store.Put, Kind: "k", ID: "3", Body: []byte("3")},
+		{Op: store.Put, Kind: "k", ID: "1", Body: []byte("{}"), Before: []byte{}},
+		{Op: store.Delete, Kind: "k", ID: "2", Before: []byte("[]")},
+		{Op: store.Put, Kind: "k", ID: "3", Body: []byte("3")},
 	}})
 	f.Add(seed[:len(seed)-4])
 	f.Add([]byte{})
@@ -342,7 +344,11 @@ func loadMany(t *testing.T, s *Store, n int, body string) error {
 				return err
 			}
 		}
-		return w.Merge(store.MergeScope{Kinds: []string{"many"}}, func(string, string, []byte) (bool, error) { return false, nil }, func(string, string, []byte, []byte) error { return nil })
+		return w.Merge(
+			store.MergeScope{Kinds: []string{"many"}},
+			func(string, string, []byte) (bool, error) { return false, nil },
+			func(string, string, []byte, []byte) error { return nil },
+		)
 	})
 	return err
 }

@@ -26,7 +26,8 @@ func newFilledStore(t *testing.T, key []byte) string {
 		if _, err := s.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
 			id := fmt.Sprintf("id-%02d", i)
 			return errors.Join(
-				tx.Put("services", id, fmt.Appendf(nil, `{"id":%q,"mark":"needle-%02d"}`, id, i), []store.Index{{Name: "services.name", Key: id, Exclusive: true}}),
+				tx.Put("services", id, fmt.Appendf(nil, `{"id":%q,"mark":"needle-%02d"}`, id, i),
+					[]store.Index{{Name: "services.name", Key: id, Exclusive: true}}),
 				tx.PutLocal("notes", id, []byte(`{}`), nil),
 			)
 		}); err != nil {

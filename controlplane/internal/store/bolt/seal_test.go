@@ -210,7 +210,11 @@ func TestWritesAreEncrypted(t *testing.T) {
 			t.Errorf("conflict %v", err)
 		}
 		// An unchanged value is not rewritten, although its ciphertext would differ.
-		return w.Put("k", "3", []byte(secret+"3"), []store.Index{{Name: "k.key", Key: secret + "3", Exclusive: true}, {Name: "k.tag", Key: secret}, {Name: "k.all"}})
+		return w.Put("k", "3", []byte(secret+"3"), []store.Index{
+			{Name: "k.key", Key: secret + "3", Exclusive: true},
+			{Name: "k.tag", Key: secret},
+			{Name: "k.all"},
+		})
 	})
 	if err != nil || again.Revision != 1 {
 		t.Errorf("revision %d: %v", again.Revision, err)

@@ -41,7 +41,9 @@ func TestLibpqOptions(t *testing.T) {
 	_, err = conn.Exec(t.Context(), SessionSQL)
 	must(t, err)
 	var settings string
-	must(t, conn.QueryRow(t.Context(), "SELECT current_setting('application_name') || ' ' || current_setting('work_mem') || ' ' || current_setting('idle_session_timeout')").Scan(&settings))
+	must(t, conn.QueryRow(t.Context(),
+		"SELECT current_setting('application_name') || ' ' || current_setting('work_mem') || ' ' || current_setting('idle_session_timeout')").
+		Scan(&settings))
 	if settings != "mine 5MB 0" {
 		t.Errorf("got settings %q", settings)
 	}

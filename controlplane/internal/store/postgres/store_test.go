@@ -201,7 +201,11 @@ func TestPgBouncer(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
-	for _, settings := range []string{"pool_mode = transaction", "pool_mode = statement", "pool_mode = transaction\nserver_round_robin = 1\nmin_pool_size = 3"} {
+	for _, settings := range []string{
+		"pool_mode = transaction",
+		"pool_mode = statement",
+		"pool_mode = transaction\nserver_round_robin = 1\nmin_pool_size = 3",
+	} {
 		b := backend(t, server.PgBouncer(t, settings), bolt.Options{})
 		if _, err := b.Open(t.Context()); err == nil || !strings.Contains(err.Error(), "session pooling") {
 			t.Errorf("%s: got %v, want advice on pooling", settings, err)

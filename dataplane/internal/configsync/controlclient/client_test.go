@@ -360,10 +360,14 @@ func TestRejectedUpdates(t *testing.T) {
 		state configv1.Ack_State
 		why   string
 	}{
-		"another start":  {func(s *stream) { s.frame(positionOf(7, base), positionOf(8, base), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
-		"another root":   {func(s *stream) { s.frame(positionOf(1, base), positionOf(2, entities{"9": "y"}), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
-		"can't be built": {func(s *stream) { s.snapshot(2, entities{"bad": "x", "1": "a", "2": "b", "3": "c"}, true) }, configv1.Ack_STATE_REJECTED, "no such thing"},
-		"nothing left":   {func(s *stream) { s.offerOtherStore(entities{}) }, configv1.Ack_STATE_REJECTED, "lacks services 1 and 3 more"},
+		"another start": {func(s *stream) { s.frame(positionOf(7, base), positionOf(8, base), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
+		"another root":  {func(s *stream) { s.frame(positionOf(1, base), positionOf(2, entities{"9": "y"}), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
+		"can't be built": {
+			func(s *stream) { s.snapshot(2, entities{"bad": "x", "1": "a", "2": "b", "3": "c"}, true) },
+			configv1.Ack_STATE_REJECTED,
+			"no such thing",
+		},
+		"nothing left": {func(s *stream) { s.offerOtherStore(entities{}) }, configv1.Ack_STATE_REJECTED, "lacks services 1 and 3 more"},
 		"one of many missing": {func(s *stream) {
 			s.offerOtherStore(entities{"1": "a", "2": "b", "3": "c", "5": "e", "6": "f"})
 		}, configv1.Ack_STATE_REJECTED, "lacks services 4:"},
@@ -432,7 +436,9 @@ func TestRejectedUpdates(t *testing.T) {
 // reconnects.
 func TestInvalidMessagesCloseStream(t *testing.T) {
 	t.Parallel()
-	bomb, err := proto.Marshal(&configv1.ChangeList{Changes: []*configv1.Change{{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: make([]byte, 80<<20)}}})
+	bomb, err := proto.Marshal(&configv1.ChangeList{Changes: []*configv1.Change{
+		{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: make([]byte, 80<<20)},
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -521,7 +527,9 @@ func TestCommands(t *testing.T) {
 	for i, test := range []struct{ name, result, err string }{
 		{"ok", `"room ok [1]"`, ""}, {"fail", "", "no luck"}, {"panic", "", "the command failed on the node"}, {"ok", `"room ok [1]"`, ""},
 	} {
-		s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{Command: &configv1.Command{Id: uint64(i), Target: "room", Name: test.name, Arguments: []byte("[1]")}}})
+		s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{
+			Command: &configv1.Command{Id: uint64(i), Target: "room", Name: test.name, Arguments: []byte("[1]")},
+		}})
 		for {
 			m, err := s.Recv()
 			if err != nil {

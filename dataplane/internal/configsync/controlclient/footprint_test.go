@@ -33,7 +33,8 @@ func streamedConsumers(t testing.TB, count int) config.Update {
 		consumer := fmt.Sprintf("00000000-0000-4000-8000-%012d", i)
 		credential := fmt.Sprintf("00000000-0000-4000-9000-%012d", i)
 		put("consumers", consumer, fmt.Sprintf(`{"created_at":1790000000,"id":%q,"updated_at":1790000000,"username":"c%06d"}`, consumer, i))
-		put("keyauth_credentials", credential, fmt.Sprintf(`{"consumer":{"id":%q},"created_at":1790000000,"id":%q,"key":%q}`, consumer, credential, consumerKey(i)))
+		put("keyauth_credentials", credential,
+			fmt.Sprintf(`{"consumer":{"id":%q},"created_at":1790000000,"id":%q,"key":%q}`, consumer, credential, consumerKey(i)))
 	}
 	d := decoder{kinds: map[string]string{}}
 	changes, err := d.convertChanges(list)

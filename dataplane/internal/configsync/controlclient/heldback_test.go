@@ -84,7 +84,8 @@ func TestHeldBackIsReported(t *testing.T) {
 		s := c.acceptNode(time.Second)
 		s.snapshot(1, manyEntities(1), false)
 		ack := s.ack(configv1.Ack_STATE_APPLIED)
-		if h := ack.GetHeldBack(); h.GetTotal() != 50 || len(h.GetEntities()) != 50 || h.GetEntities()[0].GetOutcome() != "previous" || len(ack.GetErrors()) != 0 {
+		if h := ack.GetHeldBack(); h.GetTotal() != 50 || len(h.GetEntities()) != 50 ||
+			h.GetEntities()[0].GetOutcome() != "previous" || len(ack.GetErrors()) != 0 {
 			t.Errorf("ack %v", ack)
 		}
 		a.hold(0)
@@ -136,7 +137,11 @@ func TestShortPositionsAfterPromotion(t *testing.T) {
 	promoted.Generation = 2
 	s.frame(positionOf(2, manyEntities(2)), promoted)
 	s.ack(configv1.Ack_STATE_APPLIED)
-	s.frame(&configv1.Position{Revision: 1, Root: manyEntities(2).root()[:8]}, &configv1.Position{Revision: 2, Root: manyEntities(1).root()}, deletion("000001"))
+	s.frame(
+		&configv1.Position{Revision: 1, Root: manyEntities(2).root()[:8]},
+		&configv1.Position{Revision: 2, Root: manyEntities(1).root()},
+		deletion("000001"),
+	)
 	s.ack(configv1.Ack_STATE_APPLIED)
 	if p := cl.Status().Position; p.Generation != 2 || p.Revision != 2 {
 		t.Errorf("position %v", p)

@@ -63,7 +63,8 @@ func TestPluginRequests(t *testing.T) {
 			work.Go(func() {
 				q := s.nextAsk()
 				w := q.GetEntityWrites().GetWrites()
-				if q.GetPlugin() != "oauth2" || len(w) != 1 || w[0].GetKind() != "oauth2_tokens" || w[0].GetOp() != configv1.EntityWrite_OP_INSERT || w[0].GetId() != "i" {
+				if q.GetPlugin() != "oauth2" || len(w) != 1 ||
+					w[0].GetKind() != "oauth2_tokens" || w[0].GetOp() != configv1.EntityWrite_OP_INSERT || w[0].GetId() != "i" {
 					t.Errorf("asked %v", q)
 				}
 				s.sendAnswer(&configv1.Answer{Id: q.GetId() + 99}) // an unknown request ID

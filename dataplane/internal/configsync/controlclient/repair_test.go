@@ -177,7 +177,9 @@ func TestRepairDropsExtraEntities(t *testing.T) {
 			changes = append(changes, ch)
 		}
 	}
-	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{From: in.GetPosition(), To: positionOf(2, want), Changes: changes, Dropped: dropped}}})
+	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{
+		Frame: &configv1.Frame{From: in.GetPosition(), To: positionOf(2, want), Changes: changes, Dropped: dropped},
+	}})
 	s.ack(configv1.Ack_STATE_APPLIED)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -218,7 +220,8 @@ func TestCorruptedBuildIsRebuilt(t *testing.T) {
 		testkit.Eventually(t, func() error {
 			a.mu.Lock()
 			defer a.mu.Unlock()
-			if f := cl.Status(); a.has["000042"] != manyEntities(100)["000042"] || f.Integrity.Repaired != 1 || f.Integrity.Found != 1 || f.Position.Revision != 1 {
+			if f := cl.Status(); a.has["000042"] != manyEntities(100)["000042"] ||
+				f.Integrity.Repaired != 1 || f.Integrity.Found != 1 || f.Position.Revision != 1 {
 				return fmt.Errorf("serves %q, %+v", a.has["000042"], f.Integrity)
 			}
 			return nil
@@ -407,7 +410,9 @@ func TestInvalidManifestsCloseStream(t *testing.T) {
 	c := newFakeControlPlane(t)
 	c.start(&applier{}, nil)
 	s := c.acceptNode(time.Minute)
-	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_InventoryQuery{InventoryQuery: &configv1.InventoryQuery{Buckets: []uint32{roothash.Buckets}}}})
+	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_InventoryQuery{
+		InventoryQuery: &configv1.InventoryQuery{Buckets: []uint32{roothash.Buckets}},
+	}})
 	c.acceptNode(time.Minute)
 }
 
@@ -425,7 +430,9 @@ func TestDeltaInParts(t *testing.T) {
 	from, to := positionOf(1, e), positionOf(2, next)
 	parts := [][]*configv1.Change{{{Op: configv1.Change_OP_DELETE, Kind: "services", Id: "000003"}}, putChanges(next)}
 	for i, part := range parts {
-		s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{From: from, To: to, Index: uint32(i), Count: 2, Changes: part}}})
+		s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{
+			SnapshotChunk: &configv1.SnapshotChunk{From: from, To: to, Index: uint32(i), Count: 2, Changes: part},
+		}})
 	}
 	s.ack(configv1.Ack_STATE_APPLIED)
 	if !a.last.To.IsZero() && a.last.Full || a.count() != 29 {
@@ -476,7 +483,8 @@ func TestHelloRepeatsRejection(t *testing.T) {
 	s := c.acceptNode(time.Minute)
 	s.snapshot(1, entities{"1": "a"}, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
-	s.frame(positionOf(1, entities{"1": "a"}), positionOf(2, entities{"1": "a", "bad": "x"}), &configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "bad", Body: []byte("x")})
+	s.frame(positionOf(1, entities{"1": "a"}), positionOf(2, entities{"1": "a", "bad": "x"}),
+		&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "bad", Body: []byte("x")})
 	s.ack(configv1.Ack_STATE_REJECTED)
 	s.end <- errors.New("cut off")
 	s = c.acceptNode(time.Minute)

@@ -33,7 +33,9 @@ func sizedCommands(o *controlclient.Options) {
 // run sends a command, and returns its result.
 func (s *stream) run(name string, size int) *configv1.CommandResult {
 	s.t.Helper()
-	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{Command: &configv1.Command{Id: 7, Name: name, Arguments: []byte(strconv.Itoa(size))}}})
+	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{
+		Command: &configv1.Command{Id: 7, Name: name, Arguments: []byte(strconv.Itoa(size))},
+	}})
 	for {
 		m, err := s.Recv()
 		if err != nil {

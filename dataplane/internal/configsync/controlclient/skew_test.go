@@ -120,7 +120,9 @@ func TestLowerGeneration(t *testing.T) {
 	e := manyEntities(3)
 	to := positionOf(1, e)
 	to.Generation = 5
-	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{To: to, Count: 1, Changes: putChanges(e)}}})
+	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{
+		SnapshotChunk: &configv1.SnapshotChunk{To: to, Count: 1, Changes: putChanges(e)},
+	}})
 	s.ack(configv1.Ack_STATE_APPLIED)
 	s.snapshot(7, manyEntities(4), true)
 	ack := s.ack(configv1.Ack_STATE_REJECTED)

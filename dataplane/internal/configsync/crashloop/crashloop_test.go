@@ -59,11 +59,19 @@ func TestCrashLoopDetection(t *testing.T) {
 		refused []uint64
 		fine    []uint64
 	}{
-		"three of one":        {func(m *machine) { m.crash(time.Second, 5); m.crash(time.Second, 5); m.crash(time.Second, 5) }, []uint64{5}, []uint64{4, 6}},
-		"two":                 {func(m *machine) { m.crash(time.Second, 5); m.crash(time.Second, 5) }, nil, []uint64{5}},
-		"the cache is behind": {func(m *machine) { m.crash(time.Second, 4, 5); m.crash(time.Second, 4, 5); m.crash(time.Second, 4, 5) }, []uint64{5}, []uint64{4}},
-		"of several":          {func(m *machine) { m.crash(time.Second, 5); m.crash(time.Second, 6); m.crash(time.Second, 7) }, []uint64{5, 6, 7}, []uint64{4, 8}},
-		"one went well":       {func(m *machine) { m.crash(time.Second, 5); m.crash(2*time.Minute, 5); m.crash(time.Second, 5) }, nil, []uint64{5}},
+		"three of one": {func(m *machine) { m.crash(time.Second, 5); m.crash(time.Second, 5); m.crash(time.Second, 5) }, []uint64{5}, []uint64{4, 6}},
+		"two":          {func(m *machine) { m.crash(time.Second, 5); m.crash(time.Second, 5) }, nil, []uint64{5}},
+		"the cache is behind": {
+			func(m *machine) { m.crash(time.Second, 4, 5); m.crash(time.Second, 4, 5); m.crash(time.Second, 4, 5) },
+			[]uint64{5},
+			[]uint64{4},
+		},
+		"of several": {
+			func(m *machine) { m.crash(time.Second, 5); m.crash(time.Second, 6); m.crash(time.Second, 7) },
+			[]uint64{5, 6, 7},
+			[]uint64{4, 8},
+		},
+		"one went well": {func(m *machine) { m.crash(time.Second, 5); m.crash(2*time.Minute, 5); m.crash(time.Second, 5) }, nil, []uint64{5}},
 		"trusted before": {func(m *machine) {
 			m.crash(2*time.Minute, 5)
 			for range 5 {

@@ -236,7 +236,10 @@ func TestJoinAndRestart(t *testing.T) {
 	if joins, renews := c.counts(); joins != 1 || renews != 0 {
 		t.Errorf("%d joins, %d renewals", joins, renews)
 	}
-	if _, err := identity.Open(identity.Options{Dir: dir, NodeID: "11111111-5f1c-4c2b-8a53-8d6c0f8f4c11"}); err == nil || !strings.Contains(err.Error(), nodeID) {
+	if _, err := identity.Open(identity.Options{
+		Dir:    dir,
+		NodeID: "11111111-5f1c-4c2b-8a53-8d6c0f8f4c11",
+	}); err == nil || !strings.Contains(err.Error(), nodeID) {
 		t.Errorf("under another id: %v", err)
 	}
 }
@@ -278,7 +281,8 @@ func TestRenewal(t *testing.T) {
 		testkit.WaitFor(t, "another", func() bool { _, n := c.counts(); return n == 2 })
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if len(c.clientCerts) != 2 || c.clientCerts[0].Equal(c.clientCerts[1]) || c.clientCerts[0].PublicKey.(*ecdsa.PublicKey).Equal(c.clientCerts[1].PublicKey) {
+		if len(c.clientCerts) != 2 || c.clientCerts[0].Equal(c.clientCerts[1]) ||
+			c.clientCerts[0].PublicKey.(*ecdsa.PublicKey).Equal(c.clientCerts[1].PublicKey) {
 			t.Error("the second renewal does not show the certificate and the key of the first")
 		}
 	})

@@ -143,7 +143,10 @@ func TestMembership(t *testing.T) {
 
 func TestFetchTriesNewestFirstAndSkipsRevokedPeers(t *testing.T) {
 	trust, revoked := sharedTrust(t), uuid.NewString()
-	n := newClientNode(t, uuid.NewString(), trust, startPeer(t, revoked, trust, 9), startPeer(t, uuid.NewString(), trust, 2), startPeer(t, uuid.NewString(), trust, 3),
+	n := newClientNode(t, uuid.NewString(), trust,
+		startPeer(t, revoked, trust, 9),
+		startPeer(t, uuid.NewString(), trust, 2),
+		startPeer(t, uuid.NewString(), trust, 3),
 		startPeer(t, uuid.NewString(), trust, 1, &clusterv1.Revocation{NodeId: revoked, Revoked: true}))
 	var tried []uint64
 	err := n.Fetch(t.Context(), func(u config.Update) error {

@@ -118,7 +118,11 @@ func TestGoogleSecretManager(t *testing.T) {
 	}
 	files, config := newFixture(t), fields{"project_id": "p", "endpoint_url": m.url}
 	files.write(t, "key", key("dp@p.iam"))
-	for _, env := range []map[string]string{nil, {"GCP_SERVICE_ACCOUNT": key("dp@p.iam")}, {"GOOGLE_APPLICATION_CREDENTIALS": filepath.Join(files.dir, "key")}} {
+	for _, env := range []map[string]string{
+		nil,
+		{"GCP_SERVICE_ACCOUNT": key("dp@p.iam")},
+		{"GOOGLE_APPLICATION_CREDENTIALS": filepath.Join(files.dir, "key")},
+	} {
 		r, before := m.open(t, "gcp", config, env), m.issued.Load()
 		r.expect(t, "{vault://my/db/k}", "new")
 		r.expect(t, "{vault://my/db#2}", "error: DISABLED state")
@@ -190,11 +194,15 @@ func TestAzureKeyVault(t *testing.T) {
 		respond(w, http.StatusUnauthorized, `{"error":{"code":"Unauthorized","message":"AKV10032: Invalid issuer."}}`)
 	})
 	m.HandleFunc("POST /tenant/oauth2/v2.0/token", func(w http.ResponseWriter, r *http.Request) {
-		federated := (r.FormValue("client_assertion") == "jwt" || isSigned(r.FormValue("client_assertion"))) && strings.HasSuffix(r.FormValue("client_assertion_type"), ":jwt-bearer")
-		m.issue(w, r.FormValue("client_id") == "app" && strings.Contains(r.FormValue("scope"), resource+"/.default") && (federated || r.FormValue("client_secret") == "s"), `"expires_in":3599`)
+		federated := (r.FormValue("client_assertion") == "jwt" || isSigned(r.FormValue("client_assertion"))) &&
+			strings.HasSuffix(r.FormValue("client_assertion_type"), ":jwt-bearer")
+		m.issue(w, r.FormValue("client_id") == "app" && strings.Contains(r.FormValue("scope"), resource+"/.default") &&
+			(federated || r.FormValue("client_secret") == "s"), `"expires_in":3599`)
 	})
 	m.HandleFunc("GET /tenant/v2.0/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, http.StatusOK, `{"issuer":"%[1]s/v2.0","authorization_endpoint":"%[1]s/oauth2/v2.0/authorize","token_endpoint":"%[1]s/oauth2/v2.0/token"}`, m.url+"/tenant")
+		respond(w, http.StatusOK,
+			`{"issuer":"%[1]s/v2.0","authorization_endpoint":"%[1]s/oauth2/v2.0/authorize","token_endpoint":"%[1]s/oauth2/v2.0/token"}`,
+			m.url+"/tenant")
 	})
 	m.HandleFunc("GET /msi/token", func(w http.ResponseWriter, r *http.Request) {
 		m.issue(w, r.Header.Get("X-Identity-Header") == "h" && r.FormValue("resource") == resource, fmt.Sprintf(`"expires_on":"%d"`, time.Now().Unix()+3599))

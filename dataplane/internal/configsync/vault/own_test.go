@@ -47,7 +47,8 @@ func TestOwnSecretsAreNotReadable(t *testing.T) {
 	})
 	for _, reference := range []string{
 		"env/sluice-cache-encryption-key", "env/sluice-cache-encryption-key#2", "env/join?prefix=sluice_", "mine/encryption-key", "env/debug-token",
-		"env/kong-cluster-cert-key", "env/sluice-store-encryption-key", "env/kong-pg-password", "env/kong-vault-hcv-token", "env/kong-vault-conjur-api-key", "remote/a/b",
+		"env/kong-cluster-cert-key", "env/sluice-store-encryption-key", "env/kong-pg-password",
+		"env/kong-vault-hcv-token", "env/kong-vault-conjur-api-key", "remote/a/b",
 		"file/sluice.conf", "file/cache.key", "file/cache.key/field", "file/hard", "file/mounted", "file/soft/config", "file/soft/../cluster-identity.pem",
 		"file/dp/cache/config", "file/dp/cluster-identity.pem", "file/cp/admin.token",
 	} {

@@ -37,7 +37,8 @@ func must[T any](v T, err error) T {
 func startVault(t *testing.T) (client *api.Client, port int, stop func()) {
 	binary := testkit.Program(t, "vault")
 	free := testkit.FreeAddress(t)
-	cmd := exec.Command(binary, "server", "-dev-tls", "-dev-tls-cert-dir", t.TempDir(), "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", free.String())
+	cmd := exec.Command(binary, "server", "-dev-tls", "-dev-tls-cert-dir", t.TempDir(),
+		"-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", free.String())
 	cmd.Env = []string{"HOME=" + t.TempDir()}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -188,7 +189,8 @@ func TestSecretsManager(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.FormValue("Action") == "AssumeRole" {
 			_, _ = fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
-<SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`, r.FormValue("RoleSessionName"))
+<SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`,
+				r.FormValue("RoleSessionName"))
 			return
 		}
 		var input struct{ SecretID, VersionStage string }

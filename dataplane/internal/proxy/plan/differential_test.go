@@ -147,7 +147,9 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 			c := d.IntN(2)
 			set("ca_certificates", fmt.Sprint("ca", c), c, object{"cert": p.cert, "cert_digest": p.cert[100:140]})
 		case 13:
-			for _, kind := range []string{"routes", "plugins", "targets", "upstreams", "snis", "consumers", "consumer_groups", "consumer_group_consumers", "services", "certificates"} {
+			for _, kind := range []string{
+				"routes", "plugins", "targets", "upstreams", "snis", "consumers", "consumer_groups", "consumer_group_consumers", "services", "certificates",
+			} {
 				ids := slices.Sorted(maps.Keys(w[kind]))
 				if len(ids) == 0 || d.IntN(2) == 0 {
 					continue

@@ -210,31 +210,99 @@ func TestHoldBack(t *testing.T) {
 		want   responses
 		held   []string
 	}{
-		"changed plugin keeps its last good version": {writes{plugin("auth", "auth", "bad", "route", "a"), plugin("auth", "auth", "bad2", "route", "a")}, responses{"/a": "h auth:1"}, []string{"auth previous"}},
-		"repaired plugin":                        {writes{plugin("auth", "auth", "bad", "route", "a"), plugin("auth", "auth", "2", "route", "a")}, responses{"/a": "h auth:2"}, nil},
-		"held plugin is deleted":                 {writes{plugin("auth", "auth", "bad", "route", "a"), remove("plugins", "auth")}, responses{"/a": "h"}, nil},
-		"moved plugin blocks its new route":      {writes{plugin("auth", "auth", "bad", "route", "b")}, responses{"/a": "h", "/b": "503"}, []string{"auth blocking"}},
-		"served routes continue":                 {writes{global, put("services", "s", object{"host": "new"})}, responses{"/a": "new auth:1", "/b": "new"}, []string{"x omitted"}},
-		"new route is blocked":                   {writes{global, routeTo("c"), routeTo("c")}, responses{"/a": "h auth:1", "/c": "503"}, []string{"c blocking", "x blocking"}},
-		"deleting the plugin unblocks":           {writes{global, routeTo("c"), remove("plugins", "x")}, responses{"/c": "h"}, nil},
-		"widened route is blocked":               {writes{global, routeTo("b", "/admin")}, responses{"/admin": "503", "/a": "h auth:1"}, []string{"b blocking", "x blocking"}},
-		"replaced authentication blocks":         {writes{global, remove("plugins", "auth")}, responses{"/a": "503", "/b": "h"}, []string{"x blocking"}},
-		"changed authentication blocks":          {writes{global, plugin("auth", "auth", "2", "route", "a")}, responses{"/a": "503"}, []string{"x blocking"}},
-		"other plugins may change":               {writes{global, plugin("l", "limit", "1"), plugin("l", "limit", "2"), remove("plugins", "log")}, responses{"/b": "h limit:2"}, []string{"x omitted"}},
-		"wider config stays in force":            {writes{plugin("g", "auth", "g"), plugin("x", "auth", "bad", "route", "b")}, responses{"/b": "h auth:g"}, []string{"x omitted"}},
-		"overridden plugin does not apply":       {writes{plugin("x", "auth", "bad"), routeTo("a", "/more")}, responses{"/more": "h auth:1"}, []string{"x omitted"}},
-		"consumer's plugin blocks the consumer":  {writes{plugin("x", "unknown", "", "consumer", "eve"), routeTo("a", "/more")}, responses{"/more eve": "503", "/more bob": "h auth:1"}, []string{"a blocking", "x blocking"}},
-		"invalid condition":                      {writes{put("plugins", "x", object{"name": "auth", "condition": "=="}), routeTo("c")}, responses{"/c": "503"}, []string{"c blocking", "x blocking"}},
-		"changed route":                          {writes{routeTo("a", "~/("), plugin("auth", "auth", "2", "route", "a")}, responses{"/a": "h auth:2"}, []string{"a previous"}},
-		"new route":                              {writes{routeTo("c", "~/("), routeTo("d")}, responses{"/c": "404", "/d": "h"}, []string{"c omitted"}},
-		"held route is deleted":                  {writes{routeTo("b", "~/("), remove("routes", "b")}, responses{"/b": "404"}, nil},
-		"missing service":                        {writes{remove("services", "s")}, responses{"/a": "503"}, []string{"a blocking", "b blocking"}},
-		"service comes back":                     {writes{remove("services", "s"), put("services", "s", object{"host": "h"})}, responses{"/b": "h"}, nil},
-		"missing client certificate":             {writes{put("services", "s", object{"host": "h", "protocol": "https", "client_certificate": ref("gone")})}, responses{"/b": "503"}, []string{"s blocking"}},
-		"undecodable service":                    {writes{put("services", "s", object{"port": "x"}), routeTo("c")}, responses{"/c": "h"}, []string{"s previous"}},
-		"undecodable plugin":                     {writes{put("plugins", "x", object{"name": "auth", "route": 7}), routeTo("c")}, responses{"/b": "h", "/c": "503"}, []string{"c blocking", "x blocking"}},
-		"unknown kind":                           {writes{{Op: config.Put, Kind: "novelties", ID: "n", Body: []byte("{}"), MustUnderstand: true}, routeTo("c")}, responses{"/b": "h", "/c": "503"}, []string{"c blocking", "n blocking"}},
-		"tenant's plugin stays in its workspace": {writes{put("plugins", "x", object{"name": "unknown", "ws_id": "w"}), routeTo("c")}, responses{"/c": "h"}, []string{"x omitted"}},
+		"changed plugin keeps its last good version": {
+			writes{plugin("auth", "auth", "bad", "route", "a"), plugin("auth", "auth", "bad2", "route", "a")},
+			responses{"/a": "h auth:1"},
+			[]string{"auth previous"},
+		},
+		"repaired plugin": {
+			writes{plugin("auth", "auth", "bad", "route", "a"), plugin("auth", "auth", "2", "route", "a")},
+			responses{"/a": "h auth:2"},
+			nil,
+		},
+		"held plugin is deleted": {writes{plugin("auth", "auth", "bad", "route", "a"), remove("plugins", "auth")}, responses{"/a": "h"}, nil},
+		"moved plugin blocks its new route": {
+			writes{plugin("auth", "auth", "bad", "route", "b")},
+			responses{"/a": "h", "/b": "503"},
+			[]string{"auth blocking"},
+		},
+		"served routes continue": {
+			writes{global, put("services", "s", object{"host": "new"})},
+			responses{"/a": "new auth:1", "/b": "new"},
+			[]string{"x omitted"},
+		},
+		"new route is blocked": {
+			writes{global, routeTo("c"), routeTo("c")},
+			responses{"/a": "h auth:1", "/c": "503"},
+			[]string{"c blocking", "x blocking"},
+		},
+		"deleting the plugin unblocks": {writes{global, routeTo("c"), remove("plugins", "x")}, responses{"/c": "h"}, nil},
+		"widened route is blocked": {
+			writes{global, routeTo("b", "/admin")},
+			responses{"/admin": "503", "/a": "h auth:1"},
+			[]string{"b blocking", "x blocking"},
+		},
+		"replaced authentication blocks": {writes{global, remove("plugins", "auth")}, responses{"/a": "503", "/b": "h"}, []string{"x blocking"}},
+		"changed authentication blocks":  {writes{global, plugin("auth", "auth", "2", "route", "a")}, responses{"/a": "503"}, []string{"x blocking"}},
+		"other plugins may change": {
+			writes{global, plugin("l", "limit", "1"), plugin("l", "limit", "2"), remove("plugins", "log")},
+			responses{"/b": "h limit:2"},
+			[]string{"x omitted"},
+		},
+		"wider config stays in force": {
+			writes{plugin("g", "auth", "g"), plugin("x", "auth", "bad", "route", "b")},
+			responses{"/b": "h auth:g"},
+			[]string{"x omitted"},
+		},
+		"overridden plugin does not apply": {
+			writes{plugin("x", "auth", "bad"), routeTo("a", "/more")},
+			responses{"/more": "h auth:1"},
+			[]string{"x omitted"},
+		},
+		"consumer's plugin blocks the consumer": {
+			writes{plugin("x", "unknown", "", "consumer", "eve"), routeTo("a", "/more")},
+			responses{"/more eve": "503", "/more bob": "h auth:1"},
+			[]string{"a blocking", "x blocking"},
+		},
+		"invalid condition": {
+			writes{put("plugins", "x", object{"name": "auth", "condition": "=="}), routeTo("c")},
+			responses{"/c": "503"},
+			[]string{"c blocking", "x blocking"},
+		},
+		"changed route": {
+			writes{routeTo("a", "~/("), plugin("auth", "auth", "2", "route", "a")},
+			responses{"/a": "h auth:2"},
+			[]string{"a previous"},
+		},
+		"new route":             {writes{routeTo("c", "~/("), routeTo("d")}, responses{"/c": "404", "/d": "h"}, []string{"c omitted"}},
+		"held route is deleted": {writes{routeTo("b", "~/("), remove("routes", "b")}, responses{"/b": "404"}, nil},
+		"missing service":       {writes{remove("services", "s")}, responses{"/a": "503"}, []string{"a blocking", "b blocking"}},
+		"service comes back":    {writes{remove("services", "s"), put("services", "s", object{"host": "h"})}, responses{"/b": "h"}, nil},
+		"missing client certificate": {
+			writes{put("services", "s", object{"host": "h", "protocol": "https", "client_certificate": ref("gone")})},
+			responses{"/b": "503"},
+			[]string{"s blocking"},
+		},
+		"undecodable service": {
+			writes{put("services", "s", object{"port": "x"}), routeTo("c")},
+			responses{"/c": "h"},
+			[]string{"s previous"},
+		},
+		"undecodable plugin": {
+			writes{put("plugins", "x", object{"name": "auth", "route": 7}), routeTo("c")},
+			responses{"/b": "h", "/c": "503"},
+			[]string{"c blocking", "x blocking"},
+		},
+		"unknown kind": {
+			writes{{Op: config.Put, Kind: "novelties", ID: "n", Body: []byte("{}"), MustUnderstand: true}, routeTo("c")},
+			responses{"/b": "h", "/c": "503"},
+			[]string{"c blocking", "n blocking"},
+		},
+		"tenant's plugin stays in its workspace": {
+			writes{put("plugins", "x", object{"name": "unknown", "ws_id": "w"}), routeTo("c")},
+			responses{"/c": "h"},
+			[]string{"x omitted"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithDeltasAndSnapshots(t, func(t *testing.T, n *node) {
@@ -357,7 +425,10 @@ func TestCertificateHoldBack(t *testing.T) {
 		serves("", "c omitted", "n omitted")
 		n.rotate(keyRef, key)
 		serves("two")
-		n.write(put("certificates", "d", object{"cert": cert, "key": "{vault://env/none}"}), put("snis", "n", object{"name": "a.test", "certificate": ref("d")}))
+		n.write(
+			put("certificates", "d", object{"cert": cert, "key": "{vault://env/none}"}),
+			put("snis", "n", object{"name": "a.test", "certificate": ref("d")}),
+		)
 		serves("two", "d omitted", "n previous")
 		n.write(remove("certificates", "c"))
 		serves("", "d omitted", "n omitted")
@@ -369,7 +440,11 @@ func TestCrashSuspectsAreHeldBack(t *testing.T) {
 		return put("keyauth_credentials", id, object{"key": key, "consumer": ref("bob")})
 	}
 	runWithDeltasAndSnapshots(t, func(t *testing.T, n *node) {
-		n.write(routeTo("c"), routeTo("d"), routeTo("e"), routeTo("gone"), plugin("l", "limit", "1", "route", "c"), credential("changed", "old"), credential("deleted", "revoked"))
+		n.write(
+			routeTo("c"), routeTo("d"), routeTo("e"), routeTo("gone"),
+			plugin("l", "limit", "1", "route", "c"),
+			credential("changed", "old"), credential("deleted", "revoked"),
+		)
 		changes := []config.Change{
 			put("services", "s", object{"host": "new"}), remove("routes", "gone"), routeTo("added"), routeTo("d", "/wider"),
 			plugin("auth", "auth", "2", "route", "a"), plugin("b-auth", "auth", "1", "route", "b"), plugin("l", "limit", "2", "route", "c"),

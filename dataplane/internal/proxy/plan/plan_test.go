@@ -93,7 +93,9 @@ func newFixtureWith(t testing.TB, o plan.Options) *fixture {
 	r := &fixture{t: t, ended: make(chan struct{}, 10000)}
 	nothing := func(*pdk.Exchange) error { return nil }
 	registry := plugins.NewRegistry([]*pdk.Plugin{
-		r.plugin("alpha", 10, pdk.Phases{Access: nothing}), r.plugin("beta", 20, pdk.Phases{Rewrite: nothing}), r.plugin("gamma", 10, pdk.Phases{Access: nothing}),
+		r.plugin("alpha", 10, pdk.Phases{Access: nothing}),
+		r.plugin("beta", 20, pdk.Phases{Rewrite: nothing}),
+		r.plugin("gamma", 10, pdk.Phases{Access: nothing}),
 	})
 	r.host = pluginhost.New(pluginhost.Options{})
 	names := balancer.New(balancer.Options{})
@@ -233,19 +235,56 @@ func TestHoldReasons(t *testing.T) {
 		changes []config.Change
 		want    []string
 	}{
-		"unknown kind":      {[]config.Change{unknown}, []string{"novelties n: this node does not support the entity type"}},
-		"unknown plugin":    {[]config.Change{put("plugins", "x", object{"name": "nope"})}, []string{"plugins x (nope) field name: this node does not have the plugin"}},
-		"config violation":  {[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"violation": 1}})}, []string{"plugins x (alpha) field config: config.x: is wrong; config.y: is wrong, too"}},
-		"config error":      {[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"error": 1}})}, []string{"plugins x (alpha) field config: does not work"}},
-		"panic":             {[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"panic": 1}})}, []string{"plugins x (alpha) field config: plugin alpha panicked during initialization: as told"}},
-		"several":           {[]config.Change{put("plugins", "x", object{"name": "nope"}), put("plugins", "w", object{"name": "nope"}), unknown}, []string{"novelties n: this node does not support the entity type", "plugins w (nope) field name: this node does not have the plugin", "plugins x (nope) field name: this node does not have the plugin"}},
-		"no service":        {[]config.Change{put("routes", "q", object{"name": "rt", "paths": []string{"/q"}, "service": ref("gone")})}, []string{"routes q (rt) field service: unknown service gone"}},
-		"service removed":   {[]config.Change{remove("services", "s")}, []string{"routes r field service: unknown service s"}},
-		"bad path":          {[]config.Change{put("routes", "q", object{"paths": []string{"/a", "~/("}})}, []string{`routes q field paths.2: invalid regex: pcre2_compile() failed: missing closing parenthesis in "^/("`}},
-		"no certificate":    {[]config.Change{put("snis", "n", object{"name": "a.example", "certificate": ref("gone")})}, []string{"snis n (a.example) field certificate: no usable certificate gone"}},
-		"no client cert":    {[]config.Change{put("services", "s", object{"name": "svc", "host": "h", "protocol": "https", "client_certificate": ref("gone")})}, []string{"services s (svc): client_certificate: no usable certificate gone"}},
-		"no ca certificate": {[]config.Change{put("ca_certificates", "x", object{"cert": "none"}), put("services", "s", object{"name": "svc", "host": "h", "protocol": "https", "ca_certificates": []string{"x"}})}, []string{"services s (svc): ca_certificates: no usable certificate x"}},
-		"broken body":       {[]config.Change{{Op: config.Put, Kind: "services", ID: "s", Body: []byte(`{"port": "x"}`)}}, []string{"services s: decode: "}},
+		"unknown kind": {[]config.Change{unknown}, []string{"novelties n: this node does not support the entity type"}},
+		"unknown plugin": {
+			[]config.Change{put("plugins", "x", object{"name": "nope"})},
+			[]string{"plugins x (nope) field name: this node does not have the plugin"},
+		},
+		"config violation": {
+			[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"violation": 1}})},
+			[]string{"plugins x (alpha) field config: config.x: is wrong; config.y: is wrong, too"},
+		},
+		"config error": {
+			[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"error": 1}})},
+			[]string{"plugins x (alpha) field config: does not work"},
+		},
+		"panic": {
+			[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"panic": 1}})},
+			[]string{"plugins x (alpha) field config: plugin alpha panicked during initialization: as told"},
+		},
+		"several": {
+			[]config.Change{put("plugins", "x", object{"name": "nope"}), put("plugins", "w", object{"name": "nope"}), unknown},
+			[]string{
+				"novelties n: this node does not support the entity type",
+				"plugins w (nope) field name: this node does not have the plugin",
+				"plugins x (nope) field name: this node does not have the plugin",
+			},
+		},
+		"no service": {
+			[]config.Change{put("routes", "q", object{"name": "rt", "paths": []string{"/q"}, "service": ref("gone")})},
+			[]string{"routes q (rt) field service: unknown service gone"},
+		},
+		"service removed": {[]config.Change{remove("services", "s")}, []string{"routes r field service: unknown service s"}},
+		"bad path": {
+			[]config.Change{put("routes", "q", object{"paths": []string{"/a", "~/("}})},
+			[]string{`routes q field paths.2: invalid regex: pcre2_compile() failed: missing closing parenthesis in "^/("`},
+		},
+		"no certificate": {
+			[]config.Change{put("snis", "n", object{"name": "a.example", "certificate": ref("gone")})},
+			[]string{"snis n (a.example) field certificate: no usable certificate gone"},
+		},
+		"no client cert": {
+			[]config.Change{put("services", "s", object{"name": "svc", "host": "h", "protocol": "https", "client_certificate": ref("gone")})},
+			[]string{"services s (svc): client_certificate: no usable certificate gone"},
+		},
+		"no ca certificate": {
+			[]config.Change{
+				put("ca_certificates", "x", object{"cert": "none"}),
+				put("services", "s", object{"name": "svc", "host": "h", "protocol": "https", "ca_certificates": []string{"x"}}),
+			},
+			[]string{"services s (svc): ca_certificates: no usable certificate x"},
+		},
+		"broken body": {[]config.Change{{Op: config.Put, Kind: "services", ID: "s", Body: []byte(`{"port": "x"}`)}}, []string{"services s: decode: "}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, whole := range []bool{false, true} {
@@ -306,7 +345,10 @@ func TestApplyCanceled(t *testing.T) {
 	r := newFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := r.Apply(ctx, config.Update{Full: true, Changes: []config.Change{put("routes", "r", object{"paths": []string{"/"}})}}); !errors.Is(err, context.Canceled) {
+	if _, err := r.Apply(ctx, config.Update{
+		Full:    true,
+		Changes: []config.Change{put("routes", "r", object{"paths": []string{"/"}})},
+	}); !errors.Is(err, context.Canceled) {
 		t.Errorf("Apply() = %v", err)
 	}
 	if r.route("/") != nil {

@@ -82,9 +82,12 @@ func TestUpstreamTLS(t *testing.T) {
 		certificateFor(t, "c", "client"), put("services", "plain", object{"host": "h", "protocol": "http"}),
 		service("a", object{}), service("same", object{}), service("verifies", object{"tls_verify": true}),
 		service("depth", object{"tls_verify": true, "tls_verify_depth": 1}), service("client", object{"client_certificate": ref("c")}),
-		put("routes", "r0", object{"paths": []string{"/plain"}, "service": ref("plain")}), put("routes", "r1", object{"paths": []string{"/a"}, "service": ref("a")}),
-		put("routes", "r2", object{"paths": []string{"/same"}, "service": ref("same")}), put("routes", "r3", object{"paths": []string{"/verifies"}, "service": ref("verifies")}),
-		put("routes", "r4", object{"paths": []string{"/depth"}, "service": ref("depth")}), put("routes", "r5", object{"paths": []string{"/client"}, "service": ref("client")}),
+		put("routes", "r0", object{"paths": []string{"/plain"}, "service": ref("plain")}),
+		put("routes", "r1", object{"paths": []string{"/a"}, "service": ref("a")}),
+		put("routes", "r2", object{"paths": []string{"/same"}, "service": ref("same")}),
+		put("routes", "r3", object{"paths": []string{"/verifies"}, "service": ref("verifies")}),
+		put("routes", "r4", object{"paths": []string{"/depth"}, "service": ref("depth")}),
+		put("routes", "r5", object{"paths": []string{"/client"}, "service": ref("client")}),
 	)
 	if r.route("/plain").Service.TLS != nil {
 		t.Error("a plain service has TLS")

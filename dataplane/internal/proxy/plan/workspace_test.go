@@ -334,8 +334,12 @@ func TestGroupsOfConsumers(t *testing.T) {
 		}
 		return out
 	}
-	r.apply(true, put("consumers", "c", object{"username": "u"}), put("consumer_groups", "1", object{"name": "silver"}), put("consumer_groups", "2", object{"name": "gold"}),
-		put("consumer_group_consumers", "a", object{"consumer": ref("c"), "consumer_group": ref("1")}), put("consumer_group_consumers", "b", object{"consumer": ref("c"), "consumer_group": ref("2")}))
+	r.apply(true,
+		put("consumers", "c", object{"username": "u"}),
+		put("consumer_groups", "1", object{"name": "silver"}),
+		put("consumer_groups", "2", object{"name": "gold"}),
+		put("consumer_group_consumers", "a", object{"consumer": ref("c"), "consumer_group": ref("1")}),
+		put("consumer_group_consumers", "b", object{"consumer": ref("c"), "consumer_group": ref("2")}))
 	for _, step := range []struct {
 		change config.Change
 		want   []string
@@ -364,7 +368,8 @@ func TestConfigSelectionDoesNotAllocate(t *testing.T) {
 	r := newFixture(t)
 	changes := []config.Change{
 		put("routes", "r", object{"paths": []string{"/r"}}), put("plugins", "p", object{"name": "alpha"}),
-		put("plugins", "q", object{"name": "alpha", "consumer_group": ref("g")}), put("plugins", "o", object{"name": "beta", "consumer_group": ref("g"), "route": ref("r")}),
+		put("plugins", "q", object{"name": "alpha", "consumer_group": ref("g")}),
+		put("plugins", "o", object{"name": "beta", "consumer_group": ref("g"), "route": ref("r")}),
 		put("consumers", "c", object{"username": "u"}), put("consumer_groups", "g", object{"name": "gold"}), put("upstreams", "u", object{"name": "up"}),
 		put("consumer_group_consumers", "m", object{"consumer": ref("c"), "consumer_group": ref("g")}),
 	}

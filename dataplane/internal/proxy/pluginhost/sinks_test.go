@@ -73,7 +73,8 @@ func TestSinks(t *testing.T) {
 		}
 		synctest.Wait()
 		want := `sluice_dataplane_log_entries_total{plugin="feeding",result="sent"} 2` + "\n"
-		if b := string(h.AppendSinkMetrics(nil)); !strings.Contains(b, want) || !strings.Contains(b, `sluice_dataplane_log_entries_waiting{plugin="feeding"} 0`) {
+		if b := string(h.AppendSinkMetrics(nil)); !strings.Contains(b, want) ||
+			!strings.Contains(b, `sluice_dataplane_log_entries_waiting{plugin="feeding"} 0`) {
 			t.Errorf("got %s", b)
 		}
 		first.Drop()

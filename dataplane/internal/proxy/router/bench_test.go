@@ -18,7 +18,10 @@ import (
 )
 
 // pathWords are used to build paths with shared prefixes, as in a real service catalogue.
-var pathWords = []string{"accounts", "billing", "catalog", "delivery", "events", "files", "gateway", "history", "identity", "jobs", "keys", "ledger", "media", "notify", "orders", "payments"}
+var pathWords = []string{
+	"accounts", "billing", "catalog", "delivery", "events", "files", "gateway", "history",
+	"identity", "jobs", "keys", "ledger", "media", "notify", "orders", "payments",
+}
 
 func cataloguePath(i int) string {
 	return fmt.Sprintf("/%s/v%d/%s-%d", pathWords[i%16], 1+i/16%3, pathWords[i/48%16], i/768)

@@ -45,7 +45,8 @@ func TestCachedMatch(t *testing.T) {
 					m.LoadCached(&k, other.Path)
 					got := matchResult{route: m.Route().ID, prefix: m.Prefix}
 					if want, ok := n.match(other); !ok || !cmp.Equal(got, want, cmp.AllowUnexported(matchResult{})) {
-						t.Fatalf("%s, kept for %s\nfound %+v, want %v %+v\n%s", describeRequest(other), describeRequest(q), got, ok, want, describeRoute(n.routes, want.route))
+						t.Fatalf("%s, kept for %s\nfound %+v, want %v %+v\n%s",
+							describeRequest(other), describeRequest(q), got, ok, want, describeRoute(n.routes, want.route))
 					}
 				}
 			}

@@ -210,7 +210,8 @@ func (d generator) expr(depth int) exprNode {
 	case 5:
 		p.field, p.op, p.literal = d.pick("http.queries.q", "http.queries.r"), d.pick("==", "!=", "^="), text("1", "", "a b")
 	case 6:
-		p.field, p.op, p.literal = d.pick("http.path.segments.0", "http.path.segments.1", "http.path.segments.0_1"), d.pick("==", "^=", "=^", "!="), text("a", "b", "a/b")
+		p.field, p.op, p.literal = d.pick("http.path.segments.0", "http.path.segments.1", "http.path.segments.0_1"),
+			d.pick("==", "^=", "=^", "!="), text("a", "b", "a/b")
 	case 7:
 		p.field, p.op, p.literal = d.pick("http.method", "net.protocol", "tls.sni"), d.pick("==", "!="), text("GET", "POST", "http", "https", "a.example")
 	default:

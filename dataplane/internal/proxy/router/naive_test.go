@@ -41,8 +41,10 @@ func (a precedence) compare(b precedence) int {
 	}
 	return cmp.Or(
 		cmp.Compare(a.expression, b.expression), cmp.Compare(a.priority, b.priority),
-		cmp.Compare(a.kinds, b.kinds), cmp.Compare(a.kindOrder, b.kindOrder), cmp.Compare(a.named, b.named), cmp.Compare(a.plainHosts, b.plainHosts), cmp.Compare(a.wildcardPort, b.wildcardPort),
-		early, cmp.Compare(a.regex, b.regex), late, cmp.Compare(a.regexPriority, b.regexPriority), cmp.Compare(a.length, b.length), cmp.Compare(a.segments, b.segments),
+		cmp.Compare(a.kinds, b.kinds), cmp.Compare(a.kindOrder, b.kindOrder), cmp.Compare(a.named, b.named),
+		cmp.Compare(a.plainHosts, b.plainHosts), cmp.Compare(a.wildcardPort, b.wildcardPort),
+		early, cmp.Compare(a.regex, b.regex), late, cmp.Compare(a.regexPriority, b.regexPriority),
+		cmp.Compare(a.length, b.length), cmp.Compare(a.segments, b.segments),
 		cmp.Compare(a.hostWithPort, b.hostWithPort), cmp.Compare(a.older, b.older), cmp.Compare(a.id, b.id),
 	)
 }
@@ -142,7 +144,8 @@ func (n *naiveMatcher) precedence(r *entity.Route, path string, q *router.Reques
 	k := precedence{headers: len(r.Headers), id: r.ID}
 	// Hosts, headers, paths, methods, server names, sources, destinations.
 	names := len(r.SNIs)
-	if n.flavor == entity.Traditional && q.Protocol == "http" && names > 0 && len(r.Hosts)+len(r.Headers)+len(r.Paths)+len(r.Methods)+len(r.Sources)+len(r.Destinations) > 0 {
+	if n.flavor == entity.Traditional && q.Protocol == "http" && names > 0 &&
+		len(r.Hosts)+len(r.Headers)+len(r.Paths)+len(r.Methods)+len(r.Sources)+len(r.Destinations) > 0 {
 		names, k.named = 0, -1
 	}
 	for _, set := range []int{len(r.Hosts), len(r.Headers), len(r.Paths), len(r.Methods), names, len(r.Sources), len(r.Destinations)} {

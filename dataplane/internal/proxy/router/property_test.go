@@ -43,8 +43,15 @@ func (d generator) subset(chance float64, choices ...string) []string {
 }
 
 var (
-	hosts   = []string{"a.example", "b.example", "x.a.example", "a.com", "a.example:8000", "b.example:9000", "*.example", "*.a.example", "a.*", "x.a.*", "*.example:8000", "*.COM", "*.example:80", "a.*:443"}
-	paths   = []string{"=/a", "=/a/b", "=/", "=/a/", "/", "/a", "/ab", "/abc", "/a/", "/a/b", "/a/b/c", "/b", "~/a", "~/a/(?<id>[a-z]+)$", "~/[ab]/.*", "~/(a|b)", "~/a|/b", "~/a?/b", "~/A", "~(?i)/A", "~/a/b{1,2}/?"}
+	hosts = []string{
+		"a.example", "b.example", "x.a.example", "a.com", "a.example:8000", "b.example:9000",
+		"*.example", "*.a.example", "a.*", "x.a.*", "*.example:8000", "*.COM", "*.example:80", "a.*:443",
+	}
+	paths = []string{
+		"=/a", "=/a/b", "=/", "=/a/",
+		"/", "/a", "/ab", "/abc", "/a/", "/a/b", "/a/b/c", "/b",
+		"~/a", "~/a/(?<id>[a-z]+)$", "~/[ab]/.*", "~/(a|b)", "~/a|/b", "~/a?/b", "~/A", "~(?i)/A", "~/a/b{1,2}/?",
+	}
 	headers = []string{"1", "2", "One", "~*^v[0-9]$", "~*x", "~*^V5$"}
 	snis    = []string{"a.example", "*.example", "a.*", "b.example."}
 )
@@ -201,7 +208,8 @@ func checkRouterAgreesWithNaiveMatcher(t *testing.T, rounds int) {
 					want, wantOK := n.match(q)
 					got, ok := match(table, q)
 					if ok != wantOK || !cmp.Equal(got, want, cmp.AllowUnexported(matchResult{})) {
-						t.Fatalf("seed %d round %d: %s\nfound %v %+v, want %v %+v\n%s\n%s", seed, round, describeRequest(q), ok, got, wantOK, want, describeRoute(n.routes, got.route), describeRoute(n.routes, want.route))
+						t.Fatalf("seed %d round %d: %s\nfound %v %+v, want %v %+v\n%s\n%s",
+							seed, round, describeRequest(q), ok, got, wantOK, want, describeRoute(n.routes, got.route), describeRoute(n.routes, want.route))
 					}
 					cases++
 					if ok {
@@ -339,5 +347,6 @@ func describeRoute(routes []*entity.Route, id string) string {
 }
 
 func describeRequest(q *router.Request) string {
-	return fmt.Sprintf("%s %s://%s:%d(%d)%s?%s %s from %s to %s with %v", q.Method, q.Protocol, q.Host, q.Port, q.HostPort, q.Path, q.RawQuery, q.SNI, q.Source, q.Destination, q.Header.Fields())
+	return fmt.Sprintf("%s %s://%s:%d(%d)%s?%s %s from %s to %s with %v",
+		q.Method, q.Protocol, q.Host, q.Port, q.HostPort, q.Path, q.RawQuery, q.SNI, q.Source, q.Destination, q.Header.Fields())
 }

@@ -156,7 +156,10 @@ func TestMatchesAllocateNothing(t *testing.T) {
 // in both empty and non-empty tables.
 func TestDuplicateIDLastWins(t *testing.T) {
 	routes := []*entity.Route{
-		{ID: "a", Paths: []string{"/first", "/a"}}, {ID: "b", Paths: []string{"/b"}}, {ID: "a", Paths: []string{"/second"}, Hosts: []string{"h"}}, {ID: "a", Paths: []string{"/last"}},
+		{ID: "a", Paths: []string{"/first", "/a"}},
+		{ID: "b", Paths: []string{"/b"}},
+		{ID: "a", Paths: []string{"/second"}, Hosts: []string{"h"}},
+		{ID: "a", Paths: []string{"/last"}},
 	}
 	other := &entity.Route{ID: "other", Paths: []string{"/other"}}
 	for name, table := range map[string]*router.Table{"empty": router.New(""), "not empty": mustUpdate(t, router.New(""), []*entity.Route{other})} {

@@ -24,7 +24,8 @@ func TestTieBreakInEveryFlavor(t *testing.T) {
 		for _, c := range table.Explain(requestFor("/a/b")) {
 			order, reasons = append(order, c.Route().ID), append(reasons, c.LossReason)
 		}
-		if !slices.Equal(order, []string{"1", "2", "3", "4", "5", "6", "7"}) || reasons[5] != "expression routes before traditional routes: no, the other has yes" {
+		if !slices.Equal(order, []string{"1", "2", "3", "4", "5", "6", "7"}) ||
+			reasons[5] != "expression routes before traditional routes: no, the other has yes" {
 			t.Errorf("%s: got order %v, reasons %q", flavor, order, reasons)
 		}
 		table, _, _ = table.Update(nil, []string{"1"})

@@ -158,7 +158,9 @@ func TestRequests(t *testing.T) {
 		{"empty line before", "\r\nGET /a HTTP/1.1\r\nHost: h\r\n\r\n", `GET h /a ""`},
 		{"large head", "GET /a HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("A: "+strings.Repeat("a", 1000)+"\r\n", 20) + "\r\n", `GET h /a ""`},
 		{
-			"large head and body", "POST /a HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("A: "+strings.Repeat("a", 1000)+"\r\n", 8) + "Content-Length: 9000\r\n\r\n" + strings.Repeat("x", 9000),
+			"large head and body",
+			"POST /a HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("A: "+strings.Repeat("a", 1000)+"\r\n", 8) +
+				"Content-Length: 9000\r\n\r\n" + strings.Repeat("x", 9000),
 			`POST h /a "` + strings.Repeat("x", 9000) + `"`,
 		},
 	} {

@@ -44,7 +44,8 @@ func TestEndlessHeaders(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	t.Errorf("%d bytes of one head taken (limit %d) without an answer; live heap grew by %d", sent, message.DefaultLimits.Total, int64(after.HeapAlloc)-int64(before.HeapAlloc))
+	t.Errorf("%d bytes of one head taken (limit %d) without an answer; live heap grew by %d",
+		sent, message.DefaultLimits.Total, int64(after.HeapAlloc)-int64(before.HeapAlloc))
 }
 
 // TestHijackEscapesHeaders checks that a header value cannot inject lines into a 101 response.

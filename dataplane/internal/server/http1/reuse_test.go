@@ -378,7 +378,9 @@ func TestLongChunkedBodyIsDiscarded(t *testing.T) {
 		_ = r.Send(x, nil)
 	}, nil)
 	c := dial(t, address)
-	c.send("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n" + strings.Repeat("2710\r\n"+strings.Repeat("x", 10_000)+"\r\n", 100) + "0\r\n\r\nGET / HTTP/1.1\r\nHost: h\r\n\r\n")
+	c.send("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n" +
+		strings.Repeat("2710\r\n"+strings.Repeat("x", 10_000)+"\r\n", 100) +
+		"0\r\n\r\nGET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	c.expectResponse("POST", 200, "ignored")
 	c.expectResponse("GET", 200, "ignored")
 }
