@@ -63,8 +63,9 @@ func TestGateway(t *testing.T) {
 	ctx, k, address := t.Context(), newKubeFixture(t), process.FreeAddress()
 	k.must(k.InstallGatewayAPI(ctx, "standard"))
 	const (
-		labels   = `labels: {app.kubernetes.io/part-of: sluice, app.kubernetes.io/instance: a}`
-		proxy    = `{apiVersion: v1, kind: Service, metadata: {name: proxy, ` + labels + `, annotations: {sluice-gateway.github.io/proxy-protocol: "true"}}, spec: {selector: {app: sluice}, ports: [{port: 80}]}}`
+		labels = `labels: {app.kubernetes.io/part-of: sluice, app.kubernetes.io/instance: a}`
+		proxy  = `{apiVersion: v1, kind: Service, metadata: {name: proxy, ` + labels +
+			`, annotations: {sluice-gateway.github.io/proxy-protocol: "true"}}, spec: {selector: {app: sluice}, ports: [{port: 80}]}}`
 		class    = gatewayAPI + `GatewayClass, metadata: {name: sluice}, spec: {controllerName: sluice-gateway.github.io/controller}}`
 		owned    = "/api/v1/namespaces/default/services?labelSelector=sluice-gateway.github.io/proxy-service"
 		events   = "/api/v1/namespaces/default/events"

@@ -25,7 +25,8 @@ func TestIngress(t *testing.T) {
 		"stable": newEcho(t, "stable").address(), "next": newEcho(t, "next").address(), "solver": newEcho(t, "solver").address(), "grpc": startInteropServer(t),
 	} {
 		_, port, _ := net.SplitHostPort(address)
-		k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`, name, port)
+		k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`,
+			name, port)
 	}
 	authServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if w.Header().Set("X-User", "alice"); r.Header.Get("Cookie") != "session=valid" {
@@ -55,7 +56,8 @@ func TestIngress(t *testing.T) {
 	k.applyRule("snippet-staff", "Prefix", "/staff", "stable", "nginx/auth-type: basic, nginx/auth-secret: users, nginx/rewrite-target: '/?in=$namespace'", "")
 	k.applyRule("moved", "Prefix", "/", "none", "nginx/permanent-redirect: 'https://new.test/old$request_uri'", "")
 	k.applyRule("basic", "Prefix", "/", "stable", "nginx/auth-type: basic, nginx/auth-secret: users", "")
-	k.applyRule("basic-canary", "Prefix", "/", "next", "nginx/canary: 'true', nginx/canary-weight: '100', nginx/canary-by-header: X-Canary, nginx/canary-by-cookie: beta", "")
+	k.applyRule("basic-canary", "Prefix", "/", "next",
+		"nginx/canary: 'true', nginx/canary-weight: '100', nginx/canary-by-header: X-Canary, nginx/canary-by-cookie: beta", "")
 	k.applyRule("sso", "Prefix", "/", "stable", fmt.Sprintf("nginx/auth-url: %q, nginx/auth-signin: 'https://$host/in', nginx/auth-response-headers: X-User, "+
 		"nginx/enable-cors: 'true', nginx/cors-allow-origin: 'https://*.a.test'", authServer.URL), "")
 	k.applyRule("lan", "Prefix", "/", "stable", fmt.Sprintf("nginx/auth-url: %q, nginx/satisfy: any, nginx/allowlist-source-range: 127.0.0.0/8, "+

@@ -34,7 +34,9 @@ func TestMigrateIngressNginxController(t *testing.T) {
 	takeover := filepath.Join(dir, "takeover.yaml")
 	report, _ := binaryCLI(t, "sluice-controlplane", "KUBECONFIG="+k.Kubeconfig).run("migrate", "--kubernetes", "--all",
 		"--ingress_class=nginx", "--kubernetes_trusted_namespaces=default", "--values", values, "--takeover-values", takeover)
-	for _, want := range []string{"served: Ingress default/classless", "served: Deployment default/nginx", "only tuning: worker-processes\n", "no SNI", "0 different, 0 refused"} {
+	for _, want := range []string{
+		"served: Ingress default/classless", "served: Deployment default/nginx", "only tuning: worker-processes\n", "no SNI", "0 different, 0 refused",
+	} {
 		k.must(checkContains(report, want))
 	}
 	install := func(files string) {

@@ -9,7 +9,8 @@ func TestIngressHealthPath(t *testing.T) {
 	t.Parallel()
 	k := newKubeFixture(t)
 	_, port, _ := net.SplitHostPort(newEcho(t, "web").address())
-	k.apply(`{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`, port)
+	k.apply(`{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`,
+		port)
 	k.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: nginx}, data: {block-cidrs: 127.0.0.0/8, block-user-agents: bot, force-ssl-redirect: "true"}}`)
 	k.applyRule("shop", "Prefix", "/shop", "web", "", "")
 	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--ingress_class=nginx", "--kubernetes_trusted_namespaces=default",

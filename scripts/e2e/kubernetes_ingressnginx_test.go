@@ -69,7 +69,8 @@ func TestIngressesBehaveLikeNginx(t *testing.T) {
 		},
 	} {
 		// A large ConfigMap must be read whole.
-		k.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: nginx}, data: {block-user-agents: "~*bot%d", log-format-stream: %s, %s}}`, i, strings.Repeat("x", 5000), config.keys)
+		k.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: nginx}, data: {block-user-agents: "~*bot%d", log-format-stream: %s, %s}}`,
+			i, strings.Repeat("x", 5000), config.keys)
 		n.awaitStatus("/a", 403, headers{"User-Agent", fmt.Sprint("Bot", i)})
 		address := process.FreeAddress()
 		startNginx(t, nginxBlocks{"http": config.directives + strings.ReplaceAll(servers, "SERVER", "listen "+address)}, "", deadAddress())
@@ -108,7 +109,9 @@ func describeIngressResponse(r *response) string {
 	var e echoedRequest
 	_ = json.Unmarshal(r.body, &e) // it stays empty unless a backend responded
 	seen := []any{r.err, r.status, e.Name, e.Host, e.URL, len(http.Header(e.Headers).Get("X-Request-ID"))}
-	for name := range strings.FieldsSeq("X-Forwarded-For X-Forwarded-Host X-Forwarded-Proto X-Forwarded-Scheme X-Scheme X-Real-IP X-Original-Forwarded-For X_User Proxy") {
+	for name := range strings.FieldsSeq(
+		"X-Forwarded-For X-Forwarded-Host X-Forwarded-Proto X-Forwarded-Scheme X-Scheme X-Real-IP X-Original-Forwarded-For X_User Proxy",
+	) {
 		seen = append(seen, name, http.Header(e.Headers).Values(name))
 	}
 	for name := range strings.FieldsSeq("Allow-Origin Allow-Credentials Allow-Methods Max-Age") {
@@ -125,7 +128,8 @@ func TestUpgradeFromReleaseWithIngresses(t *testing.T) {
 	k := newKubeFixture(t)
 	k.applyEcho("web", "before")
 	k.applyRule("a", "Prefix", "/", "web", "nginx/enable-cors: 'true', nginx/proxy-buffer-size: 16k, nginx/limit-connections: '9', nginx/affinity: cookie", "")
-	c := newClusterWithBinaries(t, release, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--ingress_class=nginx", "--kubernetes_trusted_namespaces=default")
+	c := newClusterWithBinaries(t, release, 1,
+		"--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--ingress_class=nginx", "--kubernetes_trusted_namespaces=default")
 	n := c.nodes[0]
 	host := headers{"Host", "a.test"}
 	n.awaitStatus("/", 200, host)

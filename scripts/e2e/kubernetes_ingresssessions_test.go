@@ -21,9 +21,14 @@ func TestIngressSessionsAndPassthrough(t *testing.T) {
 		}
 	}))
 	defer secure.Close()
-	for name, address := range map[string]string{"stable": newEcho(t, "stable").address(), "next": newEcho(t, "next").address(), "secure": secure.Listener.Addr().String()} {
+	for name, address := range map[string]string{
+		"stable": newEcho(t, "stable").address(),
+		"next":   newEcho(t, "next").address(),
+		"secure": secure.Listener.Addr().String(),
+	} {
 		_, port, _ := net.SplitHostPort(address)
-		k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`, name, port)
+		k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`,
+			name, port)
 	}
 	k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: users}, stringData: {auth: "alice:{PLAIN}secret"}}`)
 	k.applyRule("both", "Prefix", "/", "stable", fmt.Sprintf("nginx/auth-type: basic, nginx/auth-secret: users, nginx/auth-url: %q", secure.URL), "")

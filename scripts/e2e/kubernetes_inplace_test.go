@@ -56,7 +56,8 @@ args: [--publish-service=edge/old-0, --tcp-services-configmap=edge/tcp, --http-p
 {name: proxy, image: kong, ports: %s, env: [{name: KONG_DATABASE, value: "off"}, {name: KONG_PROXY_LISTEN, value: "0.0.0.0:%d, 0.0.0.0:%d ssl"},
 {name: KONG_STREAM_LISTEN, value: "0.0.0.0:%d"}]}`, compactJSON(old.ports), numbers[0], numbers[1], numbers[2])
 	}
-	add("apps/v1", "Deployment", "old", fmt.Sprintf("spec: {replicas: 2, template: {metadata: {labels: %s}, spec: {containers: [%s]}}}", compactJSON(old.labels), containers))
+	add("apps/v1", "Deployment", "old",
+		fmt.Sprintf("spec: {replicas: 2, template: {metadata: {labels: %s}, spec: {containers: [%s]}}}", compactJSON(old.labels), containers))
 	add("policy/v1", "PodDisruptionBudget", "old", "spec: {minAvailable: 1, selector: {matchLabels: {app: old}}}")
 	add("v1", "ConfigMap", "tcp", fmt.Sprintf("data: {'%d': 'edge/web:80'}", numbers[2]))
 	add("v1", "Service", "web", "spec: {ports: [{port: 80}]}")
@@ -92,7 +93,8 @@ func TestKubernetesInPlaceValues(t *testing.T) {
 			t.Fatal(err)
 		}
 		out, code := binaryCLI(t, "sluice-controlplane").run(strings.Fields(fmt.Sprintf(
-			"migrate --kubernetes --in-place --ingress_class %s --from %s/old.yaml --values %[2]s/values.yaml --takeover-values %[2]s/takeover.yaml", old.class, dir))...)
+			"migrate --kubernetes --in-place --ingress_class %s --from %s/old.yaml --values %[2]s/values.yaml --takeover-values %[2]s/takeover.yaml",
+			old.class, dir))...)
 		if code != 0 || !strings.Contains(out, "0 incomplete, 0 different") {
 			t.Fatalf("migrate exited with %d:\n%s\n%s", code, out, old.manifests)
 		}
@@ -112,7 +114,8 @@ func TestKubernetesInPlaceValues(t *testing.T) {
 					}
 				}
 			}
-			if got, want := listenersBehind(t, old, pods["sluice-dataplane"].Spec.Containers[0]), []string{"http", "https", "stream"}; !slices.Equal(got, want) {
+			if got, want := listenersBehind(t, old, pods["sluice-dataplane"].Spec.Containers[0]),
+				[]string{"http", "https", "stream"}; !slices.Equal(got, want) {
 				t.Errorf("%q: the old ports lead to %q, want %q:\n%s", flags, got, want, old.manifests)
 			}
 		}

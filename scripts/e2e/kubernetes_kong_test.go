@@ -19,7 +19,8 @@ func TestKongResources(t *testing.T) {
 		kong     = `{apiVersion: configuration.konghq.com/v1, kind: `
 		class    = `kubernetes.io/ingress.class: sluice`
 		label    = kong + `KongPlugin, metadata: {name: %[1]s}, plugin: response-transformer, config: {add: {headers: ["X-Tier:%[1]s"]}}}`
-		consumer = kong + `KongConsumer, metadata: {name: %[1]s, annotations: {` + class + `, konghq.com/plugins: %[2]q}}, username: %[1]s, credentials: [login]}`
+		consumer = kong + `KongConsumer, metadata: {name: %[1]s, annotations: {` + class +
+			`, konghq.com/plugins: %[2]q}}, username: %[1]s, credentials: [login]}`
 		login    = `{apiVersion: v1, kind: Secret, metadata: {name: login, labels: {konghq.com/credential: basic-auth}}, stringData: {username: u, password: %s}}`
 		global   = kong + `KongClusterPlugin, metadata: {name: all, labels: {global: "true"}, annotations: {` + class + `}}, plugin: cors, config: {%s: 5}}`
 		service  = `{apiVersion: v1, kind: Service, metadata: {name: web, annotations: {%s}}, spec: {%s, ports: [{port: %s}]}}`
@@ -33,7 +34,8 @@ func TestKongResources(t *testing.T) {
 	k.applyIngress("tiered", "auth, free, gold")
 	k.applyIngress("plain", "auth")
 	k.applyIngress("open", "")
-	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
+	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig,
+		"--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
 	n := c.nodes[0]
 	await := func(path, password, want string) {
 		t.Helper()

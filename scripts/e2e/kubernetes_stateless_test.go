@@ -63,7 +63,8 @@ func (k *kubeFixture) startStatelessFrom(dir string, settings ...string) *statel
 	link := newRelay(t, strings.TrimPrefix(k.URL, "https://"))
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	k.must(os.WriteFile(kubeconfig, []byte(strings.Replace(readDoc(t, k.Kubeconfig), k.URL, "https://"+link.Address(), 1)), 0o600))
-	c := prepareCluster(t, dir, t.TempDir(), slices.Concat(statelessFlags(), settings, []string{"--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default"})...)
+	c := prepareCluster(t, dir, t.TempDir(),
+		slices.Concat(statelessFlags(), settings, []string{"--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default"})...)
 	c.control.start()
 	return &statelessPlane{c, link, &client{t: t, base: c.status}}
 }
@@ -423,7 +424,9 @@ func TestStatelessSettings(t *testing.T) {
 	durable.control.args = append(durable.control.args,
 		"--kubernetes_lease=default/sluice", "--kubernetes_bind_hosts=on", "--enforce_rbac=on", `--declarative_config_string={_format_version: "3.0"}`)
 	out := durable.control.expectFailure()
-	for _, want := range []string{"kubernetes_controller", "database = off", "that declarative_config", "kubernetes_bind_hosts", "cluster_mtls", "password", "a prefix without the store"} {
+	for _, want := range []string{
+		"kubernetes_controller", "database = off", "that declarative_config", "kubernetes_bind_hosts", "cluster_mtls", "password", "a prefix without the store",
+	} {
 		if err := checkContains(out, "kubernetes_lease: requires "+want); err != nil {
 			t.Error(err)
 		}

@@ -28,7 +28,8 @@ func TestKubernetesController(t *testing.T) {
 	k.must(err)
 	k.applyIngress("open", "")
 	k.applyIngress("private", "auth")
-	c := newCluster(t, 0, "--kubernetes_controller=on", "--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
+	c := newCluster(t, 0, "--kubernetes_controller=on", "--kubeconfig", kubeconfig,
+		"--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
 	n, key := c.newNode(), headers{"apikey", "hunter2"}
 	revision := func() float64 { return c.must("GET", "/status", nil, 200).number("sluice", "revision") }
 
@@ -178,7 +179,8 @@ func TestKubernetesControllerWithOtherStores(t *testing.T) {
 	k := newKubeFixture(t)
 	k.applyIngress("first", "")
 	settings := []string{
-		"--store_url", postgrestest.New(t).URL(), "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--kubernetes_namespaces=default", "--kubernetes_trusted_namespaces=*",
+		"--store_url", postgrestest.New(t).URL(), "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig,
+		"--kubernetes_namespaces=default", "--kubernetes_trusted_namespaces=*",
 	}
 	leader := newCluster(t, 0, settings...)
 	eventually(t, waitTimeout, func() error {
@@ -212,7 +214,8 @@ func TestKubernetesControllerWithOtherStores(t *testing.T) {
 	follower.must("POST", rollout+"/abort", nil, 200)
 
 	t.Log("without a database, a document and the controller coexist")
-	dbless := newCluster(t, 1, append(settings[2:], "--database=off", "--declarative_config_string", `{_format_version: "3.0", consumers: [{username: declared}]}`)...)
+	dbless := newCluster(t, 1,
+		append(settings[2:], "--database=off", "--declarative_config_string", `{_format_version: "3.0", consumers: [{username: declared}]}`)...)
 	dbless.nodes[0].awaitStatus("/third", 200)
 	dbless.must("GET", "/consumers/declared", nil, 200)
 	dbless.must("POST", "/config", object{"config": `{_format_version: "3.0"}`}, 201, waitForAll)

@@ -60,7 +60,9 @@ func (m *modelRun) addConsumer() string {
 
 // aclMemberConsumer returns a consumer that has a key and belongs to the ACL group.
 func (m *modelRun) aclMemberConsumer() (string, modelConsumer) {
-	name := chooseOrAddEntity(m, m.state.consumers, func(name string, c modelConsumer) bool { return c.key != "" && c.member && name != m.reserved }, m.addConsumer)
+	name := chooseOrAddEntity(m, m.state.consumers, func(name string, c modelConsumer) bool {
+		return c.key != "" && c.member && name != m.reserved
+	}, m.addConsumer)
 	return name, m.state.consumers[name]
 }
 

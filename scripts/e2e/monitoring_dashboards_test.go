@@ -30,7 +30,8 @@ func TestDashboardMetrics(t *testing.T) {
 	t.Cleanup(apiServer.Close)
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := os.WriteFile(kubeconfig, fmt.Appendf(nil,
-		`{"current-context": "c", "contexts": [{"name": "c", "context": {"cluster": "c"}}], "clusters": [{"name": "c", "cluster": {"server": %q}}]}`, apiServer.URL), 0o600); err != nil {
+		`{"current-context": "c", "contexts": [{"name": "c", "context": {"cluster": "c"}}], "clusters": [{"name": "c", "cluster": {"server": %q}}]}`,
+		apiServer.URL), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", kubeconfig)

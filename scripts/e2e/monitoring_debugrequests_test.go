@@ -29,8 +29,14 @@ func TestDebugRequests(t *testing.T) {
 	c.must("POST", "/team/plugins", object{"name": "key-auth"}, 201, root)
 	c.must("POST", "/team/plugins", object{"name": "acl", "config": object{"allow": []string{"paid"}}}, 201, root)
 	accessLog := filepath.Join(t.TempDir(), "access.log")
-	a := c.addNode("--log_level", "debug", "--proxy_access_log", accessLog+" why", "--nginx_http_log_format",
-		"why '$sluice_outcome|$sluice_source|$sluice_workspace|$sluice_route|$sluice_service|$sluice_consumer|$sluice_plugin|$sluice_reason|$sluice_upstream_errors'")
+	a := c.addNode(
+		"--log_level",
+		"debug",
+		"--proxy_access_log",
+		accessLog+" why",
+		"--nginx_http_log_format",
+		"why '$sluice_outcome|$sluice_source|$sluice_workspace|$sluice_route|$sluice_service|$sluice_consumer|$sluice_plugin|$sluice_reason|$sluice_upstream_errors'",
+	)
 	b := c.addNode()
 
 	const noGroup = "acl: consumer is in none of the allowed groups: allow has 'paid', and its ACL groups are none"
@@ -41,7 +47,8 @@ func TestDebugRequests(t *testing.T) {
 	unmatched := b.must("GET", "/nowhere", nil, 404).header.Get("X-Kong-Request-Id")
 	awaitReasons(c.client, "/debug/requests", root, noRoute, noGroup)
 	failed := a.must("GET", "/down", nil, 502).header.Get("X-Kong-Request-Id")
-	if all := awaitReasons(c.client, "/debug/requests", observer, refused, noRoute, noGroup); all.number("nodes_searched") != 2 || strings.Contains(string(all.body), "s3cr3t") {
+	if all := awaitReasons(c.client, "/debug/requests", observer, refused, noRoute, noGroup); all.number("nodes_searched") != 2 ||
+		strings.Contains(string(all.body), "s3cr3t") {
 		t.Errorf("got %s", all.body)
 	}
 	awaitReasons(c.client, "/debug/requests?limit=1", root, refused)
@@ -51,7 +58,8 @@ func TestDebugRequests(t *testing.T) {
 	awaitReasons(c.client, "/default/debug/requests", root, refused)
 	awaitReasons(c.client, "/team/debug/requests", team, noGroup)
 	awaitReasons(c.client, "/team/debug/requests?route=down", team)
-	if r := c.must("GET", "/team/debug/requests/"+denied, nil, 200, team); r.text("consumer", "name") != "alice" || r.text("plugin", "name") != "acl" || r.text("workspace", "name") != "team" ||
+	if r := c.must("GET", "/team/debug/requests/"+denied, nil, 200, team); r.text("consumer", "name") != "alice" ||
+		r.text("plugin", "name") != "acl" || r.text("workspace", "name") != "team" ||
 		!strings.HasSuffix(a.base, fmt.Sprint(":", r.number("port"))) {
 		t.Errorf("got %s", r.body)
 	}
@@ -73,7 +81,8 @@ func TestDebugRequests(t *testing.T) {
 	}
 	eventually(t, waitTimeout, func() error {
 		text, _ := os.ReadFile(accessLog)
-		if want := "refused|plugin|team|orders|-|alice|acl|" + noGroup + "|-\nfailed|gateway|default|down|down|-|-|" + refused + "|" + tryError + "\n"; string(text) != want {
+		if want := "refused|plugin|team|orders|-|alice|acl|" + noGroup + "|-\nfailed|gateway|default|down|down|-|-|" +
+			refused + "|" + tryError + "\n"; string(text) != want {
 			return fmt.Errorf("access log:\n%swant:\n%s", text, want)
 		}
 		if !strings.Contains(a.proc.Output(), noGroup) {

@@ -67,7 +67,8 @@ func TestLogsMatchNginx(t *testing.T) {
 	sendRequests := func(base string) {
 		c := &client{t: t, base: base}
 		for _, path := range []string{"/a?a=1", "/health", "/v2/b/c", "/x.png", "/quiet", "/v1/last"} {
-			c.must("GET", path, nil, http.StatusNotFound, headers{"User-Agent", "é \"a\"\t\\"}, headers{"X-Quiet", map[bool]string{true: "yes"}[path == "/quiet"]})
+			c.must("GET", path, nil, http.StatusNotFound,
+				headers{"User-Agent", "é \"a\"\t\\"}, headers{"X-Quiet", map[bool]string{true: "yes"}[path == "/quiet"]})
 		}
 	}
 	var want []string

@@ -31,7 +31,8 @@ var (
 func TestEveryLogVariableMatchesNginx(t *testing.T) {
 	t.Parallel()
 	var format strings.Builder
-	for _, name := range append(ops.VariableNames(), "arg_a", "cookie_c", "sent_http_x_a", "upstream_http_x_a", "upstream_cookie_d", "sent_http_content_length") {
+	for _, name := range append(ops.VariableNames(),
+		"arg_a", "cookie_c", "sent_http_x_a", "upstream_http_x_a", "upstream_cookie_d", "sent_http_content_length") {
 		if ops.Lookup(name) != nil && !ownVariables.MatchString(name) {
 			fmt.Fprintf(&format, ` '"%s":"$%[1]s",'`, name)
 		}

@@ -26,8 +26,10 @@ func TestObservability(t *testing.T) {
 	c.must("POST", "/upstreams/pool/targets", form("target", strings.TrimPrefix(up.URL, "http://")), 201)
 	c.must("POST", "/plugins", form("name", "prometheus", "config.status_code_metrics", "true", "config.latency_metrics", "true",
 		"config.bandwidth_metrics", "true", "config.upstream_health_metrics", "true"), 201)
-	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", logs.url, "config.queue.max_coalescing_delay", "0.1", "config.custom_fields_by_lua.mine", "return kong.request.get_method()"), 201)
-	c.must("POST", "/plugins", form("name", "opentelemetry", "config.traces_endpoint", traces.url+"/v1/traces", "config.queue.max_batch_size", "3", "config.queue.max_coalescing_delay", "0.1"), 201)
+	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", logs.url,
+		"config.queue.max_coalescing_delay", "0.1", "config.custom_fields_by_lua.mine", "return kong.request.get_method()"), 201)
+	c.must("POST", "/plugins", form("name", "opentelemetry", "config.traces_endpoint", traces.url+"/v1/traces",
+		"config.queue.max_batch_size", "3", "config.queue.max_coalescing_delay", "0.1"), 201)
 	c.must("POST", "/plugins", form("name", "correlation-id"), 201, waitForAll)
 	const id = "0af7651916cd43dd8448eb211c80319c"
 	parent := headers{"traceparent", "00-" + id + "-b7ad6b7169203331-01", "Authorization", "secret"}
@@ -149,7 +151,8 @@ func TestLogServerDown(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("seen", up.URL, "/seen")
-	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", "http://"+deadAddress(), "config.queue.max_entries", "5", "config.queue.max_retry_time", "3600"), 201)
+	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", "http://"+deadAddress(),
+		"config.queue.max_entries", "5", "config.queue.max_retry_time", "3600"), 201)
 	eventually(t, waitTimeout, func() error {
 		for range 20 {
 			if r := n.try("GET", "/seen", nil); r.err != nil || r.status != 200 {

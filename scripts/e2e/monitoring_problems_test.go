@@ -25,7 +25,9 @@ func TestStatusNamesWhatOnlyNodesKnow(t *testing.T) {
 	}
 	eventually(t, waitTimeout, func() error {
 		got := newCLI(t).must("status", "--admin-url", c.base)
-		for _, want := range []string{"1 of 1 connected", "shop     default", "refused with 429", "behind 127.0.0.1 as one", "ssl_cert expires", "the server is down"} {
+		for _, want := range []string{
+			"1 of 1 connected", "shop     default", "refused with 429", "behind 127.0.0.1 as one", "ssl_cert expires", "the server is down",
+		} {
 			if !strings.Contains(got, want) {
 				return fmt.Errorf("the status lacks %q:\n%s", want, got)
 			}

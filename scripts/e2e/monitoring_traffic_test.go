@@ -28,7 +28,8 @@ func TestTrafficMetrics(t *testing.T) {
 	if len(nodes) != 2 || got.field("total", "statuses", "5xx") != 2.0 || got.field("total", "codes", "500") != 2.0 {
 		t.Errorf("service one: %s", got.body)
 	}
-	if got.field("total", "latency", "total", "p99") == nil || got.field("total", "latency", "upstream", "p50") == nil || got.field("total", "bytes_out").(float64) < 1000 {
+	if got.field("total", "latency", "total", "p99") == nil || got.field("total", "latency", "upstream", "p50") == nil ||
+		got.field("total", "bytes_out").(float64) < 1000 {
 		t.Errorf("latencies of service one: %s", got.body)
 	}
 	if groups := got.list("groups"); len(groups) != 2 || groups[0]["points"] == nil {

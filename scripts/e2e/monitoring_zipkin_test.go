@@ -73,7 +73,8 @@ func TestZipkin(t *testing.T) {
 		if tried = len(spans) - 2; tried < 1 || len(reported) != 1 || reported[0] != "00-"+id+"-"+proxy.ID+"-01" || r.header.Get("X-Trace") != id {
 			t.Fatalf("%d tries; the upstream is told %q, the client %q, of %+v", tried, reported, r.header.Get("X-Trace"), spans)
 		}
-		if request.ParentID != caller || proxy.ParentID != request.ID || request.Tags["user"] != "7" || request.Tags["zone"] != "eu" || request.Tags["http.status_code"] != "200" {
+		if request.ParentID != caller || proxy.ParentID != request.ID ||
+			request.Tags["user"] != "7" || request.Tags["zone"] != "eu" || request.Tags["http.status_code"] != "200" {
 			t.Errorf("got %+v", spans)
 		}
 		if len(request.Annotations) != 2 || len(proxy.Annotations) != 6 || proxy.RemoteEndpoint.ServiceName != "traced" || proxy.Duration > request.Duration {

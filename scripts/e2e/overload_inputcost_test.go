@@ -61,7 +61,10 @@ func BenchmarkInputCost(b *testing.B) {
 		size := "/" + strconv.Itoa(n)
 		inputs = append(inputs,
 			input{"linear/identical-services" + size, "/config", numberedBody(json+`"services":[`, `{"host":"a"},`, n, "]}"), 201},
-			input{"linear/yaml-routes" + size, "/config", numberedBody(yaml+"_ignore: &t [a]\nroutes:\n", "- name: r$\n  paths: [/r$]\n  tags: *t\n", n, ""), 201},
+			input{
+				"linear/yaml-routes" + size, "/config",
+				numberedBody(yaml+"_ignore: &t [a]\nroutes:\n", "- name: r$\n  paths: [/r$]\n  tags: *t\n", n, ""), 201,
+			},
 			input{"linear/tags" + size, "/services", numberedBody(`{"host":"a","tags":[`, `"t$",`, n, "]}"), 201},
 		)
 	}

@@ -62,7 +62,8 @@ func TestACME(t *testing.T) {
 	}
 	c.must("GET", "/acme/certificates?invalid_only=1", nil, 200)
 	c.must("GET", "/acme/certificates/b.shop.test", nil, 404)
-	if r := c.must("POST", "/acme", form("host", "nobody.test", "test_http_challenge_flow", "true"), 400); !strings.Contains(r.text("message"), "not included in plugin config.domains") {
+	if r := c.must("POST", "/acme",
+		form("host", "nobody.test", "test_http_challenge_flow", "true"), 400); !strings.Contains(r.text("message"), "not included in plugin config.domains") {
 		t.Errorf("got %s", r.body)
 	}
 

@@ -113,7 +113,8 @@ func TestSharedCacheWithTransformer(t *testing.T) {
 		for _, encoding := range []string{"gzip", "identity"} {
 			for i, status := range []string{"Miss", "Hit"} {
 				r := nodes[i].get("/one"+path, headers{"Accept-Encoding", encoding})
-				if r.header.Get("X-Cache-Status") != status || (r.header.Get("Set-Cookie") == "") != (i == 1) || string(r.body) != `{"pad":"`+pad+`","l":["x"]}` {
+				if r.header.Get("X-Cache-Status") != status || (r.header.Get("Set-Cookie") == "") != (i == 1) ||
+					string(r.body) != `{"pad":"`+pad+`","l":["x"]}` {
 					t.Errorf("%s %s %s: got %v %.60q", path, encoding, status, r.header, r.body)
 				}
 			}

@@ -130,7 +130,8 @@ func TestCloudFunctions(t *testing.T) {
 	}
 
 	r := n.must("POST", "/aws-lambda/a%20b?name=jo", `{"x":1}`, 201)
-	if string(r.body) != `POST /a%20b jo {"x":1}` || len(r.header.Values("Set-Cookie")) != 2 || !strings.HasPrefix(r.header.Get("Via"), "2 ") || r.header.Get("X-Kong-Response-Latency") == "" {
+	if string(r.body) != `POST /a%20b jo {"x":1}` || len(r.header.Values("Set-Cookie")) != 2 ||
+		!strings.HasPrefix(r.header.Get("Via"), "2 ") || r.header.Get("X-Kong-Response-Latency") == "" {
 		t.Errorf("Lambda's answer is %q with %v", r.body, r.header)
 	}
 	if r := n.must("POST", "/aws-lambda", strings.Repeat("x", 10000), 201); string(r.body) != "POST /  " {

@@ -35,7 +35,9 @@ func TestPurgeRefusesBadFilters(t *testing.T) {
 			t.Errorf("got %s, want %q in it", got.body, text)
 		}
 	}
-	queries := strings.Fields("tags=a Tag=a tag[]=a service=basic tag=a,b tag=+ prefix=basic prefix=// prefix=/x/.. prefix=/%252e prefix=/* prefix=/a%3Fb prefix=/%25")
+	queries := strings.Fields(
+		"tags=a Tag=a tag[]=a service=basic tag=a,b tag=+ prefix=basic prefix=// prefix=/x/.. prefix=/%252e prefix=/* prefix=/a%3Fb prefix=/%25",
+	)
 	for _, name := range []string{"route", "prefix", "tag"} {
 		queries = append(queries, name, name+"=", name+"=/&"+name+"=/", name+"=/%ff", name+"=/%00", name+"=/"+strings.Repeat("a", 1024))
 	}

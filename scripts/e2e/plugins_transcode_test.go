@@ -195,7 +195,8 @@ func TestTranscoding(t *testing.T) {
 	defer func() { _ = cc.Close() }()
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "x-as", "native")
 	eventually(t, waitTimeout, func() error {
-		if err := cc.Invoke(ctx, "/books.Books/Gone", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.NotFound || status.Convert(err).Message() != "no such book" {
+		if err := cc.Invoke(ctx, "/books.Books/Gone", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.NotFound ||
+			status.Convert(err).Message() != "no such book" {
 			return fmt.Errorf("the call ends with %w", err)
 		}
 		return cc.Invoke(ctx, "/books.Books/Get", new(emptypb.Empty), new(emptypb.Empty))

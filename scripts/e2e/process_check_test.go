@@ -58,7 +58,8 @@ func TestReloadReportsErrors(t *testing.T) {
 	cert, key, document, conf := filepath.Join(dir, "crt"), filepath.Join(dir, "key"), filepath.Join(dir, "kong.yml"), filepath.Join(dir, "kong.conf")
 	tlstest.Write(t, cert, key, "a")
 	const template = "_format_version: '3.0'\nconsumers:\n- username: ${{ env \"DECK_USER\" }}\n"
-	g := newGateway(t, "KONG_DATABASE=off", "KONG_DECLARATIVE_CONFIG="+saveText(t, document, template), "DECK_USER=jo", "KONG_SSL_CERT="+cert, "KONG_SSL_CERT_KEY="+key)
+	g := newGateway(t, "KONG_DATABASE=off", "KONG_DECLARATIVE_CONFIG="+saveText(t, document, template), "DECK_USER=jo",
+		"KONG_SSL_CERT="+cert, "KONG_SSL_CERT_KEY="+key)
 	g.args = []string{"start", "-c", saveText(t, conf, "")}
 	g.startAndWait().admin.get("/consumers/jo")
 	g.expect("check "+conf, 0, "is valid")

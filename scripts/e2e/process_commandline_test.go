@@ -68,8 +68,10 @@ func TestEveryCommandHasHelp(t *testing.T) {
 
 func TestConfigShow(t *testing.T) {
 	t.Parallel()
-	conf := saveText(t, filepath.Join(t.TempDir(), "kong.conf"), "log_level = warn\nmem_cache_size = 64m\npg_password = hunter2\nnginx_http_client_max_body_size = 2m\n")
-	out, code := binaryCLI(t, "sluice", "KONG_PROXY_LISTEN=127.0.0.1:9000", "SLUICE_ADMIN_TOKEN=hunter2hunter2hunter2hunter2hunter2").run("config", "show", "-c", conf, "--log_level", "debug")
+	conf := saveText(t, filepath.Join(t.TempDir(), "kong.conf"),
+		"log_level = warn\nmem_cache_size = 64m\npg_password = hunter2\nnginx_http_client_max_body_size = 2m\n")
+	out, code := binaryCLI(t, "sluice", "KONG_PROXY_LISTEN=127.0.0.1:9000", "SLUICE_ADMIN_TOKEN=hunter2hunter2hunter2hunter2hunter2").
+		run("config", "show", "-c", conf, "--log_level", "debug")
 	if code != 0 || strings.Contains(out, "hunter2") {
 		t.Fatalf("exit code %d, or a secret is shown:\n%s", code, out)
 	}
@@ -89,7 +91,8 @@ func TestConfigShow(t *testing.T) {
 		}
 	}
 	const want = `[{"name":"log_level","value":"info","source":"flag --log_level"}]` + "\n"
-	if out, _ := binaryCLI(t, "sluice-dataplane").run("config", "show", "--json", "--changed", "log_level", "proxy_listen", "--log_level", "info"); out != want {
+	if out, _ := binaryCLI(t, "sluice-dataplane").
+		run("config", "show", "--json", "--changed", "log_level", "proxy_listen", "--log_level", "info"); out != want {
 		t.Errorf("got %s, want %s", out, want)
 	}
 }

@@ -100,8 +100,12 @@ func TestOneProcessPerPrefix(t *testing.T) {
 		prefix string
 		args   []string
 	}{
-		{c.control, c.prefix, []string{"--admin_listen", "127.0.0.1:0", "--admin_gui_listen", "off", "--cluster_listen", "127.0.0.1:0", "--status_listen", "off"}},
-		{n.program, n.prefix, append([]string{"--proxy_listen", "127.0.0.1:0", "--status_listen", "off", "--cluster_control_plane", c.clusterAddress}, c.certificateFlags()...)},
+		{c.control, c.prefix, []string{
+			"--admin_listen", "127.0.0.1:0", "--admin_gui_listen", "off", "--cluster_listen", "127.0.0.1:0", "--status_listen", "off",
+		}},
+		{n.program, n.prefix, append([]string{
+			"--proxy_listen", "127.0.0.1:0", "--status_listen", "off", "--cluster_control_plane", c.clusterAddress,
+		}, c.certificateFlags()...)},
 	} {
 		second := &program{t: t, name: test.first.name, args: append([]string{"--prefix", test.prefix}, test.args...)}
 		out := second.expectFailure()

@@ -64,7 +64,11 @@ func TestDualStackListeners(t *testing.T) {
 	}
 	common := []string{"KONG_CLUSTER_CERT=" + cert, "KONG_CLUSTER_CERT_KEY=" + key}
 	control := &program{t: t, name: "sluice-controlplane", env: append([]string{
-		"KONG_PREFIX=" + t.TempDir(), "KONG_ADMIN_LISTEN=" + both[0], "KONG_CLUSTER_LISTEN=" + both[1], "KONG_STATUS_LISTEN=" + both[2], "KONG_ADMIN_GUI_LISTEN=off",
+		"KONG_PREFIX=" + t.TempDir(),
+		"KONG_ADMIN_LISTEN=" + both[0],
+		"KONG_CLUSTER_LISTEN=" + both[1],
+		"KONG_STATUS_LISTEN=" + both[2],
+		"KONG_ADMIN_GUI_LISTEN=off",
 	}, common...)}
 	data := &program{t: t, name: "sluice-dataplane", env: append([]string{
 		"KONG_PREFIX=" + t.TempDir(), "KONG_PROXY_LISTEN=" + both[3], "KONG_STATUS_LISTEN=" + both[4], "KONG_CLUSTER_CONTROL_PLANE=[::1]:" + ports[1],
@@ -87,7 +91,8 @@ func TestSettingsFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "kong.conf")
 	admin, ignored := process.FreeAddress(), process.FreeAddress()
-	text := "# Kong's own file\nadmin_listen = " + ignored + "\nprefix = " + t.TempDir() + " # here\npg_host = db\nstatus_listen = off\ncluster_listen = " + process.FreeAddress() + "\n"
+	text := "# Kong's own file\nadmin_listen = " + ignored + "\nprefix = " + t.TempDir() +
+		" # here\npg_host = db\nstatus_listen = off\ncluster_listen = " + process.FreeAddress() + "\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,8 @@ func TestDBLessIsReadyOnceKubernetesIsListed(t *testing.T) {
 func TestDBLessOpensOnlyTheProxyPort(t *testing.T) {
 	t.Parallel()
 	ss := testkit.Program(t, "ss")
-	g := newGateway(t, "KONG_DATABASE=off", `KONG_DECLARATIVE_CONFIG_STRING={"_format_version":"3.0"}`, "KONG_ADMIN_LISTEN=off", "KONG_STATUS_LISTEN=off").startAndWait()
+	g := newGateway(t, "KONG_DATABASE=off", `KONG_DECLARATIVE_CONFIG_STRING={"_format_version":"3.0"}`,
+		"KONG_ADMIN_LISTEN=off", "KONG_STATUS_LISTEN=off").startAndWait()
 	sockets, err := exec.CommandContext(t.Context(), ss, "-ltnp").Output()
 	if n := strings.Count(string(sockets), fmt.Sprintf("pid=%d,", g.proc.PID())); err != nil || n != 1 {
 		t.Errorf("%d listening sockets (%v), want only the proxy's", n, err)

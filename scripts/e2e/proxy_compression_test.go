@@ -28,7 +28,8 @@ func TestCompressionChangesOnlyDefaults(t *testing.T) {
 	}{
 		{
 			on, "text/html text/css text/javascript application/json application/problem+json image/svg+xml text/plain?Content-Length=256",
-			"text/event-stream application/x-ndjson application/grpc-web+json image/png text/plain?Content-Length=255 text/html?Cache-Control=no-transform", true,
+			"text/event-stream application/x-ndjson application/grpc-web+json image/png text/plain?Content-Length=255 text/html?Cache-Control=no-transform",
+			true,
 		},
 		{
 			on + "KONG_NGINX_PROXY_GZIP_TYPES=image/bmp KONG_NGINX_HTTP_GZIP_MIN_LENGTH=20 KONG_NGINX_HTTP_GZIP_VARY=off",

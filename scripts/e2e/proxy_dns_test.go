@@ -66,7 +66,9 @@ func TestUpstreamsWithDefaultDNSSettings(t *testing.T) {
 		}
 		return nil
 	}
-	for i, host := range []string{"shop.test:" + appPort, "shop.test.:" + appPort, "alias.test:" + appPort, "pods.test:" + appPort, "box:" + appPort, "ranked.test:1", "large.test:1"} {
+	for i, host := range []string{
+		"shop.test:" + appPort, "shop.test.:" + appPort, "alias.test:" + appPort, "pods.test:" + appPort, "box:" + appPort, "ranked.test:1", "large.test:1",
+	} {
 		name := fmt.Sprint("s", i)
 		c.must("POST", "/upstreams", form("name", name), 201)
 		c.must("POST", "/upstreams/"+name+"/targets", form("target", host), 201)
@@ -139,7 +141,8 @@ func TestEveryConnectionObeysDNSSettings(t *testing.T) {
 	n := c.newNodeWithIdentity(append(c.certificateFlags(), "--cluster_control_plane", "dns.test:"+port(c.clusterAddress), "--untrusted_lua", "on"), names...)
 	n.start()
 	n.awaitReady()
-	newCLI(t, append([]string{"--prefix", t.TempDir()}, names...)...).must("migrate", "--dry-run", "--from", strings.Replace(c.base, "127.0.0.1", "hosts.test", 1))
+	newCLI(t, append([]string{"--prefix", t.TempDir()}, names...)...).
+		must("migrate", "--dry-run", "--from", strings.Replace(c.base, "127.0.0.1", "hosts.test", 1))
 
 	up := newEcho(t, "up")
 	c.must("POST", "/services", form("name", "up", "url", up.URL), 201)

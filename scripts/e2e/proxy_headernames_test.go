@@ -21,13 +21,16 @@ func TestHeaderNamesMatchNginx(t *testing.T) {
 	var lookalikes []string
 	for _, c := range "!#$%&'*+.^`|~" {
 		names = append(names, "a"+string(c)+"b", string(c)+"a")
-		for _, name := range []string{"X-Consumer-ID", "X-Credential-Identifier", "X-Anonymous-Consumer", "X-Authenticated-Groups", "X-Forwarded-For", "X-Real-IP"} {
+		for _, name := range []string{
+			"X-Consumer-ID", "X-Credential-Identifier", "X-Anonymous-Consumer", "X-Authenticated-Groups", "X-Forwarded-For", "X-Real-IP",
+		} {
 			lookalikes = append(lookalikes, strings.Replace(name, "-", string(c), 1), strings.ReplaceAll(name, "-", string(c)))
 		}
 	}
 	for setting, directive := range map[string]string{"": "", "off": "ignore_invalid_headers off;"} {
 		nginx, sluice := process.FreeAddress(), process.FreeAddress()
-		serveWithNginx(t, nginx, fmt.Sprintf("access_log off; underscores_in_headers on; %s server { listen %s; location / { proxy_pass %s; } }", directive, nginx, up.URL))
+		serveWithNginx(t, nginx, fmt.Sprintf("access_log off; underscores_in_headers on; %s server { listen %s; location / { proxy_pass %s; } }",
+			directive, nginx, up.URL))
 		want := forwardedNames(t, nginx, false, names)
 		if len(want) < 2 {
 			t.Fatalf("nginx forwarded %q, want at least a-b and a_b", want)

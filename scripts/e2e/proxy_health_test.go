@@ -74,7 +74,8 @@ func TestNodesReportTargetHealth(t *testing.T) {
 	n.must("GET", "/one", nil, 503)
 	eventually(t, waitTimeout, func() error {
 		m, nodes, err := c.targetHealth("checked")
-		if err == nil && (m != "UNHEALTHY" || len(nodes) != 2 || fmt.Sprint(nodes) != "[HEALTHY UNHEALTHY traffic]" && fmt.Sprint(nodes) != "[UNHEALTHY traffic HEALTHY]") {
+		if err == nil && (m != "UNHEALTHY" || len(nodes) != 2 ||
+			fmt.Sprint(nodes) != "[HEALTHY UNHEALTHY traffic]" && fmt.Sprint(nodes) != "[UNHEALTHY traffic HEALTHY]") {
 			err = fmt.Errorf("the health is %s, nodes say %q", m, nodes)
 		}
 		return err
@@ -99,7 +100,8 @@ func TestNodesReportTargetHealth(t *testing.T) {
 	n.stop()
 	eventually(t, waitTimeout, func() error {
 		m, nodes, err := c.targetHealth("checked")
-		if err == nil && (m != "HEALTHY" || len(nodes) != 2 || fmt.Sprint(nodes) != "[HEALTHY UNHEALTHY traffic reported]" && fmt.Sprint(nodes) != "[UNHEALTHY traffic reported HEALTHY]") {
+		if err == nil && (m != "HEALTHY" || len(nodes) != 2 ||
+			fmt.Sprint(nodes) != "[HEALTHY UNHEALTHY traffic reported]" && fmt.Sprint(nodes) != "[UNHEALTHY traffic reported HEALTHY]") {
 			err = fmt.Errorf("the health is %s, nodes say %q", m, nodes)
 		}
 		return err

@@ -122,7 +122,8 @@ func TestBrowserOverHTTP3(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	browser := exec.CommandContext(ctx, "chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--user-data-dir="+t.TempDir(), "--enable-quic",
-		"--origin-to-force-quic-on="+n.tls, "--ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(key[:]), "--dump-dom", "https://"+n.tls+"/bin/get")
+		"--origin-to-force-quic-on="+n.tls, "--ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(key[:]),
+		"--dump-dom", "https://"+n.tls+"/bin/get")
 	browser.WaitDelay = 5 * time.Second
 	var said bytes.Buffer
 	browser.Stderr = &said

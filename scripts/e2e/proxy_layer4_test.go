@@ -23,7 +23,8 @@ func TestLayer4Streams(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	plain, secure, datagrams, proxyProtocol := process.FreeAddress(), process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
-	n := c.addNode("--stream_listen", plain+", "+secure+" ssl, "+datagrams+" udp, "+proxyProtocol+" proxy_protocol", "--trusted_ips", "127.0.0.1", shutdownTimeout, "300ms")
+	n := c.addNode("--stream_listen", plain+", "+secure+" ssl, "+datagrams+" udp, "+proxyProtocol+" proxy_protocol",
+		"--trusted_ips", "127.0.0.1", shutdownTimeout, "300ms")
 	all := waitForAll
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 
@@ -103,7 +104,8 @@ func TestLayer4Streams(t *testing.T) {
 			if err := json.Unmarshal([]byte(line), &r); err != nil {
 				return err
 			}
-			if r.Session.Received != 6 || r.Session.Sent != 13 || r.Session.Status != 200 || fmt.Sprint(r.Session.ServerPort) != port(plain) || r.Route.Name != "tcp" || len(r.Tries) == 0 {
+			if r.Session.Received != 6 || r.Session.Sent != 13 || r.Session.Status != 200 ||
+				fmt.Sprint(r.Session.ServerPort) != port(plain) || r.Route.Name != "tcp" || len(r.Tries) == 0 {
 				return fmt.Errorf("the log has %s", line)
 			}
 			return nil
@@ -147,7 +149,8 @@ func TestLayer4Streams(t *testing.T) {
 			}
 		}()
 		c.must("POST", "/services", form("name", "udp", "protocol", "udp", "host", "127.0.0.1", "port", port(up.LocalAddr().String())), 201)
-		c.must("POST", "/services/udp/routes", form("protocols[]", "udp", "sources[1].ip", "127.0.0.0/8", "destinations[1].ip", "127.0.0.1", "destinations[1].port", port(datagrams)), 201, all)
+		c.must("POST", "/services/udp/routes", form("protocols[]", "udp", "sources[1].ip", "127.0.0.0/8",
+			"destinations[1].ip", "127.0.0.1", "destinations[1].port", port(datagrams)), 201, all)
 		for client := range 3 {
 			if client == 2 { // UDP streams stay UDP even if the service's protocol is tcp
 				c.must("PATCH", "/services/udp", form("protocol", "tcp"), 200, all)

@@ -166,7 +166,9 @@ func TestClientVerificationMatchesNginx(t *testing.T) {
 		"default depth": {"http": cas + "ssl_verify_client on;"},
 		"bundle":        {"http": "ssl_verify_client on; ssl_verify_depth 0; ssl_client_certificate " + save(upper.PEM+root.PEM) + ";"},
 		"revocation":    {"http": cas + crl + "ssl_verify_client optional; ssl_verify_depth 2;"},
-		"trusted":       {"http": "ssl_verify_client on; ssl_verify_depth 2; ssl_client_certificate " + retired.file + "; ssl_trusted_certificate " + root.file + ";"},
+		"trusted": {
+			"http": "ssl_verify_client on; ssl_verify_depth 2; ssl_client_certificate " + retired.file + "; ssl_trusted_certificate " + root.file + ";",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			admin, status, stream := process.FreeAddress(), process.FreeAddress(), process.FreeAddress()

@@ -66,7 +66,8 @@ func TestProxyBasics(t *testing.T) {
 	c.must("POST", "/services", form("name", "dead", "url", "http://"+deadAddress(), "retries", "1"), 201)
 	c.must("POST", "/services/dead/routes", form("paths[]", "/dead"), 201)
 	n.awaitRoute("/dead")
-	if got := n.must("GET", "/dead", nil, 502, headers{"Accept", "application/json"}).text("message"); got != "An invalid response was received from the upstream server" {
+	if got := n.must("GET", "/dead", nil, 502, headers{"Accept", "application/json"}).
+		text("message"); got != "An invalid response was received from the upstream server" {
 		t.Errorf("refused: %q", got)
 	}
 	hanging := "http://" + serveUntilCleanup(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })

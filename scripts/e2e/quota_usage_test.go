@@ -324,7 +324,8 @@ func TestUsageObeysWorkspacesAndRoles(t *testing.T) {
 	allow("/usage")
 	c.must("POST", "/team/rbac/users/narrow/roles", object{"roles": "only-alice"}, 201, root)
 	for _, format := range []string{"--size=5", "--csv", "--json"} {
-		if out := c.cli().must("usage", "--admin-url", c.base, "--admin-token", "narrow", "--workspace", "team", format); !strings.Contains(out, id) || strings.Contains(out, "alice") {
+		if out := c.cli().must("usage", "--admin-url", c.base, "--admin-token", "narrow",
+			"--workspace", "team", format); !strings.Contains(out, id) || strings.Contains(out, "alice") {
 			t.Errorf("with only /usage and %s: got %q, want Alice's ID without her name", format, out)
 		}
 	}

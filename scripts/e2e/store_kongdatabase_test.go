@@ -48,7 +48,8 @@ func (g *gateway) awaitProblem(text string, want bool) {
 func TestKongDatabaseIsCopiedOnce(t *testing.T) {
 	t.Parallel()
 	db := newKongDatabase(t, postgrestest.New(t),
-		"INSERT INTO keyauth_credentials (consumer_id, key, ttl) VALUES ("+kongAlice+", 'expired', now() - interval '1 s'), ("+kongAlice+", 'expiring', now() + interval '1 h')",
+		"INSERT INTO keyauth_credentials (consumer_id, key, ttl) VALUES ("+kongAlice+", 'expired', now() - interval '1 s'), ("+
+			kongAlice+", 'expiring', now() + interval '1 h')",
 		"INSERT INTO consumers (username) VALUES ('${{ env \"DECK_X\" }}')",
 		`UPDATE plugins SET config = config || '{"removed_long_ago": null}'`,
 		"INSERT INTO sm_vaults (prefix, name, config) VALUES ('mine', 'env', '{}')",
@@ -106,7 +107,8 @@ func TestKongDatabaseWrittenAfterTheCopy(t *testing.T) {
 	t.Parallel()
 	db := newKongDatabase(t, postgrestest.New(t),
 		"INSERT INTO oauth2_credentials (id, consumer_id, name, client_id, client_secret) VALUES ("+kongAlice+", "+kongAlice+", 'app', 'id', 'secret')",
-		"INSERT INTO oauth2_tokens (credential_id, access_token, token_type, expires_in, created_at, ttl) VALUES ("+kongAlice+", 'revoked', 'bearer', 3600, now(), now() + interval '1 h')",
+		"INSERT INTO oauth2_tokens (credential_id, access_token, token_type, expires_in, created_at, ttl) VALUES ("+
+			kongAlice+", 'revoked', 'bearer', 3600, now(), now() + interval '1 h')",
 	)
 	g := db.gateway().startAndWait()
 	g.awaitKey("alice-key", 200)
@@ -196,7 +198,12 @@ func TestKongDatabaseKeepsWorkspacesApart(t *testing.T) {
 	wantSubset(t, "members", len(g.admin.get("/team/consumer_groups/gold/consumers").list("data")), 1)
 	g.expect("migrate --replace", 0, "0 deleted")
 
-	db.run("DROP TABLE consumer_groups, consumer_group_consumers", "DELETE FROM consumers WHERE ws_id = "+team, "DELETE FROM services WHERE ws_id = "+team, "DELETE FROM workspaces WHERE id = "+team)
+	db.run(
+		"DROP TABLE consumer_groups, consumer_group_consumers",
+		"DELETE FROM consumers WHERE ws_id = "+team,
+		"DELETE FROM services WHERE ws_id = "+team,
+		"DELETE FROM workspaces WHERE id = "+team,
+	)
 	g.expect("migrate --replace", 0)
 	g.admin.must("GET", "/team/services/app", nil, 404)
 	g.admin.get("/ca_certificates/" + strings.Trim(ca, "'"))

@@ -135,7 +135,13 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 	document := object{"_format_version": "3.0", "plugins": []object{plugin}}
 	operations := []object{{"method": "POST", "path": "/plugins", "body": plugin}}
 	rollout := object{"operations": operations, "stages": []object{{"percent": 50}}}
-	for path, body := range map[string]object{"/plugins": plugin, "/plugins?dry_run=true": plugin, "/config": document, "/batch": {"operations": operations}, "/rollouts": rollout} {
+	for path, body := range map[string]object{
+		"/plugins":              plugin,
+		"/plugins?dry_run=true": plugin,
+		"/config":               document,
+		"/batch":                {"operations": operations},
+		"/rollouts":             rollout,
+	} {
 		expectAllWords(t, string(c.must("POST", path, body, 409).body), id, to.term)
 	}
 	file := filepath.Join(t.TempDir(), "kong.json")
@@ -144,7 +150,10 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 		t.Fatal(err)
 	}
 	offline := []string{"--prefix", t.TempDir(), "--store_url", url}
-	for _, args := range [][]string{{"config", "db_import", file}, {"--declarative_config", file, "--admin_listen=off", "--cluster_listen=off", "--status_listen=off"}} {
+	for _, args := range [][]string{
+		{"config", "db_import", file},
+		{"--declarative_config", file, "--admin_listen=off", "--cluster_listen=off", "--status_listen=off"},
+	} {
 		p := &program{t: t, name: c.control.name, args: slices.Concat(offline, args)}
 		expectAllWords(t, p.expectFailure(), id, to.term)
 	}

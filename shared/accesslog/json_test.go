@@ -40,7 +40,8 @@ func TestJSONLine(t *testing.T) {
 			Start: start, Done: start.Add(1500 * time.Millisecond), Revision: 7,
 			Request: pdk.Request{Scheme: scheme, Method: "GET", RawPath: "/a", Proto: 11, Bytes: 3}, Response: pdk.Response{Status: 200, Bytes: 4},
 		}
-		want := `{"time":"2026-01-02T03:04:06.500Z","status":200,` + request + `"scheme":"` + scheme + `","duration":1.500,"bytes_received":3,"bytes_sent":4,"revision":7}` + "\n"
+		want := `{"time":"2026-01-02T03:04:06.500Z","status":200,` + request + `"scheme":"` + scheme +
+			`","duration":1.500,"bytes_received":3,"bytes_sent":4,"revision":7}` + "\n"
 		line := appendJSONLine(nil, x)
 		if string(line) != want {
 			t.Errorf("got  %swant %s", line, want)

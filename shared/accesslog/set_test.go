@@ -106,7 +106,8 @@ func TestBufferFlushAndGzip(t *testing.T) {
 
 func TestSyslog(t *testing.T) {
 	path := testkit.SocketPath(t)
-	l, set, err := openProxyLog(t, "proxy_access_log=syslog:server=unix:"+path+",facility=user,severity=warn,tag=gw,nohostname two", `nginx_http_log_format=two '$status\n$uri'`)
+	l, set, err := openProxyLog(t, "proxy_access_log=syslog:server=unix:"+path+",facility=user,severity=warn,tag=gw,nohostname two",
+		`nginx_http_log_format=two '$status\n$uri'`)
 	must(t, err)
 	for range 2 { // the second iteration restarts the syslog server
 		server, err := net.ListenPacket("unixgram", path)
@@ -141,8 +142,10 @@ func TestConditionDoesNotAllocate(t *testing.T) {
 
 func TestStreamsAndListenersShareAFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.log")
-	set, err := newSet(t, "stream_listen=127.0.0.1:0", "status_listen=127.0.0.1:0", "proxy_stream_access_log="+path+" s buffer=1m", "status_access_log="+path+" h if=$arg_log",
-		"nginx_stream_log_format=s '$protocol $bytes_received $session_time'", "nginx_http_log_format=h '$remote_addr $request $status $body_bytes_sent $sent_http_x_a'")
+	set, err := newSet(t, "stream_listen=127.0.0.1:0", "status_listen=127.0.0.1:0",
+		"proxy_stream_access_log="+path+" s buffer=1m", "status_access_log="+path+" h if=$arg_log",
+		"nginx_stream_log_format=s '$protocol $bytes_received $session_time'",
+		"nginx_http_log_format=h '$remote_addr $request $status $body_bytes_sent $sent_http_x_a'")
 	must(t, err)
 	streams, err := set.Open("proxy_stream_access_log")
 	must(t, err)

@@ -82,7 +82,8 @@ func TestWaiting(t *testing.T) {
 		if err := b.Reserve(&first, o, 60*mib); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Reserve(&large, o, 70*mib); !errors.Is(err, ErrExhausted) || errors.Is(err, ErrTooLarge) || time.Since(start) != time.Second || !b.Contended() {
+		if err := b.Reserve(&large, o, 70*mib); !errors.Is(err, ErrExhausted) || errors.Is(err, ErrTooLarge) ||
+			time.Since(start) != time.Second || !b.Contended() {
 			t.Errorf("over budget: %v after %v", err, time.Since(start))
 		}
 		granted := make(chan error)

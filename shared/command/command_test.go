@@ -111,7 +111,8 @@ func TestHealth(t *testing.T) {
 				t.Errorf("ready: %v, printed %q", err, out.String())
 			}
 			code = 503
-			if err := command.Health(t.Context(), l, nil, io.Discard); err == nil || !strings.Contains(err.Error(), "503") || !strings.Contains(err.Error(), "so") {
+			if err := command.Health(t.Context(), l, nil, io.Discard); err == nil ||
+				!strings.Contains(err.Error(), "503") || !strings.Contains(err.Error(), "so") {
 				t.Errorf("not ready: %v", err)
 			}
 			// Without a status listener, any listener that accepts connections counts as healthy.
@@ -169,7 +170,12 @@ func TestFlagHidesASettingOnlyInItsCommand(t *testing.T) {
 	p := command.Program{Plane: settings.ControlPlane, Commands: []command.Command{
 		{Name: "start"}, {Name: "migrate", Flags: func(f *flag.FlagSet) { f.String("kong-version", "", "") }},
 	}}
-	for line, want := range map[string]int{"--kong_version 3.15": 0, "start --kong_version 3.15": 1, "migrate --kong-version 3.4": 3, "migrate --kong_version 3.15": 1} {
+	for line, want := range map[string]int{
+		"--kong_version 3.15":         0,
+		"start --kong_version 3.15":   1,
+		"migrate --kong-version 3.4":  3,
+		"migrate --kong_version 3.15": 1,
+	} {
 		words, err := settings.Split(p.SourcesFor(strings.Fields(line)))
 		if err != nil || len(words) != want {
 			t.Errorf("%s: the command gets %q, %v, want %d words", line, words, err, want)

@@ -179,7 +179,9 @@ func TestRouteExpressionsDoNotAllocate(t *testing.T) {
 }
 
 func FuzzCompile(f *testing.F) {
-	for _, seed := range []string{`default(has(http.headers.a), true)`, `"a" in kong.ctx.shared["b"].c`, `route.tags.all(t, t.matches("a"))`, `http.queries.a != "b"`} {
+	for _, seed := range []string{
+		`default(has(http.headers.a), true)`, `"a" in kong.ctx.shared["b"].c`, `route.tags.all(t, t.matches("a"))`, `http.queries.a != "b"`,
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, source string) {

@@ -31,7 +31,8 @@ func TestStructsMatchSchemas(t *testing.T) {
 // schemas.
 var extraFields = map[string][]string{
 	"upstreams": {
-		"sticky_sessions_cookie", "sticky_sessions_cookie_path", "sticky_sessions_cookie_attributes", "sticky_sessions_key", "slow_start", "zone_label", "outlier_detection", "limits",
+		"sticky_sessions_cookie", "sticky_sessions_cookie_path", "sticky_sessions_cookie_attributes", "sticky_sessions_key",
+		"slow_start", "zone_label", "outlier_detection", "limits",
 	},
 	"targets":  {"failover"},
 	"plugins":  {"consumer_group", "ordering", "condition", "partials", "counter_scope", "log_only"},
@@ -43,7 +44,9 @@ var extraFields = map[string][]string{
 func TestSchemasAsRecorded(t *testing.T) {
 	testkit.Reference(t)
 	// Kinds that open-source Kong lacks have no recorded schema.
-	beyond := []string{"consumer_groups", "consumer_group_consumers", "workspace_names", "target_marks", "partials", "listeners", "route_backends", "route_mirrors"}
+	beyond := []string{
+		"consumer_groups", "consumer_group_consumers", "workspace_names", "target_marks", "partials", "listeners", "route_backends", "route_mirrors",
+	}
 	for _, d := range entity.NewKinds(entity.Options{}).All() {
 		if slices.Contains(beyond, d.Kind()) {
 			continue
@@ -53,6 +56,7 @@ func TestSchemasAsRecorded(t *testing.T) {
 		})
 	}
 	t.Run("routes of the expressions flavor", func(t *testing.T) {
-		schematest.AsRecorded(t, entity.Routes(entity.Expressions, nil).Schema, "routes.expressions.json", "tie_break", "fallback", "listeners", "filters", "request_timeout", "try_timeout")
+		schematest.AsRecorded(t, entity.Routes(entity.Expressions, nil).Schema, "routes.expressions.json",
+			"tie_break", "fallback", "listeners", "filters", "request_timeout", "try_timeout")
 	})
 }

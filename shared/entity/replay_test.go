@@ -397,8 +397,9 @@ func TestKindLookup(t *testing.T) {
 	}
 	sort.Strings(names)
 	want := []string{
-		"ca_certificates", "certificates", "clustering_data_planes", "consumer_group_consumers", "consumer_groups", "consumers", "filter_chains", "key_sets", "keys", "listeners", "parameters", "partials", "plugins",
-		"route_backends", "route_mirrors", "routes", "services", "snis", "tags", "target_marks", "targets", "upstreams", "vaults", "workspace_names", "workspaces",
+		"ca_certificates", "certificates", "clustering_data_planes", "consumer_group_consumers", "consumer_groups", "consumers", "filter_chains",
+		"key_sets", "keys", "listeners", "parameters", "partials", "plugins", "route_backends", "route_mirrors", "routes", "services", "snis",
+		"tags", "target_marks", "targets", "upstreams", "vaults", "workspace_names", "workspaces",
 	}
 	if diff := cmp.Diff(want, names); diff != "" {
 		t.Error(diff)

@@ -54,7 +54,9 @@ func TestValidationRules(t *testing.T) {
 		},
 		{name: "url with parameters", kind: "services", in: schema.Object{"url": "https://h/a;b?c"}, want: schema.Object{"path": "/a", "port": int64(443)}},
 		{
-			name: "url without a scheme", kind: "services", in: schema.Object{"url": "h.test:80/x", "host": "h"},
+			name:    "url without a scheme",
+			kind:    "services",
+			in:      schema.Object{"url": "h.test:80/x", "host": "h"},
 			message: "3 schema violations (host: required field missing; path: should start with: /; protocol: expected one of: grpc, grpcs, http, https, tcp, tls, tls_passthrough, udp)",
 		},
 		{
@@ -75,7 +77,9 @@ func TestValidationRules(t *testing.T) {
 			stored: schema.Object{"name": "u", "hash_on": "none", "algorithm": "least-connections"}, want: schema.Object{"algorithm": "round-robin"},
 		},
 		{
-			name: "cookie name", kind: "upstreams", in: schema.Object{"name": "u", "hash_on_cookie": "a b"},
+			name:    "cookie name",
+			kind:    "upstreams",
+			in:      schema.Object{"name": "u", "hash_on_cookie": "a b"},
 			message: `schema violation (hash_on_cookie: contains one or more invalid characters. ASCII control characters (0-31;127), space, tab and the characters ()<>@,;:\"/?={}[] are not allowed.)`,
 		},
 
@@ -269,9 +273,15 @@ func TestValidationRules(t *testing.T) {
 			in:      schema.Object{"cert": certificate, "key": otherKey},
 			message: "schema violation (certificate does not match key)",
 		},
-		{name: "certificate in a vault", kind: "certificates", in: schema.Object{"cert": "{vault://env/c}", "key": otherKey}, want: schema.Object{"cert": "{vault://env/c}"}},
 		{
-			name: "half a pair", kind: "certificates", in: schema.Object{"cert": certificate, "key": key, "cert_alt": certificate},
+			name: "certificate in a vault", kind: "certificates",
+			in:   schema.Object{"cert": "{vault://env/c}", "key": otherKey},
+			want: schema.Object{"cert": "{vault://env/c}"},
+		},
+		{
+			name:    "half a pair",
+			kind:    "certificates",
+			in:      schema.Object{"cert": certificate, "key": key, "cert_alt": certificate},
 			message: "2 schema violations (all or none of these fields must be set: 'cert_alt', 'key_alt'; certificate and alternative certificate need to have different type (e.g. RSA and ECDSA), the provided certificates were both of the same type)",
 		},
 		{
@@ -315,7 +325,9 @@ func TestValidationRules(t *testing.T) {
 			message: "schema violation (must set snis when 'protocols' is 'tls_passthrough')",
 		},
 		{
-			name: "http only", kind: "routes", in: schema.Object{"protocols": []any{"http"}, "snis": []any{"a"}},
+			name:    "http only",
+			kind:    "routes",
+			in:      schema.Object{"protocols": []any{"http"}, "snis": []any{"a"}},
 			message: "3 schema violations ('snis' can only be set when 'protocols' is 'grpcs', 'https', 'tls' or 'tls_passthrough'; must set one of 'methods', 'hosts', 'headers', 'paths' when 'protocols' is 'http'; snis: length must be 0)",
 		},
 		{

@@ -15,7 +15,8 @@ import (
 func FuzzCompile(f *testing.F) {
 	for _, s := range []string{
 		`http.path ^= "/api" && any(lower(http.headers.x_two)) == "b"`, `!(net.src.ip in 10.0.0.0/8) || http.path ~ r#"^/(\d+)"#`,
-		`http.path.segments.0_1 == "a/b"`, "a ==\n\t\"\\\"\"", `lower(any(lower(http.queries.q))) contains "é"`, `net.dst.port == -0x7f`, `(((`, `http.host =^ ".t" && net.dst.ip == ::1`,
+		`http.path.segments.0_1 == "a/b"`, "a ==\n\t\"\\\"\"", `lower(any(lower(http.queries.q))) contains "é"`,
+		`net.dst.port == -0x7f`, `(((`, `http.host =^ ".t" && net.dst.ip == ::1`,
 	} {
 		f.Add(s)
 	}

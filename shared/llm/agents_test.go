@@ -22,7 +22,8 @@ func TestToolCallsThatShareAnIndex(t *testing.T) {
 	} {
 		var events strings.Builder
 		for _, d := range test.deltas {
-			fmt.Fprintf(&events, `data: {"choices":[{"delta":{"tool_calls":[{"index":0,"id":%q,"function":{"name":%q,"arguments":%q}}]}}]}`+"\n\n", d[0], d[1], d[2])
+			fmt.Fprintf(&events, `data: {"choices":[{"delta":{"tool_calls":[{"index":0,"id":%q,"function":{"name":%q,"arguments":%q}}]}}]}`+"\n\n",
+				d[0], d[1], d[2])
 		}
 		c := newCall(t, llm.Chat, `{"provider":"openai"}`, true)
 		c.FromMessages = true

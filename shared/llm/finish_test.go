@@ -18,12 +18,14 @@ func TestOnlyNormalStopsEndNormally(t *testing.T) {
 		normal, truncated, refused, failed      string
 	}{
 		{
-			"anthropic", `{"content":[],"stop_reason":"%"}`, sse, `data: {"type":"message_delta","delta":{"stop_reason":"%"}}` + "\n\n" + `data: {"type":"message_stop"}`,
+			"anthropic", `{"content":[],"stop_reason":"%"}`, sse,
+			`data: {"type":"message_delta","delta":{"stop_reason":"%"}}` + "\n\n" + `data: {"type":"message_stop"}`,
 			"end_turn stop_sequence", "max_tokens model_context_window_exceeded pause_turn", "refusal", "schema_enforcement_failed",
 		},
 		{
 			"bedrock", `{"stopReason":"%"}`, "application/vnd.amazon.eventstream", "",
-			"end_turn stop_sequence", "max_tokens model_context_window_exceeded", "guardrail_intervened content_filtered", "malformed_model_output malformed_tool_use",
+			"end_turn stop_sequence", "max_tokens model_context_window_exceeded", "guardrail_intervened content_filtered",
+			"malformed_model_output malformed_tool_use",
 		},
 		{
 			"cohere", `{"text":"a","finish_reason":"%"}`, "application/stream+json", `{"event_type":"stream-end","finish_reason":"%"}`,
@@ -38,7 +40,10 @@ func TestOnlyNormalStopsEndNormally(t *testing.T) {
 		{"llama2", tgi, sse, "data: " + tgi, "eos_token stop_sequence", "length", "", ""},
 		{"ollama", ollama, "application/x-ndjson", ollama, "stop", "length", "", "load unload"},
 		// Compatible servers, such as Mistral, DeepSeek and vLLM, add reasons of their own.
-		{"openai", choice, sse, "data: " + choice, "stop eos", "length model_length", "content_filter", "error insufficient_system_resource abort not_invented_yet"},
+		{
+			"openai", choice, sse, "data: " + choice,
+			"stop eos", "length model_length", "content_filter", "error insufficient_system_resource abort not_invented_yet",
+		},
 	} {
 		for _, kind := range []struct{ reasons, openAI, anthropic string }{
 			{p.normal, "stop", `"stop_reason":"end_turn"`},

@@ -77,7 +77,9 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 	}
 	_, dropped, _ := strings.Cut(string(manual), "### Dropped members")
 	dropped, _, _ = strings.Cut(dropped, "\n#")
-	minimal := strings.Fields("messages role content text tools function name custom input_schema tool_calls tool_call_id tool_use id tool_result tool_use_id url file_data source")
+	minimal := strings.Fields(
+		"messages role content text tools function name custom input_schema tool_calls tool_call_id tool_use id tool_result tool_use_id url file_data source",
+	)
 	for format, client := range map[string]struct {
 		table *memberTable
 		full  any
@@ -85,7 +87,8 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 		var paths []string
 		client.table.selectMembers("", client.full, func(path string, _ memberRule) bool { paths = append(paths, path); return true })
 		for path := range client.table.rules {
-			if !slices.Contains(paths, path) && !strings.Contains(path, "*") && !slices.Contains(strings.Fields("model stream stream_options prompt bedrock.toolConfig"), path) {
+			if !slices.Contains(paths, path) && !strings.Contains(path, "*") &&
+				!slices.Contains(strings.Fields("model stream stream_options prompt bedrock.toolConfig"), path) {
 				t.Errorf("%s: the sample request lacks %s", format, path)
 			}
 		}
@@ -106,7 +109,9 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 						case path == "tools" && strings.HasPrefix(p, "tools["):
 							return p != "tools[own_tool]" && p != "tools[web_search_20250305]" && lastName(p) != "strict"
 						}
-						needed := strings.HasPrefix(p, path+".") && path != "messages" || slices.Contains(minimal, lastName(p)) && p != "messages.name" || strings.HasSuffix(p, "].image_url") || strings.HasSuffix(p, "].file")
+						needed := strings.HasPrefix(p, path+".") && path != "messages" ||
+							slices.Contains(minimal, lastName(p)) && p != "messages.name" ||
+							strings.HasSuffix(p, "].image_url") || strings.HasSuffix(p, "].file")
 						return needed && rule.translated&dialectSets[model.format()] != 0
 					})
 					c := &Call{Config: &Config{RouteType: Chat}, Model: model, FromMessages: format == Anthropic}

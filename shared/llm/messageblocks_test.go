@@ -54,7 +54,10 @@ func TestBlocksAreSequentialInAnyInterleaving(t *testing.T) {
 	want := []string{`{"a":"}\"}","b":{}}`, `{"c":"\\"}`, "", `{"d":[{},{}]}`, ""}
 	for n := range 60 {
 		rest := slices.Clone(want[:4])
-		events := []string{"\uFEFF", toolDelta(0, ""), toolDelta(1, ""), toolDelta(2, ""), toolDelta(3, ""), `data: {"choices":[{"delta":{"content":"x"}}]}` + "\n\n"}
+		events := []string{
+			"\uFEFF", toolDelta(0, ""), toolDelta(1, ""), toolDelta(2, ""), toolDelta(3, ""),
+			`data: {"choices":[{"delta":{"content":"x"}}]}` + "\n\n",
+		}
 		for strings.Join(rest, "") != "" {
 			i := random.IntN(len(rest))
 			size := min(1+random.IntN(4), len(rest[i]))

@@ -51,18 +51,24 @@ func TestCitationsReachBothClients(t *testing.T) {
 			`{"type":"content_block_start","index":1,"content_block":{"type":"text","text":"","citations":[]}}`,
 			`{"type":"content_block_delta","index":1,"delta":{"type":"citations_delta","citation":`+claude+`}}`,
 			`{"type":"content_block_delta","index":1,"delta":{"type":"text_delta","text":"Oui."}}`, `{"type":"content_block_stop","index":1}`,
-			`{"type":"message_delta","delta":{"stop_reason":"end_turn","stop_sequence":null},"context_management":{"applied_edits":[]}}`, `{"type":"message_stop"}`)},
+			`{"type":"message_delta","delta":{"stop_reason":"end_turn","stop_sequence":null},"context_management":{"applied_edits":[]}}`,
+			`{"type":"message_stop"}`)},
 		{"bedrock", `{"output":{"message":{"content":[{"text":"Né? "},{"citationsContent":{"content":[{"text":"Oui."}],"citations":[` + nova + `]}}]}}}`},
-		{"bedrock", bedrockStream(t, "contentBlockDelta", `{"delta":{"text":"Né? "},"p":"ab"}`, "contentBlockStop", `{}`, "contentBlockDelta", `{"delta":{"text":"Oui."}}`,
+		{"bedrock", bedrockStream(t, "contentBlockDelta", `{"delta":{"text":"Né? "},"p":"ab"}`, "contentBlockStop", `{}`,
+			"contentBlockDelta", `{"delta":{"text":"Oui."}}`,
 			"contentBlockDelta", `{"delta":{"citation":`+nova+`}}`, "contentBlockStop", `{}`, "messageStop", `{}`, "metadata", `{"metrics":{"latencyMs":1}}`)},
 		{"gemini", `{"candidates":[{"content":{"parts":[{"text":"Né? "},{"text":"Oui."}]},"groundingMetadata":{` + chunks + `,` + inPart + `}}]}`},
-		{"gemini", `{"candidates":[{"content":{"parts":[{"text":"Né? Oui."}]},"citationMetadata":{"citations":[{"startIndex":5,"endIndex":9,"uri":"https://a.example","title":"A"}]}}]}`},
+		{
+			"gemini",
+			`{"candidates":[{"content":{"parts":[{"text":"Né? Oui."}]},"citationMetadata":{"citations":[{"startIndex":5,"endIndex":9,"uri":"https://a.example","title":"A"}]}}]}`,
+		},
 		{"gemini", sse(`{"candidates":[{"content":{"parts":[{"text":"Né? "}]},"groundingMetadata":{`+chunks+`}}]}`,
 			`{"candidates":[{"content":{"parts":[{"text":"Oui."}]},"finishReason":"STOP","groundingMetadata":{`+supports+`}}]}`)},
 		{"cohere", cohereV1},
 		{"cohere", sse(`{"event_type":"text-generation","text":"Né? Oui."}`, `{"event_type":"stream-end","finish_reason":"COMPLETE","response":`+cohereV1+`}`)},
 		{"cohere", `{"message":{"content":[{"type":"text","text":"Né? Oui."}],"citations":[` + cohereV2 + `]}}`},
-		{"cohere", sse(`{"type":"content-delta","delta":{"message":{"content":{"text":"Né? Oui."}}}}`, `{"type":"citation-start","delta":{"message":{"citations":`+cohereV2+`}}}`,
+		{"cohere", sse(`{"type":"content-delta","delta":{"message":{"content":{"text":"Né? Oui."}}}}`,
+			`{"type":"citation-start","delta":{"message":{"citations":`+cohereV2+`}}}`,
 			`{"type":"message-end","delta":{"finish_reason":"COMPLETE"}}`)},
 	} {
 		for fromMessages, want := range map[bool]string{
@@ -77,7 +83,8 @@ func TestCitationsReachBothClients(t *testing.T) {
 			}
 			// Only OpenAI clients get Gemini's metadata.
 			const metadata = "groundingMetadata"
-			if grounded := strings.Contains(test.response, metadata); strings.Contains(got, metadata) != grounded || (c.Omitted() != nil) != (grounded && fromMessages) {
+			if grounded := strings.Contains(test.response, metadata); strings.Contains(got, metadata) != grounded ||
+				(c.Omitted() != nil) != (grounded && fromMessages) {
 				t.Errorf("%q: omitted %q from %s", test.response, c.Omitted(), got)
 			}
 		}
@@ -88,17 +95,27 @@ func TestOmittedPartsAreNamed(t *testing.T) {
 	const image = `{"candidates":[{"content":{"parts":[{"inlineData":{"mimeType":"image/png","data":"QQ=="}}]},"finishReason":"STOP"}]}`
 	claudeEnd := sse(`{"type":"message_delta","delta":{"stop_reason":"end_turn"}}`, `{"type":"message_stop"}`)
 	for _, test := range []struct{ format, provider, response, want string }{
-		{"openai", "anthropic", `{"content":[{"type":"server_tool_use"},{"type":"new kind\n"}],"container":{"id":"c"}}`, "content[server_tool_use] content[new_kind_] container"},
+		{
+			"openai", "anthropic", `{"content":[{"type":"server_tool_use"},{"type":"new kind\n"}],"container":{"id":"c"}}`,
+			"content[server_tool_use] content[new_kind_] container",
+		},
 		{"openai", "anthropic", `{"content":[{"type":"text","text":"a","citations":[{"type":"char_location"}]}]}`, "content[text].citations"},
 		{
-			"openai", "anthropic", sse(`{"type":"content_block_start","content_block":{"type":"web_search_tool_result"}}`, `{"type":"content_block_delta","delta":{"type":"new"}}`) + claudeEnd,
+			"openai", "anthropic",
+			sse(`{"type":"content_block_start","content_block":{"type":"web_search_tool_result"}}`,
+				`{"type":"content_block_delta","delta":{"type":"new"}}`) + claudeEnd,
 			"content_block[web_search_tool_result] delta[new]",
 		},
 		{
 			"openai", "bedrock", `{"output":{"message":{"content":[{"toolUse":{"type":"server_tool_use"}},{"toolResult":{"toolUseId":"1"}}]}}}`,
 			"output.message.content.toolUse[server_tool_use] output.message.content.toolResult",
 		},
-		{"openai", "bedrock", bedrockStream(t, "contentBlockStart", `{"start":{"image":{"format":"png"}}}`, "messageStop", `{}`, "metadata", `{"trace":{"guardrail":{"modelOutput":["a"]}}}`), "start.image trace"},
+		{
+			"openai", "bedrock",
+			bedrockStream(t, "contentBlockStart", `{"start":{"image":{"format":"png"}}}`, "messageStop", `{}`,
+				"metadata", `{"trace":{"guardrail":{"modelOutput":["a"]}}}`),
+			"start.image trace",
+		},
 		{"openai", "gemini", `{"candidates":[{"content":{"parts":[{"executableCode":{"code":"1"}}]}}]}`, "candidates.content.parts.executableCode"},
 		{"openai", "gemini", sse(strings.Replace(image, "image/png", "audio/L16", 1)), "candidates.content.parts.inlineData"},
 		{"anthropic", "gemini", image, "choices.message.images"},
@@ -107,7 +124,10 @@ func TestOmittedPartsAreNamed(t *testing.T) {
 		{"openai", "ollama", `{"message":{"content":"a","images":["QQ=="]}}`, "message.images"},
 		{"openai", "huggingface", `{"choices":[{"message":{"content":"a"},"logprobs":{"content":[1]}}]}`, "choices.logprobs"},
 		{"anthropic", "openai", `{"choices":[{"message":{"audio":{"data":"QQ=="}}}]}`, "choices.message.audio"},
-		{"anthropic", "openai", `{"choices":[{"finish_reason":"length","message":{"tool_calls":[{"function":{"arguments":"{"}}]}}]}`, "choices.message.tool_calls"},
+		{
+			"anthropic", "openai", `{"choices":[{"finish_reason":"length","message":{"tool_calls":[{"function":{"arguments":"{"}}]}}]}`,
+			"choices.message.tool_calls",
+		},
 		{"anthropic", "xai", sse(`{"choices":[{"delta":{"content":"a"},"finish_reason":"stop"}],"citations":["https://a.example"]}`, "[DONE]"), "citations"},
 	} {
 		c := newCall(t, llm.Chat, `{"provider":"`+test.provider+`"}`, false)
@@ -141,7 +161,8 @@ func TestOmittedNamesAndCitationsAreBounded(t *testing.T) {
 	}
 	c := newCall(t, llm.Chat, `{"provider":"anthropic"}`, false)
 	got := receive(t, c, `{"content":[`+blocks.String()+`{"type":"text","citations":[`+strings.Repeat(`{"url":"u"},`, 20000)+`{}]}]}`)
-	if n := strings.Count(got, `"url":"u"`); n == 0 || n > 16<<10 || len(c.Omitted()) != 16 || c.Omitted()[0] != "content[text].citations" || len(c.Omitted()[1]) != 100 {
+	if n := strings.Count(got, `"url":"u"`); n == 0 || n > 16<<10 ||
+		len(c.Omitted()) != 16 || c.Omitted()[0] != "content[text].citations" || len(c.Omitted()[1]) != 100 {
 		t.Errorf("got %d citations, and omitted %q", n, c.Omitted())
 	}
 }
@@ -156,7 +177,8 @@ func TestParallelToolCallsAreCutToOne(t *testing.T) {
 			c := newCall(t, llm.Chat, `{"provider":"gemini"}`, false)
 			c.FromMessages = fromMessages
 			send(t, c, request)
-			if got := receive(t, c, response); !strings.Contains(got, "first") || strings.Contains(got, "second") || !strings.Contains(got, `["parallel_tool_calls"]`) {
+			if got := receive(t, c, response); !strings.Contains(got, "first") || strings.Contains(got, "second") ||
+				!strings.Contains(got, `["parallel_tool_calls"]`) {
 				t.Errorf("got %s", got)
 			}
 		}

@@ -108,7 +108,11 @@ func TestCachedAndThinkingTokens(t *testing.T) {
 	}{
 		{"openai", `{"usage":{"prompt_tokens":30,"completion_tokens":12,` + details, thinking},
 		{"xai", `{"usage":{"prompt_tokens":30,"completion_tokens":4,` + details, thinking},
-		{"responses", `{"usage":{"input_tokens":30,"output_tokens":12,"input_tokens_details":{"cached_tokens":20},"output_tokens_details":{"reasoning_tokens":8}}}`, thinking},
+		{
+			"responses",
+			`{"usage":{"input_tokens":30,"output_tokens":12,"input_tokens_details":{"cached_tokens":20},"output_tokens_details":{"reasoning_tokens":8}}}`,
+			thinking,
+		},
 		{"gemini", `{"usageMetadata":{"promptTokenCount":30,"cachedContentTokenCount":20,"candidatesTokenCount":4,"thoughtsTokenCount":8}}`, thinking},
 		{"anthropic", `{"usage":{"input_tokens":4,"cache_read_input_tokens":20,"cache_creation_input_tokens":6,"output_tokens":12}}`, written},
 		{"bedrock", `{"usage":{"inputTokens":4,"cacheReadInputTokens":20,"cacheWriteInputTokens":6,"outputTokens":12}}`, written},
@@ -118,7 +122,10 @@ func TestCachedAndThinkingTokens(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
 		}
 	}
-	for prices, want := range map[string]float64{`"input_cost":10`: 300e-6, `"input_cost":10,"output_cost":100,"cache_read_cost":0,"cache_write_cost":20`: 1360e-6} {
+	for prices, want := range map[string]float64{
+		`"input_cost":10`: 300e-6,
+		`"input_cost":10,"output_cost":100,"cache_read_cost":0,"cache_write_cost":20`: 1360e-6,
+	} {
 		if got := newCall(t, llm.Chat, `{"options":{`+prices+`}}`, false).Cost(written); got != want {
 			t.Errorf("%s: cost %v, want %v", prices, got, want)
 		}
@@ -129,14 +136,18 @@ func TestStreamCutAtAnyByteHasNoTerminator(t *testing.T) {
 	for _, test := range [][3]string{
 		{"anthropic", "text/event-stream", `data: {"type":"message_delta","delta":{"stop_reason":"end_turn"}}` + "\n\n" + `data: {"type":"message_stop"}`},
 		{"gemini", "application/json", `[{"candidates":[{"content":{"parts":[{"text":"a"}]}}]},{"candidates":[{"finishReason":"STOP"}]}]`},
-		{"bedrock", "application/vnd.amazon.eventstream", bedrockStream(t, "contentBlockDelta", `{"delta":{"text":"a"}}`, "messageStop", `{}`, "metadata", `{}`)},
+		{
+			"bedrock", "application/vnd.amazon.eventstream",
+			bedrockStream(t, "contentBlockDelta", `{"delta":{"text":"a"}}`, "messageStop", `{}`, "metadata", `{}`),
+		},
 		{"cohere", "application/stream+json", `{"event_type":"text-generation","text":"a"} {"event_type":"stream-end"}`},
 		{"ollama", "application/x-ndjson", `{"response":"a"} {"done":true}`},
 		{"huggingface", "text/event-stream", `data: {"token":{"text":"a"}}` + "\n\n" + `data: {"token":{},"generated_text":"a"}`},
 	} {
 		provider, contentType, stream := test[0], test[1], test[2]
 		for n := range len(stream) + 1 {
-			got, _ := io.ReadAll(newCall(t, llm.Chat, `{"provider":"`+provider+`"}`, true).NewStream(strings.NewReader(stream[:n]), contentType, "", false, false))
+			got, _ := io.ReadAll(newCall(t, llm.Chat, `{"provider":"`+provider+`"}`, true).
+				NewStream(strings.NewReader(stream[:n]), contentType, "", false, false))
 			if strings.Contains(string(got), "[DONE]") != (n == len(stream)) {
 				t.Errorf("%s, %d of %d bytes: got %s", provider, n, len(stream), got)
 				break
@@ -153,15 +164,28 @@ func TestEmbeddings(t *testing.T) {
 			"cohere", "m", `,"cohere":{"embedding_input_type":"clustering"}`, "/v2/embed",
 			`{"embedding_types":["float"],"input_type":"clustering","model":"m","output_dimension":2,"texts":["a"]}`, `{"embeddings":{"float":[[1,0.5]]}}`,
 		},
-		{"gemini", "m", "", "/m:batchEmbedContents", `{"requests":[{"content":{"parts":[{"text":"a"}]},"model":"models/m","outputDimensionality":2}]}`, `{"embeddings":[{"values":[1,0.5]}]}`},
-		{"gemini", "m", `,"gemini":{"api_endpoint":"v.test"}`, "/m:predict", `{"instances":[{"content":"a"}],"parameters":{"outputDimensionality":2}}`, `{"predictions":[{"embeddings":{"values":[1,0.5]}}]}`},
-		{"bedrock", "titan", `,"bedrock":{"embeddings_normalize":true}`, "/model/titan/invoke", `{"dimensions":2,"inputText":"a","normalize":true}`, `{"embedding":[1,0.5]}`},
+		{
+			"gemini", "m", "", "/m:batchEmbedContents",
+			`{"requests":[{"content":{"parts":[{"text":"a"}]},"model":"models/m","outputDimensionality":2}]}`,
+			`{"embeddings":[{"values":[1,0.5]}]}`,
+		},
+		{
+			"gemini", "m", `,"gemini":{"api_endpoint":"v.test"}`, "/m:predict",
+			`{"instances":[{"content":"a"}],"parameters":{"outputDimensionality":2}}`,
+			`{"predictions":[{"embeddings":{"values":[1,0.5]}}]}`,
+		},
+		{
+			"bedrock", "titan", `,"bedrock":{"embeddings_normalize":true}`, "/model/titan/invoke",
+			`{"dimensions":2,"inputText":"a","normalize":true}`,
+			`{"embedding":[1,0.5]}`,
+		},
 		{"bedrock", "cohere.e", "", "/invoke", `{"input_type":"classification","output_dimension":2,"texts":["a"]}`, `{"embeddings":[[1,0.5]]}`},
 		{"ollama", "m", `,"upstream_url":"http://o.test"`, "/api/embed", `{"dimensions":2,"input":["a"],"model":"m"}`, `{"embeddings":[[1,0.5]]}`},
 		{"huggingface", "m", "", "/m/pipeline/feature-extraction", `{"dimensions":2,"inputs":["a"]}`, `[[1,0.5]]`},
 	} {
 		t.Run(test.provider, func(t *testing.T) {
-			c := newCall(t, llm.Embeddings, fmt.Sprintf(`{"provider":%q,"name":%q,"options":{"max_tokens":5,"embeddings_dimensions":2%s}}`, test.provider, test.name, test.options), false)
+			c := newCall(t, llm.Embeddings, fmt.Sprintf(`{"provider":%q,"name":%q,"options":{"max_tokens":5,"embeddings_dimensions":2%s}}`,
+				test.provider, test.name, test.options), false)
 			if got := translate(t, c, `{"input":"a","encoding_format":"base64"}`); got != test.request {
 				t.Errorf("request %s, want %s", got, test.request)
 			}

@@ -115,41 +115,77 @@ event: message_stop
 data: {"type":"message_stop"}
 
 `, "||ping|Hi|(add )|( {})|/tool_calls|[DONE]", llm.Usage{Prompt: 2, Completion: 3}},
-		{"anthropic is busy", llm.Chat, `{"provider":"anthropic"}`, events, "event: error\ndata: {\"type\":\"error\",\"error\":{\"type\":\"overloaded_error\"}}\n\n", `{"error":{"type":"overloaded_error"}}`, llm.Usage{}},
+		{
+			"anthropic is busy", llm.Chat, `{"provider":"anthropic"}`, events,
+			"event: error\ndata: {\"type\":\"error\",\"error\":{\"type\":\"overloaded_error\"}}\n\n",
+			`{"error":{"type":"overloaded_error"}}`,
+			llm.Usage{},
+		},
 		{
 			"cohere", llm.Chat, `{"provider":"cohere"}`, "application/stream+json",
-			`{"is_finished":false,"event_type":"stream-start","generation_id":"g"}` + "\n" + `{"event_type":"text-generation","text":"Hi"}` + "\n" + `{"is_finished":true,"event_type":"stream-end","response":{"meta":{"billed_units":{"input_tokens":2,"output_tokens":3}}}}` + "\n",
+			`{"is_finished":false,"event_type":"stream-start","generation_id":"g"}` + "\n" +
+				`{"event_type":"text-generation","text":"Hi"}` + "\n" +
+				`{"is_finished":true,"event_type":"stream-end","response":{"meta":{"billed_units":{"input_tokens":2,"output_tokens":3}}}}` + "\n",
 			"|Hi|/stop|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
 		{
 			"ollama", llm.Completions, `{"provider":"llama2","options":{"llama2_format":"ollama"}}`, lines,
-			`{"model":"l","response":"Hi","done":false}` + "\n" + `{"model":"l","response":"","done":true,"prompt_eval_count":2,"eval_count":3}`, "Hi|/stop|[DONE]",
+			`{"model":"l","response":"Hi","done":false}` + "\n" + `{"model":"l","response":"","done":true,"prompt_eval_count":2,"eval_count":3}`,
+			"Hi|/stop|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
 		{
 			"gemini", llm.Chat, `{"provider":"gemini"}`, "application/json",
-			`[{"candidates":[{"content":{"parts":[{"text":"H[,"}]}}]},` + "\r\n" + `{"candidates":[{"content":{"parts":[{"text":"i"}]},"finishReason":"STOP"}],"usageMetadata":{"promptTokenCount":2,"candidatesTokenCount":3}}` + "\n]\n",
+			`[{"candidates":[{"content":{"parts":[{"text":"H[,"}]}}]},` + "\r\n" +
+				`{"candidates":[{"content":{"parts":[{"text":"i"}]},"finishReason":"STOP"}],"usageMetadata":{"promptTokenCount":2,"candidatesTokenCount":3}}` +
+				"\n]\n",
 			"H[,|i/stop|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
 		{
 			"bedrock", llm.Chat, `{"provider":"bedrock"}`, "application/vnd.amazon.eventstream", bedrockStream(t,
-				"messageStart", `{"role":"assistant"}`, "contentBlockDelta", `{"contentBlockIndex":0,"delta":{"text":"Hi"}}`, "contentBlockStop", `{"contentBlockIndex":0}`,
-				"contentBlockStart", `{"contentBlockIndex":1,"start":{"toolUse":{"toolUseId":"t","name":"add"}}}`, "contentBlockDelta", `{"contentBlockIndex":1,"delta":{"toolUse":{"input":"{}"}}}`,
-				"messageStop", `{"stopReason":"end_turn"}`, "metadata", `{"usage":{"inputTokens":2,"outputTokens":3}}`),
+				"messageStart", `{"role":"assistant"}`,
+				"contentBlockDelta", `{"contentBlockIndex":0,"delta":{"text":"Hi"}}`,
+				"contentBlockStop", `{"contentBlockIndex":0}`,
+				"contentBlockStart", `{"contentBlockIndex":1,"start":{"toolUse":{"toolUseId":"t","name":"add"}}}`,
+				"contentBlockDelta", `{"contentBlockIndex":1,"delta":{"toolUse":{"input":"{}"}}}`,
+				"messageStop", `{"stopReason":"end_turn"}`,
+				"metadata", `{"usage":{"inputTokens":2,"outputTokens":3}}`),
 			"|Hi|(add )|( {})|/tool_calls|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
-		{"bedrock is busy", llm.Chat, `{"provider":"bedrock"}`, "application/vnd.amazon.eventstream", bedrockStream(t, "throttlingException", `{"message":"slow down"}`), `{"error":{"message":"slow down","type":"throttlingException"}}`, llm.Usage{}},
-		{"huggingface", llm.Completions, `{"provider":"huggingface"}`, events, "data:{\"token\":{\"text\":\"Hi\"}}\n\ndata:{\"token\":{\"text\":\"</s>\",\"special\":true},\"generated_text\":\"Hi\"}\n\n", "Hi|/stop|[DONE]", llm.Usage{}},
-		{"huggingface chat", llm.Chat, `{"provider":"huggingface"}`, events, "data: {\"choices\":[{\"delta\":{\"content\":\"Hi\"}}]}\n\ndata: [DONE]\n\n", "Hi|[DONE]", llm.Usage{}},
+		{
+			"bedrock is busy", llm.Chat, `{"provider":"bedrock"}`, "application/vnd.amazon.eventstream",
+			bedrockStream(t, "throttlingException", `{"message":"slow down"}`),
+			`{"error":{"message":"slow down","type":"throttlingException"}}`,
+			llm.Usage{},
+		},
+		{
+			"huggingface", llm.Completions, `{"provider":"huggingface"}`, events,
+			"data:{\"token\":{\"text\":\"Hi\"}}\n\ndata:{\"token\":{\"text\":\"</s>\",\"special\":true},\"generated_text\":\"Hi\"}\n\n",
+			"Hi|/stop|[DONE]",
+			llm.Usage{},
+		},
+		{
+			"huggingface chat", llm.Chat, `{"provider":"huggingface"}`, events,
+			"data: {\"choices\":[{\"delta\":{\"content\":\"Hi\"}}]}\n\ndata: [DONE]\n\n",
+			"Hi|[DONE]",
+			llm.Usage{},
+		},
 		{"broken event", llm.Chat, `{"provider":"anthropic"}`, events, "data: {\n\ndata: {\"type\":\"message_stop\"}\n\n", "[DONE]", llm.Usage{}},
-		{"other type", llm.Chat, `{"provider":"openai"}`, "text/html", "<html>", `{"error": true, "message": "empty or unsupported transformer response"}`, llm.Usage{}},
+		{
+			"other type", llm.Chat, `{"provider":"openai"}`, "text/html", "<html>",
+			`{"error": true, "message": "empty or unsupported transformer response"}`,
+			llm.Usage{},
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := newCall(t, test.route, test.model, true)
-			for way, r := range map[string]io.Reader{"whole": strings.NewReader(test.stream), "by bytes": iotest.OneByteReader(strings.NewReader(test.stream))} {
+			for way, r := range map[string]io.Reader{
+				"whole":    strings.NewReader(test.stream),
+				"by bytes": iotest.OneByteReader(strings.NewReader(test.stream)),
+			} {
 				s := c.NewStream(r, test.contentType, "", false, true)
 				got, err := io.ReadAll(s)
 				if err != nil {

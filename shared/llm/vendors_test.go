@@ -27,11 +27,13 @@ func TestRequestsFollowTheVendorsRules(t *testing.T) {
 		{"anthropic", `"provider":"bedrock","name":"claude","options":{"max_tokens":1025}`, thinks, `"budget_tokens":1024`},
 		{"openai", `"provider":"anthropic","options":{"max_tokens":1024}`, thinks, `thinking needs max_tokens above 1024`},
 		{
-			"openai", `"provider":"bedrock","name":"llama"`, `"tools":[{"function":{"name":"f"}}],"messages":[{"role":"tool","tool_call_id":"1","content":"E","is_error":true}]`,
+			"openai", `"provider":"bedrock","name":"llama"`,
+			`"tools":[{"function":{"name":"f"}}],"messages":[{"role":"tool","tool_call_id":"1","content":"E","is_error":true}]`,
 			`{"content":[{"text":"Error: E"}],"toolUseId":"1"}`,
 		},
 		{
-			"openai", mistral, `"seed":7,"user":"u","store":false,"messages":[{"role":"assistant","content":"A","name":"n","refusal":null,"reasoning_content":"T"}]`,
+			"openai", mistral,
+			`"seed":7,"user":"u","store":false,"messages":[{"role":"assistant","content":"A","name":"n","refusal":null,"reasoning_content":"T"}]`,
 			`{"messages":[{"role":"assistant","content":"A"}],"model":"","random_seed":7,"stream":false}`,
 		},
 	} {
@@ -62,7 +64,10 @@ func TestNativeRequestsFitClaude(t *testing.T) {
 func TestMistralChunksBecomeText(t *testing.T) {
 	const message = `{"content":[{"type":"thinking","thinking":[{"type":"text","text":"T"}]},{"type":"text","text":"A"},{"type":"reference","reference_ids":[1]}],` +
 		`"tool_calls":[{"id":"abcdefghi","function":{"name":"f","arguments":"{}"}}]}`
-	for _, response := range []string{`{"choices":[{"message":` + message + `}]}`, sse(`{"choices":[{"delta":`+message+`,"finish_reason":"tool_calls"}]}`, "[DONE]")} {
+	for _, response := range []string{
+		`{"choices":[{"message":` + message + `}]}`,
+		sse(`{"choices":[{"delta":`+message+`,"finish_reason":"tool_calls"}]}`, "[DONE]"),
+	} {
 		for fromMessages, wants := range map[bool]string{false: `"content":"A","reasoning_content":"T" "type":"function"`, true: `"text":"A"`} {
 			c := newCall(t, llm.Chat, `{"provider":"mistral","options":{"mistral_format":"openai"}}`, false)
 			c.FromMessages = fromMessages

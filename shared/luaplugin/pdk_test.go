@@ -123,7 +123,10 @@ func TestExportSpans(t *testing.T) {
 	x.Trace.Begin(pdk.TraceBalancer, 1, pdktest.Start)
 	p.Phases.Log(x)
 	message, _ := base64.StdEncoding.DecodeString(gjson.GetBytes(record.Append(nil, x), "otlp").Str)
-	for _, want := range []string{"\x0a\x10" + strings.Repeat("\x00", 15) + "\x07", "\x2a\x0dkong.balancer", "192.0.2.1", "http.flavor", "service.name", "\x12\x0acache miss", "second tier"} {
+	for _, want := range []string{
+		"\x0a\x10" + strings.Repeat("\x00", 15) + "\x07", "\x2a\x0dkong.balancer",
+		"192.0.2.1", "http.flavor", "service.name", "\x12\x0acache miss", "second tier",
+	} {
 		if !strings.Contains(string(message), want) {
 			t.Errorf("%q is not in %q", want, message)
 		}

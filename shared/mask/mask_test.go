@@ -14,9 +14,12 @@ import (
 // Each case has HIDE for the parts that must be masked, and nothing else may change.
 func TestString(t *testing.T) {
 	for v, texts := range map[schema.Visibility][]string{
-		schema.Secret:     {"", "HIDE", "{vault://env/a#1}", "{vault://hcv/a?token=HIDE}"},
-		schema.Public:     {"a?b=c", "https://(www.)?a.test", "see https://HIDE@a.test/?b=HIDE first"},
-		schema.PublicName: {"HIDE", "a:HIDE", "a:{vault://env/a}", "X-Frame-Options:DENY", "X-Frame-Options-Key:HIDE", "content-security-policy:report-uri https://a.test/?key=HIDE"},
+		schema.Secret: {"", "HIDE", "{vault://env/a#1}", "{vault://hcv/a?token=HIDE}"},
+		schema.Public: {"a?b=c", "https://(www.)?a.test", "see https://HIDE@a.test/?b=HIDE first"},
+		schema.PublicName: {
+			"HIDE", "a:HIDE", "a:{vault://env/a}", "X-Frame-Options:DENY", "X-Frame-Options-Key:HIDE",
+			"content-security-policy:report-uri https://a.test/?key=HIDE",
+		},
 		schema.PublicURL: {
 			"https://HIDE@a.test/@b?c=HIDE&d=&HIDE#top", "https://a.test/#access_token=HIDE&b=HIDE", "HIDE@a.test", "$1?key=HIDE", "/a//b@c",
 		},
@@ -55,7 +58,11 @@ func TestUnusualStrings(t *testing.T) {
 		{schema.PublicURL, "http://user:pass@word@a.test", "http://******@a.test"},
 		{schema.PublicExpression, `http.path == "/a" && http.headers.a == "key`, "******"},
 		{schema.PublicExpression, `http.headers.a ~ r#"k"ey"#`, `http.headers.a ~ "******"`},
-		{schema.PublicExpression, `http.headers.a in ['key', """key""", r'key', b'key', 1]`, `http.headers.a in ["******"` + strings.Repeat(`, "******"`, 4) + "]"},
+		{
+			schema.PublicExpression,
+			`http.headers.a in ['key', """key""", r'key', b'key', 1]`,
+			`http.headers.a in ["******"` + strings.Repeat(`, "******"`, 4) + "]",
+		},
 		{schema.PublicExpression, `http.path == "/" // || http.headers.a == "key"`, `http.path == "/"`},
 	} {
 		if got := mask.String(c.text, c.v); got != c.want {

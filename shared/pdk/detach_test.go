@@ -22,7 +22,8 @@ func TestDetach(t *testing.T) {
 	x.Upstream.BufferResponse, x.Response.Buffered = true, buffer
 	d := x.Detach()
 	clear(buffer)
-	if got := d.Request.Header.Get("text of the connection"); got != "text of the connection" || string(d.Response.Buffered) != got || d.Tries[0].Address != got || d.ID != got {
+	if got := d.Request.Header.Get("text of the connection"); got != "text of the connection" ||
+		string(d.Response.Buffered) != got || d.Tries[0].Address != got || d.ID != got {
 		t.Errorf("got %q, %q, %q, %q", got, d.Response.Buffered, d.Tries[0].Address, d.ID)
 	}
 	checkStrings(t, "exchange", reflect.ValueOf(d).Elem(), view)

@@ -159,7 +159,14 @@ func TestErrorMessagesAreEscaped(t *testing.T) {
 			t.Errorf("%s: got %q, want %q in it", accept, got, want)
 		}
 	}
-	for media, ok := range map[string]bool{"text/plain": true, "text/html": true, "application/json": true, "application/xml": true, "application/grpc": true, "image/png": false} {
+	for media, ok := range map[string]bool{
+		"text/plain":       true,
+		"text/html":        true,
+		"application/json": true,
+		"application/xml":  true,
+		"application/grpc": true,
+		"image/png":        false,
+	} {
 		if _, got := pdk.ParseErrorType(media); got != ok {
 			t.Errorf("%s: got %v", media, got)
 		}

@@ -29,7 +29,8 @@ func TestErrorTemplates(t *testing.T) {
 		x := pdk.Exchange{ID: "id", Errors: &templates}
 		x.Request.Header.Add("Accept", tt.accept)
 		_ = x.Fail(502, tt.message)
-		if got := string(x.Response.Buffered); got != tt.want || x.Response.ContentLength != int64(len(tt.want)) || x.Response.Header.Get("Content-Type") == "" {
+		if got := string(x.Response.Buffered); got != tt.want || x.Response.ContentLength != int64(len(tt.want)) ||
+			x.Response.Header.Get("Content-Type") == "" {
 			t.Errorf("%s %q: %q, want %q", tt.accept, tt.template, got, tt.want)
 		}
 		// Other formats, and responses from Exit, are not affected.

@@ -41,7 +41,9 @@ func TestVariables(t *testing.T) {
 			t.Errorf("%s is %q, %v, want %q", name, got, ok, want)
 		}
 	}
-	for _, name := range []string{"ssl_protocol", "ssl_client_s_dn", "upstream_addr", "upstream_status", "upstream_response_time", "http_", "gzip_ratio", "nothing"} {
+	for _, name := range []string{
+		"ssl_protocol", "ssl_client_s_dn", "upstream_addr", "upstream_status", "upstream_response_time", "http_", "gzip_ratio", "nothing",
+	} {
 		if got, ok := kit.Variable(&pdk.Exchange{}, name); ok {
 			t.Errorf("%s is %q where there is none", name, got)
 		}

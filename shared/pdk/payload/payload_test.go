@@ -35,13 +35,25 @@ func TestEdit(t *testing.T) {
 		{"json untouched", jsonType, ` {"a": 1.50, "b": {"c": [1, 2]}, "d": "\u00e4"}`, func(*payload.Payload) {}, `{"a":1.50,"b":{"c": [1, 2]},"d":"\u00e4"}`},
 		{"json remove", jsonType, `{"a":1,"b":2}`, func(p *payload.Payload) { p.Del("a") }, `{"b":2}`},
 		{"json set", jsonType, `{"a":1,"b":2}`, func(p *payload.Payload) { p.Set("a", `"`); p.SetJSON("c", "true") }, `{"a":"\"","b":2,"c":true}`},
-		{"json add", jsonType, `{"a":1,"b":[2],"c":[]}`, func(p *payload.Payload) { p.Add("a", "x"); p.AddJSON("b", "3"); p.Add("c", "y"); p.Add("d", "z") }, `{"a":["x"],"b":[2,3],"c":["y"],"d":["z"]}`},
+		{
+			"json add", jsonType, `{"a":1,"b":[2],"c":[]}`,
+			func(p *payload.Payload) { p.Add("a", "x"); p.AddJSON("b", "3"); p.Add("c", "y"); p.Add("d", "z") },
+			`{"a":["x"],"b":[2,3],"c":["y"],"d":["z"]}`,
+		},
 		{"json rename", jsonType, `{"a":1,"b":2}`, func(p *payload.Payload) { p.Rename("a", "b") }, `{"b":1}`},
 		{"json repeated", jsonType, `{"a":1,"a":2}`, func(*payload.Payload) {}, `{"a":2}`},
-		{"parts untouched", partsType, "preamble\r\n" + file + part("a", "1") + end + "after", func(*payload.Payload) {}, file + part("a", "1") + end + "after"},
+		{
+			"parts untouched", partsType, "preamble\r\n" + file + part("a", "1") + end + "after",
+			func(*payload.Payload) {},
+			file + part("a", "1") + end + "after",
+		},
 		{"parts remove", partsType, part("a", "1") + part("b", "2") + end, func(p *payload.Payload) { p.Del("a") }, part("b", "2") + end},
 		{"parts set", partsType, part("a", "1") + end, func(p *payload.Payload) { p.Set("a", "2"); p.Set("b", "3") }, part("a", "2") + part("b", "3") + end},
-		{"parts rename", partsType, file + part("a", "1") + end, func(p *payload.Payload) { p.Rename("f", "g"); p.Rename("a", "b") }, strings.Replace(file, `; name="f"`, `; name="g"`, 1) + part("b", "1") + end},
+		{
+			"parts rename", partsType, file + part("a", "1") + end,
+			func(p *payload.Payload) { p.Rename("f", "g"); p.Rename("a", "b") },
+			strings.Replace(file, `; name="f"`, `; name="g"`, 1) + part("b", "1") + end,
+		},
 		{"parts none", partsType, end, func(p *payload.Payload) { p.Add("a", "1") }, part("a", "1") + end},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -81,23 +81,41 @@ func TestRead(t *testing.T) {
 		{[]string{"b3", "1"}, "b3 sampled single"},
 		{[]string{"b3", "nonsense"}, ""},
 		{[]string{"tracestate", "b3=" + traceID64 + "-" + span + "-1"}, "b3 " + padded + "/1 span=" + span + " sampled single"},
-		{[]string{"X-B3-TraceId", traceID128, "X-B3-SpanId", span, "X-B3-ParentSpanId", parentID, "X-B3-Sampled", "true"}, "b3 " + traceID128 + "/2 span=" + span + " parent=" + parentID + " sampled"},
-		{[]string{"X-B3-TraceId", traceID64, "X-B3-SpanId", span, "X-B3-Flags", "1", "X-B3-Sampled", "0"}, "b3 " + padded + "/1 span=" + span + " sampled debug"},
+		{
+			[]string{"X-B3-TraceId", traceID128, "X-B3-SpanId", span, "X-B3-ParentSpanId", parentID, "X-B3-Sampled", "true"},
+			"b3 " + traceID128 + "/2 span=" + span + " parent=" + parentID + " sampled",
+		},
+		{
+			[]string{"X-B3-TraceId", traceID64, "X-B3-SpanId", span, "X-B3-Flags", "1", "X-B3-Sampled", "0"},
+			"b3 " + padded + "/1 span=" + span + " sampled debug",
+		},
 		{[]string{"X-B3-TraceId", "xyz", "X-B3-SpanId", span}, ""},
 		{[]string{"X-B3-TraceId", traceID128, "X-B3-SpanId", "short"}, ""},
 		{[]string{"X-B3-SpanId", span, "X-B3-Sampled", "0"}, "b3 dropped"},
-		{[]string{"uber-trace-id", traceID128 + ":" + span + ":" + parentID + ":3", "uberctx-user", "a%20b"}, "jaeger " + traceID128 + "/2 span=" + span + " parent=" + parentID + " sampled user=a%20b"},
+		{
+			[]string{"uber-trace-id", traceID128 + ":" + span + ":" + parentID + ":3", "uberctx-user", "a%20b"},
+			"jaeger " + traceID128 + "/2 span=" + span + " parent=" + parentID + " sampled user=a%20b",
+		},
 		{[]string{"uber-trace-id", traceID64 + ":" + span + ":0:00"}, "jaeger " + padded + "/1 span=" + span + " dropped"},
 		{[]string{"uber-trace-id", "0:" + span + ":0:1"}, ""},
 		{[]string{"uber-trace-id", traceID64 + ":0:0:1"}, ""},
 		{[]string{"uber-trace-id", traceID64 + ":" + span + ":0"}, ""},
 		{[]string{"uber-trace-id", traceID64 + ":" + span + ":0:123"}, ""},
-		{[]string{"ot-tracer-traceid", traceID64, "ot-tracer-spanid", span, "ot-tracer-sampled", "true", "ot-baggage-k", "v"}, "ot " + padded + "/1 span=" + span + " sampled k=v"},
+		{
+			[]string{"ot-tracer-traceid", traceID64, "ot-tracer-spanid", span, "ot-tracer-sampled", "true", "ot-baggage-k", "v"},
+			"ot " + padded + "/1 span=" + span + " sampled k=v",
+		},
 		{[]string{"ot-tracer-traceid", traceID64, "ot-tracer-spanid", "x", "ot-tracer-sampled", "0"}, "ot dropped"},
-		{[]string{"x-datadog-trace-id", "9532127138774266268", "x-datadog-parent-id", " 13235353014750950193", "x-datadog-sampling-priority", "2"}, "datadog " + padded + "/1 span=" + span + " sampled"},
+		{
+			[]string{"x-datadog-trace-id", "9532127138774266268", "x-datadog-parent-id", " 13235353014750950193", "x-datadog-sampling-priority", "2"},
+			"datadog " + padded + "/1 span=" + span + " sampled",
+		},
 		{[]string{"x-datadog-trace-id", "1", "x-datadog-sampling-priority", "9"}, ""},
 		{[]string{"x-datadog-trace-id", "x", "x-datadog-parent-id", "1", "x-datadog-sampling-priority", "-1"}, "datadog dropped"},
-		{[]string{"x-amzn-trace-id", "Root=1-0af76519-16cd43dd8448eb211c80319c; Parent=" + span + ";Sampled=1;Self=x"}, "aws " + traceID128 + "/2 span=" + span + " sampled"},
+		{
+			[]string{"x-amzn-trace-id", "Root=1-0af76519-16cd43dd8448eb211c80319c; Parent=" + span + ";Sampled=1;Self=x"},
+			"aws " + traceID128 + "/2 span=" + span + " sampled",
+		},
 		{[]string{"x-amzn-trace-id", "Root=2-0af76519-16cd43dd8448eb211c80319c;Sampled=1"}, ""},
 		{[]string{"x-amzn-trace-id", "Root=1-0af76519-16cd43dd8448eb211c80319c;Sampled=?"}, ""},
 		{[]string{"x-cloud-trace-context", traceID128 + "/13235353014750950193;o=1"}, "gcp " + traceID128 + "/2 span=" + span + " sampled"},
@@ -145,16 +163,36 @@ func TestWrite(t *testing.T) {
 			"x-b3-parentspanid": parentID,
 			"x-b3-sampled":      "1",
 		}, "trace_id.b3=" + traceID128},
-		{"b3", "", out(func(c *propagation.Context) { c.Size, c.Debug, c.Parent = 8, true, pdk.SpanID{} }), map[string]string{"x-b3-traceid": traceID64, "x-b3-spanid": span, "x-b3-flags": "1"}, "trace_id.b3=" + traceID64},
+		{
+			"b3", "", out(func(c *propagation.Context) { c.Size, c.Debug, c.Parent = 8, true, pdk.SpanID{} }),
+			map[string]string{"x-b3-traceid": traceID64, "x-b3-spanid": span, "x-b3-flags": "1"},
+			"trace_id.b3=" + traceID64,
+		},
 		{"b3-single", "", out(nil), map[string]string{"b3": traceID128 + "-" + span + "-1-" + parentID}, "trace_id.b3=" + traceID128},
-		{"b3-single", "", out(func(c *propagation.Context) { c.Debug = true }), map[string]string{"b3": traceID128 + "-" + span + "-d-" + parentID}, "trace_id.b3=" + traceID128},
+		{
+			"b3-single", "", out(func(c *propagation.Context) { c.Debug = true }),
+			map[string]string{"b3": traceID128 + "-" + span + "-d-" + parentID},
+			"trace_id.b3=" + traceID128,
+		},
 		{"jaeger", "", out(func(c *propagation.Context) {
 			c.Sampling = propagation.Dropped
 			c.Baggage = []pdk.Field{{Name: "k", Value: "v"}}
 		}), map[string]string{"uber-trace-id": traceID128 + ":" + span + ":" + parentID + ":00", "uberctx-k": "v"}, "trace_id.jaeger=" + traceID128},
-		{"ot", "", out(nil), map[string]string{"ot-tracer-traceid": traceID128, "ot-tracer-spanid": span, "ot-tracer-sampled": "1"}, "trace_id.ot=" + traceID128},
-		{"ot", "", out(func(c *propagation.Context) { c.Size = 0 }), map[string]string{"ot-tracer-traceid": traceID64, "ot-tracer-spanid": span, "ot-tracer-sampled": "1"}, "trace_id.ot=" + traceID64},
-		{"aws", "", out(nil), map[string]string{"x-amzn-trace-id": "Root=1-0af76519-16cd43dd8448eb211c80319c;Parent=" + span + ";Sampled=1"}, "trace_id.aws=" + traceID128},
+		{
+			"ot", "", out(nil),
+			map[string]string{"ot-tracer-traceid": traceID128, "ot-tracer-spanid": span, "ot-tracer-sampled": "1"},
+			"trace_id.ot=" + traceID128,
+		},
+		{
+			"ot", "", out(func(c *propagation.Context) { c.Size = 0 }),
+			map[string]string{"ot-tracer-traceid": traceID64, "ot-tracer-spanid": span, "ot-tracer-sampled": "1"},
+			"trace_id.ot=" + traceID64,
+		},
+		{
+			"aws", "", out(nil),
+			map[string]string{"x-amzn-trace-id": "Root=1-0af76519-16cd43dd8448eb211c80319c;Parent=" + span + ";Sampled=1"},
+			"trace_id.aws=" + traceID128,
+		},
 		{"gcp", "", out(nil), map[string]string{"x-cloud-trace-context": traceID128 + "/13235353014750950193;o=1"}, "trace_id.gcp=" + traceID128},
 		{"datadog", "", out(nil), map[string]string{
 			"x-datadog-trace-id":          "9532127138774266268",
@@ -163,7 +201,11 @@ func TestWrite(t *testing.T) {
 		}, "trace_id.datadog=9532127138774266268"},
 		{"preserve", "", out(nil), map[string]string{"traceparent": "00-" + traceID128 + "-" + span + "-01"}, "trace_id.w3c=" + traceID128},
 		{"preserve", "gcp", out(nil), map[string]string{"x-cloud-trace-context": traceID128 + "/13235353014750950193;o=1"}, "trace_id.gcp=" + traceID128},
-		{"preserve", "b3", out(func(c *propagation.Context) { c.Single = true }), map[string]string{"b3": traceID128 + "-" + span + "-1-" + parentID}, "trace_id.b3=" + traceID128},
+		{
+			"preserve", "b3", out(func(c *propagation.Context) { c.Single = true }),
+			map[string]string{"b3": traceID128 + "-" + span + "-1-" + parentID},
+			"trace_id.b3=" + traceID128,
+		},
 		{"w3c preserve", "aws", out(nil), map[string]string{
 			"traceparent":     "00-" + traceID128 + "-" + span + "-01",
 			"x-amzn-trace-id": "Root=1-0af76519-16cd43dd8448eb211c80319c;Parent=" + span + ";Sampled=1",

@@ -169,7 +169,8 @@ func TestRecordWithoutRoute(t *testing.T) {
 		"request":{"id":"0123456789abcdef0123456789abcdef","uri":"/","url":"https://proxy.test:8000/","querystring":{},"method":"GET","headers":{"host":"proxy.test"},"size":0,
 			"tls":{"version":"TLSv1.2","cipher":"ECDHE-RSA-AES128-GCM-SHA256","client_verify":"NONE"}},
 		"upstream_uri":"","upstream_status":"","response":{"status":404,"headers":{"content-type":"application/json; charset=utf-8","content-length":"103","connection":"close"},"size":0},
-		"latencies":{"kong":3,"proxy":-1,"request":4,"receive":0},"client_ip":"127.0.0.1","started_at":` + fmt.Sprint(x.Start.UnixMilli()) + `,"source":"kong",` + workspace + `}`
+		"latencies":{"kong":3,"proxy":-1,"request":4,"receive":0},"client_ip":"127.0.0.1","started_at":` +
+		fmt.Sprint(x.Start.UnixMilli()) + `,"source":"kong",` + workspace + `}`
 	if diff := cmp.Diff(decode(t, []byte(want)), decode(t, record.Append(nil, x))); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
@@ -221,10 +222,16 @@ func TestEdits(t *testing.T) {
 			x.SetLogText("trace_id.b3", "2")
 			x.SetLogText("c", "3")
 		}, map[string]any{"trace_id": map[string]any{"w3c": "1", "b3": "2"}, "c": "3"}},
-		{"parts apart", func(x *pdk.Exchange) { x.SetLogText("a.b", "1"); x.SetLogText("c", "2"); x.SetLogText("a.d", "3") }, map[string]any{"a": map[string]any{"b": "1", "d": "3"}, "c": "2"}},
+		{
+			"parts apart", func(x *pdk.Exchange) { x.SetLogText("a.b", "1"); x.SetLogText("c", "2"); x.SetLogText("a.d", "3") },
+			map[string]any{"a": map[string]any{"b": "1", "d": "3"}, "c": "2"},
+		},
 		{"deep", func(x *pdk.Exchange) { x.SetLogText("a.b.c", "1") }, map[string]any{"a": map[string]any{"b": map[string]any{"c": "1"}}}},
 		{"twice", func(x *pdk.Exchange) { x.SetLogText("a", "1"); x.SetLogText("a", "2") }, map[string]any{"a": "2"}},
-		{"removed", func(x *pdk.Exchange) { x.SetLogValue("request.headers.user-agent", nil, pdk.LogSet) }, map[string]any{"request.headers.user-agent": nil, "request.method": "POST"}},
+		{
+			"removed", func(x *pdk.Exchange) { x.SetLogValue("request.headers.user-agent", nil, pdk.LogSet) },
+			map[string]any{"request.headers.user-agent": nil, "request.method": "POST"},
+		},
 		{"a whole one removed", func(x *pdk.Exchange) { x.SetLogValue("service", nil, pdk.LogSet) }, map[string]any{"service": nil}},
 		{"replaced", func(x *pdk.Exchange) { x.SetLogText("client_ip", "x") }, map[string]any{"client_ip": "x"}},
 		{"added", func(x *pdk.Exchange) {

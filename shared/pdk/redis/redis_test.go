@@ -73,7 +73,8 @@ func TestTLSVerifiesEachServerByItsOwnName(t *testing.T) {
 	} {
 		roots := x509.NewCertPool()
 		sentinel := redistest.StartTLSSentinel(t, roots, "localhost", redistest.StartTLS(t, roots, test.master))
-		c := connect(t, roots, fmt.Sprintf(`{"sentinel_addresses":["localhost:%d"],"sentinel_master":"main","password":"secret","ssl":true%s}`, sentinel.Port, test.more))
+		c := connect(t, roots, fmt.Sprintf(`{"sentinel_addresses":["localhost:%d"],"sentinel_master":"main","password":"secret","ssl":true%s}`,
+			sentinel.Port, test.more))
 		err := setKey(c, "k")
 		if _, wrongName := errors.AsType[x509.HostnameError](err); test.ok && err != nil || !test.ok && !wrongName {
 			t.Errorf("%+v: %v", test, err)
