@@ -67,7 +67,12 @@ func TestRequestsDoNotAllocate(t *testing.T) {
 		{plugin: "rate-limiting", name: "by consumer", config: `{"second":1e9,"policy":"local"}`, prepare: as(bob)},
 		{plugin: "ip-restriction", name: "allowed", config: `{"allow":["10.0.0.0/8"],"deny":["10.9.0.0/16","192.168.0.1"]}`, prepare: get()},
 		{plugin: "cors", name: "any", prepare: get("Origin", "http://a.example")},
-		{plugin: "cors", name: "listed", config: `{"origins":["http://a.example","http://b.example"],"credentials":true,"exposed_headers":["x-e"]}`, prepare: get("Origin", "http://b.example:80")},
+		{
+			plugin:  "cors",
+			name:    "listed",
+			config:  `{"origins":["http://a.example","http://b.example"],"credentials":true,"exposed_headers":["x-e"]}`,
+			prepare: get("Origin", "http://b.example:80"),
+		},
 		{plugin: "correlation-id", name: "made", config: `{"generator":"uuid"}`, prepare: get()},
 		{plugin: "correlation-id", name: "counted", config: `{"generator":"uuid#counter"}`, prepare: get()},
 		{plugin: "correlation-id", name: "given", config: `{"echo_downstream":true}`, prepare: get("Kong-Request-ID", "x")},

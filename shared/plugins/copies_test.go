@@ -25,7 +25,8 @@ func TestLuaPluginDefinesABundledEntity(t *testing.T) {
 		dir := t.TempDir()
 		for name, code := range map[string]string{
 			"handler": `return {PRIORITY = 7}`, "schema": `return {fields = {}}`,
-			"daos": fmt.Sprintf(`return {{name = %q, primary_key = {"id"}, fields = {{id = {type = "string", uuid = true}}, {%s = {type = "string"}}}}}`, c.kind, c.field),
+			"daos": fmt.Sprintf(`return {{name = %q, primary_key = {"id"}, fields = {{id = {type = "string", uuid = true}}, {%s = {type = "string"}}}}}`,
+				c.kind, c.field),
 		} {
 			file := filepath.Join(dir, "kong/plugins/copy", name+".lua")
 			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(code), 0o600)); err != nil {

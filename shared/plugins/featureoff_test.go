@@ -32,7 +32,11 @@ func TestUnsupportedFieldsOfFeaturesThatAreOff(t *testing.T) {
 		{"oauth2", `"enable_password_grant":true,"persistent_refresh_token":%s`, `false`, `true`},
 		{"pre-function", `"access":["return"],"ws_handshake":[],"ws_client_frame":[],"ws_upstream_frame":[],"ws_close":%s`, `[]`, `["return"]`},
 		{"opentelemetry", `"traces_endpoint":"http://a.test","access_logs_endpoint":%s`, `null`, `"http://a.test"`},
-		{"ai-proxy", `"route_type":"llm/v1/chat","auth":{"header_name":"a","header_value":"b"},"model":{"provider":"openai","options":{"response_streaming":%s}}`, `"allow"`, `"deny"`},
+		{
+			"ai-proxy",
+			`"route_type":"llm/v1/chat","auth":{"header_name":"a","header_value":"b"},"model":{"provider":"openai","options":{"response_streaming":%s}}`,
+			`"allow"`, `"deny"`,
+		},
 		{"key-auth", `"principals":{"directory":"d","enabled":%s}`, `false`, `true`},
 		{"basic-auth", `"brute_force_protection":{"redis":{"host":"r.test"},"strategy":%s}`, `"off"`, `"redis"`},
 		{"opentelemetry", `"traces_endpoint":"http://a.test","metrics":{"push_interval":5,"endpoint":%s}`, `null`, `"http://a.test"`},

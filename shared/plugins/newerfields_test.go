@@ -64,7 +64,11 @@ func TestTLSFields(t *testing.T) {
 	}
 	const httpLog, verify = `"http_endpoint":"https://127.0.0.1:%d","queue":{"max_retry_time":-1}`, `,"ssl_verify":true`
 	for name, config := range map[string]string{"http-log": httpLog, "tcp-log": `"host":"127.0.0.1","port":%d,"tls":true`, "aws-lambda": lambdaConfig} {
-		got := [3]bool{handshakes(name, config, x509.NewCertPool(), 0), handshakes(name, config+verify, x509.NewCertPool(), 0), handshakes(name, config+verify, trusted, 0)}
+		got := [3]bool{
+			handshakes(name, config, x509.NewCertPool(), 0),
+			handshakes(name, config+verify, x509.NewCertPool(), 0),
+			handshakes(name, config+verify, trusted, 0),
+		}
 		if got != [3]bool{true, false, true} {
 			t.Errorf("%s: handshakes by default, untrusted and trusted: got %v", name, got)
 		}
@@ -117,7 +121,8 @@ func TestHMACSHA224(t *testing.T) {
 	mac.Write([]byte("date: " + date))
 	signature := `hmac username="u", algorithm="hmac-sha224", headers="date", signature="` + base64.StdEncoding.EncodeToString(mac.Sum(nil)) + `"`
 	for config, want := range map[string]int{``: 401, `"algorithms":["hmac-sha224"]`: 200} {
-		r := buildBundled(t, "hmac-auth", config, pdktest.Options{View: view}).Do(pdktest.Request{At: time.Now(), Header: [][2]string{{"Date", date}, {"Authorization", signature}}})
+		r := buildBundled(t, "hmac-auth", config, pdktest.Options{View: view}).
+			Do(pdktest.Request{At: time.Now(), Header: [][2]string{{"Date", date}, {"Authorization", signature}}})
 		if r.Status != want {
 			t.Errorf("%s: got %d, want %d", config, r.Status, want)
 		}

@@ -13,7 +13,9 @@ var namesURL = regexp.MustCompile(`(^|_)(path|uri|url|endpoint|location)s?$`)
 // A path that the gateway calls can have a key in its query, which observers must not see.
 func TestNoCalledPathIsWhollyPublic(t *testing.T) {
 	// These cannot have a query, are only compared with requests, or name no URL.
-	neverCalled := regexp.MustCompile(`^(acme_storage|file-log)|(opa|graphql_server|cookie|base|headers|rate-limiting(-advanced)?)_path$|(api|metadata)_endpoint$`)
+	neverCalled := regexp.MustCompile(
+		`^(acme_storage|file-log)|(opa|graphql_server|cookie|base|headers|rate-limiting(-advanced)?)_path$|(api|metadata)_endpoint$`,
+	)
 	var walk func(name string, f *schema.Field, public bool)
 	walk = func(name string, f *schema.Field, public bool) {
 		public = public || f.Visibility == schema.Public

@@ -28,7 +28,10 @@ func redisMistakes(t *testing.T) map[string]redisMistake {
 	bySentinels := func(old, mistake, name, reply string) redisMistake {
 		return redisMistake{strings.ReplaceAll(group.Config(), old, mistake), name, reply}
 	}
-	asSentinel := fmt.Sprintf(`{"sentinel_nodes":[{"host":"127.0.0.1","port":%d}],"sentinel_master":"plain","sentinel_role":"master","sentinel_password":"secret"}`, plain.Port)
+	asSentinel := fmt.Sprintf(
+		`{"sentinel_nodes":[{"host":"127.0.0.1","port":%d}],"sentinel_master":"plain","sentinel_role":"master","sentinel_password":"secret"}`,
+		plain.Port,
+	)
 	// This node serves no slot, so it redirects every key.
 	cluster := redistest.StartCluster(t)
 	clusterNode := cluster[0].AddReplica(cluster)

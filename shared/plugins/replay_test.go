@@ -188,7 +188,8 @@ func (w *fixture) matchRoute(path string) (found *recordedRoute, x *pdk.Exchange
 					best, found = len(m[0]), r
 					x.Captures.Names, x.Captures.Values = re.SubexpNames(), m
 				}
-			} else if whole := len(plain) <= len(p) || plain[len(p)] == '/' || strings.HasSuffix(p, "/"); strings.HasPrefix(plain, p) && whole && len(p) > best {
+			} else if whole := len(plain) <= len(p) || plain[len(p)] == '/' || strings.HasSuffix(p, "/"); strings.HasPrefix(plain, p) &&
+				whole && len(p) > best {
 				best, found = len(p), r
 			}
 		}
@@ -232,9 +233,16 @@ type echoedRequest struct {
 
 var (
 	// gatewayResponseHeaders are the response headers set by the gateway rather than by plugins.
-	gatewayResponseHeaders = []string{"date", "connection", "server", "via", "content-length", "transfer-encoding", "x-kong-upstream-latency", "x-kong-proxy-latency", "x-kong-response-latency", "x-kong-request-id"}
+	gatewayResponseHeaders = []string{
+		"date", "connection", "server", "via", "content-length", "transfer-encoding",
+		"x-kong-upstream-latency", "x-kong-proxy-latency", "x-kong-response-latency", "x-kong-request-id",
+	}
 	// gatewayRequestHeaders are the upstream request headers set by the gateway rather than by plugins.
-	gatewayRequestHeaders = []string{"via", "host", "connection", "content-length", "x-real-ip", "x-kong-request-id", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-path", "x-forwarded-prefix", "x-credential-identifier"}
+	gatewayRequestHeaders = []string{
+		"via", "host", "connection", "content-length", "x-real-ip", "x-kong-request-id",
+		"x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-path", "x-forwarded-prefix",
+		"x-credential-identifier",
+	}
 )
 
 func TestExchangesMatchKongRecordings(t *testing.T) {

@@ -173,7 +173,11 @@ var tokenCheckers = []struct {
 	{oauth2introspection.Plugin, introspectionMembers, true, true},
 	{aimcpoauth2.Plugin, relaxedMCPMembers, false, false},
 	{aimcpoauth2.Plugin, relaxedMCPMembers + `,"introspection_endpoint":"$URL"`, true, true},
-	{jwtsigner.Plugin, `"access_token_jwks_uri":"$URL","access_token_introspection_endpoint":"$URL","access_token_signing":false,"channel_token_optional":true`, true, false},
+	{
+		jwtsigner.Plugin,
+		`"access_token_jwks_uri":"$URL","access_token_introspection_endpoint":"$URL","access_token_signing":false,"channel_token_optional":true`,
+		true, false,
+	},
 }
 
 func (token *providerToken) wantStatus(introspected, strict bool) int {

@@ -138,7 +138,11 @@ func TestFunctions(t *testing.T) {
 			{"kong.client.get_credential", nil, nil, ""},
 			{"kong.client.get_consumer", nil, nil, ""},
 			{"kong.client.load_consumer", append(repeatedStrings("joe"), 0x10, 1), new(aString), joe.ID},
-			{"kong.client.authenticate", append(append([]byte{0x0a, 38}, repeatedStrings(joe.ID)...), append([]byte{0x12, 3}, repeatedStrings("c")...)...), nil, ""},
+			{
+				"kong.client.authenticate",
+				append(append([]byte{0x0a, 38}, repeatedStrings(joe.ID)...), append([]byte{0x12, 3}, repeatedStrings("c")...)...),
+				nil, "",
+			},
 			{"kong.client.get_consumer", nil, new(aString), joe.ID},
 			{"kong.client.get_credential", nil, nil, string(repeatedStrings("c", joe.ID))},
 			{"kong.client.get_protocol", boolValue(false), new(aString), "http"},
@@ -178,7 +182,11 @@ func TestFunctions(t *testing.T) {
 			{"kong.request.get_header", str("none"), new(aString), ""},
 			{"kong.request.get_headers", num(100), new(aStruct), "map[host:Example.com:8000 x-one:1\uFFFD]"},
 			{"kong.request.get_raw_body", nil, new(aBytes), "body"},
-			{"kong.request.get_uri_captures", nil, nil, string(repeatedStrings("")) + string(repeatedStrings("b")) + "\x12\x06" + string(repeatedStrings("n", "b"))},
+			{
+				"kong.request.get_uri_captures",
+				nil,
+				nil, string(repeatedStrings("")) + string(repeatedStrings("b")) + "\x12\x06" + string(repeatedStrings("n", "b")),
+			},
 			{"kong.router.get_route", nil, new(aString), "r"},
 			{"kong.router.get_service", nil, new(aString), "s"},
 			{"kong.service.set_upstream", str("pool"), new(aBool), "true"},
@@ -260,7 +268,8 @@ func TestFunctions(t *testing.T) {
 		t.Errorf("%d functions were called, and there are %d: %v", len(called), functionCount, slices.Sorted(maps.Keys(called)))
 	}
 	up := r.Upstream
-	if up.Method != "PUT" || up.URL != "/new?q=1&q=2" || up.Body != "other" || up.Get("X-One") != "" || x.Upstream.Scheme != "https" || x.Upstream.Host != "10.0.0.9" {
+	if up.Method != "PUT" || up.URL != "/new?q=1&q=2" || up.Body != "other" || up.Get("X-One") != "" ||
+		x.Upstream.Scheme != "https" || x.Upstream.Host != "10.0.0.9" {
 		t.Errorf("the upstream gets %+v", up)
 	}
 	if diff := cmp.Diff([][2]string{{"X-A", "1"}, {"X-A", "2"}, {"X-B", "3"}}, r.Header); diff != "" || r.Status != 202 {

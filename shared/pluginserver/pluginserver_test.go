@@ -66,7 +66,10 @@ func serve(t *testing.T, s *servertest.Server, socket, protocol string) (stop fu
 	return stop
 }
 
-func startServerAndPlugin(t *testing.T, protocol, phases string, event func(k servertest.Kong, phase string, config map[string]any)) (*servertest.Server, *pdktest.Plugin) {
+func startServerAndPlugin(
+	t *testing.T, protocol, phases string,
+	event func(k servertest.Kong, phase string, config map[string]any),
+) (*servertest.Server, *pdktest.Plugin) {
 	t.Helper()
 	socket := testkit.SocketPath(t)
 	s := &servertest.Server{Event: event}
@@ -128,7 +131,8 @@ func TestInvalidQueryOutput(t *testing.T) {
 // TestDisabledPluginIsSkipped checks that an unsupported plugin is no error as long as it is not
 // enabled.
 func TestDisabledPluginIsSkipped(t *testing.T) {
-	text := strings.Replace(queryOutput("MsgPack:1", `["log"]`), `"Plugins":[`, `"Plugins":[{"Name":"other","Priority":1,"Version":"1","Schema":{"fields":[],"transformations":[]}},`, 1)
+	text := strings.Replace(queryOutput("MsgPack:1", `["log"]`), `"Plugins":[`,
+		`"Plugins":[{"Name":"other","Priority":1,"Version":"1","Schema":{"fields":[],"transformations":[]}},`, 1)
 	servers := []settings.PluginServer{{Name: "s", Query: "echo '" + text + "'"}}
 	list, err := pluginserver.Load(t.Context(), servers, func(name string) bool { return name == "mine" })
 	if err != nil || len(list) != 1 || list[0].Name != "mine" {
@@ -170,7 +174,9 @@ func TestQueryThatHangs(t *testing.T) {
 	defer cancel()
 	over := make(chan error, 1)
 	go func() {
-		_, err := pluginserver.Load(ctx, []settings.PluginServer{{Name: "s", Query: "sleep 100 & echo $! > " + mark + "; wait"}}, func(string) bool { return true })
+		_, err := pluginserver.Load(ctx, []settings.PluginServer{{Name: "s", Query: "sleep 100 & echo $! > " + mark + "; wait"}}, func(string) bool {
+			return true
+		})
 		over <- err
 	}()
 	pid := waitForPID(t, mark)

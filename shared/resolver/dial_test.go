@@ -37,7 +37,11 @@ func dialedAddress(t *testing.T, address string) string {
 
 func TestDial(t *testing.T) {
 	want, port := listen(t, "127.0.0.3")
-	s := resolvertest.New(t, "two.test. 600 A 127.0.0.2", "two.test. 600 A 127.0.0.3", "srv.test. 600 SRV 0 1 "+port+" two.test.", "moved.test. 600 A 127.0.0.2")
+	s := resolvertest.New(t,
+		"two.test. 600 A 127.0.0.2",
+		"two.test. 600 A 127.0.0.3",
+		"srv.test. 600 SRV 0 1 "+port+" two.test.",
+		"moved.test. 600 A 127.0.0.2")
 	r, clock := newResolver(t, resolver.Options{}, "", s)
 	defer dial.Use(r)()
 	for _, address := range []string{"two.test:" + port, "two.test:" + port, "srv.test:1", want} {

@@ -213,7 +213,8 @@ func TestTimeoutEndsSearchList(t *testing.T) {
 		s := resolvertest.NewInMemory(t, "db.prod.test. 5 A 10.9.9.9", "api.test. 5 A 10.0.0.1")
 		setResponseCode(s, "db.dev.test.", resolvertest.Drop)
 		setResponseCode(s, "api.test.dev.test.", resolvertest.Drop)
-		r, _ := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "search dev.test prod.test\noptions ndots:5 timeout:1 attempts:1", s)
+		r, _ := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}},
+			"search dev.test prod.test\noptions ndots:5 timeout:1 attempts:1", s)
 		if _, err := r.Lookup(t.Context(), "db"); !errors.Is(err, resolver.ErrServer) {
 			t.Errorf("db: got %v, want a server error", err)
 		}

@@ -33,7 +33,8 @@ func TestResolverOptions(t *testing.T) {
 			StaleTTL: -1, NotFoundTTL: 7 * time.Second, ErrorTTL: -1, CacheSize: 9, NoSync: true,
 		}, ""},
 		{"new client", []string{
-			"--new_dns_client", "on", "--resolver_address", "10.0.0.2", "--resolver_hosts_file", "/n", "--resolver_family", "AAAA,A", "--resolver_valid_ttl", "3",
+			"--new_dns_client", "on", "--resolver_address", "10.0.0.2", "--resolver_hosts_file", "/n",
+			"--resolver_family", "AAAA,A", "--resolver_valid_ttl", "3",
 			"--resolver_stale_ttl", "60", "--resolver_error_ttl", "4", "--resolver_lru_cache_size", "8", "--dns_resolver", "10.9.9.9",
 		}, Options{
 			Servers: []string{"10.0.0.2:53"}, Hosts: "/n", Order: []Type{A, AAAA}, StrictSRV: true, ValidTTL: 3 * time.Second,

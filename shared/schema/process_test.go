@@ -55,10 +55,18 @@ func TestValidationMessages(t *testing.T) {
 		{"map null", schema.MapOf(str, str), schema.Object{"a": nil}, "required field missing"},
 		{"record", schema.RecordOf(str.Named("a")), "x", "expected a record"},
 		{"record of list", schema.RecordOf(str.Named("a")), []any{int64(1), "x"}, []any{"unknown field", "unknown field"}},
-		{"record of list that lacks a field", schema.RecordOf(str.Named("a").AsRequired()), []any{int64(1)}, schema.Object{"1": "unknown field", "a": "required field missing"}},
+		{
+			"record of list that lacks a field", schema.RecordOf(str.Named("a").AsRequired()),
+			[]any{int64(1)},
+			schema.Object{"1": "unknown field", "a": "required field missing"},
+		},
 		{"record of text", schema.RecordOf(str.Named("a")), "x", "expected a record"},
 		{"set with duplicates that are wrong", schema.SetOf(schema.Field{Type: schema.Integer}), []any{"x", "x"}, []any{"expected an integer"}},
-		{"set of equal records", with(schema.SetOf(schema.RecordOf(str.Named("a"))), func(f *schema.Field) { f.LenMin = new(2) }), []any{schema.Object{"a": "b"}, schema.Object{"a": "b"}}, nil},
+		{
+			"set of equal records", with(schema.SetOf(schema.RecordOf(str.Named("a"))), func(f *schema.Field) { f.LenMin = new(2) }),
+			[]any{schema.Object{"a": "b"}, schema.Object{"a": "b"}},
+			nil,
+		},
 		{"record field", schema.RecordOf(str.Named("a")), schema.Object{"a": int64(1)}, schema.Object{"a": "expected a string"}},
 		{"record unknown", schema.RecordOf(str.Named("a")), schema.Object{"b": nil}, schema.Object{"b": "unknown field"}},
 		{"required", str.AsRequired(), nil, "required field missing"},
@@ -131,8 +139,11 @@ func TestValidationMessages(t *testing.T) {
 		{"tag of other bytes", schema.Tag(), "a\xff", "invalid utf-8 character sequence detected at position 2"},
 		{"tag with a replacement character", schema.Tag(), "a\ufffd", nil},
 		{"name of other bytes", schema.Name(), "\xc3", "invalid utf-8 character sequence detected at position 1"},
-		{"cookie name", schema.CookieName(), "a b", "contains one or more invalid characters. ASCII control characters (0-31;127), space, tab and the characters " +
-			`()<>@,;:\"/?={}[] are not allowed.`},
+		{
+			"cookie name", schema.CookieName(), "a b",
+			"contains one or more invalid characters. ASCII control characters (0-31;127), space, tab and the characters " +
+				`()<>@,;:\"/?={}[] are not allowed.`,
+		},
 		{"invalid utf-8", str, "\xff", "expected a valid UTF-8 string"},
 		{"check", with(str, func(f *schema.Field) { f.Check = func(any) error { return errors.New("no") } }), "x", "no"},
 		{"check by field", with(schema.RecordOf(str.Named("a")), func(f *schema.Field) {

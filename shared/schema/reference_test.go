@@ -76,7 +76,11 @@ func TestReferencesAreCheckedOnWrite(t *testing.T) {
 	if _, err := referenceSchema().Process(schema.Object{"a": "{vault://env/good}"}, schema.Insert, nil); err != nil {
 		t.Error(err)
 	}
-	for _, bad := range []schema.Object{{"a": "{vault://env}"}, {"record": schema.Object{"list": []any{"{vault://}"}}}, {"map": schema.Object{"k": "{vault://env/}"}}} {
+	for _, bad := range []schema.Object{
+		{"a": "{vault://env}"},
+		{"record": schema.Object{"list": []any{"{vault://}"}}},
+		{"map": schema.Object{"k": "{vault://env/}"}},
+	} {
 		_, err := referenceSchema().Process(bad, schema.Insert, nil)
 		if err == nil || !strings.Contains(err.Error(), "reference url") {
 			t.Errorf("%v: got %v", bad, err)

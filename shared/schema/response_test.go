@@ -48,7 +48,10 @@ func TestAppendResponse(t *testing.T) {
 			t.Errorf("%s: %v (-want +got):\n%s", stored, ok, diff)
 		}
 	}
-	for _, stored := range []string{``, `{`, `[]`, `{"name"`, `{"name":`, `{"name":"x`, `{"name":"x"`, `{"port":1,"name":"x"}`, `{"name":"x"} `, `{ "name":"x"}`, `{"list":[1]}`, `{"map":{"a":1}}`, `{"list":[{}`, `{"n\u0061me":"x"}`} {
+	for _, stored := range []string{
+		``, `{`, `[]`, `{"name"`, `{"name":`, `{"name":"x`, `{"name":"x"`,
+		`{"port":1,"name":"x"}`, `{"name":"x"} `, `{ "name":"x"}`, `{"list":[1]}`, `{"map":{"a":1}}`, `{"list":[{}`, `{"n\u0061me":"x"}`,
+	} {
 		if got, ok := s.AppendResponse([]byte("before"), []byte(stored)); ok || string(got) != "before" {
 			t.Errorf("%s was taken for canonical: %s", stored, got)
 		}

@@ -29,7 +29,10 @@ func TestParseHostPort(t *testing.T) {
 			t.Errorf("%s: got %s %v, want %s", in, got, err, want)
 		}
 	}
-	for _, bad := range []string{"", ":", "a b", "a..b", ".a", "a-", "1.2.3", "1.2.3.256", "1.2.3.4:", "[::1", "[::1]80", "::g", "::1.2.3.4", "fe80::1%eth0", "a/b"} {
+	for _, bad := range []string{
+		"", ":", "a b", "a..b", ".a", "a-",
+		"1.2.3", "1.2.3.256", "1.2.3.4:", "[::1", "[::1]80", "::g", "::1.2.3.4", "fe80::1%eth0", "a/b",
+	} {
 		if got, err := schema.ParseHostPort(bad); err == nil {
 			t.Errorf("%q gave %v, want an error", bad, got)
 		}

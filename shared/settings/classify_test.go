@@ -84,7 +84,8 @@ func TestClassification(t *testing.T) {
 	} {
 		file, variable := writeSettingsFile(t, test.name+" = "+test.value), []string{"KONG_" + strings.ToUpper(test.name) + "=" + test.value}
 		for plane, want := range map[settings.Plane]string{settings.ControlPlane: test.control, settings.DataPlane: test.data} {
-			if inFile, inEnv := startupOutcome(t, plane, test.name, nil, "-c", file), startupOutcome(t, plane, test.name, variable); inFile != want || inEnv != want {
+			if inFile, inEnv := startupOutcome(t, plane, test.name, nil, "-c", file),
+				startupOutcome(t, plane, test.name, variable); inFile != want || inEnv != want {
 				t.Errorf("%s = %s: the %s %s with a file and %s with a variable, want: %s", test.name, test.value, plane, inFile, inEnv, want)
 			}
 			if got := startupOutcome(t, plane, test.name, []string{"SLUICE_" + strings.TrimPrefix(variable[0], "KONG_")}); got != want {
@@ -185,7 +186,11 @@ func TestKongDeploymentsStart(t *testing.T) {
 }
 
 func TestIgnoreSettingsKeepsRestrictions(t *testing.T) {
-	s := mustLoad(t, settings.ControlPlane, []string{"KONG_ENFORCE_RBAC=both", "SLUICE_IGNORE_SETTINGS=enforce_rbac,nginx_admin_deny", "KONG_NGINX_ADMIN_DENY=all"})
+	s := mustLoad(t, settings.ControlPlane, []string{
+		"KONG_ENFORCE_RBAC=both",
+		"SLUICE_IGNORE_SETTINGS=enforce_rbac,nginx_admin_deny",
+		"KONG_NGINX_ADMIN_DENY=all",
+	})
 	if !s.Bool("enforce_rbac") || len(s.Server(settings.AdminServer).Access) != 1 || len(s.Warnings()) != 2 {
 		t.Errorf("enforce_rbac = %v, warnings: %q", s.Bool("enforce_rbac"), s.Warnings())
 	}

@@ -36,8 +36,16 @@ func TestConfigurationMatchesKong(t *testing.T) {
 		// skip lists the keys that are expected to differ for this plane.
 		skip []string
 	}{
-		{settings.ControlPlane, []string{listen, "--admin_listen=127.0.0.1:28001", "--admin_gui_listen=off", "--status_listen=off", "--prefix=/usr/local/kong/kong-pg"}, []string{"lua_ssl_trusted_certificate"}},
-		{settings.DataPlane, []string{listen, "--status_listen=off", "--prefix=/usr/local/kong/kong-pg"}, []string{"role", "database", "ssl_cert", "ssl_cert_key", "lua_ssl_trusted_certificate"}},
+		{
+			settings.ControlPlane,
+			[]string{listen, "--admin_listen=127.0.0.1:28001", "--admin_gui_listen=off", "--status_listen=off", "--prefix=/usr/local/kong/kong-pg"},
+			[]string{"lua_ssl_trusted_certificate"},
+		},
+		{
+			settings.DataPlane,
+			[]string{listen, "--status_listen=off", "--prefix=/usr/local/kong/kong-pg"},
+			[]string{"role", "database", "ssl_cert", "ssl_cert_key", "lua_ssl_trusted_certificate"},
+		},
 	} {
 		s := mustLoad(t, test.plane, nil, test.args...)
 		data, err := json.Marshal(s.Configuration())

@@ -77,7 +77,9 @@ func TestOnlyTheSettingsOfTheRunningPlaneAreCompared(t *testing.T) {
 		for _, k := range settings.Documented(settings.BothPlanes) {
 			isRead := slices.ContainsFunc(settings.Keys(plane), func(own settings.Key) bool { return own.Name == k.Name })
 			isUnrelated := slices.Contains([]string{"prefix", "admin_token", "password"}, k.Name) || strings.HasPrefix(k.Name, "pg_")
-			isShared := slices.ContainsFunc([]string{"nginx_main_", "nginx_events_", "nginx_http_", "nginx_status_"}, func(block string) bool { return strings.HasPrefix(k.Name, block) })
+			isShared := slices.ContainsFunc([]string{"nginx_main_", "nginx_events_", "nginx_http_", "nginx_status_"}, func(block string) bool {
+				return strings.HasPrefix(k.Name, block)
+			})
 			want := ""
 			if (isRead || isShared) && !isUnrelated {
 				want = k.Name

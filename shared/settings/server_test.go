@@ -58,7 +58,10 @@ func TestIncludes(t *testing.T) {
 	save("conf/.10.conf.swp", "allow all;")
 	save("nested", "allow ::1;")
 	s := mustLoad(t, settings.DataPlane, []string{
-		"KONG_NGINX_HTTP_INCLUDE=conf/*", "KONG_NGINX_HTTP_LUA_SHARED_DICT=a 1m; c 3m", "KONG_NGINX_HTTP_GZIP=on; gzip_vary on", "KONG_PROXY_ACCESS_LOG=/dev/stdout b",
+		"KONG_NGINX_HTTP_INCLUDE=conf/*",
+		"KONG_NGINX_HTTP_LUA_SHARED_DICT=a 1m; c 3m",
+		"KONG_NGINX_HTTP_GZIP=on; gzip_vary on",
+		"KONG_PROXY_ACCESS_LOG=/dev/stdout b",
 	}, "-p", prefix)
 	allows := func(s *settings.Settings, ip string) bool {
 		return s.Server(settings.ProxyServer).Access.Allows(netip.MustParseAddr(ip))

@@ -145,7 +145,12 @@ func TestInvalidSettings(t *testing.T) {
 		},
 		{name: "flag without value", plane: cp, args: []string{"--log_level"}, want: "log_level: needs a value"},
 		{name: "bad line", plane: cp, file: "what is this", want: "settings: the line is not of the form key = value (FILE:1)"},
-		{name: "bad line with a secret", plane: cp, file: "store_url:postgres://u:secret@h?a=b", want: "settings: store_url: the line is not of the form key = value (FILE:1)"},
+		{
+			name:  "bad line with a secret",
+			plane: cp,
+			file:  "store_url:postgres://u:secret@h?a=b",
+			want:  "settings: store_url: the line is not of the form key = value (FILE:1)",
+		},
 		{
 			name:    "wrong word",
 			plane:   dp,
@@ -196,7 +201,12 @@ func TestInvalidSettings(t *testing.T) {
 			want:    "cluster_ca_cert: must be set when cluster_mtls is pki",
 		},
 		{name: "proxy without address", plane: dp, environ: "KONG_CLUSTER_USE_PROXY=on", want: "proxy_server: must be set with cluster_use_proxy"},
-		{name: "proxy that is none", plane: dp, environ: "KONG_PROXY_SERVER=socks://u:geheim@p", want: "proxy_server: the value: expected a URL that begins with http://"},
+		{
+			name:    "proxy that is none",
+			plane:   dp,
+			environ: "KONG_PROXY_SERVER=socks://u:geheim@p",
+			want:    "proxy_server: the value: expected a URL that begins with http://",
+		},
 		{name: "unknown vault", plane: dp, environ: "KONG_PREFIX={vault://hcv/x}", want: `vault "hcv" cannot be used`},
 		{name: "empty vault variable", plane: dp, environ: "KONG_PREFIX={vault://env/not-there}", want: "environment variable NOT_THERE is not set"},
 	} {
@@ -267,7 +277,8 @@ func TestHarmlessSettingsShareOneWarning(t *testing.T) {
 // TLS settings that crypto/tls cannot use are accepted with a warning: it has no finite-field
 // Diffie-Hellman and always uses its own cipher order. The session timeout is supported.
 func TestUnsupportedTLSSettingsWarn(t *testing.T) {
-	file := writeSettingsFile(t, "ssl_dhparam = /x/dh.pem\nssl_prefer_server_ciphers = on\nssl_session_cache_size = 10m\nssl_session_timeout = 2h\nport_maps = 80:8000\n")
+	file := writeSettingsFile(t,
+		"ssl_dhparam = /x/dh.pem\nssl_prefer_server_ciphers = on\nssl_session_cache_size = 10m\nssl_session_timeout = 2h\nport_maps = 80:8000\n")
 	s := mustLoad(t, settings.DataPlane, nil, "-c", file)
 	want := []string{"ignored settings in " + file + " that have no effect here: ssl_dhparam, ssl_prefer_server_ciphers, ssl_session_cache_size"}
 	if diff := cmp.Diff(want, s.Warnings()); diff != "" {
@@ -339,7 +350,8 @@ func TestInnerNginxBlockWins(t *testing.T) {
 	}, "-c", file)
 	got := []any{
 		s.Size("nginx_http_client_max_body_size"), s.Source("nginx_http_client_max_body_size"), s.String("real_ip_header"), s.Bool("real_ip_recursive"),
-		s.Duration("nginx_http_keepalive_timeout"), s.Buffers("nginx_http_large_client_header_buffers"), s.Bool("nginx_proxy_proxy_ssl_verify"), len(s.Warnings()),
+		s.Duration("nginx_http_keepalive_timeout"), s.Buffers("nginx_http_large_client_header_buffers"),
+		s.Bool("nginx_proxy_proxy_ssl_verify"), len(s.Warnings()),
 	}
 	want := []any{int64(1 << 20), file + ":1", "X-Forwarded-For", false, 650 * time.Second, settings.BufferSet{Number: 8, Size: 16 << 10}, true, 0}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -372,7 +384,10 @@ func TestPEM(t *testing.T) {
 	for name, given := range map[string]string{
 		"path": file, "text": text, "base64": "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1BQT0KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=",
 	} {
-		s := mustLoad(t, settings.DataPlane, []string{"KONG_CLUSTER_CERT=" + given, "KONG_CLUSTER_CERT_KEY=" + file, "KONG_SSL_CERT=" + given, "KONG_SSL_CERT_KEY=" + file})
+		s := mustLoad(t, settings.DataPlane, []string{
+			"KONG_CLUSTER_CERT=" + given, "KONG_CLUSTER_CERT_KEY=" + file,
+			"KONG_SSL_CERT=" + given, "KONG_SSL_CERT_KEY=" + file,
+		})
 		data, err := s.PEM("cluster_cert")
 		if err != nil || strings.TrimSpace(string(data)) != strings.TrimSpace(text) {
 			t.Errorf("%s: PEM = %q, %v", name, data, err)
@@ -381,7 +396,10 @@ func TestPEM(t *testing.T) {
 			t.Errorf("%s: PEMs = %q, %v", name, list, err)
 		}
 	}
-	s := mustLoad(t, settings.DataPlane, []string{"KONG_CLUSTER_CERT=/not/there", "KONG_CLUSTER_CERT_KEY=" + writeSettingsFile(t, "no pem"), "KONG_SSL_CERT=/not/there", "KONG_SSL_CERT_KEY=/not/there"})
+	s := mustLoad(t, settings.DataPlane, []string{
+		"KONG_CLUSTER_CERT=/not/there", "KONG_CLUSTER_CERT_KEY=" + writeSettingsFile(t, "no pem"),
+		"KONG_SSL_CERT=/not/there", "KONG_SSL_CERT_KEY=/not/there",
+	})
 	if _, err := s.PEM("cluster_cert"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("PEM of a missing file: %v", err)
 	}
@@ -463,7 +481,8 @@ func TestKongCommandFlags(t *testing.T) {
 
 func TestPluginServers(t *testing.T) {
 	s := mustLoad(t, settings.DataPlane, []string{
-		"KONG_PLUGINS=bundled, my-go", "KONG_PLUGINSERVER_NAMES=My-Go,py", "KONG_PLUGINSERVER_MY_GO_QUERY_CMD=/opt/go -dump", "SLUICE_PLUGINSERVER_PY_QUERY_CMD=/opt/py --dump",
+		"KONG_PLUGINS=bundled, my-go", "KONG_PLUGINSERVER_NAMES=My-Go,py",
+		"KONG_PLUGINSERVER_MY_GO_QUERY_CMD=/opt/go -dump", "SLUICE_PLUGINSERVER_PY_QUERY_CMD=/opt/py --dump",
 		"KONG_PLUGINSERVER_PY_START_CMD=/opt/py", "KONG_PLUGINSERVER_PY_SOCKET=/run/py.sock",
 	}, "--prefix=/var/sluice")
 	want := []settings.PluginServer{
@@ -482,7 +501,8 @@ func TestPluginServers(t *testing.T) {
 // GET / must not reveal a command that comes from a vault reference.
 func TestPluginServerReferencesStayHidden(t *testing.T) {
 	s := mustLoad(t, settings.ControlPlane, []string{
-		"KONG_PLUGINSERVER_NAMES=my-go", "KONG_PLUGINSERVER_MY_GO_QUERY_CMD={vault://env/query}", "KONG_PLUGINSERVER_MY_GO_START_CMD=/opt/go", "QUERY=/opt/go -key=secret",
+		"KONG_PLUGINSERVER_NAMES=my-go", "KONG_PLUGINSERVER_MY_GO_QUERY_CMD={vault://env/query}",
+		"KONG_PLUGINSERVER_MY_GO_START_CMD=/opt/go", "QUERY=/opt/go -key=secret",
 	})
 	if s.PluginServers()[0].Query != "/opt/go -key=secret" {
 		t.Errorf("got %+v", s.PluginServers())

@@ -24,7 +24,12 @@ func TestServerNames(t *testing.T) {
 		{"wildcard", free, tlstest.Options{Name: "*.old.test"}, []string{"a.old.test"}, []string{"old.test", "a.b.old.test"}},
 		{"address as common name", free, tlstest.Options{Name: "127.0.0.1"}, []string{"127.0.0.1"}, []string{"127.0.0.2"}},
 		{"names count alone", free, tlstest.Options{Name: "old.test", Hosts: []string{"new.test"}}, []string{"new.test"}, []string{"old.test"}},
-		{"addresses beside it", free, tlstest.Options{Name: "old.test", Hosts: []string{"127.0.0.1"}}, []string{"old.test", "127.0.0.1"}, []string{"127.0.0.2"}},
+		{
+			"addresses beside it", free,
+			tlstest.Options{Name: "old.test", Hosts: []string{"127.0.0.1"}},
+			[]string{"old.test", "127.0.0.1"},
+			[]string{"127.0.0.2"},
+		},
 		{"no name", free, tlstest.Options{}, nil, []string{"old.test"}},
 		{"bound authority", bound, tlstest.Options{Name: "good.test"}, nil, []string{"good.test", "old.test"}},
 		{"bound authority, names", bound, tlstest.Options{Hosts: []string{"good.test"}}, []string{"good.test"}, []string{"old.test"}},

@@ -22,7 +22,12 @@ func TestTLSPoolKeyIncludesAddress(t *testing.T) {
 			_, _ = io.WriteString(w, want+" "+r.Host+" "+r.TLS.ServerName)
 		}))
 		defer server.Close()
-		request, to, err := newRequest(strings.TrimPrefix(server.URL, "https://"), []pdk.Field{{Name: ":method", Value: "GET"}, {Name: ":path", Value: "/"}, {Name: ":scheme", Value: "https"}, {Name: ":authority", Value: "api.test"}}, nil)
+		request, to, err := newRequest(strings.TrimPrefix(server.URL, "https://"), []pdk.Field{
+			{Name: ":method", Value: "GET"},
+			{Name: ":path", Value: "/"},
+			{Name: ":scheme", Value: "https"},
+			{Name: ":authority", Value: "api.test"},
+		}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,11 +43,16 @@ func TestUntrustedServer(t *testing.T) {
 	defer func() { _ = r.Close() }()
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
-	request, to, err := newRequest(strings.TrimPrefix(server.URL, "https://"), []pdk.Field{{Name: ":method", Value: "GET"}, {Name: ":path", Value: "/"}, {Name: ":scheme", Value: "https"}}, nil)
+	request, to, err := newRequest(strings.TrimPrefix(server.URL, "https://"), []pdk.Field{
+		{Name: ":method", Value: "GET"},
+		{Name: ":path", Value: "/"},
+		{Name: ":scheme", Value: "https"},
+	}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.calls.roundTrip(relay.Origin{}, new(pdk.Exchange), request.WithContext(context.WithValue(t.Context(), dialTargetKey{}, to))); err == nil || dispatchStatus(err) != "tls handshake failure" {
+	if _, err := r.calls.roundTrip(relay.Origin{}, new(pdk.Exchange), request.WithContext(context.WithValue(t.Context(), dialTargetKey{}, to))); err == nil ||
+		dispatchStatus(err) != "tls handshake failure" {
 		t.Errorf("got %v", err)
 	}
 }

@@ -285,7 +285,8 @@ func TestInfiniteLoop(t *testing.T) {
 	testkit.Integration(t)
 	r, _ := newRuntime(t, func(o *wasm.Options) { o.MaxTime = 2 * time.Second })
 	p := buildChain(t, r, "")
-	if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request loop now"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it timed out after 2s") {
+	if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request loop now"}}}); got.Err == nil ||
+		!strings.Contains(got.Err.Error(), "it timed out after 2s") {
 		t.Errorf("got %v", got.Err)
 	}
 	if got := p.Do(pdktest.Request{}); got.Err != nil || got.Status != 200 {
@@ -324,7 +325,8 @@ func TestHostMemoryLimit(t *testing.T) {
 	r, _ := newRuntime(t, nil)
 	p := buildChain(t, r, "")
 	for _, do := range []string{"flood", "swell"} {
-		if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request " + do + " it"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it exceeded its memory limit") {
+		if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request " + do + " it"}}}); got.Err == nil ||
+			!strings.Contains(got.Err.Error(), "it exceeded its memory limit") {
 			t.Errorf("%s: got %v", do, got.Err)
 		}
 	}
@@ -363,7 +365,12 @@ func TestQueuesAndMetrics(t *testing.T) {
 		t.Fatal(got.Err)
 	}
 	text := string(r.Metrics(nil))
-	for _, want := range []string{"# TYPE pw_probe_hits counter\npw_probe_hits 2\n", `pw_probe_hits_size_bucket{le="8"} 2`, "pw_probe_hits_size_sum 10", "pw_probe_hits_size_count 2"} {
+	for _, want := range []string{
+		"# TYPE pw_probe_hits counter\npw_probe_hits 2\n",
+		`pw_probe_hits_size_bucket{le="8"} 2`,
+		"pw_probe_hits_size_sum 10",
+		"pw_probe_hits_size_count 2",
+	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -492,7 +499,9 @@ func TestPausedForever(t *testing.T) {
 		if x.IsGRPC() {
 			x.Upstream.Scheme = "grpc"
 		}
-		if got := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} }); got.Called || got.Err == nil || !strings.Contains(got.Err.Error(), "nothing pending that could resume it") {
+		if got := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response {
+			return pdktest.Response{}
+		}); got.Called || got.Err == nil || !strings.Contains(got.Err.Error(), "nothing pending that could resume it") {
 			t.Errorf("%s: called %t, %v", request.Method, got.Called, got.Err)
 		}
 	}
@@ -535,7 +544,8 @@ func TestLabels(t *testing.T) {
 		if err := os.CopyFS(dir, os.DirFS(filterDir(t))); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, "probe.meta.json"), []byte(`{"metrics":{"label_patterns":[{"label":"who","pattern":"(_who=(.+))"}]}}`), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "probe.meta.json"),
+			[]byte(`{"metrics":{"label_patterns":[{"label":"who","pattern":"(_who=(.+))"}]}}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		files, err := wasm.Find(dir, []string{"user"})

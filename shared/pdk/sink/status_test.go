@@ -36,7 +36,8 @@ func TestStatuses(t *testing.T) {
 		if test.status < 300 && err == nil {
 			continue
 		}
-		if r, ok := errors.AsType[*queue.SendError](err); !ok || test.status < 300 || r.Permanent != test.permanent || r.RetryAfter.Round(time.Minute) != test.wait {
+		if r, ok := errors.AsType[*queue.SendError](err); !ok || test.status < 300 ||
+			r.Permanent != test.permanent || r.RetryAfter.Round(time.Minute) != test.wait {
 			t.Errorf("%d: got %#v", test.status, err)
 		}
 	}

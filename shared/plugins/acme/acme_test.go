@@ -201,7 +201,9 @@ func TestEndpoints(t *testing.T) {
 		http.Error(w, "down", http.StatusForbidden)
 	}))
 	t.Cleanup(ca.Close)
-	h := newFakeFleet(t, `{"account_email":"a@b.co","storage":"kong","cert_type":"ecc","fail_backoff_minutes":5,"account_key":{"key_id":"k"},"domains":["a.test"],"api_uri":"`+ca.URL+`"}`)
+	h := newFakeFleet(t,
+		`{"account_email":"a@b.co","storage":"kong","cert_type":"ecc","fail_backoff_minutes":5,"account_key":{"key_id":"k"},"domains":["a.test"],"api_uri":"`+
+			ca.URL+`"}`)
 	h.add("keys", schema.Object{"id": "k", "kid": "k", "jwk": jwk(t, "EC")})
 	h.add("acme_storage", schema.Object{"id": "c", "key": pairPrefix + "a.test", "value": storedPair(t)})
 	h.add("acme_storage", schema.Object{"id": "r", "key": renewPrefix + "a.test", "value": "{}"})
@@ -220,7 +222,11 @@ func TestEndpoints(t *testing.T) {
 		{"POST", "/acme", url.Values{"host": {"a", "b"}}, 400, "host must be provided and containing a single domain"},
 		{"POST", "/acme", url.Values{"host": {"a.test:80"}}, 400, "port is not allowed in host"},
 		{"POST", "/acme", url.Values{"host": {"a/b"}}, 400, "host is not a valid server name"},
-		{"POST", "/acme", url.Values{"host": {"b.test"}, "test_http_challenge_flow": {"true"}}, 400, "problem found running sanity check for b.test: host is not included in plugin config.domains"},
+		{
+			"POST", "/acme",
+			url.Values{"host": {"b.test"}, "test_http_challenge_flow": {"true"}},
+			400, "problem found running sanity check for b.test: host is not included in plugin config.domains",
+		},
 		{"POST", "/acme", url.Values{"host": {"b.test"}}, 500, "failed to update certificate: could not create certificate for host: b.test err: "},
 		{"POST", "/acme", url.Values{"host": {"b.test"}}, 500, "because of previous failure; this is configurable with config.fail_backoff_minutes"},
 		{"PATCH", "/acme", nil, 202, "Renewal process started successfully"},

@@ -43,7 +43,12 @@ func logEntry(r *pdktest.Result) map[string]any {
 
 func TestCardURLs(t *testing.T) {
 	p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: `{}`})
-	forwarded := [][2]string{{"X-Forwarded-Proto", "https"}, {"X-Forwarded-Host", "lb.test:1, b"}, {"X-Forwarded-Port", "443"}, {"X-Forwarded-Prefix", "/edge/"}}
+	forwarded := [][2]string{
+		{"X-Forwarded-Proto", "https"},
+		{"X-Forwarded-Host", "lb.test:1, b"},
+		{"X-Forwarded-Port", "443"},
+		{"X-Forwarded-Prefix", "/edge/"},
+	}
 	for _, c := range []struct {
 		route, service, address, want string
 		trusted                       bool
@@ -105,7 +110,11 @@ func TestStatistics(t *testing.T) {
 		{rpc("SendMessage"), `{"id":7,"result":{"message":{"contextId":"c"}}}`, "message/send jsonrpc 7 c"},
 		{rpc(`GetTask","Method":"CancelTask`), `{"result":{"id":"t","status":{"state":"new"},"artifacts":["cut`, "tasks/get jsonrpc 7 t unknown"},
 		{rpc("Other", version), `{"id":7,"error":{"code":-32601}}`, "unknown jsonrpc 7 -32601"},
-		{pdktest.Request{Method: "POST", Path: "/a/v1/tasks/t:cancel"}, `{"id":"t","status":{"state":"TASK_STATE_CANCELED"}}`, "tasks/cancel rest t t canceled"},
+		{
+			pdktest.Request{Method: "POST", Path: "/a/v1/tasks/t:cancel"},
+			`{"id":"t","status":{"state":"TASK_STATE_CANCELED"}}`,
+			"tasks/cancel rest t t canceled",
+		},
 		{pdktest.Request{Method: "DELETE", Path: "/v1/tasks/t/pushNotificationConfigs/p"}, "", "tasks/pushNotificationConfig/delete rest t"},
 		{rpc("Other"), "{}", ""},
 		{rpc(strings.Repeat("x", 1000), version), "{}", ""},

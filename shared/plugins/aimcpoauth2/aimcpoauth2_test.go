@@ -104,7 +104,11 @@ func TestMetadata(t *testing.T) {
 				t.Errorf("GET %s = %d %s", path, r.Status, r.Body)
 			}
 		}
-		for _, request := range []pdktest.Request{{Method: "POST", Path: advertised}, {Path: advertised + "/x"}, {Path: "/?access_token=" + f.token("a", nil)}} {
+		for _, request := range []pdktest.Request{
+			{Method: "POST", Path: advertised},
+			{Path: advertised + "/x"},
+			{Path: "/?access_token=" + f.token("a", nil)},
+		} {
 			r := f.Do(request)
 			if got := r.Get("WWW-Authenticate"); r.Status != 401 || got != `Bearer resource_metadata="https://api.test`+advertised+`"` {
 				t.Errorf("%s %s = %d with the challenge %s", request.Method, request.Path, r.Status, got)
@@ -182,7 +186,8 @@ func TestUpstreamRequest(t *testing.T) {
 
 func TestIntrospection(t *testing.T) {
 	for cached, want := range map[bool]int32{true: 3, false: 5} {
-		f := newFixture(t, fmt.Sprint(`"introspection_endpoint":"$URL/introspect","args":{"extra":"go"},"headers":{"Extra":"od"},"cache_introspection":`, cached))
+		f := newFixture(t,
+			fmt.Sprint(`"introspection_endpoint":"$URL/introspect","args":{"extra":"go"},"headers":{"Extra":"od"},"cache_introspection":`, cached))
 		for _, step := range []struct {
 			token          string
 			second, status int
@@ -199,7 +204,8 @@ func TestIntrospection(t *testing.T) {
 
 func TestTokenExchange(t *testing.T) {
 	for cache, want := range map[string]int32{``: 2, `"cache":{"enabled":false},`: 4} {
-		f := newFixture(t, `"client_id":"gateway","client_secret":"s","passthrough_credentials":true,"token_exchange":{`+cache+`"enabled":true,"client_auth":"inherit",
+		f := newFixture(t, `"client_id":"gateway","client_secret":"s","passthrough_credentials":true,"token_exchange":{`+cache+
+			`"enabled":true,"client_auth":"inherit",
 			"token_endpoint":"$URL/token","request":{"audience":["a","b"],"scopes":["read"],"actor_token_source":"header","actor_token_header":"Actor"}}`)
 		subject := f.token("a", schema.Object{"scope": "admin"})
 		for actor, scope := range map[string]string{"opaque": "read", f.token("b", schema.Object{"scope": "list"}): "list"} {

@@ -55,7 +55,10 @@ func TestArgumentsStayData(t *testing.T) {
 		{head, `{"header_X-A":"a\r\nB: c"}`, ""},
 		{head, `{"header_X-A":1}`, ""},
 		{head, `{"cookie_c":"a; b=c"}`, ""},
-		{`"method":"PUT","request_body":{"content":{"application/json":{"schema":{"items":{"type":"number","nullable":true}}}}}`, `{"body":[1.10,null]}`, "PUT /api [1.10,null]"},
+		{
+			`"method":"PUT","request_body":{"content":{"application/json":{"schema":{"items":{"type":"number","nullable":true}}}}}`,
+			`{"body":[1.10,null]}`, "PUT /api [1.10,null]",
+		},
 		{`"method":"POST","request_body":{"content":{"` + formType + `":{}}}`, `{"body":{"a":[1,"&"]}}`, "POST /api a=1&a=%26"},
 	} {
 		p, err := buildConversion(t, c.tool, echo)

@@ -38,7 +38,11 @@ func TestMessages(t *testing.T) {
 			"chat", "openai", "application/json", `{"messages":[{"role":"user","content":"Hi <b>"}],"n":1}`,
 			`{"messages":[{"content":"Be kind.","role":"system"},{"content":"Yes.","role":"assistant"},{"role":"user","content":"Hi <b>"},{"content":"Thanks.","role":"user"}],"n":1}`,
 		},
-		{"no type", "openai", "", `{"messages":[{"role":"user","content":"x"}]}`, `{"messages":[{"content":"Be kind.","role":"system"},{"content":"Yes.","role":"assistant"},{"role":"user","content":"x"},{"content":"Thanks.","role":"user"}]}`},
+		{
+			"no type", "openai", "",
+			`{"messages":[{"role":"user","content":"x"}]}`,
+			`{"messages":[{"content":"Be kind.","role":"system"},{"content":"Yes.","role":"assistant"},{"role":"user","content":"x"},{"content":"Thanks.","role":"user"}]}`,
+		},
 		{
 			"bedrock", "bedrock", "application/json", `{"system":[{"text":"S"}],"messages":[{"role":"user","content":[{"text":"Hi"}]}]}`,
 			`{"system":[{"text":"Be kind."},{"text":"S"}],"messages":[{"content":[{"text":"Yes."}],"role":"assistant"},{"role":"user","content":[{"text":"Hi"}]},{"content":[{"text":"Thanks."}],"role":"user"}]}`,
@@ -47,7 +51,11 @@ func TestMessages(t *testing.T) {
 			"gemini", "gemini", "application/json", `{"systemInstruction":{"parts":{"text":"S"}},"contents":{"parts":[{"text":"Hi"}]}}`,
 			`{"systemInstruction":{"parts":[{"text":"Be kind."},{"text":"S"}]},"contents":[{"parts":[{"text":"Yes."}],"role":"model"},{"parts":[{"text":"Hi"}]},{"parts":[{"text":"Thanks."}],"role":"user"}]}`,
 		},
-		{"responses", "openai", "", `{"input":"x"}`, `{"input":[{"content":"Be kind.","role":"system"},{"content":"Yes.","role":"assistant"},{"content":"x","role":"user"},{"content":"Thanks.","role":"user"}]}`},
+		{
+			"responses", "openai", "",
+			`{"input":"x"}`,
+			`{"input":[{"content":"Be kind.","role":"system"},{"content":"Yes.","role":"assistant"},{"content":"x","role":"user"},{"content":"Thanks.","role":"user"}]}`,
+		},
 		{
 			"anthropic", "anthropic", "", `{"system":"S","messages":[{"role":"user","content":"Hi"}]}`,
 			`{"system":[{"text":"Be kind.","type":"text"},{"text":"S","type":"text"}],"messages":[{"content":[{"text":"Yes.","type":"text"}],"role":"assistant"},{"role":"user","content":"Hi"},{"content":[{"text":"Thanks.","type":"text"}],"role":"user"}]}`,

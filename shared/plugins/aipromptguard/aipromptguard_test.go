@@ -52,17 +52,35 @@ func TestRequests(t *testing.T) {
 		{"native of others", `"llm_format":"gemini","deny_patterns":["edam"]`, native, 200},
 		{"parts", `"deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"type":"text","text":"brie"}]}]}`, 400},
 		{"picture", `"deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"type":"image_url","image_url":{"url":"x"}}]}]}`, 200},
-		{"picture with allow_patterns", `"allow_patterns":[".*"]`, `{"messages":[{"role":"user","content":[{"type":"image_url","image_url":{"url":"x"}}]}]}`, 400},
+		{
+			"picture with allow_patterns", `"allow_patterns":[".*"]`,
+			`{"messages":[{"role":"user","content":[{"type":"image_url","image_url":{"url":"x"}}]}]}`, 400,
+		},
 		{"image beside text", `"deny_patterns":["brie"]`, `{"input":[{"role":"user","content":[{"type":"input_image"},{"text":"edam"}]}]}`, 200},
 		{"image beside denied text", `"deny_patterns":["brie"]`, `{"input":[{"role":"user","content":[{"type":"input_image"},{"text":"brie"}]}]}`, 400},
-		{"image after denied text", `"deny_patterns":["brie"],"allow_all_conversation_history":true`, `{"input":[{"role":"user","content":"brie"},{"role":"user","content":[{"type":"input_image"}]}]}`, 400},
-		{"image in a stored conversation", `"deny_patterns":["brie"]`, `{"previous_response_id":"r","input":[{"role":"user","content":[{"type":"input_image"}]}]}`, 200},
-		{"image beside a file", `"deny_patterns":["brie"]`, `{"input":[{"role":"user","content":[{"type":"input_file"},{"type":"input_image"},{"text":"edam"}]}]}`, 400},
+		{
+			"image after denied text", `"deny_patterns":["brie"],"allow_all_conversation_history":true`,
+			`{"input":[{"role":"user","content":"brie"},{"role":"user","content":[{"type":"input_image"}]}]}`, 400,
+		},
+		{
+			"image in a stored conversation", `"deny_patterns":["brie"]`,
+			`{"previous_response_id":"r","input":[{"role":"user","content":[{"type":"input_image"}]}]}`, 200,
+		},
+		{
+			"image beside a file", `"deny_patterns":["brie"]`,
+			`{"input":[{"role":"user","content":[{"type":"input_file"},{"type":"input_image"},{"text":"edam"}]}]}`, 400,
+		},
 		{"image with allow_patterns", `"allow_patterns":["edam"]`, `{"input":[{"role":"user","content":[{"type":"input_image"},{"text":"edam"}]}]}`, 400},
-		{"native image", `"llm_format":"gemini","deny_patterns":["brie"]`, `{"contents":[{"parts":[{"inlineData":{"mimeType":"image/png"}},{"text":"edam"}]}]}`, 200},
+		{
+			"native image", `"llm_format":"gemini","deny_patterns":["brie"]`,
+			`{"contents":[{"parts":[{"inlineData":{"mimeType":"image/png"}},{"text":"edam"}]}]}`, 200,
+		},
 		{"no input of its own", `"deny_patterns":["brie"]`, `{"previous_response_id":"r"}`, 200},
 		{"unreadable input", `"deny_patterns":["brie"]`, `{"previous_response_id":"r","input":{"content":"brie"}}`, 400},
-		{"result of a tool", `"llm_format":"bedrock","deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"toolResult":{"content":[{"text":"brie"}]}}]}]}`, 200},
+		{
+			"result of a tool", `"llm_format":"bedrock","deny_patterns":["brie"]`,
+			`{"messages":[{"role":"user","content":[{"toolResult":{"content":[{"text":"brie"}]}}]}]}`, 200,
+		},
 		{"both", `"deny_patterns":["brie"]`, `{"prompt":"brie",` + chat[1:], 400},
 		{"no messages", `"deny_patterns":["brie"]`, `{"other":"x"}`, 400},
 		{"responses", `"deny_patterns":["brie"]`, `{"input":"edam"}`, 200},
@@ -73,8 +91,14 @@ func TestRequests(t *testing.T) {
 		{"embeddings denied", `"genai_category":"text/embeddings","deny_patterns":["brie"]`, `{"input":["edam","brie"]}`, 400},
 		{"speech denied", `"genai_category":"audio/speech","deny_patterns":["brie"]`, `{"input":"brie"}`, 400},
 		{"image", `"genai_category":"image/generation","deny_patterns":["brie"]`, `{"prompt":"edam"}`, 200},
-		{"anthropic tool result", `"llm_format":"anthropic","deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"type":"tool_result","content":"brie"}]}]}`, 200},
-		{"text beside a tool result", `"llm_format":"anthropic","deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"type":"tool_result","content":"x"},{"type":"text","text":"brie"}]}]}`, 400},
+		{
+			"anthropic tool result", `"llm_format":"anthropic","deny_patterns":["brie"]`,
+			`{"messages":[{"role":"user","content":[{"type":"tool_result","content":"brie"}]}]}`, 200,
+		},
+		{
+			"text beside a tool result", `"llm_format":"anthropic","deny_patterns":["brie"]`,
+			`{"messages":[{"role":"user","content":[{"type":"tool_result","content":"x"},{"type":"text","text":"brie"}]}]}`, 400,
+		},
 		{"no role", `"deny_patterns":["brie"]`, `{"messages":[{"content":"x"}]}`, 400},
 		{"no JSON", `"deny_patterns":["brie"]`, `x`, 400},
 	} {

@@ -21,10 +21,22 @@ func TestRequests(t *testing.T) {
 		name, config, body string
 		want               string // upstream body, or the message of a 400
 	}{
-		{"filled", ``, `{"messages":"{template://dev}","properties":{"what":"a\"b\\\n","language":"{{what}}"}}`, `{"messages":[{"role":"user","content":"A {{ what }} a\"b\\\n in {{what}}, {{what}}"}]}`},
-		{"by prompt", ``, `{"prompt":"{template://dev}","properties":{"what":"x","language":"y"}}`, `{"messages":[{"role":"user","content":"A {{ what }} x in y, y"}]}`},
+		{
+			"filled", ``,
+			`{"messages":"{template://dev}","properties":{"what":"a\"b\\\n","language":"{{what}}"}}`,
+			`{"messages":[{"role":"user","content":"A {{ what }} a\"b\\\n in {{what}}, {{what}}"}]}`,
+		},
+		{
+			"by prompt", ``,
+			`{"prompt":"{template://dev}","properties":{"what":"x","language":"y"}}`,
+			`{"messages":[{"role":"user","content":"A {{ what }} x in y, y"}]}`,
+		},
 		{"plain", ``, `{"messages":[{"role":"user","content":"x"}]}`, `{"messages":[{"role":"user","content":"x"}]}`},
-		{"plain refused", `"allow_untemplated_requests":false,`, `{"messages":[{"role":"user","content":"x"}]}`, "this LLM route only supports templated requests"},
+		{
+			"plain refused", `"allow_untemplated_requests":false,`,
+			`{"messages":[{"role":"user","content":"x"}]}`,
+			"this LLM route only supports templated requests",
+		},
 		{"unknown", ``, `{"messages":"{template://none}"}`, "could not find template name [none]"},
 		{"missing", ``, `{"messages":"{template://dev}"}`, "missing template parameters: [what], [language]"},
 		{"no object", ``, `{"messages":"{template://dev}","properties":["x"]}`, "properties must be an object"},
@@ -32,7 +44,11 @@ func TestRequests(t *testing.T) {
 		{"both", ``, `{"messages":"{template://dev}","prompt":"{template://dev}"}`, "cannot run 'messages' and 'prompt' templates at the same time"},
 		{"neither", ``, `{"input":"x"}`, "only 'llm/v1/chat' and 'llm/v1/completions' formats are supported for templating"},
 		{"no JSON", ``, `what: x`, "this LLM route only supports application/json requests"},
-		{"too long", ``, `{"messages":"` + strings.Repeat("x", 300) + `"}`, "request body exceeds the limit of 200 bytes: raise max_request_body_size or client_body_buffer_size"},
+		{
+			"too long", ``,
+			`{"messages":"` + strings.Repeat("x", 300) + `"}`,
+			"request body exceeds the limit of 200 bytes: raise max_request_body_size or client_body_buffer_size",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: aiprompttemplate.Plugin, Config: `{"max_request_body_size":200,` + test.config + templates + `}`})

@@ -13,7 +13,8 @@ import (
 
 func TestFailedGenerationIsAnErrorAndIsCounted(t *testing.T) {
 	r, _ := send(t, `{"route_type":"llm/v1/chat","llm_format":"anthropic","logging":{"log_statistics":true},"model":{"provider":"cohere","name":"m"}}`,
-		pdktest.Request{Body: chatRequestBody}, pdktest.Response{Body: `{"text":"","finish_reason":"ERROR","meta":{"billed_units":{"input_tokens":70,"output_tokens":7}}}`})
+		pdktest.Request{Body: chatRequestBody},
+		pdktest.Response{Body: `{"text":"","finish_reason":"ERROR","meta":{"billed_units":{"input_tokens":70,"output_tokens":7}}}`})
 	if r.Status != 502 || !strings.Contains(r.Body, `"type":"api_error"`) {
 		t.Errorf("got %d %s", r.Status, r.Body)
 	}

@@ -53,7 +53,8 @@ func TestOperationIsPassedOnOrRefused(t *testing.T) {
 		{"openai", "", "/v1/messages/count_tokens", chatRequestBody, "count_tokens"},
 	} {
 		t.Run(test.format+test.path, func(t *testing.T) {
-			r, to := send(t, chatConfig(test.format, test.format, `"name":"m",`, test.options), pdktest.Request{Path: test.path, Body: test.body}, pdktest.Response{Body: `{"n":1}`})
+			r, to := send(t, chatConfig(test.format, test.format, `"name":"m",`, test.options),
+				pdktest.Request{Path: test.path, Body: test.body}, pdktest.Response{Body: `{"n":1}`})
 			if !strings.HasPrefix(test.want, "http") {
 				if r.Called || r.Status != 400 || !strings.Contains(r.Body, test.want) {
 					t.Errorf("got %d %s from %q, want 400 with %s", r.Status, r.Body, to, test.want)
@@ -72,7 +73,10 @@ func TestMeteringOfOperations(t *testing.T) {
 	}{
 		{"gemini", "/models/m:countTokens", `{"contents":[{"parts":[{"text":"a"}]}]}`, "[]", nil},
 		{"gemini", "/models/m:embedContent", `{"content":{"parts":[{"text":"a b"}]}}`, "[{2 0 0 0 0}]", nil},
-		{"bedrock", "/model/m/invoke", `{"prompt":"a"}`, "[{7 9 0 0 0}]", [][2]string{{"X-Amzn-Bedrock-Input-Token-Count", "7"}, {"X-Amzn-Bedrock-Output-Token-Count", "9"}}},
+		{
+			"bedrock", "/model/m/invoke", `{"prompt":"a"}`, "[{7 9 0 0 0}]",
+			[][2]string{{"X-Amzn-Bedrock-Input-Token-Count", "7"}, {"X-Amzn-Bedrock-Output-Token-Count", "9"}},
+		},
 	} {
 		p, m := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: chatConfig(test.format, test.format, "", "")}), new(meter)
 		x := p.NewExchange(pdktest.Request{Method: "POST", Path: test.path, Body: test.body})
@@ -107,7 +111,8 @@ func TestModels(t *testing.T) {
 		{"openai", "openai", "", "/v1/models/..%2Ffiles", 400, "invalid model id"},
 		{"openai", "anthropic", "", "/v1/models", 400, "model.name is not set"},
 	} {
-		r, to := send(t, chatConfig(test.format, test.provider, test.model, ""), pdktest.Request{Method: "GET", Path: test.path}, pdktest.Response{Status: 200, Body: `{}`})
+		r, to := send(t, chatConfig(test.format, test.provider, test.model, ""),
+			pdktest.Request{Method: "GET", Path: test.path}, pdktest.Response{Status: 200, Body: `{}`})
 		if r.Status != test.status || to != test.want && (r.Called || !strings.Contains(r.Body, test.want)) {
 			t.Errorf("%+v: got %d %s from %q", test, r.Status, r.Body, to)
 		}
@@ -144,8 +149,10 @@ func TestClientCredentials(t *testing.T) {
 		for _, name := range headers {
 			request.Header = append(request.Header, [2]string{name, "mine"})
 		}
-		r, to := send(t, fmt.Sprintf(`{"route_type":"llm/v1/chat","auth":{%s},"model":{"provider":%q,"name":"m","options":{"anthropic_version":"1","bedrock":{"aws_region":"r"}}}}`,
-			test.auth, test.provider), request, pdktest.Response{})
+		r, to := send(t, fmt.Sprintf(
+			`{"route_type":"llm/v1/chat","auth":{%s},"model":{"provider":%q,"name":"m","options":{"anthropic_version":"1","bedrock":{"aws_region":"r"}}}}`,
+			test.auth, test.provider,
+		), request, pdktest.Response{})
 		var got []string
 		for _, name := range headers {
 			if r.Upstream.Get(name) == "mine" {

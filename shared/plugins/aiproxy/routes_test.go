@@ -56,7 +56,10 @@ func TestUntranslatedRoutes(t *testing.T) {
 		{"anthropic", "openai", llm.Chat, "POST /v1/messages/count_tokens", chatRequestBody, "", "needs the anthropic provider"},
 		{"cohere", "cohere", llm.Chat, "POST /ai", chatRequestBody, "/v2/chat", `{"max_tokens":5,` + messages + `,"model":"m"}`},
 		{"cohere", "cohere", llm.Chat, "POST /ai/v2/rerank", `{"query":"a"}`, "/v2/rerank", `{"model":"m","query":"a"}`},
-		{"huggingface", "huggingface", llm.Chat, "POST /generate_stream", `{"inputs":"a"}`, "/hf-inference/models/m", `{"inputs":"a","model":"m","parameters":{"max_new_tokens":5},"stream":true}`},
+		{
+			"huggingface", "huggingface", llm.Chat, "POST /generate_stream", `{"inputs":"a"}`,
+			"/hf-inference/models/m", `{"inputs":"a","model":"m","parameters":{"max_new_tokens":5},"stream":true}`,
+		},
 	} {
 		t.Run(test.route+" "+test.request, func(t *testing.T) {
 			request := pdktest.Request{Body: test.body}
@@ -96,7 +99,10 @@ func TestMetering(t *testing.T) {
 		{"cut stream", "ollama", llm.Chat, "POST", stream, `data: {"response":"12345"}`, 200, "7 2 7"},
 		{"embeddings", "cohere", llm.Embeddings, "POST", `{"input":"a"}`, `{"embeddings":[[1]],"meta":{"billed_units":{"input_tokens":7}}}`, 200, "7 0 7"},
 		{"responses", "openai", llm.Responses, "POST", `{"input":"a"}`, `{` + usage + `}`, 200, "2 3 2"},
-		{"responses stream", "openai", llm.Responses, "POST", `{"stream":true,"input":"a"}`, "event: response.completed\ndata: {\"response\":{" + usage + "}}\n\n", 200, "2 3 2"},
+		{
+			"responses stream", "openai", llm.Responses, "POST", `{"stream":true,"input":"a"}`,
+			"event: response.completed\ndata: {\"response\":{" + usage + "}}\n\n", 200, "2 3 2",
+		},
 		{"stored response", "openai", llm.Responses, "GET", "", `{` + usage + `}`, 200, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -123,10 +129,14 @@ func TestMetering(t *testing.T) {
 
 func TestMeteringOfNativeFormats(t *testing.T) {
 	for format, call := range map[string][3]string{ // path, request and response
-		"anthropic":   {"/v1/messages", chatRequestBody, `{"usage":{"input_tokens":2,"output_tokens":3}}`},
-		"bedrock":     {"/model/m/converse", `{"messages":[{"role":"user","content":[{"text":"a"}]}]}`, `{"usage":{"inputTokens":2,"outputTokens":3}}`},
-		"cohere":      {"/v2/chat", chatRequestBody, `{"usage":{"billed_units":{"input_tokens":2,"output_tokens":3}}}`},
-		"gemini":      {"/v1beta/models/m:generateContent", `{"contents":[{"parts":[{"text":"a"}]}]}`, `{"usageMetadata":{"promptTokenCount":2,"candidatesTokenCount":3}}`},
+		"anthropic": {"/v1/messages", chatRequestBody, `{"usage":{"input_tokens":2,"output_tokens":3}}`},
+		"bedrock":   {"/model/m/converse", `{"messages":[{"role":"user","content":[{"text":"a"}]}]}`, `{"usage":{"inputTokens":2,"outputTokens":3}}`},
+		"cohere":    {"/v2/chat", chatRequestBody, `{"usage":{"billed_units":{"input_tokens":2,"output_tokens":3}}}`},
+		"gemini": {
+			"/v1beta/models/m:generateContent",
+			`{"contents":[{"parts":[{"text":"a"}]}]}`,
+			`{"usageMetadata":{"promptTokenCount":2,"candidatesTokenCount":3}}`,
+		},
 		"huggingface": {"/generate", `{"inputs":"a b"}`, `{"details":{"generated_tokens":3}}`},
 	} {
 		config := strings.Replace(configOf(format, format, llm.Chat), `"max_tokens"`, `"bedrock":{"aws_region":"r"},"max_tokens"`, 1)
@@ -170,15 +180,23 @@ func TestCloudCredentialEndpoints(t *testing.T) {
 	t.Setenv("GCE_METADATA_HOST", cloud.Listener.Addr().String())
 	t.Setenv("GCP_SERVICE_ACCOUNT", "")
 
-	r, _ := send(t, `{"route_type":"llm/v1/chat","auth":{"gcp_use_service_account":true,"gcp_metadata_url":"`+cloud.URL+`/token"},"model":{"provider":"gemini","name":"m"}}`,
+	r, _ := send(t,
+		`{"route_type":"llm/v1/chat","auth":{"gcp_use_service_account":true,"gcp_metadata_url":"`+
+			cloud.URL+`/token"},"model":{"provider":"gemini","name":"m"}}`,
 		pdktest.Request{Body: chatRequestBody}, pdktest.Response{})
 	if got := r.Upstream.Get("Authorization"); got != "Bearer T" {
 		t.Errorf("Gemini got %q", got)
 	}
-	r, _ = send(t, `{"route_type":"llm/v1/chat","auth":{"aws_access_key_id":"AK","aws_secret_access_key":"SK"},"model":{"provider":"bedrock","name":"m","options":{"bedrock":{`+
-		`"aws_region":"eu-west-1","performance_config_latency":"optimized","aws_assume_role_arn":"arn:role","aws_role_session_name":"session","aws_sts_endpoint_url":"`+cloud.URL+`/sts"}}}}`,
-		pdktest.Request{Body: chatRequestBody}, pdktest.Response{})
-	if got := r.Upstream.Get("Authorization"); !strings.Contains(got, "Credential=ROLE/") || !strings.Contains(r.Upstream.Body, `"performanceConfig":{"latency":"optimized"}`) {
+	r, _ = send(
+		t,
+		`{"route_type":"llm/v1/chat","auth":{"aws_access_key_id":"AK","aws_secret_access_key":"SK"},"model":{"provider":"bedrock","name":"m","options":{"bedrock":{`+
+			`"aws_region":"eu-west-1","performance_config_latency":"optimized","aws_assume_role_arn":"arn:role","aws_role_session_name":"session","aws_sts_endpoint_url":"`+
+			cloud.URL+`/sts"}}}}`,
+		pdktest.Request{Body: chatRequestBody},
+		pdktest.Response{},
+	)
+	if got := r.Upstream.Get("Authorization"); !strings.Contains(got, "Credential=ROLE/") ||
+		!strings.Contains(r.Upstream.Body, `"performanceConfig":{"latency":"optimized"}`) {
 		t.Errorf("Bedrock got %q and %s", got, r.Upstream.Body)
 	}
 }
@@ -186,11 +204,15 @@ func TestCloudCredentialEndpoints(t *testing.T) {
 func TestCompressedRequestAndStream(t *testing.T) {
 	const events = "data: [DONE]\n\n"
 	gzip, config := [][2]string{{"Content-Encoding", "gzip"}}, configOf("", "openai", llm.Chat)
-	r, _ := send(t, config, pdktest.Request{Header: gzip, Body: gzipped(`{"stream":true,` + chatRequestBody[1:])}, pdktest.Response{Header: gzip, Body: gzipped(events)})
+	r, _ := send(t, config,
+		pdktest.Request{Header: gzip, Body: gzipped(`{"stream":true,` + chatRequestBody[1:])},
+		pdktest.Response{Header: gzip, Body: gzipped(events)})
 	if !strings.Contains(r.Upstream.Body, "Say hi") || r.Upstream.Has("Content-Encoding") || r.Body != events {
 		t.Errorf("sent %+v, returned %q", r.Upstream, r.Body)
 	}
-	if r, _ = send(t, config, pdktest.Request{Header: gzip, Body: gzipped(chatRequestBody + strings.Repeat(" ", 1<<20))}, pdktest.Response{}); !strings.Contains(r.Body, "limit of 1048576 bytes") {
+	if r, _ = send(t, config, pdktest.Request{
+		Header: gzip, Body: gzipped(chatRequestBody + strings.Repeat(" ", 1<<20)),
+	}, pdktest.Response{}); !strings.Contains(r.Body, "limit of 1048576 bytes") {
 		t.Errorf("a body that expands past the limit got %s", r.Body)
 	}
 }

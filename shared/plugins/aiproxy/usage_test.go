@@ -68,7 +68,11 @@ func TestInterruptedStreamIsChargedForOutput(t *testing.T) {
 		{"openai", "ollama", `{"message":{"thinking":"$"}}`},
 		{"openai", "bedrock", `{"delta":{"reasoningContent":{"text":"$"}}}`},
 		{"openai", "bedrock", `{"delta":{"toolUse":{"input":"$"}}}`},
-		{"responses", "openai", `{"type":"response.custom_tool_call_input.delta","delta":"$"}` + "\n\ndata: " + `{"type":"response.custom_tool_call_input.done","input":"$"}`},
+		{
+			"responses", "openai",
+			`{"type":"response.custom_tool_call_input.delta","delta":"$"}` + "\n\ndata: " +
+				`{"type":"response.custom_tool_call_input.done","input":"$"}`,
+		},
 	} {
 		t.Run(test[1]+" "+test[2], func(t *testing.T) {
 			data, config := strings.ReplaceAll(test[2], "$", output), chatConfig(test[0], test[1], `"name":"m",`, `"upstream_url":"http://m.test",`)
@@ -137,7 +141,8 @@ func TestSpan(t *testing.T) {
 		for _, attributes := range test.want {
 			maps.Copy(want, attributes)
 		}
-		if diff := cmp.Diff(want, got); diff != "" || span.Name != "chat m" || span.Parent != x.Trace.Spans[0].ID || span.Failed != (test.response.Status == 529) {
+		if diff := cmp.Diff(want, got); diff != "" ||
+			span.Name != "chat m" || span.Parent != x.Trace.Spans[0].ID || span.Failed != (test.response.Status == 529) {
 			t.Errorf("span %q, failed %t (-want +got):\n%s", span.Name, span.Failed, diff)
 		}
 	}

@@ -92,8 +92,11 @@ func TestStrategies(t *testing.T) {
 			{`"lowest-usage","tokens_count_strategy":"cost"`, "abaaba"},
 			{`"consistent-hashing","hash_on_header":"X-User"`, "aaaaaa or bbbbbb"},
 		} {
-			o := pluginOptions(`"balancer":{"algorithm":`+test[0]+`},`, targetJSON("a", `,"options":{"input_cost":4}`), targetJSON("b", `,"options":{"input_cost":1}`))
-			if got := modelsServing(t, o, pdktest.Request{Body: `{` + messages + `}`, Header: [][2]string{{"X-User", "u"}}}, ""); len(got) != 6 || !strings.Contains(test[1], got) {
+			o := pluginOptions(`"balancer":{"algorithm":`+test[0]+`},`,
+				targetJSON("a", `,"options":{"input_cost":4}`),
+				targetJSON("b", `,"options":{"input_cost":1}`))
+			if got := modelsServing(t, o, pdktest.Request{Body: `{` + messages + `}`, Header: [][2]string{{"X-User", "u"}}}, ""); len(got) != 6 ||
+				!strings.Contains(test[1], got) {
 				t.Errorf("%s: got %s, want %s", test[0], got, test[1])
 			}
 		}
@@ -102,7 +105,10 @@ func TestStrategies(t *testing.T) {
 
 func TestTargetSelection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := pluginOptions("", targetJSON("a", ""), targetJSON("b", ""), targetJSON("c", `,"model_alias":"fast"`), targetJSON("d", `,"model_alias":"fast"`), strings.Replace(targetJSON("e", ""), "chat", "embeddings", 1))
+		o := pluginOptions("",
+			targetJSON("a", ""), targetJSON("b", ""),
+			targetJSON("c", `,"model_alias":"fast"`), targetJSON("d", `,"model_alias":"fast"`),
+			strings.Replace(targetJSON("e", ""), "chat", "embeddings", 1))
 		for _, test := range []struct {
 			path, model string
 			refused     overBudget
@@ -116,7 +122,10 @@ func TestTargetSelection(t *testing.T) {
 			{"/", "fast", "cd", "429"},
 			{"/", "unknown", "", "400"},
 		} {
-			if got := modelsServing(t, o, pdktest.Request{Path: test.path, Body: `{"input":"x","model":"` + test.model + `",` + messages + `}`}, test.refused); got != test.want {
+			if got := modelsServing(t, o, pdktest.Request{
+				Path: test.path,
+				Body: `{"input":"x","model":"` + test.model + `",` + messages + `}`,
+			}, test.refused); got != test.want {
 				t.Errorf("%+v: got %s", test, got)
 			}
 		}

@@ -97,7 +97,9 @@ func TestDeniedResponse(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: fmt.Sprintf(
-				`{"llm_providers":[{"name":"azure","limit":[40,100],"window_size":[30,60]}],"window_type":"fixed","error_hide_providers":%v,"hide_client_headers":%[1]v}`, hide)})
+				`{"llm_providers":[{"name":"azure","limit":[40,100],"window_size":[30,60]}],"window_type":"fixed","error_hide_providers":%v,"hide_client_headers":%[1]v}`,
+				hide,
+			)})
 			simulateModelCall(t, p, "1", "azure")
 			r := &simulateModelCall(t, p, "1", "azure").Response
 			got := fmt.Sprintf("%d %s", r.Status, r.Buffered)

@@ -25,12 +25,16 @@ func TestSchema(t *testing.T) {
 func TestConfigs(t *testing.T) {
 	const llm = `"llm":{"route_type":"llm/v1/chat","model":{"provider":"openai"}}`
 	for _, test := range []struct{ config, want string }{
-		{`{"prompt":"x","llm":{"route_type":"preserve","model":{"provider":"openai"}}}`, "'config.llm.route_type' must be 'llm/v1/chat' for AI transformer plugins"},
+		{
+			`{"prompt":"x","llm":{"route_type":"preserve","model":{"provider":"openai"}}}`,
+			"'config.llm.route_type' must be 'llm/v1/chat' for AI transformer plugins",
+		},
 		{`{"prompt":"x","http_proxy_host":"h",` + llm + `}`, "all or none of these fields must be set: 'config.http_proxy_host', 'config.http_proxy_port'"},
 		{`{"prompt":"x","transformation_extract_pattern":"(",` + llm + `}`, "not a valid regex: ("},
 		{`{` + llm + `}`, "required field missing"},
 	} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: airequesttransformer.Plugin, Config: test.config}); err == nil || !strings.Contains(err.Error(), test.want) {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: airequesttransformer.Plugin, Config: test.config}); err == nil ||
+			!strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %s", test.config, err, test.want)
 		}
 	}
@@ -42,10 +46,14 @@ func newModelServer(t *testing.T) *httptest.Server {
 		body, _ := io.ReadAll(r.Body)
 		switch r.URL.Path {
 		case "/chat":
-			if want := `{"key":"k","messages":[{"content":"Double it.","role":"system"},{"content":"{\"n\":1}","role":"user"}],"model":"gpt","stream":false}`; string(body) != want || r.Header.Get("Authorization") != "Bearer k" {
+			if want := `{"key":"k","messages":[{"content":"Double it.","role":"system"},{"content":"{\"n\":1}","role":"user"}],"model":"gpt","stream":false}`; string(
+				body,
+			) != want ||
+				r.Header.Get("Authorization") != "Bearer k" {
 				t.Errorf("the model gets %s %v, want %s", body, r.Header, want)
 			}
-			_, _ = io.WriteString(w, `{"model":"gpt-1","choices":[{"message":{"content":"Here you are: {\"n\":2}"}}],"usage":{"prompt_tokens":2,"completion_tokens":3}}`)
+			_, _ = io.WriteString(w,
+				`{"model":"gpt-1","choices":[{"message":{"content":"Here you are: {\"n\":2}"}}],"usage":{"prompt_tokens":2,"completion_tokens":3}}`)
 		case "/unsafe":
 			_, _ = io.WriteString(w, `{"candidates":[{"finishReason":"SAFETY"}]}`)
 		case "/nonsense":
@@ -71,19 +79,32 @@ func TestRequests(t *testing.T) {
 	}{
 		{"whole", "", "openai", s.URL + "/chat", `{"n":1}`, `Here you are: {"n":2}`},
 		{"extracted", `"transformation_extract_pattern":"\\{.*\\}",`, "openai", s.URL + "/chat", `{"n":1}`, `{"n":2}`},
-		{"nothing to extract", `"transformation_extract_pattern":"<.*>",`, "openai", s.URL + "/chat", `{"n":1}`, "AI response did not match specified regular expression"},
+		{
+			"nothing to extract", `"transformation_extract_pattern":"<.*>",`, "openai", s.URL + "/chat", `{"n":1}`,
+			"AI response did not match specified regular expression",
+		},
 		{"refused", "", "openai", s.URL + "/busy", `{"n":1}`, "failed to introspect request with AI service: status code 429"},
-		{"unsafe", "", "gemini", s.URL + "/unsafe", `{"n":1}`, "failed to convert AI response to Kong format: transformation generation candidate breached Gemini content safety"},
-		{"nonsense", "", "openai", s.URL + "/nonsense", `{"n":1}`, "failed to convert AI response to Kong format: transformation failed from type openai://llm/v1/chat: failed to decode llm/v1/chat response"},
+		{
+			"unsafe", "", "gemini", s.URL + "/unsafe", `{"n":1}`,
+			"failed to convert AI response to Kong format: transformation generation candidate breached Gemini content safety",
+		},
+		{
+			"nonsense", "", "openai", s.URL + "/nonsense", `{"n":1}`,
+			"failed to convert AI response to Kong format: transformation failed from type openai://llm/v1/chat: failed to decode llm/v1/chat response",
+		},
 		{"silent", "", "openai", s.URL + "/silent", `{"n":1}`, "no 'choices' in upstream AI service response"},
 		{"away", "", "openai", gone.URL, `{"n":1}`, "failed to introspect request with AI service: request to ai service failed"},
-		{"too long", `"max_request_body_size":3,`, "openai", s.URL + "/chat", `{"n":1}`, "request body exceeds the limit of 3 bytes: raise max_request_body_size or client_body_buffer_size"},
+		{
+			"too long", `"max_request_body_size":3,`, "openai", s.URL + "/chat", `{"n":1}`,
+			"request body exceeds the limit of 3 bytes: raise max_request_body_size or client_body_buffer_size",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{
 				Plugin: airequesttransformer.Plugin,
 				Config: `{"prompt":"Double it.",` + test.more + `"llm":{"route_type":"llm/v1/chat","logging":{"log_statistics":true},` + auth +
-					`,"model":{"provider":"` + test.provider + `","name":"gpt","options":{"upstream_url":"` + test.url + `","input_cost":10,"output_cost":10}}}}`,
+					`,"model":{"provider":"` + test.provider + `","name":"gpt","options":{"upstream_url":"` +
+					test.url + `","input_cost":10,"output_cost":10}}}}`,
 			})
 			r := p.Do(pdktest.Request{Method: "POST", Body: test.body})
 			if !r.Called {
@@ -96,7 +117,8 @@ func TestRequests(t *testing.T) {
 				t.Errorf("the upstream gets %s, want %s", r.Upstream.Body, test.want)
 			}
 			const usage = `"usage":{"completion_tokens":3,"cost":5e-05,"prompt_tokens":2,"time_per_token":`
-			if got := string(record.Append(nil, r.Exchange)); !strings.Contains(got, `"ai":{"ai-request-transformer":{"cache":{},"meta":{`) || !strings.Contains(got, usage) || !strings.Contains(got, `"response_model":"gpt-1"`) {
+			if got := string(record.Append(nil, r.Exchange)); !strings.Contains(got, `"ai":{"ai-request-transformer":{"cache":{},"meta":{`) ||
+				!strings.Contains(got, usage) || !strings.Contains(got, `"response_model":"gpt-1"`) {
 				t.Errorf("the record is %s", got)
 			}
 		})

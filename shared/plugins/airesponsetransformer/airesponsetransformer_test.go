@@ -45,21 +45,41 @@ func TestResponses(t *testing.T) {
 		body, header            string // header holds the values of X-A and Content-Type
 	}{
 		{"rewritten", "", "from the model", 201, "from the model", "service text/plain"},
-		{"instructed", `"parse_llm_response_json_instructions":true,`, `{"status":209,"headers":{"x-a":"model","content-type":"application/xml"},"body":"<a/>"}`, 209, "<a/>", "model application/xml"},
-		{"instructed with an object", `"parse_llm_response_json_instructions":true,`, `{"body":{"a":1}}`, 200, `{"a":1}`, "service application/json; charset=utf-8"},
+		{
+			"instructed", `"parse_llm_response_json_instructions":true,`,
+			`{"status":209,"headers":{"x-a":"model","content-type":"application/xml"},"body":"<a/>"}`,
+			209, "<a/>", "model application/xml",
+		},
+		{
+			"instructed with an object", `"parse_llm_response_json_instructions":true,`, `{"body":{"a":1}}`,
+			200, `{"a":1}`, "service application/json; charset=utf-8",
+		},
 		{"raw line breaks", `"parse_llm_response_json_instructions":true,`, "{\n\"body\":\"one\n\ttwo\"\n}", 200, "one\n\ttwo", "service text/plain"},
-		{"raw line break in an object", `"parse_llm_response_json_instructions":true,`, "{\"body\":{\"a\":\"\n\"}}", 200, `{"a":"\u000a"}`, "service application/json; charset=utf-8"},
-		{"key order", `"parse_llm_response_json_instructions":true,`, `{"body":{"z":1,"a":[{"y":2,"b":3}]}}`, 200, `{"z":1,"a":[{"y":2,"b":3}]}`, "service application/json; charset=utf-8"},
+		{
+			"raw line break in an object", `"parse_llm_response_json_instructions":true,`, "{\"body\":{\"a\":\"\n\"}}",
+			200, `{"a":"\u000a"}`, "service application/json; charset=utf-8",
+		},
+		{
+			"key order", `"parse_llm_response_json_instructions":true,`, `{"body":{"z":1,"a":[{"y":2,"b":3}]}}`,
+			200, `{"z":1,"a":[{"y":2,"b":3}]}`, "service application/json; charset=utf-8",
+		},
 		{"failed generation", "", "abort", 400, `{"error":{"message":"the model failed while generating: abort"}}`, " application/json; charset=utf-8"},
 		{"body alone", `"parse_llm_response_json_instructions":true,`, `{"a":1}`, 200, `{"a":1}`, "service application/json; charset=utf-8"},
-		{"no instructions", `"parse_llm_response_json_instructions":true,`, `Sorry`, 500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: malformed JSON`, " application/json; charset=utf-8"},
-		{"no status", `"parse_llm_response_json_instructions":true,`, `{"status":99}`, 500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: invalid status 99"}}`, " application/json; charset=utf-8"},
+		{
+			"no instructions", `"parse_llm_response_json_instructions":true,`, `Sorry`,
+			500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: malformed JSON`, " application/json; charset=utf-8",
+		},
+		{
+			"no status", `"parse_llm_response_json_instructions":true,`, `{"status":99}`,
+			500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: invalid status 99"}}`, " application/json; charset=utf-8",
+		},
 		{"failed", "", "", 400, `{"error":{"message":"failed to introspect request with AI service: status code 500"}}`, " application/json; charset=utf-8"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			original = test.modelOutput
 			p := pdktest.Build(t, pdktest.Options{Plugin: airesponsetransformer.Plugin, Config: `{"prompt":"x",` + test.more +
-				`"llm":{"route_type":"llm/v1/chat","logging":{"log_payloads":true},"model":{"provider":"openai","name":"gpt","options":{"upstream_url":"` + s.URL + `"}}}}`})
+				`"llm":{"route_type":"llm/v1/chat","logging":{"log_payloads":true},"model":{"provider":"openai","name":"gpt","options":{"upstream_url":"` +
+				s.URL + `"}}}}`})
 			r := p.DoWith(pdktest.Request{Method: "POST", Body: "from the client"}, func(*pdk.Exchange) pdktest.Response {
 				return pdktest.Response{Status: 201, Header: [][2]string{{"X-A", "service"}, {"Content-Type", "text/plain"}}, Body: "from the service"}
 			})

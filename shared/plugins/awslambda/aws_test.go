@@ -88,7 +88,8 @@ func (c *fakeAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if form.Get("Action") != "AssumeRoleWithWebIdentity" {
 		if key, err = verifySignature(r, body, service); err != nil {
 			w.WriteHeader(http.StatusForbidden)
-			_, _ = fmt.Fprintf(w, `{"Message":"The signature does not match.\n\nThe Canonical String was x-amz-security-token:%s"}`, r.Header.Get("X-Amz-Security-Token"))
+			_, _ = fmt.Fprintf(w, `{"Message":"The signature does not match.\n\nThe Canonical String was x-amz-security-token:%s"}`,
+				r.Header.Get("X-Amz-Security-Token"))
 			return
 		}
 	}
@@ -121,7 +122,8 @@ func (c *fakeAWS) assumeRole(w http.ResponseWriter, form url.Values, key string)
 	}
 	w.Header().Set("Content-Type", "text/xml")
 	_, _ = fmt.Fprintf(w, `<%[1]sResponse><%[1]sResult><Credentials><AccessKeyId>%[2]s</AccessKeyId><SecretAccessKey>%[3]s</SecretAccessKey>`+
-		`<SessionToken>token-%[2]s-%[4]s</SessionToken><Expiration>2999-01-01T00:00:00Z</Expiration></Credentials></%[1]sResult></%[1]sResponse>`, action, id, secrets[id], key)
+		`<SessionToken>token-%[2]s-%[4]s</SessionToken><Expiration>2999-01-01T00:00:00Z</Expiration></Credentials></%[1]sResult></%[1]sResponse>`,
+		action, id, secrets[id], key)
 }
 
 // verifySignature checks the signature of a received request and returns its access key ID.
@@ -162,7 +164,8 @@ func clearAWSEnv(t *testing.T) {
 	for _, name := range []string{
 		"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AMAZON_ACCESS_KEY_ID", "AMAZON_SECRET_ACCESS_KEY", "AMAZON_SESSION_TOKEN",
 		"AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ROLE_ARN", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ENDPOINT_URL_STS",
-		"AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
 	} {
 		t.Setenv(name, "")
 	}

@@ -70,7 +70,11 @@ func TestEvents(t *testing.T) {
 	}{
 		{"arguments", ``, of("application/x-www-form-urlencoded", "b=3&c=%20"), `{"a":["1","2"],"b":"3","c":" "}`},
 		{"JSON", ``, of("application/json; charset=utf-8", `{"a":{"x":[]},"n":12345678901234567890}`), `{"a":{"x":[]},"b":true,"n":12345678901234567890}`},
-		{"parts", ``, of("multipart/form-data; boundary=z", "--z\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nv\r\n--z--\r\n"), `{"a":["1","2"],"b":true,"f":"v"}`},
+		{
+			"parts", ``,
+			of("multipart/form-data; boundary=z", "--z\r\nContent-Disposition: form-data; name=\"f\"\r\n\r\nv\r\n--z--\r\n"),
+			`{"a":["1","2"],"b":true,"f":"v"}`,
+		},
 		{"array and query", ``, of("application/json", `[true]`), `{"a":["1","2"],"b":true,"1":true}`},
 		{"array", ``, pdktest.Request{Header: [][2]string{{"Content-Type", "application/json"}}, Body: ` [{}, []]`}, `[{},[]]`},
 		{"nothing", ``, pdktest.Request{}, `{}`},
@@ -119,7 +123,8 @@ func TestGatewayEvents(t *testing.T) {
 			if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, nil); r.Err != nil || r.Status != 200 {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
-			assertJSONEqual(t, server.lastCall().event, `{"version":"1.0","httpMethod":"POST","path":"/more","resource":"/(?<version>\\d+)/strip","pathParameters":{"version":"123"},
+			assertJSONEqual(t, server.lastCall().event,
+				`{"version":"1.0","httpMethod":"POST","path":"/more","resource":"/(?<version>\\d+)/strip","pathParameters":{"version":"123"},
 				"headers":{"host":"Abc.myhost.test:8000","user-agent":"curl","x-m":"1"},
 				"multiValueHeaders":{"host":["Abc.myhost.test:8000"],"user-agent":["curl"],"x-m":["1","2"]},
 				"queryStringParameters":{"m":"1","s":" ","t":true},"multiValueQueryStringParameters":{"m":["1","2"],"s":[" "],"t":[true]},
@@ -188,7 +193,10 @@ func TestResponses(t *testing.T) {
 		{"Base64", gateway, 200, "", `{"statusCode":200,"body":"dGVzdA=","isBase64Encoded":true}`, 200, `test`, nil},
 		{"not Base64", gateway, 200, "", `{"statusCode":200,"body":"dGVzdA=","isBase64Encoded":false}`, 200, `dGVzdA=`, nil},
 
-		{"wrong Base64", gateway, 200, "", `{"statusCode":200,"body":"?","isBase64Encoded":true}`, 502, bad("body is not Base64: illegal base64 data at input byte 0"), nil},
+		{
+			"wrong Base64", gateway, 200, "", `{"statusCode":200,"body":"?","isBase64Encoded":true}`,
+			502, bad("body is not Base64: illegal base64 data at input byte 0"), nil,
+		},
 		{"no JSON", gateway, 200, "", `{"a"`, 502, bad("unexpected end of JSON input"), nil},
 		{"nothing", gateway, 200, "", ``, 502, bad("unexpected end of JSON input"), nil},
 		{"a number", gateway, 200, "application/json", `7`, 502, bad("proxy response must be json format"), nil},

@@ -20,7 +20,8 @@ func startMetadataServer(t *testing.T, tokens bool) string {
 	t.Helper()
 	m := http.NewServeMux()
 	credentials := func(w http.ResponseWriter, id string) {
-		_, _ = fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"%[1]s","SecretAccessKey":"%[2]s","Token":"token-%[1]s","Expiration":"2999-01-01T00:00:00Z"}`, id, secrets[id])
+		_, _ = fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"%[1]s","SecretAccessKey":"%[2]s","Token":"token-%[1]s","Expiration":"2999-01-01T00:00:00Z"}`,
+			id, secrets[id])
 	}
 	m.HandleFunc("PUT /latest/api/token", func(w http.ResponseWriter, _ *http.Request) {
 		if !tokens {
@@ -66,7 +67,10 @@ func TestCredentials(t *testing.T) {
 		return head + "\naws_access_key_id = " + id + "\naws_secret_access_key = " + secrets[id] + "\n"
 	}
 	server := newFakeAWS(t)
-	box := []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", startMetadataServer(t, true) + "/box", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", file("box", "box-token")}
+	box := []string{
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI", startMetadataServer(t, true) + "/box",
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", file("box", "box-token"),
+	}
 	web := []string{"AWS_WEB_IDENTITY_TOKEN_FILE", file("jwt", "jwt"), "AWS_ROLE_ARN", "arn:aws:iam::1:role/web", "AWS_ENDPOINT_URL_STS", server.URL}
 	ec2 := func(tokens bool) []string {
 		return []string{"AWS_EC2_METADATA_DISABLED", "false", "AWS_EC2_METADATA_SERVICE_ENDPOINT", startMetadataServer(t, tokens)}

@@ -74,19 +74,26 @@ func TestInvoke(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: azurefunctions.Plugin, Config: `{` + place + `,` + test.config + `}`})
 			r := p.Do(pdktest.Request{Method: "PUT", Path: test.path, Body: "I'll be back", Header: [][2]string{
-				{"Just-A-Header", "a value"}, {"x-functions-key", "stolen"}, {"X-Functions-ClientId", "stolen"}, {"Connection", "X-Hop"}, {"X-Hop", "1"}, {"Expect", "100-continue"},
+				{"Just-A-Header", "a value"},
+				{"x-functions-key", "stolen"},
+				{"X-Functions-ClientId", "stolen"},
+				{"Connection", "X-Hop"},
+				{"X-Hop", "1"},
+				{"Expect", "100-continue"},
 			}})
 			if r.Err != nil || r.Status != http.StatusTeapot || r.Body != "tea" || r.Called || !r.Exchange.Relayed {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
-			if r.Get("X-Own") != "1" || r.Exchange.Response.Header.Count("Set-Cookie") != 2 || r.Get("Connection")+r.Get("X-Gone")+r.Get("Content-Length") != "" {
+			if r.Get("X-Own") != "1" || r.Exchange.Response.Header.Count("Set-Cookie") != 2 ||
+				r.Get("Connection")+r.Get("X-Gone")+r.Get("Content-Length") != "" {
 				t.Errorf("the client gets %v", r.Header)
 			}
 			if got.Method != "PUT" || got.RequestURI != test.want || body != "I'll be back" {
 				t.Errorf("called with %s %s and %q, want %s", got.Method, got.RequestURI, body, test.want)
 			}
 			h := got.Header
-			if h.Get("Just-A-Header") != "a value" || h.Get("X-Functions-Key") != test.key || h.Get("X-Functions-Clientid") != test.client || h.Get("X-Hop")+h.Get("Expect") != "" {
+			if h.Get("Just-A-Header") != "a value" || h.Get("X-Functions-Key") != test.key || h.Get("X-Functions-Clientid") != test.client ||
+				h.Get("X-Hop")+h.Get("Expect") != "" {
 				t.Errorf("called with %v", h)
 			}
 		})
@@ -121,8 +128,16 @@ func TestFailures(t *testing.T) {
 				_, _ = io.WriteString(c.(*net.TCPConn), "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nbroken")
 			}), pdktest.Request{}, 500, `{"message":"An unexpected error occurred"}`,
 		},
-		{"unknown certificate", strings.Replace(endpointFields(t, secure), "false", "true", 1) + `,"https_verify":true`, pdktest.Request{}, 500, `{"message":"An unexpected error occurred"}`},
-		{"large body", endpointFields(t, gone), pdktest.Request{Body: strings.Repeat("x", azurefunctions.MaxBody+1)}, 413, `{"message":"Request size limit exceeded"}`},
+		{
+			"unknown certificate", strings.Replace(endpointFields(t, secure), "false", "true", 1) + `,"https_verify":true`,
+			pdktest.Request{},
+			500, `{"message":"An unexpected error occurred"}`,
+		},
+		{
+			"large body", endpointFields(t, gone),
+			pdktest.Request{Body: strings.Repeat("x", azurefunctions.MaxBody+1)},
+			413, `{"message":"Request size limit exceeded"}`,
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: azurefunctions.Plugin, Config: `{"functionname":"f",` + test.config + `}`})

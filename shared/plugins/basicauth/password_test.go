@@ -53,7 +53,8 @@ func TestPasswordsAreHashed(t *testing.T) {
 		if same = mustProcessCredential(t, text, schema.Insert, nil); same["password"] != text {
 			t.Errorf("written elsewhere as it was read: %v", same["password"])
 		}
-		if again := mustProcessCredential(t, "new", schema.Update, o); again["password"] == text || !basicauth.Verify(again["password"].(string), "new", bobID) {
+		if again := mustProcessCredential(t, "new", schema.Update, o); again["password"] == text ||
+			!basicauth.Verify(again["password"].(string), "new", bobID) {
 			t.Errorf("another password: %v", again["password"])
 		}
 	}
@@ -76,7 +77,8 @@ func TestKongHash(t *testing.T) {
 		}
 		better := basicauth.Upgrade(o)
 		text, _ := better["password"].(string)
-		if !strings.HasPrefix(text, "$sha1+argon2id$") || !basicauth.Verify(text, "bp", bobID) || basicauth.Verify(text, recordedKongHash, bobID) || basicauth.Verify(text, "bp", "other") {
+		if !strings.HasPrefix(text, "$sha1+argon2id$") || !basicauth.Verify(text, "bp", bobID) ||
+			basicauth.Verify(text, recordedKongHash, bobID) || basicauth.Verify(text, "bp", "other") {
 			t.Fatalf("upgraded: %s", text)
 		}
 		if basicauth.Credentials.Schema.Outdated(better) || o["password"] != recordedKongHash {
@@ -126,7 +128,8 @@ func TestRejectedHashes(t *testing.T) {
 		t.Errorf("a password in clear: %v", err)
 	}
 	for _, odd := range []string{
-		"$argon2id$", "$argon2id$v=18$m=8,t=1,p=1$" + salt + "$" + key, "$argon2id$v=19$m=0,t=1,p=1$" + salt + "$" + key, "$argon2id$v=19$m=8,t=1$" + salt + "$" + key,
+		"$argon2id$", "$argon2id$v=18$m=8,t=1,p=1$" + salt + "$" + key,
+		"$argon2id$v=19$m=0,t=1,p=1$" + salt + "$" + key, "$argon2id$v=19$m=8,t=1$" + salt + "$" + key,
 		"$argon2id$v=19$m=8,t=1,p=1$!$" + key, "$argon2id$v=19$m=8,t=1,p=1$" + salt + "$short", "$2b$10$short", "$kong-sha1$xyz",
 	} {
 		o := mustProcessCredential(t, odd, schema.Insert, nil) // treated as an ordinary password

@@ -136,7 +136,8 @@ func TestRolloutRestart(t *testing.T) {
 		{schema.DeclareStored, ``, nil, true},
 	} {
 		before := time.Now().Unix()
-		if start, _ := schema.Get(write(test.op, test.config, test.stored), "config.start").(int64); test.restarts && start < before || !test.restarts && start != 1000 {
+		if start, _ := schema.Get(write(test.op, test.config, test.stored), "config.start").(int64); test.restarts && start < before ||
+			!test.restarts && start != 1000 {
 			t.Errorf("case %d: the start is %d, want a restart: %v", i, start, test.restarts)
 		}
 	}

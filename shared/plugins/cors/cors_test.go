@@ -34,14 +34,22 @@ func TestCORSHeaders(t *testing.T) {
 			"Access-Control-Expose-Headers":    "x-e,x-f",
 			"Vary":                             "Origin",
 		}},
-		{"expression", listed, "GET", [][2]string{{"Origin", "https://x.b.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "https://x.b.example"}},
-		{"expression is anchored", listed, "GET", [][2]string{{"Origin", "https://x.b.example.evil"}}, true, map[string]string{"Access-Control-Allow-Origin": ""}},
+		{"expression", listed, "GET", [][2]string{{"Origin", "https://x.b.example"}}, true, map[string]string{
+			"Access-Control-Allow-Origin": "https://x.b.example",
+		}},
+		{"expression is anchored", listed, "GET", [][2]string{{"Origin", "https://x.b.example.evil"}}, true, map[string]string{
+			"Access-Control-Allow-Origin": "",
+		}},
 		{"host alone is no origin", listed, "GET", [][2]string{{"Origin", "https://c.example"}}, true, map[string]string{"Access-Control-Allow-Origin": ""}},
-		{"host alone, expression", listed, "GET", [][2]string{{"Origin", "https://d.example:8443"}}, true, map[string]string{"Access-Control-Allow-Origin": "https://d.example:8443"}},
+		{"host alone, expression", listed, "GET", [][2]string{{"Origin", "https://d.example:8443"}}, true, map[string]string{
+			"Access-Control-Allow-Origin": "https://d.example:8443",
+		}},
 		{"no methods", `{"methods":null}`, "OPTIONS", ask("http://z.example"), false, map[string]string{
 			"Access-Control-Allow-Methods": "GET,HEAD,PUT,PATCH,POST,DELETE,OPTIONS,TRACE,CONNECT",
 		}},
-		{"not listed", listed, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "", "Access-Control-Allow-Credentials": "true", "Vary": "Origin"}},
+		{"not listed", listed, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{
+			"Access-Control-Allow-Origin": "", "Access-Control-Allow-Credentials": "true", "Vary": "Origin",
+		}},
 		{"own port", listed, "GET", [][2]string{{"Origin", "http://a.example:80"}}, true, map[string]string{"Access-Control-Allow-Origin": "http://a.example"}},
 		{"listed, preflight", listed, "OPTIONS", ask("http://a.example"), false, map[string]string{
 			"Access-Control-Allow-Origin":  "http://a.example",
@@ -49,17 +57,29 @@ func TestCORSHeaders(t *testing.T) {
 			"Access-Control-Allow-Methods": "GET,PUT",
 			"Access-Control-Max-Age":       "600",
 		}},
-		{"not listed, preflight", listed, "OPTIONS", ask("http://z.example"), false, map[string]string{"Access-Control-Allow-Origin": "", "Access-Control-Allow-Methods": "GET,PUT"}},
-		{"any among several", `{"origins":["http://a.example","*"]}`, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "*", "Vary": "Origin"}},
+		{"not listed, preflight", listed, "OPTIONS", ask("http://z.example"), false, map[string]string{
+			"Access-Control-Allow-Origin": "", "Access-Control-Allow-Methods": "GET,PUT",
+		}},
+		{"any among several", `{"origins":["http://a.example","*"]}`, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{
+			"Access-Control-Allow-Origin": "*", "Vary": "Origin",
+		}},
 		{"any among several, nobody asks", `{"origins":["http://a.example","*"]}`, "GET", nil, true, map[string]string{"Access-Control-Allow-Origin": ""}},
 		{"upstream answers", `{"preflight_continue":true}`, "OPTIONS", ask("http://a.example"), true, map[string]string{"Access-Control-Allow-Origin": ""}},
-		{"one origin", `{"origins":["http://a.example"]}`, "GET", nil, true, map[string]string{"Access-Control-Allow-Origin": "http://a.example", "Vary": "Origin"}},
+		{"one origin", `{"origins":["http://a.example"]}`, "GET", nil, true, map[string]string{
+			"Access-Control-Allow-Origin": "http://a.example", "Vary": "Origin",
+		}},
 		{"requested method", `{"allow_requested_method":true,"exposed_headers":["x-e"]}`, "OPTIONS", ask("http://a.example"), false, map[string]string{
 			"Access-Control-Allow-Methods": "PUT", "Access-Control-Expose-Headers": "",
 		}},
-		{"exposed in a preflight", `{"preflight_exposed_headers":true,"exposed_headers":["x-e"]}`, "OPTIONS", ask("http://a.example"), false, map[string]string{"Access-Control-Expose-Headers": "x-e"}},
-		{"ingress-nginx, any with credentials", `{"ingress_nginx":true,"credentials":true}`, "GET", ask("http://z.example"), true, map[string]string{"Access-Control-Allow-Origin": "*"}},
-		{"ingress-nginx, not listed", `{"ingress_nginx":true,"origins":["http://a.example"]}`, "OPTIONS", ask("http://z.example"), true, map[string]string{"Access-Control-Allow-Origin": ""}},
+		{"exposed in a preflight", `{"preflight_exposed_headers":true,"exposed_headers":["x-e"]}`, "OPTIONS", ask("http://a.example"), false, map[string]string{
+			"Access-Control-Expose-Headers": "x-e",
+		}},
+		{"ingress-nginx, any with credentials", `{"ingress_nginx":true,"credentials":true}`, "GET", ask("http://z.example"), true, map[string]string{
+			"Access-Control-Allow-Origin": "*",
+		}},
+		{"ingress-nginx, not listed", `{"ingress_nginx":true,"origins":["http://a.example"]}`, "OPTIONS", ask("http://z.example"), true, map[string]string{
+			"Access-Control-Allow-Origin": "",
+		}},
 		{"no preflight", ``, "OPTIONS", [][2]string{{"Origin", "http://a.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "*"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

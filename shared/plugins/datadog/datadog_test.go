@@ -51,8 +51,10 @@ func TestMetricLines(t *testing.T) {
 	}{
 		{``, pdk.SourceUpstream, []string{
 			"kong.request.count:1|c|#name:my_service,status:201,consumer:b-1,app:kong", "kong.latency:20|ms|#name:my_service,status:201,consumer:b-1,app:kong",
-			"kong.request.size:100|ms|#name:my_service,status:201,consumer:b-1,app:kong", "kong.response.size:2000|ms|#name:my_service,status:201,consumer:b-1,app:kong",
-			"kong.upstream_latency:10|ms|#name:my_service,status:201,consumer:b-1,app:kong", "kong.kong_latency:3|ms|#name:my_service,status:201,consumer:b-1,app:kong",
+			"kong.request.size:100|ms|#name:my_service,status:201,consumer:b-1,app:kong",
+			"kong.response.size:2000|ms|#name:my_service,status:201,consumer:b-1,app:kong",
+			"kong.upstream_latency:10|ms|#name:my_service,status:201,consumer:b-1,app:kong",
+			"kong.kong_latency:3|ms|#name:my_service,status:201,consumer:b-1,app:kong",
 		}},
 		{
 			`,"prefix":"p","service_name_tag":"s","status_tag":"st","consumer_tag":"c","metrics":[
@@ -61,7 +63,8 @@ func TestMetricLines(t *testing.T) {
 			[]string{"p.request.count:1|g|@0.5|#s:my_service,st:201,c:c_1", "p.latency:20|d|#s:my_service,st:201,a:b,c:d"},
 		},
 		{
-			`,"prefix":"p:|","status_tag":"s|","metrics":[{"name":"latency","stat_type":"timer","consumer_identifier":"username","tags":["a:b|c\nd"]}]`, pdk.SourceExit,
+			`,"prefix":"p:|","status_tag":"s|","metrics":[{"name":"latency","stat_type":"timer","consumer_identifier":"username","tags":["a:b|c\nd"]}]`,
+			pdk.SourceExit,
 			[]string{"p__.latency:20|ms|#name:my_service,s_:201,consumer:a:b_c_d__,a:b_c_d"},
 		},
 	} {

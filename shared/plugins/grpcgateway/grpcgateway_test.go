@@ -76,7 +76,10 @@ func TestCalls(t *testing.T) {
 		{"PUT", "/v1/books/7", `{"id":"8","title":"t","pages":[3]}`, "Put", book(`"id":""`, `"id":"7"`, `"title":""`, `"title":"t"`, `[]`, `[3]`)},
 		{"PUT", "/v1/books/7", ``, "Put", book(`"id":""`, `"id":"7"`)},
 		{"PUT", "/v1/books/7", `[]`, "Put", book(`"id":""`, `"id":"7"`)},
-		{"POST", "/v1/books/7/next", `{"title":"t"}`, "Next", book(`"title":""`, `"title":"","next":`+book(`"id":""`, `"id":"7"`, `"title":""`, `"title":"t"`))},
+		{
+			"POST", "/v1/books/7/next", `{"title":"t"}`, "Next",
+			book(`"title":""`, `"title":"","next":`+book(`"id":""`, `"id":"7"`, `"title":""`, `"title":"t"`)),
+		},
 		{"DELETE", "/v1/b.oks", "", "Drop", book()},
 	} {
 		r := p.DoWith(pdktest.Request{
@@ -88,7 +91,8 @@ func TestCalls(t *testing.T) {
 		if diff := cmp.Diff(test.want, r.Body); diff != "" || r.Status != 200 || r.Err != nil {
 			t.Errorf("%s %s: %d, %v, -want +got:\n%s", test.method, test.path, r.Status, r.Err, diff)
 		}
-		if r.Upstream.Method != "POST" || r.Upstream.URL != "/shelf.Shelf/"+test.call || r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" || r.Upstream.Has("grpc-accept-encoding") {
+		if r.Upstream.Method != "POST" || r.Upstream.URL != "/shelf.Shelf/"+test.call ||
+			r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" || r.Upstream.Has("grpc-accept-encoding") {
 			t.Errorf("%s %s: the upstream gets %+v", test.method, test.path, r.Upstream)
 		}
 		if r.Get("Content-Type") != "application/json" || r.Get("Access-Control-Allow-Origin") != "*" {
@@ -124,7 +128,8 @@ func TestRejectedRequests(t *testing.T) {
 		}
 	}
 	r := p.Do(pdktest.Request{Method: "OPTIONS", Path: "/anything"})
-	if r.Status != 200 || r.Body != "OK" || r.Called || r.Get("Access-Control-Allow-Methods") != "GET,POST,PATCH,DELETE" || r.Get("Access-Control-Allow-Headers") != "content-type" ||
+	if r.Status != 200 || r.Body != "OK" || r.Called ||
+		r.Get("Access-Control-Allow-Methods") != "GET,POST,PATCH,DELETE" || r.Get("Access-Control-Allow-Headers") != "content-type" ||
 		r.Get("Access-Control-Allow-Origin") != "*" || r.Get("Content-Type") != "application/json" {
 		t.Errorf("a preflight gets %d %v %s", r.Status, r.Header, r.Body)
 	}
@@ -133,7 +138,9 @@ func TestRejectedRequests(t *testing.T) {
 // Trailers-only responses carry the status in their headers.
 func TestStatuses(t *testing.T) {
 	p := build(t)
-	for grpcStatus, want := range map[string]int{"0": 200, "1": 499, "2": 500, "5": 404, "7": 403, "8": 429, "12": 500, "14": 503, "16": 401, "17": 500, "x": 500} {
+	for grpcStatus, want := range map[string]int{
+		"0": 200, "1": 499, "2": 500, "5": 404, "7": 403, "8": 429, "12": 500, "14": 503, "16": 401, "17": 500, "x": 500,
+	} {
 		r := p.DoWith(pdktest.Request{Path: "/v1/books/7"}, func(*pdk.Exchange) pdktest.Response {
 			return pdktest.Response{Header: [][2]string{{"Content-Type", "application/grpc"}, {"grpc-status", grpcStatus}}}
 		})

@@ -65,13 +65,41 @@ func TestCalls(t *testing.T) {
 		want              string
 	}{
 		{"application/grpc-web", wordsFrame("you"), wordsFrame("you"), upstreamWith(good, wordsFrame("hi")), wordsFrame("hi") + frame(0x80, okTrailers)},
-		{"application/grpc-web+proto", wordsFrame("you"), wordsFrame("you"), upstreamWith(good, wordsFrame(long), wordsFrame("b")), wordsFrame(long) + wordsFrame("b") + frame(0x80, okTrailers)},
-		{"application/grpc-web-text", toBase64(wordsFrame("you")), wordsFrame("you"), upstreamWith(good, wordsFrame("hi")), toBase64(wordsFrame("hi")) + toBase64(frame(0x80, okTrailers))},
-		{"application/grpc-web-text+proto", toBase64(wordsFrame("a")) + toBase64(wordsFrame("bc")), wordsFrame("a") + wordsFrame("bc"), upstreamWith(good), toBase64(frame(0x80, okTrailers))},
-		{"application/grpc-web+json", frame(0, `{"text":"you"}`), wordsFrame("you"), upstreamWith(good, wordsFrame("hi")), frame(0, `{"text":"hi"}`) + frame(0x80, okTrailers)},
-		{"application/grpc-web-text+json", toBase64(frame(0, `{"text":"you"}`)), wordsFrame("you"), upstreamWith(good, wordsFrame("hi")), toBase64(frame(0, `{"text":"hi"}`)) + toBase64(frame(0x80, okTrailers))},
-		{"application/json; charset=utf-8", `{"text":"you"}`, wordsFrame("you"), upstreamWith(good, wordsFrame(long), wordsFrame("b")), `{"text":"` + long + `"}{"text":"b"}`},
-		{"application/grpc-web", "", "", upstreamWith([][2]string{{"Grpc-Status", "5"}, {"grpc-message", "none"}, {"X-More", "1"}}), frame(0x80, "grpc-status:5\r\ngrpc-message:none\r\nx-more:1\r\n")},
+		{
+			"application/grpc-web+proto", wordsFrame("you"), wordsFrame("you"),
+			upstreamWith(good, wordsFrame(long), wordsFrame("b")),
+			wordsFrame(long) + wordsFrame("b") + frame(0x80, okTrailers),
+		},
+		{
+			"application/grpc-web-text", toBase64(wordsFrame("you")), wordsFrame("you"),
+			upstreamWith(good, wordsFrame("hi")),
+			toBase64(wordsFrame("hi")) + toBase64(frame(0x80, okTrailers)),
+		},
+		{
+			"application/grpc-web-text+proto", toBase64(wordsFrame("a")) + toBase64(wordsFrame("bc")), wordsFrame("a") + wordsFrame("bc"),
+			upstreamWith(good),
+			toBase64(frame(0x80, okTrailers)),
+		},
+		{
+			"application/grpc-web+json", frame(0, `{"text":"you"}`), wordsFrame("you"),
+			upstreamWith(good, wordsFrame("hi")),
+			frame(0, `{"text":"hi"}`) + frame(0x80, okTrailers),
+		},
+		{
+			"application/grpc-web-text+json", toBase64(frame(0, `{"text":"you"}`)), wordsFrame("you"),
+			upstreamWith(good, wordsFrame("hi")),
+			toBase64(frame(0, `{"text":"hi"}`)) + toBase64(frame(0x80, okTrailers)),
+		},
+		{
+			"application/json; charset=utf-8", `{"text":"you"}`, wordsFrame("you"),
+			upstreamWith(good, wordsFrame(long), wordsFrame("b")),
+			`{"text":"` + long + `"}{"text":"b"}`,
+		},
+		{
+			"application/grpc-web", "", "",
+			upstreamWith([][2]string{{"Grpc-Status", "5"}, {"grpc-message", "none"}, {"X-More", "1"}}),
+			frame(0x80, "grpc-status:5\r\ngrpc-message:none\r\nx-more:1\r\n"),
+		},
 		{"application/grpc-web", "", "", upstreamWith(nil), frame(0x80, "grpc-status:2\r\ngrpc-message:\r\n")},
 		{"application/grpc-web", "", "", func(*pdk.Exchange) pdktest.Response { // a trailers-only response
 			return pdktest.Response{Header: [][2]string{{"Content-Type", "application/grpc"}, {"grpc-status", "12"}, {"grpc-message", "no"}}}
@@ -92,7 +120,8 @@ func TestCalls(t *testing.T) {
 		if diff := cmp.Diff(test.want, r.Body); diff != "" || r.Err != nil {
 			t.Errorf("%s: %v, the client gets (-want +got):\n%s", test.contentType, r.Err, diff)
 		}
-		if r.Upstream.Body != test.sent || r.Upstream.URL != "/greet.Greeter/Greet" || r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" {
+		if r.Upstream.Body != test.sent || r.Upstream.URL != "/greet.Greeter/Greet" ||
+			r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" {
 			t.Errorf("%s: the upstream gets %+v", test.contentType, r.Upstream)
 		}
 		if want := test.contentType; r.Status == 200 && r.Get("Content-Type") != want || r.Get("Access-Control-Allow-Origin") != "*" {
@@ -159,7 +188,8 @@ func TestStrippedPath(t *testing.T) {
 		Body:   "{}",
 	})
 	x.Upstream.Path = "/greet.Greeter/Greet"
-	if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith(nil, wordsFrame("hi"))); r.Upstream.URL != "/greet.Greeter/Greet" || r.Body != `{"text":"hi"}` {
+	if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith(nil, wordsFrame("hi"))); r.Upstream.URL != "/greet.Greeter/Greet" ||
+		r.Body != `{"text":"hi"}` {
 		t.Errorf("%s gets %s", r.Upstream.URL, r.Body)
 	}
 }
@@ -187,7 +217,8 @@ func TestGatewayErrors(t *testing.T) {
 			Body:   "{}",
 		})
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p, away}, nil)
-		if r.Status != test.status || r.Get("Content-Type") != test.wantType || r.Get("Access-Control-Allow-Origin") != "*" || strings.Contains(r.Body, "grpc-status") {
+		if r.Status != test.status || r.Get("Content-Type") != test.wantType || r.Get("Access-Control-Allow-Origin") != "*" ||
+			strings.Contains(r.Body, "grpc-status") {
 			t.Errorf("%+v: got %d %v %q", test, r.Status, r.Header, r.Body)
 		}
 	}

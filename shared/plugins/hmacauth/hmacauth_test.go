@@ -99,7 +99,9 @@ func TestAccess(t *testing.T) {
 		{"replay with an unsigned x-date", ``, pdktest.Request{
 			Header: [][2]string{{"X-Date", date}, {"Date", old}, {"Authorization", authorizationHeader("date", "date: "+old, "s3cret")}},
 		}, 401, "a valid date or x-date header is required"},
-		{"two signed lines", ``, pdktest.Request{Header: [][2]string{{"Date", date}, {"A", "1"}, {"A", "2"}, {"Authorization", authorizationHeader("a", "a: 1, 2", "s3cret")}}}, 200, ""},
+		{"two signed lines", ``, pdktest.Request{
+			Header: [][2]string{{"Date", date}, {"A", "1"}, {"A", "2"}, {"Authorization", authorizationHeader("a", "a: 1, 2", "s3cret")}},
+		}, 200, ""},
 		{"header named request-line", ``, pdktest.Request{
 			Header: [][2]string{{"Date", date}, {"Request-Line", "x"}, {"Authorization", authorizationHeader("request-line", "request-line: x", "s3cret")}},
 		}, 401, "does not match"},

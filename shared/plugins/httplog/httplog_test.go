@@ -225,7 +225,8 @@ func TestCustomFields(t *testing.T) {
 	if err := json.Unmarshal([]byte(s.bodies[0]), &v); err != nil {
 		t.Fatal(err)
 	}
-	if _, there := v.Request.Headers["x-mine"]; there || v.Mine != "1" || v.Request.Headers["x-other"] != "2" || v.Response.Twice != 400 || v.Response.Status != 200 || v.Broken != nil {
+	if _, there := v.Request.Headers["x-mine"]; there || v.Mine != "1" || v.Request.Headers["x-other"] != "2" ||
+		v.Response.Twice != 400 || v.Response.Status != 200 || v.Broken != nil {
 		t.Errorf("got %s", s.bodies[0])
 	}
 	_, err := pdktest.TryBuild(t, pdktest.Options{Plugin: httplog.Plugin, Config: `{"http_endpoint":"http://a","custom_fields_by_lua":{"x":"return ("}}`})

@@ -53,7 +53,8 @@ func TestRequests(t *testing.T) {
 		for _, chunked := range []bool{false, true} {
 			r := p.Do(pdktest.Request{Method: c.method, Header: [][2]string{{"Content-Type", c.contentType}}, Body: c.body, Chunked: chunked})
 			if r.Status != c.want || (r.Called && r.Upstream.Body != c.body) {
-				t.Errorf("%s %s %.20s, chunked %t: got %d with %d bytes upstream, want %d", c.config, c.method, c.body, chunked, r.Status, len(r.Upstream.Body), c.want)
+				t.Errorf("%s %s %.20s, chunked %t: got %d with %d bytes upstream, want %d",
+					c.config, c.method, c.body, chunked, r.Status, len(r.Upstream.Body), c.want)
 			}
 		}
 	}

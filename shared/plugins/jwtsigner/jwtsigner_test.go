@@ -63,7 +63,8 @@ func serveProvider(w http.ResponseWriter, r *http.Request) {
 // newGateway builds a config with the given members, of which later ones override earlier ones.
 func newGateway(t *testing.T, plane *pdktest.ControlPlane, members string) *pdktest.Plugin {
 	var merged object
-	if err := json.Unmarshal([]byte(`{"channel_token_optional":true,"access_token_signing_algorithm":"ES256",`+strings.Trim(members, ",")+`}`), &merged); err != nil {
+	if err := json.Unmarshal([]byte(`{"channel_token_optional":true,"access_token_signing_algorithm":"ES256",`+
+		strings.Trim(members, ",")+`}`), &merged); err != nil {
 		t.Fatal(err)
 	}
 	return pdktest.Build(t, pdktest.Options{

@@ -26,7 +26,8 @@ func TestAdvanced(t *testing.T) {
 	server.Add("twice", ldaptest.BaseDN, "pw")
 	server.Add("plain", ldaptest.BaseDN, "pw")
 	server.Set("cn=plain,"+ldaptest.BaseDN, "seeAlso", "cn=dev,"+groupsDN)
-	server.Set("cn=deep,"+nested, "seeAlso", "cn=dev,"+groupsDN, "cn=ops,"+groupsDN, "cn=admin,ou=other,"+groupsDN, `cn=x\, admin,`+groupsDN, "ou=unit,"+groupsDN)
+	server.Set("cn=deep,"+nested, "seeAlso",
+		"cn=dev,"+groupsDN, "cn=ops,"+groupsDN, "cn=admin,ou=other,"+groupsDN, `cn=x\, admin,`+groupsDN, "ou=unit,"+groupsDN)
 	view := pdktest.NewView(
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"username": "guest"}),
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"username": "mapped", "custom_id": "deep"}),
@@ -38,7 +39,10 @@ func TestAdvanced(t *testing.T) {
 	}
 	request := func(user, password string) pdktest.Request {
 		return pdktest.Request{Header: [][2]string{
-			{"Authorization", authorizationHeader("ldap", user, password)}, {"X-Authenticated-Groups", "forged"}, {"X_Authenticated_Groups", "forged"}, {"X_Consumer_ID", "forged"},
+			{"Authorization", authorizationHeader("ldap", user, password)},
+			{"X-Authenticated-Groups", "forged"},
+			{"X_Authenticated_Groups", "forged"},
+			{"X_Consumer_ID", "forged"},
 		}}
 	}
 	for _, tt := range []struct {
@@ -86,7 +90,8 @@ func TestAdvanced(t *testing.T) {
 
 func TestAdvancedConfigErrors(t *testing.T) {
 	for config, field := range map[string]string{`"group_base_dn":"groups"`: "group_base_dn", `"bind_dn":"cn=x"`: "ldap_password"} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: ldapauth.Advanced, Config: configFor(389, config)}); err == nil || !strings.Contains(err.Error(), field) {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: ldapauth.Advanced, Config: configFor(389, config)}); err == nil ||
+			!strings.Contains(err.Error(), field) {
 			t.Errorf("%s: got %v, want an error for %s", config, err, field)
 		}
 	}

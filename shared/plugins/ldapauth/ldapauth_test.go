@@ -48,7 +48,11 @@ func TestAccess(t *testing.T) {
 	}{
 		{"good", ``, [][2]string{{"Authorization", good}}, 200, ""},
 		{"scheme in capitals", ``, [][2]string{{"Authorization", authorizationHeader("LDAP", ldaptest.User, ldaptest.Password)}}, 200, ""},
-		{"scheme of the config", `"header_type":"Basic"`, [][2]string{{"Authorization", authorizationHeader("basic", ldaptest.User, ldaptest.Password)}}, 200, ""},
+		{
+			"scheme of the config", `"header_type":"Basic"`,
+			[][2]string{{"Authorization", authorizationHeader("basic", ldaptest.User, ldaptest.Password)}},
+			200, "",
+		},
 		{"another scheme", `"header_type":"Basic","realm":"r"`, [][2]string{{"Authorization", good}}, 401, `Basic realm="r"`},
 		{"for the proxy", ``, [][2]string{{"Proxy-Authorization", good}}, 200, ""},
 		{"for the proxy first", ``, [][2]string{{"Proxy-Authorization", authorizationHeader("ldap", ldaptest.User, "x")}, {"Authorization", good}}, 200, ""},

@@ -28,7 +28,9 @@ func TestMessages(t *testing.T) {
 	defer func() { _ = c.Close() }()
 	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	p := pdktest.Build(t, pdktest.Options{Plugin: loggly.Plugin, Config: fmt.Sprintf(
-		`{"host":"127.0.0.1","port":%d,"key":"K","tags":["a","b"],"log_level":"warning","server_errors_severity":"err","custom_fields_by_lua":{"mine":"return 1"}}`, c.LocalAddr().(*net.UDPAddr).Port)})
+		`{"host":"127.0.0.1","port":%d,"key":"K","tags":["a","b"],"log_level":"warning","server_errors_severity":"err","custom_fields_by_lua":{"mine":"return 1"}}`,
+		c.LocalAddr().(*net.UDPAddr).Port,
+	)})
 	for _, status := range []int{200, 503} {
 		x := p.NewExchange(pdktest.Request{})
 		x.Response.Status, x.Source, x.Done = status, pdk.SourceUpstream, pdktest.Start

@@ -32,11 +32,17 @@ func TestACLDeniesEverySpellingOfOpenSSL(t *testing.T) {
 			return pkix.AttributeTypeAndValue{Type: oid, Value: value}
 		}
 		subject := must(asn1.Marshal(pkix.RDNSequence{
-			{attribute(2, 5, 4, 10)}, {attribute(2, 5, 4, 11), attribute(2, 5, 4, 12)}, {attribute(2, 5, 4, 97)}, {attribute(1, 2, 3, 4)}, {attribute(2, 5, 4, 3)},
+			{attribute(2, 5, 4, 10)},
+			{attribute(2, 5, 4, 11), attribute(2, 5, 4, 12)},
+			{attribute(2, 5, 4, 97)},
+			{attribute(1, 2, 3, 4)},
+			{attribute(2, 5, 4, 3)},
 		}))
 		clients = append(clients, tlstest.Issue(t, tlstest.Options{Issuer: root, Edit: func(c *x509.Certificate) { c.RawSubject = subject }}))
 	}
-	for _, options := range []string{"", "RFC2253", "RFC2253,-esc_msb", "RFC2253,oid", "RFC2253,lname", "oneline", "oneline,-esc_msb", "oneline,-space_eq", "compat"} {
+	for _, options := range []string{
+		"", "RFC2253", "RFC2253,-esc_msb", "RFC2253,oid", "RFC2253,lname", "oneline", "oneline,-esc_msb", "oneline,-space_eq", "compat",
+	} {
 		for n, client := range clients {
 			args := []string{"x509", "-noout", "-subject"}
 			if options != "" {

@@ -124,7 +124,8 @@ func TestAuthentication(t *testing.T) {
 	for by, group := range map[string]string{"CN": "x", "DN": dn} {
 		p := build(t, 1, `,"skip_consumer_lookup":true,"authenticated_group_by":"`+by+`"`)
 		r := requestWithChain(t, p, view, client)
-		if r.Upstream.Get("X-Client-Cert-Dn") != dn || r.Upstream.Get("X-Client-Cert-San") != "a@example.test" || r.Upstream.Has("X-Consumer-Username") || r.Exchange.Groups[0] != group {
+		if r.Upstream.Get("X-Client-Cert-Dn") != dn || r.Upstream.Get("X-Client-Cert-San") != "a@example.test" ||
+			r.Upstream.Has("X-Consumer-Username") || r.Exchange.Groups[0] != group {
 			t.Errorf("by %s: got headers %v and groups %v", by, r.Upstream.Header, r.Exchange.Groups)
 		}
 		if r := requestWithChain(t, p, pdktest.NewView(caEntity(t, 1, other)), client); r.Status != 401 {

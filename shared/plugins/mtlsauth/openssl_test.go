@@ -111,7 +111,8 @@ func (a *authority) openssl(args string) {
 // issue creates a certificate and key in NAME.pem and NAME.key, with the extensions in the given
 // section of the OpenSSL config. The tests give the leaf certificate the serial number 10.
 func (a *authority) issue(name, section, key string, serial int) {
-	a.openssl(fmt.Sprintf("req -config config -x509 -CA ca.pem -CAkey ca.key -nodes -subj /CN=%[1]s -keyout %[1]s.key -out %[1]s.pem -extensions %s -set_serial %d -newkey %s",
+	a.openssl(fmt.Sprintf(
+		"req -config config -x509 -CA ca.pem -CAkey ca.key -nodes -subj /CN=%[1]s -keyout %[1]s.key -out %[1]s.pem -extensions %s -set_serial %d -newkey %s",
 		name, section, serial, key))
 }
 
@@ -264,11 +265,13 @@ func TestOpenSSLCRLScope(t *testing.T) {
 	}
 	a.resetNode()
 	a.publishCRL("base.crl", 1, "", someReasons, "")
-	a.publishCRL("second.crl", 1, "", point+"onlysomereasons = affiliationChanged,superseded,cessationOfOperation,certificateHold,privilegeWithdrawn,AACompromise", "")
+	a.publishCRL("second.crl", 1, "",
+		point+"onlysomereasons = affiliationChanged,superseded,cessationOfOperation,certificateHold,privilegeWithdrawn,AACompromise", "")
 	a.expectStatuses("two CRLs cover all reasons", good)
 
 	a.issue("middle", "middle", keyP256, 10)
-	a.openssl("req -config config -x509 -CA middle.pem -CAkey middle.key -extensions client -nodes -subj /CN=leaf -keyout leaf.key -out leaf.pem -newkey " + keyP256)
+	a.openssl("req -config config -x509 -CA middle.pem -CAkey middle.key -extensions client -nodes -subj /CN=leaf -keyout leaf.key -out leaf.pem -newkey " +
+		keyP256)
 	a.publishCRL("base.crl", 2, "", point+"onlyCA = TRUE", "")
 	a.expectStatuses("good intermediate, leaf without a status", undecided, "middle")
 	a.publishCRL("base.crl", 3, "CACompromise", point+"onlyCA = TRUE", "")

@@ -20,7 +20,8 @@ func TestConfidentialClientWithoutSecret(t *testing.T) {
 				"consumer":      schema.Object{"id": bobID},
 			}),
 		)
-		if r, body := build(t, plane, "", "").post("/oauth2/token", "grant_type=client_credentials&client_id=app"+parameter); body["error"] != "invalid_client" {
+		if r, body := build(t, plane, "", "").post("/oauth2/token",
+			"grant_type=client_credentials&client_id=app"+parameter); body["error"] != "invalid_client" {
 			t.Errorf("secret %v: got %d %v, want invalid_client", stored, r.Status, body)
 		}
 	}

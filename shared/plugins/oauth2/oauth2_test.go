@@ -156,7 +156,9 @@ func TestHashSecretUpdate(t *testing.T) {
 func TestAuthorizationCode(t *testing.T) {
 	plane := newControlPlane(t)
 	s := build(t, plane, "", "")
-	r, response := s.post("/x/oauth2/authorize/", "response_type=code&provision_key=pk&authenticated_userid=u+1&client_id=app&scope=email+phone&state=a%26b&redirect_uri="+url.QueryEscape("http://cb.example/two?x=1"))
+	r, response := s.post("/x/oauth2/authorize/",
+		"response_type=code&provision_key=pk&authenticated_userid=u+1&client_id=app&scope=email+phone&state=a%26b&redirect_uri="+
+			url.QueryEscape("http://cb.example/two?x=1"))
 	if r.Status != 200 || r.Get("Cache-Control") != "no-store" || r.Get("Pragma") != "no-cache" || len(response) != 1 {
 		t.Fatalf("%d %s %v", r.Status, r.Body, r.Header)
 	}
@@ -169,7 +171,8 @@ func TestAuthorizationCode(t *testing.T) {
 		t.Errorf("another client's code: %v", response)
 	}
 	r, response = s.post("/oauth2/token", exchange+"&state=st")
-	if r.Status != 200 || response["token_type"] != "bearer" || response["expires_in"] != 7200.0 || stringMember(response, "refresh_token") == "" || response["state"] != "st" || r.Get("Cache-Control") != "no-store" {
+	if r.Status != 200 || response["token_type"] != "bearer" || response["expires_in"] != 7200.0 ||
+		stringMember(response, "refresh_token") == "" || response["state"] != "st" || r.Get("Cache-Control") != "no-store" {
 		t.Fatalf("%d %s", r.Status, r.Body)
 	}
 	used := s.callWithToken(stringMember(response, "access_token"))
@@ -181,7 +184,8 @@ func TestAuthorizationCode(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
-	if r, response := s.post("/oauth2/token", exchange); r.Status != 400 || response["error"] != "invalid_request" || response["error_description"] != "Invalid code" {
+	if r, response := s.post("/oauth2/token", exchange); r.Status != 400 ||
+		response["error"] != "invalid_request" || response["error_description"] != "Invalid code" {
 		t.Errorf("a code twice: %d %s", r.Status, r.Body)
 	}
 	if n := len(plane.Entities(oauth2.Codes)); n != 0 {
@@ -316,7 +320,8 @@ func TestImplicit(t *testing.T) {
 	_, response := s.post("/oauth2/authorize", "response_type=token&provision_key=pk&authenticated_userid=u&client_id=app&state=st")
 	base, fragment, _ := strings.Cut(stringMember(response, "redirect_uri"), "#")
 	args, err := url.ParseQuery(fragment)
-	if err != nil || base != callback || args.Get("token_type") != "bearer" || args.Get("expires_in") != "7200" || args.Get("state") != "st" || args.Has("refresh_token") {
+	if err != nil || base != callback || args.Get("token_type") != "bearer" || args.Get("expires_in") != "7200" ||
+		args.Get("state") != "st" || args.Has("refresh_token") {
 		t.Fatalf("%v %v", response, err)
 	}
 	if r := s.callWithToken(args.Get("access_token")); r.Status != 200 {
@@ -384,7 +389,8 @@ func TestPasswordAndRefresh(t *testing.T) {
 		s := build(t, plane, config, "")
 		form := "grant_type=password&client_id=app&client_secret=secret&provision_key=pk&scope=email&authenticated_userid=u"
 		for _, scopeErr := range [][2]string{{"=pk", "=no"}, {"authenticated_userid=u", "authenticated_userid=+"}, {"scope=email", "scope=x"}} {
-			if r, response := s.post("/oauth2/token", strings.Replace(form, scopeErr[0], scopeErr[1], 1)); r.Status != 400 || stringMember(response, "error") == "" {
+			if r, response := s.post("/oauth2/token", strings.Replace(form, scopeErr[0], scopeErr[1], 1)); r.Status != 400 ||
+				stringMember(response, "error") == "" {
 				t.Errorf("%v: %d %s", scopeErr, r.Status, r.Body)
 			}
 		}
@@ -408,7 +414,10 @@ func TestPasswordAndRefresh(t *testing.T) {
 		}
 		narrow := build(t, plane, config+`,"scopes":["phone"]`, "")
 		_, third := s.post("/oauth2/token", form)
-		if r, _ := narrow.post("/oauth2/token", "grant_type=refresh_token&client_id=app&client_secret=secret&refresh_token="+stringMember(third, "refresh_token")); !strings.Contains(r.Body, "Scope mismatch") {
+		if r, _ := narrow.post(
+			"/oauth2/token",
+			"grant_type=refresh_token&client_id=app&client_secret=secret&refresh_token="+stringMember(third, "refresh_token"),
+		); !strings.Contains(r.Body, "Scope mismatch") {
 			t.Errorf("a scope that is no more: %d %s", r.Status, r.Body)
 		}
 		x := s.NewExchange(pdktest.Request{

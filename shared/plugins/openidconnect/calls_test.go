@@ -118,7 +118,9 @@ func TestExtraHeadersAndArguments(t *testing.T) {
 		g.expect(200, basic("alice:pass word", "Tenant", tenant, "H", "2", "grant_type", "client_credentials"))
 		for _, path := range []string{"/token", "/introspection", "/userinfo"} {
 			r := p.expectCalls(path, i+1)
-			assertEqual(t, [...]any{r.Header.Get("fixed"), r.Form.Get("fixed"), r.Header.Get("tenant"), r.Form.Get("tenant"), r.Close}, [...]any{"1", "1", tenant, tenant, true})
+			assertEqual(t,
+				[...]any{r.Header.Get("fixed"), r.Form.Get("fixed"), r.Header.Get("tenant"), r.Form.Get("tenant"), r.Close},
+				[...]any{"1", "1", tenant, tenant, true})
 		}
 	}
 	assertEqual(t, p.expectCalls("/jwks", 1).Header.Get("fixed"), "1")

@@ -14,7 +14,8 @@ func TestAuthorizationRequest(t *testing.T) {
 	r := p.gateway(`"authorization_endpoint":"$IDP/a?p=1","max_age":5,"authorization_query_args_names":["prompt"],"authorization_query_args_values":["login"],`+
 		`"authorization_query_args_client":["login_hint","redirect_uri"],"authorization_cookie_name":"a","authorization_cookie_path":"/app",`+
 		`"authorization_cookie_secure":true,"response_mode":"form_post"`).expect(302, get("/app?login_hint=al&redirect_uri=x"))
-	assertContains(t, r.Get("Location"), "/a?p=1&", "max_age=5", "prompt=login", "login_hint=al", "nonce=", "code_challenge_method=S256", "redirect_uri=http%3A%2F%2Fproxy.test%2Fapp&")
+	assertContains(t, r.Get("Location"),
+		"/a?p=1&", "max_age=5", "prompt=login", "login_hint=al", "nonce=", "code_challenge_method=S256", "redirect_uri=http%3A%2F%2Fproxy.test%2Fapp&")
 	assertContains(t, r.Get("Set-Cookie"), "a_", "; Path=/app; SameSite=None; Secure; HttpOnly", "Max-Age=600")
 	assertEqual(t, strings.Contains(p.gateway(`"require_proof_key_for_code_exchange":false`).expect(302, home).Get("Location"), "code_challenge"), false)
 	p.gateway(`"verify_parameters":true`).expect(302, home)
@@ -63,7 +64,9 @@ func TestNoOpenRedirect(t *testing.T) {
 
 func TestInvalidIDToken(t *testing.T) {
 	p := newProvider(t)
-	for _, claims := range []object{{"aud": "other"}, {"azp": "other"}, {"iss": "other"}, {"exp": 1}, {"sub": nil}, {"at_hash": "x"}, {"nonce": nil}, {"nonce": "x"}} {
+	for _, claims := range []object{
+		{"aud": "other"}, {"azp": "other"}, {"iss": "other"}, {"exp": 1}, {"sub": nil}, {"at_hash": "x"}, {"nonce": nil}, {"nonce": "x"},
+	} {
 		p.idClaims = claims
 		g := p.gateway(``).withCookies(cookieJar{})
 		g.login(401, home)

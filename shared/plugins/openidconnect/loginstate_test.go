@@ -109,7 +109,8 @@ func TestKeycloakAsksToRestartLogin(t *testing.T) {
 	p := newProvider(t)
 	g := p.gateway(`"preserve_query_args":true`).withCookies(cookieJar{})
 	expired := func(r *pdktest.Result) pdktest.Request {
-		return get("/page?error=temporarily_unavailable&error_description=authentication_expired&state=" + must(url.Parse(r.Get("Location"))).Query().Get("state"))
+		return get("/page?error=temporarily_unavailable&error_description=authentication_expired&state=" +
+			must(url.Parse(r.Get("Location"))).Query().Get("state"))
 	}
 	again := g.expect(302, expired(g.expect(302, get("/page?a=1"))))
 	g.expect(401, expired(again))

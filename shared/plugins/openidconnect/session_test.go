@@ -28,7 +28,9 @@ func TestSessionIsValidOnEveryNode(t *testing.T) {
 		cookies := cookieJar{"theme": "dark"}
 		token := p.gateway(config).withCookies(cookies).login(200, home).Upstream.Get("Authorization")
 		p.editUnderLock(func() { p.down = true })
-		r := p.gateway(config+`,"auth_methods":["session"],"session_request_headers":["subject"],"session_response_headers":["timeout"]`).withCookies(cookies).expect(200, home)
+		r := p.gateway(config+`,"auth_methods":["session"],"session_request_headers":["subject"],"session_response_headers":["timeout"]`).
+			withCookies(cookies).
+			expect(200, home)
 		assertEqual(t, [...]string{r.Upstream.Get("Authorization"), r.Upstream.Get("Cookie"), r.Upstream.Get("Session-Subject"), r.Get("Session-Timeout")},
 			[...]string{token, "theme=dark", "alice", "900"})
 	}
@@ -153,7 +155,8 @@ func TestLogout(t *testing.T) {
 			copied := b.withCookies(maps.Clone(a.jar))
 			copied.expect(200, get("/out"))
 			b.expect(200, token)
-			assertContains(t, a.expect(302, logout).Get("Location"), "/end_session?client_id=app&id_token_hint=ey", "post_logout_redirect_uri=http%3A%2F%2Fapp.test")
+			assertContains(t, a.expect(302, logout).Get("Location"),
+				"/end_session?client_id=app&id_token_hint=ey", "post_logout_redirect_uri=http%3A%2F%2Fapp.test")
 			assertEqual(t, a.jar["session"], "")
 			assertEqual(t, p.expectCalls("/revocation", 2*i+2).Form.Has("t"), true)
 			copied.expect(302, home)
@@ -163,7 +166,10 @@ func TestLogout(t *testing.T) {
 		a.login(200, home)
 		copied := b.withCookies(maps.Clone(a.jar))
 		p.editUnderLock(func() { p.down = true })
-		assertEqual(t, p.gateway(config+`,"logout_revoke":false,"logout_methods":["GET"]`).withCookies(a.jar).expect(302, get("/out")).Get("Location"), "http://app.test")
+		assertEqual(t, p.gateway(config+`,"logout_revoke":false,"logout_methods":["GET"]`).
+			withCookies(a.jar).
+			expect(302, get("/out")).
+			Get("Location"), "http://app.test")
 		copied.expect(302, home)
 	}
 	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
@@ -192,7 +198,10 @@ func TestControlPlaneOutage(t *testing.T) {
 func TestRedisKeysAndOutage(t *testing.T) {
 	testkit.Integration(t)
 	p, server := newProvider(t), redistest.Start(t)
-	g := p.gateway(fmt.Sprintf(`"session_storage":"redis","redis":{"port":%d,"password":%q,"prefix":"p"},"session_hash_storage_key":true,"downstream_session_id_header":"id"`, server.Port, redistest.Password)).withCookies(cookieJar{})
+	g := p.gateway(fmt.Sprintf(
+		`"session_storage":"redis","redis":{"port":%d,"password":%q,"prefix":"p"},"session_hash_storage_key":true,"downstream_session_id_header":"id"`,
+		server.Port, redistest.Password)).
+		withCookies(cookieJar{})
 	id := g.expect(200, alice).Get("id")
 	key := fmt.Sprint(must(server.Do("RANDOMKEY")))
 	if ttl := must(server.Do("TTL", key)).(int64); !strings.HasPrefix(key, "p:session:") || strings.Contains(key, id) || ttl <= 0 || ttl > 900 {

@@ -172,7 +172,9 @@ func TestSpans(t *testing.T) {
 		t.Errorf("%s %s %v", r.Method, r.URL, r.Header)
 	}
 	resource, list := decodeSpans(t, body)
-	if diff := cmp.Diff(map[string]any{"service.name": "mine", "deployment": "test", "service.version": "3.9.3", "service.instance.id": p.Env.ID()}, resource); diff != "" {
+	if diff := cmp.Diff(map[string]any{
+		"service.name": "mine", "deployment": "test", "service.version": "3.9.3", "service.instance.id": p.Env.ID(),
+	}, resource); diff != "" {
 		t.Errorf("resource: -want +got:\n%s", diff)
 	}
 	root := hex.EncodeToString(list[0].GetSpanId())
@@ -192,7 +194,9 @@ func TestSpans(t *testing.T) {
 		}},
 		{"kong.router", root, trace.Span_SPAN_KIND_INTERNAL, false, 0, map[string]any{"team": "red", "n": 1.5, "on": true}},
 		{"kong.access.plugin.key-auth", root, trace.Span_SPAN_KIND_INTERNAL, true, 0, map[string]any{}},
-		{"kong.dns", root, trace.Span_SPAN_KIND_CLIENT, false, 0, map[string]any{"dns.record.domain": "up.test", "dns.record.port": 80.0, "dns.record.ip": "10.0.0.1"}},
+		{"kong.dns", root, trace.Span_SPAN_KIND_CLIENT, false, 0, map[string]any{
+			"dns.record.domain": "up.test", "dns.record.port": 80.0, "dns.record.ip": "10.0.0.1",
+		}},
 		{"kong.balancer", root, trace.Span_SPAN_KIND_CLIENT, true, 16, map[string]any{
 			"try_count": 1.0, "net.peer.ip": "10.0.0.1", "net.peer.port": 80.0, "net.peer.name": "up.test", "http.status_code": int64(502),
 			"http.request.method": "POST", "network.peer.address": "10.0.0.1", "server.address": "up.test", "server.port": int64(80), "error.type": "connect",
@@ -213,7 +217,11 @@ func TestSpans(t *testing.T) {
 		t.Fatalf("%d spans: %v", len(list), list)
 	}
 	for i, s := range list {
-		got := row{s.GetName(), hex.EncodeToString(s.GetParentSpanId()), s.GetKind(), s.GetStatus().GetCode() == trace.Status_STATUS_CODE_ERROR, want[i].ms, attributes(s.GetAttributes())}
+		got := row{
+			s.GetName(), hex.EncodeToString(s.GetParentSpanId()), s.GetKind(),
+			s.GetStatus().GetCode() == trace.Status_STATUS_CODE_ERROR,
+			want[i].ms, attributes(s.GetAttributes()),
+		}
 		if diff := cmp.Diff(want[i], got, cmp.AllowUnexported(row{})); diff != "" {
 			t.Errorf("span %d: -want +got:\n%s", i, diff)
 		}
@@ -392,11 +400,14 @@ func TestLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := data.GetResourceLogs()[0].GetScopeLogs()[0].GetLogRecords()[0]
-	if r.GetSeverityNumber() != 13 || r.GetSeverityText() != "WARN" || r.GetBody().GetStringValue() != "upstream failed" || r.GetTimeUnixNano() == 0 || r.GetObservedTimeUnixNano() == 0 ||
+	if r.GetSeverityNumber() != 13 || r.GetSeverityText() != "WARN" || r.GetBody().GetStringValue() != "upstream failed" ||
+		r.GetTimeUnixNano() == 0 || r.GetObservedTimeUnixNano() == 0 ||
 		hex.EncodeToString(r.GetTraceId()) != long || hex.EncodeToString(r.GetSpanId()) != id {
 		t.Errorf("got %v", r)
 	}
-	if diff := cmp.Diff(map[string]any{"logger": "dp.proxy", "request.id": "r1", "tries": "2", "password": "******", "bad": "\uFFFD"}, attributes(r.GetAttributes())); diff != "" {
+	if diff := cmp.Diff(map[string]any{
+		"logger": "dp.proxy", "request.id": "r1", "tries": "2", "password": "******", "bad": "\uFFFD",
+	}, attributes(r.GetAttributes())); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }

@@ -183,7 +183,9 @@ func TestMetricToggles(t *testing.T) {
 	x = newExchange(p, 404, pdk.SourceError)
 	x.Route = nil
 	p.Phases.Log(x)
-	if diff := cmp.Diff(map[string]float64{"service=host route=r9 code=200 source=service workspace=default consumer=": 1}, series(parse(t, p.Env)["kong_http_requests_total"])); diff != "" {
+	if diff := cmp.Diff(map[string]float64{
+		"service=host route=r9 code=200 source=service workspace=default consumer=": 1,
+	}, series(parse(t, p.Env)["kong_http_requests_total"])); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -209,7 +211,8 @@ func TestSeriesLimit(t *testing.T) {
 	}
 	at = at.Add(2 * time.Hour)
 	log("new", "c")
-	if got := series(parse(t, p.Env)["kong_http_requests_total"]); len(got) != 1 || got["service=my-service route=new code=200 source=service workspace=default consumer=c"] != 1 {
+	if got := series(parse(t, p.Env)["kong_http_requests_total"]); len(got) != 1 ||
+		got["service=my-service route=new code=200 source=service workspace=default consumer=c"] != 1 {
 		t.Errorf("after two hours: %v", got)
 	}
 }

@@ -72,7 +72,9 @@ func (n *node) configure(newNames entityNames) {
 func (n *node) request(consumer string) {
 	x := newExchange(n.plugin, 200, pdk.SourceUpstream)
 	x.View, x.Revision, x.WorkspaceName = n.view, n.revision, n.names.workspace
-	x.Route, x.Service, x.Consumer = &entity.Route{Name: n.names.route}, &entity.Service{Name: n.names.service}, &entity.Consumer{Username: cmp.Or(consumer, n.names.consumer)}
+	x.Route, x.Service, x.Consumer = &entity.Route{Name: n.names.route},
+		&entity.Service{Name: n.names.service},
+		&entity.Consumer{Username: cmp.Or(consumer, n.names.consumer)}
 	n.log(x)
 }
 

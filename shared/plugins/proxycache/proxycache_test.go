@@ -96,15 +96,33 @@ func cacheControl(v string) [][2]string {
 func TestWithoutCacheControl(t *testing.T) {
 	ct := func(v string) [][2]string { return [][2]string{{"Content-Type", v}} }
 	for name, steps := range map[string][]step{
-		"hit until the ttl": {{want: "Miss"}, {want: "Hit", age: "0"}, {after: 5 * time.Second, want: "Hit", age: "5"}, {after: 301 * time.Second, want: "Miss"}},
+		"hit until the ttl": {
+			{want: "Miss"},
+			{want: "Hit", age: "0"},
+			{after: 5 * time.Second, want: "Hit", age: "5"},
+			{after: 301 * time.Second, want: "Miss"},
+		},
 		"directives do not count": {
 			{control: "no-store", responseHeader: cacheControl("private, no-store"), want: "Miss"}, {control: "max-age=0, no-cache", want: "Hit", age: "0"},
 		},
-		"query":          {{path: "/p?a=1&b=2", want: "Miss"}, {path: "/p?b=2&a=1", want: "Hit", age: "0"}, {path: "/p?b=2&%61=1", want: "Hit", age: "0"}, {path: "/p?a=1", want: "Miss"}, {path: "/p?a=1&b", want: "Miss"}},
-		"path":           {{want: "Miss"}, {path: "/P", want: "Miss"}},
-		"status":         {{status: 500, want: "Bypass"}, {status: 404, want: "Miss"}, {want: "Hit", age: "0"}},
-		"parts":          {{status: 206, want: "Bypass"}, {status: 304, want: "Bypass"}},
-		"type":           {{responseHeader: ct("text/html"), want: "Bypass"}, {responseHeader: ct("text/plain; charset=utf-8"), want: "Bypass"}, {responseHeader: ct("bogus"), want: "Bypass"}, {responseHeader: ct("text/plain;"), want: "Bypass"}, {responseHeader: ct(""), want: "Bypass"}, {responseHeader: ct("Text/Plain"), want: "Miss"}},
+		"query": {
+			{path: "/p?a=1&b=2", want: "Miss"},
+			{path: "/p?b=2&a=1", want: "Hit", age: "0"},
+			{path: "/p?b=2&%61=1", want: "Hit", age: "0"},
+			{path: "/p?a=1", want: "Miss"},
+			{path: "/p?a=1&b", want: "Miss"},
+		},
+		"path":   {{want: "Miss"}, {path: "/P", want: "Miss"}},
+		"status": {{status: 500, want: "Bypass"}, {status: 404, want: "Miss"}, {want: "Hit", age: "0"}},
+		"parts":  {{status: 206, want: "Bypass"}, {status: 304, want: "Bypass"}},
+		"type": {
+			{responseHeader: ct("text/html"), want: "Bypass"},
+			{responseHeader: ct("text/plain; charset=utf-8"), want: "Bypass"},
+			{responseHeader: ct("bogus"), want: "Bypass"},
+			{responseHeader: ct("text/plain;"), want: "Bypass"},
+			{responseHeader: ct(""), want: "Bypass"},
+			{responseHeader: ct("Text/Plain"), want: "Miss"},
+		},
 		"authorization":  {{header: [][2]string{{"Authorization", "x"}}, want: "Miss"}, {want: "Hit", age: "0"}},
 		"only if cached": {{control: "only-if-cached", want: "Miss"}},
 	} {
@@ -112,7 +130,11 @@ func TestWithoutCacheControl(t *testing.T) {
 	}
 	t.Run("storage", func(t *testing.T) {
 		runSteps(t, `{"strategy":"memory","cache_ttl":5,"storage_ttl":60}`, []step{
-			{want: "Miss"}, {after: 5 * time.Second, want: "Hit", age: "5"}, {after: 6 * time.Second, want: "Refresh"}, {after: 11 * time.Second, want: "Hit", age: "5"}, {after: 71 * time.Second, want: "Miss"},
+			{want: "Miss"},
+			{after: 5 * time.Second, want: "Hit", age: "5"},
+			{after: 6 * time.Second, want: "Refresh"},
+			{after: 11 * time.Second, want: "Hit", age: "5"},
+			{after: 71 * time.Second, want: "Miss"},
 		})
 	})
 	t.Run("types", func(t *testing.T) {
@@ -171,10 +193,27 @@ func TestCacheControl(t *testing.T) {
 			want:           "Miss",
 			age:            "50",
 		}, {after: 9 * time.Second, want: "Hit", age: "59"}, {after: 11 * time.Second, want: "Refresh", responseHeader: fresh}},
-		"request no-store":  {{responseHeader: fresh, want: "Miss"}, {control: "no-store", want: "Bypass"}, {control: "no-cache", want: "Bypass"}, {want: "Hit", age: "0"}},
-		"request max-age":   {{responseHeader: fresh, want: "Miss"}, {after: 10 * time.Second, control: "max-age=10", want: "Hit", age: "10"}, {after: 11 * time.Second, control: "max-age=10", responseHeader: fresh, want: "Refresh"}},
-		"request min-fresh": {{responseHeader: fresh, want: "Miss"}, {after: 10 * time.Second, control: "min-fresh=50", want: "Hit", age: "10"}, {after: 10 * time.Second, control: "min-fresh=51", responseHeader: fresh, want: "Refresh"}},
-		"only-if-cached":    {{control: "only-if-cached", responseHeader: fresh}, {responseHeader: fresh, want: "Miss"}, {control: "only-if-cached", want: "Hit", age: "0"}},
+		"request no-store": {
+			{responseHeader: fresh, want: "Miss"},
+			{control: "no-store", want: "Bypass"},
+			{control: "no-cache", want: "Bypass"},
+			{want: "Hit", age: "0"},
+		},
+		"request max-age": {
+			{responseHeader: fresh, want: "Miss"},
+			{after: 10 * time.Second, control: "max-age=10", want: "Hit", age: "10"},
+			{after: 11 * time.Second, control: "max-age=10", responseHeader: fresh, want: "Refresh"},
+		},
+		"request min-fresh": {
+			{responseHeader: fresh, want: "Miss"},
+			{after: 10 * time.Second, control: "min-fresh=50", want: "Hit", age: "10"},
+			{after: 10 * time.Second, control: "min-fresh=51", responseHeader: fresh, want: "Refresh"},
+		},
+		"only-if-cached": {
+			{control: "only-if-cached", responseHeader: fresh},
+			{responseHeader: fresh, want: "Miss"},
+			{control: "only-if-cached", want: "Hit", age: "0"},
+		},
 		"authorization": {{header: [][2]string{{"Authorization", "x"}}, responseHeader: fresh, want: "Bypass"}, {
 			header:         [][2]string{{"Authorization", "x"}},
 			responseHeader: cacheControl("public, max-age=60"),
@@ -201,8 +240,12 @@ func TestCacheControl(t *testing.T) {
 			{after: 71 * time.Second, header: [][2]string{{"A", "3"}}, responseHeader: cacheControl("max-age=60"), want: "Refresh"},
 			{after: 71 * time.Second, header: [][2]string{{"A", "2"}}, want: "Hit", age: "0"},
 		},
-		"vary by everything":      {{responseHeader: append(cacheControl("max-age=60"), [2]string{"Vary", "*"}), want: "Bypass"}},
-		"refresh stays uncached":  {{responseHeader: fresh, want: "Miss"}, {after: time.Second, control: "max-age=0", want: "Bypass"}, {after: time.Second, want: "Hit", age: "1"}},
+		"vary by everything": {{responseHeader: append(cacheControl("max-age=60"), [2]string{"Vary", "*"}), want: "Bypass"}},
+		"refresh stays uncached": {
+			{responseHeader: fresh, want: "Miss"},
+			{after: time.Second, control: "max-age=0", want: "Bypass"},
+			{after: time.Second, want: "Hit", age: "1"},
+		},
 		"two lines of directives": {{responseHeader: append(cacheControl("max-age=60"), [2]string{"cache-control", "private"}), want: "Bypass"}},
 	} {
 		t.Run(name, func(t *testing.T) { runSteps(t, `{"strategy":"memory","cache_control":true}`, steps) })
@@ -548,12 +591,19 @@ func TestAdmin(t *testing.T) {
 		{http.MethodGet, byKey, with("nope", ""), all, 404, "null"},
 		{http.MethodGet, byKey, with(proxycache.HexKey(1), ""), all, 404, "null"},
 		{http.MethodGet, byKey, with(key, ""), fleet{}, 404, "null"},
-		{http.MethodGet, byKey, with(key, ""), all, 200, `{"status":200,"headers":{"A":["1","2","3"],"Content-Type":"text/plain","X-Cache-Key":"` + key + `"},"body":"hello","body_len":5,`},
+		{
+			http.MethodGet, byKey, with(key, ""), all,
+			200, `{"status":200,"headers":{"A":["1","2","3"],"Content-Type":"text/plain","X-Cache-Key":"` + key + `"},"body":"hello","body_len":5,`,
+		},
 		{http.MethodGet, byPlugin, with(key, "good"), all, 200, `"body":"hello"`},
 		{http.MethodGet, byPlugin, with(key, "bad"), all, 404, "null"},
 		{http.MethodDelete, byPlugin, with(key, "bad"), all, 404, "null"},
 		{http.MethodDelete, byKey, with("nope", ""), all, 404, "null"},
-		{http.MethodDelete, byKey, with(key, ""), fleet{nodes: all.nodes, lost: errors.New("timed out")}, 504, "data plane 0 (h) did not purge its cache: timed out"},
+		{
+			http.MethodDelete, byKey, with(key, ""),
+			fleet{nodes: all.nodes, lost: errors.New("timed out")},
+			504, "data plane 0 (h) did not purge its cache: timed out",
+		},
 		{http.MethodDelete, byKey, with(key, ""), all, 404, "null"}, // already deleted by an earlier case
 	} {
 		status, body := call(c.fleet, c.method, c.path, c.params)

@@ -107,8 +107,16 @@ func TestHTTPCachingRules(t *testing.T) {
 			{at: 240, response: cc + "max-age=10", want: "200 Refresh 4"},
 			{at: 241, want: "200 Hit 4"},
 		},
-		"a private 304 drops the entry":  {tagged, {at: 20, status: 304, response: cc + "private", want: "200 Bypass 0"}, {at: 21, want: "200 Bypass 2", wantSent: "If-None-Match: "}},
-		"an authorized 304 is not kept":  {tagged, {at: 20, request: "Authorization: a", status: 304, response: "A: 2", want: "200 Bypass 0"}, {at: 21, want: "200 Bypass 2"}},
+		"a private 304 drops the entry": {
+			tagged,
+			{at: 20, status: 304, response: cc + "private", want: "200 Bypass 0"},
+			{at: 21, want: "200 Bypass 2", wantSent: "If-None-Match: "},
+		},
+		"an authorized 304 is not kept": {
+			tagged,
+			{at: 20, request: "Authorization: a", status: 304, response: "A: 2", want: "200 Bypass 0"},
+			{at: 21, want: "200 Bypass 2"},
+		},
 		"other variants lend no ETag":    {miss(cc + "max-age=10|Vary: V" + tag), {at: 20, request: "V: 1", want: "200 Bypass 1", wantSent: "If-None-Match: "}},
 		"kept for cache_ttl when stale":  {tagged, {at: 311, want: "200 Bypass 1", wantSent: "If-None-Match: "}},
 		"no-cache is always revalidated": {miss(cc + "no-cache, max-age=60" + tag), {request: cc + "max-stale", status: 304, want: "200 Refresh 0"}},
@@ -141,7 +149,11 @@ func TestHTTPCachingRules(t *testing.T) {
 			{at: 16, status: 501, want: "501 Bypass 2"},
 			{at: 31, status: 503, want: "503 Bypass 3"},
 		},
-		"stale-if-error in the request":  {tagged, {at: 15, status: 500, want: "500 Bypass 1"}, {at: 15, request: cc + "stale-if-error=5", status: 500, want: "200 Hit 0"}},
+		"stale-if-error in the request": {
+			tagged,
+			{at: 15, status: 500, want: "500 Bypass 1"},
+			{at: 15, request: cc + "stale-if-error=5", status: 500, want: "200 Hit 0"},
+		},
 		"stale-if-error after a refusal": {fallback, {at: 15, status: 403, want: "403 Bypass 1"}, {at: 16, status: 503, want: "503 Bypass 2"}},
 		"must-revalidate forbids stale":  {miss(cc + "max-age=10, must-revalidate, stale-if-error=60" + tag), {at: 15, status: 503, want: "503 Bypass 1"}},
 		"invalidation": {

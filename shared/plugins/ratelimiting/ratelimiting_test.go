@@ -109,7 +109,8 @@ func TestHeaders(t *testing.T) {
 			t.Errorf("request %d: got %d", i, r.Status)
 		}
 	}
-	if r := p.Do(pdktest.Request{At: at.Add(59 * time.Second)}); r.Status != 200 || r.Get("RateLimit-Reset") != "60" || r.Get("X-RateLimit-Remaining-Hour") != "97.5" {
+	if r := p.Do(pdktest.Request{At: at.Add(59 * time.Second)}); r.Status != 200 ||
+		r.Get("RateLimit-Reset") != "60" || r.Get("X-RateLimit-Remaining-Hour") != "97.5" {
 		t.Errorf("the next minute gave %d %v", r.Status, headers(r))
 	}
 }
@@ -188,13 +189,48 @@ func TestLimitBy(t *testing.T) {
 		service  *entity.Service
 		requests []request
 	}{
-		{"consumer", nil, []request{{bob, "c1", from("1.1.1.1"), 200}, {bob, "c2", from("1.1.1.2"), 429}, {amy, "c1", from("1.1.1.1"), 200}, {nil, "c1", from("1.1.1.1"), 200}, {nil, "c1", from("1.1.1.2"), 429}, {nil, "", from("1.1.1.1"), 200}, {nil, "", from("1.1.1.1"), 429}}},
-		{"credential", nil, []request{{bob, "c1", from("1.1.1.1"), 200}, {amy, "c1", from("1.1.1.2"), 429}, {bob, "c2", from("1.1.1.1"), 200}, {bob, "", from("1.1.1.1"), 200}, {amy, "", from("1.1.1.1"), 429}}},
-		{"ip", nil, []request{{bob, "", from("1.1.1.1"), 200}, {amy, "", from("1.1.1.1"), 429}, {nil, "", from("::ffff:1.1.1.1"), 429}, {nil, "", from("2001:db8::1"), 200}, {nil, "", from("2001:db8:0::1"), 429}}},
+		{"consumer", nil, []request{
+			{bob, "c1", from("1.1.1.1"), 200},
+			{bob, "c2", from("1.1.1.2"), 429},
+			{amy, "c1", from("1.1.1.1"), 200},
+			{nil, "c1", from("1.1.1.1"), 200},
+			{nil, "c1", from("1.1.1.2"), 429},
+			{nil, "", from("1.1.1.1"), 200},
+			{nil, "", from("1.1.1.1"), 429},
+		}},
+		{"credential", nil, []request{
+			{bob, "c1", from("1.1.1.1"), 200},
+			{amy, "c1", from("1.1.1.2"), 429},
+			{bob, "c2", from("1.1.1.1"), 200},
+			{bob, "", from("1.1.1.1"), 200},
+			{amy, "", from("1.1.1.1"), 429},
+		}},
+		{"ip", nil, []request{
+			{bob, "", from("1.1.1.1"), 200},
+			{amy, "", from("1.1.1.1"), 429},
+			{nil, "", from("::ffff:1.1.1.1"), 429},
+			{nil, "", from("2001:db8::1"), 200},
+			{nil, "", from("2001:db8:0::1"), 429},
+		}},
 		{"service", &entity.Service{ID: "s"}, []request{{bob, "", from("1.1.1.1"), 200}, {amy, "", from("1.1.1.2"), 429}}},
 		{"service", nil, []request{{bob, "", from("1.1.1.1"), 200}, {amy, "", from("1.1.1.2"), 200}, {nil, "", from("1.1.1.1"), 429}}},
-		{"header", nil, []request{{nil, "", id("a"), 200}, {nil, "", id("a"), 429}, {nil, "", id("b"), 200}, {nil, "", from("1.1.1.1"), 200}, {nil, "", from("1.1.1.1"), 429}, {nil, "", id("1.1.1.1"), 200}, {nil, "", id(long), 200}, {nil, "", id(long), 429}, {nil, "", id(long + "y"), 200}}},
-		{"path", nil, []request{{nil, "", pdktest.Request{Path: "/p?x"}, 200}, {nil, "", pdktest.Request{Path: "/p", Client: "1.1.1.1"}, 429}, {nil, "", pdktest.Request{Path: "/p/q"}, 200}, {nil, "", pdktest.Request{Path: "/q"}, 429}}},
+		{"header", nil, []request{
+			{nil, "", id("a"), 200},
+			{nil, "", id("a"), 429},
+			{nil, "", id("b"), 200},
+			{nil, "", from("1.1.1.1"), 200},
+			{nil, "", from("1.1.1.1"), 429},
+			{nil, "", id("1.1.1.1"), 200},
+			{nil, "", id(long), 200},
+			{nil, "", id(long), 429},
+			{nil, "", id(long + "y"), 200},
+		}},
+		{"path", nil, []request{
+			{nil, "", pdktest.Request{Path: "/p?x"}, 200},
+			{nil, "", pdktest.Request{Path: "/p", Client: "1.1.1.1"}, 429},
+			{nil, "", pdktest.Request{Path: "/p/q"}, 200},
+			{nil, "", pdktest.Request{Path: "/q"}, 429},
+		}},
 	} {
 		t.Run(test.by, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{
@@ -219,7 +255,8 @@ func TestCountersSurviveConfigChanges(t *testing.T) {
 		return pdktest.Build(t, pdktest.Options{Plugin: ratelimiting.Plugin, Config: config, ID: id, Node: node})
 	}
 	on("p1", `{"minute":2}`).Do(pdktest.Request{})
-	if r := on("p1", `{"minute":3,"hour":9}`).Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Minute") != "1" || r.Get("X-RateLimit-Remaining-Hour") != "8" {
+	if r := on("p1", `{"minute":3,"hour":9}`).Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Minute") != "1" ||
+		r.Get("X-RateLimit-Remaining-Hour") != "8" {
 		t.Errorf("after a change: %v", headers(r))
 	}
 	if r := on("p2", `{"minute":3}`).Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Minute") != "0" {

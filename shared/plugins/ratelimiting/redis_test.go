@@ -79,7 +79,8 @@ func checkCounts(t *testing.T, redis string) {
 		{two, time.Minute, 429, "1", "0"},
 	} {
 		r := want.p.Do(pdktest.Request{At: pdktest.Start.Add(want.at)})
-		if r.Err != nil || r.Status != want.status || r.Get("X-RateLimit-Remaining-Minute") != want.leftMinute || r.Get("X-RateLimit-Remaining-Month") != want.leftMonth {
+		if r.Err != nil || r.Status != want.status ||
+			r.Get("X-RateLimit-Remaining-Minute") != want.leftMinute || r.Get("X-RateLimit-Remaining-Month") != want.leftMonth {
 			t.Errorf("request %d: got %d, %v, %v", i, r.Status, headers(r), r.Err)
 		}
 	}

@@ -54,7 +54,9 @@ func TestResponses(t *testing.T) {
 	retries := map[string]bool{}
 	for range 100 {
 		r := p.Do(pdktest.Request{})
-		got := fmt.Sprintln(r.Status, r.Body, r.Get("X-RateLimit-Remaining-30"), r.Get("X-RateLimit-Remaining-Minute"), r.Get("RateLimit-Limit"), r.Get("RateLimit-Reset"))
+		got := fmt.Sprintln(r.Status, r.Body,
+			r.Get("X-RateLimit-Remaining-30"), r.Get("X-RateLimit-Remaining-Minute"),
+			r.Get("RateLimit-Limit"), r.Get("RateLimit-Reset"))
 		if got != `503 {"message":"slow"} 0 4 1 29`+"\n" {
 			t.Fatal(got)
 		}

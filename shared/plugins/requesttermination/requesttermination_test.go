@@ -25,7 +25,8 @@ func TestSchema(t *testing.T) {
 		`{"echo":true,"body":"b"}`:                  "(config: echo cannot be used with content_type and body)",
 		`{"trigger":"no good"}`:                     "config.trigger",
 	} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: requesttermination.Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: requesttermination.Plugin, Config: config}); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", config, err, want)
 		}
 	}

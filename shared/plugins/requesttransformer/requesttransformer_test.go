@@ -23,18 +23,24 @@ func TestAccess(t *testing.T) {
 		body         string
 	}{
 		{
-			"headers", `{"remove":{"headers":["x-rm"]},"rename":{"headers":["x-old:x-new"]},"replace":{"headers":["x-rep:R","x-none:R"]},"add":{"headers":["x-add:A","x-rep:no"]},"append":{"headers":["x-app:2"]}}`,
+			"headers",
+			`{"remove":{"headers":["x-rm"]},"rename":{"headers":["x-old:x-new"]},"replace":{"headers":["x-rep:R","x-none:R"]},"add":{"headers":["x-add:A","x-rep:no"]},"append":{"headers":["x-app:2"]}}`,
 			pdktest.Request{Header: [][2]string{{"X-Rm", "1"}, {"X-Old", "o"}, {"X-Rep", "r"}, {"X-App", "1"}}},
 			"/",
 			[]string{"x-new: o", "X-Rep: R", "x-add: A", "X-App: 1", "x-app: 2"},
 			"x-rm", "",
 		},
 		{
-			"query", `{"remove":{"querystring":["rm"]},"rename":{"querystring":["o:n"]},"replace":{"querystring":["r:R","none:R"]},"add":{"querystring":["a:1","r:no"]},"append":{"querystring":["p:2"]}}`,
+			"query",
+			`{"remove":{"querystring":["rm"]},"rename":{"querystring":["o:n"]},"replace":{"querystring":["r:R","none:R"]},"add":{"querystring":["a:1","r:no"]},"append":{"querystring":["p:2"]}}`,
 			pdktest.Request{Path: "/x?rm=1&o=a%20b&r=1&r=2&p=1&flag"},
 			"/x?n=a%20b&r=R&p=1&flag&a=1&p=2", nil, "", "",
 		},
-		{"a name that is taken", `{"rename":{"querystring":["o:n","same:same","none:a"]}}`, pdktest.Request{Path: "/x?n=1&o=2&n=3&same=4&a=5"}, "/x?n=2&same=4&a=5", nil, "", ""},
+		{
+			"a name that is taken", `{"rename":{"querystring":["o:n","same:same","none:a"]}}`,
+			pdktest.Request{Path: "/x?n=1&o=2&n=3&same=4&a=5"},
+			"/x?n=2&same=4&a=5", nil, "", "",
+		},
 		{"query of its own", `{"add":{"querystring":["a:b c"]}}`, pdktest.Request{Path: "/x"}, "/x?a=b%20c", nil, "", ""},
 		{"nothing left of the query", `{"remove":{"querystring":["a"]}}`, pdktest.Request{Path: "/x?a=1"}, "/x", nil, "", ""},
 		{
@@ -48,7 +54,8 @@ func TestAccess(t *testing.T) {
 			"/", nil, "", `{"r":"R","k":[1.0],"a":"1"}`,
 		},
 		{
-			"entries without a value, and with more colons", `{"remove":{"headers":["x-rm:1"]},"replace":{"headers":["x-rep:"]},"add":{"headers":["x-add:"]},"append":{"headers":["x-app::a:b"]}}`,
+			"entries without a value, and with more colons",
+			`{"remove":{"headers":["x-rm:1"]},"replace":{"headers":["x-rep:"]},"add":{"headers":["x-add:"]},"append":{"headers":["x-app::a:b"]}}`,
 			pdktest.Request{Header: [][2]string{{"X-Rm", "1"}, {"X-Rep", "r"}}},
 			"/",
 			[]string{"X-Rep: r", "x-app: a:b"},
@@ -120,7 +127,10 @@ func TestPathAndMethod(t *testing.T) {
 
 func TestInvalidTemplates(t *testing.T) {
 	for _, bad := range []string{"$(", "$(headers.)", "$(headers['x)", "$('a' 'b')", "$(uri_captures user)", "$(shared.x = 1)", "$(headers.x"} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"add":{"headers":["x:` + strings.ReplaceAll(bad, `"`, `\"`) + `"]}}`}); err == nil {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{
+			Plugin: requesttransformer.Plugin,
+			Config: `{"add":{"headers":["x:` + strings.ReplaceAll(bad, `"`, `\"`) + `"]}}`,
+		}); err == nil {
 			t.Errorf("%s is taken", bad)
 		}
 	}
@@ -173,7 +183,8 @@ func TestInvalidEntries(t *testing.T) {
 		`{"add":{"body":["b:$(a user)"]}}`:   "is not in supported format",
 		`{"append":{"querystring":[":::"]}}`: "has no value",
 	} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: config}); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", config, err, want)
 		}
 	}
@@ -186,11 +197,23 @@ func TestBodiesAndMethods(t *testing.T) {
 		request      pdktest.Request
 		url, body    string
 	}{
-		{"a form becomes a query", `{"http_method":"GET"}`, pdktest.Request{Method: "POST", Path: "/?a=1", Header: [][2]string{form}, Body: "b=%20x&c"}, "/?a=1&b=%20x&c", "b=%20x&c"},
+		{
+			"a form becomes a query", `{"http_method":"GET"}`,
+			pdktest.Request{Method: "POST", Path: "/?a=1", Header: [][2]string{form}, Body: "b=%20x&c"},
+			"/?a=1&b=%20x&c", "b=%20x&c",
+		},
 		{"another method", `{"http_method":"PUT"}`, pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "b=1"}, "/", "b=1"},
 		{"no form", `{"http_method":"HEAD"}`, pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"b":1}`}, "/", `{"b":1}`},
-		{"append to what is not there", `{"append":{"body":["p:2"]}}`, pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"a":1}`}, "/", `{"a":1,"p":["2"]}`},
-		{"append to a string", `{"append":{"body":["a:2"]}}`, pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"a":"1"}`}, "/", `{"a":["1","2"]}`},
+		{
+			"append to what is not there", `{"append":{"body":["p:2"]}}`,
+			pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"a":1}`},
+			"/", `{"a":1,"p":["2"]}`,
+		},
+		{
+			"append to a string", `{"append":{"body":["a:2"]}}`,
+			pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"a":"1"}`},
+			"/", `{"a":["1","2"]}`,
+		},
 		{"add to no body", `{"add":{"body":["p:2"]}}`, pdktest.Request{Method: "POST", Header: [][2]string{json}}, "/", `{"p":"2"}`},
 		{"nothing to do without a body", `{"remove":{"body":["p"]}}`, pdktest.Request{Method: "POST", Header: [][2]string{json}}, "/", ""},
 	} {

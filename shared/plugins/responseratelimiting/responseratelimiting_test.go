@@ -44,7 +44,8 @@ func TestSchema(t *testing.T) {
 		`{"limits":{"v":{"hour":1}},"policy":"redis"}`: "host",
 		`{"limits":{"v":{"second":2,"minute":1}}}`:     "config.limits: the limit for minute(1.0) cannot be lower than the limit for second(2.0)",
 	} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: responseratelimiting.Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: responseratelimiting.Plugin, Config: config}); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", config, err, want)
 		}
 	}
@@ -85,7 +86,8 @@ func TestLocal(t *testing.T) {
 		{time.Hour, "videos=1,nothing=3,bad,videos", 200, "4", "6", "5"},
 	} {
 		r := p.DoWith(pdktest.Request{At: pdktest.Start.Add(step.at)}, reportingUpstream(step.uses))
-		if r.Err != nil || r.Status != step.status || r.Get("X-RateLimit-Remaining-videos-minute") != step.minute || r.Get("X-RateLimit-Remaining-videos-hour") != step.hour {
+		if r.Err != nil || r.Status != step.status ||
+			r.Get("X-RateLimit-Remaining-videos-minute") != step.minute || r.Get("X-RateLimit-Remaining-videos-hour") != step.hour {
 			t.Errorf("step %d: %d %v %v", i, r.Status, r.Header, r.Err)
 		}
 		if got := r.Get("X-RateLimit-Remaining-videos"); got != step.before {

@@ -28,7 +28,8 @@ func TestSizesAroundBufferBounds(t *testing.T) {
 				padded(`{"secret":"`, `",}`, size): "", // refused
 			} {
 				for _, encoding := range []string{"identity", "gzip"} { // gzip hides the length
-					r := transform(t, `{"remove":{"json":["secret"]},"add":{"json":["added:longer than the secret"]}}`, encoded(encoding, payloadtest.Encode(t, encoding, body)))
+					r := transform(t, `{"remove":{"json":["secret"]},"add":{"json":["added:longer than the secret"]}}`,
+						encoded(encoding, payloadtest.Encode(t, encoding, body)))
 					if (r.Status == 502) != (want == "") || r.Status != 502 && r.Body != want {
 						t.Errorf("%d bytes of %.12q as %s: got %d with %d bytes, want %d bytes", size, body, encoding, r.Status, len(r.Body), len(want))
 					}

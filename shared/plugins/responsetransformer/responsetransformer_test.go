@@ -15,12 +15,20 @@ func TestJSONBodies(t *testing.T) {
 	for _, test := range []struct {
 		name, config, contentType, body, want string
 	}{
-		{"members", members, "application/json; charset=utf-8", `{"rm":1,"old":[1.0],"rep":2,"n":1,"list":["a"]}`, `{"new":[1.0],"rep":"R","n":5,"list":["a","x"],"added":1,"flag":true}`},
+		{
+			"members", members, "application/json; charset=utf-8",
+			`{"rm":1,"old":[1.0],"rep":2,"n":1,"list":["a"]}`,
+			`{"new":[1.0],"rep":"R","n":5,"list":["a","x"],"added":1,"flag":true}`,
+		},
 		{"a type with the suffix", members, "application/problem+json", `{"rm":1}`, `{"added":1,"flag":true,"rep":"no","list":["x"]}`},
 		{"no number", `{"add":{"json":["a:x","b:1"],"json_types":["number","number"]}}`, "application/json", `{}`, `{"b":1}`},
 		{"no object", members, "application/json", `[1]`, `[1]`},
 		{"no JSON", members, "text/plain", `{"rm":1}`, `{"rm":1}`},
-		{"streamed", members, "application/json", `{"rm":"` + strings.Repeat("x", responsetransformer.MaxBody) + `"}`, `{"added":1,"flag":true,"rep":"no","list":["x"]}`},
+		{
+			"streamed", members, "application/json",
+			`{"rm":"` + strings.Repeat("x", responsetransformer.MaxBody) + `"}`,
+			`{"added":1,"flag":true,"rep":"no","list":["x"]}`,
+		},
 		{"headers alone", `{"remove":{"headers":["x-rm"]}}`, "application/json", `{"rm":1}`, `{"rm":1}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -79,7 +79,9 @@ func (b *browser) call(r pdktest.Request, consumer *entity.Consumer) (*pdktest.R
 		r.Header = append(r.Header, [2]string{"cookie", "other=1; " + name + "=" + value})
 	}
 	x := b.NewExchange(r)
-	result := pdktest.Run(b.t, x, []*pdktest.Plugin{b.Plugin, login(consumer, b.credential)}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
+	result := pdktest.Run(b.t, x, []*pdktest.Plugin{b.Plugin, login(consumer, b.credential)}, func(*pdk.Exchange) pdktest.Response {
+		return pdktest.Response{}
+	})
 	if result.Err != nil {
 		b.t.Fatal(result.Err)
 	}
@@ -114,7 +116,10 @@ func TestSchema(t *testing.T) {
 	}
 	schematest.ConfigAgrees(t, session.Plugin.Schema, session.Config{})
 	schematest.Agrees(t, session.Sessions.Schema, session.Stored{}, "expires_at")
-	got, err := pdktest.Config(session.Plugin, `{"cookie_lifetime":1,"cookie_idletime":2,"cookie_renew":3,"cookie_discard":4,"cookie_samesite":"off","cookie_httponly":false,"cookie_persistent":true}`)
+	got, err := pdktest.Config(
+		session.Plugin,
+		`{"cookie_lifetime":1,"cookie_idletime":2,"cookie_renew":3,"cookie_discard":4,"cookie_samesite":"off","cookie_httponly":false,"cookie_persistent":true}`,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +127,8 @@ func TestSchema(t *testing.T) {
 	if err := json.Unmarshal(got, &c); err != nil {
 		t.Fatal(err)
 	}
-	if c.RollingTimeout != 1 || c.IdlingTimeout != 2 || c.StaleTTL != 4 || c.CookieSameSite != "Lax" || c.CookieHTTPOnly || !c.Remember || len(c.GeneratedSecret) < 32 {
+	if c.RollingTimeout != 1 || c.IdlingTimeout != 2 || c.StaleTTL != 4 ||
+		c.CookieSameSite != "Lax" || c.CookieHTTPOnly || !c.Remember || len(c.GeneratedSecret) < 32 {
 		t.Errorf("old names became %+v", c)
 	}
 }
@@ -131,7 +137,8 @@ func TestSessionLifecycle(t *testing.T) {
 	for _, storage := range []string{"cookie", "kong"} {
 		t.Run(storage, func(t *testing.T) {
 			plane := newControlPlane(t)
-			b := newBrowser(t, plane, `,"storage":"`+storage+`","request_headers":["id","audience","subject","timeout","idling-timeout","rolling-timeout","absolute-timeout"],"response_headers":["timeout"]`)
+			b := newBrowser(t, plane, `,"storage":"`+storage+
+				`","request_headers":["id","audience","subject","timeout","idling-timeout","rolling-timeout","absolute-timeout"],"response_headers":["timeout"]`)
 			if r, lines := b.call(pdktest.Request{}, nil); len(lines) > 0 || r.Upstream.Has("X-Consumer-Username") {
 				t.Fatalf("nobody gets a session: %v", lines)
 			}
@@ -254,7 +261,8 @@ func TestRemember(t *testing.T) {
 		t.Run(storage, func(t *testing.T) {
 			b := newBrowser(t, newControlPlane(t), `,"storage":"`+storage+`","remember":true`)
 			_, lines := b.call(pdktest.Request{}, bob)
-			if len(lines) != 2 || !strings.HasPrefix(lines[1], "remember=") || !strings.Contains(lines[1], "Max-Age=604800") || strings.Contains(lines[0], "Max-Age") {
+			if len(lines) != 2 || !strings.HasPrefix(lines[1], "remember=") ||
+				!strings.Contains(lines[1], "Max-Age=604800") || strings.Contains(lines[0], "Max-Age") {
 				t.Fatalf("%v", lines)
 			}
 			delete(b.cookies, "session") // the browser was closed
@@ -308,7 +316,14 @@ func TestForgedCookies(t *testing.T) {
 	good := b.cookies["session"]
 	flipped := []byte(good)
 	flipped[len(flipped)/2] ^= 1
-	for name, value := range map[string]string{"empty": "", "text": "hello", "short": "AQ", "flipped": string(flipped), "cut": good[:len(good)-4], "twice": good + good} {
+	for name, value := range map[string]string{
+		"empty":   "",
+		"text":    "hello",
+		"short":   "AQ",
+		"flipped": string(flipped),
+		"cut":     good[:len(good)-4],
+		"twice":   good + good,
+	} {
 		b.cookies["session"] = value
 		if b.authenticated() {
 			t.Errorf("%s is believed", name)
@@ -366,7 +381,9 @@ func TestRevokedCredentialEndsTheSession(t *testing.T) {
 	withKey := func(key string) *browser {
 		entities := []pdktest.Entity{pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": bobID, "username": "bob"})}
 		if key != "" {
-			entities = append(entities, pdktest.NewEntity(t, keyauth.Credentials, schema.Object{"id": keyID, "key": key, "consumer": schema.Object{"id": bobID}}))
+			entities = append(entities, pdktest.NewEntity(t, keyauth.Credentials, schema.Object{
+				"id": keyID, "key": key, "consumer": schema.Object{"id": bobID},
+			}))
 		}
 		return newBrowser(t, pdktest.NewControlPlane(t, session.Plugin, entities...), `,"remember":true`)
 	}

@@ -72,7 +72,9 @@ func TestMetricNames(t *testing.T) {
 		"kong.service.my_service.request.count:1|c", "kong.service.my_service.latency:20|ms", "kong.service.my_service.request.size:100|c",
 		"kong.service.my_service.status.201:1|c", "kong.service.my_service.response.size:2000|c", "kong.service.my_service.user.uniques:b1|s",
 		"kong.service.my_service.user.b1.request.count:1|c", "kong.service.my_service.upstream_latency:10|ms", "kong.service.my_service.kong_latency:3|ms",
-		"kong.service.my_service.user.b1.status.201:1|c", "kong.service.my_service.workspace." + record.DefaultWorkspaceID + ".status.201:1|c", "kong.route.r1.user.b1.status.201:1|c",
+		"kong.service.my_service.user.b1.status.201:1|c",
+		"kong.service.my_service.workspace." + record.DefaultWorkspaceID + ".status.201:1|c",
+		"kong.route.r1.user.b1.status.201:1|c",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -87,7 +89,8 @@ func TestSeparatorsAreReplaced(t *testing.T) {
 			port, next := startUDPServer(t)
 			p := pdktest.Build(t, pdktest.Options{
 				Plugin: statsd.Plugin, Route: &entity.Route{ID: "r1", Name: text}, Service: &entity.Service{Host: text},
-				Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"udp_packet_size":60000,"tag_style":%s,"workspace_identifier_default":"workspace_name"}`, port, style),
+				Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"udp_packet_size":60000,"tag_style":%s,"workspace_identifier_default":"workspace_name"}`,
+					port, style),
 			})
 			x := newExchange(p, &entity.Consumer{CustomID: text})
 			x.Workspace = "w1"
@@ -143,7 +146,10 @@ func TestWorkspace(t *testing.T) {
 	for identifier, want := range map[string]string{"workspace_id": "w1", "workspace_name": "team"} {
 		port, next := startUDPServer(t)
 		p := pdktest.Build(t, pdktest.Options{Plugin: statsd.Plugin, Route: route, Service: service, Config: fmt.Sprintf(
-			`{"host":"127.0.0.1","port":%d,"metrics":[{"name":"status_count_per_workspace","stat_type":"counter","sample_rate":1,"workspace_identifier":"%s"}]}`, port, identifier)})
+			`{"host":"127.0.0.1","port":%d,"metrics":[{"name":"status_count_per_workspace","stat_type":"counter","sample_rate":1,"workspace_identifier":"%s"}]}`,
+			port,
+			identifier,
+		)})
 		x := newExchange(p, nil)
 		x.Workspace, x.WorkspaceName = "w1", "team"
 		p.Phases.Log(x)

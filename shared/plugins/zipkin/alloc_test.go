@@ -22,7 +22,8 @@ func TestAllocations(t *testing.T) {
 	for ratio := range 2 {
 		p := pdktest.Build(t, pdktest.Options{
 			Plugin: zipkin.Plugin,
-			Config: fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":%d,"queue":{"max_entries":10,"max_batch_size":100,"max_coalescing_delay":60}}`, s.URL, ratio),
+			Config: fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":%d,"queue":{"max_entries":10,"max_batch_size":100,"max_coalescing_delay":60}}`,
+				s.URL, ratio),
 		})
 		x := new(pdk.Exchange)
 		if n := testing.AllocsPerRun(200, func() {

@@ -143,7 +143,8 @@ func build(t testing.TB, config string) *pdktest.Plugin {
 
 func TestSpans(t *testing.T) {
 	s := newServer(t)
-	p := build(t, fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":1,"local_service_name":"edge","static_tags":[{"name":"zone","value":"eu"},{"name":"k","value":"static"}],
+	p := build(t, fmt.Sprintf(
+		`{"http_endpoint":%q,"sample_ratio":1,"local_service_name":"edge","static_tags":[{"name":"zone","value":"eu"},{"name":"k","value":"static"}],
 		"http_response_header_for_traceid":"X-Trace","queue":{"max_batch_size":4,"max_coalescing_delay":10}}`, s.url))
 	x := p.NewExchange(pdktest.Request{
 		Method: "POST", Path: "/users/%31?q=1", Host: "Proxy.test:8000", Client: "10.0.0.9", At: time.Now(),
@@ -269,7 +270,8 @@ func TestStream(t *testing.T) {
 		p.Phases.Log(x)
 		got := s.spans(4)
 		request, proxy := got["stream"], got["stream (proxy)"]
-		if diff := cmp.Diff(map[string]string{"lc": "kong", "kong.node.id": p.Env.ID()}, request.Tags); diff != "" || len(request.Annotations) > 0 || request.RemoteEndpoint.Port != 40000 {
+		if diff := cmp.Diff(map[string]string{"lc": "kong", "kong.node.id": p.Env.ID()}, request.Tags); diff != "" ||
+			len(request.Annotations) > 0 || request.RemoteEndpoint.Port != 40000 {
 			t.Errorf("%s: %+v, tags (-want +got):\n%s", flavor, request, diff)
 		}
 		if len(proxy.Tags) != want.tags || len(proxy.Annotations) != want.notes || got["stream (balancer try 1)"].ParentID != request.ID {
@@ -293,7 +295,8 @@ func TestWithoutRoute(t *testing.T) {
 	pdktest.Run(t, x, []*pdktest.Plugin{p}, nil)
 	got := s.spans(2)
 	request, proxy := got["GET"], got["GET (proxy)"]
-	if request.TraceID != long || request.ParentID != id || request.Tags["http.status_code"] != "404" || request.Tags["error"] != "true" || len(request.Annotations) != 2 {
+	if request.TraceID != long || request.ParentID != id ||
+		request.Tags["http.status_code"] != "404" || request.Tags["error"] != "true" || len(request.Annotations) != 2 {
 		t.Errorf("got %+v", request)
 	}
 	if proxy.ParentID != request.ID || proxy.Tags != nil || proxy.RemoteEndpoint != nil || len(proxy.Annotations) != 6 {
@@ -317,7 +320,8 @@ func TestSampling(t *testing.T) {
 		{1, [2]string{"traceparent", "00-" + long + "-" + id + "-00"}, false},
 	} {
 		s := newServer(t)
-		p := build(t, fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":%v,"propagation":{"extract":["b3","w3c"],"inject":["w3c"],"default_format":"w3c"}}`, s.url, test.ratio))
+		p := build(t, fmt.Sprintf(`{"http_endpoint":%q,"sample_ratio":%v,"propagation":{"extract":["b3","w3c"],"inject":["w3c"],"default_format":"w3c"}}`,
+			s.url, test.ratio))
 		r := pdktest.Request{}
 		if test.header[0] != "" {
 			r.Header = [][2]string{test.header}
@@ -353,9 +357,15 @@ func TestPropagation(t *testing.T) {
 		{``, [2]string{"uber-trace-id", short + ":" + id + ":0:1"}, map[string]string{"uber-trace-id": short + ":*:" + id + ":01"}},
 		{`"header_type":"w3c"`, b3, map[string]string{"b3": short + "-*-1-" + id, "traceparent": "00-" + strings.Repeat("0", 16) + short + "-*-01"}},
 		{`"header_type":"ignore","default_header_type":"w3c"`, b3, map[string]string{"b3": b3[1], "traceparent": "00-*-*-00"}},
-		{`"propagation":{"extract":["w3c"],"clear":["traceparent"],"inject":["gcp"],"default_format":"b3"}`, w3c, map[string]string{"x-cloud-trace-context": long + "/*;o=1"}},
+		{
+			`"propagation":{"extract":["w3c"],"clear":["traceparent"],"inject":["gcp"],"default_format":"b3"}`, w3c,
+			map[string]string{"x-cloud-trace-context": long + "/*;o=1"},
+		},
 		{`"propagation":{"extract":["w3c"],"default_format":"b3"}`, w3c, map[string]string{"traceparent": w3c[1]}},
-		{`"propagation":{"extract":["b3"],"inject":["preserve"],"default_format":"aws"}`, w3c, map[string]string{"traceparent": w3c[1], "x-amzn-trace-id": "Root=1-*-*;Parent=*;Sampled=0"}},
+		{
+			`"propagation":{"extract":["b3"],"inject":["preserve"],"default_format":"aws"}`, w3c,
+			map[string]string{"traceparent": w3c[1], "x-amzn-trace-id": "Root=1-*-*;Parent=*;Sampled=0"},
+		},
 	} {
 		p := build(t, strings.Replace(`{"sample_ratio":0,`+test.config+`}`, ",}", "}", 1))
 		r := p.Do(pdktest.Request{Header: [][2]string{test.header}})

@@ -129,7 +129,10 @@ func TestAuthelia(t *testing.T) {
 		{"forward-auth", "", "/a", "alice", 200, ""},
 		{"forward-auth", `,"request_headers":["Accept"]`, "/a", "alice", 302, "https://auth.test/?rd=http://proxy.test/a&rm=GET"},
 		{"auth-request", `,"signin_url":"/in"`, "/admin", "alice", 403, ""},
-		{"auth-request", `,"signin_url":"/in?rm=$request_method&rd=$scheme://$http_host$escaped_request_uri"`, "/a?b&c", "", 302, "/in?rm=GET&rd=http://proxy.test%2Fa%3Fb%26c"},
+		{
+			"auth-request", `,"signin_url":"/in?rm=$request_method&rd=$scheme://$http_host$escaped_request_uri"`,
+			"/a?b&c", "", 302, "/in?rm=GET&rd=http://proxy.test%2Fa%3Fb%26c",
+		},
 	} {
 		p := build(t, url+c.endpoint, `,"upstream_headers":["Remote-User"]`+c.config)
 		r := p.Do(pdktest.Request{Path: c.path, Header: [][2]string{{"Cookie", "authelia_session=" + c.session}}})
@@ -188,7 +191,8 @@ func TestInvalidConfigs(t *testing.T) {
 		`"url":"http://a.test","signin_url":"/a\r\nb"`:                "control character",
 		`"url":"http://a.test","upstream_headers":["content-length"]`: "cannot contain content-length",
 	} {
-		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: forwardauth.Plugin, Config: "{" + config + "}"}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: forwardauth.Plugin, Config: "{" + config + "}"}); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", config, err, want)
 		}
 	}

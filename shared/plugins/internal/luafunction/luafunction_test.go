@@ -73,7 +73,8 @@ func TestInvalidConfigs(t *testing.T) {
 		}
 	}
 	node := pdktest.NewNode(t).WithLua(t, kit.Options{Sandbox: lua.Sandbox{Mode: lua.Off}})
-	if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: prefunction.Plugin, Config: `{"access":["return 1"]}`, Node: node}); err == nil || !strings.Contains(err.Error(), "untrusted_lua") {
+	if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: prefunction.Plugin, Config: `{"access":["return 1"]}`, Node: node}); err == nil ||
+		!strings.Contains(err.Error(), "untrusted_lua") {
 		t.Errorf("while untrusted_lua is off: %v", err)
 	}
 }
@@ -185,7 +186,8 @@ func TestUpstreamRequest(t *testing.T) {
 	if r.Upstream.Method != "PUT" || r.Upstream.URL != "/new%20path?a=1&a=2&b" || r.Upstream.Body != "k=v%20w" || r.Upstream.Has("X-Gone") {
 		t.Errorf("the upstream gets %+v", r.Upstream)
 	}
-	if up.HostHeader != "other.test" || up.Host != "10.0.0.1" || up.Port != 99 || up.Retries != 7 || up.ReadTimeout.Milliseconds() != 3 || *up.TLSVerify || *up.TLSVerifyDepth != 2 {
+	if up.HostHeader != "other.test" || up.Host != "10.0.0.1" || up.Port != 99 ||
+		up.Retries != 7 || up.ReadTimeout.Milliseconds() != 3 || *up.TLSVerify || *up.TLSVerifyDepth != 2 {
 		t.Errorf("the upstream is %+v", up)
 	}
 	if diff := cmp.Diff([]pdk.LogEdit{{Key: "my.field", Value: []any{1.0, "two"}, IsAny: true}}, r.Exchange.LogEdits()); diff != "" {
@@ -288,14 +290,19 @@ func TestMultipartBody(t *testing.T) {
 
 func TestResponsePhases(t *testing.T) {
 	p := pdktest.Build(t, pdktest.Options{Plugin: postfunction.Plugin, Config: config(t, map[string][]string{
-		"header_filter": {"kong.response.set_header('x_status', kong.response.get_status()) kong.response.clear_header('X-Old') ngx.header['X-Source'] = kong.response.get_source() kong.response.set_status(202) kong.response.add_header('x_source', 'two')"},
-		"body_filter":   {"local b = kong.response.get_raw_body() if b then kong.response.set_raw_body(b:upper() .. '!') end"},
-		"log":           {"kong.log.set_serialize_value('status', kong.response.get_status()) kong.log.set_serialize_value('uri', kong.log.serialize().request.uri)"},
+		"header_filter": {
+			"kong.response.set_header('x_status', kong.response.get_status()) kong.response.clear_header('X-Old') ngx.header['X-Source'] = kong.response.get_source() kong.response.set_status(202) kong.response.add_header('x_source', 'two')",
+		},
+		"body_filter": {"local b = kong.response.get_raw_body() if b then kong.response.set_raw_body(b:upper() .. '!') end"},
+		"log": {
+			"kong.log.set_serialize_value('status', kong.response.get_status()) kong.log.set_serialize_value('uri', kong.log.serialize().request.uri)",
+		},
 	})})
 	r := p.DoWith(pdktest.Request{}, func(*pdk.Exchange) pdktest.Response {
 		return pdktest.Response{Header: [][2]string{{"X-Old", "1"}}, Body: "hello"}
 	})
-	if r.Err != nil || r.Status != 202 || r.Get("X-Status") != "200" || r.Get("X-Source") != "service" || r.Get("x_source") != "" || r.Get("X-Old") != "" || r.Body != "HELLO!" {
+	if r.Err != nil || r.Status != 202 || r.Get("X-Status") != "200" || r.Get("X-Source") != "service" ||
+		r.Get("x_source") != "" || r.Get("X-Old") != "" || r.Body != "HELLO!" {
 		t.Errorf("got %+v", r)
 	}
 	if edits := r.Exchange.LogEdits(); len(edits) != 2 || edits[0].Value != 202.0 || edits[1].Value != "/" {
@@ -351,7 +358,8 @@ func TestTracing(t *testing.T) {
 		t.Error(diff)
 	}
 	want := []pdk.SpanAttribute{{Name: "n", Value: 1.0}, {Name: "ok", Value: false}, {Name: "exception.message", Value: "bad"}}
-	if diff := cmp.Diff(want, mine.Attributes); diff != "" || mine.Name != "mine" || mine.Kind != pdk.SpanClient || !mine.Failed || mine.End.IsZero() || mine.Parent != root.ID {
+	if diff := cmp.Diff(want, mine.Attributes); diff != "" ||
+		mine.Name != "mine" || mine.Kind != pdk.SpanClient || !mine.Failed || mine.End.IsZero() || mine.Parent != root.ID {
 		t.Errorf("got %+v\n%s", mine, diff)
 	}
 }
@@ -375,17 +383,29 @@ func TestResponses(t *testing.T) {
 	for source, want := range map[string][3]string{
 		"ngx.say('hi ', 1)": {"200", "", "hi 1\n"},
 		"ngx.status = 404 ngx.header['Content-Type'] = 'text/x' ngx.print({'a', 'b'}) ngx.exit(404)": {"404", "text/x", "ab"},
-		"ngx.exit(204)":                                                     {"204", "", ""},
-		"return ngx.redirect('/there', 301)":                                {"301", "text/html", "<html>\r\n<head><title>301 Moved Permanently</title></head>\r\n<body>\r\n<center><h1>301 Moved Permanently</h1></center>\r\n</body>\r\n</html>\r\n"},
-		"kong.response.exit(200, 'text')":                                   {"200", "", "text"},
-		"kong.response.exit(204)":                                           {"204", "", ""},
-		"kong.response.exit(200, '', {content_type='a'})":                   {"200", "a", ""},
-		"pcall(kong.response.exit, 418, {b = ngx.null})":                    {"418", "application/json; charset=utf-8", `{"b":null}`},
-		"ngx.exit(ngx.OK)":                                                  {"200", "text/plain", "hello"},
-		"kong.response.exit(404)":                                           {"404", "text/plain; charset=utf-8", "Not found\nrequest_id: 0123456789abcdef0123456789abcdef\n"},
-		"kong.response.exit(302, nil, {Location = '/x'})":                   {"302", "text/html", "<html>\r\n<head><title>302 Found</title></head>\r\n<body>\r\n<center><h1>302 Found</h1></center>\r\n</body>\r\n</html>\r\n"},
-		"ngx.exit(403)":                                                     {"403", "text/html; charset=UTF-8", "<html>\r\n<head><title>403 Forbidden</title></head>\r\n<body>\r\n<center><h1>403 Forbidden</h1></center>\r\n</body>\r\n</html>\r\n"},
-		"kong.response.exit(418)":                                           {"418", "", ""},
+		"ngx.exit(204)": {"204", "", ""},
+		"return ngx.redirect('/there', 301)": {
+			"301", "text/html",
+			"<html>\r\n<head><title>301 Moved Permanently</title></head>\r\n<body>\r\n<center><h1>301 Moved Permanently</h1></center>\r\n</body>\r\n</html>\r\n",
+		},
+		"kong.response.exit(200, 'text')":                 {"200", "", "text"},
+		"kong.response.exit(204)":                         {"204", "", ""},
+		"kong.response.exit(200, '', {content_type='a'})": {"200", "a", ""},
+		"pcall(kong.response.exit, 418, {b = ngx.null})":  {"418", "application/json; charset=utf-8", `{"b":null}`},
+		"ngx.exit(ngx.OK)":                                {"200", "text/plain", "hello"},
+		"kong.response.exit(404)": {
+			"404", "text/plain; charset=utf-8",
+			"Not found\nrequest_id: 0123456789abcdef0123456789abcdef\n",
+		},
+		"kong.response.exit(302, nil, {Location = '/x'})": {
+			"302", "text/html",
+			"<html>\r\n<head><title>302 Found</title></head>\r\n<body>\r\n<center><h1>302 Found</h1></center>\r\n</body>\r\n</html>\r\n",
+		},
+		"ngx.exit(403)": {
+			"403", "text/html; charset=UTF-8",
+			"<html>\r\n<head><title>403 Forbidden</title></head>\r\n<body>\r\n<center><h1>403 Forbidden</h1></center>\r\n</body>\r\n</html>\r\n",
+		},
+		"kong.response.exit(418)": {"418", "", ""},
 		"kong.response.error(403, 'no', {['Content-Type'] = 'text/plain'})": {"403", "text/plain", "no\nrequest_id: 0123456789abcdef0123456789abcdef\n"},
 	} {
 		p := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: config(t, map[string][]string{"access": {source}})})
@@ -434,7 +454,9 @@ func TestSharedContext(t *testing.T) {
 		}),
 	})
 	for range 3 {
-		r := pdktest.Run(t, pre.NewExchange(pdktest.Request{}), []*pdktest.Plugin{pre, post}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
+		r := pdktest.Run(t, pre.NewExchange(pdktest.Request{}), []*pdktest.Plugin{pre, post}, func(*pdk.Exchange) pdktest.Response {
+			return pdktest.Response{}
+		})
 		if got := r.Upstream.Get("X-Out"); got != "xnil1" || r.Err != nil {
 			t.Errorf("got %q, %v", got, r.Err)
 		}
@@ -461,9 +483,21 @@ func TestFailures(t *testing.T) {
 	}{
 		{"endless loop", "while true do end", lua.ErrInstructions.Error(), pdktest.Request{}},
 		{"memory", "local t = {} while true do t[#t + 1] = ('x'):rep(10000) end", lua.ErrMemory.Error(), pdktest.Request{}},
-		{"memory from request to request", "kong.kept = kong.kept or {} for i = 1, 1000 do table.insert(kong.kept, ('x'):rep(10000) .. i) end", lua.ErrMemory.Error(), pdktest.Request{}},
-		{"body", "local b, err = kong.request.get_raw_body() error(err)", "did not fit", pdktest.Request{Method: "POST", Body: strings.Repeat("x", kit.MaxBody+1)}},
-		{"body that does not fit the machine", "kong.request.get_raw_body()", lua.ErrMemory.Error(), pdktest.Request{Method: "POST", Body: strings.Repeat("x", 5<<20)}},
+		{
+			"memory from request to request", "kong.kept = kong.kept or {} for i = 1, 1000 do table.insert(kong.kept, ('x'):rep(10000) .. i) end",
+			lua.ErrMemory.Error(),
+			pdktest.Request{},
+		},
+		{
+			"body", "local b, err = kong.request.get_raw_body() error(err)",
+			"did not fit",
+			pdktest.Request{Method: "POST", Body: strings.Repeat("x", kit.MaxBody+1)},
+		},
+		{
+			"body that does not fit the machine", "kong.request.get_raw_body()",
+			lua.ErrMemory.Error(),
+			pdktest.Request{Method: "POST", Body: strings.Repeat("x", 5<<20)},
+		},
 		{"headers", "error(kong.request.get_headers(1001))", "max_headers must be <= 1000", pdktest.Request{}},
 		{"header injection", "kong.response.exit(200, nil, {['X\\nY'] = 'v'})", "invalid header name", pdktest.Request{}},
 	} {
