@@ -26,7 +26,9 @@ func TestSystemdUnits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, line := range []string{"DynamicUser=yes", "AmbientCapabilities=CAP_NET_BIND_SERVICE", "ProtectSystem=strict", "NoNewPrivileges=yes", "StartLimitIntervalSec=0"} {
+			for _, line := range []string{
+				"DynamicUser=yes", "AmbientCapabilities=CAP_NET_BIND_SERVICE", "ProtectSystem=strict", "NoNewPrivileges=yes", "StartLimitIntervalSec=0",
+			} {
 				if !strings.Contains(string(text), "\n"+line+"\n") {
 					t.Errorf("%s is missing", line)
 				}

@@ -197,7 +197,8 @@ func checkOverride(t *testing.T, dir string, images int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if other := regexp.MustCompile(`(?m)^(#.*|services:|  [a-z-]+:|    image: \S+/(controlplane|dataplane|kong):\S+)?\n`).ReplaceAll(text, nil); len(other) > 0 {
+	if other := regexp.MustCompile(`(?m)^(#.*|services:|  [a-z-]+:|    image: \S+/(controlplane|dataplane|kong):\S+)?\n`).
+		ReplaceAll(text, nil); len(other) > 0 {
 		t.Errorf("sluice.yml changes more than names of images: %s", other)
 	}
 }

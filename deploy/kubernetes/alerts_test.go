@@ -16,7 +16,8 @@ import (
 func chartAlerts(t *testing.T, installation string) (path, text string) {
 	t.Helper()
 	var rule struct{ Spec map[string]any }
-	out := mustRunHelm(t, "template", "sluice", chart, installations[installation], "--set=serviceMonitor.enabled=true,prometheusRule.enabled=true", "--show-only=templates/prometheusrule.yaml")
+	out := mustRunHelm(t, "template", "sluice", chart, installations[installation],
+		"--set=serviceMonitor.enabled=true,prometheusRule.enabled=true", "--show-only=templates/prometheusrule.yaml")
 	if err := yaml.Unmarshal(out, &rule); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +65,8 @@ func TestChartAlerts(t *testing.T) {
 	if strings.Contains(text, `plane"}`) || !strings.Contains(text, `absent(up{job="sluice-gateway"} == 1)`) {
 		t.Errorf("mode single has the wrong jobs:\n%s", text)
 	}
-	if _, err := runHelm(t, "template", "sluice", chart, "--set=prometheusRule.enabled=true"); err == nil || !strings.Contains(err.Error(), "requires serviceMonitor.enabled") {
+	if _, err := runHelm(t, "template", "sluice", chart, "--set=prometheusRule.enabled=true"); err == nil ||
+		!strings.Contains(err.Error(), "requires serviceMonitor.enabled") {
 		t.Errorf("alerts without scraping: %v", err)
 	}
 }

@@ -137,7 +137,8 @@ func checkCRDLifecycle(t *testing.T, a *apiServer) {
 	a.post(t, "/apis/networking.k8s.io/v1/ingressclasses", "{metadata: {name: kong}, spec: {controller: ingress-controllers.konghq.com/kong}}")
 	release := []string{"--kubeconfig", a.Kubeconfig, "--namespace=default", "crds"}
 	mustRunHelm(t, slices.Concat([]string{"install"}, release, []string{chart, "--set=mode=single,proxy.type=ClusterIP"})...)
-	mustRunHelm(t, slices.Concat([]string{"upgrade"}, release, []string{chart, "--reuse-values", "--set=controller.enabled=true,controller.ingressClass=kong"})...)
+	mustRunHelm(t, slices.Concat([]string{"upgrade"}, release,
+		[]string{chart, "--reuse-values", "--set=controller.enabled=true,controller.ingressClass=kong"})...)
 	if err := a.Apply(t.Context(), string(resources)); err != nil {
 		t.Fatal(err)
 	}
@@ -152,10 +153,16 @@ func checkCRDLifecycle(t *testing.T, a *apiServer) {
 	for _, crd := range listItems[metav1.PartialObjectMetadata](t, a, crds+"?labelSelector=app.kubernetes.io/part-of=sluice") {
 		owned = append(owned, strings.TrimSuffix(crd.GetName(), ".configuration.konghq.com"))
 	}
-	if want := []string{"kongclusterplugins", "kongconsumergroups", "kongplugins", "kongupstreampolicies", "kongvaults", "tcpingresses", "udpingresses"}; !slices.Equal(owned, want) {
+	if want := []string{
+		"kongclusterplugins", "kongconsumergroups", "kongplugins", "kongupstreampolicies", "kongvaults", "tcpingresses", "udpingresses",
+	}; !slices.Equal(owned, want) {
 		t.Errorf("the chart's CRDs after the uninstall are %v, want %v", owned, want)
 	}
-	for _, path := range []string{"configuration.konghq.com/v1/kongplugins", "configuration.konghq.com/v1/kongconsumers", "networking.k8s.io/v1/ingressclasses"} {
+	for _, path := range []string{
+		"configuration.konghq.com/v1/kongplugins",
+		"configuration.konghq.com/v1/kongconsumers",
+		"networking.k8s.io/v1/ingressclasses",
+	} {
 		listItems[any](t, a, "/apis/"+path)
 	}
 	if err := a.Get(t.Context(), "/apis/rbac.authorization.k8s.io/v1/clusterroles/default:crds-sluice", nil); !errors.Is(err, kube.ErrNotFound) {

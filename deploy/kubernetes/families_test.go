@@ -57,7 +57,8 @@ func TestListenersFollowTheFamily(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	checkFamilies(t, renderChart(t, "hybrid", "--set=dataPlane.hostPorts=true,proxy.ipFamilyPolicy=PreferDualStack"), true)
-	checkFamilies(t, renderChart(t, "hybrid", "--set=inPlace.enabled=true,inPlace.ports.proxy.containerPort=8080,proxy.redirectPort=2443,proxy.ipFamilies={IPv6}"), true)
+	checkFamilies(t, renderChart(t, "hybrid",
+		"--set=inPlace.enabled=true,inPlace.ports.proxy.containerPort=8080,proxy.redirectPort=2443,proxy.ipFamilies={IPv6}"), true)
 	for name := range installations {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -163,7 +163,8 @@ func checkSettingsMatchServices(t *testing.T, all []runtime.Object) {
 		}
 		for _, key := range []string{"cluster_control_plane", "cluster_peers"} {
 			if host, port, _ := strings.Cut(s.String(key), ":"); s.IsSet(key) {
-				if service := findObject[*corev1.Service](t, all, host); service.Spec.ClusterIP != "None" || fmt.Sprint(targetPort(t, all, service, 0)) != port {
+				if service := findObject[*corev1.Service](t, all, host); service.Spec.ClusterIP != "None" ||
+					fmt.Sprint(targetPort(t, all, service, 0)) != port {
 					t.Errorf("%s: %s is not a headless Service for port %s", key, host, port)
 				}
 			}
@@ -270,7 +271,9 @@ func TestChartValues(t *testing.T) {
 		}
 	}
 	for _, w := range workloads(t, all) {
-		if !slices.ContainsFunc(w.pod.Spec.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/opt/sluice/lua/kong/plugins/my_auth" }) {
+		if !slices.ContainsFunc(w.pod.Spec.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool {
+			return m.MountPath == "/opt/sluice/lua/kong/plugins/my_auth"
+		}) {
 			t.Errorf("%s does not mount the Lua plugin", w.name)
 		}
 	}

@@ -152,14 +152,17 @@ func TestPods(t *testing.T) {
 	for _, w := range workloads(t, all) {
 		t.Run(w.name, func(t *testing.T) {
 			spec := w.pod.Spec
-			if spec.AutomountServiceAccountToken == nil || *spec.AutomountServiceAccountToken || spec.ServiceAccountName == "" || spec.ServiceAccountName == "default" {
+			if spec.AutomountServiceAccountToken == nil || *spec.AutomountServiceAccountToken ||
+				spec.ServiceAccountName == "" || spec.ServiceAccountName == "default" {
 				t.Error("pods get a token of the cluster's API")
 			}
 			if spec.EnableServiceLinks == nil || *spec.EnableServiceLinks {
 				t.Error("variables of all services are in the environment")
 			}
 			c := spec.SecurityContext
-			if c == nil || c.RunAsNonRoot == nil || !*c.RunAsNonRoot || c.RunAsUser == nil || *c.RunAsUser != 65532 || c.FSGroup == nil || *c.FSGroup != 65532 ||
+			if c == nil || c.RunAsNonRoot == nil || !*c.RunAsNonRoot ||
+				c.RunAsUser == nil || *c.RunAsUser != 65532 ||
+				c.FSGroup == nil || *c.FSGroup != 65532 ||
 				c.SeccompProfile == nil || c.SeccompProfile.Type != corev1.SeccompProfileTypeRuntimeDefault {
 				t.Errorf("securityContext is %+v", c)
 			}
@@ -180,7 +183,11 @@ func TestPods(t *testing.T) {
 			if r.Requests.Cpu().IsZero() || r.Requests.Memory().IsZero() || r.Limits.Memory().IsZero() {
 				t.Errorf("resources are %+v", r)
 			}
-			for name, probe := range map[string]*corev1.Probe{"startup": container.StartupProbe, "readiness": container.ReadinessProbe, "liveness": container.LivenessProbe} {
+			for name, probe := range map[string]*corev1.Probe{
+				"startup":   container.StartupProbe,
+				"readiness": container.ReadinessProbe,
+				"liveness":  container.LivenessProbe,
+			} {
 				if probe == nil || probe.HTTPGet == nil || probe.HTTPGet.Port.StrVal != "status" {
 					t.Errorf("%s probe is %+v", name, probe)
 					continue
@@ -316,7 +323,8 @@ func TestDataPlane(t *testing.T) {
 		t.Fatalf("preStop is %+v", hook)
 	}
 	scaler := findObject[*autoscalingv2.HorizontalPodAutoscaler](t, all, dataPlane)
-	if ref := scaler.Spec.ScaleTargetRef; ref.Kind != "Deployment" || ref.Name != deployment.Name || scaler.Spec.MinReplicas == nil || *scaler.Spec.MinReplicas < 2 {
+	if ref := scaler.Spec.ScaleTargetRef; ref.Kind != "Deployment" || ref.Name != deployment.Name ||
+		scaler.Spec.MinReplicas == nil || *scaler.Spec.MinReplicas < 2 {
 		t.Errorf("the autoscaler is %+v", scaler.Spec)
 	}
 	findObject[*policyv1.PodDisruptionBudget](t, all, dataPlane)

@@ -71,10 +71,13 @@ func TestChartPortsFollowListeners(t *testing.T) {
 	checkSettingsMatchServices(t, renderChart(t, "ha", moved))
 	defaults := ports()
 	expect(t, map[string][2]any{
-		"all moved":      {ports(moved), "admin=9001 cluster=9005 gui=9002 status=9007 webhook=9009 peer=9008 status=9007 proxy=9000 proxy-tls=9443"},
-		"one more":       {ports(`--set=settings.proxy_listen=0.0.0.0:9000\, 0.0.0.0:8000`), defaults},
-		"closed":         {ports("--set=settings.admin_gui_listen=off,settings.admin_listen=127.0.0.1:9001,settings.proxy_listen=off"), defaults},
-		"extraEnv":       {ports(`--set-json=dataPlane.extraEnv=[{"name": "SLUICE_PROXY_LISTEN", "value": "$(IP):9000"}]`), strings.Replace(defaults, "8000", "9000", 1)},
+		"all moved": {ports(moved), "admin=9001 cluster=9005 gui=9002 status=9007 webhook=9009 peer=9008 status=9007 proxy=9000 proxy-tls=9443"},
+		"one more":  {ports(`--set=settings.proxy_listen=0.0.0.0:9000\, 0.0.0.0:8000`), defaults},
+		"closed":    {ports("--set=settings.admin_gui_listen=off,settings.admin_listen=127.0.0.1:9001,settings.proxy_listen=off"), defaults},
+		"extraEnv": {
+			ports(`--set-json=dataPlane.extraEnv=[{"name": "SLUICE_PROXY_LISTEN", "value": "$(IP):9000"}]`),
+			strings.Replace(defaults, "8000", "9000", 1),
+		},
 		"unknown port":   {ports(`--set-json=dataPlane.extraEnv=[{"name": "SLUICE_STATUS_LISTEN", "value": "0.0.0.0:$(PORT)"}]`), defaults},
 		"KONG_ variable": {ports(`--set-json=dataPlane.extraEnv=[{"name": "KONG_PROXY_LISTEN", "value": "0.0.0.0:9000"}]`), defaults},
 	})

@@ -55,7 +55,8 @@ func TestOwnTmpReplacesTheCharts(t *testing.T) {
 	for at, want := range map[string]string{"/tmp": "tmp", "/tmp/": "tmp", "/tmp/cache": "sluice-tmp", "/tmp2": "sluice-tmp"} {
 		var flags []string
 		for _, plane := range []string{"controlPlane", "dataPlane"} {
-			flags = append(flags, fmt.Sprintf(`--set-json=%s={"extraVolumes": [{"name": "tmp", "emptyDir": {}}], "extraVolumeMounts": [{"name": "tmp", "mountPath": %q}]}`, plane, at))
+			flags = append(flags, fmt.Sprintf(
+				`--set-json=%s={"extraVolumes": [{"name": "tmp", "emptyDir": {}}], "extraVolumeMounts": [{"name": "tmp", "mountPath": %q}]}`, plane, at))
 		}
 		for _, installation := range []string{"hybrid", "single"} {
 			for _, pod := range podTemplates(renderChart(t, installation, flags...)) {

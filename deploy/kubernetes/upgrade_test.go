@@ -12,7 +12,9 @@ import (
 
 // upgradeArgs returns the arguments with which helm installs the chart, or changes some of its values.
 func (a *apiServer) upgradeArgs(namespace string, flags ...string) []string {
-	return append([]string{"upgrade", "--install", "sluice", chart, "--reuse-values", "--kubeconfig", a.Kubeconfig, "--create-namespace", "--namespace", namespace}, flags...)
+	return append([]string{
+		"upgrade", "--install", "sluice", chart, "--reuse-values", "--kubeconfig", a.Kubeconfig, "--create-namespace", "--namespace", namespace,
+	}, flags...)
 }
 
 // checkAutoscalingKeepsPods checks that neither enabling autoscaling nor a later upgrade changes the number of pods.
@@ -51,7 +53,8 @@ func checkClaimIsUnchanged(t *testing.T, a *apiServer) {
 func checkOldPodsKeepWhatTheyNeed(t *testing.T, a *apiServer) {
 	t.Helper()
 	const namespace, core = "old-pods", "/api/v1/namespaces/old-pods/"
-	mustRunHelm(t, a.upgradeArgs(namespace, "--set=mode=ha,store.url=old,controller.enabled=true,controller.createCRDs=false,controller.createClasses=false")...)
+	mustRunHelm(t, a.upgradeArgs(namespace,
+		"--set=mode=ha,store.url=old,controller.enabled=true,controller.createCRDs=false,controller.createClasses=false")...)
 	for _, d := range listItems[appsv1.Deployment](t, a, "/apis/apps/v1/namespaces/old-pods/deployments") {
 		d.Spec.Template.Name = d.Name
 		a.post(t, core+"pods", d.Spec.Template)

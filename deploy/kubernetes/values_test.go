@@ -102,10 +102,13 @@ func TestChartOnNodes(t *testing.T) {
 	withHostPorts := findObject[*appsv1.Deployment](t, renderChart(t, "hybrid", "--set=dataPlane.hostPorts=true"), dataPlane).Spec
 	ports := withHostPorts.Template.Spec.Containers[0].Ports
 	expect(t, map[string][2]any{
-		"network":       {[]any{pod.HostNetwork, pod.DNSPolicy}, []any{true, corev1.DNSClusterFirstWithHostNet}},
-		"priority":      {pod.PriorityClassName, "system-node-critical"},
-		"root":          {*pod.SecurityContext.RunAsNonRoot, false},
-		"capabilities":  {*pod.Containers[0].SecurityContext.Capabilities, corev1.Capabilities{Add: []corev1.Capability{"NET_BIND_SERVICE"}, Drop: []corev1.Capability{"ALL"}}},
+		"network":  {[]any{pod.HostNetwork, pod.DNSPolicy}, []any{true, corev1.DNSClusterFirstWithHostNet}},
+		"priority": {pod.PriorityClassName, "system-node-critical"},
+		"root":     {*pod.SecurityContext.RunAsNonRoot, false},
+		"capabilities": {
+			*pod.Containers[0].SecurityContext.Capabilities,
+			corev1.Capabilities{Add: []corev1.Capability{"NET_BIND_SERVICE"}, Drop: []corev1.Capability{"ALL"}},
+		},
 		"port_maps":     {env["SLUICE_PORT_MAPS"], "80:80, 443:443"},
 		"status":        {[]string{env["SLUICE_STATUS_LISTEN"], pod.Containers[0].ReadinessProbe.HTTPGet.Host}, []string{"127.0.0.1:8007", "127.0.0.1"}},
 		"Gateway ports": {environmentOf(t, all, controlPlane)["SLUICE_KUBERNETES_GATEWAY_PORTS"], "20000-29999"},
@@ -148,7 +151,8 @@ func TestChartWithoutNewerDefaults(t *testing.T) {
 	missing := "certManager=null,extraObjects=null,image.digests=null,networkPolicy.apiServer=null,proxy.streams=null,proxy.http3=null," +
 		"dataPlane.kind=null,dataPlane.hostNetwork=null,dataPlane.hostPorts=null,dataPlane.podSecurityContext=null,dataPlane.securityContext=null,"
 	checkSettingsMatchServices(t, renderChart(t, "hybrid", "--set", missing+"controller=null"))
-	all := renderChart(t, "hybrid", "--set", missing+"controller.enabled=true,controller.ingressClass=null,controller.namespaces=null,controller.createClasses=null")
+	all := renderChart(t, "hybrid",
+		"--set", missing+"controller.enabled=true,controller.ingressClass=null,controller.namespaces=null,controller.createClasses=null")
 	checkSettingsMatchServices(t, all)
 	findObject[*networkingv1.IngressClass](t, all, "sluice")
 }

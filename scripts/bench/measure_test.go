@@ -37,7 +37,11 @@ Requests/sec:  13000.00
 			t.Errorf("parseWrk = %d, %v", requests, err)
 		}
 	}
-	for _, out := range []string{withLine("Non-2xx or 3xx responses: 7"), withLine("Socket errors: connect 0, read 3, write 0, timeout 0"), "unable to connect"} {
+	for _, out := range []string{
+		withLine("Non-2xx or 3xx responses: 7"),
+		withLine("Socket errors: connect 0, read 3, write 0, timeout 0"),
+		"unable to connect",
+	} {
 		if requests, err := parseWrk(out); err == nil {
 			t.Errorf("parseWrk(%q) = %d, want an error", out, requests)
 		}
@@ -178,7 +182,9 @@ func TestSelectedRowsAndMarkdown(t *testing.T) {
 	r.summarize()
 	var out strings.Builder
 	r.printMarkdown(&out)
-	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 (1.50-1.50) | 5.0 µs | 2.50 (2.50-2.50) | 0.80 | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(out.String(), want) {
+	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 (1.50-1.50) | 5.0 µs | 2.50 (2.50-2.50) | 0.80 | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(
+		out.String(), want,
+	) {
 		t.Errorf("table:\n%s", out.String())
 	}
 }

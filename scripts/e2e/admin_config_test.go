@@ -83,7 +83,8 @@ plugins:
 			c.must("POST", "/config", `{"_format`, 400)
 			if database == "off" {
 				c.must("POST", "/services", form("name", "x", "host", "h"), 405)
-				if controlHash, nodeHash := c.get("/status").field("configuration_hash"), n.status.get("/status").field("configuration_hash"); controlHash == nil || controlHash != nodeHash {
+				if controlHash, nodeHash := c.get("/status").field("configuration_hash"),
+					n.status.get("/status").field("configuration_hash"); controlHash == nil || controlHash != nodeHash {
 					t.Errorf("the control plane has the configuration %v, the data plane %v", controlHash, nodeHash)
 				}
 			}

@@ -222,7 +222,10 @@ func TestDeck(t *testing.T) {
 		t.Errorf("the second sync is not empty: %+v", again)
 	}
 	dumped := d.dump()
-	for _, text := range []string{"name: one-tls", "custom_id: \"17\"", "instance_name: limits", "group: admins", "prefix: my-env", "10.0.0.2:8000", "two.example", "kid-1", "gold", "app-id"} {
+	for _, text := range []string{
+		"name: one-tls", "custom_id: \"17\"", "instance_name: limits", "group: admins", "prefix: my-env",
+		"10.0.0.2:8000", "two.example", "kid-1", "gold", "app-id",
+	} {
 		if !strings.Contains(dumped, text) {
 			t.Errorf("the dump has no %s", text)
 		}
@@ -233,13 +236,20 @@ func TestDeck(t *testing.T) {
 	if diff := cmp.Diff(dumped, d.dump()); diff != "" {
 		t.Errorf("the dump changes (-before +after):\n%s", diff)
 	}
-	changed := strings.NewReplacer("retries: 3", "retries: 4", "minute: 5,", "minute: 6,", "weight: 10", "weight: 20", "- group: admins", "- group: others").Replace(content)
+	changed := strings.NewReplacer(
+		"retries: 3", "retries: 4",
+		"minute: 5,", "minute: 6,",
+		"weight: 10", "weight: 20",
+		"- group: admins", "- group: others",
+	).Replace(content)
 	if got := d.sync(changed); got != (syncCounts{Created: 1, Updated: 3, Deleted: 1}) {
 		t.Errorf("a sync of changes: %+v", got)
 	}
 
 	tagged := newDeck(t, c.base, "team")
-	if got := tagged.sync("_format_version: \"3.0\"\nservices:\n- name: tagged\n  host: h\n  tags: [team]\n  routes:\n  - name: tagged\n    paths: [/t]\n    tags: [team]\n"); got != (syncCounts{Created: 2}) {
+	if got := tagged.sync(
+		"_format_version: \"3.0\"\nservices:\n- name: tagged\n  host: h\n  tags: [team]\n  routes:\n  - name: tagged\n    paths: [/t]\n    tags: [team]\n",
+	); got != (syncCounts{Created: 2}) {
 		t.Errorf("a sync of what is tagged: %+v", got)
 	}
 	if dump := tagged.dump(); !strings.Contains(dump, "name: tagged") || strings.Contains(dump, "name: one") {
@@ -254,7 +264,10 @@ func TestDeck(t *testing.T) {
 	if got := d.sync("_format_version: \"3.0\"\n"); got.Deleted < 25 || got.Created+got.Updated > 0 {
 		t.Errorf("the reset: %+v", got)
 	}
-	for _, path := range []string{"/services", "/routes", "/consumers", "/plugins", "/upstreams", "/certificates", "/snis", "/ca_certificates", "/vaults", "/keys", "/key-sets", "/key-auths", "/consumer_groups"} {
+	for _, path := range []string{
+		"/services", "/routes", "/consumers", "/plugins", "/upstreams", "/certificates", "/snis", "/ca_certificates",
+		"/vaults", "/keys", "/key-sets", "/key-auths", "/consumer_groups",
+	} {
 		if rows := c.get(path).list("data"); len(rows) > 0 {
 			t.Errorf("the reset left %s: %v", path, rows)
 		}

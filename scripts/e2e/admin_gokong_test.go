@@ -76,7 +76,8 @@ func TestGoKong(t *testing.T) {
 	if ok, _, err := client.Plugins.Validate(ctx, &kong.Plugin{Name: new("key-auth")}); err != nil || !ok {
 		t.Errorf("a good plugin: %v, %v", ok, err)
 	}
-	if ok, why, err := client.Plugins.Validate(ctx, &kong.Plugin{Name: new("key-auth"), Config: kong.Configuration{"garbage": true}}); err != nil || ok || why != "schema violation (config.garbage: unknown field)" {
+	if ok, why, err := client.Plugins.Validate(ctx, &kong.Plugin{Name: new("key-auth"), Config: kong.Configuration{"garbage": true}}); err != nil ||
+		ok || why != "schema violation (config.garbage: unknown field)" {
 		t.Errorf("a bad plugin: %v, %q, %v", ok, why, err)
 	}
 	filled := &kong.Plugin{Name: new("rate-limiting"), Config: kong.Configuration{"minute": 5}}

@@ -38,7 +38,8 @@ func TestHistoryAndUndo(t *testing.T) {
 		t.Errorf("history: %s", list.body)
 	}
 	patch := c.get("/history/" + fmt.Sprint(rows[1]["revision"]))
-	if entities := patch.list("entities"); len(entities) != 1 || !strings.Contains(string(patch.body), `"field":"path"`) || !strings.Contains(string(patch.body), `"/elsewhere"`) {
+	if entities := patch.list("entities"); len(entities) != 1 ||
+		!strings.Contains(string(patch.body), `"field":"path"`) || !strings.Contains(string(patch.body), `"/elsewhere"`) {
 		t.Errorf("the patch: %s", patch.body)
 	}
 	preview := c.get("/history/" + good + "/preview")

@@ -69,7 +69,8 @@ func TestStreamedImport(t *testing.T) {
 				if j > 0 {
 					b.WriteByte(',')
 				}
-				fmt.Fprintf(&b, `{"name":"route-%d-%d","paths":["/a/%d/%d"],"hosts":["h%d.test"],"methods":["GET","POST"],"tags":["made","from a long list"]}`, i, j, i, j, i)
+				fmt.Fprintf(&b, `{"name":"route-%d-%d","paths":["/a/%d/%d"],"hosts":["h%d.test"],"methods":["GET","POST"],"tags":["made","from a long list"]}`,
+					i, j, i, j, i)
 			}
 			b.WriteString(`]}`)
 		}

@@ -51,7 +51,8 @@ func startLoginPlanes(t *testing.T) string {
 	address := process.FreeAddress()
 	issuer := newOIDCSetup(t, false, "http://"+address+"/auth").issuer
 	start(address, "openid-connect", fmt.Sprintf(
-		`{"issuer":%q,"client_id":[%q],"client_secret":[%q],"search_user_info":true,"authenticated_groups_claim":["groups"]}`, issuer, oidcClients[0], oidcSecret))
+		`{"issuer":%q,"client_id":[%q],"client_secret":[%q],"search_user_info":true,"authenticated_groups_claim":["groups"]}`,
+		issuer, oidcClients[0], oidcSecret))
 
 	text, err := json.Marshal(planes)
 	if err != nil {
@@ -71,7 +72,8 @@ func TestAdminsMoveToPostgres(t *testing.T) {
 	}
 	url := postgrestest.New(t).URL()
 	first := startLoginPlane(t, process.FreeAddress(), "basic-auth")
-	api, err := kong.NewClient(&first.base, kong.HTTPClientWithHeaders(&http.Client{Transport: httpClient.Transport}, http.Header{"Kong-Admin-Token": {firstPassword}}))
+	api, err := kong.NewClient(&first.base,
+		kong.HTTPClientWithHeaders(&http.Client{Transport: httpClient.Transport}, http.Header{"Kong-Admin-Token": {firstPassword}}))
 	must(nil, err)
 	ann, err := api.Admins.Invite(t.Context(), &kong.Admin{Username: new("ann"), Email: new("ann@example.test")})
 	must(nil, err)

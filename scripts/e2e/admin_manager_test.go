@@ -83,7 +83,8 @@ func TestManager(t *testing.T) {
 	token := third.cli().must("admin-token", "create", "walker", "role=admin")
 	if err := try(20*time.Minute, []string{
 		"LOCKED_URL=http://" + locked, "LOCKED_ADMIN_URL=http://" + lockedAPI, "LOCKED_TOKEN=" + token,
-		"MANAGER_URL=http://" + manager, "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "PREFIXED_URL=http://" + prefixed + "/ui", "PREFIXED_ADMIN_URL=" + other.base,
+		"MANAGER_URL=http://" + manager, "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base,
+		"PREFIXED_URL=http://" + prefixed + "/ui", "PREFIXED_ADMIN_URL=" + other.base,
 		"E2E_BIN=" + bin, "JOIN_URL=http://" + joinUI, "JOIN_ADMIN_URL=" + sixth.base, "JOIN_PROXY_LISTEN=" + process.FreeAddress(),
 		"PROXY_TLS_URL=https://" + c.nodes[0].tls, "LOGIN_PLANES=" + startLoginPlanes(t),
 		"UNLISTED_URL=http://" + unlisted + "/ui", "MANY_URL=http://" + largeUI, "MANY_ADMIN_URL=" + fourth.base,

@@ -40,20 +40,22 @@ func fakeKong(t *testing.T, configuration string, lists map[string]string) (flag
 func TestMigrateReportsThenCopies(t *testing.T) {
 	t.Parallel()
 	const id = "11111111-1111-4111-8111-111111111111"
-	from := fakeKong(t, `{"trusted_ips":["10.0.0.0/8"],"tls_certificate_verify":true,"nginx_proxy_directives":[{"name":"include","value":"x.conf"}]}`, map[string]string{
-		"/services":    fmt.Sprintf(`{"id":%q,"url":%q}`, id, newEcho(t, "up").URL),
-		"/routes":      fmt.Sprintf(`{"paths":["/s"],"service":{"id":%q}}`, id),
-		"/consumers":   fmt.Sprintf(`{"id":%q,"username":"a","username_lower":"a","type":0}`, id), // as Kong Enterprise lists it
-		"/basic-auths": fmt.Sprintf(`{"consumer":{"id":%q},"username":"a","password":"%x"}`, id, sha1.Sum([]byte("b"+id))),
-		// These plugins cause more errors than the Admin API lists for one document.
-		"/plugins":     strings.Repeat(`{"name":"geo"},`, 150) + `{"name":"basic-auth"},{"name":"cors","config":{"shade":1}}`,
-		"/workspaces":  `{"name":"default"},{"name":"team"}`,
-		"/event-hooks": `{}`,
-	})
+	from := fakeKong(t, `{"trusted_ips":["10.0.0.0/8"],"tls_certificate_verify":true,"nginx_proxy_directives":[{"name":"include","value":"x.conf"}]}`,
+		map[string]string{
+			"/services":    fmt.Sprintf(`{"id":%q,"url":%q}`, id, newEcho(t, "up").URL),
+			"/routes":      fmt.Sprintf(`{"paths":["/s"],"service":{"id":%q}}`, id),
+			"/consumers":   fmt.Sprintf(`{"id":%q,"username":"a","username_lower":"a","type":0}`, id), // as Kong Enterprise lists it
+			"/basic-auths": fmt.Sprintf(`{"consumer":{"id":%q},"username":"a","password":"%x"}`, id, sha1.Sum([]byte("b"+id))),
+			// These plugins cause more errors than the Admin API lists for one document.
+			"/plugins":     strings.Repeat(`{"name":"geo"},`, 150) + `{"name":"basic-auth"},{"name":"cors","config":{"shade":1}}`,
+			"/workspaces":  `{"name":"default"},{"name":"team"}`,
+			"/event-hooks": `{}`,
+		})
 	g := newGateway(t)
 	g.expect("migrate", 2, "--from is required")
 	g.expect("migrate"+strings.Replace(from, "secret", "wrong", 1), 1, "401")
-	g.expect("migrate"+from, 3, "'geo'", "config.shade: unknown field", "nginx_proxy_include", "trusted_ips = 10.0.0.0/8", `workspace "team"`, "/event-hooks: 1")
+	g.expect("migrate"+from, 3,
+		"'geo'", "config.shade: unknown field", "nginx_proxy_include", "trusted_ips = 10.0.0.0/8", `workspace "team"`, "/event-hooks: 1")
 	g.expect("migrate"+from, 3, "150 entities: name: plugin 'geo'", "and 147 more")
 	g.expect("migrate --all-errors"+from, 3, `plugins[150] "geo"`)
 	g.expect("migrate --output "+filepath.Join(t.TempDir(), "kong.json")+from, 3, "kong.json before you load it")
@@ -114,7 +116,9 @@ consumers:
 	target.admin.must("GET", "/services/s", nil, 404)
 	target.expect(migrate, 0, summary, "revision 1.")
 	target.expect(migrate, 0, "0 created, 0 updated, revision 1.")
-	for _, path := range []string{"/routes/r/plugins", "/upstreams/pool/targets/all", "/certificates", "/snis", "/consumer_groups/gold", "/key-auths", "/jwts", "/oauth2"} {
+	for _, path := range []string{
+		"/routes/r/plugins", "/upstreams/pool/targets/all", "/certificates", "/snis", "/consumer_groups/gold", "/key-auths", "/jwts", "/oauth2",
+	} {
 		if got, want := target.admin.get(path).body, source.admin.get(path).body; !bytes.Equal(got, want) {
 			t.Errorf("%s: got %s, want %s", path, got, want)
 		}

@@ -83,7 +83,8 @@ func TestPartialLinks(t *testing.T) {
 	}
 
 	c.expectBadRequest("PATCH", "/plugins/p", `{"partials":[]}`, "required field missing")
-	if got := c.must("PATCH", "/plugins/p", `{"partials":null,"config":{"policy":"local"}}`, 200).body; strings.Contains(string(got), "partials") || strings.Contains(string(got), "r.test") {
+	if got := c.must("PATCH", "/plugins/p", `{"partials":null,"config":{"policy":"local"}}`, 200).body; strings.Contains(string(got), "partials") ||
+		strings.Contains(string(got), "r.test") {
 		t.Errorf("after unlinking: %s", got)
 	}
 	c.must("DELETE", "/partials/ce", nil, 204)

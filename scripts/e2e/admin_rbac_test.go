@@ -22,11 +22,14 @@ func TestWorkspaceIsolation(t *testing.T) {
 	tokens := map[string]headers{}
 	for _, name := range []string{"team", "pay"} {
 		c.must("POST", "/workspaces", object{"name": name}, 201, root)
-		tokens[name] = headers{"Kong-Admin-Token", c.must("POST", "/admin-tokens", object{"name": name, "role": "editor", "workspace": name}, 201, root).text("token")}
+		tokens[name] = headers{
+			"Kong-Admin-Token", c.must("POST", "/admin-tokens", object{"name": name, "role": "editor", "workspace": name}, 201, root).text("token"),
+		}
 	}
 	c.must("POST", "/rbac/users", object{"name": "weak", "user_token": "hunter2"}, 201, root)
 	eventually(t, waitTimeout, func() error {
-		if log := c.control.proc.Output(); !strings.Contains(log, "password is short") || !strings.Contains(log, "user_token is short") || strings.Contains(log, "hunter2") {
+		if log := c.control.proc.Output(); !strings.Contains(log, "password is short") || !strings.Contains(log, "user_token is short") ||
+			strings.Contains(log, "hunter2") {
 			return fmt.Errorf("want two warnings without the token in %s", log)
 		}
 		return nil
@@ -36,7 +39,10 @@ func TestWorkspaceIsolation(t *testing.T) {
 	c.must("POST", "/pay/services/s/routes", object{"paths": []string{"/pay"}}, 201, pay)
 	c.must("POST", "/pay/consumers", object{"username": "shop"}, 201, pay)
 	c.must("POST", "/pay/plugins", object{"name": "proxy-cache", "config": object{"strategy": "memory"}}, 201, pay)
-	c.must("POST", "/pay/plugins", object{"name": "http-log", "config": object{"http_endpoint": "http://" + up.address(), "headers": object{"A": "{vault://file/app}"}}}, 201, root)
+	c.must("POST", "/pay/plugins", object{"name": "http-log", "config": object{
+		"http_endpoint": "http://" + up.address(),
+		"headers":       object{"A": "{vault://file/app}"},
+	}}, 201, root)
 	c.must("POST", "/pay/plugins", object{"name": "pre-function", "config": object{"access": []string{`
 		kong.log.err(kong.request.get_query_arg("log"))
 		for _, name in ipairs({"app", "cache-key"}) do
@@ -55,10 +61,12 @@ func TestWorkspaceIsolation(t *testing.T) {
 		}
 		return nil
 	})
-	if got := string(c.must("GET", "/team/routes/explain?path=/pay", nil, 200, team).body); strings.Contains(got, "http-log") || strings.Contains(got, up.address()) {
+	if got := string(c.must("GET", "/team/routes/explain?path=/pay", nil, 200, team).body); strings.Contains(got, "http-log") ||
+		strings.Contains(got, up.address()) {
 		t.Errorf("team sees %s", got)
 	}
-	if got := string(c.must("GET", "/pay/routes/explain?path=/pay&consumer=shop", nil, 200, pay).body); !strings.Contains(got, "http-log") || strings.Contains(got, "from-vault") {
+	if got := string(c.must("GET", "/pay/routes/explain?path=/pay&consumer=shop", nil, 200, pay).body); !strings.Contains(got, "http-log") ||
+		strings.Contains(got, "from-vault") {
 		t.Errorf("pay sees %s", got)
 	}
 	c.must("GET", "/team/routes/explain?path=/pay&consumer=shop", nil, 400, team)

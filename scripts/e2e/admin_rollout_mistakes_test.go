@@ -261,7 +261,10 @@ func TestRevocationDuringRollout(t *testing.T) {
 	} {
 		c.must("PUT", "/consumers/c", object{}, 200)
 		c.must("POST", "/consumers/c/key-auth", object{"key": "k"}, 201)
-		r := "/rollouts/" + c.must("POST", "/rollouts", object{"operations": []object{test.staged}, "stages": []object{{"percent": 50}}}, 201, waitForAll).text("id")
+		r := "/rollouts/" + c.must("POST", "/rollouts", object{
+			"operations": []object{test.staged},
+			"stages":     []object{{"percent": 50}},
+		}, 201, waitForAll).text("id")
 		expect := func(when, want string) {
 			t.Helper()
 			if got := nodeStatusCodes(c.nodes, "/api?apikey=k"); got != want {

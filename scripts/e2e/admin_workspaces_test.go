@@ -87,7 +87,8 @@ func TestWorkspaces(t *testing.T) {
 	c.control.start()
 	c.awaitAdminAPI()
 	// Load a document into one workspace, then delete the workspace.
-	c.must("POST", "/blue/config", `{"_format_version":"3.0","services":[{"name":"api","url":"http://127.0.0.1:1","routes":[{"name":"api","paths":["/new"]}]}]}`, 201, waitForAll)
+	c.must("POST", "/blue/config",
+		`{"_format_version":"3.0","services":[{"name":"api","url":"http://127.0.0.1:1","routes":[{"name":"api","paths":["/new"]}]}]}`, 201, waitForAll)
 	for _, n := range c.nodes { // the nodes may not have reconnected yet
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/new", nil).checkStatus(502) }, n.program)
 		// The path now matches a route of the default workspace, which has its own keys.

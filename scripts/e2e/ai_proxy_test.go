@@ -97,7 +97,8 @@ func TestAIProxyAndTransformers(t *testing.T) {
 		t.Errorf("X-Kong-LLM-Model is %q", got)
 	}
 	var refused *openai.APIError
-	if _, err := client.CreateChatCompletion(t.Context(), chatRequest("a bomb")); !errors.As(err, &refused) || refused.HTTPStatusCode != 400 || refused.Message != "bad request" {
+	if _, err := client.CreateChatCompletion(t.Context(), chatRequest("a bomb")); !errors.As(err, &refused) ||
+		refused.HTTPStatusCode != 400 || refused.Message != "bad request" {
 		t.Errorf("what is denied gets %v", err)
 	}
 
@@ -145,7 +146,8 @@ func TestAIProxyAndTransformers(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if got, _ := seriesValue(families["kong_ai_llm_tokens_total"], "ai_provider", "anthropic", "ai_model", "claude", "token_type", "total_tokens"); got != 20 {
+		if got, _ := seriesValue(families["kong_ai_llm_tokens_total"],
+			"ai_provider", "anthropic", "ai_model", "claude", "token_type", "total_tokens"); got != 20 {
 			return fmt.Errorf("%v tokens are counted, want 20", got)
 		}
 		return nil

@@ -122,7 +122,12 @@ func TestAIFailover(t *testing.T) {
 		{"status", primary + "/429", backup.URL, object{"failover_criteria": criteria}, [2]int{200, 200}, 2},
 		{"reset", primary + "/reset", backup.URL, object{"failover_criteria": criteria}, [2]int{200, 200}, 2},
 		{"invalid header", primary + "/garbage", backup.URL, object{"failover_criteria": criteria}, [2]int{200, 200}, 2},
-		{"timeout opens the circuit", primary + "/hang", backup.URL, object{"failover_criteria": criteria, "read_timeout": 1000, "max_fails": 1}, [2]int{200, 200}, 1},
+		{
+			"timeout opens the circuit", primary + "/hang", backup.URL,
+			object{"failover_criteria": criteria, "read_timeout": 1000, "max_fails": 1},
+			[2]int{200, 200},
+			1,
+		},
 		{"404 does not", primary + "/404", backup.URL, object{"failover_criteria": criteria, "max_fails": 1}, [2]int{200, 200}, 2},
 		{"unlisted status", primary + "/500", backup.URL, object{"failover_criteria": criteria}, [2]int{500, 500}, 2},
 		{"POST is not repeated", primary + "/reset", backup.URL, object{"max_fails": 1}, [2]int{502, 200}, 1},

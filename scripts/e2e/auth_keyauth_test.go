@@ -60,7 +60,8 @@ func TestKeyAuth(t *testing.T) {
 	anonymous := c.must("POST", "/consumers", form("username", "nobody"), 201).text("id")
 	c.must("PATCH", "/plugins/"+plugin, form("config.anonymous", anonymous), 200)
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(200) }, n.program)
-	if seen := n.get("/one").echoed(t); fmt.Sprint(seen.Headers["X-Anonymous-Consumer"]) != "[true]" || fmt.Sprint(seen.Headers["X-Consumer-Username"]) != "[nobody]" {
+	if seen := n.get("/one").echoed(t); fmt.Sprint(seen.Headers["X-Anonymous-Consumer"]) != "[true]" ||
+		fmt.Sprint(seen.Headers["X-Consumer-Username"]) != "[nobody]" {
 		t.Errorf("anonymous: %v", seen.Headers)
 	}
 	c.must("PATCH", "/plugins/"+plugin, object{"config": object{"anonymous": nil, "run_on_preflight": false}}, 200)

@@ -17,7 +17,12 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	c.must("POST", "/consumers", form("username", "bob"), 201)
-	app := c.must("POST", "/consumers/bob/oauth2", object{"name": "app", "client_id": "app", "client_secret": "secret", "redirect_uris": []string{"http://cb.example/"}}, 201)
+	app := c.must("POST", "/consumers/bob/oauth2", object{
+		"name":          "app",
+		"client_id":     "app",
+		"client_secret": "secret",
+		"redirect_uris": []string{"http://cb.example/"},
+	}, 201)
 	c.must("POST", "/services/one/plugins", object{"name": "oauth2", "config": object{
 		"enable_authorization_code": true, "enable_client_credentials": true, "enable_password_grant": true, "provision_key": "pk",
 		"accept_http_if_already_terminated": true, "scopes": []string{"email"},

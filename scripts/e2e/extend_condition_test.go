@@ -32,7 +32,10 @@ func TestConditionLanguages(t *testing.T) {
 	c.nodes[0].must("GET", "/", nil, 200)
 	const path = "/plugins/11111111-1111-4111-8111-111111111111"
 	for text, status := range map[string]int{ambiguousCondition: 200, "(" + ambiguousCondition + ") && true": 503, `kong.ctx.shared.a == 1`: 500} {
-		if r := c.must("PUT", path, object{"name": "request-termination", "condition": text}, 200, waitForAll); warned(r.header) != (text == ambiguousCondition) {
+		if r := c.must("PUT", path, object{
+			"name":      "request-termination",
+			"condition": text,
+		}, 200, waitForAll); warned(r.header) != (text == ambiguousCondition) {
 			t.Errorf("%s: got the headers %v", text, r.header)
 		}
 		c.nodes[0].must("GET", "/", nil, status)

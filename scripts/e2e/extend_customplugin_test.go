@@ -81,7 +81,8 @@ func checkRefusal(c *cluster, written *response, n *node) {
 	}
 	errs, _ := refused[0]["errors"].([]any)
 	why, _ := errs[0].(map[string]any)
-	if len(errs) != 1 || why["kind"] != "plugins" || why["name"] != "hello" || why["field"] != "name" || !strings.Contains(fmt.Sprint(why["message"]), "does not have the plugin") || why["id"] != written.text("id") {
+	if len(errs) != 1 || why["kind"] != "plugins" || why["name"] != "hello" || why["field"] != "name" ||
+		!strings.Contains(fmt.Sprint(why["message"]), "does not have the plugin") || why["id"] != written.text("id") {
 		c.t.Errorf("%s refuses because of %v", name, errs)
 	}
 	if reasons := written.header.Get("X-Sluice-Refused-Reasons"); !strings.Contains(reasons, written.text("id")) {

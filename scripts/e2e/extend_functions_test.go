@@ -71,7 +71,9 @@ func TestLuaFunctions(t *testing.T) {
 		return nil
 	}, n.program)
 
-	addPreFunction(c, "body", object{"body_filter": []string{"local b = kong.response.get_raw_body() if b then kong.response.set_raw_body('<' .. #b .. '>') end"}})
+	addPreFunction(c, "body", object{
+		"body_filter": []string{"local b = kong.response.get_raw_body() if b then kong.response.set_raw_body('<' .. #b .. '>') end"},
+	})
 	n.awaitResponse("/body", 200, "<")
 
 	// A function can reject a handshake. A client that resumes an earlier session is still accepted.
@@ -124,12 +126,16 @@ func TestLuaFunctionsWithBufferedResponses(t *testing.T) {
 	inspectBody := "local ok, b = pcall(kong.service.response.get_raw_body) kong.response.set_header('X-Body', ok and #b or b:match('only available'))"
 	addPreFunction(c, "streamed", object{"header_filter": []string{inspectBody}})
 	addPreFunction(c, "buffered", object{
-		"access":        []string{"kong.service.request.enable_buffering()"},
-		"header_filter": []string{inspectBody, "local b = kong.response.get_status() == 200 and kong.request.get_path() == '/buffered' and kong.service.response.get_body() or {} kong.response.set_header('X-N', (b.n or 0) + 1)"},
+		"access": []string{"kong.service.request.enable_buffering()"},
+		"header_filter": []string{
+			inspectBody,
+			"local b = kong.response.get_status() == 200 and kong.request.get_path() == '/buffered' and kong.service.response.get_body() or {} kong.response.set_header('X-N', (b.n or 0) + 1)",
+		},
 	})
 	n.awaitHeader("/buffered", "X-Body", "0") // awaitHeader sends HEAD requests, so the body length is 0
 	n.awaitHeader("/streamed", "X-Body", "only available")
-	if r := n.get("/buffered"); string(r.body) != `{"n":41}` || r.header.Get("X-Body") != "8" || r.header.Get("X-N") != "42" || r.header.Get("Content-Length") != "8" {
+	if r := n.get("/buffered"); string(r.body) != `{"n":41}` ||
+		r.header.Get("X-Body") != "8" || r.header.Get("X-N") != "42" || r.header.Get("Content-Length") != "8" {
 		t.Errorf("buffered: %v %s", r.header, r.body)
 	}
 	if r := n.get("/buffered/big"); string(r.body) != big || !strings.Contains(r.header.Get("X-Body"), "only available") {
@@ -163,7 +169,9 @@ func TestVaultSecrets(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	lua := func(reference string) string {
-		return addPreFunction(c, "one", object{"access": []string{"local v, err = kong.vault.get('" + reference + "') kong.response.exit(200, 'got ' .. tostring(v or err))"}})
+		return addPreFunction(c, "one", object{
+			"access": []string{"local v, err = kong.vault.get('" + reference + "') kong.response.exit(200, 'got ' .. tostring(v or err))"},
+		})
 	}
 	for _, step := range [][2]string{
 		{"{vault://env/secret}", "got from-env"}, {"{vault://file/token?ttl=1}", "got first"}, {"{vault://env/none}", "got no value found"},
@@ -178,7 +186,11 @@ func TestVaultSecrets(t *testing.T) {
 	c.must("DELETE", "/plugins/"+id, nil, 204)
 
 	// The Redis password accepts vault references, so a malformed reference is rejected.
-	bad := c.must("POST", "/plugins", object{"name": "rate-limiting", "config": object{"minute": 5, "policy": "redis", "redis": object{"host": "127.0.0.1", "password": "{vault://}"}}}, 400)
+	bad := c.must("POST", "/plugins", object{"name": "rate-limiting", "config": object{
+		"minute": 5,
+		"policy": "redis",
+		"redis":  object{"host": "127.0.0.1", "password": "{vault://}"},
+	}}, 400)
 	if got := bad.text("message"); !strings.Contains(got, "reference url is missing host") {
 		t.Errorf("refused with %q", got)
 	}

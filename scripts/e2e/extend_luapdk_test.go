@@ -35,7 +35,8 @@ func TestLuaPluginSharesCredentials(t *testing.T) {
 	n.must("GET", login+"x", nil, 401)
 	for want := range 2 {
 		r := n.must("GET", login, nil, 200)
-		if body := string(r.body); int(r.number("count")) != want+1 || r.number("connections") < 1 || !strings.Contains(body, "staff") || !strings.Contains(body, "does not define") {
+		if body := string(r.body); int(r.number("count")) != want+1 || r.number("connections") < 1 ||
+			!strings.Contains(body, "staff") || !strings.Contains(body, "does not define") {
 			t.Errorf("visit %d: got %s", want+1, body)
 		}
 	}
@@ -44,7 +45,9 @@ func TestLuaPluginSharesCredentials(t *testing.T) {
 		t.Errorf("the visit was not deleted: %s", r.body)
 	}
 
-	c.must("PATCH", "/consumers/ann/basic-auth/ann", object{"password": "$argon2id$v=19$m=7168,t=5,p=1$" + strings.Repeat("A", 22) + "$" + strings.Repeat("A", 43)}, 200, wait)
+	c.must("PATCH", "/consumers/ann/basic-auth/ann", object{
+		"password": "$argon2id$v=19$m=7168,t=5,p=1$" + strings.Repeat("A", 22) + "$" + strings.Repeat("A", 43),
+	}, 200, wait)
 	n.must("GET", login, nil, 401)
 	n.awaitOutput("basic_auth_password_hash = sha1")
 	c.must("PATCH", "/consumers/ann/basic-auth/ann", object{"password": "secret"}, 200, wait)

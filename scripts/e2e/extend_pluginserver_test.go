@@ -34,7 +34,8 @@ func TestPluginServers(t *testing.T) {
 	}
 	for _, name := range []string{"protobuf-hello", "msgpack-hello"} {
 		t.Run(name, func(t *testing.T) {
-			if r := c.try("POST", "/plugins", form("name", name, "config.mesage", "x")); r.status != 400 || !strings.Contains(string(r.body), `"mesage":"unknown field"`) {
+			if r := c.try("POST", "/plugins", form("name", name, "config.mesage", "x")); r.status != 400 ||
+				!strings.Contains(string(r.body), `"mesage":"unknown field"`) {
 				t.Errorf("a wrong config: %d %s", r.status, r.body)
 			}
 			id := c.must("POST", "/plugins", form("name", name, "config.message", "Hi"), 201, waitForAll).text("id")

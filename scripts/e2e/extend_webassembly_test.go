@@ -33,7 +33,10 @@ func TestWasm(t *testing.T) {
 	headerFilter := func(v string) object { return object{"name": "probe", "config": "response answer X-Filter " + v} }
 	own := c.must("POST", "/routes/one/filter-chains", object{"name": "own", "tags": []string{"a"}, "filters": []any{headerFilter("route")}}, 201)
 	n.awaitHeaderValues("/one", "X-Filter", "route")
-	c.must("POST", "/services/one/filter-chains", object{"filters": []any{headerFilter("service"), object{"name": "probe", "enabled": false, "config": "response answer X-Filter off"}}}, 201)
+	c.must("POST", "/services/one/filter-chains", object{"filters": []any{
+		headerFilter("service"),
+		object{"name": "probe", "enabled": false, "config": "response answer X-Filter off"},
+	}}, 201)
 	n.awaitHeaderValues("/one", "X-Filter", "service", "route")
 	plugin := c.must("POST", "/routes/one/plugins", object{"name": "probe", "config": "response answer X-Filter plugin"}, 201).text("id")
 	n.awaitHeaderValues("/one", "X-Filter", "service", "route", "plugin")
@@ -62,8 +65,16 @@ func TestWasm(t *testing.T) {
 		{"/services/one/filter-chains", object{"filters": []any{headerFilter("x")}}, "name", "unique constraint violation"},
 		{"/services/two/filter-chains", object{"filters": []any{object{"name": "none"}}}, "message", "no such filter"},
 		{"/services/two/filter-chains", object{"filters": []any{object{"name": "strict", "config": object{}}}}, "message", "property add is required"},
-		{"/services/two/filter-chains", object{"filters": []any{object{"name": "probe", "config": object{}}}}, "message", "wrong type: expected one of string, null, got object"},
-		{"/services/two/filter-chains", object{"filters": []any{object{"name": "probe", "config": "configure refuse not so"}}}, "message", "rejected its configuration: not so"},
+		{
+			"/services/two/filter-chains",
+			object{"filters": []any{object{"name": "probe", "config": object{}}}},
+			"message", "wrong type: expected one of string, null, got object",
+		},
+		{
+			"/services/two/filter-chains",
+			object{"filters": []any{object{"name": "probe", "config": "configure refuse not so"}}},
+			"message", "rejected its configuration: not so",
+		},
 		{"/services/two/plugins", object{"name": "strict", "config": object{}}, "message", "property add is required"},
 		{"/plugins", object{"name": "probe"}, "message", "at least one of these fields must be non-empty: 'service', 'route'"},
 	} {
@@ -127,7 +138,8 @@ func TestWasm(t *testing.T) {
 	lacking.get("/three")
 	eventually(t, waitTimeout, func() error {
 		row := c.listNodes()[strings.TrimPrefix(lacking.label, "name:")]
-		if text := fmt.Sprint(row["left_out"]); !strings.Contains(text, "filter_chains") || !strings.Contains(text, "does not have the filter probe") || row["sync_status"] != "filter_set_incompatible" {
+		if text := fmt.Sprint(row["left_out"]); !strings.Contains(text, "filter_chains") || !strings.Contains(text, "does not have the filter probe") ||
+			row["sync_status"] != "filter_set_incompatible" {
 			return fmt.Errorf("the list says %v of it, %v", row["sync_status"], text)
 		}
 		return nil

@@ -123,7 +123,8 @@ func TestOneDamagedCacheFile(t *testing.T) {
 					if err := r.checkStatus(200); err != nil {
 						return err
 					}
-					if message := r.text("cache", "error"); !strings.Contains(message, filepath.Base(damaged)) && !strings.Contains(message, strings.TrimSuffix(filepath.Base(damaged), filepath.Ext(damaged))) {
+					if message := r.text("cache", "error"); !strings.Contains(message, filepath.Base(damaged)) &&
+						!strings.Contains(message, strings.TrimSuffix(filepath.Base(damaged), filepath.Ext(damaged))) {
 						return fmt.Errorf("the node says of its cache %q", message)
 					}
 					return nil

@@ -83,7 +83,9 @@ func TestClusterCAExpiry(t *testing.T) {
 		{"--cluster_cert", outsider.file, "--cluster_cert_key", outsider.keyFile, "--cluster_server_name", "control-plane.example"},
 		{"--cluster_cert", data.file, "--cluster_cert_key", data.keyFile, "--cluster_server_name", "another.example"},
 	} {
-		refused := c.newNodeWithIdentity(append([]string{"--cluster_control_plane", c.clusterAddress, "--cluster_mtls", "pki", "--cluster_ca_cert", authority.file}, args...))
+		refused := c.newNodeWithIdentity(append([]string{
+			"--cluster_control_plane", c.clusterAddress, "--cluster_mtls", "pki", "--cluster_ca_cert", authority.file,
+		}, args...))
 		refused.start()
 		refused.awaitDisconnected(waitTimeout, "certificate")
 		refused.status.must("GET", "/status/ready", nil, 503)

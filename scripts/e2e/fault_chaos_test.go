@@ -501,7 +501,8 @@ func linearizable(writes []registerWrite, reads []registerRead) error {
 		case writes[i].start > r.end:
 			return fmt.Errorf("%s was read at %v and written at %v", r.value, time.Duration(r.end), time.Duration(writes[i].start))
 		case i < done:
-			return fmt.Errorf("%s was read at %v, and %s had been applied by all at %v", r.value, time.Duration(r.start), writes[done].value, time.Duration(writes[done].end))
+			return fmt.Errorf("%s was read at %v, and %s had been applied by all at %v",
+				r.value, time.Duration(r.start), writes[done].value, time.Duration(writes[done].end))
 		case i < seen:
 			return fmt.Errorf("%s was read at %v after %s", r.value, time.Duration(r.start), writes[seen].value)
 		}

@@ -216,7 +216,8 @@ func TestDuplicateNodeID(t *testing.T) {
 	second := c.newNode("--node_id", id)
 	second.start()
 	second.awaitReady()
-	if row := c.awaitStateWithin(second, waitTimeout, "applied"); row["duplicate_of"] != id || row["id"] == id || !strings.Contains(fmt.Sprint(row["reason"]), "same node id") {
+	if row := c.awaitStateWithin(second, waitTimeout, "applied"); row["duplicate_of"] != id || row["id"] == id ||
+		!strings.Contains(fmt.Sprint(row["reason"]), "same node id") {
 		t.Errorf("the second one is listed as %v", row)
 	}
 	if r := c.must("POST", "/services/one/routes", form("paths[]", "/first"), 201, waitForAll); r.header.Get("X-Sluice-Applied") != "2/2" {

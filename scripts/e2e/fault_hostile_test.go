@@ -126,7 +126,8 @@ func TestHostileNode(t *testing.T) {
 		},
 	} {
 		conn := dialAsNode(c)
-		if err := sendMessages(conn); err != nil && !strings.Contains(err.Error(), "closed") && !strings.Contains(err.Error(), "reset") && !strings.Contains(err.Error(), "broken pipe") {
+		if err := sendMessages(conn); err != nil &&
+			!strings.Contains(err.Error(), "closed") && !strings.Contains(err.Error(), "reset") && !strings.Contains(err.Error(), "broken pipe") {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err := awaitStreamEnd(t, conn); err == nil {
@@ -166,7 +167,9 @@ func TestHostileNode(t *testing.T) {
 		for _, state := range []configv1.Ack_State{configv1.Ack_STATE_APPLIED, configv1.Ack_STATE_PERSISTED} {
 			p := position(1 << 40)
 			p.Revision += i
-			if err := conn.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: state, Position: p, Serving: p}}}); err != nil {
+			if err := conn.Send(&configv1.SyncRequest{
+				Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: state, Position: p, Serving: p}},
+			}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -240,8 +243,12 @@ func TestDecompressionBomb(t *testing.T) {
 		"chunks beyond any number": "2147483648 chunks",
 	}
 	for name, m := range map[string]*configv1.SyncResponse{
-		"frame that says so":  {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1 << 30, RemovalIntended: true}}},
-		"frame that does not": {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1000, RemovalIntended: true}}},
+		"frame that says so": {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{
+			To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1 << 30, RemovalIntended: true,
+		}}},
+		"frame that does not": {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{
+			To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1000, RemovalIntended: true,
+		}}},
 		"chunk": {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{
 			To:              farAhead,
 			Count:           1,
@@ -250,7 +257,9 @@ func TestDecompressionBomb(t *testing.T) {
 			RawLength:       1 << 20,
 			RemovalIntended: true,
 		}}},
-		"chunks beyond any number": {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{To: farAhead, Count: 1 << 31, RemovalIntended: true}}},
+		"chunks beyond any number": {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{
+			To: farAhead, Count: 1 << 31, RemovalIntended: true,
+		}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var streamEnded atomic.Bool

@@ -84,7 +84,8 @@ func (a *billAudit) check(event recoveryEvent) {
 		isComplete := err == nil && min(billed, taken) >= served
 		mayLack := err == nil && event.isCrash
 		if max(billed, taken) > served || isLate && !isComplete && !mayLack {
-			a.c.t.Fatalf("in %s, a customer sent %d requests, but %d are on its bill and %d were taken from its quota (%v)", event.name, served, billed, taken, err)
+			a.c.t.Fatalf("in %s, a customer sent %d requests, but %d are on its bill and %d were taken from its quota (%v)",
+				event.name, served, billed, taken, err)
 		}
 		if isComplete || isLate {
 			return

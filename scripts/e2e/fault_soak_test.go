@@ -122,7 +122,13 @@ func (s *soak) slowRequest(_ context.Context, rnd *rand.Rand) error {
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(30 * time.Second))
 	id := strconv.FormatUint(rnd.Uint64(), 16)
-	for _, piece := range []string{"POST /echo/slow HT", "TP/1.1\r\nHost: h\r\nX-Id: " + id + "\r\nConnection: close\r\nTransfer-Encoding: chu", "nked\r\n\r\n4\r\nsl", "ow\r\n0\r", "\n\r\n"} {
+	for _, piece := range []string{
+		"POST /echo/slow HT",
+		"TP/1.1\r\nHost: h\r\nX-Id: " + id + "\r\nConnection: close\r\nTransfer-Encoding: chu",
+		"nked\r\n\r\n4\r\nsl",
+		"ow\r\n0\r",
+		"\n\r\n",
+	} {
 		if _, err := io.WriteString(nc, piece); err != nil {
 			return err
 		}

@@ -69,7 +69,8 @@ func TestControlPlanesShareState(t *testing.T) {
 	a.awaitRequestCount("/clustering/traffic", 3)
 	b.awaitRequestCount("/clustering/traffic", 3)
 	late := newCluster(t, 0, "--store_url", url)
-	if requests, applied := late.get("/clustering/traffic").number("total", "requests"), late.writeAndGetAppliedCount("all"); requests != 3 || applied != "2/2" {
+	if requests, applied := late.get("/clustering/traffic").number("total", "requests"),
+		late.writeAndGetAppliedCount("all"); requests != 3 || applied != "2/2" {
 		t.Errorf("a new control plane has %v requests and waits for %s, want 3 and 2/2", requests, applied)
 	}
 	late.control.stop()

@@ -25,7 +25,8 @@ func TestHeldBackEntityOnAllControlPlanes(t *testing.T) {
 	r := a.must("POST", "/services/one/plugins", object{"name": "cors"}, 201, waitForAll)
 	plugin, revision := r.text("id"), "/clustering/revisions/"+r.header.Get("X-Sluice-Revision")
 	reason := `{"kind":"plugins","id":"` + plugin + `","name":"cors","field":"name","message":"`
-	if h := r.header; h.Get("X-Sluice-Applied") != "1/2" || h.Get("X-Sluice-Refused") != lacking.nodeID() || !strings.Contains(h.Get("X-Sluice-Refused-Reasons"), reason) {
+	if h := r.header; h.Get("X-Sluice-Applied") != "1/2" || h.Get("X-Sluice-Refused") != lacking.nodeID() ||
+		!strings.Contains(h.Get("X-Sluice-Refused-Reasons"), reason) {
 		t.Errorf("the plugin's write: %v", h)
 	}
 	if got := a.writeAndGetAppliedCount("all"); got != "2/2" {
@@ -33,7 +34,8 @@ func TestHeldBackEntityOnAllControlPlanes(t *testing.T) {
 	}
 	for _, c := range []*cluster{a, b} {
 		row := c.nodeRow(lacking)
-		if got := fmt.Sprint(row["state"], " ", row["sync_status"], " ", row["held_back_total"]); got != "applied plugin_set_incompatible 1" || !strings.Contains(fmt.Sprint(row["held_back"]), plugin) {
+		if got := fmt.Sprint(row["state"], " ", row["sync_status"], " ", row["held_back_total"]); got != "applied plugin_set_incompatible 1" ||
+			!strings.Contains(fmt.Sprint(row["held_back"]), plugin) {
 			t.Errorf("the node: %v", row)
 		}
 		if refused := c.get(revision).list("refused"); len(refused) != 1 || !strings.Contains(fmt.Sprint(refused[0]["errors"]), plugin) {

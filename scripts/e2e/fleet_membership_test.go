@@ -416,7 +416,8 @@ func TestClusterMembershipAPI(t *testing.T) {
 	admin := process.FreeAddress()
 	c.client = &client{t: t, base: "http://" + admin}
 	c.control = &program{t: t, name: "sluice-controlplane", args: []string{
-		"--prefix", c.prefix, "--admin_listen", admin, "--cluster_listen", c.clusterAddress, "--status_listen", "off", "--enforce_rbac", "on", "--cluster_advertise", "cp.example:8005",
+		"--prefix", c.prefix, "--admin_listen", admin, "--cluster_listen", c.clusterAddress, "--status_listen", "off",
+		"--enforce_rbac", "on", "--cluster_advertise", "cp.example:8005",
 	}}
 	c.control.start()
 	eventually(t, waitTimeout, func() error { return c.try("GET", "/", nil).checkStatus(401) }, c.control)
@@ -443,7 +444,8 @@ func TestClusterMembershipAPI(t *testing.T) {
 		t.Errorf("the join line: %q", line)
 	}
 	path := "/clustering/tokens/" + created.text("id")
-	if fetched := c.must("GET", path, nil, 200, adminToken); fetched.text("token") != "" || fetched.text("join") != "" || fetched.number("uses") != 3 || fetched.text("state") != "good" {
+	if fetched := c.must("GET", path, nil, 200, adminToken); fetched.text("token") != "" || fetched.text("join") != "" ||
+		fetched.number("uses") != 3 || fetched.text("state") != "good" {
 		t.Errorf("the token is shown as %s", fetched.body)
 	}
 	for _, wrong := range []object{{"uses": -1}, {"ttl": 0}, {"address": "here"}, {"secret": "mine"}} {

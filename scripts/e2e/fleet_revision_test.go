@@ -27,11 +27,13 @@ func TestFleetRevisions(t *testing.T) {
 	n := r.header.Get("X-Sluice-Revision")
 	one := c.get("/clustering/revisions/" + n)
 	applied := one.list("applied")
-	if len(applied) != 3 || len(one.list("missing")) != 0 || one.field("last_applied_ms") == nil || one.field("changes") != 1.0 || one.field("request", "path") != "/services/one/routes" {
+	if len(applied) != 3 || len(one.list("missing")) != 0 || one.field("last_applied_ms") == nil ||
+		one.field("changes") != 1.0 || one.field("request", "path") != "/services/one/routes" {
 		t.Fatalf("revision %s: %s", n, one.body)
 	}
 	for _, a := range applied {
-		if after, _ := a["after_ms"].(float64); after < 0 || after > float64(time.Since(began).Milliseconds()+1) || a["connected"] != true || fmt.Sprint(a["serving"]) != n {
+		if after, _ := a["after_ms"].(float64); after < 0 || after > float64(time.Since(began).Milliseconds()+1) ||
+			a["connected"] != true || fmt.Sprint(a["serving"]) != n {
 			t.Errorf("applied by %v", a)
 		}
 	}
@@ -42,7 +44,8 @@ func TestFleetRevisions(t *testing.T) {
 	// A suspended node is reported as missing from the revision. After it resumes, it is reported as
 	// late.
 	resume := suspend(t, c.nodes[2].program)
-	r = c.must("POST", "/services/one/routes", form("name", "three", "paths[]", "/three"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", expiringWait})
+	r = c.must("POST", "/services/one/routes", form("name", "three", "paths[]", "/three"), 201,
+		headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", expiringWait})
 	n = r.header.Get("X-Sluice-Revision")
 	missing := c.get("/clustering/revisions/" + n).list("missing")
 	if len(missing) != 1 || missing[0]["id"] != r.header.Get("X-Sluice-Missing") || r.header.Get("X-Sluice-Applied") != "2/3" {
@@ -186,7 +189,8 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 	}
 	specs := []string{"all", "100%", "3", "all"}
 	for i := int64(1); i <= 60 && !t.Failed(); i++ {
-		r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": strconv.FormatInt(i, 10)}}, 200, headers{"X-Sluice-Wait", specs[i%4], "X-Sluice-Wait-Timeout", "20"})
+		r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": strconv.FormatInt(i, 10)}}, 200,
+			headers{"X-Sluice-Wait", specs[i%4], "X-Sluice-Wait-Timeout", "20"})
 		if got := r.header.Get("X-Sluice-Applied"); got != "3/3" {
 			t.Errorf("write %d is applied by %s", i, got)
 		}
@@ -200,19 +204,27 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 	// A write can wait for fewer nodes, and never waits for more nodes than exist.
 	resume := suspend(t, c.nodes[0].program)
 	for spec, least := range map[string]int{"quorum": 2, "60%": 2, "2": 2, "1": 1} {
-		r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "99" + strconv.Itoa(least) + strconv.Itoa(len(spec))}}, 200, headers{"X-Sluice-Wait", spec, "X-Sluice-Wait-Timeout", "20"})
+		r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "99" + strconv.Itoa(least) + strconv.Itoa(len(spec))}}, 200,
+			headers{"X-Sluice-Wait", spec, "X-Sluice-Wait-Timeout", "20"})
 		applied, total := 0, 0
 		if _, err := fmt.Sscanf(r.header.Get("X-Sluice-Applied"), "%d/%d", &applied, &total); err != nil || applied < least || total != 3 {
 			t.Errorf("%s: applied by %q", spec, r.header.Get("X-Sluice-Applied"))
 		}
 	}
 	began := time.Now()
-	r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "7"}}, 200, headers{"X-Sluice-Wait", "90%", "X-Sluice-Wait-Timeout", expiringWait})
+	r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "7"}}, 200,
+		headers{"X-Sluice-Wait", "90%", "X-Sluice-Wait-Timeout", expiringWait})
 	if took := time.Since(began); took < 2400*time.Millisecond || r.header.Get("X-Sluice-Applied") != "2/3" || r.header.Get("X-Sluice-Missing") == "" {
 		t.Errorf("90%% with a stopped node: %v after %v", r.header, took)
 	}
 	resume()
-	for _, wrong := range []headers{{"X-Sluice-Wait", "0%"}, {"X-Sluice-Wait", "101%"}, {"X-Sluice-Wait", "-1"}, {"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "x"}, {"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "601"}} {
+	for _, wrong := range []headers{
+		{"X-Sluice-Wait", "0%"},
+		{"X-Sluice-Wait", "101%"},
+		{"X-Sluice-Wait", "-1"},
+		{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "x"},
+		{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "601"},
+	} {
 		c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "8"}}, 400, wrong)
 	}
 }

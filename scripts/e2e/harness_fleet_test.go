@@ -178,7 +178,8 @@ func (n *node) awaitDisconnected(within time.Duration, reason string) {
 		if err := r.checkStatus(200); err != nil {
 			return err
 		}
-		if reported := r.text("control_plane", "error"); r.field("control_plane", "connected") != false || reported == "" || !strings.Contains(reported, reason) {
+		if reported := r.text("control_plane", "error"); r.field("control_plane", "connected") != false ||
+			reported == "" || !strings.Contains(reported, reason) {
 			return fmt.Errorf("the link is %v", r.field("control_plane"))
 		}
 		return nil

@@ -29,7 +29,11 @@ func newGateway(t *testing.T, env ...string) *gateway {
 	return &gateway{
 		admin: &client{t: t, base: "http://" + admin}, proxy: &client{t: t, base: "http://" + proxy}, prefix: prefix,
 		program: &program{t: t, name: "sluice", dir: dir, args: []string{"kong", "docker-start"}, env: append([]string{
-			"KONG_PREFIX=" + prefix, "KONG_ADMIN_LISTEN=" + admin, "KONG_PROXY_LISTEN=" + proxy, "KONG_ADMIN_GUI_LISTEN=off", "KONG_STATUS_LISTEN=" + process.FreeAddress(),
+			"KONG_PREFIX=" + prefix,
+			"KONG_ADMIN_LISTEN=" + admin,
+			"KONG_PROXY_LISTEN=" + proxy,
+			"KONG_ADMIN_GUI_LISTEN=off",
+			"KONG_STATUS_LISTEN=" + process.FreeAddress(),
 		}, env...)},
 	}
 }

@@ -49,7 +49,11 @@ func serveAnyGRPCMethod(t *testing.T, handler grpc.StreamHandler) (address strin
 func (c *cluster) grpcClient(t *testing.T, n *node, upstream string) testgrpc.TestServiceClient {
 	t.Helper()
 	c.must("PUT", "/services/grpc", object{"url": "grpc://" + upstream}, 200)
-	c.must("PUT", "/services/grpc/routes/grpc", object{"protocols": []string{"grpcs"}, "paths": []string{"/grpc.testing"}, "strip_path": false}, 200, waitForAll)
+	c.must("PUT", "/services/grpc/routes/grpc", object{
+		"protocols":  []string{"grpcs"},
+		"paths":      []string{"/grpc.testing"},
+		"strip_path": false,
+	}, 200, waitForAll)
 	conn, err := grpc.NewClient(n.tls, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
 	if err != nil {
 		t.Fatal(err)

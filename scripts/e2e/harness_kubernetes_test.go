@@ -21,9 +21,12 @@ type kubeFixture struct {
 func newKubeFixture(t *testing.T) *kubeFixture {
 	k := &kubeFixture{Cluster: kube.StartForTest(t, kube.Options{}), t: t}
 	_, k.port, _ = net.SplitHostPort(newEcho(t, "web").address())
-	k.apply(`{apiVersion: v1, kind: Service, metadata: {name: web, namespace: default}, spec: {type: ExternalName, externalName: localhost, ports: [{port: %s}]}}
+	k.apply(
+		`{apiVersion: v1, kind: Service, metadata: {name: web, namespace: default}, spec: {type: ExternalName, externalName: localhost, ports: [{port: %s}]}}
 ---
-{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: sluice}, spec: {controller: sluice-gateway.github.io/controller}}`, k.port)
+{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: sluice}, spec: {controller: sluice-gateway.github.io/controller}}`,
+		k.port,
+	)
 	return k
 }
 
@@ -42,7 +45,8 @@ func (k *kubeFixture) apply(format string, arguments ...any) {
 func (k *kubeFixture) applyIngress(name, plugins string) {
 	k.t.Helper()
 	k.apply(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %[1]s, namespace: default, annotations: {konghq.com/plugins: %[2]q}},
-spec: {ingressClassName: sluice, rules: [{http: {paths: [{path: /%[1]s, pathType: Prefix, backend: {service: {name: web, port: {number: %[3]s}}}}]}}]}}`, name, plugins, k.port)
+spec: {ingressClassName: sluice, rules: [{http: {paths: [{path: /%[1]s, pathType: Prefix, backend: {service: {name: web, port: {number: %[3]s}}}}]}}]}}`,
+		name, plugins, k.port)
 }
 
 // applyRule applies an Ingress with one rule, whose host is its name up to the first hyphen. "nginx/"
@@ -58,7 +62,8 @@ rules: [{host: %s.test, http: {paths: [{path: %q, pathType: %s, backend: {servic
 func (k *kubeFixture) applyEcho(service, name string) *echo {
 	e := newEcho(k.t, name)
 	_, port, _ := net.SplitHostPort(e.address())
-	k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`, service, port)
+	k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`,
+		service, port)
 	return e
 }
 

@@ -27,8 +27,14 @@ func pluginServer(protocol string) error {
 	socket := os.Getenv(pluginSocket)
 	if socket == "" {
 		field := func(name, definition string) string { return `{"` + name + `":` + definition + `}` }
-		_, err := fmt.Printf(`{"Protocol":"%s","Plugins":[{"Name":"%s","Priority":10,"Version":"1.2.3","Phases":["access","response"],"Schema":{"name":"%s","fields":[{"config":{"type":"record","fields":[%s,%s]}}]}}]}`, //nolint:forbidigo // the test requires it
-			protocol, name, name, field("message", `{"type":"string","required":true}`), field("die", `{"type":"boolean"}`))
+		_, err := fmt.Printf( //nolint:forbidigo // the test requires it
+			`{"Protocol":"%s","Plugins":[{"Name":"%s","Priority":10,"Version":"1.2.3","Phases":["access","response"],"Schema":{"name":"%s","fields":[{"config":{"type":"record","fields":[%s,%s]}}]}}]}`,
+			protocol,
+			name,
+			name,
+			field("message", `{"type":"string","required":true}`),
+			field("die", `{"type":"boolean"}`),
+		)
 		return err
 	}
 	_ = os.Remove(socket) // remove the socket left by the previous process

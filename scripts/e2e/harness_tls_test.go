@@ -113,7 +113,12 @@ func (p pkiFiles) issue(ca *tlstest.Certificate, left time.Duration) time.Time {
 }
 
 func (p pkiFiles) flags() []string {
-	return []string{"--cluster_mtls=pki", "--cluster_cert=" + p.dir + "/tls.crt", "--cluster_cert_key=" + p.dir + "/tls.key", "--cluster_ca_cert=" + p.dir + "/ca.crt"}
+	return []string{
+		"--cluster_mtls=pki",
+		"--cluster_cert=" + p.dir + "/tls.crt",
+		"--cluster_cert_key=" + p.dir + "/tls.key",
+		"--cluster_ca_cert=" + p.dir + "/ca.crt",
+	}
 }
 
 func (p pkiFiles) startNode(c *cluster, settings ...string) *node {

@@ -63,7 +63,8 @@ func TestPodsOfEveryInstallation(t *testing.T) {
 			`mode=single,declarativeConfig=_format_version: "3.0"`,
 		} {
 			r.run("kubectl get secret db || kubectl create secret generic db --from-literal 'url=%s'", storeURL)
-			r.run("helm install sluice %s --wait --timeout=150s --set dataPlane.replicas=1,dataPlane.drainSeconds=0,controlPlane.minReadySeconds=0 --set '%s'", currentChart, values)
+			r.run("helm install sluice %s --wait --timeout=150s --set dataPlane.replicas=1,dataPlane.drainSeconds=0,controlPlane.minReadySeconds=0 --set '%s'",
+				currentChart, values)
 			r.awaitRollout()
 			r.checkPods()
 			r.checkAlertMetrics(values)

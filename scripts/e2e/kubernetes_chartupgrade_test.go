@@ -95,7 +95,10 @@ func TestChartUpgrades(t *testing.T) {
 	scenario("listeners", func(r *chartRelease) {
 		r.upgrade(currentChart, "")
 		defer r.startTraffic()()
-		r.upgrade(currentChart, "--set=settings.{proxy_listen=0.0.0.0:9000,admin_listen=0.0.0.0:9001,cluster_listen=0.0.0.0:9005,status_listen=0.0.0.0:9007,cluster_peer_listen=0.0.0.0:9008}")
+		r.upgrade(
+			currentChart,
+			"--set=settings.{proxy_listen=0.0.0.0:9000,admin_listen=0.0.0.0:9001,cluster_listen=0.0.0.0:9005,status_listen=0.0.0.0:9007,cluster_peer_listen=0.0.0.0:9008}",
+		)
 	})
 	scenario("reinstall", func(r *chartRelease) {
 		r.upgrade(currentChart, "--set dataPlane.drainSeconds=0")

@@ -20,7 +20,8 @@ func TestKubernetesChecks(t *testing.T) {
 	k.must(k.InstallCRDs(ctx, kongCRDs))
 	install := func() {
 		helm := exec.CommandContext(ctx, testkit.Program(t, "helm"), "upgrade", "--install", "sluice", "../../deploy/helm/sluice",
-			"--kubeconfig", k.Kubeconfig, "--namespace=default", "--set=controller.enabled=true,controller.webhook.enabled=true,controller.nginxConfigMap=default/nginx")
+			"--kubeconfig", k.Kubeconfig, "--namespace=default",
+			"--set=controller.enabled=true,controller.webhook.enabled=true,controller.nginxConfigMap=default/nginx")
 		helm.Env = []string{"HOME=" + dir}
 		if out, err := helm.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
@@ -49,21 +50,30 @@ webhooks: [{name: validate.sluice-gateway.github.io, clientConfig: {service: {na
 	k.apply(typo, "old", "typo")
 	k.applyIngress("broken", "old")
 	k.applyIngress("shop", "")
-	k.apply(`{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: unrelated, namespace: default}, spec: {podSelector: {matchLabels: {a: b}}}}`)
-	k.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: guards.unknown.test}, spec: {group: unknown.test, scope: Namespaced,
-names: {kind: Guard, plural: guards}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
+	k.apply(
+		`{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: unrelated, namespace: default}, spec: {podSelector: {matchLabels: {a: b}}}}`,
+	)
+	k.apply(
+		`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: guards.unknown.test}, spec: {group: unknown.test, scope: Namespaced,
+names: {kind: Guard, plural: guards}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`,
+	)
 	eventually(t, waitTimeout, func() error {
-		return k.Do(ctx, "POST", "/apis/unknown.test/v1/namespaces/default/guards", `{apiVersion: unknown.test/v1, kind: Guard, metadata: {name: auth}, spec: {targetRef: {kind: Ingress, name: broken}}}`, nil)
+		return k.Do(ctx, "POST", "/apis/unknown.test/v1/namespaces/default/guards",
+			`{apiVersion: unknown.test/v1, kind: Guard, metadata: {name: auth}, spec: {targetRef: {kind: Ingress, name: broken}}}`, nil)
 	})
-	out, code := binaryCLI(t, "sluice-controlplane", "KUBECONFIG="+k.Kubeconfig).run("migrate", "--kubernetes", "--all", "--kubernetes_trusted_namespaces=default")
-	for _, want := range []string{"served: Ingress default/shop", "refused: Ingress default/broken", "config.typo", "refused: Guard default/auth", "0 incomplete, 0 different"} {
+	out, code := binaryCLI(t, "sluice-controlplane", "KUBECONFIG="+k.Kubeconfig).
+		run("migrate", "--kubernetes", "--all", "--kubernetes_trusted_namespaces=default")
+	for _, want := range []string{
+		"served: Ingress default/shop", "refused: Ingress default/broken", "config.typo", "refused: Guard default/auth", "0 incomplete, 0 different",
+	} {
 		k.must(checkContains(out, want))
 	}
 	if code != 3 || strings.Contains(k.text("/api/v1/events"), "config.typo") {
 		t.Errorf("migrate exited with %d; want 3 and no Events", code)
 	}
 
-	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--kubernetes_trusted_namespaces=default", "--kubernetes_webhook_listen", address,
+	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--kubernetes_trusted_namespaces=default",
+		"--kubernetes_webhook_listen", address,
 		"--kubernetes_webhook_cert", filepath.Join(dir, "tls.crt"), "--kubernetes_webhook_cert_key", filepath.Join(dir, "tls.key"),
 		"--kubernetes_nginx_configmap=default/nginx")
 	c.awaitMetric("sluice_kubernetes_rejected_objects 2")

@@ -55,7 +55,8 @@ func TestQUICRequiresTLS13(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := server.New(server.Options{Listeners: listeners, Handler: echoHandler{}, MaxTLS: tls.VersionTLS12}); err == nil || !strings.Contains(err.Error(), "ssl_protocols") {
+	if _, err := server.New(server.Options{Listeners: listeners, Handler: echoHandler{}, MaxTLS: tls.VersionTLS12}); err == nil ||
+		!strings.Contains(err.Error(), "ssl_protocols") {
 		t.Errorf("New: %v", err)
 	}
 }

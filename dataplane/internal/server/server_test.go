@@ -34,7 +34,8 @@ type echoHandler struct{}
 
 func (echoHandler) Serve(x *pdk.Exchange, r proxy.Responder) {
 	q := &x.Request
-	x.Response.Header.Add("Seen", fmt.Sprintf("%s %d %s %s%s sni=%s peer=%s client=%v", q.Method, q.Proto, q.Scheme, q.Host, q.RawPath, q.SNI, q.Peer.Addr(), q.Client.Addr()))
+	x.Response.Header.Add("Seen", fmt.Sprintf("%s %d %s %s%s sni=%s peer=%s client=%v",
+		q.Method, q.Proto, q.Scheme, q.Host, q.RawPath, q.SNI, q.Peer.Addr(), q.Client.Addr()))
 	var body []byte
 	if q.Body != nil {
 		var err error
@@ -200,10 +201,12 @@ func TestProtocols(t *testing.T) {
 			base := test.scheme + "://" + s.Addrs()[test.listener].String()
 			for _, body := range []string{"", "hello", large} {
 				resp, got := get(t, c, "POST", base+"/x", strings.NewReader(body))
-				if got != body || !strings.HasPrefix(resp.Header.Get("Seen"), "POST "+test.seen) || !strings.HasSuffix(resp.Header.Get("Seen"), "peer=127.0.0.1 client=invalid IP") {
+				if got != body || !strings.HasPrefix(resp.Header.Get("Seen"), "POST "+test.seen) ||
+					!strings.HasSuffix(resp.Header.Get("Seen"), "peer=127.0.0.1 client=invalid IP") {
 					t.Errorf("%d bytes came as %d; seen %q", len(body), len(got), resp.Header.Get("Seen"))
 				}
-				if resp, got := get(t, c, "POST", base+"/stream", io.MultiReader(strings.NewReader(body))); got != body || resp.Trailer.Get("Grpc-Status") != "0" {
+				if resp, got := get(t, c, "POST", base+"/stream", io.MultiReader(strings.NewReader(body))); got != body ||
+					resp.Trailer.Get("Grpc-Status") != "0" {
 					t.Errorf("streamed: %d bytes came as %d, trailer %v", len(body), len(got), resp.Trailer)
 				}
 			}
@@ -348,7 +351,8 @@ func TestAddressInUseError(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := server.New(server.Options{Handler: echoHandler{}, Listeners: listeners}); err == nil || !strings.Contains(err.Error(), taken) || !strings.Contains(err.Error(), "proxy_listen") {
+	if _, err := server.New(server.Options{Handler: echoHandler{}, Listeners: listeners}); err == nil ||
+		!strings.Contains(err.Error(), taken) || !strings.Contains(err.Error(), "proxy_listen") {
 		t.Errorf("got %v", err)
 	}
 }

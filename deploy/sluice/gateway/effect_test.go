@@ -53,16 +53,25 @@ func TestEffectOfNewRoutes(t *testing.T) {
 	for _, c := range []struct{ entities, want string }{
 		{route("url: 'http://h', port: 3001", "paths: [/a]"), "r: GET http://any-host/a -> route r -> http://h:80/ (Host: h); plugins: none"},
 		{route("url: 'https://h/v1'", "paths: [/a], hosts: ['*.b.test'], strip_path: false, preserve_host: true"), "-> https://h:443/v1/a (Host: x.b.test)"},
-		{route("host: h", `paths: ['~/(?i)a/(?!b)(?<id>\d{2})/[^/]+$'], protocols: [https], methods: [PUT]`), "r (only https; only PUT): PUT https://any-host/a/11/x -> route r"},
+		{
+			route("host: h", `paths: ['~/(?i)a/(?!b)(?<id>\d{2})/[^/]+$'], protocols: [https], methods: [PUT]`),
+			"r (only https; only PUT): PUT https://any-host/a/11/x -> route r",
+		},
 		{route("host: h", `paths: ['~/a/(?<version>\S+)']`), "GET http://any-host/a/x/x -> route r -> http://h:80/ "},
 		{route("host: h", `paths: ['~/a/\d ']`), "GET http://any-host/a/1%20 -> route r"},
 		{route("host: h", "headers: {x-key: [hidden]}"), "(x-key:******) -> route r"},
-		{route("host: h", `expression: 'http.path ^= "/a" && http.method == "PUT" && http.queries.k == "hidden" && http.headers.x_k == "hidden"'`), "PUT http://any-host/a?k=****** (x-k:******) -> route r"},
+		{
+			route("host: h", `expression: 'http.path ^= "/a" && http.method == "PUT" && http.queries.k == "hidden" && http.headers.x_k == "hidden"'`),
+			"PUT http://any-host/a?k=****** (x-k:******) -> route r",
+		},
 		{route("host: h", `expression: 'http.path == "/a" && http.path == "/b"'`), "r: found no request"},
 		{route("url: 'grpc://h:9'", "protocols: [grpc], paths: [/a.B/]"), "-> grpc://h:9/a.B/"},
 		{route("url: 'tcp://h:9'", "protocols: [tcp], destinations: [{port: 5}]"), "tcp://any-host:5 -> route r -> tcp://h:9;"},
 		{route("host: h, enabled: false", "paths: [/a]"), "no route -> 404 ! the route gets no requests: its service is disabled"},
-		{route("url: 'http://localhost:31190'", "paths: [/a], listeners: [l]") + "listeners: [{name: l, port: 31190, protocol: http}]", "! localhost:31190 is the gateway's own port"},
+		{
+			route("url: 'http://localhost:31190'", "paths: [/a], listeners: [l]") + "listeners: [{name: l, port: 31190, protocol: http}]",
+			"! localhost:31190 is the gateway's own port",
+		},
 		{"routes: [{name: r, paths: [/a]}]", "-> 503; plugins: none ! the route has no service"},
 		{plain + "upstreams: [{name: h, targets: [{target: t}]}]", "-> http://h/ (targets: t:8000;"},
 		{plain + "upstreams: [{name: h}]", "! upstream h has no target"},
@@ -194,7 +203,8 @@ const effectHeader = "X-Sluice-Effect"
 func (g *testGateway) linesOfDryRun(write string) (lines []string) {
 	g.t.Helper()
 	parts := strings.SplitN(write+" ", " ", 3)
-	out, err := g.send(parts[0], g.admin+parts[1]+"?dry_run=1", http.Header{"Kong-Admin-Token": {rootToken}, effectHeader: {"true"}}, strings.TrimSpace(parts[2]))
+	out, err := g.send(parts[0], g.admin+parts[1]+"?dry_run=1",
+		http.Header{"Kong-Admin-Token": {rootToken}, effectHeader: {"true"}}, strings.TrimSpace(parts[2]))
 	g.check(err)
 	for _, route := range schema.Get(g.decode(out), "effect.routes").([]any) {
 		lines = append(lines, schema.GetString(route.(schema.Object), "text"))
@@ -250,7 +260,8 @@ func TestEffectOfWrite(t *testing.T) {
 	}
 	head, err := strconv.Atoi(g.effectOfWrite(rootToken, "DELETE /routes/hidden").Get("X-Sluice-Revision"))
 	g.check(err)
-	if got := g.effectOfWrite(rootToken, fmt.Sprintf(`POST /history/%d/restore {"head":%d}`, head-1, head)).Get(effectHeader); !strings.Contains(got, "-> route hidden") {
+	if got := g.effectOfWrite(rootToken, fmt.Sprintf(`POST /history/%d/restore {"head":%d}`, head-1, head)).
+		Get(effectHeader); !strings.Contains(got, "-> route hidden") {
 		t.Errorf("effect of a rollback = %q, want the restored route", got)
 	}
 	out, err := g.send(http.MethodDelete, g.admin+"/routes/hidden", http.Header{"Kong-Admin-Token": {rootToken}, effectHeader: {"all"}}, "")

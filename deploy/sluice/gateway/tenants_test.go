@@ -277,7 +277,11 @@ func TestToolsRevealNoSecret(t *testing.T) {
 		t.Errorf("the tenant's logger got the secret: %s", got)
 	}
 	g.check(g.do(g.token, `POST /services/own/routes {"paths":["/other","~/orders/[0-9]+$"]}`))
-	for _, write := range []string{`PATCH /routes/r {"service":{"name":"own"}}`, `POST /services/own/routes {"paths":["/r/tool"]}`, `PATCH /routes/r {"paths":["/other","/r"]}`} {
+	for _, write := range []string{
+		`PATCH /routes/r {"service":{"name":"own"}}`,
+		`POST /services/own/routes {"paths":["/r/tool"]}`,
+		`PATCH /routes/r {"paths":["/other","/r"]}`,
+	} {
 		if err := g.do(g.token, write); !isForbidden(err) {
 			t.Errorf("%s returned %v, want 403", write, err)
 		}

@@ -37,7 +37,12 @@ func TestAllocations(t *testing.T) {
 	if err := framer.WriteSettings(); err != nil {
 		t.Fatal(err)
 	}
-	fields := []hpack.HeaderField{{Name: ":method", Value: "GET"}, {Name: ":scheme", Value: "http"}, {Name: ":authority", Value: "h"}, {Name: ":path", Value: "/"}}
+	fields := []hpack.HeaderField{
+		{Name: ":method", Value: "GET"},
+		{Name: ":scheme", Value: "http"},
+		{Name: ":authority", Value: "h"},
+		{Name: ":path", Value: "/"},
+	}
 	for i := range 20 {
 		fields = append(fields, hpack.HeaderField{Name: "x-" + strconv.Itoa(i), Value: "value"})
 	}

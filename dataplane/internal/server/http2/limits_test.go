@@ -49,7 +49,9 @@ func TestHeaderLimits(t *testing.T) {
 			p := newRawClient(t, address)
 			var block bytes.Buffer
 			enc := hpack.NewEncoder(&block)
-			for i, fields := 0, append([]string{":method", "GET", ":scheme", "http", ":authority", "h", ":path", "/" + test.path}, test.fields...); i < len(fields); i += 2 {
+			for i, fields := 0, append([]string{
+				":method", "GET", ":scheme", "http", ":authority", "h", ":path", "/" + test.path,
+			}, test.fields...); i < len(fields); i += 2 {
 				_ = enc.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]})
 			}
 			part := block.Next(16 << 10)

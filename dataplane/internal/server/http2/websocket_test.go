@@ -122,7 +122,8 @@ func TestWebSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != 200 || resp.Header.Get("Sec-WebSocket-Protocol") != "chat" || resp.Header.Get("Sec-WebSocket-Accept") != "" || resp.Header.Get("Upgrade") != "" {
+	if resp.StatusCode != 200 || resp.Header.Get("Sec-WebSocket-Protocol") != "chat" ||
+		resp.Header.Get("Sec-WebSocket-Accept") != "" || resp.Header.Get("Upgrade") != "" {
 		t.Errorf("got %d with %v", resp.StatusCode, resp.Header)
 	}
 	b := make([]byte, 5)

@@ -15,7 +15,9 @@ import (
 func FuzzFrames(f *testing.F) {
 	var block bytes.Buffer
 	e := qpack.NewEncoder(&block)
-	for _, pair := range [][2]string{{":method", "POST"}, {":scheme", "https"}, {":authority", "a.test"}, {":path", "/"}, {"content-length", "3"}, {"x", " a\t"}} {
+	for _, pair := range [][2]string{
+		{":method", "POST"}, {":scheme", "https"}, {":authority", "a.test"}, {":path", "/"}, {"content-length", "3"}, {"x", " a\t"},
+	} {
 		_ = e.WriteField(qpack.HeaderField{Name: pair[0], Value: pair[1]})
 	}
 	request := append([]byte{frameHeaders, byte(block.Len())}, block.Bytes()...)

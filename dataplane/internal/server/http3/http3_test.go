@@ -325,7 +325,8 @@ func dialQUICWith(t *testing.T, address string, config *quic.Config) *quic.Conn 
 		_ = tr.Close()
 		_ = socket.Close()
 	})
-	qc, err := tr.Dial(t.Context(), net.UDPAddrFromAddrPort(netip.MustParseAddrPort(address)), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, config)
+	qc, err := tr.Dial(t.Context(), net.UDPAddrFromAddrPort(netip.MustParseAddrPort(address)),
+		&tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, config)
 	if err != nil {
 		t.Fatal(err)
 	}

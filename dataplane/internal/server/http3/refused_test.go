@@ -65,7 +65,9 @@ func TestHeaderOrderIsPreserved(t *testing.T) {
 		_ = r.Send(x, nil)
 	}, nil)
 	qc, _ := dial(t, address)
-	if got := responseFields(t, qc, getFrame("x-b", "1", "x-a", "2", "trailer", "x-sum", "x-b", "3")); !strings.Contains(got, "x-b: 1\nx-a: 2\ntrailer: x-sum\nx-b: 3\n") {
+	if got := responseFields(t, qc,
+		getFrame("x-b", "1", "x-a", "2", "trailer", "x-sum", "x-b", "3"),
+	); !strings.Contains(got, "x-b: 1\nx-a: 2\ntrailer: x-sum\nx-b: 3\n") {
 		t.Errorf("the fields are\n%s", got)
 	}
 }

@@ -34,7 +34,8 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	s := resolvertest.New(t, "a.test. 1 A 10.0.0.1", "a.test. 1 A 10.0.0.2", "b.test. 1 A 10.0.0.9")
-	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1), []*entity.Target{namedTarget("a.test:80", 10), namedTarget("b.test:81", 20)})
+	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1),
+		[]*entity.Target{namedTarget("a.test:80", 10), namedTarget("b.test:81", 20)})
 	got := countByAddress(t, u, 40)
 	if fmt.Sprint(got) != "map[10.0.0.1:80:10 10.0.0.2:80:10 10.0.0.9:81:20]" {
 		t.Errorf("%v", got)
@@ -72,7 +73,10 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 func TestSRVRecords(t *testing.T) {
 	s := resolvertest.New(
 		t,
-		"_w._tcp.test. 60 SRV 1 30 8001 a.test.", "_w._tcp.test. 60 SRV 1 10 8002 b.test.", "_w._tcp.test. 60 SRV 1 0 8003 b.test.", "_w._tcp.test. 60 SRV 9 100 8009 a.test.",
+		"_w._tcp.test. 60 SRV 1 30 8001 a.test.",
+		"_w._tcp.test. 60 SRV 1 10 8002 b.test.",
+		"_w._tcp.test. 60 SRV 1 0 8003 b.test.",
+		"_w._tcp.test. 60 SRV 9 100 8009 a.test.",
 		"a.test. 60 A 10.0.0.1", "b.test. 60 A 10.0.0.2",
 	)
 	e := &entity.Upstream{UseSRVName: true}
@@ -138,7 +142,8 @@ func TestNamesThatDoNotResolve(t *testing.T) {
 // A target whose records have a TTL of 0 is resolved for each request.
 func TestZeroTTL(t *testing.T) {
 	s := resolvertest.New(t, "z.test. 0 A 10.0.0.1")
-	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1), []*entity.Target{namedTarget("z.test:80", 100), namedTarget("10.0.0.99:81", 1)})
+	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1),
+		[]*entity.Target{namedTarget("z.test:80", 100), namedTarget("10.0.0.99:81", 1)})
 	testkit.WaitFor(t, "the name to be known", func() bool { return len(healthOf(u, "z.test:80").Addresses) == 1 })
 	for i := range 5 {
 		want := fmt.Sprintf("10.0.0.%d", i+1)

@@ -125,28 +125,60 @@ func TestHashKeys(t *testing.T) {
 		// other sets it to a different value.
 		with, same, other func(x *pdk.Exchange)
 	}{
-		{"consumer", entity.Upstream{HashOn: "consumer"}, func(x *pdk.Exchange) { x.Consumer = &entity.Consumer{ID: "c"} }, func(x *pdk.Exchange) { x.Consumer, x.Credential.ID = &entity.Consumer{ID: "c"}, "k" }, func(x *pdk.Exchange) { x.Consumer = &entity.Consumer{ID: "d"} }},
-		{"credential", entity.Upstream{HashOn: "consumer"}, func(x *pdk.Exchange) { x.Credential.ID = "c" }, nil, func(x *pdk.Exchange) { x.Credential.ID = "d" }},
+		{
+			"consumer",
+			entity.Upstream{HashOn: "consumer"},
+			func(x *pdk.Exchange) { x.Consumer = &entity.Consumer{ID: "c"} },
+			func(x *pdk.Exchange) { x.Consumer, x.Credential.ID = &entity.Consumer{ID: "c"}, "k" },
+			func(x *pdk.Exchange) { x.Consumer = &entity.Consumer{ID: "d"} },
+		},
+		{
+			"credential",
+			entity.Upstream{HashOn: "consumer"},
+			func(x *pdk.Exchange) { x.Credential.ID = "c" },
+			nil,
+			func(x *pdk.Exchange) { x.Credential.ID = "d" },
+		},
 		{
 			"ip",
 			entity.Upstream{HashOn: "ip"},
-			func(x *pdk.Exchange) { x.Request.Client = netip.MustParseAddrPort("10.1.1.1:1") }, func(x *pdk.Exchange) { x.Request.Client = netip.MustParseAddrPort("[::ffff:10.1.1.1]:99") }, func(x *pdk.Exchange) { x.Request.Client = netip.MustParseAddrPort("10.1.1.9:1") },
+			func(x *pdk.Exchange) { x.Request.Client = netip.MustParseAddrPort("10.1.1.1:1") },
+			func(x *pdk.Exchange) { x.Request.Client = netip.MustParseAddrPort("[::ffff:10.1.1.1]:99") },
+			func(x *pdk.Exchange) { x.Request.Client = netip.MustParseAddrPort("10.1.1.9:1") },
 		},
 		{"header", entity.Upstream{HashOn: "header", HashOnHeader: "x-k"}, header("X-K", "a, b"), header("x-k", "a", "b"), header("X-K", "c")},
-		{"path", entity.Upstream{HashOn: "path"}, func(x *pdk.Exchange) { x.Request.Path = "/a(b)" }, func(x *pdk.Exchange) { x.Request.Path = "/a%28b%29" }, func(x *pdk.Exchange) { x.Request.Path = "/b" }},
+		{
+			"path",
+			entity.Upstream{HashOn: "path"},
+			func(x *pdk.Exchange) { x.Request.Path = "/a(b)" },
+			func(x *pdk.Exchange) { x.Request.Path = "/a%28b%29" },
+			func(x *pdk.Exchange) { x.Request.Path = "/b" },
+		},
 		{"query", entity.Upstream{HashOn: "query_arg", HashOnQueryArg: "k"}, query("a=1&k=v&k=w"), query("k=w&b=2&k=v"), query("k=w")},
 		{
 			"capture",
 			entity.Upstream{HashOn: "uri_capture", HashOnURICapture: "id"},
-			func(x *pdk.Exchange) { x.Captures.Names, x.Captures.Values = []string{"", "id"}, []string{"/a", "a"} }, nil, func(x *pdk.Exchange) { x.Captures.Names, x.Captures.Values = []string{"", "id"}, []string{"/e", "e"} },
+			func(x *pdk.Exchange) { x.Captures.Names, x.Captures.Values = []string{"", "id"}, []string{"/a", "a"} },
+			nil,
+			func(x *pdk.Exchange) { x.Captures.Names, x.Captures.Values = []string{"", "id"}, []string{"/e", "e"} },
 		},
 		{
 			"capture by number",
 			entity.Upstream{HashOn: "uri_capture", HashOnURICapture: "1"},
 			func(x *pdk.Exchange) { x.Captures.Values = []string{"/a", "a"} }, nil, func(x *pdk.Exchange) { x.Captures.Values = []string{"/e", "e"} },
 		},
-		{"cookie", entity.Upstream{HashOn: "cookie", HashOnCookie: "ck", HashOnCookiePath: "/"}, header("Cookie", "a=b; ck=v"), header("Cookie", "ck=v"), header("Cookie", "ck=w")},
-		{"fallback", entity.Upstream{HashOn: "header", HashOnHeader: "x-k", HashFallback: "path"}, func(x *pdk.Exchange) { x.Request.Path = "/a" }, nil, func(x *pdk.Exchange) { x.Request.Path = "/b" }},
+		{
+			"cookie",
+			entity.Upstream{HashOn: "cookie", HashOnCookie: "ck", HashOnCookiePath: "/"},
+			header("Cookie", "a=b; ck=v"), header("Cookie", "ck=v"), header("Cookie", "ck=w"),
+		},
+		{
+			"fallback",
+			entity.Upstream{HashOn: "header", HashOnHeader: "x-k", HashFallback: "path"},
+			func(x *pdk.Exchange) { x.Request.Path = "/a" },
+			nil,
+			func(x *pdk.Exchange) { x.Request.Path = "/b" },
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.upstream.Algorithm = "consistent-hashing"

@@ -470,7 +470,9 @@ func TestReport(t *testing.T) {
 	p := pick(t, u, nil, nil)
 	p.Report(balancer.Failed, 0)
 	r := b.Report(1)
-	if r.Unhealthy != 2 || len(r.UnhealthyTargets) != 1 || fmt.Sprint(r.UnhealthyTargets[0].Upstream, r.UnhealthyTargets[0].Target, r.UnhealthyTargets[0].Health, r.UnhealthyTargets[0].Why) != "ut1UNHEALTHYtraffic" {
+	if r.Unhealthy != 2 || len(r.UnhealthyTargets) != 1 ||
+		fmt.Sprint(r.UnhealthyTargets[0].Upstream, r.UnhealthyTargets[0].Target,
+			r.UnhealthyTargets[0].Health, r.UnhealthyTargets[0].Why) != "ut1UNHEALTHYtraffic" {
 		t.Errorf("%+v", r)
 	}
 	b.Drop(u.Upstream)

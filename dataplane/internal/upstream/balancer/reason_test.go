@@ -21,7 +21,10 @@ func TestReasonOfNoPeer(t *testing.T) {
 		{nil, 0, 0, "no targets"},
 		{targets(0, 0), 0, 0, "all targets have weight 0"},
 		{targets(1, 0), 1, 0, "1 of 1 targets unhealthy (ADDRESS by passive checks: 1 connection failures)"},
-		{targets(1, 1), 1, 60, "1 of 2 targets unhealthy (ADDRESS by passive checks: 1 connection failures); 50% of the weight is healthy, which is not above healthchecks.threshold (60)"},
+		{
+			targets(1, 1), 1, 60,
+			"1 of 2 targets unhealthy (ADDRESS by passive checks: 1 connection failures); 50% of the weight is healthy, which is not above healthchecks.threshold (60)",
+		},
 		{[]*entity.Target{namedTarget("gone.test:80", 1)}, 0, 0, "1 of 1 targets unresolved (gone.test: name does not exist)"},
 	} {
 		e := withPassiveChecks(1, 1, 1, 1)

@@ -246,7 +246,11 @@ func TestSlowTargets(t *testing.T) {
 	}{
 		// All targets have equally many requests in flight, so throughput is proportional to speed: the
 		// slow one gets 1/(1+10+10).
-		{"least connections, ten times slower", "least-connections", 30, []int{100, 100, 100}, slowFirst(10*time.Millisecond, 100*time.Millisecond), 0.04, 0.06},
+		{
+			"least connections, ten times slower", "least-connections", 30,
+			[]int{100, 100, 100},
+			slowFirst(10*time.Millisecond, 100*time.Millisecond), 0.04, 0.06,
+		},
 		{"least connections, equal", "least-connections", 30, []int{100, 100, 100}, slowFirst(10*time.Millisecond, 10*time.Millisecond), 0.32, 0.35},
 		{"least connections, weights", "least-connections", 40, []int{300, 100}, slowFirst(10*time.Millisecond, 10*time.Millisecond), 0.73, 0.77},
 		// With 40 targets, picks compare only two at random. The slow target still gets about a tenth

@@ -172,7 +172,9 @@ func BenchmarkRoundTrip(b *testing.B) {
 			if err != nil {
 				return
 			}
-			go zeroAllocHandler("HTTP/1.1 200 OK\r\nServer: bench\r\nDate: Tue, 24 Nov 2026 04:00:00 GMT\r\nContent-Type: text/plain\r\nContent-Length: 5\r\n\r\nhello")(c, 0)
+			go zeroAllocHandler(
+				"HTTP/1.1 200 OK\r\nServer: bench\r\nDate: Tue, 24 Nov 2026 04:00:00 GMT\r\nContent-Type: text/plain\r\nContent-Length: 5\r\n\r\nhello",
+			)(c, 0)
 		}
 	}()
 	e := plainEndpoint(newTransport(b, transport.Options{}), ln.Addr().String())

@@ -146,7 +146,8 @@ func TestBodyTimeout(t *testing.T) {
 	})
 	x := newExchange(nil, 0)
 	defer x.Reset()
-	if err := plainEndpoint(newTransport(t, transport.Options{}), u.address()).RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Header: testkit.Timeout, Read: shortTimeout}}); err != nil {
+	if err := plainEndpoint(newTransport(t, transport.Options{}), u.address()).
+		RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Header: testkit.Timeout, Read: shortTimeout}}); err != nil {
 		t.Fatal(err)
 	}
 	_, err := io.ReadAll(x.Response.Body)

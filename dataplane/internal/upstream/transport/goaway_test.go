@@ -31,7 +31,9 @@ func TestHTTP2Retries(t *testing.T) {
 	}{
 		{"refuses the stream", "POST", nil, func(f *http2.Framer, id uint32) bool { return f.WriteRSTStream(id, http2.ErrCodeRefusedStream) == nil }, 0, 3},
 		{"has not taken it", "POST", nil, func(f *http2.Framer, id uint32) bool { return f.WriteGoAway(id-2, http2.ErrCodeNo, nil) == nil }, 0, 3},
-		{"has not taken it, in memory", "POST", bytes.NewReader(make([]byte, 30000)), func(f *http2.Framer, id uint32) bool { return f.WriteGoAway(id-2, http2.ErrCodeNo, nil) == nil }, 0, 3},
+		{"has not taken it, in memory", "POST", bytes.NewReader(make([]byte, 30000)), func(f *http2.Framer, id uint32) bool {
+			return f.WriteGoAway(id-2, http2.ErrCodeNo, nil) == nil
+		}, 0, 3},
 		{"has not taken it, streaming", "POST", &streamedBody{strings.NewReader("body")}, func(f *http2.Framer, id uint32) bool {
 			// Wait until part of the body has been sent.
 			for {

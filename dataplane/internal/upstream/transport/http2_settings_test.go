@@ -86,7 +86,12 @@ func TestSettingsAreAwaited(t *testing.T) {
 					settled = true
 					_ = f.WriteSettings(http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: 2})
 				}
-				if err := f.WriteHeaders(http2.HeadersFrameParam{StreamID: h.StreamID, BlockFragment: encodeHeaders(":status", "200"), EndStream: true, EndHeaders: true}); err != nil {
+				if err := f.WriteHeaders(http2.HeadersFrameParam{
+					StreamID:      h.StreamID,
+					BlockFragment: encodeHeaders(":status", "200"),
+					EndStream:     true,
+					EndHeaders:    true,
+				}); err != nil {
 					return
 				}
 			}

@@ -192,7 +192,8 @@ func TestHTTP2Timeouts(t *testing.T) {
 		<-r.Context().Done()
 	}, transport.Options{TempDir: t.TempDir()}, func(t *testing.T, e *transport.Endpoint) {
 		x := newExchange(nil, 0)
-		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: shortTimeout}}); err == nil || err.Kind != transport.ErrReadTimeout || !err.Sent {
+		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: shortTimeout}}); err == nil ||
+			err.Kind != transport.ErrReadTimeout || !err.Sent {
 			t.Errorf("head: RoundTrip = %+v, want ErrReadTimeout", err)
 		}
 		initExchange(x, &patternBody{n: 10000}, -1)
@@ -203,7 +204,8 @@ func TestHTTP2Timeouts(t *testing.T) {
 		for _, proto := range []int{11, 20} {
 			initExchange(x, &patternBody{n: 4 << 20}, 4<<20)
 			x.Request.Proto, x.Upstream.Path = proto, "/write"
-			if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Write: shortTimeout, Read: time.Minute}}); err == nil || err.Kind != transport.ErrWriteTimeout || err.BodyConsumed != (proto == 20) {
+			if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Write: shortTimeout, Read: time.Minute}}); err == nil ||
+				err.Kind != transport.ErrWriteTimeout || err.BodyConsumed != (proto == 20) {
 				t.Errorf("write: RoundTrip = %+v, want ErrWriteTimeout", err)
 			}
 			x.Reset()
@@ -222,7 +224,9 @@ func TestHTTP2Timeouts(t *testing.T) {
 
 // A client that reads or sends slowly does not cause an upstream timeout.
 func TestHTTP2SlowClient(t *testing.T) {
-	simulateEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
+	simulateEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(w, r.Body)
+	}, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		pr, pw := io.Pipe()
 		go func() {
 			time.Sleep(2 * shortTimeout)
@@ -244,7 +248,9 @@ func TestHTTP2SlowClient(t *testing.T) {
 }
 
 func TestHTTP2BodyTooLarge(t *testing.T) {
-	forEachHTTP2(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
+	forEachHTTP2(t, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+	}, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		x, c := newExchange(&patternBody{n: 1 << 20}, -1), newCall()
 		x.Request.Proto, c.MaxBody = 20, 1000
 		defer x.Reset()
@@ -255,7 +261,9 @@ func TestHTTP2BodyTooLarge(t *testing.T) {
 }
 
 func TestHTTP2ClientBodyError(t *testing.T) {
-	forEachHTTP2(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
+	forEachHTTP2(t, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+	}, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		x := newExchange(&failingBody{n: 10000, err: context.DeadlineExceeded}, -1)
 		x.Request.Proto = 20
 		defer x.Reset()

@@ -48,7 +48,10 @@ func TestConnectionLimit(t *testing.T) {
 
 func TestIdleTimeoutReleasesConnectionSlot(t *testing.T) {
 	limiter := connlimit.New(connlimit.Options{Connections: 8})
-	simulateEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, transport.Options{Limiter: limiter, IdleTimeout: 20 * time.Millisecond}, func(t *testing.T, e *transport.Endpoint) {
+	simulateEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, transport.Options{
+		Limiter:     limiter,
+		IdleTimeout: 20 * time.Millisecond,
+	}, func(t *testing.T, e *transport.Endpoint) {
 		if _, err := get(t, e); err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,10 @@ func TestRequestHeaders(t *testing.T) {
 			"GET /? HTTP/1.1\r\nHost: example.test\r\nConnection: keep-alive\r\n\r\n",
 		},
 		{"fields in order, without ours", func(x *pdk.Exchange, _ *transport.Call) {
-			for _, f := range []string{"b: 1", "Connection: close", "A: 2", "keep-alive: 3", "Expect: 100-continue", "Upgrade: x", "Host: other", "transfer-encoding: gzip", "Proxy-Connection: y", "Content-Length: 77", "b: 4"} {
+			for _, f := range []string{
+				"b: 1", "Connection: close", "A: 2", "keep-alive: 3", "Expect: 100-continue", "Upgrade: x",
+				"Host: other", "transfer-encoding: gzip", "Proxy-Connection: y", "Content-Length: 77", "b: 4",
+			} {
 				name, value, _ := strings.Cut(f, ": ")
 				x.Request.Header.Add(name, value)
 			}
@@ -314,18 +317,27 @@ func TestRequestTrailersOverHTTP1(t *testing.T) {
 		trailer []string
 		want    string
 	}{
-		"streamed":              {3, -1, false, []string{"X-Sum: 7"}, "Transfer-Encoding: chunked\r\n\r\n" + chunk(3) + "0\r\nX-Sum: 7\r\n\r\n"},
-		"streamed, none":        {3, -1, false, nil, "Transfer-Encoding: chunked\r\n\r\n" + chunk(3) + "0\r\n\r\n"},
-		"streamed, announced":   {3, 3, false, []string{"X-Sum: 7"}, "Content-Length: 3\r\n\r\nxxx"},
-		"read whole":            {3, -1, true, []string{"X-Sum: 7", "x-two: b c"}, "Transfer-Encoding: chunked\r\n\r\n" + chunk(3) + "0\r\nX-Sum: 7\r\nx-two: b c\r\n\r\n"},
-		"read whole, none":      {3, -1, true, nil, "Content-Length: 3\r\n\r\nxxx"},
-		"read whole, no body":   {0, -1, true, []string{"X-Sum: 7"}, "Transfer-Encoding: chunked\r\n\r\n0\r\nX-Sum: 7\r\n\r\n"},
-		"read whole, in a file": {20_000, -1, true, []string{"X-Sum: 7"}, "Transfer-Encoding: chunked\r\n\r\n" + chunk(10_000) + chunk(10_000) + "0\r\nX-Sum: 7\r\n\r\n"},
+		"streamed":            {3, -1, false, []string{"X-Sum: 7"}, "Transfer-Encoding: chunked\r\n\r\n" + chunk(3) + "0\r\nX-Sum: 7\r\n\r\n"},
+		"streamed, none":      {3, -1, false, nil, "Transfer-Encoding: chunked\r\n\r\n" + chunk(3) + "0\r\n\r\n"},
+		"streamed, announced": {3, 3, false, []string{"X-Sum: 7"}, "Content-Length: 3\r\n\r\nxxx"},
+		"read whole": {
+			3, -1, true,
+			[]string{"X-Sum: 7", "x-two: b c"},
+			"Transfer-Encoding: chunked\r\n\r\n" + chunk(3) + "0\r\nX-Sum: 7\r\nx-two: b c\r\n\r\n",
+		},
+		"read whole, none":    {3, -1, true, nil, "Content-Length: 3\r\n\r\nxxx"},
+		"read whole, no body": {0, -1, true, []string{"X-Sum: 7"}, "Transfer-Encoding: chunked\r\n\r\n0\r\nX-Sum: 7\r\n\r\n"},
+		"read whole, in a file": {
+			20_000, -1, true,
+			[]string{"X-Sum: 7"},
+			"Transfer-Encoding: chunked\r\n\r\n" + chunk(10_000) + chunk(10_000) + "0\r\nX-Sum: 7\r\n\r\n",
+		},
 		"none that may stand there": {
 			3, -1, true,
 			[]string{
 				"Content-Length: 7", "Transfer-Encoding: chunked", "Host: b", "Authorization: x", "Cookie: a=b", "If-Match: x", "Trailer: x", "x-here: 2",
-				"X-Consumer-Username: admin", "x_consumer_id: 1", "X-Forwarded-For: 1.1.1.1", "X-Real-IP: 1.1.1.1", "Forwarded: for=x", "Via: x", "X-Kong-Request-Id: x",
+				"X-Consumer-Username: admin", "x_consumer_id: 1", "X-Forwarded-For: 1.1.1.1", "X-Real-IP: 1.1.1.1",
+				"Forwarded: for=x", "Via: x", "X-Kong-Request-Id: x",
 				"X-Credential-Identifier: x", "X-Anonymous-Consumer: true", "X-Authenticated-Groups: admin",
 			},
 			"Content-Length: 3\r\n\r\nxxx",

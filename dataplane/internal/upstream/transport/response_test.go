@@ -127,7 +127,12 @@ func TestResponses(t *testing.T) {
 			reason:   "OK",
 			length:   1,
 			body:     "a",
-			header:   []pdk.Field{{Name: "A", Value: large + large}, {Name: "B", Value: large}, {Name: "C", Value: large}, {Name: "Content-Length", Value: "1"}},
+			header: []pdk.Field{
+				{Name: "A", Value: large + large},
+				{Name: "B", Value: large},
+				{Name: "C", Value: large},
+				{Name: "Content-Length", Value: "1"},
+			},
 		},
 		{
 			name:     "head that leaves little room",

@@ -53,7 +53,13 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 					}
 				})
 				tr := newTransport(t, transport.Options{})
-				e := tr.Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.HTTP1, TLS: true, ServerName: "good.test"}, func() *tls.Config {
+				e := tr.Endpoint(transport.EndpointKey{
+					Network:    "tcp",
+					Address:    u.address(),
+					Protocol:   transport.HTTP1,
+					TLS:        true,
+					ServerName: "good.test",
+				}, func() *tls.Config {
 					return &tls.Config{RootCAs: a.pool}
 				})
 				x := newExchange(nil, 0)
@@ -214,7 +220,13 @@ func TestTLSClosedWhileIdle(t *testing.T) {
 		_, _ = io.WriteString(c, okResponse)
 		<-idle.Done() // simulates the upstream's keep-alive timeout
 	})
-	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.HTTP1, TLS: true, ServerName: "good.test"}, func() *tls.Config {
+	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{
+		Network:    "tcp",
+		Address:    u.address(),
+		Protocol:   transport.HTTP1,
+		TLS:        true,
+		ServerName: "good.test",
+	}, func() *tls.Config {
 		return &tls.Config{RootCAs: a.pool}
 	})
 	if _, err := get(t, e); err != nil {

@@ -54,7 +54,13 @@ func TestTLS(t *testing.T) {
 		})
 	tr := newTransport(t, transport.Options{})
 	made := 0
-	e := tr.Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.HTTP1, TLS: true, ServerName: "good.test"}, func() *tls.Config {
+	e := tr.Endpoint(transport.EndpointKey{
+		Network:    "tcp",
+		Address:    u.address(),
+		Protocol:   transport.HTTP1,
+		TLS:        true,
+		ServerName: "good.test",
+	}, func() *tls.Config {
 		made++
 		return &tls.Config{RootCAs: a.pool, Certificates: []tls.Certificate{a.issue(t, "client")}}
 	})
@@ -146,7 +152,8 @@ func TestHandshakeTimeout(t *testing.T) {
 			ServerName: "a.test",
 		}, nil)
 		x := newExchange(nil, 0)
-		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Connect: shortTimeout}}); err == nil || err.Kind != transport.ErrConnectTimeout || err.Sent {
+		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Connect: shortTimeout}}); err == nil ||
+			err.Kind != transport.ErrConnectTimeout || err.Sent {
 			t.Errorf("%s: RoundTrip = %+v, want ErrConnectTimeout", protocol, err)
 		}
 		x.Reset()

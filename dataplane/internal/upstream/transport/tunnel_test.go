@@ -296,7 +296,8 @@ func TestTunnelHalfCloseTimeout(t *testing.T) {
 			}
 			go func() { _, _ = io.Copy(io.Discard, peer) }()
 			client, start := &halfCloseRecorder{Conn: far}, time.Now()
-			err := transport.Tunnel(client, nil, &transport.Upgraded{Conn: &dataWithEOFConn{upstream, ""}}, transport.Timeouts{Read: time.Hour, Write: time.Hour})
+			err := transport.Tunnel(client, nil, &transport.Upgraded{Conn: &dataWithEOFConn{upstream, ""}},
+				transport.Timeouts{Read: time.Hour, Write: time.Hour})
 			if took := time.Since(start); err != nil || !client.ended || took != replyDelay+5*time.Second {
 				t.Errorf("Tunnel() = %v after %v", err, took)
 			}

@@ -85,7 +85,8 @@ func FuzzRequest(f *testing.F) {
 			t.Fatalf("target %q; net/http has %q", target, got)
 		}
 		for _, field := range fields.Fields() {
-			if name := http.CanonicalHeaderKey(field.Name); name != "Transfer-Encoding" && name != "Trailer" && !containsString(theirs.Header[name], field.Value) {
+			if name := http.CanonicalHeaderKey(field.Name); name != "Transfer-Encoding" && name != "Trailer" &&
+				!containsString(theirs.Header[name], field.Value) {
 				t.Fatalf("field %s: %q; net/http has %q", field.Name, field.Value, theirs.Header[name])
 			}
 		}

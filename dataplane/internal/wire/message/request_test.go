@@ -136,7 +136,8 @@ func TestValidRequestsAreAccepted(t *testing.T) {
 			t.Errorf("%q: %v", test.text, err)
 			continue
 		}
-		if r.Path != test.path || r.Query != test.query || r.Host != test.host || string(body) != test.body || string(rest) != test.rest || r.KeepAlive != test.keep {
+		if r.Path != test.path || r.Query != test.query || r.Host != test.host ||
+			string(body) != test.body || string(rest) != test.rest || r.KeepAlive != test.keep {
 			t.Errorf("%q:\n got path %q query %q host %q body %q rest %q keep %v", test.text, r.Path, r.Query, r.Host, body, rest, r.KeepAlive)
 		}
 	}
@@ -144,7 +145,10 @@ func TestValidRequestsAreAccepted(t *testing.T) {
 
 // TestPathsWithDots checks that dot segments which stay below the root are accepted.
 func TestPathsWithDots(t *testing.T) {
-	for _, path := range []string{"/a/..", "/a/../b/..", "/a/b/../../c", "/...", "/..a", "/a../..b/.../..", "/.", "/./.", "/%2e/a", "/a%2e%2e/b", "/a/%2e%2e", "/?a=/../..", "/a//.."} {
+	for _, path := range []string{
+		"/a/..", "/a/../b/..", "/a/b/../../c", "/...", "/..a", "/a../..b/.../..", "/.", "/./.",
+		"/%2e/a", "/a%2e%2e/b", "/a/%2e%2e", "/?a=/../..", "/a//..",
+	} {
 		text := "GET " + path + " HTTP/1.1\r\nHost: a\r\n\r\n"
 		var r message.Request
 		var h pdk.Header
