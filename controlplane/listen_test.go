@@ -55,12 +55,14 @@ func TestOnlyAWebUIAddressThatIsSetMustBeFree(t *testing.T) {
 				t.Skipf("cannot hold the default port: %v", err)
 			}
 			defer func() { _ = taken.Close() }()
+
 			s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Files: []string{}, Args: []string{
 				"--prefix=" + t.TempDir(), "--cluster_listen=off", "--admin_listen=0.0.0.0:0", "--admin_gui_listen=" + test.setting, "--status_listen=off",
 			}})
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var log bytes.Buffer
 			c, err := controlplane.New(t.Context(), controlplane.Options{Settings: s, Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
 			if err != nil {
@@ -68,6 +70,7 @@ func TestOnlyAWebUIAddressThatIsSetMustBeFree(t *testing.T) {
 			} else if err := c.Close(); err != nil {
 				t.Error(err)
 			}
+
 			if wantStart := test.setting == ""; (err == nil) != wantStart || !strings.Contains(log.String(), test.want) {
 				t.Errorf("want a start = %t, and %q in:\n%s", wantStart, test.want, &log)
 			}

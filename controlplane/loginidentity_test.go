@@ -44,6 +44,7 @@ func TestAdminIsOnePerson(t *testing.T) {
 	prefix := t.TempDir()
 	const issuers = `,"issuers_allowed":["https://0.test","https://1.test"]`
 	plane := idp.open(prefix, issuers)
+
 	random := rand.New(rand.NewPCG(1, 2))
 	adminOf := map[string]string{}
 	taken := map[string]bool{}
@@ -60,6 +61,7 @@ func TestAdminIsOnePerson(t *testing.T) {
 			maps.DeleteFunc(adminOf, func(_, admin string) bool { return admin == name })
 			delete(taken, name)
 		}
+
 		person := claims{"iss": fmt.Sprintf("https://%d.test", random.IntN(2)), "sub": []string{"a", "A", "b"}[random.IntN(3)]}
 		key := fmt.Sprint(person)
 		maps.Copy(person, claims{"email": name, "email_verified": []any{nil, true}[random.IntN(2)], "groups": []string{"default:read-only"}})
@@ -67,6 +69,7 @@ func TestAdminIsOnePerson(t *testing.T) {
 			idp.logIn(plane, 403, person)
 			continue
 		}
+
 		if adminOf[key] == "" {
 			adminOf[key] = name
 			taken[name] = true
@@ -80,6 +83,7 @@ func TestFirstLoginOfExistingAdmin(t *testing.T) {
 	idp := newLoginProvider(t)
 	plain := idp.open(t.TempDir(), "")
 	strict := idp.open(t.TempDir(), `,"admin_require_verified_email":true`)
+
 	for i, test := range []struct {
 		plane      *testPlane
 		lastGroups string

@@ -116,8 +116,10 @@ func TestLockoutFollowsTrustedProxiesOnly(t *testing.T) {
 		if err := p.tls.Reload(); err != nil {
 			t.Fatal(err)
 		}
+
 		server := httptest.NewServer(p.guards[settings.AdminServer].Handler(p.admin))
 		t.Cleanup(server.Close)
+
 		logIn := func(want int, from, password string) {
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL+"/auth", http.NoBody)
 			if err != nil {
@@ -125,6 +127,7 @@ func TestLockoutFollowsTrustedProxiesOnly(t *testing.T) {
 			}
 			r.Header = http.Header{"Kong-Admin-User": {"session"}, "X-Forwarded-For": {from}}
 			r.SetBasicAuth("kong_admin", password)
+
 			response, err := server.Client().Do(r)
 			if err != nil {
 				t.Fatal(err)
@@ -134,6 +137,7 @@ func TestLockoutFollowsTrustedProxiesOnly(t *testing.T) {
 				t.Errorf("trusting %s, login from %s: got %d, want %d", trusted, from, response.StatusCode, want)
 			}
 		}
+
 		for range 5 {
 			logIn(401, "192.0.2.1", "guess")
 		}

@@ -193,6 +193,7 @@ func TestSessionsEnd(t *testing.T) {
 			root, ann := openWithAdmins(t)
 			copied := browser{ann.testPlane, maps.Clone(ann.cookies)}
 			copied.send(200, "GET /userinfo")
+
 			end(root, ann)
 			copied.send(401, "GET /userinfo")
 		})

@@ -9,6 +9,7 @@ import (
 func TestLuaProblemsFollowTheSettings(t *testing.T) {
 	t.Parallel()
 	const gzip = "return require 'kong.tools.gzip'"
+
 	for setting, cases := range map[string]map[string]string{
 		"--untrusted_lua=sandbox": {
 			gzip:                      "lua_module",

@@ -103,6 +103,7 @@ func TestUnsupportedWritesAreRefused(t *testing.T) {
 	p.call(`PATCH /routes/r {"methods":["GET"]}`, false, 200)
 	p.call("POST /history/1/restore {}", false, 200)
 	p.call("DELETE /routes/r {}", false, 204)
+
 	operations := `"operations":[{"method":"POST","path":"/routes","body":` + listenerRoute + `}]`
 	document := `{"_format_version":"3.0","routes":[` + listenerRoute + `]}`
 	for _, request := range []string{
@@ -119,11 +120,13 @@ func TestUnsupportedWritesAreRefused(t *testing.T) {
 			t.Errorf("%s: got %s, want the field's name", request, got)
 		}
 	}
+
 	id := uuid.NewString()
 	write := catalog.ManagedWrite{Ref: catalog.Ref{Kind: "routes", ID: id}, Entity: schema.Object{"id": id, "listeners": []any{"l"}}}
 	if _, rejected, err := p.catalog.WriteManaged(t.Context(), store.Info{}, []catalog.ManagedWrite{write}); len(rejected) != 1 {
 		t.Errorf("WriteManaged = %v, %v, want one rejection", rejected, err)
 	}
+
 	p.call("POST /batch {"+operations+"}", true, 200)
 	p.call("DELETE /routes/r {}", false, 204)
 	p.call("POST /config "+document, true, 201)

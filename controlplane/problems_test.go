@@ -32,6 +32,7 @@ func checksIn(t *testing.T, body string) string {
 func TestProblemsOfDocuments(t *testing.T) {
 	t.Parallel()
 	b := openTestPlane(t, t.TempDir()).browser()
+
 	certificate := func(from, until int, tag string) string {
 		c := tlstest.Issue(t, tlstest.Options{NotBefore: time.Now().AddDate(0, 0, from), NotAfter: time.Now().AddDate(0, 0, until)})
 		return fmt.Sprintf(`"certificates":[{"cert":%q,"key":%q,"tags":[%q]}]`, c.PEM, c.KeyPEM, tag)
@@ -40,6 +41,7 @@ func TestProblemsOfDocuments(t *testing.T) {
 		return `"consumers":[{"username":"c"}],"services":[{"name":"s","host":"h","routes":[{"name":"a","paths":["/a"]},{"name":"b","paths":["/b"]}]}],"plugins":[` +
 			list + `]`
 	}
+
 	const limit = `{"name":"rate-limiting","consumer":"c","config":{"minute":1}`
 	const mcp = `{"name":"ai-mcp-proxy","config":{"tools":[{"name":"t","description":"d","path":"/t"}],"mode":`
 	const oauth = `{"name":"ai-mcp-oauth2","config":{"resource":"https://h","authorization_servers":["https://h"],"max_request_body_size":`
@@ -50,6 +52,7 @@ func TestProblemsOfDocuments(t *testing.T) {
 	const writes = `"condition":"http.method != \"GET\""`
 	const readOnly = `{"name":"key-auth"},{"name":"request-termination","consumer":"c",` + writes + `}`
 	const hidden = "hidden_plugin hidden_plugin"
+
 	for _, c := range [][2]string{
 		{plugins(either), open},
 		{plugins(either + `,{"name":"cors"},{"name":"rate-limiting","config":{"minute":1}}`), open},
@@ -119,6 +122,7 @@ func TestProblemsOfDocuments(t *testing.T) {
 		preview := b.send(200, "POST /config?dry_run=1 "+document).Body.String()
 		warnings := b.send(201, "POST /config "+document).Header().Values("X-Sluice-Warning")
 		list := b.send(200, "GET /clustering/problems").Body.String()
+
 		if checksIn(t, preview) != c[1] || checksIn(t, list) != c[1] || strings.Contains(list, "s3cr3t") {
 			t.Errorf("%s: want %q and no secret\ndry run: %s\nlist: %s", c[0], c[1], checksIn(t, preview), list)
 		}
@@ -126,6 +130,7 @@ func TestProblemsOfDocuments(t *testing.T) {
 			t.Errorf("%s: got the warnings %q, want %q", c[0], warnings, c[1])
 		}
 	}
+
 	if got := b.send(200, "GET /metrics").Body.String(); !strings.Contains(got, `sluice_problems{check="wrong_port"} 1`) {
 		t.Errorf("the metrics lack the last problem:\n%s", got)
 	}

@@ -18,6 +18,7 @@ func TestRefusalsSayWhatToWrite(t *testing.T) {
 	cert := tlstest.Issue(t, tlstest.Options{}).PEM
 	pkcs8 := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("key")})
 	legacy := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"DEK-Info": "AES-256-CBC,00"}, Bytes: []byte("key")})
+
 	for _, c := range []struct{ kind, entity, want string }{
 		{"services", `"host":"h","read_timeout":"30s"`, "write 30000, in milliseconds"},
 		{"services", `"host":"h","read_timeout":"1m30s"`, "write 90000, in milliseconds"},
@@ -45,6 +46,7 @@ func TestRefusalsSayWhatToWrite(t *testing.T) {
 		{"keys", fmt.Sprintf(`"kid":"k","pem":{"private_key":%q}`, pkcs8), "openssl pkey"},
 	} {
 		document := fmt.Sprintf(`{"_format_version":"3.0",%q:[{%s}]}`, c.kind, c.entity)
+
 		for request, member := range map[string]string{
 			"POST /" + c.kind + " {" + c.entity + "}":                                                                "hints",
 			"POST /schemas/" + c.kind + "/validate {" + c.entity + "}":                                               "hints",
@@ -59,6 +61,7 @@ func TestRefusalsSayWhatToWrite(t *testing.T) {
 			}
 		}
 	}
+
 	b.send(200, `PUT /consumers/u {}`)
 	b.send(200, `PUT /plugins/c {"name":"cors"}`)
 	for request, want := range map[string]string{
@@ -82,6 +85,7 @@ func TestEveryDurationAndURLHasAHint(t *testing.T) {
 	duration := regexp.MustCompile(`(timeout|ttl|interval|delay|leeway|time|period|_age|keepalive|backoff|window_size)$`)
 	address := regexp.MustCompile(`(url|uri|endpoint|issuer|proxy|server)s?$`)
 	subjects, _ := inputSubjects(t)
+
 	for _, s := range subjects {
 		for _, f := range s.fields() {
 			validate := func(value any) schema.Object {
@@ -90,6 +94,7 @@ func TestEveryDurationAndURLHasAHint(t *testing.T) {
 				}
 				return mustObject(t, b.send(0, "POST /schemas/"+s.def.Kind()+"/validate "+jsonOf(inputValue{f, value}.addTo(s.base))).Body.String())
 			}
+
 			var refusal schema.Object
 			var want string
 			switch {
@@ -103,6 +108,7 @@ func TestEveryDurationAndURLHasAHint(t *testing.T) {
 				refusal = validate("url.test:81")
 				want = "http://"
 			}
+
 			if refusal["code"] != nil && !strings.Contains(fmt.Sprint(refusal["hints"]), want) {
 				t.Errorf("%s %s: got the hints %v, want %q", s.name, f.path(), refusal["hints"], want)
 			}

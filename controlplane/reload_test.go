@@ -17,6 +17,7 @@ func TestReloadCertificates(t *testing.T) {
 	cert, key := filepath.Join(folder, "cert"), filepath.Join(folder, "key")
 	write := func(name string) { tlstest.Write(t, cert, key, name) }
 	write("first")
+
 	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Files: []string{}, Args: []string{
 		"--prefix=" + t.TempDir(), "--cluster_listen=off", "--admin_ssl_cert=" + cert, "--admin_ssl_cert_key=" + key,
 		"--admin_listen=127.0.0.1:0 ssl", "--admin_gui_listen=127.0.0.1:0 ssl", "--status_listen=127.0.0.1:0 ssl",
@@ -24,11 +25,13 @@ func TestReloadCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := New(t.Context(), Options{Settings: s})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
+
 	for _, change := range []struct {
 		name   string
 		change func()

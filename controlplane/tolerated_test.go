@@ -53,6 +53,7 @@ func TestDisabledPluginsLoadAndStayDisabled(t *testing.T) {
 		} {
 			plugin := `{"name":"` + c.plugin + `","instance_name":"p","config":{` + c.others + c.value + `}`
 			revision := b.expectWarning(`"plugins":[`+plugin+`,"enabled":false}]`, "the value of "+c.field)
+
 			for _, request := range []string{
 				`PATCH /plugins/p {"enabled":true}`,
 				`PUT /plugins/p ` + plugin + `}`,
@@ -63,11 +64,13 @@ func TestDisabledPluginsLoadAndStayDisabled(t *testing.T) {
 					t.Errorf("%s: got %s, want an error for %s", request, got, c.field)
 				}
 			}
+
 			b.send(200, `PATCH /plugins/p {"tags":["edited"]}`)
 			b.send(204, "DELETE /plugins/p")
 			b.send(200, "POST /history/"+revision+"/restore")
 			b.expectIn("GET /plugins/p", c.value)
 		}
+
 		b.send(201, `POST /plugins {"name":"acme","enabled":false,"config":{"account_email":"a@b.test"}}`)
 		b.send(400, `POST /plugins {"name":"cors","enabled":false,"config":{"max_age":"x"}}`)
 		b.send(400, `POST /plugins {"name":"no-such-plugin","enabled":false}`)

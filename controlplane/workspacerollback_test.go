@@ -12,10 +12,12 @@ func TestRollbackOfRenamesKeepsTenantsApart(t *testing.T) {
 	t.Parallel()
 	const a, b = "PUT /workspaces/0a0a0a0a-0000-4000-8000-000000000000 ", "PUT /workspaces/0b0b0b0b-0000-4000-8000-000000000000 "
 	const third = "PUT /workspaces/0c0c0c0c-0000-4000-8000-000000000000 "
+
 	root := openLoginPlane(t, "basic-auth").browser()
 	root.logIn(200, "kong_admin:root")
 	root.send(200, a+`{"name":"a"}`)
 	root.send(200, b+`{"name":"b"}`)
+
 	tokens := map[string][]string{}
 	for _, name := range []string{"a", "b"} {
 		root.send(201, "POST /"+name+`/rbac/roles {"name":"ci"}`)
@@ -27,6 +29,7 @@ func TestRollbackOfRenamesKeepsTenantsApart(t *testing.T) {
 		}
 		tokens[name] = []string{name, token}
 	}
+
 	for _, renames := range [][]string{
 		{a + `{"name":"c"}`},
 		{a + `{"name":"c"}`, b + `{"name":"a"}`},
@@ -37,10 +40,12 @@ func TestRollbackOfRenamesKeepsTenantsApart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, request := range renames {
 			root.send(200, request)
 		}
 		root.send(200, fmt.Sprintf("POST /history/%d/restore", before.Revision))
+
 		for own, other := range map[string]string{"a": "b", "b": "a"} {
 			for _, token := range tokens[own] {
 				root.send(200, "GET /"+own+"/services", "Kong-Admin-Token", token)

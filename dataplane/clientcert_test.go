@@ -21,6 +21,7 @@ func TestClientCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	file := func(name string, text []byte) string {
 		path := filepath.Join(dir, name)
@@ -30,6 +31,7 @@ func TestClientCertificate(t *testing.T) {
 		return path
 	}
 	pair := []string{"--client_ssl_cert", file("cert", cert), "--client_ssl_cert_key", file("key", key)}
+
 	for _, c := range []struct {
 		name     string
 		args     []string
@@ -50,6 +52,7 @@ func TestClientCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		d := &DataPlane{s: s, tls: tlssource.New(s, hclog.NewNullLogger())}
 		err = d.followUpstreamTLS()
 		got := err == nil && d.upstreamCert != nil
@@ -66,6 +69,7 @@ func TestRenewedCertificates(t *testing.T) {
 	cert, key := filepath.Join(dir, "cert"), filepath.Join(dir, "key")
 	write := func(name string) { tlstest.Write(t, cert, key, name) }
 	write("first")
+
 	s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Files: []string{}, Args: append([]string{
 		"--prefix", t.TempDir(), "--proxy_listen", "127.0.0.1:0", "--status_listen", "127.0.0.1:0 ssl", "--cluster_control_plane", "127.0.0.1:1",
 		"--client_ssl", "on", "--client_ssl_cert", cert, "--client_ssl_cert_key", key, "--ssl_cert", cert, "--ssl_cert_key", key,
@@ -73,11 +77,13 @@ func TestRenewedCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d, err := New(Options{Settings: s})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = d.Close() }()
+
 	var config tls.Config
 	d.upstreamCert.ApplyTo(&config)
 	for _, change := range []struct {
@@ -91,6 +97,7 @@ func TestRenewedCertificates(t *testing.T) {
 	} {
 		change.change()
 		d.Reload()
+
 		got, err := config.GetClientCertificate(&tls.CertificateRequestInfo{
 			Version:          tls.VersionTLS13,
 			SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},

@@ -72,6 +72,7 @@ func TestProxyServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	urlWithPassword := func(s *httptest.Server) string { return strings.Replace(s.URL, "//", "//me:p%40ss@", 1) }
+
 	for _, test := range []struct {
 		name, address, wantErr string
 		args                   []string
@@ -87,6 +88,7 @@ func TestProxyServer(t *testing.T) {
 			if test.address == "" {
 				test.address = "control.test:8005"
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
 			conn, err := newDialer(t, test.args...)(ctx, test.address)
@@ -100,6 +102,7 @@ func TestProxyServer(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = conn.Close() }()
+
 			echoed := make([]byte, 5)
 			if _, err := io.WriteString(conn, "hello"); err != nil {
 				t.Fatal(err)

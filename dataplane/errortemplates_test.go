@@ -19,6 +19,7 @@ func TestErrorTemplates(t *testing.T) {
 		}
 		return path
 	}
+
 	for _, tt := range []struct{ setting, path, accept, want, wantErr string }{
 		{"error_template_html", write("h", "<b>%s</b>"), "text/html", "<b>m</b>", ""},
 		{"error_template_json", write("j", `"%s %s"`), "application/json", `"m id"`, ""},
@@ -31,6 +32,7 @@ func TestErrorTemplates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		templates, err := loadErrorTemplates(s)
 		if tt.wantErr != "" {
 			if err == nil || !strings.HasPrefix(err.Error(), tt.wantErr) {
@@ -41,6 +43,7 @@ func TestErrorTemplates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		x := pdk.Exchange{ID: "id", Errors: templates}
 		x.Request.Header.Add("Accept", tt.accept)
 		_ = x.Fail(502, "m")

@@ -39,6 +39,7 @@ type succession struct {
 func versionsOfObjects(t *testing.T) [][]string {
 	one := tlstest.Issue(t, tlstest.Options{Hosts: []string{"a.test"}})
 	two := tlstest.Issue(t, tlstest.Options{Hosts: []string{"a.test"}})
+
 	each := func(format string, values ...string) (manifests []string) {
 		for _, value := range values {
 			manifests = append(manifests, fmt.Sprintf(format, value))
@@ -53,10 +54,12 @@ func versionsOfObjects(t *testing.T) [][]string {
 	consumer := func(name string, values ...string) []string {
 		return each(`{kind: KongConsumer, metadata: {name: `+name+`, annotations: {kubernetes.io/ingress.class: sluice}}, %s}`, values...)
 	}
+
 	ca := tlstest.Issue(t, tlstest.Options{CA: true})
 	const caID = "cce8c384-721f-4f58-85dd-50834e3e733a"
 	const allow = "plugin: ip-restriction, config: {allow: [10.0.0.0/%d]}"
 	const nginx = "nginx/proxy-body-size: 2m"
+
 	return [][]string{
 		global("allow", fmt.Sprintf(allow, 8), fmt.Sprintf(allow, 16), fmt.Sprintf(allow, 33), "plugin: ip-restrictoin"),
 		global("cors", "plugin: cors", "plugin: cors, config: {max_age: x}", "plugin: crs", "plugin: crs, config: {max_age: 1}"),
@@ -190,6 +193,7 @@ func TestATakeoverChangesNoEntity(t *testing.T) {
 			if data := s.secret(); data != nil {
 				t.Fatalf("without a broken object, the Secret has %s", data)
 			}
+
 			for range 20 {
 				// Most edits go to three neighbors, so that they build on each other.
 				list := versions[(int(seed)+random.IntN(3))%len(versions)]
@@ -198,12 +202,14 @@ func TestATakeoverChangesNoEntity(t *testing.T) {
 				}
 				manifest := list[random.IntN(len(list))]
 				deletes := random.IntN(5) == 0
+
 				t.Logf("deletes=%t %.220s", deletes, manifest)
 				s.edit(manifest, deletes)
 				s.settle(s.leader)
 				for _, r := range s.leader.lastValidRecords() {
 					inherited[fmt.Sprint(strings.Fields(r.Name)[0], " ", r.Waits)] = true
 				}
+
 				next := s.start(s.secret())
 				if diff := cmp.Diff(s.entities(s.leader), s.entities(next)); diff != "" {
 					t.Fatalf("entities (-old leader +new leader):\n%s", diff)
@@ -214,6 +220,7 @@ func TestATakeoverChangesNoEntity(t *testing.T) {
 			}
 		})
 	}
+
 	want := []string{"certificate false", "global-plugin false", "global-plugin true", keptKey + " false", "vault false"}
 	if got := slices.Sorted(maps.Keys(inherited)); !slices.Equal(got, want) {
 		t.Errorf("the seeds cover the records %q, want %q", got, want)
@@ -233,6 +240,7 @@ func TestAnOutdatedRecordBringsNothingBack(t *testing.T) {
 			if outdated == nil {
 				continue
 			}
+
 			cases++
 			check := func(after string) {
 				t.Helper()
@@ -240,6 +248,7 @@ func TestAnOutdatedRecordBringsNothingBack(t *testing.T) {
 					t.Errorf("%.200s was %s (-first start +with the outdated Secret):\n%s", broken, after, diff)
 				}
 			}
+
 			s.edit(list[0], false)
 			check("repaired")
 			s.edit(broken, false)
@@ -250,6 +259,7 @@ func TestAnOutdatedRecordBringsNothingBack(t *testing.T) {
 			check("deleted and created again")
 		}
 	}
+
 	if cases < 10 {
 		t.Errorf("got %d broken versions with a record, want at least 10", cases)
 	}

@@ -15,10 +15,12 @@ func TestAnInvalidSecretKeepsTheLastValidCertificate(t *testing.T) {
 	secret := func(cert, key string) string {
 		return fmt.Sprintf("{kind: Secret, metadata: {name: tls}, stringData: {tls.crt: %q, tls.key: %q}}", cert, key)
 	}
+
 	const gateway = `{kind: Gateway, metadata: {name: g, namespace: edge}, spec: {gatewayClassName: sluice,
   listeners: [{name: a, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: tls, namespace: default}]}}]}}`
 	const grant = `{kind: ReferenceGrant, metadata: {name: g},
   spec: {from: [{group: gateway.networking.k8s.io, kind: Gateway, namespace: edge}], to: [{group: "", kind: Secret}]}}`
+
 	for name, user := range map[string]string{
 		"Ingress": scenarioIngress("a", "x.a.test", "nginx/server-alias: y.a.test", "tls: [{secretName: tls}]"),
 		"client":  scenarioIngress("a", "a.test", "nginx/backend-protocol: HTTPS, nginx/proxy-ssl-secret: default/tls", ""),
@@ -32,18 +34,22 @@ func TestAnInvalidSecretKeepsTheLastValidCertificate(t *testing.T) {
 			}
 			s := newScenario(t, config)
 			with := func(more ...string) { s.replace(append(more, scenarioService, scenarioClass, user)...) }
+
 			with(grant, secret(first.PEM, first.KeyPEM))
 			s.check(first.PEM)
+
 			before := s.served()
 			for _, cert := range []string{second.PEM, ""} {
 				with(grant, secret(cert, first.KeyPEM))
 				s.checkUnchanged(before)
 				s.check("Secret default/tls InvalidCertificate the last valid")
 			}
+
 			with(grant, secret(second.PEM, second.KeyPEM))
 			s.check(second.PEM, "!InvalidCertificate")
 			with(grant, secret("", ""))
 			s.check(second.PEM)
+
 			if name == "Gateway" {
 				with(secret("", ""))
 			} else {

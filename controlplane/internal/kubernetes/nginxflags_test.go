@@ -74,6 +74,7 @@ func TestHealthPath(t *testing.T) {
 		guarded = "whitelist-source-range: 10.0.0.0/8, block-cidrs: 192.0.2.0/24, global-auth-url: 'http://sso.test', force-ssl-redirect: 'true'"
 	)
 	named := pathIngress("a.test", "/app", "")
+
 	for _, c := range []struct {
 		keys, ingress, host, path string
 		want                      bool
@@ -97,6 +98,7 @@ func TestHealthPath(t *testing.T) {
 				config.DefaultBackend = defaultBackend
 			})
 			s.replace(scenarioService, nginxKeys(c.keys), c.ingress)
+
 			route := s.routeFor(c.host, c.path)
 			isOpen := !strings.Contains(route, "192.0.2.0") && !strings.Contains(route, "sso.test") && !strings.Contains(route, "protocols:[https]")
 			if got := strings.Contains(route, "status_code:200") && isOpen; got != c.want {
@@ -104,6 +106,7 @@ func TestHealthPath(t *testing.T) {
 			}
 		}
 	}
+
 	s := nginxScenario(t, func(*graph.Config) {})
 	s.replace(scenarioService, nginxKeys(""), named)
 	if route := s.routeFor(node, "/healthz"); route != "" {

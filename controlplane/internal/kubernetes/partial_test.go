@@ -52,10 +52,12 @@ func TestWritesWhileAListIsMissing(t *testing.T) {
 	before := tenant("a", "10.0.0.1", "a1") + tenant("b", "10.0.1.1", "b1")
 	after := tenant("a", "10.0.0.2", "a2") + tenant("b", "10.0.1.2", "b2") + tenant("new", "10.0.2.2", "c2")
 	const oldTargets, newTargets, mixedTargets = "10.0.0.1:80 10.0.1.1:80", "10.0.0.2:80 10.0.1.2:80", "10.0.0.2:80 10.0.1.1:80"
+
 	withoutB := missingLists{}
 	for _, kind := range slices.DeleteFunc(slices.Clone(kinds.All), func(k *graph.Kind) bool { return k.ClusterScoped }) {
 		withoutB[kind] = []string{"b"}
 	}
+
 	f := newWriterFixture(t)
 	for _, c := range []struct {
 		name, after   string
@@ -76,10 +78,12 @@ func TestWritesWhileAListIsMissing(t *testing.T) {
 		f.restartWith(before, nil)
 		_, err := f.write(t.Context())
 		f.must(err)
+
 		others := func() string {
 			return f.values("routes", "id") + f.values("plugins", "id") + f.values("upstreams", "id")
 		}
 		want := others()
+
 		f.restartWith(c.after, c.missing)
 		_, err = (&partialWriter{writer: f.writer, compared: map[catalog.Ref]digest{}}).write(t.Context(), c.missing)
 		f.must(err)

@@ -28,11 +28,13 @@ func TestPluginThatADataPlaneLacks(t *testing.T) {
 			f.guard(t, &lacks)
 			c := &Controller{graph: f.graph, writer: f.writer}
 			c.o.Acknowledged = func() nodelist.Acknowledgment { return nodelist.Acknowledgment{} }
+
 			write := func() {
 				f.graph.SetUnsupported(lacks)
 				_, err := f.write(t.Context())
 				f.must(err)
 			}
+
 			base := []string{"{kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}", shopIngress("", "/a")}
 			for _, manifest := range append(base, test.manifests...) {
 				o := graphtest.Parse(t, manifest)[0]
@@ -42,6 +44,7 @@ func TestPluginThatADataPlaneLacks(t *testing.T) {
 			if got := f.served(); got != test.want || len(c.fleet().heldBack) != 1 {
 				t.Errorf("got %q and held back %v, want %q and the plugin", got, c.fleet().heldBack, test.want)
 			}
+
 			lacks = nil
 			write()
 			if got := f.served(); got != "/a=key-auth" || len(c.fleet().heldBack) != 0 {

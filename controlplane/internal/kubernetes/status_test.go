@@ -44,6 +44,7 @@ func TestProgrammedFollowsTheDataPlanes(t *testing.T) {
 				ref := kinds.KongConsumer.Ref(object)
 				r := newReporter(nil, newObjectCache(kinds.All), graph.Name{}, hclog.NewNullLogger(), &metrics{})
 				defer r.stop()
+
 				r.update(map[string]*report{"unit": {
 					revision:   needed,
 					at:         time.Now().Add(-time.Hour),
@@ -54,10 +55,12 @@ func TestProgrammedFollowsTheDataPlanes(t *testing.T) {
 						},
 					}},
 				}}, maps.Keys(map[graph.Ref]bool{}))
+
 				for _, f := range test.fleets {
 					r.setFleet(f)
 				}
 				time.Sleep(test.after)
+
 				updates, _ := r.planStatus(statusTask(ref), object)
 				updated, err := changedStatus(ref.Kind, object, updates)
 				var got metav1.ConditionStatus

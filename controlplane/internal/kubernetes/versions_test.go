@@ -32,10 +32,12 @@ func TestOldClusterAndOldRole(t *testing.T) {
 		}
 	}))
 	defer server.Close()
+
 	api, err := clientsFor(&rest.Config{Host: server.URL})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	objects := newObjectCache(kinds.All)
 	for kind, want := range map[*graph.Kind]bool{kinds.BackendTLSPolicy.Kind: true, kinds.TCPRoute.Kind: true, kinds.KongPlugin.Kind: false} {
 		w := &watcher{kind: kind, clients: api, cache: objects, log: hclog.NewNullLogger()}
@@ -44,6 +46,7 @@ func TestOldClusterAndOldRole(t *testing.T) {
 			t.Fatalf("%s: listed = %t, want %t; error: %v", kind.Name, !want, want, err)
 		}
 	}
+
 	p := objects.get(graph.Ref{Kind: kinds.BackendTLSPolicy.Kind, Name: graph.Name{Name: "p"}}).(*gatewayv1.BackendTLSPolicy)
 	if p.Spec.TargetRefs[0].Group != "" || p.Spec.Validation.Hostname != "api.example.com" {
 		t.Errorf("spec = %+v, want the core group and the hostname", p.Spec)
@@ -76,11 +79,13 @@ status: {parents: [{parentRef: {name: kong}, controllerName: konghq.com/kic-gate
 		for _, o := range graphtest.Parse(t, manifests) {
 			g.Set(o.Ref, o.Object)
 		}
+
 		for _, u := range g.Flush() {
 			for _, s := range u.Output.Statuses {
 				s.Update(g.Object(s.Object), graph.Progress{Programmed: true})
 			}
 		}
+
 		for _, o := range graphtest.Parse(t, manifests) {
 			if changed := !reflect.DeepEqual(g.Object(o.Ref), o.Object); changed != wantChanged {
 				t.Errorf("proxy Service %q: %s changed = %t, want %t", proxy, o.Ref, changed, wantChanged)

@@ -57,11 +57,13 @@ func TestWaitingForPlugins(t *testing.T) {
 		secret     = "{kind: Secret, metadata: {name: s, labels: {konghq.com/credential: key-auth}}, stringData: {key: '{}'}}"
 		consumer   = "{kind: KongConsumer, metadata: {name: c, annotations: {kubernetes.io/ingress.class: sluice, %s}}, username: c, credentials: [s]}"
 	)
+
 	type step struct {
 		action, want string
 		refused      int
 	}
 	annotate := step{shopIngress(named, "/a"), "/a=open", 0}
+
 	for name, steps := range map[string][]step{
 		"plugin arrives, then goes": {annotate, {auth, "/a=key-auth", 0}, {"delete " + auth, "/a=500", 1}},
 		"plugin never arrives":      {annotate, {"expire", "/a=500", 1}, {"restart", "/a=500", 1}, {auth, "/a=key-auth", 0}},
@@ -106,6 +108,7 @@ func TestWaitingForPlugins(t *testing.T) {
 					}
 					history = append(history, objects...)
 				}
+
 				f.graph.AllowWaits()
 				for _, o := range objects {
 					f.graph.Set(o.Ref, o.Object)
@@ -113,6 +116,7 @@ func TestWaitingForPlugins(t *testing.T) {
 				if _, err := f.write(t.Context()); err != nil {
 					t.Fatal(err)
 				}
+
 				if got := f.served(); got != s.want || f.countRefused() != s.refused {
 					t.Fatalf("step %d: got %q and refused %v, want %q and %d", i, got, f.refused, s.want, s.refused)
 				}

@@ -42,6 +42,7 @@ func TestAdmission(t *testing.T) {
 		return fmt.Sprintf("{apiVersion: %s/v1, kind: %s, metadata: {name: x, namespace: default, annotations: {kubernetes.io/ingress.class: sluice}}, %s}",
 			group, kind, fields)
 	}
+
 	for _, o := range graphtest.Parse(t, `{kind: GatewayClass, metadata: {name: sluice}, spec: {controllerName: sluice-gateway.github.io/controller}}
 ---
 {kind: Secret, metadata: {name: s}, stringData: {k: '{"hunter2": 1}'}}
@@ -49,6 +50,7 @@ func TestAdmission(t *testing.T) {
 `+object("Gateway", listener)) {
 		c.cache.set(o.Ref, &item{object: o.Object})
 	}
+
 	raw := func(manifest string) runtime.RawExtension {
 		text, err := yaml.YAMLToJSON([]byte(manifest))
 		if err != nil {
@@ -56,6 +58,7 @@ func TestAdmission(t *testing.T) {
 		}
 		return runtime.RawExtension{Raw: text}
 	}
+
 	typo := globalPlugin("plugin: key-auth, config: {typo: 1}")
 	broken := shopIngress("konghq.com/plugins: later, nginx.ingress.kubernetes.io/whitelist-source-range: nonsense", "/a")
 	for _, test := range []struct{ name, old, object, denial, warning string }{
@@ -187,6 +190,7 @@ func TestAdmissionRefusesOnlyWhatIsServed(t *testing.T) {
 		naming       = "konghq.com/plugins: x"
 		badPlugin    = "plugin: only-in-kong"
 	)
+
 	object := func(kind, annotations, fields string) string {
 		metadata := "name: x, namespace: default"
 		if kind == "KongClusterPlugin" || kind == "KongVault" {
@@ -204,6 +208,7 @@ func TestAdmissionRefusesOnlyWhatIsServed(t *testing.T) {
 		return strings.Replace(shopIngress(annotations, "/a"), "sluice", "kong", 1)
 	}
 	classless := object("KongPlugin", "", badPlugin)
+
 	type review struct {
 		cluster []string
 		object  string
@@ -220,6 +225,7 @@ func TestAdmissionRefusesOnlyWhatIsServed(t *testing.T) {
 		{[]string{object("KongConsumer", ours+", "+naming, "username: a")}, classless, true},
 		{[]string{object("KongConsumer", theirs+", "+naming, "username: a")}, classless, false},
 	}
+
 	for _, invalid := range [][2]string{
 		{"KongPlugin", badPlugin},
 		{"KongPlugin", "plugin: cors, protocols: 1"},
@@ -230,6 +236,7 @@ func TestAdmissionRefusesOnlyWhatIsServed(t *testing.T) {
 	} {
 		reviews = append(reviews, review{nil, object(invalid[0], ours, invalid[1]), true}, review{nil, object(invalid[0], theirs, invalid[1]), false})
 	}
+
 	for _, isDefault := range []string{"false", "true"} {
 		class := strings.Replace(defaultClass, "true", isDefault, 1)
 		c := newReviewer(t)
@@ -243,6 +250,7 @@ func TestAdmissionRefusesOnlyWhatIsServed(t *testing.T) {
 			for _, o := range current {
 				c.cache.set(o.Ref, &item{object: o.Object})
 			}
+
 			c.feeder.feedAll()
 			if faults := faultsOf(t, c, test.object); (faults != "") != test.refused {
 				t.Errorf("default class %s, cluster %s: %s has the faults %q, want refused = %t", isDefault, test.cluster, test.object, faults, test.refused)

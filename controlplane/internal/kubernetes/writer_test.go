@@ -229,6 +229,7 @@ func TestOtherWritersAreRefused(t *testing.T) {
 	f := newWriterFixture(t)
 	f.set("a", "name", "one", "password", "secret")
 	f.expect(1, "/a one")
+
 	ctx, c := t.Context(), f.validator.Catalog
 	route, consumer := f.list("routes")[0]["id"].(string), f.list("consumers")[0]["id"].(string)
 	errorOf := func(_ any, err error) error { return err }
@@ -247,18 +248,21 @@ func TestOtherWritersAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want an error that names ConfigMap shop/a", name, err)
 		}
 	}
+
 	if _, err := c.Insert(ctx, f.def("consumers"), schema.Object{
 		"username": "b",
 		"tags":     []any{"managed-by-sluice-controller", "k8s-kind:Ingress"},
 	}); err == nil {
 		t.Error("the marker tag was accepted")
 	}
+
 	// Kong's controller replaces the configuration, with the same source tags.
 	for _, name := range []string{"b", "c"} {
 		f.must(errorOf(c.Replace(ctx, map[string][]schema.Object{
 			"consumers": {{"username": name, "tags": []any{"k8s-kind:KongConsumer", "k8s-name:" + name}}},
 		})))
 	}
+
 	f.restart()
 	if f.expect(0, "/a one"); len(f.list("consumers")) != 2 {
 		t.Errorf("got %v, want the consumers a and c", f.list("consumers"))
@@ -313,11 +317,13 @@ func TestInvalidGlobalPlugin(t *testing.T) {
 		if step.restart {
 			f.restart()
 		}
+
 		p := &kinds.Plugin{Plugin: step.plugin, Config: []byte(step.config), ObjectMeta: metav1.ObjectMeta{
 			Name: "p", Labels: map[string]string{"global": "true"}, Annotations: map[string]string{"kubernetes.io/ingress.class": "sluice"},
 		}}
 		f.graph.Set(kinds.KongClusterPlugin.Ref(p), p)
 		f.expect(step.revisions)
+
 		var got []any
 		for _, plugin := range f.list("plugins") {
 			got = append(got, plugin["name"])

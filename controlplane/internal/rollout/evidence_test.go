@@ -21,6 +21,7 @@ func TestLostNodes(t *testing.T) {
 	back.Connection = time.Now().UnixNano()
 	crashed.CrashedAt, crashedEarlier.CrashedAt = began, began-1
 	gone, justGone := disconnected(began, lostAfter), disconnected(began, 0)
+
 	type group map[*nodelist.NodeStatus]int
 	for _, test := range []struct {
 		name           string
@@ -42,6 +43,7 @@ func TestLostNodes(t *testing.T) {
 	} {
 		r := &Rollout{State: Running, Revision: began, Stages: []Stage{{BakeSeconds: new(1.0)}}, Gates: gate.Settings{Disabled: test.disabled}}
 		o := &observation{to: time.Now(), serving: 1}
+
 		var fleet []nodelist.NodeStatus
 		for i, g := range []group{test.staged, test.others} {
 			for n, count := range g {
@@ -56,6 +58,7 @@ func TestLostNodes(t *testing.T) {
 				}
 			}
 		}
+
 		r.Evidence.Checks = append(o.checkLostNodes(r, fleet), gate.Check{Verdict: gate.Passed})
 		if got, reason := nextAction(r, o); got != test.want {
 			t.Errorf("%s: got %q (%s), want %q", test.name, got, reason, test.want)

@@ -46,6 +46,7 @@ func mistakesOf(valid plugintest.Request) []plugintest.Request {
 		fmt.Sprintf(hmac, "alice", "hmac-sha256", misplaced, signature),
 		fmt.Sprintf(hmac, "alice", "hmac-sha256", "x-nonce", signature),
 	}
+
 	for _, scheme := range []string{"Bearer ", "Bearer Bearer ", "Basic ", "LDAP ", "hmac "} {
 		for _, credential := range []string{
 			misplaced, `"` + misplaced + `"`,
@@ -58,6 +59,7 @@ func mistakesOf(valid plugintest.Request) []plugintest.Request {
 			values = append(values, scheme+credential)
 		}
 	}
+
 	list := []plugintest.Request{
 		{},
 		{Method: "OPTIONS", Headers: headerMap{"Origin": "https://a.test", "Access-Control-Request-Method": "GET"}},
@@ -96,6 +98,7 @@ func TestEveryRefusalHasAReasonWithoutSecrets(t *testing.T) {
 		if p.Role != pdk.RoleAuthentication && (p.Role != pdk.RoleAuthorization || !p.OnlyRefuses) {
 			continue
 		}
+
 		manifest := plugintest.Of(t, p.Name)
 		for _, d := range manifest.DenialsOrDefault() {
 			t.Run(path.Join(p.Name, "denial", d.Variant), func(t *testing.T) {
@@ -104,6 +107,7 @@ func TestEveryRefusalHasAReasonWithoutSecrets(t *testing.T) {
 				}
 			})
 		}
+
 		for _, login := range manifest.Logins {
 			peers := []plugintest.Response{login.Peer}
 			if strings.Contains(string(login.Config), "$PEER") {
@@ -158,6 +162,7 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		`{"issuer":"https://idp.test","jwks_uri":"http://{{.Host}}/keys","keys":[{"kty":"OKP","crv":"Ed25519","kid":"k1","x":%q}]}`,
 		base64.RawURLEncoding.EncodeToString(private[ed25519.SeedSize:]))}
 	now := time.Now().Unix()
+
 	sign := func(method gojwt.SigningMethod, key any, kid string, claims gojwt.MapClaims) string {
 		token := gojwt.NewWithClaims(method, claims)
 		token.Header["kid"] = kid
@@ -167,6 +172,7 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		}
 		return text
 	}
+
 	authorized := func(value string) plugintest.Request {
 		return plugintest.Request{Headers: headerMap{"Authorization": value}}
 	}
@@ -184,6 +190,7 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		value := fmt.Sprintf(`hmac username="alice", algorithm=%q, headers=%q, signature="%s"`, algorithm, names, strings.Repeat("A", 43))
 		return plugintest.Request{Headers: headerMap{"Date": date.UTC().Format(http.TimeFormat), "Authorization": value}}
 	}
+
 	const owner = `"consumer":{"id":"` + plugintest.ConsumerID + `"}`
 	entities := map[string][]plugintest.JSON{
 		"keyauth_credentials":   {`{"key":"valid",` + owner + `}`},
@@ -196,6 +203,7 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 			`{"key":"https://idp.test","rsa_public_key":"PEM",` + owner + `}`,
 		},
 	}
+
 	const (
 		oidc      = `{"issuer":"http://$PEER","auth_methods":["bearer"],"bearer_token_param_type":["header"]%s}`
 		signer    = `{"access_token_jwks_uri":"http://$PEER","access_token_signing":false,"channel_token_optional":true%s}`
@@ -205,6 +213,7 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 	)
 	ldapUser := authorized(`LDAP {{base64 "alice:pw"}}`)
 	valid := issued("k1", issuer, now+3600)
+
 	for _, c := range []struct {
 		plugin, config string
 		request        plugintest.Request
@@ -314,6 +323,7 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		case c.plugin == "session", strings.Contains(c.config, "anonymous"):
 			setup.With = map[string]plugintest.JSON{"request-termination": `{"status_code":401}`}
 		}
+
 		g.serveShape(routeShapes[0], plainHTTP, g.start(t, c.plugin, &setup), nil)
 		reason, got := g.reasonFor(c.request)
 		if !regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(c.want), "…", ".*") + "$").MatchString(reason) {

@@ -83,6 +83,7 @@ func TestClientCannotSkipResponsePhase(t *testing.T) {
 		_ = z.Close()
 		return b.String()
 	}
+
 	large := "a secret" + strings.Repeat(" ", pdk.MaxBufferedResponse)
 	grpc, acceptsGzip := http.Header{"Content-Type": {"application/grpc"}}, http.Header{"Accept-Encoding": {"gzip"}}
 	for _, tt := range []struct {
@@ -108,6 +109,7 @@ func TestClientCannotSkipResponsePhase(t *testing.T) {
 				w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
 				http.ServeContent(w, r, "", time.Time{}, strings.NewReader(tt.sent))
 			})
+
 			resp := getOverH2C(t, "http://"+g.address, tt.header)
 			defer func() { _ = resp.Body.Close() }()
 			body, err := io.ReadAll(resp.Body)

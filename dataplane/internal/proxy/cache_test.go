@@ -67,6 +67,7 @@ func TestStaleWhileRevalidate(t *testing.T) {
 			x.Request.Header.Set("Late", "c")
 			return nil
 		}}))
+
 		requests, release := make(chan string, 10), make(chan struct{})
 		g.serveCached(t, "stale-while-revalidate=600", func(w http.ResponseWriter, r *http.Request) {
 			requests <- r.Header.Get("A") + r.Header.Get("Late") + r.Header.Get("If-None-Match") + r.Header.Get("Range")
@@ -75,12 +76,14 @@ func TestStaleWhileRevalidate(t *testing.T) {
 			w.WriteHeader(status)
 			_, _ = fmt.Fprint(w, "new")
 		}, g.put("plugins", 2, `"name":"late"`))
+
 		for range 3 {
 			g.wantCached("200 Hit old", "Range: bytes=0-1", `If-None-Match: "x"`)
 		}
 		if got := receive(t, requests); got != `bc"a"` {
 			t.Errorf("the refresh had the headers %s", got)
 		}
+
 		close(release)
 		testkit.WaitFor(t, "the entry to be refreshed", func() bool { return g.get("/").Header.Get("Refreshed") == "yes" })
 		g.wantCached("200 Hit " + want)

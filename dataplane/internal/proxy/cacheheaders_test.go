@@ -54,6 +54,7 @@ func TestCachedResponseHasTheClientsOwnHeaders(t *testing.T) {
 					h.Set("Cache-Control", fresh)
 					status = test.laterStatus
 				}
+
 				if status == http.StatusOK {
 					h.Set("Content-Type", "text/plain")
 					h.Set("ETag", `"a"`)
@@ -62,6 +63,7 @@ func TestCachedResponseHasTheClientsOwnHeaders(t *testing.T) {
 				w.WriteHeader(status)
 				_, _ = fmt.Fprint(w, "body")
 			})
+
 			var misses atomic.Int32
 			g := newGateway(t, nil, greetingPlugin(), latePlugin(pdk.Phases{Access: func(x *pdk.Exchange) error {
 				x.Response.Header.Set("Late", fmt.Sprint(misses.Add(1))) // overwrites the greeting's
@@ -74,6 +76,7 @@ func TestCachedResponseHasTheClientsOwnHeaders(t *testing.T) {
 				g.put("plugins", 2, `"name":"greeting"`),
 				g.put("plugins", 3, `"name":"late"`),
 			)
+
 			check := func(user, status string) {
 				t.Helper()
 				h := g.get("/", "User: "+user).Header

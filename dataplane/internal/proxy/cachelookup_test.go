@@ -22,6 +22,7 @@ func TestCacheKeepsApartWhatOnlyTheGatewayKnows(t *testing.T) {
 	const tools = `"name":"ai-mcp-proxy","route":2,"config":{"mode":"conversion-listener","tools":[` +
 		`{"name":"a","description":"d","path":"/api",%s},{"name":"b","description":"d","path":"/api",%s}]}`
 	const get = "GET /api?tenant=USER HTTP/1.1\r\nHost: a\r\nU: USER\r\n\r\n"
+
 	for _, c := range []struct {
 		name, vary string
 		plugins    []string
@@ -42,12 +43,14 @@ func TestCacheKeepsApartWhatOnlyTheGatewayKnows(t *testing.T) {
 				w.Header().Set("Content-Type", "text/plain")
 				_, _ = fmt.Fprint(w, "response ", calls.Add(1))
 			})
+
 			g := newGateway(t, nil)
 			g.serve(g.put("services", 1, `"url":%q`, api), g.put("routes", 1, `"paths":["/api"],"service":1`), g.put("routes", 2, `"paths":["/mcp"]`),
 				g.put("plugins", 1, `"name":"proxy-cache","route":1,"config":{"strategy":"memory","vary_query_params":["page"],"vary_headers":[%q]}`, c.vary))
 			for i, fields := range c.plugins {
 				g.apply(g.put("plugins", 2+i, "%s", fields))
 			}
+
 			for i, user := range []string{"a", "b", "a", "b"} {
 				request := strings.ReplaceAll(get, "USER", user)
 				if strings.HasPrefix(c.name, "tool") {
@@ -151,12 +154,14 @@ func TestEveryDenialSurvivesACache(t *testing.T) {
 		return nil
 	}}))
 	before := func(name string) string { return fmt.Sprintf(`%s,"ordering":{"before":{"access":[%q]}}`, cache, name) }
+
 	for _, p := range plugins.All {
 		limiter := "rate-limiting-advanced"
 		if p.Name == limiter {
 			limiter = "ai-rate-limiting-advanced"
 		}
 		limit := fmt.Sprintf(`"name":%q,"config":%s`, limiter, plugintest.Of(t, limiter).Cases[0].Config)
+
 		setups := map[string][]string{
 			"unordered":        {cache},
 			"before a nonce":   {before("late"), `"name":"late"`},
@@ -166,6 +171,7 @@ func TestEveryDenialSurvivesACache(t *testing.T) {
 			setups["before the plugin"] = []string{before(p.Name)}
 			setups["before all"] = []string{before("*"), limit}
 		}
+
 		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
 			for name, others := range setups {
 				t.Run(path.Join(p.Name, d.Variant, name), func(t *testing.T) { g.in(t).checkDeniedWithWarmCache(t, p.Name, &d, others...) })

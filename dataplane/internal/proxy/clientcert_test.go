@@ -26,6 +26,7 @@ func TestClientCertificates(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, name)
 	}))
+
 	// The server advertises a CA that signed none of the certificates, as servers behind intermediate
 	// CAs do. nginx presents its certificate anyway.
 	named, _, err := tlsutil.Generate("authority", time.Hour, time.Now())
@@ -37,6 +38,7 @@ func TestClientCertificates(t *testing.T) {
 	server.TLS = &tls.Config{ClientAuth: tls.RequestClientCert, ClientCAs: authorities}
 	server.StartTLS()
 	defer server.Close()
+
 	g := newGateway(t, nil)
 	pair := func(id, name string) config.Change {
 		cert, key, err := tlsutil.Generate(name, time.Hour, time.Now())
@@ -46,6 +48,7 @@ func TestClientCertificates(t *testing.T) {
 		return g.change("certificates", schema.Object{"id": id, "cert": string(cert), "key": string(key)})
 	}
 	ref := func(id string) schema.Object { return schema.Object{"id": id} }
+
 	for _, c := range []struct {
 		name              string
 		service, upstream schema.Object
@@ -69,10 +72,12 @@ func TestClientCertificates(t *testing.T) {
 				"upstream": ref(upstreamID),
 			}),
 		)
+
 		const get = "GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
 		if r := g.do(get); r.body != c.want {
 			t.Errorf("%s: the upstream sees %s, want %s", c.name, r.body, c.want)
 		}
+
 		if c.want != "upstream" {
 			continue
 		}

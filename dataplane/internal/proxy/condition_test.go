@@ -81,6 +81,7 @@ func TestRegexStepLimitInPlugins(t *testing.T) {
 		return schema.Object{"version": version, "body_schema": body}
 	}
 	lua := func(code string) schema.Object { return schema.Object{"access": []any{code}} }
+
 	for _, c := range []struct {
 		plugin string
 		config schema.Object
@@ -118,6 +119,7 @@ kong.service.request.set_query({added = "1"}) kong.service.request.set_header("X
 		schema.Object{"name": "post-function", "config": schema.Object{"access": []any{"return"}}},
 		schema.Object{"name": "cors", "route": schema.Object{"id": "00000004-0000-4000-8000-000000000001"}},
 	)
+
 	for text, want := range map[string]int{
 		`kong.ctx.shared.tier == "gold" && kong.ctx.shared.count + 1 == 4 && kong.ctx.shared.ratio < 1`:              503,
 		`has(kong.ctx.shared.off) && !kong.ctx.shared.off && "b" in kong.ctx.shared.user.roles`:                      503,
@@ -137,6 +139,7 @@ kong.service.request.set_query({added = "1"}) kong.service.request.set_header("X
 		}
 		g.wantStatus("/private", 401)
 	}
+
 	explained, err := g.proxy.Explain(&explain.Request{Scheme: "http", Host: "x", Path: "/"})
 	if err != nil || explained.Response != nil || explained.Plugins[0].ConditionMet != nil || *explained.Plugins[1].ConditionMet {
 		t.Errorf("got %+v, %v", explained, err)

@@ -182,6 +182,7 @@ func loginSetups(t *testing.T, g *secureGateway) map[string]func(address string)
 	direct := func(address string, more ...config.Change) []config.Change {
 		return append(service(`"url":"http://%s"`, address), more...)
 	}
+
 	balanced := func(address, retry string) []config.Change {
 		return append(service(`"host":"pool"`),
 			g.put("upstreams", 1, `"name":"pool"`),
@@ -189,6 +190,7 @@ func loginSetups(t *testing.T, g *secureGateway) map[string]func(address string)
 			g.put("targets", 2, `"target":%q,"upstream":{"id":%q}`, testkit.RefusingAddress(t), numberedID(1)),
 			g.put("plugins", 1, `"name":"retry","config":{"budget_min":1000%s}`, retry))
 	}
+
 	showUser := bothProtocolsServer(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Header.Get("X-User")) })
 	return map[string]func(string) []config.Change{
 		"service":       func(a string) []config.Change { return direct(a) },

@@ -77,12 +77,14 @@ func (g *secureGateway) checkConsumerDenial(t *testing.T, plugin *pdk.Plugin, d 
 	setup := g.start(t, name, &d.Setup)
 	own := fmt.Sprintf(`"name":%q,"config":%s,`, name, setup.configs[name])
 	const login = `"name":"key-auth"`
+
 	send := func(q plugintest.Request) userResult {
 		h := map[string]string{"Apikey": "alice"}
 		maps.Copy(h, q.Headers)
 		q.Headers = h
 		return g.sendAs(plainHTTP, userRequest{Request: q, user: "alice"})
 	}
+
 	for order, configs := range map[string][]string{
 		"no ordering":           {login},
 		"no general config":     {login + fmt.Sprintf(`,"ordering":{"after":{"access":[%q]}}`, name)},
@@ -93,17 +95,20 @@ func (g *secureGateway) checkConsumerDenial(t *testing.T, plugin *pdk.Plugin, d 
 		if order == "both run" && !plugin.OnlyRefuses { // it would get a request that it has already changed
 			continue
 		}
+
 		for other, text := range setup.configs {
 			if other != name && other != "key-auth" {
 				configs = append(configs, fmt.Sprintf(`"name":%q,"config":%s`, other, text))
 			}
 		}
+
 		for scope, member := range aliceScopes {
 			serve := func() { g.serveForAlice(setup.upstream, setup.entities, append(configs, own+member)...) }
 			serve()
 			if r := send(d.Allowed); !r.served && !slices.Contains(d.Refuses, "http") {
 				t.Errorf("%s, %s: the allowed request got %s", order, scope, r.status)
 			}
+
 			serve()
 			if d.Repeated {
 				send(d.Denied)
@@ -140,6 +145,7 @@ func (l *phaseLog) take() []string {
 func (l *phaseLog) plugins() []*pdk.Plugin {
 	type options struct{ Name, Phase string }
 	fields := schema.PluginConfig(schema.Field{Name: "name", Type: schema.String}, schema.Field{Name: "phase", Type: schema.String})
+
 	witness := func(env pdk.Env, c options) (pdk.Phases, error) {
 		slot := env.Slot()
 		begin := func(x *pdk.Exchange) error {
@@ -147,6 +153,7 @@ func (l *phaseLog) plugins() []*pdk.Plugin {
 			*x.Slot(slot) = c.Name
 			return nil
 		}
+
 		phases := pdk.Phases{
 			HeaderFilter: func(x *pdk.Exchange) error { l.add("header:", c.Name, "=", *x.Slot(slot)); return nil },
 			Log:          func(*pdk.Exchange) { l.add("log:", c.Name) },
@@ -159,6 +166,7 @@ func (l *phaseLog) plugins() []*pdk.Plugin {
 		}
 		return phases, nil
 	}
+
 	last := func(pdk.Env, struct{}) (pdk.Phases, error) {
 		return pdk.Phases{Log: func(*pdk.Exchange) { l.logged <- struct{}{} }}, nil
 	}
@@ -185,9 +193,11 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 	log := &phaseLog{logged: make(chan struct{}, 1)}
 	g := newSecureGateway(t, log.plugins()...)
 	upstream := g.startUpstream(t, "backend", plugintest.Response{}).String()
+
 	witness := func(name, phase, members string) string {
 		return fmt.Sprintf(`"name":"witness","config":{"name":%q,"phase":%q},%s`, name, cmp.Or(phase, "access"), members)
 	}
+
 	const login, noMembers, beforeACL = `"name":"key-auth"`, `"enabled":true`, `"ordering":{"before":{"access":["ip-restriction"]}}`
 	const guard = `"name":"ip-restriction","config":{"deny":["192.0.2.1"]}`
 	alice := aliceScopes["consumer"]
@@ -198,6 +208,7 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 	}
 	const onlyAll, onlyAlice = "all header:all=all log:all", "alice header:alice=alice log:alice"
 	const both = "all alice header:all=all header:alice=alice log:all log:alice"
+
 	for name, c := range map[string]struct {
 		configs   []string
 		key, want string
@@ -226,13 +237,16 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 		if got := strings.Join(phases, " "); got != c.want {
 			t.Errorf("%s: ran %q, want %q", name, got, c.want)
 		}
+
 		if c.key == "none" {
 			continue
 		}
+
 		e, err := g.proxy.Explain(&explain.Request{Method: http.MethodGet, Scheme: "http", Host: "a.test", Path: "/", Consumer: c.key})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var explained []string
 		for _, p := range e.Plugins {
 			o, _ := schema.DecodeObject(p.Config)
@@ -243,6 +257,7 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 				t.Errorf("%s: explain says that %s replaces %v, want both to run", name, p.Config, p.Replaces)
 			}
 		}
+
 		ran := slices.DeleteFunc(phases, func(phase string) bool { return !strings.HasPrefix(phase, "log:") })
 		if !slices.Equal(explained, ran) {
 			t.Errorf("%s: explain lists %q, want %q", name, explained, ran)

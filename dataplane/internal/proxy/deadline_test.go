@@ -37,6 +37,7 @@ func TestRouteTimeouts(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = silent.Close() })
+
 	const partialUpload = "POST /headers HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\npart"
 	for _, field := range []string{"request_timeout", "try_timeout"} {
 		for _, c := range []struct{ name, url, route, request string }{
@@ -52,10 +53,12 @@ func TestRouteTimeouts(t *testing.T) {
 			if field == "try_timeout" && c.name == "buffered upload" {
 				continue // the try starts after it
 			}
+
 			t.Run(field+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
 				g := newGateway(t, nil)
 				g.serve(g.put("services", 1, `"url":%q,"retries":1`, c.url), g.put("routes", 1, `"paths":["/"],"service":1,%q:100%s`, field, c.route))
+
 				r := g.do(c.request)
 				truncated := strings.HasPrefix(c.name, "body") && r.StatusCode == http.StatusOK && errors.Is(r.err, io.ErrUnexpectedEOF)
 				if r.StatusCode != http.StatusGatewayTimeout && !truncated {

@@ -46,6 +46,7 @@ func TestEveryDenialInEveryProtocol(t *testing.T) {
 func (g *secureGateway) checkDenial(t *testing.T, plugin *pdk.Plugin, d *plugintest.Denial) {
 	setup := g.start(t, plugin.Name, &d.Setup)
 	mirror := g.startUpstream(t, "mirror", plugintest.Response{})
+
 	type arrival struct {
 		what, id        string
 		backend, mirror bool
@@ -56,6 +57,7 @@ func (g *secureGateway) checkDenial(t *testing.T, plugin *pdk.Plugin, d *plugint
 			what := fmt.Sprint(shape.name, " ", p)
 			refused := slices.Contains(d.Refuses, p.kind)
 			g.serveShape(shape, p, setup, mirror)
+
 			if d.Repeated {
 				g.sendAs(p, userRequest{Request: d.Denied, user: "alice"})
 			}
@@ -64,6 +66,7 @@ func (g *secureGateway) checkDenial(t *testing.T, plugin *pdk.Plugin, d *plugint
 			if denied.served || (hasStatus && denied.status != strconv.Itoa(d.Status)) {
 				t.Errorf("%s: the denied request got %s, want %d", what, denied.status, d.Status)
 			}
+
 			control := userRequest{Request: d.Allowed, user: "alice"}
 			if p.kind == "websocket" {
 				control.Body = "" // as in the handshakes of real clients
@@ -72,10 +75,12 @@ func (g *secureGateway) checkDenial(t *testing.T, plugin *pdk.Plugin, d *plugint
 			if allowed.served == refused {
 				t.Errorf("%s: the allowed request got %s, want served = %t", what, allowed.status, !refused)
 			}
+
 			mirrored := !refused && shape.rules && p.kind != "websocket"
 			arrivals = append(arrivals, arrival{what + ": denied", denied.id, false, false}, arrival{what + ": allowed", allowed.id, !refused, mirrored})
 		}
 	}
+
 	testkit.WaitFor(t, "the mirrors to finish", func() bool { return strings.HasSuffix(string(g.proxy.AppendMirrorMetrics(nil)), "_active 0\n") })
 	for _, want := range arrivals {
 		for role, wanted := range map[string]bool{"backend": want.backend, "mirror": want.mirror} {
@@ -112,6 +117,7 @@ func (g *secureGateway) serveShape(shape routeShape, p clientProtocol, setup *ru
 	if p.kind == "grpc" {
 		scheme = "grpc"
 	}
+
 	n := g.next()
 	changes := slices.Concat(g.common, setup.changes(g, fmt.Sprintf(`%q:%d,"protocols":[%q]`, shape.scope, n, p.route)))
 	target := fmt.Sprintf(`"service":%d`, n)
@@ -125,6 +131,7 @@ func (g *secureGateway) serveShape(shape routeShape, p clientProtocol, setup *ru
 			g.put("route_mirrors", n, `"route":%d,"service":%d`, n, other),
 		)
 	}
+
 	if shape.rerouted { // the path stays, because requests may be signed
 		first := g.next()
 		target += `,"headers":{"x-rerouted":["1"]}`
@@ -134,6 +141,7 @@ func (g *secureGateway) serveShape(shape routeShape, p clientProtocol, setup *ru
 			g.put("plugins", g.next(), `"name":"nginx-directives","route":%d,"config":{"location":%s}`, first, snippetJSON(g.t, `rewrite ^(.*)$ $1;`)),
 		)
 	}
+
 	g.serve(append(changes,
 		g.put("services", n, `"url":"%s://%s"`, scheme, setup.upstream),
 		g.put("routes", n, `"paths":["/"],"strip_path":false,"protocols":[%q],%s`, p.route, target),

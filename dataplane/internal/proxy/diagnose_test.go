@@ -67,12 +67,14 @@ func TestReasonsOfPlugins(t *testing.T) {
 	}
 	g := newRecordingGateway(t, 0, failing)
 	url := testServer(t, func(http.ResponseWriter, *http.Request) {})
+
 	lua := func(phase, code string) string {
 		return fmt.Sprintf(`"name":"pre-function","config":{%q:[%q]}`, phase, code)
 	}
 	const noGroups = ": allow has 'a', and its ACL groups are none"
 	const anonymous = `"config":{"anonymous":"guest"}`
 	owner := fmt.Sprintf(`"consumer":{"id":%q}`, numberedID(1))
+
 	for _, c := range []struct {
 		plugins      []string
 		header, want string
@@ -132,6 +134,7 @@ func TestReasonsOfPlugins(t *testing.T) {
 			changes = append(changes, g.put("plugins", i+1, "%s", p))
 		}
 		g.serve(changes...)
+
 		g.get("/", c.header) // uses up the rate limit
 		r := g.expectFor(g.get("/p;id="+secret+"?q="+secret, c.header).Response, c.want)
 		if r.Route.Name != "r" || r.Service.Name != "s" || r.Path != "/p" || (r.Consumer.Name == "alice") != (r.Plugin.Name == "acl") {
@@ -149,6 +152,7 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 		w.Header().Set(http.TrailerPrefix+"Grpc-Message", secret)
 		_, _ = w.Write(make([]byte, 5))
 	})
+
 	url := scriptedUpstream(t, func(c net.Conn, head string) {
 		switch {
 		case strings.Contains(head, "/ok"):
@@ -162,6 +166,7 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 			_, _ = io.Copy(io.Discard, c)
 		}
 	})
+
 	closed := testkit.RefusingAddress(t)
 	g.serve(
 		g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/up"],"service":1`),
@@ -171,6 +176,7 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 		g.put("services", 5, `"url":"grpc://%s"`, up.Listener.Addr()),
 		g.put("routes", 5, `"paths":["/grpc"],"protocols":["grpc"],"strip_path":false,"service":5`),
 	)
+
 	ok := g.get("/up/ok")
 	for path, want := range map[string]string{
 		"/nowhere":    "404 refused gateway | no route matched",
@@ -182,6 +188,7 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 	} {
 		g.expectFor(g.get(path+"?q="+secret).Response, want)
 	}
+
 	g.expectFor(g.get("/up", "Content-Length: 1001").Response,
 		"413 refused gateway | the body has 1001 bytes, more than nginx_http_client_max_body_size (1000)")
 	down := g.expectFor(g.get("/down").Response, "502 failed gateway | connect: connection refused; "+closed+" is on the gateway's own host or container")

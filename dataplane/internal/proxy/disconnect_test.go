@@ -88,11 +88,13 @@ func TestClientDisconnect(t *testing.T) {
 				left <- struct{}{}
 			}))
 			defer up.Close()
+
 			path := filepath.Join(t.TempDir(), "access.log")
 			log, err := accesslog.Open(path, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			statuses := make(chan int, 9)
 			g := newGateway(t, func(o *proxy.Options) { o.AccessLog = log }, statusRecorderPlugin(statuses))
 			address := up.Listener.Addr().String()
@@ -106,6 +108,7 @@ func TestClientDisconnect(t *testing.T) {
 				"service":           schema.Object{"id": serviceID},
 				"request_buffering": false,
 			}))
+
 			nc := g.dialAndSend(test.request, testkit.Timeout)
 			<-entered
 			if test.status == 200 {
@@ -113,12 +116,14 @@ func TestClientDisconnect(t *testing.T) {
 					t.Error(err)
 				}
 			}
+
 			_ = nc.Close()
 			select {
 			case <-left:
 			case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 				t.Error("the upstream goes on")
 			}
+
 			if got := <-statuses; got != test.status {
 				t.Errorf("the log phase sees %d, want %d", got, test.status)
 			}
@@ -129,6 +134,7 @@ func TestClientDisconnect(t *testing.T) {
 			if err := log.Close(); err != nil {
 				t.Error(err)
 			}
+
 			if len(entered) > 0 {
 				t.Error("it is sent again")
 			}
@@ -168,6 +174,7 @@ func TestClientDisconnectBeforeUpstreamCall(t *testing.T) {
 	t.Cleanup(silentResolver.Close)
 	names := balancer.New(balancer.Options{Resolver: silentResolver})
 	t.Cleanup(names.Close)
+
 	for _, test := range []struct {
 		name, mode, header string
 		service, upstream  schema.Object
@@ -187,11 +194,13 @@ func TestClientDisconnectBeforeUpstreamCall(t *testing.T) {
 			service := schema.Object{"read_timeout": 60000}
 			maps.Copy(service, test.service)
 			g.serveBalanced(service, test.upstream, []string{up.address()}, schema.Object{"name": "listening"})
+
 			if test.upstream != nil {
 				first := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", time.Minute)
 				defer func() { _ = first.Close() }()
 				testkit.WaitFor(t, "the first request to have its turn", func() bool { return up.calls.Load() == 1 })
 			}
+
 			_ = g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n"+test.header+"\r\n", time.Minute).Close()
 			select {
 			case got := <-statuses:
@@ -223,6 +232,7 @@ func TestTruncatedUpload(t *testing.T) {
 						"service":           schema.Object{"id": serviceID},
 						"request_buffering": buffered,
 					}))
+
 					nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\n"+body, testkit.Timeout)
 					defer func() { _ = nc.Close() }()
 					if half {

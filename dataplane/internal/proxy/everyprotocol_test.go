@@ -80,6 +80,7 @@ func newSecureGateway(t *testing.T, more ...*pdk.Plugin) *secureGateway {
 		o.TrustedIPs = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 		o.RealIPHeader = "X-Real-IP"
 	}, more...)
+
 	listeners, err := settings.ParseListeners("127.0.0.1:0 ssl http2, 127.0.0.1:0 quic")
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +92,7 @@ func newSecureGateway(t *testing.T, more ...*pdk.Plugin) *secureGateway {
 	})
 	g.tcp = addresses[0].String()
 	g.quic = addresses[1].String()
+
 	g.clients = newVersionClients(t, &tls.Config{RootCAs: g.ca.Pool()})
 	g.common = []config.Change{
 		g.change("ca_certificates", schema.Object{"id": plugintest.CAID, "cert": g.ca.PEM}),
@@ -153,11 +155,13 @@ func (g *secureGateway) sendAs(p clientProtocol, q userRequest) userResult {
 	g.t.Helper()
 	ctx, cancel := context.WithTimeout(g.t.Context(), testkit.Timeout)
 	defer cancel()
+
 	body := q.Body
 	if p.kind == "grpc" {
 		message, _ := proto.Marshal(wrapperspb.String(body))
 		body = string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + string(message)
 	}
+
 	n := g.next()
 	id := strconv.Itoa(n)
 	h := renderHeaders(g.t, q.Headers, map[string]any{"User": q.user, "Visit": q.visit, "N": n, "Now": time.Now().UTC(), "Body": body})
@@ -165,21 +169,25 @@ func (g *secureGateway) sendAs(p clientProtocol, q userRequest) userResult {
 	if q.cookie != "" {
 		h.Set("Cookie", q.cookie)
 	}
+
 	clients := g.clients
 	security := &tls.Config{RootCAs: g.ca.Pool()}
 	if q.Certificate {
 		security.Certificates = []tls.Certificate{tlstest.Issue(g.t, tlstest.Options{Name: q.user, Issuer: g.ca}).TLS()}
 		clients = newVersionClients(g.t, security)
 	}
+
 	if p.kind == "grpc" {
 		err := g.invokeEcho(ctx, security, h, q.Body)
 		return userResult{id: id, served: err == nil, status: fmt.Sprint(err)}
 	}
+
 	r, err := clients[p.version].RoundTrip(g.newHTTPRequest(ctx, p, h, q.Request))
 	if err != nil {
 		g.t.Fatalf("%v: %v", p, err)
 	}
 	defer func() { _ = r.Body.Close() }()
+
 	if tunnel, ok := r.Body.(io.Writer); ok {
 		_, _ = io.WriteString(tunnel, clientFrames)
 	}

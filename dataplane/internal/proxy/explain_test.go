@@ -48,6 +48,7 @@ func (p generator) configuration(g *gateway, upstream string) []config.Change {
 	if p.IntN(2) == 0 {
 		changes = append(changes, g.change("plugins", scopeMarker(p, "global", schema.Object{})))
 	}
+
 	var services []string
 	for i := range 3 {
 		id := p.id()
@@ -56,23 +57,27 @@ func (p generator) configuration(g *gateway, upstream string) []config.Change {
 		if base := p.oneOf("", "/", "/base", "/base/"); base != "" {
 			s["path"] = base
 		}
+
 		if p.IntN(2) == 0 {
 			name := fmt.Sprint("up", i)
 			changes = append(changes, g.change("upstreams", schema.Object{"id": id[:35] + "0", "name": name}),
 				g.change("targets", schema.Object{"id": id[:35] + "1", "target": upstream, "upstream": schema.Object{"id": id[:35] + "0"}}))
 			s["host"] = name
 		}
+
 		changes = append(changes, g.change("services", s))
 		if p.IntN(2) == 0 {
 			changes = append(changes, g.change("plugins", scopeMarker(p, "service", schema.Object{"service": schema.Object{"id": id}})))
 		}
 	}
+
 	for range 2 + p.IntN(12) {
 		id := p.id()
 		r := schema.Object{
 			"id": id, "strip_path": p.IntN(2) == 0, "preserve_host": p.IntN(2) == 0,
 			"paths": []any{p.oneOf("/", "/a", "/a/b", "=/a", "/ab", "~/a/(?<id>[a-z]+)", "~/(a|b)/", "/a/")},
 		}
+
 		if s := p.IntN(len(services) + 1); s < len(services) {
 			r["service"] = schema.Object{"id": services[s]}
 		}
@@ -88,11 +93,13 @@ func (p generator) configuration(g *gateway, upstream string) []config.Change {
 		if p.IntN(6) == 0 {
 			r["protocols"], r["https_redirect_status_code"] = []any{"https"}, int64([]int{426, 301, 308}[p.IntN(3)])
 		}
+
 		changes = append(changes, g.change("routes", r))
 		if p.IntN(2) == 0 {
 			changes = append(changes, g.change("plugins", scopeMarker(p, "route", schema.Object{"route": schema.Object{"id": id}})))
 		}
 	}
+
 	return changes
 }
 
@@ -101,6 +108,7 @@ func TestExplainMatchesLiveTraffic(t *testing.T) {
 	g := newGateway(t, func(o *proxy.Options) { o.AllowDebug = true })
 	up := referencetest.NewUpstream(t, 28900)
 	p := generator{rand.New(rand.NewPCG(explainSeed, 1))}
+
 	served, refused, missed := 0, 0, 0
 	for round := range 25 {
 		g.serve(p.configuration(g, up.Address())...)
@@ -112,6 +120,7 @@ func TestExplainMatchesLiveTraffic(t *testing.T) {
 			if p.IntN(2) == 0 {
 				q.Headers = [][2]string{{"X-V", p.oneOf("1", "2", "x")}}
 			}
+
 			text := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: %s\r\nKong-Debug: 1\r\n", q.Method, q.Path, q.Host)
 			for _, h := range q.Headers {
 				text += h[0] + ": " + h[1] + "\r\n"
@@ -119,6 +128,7 @@ func TestExplainMatchesLiveTraffic(t *testing.T) {
 			if _, port, err := net.SplitHostPort(g.address); err == nil {
 				q.Port, _ = strconv.Atoi(port)
 			}
+
 			explained, err := g.proxy.Explain(q)
 			if err != nil {
 				t.Fatal(err)
@@ -132,12 +142,14 @@ func TestExplainMatchesLiveTraffic(t *testing.T) {
 			default:
 				served++
 			}
+
 			if wrong := diffExplanation(explained, &live); wrong != "" {
 				b, _ := json.MarshalIndent(explained, "", " ")
 				t.Fatalf("seed %d round %d: %s: %s\n%s\n%d %v %s", explainSeed, round, text, wrong, b, live.StatusCode, live.Header, live.body)
 			}
 		}
 	}
+
 	t.Logf("%d served, %d answered by the gateway, %d without route", served, refused, missed)
 	if served < 100 || refused < 20 || missed < 10 {
 		t.Error("the cases test little")
@@ -151,6 +163,7 @@ func diffExplanation(explained *explain.Explanation, live *response) string {
 		explained.Matched && (explained.Route.ID != route || explained.Candidates[0].Route.ID != route || !explained.Candidates[0].Wins) {
 		return "another route: " + route
 	}
+
 	scope := ""
 	if len(explained.Plugins) > 0 {
 		if _, after, ok := strings.Cut(string(explained.Plugins[0].Config), "X-Scope:"); ok {
@@ -160,6 +173,7 @@ func diffExplanation(explained *explain.Explanation, live *response) string {
 	if got := live.Header.Get("X-Scope"); got != scope || scope != "" && explained.Plugins[0].Scope[0] != scope {
 		return "other plugins: " + got
 	}
+
 	if explained.Response != nil {
 		if explained.Response.Status != live.StatusCode ||
 			explained.Response.Location != live.Header.Get("Location") ||
@@ -168,6 +182,7 @@ func diffExplanation(explained *explain.Explanation, live *response) string {
 		}
 		return ""
 	}
+
 	var echo struct {
 		URL     string      `json:"url"`
 		Headers [][2]string `json:"headers"`
@@ -175,6 +190,7 @@ func diffExplanation(explained *explain.Explanation, live *response) string {
 	if err := json.Unmarshal([]byte(live.body), &echo); err != nil {
 		return err.Error()
 	}
+
 	if echo.URL != explained.Upstream.Path || len(explained.Upstream.Targets) != 1 {
 		return "another upstream: " + echo.URL
 	}
@@ -192,6 +208,7 @@ func TestExplainStreams(t *testing.T) {
 	p := generator{rand.New(rand.NewPCG(explainSeed, 2))}
 	service, db, dns, tcp := p.id(), p.id(), p.id(), []any{"tcp"}
 	to := func(port int64) []any { return []any{schema.Object{"port": port}} }
+
 	g.serve(
 		g.change("services", schema.Object{"id": service, "name": "db", "protocol": "tcp", "host": "10.0.0.5", "port": int64(5432)}),
 		g.change("routes", schema.Object{"id": db, "protocols": tcp, "destinations": to(5432), "service": schema.Object{"id": service}}),
@@ -204,6 +221,7 @@ func TestExplainStreams(t *testing.T) {
 		g.change("plugins", schema.Object{"id": p.id(), "name": "ip-restriction", "protocols": tcp, "config": schema.Object{"deny": []any{"10.0.0.9"}}}),
 		g.change("plugins", schema.Object{"id": p.id(), "name": "correlation-id"}),
 	)
+
 	for _, c := range []struct {
 		q          explain.Request
 		route      string
@@ -219,6 +237,7 @@ func TestExplainStreams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		route, to, status := "", "", 0
 		if explained.Route != nil {
 			route = explained.Route.ID
@@ -229,10 +248,12 @@ func TestExplainStreams(t *testing.T) {
 		if explained.Response != nil {
 			status = explained.Response.Status
 		}
+
 		if route != c.route || to != c.to || status != c.wantStatus || len(explained.Plugins) != 1 || explained.Plugins[0].Name != "ip-restriction" {
 			t.Errorf("%+v: got route %s, %s, %d, %v", c.q, route, to, status, explained.Plugins)
 		}
 	}
+
 	explained, err := g.proxy.Explain(&explain.Request{Scheme: "tcp", Port: 5432, Source: "192.0.2.8"})
 	if err != nil || len(explained.Candidates) != 2 ||
 		explained.Candidates[1].LossReason != "server names, or sources with destinations, first: no, the other has yes" {

@@ -38,6 +38,7 @@ func TestAlgorithmsWithFaultyTarget(t *testing.T) {
 					}
 					g.serveBalanced(schema.Object{"read_timeout": fault.timeout, "retries": 0}, upstream,
 						[]string{faulty.address(), newFaultyServer(t, "slow").address(), newFaultyServer(t, "slow").address()})
+
 					send := func(mode string, n int) int64 {
 						faulty.mode.Store(mode)
 						var clients sync.WaitGroup
@@ -52,10 +53,12 @@ func TestAlgorithmsWithFaultyTarget(t *testing.T) {
 						clients.Wait()
 						return faulty.calls.Swap(0)
 					}
+
 					send("slow", 9)
 					if got := send(fault.mode, requests); got > most {
 						t.Errorf("the faulty target got %d of %d requests, want at most %d", got, requests, most)
 					}
+
 					time.Sleep(10 * time.Second)
 					if got := send("slow", requests); got < 10 {
 						t.Errorf("the recovered target got %d of %d requests, want at least 10", got, requests)

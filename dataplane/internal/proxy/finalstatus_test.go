@@ -62,6 +62,7 @@ func TestOnlyCountedStatusesUseQuota(t *testing.T) {
 	lua := func(plugin, code string) string {
 		return fmt.Sprintf(`"name":%q,"config":{"header_filter":[%q]}`, plugin, code) + onRefused
 	}
+
 	for _, c := range []struct{ name, config, fields, other, paths, want string }{
 		{name: "upstream", paths: "/500 /broken /403 /404 /broken /200 /500 /200", want: "500:2 502:2 403:2 404:1 502:1 200:0 429:0 429:0"},
 		{
@@ -115,6 +116,7 @@ func TestOnlyCountedStatusesUseQuota(t *testing.T) {
 				if c.other != "" {
 					g.apply(g.put("plugins", 3, "%s", c.other))
 				}
+
 				if got := g.quotaAfter(c.paths); got != c.want {
 					t.Errorf("%s got %s, want %s", c.paths, got, c.want)
 				}

@@ -99,11 +99,13 @@ func TestForwardProxy(t *testing.T) {
 	tinyproxy := startTinyproxy(t)
 	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
 	leaf := tlstest.Issue(t, tlstest.Options{Hosts: []string{"127.0.0.1"}, Issuer: ca})
+
 	secure := httptest.NewUnstartedServer(http.HandlerFunc(describeProxied))
 	secure.EnableHTTP2 = true
 	secure.TLS = &tls.Config{Certificates: []tls.Certificate{leaf.TLS()}, ClientAuth: tls.RequireAnyClientCert}
 	secure.StartTLS()
 	t.Cleanup(secure.Close)
+
 	plain := httptest.NewUnstartedServer(http.HandlerFunc(describeProxied))
 	plain.Config.Protocols = new(http.Protocols)
 	plain.Config.Protocols.SetHTTP1(true)
@@ -121,6 +123,7 @@ func TestForwardProxy(t *testing.T) {
 	for i, service := range []string{direct, direct + `,"http2":true`, mutual, mutual + `,"http2":true`, `"host":"pool"`} {
 		g.apply(g.put("services", i+1, `"retries":0,%s`, service), g.put("routes", i+1, `"paths":["/%d"],"service":%[1]d`, i+1))
 	}
+
 	trust := fmt.Sprintf(`,"ca_certificates":[%q]`, numberedID(1))
 	// Each failure follows a success, whose connection it must not reuse.
 	for _, c := range []struct{ path, config, want string }{
@@ -149,6 +152,7 @@ func TestForwardProxy(t *testing.T) {
 			}
 		}
 	}
+
 	nc := g.dialAndSend("GET /1 HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	if got, err := bufio.NewReader(nc).ReadString('!'); !strings.HasSuffix(got, "\x81\x03hi!") {
@@ -173,6 +177,7 @@ func TestForwardProxyFailures(t *testing.T) {
 				w.WriteHeader(http.StatusServiceUnavailable)
 				_, _ = w.Write(body)
 			})
+
 			g := newGateway(t, nil)
 			g.serve(
 				g.put("upstreams", 1, `"name":"pool","healthchecks":{"passive":{"unhealthy":{"tcp_failures":2}}}`),
@@ -181,6 +186,7 @@ func TestForwardProxyFailures(t *testing.T) {
 				g.put("services", 1, `"host":"pool"`), g.put("routes", 1, `"paths":["/"],"service":1`),
 				g.put("services", 2, `"host":"pool","http2":true`), g.put("routes", 2, `"paths":["/tunnel"],"service":2`),
 			)
+
 			for _, login := range []string{"", `,"auth_username":"other","auth_password":"p"`} {
 				g.apply(g.forwardProxy(address, login))
 				for _, path := range []string{"/", "/", "/tunnel", "/tunnel"} {
@@ -189,6 +195,7 @@ func TestForwardProxyFailures(t *testing.T) {
 					}
 				}
 			}
+
 			g.apply(g.forwardProxy(address, proxyLogin))
 			const post = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\n"
 			request, want := post+"hello", "hello"
@@ -200,6 +207,7 @@ func TestForwardProxyFailures(t *testing.T) {
 					t.Errorf("got %d %.80q, want the live target's own 503", r.StatusCode, r.body)
 				}
 			}
+
 			if r := g.do(post + "abort"); r.StatusCode != 502 || calls.Load() != 5 {
 				t.Errorf("an aborted POST: got %d after %d calls, want 502 after 5", r.StatusCode, calls.Load())
 			}
@@ -223,6 +231,7 @@ func TestForwardProxyRequests(t *testing.T) {
 		w.Header().Set("Content-Type", "text/plain")
 		_, _ = fmt.Fprint(w, r.RequestURI, r.Header["Proxy-Authorization"], r.Header["X-Forwarded-For"], r.Header["X-Real-Ip"])
 	})
+
 	trusting := newGateway(t, func(o *proxy.Options) { o.TrustedIPs = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} })
 	g := newGateway(t, nil)
 	for _, c := range []struct {

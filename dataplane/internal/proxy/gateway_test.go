@@ -58,6 +58,7 @@ func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runt
 		plugins: registry,
 		kinds:   entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities(), Filters: entity.FilterRules{Names: []string{"probe"}}}),
 	}
+
 	host := pluginhost.New(pluginhost.Options{NodeID: "00000000-0000-4000-8000-00000000000d"})
 	names := balancer.New(balancer.Options{})
 	up := transport.New(transport.Options{Dial: testnet.Dial})
@@ -73,6 +74,7 @@ func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runt
 			return p, p != nil
 		},
 	})
+
 	o := proxy.Options{
 		Plan: g.plans.Current, Balancer: names, Transport: up, Product: "sluice/test",
 		Headers: headers.Default, UpstreamID: true, ErrorType: pdk.ErrorText,
@@ -81,6 +83,7 @@ func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runt
 		edit(&o)
 	}
 	g.proxy = proxy.New(o)
+
 	t.Cleanup(func() {
 		_ = g.proxy.Close()
 		_ = up.Close()
@@ -89,6 +92,7 @@ func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runt
 			t.Error(err)
 		}
 	})
+
 	if testnet.Simulated() {
 		g.listenInMemory()
 	} else {

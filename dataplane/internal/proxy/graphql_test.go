@@ -161,12 +161,14 @@ func TestGraphQLClientsWithoutIntrospection(t *testing.T) {
 	g.serveGraphQL(t)
 	const limiter = `"name":"graphql-rate-limiting-advanced","config":{"limit":[30],"window_size":[315360000],"sync_rate":-1,"max_cost":25%s}`
 	g.apply(g.put("graphql_ratelimiting_cost_decorations", 1, `"type_path":"Any.a","add_arguments":["n"]`), g.put("plugins", 1, limiter, ""))
+
 	const (
 		json    = "Content-Type: application/json"
 		page    = "Accept: text/html,*/*;q=0.8"
 		upgrade = "Connection: upgrade\r\nUpgrade: websocket"
 	)
 	g.wantStatus("/api", 400, upgrade)
+
 	g.apply(g.put("plugins", 1, limiter, `,"websocket_cost":5`))
 	for _, c := range []struct{ line, header, body, want string }{
 		{

@@ -32,6 +32,7 @@ func TestGzip(t *testing.T) {
 			"config": schema.Object{"add": schema.Object{"json": []any{"added:1"}}},
 		}),
 	)
+
 	const ok, json, takes = "HTTP/1.1 200 OK\r\n", "Content-Type: application/json\r\n", "Accept-Encoding: br, gzip\r\n"
 	for _, test := range []struct {
 		name, request, answer string
@@ -50,6 +51,7 @@ func TestGzip(t *testing.T) {
 	} {
 		head = test.answer + "ETag: \"1\"\r\nAccept-Ranges: bytes\r\n"
 		r := g.do("GET / HTTP/1.1\r\nHost: h\r\n" + test.request + "\r\n")
+
 		got, etag := r.body, `"1"`
 		zipped := r.Header.Get("Content-Encoding") == "gzip"
 		if zipped {
@@ -63,6 +65,7 @@ func TestGzip(t *testing.T) {
 			}
 			got, etag = string(plain), `W/"1"`
 		}
+
 		if zipped != test.zipped || (r.Header.Get("Vary") != "") != test.varies ||
 			r.Header.Get("ETag") != etag || (r.Header.Get("Accept-Ranges") == "") != zipped {
 			t.Errorf("%s: compressed %t, want %t; %v", test.name, zipped, test.zipped, r.Header)

@@ -29,17 +29,20 @@ func TestHandshakeCertificate(t *testing.T) {
 			}}, nil
 		},
 	}
+
 	g := newGateway(t, nil, p)
 	hello := func(name string) *tls.ClientHelloInfo { return &tls.ClientHelloInfo{ServerName: name} }
 	if c, _, err := g.proxy.Handshake(hello("own.test")); c != nil || err != nil {
 		t.Errorf("without the plugin: %v, %v", c, err)
 	}
+
 	g.serve(g.change("plugins", schema.Object{"name": p.Name}))
 	for name, want := range map[string]*tls.Certificate{"OWN.test": own, "other.test": nil} {
 		if c, _, err := g.proxy.Handshake(hello(name)); c != want || err != nil {
 			t.Errorf("%s: %v, %v", name, c, err)
 		}
 	}
+
 	if _, _, err := g.proxy.Handshake(hello("refused.test")); err == nil {
 		t.Error("the handshake goes on")
 	}

@@ -56,11 +56,13 @@ func TestUpgradeToH2C(t *testing.T) {
 		line, _ := br.ReadString('\n')
 		_, _ = io.WriteString(c, "tunnel got "+line)
 	})
+
 	g := newGateway(t, nil)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": url}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 	)
+
 	nc := g.dialAndSend(
 		"GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n\r\n",
 		testkit.Timeout,
@@ -71,6 +73,7 @@ func TestUpgradeToH2C(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	head := <-headers
 	if strings.Contains(strings.ToLower(head), "h2c") {
 		t.Errorf("the upstream is asked for h2c:\n%s", head)
@@ -117,11 +120,13 @@ func TestInterimFraming(t *testing.T) {
 				"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 		_, _ = io.Copy(io.Discard, c)
 	})
+
 	g := newGateway(t, nil)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": url}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 	)
+
 	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	b := make([]byte, 4096)
@@ -133,6 +138,7 @@ func TestInterimFraming(t *testing.T) {
 		}
 		n += m
 	}
+
 	interim, _, _ := strings.Cut(string(b[:n]), "\r\n\r\n")
 	for _, name := range []string{"Connection", "Keep-Alive", "Transfer-Encoding"} {
 		if strings.Contains(interim, "\r\n"+name+":") {
@@ -177,6 +183,7 @@ func TestSlowUpload(t *testing.T) {
 		})}
 		go func() { _ = s.Serve(ln) }()
 		t.Cleanup(func() { _ = s.Close() })
+
 		g := newGateway(t, nil)
 		g.serve(
 			g.change("services", schema.Object{
@@ -188,15 +195,18 @@ func TestSlowUpload(t *testing.T) {
 			}),
 			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 		)
+
 		if a := g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"); a.StatusCode != 200 {
 			t.Fatal(a.StatusCode)
 		}
+
 		nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\n", testkit.Timeout)
 		defer func() { _ = nc.Close() }()
 		for range 3 {
 			time.Sleep(250 * time.Millisecond)
 			_, _ = io.WriteString(nc, "a")
 		}
+
 		r, err := http.ReadResponse(bufio.NewReader(nc), nil)
 		if err != nil {
 			t.Fatal(err)
@@ -204,6 +214,7 @@ func TestSlowUpload(t *testing.T) {
 		if r.StatusCode != 200 || requests.Load() != 2 {
 			t.Errorf("status %d; the upstream saw %d requests, want 2", r.StatusCode, requests.Load())
 		}
+
 		gateway, _ := strconv.Atoi(r.Header.Get("X-Kong-Proxy-Latency"))
 		upstream, err := strconv.Atoi(r.Header.Get("X-Kong-Upstream-Latency"))
 		if gateway < 750 || upstream >= 750 || err != nil {

@@ -87,20 +87,24 @@ func TestClientResetsStream(t *testing.T) {
 			up.Config.Protocols.SetUnencryptedHTTP2(scheme == "grpc")
 			up.Start()
 			defer up.Close()
+
 			path := filepath.Join(t.TempDir(), "access.log")
 			log, err := accesslog.Open(path, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			f := newH2CGateway(t, scheme+strings.TrimPrefix(up.URL, "http"), func(o *proxy.Options) { o.AccessLog = log }).framer()
 			f.open(1, true, ":method", "GET", ":scheme", "http", ":path", "/", ":authority", "h", "content-type", "application/grpc")
 			<-entered
+
 			_ = f.WriteRSTStream(1, http2.ErrCodeCancel)
 			select {
 			case <-left:
 			case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 				t.Error("the upstream goes on")
 			}
+
 			testkit.WaitFor(t, "the log to show that the client went", func() bool {
 				text, err := os.ReadFile(path)
 				return err == nil && strings.Contains(string(text), `" 499 `)

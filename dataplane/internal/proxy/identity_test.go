@@ -73,6 +73,7 @@ func TestEveryLoginKeepsProvidersApart(t *testing.T) {
 		if !asksProvider || hasConsumer || login.Counted == "together" {
 			return
 		}
+
 		check := func(reader string, setup *plugintest.PerCaller, want ...string) {
 			if setup == nil {
 				return
@@ -80,16 +81,19 @@ func TestEveryLoginKeepsProvidersApart(t *testing.T) {
 			route, scope := g.routeWithSetup(g.start(t, reader, &setup.Setup))
 			request := userRequest{Request: login.Request, user: "alice"}
 			request.Body = setup.Body
+
 			var got []string
 			for _, provider := range []*runningSetup{first, second, first} {
 				g.serve(slices.Concat(route, provider.changes(g, scope))...)
 				r := g.sendAs(plainHTTP, request)
 				got = append(got, strings.TrimSpace(r.status+" "+r.header.Get("X-Cache-Status")))
 			}
+
 			if !slices.Equal(got, want) {
 				t.Errorf("%s: got %q, want %q", reader, got, want)
 			}
 		}
+
 		for _, p := range plugins.All {
 			m := plugintest.Of(t, p.Name)
 			check(p.Name, m.Cache, "200 Miss", "200 Miss", "200 Hit")

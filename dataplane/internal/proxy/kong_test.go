@@ -21,6 +21,7 @@ func TestMalformedRequestsMatchKong(t *testing.T) {
 	const plain, page = "text/plain; charset=utf-8", "text/html; charset=UTF-8"
 	big := "X-Big: " + strings.Repeat("a", 9000) + "\r\n"
 	g := newGateway(t, nil)
+
 	for _, test := range []struct{ name, text, status, kind, body string }{
 		{"nothing said", "TRACE / HTTP/1.1\r\nHost: h\r\n\r\n", "405 Not Allowed", plain, "Method not allowed\nrequest_id: ID\n"},
 		{
@@ -77,6 +78,7 @@ func TestRequestsMatchKong(t *testing.T) {
 		}),
 		g.change("routes", schema.Object{"id": "00000002-0000-4000-8000-0000000000f2", "paths": []any{"/upgrade"}, "protocols": []any{"https"}}),
 	)
+
 	for _, test := range []struct{ text, url, name, value string }{
 		{"GET /echo/{\"\\|} HTTP/1.1\r\nHost: h\r\n", "/%7B%22%5C%7C%7D", "X-Forwarded-Path", "/echo/{\"\\|}"},
 		{"GET /echo/\xc3\xa9?{ HTTP/1.1\r\nHost: h\r\n", "/%C3%A9?{", "X-Forwarded-Prefix", "/echo"},
@@ -94,6 +96,7 @@ func TestRequestsMatchKong(t *testing.T) {
 			t.Errorf("%q: %s %s", test.text, r.Status, r.body)
 			continue
 		}
+
 		value := ""
 		for _, h := range echo.Headers {
 			if h[0] == test.name {
@@ -104,6 +107,7 @@ func TestRequestsMatchKong(t *testing.T) {
 			t.Errorf("%q: the upstream sees %s with %s %q", test.text, echo.URL, test.name, value)
 		}
 	}
+
 	if r := g.do("GET /secure?a HTTP/1.0\r\n\r\n"); r.Header.Get("Location") != "https://kong/secure?a" {
 		t.Errorf("redirected to %s", r.Header.Get("Location"))
 	}
@@ -128,6 +132,7 @@ func TestEscapedPathsMatchKong(t *testing.T) {
 			"service": schema.Object{"id": serviceID},
 		}),
 	)
+
 	for _, test := range []struct{ path, url, prefix string }{
 		{"/names/%6aohn%20doe/in/a%2fb%20c", "/a%2Fb%20c", "/names/john doe/in"},
 		{"/%7Ba%20b%7d/%7b%25", "/%7B%25", "/{a b}"},
@@ -154,6 +159,7 @@ func TestGatewayHeadersMatchKong(t *testing.T) {
 	own := []string{
 		"Server", "Via", "X-Kong-Upstream-Latency", "X-Kong-Proxy-Latency", "X-Kong-Response-Latency", "X-Kong-Request-Id", "X-Kong-Upstream-Status",
 	}
+
 	g := newGateway(t, func(o *proxy.Options) { o.Headers.UpstreamStatus = true })
 	const ownID = "00000002-0000-4000-8000-0000000000f1"
 	changes := []config.Change{
@@ -172,6 +178,7 @@ func TestGatewayHeadersMatchKong(t *testing.T) {
 			"add":    schema.Object{"headers": []any{"X-Kong-Request-Id:mine", "X-Kong-Upstream-Latency:mine"}},
 		}}),
 	)...)
+
 	for text, want := range map[string]string{
 		"GET /echo HTTP/1.1\r\nx-up: {\"headers\": [[\"Server\", \"up\"], [\"Via\", \"1.0 up\"]]}\r\n": "sluice/test|1.0 up, 1.1 sluice/test|N|N||ID|",
 		"GET /none HTTP/1.1\r\n": "sluice/test||mine||N|ID|",
@@ -188,10 +195,12 @@ func TestGatewayHeadersMatchKong(t *testing.T) {
 			}
 			got = append(got, v)
 		}
+
 		if got := strings.Join(got, "|"); got != want {
 			t.Errorf("%.10s: got %s, want %s", text, got, want)
 		}
 	}
+
 	silent := newGateway(t, func(o *proxy.Options) { o.Headers = headers.Enabled{} })
 	silent.serve(changes...)
 	if r := silent.do("GET /own HTTP/1.1\r\nHost: h\r\n\r\n"); r.Header.Get("Server") != "" {
@@ -215,6 +224,7 @@ func TestTrustedPeersMatchKong(t *testing.T) {
 			"https_redirect_status_code": 301,
 		}),
 	)
+
 	for lines, want := range map[string]string{
 		"":                             "127.0.0.1",
 		"X-Real-IP: 2.2.2.2\r\n":       "2.2.2.2",
@@ -225,11 +235,13 @@ func TestTrustedPeersMatchKong(t *testing.T) {
 			t.Errorf("%q: want %s in %s", lines, want, r.body)
 		}
 	}
+
 	for _, line := range [][2]string{{"X-Forwarded-Proto", "https, http"}, {"X-Forwarded-Port", "443, 80"}, {"X-Forwarded-Host", "a.test:80, b"}} {
 		if r := g.do("GET /echo HTTP/1.1\r\nHost: h\r\n" + line[0] + ": " + line[1] + "\r\n\r\n"); !strings.Contains(r.body, `["`+line[0]+`","`+line[1]+`"]`) {
 			t.Errorf("%s is not passed on as it is: %s", line, r.body)
 		}
 	}
+
 	if r := g.do("GET /secure HTTP/1.1\r\nHost: h\r\nX-Forwarded-Host: a.test:8443\r\n\r\n"); r.Header.Get("Location") != "https://a.test:8443/secure" {
 		t.Errorf("redirected to %s", r.Header.Get("Location"))
 	}

@@ -66,6 +66,7 @@ func TestLoopsStaySmall(t *testing.T) {
 			l := settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", HTTP2: true}
 			headersOff := func(o *proxy.Options) { o.Headers = headers.Enabled{} }
 			nodes := []*gateway{newGatewayOn(t, l, headersOff, callerPlugin()), newGatewayOn(t, l, headersOff, callerPlugin())}
+
 			for i, g := range nodes {
 				next := nodes[1-i].address
 				changes := []config.Change{
@@ -81,6 +82,7 @@ func TestLoopsStaySmall(t *testing.T) {
 				}
 				g.serve(changes...)
 			}
+
 			r := nodes[0].get("/", "Accept: */*"+test.header)
 			if requests := awaitIdle(t, nodes...); r.StatusCode != 508 || requests > 50 {
 				t.Errorf("%d %s after %d requests, want 508 after at most 50", r.StatusCode, r.body, requests)

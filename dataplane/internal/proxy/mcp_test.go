@@ -77,6 +77,7 @@ func TestMCPRevisions(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, nil)
 	g.serveMCP(t, http.NotFound)
+
 	for path, want := range map[string]string{"/api": "add", "/new": "echo", "/old": "echo"} {
 		for _, revision := range mcp.SupportedProtocolVersions() {
 			transport := &mcp.StreamableClientTransport{Endpoint: "http://" + g.address + path}
@@ -88,6 +89,7 @@ func TestMCPRevisions(t *testing.T) {
 			if got := session.InitializeResult().ProtocolVersion; got != revision && path != "/old" {
 				t.Errorf("%s: got revision %s, want %s", path, got, revision)
 			}
+
 			var names []string
 			for tool, err := range session.Tools(t.Context(), nil) {
 				if err != nil {
@@ -95,6 +97,7 @@ func TestMCPRevisions(t *testing.T) {
 				}
 				names = append(names, tool.Name)
 			}
+
 			result, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: want})
 			if err != nil || result.IsError || !slices.Equal(names, []string{want}) {
 				t.Errorf("%s in %s: got tools %v, result %+v, error %v, want only a working %s", path, revision, names, result, err, want)

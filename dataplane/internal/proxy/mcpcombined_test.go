@@ -39,6 +39,7 @@ func TestMCPWithCompressionAndACache(t *testing.T) {
 		server.AddTool(&mcp.Tool{Name: name, InputSchema: map[string]any{"type": "object"}}, nil)
 	}
 	handler := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, &mcp.StreamableHTTPOptions{Stateless: true, JSONResponse: true})
+
 	var calls atomic.Int32
 	g := newGateway(t, nil)
 	g.serveMCP(t, func(w http.ResponseWriter, r *http.Request) {
@@ -50,6 +51,7 @@ func TestMCPWithCompressionAndACache(t *testing.T) {
 			r.Header.Set("Accept", "*/*")
 			handler.ServeHTTP(reply, r)
 		}
+
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Content-Encoding", "gzip")
 		compressor := gzip.NewWriter(w)
@@ -58,12 +60,14 @@ func TestMCPWithCompressionAndACache(t *testing.T) {
 	})
 	g.apply(g.put("routes", 2, `"name":"api","paths":["/api"],"service":5`),
 		g.put("plugins", 20, `"name":"proxy-cache","route":5,"config":{"strategy":"memory","request_method":["POST"]}`))
+
 	for range 2 {
 		g.wantMCP("/broken", "", "tools/list", "", 200, `"tools":[{"inputSchema":{"type":"object"},"name":"echo"}]`)
 	}
 	if got := calls.Load(); got != 2 {
 		t.Errorf("the server got %d of 2 requests", got)
 	}
+
 	g.wantMCP("/all", "", "tools/list", "", 200, "broken_echo")
 	g.wantMCP("/all", "", "tools/call", "add", 200, "added")
 }

@@ -48,6 +48,7 @@ func askingAPI(t *testing.T) string {
 			answers.(chan string) <- a.Result.Action + string(a.Error.Code)
 			return
 		}
+
 		result := ""
 		for _, action := range []string{"decline", "cancel"} {
 			id := rand.Text() + "&tool=private"
@@ -61,6 +62,7 @@ func askingAPI(t *testing.T) string {
 				return
 			}
 		}
+
 		sendEvents(w, "event: result\ndata: "+result+"\n\n")
 	})
 }
@@ -86,6 +88,7 @@ func TestMCPQuestionIsAnsweredAtAnyNode(t *testing.T) {
 	for _, g := range nodes.nodes {
 		g.serveEventTool(api)
 	}
+
 	answering := &mcp.ClientOptions{ElicitationHandler: func(_ context.Context, r *mcp.ElicitRequest) (*mcp.ElicitResult, error) {
 		return &mcp.ElicitResult{Action: r.Params.Message}, nil
 	}}
@@ -105,6 +108,7 @@ func TestMCPQuestionIsAnsweredAtAnyNode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		result, err := session.CallTool(t.Context(), &mcp.CallToolParams{Name: "job"})
 		if got, _ := json.Marshal(result); !strings.Contains(string(got), `"text":"`+c.want+`"`) {
 			t.Errorf("%s: got %s, %v, want the text %s", c.revision, got, err, c.want)
@@ -127,6 +131,7 @@ func TestMCPEvents(t *testing.T) {
 	call := func(meta string) string {
 		return `"id":7,"method":"tools/call","params":{"name":"job","_meta":{` + meta + `}}`
 	}
+
 	for name, c := range map[string]struct {
 		header, message, events string
 		hangs                   bool
@@ -164,6 +169,7 @@ func TestMCPEvents(t *testing.T) {
 						<-r.Context().Done()
 					}
 				}))
+
 				body := `{"jsonrpc":"2.0",` + c.message + "}"
 				r := g.do(fmt.Sprintf("POST /api HTTP/1.1\r\nHost: a\r\n%sContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
 					c.header, len(body), body))

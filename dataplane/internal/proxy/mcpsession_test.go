@@ -163,10 +163,12 @@ func TestMCPListSaysWhatServersSaid(t *testing.T) {
 				_, _ = fmt.Fprintf(w, `{"jsonrpc":"2.0","id":%s,"result":{"protocolVersion":"2025-11-25",
 					"tools":[{"name":"a","inputSchema":{"type":"object"},"execution":{"taskSupport":"optional"}}]}}`, m["id"])
 			}
+
 			r := newMergingGateway(t, testServer(t, server), "").do(mcpPost("/all", mcpList))
 			if got := fmt.Sprint(r.StatusCode, " ", r.Header.Get("WWW-Authenticate"), r.Header.Get("Retry-After"), r.body); !strings.Contains(got, want) {
 				t.Errorf("after %d: got %s, want %s", status, got, want)
 			}
+
 			if status == http.StatusTooManyRequests {
 				g := newGateway(t, nil)
 				g.serveMCP(t, server)

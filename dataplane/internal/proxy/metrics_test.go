@@ -60,10 +60,12 @@ func TestTrafficMetrics(t *testing.T) {
 		_, _ = io.WriteString(w, "hello")
 	}))
 	defer up.Close()
+
 	set := counters.New(counters.Options{})
 	g := countingGateway(t, set, up.URL, schema.Object{
 		"name": "request-termination", "route": schema.Object{"id": countedRoute}, "config": schema.Object{"status_code": int64(418), "trigger": "stop"},
 	})
+
 	request := func(path string) string { return "GET " + path + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n" }
 	key, none := counters.Key{Service: countedService, Route: countedRoute}, counters.Key{}
 	for path, want := range map[string]int{"/r": 200, "/r/missing": 404, "/r?stop=1": 418, "/nowhere": 404} {
@@ -72,6 +74,7 @@ func TestTrafficMetrics(t *testing.T) {
 		}
 	}
 	g.do("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n") // a malformed request
+
 	// The log phase runs after the response is sent.
 	var got map[counters.Key]counters.Delta
 	sum := map[counters.Key]map[uint32]uint32{}
@@ -94,10 +97,12 @@ func TestTrafficMetrics(t *testing.T) {
 		}
 		return sum[none][404] > 0 && sum[none][400] > 0 && len(sum[key]) >= 3
 	})
+
 	want := map[counters.Key]map[uint32]uint32{key: {200: 1, 404: 1, 418: 1}, none: {404: 1, 400: 1}}
 	if diff := cmp.Diff(want, sum); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+
 	calls := uint32(0)
 	for _, c := range route.Upstream {
 		calls += c.N
@@ -133,6 +138,7 @@ func zeroAllocUpstream(t testing.TB) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
+
 	go func() {
 		for {
 			c, err := l.Accept()

@@ -57,8 +57,10 @@ func TestMirrorsGetCopies(t *testing.T) {
 		copies <- fmt.Sprint(r.Method, " ", r.RequestURI, " ", r.Header.Get("A"), " ", strings.Count(string(body), "x"))
 		w.WriteHeader(http.StatusInternalServerError)
 	})
+
 	memory := budget.New(budget.Options{Limit: 64 << 20})
 	g, url := newGateway(t, func(o *proxy.Options) { o.Memory = memory }), testServer(t, countBody)
+
 	sent, tooLarge := 0, 0
 	for _, buffering := range []bool{true, false} {
 		g.serve(
@@ -67,6 +69,7 @@ func TestMirrorsGetCopies(t *testing.T) {
 			g.put("route_mirrors", 1, `"route":1,"service":2`), g.put("route_mirrors", 2, `"route":1,"service":3`),
 			g.put("route_mirrors", 3, `"route":1,"service":2,"percentage":0`),
 		)
+
 		for _, size := range []int{0, 5, 1 << 20, 1<<20 + 1} {
 			for _, chunked := range []bool{false, size > 0} {
 				if r := g.post(size, chunked); r.StatusCode != http.StatusOK || r.body != strconv.Itoa(size) {
@@ -76,6 +79,7 @@ func TestMirrorsGetCopies(t *testing.T) {
 					tooLarge += 2
 					continue
 				}
+
 				got := map[string]bool{receive(t, copies): true, receive(t, copies): true}
 				if sent += 2; !got[fmt.Sprint("POST /copy/p?q b ", size)] || !got[fmt.Sprint("POST /p?q b ", size)] {
 					t.Errorf("%d bytes: the mirrors got %v", size, got)
@@ -83,10 +87,12 @@ func TestMirrorsGetCopies(t *testing.T) {
 			}
 		}
 	}
+
 	g.apply(g.put("plugins", 1, `"name":"key-auth","route":1`))
 	if r := g.get("/"); r.StatusCode != http.StatusUnauthorized {
 		t.Errorf("got %s without a key", r.Status)
 	}
+
 	g.waitForMirrors(t, "responded", sent)
 	g.waitForMirrors(t, "dropped_body_size", tooLarge)
 	testkit.WaitFor(t, "the copies' memory to be released", func() bool { return memory.Stats().Used == 0 })

@@ -22,6 +22,7 @@ func TestExplainListsNearestRoutes(t *testing.T) {
 		g.put("routes", 7, `"name":"db","protocols":["tcp"],"destinations":[{"port":5432}]`),
 		invalid,
 	)
+
 	for _, c := range []struct {
 		q    explain.Request
 		want string
@@ -53,6 +54,7 @@ func TestExplainListsNearestRoutes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := "none"
 		if len(e.Nearest) > 0 {
 			got = fmt.Sprint(e.Nearest[0].Route.Name, " ", e.Nearest[0].Failed)

@@ -47,6 +47,7 @@ func TestTracedDecisions(t *testing.T) {
 	if err := g.proxy.Traces.Start(requestlog.Trace{ID: "t", Route: numberedID(1), Count: 2, Timeout: 3600}); err != nil {
 		t.Fatal(err)
 	}
+
 	const withKey = noToken + ", but got header 'apikey'"
 	const anonymous = "jwt passed [not authenticated: " + withKey + " continues without a credential as consumer alice]"
 	const ended, unmet = " skipped [the request had already ended]", "request-termination skipped [its condition is not met]"
@@ -74,6 +75,7 @@ func TestTracedDecisions(t *testing.T) {
 			t.Errorf("key %s (-want +got):\n%s", c.key, diff)
 		}
 	}
+
 	if n := len(g.recent.Find(&requestlog.Query{Limit: 10})); n != 2 {
 		t.Errorf("%d requests are listed as failed, want 2", n)
 	}
@@ -84,6 +86,7 @@ func TestEveryDenialInLogOnlyMode(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	shared := newSecureGateway(t)
+
 	for _, plugin := range plugins.All {
 		if plugin.CheckLogOnly() != nil {
 			continue
@@ -100,12 +103,14 @@ func TestEveryDenialInLogOnlyMode(t *testing.T) {
 					if d.With["ai-proxy"] != "" && slices.Contains(d.Refuses, p.kind) {
 						continue // the proxy refuses the protocol
 					}
+
 					g.serveShape(routeShapes[0], p, setup, nil)
 					for range 2 {
 						if r := g.sendAs(p, userRequest{Request: d.Denied, user: "alice"}); !r.served {
 							t.Errorf("%v: got %s, want the upstream's response", p, r.status)
 						}
 					}
+
 					metric := string(g.plans.Current().AppendLogOnlyMetrics(nil))
 					counted := strings.HasSuffix(metric, "} 1\n") || strings.HasSuffix(metric, "} 2\n")
 					if !counted && p.kind != "grpc" { // the body of a call that is still sending is not checked
@@ -125,6 +130,7 @@ func TestLogOnlyBesideOtherConfigs(t *testing.T) {
 			return pdk.Phases{HeaderFilter: func(*pdk.Exchange) error { panic("bug") }}, nil
 		}),
 	}
+
 	const limit, logOnly = `"name":"rate-limiting","config":{"year":%d}%s`, `,"log_only":true`
 	alice := fmt.Sprintf(`,"consumer":{"id":%q}`, numberedID(1))
 	const broken = `"name":"rate-limiting","route":1,"log_only":true,"config":{"year":1},"condition":"("`
@@ -147,6 +153,7 @@ func TestLogOnlyBesideOtherConfigs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newRecordingGateway(t, 0, panicking)
 			g.servePlugins(t, append(c.plugins, `"name":"key-auth"`)...)
+
 			got := ""
 			for range 3 {
 				r := g.get("/", "apikey: "+secret, "X-Consumer-Groups: x")
@@ -156,6 +163,7 @@ func TestLogOnlyBesideOtherConfigs(t *testing.T) {
 				}
 				got += ","
 			}
+
 			if got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}

@@ -72,6 +72,7 @@ func TestRefusedReservationFailsClosed(t *testing.T) {
 		}
 	}))
 	t.Cleanup(up.Close)
+
 	memory := budget.New(budget.Options{Limit: 64 << 10})
 	g := newGateway(t, func(o *proxy.Options) { o.Memory, o.Gzip = memory, &respond.Gzip{Types: []string{"*"}, Level: 1} }, budgetIgnoringPlugin)
 	g.serve(
@@ -79,6 +80,7 @@ func TestRefusedReservationFailsClosed(t *testing.T) {
 		g.change("routes", schema.Object{"paths": []any{"/"}, "strip_path": false, "service": schema.Object{"id": serviceID}}),
 		g.change("plugins", schema.Object{"name": "careless"}),
 	)
+
 	const aborted = 0
 	for _, tt := range []struct {
 		path   string
@@ -103,12 +105,14 @@ func TestRefusedReservationFailsClosed(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", tt.path, err)
 		}
+
 		body, err := io.ReadAll(r.Body)
 		_ = r.Body.Close()
 		status := r.StatusCode
 		if err != nil {
 			status = aborted
 		}
+
 		if status != tt.status || calls.Load() != tt.calls || strings.Contains(string(body), "secret") != (status == 200) ||
 			(r.Header.Get("Retry-After") != "") != (status == 503) || r.Uncompressed {
 			t.Errorf("%s: got %d %q with %v after %d upstream calls, want %d after %d", tt.path, status, body, r.Header, calls.Load(), tt.status, tt.calls)

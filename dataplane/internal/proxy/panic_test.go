@@ -43,9 +43,11 @@ func TestPanicReleasesResources(t *testing.T) {
 	}
 	up.Start()
 	defer up.Close()
+
 	g := newGateway(t, nil, panickingPlugin())
 	g.serveBalanced(nil, schema.Object{"limits": schema.Object{"max_connections": 1, "max_pending": 1, "pending_timeout": 5}},
 		[]string{up.Listener.Addr().String()}, schema.Object{"name": "faulty"})
+
 	nc, err := net.Dial("tcp", g.address)
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +58,7 @@ func TestPanicReleasesResources(t *testing.T) {
 	if got, err := bufio.NewReader(nc).ReadByte(); err == nil {
 		t.Errorf("the client got %q", got)
 	}
+
 	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
@@ -64,6 +67,7 @@ func TestPanicReleasesResources(t *testing.T) {
 		t.Error("the upstream's connection is still open")
 	}
 	testkit.WaitFor(t, "nothing to be active", func() bool { return g.proxy.Counts.Active.Load() == 0 })
+
 	for range 2 {
 		if r := g.do("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"); r.StatusCode != 200 || r.body != "here" {
 			t.Errorf("another request gets %d %q", r.StatusCode, r.body)

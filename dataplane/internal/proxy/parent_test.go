@@ -23,9 +23,11 @@ func TestToolStaysWithItsTenant(t *testing.T) {
 	g := newSecureGateway(t)
 	login := plugintest.Of(t, "mtls-auth").Logins[0]
 	setup := g.start(t, "mtls-auth", &login.Setup)
+
 	const listener = `"name":"ai-mcp-proxy","route":20,"config":{"mode":"conversion-listener","tools":[{"name":"t","description":"d","path":"/bank"}]}`
 	call := userRequest{Request: login.Request, user: "alice"}
 	call.Body = `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"t"}}`
+
 	for _, c := range []struct {
 		name, tags, workspace string
 		want                  bool
@@ -46,6 +48,7 @@ func TestToolStaysWithItsTenant(t *testing.T) {
 			g.put("services", 21, `"url":"http://%s"`, setup.upstream),
 			g.put("routes", 21, `"paths":["/bank"],"service":21,%s`, inNamespace("bank")),
 		})...)
+
 		r := g.sendAs(plainHTTP, call)
 		if got := g.arrived("backend", r.id); !r.served || got != c.want {
 			t.Errorf("a tool of %s: status %s, reached the upstream: %t, want 200 and %t", c.name, r.status, got, c.want)
@@ -65,6 +68,7 @@ func TestToolRulesHoldThroughEveryListener(t *testing.T) {
 		`consumer_groups 13 "name":"staff"`,
 		entity.GroupMembers.Kind() + ` 14 "consumer":@11,"consumer_group":@13`,
 	})...)
+
 	const byDefault = `"consumer_identifier":"username"`
 	namesOfAlice := map[string]string{
 		byDefault:                             "alice",
@@ -72,6 +76,7 @@ func TestToolRulesHoldThroughEveryListener(t *testing.T) {
 		`"consumer_identifier":"consumer_id"`: numberedID(11),
 		`"include_consumer_groups":true`:      "staff",
 	}
+
 	check := func(own, list, name string, alice, bob int) {
 		t.Helper()
 		const plugin = `"name":"ai-mcp-proxy","route":%d,"tags":["mcp"],"config":{"mode":%q,%s,"tools":[{"name":"t","description":"d"}],"default_acl":[{%q:[%q]}]}`
@@ -81,6 +86,7 @@ func TestToolRulesHoldThroughEveryListener(t *testing.T) {
 			g.wantMCP("/all", "bob", "tools/call", tool, bob, "")
 		}
 	}
+
 	for outer, outerName := range namesOfAlice {
 		g.apply(g.put("plugins", 1, `"name":"ai-mcp-proxy","route":1,"config":{"mode":"listener","server":{"tag":"mcp"},%s}`, outer))
 		for own, name := range namesOfAlice {
@@ -106,6 +112,7 @@ func TestToolCallHasNoMoreAuthority(t *testing.T) {
 		forged    = `"parameters":[{"name":"X-Consumer-Username","in":"header","schema":{"default":"root"}}]`
 		plain     = `"method":"GET"`
 	)
+
 	for _, c := range []struct {
 		name, tool, want string
 		entities         []string
@@ -142,6 +149,7 @@ func TestToolCallHasNoMoreAuthority(t *testing.T) {
 			})
 			const tool = `"name":"ai-mcp-proxy","route":2,"tags":["mcp"],"config":{"mode":"conversion-only","tools":[{"name":"t","description":"d",%s}]}`
 			g.apply(append(g.parseEntities(c.entities), g.put("services", 2, `"url":%q`, api), g.put("plugins", 2, tool, c.tool))...)
+
 			g.get("/api") // uses up a limit
 			r := g.do(mcpPost("/all?apikey=alice&access_token=alice", `"method":"tools/call","params":{"name":"t"}`))
 			if !strings.Contains(r.body, c.want) {

@@ -19,11 +19,13 @@ func TestPathTemplatesKeepTheirPrefix(t *testing.T) {
 			statuses[dots+rest] = http.StatusBadRequest
 		}
 	}
+
 	g := newGateway(t, nil)
 	upstream := testServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	plugin := func(name, text string) config.Change {
 		return g.put("plugins", 1, `"name":%q,"config":%s`, name, strings.ReplaceAll(text, "$URL", upstream))
 	}
+
 	for name, change := range map[string]config.Change{
 		"header":        plugin("request-transformer", `{"replace":{"uri":"/public/$(headers.v)"}}`),
 		"capture":       plugin("request-transformer", `{"replace":{"uri":"/public/$(uri_captures.v)/a"}}`),

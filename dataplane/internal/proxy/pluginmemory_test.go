@@ -148,10 +148,12 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 		slack   = largeSize / 2 // for connections, and for what plugins set up on first use
 		garbage = 4             // total allocations may be this many times the reserved bytes
 	)
+
 	var current atomic.Pointer[http.HandlerFunc]
 	upstream := h2cServer(t, func(w http.ResponseWriter, r *http.Request) { (*current.Load())(w, r) })
 	fixture, bodies := newPluginFixture(t, upstream.Listener.Addr()), largeBodies()
 	socket := testkit.SocketPath(t)
+
 	for _, c := range pluginCases(t) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, body := range bodies {
@@ -159,6 +161,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 				t.Run(body.name, func(t *testing.T) {
 					memory := budget.New(budget.Options{Limit: 1 << 30})
 					fixture.serveOnSocket(t, socket, &c, upstream.URL, memory)
+
 					liveBefore, totalBefore := heapStats()
 					check := func(when string) {
 						reserved := memory.Stats().Used
@@ -172,6 +175,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 							t.Errorf("%s: %d KiB are still reserved for %d KiB in use", when, reserved>>10, live>>10)
 						}
 					}
+
 					var called atomic.Bool
 					current.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 						_, _ = io.Copy(io.Discard, r.Body)
@@ -190,10 +194,12 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 					if body.name == "text" && (called.Load() != c.proxies || c.proxies && r.StatusCode != 200) {
 						t.Errorf("upstream called: %t, response: %d %s", called.Load(), r.StatusCode, start)
 					}
+
 					check("waiting for the client")
 					if _, err := io.Copy(io.Discard, r.Body); err != nil {
 						t.Error(err)
 					}
+
 					testkit.WaitFor(t, "the budget to be released", func() bool { return memory.Stats().Used == 0 })
 
 					var m runtime.MemStats
@@ -205,6 +211,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 						t.Errorf("allocated over %d times what was reserved", garbage)
 					}
 				})
+
 				if peak < largeSize/2 && body.name == "text" && c.proxies {
 					return // the plugin does not hold bodies
 				}
@@ -224,6 +231,7 @@ func TestPluginsOverBudget(t *testing.T) {
 		body.respond(w, r)
 	})
 	fixture, socket := newPluginFixture(t, upstream.Listener.Addr()), testkit.SocketPath(t)
+
 	refusals := 0
 	for _, c := range pluginCases(t) {
 		var wantStatus int
@@ -235,6 +243,7 @@ func TestPluginsOverBudget(t *testing.T) {
 			t.Run(fmt.Sprint(c.name, "/", percent), func(t *testing.T) {
 				memory := budget.New(budget.Options{Limit: cmp.Or(peak*percent/100, 1<<30)})
 				fixture.serveOnSocket(t, socket, &c, upstream.URL, memory)
+
 				status, size := 0, int64(0)
 				r, err := unixSocketClient(t, socket).RoundTrip(body.request(t))
 				if err == nil {
@@ -243,6 +252,7 @@ func TestPluginsOverBudget(t *testing.T) {
 					_ = r.Body.Close()
 				}
 				testkit.WaitFor(t, "the budget to be released", func() bool { return memory.Stats().Used == 0 })
+
 				switch {
 				case percent == 0:
 					wantStatus, wantSize, peak = status, size, memory.Stats().Peak
@@ -254,6 +264,7 @@ func TestPluginsOverBudget(t *testing.T) {
 			})
 		}
 	}
+
 	if refusals == 0 {
 		t.Error("nothing was refused")
 	}

@@ -85,12 +85,14 @@ func (g *secureGateway) startUpstream(t *testing.T, role string, response plugin
 		return stream.SendMsg(&m)
 	}))
 	t.Cleanup(calls.Stop)
+
 	return h2cServer(t, func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get("X-Request-Id")
 		isGRPC := r.Header.Get("Content-Type") == "application/grpc"
 		if !isGRPC {
 			g.arrivals.Store(role+id, true)
 		}
+
 		w.Header().Set("X-Response-To", id)
 		switch {
 		case r.Header.Get("Upgrade") != "":

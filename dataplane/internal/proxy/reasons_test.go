@@ -42,6 +42,7 @@ func TestReasonsOfDNS(t *testing.T) {
 	server.Set(func(f *resolvertest.Faults) {
 		f.Codes = map[string]int{"broken.test.": dns.RcodeServerFailure, "silent.test.": resolvertest.Drop}
 	})
+
 	const timeout = time.Second
 	conf := filepath.Join(t.TempDir(), "resolv.conf")
 	if err := os.WriteFile(conf, []byte("options timeout:1 attempts:1\n"), 0o600); err != nil {
@@ -52,11 +53,13 @@ func TestReasonsOfDNS(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(names.Close)
+
 	b := balancer.New(balancer.Options{Resolver: names})
 	t.Cleanup(b.Close)
 	recent := requestlog.New(100)
 	l := settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1"}
 	g := recordingGateway{newGatewayOn(t, l, func(o *proxy.Options) { o.Recent, o.Balancer = recent, b }), recent}
+
 	for host, want := range map[string]string{"gone.test": "name does not exist", "broken.test": "SERVFAIL", "silent.test": "no response from"} {
 		g.serve(g.put("services", 1, `"host":%q`, host), g.put("routes", 1, `"paths":["/"],"service":1`))
 		got := g.get("/")
@@ -76,6 +79,7 @@ func TestReasonsOfTunnels(t *testing.T) {
 		_ = c.(*net.TCPConn).SetLinger(0)
 		_ = c.Close()
 	}
+
 	url := scriptedUpstream(t, func(c net.Conn, head string) {
 		_, _ = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
 		_, _ = c.Read(make([]byte, 1))
@@ -89,6 +93,7 @@ func TestReasonsOfTunnels(t *testing.T) {
 		}
 	})
 	g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
+
 	for _, c := range []struct{ path, want string }{
 		{"/clean", ""},
 		{"/reset", "101 failed upstream | the WebSocket was cut: upstream: connection reset by peer"},
@@ -102,6 +107,7 @@ func TestReasonsOfTunnels(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = got.Body.Close()
+
 		if c.path == "/abort" {
 			reset(client)
 		} else {
@@ -113,6 +119,7 @@ func TestReasonsOfTunnels(t *testing.T) {
 			g.expectFor(got, c.want)
 		}
 	}
+
 	if found := g.recent.Find(&requestlog.Query{Limit: 10}); len(found) != 3 {
 		t.Errorf("%d records, want none for the clean close", len(found))
 	}

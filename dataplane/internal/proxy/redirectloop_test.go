@@ -20,12 +20,14 @@ func TestOnlyRedirectLoopsAreRecorded(t *testing.T) {
 		status, _ := strconv.Atoi(r.Header.Get("Status"))
 		w.WriteHeader(status)
 	})
+
 	const (
 		same     = "https://example.com/app?q=" + secret
 		https    = "X-Forwarded-Proto: https\r\n"
 		ignored  = "; X-Forwarded-Proto: https was ignored, because 127.0.0.1 is not in trusted_ips"
 		upstream = "upstream_error upstream | redirect loop: the upstream redirects to the URL that was requested; it was called over http with X-Forwarded-Proto "
 	)
+
 	for _, c := range []struct {
 		trusted                    bool
 		request, headers, location string
@@ -61,12 +63,14 @@ func TestOnlyRedirectLoopsAreRecorded(t *testing.T) {
 			g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/app"],"service":1`),
 			g.put("routes", 2, `"paths":["/secure"],"protocols":["https"],"https_redirect_status_code":308,"service":1`),
 		)
+
 		// The second request is handled after the log phase of the first, so its record comes last.
 		got := g.do(fmt.Sprintf("%s?q=%s HTTP/1.1\r\nHost: example.com\r\nTo: %s\r\nStatus: %d\r\n%s\r\nGET /last HTTP/1.1\r\nHost: h\r\n\r\n",
 			c.request, secret, c.location, c.status, c.headers))
 		if got.StatusCode != c.status {
 			t.Fatalf("%+v: status %d", c, got.StatusCode)
 		}
+
 		if c.want != "" {
 			g.expectFor(got.Response, c.want)
 			continue

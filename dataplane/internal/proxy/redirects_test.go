@@ -79,6 +79,7 @@ func TestRedirectsAreRewrittenAsInNginx(t *testing.T) {
 		}
 		return servers
 	})
+
 	for i, s := range sites {
 		s.serve(g)
 		host := fmt.Sprintf("site%d.test", i)

@@ -120,6 +120,7 @@ func TestResolvedSecretsAreData(t *testing.T) {
 		received <- r.Header.Get("Key") + r.URL.Query().Get("key") + schema.GetString(document, "key") + form.Get("key")
 		w.WriteHeader(http.StatusForbidden)
 	})
+
 	for _, c := range [][2]string{
 		{"request-transformer-advanced", `{"add":{"headers":["key:SECRET"]}}`},
 		{"request-transformer-advanced", `{"append":{"querystring":["key:SECRET"]}}`},
@@ -136,6 +137,7 @@ func TestResolvedSecretsAreData(t *testing.T) {
 		for _, secret := range awkwardSecrets {
 			referring := setup.withSecrets(g, func(text string) string { return hexReference(strings.ReplaceAll(text, "SECRET", secret)) })
 			g.serveShape(routeShapes[0], plainHTTP, referring, nil)
+
 			r := g.sendAs(plainHTTP, userRequest{Request: chatForSecrets})
 			got := "nothing, with status " + r.status
 			for len(received) > 0 {

@@ -40,8 +40,10 @@ func TestGlobalPluginsSeeRefusals(t *testing.T) {
 			}, nil
 		}),
 	}
+
 	g := newGateway(t, nil, observer)
 	g.serve(g.change("plugins", schema.Object{"id": routeID, "name": "witness"}))
+
 	long := strings.Repeat("a", 9000)
 	for text, want := range map[string]string{
 		"POST /p?q HTTP/1.1\r\nHost: h\r\nA: b\r\nX: " + long + "\r\n\r\n": "400 POST /p q b",

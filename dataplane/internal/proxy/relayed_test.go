@@ -27,12 +27,14 @@ func TestRelayedResponses(t *testing.T) {
 			}}, nil
 		}),
 	}
+
 	g := newGateway(t, nil, relay)
 	const route = "00000000-0000-4000-8000-000000000001"
 	g.serve(
 		g.change("routes", schema.Object{"id": route, "paths": []any{"/functions"}}),
 		g.change("plugins", schema.Object{"name": "relay", "route": schema.Object{"id": route}}),
 	)
+
 	for _, test := range []struct{ line, want string }{{"", "2 sluice/test"}, {"X-Via: 1.1 cloud\r\n", "1.1 cloud, 2 sluice/test"}} {
 		a := g.do("GET /functions/a%20b?c=d HTTP/1.1\r\nHost: x\r\n" + test.line + "\r\n")
 		if a.StatusCode != 200 || a.body != "GET /a%20b?c=d" || a.Header.Get("Via") != test.want {

@@ -40,11 +40,13 @@ var afterExpiry = []int{414, 434}
 func TestReplay(t *testing.T) {
 	testkit.Reference(t)
 	exchanges := referencetest.Exchanges(t, "proxy.jsonl")
+
 	var clock requestClock
 	g := newGateway(t, func(o *proxy.Options) {
 		o.Product = "kong/3.9.3"
 		o.Balancer = balancerWithoutNames(t)
 	}, clock.plugin())
+
 	ups := referencetest.Upstreams(t)
 	port := portOf(g.address)
 	masked := strings.NewReplacer(":"+portOf(ups[0].Address()), ":28900", ":"+portOf(ups[1].Address()), ":28901", ":"+port, ":28000")
@@ -54,6 +56,7 @@ func TestReplay(t *testing.T) {
 		`127.0.0.1:1"`, testkit.RefusingAddress(t)+`"`,
 	).Replace)
 	g.serve(document.changes...)
+
 	good, total, skipped := map[string]int{}, map[string]int{}, map[string]int{}
 	for i := range exchanges {
 		e := &exchanges[i]
@@ -64,6 +67,7 @@ func TestReplay(t *testing.T) {
 			skipped[e.Group]++
 			continue
 		}
+
 		if e.Group == "rate-limiting" && total[e.Group] == 0 {
 			// The exchanges from here on depend on the time.
 			g.apply(g.change("plugins", schema.Object{"id": "00000009-0000-4000-8000-000000000001", "name": "clock"}))
@@ -72,6 +76,7 @@ func TestReplay(t *testing.T) {
 		if slices.Contains(afterExpiry, e.N) {
 			clock.advance(5200 * time.Millisecond)
 		}
+
 		total[e.Group]++
 		diff := r.compare(e)
 		why, known := knownDifferences[e.N]
@@ -84,6 +89,7 @@ func TestReplay(t *testing.T) {
 			t.Logf("%d %s %s %s %v %.100s\n%s", e.N, e.Group, e.Request.Method, e.Request.Path, e.Request.Headers[1:], e.Request.Body, diff)
 		}
 	}
+
 	for _, group := range slices.Sorted(maps.Keys(total)) {
 		t.Logf("%-20s %3d of %3d as recorded, %d about plugins that are not here", group, good[group], total[group], skipped[group])
 		if good[group] < minMatches[group] {

@@ -44,12 +44,14 @@ func (g *secureGateway) checkChange(t *testing.T, name string, change *plugintes
 	if alice := g.upstreamRequestOf("alice", change.Body); alice == "" || alice == g.upstreamRequestOf("bob", change.Body) {
 		t.Fatalf("the upstream received %q for alice, want a request that differs from bob's", alice)
 	}
+
 	want := cacheOutcomes[cmp.Or(change.Cached, "apart")]
 	for _, cache := range plugins.All {
 		setup := plugintest.Of(t, cache.Name).Cache
 		if setup == nil {
 			continue
 		}
+
 		settings := withMembers(t, string(setup.Config), map[string]any{"request_method": []string{"GET", "POST"}, "vary_query_params": []string{"page"}})
 		for _, c := range []struct{ ordering, first, second string }{
 			{"null", "alice", "bob"},
@@ -61,6 +63,7 @@ func (g *secureGateway) checkChange(t *testing.T, name string, change *plugintes
 				g.put("plugins", g.next(), `"name":"cors"`),
 				g.put("plugins", g.next(), `"name":%q,"config":%s,"ordering":%s`, cache.Name, settings, c.ordering),
 			)
+
 			users := []string{c.first, c.second, c.first, c.second}
 			got := g.cacheOutcomesOf(users, change.Body)
 			if change.Cached == "never" && !strings.Contains(fmt.Sprint(got), "Hit") {

@@ -109,6 +109,7 @@ func TestResponseHeaders(t *testing.T) {
 				})}),
 				g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 			)
+
 			r := g.do(c.request + "\r\n")
 			got := map[string][]string{}
 			for name := range c.want {

@@ -69,6 +69,7 @@ func TestRetryPolicies(t *testing.T) {
 				t.Errorf("%d of %d requests fail, want %d to %d", failed, all, c.low, c.high)
 			}
 		}
+
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			if c.mode == "hang" { // in real time, attempts at healthy targets could time out too
@@ -113,6 +114,7 @@ func TestRetriedResponse(t *testing.T) {
 			"budget_min":     1000,
 		})
 	}
+
 	g.serveBalanced(hourTimeouts(), nil, []string{bad.address(), bad2.address(), good.Address()}, policy(2))
 	for range 6 {
 		r := g.do("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nConnection: close\r\n\r\nbody")
@@ -120,6 +122,7 @@ func TestRetriedResponse(t *testing.T) {
 			t.Fatalf("%d %v: %s", r.StatusCode, r.Header, r.body)
 		}
 	}
+
 	g.serveBalanced(hourTimeouts(), nil, []string{bad.address(), bad2.address()}, policy(3))
 	before := bad.calls.Load() + bad2.calls.Load()
 	r := g.do("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nConnection: close\r\n\r\nbody")
@@ -142,6 +145,7 @@ func testHedging(t *testing.T) {
 		g.serveBalanced(hourTimeouts(), nil, []string{slow.address(), other.address()}, retryPlugin(schema.Object{
 			"hedge_after": 30, "budget_percent": 100, "budget_min": 1000,
 		}))
+
 		want := map[string]int{"ok": 200, "500": 500}[fast]
 		for range 20 {
 			r := g.do("GET /x?y HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
@@ -149,12 +153,14 @@ func testHedging(t *testing.T) {
 				t.Fatalf("%d %q %v", r.StatusCode, r.body, r.Header)
 			}
 		}
+
 		testkit.WaitFor(t, "a request to the slow target", func() bool { return slow.calls.Load() > 0 })
 		testkit.WaitFor(t, "the losing attempts to end", func() bool {
 			slow.mu.Lock()
 			defer slow.mu.Unlock()
 			return len(slow.open) == 0
 		})
+
 		// POST is not hedged, so it waits for a target that hangs.
 		slow = newFaultyServer(t, "hang")
 		service := hourTimeouts()
@@ -165,6 +171,7 @@ func testHedging(t *testing.T) {
 		if n := slow.calls.Load(); r.StatusCode != 504 || n != 1 {
 			t.Errorf("POST: %d after %d calls", r.StatusCode, n)
 		}
+
 		// If the only target hangs, the request times out once both attempts have ended.
 		if r := g.do("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"); r.StatusCode != 504 {
 			t.Errorf("GET at a target that hangs: %d", r.StatusCode)

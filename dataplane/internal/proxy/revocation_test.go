@@ -51,16 +51,19 @@ func TestWhatRevokesAStream(t *testing.T) {
 		oauth2  = `"name":"oauth2","config":{"enable_client_credentials":true,"global_credentials":true}`
 		orGuest = `,"config":{"anonymous":"guest"}`
 	)
+
 	signed, err := gojwt.NewWithClaims(gojwt.SigningMethodHS256, gojwt.MapClaims{"iss": "iss"}).SignedString([]byte("s"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type list = []string
 	edit := func(entity string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(entity) }
 	newIDs := func(entity string) string { return edit(entity, "10", "30", " 2", " 4") }
 	lua := func(arguments string) string {
 		return `"name":"pre-function","config":{"access":["kong.client.authenticate(` + arguments + `)"]}`
 	}
+
 	for name, c := range map[string]struct {
 		plugins, before, after list
 		want                   string
@@ -102,6 +105,7 @@ func TestWhatRevokesAStream(t *testing.T) {
 					route = append(route, g.put("plugins", i+1, "%s", plugin))
 				}
 				g.serve(append(route, g.parseEntities(c.before)...)...)
+
 				header := "Apikey: k\r\nProxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("u:p"))
 				if name == "session" {
 					header, _, _ = strings.Cut("Cookie: "+g.get("/login", header).Header.Get("Set-Cookie"), ";")
@@ -114,11 +118,13 @@ func TestWhatRevokesAStream(t *testing.T) {
 				}
 				defer func() { _ = resp.Body.Close() }()
 				defer time.Sleep(time.Minute) // read_timeout ends a stream that stays open
+
 				time.Sleep(10 * time.Second)
 				g.serve(g.parseEntities(c.after)...) // also deletes the route and its plugins
 				_ = nc.SetDeadline(time.Now().Add(revocationLimit))
 				body, err := io.ReadAll(resp.Body)
 				synctest.Wait()
+
 				reason := ""
 				for _, r := range recent.Find(&requestlog.Query{Limit: 1}) {
 					reason = r.Reason

@@ -36,6 +36,7 @@ func TestRevocationInterruptsALuaCall(t *testing.T) {
 			<-r.Context().Done()
 		}
 	})
+
 	pool := pdktest.NewNode(t).WithLua(t, kit.Options{Sandbox: lua.Sandbox{Mode: lua.On}}).Lua()
 	config := fmt.Appendf(nil, `{"access":["for _, path in ipairs{'/hang', '/unlock'} do require('resty.http').new():request_uri('%s' .. path) end"]}`, url)
 	g := newRecordingGateway(t, 0, &pdk.Plugin{
@@ -46,19 +47,23 @@ func TestRevocationInterruptsALuaCall(t *testing.T) {
 		},
 	})
 	t.Cleanup(func() { kit.Close(pool) })
+
 	revoke := g.serveWithKeys(
 		g.put("services", 1, `"url":%q`, url),
 		g.put("routes", 1, `"paths":["/"],"service":1`),
 		g.put("plugins", 1, `"name":"calling"`),
 	)
+
 	client := g.dialAndSend("GET / HTTP/1.1\r\nHost: a\r\nApikey: revoked\r\nConnection: close\r\n\r\n", testkit.Timeout)
 	testkit.WaitFor(t, "the call", func() bool { return len(paths) == 1 })
 	<-paths
+
 	revoke()
 	got, err := io.ReadAll(client)
 	if !strings.HasPrefix(string(got), "HTTP/1.1 401") {
 		t.Fatalf("got %q and %v, want 401", got, err)
 	}
+
 	g.awaitRevoked(1)
 	if n := len(paths); n != 1 {
 		t.Fatalf("the server got %d more requests, want 1", n)

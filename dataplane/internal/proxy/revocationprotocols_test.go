@@ -37,6 +37,7 @@ func (g *gateway) transportsByVersion(t *testing.T) map[int]func(*http.Request) 
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	engine := http2.New(http2.Options{Handler: g.proxy})
 	config := &tls.Config{Certificates: []tls.Certificate{tlstest.Issue(t, tlstest.Options{Name: "a.test"}).TLS()}}
 	l, err := http3.New(http3.Options{
@@ -47,6 +48,7 @@ func (g *gateway) transportsByVersion(t *testing.T) map[int]func(*http.Request) 
 		t.Fatal(err)
 	}
 	go func() { _ = l.Serve() }()
+
 	h1 := &http.Transport{}
 	h2 := &http.Transport{Protocols: new(http.Protocols), MaxConnsPerHost: 1}
 	h2.Protocols.SetUnencryptedHTTP2(true)
@@ -59,6 +61,7 @@ func (g *gateway) transportsByVersion(t *testing.T) map[int]func(*http.Request) 
 		l.Release()
 		_ = engine.Drain(context.Background())
 	})
+
 	return map[int]func(*http.Request) (*http.Response, error){1: h1.RoundTrip, 2: h2.RoundTrip, 3: func(q *http.Request) (*http.Response, error) {
 		q.URL.Scheme = "https"
 		q.URL.Host = socket.LocalAddr().String()
@@ -97,6 +100,7 @@ func TestRevokedResponses(t *testing.T) {
 		"/web":          {grpc + "-web", grpc, shortGRPCMessage, "200 " + shortGRPCMessage + revokedGRPCWebFrame},
 		"/ai":           {"application/json", events, `data: {"choices":[{"delta":{"content":"a"}}]}` + "\n\n", `"access was revoked"}}` + "\n\n"},
 	}
+
 	var opened, clients sync.WaitGroup
 	ended, end := context.WithCancel(t.Context())
 	defer end()
@@ -106,11 +110,13 @@ func TestRevokedResponses(t *testing.T) {
 		if r.ProtoMajor == 1 {
 			_, _ = io.Copy(io.Discard, r.Body)
 		}
+
 		if c.sent != "" {
 			w.Header().Set("Content-Type", c.responseType)
 			_, _ = io.WriteString(w, c.sent)
 			w.(http.Flusher).Flush()
 		}
+
 		if r.URL.Path == "/kept" {
 			<-ended.Done()
 			_, _ = io.WriteString(w, "data: 2\n\n")
@@ -118,6 +124,7 @@ func TestRevokedResponses(t *testing.T) {
 		}
 		<-r.Context().Done()
 	})
+
 	g := newRecordingGateway(t, 0)
 	revoke := g.serveWithKeys(
 		g.put("services", 1, `"url":%q`, upstream.URL),
@@ -130,12 +137,14 @@ func TestRevokedResponses(t *testing.T) {
 		g.put("plugins", 4, `"route":4,"name":"ai-proxy","config":{"route_type":"llm/v1/chat","auth":{"header_name":"a","header_value":"b"},
 			"model":{"provider":"openai","name":"m","options":{"upstream_url":"%s/ai"}}}`, upstream.URL),
 	)
+
 	revoked := 0
 	for version, send := range g.transportsByVersion(t) {
 		for path, c := range cases {
 			if version == 1 && c.requestType == grpc {
 				continue
 			}
+
 			body := io.Reader(strings.NewReader(`{"stream":true,"messages":[{"role":"user","content":"a"}]}`))
 			if strings.HasSuffix(path, "/upload") {
 				rest, w := io.Pipe()
@@ -151,6 +160,7 @@ func TestRevokedResponses(t *testing.T) {
 				q.Header.Set("Apikey", "revoked")
 				revoked++
 			}
+
 			opened.Add(2) // the upstream has the request, and the client has the first byte if one is sent
 			clients.Go(func() {
 				ready := sync.OnceFunc(opened.Done)
@@ -158,12 +168,14 @@ func TestRevokedResponses(t *testing.T) {
 				if c.sent == "" {
 					ready()
 				}
+
 				resp, err := send(q)
 				if err != nil {
 					t.Errorf("HTTP/%d %s: %v", version, path, err)
 					return
 				}
 				defer func() { _ = resp.Body.Close() }()
+
 				var received strings.Builder
 				if c.sent != "" {
 					_, _ = io.CopyN(&received, resp.Body, 1)
@@ -171,6 +183,7 @@ func TestRevokedResponses(t *testing.T) {
 					<-ended.Done()
 					_, err = io.Copy(&received, resp.Body)
 				}
+
 				got := fmt.Sprint(resp.StatusCode, " ", received.String(), resp.Header.Get("Grpc-Status"), resp.Trailer.Get("Grpc-Status"))
 				if err != nil {
 					got = "truncated"
@@ -181,6 +194,7 @@ func TestRevokedResponses(t *testing.T) {
 			})
 		}
 	}
+
 	opened.Wait()
 	revoke()
 	g.awaitRevoked(revoked)
@@ -193,6 +207,7 @@ func TestRevokedWebSockets(t *testing.T) {
 	t.Parallel()
 	const closeFrame = "\x88\x02\x03\xf0"
 	sent := map[string]string{"/half-frame": "\x81\x02a", "/unread": strings.Repeat("\x81\x7d"+strings.Repeat("a", 125), 1<<17)}
+
 	var upstreams sync.WaitGroup
 	url := testServer(t, func(w http.ResponseWriter, r *http.Request) {
 		defer upstreams.Done()
@@ -208,6 +223,7 @@ func TestRevokedWebSockets(t *testing.T) {
 			t.Errorf("%s via %s: the upstream got %x, want a Close frame with 1008", r.URL.Path, r.Header.Get("Via"), got)
 		}
 	})
+
 	g := newRecordingGateway(t, 0)
 	revoke := g.serveWithKeys(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
 	transports := g.transportsByVersion(t)
@@ -217,6 +233,7 @@ func TestRevokedWebSockets(t *testing.T) {
 	}
 	defer func() { _ = h2.Close() }()
 	transports[2] = h2.RoundTrip
+
 	idle := map[int]io.Reader{}
 	for version, send := range transports {
 		for _, path := range []string{"/idle", "/half-frame", "/unread"} {
@@ -235,6 +252,7 @@ func TestRevokedWebSockets(t *testing.T) {
 				q.Body = body
 				context.AfterFunc(t.Context(), func() { _ = w.Close() })
 			}
+
 			upstreams.Add(1)
 			resp, err := send(q)
 			if err != nil || resp.StatusCode > http.StatusOK {
@@ -249,6 +267,7 @@ func TestRevokedWebSockets(t *testing.T) {
 			}
 		}
 	}
+
 	revoke()
 	for version, body := range idle {
 		got, err := io.ReadAll(body)

@@ -56,8 +56,10 @@ func TestNginxKeepaliveRequests(t *testing.T) {
 		_, _ = w.Write(body)
 	}))
 	defer backend.Close()
+
 	g := newSecureGateway(t)
 	g.serveBalanced(schema.Object{"protocol": "grpc", "retries": 0}, nil, []string{startRotatingNginx(t, backend.URL)})
+
 	const each = 20
 	var clients sync.WaitGroup
 	for i := range each {
@@ -82,6 +84,7 @@ func TestNginxKeepaliveRequests(t *testing.T) {
 			})
 		}
 	}
+
 	clients.Wait()
 	if got := arrived.Load(); got != 4*each {
 		t.Errorf("%d requests arrived, want %d", got, 4*each)

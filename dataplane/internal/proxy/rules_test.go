@@ -36,6 +36,7 @@ func TestRewrites(t *testing.T) {
 		{`"regex":"^/a(.*)","substitution":"/public/$1"`, "", "/a%2e%2E", "400"},
 	} {
 		g.serve(g.put("services", 1, `"url":%q`, url+c.base), g.put("routes", 1, `"paths":["/"],"service":1,"filters":{"rewrite":{%s}}`, c.rewrite))
+
 		r := g.get(c.target)
 		if r.StatusCode != http.StatusOK {
 			r.body = r.Status[:3]
@@ -95,6 +96,7 @@ func TestRedirects(t *testing.T) {
 		ports[uint16(port)] = 8080
 	}
 	g := newGateway(t, func(o *proxy.Options) { o.Ports = ports })
+
 	for _, c := range []struct{ redirect, target, want string }{
 		{`"host":"example.org"`, "/a/%7e%2f?x=%2F", "302 http://example.org:8080/a/%7e%2f?x=%2F"},
 		{`"status_code":303`, "//other.example/", "303 http://example.com:8080//other.example/"},
@@ -110,11 +112,13 @@ func TestRedirects(t *testing.T) {
 		if got := r.Status[:4] + r.Header.Get("Location"); got != c.want {
 			t.Errorf("%s with %s: got %s, want %s", c.target, c.redirect, got, c.want)
 		}
+
 		explained, err := g.proxy.Explain(&explain.Request{Scheme: "http", Host: "example.com", Path: c.target})
 		if err != nil || explained.Response.Location != c.want[4:] || explained.Response.Status != r.StatusCode {
 			t.Errorf("%s with %s: explained as %+v, %v", c.target, c.redirect, explained, err)
 		}
 	}
+
 	g.apply(g.put("plugins", 1, `"name":"key-auth","route":1`))
 	if r := g.get("/a"); r.StatusCode != http.StatusUnauthorized {
 		t.Errorf("got %s without a key, want 401 before the redirect", r.Status)
@@ -131,6 +135,7 @@ func TestHeaderFiltersOfRouteAndBackend(t *testing.T) {
 		w.Header().Set("Secret", "1")
 		w.Header().Set("Added", "upstream")
 	})
+
 	g.serve(
 		g.put("services", 1, `"url":%q`, url),
 		g.put("routes", 1, `"paths":["/"],"preserve_host":true,"filters":{"rewrite":{"host":"route"},
@@ -139,6 +144,7 @@ func TestHeaderFiltersOfRouteAndBackend(t *testing.T) {
 		g.put("route_backends", 1, `"route":1,"service":1,"filters":{"rewrite":{"host":"backend"},
 			"request_headers":{"add":[{"name":"A","value":"backend"}]},"response_headers":{"set":[{"name":"Server","value":"backend"}]}}`),
 	)
+
 	r := g.get("/", "A: 1", "A: 2", "B: client", "C: 1", "c: 2", "Connection: a, b2")
 	want := map[string]string{
 		"Got-A": "route,backend", "Got-B": "client,$(route)", "Got-C": "", "Got-X-Forwarded-Proto": "https", "Got-Host": "backend",

@@ -22,6 +22,7 @@ func TestPluginsChooseTheScheme(t *testing.T) {
 	defer plain.Close()
 	defer secure.Close()
 	at := func(s *httptest.Server) netip.AddrPort { return netip.MustParseAddrPort(s.Listener.Addr().String()) }
+
 	redirect := &pdk.Plugin{
 		Name: "elsewhere", Priority: 1, Schema: &schema.Schema{Name: "elsewhere", Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig()}},
 		Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) {
@@ -35,6 +36,7 @@ func TestPluginsChooseTheScheme(t *testing.T) {
 			}}, nil
 		}),
 	}
+
 	for _, protocol := range []string{"http", "https"} {
 		g := newGateway(t, nil, redirect)
 		g.serve(

@@ -61,18 +61,21 @@ func TestReasonsOfMismatchedConnections(t *testing.T) {
 	for i := range 50 {
 		names = append(names, fmt.Sprintf("b%d.test", i))
 	}
+
 	cert := tlstest.Issue(t, tlstest.Options{Hosts: names, Issuer: ca})
 	secure := tlsBackend(t, cert, &tls.Config{})
 	mutual12 := tlsBackend(t, cert, &tls.Config{ClientAuth: tls.RequireAnyClientCert, MaxVersion: tls.VersionTLS12})
 	mutual13 := tlsBackend(t, cert, &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: tlstest.Issue(t, tlstest.Options{CA: true}).Pool()})
 	picky := tlsBackend(t, cert, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, io.EOF }})
 	plain := strings.TrimPrefix(testServer(t, http.NotFound), "http://")
+
 	replying := func(reply string) string {
 		return scriptedUpstream(t, func(c net.Conn, _ string) {
 			_, _ = io.WriteString(c, reply)
 			_, _ = io.Copy(io.Discard, c)
 		})
 	}
+
 	trusting := fmt.Sprintf(`,"tls_verify":true,"ca_certificates":[%q]`, numberedID(1))
 	const preserve, noCertificate = `,"preserve_host":true`, "the upstream requested a client certificate, and got none"
 	for _, c := range []struct{ url, service, route, want string }{
@@ -121,12 +124,14 @@ func TestPathAndHostAreNamedOnlyIfTheyMayExplainTheStatus(t *testing.T) {
 	up.Config.Protocols.SetUnencryptedHTTP2(true)
 	up.Start()
 	t.Cleanup(up.Close)
+
 	url := up.URL
 	g.serve(
 		g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/api"],"service":1`),
 		g.put("services", 2, `"url":"grpc://%s"`, up.Listener.Addr()),
 		g.put("routes", 2, `"paths":["/shop.Cart"],"service":2`), g.put("plugins", 1, `"name":"grpc-web","route":2`),
 	)
+
 	sent := ` to GET "/a" (strip_path removed "/api")` + withServiceHost(url)
 	const responded = " upstream_error upstream | the upstream responded with "
 	for status, want := range map[string]string{
@@ -135,6 +140,7 @@ func TestPathAndHostAreNamedOnlyIfTheyMayExplainTheStatus(t *testing.T) {
 	} {
 		g.expectFor(g.get("/api/a", "Status: "+status).Response, status+responded+status+want)
 	}
+
 	const call = "POST /shop.Cart/Add HTTP/1.1\r\nHost: h\r\nContent-Type: application/grpc-web\r\nContent-Length: 0\r\nStatus: 200\r\n"
 	g.expectFor(g.do(call+"Code: 5\r\n\r\n").Response, "404"+responded+"gRPC status 5")
 	g.expectFor(g.do(call+"Code: 12\r\n\r\n").Response, "500"+responded+`gRPC status 12 to POST "/shop.Cart/Add"`+withServiceHost(url))
@@ -193,6 +199,7 @@ func TestReasonsOfPlainHTTPToRealTLSServers(t *testing.T) {
 	t.Parallel()
 	cert, key := tlstest.Issue(t, tlstest.Options{Name: "backend.test"}).Files(t)
 	const unanswered = "the service's protocol is http, and this target has not yet responded to that: check whether it expects TLS"
+
 	for _, c := range []struct {
 		program string
 		options []string
@@ -223,6 +230,7 @@ server { listen 127.0.0.1:%s ssl; ssl_certificate %s; ssl_certificate_key %s; } 
 			if err := os.WriteFile(file, fmt.Appendf(nil, c.script, strings.TrimPrefix(address, "127.0.0.1:"), cert, key), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			cmd := exec.CommandContext(t.Context(), program, append(c.options, file)...)
 			cmd.Stderr = t.Output()
 			if err := cmd.Start(); err != nil {
@@ -233,6 +241,7 @@ server { listen 127.0.0.1:%s ssl; ssl_certificate %s; ssl_certificate_key %s; } 
 				conn, err := net.Dial("tcp", address)
 				return err == nil && conn.Close() == nil
 			})
+
 			g := newRecordingGateway(t, 0)
 			g.serve(g.put("services", 1, `"url":"http://%s"`, address), g.put("routes", 1, `"paths":["/"],"service":1`))
 			g.expectReason(g.get("/"), c.want)

@@ -20,9 +20,11 @@ func TestTLSServerName(t *testing.T) {
 		_, _ = fmt.Fprintf(w, "%s %s", r.TLS.ServerName, r.Host)
 	}))
 	defer up.Close()
+
 	const caID = "00000000-0000-4000-8000-0000000000ca"
 	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: up.Certificate().Raw}))
 	g := newGateway(t, nil)
+
 	for _, test := range []struct{ serverName, san, want string }{
 		{"example.com", "", "example.com client.test"},
 		{"other.test", "", "502"},
@@ -42,6 +44,7 @@ func TestTLSServerName(t *testing.T) {
 			g.change("services", service),
 			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "preserve_host": true, "service": schema.Object{"id": serviceID}}),
 		)
+
 		r := g.do("GET / HTTP/1.1\r\nHost: client.test\r\n\r\n")
 		got := r.body
 		if r.StatusCode != http.StatusOK {

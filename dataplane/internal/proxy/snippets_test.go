@@ -146,6 +146,7 @@ func startNginx(t *testing.T, servers func(address net.Addr) string) string {
 		t.Fatal(err)
 	}
 	defer func() { _ = socket.Close() }()
+
 	config := []byte(`daemon off; user root; pid nginx.pid; error_log stderr crit; events {} http { access_log off; port_in_redirect off;
 		client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;`)
 	config = append(config, servers(listener.Addr())...)
@@ -153,6 +154,7 @@ func startNginx(t *testing.T, servers func(address net.Addr) string) string {
 	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), append(config, '}'), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf", "-e", os.DevNull)
 	cmd.Env = append(os.Environ(), "NGINX=3;") // it inherits the listener
 	cmd.ExtraFiles = []*os.File{socket}

@@ -30,11 +30,13 @@ func TestRequestStackSize(t *testing.T) {
 			go serveFixedResponse(nc)
 		}
 	}()
+
 	g := newGateway(t, nil)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": "http://" + up.Addr().String()}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 	)
+
 	const count = 500
 	// Garbage collection shrinks stacks, so disable it to measure their peak size.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
@@ -43,6 +45,7 @@ func TestRequestStackSize(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return m.StackInuse
 	}
+
 	before := stacks()
 	buf := make([]byte, 4<<10)
 	for range count {
@@ -59,6 +62,7 @@ func TestRequestStackSize(t *testing.T) {
 			t.Fatalf("got %q, %v", buf[:n], err)
 		}
 	}
+
 	if each := (stacks() - before) / count; each > 5<<10 {
 		t.Errorf("a connection has %d bytes of stack", each)
 	} else {

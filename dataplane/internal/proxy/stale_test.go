@@ -22,6 +22,7 @@ func TestStaleConnectionDuringUpload(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = ln.Close() }()
+
 	go func() {
 		for n := 1; ; n++ {
 			c, err := ln.Accept()
@@ -46,16 +47,19 @@ func TestStaleConnectionDuringUpload(t *testing.T) {
 			}()
 		}
 	}()
+
 	g := newGateway(t, nil)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": "http://" + ln.Addr().String()}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "request_buffering": false, "service": schema.Object{"id": serviceID}}),
 	)
 	g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+
 	nc := g.dialAndSend("PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	time.Sleep(200 * time.Millisecond) // a slow client; any longer pause works too
 	_, _ = io.WriteString(nc, "abc")
+
 	r, err := http.ReadResponse(bufio.NewReader(nc), nil)
 	if err != nil {
 		t.Fatal(err)

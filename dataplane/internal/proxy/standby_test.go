@@ -31,10 +31,12 @@ func TestStandbyTakesOver(t *testing.T) {
 			g.put("services", 2, `"host":"up.test","protocol":"tcp"`),
 			g.put("routes", 2, `"protocols":["tcp"],"sources":[{"ip":"192.0.2.1"}],"service":2`),
 		)
+
 		expect := func(want *faultyServer, tries int) {
 			if r := g.get("/"); r.StatusCode != http.StatusOK || r.Header.Get("X-Target") != want.address() {
 				t.Errorf("%s: got %d from %q, want 200 from %s", algorithm, r.StatusCode, r.Header.Get("X-Target"), want.address())
 			}
+
 			x := &pdk.Exchange{Start: time.Now()}
 			x.Request.Scheme = "tcp"
 			x.Request.Peer = netip.MustParseAddrPort("192.0.2.1:9")
@@ -44,6 +46,7 @@ func TestStandbyTakesOver(t *testing.T) {
 			}
 			x.Reset()
 		}
+
 		expect(regular, 1)
 		regular.kill()
 		expect(standby, 2)

@@ -111,6 +111,7 @@ func TestSubrequestStreams(t *testing.T) {
 		case <-r.Context().Done():
 		}
 	})
+
 	for _, upstreamAborts := range []bool{false, true} {
 		conn := g.dialAndSend("GET /outer HTTP/1.1\r\nHost: example.com\r\n\r\n", testkit.Timeout)
 		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -120,6 +121,7 @@ func TestSubrequestStreams(t *testing.T) {
 		if line, err := bufio.NewReader(response.Body).ReadString('\n'); line != "first\n" {
 			t.Errorf("got %q (%v), want the first line", line, err)
 		}
+
 		if upstreamAborts {
 			close(abort)
 			if _, err := io.ReadAll(response.Body); err == nil {

@@ -100,6 +100,7 @@ func (f *faultyServer) serve(nc net.Conn) {
 			return
 		}
 		_, _ = io.Copy(io.Discard, req.Body)
+
 		mode, _ := f.mode.Load().(string)
 		n := f.calls.Add(1)
 		if mode == "flap" {
@@ -107,6 +108,7 @@ func (f *faultyServer) serve(nc net.Conn) {
 				mode = "reset"
 			}
 		}
+
 		switch mode {
 		case "hang":
 			_, _ = r.ReadByte() // until the connection ends
@@ -119,6 +121,7 @@ func (f *faultyServer) serve(nc net.Conn) {
 		case "slow":
 			time.Sleep(60 * time.Millisecond) // far below the timeouts, which are a minute
 		}
+
 		status := 200
 		if mode == "500" {
 			status = 500
@@ -180,6 +183,7 @@ func (g *gateway) sendLoad(method string, clients, requestsPerClient int, betwee
 					g.t.Error(err)
 					return
 				}
+
 				resp, err := client.Do(req)
 				if err == nil {
 					_, err = io.Copy(io.Discard, resp.Body)
@@ -194,6 +198,7 @@ func (g *gateway) sendLoad(method string, clients, requestsPerClient int, betwee
 			}
 		})
 	}
+
 	wait.Wait()
 	return bad.Load()
 }
@@ -234,6 +239,7 @@ func TestFailingTargets(t *testing.T) {
 					service = schema.Object{"read_timeout": 300}
 				}
 				g.serveBalanced(service, passiveChecks(), []string{newFaultyServer(t, "ok").address(), bad.address(), newFaultyServer(t, "ok").address()})
+
 				if failed := g.sendLoad(method, clients, each, nil); failed > maxAllowed {
 					t.Errorf("%d of %d requests fail, want %d at most", failed, clients*each, maxAllowed)
 				}
@@ -241,6 +247,7 @@ func TestFailingTargets(t *testing.T) {
 					t.Errorf("the failing target got %d requests, want %d at most", n, c.calls)
 				}
 			}
+
 			t.Run(c.mode+" "+method, func(t *testing.T) {
 				t.Parallel()
 				switch c.mode {
@@ -269,6 +276,7 @@ func TestTargetKilledUnderLoad(t *testing.T) {
 			}
 			addresses := []string{servers[0].address(), servers[1].address(), servers[2].address()}
 			g.serveBalanced(nil, up, addresses)
+
 			var once sync.Once
 			killed := make(chan struct{})
 			kill := func(sent int64) {
@@ -284,6 +292,7 @@ func TestTargetKilledUnderLoad(t *testing.T) {
 					})
 				}
 			}
+
 			const posters = 4
 			var wait sync.WaitGroup
 			var gets, posts int64
@@ -291,6 +300,7 @@ func TestTargetKilledUnderLoad(t *testing.T) {
 			wait.Go(func() { posts = g.sendLoad("POST", posters, 300, nil) })
 			wait.Wait()
 			<-killed
+
 			if gets > 0 {
 				t.Errorf("%d GET requests fail", gets)
 			}
@@ -369,6 +379,7 @@ func TestUpstreamConcurrencyLimits(t *testing.T) {
 	defer slow.Close()
 	g.serveBalanced(nil, schema.Object{"limits": schema.Object{"max_connections": 1, "max_pending": 1, "pending_timeout": 60}},
 		[]string{slow.Listener.Addr().String()})
+
 	const get = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
 	statuses := make(chan int, 2)
 	for range 2 {
@@ -379,10 +390,12 @@ func TestUpstreamConcurrencyLimits(t *testing.T) {
 		u, ok := g.plans.Current().UpstreamByID(upstreamID)
 		return ok && u.Health().Pending == 1
 	})
+
 	r := g.do(get)
 	if r.Header.Get("X-Sluice-Overload") != "max_pending" || !strings.Contains(r.body, "upstream has no capacity for the request") {
 		t.Errorf("%v: %s", r.Header, r.body)
 	}
+
 	close(release)
 	for range 2 {
 		if s := <-statuses; s != 200 {

@@ -46,12 +46,14 @@ func TestRequestDebug(t *testing.T) {
 			time.Sleep(20 * time.Millisecond)
 			seen <- r.Header
 		})
+
 		const pluginID = "00000003-0000-4000-8000-000000000001"
 		var log bytes.Buffer
 		var more []*pdk.Plugin
 		for i := range 20 {
 			more = append(more, markerPlugin(fmt.Sprint("marker-", i), i+1, ""))
 		}
+
 		for _, on := range []bool{true, false} {
 			g := newGateway(t, func(o *proxy.Options) {
 				o.RequestDebug, o.DebugToken = on, "secret"
@@ -68,6 +70,7 @@ func TestRequestDebug(t *testing.T) {
 					g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 				)...)
 			}
+
 			serve(0)
 			for _, tt := range []struct {
 				client  string
@@ -86,6 +89,7 @@ func TestRequestDebug(t *testing.T) {
 			} {
 				log.Reset()
 				output, header := g.debugRequest(tt.client, tt.headers)
+
 				sent := receive(t, seen)
 				for _, name := range []string{"X-Kong-Request-Debug", "X-Kong-Request-Debug-Token", "X-Kong-Request-Debug-Log"} {
 					if sent.Get(name) != "" && on {
@@ -98,6 +102,7 @@ func TestRequestDebug(t *testing.T) {
 				if output == "" {
 					continue
 				}
+
 				var m debugNode
 				if err := json.Unmarshal([]byte(output), &m); err != nil {
 					t.Fatalf("%v: %s", err, output)
@@ -105,6 +110,7 @@ func TestRequestDebug(t *testing.T) {
 				if id := header.Get("X-Kong-Request-Id"); m.RequestID != id {
 					t.Errorf("request_id %q, want %q", m.RequestID, id)
 				}
+
 				for _, path := range []string{
 					"rewrite", "access/router", "access/plugins/correlation-id/" + pluginID, "balancer",
 					"header_filter/plugins/correlation-id/" + pluginID,
@@ -124,9 +130,11 @@ func TestRequestDebug(t *testing.T) {
 					t.Errorf("%v: logged %v: %s", tt, logged, log.String())
 				}
 			}
+
 			if !on {
 				continue
 			}
+
 			// Output too long for a header goes to the log, except for loopback clients, which have no
 			// proxy in between.
 			serve(len(more))

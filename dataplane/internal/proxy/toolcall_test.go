@@ -147,11 +147,13 @@ func TestEveryLoginAdmitsItsToolCalls(t *testing.T) {
 	g := newSecureGateway(t)
 	received := make(chan http.Header, 2)
 	upstream := h2cServer(t, func(_ http.ResponseWriter, r *http.Request) { received <- r.Header }).Listener.Addr().String()
+
 	// These decide on each request by its headers.
 	needsHeaders := []string{"forward-auth", "opa", "pre-function", "post-function"}
 	forEveryLogin(t, func(t *testing.T, name string, login *plugintest.Login) {
 		g := g.in(t)
 		setup := g.start(t, name, &login.Setup)
+
 		identity := func(body string) string {
 			q := userRequest{Request: login.Request, user: "alice"}
 			q.Body = body
@@ -161,6 +163,7 @@ func TestEveryLoginAdmitsItsToolCalls(t *testing.T) {
 			}
 			return identityOf(<-received)
 		}
+
 		for _, forward := range []bool{true, false} {
 			if !forward && slices.Contains(needsHeaders, name) {
 				continue
@@ -234,6 +237,7 @@ func TestEveryDenialThroughATool(t *testing.T) {
 			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) {
 				g := g.in(t)
 				setup := g.start(t, p.Name, &d.Setup)
+
 				arrives := func(q plugintest.Request, repeated bool) bool {
 					routes := g.newToolRoutes(setup.upstream, q.Body, "{}")
 					g.serve(slices.Concat(routes.changes, setup.changes(g, routes.tool))...)
@@ -243,6 +247,7 @@ func TestEveryDenialThroughATool(t *testing.T) {
 					}
 					return g.arrived("backend", g.sendAs(plainHTTP, userRequest{Request: q, user: "alice"}).id)
 				}
+
 				signsBody := p.Name == "standard-webhooks" // the client can sign only the call's body
 				if got, want := arrives(d.Allowed, false), !slices.Contains(d.Refuses, "http") && !signsBody; got != want {
 					t.Errorf("the allowed call arrived: %t, want %t", got, want)
@@ -274,6 +279,7 @@ func TestEveryRequestChangeThroughATool(t *testing.T) {
 				}
 				tool, body := g.newTool(listener, change.Body, "{}")
 				g.startChange(t, p.Name, &change)(tool, g.put("routes", listener, `"paths":["/mcp"]`), g.put("plugins", g.next(), cache))
+
 				for _, user := range []string{"alice", "bob"} {
 					g.arrivals.Store("last", "")
 					call := plugintest.Request{Path: "/mcp", Headers: map[string]string{"X-User": user}, Body: strings.ReplaceAll(body, "$USER", user)}

@@ -34,6 +34,7 @@ func TestTrailers(t *testing.T) {
 			go respondWithTrailers(nc, requests)
 		}
 	}()
+
 	g := newGatewayOn(t, settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", HTTP2: true}, nil)
 	for _, buffering := range []bool{true, false} {
 		g.serve(
@@ -46,6 +47,7 @@ func TestTrailers(t *testing.T) {
 				"response_buffering": buffering,
 			}),
 		)
+
 		for _, te := range []string{"", "TE: trailers\r\n", "TE: gzip, Trailers;q=0.5\r\nConnection: TE\r\n"} {
 			t.Run(fmt.Sprintf("HTTP/1.1, buffering %v, %q", buffering, te), func(t *testing.T) {
 				got := g.sendRaw("POST / HTTP/1.1\r\nHost: h\r\n" + te + "Trailer: X-Sum\r\nTransfer-Encoding: chunked\r\n\r\n" +
@@ -56,6 +58,7 @@ func TestTrailers(t *testing.T) {
 					strings.Contains(up, "\r\nTE: trailers\r\n") != (te != "") {
 					t.Errorf("the upstream got %q", up)
 				}
+
 				receive(t, requests)
 				first, second, _ := strings.Cut(strings.TrimPrefix(got, "HTTP/1.1 200 OK\r\n"), "HTTP/1.1 200 OK\r\n")
 				if !strings.HasSuffix(first, "\r\n\r\n2\r\nhi\r\n0\r\nX-Md5: 9\r\n\r\n") || strings.Contains(first, "Trailer: X-Md5\r\n") != (te != "") {
@@ -67,12 +70,14 @@ func TestTrailers(t *testing.T) {
 				}
 			})
 		}
+
 		t.Run(fmt.Sprintf("HTTP/1.1 without a body, buffering %v", buffering), func(t *testing.T) {
 			g.sendRaw("POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX-Sum: 0\r\nContent-Length: 5\r\n\r\n")
 			if up := receive(t, requests); !strings.HasSuffix(up, "\r\n\r\n0\r\nX-Sum: 0\r\n\r\n") || strings.Contains(up, "Length") {
 				t.Errorf("the upstream got %q", up)
 			}
 		})
+
 		t.Run(fmt.Sprintf("HTTP/2 without a body, buffering %v", buffering), func(t *testing.T) {
 			for _, length := range [][]string{nil, {"content-length", "0"}} {
 				f := g.framer()
@@ -83,11 +88,13 @@ func TestTrailers(t *testing.T) {
 				}
 			}
 		})
+
 		t.Run(fmt.Sprintf("HTTP/2, buffering %v", buffering), func(t *testing.T) {
 			var p http.Protocols
 			p.SetUnencryptedHTTP2(true)
 			tr := &http.Transport{Protocols: &p}
 			defer tr.CloseIdleConnections()
+
 			q, err := http.NewRequest(http.MethodPost, "http://"+g.address+"/", struct{ io.Reader }{strings.NewReader("abc")})
 			if err != nil {
 				t.Fatal(err)
@@ -98,6 +105,7 @@ func TestTrailers(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = resp.Body.Close() }()
+
 			if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "hi" || len(resp.Trailer) != 1 || resp.Trailer.Get("X-Md5") != "9" {
 				t.Errorf("the client got %q, %v, trailer %v", b, err, resp.Trailer)
 			}

@@ -38,6 +38,7 @@ func TestTranscripts(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("found %d transcripts: %v", len(paths), err)
 	}
+
 	for _, path := range paths {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			c := new(transcriptClient)
@@ -50,6 +51,7 @@ func TestTranscripts(t *testing.T) {
 				useExpressions(t, c.g)
 			}
 			c.plans.Store(c.g.plans)
+
 			ups := referencetest.Upstreams(t)
 			variables := map[string]string{
 				"first": ups[0].Address(), "second": ups[1].Address(), "refused": testkit.RefusingAddress(t), "port": portOf(c.g.address),
@@ -58,6 +60,7 @@ func TestTranscripts(t *testing.T) {
 				ups[0].Address(), "${first}", ups[1].Address(), "${second}",
 				":"+portOf(ups[0].Address()), ":${port of first}", `"`+portOf(c.g.address)+`"`, `"${port}"`,
 			)
+
 			document := referencetest.ReadConfig(t, strings.TrimSuffix(path, ".txt")+".yaml")
 			c.g.serve(c.g.loadDocument(t, document, func(s string) string { return transcripttest.Expand(s, variables) }).changes...)
 			transcripttest.Run(t, path, variables, c.send)

@@ -37,6 +37,7 @@ func newBalancedGateway(t *testing.T, o proxy.Options, trusted, filter string) *
 		to.RealIPRecursive = true
 		to.TrustProxiedHeaders = o.TrustProxiedHeaders
 	})
+
 	listening := server.Options{
 		Handler:   g.proxy,
 		Listeners: []settings.Listener{{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", ProxyProtocol: true}},
@@ -45,6 +46,7 @@ func newBalancedGateway(t *testing.T, o proxy.Options, trusted, filter string) *
 		listening.TrustedProxies = o.TrustedIPs
 	}
 	g.address = g.startServer(listening)[0].String()
+
 	backend := testServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		hops := strings.Split(r.Header.Get("X-Forwarded-For"), ", ")
 		_, _ = fmt.Fprint(w, r.Header.Get("X-Real-IP"), " ", hops[len(hops)-1])
@@ -52,6 +54,7 @@ func newBalancedGateway(t *testing.T, o proxy.Options, trusted, filter string) *
 			_, _ = fmt.Fprint(w, " ", r.Header.Get("X-Forwarded-"+name))
 		}
 	}))
+
 	g.serve(g.put("services", 1, `"url":%q`, backend))
 	for i, host := range []string{`["kong.test"]`, `["nginx.test"],"filters":{"ingress_nginx":{` + filter + `}}`} {
 		route := `"service":1,"strip_path":false,"hosts":` + host

@@ -97,6 +97,7 @@ func TestUDPSessionFollowsItsService(t *testing.T) {
 	first, second := udpTarget(t), udpTarget(t)
 	g := newGateway(t, nil)
 	send := udpClient(t, g)
+
 	previous := ""
 	for i, step := range []struct {
 		host, want string
@@ -113,6 +114,7 @@ func TestUDPSessionFollowsItsService(t *testing.T) {
 	} {
 		g.serve(g.put("upstreams", 1, `"name":"pool"`), g.put("targets", 1, `"upstream":{"id":%q},"target":%q`, numberedID(1), second),
 			g.put("services", 1, `"url":"udp://%s","retries":%d`, step.host, i), g.put("routes", 1, udpRoute))
+
 		target, session := send("hello", testkit.Timeout)
 		if target != step.want {
 			t.Fatalf("step %d, host %s: the datagram went to %s, want %s", i, step.host, target, step.want)

@@ -60,14 +60,17 @@ func TestSlowClients(t *testing.T) {
 		}
 	}))
 	t.Cleanup(up.Close)
+
 	tr := transport.New(transport.Options{TempDir: t.TempDir(), MaxReadAhead: 1 << 30})
 	t.Cleanup(func() { _ = tr.Close() })
 	g := newGateway(t, func(o *proxy.Options) { o.Transport = tr })
+
 	for _, buffering := range []bool{true, false} {
 		g.serve(
 			g.change("services", schema.Object{"id": serviceID, "url": up.URL}),
 			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "response_buffering": buffering}),
 		)
+
 		resp, err := http.Get("http://" + g.address)
 		if err != nil {
 			t.Fatal(err)
@@ -80,6 +83,7 @@ func TestSlowClients(t *testing.T) {
 				t.Error("the upstream does not wait for its client")
 			}
 		}
+
 		if n, err := io.Copy(io.Discard, resp.Body); n != size || err != nil {
 			t.Errorf("buffering %v: %d bytes came, %v", buffering, n, err)
 		}

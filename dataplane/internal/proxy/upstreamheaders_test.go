@@ -40,6 +40,7 @@ func TestFurtherAttemptKeepsOnlyThePluginsResponseHeaders(t *testing.T) {
 			}
 			w.WriteHeader(http.StatusServiceUnavailable)
 		})
+
 		g := newGateway(t, nil, greetingPlugin(), latePlugin(pdk.Phases{Access: func(x *pdk.Exchange) error {
 			x.Failover = repeatUntilOK{}
 			x.Upstream.Method = http.MethodPost // which the gateway does not retry by itself
@@ -51,6 +52,7 @@ func TestFurtherAttemptKeepsOnlyThePluginsResponseHeaders(t *testing.T) {
 			g.put("plugins", 1, "%s", test.plugin),
 			g.put("plugins", 2, `"name":"greeting"`),
 		)
+
 		h := g.get("/", "User: ann").Header
 		if got, want := fmt.Sprint(h["Link"], h["Content-Type"]), "[ann 2] [image/png]"; got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)

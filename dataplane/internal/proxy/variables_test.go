@@ -39,6 +39,7 @@ func serveFunctions(t *testing.T, g *gateway, phases map[string]string) {
 func TestVariablesPerPhase(t *testing.T) {
 	const request = "GET /api/a%20b/./c%2Fd?page=1&flag HTTP/1.1\r\nHost: Shop.Test.:8000\r\nX-Forwarded-For: 192.0.2.1\r\nTE: trailers\r\n" +
 		"my_header: 1\r\nCookie: bare; k = v\r\n\r\n"
+
 	// Each value lists the rewrite, access and header_filter phases, or is the same in all three.
 	table := map[string]string{
 		"var.upstream_uri":                           "|/base/a%20b/c%2Fd|/base/a%20b/c%2Fd?page=1&flag",
@@ -93,16 +94,19 @@ func TestVariablesPerPhase(t *testing.T) {
 		"ctx.route and ctx.balancer_data.type":       "nil|ipv4|ipv4",
 		"ctx.KONG_RESPONSE_LATENCY":                  "nil",
 	}
+
 	record := "local var, ctx = ngx.var, ngx.ctx ctx.seen = ctx.seen or {}\n" +
 		"local function see(k, v) ctx.seen[k] = (ctx.seen[k] and ctx.seen[k] .. '|' or '') .. tostring(v) end\n"
 	for expression := range table {
 		record += fmt.Sprintf("see(%q, %s)\n", expression, expression)
 	}
+
 	g := newGateway(t, nil)
 	serveFunctions(t, g, map[string]string{
 		"rewrite": record, "access": record,
 		"header_filter": record + `local all = {} for k, v in pairs(ctx.seen) do all[#all + 1] = k .. " -> " .. v .. "." end ngx.header.seen = all`,
 	})
+
 	r := g.do(request)
 	if len(r.Header["Seen"]) != len(table) {
 		t.Fatalf("got %s %v %s", r.Status, r.Header, r.body)
@@ -122,6 +126,7 @@ func TestVariablesPerPhase(t *testing.T) {
 func TestWritingVariables(t *testing.T) {
 	const forwarded = " [127.0.0.1] [http] [a] [/api]"
 	g := newGateway(t, nil)
+
 	for _, tt := range []struct{ phase, code, want string }{
 		{"access", `if var.upstream_uri == "/base/admin" then kong.response.exit(403, "denied") end`, "denied"},
 		{"access", `var.upstream_uri = "/new"`, "/new?page=1" + forwarded},

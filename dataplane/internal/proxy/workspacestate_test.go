@@ -152,6 +152,7 @@ func (g *secureGateway) serveInWorkspaces(setup *runningSetup, sharing string) [
 				changes = append(changes, setup.changes(g, `"enabled":true`)...)
 			}
 		}
+
 		for _, c := range changes {
 			if workspace != "" {
 				c.Body = []byte(withMembers(g.t, string(c.Body), map[string]any{"ws_id": workspace}))
@@ -159,6 +160,7 @@ func (g *secureGateway) serveInWorkspaces(setup *runningSetup, sharing string) [
 			all = append(all, c)
 		}
 	}
+
 	g.serve(all...)
 	return hosts
 }

@@ -64,6 +64,7 @@ func TestProxyProtocol(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	headers := []struct{ name, text, client string }{
 		{"version 1", proxyHeader(t, 1, ipv4[0], ipv4[1]), "192.0.2.7"},
 		{"version 2", proxyHeader(t, 2, ipv4[0], ipv4[1]), "192.0.2.7"},
@@ -75,12 +76,14 @@ func TestProxyProtocol(t *testing.T) {
 		{"local", string(local), "invalid IP"},
 		{"unix socket", proxyHeader(t, 2, &net.UnixAddr{Net: "unix", Name: "/a"}, &net.UnixAddr{Net: "unix", Name: "/b"}), "invalid IP"},
 	}
+
 	for _, trusted := range []bool{true, false} {
 		s := startServer(t, "127.0.0.1:0 proxy_protocol, 127.0.0.1:0 proxy_protocol http2, 127.0.0.1:0 proxy_protocol ssl http2", func(o *server.Options) {
 			if trusted {
 				o.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 			}
 		})
+
 		for i, address := range s.Addrs() {
 			for _, h := range headers {
 				want := "peer=127.0.0.1 client=" + h.client
@@ -97,6 +100,7 @@ func TestProxyProtocol(t *testing.T) {
 					}
 				}
 			}
+
 			if resp := rawRequest(t, address.String(), false, plainRequest); resp != nil {
 				t.Errorf("listener %d, without a header: %v", i, resp)
 			}

@@ -33,10 +33,12 @@ func writeAfterServerClose(t *testing.T, address string, end func()) error {
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
+
 	f := http2.NewFramer(nc, nc)
 	_, _ = io.WriteString(nc, http2.ClientPreface)
 	_ = f.WriteSettings()
 	_ = f.WritePing(false, [8]byte{})
+
 	for {
 		frame, err := f.ReadFrame()
 		if errors.Is(err, io.EOF) {
@@ -49,6 +51,7 @@ func writeAfterServerClose(t *testing.T, address string, end func()) error {
 			end()
 		}
 	}
+
 	for range 1000 {
 		if err := f.WritePing(false, [8]byte{}); err != nil {
 			return err

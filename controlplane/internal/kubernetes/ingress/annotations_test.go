@@ -40,15 +40,18 @@ func nginxTranslator(t *testing.T) func(manifests, keys string, unsupported ...s
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	config := graphtest.Config
 	config.NginxConfigMap = graph.Name{Namespace: "default", Name: "nginx"}
 	config.DefaultBackend = graph.Name{Namespace: "other", Name: "pages"}
+
 	return func(manifests, keys string, unsupported ...string) (string, string) {
 		g := graph.New(graph.Options{Config: config, Translators: ingress.Translators, Validate: validator.Validate})
 		g.SetUnsupported(unsupported)
 		for _, o := range graphtest.Parse(t, fmt.Sprintf(annotatedObjects, cert, key, keys)+manifests) {
 			g.Set(o.Ref, o.Object)
 		}
+
 		var entities, events []string
 		for _, u := range g.Flush() {
 			for _, e := range u.Output.Entities {
@@ -61,6 +64,7 @@ func nginxTranslator(t *testing.T) func(manifests, keys string, unsupported ...s
 				}
 			}
 		}
+
 		slices.Sort(entities)
 		return strings.Join(entities, "\n"), strings.Join(events, "\n")
 	}
@@ -72,6 +76,7 @@ func TestEveryAnnotationIsObeyedOrReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	translate := nginxTranslator(t)
 	manifests := func(annotations string) string {
 		own := manifest("a", "a.test", "Prefix", "/cart", annotations, "tls: [{hosts: [a.test]}]")
@@ -80,6 +85,7 @@ func TestEveryAnnotationIsObeyedOrReported(t *testing.T) {
 		}
 		return service + own
 	}
+
 	var base, before string
 	for line := range strings.Lines(string(list)) {
 		want, annotation, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -91,6 +97,7 @@ func TestEveryAnnotationIsObeyedOrReported(t *testing.T) {
 			before, _ = translate(manifests(base), "")
 			continue
 		}
+
 		after, events := translate(manifests("nginx/"+annotation+", "+base), "")
 		name, _, _ := strings.Cut(annotation, ":")
 		got := "obeyed"
@@ -104,6 +111,7 @@ func TestEveryAnnotationIsObeyedOrReported(t *testing.T) {
 		case after == before:
 			got = "implied"
 		}
+
 		if got != want {
 			t.Errorf("%s is %s, want %s; Events: %s", annotation, got, want, events)
 		}
@@ -118,6 +126,7 @@ func TestAnnotationsInNginxClass(t *testing.T) {
 		errors = "custom-http-errors: '404'"
 	)
 	translate := nginxTranslator(t)
+
 	for _, c := range []struct{ annotations, keys, port, unsupported, want, unwanted string }{
 		{port: "port: 8080, targetPort: 80", want: `"name":"default.web.8080`},
 		{port: "port: 8080, targetPort: 80, protocol: UDP", want: "InvalidBackend"},
@@ -158,6 +167,7 @@ func TestAnnotationsInNginxClass(t *testing.T) {
 		if c.port != "" {
 			web = strings.Replace(service, "port: 80", c.port, 1)
 		}
+
 		entities, events := translate(web+manifest("a", "a.test", "Prefix", "/cart", c.annotations, ""), c.keys, strings.Fields(c.unsupported)...)
 		got := entities + events
 		hasUnwanted := c.unwanted != "" && strings.Contains(got, c.unwanted)

@@ -26,11 +26,13 @@ func TestClientCertificatesCoverAHost(t *testing.T) {
 			manifest("b", "a.test", "Prefix", "/b", "nginx/auth-tls-secret: ca, "+more, "")+
 			fmt.Sprintf("{kind: Secret, metadata: {name: ca}, stringData: {ca.crt: %q}}", cas))
 	}
+
 	for _, broken := range []string{"", "garbage"} {
 		if r := translate(broken, ""); strings.Count(r.Text, `"request-termination"`) != 4 {
 			t.Errorf("ca.crt %q leaves the host open:\n%s", broken, r.Text)
 		}
 	}
+
 	for _, c := range []struct {
 		annotation, sni string
 		chain           []*x509.Certificate
@@ -49,6 +51,7 @@ func TestClientCertificatesCoverAHost(t *testing.T) {
 		if len(list) != 4 || len(r.Events) > 0 {
 			t.Fatalf("want a plugin for each path and name:\n%s", r.Text)
 		}
+
 		for _, e := range list {
 			config, _ := json.Marshal(e.Fields["config"])
 			p := pdktest.Build(t, pdktest.Options{Plugin: plugins.Bundled().ByName("nginx-directives"), Config: string(config)})
@@ -56,6 +59,7 @@ func TestClientCertificatesCoverAHost(t *testing.T) {
 			x.Request.Host = "a.test:443"
 			x.Request.SNI = c.sni
 			x.Request.ClientChain = c.chain
+
 			result := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 			h := &x.Request.Header
 			got := fmt.Sprint(result.Status, " ", result.Get("Location"), h.Get("ssl-client-verify"), " ", h.Get("ssl-client-subject-dn"))

@@ -22,6 +22,7 @@ func TestNginxConfigMap(t *testing.T) {
 	noHTTP := []string{"plugins:nginx-directives.config.http"}
 	old := []string{"plugins:cors.config.ingress_nginx", nginx.FilterTerm}
 	validator := graphtest.NewValidator(t)
+
 	for _, c := range []struct {
 		data, annotations, want, unwanted string
 		unsupported                       []string
@@ -117,6 +118,7 @@ func TestNginxConfigMap(t *testing.T) {
 		config.NginxConfigMap = graph.Name{Namespace: "default", Name: "nginx"}
 		g := graph.New(graph.Options{Config: config, Translators: ingress.Translators, Validate: validator.Validate})
 		g.SetUnsupported(c.unsupported)
+
 		manifests := service + manifest("a", "a.test", "Prefix", "/", c.annotations, "") +
 			"{kind: ConfigMap, metadata: {name: headers}, data: {A: a, B: $geoip_city, C: $host}}"
 		if c.data != "missing" {
@@ -125,11 +127,13 @@ func TestNginxConfigMap(t *testing.T) {
 		for _, o := range graphtest.Parse(t, manifests) {
 			g.Set(o.Ref, o.Object)
 		}
+
 		var output []any
 		for _, u := range g.Flush() {
 			output = append(output, u.Output.Entities, u.Output.Events)
 		}
 		got, err := json.Marshal(output)
+
 		if c.unwanted == "" {
 			c.unwanted = refused
 		}

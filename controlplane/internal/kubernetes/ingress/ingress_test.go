@@ -53,6 +53,7 @@ func TestPrecedence(t *testing.T) {
 	slices.SortFunc(routes, func(a, b graph.Entity) int {
 		return cmp.Compare(b.Fields["priority"].(int64), a.Fields["priority"].(int64))
 	})
+
 	const byDefault = "exact.web._"
 	for _, c := range [][3]string{
 		{"a.test", "/foo", "exact.web.a"},
@@ -136,11 +137,13 @@ func TestIngressesThatCannotBeProtectedRefuseRequests(t *testing.T) {
 		{"nginx/canary: 'yes'", "canary"},
 		{"konghq.com/plugin: typo", "not supported"},
 	}
+
 	manifests := service + secrets
 	for i, c := range cases {
 		manifests += manifest(fmt.Sprint("i", i), fmt.Sprintf("*.%d.test", i), "Prefix", "/", c[0], "")
 	}
 	r := graphtest.Translate(t, ingress.Translators, manifests)
+
 	for i, c := range cases {
 		if !slices.ContainsFunc(r.Events, func(e graph.Event) bool {
 			return e.Object.Name.Name == fmt.Sprint("i", i) && e.Reason == "NotServed" && strings.Contains(e.Message, c[1])
@@ -148,6 +151,7 @@ func TestIngressesThatCannotBeProtectedRefuseRequests(t *testing.T) {
 			t.Errorf("%s: no Event contains %q", c[0], c[1])
 		}
 	}
+
 	if strings.Count(r.Text, `"request-termination"`) != len(cases) || len(entitiesOf(r, "services")) > 0 || strings.Contains(r.Text, "hunter2") || t.Failed() {
 		t.Errorf("want %d routes that refuse requests, and no Secret's content:\n%s", len(cases), r.Text)
 	}
@@ -164,15 +168,18 @@ func TestTheOldestValidCertificateServesAHost(t *testing.T) {
 		manifests += fmt.Sprintf("{kind: Secret, metadata: {name: %s}, stringData: %s}\n---\n", name, data)
 		certificates[string(cert)] = name
 	}
+
 	// Of Ingresses with the same age, the first by name counts as the oldest.
 	r := graphtest.Translate(t, ingress.Translators, manifests+
 		manifest("a", "a.test", "Prefix", "/a", "", "tls: [{hosts: [a.test], secretName: pending}]")+
 		manifest("b", "a.test", "Prefix", "/b", "", "tls: [{hosts: [a.test, '*.b.test'], secretName: one}]")+
 		manifest("c", "a.test", "Prefix", "/c", "", "tls: [{hosts: [a.test], secretName: one}]")+
 		manifest("d", "d.test", "Prefix", "/d", "", "tls: [{hosts: [a.test], secretName: two}, {secretName: two}]"))
+
 	for _, e := range entitiesOf(r, "certificates") {
 		certificates[e.ID] = certificates[schema.GetString(e.Fields, "cert")]
 	}
+
 	var got []string
 	for _, e := range entitiesOf(r, "snis") {
 		got = append(got, fmt.Sprint(e.Fields["name"], "=", certificates[schema.GetString(e.Fields, "certificate.id")]))
@@ -198,6 +205,7 @@ func TestAChangeRerunsOnlyTheIngressesThatItAffects(t *testing.T) {
 		}
 		return ran
 	}
+
 	apply(service +
 		manifest("a", "a.test", "Prefix", "/a", "", "") +
 		manifest("b", "a.test", "Prefix", "/b", "", "") +
@@ -221,6 +229,7 @@ func TestACanaryRerunsItsIngressOnlyForTheFirstAndLastEndpoint(t *testing.T) {
 	g := graph.New(graph.Options{Config: graphtest.Config, Translators: ingress.Translators, Validate: graphtest.NewValidator(t).Validate})
 	base := service + manifest("a", "a.test", "Prefix", "/", "", "") +
 		manifest("b", "a.test", "Prefix", "/", "nginx/canary: 'true', nginx/canary-weight: '30'", "")
+
 	for i, step := range []struct {
 		endpoints string
 		// weights is empty if the Ingress must not rerun.
@@ -236,6 +245,7 @@ func TestACanaryRerunsItsIngressOnlyForTheFirstAndLastEndpoint(t *testing.T) {
 		for _, o := range graphtest.Parse(t, manifests) {
 			g.Set(o.Ref, o.Object)
 		}
+
 		var weights []any
 		for _, u := range g.Flush() {
 			if step.weights == "" && !strings.HasPrefix(u.Name, "targets ") {
@@ -247,6 +257,7 @@ func TestACanaryRerunsItsIngressOnlyForTheFirstAndLastEndpoint(t *testing.T) {
 				}
 			}
 		}
+
 		if step.weights != "" && fmt.Sprint(weights) != step.weights {
 			t.Errorf("step %d: the weights are %v, want %s", i, weights, step.weights)
 		}

@@ -20,6 +20,7 @@ func TestInvalidEditOnlyAddsDenials(t *testing.T) {
 	parse := func(data string) *corev1.ConfigMap {
 		return graphtest.Parse(t, "{kind: ConfigMap, metadata: {name: nginx}, data: {"+data+"}}")[0].Object.(*corev1.ConfigMap)
 	}
+
 	for _, c := range []struct{ before, edit, want string }{
 		{"block-cidrs: 10.0.0.1", "block-cidrs: '10.0.0.2,typo,10.0.0.3'", "block-cidrs: '10.0.0.1,10.0.0.2,10.0.0.3'"},
 		{"", "block-user-agents: '~(,bot', hsts: 'false'", "block-user-agents: bot"},
@@ -36,8 +37,10 @@ func TestInvalidEditOnlyAddsDenials(t *testing.T) {
 		kept := kinds.ConfigMapData{"default/nginx": parse(c.before).Data}
 		record := nginx.RecordValid(func(data kinds.ConfigMapData) { kept = data })
 		g := graph.New(graph.Options{Config: config, Translators: []*graph.Translator{record}, Validate: validator.Validate})
+
 		edit := parse("main-snippet: '}', " + c.edit)
 		g.Set(kinds.ConfigMap.Ref(edit), edit)
+
 		for range 2 { // the result must be stable
 			g.Set(nginx.KeptRef, &kinds.ConfigMaps{Data: kept})
 			g.Flush()

@@ -24,6 +24,7 @@ func TestBindHosts(t *testing.T) {
 		objects := service + secret + manifest("i", host, "Exact", "/"+namespace, annotations, spec)
 		return strings.ReplaceAll(objects, "metadata: {", fmt.Sprintf("metadata: {namespace: %s, creationTimestamp: %q, ", namespace, created))
 	}
+
 	const (
 		ofA         = `"a.test" && http.path == "/a"`
 		ofB         = `"a.test" && http.path == "/b"`
@@ -33,6 +34,7 @@ func TestBindHosts(t *testing.T) {
 	a := in("a", "a.test", "", "")
 	b := in("b", "a.test", "", "")
 	after := func(first, second string) []string { return []string{first, first + second, first + second} }
+
 	for name, c := range map[string]struct {
 		steps          []string
 		want, unwanted string
@@ -64,6 +66,7 @@ func TestBindHosts(t *testing.T) {
 			for _, o := range graphtest.Parse(t, manifests) {
 				g.Set(o.Ref, o.Object)
 			}
+
 			units := g.Flush()
 			clear(stored)
 			output.Reset()
@@ -79,6 +82,7 @@ func TestBindHosts(t *testing.T) {
 				}
 			}
 		}
+
 		if got := output.String(); !strings.Contains(got, c.want) || strings.Contains(got, c.unwanted) {
 			t.Errorf("%s: want %s and no %s in\n%s", name, c.want, c.unwanted, got)
 		}

@@ -19,6 +19,7 @@ func TestProxySSL(t *testing.T) {
 {kind: Secret, metadata: {name: pair}, stringData: {tls.crt: %[1]q, tls.key: %[2]q}}
 ---
 {kind: Secret, metadata: {name: both}, stringData: {ca.crt: %[1]q, tls.crt: %[1]q, tls.key: %[2]q}}`, ca.PEM, ca.KeyPEM)
+
 	const verify = "nginx/proxy-ssl-verify: 'on', nginx/proxy-ssl-secret: "
 	for _, c := range []struct{ annotations, want, unwanted string }{
 		{verify + "default/ca", `"tls_verify":true "tls_verify_depth":1 "ca_certificates":[ upstream_balancer inherited`, "client_certificate"},

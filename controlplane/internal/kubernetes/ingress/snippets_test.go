@@ -27,6 +27,7 @@ func TestLocationWithoutBackendIsReported(t *testing.T) {
 			for _, o := range graphtest.Parse(t, service+manifest("a", "a.test", "Prefix", "/", "nginx/"+name+": '"+snippet+"'", "")) {
 				g.Set(o.Ref, o.Object)
 			}
+
 			got := ""
 			for _, u := range g.Flush() {
 				for _, e := range u.Output.Events {
@@ -36,6 +37,7 @@ func TestLocationWithoutBackendIsReported(t *testing.T) {
 					}
 				}
 			}
+
 			if got != want {
 				t.Errorf("%s %q: got the Event %q, want %q", name, snippet, got, want)
 			}

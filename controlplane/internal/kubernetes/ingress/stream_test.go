@@ -35,6 +35,7 @@ spec:
       - {path: "/~/v[0-9]+", pathType: Prefix, backend: {service: {name: api, port: {number: 80}}}}
       - {path: /other, pathType: Prefix, backend: {service: {name: api, port: {number: 81}}}}
 `)
+
 	var scopes []any
 	for _, e := range result.Entities {
 		if e.Kind == "plugins" {
@@ -44,6 +45,7 @@ spec:
 	if len(scopes) != 3 || slices.Contains(scopes, nil) || scopes[0] != scopes[1] || scopes[0] == scopes[2] {
 		t.Errorf("counter scopes = %v, want only the first two equal", scopes)
 	}
+
 	for _, want := range []string{"^(?:/v[0-9]+)(?:/|$)", "/~alice/"} {
 		if !strings.Contains(result.Text, want) {
 			t.Errorf("no route has %s:\n%s", want, result.Text)

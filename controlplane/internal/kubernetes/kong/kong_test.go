@@ -66,12 +66,14 @@ func TestRevocation(t *testing.T) {
 	for _, o := range objects {
 		g.Set(o.Ref, o.Object)
 	}
+
 	units, byKey := map[string]*graph.Unit{}, map[string]*graph.Unit{}
 	expectKeys := func(want ...string) {
 		t.Helper()
 		for _, u := range g.Flush() {
 			units[u.Name] = u
 		}
+
 		var got []string
 		for _, u := range units {
 			for _, e := range u.Output.Entities {
@@ -84,6 +86,7 @@ func TestRevocation(t *testing.T) {
 			t.Fatalf("got keys %q, want %q", got, want)
 		}
 	}
+
 	expectKeys("a", "b", "c")
 	g.Reject(byKey["b"], errors.New("the key is taken"))
 	expectKeys("a", "c")

@@ -36,10 +36,12 @@ spec:
       - {path: /, pathType: Prefix, backend: {service: {name: site, port: {number: 80}}}}
       - {path: /admin/help, pathType: Prefix, backend: {service: {name: site, port: {number: 80}}}}
 `)
+
 	routes := slices.DeleteFunc(result.Entities, func(e graph.Entity) bool { return e.Kind != "routes" })
 	slices.SortFunc(routes, func(a, b graph.Entity) int {
 		return cmp.Compare(b.Fields["priority"].(int64), a.Fields["priority"].(int64))
 	})
+
 	want := []string{`"/admin/help"`, `"/admin"`, `"/"`}
 	if !slices.EqualFunc(routes, want, func(e graph.Entity, path string) bool { return strings.Contains(e.Fields["expression"].(string), path) }) {
 		t.Errorf("got %v, want the order %v", routes, want)

@@ -36,6 +36,7 @@ func TestMatches(t *testing.T) {
 			t.Fatal(err)
 		}
 		policy.SetNamespace(c.namespace)
+
 		if got := slices.ContainsFunc(Of(policy), func(target Target) bool { return target.Matches(kind, route) }); got != c.want {
 			t.Errorf("%s in %s: matches = %v, want %v", c.spec, c.namespace, got, c.want)
 		}

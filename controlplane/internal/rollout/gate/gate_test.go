@@ -38,6 +38,7 @@ func (w simulation) runRollout(rnd *rand.Rand, s gate.Settings) (worst gate.Chec
 			if w.bursty {
 				failures *= 10 * float64(rnd.IntN(10)/9)
 			}
+
 			for range w.rate {
 				r := request{strconv.FormatUint(routes.Uint64(), 10), 200, 20 * math.Exp(rnd.NormFloat64())}
 				switch x := rnd.Float64(); {
@@ -48,6 +49,7 @@ func (w simulation) runRollout(rnd *rand.Rand, s gate.Settings) (worst gate.Chec
 				case x > 0.96:
 					r.status = 401
 				}
+
 				to := &baseline
 				if rnd.Float64() < share {
 					if to = &staged; w.change != nil {
@@ -56,10 +58,12 @@ func (w simulation) runRollout(rnd *rand.Rand, s gate.Settings) (worst gate.Chec
 				}
 				to.Add(r.cell(1))
 			}
+
 			if worst = gate.Evaluate(&s, &gate.Trial{Staged: &staged, Baseline: &baseline})[0]; worst.Verdict == gate.Failed {
 				return worst, second
 			}
 		}
+
 		if worst.Verdict != gate.Passed {
 			break
 		}
@@ -114,12 +118,14 @@ func TestHarmfulRolloutsFail(t *testing.T) {
 				*r = test.becomes
 			}
 		}}
+
 		rnd, settings := rand.New(rand.NewPCG(3, 4)), gate.Defaults()
 		for range 50 {
 			if got, seconds := w.runRollout(rnd, settings); got.Verdict != gate.Failed || got.Gate != test.gate || seconds > 10 {
 				t.Errorf("%s: got %+v after %d s, want %s to fail within 10 s", test.name, got, seconds, test.gate)
 			}
 		}
+
 		settings.Disabled = []string{test.gate}
 		if got, _ := w.runRollout(rnd, settings); got.Verdict != gate.Passed {
 			t.Errorf("%s with its gate disabled: %+v", test.name, got)
@@ -160,16 +166,19 @@ func TestWaitingRequests(t *testing.T) {
 			samples[i].Add(request{"r", 200, 1}.cell(s.responses))
 			samples[i].AddWaiting(traffic.Key{Route: "r"}, 7*time.Second, s.waiting)
 		}
+
 		verdict := func(s gate.Settings) gate.Check {
 			return append(
 				gate.CheckHangingRequests(&s, &gate.Trial{Staged: &samples[0], Baseline: &samples[1]}, 1.0/3),
 				gate.Evaluate(&s, &gate.Trial{Staged: &samples[0], Baseline: &samples[1]})...,
 			)[0]
 		}
+
 		settings := gate.Defaults()
 		if got := verdict(settings); got.Verdict != test.want {
 			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
 		}
+
 		settings.Disabled = []string{gate.P99}
 		if got := verdict(settings); got.Verdict == gate.Failed {
 			t.Errorf("%s with p99 disabled: %+v", test.name, got)
@@ -204,6 +213,7 @@ func TestSampleSizes(t *testing.T) {
 				samples[i].Add(r.cell(n))
 			}
 		}
+
 		if got := gate.Evaluate(new(gate.Defaults()), &gate.Trial{Staged: &samples[0], Baseline: &samples[1], Alone: test.alone})[0]; got.Verdict != test.want {
 			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
 		}

@@ -66,6 +66,7 @@ func (f stickyFleet) simulateSecond(rnd *rand.Rand, clients []client, staged int
 		case happens(f.expiry):
 			c.fault = &request{c.route, 401, 1}
 		}
+
 		n := uint32(0) // Poisson-distributed number of requests
 		for at := rnd.ExpFloat64(); at < c.rate; at += rnd.ExpFloat64() {
 			n++
@@ -73,6 +74,7 @@ func (f stickyFleet) simulateSecond(rnd *rand.Rand, clients []client, staged int
 		if n == 0 {
 			continue
 		}
+
 		r := request{c.route, 200, 20}
 		if c.fault != nil {
 			r = *c.fault
@@ -96,6 +98,7 @@ func (f stickyFleet) runRollout(rnd *rand.Rand, scope gate.Scope, change func(*t
 	for node := range stickyNodes { // about 1% of each node's traffic
 		clients = append(clients, client{node: node, route: smallRoute, rate: 0.8})
 	}
+
 	add := func(cells [stickyNodes][]*traffic.Cell, staged, others *gate.Sample) {
 		for node, list := range cells {
 			for _, c := range list {
@@ -103,6 +106,7 @@ func (f stickyFleet) runRollout(rnd *rand.Rand, scope gate.Scope, change func(*t
 			}
 		}
 	}
+
 	trial := gate.Trial{
 		Staged:   &gate.Sample{},
 		Baseline: &gate.Sample{},
@@ -121,8 +125,10 @@ func (f stickyFleet) runRollout(rnd *rand.Rand, scope gate.Scope, change func(*t
 	if blind {
 		trial.Past, trial.Scope = nil, nil
 	}
+
 	settings, recent := gate.Defaults(), trial
 	recent.Staged, recent.Baseline = &gate.Sample{}, &gate.Sample{}
+
 	var seconds [][stickyNodes][]*traffic.Cell
 	for len(seconds) < 60 {
 		seconds = append(seconds, f.simulateSecond(rnd, clients, 1, change))
@@ -130,9 +136,11 @@ func (f stickyFleet) runRollout(rnd *rand.Rand, scope gate.Scope, change func(*t
 		if len(seconds) <= gate.OpeningSeconds {
 			add(seconds[len(seconds)-1], &trial.Opening.Staged, &trial.Opening.Others)
 		}
+
 		if worst = gate.Evaluate(&settings, &trial)[0]; worst.Verdict == gate.Failed {
 			break
 		}
+
 		if len(seconds) > 30 && (fullSimulation() || len(seconds)%10 == 0) { // also evaluate the last 30 s alone, as the rollout controller does
 			*recent.Staged, *recent.Baseline = gate.Sample{}, gate.Sample{}
 			for _, cells := range seconds[len(seconds)-30:] {
@@ -143,6 +151,7 @@ func (f stickyFleet) runRollout(rnd *rand.Rand, scope gate.Scope, change func(*t
 			}
 		}
 	}
+
 	return worst
 }
 
@@ -200,6 +209,7 @@ func TestHarmfulChangeWithStickyClients(t *testing.T) {
 	hidden := func(cause uint32) func(*traffic.Cell) {
 		return func(c *traffic.Cell) { c.Failures = []traffic.Count{{Of: cause, N: c.Statuses[0].N}} }
 	}
+
 	mistakes := map[string]func(*traffic.Cell){
 		"gRPC error": hidden(503), "truncated": hidden(traffic.Truncated), "no reply": hidden(traffic.NoReply),
 		"redirect loop": func(c *traffic.Cell) { c.Statuses[0] = traffic.Count{Of: 301, N: 10 * c.Statuses[0].N} },
@@ -211,10 +221,12 @@ func TestHarmfulChangeWithStickyClients(t *testing.T) {
 	for _, code := range []uint32{400, 401, 403, 404, 426, 429, 502} {
 		mistakes[fmt.Sprint(code)] = status(code)
 	}
+
 	runs := 5
 	if fullSimulation() {
 		runs = 100
 	}
+
 	for name, mistake := range mistakes {
 		scope := gate.Scope{Routes: []string{smallRoute}, All: slices.Contains([]string{"deleted route", "certificate"}, name), TLS: name == "certificate"}
 		got := churn.verdicts(runs, scope, func(c *traffic.Cell) {
@@ -222,6 +234,7 @@ func TestHarmfulChangeWithStickyClients(t *testing.T) {
 				mistake(c)
 			}
 		}, false)
+
 		t.Logf("%s: %v", name, got)
 		if got[gate.Passed]*100 > runs {
 			t.Errorf("%s: got %v, want at most 1%% passed", name, got)

@@ -123,9 +123,11 @@ func killWriter(t *testing.T, path string, delay time.Duration) (acknowledged ui
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	var kill *time.Timer
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		var n uint64
@@ -136,6 +138,7 @@ func killWriter(t *testing.T, path string, delay time.Duration) (acknowledged ui
 			}
 			t.Errorf("the writer says %s", lines.Text())
 		}
+
 		if n > acknowledged && len(r) == 2*roothash.Size {
 			acknowledged, root = n, r
 		}
@@ -144,6 +147,7 @@ func killWriter(t *testing.T, path string, delay time.Duration) (acknowledged ui
 			defer kill.Stop()
 		}
 	}
+
 	_ = command.Wait() // it was killed
 	if acknowledged == 0 {
 		t.Fatal("the writer did not write")

@@ -67,10 +67,12 @@ func TestSyncFails(t *testing.T) {
 			s, before := faultyStore(t)
 			positions, cancel := s.Notify()
 			defer cancel()
+
 			s.commit = commit
 			if _, err := write(t, s, "2"); !errors.Is(err, store.ErrReadOnly) || !errors.Is(err, syscall.EIO) {
 				t.Errorf("the failing write gave %v", err)
 			}
+
 			s.commit = (*bbolt.Tx).Commit
 			if _, err := write(t, s, "3"); !errors.Is(err, store.ErrReadOnly) {
 				t.Errorf("the write after it gave %v", err)
@@ -81,6 +83,7 @@ func TestSyncFails(t *testing.T) {
 			if s.ReadOnly() == nil {
 				t.Error("it does not say that it is read-only")
 			}
+
 			p, ids := visibleState(t, s)
 			if head, _ := s.Position(); p != before || head != before {
 				t.Errorf("readers are at %+v, the head at %+v, want %+v", p, head, before)
@@ -96,6 +99,7 @@ func TestSyncFails(t *testing.T) {
 			if err := s.Check(t.Context()); err != nil {
 				t.Error(err)
 			}
+
 			path := s.o.Path
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
@@ -105,6 +109,7 @@ func TestSyncFails(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = s.Close() }()
+
 			if _, err := write(t, s, "4"); err != nil {
 				t.Errorf("after a restart a write gave %v", err)
 			}
@@ -170,6 +175,7 @@ func TestGroupCommit(t *testing.T) {
 	commits := 0
 	s.commit = func(b *bbolt.Tx) error { commits++; return b.Commit() }
 	failure := errors.New("no")
+
 	put := func(id string, err error, panicked bool) *store.Request {
 		return &store.Request{Ctx: t.Context(), Info: store.Info{Summary: id}, Fn: func(w store.WriteTx) error {
 			if err := w.Put("k", id, []byte(id), []store.Index{{Name: "u", Key: "same", Exclusive: true}}); err != nil {
@@ -181,12 +187,15 @@ func TestGroupCommit(t *testing.T) {
 			return err
 		}}
 	}
+
 	batch := []*store.Request{put("a", failure, false), put("b", nil, true), put("c", nil, false), put("d", nil, false)}
 	batch = append(batch, &store.Request{Ctx: t.Context(), Fn: func(w store.WriteTx) error { return w.Delete("k", "c") }})
 	batch = append(batch, put("e", nil, false))
+
 	s.writeMu.Lock()
 	store.Finish(batch, s.runBatch(batch))
 	s.writeMu.Unlock()
+
 	if commits != 1 {
 		t.Errorf("there were %d commits", commits)
 	}
@@ -204,6 +213,7 @@ func TestGroupCommit(t *testing.T) {
 	if err := s.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
+
 	s.commit = func(*bbolt.Tx) error { return syscall.EIO }
 	batch = []*store.Request{put("f", failure, false), {Ctx: t.Context(), Fn: func(w store.WriteTx) error { return w.Delete("k", "e") }}}
 	s.writeMu.Lock()
@@ -243,28 +253,34 @@ func TestMigrations(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	setVersion(0)
 	var ran []string
 	step := func(from uint32, name string, err error) migration {
 		return migration{from, name, func(*bbolt.Tx) error { ran = append(ran, name); return err }}
 	}
+
 	failure := errors.New("no")
 	if _, err := migrate(s.db, []migration{step(0, "zero", failure)}, 1); !errors.Is(err, failure) {
 		t.Errorf("a failing step gave %v", err)
 	}
+
 	if migrated, err := migrate(s.db, []migration{step(1, "one", nil), step(0, "zero", nil)}, 1); err != nil || !migrated {
 		t.Errorf("got %v %v", migrated, err)
 	}
 	if diff := cmp.Diff([]string{"zero", "zero"}, ran); diff != "" {
 		t.Error(diff)
 	}
+
 	if migrated, err := migrate(s.db, nil, 1); err != nil || migrated {
 		t.Errorf("got %v %v", migrated, err)
 	}
+
 	setVersion(0)
 	if _, err := migrate(s.db, nil, 1); err == nil {
 		t.Error("a layout without migration was taken")
 	}
+
 	for from := range uint32(layoutVersion) {
 		if from > 0 && (int(from) > len(migrations) || migrations[from-1].from != from) {
 			t.Errorf("no migration from layout %d", from)
@@ -279,6 +295,7 @@ func FuzzDecodeChangeSet(f *testing.F) {
 		Changes: []store.Change{{Op: store.Put, Kind: "k", ID: "1", Body: []byte("{}")}, {Op: store.Delete, Kind: "k", ID: "2"}},
 	})
 	f.Add(seed[:len(seed)-4])
+
 	seed = encodeChangeSet(&store.ChangeSet{Reversible: true, Changes: []store.Change{
 		{Op: store.Put, Kind: "k", ID: "1", Body: []byte("{}"), Before: []byte{}},
 		{Op: store.Delete, Kind: "k", ID: "2", Before: []byte("[]")},
@@ -287,12 +304,14 @@ func FuzzDecodeChangeSet(f *testing.F) {
 	f.Add(seed[:len(seed)-4])
 	f.Add([]byte{})
 	f.Add([]byte{1, 2, 3})
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		// Append a valid checksum, so that the decoder gets past that check.
 		set, err := decodeChangeSet("l", binary.BigEndian.AppendUint32(slices.Clip(data), crc32.Checksum(data, crcTable)))
 		if err != nil {
 			return
 		}
+
 		again, err := decodeChangeSet("l", encodeChangeSet(set))
 		if err != nil {
 			t.Fatal(err)
@@ -380,6 +399,7 @@ func TestLoadFails(t *testing.T) {
 	if err := loadMany(t, s, n, "before"); err != nil {
 		t.Fatal(err)
 	}
+
 	for failing := 1; ; failing++ {
 		commits := 0
 		s.commit = func(b *bbolt.Tx) error {
@@ -388,6 +408,7 @@ func TestLoadFails(t *testing.T) {
 			}
 			return b.Commit()
 		}
+
 		before, _ := s.Position()
 		err := loadMany(t, s, n+failing, long)
 		s.commit = (*bbolt.Tx).Commit
@@ -397,6 +418,7 @@ func TestLoadFails(t *testing.T) {
 			}
 			break
 		}
+
 		if after, _ := s.Position(); !errors.Is(err, syscall.ENOSPC) || after != before {
 			t.Fatalf("commit %d: got %v", failing, err)
 		}
@@ -408,6 +430,7 @@ func TestLoadFails(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if got, _ := countLoaded(t, s); got <= n {
 		t.Errorf("there are %d entities", got)
 	}
@@ -421,6 +444,7 @@ func TestLoadInterrupted(t *testing.T) {
 	if err := loadMany(t, s, 3000, "before"); err != nil {
 		t.Fatal(err)
 	}
+
 	commits := 0
 	s.commit = func(b *bbolt.Tx) error {
 		if commits++; commits > 1 {
@@ -431,6 +455,7 @@ func TestLoadInterrupted(t *testing.T) {
 	if err := loadMany(t, s, 20_000, strings.Repeat("x", 500)); !errors.Is(err, store.ErrReadOnly) {
 		t.Fatal(err)
 	}
+
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -439,9 +464,11 @@ func TestLoadInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
+
 	if got, body := countLoaded(t, s); got != 3000 || body != "before00000000" || !s.staged {
 		t.Errorf("there are %d entities, one is %.20s, something is staged: %v", got, body, s.staged)
 	}
+
 	if err := loadMany(t, s, 4000, "after"); err != nil {
 		t.Fatal(err)
 	}

@@ -87,6 +87,7 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	page := os.Getpagesize()
 	// A body occurs twice: in the entity and in the change set.
 	text := bytes.Repeat([]byte("001000"), 50)
@@ -94,6 +95,7 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 	if at < 0 || other == at {
 		t.Fatal("the body is not there twice")
 	}
+
 	zero := func(from, to int) []byte {
 		b := bytes.Clone(good)
 		clear(b[from:to])
@@ -103,6 +105,7 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 	flipped[at+10] ^= 1
 	flippedOther := bytes.Clone(good)
 	flippedOther[other+10] ^= 1
+
 	for name, content := range map[string][]byte{
 		"empty":         {},
 		"zeroed":        zero(0, len(good)),
@@ -124,6 +127,7 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 			if err := os.WriteFile(path, content, 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			s, err := bolt.Open(t.Context(), bolt.Options{Path: path})
 			if err == nil {
 				_ = s.Close()
@@ -137,6 +141,7 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("any page", func(t *testing.T) {
 		testkit.Integration(t)
 		rnd := rand.New(rand.NewPCG(3, 4))
@@ -145,10 +150,12 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 			for i := range 1 + rnd.IntN(page) {
 				content[from+i] = byte(rnd.UintN(256))
 			}
+
 			path := filepath.Join(t.TempDir(), "store.db")
 			if err := os.WriteFile(path, content, 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			// Damage to free pages or to one of the two meta pages is harmless.
 			s, err := bolt.Open(t.Context(), bolt.Options{Path: path})
 			if err != nil {
@@ -173,6 +180,7 @@ func TestOpenRejectsUnusableFiles(t *testing.T) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "store.db")
 		s := open(t, path)
+
 		if _, err := bolt.Open(t.Context(), bolt.Options{Path: path}); !errors.Is(err, store.ErrInUse) {
 			t.Errorf("a store in use gave %v", err)
 		}
@@ -182,6 +190,7 @@ func TestOpenRejectsUnusableFiles(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
+
 		if _, err := bolt.Open(t.Context(), bolt.Options{}); err == nil {
 			t.Error("a store without path was opened")
 		}
@@ -191,6 +200,7 @@ func TestOpenRejectsUnusableFiles(t *testing.T) {
 		if _, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(dir, "no", "store.db")}); err == nil {
 			t.Error("a store in no folder was opened")
 		}
+
 		db, err := bbolt.Open(path, 0o600, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -202,10 +212,12 @@ func TestOpenRejectsUnusableFiles(t *testing.T) {
 		}), db.Close()); err != nil {
 			t.Fatal(err)
 		}
+
 		_, err = bolt.Open(t.Context(), bolt.Options{Path: path})
 		if !errors.Is(err, store.ErrNewer) || !strings.Contains(err.Error(), "format 99, since Sluice 9.0.0 stored routes.later") {
 			t.Errorf("a newer store gave %v", err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		big := filepath.Join(dir, "big.db")
@@ -243,14 +255,17 @@ func TestCompaction(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = s.Close() }()
+
 			var n uint64
 			for i := range 150 {
 				n = put(t, s, "1", fmt.Sprint(i, tt.body)).Revision
 			}
+
 			first := n + 1
 			for first > 1 && logCoversRevision(t, s, first-2) {
 				first--
 			}
+
 			if !tt.check(first, n) {
 				t.Errorf("the log starts at %d of %d", first, n)
 			}
@@ -322,6 +337,7 @@ func TestBackupAndRestore(t *testing.T) {
 	kept := put(t, s, "1", "one")
 	copied := backup(t, s)
 	put(t, s, "2", "two")
+
 	raised, err := s.RaiseGeneration()
 	if err != nil || raised.Generation != kept.Generation+1 || raised.Revision != kept.Revision+1 {
 		t.Errorf("raised to %+v, %v", raised, err)
@@ -329,11 +345,13 @@ func TestBackupAndRestore(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	damaged := bytes.Clone(copied)
 	clear(damaged[len(damaged)/2:])
 	if _, err := bolt.Restore(t.Context(), bytes.NewReader(damaged), bolt.Options{Path: path}); !errors.Is(err, store.ErrDamaged) {
 		t.Errorf("restoring a damaged backup gave %v", err)
 	}
+
 	got, err := bolt.Restore(t.Context(), bytes.NewReader(copied), bolt.Options{Path: path})
 	if err != nil {
 		t.Fatal(err)
@@ -343,6 +361,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if got != want || got.Generation <= raised.Generation {
 		t.Errorf("restored %+v, want %+v", got, want)
 	}
+
 	s = open(t, path)
 	if p, _ := s.Position(); p != want {
 		t.Errorf("opened at %+v, want %+v", p, want)
@@ -353,6 +372,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.WriteFile(path, []byte("broken"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -64,20 +64,24 @@ func TestPendingUsageIsBoundedAndCountedOnce(t *testing.T) {
 	const consumers, batches = 2 * usagePage, 8
 	l := NewLedger(filepath.Join(t.TempDir(), "usage.db"))
 	defer func() { _ = l.Close() }()
+
 	counts := make([]usage.Count, consumers)
 	for i := range counts { // all in two logs
 		id := uuid.UUID{byte(i % 2 * 255), byte(i >> 8), byte(i)}
 		counts[i] = usage.Count{Consumer: id, Credential: uuid.UUID{1}, LastUsed: time.Now().Unix(), Requests: usage.Requests{1: 1}}
 	}
+
 	for sequence := range int64(batches) {
 		mustSucceed(t, l.Add(t.Context(), usage.Batch{Source: "node", Sequence: sequence + 1, Counts: counts}))
 	}
+
 	mustSucceed(t, l.view(func(tx *bbolt.Tx) error {
 		if n := len(readPending(tx, nil, func(*usage.Count) bool { return true })); n == 0 || n > 3*consumers {
 			t.Errorf("%d counts are pending, want some, and at most %d", n, 3*consumers)
 		}
 		return nil
 	}))
+
 	totals := map[uuid.UUID]int64{}
 	mustSucceed(t, l.Export(t.Context(), func(p *usage.Part) error {
 		for _, a := range p.Accounts {
@@ -90,6 +94,7 @@ func TestPendingUsageIsBoundedAndCountedOnce(t *testing.T) {
 		}
 		return l.foldAll() // as a batch may do during a backup
 	}))
+
 	for _, c := range counts {
 		if totals[c.Consumer] != batches {
 			t.Fatalf("exported %d requests of %s, want %d", totals[c.Consumer], c.Consumer, batches)

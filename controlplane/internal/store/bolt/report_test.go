@@ -22,6 +22,7 @@ func newFilledStore(t *testing.T, key []byte) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range 20 {
 		if _, err := s.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
 			id := fmt.Sprintf("id-%02d", i)
@@ -34,6 +35,7 @@ func newFilledStore(t *testing.T, key []byte) string {
 			t.Fatal(err)
 		}
 	}
+
 	r, err := s.Verify(t.Context(), nil)
 	if err != nil || len(r.Problems) > 0 || r.Entities != 20 || r.Position.Revision != 20 {
 		t.Errorf("open: %+v, %v", r, err)
@@ -43,6 +45,7 @@ func newFilledStore(t *testing.T, key []byte) string {
 			t.Errorf("in use: %v", err)
 		}
 	})
+
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

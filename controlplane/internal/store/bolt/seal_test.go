@@ -85,18 +85,21 @@ func checkSecrets(t *testing.T, s *bolt.Store, n int) {
 				t.Errorf("the index leads to %q: %v", got, err)
 			}
 		}
+
 		for index, key := range map[string]string{"k.tag": secret, "k.all": ""} {
 			found := 0
 			if err := r.Scan(index, key, "", n+1, func(string) bool { found++; return true }); err != nil || found != n {
 				t.Errorf("%s has %d: %v", index, found, err)
 			}
 		}
+
 		if body, err := r.Get("l", "1"); err != nil || string(body) != secret {
 			t.Errorf("the local body is %q: %v", body, err)
 		}
 		if value, err := r.Meta("ca"); err != nil || string(value) != secret {
 			t.Errorf("the value is %q: %v", value, err)
 		}
+
 		sets := 0
 		err := r.ChangeSets(0, func(set *store.ChangeSet) bool {
 			sets++
@@ -112,6 +115,7 @@ func checkSecrets(t *testing.T, s *bolt.Store, n int) {
 	}); err != nil {
 		t.Error(err)
 	}
+
 	if err := s.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -139,6 +143,7 @@ func TestKeyRotation(t *testing.T) {
 	if !hasSecret(t, path) {
 		t.Fatal("the test looks for the wrong text")
 	}
+
 	for _, step := range []struct {
 		name          string
 		key, previous []byte
@@ -162,6 +167,7 @@ func TestKeyRotation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		s, err := openWithKeys(t, path, step.key, step.previous)
 		if !errors.Is(err, step.err) {
 			t.Fatalf("%s: %v, want %v", step.name, err, step.err)
@@ -176,6 +182,7 @@ func TestKeyRotation(t *testing.T) {
 			}
 			continue
 		}
+
 		if got, err := s.Position(); err != nil || got != want {
 			t.Errorf("%s: position %v, want %v", step.name, got, want)
 		}
@@ -183,6 +190,7 @@ func TestKeyRotation(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
+
 		if got := hasSecret(t, path); got != step.clear {
 			t.Errorf("%s: a secret is in the file: %v", step.name, got)
 		}
@@ -190,6 +198,7 @@ func TestKeyRotation(t *testing.T) {
 			t.Errorf("%s: left behind are %v", step.name, left)
 		}
 	}
+
 	if _, err := openWithKeys(t, path, []byte("short"), nil); err == nil || !strings.Contains(err.Error(), "the key has 5 bytes, expected 32") {
 		t.Errorf("a short key: %v", err)
 	}
@@ -203,6 +212,7 @@ func TestWritesAreEncrypted(t *testing.T) {
 	}
 	writeSecrets(t, s, 20)
 	checkSecrets(t, s, 20)
+
 	again, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error {
 		err := w.Put("k", "x", []byte("y"), []store.Index{{Name: "k.key", Key: secret + "3", Exclusive: true}})
 		var conflict *store.ConflictError
@@ -219,6 +229,7 @@ func TestWritesAreEncrypted(t *testing.T) {
 	if err != nil || again.Revision != 1 {
 		t.Errorf("revision %d: %v", again.Revision, err)
 	}
+
 	if _, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.Delete("k", "3") }); err != nil {
 		t.Fatal(err)
 	}
@@ -228,6 +239,7 @@ func TestWritesAreEncrypted(t *testing.T) {
 	}); !errors.Is(err, store.ErrNotFound) {
 		t.Errorf("the index still has it: %v", err)
 	}
+
 	copied := backup(t, s)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -235,6 +247,7 @@ func TestWritesAreEncrypted(t *testing.T) {
 	if hasSecret(t, path) || bytes.Contains(copied, []byte(secret)) {
 		t.Error("a secret is in the file or in its backup")
 	}
+
 	restored := filepath.Join(t.TempDir(), "store.db")
 	if _, err := bolt.Restore(t.Context(), bytes.NewReader(copied), bolt.Options{Path: restored}); !errors.Is(err, store.ErrKey) {
 		t.Errorf("restored without the key: %v", err)
@@ -242,6 +255,7 @@ func TestWritesAreEncrypted(t *testing.T) {
 	if _, err := os.Stat(restored); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a restore that failed left %v", err)
 	}
+
 	if _, err := bolt.Restore(t.Context(), bytes.NewReader(copied), bolt.Options{Path: restored, Key: keyB, PreviousKey: keyA}); err != nil {
 		t.Fatal(err)
 	}
@@ -265,10 +279,12 @@ func TestTamperedValues(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	good, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	bucket := func(b *bbolt.Tx, names ...string) *bbolt.Bucket {
 		at := b.Bucket([]byte(names[0]))
 		for _, name := range names[1:] {
@@ -281,6 +297,7 @@ func TestTamperedValues(t *testing.T) {
 		v[(i+len(v))%len(v)] ^= 1
 		return at.Put(key, v)
 	}
+
 	first := []byte{0, 0, 0, 0, 0, 0, 0, 1}
 	for name, change := range map[string]func(b *bbolt.Tx) error{
 		"nonce":       func(b *bbolt.Tx) error { return flip(bucket(b, "entity", "k"), []byte("0"), 0) },
@@ -304,6 +321,7 @@ func TestTamperedValues(t *testing.T) {
 			if err := os.WriteFile(path, good, 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			db, err := bbolt.Open(path, 0o600, nil)
 			if err != nil {
 				t.Fatal(err)
@@ -311,6 +329,7 @@ func TestTamperedValues(t *testing.T) {
 			if err := errors.Join(db.Update(change), db.Close()); err != nil {
 				t.Fatal(err)
 			}
+
 			if _, err := openWithKeys(t, path, keyA, nil); !errors.Is(err, store.ErrDamaged) {
 				t.Errorf("opened: %v", err)
 			}

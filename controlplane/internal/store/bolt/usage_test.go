@@ -46,11 +46,13 @@ func BenchmarkUsageOfQuietConsumers(b *testing.B) {
 	const consumers, batchSize = 100_000, 2500
 	ledger := NewLedger(filepath.Join(b.TempDir(), "usage.db"))
 	defer func() { _ = ledger.Close() }()
+
 	all := make([]usage.Count, consumers)
 	days := map[usage.Day]usage.Requests{}
 	for age := range usage.Day(usage.RecentDays) {
 		days[usage.Today()-age] = usage.Requests{1: 1}
 	}
+
 	var history usage.Part
 	for i := range all {
 		id := uuid.UUID{byte(i * 256 / consumers), byte(i >> 16), byte(i >> 8), byte(i)} // ascending, which is cheap to insert
@@ -60,6 +62,7 @@ func BenchmarkUsageOfQuietConsumers(b *testing.B) {
 	if err := ledger.Import(b.Context(), &history); err != nil {
 		b.Fatal(err)
 	}
+
 	counts := make([]usage.Count, batchSize)
 	var sequence int64
 	for b.Loop() {
@@ -72,5 +75,6 @@ func BenchmarkUsageOfQuietConsumers(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*batchSize), "ns/count")
 }

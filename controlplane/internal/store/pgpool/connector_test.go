@@ -39,6 +39,7 @@ func TestFilesAreReadForEachConnection(t *testing.T) {
 	server, dir := postgrestest.New(t), t.TempDir()
 	data := server.SQL(t, "SHOW data_directory")
 	server.SQL(t, "ALTER SYSTEM SET ssl_ca_file = 'ca.crt'")
+
 	// rotate replaces the role, its password, the CA and both certificates.
 	rotate := func(role string) {
 		ca := tlstest.Issue(t, tlstest.Options{Name: role + " CA", CA: true})
@@ -51,14 +52,17 @@ func TestFilesAreReadForEachConnection(t *testing.T) {
 		writeFiles(t, dir, map[string]string{
 			"ca": ca.PEM, "cert": client.PEM, "key": client.KeyPEM, "pass": "*:*:*:*:secret-" + role, "services": "[store]\nuser=" + role,
 		})
+
 		server.SQL(t, fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD 'secret-%[1]s'", role))
 		server.SQL(t, "ALTER SYSTEM SET ssl = on")
 		server.Stop()
 		server.Start(t)
 	}
+
 	rotate("first")
 	p := open(t, fmt.Sprintf("postgres://%s/postgres?sslmode=verify-full&service=store&servicefile=%s/services&passfile=%[2]s/pass"+
 		"&sslrootcert=%[2]s/ca&sslcert=%[2]s/cert&sslkey=%[2]s/key", server.Address(), dir))
+
 	awaitRole := func(want string) {
 		t.Helper()
 		check := func(conn *pgx.Conn) error {
@@ -70,6 +74,7 @@ func TestFilesAreReadForEachConnection(t *testing.T) {
 		testkit.Eventually(t, func() error { return p.Quick.Do(t.Context(), check) })
 		must(t, p.Session(t.Context(), "", check))
 	}
+
 	awaitRole("first")
 	rotate("second")
 	awaitRole("second")

@@ -85,6 +85,7 @@ func newRelay(t *testing.T, server *postgrestest.Server) *relay {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { _ = l.Close() })
+
 	r := &relay{url: strings.Replace(server.URL(), server.Address(), l.Addr().String(), 1)}
 	forward := func(from, to net.Conn, gate *sync.RWMutex, count int64) {
 		defer func() { _ = to.Close() }()
@@ -98,6 +99,7 @@ func newRelay(t *testing.T, server *postgrestest.Server) *relay {
 			}
 		}
 	}
+
 	go func() {
 		for {
 			client, err := l.Accept()

@@ -47,6 +47,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.New(t)
 	b := backend(t, server.URL(), bolt.Options{Key: key1, LogRevisions: 10})
+
 	stores, errs := make([]store.Store, 3), make([]error, 3)
 	var wg sync.WaitGroup
 	for i := range stores { // simultaneous first starts
@@ -76,6 +77,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 		wantBody(t, stores[0], "counter", strings.Repeat("x", 180))
 		checkConsistent(t, stores...)
 	})
+
 	t.Run("notifications", func(t *testing.T) {
 		positions, cancel := stores[1].Notify()
 		defer cancel()
@@ -86,6 +88,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 		must(t, err)
 		testkit.WaitFor(t, "both wake-ups", func() bool { return len(positions) == 1 && len(tokens) == 1 })
 	})
+
 	t.Run("bulk loads", func(t *testing.T) {
 		small := backend(t, server.URL(), bolt.Options{Key: key1})
 		small.maxDelta = 1 << 16
@@ -103,6 +106,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 			checkConsistent(t, all...)
 		}
 	})
+
 	if files, _ := os.ReadDir(b.o.Replica.Path); len(files) > 0 {
 		t.Errorf("files were left behind: %v", files)
 	}

@@ -13,6 +13,7 @@ import (
 func TestSpoolRoundTrip(t *testing.T) {
 	s := spool.NewCodec().New()
 	r := rand.New(rand.NewPCG(1, 2))
+
 	var want [][]byte
 	size := 0
 	for i := range 5000 {
@@ -27,13 +28,16 @@ func TestSpoolRoundTrip(t *testing.T) {
 		if i%7 == 0 {
 			record = nil
 		}
+
 		s.Append(record)
 		want = append(want, record)
 		size += len(record)
 	}
+
 	if s.Len() != len(want) || s.Bytes() != size {
 		t.Errorf("got %d records of %d bytes, want %d of %d", s.Len(), s.Bytes(), len(want), size)
 	}
+
 	check := func(each func(func([]byte) error) error) {
 		t.Helper()
 		i := 0
@@ -49,6 +53,7 @@ func TestSpoolRoundTrip(t *testing.T) {
 	}
 	check(s.Each)
 	check(s.Each)
+
 	all, err := s.AppendAll(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -59,14 +64,17 @@ func TestSpoolRoundTrip(t *testing.T) {
 			t.Fatalf("record %d: %v", i, err)
 		}
 	}
+
 	stop := errors.New("stop")
 	if err := s.Each(func([]byte) error { return stop }); !errors.Is(err, stop) {
 		t.Errorf("got %v, want the function's error", err)
 	}
+
 	check(s.Drain)
 	if s.Len() != 0 || s.Each(func([]byte) error { return stop }) != nil {
 		t.Error("a drained spool has records")
 	}
+
 	if _, _, err := spool.Next([]byte{200}); err == nil {
 		t.Error("a torn buffer has a record")
 	}

@@ -31,6 +31,7 @@ func TestBackoff(t *testing.T) {
 		if test.heard {
 			r.reset()
 		}
+
 		shortest, longest, before := time.Hour, time.Duration(0), r
 		for range 1000 {
 			r = before

@@ -18,6 +18,7 @@ func TestVerifiedBucketShowsAnyDamage(t *testing.T) {
 		if err != nil || s.verifyAll() != 0 {
 			t.Fatalf("the intact state fails verification: %v", err)
 		}
+
 		i, _ := s.bucketOf(k).find(k)
 		damage(s, &s.bucketOf(k).entries[i])
 		if first, second := s.verifyAll(), s.verifyAll(); first != 1 || second != 0 {
@@ -30,6 +31,7 @@ func TestVerifiedBucketShowsAnyDamage(t *testing.T) {
 			t.Errorf("%s: the entity is lost", name)
 		}
 	}
+
 	for i := range len(body) {
 		check("byte "+strconv.Itoa(i), true, func(_ *state, e *entry) {
 			data := []byte(e.data)
@@ -37,6 +39,7 @@ func TestVerifiedBucketShowsAnyDamage(t *testing.T) {
 			e.data = string(data)
 		})
 	}
+
 	check("missing entry", true, func(s *state, _ *entry) { s.bucketOf(k).remove(k) })
 	check("order", false, func(_ *state, e *entry) { e.order++ })
 	check("tree", false, func(s *state, _ *entry) { s.tree.Add(k.kind, k.id, roothash.Hash{1}) })

@@ -266,14 +266,17 @@ func (c *fakeControlPlane) startWith(a config.Applier, change func(o *controlcli
 	if change != nil {
 		change(&o)
 	}
+
 	cl, err := controlclient.New(o)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	cl.Restore(c.t.Context())
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- cl.Run(ctx) }()
+
 	out := &client{Client: cl}
 	out.stop = sync.OnceFunc(func() {
 		cancel()
@@ -317,10 +320,12 @@ func TestSyncAndRestart(t *testing.T) {
 		if s.hello.GetPosition() != nil || s.hello.GetSource() != "none" {
 			t.Errorf("hello %v", s.hello)
 		}
+
 		first := entities{"1": "a", "2": "b", "3": "c", "4": "d"}
 		s.snapshot(1, first, false)
 		s.ack(configv1.Ack_STATE_APPLIED)
 		s.ack(configv1.Ack_STATE_PERSISTED)
+
 		second := entities{"1": "A", "2": "b", "4": "d", "5": "e"}
 		s.frame(positionOf(1, first), positionOf(2, second),
 			&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: []byte("A")},
@@ -335,6 +340,7 @@ func TestSyncAndRestart(t *testing.T) {
 			t.Errorf("facts %+v", f)
 		}
 		cl.stop()
+
 		// A second process with the same cache directory serves the configuration without a control plane.
 		b := &applier{}
 		again := c.start(b, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
@@ -355,6 +361,7 @@ func TestRejectedUpdates(t *testing.T) {
 	put := func(id, body string) *configv1.Change {
 		return &configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: id, Body: []byte(body)}
 	}
+
 	for name, test := range map[string]struct {
 		say   func(s *stream)
 		state configv1.Ack_State
@@ -384,6 +391,7 @@ func TestRejectedUpdates(t *testing.T) {
 				s := c.acceptNode(time.Minute)
 				s.snapshot(1, base, false)
 				s.ack(configv1.Ack_STATE_APPLIED)
+
 				test.say(s)
 				ack := s.ack(test.state)
 				if ack.GetServing().GetRevision() != 1 {
@@ -395,6 +403,7 @@ func TestRejectedUpdates(t *testing.T) {
 				if a.count() != 4 || cl.Status().Position.Revision != 1 {
 					t.Errorf("serves %v at %v", a.has, cl.Status().Position)
 				}
+
 				// After the rejections, a delta from the revision that the node still serves is applied.
 				next := entities{"1": "a", "2": "b", "3": "c", "4": "d", "5": "e"}
 				s.frame(positionOf(1, base), positionOf(3, next), put("5", "e"))
@@ -405,6 +414,7 @@ func TestRejectedUpdates(t *testing.T) {
 			})
 		})
 	}
+
 	t.Run("others in their place", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c, a := newFakeControlPlane(t), &applier{}
@@ -416,6 +426,7 @@ func TestRejectedUpdates(t *testing.T) {
 			s.ack(configv1.Ack_STATE_APPLIED)
 		})
 	})
+
 	t.Run("meant", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c, a := newFakeControlPlane(t), &applier{}
@@ -442,16 +453,19 @@ func TestInvalidMessagesCloseStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	encoder, err := zstd.NewWriter(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	packed := encoder.EncodeAll(bomb, nil)
 	defer func() { _ = encoder.Close() }()
+
 	chunk := func(c *configv1.SnapshotChunk) *configv1.SyncResponse {
 		c.To = positionOf(1, nil)
 		return &configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: c}}
 	}
+
 	for name, m := range map[string]*configv1.SyncResponse{
 		"second chunk first": chunk(&configv1.SnapshotChunk{Index: 1, Count: 2}),
 		"no chunks":          chunk(&configv1.SnapshotChunk{Count: 0}),
@@ -523,6 +537,7 @@ func TestCommands(t *testing.T) {
 			return fmt.Sprintf("%s %s %s", target, name, arguments), nil
 		}
 	})
+
 	s := c.acceptNode(time.Minute)
 	for i, test := range []struct{ name, result, err string }{
 		{"ok", `"room ok [1]"`, ""}, {"fail", "", "no luck"}, {"panic", "", "the command failed on the node"}, {"ok", `"room ok [1]"`, ""},
@@ -530,6 +545,7 @@ func TestCommands(t *testing.T) {
 		s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{
 			Command: &configv1.Command{Id: uint64(i), Target: "room", Name: test.name, Arguments: []byte("[1]")},
 		}})
+
 		for {
 			m, err := s.Recv()
 			if err != nil {
@@ -554,6 +570,7 @@ func TestStartsWithDamagedCache(t *testing.T) {
 		s.ack(configv1.Ack_STATE_APPLIED)
 		s.ack(configv1.Ack_STATE_PERSISTED)
 		first.stop()
+
 		files, err := filepath.Glob(filepath.Join(dir, "*.base"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no base in %s: %v", dir, err)
@@ -563,11 +580,13 @@ func TestStartsWithDamagedCache(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		a := &applier{}
 		cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
 		if cl.Status().CacheError == "" {
 			t.Error("the damage is not told")
 		}
+
 		s = c.acceptNode(time.Minute)
 		if s.hello.GetPosition() != nil {
 			t.Errorf("hello %v", s.hello)

@@ -19,11 +19,13 @@ func TestRefusedAcrossGenerations(t *testing.T) {
 		c, dir := newFakeControlPlane(t), t.TempDir()
 		cl := c.start(&applier{}, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
 		s := c.acceptNode(time.Second)
+
 		first := entities{"1": "a"}
 		s.snapshot(1, first, true) // generation 1
 		s.ack(configv1.Ack_STATE_APPLIED)
 		s.ack(configv1.Ack_STATE_PERSISTED)
 		cl.stop()
+
 		second := entities{"1": "b"}
 		bad := config.Position{Lineage: "l", Generation: 2, Revision: 2, Root: roothash.Root(second.root())}
 		guard := func() *crashloop.Guard {
@@ -38,11 +40,13 @@ func TestRefusedAcrossGenerations(t *testing.T) {
 			g.MarkApplying(bad)
 			g.MarkApplied(bad) // then the process crashes
 		}
+
 		a := &applier{}
 		c.start(a, func(o *controlclient.Options) { o.Cache, o.Guard = openCache(t, dir), guard() })
 		if a.count() != 1 {
 			t.Fatal("generation 1 is not served")
 		}
+
 		s = c.acceptNode(time.Second)
 		s.ack(configv1.Ack_STATE_PERSISTED) // for the cached position
 		to := positionOf(2, second)

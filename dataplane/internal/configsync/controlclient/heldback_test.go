@@ -82,16 +82,19 @@ func TestHeldBackIsReported(t *testing.T) {
 		a.hold(50)
 		c.startWith(a, nil)
 		s := c.acceptNode(time.Second)
+
 		s.snapshot(1, manyEntities(1), false)
 		ack := s.ack(configv1.Ack_STATE_APPLIED)
 		if h := ack.GetHeldBack(); h.GetTotal() != 50 || len(h.GetEntities()) != 50 ||
 			h.GetEntities()[0].GetOutcome() != "previous" || len(ack.GetErrors()) != 0 {
 			t.Errorf("ack %v", ack)
 		}
+
 		a.hold(0)
 		if ack := s.ack(configv1.Ack_STATE_APPLIED); ack.GetHeldBack() != nil || ack.GetPosition().GetRevision() != 1 {
 			t.Errorf("after the repair: %v", ack)
 		}
+
 		a.hold(1)
 		s.ack(configv1.Ack_STATE_APPLIED)
 		c.features = nil
@@ -99,6 +102,7 @@ func TestHeldBackIsReported(t *testing.T) {
 		if s = c.acceptNode(time.Second); s.hello.GetHeldBack().GetTotal() != 1 {
 			t.Errorf("hello %v", s.hello)
 		}
+
 		s.snapshot(2, manyEntities(2), false)
 		if ack := s.ack(configv1.Ack_STATE_APPLIED); len(ack.GetErrors()) != 1 || ack.GetErrors()[0].GetId() != "p" {
 			t.Errorf("an older control plane gets %v", ack)
@@ -192,6 +196,7 @@ func TestCrashLoop(t *testing.T) {
 				c, dir, state := newFakeControlPlane(t), t.TempDir(), t.TempDir()
 				var a *applier
 				var cl *client
+
 				start := func(patience time.Duration) *stream {
 					a = &applier{}
 					guard := openGuard(t, state)
@@ -202,15 +207,18 @@ func TestCrashLoop(t *testing.T) {
 					cl.stop = func() { stop(); _ = guard.Close() }
 					return c.acceptNode(time.Second)
 				}
+
 				sendTwo := func(s *stream) {
 					s.frame(positionOf(1, one), positionOf(2, two), append(putChanges(entities{"changed": "2", "added": "2"}), deletion("deleted"))...)
 					s.ackOf(configv1.Ack_STATE_APPLIED)
 				}
+
 				s := start(time.Hour)
 				s.snapshot(1, one, false)
 				if s.ackOf(configv1.Ack_STATE_APPLIED); cached {
 					sendTwo(s)
 				}
+
 				cl.stop()
 				simulateThreeCrashes(t, state, 2, two)
 				if s = start(time.Hour); !cached {
@@ -220,6 +228,7 @@ func TestCrashLoop(t *testing.T) {
 				if f := cl.Status(); f.Position.Revision != 2 || !f.Refused.IsZero() || !strings.Contains(a.last.Suspects.Reason, "3 times") {
 					t.Errorf("facts %+v, reason %q", f, a.last.Suspects.Reason)
 				}
+
 				// A later write to a suspect entity is applied normally. The other suspects stay held back
 				// across a snapshot and a restart.
 				s.snapshot(3, three, true)
@@ -302,6 +311,7 @@ func TestCacheOlderThanRevocationIsNotServed(t *testing.T) {
 						o.Fallback = func() (config.Update, error) { return diskcache.ReadFile(base, nil) }
 					}
 				}
+
 				cl := c.start(&applier{}, options)
 				s := c.acceptNode(time.Minute)
 				s.snapshot(1, one, false)
@@ -309,13 +319,16 @@ func TestCacheOlderThanRevocationIsNotServed(t *testing.T) {
 				s.frame(positionOf(1, one), positionOf(2, test.two), test.change)
 				s.ackOf(configv1.Ack_STATE_APPLIED)
 				cl.stop()
+
 				if err := os.Truncate(filepath.Join(dir, "00000001.log"), 12); err != nil {
 					t.Fatal(err)
 				}
+
 				cl = c.start(&applier{}, options)
 				if f := cl.Status(); f.Position.Revision != test.want || strings.Contains(f.CacheError, "predates revision 2") != (test.want == 0) {
 					t.Errorf("facts %+v", f)
 				}
+
 				s = c.acceptNode(time.Minute)
 				s.snapshot(3, test.two, true)
 				if ack := s.ackOf(configv1.Ack_STATE_APPLIED); ack.GetPosition().GetRevision() != 3 {

@@ -44,6 +44,7 @@ func TestPluginRequests(t *testing.T) {
 	control := node.Control("oauth2")
 	s := c.acceptNode(time.Minute)
 	node.waitConnected(t)
+
 	write := pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "oauth2_tokens", ID: "i", Body: []byte(`{}`)}
 	for _, test := range []struct {
 		name   string
@@ -70,6 +71,7 @@ func TestPluginRequests(t *testing.T) {
 				s.sendAnswer(&configv1.Answer{Id: q.GetId() + 99}) // an unknown request ID
 				s.sendAnswer(&configv1.Answer{Id: q.GetId(), Outcome: test.answer, Error: "for people"})
 			})
+
 			err := control.Write(t.Context(), write)
 			work.Wait()
 			switch {
@@ -82,6 +84,7 @@ func TestPluginRequests(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("lease", func(t *testing.T) {
 		var work sync.WaitGroup
 		work.Go(func() {
@@ -98,6 +101,7 @@ func TestPluginRequests(t *testing.T) {
 			q = s.nextAsk()
 			s.sendAnswer(&configv1.Answer{Id: q.GetId(), Outcome: configv1.Answer_OUTCOME_DONE})
 		})
+
 		request := []pdk.LeaseRequest{{Counter: "c", Start: 1, End: 2, Limit: 9, Waiting: 2}}
 		g, err := control.Lease(t.Context(), request)
 		if err != nil || len(g) != 1 || g[0].Granted != 2 || g[0].Taken != 5 || g[0].Nodes != 3 {
@@ -108,6 +112,7 @@ func TestPluginRequests(t *testing.T) {
 		}
 		work.Wait()
 	})
+
 	t.Run("no answer", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
@@ -120,6 +125,7 @@ func TestPluginRequests(t *testing.T) {
 		}
 		work.Wait()
 	})
+
 	t.Run("too many", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
@@ -129,20 +135,24 @@ func TestPluginRequests(t *testing.T) {
 		for range 48 {
 			s.nextAsk()
 		}
+
 		short, stop := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer stop()
 		if err := control.Write(short, write); !errors.Is(err, pdk.ErrControlBusy) {
 			t.Errorf("got %v", err)
 		}
+
 		work.Go(func() {
 			s.sendAnswer(&configv1.Answer{Id: s.nextAsk().GetId(), Outcome: configv1.Answer_OUTCOME_DONE, Grants: []*configv1.LeaseGrant{{}}})
 		})
 		if _, err := control.Lease(t.Context(), []pdk.LeaseRequest{{}}); err != nil {
 			t.Errorf("Lease() = %v while writes wait, want a grant", err)
 		}
+
 		cancel()
 		work.Wait()
 	})
+
 	t.Run("goes away", func(t *testing.T) {
 		var work sync.WaitGroup
 		work.Go(func() {
@@ -153,6 +163,7 @@ func TestPluginRequests(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		work.Wait()
+
 		node.stop()
 		if err := control.Write(t.Context(), write); !errors.Is(err, pdk.ErrControlPlaneUnreachable) {
 			t.Errorf("without a control plane: %v", err)

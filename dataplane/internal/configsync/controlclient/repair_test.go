@@ -96,12 +96,14 @@ func corruptAndRepair(t *testing.T, e entities) {
 	s := c.acceptNode(30 * time.Second)
 	s.snapshot(1, e, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
+
 	cl.CorruptBody("services", id)
 	began := time.Now()
 	ack := s.ack(configv1.Ack_STATE_DIVERGED)
 	if ack.GetPosition().GetRevision() != 1 || bytes.Equal(ack.GetPosition().GetRoot(), e.root()) || !proto.Equal(ack.GetPosition(), ack.GetServing()) {
 		t.Errorf("ack %v", ack)
 	}
+
 	in := s.query()
 	corrupted := differingBuckets(in, e)
 	if len(corrupted) != 1 || corrupted[0] != uint32(roothash.BucketOf("services", id)) {
@@ -109,6 +111,7 @@ func corruptAndRepair(t *testing.T, e entities) {
 	}
 	list := s.query(corrupted...)
 	used := proto.Size(ack) + proto.Size(in) + proto.Size(list)
+
 	// Find the entities that the node must drop.
 	good := map[uint64]bool{}
 	for other, b := range e {
@@ -124,12 +127,14 @@ func corruptAndRepair(t *testing.T, e entities) {
 	if len(dropped) != 8 {
 		t.Fatalf("%d bytes dropped", len(dropped))
 	}
+
 	frame := &configv1.Frame{
 		From: in.GetPosition(), To: positionOf(1, e), Dropped: dropped,
 		Changes: []*configv1.Change{{Op: configv1.Change_OP_PUT, Kind: "services", Id: id, Body: []byte(e[id])}},
 	}
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{Frame: frame}})
 	s.ack(configv1.Ack_STATE_APPLIED)
+
 	took := time.Since(began)
 	used += proto.Size(frame)
 	t.Logf("found and repaired after %v with %d bytes", took.Round(time.Millisecond), used)
@@ -139,6 +144,7 @@ func corruptAndRepair(t *testing.T, e entities) {
 	if used > 64<<10 {
 		t.Errorf("with %d bytes", used)
 	}
+
 	f := cl.Status()
 	if f.Position.Root != roothash.Root(e.root()) || f.Integrity.Found != 1 || f.Integrity.Repaired != 1 || f.Integrity.Last.ID != id {
 		t.Errorf("facts %+v", f.Integrity)
@@ -156,16 +162,19 @@ func TestRepairDropsExtraEntities(t *testing.T) {
 	have["stray"] = "x"
 	want := manyEntities(100)
 	want["000001"] = "new"
+
 	c, a := newFakeControlPlane(t), &applier{}
 	cl := c.start(a, nil)
 	s := c.acceptNode(time.Minute)
 	s.snapshot(1, have, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
+
 	cl.CorruptHash("services", "000002")
 	in := s.query()
 	if !bytes.Equal(in.GetPosition().GetRoot(), have.root()) {
 		t.Error("a flipped hash changes the root although the bytes are right")
 	}
+
 	list := s.query(differingBuckets(in, want)...)
 	var dropped []byte
 	for _, b := range list.GetEntities() {
@@ -177,10 +186,12 @@ func TestRepairDropsExtraEntities(t *testing.T) {
 			changes = append(changes, ch)
 		}
 	}
+
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{
 		Frame: &configv1.Frame{From: in.GetPosition(), To: positionOf(2, want), Changes: changes, Dropped: dropped},
 	}})
 	s.ack(configv1.Ack_STATE_APPLIED)
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !maps.Equal(a.has, want) {
@@ -281,6 +292,7 @@ func TestUpdatePreemptsIntegrityCheck(t *testing.T) {
 			first[id], second[id] = "one", "one"
 		}
 	}
+
 	c, a := newFakeControlPlane(t), &blockingInspector{proceed: make(chan struct{})}
 	cl := c.startWith(a, nil)
 	defer close(a.proceed)
@@ -288,16 +300,19 @@ func TestUpdatePreemptsIntegrityCheck(t *testing.T) {
 	s.snapshot(1, first, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
 	testkit.WaitFor(t, "the check to start", a.started.Load)
+
 	changed := slices.Sorted(maps.Keys(second))[0]
 	second[changed] = "two"
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{
 		From: positionOf(1, first), To: positionOf(2, second), Changes: putChanges(entities{changed: "two"}),
 	}}})
+
 	applied := func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		return a.has[changed] == "two"
 	}
+
 	testkit.WaitFor(t, "the update to queue", cl.UpdateIsWaiting)
 	a.proceed <- struct{}{} // ends the inspection of one entity
 	testkit.WaitFor(t, "the update to be applied", applied)
@@ -347,10 +362,12 @@ func TestInterruptedSnapshotResumes(t *testing.T) {
 	c.start(a, nil)
 	e := manyEntities(1000)
 	s := c.acceptNode(time.Minute)
+
 	m, list := splitIntoChunks(positionOf(1, e), e, 20)
 	s.sendMissingChunks(m, list, 12)
 	s.ping()
 	s.end <- errors.New("cut off")
+
 	// Meanwhile one entity has changed.
 	e["000005"] = "new"
 	m, list = splitIntoChunks(positionOf(2, e), e, 20)
@@ -362,6 +379,7 @@ func TestInterruptedSnapshotResumes(t *testing.T) {
 	if a.count() != 1000 || a.has["000005"] != "new" {
 		t.Errorf("%d entities", a.count())
 	}
+
 	// For another store with mostly the same entities, the node rebuilds chunks from what it serves.
 	e["000999"] = "newer"
 	other := &configv1.Position{Lineage: "other", Generation: 1, Revision: 1, Root: e.root()}
@@ -448,6 +466,7 @@ func TestShortPositions(t *testing.T) {
 		c.features = []string{"short"}
 		cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, t.TempDir()) })
 		s := c.acceptNode(time.Second)
+
 		e := manyEntities(10)
 		s.snapshot(1, e, false)
 		ack := s.ack(configv1.Ack_STATE_APPLIED)
@@ -458,6 +477,7 @@ func TestShortPositions(t *testing.T) {
 		if ack := s.ack(configv1.Ack_STATE_PERSISTED); ack.GetPosition().GetLineage() != "l" || len(ack.GetPosition().GetRoot()) != 32 {
 			t.Errorf("ack %v", ack)
 		}
+
 		next := manyEntities(11)
 		root := e.root()
 		s.frame(&configv1.Position{Revision: 1, Root: root[:8]}, &configv1.Position{Revision: 2, Root: next.root()},
@@ -467,6 +487,7 @@ func TestShortPositions(t *testing.T) {
 			t.Errorf("position %+v", p)
 		}
 		s.ack(configv1.Ack_STATE_PERSISTED)
+
 		// A delta that does not start at the served revision is acknowledged as DIVERGED.
 		s.frame(&configv1.Position{Revision: 1, Root: root[:8]}, &configv1.Position{Revision: 3, Root: next.root()})
 		if ack := s.ack(configv1.Ack_STATE_DIVERGED); ack.GetServing().GetLineage() != "l" {
@@ -568,12 +589,14 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 			}
 			g.MarkApplying(position)
 		}
+
 		g, err := crashloop.Open(crashloop.Options{Dir: dir})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return g
 	}
+
 	onDisk := func(t *testing.T) string {
 		t.Helper()
 		dir := t.TempDir()
@@ -585,6 +608,7 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 		cl.stop()
 		return dir
 	}
+
 	t.Run("from disk", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			dir, g := onDisk(t), killed(t)
@@ -596,6 +620,7 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 			if f := cl.Status(); !f.Position.IsZero() || f.Refused != position {
 				t.Errorf("facts %+v", f)
 			}
+
 			testkit.Eventually(t, func() error {
 				if f := cl.Status(); f.Position != position || f.Source != config.SourceCache || !f.Refused.IsZero() || f.Reasons != nil {
 					return fmt.Errorf("facts %+v", f)
@@ -605,6 +630,7 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 			cl.stop()
 		})
 	})
+
 	for name, cached := range map[string]bool{"connected": true, "from the control plane": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -616,14 +642,17 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 				cl := c.start(&applier{}, func(o *controlclient.Options) {
 					o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
 				})
+
 				s := c.acceptNode(time.Minute)
 				if h := s.hello; h.GetPosition() != nil || h.GetRefused().GetRevision() != 1 {
 					t.Errorf("first hello %v", h)
 				}
+
 				s = c.acceptNode(time.Minute)
 				if h := s.hello; h.GetRefused() != nil || len(h.GetRefusals()) > 0 || (h.GetPosition().GetRevision() == 1) != cached {
 					t.Errorf("second hello %v", h)
 				}
+
 				if !cached {
 					s.snapshot(1, one, false)
 					s.ackOf(configv1.Ack_STATE_APPLIED)
@@ -635,6 +664,7 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 			})
 		})
 	}
+
 	t.Run("a later one comes", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			dir, g := onDisk(t), killed(t)
@@ -642,10 +672,12 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 			cl := c.start(&applier{}, func(o *controlclient.Options) {
 				o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
 			})
+
 			s := c.acceptNode(time.Minute)
 			two := manyEntities(2)
 			s.snapshot(2, two, false)
 			s.ackOf(configv1.Ack_STATE_APPLIED)
+
 			time.Sleep(600 * time.Millisecond)
 			if f := cl.Status(); f.Position.Revision != 2 || !f.Connected {
 				t.Errorf("facts %+v", f)
@@ -677,6 +709,7 @@ func TestFallback(t *testing.T) {
 	if err != nil || len(bases) == 0 {
 		t.Fatalf("bases %v, %v", bases, err)
 	}
+
 	for name, test := range map[string]struct {
 		path   string
 		source config.Source
@@ -689,6 +722,7 @@ func TestFallback(t *testing.T) {
 				o.Cache = openCache(t, t.TempDir())
 				o.Fallback = func() (config.Update, error) { return diskcache.ReadFile(test.path, nil) }
 			})
+
 			f := cl.Status()
 			if f.Source != test.source || (test.source == config.SourceNone) != (f.CacheError != "") {
 				t.Errorf("facts %+v", f)

@@ -31,9 +31,11 @@ func TestNewerControlPlane(t *testing.T) {
 	c.features = []string{"telepathy"}
 	cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
 	s := c.acceptNode(time.Minute)
+
 	strange := &configv1.SyncResponse{}
 	strange.ProtoReflect().SetUnknown(unknownField())
 	s.send(strange)
+
 	tree := roothash.New()
 	changes := []*configv1.Change{
 		{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: []byte(`{"id":"1","gravity":9.81}`)},
@@ -43,16 +45,19 @@ func TestNewerControlPlane(t *testing.T) {
 		ch.ProtoReflect().SetUnknown(unknownField())
 		tree.Put(ch.GetKind(), ch.GetId(), ch.GetBody())
 	}
+
 	root := tree.Root()
 	chunk := &configv1.SnapshotChunk{To: &configv1.Position{Lineage: "l", Generation: 1, Revision: 1, Root: root[:]}, Count: 1, Changes: changes}
 	chunk.ProtoReflect().SetUnknown(unknownField())
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: chunk}})
+
 	// A control plane that does not announce the "short" feature gets unabbreviated positions.
 	if ack := s.ack(configv1.Ack_STATE_APPLIED); ack.GetPosition().GetLineage() != "l" || len(ack.GetPosition().GetRoot()) != roothash.Size {
 		t.Errorf("ack %v", ack)
 	}
 	s.ack(configv1.Ack_STATE_PERSISTED)
 	cl.stop()
+
 	loaded := openCache(t, dir).Load(nil).Update
 	if len(loaded.Changes) != 2 || loaded.To.Root != root {
 		t.Fatalf("on disk is %+v", loaded)

@@ -107,13 +107,16 @@ func TestWritesAndCommandsWaitForBuild(t *testing.T) {
 			}
 			served <- a.count()
 		}()
+
 		s.sendAnswer(&configv1.Answer{Id: s.nextAsk().GetId(), Outcome: configv1.Answer_OUTCOME_DONE, Position: positionOf(1, nil)})
 		s.sendCommand(1)
 		synctest.Wait()
+
 		close(a.finish)
 		if got := <-served; got != 1 {
 			t.Errorf("%d entities are served after the write, want 1", got)
 		}
+
 		var result *configv1.CommandResult
 		for result == nil {
 			m, err := s.Recv()

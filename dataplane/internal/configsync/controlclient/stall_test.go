@@ -56,10 +56,12 @@ func TestSlowDiskBlocksNeitherAckNorReconnect(t *testing.T) {
 	a := &applier{}
 	cl := c.start(a, func(o *controlclient.Options) { o.Cache = cache })
 	s := c.acceptNode(time.Minute)
+
 	first := entities{"1": "a"}
 	s.snapshot(1, first, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
 	s.ack(configv1.Ack_STATE_PERSISTED)
+
 	// Simulate a slow disk: another Save holds the cache lock.
 	held, release := make(chan struct{}), make(chan struct{})
 	busy := make(chan struct{})
@@ -72,11 +74,13 @@ func TestSlowDiskBlocksNeitherAckNorReconnect(t *testing.T) {
 		})
 	}()
 	<-held
+
 	second := entities{"1": "b"}
 	s.frame(positionOf(1, first), positionOf(2, second), &configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: []byte("b")})
 	s.ack(configv1.Ack_STATE_APPLIED)
 	s.end <- nil
 	c.acceptNode(time.Minute)
+
 	close(release)
 	<-busy
 }

@@ -166,6 +166,7 @@ func TestCrashLoopDetection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)
 			test.life(m)
+
 			g := m.start()
 			for _, r := range test.refused {
 				if !g.Excludes(positionAt(r)) {
@@ -309,6 +310,7 @@ func TestDamagedRecordIsIgnored(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(m.dir, "crashes.json"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		g := m.start()
 		if _, _, ok := g.LastRefused(); ok {
 			t.Errorf("%s: something is refused", name)
@@ -318,6 +320,7 @@ func TestDamagedRecordIsIgnored(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	m := newMachine(t)
 	g := m.start()
 	if err := os.RemoveAll(m.dir); err != nil {
@@ -328,6 +331,7 @@ func TestDamagedRecordIsIgnored(t *testing.T) {
 	if g.Err() == nil {
 		t.Error("a record that is not written is not told")
 	}
+
 	if _, err := crashloop.Open(crashloop.Options{}); err == nil {
 		t.Error("no folder: no error")
 	}
@@ -397,6 +401,7 @@ func TestFailedWriteIsRetried(t *testing.T) {
 			m.crash(time.Second, 5)
 			g := m.start()
 			g.MarkApplying(positionAt(5))
+
 			away := m.dir + ".away"
 			if err := os.Rename(m.dir, away); err != nil {
 				t.Fatal(err)
@@ -406,6 +411,7 @@ func TestFailedWriteIsRetried(t *testing.T) {
 			if err := g.Close(); err == nil {
 				t.Error("a record that is not written is not told")
 			}
+
 			if err := os.Rename(away, m.dir); err != nil {
 				t.Fatal(err)
 			}
@@ -437,6 +443,7 @@ func TestModifiedRecordIsRewritten(t *testing.T) {
 				m.crash(time.Second, 5)
 				g := m.start()
 				g.MarkApplying(positionAt(5))
+
 				was, err := os.ReadFile(path)
 				if err != nil {
 					t.Fatal(err)
@@ -444,6 +451,7 @@ func TestModifiedRecordIsRewritten(t *testing.T) {
 				if err := put(path, was); err != nil {
 					t.Fatal(err)
 				}
+
 				if told {
 					err = g.Close()
 				} else {
@@ -451,6 +459,7 @@ func TestModifiedRecordIsRewritten(t *testing.T) {
 					g.Check()
 					err = g.Err()
 				}
+
 				b, errRead := os.ReadFile(path)
 				if err := errors.Join(err, errRead); err != nil || !json.Valid(b) || m.start().Excludes(positionAt(5)) == told {
 					t.Errorf("the record is %.900q, %v", b, err)

@@ -31,6 +31,7 @@ func TestFloorIsKnownOrDoubted(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		m := newMachine(t)
 		g := m.start()
+
 		var revoked uint64
 		var repair func()
 		for step := range 20 {
@@ -53,10 +54,12 @@ func TestFloorIsKnownOrDoubted(t *testing.T) {
 			case 3:
 				g = m.start()
 			}
+
 			if g.Floor().Revision != revoked && !g.FloorUnknown() {
 				t.Fatalf("seed %d, step %d: the floor is %d, want %d or unknown", seed, step, g.Floor().Revision, revoked)
 			}
 		}
+
 		if repair != nil {
 			repair()
 		}

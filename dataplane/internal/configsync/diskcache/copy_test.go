@@ -20,6 +20,7 @@ func TestCopyIsCurrent(t *testing.T) {
 	}
 	cutLog := func(dir string) error { return os.Truncate(filepath.Join(dir, log), 20) }
 	swapLog := func(dir string) error { return os.Rename(filepath.Join(dir, "00000001.log"), filepath.Join(dir, log)) }
+
 	for _, c := range []struct {
 		name, path        string
 		change            func(dir string) error
@@ -41,6 +42,7 @@ func TestCopyIsCurrent(t *testing.T) {
 			for _, whole := range []bool{true, false, true, false} {
 				w.put(whole, "a")
 			}
+
 			if err := os.WriteFile(filepath.Join(dir, "00000003.base.tmp"), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -49,6 +51,7 @@ func TestCopyIsCurrent(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			before := files(t, dir)
 			path := filepath.Join(dir, c.path)
 			u, err := diskcache.ReadFile(path, nil, key)

@@ -145,6 +145,7 @@ func TestDamageFallsBack(t *testing.T) {
 			before := w.put(true, "a")
 			w.put(true, "b")
 			_ = w.cache.Close()
+
 			if err := damage(filepath.Join(dir, "00000002.base")); err != nil {
 				t.Fatal(err)
 			}
@@ -155,6 +156,7 @@ func TestDamageFallsBack(t *testing.T) {
 			if len(got.Faults) == 0 {
 				t.Error("the damage is not named")
 			}
+
 			if err := damage(filepath.Join(dir, "00000001.base")); err != nil {
 				t.Fatal(err)
 			}
@@ -277,12 +279,14 @@ func TestDeletedFilesAreRewritten(t *testing.T) {
 			if !w.cache.FilesExist() {
 				t.Error("the files are missed before they are taken away")
 			}
+
 			if err := remove(dir); err != nil {
 				t.Fatal(err)
 			}
 			if w.cache.FilesExist() {
 				t.Error("the files are not missed")
 			}
+
 			want := w.put(false, "d")
 			if got := load(t, dir); got.Update.To != want || len(got.Update.Changes) != 4 {
 				t.Errorf("loaded %v with %d entities and faults %v, want %v", got.Update.To, len(got.Update.Changes), got.Faults, want)

@@ -54,6 +54,7 @@ func TestFormatFollowsFeatures(t *testing.T) {
 	cache := newWriter(t, dir).cache
 	needs := map[string]int{}
 	var position config.Position
+
 	change := func(id string) config.Change {
 		return config.Change{Op: config.Put, Kind: "plugins", ID: id, Body: []byte(pluginsByFormat[needs[id]])}
 	}
@@ -64,6 +65,7 @@ func TestFormatFollowsFeatures(t *testing.T) {
 		}
 		return position, all
 	}
+
 	for step := range 100 {
 		id := []string{"a", "b"}[random.IntN(2)]
 		needs[id] = max(1, random.IntN(4))
@@ -72,6 +74,7 @@ func TestFormatFollowsFeatures(t *testing.T) {
 			delete(needs, id)
 			u.Changes = []config.Change{{Op: config.Delete, Kind: "plugins", ID: id}}
 		}
+
 		_, all := snapshot()
 		tree := roothash.New()
 		for _, c := range all {
@@ -82,6 +85,7 @@ func TestFormatFollowsFeatures(t *testing.T) {
 		if u.Full {
 			u.Changes = all
 		}
+
 		err := cache.Save(u, snapshot)
 		if err == nil && random.IntN(5) == 0 {
 			previous := key
@@ -93,15 +97,18 @@ func TestFormatFollowsFeatures(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if got := loadKeyed(t, dir, key); got.Update.To != position || len(got.Faults) > 0 {
 			t.Fatalf("step %d: loaded %v with faults %q, want %v", step, got.Update.To, got.Faults, position)
 		}
+
 		formats := formatsOfBases(t, dir)
 		want := max(1, needs["a"], needs["b"])
 		if slices.Min(formats) < want || formats[len(formats)-1] != want {
 			t.Fatalf("step %d: the bases have the formats %v, want %d for the newest, and no lower one", step, formats, want)
 		}
 	}
+
 	_ = cache.Close()
 }
 

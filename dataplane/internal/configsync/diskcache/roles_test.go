@@ -19,6 +19,7 @@ func TestOptionalPluginsAreWholeOrNone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if err := c.SaveOptionalPlugins("ours", names); err != nil {
 			t.Fatal(err)
 		}
@@ -31,11 +32,13 @@ func TestOptionalPluginsAreWholeOrNone(t *testing.T) {
 		if got := c.OptionalPlugins("theirs"); got != nil {
 			t.Errorf("got %q for another store, want none", got)
 		}
+
 		path := filepath.Join(dir, rolesFile)
 		whole, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i := range whole {
 			flipped := slices.Clone(whole)
 			flipped[i] ^= 4

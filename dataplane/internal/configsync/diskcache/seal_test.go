@@ -42,10 +42,12 @@ func TestEncryptedCache(t *testing.T) {
 			t.Errorf("%s is in clear", name)
 		}
 	}
+
 	got := loadKeyed(t, dir, keyA)
 	if got.Update.To != want || len(got.Update.Changes) != 3 || len(got.Faults) > 0 {
 		t.Fatalf("loaded %v %v", got.Update.To, got.Faults)
 	}
+
 	for name, test := range map[string]struct {
 		key  []byte
 		want string
@@ -55,9 +57,11 @@ func TestEncryptedCache(t *testing.T) {
 			t.Errorf("%s: loaded %v %v", name, got.Update.To, got.Faults)
 		}
 	}
+
 	if _, err := diskcache.Open(dir, bundled, []byte("short")); err == nil || !strings.Contains(err.Error(), "5 bytes") {
 		t.Errorf("a short key: %v", err)
 	}
+
 	// A restarted node appends to its existing log.
 	c, err := diskcache.Open(dir, bundled, keyA)
 	if err != nil {
@@ -66,6 +70,7 @@ func TestEncryptedCache(t *testing.T) {
 	t.Cleanup(func() { _ = c.Close() })
 	c.Load(nil)
 	w.cache = c
+
 	want = w.put(false, "secret-four")
 	if got := loadKeyed(t, dir, keyA); got.Update.To != want || len(got.Update.Changes) != 4 || len(got.Faults) > 0 {
 		t.Errorf("after another update: %v %v", got.Update.To, got.Faults)
@@ -122,6 +127,7 @@ func TestChangedKey(t *testing.T) {
 			w.put(true, "secret-one")
 			before := w.put(true, "secret-two")
 			want := w.put(false, "secret-three")
+
 			c, err := diskcache.Open(dir, bundled, test.to, test.from)
 			if err != nil {
 				t.Fatal(err)
@@ -130,6 +136,7 @@ func TestChangedKey(t *testing.T) {
 			if got := c.Load(nil); got.Update.To != want || len(got.Update.Changes) != 3 || len(got.Faults) > 0 {
 				t.Fatalf("loaded %v %v", got.Update.To, got.Faults)
 			}
+
 			if got := loadKeyed(t, dir, test.to); got.Update.To != want || len(got.Faults) > 0 {
 				t.Errorf("without the previous key: loaded %v %v", got.Update.To, got.Faults)
 			}
@@ -138,10 +145,12 @@ func TestChangedKey(t *testing.T) {
 					t.Errorf("%s is in clear", name)
 				}
 			}
+
 			w.cache = c
 			if want = w.put(false, "secret-four"); loadKeyed(t, dir, test.to).Update.To != want {
 				t.Error("an update after that is lost")
 			}
+
 			// Earlier configurations remain available, in case the latest crashes the node.
 			c.Load(nil)
 			if got := c.Load(func(p config.Position) bool { return p.Revision > before.Revision }); got.Update.To != before || len(got.Faults) > 0 {

@@ -15,12 +15,14 @@ func TestLowDiskSpace(t *testing.T) {
 	testkit.Integration(t)
 	mount := testkit.Program(t, "mount")
 	umount := testkit.Program(t, "umount")
+
 	ids := func(n int) (out []string) {
 		for i := range n {
 			out = append(out, fmt.Sprint(i, strings.Repeat("x", 50_000))) // stored twice, as ID and body
 		}
 		return out
 	}
+
 	for name, save := range map[string]func(w *writer){
 		"for three bases": func(w *writer) {
 			for range 6 {
@@ -40,6 +42,7 @@ func TestLowDiskSpace(t *testing.T) {
 				testkit.Missing(t, fmt.Sprintf("permission to mount a tmpfs: %v %s", err, out))
 			}
 			t.Cleanup(func() { _ = exec.Command(umount, "-l", dir).Run() })
+
 			w := newWriter(t, dir)
 			save(w)
 			if got := load(t, dir); got.Update.To != w.position || len(got.Faults) > 0 {

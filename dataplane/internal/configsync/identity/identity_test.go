@@ -211,6 +211,7 @@ func TestJoinAndRestart(t *testing.T) {
 	if _, err := identity.Open(identity.Options{Dir: dir, NodeID: nodeID}); err == nil {
 		t.Error("without anything: no error")
 	}
+
 	i := open(t, identity.Options{Dir: dir, Join: c.joinLine()})
 	if !i.Expires().IsZero() {
 		t.Error("has a certificate before it has joined")
@@ -221,6 +222,7 @@ func TestJoinAndRestart(t *testing.T) {
 	if left := time.Until(i.Expires()); left < 50*time.Minute || i.LastError() != "" {
 		t.Errorf("it is good for %v, trouble %q", left, i.LastError())
 	}
+
 	info, err := os.Stat(filepath.Join(dir, identity.File))
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file: %v, %v", info, err)
@@ -228,6 +230,7 @@ func TestJoinAndRestart(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("left in the folder: %v, %v", left, err)
 	}
+
 	for _, o := range []identity.Options{{Dir: dir}, {Dir: dir, Join: c.joinLine()}, {Dir: dir, Address: c.address}} {
 		if again := open(t, o); again.Address() != c.address || dial(t, again) != nil {
 			t.Errorf("%+v: comes not back at %s", o, again.Address())
@@ -236,6 +239,7 @@ func TestJoinAndRestart(t *testing.T) {
 	if joins, renews := c.counts(); joins != 1 || renews != 0 {
 		t.Errorf("%d joins, %d renewals", joins, renews)
 	}
+
 	if _, err := identity.Open(identity.Options{
 		Dir:    dir,
 		NodeID: "11111111-5f1c-4c2b-8a53-8d6c0f8f4c11",
@@ -344,6 +348,7 @@ func TestRefusedCertificate(t *testing.T) {
 			if !test.token {
 				i = open(t, identity.Options{Dir: dir})
 			}
+
 			c.set(func() { c.renewErr = test.renewErr })
 			if again := i.SessionEnded(test.ended); again != errors.Is(test.ended, refused) {
 				t.Errorf("the next session may go better: %v", again)
@@ -351,6 +356,7 @@ func TestRefusedCertificate(t *testing.T) {
 			if i.SessionEnded(test.ended) {
 				t.Error("and the one after that")
 			}
+
 			if err := dial(t, i); (err == nil) != test.good {
 				t.Errorf("next session: %v", err)
 			}
@@ -400,11 +406,13 @@ func TestDamagedFile(t *testing.T) {
 	if err := dial(t, open(t, identity.Options{Dir: dir, Join: c.joinLine()})); err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(dir, identity.File)
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range map[string]string{
 		"empty":              "",
 		"torn":               string(whole[:len(whole)/2]),
@@ -456,6 +464,7 @@ func TestWrongClocks(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				// After a restart, the certificate looks invalid by the wrong clock. The node must still
 				// connect if the renewal is refused.
 				again := open(t, identity.Options{Dir: dir, Now: now})
@@ -463,11 +472,13 @@ func TestWrongClocks(t *testing.T) {
 				if err := dial(t, again); err != nil {
 					t.Errorf("a renewal that only the clock wants and that is refused: %v", err)
 				}
+
 				c.set(func() { c.renewErr = nil })
 				stop := run(t, again)
 				defer stop()
 				before := again.Expires()
 				testkit.WaitFor(t, "a renewal", func() bool { return !again.Expires().Equal(before) })
+
 				_, renews := c.counts()
 				if err := dial(t, again); err != nil {
 					t.Error(err)

@@ -91,6 +91,7 @@ func TestMembership(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(ca.Leaf)
 	roots.AddCert(otherCA.Leaf)
+
 	pki := func(ca *tls.Certificate) Trust {
 		return must(TrustOf(unchanging(&tlsutil.Identity{Mode: tlsutil.PKI, Certificate: *issueCertificate(t, ca, time.Hour), Authorities: roots})))
 	}
@@ -100,9 +101,11 @@ func TestMembership(t *testing.T) {
 	joined := func(id string, epoch uint64, life time.Duration) Trust {
 		return holding(issueCertificate(t, ca, life, tlsutil.NodeURI(id, epoch)))
 	}
+
 	self, good, revoked, rejoined := uuid.NewString(), uuid.NewString(), uuid.NewString(), uuid.NewString()
 	list := []*clusterv1.Revocation{{NodeId: revoked, Revoked: true}, {NodeId: rejoined, MinEpoch: 2}}
 	shared, member := sharedTrust(t), joined(self, 1, time.Hour)
+
 	for name, c := range map[string]struct {
 		member, other Trust
 		id            string
@@ -129,9 +132,11 @@ func TestMembership(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c.other.verify = func(*x509.Certificate) error { return nil } // the other node trusts everyone, so only the member's checks are tested
 			address, caller := startPeer(t, self, c.member, 1, list...), newClientNode(t, c.id, c.other)
+
 			_, offerErr := caller.requestOffer(t.Context(), address)
 			_, fetchErr := caller.download(t.Context(), &offer{address: address, leaf: must(c.member.ownCertificate()).Leaf})
 			sourceErr := newClientNode(t, self, c.member, startPeer(t, c.id, c.other, 1, list...)).Fetch(t.Context(), func(config.Update) error { return nil })
+
 			for role, err := range map[string]error{"caller of Offer": offerErr, "caller of Fetch": fetchErr, "source": sourceErr} {
 				if (err == nil) != c.admitted {
 					t.Errorf("as %s: got %v, want admitted = %v", role, err, c.admitted)

@@ -110,6 +110,7 @@ func TestGoogleSecretManager(t *testing.T) {
 		"db/versions/2:access":           "400 Secret Version is in DISABLED state.",
 		"denied/versions/latest:access":  "403 Permission 'secretmanager.versions.access' denied.",
 	})
+
 	key := func(email string) string {
 		return string(must(json.Marshal(fields{
 			"type": "service_account", "client_email": email, "token_uri": m.url + "/token",
@@ -118,6 +119,7 @@ func TestGoogleSecretManager(t *testing.T) {
 	}
 	files, config := newFixture(t), fields{"project_id": "p", "endpoint_url": m.url}
 	files.write(t, "key", key("dp@p.iam"))
+
 	for _, env := range []map[string]string{
 		nil,
 		{"GCP_SERVICE_ACCOUNT": key("dp@p.iam")},
@@ -135,6 +137,7 @@ func TestGoogleSecretManager(t *testing.T) {
 		}
 		r.expect(t, "{vault://my/db#3}", "123456789")
 	}
+
 	m.open(t, "gcp", config, map[string]string{"GCP_SERVICE_ACCOUNT": key("other")}).expect(t, "{vault://my/db}", "error: invalid_client Invalid credentials.")
 	m.open(t, "gcp", config, map[string]string{"GCP_SERVICE_ACCOUNT": "key"}).expect(t, "{vault://my/db}", "error: GCP_SERVICE_ACCOUNT does not hold")
 }
@@ -144,6 +147,7 @@ func TestGoogleSecretManagerResponses(t *testing.T) {
 	const version = `{"name":"projects/1234/secrets/db/versions/7","payload":%s}`
 	const failure = `{"error":{"code":%d,"message":%q,"status":%q,"details":[{"@type":"type.googleapis.com/google.rpc.ErrorInfo"}]}}`
 	refusal := func(code int, status, message string) string { return fmt.Sprintf(failure, code, message, status) }
+
 	for name, test := range map[string]struct {
 		status     int
 		body, want string
@@ -170,6 +174,7 @@ func TestGoogleSecretManagerResponses(t *testing.T) {
 				w.Header().Set("Location", r.URL.Path)
 				respond(w, test.status, "%s", test.body)
 			})
+
 			m.open(t, "gcp", fields{"project_id": "example.com:p", "endpoint_url": m.url + "/private/"}, nil).expect(t, "{vault://my/db}", test.want)
 			if got := calls.Load(); got != 1 {
 				t.Errorf("%d calls, want 1", got)
@@ -186,6 +191,7 @@ func TestAzureKeyVault(t *testing.T) {
 		_, err := jwt.Parse(assertion, func(*jwt.Token) (any, error) { return &key.PublicKey, nil })
 		return err == nil
 	}
+
 	m.HandleFunc("GET /secrets/denied/", func(w http.ResponseWriter, r *http.Request) {
 		if got := r.FormValue("api-version"); got != "7.6" {
 			t.Errorf("api-version %q, want 7.6", got)
@@ -212,11 +218,13 @@ func TestAzureKeyVault(t *testing.T) {
 		"db/4387e9": `{"value":"old"}`,
 		"off":       "403 Operation get is not allowed on a disabled secret.",
 	})
+
 	files := newFixture(t)
 	files.write(t, "token", "jwt\n")
 	files.write(t, "client.pem", tlstest.Issue(t, tlstest.Options{Key: key}).PEM+
 		string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})))
 	config := fields{"vault_uri": m.url + "/", "location": "eastus", "type": "secrets", "tenant_id": "tenant"}
+
 	for _, env := range []map[string]string{
 		nil, // a managed identity
 		{"AZURE_CLIENT_SECRET": "s"},
@@ -226,6 +234,7 @@ func TestAzureKeyVault(t *testing.T) {
 		if config["client_id"] = "app"; env == nil {
 			config["client_id"] = rand.Text() // the library caches these tokens for the whole process
 		}
+
 		r, before := m.open(t, "azure", config, env), m.issued.Load()
 		r.expect(t, "{vault://my/db/k}", "new")
 		r.expect(t, "{vault://my/db:4387e9}", "old")
@@ -237,6 +246,7 @@ func TestAzureKeyVault(t *testing.T) {
 			t.Errorf("%v: %d tokens, want 1", env, n)
 		}
 	}
+
 	m.open(t, "azure", config, map[string]string{"AZURE_CLIENT_SECRET": "s"}).expect(t, "{vault://my/denied}", "error: AKV10032")
 	m.open(t, "azure", config, map[string]string{"AZURE_CLIENT_SECRET": "expired"}).expect(t, "{vault://my/db}", "error: invalid_client")
 	m.open(t, "azure", fields{"vault_uri": m.url, "credentials_prefix": "OTHER"}, map[string]string{

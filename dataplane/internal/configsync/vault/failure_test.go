@@ -20,6 +20,7 @@ func TestRemoteFailures(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ACCESS_KEY_ID", "k")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
+
 	m := newCloudMock(t)
 	var status, calls atomic.Int32
 	m.HandleFunc("/computeMetadata/", func(w http.ResponseWriter, _ *http.Request) { m.issue(w, true, `"expires_in":3599`) })
@@ -31,6 +32,7 @@ func TestRemoteFailures(t *testing.T) {
 		}
 		respond(w, int(status.Load()), `{"errors":["no"]}`)
 	})
+
 	address := netip.MustParseAddrPort(strings.TrimPrefix(m.plainURL, "http://"))
 	env := map[string]string{"GCE_METADATA_HOST": address.String(), "AZURE_AUTHORITY_HOST": m.url}
 	for kind, config := range map[string]fields{
@@ -46,6 +48,7 @@ func TestRemoteFailures(t *testing.T) {
 					want = retry.Throttled
 				}
 				status.Store(code)
+
 				now := time.Unix(1e9, 0)
 				v := vault.New(vault.Options{
 					TrustedRoots: m.roots, Now: func() time.Time { return now },
@@ -53,6 +56,7 @@ func TestRemoteFailures(t *testing.T) {
 				})
 				defer v.Keep(nil)
 				v.Configure(map[string]*entity.Vault{"my": {Name: kind, Config: must(json.Marshal(config))}})
+
 				const reference = "{vault://my/db}"
 				for i, wantCall := range []bool{true, false, true} {
 					_, err := v.Get(reference)

@@ -40,6 +40,7 @@ func TestVaultLogins(t *testing.T) {
 	write := func(path string, body fields) *api.Secret { return must(client.Logical().Write(path, body)) }
 	write("sys/policies/acl/read", fields{"policy": `path "secret/data/app/*" { capabilities = ["read"] }`})
 	write("sys/auth/approle", fields{"type": "approle"})
+
 	// role creates an AppRole, and returns a vault config with its wrapped secret ID.
 	role := func(name string, options fields) fields {
 		options["policies"], options["role_id"] = "read", name
@@ -48,6 +49,7 @@ func TestVaultLogins(t *testing.T) {
 		wrapped := write("sys/wrapping/wrap", fields{"secret_id": id}).WrapInfo.Token
 		return fields{"port": port, "auth_method": "approle", "approle_role_id": name, "approle_secret_id": wrapped, "approle_response_wrapping": true}
 	}
+
 	listen := func(t *testing.T, h http.HandlerFunc) int {
 		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			// The server closes the body when the response starts. If a ReverseProxy has yet to read its end,
@@ -59,6 +61,7 @@ func TestVaultLogins(t *testing.T) {
 		t.Cleanup(server.Close)
 		return server.Listener.Addr().(*net.TCPAddr).Port
 	}
+
 	// observe returns the port of a proxy to Vault that counts the requests whose path contains part.
 	observe := func(t *testing.T, part string, count *atomic.Int32) int {
 		proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(client.Address())))
@@ -81,6 +84,7 @@ func TestVaultLogins(t *testing.T) {
 			r.expect(t, "{vault://kv/app/none/key?ttl=5}", "error: no value found")
 		}
 	})
+
 	t.Run("a standby redirects a wrapped login", func(t *testing.T) {
 		standby := listen(t, func(w http.ResponseWriter, r *http.Request) {
 			if got := r.Header.Get("X-Vault-Namespace"); got != "team/" {
@@ -88,6 +92,7 @@ func TestVaultLogins(t *testing.T) {
 			}
 			http.Redirect(w, r, client.Address()+r.RequestURI, http.StatusTemporaryRedirect)
 		})
+
 		r, config := newFixture(t), role("moved", fields{})
 		t.Setenv("VAULT_WRAP_TTL", "60")
 		for _, patch := range []fields{{"port": standby, "namespace": "team/"}, nil} {
@@ -95,10 +100,12 @@ func TestVaultLogins(t *testing.T) {
 			r.expect(t, password, "one")
 		}
 	})
+
 	t.Run("one read per secret", func(t *testing.T) {
 		var reads atomic.Int32
 		r := newFixture(t)
 		configureHCV(r.Vaults, fields{"token": "root", "port": observe(t, "/data/", &reads)})
+
 		rotate := func(n string) {
 			write("secret/data/pair", fields{"data": fields{"user": "u" + n, "password": "p" + n}})
 		}
@@ -111,16 +118,20 @@ func TestVaultLogins(t *testing.T) {
 				t.Errorf("%d reads, want %d", reads.Load(), wantReads)
 			}
 		}
+
 		rotate("1")
 		expect("1", 1)
+
 		rotate("2")
 		r.now = r.now.Add(9 * time.Second)
 		r.expect(t, "{vault://kv/pair/user?ttl=3}", "u2") // a later reference brings the others along
 		expect("2", 2)
+
 		rotate("3")
 		r.now = r.now.Add(11 * time.Second)
 		expect("3", 3)
 	})
+
 	t.Run("renewal", func(t *testing.T) {
 		static := write("auth/token/create", fields{"policies": []string{"read"}, "ttl": "1h"}).Auth.ClientToken
 		for _, config := range []fields{{"token": static}, role("short", fields{"secret_id_num_uses": 1, "token_ttl": "1h"})} {
@@ -129,18 +140,22 @@ func TestVaultLogins(t *testing.T) {
 			v := vault.New(vault.Options{Now: func() time.Time { return time.Unix(1e9+elapsed.Load(), 0) }})
 			configureHCV(v, config, fields{"port": observe(t, "renew-self", &renewals), "ttl": 0})
 			must(v.Use(password))
+
 			ctx, stop := context.WithCancel(t.Context())
 			var running sync.WaitGroup
 			running.Go(func() { _ = v.Run(ctx, func(context.Context, map[string]bool) {}) })
+
 			// Only a renewal that Vault accepts schedules another.
 			testkit.WaitFor(t, fmt.Sprint("two renewals with auth_method ", config["auth_method"]), func() bool {
 				elapsed.Add(1800)
 				return renewals.Load() >= 2
 			})
+
 			stop()
 			running.Wait()
 		}
 	})
+
 	t.Run("dynamic secrets", func(t *testing.T) {
 		// The PKI engine is the only one that issues leases without another server. It needs a write.
 		write("sys/mounts/pki", fields{"type": "pki"})
@@ -149,6 +164,7 @@ func TestVaultLogins(t *testing.T) {
 		write("sys/policies/acl/issue", fields{"policy": `path "pki/issue/r" { capabilities = ["update"] }`})
 		write("auth/approle/role/issuer", fields{"role_id": "issuer", "policies": "issue", "token_ttl": "30m"})
 		id := write("auth/approle/role/issuer/secret-id", nil).Data["secret_id"]
+
 		var logins atomic.Int32
 		target := "https://127.0.0.1:" + fmt.Sprint(observe(t, "/login", &logins))
 		proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(target)))
@@ -159,6 +175,7 @@ func TestVaultLogins(t *testing.T) {
 			}
 			proxy.ServeHTTP(w, r)
 		})
+
 		for refreshAfter, auth := range map[time.Duration]fields{
 			60 * time.Minute: {"token": "root"},
 			20 * time.Minute: {"auth_method": "approle", "approle_role_id": "issuer", "approle_secret_id": id}, // the token ends first
@@ -175,10 +192,12 @@ func TestVaultLogins(t *testing.T) {
 				}
 			}
 		}
+
 		if logins.Load() != 3 {
 			t.Errorf("%d logins, want one for each lease", logins.Load())
 		}
 	})
+
 	t.Run("static role", func(t *testing.T) {
 		var reads atomic.Int32
 		r := newFixture(t)
@@ -190,16 +209,19 @@ func TestVaultLogins(t *testing.T) {
 			r.now = r.now.Add(time.Minute)
 		}
 	})
+
 	t.Run("wrong KV version", func(t *testing.T) {
 		r := newFixture(t)
 		configureHCV(r.Vaults, fields{"token": "root", "port": port, "kv": "v1"})
 		r.expect(t, password, "error: check config.kv")
 		r.expect(t, "{vault://kv/app/db/password#2}", "error: check config.kv")
 	})
+
 	t.Run("sealed", func(t *testing.T) {
 		r, config := newFixture(t), fields{"token": "root", "port": port}
 		configureHCV(r.Vaults, config)
 		r.expect(t, password, "one")
+
 		if err := client.Sys().Seal(); err != nil {
 			t.Fatal(err)
 		}

@@ -30,6 +30,7 @@ func TestOwnSecretsAreNotReadable(t *testing.T) {
 	if err := errors.Join(os.Symlink("dp/cache", dir+"/soft"), os.Link(dir+"/cache.key", dir+"/hard")); err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Args: []string{"--conf", dir + "/sluice.conf"}, Environ: []string{
 		"SLUICE_CACHE_ENCRYPTION_KEY=" + dir + "/cache.key", "KONG_PROXY_SERVER_FILE=" + dir + "/mounted",
 		"SLUICE_REQUEST_DEBUG_TOKEN={vault://env/debug-token}", "DEBUG_TOKEN=x",
@@ -37,6 +38,7 @@ func TestOwnSecretsAreNotReadable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the vault logged in") }))
 	defer server.Close()
 	v := vault.New(vault.Options{Own: s, FilePath: dir, LookupEnv: func(string) (string, bool) { return "fine", true }})
@@ -45,6 +47,7 @@ func TestOwnSecretsAreNotReadable(t *testing.T) {
 		"remote": {Name: "hcv", Config: fmt.Appendf(nil, `{"host":"127.0.0.1","port":%s,"auth_method":"kubernetes","kube_role":"r","kube_api_token_file":%q}`,
 			strings.TrimPrefix(server.URL, "http://127.0.0.1:"), dir+"/cache.key")},
 	})
+
 	for _, reference := range []string{
 		"env/sluice-cache-encryption-key", "env/sluice-cache-encryption-key#2", "env/join?prefix=sluice_", "mine/encryption-key", "env/debug-token",
 		"env/kong-cluster-cert-key", "env/sluice-store-encryption-key", "env/kong-pg-password",
@@ -56,6 +59,7 @@ func TestOwnSecretsAreNotReadable(t *testing.T) {
 			t.Errorf("%s: got %q, %v", reference, got, err)
 		}
 	}
+
 	for _, reference := range []string{"env/app-password", "env/kong-app-password", "env/sluice-log-level", "file/app", "file/dp/secrets/app"} {
 		if got, err := v.Get("{vault://" + reference + "}"); got != "fine" {
 			t.Errorf("%s: got %q, %v", reference, got, err)

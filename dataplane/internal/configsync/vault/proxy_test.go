@@ -16,6 +16,7 @@ func TestProxyVariables(t *testing.T) {
 		m := newCloudMock(t)
 		api, metadata := testkit.Named(m.url, "api.test"), testkit.Named(m.plainURL, "metadata.test")
 		t.Setenv("IDENTITY_ENDPOINT", metadata+"/token")
+
 		m.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) { m.issue(w, true, `"expires_in":3599`) })
 		m.serve("/v1/projects/p/secrets/", map[string]string{"db/versions/latest:access": `{"payload":{"data":"bmV3"}}`})
 		m.serve("/secrets/", map[string]string{"db": `{"value":"new"}`})
@@ -27,6 +28,7 @@ func TestProxyVariables(t *testing.T) {
 			_, _ = fmt.Fprint(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>a</AccessKeyId><SecretAccessKey>s</SecretAccessKey>`+
 				`<SessionToken>t</SessionToken><Expiration>2999-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`)
 		})
+
 		t.Setenv("AWS_ACCESS_KEY_ID", "a")
 		t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
 		env := map[string]string{"GCE_METADATA_HOST": strings.TrimPrefix(metadata, "http://")}

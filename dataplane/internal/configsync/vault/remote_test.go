@@ -87,11 +87,13 @@ func TestHashiCorpVault(t *testing.T) {
 	write("auth/approle/role/dp", fields{"policies": "read", "role_id": "dp", "token_num_uses": 1})
 	secretID := write("auth/approle/role/dp/secret-id", nil).Data["secret_id"]
 	wrapped := write("sys/wrapping/wrap", fields{"secret_id": secretID}).WrapInfo.Token
+
 	cert, key, err := tlsutil.Generate("dp", time.Hour, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	write("auth/cert/certs/dp", fields{"policies": "read", "certificate": string(cert)})
+
 	public, private, _ := ed25519.GenerateKey(nil)
 	write("auth/jwt/config", fields{
 		"jwt_supported_algs":     "EdDSA",
@@ -106,9 +108,11 @@ func TestHashiCorpVault(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(fields{"access_token": sign(r.FormValue("audience"))})
 	}))
 	defer provider.Close()
+
 	files := newFixture(t)
 	files.write(t, "wrapped", wrapped+"\r\n")
 	files.write(t, "jwt", sign("vault"))
+
 	for _, config := range []fields{
 		{"token": "{vault://env/token}"},
 		{"auth_method": "approle", "approle_role_id": "dp", "approle_secret_id": secretID},
@@ -140,6 +144,7 @@ func TestHashiCorpVault(t *testing.T) {
 		r.now = r.now.Add(2 * time.Second)
 		r.expect(t, "{vault://kv/app/db/}", `{"password":"one"}`) // with AppRole, the token is used up by now, so this logs in again
 	}
+
 	// A denied path must not discard the login, because this secret ID works only once.
 	write("sys/policies/acl/db", fields{"policy": `path "secret/data/app/db" { capabilities = ["read"] }`})
 	write("auth/approle/role/once", fields{"policies": "db", "role_id": "once", "secret_id_num_uses": 1})
@@ -175,6 +180,7 @@ func TestHashiCorpVault(t *testing.T) {
 	r.now = r.now.Add(11 * time.Second)
 	r.expect(t, password, "two")
 	r.expect(t, "{vault://kv/app/db/password#1}", "one")
+
 	stop()
 	r.now = r.now.Add(50 * time.Second)
 	r.expect(t, password, "two")
@@ -186,6 +192,7 @@ func TestSecretsManager(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "NODE")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.FormValue("Action") == "AssumeRole" {
 			_, _ = fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
@@ -193,23 +200,27 @@ func TestSecretsManager(t *testing.T) {
 				r.FormValue("RoleSessionName"))
 			return
 		}
+
 		var input struct{ SecretID, VersionStage string }
 		_ = json.NewDecoder(r.Body).Decode(&input)
 		if input.SecretID == "none" {
 			http.Error(w, `{"__type":"ResourceNotFoundException"}`, http.StatusBadRequest)
 			return
 		}
+
 		scope := strings.Split(strings.TrimPrefix(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 Credential="), "/")
 		secret := must(json.Marshal(fields{"k": strings.Join([]string{input.SecretID, input.VersionStage, scope[0], scope[2]}, " ")}))
 		_ = json.NewEncoder(w).Encode(fields{"SecretString": string(secret)})
 	}))
 	defer server.Close()
+
 	r := newFixture(t)
 	base := `{"region":"eu-west-1","endpoint_url":"` + server.URL + `"`
 	r.Configure(map[string]*entity.Vault{
 		"own":  {Name: "aws", Config: []byte(base + `}`)},
 		"role": {Name: "aws", Config: []byte(base + `,"assume_role_arn":"arn:aws:iam::1:role/dp","sts_endpoint_url":"` + server.URL + `"}`)},
 	})
+
 	r.expect(t, "{vault://own/app/db/k}", "app/db AWSCURRENT NODE eu-west-1")
 	r.expect(t, "{vault://own/%2Fapp/k?region=us-east-2#2}", "/app AWSPREVIOUS NODE us-east-2")
 	r.expect(t, "{vault://role/app/k}", "app AWSCURRENT KongVault eu-west-1")

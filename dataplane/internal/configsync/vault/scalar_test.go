@@ -38,10 +38,12 @@ func TestJSONScalars(t *testing.T) {
 		m.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { respond(w, http.StatusOK, "%s", body) })
 	}
 	m.HandleFunc("GET /secrets/", func(w http.ResponseWriter, _ *http.Request) { respond(w, http.StatusOK, `{"value":%q}`, secret) })
+
 	address := netip.MustParseAddrPort(strings.TrimPrefix(m.plainURL, "http://"))
 	r := newFixture(t)
 	r.write(t, "db", secret)
 	env := map[string]string{"DB": secret, "GCE_METADATA_HOST": address.String(), "AZURE_AUTHORITY_HOST": m.url}
+
 	for kind, config := range map[string]fields{
 		"env":    {},
 		"file":   {"path": r.dir},

@@ -36,6 +36,7 @@ func TestStartAwaitsSecrets(t *testing.T) {
 	throttled := func(pause time.Duration) error {
 		return &retry.Failure{Class: retry.Throttled, RetryAfter: pause, Err: refused}
 	}
+
 	for name, test := range map[string]struct {
 		err          error
 		outage, want time.Duration
@@ -62,17 +63,20 @@ func TestStartAwaitsSecrets(t *testing.T) {
 					Settings: func(string) map[string]string { return map[string]string{"token": "t"} },
 				})
 				defer v.Keep(nil)
+
 				config, err := v.completeConfig("hcv", nil, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
 				v.remoteFor("hcv", "hcv"+withoutFields(config, readFields)).backend = lateBackend{began.Add(test.outage), test.err}
+
 				_, _ = v.Use(reference)
 				starting = false
 				go func() { _ = v.Run(t.Context(), func(context.Context, map[string]bool) { time.Sleep(rebuild) }) }()
 				for v.Awaiting() {
 					time.Sleep(10 * time.Millisecond)
 				}
+
 				if got := time.Since(began); got > startTimeout || (got-test.want).Abs() > startRetryInterval+10*time.Millisecond {
 					t.Errorf("waited %v, want %v", got, test.want)
 				}

@@ -57,6 +57,7 @@ func TestGet(t *testing.T) {
 		"my-file": {Prefix: "my-file", Name: "file", Config: []byte(`{"path":"` + r.dir + `/db"}`)},
 		"strange": {Prefix: "strange", Name: "unknown"},
 	})
+
 	for text, want := range map[string]string{
 		"{vault://env/my-secret}":              "s1",
 		"{vault://env/my-secret#2}":            "s0",
@@ -72,6 +73,7 @@ func TestGet(t *testing.T) {
 			t.Errorf("%s: got %q, want %q, %v", text, got, want, err)
 		}
 	}
+
 	for text, want := range map[string]string{
 		"{vault://env/none}":                         "no value found",
 		"{vault://env/my-secret/key}":                "unable to json decode",
@@ -108,19 +110,23 @@ func TestTTLs(t *testing.T) {
 			t.Errorf("at %v: got %q, %v, want %q", r.now.Unix()-1e9, got, err, want)
 		}
 	}
+
 	step(0, "", false)
 	r.write(t, "s", "one")
 	step(4*time.Second, "", false) // the miss is still cached (neg_ttl)
 	step(2*time.Second, "one", true)
+
 	r.write(t, "s", "two")
 	step(9*time.Second, "one", true) // the old value is still cached (ttl)
 	step(2*time.Second, "two", true)
+
 	if err := os.Remove(filepath.Join(r.dir, "s")); err != nil {
 		t.Fatal(err)
 	}
 	step(11*time.Second, "two", true) // the deleted secret stays usable (resurrect_ttl)
 	step(18*time.Second, "two", true)
 	step(5*time.Second, "", false)
+
 	// resurrect_ttl expires even if the next retry would come later.
 	text = "{vault://file/s?ttl=10&neg_ttl=1000&resurrect_ttl=20}"
 	r.write(t, "s", "three")
@@ -168,6 +174,7 @@ func TestRun(t *testing.T) {
 			s, _ := value.(string)
 			return s, ok
 		}})
+
 		var seen []string
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error)
@@ -179,6 +186,7 @@ func TestRun(t *testing.T) {
 				}
 			})
 		}()
+
 		for _, text := range []string{"{vault://env/x?ttl=5}", "{vault://env/y?ttl=5}"} {
 			if _, err := v.Use(text); err != nil {
 				t.Error(err)
@@ -187,11 +195,13 @@ func TestRun(t *testing.T) {
 		if _, err := v.Get("{vault://env/x}"); err != nil { // not used by a configuration
 			t.Error(err)
 		}
+
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if len(seen) != 0 {
 			t.Errorf("nothing changed, and yet %q", seen)
 		}
+
 		env.Store("X", "2")
 		time.Sleep(7 * time.Second)
 		synctest.Wait()
@@ -202,6 +212,7 @@ func TestRun(t *testing.T) {
 		if len(seen) != 1 || seen[0] != "{vault://env/x?ttl=5}=2" {
 			t.Errorf("saw %q", seen)
 		}
+
 		stop()
 		if err := <-done; err != nil {
 			t.Error(err)

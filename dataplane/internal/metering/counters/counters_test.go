@@ -50,6 +50,7 @@ func TestCountsByTimeInterval(t *testing.T) {
 	failed.Failed, failed.Upstream = 2, -1
 	add(s, &refB, b, failed)
 	add(s, &refB, b, counters.Sample{Status: 9999, Total: -1, Upstream: -1, Gateway: 0})
+
 	c.advance(time.Second)
 	s.EndInterval()
 	c.advance(time.Second)
@@ -62,6 +63,7 @@ func TestCountsByTimeInterval(t *testing.T) {
 	if len(list) != 2 || list[0].Sequence != 1 || list[1].Sequence != 2 || list[0].Length != time.Second || !list[1].End.Equal(c.at) {
 		t.Fatalf("slices %+v", list)
 	}
+
 	got := map[counters.Key]counters.Delta{}
 	for _, d := range list[0].Deltas {
 		got[d.Key] = d
@@ -83,6 +85,7 @@ func TestCountsByTimeInterval(t *testing.T) {
 	if d := got[b]; d.Failed != 2 || d.Upstream != nil {
 		t.Errorf("b: %+v", d)
 	}
+
 	s.Confirm(1)
 	if list := s.Slices(0, 1000); len(list) != 1 || list[0].Sequence != 2 {
 		t.Errorf("after confirming: %+v", list)
@@ -149,6 +152,7 @@ func TestSeriesOverflow(t *testing.T) {
 			add(s, &refs[i], k, sample(200, 1))
 		}
 	}
+
 	keys := func() map[counters.Key]uint64 {
 		c.advance(time.Second)
 		s.EndInterval()
@@ -161,6 +165,7 @@ func TestSeriesOverflow(t *testing.T) {
 		}
 		return out
 	}
+
 	hit()
 	want := map[counters.Key]uint64{
 		{Service: "s", Route: "0"}: 1, {Service: "s", Route: "1"}: 1, {Service: "s", Route: "2"}: 1,
@@ -169,12 +174,14 @@ func TestSeriesOverflow(t *testing.T) {
 	if diff := cmp.Diff(want, keys()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+
 	for range 12 { // two routes stay active, one goes idle
 		add(s, &refs[0], counters.Key{Service: "s", Route: "0"}, sample(200, 1))
 		add(s, &refs[1], counters.Key{Service: "s", Route: "1"}, sample(200, 1))
 		c.advance(time.Minute)
 		s.EndInterval()
 	}
+
 	for i := range 3 {
 		add(s, &refs[i+3], counters.Key{Service: "s", Route: fmt.Sprint(i + 3)}, sample(200, 1))
 	}
@@ -189,6 +196,7 @@ func TestManyWorkers(t *testing.T) {
 	s := counters.New(counters.Options{Shards: 8, MaxSeries: 4})
 	const workers, each = 8, 20_000
 	refs := make([]counters.Ref, 6)
+
 	var wait sync.WaitGroup
 	for w := range workers {
 		wait.Go(func() {
@@ -203,6 +211,7 @@ func TestManyWorkers(t *testing.T) {
 			}
 		})
 	}
+
 	done := make(chan struct{})
 	go func() { wait.Wait(); close(done) }()
 	total, buckets := uint64(0), uint64(0)
@@ -212,6 +221,7 @@ func TestManyWorkers(t *testing.T) {
 			ended = true
 		default:
 		}
+
 		s.EndInterval()
 		list := s.Slices(0, 1<<30)
 		total += countRequests(list)
@@ -224,6 +234,7 @@ func TestManyWorkers(t *testing.T) {
 			s.Confirm(c.Sequence)
 		}
 	}
+
 	if total != workers*each || buckets != total {
 		t.Errorf("%d requests and %d latencies, want %d", total, buckets, workers*each)
 	}
@@ -237,6 +248,7 @@ func TestRun(t *testing.T) {
 		ctx := t.Context()
 		wait.Go(func() { _ = s.Run(ctx) })
 		t.Cleanup(wait.Wait)
+
 		refs := make([]counters.Ref, 200)
 		time.Sleep(time.Second / 2) // offset the requests from the ends of the intervals
 		for range 10 {
@@ -248,6 +260,7 @@ func TestRun(t *testing.T) {
 		if fine < 9 {
 			t.Errorf("%d slices in 10 seconds", fine)
 		}
+
 		for range 10 {
 			for i := range refs {
 				add(s, &refs[i], counters.Key{Route: fmt.Sprint(i)}, sample(200, 1))
@@ -341,6 +354,7 @@ func TestEveryServiceIsCounted(t *testing.T) {
 		refs := make([]counters.Ref, services)
 		failed := sample(503, 40)
 		failed.Failure = counters.Truncated
+
 		for range intervals {
 			for i := range refs {
 				k := counters.Key{Service: fmt.Sprint("s", i), Route: fmt.Sprint("r", i)}
@@ -350,6 +364,7 @@ func TestEveryServiceIsCounted(t *testing.T) {
 			}
 			s.EndInterval()
 		}
+
 		want := s.Slices(0, 1)[0].Deltas[0]
 		counted := map[string]int{}
 		for list := s.Slices(0, 500); len(list) > 0; list = s.Slices(list[len(list)-1].Sequence, 500) {
@@ -366,6 +381,7 @@ func TestEveryServiceIsCounted(t *testing.T) {
 				}
 			}
 		}
+
 		for i := range services {
 			if got := counted[fmt.Sprint("s", i)]; got != intervals {
 				t.Fatalf("service %d is in %d intervals, want %d", i, got, intervals)

@@ -77,6 +77,7 @@ func TestMonitor(t *testing.T) {
 			t.Errorf("%d collections, log %q", p.cycles.Load(), &p.log)
 		}
 	})
+
 	simulate(t, "one high measurement shrinks nothing", func(t *testing.T, p *simulatedProcess) {
 		p.setUsage(10, Load{}, time.Second)
 		p.live.Store(80 * percent)
@@ -86,16 +87,19 @@ func TestMonitor(t *testing.T) {
 			t.Errorf("%+v, log %q", p.allowance, &p.log)
 		}
 	})
+
 	simulate(t, "bodies get what caches leave", func(t *testing.T, p *simulatedProcess) {
 		p.setUsage(60, Load{Bodies: 5 * percent}, time.Second)
 		p.expect(t, 15, 15, 1)
 	})
+
 	simulate(t, "connections are limited until they close", func(t *testing.T, p *simulatedProcess) {
 		p.setUsage(10, Load{}, time.Second)
 		p.setUsage(78, Load{Connections: 30 * percent}, 10*time.Minute)
 		if a := p.allowance; a.Headroom != -3*percent || a.Divisor != maxDivisor || a.Bodies != p.o.Limit/minBodyDivisor {
 			t.Errorf("under pressure: %+v", a)
 		}
+
 		p.garbage, p.inUse, p.current = 68*percent, 10*percent, Load{} // the memory becomes garbage, but only the monitor can trigger a collection
 		p.run(10 * time.Second)
 		p.expect(t, 60, 65, 1)
@@ -103,6 +107,7 @@ func TestMonitor(t *testing.T) {
 			t.Errorf("log %q", &p.log)
 		}
 	})
+
 	simulate(t, "a large configuration leaves room", func(t *testing.T, p *simulatedProcess) {
 		p.setUsage(80, Load{}, 10*time.Minute)
 		if a := p.allowance; a.Headroom != workingPercent*percent || a.Bodies <= 0 {
@@ -111,6 +116,7 @@ func TestMonitor(t *testing.T) {
 		if n := p.cycles.Load(); n > 50 {
 			t.Errorf("%d collections in 10 minutes", n)
 		}
+
 		p.setUsage(83, Load{Connections: 20 * percent}, time.Minute)
 		if p.allowance.Headroom != 7*percent {
 			t.Errorf("with connections: %+v", p.allowance)

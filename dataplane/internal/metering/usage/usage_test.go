@@ -43,11 +43,13 @@ func TestSavedRequestsArriveExactlyOnce(t *testing.T) {
 		l := &ledger{sequences: map[string]uint64{}}
 		o := openTestOutbox(t.TempDir())
 		var saved, unsaved uint64
+
 		for range 60 {
 			for range rnd.IntN(batchSize / 2) {
 				o.meter.Add("", testID(rnd.IntN(batchSize)), "", 200, rnd.Int64N(2*secondsPerDay))
 				unsaved++
 			}
+
 			switch rnd.IntN(6) {
 			case 0: // a crash
 				o = openTestOutbox(o.dir)
@@ -64,6 +66,7 @@ func TestSavedRequestsArriveExactlyOnce(t *testing.T) {
 				unsaved = 0
 			}
 		}
+
 		_ = o.deliver(t.Context(), l.send, 0)
 		if files, _ := os.ReadDir(o.dir); l.total != saved || len(files)+o.size+len(o.index) != 0 {
 			t.Errorf("seed %d: %d of %d requests arrived; %d files and %d counts remain", seed, l.total, saved, len(files), o.size)

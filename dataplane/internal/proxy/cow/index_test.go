@@ -35,17 +35,20 @@ func TestIndexAndMapAgreeWithABuiltInMap(t *testing.T) {
 		for len(keys) < size {
 			keys = append(keys, "key-"+strconv.Itoa(len(keys)))
 		}
+
 		want := map[string]*record{}
 		add := func(key string) *record {
 			want[key] = &record{random.Uint32(), key}
 			return want[key]
 		}
+
 		loaded := []*record{add(keys[0]), add(keys[1]), add(keys[0])}
 		for range size / 2 {
 			loaded = append(loaded, add(keys[random.IntN(size)]))
 		}
 		x := MakeIndex(recordKey, len(loaded), func(i int) (any, uint32) { return loaded[i], loaded[i].tag })
 		m := Make(len(loaded), func(i int) (string, *record) { return loaded[i].key, loaded[i] })
+
 		for range 20 {
 			before := maps.Clone(want)
 			indexEdit, mapEdit := x.Edit(recordKey), m.Edit()
@@ -61,6 +64,7 @@ func TestIndexAndMapAgreeWithABuiltInMap(t *testing.T) {
 				indexEdit.Set(r, r.tag)
 				mapEdit.Set(key, r)
 			}
+
 			checkContents(t, x, m, keys, before)
 			x = indexEdit.Done()
 			m = mapEdit.Done()

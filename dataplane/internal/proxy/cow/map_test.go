@@ -19,6 +19,7 @@ func TestMapAgreesWithABuiltInMap(t *testing.T) {
 		want map[string]int
 	}
 	var versions []version
+
 	for round := range 200 {
 		e := m.Edit()
 		for range 50 {
@@ -31,9 +32,11 @@ func TestMapAgreesWithABuiltInMap(t *testing.T) {
 				want[key] = round
 			}
 		}
+
 		m = e.Done()
 		versions = append(versions, version{m, maps.Clone(want)})
 	}
+
 	for i, v := range versions {
 		got := map[string]int{}
 		v.m.All(func(key string, value int) bool {
@@ -43,12 +46,14 @@ func TestMapAgreesWithABuiltInMap(t *testing.T) {
 		if !maps.Equal(got, v.want) || v.m.Len() != len(v.want) {
 			t.Fatalf("version %d has %d entries (Len %d), want %d", i, len(got), v.m.Len(), len(v.want))
 		}
+
 		for key, value := range v.want {
 			if g, ok := v.m.Get(key); !ok || g != value {
 				t.Fatalf("version %d: Get(%q) = %d, %v, want %d", i, key, g, ok, value)
 			}
 		}
 	}
+
 	if _, ok := m.Get("absent"); ok {
 		t.Error("an absent key was found")
 	}
@@ -72,6 +77,7 @@ func checkMakeAgreesWithEdit(t *testing.T, sizes ...int) {
 		if made.Len() != n {
 			t.Fatalf("%d entries: Len is %d", n, made.Len())
 		}
+
 		seen := map[string]int{}
 		made.All(func(k string, v int) bool {
 			seen[k] = v
@@ -80,6 +86,7 @@ func checkMakeAgreesWithEdit(t *testing.T, sizes ...int) {
 		if len(seen) != n {
 			t.Errorf("%d entries: All calls with %d", n, len(seen))
 		}
+
 		e := made.Edit()
 		for i := range n {
 			if v, ok := made.Get(key(i)); !ok || v != i || seen[key(i)] != i {
@@ -92,6 +99,7 @@ func checkMakeAgreesWithEdit(t *testing.T, sizes ...int) {
 				e.Set(key(i), -i)
 			}
 		}
+
 		changed := e.Done()
 		for i := range n {
 			v, ok := changed.Get(key(i))

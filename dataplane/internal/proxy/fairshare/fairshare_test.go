@@ -55,12 +55,14 @@ func TestBusyServiceIsNotTakenForHung(t *testing.T) {
 			for range c.responses {
 				u.Responses.Add()
 			}
+
 			time.Sleep(c.silence)
 			for p.MayOpen(&u) && p.MayWait(&u) {
 				u.Open.Add(1)
 				u.Waiting.Add(1)
 				p.Active.Add(1)
 			}
+
 			if got := p.Active.Load(); got < c.low || got > c.high {
 				t.Errorf("%s: %d requests are in flight, want %d to %d", c.name, got, c.low, c.high)
 			}

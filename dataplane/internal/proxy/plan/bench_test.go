@@ -23,17 +23,20 @@ func BenchmarkApply(b *testing.B) {
 					"service": ref(fmt.Sprint("s", i/perService)),
 				})
 			}
+
 			for i := range routes {
 				if i%perService == 0 {
 					all = append(all, put("services", fmt.Sprint("s", i/perService), object{"host": "h"}))
 				}
 				all = append(all, route(i, 0))
 			}
+
 			began := time.Now()
 			if _, err := r.Apply(b.Context(), config.Update{Full: true, Changes: all}); err != nil {
 				b.Fatal(err)
 			}
 			b.Logf("all took %v", time.Since(began))
+
 			var took []time.Duration
 			for i := 0; b.Loop(); i++ {
 				c := []config.Change{route(i*7919%routes, i+1)}
@@ -43,6 +46,7 @@ func BenchmarkApply(b *testing.B) {
 				}
 				took = append(took, time.Since(at))
 			}
+
 			slices.Sort(took)
 			b.ReportMetric(float64(took[len(took)/2].Nanoseconds())/1000, "p50-us")
 			b.ReportMetric(float64(took[len(took)*99/100].Nanoseconds())/1000, "p99-us")

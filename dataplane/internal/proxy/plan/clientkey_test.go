@@ -20,6 +20,7 @@ func TestClientKeySecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const refKey = "{vault://env/client-key}"
 	if _, err := b.Apply(t.Context(), config.Update{Full: true, Changes: []config.Change{
 		put("certificates", "c", object{"cert": string(cert), "key": refKey}),
@@ -28,6 +29,7 @@ func TestClientKeySecret(t *testing.T) {
 	}}); err != nil {
 		t.Fatal(err)
 	}
+
 	tlsOf := func() *plan.UpstreamTLS {
 		var m router.Match
 		r, ok := b.Current().Match(nil, &router.Request{Request: expression.Request{Method: "GET", Path: "/", Header: &pdk.Header{}}}, &m)
@@ -36,9 +38,11 @@ func TestClientKeySecret(t *testing.T) {
 		}
 		return r.Service.TLS
 	}
+
 	if tlsOf() != nil {
 		t.Error("the service can be called without its client certificate")
 	}
+
 	s.mu.Lock()
 	s.values[refKey] = string(key)
 	s.mu.Unlock()

@@ -35,6 +35,7 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 		w[kind][id] = body
 		changed[[2]string{kind, id}] = put(kind, id, body)
 	}
+
 	del := func(kind, id string) {
 		if w[kind][id] == nil {
 			return
@@ -46,9 +47,11 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 		}
 		changed[[2]string{kind, id}] = remove(kind, id)
 	}
+
 	has := func(kind, id string) bool { return w[kind][id] != nil }
 	same := func(prefix string, n, of int) string { return fmt.Sprint(prefix, 2*d.IntN(of/2)+n%2) }
 	some := func(list ...string) string { return list[d.IntN(len(list))] }
+
 	for range 1 + d.IntN(8) {
 		switch d.IntN(14) {
 		case 0, 1:
@@ -143,6 +146,7 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 				"weight":   d.IntN(200),
 				"upstream": ref(same("up", n, 4)),
 			})
+
 			p := pems[d.IntN(len(pems))]
 			c := d.IntN(2)
 			set("ca_certificates", fmt.Sprint("ca", c), c, object{"cert": p.cert, "cert_digest": p.cert[100:140]})
@@ -154,6 +158,7 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 				if len(ids) == 0 || d.IntN(2) == 0 {
 					continue
 				}
+
 				id := ids[d.IntN(len(ids))]
 				if kind == "services" {
 					for r, b := range w["routes"] {
@@ -162,6 +167,7 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 						}
 					}
 				}
+
 				if kind == "certificates" {
 					used := false
 					for _, b := range w["services"] {
@@ -181,6 +187,7 @@ func randomStep(d *rand.Rand, w model, pems []pemPair) []config.Change {
 			}
 		}
 	}
+
 	return slices.Collect(maps.Values(changed))
 }
 
@@ -192,6 +199,7 @@ func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 		"hand":     len(p.Handshakes),
 		"rew":      len(p.Rewrites),
 	}
+
 	users := []string{"", "u0", "u1", "u2", "u3"}
 	for _, path := range []string{"/a", "/a/b", "/b", "/c", "/ab"} {
 		for _, host := range []string{"x.com", "y.com", "z.com", "other"} {
@@ -202,6 +210,7 @@ func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 				if !ok {
 					continue
 				}
+
 				seen := []any{r.Entity, r.Workspace, m.Route(), r.HTTP}
 				for _, u := range users {
 					seen = append(seen, configIDs(r.Chain, u, p.ConsumerGroups(u)...))
@@ -212,6 +221,7 @@ func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 						seen = append(seen, r.Service.TLS.ID, len(r.Service.TLS.Config("x").Certificates))
 					}
 				}
+
 				var all []string
 				for _, c := range p.Explain(nil, q) {
 					all = append(all, c.Route().ID)
@@ -220,9 +230,11 @@ func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 			}
 		}
 	}
+
 	for _, u := range users {
 		out["groups"+u] = p.ConsumerGroups(u)
 	}
+
 	for _, space := range []string{"", "w1"} {
 		v, name := p.View(space)
 		out["space"+space] = name
@@ -241,11 +253,13 @@ func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 			out[fmt.Sprint("byid", space, i)] = v.ByID(kinds.ByKind("services"), fmt.Sprint("s", i))
 		}
 	}
+
 	for i := range 6 {
 		out[fmt.Sprint("foreign", i)] = p.ByForeign(kinds.ByKind("routes"), "service", fmt.Sprint("s", i))
 		out[fmt.Sprint("targets", i)] = p.ByForeign(kinds.ByKind("targets"), "upstream", fmt.Sprint("up", i))
 		out[fmt.Sprint("members", i)] = p.ByForeign(kinds.ByKind("consumer_group_consumers"), "consumer", fmt.Sprint("u", i))
 	}
+
 	for _, name := range []string{"x.com", "y.com", "z.com", "other"} {
 		if c := p.Certificate(&tls.ClientHelloInfo{
 			ServerName: name, SupportedVersions: []uint16{tls.VersionTLS13}, CipherSuites: []uint16{tls.TLS_AES_128_GCM_SHA256},
@@ -254,11 +268,13 @@ func observeAll(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 			out["cert"+name] = fmt.Sprintf("%x", c.Certificate[0][:60])
 		}
 	}
+
 	for _, n := range []string{"alpha", "beta", "gamma"} {
 		l := p.Configs(n)
 		slices.SortFunc(l, func(a, b *entity.Plugin) int { return compareStrings(a.ID, b.ID) })
 		out["configs"+n] = l
 	}
+
 	return out
 }
 
@@ -290,6 +306,7 @@ func checkDeltasMatchFullRebuild(t *testing.T, seeds ...uint64) {
 		}
 		pems = append(pems, pemPair{string(c), string(k)})
 	}
+
 	for _, n := range seeds {
 		d := rand.New(rand.NewPCG(77, n))
 		steps := newFixture(t)
@@ -297,6 +314,7 @@ func checkDeltasMatchFullRebuild(t *testing.T, seeds ...uint64) {
 		for round := range 60 {
 			changes := randomStep(d, w, pems)
 			applyAfterDraft(t, steps, kinds, changes)
+
 			if round%3 == 0 && round > 5 { // apply and revert changes that cannot be built; the plan must end up unchanged
 				bad := []config.Change{
 					put("routes", "r1", object{"paths": []string{"/a"}, "service": ref("none")}),
@@ -308,6 +326,7 @@ func checkDeltasMatchFullRebuild(t *testing.T, seeds ...uint64) {
 				if held, _ := steps.HeldBack(); held.Total != len(bad) {
 					t.Fatalf("held back: %+v", held)
 				}
+
 				var undo []config.Change
 				for _, c := range bad {
 					undo = append(undo, remove(c.Kind, c.ID))
@@ -322,6 +341,7 @@ func checkDeltasMatchFullRebuild(t *testing.T, seeds ...uint64) {
 					t.Fatalf("still held back: %+v", held)
 				}
 			}
+
 			if round%2 == 1 {
 				continue
 			}

@@ -17,6 +17,7 @@ func TestGroup(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var g *group
 	var want []string
+
 	for step := range 2000 {
 		before, were := g, slices.Clone(want)
 		without, with := []string{}, []change{}
@@ -27,6 +28,7 @@ func TestGroup(t *testing.T) {
 			if slices.ContainsFunc(with, func(c change) bool { return c.id == id }) || slices.Contains(without, id) {
 				continue
 			}
+
 			if exists {
 				without = append(without, id)
 				want = slices.Delete(want, at, at+1)
@@ -36,6 +38,7 @@ func TestGroup(t *testing.T) {
 				want = slices.Insert(want, at, id)
 			}
 		}
+
 		g = g.update(s, without, with)
 		if (g == nil) != (len(want) == 0) {
 			t.Fatalf("step %d: group %v of %d", step, g, len(want))

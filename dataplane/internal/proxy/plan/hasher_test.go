@@ -24,13 +24,16 @@ func TestHasherSkipsUnexportedFields(t *testing.T) {
 		Inner *whole
 		Last  bool
 	}
+
 	v := &whole{A: 1, B: "b", Parts: []part{{Name: "x"}, {Name: "y"}}, Any: map[string]any{"a": 1}, Inner: &whole{B: "c"}}
 	p := newHasher(reflect.TypeFor[whole]())
 	before := p.checksum(v)
+
 	v.once.Do(func() { v.made, v.Parts[1].made = "made", new(int) })
 	if p.checksum(v) != before {
 		t.Error("what is made of an entity counts")
 	}
+
 	for name, change := range map[string]func() (back func()){
 		"first":        func() func() { v.A++; return func() { v.A-- } },
 		"text":         func() func() { v.B = "c"; return func() { v.B = "b" } },
@@ -48,6 +51,7 @@ func TestHasherSkipsUnexportedFields(t *testing.T) {
 		}
 		back()
 	}
+
 	if p.checksum(v) != before {
 		t.Error("another mark of the same")
 	}

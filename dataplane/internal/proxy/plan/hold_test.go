@@ -72,10 +72,12 @@ func (n *node) restart(suspects map[config.Key][]byte) {
 			},
 		}
 	}
+
 	cache, guard := define("cache", 100), define("guard", 200)
 	cache.Role = pdk.RoleOptional
 	guard.Role = pdk.RolePolicy
 	registry := plugins.NewRegistry([]*pdk.Plugin{define("auth", 1250), define("limit", 910), define("log", 9), cache, guard, keyauth.Plugin, acl.Plugin})
+
 	host, names := pluginhost.New(pluginhost.Options{}), balancer.New(balancer.Options{})
 	n.t.Cleanup(func() { names.Close(); _ = host.Close() })
 	n.Builder = plan.New(plan.Options{
@@ -83,6 +85,7 @@ func (n *node) restart(suspects map[config.Key][]byte) {
 		Kinds:   entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()}), Host: host, Balancer: names, Secrets: n.secrets,
 		Plugin: func(name string) (*pdk.Plugin, bool) { p := registry.ByName(name); return p, p != nil },
 	})
+
 	n.send(config.Update{Full: true, Suspects: config.Suspects{Previous: suspects, Reason: "crashed"}})
 }
 
@@ -204,6 +207,7 @@ func TestHoldBack(t *testing.T) {
 		writes    = []config.Change
 	)
 	global := plugin("x", "unknown", "")
+
 	for name, c := range map[string]struct {
 		// Each write is one revision.
 		writes writes
@@ -310,8 +314,10 @@ func TestHoldBack(t *testing.T) {
 					n.write(w)
 				}
 				n.expect(c.want, c.held...)
+
 				n.write(put("consumers", "unrelated", nil))
 				n.expect(c.want, c.held...)
+
 				n.restart(nil)
 				for request, before := range c.want {
 					if got := n.get(request); got != before && got != "503" && got != "404" {
@@ -396,6 +402,7 @@ func TestCertificateHoldBack(t *testing.T) {
 		}
 		return string(c), string(k)
 	}
+
 	runWithDeltasAndSnapshots(t, func(t *testing.T, n *node) {
 		serves := func(want string, held ...string) {
 			t.Helper()
@@ -407,8 +414,10 @@ func TestCertificateHoldBack(t *testing.T) {
 				t.Errorf("revision %d: serves %q, want %q", n.revision, got, want)
 			}
 		}
+
 		n.write(put("certificates", "c", object{"cert": certRef, "key": keyRef}), put("snis", "n", object{"name": "a.test", "certificate": ref("c")}))
 		serves("", "c omitted", "n omitted")
+
 		cert, key := generate("one")
 		n.rotate(certRef, cert)
 		n.rotate(keyRef, key)
@@ -416,15 +425,18 @@ func TestCertificateHoldBack(t *testing.T) {
 		n.rotate(certRef, "\ufeff"+cert)
 		n.rotate(keyRef, "\ufeff"+key)
 		serves("one")
+
 		cert, key = generate("two")
 		n.rotate(certRef, cert)
 		serves("one", "c previous")
 		n.write(put("certificates", "c", object{"cert": certRef, "key": keyRef, "tags": []string{"t"}}))
 		serves("one", "c previous")
+
 		n.restart(nil)
 		serves("", "c omitted", "n omitted")
 		n.rotate(keyRef, key)
 		serves("two")
+
 		n.write(
 			put("certificates", "d", object{"cert": cert, "key": "{vault://env/none}"}),
 			put("snis", "n", object{"name": "a.test", "certificate": ref("d")}),
@@ -445,6 +457,7 @@ func TestCrashSuspectsAreHeldBack(t *testing.T) {
 			plugin("l", "limit", "1", "route", "c"),
 			credential("changed", "old"), credential("deleted", "revoked"),
 		)
+
 		changes := []config.Change{
 			put("services", "s", object{"host": "new"}), remove("routes", "gone"), routeTo("added"), routeTo("d", "/wider"),
 			plugin("auth", "auth", "2", "route", "a"), plugin("b-auth", "auth", "1", "route", "b"), plugin("l", "limit", "2", "route", "c"),
@@ -452,6 +465,7 @@ func TestCrashSuspectsAreHeldBack(t *testing.T) {
 			put("acls", "banned", object{"group": "banned", "consumer": ref("bob")}),
 		}
 		n.restart(n.write(changes...))
+
 		n.expect(map[string]string{"/a": "503", "/b": "503", "/c": "503", "/d": "503", "/e": "h", "/added": "503", "/gone": "404"},
 			"added blocking", "auth blocking", "b-auth blocking", "d blocking", "fresh omitted", "l blocking", "s previous")
 		for key, want := range map[string]bool{"old": false, "revoked": false, "fresh": false, "new": true} {
@@ -459,6 +473,7 @@ func TestCrashSuspectsAreHeldBack(t *testing.T) {
 				t.Errorf("key %s passes: %v", key, got)
 			}
 		}
+
 		n.write(changes...)
 		n.expect(map[string]string{"/a": "new auth:2", "/b": "new auth:1", "/c": "new limit:2", "/added": "new"})
 		n.restart(n.write(put("services", "s", object{"host": "new", "enabled": false})))

@@ -35,6 +35,7 @@ func (w model) randomChanges(d *rand.Rand) []config.Change {
 		w[kind][id] = body
 		changed[[2]string{kind, id}] = put(kind, id, body)
 	}
+
 	for range 1 + d.IntN(6) {
 		switch d.IntN(7) {
 		case 0:
@@ -95,6 +96,7 @@ func (w model) randomChanges(d *rand.Rand) []config.Change {
 			}
 		}
 	}
+
 	return slices.Collect(maps.Values(changed))
 }
 
@@ -116,6 +118,7 @@ func observe(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 		rewrites = append(rewrites, i.Entity.ID)
 	}
 	out["rewrites"] = rewrites
+
 	for i := range 8 {
 		var m router.Match
 		path := fmt.Sprint("/r", i)
@@ -129,6 +132,7 @@ func observe(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 		}
 		out[path] = seen
 	}
+
 	for _, name := range []string{"n0", "n1"} {
 		if u, ok := p.Upstream(name); ok {
 			seen := []any{u.Entity}
@@ -138,6 +142,7 @@ func observe(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 			out[name] = seen
 		}
 	}
+
 	for i := range 2 {
 		id := fmt.Sprint("u", i)
 		u, ok := p.UpstreamByID(id)
@@ -145,12 +150,14 @@ func observe(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 		out["targets of "+id] = p.ByForeign(kinds.ByKind("targets"), "upstream", id)
 		out["routes of s"+id[1:]] = p.ByForeign(kinds.ByKind("routes"), "service", "s"+id[1:])
 	}
+
 	for i := range 12 {
 		name := fmt.Sprintf("s%d-%d", i/3, i%3)
 		if v := p.ByKey(kinds.ByKind("services"), "name", name); v != nil {
 			out[name] = v.(*entity.Service).Name
 		}
 	}
+
 	return out
 }
 

@@ -36,16 +36,19 @@ func TestInspectDetectsCorruption(t *testing.T) {
 			t.Errorf("%s %s: %v", c.Kind, c.ID, err)
 		}
 	}
+
 	if err := r.Inspect("novelties", "n"); err != nil {
 		t.Errorf("an unknown kind: %v", err)
 	}
 	if err := r.Inspect("routes", "r2"); err == nil {
 		t.Error("what is missing is not found")
 	}
+
 	kinds := entity.NewKinds(entity.Options{})
 	service := func() *entity.Service { return r.Current().ByID(entity.Services, "s").(*entity.Service) }
 	route := func() *entity.Route { return r.Current().ByID(kinds.ByKind("routes"), "r").(*entity.Route) }
 	plugin := func() *entity.Plugin { return r.Current().ByID(kinds.ByKind("plugins"), "p").(*entity.Plugin) }
+
 	for _, test := range []struct {
 		what, kind, id string
 		flip           func()
@@ -65,6 +68,7 @@ func TestInspectDetectsCorruption(t *testing.T) {
 		if err := r.Inspect(test.kind, test.id); err == nil {
 			t.Errorf("%s was changed, and is not found", test.what)
 		}
+
 		// Applying the entity again repairs it.
 		for _, c := range sampleEntities() {
 			if c.Kind == test.kind {

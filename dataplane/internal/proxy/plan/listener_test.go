@@ -32,10 +32,12 @@ func TestRoutesFollowTheirListeners(t *testing.T) {
 				changes = append(changes, put("routes", id, object{"expression": `http.path == "/` + id + `"`, "service": ref("s"), "listeners": want[id]}))
 			}
 			n.write(changes...)
+
 			p := n.Current()
 			if p.RouteCount() != 2+len(want) {
 				t.Fatalf("round %d: %d routes for %v", round, p.RouteCount(), want)
 			}
+
 			service, _ := p.ByID(entity.Services, "s").(*entity.Service)
 			for i := range 6 * 4 {
 				id, name := fmt.Sprint("r", i/4), append(names, "")[i%4]
@@ -90,12 +92,14 @@ func TestListenerRouteChangeIsIncremental(t *testing.T) {
 			"listeners":  []string{"l"},
 		})
 	}
+
 	allocated := func(routes int) uint64 {
 		n, all := newNode(t, false), []config.Change{put("listeners", "l", object{"name": "l", "port": 80, "protocol": "http"})}
 		for i := range routes {
 			all = append(all, route(i, 0))
 		}
 		n.write(all...)
+
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for i := range changes {
@@ -106,6 +110,7 @@ func TestListenerRouteChangeIsIncremental(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		return (after.TotalAlloc - before.TotalAlloc) / changes
 	}
+
 	few, many := allocated(changes), allocated(5000)
 	t.Logf("a change allocates %d bytes with 50 routes and %d with 5,000", few, many)
 	if many > 3*few {

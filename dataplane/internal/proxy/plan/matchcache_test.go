@@ -49,6 +49,7 @@ func TestMatchCache(t *testing.T) {
 		}
 		routes = append(routes, r)
 	}
+
 	r := routingOf(t, routes)
 	recalled := 0
 	for range 200_000 {
@@ -58,12 +59,14 @@ func TestMatchCache(t *testing.T) {
 		if random.IntN(2) == 0 {
 			q.Path += "/" + fmt.Sprint(random.IntN(100))
 		}
+
 		var got, want router.Match
 		gotRoute, ok := r.match(q, &got)
 		wantRoute, wantOK := r.search(q, &want)
 		if ok != wantOK || got.Route() != want.Route() || got.Prefix != want.Prefix || got.Slot != want.Slot {
 			t.Fatalf("%s %s%s: %v %+v, want %v %+v", q.Method, q.Host, q.Path, ok, got.Route(), wantOK, want.Route())
 		}
+
 		if !ok {
 			continue
 		}
@@ -74,6 +77,7 @@ func TestMatchCache(t *testing.T) {
 			recalled++
 		}
 	}
+
 	if recalled < 10_000 {
 		t.Errorf("%d matches were recalled, which tests little", recalled)
 	}

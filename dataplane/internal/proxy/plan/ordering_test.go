@@ -25,6 +25,7 @@ func TestDynamicOrdering(t *testing.T) {
 		put("plugins", "a", object{"name": "alpha"}),
 		put("plugins", "a-r", object{"name": "alpha", "route": ref("r"), "ordering": before("beta")}),
 	)
+
 	// beta has the highest priority; gamma and alpha run in reverse alphabetical order.
 	if diff := cmp.Diff([]string{"b", "g", "a"}, configIDs(r.route("/q").Chain, "")); diff != "" || r.route("/q").Chain.Ordered {
 		t.Error(diff)
@@ -33,6 +34,7 @@ func TestDynamicOrdering(t *testing.T) {
 	if diff := cmp.Diff([]string{"a-r", "b", "g"}, configIDs(chain, "")); diff != "" || !chain.Ordered {
 		t.Error(diff)
 	}
+
 	// The phases after access run by priority.
 	var list []*plan.Instance
 	for i := range chain.Steps {
@@ -42,11 +44,13 @@ func TestDynamicOrdering(t *testing.T) {
 	if list[0].Entity.ID != "b" || list[1].Entity.ID != "g" || list[2].Entity.ID != "a-r" || n != 0 {
 		t.Errorf("sorted to %s %s %s with %v allocations", list[0].Entity.ID, list[1].Entity.ID, list[2].Entity.ID, n)
 	}
+
 	// A cycle, which the control plane would reject, falls back to the priority order.
 	r.apply(false, put("plugins", "b", object{"name": "beta", "ordering": before("alpha")}))
 	if diff := cmp.Diff([]string{"b", "g", "a-r"}, configIDs(r.route("/r").Chain, "")); diff != "" {
 		t.Error(diff)
 	}
+
 	// Changing only the ordering does not rebuild the plugin.
 	built := r.built.Load()
 	r.apply(false, put("plugins", "a-r", object{"name": "alpha", "route": ref("r")}))
@@ -75,6 +79,7 @@ func TestUncoveredOrderingCycleIsLoggedOnce(t *testing.T) {
 		if log.Len() > 0 {
 			t.Errorf("got the log %q, want none while the cycle is overridden", log.String())
 		}
+
 		r.apply(false, change)
 		r.apply(false, put("consumers", "c", object{"username": "unrelated"}))
 		if got := log.String(); strings.Count(got, "circular plugin ordering") != 1 || !strings.Contains(got, "alpha before beta") {
@@ -96,6 +101,7 @@ func TestConditionsAndProtocols(t *testing.T) {
 	if diff := cmp.Diff([]string{"g", "a"}, configIDs(&r.Current().Global, "")); diff != "" {
 		t.Error(diff)
 	}
+
 	inst := r.Current().Global.Steps[1].For(nil, nil)
 	q := &expression.Request{Path: "/abc", Header: &pdk.Header{}}
 	n := testing.AllocsPerRun(100, func() {
@@ -106,12 +112,14 @@ func TestConditionsAndProtocols(t *testing.T) {
 	if n != 0 {
 		t.Errorf("a condition allocates %v times", n)
 	}
+
 	// Changing the condition recompiles it without rebuilding the plugin.
 	built := r.built.Load()
 	r.apply(false, put("plugins", "a", object{"name": "alpha", "condition": `http.path == "/b"`}))
 	if ok, _ := r.Current().Global.Steps[1].For(nil, nil).Condition.Eval(q, nil); ok || r.built.Load() != built {
 		t.Error("the condition before is still there")
 	}
+
 	_, err := r.Apply(t.Context(), config.Update{Changes: []config.Change{put("plugins", "a", object{"name": "alpha", "condition": "http.path =="})}})
 	held, _ := r.HeldBack()
 	if errs := held.Entities; err != nil || len(errs) != 1 || errs[0].Field != "condition" || !strings.Contains(errs[0].Message, "-->") {

@@ -168,6 +168,7 @@ func TestPluginScopePrecedence(t *testing.T) {
 		put("routes", "r3", object{"paths": []string{"/r3"}, "service": ref("s2")}),
 		put("routes", "r4", object{"paths": []string{"/r4"}}),
 	}
+
 	r := newFixture(t)
 	cases := 0
 	for set := range 1 << len(scopes) {
@@ -176,6 +177,7 @@ func TestPluginScopePrecedence(t *testing.T) {
 			if set>>i&1 == 0 {
 				continue
 			}
+
 			body := object{"name": "alpha"}
 			if s.route {
 				body["route"] = ref("r1")
@@ -188,6 +190,7 @@ func TestPluginScopePrecedence(t *testing.T) {
 			}
 			changes = append(changes, put("plugins", s.name, body))
 		}
+
 		r.apply(true, changes...)
 		for route, service := range map[string]string{"r1": "s1", "r2": "s1", "r3": "s2", "r4": ""} {
 			for _, consumer := range []string{"", "c1", "c2"} {
@@ -205,6 +208,7 @@ func TestPluginScopePrecedence(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d cases", cases)
 }
 
@@ -231,6 +235,7 @@ func TestHoldReasons(t *testing.T) {
 		put("plugins", "p", object{"name": "alpha", "route": ref("r")}),
 	}
 	unknown := config.Change{Op: config.Put, Kind: "novelties", ID: "n", Body: []byte("{}"), MustUnderstand: true}
+
 	for name, c := range map[string]struct {
 		changes []config.Change
 		want    []string
@@ -301,6 +306,7 @@ func TestHoldReasons(t *testing.T) {
 					changes = append(replaced, changes...)
 				}
 				r.apply(whole, changes...)
+
 				held, _ := r.HeldBack()
 				var got []string
 				for i, e := range held.Entities {
@@ -313,6 +319,7 @@ func TestHoldReasons(t *testing.T) {
 				if diff := cmp.Diff(c.want, got); diff != "" {
 					t.Errorf("whole %v: %s", whole, diff)
 				}
+
 				if got := configIDs(r.route("/").Chain, ""); !slices.Contains(got, "fine") || !slices.Contains(got, "p") || r.running.Load() != 2 {
 					t.Errorf("whole %v: the chain is %v, and %d configs run", whole, got, r.running.Load())
 				}
@@ -376,6 +383,7 @@ func TestInstanceLifetime(t *testing.T) {
 	one := object{"name": "alpha", "config": object{"n": 1}}
 	routes := []config.Change{put("routes", "r", object{"paths": []string{"/"}})}
 	r.apply(true, append(routes, put("plugins", "p", one))...)
+
 	for i, c := range []struct {
 		whole   bool
 		changes []config.Change
@@ -399,6 +407,7 @@ func TestInstanceLifetime(t *testing.T) {
 			t.Fatalf("step %d: %d built and %d run, want %d and %d", i, r.built.Load(), r.running.Load(), c.built, c.running)
 		}
 	}
+
 	if r.route("/") == nil || len(r.route("/").Chain.Steps) != 0 {
 		t.Error("the route is not as it was")
 	}

@@ -50,6 +50,7 @@ func TestEveryReferenceableField(t *testing.T) {
 	kinds := entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})
 	host, names := pluginhost.New(pluginhost.Options{}), balancer.New(balancer.Options{})
 	t.Cleanup(func() { names.Close(); _ = host.Close() })
+
 	start := func(t *testing.T) *node {
 		n := &node{t: t, entities: map[config.Key]config.Change{}, Builder: plan.New(plan.Options{
 			Bundled: plugins.Bundled().Set,
@@ -67,6 +68,7 @@ func TestEveryReferenceableField(t *testing.T) {
 		n.write(put("services", "s", object{"host": "h"}), routeTo("served"))
 		return n
 	}
+
 	fields := 0
 	wantHeld := func(n *node) {
 		fields++
@@ -75,6 +77,7 @@ func TestEveryReferenceableField(t *testing.T) {
 			n.t.Errorf("not held back for its secret: %+v", held.Entities)
 		}
 	}
+
 	for _, p := range plugins.All {
 		for path, value := range referenceValues(p.Schema.Field("config"), false) {
 			t.Run(p.Name+path, func(t *testing.T) {
@@ -91,6 +94,7 @@ func TestEveryReferenceableField(t *testing.T) {
 			})
 		}
 	}
+
 	for _, def := range kinds.All() {
 		for path, value := range referenceValues(&schema.Field{Type: schema.Record, Fields: def.Schema.Fields}, false) {
 			t.Run(def.Kind()+path, func(t *testing.T) {
@@ -100,6 +104,7 @@ func TestEveryReferenceableField(t *testing.T) {
 			})
 		}
 	}
+
 	if t.Logf("%d fields", fields); fields < 100 {
 		t.Error("the walk misses most fields")
 	}
@@ -110,6 +115,7 @@ func TestMissingSecretInUnusedField(t *testing.T) {
 	kinds := entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})
 	host, names := pluginhost.New(pluginhost.Options{}), balancer.New(balancer.Options{})
 	t.Cleanup(func() { names.Close(); _ = host.Close() })
+
 	const redis = `"redis":{"password":"$SECRET"}`
 	for _, test := range []struct{ plugin, config, unused, used string }{
 		{"rate-limiting", `"policy":"$MODE",` + redis, "local", "redis"},
@@ -135,6 +141,7 @@ func TestMissingSecretInUnusedField(t *testing.T) {
 				},
 			})}
 			n.send(config.Update{Full: true})
+
 			text := strings.NewReplacer("$MODE", mode, "$SECRET", missingSecret).Replace("{" + test.config + "}")
 			n.write(put("plugins", "x", object{"name": test.plugin, "config": json.RawMessage(text), "protocols": []string{"http"}}))
 			if held, _ := n.HeldBack(); len(held.Entities) != want {

@@ -74,6 +74,7 @@ func TestAnnouncedRoles(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				if at == 0 {
 					announce(map[string]pdk.Role{"custom": role})
 				}
@@ -82,11 +83,13 @@ func TestAnnouncedRoles(t *testing.T) {
 					announce(map[string]pdk.Role{"custom": role})
 				}
 				announce(map[string]pdk.Role{"other": pdk.RolePolicy}) // from a control plane without the plugin
+
 				for request, response := range want {
 					if got := n.get(request); got != response {
 						t.Errorf("role %d, announced at step %d: %s got %q, want %q", role, at, request, got, response)
 					}
 				}
+
 				n.write(remove("plugins", "x"))
 				n.expect(map[string]string{"/b": "h", "/new": "h"})
 			})

@@ -75,6 +75,7 @@ func newSecretBuilder(t *testing.T, s *fakeSecrets) (b *plan.Builder, built *[]s
 			return pdk.Phases{Access: func(*pdk.Exchange) error { return nil }}, nil
 		},
 	}
+
 	registry := plugins.NewRegistry([]*pdk.Plugin{p})
 	host := pluginhost.New(pluginhost.Options{})
 	names := balancer.New(balancer.Options{})
@@ -84,6 +85,7 @@ func newSecretBuilder(t *testing.T, s *fakeSecrets) (b *plan.Builder, built *[]s
 			t.Error(err)
 		}
 	})
+
 	return plan.New(plan.Options{
 		Bundled: plugins.Bundled().Set,
 		Kinds:   entity.NewKinds(entity.Options{Plugins: registry.Schema}), Host: host, Balancer: names, Secrets: s,
@@ -95,10 +97,12 @@ func TestSecrets(t *testing.T) {
 	const one, two = "{vault://env/one}", "{vault://my/two}"
 	s := &fakeSecrets{values: map[string]string{one: "s1"}}
 	b, built := newSecretBuilder(t, s)
+
 	apply := func(changes ...config.Change) ([]config.EntityError, error) {
 		t.Helper()
 		return b.Apply(t.Context(), config.Update{Changes: changes})
 	}
+
 	must := func(want string, changes ...config.Change) {
 		t.Helper()
 		*built = nil
@@ -109,6 +113,7 @@ func TestSecrets(t *testing.T) {
 			t.Errorf("built %q, want %q", got, want)
 		}
 	}
+
 	refresh := func(want string, references ...string) error {
 		t.Helper()
 		*built = nil
@@ -122,9 +127,11 @@ func TestSecrets(t *testing.T) {
 		}
 		return err
 	}
+
 	teller := func(id, secret string) config.Change {
 		return put("plugins", id, object{"name": "teller", "config": object{"secret": secret, "open": "{vault://env/one}" + id}})
 	}
+
 	must("{vault://env/one}a:s1", teller("a", one))
 	must("{vault://env/one}b:plain", teller("b", "plain"))
 
@@ -145,16 +152,19 @@ func TestSecrets(t *testing.T) {
 	if err := refresh("", "{vault://env/other}"); err != nil {
 		t.Error(err)
 	}
+
 	// If the secret's new value is invalid, the previous config stays active.
 	s.values[one] = "bad"
 	if err := refresh("", one); err != nil || len(b.Current().Configs("teller")) != 3 {
 		t.Errorf("got %v", err)
 	}
+
 	// Deleting the secret makes the plugin fail.
 	delete(s.values, one)
 	if err := refresh("", one); err != nil {
 		t.Error(err)
 	}
+
 	// The references of deleted entities are released.
 	if errs, err := apply(remove("plugins", "a"), remove("plugins", "c")); err != nil {
 		t.Fatal(err, errs)

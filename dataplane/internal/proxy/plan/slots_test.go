@@ -59,6 +59,7 @@ func TestSlotsOfRoutes(t *testing.T) {
 				removed, exists[id] = append(removed, id), false
 			}
 		}
+
 		var slots []uint32
 		table, slots, _ = table.Update(put, removed)
 		for i, r := range put {
@@ -66,6 +67,7 @@ func TestSlotsOfRoutes(t *testing.T) {
 				t.Fatalf("%s has slot %d, %v, and Update says %d", r.ID, slot, ok, slots[i])
 			}
 		}
+
 		owner := map[uint32]string{}
 		for id, ok := range exists {
 			slot, found := table.Slot(id)

@@ -21,8 +21,10 @@ func TestStreamsAreSeparateFromHTTP(t *testing.T) {
 		put("plugins", "streams", object{"name": "beta", "protocols": []string{"tcp", "tls"}}),
 		put("plugins", "requests", object{"name": "gamma", "protocols": []string{"http"}}),
 	)
+
 	request := &router.Request{Request: expression.Request{Protocol: "http", Path: "/"}}
 	stream := &router.Request{Request: expression.Request{Protocol: "tcp", Source: netip.MustParseAddrPort("192.0.2.1:1"), Port: 5432}}
+
 	check := func(what string, found *plan.Route, ok bool, id string, configs ...string) {
 		t.Helper()
 		switch {
@@ -32,6 +34,7 @@ func TestStreamsAreSeparateFromHTTP(t *testing.T) {
 		case !ok:
 			return
 		}
+
 		var got []string
 		for _, s := range found.Chain.Steps {
 			got = append(got, s.Base.Entity.ID)
@@ -45,6 +48,7 @@ func TestStreamsAreSeparateFromHTTP(t *testing.T) {
 			}
 		}
 	}
+
 	var m router.Match
 	found, ok := r.Current().Match(nil, request, &m)
 	check("request", found, ok, "web", "requests", "both")
@@ -60,9 +64,11 @@ func TestStreamsAreSeparateFromHTTP(t *testing.T) {
 	request.Path = "/db"
 	found, ok = r.Current().Match(nil, request, &m)
 	check("request", found, ok, "db", "requests", "both")
+
 	r.apply(false, put("routes", "db", object{"protocols": []string{"tcp"}, "destinations": []any{object{"port": 5432}}}))
 	found, ok = r.Current().MatchStream(nil, stream, &m)
 	check("stream", found, ok, "db", "streams", "both")
+
 	r.apply(false, remove("routes", "db"))
 	_, ok = r.Current().MatchStream(nil, stream, &m)
 	check("a stream without a route", nil, ok, "")

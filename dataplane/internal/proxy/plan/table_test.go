@@ -20,6 +20,7 @@ func TestLazyReferenceIndex(t *testing.T) {
 			if step == firstUse {
 				versions[random.IntN(len(versions))].refIndexes()
 			}
+
 			c := change{id: fmt.Sprint("k", random.IntN(8))}
 			if random.IntN(4) > 0 {
 				body := fmt.Appendf(nil, `{"id":%q,"key":"%d","consumer":{"id":"c%d"}}`, c.id, step, random.IntN(2))
@@ -28,12 +29,14 @@ func TestLazyReferenceIndex(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			next := versions[step].withChanges([]change{c}, nil)
 			if built := next.byRef.Load() != nil; built != (step >= firstUse) {
 				t.Fatalf("first use at %d, step %d: built = %t", firstUse, step, built)
 			}
 			versions = append(versions, next)
 		}
+
 		for i, version := range versions {
 			want := slices.DeleteFunc(sortByID(version.byID.asChanges()), func(v any) bool { return v.(*keyauth.Credential).Consumer.ID != "c0" })
 			if got, _ := version.refIndexes()[0].Get("c0"); !slices.Equal(got.all(), want) {

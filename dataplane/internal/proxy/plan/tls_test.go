@@ -46,9 +46,11 @@ func TestCertificates(t *testing.T) {
 		}
 		return leaf.Subject.CommonName
 	}
+
 	if got := serves("a.example"); got != "" {
 		t.Errorf("the empty plan serves %s", got)
 	}
+
 	r.apply(true,
 		certificateFor(t, "c1", "exact"), certificateFor(t, "c2", "below"), certificateFor(t, "c3", "start"), certificateFor(t, "c4", "all"),
 		put("snis", "s1", object{"name": "a.Example", "certificate": ref("c1")}),
@@ -62,6 +64,7 @@ func TestCertificates(t *testing.T) {
 			t.Errorf("%q gets %q, want %q", name, got, want)
 		}
 	}
+
 	r.apply(false, put("snis", "s4", object{"name": "*", "certificate": ref("c4")}), certificateFor(t, "c1", "renewed"), remove("snis", "s3"))
 	for name, want := range map[string]string{"a.example": "renewed", "b.example": "below", "a.com": "all", "": ""} {
 		if got := serves(name); got != want {
@@ -78,6 +81,7 @@ func TestUpstreamTLS(t *testing.T) {
 		body["host"], body["protocol"] = "h", "https"
 		return put("services", id, body)
 	}
+
 	r.apply(true,
 		certificateFor(t, "c", "client"), put("services", "plain", object{"host": "h", "protocol": "http"}),
 		service("a", object{}), service("same", object{}), service("verifies", object{"tls_verify": true}),
@@ -89,9 +93,11 @@ func TestUpstreamTLS(t *testing.T) {
 		put("routes", "r4", object{"paths": []string{"/depth"}, "service": ref("depth")}),
 		put("routes", "r5", object{"paths": []string{"/client"}, "service": ref("client")}),
 	)
+
 	if r.route("/plain").Service.TLS != nil {
 		t.Error("a plain service has TLS")
 	}
+
 	id := func(path string) string { return r.route(path).Service.TLS.ID }
 	seen := map[string]string{}
 	for _, path := range []string{"/a", "/verifies", "/depth", "/client"} {
@@ -103,11 +109,13 @@ func TestUpstreamTLS(t *testing.T) {
 	if id("/a") != id("/same") {
 		t.Error("equal services do not share connections")
 	}
+
 	before, was := id("/client"), id("/a")
 	r.apply(false, certificateFor(t, "c", "client renewed"))
 	if id("/client") == before || id("/a") != was {
 		t.Error("a new client certificate does not make new connections, or makes them for others")
 	}
+
 	if c := r.route("/a").Service.TLS.Config("server.example"); c.ServerName != "server.example" || c.MinVersion != tls.VersionTLS12 {
 		t.Errorf("config is %+v", c)
 	}
@@ -153,6 +161,7 @@ func TestUpstreamsAreVerifiedByName(t *testing.T) {
 		put("services", "s", object{"host": "h", "protocol": "https", "tls_verify": true, "tls_verify_depth": 0, "ca_certificates": []string{"ca"}}),
 		put("routes", "r", object{"paths": []string{"/"}, "service": ref("s")}),
 	)
+
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert.TLS()}})
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +179,7 @@ func TestUpstreamsAreVerifiedByName(t *testing.T) {
 			_ = c.Close()
 		}
 	})
+
 	dial := func(name string, good bool) {
 		t.Helper()
 		c, err := tls.Dial("tcp", l.Addr().String(), r.route("/").Service.TLS.Config(name))
@@ -180,9 +190,11 @@ func TestUpstreamsAreVerifiedByName(t *testing.T) {
 			_ = c.Close()
 		}
 	}
+
 	for name, good := range map[string]bool{"server.test": true, "127.0.0.1": true, "other.test": false, "127.0.0.2": false, "": false} {
 		dial(name, good)
 	}
+
 	// A service whose CA does not exist trusts no server. Verification succeeds once the CA is created.
 	r.apply(false, remove("ca_certificates", "ca"))
 	dial("server.test", false)
@@ -200,16 +212,19 @@ func TestLegacyUpstreamTLS(t *testing.T) {
 	cert := tlstest.Issue(t, tlstest.Options{Name: "old.test", CA: true, Key: key, Edit: func(c *x509.Certificate) {
 		c.KeyUsage |= x509.KeyUsageKeyEncipherment
 	}})
+
 	r := newFixture(t)
 	r.apply(true,
 		put("ca_certificates", "ca", object{"cert": cert.PEM}),
 		put("services", "s", object{"host": "h", "protocol": "https", "tls_verify": true, "ca_certificates": []string{"ca"}}),
 		put("routes", "r", object{"paths": []string{"/"}, "service": ref("s")}),
 	)
+
 	config := r.route("/").Service.TLS.Config("old.test")
 	if config.Renegotiation != tls.RenegotiateOnceAsClient {
 		t.Error("a server that asks for a certificate late gets none")
 	}
+
 	for _, suite := range []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256} {
 		near, far := net.Pipe()
 		server := tls.Server(far, &tls.Config{

@@ -59,6 +59,7 @@ func observeWorkspace(p *plan.Plan, kinds *entity.Kinds, space string) map[strin
 		}
 		return list
 	}
+
 	out := map[string]any{}
 	v, _ := p.View(space)
 	for i := range 8 {
@@ -72,6 +73,7 @@ func observeWorkspace(p *plan.Plan, kinds *entity.Kinds, space string) map[strin
 		if !ok {
 			continue
 		}
+
 		if r.Workspace != space {
 			out["workspace of "+path] = r.Workspace
 		}
@@ -87,6 +89,7 @@ func observeWorkspace(p *plan.Plan, kinds *entity.Kinds, space string) map[strin
 		}
 		out[path] = seen
 	}
+
 	for _, name := range []string{"n0", "n1"} {
 		if u, ok := p.UpstreamIn(space, name); ok {
 			seen := []string{u.Entity.ID}
@@ -96,12 +99,14 @@ func observeWorkspace(p *plan.Plan, kinds *entity.Kinds, space string) map[strin
 			out[name] = bare(seen)
 		}
 	}
+
 	for i := range 12 {
 		name := fmt.Sprintf("s%d-%d", i/3, i%3)
 		if s, ok := v.ByKey(kinds.ByKind("services"), "name", name).(*entity.Service); ok {
 			out[name] = bare([]string{s.ID})
 		}
 	}
+
 	for _, kind := range []string{"services", "routes", "plugins", "targets"} {
 		var seen []string
 		for i := range 8 {
@@ -117,6 +122,7 @@ func observeWorkspace(p *plan.Plan, kinds *entity.Kinds, space string) map[strin
 		}
 		out[kind] = seen
 	}
+
 	return out
 }
 
@@ -136,6 +142,7 @@ func (w model) randomGroupChanges(d *rand.Rand) []config.Change {
 				body["route"] = ref(fmt.Sprint("r", id[1:2]))
 			}
 		}
+
 		if slices.ContainsFunc(out, func(c config.Change) bool { return c.ID == id }) {
 			continue
 		}
@@ -174,6 +181,7 @@ func checkWorkspacesAreIsolated(t *testing.T, rounds int) {
 		for _, space := range spaces {
 			worlds[space], alone[space] = model{}, newFixture(t)
 		}
+
 		for round := range rounds {
 			var all, changes []config.Change
 			for _, space := range spaces {
@@ -185,6 +193,7 @@ func checkWorkspacesAreIsolated(t *testing.T, rounds int) {
 				all = append(all, inWorkspace(space, w.snapshot())...)
 				alone[space].apply(true, w.snapshot()...)
 			}
+
 			steps.apply(false, changes...)
 			whole.apply(true, all...)
 			for _, space := range spaces {
@@ -213,11 +222,13 @@ func referenceResolve(configs []scopedConfig, route, service, consumer string, g
 		}
 		return ""
 	}
+
 	for _, place := range []string{"crs", "grs", "cr", "cs", "gr", "gs", "rs", "c", "g", "r", "s", ""} {
 		has := func(part string) bool { return strings.Contains(place, part) }
 		if has("c") && consumer == "" || has("r") && route == "" || has("s") && service == "" {
 			continue
 		}
+
 		var c scopedConfig
 		if has("r") {
 			c.route = route
@@ -228,6 +239,7 @@ func referenceResolve(configs []scopedConfig, route, service, consumer string, g
 		if has("c") {
 			c.consumer = consumer
 		}
+
 		for _, group := range groups {
 			if c.group = ""; has("g") {
 				c.group = group
@@ -256,6 +268,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 		}
 		return fmt.Sprint(of, d.IntN(n))
 	}
+
 	cases, decided := 0, map[string]int{}
 	r := newFixture(t)
 	for range 600 {
@@ -267,6 +280,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 			}
 			changes = append(changes, put("routes", route, body))
 		}
+
 		var configs []scopedConfig
 		taken := map[scopedConfig]bool{}
 		for range d.IntN(14) {
@@ -280,6 +294,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 			taken[s] = true
 			s.id = fmt.Sprint("p", len(configs))
 			configs = append(configs, s)
+
 			body := object{"name": "alpha"}
 			for field, id := range map[string]string{"route": s.route, "service": s.service, "consumer": s.consumer, "consumer_group": s.group} {
 				if id != "" {
@@ -288,6 +303,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 			}
 			changes = append(changes, put("plugins", s.id, body))
 		}
+
 		// In half of the cases, names sort in the opposite order to ids.
 		names, members := map[string]string{}, map[string][]string{}
 		for i := range 3 {
@@ -302,6 +318,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 			}
 		}
 		r.apply(true, changes...)
+
 		for route, service := range services {
 			for _, consumer := range []string{"", "c0", "c1"} {
 				groups := slices.Clone(members[consumer])
@@ -311,6 +328,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 				if got != want {
 					t.Fatalf("route %s, service %q, consumer %q in %v: %q runs, want %q of %+v", route, service, consumer, groups, got, want, configs)
 				}
+
 				cases++
 				for _, c := range configs {
 					if c.id == want && want != "" {
@@ -320,6 +338,7 @@ func TestPrecedenceWithGroups(t *testing.T) {
 			}
 		}
 	}
+
 	if len(decided) != 12 {
 		t.Errorf("only %d of the 12 places decided: %v", len(decided), slices.Sorted(maps.Keys(decided)))
 	}
@@ -334,12 +353,14 @@ func TestGroupsOfConsumers(t *testing.T) {
 		}
 		return out
 	}
+
 	r.apply(true,
 		put("consumers", "c", object{"username": "u"}),
 		put("consumer_groups", "1", object{"name": "silver"}),
 		put("consumer_groups", "2", object{"name": "gold"}),
 		put("consumer_group_consumers", "a", object{"consumer": ref("c"), "consumer_group": ref("1")}),
 		put("consumer_group_consumers", "b", object{"consumer": ref("c"), "consumer_group": ref("2")}))
+
 	for _, step := range []struct {
 		change config.Change
 		want   []string
@@ -354,9 +375,11 @@ func TestGroupsOfConsumers(t *testing.T) {
 			t.Fatalf("%s %s: in %v, want %v", step.change.Kind, step.change.ID, got, step.want)
 		}
 	}
+
 	if got := names("d"); !slices.Equal(got, []string{"zinc"}) {
 		t.Errorf("the other is in %v", got)
 	}
+
 	r.apply(false, remove("consumer_groups", "2"))
 	if got := names("d"); got != nil {
 		t.Errorf("a group that is gone: %v", got)
@@ -374,6 +397,7 @@ func TestConfigSelectionDoesNotAllocate(t *testing.T) {
 		put("consumer_group_consumers", "m", object{"consumer": ref("c"), "consumer_group": ref("g")}),
 	}
 	r.apply(true, append(slices.Clone(changes), inWorkspace("w", changes)...)...)
+
 	kinds := entity.NewKinds(entity.Options{})
 	consumers := kinds.ByKind("consumers")
 	for _, space := range []string{"", "w"} {
@@ -383,6 +407,7 @@ func TestConfigSelectionDoesNotAllocate(t *testing.T) {
 			path = "/" + space + path
 		}
 		route := r.route(path)
+
 		if n := testing.AllocsPerRun(100, func() {
 			v, _ := p.View(space)
 			c, _ := v.ByKey(consumers, "username", "u").(*entity.Consumer)

@@ -45,6 +45,7 @@ func TestRewriteRedirects(t *testing.T) {
 			x.Request = pdk.Request{Path: c.client, Host: "site.test:8000", ForwardedHost: "site.test", ForwardedProto: "http"}
 			x.Upstream = pdk.Upstream{Path: c.upstream, Scheme: "http", Host: "backend", Port: 3000, HostHeader: "site.test:8000"}
 			x.Response.Header.Set(c.header, c.value)
+
 			list.RewriteRedirects(x)
 			if want == same {
 				want = c.value

@@ -58,6 +58,7 @@ func benchmarkMatch(b *testing.B, routes []*entity.Route, request func(i int) ex
 	if len(errs) > 0 {
 		b.Fatal(errs)
 	}
+
 	d := rand.New(rand.NewPCG(seed, 9))
 	header := &pdk.Header{}
 	header.Add("Accept", "*/*")
@@ -67,6 +68,7 @@ func benchmarkMatch(b *testing.B, routes []*entity.Route, request func(i int) ex
 		requests[i].Request = request(d.IntN(len(routes)))
 		requests[i].Header, requests[i].Method, requests[i].Protocol, requests[i].Port = header, "GET", "http", 80
 	}
+
 	// Use medians of small batches, because the machine may be busy.
 	const batch = 16
 	var m router.Match
@@ -83,6 +85,7 @@ func benchmarkMatch(b *testing.B, routes []*entity.Route, request func(i int) ex
 		}
 		times = append(times, float64(time.Since(began))/batch)
 	}
+
 	slices.Sort(times)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(times[len(times)/2], "p50-ns/match")

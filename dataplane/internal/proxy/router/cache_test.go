@@ -24,11 +24,13 @@ func TestCachedMatch(t *testing.T) {
 				if !table.Match(q, &m) {
 					continue
 				}
+
 				k, ok := table.CacheMatch(q, &m)
 				if !ok {
 					continue
 				}
 				kept++
+
 				telling := table.SignificantPrefix(q.Path)
 				for range 10 {
 					other := d.request()
@@ -42,6 +44,7 @@ func TestCachedMatch(t *testing.T) {
 					if len(other.Path) > len(telling) {
 						cut++
 					}
+
 					m.LoadCached(&k, other.Path)
 					got := matchResult{route: m.Route().ID, prefix: m.Prefix}
 					if want, ok := n.match(other); !ok || !cmp.Equal(got, want, cmp.AllowUnexported(matchResult{})) {
@@ -52,6 +55,7 @@ func TestCachedMatch(t *testing.T) {
 			}
 		}
 	}
+
 	if kept < 500 || cut < 500 {
 		t.Errorf("%d matches were kept and %d paths cut, which tests little", kept, cut)
 	}

@@ -134,6 +134,7 @@ func naiveField(q *router.Request, field string) []string {
 		}
 		return []string{s}
 	}
+
 	if name, ok := strings.CutPrefix(field, "http.headers."); ok {
 		return naiveHeader(q, name)
 	}
@@ -141,6 +142,7 @@ func naiveField(q *router.Request, field string) []string {
 		values, _ := url.ParseQuery(q.RawQuery)
 		return values[name]
 	}
+
 	segments := strings.Split(strings.TrimRight(q.Path[1:], "/"), "/")
 	if strings.Trim(q.Path[1:], "/") == "" {
 		segments = nil
@@ -157,6 +159,7 @@ func naiveField(q *router.Request, field string) []string {
 		}
 		return []string{strings.Join(segments[from:to+1], "/")}
 	}
+
 	switch field {
 	case "net.protocol":
 		return one(q.Protocol)
@@ -195,6 +198,7 @@ func (d generator) expr(depth int) exprNode {
 		}
 		return not{list[0]}
 	}
+
 	text := func(of ...string) string { return strconv.Quote(d.pick(of...)) }
 	p := predicate{lower: d.IntN(4) == 0, any: d.IntN(3) == 0}
 	switch d.IntN(9) {

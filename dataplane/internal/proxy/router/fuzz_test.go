@@ -32,12 +32,14 @@ func FuzzRegex(f *testing.F) {
 	} {
 		f.Add(c[0], c[1])
 	}
+
 	others := fillerRegexRoutes(40)
 	f.Fuzz(func(t *testing.T, pattern, path string) {
 		re, err := regexp.Compile("^" + pattern)
 		if err != nil || !strings.HasPrefix(pattern, "/") || path == "" {
 			return
 		}
+
 		route := &entity.Route{ID: "00000000-0000-4000-8000-000000000000", RegexPriority: 1, Paths: []string{"~" + pattern}}
 		want := re.FindStringSubmatch(path)
 		for _, routes := range [][]*entity.Route{{route}, append(others, route)} { // once in a list, once in an index
@@ -72,6 +74,7 @@ func FuzzRequest(f *testing.F) {
 	for _, s := range [][3]string{{"a.example", "/a/b", "1"}, {"x.a.example", "/", ""}, {".example", "/a/", "x"}, {"a.", "*", "\xff"}, {"", "//", "a b"}} {
 		f.Add(s[0], s[1], s[2])
 	}
+
 	var tables []*router.Table
 	var naives []*naiveMatcher
 	for i, flavor := range flavors {
@@ -83,14 +86,17 @@ func FuzzRequest(f *testing.F) {
 		}
 		tables, naives = append(tables, table), append(naives, n)
 	}
+
 	f.Fuzz(func(t *testing.T, host, path, value string) {
 		if path == "" || strings.ToLower(host) != host || strings.ToLower(value) != strings.Map(lowerASCII, value) {
 			return // not a possible input: paths are never empty, and case folding is ASCII only
 		}
+
 		q := requestFor(path)
 		q.Host, q.Method, q.Protocol, q.Port = host, "GET", "http", 8000
 		q.Header.Add("X-V", value)
 		q.Source, q.Destination = newGenerator(1).request().Source, newGenerator(1).request().Destination
+
 		for i, table := range tables {
 			want, wantOK := naives[i].match(q)
 			got, ok := match(table, q)

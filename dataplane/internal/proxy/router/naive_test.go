@@ -87,12 +87,14 @@ func (n *naiveMatcher) eachMatch(q *router.Request, fn func(matchResult, precede
 			}
 			continue
 		}
+
 		if !n.conditions(r, q) {
 			continue
 		}
 		if len(r.Paths) == 0 {
 			fn(matchResult{route: r.ID}, n.precedence(r, "", q))
 		}
+
 		for _, p := range r.Paths {
 			f := matchResult{route: r.ID, prefix: p}
 			if pattern, ok := strings.CutPrefix(p, "~"); ok {
@@ -142,6 +144,7 @@ func naiveProtocol(list []string, protocol string) bool {
 
 func (n *naiveMatcher) precedence(r *entity.Route, path string, q *router.Request) precedence {
 	k := precedence{headers: len(r.Headers), id: r.ID}
+
 	// Hosts, headers, paths, methods, server names, sources, destinations.
 	names := len(r.SNIs)
 	if n.flavor == entity.Traditional && q.Protocol == "http" && names > 0 &&
@@ -158,9 +161,11 @@ func (n *naiveMatcher) precedence(r *entity.Route, path string, q *router.Reques
 			k.kindOrder += bit
 		}
 	}
+
 	if len(r.Hosts) > 0 && !slices.ContainsFunc(r.Hosts, func(h string) bool { return strings.Contains(h, "*") }) {
 		k.plainHosts = 1
 	}
+
 	group := func(p string) int {
 		if strings.HasPrefix(p, "~") {
 			return 0
@@ -175,6 +180,7 @@ func (n *naiveMatcher) precedence(r *entity.Route, path string, q *router.Reques
 	if strings.HasPrefix(path, "=") {
 		k.segments = 1
 	}
+
 	if n.flavor == entity.Traditional {
 		k.headersLate = true
 		k.older = -r.CreatedAt
@@ -187,6 +193,7 @@ func (n *naiveMatcher) precedence(r *entity.Route, path string, q *router.Reques
 		k.id = r.ID[:18]
 		return k
 	}
+
 	var groups []int
 	for _, p := range r.Paths {
 		if g := group(p); !slices.Contains(groups, g) {

@@ -32,11 +32,13 @@ func TestIndexDoesNotMultiplyLongLists(t *testing.T) {
 			c.set(r, numbered(r.ID+"-%d", keys))
 			put = append(put, r)
 		}
+
 		var table *router.Table
 		allocations := testing.AllocsPerRun(1, func() { table = mustUpdate(t, &router.Table{}, put) })
 		if limit := 10.0 * routes * (hosts + keys); allocations > limit {
 			t.Errorf("%s: %v allocations, want at most %v", name, allocations, limit)
 		}
+
 		q := requestFor("/")
 		q.Protocol = "https"
 		q.Host = "h9"
@@ -44,6 +46,7 @@ func TestIndexDoesNotMultiplyLongLists(t *testing.T) {
 		if got := matchedRouteID(t, table, q); got != "r7" {
 			t.Errorf("%s: matched %q, want r7", name, got)
 		}
+
 		table, _, _ = table.Update(nil, []string{"r7"})
 		if got, ok := match(table, q); ok {
 			t.Errorf("%s: matched %+v after its removal", name, got)

@@ -203,6 +203,7 @@ func checkRouterAgreesWithNaiveMatcher(t *testing.T, rounds int) {
 				if table.Len() != len(n.routes) {
 					t.Fatalf("seed %d round %d: Len() = %d, want %d", seed, round, table.Len(), len(n.routes))
 				}
+
 				for range 60 {
 					q := d.request()
 					want, wantOK := n.match(q)
@@ -211,6 +212,7 @@ func checkRouterAgreesWithNaiveMatcher(t *testing.T, rounds int) {
 						t.Fatalf("seed %d round %d: %s\nfound %v %+v, want %v %+v\n%s\n%s",
 							seed, round, describeRequest(q), ok, got, wantOK, want, describeRoute(n.routes, got.route), describeRoute(n.routes, want.route))
 					}
+
 					cases++
 					if ok {
 						matched++
@@ -220,6 +222,7 @@ func checkRouterAgreesWithNaiveMatcher(t *testing.T, rounds int) {
 					}
 				}
 			}
+
 			t.Logf("%d cases, %d of them with a route", cases, matched)
 			if matched < cases/3 || matched > cases*199/200 {
 				t.Errorf("%d of %d cases have a route, which tests little", matched, cases)
@@ -272,6 +275,7 @@ func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64,
 	naiveOf := func(routes []*entity.Route) *naiveMatcher {
 		return &naiveMatcher{flavor: flavor, routes: routes, exprs: maps.Clone(questions)}
 	}
+
 	for round := range rounds {
 		before, old := table, naiveOf(sortedRoutes(now))
 		var put []*entity.Route
@@ -286,6 +290,7 @@ func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64,
 				put = append(put, n.routes[0])
 			}
 		}
+
 		n := d.routes(flavor, d.IntN(30))
 		put = append(put, n.routes...)
 		maps.Copy(questions, n.exprs)
@@ -295,12 +300,14 @@ func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64,
 		for _, r := range put {
 			now[r.ID] = r
 		}
+
 		table = mustUpdate(t, table, put, append(removed, "never-there")...)
 		routes := sortedRoutes(now)
 		rebuilt := mustUpdate(t, router.New(flavor), routes)
 		if table.Len() != len(now) {
 			t.Fatalf("seed %d round %d: Len() = %d, want %d", seed, round, table.Len(), len(now))
 		}
+
 		for range 40 {
 			q := d.request()
 			got, ok := match(table, q)
@@ -308,6 +315,7 @@ func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64,
 			if ok != wantOK || !cmp.Equal(got, want, cmp.AllowUnexported(matchResult{})) {
 				t.Fatalf("seed %d round %d: %s: found %v %+v, a rebuilt table %v %+v", seed, round, describeRequest(q), ok, got, wantOK, want)
 			}
+
 			got, ok = match(before, q)
 			want, wantOK = old.match(q)
 			if ok != wantOK || got.route != want.route {
@@ -315,6 +323,7 @@ func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64,
 			}
 		}
 	}
+
 	table = mustUpdate(t, table, nil, slices.Collect(maps.Keys(now))...)
 	if _, ok := match(table, d.request()); ok || table.Len() != 0 {
 		t.Errorf("a table that was emptied has %d routes", table.Len())

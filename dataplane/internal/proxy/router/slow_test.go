@@ -42,6 +42,7 @@ func TestRoutesAtRegexStepLimit(t *testing.T) {
 func checkRoutesAtRegexStepLimit(t *testing.T, tested []entity.Flavor) {
 	slow, header := "~"+slowPattern, map[string][]string{"x": {"~*" + slowPattern}}
 	const expression = `http.path ~ "` + slowPattern + `"`
+
 	for _, c := range []struct {
 		name, want string
 		routes     []*entity.Route

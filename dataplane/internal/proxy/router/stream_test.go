@@ -23,6 +23,7 @@ func TestStreams(t *testing.T) {
 		{ID: "name", Protocols: []string{"tls"}, SNIs: []string{"a.example"}},
 		{ID: "wildcard", Protocols: []string{"tls_passthrough"}, SNIs: []string{"*.b.example"}},
 	}
+
 	for _, flavor := range []entity.Flavor{entity.TraditionalCompatible, entity.Traditional, entity.Expressions} {
 		table := mustUpdate(t, router.New(flavor), routes)
 		for _, c := range []struct {
@@ -46,11 +47,13 @@ func TestStreams(t *testing.T) {
 				Protocol: c.protocol, SNI: c.sni, Source: netip.MustParseAddrPort(c.client + ":5000"),
 				Destination: netip.AddrPortFrom(netip.MustParseAddr("192.0.2.9"), uint16(c.port)), Port: c.port,
 			}}
+
 			var m router.Match
 			got := ""
 			if table.Match(q, &m) {
 				got = m.Route().ID
 			}
+
 			want := c.want
 			if flavor == entity.Traditional && c.protocol == "tls" && c.sni == "" {
 				want = "" // in this flavor, a stream without an SNI matches no route that has SNIs
@@ -58,6 +61,7 @@ func TestStreams(t *testing.T) {
 			if got != want {
 				t.Errorf("%s: %+v: got %q", flavor, c, got)
 			}
+
 			for i, told := range table.Explain(q) {
 				if i == 0 && told.Route().ID != want || i > 0 && (told.LossReason == "" || strings.HasPrefix(told.LossReason, "equal precedence")) {
 					t.Errorf("%s: %+v: explained by %s: %s", flavor, c, told.Route().ID, told.LossReason)

@@ -133,6 +133,7 @@ func TestMatchesAllocateNothing(t *testing.T) {
 		)
 	}
 	table := mustUpdate(t, &router.Table{}, routes)
+
 	header := &pdk.Header{}
 	header.Add("X-V", "ONE")
 	for _, e := range []expression.Request{

@@ -53,6 +53,7 @@ func TestWideTrees(t *testing.T) {
 	}
 	var versions []version
 	table, now := router.New(""), map[string]*entity.Route{}
+
 	for round := range iterationCount(t, 16) {
 		var put []*entity.Route
 		var removed []string
@@ -70,6 +71,7 @@ func TestWideTrees(t *testing.T) {
 		for range d.IntN(300) {
 			put = append(put, d.wideTreeRoute())
 		}
+
 		mustUpdate(t, table, append([]*entity.Route{d.wideTreeRoute()}, put[len(put)/2:]...), removed...) // the result is discarded
 		table = mustUpdate(t, table, put, removed...)
 		for _, id := range removed {
@@ -78,11 +80,13 @@ func TestWideTrees(t *testing.T) {
 		for _, r := range put {
 			now[r.ID] = r
 		}
+
 		versions = append(versions, version{table, naiveMatcher{routes: sortedRoutes(now)}})
 		if table.Len() != len(now) {
 			t.Fatalf("seed %d round %d: Len() = %d, want %d", seed, round, table.Len(), len(now))
 		}
 	}
+
 	for i := range versions {
 		v := &versions[i]
 		for range 200 {
@@ -91,6 +95,7 @@ func TestWideTrees(t *testing.T) {
 				path := strings.TrimLeft(d.pick(some[d.IntN(len(some))].Paths...), "=~")
 				q.Path = path[:1+d.IntN(len(path))] + d.pick("", "/", "/x", "x")
 			}
+
 			got, ok := match(v.table, q)
 			want, wantOK := v.routes.match(q)
 			if ok != wantOK || !cmp.Equal(got, want, cmp.AllowUnexported(matchResult{})) {

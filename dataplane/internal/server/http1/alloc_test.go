@@ -24,6 +24,7 @@ func TestAllocations(t *testing.T) {
 		_ = x.ExitBody(200, "text/plain", body)
 		_ = r.Send(x, nil)
 	}, nil)
+
 	for name, request := range map[string]string{
 		"GET":  "GET /some/path?with=query HTTP/1.1\r\nHost: h.example\r\nAccept: */*\r\nUser-Agent: test\r\n\r\n",
 		"POST": "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello",
@@ -39,6 +40,7 @@ func TestAllocations(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			exchange()
 			if got := testing.AllocsPerRun(2000, exchange); got > 0 {
 				t.Errorf("%.3f allocations a request, want 0", got)

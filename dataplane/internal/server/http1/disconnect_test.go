@@ -39,6 +39,7 @@ func TestClientDisconnect(t *testing.T) {
 		if kind == "tls" {
 			l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}})
 		}
+
 		started, notified := make(chan struct{}, 1), make(chan bool, 1)
 		serve(t, l, http1.Options{Handler: handler(func(x *pdk.Exchange, r proxy.Responder) {
 			c, w := r.(transport.Client), make(chanWatcher)
@@ -50,6 +51,7 @@ func TestClientDisconnect(t *testing.T) {
 				_ = r.Send(x, nil)
 				return
 			}
+
 			c.Watch(make(chanWatcher)) // a leftover watcher from an earlier attempt, which must be replaced
 			c.Watch(w)
 			started <- struct{}{}
@@ -60,6 +62,7 @@ func TestClientDisconnect(t *testing.T) {
 				notified <- false
 			}
 		})})
+
 		for _, test := range []struct {
 			name string
 			// more is sent after the request, and again while the handler waits.
@@ -84,6 +87,7 @@ func TestClientDisconnect(t *testing.T) {
 					nc = tls.Client(nc, &tls.Config{InsecureSkipVerify: true})
 				}
 				defer func() { _ = nc.Close() }()
+
 				for range test.warmups {
 					if _, err := io.WriteString(nc, "GET /quick HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
 						t.Fatal(err)
@@ -92,6 +96,7 @@ func TestClientDisconnect(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				if _, err := io.WriteString(nc, request+test.more); err != nil {
 					t.Fatal(err)
 				}
@@ -105,6 +110,7 @@ func TestClientDisconnect(t *testing.T) {
 						t.Fatal("the watcher is notified while the client is connected")
 					}
 				}
+
 				_ = nc.Close()
 				if test.early {
 					<-started

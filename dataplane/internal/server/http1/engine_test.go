@@ -170,9 +170,11 @@ func TestRequests(t *testing.T) {
 				c.send(test.text)
 				c.expectResponse("GET", 200, test.want)
 			}
+
 			c.send(test.text + test.text) // pipelined
 			c.expectResponse("GET", 200, test.want)
 			c.expectResponse("GET", 200, test.want)
+
 			if len(test.text) < 500 {
 				for i := range len(test.text) { // byte by byte
 					c.send(test.text[i : i+1])
@@ -232,6 +234,7 @@ func TestKeepAlive(t *testing.T) {
 			}
 		})
 	}
+
 	c := dial(t, address)
 	for i := range 3 {
 		c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -319,6 +322,7 @@ func TestRefusals(t *testing.T) {
 			c := dial(t, address)
 			c.send("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
 			c.expectResponse("GET", 200, `GET h /first ""`)
+
 			c.send(test.text)
 			status, header, body := c.readResponse("GET")
 			if status != test.status || body != "refused" || header.Get("Connection") != "close" {
@@ -327,6 +331,7 @@ func TestRefusals(t *testing.T) {
 			c.expectClosed()
 		})
 	}
+
 	c := dial(t, address)
 	c.send("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n")
 	if status, _, body := c.readResponse("POST"); status != 400 || !strings.Contains(body, "chunk size") {
@@ -356,11 +361,13 @@ func TestDrain(t *testing.T) {
 		ran.Add(1)
 		echo(x, r)
 	}, nil)
+
 	idle, busy := dial(t, address), dial(t, address)
 	idle.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	idle.expectResponse("GET", 200, `GET h / ""`)
 	busy.send("GET /slow HTTP/1.1\r\nHost: h\r\n\r\n")
 	<-entered
+
 	drained := make(chan error, 1)
 	go func() { drained <- e.Drain(context.Background()) }()
 	idle.expectClosed()
@@ -368,6 +375,7 @@ func TestDrain(t *testing.T) {
 	if len(drained) > 0 {
 		t.Fatalf("drained with a request under way: %v", <-drained)
 	}
+
 	close(release)
 	status, header, _ := busy.readResponse("GET")
 	if status != 200 || header.Get("Connection") != "close" {

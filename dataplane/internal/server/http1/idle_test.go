@@ -33,6 +33,7 @@ func TestIdleConnectionsUseLittleMemory(t *testing.T) {
 				l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}})
 			}
 			e := serve(t, l, http1.Options{Handler: handler(echo)})
+
 			clients := make([]net.Conn, 0, n)
 			buf := make([]byte, 4096)
 			roundTrip := func() {
@@ -52,6 +53,7 @@ func TestIdleConnectionsUseLittleMemory(t *testing.T) {
 				}
 				clients = append(clients, nc)
 			}
+
 			for range 10 {
 				roundTrip()
 			}
@@ -59,6 +61,7 @@ func TestIdleConnectionsUseLittleMemory(t *testing.T) {
 			for range n {
 				roundTrip()
 			}
+
 			each := (memoryInUse(t, e, n+10) - before) / n
 			t.Logf("%d bytes a connection", each)
 			if each > test.limit {

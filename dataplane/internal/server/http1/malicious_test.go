@@ -22,13 +22,16 @@ func TestEndlessHeaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
+
 	_, _ = io.WriteString(nc, "GET / HTTP/1.1\r\nHost: h\r\n")
 	line := strings.Repeat("A: "+strings.Repeat("b", 4000)+"\r\n", 16)
 	sent := 0
 	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
+
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
+
 	for sent < 16<<20 {
 		n, err := io.WriteString(nc, line)
 		sent += n
@@ -42,6 +45,7 @@ func TestEndlessHeaders(t *testing.T) {
 			return
 		}
 	}
+
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	t.Errorf("%d bytes of one head taken (limit %d) without an answer; live heap grew by %d",

@@ -99,15 +99,18 @@ func TestDrainIsBounded(t *testing.T) {
 		<-release
 		echo(x, r)
 	}, nil)
+
 	c := dial(t, address)
 	c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	<-entered
+
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()
 	drained := make(chan error, 1)
 	go func() { drained <- e.Drain(ctx) }()
 	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
+
 	select {
 	case err := <-drained:
 		if !errors.Is(err, context.DeadlineExceeded) {
@@ -120,6 +123,7 @@ func TestDrainIsBounded(t *testing.T) {
 	case <-timer.C:
 		t.Error("drain waits for a handler beyond its time")
 	}
+
 	close(release)
 }
 
@@ -156,12 +160,14 @@ func TestSlowClientsGetLargeResponses(t *testing.T) {
 						t.Errorf("send: %v", err)
 					}
 				})})
+
 				c := dial(t, l.Addr().String())
 				c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 				resp, err := http.ReadResponse(c.r, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				startTime, got, chunk := time.Now(), 0, make([]byte, 32<<10)
 				for err == nil {
 					var n int
@@ -232,6 +238,7 @@ func TestBodyReadDuringResponse(t *testing.T) {
 			t.Error(err)
 		}
 	}, nil)
+
 	for _, rest := range []string{
 		"Content-Length: 100000\r\n\r\n" + strings.Repeat("x", 100000),
 		"Content-Length: 100000\r\n\r\n" + strings.Repeat("x", 10),
@@ -241,6 +248,7 @@ func TestBodyReadDuringResponse(t *testing.T) {
 		c := dial(t, address)
 		c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 		c.expectResponse("GET", 200, "hello")
+
 		c.send("POST / HTTP/1.1\r\nHost: h\r\n" + rest)
 		status, _, body := c.readResponse("POST")
 		if status == 100 {
@@ -269,6 +277,7 @@ func TestHijackExcludesRequestBody(t *testing.T) {
 				t.Errorf("body %q, %v", b, err)
 			}
 		}
+
 		x.Response.Status = 101
 		nc, buffered, err := r.Hijack(x)
 		if err != nil {
@@ -280,6 +289,7 @@ func TestHijackExcludesRequestBody(t *testing.T) {
 		line, _ := bufio.NewReader(io.MultiReader(bytes.NewReader(buffered), nc)).ReadString('\n')
 		_, _ = io.WriteString(nc, line)
 	}, nil)
+
 	const rest = " HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: echo\r\nContent-Length: 5\r\n\r\nhello"
 	c := dial(t, address)
 	c.send("GET /read" + rest + "tunnel\n")
@@ -289,6 +299,7 @@ func TestHijackExcludesRequestBody(t *testing.T) {
 	if line, err := c.r.ReadString('\n'); line != "tunnel\n" {
 		t.Errorf("got %q, %v", line, err)
 	}
+
 	c = dial(t, address)
 	c.send("GET /unread" + rest)
 	if status, _, _ := c.readResponse("GET"); status != 400 {

@@ -45,6 +45,7 @@ func TestResponses(t *testing.T) {
 		}
 		return bytes.ToUpper(p), nil
 	}
+
 	for _, test := range []struct {
 		name, method string
 		fill         func(x *pdk.Exchange)
@@ -132,6 +133,7 @@ func TestResponses(t *testing.T) {
 					t.Errorf("send: %v", err)
 				}
 			}, nil)
+
 			method := test.method
 			if method == "" {
 				method = "GET"
@@ -147,6 +149,7 @@ func TestResponses(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				if resp.StatusCode != test.status || string(body) != test.body {
 					t.Errorf("got %d %.60q, want %d %.60q", resp.StatusCode, body, test.status, test.body)
 				}
@@ -157,6 +160,7 @@ func TestResponses(t *testing.T) {
 					t.Errorf("Date: %v", err)
 				}
 			}
+
 			// HTTP/1.0 has no chunked encoding, so closing the connection ends the body.
 			c = dial(t, address)
 			c.send(method + " / HTTP/1.0\r\nHost: h\r\n\r\n")
@@ -213,6 +217,7 @@ func TestTruncatedBodiesAreDetectable(t *testing.T) {
 					t.Errorf("send: %v, want an upstream's fault", sendErr)
 				}
 			}, nil)
+
 			c := dial(t, address)
 			c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 			resp, err := http.ReadResponse(c.r, nil)
@@ -263,16 +268,19 @@ func TestHijack(t *testing.T) {
 		}
 		_, _ = io.WriteString(nc, strings.ToUpper(line))
 	}, nil)
+
 	c := dial(t, address)
 	c.send("GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\nhel")
 	status, header, _ := c.readResponse("GET")
 	if status != 101 || header.Get("Upgrade") != "echo" || !strings.EqualFold(header.Get("Connection"), "upgrade") {
 		t.Errorf("got %d %v", status, header)
 	}
+
 	c.send("lo\n")
 	if line, err := c.r.ReadString('\n'); line != "HELLO\n" {
 		t.Errorf("got %q, %v", line, err)
 	}
+
 	c = dial(t, address)
 	c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	if status, _, _ := c.readResponse("GET"); status != 400 {
@@ -293,6 +301,7 @@ func TestNoResponseSplitting(t *testing.T) {
 		}
 		_ = r.Send(x, nil)
 	}, nil)
+
 	for _, method := range []string{"GET", "HEAD"} {
 		c := dial(t, address)
 		c.send(method + " / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
@@ -300,6 +309,7 @@ func TestNoResponseSplitting(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := regexp.MustCompile("Date: [^\r]*\r\n").ReplaceAllString(string(b), "")
 		want := "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nX-Said: a%0D%0ASet-Cookie: b=c%0D%0A%0D%0Ad%00\r\nX-Fine: a\tb\r\n"
 		if method == "GET" {
