@@ -34,12 +34,18 @@ func TestOrdinaryMistakes(t *testing.T) {
 		{acl + `}}]` + gold, `no acl has the group "gold"`, "", `,"consumers":[{"username":"c","acls":[{"group":"gold"}]}]`},
 		{acl + `},"ordering":{"before":{"access":["key-auth"]}}}]`, "runs before every authentication plugin", "before", "after"},
 		{acl + `},"ordering":{"before":{"access":["*"]}}}]`, "runs before every", "*", "rate-limiting"},
-		{`"plugins":[{"name":"key-auth","ordering":{"after":{"access":["acl"]}}},{"name":"acl","config":{"deny":["g"]}}]`, "runs before every", "after", "before"},
+		{
+			`"plugins":[{"name":"key-auth","ordering":{"after":{"access":["acl"]}}},{"name":"acl","config":{"deny":["g"]}}]`,
+			"runs before every", "after", "before",
+		},
 		{cors + `]`, "its route does not match OPTIONS", `"PUT"`, `"PUT","OPTIONS"`},
 		{cors + `,{"paths":["/b"],"methods":["OPTIONS"]}]`, "does not match OPTIONS", `"/b"`, `"~/a/.*"`},
 		{cors + `,{"paths":["/"]}]`, "does not match OPTIONS", "", "," + plugin("cors", "")},
 		{plugin("cors", "") + `,"routes":[{"hosts":["x"],"methods":["PUT"]},{"hosts":["y"]}]`, "a CORS plugin applies to it", `"y"`, `"x"`},
-		{active(`"http_path":"/up"`), "it ignores healthchecks.active.http_path, because healthchecks.active.healthy.interval is 0", `"/up"`, `"/up",` + healthy + `,"unhealthy":{"interval":1,"timeouts":1}`},
+		{
+			active(`"http_path":"/up"`), "it ignores healthchecks.active.http_path, because healthchecks.active.healthy.interval is 0",
+			`"/up"`, `"/up",` + healthy + `,"unhealthy":{"interval":1,"timeouts":1}`,
+		},
 		{active(healthy + `,"unhealthy":{"interval":1,"timeouts":0}`), "never mark a target unhealthy", ":0", ":1"},
 		{active(healthy + `,"unhealthy":{"interval":0,"timeouts":1}`), "until it is marked healthy", ":0", ":1"},
 		{`"upstreams":[{"name":"u","hash_on_header":"a"}]`, "because hash_on is not header", `"a"`, `"a","hash_on":"header"`},
@@ -48,7 +54,10 @@ func TestOrdinaryMistakes(t *testing.T) {
 		{plugin("jwt", `"claims_to_verify":["nbf"]`), "does not include exp. Expired tokens are accepted", "nbf", "exp"},
 		{plugin("rate-limiting", `"month":9`), "config.policy is local. Each node", "9", `9,"policy":"cluster"`},
 		{plugin("rate-limiting-advanced", `"limit":[9],"window_size":[2592000],"sync_rate":-1`), "config.strategy is local", "2592000", "60"},
-		{plugin("rate-limiting", `"hour":9,"redis":{"host":"h","password":"s3cr3t"}`), "it ignores config.redis.host, config.redis.password, because", "9", `9,"policy":"redis"`},
+		{
+			plugin("rate-limiting", `"hour":9,"redis":{"host":"h","password":"s3cr3t"}`),
+			"it ignores config.redis.host, config.redis.password, because", "9", `9,"policy":"redis"`,
+		},
 		{plugin("rate-limiting", `"hour":9,"header_name":"a"`), "config.limit_by is not header", "9", `9,"limit_by":"header"`},
 		{`"routes":[{"paths":["/"],` + plugin("pre-function", `"rewrite":["return"]`) + `}]`, "only for global plugins", "rewrite", "access"},
 	} {

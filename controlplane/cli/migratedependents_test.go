@@ -18,7 +18,8 @@ func manifest(apiVersion, kind, metadata, rest string) string {
 func oldProxy(containers string, port int) string {
 	return manifest("apps/v1", "Deployment", "name: old, namespace: edge", `spec: {template: {
 metadata: {labels: {app: old, a.test/owning-gatewayclass: old}}, spec: {serviceAccountName: old, containers: [`+containers+`]}}}`) +
-		manifest("v1", "Service", "name: old, namespace: edge, labels: {app: old}", fmt.Sprintf("spec: {selector: {app: old}, ports: [{port: 80, targetPort: %d}]}", port))
+		manifest("v1", "Service", "name: old, namespace: edge, labels: {app: old}",
+			fmt.Sprintf("spec: {selector: {app: old}, ports: [{port: 80, targetPort: %d}]}", port))
 }
 
 func oldKong(variables string) string {
@@ -146,7 +147,8 @@ func TestMigrateReportsWhatIsLeft(t *testing.T) {
 	kongShop := oldKong("") + shopIngress("kong", "")
 	nginxShop := oldNginx + shopIngress("nginx", "")
 	basicAuth := func(target string) string {
-		return manifest("gateway.envoyproxy.io/v1", "SecurityPolicy", "name: auth, namespace: shop", "spec: {basicAuth: {users: hunter2}, targetRefs: [{"+target+"}]}")
+		return manifest("gateway.envoyproxy.io/v1", "SecurityPolicy", "name: auth, namespace: shop",
+			"spec: {basicAuth: {users: hunter2}, targetRefs: [{"+target+"}]}")
 	}
 	limited := func(config string) string {
 		return oldKong("") + shopIngress("kong", "konghq.com/plugins: limit") +
@@ -158,10 +160,16 @@ func TestMigrateReportsWhatIsLeft(t *testing.T) {
 			"", shopGateway("sluice", 80) + shopRoute + basicAuth("kind: HTTPRoute, name: web"),
 			"refused: HTTPRoute shop/web", "refused: SecurityPolicy shop/auth", "(basicAuth)", "fix the refused",
 		},
-		"policy on a Gateway":       {"--gateway-class old", oldClass + shopGateway("old", 80) + shopRoute + basicAuth("kind: Gateway, name: port-80"), "refused: HTTPRoute", "EnvoyProxy edge/config, which"},
+		"policy on a Gateway": {
+			"--gateway-class old", oldClass + shopGateway("old", 80) + shopRoute + basicAuth("kind: Gateway, name: port-80"),
+			"refused: HTTPRoute", "EnvoyProxy edge/config, which",
+		},
 		"policy without its target": {"", shopGateway("sluice", 80) + basicAuth("kind: HTTPRoute, name: web"), "incomplete: SecurityPolicy"},
-		"another class":             {"", oldClass + shopGateway("old", 80) + shopRoute + basicAuth("kind: Gateway, name: port-80"), "--gateway-class old", "0 refused", "nothing to serve"},
-		"unknown class":             {"--gateway-class typo", shopGateway("old", 80), "no Gateway has"},
+		"another class": {
+			"", oldClass + shopGateway("old", 80) + shopRoute + basicAuth("kind: Gateway, name: port-80"),
+			"--gateway-class old", "0 refused", "nothing to serve",
+		},
+		"unknown class": {"--gateway-class typo", shopGateway("old", 80), "no Gateway has"},
 		"merged Gateways": {
 			"", oldClass + oldParameters + shopGateway("sluice", 80) + shopGateway("sluice", 81),
 			"(mergeGateways)", "shares shop.test", "2 Gateways get a Service each", "0 served", "mode: stateless",
@@ -172,34 +180,59 @@ func TestMigrateReportsWhatIsLeft(t *testing.T) {
 		"Kong's variables": {
 			kong, shopIngress("kong", "") + oldKong(`{name: KONG_TRUSTED_IPS, value: 10.0.0.0/8}, {name: KONG_DATABASE, value: postgres}, {name: KONG_PG_PASSWORD, value: hunter2},
 {name: KONG_OWN, value: hunter2}, {name: KONG_SSL_CERT_KEY, value: hunter2}, {name: KONG_NGINX_PROXY_AUTH_REQUEST, value: /a}, {name: KONG_STREAM_LISTEN, value: "0.0.0.0:9000 udp"}`),
-			"trusted_ips: 10.0.0.0/8", "KONG_OWN is not", "KONG_SSL_CERT_KEY is not", "has a database", "!mode: stateless", "refused: Deployment", "protocol: UDP",
+			"trusted_ips: 10.0.0.0/8", "KONG_OWN is not", "KONG_SSL_CERT_KEY is not", "has a database",
+			"!mode: stateless", "refused: Deployment", "protocol: UDP",
 		},
 		"stored quota": {kong, limited("month: 5, policy: cluster"), "!mode: stateless", "because of the plugin rate-limiting"},
 		"bound hosts":  {kong + " --kubernetes_bind_hosts on", kongShop, "!mode: stateless", "because of kubernetes_bind_hosts"},
 		"pod metadata": {
-			kong, strings.Replace(kongShop, "metadata: {labels: {app: old,", "metadata: {annotations: {logs.proxy/module: a, mesh.test/inject: enabled}, labels: {app: old,", 1),
+			kong,
+			strings.Replace(kongShop, "metadata: {labels: {app: old,",
+				"metadata: {annotations: {logs.proxy/module: a, mesh.test/inject: enabled}, labels: {app: old,", 1),
 			"logs.proxy/module is not carried", "mesh.test/inject may add a sidecar",
 		},
-		"policy for the old pods":          {nginx, nginxShop + manifest("networking.k8s.io/v1", "NetworkPolicy", "name: ban, namespace: edge", "spec: {podSelector: {}}"), "networkPolicy.enabled=false"},
-		"default log":                      {nginx, nginxShop, "nginx's combined format", "r.test/ingress-nginx/controller is assumed"},
-		"large pods":                       {nginx, strings.Replace(nginxShop, "args:", "resources: {limits: {memory: 3Gi}}, args:", 1), "set dataPlane.resources"},
-		"tolerations":                      {nginx, strings.Replace(nginxShop, "containers:", "tolerations: [{key: arm}], containers:", 1), "controlPlane:"},
-		"TLS backend":                      {nginx, oldNginx + shopIngress("nginx", "nginx.ingress.kubernetes.io/backend-protocol: HTTPS"), "sends the backend an SNI"},
-		"Ingress template":                 {nginx, nginxShop + manifest("a.test/v1", "Site", "name: a", "paths: [{pathType: Prefix, backend: {}}]"), "incomplete: Site"},
+		"policy for the old pods": {
+			nginx, nginxShop + manifest("networking.k8s.io/v1", "NetworkPolicy", "name: ban, namespace: edge", "spec: {podSelector: {}}"),
+			"networkPolicy.enabled=false",
+		},
+		"default log": {nginx, nginxShop, "nginx's combined format", "r.test/ingress-nginx/controller is assumed"},
+		"large pods":  {nginx, strings.Replace(nginxShop, "args:", "resources: {limits: {memory: 3Gi}}, args:", 1), "set dataPlane.resources"},
+		"tolerations": {nginx, strings.Replace(nginxShop, "containers:", "tolerations: [{key: arm}], containers:", 1), "controlPlane:"},
+		"TLS backend": {nginx, oldNginx + shopIngress("nginx", "nginx.ingress.kubernetes.io/backend-protocol: HTTPS"), "sends the backend an SNI"},
+		"Ingress template": {
+			nginx, nginxShop + manifest("a.test/v1", "Site", "name: a", "paths: [{pathType: Prefix, backend: {}}]"),
+			"incomplete: Site",
+		},
 		"local limit":                      {kong, limited("minute: 5"), "mode: stateless"},
 		"leftover annotation":              {kong, oldKong("") + shopIngress("kong", rewrite), "annotations: kong", "different: Ingress", "rewrite-target"},
 		"leftover annotation without Kong": {kong, shopIngress("kong", rewrite), "which Kong ignores", "DaemonSet of Kong", "1 incomplete"},
-		"ingress policy":                   {kong, kongShop + shopPolicy("podSelector: {}, ingress: [{from: ["+oldPeer+"]}]"), "different: NetworkPolicy", "different: Ingress"},
-		"repaired policy":                  {kong, kongShop + shopPolicy("podSelector: {}, ingress: [{from: ["+oldPeer+", "+sluicePeer+"]}]"), "0 different"},
-		"policy by address":                {kong, kongShop + shopPolicy("ingress: [{from: [{ipBlock: {cidr: 10.0.0.0/24}}]}, {ports: [{port: 9090}]}]"), "may keep Sluice from Service shop/web"},
-		"open port":                        {kong, kongShop + shopPolicy("ingress: [{ports: [{port: 80}]}]"), "0 different"},
-		"egress policy":                    {nginx, nginxShop + shopPolicy("policyTypes: [Egress], egress: [{to: ["+oldPeer+"]}]"), "different: NetworkPolicy", "served: Ingress"},
-		"unknown namespace label":          {nginx, nginxShop + shopPolicy("egress: [{to: [{namespaceSelector: {matchLabels: {role: ingress}}}]}]"), "may select the old controller"},
-		"policy on a backend":              {"", oldClass + shopGateway("sluice", 80) + shopRoute + basicAuth("kind: Service, name: web"), "refused: HTTPRoute"},
-		"existing class":                   {nginx, nginxShop + manifest("networking.k8s.io/v1", "IngressClass", "name: nginx", "spec: {controller: k8s.io/ingress-nginx}"), "createClasses: false", "!createCRDs"},
+		"ingress policy": {
+			kong, kongShop + shopPolicy("podSelector: {}, ingress: [{from: ["+oldPeer+"]}]"),
+			"different: NetworkPolicy", "different: Ingress",
+		},
+		"repaired policy": {kong, kongShop + shopPolicy("podSelector: {}, ingress: [{from: ["+oldPeer+", "+sluicePeer+"]}]"), "0 different"},
+		"policy by address": {
+			kong, kongShop + shopPolicy("ingress: [{from: [{ipBlock: {cidr: 10.0.0.0/24}}]}, {ports: [{port: 9090}]}]"),
+			"may keep Sluice from Service shop/web",
+		},
+		"open port": {kong, kongShop + shopPolicy("ingress: [{ports: [{port: 80}]}]"), "0 different"},
+		"egress policy": {
+			nginx, nginxShop + shopPolicy("policyTypes: [Egress], egress: [{to: ["+oldPeer+"]}]"),
+			"different: NetworkPolicy", "served: Ingress",
+		},
+		"unknown namespace label": {
+			nginx, nginxShop + shopPolicy("egress: [{to: [{namespaceSelector: {matchLabels: {role: ingress}}}]}]"),
+			"may select the old controller",
+		},
+		"policy on a backend": {"", oldClass + shopGateway("sluice", 80) + shopRoute + basicAuth("kind: Service, name: web"), "refused: HTTPRoute"},
+		"existing class": {
+			nginx, nginxShop + manifest("networking.k8s.io/v1", "IngressClass", "name: nginx", "spec: {controller: k8s.io/ingress-nginx}"),
+			"createClasses: false", "!createCRDs",
+		},
 		"unrendered": {
 			nginx, shopIngress("nginx", "") + shopPolicy("egress: [{to: [{namespaceSelector: {matchLabels: {name: ingress-nginx}}}]}]") +
-				manifest("helm.toolkit.fluxcd.io/v2", "HelmRelease", "name: edge", "spec: {chart: {spec: {chart: ingress-nginx}}, values: {controller: {config: {a: hunter2}}}}") +
+				manifest("helm.toolkit.fluxcd.io/v2", "HelmRelease", "name: edge",
+					"spec: {chart: {spec: {chart: ingress-nginx}}, values: {controller: {config: {a: hunter2}}}}") +
 				manifest("argoproj.io/v1alpha1", "Application", "name: shop", "spec: {source: {chart: shop, helm: {values: 'ingress: {className: nginx}'}}}"),
 			"incomplete: HelmRelease", "not read: controller.config", "incomplete: Application", "may select the old controller",
 		},

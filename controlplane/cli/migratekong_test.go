@@ -48,12 +48,15 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 		"not loadable":   {mounted + luaConfigMap("badge", "error('no')", "") + user, "the plugin badge cannot run", "!configMap: badge"},
 		"invalid config": {mounted + code + badgeUser("txet: a"), "refused: KongPlugin shop/badge", "txet"},
 		"Secret": {
-			kongWithMounts(badgeEnabled, badgeMount, "{name: code, secret: {secretName: badge, items: [{key: h, path: handler.lua}, {key: s, path: schema.lua}]}}") + user +
-				manifest("v1", "Secret", "namespace: edge, name: badge", fmt.Sprintf("data: {h: %s, s: %s}", encode(luaHandler+" -- hunter2"), encode(luaSchema))),
+			kongWithMounts(badgeEnabled, badgeMount,
+				"{name: code, secret: {secretName: badge, items: [{key: h, path: handler.lua}, {key: s, path: schema.lua}]}}") + user +
+				manifest("v1", "Secret", "namespace: edge, name: badge",
+					fmt.Sprintf("data: {h: %s, s: %s}", encode(luaHandler+" -- hunter2"), encode(luaSchema))),
 			"0 refused", sameProxy, "secret: badge", "path: handler.lua",
 		},
 		"subdirectory": {
-			kongWithMounts(badgeEnabled, badgeMount+"{name: lib, mountPath: /opt/kong/plugins/badge/lib}", badgeVolume+"{name: lib, configMap: {name: lib}}") + user +
+			kongWithMounts(badgeEnabled, badgeMount+"{name: lib, mountPath: /opt/kong/plugins/badge/lib}",
+				badgeVolume+"{name: lib, configMap: {name: lib}}") + user +
 				luaConfigMap("badge", "return require 'kong.plugins.badge.lib.handler'", "") + luaConfigMap("lib", luaHandler, ""),
 			"0 refused", sameProxy, "mountPath: /opt/sluice/lua/kong/plugins/badge/lib", "controlPlane:\n    extraVolumeMounts",
 		},
@@ -63,11 +66,15 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 			"0 refused", sameProxy, "plugins: bundled,badge", "lua_package_path: /opt/sluice/lua/?.lua", "subPath: schema.lua",
 		},
 		"FFI beside a good plugin": {
-			kongWithMounts("{name: KONG_PLUGINS, value: 'bundled,fast,badge'}", badgeMount+"{name: fast, mountPath: /opt/kong/plugins/fast}", badgeVolume+"{name: fast, configMap: {name: fast}}") +
+			kongWithMounts("{name: KONG_PLUGINS, value: 'bundled,fast,badge'}",
+				badgeMount+"{name: fast, mountPath: /opt/kong/plugins/fast}", badgeVolume+"{name: fast, configMap: {name: fast}}") +
 				code + user + luaConfigMap("fast", "require 'ffi' "+luaHandler, ""),
 			"0 refused", "the plugin fast cannot run", "kong/plugins/fast/handler.lua:1", "configMap: badge", "!configMap: fast", "!sluice-migrate-",
 		},
-		"endless loop":      {mounted + luaConfigMap("badge", "while true do end", "") + user, "the plugin badge cannot run", "refused: KongPlugin", "!configMap: badge"},
+		"endless loop": {
+			mounted + luaConfigMap("badge", "while true do end", "") + user,
+			"the plugin badge cannot run", "refused: KongPlugin", "!configMap: badge",
+		},
 		"unsupported part":  {mounted + luaConfigMap("badge", luaHandler, "api.lua: 'return {}'") + user, "0 refused", "custom Admin API endpoints"},
 		"missing ConfigMap": {mounted + user, "ConfigMap badge was not found", "0 refused", "configMap: badge", "!built into the image"},
 		"in the image":      {oldKong(badgeEnabled) + user, "the plugin badge is not bundled", "built into the image"},
@@ -114,7 +121,8 @@ func TestMigrateWritesLuaOnlyToItsFolder(t *testing.T) {
 		code := luaConfigMap("badge", luaHandler, fmt.Sprintf("%q: a", "../"+up))
 		expectReport(t, "kong", kongWithMounts(badgeEnabled, badgeMount, badgeVolume)+code+badgeUser("text: a"), "cannot be a file in", "0 refused")
 		name := fmt.Sprintf("{name: KONG_PLUGINS, value: 'bundled,%s'}", up)
-		expectReport(t, "kong", kongWithMounts(name, "{name: code, mountPath: /opt/kong/plugins/"+up+"}", badgeVolume)+code+shopIngress("kong", ""), "is not a name")
+		expectReport(t, "kong", kongWithMounts(name, "{name: code, mountPath: /opt/kong/plugins/"+up+"}", badgeVolume)+code+shopIngress("kong", ""),
+			"is not a name")
 	}
 	if files, _ := filepath.Glob(parent + "/*/*"); len(files) > 0 {
 		t.Errorf("the check left %v", files)
@@ -125,12 +133,16 @@ func TestMigrateWritesLuaOnlyToItsFolder(t *testing.T) {
 }
 
 func TestMigrateCarriesKongsReferencesInPlace(t *testing.T) {
-	manifests := shopIngress("kong", "") + kongWithMounts(`{name: KONG_SSL_CERT, value: /etc/secrets/tls/tls.crt}, {name: KONG_SSL_CERT_KEY, value: /etc/secrets/tls/tls.key},
+	manifests := shopIngress("kong", "") + kongWithMounts(
+		`{name: KONG_SSL_CERT, value: /etc/secrets/tls/tls.crt}, {name: KONG_SSL_CERT_KEY, value: /etc/secrets/tls/tls.key},
 {name: KONG_LUA_SSL_TRUSTED_CERTIFICATE, value: "system,/etc/ca/ca.crt"}, {name: KONG_ERROR_TEMPLATE_HTML, value: /in/the/image.html},
 {name: KONG_TRUSTED_IPS, valueFrom: {configMapKeyRef: {name: net, key: ips}}}, {name: TOKEN, valueFrom: {secretKeyRef: {name: token, key: a}}}, {name: PLAIN, value: hunter2}`,
-		"{name: tls, mountPath: /etc/secrets/tls}, {name: ca, mountPath: /etc/ca}", "{name: tls, secret: {secretName: tls}}, {name: ca, configMap: {name: ca}}")
+		"{name: tls, mountPath: /etc/secrets/tls}, {name: ca, mountPath: /etc/ca}",
+		"{name: tls, secret: {secretName: tls}}, {name: ca, configMap: {name: ca}}",
+	)
 	expectReport(t, "kong --in-place", manifests,
-		"ssl_cert_key: /etc/secrets/tls/tls.key", "secretName: tls", "lua_ssl_trusted_certificate: system,/etc/ca/ca.crt", "controlPlane:\n    extraVolumeMounts:\n    - mountPath: /etc/ca",
+		"ssl_cert_key: /etc/secrets/tls/tls.key", "secretName: tls", "lua_ssl_trusted_certificate: system,/etc/ca/ca.crt",
+		"controlPlane:\n    extraVolumeMounts:\n    - mountPath: /etc/ca",
 		"name: SLUICE_TRUSTED_IPS", "name: TOKEN", "!TOKEN is not", "!the mount at", "KONG_ERROR_TEMPLATE_HTML is not", "PLAIN is not")
 	expectReport(t, "kong", manifests, "KONG_SSL_CERT is not", "KONG_TRUSTED_IPS is not", "TOKEN is not", "the mount at /etc/ca", "!extraVolumes", "!extraEnv:")
 }

@@ -44,7 +44,8 @@ func TestMigrateKeepsWhatIngressNginxIgnores(t *testing.T) {
 				c.annotation = "nginx.ingress.kubernetes.io/" + c.annotation
 			}
 			expectReport(t, "nginx", shopService+
-				oldProxy("{name: controller, image: 'r.test/ingress-nginx/controller"+c.tag+"', args: [--publish-service=edge/old, --configmap=edge/keys, "+c.flags+"]}", 80)+
+				oldProxy("{name: controller, image: 'r.test/ingress-nginx/controller"+c.tag+
+					"', args: [--publish-service=edge/old, --configmap=edge/keys, "+c.flags+"]}", 80)+
 				manifest("v1", "ConfigMap", "name: keys, namespace: edge", "data: {"+c.keys+"}")+
 				manifest("networking.k8s.io/v1", "Ingress", "name: web, namespace: shop, annotations: {"+c.annotation+"}", `spec: {ingressClassName: nginx,
 rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}`), c.want...)
@@ -62,7 +63,8 @@ func TestMigrateNamesLimitsOnRequests(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			expectReport(t, "nginx", shopService+
 				oldProxy("{name: controller, image: r.test/ingress-nginx/controller, args: [--publish-service=edge/old, --configmap=edge/keys]}", 80)+
-				manifest("v1", "ConfigMap", "name: keys, namespace: edge", "data: {allow-snippet-annotations: 'true', annotations-risk-level: Critical, "+keys+"}")+
+				manifest("v1", "ConfigMap", "name: keys, namespace: edge",
+					"data: {allow-snippet-annotations: 'true', annotations-risk-level: Critical, "+keys+"}")+
 				manifest("networking.k8s.io/v1", "Ingress", "name: web, namespace: shop, annotations: {"+annotation+"}", `spec: {ingressClassName: nginx,
 rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}`), want...)
 		})

@@ -140,7 +140,8 @@ func TestTokensAreRequired(t *testing.T) {
 	r.Header.Set("Access-Control-Request-Headers", "Kong-Admin-Token")
 	w = httptest.NewRecorder()
 	g.api.ServeHTTP(w, r)
-	if w.Code != 204 || w.Header().Get("Access-Control-Allow-Headers") != "Kong-Admin-Token" || w.Header().Get("Access-Control-Allow-Origin") != "https://manager.example" {
+	if w.Code != 204 || w.Header().Get("Access-Control-Allow-Headers") != "Kong-Admin-Token" ||
+		w.Header().Get("Access-Control-Allow-Origin") != "https://manager.example" {
 		t.Errorf("a preflight: %d %v", w.Code, w.Header())
 	}
 	w = httptest.NewRecorder()
@@ -283,7 +284,8 @@ func TestTokensByAPI(t *testing.T) {
 	var created map[string]any
 	decodeRecorded(t, w, &created)
 	token, _ := created["token"].(string)
-	if w.Code != 201 || created["created_by"] != "first" || created["workspace"] != "default" || created["expires_at"] == nil || w.Header().Get("Cache-Control") != "no-store" {
+	if w.Code != 201 || created["created_by"] != "first" || created["workspace"] != "default" || created["expires_at"] == nil ||
+		w.Header().Get("Cache-Control") != "no-store" {
 		t.Fatalf("%d %s", w.Code, w.Body)
 	}
 	if w := g.send("POST", "/admin-tokens", first, `{"name":"ci","role":"editor"}`); w.Code != 409 || !strings.Contains(w.Body.String(), `UNIQUE violation`) {
@@ -293,7 +295,8 @@ func TestTokensByAPI(t *testing.T) {
 		t.Errorf("the new token: %d %s", w.Code, w.Body)
 	}
 	for _, path := range []string{"/admin-tokens", "/admin-tokens/ci", "/audit/objects", "/audit/requests"} {
-		if w := g.send("GET", path, first, ""); w.Code != 200 || strings.Contains(w.Body.String(), token) || strings.Contains(w.Body.String(), "hash\":") && strings.Contains(path, "tokens") {
+		if w := g.send("GET", path, first, ""); w.Code != 200 || strings.Contains(w.Body.String(), token) ||
+			strings.Contains(w.Body.String(), "hash\":") && strings.Contains(path, "tokens") {
 			t.Errorf("GET %s: %d %s", path, w.Code, w.Body)
 		}
 	}
@@ -404,7 +407,8 @@ func TestAuditOverHTTP(t *testing.T) {
 	if strings.Join(lines, "\n") != strings.Join(want, "\n") || requests.Total != 4 || requests.Next != nil {
 		t.Errorf("got %d:\n%s", requests.Total, strings.Join(lines, "\n"))
 	}
-	if r := requests.Data[3]; fmt.Sprint(r["revision"]) != written.Header().Get("X-Sluice-Revision") || r["request_id"] != written.Header().Get("X-Kong-Admin-Request-Id") {
+	if r := requests.Data[3]; fmt.Sprint(r["revision"]) != written.Header().Get("X-Sluice-Revision") ||
+		r["request_id"] != written.Header().Get("X-Kong-Admin-Request-Id") {
 		t.Errorf("%v is not of revision %s", r, written.Header().Get("X-Sluice-Revision"))
 	}
 	var objects struct {
@@ -414,7 +418,8 @@ func TestAuditOverHTTP(t *testing.T) {
 		Offset string
 	}
 	decodeRecorded(t, g.send("GET", "/audit/objects?size=1&rbac_user_name=boss", adminToken, ""), &objects)
-	if len(objects.Data) != 1 || objects.Data[0]["dao_name"] != "services" || objects.Data[0]["entity_name"] != "one" || objects.Data[0]["operation"] != "create" {
+	if len(objects.Data) != 1 ||
+		objects.Data[0]["dao_name"] != "services" || objects.Data[0]["entity_name"] != "one" || objects.Data[0]["operation"] != "create" {
 		t.Errorf("got %v", objects)
 	}
 	decodeRecorded(t, g.send("GET", "/audit/objects?size=1", adminToken, ""), &objects)
@@ -463,7 +468,8 @@ func TestWhoami(t *testing.T) {
 		}
 		w := g.send("GET", "/whoami", token, "")
 		decodeRecorded(t, w, &me)
-		if w.Code != 200 || !me.Enforced || me.Name != name || me.Role != string(r.Role) || (me.Workspace == nil) != (r.Workspace == "") || me.ExpiresAt != nil || w.Header().Get("Cache-Control") != "no-store" {
+		if w.Code != 200 || !me.Enforced || me.Name != name || me.Role != string(r.Role) || (me.Workspace == nil) != (r.Workspace == "") ||
+			me.ExpiresAt != nil || w.Header().Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
 		}
 		for _, call := range []struct{ area, action, method, path, body string }{
@@ -486,7 +492,8 @@ func TestWhoami(t *testing.T) {
 		t.Errorf("nobody: %d %s", w.Code, w.Body)
 	}
 	open := newAuthServer(t, func(o *admin.Options) { o.EnforceTokens = false })
-	if w := open.send("GET", "/whoami", "", ""); w.Code != 200 || !strings.Contains(w.Body.String(), `"security":["read","create","update","delete"]`) || !strings.Contains(w.Body.String(), `"enforced":false`) {
+	if w := open.send("GET", "/whoami", "", ""); w.Code != 200 ||
+		!strings.Contains(w.Body.String(), `"security":["read","create","update","delete"]`) || !strings.Contains(w.Body.String(), `"enforced":false`) {
 		t.Errorf("not enforced: %d %s", w.Code, w.Body)
 	}
 }

@@ -31,7 +31,12 @@ func TestBatchIsOneRevision(t *testing.T) {
 	body := batchBody(`POST /workspaces {"name":"new"}`, `POST /new/services {"name":"s","host":"h"}`, `POST /new/services/s/routes {"paths":["/"]}`,
 		`PATCH /new/services/s {"port":81}`, `PUT /consumers/c`, `POST /consumers/c/basic-auth {"username":"u","password":"s3cr3t"}`,
 		`POST /consumers/c/key-auth {"key":"s3cr3t"}`, `PUT /consumers/temporary`, `DELETE /consumers/temporary`)
-	g.wantStatus(200, g.root, "POST /batch?dry_run=1 "+body).wantBody(`"created":6`).wantBody(`"revision":2`).wantBody(`"after":81`).wantAbsent("s3cr3t").wantAbsent("temporary")
+	g.wantStatus(200, g.root, "POST /batch?dry_run=1 "+body).
+		wantBody(`"created":6`).
+		wantBody(`"revision":2`).
+		wantBody(`"after":81`).
+		wantAbsent("s3cr3t").
+		wantAbsent("temporary")
 	g.wantStatus(404, g.root, "GET /consumers/c")
 	g.wantStatus(200, g.root, "POST /batch "+body).wantBody(`"revision":3,`).wantBody(`{"status":204,"body":null}]`)
 	g.wantStatus(200, g.root, "GET /history/3").wantBody(`"created":6`).wantBody(`"actor":"root"`)
@@ -64,7 +69,9 @@ func TestBatchFailureChangesNothing(t *testing.T) {
 	} {
 		g.wantStatus(status, g.root, "POST /batch "+batchBody(first, second)).wantBody(`"index":1`)
 	}
-	for _, body := range []string{``, `{}`, `[]`, `{"operations":[]}`, `{"operations":{}}`, `{"operations":[1]}`, `{"operations":[null]}`, `{"":1}`, batchBody(first) + "x"} {
+	for _, body := range []string{
+		``, `{}`, `[]`, `{"operations":[]}`, `{"operations":{}}`, `{"operations":[1]}`, `{"operations":[null]}`, `{"":1}`, batchBody(first) + "x",
+	} {
 		g.wantStatus(400, g.root, "POST /batch "+body)
 	}
 	g.wantStatus(400, g.root, "POST /batch?dry_run=ture "+batchBody(first))
@@ -88,7 +95,8 @@ func TestBatchAuthorizesEachOperation(t *testing.T) {
 	g.wantStatus(200, g.team, "POST /team/batch "+batchBody(own), "POST /batch "+batchBody("PUT /team/consumers/c"), "GET /team/routes/r")
 
 	g.wantStatus(201, g.root, `POST /rbac/users {"name":"u","user_token":"limited"}`, `POST /rbac/roles {"name":"r"}`, `POST /rbac/users/u/roles {"roles":"r"}`,
-		`POST /rbac/roles/r/endpoints {"endpoint":"/consumers/*","actions":"update,delete"}`, `POST /consumers {"username":"c"}`, `POST /consumers/c/acls {"group":"unseen"}`)
+		`POST /rbac/roles/r/endpoints {"endpoint":"/consumers/*","actions":"update,delete"}`,
+		`POST /consumers {"username":"c"}`, `POST /consumers/c/acls {"group":"unseen"}`)
 	g.wantStatus(200, "limited", "POST /batch?dry_run=1 "+batchBody("DELETE /consumers/c")).wantBody(`"deleted":2`).wantAbsent("unseen")
 	g.wantStatus(403, "limited", "POST /batch "+batchBody("DELETE /consumers/c", own)).wantBody(`"index":1`)
 	g.wantStatus(201, g.root, `POST /rbac/roles/r/endpoints {"endpoint":"/batch","actions":"create","negative":true}`)
@@ -100,7 +108,9 @@ func TestBatchOfTenThousand(t *testing.T) {
 	g := newTenants(t, nil)
 	var create, remove []string
 	for i := range 5000 {
-		create = append(create, fmt.Sprintf(`PUT /services/s%d {"host":"h"}`, i), fmt.Sprintf(`POST /services/s%d/routes {"name":"r%[1]d","paths":["/%[1]d"]}`, i))
+		create = append(create,
+			fmt.Sprintf(`PUT /services/s%d {"host":"h"}`, i),
+			fmt.Sprintf(`POST /services/s%d/routes {"name":"r%[1]d","paths":["/%[1]d"]}`, i))
 		remove = append(remove, fmt.Sprintf("DELETE /routes/r%d", i), fmt.Sprintf("DELETE /services/s%d", i))
 	}
 	g.wantStatus(200, g.team, "POST /team/batch "+batchBody(create...), "GET /team/routes/r4999")

@@ -25,7 +25,9 @@ func (r *response) wantWarning(text string) *response {
 func TestRollbackKeepsAWorkspaceThatHasPermissions(t *testing.T) {
 	for dependent, create := range map[string]func(*tenants) (token string){
 		"user inside": func(g *tenants) string {
-			g.wantStatus(201, g.root, `POST /new/rbac/users {"name":"inside","user_token":"inside"}`, `POST /new/rbac/users/inside/roles {"roles":"workspace-admin"}`)
+			g.wantStatus(201, g.root,
+				`POST /new/rbac/users {"name":"inside","user_token":"inside"}`,
+				`POST /new/rbac/users/inside/roles {"roles":"workspace-admin"}`)
 			return "inside"
 		},
 		"role auditor": func(g *tenants) string {
@@ -44,7 +46,8 @@ func TestRollbackKeepsAWorkspaceThatHasPermissions(t *testing.T) {
 			before := g.wantStatus(201, g.root, `POST /services {"host":"h"}`).revision()
 			g.wantStatus(201, g.root, `POST /workspaces {"name":"new"}`, `POST /workspaces {"name":"unused"}`, `POST /new/services {"host":"later.test"}`)
 			token := create(g)
-			g.wantStatus(200, g.root, "POST /history/"+before+"/restore").wantWarning(`keeping workspace "new", because a rollback does not delete ` + dependent)
+			g.wantStatus(200, g.root, "POST /history/"+before+"/restore").
+				wantWarning(`keeping workspace "new", because a rollback does not delete ` + dependent)
 			g.wantStatus(200, token, "GET /new/services").wantAbsent("later.test")
 			g.wantStatus(404, g.root, "GET /workspaces/unused")
 		})
@@ -134,6 +137,7 @@ func TestDenialOutlastsItsWorkspace(t *testing.T) {
 	g.wantStatus(200, user, "PUT /workspaces/"+id+` {"name":"mine"}`)
 	g.wantStatus(403, user, "GET /mine/key-auths")
 
-	g.wantStatus(204, g.root, "DELETE /rbac/roles/denied/endpoints/pay/*", "DELETE /rbac/roles/denied/endpoints/renamed/*", "DELETE /rbac/roles/denied/endpoints/mine/*")
+	g.wantStatus(204, g.root,
+		"DELETE /rbac/roles/denied/endpoints/pay/*", "DELETE /rbac/roles/denied/endpoints/renamed/*", "DELETE /rbac/roles/denied/endpoints/mine/*")
 	g.wantStatus(200, user, "GET /mine/key-auths", "GET /audit/objects")
 }

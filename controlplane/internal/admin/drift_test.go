@@ -41,7 +41,8 @@ func TestWrittenValuesReadBack(t *testing.T) {
 	f.shows("PATCH /plugins/x", `{"config":{"allow_origin_absent":true}}`)
 	f.shows("PATCH /plugins/x", `{"config":{"max_age":1}}`, `"allow_origin_absent":true`)
 	f.shows("PATCH /plugins/x", `{"config":{"allow_origin_absent":null}}`, "!allow_origin_absent")
-	f.shows("POST /plugins", `{"name":"openid-connect","config":{"issuer":"http://127.0.0.1:9","auth_methods":["bearer"],"session_redis_host":"r"}}`, `"session_redis_host":"r"`)
+	f.shows("POST /plugins", `{"name":"openid-connect","config":{"issuer":"http://127.0.0.1:9","auth_methods":["bearer"],"session_redis_host":"r"}}`,
+		`"session_redis_host":"r"`)
 
 	const addresses, limiter = `"cluster_addresses":["a:1","b:2"]`, `"name":"rate-limiting-advanced","config":{"limit":[1],"window_size":[1]`
 	f.shows("PUT /plugins/r", `{`+limiter+`,"redis":{"timeout":7,`+addresses+`}}}`, `"timeout":7`, addresses)

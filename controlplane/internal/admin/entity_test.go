@@ -275,7 +275,8 @@ func TestUpstreamHealth(t *testing.T) {
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`)
 	f.replies = func(string, string) []pdk.NodeReply {
 		reply := func(health string) json.RawMessage {
-			return json.RawMessage(`{"` + target.ID + `":{"health":"` + health + `","addresses":[{"ip":"127.0.0.1","port":1,"health":"` + health + `","weight":100}]}}`)
+			return json.RawMessage(`{"` + target.ID + `":{"health":"` + health +
+				`","addresses":[{"ip":"127.0.0.1","port":1,"health":"` + health + `","weight":100}]}}`)
 		}
 		return []pdk.NodeReply{
 			{NodeID: "a", Result: reply("HEALTHY")}, {NodeID: "b", Result: reply("UNHEALTHY")}, {NodeID: "c", Err: errors.New("gone")},
@@ -305,7 +306,9 @@ func TestSchemasAndValidate(t *testing.T) {
 	s.do("GET", "/plugins/schema/key-auth", nil, "").wantStatus(200).wantBody(`"key_names"`)
 	s.do("GET", "/plugins/schema/nope", nil, "").wantStatus(404).wantBody("No plugin named 'nope'")
 	s.do("POST", "/schemas/services/validate", asJSON, `{"name":"v","host":"h"}`).wantStatus(200).wantBody("schema validation successful")
-	s.do("POST", "/schemas/plugins/validate", asJSON, `{"name":"key-auth","config":{"garbage":1}}`).wantStatus(400).wantBody("schema violation (config.garbage: unknown field)")
+	s.do("POST", "/schemas/plugins/validate", asJSON, `{"name":"key-auth","config":{"garbage":1}}`).
+		wantStatus(400).
+		wantBody("schema violation (config.garbage: unknown field)")
 	s.do("POST", "/schemas/nope/validate", asJSON, `{}`).wantStatus(404)
 	s.do("GET", "/schemas/services/validate", nil, "").wantStatus(http.StatusMethodNotAllowed)
 	s.do("GET", "/services/v", nil, "").wantStatus(404)

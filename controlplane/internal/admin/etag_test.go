@@ -38,7 +38,9 @@ func TestETag(t *testing.T) {
 		t.Errorf("ETag of the status is %q", got)
 	}
 
-	failed := s.do("PATCH", "/services/s", withHeaders(asJSON, headers{"If-Match": `"x"`}), `{"port":81}`).wantStatus(412).wantBody("If-Match: the entity has changed")
+	failed := s.do("PATCH", "/services/s", withHeaders(asJSON, headers{"If-Match": `"x"`}), `{"port":81}`).
+		wantStatus(412).
+		wantBody("If-Match: the entity has changed")
 	if failed.header.Get("ETag") != first {
 		t.Errorf("a refusal says ETag %q", failed.header.Get("ETag"))
 	}
@@ -140,7 +142,9 @@ func TestCompressedBodies(t *testing.T) {
 	whole := zip(`{"name":"d","host":"h"}`)
 	s.do("POST", "/services", withHeaders(asJSON, coded), whole[:len(whole)-6]).wantStatus(400)
 	s.do("POST", "/services", withHeaders(asJSON, coded), zip(strings.Repeat(" ", 1<<17))).wantStatus(http.StatusRequestEntityTooLarge)
-	refused := s.do("POST", "/services", withHeaders(asJSON, headers{"Content-Encoding": "br"}), "x").wantStatus(415).wantBody("Content-Encoding 'br' is not supported")
+	refused := s.do("POST", "/services", withHeaders(asJSON, headers{"Content-Encoding": "br"}), "x").
+		wantStatus(415).
+		wantBody("Content-Encoding 'br' is not supported")
 	if refused.header.Get("Accept-Encoding") != "gzip" {
 		t.Errorf("a refusal says Accept-Encoding %q", refused.header.Get("Accept-Encoding"))
 	}

@@ -24,7 +24,9 @@ func TestExplain(t *testing.T) {
 		}
 	}
 	f.commands = nil
-	s.do("GET", "/routes/explain?path=/a%3Fq%3D1&method=PUT&host=a.test:80&header=X-A:%201&header=X-A:2&sni=s&source=10.0.0.1&port=8443&scheme=https&http=2&consumer=c", nil, "").
+	s.do("GET",
+		"/routes/explain?path=/a%3Fq%3D1&method=PUT&host=a.test:80&header=X-A:%201&header=X-A:2&sni=s&source=10.0.0.1&port=8443&scheme=https&http=2&consumer=c",
+		nil, "").
 		wantStatus(200).wantBody(`"revision":2`).wantBody(`"node":{"hostname":"h","id":"new"}`)
 	s.do("POST", "/routes/explain", headers{"Content-Type": "application/json"}, `{"path":"/a","headers":{"X-A":["1","2"]},"port":1}`).wantStatus(200)
 	s.do("GET", "/routes/explain?scheme=tls&port=5432&sni=db.test&destination=10.0.0.9", nil, "").wantStatus(200)
@@ -47,7 +49,12 @@ func TestExplain(t *testing.T) {
 	} {
 		s.do("POST", "/routes/explain", json, body).wantStatus(400).wantBody(says).wantAbsent("ExplainArguments")
 	}
-	for query, says := range map[string]string{"scheme=https": "path: required", "path=/&port=x": "port", "path=/&header=x": "header", "path=/&paht=/": "paht: unknown field"} {
+	for query, says := range map[string]string{
+		"scheme=https":    "path: required",
+		"path=/&port=x":   "port",
+		"path=/&header=x": "header",
+		"path=/&paht=/":   "paht: unknown field",
+	} {
 		s.do("GET", "/routes/explain?"+query, nil, "").wantStatus(400).wantBody(says)
 	}
 	f.replies = func(string, string) []pdk.NodeReply {

@@ -94,10 +94,16 @@ func TestHistory(t *testing.T) {
 		byKind[e.Kind] = append(byKind[e.Kind], e.Operation)
 	}
 	want := "map[consumers:[create] keyauth_credentials:[create] plugins:[delete] routes:[create delete] services:[update]]"
-	if got := fmt.Sprint(byKind); got != want && got != strings.Replace(want, "create delete", "delete create", 1) || preview.Head != int64(s.position().Revision) {
+	if got := fmt.Sprint(byKind); got != want && got != strings.Replace(want, "create delete", "delete create", 1) ||
+		preview.Head != int64(s.position().Revision) {
 		t.Errorf("preview %s, head %d", got, preview.Head)
 	}
-	for _, path := range []string{"/history?size=50", fmt.Sprint("/history/", good.Revision), fmt.Sprint("/history/", good.Revision, "/preview"), fmt.Sprint("/history/", s.position().Revision-2)} {
+	for _, path := range []string{
+		"/history?size=50",
+		fmt.Sprint("/history/", good.Revision),
+		fmt.Sprint("/history/", good.Revision, "/preview"),
+		fmt.Sprint("/history/", s.position().Revision-2),
+	} {
 		for _, secret := range []string{"very-secret", "other-secret", "hush"} {
 			if r := s.do("GET", path, nil, "").wantStatus(200); strings.Contains(r.body, secret) {
 				t.Errorf("%s shows a secret: %s", path, r.body)
@@ -106,7 +112,9 @@ func TestHistory(t *testing.T) {
 	}
 	// The restore fails if the configuration has changed since the preview.
 	before := s.position()
-	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d}`, before.Revision-1)).wantStatus(409).wantBody("head: the newest revision is")
+	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d}`, before.Revision-1)).
+		wantStatus(409).
+		wantBody("head: the newest revision is")
 	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, `{"x":1}`).wantStatus(400)
 	if s.position() != before {
 		t.Error("a refused restore changed something")

@@ -12,7 +12,9 @@ func logPluginWithHeader(header string) string {
 
 func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 	g := newTenants(t, nil)
-	g.wantStatus(201, g.root, `POST /team/vaults {"name":"env","prefix":"ours","config":{"prefix":"TEAM_"}}`, `POST /pay/vaults {"name":"env","prefix":"theirs"}`)
+	g.wantStatus(201, g.root,
+		`POST /team/vaults {"name":"env","prefix":"ours","config":{"prefix":"TEAM_"}}`,
+		`POST /pay/vaults {"name":"env","prefix":"theirs"}`)
 	g.wantStatus(201, g.team, `POST /team/services {"name":"s","host":"h"}`)
 	for body, field := range map[string]string{
 		logPluginWithHeader("{vault://env/home}"):         "config.headers.A",
@@ -41,11 +43,18 @@ func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 		g.wantStatus(204, g.root, "DELETE /team/plugins/p")
 		g.wantStatus(403, g.team, "POST /team/history/"+revision+"/restore")
 	}
-	g.wantStatus(403, g.team, `POST /team/vaults {"name":"file","prefix":"mine"}`, `PATCH /team/vaults/ours {"config":{"prefix":"X_"}}`, "DELETE /team/vaults/ours",
-		`POST /team/certificates {"cert":"{vault://file/c}","key":"{vault://file/k}"}`, `POST /team/plugins {"name":"acme","config":{"account_email":"a@b.test","tos_accepted":true,"storage":"kong"}}`)
-	g.wantStatus(201, g.team, "POST /team/plugins "+logPluginWithHeader("{vault://ours/a?ttl=5}"), `POST /team/plugins {"name":"grpc-web"}`,
+	g.wantStatus(403, g.team,
+		`POST /team/vaults {"name":"file","prefix":"mine"}`,
+		`PATCH /team/vaults/ours {"config":{"prefix":"X_"}}`,
+		"DELETE /team/vaults/ours",
+		`POST /team/certificates {"cert":"{vault://file/c}","key":"{vault://file/k}"}`,
+		`POST /team/plugins {"name":"acme","config":{"account_email":"a@b.test","tos_accepted":true,"storage":"kong"}}`)
+	g.wantStatus(201, g.team,
+		"POST /team/plugins "+logPluginWithHeader("{vault://ours/a?ttl=5}"),
+		`POST /team/plugins {"name":"grpc-web"}`,
 		`POST /team/plugins {"name":"request-transformer","config":{"add":{"headers":["a:$(headers.b or 'c')"]}}}`,
-		`POST /team/plugins {"name":"aws-lambda","config":{"aws_key":"a","aws_secret":"b"}}`, `POST /team/plugins {"name":"rate-limiting","config":{"minute":1}}`)
+		`POST /team/plugins {"name":"aws-lambda","config":{"aws_key":"a","aws_secret":"b"}}`,
+		`POST /team/plugins {"name":"rate-limiting","config":{"minute":1}}`)
 }
 
 func TestRouteCollisions(t *testing.T) {
@@ -94,7 +103,8 @@ func TestRouteCollisions(t *testing.T) {
 
 func TestCollisionsOnEveryWritePath(t *testing.T) {
 	g := newTenants(t, nil)
-	revision := g.wantStatus(201, g.team, `POST /team/services {"name":"s","host":"h"}`, `POST /team/routes {"name":"r","paths":["/pay"]}`).header.Get("X-Sluice-Revision")
+	revision := g.wantStatus(201, g.team, `POST /team/services {"name":"s","host":"h"}`, `POST /team/routes {"name":"r","paths":["/pay"]}`).
+		header.Get("X-Sluice-Revision")
 	g.wantStatus(200, g.team, `PATCH /team/routes/r {"paths":["/team"]}`, `PUT /team/routes/r/plugins/p {"name":"cors"}`)
 	g.wantStatus(201, g.root, `POST /pay/routes {"paths":["/pay"]}`)
 	g.wantStatus(409, g.team, `PATCH /team/routes/r {"paths":["/pay"]}`, `POST /team/services/s/routes {"paths":["/pay"]}`,
@@ -117,7 +127,8 @@ func TestServerNameCollisions(t *testing.T) {
 	with := func(name string) string {
 		return `/certificates {"cert":"{vault://ours/c}","key":"{vault://ours/k}","snis":["` + name + `"]}`
 	}
-	g.wantStatus(201, g.root, `POST /team/vaults {"name":"env","prefix":"ours"}`, "POST /pay"+with("*.pay.test"), `POST /pay/routes {"hosts":["api.shop.test"]}`)
+	g.wantStatus(201, g.root,
+		`POST /team/vaults {"name":"env","prefix":"ours"}`, "POST /pay"+with("*.pay.test"), `POST /pay/routes {"hosts":["api.shop.test"]}`)
 	g.wantStatus(409, g.team, "POST /team"+with("eu.pay.test"), "POST /team"+with("*.shop.test"))
 	g.wantStatus(403, g.team, "POST /team"+with("*"))
 	g.wantStatus(201, g.team, "POST /team"+with("team.test"))

@@ -32,14 +32,20 @@ func TestRequestLimits(t *testing.T) {
 	} {
 		s.do("POST", tt.path, json, tt.body).wantStatus(400).wantBody(tt.want)
 	}
-	s.do("POST", "/config", headers{"Content-Type": "application/x-www-form-urlencoded"}, strings.Repeat("a&", 1001)).wantStatus(400).wantBody("Too many arguments")
-	s.do("POST", "/config", headers{"Content-Type": "multipart/form-data; boundary=x"}, strings.Repeat("--x\r\n\r\na\r\n", 1001)+"--x--").wantStatus(400).wantBody("Too many arguments")
+	s.do("POST", "/config", headers{"Content-Type": "application/x-www-form-urlencoded"}, strings.Repeat("a&", 1001)).
+		wantStatus(400).
+		wantBody("Too many arguments")
+	s.do("POST", "/config", headers{"Content-Type": "multipart/form-data; boundary=x"}, strings.Repeat("--x\r\n\r\na\r\n", 1001)+"--x--").
+		wantStatus(400).
+		wantBody("Too many arguments")
 
 	var workspaces strings.Builder
 	w := gzip.NewWriter(&workspaces)
 	_, _ = io.WriteString(w, strings.Repeat(" ", 32<<20))
 	_ = w.Close()
-	s.do("POST", "/config", headers{"Content-Type": "text/yaml", "Content-Encoding": "gzip"}, workspaces.String()).wantStatus(413).wantBody("its compressed size")
+	s.do("POST", "/config", headers{"Content-Type": "text/yaml", "Content-Encoding": "gzip"}, workspaces.String()).
+		wantStatus(413).
+		wantBody("its compressed size")
 }
 
 func TestRefusalsNameTheLimit(t *testing.T) {

@@ -25,7 +25,8 @@ func (r rows) names() string {
 func TestNameContains(t *testing.T) {
 	s := newServer(t, nil)
 	for i, name := range []string{"pay-api", "PAYMENTS", "shop", "repay~ä", "other"} {
-		s.do("PUT", fmt.Sprintf("/services/00000000-0000-4000-8000-%012d", i), asJSON, `{"name":"`+name+`","host":"pay.example","tags":["pay"]}`).wantStatus(200)
+		s.do("PUT", fmt.Sprintf("/services/00000000-0000-4000-8000-%012d", i), asJSON, `{"name":"`+name+`","host":"pay.example","tags":["pay"]}`).
+			wantStatus(200)
 	}
 	s.do("POST", "/services", asJSON, `{"host":"pay"}`).wantStatus(201)
 	list := func(path string) rows {
@@ -104,7 +105,10 @@ func TestInvalidKeys(t *testing.T) {
 	for _, method := range []string{"PATCH", "PUT", "DELETE"} {
 		s.do(method, "/services/a%20b", asJSON, `{"host":"h"}`).wantStatus(400).wantBody(`"name":"invalid unique name"`).wantBody(`"code":10`)
 	}
-	s.do("GET", "/ca_certificates/x", nil, "").wantStatus(400).wantBody(`"message":"invalid primary key: '{id=\"expected a valid UUID\"}'"`).wantBody(`"code":1`)
+	s.do("GET", "/ca_certificates/x", nil, "").
+		wantStatus(400).
+		wantBody(`"message":"invalid primary key: '{id=\"expected a valid UUID\"}'"`).
+		wantBody(`"code":1`)
 	s.do("GET", "/consumers?custom_id=", nil, "").wantStatus(400).wantBody("custom_id must be an unempty string")
 	for filter, reason := range map[string]string{
 		",a": "invalid filter syntax", "a,,b": "invalid filter syntax", "a/b,c": "invalid filter syntax", "a%00": "invalid filter syntax",

@@ -344,8 +344,11 @@ func TestConfig(t *testing.T) {
 	s.do("POST", "/config", headers{"Content-Type": "application/x-www-form-urlencoded"}, "x=1").wantStatus(400)
 	s.do("POST", "/config", json, strings.Repeat(" ", 101)).wantStatus(413).wantBody("larger than 100 bytes")
 	s.do("POST", "/config", json, strings.Repeat("x", 101)).wantStatus(413).wantBody("larger than 100 bytes")
-	s.do("POST", "/config", headers{"Content-Type": "application/json", "Content-Encoding": "gzip"}, "no gzip").wantStatus(400).wantBody("cannot read the request body")
-	s.do("POST", "/config", headers{"Content-Type": "multipart/form-data; boundary=x"}, "--x\r\nContent-Disposition: form-data; name=\"config\"; filename=\"kong.yml\"\r\n\r\na: 3").wantStatus(400)
+	s.do("POST", "/config", headers{"Content-Type": "application/json", "Content-Encoding": "gzip"}, "no gzip").
+		wantStatus(400).
+		wantBody("cannot read the request body")
+	s.do("POST", "/config", headers{"Content-Type": "multipart/form-data; boundary=x"},
+		"--x\r\nContent-Disposition: form-data; name=\"config\"; filename=\"kong.yml\"\r\n\r\na: 3").wantStatus(400)
 	s.do("POST", "/services", headers{"Content-Type": "text/yaml"}, "a: 1").wantStatus(415)
 	s.do("GET", "/config", nil, "").wantStatus(200).wantBody(`{"config":"_format_version: '3.0'\n"}`)
 	d.err = invalidDocumentError{}

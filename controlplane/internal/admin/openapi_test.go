@@ -47,7 +47,10 @@ func TestOpenAPI(t *testing.T) {
 
 	components, _ := document["components"].(map[string]any)
 	schemas, _ := components["schemas"].(map[string]any)
-	for _, name := range []string{"error", "services", "services.new", "services.change", "plugins.rate-limiting", "plugins.rate-limiting.new", "plugins.change", "vaults.env", "keyauth_credentials"} {
+	for _, name := range []string{
+		"error", "services", "services.new", "services.change",
+		"plugins.rate-limiting", "plugins.rate-limiting.new", "plugins.change", "vaults.env", "keyauth_credentials",
+	} {
 		if schemas[name] == nil {
 			t.Errorf("there is no schema %s", name)
 		}

@@ -96,7 +96,9 @@ func TestAmbiguousFlagsChangeNothing(t *testing.T) {
 		return body + "--b--\r\n"
 	}
 	before := f.revision()
-	for _, query := range []string{"merge", "merge=ture", "mege=1", "Merge=1", "merge=0&merge=1", "append=1", "workspace=x", "select_tag=a", "cascade=true", "check_hash=2"} {
+	for _, query := range []string{
+		"merge", "merge=ture", "mege=1", "Merge=1", "merge=0&merge=1", "append=1", "workspace=x", "select_tag=a", "cascade=true", "check_hash=2",
+	} {
 		f.send(400, "POST /config?"+query, empty)
 	}
 	for _, request := range []string{

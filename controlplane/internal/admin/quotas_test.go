@@ -49,7 +49,13 @@ func TestQuotasOfSeveralConsumers(t *testing.T) {
 	g.wantStatus(200, g.root, "PUT /consumers/"+bob+` {"username":"bob"}`)
 	all := "GET /usage/quotas?consumers=" + alice + "," + deleted + "," + bob
 
-	g.wantStatus(200, g.root, all).wantBody(alice).wantBody(bob).wantBody(`"remaining":7`).wantBody(`"name":"gold-plan"`).wantAbsent(deleted).wantAbsent("no data plane")
+	g.wantStatus(200, g.root, all).
+		wantBody(alice).
+		wantBody(bob).
+		wantBody(`"remaining":7`).
+		wantBody(`"name":"gold-plan"`).
+		wantAbsent(deleted).
+		wantAbsent("no data plane")
 	if got := fleet.answers.Load(); got != 2 {
 		t.Errorf("the healthy node got %d commands for 2 consumers", got)
 	}

@@ -25,7 +25,9 @@ func TestRBACLifecycle(t *testing.T) {
 	g := newTenants(t, nil)
 	g.wantStatus(201, g.root, `POST /rbac/users/ {"name":"ci","user_token":"first"}`).wantAbsent("first").wantBody(`"enabled":true`)
 	g.wantStatus(403, "first", "GET /services", "GET /")
-	g.wantStatus(201, g.root, `POST /rbac/roles {"name":"dev"}`, `POST /rbac/roles/dev/endpoints {"endpoint":"/services/","workspace":"default","actions":["*"]}`).
+	g.wantStatus(201, g.root,
+		`POST /rbac/roles {"name":"dev"}`,
+		`POST /rbac/roles/dev/endpoints {"endpoint":"/services/","workspace":"default","actions":["*"]}`).
 		wantBody(`"actions":["read","create","update","delete"]`)
 	g.wantStatus(201, g.root, `POST /rbac/users/ci/roles {"roles":"dev"}`).wantBody(`"role_source":"local"`)
 	g.wantStatus(201, "first", `POST /services {"name":"s","host":"h"}`)
@@ -118,15 +120,19 @@ func TestWorkspaceAdminsCannotEscalate(t *testing.T) {
 	g.wantStatus(201, "lead", `POST /team/rbac/roles {"name":"dev"}`, `POST /team/rbac/roles/dev/endpoints {"endpoint":"*","actions":"*"}`,
 		`POST /team/rbac/roles/dev/endpoints {"endpoint":"/rbac/*","actions":"*","negative":true}`, `POST /team/rbac/users {"name":"dev","user_token":"dev"}`)
 	g.wantStatus(201, "dev", `POST /team/services {"host":"h"}`)
-	g.wantStatus(403, "dev", "GET /team/rbac/users", `PATCH /team/rbac/users/lead {"user_token":"x"}`, `POST /team/rbac/users/dev/roles {"roles":"workspace-super-admin"}`)
-	g.wantStatus(403, "lead", "GET /rbac/users", "GET /pay/rbac/users", "GET /team/admin-tokens", "GET /team/workspaces", "POST /team/rbac/roles/dev/endpoints {"+allowAllRule+"}")
+	g.wantStatus(403, "dev", "GET /team/rbac/users", `PATCH /team/rbac/users/lead {"user_token":"x"}`,
+		`POST /team/rbac/users/dev/roles {"roles":"workspace-super-admin"}`)
+	g.wantStatus(403, "lead", "GET /rbac/users", "GET /pay/rbac/users", "GET /team/admin-tokens", "GET /team/workspaces",
+		"POST /team/rbac/roles/dev/endpoints {"+allowAllRule+"}")
 	g.wantStatus(400, "boss", "POST /team/rbac/roles/dev/endpoints {"+allowAllRule+"}")
 	g.wantStatus(400, "lead", `POST /team/rbac/users/dev/roles {"roles":"`+g.wantStatus(200, g.root, "GET /rbac/roles/super-admin").id()+`"}`)
 	g.wantStatus(404, "lead", "GET /team/rbac/users/"+boss)
 	g.wantStatus(409, "lead", "PUT /team/rbac/users/"+boss+` {"name":"x","user_token":"x"}`)
 
 	local := g.createUser("local", `"endpoint":"*","actions":"*"`)
-	g.wantStatus(403, local, "GET /workspaces", "GET /config", `PATCH /rbac/users/super-admin {"user_token":"x"}`, `POST /rbac/users/local/roles {"roles":"read-only"}`,
+	g.wantStatus(403, local, "GET /workspaces", "GET /config",
+		`PATCH /rbac/users/super-admin {"user_token":"x"}`,
+		`POST /rbac/users/local/roles {"roles":"read-only"}`,
 		`POST /rbac/roles/local/endpoints {"endpoint":"/admin-tokens","actions":"*"}`)
 	deployer := g.createUser("deployer", `"endpoint":"/config","actions":"*"`)
 	const load = `POST /config {"_format_version":"3.0",`
@@ -139,11 +145,17 @@ func TestRBACNegativeRulesMatchNameAndID(t *testing.T) {
 	g := newTenants(t, nil)
 	g.createUser("boss")
 	byName, byID := g.createUser("by-name", allowAllRule), g.createUser("by-id", allowAllRule)
-	for collection, name := range map[string]string{"/rbac/users/": "boss", "/rbac/roles/": "boss", "/admin-tokens/": "dev", "/team/rbac/roles/": "workspace-admin"} {
+	for collection, name := range map[string]string{
+		"/rbac/users/":      "boss",
+		"/rbac/roles/":      "boss",
+		"/admin-tokens/":    "dev",
+		"/team/rbac/roles/": "workspace-admin",
+	} {
 		id := g.wantStatus(200, g.root, "GET "+collection+name).id()
 		for user, key := range map[string]string{byName: name, byID: id} {
 			g.wantStatus(200, user, "GET "+collection+id)
-			g.wantStatus(201, g.root, "POST /rbac/roles/"+user+`/endpoints {"workspace":"*","actions":"*","negative":true,"endpoint":"`+strings.TrimPrefix(collection, "/team")+key+`"}`)
+			g.wantStatus(201, g.root, "POST /rbac/roles/"+user+
+				`/endpoints {"workspace":"*","actions":"*","negative":true,"endpoint":"`+strings.TrimPrefix(collection, "/team")+key+`"}`)
 			g.wantStatus(403, user, "GET "+collection+name, "GET "+collection+id, "DELETE "+collection+id, "GET "+collection+strings.ToUpper(id))
 			g.wantStatus(404, user, "GET "+collection+"none")
 		}

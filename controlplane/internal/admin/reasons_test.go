@@ -24,7 +24,8 @@ func (g *tenants) refusedEntityNames(token string) (names []string) {
 	g.api.ServeHTTP(w, r)
 	header := w.Header().Get("X-Sluice-Refused-Reasons")
 	var list []struct{ Name string }
-	if err := json.Unmarshal([]byte(header), &list); err != nil || len(header) > 1600 || strings.ContainsFunc(header, func(r rune) bool { return r < ' ' || r > '~' }) {
+	if err := json.Unmarshal([]byte(header), &list); err != nil || len(header) > 1600 ||
+		strings.ContainsFunc(header, func(r rune) bool { return r < ' ' || r > '~' }) {
 		g.Fatalf("status %d, header %q: %v", w.Code, header, err)
 	}
 	for _, e := range list {
@@ -55,7 +56,8 @@ func TestRefusedReasonsHideOtherWorkspaces(t *testing.T) {
 	}}
 	g.wantStatus(200, g.team, "GET /team/metrics").wantAbsent("foreign")
 	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.Observer}), "GET /metrics").
-		wantBody(`sluice_config_entity_error{kind="plugins",id="7",name="foreign",workspace_id="` + pay + `",outcome="blocking",field="",message="a \"b\"\nc"} 2`)
+		wantBody(`sluice_config_entity_error{kind="plugins",id="7",name="foreign",workspace_id="` + pay +
+			`",outcome="blocking",field="",message="a \"b\"\nc"} 2`)
 }
 
 func TestReasonsHeaderIsBounded(t *testing.T) {

@@ -47,7 +47,10 @@ var listDenials = []namedDenial{
 	{"ai-rate-limiting-advanced", "consumers.username", "policies.match.values", aiPolicy("consumer", "username"), ""},
 	{"ai-rate-limiting-advanced", "consumers.custom_id", "policies.match.values", aiPolicy("consumer", "custom_id"), ""},
 	{"ai-rate-limiting-advanced", "consumer_groups.name", "policies.match.values", aiPolicy("consumer_group", "name"), ""},
-	{"rate-limiting-advanced", "consumer_groups.name", "consumer_groups", `{"limit":[9],"window_size":[60],"enforce_consumer_groups":true,"consumer_groups":["OLD"]}`, ""},
+	{
+		"rate-limiting-advanced", "consumer_groups.name", "consumer_groups",
+		`{"limit":[9],"window_size":[60],"enforce_consumer_groups":true,"consumer_groups":["OLD"]}`, "",
+	},
 }
 
 // nameConditions are pairs of a target and a condition that holds while it is OLD.
@@ -279,7 +282,8 @@ func TestRenameThatADenialCannotFollow(t *testing.T) {
 	g.wantStatus(400, g.root, `PATCH /consumers/trial-bob {"username":null}`).wantBody("would lift its denial")
 	g.wantStatus(200, g.root, fmt.Sprintf(stop, `consumer.username.startsWith("trial-bob")`))
 	g.wantStatus(400, g.root, `PATCH /consumers/trial-bob {"username":"bob"}`).wantBody("would lift its denial")
-	g.wantStatus(200, g.root, fmt.Sprintf(stop, `consumer.username.startsWith("trial-")`), `PATCH /consumers/trial-bob {"username":"bob"}`).wantWarning("tests such names")
+	g.wantStatus(200, g.root, fmt.Sprintf(stop, `consumer.username.startsWith("trial-")`), `PATCH /consumers/trial-bob {"username":"bob"}`).
+		wantWarning("tests such names")
 }
 
 func TestDenialFollowsASwapOfNames(t *testing.T) {

@@ -51,7 +51,8 @@ func TestRevisions(t *testing.T) {
 		t.Fatalf("got %+v", page)
 	}
 	r := page.Data[0]
-	if strconv.FormatInt(r.Revision, 10) != last || r.Deleted != 1 || r.Created != 0 || r.Kinds["routes"] != 1 || r.Nodes["applied"] != 1 || r.Nodes["refused"] != 1 || r.Nodes["missing"] != 1 || len(r.Root) != 64 {
+	if strconv.FormatInt(r.Revision, 10) != last || r.Deleted != 1 || r.Created != 0 || r.Kinds["routes"] != 1 ||
+		r.Nodes["applied"] != 1 || r.Nodes["refused"] != 1 || r.Nodes["missing"] != 1 || len(r.Root) != 64 {
 		t.Errorf("the newest: %+v", r)
 	}
 	if at := time.UnixMilli(int64(r.Committed * 1000)); at.Before(began.Add(-time.Second)) || at.After(time.Now()) || r.Summary != "delete routes" {
@@ -88,7 +89,8 @@ func TestRevisions(t *testing.T) {
 	if a := one.Applied[0]; a.ID != "n1" || a.Hostname != "east" || a.AfterMS < 50_000 || a.AfterMS > 70_000 || a.Serving != 3 {
 		t.Errorf("applied %+v", one.Applied)
 	}
-	if e := one.Refused[0]; e.ID != "n2" || e.Errors[0]["field"] != "config.minute" || e.Errors[0]["message"] != "too large" || e.Errors[0]["kind"] != "plugins" {
+	if e := one.Refused[0]; e.ID != "n2" ||
+		e.Errors[0]["field"] != "config.minute" || e.Errors[0]["message"] != "too large" || e.Errors[0]["kind"] != "plugins" {
 		t.Errorf("refused %+v", one.Refused)
 	}
 	if m := one.Missing[0]; m["id"] != "n3" || m["at"] != nil || m["connected"] != false {

@@ -77,7 +77,8 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 	s.write("POST", "/consumer_groups", `{"name":"banned"}`)
 	s.write("POST", "/consumers", `{"username":"c"}`)
 	s.write("POST", "/consumers/c/key-auth", `{"key":"k"}`)
-	s.write("POST", "/services/s/plugins", `{"name":"acl","instance_name":"ban","protocols":["https"],"config":{"deny":["banned"],"include_consumer_groups":true}}`)
+	s.write("POST", "/services/s/plugins",
+		`{"name":"acl","instance_name":"ban","protocols":["https"],"config":{"deny":["banned"],"include_consumer_groups":true}}`)
 	s.write("POST", "/plugins", `{"name":"key-auth","instance_name":"off","enabled":false}`)
 	s.write("POST", "/plugins", `{"name":"bot-detection","instance_name":"logging","log_only":true}`)
 	s.write("POST", "/services/s/routes", `{"name":"r","paths":["/r"]}`)

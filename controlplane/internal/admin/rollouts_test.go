@@ -13,11 +13,15 @@ func rolloutBody(requests ...string) string {
 
 func TestRolloutConflicts(t *testing.T) {
 	g := newTenants(t, nil)
-	g.wantStatus(200, g.root, "POST /batch "+batchBody(`PUT /services/changed {"host":"h"}`, `PUT /services/needed {"host":"h"}`, `PUT /services/deleted {"host":"h"}`,
-		`PUT /consumers/deleted`, `PUT /consumers/deleted/key-auth/revoked`, `PUT /consumers/c`, `PUT /consumers/c/oauth2/app {"name":"app"}`))
+	g.wantStatus(200, g.root, "POST /batch "+batchBody(
+		`PUT /services/changed {"host":"h"}`, `PUT /services/needed {"host":"h"}`, `PUT /services/deleted {"host":"h"}`,
+		`PUT /consumers/deleted`, `PUT /consumers/deleted/key-auth/revoked`, `PUT /consumers/c`, `PUT /consumers/c/oauth2/app {"name":"app"}`,
+	))
 	service, app := g.wantStatus(200, g.root, "GET /services/deleted").id(), g.wantStatus(200, g.root, "GET /oauth2/app").id()
-	r := "/rollouts/" + g.wantStatus(201, g.root, "POST /rollouts "+rolloutBody(`PATCH /services/changed {"port":1}`, `DELETE /services/deleted`, `DELETE /consumers/deleted`,
-		`PUT /services/needed/routes/new {"paths":["/"]}`, `POST /plugins {"name":"cors"}`, `PUT /pay/consumers/c`, `PUT /consumers/c/key-auth/s3cr3t`)).wantAbsent("s3cr3t").id()
+	r := "/rollouts/" + g.wantStatus(201, g.root, "POST /rollouts "+rolloutBody(
+		`PATCH /services/changed {"port":1}`, `DELETE /services/deleted`, `DELETE /consumers/deleted`,
+		`PUT /services/needed/routes/new {"paths":["/"]}`, `POST /plugins {"name":"cors"}`, `PUT /pay/consumers/c`, `PUT /consumers/c/key-auth/s3cr3t`,
+	)).wantAbsent("s3cr3t").id()
 	g.wantStatus(404, g.root, "GET /routes/new")
 	for _, request := range []string{
 		`PATCH /services/changed {"retries":1}`, `DELETE /services/changed`, `PATCH /services/deleted {"port":2}`, `DELETE /services/needed`,
@@ -73,8 +77,11 @@ func TestRolloutAccess(t *testing.T) {
 	g := newTenants(t, nil)
 	reader := g.createToken(access.TokenRequest{Role: access.ReadOnly})
 	g.wantStatus(403, reader, "POST /rollouts "+rolloutBody(`PUT /consumers/c`))
-	g.wantStatus(403, g.team, "POST /team/rollouts "+rolloutBody(`PUT /pay/consumers/c`), `POST /team/rollouts {"stages":[{"percent":1}],"config":{"_format_version":"3.0"}}`)
-	r := "/rollouts/" + g.wantStatus(201, g.root, `POST /rollouts {"stages":[{"percent":1}],"config":"_format_version: '3.0'\nconsumers: [{username: c}]"}`).id()
+	g.wantStatus(403, g.team,
+		"POST /team/rollouts "+rolloutBody(`PUT /pay/consumers/c`),
+		`POST /team/rollouts {"stages":[{"percent":1}],"config":{"_format_version":"3.0"}}`)
+	r := "/rollouts/" + g.wantStatus(201, g.root,
+		`POST /rollouts {"stages":[{"percent":1}],"config":"_format_version: '3.0'\nconsumers: [{username: c}]"}`).id()
 	g.wantStatus(200, reader, "GET "+r)
 	g.wantStatus(403, reader, "POST "+r+"/abort")
 	g.wantStatus(404, g.team, "GET /team"+r, "POST /team"+r+"/abort")
@@ -91,7 +98,10 @@ func TestRolloutAccess(t *testing.T) {
 
 func TestOperatorRolloutPreemptsPausedTenantRollout(t *testing.T) {
 	g := newTenants(t, nil)
-	r := "/team/rollouts/" + g.wantStatus(201, g.team, "POST /team/rollouts "+rolloutBody(`PUT /consumers/first`)).wantBody(`"state":"paused"`).wantBody("protected_until").id()
+	r := "/team/rollouts/" + g.wantStatus(201, g.team, "POST /team/rollouts "+rolloutBody(`PUT /consumers/first`)).
+		wantBody(`"state":"paused"`).
+		wantBody("protected_until").
+		id()
 	g.wantStatus(409, g.team, "POST /team/rollouts "+rolloutBody(`PUT /consumers/second`))
 	g.wantStatus(404, g.root, "POST /rollouts "+rolloutBody(`PATCH /services/none`))
 	g.wantStatus(200, g.root, "POST /rollouts?dry_run=1 "+rolloutBody(`PUT /consumers/c`))

@@ -159,7 +159,9 @@ func TestExplainStaysInTheWorkspace(t *testing.T) {
 	g.seed("/pay", id, "s3cr3t")
 	g.wantStatus(200, g.team, "GET /team/routes/explain?path=/").wantBody(`"matched":false`).wantAbsent(id).wantAbsent("s3cr3t").wantAbsent("from-vault")
 	g.wantStatus(200, g.root, "GET /routes/explain?path=/").wantBody("s3cr3t").wantAbsent("from-vault")
-	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.ReadOnly, Workspace: "pay"}), "GET /pay/routes/explain?path=/").wantBody("s3cr3t").wantAbsent("from-vault")
+	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.ReadOnly, Workspace: "pay"}), "GET /pay/routes/explain?path=/").
+		wantBody("s3cr3t").
+		wantAbsent("from-vault")
 	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.Observer}), "GET /routes/explain?path=/").wantBody("Authorization").wantAbsent("s3cr3t")
 }
 

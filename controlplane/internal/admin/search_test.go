@@ -113,7 +113,9 @@ func TestUnhealthyTargets(t *testing.T) {
 	g := newTenants(t, func(o *admin.Options) { o.Fleet = fleet })
 	report := nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{{Target: "00000000-0000-4000-8000-000000000000"}}}
 	for _, workspace := range []string{"team", "pay"} {
-		id := g.wantStatus(201, g.root, "POST /"+workspace+`/upstreams {"name":"u"}`, "POST /"+workspace+`/upstreams/u/targets {"target":"`+workspace+`:1"}`).id()
+		id := g.wantStatus(201, g.root,
+			"POST /"+workspace+`/upstreams {"name":"u"}`,
+			"POST /"+workspace+`/upstreams/u/targets {"target":"`+workspace+`:1"}`).id()
 		report.UnhealthyTargets = append(report.UnhealthyTargets, nodereport.UnhealthyTarget{Target: id, Health: "UNHEALTHY", Since: 5, Reason: "traffic"})
 	}
 	failing := g.wantStatus(201, g.root, `POST /pay/upstreams/u/targets {"target":"pay:2"}`).id()

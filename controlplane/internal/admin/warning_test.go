@@ -16,9 +16,15 @@ func TestWarningHeaders(t *testing.T) {
 		status int
 		want   string // the warning headers, joined
 	}{
-		{`{"paths":["/a","~/b(?=c)"],"headers":{"x":["~*(a)\\1"]}}`, 201, `headers.x: the regular expression "(a)\\1" needs backtracking;paths.2: the regular expression "/b(?=c)" needs`},
+		{
+			`{"paths":["/a","~/b(?=c)"],"headers":{"x":["~*(a)\\1"]}}`, 201,
+			`headers.x: the regular expression "(a)\\1" needs backtracking;paths.2: the regular expression "/b(?=c)" needs`,
+		},
 		{`{"paths":["~/b"]}`, 201, ""},
-		{`{"expression":"http.path ~ \"(?!a)b\" && net.port == 80"}`, 201, `expression: net.port is the old name of net.dst.port;expression: the regular expression "(?!a)b" needs`},
+		{
+			`{"expression":"http.path ~ \"(?!a)b\" && net.port == 80"}`, 201,
+			`expression: net.port is the old name of net.dst.port;expression: the regular expression "(?!a)b" needs`,
+		},
 		{`{"expression":"http.path == \"/\" && nope == 1"}`, 400, "expression: line 1, column 21: Unknown LHS field"},
 	} {
 		r := s.do("POST", "/routes", json, c.body).wantStatus(c.status)

@@ -69,7 +69,9 @@ func TestWorkspaces(t *testing.T) {
 	s.do("GET", "/services/s", nil, "").wantStatus(200).decode(&one)
 	s.do("GET", "/team/services/"+one.ID, nil, "").wantStatus(404).wantBody(`{"message":"Not found"}`)
 	s.do("PUT", "/team/services/"+one.ID, asJSON, `{"host":"mine"}`).wantStatus(400).wantBody("primary key violation")
-	s.do("POST", "/team/routes", asJSON, `{"paths":["/b"],"service":{"id":"`+one.ID+`"}}`).wantStatus(400).wantBody("does not reference an existing 'services' entity")
+	s.do("POST", "/team/routes", asJSON, `{"paths":["/b"],"service":{"id":"`+one.ID+`"}}`).
+		wantStatus(400).
+		wantBody("does not reference an existing 'services' entity")
 	s.do("POST", "/team/plugins", asJSON, `{"name":"key-auth"}`).wantStatus(201)
 	s.do("GET", "/", nil, "").wantStatus(200).wantBody(`"enabled_in_cluster":["key-auth"]`)
 	s.do("GET", "/plugins", nil, "").wantNames()

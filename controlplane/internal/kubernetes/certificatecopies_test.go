@@ -16,7 +16,10 @@ func TestCopiesOfACertificateAreNoConflict(t *testing.T) {
 			return scenarioIngress(name, "a.test", "", "tls: [{hosts: [a.test], secretName: "+name+"}]")
 		},
 		"TCPIngress": func(name string) string {
-			return fmt.Sprintf("{kind: TCPIngress, metadata: {name: %s, annotations: {kubernetes.io/ingress.class: sluice}}, spec: {tls: [{hosts: [a.test], secretName: %[1]s}]}}", name)
+			return fmt.Sprintf(
+				"{kind: TCPIngress, metadata: {name: %s, annotations: {kubernetes.io/ingress.class: sluice}}, spec: {tls: [{hosts: [a.test], secretName: %[1]s}]}}",
+				name,
+			)
 		},
 		"Gateway": func(name string) string {
 			return fmt.Sprintf(`{kind: Gateway, metadata: {name: %s}, spec: {gatewayClassName: sluice,

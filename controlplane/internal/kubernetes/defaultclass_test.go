@@ -17,7 +17,8 @@ func TestLosingTheDefaultClassLiftsNoDenial(t *testing.T) {
 	s := newScenario(t, graphtest.Config)
 	classless := strings.Replace(scenarioIngress("b", "b.test", "", ""), "ingressClassName: sluice,", "", 1)
 	with := func(more ...string) {
-		s.replace(append(more, scenarioService, scenarioIngress("a", "a.test", "", ""), classless, "{kind: KongConsumer, metadata: {name: c}, username: alice}")...)
+		s.replace(append(more, scenarioService, scenarioIngress("a", "a.test", "", ""), classless,
+			"{kind: KongConsumer, metadata: {name: c}, username: alice}")...)
 	}
 	const event = "KongClusterPlugin auth NoClass"
 	with(classlessPlugin)

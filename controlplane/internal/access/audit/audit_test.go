@@ -90,7 +90,8 @@ func TestChangesAreRecordedWithTheirRevision(t *testing.T) {
 		t.Fatalf("%d lines", len(entries))
 	}
 	for i, want := range []string{"delete", "update", "create"} { // newest first
-		if entries[i]["operation"] != want || entries[i]["entity_name"] != "one" || entries[i]["rbac_user_name"] != "luka" || entries[i]["request_id"] != "r-luka" {
+		if entries[i]["operation"] != want || entries[i]["entity_name"] != "one" ||
+			entries[i]["rbac_user_name"] != "luka" || entries[i]["request_id"] != "r-luka" {
 			t.Errorf("line %d: %v", i, entries[i])
 		}
 	}

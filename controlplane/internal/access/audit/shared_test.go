@@ -53,7 +53,9 @@ func TestLogSharedByControlPlanes(t *testing.T) {
 	}
 
 	const old = `{"kind":"plugins","path":"/key-auths/s3cr3t","entity":"{\"name\":\"http-log\",\"config\":{\"headers\":{\"Authorization\":\"s3cr3t\"}}}"}`
-	if _, err := st.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error { return tx.PutLocal(audit.KindObjects, "0", []byte(old), nil) }); err != nil {
+	if _, err := st.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
+		return tx.PutLocal(audit.KindObjects, "0", []byte(old), nil)
+	}); err != nil {
 		t.Fatal(err)
 	}
 	page, err := log.Objects(t.Context(), audit.Query{})

@@ -12,7 +12,9 @@ import (
 )
 
 var (
-	suspectName        = regexp.MustCompile(`(^|_)(path|file|filename|dir|folder|socket|proto|lua|functions?|script|command|env|managed_identity|service_account)$`)
+	suspectName = regexp.MustCompile(
+		`(^|_)(path|file|filename|dir|folder|socket|proto|lua|functions?|script|command|env|managed_identity|service_account)$`,
+	)
 	suspectDescription = regexp.MustCompile(`(?i)\b(files?|folder|unix|environment|lua code|in lua)\b`)
 	// harmless matches the fields whose names suggest access to the node's files or environment, but
 	// which give none.
@@ -44,7 +46,8 @@ func TestEverySchemaDeclaresItsReach(t *testing.T) {
 			return
 		}
 		text := f.Type == schema.String || f.Elements != nil || f.Values != nil
-		if (suspectName.MatchString(f.Name) && (text || !strings.HasSuffix(f.Name, "path")) || text && suspectDescription.MatchString(f.Description)) && !harmless.MatchString(path) {
+		if (suspectName.MatchString(f.Name) && (text || !strings.HasSuffix(f.Name, "path")) || text && suspectDescription.MatchString(f.Description)) &&
+			!harmless.MatchString(path) {
 			t.Errorf("%s may reach the node: mark it with Reaching, or add it to harmless or its manifest's harmless_fields (%s)", path, f.Description)
 		}
 		walk(path, f.Elements)

@@ -142,7 +142,11 @@ func TestPolicy(t *testing.T) {
 		{"ports", "http://10.0.0.1:8002/", manager.Options{Port: 8001, SecurePort: 8444}, "connect-src 'self' http://10.0.0.1:8001 https://10.0.0.1:8444"},
 		{"IPv6", "http://[::1]:8002/", manager.Options{Port: 8001}, "connect-src 'self' http://*:8001"},
 		{"address", "http://a:8002/", manager.Options{Port: 8001, APIURL: "https://admin.example/api"}, "connect-src 'self' https://admin.example"},
-		{"address without scheme", "http://a:8002/", manager.Options{APIURL: "admin.example:9001"}, "connect-src 'self' http://admin.example:9001 https://admin.example:9001"},
+		{
+			"address without scheme", "http://a:8002/",
+			manager.Options{APIURL: "admin.example:9001"},
+			"connect-src 'self' http://admin.example:9001 https://admin.example:9001",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.o.Path, c.o.Files = "/", builtFiles(t)

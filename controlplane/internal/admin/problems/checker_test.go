@@ -90,8 +90,12 @@ func TestFaultsOfTheFleet(t *testing.T) {
 			&nodelist.NodeInfo{Row: nodelist.Row{ID: "busy"}, State: nodelist.Syncing, LagSeconds: new(0.1), HeldBack: held("previous")},
 			&nodelist.NodeInfo{Row: nodelist.Row{ID: "slow"}, State: nodelist.Syncing, LagSeconds: new(9.0), HeldBack: held("blocking")},
 			&nodelist.NodeInfo{Row: nodelist.Row{ID: "stuck", Reason: "it is ahead"}, State: nodelist.Held, Report: nodereport.Report{
-				SSLCertExpiry:  60,
-				Dependencies:   []retry.Status{{Kind: "redis", Name: "r:1", Cause: "refused"}, {Kind: "log", Up: true}, {Kind: "redis", Name: "s:1", Cause: "config", Reply: "NOPERM", Limits: true}},
+				SSLCertExpiry: 60,
+				Dependencies: []retry.Status{
+					{Kind: "redis", Name: "r:1", Cause: "refused"},
+					{Kind: "log", Up: true},
+					{Kind: "redis", Name: "s:1", Cause: "config", Reply: "NOPERM", Limits: true},
+				},
 				Balancer:       &nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},
 				LimitedProxies: []nodereport.LimitedProxy{{Plugin: "shared", Address: proxy, Anonymous: true}, {Plugin: "own", Address: proxy}},
 			}})

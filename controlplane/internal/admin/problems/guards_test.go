@@ -148,7 +148,8 @@ func BenchmarkGuards(b *testing.B) {
 	c := newChecker(b)
 	entities := []string{
 		`consumers guest {"id":"guest"}`, `plugins refuse {"name":"request-termination","consumer":{"id":"guest"}}`,
-		`plugins key {"name":"key-auth","config":{"anonymous":"guest"}}`, `plugins jwt {"name":"jwt","config":{"anonymous":"guest","claims_to_verify":["exp"]}}`,
+		`plugins key {"name":"key-auth","config":{"anonymous":"guest"}}`,
+		`plugins jwt {"name":"jwt","config":{"anonymous":"guest","claims_to_verify":["exp"]}}`,
 	}
 	for i := range size {
 		entities = append(entities, fmt.Sprintf(`routes r%d {"paths":["/%[1]d"]}`, i),

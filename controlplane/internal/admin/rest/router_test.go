@@ -12,7 +12,8 @@ func TestRouterFind(t *testing.T) {
 	none := func(*Call) (Response, error) { return Response{}, nil }
 	for _, pattern := range []string{
 		"/", "/plugins", "/plugins/{plugins}", "/plugins/enabled", "/plugins/schema/{name}",
-		"/upstreams/{upstreams}/targets/{targets}", "/upstreams/{upstreams}/targets/all", "/schemas/{name}", "/schemas/{db}/validate", "/schemas/plugins/{name}",
+		"/upstreams/{upstreams}/targets/{targets}", "/upstreams/{upstreams}/targets/all",
+		"/schemas/{name}", "/schemas/{db}/validate", "/schemas/plugins/{name}",
 	} {
 		tb.Get(pattern, none)
 	}

@@ -34,14 +34,18 @@ func TestConvert(t *testing.T) {
 		{one + "x-kong-plugins-acl: {}", "ignored x-kong-plugins-acl"},
 		{one, "localhost is used"},
 		{one + "servers: [{url: 'http://a.test:{p}', variables: {p: {default: 81}}}]", `"port":81`},
-		{one + "servers: [{url: 'http://a.test'}, {url: 'http://b.test'}, {url: 'https://c.test'}]", `"targets":[{"target":"a.test:80"},{"target":"b.test:80"}]`},
+		{
+			one + "servers: [{url: 'http://a.test'}, {url: 'http://b.test'}, {url: 'https://c.test'}]",
+			`"targets":[{"target":"a.test:80"},{"target":"b.test:80"}]`,
+		},
 		{one + "x-kong-tags: [t]\nx-kong-route-defaults: {regex_priority: 5}", `"regex_priority":5,"strip_path":false,"tags":["t"]`},
 		{one + "x-kong-plugin-mocking: {}", `\"get\": {}\n    }\n  }\n}"`},
 		{head + "paths: {/a-b: {get: {}}, /a/b: {get: {}}}", `"api_a-b_get_2"`},
 		{head + "paths: {'/{1}/{a-b}.{a_b}': {get: {}}}", `"~/(?<_1>[^#?/]+)/(?<a_b>[^#?/]+)\\.(?<_3>[^#?/]+)$"`},
 		{head + "security: [{k: []}]\npaths: {/a: {get: {security: []}, post: {x-kong-plugin-jwt: {}}, put: {}}}", "1 of 3 operations, such as PUT /a"},
 		{
-			head + "x-kong-plugin-request-validator: {}\npaths: {/a: {put: {requestBody: {content: {application/json: {schema: {type: string, nullable: true}}}}}}}",
+			head +
+				"x-kong-plugin-request-validator: {}\npaths: {/a: {put: {requestBody: {content: {application/json: {schema: {type: string, nullable: true}}}}}}}",
 			`\"type\":[\"string\",\"null\"]`,
 		},
 	} {

@@ -51,7 +51,8 @@ func generateAPI(random *rand.Rand, paths, servers int, kinds []string) string {
 	var items, schemas, holders strings.Builder
 	for i := range paths {
 		schema := strings.ReplaceAll(kinds[random.IntN(len(kinds))], "@", fmt.Sprint(i))
-		fmt.Fprintf(&items, "  /%d: {servers: [{url: 'http://s%d.test'}], put: {requestBody: {content: {application/json: {schema: %s}}}}}\n", i, i%servers, schema)
+		fmt.Fprintf(&items, "  /%d: {servers: [{url: 'http://s%d.test'}], put: {requestBody: {content: {application/json: {schema: %s}}}}}\n",
+			i, i%servers, schema)
 		fmt.Fprintf(&schemas, "    S%d: {$anchor: a%[1]d, allOf: [{required: [p%[1]d]}], description: %s}\n", i, strings.Repeat("x", 2000))
 		fmt.Fprintf(&holders, "  /{h}/%d: {x-schema: {$ref: '#/components/schemas/S%[1]d/allOf/0'}}\n", i)
 	}

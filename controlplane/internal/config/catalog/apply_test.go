@@ -34,7 +34,10 @@ func TestApply(t *testing.T) {
 	const id = "11111111-1111-4111-8111-111111111111"
 	remove := catalog.Change{Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: id}
 	before := w.revision()
-	if p, err := w.Apply(t.Context(), []catalog.Change{token("a", nil), token("b", schema.Object{"id": id, "refresh_token": "r"})}); err != nil || p.Revision != before+1 {
+	if p, err := w.Apply(t.Context(), []catalog.Change{
+		token("a", nil),
+		token("b", schema.Object{"id": id, "refresh_token": "r"}),
+	}); err != nil || p.Revision != before+1 {
 		t.Fatalf("%v: two changes are one revision, got %d after %d", err, p.Revision, before)
 	}
 	// A delete frees its ID and unique values for an insert in the same list.
@@ -61,7 +64,9 @@ func TestApply(t *testing.T) {
 			t.Errorf("%s: %d tokens, want none more than 2", name, n)
 		}
 	}
-	if _, err := w.Apply(t.Context(), []catalog.Change{{Op: catalog.UpdateChange, Def: w.def("oauth2_tokens"), ID: id, In: schema.Object{"scope": "s"}}}); err != nil {
+	if _, err := w.Apply(t.Context(), []catalog.Change{
+		{Op: catalog.UpdateChange, Def: w.def("oauth2_tokens"), ID: id, In: schema.Object{"scope": "s"}},
+	}); err != nil {
 		t.Error(err)
 	}
 	if _, err := w.Apply(t.Context(), []catalog.Change{remove}); err != nil {
@@ -115,7 +120,8 @@ func TestReplaceKeepsRuntimeEntities(t *testing.T) {
 	declared := func(apps ...string) map[string][]schema.Object {
 		out := map[string][]schema.Object{"consumers": {{"id": bobID, "username": "bob"}}}
 		for _, id := range apps {
-			out["oauth2_credentials"] = append(out["oauth2_credentials"], schema.Object{"id": id, "name": "a", "client_id": id, "consumer": schema.Object{"id": bobID}})
+			out["oauth2_credentials"] = append(out["oauth2_credentials"],
+				schema.Object{"id": id, "name": "a", "client_id": id, "consumer": schema.Object{"id": bobID}})
 		}
 		return out
 	}

@@ -126,7 +126,10 @@ func TestReferences(t *testing.T) {
 		says    string
 	}{
 		"name": {schema.Object{"name": "x"}, reject.CodeForeignUnresolved, "service.name"},
-		"id":   {schema.Object{"id": "00000009-0000-4000-8000-000000000009"}, reject.CodeForeignKeyViolation, "does not reference an existing 'services' entity"},
+		"id": {
+			schema.Object{"id": "00000009-0000-4000-8000-000000000009"},
+			reject.CodeForeignKeyViolation, "does not reference an existing 'services' entity",
+		},
 	} {
 		before := w.revision()
 		_, err := w.Insert(t.Context(), w.def("routes"), schema.Object{"paths": []any{"/b"}, "service": test.service})
@@ -223,7 +226,8 @@ func TestDeleteCascades(t *testing.T) {
 	if _, err := w.Delete(t.Context(), w.def("services"), catalog.Key{Value: "s"}, catalog.Scope{}); err != nil {
 		t.Error(err)
 	}
-	if _, err := w.Delete(t.Context(), w.def("routes"), catalog.Key{Value: "r"}, catalog.Scope{Field: "service", ParentID: "x"}); !errors.Is(err, reject.ErrNotFound) {
+	if _, err := w.Delete(t.Context(), w.def("routes"), catalog.Key{Value: "r"},
+		catalog.Scope{Field: "service", ParentID: "x"}); !errors.Is(err, reject.ErrNotFound) {
 		t.Errorf("below a parent: %v", err)
 	}
 }
@@ -454,8 +458,15 @@ func TestReplaceMovedEntities(t *testing.T) {
 		name, kind    string
 		before, after []schema.Object
 	}{
-		{"a plugin with a name of its own", "plugins", []schema.Object{plugin(schema.Object{"instance_name": "x"})}, []schema.Object{plugin(schema.Object{"instance_name": "x", "service": "s"}), plugin(schema.Object{})}},
-		{"routes and services of one name", "plugins", nil, []schema.Object{plugin(schema.Object{"route": "s", "service": nil}), plugin(schema.Object{"route": nil, "service": "s"})}},
+		{
+			"a plugin with a name of its own", "plugins",
+			[]schema.Object{plugin(schema.Object{"instance_name": "x"})},
+			[]schema.Object{plugin(schema.Object{"instance_name": "x", "service": "s"}), plugin(schema.Object{})},
+		},
+		{
+			"routes and services of one name", "plugins", nil,
+			[]schema.Object{plugin(schema.Object{"route": "s", "service": nil}), plugin(schema.Object{"route": nil, "service": "s"})},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newFixture(t)
@@ -553,7 +564,8 @@ func TestCertificateSNIs(t *testing.T) {
 			t.Errorf("%v: %v", snis, err)
 		}
 	}
-	if _, err := w.Update(t.Context(), def, catalog.Key{ID: c["id"].(string)}, catalog.Scope{}, schema.Object{"snis": []any{"a.example", "c.example"}}); err != nil {
+	if _, err := w.Update(t.Context(), def, catalog.Key{ID: c["id"].(string)}, catalog.Scope{},
+		schema.Object{"snis": []any{"a.example", "c.example"}}); err != nil {
 		t.Fatal(err)
 	}
 	if got := w.names("snis", catalog.ListOptions{}); !slices.Equal(got, []string{"a.example", "c.example"}) {

@@ -70,7 +70,8 @@ func TestDeferredValidation(t *testing.T) {
 			},
 			meanwhile: func(w *fixture, _, plugin schema.Object) {
 				w.check = nil
-				if _, err := w.Update(t.Context(), w.def("plugins"), catalog.Key{ID: plugin["id"].(string)}, catalog.Scope{}, schema.Object{"tags": []any{"new"}}); err != nil {
+				if _, err := w.Update(t.Context(), w.def("plugins"), catalog.Key{ID: plugin["id"].(string)}, catalog.Scope{},
+					schema.Object{"tags": []any{"new"}}); err != nil {
 					t.Error(err)
 				}
 			},
@@ -130,7 +131,11 @@ func TestDeferredValidation(t *testing.T) {
 				insert := func(o schema.Object) []catalog.Change {
 					return []catalog.Change{{Op: catalog.InsertChange, Def: w.def("plugins"), In: o}}
 				}
-				_, refused := w.ApplyEach(t.Context(), [][]catalog.Change{insert(expensivePlugin(nil)), insert(expensivePlugin(schema.Object{"instance_name": "unloadable"})), insert(schema.Object{"name": "cors"})})
+				_, refused := w.ApplyEach(t.Context(), [][]catalog.Change{
+					insert(expensivePlugin(nil)),
+					insert(expensivePlugin(schema.Object{"instance_name": "unloadable"})),
+					insert(schema.Object{"name": "cors"}),
+				})
 				if refused[0] != nil || refused[2] != nil {
 					t.Errorf("good ones are refused: %v", refused)
 				}
@@ -249,7 +254,10 @@ func TestValidationConcurrencyLimit(t *testing.T) {
 		var writes sync.WaitGroup
 		for i := range 100 {
 			writes.Go(func() {
-				if _, err := w.Insert(t.Context(), w.def("plugins"), expensivePlugin(schema.Object{"instance_name": fmt.Sprint(i), "service": ref(w.insert("services", schema.Object{"host": "h"}))})); err != nil {
+				if _, err := w.Insert(t.Context(), w.def("plugins"), expensivePlugin(schema.Object{
+					"instance_name": fmt.Sprint(i),
+					"service":       ref(w.insert("services", schema.Object{"host": "h"})),
+				})); err != nil {
 					t.Error(err)
 				}
 			})

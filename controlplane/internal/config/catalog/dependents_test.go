@@ -412,7 +412,9 @@ func TestRefusedRepairIsRetried(t *testing.T) {
 		w.enable(pluginKinds(), catalog.Options{})
 		w.deleteAsReleased(w.addFamily("default"), "consumers")
 		setStanding := func(standing store.Standing) error {
-			_, err := w.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error { return store.SetIdentity(tx, store.Identity{Standing: standing}) })
+			_, err := w.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
+				return store.SetIdentity(tx, store.Identity{Standing: standing})
+			})
 			return err
 		}
 		if err := errors.Join(setStanding(store.Lost), w.RepairOrphans(t.Context())); !errors.Is(err, store.ErrLost) {

@@ -72,7 +72,8 @@ func TestControllerLeavesNoDanglingReference(t *testing.T) {
 	w.wantManagedRejections("a missing service", []int{2}, managedDelete("routes", 8), routeTo(1))
 	w.wantManagedRejections("another workspace's service", []int{2}, routeTo(9))
 	w.wantManagedRejections("a route before its service", nil, routeTo(1), w.managedPut("services", 1, schema.Object{"host": "h"}))
-	w.wantManagedRejections("a missing consumer after a valid route", []int{3}, routeTo(1), w.managedPut("acls", 3, schema.Object{"group": "g", "consumer": refToNumber(8)}))
+	w.wantManagedRejections("a missing consumer after a valid route", []int{3},
+		routeTo(1), w.managedPut("acls", 3, schema.Object{"group": "g", "consumer": refToNumber(8)}))
 	w.wantManagedRejections("deleting only the service", []int{2}, managedDelete("services", 1))
 	w.wantManagedRejections("deleting both", nil, managedDelete("services", 1), managedDelete("routes", 2))
 }

@@ -87,7 +87,9 @@ func (a *generator) record(fields []schema.Field, partial bool) schema.Object {
 // invalid.
 func (a *generator) value(f *schema.Field) any {
 	if a.oneIn(30) {
-		return pick(a, []any{nil, "", "a b", int64(-1), 1.5, true, []any{}, []any{nil}, schema.Object{}, schema.Object{"id": 1}, "{vault://env/x}", "\x00", "ü"})
+		return pick(a, []any{
+			nil, "", "a b", int64(-1), 1.5, true, []any{}, []any{nil}, schema.Object{}, schema.Object{"id": 1}, "{vault://env/x}", "\x00", "ü",
+		})
 	}
 	if len(f.OneOf) > 0 {
 		return pick(a, f.OneOf)

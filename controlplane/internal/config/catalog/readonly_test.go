@@ -14,7 +14,8 @@ func TestReadOnlyUpsertsOnlyHealthMarks(t *testing.T) {
 	target := w.insert("targets", schema.Object{"upstream": ref(upstream), "target": "a.test:80"})
 	api := catalog.ReadOnly(w).In("")
 	key := catalog.Key{ID: numberedID(1)}
-	if _, err := api.Upsert(t.Context(), w.def("target_marks"), key, catalog.Scope{}, schema.Object{"target": ref(target), "healthy": true, "at": 1}); err != nil {
+	if _, err := api.Upsert(t.Context(), w.def("target_marks"), key, catalog.Scope{},
+		schema.Object{"target": ref(target), "healthy": true, "at": 1}); err != nil {
 		t.Errorf("Upsert(target_marks) = %v, want success", err)
 	}
 	for _, kind := range []string{"services", "workspaces", "oauth2_tokens"} {

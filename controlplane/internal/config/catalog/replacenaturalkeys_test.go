@@ -9,7 +9,10 @@ func TestIdentityIsStated(t *testing.T) {
 		return ann + `, "oauth2_credentials": [{"consumer": "ann", "name": "app", ` + fields + `}]`
 	}
 	newFixture(t).checkSyncs([]syncCase{
-		{name: "same URL", stored: service, document: `"services": [{"name": "new", "url": "http://h:80"}]`, want: "+new -old", warning: "for a rename, give it that id"},
+		{
+			name: "same URL", stored: service, document: `"services": [{"name": "new", "url": "http://h:80"}]`,
+			want: "+new -old", warning: "for a rename, give it that id",
+		},
 		{name: "same paths", stored: `"routes": [{"name": "old", "paths": ["/"]}]`, document: `"routes": [{"name": "new", "paths": ["/"]}]`, want: "+new -old"},
 		{name: "no name", stored: `"services": [{"host": "h"}]`, document: `"services": [{"url": "http://h:80", "retries": 1}]`, want: "~services"},
 		{name: "first name", stored: `"services": [{"host": "h"}]`, document: service, want: "~services"},

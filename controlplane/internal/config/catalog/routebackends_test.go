@@ -6,7 +6,8 @@ import (
 
 func TestRouteMustSuitItsStoredBackendsAndMirrors(t *testing.T) {
 	with := func(kind, more string) string {
-		return `"services": [{"name": "s", "host": "h"}], "routes": [{"name": "r", "paths": ["/"]}], "` + kind + `": [{"route": "r", "service": "s"` + more + `}]`
+		return `"services": [{"name": "s", "host": "h"}], "routes": [{"name": "r", "paths": ["/"]}], "` +
+			kind + `": [{"route": "r", "service": "s"` + more + `}]`
 	}
 	const toService = `"routes": [{"name": "r", "paths": ["/"], "service": "s"}]`
 	const toStream = `"routes": [{"name": "r", "protocols": ["tcp"], "destinations": [{"port": 9000}]}]`

@@ -104,7 +104,8 @@ func TestPartialDocumentChangesOnlyItsSelection(t *testing.T) {
 func TestOwnershipOfEntitiesWithoutTheSelectedTags(t *testing.T) {
 	const ann = `"consumers": [{"username": "ann", "tags": ["t"]}]`
 	const member = ann + `, "consumer_groups": [{"name": "g", "tags": ["shared"]}], "consumer_group_consumers": [{"consumer": "ann", "consumer_group": "g"}]`
-	const plugins = ann + `, "plugins": [{"name": "cors", "tags": ["t"]}, {"id": "` + syncedID + `", "name": "request-termination", "consumer": "ann", "tags": ["t"]}]`
+	const plugins = ann +
+		`, "plugins": [{"name": "cors", "tags": ["t"]}, {"id": "` + syncedID + `", "name": "request-termination", "consumer": "ann", "tags": ["t"]}]`
 	team := bulk.Selection{Tags: []string{"t"}}
 	lookingUp := func(tags ...string) bulk.Selection {
 		return bulk.Selection{Tags: team.Tags, Lookup: map[string][]string{"consumer_groups": tags}}

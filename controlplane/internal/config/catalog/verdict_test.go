@@ -38,7 +38,8 @@ func drawConflicts(random *rand.Rand, cert, key string) (list []drawn) {
 			"protocols": []any{pick("https", "wss", "tls")},
 		}
 		routes = append(routes, add("routes", o))
-		certificates = append(certificates, add("certificates", schema.Object{"cert": cert, "key": key, "snis": []any{fmt.Sprint("s", random.IntN(9), ".test")}}))
+		certificates = append(certificates,
+			add("certificates", schema.Object{"cert": cert, "key": key, "snis": []any{fmt.Sprint("s", random.IntN(9), ".test")}}))
 	}
 	names := []any{"syslog", "prometheus", "zipkin"}
 	topic := random.IntN(5)

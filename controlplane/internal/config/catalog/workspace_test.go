@@ -353,7 +353,9 @@ func TestReplaceGlobalKinds(t *testing.T) {
 	a := w.workspace("a")
 	ca := w.insert("ca_certificates", schema.Object{"cert": tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true}).PEM})
 	a.insert("services", schema.Object{"name": "s", "protocol": "https", "host": "h", "ca_certificates": []any{ca["id"]}})
-	if _, err := a.Replace(t.Context(), map[string][]schema.Object{"services": {{"name": "s", "protocol": "https", "host": "h", "ca_certificates": []any{ca["id"]}}}}); err != nil {
+	if _, err := a.Replace(t.Context(), map[string][]schema.Object{
+		"services": {{"name": "s", "protocol": "https", "host": "h", "ca_certificates": []any{ca["id"]}}},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if page, err := w.List(t.Context(), w.def("ca_certificates"), catalog.ListOptions{}); err != nil || len(page.Entities) != 1 {
@@ -369,7 +371,8 @@ func TestReferencedCACannotBeDeleted(t *testing.T) {
 	ca := w.insert("ca_certificates", schema.Object{"cert": tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true}).PEM})
 	plugin := schema.Object{"name": "mtls-auth", "config": schema.Object{"ca_certificates": []any{ca["id"]}}}
 	w.insert("plugins", plugin)
-	if _, err := w.Delete(t.Context(), w.def("ca_certificates"), catalog.Key{ID: ca["id"].(string)}, catalog.Scope{}); errorCode(err) != reject.CodeReferencedByOthers {
+	if _, err := w.Delete(t.Context(), w.def("ca_certificates"),
+		catalog.Key{ID: ca["id"].(string)}, catalog.Scope{}); errorCode(err) != reject.CodeReferencedByOthers {
 		t.Errorf("delete: got %v, want a refusal", err)
 	}
 	if _, err := w.Replace(t.Context(), map[string][]schema.Object{"plugins": {plugin}}); errorCode(err) != reject.CodeReferencedByOthers {
@@ -446,7 +449,8 @@ func TestDeleteAll(t *testing.T) {
 	if page, _ := w.List(t.Context(), w.def("consumer_group_consumers"), catalog.ListOptions{}); len(page.Entities) > 0 || w.revision() != at+1 {
 		t.Errorf("left %v after %d revisions", page, w.revision()-at)
 	}
-	if _, err := catalog.ReadOnly(w.Catalog).In("x").DeleteAll(t.Context(), w.def("consumer_group_consumers"), scope); errorCode(err) != reject.CodeUnsupported {
+	if _, err := catalog.ReadOnly(w.Catalog).In("x").
+		DeleteAll(t.Context(), w.def("consumer_group_consumers"), scope); errorCode(err) != reject.CodeUnsupported {
 		t.Errorf("read-only: %v", err)
 	}
 	if _, err := catalog.ReadOnly(w.Catalog).DeleteWorkspace(t.Context(), catalog.Key{Value: "x"}, true); errorCode(err) != reject.CodeUnsupported {

@@ -92,7 +92,9 @@ func TestNesting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for kind, n := range map[string]int{"services": 3, "routes": 3, "consumers": 1, "keyauth_credentials": 1, "acls": 1, "upstreams": 1, "targets": 2, "plugins": 2} {
+	for kind, n := range map[string]int{
+		"services": 3, "routes": 3, "consumers": 1, "keyauth_credentials": 1, "acls": 1, "upstreams": 1, "targets": 2, "plugins": 2,
+	} {
 		if got, _ := result[kind].(schema.Object); len(got) != n {
 			t.Errorf("%d %s, want %d", len(got), kind, n)
 		}
@@ -281,7 +283,8 @@ func TestInvalidDocuments(t *testing.T) {
 
 func TestFlattenedErrors(t *testing.T) {
 	w := newFixture(t)
-	_, _, err := w.Load(t.Context(), "", strings.NewReader(`{"_format_version":"3.0","services":[{"name":"x","tags":["t"],"routes":[{"name":"r","paths":["bad"]}]}],
+	_, _, err := w.Load(t.Context(), "",
+		strings.NewReader(`{"_format_version":"3.0","services":[{"name":"x","tags":["t"],"routes":[{"name":"r","paths":["bad"]}]}],
 		"consumers":[{"username":"u","keyauth_credentials":[{"key":1}]}],"upstreams":[{"targets":[{"target":"a"}]}],"foo":1}`), "", true)
 	rejected, ok := errors.AsType[*declarative.Error](err)
 	if !ok {
@@ -350,7 +353,11 @@ func TestErrorsDoNotHideEachOther(t *testing.T) {
 	for _, tt := range []struct{ name, services, other string }{
 		{"nested entity", service + service, "'plugins' entity"},
 		{"nested entity in a long list", strings.Repeat("- host: a\n", 2000) + service + service, "'plugins' entity"},
-		{"reference", "- {name: a, host: a}\n- {name: a, host: a}\n- {name: b, host: a, client_certificate: 4428ad3c-3e10-5136-8429-e58812740a10}\n", "4428ad3c"},
+		{
+			"reference",
+			"- {name: a, host: a}\n- {name: a, host: a}\n- {name: b, host: a, client_certificate: 4428ad3c-3e10-5136-8429-e58812740a10}\n",
+			"4428ad3c",
+		},
 	} {
 		_, err := newFixture(t).load(header + "services:\n" + tt.services)
 		if err == nil || !strings.Contains(err.Error(), duplicate) || !strings.Contains(err.Error(), tt.other) {
@@ -374,7 +381,10 @@ func TestReferenceErrorsAtOnePosition(t *testing.T) {
 
 // FuzzLoad checks that every document is either loaded or rejected.
 func FuzzLoad(f *testing.F) {
-	for _, seed := range []string{nestedDocument, `{}`, `{"_format_version":"3.0","services":[{"name":"x"}]}`, "a: &a [*a]", "- 1", "_format_version: '3.0'\nservices: {}", "? [a]\n: b", "!!binary x"} {
+	for _, seed := range []string{
+		nestedDocument, `{}`, `{"_format_version":"3.0","services":[{"name":"x"}]}`,
+		"a: &a [*a]", "- 1", "_format_version: '3.0'\nservices: {}", "? [a]\n: b", "!!binary x",
+	} {
 		f.Add(seed)
 	}
 	w := newFixture(f)

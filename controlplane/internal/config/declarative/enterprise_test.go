@@ -18,14 +18,19 @@ func TestEnterpriseDocuments(t *testing.T) {
 		{"consumer fields", "consumers: [{username: Ann, username_lower: ann, type: 0}]", "consumers", "username", "Ann"},
 		{"an admin's consumer", "consumers: [{username: a, type: 2}]", "", "", `type="not supported by Sluice"`},
 		{"a plugin of a model", "plugins: [{name: cors, model: m}]", "", "", `model="not supported by Sluice"`},
-		{"link", partial + plugin + "plugins_partials: [{plugin: " + two + ", partial: " + one + ", path: config.redis}]", "plugins", "config", "host:shared.test"},
+		{
+			"link",
+			partial + plugin + "plugins_partials: [{plugin: " + two + ", partial: " + one + ", path: config.redis}]",
+			"plugins", "config", "host:shared.test",
+		},
 		{"link by name", partial + plugin + "plugins_partials: [{plugin: {id: " + two + "}, partial: p}]", "plugins", "config", "host:shared.test"},
 		{"link without its plugin", partial + "plugins_partials: [{plugin: " + two + ", partial: p}]", "", "", "no plugin has the id"},
 		{"link without its partial", plugin + "plugins_partials: [{plugin: " + two + ", partial: p}]", "", "", "partial 'p' does not exist"},
 		{"malformed link", "plugins_partials: [1]", "", "", "expected a record with plugin and partial"},
 		{
 			"a partial wins over older field names",
-			partial + "plugins: [{name: openid-connect, partials: [{name: p}], config: {issuer: 'http://a.test', session_redis_host: old.test, session_cookie_renew: 600}}]",
+			partial +
+				"plugins: [{name: openid-connect, partials: [{name: p}], config: {issuer: 'http://a.test', session_redis_host: old.test, session_cookie_renew: 600}}]",
 			"plugins", "config", "host:shared.test",
 		},
 		{
@@ -40,10 +45,15 @@ func TestEnterpriseDocuments(t *testing.T) {
 		},
 		{
 			"custom entity",
-			"services: [{name: s, host: a.test}]\ncustom_entities: [{type: degraphql_routes, id: " + one + ", fields: {service: {name: s}, uri: /a, query: '{a}'}}]",
+			"services: [{name: s, host: a.test}]\ncustom_entities: [{type: degraphql_routes, id: " + one +
+				", fields: {service: {name: s}, uri: /a, query: '{a}'}}]",
 			"degraphql_routes", "id", one,
 		},
-		{"Kong's cost table", "graphql_ratelimiting_advanced_cost_decoration: [{type_path: Query.a}]", "graphql_ratelimiting_cost_decorations", "type_path", "Query.a"},
+		{
+			"Kong's cost table",
+			"graphql_ratelimiting_advanced_cost_decoration: [{type_path: Query.a}]",
+			"graphql_ratelimiting_cost_decorations", "type_path", "Query.a",
+		},
 		{"invalid custom entity", "custom_entities: [{type: degraphql_routes, fields: {query: '{'}}]", "", "", "expected valid GraphQL"},
 		{"custom entity without fields", "custom_entities: [{type: degraphql_routes, uri: /a}]", "", "", `uri="unknown field"`},
 		{"unknown custom entity", "custom_entities: [{type: other}]", "", "", "expected an entity type"},

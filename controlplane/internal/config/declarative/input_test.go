@@ -103,12 +103,18 @@ func TestDocumentLimits(t *testing.T) {
 		{"long list", object + `"services":` + times("1", 2_000_001) + "}", "too many entities"},
 		{"JSON values", object + `"services":[{"tags":` + times("{}", 600_000) + "}]}", "too many values"},
 		{"YAML values", header + "services:\n- tags: " + times("{}", 600_000), "too many values"},
-		{"flow-style YAML", "{_format_version: '3.0', services: " + times("{host: a}", 100_000) + "}", "500000 nodes; write YAML of that size with block lists"},
+		{
+			"flow-style YAML", "{_format_version: '3.0', services: " + times("{host: a}", 100_000) + "}",
+			"500000 nodes; write YAML of that size with block lists",
+		},
 		{"JSON spaces", object + strings.Repeat(" ", 33<<20), "too large"},
 		{"YAML spaces", strings.Repeat(" ", 17<<20), "too large"},
 		{"nested aliases", header + "_ignore:\n- &a0 x\n" + laughs.String(), "once aliases"},
 		{"aliased text", header + "_comment: &t " + text + "\n_ignore: " + times("*t", 1000), "once aliases"},
-		{"aliased entities", header + "_ignore: [&r {paths: [/]}, &s {host: a, routes: " + times("*r", 300) + "}]\nservices: " + times("*s", 300), "too many entities"},
+		{
+			"aliased entities", header + "_ignore: [&r {paths: [/]}, &s {host: a, routes: " + times("*r", 300) + "}]\nservices: " + times("*s", 300),
+			"too many entities",
+		},
 		{"_plugin_configs", header + "_plugin_configs: {c: {body: " + text + "}}\nplugins: " + times("{_config: c}", 1000), "once aliases"},
 		{"_info", header + "_info: {select_tags: [" + text + "]}\nservices: " + times("{}", 1000), "once aliases"},
 		{"patterns", header + "routes: " + times("{paths: ['~/"+strings.Repeat("a{1000}", 90)+"']}", 100), "of the document are too large"},
@@ -130,9 +136,11 @@ func TestInvalidEntitiesEndALargeDocumentEarly(t *testing.T) {
 	early := declarative.New(declarative.Options{Plugins: plugins.Bundled().Set, Catalog: unreachableCatalog{}, Kinds: w.kinds})
 	const late = 300 // valid services before the invalid ones
 	for want, list := range map[string]string{
-		"services[1]: host: required field missing":                                "services:\n" + strings.Repeat("- {}\n", 200),
-		"services[600]: host: required field missing":                              "services:\n" + strings.Repeat("- host: a\n", late) + strings.Repeat("- {}\n", 400),
-		"services[1].routes[100]: prot: unknown field":                             "services:\n- host: a\n  routes:\n" + strings.Repeat("  - {paths: [/], prot: 1}\n", 200),
+		"services[1]: host: required field missing": "services:\n" + strings.Repeat("- {}\n", 200),
+		"services[600]: host: required field missing": "services:\n" +
+			strings.Repeat("- host: a\n", late) + strings.Repeat("- {}\n", 400),
+		"services[1].routes[100]: prot: unknown field": "services:\n- host: a\n  routes:\n" +
+			strings.Repeat("  - {paths: [/], prot: 1}\n", 200),
 		`plugins[2] "cors": config.origin: unknown field; did you mean 'origins'?`: "plugins:\n" + strings.Repeat("- {name: cors, config: {origin: a}}\n", 200),
 	} {
 		_, _, err := early.Load(t.Context(), "", strings.NewReader(header+list), "", false)

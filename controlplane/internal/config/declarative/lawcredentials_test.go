@@ -89,10 +89,20 @@ func TestOnlyReturningAccessIsCalledRevoked(t *testing.T) {
 	}{
 		{"keyauth_credentials: [{key: a}]", "keyauth_credentials: [{key: b}]", "keyauth_credentials: [{key: a}]", true},
 		{"keyauth_credentials: [{key: a}]", "", "keyauth_credentials: [{key: b}]", false},
-		{"keyauth_credentials: [{key: a}]", "keyauth_credentials: [{key: a, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a01}]", "keyauth_credentials: [{key: a, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a02}]", false},
+		{
+			"keyauth_credentials: [{key: a}]",
+			"keyauth_credentials: [{key: a, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a01}]",
+			"keyauth_credentials: [{key: a, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a02}]",
+			false,
+		},
 		{"jwt_secrets: [{key: k, secret: a}]", "jwt_secrets: [{key: k, secret: b}]", "jwt_secrets: [{key: k, secret: a}]", true},
 		{"jwt_secrets: [{key: k, secret: a}]", "", "jwt_secrets: [{key: k, secret: b}]", false},
-		{"basicauth_credentials: [{username: u, password: a}]", "basicauth_credentials: [{username: u, password: b}]", "basicauth_credentials: [{username: u, password: a}]", true},
+		{
+			"basicauth_credentials: [{username: u, password: a}]",
+			"basicauth_credentials: [{username: u, password: b}]",
+			"basicauth_credentials: [{username: u, password: a}]",
+			true,
+		},
 		{"basicauth_credentials: [{username: u, password: a}]", "", "basicauth_credentials: [{username: u, password: b}]", false},
 		{"acls: [{group: admin}]", "", "acls: [{group: admin}]", true},
 	} {

@@ -74,17 +74,44 @@ upstreams:
 		{"a target", `targets: [{upstream: up, target: "1.1.1.1:80", weight: 7}]`, 0, 1, "", "targets", "weight", "7"},
 		{"nothing", "", 0, 0, "", "services", "name", "a b"},
 		{"the same", before[len(header):], 0, 0, "", "services", "name", "a b"},
-		{"names that change over", "services: [{name: b, host: x, id: 22222222-2222-4222-8222-222222222222}, {name: c, host: c, id: " + id + "}]", 1, 1, "", "services", "name", "a b c"},
+		{
+			"names that change over", "services: [{name: b, host: x, id: 22222222-2222-4222-8222-222222222222}, {name: c, host: c, id: " + id + "}]",
+			1, 1, "", "services", "name", "a b c",
+		},
 
-		{"for nothing", "routes: [{name: r, paths: [/r], service: none}]", 0, 0, "invalid reference 'service: none' (no such entry in 'services')", "routes", "name", "ra"},
-		{"for a name that goes", "services: [{name: c, host: c, id: " + id + "}]\nroutes: [{name: r, paths: [/r], service: b}]", 0, 0, "invalid reference 'service: b'", "services", "name", "a b"},
-		{"a name that is taken", "services: [{name: b, host: x, id: 22222222-2222-4222-8222-222222222222}]", 0, 0, "UNIQUE violation detected on '{name=", "services", "host", "a.test b.test"},
-		{"a plugin that is there", "plugins: [{name: cors, service: a, id: 22222222-2222-4222-8222-222222222222}]", 0, 0, "UNIQUE violation detected", "plugins", "name", "cors request-size-limiting"},
-		{"a key that is taken", "consumers: [{username: v, keyauth_credentials: [{key: k, id: 22222222-2222-4222-8222-222222222222}]}]", 0, 0, "UNIQUE violation", "consumers", "username", "u"},
+		{
+			"for nothing", "routes: [{name: r, paths: [/r], service: none}]",
+			0, 0, "invalid reference 'service: none' (no such entry in 'services')", "routes", "name", "ra",
+		},
+		{
+			"for a name that goes", "services: [{name: c, host: c, id: " + id + "}]\nroutes: [{name: r, paths: [/r], service: b}]",
+			0, 0, "invalid reference 'service: b'", "services", "name", "a b",
+		},
+		{
+			"a name that is taken", "services: [{name: b, host: x, id: 22222222-2222-4222-8222-222222222222}]",
+			0, 0, "UNIQUE violation detected on '{name=", "services", "host", "a.test b.test",
+		},
+		{
+			"a plugin that is there", "plugins: [{name: cors, service: a, id: 22222222-2222-4222-8222-222222222222}]",
+			0, 0, "UNIQUE violation detected", "plugins", "name", "cors request-size-limiting",
+		},
+		{
+			"a key that is taken", "consumers: [{username: v, keyauth_credentials: [{key: k, id: 22222222-2222-4222-8222-222222222222}]}]",
+			0, 0, "UNIQUE violation", "consumers", "username", "u",
+		},
 		{"a key that the document moves", "consumers: [{username: v, keyauth_credentials: [{key: k}]}]", 1, 1, "", "consumers", "username", "u v"},
-		{"a login that the document moves", "consumers: [{username: v, basicauth_credentials: [{username: l, password: p}]}]", 1, 1, "", "consumers", "username", "u v"},
-		{"a circle with what stays", "plugins: [{name: cors, ordering: {before: {access: [request-size-limiting]}}}]", 0, 0, "circular plugin ordering", "plugins", "name", "cors request-size-limiting"},
-		{"one of them bad", "services: [{name: c, host: c}, {name: d, host: d, port: -1}]", 0, 0, `services={[2]={port="value should be between 0 and 65535"}}`, "services", "name", "a b"},
+		{
+			"a login that the document moves", "consumers: [{username: v, basicauth_credentials: [{username: l, password: p}]}]",
+			1, 1, "", "consumers", "username", "u v",
+		},
+		{
+			"a circle with what stays", "plugins: [{name: cors, ordering: {before: {access: [request-size-limiting]}}}]",
+			0, 0, "circular plugin ordering", "plugins", "name", "cors request-size-limiting",
+		},
+		{
+			"one of them bad", "services: [{name: c, host: c}, {name: d, host: d, port: -1}]",
+			0, 0, `services={[2]={port="value should be between 0 and 65535"}}`, "services", "name", "a b",
+		},
 		{"bad by itself", "services: [{name: c, host: c}]\ncolours: []", 0, 0, "colours", "services", "name", "a b"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -256,7 +283,10 @@ func TestMergeWithoutIDs(t *testing.T) {
 		{"a service that was changed", routes, routes, "services", "host", "host", "h"},
 		{"a certificate with more names", certificate(`["a.test"]`), certificate(`["a.test","b.test"]`), "certificates", "", "snis", "[a.test b.test]"},
 		{"a certificate that says no names", certificate(`["a.test"]`), certificate(`null`), "certificates", "", "snis", "[a.test]"},
-		{"a certificate with more names as entities", certificate(`[{"name":"a.test"}]`), certificate(`[{"name":"a.test"},{"name":"b.test"}]`), "certificates", "", "snis", "[a.test b.test]"},
+		{
+			"a certificate with more names as entities", certificate(`[{"name":"a.test"}]`), certificate(`[{"name":"a.test"},{"name":"b.test"}]`),
+			"certificates", "", "snis", "[a.test b.test]",
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w := newFixture(t)
@@ -264,7 +294,8 @@ func TestMergeWithoutIDs(t *testing.T) {
 				t.Fatal(err)
 			}
 			if id := w.fieldValues(test.kind, "id"); test.change != "" {
-				if _, err := w.c.Update(t.Context(), w.kinds.ByKind(test.kind), catalog.Key{ID: id}, catalog.Scope{}, schema.Object{test.change: "changed"}); err != nil {
+				if _, err := w.c.Update(t.Context(), w.kinds.ByKind(test.kind), catalog.Key{ID: id}, catalog.Scope{},
+					schema.Object{test.change: "changed"}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -286,7 +317,11 @@ func TestMergeDoesNotStealCredentials(t *testing.T) {
 		t.Fatal(err)
 	}
 	def := w.kinds.ByKind("basicauth_credentials")
-	if _, err := w.c.Insert(t.Context(), def, schema.Object{"username": "admin", "password": "x", "consumer": schema.Object{"id": w.fieldValues("consumers", "id")}}); err != nil {
+	if _, err := w.c.Insert(t.Context(), def, schema.Object{
+		"username": "admin",
+		"password": "x",
+		"consumer": schema.Object{"id": w.fieldValues("consumers", "id")},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	had := w.fieldValues(def.Kind(), "consumer")
@@ -308,7 +343,8 @@ func TestMergeDoesNotStealCredentials(t *testing.T) {
 func TestMergeWithoutDatabase(t *testing.T) {
 	w := newFixture(t)
 	s := declarative.New(declarative.Options{Plugins: plugins.Bundled().Set, Catalog: w.c, Kinds: w.kinds, DBLess: true})
-	if _, err := s.Merge(t.Context(), "", strings.NewReader("_format_version: '3.0'"), false); err == nil || !strings.Contains(err.Error(), "when not using a database") {
+	if _, err := s.Merge(t.Context(), "", strings.NewReader("_format_version: '3.0'"), false); err == nil ||
+		!strings.Contains(err.Error(), "when not using a database") {
 		t.Errorf("got %v", err)
 	}
 }

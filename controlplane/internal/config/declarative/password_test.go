@@ -17,7 +17,8 @@ const (
 )
 
 func documentWithPassword(transform, password string) string {
-	return fmt.Sprintf("_format_version: '3.0'\n%sconsumers:\n- id: %s\n  username: bob\n  basicauth_credentials:\n  - {username: bu, password: '%s'}\n", transform, bob, password)
+	return fmt.Sprintf("_format_version: '3.0'\n%sconsumers:\n- id: %s\n  username: bob\n  basicauth_credentials:\n  - {username: bu, password: '%s'}\n",
+		transform, bob, password)
 }
 
 func (w *fixture) password() string {

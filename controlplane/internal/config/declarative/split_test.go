@@ -180,8 +180,10 @@ func TestLargeResults(t *testing.T) {
 func TestWrittenYAML(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	texts := []string{
-		"", " ", "a", "true", "True", "NO", "on", "y", "null", "~", "1", "1.5", "1e3", "0x1f", "2026-01-01", "-", "- a", "a: b", "a #b", "#", "@x", "`", "%", "&a", "*a",
-		"!t", "'", `"`, `\`, "a\nb", "a\tb", "a\r", "\x00", "\x7f", "\u0085", "\u00e9", "\u2028", "\ufeff", "\U0001f600", "{", "[", "/a/b", "a.b-c", "_x", "a ", " a", "<<", "=", "?", "|", ">",
+		"", " ", "a", "true", "True", "NO", "on", "y", "null", "~", "1", "1.5", "1e3", "0x1f", "2026-01-01",
+		"-", "- a", "a: b", "a #b", "#", "@x", "`", "%", "&a", "*a", "!t", "'", `"`, `\`,
+		"a\nb", "a\tb", "a\r", "\x00", "\x7f", "\u0085", "\u00e9", "\u2028", "\ufeff", "\U0001f600",
+		"{", "[", "/a/b", "a.b-c", "_x", "a ", " a", "<<", "=", "?", "|", ">",
 		"-----BEGIN X-----\nabc\n-----END X-----\n", strings.Repeat("long ", 100),
 	}
 	var value func(depth int) any

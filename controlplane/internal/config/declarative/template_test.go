@@ -16,7 +16,14 @@ import (
 const keyDocument = "_format_version: '3.0'\nconsumers:\n- username: u\n  keyauth_credentials:\n  - key: "
 
 func TestRender(t *testing.T) {
-	for name, value := range map[string]string{"DECK_KEY": "k", "DECK_EMPTY": "", "DECK_PORT": "080", "DECK_ON": "T", "DECK_PEM": "a\nb", "DECK_NESTED": `${{ env "HOME" }}`} {
+	for name, value := range map[string]string{
+		"DECK_KEY":    "k",
+		"DECK_EMPTY":  "",
+		"DECK_PORT":   "080",
+		"DECK_ON":     "T",
+		"DECK_PEM":    "a\nb",
+		"DECK_NESTED": `${{ env "HOME" }}`,
+	} {
 		t.Setenv(name, value)
 	}
 	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(`é: ${{ env "DECK_KEY" }}`)
@@ -137,7 +144,9 @@ func TestTextThatLooksLikeATemplateSurvivesAnExport(t *testing.T) {
 
 // FuzzRender checks that a document is either unchanged or treated as a template, never garbled.
 func FuzzRender(f *testing.F) {
-	for _, seed := range []string{"a: ${{b}}", "# ${{ c }}\r${{d}}", "$${{${{e}}", "${{", "${{a\n#${{", `${{ with $a := or 0 "b" }}${{ . | indent 1 }}${{ end }}`} {
+	for _, seed := range []string{
+		"a: ${{b}}", "# ${{ c }}\r${{d}}", "$${{${{e}}", "${{", "${{a\n#${{", `${{ with $a := or 0 "b" }}${{ . | indent 1 }}${{ end }}`,
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -159,7 +159,8 @@ func TestDocumentWorkspace(t *testing.T) {
 	if again, err := w.Export(t.Context(), "team"); err != nil || again != text {
 		t.Errorf("exported again %s, %v", again, err)
 	}
-	if _, _, err := w.Load(t.Context(), "default", strings.NewReader(text), "", false); err == nil || !strings.Contains(err.Error(), `_workspace="expected default`) {
+	if _, _, err := w.Load(t.Context(), "default", strings.NewReader(text), "", false); err == nil ||
+		!strings.Contains(err.Error(), `_workspace="expected default`) {
 		t.Errorf("another workspace was asked for: %v", err)
 	}
 	if _, err := w.Export(t.Context(), "nobody"); !errors.Is(err, reject.ErrNotFound) {

@@ -33,7 +33,10 @@ func TestCheck(t *testing.T) {
 		{"plain", `{"a":1}`, "wrong type: expected one of string, null, got object"},
 		{"strict", `{}`, "property add is required"},
 		{"strict", `null`, "wrong type: expected object, got null"},
-		{"strict", `{"add":{"headers":["a",1]}}`, "property add validation failed: property headers validation failed: failed to validate item 2: wrong type: expected string, got number"},
+		{
+			"strict", `{"add":{"headers":["a",1]}}`,
+			"property add validation failed: property headers validation failed: failed to validate item 2: wrong type: expected string, got number",
+		},
 		{"strict", `{"add":{},"x":1}`, "additional properties forbidden, found x"},
 		{"strict", `{"add":{},"mode":"c"}`, "property mode validation failed: matches none of the enum values"},
 		{"strict", `{"add":{},"n":2}`, "property n validation failed: minimum: got 2, want 3"},

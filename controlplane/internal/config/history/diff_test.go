@@ -12,7 +12,11 @@ import (
 func TestSecretIsNotUsedAsName(t *testing.T) {
 	kinds := entity.NewKinds(entity.Options{Extra: []*entity.Def{{Schema: &schema.Schema{
 		Name: "badges", PrimaryKey: []string{"id"},
-		Fields: []schema.Field{schema.ID(), {Name: "username", Type: schema.String, Encrypted: true}, {Name: "group", Type: schema.String, Visibility: schema.Public}},
+		Fields: []schema.Field{
+			schema.ID(),
+			{Name: "username", Type: schema.String, Encrypted: true},
+			{Name: "group", Type: schema.String, Visibility: schema.Public},
+		},
 	}}}})
 	h := &History{o: Options{Kinds: kinds, Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) }}}
 	if got := h.diffEntity("badges", "1", nil, []byte(`{"username":"hidden","group":"staff"}`)).Name; got != "staff" {

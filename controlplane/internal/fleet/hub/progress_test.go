@@ -97,7 +97,8 @@ func TestRelease(t *testing.T) {
 			}
 			r, err := release.Run(t.Context(), f.store, f.hub.Statuses(), release.Request{Force: c.force})
 			foreign := hello.Refused == head && !c.force
-			if err != nil || slices.Contains(r.Released, s.NodeID()) != c.released || (r.Position != head) != c.released || slices.Contains(r.Foreign, s.NodeID()) != foreign {
+			if err != nil || slices.Contains(r.Released, s.NodeID()) != c.released || (r.Position != head) != c.released ||
+				slices.Contains(r.Foreign, s.NodeID()) != foreign {
 				t.Fatalf("got %+v, %v", r, err)
 			}
 			if c.released {

@@ -41,7 +41,8 @@ func TestBackgroundJob(t *testing.T) {
 				if string(w.Body) == `{"text":"panic"}` {
 					panic("as told")
 				}
-				if err := fleet.Write(ctx, 0, pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "notes", Body: []byte(`{"text":"not heard"}`)}); err != nil && !errors.Is(err, pdk.ErrWriteConflict) {
+				if err := fleet.Write(ctx, 0, pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "notes", Body: []byte(`{"text":"not heard"}`)}); err != nil &&
+					!errors.Is(err, pdk.ErrWriteConflict) {
 					t.Error(err)
 				}
 				received <- string(w.Body)
@@ -60,7 +61,8 @@ func TestBackgroundJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	fleet := d.Fleet(p)
-	if err := fleet.Write(t.Context(), time.Second, insert("endpoint"), pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "consumers", Body: []byte(`{"username":"bob"}`)}); err != nil {
+	if err := fleet.Write(t.Context(), time.Second, insert("endpoint"),
+		pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "consumers", Body: []byte(`{"username":"bob"}`)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{`{"text":"node"}`, `{"text":"endpoint"}`} {

@@ -42,7 +42,9 @@ func newHandler(t *testing.T, leases *lease.QuotaTable) (*intake.NodeRequestHand
 	return newHandlerWith(t, plugins.Bundled(), leases)
 }
 
-func newHandlerWith(t *testing.T, registry *plugins.Registry, leases *lease.QuotaTable) (*intake.NodeRequestHandler, *catalog.Catalog, *entity.Kinds, *hub.Hub) {
+func newHandlerWith(
+	t *testing.T, registry *plugins.Registry, leases *lease.QuotaTable,
+) (*intake.NodeRequestHandler, *catalog.Catalog, *entity.Kinds, *hub.Hub) {
 	t.Helper()
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
 	if err != nil {

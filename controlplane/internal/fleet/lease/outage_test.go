@@ -335,7 +335,8 @@ func (s *simulation) checkLedger() {
 	}
 	counted := s.ledger.Lease("reader", 1, lease.Request{Counter: "plugin\x00c", Start: s.window.Start, End: s.window.End, Limit: s.limit}).Taken
 	if counted+s.lost < s.admitted || counted > s.admitted+s.forfeited {
-		s.t.Fatalf("the ledger counts %d, want the %d admitted, less at most %d unreported, plus at most %d in lost leases", counted, s.admitted, s.lost, s.forfeited)
+		s.t.Fatalf("the ledger counts %d, want the %d admitted, less at most %d unreported, plus at most %d in lost leases",
+			counted, s.admitted, s.lost, s.forfeited)
 	}
 }
 

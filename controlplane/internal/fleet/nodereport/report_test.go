@@ -11,7 +11,9 @@ import (
 
 // Reports are truncated, and invalid ones are ignored.
 func TestParseReport(t *testing.T) {
-	for _, nothing := range []string{"", "{", "[]", `{"other":1}`, `{"balancer":null}`, `{"balancer":"x"}`, `{"balancer":{"detail":"` + strings.Repeat("x", maxReport) + `"}}`} {
+	for _, nothing := range []string{
+		"", "{", "[]", `{"other":1}`, `{"balancer":null}`, `{"balancer":"x"}`, `{"balancer":{"detail":"` + strings.Repeat("x", maxReport) + `"}}`,
+	} {
 		if r := Parse([]byte(nothing)); !reflect.DeepEqual(r, Report{}) {
 			t.Errorf("%.40s: %+v", nothing, r)
 		}
@@ -25,7 +27,10 @@ func TestParseReport(t *testing.T) {
 		list = append(list, fmt.Sprintf(`{"upstream":"u","target":"t%d","health":"UNHEALTHY"}`, i))
 	}
 	list[0] = `{"upstream":"u","target":"t","health":"DNS_ERROR","since":5,"why":"names","detail":"` + strings.Repeat("y", 1000) + `"}`
-	report := Parse([]byte(`{"configuration":{"entities":5,"routes":2,"disk_bytes":700},"balancer":{"upstreams":1,"targets":2000,"unhealthy":1050,"troubles":[` + strings.Join(list, ",") + `]}}`))
+	report := Parse(
+		[]byte(`{"configuration":{"entities":5,"routes":2,"disk_bytes":700},"balancer":{"upstreams":1,"targets":2000,"unhealthy":1050,"troubles":[` +
+			strings.Join(list, ",") + `]}}`),
+	)
 	r := report.Balancer
 	if c := report.Configuration; c == nil || *c != (Configuration{5, 2, 700}) {
 		t.Errorf("%+v", report.Configuration)

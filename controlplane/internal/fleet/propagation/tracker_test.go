@@ -28,7 +28,8 @@ func TestTracker(t *testing.T) {
 	// Two more revisions arrive before the next node acknowledges; its acknowledgment covers all three.
 	tr.AddRevisions(positionAt(5), positionAt(7), now.Add(time.Second), []uint32{a, b, c})
 	tr.RecordApplied(b, positionAt(4), positionAt(7), nil, now.Add(2*time.Second))
-	tr.RecordRejected(c, positionAt(4), positionAt(7), []heldback.Refusal{{Kind: "plugins", ID: "p", Field: "config.minute", Message: "no"}}, now.Add(3*time.Second))
+	tr.RecordRejected(c, positionAt(4), positionAt(7),
+		[]heldback.Refusal{{Kind: "plugins", ID: "p", Field: "config.minute", Message: "no"}}, now.Add(3*time.Second))
 	for _, revision := range []uint64{5, 6, 7} {
 		e := tr.entry(revision)
 		if e.get(b) < resultAppliedBase || e.get(c) != resultRejected || len(e.rejections) != 1 || e.rejections[0].errors[0].Message != "no" {

@@ -22,12 +22,15 @@ func TestHeldBackReports(t *testing.T) {
 		t.Errorf("features %v", features)
 	}
 	row := p.nodes.Nodes()[0].JSON()
-	if got := fmt.Sprint(row["held_back"], row["held_back_total"]); got != "[map[field:host id:7 kind:services message:no name:a outcome:previous revision:1 workspace:w]] 40" {
+	if got := fmt.Sprint(row["held_back"], row["held_back_total"]); got !=
+		"[map[field:host id:7 kind:services message:no name:a outcome:previous revision:1 workspace:w]] 40" {
 		t.Errorf("after the hello: %s", got)
 	}
 	repeat := func(held *configv1.HeldBack) []map[string]any {
 		short := &configv1.Position{Revision: head.Revision, Root: head.Root[:8]}
-		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: configv1.Ack_STATE_APPLIED, Position: short, HeldBack: held}}})
+		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{
+			Ack: &configv1.Ack{State: configv1.Ack_STATE_APPLIED, Position: short, HeldBack: held},
+		}})
 		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Id: 1}}})
 		n.recv() // the response arrives after the ack was handled
 		return p.nodes.Nodes()[0].JSON()["held_back"].([]map[string]any)

@@ -79,7 +79,9 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 	for name, lie := range map[string]func(n *node, future *configv1.Position){
 		"applied": func(n *node, future *configv1.Position) { n.ack(configv1.Ack_STATE_APPLIED, future) },
 		"diverged": func(n *node, future *configv1.Position) {
-			n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: configv1.Ack_STATE_DIVERGED, Position: future, Serving: future}}})
+			n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{
+				Ack: &configv1.Ack{State: configv1.Ack_STATE_DIVERGED, Position: future, Serving: future},
+			}})
 		},
 		"short": func(n *node, future *configv1.Position) {
 			n.ack(configv1.Ack_STATE_APPLIED, &configv1.Position{Revision: future.GetRevision(), Root: future.GetRoot()[:8]})

@@ -73,7 +73,8 @@ func (j *joiner) install(issued *clusterv1.Issued) {
 
 func (j *joiner) join(line tlsutil.JoinLine) error {
 	j.p.t.Helper()
-	r, err := j.p.joinService(j.tls()).Join(j.p.t.Context(), &clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id, Request: j.request()})
+	r, err := j.p.joinService(j.tls()).
+		Join(j.p.t.Context(), &clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id, Request: j.request()})
 	if err == nil {
 		j.install(r.GetIssued())
 	}
@@ -228,9 +229,15 @@ func TestInvalidJoinRequests(t *testing.T) {
 		"long token":    {&clusterv1.JoinRequest{TokenId: strings.Repeat("a", 30<<10), Secret: strings.Repeat("b", 30<<10)}, codes.Unauthenticated},
 		"endless token": {&clusterv1.JoinRequest{TokenId: strings.Repeat("a", 1<<20), Secret: strings.Repeat("b", 1<<20)}, codes.ResourceExhausted},
 		"no request":    {&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id}, codes.InvalidArgument},
-		"long request":  {&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id, Request: make([]byte, 60<<10)}, codes.InvalidArgument},
-		"huge request":  {&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id, Request: make([]byte, 1<<20)}, codes.ResourceExhausted},
-		"no id":         {&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: "../x", Request: j.request()}, codes.InvalidArgument},
+		"long request": {
+			&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id, Request: make([]byte, 60<<10)},
+			codes.InvalidArgument,
+		},
+		"huge request": {
+			&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: j.id, Request: make([]byte, 1<<20)},
+			codes.ResourceExhausted,
+		},
+		"no id": {&clusterv1.JoinRequest{TokenId: line.TokenID, Secret: line.Secret, NodeId: "../x", Request: j.request()}, codes.InvalidArgument},
 	} {
 		_, err := service.Join(t.Context(), test.r)
 		p.assertCode(name, err, test.code)

@@ -69,7 +69,8 @@ func marshal(t *testing.T, m *configv1.SyncRequest) []byte {
 // The size of a hello is checked before it is decoded.
 func TestLargeHelloIsNotRead(t *testing.T) {
 	p := startPlane(t)
-	if err := p.sendRaw(bytes.Repeat([]byte{0xff}, 300<<10)); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "hello has 307200 bytes") {
+	if err := p.sendRaw(bytes.Repeat([]byte{0xff}, 300<<10)); status.Code(err) != codes.InvalidArgument ||
+		!strings.Contains(err.Error(), "hello has 307200 bytes") {
 		t.Errorf("300 KiB that are no hello: %v", err)
 	}
 }

@@ -203,7 +203,9 @@ func TestChangesDuringARepair(t *testing.T) {
 	for _, s := range tree.BucketHashes() {
 		sums = binary.LittleEndian.AppendUint64(sums, uint64(s))
 	}
-	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{Inventory: &configv1.Inventory{Position: h.GetPosition(), BucketHashes: sums, Last: true}}})
+	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{
+		Inventory: &configv1.Inventory{Position: h.GetPosition(), BucketHashes: sums, Last: true},
+	}})
 	q := n.recv().GetInventoryQuery()
 	if len(q.GetBuckets()) != 1 {
 		t.Fatalf("query %v", q)
@@ -217,7 +219,9 @@ func TestChangesDuringARepair(t *testing.T) {
 			e.Hashes = binary.LittleEndian.AppendUint64(e.Hashes, shortHash(id, b))
 		}
 	}
-	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{Inventory: &configv1.Inventory{Position: h.GetPosition(), Entities: []*configv1.BucketEntities{e}, Last: true}}})
+	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{
+		Inventory: &configv1.Inventory{Position: h.GetPosition(), Entities: []*configv1.BucketEntities{e}, Last: true},
+	}})
 	n.applyRepair()
 	n.assertRoot(head)
 }
@@ -237,7 +241,9 @@ func TestFailedRepairEscalates(t *testing.T) {
 	corrupt := toProto(head)
 	corrupt.Root = make([]byte, 32)
 	// The node detects the divergence itself.
-	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: configv1.Ack_STATE_DIVERGED, Position: corrupt, Serving: corrupt}}})
+	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{
+		Ack: &configv1.Ack{State: configv1.Ack_STATE_DIVERGED, Position: corrupt, Serving: corrupt},
+	}})
 	n.sendInventory(corrupt)
 	f := n.applyRepair()
 	n.assertRoot(head)

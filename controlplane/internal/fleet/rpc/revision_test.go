@@ -50,16 +50,19 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		r = p.nodes.Revision(head.Revision)
 		return len(r.Applied) == 1 && len(r.Refused) == 1
 	})
-	if !r.Known || r.PropagationTime != 0 || r.Applied[0].ID != id("good") || r.Applied[0].At.Before(began.Add(-time.Second)) || r.Applied[0].At.After(time.Now()) {
+	if !r.Known || r.PropagationTime != 0 || r.Applied[0].ID != id("good") ||
+		r.Applied[0].At.Before(began.Add(-time.Second)) || r.Applied[0].At.After(time.Now()) {
 		t.Errorf("applied %+v", r)
 	}
-	if e := r.Refused[0]; e.ID != id("bad") || e.Hostname != "bad" || len(e.Errors) != 1 || e.Errors[0] != (heldback.Refusal{Kind: "services", ID: id("second"), Name: "second", Field: "host", Message: "no"}) || e.At.IsZero() {
+	if e := r.Refused[0]; e.ID != id("bad") || e.Hostname != "bad" || len(e.Errors) != 1 ||
+		e.Errors[0] != (heldback.Refusal{Kind: "services", ID: id("second"), Name: "second", Field: "host", Message: "no"}) || e.At.IsZero() {
 		t.Errorf("refused %+v", e)
 	}
 	if len(r.Missing) != 1 || r.Missing[0].ID != id("slow") || !r.Missing[0].Connected || r.Missing[0].Serving.Revision != head.Revision-1 {
 		t.Errorf("missing %+v", r.Missing)
 	}
-	if c := p.nodes.RevisionCounts([]uint64{head.Revision, head.Revision - 1}); c[0].Applied != 1 || c[0].Refused != 1 || c[0].Missing != 1 || c[1].Applied != 3 {
+	if c := p.nodes.RevisionCounts([]uint64{head.Revision, head.Revision - 1}); c[0].Applied != 1 || c[0].Refused != 1 || c[0].Missing != 1 ||
+		c[1].Applied != 3 {
 		t.Errorf("counts %+v", c)
 	}
 	for _, n := range p.nodes.Nodes() {
@@ -79,7 +82,8 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		return len(r.Missing) == 1 && !r.Missing[0].Connected
 	})
 	f := p.hub.Stats()
-	if f.Connected != 2 || f.Refused != 1 || f.States[nodelist.Away] != 1 || f.States[nodelist.Refused] != 1 || f.Sent["snapshot"] != 3 || f.Sent["delta"] != 3 || f.SentBytes < 3*500 {
+	if f.Connected != 2 || f.Refused != 1 || f.States[nodelist.Away] != 1 || f.States[nodelist.Refused] != 1 ||
+		f.Sent["snapshot"] != 3 || f.Sent["delta"] != 3 || f.SentBytes < 3*500 {
 		t.Errorf("figures %+v", f)
 	}
 	// All remaining nodes apply the next revision.

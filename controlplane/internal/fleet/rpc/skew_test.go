@@ -64,7 +64,8 @@ func TestOlderNodes(t *testing.T) {
 	then := head
 	head = p.put(serviceNames(380)[300:]...)
 	f := n.recv().GetFrame()
-	if f == nil || f.GetEncoding() != "" || len(f.GetChanges()) != 80 || f.GetFrom().GetRevision() != then.Revision || f.GetTo().GetLineage() != head.Lineage || len(f.GetFrom().GetRoot()) != 32 {
+	if f == nil || f.GetEncoding() != "" || len(f.GetChanges()) != 80 ||
+		f.GetFrom().GetRevision() != then.Revision || f.GetTo().GetLineage() != head.Lineage || len(f.GetFrom().GetRoot()) != 32 {
 		t.Fatalf("frame %v", f)
 	}
 }

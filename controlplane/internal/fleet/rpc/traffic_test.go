@@ -67,7 +67,8 @@ func TestTraffic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s := r.Total.Stats; s.Requests != 8 || s.Codes["200"] != 6 || s.Statuses["5xx"] != 2 || s.BytesIn != 20 || s.Latency.Total == nil || len(r.Routes) != 1 || r.Routes[0].Route != id("r") {
+		if s := r.Total.Stats; s.Requests != 8 || s.Codes["200"] != 6 || s.Statuses["5xx"] != 2 || s.BytesIn != 20 || s.Latency.Total == nil ||
+			len(r.Routes) != 1 || r.Routes[0].Route != id("r") {
 			t.Errorf("kept %+v, routes %+v", s, r.Routes)
 		}
 		truncated := uint32(0)

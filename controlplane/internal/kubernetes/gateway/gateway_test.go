@@ -132,7 +132,8 @@ func TestChangesRerunFewUnits(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
-	c := newCluster(t, graphtest.Config, base+secretManifest(t, "a")+routeManifest("name: one", "rules: [{backendRefs: [{name: api, port: 443}]}]")+gatewayManifest("web", `
+	c := newCluster(t, graphtest.Config, base+secretManifest(t, "a")+
+		routeManifest("name: one", "rules: [{backendRefs: [{name: api, port: 443}]}]")+gatewayManifest("web", `
   tls: {backend: {clientCertificateRef: {name: a}}, frontend: {
     default: {validation: {caCertificateRefs: [{kind: Secret, name: a}]}},
     perPort: [
@@ -164,8 +165,9 @@ func TestTLS(t *testing.T) {
 func TestInvalidListenersKeepTheirHostnames(t *testing.T) {
 	const (
 		tls      = "tls: {certificateRefs: [{name: a}]}"
-		wildcard = "allowedListeners: {namespaces: {from: All}}, listeners: [{name: any, port: 443, protocol: HTTPS, " + tls + "}, {name: plain, port: 80, protocol: HTTP}]"
-		set      = "kind: ListenerSet\nmetadata: {name: %s}\nspec: {parentRef: {name: web}, listeners: [{name: x, hostname: a.example, %s}]}\n---\n"
+		wildcard = "allowedListeners: {namespaces: {from: All}}, listeners: [{name: any, port: 443, protocol: HTTPS, " + tls +
+			"}, {name: plain, port: 80, protocol: HTTP}]"
+		set = "kind: ListenerSet\nmetadata: {name: %s}\nspec: {parentRef: {name: web}, listeners: [{name: x, hostname: a.example, %s}]}\n---\n"
 	)
 	for listener, want := range map[string]string{
 		"port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: missing}]}":                                        "tls_passthrough",
@@ -218,7 +220,8 @@ func TestWhichClassesAreServed(t *testing.T) {
 }
 
 func TestRejectedRouteRefusesRequests(t *testing.T) {
-	c := newCluster(t, graphtest.Config, base+gatewayManifest("web", httpListener)+routeManifest("name: one", "rules: [{backendRefs: [{name: api, port: 80}]}]"))
+	c := newCluster(t, graphtest.Config,
+		base+gatewayManifest("web", httpListener)+routeManifest("name: one", "rules: [{backendRefs: [{name: api, port: 80}]}]"))
 	c.graph.Reject(c.units["httproute default/one"], errors.New("the name is taken"))
 	c.apply("")
 	routes, plugins := c.entities("routes"), c.entities("plugins")

@@ -87,7 +87,8 @@ func TestCORSOrigins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		response := pdktest.Build(t, pdktest.Options{Plugin: cors.Plugin, Config: string(config)}).Do(pdktest.Request{Header: [][2]string{{"Origin", test.origin}}})
+		response := pdktest.Build(t, pdktest.Options{Plugin: cors.Plugin, Config: string(config)}).
+			Do(pdktest.Request{Header: [][2]string{{"Origin", test.origin}}})
 		if got := response.Get("Access-Control-Allow-Origin"); (got != "") != test.want {
 			t.Errorf("%+v: got Access-Control-Allow-Origin %q", test, got)
 		}

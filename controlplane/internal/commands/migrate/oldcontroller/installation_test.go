@@ -83,7 +83,10 @@ var cases = map[string][]string{
 		deployment("--default-ssl-certificate=a/old, --default-ssl-certificate, $(NS)/tls, --watch-ingress-without-class, --watch-namespace=shop", "", ""),
 		`now.controller.defaultCertificate="edge/tls"`, "now.controller.withoutClass=true", `now.controller.namespaces=["edge","shop"]`,
 	},
-	"secret flags":              {deployment("--maxmind-license-key=hunter2, --new hunter2, --newer=hunter2", "", ""), "--newer is unknown", "not flags", "!hunter2"},
+	"secret flags": {
+		deployment("--maxmind-license-key=hunter2, --new hunter2, --newer=hunter2", "", ""),
+		"--newer is unknown", "not flags", "!hunter2",
+	},
 	"old defaults":              {strings.Replace(withKeys(""), "/controller,", "/controller:v1.11.3,", 1), "allow-cross-namespace-resources", `charset="off"`},
 	"new defaults":              {strings.Replace(withKeys(""), "/controller,", "/controller:v1.12.0,", 1), "!allow-cross-namespace-resources"},
 	"real IP of 1.12":           {behindPROXY(":v1.12.8@sha256:00"), `nginxRealIP="proxy_protocol"`, "!version is unknown"},
@@ -98,7 +101,8 @@ var cases = map[string][]string{
 		"--ingress_class internal", `classAliases=["public"]`, "!defaultCertificate",
 	},
 	"selector": {
-		deployment("--watch-namespace-selector=a=b", "", "") + object("Namespace", "shop, labels: {a: b}", "") + object("Ingress", "i", "spec: {ingressClassName: nginx}"),
+		deployment("--watch-namespace-selector=a=b", "", "") + object("Namespace", "shop, labels: {a: b}", "") +
+			object("Ingress", "i", "spec: {ingressClassName: nginx}"),
 		`namespaces=["edge","shop"]`, "ignores it because of its namespace",
 	},
 	"additions": {
@@ -111,25 +115,38 @@ var cases = map[string][]string{
 	},
 	"more CPU": {deployment("-v=2", "resources: {requests: {cpu: 300m}}", ""), "request of 200m CPU"},
 	"less CPU with an autoscaler": {
-		deployment("-v=2", "resources: {requests: {cpu: 300m}}", "") + object("HorizontalPodAutoscaler", "h", "spec: {scaleTargetRef: {name: main}, maxReplicas: 9}"),
+		deployment("-v=2", "resources: {requests: {cpu: 300m}}", "") +
+			object("HorizontalPodAutoscaler", "h", "spec: {scaleTargetRef: {name: main}, maxReplicas: 9}"),
 		"!exceed the chart's",
 	},
-	"host ports":   {deployment("-v=2", "ports: [{containerPort: 80, hostPort: 81}]", ""), "later.dataPlane.hostPorts=true", "proxy.httpPort=81", "also opens proxy.httpsPort"},
-	"host network": {deployment("--https-port=444", "", "hostNetwork: true"), "later.dataPlane.hostNetwork=true", "proxy.httpsPort=444", `proxy.type="ClusterIP"`},
+	"host ports": {
+		deployment("-v=2", "ports: [{containerPort: 80, hostPort: 81}]", ""),
+		"later.dataPlane.hostPorts=true", "proxy.httpPort=81", "also opens proxy.httpsPort",
+	},
+	"host network": {
+		deployment("--https-port=444", "", "hostNetwork: true"),
+		"later.dataPlane.hostNetwork=true", "proxy.httpsPort=444", `proxy.type="ClusterIP"`,
+	},
 	"addresses": {
-		plain + withService("s, annotations: {lbipam.cilium.io/ips: 192.0.2.1, a/use-private-ip: 'true', meta.helm.sh/release-name: x, a/health-port: '10254', a/health-mode: http}",
-			"type: LoadBalancer, loadBalancerIP: 192.0.2.1, sessionAffinity: ClientIP, ports: [{port: 443, nodePort: 30443}, {port: 9}]"),
+		plain + withService(
+			"s, annotations: {lbipam.cilium.io/ips: 192.0.2.1, a/use-private-ip: 'true', meta.helm.sh/release-name: x, a/health-port: '10254', a/health-mode: http}",
+			"type: LoadBalancer, loadBalancerIP: 192.0.2.1, sessionAffinity: ClientIP, ports: [{port: 443, nodePort: 30443}, {port: 9}]",
+		),
 		`now.proxy.annotations={"a/use-private-ip":"true"}`, `later.proxy.annotations={"lbipam.cilium.io/ips":"192.0.2.1"}`, "later.proxy.loadBalancerIP",
 		"later.proxy.httpsNodePort=30443", `omitPorts=["http"]`, "extraSpec.sessionAffinity", "port 9, which", "a/health-mode is not",
 	},
-	"health path": {plain + withService("s, annotations: {a/health-path: /healthz}", "ports: [{port: 80}]"), `annotations={"a/health-path":"/healthz"}`, "!a/health-path is not"},
+	"health path": {
+		plain + withService("s, annotations: {a/health-path: /healthz}", "ports: [{port: 80}]"),
+		`annotations={"a/health-path":"/healthz"}`, "!a/health-path is not",
+	},
 	"balancer ID": {plain + withService("s, annotations: {a/load-balancer-id: x}", "ports: [{port: 80}]"), "a new load balancer", "!proxy.annotations"},
 	"TLS termination": {
 		withKeys("http-snippet: 'server { listen 3000; }'") + withService("s", "ports: [{port: 80, targetPort: 3000}, {port: 443, targetPort: 80}]"),
 		"redirectPort=3000", `httpsTarget="http"`,
 	},
 	"more Services": {
-		plain + withService("s", "ports: [{port: 80}]") + withService("s-internal", "ports: [{port: 443}]") + withService("s-metrics", "ports: [{port: 10254}]"),
+		plain + withService("s", "ports: [{port: 80}]") + withService("s-internal", "ports: [{port: 443}]") +
+			withService("s-metrics", "ports: [{port: 10254}]"),
 		`extraServices.internal.ports=[{"port":443,"targetPort":"proxy-tls"}]`, "!extraServices.metrics",
 	},
 	"streams": {
@@ -137,13 +154,21 @@ var cases = map[string][]string{
 			withService("s", "ports: [{port: 80}, {port: 443}, {port: 2222, targetPort: 22}]"),
 		`{"port":2222,"containerPort":22,"protocol":"TCP","proxyProtocol":true}`, `omitPorts=["tcp-11211"]`, "12000-12999", "unprivileged", "key 8000 is not",
 	},
-	"PROXY protocol": {withKeys("use-proxy-protocol: 'true', proxy-real-ip-cidr: '10.0.0.0/8, ::1'"), "proxyProtocol=true", `"10.0.0.0/8; set_real_ip_from ::1"`, "!trusted_ips"},
+	"PROXY protocol": {
+		withKeys("use-proxy-protocol: 'true', proxy-real-ip-cidr: '10.0.0.0/8, ::1'"),
+		"proxyProtocol=true", `"10.0.0.0/8; set_real_ip_from ::1"`, "!trusted_ips",
+	},
 	"invalid keys": {
-		withKeys("use-proxy-protocol: 'true', proxy-real-ip-cidr: x/y, gzip-level: '12', ssl-ciphers: none, ssl-protocols: TLSv9, gzip-types: '{vault://env/a}'"),
+		withKeys(
+			"use-proxy-protocol: 'true', proxy-real-ip-cidr: x/y, gzip-level: '12', ssl-ciphers: none, ssl-protocols: TLSv9, gzip-types: '{vault://env/a}'",
+		),
 		"key gzip-level is not", "!-> dataPlane.settings",
 	},
-	"gzip":       {withKeys("use-gzip: 'true', gzip-types: a/b"), `gzip="on"`, `gzip_types="a/b"`},
-	"log format": {withKeys("log-format-upstream: $status $req_id $namespace, log-format-escape-json: 'true'"), "escape=json '$status $request_id", "$namespace is empty"},
+	"gzip": {withKeys("use-gzip: 'true', gzip-types: a/b"), `gzip="on"`, `gzip_types="a/b"`},
+	"log format": {
+		withKeys("log-format-upstream: $status $req_id $namespace, log-format-escape-json: 'true'"),
+		"escape=json '$status $request_id", "$namespace is empty",
+	},
 	"policies": {
 		plain + object("HorizontalPodAutoscaler", "h", "spec: {scaleTargetRef: {name: main}, minReplicas: 4, maxReplicas: 9, metrics: [{type: Pods}]}") +
 			object("PodDisruptionBudget", "p", "spec: {minAvailable: 50%, selector: {}}") +

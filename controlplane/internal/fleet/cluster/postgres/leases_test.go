@@ -98,7 +98,8 @@ func TestRecallReadsOnlyItsOwnRows(t *testing.T) {
 	t.Parallel()
 	server := database(t)
 	openLeases(t, server, "")
-	server.SQL(t, `CREATE OR REPLACE FUNCTION sluice.cluster_recall(own_key bytea, own_group bytea, own_holder text, own_quota bigint, clock_ms bigint, mark boolean)
+	server.SQL(t,
+		`CREATE OR REPLACE FUNCTION sluice.cluster_recall(own_key bytea, own_group bytea, own_holder text, own_quota bigint, clock_ms bigint, mark boolean)
 		RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off AS $$ BEGIN
 			PERFORM key, shares FROM sluice.cluster_leases WHERE key = own_key OR group_key = own_group ORDER BY key FOR UPDATE SKIP LOCKED;
 			RETURN false;

@@ -135,7 +135,10 @@ func TestLeases(t *testing.T) {
 	mac := hmac.New(sha256.New, nil)
 	mac.Write([]byte("0 4000000000 old"))
 	useWithV1 := func(t *testing.T, used int) {
-		server.SQL(t, fmt.Sprintf(`SELECT sluice.cluster_lease('v1', 1, ARRAY[decode('%x', 'hex')], '{4000000000}', '{10}', '{%[2]d}', '{%[2]d}', '{0}', '{0}')`, mac.Sum(nil)[:16], used))
+		server.SQL(t, fmt.Sprintf(
+			`SELECT sluice.cluster_lease('v1', 1, ARRAY[decode('%x', 'hex')], '{4000000000}', '{10}', '{%[2]d}', '{%[2]d}', '{0}', '{0}')`,
+			mac.Sum(nil)[:16], used,
+		))
 	}
 	useWithV1(t, 4)
 	var ledgers [2]*postgres.Leases
@@ -164,7 +167,8 @@ func TestLeases(t *testing.T) {
 		}
 	})
 	// The functions read the clock, which the test replaces.
-	server.SQL(t, `CREATE TABLE public.clock AS SELECT now() AS at; CREATE FUNCTION public.now() RETURNS timestamptz AS 'SELECT at FROM public.clock' LANGUAGE sql`)
+	server.SQL(t,
+		`CREATE TABLE public.clock AS SELECT now() AS at; CREATE FUNCTION public.now() RETURNS timestamptz AS 'SELECT at FROM public.clock' LANGUAGE sql`)
 	t.Run("equal to a book", func(t *testing.T) {
 		server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v4 SET search_path = public, pg_catalog")
 		defer server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v4 RESET search_path")
