@@ -28,12 +28,14 @@ func TestIngress(t *testing.T) {
 		k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`,
 			name, port)
 	}
+
 	authServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if w.Header().Set("X-User", "alice"); r.Header.Get("Cookie") != "session=valid" {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	}))
 	defer authServer.Close()
+
 	cert, key, err := tlsutil.Generate("grpc.test", time.Hour, time.Now())
 	k.must(err)
 	k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: tls}, stringData: {tls.crt: %q, tls.key: %q}}
@@ -45,6 +47,7 @@ func TestIngress(t *testing.T) {
 {apiVersion: v1, kind: Service, metadata: {name: proxy}, spec: {externalIPs: [192.0.2.1], ports: [{port: 80}]}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: rest}, spec: {ingressClassName: nginx, defaultBackend: {service: {name: next, port: {name: main}}}}}`, cert, key)
+
 	const withTLS = "tls: [{hosts: [grpc.test], secretName: tls}]"
 	k.applyRule("rewrite", "ImplementationSpecific", "/app(/|$)(.*)", "stable",
 		"nginx/rewrite-target: /$2, nginx/upstream-vhost: inner.test, nginx/x-forwarded-prefix: /app, nginx/custom-headers: headers", "")
@@ -88,6 +91,7 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 	port := n.base[strings.LastIndex(n.base, ":")+1:]
 	c.must("POST", "/services", object{"name": "own", "url": newEcho(t, "own").URL}, 201)
 	c.must("POST", "/services/own/routes", object{"paths": []string{"/own"}}, 201)
+
 	alice := "Authorization=Basic " + base64.StdEncoding.EncodeToString([]byte("alice:secret"))
 	for _, test := range []struct {
 		// request is a method, a host and path, and headers, separated by "|".
@@ -145,6 +149,7 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 		for _, header := range parts[2:] {
 			with = append(with, strings.SplitN(header, "=", 2)...)
 		}
+
 		eventually(t, waitTimeout, func() error {
 			r := n.try(parts[0], "/"+path, map[string]any{"POST": "12345"}[parts[0]], with)
 			if got := fmt.Sprint(r.header, string(r.body)); r.status != test.status || !strings.Contains(got, test.want) {

@@ -24,6 +24,7 @@ func TestMigrateIngressNginxController(t *testing.T) {
 	k.apply("%s", manifests)
 	k.applyEcho("app", "app")
 	k.applyEcho("fallback", "fallback")
+
 	issue := func(secret, name, host string) {
 		certificate := tlstest.Issue(t, tlstest.Options{Name: name, Hosts: []string{host}})
 		k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: %s}, stringData: {tls.crt: %q, tls.key: %q}}`, secret, certificate.PEM, certificate.KeyPEM)
@@ -39,6 +40,7 @@ func TestMigrateIngressNginxController(t *testing.T) {
 	} {
 		k.must(checkContains(report, want))
 	}
+
 	install := func(files string) {
 		helm := exec.CommandContext(t.Context(), testkit.Program(t, "helm"), "upgrade", "--install", "sluice", "../../deploy/helm/sluice",
 			"--kubeconfig", k.Kubeconfig, "--namespace=default", "--values", files)
@@ -47,9 +49,11 @@ func TestMigrateIngressNginxController(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
+
 	install(values) // the API server would refuse a node port that is taken
 	k.must(k.Delete(t.Context(), `{apiVersion: v1, kind: Service, metadata: {name: nginx, namespace: default}}`))
 	install(values + "," + takeover)
+
 	const core = "/api/v1/namespaces/default/"
 	for _, want := range []string{"nodePort:30081 port:443 protocol:TCP targetPort:proxy]", "192.0.2.7", "pool:public"} {
 		k.await(core+"services/sluice-proxy", want)
@@ -69,6 +73,7 @@ func TestMigrateIngressNginxController(t *testing.T) {
 			flags = append(flags, "--kubernetes_"+strings.ToLower(name)+"="+variable.Value)
 		}
 	}
+
 	n := newCluster(t, 1, flags...).nodes[0]
 	for url, backend := range map[string]string{"a.test/a": "app", "a.test/b": "fallback", "other.test/b": "app", "other.test/c": "fallback"} {
 		host, path, _ := strings.Cut(url, "/")
@@ -77,15 +82,18 @@ func TestMigrateIngressNginxController(t *testing.T) {
 		}, n.program)
 	}
 	k.await("/apis/networking.k8s.io/v1/namespaces/default/ingresses/classless", "hostname:edge.test")
+
 	k.applyRule("closed", "Prefix", "/a", "app", "nginx/whitelist-source-range: 192.0.2.1", "")
 	k.applyRule("closed-1", "Prefix", "/open", "app", "", "")
 	k.await("/apis/networking.k8s.io/v1/namespaces/default/ingresses/closed-1", "hostname:edge.test")
 	for path, status := range map[string]int{"/open": 200, "/b": 403, "/c": 403} {
 		n.awaitStatus(path, status, headers{"Host", "closed.test"})
 	}
+
 	k.apply(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: unlisted}, spec: {rules: [{host: unlisted.test}],
 		defaultBackend: {service: {name: app, port: {name: main}}}, tls: [{hosts: [listed.test]}]}}`)
 	n.awaitStatus("/", 308, headers{"Host", "unlisted.test"})
+
 	issue("own", "own", "own.test")
 	k.apply(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: tls},
 		spec: {rules: [{host: own.test}], tls: [{secretName: own, hosts: [own.test, uncovered.test]}]}}`)

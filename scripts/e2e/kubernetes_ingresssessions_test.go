@@ -21,6 +21,7 @@ func TestIngressSessionsAndPassthrough(t *testing.T) {
 		}
 	}))
 	defer secure.Close()
+
 	for name, address := range map[string]string{
 		"stable": newEcho(t, "stable").address(),
 		"next":   newEcho(t, "next").address(),
@@ -30,6 +31,7 @@ func TestIngressSessionsAndPassthrough(t *testing.T) {
 		k.apply(`{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {type: ExternalName, externalName: localhost, ports: [{name: main, port: %s}]}}`,
 			name, port)
 	}
+
 	k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: users}, stringData: {auth: "alice:{PLAIN}secret"}}`)
 	k.applyRule("both", "Prefix", "/", "stable", fmt.Sprintf("nginx/auth-type: basic, nginx/auth-secret: users, nginx/auth-url: %q", secure.URL), "")
 	for _, behavior := range []string{"sticky", "legacy"} {
@@ -39,6 +41,7 @@ func TestIngressSessionsAndPassthrough(t *testing.T) {
 	const passthrough = "nginx/ssl-passthrough: 'true', nginx/force-ssl-redirect: 'true', nginx/allowlist-source-range: "
 	k.applyRule("inside", "Prefix", "/", "secure", passthrough+"127.0.0.0/8", "")
 	k.applyRule("outside", "Prefix", "/", "secure", passthrough+"192.0.2.0/24", "")
+
 	c := newCluster(t, 2, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--ingress_class=nginx", "--kubernetes_trusted_namespaces=default")
 	n := c.nodes[0]
 	for _, node := range c.nodes {
@@ -61,6 +64,7 @@ func TestIngressSessionsAndPassthrough(t *testing.T) {
 		}, c.control)
 		return cookie
 	}
+
 	for _, side := range []string{`"stable"`, `"next"`} {
 		session := headers{"Host", "sticky.test", "Cookie", "INGRESSCOOKIE=other-app; " + cookieFrom("sticky.test", side)}
 		eventually(t, waitTimeout, func() error { return checkContains(string(c.nodes[1].try("GET", "/", nil, session).body), side) }, c.control)
@@ -84,6 +88,7 @@ func TestIngressSessionsAndPassthrough(t *testing.T) {
 		}
 		return "gateway"
 	}
+
 	for name, want := range map[string]string{"INSIDE.test": "backend", "outside.test": "nobody", "sticky.test": "gateway", "": "gateway"} {
 		eventually(t, waitTimeout, func() error { return checkContains(name+": "+peerOf(name), want) }, c.control)
 	}

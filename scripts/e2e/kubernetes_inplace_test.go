@@ -46,6 +46,7 @@ func generateOldController(random *rand.Rand) oldController {
 	for i, number := range numbers {
 		old.ports = append(old.ports, corev1.ContainerPort{Name: names[i], ContainerPort: number})
 	}
+
 	add := func(apiVersion, kind, name, rest string) {
 		old.manifests += fmt.Sprintf("---\n{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: edge}, %s}\n", apiVersion, kind, name, rest)
 	}
@@ -56,18 +57,21 @@ args: [--publish-service=edge/old-0, --tcp-services-configmap=edge/tcp, --http-p
 {name: proxy, image: kong, ports: %s, env: [{name: KONG_DATABASE, value: "off"}, {name: KONG_PROXY_LISTEN, value: "0.0.0.0:%d, 0.0.0.0:%d ssl"},
 {name: KONG_STREAM_LISTEN, value: "0.0.0.0:%d"}]}`, compactJSON(old.ports), numbers[0], numbers[1], numbers[2])
 	}
+
 	add("apps/v1", "Deployment", "old",
 		fmt.Sprintf("spec: {replicas: 2, template: {metadata: {labels: %s}, spec: {containers: [%s]}}}", compactJSON(old.labels), containers))
 	add("policy/v1", "PodDisruptionBudget", "old", "spec: {minAvailable: 1, selector: {matchLabels: {app: old}}}")
 	add("v1", "ConfigMap", "tcp", fmt.Sprintf("data: {'%d': 'edge/web:80'}", numbers[2]))
 	add("v1", "Service", "web", "spec: {ports: [{port: 80}]}")
 	add("networking.k8s.io/v1", "Ingress", "web", "spec: {ingressClassName: "+old.class+", defaultBackend: {service: {name: web, port: {number: 80}}}}")
+
 	for i := range 1 + random.IntN(3) {
 		spec := corev1.ServiceSpec{Type: corev1.ServiceTypeLoadBalancer, Selector: map[string]string{}}
 		keys := []string{"app.kubernetes.io/name", "app.kubernetes.io/instance", "app"}
 		for _, k := range random.Perm(len(keys))[:1+random.IntN(len(keys))] {
 			spec.Selector[keys[k]] = "old"
 		}
+
 		for j, port := range old.ports {
 			target := intstr.FromInt32(port.ContainerPort)
 			if port.Name != "" && random.IntN(2) == 0 {
@@ -75,9 +79,11 @@ args: [--publish-service=edge/old-0, --tcp-services-configmap=edge/tcp, --http-p
 			}
 			spec.Ports = append(spec.Ports, corev1.ServicePort{Port: []int32{80, 443, 2222}[j], TargetPort: target})
 		}
+
 		old.services = append(old.services, spec)
 		add("v1", "Service", fmt.Sprint("old-", i), "spec: "+compactJSON(spec))
 	}
+
 	return old
 }
 
@@ -92,17 +98,20 @@ func TestKubernetesInPlaceValues(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "old.yaml"), []byte(old.manifests), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		out, code := binaryCLI(t, "sluice-controlplane").run(strings.Fields(fmt.Sprintf(
 			"migrate --kubernetes --in-place --ingress_class %s --from %s/old.yaml --values %[2]s/values.yaml --takeover-values %[2]s/takeover.yaml",
 			old.class, dir))...)
 		if code != 0 || !strings.Contains(out, "0 incomplete, 0 different") {
 			t.Fatalf("migrate exited with %d:\n%s\n%s", code, out, old.manifests)
 		}
+
 		for stage, flags := range []string{"", "--set=inPlace.join=true", "--values=" + dir + "/takeover.yaml"} {
 			pods, budgets := renderInPlace(t, dir, flags)
 			if hasBudget := slices.Contains(budgets, "sluice-dataplane"); hasBudget != (stage == 2) {
 				t.Errorf("%q: the data planes have a disruption budget = %t, want one only after the old one is gone", flags, hasBudget)
 			}
+
 			for name, pod := range pods {
 				joined := stage > 0 && name == "sluice-dataplane"
 				if joined && !labels.SelectorFromSet(old.labels).Matches(labels.Set(pod.Labels)) {
@@ -114,6 +123,7 @@ func TestKubernetesInPlaceValues(t *testing.T) {
 					}
 				}
 			}
+
 			if got, want := listenersBehind(t, old, pods["sluice-dataplane"].Spec.Containers[0]),
 				[]string{"http", "https", "stream"}; !slices.Equal(got, want) {
 				t.Errorf("%q: the old ports lead to %q, want %q:\n%s", flags, got, want, old.manifests)

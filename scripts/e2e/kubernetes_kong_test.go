@@ -15,6 +15,7 @@ func TestKongResources(t *testing.T) {
 	t.Parallel()
 	ctx, k := t.Context(), newKubeFixture(t)
 	k.must(k.InstallCRDs(ctx, kongCRDs))
+
 	const (
 		kong     = `{apiVersion: configuration.konghq.com/v1, kind: `
 		class    = `kubernetes.io/ingress.class: sluice`
@@ -26,6 +27,7 @@ func TestKongResources(t *testing.T) {
 		service  = `{apiVersion: v1, kind: Service, metadata: {name: web, annotations: {%s}}, spec: {%s, ports: [{port: %s}]}}`
 		external = `type: ExternalName, externalName: localhost`
 	)
+
 	k.apply(kong + `KongPlugin, metadata: {name: auth}, plugin: basic-auth}`)
 	k.apply(label, "free")
 	k.apply(label, "gold")
@@ -34,9 +36,11 @@ func TestKongResources(t *testing.T) {
 	k.applyIngress("tiered", "auth, free, gold")
 	k.applyIngress("plain", "auth")
 	k.applyIngress("open", "")
+
 	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig,
 		"--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
 	n := c.nodes[0]
+
 	await := func(path, password, want string) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -73,15 +77,18 @@ func TestKongResources(t *testing.T) {
 	await("/plain", "second", "401")
 	k.apply(consumer, "bob", "")
 	await("/plain", "second", "200")
+
 	k.apply(service, "konghq.com/plugins: missing", external, k.port)
 	await("/open", "", "500")
 	k.apply(service, "konghq.com/plugins: gold", external, k.port)
 	await("/open", "", "200 gold")
+
 	k.apply(global, "max_age")
 	k.await("/apis/configuration.konghq.com/v1/kongclusterplugins/all", "status:True type:Programmed")
 	k.apply(global, "max_ages")
 	k.await("/apis/configuration.konghq.com/v1/kongclusterplugins/all", "the last valid version stays in effect")
 	await("/open", "", "200 gold")
+
 	guard := strings.NewReplacer("name: all", "name: guard", "cors", "key-auth").Replace(global)
 	k.apply(guard, "typo")
 	await("/open", "", "500 gold")
@@ -116,11 +123,13 @@ func TestDeletedTargetFinishesRequests(t *testing.T) {
 	pod.Config.Protocols.SetUnencryptedHTTP2(true)
 	pod.Start()
 	t.Cleanup(pod.Close)
+
 	c.must("POST", "/upstreams", object{"name": "pods"}, 201)
 	c.addService("s", "http://pods", "/")
 	for _, http2 := range []bool{false, true} {
 		c.must("PATCH", "/services/s", object{"http2": http2}, 200)
 		id := c.must("POST", "/upstreams/pods/targets", object{"target": pod.Listener.Addr().String()}, 201, waitForAll).text("id")
+
 		done := make(chan error, 1)
 		go func() { done <- c.nodes[0].try("GET", "/", nil).checkStatus(200) }()
 		select {
@@ -128,6 +137,7 @@ func TestDeletedTargetFinishesRequests(t *testing.T) {
 		case err := <-done:
 			t.Fatalf("http2 %v: the request did not reach the target: %v", http2, err)
 		}
+
 		c.must("DELETE", "/upstreams/pods/targets/"+id, nil, 204, waitForAll)
 		c.nodes[0].must("GET", "/", nil, 503)
 		release <- struct{}{}

@@ -10,6 +10,7 @@ func TestKubernetesReportsForeignPolicies(t *testing.T) {
 	k := newKubeFixture(t)
 	k.must(k.InstallGatewayAPI(t.Context(), "standard"))
 	k.grant("secrets")
+
 	for _, group := range []string{"allowed.test", "forbidden.test"} {
 		k.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: guards.%s}, spec: {group: %[1]s, scope: Namespaced,
 names: {kind: Guard, plural: guards}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`, group)
@@ -19,6 +20,7 @@ names: {kind: Guard, plural: guards}, versions: [{name: v1, served: true, storag
 targetRefs: [{group: "", kind: Service, name: web}], targetSelectors: [{kind: HTTPRoute, matchLabels: {guarded: "true"}}]}}`)
 		})
 	}
+
 	k.apply(
 		`{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: guards}, rules: [{apiGroups: [allowed.test], resources: [guards], verbs: [list]}]}
 ---
@@ -33,6 +35,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: guards},
 		k.apply(`{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: %s, labels: {guarded: "true"}},
 spec: {parentRefs: [{name: %s}], rules: [{backendRefs: [{name: web, port: %s}]}]}}`, route, gateway, k.port)
 	}
+
 	kubeconfig, err := k.ServiceAccountKubeconfig(t.Context(), "default", "sluice")
 	k.must(err)
 	c := newCluster(t, 0, "--kubernetes_controller=on", "--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default")

@@ -23,10 +23,12 @@ func TestKubernetesHowTos(t *testing.T) {
 	for _, name := range []string{"curl", "openssl", "helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager"} {
 		testkit.Program(t, name)
 	}
+
 	files, err := filepath.Glob("../../docs/how-to/kubernetes-*.md")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no how-tos (%v)", err)
 	}
+
 	for _, file := range files {
 		name := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(file), "kubernetes-"), ".md")
 		t.Run(name, func(t *testing.T) {
@@ -34,6 +36,7 @@ func TestKubernetesHowTos(t *testing.T) {
 				runKubernetesHowTo(t, name, readDoc(t, file))
 				return
 			}
+
 			t.Parallel()
 			command, err := sandbox.Command(t.Context(), t.TempDir(), "-test.v", "-test.run=^"+t.Name()+"$")
 			if err != nil {
@@ -57,11 +60,13 @@ func runKubernetesHowTo(t *testing.T, name, page string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := sandbox.Start(t.Context(), bin)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
+
 	// The sandbox has its own network, so the documented port is free. It ignores the registry of an image.
 	h := &howTo{t: t, page: page, ports: map[string]string{"8100": "8100"}, timeout: 15 * time.Minute, env: []string{
 		"KUBECONFIG=" + s.Kubeconfig, "KUBECACHEDIR=" + t.TempDir(), "ROOT=" + root,
@@ -74,12 +79,14 @@ func runKubernetesHowTo(t *testing.T, name, page string) {
 	default:
 		h.page = docSection(t, "../../docs/how-to/kubernetes-new-cluster.md", "Get the chart") + switchAgainBeforeRemoval(t, page)
 	}
+
 	if old, inPlace := oldServices[name]; inPlace {
 		// The sandbox's kubelet does not forward ports, but its node reaches cluster IPs.
 		h.replace("port-forward service/sluice-proxy 8080:http > /dev/null &", "get service sluice-proxy -o jsonpath='{.spec.clusterIP}' > proxy.txt")
 		h.replace("::localhost:8080", "::$(cat proxy.txt):")
 		defer sendTakeoverTraffic(t, s, old)()
 	}
+
 	h.install("helm", "kubectl", "ln")
 	if download := "curl -fsSL https://github.com/sluice-gateway/sluice/archive/refs/tags/v$VERSION.tar.gz"; strings.Contains(h.page, download) {
 		h.replace(download, "source_archive")

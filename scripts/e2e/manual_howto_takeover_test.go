@@ -33,6 +33,7 @@ func sendTakeoverTraffic(t *testing.T, s *sandbox.Sandbox, old oldService) (chec
 		clients.Go(func() {
 			client := &http.Client{Transport: &http.Transport{DisableKeepAlives: reconnects}, Timeout: waitTimeout}
 			defer client.CloseIdleConnections()
+
 			var servers []string
 			var address string
 			for range time.Tick(20 * time.Millisecond) {
@@ -43,6 +44,7 @@ func sendTakeoverTraffic(t *testing.T, s *sandbox.Sandbox, old oldService) (chec
 					address = addressOnceInstalled(ctx, s, old)
 					continue
 				}
+
 				server, err := requestDemo(t.Context(), client, address)
 				if err != nil {
 					t.Errorf("request %d at %s, new connection %t: %v", len(servers), time.Now().Format(time.TimeOnly), reconnects, err)
@@ -50,12 +52,14 @@ func sendTakeoverTraffic(t *testing.T, s *sandbox.Sandbox, old oldService) (chec
 				}
 				servers = append(servers, server)
 			}
+
 			t.Logf("%d requests succeeded, new connections %t", len(servers), reconnects)
 			if got, want := soleServers(servers), []string{"old", "sluice", "old", "sluice"}; reconnects && !slices.Equal(got, want) {
 				t.Errorf("the traffic went to %v, want %v", got, want)
 			}
 		})
 	}
+
 	return func() {
 		stop()
 		clients.Wait()

@@ -74,6 +74,7 @@ func TestHowTos(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found no how-tos (%v)", err)
 	}
+
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
 		if folder := filepath.Base(filepath.Dir(file)); folder != "how-to" {
@@ -85,6 +86,7 @@ func TestHowTos(t *testing.T) {
 		if howTosTestedElsewhere.MatchString(name) {
 			continue
 		}
+
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := &howTo{t: t, page: readDoc(t, file), ports: map[string]string{}}

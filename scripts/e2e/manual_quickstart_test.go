@@ -20,11 +20,13 @@ func TestQuickstart(t *testing.T) {
 	t.Parallel()
 	testkit.Program(t, "curl")
 	testkit.Program(t, "make")
+
 	home := filepath.Join(t.TempDir(), "home")
 	environ := append(process.Environ(), "QUICKSTART_HOME="+home, "SLUICE_PROXY_LISTEN=meant for another gateway")
 	// "down" also removes the quickstart's containers, so it must not reach the user's Docker.
 	environ = append(environ, "DOCKER_CONTEXT=", "DOCKER_HOST=unix://"+filepath.Join(home, "none.sock"))
 	script := filepath.Join(builtCheckout(t), "scripts", "quickstart.sh")
+
 	var addresses []string
 	for _, name := range []string{"PROXY", "PROXY_TLS", "ADMIN", "MANAGER", "CLUSTER", "CONTROL_STATUS", "DATA_STATUS", "UPSTREAM"} {
 		address := process.FreeAddress()
@@ -35,6 +37,7 @@ func TestQuickstart(t *testing.T) {
 		addresses = append(addresses, address)
 		environ = append(environ, "QUICKSTART_"+name+"_PORT="+port)
 	}
+
 	run := func(args ...string) (string, error) {
 		t.Helper()
 		// The test's context is already canceled when the cleanup runs "down".
@@ -44,10 +47,12 @@ func TestQuickstart(t *testing.T) {
 		return string(out), err
 	}
 	t.Cleanup(func() { _, _ = run("down") })
+
 	out, err := run("--local")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+
 	commands := regexp.MustCompile(`(?m)^  (curl .*)$`).FindAllStringSubmatch(out, -1)
 	if len(commands) != 3 || !strings.Contains(out, "quickstart.sh down") {
 		t.Fatalf("it prints:\n%s", out)
@@ -61,9 +66,11 @@ func TestQuickstart(t *testing.T) {
 			return err
 		})
 	}
+
 	if out, err := run("--local"); err == nil || !strings.Contains(out, "already running") {
 		t.Errorf("a second start: %v\n%s", err, out)
 	}
+
 	if err := os.WriteFile(filepath.Join(home, "mine"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -79,10 +86,12 @@ func TestQuickstart(t *testing.T) {
 	if err != nil || len(left) != 1 {
 		t.Errorf("%d files are left (%v)", len(left), err)
 	}
+
 	// Teardown is idempotent.
 	if out, err := run("down"); err != nil {
 		t.Errorf("down again: %v\n%s", err, out)
 	}
+
 	// If a port is in use, the error names it and nothing starts.
 	taken, err := net.Listen("tcp", addresses[2])
 	if err != nil {

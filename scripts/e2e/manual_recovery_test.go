@@ -42,11 +42,13 @@ func TestRestoreAfterInterimStore(t *testing.T) {
 			} else {
 				planes[0] = newCluster(t, 0)
 			}
+
 			c, last := planes[0], planes[len(planes)-1]
 			certificate := c.copiedCertificateFlags()
 			c.joinNode(c.cli().must("token", "create"))
 			c.addNode(append(certificate, "--cluster_control_plane", last.clusterAddress)...)
 			c.addService("one", up.URL, "/one")
+
 			for _, p := range planes {
 				p.control.stop()
 				p.control.args = append(p.control.args, "--enforce_rbac=on")
@@ -66,6 +68,7 @@ func TestRestoreAfterInterimStore(t *testing.T) {
 				if test.keepPrefix {
 					lost = "sluice.db"
 				}
+
 				for _, p := range planes {
 					p.control.kill()
 					p.removeFromPrefix(lost)
@@ -76,6 +79,7 @@ func TestRestoreAfterInterimStore(t *testing.T) {
 				for _, p := range planes {
 					p.startUntilListening()
 				}
+
 				// The interim store outgrows the backup, so that its nodes lose most entities by the restore.
 				interim := headers{"Kong-Admin-Token", readPrefixFile(c, "admin.token")}
 				c.must("POST", "/config", object{"_format_version": "3.0"}, 201, interim)
@@ -96,6 +100,7 @@ func TestRestoreAfterInterimStore(t *testing.T) {
 						t.Fatal("the CA is not the backup's")
 					}
 				}
+
 				c.must("GET", "/", nil, 401, interim)
 				want := ""
 				if test.keepPrefix {
@@ -104,6 +109,7 @@ func TestRestoreAfterInterimStore(t *testing.T) {
 				if got := readPrefixFile(c, "admin.token"); got != want {
 					t.Errorf("admin.token = %q, want %q", got, want)
 				}
+
 				c.nodes[0].start()
 				c.nodes[0].awaitReady()
 				path := fmt.Sprint("/after", round)
@@ -159,6 +165,7 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		if len(settings) > 0 {
 			old.awaitSavedRevocations("graceMs", true)
 		}
+
 		backup := filepath.Join(t.TempDir(), "backup")
 		c.cli().must("backup", backup)
 		old.stop()
@@ -166,12 +173,14 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		c.removeFromPrefix(name)
 		c.removeFromPrefix("store.id")
 		c.startUntilReady()
+
 		return c, old, func() {
 			c.control.stop()
 			c.cli().must("restore", backup)
 			c.startUntilReady()
 		}
 	}
+
 	t.Run("connected node", func(t *testing.T) {
 		c, old, restore := lose(t, "sluice.db")
 		early := c.addNode() // nothing tells this store from a new one yet
@@ -183,12 +192,14 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		c.control.awaitOutput("run `restore`")
 		old.awaitReady()
 		old.get("/one")
+
 		restore()
 		for _, n := range []*node{early, late} {
 			n.awaitRoute("/one")
 			n.awaitReady()
 		}
 	})
+
 	t.Run("node with the lost certificate", func(t *testing.T) {
 		c, old, restore := lose(t, "")
 		old.start()
@@ -196,27 +207,32 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		c.must("POST", "/consumers", object{"username": "new"}, 201) // anyone can fail a handshake
 		added := c.addNode()
 		old.get("/one")
+
 		restore()
 		added.kill() // to read the restored certificate
 		added.start()
 		added.awaitRoute("/one")
 		c.awaitState(old, "applied")
 	})
+
 	t.Run("peer", func(t *testing.T) {
 		address := process.FreeAddress()
 		c, old, restore := lose(t, "sluice.db", "--cluster_peer_listen", address)
 		old.args = append(old.args, "--cluster_control_plane", process.FreeAddress()) // the control plane never hears of it
 		old.start()
 		old.awaitReady()
+
 		n := c.addNode(peerFlags(t, address)...)
 		n.get("/one")
 		awaitEqual(t, "the control plane knows the node's configuration", true, func() any { return c.nodeRow(n)["position"] != nil })
 		c.must("POST", "/consumers", object{"username": "stray"}, 503)
 		c.awaitState(n, "refused")
 		n.get("/one")
+
 		restore()
 		c.awaitState(n, "applied")
 	})
+
 	t.Run("own disk", func(t *testing.T) {
 		c, old, _ := lose(t, "sluice.db")
 		old.restartWithout([]string{"cache"})
@@ -224,6 +240,7 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		c.must("POST", "/config", object{"_format_version": "3.0"}, 201)
 		old.awaitReady()
 	})
+
 	t.Run("new installation", func(t *testing.T) {
 		t.Parallel()
 		c, address := newCluster(t, 0), process.FreeAddress()

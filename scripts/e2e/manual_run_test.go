@@ -24,6 +24,7 @@ func TestMakeRun(t *testing.T) {
 		address := process.FreeAddress()
 		args, addresses = append(args, name, address), append(addresses, address)
 	}
+
 	for round, want := range []int{3, 1} {
 		p := &program{t: t, name: "run", args: args}
 		p.start()
@@ -33,6 +34,7 @@ func TestMakeRun(t *testing.T) {
 			}
 			return nil
 		}, p)
+
 		commands := regexp.MustCompile(`(?m)^  (curl .*)$`).FindAllStringSubmatch(p.proc.Output(), -1)
 		if len(commands) != want {
 			t.Fatalf("round %d: %d commands are printed, want %d:\n%s", round+1, len(commands), want, p.proc.Output())
@@ -48,6 +50,7 @@ func TestMakeRun(t *testing.T) {
 			}, p)
 			t.Logf("command %d works: %s", i+1, command[1])
 		}
+
 		if err := p.proc.Signal(syscall.SIGINT); err != nil {
 			t.Fatal(err)
 		}
@@ -62,12 +65,14 @@ func TestMakeRun(t *testing.T) {
 		if code := p.proc.ExitCode(); code != 0 {
 			t.Errorf("exit code %d after SIGINT:\n%s", code, p.proc.Output())
 		}
+
 		for _, address := range addresses {
 			if err := process.CheckFree(address); err != nil {
 				t.Errorf("left behind: %v", err)
 			}
 		}
 	}
+
 	// A port that is in use is reported before anything starts.
 	listener, err := net.Listen("tcp", addresses[3])
 	if err != nil {

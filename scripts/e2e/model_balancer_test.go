@@ -50,6 +50,7 @@ func (m *modelRun) balanceNodes(second modelSecond) {
 		check = "check on-marked-down shutdown-sessions"
 	}
 	m.logStep("put HAProxy in front of both, with %s", check)
+
 	address := process.FreeAddress()
 	ready := process.FreeAddress()
 	config := fmt.Sprintf(`global
@@ -71,11 +72,13 @@ listen cluster
 		statusPort := strings.TrimPrefix(c.status, "http://127.0.0.1:")
 		config += fmt.Sprintf("  server plane%d %s %s inter 1s port %s\n", i, c.clusterAddress, check, statusPort)
 	}
+
 	file := filepath.Join(m.t.TempDir(), "haproxy.cfg")
 	saveText(m.t, file, config)
 	startInstalled(m.t, "haproxy", "-db", "-f", file)
 	monitor := &client{t: m.t, base: "http://" + ready}
 	eventually(m.t, waitTimeout, func() error { return monitor.try("GET", "/", nil).checkStatus(200) })
+
 	for _, n := range m.nodes {
 		n.link.Retarget(address)
 	}

@@ -73,12 +73,14 @@ func (m *modelRun) replaceStore() {
 func (m *modelRun) runOnEmptyStore(fill, act func()) {
 	defer m.record(ledgerLost{})
 	m.dropDatabase()
+
 	var alone *node
 	scaleOut := func() {
 		if len(m.nodes) < maxModelNodes {
 			m.awaitRecovery(m.startNode()) // its peers have a configuration
 		}
 	}
+
 	early := m.rnd.IntN(3)
 	m.whileNodesKeepServing(func() {
 		m.startBeforeNodes(causeLostStore, func() {
@@ -90,6 +92,7 @@ func (m *modelRun) runOnEmptyStore(fill, act func()) {
 				alone = m.startNodeWithoutPeers() // nothing tells it, or the control plane, that this is no new installation
 			}
 		})
+
 		for _, r := range m.writeAsAutomation(m.c) {
 			m.record(lostStoreWritten{r.request, r.status, string(r.body)})
 		}
@@ -105,6 +108,7 @@ func (m *modelRun) runOnEmptyStore(fill, act func()) {
 	if m.t.Failed() {
 		m.t.FailNow()
 	}
+
 	for _, n := range m.nodes {
 		m.checkDenied(n)
 		m.checkAllowed(n)

@@ -72,6 +72,7 @@ func TestModelJudgesHistories(t *testing.T) {
 				events = append(events, part)
 			}
 		}
+
 		judge := newModelJudge()
 		for i, event := range events {
 			var got, want modelRule

@@ -135,6 +135,7 @@ func TestEveryKindOfDependencyIsReported(t *testing.T) {
 	port := netip.MustParseAddrPort(dead).Port()
 	secrets.write("logs", "http://"+deadAddress()+"/secret")
 	c.must("PUT", "/vaults/team", object{"name": "hcv", "config": object{"host": "127.0.0.1", "port": port, "token": "secret"}}, 200)
+
 	up := newEcho(t, "up")
 	for name, config := range map[string]object{
 		"forward-auth":   {"url": "http://" + dead + "/?key=secret"},
@@ -150,6 +151,7 @@ func TestEveryKindOfDependencyIsReported(t *testing.T) {
 		c.writeAndGetAppliedCount("all")
 		n.try("GET", "/"+name, nil, headers{"Authorization", "ldap YTpi"})
 	}
+
 	want := []string{"forward-auth " + dead, "ldap " + dead, "log " + dead, "log {vault://file/logs}", "oidc " + dead, "redis " + dead, "vault team"}
 	eventually(t, waitTimeout, func() error {
 		var got []string

@@ -18,6 +18,7 @@ func TestDashboardMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// The controller has its metrics even if its watches fail. Nodes need its lists to become ready.
 	apiServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("watch") {
@@ -28,12 +29,14 @@ func TestDashboardMetrics(t *testing.T) {
 		_, _ = fmt.Fprint(w, `{"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": "1"}, "items": []}`)
 	}))
 	t.Cleanup(apiServer.Close)
+
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := os.WriteFile(kubeconfig, fmt.Appendf(nil,
 		`{"current-context": "c", "contexts": [{"name": "c", "context": {"cluster": "c"}}], "clusters": [{"name": "c", "cluster": {"server": %q}}]}`,
 		apiServer.URL), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", kubeconfig)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -44,6 +47,7 @@ func TestDashboardMetrics(t *testing.T) {
 	c.must("POST", "/plugins", form("name", "prometheus", "config.status_code_metrics", "true", "config.latency_metrics", "true",
 		"config.bandwidth_metrics", "true", "config.upstream_health_metrics", "true"), 201)
 	eventually(t, waitTimeout, func() error { return n.client.try("GET", "/s", nil).checkStatus(200) }, n.program)
+
 	// The metric of entity errors has series only while a node rejects an entity, so add a plugin that
 	// one node lacks.
 	c.addNode("--plugins", "prometheus,file-log")
@@ -52,6 +56,7 @@ func TestDashboardMetrics(t *testing.T) {
 	c.must("POST", "/plugins", form("name", "file-log", "config.path", os.DevNull), 201)
 	// Those of dependencies exist only once a plugin has called a server.
 	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", up.URL), 201)
+
 	control := &client{t: t, base: c.status}
 	eventually(t, waitTimeout, func() error {
 		n.try("GET", "/s", nil) // the previous request may have arrived before the plugin was applied
@@ -65,6 +70,7 @@ func TestDashboardMetrics(t *testing.T) {
 				exposed[name] = true
 			}
 		}
+
 		for name := range strings.FieldsSeq(string(text)) {
 			if !exposed[name] && !exposed[strings.TrimSuffix(name, "_bucket")] {
 				return fmt.Errorf("no plane exposes %s", name)

@@ -20,6 +20,7 @@ func TestDebugRequests(t *testing.T) {
 		return headers{"Kong-Admin-Token", c.must("POST", "/admin-tokens", body, 201, root).text("token")}
 	}
 	team, observer := token(object{"name": "team", "role": "editor", "workspace": "team"}), token(object{"name": "observer", "role": "observer"})
+
 	down := process.FreeAddress()
 	c.must("POST", "/services", object{"name": "down", "url": "http://" + down, "retries": 0}, 201, root)
 	c.must("POST", "/services/down/routes", object{"name": "down", "paths": []string{"/down"}, "methods": []string{"GET"}}, 201, root)
@@ -28,6 +29,7 @@ func TestDebugRequests(t *testing.T) {
 	c.must("POST", "/team/consumers/alice/key-auth", object{"key": "s3cr3t"}, 201, root)
 	c.must("POST", "/team/plugins", object{"name": "key-auth"}, 201, root)
 	c.must("POST", "/team/plugins", object{"name": "acl", "config": object{"allow": []string{"paid"}}}, 201, root)
+
 	accessLog := filepath.Join(t.TempDir(), "access.log")
 	a := c.addNode(
 		"--log_level",
@@ -51,6 +53,7 @@ func TestDebugRequests(t *testing.T) {
 		strings.Contains(string(all.body), "s3cr3t") {
 		t.Errorf("got %s", all.body)
 	}
+
 	awaitReasons(c.client, "/debug/requests?limit=1", root, refused)
 	awaitReasons(c.client, "/debug/requests?status=403,5xx", root, refused, noGroup)
 	awaitReasons(c.client, "/debug/requests?consumer=alice&route=orders", root, noGroup)
@@ -63,6 +66,7 @@ func TestDebugRequests(t *testing.T) {
 		!strings.HasSuffix(a.base, fmt.Sprint(":", r.number("port"))) {
 		t.Errorf("got %s", r.body)
 	}
+
 	c.must("GET", "/debug/requests/"+unmatched, nil, 200, observer)
 	c.must("GET", "/team/debug/requests/"+unmatched, nil, 404, team)
 	c.must("GET", "/team/debug/requests/"+failed, nil, 404, team)
@@ -79,6 +83,7 @@ func TestDebugRequests(t *testing.T) {
 			t.Errorf("got %s", r.body)
 		}
 	}
+
 	eventually(t, waitTimeout, func() error {
 		text, _ := os.ReadFile(accessLog)
 		if want := "refused|plugin|team|orders|-|alice|acl|" + noGroup + "|-\nfailed|gateway|default|down|down|-|-|" +
@@ -100,6 +105,7 @@ func TestDebugRequests(t *testing.T) {
 			return nil
 		})
 	}
+
 	b.signal(syscall.SIGSTOP)
 	awaitMissing("no response within")
 	b.kill()

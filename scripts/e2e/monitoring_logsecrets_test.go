@@ -120,16 +120,19 @@ func TestComposeClustersLogNoSecrets(t *testing.T) {
 			if install.dir == "ha" {
 				local["store_url"] = postgrestest.New(t).URL()
 			}
+
 			c.control.env = composeEnvironment(t, install.dir, install.control, local)
 			c.control.start()
 			c.awaitAdminAPI()
 			if tokens := c.get("/clustering/tokens").list("data"); len(tokens) > 0 {
 				t.Errorf("the join tokens are %v, want none", tokens)
 			}
+
 			n := c.newNodeWithIdentity(nil)
 			n.env = composeEnvironment(t, install.dir, install.data, local)
 			n.start()
 			n.awaitReady()
+
 			// Joining still works on request.
 			c.joinNode(c.must("POST", "/clustering/tokens", object{}, 201).text("join"))
 			checkClusterLogs(t, c, "", pair.KeyPEM)

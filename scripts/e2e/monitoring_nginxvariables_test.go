@@ -103,17 +103,20 @@ func loggedVariables(t *testing.T, to proxyAddresses, log, line, id string) (ent
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
+
 	request := line + " HTTP/1.1\r\nHost: A.test:81\r\nUser-Agent: " + id + "\r\nCookie: c=3\r\nAuthorization: Basic YTpi\r\nX-Forwarded-For: 192.0.2.1\r\n"
 	method, _, _ := strings.Cut(line, " ")
 	if method == "POST" {
 		request += "Content-Type: text/plain\r\nContent-Length: 4\r\n\r\nab"
 	}
 	_, _ = io.WriteString(conn, request+"\r\n") // reading the response reports a failure
+
 	response, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: method})
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, _ = io.Copy(io.Discard, response.Body)
+
 	eventually(t, waitTimeout, func() error {
 		text, _ := os.ReadFile(log)
 		return json.Unmarshal(regexp.MustCompile(".*"+id+".*").Find(text), &entry)

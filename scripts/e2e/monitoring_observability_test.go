@@ -24,6 +24,7 @@ func TestObservability(t *testing.T) {
 	c.addService("seen", up.URL, "/seen")
 	c.must("POST", "/upstreams", form("name", "pool"), 201)
 	c.must("POST", "/upstreams/pool/targets", form("target", strings.TrimPrefix(up.URL, "http://")), 201)
+
 	c.must("POST", "/plugins", form("name", "prometheus", "config.status_code_metrics", "true", "config.latency_metrics", "true",
 		"config.bandwidth_metrics", "true", "config.upstream_health_metrics", "true"), 201)
 	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", logs.url,
@@ -31,6 +32,7 @@ func TestObservability(t *testing.T) {
 	c.must("POST", "/plugins", form("name", "opentelemetry", "config.traces_endpoint", traces.url+"/v1/traces",
 		"config.queue.max_batch_size", "3", "config.queue.max_coalescing_delay", "0.1"), 201)
 	c.must("POST", "/plugins", form("name", "correlation-id"), 201, waitForAll)
+
 	const id = "0af7651916cd43dd8448eb211c80319c"
 	parent := headers{"traceparent", "00-" + id + "-b7ad6b7169203331-01", "Authorization", "secret"}
 	// Only one request has this trace ID, so a name identifies its span in whichever batch it arrives.
@@ -53,6 +55,7 @@ func TestObservability(t *testing.T) {
 		Service   struct{ Name string }
 		Tries     []struct{ IP string }
 	}
+
 	eventually(t, waitTimeout, func() error {
 		bodies := logs.bodies()
 		last := bodies[len(bodies)-1]
@@ -64,6 +67,7 @@ func TestObservability(t *testing.T) {
 		}
 		return nil
 	})
+
 	switch {
 	case entry.Request.URI != "/seen?a=b", !strings.HasPrefix(entry.Request.URL, n.base), entry.Response.Status != 200, entry.Source != "upstream",
 		entry.Service.Name != "seen", len(entry.Tries) != 1, entry.Mine != "GET", entry.TraceID["w3c"] != id, entry.CorrelationID == "":
@@ -96,6 +100,7 @@ func TestObservability(t *testing.T) {
 		}
 		return nil
 	})
+
 	root := spans["kong"]
 	if got := hex.EncodeToString(root.GetParentSpanId()); got != "b7ad6b7169203331" {
 		t.Errorf("the parent of the root span is %s, want the caller's span", got)
@@ -132,6 +137,7 @@ func TestObservability(t *testing.T) {
 		}
 		return nil
 	}, n.program)
+
 	control, err := c.metrics()
 	if err != nil {
 		t.Fatal(err)

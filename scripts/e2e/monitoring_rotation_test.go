@@ -17,8 +17,10 @@ func TestSignalsReopenLogs(t *testing.T) {
 	n := c.newNode("--proxy_access_log", accessLog, "--proxy_error_log", errorLog)
 	n.start()
 	n.awaitReady()
+
 	c.addService("up", newEcho(t, "up").URL, "/up")
 	c.must("POST", "/routes/up/plugins", form("name", "file-log", "config.path", pluginLog), 201)
+
 	written := func() error {
 		if err := n.try("GET", "/up", nil).checkStatus(200); err != nil {
 			return err
@@ -32,6 +34,7 @@ func TestSignalsReopenLogs(t *testing.T) {
 		return err
 	}
 	eventually(t, waitTimeout, written, n.program)
+
 	for i, signal := range []syscall.Signal{syscall.SIGUSR1, syscall.SIGHUP} {
 		for _, path := range []string{logs, pluginLog} {
 			if err := os.Rename(path, fmt.Sprint(path, ".", i)); err != nil {

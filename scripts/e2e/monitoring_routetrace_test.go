@@ -17,6 +17,7 @@ func TestTraceAndLogOnly(t *testing.T) {
 	team := token(object{"name": "team", "role": "editor", "workspace": "team"})
 	observer := token(object{"name": "observer", "role": "observer"})
 	c.must("POST", "/team/routes", object{"name": "orders", "paths": []string{"/orders"}}, 201, root)
+
 	for _, refused := range []object{
 		{"name": "key-auth", "log_only": true},
 		{"name": "key-auth", "tags": []string{"sluice-log-only"}, "enabled": false},
@@ -27,6 +28,7 @@ func TestTraceAndLogOnly(t *testing.T) {
 			t.Errorf("%v: got %s, want an error for log_only", refused, r.body)
 		}
 	}
+
 	for _, global := range []object{
 		{"name": "cors"},
 		{"name": "request-termination", "config": object{"status_code": 200}},
@@ -37,12 +39,14 @@ func TestTraceAndLogOnly(t *testing.T) {
 			t.Errorf("got %s, want no log_only", r.body)
 		}
 	}
+
 	c.must("POST", "/team/routes/orders/plugins", object{"name": "cors"}, 201, team)
 	c.must("POST", "/team/routes/orders/plugins", object{
 		"name":   "ip-restriction",
 		"tags":   []string{"sluice-log-only"},
 		"config": object{"deny": []string{"127.0.0.1"}},
 	}, 201, team)
+
 	c.must("POST", "/team/routes/orders/trace", nil, 503, team)
 	node := c.addNode()
 	c.must("POST", "/team/routes/orders/trace", nil, 403, observer)
@@ -56,6 +60,7 @@ func TestTraceAndLogOnly(t *testing.T) {
 	const reason = "ip-restriction: would respond with 403: the client address is in deny: 127.0.0.1 matches '127.0.0.1'"
 	awaitReasons(c.client, "/debug/requests?outcome=would_refuse", observer, reason, reason)
 	awaitReasons(c.client, "/default"+results, root)
+
 	pluginIDs := func(r *response) (ids []any) {
 		for _, p := range r.list("data")[0]["plugins"].([]any) {
 			ids = append(ids, p.(map[string]any)["id"])

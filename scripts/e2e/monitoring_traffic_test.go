@@ -16,6 +16,7 @@ func TestTrafficMetrics(t *testing.T) {
 	c.must("POST", "/workspaces", object{"name": "team"}, 201)
 	c.must("POST", "/team/services", object{"name": "two", "url": up.URL}, 201)
 	c.must("POST", "/team/services/two/routes", object{"name": "two", "paths": []string{"/two"}}, 201, waitForAll)
+
 	for i, n := range c.nodes {
 		for range 10 + i {
 			n.get("/one")
@@ -23,6 +24,7 @@ func TestTrafficMetrics(t *testing.T) {
 		n.get("/two")
 		n.try("GET", "/one", nil, headers{"X-Status", "500"})
 	}
+
 	got := c.awaitRequestCount("/clustering/traffic?service=one&by=node", upstreamRequests(up)-2)
 	nodes := got.list("nodes")
 	if len(nodes) != 2 || got.field("total", "statuses", "5xx") != 2.0 || got.field("total", "codes", "500") != 2.0 {
@@ -35,6 +37,7 @@ func TestTrafficMetrics(t *testing.T) {
 	if groups := got.list("groups"); len(groups) != 2 || groups[0]["points"] == nil {
 		t.Errorf("groups: %s", got.body)
 	}
+
 	team := c.awaitRequestCount("/team/clustering/traffic", 2)
 	if services := team.list("services"); len(services) != 1 || services[0]["name"] != "two" || services[0]["workspace"] != "team" {
 		t.Errorf("services of the team: %s", team.body)
@@ -50,6 +53,7 @@ func TestTrafficMetrics(t *testing.T) {
 	}
 	resume()
 	c.awaitRequestCount("/clustering/traffic?service=one", total-2+5)
+
 	// A restarted control plane has lost its counts. Nodes reconnect and resend those that were not
 	// acknowledged.
 	c.control.stop()
@@ -57,6 +61,7 @@ func TestTrafficMetrics(t *testing.T) {
 		n.get("/one")
 	}
 	time.Sleep(2 * time.Second) // the outage lasts at least one reporting interval
+
 	c.control.start()
 	c.awaitAdminAPI()
 	eventually(t, waitTimeout, func() error {

@@ -54,6 +54,7 @@ func TestZipkin(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
+
 	c.must("POST", "/upstreams", form("name", "pool"), 201)
 	for _, target := range []string{deadAddress(), up.address()} {
 		c.must("POST", "/upstreams/pool/targets", form("target", target), 201)
@@ -61,6 +62,7 @@ func TestZipkin(t *testing.T) {
 	c.must("POST", "/plugins", form("name", "zipkin", "config.http_endpoint", zipkin.url+"/api/v2/spans", "config.sample_ratio", "0",
 		"config.static_tags[1].name", "zone", "config.static_tags[1].value", "eu", "config.http_response_header_for_traceid", "X-Trace"), 201)
 	c.addService("traced", "http://pool", "/traced")
+
 	const trace, caller = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 	n.awaitHeader("/traced", "X-Trace", strings.Repeat("b", 32), headers{"b3", strings.Repeat("b", 32) + "-" + caller + "-0"})
 	var tried int
@@ -70,6 +72,7 @@ func TestZipkin(t *testing.T) {
 		reported := r.echoed(t).Headers["Traceparent"]
 		spans := zipkin.spansOf(t, id)
 		request, proxy := spans["GET"], spans["GET (proxy)"]
+
 		if tried = len(spans) - 2; tried < 1 || len(reported) != 1 || reported[0] != "00-"+id+"-"+proxy.ID+"-01" || r.header.Get("X-Trace") != id {
 			t.Fatalf("%d tries; the upstream is told %q, the client %q, of %+v", tried, reported, r.header.Get("X-Trace"), spans)
 		}
@@ -89,6 +92,7 @@ func TestZipkin(t *testing.T) {
 			t.Errorf("the failed try is %+v", first)
 		}
 	}
+
 	if tried < 2 {
 		t.Error("no request was tried twice")
 	}

@@ -44,6 +44,7 @@ func TestOverloadByBodies(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc")
 	}
+
 	text := strings.Repeat("x", 7_000_000)
 	document, download := `{"secret":1,"text":"`+text+`"}`, strings.Repeat("x", 50_000_000)
 	var clients bodyClients
@@ -60,6 +61,7 @@ func TestOverloadByBodies(t *testing.T) {
 		_, _ = io.WriteString(w, body)
 	}))
 	t.Cleanup(up.Close)
+
 	o := newOverloadCluster(t)
 	for name, plugin := range map[string]object{
 		"document": {"name": "response-transformer", "config": object{"remove": object{"json": []string{"secret"}}}},
@@ -77,6 +79,7 @@ func TestOverloadByBodies(t *testing.T) {
 		}
 	}
 	o.addService("last", up.URL, "/last") // once the node has this route, it also has all earlier writes
+
 	// Downloads go first. One that finds the memory budget used up gets no buffer, and so writes no temporary file.
 	loads := []bodyLoad{
 		{path: "/download", count: 20},
@@ -84,6 +87,7 @@ func TestOverloadByBodies(t *testing.T) {
 		{path: "/model", count: 46, body: `{"messages":[{"role":"user","content":"` + text + `"}]}`},
 		{path: "/upload", count: 115, body: document, stalls: true},
 	}
+
 	run := func(name string, factor int, protocols []string, loads ...bodyLoad) {
 		t.Run(name, func(t *testing.T) {
 			o.checkSurvivesLoad(t, func(ctx context.Context) {
@@ -93,6 +97,7 @@ func TestOverloadByBodies(t *testing.T) {
 					client, base := o.slowClient(t, protocol)
 					clientsByBase[base] = client
 				}
+
 				for _, l := range loads {
 					for base, client := range clientsByBase {
 						for range factor * l.count {
@@ -103,6 +108,7 @@ func TestOverloadByBodies(t *testing.T) {
 						o.checkTempFiles(t)
 					}
 				}
+
 				eventually(t, 3*time.Minute, clients.checkAllAdmittedOrRefused, o.node.program)
 				if loads[0].path == "/download" {
 					o.checkTempFiles(t)
@@ -112,6 +118,7 @@ func TestOverloadByBodies(t *testing.T) {
 					t.Error("no request was admitted")
 				}
 			})
+
 			for _, name := range []string{"sluice_dataplane_memory_budget_used_bytes", "sluice_dataplane_temp_files_used_bytes"} {
 				eventually(t, waitTimeout, func() error {
 					if n := o.metric(t, name); n != 0 {
@@ -122,6 +129,7 @@ func TestOverloadByBodies(t *testing.T) {
 			}
 		})
 	}
+
 	run("all at once", 1, []string{"HTTP1", "HTTP2"}, loads...)
 	if fullOverloadEnabled() {
 		for _, l := range loads {
@@ -129,6 +137,7 @@ func TestOverloadByBodies(t *testing.T) {
 			run(l.path[1:]+" HTTP2", 10, []string{"HTTP2"}, l)
 		}
 	}
+
 	o.node.must("POST", "/upload", document, 200)
 	if got := len(o.node.get("/document").body); got != len(document)-len(`"secret":1,`) {
 		t.Errorf("after the loads, the transformed response has %d bytes", got)
@@ -199,6 +208,7 @@ func (c *bodyClients) send(ctx context.Context, t *testing.T, client *http.Clien
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if l.body != "" {
 		request.Method, request.ContentLength, request.Body = http.MethodPost, int64(len(l.body)), io.NopCloser(strings.NewReader(l.body))
 		request.Header.Set("Content-Type", "application/json")
@@ -210,6 +220,7 @@ func (c *bodyClients) send(ctx context.Context, t *testing.T, client *http.Clien
 			return ctx.Err()
 		})))
 	}
+
 	c.started.Add(1)
 	done := make(chan struct{})
 	t.Cleanup(func() { <-done })
@@ -226,6 +237,7 @@ func (c *bodyClients) send(ctx context.Context, t *testing.T, client *http.Clien
 			count(&c.refused)
 			return
 		}
+
 		if r.StatusCode == http.StatusOK {
 			count(&c.admitted)
 			<-ctx.Done()

@@ -93,6 +93,7 @@ func TestIdleClientsAtTheDescriptorLimit(t *testing.T) {
 		n.wrap = descriptorLimitCommand(lowDescriptorLimit)
 		n.args = append(n.args, "--stream_listen", tcp+", "+udp+" udp")
 	})
+
 	sink, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -103,6 +104,7 @@ func TestIdleClientsAtTheDescriptorLimit(t *testing.T) {
 		o.must("POST", "/services/"+protocol+"/routes", object{"protocols": []string{protocol}, "destinations": []object{{"ip": "127.0.0.1"}}}, 201)
 	}
 	o.addHealthCheckedRoute(t)
+
 	plain, status := strings.TrimPrefix(o.node.base, "http://"), strings.TrimPrefix(o.node.status.base, "http://")
 	for _, c := range []struct {
 		name, network, address, metric, pool string
@@ -124,6 +126,7 @@ func TestIdleClientsAtTheDescriptorLimit(t *testing.T) {
 			if fullOverloadEnabled() || c.name == "silent" || c.name == "HTTP2" {
 				count = 10 * lowDescriptorLimit
 			}
+
 			open, closeAll := openIdleClients(t, c.network, c.address, count, count, c.client)
 			eventually(t, waitTimeout, func() error {
 				if o.poolMetric(t, metric, c.pool) == before {
@@ -131,6 +134,7 @@ func TestIdleClientsAtTheDescriptorLimit(t *testing.T) {
 				}
 				return o.node.try("GET", "/plain", nil).checkStatus(200) // this request queues behind the clients that are still in the listen backlog
 			}, o.node.program)
+
 			o.checkStillWorking(t)
 			if c.address == o.h2c {
 				checkGoAwayReceived(t, open[0])
@@ -242,6 +246,7 @@ func TestIdleQUICClientsAreEvicted(t *testing.T) {
 		n.wrap = descriptorLimitCommand(lowDescriptorLimit)
 		n.args = append(n.args, "--proxy_listen", fmt.Sprintf("%s, %s quic", strings.TrimPrefix(n.base, "http://"), n.tls))
 	})
+
 	limit := o.poolMetric(t, "connections_limit", "quic")
 	var open []*quic.Conn
 	for range 2 * limit {
@@ -252,6 +257,7 @@ func TestIdleQUICClientsAreEvicted(t *testing.T) {
 		t.Cleanup(func() { _ = conn.CloseWithError(0x100, "") })
 		open = append(open, conn)
 	}
+
 	response, err := newHTTP3Client(t).Get("https://" + o.node.tls + "/plain")
 	if err != nil {
 		t.Fatal(err)
@@ -259,6 +265,7 @@ func TestIdleQUICClientsAreEvicted(t *testing.T) {
 	if _ = response.Body.Close(); response.StatusCode != http.StatusOK {
 		t.Errorf("got %s", response.Status)
 	}
+
 	if n, evicted := o.poolMetric(t, "connections_open", "quic"), o.poolMetric(t, "connections_evicted_total", "quic"); n > limit || evicted == 0 {
 		t.Errorf("%d connections are open and %d evicted, with a limit of %d", n, evicted, limit)
 	}
@@ -323,9 +330,11 @@ func TestOverloadByConnections(t *testing.T) {
 	if limits, _ := os.ReadFile("/proc/self/limits"); len(limits) == 0 || exec.Command("sh", "-c", "ulimit -n "+strconv.Itoa(needed)).Run() != nil {
 		t.Skipf("needs Linux and %d descriptors", needed)
 	}
+
 	o := newOverloadCluster(t)
 	plain, limit := strings.TrimPrefix(o.node.base, "http://"), o.poolMetric(t, "connections_limit", "client")
 	o.addBlockingRoute(t)
+
 	loads := []struct {
 		name, address string
 		client        idleClient
@@ -343,6 +352,7 @@ func TestOverloadByConnections(t *testing.T) {
 	if !fullOverloadEnabled() {
 		loads, count = loads[:1], limit
 	}
+
 	for _, l := range loads {
 		t.Run(l.name, func(t *testing.T) {
 			o.checkSurvivesLoad(t, func(ctx context.Context) {
@@ -351,6 +361,7 @@ func TestOverloadByConnections(t *testing.T) {
 			})
 		})
 	}
+
 	if fullOverloadEnabled() {
 		t.Run("HTTP2 streams", func(t *testing.T) {
 			o.checkSurvivesLoad(t, func(ctx context.Context) {

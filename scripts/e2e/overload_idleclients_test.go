@@ -102,6 +102,7 @@ func openIdleClients(t *testing.T, network, address string, count, keep int, cli
 		}
 	}
 	t.Cleanup(closeAll)
+
 	failed, last := 0, error(nil)
 	for range count {
 		conn, err := net.DialTimeout(network, address, waitTimeout)
@@ -117,6 +118,7 @@ func openIdleClients(t *testing.T, network, address string, count, keep int, cli
 			failed, last = failed+1, err
 		}
 	}
+
 	if failed > count/10 {
 		t.Fatalf("%d of %d clients failed, the last with: %v", failed, count, last)
 	}

@@ -42,6 +42,7 @@ func BenchmarkInputCost(b *testing.B) {
 		json = `{"_format_version":"3.0",`
 		yaml = "_format_version: '3.0'\n"
 	)
+
 	type input struct {
 		name, path string
 		body       func() string
@@ -57,6 +58,7 @@ func BenchmarkInputCost(b *testing.B) {
 		{"refused/gzipped-spaces", "/config", gzippedRepeatedCharacter(" "), 413},
 		{"million-routes", "/config", numberedBody(json+`"services":[{"host":"a","routes":[`, `{"name":"r$","paths":["/r$"]},`, 1e6, "]}]}"), 201},
 	}
+
 	for _, n := range []int{10_000, 100_000} {
 		size := "/" + strconv.Itoa(n)
 		inputs = append(inputs,
@@ -68,6 +70,7 @@ func BenchmarkInputCost(b *testing.B) {
 			input{"linear/tags" + size, "/services", numberedBody(`{"host":"a","tags":[`, `"t$",`, n, "]}"), 201},
 		)
 	}
+
 	for _, in := range inputs {
 		b.Run(in.name, func(b *testing.B) {
 			c, body := newCluster(b, 0), in.body()
@@ -76,6 +79,7 @@ func BenchmarkInputCost(b *testing.B) {
 			if strings.HasPrefix(body, "\x1f\x8b") {
 				request.Header.Set("Content-Encoding", "gzip")
 			}
+
 			response, err := httpClient.Transport.RoundTrip(request)
 			if err != nil {
 				b.Fatal(err)

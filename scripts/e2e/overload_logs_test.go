@@ -77,6 +77,7 @@ func TestBlockedLogOutput(t *testing.T) {
 			pipe := redirectToFIFO(t, n.program)
 			n.start()
 			n.awaitReady()
+
 			c.addService("dead", "http://"+deadAddress(), "/dead")
 			c.must("PATCH", "/services/dead", form("retries", "0"), 200)
 			c.must("POST", "/routes/dead/plugins", form("name", "pre-function", "config.access[]", `print(string.rep("x", 2000))`), 201)
@@ -97,6 +98,7 @@ func TestBlockedLogOutput(t *testing.T) {
 			n.get("/up?apikey=k")
 			c.must("DELETE", "/consumers/alice/key-auth/k", nil, 204)
 			eventually(t, waitTimeout, func() error { return n.try("GET", "/up?apikey=k", nil).checkStatus(401) }, n.program)
+
 			dropped := metricValue(t, n, "sluice_log_lines_dropped_total", "log", "error")
 			if dropped == 0 {
 				t.Error("no dropped lines were counted")
@@ -125,12 +127,14 @@ func TestBlockedLogOutput(t *testing.T) {
 				}
 				output <- text.String()
 			}()
+
 			eventually(t, waitTimeout, func() error {
 				if len(reported) == 0 {
 					return fmt.Errorf("%v dropped lines were not reported", dropped)
 				}
 				return nil
 			}, n.program)
+
 			getSequentially(t, 1, 100, 502, func(int) string { return n.base + "/dead" })
 			n.stop()
 			text := <-output

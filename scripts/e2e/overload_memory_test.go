@@ -52,11 +52,13 @@ func TestOverloadByQueuesAndCache(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc")
 	}
+
 	// Fill four log queues with 7 KB entries, well past their combined limit of 51 MiB.
 	entries, cached, transformed, cacheSize := 10_000, 70, 30, ""
 	if fullOverloadEnabled() {
 		entries, cached, transformed, cacheSize = 40_000, 400, 240, "300m"
 	}
+
 	text := strings.Repeat("x", 4<<20)
 	hung, release := context.WithCancel(t.Context())
 	var logged atomic.Int64
@@ -77,11 +79,13 @@ func TestOverloadByQueuesAndCache(t *testing.T) {
 	}))
 	t.Cleanup(up.Close)
 	defer release()
+
 	o := newOverloadCluster(t, func(n *node) {
 		if cacheSize != "" {
 			n.args = append(n.args, "--mem_cache_size", cacheSize)
 		}
 	})
+
 	plugins := map[string]object{
 		"cache":     {"name": "proxy-cache", "config": object{"strategy": "memory", "content_type": []string{"application/json"}}},
 		"transform": {"name": "response-transformer", "config": object{"add": object{"json": []string{"b:1"}}}},
@@ -112,12 +116,14 @@ func TestOverloadByQueuesAndCache(t *testing.T) {
 	if used == 0 || used > limit || dropped == 0 {
 		t.Errorf("the queues hold %d of %d bytes, and dropped %v entries", used, limit, dropped)
 	}
+
 	eventually(t, waitTimeout, func() error {
 		if got := logged.Load(); got != 100 {
 			return fmt.Errorf("the healthy collector got %d of 100 entries", got)
 		}
 		return n.try("GET", fmt.Sprint("/transform?size=", len(text)), nil).checkStatus(200)
 	}, n.program)
+
 	highest, err := o.procStatus("VmHWM:")
 	if err != nil || highest >= overloadMemoryLimit {
 		t.Errorf("peak RSS is %d MiB (%v), want less than %d MiB", highest>>20, err, overloadMemoryLimit>>20)

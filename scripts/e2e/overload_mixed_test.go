@@ -45,9 +45,11 @@ func TestOverloadBySlowCacheReaders(t *testing.T) {
 		_, _ = io.WriteString(w, body)
 	}))
 	t.Cleanup(up.Close)
+
 	o := newOverloadCluster(t)
 	o.addService("cached", up.URL, "/cached")
 	o.must("POST", "/routes/cached/plugins", form("name", "proxy-cache", "config.strategy", "memory"), 201)
+
 	for _, protocol := range []string{"HTTP1", "HTTP2"} {
 		o.checkSurvivesLoad(t, func(ctx context.Context) {
 			client, base := o.slowClient(t, protocol)
@@ -61,11 +63,13 @@ func TestOverloadBySlowCacheReaders(t *testing.T) {
 				if got := stalled.Header.Get("X-Cache-Status"); got != "Miss" {
 					t.Fatalf("%s: X-Cache-Status is %q, want Miss", path, got)
 				}
+
 				start := time.Now()
 				if got := len(o.node.get(path).body); got != len(body) || time.Since(start) >= 4*time.Second {
 					t.Errorf("%s: the next client got %d bytes after %v", path, got, time.Since(start))
 				}
 			}
+
 			// The cached responses would otherwise stay in memory until they expire.
 			o.must("DELETE", "/proxy-cache", nil, 204)
 		})

@@ -35,6 +35,7 @@ func churnRoutes(t *testing.T, c *cluster, n *node, workspace string, major, rou
 	if major == 2 {
 		base = "https://" + n.tls
 	}
+
 	// replace replaces all routes except "live" with count new ones, and sends a request to each.
 	replace := func(round, count int) {
 		path := func(i int) string { return fmt.Sprintf("/%d/%d/", round, i) }
@@ -50,14 +51,17 @@ func churnRoutes(t *testing.T, c *cluster, n *node, workspace string, major, rou
 			}},
 			"plugins": []object{{"name": "prometheus", "config": object{"status_code_metrics": true, "latency_metrics": true, "bandwidth_metrics": true}}},
 		}, 201)
+
 		n.awaitRoute(path(0))
 		n.get("/live")
 		getSequentially(t, major, count, 200, func(i int) string { return base + path(i) })
 	}
+
 	for round := range rounds {
 		replace(round, routes)
 	}
 	replace(rounds, 1)
+
 	eventually(t, 30*time.Second+waitTimeout, func() error {
 		n.get(fmt.Sprintf("/%d/0/", rounds))
 		families, err := n.status.metrics()
@@ -73,6 +77,7 @@ func churnRoutes(t *testing.T, c *cluster, n *node, workspace string, major, rou
 		}
 		return nil
 	}, n.program)
+
 	if used := metricValue(t, n, "sluice_dataplane_prometheus_series"); used > 200 {
 		t.Errorf("two routes use %v series", used)
 	}

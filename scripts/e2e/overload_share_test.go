@@ -82,6 +82,7 @@ func TestOverloadByWebSockets(t *testing.T) {
 				}
 				return err
 			}
+
 			address := strings.TrimPrefix(o.node.base, "http://")
 			newServer := httptest.NewServer
 			if name == "TLS" {
@@ -89,12 +90,14 @@ func TestOverloadByWebSockets(t *testing.T) {
 				newServer = httptest.NewTLSServer
 				client = withTLSHandshake("http/1.1", client)
 			}
+
 			upstream := newServer(http.HandlerFunc(echoAfterUpgrade))
 			t.Cleanup(upstream.Close)
 			o.addService("ws", upstream.URL, "/ws")
 			o.must("PATCH", "/services/ws", form("read_timeout", "600000"), 200)
 			o.must("POST", "/consumers/overload/key-auth", form("key", "ws"), 201)
 			o.must("POST", "/routes/ws/plugins", form("name", "key-auth"), 201)
+
 			o.checkSurvivesLoad(t, func(ctx context.Context) {
 				_, closeAll := openIdleClients(t, "tcp", address, 3500, 3500, client)
 				context.AfterFunc(ctx, closeAll)

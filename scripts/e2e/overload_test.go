@@ -91,6 +91,7 @@ func createMemoryCgroup(t *testing.T, limit int) string {
 		} else if !v1 {
 			continue
 		}
+
 		if _, err := os.Stat(filepath.Join(parent, "cgroup.procs")); err != nil {
 			continue
 		}
@@ -98,6 +99,7 @@ func createMemoryCgroup(t *testing.T, limit int) string {
 		if err != nil {
 			continue
 		}
+
 		t.Cleanup(func() { // runs after the node has been killed, so the cgroup can be removed
 			ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 			defer cancel()

@@ -32,6 +32,7 @@ func TestProxyCache(t *testing.T) {
 			"vary_headers":  []string{"x-vary"},
 		},
 	}, 201).text("id")
+
 	for _, n := range c.nodes {
 		eventually(t, waitTimeout, func() error {
 			if n.try("POST", "/one", "x").header.Get("X-Cache-Status") != "Bypass" {
@@ -40,6 +41,7 @@ func TestProxyCache(t *testing.T) {
 			return nil
 		}, n.program)
 	}
+
 	status := func(r *response) string { return r.header.Get("X-Cache-Status") }
 	fresh := headers{"X-Cache-Control", "max-age=300"} // with cache_control, a response must state its lifetime
 	miss, hit := n.get("/one/a", fresh), n.get("/one/a", fresh)
@@ -53,6 +55,7 @@ func TestProxyCache(t *testing.T) {
 	if age, err := strconv.Atoi(hit.header.Get("Age")); err != nil || age < 0 || age > 60 {
 		t.Errorf("Age = %q", hit.header.Get("Age"))
 	}
+
 	if got := status(n.get("/one/a", fresh, headers{"X-Vary", "2"})); got != "Miss" {
 		t.Errorf("another value of a vary header: %q", got)
 	}
@@ -71,6 +74,7 @@ func TestProxyCache(t *testing.T) {
 	c.get("/proxy-cache/" + key)
 	c.get("/proxy-cache/" + plugin + "/caches/" + key)
 	c.must("GET", "/proxy-cache/"+plugin+"/caches/0000", nil, 404)
+
 	c.must("DELETE", "/proxy-cache/"+plugin+"/caches/"+key, nil, 204)
 	c.must("GET", "/proxy-cache/"+key, nil, 404)
 	if got := status(n.get("/one/a", fresh)); got != "Miss" {
@@ -79,6 +83,7 @@ func TestProxyCache(t *testing.T) {
 	if got := status(other.get("/one/a", fresh)); got != "Miss" {
 		t.Errorf("first call at the other node: %q", got)
 	}
+
 	c.must("DELETE", "/proxy-cache", nil, 204)
 	for i, n := range c.nodes {
 		if got := status(n.get("/one/a", fresh)); got != "Miss" {
@@ -104,11 +109,13 @@ func TestSharedCacheWithTransformer(t *testing.T) {
 		_, _ = io.WriteString(out, `{"pad":"`+pads[r.URL.Path]+`","secret":1,"l":[]}`)
 	}))
 	defer up.Close()
+
 	c := newCluster(t, 0)
 	nodes := []*node{c.addNode(), c.addNode()}
 	c.addService("one", up.URL, "/one")
 	id := c.addRoutePlugin("one", "proxy-cache-advanced", object{"strategy": "redis", "redis": json.RawMessage(redis.Config())}).text("id")
 	c.addRoutePlugin("one", "response-transformer", object{"remove": object{"json": []string{"secret"}}, "append": object{"json": []string{"l:x"}}})
+
 	for path, pad := range pads {
 		for _, encoding := range []string{"gzip", "identity"} {
 			for i, status := range []string{"Miss", "Hit"} {
@@ -120,11 +127,13 @@ func TestSharedCacheWithTransformer(t *testing.T) {
 			}
 		}
 	}
+
 	key := nodes[0].get("/one/small").header.Get("X-Cache-Key")
 	c.must("POST", "/workspaces", object{"name": "team"}, 201)
 	c.must("GET", "/team/proxy-cache-advanced/"+key, nil, 404)
 	c.must("DELETE", "/team/proxy-cache-advanced", nil, 204)
 	c.get("/proxy-cache-advanced/" + key)
+
 	c.must("DELETE", "/proxy-cache-advanced/"+id+"/caches/"+key, nil, 204)
 	c.must("GET", "/proxy-cache-advanced/"+key, nil, 404)
 	c.must("DELETE", "/proxy-cache-advanced", nil, 204)

@@ -69,6 +69,7 @@ func (l *lambda) signature(r *http.Request, body []byte) string {
 		h.Write([]byte(text))
 		return h.Sum(nil)
 	}
+
 	var lines strings.Builder
 	for name := range strings.SplitSeq(signed, ";") {
 		value := r.Header.Get(name)
@@ -80,11 +81,13 @@ func (l *lambda) signature(r *http.Request, body []byte) string {
 		}
 		lines.WriteString(name + ":" + value + "\n")
 	}
+
 	path, query, _ := strings.Cut(r.RequestURI, "?")
 	path = strings.ReplaceAll(url.PathEscape(path), "%2F", "/")
 	at := r.Header.Get("X-Amz-Date")
 	scope := at[:min(8, len(at))] + "/eu-west-1/lambda/aws4_request"
 	request := strings.Join([]string{r.Method, path, query, lines.String(), signed, sum(body)}, "\n")
+
 	key := []byte("AWS4" + l.secret)
 	for part := range strings.SplitSeq(scope, "/") {
 		key = mac(key, part)
@@ -102,6 +105,7 @@ func TestCloudFunctions(t *testing.T) {
 	n.env = append(n.env, "AWS_REGION=eu-west-1", "LAMBDA_KEY="+aws.key, "LAMBDA_SECRET="+aws.secret)
 	n.start()
 	n.awaitReady()
+
 	host, port := splitHostPort(t, aws.Listener.Addr().String())
 	for name, config := range map[string]object{
 		"aws-lambda": {
@@ -120,6 +124,7 @@ func TestCloudFunctions(t *testing.T) {
 		c.must("POST", "/routes", form("name", name, "paths[]", "/"+name), 201)
 		c.must("POST", "/routes/"+name+"/plugins", object{"name": name, "config": config}, 201)
 	}
+
 	for _, path := range []string{"/aws-lambda", "/azure-functions"} {
 		eventually(t, waitTimeout, func() error {
 			if r := n.try("GET", path, nil); r.err != nil || r.status == 404 || r.status == 503 {
@@ -137,6 +142,7 @@ func TestCloudFunctions(t *testing.T) {
 	if r := n.must("POST", "/aws-lambda", strings.Repeat("x", 10000), 201); string(r.body) != "POST /  " {
 		t.Errorf("a large body was not left out: %.100q", r.body)
 	}
+
 	aws.denyAccess.Store(true)
 	if r := n.must("GET", "/aws-lambda", nil, 500); strings.Contains(string(r.body), "AWS4") {
 		t.Errorf("the client is told %s", r.body)
@@ -146,6 +152,7 @@ func TestCloudFunctions(t *testing.T) {
 	if got.Method != "PUT" || got.URL != "/api/hello?a=b" || got.Body != "x" || got.Headers["X-Functions-Key"][0] != "key" {
 		t.Errorf("Azure got %+v", got)
 	}
+
 	azure.Close()
 	if r := n.must("GET", "/azure-functions", nil, 500); r.text("message") != "An unexpected error occurred" {
 		t.Errorf("without Azure: %s", r.body)

@@ -35,12 +35,14 @@ func TestPurgeRefusesBadFilters(t *testing.T) {
 			t.Errorf("got %s, want %q in it", got.body, text)
 		}
 	}
+
 	queries := strings.Fields(
 		"tags=a Tag=a tag[]=a service=basic tag=a,b tag=+ prefix=basic prefix=// prefix=/x/.. prefix=/%252e prefix=/* prefix=/a%3Fb prefix=/%25",
 	)
 	for _, name := range []string{"route", "prefix", "tag"} {
 		queries = append(queries, name, name+"=", name+"=/&"+name+"=/", name+"=/%ff", name+"=/%00", name+"=/"+strings.Repeat("a", 1024))
 	}
+
 	for _, path := range []string{"/proxy-cache", "/default/proxy-cache-advanced"} {
 		for _, query := range queries {
 			name, _, _ := strings.Cut(query, "=")
@@ -52,10 +54,12 @@ func TestPurgeRefusesBadFilters(t *testing.T) {
 		wantText(r.must("DELETE", path+"/"+key+"?tag=b", nil, 400), "cache key")
 		wantText(r.must("DELETE", path+"?route=none", nil, 404), "not found in workspace default")
 	}
+
 	out, err := newCLI(t).try("purge", "--route", "basic", "--prefix", t.TempDir(), "--admin_listen", strings.TrimPrefix(r.base, "http://"))
 	if err == nil {
 		t.Errorf("purge with a path in --prefix: got %q, want an error", out)
 	}
+
 	r.must("DELETE", "/proxy-cache?apikey=secret&tag=other", nil, 204)
 	awaitEqual(t, "the audit log has the filter", true, func() any {
 		return strings.Contains(string(r.must("GET", "/audit/requests?size=1000", nil, 200).body), `proxy-cache?tag=other"`)

@@ -55,11 +55,13 @@ func startBooksServer(t *testing.T) (file, address string) {
 			t.Fatal(err)
 		}
 	}
+
 	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(&protocompile.SourceResolver{ImportPaths: []string{dir}})}
 	files, err := compiler.Compile(t.Context(), "parts/book.proto")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	book := files[0].Messages().ByName("Book")
 	handler := func(_ any, _ context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
 		m := dynamicpb.NewMessage(book)
@@ -73,10 +75,12 @@ func startBooksServer(t *testing.T) (file, address string) {
 	gone := func(any, context.Context, func(any) error, grpc.UnaryServerInterceptor) (any, error) {
 		return nil, status.Error(codes.NotFound, "no such book")
 	}
+
 	s := grpc.NewServer()
 	s.RegisterService(&grpc.ServiceDesc{ServiceName: "books.Books", HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{
 		{MethodName: "Get", Handler: handler}, {MethodName: "Put", Handler: handler}, {MethodName: "Gone", Handler: gone},
 	}}, nil)
+
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -89,6 +93,7 @@ func startBooksServer(t *testing.T) (file, address string) {
 			t.Error(err)
 		}
 	})
+
 	return filepath.Join(dir, "books.proto"), listener.Addr().String()
 }
 
@@ -99,6 +104,7 @@ func TestTranscoding(t *testing.T) {
 	file, address := startBooksServer(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]
+
 	c.must("POST", "/services", form("name", "books", "url", "grpc://"+address), 201)
 	for name, config := range map[string]object{
 		"rest":   {"name": "grpc-gateway", "config": object{"proto": file}},
@@ -113,6 +119,7 @@ func TestTranscoding(t *testing.T) {
 		}, 201)
 		c.must("POST", "/routes/"+name+"/plugins", config, 201)
 	}
+
 	rest, web := headers{"X-As", "rest"}, headers{"X-As", "web"}
 	n.awaitHeader("/v1/books/7", "Access-Control-Allow-Origin", "*", headers{"X-As", "broken"})
 	n.awaitHeader("/v1/books/7", "Access-Control-Allow-Origin", "*", web)
@@ -150,6 +157,7 @@ func TestTranscoding(t *testing.T) {
 		return "\x80\x00\x00\x00" + string(rune(len(s))) + s
 	}
 	text := base64.StdEncoding.EncodeToString
+
 	h2 := &http.Client{Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	for base, client := range map[string]*http.Client{n.base: httpClient, "https://" + n.tls: h2} {
 		for _, test := range []struct {
@@ -167,6 +175,7 @@ func TestTranscoding(t *testing.T) {
 			}
 			r.Header.Set("Content-Type", test.contentType)
 			r.Header.Set("X-As", "web")
+
 			reply, err := client.Do(r)
 			if err != nil {
 				t.Fatal(err)
@@ -188,11 +197,13 @@ func TestTranscoding(t *testing.T) {
 		"headers":   object{"x-as": []string{"native"}},
 	}, 201)
 	c.must("POST", "/routes/native/plugins", object{"name": "zipkin", "config": object{"http_endpoint": newCollector(t).url}}, 201)
+
 	cc, err := grpc.NewClient(n.tls, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = cc.Close() }()
+
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "x-as", "native")
 	eventually(t, waitTimeout, func() error {
 		if err := cc.Invoke(ctx, "/books.Books/Gone", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.NotFound ||

@@ -75,6 +75,7 @@ func TestConfigShow(t *testing.T) {
 	if code != 0 || strings.Contains(out, "hunter2") {
 		t.Fatalf("exit code %d, or a secret is shown:\n%s", code, out)
 	}
+
 	out = strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{
 		"log_level = debug # flag --log_level",
@@ -90,6 +91,7 @@ func TestConfigShow(t *testing.T) {
 			t.Errorf("output lacks %q", want)
 		}
 	}
+
 	const want = `[{"name":"log_level","value":"info","source":"flag --log_level"}]` + "\n"
 	if out, _ := binaryCLI(t, "sluice-dataplane").
 		run("config", "show", "--json", "--changed", "log_level", "proxy_listen", "--log_level", "info"); out != want {
@@ -169,6 +171,7 @@ func TestCommandsAsRoot(t *testing.T) {
 	if err := errors.Join(os.Mkdir(c.prefix, 0o700), os.Chown(c.prefix, user, user)); err != nil {
 		t.Fatal(err)
 	}
+
 	owned := func(after string) {
 		t.Helper()
 		for _, name := range []string{"sluice.db", "cluster-ca.crt", "cluster-ca.key"} {
@@ -181,12 +184,15 @@ func TestCommandsAsRoot(t *testing.T) {
 			}
 		}
 	}
+
 	c.cli().must("token", "create")
 	owned("token create")
+
 	backup := filepath.Join(folder, "backup")
 	c.cli().must("backup", backup)
 	c.cli().must("restore", backup)
 	owned("restore")
+
 	if err := os.RemoveAll(c.prefix); err != nil {
 		t.Fatal(err)
 	}
@@ -239,6 +245,7 @@ func TestUsageErrors(t *testing.T) {
 			t.Errorf("%q: exit code %d, want %d and %q:\n%s", test.args, code, test.code, test.want, out)
 		}
 	}
+
 	for name, line := range map[string]string{
 		"no address": "sluicejoin.a.b.c",
 		"cut":        "sluicejoin.7e636f08fa8cb508.C81b15Ayz_3@127.0.0.1:8005",

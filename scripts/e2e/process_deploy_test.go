@@ -13,6 +13,7 @@ func TestHealthAndDrain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
+
 	for _, p := range []*program{c.control, n.program} {
 		for _, words := range [][]string{{"health"}, {"kong", "health"}} {
 			if out, err := p.cli(p.args...).try(words...); err != nil || !strings.Contains(out, "ready") {
@@ -26,6 +27,7 @@ func TestHealthAndDrain(t *testing.T) {
 			t.Errorf("%s config: %v: %s", p.name, err, out)
 		}
 	}
+
 	if out, err := n.cli(n.args...).try("drain", "0"); err != nil {
 		t.Errorf("drain: %v: %s", err, out)
 	}
@@ -36,6 +38,7 @@ func TestHealthAndDrain(t *testing.T) {
 	if err := n.client.try("GET", "/", nil).checkStatus(404); err != nil {
 		t.Error(err)
 	}
+
 	n.stop()
 	if out, err := n.cli(n.args...).try("health"); err == nil {
 		t.Errorf("health of a node that has ended: %s", out)
@@ -53,9 +56,11 @@ func TestKongCommands(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	declare("first")
 	c := newCluster(t, 1, "--database", "off", "--declarative_config", document)
 	n := c.nodes[0]
+
 	does := func(p *program, want string, words ...string) {
 		t.Helper()
 		if out, err := p.cli().try(slices.Concat(words, p.args)...); err != nil || !strings.Contains(out, want) {
@@ -68,6 +73,7 @@ func TestKongCommands(t *testing.T) {
 			t.Errorf("%s %v: %v: %s", p.name, words, err, out)
 		}
 	}
+
 	c.get("/services/first")
 	declare("second")
 	does(c.control, "is reloading", "kong", "reload")
@@ -84,6 +90,7 @@ func TestKongCommands(t *testing.T) {
 	if text, err := os.ReadFile(exported); err != nil || !strings.Contains(string(text), "second") {
 		t.Errorf("exported %q, %v", text, err)
 	}
+
 	declare("'a service'")
 	refuses(c.control, "invalid", "config", "parse", document)
 	refuses(c.control, "a service", "kong", "check")

@@ -61,6 +61,7 @@ func postContinuously(t *testing.T, plain, secure string) (awaitMore func(), sto
 	// as the listener closes.
 	migrate, _ := os.ReadFile("/proc/sys/net/ipv4/tcp_migrate_req")
 	lossless := strings.HasPrefix(string(migrate), "1") || canFilterTCP()
+
 	var stopped atomic.Bool
 	var running sync.WaitGroup
 	counts := make([]atomic.Int64, 8)
@@ -83,6 +84,7 @@ func postContinuously(t *testing.T, plain, secure string) (awaitMore func(), sto
 			}
 		})
 	}
+
 	stop = func() (total int64) {
 		stopped.Store(true)
 		running.Wait()
@@ -92,6 +94,7 @@ func postContinuously(t *testing.T, plain, secure string) (awaitMore func(), sto
 		return total
 	}
 	t.Cleanup(func() { stop() })
+
 	return func() {
 		t.Helper()
 		for i := range counts {

@@ -20,6 +20,7 @@ func TestGracefulStop(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode(shutdownTimeout, "1h") // a node that waited for the idle connection would hang
+
 	release := make(chan struct{}, 1)
 	arrived := make(chan struct{}, 2)
 	slow := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -31,11 +32,13 @@ func TestGracefulStop(t *testing.T) {
 	defer slow.Close()
 	defer close(release)
 	c.addService("bin", slow.URL, "/bin")
+
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		idle, err := net.Dial("tcp", strings.TrimPrefix(n.base, "http://"))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		reply := make(chan *response, 1)
 		go func() { reply <- n.try("GET", "/bin/slow", nil) }()
 		select {
@@ -44,6 +47,7 @@ func TestGracefulStop(t *testing.T) {
 			t.Fatalf("the request ended before the signal: %d, %v", r.status, r.err)
 		}
 		n.get("/bin/get") // leaves a keep-alive connection
+
 		n.signal(s)
 		awaitConnectionRefused(t, n.base)
 		release <- struct{}{}
@@ -54,6 +58,7 @@ func TestGracefulStop(t *testing.T) {
 			t.Errorf("the request in flight: %v", err)
 		}
 		_ = idle.Close()
+
 		c.control.start()
 		c.awaitAdminAPI()
 		n.start()
@@ -95,6 +100,7 @@ func TestOneProcessPerPrefix(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	n := c.nodes[0]
+
 	for _, test := range []struct {
 		first  *program
 		prefix string
@@ -115,6 +121,7 @@ func TestOneProcessPerPrefix(t *testing.T) {
 			}
 		}
 	}
+
 	n.get("/one")
 	n.kill()
 	n.start()

@@ -80,6 +80,7 @@ func TestListenFlags(t *testing.T) {
 				if k.Kind != settings.Listeners || shownOnly {
 					continue
 				}
+
 				var values []string
 				for flags := range flagProbes {
 					a := flaggedAddress{k.Name, flags, fmt.Sprint(process.FreePort())}
@@ -93,9 +94,11 @@ func TestListenFlags(t *testing.T) {
 				}
 				args = append(args, "--"+k.Name, strings.Join(values, ","))
 			}
+
 			p.args = append(p.args, args...)
 			p.start()
 			p.awaitOutput("plane started")
+
 			output := p.proc.Output()
 			for _, a := range addresses {
 				t.Run(a.setting+" "+a.flags, func(t *testing.T) {

@@ -21,6 +21,7 @@ func TestAccessRulesAreReloaded(t *testing.T) {
 	c.must("POST", "/services", form("name", "tcp", "url", "tcp://"+up.Listener.Addr().String()), 201)
 	c.must("POST", "/services/tcp/routes", object{"protocols": []string{"tcp"}, "sources": []object{{"ip": "127.0.0.0/8"}}}, 201)
 	n := c.addNode("--nginx_http_include", file, "--nginx_sproxy_include", file, "--stream_listen", stream)
+
 	expectResponse := func(want string) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -35,6 +36,7 @@ func TestAccessRulesAreReloaded(t *testing.T) {
 			return nil
 		})
 	}
+
 	reload := func(text string) {
 		saveText(t, file, text)
 		for _, p := range []*program{c.control, n.program} {
@@ -43,10 +45,12 @@ func TestAccessRulesAreReloaded(t *testing.T) {
 			}
 		}
 	}
+
 	const open, closed = "404 404 404 404 ", "403 403 403 refused "
 	expectResponse(open)
 	reload("deny all;")
 	expectResponse(closed)
+
 	late := c.newNode()
 	late.start()
 	c.control.awaitOutput("connection refused by nginx_http_deny")

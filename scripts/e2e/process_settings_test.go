@@ -17,6 +17,7 @@ func TestKongEnvironment(t *testing.T) {
 	cert, key := kongCertificate(t)
 	admin, stream, proxy, status := process.FreeAddress(), process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
 	dir := t.TempDir()
+
 	control := &program{t: t, name: "sluice-controlplane", env: []string{
 		"KONG_ROLE=control_plane", "KONG_DATABASE=postgres", "KONG_PG_HOST=db", "KONG_PG_PASSWORD=kong", "KONG_PREFIX=" + dir + "/cp",
 		"KONG_ADMIN_LISTEN=" + admin, "KONG_CLUSTER_LISTEN=" + stream, "KONG_STATUS_LISTEN=off", "KONG_ADMIN_GUI_LISTEN=off",
@@ -25,6 +26,7 @@ func TestKongEnvironment(t *testing.T) {
 	control.start()
 	api := &client{t: t, base: "http://" + admin}
 	eventually(t, waitTimeout, func() error { return api.try("GET", "/", nil).checkStatus(200) }, control)
+
 	control.awaitOutput("KONG_PG_HOST")
 	if out := control.proc.Output(); strings.Contains(out, "KONG_PG_PASSWORD=kong") {
 		t.Errorf("the log shows a password:\n%s", out)
@@ -32,17 +34,20 @@ func TestKongEnvironment(t *testing.T) {
 	if got := api.get("/").text("configuration", "role"); got != "control_plane" {
 		t.Errorf("configuration.role = %q", got)
 	}
+
 	data := &program{t: t, name: "sluice-dataplane", env: []string{
 		"KONG_ROLE=data_plane", "KONG_DATABASE=off", "KONG_PREFIX=" + dir + "/dp", "KONG_PROXY_LISTEN=" + proxy, "KONG_STATUS_LISTEN=" + status,
 		"KONG_CLUSTER_CONTROL_PLANE=" + stream, "KONG_CLUSTER_CERT=" + cert, "KONG_CLUSTER_CERT_KEY=" + key,
 		"KONG_PROXY_ACCESS_LOG=/dev/stdout", "KONG_PROXY_ERROR_LOG=/dev/stderr", "KONG_LOG_LEVEL=debug",
 	}}
 	data.start()
+
 	up := newEcho(t, "up")
 	api.must("POST", "/services", form("name", "one", "url", up.URL), 201)
 	api.must("POST", "/services/one/routes", form("paths[]", "/one"), 201)
 	gateway := &client{t: t, base: "http://" + proxy}
 	eventually(t, waitTimeout, func() error { return gateway.try("GET", "/one", nil).checkStatus(200) }, data, control)
+
 	data.stop()
 	control.stop()
 }
@@ -56,12 +61,14 @@ func TestDualStackListeners(t *testing.T) {
 	} else {
 		_ = l.Close()
 	}
+
 	cert, key := kongCertificate(t)
 	var ports, both []string
 	for range 5 {
 		_, port, _ := net.SplitHostPort(process.FreeAddress())
 		ports, both = append(ports, port), append(both, "0.0.0.0:"+port+", [::]:"+port)
 	}
+
 	common := []string{"KONG_CLUSTER_CERT=" + cert, "KONG_CLUSTER_CERT_KEY=" + key}
 	control := &program{t: t, name: "sluice-controlplane", env: append([]string{
 		"KONG_PREFIX=" + t.TempDir(),
@@ -73,8 +80,10 @@ func TestDualStackListeners(t *testing.T) {
 	data := &program{t: t, name: "sluice-dataplane", env: append([]string{
 		"KONG_PREFIX=" + t.TempDir(), "KONG_PROXY_LISTEN=" + both[3], "KONG_STATUS_LISTEN=" + both[4], "KONG_CLUSTER_CONTROL_PLANE=[::1]:" + ports[1],
 	}, common...)}
+
 	control.start()
 	data.start()
+
 	for _, host := range []string{"127.0.0.1", "[::1]"} {
 		for i, want := range map[int]int{0: 200, 3: 404, 4: 200} {
 			path := map[int]string{4: "/status/ready"}[i]
@@ -82,6 +91,7 @@ func TestDualStackListeners(t *testing.T) {
 			eventually(t, waitTimeout, func() error { return api.try("GET", cmp.Or(path, "/"), nil).checkStatus(want) }, control, data)
 		}
 	}
+
 	data.stop()
 	control.stop()
 }

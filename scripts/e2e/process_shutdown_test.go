@@ -63,6 +63,7 @@ func TestShutdownLetsStreamsFinish(t *testing.T) {
 	n := c.addHTTP3Node(shutdownTimeout, "1h 30m", "--stream_listen", streams+", "+streams+" udp")
 	up, release := startBlockedEventServer(t)
 	c.addService("up", up, "/up")
+
 	_, port, _ := net.SplitHostPort(streams)
 	echoAddress := startTCPEcho(t, nil)
 	datagrams, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -74,6 +75,7 @@ func TestShutdownLetsStreamsFinish(t *testing.T) {
 		c.must("POST", "/services", form("name", protocol, "url", protocol+"://"+address), 201)
 		c.must("POST", "/services/"+protocol+"/routes", form("protocols[]", protocol, "destinations[1].port", port), 201)
 	}
+
 	c.must("POST", "/services/up/routes", form("name", "llm", "paths[]", "/llm"), 201)
 	c.must("POST", "/routes/llm/plugins", object{"name": "ai-proxy", "config": object{
 		"route_type": "llm/v1/chat", "auth": object{"header_name": "Authorization", "header_value": "Bearer test"},
@@ -94,20 +96,24 @@ func TestShutdownLetsStreamsFinish(t *testing.T) {
 		}
 	}
 	exchange()
+
 	open := map[string]*http.Response{}
 	for version, client := range n.clientsByVersion(t) {
 		open[version] = openEvents(t, client.Client, client.base+"/up/events")
 	}
+
 	chat, err := httpClient.Post(n.base+"/llm", "application/json", strings.NewReader(`{"stream":true,"messages":[{"role":"user","content":"hi"}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = chat.Body.Close() }()
+
 	tcp, err := dial(t, streams, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	tcp.readLine()
+
 	udp, err := net.Dial("udp", streams)
 	if err != nil {
 		t.Fatal(err)
@@ -123,6 +129,7 @@ func TestShutdownLetsStreamsFinish(t *testing.T) {
 	awaitConnectionRefused(t, n.base)
 	n.signal(syscall.SIGQUIT)
 	n.status.must("GET", "/status/ready", nil, 503)
+
 	revision := func() string { return n.status.get("/status").text("configuration_hash") }
 	before := revision()
 	c.must("DELETE", "/consumers/revoked", nil, 204)
@@ -141,15 +148,18 @@ func TestShutdownLetsStreamsFinish(t *testing.T) {
 	if _, err := call.Recv(); !errors.Is(err, io.EOF) {
 		t.Errorf("the gRPC call ended with %v", err)
 	}
+
 	if got := tcp.roundTrip("still there?"); got != "still there?" {
 		t.Errorf("TCP: got %q", got)
 	}
 	_ = tcp.Close()
+
 	release()
 	for version, resp := range open {
 		checkLastEvent(t, version, resp)
 	}
 	checkLastEvent(t, "ai-proxy", chat)
+
 	n.awaitExit(waitTimeout)
 	if got := logged.Load(); got != int64(len(open)) {
 		t.Errorf("%d log entries were flushed, want %d", got, len(open))
@@ -186,6 +196,7 @@ func TestQuitGracePeriod(t *testing.T) {
 					n := c.addNode(shutdownTimeout, test.setting)
 					p, admin, proxy, prefix = n.program, c.client, n.client, n.prefix
 				}
+
 				up, release := startBlockedEventServer(t)
 				admin.must("POST", "/services", form("name", "up", "url", up), 201)
 				admin.must("POST", "/services/up/routes", form("paths[]", "/up"), 201)
@@ -206,6 +217,7 @@ func TestQuitGracePeriod(t *testing.T) {
 				case !test.cut:
 					release()
 				}
+
 				for _, resp := range open {
 					if !test.cut {
 						checkLastEvent(t, "a request in flight", resp)
@@ -213,6 +225,7 @@ func TestQuitGracePeriod(t *testing.T) {
 						t.Errorf("a request that was cut off ended with %v", err)
 					}
 				}
+
 				if output, code := wait(); code != test.code || !strings.Contains(output, test.output) {
 					t.Errorf("%s: exit code %d and %q, want %d and %q", test.command, code, output, test.code, test.output)
 				}
@@ -235,6 +248,7 @@ func TestQuitCountsAbortedRequests(t *testing.T) {
 	c := newCluster(t, 0)
 	streams := process.FreeAddress()
 	n := c.addHTTP3Node("--stream_listen", streams)
+
 	var arrived, failed sync.WaitGroup
 	hung := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/events" {
@@ -244,11 +258,13 @@ func TestQuitCountsAbortedRequests(t *testing.T) {
 	}))
 	t.Cleanup(hung.Close)
 	t.Cleanup(hung.CloseClientConnections)
+
 	c.addService("up", hung.URL, "/up")
 	_, port, _ := net.SplitHostPort(streams)
 	c.must("POST", "/services", form("name", "tcp", "url", "tcp://"+startTCPEcho(t, nil)), 201)
 	c.must("POST", "/services/tcp/routes", form("protocols[]", "tcp", "destinations[1].port", port), 201)
 	logged := addBatchedHTTPLog(t, c.client)
+
 	for version, client := range n.clientsByVersion(t) {
 		arrived.Add(1)
 		failed.Go(func() {
@@ -258,12 +274,14 @@ func TestQuitCountsAbortedRequests(t *testing.T) {
 			}
 		})
 	}
+
 	tcp, err := dial(t, streams, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	tcp.readLine()
 	arrived.Wait()
+
 	if output, code := startQuit(t, n.name, n.prefix, "quit --timeout 0")(); code != 1 || !strings.Contains(output, "cut off 5 requests") {
 		t.Errorf("quit: exit code %d: %s", code, output)
 	}
@@ -322,6 +340,7 @@ func TestShutdownServesUnreadRequests(t *testing.T) {
 			}
 		})
 	}
+
 	var queued []net.Conn
 	for i := range 100 {
 		address := strings.TrimPrefix(n.base, "http://")
@@ -336,6 +355,7 @@ func TestShutdownServesUnreadRequests(t *testing.T) {
 			queued[i] = tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 		}
 	}
+
 	for i, conn := range queued {
 		done.Go(func() {
 			_, _ = io.WriteString(conn, "GET /up HTTP/1.1\r\nHost: example.com\r\n\r\n")
@@ -344,6 +364,7 @@ func TestShutdownServesUnreadRequests(t *testing.T) {
 			}
 		})
 	}
+
 	sent.Wait()
 	n.signal(syscall.SIGTERM)
 	n.signal(syscall.SIGCONT)

@@ -54,6 +54,7 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 	message := bytes.Repeat([]byte("0123456789"), 10_000)
 	var flowing, ended sync.WaitGroup
 	var stopped atomic.Pointer[time.Time]
+
 	// peer runs one end of a WebSocket and checks the messages that it receives. If busy is true, it
 	// also sends messages of two large fragments, with a pause between them.
 	peer := func(name string, socket *websocket.Conn, busy bool) {
@@ -65,6 +66,7 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 		if !busy {
 			started()
 		}
+
 		go func() {
 			for busy {
 				w, err := socket.Writer(t.Context(), websocket.MessageBinary)
@@ -78,6 +80,7 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 				}
 			}
 		}()
+
 		for {
 			_, r, err := socket.Reader(t.Context())
 			if err != nil {
@@ -95,6 +98,7 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 			started()
 		}
 	}
+
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") == "" {
 			return
@@ -123,6 +127,7 @@ func TestShutdownClosesWebSockets(t *testing.T) {
 			go peer("client of "+name, socket, kind == "busy")
 		}
 	}
+
 	flowing.Wait()
 	stopped.Store(new(time.Now()))
 	n.signal(syscall.SIGTERM)

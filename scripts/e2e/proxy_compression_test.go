@@ -21,6 +21,7 @@ func TestCompressionChangesOnlyDefaults(t *testing.T) {
 		<-r.Context().Done()
 	}))
 	t.Cleanup(up.Close)
+
 	const on = "SLUICE_COMPRESSION=on "
 	for _, c := range []struct {
 		env, compressed, plain string

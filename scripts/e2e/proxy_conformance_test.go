@@ -24,6 +24,7 @@ func TestH2Spec(t *testing.T) {
 	c := newCluster(t, 0)
 	n, h2c := c.addH2CNode()
 	c.addService("example", httpbin(t), "/mock")
+
 	for _, test := range []struct {
 		name, address, path string
 		tls                 bool
@@ -40,12 +41,14 @@ func TestH2Spec(t *testing.T) {
 			}); err != nil {
 				t.Fatal(err)
 			}
+
 			var all h2reporter.JUnitTestReport
 			if b, err := os.ReadFile(report); err != nil {
 				t.Fatal(err)
 			} else if err := xml.Unmarshal(b, &all); err != nil {
 				t.Fatal(err)
 			}
+
 			passed := 0
 			for _, suite := range all.TestSuites {
 				for _, one := range suite.TestCases {

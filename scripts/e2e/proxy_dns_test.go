@@ -52,10 +52,12 @@ func TestUpstreamsWithDefaultDNSSettings(t *testing.T) {
 	for i := range 100 { // makes the DNS response too large for UDP
 		records = append(records, fmt.Sprintf("--srv-host=large.test,spare-%d.test,%s,2", i, metricsPort))
 	}
+
 	address := process.FreeAddress()
 	stop := dnsmasq(t, address, append(records, "--host-record=moved.test,127.0.0.2")...)
 	c := newCluster(t, 0)
 	n := c.addNode("--dns_resolver", address)
+
 	reaches := func(path, want string) error {
 		r := n.try("GET", path, nil)
 		if err := r.checkStatus(200); err != nil {
@@ -66,6 +68,7 @@ func TestUpstreamsWithDefaultDNSSettings(t *testing.T) {
 		}
 		return nil
 	}
+
 	for i, host := range []string{
 		"shop.test:" + appPort, "shop.test.:" + appPort, "alias.test:" + appPort, "pods.test:" + appPort, "box:" + appPort, "ranked.test:1", "large.test:1",
 	} {
@@ -74,6 +77,7 @@ func TestUpstreamsWithDefaultDNSSettings(t *testing.T) {
 		c.must("POST", "/upstreams/"+name+"/targets", form("target", host), 201)
 		c.addService("pool-"+name, "http://"+name, "/pool-"+name)
 		c.addService(name, "http://"+host, "/"+name)
+
 		for range 8 {
 			for _, path := range []string{"/" + name, "/pool-" + name} {
 				if err := reaches(path, "app"); err != nil {
@@ -90,10 +94,12 @@ func TestUpstreamsWithDefaultDNSSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.must("GET", "/moved", nil, 502)
+
 	stop()
 	if err := reaches("/s0", "app"); err != nil {
 		t.Errorf("while DNS is down: %v", err)
 	}
+
 	dnsmasq(t, address, append(records, "--host-record=moved.test,127.0.0.1", "--srv-host=late.consul,node.test,"+appPort)...)
 	eventually(t, waitTimeout, func() error { return reaches("/late", "app") }, n.program)
 	eventually(t, waitTimeout, func() error { return reaches("/moved", "app") }, n.program)
@@ -135,6 +141,7 @@ func TestEveryConnectionObeysDNSSettings(t *testing.T) {
 	if err := os.WriteFile(hosts, []byte("127.0.0.1 hosts.test\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	names := []string{"--dns_resolver", address, "--dns_hostsfile", hosts}
 	store := strings.Replace(postgrestest.New(t).URL(), "127.0.0.1", "dns.test", 1)
 	c := newCluster(t, 0, append([]string{"--store_url", store, "--untrusted_lua", "on"}, names...)...)
@@ -165,6 +172,7 @@ func TestEveryConnectionObeysDNSSettings(t *testing.T) {
 			c.must("POST", "/services/up/routes", form("name", name, "paths[]", "/"+name), 201)
 			config = strings.NewReplacer("HOST", host, "PORT", at).Replace(config)
 			c.must("POST", "/routes/"+name+"/plugins", `{"name":"`+plugin+`","config":`+config+`}`, 201)
+
 			eventually(t, waitTimeout, func() error {
 				r := n.try("POST", "/"+name, object{"messages": []object{{"role": "user", "content": "hi"}}}, headers{"Authorization", "Basic YTpi"})
 				if !seen.Load() {

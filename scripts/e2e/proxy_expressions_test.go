@@ -30,6 +30,7 @@ func TestExpressionsReplay(t *testing.T) {
 	up := referencetest.NewUpstream(t, 28900)
 	port := port(n.base)
 	ours := strings.NewReplacer("127.0.0.1:28900", up.Address(), "28000", port)
+
 	for i := range exchanges {
 		e := &exchanges[i]
 		var with headers
@@ -42,6 +43,7 @@ func TestExpressionsReplay(t *testing.T) {
 		if body == "" {
 			body = nil
 		}
+
 		if e.Target == "admin" {
 			with = append(with, "X-Sluice-Wait", "all")
 			got := c.try(e.Request.Method, e.Request.Path, body, with)
@@ -50,6 +52,7 @@ func TestExpressionsReplay(t *testing.T) {
 			}
 			continue
 		}
+
 		want, known := expressionResults[e.N]
 		if !known {
 			t.Fatalf("nobody says what %d must lead to", e.N)
@@ -62,6 +65,7 @@ func TestExpressionsReplay(t *testing.T) {
 			}
 			continue
 		}
+
 		var echo struct {
 			URL     string
 			Headers [][2]string

@@ -69,6 +69,7 @@ func TestNodesReportTargetHealth(t *testing.T) {
 	c.must("POST", "/upstreams/checked/targets", form("target", dead), 201)
 	c.must("POST", "/services", form("name", "one", "host", "checked", "retries", "0"), 201)
 	c.must("POST", "/services/one/routes", form("paths[]", "/one"), 201)
+
 	n := c.nodes[0]
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(502) }, n.program)
 	n.must("GET", "/one", nil, 503)
@@ -80,6 +81,7 @@ func TestNodesReportTargetHealth(t *testing.T) {
 		}
 		return err
 	}, c.control)
+
 	if h := n.status.must("GET", "/upstreams/checked/health?balancer_health=1", nil, 200); h.field("data", "health") != "UNHEALTHY" {
 		t.Errorf("the node's own view: %s", h.body)
 	}
@@ -88,6 +90,7 @@ func TestNodesReportTargetHealth(t *testing.T) {
 		t.Errorf("the node's own view of the target: %s", h.body)
 	}
 	n.status.must("GET", "/upstreams/nope/health", nil, 404)
+
 	// The node's row in the list of data planes also counts the unhealthy target.
 	eventually(t, waitTimeout, func() error {
 		for _, row := range c.must("GET", "/clustering/data-planes", nil, 200).list("data") {
@@ -97,6 +100,7 @@ func TestNodesReportTargetHealth(t *testing.T) {
 		}
 		return fmt.Errorf("no node tells of a target that is unhealthy")
 	}, c.control)
+
 	n.stop()
 	eventually(t, waitTimeout, func() error {
 		m, nodes, err := c.targetHealth("checked")

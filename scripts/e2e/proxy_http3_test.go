@@ -46,6 +46,7 @@ func TestHTTP3(t *testing.T) {
 			t.Fatal(err)
 		}
 		req.Header.Set("Content-Type", "text/plain")
+
 		resp, err := quic.Do(req)
 		if err != nil {
 			t.Fatal(err)
@@ -57,6 +58,7 @@ func TestHTTP3(t *testing.T) {
 		}
 		return resp, b
 	}
+
 	resp, b := send("GET", "/bin/get", nil)
 	if resp.StatusCode != 200 || resp.Header.Get("Via") == "" || resp.Header.Get("Alt-Svc") != "" || !bytes.Contains(b, []byte(`"3 sluice/`)) {
 		t.Errorf("%s %v %s", resp.Status, resp.Header, b)
@@ -68,10 +70,12 @@ func TestHTTP3(t *testing.T) {
 	if resp, _ = send("GET", "/none", nil); resp.StatusCode != 404 {
 		t.Errorf("no route: %s", resp.Status)
 	}
+
 	c.must("POST", "/plugins", form("name", "key-auth"), 201, waitForAll)
 	if resp, _ = send("GET", "/bin/get", nil); resp.StatusCode != 401 {
 		t.Errorf("without a key: %s", resp.Status)
 	}
+
 	send("GET", "/../a", nil)
 	recent := awaitReasons(c.client, "/debug/requests?status=400,401", nil, "path escapes the root",
 		"key-auth: no API key in the request: expected header 'apikey' or query parameter 'apikey'")
@@ -97,6 +101,7 @@ func TestHTTP3(t *testing.T) {
 		}
 		return nil
 	}, n.program)
+
 	if err := n.proc.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

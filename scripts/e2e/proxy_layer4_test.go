@@ -58,6 +58,7 @@ func TestLayer4Streams(t *testing.T) {
 		}
 		_ = s.Close()
 	}
+
 	for name, want := range map[string]string{"ended.example": "hello ", "again.example": "hello again.example", "own.example": "hello own.example"} {
 		s, err := dial(t, secure, insecureConfig(name))
 		if err != nil {
@@ -92,6 +93,7 @@ func TestLayer4Streams(t *testing.T) {
 			if lines := strings.Count(string(b), "\n"); lines < 4 {
 				return fmt.Errorf("%d streams in the log", lines)
 			}
+
 			var r struct {
 				Session struct {
 					Received, Sent, Status int
@@ -118,6 +120,7 @@ func TestLayer4Streams(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.readLine()
+
 		c.must("POST", "/routes/tcp/plugins", form("name", "ip-restriction", "protocols[]", "tcp", "config.deny[]", "127.0.0.1"), 201, all)
 		kept, err := dial(t, plain, nil)
 		if err != nil {
@@ -126,6 +129,7 @@ func TestLayer4Streams(t *testing.T) {
 		if got := kept.readLine(); got != "" {
 			t.Errorf("a client that is kept out heard %q", got)
 		}
+
 		c.must("DELETE", "/routes/tcp", nil, 204, all)
 		if got := s.roundTrip("still there"); got != "still there" {
 			t.Errorf("an open stream answered %q after its route was deleted", got)
@@ -148,6 +152,7 @@ func TestLayer4Streams(t *testing.T) {
 				_, _ = up.WriteTo(b[:n], from)
 			}
 		}()
+
 		c.must("POST", "/services", form("name", "udp", "protocol", "udp", "host", "127.0.0.1", "port", port(up.LocalAddr().String())), 201)
 		c.must("POST", "/services/udp/routes", form("protocols[]", "udp", "sources[1].ip", "127.0.0.0/8",
 			"destinations[1].ip", "127.0.0.1", "destinations[1].port", port(datagrams)), 201, all)
@@ -155,12 +160,14 @@ func TestLayer4Streams(t *testing.T) {
 			if client == 2 { // UDP streams stay UDP even if the service's protocol is tcp
 				c.must("PATCH", "/services/udp", form("protocol", "tcp"), 200, all)
 			}
+
 			s, err := net.Dial("udp", datagrams)
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = s.Close() })
 			_ = s.SetDeadline(time.Now().Add(waitTimeout))
+
 			for _, size := range []int{1, 1400, 9000} {
 				sent, got := strings.Repeat(fmt.Sprint(client), size), make([]byte, 1<<16)
 				if _, err := io.WriteString(s, sent); err != nil {

@@ -23,6 +23,7 @@ func TestTCPAndUDPListeners(t *testing.T) {
 			_, _ = echo.WriteTo(b[:n], from)
 		}
 	}()
+
 	address := process.FreeAddress()
 	upstreams := map[string]net.Addr{"tcp": s.upstream.Listener.Addr(), "udp": echo.LocalAddr()}
 	for _, protocol := range []string{"udp", "tcp", "udp"} { // one port changes its protocol
@@ -33,6 +34,7 @@ func TestTCPAndUDPListeners(t *testing.T) {
 			"listeners":  []string{"plain"},
 		})
 		s.write("PUT", "/listeners/plain", object{"protocol": protocol, "port": netip.MustParseAddrPort(address).Port()})
+
 		conn, err := net.Dial(protocol, address)
 		if err != nil {
 			t.Fatal(err)

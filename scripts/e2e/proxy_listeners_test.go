@@ -70,6 +70,7 @@ func TestListenerChangesFailNoRequest(t *testing.T) {
 	s, stable, removed := newListenerSetup(t), process.FreeAddress(), process.FreeAddress()
 	s.listen("stable", stable, object{})
 	s.listen("removed", removed, object{})
+
 	var load sync.WaitGroup
 	var done atomic.Bool
 	defer load.Wait()
@@ -86,6 +87,7 @@ func TestListenerChangesFailNoRequest(t *testing.T) {
 			}
 		})
 	}
+
 	var inFlight sync.WaitGroup
 	for _, h2 := range []bool{false, true} {
 		c := newListenerClient(t, removed, nil, h2)
@@ -96,6 +98,7 @@ func TestListenerChangesFailNoRequest(t *testing.T) {
 		})
 		<-s.held
 	}
+
 	idle := dialListener(t, removed)
 	if got := requestOn(idle, ""); !strings.HasPrefix(got, "removed") {
 		t.Errorf("got %s", got)
@@ -109,6 +112,7 @@ func TestListenerChangesFailNoRequest(t *testing.T) {
 	if _, err := io.ReadAll(idle); err != nil {
 		t.Errorf("an idle connection was not closed: %v", err)
 	}
+
 	close(s.release)
 	inFlight.Wait()
 	s.listen("removed", removed, object{})

@@ -154,6 +154,7 @@ func readGRPCFeed(subscribe bool) func(context.Context, string, callSchedule) (i
 			return 0, err
 		}
 		defer func() { _ = conn.Close() }()
+
 		method := "Call"
 		if subscribe {
 			method = "Subscribe"
@@ -165,6 +166,7 @@ func readGRPCFeed(subscribe bool) func(context.Context, string, callSchedule) (i
 		if err := stream.SendMsg(&emptypb.Empty{}); err != nil {
 			return 0, err
 		}
+
 		for count := 0; ; count++ {
 			err := stream.RecvMsg(&emptypb.Empty{})
 			if errors.Is(err, io.EOF) {

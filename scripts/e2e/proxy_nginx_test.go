@@ -74,10 +74,12 @@ func TestProxyDirectivesMatchNginx(t *testing.T) {
 		c.must("POST", "/services", object{"name": "s" + name, "url": "http://" + upstream, "retries": 2, "read_timeout": timeout}, 201)
 		c.must("POST", "/services/s"+name+"/routes", object{"paths": []string{"/" + name}, "strip_path": false}, 201)
 	}
+
 	probes := addressProbes()
 	for _, path := range []string{"/201", "/302", "/404", "/502", "/503", "/close", "/garbage", "/slow"} {
 		probes = append(probes, probe{method: "PUT", path: path + "?a=1", from: "127.0.0.1"}, probe{method: "POST", path: path, from: "127.0.0.1"})
 	}
+
 	const client = "add_header X-Client $remote_addr always;"
 	for name, b := range map[string]nginxBlocks{
 		"outer": {"http": accessList + client + `set_real_ip_from 127.0.0.0/24; add_header X-One "a; ${arg_a}b"; add_header ETag new;
@@ -148,6 +150,7 @@ func TestClientVerificationMatchesNginx(t *testing.T) {
 	t.Parallel()
 	up := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer up.Close()
+
 	root := newPKICert(t, nil, "root", true)
 	upper := newPKICert(t, root, "upper", true)
 	lower, retired, revoked := newPKICert(t, upper, "lower", true), newPKICert(t, root, "retired", true), newPKICert(t, root, "revoked", false)
@@ -158,10 +161,12 @@ func TestClientVerificationMatchesNginx(t *testing.T) {
 	} {
 		probes = append(probes, probe{certificate: &leaf.pair})
 	}
+
 	save := func(text string) string { return saveText(t, filepath.Join(t.TempDir(), "file.pem"), text) }
 	cas := "ssl_client_certificate " + root.file + ";"
 	// There is no CRL from the upper CA.
 	crl := "ssl_crl " + save(root.revoke(revoked, retired)+retired.revoke()+lower.revoke()) + ";"
+
 	for name, b := range map[string]nginxBlocks{
 		"default depth": {"http": cas + "ssl_verify_client on;"},
 		"bundle":        {"http": "ssl_verify_client on; ssl_verify_depth 0; ssl_client_certificate " + save(upper.PEM+root.PEM) + ";"},
@@ -177,11 +182,13 @@ func TestClientVerificationMatchesNginx(t *testing.T) {
 			c.addService("s", up.URL, "/")
 			c.must("POST", "/services", form("name", "tcp", "url", "tcp://"+up.Listener.Addr().String()), 201)
 			c.must("POST", "/services/tcp/routes", object{"protocols": []string{"tls"}, "sources": []object{{"ip": "127.0.0.0/8"}}}, 201)
+
 			b["stream"] = b["http"]
 			n := c.newNode(append(b.settings(t), "--stream_listen", stream+" ssl")...)
 			n.args = append(n.args, "--status_listen", strings.TrimPrefix(n.status.base, "http://")+", "+status+" ssl")
 			n.start()
 			n.awaitReady()
+
 			for i, p := range probes {
 				p.method, p.path, p.secure = "GET", "/status", true
 				want := p.send(nginx, "")

@@ -53,11 +53,13 @@ func TestProxyReplay(t *testing.T) {
 	ups := referencetest.Upstreams(t)
 	document, missing := recordedConfig(c, filepath.Join(referencetest.Dir(t), "exchanges", "proxy.yml"), ups, n)
 	c.must("POST", "/config", object{"config": document}, 201, waitForAll)
+
 	masked := strings.NewReplacer(":"+port(ups[0].Address()), ":28900", ":"+port(ups[1].Address()), ":28901", ":"+port(n.base), ":28000")
 	r := &proxyReplay{proxy: strings.TrimPrefix(n.base, "http://"), masks: referencetest.Masks{
 		Text: func(s string) string { return productToken.ReplaceAllString(masked.Replace(s), "PRODUCT") }, Port: port(n.base),
 		AnyLength: true, // the product names differ in length
 	}}
+
 	good, total, skipped := map[string]int{}, map[string]int{}, map[string]int{}
 	for i := range exchanges {
 		e := &exchanges[i]
@@ -68,6 +70,7 @@ func TestProxyReplay(t *testing.T) {
 			skipped[e.Group]++
 			continue
 		}
+
 		if total[e.Group]++; total[e.Group] == 1 && e.Group == "rate-limiting" {
 			avoidMinuteBoundary(t) // the recorded requests all fell within one minute
 		}
@@ -84,6 +87,7 @@ func TestProxyReplay(t *testing.T) {
 			t.Logf("%d %s %s %s %v %.100s\n%s", e.N, e.Group, e.Request.Method, e.Request.Path, e.Request.Headers[1:], e.Request.Body, diff)
 		}
 	}
+
 	sum, of := 0, 0
 	for _, group := range slices.Sorted(maps.Keys(total)) {
 		sum, of = sum+good[group], of+total[group]
@@ -103,9 +107,11 @@ func recordedConfig(c *cluster, path string, ups []*referencetest.Upstream, n *n
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	plugin, kind := regexp.MustCompile(`\{name: ([a-z0-9-]+)(?:\}|, config)`), regexp.MustCompile(`^  ([a-z0-9]+_credentials|jwt_secrets|acls): `)
 	paths := regexp.MustCompile(`paths: \[("?)(?:~)?(/[a-z0-9]+)`)
 	here, _ := c.get("/").field("plugins", "available_on_server").(map[string]any)
+
 	left := []string{"^$"}
 	var out []string
 	for line := range strings.SplitSeq(string(b), "\n") {
@@ -124,6 +130,7 @@ func recordedConfig(c *cluster, path string, ups []*referencetest.Upstream, n *n
 			left = append(left, "^"+m[2]+"(?:[/?]|$)")
 		}
 	}
+
 	replace := strings.NewReplacer(
 		"127.0.0.1:28900", ups[0].Address(), "127.0.0.1:28901", ups[1].Address(), "port.example:28000", "port.example:"+port(n.base),
 		`127.0.0.1:1"`, testkit.RefusingAddress(c.t)+`"`,

@@ -84,8 +84,10 @@ routes:
   route_mirrors:
   - {service: canary, percentage: 0.5}
 `, newEcho(t, "up").URL)
+
 	c.must("POST", "/config", file, 201, yamlContent, waitForAll)
 	c.nodes[0].awaitHeader("/shop", "X-Canary", "1")
+
 	exported := c.get("/config").text("config")
 	for _, path := range []string{"/config?merge=1", "/config"} {
 		for _, document := range []string{file, exported} {
@@ -97,6 +99,7 @@ routes:
 			}
 		}
 	}
+
 	for path, document := range map[string]string{
 		"/config":         strings.Replace(file, "request_timeout: 5000", "service: stable", 1),
 		"/config?merge=1": `{_format_version: "3.0", routes: [{name: shop, paths: [/shop], service: stable}]}`,

@@ -58,6 +58,7 @@ http {
   }
 }`)
 	startInstalled(t, "nginx", "-p", dir, "-c", "nginx.conf")
+
 	file := filepath.Join(dir, "haproxy.cfg")
 	saveText(t, file, `defaults
   mode http
@@ -71,6 +72,7 @@ backend back
   server one `+address+`
 `)
 	startInstalled(t, "haproxy", "-db", "-f", file)
+
 	for _, a := range []string{nginx, haproxy} {
 		eventually(t, waitTimeout, func() error {
 			resp, err := http.Get("http://" + a + "/ready")
@@ -119,6 +121,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 	server := httptest.NewServer(backend)
 	t.Cleanup(server.Close)
 	nginx, haproxy := startReferenceProxies(t, strings.TrimPrefix(server.URL, "http://"))
+
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	for path, url := range map[string]string{"/n": "http://" + nginx, "/h": "http://" + haproxy, "/g": server.URL} {
@@ -126,6 +129,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 		c.must("POST", "/services/"+path[1:]+"/routes", object{"paths": []string{path}, "strip_path": false}, 201)
 		n.awaitRoute(path)
 	}
+
 	const seed = 1
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	backend.takeCounts()
@@ -134,6 +138,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 	// response, and may reach the backend during a later case.
 	const dropDelay = 50 * time.Millisecond
 	dropped := map[string]int{}
+
 	for i := range 3000 {
 		path := []string{"/n", "/h", "/g"}[i%3]
 		text := mutatedRequest(rnd, path)
@@ -143,6 +148,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 			dropped[path]++
 		}
 		responded += got
+
 		for p, count := range backend.takeCounts() {
 			route := p[:min(len(p), len(path))]
 			for range count {
@@ -157,6 +163,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 			}
 		}
 	}
+
 	if responded < 100 {
 		t.Errorf("%d of 3000 requests went through: they are spoilt too much to show anything", responded)
 	}

@@ -20,6 +20,7 @@ func TestStatusLinesAsInNginx(t *testing.T) {
 		"HTTP/1.1  200 OK", "HTTP/1.1 200", "HTTP/1.1 200 ", "HTTP/1.1 200  OK", "HTTP/1.2 200 OK", "HTTP/01.1 200 OK", "HTTP/1 200 OK", "HTTP/2 200",
 		"http/1.1 200 OK", "HTTP/1.1 20 OK", "HTTP/1.1 999 x", "HTTP/1.1 200 \xe9", "HTTP/1.1\t200 OK", " HTTP/1.1 200 OK", "ICY 200 OK", "HTTP/1.1    20",
 	}, stricter...)
+
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		i, err := strconv.Atoi(r.URL.Query().Get("line"))
 		if err != nil {
@@ -31,9 +32,11 @@ func TestStatusLinesAsInNginx(t *testing.T) {
 		}
 	}))
 	defer upstream.Close()
+
 	nginx := startNginx(t, nginxBlocks{"location": "add_header Parsed 1 always;"}, "proxy", upstream.Listener.Addr().String())
 	c := newCluster(t, 1)
 	c.addService("all", upstream.URL, "/")
+
 	for i, line := range lines {
 		path := fmt.Sprint("/?line=", i)
 		want := "502"

@@ -34,6 +34,7 @@ func TestProxyBasics(t *testing.T) {
 			t.Errorf("header %s = %q, want %s", name, got, want)
 		}
 	}
+
 	port := n.base[strings.LastIndex(n.base, ":")+1:]
 	got := reply.echoed(t)
 	if got.URL != "/x?q=1" || got.Host != up.address() {
@@ -48,6 +49,7 @@ func TestProxyBasics(t *testing.T) {
 			t.Errorf("the upstream got %s: %q, want %q once", name, values, want)
 		}
 	}
+
 	body := strings.Repeat("sluice ", 100_000)
 	if sent := n.must("POST", "/echo", body, 200).echoed(t); sent.Method != "POST" || sent.Body != body {
 		t.Errorf("the upstream got %s with %d bytes, want POST with %d", sent.Method, len(sent.Body), len(body))
@@ -55,6 +57,7 @@ func TestProxyBasics(t *testing.T) {
 	if r := n.try("HEAD", "/echo", nil); r.checkStatus(200) != nil || len(r.body) > 0 {
 		t.Errorf("HEAD: %v, %d bytes", r.checkStatus(200), len(r.body))
 	}
+
 	none := n.must("GET", "/nothing", nil, 404)
 	if none.text("message") != "no Route matched with those values" || none.text("request_id") != none.header.Get("X-Kong-Request-Id") {
 		t.Errorf("no route: %s", none.body)
@@ -70,12 +73,14 @@ func TestProxyBasics(t *testing.T) {
 		text("message"); got != "An invalid response was received from the upstream server" {
 		t.Errorf("refused: %q", got)
 	}
+
 	hanging := "http://" + serveUntilCleanup(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	c.must("POST", "/services", form("name", "slow", "url", hanging, "read_timeout", "100"), 201)
 	c.must("POST", "/services/slow/routes", form("paths[]", "/slow"), 201, waitForAll)
 	if got := n.must("GET", "/slow", nil, 504, headers{"Accept", "application/json"}).text("message"); got != "The upstream server is timing out" {
 		t.Errorf("slow: %q", got)
 	}
+
 	c.must("POST", "/services", form("name", "nameless", "url", "http://no-such-host.invalid"), 201)
 	c.must("POST", "/services/nameless/routes", form("paths[]", "/nameless"), 201)
 	n.awaitRoute("/nameless")

@@ -69,6 +69,7 @@ func TestEveryTLSSettingIsFollowed(t *testing.T) {
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	saveText(t, kubeconfig, `{"current-context":"a","contexts":[{"name":"a","context":{"cluster":"a","user":"a"}}],"users":[{"name":"a","user":{}}],
 		"clusters":[{"name":"a","cluster":{"server":"https://`+deadAddress()+`"}}]}`)
+
 	planes := map[settings.Plane][]string{
 		settings.ControlPlane: {
 			"--admin_listen", process.FreeAddress() + " ssl", "--admin_gui_listen=off", "--cluster_listen", process.FreeAddress(),
@@ -76,6 +77,7 @@ func TestEveryTLSSettingIsFollowed(t *testing.T) {
 		},
 		settings.DataPlane: {"--proxy_listen", process.FreeAddress() + " ssl", "--cluster_control_plane", deadAddress(), "--client_ssl=on"},
 	}
+
 	for plane, args := range planes {
 		t.Run(plane.String(), func(t *testing.T) {
 			t.Parallel()
@@ -95,10 +97,12 @@ func TestEveryTLSSettingIsFollowed(t *testing.T) {
 				saveText(t, filepath.Join(dir, name), contents[name])
 				args = append(args, "--"+name, filepath.Join(dir, name))
 			}
+
 			p := &program{t: t, name: "sluice-" + strings.ReplaceAll(plane.String(), " ", "")}
 			p.args = append(args, "--prefix", prefix, "--status_listen", address, "--cluster_mtls=pki")
 			p.start()
 			p.awaitOutput("plane started")
+
 			status := &client{t: t, base: "http://" + address}
 			failed := regexp.MustCompile(`(?m)^sluice_tls_setting_error.* 1$`)
 			reload := func() (string, error) { return p.cli().try("reload", "--prefix", prefix) }
@@ -112,6 +116,7 @@ func TestEveryTLSSettingIsFollowed(t *testing.T) {
 				}
 				saveText(t, filepath.Join(dir, name), text)
 			}
+
 			if out, err := reload(); err != nil || failed.Match(status.get("/metrics").body) {
 				t.Errorf("reload with repaired files: %v, %q, want no error, also in the metrics", err, out)
 			}

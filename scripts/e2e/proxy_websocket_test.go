@@ -25,6 +25,7 @@ func TestWebSockets(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.addService("sockets", startWebSocketEcho(t), "/ws")
+
 	insecure := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	t.Cleanup(insecure.CloseIdleConnections)
 	for _, base := range []string{"ws" + strings.TrimPrefix(n.base, "http"), "wss://" + n.tls} {
@@ -33,6 +34,7 @@ func TestWebSockets(t *testing.T) {
 		dial := func(path string) (*websocket.Conn, *http.Response, error) {
 			return websocket.Dial(ctx, base+path, &websocket.DialOptions{HTTPClient: insecure, Subprotocols: []string{"chat"}})
 		}
+
 		socket, resp, err := dial("/ws/room?x=1")
 		if err != nil {
 			t.Fatal(err)
@@ -40,6 +42,7 @@ func TestWebSockets(t *testing.T) {
 		if resp.StatusCode != 101 || socket.Subprotocol() != "chat" || !strings.Contains(resp.Header.Get("Via"), "sluice/") {
 			t.Errorf("got %d, %q, %v", resp.StatusCode, socket.Subprotocol(), resp.Header)
 		}
+
 		socket.SetReadLimit(16 << 20)
 		for _, size := range []int{0, 1, 125, 126, 127, 128, 65535, 65536, 65537, 1 << 20, 8 << 20} {
 			for _, kind := range []websocket.MessageType{websocket.MessageText, websocket.MessageBinary} {
@@ -56,6 +59,7 @@ func TestWebSockets(t *testing.T) {
 				}
 			}
 		}
+
 		c.must("POST", "/routes/sockets/plugins", form("name", "correlation-id"), 201, waitForAll)
 		c.must("DELETE", "/routes/sockets/plugins/"+c.get("/routes/sockets/plugins").list("data")[0]["id"].(string), nil, 204, waitForAll)
 		pinged := make(chan error, 1)
@@ -68,12 +72,14 @@ func TestWebSockets(t *testing.T) {
 		if err := <-pinged; err != nil {
 			t.Errorf("ping after changes: %v", err)
 		}
+
 		if err := socket.Write(ctx, websocket.MessageText, []byte("close")); err != nil {
 			t.Error(err)
 		}
 		if err := <-reading; websocket.CloseStatus(err) != 4001 {
 			t.Errorf("closed with %v", err)
 		}
+
 		if _, resp, err := dial("/ws/refused"); err == nil || resp == nil || resp.StatusCode != 403 {
 			t.Errorf("refused: %v, %v", resp, err)
 		}
@@ -131,11 +137,13 @@ func TestWebSocketOverHTTP2(t *testing.T) {
 	c.must("POST", "/services/sockets/plugins", form("name", "key-auth"), 201)
 	c.must("POST", "/consumers", form("username", "luka"), 201)
 	c.must("POST", "/consumers/luka/key-auth", form("key", "secret"), 201, waitForAll)
+
 	tr := &http2.Transport{TLSClientConfig: &tls.Config{ //nolint:staticcheck // the node's own certificate; http.Transport refuses :protocol
 		InsecureSkipVerify: true,
 	}}
 	t.Cleanup(tr.CloseIdleConnections) //nolint:staticcheck // same reason as above
 	client := &http.Client{Transport: tr, Timeout: time.Minute}
+
 	open := func(path string, body io.Reader, with ...string) *http.Response {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodConnect, "https://"+n.tls+path, body)
@@ -147,6 +155,7 @@ func TestWebSocketOverHTTP2(t *testing.T) {
 		for i := 0; i < len(with); i += 2 {
 			req.Header.Set(with[i], with[i+1])
 		}
+
 		resp, err := client.Do(req)
 		if err != nil {
 			t.Fatal(err)
@@ -154,17 +163,20 @@ func TestWebSocketOverHTTP2(t *testing.T) {
 		t.Cleanup(func() { _ = resp.Body.Close() })
 		return resp
 	}
+
 	if resp := open("/ws", strings.NewReader("")); resp.StatusCode != 401 {
 		t.Errorf("without a key: %d", resp.StatusCode)
 	}
 	if resp := open("/ws/refused", strings.NewReader(""), "apikey", "secret"); resp.StatusCode != 403 {
 		t.Errorf("refused by the upstream: %d", resp.StatusCode)
 	}
+
 	in, out := io.Pipe()
 	resp := open("/ws", in, "apikey", "secret", "Sec-WebSocket-Protocol", "chat")
 	if resp.StatusCode != 200 || resp.Header.Get("Sec-WebSocket-Protocol") != "chat" || resp.Header.Get("Sec-WebSocket-Accept") != "" {
 		t.Fatalf("got %d, %v", resp.StatusCode, resp.Header)
 	}
+
 	for _, size := range []int{1, 126, 70_000, 1 << 20} {
 		message := bytes.Repeat([]byte("x"), size)
 		go func() { _, _ = out.Write(clientFrame(2, message)) }()
@@ -180,17 +192,20 @@ func TestWebSocketOverHTTP2(t *testing.T) {
 		if !bytes.Equal(got, message) {
 			t.Fatalf("%d bytes came back as %d", size, len(got))
 		}
+
 		if other, err := client.Get("https://" + n.tls + "/mock/get"); err != nil || other.StatusCode != 200 {
 			t.Errorf("a request beside: %v, %v", other, err)
 		} else {
 			_ = other.Body.Close()
 		}
 	}
+
 	_, _ = out.Write(clientFrame(1, []byte("close")))
 	opcode, _, payload, err := readFrame(resp.Body)
 	if err != nil || opcode != 8 || len(payload) < 2 || binary.BigEndian.Uint16(payload) != 4001 {
 		t.Errorf("closed with %d %q, %v", opcode, payload, err)
 	}
+
 	_, _ = out.Write(clientFrame(8, payload))
 	_ = out.Close()
 	if rest, err := io.ReadAll(resp.Body); err != nil || len(rest) > 0 {

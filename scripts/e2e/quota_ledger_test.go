@@ -45,6 +45,7 @@ func TestBackupsCarryTheLedgerBetweenStores(t *testing.T) {
 		if online {
 			c.cli().must("backup", backup)
 		}
+
 		c.control.stop()
 		if !online {
 			c.storeCLI().must("backup", backup)
@@ -54,10 +55,12 @@ func TestBackupsCarryTheLedgerBetweenStores(t *testing.T) {
 		}
 		c.control.args = slices.Concat(settings, []string{"--store_url=" + url})
 		c.storeCLI().must("restore", backup)
+
 		c.startControlFrom("")
 		awaitQuotas(c, "alice", fmt.Sprint(10-used, "/10"))
 		running.callAs("alice", 200)
 	}
+
 	running.callAs("bob", 200)
 	running.stop()
 	last := c.addNode()
@@ -74,15 +77,18 @@ func TestRestoreKeepsWhatWasCountedSinceTheBackup(t *testing.T) {
 		c := newCluster(t, 0, settings...)
 		addCustomers(c, "", nil, "alice")
 		addLongQuota(c, 3)
+
 		n := c.addNode()
 		n.callAs("alice", 200)
 		n.stop()
 		backup := filepath.Join(t.TempDir(), "backup")
 		c.cli().must("backup", backup)
+
 		n = c.addNode()
 		n.callAs("alice", 200)
 		n.stop()
 		c.control.stop()
+
 		text, err := os.ReadFile(backup)
 		if err != nil {
 			t.Fatal(err)
@@ -90,6 +96,7 @@ func TestRestoreKeepsWhatWasCountedSinceTheBackup(t *testing.T) {
 		if out, err := c.storeCLI().withInput(string(text)).try("restore", "-"); err != nil {
 			t.Fatalf("restore: %v\n%s", err, out)
 		}
+
 		c.startControlFrom("")
 		awaitUsage(c, "alice:2")
 		month := time.Now().UTC().Format("2006-01")
@@ -134,6 +141,7 @@ func TestReleasedLedgerOpens(t *testing.T) {
 	}
 	onEitherStore(t, func(t *testing.T, settings []string) {
 		t.Parallel()
+
 		dir := t.TempDir()
 		archive, err := zip.OpenReader(filepath.Join("testdata", "released", "ledger-0.5.0.zip"))
 		if err != nil {
@@ -142,19 +150,23 @@ func TestReleasedLedgerOpens(t *testing.T) {
 		if err := errors.Join(os.CopyFS(dir, archive), archive.Close()); err != nil {
 			t.Fatal(err)
 		}
+
 		prefix := filepath.Join(dir, "cp")
 		if settings != nil {
 			out := newCLI(t, append([]string{"--prefix", prefix}, settings...)...).must("restore", filepath.Join(dir, "backup.db"))
 			expectAllWords(t, out, "no usage or quotas")
 		}
+
 		c := newClusterWithPrefix(t, prefix, settings...)
 		awaitEqual(t, "counters.journal is gone", true, func() any {
 			_, err := os.Stat(filepath.Join(prefix, "counters.journal"))
 			return errors.Is(err, fs.ErrNotExist)
 		})
+
 		c.control.kill()
 		c.startControlFrom("")
 		c.addNode().callAs("alice", 200, 200, 429)
+
 		// Release 0.5.0 would have deleted earlier days.
 		from := time.Now().UTC().AddDate(0, 0, -40).Format(time.DateOnly)
 		expectAllWords(t, c.must("GET", "/usage?from="+from, nil, 400).text("message"), from, "no longer kept")

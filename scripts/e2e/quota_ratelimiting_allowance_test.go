@@ -54,6 +54,7 @@ func TestAllowancesAcrossControlPlanes(t *testing.T) {
 	b := newCluster(t, 1, "--store_url", db.URL())
 	const limit = 45
 	addYearlyQuota(a, limit)
+
 	busy := a.nodes[0]
 	idle := b.nodes[0]
 	for name, event := range map[string]func(){
@@ -67,6 +68,7 @@ func TestAllowancesAcrossControlPlanes(t *testing.T) {
 		if got := exhaustLimit(t, busy, "/one", who); got != limit-1 {
 			t.Errorf("the other node is %s: admitted %d, want %d", name, got, limit-1)
 		}
+
 		if name != "idle" {
 			idle.start()
 			idle.awaitReady()

@@ -18,6 +18,7 @@ func TestClusterRateLimiting(t *testing.T) {
 	c.must("POST", "/services/one/plugins", object{"name": "rate-limiting", "config": object{
 		"year": limit, "policy": "cluster", "limit_by": "header", "header_name": "X-Who",
 	}}, 201, waitForAll)
+
 	caller := func(name string) headers { return headers{"X-Who", name} }
 	for i, calls := range [][]int{{400, 60, 10}, {200, 200, 200}, {350, 0, 0}, {0, 5, 500}} {
 		got := sendConcurrentBurst(t, c.nodes, calls, "/one", caller(fmt.Sprint("uneven", i)))
@@ -25,6 +26,7 @@ func TestClusterRateLimiting(t *testing.T) {
 		if got > limit || float64(got) < 0.95*limit {
 			t.Errorf("calls %v: %d came through, want %d, within 5 %%", calls, got, limit)
 		}
+
 		// Only the quota that nodes have leased in advance remains.
 		for _, n := range c.nodes {
 			got += exhaustLimit(t, n, "/one", caller(fmt.Sprint("uneven", i)))
@@ -37,6 +39,7 @@ func TestClusterRateLimiting(t *testing.T) {
 			t.Errorf("calls %v: %d came through in the end, want %d", calls, got, limit)
 		}
 	}
+
 	// Requests counted on one node are reflected in another node's headers once it has reported them.
 	sendConcurrentBurst(t, c.nodes, []int{100, 0, 0}, "/one", caller("told"))
 	earlierProbes := 0
@@ -61,6 +64,7 @@ func TestClusterRateLimiting(t *testing.T) {
 		}
 		return nil
 	})
+
 	for i, name := range []string{"away", "half"} {
 		got := sendConcurrentBurst(t, c.nodes, []int{400, 150, 150}, "/one", caller(name))
 		unheard := 0
@@ -75,6 +79,7 @@ func TestClusterRateLimiting(t *testing.T) {
 			t.Errorf("%s: %d came through without a control plane, want %d", name, got, limit)
 		}
 	}
+
 	c.control.start()
 	c.awaitAdminAPI()
 	eventually(t, waitTimeout, func() error {
@@ -88,6 +93,7 @@ func TestClusterRateLimiting(t *testing.T) {
 		}
 		return nil
 	})
+
 	// Nodes report their counts again within 750 ms. Only a request shows that, and it would use up quota.
 	time.Sleep(2 * time.Second)
 	if got := sendConcurrentBurst(t, c.nodes, []int{100, 100, 100}, "/one", caller("uneven0")); got > limit/25 {

@@ -132,12 +132,14 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 		c.dir = ""
 		n := c.addNode()
 		addQuotaOf30(t, c)
+
 		for _, next := range []string{"", release} {
 			who := headers{"X-Who", "before " + next}
 			for range 10 {
 				old.must("GET", "/one", nil, 200, who)
 			}
 			n.must("GET", "/one", nil, 200, who)
+
 			c.control.stop()
 			if got := exhaustLimit(t, n, "/one", who); got != 10 {
 				t.Errorf("admitted %d in the outage, want half of the remaining 19", got)
@@ -149,6 +151,7 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 			if noticesOutage {
 				exhaustLimit(t, old, "/one", probe)
 			}
+
 			c.startControlFrom(next)
 			for _, each := range c.nodes {
 				eventually(t, waitTimeout, func() error {
@@ -166,6 +169,7 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 				t.Errorf("the release's node admitted %d after 22 of 30 requests, want 8", got)
 			}
 		}
+
 		n.stop()
 		n.dir = release
 		n.start()

@@ -53,12 +53,14 @@ func TestAdvancedRateLimiting(t *testing.T) {
 		c.must("POST", "/consumers/"+name+"/key-auth", object{"key": name}, 201)
 		c.must("POST", "/consumer_groups/gold/consumers", object{"consumer": name}, 201)
 	}
+
 	hasLimit := func(want string) {
 		t.Helper()
 		if got := c.nodes[0].get("/tiers?apikey=one").header.Get("RateLimit-Limit"); got != want {
 			t.Errorf("the limit is %s, want %s", got, want)
 		}
 	}
+
 	const override = "/consumer_groups/gold/overrides/plugins/rate-limiting-advanced"
 	c.must("PUT", override, form("config.limit", "7"), 400)
 	c.must("PUT", "/team"+override, form("config.limit", "7", "config.window_size", "60"), 404)
@@ -69,11 +71,13 @@ func TestAdvancedRateLimiting(t *testing.T) {
 	if got := c.get("/consumer_groups/gold").list("plugins"); len(got) != 1 {
 		t.Errorf("the group shows the overrides %v", got)
 	}
+
 	dump := c.get("/config").text("config")
 	c.must("DELETE", override, nil, 204, wait)
 	hasLimit("100")
 	c.must("POST", "/config", object{"config": dump}, 201, wait)
 	hasLimit("8")
+
 	c.must("POST", "/consumer_groups/gold/plugins",
 		form("name", "rate-limiting-advanced", "config.limit", "1", "config.window_size", "86400", "config.identifier", "consumer-group"), 201, wait)
 	hasLimit("1")
@@ -118,6 +122,7 @@ func TestTokenBudgetAcrossNodes(t *testing.T) {
 		_, _ = fmt.Fprintf(w, reply, "message")
 	}))
 	defer model.Close()
+
 	c.addService("chat", model.URL, "/chat")
 	c.must("POST", "/plugins", object{"name": "ai-proxy", "config": object{
 		"route_type": "llm/v1/chat", "auth": object{"header_name": "Authorization", "header_value": "Bearer test"},
@@ -125,6 +130,7 @@ func TestTokenBudgetAcrossNodes(t *testing.T) {
 	}}, 201)
 	c.must("POST", "/plugins", `{"name":"ai-rate-limiting-advanced","config":{"strategy":"cluster","policies":[{"limits":[
 		{"limit":1000,"window_size":86400},{"limit":0.09,"window_size":2592000,"tokens_count_strategy":"cost"}]}]}}`, 201, waitForAll)
+
 	for i, step := range []struct {
 		node, status int
 		left         string
@@ -146,10 +152,12 @@ func TestRateLimitingScopes(t *testing.T) {
 	for _, name := range []string{"one", "two"} {
 		c.addService(name, up.URL, "/"+name)
 	}
+
 	limit := func(path, count string) string {
 		t.Helper()
 		return c.must("POST", path, form("name", "rate-limiting", "config.year", count, "config.policy", "local", "config.limit_by", "ip"), 201).text("id")
 	}
+
 	// Each scope has a different limit, so the limit header shows which config is in effect. The HEAD
 	// requests of awaitHeader count toward the limit too.
 	global := limit("/plugins", "5")
@@ -158,6 +166,7 @@ func TestRateLimitingScopes(t *testing.T) {
 	n.awaitHeader("/one", "X-RateLimit-Limit-Year", "4")
 	limit("/routes/one/plugins", "3")
 	n.awaitHeader("/one", "X-RateLimit-Limit-Year", "3")
+
 	if got := exhaustLimit(t, n, "/one"); got > 2 {
 		t.Errorf("%d more calls came through on the route, want at most 2", got)
 	}
@@ -175,10 +184,12 @@ func TestRateLimitingScopes(t *testing.T) {
 			t.Errorf("429: header %s = %q", name, blocked.header.Get(name))
 		}
 	}
+
 	// Each scope has its own counter.
 	if got := exhaustLimit(t, n, "/two"); got > 4 {
 		t.Errorf("%d more calls came through globally, want at most 4", got)
 	}
+
 	// A consumer's limit overrides all others.
 	c.must("POST", "/consumers", form("username", "jo"), 201)
 	c.must("POST", "/consumers/jo/key-auth", form("key", "jo-key"), 201)
@@ -186,6 +197,7 @@ func TestRateLimitingScopes(t *testing.T) {
 	c.must("POST", "/consumers/jo/plugins", form("name", "rate-limiting", "config.year", "7"), 201)
 	n.awaitHeader("/two", "X-RateLimit-Limit-Year", "7", headers{"apikey", "jo-key"})
 	c.must("PATCH", "/plugins/"+global, form("enabled", "false"), 200)
+
 	for _, bad := range []any{
 		form("name", "rate-limiting"), form("name", "rate-limiting", "config.minute", "x"),
 		form("name", "rate-limiting", "config.minute", "1", "config.policy", "moon"), form("name", "no-such-plugin"),

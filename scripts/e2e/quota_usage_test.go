@@ -166,6 +166,7 @@ func TestUsageQuotasAndReset(t *testing.T) {
 	c := newCluster(t, 0)
 	addCustomers(c, "", nil, "alice", "bob")
 	expectAllWords(t, c.get("/consumers/alice/usage").text("quotas_unknown"), "no data plane")
+
 	n := c.addNode()
 	wait := waitForAll
 	for _, strategy := range []string{"local", "cluster", "redis"} {
@@ -188,6 +189,7 @@ func TestUsageQuotasAndReset(t *testing.T) {
 			}
 		}
 	}
+
 	c.must("POST", "/consumers/alice/key-auth", object{"key": "unused-secret"}, 201)
 	awaitUsage(c, "alice:72 bob:12")
 	r := c.get("/consumers/alice/usage")
@@ -201,17 +203,20 @@ func TestUsageQuotasAndReset(t *testing.T) {
 	limit := func(path string, config object) string {
 		return c.must("POST", path+"/plugins", object{"name": "rate-limiting", "config": config}, 201, wait).text("id")
 	}
+
 	global := limit("", object{"month": 10, "limit_by": "ip"})
 	onRoute := limit("/routes/api", object{"month": 20})
 	limit("/consumers/alice", object{"month": 30})
 	awaitQuotas(c, "bob", "20/20 <nil>/10")
 	awaitQuotas(c, "alice", "30/30")
 	expectAllWords(t, fmt.Sprint(c.get("/consumers/alice/usage").list("quotas")[0]["replaces"]), global, onRoute, "month:10", "month:20")
+
 	n.callAs("alice", 200)
 	flags := []string{"--prefix", c.prefix}
 	expectAllWords(t, newCLI(t, flags...).must("usage", "alice"), "30 per month", "29 left", "replaces rate-limiting (global)", "last used")
 	expectAllWords(t, newCLI(t, flags...).must("usage", "--reset", "alice"), "30 left")
 	expectAllWords(t, newCLI(t, flags...).must("usage", "--size", "1"), "alice", "--offset 1")
+
 	c.addNode()
 	awaitQuotas(c, "alice", "<nil>/30")
 }

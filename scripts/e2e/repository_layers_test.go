@@ -84,6 +84,7 @@ func TestForbiddenImports(t *testing.T) {
 		{from: "scripts/bench", to: module + "controlplane", why: "benchmarks run the binaries"},
 		{from: "scripts/bench", to: module + "dataplane", why: "benchmarks run the binaries"},
 	}
+
 	for _, p := range listPackages(t) {
 		for _, imported := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			for _, rule := range forbidden {
@@ -245,6 +246,7 @@ func TestImportLayers(t *testing.T) {
 			}
 			return folder, depth
 		}
+
 		for _, p := range listPackages(t) {
 			from, depth := layerOf(p.ImportPath)
 			if depth < 0 {

@@ -133,12 +133,14 @@ func TestReleaseModules(t *testing.T) {
 		done
 		mkdir custom; cd custom
 		` + codeIn(untilBuilt, "sh"))
+
 	manager := process.FreeAddress()
 	g := newGateway(t, "KONG_ADMIN_GUI_LISTEN="+manager)
 	g.dir = filepath.Join(dir, "custom")
 	g.startAndWait().admin.must("POST", "/services", form("name", "s", "url", newEcho(t, "up").URL), 201)
 	g.admin.must("POST", "/services/s/routes", form("paths[]", "/s"), 201)
 	g.admin.must("POST", "/plugins", form("name", "hello", "config.greeting", "Welcome"), 201, waitForAll)
+
 	if got := g.proxy.get("/s", headers{"X-Name", "Ada"}).header.Get("X-Hello"); got != "Welcome, Ada!" {
 		t.Errorf("X-Hello is %q", got)
 	}

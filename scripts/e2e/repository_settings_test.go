@@ -24,6 +24,7 @@ func TestEverySettingIsRead(t *testing.T) {
 		settings.DataPlane:    {"role", "database"},
 		settings.ControlPlane: {"role", "proxy_listen", "stream_listen", "untrusted_lua_sandbox_environment"},
 	}
+
 	// Both planes read these settings through dedicated methods instead of by name.
 	methods := map[string]string{
 		"lua_ssl_trusted_certificate": ".FollowTrustedRoots(", "pluginserver_names": ".PluginServers()", "pluginserver_xxx_socket": ".PluginServers()",
@@ -39,10 +40,12 @@ func TestEverySettingIsRead(t *testing.T) {
 		methods[name] = ".OpenListeners("
 	}
 	methods["log_format"], methods["nginx_http_log_format"], methods["nginx_stream_log_format"] = "logging.OpenErrorLog(", "logs.Open(", "logs.Open("
+
 	directives, err := os.ReadFile("../../shared/settings/directives.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for plane, folder := range map[settings.Plane]string{settings.ControlPlane: "controlplane", settings.DataPlane: "dataplane"} {
 		var source strings.Builder
 		read := func(path string, d fs.DirEntry, err error) error {
@@ -53,12 +56,14 @@ func TestEverySettingIsRead(t *testing.T) {
 			source.Write(text)
 			return err
 		}
+
 		// Both planes load their plugins through plugins.Load.
 		for _, from := range []string{folder, "shared/plugins/load.go", "shared/plugins/copies.go", "shared/luaplugin"} {
 			if err := filepath.WalkDir(filepath.Join("..", "..", from), read); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		// Shared code reads settings for the planes that call it.
 		for call, from := range map[string][]string{
 			".ClusterIdentity(":      {"shared/tlsutil/tlssource/parse.go"},
@@ -75,6 +80,7 @@ func TestEverySettingIsRead(t *testing.T) {
 				}
 			}
 		}
+
 		for _, k := range settings.Keys(plane) {
 			if slices.Contains(accepted[plane], k.Name) {
 				continue

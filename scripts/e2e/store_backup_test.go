@@ -15,6 +15,7 @@ func TestBackupAndRestore(t *testing.T) {
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	file := filepath.Join(t.TempDir(), "hot.db")
 	c.cli().must("backup", file)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
@@ -23,15 +24,18 @@ func TestBackupAndRestore(t *testing.T) {
 	if out, err := c.cli().try("backup", file); err == nil {
 		t.Errorf("a backup over a file: %s", out)
 	}
+
 	n := c.joinNode(c.cli().must("token", "create"))
 	c.addService("two", up.URL, "/two")
 	if out, err := c.cli().try("restore", file); err == nil || !strings.Contains(out, "in use") {
 		t.Errorf("restore while it runs: %s %v", out, err)
 	}
+
 	backupToStdout(c, file+".piped")
 	if out := c.cli().must("verify", file+".piped"); !strings.Contains(out, "good") {
 		t.Errorf("a backup through a pipe: %s", out)
 	}
+
 	c.control.stop()
 	c.cli().must("backup", file+".cold")
 	backupToStdout(c, file+".half")
@@ -41,6 +45,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if out, err := c.cli().try("restore", file+".half"); err == nil || !strings.Contains(out, "read the backup") {
 		t.Errorf("restore of half a backup: %s %v", out, err)
 	}
+
 	c.cli().must("restore", file)
 	c.control.start()
 	c.awaitAdminAPI()
@@ -49,6 +54,7 @@ func TestBackupAndRestore(t *testing.T) {
 		eventually(t, waitTimeout, func() error { return each.try("GET", "/two", nil).checkStatus(404) }, each.program)
 		each.get("/one")
 	}
+
 	c.control.stop()
 	c.cli().must("restore", file+".cold")
 	c.control.start()

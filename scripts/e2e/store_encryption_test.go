@@ -37,12 +37,14 @@ func TestEncryptedAtRest(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Repeat("3c", 32)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	c := newCluster(t, 0)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	c.must("POST", "/consumers", form("username", "luka"), 201)
 	c.must("POST", "/consumers/luka/key-auth", form("key", secret), 201)
 	c.must("POST", "/plugins", form("name", "key-auth"), 201)
+
 	plain := c.control.args
 	c.control.stop()
 	if !dirContains(t, c.prefix, secret) {
@@ -53,6 +55,7 @@ func TestEncryptedAtRest(t *testing.T) {
 	with("--store_encryption_key", first)
 	c.control.start()
 	c.awaitAdminAPI()
+
 	n := c.addNode("--cache_encryption_key", file)
 	bare := n.args[:len(n.args)-2]
 	n.get("/one", headers{"apikey", secret})
@@ -62,6 +65,7 @@ func TestEncryptedAtRest(t *testing.T) {
 	if dirContains(t, c.prefix, secret) {
 		t.Error("the store is in clear")
 	}
+
 	with()
 	if out := c.control.expectFailure(); !strings.Contains(out, "cannot be decrypted") || !strings.Contains(out, "no key is configured") {
 		t.Errorf("without the key: %s", out)
@@ -74,11 +78,13 @@ func TestEncryptedAtRest(t *testing.T) {
 	if out := c.control.expectFailure(); !strings.Contains(out, "store_encryption_key: ") || strings.Contains(out, "not-a-key") {
 		t.Errorf("with what is no key: %s", out)
 	}
+
 	with("--store_encryption_key", second, "--store_encryption_key_previous", first)
 	c.control.start()
 	c.awaitAdminAPI()
 	c.get("/key-auths/" + secret)
 	c.control.stop()
+
 	with("--store_encryption_key", second)
 	c.control.start()
 	c.awaitAdminAPI()

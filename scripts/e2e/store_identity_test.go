@@ -53,12 +53,14 @@ func TestPartialWritesNeverReplaceALostStore(t *testing.T) {
 			c.must("POST", "/config", routeDocument(name, object{"_workspace": name}), status)
 		},
 	}
+
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 1)
 			old := c.nodes[0]
 			addGuardedRoute(c, "shop")
+
 			var early *node
 			replaceStore(c, old, func() {
 				random := rand.New(rand.NewPCG(seed, 0))
@@ -67,6 +69,7 @@ func TestPartialWritesNeverReplaceALostStore(t *testing.T) {
 				}
 				early = c.addNode()
 			})
+
 			c.awaitState(old, "refused")
 			early.awaitLostStoreAdvice()
 			for _, write := range writes {
@@ -74,6 +77,7 @@ func TestPartialWritesNeverReplaceALostStore(t *testing.T) {
 			}
 			c.must("DELETE", "/consumers/unknown", nil, 503)
 			old.must("GET", "/shop", nil, 401)
+
 			if seed == 0 {
 				c.control.stop()
 				early.kill()

@@ -161,6 +161,7 @@ func TestKongDatabaseThatCannotBeCopied(t *testing.T) {
 		server.SQL(t, "DROP SCHEMA IF EXISTS public, sluice CASCADE; CREATE SCHEMA public")
 		db := newKongDatabase(t, server, c.sql)
 		g := db.gateway()
+
 		if out := g.expect("start", 1, c.want); strings.Contains(out, "id-secret") {
 			t.Errorf("the error has a secret:\n%s", out)
 		}
@@ -169,6 +170,7 @@ func TestKongDatabaseThatCannotBeCopied(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(g.prefix, "sluice.db")); db.hasStore() || err == nil {
 			t.Errorf("%s: a store was left behind", c.sql)
 		}
+
 		if c.remedy != "" {
 			g.expect("migrate "+c.remedy, 0, "Migrated: 8 created")
 			g.startAndWait()

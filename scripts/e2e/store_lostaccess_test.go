@@ -25,6 +25,7 @@ func TestLostAdminWritesAreListedUntilRepeated(t *testing.T) {
 	db := newManagedPostgres(t)
 	c := newEnforcingCluster(t, "--store_url", db.url)
 	root := headers{"Kong-Admin-Token", "root"}
+
 	write := func(method, path string, body any) *response {
 		t.Helper()
 		r := c.try(method, path, body, root)
@@ -36,6 +37,7 @@ func TestLostAdminWritesAreListedUntilRepeated(t *testing.T) {
 	token := func(body object) headers {
 		return headers{"Kong-Admin-Token", write("POST", "/admin-tokens", body).text("token")}
 	}
+
 	write("POST", "/workspaces", object{"name": "team"})
 	leaked := token(object{"name": "leaked", "role": "admin"})
 	editor := token(object{"name": "editor", "role": "editor"})
@@ -75,6 +77,7 @@ func TestLostAdminWritesAreListedUntilRepeated(t *testing.T) {
 		{"rbac_users hired", addUser},
 		{"rbac_users rotated", func() { write("PATCH", "/rbac/users/rotated", object{"user_token": "new-user-secret"}) }},
 	}
+
 	var names []string
 	awaitListed := func() {
 		t.Helper()
@@ -83,6 +86,7 @@ func TestLostAdminWritesAreListedUntilRepeated(t *testing.T) {
 	position := func() string {
 		return fmt.Sprint(write("POST", "/clustering/release?dry_run=1", nil).field("position"))
 	}
+
 	before := position()
 	db.promoteLagging(func() {
 		for _, w := range lost {
@@ -91,6 +95,7 @@ func TestLostAdminWritesAreListedUntilRepeated(t *testing.T) {
 		}
 		c.must("GET", "/", nil, 401, leaked)
 	})
+
 	awaitListed()
 	c.must("GET", "/", nil, 200, leaked)
 	if after := position(); after != before {
@@ -104,6 +109,7 @@ func TestLostAdminWritesAreListedUntilRepeated(t *testing.T) {
 			t.Errorf("the list has %q: %s", secret, shown)
 		}
 	}
+
 	c.must("GET", "/clustering/problems", nil, 200, editor)
 	if got := lostNames(c, "/clustering/problems", editor); got != "" {
 		t.Errorf("an editor sees %q, want nothing", got)

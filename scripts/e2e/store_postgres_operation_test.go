@@ -19,6 +19,7 @@ func TestPostgresBehindPgBouncer(t *testing.T) {
 	for range 3 {
 		planes = append(planes, newCluster(t, 0, "--store_url", url))
 	}
+
 	var clients sync.WaitGroup
 	for i := range 12 {
 		clients.Go(func() {
@@ -35,11 +36,13 @@ func TestPostgresBehindPgBouncer(t *testing.T) {
 	}
 	newCLI(t, "--prefix", t.TempDir(), "--store_url", url).must("backup", filepath.Join(t.TempDir(), "backup"))
 	clients.Wait()
+
 	for _, c := range planes {
 		if out := c.control.proc.Output(); strings.Contains(out, "not fit to serve") {
 			t.Errorf("a control plane was unready:\n%s", out)
 		}
 	}
+
 	// PgBouncer clears the name when it takes a server connection back.
 	eventually(t, waitTimeout, func() error {
 		n, _ := strconv.Atoi(db.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'sluice'"))

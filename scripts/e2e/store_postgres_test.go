@@ -64,6 +64,7 @@ func TestPostgresOutage(t *testing.T) {
 	c := newCluster(t, 1, "--store_url", strings.Replace(db.URL(), db.Address(), link.Address(), 1))
 	c.addService("one", newEcho(t, "up").URL, "/one")
 	defer c.nodes[0].startTraffic(t, "/one", "up").stopAndCheck()
+
 	body := string(c.get("/").body)
 	for name, outage := range map[string]struct{ begin, end func() }{
 		"down":    {db.Stop, func() { db.Start(t) }},
@@ -81,12 +82,14 @@ func TestPostgresOutage(t *testing.T) {
 		}
 		c.checkWriteError("PostgreSQL")
 		c.addNode().get("/one")
+
 		outage.end()
 		eventually(t, waitTimeout, func() error { return c.try("PUT", "/routes/"+name, route).checkStatus(200) }, c.control)
 		c.nodes[0].awaitRoute("/" + name)
 	}
 	c.awaitEqualRootHashes()
 	c.checkWriteError("")
+
 	db.Stop()
 	c.control.stop()
 	if strings.Contains(body+c.control.proc.Output()+c.storeCLI().mustFail("--store_startup_wait=1"), postgrestest.Password) {

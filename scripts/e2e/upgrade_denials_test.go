@@ -184,12 +184,14 @@ func (r *denialReplay) send(n *node, p *denialProbe) (int, error) {
 		q.Header.Set("Connection", "Upgrade")
 		q.Header.Set("Upgrade", "websocket")
 	}
+
 	security := &tls.Config{ServerName: p.host, InsecureSkipVerify: true}
 	if p.Certificate {
 		security.Certificates = []tls.Certificate{r.alice}
 	}
 	transport := &http.Transport{TLSClientConfig: security, ResponseHeaderTimeout: waitTimeout}
 	defer transport.CloseIdleConnections()
+
 	response, err := transport.RoundTrip(q)
 	if err != nil {
 		return 0, err

@@ -117,10 +117,12 @@ func addEveryPlugin(t *testing.T, c *cluster) (hosts []string) {
 			config = object{"status_code": 200, "message": "terminated"}
 		}
 		raiseLimits(config)
+
 		host := variant + "." + name + ".test"
 		hosts = append(hosts, host)
 		c.must("POST", "/services", form("name", host, "url", up.URL), 201)
 		c.must("POST", "/services/"+host+"/routes", object{"name": host, "hosts": []string{host}}, 201)
+
 		path := "/routes/" + host + "/plugins"
 		if name == "service-protection" { // it cannot be on a route
 			path = "/services/" + host + "/plugins"
@@ -133,6 +135,7 @@ func addEveryPlugin(t *testing.T, c *cluster) (hosts []string) {
 		}
 		addIfReleased(t, c, path, object{"name": name, "config": config, "enabled": enabled})
 	}
+
 	available, _ := c.get("/").field("plugins", "available_on_server").(map[string]any)
 	if len(available) == 0 {
 		t.Fatal("the release lists no plugins")

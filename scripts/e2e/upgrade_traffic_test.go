@@ -95,6 +95,7 @@ func recordResponses(t *testing.T, n *node, hosts []string) func() {
 		}
 		want[host] = r
 	}
+
 	return func() {
 		for host, released := range want {
 			upgraded := n.dir == ""

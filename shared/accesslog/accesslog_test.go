@@ -50,6 +50,7 @@ func TestDefaultFormatAndReopen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l.Write(newTestExchange())
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
@@ -61,6 +62,7 @@ func TestDefaultFormatAndReopen(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	line := `192.0.2.7 - - [26/Nov/2026:01:02:03 +0000] "GET /a\x22b?c=d HTTP/1.1" 404 17 "-" "test" kong_request_id: "0123456789abcdef0123456789abcdef" sluice_revision: 42` + "\n"
 	old, err := os.ReadFile(path + ".1")
 	if err != nil {
@@ -82,6 +84,7 @@ func TestTimestamps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	x := newTestExchange()
 	at, east := x.Done, time.FixedZone("", 3600)
 	var want []string
@@ -96,6 +99,7 @@ func TestTimestamps(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -104,6 +108,7 @@ func TestTimestamps(t *testing.T) {
 	if len(lines) != len(want) {
 		t.Fatalf("%d lines, want %d:\n%s", len(lines), len(want), got)
 	}
+
 	for i := range want {
 		if !strings.Contains(lines[i], want[i]) {
 			t.Errorf("%s\nwant %s", lines[i], want[i])
@@ -118,6 +123,7 @@ func TestConcurrentWriteAndReopen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const each = 2000
 	var writers sync.WaitGroup
 	for w := range 4 {
@@ -138,10 +144,12 @@ func TestConcurrentWriteAndReopen(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const before = `192.0.2.7 - - [26/Nov/2026:01:02:03 +0000] "GET /a\x22b?c=d HTTP/1.1" 404 17 "-" "test" kong_request_id: "`
 	seen := map[string]bool{}
 	for line := range strings.Lines(string(got)) {
@@ -168,6 +176,7 @@ func TestUnreadPipeDoesNotBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	forever := time.AfterFunc(testkit.Timeout, func() {
 		t.Error("it waits for the pipe")
 		_ = reader.Close()
@@ -182,6 +191,7 @@ func TestUnreadPipeDoesNotBlock(t *testing.T) {
 	if !forever.Stop() {
 		return
 	}
+
 	got, err := io.ReadAll(reader)
 	if err != nil {
 		t.Fatal(err)
@@ -292,6 +302,7 @@ func TestFormat(t *testing.T) {
 		if l.Format, err = parseFormat(t, format); err != nil {
 			t.Fatalf("%s: %v", format, err)
 		}
+
 		x := newTestExchange()
 		x.Request.Header.Set("X-Forwarded-For", "192.0.2.1")
 		x.Request.SaveLogHeader()
@@ -301,10 +312,12 @@ func TestFormat(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
+
 		if got, err := os.ReadFile(path); string(got) != want+"\n" || err != nil {
 			t.Errorf("%s\ngot  %swant %s (%v)", format, got, want, err)
 		}
 	}
+
 	for _, wrong := range []string{"name", "name escape=json", "name escape=xml '$status'", "name '$status", "name '${status'", "name '100 $'"} {
 		if _, err := parseFormat(t, wrong); err == nil {
 			t.Errorf("%q is taken", wrong)
@@ -331,6 +344,7 @@ func BenchmarkWrite(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
+
 			x := newTestExchange()
 			x.Request.Host = "example.com"
 			x.Start, x.Response.Sent, x.Response.Bytes, x.Request.Bytes = time.Now(), 12345, 12456, 789
@@ -339,6 +353,7 @@ func BenchmarkWrite(b *testing.B) {
 			x.Response.UpstreamStatus, x.UpstreamSent, x.UpstreamFirst = 404, x.Start, x.Done
 			x.Text.Reserve(1)
 			text := x.Text
+
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				x.Text = text // reuse the text buffer, as Exchange.Reset does

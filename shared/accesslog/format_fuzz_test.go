@@ -35,10 +35,12 @@ func FuzzEscaping(f *testing.F) {
 	for _, seed := range []string{"curl/8.5", `a" "b`, "a\r\nb", `\x22\`, "\x00\x1b\x7f", "é\u2028😀", "\xff\xc3", "$status"} {
 		f.Add(seed)
 	}
+
 	f.Fuzz(func(t *testing.T, value string) {
 		if value == "" {
 			return
 		}
+
 		x := &pdk.Exchange{}
 		x.Request.Header.Set("User-Agent", value)
 		field := func(escape string) string {
@@ -52,6 +54,7 @@ func FuzzEscaping(f *testing.F) {
 			}
 			return line
 		}
+
 		if got, err := strconv.Unquote(field("escape=default")); err != nil || got != value {
 			t.Errorf("escape=default: got %q, %v; want %q", got, err, value)
 		}

@@ -61,6 +61,7 @@ func TestSecondWrite(t *testing.T) {
 			if err := Create(path, []byte("old"), 0o666); err != nil {
 				t.Fatal(err)
 			}
+
 			if err := tt.write(path); !errors.Is(err, tt.err) {
 				t.Errorf("error = %v, want %v", err, tt.err)
 			}

@@ -239,6 +239,7 @@ func randomPattern(d *rand.Rand, depth int) string {
 		}
 		return string(rune('a' + d.IntN(3)))
 	}
+
 	var b strings.Builder
 	for i := range 1 + d.IntN(3) {
 		if i > 0 && d.IntN(4) == 0 {

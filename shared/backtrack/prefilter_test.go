@@ -38,6 +38,7 @@ func TestPrefilterKeepsResults(t *testing.T) {
 		if err != nil || s.re.prefilter == nil {
 			continue
 		}
+
 		unfiltered := *s.re
 		unfiltered.prefilter = nil
 		for range 20 {
@@ -45,6 +46,7 @@ func TestPrefilterKeepsResults(t *testing.T) {
 			for range r.IntN(12) {
 				subject.WriteString(pick(r, "a a b abababab A k K 1 \n é É \u212a \ufffd \xc3 \xa9"))
 			}
+
 			from := r.IntN(1 + subject.Len()/2)
 			want, _, err := (&Searcher{re: &unfiltered}).backtrack(subject.String(), from, stepsBeforeFallback)
 			if err != nil {
@@ -59,6 +61,7 @@ func TestPrefilterKeepsResults(t *testing.T) {
 			}
 		}
 	}
+
 	if matches < 1000 {
 		t.Errorf("compared only %d matches", matches)
 	}

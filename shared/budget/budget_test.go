@@ -61,6 +61,7 @@ func TestPerRouteAndClientLimits(t *testing.T) {
 				}
 				return total / mib
 			}
+
 			if got := fill(hog, mib); got != 96 {
 				t.Errorf("the first group got %d MiB of 128, want 96", got)
 			}
@@ -79,6 +80,7 @@ func TestWaiting(t *testing.T) {
 		if err := b.Reserve(&first, o, 76*mib); !errors.Is(err, ErrTooLarge) || !errors.Is(err, ErrExhausted) || time.Since(start) != 0 || b.Contended() {
 			t.Errorf("more than one request may hold: %v after %v", err, time.Since(start))
 		}
+
 		if err := b.Reserve(&first, o, 60*mib); err != nil {
 			t.Fatal(err)
 		}
@@ -86,16 +88,19 @@ func TestWaiting(t *testing.T) {
 			time.Since(start) != time.Second || !b.Contended() {
 			t.Errorf("over budget: %v after %v", err, time.Since(start))
 		}
+
 		granted := make(chan error)
 		go func() { granted <- b.Reserve(&large, o, 70*mib) }()
 		synctest.Wait()
 		if b.TryReserve(&late, o, 10*mib) {
 			t.Error("a new request overtook one that waits")
 		}
+
 		b.Release(&first, 1<<40)
 		if err := <-granted; err != nil {
 			t.Errorf("after a release: %v", err)
 		}
+
 		want := Stats{Limit: 100 * mib, Used: 70 * mib, Peak: 70 * mib, Waits: 2, Refusals: 2, Fallbacks: 1}
 		if got := b.Stats(); got != want {
 			t.Errorf("got %+v, want %+v", got, want)

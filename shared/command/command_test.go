@@ -73,6 +73,7 @@ func startListener(t *testing.T, kind string, handler http.Handler) []settings.L
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := httptest.NewUnstartedServer(handler)
 	server.Listener = l
 	address = l.Addr().String()
@@ -88,6 +89,7 @@ func startListener(t *testing.T, kind string, handler http.Handler) []settings.L
 		server.Start()
 	}
 	t.Cleanup(server.Close)
+
 	out, err := settings.ParseListeners(address + flags)
 	if err != nil {
 		t.Fatal(err)
@@ -106,15 +108,18 @@ func TestHealth(t *testing.T) {
 				w.WriteHeader(code)
 				_, _ = io.WriteString(w, "{\"message\":\"so\"}\n")
 			}))
+
 			var out bytes.Buffer
 			if err := command.Health(t.Context(), l, nil, &out); err != nil || out.String() != "{\"message\":\"so\"}\n" {
 				t.Errorf("ready: %v, printed %q", err, out.String())
 			}
+
 			code = 503
 			if err := command.Health(t.Context(), l, nil, io.Discard); err == nil ||
 				!strings.Contains(err.Error(), "503") || !strings.Contains(err.Error(), "so") {
 				t.Errorf("not ready: %v", err)
 			}
+
 			// Without a status listener, any listener that accepts connections counts as healthy.
 			out.Reset()
 			if err := command.Health(t.Context(), nil, l, &out); err != nil || !strings.Contains(out.String(), "accepts connections") {
@@ -122,6 +127,7 @@ func TestHealth(t *testing.T) {
 			}
 		})
 	}
+
 	dead := []settings.Listener{{Network: "tcp", Address: testkit.RefusingAddress(t)}}
 	if err := command.Health(t.Context(), dead, nil, io.Discard); err == nil {
 		t.Error("a dead program is healthy")
@@ -140,6 +146,7 @@ func TestDrain(t *testing.T) {
 		marked = r.Method + " " + r.FormValue("status")
 		w.WriteHeader(http.StatusNoContent)
 	}))
+
 	start := time.Now()
 	if err := command.Drain(t.Context(), []string{"0.05"}, l, io.Discard); err != nil {
 		t.Error(err)
@@ -147,11 +154,13 @@ func TestDrain(t *testing.T) {
 	if marked != "POST draining" || time.Since(start) < 50*time.Millisecond {
 		t.Errorf("asked %q, waited %v", marked, time.Since(start))
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if err := command.Drain(ctx, nil, l, io.Discard); err == nil {
 		t.Error("drain waits although it is ended")
 	}
+
 	for _, args := range [][]string{{"x"}, {"-1"}, {"3601"}, {"NaN"}, {"1", "2"}} {
 		if err := command.Drain(t.Context(), args, l, io.Discard); err == nil {
 			t.Errorf("drain %q is done", args)
@@ -160,6 +169,7 @@ func TestDrain(t *testing.T) {
 	if err := command.Drain(t.Context(), nil, nil, io.Discard); err == nil {
 		t.Error("drained without a listener")
 	}
+
 	refuses := startListener(t, "tcp", http.NotFoundHandler())
 	if err := command.Drain(t.Context(), nil, refuses, io.Discard); err == nil || !strings.Contains(err.Error(), "404") {
 		t.Errorf("refused: %v", err)

@@ -174,6 +174,7 @@ func TestConnStateProtectsRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	entered, leave := make(chan struct{}), make(chan struct{})
 	server := &http.Server{ConnState: ConnState, ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		close(entered)
@@ -183,6 +184,7 @@ func TestConnStateProtectsRequests(t *testing.T) {
 	})}
 	go func() { _ = server.Serve(New(Options{Connections: 2}).Listener(on)) }()
 	defer func() { _ = server.Close() }()
+
 	connect := func() net.Conn {
 		c, err := net.Dial("tcp", on.Addr().String())
 		if err != nil {
@@ -192,6 +194,7 @@ func TestConnStateProtectsRequests(t *testing.T) {
 		_ = c.SetDeadline(time.Now().Add(testkit.Timeout))
 		return c
 	}
+
 	busy := connect()
 	_, _ = io.WriteString(busy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	<-entered
@@ -200,6 +203,7 @@ func TestConnStateProtectsRequests(t *testing.T) {
 	if _, err := io.ReadAll(idle); err != nil {
 		t.Errorf("the idle connection was not closed: %v", err)
 	}
+
 	close(leave)
 	response, err := http.ReadResponse(bufio.NewReader(busy), nil)
 	if err != nil {

@@ -26,11 +26,13 @@ func TestEvictsStalledUploads(t *testing.T) {
 				s.BeginBodyRead()
 				return s, ok
 			}
+
 			var uploads []*Slot
 			for range 8 {
 				s, _ := connect("2001:db8::1")
 				uploads = append(uploads, s)
 			}
+
 			for range 30 {
 				time.Sleep(time.Second / 10)
 				for _, s := range uploads {
@@ -38,6 +40,7 @@ func TestEvictsStalledUploads(t *testing.T) {
 					s.BeginBodyRead()
 				}
 			}
+
 			admitted := 0
 			for range 8 {
 				time.Sleep(stallScanPause / 2)

@@ -39,9 +39,11 @@ func TestUnansweredRequestClosesIdleConnections(t *testing.T) {
 			}
 			server.Start()
 			defer server.Close()
+
 			transport := dial.NewTransport(0)
 			transport.MaxIdleConnsPerHost = pooled
 			client := dial.NewClient(transport, 0)
+
 			var hold func(n int)
 			hold = func(n int) {
 				response, err := client.Get(server.URL)

@@ -36,6 +36,7 @@ func BenchmarkProcess(b *testing.B) {
 		},
 		"upstreams": {"name": "u"},
 	}
+
 	for kind, in := range inputs {
 		s := kinds.ByKind(kind).Schema
 		b.Run(kind, func(b *testing.B) {
@@ -46,6 +47,7 @@ func BenchmarkProcess(b *testing.B) {
 				}
 			}
 		})
+
 		out, err := s.Process(in, schema.Insert, nil)
 		if err != nil {
 			b.Fatal(err)
@@ -58,6 +60,7 @@ func BenchmarkProcess(b *testing.B) {
 				}
 			}
 		})
+
 		data, _ := s.Encode(out)
 		b.Run(kind+"/decode", func(b *testing.B) {
 			b.ReportAllocs()
@@ -67,6 +70,7 @@ func BenchmarkProcess(b *testing.B) {
 				}
 			}
 		})
+
 		b.Run(kind+"/read", func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

@@ -25,6 +25,7 @@ func TestExtraFieldsAreOmittedWhenUnset(t *testing.T) {
 			}
 		}
 	}
+
 	s := kinds.ByKind("targets").Schema
 	target := schema.Object{"target": "a:1", "upstream": schema.Object{"id": parentID}, "failover": true}
 	stored, err := s.Process(target, schema.Insert, nil)
@@ -34,6 +35,7 @@ func TestExtraFieldsAreOmittedWhenUnset(t *testing.T) {
 	if shown := s.Read(stored); shown["failover"] != true {
 		t.Errorf("failover is set and shown as %v", shown["failover"])
 	}
+
 	if stored, err = s.Process(schema.Object{"failover": nil}, schema.Update, stored); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ func TestOrder(t *testing.T) {
 	after := func(names ...string) *entity.Ordering {
 		return &entity.Ordering{After: map[string][]string{"access": names}}
 	}
+
 	for _, test := range []struct {
 		name   string
 		of     map[string]*entity.Ordering
@@ -59,6 +60,7 @@ func TestOrderingAndConditionAreChecked(t *testing.T) {
 	with := func(field string, v any) schema.Object {
 		return schema.Object{"name": "p", "config": schema.Object{}, field: v}
 	}
+
 	for _, good := range []schema.Object{
 		with("ordering", nil), with("condition", nil), with("condition", `http.path ^= "/a" && http.headers.x == "1"`),
 		with("ordering", schema.Object{"before": schema.Object{"access": []any{"p"}}}),
@@ -67,6 +69,7 @@ func TestOrderingAndConditionAreChecked(t *testing.T) {
 			t.Errorf("%v: %v", good, err)
 		}
 	}
+
 	for _, bad := range []struct {
 		in   schema.Object
 		want string

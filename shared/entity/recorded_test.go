@@ -69,6 +69,7 @@ func recordedField(o map[string]any) schema.Field {
 		}
 		return nil
 	}
+
 	f := schema.Field{
 		Type: schema.Type(text("type")), Required: flag("required"), Default: o["default"],
 		Auto: flag("auto"), UUID: flag("uuid"), Timestamp: flag("timestamp"), Reference: text("reference"),
@@ -77,6 +78,7 @@ func recordedField(o map[string]any) schema.Field {
 		Elements: inner("elements"), Keys: inner("keys"), Values: inner("values"),
 		Fields: recordedFields(o["fields"]), Checks: recordedChecks(o["entity_checks"]),
 	}
+
 	f.OneOf, _ = o["one_of"].([]any)
 	f.NotOneOf, _ = o["not_one_of"].([]any)
 	if list, ok := o["between"].([]any); ok {
@@ -88,11 +90,13 @@ func recordedField(o map[string]any) schema.Field {
 	if v, ok := o["eq"]; ok {
 		f.Eq = schema.Must(v)
 	}
+
 	f.MatchAll, f.MatchNone = recordedPatterns(o["match_all"]), recordedPatterns(o["match_none"])
 	if m, ok := o["match_any"].(map[string]any); ok {
 		f.MatchAny = &schema.PatternSet{Patterns: stringList(m["patterns"])}
 		f.MatchAny.Err, _ = m["err"].(string)
 	}
+
 	list, _ := o["shorthand_fields"].([]any)
 	for _, e := range list {
 		for name, s := range e.(map[string]any) {
@@ -200,6 +204,7 @@ func TestSharedRecords(t *testing.T) {
 		t.Fatalf("%s has no field %s", file, name)
 		return nil, nil
 	}
+
 	config := schema.PluginConfig(schema.Redis(), schema.Queue())
 	config.Shorthands = schema.RedisShorthands()
 	encoded, err := schema.EncodeJSON(render.Schema(&schema.Schema{Fields: []schema.Field{config}}))
@@ -210,6 +215,7 @@ func TestSharedRecords(t *testing.T) {
 	if err := json.Unmarshal(encoded, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	fields := got.Fields[0]["config"]["fields"].([]any)
 	recorded, redis := read("rate-limiting.json", "redis")
 	_, queue := read("http-log.json", "queue")
@@ -221,6 +227,7 @@ func TestSharedRecords(t *testing.T) {
 	if diff := cmp.Diff(queue, fields[1].(map[string]any)["queue"], descriptions); diff != "" {
 		t.Errorf("queue (-recorded +rendered):\n%s", diff)
 	}
+
 	shorthands := got.Fields[0]["config"]["shorthand_fields"].([]any)
 	for _, s := range shorthands {
 		for _, f := range s.(map[string]any) {

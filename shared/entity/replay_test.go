@@ -101,6 +101,7 @@ func (r *replay) replayExchange(e *referencetest.Exchange) {
 	if err != nil {
 		return
 	}
+
 	parts := strings.Split(strings.Trim(u.Path, "/"), "/")
 	var parent *entity.Def
 	var parentKey string
@@ -115,12 +116,14 @@ func (r *replay) replayExchange(e *referencetest.Exchange) {
 			key = parts[3]
 		}
 	}
+
 	if def != nil && def.Kind() == "filter_chains" {
 		return // these requests were recorded with WebAssembly disabled
 	}
 	if def == nil || len(parts) > 4 || parent != nil && strings.HasSuffix(parts[2], "certificate") {
 		return
 	}
+
 	var owner schema.Object
 	if parent != nil {
 		if owner = r.find(parent, parentKey); owner == nil {
@@ -131,6 +134,7 @@ func (r *replay) replayExchange(e *referencetest.Exchange) {
 	if key != "" {
 		stored = r.find(def, key)
 	}
+
 	switch e.Request.Method {
 	case "DELETE":
 		r.remove(def, stored)
@@ -194,6 +198,7 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 	if !ok {
 		return
 	}
+
 	if parent != nil {
 		in[foreignKeyField(def, parent)] = schema.Object{"id": owner["id"]}
 	}
@@ -202,6 +207,7 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 			r.resolveForeignKey(in, f)
 		}
 	}
+
 	if op == schema.Upsert && stored == nil {
 		if len(key) == 36 {
 			in["id"] = key
@@ -211,11 +217,13 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 	} else if op == schema.Upsert && len(key) != 36 && s.EndpointKey != "" {
 		in[s.EndpointKey] = key
 	}
+
 	if _, skip := opaqueErrors[e.N]; skip {
 		return
 	}
 	out, err := s.Process(in, op, stored)
 	err = r.kinds.Explain(def, in, err)
+
 	var recorded struct {
 		Code    int
 		Message string
@@ -224,6 +232,7 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 	if e.Response != nil {
 		_ = json.Unmarshal([]byte(e.Response.Body), &recorded)
 	}
+
 	if v, ok := errors.AsType[*schema.Violation](err); ok {
 		switch {
 		case e.Response == nil:
@@ -241,6 +250,7 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 		}
 		return
 	}
+
 	if err != nil {
 		t.Errorf("%d: %v", e.N, err)
 		return
@@ -255,12 +265,14 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 	if e.Response != nil && e.Response.Status >= 300 {
 		return // unique and foreign key violations are checked by the catalog
 	}
+
 	r.checkRoundTrip(def, out)
 	r.remove(def, stored)
 	r.rows[def.Kind()] = append(r.rows[def.Kind()], out)
 	if e.Response == nil {
 		return
 	}
+
 	var want schema.Object
 	if err := json.Unmarshal([]byte(e.Response.Body), &want); err != nil {
 		t.Fatal(err)
@@ -273,6 +285,7 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 	if err := json.Unmarshal(read, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	if e.Request.Method == "POST" && stored == nil {
 		// Keep the ID that Kong generated, so that later exchanges find the entity.
 		out["id"] = want["id"]
@@ -284,6 +297,7 @@ func (r *replay) write(e *referencetest.Exchange, def, parent *entity.Def, owner
 		delete(want, name)
 		delete(got, name)
 	}
+
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("%d %s %s %s (-recorded +got):\n%s", e.N, e.Request.Method, e.Request.Path, e.Request.Body, diff)
 		return
@@ -305,6 +319,7 @@ func (r *replay) checkRoundTrip(def *entity.Def, out schema.Object) {
 		r.t.Errorf("%s: %v", def.Kind(), err)
 		return
 	}
+
 	kept := schema.Clone(out)
 	if def.Kind() == "certificates" {
 		delete(kept, "snis")
@@ -312,6 +327,7 @@ func (r *replay) checkRoundTrip(def *entity.Def, out schema.Object) {
 	if diff := cmp.Diff(kept, decoded); diff != "" {
 		r.t.Errorf("%s: encoded and decoded differ (-processed +decoded):\n%s", def.Kind(), diff)
 	}
+
 	again, err := def.Schema.Process(decoded, schema.Update, decoded)
 	if err != nil {
 		r.t.Errorf("%s: processed again: %v", def.Kind(), err)
@@ -322,6 +338,7 @@ func (r *replay) checkRoundTrip(def *entity.Def, out schema.Object) {
 	if diff := cmp.Diff(decoded, again); diff != "" {
 		r.t.Errorf("%s: processed again (-once +twice):\n%s", def.Kind(), diff)
 	}
+
 	if def.New != nil {
 		if err := schema.Into(out, def.New()); err != nil {
 			r.t.Errorf("%s: %v", def.Kind(), err)
@@ -356,6 +373,7 @@ func decodeBody(e *referencetest.Exchange, s *schema.Schema, stored schema.Objec
 			contentType = h[1]
 		}
 	}
+
 	media, params, _ := mime.ParseMediaType(contentType)
 	switch media {
 	case "application/json":
@@ -395,6 +413,7 @@ func TestKindLookup(t *testing.T) {
 		}
 		names = append(names, d.Kind())
 	}
+
 	sort.Strings(names)
 	want := []string{
 		"ca_certificates", "certificates", "clustering_data_planes", "consumer_group_consumers", "consumer_groups", "consumers", "filter_chains",
@@ -404,9 +423,11 @@ func TestKindLookup(t *testing.T) {
 	if diff := cmp.Diff(want, names); diff != "" {
 		t.Error(diff)
 	}
+
 	if k.ByCollection("key-sets") == nil || k.ByCollection("key_sets") != nil || k.ByKind("nope") != nil {
 		t.Error("key-sets is not the collection of key_sets")
 	}
+
 	defer func() {
 		if recover() == nil {
 			t.Error("two kinds of one name did not panic")

@@ -43,6 +43,7 @@ func TestRouteFiltersAreStoredAsWrittenOrRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		stored, err := routes.Process(in, schema.Insert, nil)
 		if err != nil || c.refusal != "" {
 			if err == nil || c.refusal == "" || !strings.Contains(err.Error(), c.refusal) {
@@ -50,6 +51,7 @@ func TestRouteFiltersAreStoredAsWrittenOrRefused(t *testing.T) {
 			}
 			continue
 		}
+
 		got, _ := schema.EncodeJSON(routes.Read(stored)["filters"])
 		written, _ := schema.EncodeJSON(want["filters"])
 		if diff := cmp.Diff(string(written), string(got)); diff != "" {

@@ -26,6 +26,7 @@ func TestValidationRules(t *testing.T) {
 	certificate, key := generateKeyPair(t, time.Hour, true)
 	_, otherKey := generateKeyPair(t, time.Hour, true)
 	expired, _ := generateKeyPair(t, -time.Hour, true)
+
 	tests := []struct {
 		name, kind string
 		in         schema.Object
@@ -358,6 +359,7 @@ func TestValidationRules(t *testing.T) {
 		},
 		{name: "look-around", kind: "routes", in: schema.Object{"paths": []any{"~/a(?=b)"}}, want: schema.Object{"paths": []any{"~/a(?=b)"}}},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.kind+"/"+tt.name, func(t *testing.T) {
 			op := schema.Insert
@@ -371,6 +373,7 @@ func TestValidationRules(t *testing.T) {
 				}
 				return
 			}
+
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -440,12 +443,14 @@ func FuzzKinds(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+
 	kinds := entity.NewKinds(entity.Options{}).All()
 	f.Fuzz(func(t *testing.T, text string) {
 		in, err := schema.DecodeObject([]byte(text))
 		if err != nil {
 			return
 		}
+
 		r := &replay{t: t}
 		for _, d := range kinds {
 			out, err := d.Schema.Process(in, schema.Insert, nil)

@@ -107,6 +107,7 @@ func TestMatch(t *testing.T) {
 			t.Errorf("%s: %v", source, err)
 			continue
 		}
+
 		q := sampleRequest()
 		if got := p.Match(q); got != want {
 			t.Errorf("%s: %v, want %v", source, got, want)
@@ -138,6 +139,7 @@ func TestErrors(t *testing.T) {
 	at := func(place, line, mark, message string) string {
 		return " --> " + place + "\n  |\n1 | " + line + "\n  | " + mark + "\n  |\n  = " + message
 	}
+
 	for source, want := range map[string]string{
 		`http.path ^= `:           at("1:14", `http.path ^= `, "             ^---", "expected rhs"),
 		`not http.path == "/"`:    at("1:5", `not http.path == "/"`, "    ^---", "expected binary_operator"),
@@ -190,11 +192,13 @@ func TestErrors(t *testing.T) {
 			t.Errorf("%s: %s", source, diff)
 		}
 	}
+
 	_, err := expression.Compile(`http.path == "/" && (nope == 1)`, expression.HTTP)
 	e, ok := errors.AsType[*expression.Error](err)
 	if !ok || e.Where() != "line 1, column 22: Unknown LHS field" {
 		t.Errorf("%+v", e)
 	}
+
 	for _, source := range []string{`http.path == "/"`, `http.headers.a == "x"`} {
 		if err := expression.Validate(source, []string{"tls"}); err == nil || err.Error() != "Unknown LHS field" {
 			t.Errorf("a stream route with %s: %v", source, err)
@@ -203,6 +207,7 @@ func TestErrors(t *testing.T) {
 	if err := expression.Validate(`tls.sni == "a" && net.src.port > 1`, []string{"tcp"}); err != nil {
 		t.Error(err)
 	}
+
 	if _, err := expression.Compile(strings.Repeat(" ", expression.MaxLen+1), expression.HTTP); err == nil || !strings.Contains(err.Error(), "65536 bytes") {
 		t.Error(err)
 	}

@@ -92,6 +92,7 @@ func TestStopIsBounded(t *testing.T) {
 				deadline.Store(true)
 			},
 		})
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		start := time.Now()
@@ -105,6 +106,7 @@ func TestStopIsBounded(t *testing.T) {
 		if !deadline.Load() {
 			t.Error("Interrupt did not see its context end")
 		}
+
 		close(release)
 		synctest.Wait()
 	})

@@ -22,6 +22,7 @@ func TestLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Lock waits for the holder, which takes no time on the fake clock.
 	synctest.Test(t, func(*testing.T) { _, err = lifecycle.Lock(dir, "gateway", nil) })
 	if err == nil {
@@ -32,24 +33,28 @@ func TestLock(t *testing.T) {
 			t.Errorf("the error does not say %q: %v", want, err)
 		}
 	}
+
 	if p, err := lifecycle.Running(dir, "gateway"); err != nil || p.Pid != os.Getpid() {
 		t.Errorf("who runs is %v, %v", p, err)
 	}
 	if _, err := lifecycle.Running(dir, "control"); !errors.Is(err, lifecycle.ErrNotRunning) {
 		t.Errorf("another program runs: %v", err)
 	}
+
 	other, err := lifecycle.Lock(dir, "control", nil)
 	if err != nil {
 		t.Errorf("another program: %v", err)
 	} else if err := other(); err != nil {
 		t.Error(err)
 	}
+
 	if err := unlock(); err != nil {
 		t.Error(err)
 	}
 	if _, err := lifecycle.Running(dir, "gateway"); !errors.Is(err, lifecycle.ErrNotRunning) {
 		t.Errorf("after it has ended: %v", err)
 	}
+
 	again, err := lifecycle.Lock(dir, "gateway", nil)
 	if err != nil {
 		t.Fatalf("after the first has ended: %v", err)
@@ -72,6 +77,7 @@ func TestLockOfAKilledProcess(t *testing.T) {
 		_ = unlock()
 		return
 	}
+
 	dir := t.TempDir()
 	held := exec.Command(os.Args[0], "-test.run=^TestLockOfAKilledProcess$")
 	held.Env = append(os.Environ(), holds+"="+dir)
@@ -82,16 +88,19 @@ func TestLockOfAKilledProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := held.Start(); err != nil {
 		t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "locked\n" {
 		t.Errorf("the other process says %q, %v", line, err)
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		if _, err := lifecycle.Lock(dir, "gateway", nil); err == nil || !strings.Contains(err.Error(), "pid "+strconv.Itoa(held.Process.Pid)) {
 			t.Errorf("while it runs: %v", err)
 		}
+
 		// A successor may start before the kernel has released the lock.
 		locked := make(chan error)
 		go func() {
@@ -102,6 +111,7 @@ func TestLockOfAKilledProcess(t *testing.T) {
 			locked <- err
 		}()
 		synctest.Wait()
+
 		if err := held.Process.Kill(); err != nil {
 			t.Error(err)
 		}

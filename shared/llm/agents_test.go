@@ -25,9 +25,11 @@ func TestToolCallsThatShareAnIndex(t *testing.T) {
 			fmt.Fprintf(&events, `data: {"choices":[{"delta":{"tool_calls":[{"index":0,"id":%q,"function":{"name":%q,"arguments":%q}}]}}]}`+"\n\n",
 				d[0], d[1], d[2])
 		}
+
 		c := newCall(t, llm.Chat, `{"provider":"openai"}`, true)
 		c.FromMessages = true
 		out, _ := io.ReadAll(c.NewStream(strings.NewReader(events.String()), "", "", false, false))
+
 		var got []string
 		for line := range strings.Lines(string(out)) {
 			data, ok := strings.CutPrefix(line, "data: ")
@@ -41,6 +43,7 @@ func TestToolCallsThatShareAnIndex(t *testing.T) {
 				got[e["index"].(int64)] += e["delta"].(llm.Object)["partial_json"].(string)
 			}
 		}
+
 		if fmt.Sprint(got) != test.want {
 			t.Errorf("%s: got %v, want %s", name, got, test.want)
 		}

@@ -258,6 +258,7 @@ func TestResponses(t *testing.T) {
 				}
 				return
 			}
+
 			want, completion := object(t, test.want), object(t, string(got))
 			for _, name := range []string{"id", "created"} { // generated if the provider has none
 				if completion[name] == nil {
@@ -271,6 +272,7 @@ func TestResponses(t *testing.T) {
 			}
 		})
 	}
+
 	same := []byte(`{ "choices": [] }`)
 	if got, err := newCall(t, llm.Chat, `{"provider":"openai"}`, false).Answer(same); err != nil || !bytes.Equal(got, same) {
 		t.Errorf("OpenAI's own answer became %s, %v", got, err)

@@ -13,6 +13,7 @@ func TestOnlyNormalStopsEndNormally(t *testing.T) {
 	const tgi = `{"token":{"text":"a"},"generated_text":"a","details":{"finish_reason":"%"}}`
 	const ollama = `{"message":{"content":"a"},"done":true,"done_reason":"%"}`
 	const gemini = `{"candidates":[{"finishReason":"%"}]}`
+
 	for _, p := range []struct {
 		provider, response, contentType, stream string // % stands for the reason
 		normal, truncated, refused, failed      string
@@ -57,6 +58,7 @@ func TestOnlyNormalStopsEndNormally(t *testing.T) {
 					stream = bedrockStream(t, "messageStop", `{"stopReason":"`+reason+`"}`, "metadata", `{}`)
 				}
 				response := strings.ReplaceAll(p.response, "%", reason)
+
 				if kind.openAI == "" || p.provider == "openai" {
 					kind.openAI = "%"
 				}
@@ -66,6 +68,7 @@ func TestOnlyNormalStopsEndNormally(t *testing.T) {
 						t.Errorf("%s %s: an OpenAI client got %s, want %s", p.provider, reason, got, want)
 					}
 				}
+
 				if p.provider == "anthropic" {
 					continue // not translated
 				}

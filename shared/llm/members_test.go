@@ -80,6 +80,7 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 	minimal := strings.Fields(
 		"messages role content text tools function name custom input_schema tool_calls tool_call_id tool_use id tool_result tool_use_id url file_data source",
 	)
+
 	for format, client := range map[string]struct {
 		table *memberTable
 		full  any
@@ -92,6 +93,7 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 				t.Errorf("%s: the sample request lacks %s", format, path)
 			}
 		}
+
 		for _, provider := range []string{"openai", "huggingface", "anthropic", "bedrock", "cohere", "gemini", "ollama", "llama2"} {
 			model := Model{Provider: provider, Name: "claude"}
 			model.Options.Llama2Format = "raw"
@@ -114,6 +116,7 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 							strings.HasSuffix(p, "].image_url") || strings.HasSuffix(p, "].file")
 						return needed && rule.translated&dialectSets[model.format()] != 0
 					})
+
 					c := &Call{Config: &Config{RouteType: Chat}, Model: model, FromMessages: format == Anthropic}
 					out, err := c.Request(object(r))
 					if err != nil {
@@ -121,6 +124,7 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 					}
 					return jsonString([]any{out, c.oneToolCall})
 				}
+
 				switch got := translate(true); {
 				case strings.HasPrefix(got, "error: "):
 					if !slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(path, p) && strings.Contains(got, ": "+p+" ") }) {

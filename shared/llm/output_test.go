@@ -43,6 +43,7 @@ func TestCitationsReachBothClients(t *testing.T) {
 		cohereV2  = `{"start":4,"end":8,"text":"Oui.","type":"TEXT_CONTENT","sources":[{"type":"document","id":"d","document":{` + page + `}}]}`
 		annotated = `"annotations":[{"type":"url_citation","url_citation":{"end_index":8,"start_index":4,"title":"A","url":"https://a.example"}}]`
 	)
+
 	for _, test := range []struct{ provider, response string }{
 		{"openai", `{"choices":[{"message":{"content":"Né? Oui.",` + annotated + `}}]}`},
 		{"openai", sse(`{"choices":[{"delta":{"content":"Né? Oui."}}]}`, `{"choices":[{"delta":{`+annotated+`},"finish_reason":"stop"}]}`, "[DONE]")},
@@ -81,6 +82,7 @@ func TestCitationsReachBothClients(t *testing.T) {
 			if strings.Count(got, want) != 1 {
 				t.Errorf("%q: got %s, want %s in it", test.response, got, want)
 			}
+
 			// Only OpenAI clients get Gemini's metadata.
 			const metadata = "groundingMetadata"
 			if grounded := strings.Contains(test.response, metadata); strings.Contains(got, metadata) != grounded ||

@@ -102,6 +102,7 @@ func TestCachedAndThinkingTokens(t *testing.T) {
 	thinking := llm.Usage{Prompt: 30, Completion: 12, CacheRead: 20, Reasoning: 8}
 	written := llm.Usage{Prompt: 30, Completion: 12, CacheRead: 20, CacheWrite: 6}
 	const details = `"total_tokens":42,"prompt_tokens_details":{"cached_tokens":20},"completion_tokens_details":{"reasoning_tokens":8}}}`
+
 	for _, test := range []struct {
 		name, body string
 		want       llm.Usage
@@ -122,6 +123,7 @@ func TestCachedAndThinkingTokens(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
 		}
 	}
+
 	for prices, want := range map[string]float64{
 		`"input_cost":10`: 300e-6,
 		`"input_cost":10,"output_cost":100,"cache_read_cost":0,"cache_write_cost":20`: 1360e-6,

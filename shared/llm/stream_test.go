@@ -42,6 +42,7 @@ func summarizeChunks(t testing.TB, s string) string {
 			out = append(out, "ping")
 			continue
 		}
+
 		data, ok := strings.CutPrefix(part, "data: ")
 		if !ok {
 			t.Fatalf("%q is no event", part)
@@ -55,6 +56,7 @@ func summarizeChunks(t testing.TB, s string) string {
 			out = append(out, data)
 			continue
 		}
+
 		choice := o["choices"].([]any)[0].(llm.Object)
 		line := ""
 		delta, _ := choice["delta"].(llm.Object)
@@ -64,12 +66,14 @@ func summarizeChunks(t testing.TB, s string) string {
 		if s, ok := choice["text"].(string); ok {
 			line = s
 		}
+
 		tools, _ := delta["tool_calls"].([]any)
 		for _, c := range tools {
 			f := c.(llm.Object)["function"].(llm.Object)
 			name, _ := f["name"].(string)
 			line += "(" + name + " " + f["arguments"].(string) + ")"
 		}
+
 		if s, ok := choice["finish_reason"].(string); ok {
 			line += "/" + s
 		}
@@ -194,6 +198,7 @@ data: {"type":"message_stop"}
 				if summary := summarizeChunks(t, string(got)); summary != test.want || s.Usage != test.usage {
 					t.Errorf("%s: got %s %v, want %s", way, summary, s.Usage, test.want)
 				}
+
 				own, err := io.ReadAll(c.NewStream(strings.NewReader(test.stream), test.contentType, "", true, false))
 				if err != nil || string(own) != test.stream {
 					t.Errorf("native: got %q, %v", own, err)

@@ -58,6 +58,7 @@ func TestRequestsHaveTheProvidersShape(t *testing.T) {
 		failed  = `"tools":[{"name":"f","input_schema":{}}],"messages":[{"role":"assistant","content":[{"type":"thinking","thinking":"T","signature":"S"},{"type":"tool_use","id":"1","name":"f"}]},` +
 			`{"role":"user","content":[{"type":"tool_result","tool_use_id":"1","is_error":true,"content":"E"}]}]`
 	)
+
 	for _, test := range []struct{ format, provider, model, request, want string }{
 		{"openai", "bedrock", "m", blank, `"messages":[{"content":[{"text":"A"},{"text":"B"}],"role":"user"}]}`},
 		{
@@ -118,6 +119,7 @@ func TestResponsesKeepThinkingAndKeyOrder(t *testing.T) {
 			t.Errorf("%s from %s: got %s, %v, want %s in it", test.format, test.provider, got, err, test.want)
 		}
 	}
+
 	stream := bedrockStream(t, "contentBlockDelta", `{"delta":{"reasoningContent":{"text":"T"}}}`,
 		"contentBlockDelta", `{"delta":{"reasoningContent":{"signature":"S"}}}`,
 		"contentBlockStop", `{}`, "messageStop", `{}`, "metadata", `{}`)

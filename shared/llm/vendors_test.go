@@ -14,6 +14,7 @@ func TestRequestsFollowTheVendorsRules(t *testing.T) {
 		thinks  = hi + `,"thinking":{"type":"enabled","budget_tokens":8000}`
 		mistral = `"provider":"mistral","options":{"mistral_format":"openai"}`
 	)
+
 	for _, test := range []struct{ format, model, request, want string }{
 		{"openai", `"provider":"anthropic"`, strict, `"name":"f","strict":true`},
 		{"openai", `"provider":"bedrock"`, strict, `"name":"f","strict":true`},

@@ -34,14 +34,17 @@ func TestErrorLogDestinations(t *testing.T) {
 		l.Logger.Error("two\nlines")
 		return nil
 	}
+
 	if err := write("stderr warn"); err != nil || strings.Contains(stderr.String(), "started") || !strings.Contains(stderr.String(), `two\nlines`) {
 		t.Errorf("stderr has %q, %v", &stderr, err)
 	}
+
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = server.Close() }()
+
 	if err := write("syslog:server=" + server.LocalAddr().String()); err != nil {
 		t.Fatal(err)
 	}
@@ -52,6 +55,7 @@ func TestErrorLogDestinations(t *testing.T) {
 			t.Errorf("got %q, %v, want %s", b[:n], err, want)
 		}
 	}
+
 	for _, wrong := range []string{"memory:32m", "stderr loud", "a warn buffer=1k", "syslog:"} {
 		if err := write(wrong); err == nil || !strings.Contains(err.Error(), "proxy_error_log") {
 			t.Errorf("%s: got %v", wrong, err)

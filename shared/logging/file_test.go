@@ -26,17 +26,20 @@ func TestStandardOutputIsSocket(t *testing.T) {
 		}
 		return
 	}
+
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ours, its := os.NewFile(uintptr(pair[0]), "ours"), os.NewFile(uintptr(pair[1]), "its")
 	defer func() { _ = ours.Close() }()
+
 	again := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 	again.Env = append(os.Environ(), asService+"=1")
 	again.Stdout, again.Stderr = its, os.Stderr
 	err = again.Run()
 	_ = its.Close()
+
 	got, _ := bufio.NewReader(ours).ReadString('\n')
 	if err != nil || got != line {
 		t.Errorf("got %q, %v", got, err)

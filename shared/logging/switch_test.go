@@ -25,6 +25,7 @@ func TestTemporaryLevel(t *testing.T) {
 				t.Errorf("level %s, want %s", got, want)
 			}
 		}
+
 		after := func(d time.Duration, want hclog.Level) {
 			t.Helper()
 			time.Sleep(d) // fake time
@@ -33,16 +34,20 @@ func TestTemporaryLevel(t *testing.T) {
 				t.Errorf("after %s the level is %s, want %s", d, got, want)
 			}
 		}
+
 		set("debug", time.Minute, hclog.Debug)
 		set("alert", 2*time.Minute, hclog.Error)
 		after(90*time.Second, hclog.Error)
 		after(time.Minute, hclog.Info)
+
 		set("warn", 0, hclog.Warn)
 		after(time.Hour, hclog.Warn)
+
 		set("debug", time.Minute, hclog.Debug)
 		if err := l.Close(); err != nil || log.GetLevel() != hclog.Warn {
 			t.Errorf("closed with level %s, %v", log.GetLevel(), err)
 		}
+
 		if err := l.Set("loud", 0); err == nil {
 			t.Error("an unknown level is taken")
 		}

@@ -48,15 +48,18 @@ func FuzzCJSON(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+
 	p := newPool(f, lua.Options{Sandbox: lua.Sandbox{Mode: lua.On}})
 	program, err := p.Compile(`local j = require("cjson.safe").new() j.decode_array_with_array_mt(true) return j.decode`)
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		if len(text) > 8<<10 || strings.Count(text, "[")+strings.Count(text, "{") > 100 {
 			return // skip inputs that exceed a limit; other tests cover the limits
 		}
+
 		if _, err := p.Run(nil, nil, func(r *lua.Run) error {
 			l := r.State()
 			decode, err := r.Call(program)
@@ -89,6 +92,7 @@ func checkJSON(t *testing.T, l *glua.LState, text string, lenient glua.LValue) {
 	if !json.Valid([]byte(text)) {
 		t.Fatalf("%q was accepted", text)
 	}
+
 	got := goValue(l, v)
 	if wantErr == nil && utf8.ValidString(text) && !reflect.DeepEqual(got, want) {
 		t.Errorf("%q: got %#v, want %#v", text, got, want)
@@ -96,6 +100,7 @@ func checkJSON(t *testing.T, l *glua.LState, text string, lenient glua.LValue) {
 	if other := goValue(l, lenient); !reflect.DeepEqual(other, got) {
 		t.Errorf("%q with decode_invalid_numbers: got %#v, want %#v", text, other, got)
 	}
+
 	encoded, err := lua.EncodeBody(l, v, &numbers)
 	if _, isNumber := v.(glua.LNumber); isNumber {
 		return // Numbers preserves digits only inside tables, so skip a bare number

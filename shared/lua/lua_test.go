@@ -132,6 +132,7 @@ func TestSyntaxErrors(t *testing.T) {
 			t.Errorf("%.40s: got %v, want %q", source, err, want)
 		}
 	}
+
 	for _, good := range []string{"", ";", "return", "local a <const> = 1"} {
 		if err := lua.Check(good); (err != nil) != strings.Contains(good, "const") {
 			t.Errorf("%q: %v", good, err)

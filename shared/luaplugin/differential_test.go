@@ -87,6 +87,7 @@ func readSnippets(t *testing.T, path string) (all []snippet) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text, prelude, alternatives := string(data), "", map[string][]string{}
 	for _, at := range snippetPattern.FindAllStringIndex(text, -1) {
 		code := text[at[0]:at[1]]
@@ -97,6 +98,7 @@ func readSnippets(t *testing.T, path string) (all []snippet) {
 			alternatives[name] = strings.Split(strings.Join(strings.Fields(values), " "), " | ")
 			continue
 		}
+
 		for _, d := range directivePattern.FindAllStringSubmatch(code, -1) {
 			switch d[1] {
 			case "differs":
@@ -114,6 +116,7 @@ func readSnippets(t *testing.T, path string) (all []snippet) {
 				t.Fatalf("%s: unknown directive %q", s.position, d[1])
 			}
 		}
+
 		if isTest {
 			all = append(all, s.expand(alternatives)...)
 		}

@@ -38,6 +38,7 @@ func writePKI(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
+
 	issue := func(o tlstest.Options, edit func(*x509.Certificate)) *tlstest.Certificate {
 		o.NotBefore = time.Unix(1e9, 0)
 		o.Edit = func(c *x509.Certificate) {
@@ -50,6 +51,7 @@ func writePKI(t *testing.T) string {
 		check(os.WriteFile(filepath.Join(dir, o.Name+".key"), []byte(c.KeyPEM), 0o600))
 		return c
 	}
+
 	root := issue(tlstest.Options{Name: "root"}, func(c *x509.Certificate) {
 		c.IsCA = true
 		c.MaxPathLen = 1

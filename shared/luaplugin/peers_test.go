@@ -56,6 +56,7 @@ func startPeers(t *testing.T) *peers {
 	if _, err := os.Stat(nginxModules + "/ngx_http_lua_module.so"); err != nil {
 		testkit.Missing(t, "libnginx-mod-http-lua")
 	}
+
 	dir := t.TempDir()
 	p := &peers{file: filepath.Join(dir, "snippet")}
 	run := fmt.Sprintf(`local text = require("differential")(%q) ngx.status = 200 ngx.print(text) return ngx.exit(200)`, p.file)
@@ -80,12 +81,14 @@ func startPeers(t *testing.T) *peers {
 		t.Fatal(err)
 	}
 	defer func() { _ = socket.Close() }()
+
 	address := listener.Addr().(*net.TCPAddr)
 	luaPath, _ := filepath.Abs("testdata/?.lua")
 	config := fmt.Appendf(nil, nginxConfig, nginxModules, luaPath, run, address.Port)
 	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), config, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), nginx, "-p", dir, "-c", "nginx.conf", "-e", os.DevNull)
 	cmd.Env, cmd.ExtraFiles, cmd.Stderr = append(os.Environ(), "NGINX=3;"), []*os.File{socket}, os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
@@ -93,6 +96,7 @@ func startPeers(t *testing.T) *peers {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })
+
 	p.client = &http.Client{Transport: &http.Transport{
 		DisableCompression: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -39,6 +39,7 @@ func TestDisabledByPhase(t *testing.T) {
 	return {PRIORITY = 1, init_worker = probe, header_filter = probe, body_filter = probe, log = probe, access = function()
 		kong.response.exit(200, table.concat({passed.init_worker, passed.header_filter, passed.body_filter, passed.log}, " ") .. table.concat(faults, "\n"))
 	end}`, server.URL)}))
+
 	p.Do(pdktest.Request{})
 	if r := p.Do(pdktest.Request{}); r.Body != "202 202 202 202" {
 		t.Errorf("got %s, %v", r.Body, r.Err)

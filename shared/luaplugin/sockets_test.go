@@ -22,6 +22,7 @@ func TestSocketsMatchNginx(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = listener.Close() }()
+
 	servers.Go(func() {
 		for {
 			conn, err := listener.Accept()
@@ -41,6 +42,7 @@ func TestSocketsMatchNginx(t *testing.T) {
 			})
 		}
 	})
+
 	peers := startPeers(t)
 	for _, s := range readSnippets(t, "testdata/sockets.lua") {
 		s.prelude = fmt.Sprintf("local port = %d %s", listener.Addr().(*net.TCPAddr).Port, s.prelude)

@@ -24,6 +24,7 @@ func TestValidatorsChangeWhatIsStored(t *testing.T) {
 	p := pluginOptions(t, files{
 		"schema.lua": "return {" + definition + "}", "daos.lua": `return {{name = "things", primary_key = {"note"}, ` + definition + "}}",
 	}).Plugin
+
 	const (
 		given   = `{"config":{"gone":"g","inner":{"v":"v"},"large":9007199254740993,"password":"p"},"list":["a"],"note":"n"}`
 		changed = `{"config":{"checked":true,"inner":{"v":"v"},"large":9007199254740993,"password":"p!"},"list":[],"note":"n"}`
@@ -32,6 +33,7 @@ func TestValidatorsChangeWhatIsStored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, s := range []*schema.Schema{p.Schema, p.Entities[0].Schema} {
 		for op, want := range map[schema.Op]string{
 			schema.Insert: changed, schema.Upsert: changed, schema.Update: changed, schema.Import: changed,

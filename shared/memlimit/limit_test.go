@@ -14,6 +14,7 @@ func TestCgroupLimit(t *testing.T) {
 		v1Docker = "40 36 0:36 /docker/abc /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n"
 		none     = "9223372036854771712\n"
 	)
+
 	for _, tt := range []struct {
 		name, groups, mounts string
 		files                map[string]string

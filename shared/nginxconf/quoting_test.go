@@ -18,6 +18,7 @@ func TestQuotingAsInNginx(t *testing.T) {
 	testkit.Integration(t)
 	nginx, file := testkit.Program(t, "nginx"), filepath.Join(t.TempDir(), "nginx.conf")
 	echoed := regexp.MustCompile(`invalid value "(.*)" in "daemon"`)
+
 	words := []string{"z"}
 	for range *quotingLength {
 		var longer []string
@@ -28,6 +29,7 @@ func TestQuotingAsInNginx(t *testing.T) {
 		}
 		words = longer
 	}
+
 	same, refused := 0, 0
 	for _, word := range words {
 		for _, quote := range []string{"", `"`} {
@@ -37,6 +39,7 @@ func TestQuotingAsInNginx(t *testing.T) {
 			}
 			out, _ := exec.CommandContext(t.Context(), nginx, "-t", "-e", "stderr", "-c", file).CombinedOutput() // always fails
 			want := echoed.FindSubmatch(out)
+
 			list, err := Parse(text)
 			isOneWord := err == nil && len(list[0].Args) == 1 && !list[0].IsBlock
 			switch {
@@ -50,6 +53,7 @@ func TestQuotingAsInNginx(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d words are the same, and %d are refused", same, refused)
 	if same <= refused {
 		t.Error("most valid words are refused")

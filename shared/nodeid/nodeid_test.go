@@ -69,6 +69,7 @@ func TestLoadKnown(t *testing.T) {
 	const known = "0b9a3ad0-5f1c-4c2b-8a53-8d6c0f8f4c11"
 	dir := t.TempDir()
 	path := filepath.Join(dir, nodeid.File)
+
 	for name, text := range map[string]string{"empty": "", "torn": known[:20], "zeros": strings.Repeat("\x00", 37)} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -80,6 +81,7 @@ func TestLoadKnown(t *testing.T) {
 			t.Errorf("%s: the next start has %q, %v", name, id, err)
 		}
 	}
+
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
@@ -89,6 +91,7 @@ func TestLoadKnown(t *testing.T) {
 	if id, err := nodeid.Load(dir, "", known, nil); err != nil || id != known {
 		t.Errorf("a folder: %q, %v", id, err)
 	}
+
 	other, dir := "11111111-5f1c-4c2b-8a53-8d6c0f8f4c11", t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, nodeid.File), []byte(other), 0o600); err != nil {
 		t.Fatal(err)

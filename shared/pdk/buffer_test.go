@@ -37,6 +37,7 @@ func TestBufferBody(t *testing.T) {
 			if string(got) != test.want || !errors.Is(err, test.err) {
 				t.Errorf("got %q, %v, want %q, %v", got, err, test.want, test.err)
 			}
+
 			left := string(x.Request.Buffered)
 			if x.Request.Body != nil {
 				b, readErr := io.ReadAll(x.Request.Body)
@@ -48,6 +49,7 @@ func TestBufferBody(t *testing.T) {
 			if left != test.left {
 				t.Errorf("the upstream gets %q, want %q", left, test.left)
 			}
+
 			if test.err == nil && test.body != nil {
 				if again, err := x.BufferBody(0); string(again) != test.want || err != nil || x.Request.ContentLength != int64(len(test.want)) {
 					t.Errorf("again: %q, %v, length %d", again, err, x.Request.ContentLength)

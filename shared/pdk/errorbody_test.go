@@ -18,6 +18,7 @@ func TestErrorsMatchKongRecordings(t *testing.T) {
 		if e.Group != "errors" || e.Response == nil || e.Response.Status < 400 || header(e.Response.Headers, "X-Kong-Request-Id") == "" {
 			continue
 		}
+
 		text, form := "", pdk.ErrorJSON
 		switch status := e.Response.Status; {
 		case status == 404:
@@ -32,11 +33,13 @@ func TestErrorsMatchKongRecordings(t *testing.T) {
 		if up := header(e.Request.Headers, "x-up"); strings.Contains(up, "status") {
 			continue // skip errors that the upstream generated
 		}
+
 		x := &pdk.Exchange{ID: header(e.Response.Headers, "X-Kong-Request-Id")}
 		x.Request.Method, x.Request.Proto = e.Request.Method, 11
 		for _, h := range e.Request.Headers {
 			x.Request.Header.Add(h[0], h[1])
 		}
+
 		var err error
 		if form == pdk.ErrorJSON { // an error that Kong generates itself, rather than nginx
 			err = x.Fail(e.Response.Status, text)
@@ -46,6 +49,7 @@ func TestErrorsMatchKongRecordings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		n++
 		if got, want := x.Response.Header.Get("Content-Type"), header(e.Response.Headers, "Content-Type"); got != want {
 			t.Errorf("%d: got content type %q, want %q", e.N, got, want)
@@ -54,6 +58,7 @@ func TestErrorsMatchKongRecordings(t *testing.T) {
 			t.Errorf("%d: body (-recorded +got):\n%s", e.N, diff)
 		}
 	}
+
 	if n < 30 {
 		t.Errorf("compared %d exchanges only", n)
 	}
@@ -91,6 +96,7 @@ func TestErrorFormatNegotiation(t *testing.T) {
 		if got := x.Response.Header.Get("Content-Type"); got != test.wantFail {
 			t.Errorf("%s: %s: Fail gives %q, want %q", test.name, test.value, got, test.wantFail)
 		}
+
 		_ = x.FailWithDefault(502, "", pdk.ErrorText)
 		if got := x.Response.Header.Get("Content-Type"); got != test.wantFailWithDefault {
 			t.Errorf("%s: %s: FailWithDefault gives %q, want %q", test.name, test.value, got, test.wantFailWithDefault)

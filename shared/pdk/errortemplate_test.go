@@ -13,6 +13,7 @@ func TestErrorTemplates(t *testing.T) {
 		"application/json": pdk.ErrorJSON,
 		"application/xml":  pdk.ErrorXML,
 	}
+
 	for _, tt := range []struct{ accept, template, message, want string }{
 		{"text/plain", "%s (%s)\n", "it failed", "it failed (id)\n"},
 		{"text/plain", "100%% %s", "sure", "100% sure"},
@@ -26,6 +27,7 @@ func TestErrorTemplates(t *testing.T) {
 		if err := templates.Set(forms[tt.accept], tt.template); err != nil {
 			t.Fatal(err)
 		}
+
 		x := pdk.Exchange{ID: "id", Errors: &templates}
 		x.Request.Header.Add("Accept", tt.accept)
 		_ = x.Fail(502, tt.message)
@@ -33,6 +35,7 @@ func TestErrorTemplates(t *testing.T) {
 			x.Response.Header.Get("Content-Type") == "" {
 			t.Errorf("%s %q: %q, want %q", tt.accept, tt.template, got, tt.want)
 		}
+
 		// Other formats, and responses from Exit, are not affected.
 		for accept := range forms {
 			if accept == tt.accept {
@@ -47,11 +50,13 @@ func TestErrorTemplates(t *testing.T) {
 				t.Errorf("%s with a template of %s: %q, want %q", accept, tt.accept, got, want)
 			}
 		}
+
 		_ = x.Exit(403, "no")
 		if got := string(x.Response.Buffered); got != `{"message":"no"}` {
 			t.Errorf("an exit: %q", got)
 		}
 	}
+
 	for _, template := range []string{"%d", "%", "a%", "%s %s %s", "%5s"} {
 		var templates pdk.ErrorTemplates
 		if err := templates.Set(pdk.ErrorText, template); err == nil {

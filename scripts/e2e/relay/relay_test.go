@@ -63,6 +63,7 @@ func TestModes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = r.Close() }()
+
 	dial := func() net.Conn {
 		c, err := net.Dial("tcp", r.Address())
 		if err != nil {
@@ -71,6 +72,7 @@ func TestModes(t *testing.T) {
 		t.Cleanup(func() { _ = c.Close() })
 		return c
 	}
+
 	c := dial()
 	if got, err := roundTrip(c, "hello", testkit.Timeout); got != "hello" {
 		t.Fatalf("got %q %v", got, err)
@@ -78,6 +80,7 @@ func TestModes(t *testing.T) {
 	if r.Bytes() != 10 {
 		t.Errorf("%d bytes were counted, want 10", r.Bytes())
 	}
+
 	r.SetOld(relay.Stall)
 	if got, err := roundTrip(c, "stall", 100*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a stalled connection gave %q %v", got, err)
@@ -85,10 +88,12 @@ func TestModes(t *testing.T) {
 	if got, err := roundTrip(dial(), "other", testkit.Timeout); got != "other" {
 		t.Errorf("a new connection gave %q %v", got, err)
 	}
+
 	r.Set(relay.Pass)
 	if got, err := roundTrip(c, "again", testkit.Timeout); got != "stall" {
 		t.Errorf("after the stall came %q %v", got, err)
 	}
+
 	// The new mode also applies to a read that is already blocked.
 	late := dial()
 	if got, err := roundTrip(late, "ready", testkit.Timeout); got != "ready" {
@@ -98,6 +103,7 @@ func TestModes(t *testing.T) {
 	checkTrickles(t, "an existing connection", late)
 	slow := dial()
 	checkTrickles(t, "a new connection", slow)
+
 	r.Set(relay.Refuse)
 	if _, err := roundTrip(dial(), "x", testkit.Timeout); err == nil {
 		t.Error("a refused connection answers")

@@ -22,10 +22,12 @@ func TestProvidedRocks(t *testing.T) {
 	for _, file := range files {
 		builtIn = append(builtIn, strings.TrimSuffix(file, ".lua"))
 	}
+
 	text, err := os.ReadFile("rocks.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	unlisted := slices.DeleteFunc(slices.Clone(builtIn), isPartOf("sluice"))
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(line, "#") {
@@ -42,6 +44,7 @@ func TestProvidedRocks(t *testing.T) {
 			unlisted = slices.DeleteFunc(unlisted, isPartOf(module))
 		}
 	}
+
 	if len(unlisted) > 0 {
 		t.Errorf("rocks.txt has no rock for the built-in modules %v", unlisted)
 	}

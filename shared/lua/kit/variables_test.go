@@ -21,6 +21,7 @@ func TestVariables(t *testing.T) {
 		{Address: "192.0.2.1:80", Start: after(10), Err: "connect", Code: 502},
 		{Address: "192.0.2.2:80", Start: after(30), Connect: 2 * time.Millisecond, Code: 200},
 	}
+
 	q := &x.Request
 	q.Proto, q.Scheme, q.Host, q.TLSVersion, q.TLSCipher = 20, "https", "[2001:DB8::1]:8443", tls.VersionTLS12, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256
 	q.ClientChain = []*x509.Certificate{{SerialNumber: big.NewInt(0xabc), Subject: pkix.Name{CommonName: "jo", Organization: []string{"x"}}, NotAfter: start}}
@@ -28,6 +29,7 @@ func TestVariables(t *testing.T) {
 	q.Header.Add("Cookie", "a=1")
 	q.Header.Add("Cookie", "Session=2; b=3")
 	q.Header.Set("X-Forwarded-For", "192.0.2.7")
+
 	for name, want := range map[string]string{
 		"upstream_addr": "192.0.2.1:80, 192.0.2.2:80", "upstream_status": "502, 200", "upstream_connect_time": "-, 0.002",
 		"upstream_header_time": "-, 0.050", "upstream_response_time": "0.020, 1.204", "request_time": "1.234", "REQUEST_TIME": "1.234",
@@ -41,6 +43,7 @@ func TestVariables(t *testing.T) {
 			t.Errorf("%s is %q, %v, want %q", name, got, ok, want)
 		}
 	}
+
 	for _, name := range []string{
 		"ssl_protocol", "ssl_client_s_dn", "upstream_addr", "upstream_status", "upstream_response_time", "http_", "gzip_ratio", "nothing",
 	} {

@@ -114,6 +114,7 @@ func TestConfiguredSourceIsTheOnlySource(t *testing.T) {
 		{"web", true, (*host).setWebIdentity},
 		{"instance", false, func(*host) {}},
 	}
+
 	for set := 1 << (len(sources) - 1); set < 1<<len(sources); set++ {
 		t.Run(fmt.Sprintf("%b", set), func(t *testing.T) {
 			h := newHost(t)
@@ -125,6 +126,7 @@ func TestConfiguredSourceIsTheOnlySource(t *testing.T) {
 					first.configure(h)
 				}
 			}
+
 			p := newHostCredentials("eu-west-1", false)
 			h.down.Store(true)
 			if first.remote {
@@ -132,6 +134,7 @@ func TestConfiguredSourceIsTheOnlySource(t *testing.T) {
 			} else {
 				h.expect(p, first.key)
 			}
+
 			h.down.Store(false)
 			h.expect(p, first.key)
 		})

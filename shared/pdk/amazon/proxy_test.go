@@ -43,9 +43,11 @@ func checkSTSUsesProxy(t *testing.T, proxy *testkit.EnvProxy) {
 				defer secure.Close()
 				t.Setenv("AWS_ENDPOINT_URL_STS", testkit.Named(secure.URL, endpoint))
 				t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", testkit.Named(h.url, "instance.test"))
+
 				o := Options{Region: "eu-west-1"}
 				source.set(h, &o)
 				o.Machine = NodeCredentials(o.Region)
+
 				proxy.Take()
 				got, err := New(o).Credentials().Retrieve(t.Context())
 				if err != nil || got.AccessKeyID != source.want {
@@ -69,6 +71,7 @@ func checkEachCallIsSentOnce(t *testing.T, proxy *testkit.EnvProxy) {
 	secure, plain := httptest.NewTLSServer(handler), httptest.NewServer(handler)
 	defer secure.Close()
 	defer plain.Close()
+
 	configured, _ := url.Parse(os.Getenv("HTTPS_PROXY"))
 	for _, c := range []struct {
 		url   string
@@ -88,6 +91,7 @@ func checkEachCallIsSentOnce(t *testing.T, proxy *testkit.EnvProxy) {
 		if testing.Short() && strings.Contains(c.url, "silent") {
 			continue // it waits for the timeout
 		}
+
 		client := NewClient(relay.Options{Timeout: time.Minute}, c.proxy)
 		proxy.Take()
 		for range 2 {
@@ -97,6 +101,7 @@ func checkEachCallIsSentOnce(t *testing.T, proxy *testkit.EnvProxy) {
 			}
 		}
 		_ = client.Close()
+
 		if tunnels := len(proxy.Take()); tunnels != c.tunnels || len(bodies) != c.arrive {
 			t.Errorf("%+v: got %d tunnels and %d calls", c, tunnels, len(bodies))
 		}

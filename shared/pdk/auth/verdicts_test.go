@@ -21,6 +21,7 @@ func TestVerdicts(t *testing.T) {
 			t.Errorf("%q: %v, %v", parts, good, err)
 		}
 	}
+
 	for range 3 {
 		find(true, "ab", "c")
 		find(false, "a", "bc")
@@ -28,6 +29,7 @@ func TestVerdicts(t *testing.T) {
 	if checks != 2 || v.Len() != 2 {
 		t.Errorf("looked %d times, %d are remembered", checks, v.Len())
 	}
+
 	away := errors.New("away")
 	for range 2 {
 		if _, err := v.Find(v.Key("x"), func() (bool, error) { checks++; return true, away }); !errors.Is(err, away) {
@@ -37,9 +39,11 @@ func TestVerdicts(t *testing.T) {
 	if _, known := v.Known(v.Key("x")); known || checks != 4 {
 		t.Error("what came with an error is remembered")
 	}
+
 	if n := testing.AllocsPerRun(100, func() { v.Known(v.Key("ab", "c")) }); n != 0 {
 		t.Errorf("a hit takes %v allocations", n)
 	}
+
 	for i := range 3 * auth.MaxVerdicts {
 		v.Remember(v.Key(fmt.Sprint(i)), true)
 	}
@@ -71,6 +75,7 @@ func TestVerdictsConcurrent(t *testing.T) {
 		checks := 0
 		slow := func() (bool, error) { checks++; time.Sleep(time.Second); return true, nil }
 		var all sync.WaitGroup
+
 		v.LimitWaiting(256 << 20)
 		for range 1024 {
 			all.Go(func() {
@@ -83,10 +88,12 @@ func TestVerdictsConcurrent(t *testing.T) {
 		if _, err := v.Find(v.Key("b"), slow); !errors.Is(err, auth.ErrBusy) {
 			t.Errorf("one too many: %v", err)
 		}
+
 		all.Wait()
 		if checks != 1 || v.Waiting() != 0 {
 			t.Errorf("looked %d times, %d wait", checks, v.Waiting())
 		}
+
 		// A check that panics still releases its waiters.
 		all.Go(func() {
 			defer func() { _ = recover() }()

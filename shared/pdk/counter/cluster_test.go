@@ -48,6 +48,7 @@ func TestShareInOutage(t *testing.T) {
 		s.Add(u)
 		return true
 	}
+
 	for _, c := range []struct {
 		name    string
 		sliding bool
@@ -72,11 +73,13 @@ func TestShareInOutage(t *testing.T) {
 					}
 					return admitted, reset
 				}
+
 				send(30)
 				down.Store(true)
 				if admitted, reset := send(100); admitted != 20 || reset != shareRetrySeconds {
 					t.Errorf("admitted %d in the outage with a reset in %ds, want 20 and %ds", admitted, reset, shareRetrySeconds)
 				}
+
 				down.Store(false)
 				time.Sleep(time.Second)
 				if admitted, reset := send(100); admitted != 40 || reset <= shareRetrySeconds {

@@ -36,6 +36,7 @@ func TestCostIsTakenWholeOrNotAtAll(t *testing.T) {
 			}
 		}
 	}
+
 	forEachBuiltinStore(t, test)
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)

@@ -325,6 +325,7 @@ func TestPlacementDecidesWhichConfigsShareCounters(t *testing.T) {
 		{"scope in two workspaces", scoped, placement{route: "b", counterScope: "x", workspace: "w"}, false, false},
 		{"scope without a route", scoped, placement{counterScope: "x"}, false, false},
 	}
+
 	test := func(t *testing.T, o Options) {
 		node := newHosts(t, 1)[0]
 		limits := Periods{Hour: 1}.Limits()
@@ -339,6 +340,7 @@ func TestPlacementDecidesWhichConfigsShareCounters(t *testing.T) {
 				if shared := admitted == 1; shared != want {
 					t.Errorf("%s: shared = %t, want %t", key, shared, want)
 				}
+
 				// A subrequest is not counted again under the same name.
 				sameName := c.first.workspace == c.second.workspace && Name(first, "") == Name(second, "")
 				if sameName && !want {
@@ -347,6 +349,7 @@ func TestPlacementDecidesWhichConfigsShareCounters(t *testing.T) {
 			}
 		}
 	}
+
 	forEachBuiltinStore(t, test)
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)

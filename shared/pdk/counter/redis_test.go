@@ -28,6 +28,7 @@ func TestCoalescedCountsAreExact(t *testing.T) {
 	server := redistest.Start(t)
 	o, limits := redisOptions(t, server.Config()), Periods{Minute: 1500, Hour: 1e6}.Limits()
 	o.KongKeys = true
+
 	var seen [2][1501]atomic.Int32 // seen[key][n] is how many requests were told that the count is n
 	var clients sync.WaitGroup
 	for _, h := range newHosts(t, 2) {
@@ -49,6 +50,7 @@ func TestCoalescedCountsAreExact(t *testing.T) {
 		}
 	}
 	clients.Wait()
+
 	for key := range seen {
 		for count := 1; count <= 1500; count++ {
 			if n := seen[key][count].Load(); n != 1 {
@@ -60,6 +62,7 @@ func TestCoalescedCountsAreExact(t *testing.T) {
 			t.Errorf("%s is %s with TTL %s", name, got, ttl)
 		}
 	}
+
 	if calls, connections := scriptCalls(server), strings.Count(server.Must("CLIENT", "LIST"), "cmd=eval"); calls > 3840/2 || connections > 2 {
 		t.Errorf("3840 requests took %d script calls on %d connections", calls, connections)
 	}

@@ -32,6 +32,7 @@ func TestRefundedRequestsLeaveNoTrace(t *testing.T) {
 		s := Open(newHosts(t, 1)[0], o)
 		limits := []Limit{Every(60, limit+1, true), Every(3600, limit, false)}
 		random := rand.New(rand.NewPCG(1, 2))
+
 		var pending []*Usage
 		counted := 0
 		for step := range 300 {
@@ -43,6 +44,7 @@ func TestRefundedRequestsLeaveNoTrace(t *testing.T) {
 				pending = pending[1:]
 				continue
 			}
+
 			u := admit(t, s, limits, windowEdge)
 			if admitted := u != nil; admitted != (counted < limit) {
 				t.Fatalf("step %d: admitted = %t with %d of %d counted", step, admitted, counted, limit)
@@ -50,6 +52,7 @@ func TestRefundedRequestsLeaveNoTrace(t *testing.T) {
 			if u == nil {
 				continue
 			}
+
 			counted++
 			pending = append(pending, u)
 			for _, w := range u.Windows {
@@ -59,6 +62,7 @@ func TestRefundedRequestsLeaveNoTrace(t *testing.T) {
 			}
 		}
 	}
+
 	forEachBuiltinStore(t, test)
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)
@@ -71,6 +75,7 @@ func TestRefundsKeepTheLimitUnderConcurrency(t *testing.T) {
 		const limit = 40
 		s := Open(newHosts(t, 1)[0], o)
 		limits := []Limit{Every(3600, limit, false)}
+
 		var kept atomic.Int32
 		var clients sync.WaitGroup
 		for range 8 {
@@ -88,10 +93,12 @@ func TestRefundsKeepTheLimitUnderConcurrency(t *testing.T) {
 			})
 		}
 		clients.Wait()
+
 		if rest := countAdmitted(s, "a", limits, windowEdge, 2*limit, false); int(kept.Load())+rest != limit {
 			t.Errorf("kept %d requests and then admitted %d, want %d in all", kept.Load(), rest, limit)
 		}
 	}
+
 	forEachBuiltinStore(t, test)
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)
@@ -118,6 +125,7 @@ func TestRefundAfterTheWindowHasEnded(t *testing.T) {
 				s := Open(newHosts(t, 1)[0], o)
 				limits := []Limit{Every(60, 4, c.sliding), Every(3600, 6, false)}
 				later := windowEdge.Add(c.delay)
+
 				slow := admit(t, s, limits, windowEdge)
 				before := countAdmitted(s, "a", limits, later, c.before, false)
 				refund(s, slow, later)
@@ -127,6 +135,7 @@ func TestRefundAfterTheWindowHasEnded(t *testing.T) {
 					t.Errorf("admitted %d, %d and %d; want %d, %d and 2", before, after, restOfHour, c.before, c.after)
 				}
 			}
+
 			forEachBuiltinStore(t, test)
 			t.Run("redis", func(t *testing.T) {
 				testkit.Integration(t)

@@ -53,6 +53,7 @@ func TestDenialUsesOtherWindowsOnlyAsPenalty(t *testing.T) {
 			if err := s.Take(u); err != nil {
 				t.Fatal(err)
 			}
+
 			x := new(pdk.Exchange)
 			u.SetHeaders(x)
 			for name, want := range map[string]string{

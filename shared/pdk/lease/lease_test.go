@@ -43,10 +43,12 @@ func (n nodeClient) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]p
 	if down {
 		return nil, errors.Join(pdk.ErrControlPlaneUnreachable, lease.ErrNotSent)
 	}
+
 	time.Sleep(n.delay)
 	if ctx.Err() != nil {
 		return nil, pdk.ErrControlPlaneUnreachable
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	out := make([]pdk.LeaseGrant, len(requests))
@@ -60,6 +62,7 @@ func (n nodeClient) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]p
 		for _, t := range n.taken[key] {
 			total += t
 		}
+
 		g := pdk.LeaseGrant{Ahead: r.Limit / 25 / uint64(n.nodes), Nodes: n.nodes}
 		g.Granted = min(r.Limit-min(r.Limit, total), r.Waiting+min(r.Ahead, g.Ahead-min(g.Ahead, r.Held)))
 		n.taken[key][n.name] += g.Granted

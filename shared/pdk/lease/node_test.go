@@ -77,6 +77,7 @@ func TestSavedState(t *testing.T) {
 			return b
 		}
 	}
+
 	for _, c := range []struct {
 		name     string
 		key      []byte
@@ -107,6 +108,7 @@ func TestSavedState(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				c.then.Path = path
 				for _, want := range []int{c.admitted, 0} {
 					log := runProcess(t, c.then, pdk.NoControl{}, func(table *lease.Table) {
@@ -119,6 +121,7 @@ func TestSavedState(t *testing.T) {
 					}
 					c.then.PreviousKeys = nil
 				}
+
 				if c.then.Key != nil && bytes.Contains(readFile(t, path), []byte("alice")) {
 					t.Error("the encrypted file contains a counter's name")
 				}

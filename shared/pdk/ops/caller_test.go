@@ -83,6 +83,7 @@ func TestLuaAndRemoteCallsGiveSameResults(t *testing.T) {
 				x.ID, x.Route, x.Service = "id", &entity.Route{ID: "r"}, nil
 				return x
 			}
+
 			outcome := func(x *pdk.Exchange, result any) string {
 				encoded, _ := json.Marshal(result)
 				return fmt.Sprintf("result %s\nupstream %+v %v %s\ncredential %+v\nresponse %d %v %s", encoded,
@@ -98,6 +99,7 @@ func TestLuaAndRemoteCallsGiveSameResults(t *testing.T) {
 				}
 				return
 			}
+
 			var luaResult any
 			if edits := inLua.LogEdits(); len(edits) > 0 {
 				luaResult = edits[0].Value

@@ -53,6 +53,7 @@ func checkTreeCost(t *testing.T, size, width int) {
 		}
 		return "{" + b.String()[1:] + "}"
 	}
+
 	for name, text := range map[string]string{
 		"string":          `["` + strings.Repeat(`a,{:\" `, size/7) + `"]`,
 		"invalid UTF-8":   `["` + strings.Repeat("\xff", size) + `"]`,
@@ -77,6 +78,7 @@ func checkTreeCost(t *testing.T, size, width int) {
 				return v
 			}),
 		)
+
 		t.Logf("%s: %.1f times the text, estimated %.1f", name, float64(used)/float64(len(body)), float64(cost)/float64(len(body)))
 		if used > cost+32<<10 || cost > 3*used {
 			t.Errorf("%s: %d bytes on the heap, estimated %d", name, used, cost)
@@ -98,6 +100,7 @@ func TestDecoderCost(t *testing.T) {
 		w := compress(&compressed)
 		_, _ = w.Write(make([]byte, 20<<20))
 		_ = w.Close()
+
 		memory, x := budget.New(budget.Options{Limit: 1 << 30}), new(pdk.Exchange)
 		x.SetBudget(memory)
 		var r io.Reader
@@ -106,6 +109,7 @@ func TestDecoderCost(t *testing.T) {
 			_, _ = io.CopyN(io.Discard, r, 19<<20)
 			return r
 		})
+
 		if reserved := memory.Stats().Used; used > reserved {
 			t.Errorf("%s: %d bytes on the heap, %d reserved", coding, used, reserved)
 		}

@@ -21,11 +21,13 @@ func FuzzStream(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+
 	e := payload.Editor{Remove: []string{"rm"}, Touched: []string{"old", "new", "list"}, Edit: func(p *payload.Payload) {
 		p.Del("rm")
 		p.Rename("old", "new")
 		p.Add("list", "x")
 	}}
+
 	f.Fuzz(func(t *testing.T, body []byte) {
 		streamed, err := io.ReadAll(e.Stream(iotest.OneByteReader(bytes.NewReader(body))))
 		if valid := json.Valid(body) && payload.StartsWith(body, '{'); valid != (err == nil) {
@@ -34,6 +36,7 @@ func FuzzStream(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		decode := func(b []byte) (v any) {
 			d := json.NewDecoder(bytes.NewReader(b))
 			d.UseNumber()

@@ -128,6 +128,7 @@ func TestRead(t *testing.T) {
 			t.Errorf("%v: got %q, want %q", test.lines, got, test.want)
 		}
 	}
+
 	// The first configured format that is present wins; other formats are ignored.
 	lines := newHeader("traceparent", "00-"+traceID128+"-"+span+"-01", "b3", "0")
 	for extract, want := range map[string]string{"b3 w3c": "b3", "w3c b3": "w3c", "ot w3c": "w3c", "ot": "", "": ""} {
@@ -149,6 +150,7 @@ func TestWrite(t *testing.T) {
 		}
 		return c
 	}
+
 	for _, test := range []struct {
 		inject string
 		from   string
@@ -217,6 +219,7 @@ func TestWrite(t *testing.T) {
 		x.Request.Header.Add("Clear-Me", "1")
 		c := propagation.Config{Inject: strings.Fields(test.inject), DefaultFormat: "w3c", Clear: []string{"clear-me", "traceparent"}}
 		c.Write(x, &test.say, test.from)
+
 		got := map[string]string{}
 		for _, f := range x.Request.Header.Fields() {
 			got[f.Name] = f.Value
@@ -224,6 +227,7 @@ func TestWrite(t *testing.T) {
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s from %q: -want +got:\n%s", test.inject, test.from, diff)
 		}
+
 		var logged []string
 		for _, e := range x.LogEdits() {
 			logged = append(logged, e.Key+"="+e.Text)

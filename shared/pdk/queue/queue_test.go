@@ -93,12 +93,14 @@ func TestBatches(t *testing.T) {
 				q := queue.New(queue.Options{Config: c, Send: s.send})
 				defer q.Close()
 				synctest.Wait()
+
 				for i := range test.puts {
 					put(q, fmt.Sprint(i))
 					synctest.Wait() // a sender that wakes for an entry it has already taken pauses for a millisecond
 				}
 				time.Sleep(2 * time.Hour)
 				synctest.Wait()
+
 				got := strings.Fields(strings.Join(s.batches, " "))
 				if len(got) != test.puts {
 					t.Errorf("got %v", s.batches)
@@ -124,9 +126,11 @@ func TestRetries(t *testing.T) {
 		c.InitialRetryDelay, c.MaxRetryDelay, c.MaxRetryTime = 1, 4, 20
 		q := queue.New(queue.Options{Config: c, Send: s.send})
 		defer q.Close()
+
 		put(q, "lost")
 		time.Sleep(time.Hour)
 		synctest.Wait()
+
 		var want []time.Duration
 		for _, at := range []int{0, 1, 3, 7, 11, 15, 19, 23} {
 			want = append(want, time.Duration(at)*time.Second)
@@ -137,6 +141,7 @@ func TestRetries(t *testing.T) {
 		if n := q.Counts(); n.Lost != 1 || n.Sent != 0 || n.Waiting != 0 {
 			t.Errorf("counts %+v", n)
 		}
+
 		// An entry is delivered after a temporary failure.
 		put(q, "late")
 		time.Sleep(5 * time.Second)
@@ -158,6 +163,7 @@ func TestSinkOutage(t *testing.T) {
 		c.MaxEntries, c.MaxBatchSize = 100, 10
 		q := queue.New(queue.Options{Config: c, Send: s.send})
 		defer q.Close()
+
 		const all = 3600 * 2
 		most := int64(0)
 		for i := range all {
@@ -172,6 +178,7 @@ func TestSinkOutage(t *testing.T) {
 		if most > 100*(1<<10+16) {
 			t.Errorf("%d bytes were kept for 100 entries of 4 bytes", most)
 		}
+
 		s.fail(nil)
 		time.Sleep(3 * time.Minute)
 		synctest.Wait()
@@ -198,22 +205,26 @@ func TestMaxBytes(t *testing.T) {
 		}})
 		defer q.Close()
 		exact := func(n int, with string) { q.Put(&queue.Entry{B: []byte(strings.Repeat(with, n))[:n:n]}) }
+
 		exact(10, "a")
 		synctest.Wait() // the sender has taken the entry
 		exact(1<<10+1, "b")
 		if n := q.Counts(); n.Dropped != 1 || n.Waiting != 0 {
 			t.Errorf("one that is too large: %+v", n)
 		}
+
 		exact(400, "c")
 		exact(400, "d")
 		exact(400, "e")
 		if n := q.Counts(); n.Dropped != 2 || n.Waiting != 2 || n.Bytes != 800 {
 			t.Errorf("one too many: %+v", n)
 		}
+
 		exact(1<<10, "f")
 		if n := q.Counts(); n.Dropped != 4 || n.Waiting != 1 || n.Bytes != 1<<10 {
 			t.Errorf("one as large as the queue: %+v", n)
 		}
+
 		close(block)
 		synctest.Wait()
 		if len(s.batches) != 2 || s.batches[1][0] != 'f' {
@@ -290,6 +301,7 @@ func TestClose(t *testing.T) {
 			q.Close()
 		})
 	})
+
 	t.Run("does not wait for a sink that is away", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &sink{began: time.Now(), err: errors.New("away")}
@@ -309,6 +321,7 @@ func TestClose(t *testing.T) {
 			}
 		})
 	})
+
 	t.Run("abandons a call that ignores its context", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start, release := time.Now(), make(chan struct{})
@@ -322,6 +335,7 @@ func TestClose(t *testing.T) {
 			}
 		})
 	})
+
 	t.Run("ends a call that hangs", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()

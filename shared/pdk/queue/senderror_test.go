@@ -36,6 +36,7 @@ func TestSendErrors(t *testing.T) {
 					return nil
 				},
 			})
+
 			q.Put(queue.NewEntry())
 			q.Put(queue.NewEntry())
 			time.Sleep(2 * time.Hour)

@@ -25,6 +25,7 @@ func TestStagedEntriesKeepOrderAndBound(t *testing.T) {
 		last = n
 		return nil
 	}})
+
 	var (
 		turn sync.Mutex
 		work sync.WaitGroup
@@ -44,6 +45,7 @@ func TestStagedEntriesKeepOrderAndBound(t *testing.T) {
 	if c := q.Counts(); c.Waiting > limit {
 		t.Errorf("%d entries wait", c.Waiting)
 	}
+
 	close(release)
 	q.Close()
 	q.Put(queue.NewEntry())

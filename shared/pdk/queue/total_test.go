@@ -22,6 +22,7 @@ func TestQueuesShareOneLimit(t *testing.T) {
 				before, _ := queue.TotalBytes()
 				queue.SetTotalLimit(before + limit)
 				defer queue.SetTotalLimit(0)
+
 				config := queue.Config{MaxEntries: 10_000, MaxBatchSize: c.batch, MaxCoalescingDelay: 1, ConcurrencyLimit: c.concurrency}
 				healthy := queue.New(queue.Options{Config: config, Send: func(context.Context, []*queue.Entry) error { return nil }})
 				all := []*queue.Queue{healthy}
@@ -31,6 +32,7 @@ func TestQueuesShareOneLimit(t *testing.T) {
 						return ctx.Err()
 					}}))
 				}
+
 				count := int64(2 * limit / c.size)
 				for i := range count {
 					for _, q := range all {
@@ -40,6 +42,7 @@ func TestQueuesShareOneLimit(t *testing.T) {
 						time.Sleep(2 * time.Millisecond) // a sender sleeps briefly while it fills a batch
 					}
 				}
+
 				for _, q := range all {
 					q.Counts() // takes in the staged entries, which can drop entries of another queue
 				}
@@ -50,6 +53,7 @@ func TestQueuesShareOneLimit(t *testing.T) {
 				if held < limit/2 || held > limit+limit/20 {
 					t.Errorf("the hung queues hold %d bytes, and the limit is %d", held, limit)
 				}
+
 				for _, q := range all {
 					q.Close()
 				}

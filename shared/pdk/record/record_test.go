@@ -26,6 +26,7 @@ func proxiedExchange() *pdk.Exchange {
 		Method: "POST", Path: "/a%20b/c?x=1&y&x=%41+2&z=", Host: "Proxy.Test:8000", Client: "10.1.2.3",
 		Header: [][2]string{{"User-Agent", "curl"}, {"Authorization", "Bearer secret"}, {"X-Two", "1"}, {"x-two", "2"}, {"Proxy-Authorization", "a"}},
 	})
+
 	x.Route = &entity.Route{
 		ID:                      "r1",
 		Name:                    "route",
@@ -51,6 +52,7 @@ func proxiedExchange() *pdk.Exchange {
 		CreatedAt:      3,
 		UpdatedAt:      4,
 	}
+
 	x.Upstream.Path = "/up/c"
 	at := func(ms int) time.Time { return x.Start.Add(time.Duration(ms) * time.Millisecond) }
 	x.AccessDone, x.UpstreamSent, x.UpstreamFirst, x.Done = at(2), at(5), at(12), at(20)
@@ -58,6 +60,7 @@ func proxiedExchange() *pdk.Exchange {
 		{Address: "10.0.0.1:80", Start: at(3), Latency: time.Millisecond, Err: "connect", Code: 502},
 		{Address: "[::1]:81", Start: at(5), Latency: 1500 * time.Microsecond, Code: 200},
 	}
+
 	x.Source = pdk.SourceUpstream
 	x.Response.Status, x.Response.UpstreamStatus = 200, 200
 	x.Response.Header.Add("Content-Type", "text/plain")

@@ -18,12 +18,14 @@ func TestCloudLoginsObeyProxyVariables(t *testing.T) {
 		endpoint := testkit.Named("https://"+testkit.RefusingAddress(t), "refused.test")
 		t.Setenv("AZURE_AUTHORITY_HOST", endpoint)
 		t.Setenv("AWS_ENDPOINT_URL_STS", endpoint)
+
 		key, err := rsa.GenerateKey(rand.Reader, 2048)
 		if err != nil {
 			t.Fatal(err)
 		}
 		account := fmt.Sprintf(`{"type":"service_account","token_uri":%q,"private_key":%q}`,
 			endpoint, pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}))
+
 		for _, c := range []Cloud{
 			{Provider: "azure", AzureClientID: "c", AzureClientSecret: "s", AzureTenantID: "tenant"},
 			{Provider: "gcp", GCPServiceAccount: &account},

@@ -166,6 +166,7 @@ func TestCloudTokenIsThePassword(t *testing.T) {
 	}))
 	defer issuer.Close()
 	t.Setenv("AZURE_AUTHORITY_HOST", issuer.URL)
+
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -174,6 +175,7 @@ func TestCloudTokenIsThePassword(t *testing.T) {
 		"type": "service_account", "token_uri": issuer.URL,
 		"private_key": string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})),
 	})
+
 	s := redistest.Start(t)
 	const azure = `"azure","azure_client_id":"c","azure_tenant_id":"tenant","azure_client_secret":`
 	for fields, want := range map[string]string{

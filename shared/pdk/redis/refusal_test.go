@@ -31,6 +31,7 @@ func TestOnlyAResultMeansUp(t *testing.T) {
 	plain.Must("ACL", "SETUSER", "reader", "on", ">secret", "~*", "+get")
 	plain.Must("ACL", "SETUSER", "other", "on", ">secret", "~other", "+@all")
 	plain.Must("LPUSH", "list", 1)
+
 	open := redistest.Start(t)
 	open.Must("CONFIG", "SET", "requirepass", "")
 	cluster := redistest.StartCluster(t)
@@ -38,6 +39,7 @@ func TestOnlyAResultMeansUp(t *testing.T) {
 	lost := redistest.Start(t)
 	orphan := redistest.StartTwemproxy(t, lost)
 	lost.Stop()
+
 	for _, test := range []struct {
 		server          *redistest.Server
 		more, key, want string
