@@ -31,6 +31,7 @@ func TestRequestsDoNotAllocate(t *testing.T) {
 		pdktest.NewEntity(t, acl.Groups, schema.Object{"group": "admins", "consumer": schema.Object{"id": bobID}}),
 	)
 	bob, _ := view.ByID(entity.Consumers, bobID).(*entity.Consumer)
+
 	client := netip.MustParseAddrPort("10.1.2.3:4567")
 	get := func(lines ...string) func(x *pdk.Exchange) {
 		return func(x *pdk.Exchange) {
@@ -47,6 +48,7 @@ func TestRequestsDoNotAllocate(t *testing.T) {
 			x.Consumer, x.Credential = c, pdk.Credential{ID: "c", ConsumerID: c.ID}
 		}
 	}
+
 	for _, test := range []struct {
 		plugin, name, config string
 		prepare              func(x *pdk.Exchange)
@@ -92,10 +94,12 @@ func TestRequestsDoNotAllocate(t *testing.T) {
 			if n := p.Allocations(test.prepare); n != 0 {
 				t.Errorf("%v allocations a request, want 0", n)
 			}
+
 			x := p.NewExchange(pdktest.Request{})
 			x.Reset()
 			x.View, x.Start = view, pdktest.Start
 			test.prepare(x)
+
 			if p.Phases.Access != nil {
 				if err := p.Phases.Access(x); err != nil {
 					t.Fatal(err)

@@ -33,18 +33,21 @@ func TestLuaPluginDefinesABundledEntity(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Files: []string{}, Args: []string{
 			"--prefix", dir, "--plugins", c.plugins, "--lua_package_path", dir + "/?.lua", "--basic_auth_password_hash", c.hash,
 		}})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var log strings.Builder
 		_, err = plugins.Load(t.Context(), plugins.Bundled(), s, hclog.New(&hclog.LoggerOptions{Output: &log}))
 		got := fmt.Sprint(err)
 		if strings.Contains(log.String(), "set basic_auth_password_hash = sha1") {
 			got += " warned"
 		}
+
 		if !strings.Contains(got, c.want) || err == nil && got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}

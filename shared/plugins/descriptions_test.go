@@ -26,14 +26,17 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 			}
 		}
 	}
+
 	kinds := append(entity.All(entity.Options{}), entity.Routes(entity.Expressions, nil))
 	for _, p := range plugins.All {
 		check(p.Name, p.Schema.Field("config").Fields)
 		kinds = append(kinds, p.Entities...)
 	}
+
 	for _, kind := range kinds {
 		check(kind.Kind(), kind.Schema.Fields)
 	}
+
 	for _, name := range entity.VaultNames() {
 		s, _ := entity.VaultSchema(name)
 		check(name, s.Field("config").Fields)

@@ -70,12 +70,14 @@ func eachUnsupported(f *schema.Field, value any, path string, yield func(path st
 func TestDisabledPluginsKeepUnsupportedValues(t *testing.T) {
 	s := entity.Plugins(plugins.Bundled().Schema, nil).Schema
 	isUnsupported := func(err error) bool { return strings.Contains(fmt.Sprint(err), schema.MsgUnsupported) }
+
 	tested := 0
 	for _, p := range plugins.All {
 		example, err := schema.DecodeObject([]byte(cmp.Or(string(plugintest.Of(t, p.Name).Example), "{}")))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		eachUnsupported(p.Schema.Field("config"), example, p.Name, func(path string, config any) {
 			if _, err := s.Process(schema.Object{"name": p.Name, "config": config}, schema.Insert, nil); err == nil {
 				return // the field's feature is off
@@ -83,27 +85,32 @@ func TestDisabledPluginsKeepUnsupportedValues(t *testing.T) {
 			if strings.HasSuffix(path, ".genai_category") {
 				return // it contradicts the route_type of the example
 			}
+
 			tested++
 			stored, err := s.Process(schema.Object{"name": p.Name, "config": config, "enabled": false}, schema.Insert, nil)
 			if err != nil {
 				t.Errorf("%s, disabled: %v", path, err)
 				return
 			}
+
 			if _, err := s.Process(schema.Object{"enabled": true}, schema.Update, stored); !isUnsupported(err) {
 				t.Errorf("%s, enabled by an update: got %v, want %q", path, err, schema.MsgUnsupported)
 			}
+
 			shown := s.Read(stored)
 			body, _ := s.Encode(stored)
 			want, _ := schema.EncodeJSON(shown)
 			if got, ok := s.AppendResponse(nil, body); ok && !bytes.Equal(got, want) {
 				t.Errorf("%s: AppendResponse = %s, want %s", path, got, want)
 			}
+
 			shown["enabled"] = true
 			if _, err := s.Process(shown, schema.Declare, stored); !isUnsupported(err) {
 				t.Errorf("%s, enabled in a dump: got %v, want %q", path, err, schema.MsgUnsupported)
 			}
 		})
 	}
+
 	t.Logf("tested %d values", tested)
 	if tested == 0 {
 		t.Error("no plugin has an unsupported value")

@@ -27,6 +27,7 @@ func TestEmptyGroupsAreNotAbsent(t *testing.T) {
 		pdktest.NewEntity(t, acl.Groups, schema.Object{"group": "staff", "consumer": schema.Object{"id": id}}),
 	)
 	node := pdktest.NewNode(t)
+
 	build := func(plugin *pdk.Plugin, config string) *pdktest.Plugin {
 		return pdktest.Build(t, pdktest.Options{Plugin: plugin, Config: config, View: view, Node: node})
 	}
@@ -43,9 +44,11 @@ func TestEmptyGroupsAreNotAbsent(t *testing.T) {
 		}
 		return p
 	}
+
 	provider := newTokenProvider(t)
 	oidc := provider.build(t, openidconnect.Plugin, oidcMembers+`,"auth_methods":["bearer"],"consumer_claim":["sub"],"authenticated_groups_claim":["groups"]`)
 	sessions := build(session.Plugin, `{"secret":"s"}`)
+
 	for _, tt := range []struct {
 		name, claims string
 		then         *pdktest.Plugin
@@ -72,6 +75,7 @@ func TestEmptyGroupsAreNotAbsent(t *testing.T) {
 				}
 				return r
 			}
+
 			login := run(provider.issue(providerToken{claims: tt.claims}), sessions, oidc, tt.then, guard)
 			cookie, _, _ := strings.Cut(login.Get("Set-Cookie"), ";")
 			resumed := run(pdktest.Request{Header: [][2]string{{"Cookie", cookie}}}, sessions, guard)

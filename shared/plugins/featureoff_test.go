@@ -20,6 +20,7 @@ func TestUnsupportedFieldsOfFeaturesThatAreOff(t *testing.T) {
 		targets = `"targets":[{"route_type":"llm/v1/chat","auth":{"header_name":"a","header_value":"b"},"model":{"provider":"openai","name":"m"}}],`
 	)
 	all := plugins.All
+
 	// In each config, %s stands for what turns the feature off or on.
 	for _, test := range []struct{ plugin, config, off, on string }{
 		{"openid-connect", oidc + `"session_memcached_ssl_verify":false,"session_memcached_ssl":true,"session_storage":%s`, `"cookie"`, `"memcached"`},

@@ -74,12 +74,14 @@ func readPackage(t *testing.T, folder string) (source string, exported []string)
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
+
 		text := readFile(t, path)
 		texts = append(texts, text)
 		file, err := parser.ParseFile(token.NewFileSet(), path, text, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ast.Inspect(file, func(node ast.Node) bool {
 			switch node := node.(type) {
 			case *ast.File, *ast.GenDecl:
@@ -98,6 +100,7 @@ func readPackage(t *testing.T, folder string) (source string, exported []string)
 			return false
 		})
 	}
+
 	return strings.Join(texts, ""), slices.DeleteFunc(exported, func(name string) bool { return !ast.IsExported(name) })
 }
 

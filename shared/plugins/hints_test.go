@@ -60,10 +60,12 @@ func checkHints(t *testing.T, record *schema.Field) {
 			}
 		}
 	}
+
 	h := record.Hints
 	if h == nil {
 		return
 	}
+
 	// Each pattern must match a field that none of the earlier patterns has taken.
 	checkPaths := func(patterns, earlier []string) {
 	next:
@@ -76,6 +78,7 @@ func checkHints(t *testing.T, record *schema.Field) {
 			t.Errorf("%s: %q matches no field", record.Name, pattern)
 		}
 	}
+
 	checkPaths(h.First, nil)
 	checkPaths(h.Multiline, nil)
 	placed := h.First
@@ -83,6 +86,7 @@ func checkHints(t *testing.T, record *schema.Field) {
 		checkPaths(g.Fields, placed)
 		placed = slices.Concat(placed, g.Fields)
 	}
+
 	for _, c := range h.Conditions {
 		checkPaths(c.Fields, nil)
 		checkCondition(t, fields, c.If, c.Is)
@@ -90,12 +94,14 @@ func checkHints(t *testing.T, record *schema.Field) {
 			t.Errorf("%s hides itself", c.If)
 		}
 	}
+
 	for _, w := range h.Warnings {
 		checkCondition(t, fields, w.Unset, nil)
 		if w.If != "" {
 			checkCondition(t, fields, w.If, w.Is)
 		}
 	}
+
 	for name, f := range fields {
 		needed := f.Required && f.Default == nil && !f.Auto && f.Type != schema.Record && !strings.Contains(name, ".")
 		if needed && !matchesAny(h.First, name) {

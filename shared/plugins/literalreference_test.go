@@ -18,6 +18,7 @@ import (
 func TestVaultReferenceProvesNothing(t *testing.T) {
 	const id = "0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a01"
 	url, std := base64.RawURLEncoding.EncodeToString, base64.StdEncoding.EncodeToString
+
 	for secret, want := range map[string]int{"plain": http.StatusOK, "{vault://env/x}": http.StatusUnauthorized} {
 		sign := func(text string) []byte {
 			mac := hmac.New(sha256.New, []byte(secret))
@@ -26,6 +27,7 @@ func TestVaultReferenceProvesNothing(t *testing.T) {
 		}
 		token := url([]byte(`{"alg":"HS256"}`)) + "." + url([]byte(`{"iss":"u"}`))
 		date := time.Now().UTC().Format(http.TimeFormat)
+
 		for name, c := range map[string]struct {
 			credential    schema.Object
 			authorization string
@@ -44,6 +46,7 @@ func TestVaultReferenceProvesNothing(t *testing.T) {
 				pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": id, "username": "u"}),
 				pdktest.NewEntity(t, plugin.Entities[0], c.credential),
 			)})
+
 			r := p.Do(pdktest.Request{Path: "/", At: time.Now(), Header: [][2]string{{"Apikey", secret}, {"Date", date}, {"Authorization", c.authorization}}})
 			if r.Status != want {
 				t.Errorf("%s with the secret %s: status %d, want %d", name, secret, r.Status, want)

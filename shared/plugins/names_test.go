@@ -40,6 +40,7 @@ func TestOnlyItsFolderNamesAPlugin(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(readFile(t, exceptionsFile)), &exceptions); err != nil {
 		t.Fatal(err)
 	}
+
 	owners := foldersByName()
 	for _, path := range sourceFiles(t) {
 		isInside := func(folder string) bool { return strings.HasPrefix(path, "shared/plugins/"+folder+"/") }
@@ -48,6 +49,7 @@ func TestOnlyItsFolderNamesAPlugin(t *testing.T) {
 			if owners[name] == nil || slices.ContainsFunc(owners[name], isInside) {
 				continue
 			}
+
 			i := slices.IndexFunc(exceptions, func(e *nameException) bool { return e.covers(path, name) })
 			if i < 0 {
 				t.Errorf("%s names %q: declare a trait instead, or give a reason in %s", path, name, exceptionsFile)
@@ -56,6 +58,7 @@ func TestOnlyItsFolderNamesAPlugin(t *testing.T) {
 			exceptions[i].used = append(exceptions[i].used, name)
 		}
 	}
+
 	for _, e := range exceptions {
 		if e.In == "" || e.Why == "" {
 			t.Errorf("the exception for %q needs a path and a reason", e.In)

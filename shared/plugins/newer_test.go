@@ -87,6 +87,7 @@ func TestExamplesOfNewerKongVersions(t *testing.T) {
 func TestDumpsOfNewerKongVersions(t *testing.T) {
 	testkit.Reference(t)
 	accepted, _ := newerKongExamples(t)
+
 	for _, line := range strings.Split(strings.TrimSpace(newerKongFile(t, "fields.tsv")), "\n")[1:] {
 		row := strings.Split(line, "\t")
 		if row[2] == "enum" {
@@ -96,6 +97,7 @@ func TestDumpsOfNewerKongVersions(t *testing.T) {
 			t.Errorf("%s has no accepted example", row[0])
 			continue
 		}
+
 		o, path := accepted[row[0]][0], strings.Split(row[1], ".")
 		for _, name := range path[:len(path)-1] {
 			if o[name] == nil {
@@ -105,6 +107,7 @@ func TestDumpsOfNewerKongVersions(t *testing.T) {
 		}
 		o[path[len(path)-1]] = json.RawMessage(row[3])
 	}
+
 	for name, configs := range accepted {
 		var described struct{ Config jsonSchema }
 		if minAcceptedPercent[name] > 0 {
@@ -112,6 +115,7 @@ func TestDumpsOfNewerKongVersions(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		for _, config := range configs {
 			described.Config.fillDefaults(config)
 			if err := validateConfig(t, plugins.Bundled().ByName(name), config); err != nil {

@@ -38,17 +38,20 @@ func TestTLSFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	model := httptest.NewTLSServer(nil) // only for its certificate
 	model.Close()
 	trusted := x509.NewCertPool()
 	trusted.AddCert(model.Certificate())
 	view := pdktest.NewView(pdktest.NewEntity(t, entity.Certificates, schema.Object{"id": someID, "cert": string(cert), "key": string(key)}))
+
 	handshakes := func(name, config string, roots *x509.CertPool, auth tls.ClientAuthType) bool {
 		l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: model.TLS.Certificates, ClientAuth: auth})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = l.Close() }()
+
 		result := make(chan error, 1)
 		go func() {
 			c, err := l.Accept()
@@ -58,10 +61,12 @@ func TestTLSFields(t *testing.T) {
 			}
 			result <- err
 		}()
+
 		config = fmt.Sprintf(config, l.Addr().(*net.TCPAddr).Port)
 		buildBundled(t, name, config, pdktest.Options{View: view, Node: pdktest.NewNode(t).WithTrustedRoots(roots)}).Do(pdktest.Request{})
 		return <-result == nil
 	}
+
 	const httpLog, verify = `"http_endpoint":"https://127.0.0.1:%d","queue":{"max_retry_time":-1}`, `,"ssl_verify":true`
 	for name, config := range map[string]string{"http-log": httpLog, "tcp-log": `"host":"127.0.0.1","port":%d,"tls":true`, "aws-lambda": lambdaConfig} {
 		got := [3]bool{
@@ -73,6 +78,7 @@ func TestTLSFields(t *testing.T) {
 			t.Errorf("%s: handshakes by default, untrusted and trusted: got %v", name, got)
 		}
 	}
+
 	if !handshakes("http-log", httpLog+`,"client_certificate":{"id":"`+someID+`"}`, nil, tls.RequireAnyClientCert) {
 		t.Error("http-log did not present its client_certificate")
 	}

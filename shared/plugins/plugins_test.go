@@ -83,6 +83,7 @@ func TestRegistryPanics(t *testing.T) {
 		edit(p)
 		return p
 	}
+
 	nothing := func(*pdk.Plugin) {}
 	kind := func(p *pdk.Plugin) {
 		p.Entities = []*entity.Def{{New: func() any { return nil }, Schema: &schema.Schema{Name: "kinds"}}}
@@ -93,6 +94,7 @@ func TestRegistryPanics(t *testing.T) {
 			p.Name, p.Schema.Name = "other", "other"
 		})
 	}
+
 	for name, list := range map[string][]*pdk.Plugin{
 		"same name":           {plugin(nothing), plugin(nothing)},
 		"same entity":         {plugin(kind), other(kind)},
@@ -114,5 +116,6 @@ func TestRegistryPanics(t *testing.T) {
 			plugins.NewRegistry(list)
 		})
 	}
+
 	plugins.NewRegistry([]*pdk.Plugin{plugin(kind), other(nothing)})
 }

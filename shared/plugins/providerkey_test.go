@@ -22,6 +22,7 @@ func TestProviderKeyFromGoPlugin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, test := range []struct {
 		header, value, user string
 		role                pdk.Role
@@ -43,16 +44,19 @@ func TestProviderKeyFromGoPlugin(t *testing.T) {
 				return nil
 			}}, nil
 		}
+
 		r, err := plugins.Load(t.Context(), plugins.NewRegistry([]*pdk.Plugin{own}), s, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		setter := pdktest.Build(t, pdktest.Options{Plugin: r.ByName("own"), Config: "{}"})
 		proxy := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: `{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"m"}}`})
 		x := proxy.NewExchange(pdktest.Request{
 			Method: "POST", Path: "/?key=client-query", Body: `{"messages":[{"role":"user","content":"hi"}]}`,
 			Header: [][2]string{{"Content-Type", "application/json"}, {"Api-Key", "client-header"}},
 		})
+
 		var sent string
 		pdktest.Run(t, x, []*pdktest.Plugin{setter, proxy}, func(x *pdk.Exchange) pdktest.Response {
 			sent = fmt.Sprint(x.Request.Header.Fields())

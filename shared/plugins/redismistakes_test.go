@@ -23,6 +23,7 @@ func redisMistakes(t *testing.T) map[string]redisMistake {
 	at := func(s *redistest.Server, more, reply string) redisMistake {
 		return redisMistake{strings.Replace(s.Config(), "{", "{"+more, 1), s.Address(), reply}
 	}
+
 	group := redistest.StartSentinelGroup(t)
 	plain := group.Master
 	bySentinels := func(old, mistake, name, reply string) redisMistake {
@@ -32,15 +33,19 @@ func redisMistakes(t *testing.T) map[string]redisMistake {
 		`{"sentinel_nodes":[{"host":"127.0.0.1","port":%d}],"sentinel_master":"plain","sentinel_role":"master","sentinel_password":"secret"}`,
 		plain.Port,
 	)
+
 	// This node serves no slot, so it redirects every key.
 	cluster := redistest.StartCluster(t)
 	clusterNode := cluster[0].AddReplica(cluster)
+
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)
 	webAddress := web.Listener.Addr().String()
 	_, webPort, _ := strings.Cut(webAddress, ":")
+
 	stopped := redistest.Start(t)
 	stopped.Stop()
+
 	return map[string]redisMistake{
 		"sentinel_master":     bySentinels(`"main"`, `"mian"`, "mian", "SENTINEL"),
 		"sentinel_password":   bySentinels(`"sentinel_password":"secret"`, `"sentinel_password":"wrong"`, "main", "SENTINEL"),

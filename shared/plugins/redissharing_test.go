@@ -24,6 +24,7 @@ func sharedPolicy(t *testing.T, name string) string {
 // It is not parallel, because it asks the servers of all clients in the process.
 func TestEveryLimiterReportsACacheThatCanFillItsRedis(t *testing.T) {
 	testkit.Integration(t)
+
 	bound := func(s *redistest.Server, policy string) *redistest.Server {
 		s.Must("CONFIG", "SET", "maxmemory", "64mb")
 		s.Must("CONFIG", "SET", "maxmemory-policy", policy)
@@ -32,11 +33,13 @@ func TestEveryLimiterReportsACacheThatCanFillItsRedis(t *testing.T) {
 	with := func(s *redistest.Server, more string) string {
 		return strings.Replace(s.Config(), "{", "{"+more+",", 1)
 	}
+
 	lru := bound(redistest.Start(t), "allkeys-lru")
 	lru.Must("ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-info")
 	lru.Must("ACL", "SETUSER", "default", "-config") // as in managed services
 	unbounded := redistest.Start(t)
 	unbounded.Must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+
 	group := redistest.StartSentinelGroup(t)
 	bound(group.Master, "noeviction")
 	cluster := redistest.StartCluster(t)
@@ -56,6 +59,7 @@ func TestEveryLimiterReportsACacheThatCanFillItsRedis(t *testing.T) {
 	if len(caches) == 0 || len(limiters) == 0 {
 		t.Fatalf("got the caches %v and the limiters %v, want some of each", caches, limiters)
 	}
+
 	for title, test := range map[string]struct{ limiter, cache, name, want string }{
 		"one database":         {lru.Config(), lru.Config(), lru.Address(), "allkeys-lru"},
 		"two databases":        {lru.Config(), with(lru, `"database":1`), lru.Address(), "allkeys-lru"},
@@ -80,6 +84,7 @@ func TestEveryLimiterReportsACacheThatCanFillItsRedis(t *testing.T) {
 						}
 					})
 				}
+
 				if got := sharedPolicy(t, test.name); got != "" {
 					t.Errorf("after the cache is gone: got the policy %q, want none", got)
 				}

@@ -247,11 +247,13 @@ var (
 
 func TestExchangesMatchKongRecordings(t *testing.T) {
 	testkit.Reference(t)
+
 	w := newFixture(t)
 	compared := map[string]int{}
 	keys := map[string]string{}
 	now := pdktest.Start
 	all := referencetest.Exchanges(t, "proxy.jsonl")
+
 	for i, e := range all {
 		if e.Request.Method == "DELETE" && e.Request.Path == "/proxy-cache" {
 			if _, err := plugins.Bundled().ByName("proxy-cache").Command(t.Context(), w.node, "purge", nil); err != nil {
@@ -261,6 +263,7 @@ func TestExchangesMatchKongRecordings(t *testing.T) {
 		if e.Target != "proxy" || e.Response == nil {
 			continue
 		}
+
 		route, x := w.matchRoute(e.Request.Path)
 		if date, err := http.ParseTime(headerValue(e.Response.Headers, "Date")); err == nil {
 			now = date
@@ -271,6 +274,7 @@ func TestExchangesMatchKongRecordings(t *testing.T) {
 		if e.Note == "after ttl" {
 			now = now.Add(5500 * time.Millisecond)
 		}
+
 		if route == nil || route.unknown {
 			continue
 		}
@@ -278,6 +282,7 @@ func TestExchangesMatchKongRecordings(t *testing.T) {
 		got := w.replay(t, route, x, e, now)
 		compareResponse(t, e, got, keys)
 	}
+
 	for group, least := range map[string]int{"key-auth": 18, "rate-limiting": 12, "proxy-cache": 36} {
 		if compared[group] < least {
 			t.Errorf("compared %d exchanges of %s, want %d", compared[group], group, least)
@@ -306,11 +311,13 @@ func (w *fixture) replay(t *testing.T, route *recordedRoute, x *pdk.Exchange, e 
 			r.Header = append(r.Header, h)
 		}
 	}
+
 	pdktest.Fill(x, r)
 	first := route.chain[0].NewExchange(r)
 	x.View, x.Route, x.Service = first.View, first.Route, first.Service
 	x.ID = headerValue(e.Response.Headers, "X-Kong-Request-Id")
 	x.Upstream.Path = "/" + strings.TrimPrefix(strings.TrimPrefix(x.Upstream.Path, x.MatchedPrefix), "/")
+
 	got := pdktest.Run(t, x, slices.Concat(route.chain, w.consumerPlugins), func(x *pdk.Exchange) pdktest.Response { return mockUpstream(t, x) })
 	var received echoedRequest
 	if json.Unmarshal([]byte(e.Response.Body), &received) == nil && received.Method != "" {
@@ -334,10 +341,12 @@ func compareResponse(t *testing.T, e referencetest.Exchange, got *pdktest.Result
 	if got.Err != nil || got.Status != e.Response.Status {
 		t.Errorf("%d %s: got %d, %v, recorded %d", e.N, e.Request.Path, got.Status, got.Err, e.Response.Status)
 	}
+
 	want, have := withoutHeaders(e.Response.Headers, gatewayResponseHeaders), withoutHeaders(got.Header, gatewayResponseHeaders)
 	if headerValue(want, "x-cache-status") == "Hit" {
 		want = withoutHeaders(want, []string{"set-cookie"}) // ignore Set-Cookie, which Kong replays from its cache to other clients
 	}
+
 	for i := range min(len(want), len(have)) {
 		a, b := &want[i], &have[i]
 		if a[0] != b[0] {
@@ -358,6 +367,7 @@ func compareResponse(t *testing.T, e referencetest.Exchange, got *pdktest.Result
 			}
 		}
 	}
+
 	if diff := cmp.Diff(want, have); diff != "" {
 		t.Errorf("%d %s %s: header (-recorded +got):\n%s", e.N, e.Request.Method, e.Request.Path, diff)
 	}

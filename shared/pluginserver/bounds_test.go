@@ -54,6 +54,7 @@ func TestClientGone(t *testing.T) {
 							t.Error(err)
 						}
 					}
+
 					select {
 					case thinks <- struct{}{}:
 						<-goOn
@@ -62,16 +63,19 @@ func TestClientGone(t *testing.T) {
 					case <-goOn:
 					}
 				})
+
 				c := &fakeClient{}
 				x := p.NewExchange(pdktest.Request{})
 				x.Client = c
 				over := make(chan error, 1)
 				go func() { over <- p.Phases.Access(x) }()
+
 				<-thinks
 				c.disconnect()
 				if err := <-over; !errors.Is(err, pdk.ErrClientGone) {
 					t.Errorf("the phase ends with %v", err)
 				}
+
 				close(goOn)
 				if err := <-told; err == nil {
 					t.Error("a call for a client that has gone succeeds")
@@ -129,6 +133,7 @@ while test ! -e go; do sleep 0.05; done
 `), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	h := pluginserver.NewHost(settings.PluginServer{Name: "s", Socket: filepath.Join(dir, "s"), Start: "sh " + script})
 	wrote := func(want string) func() bool {
 		return func() bool {
@@ -137,20 +142,24 @@ while test ! -e go; do sleep 0.05; done
 			return strings.HasPrefix(strings.Join(strings.Fields(string(b)), " "), want)
 		}
 	}
+
 	h.Acquire()
 	testkit.WaitFor(t, "the first server", wrote("start"))
+
 	left := make(chan struct{})
 	go func() {
 		defer close(left)
 		h.Release()
 	}()
 	testkit.WaitFor(t, "the release", h.Unused)
+
 	h.Acquire()
 	select {
 	case <-left:
 		t.Error("the next config has waited for the first server")
 	default:
 	}
+
 	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -219,6 +219,7 @@ func TestFunctions(t *testing.T) {
 			{"kong.response.set_status", num(202), nil, ""},
 		},
 	}
+
 	called := map[string]bool{}
 	done := make(chan struct{})
 	_, p := startServerAndPlugin(t, "ProtoBuf:1", `["access","response","log"]`, func(k servertest.Kong, phase string, _ map[string]any) {
@@ -230,6 +231,7 @@ func TestFunctions(t *testing.T) {
 			}
 			called[s.function] = true
 		}
+
 		switch phase {
 		case "access":
 			// The result must not be empty, because Go plugins read it without a nil check.
@@ -247,6 +249,7 @@ func TestFunctions(t *testing.T) {
 			close(done)
 		}
 	})
+
 	x := p.NewExchange(pdktest.Request{
 		Method: "POST",
 		Path:   "/a/b?x=1&y=2&x=3",
@@ -256,6 +259,7 @@ func TestFunctions(t *testing.T) {
 	})
 	x.View, x.Route, x.Service = fakeView{}, &entity.Route{ID: "r"}, &entity.Service{ID: "s"}
 	x.Captures = pdk.Captures{Names: []string{"", "", "n"}, Values: []string{"/a/b", "", "b"}, Absent: 1 << 1}
+
 	r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response {
 		return pdktest.Response{Header: [][2]string{{"X-Up", "u"}}, Body: "hello"}
 	})
@@ -263,10 +267,12 @@ func TestFunctions(t *testing.T) {
 		t.Fatal(r.Err)
 	}
 	<-done
+
 	called["kong.response.exit"] = true // covered by TestExit
 	if len(called) != functionCount {
 		t.Errorf("%d functions were called, and there are %d: %v", len(called), functionCount, slices.Sorted(maps.Keys(called)))
 	}
+
 	up := r.Upstream
 	if up.Method != "PUT" || up.URL != "/new?q=1&q=2" || up.Body != "other" || up.Get("X-One") != "" ||
 		x.Upstream.Scheme != "https" || x.Upstream.Host != "10.0.0.9" {

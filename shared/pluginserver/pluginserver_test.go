@@ -217,6 +217,7 @@ func TestPDKCalls(t *testing.T) {
 					_, _ = k.Call("kong.response.set_header", "X-Mine", config["message"])
 				}
 			})
+
 			const requests = 30
 			for range requests {
 				if r := p.Do(pdktest.Request{Path: "/here"}); r.Err != nil || r.Get("X-Mine") != "Hi" {
@@ -231,12 +232,14 @@ func TestPDKCalls(t *testing.T) {
 					t.Errorf("the record is %s, %v", text, err)
 				}
 			}
+
 			if n := s.Instances(); n != 1 {
 				t.Errorf("there are %d instances", n)
 			}
 			if n := s.Accepted(); n >= requests {
 				t.Errorf("%d connections for requests one after the other", n)
 			}
+
 			s.Forget()
 			if r := p.Do(pdktest.Request{}); r.Err != nil || r.Get("X-Mine") != "Hi" {
 				t.Errorf("after the server has forgotten all: %v, %v", r.Header, r.Err)
@@ -283,13 +286,16 @@ func TestServerFailures(t *testing.T) {
 				t.Fatal(err)
 			}
 			p := pdktest.Build(t, pdktest.Options{Plugin: plugin, Node: pdktest.NewNode(t).WithLua(t, kit.Options{}), Config: `{"message":"Hi"}`})
+
 			if r := p.Do(pdktest.Request{}); r.Status != 500 || r.Err == nil || !strings.Contains(r.Err.Error(), "connect to the plugin server my-server") {
 				t.Errorf("without a server: %d, %v", r.Status, r.Err)
 			}
+
 			stop := serve(t, s, socket, protocol)
 			if r := p.Do(pdktest.Request{}); r.Status != 500 || r.Err == nil || !strings.Contains(r.Err.Error(), "function cannot be called in access phase") {
 				t.Errorf("a wrong call: %d, %v", r.Status, r.Err)
 			}
+
 			stop()
 			s.Event = func(servertest.Kong, string, map[string]any) {}
 			serve(t, s, socket, protocol)
@@ -298,6 +304,7 @@ func TestServerFailures(t *testing.T) {
 			}
 		})
 	}
+
 	// A server that sends garbage fails its requests immediately.
 	socket := testkit.SocketPath(t)
 	l, err := net.Listen("unix", socket)
@@ -314,6 +321,7 @@ func TestServerFailures(t *testing.T) {
 			_, _ = c.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
 		}
 	}()
+
 	for _, protocol := range protocols {
 		plugin, err := loadPlugin(t, queryOutput(protocol, `["access"]`), socket)
 		if err != nil {
@@ -370,25 +378,30 @@ func TestServerReplaced(t *testing.T) {
 					_, _ = k.Call("kong.response.set_header", "X-Mine", config["message"])
 				}
 			}
+
 			stop := serve(t, &servertest.Server{Event: greet}, socket, protocol)
 			plugin, err := loadPlugin(t, queryOutput(protocol, `["access"]`), socket)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			node := pdktest.NewNode(t).WithLua(t, kit.Options{})
 			messages := []string{"one", "two"}
 			var configs []*pdktest.Plugin
 			for _, m := range messages {
 				configs = append(configs, pdktest.Build(t, pdktest.Options{Plugin: plugin, Node: node, Config: `{"message":"` + m + `"}`}))
 			}
+
 			callPDK := func(i int) {
 				t.Helper()
 				if r := configs[i].Do(pdktest.Request{}); r.Err != nil || r.Get("X-Mine") != messages[i] {
 					t.Errorf("config %s got %q, %v", messages[i], r.Get("X-Mine"), r.Err)
 				}
 			}
+
 			callPDK(0)
 			callPDK(1)
+
 			stop()
 			serve(t, &servertest.Server{Event: greet}, socket, protocol)
 			callPDK(1)
@@ -404,6 +417,7 @@ func TestSlowClients(t *testing.T) {
 	_, p := startServerAndPlugin(t, "MsgPack:1", `["access"]`, func(k servertest.Kong, _ string, _ map[string]any) {
 		_, _ = k.Call("kong.request.get_raw_body")
 	})
+
 	const slow = 1024
 	var clients sync.WaitGroup
 	var arrived atomic.Int64
@@ -414,6 +428,7 @@ func TestSlowClients(t *testing.T) {
 		clients.Go(func() { _ = p.Phases.Access(x) })
 	}
 	testkit.WaitFor(t, "all sessions to read their bodies", func() bool { return arrived.Load() >= slow })
+
 	over := make(chan error, 1)
 	go func() { over <- p.Phases.Access(p.NewExchange(pdktest.Request{})) }()
 	timer := time.NewTimer(testkit.Timeout)
@@ -426,6 +441,7 @@ func TestSlowClients(t *testing.T) {
 	case <-timer.C:
 		t.Error("a request without a body waits for those that are slow")
 	}
+
 	_ = send.Close() // sends EOF to all pending request bodies
 	clients.Wait()
 }
@@ -445,6 +461,7 @@ func (w arrivalReader) Read(p []byte) (int, error) {
 func TestOversizedMessages(t *testing.T) {
 	arrays := bytes.Repeat([]byte{0xdd, 0x01, 0, 0, 0}, 12) // nested arrays, each declaring 16 million elements
 	long := append([]byte{0xdc, 0xff, 0xff}, bytes.Repeat(append([]byte{0xc6, 0, 0x40, 0, 0}, make([]byte, 4<<20)...), 24)...)
+
 	for name, response := range map[string][]byte{"announced": arrays, "sent": long} {
 		t.Run(name, func(t *testing.T) {
 			socket := testkit.SocketPath(t)
@@ -463,11 +480,13 @@ func TestOversizedMessages(t *testing.T) {
 					_ = c.Close() // everything has been sent
 				}
 			}()
+
 			plugin, err := loadPlugin(t, queryOutput("MsgPack:1", `["access"]`), socket)
 			if err != nil {
 				t.Fatal(err)
 			}
 			p := pdktest.Build(t, pdktest.Options{Plugin: plugin, Config: `{"message":"Hi"}`})
+
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			r := p.Do(pdktest.Request{})
@@ -490,23 +509,27 @@ func TestBusySocket(t *testing.T) {
 	if err := errors.Join(syscall.Bind(fd, &syscall.SockaddrUnix{Name: socket}), syscall.Listen(fd, 1)); err != nil {
 		t.Fatal(err)
 	}
+
 	file := os.NewFile(uintptr(fd), socket)
 	l, err := net.FileListener(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = file.Close() // l has its own descriptor
+
 	for err == nil {
 		var c net.Conn
 		if c, err = net.Dial("unix", socket); err == nil {
 			defer func() { _ = c.Close() }()
 		}
 	}
+
 	plugin, err := loadPlugin(t, queryOutput("MsgPack:1", `["access"]`), socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := pdktest.Build(t, pdktest.Options{Plugin: plugin, Config: `{"message":"Hi"}`})
+
 	go func() {
 		time.Sleep(50 * time.Millisecond) // the input: a server that is slow to accept, for which the gateway waits 10 s
 		s := &servertest.Server{Event: func(servertest.Kong, string, map[string]any) {}}

@@ -155,6 +155,7 @@ func FuzzMessagePackValue(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+
 	read := func(b []byte) (any, error) {
 		const envelope = "\x94\x01\x01\xc0\x81\xa1v" // the response to call 1, up to the value in {"v": ...}
 		c := newConn(scriptedConn{response: strings.NewReader(envelope + string(b))}, 0)
@@ -162,15 +163,18 @@ func FuzzMessagePackValue(f *testing.F) {
 		result, err := c.call("method", nil)
 		return result["v"], err
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		want, err := read(b)
 		if err != nil {
 			return
 		}
+
 		depth, exact := inspectValue(want)
 		if depth > 2*maxNesting {
 			t.Fatalf("accepted %d levels of nesting", depth)
 		}
+
 		got, err := read(appendMsgpack(nil, want, 0))
 		if err != nil {
 			t.Fatalf("cannot read %#v back: %v", want, err)

@@ -40,6 +40,7 @@ func TestRuntimeMetricSourcesExist(t *testing.T) {
 func TestMetricsFollowTheProcess(t *testing.T) {
 	const files, size = 20, 32 << 20
 	before := scrape(t)
+
 	for range files {
 		f, err := os.Open(os.DevNull)
 		if err != nil {
@@ -50,10 +51,12 @@ func TestMetricsFollowTheProcess(t *testing.T) {
 	for range 2 * files { // others, such as that of the previous test, may end between the scrapes
 		go func() { <-t.Context().Done() }()
 	}
+
 	held := bytes.Repeat([]byte{1}, size)
 	runtime.GC()
 	after := scrape(t)
 	runtime.KeepAlive(held)
+
 	growth := map[string]float64{"go_goroutines": files, "go_memstats_heap_inuse_bytes": size / 2, "go_gc_duration_seconds": 1}
 	if runtime.GOOS == "linux" {
 		growth["process_open_fds"], growth["process_resident_memory_bytes"] = files, size/2
@@ -63,6 +66,7 @@ func TestMetricsFollowTheProcess(t *testing.T) {
 			t.Errorf("%s went from %v to %v, want at least %v more", name, before[name], after[name], least)
 		}
 	}
+
 	for _, name := range []string{"process_cpu_seconds_total", "process_max_fds", "process_start_time_seconds", "go_threads", "go_info"} {
 		if after[name] <= 0 {
 			t.Errorf("%s = %v", name, after[name])

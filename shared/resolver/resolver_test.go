@@ -48,6 +48,7 @@ func TestRecords(t *testing.T) {
 		"in.search.test. 60 A 10.0.0.7", "a.b.search.test. 60 A 10.0.0.8",
 		"text.test. 60 TXT x",
 	)
+
 	order := func(names ...string) []resolver.Type {
 		list, err := resolver.ParseOrder(names)
 		if err != nil {
@@ -55,6 +56,7 @@ func TestRecords(t *testing.T) {
 		}
 		return list
 	}
+
 	for _, c := range []struct {
 		name  string
 		order []resolver.Type
@@ -90,6 +92,7 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s, order %v: %s, want %s", c.name, c.order, got, c.want)
 		}
 	}
+
 	for _, mode := range []string{"", "lazy"} {
 		s.Set(func(f *resolvertest.Faults) { f.Broken = mode })
 		r, _ := newResolver(t, resolver.Options{}, "", s)
@@ -143,6 +146,7 @@ func TestTTLs(t *testing.T) {
 			NotFoundTTL: 30 * time.Second,
 			ErrorTTL:    2 * time.Second,
 		}, "options attempts:1", s)
+
 		expect := func(want string, questions int) {
 			t.Helper()
 			if got := lookup(t, r, "a.test"); !strings.HasPrefix(got, want) {
@@ -157,8 +161,10 @@ func TestTTLs(t *testing.T) {
 			t.Helper()
 			testkit.WaitFor(t, "the answer "+want, func() bool { a := r.Peek("a.test"); return a != nil && a.Err == nil && formatAnswer(a) == want })
 		}
+
 		expect("10.0.0.1", 1)
 		expect("10.0.0.1", 1)
+
 		// Shortly before expiry, the answer is refreshed in the background.
 		s.Say(t, "a.test. 60 A 10.0.0.2")
 		c.advance(53 * time.Second)
@@ -166,6 +172,7 @@ func TestTTLs(t *testing.T) {
 		c.advance(2 * time.Second)
 		expect("10.0.0.1", 2)
 		settled("10.0.0.2")
+
 		// While the server fails, the stale answer is used until StaleTTL has passed.
 		s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
 		c.advance(60*time.Second - time.Millisecond)
@@ -174,17 +181,21 @@ func TestTTLs(t *testing.T) {
 		c.advance(59 * time.Second)
 		expect("10.0.0.2", 4)
 		testkit.WaitFor(t, "the failure to be counted", func() bool { return r.Names()[0].Questions == 4 })
+
 		c.advance(2 * time.Second)
 		expect("no DNS server responded", 5)
 		expect("no DNS server responded", 5) // cached for ErrorTTL
+
 		c.advance(2 * time.Second)
 		s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
 		expect("name does not exist", 6)
 		c.advance(29 * time.Second)
 		expect("name does not exist", 6) // cached for NotFoundTTL
+
 		s.Say(t, "a.test. 60 A 10.0.0.3")
 		c.advance(time.Second)
 		expect("10.0.0.3", 7)
+
 		// NXDOMAIN replaces an expired answer.
 		s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
 		c.advance(time.Minute)
@@ -235,10 +246,12 @@ func TestServerFailover(t *testing.T) {
 				default:
 					bad.Set(func(f *resolvertest.Faults) { f.Broken = queryErr })
 				}
+
 				r, c := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "options timeout:1 attempts:1", bad, good)
 				if got := lookup(t, r, "a.test"); got != "10.0.0.1" {
 					t.Errorf("%s", got)
 				}
+
 				if queryErr == "SERVFAIL" || queryErr == "REFUSED" {
 					// An error response concerns one name only. The server must still be queried first,
 					// because it may be the only one that knows other names.
@@ -248,12 +261,14 @@ func TestServerFailover(t *testing.T) {
 					}
 					return
 				}
+
 				if got := lookup(t, r, "b.test"); got != "10.0.0.2" || bad.Questions("b.test.", "") != 0 {
 					t.Errorf("%s; the server that failed was asked %d times", got, bad.Questions("b.test.", ""))
 				}
 				if list := r.Servers(); !list[0].Avoided || list[1].Avoided || list[0].Failed == 0 {
 					t.Errorf("%+v", list)
 				}
+
 				c.advance(time.Minute)
 				bad.Set(func(f *resolvertest.Faults) { f.Silent, f.Broken = false, "" })
 				bad.Say(t, "c.test. 60 A 10.9.9.1")
@@ -341,6 +356,7 @@ func TestHostsFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write("# a comment\n127.0.0.1 localhost\n::1 localhost\n10.0.0.1 db.test DB other # names\nnonsense x\n10.0.0.5\n")
 	r, c := newResolver(t, resolver.Options{Hosts: hosts, NotFoundTTL: time.Second}, "", s)
 	for name, want := range map[string]string{
@@ -350,15 +366,18 @@ func TestHostsFile(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
+
 	ipv6, _ := newResolver(t, resolver.Options{Hosts: hosts, Order: []resolver.Type{resolver.AAAA, resolver.A}}, "", s)
 	if got := lookup(t, ipv6, "localhost"); got != "::1" {
 		t.Errorf("with version 6 first: %s", got)
 	}
+
 	// A change to the file takes effect.
 	write("10.0.0.22 db.test other.name\n")
 	c.advance(time.Minute)
 	lookup(t, r, "db.test")
 	testkit.WaitFor(t, "the address from the new file", func() bool { return formatAnswer(r.Peek("db.test")) == "10.0.0.22" })
+
 	if err := os.Remove(hosts); err != nil {
 		t.Fatal(err)
 	}
@@ -381,6 +400,7 @@ func TestWatch(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer r.Close()
+
 		answers := make(chan string, 100)
 		w := r.Watch("a.test", func(a *resolver.Answer) {
 			if a.Err == nil {
@@ -393,6 +413,7 @@ func TestWatch(t *testing.T) {
 		if !r.Names()[0].Watched {
 			t.Error("the state does not tell that it is watched")
 		}
+
 		s.Say(t, "a.test. 1 A 10.0.0.2", "a.test. 1 A 10.0.0.3")
 		for want := "10.0.0.2 10.0.0.3"; ; {
 			if got := <-answers; got == want {
@@ -401,6 +422,7 @@ func TestWatch(t *testing.T) {
 				t.Fatal(got)
 			}
 		}
+
 		w.Stop()
 		w.Stop()
 		if r.Names()[0].Watched {

@@ -63,6 +63,7 @@ func TestDefaultOrder(t *testing.T) {
 		"twice.test. 5 A 10.0.0.4", "twice.test. 5 A 10.0.0.4",
 		"box. 600 A 10.0.0.2", "box.corp.test. 5 TXT x",
 	}
+
 	for _, c := range []struct {
 		about, name string
 		codes       map[string]int
@@ -165,15 +166,18 @@ func TestFailedRefreshKeepsRecords(t *testing.T) {
 						t.Fatalf("got %s, want %s", got, c.want)
 					}
 				}
+
 				check()
 				setResponseCode(s, c.query, c.code)
 				clock.advance(time.Minute)
 				waitForRefresh(t, r, check)
+
 				queries := s.Questions("", "")
 				check()
 				if state := r.Names()[0]; !state.Stale || state.LastError == "" || s.Questions("", "") != queries {
 					t.Errorf("%+v after %d more queries", state, s.Questions("", "")-queries)
 				}
+
 				// Once the server responds again, changed records are picked up.
 				s.Say(t, "web.test. 5 SRV 1 1 80 node.test.", "node.test. 5 A 10.0.0.2")
 				clock.advance(time.Second)

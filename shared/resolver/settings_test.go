@@ -47,6 +47,7 @@ func TestResolverOptions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			got, err := optionsFromSettings(s)
 			if c.err != "" {
 				if err == nil || !strings.Contains(err.Error(), c.err) {

@@ -56,6 +56,7 @@ func TestIncrementalEqualsFromScratch(t *testing.T) {
 			tree.Put(e.kind, e.id, e.body)
 			set[e.id] = e
 		}
+
 		if i%100 != 0 {
 			continue
 		}

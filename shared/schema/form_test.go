@@ -81,6 +81,7 @@ func TestDecodeForm(t *testing.T) {
 		{`free={"a":1}`, nil, schema.Object{"free": schema.Object{"a": int64(1)}}},
 		{"unknown=1&deep.er=2", nil, schema.Object{"unknown": "1", "deep": schema.Object{"er": "2"}}},
 	}
+
 	for _, tt := range tests {
 		got, err := formSchema().DecodeForm(schema.ParseForm(tt.form), tt.stored)
 		if err != nil {
@@ -168,6 +169,7 @@ func checkRoundTrip(t *testing.T, s *schema.Schema, in schema.Object) {
 		}
 		return
 	}
+
 	encoded, err := s.Encode(out)
 	if err != nil {
 		t.Fatal(err)
@@ -179,6 +181,7 @@ func checkRoundTrip(t *testing.T, s *schema.Schema, in schema.Object) {
 	if diff := cmp.Diff(out, decoded); diff != "" {
 		t.Errorf("encoded and decoded differ:\n%s", diff)
 	}
+
 	again, err := s.Process(decoded, schema.Update, decoded)
 	if err != nil {
 		t.Fatalf("%s: processed again: %v", encoded, err)
@@ -186,6 +189,7 @@ func checkRoundTrip(t *testing.T, s *schema.Schema, in schema.Object) {
 	if diff := cmp.Diff(out, again); diff != "" {
 		t.Errorf("processed again:\n%s", diff)
 	}
+
 	sent, err := s.Process(s.Read(out), schema.Upsert, out)
 	if err != nil {
 		t.Fatalf("%s: answer sent back: %v", encoded, err)

@@ -76,6 +76,7 @@ func FuzzDecode(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, err := schema.DecodeJSON(data)
 		var want any
@@ -89,6 +90,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		ours, err := schema.EncodeJSON(got)
 		if err != nil {
 			t.Fatal(err)
@@ -100,6 +102,7 @@ func FuzzDecode(f *testing.F) {
 		if diff := cmp.Diff(got, again); diff != "" {
 			t.Errorf("%q: encoded and decoded differ:\n%s", data, diff)
 		}
+
 		a, _ := json.Marshal(replaceNegativeZero(want))
 		var back any
 		_ = json.Unmarshal(ours, &back)

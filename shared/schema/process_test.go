@@ -32,6 +32,7 @@ func TestValidationMessages(t *testing.T) {
 	str := schema.Field{Type: schema.String}
 	num := schema.Field{Type: schema.Number}
 	with := func(f schema.Field, set func(*schema.Field)) schema.Field { set(&f); return f }
+
 	tests := []struct {
 		name  string
 		field schema.Field
@@ -150,6 +151,7 @@ func TestValidationMessages(t *testing.T) {
 			f.Check = func(any) error { return schema.Violate("a", "no") }
 		}), schema.Object{"a": "b"}, schema.Object{"a": "no"}},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := singleFieldSchema(tt.field).Process(schema.Object{"f": tt.value}, schema.Insert, nil)
@@ -167,6 +169,7 @@ func TestValidationMessages(t *testing.T) {
 
 func TestEntityChecks(t *testing.T) {
 	text := func(name string) schema.Field { return schema.Field{Name: name, Type: schema.String} }
+
 	tests := []struct {
 		name  string
 		check schema.EntityCheck
@@ -276,6 +279,7 @@ func TestEntityChecks(t *testing.T) {
 			If: "v", IfMatch: schema.Field{Ne: schema.Must(nil)}, Then: "b", ThenMatch: schema.Field{Required: true},
 		}}, schema.Object{"v": "{vault://env/x}"}, schema.Insert, nil},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			s := &schema.Schema{Name: "test", Checks: []schema.EntityCheck{tt.check}, Fields: []schema.Field{
@@ -305,6 +309,7 @@ func TestUpdateMerges(t *testing.T) {
 		schema.MapOf(schema.Tag(), schema.Tag()).Named("m"),
 		{Name: "first", Type: schema.String, Immutable: true},
 	}}
+
 	stored, err := s.Process(schema.Object{
 		"retries": nil, "plain": int64(1), "tags": []any{"x", "x", "y"}, "m": schema.Object{"a": "1"}, "first": "1", "created_at": int64(7),
 	}, schema.Insert, nil)
@@ -314,12 +319,14 @@ func TestUpdateMerges(t *testing.T) {
 	if diff := cmp.Diff([]any{"x", "y"}, stored["tags"]); diff != "" {
 		t.Errorf("a set keeps each value once (-want +got):\n%s", diff)
 	}
+
 	before := schema.Clone(stored)
 	in := schema.Object{"id": someID, "plain": nil, "r": schema.Object{"b": int64(3)}, "tags": []any{"z"}, "m": schema.Object{"b": "2"}, "first": "1"}
 	out, err := s.Process(in, schema.Update, stored)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := schema.Object{
 		"id": stored["id"], "created_at": int64(7), "updated_at": out["updated_at"], "retries": nil,
 		"r": schema.Object{"a": int64(1), "b": int64(3)}, "tags": []any{"z"}, "m": schema.Object{"b": "2"}, "first": "1",
@@ -330,10 +337,12 @@ func TestUpdateMerges(t *testing.T) {
 	if diff := cmp.Diff(before, stored); diff != "" {
 		t.Errorf("the stored object was changed:\n%s", diff)
 	}
+
 	if _, err := s.Process(schema.Object{"first": "2"}, schema.Update, stored); err == nil ||
 		err.Error() != "schema violation (first: immutable field cannot be updated)" {
 		t.Errorf("changing an immutable field gave %v", err)
 	}
+
 	put, err := s.Process(schema.Object{"plain": int64(2)}, schema.Upsert, stored)
 	if err != nil {
 		t.Fatal(err)
@@ -341,6 +350,7 @@ func TestUpdateMerges(t *testing.T) {
 	if put["id"] != stored["id"] || put["retries"] != int64(5) || put["created_at"] == int64(7) {
 		t.Errorf("upsert kept more than the id: %v", put)
 	}
+
 	read := s.Read(out)
 	if v, given := read["plain"]; !given || v != nil {
 		t.Errorf("plain reads as %v, %v, want null", v, given)
@@ -358,6 +368,7 @@ func TestShorthands(t *testing.T) {
 		}
 		return out["config"].(schema.Object), nil
 	}
+
 	out, err := get(schema.Object{"redis_host": "h", "redis_port": 1.0, "redis": schema.Object{"port": int64(1), "username": "u"}})
 	if err != nil {
 		t.Fatal(err)
@@ -366,10 +377,12 @@ func TestShorthands(t *testing.T) {
 		schema.GetString(out, "redis.username") != "u" || schema.Get(out, "redis.timeout") != int64(2000) {
 		t.Errorf("stored %v", out)
 	}
+
 	read := s.Read(schema.Object{"config": out})
 	if schema.Get(read, "config.redis_host") != "h" || schema.Get(read, "config.redis_timeout") != int64(2000) {
 		t.Errorf("read %v", read)
 	}
+
 	for _, tt := range []struct {
 		in   schema.Object
 		want string
@@ -384,6 +397,7 @@ func TestShorthands(t *testing.T) {
 			t.Errorf("%v gave %v, want %s", tt.in, err, tt.want)
 		}
 	}
+
 	// A response is valid as input.
 	again, err := s.Process(read, schema.Insert, nil)
 	if err != nil {
@@ -392,6 +406,7 @@ func TestShorthands(t *testing.T) {
 	if diff := cmp.Diff(schema.Object{"config": out}, again); diff != "" {
 		t.Errorf("(-stored +sent back):\n%s", diff)
 	}
+
 	if out, err = get(schema.Object{"redis_host": nil, "redis": schema.Object{"host": "h"}}); err != nil || schema.GetString(out, "redis.host") != "h" {
 		t.Errorf("a null shorthand won: %v %v", out, err)
 	}
@@ -408,18 +423,22 @@ func TestTTL(t *testing.T) {
 		if left := time.Until(at); !ok || left != 100*time.Second {
 			t.Errorf("expires in %v, %v", left, ok)
 		}
+
 		time.Sleep(time.Millisecond)
 		if ttl, _ := s.Read(stored)["ttl"].(int64); ttl != 99 {
 			t.Errorf("ttl reads as %v, want 99", ttl)
 		}
+
 		kept, err := s.Process(schema.Object{}, schema.Update, stored)
 		if err != nil || kept[schema.ExpiresAt] != stored[schema.ExpiresAt] {
 			t.Errorf("an update without ttl changed it: %v %v", kept, err)
 		}
+
 		gone, err := s.Process(schema.Object{"ttl": nil}, schema.Update, stored)
 		if err != nil || gone[schema.ExpiresAt] != nil || s.Read(gone)["ttl"] != nil {
 			t.Errorf("ttl null kept it: %v %v", gone, err)
 		}
+
 		for _, bad := range []any{"x", int64(-1), 1.5, int64(100_000_001)} {
 			if _, err := s.Process(schema.Object{"ttl": bad}, schema.Insert, nil); err == nil || !strings.Contains(err.Error(), "ttl: must be an integer") {
 				t.Errorf("ttl %v gave %v", bad, err)

@@ -25,6 +25,7 @@ func TestParseReference(t *testing.T) {
 			t.Errorf("%s: %v %s", text, err, diff)
 		}
 	}
+
 	for text, want := range map[string]string{
 		"plain":                  "not a reference",
 		"{vault://}":             "missing host",

@@ -30,6 +30,7 @@ func TestAppendResponse(t *testing.T) {
 	if !s.CanRenderStored() {
 		t.Fatal("there is no template")
 	}
+
 	for _, stored := range []string{
 		`{}`, `{"name":"x"}`, `{"extra":"e","hidden":"h","name":"\"q\"\\","transient":["t"]}`, `{"extra":null,"port":null,"set":null}`,
 		`{"list":[],"map":{},"record":{}}`, `{"list":[{"a":"1"},{"b":"},{"}],"map":{"k":{"port":1},"l":{}},"optional":{"b":"x"},"record":{"a":null,"port":0}}`,
@@ -43,11 +44,13 @@ func TestAppendResponse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got, ok := s.AppendResponse([]byte("before "), []byte(stored))
 		if diff := cmp.Diff("before "+string(want), string(got)); !ok || diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", stored, ok, diff)
 		}
 	}
+
 	for _, stored := range []string{
 		``, `{`, `[]`, `{"name"`, `{"name":`, `{"name":"x`, `{"name":"x"`,
 		`{"port":1,"name":"x"}`, `{"name":"x"} `, `{ "name":"x"}`, `{"list":[1]}`, `{"map":{"a":1}}`, `{"list":[{}`, `{"n\u0061me":"x"}`,
@@ -56,6 +59,7 @@ func TestAppendResponse(t *testing.T) {
 			t.Errorf("%s was taken for canonical: %s", stored, got)
 		}
 	}
+
 	for _, s := range []*schema.Schema{
 		{Name: "ttl", TTL: true, Fields: []schema.Field{schema.ID()}},
 		{Name: "moved", Fields: []schema.Field{schema.RecordOf(schema.Host().Named("host")).Named("redis")}, Shorthands: []schema.Shorthand{{

@@ -19,6 +19,7 @@ func TestUnsupportedAndExtraFields(t *testing.T) {
 		schema.RecordOf().Named("opaque").AsUnsupported().AsExtra(),
 		flag("newer", true).AsRequired().AsExtra(),
 	)}}
+
 	const plain, completed = `{"off":false}`, `{"list":["a","b"],"newer":true,"off":false}`
 	for _, tt := range []struct{ in, stored, built, refused string }{
 		{in: `{}`, stored: plain, built: completed},
@@ -37,6 +38,7 @@ func TestUnsupportedAndExtraFields(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			o, err := s.Process(schema.Object{"config": config}, schema.Insert, nil)
 			if tt.refused != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.refused) {
@@ -47,6 +49,7 @@ func TestUnsupportedAndExtraFields(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			stored, _ := schema.EncodeJSON(o["config"])
 			built, _ := s.CompleteConfig(stored)
 			if string(stored) != tt.stored || string(built) != tt.built {

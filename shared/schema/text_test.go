@@ -29,6 +29,7 @@ func TestParseHostPort(t *testing.T) {
 			t.Errorf("%s: got %s %v, want %s", in, got, err, want)
 		}
 	}
+
 	for _, bad := range []string{
 		"", ":", "a b", "a..b", ".a", "a-",
 		"1.2.3", "1.2.3.256", "1.2.3.4:", "[::1", "[::1]80", "::g", "::1.2.3.4", "fe80::1%eth0", "a/b",
@@ -37,6 +38,7 @@ func TestParseHostPort(t *testing.T) {
 			t.Errorf("%q gave %v, want an error", bad, got)
 		}
 	}
+
 	for _, bad := range []string{"a:65536", "1.2.3.4:65536", "[::1]:65536", "a:99999999999999999999"} {
 		if _, err := schema.ParseHostPort(bad); !errors.Is(err, schema.ErrPortNumber) {
 			t.Errorf("%q gave %v, want %v", bad, err, schema.ErrPortNumber)
@@ -128,6 +130,7 @@ func TestCompileRegex(t *testing.T) {
 		{`(?>a+)b`, "caab", []int{1, 4}, []string{""}},
 		{`(?>a+)b`, "c", nil, []string{""}},
 	}
+
 	for _, tt := range tests {
 		r, err := schema.CompileRegex(tt.pattern)
 		if err != nil {
@@ -144,6 +147,7 @@ func TestCompileRegex(t *testing.T) {
 			t.Errorf("%s: names (-want +got):\n%s", tt.pattern, diff)
 		}
 	}
+
 	for pattern, want := range map[string]string{
 		"/(":    `pcre2_compile() failed: missing closing parenthesis in "/("`,
 		"/)":    `pcre2_compile() failed: unmatched closing parenthesis in "/)"`,
@@ -156,6 +160,7 @@ func TestCompileRegex(t *testing.T) {
 			t.Errorf("%s gave %v, want %s", pattern, err, want)
 		}
 	}
+
 	if _, err := schema.CompileRegex(strings.Repeat("a", schema.MaxRegexLen+1)); err == nil {
 		t.Error("a pattern that is too long was taken")
 	}

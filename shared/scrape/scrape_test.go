@@ -32,6 +32,7 @@ func get(g *Group, key string, delay time.Duration, render func(http.ResponseWri
 
 func TestSlowReadersAreBoundedAndDoNotLockOutOthers(t *testing.T) {
 	body := bytes.Repeat([]byte("x"), bodySize)
+
 	for _, c := range []struct {
 		name           string
 		delay, maxWait time.Duration
@@ -50,6 +51,7 @@ func TestSlowReadersAreBoundedAndDoNotLockOutOthers(t *testing.T) {
 					}
 					_, _ = w.Write(body)
 				}
+
 				var clients sync.WaitGroup
 				for i := range 30 {
 					clients.Go(func() {
@@ -59,6 +61,7 @@ func TestSlowReadersAreBoundedAndDoNotLockOutOthers(t *testing.T) {
 					})
 					time.Sleep(100 * time.Millisecond)
 				}
+
 				start := time.Now()
 				if got := get(g, "", 0, render); !bytes.Equal(got, body) {
 					t.Errorf("a working client got %d of %d bytes", len(got), bodySize)
@@ -66,6 +69,7 @@ func TestSlowReadersAreBoundedAndDoNotLockOutOthers(t *testing.T) {
 				if waited := time.Since(start); waited > c.maxWait+pollInterval {
 					t.Errorf("a working client waited %v", waited)
 				}
+
 				clients.Wait()
 				if len(g.live)+len(g.pending) != 0 {
 					t.Errorf("%d live and %d pending renderings remain", len(g.live), len(g.pending))

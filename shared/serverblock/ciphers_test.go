@@ -13,6 +13,7 @@ import (
 func TestVersionsAndSuites(t *testing.T) {
 	const inIntermediate, old = tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_128_CBC_SHA
 	const chacha = tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256
+
 	for _, tt := range []struct {
 		args            []string
 		lowest, highest uint16
@@ -36,6 +37,7 @@ func TestVersionsAndSuites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got, err := NewPolicy(s, settings.ProxyServer, hclog.NewNullLogger())
 		if tt.fault != "" {
 			if err == nil || !strings.Contains(err.Error(), tt.fault) {
@@ -43,6 +45,7 @@ func TestVersionsAndSuites(t *testing.T) {
 			}
 			continue
 		}
+
 		has := func(id uint16) (found bool) {
 			for _, s := range got.Suites {
 				found = found || s == id

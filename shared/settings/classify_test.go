@@ -91,6 +91,7 @@ func TestClassification(t *testing.T) {
 			if got := startupOutcome(t, plane, test.name, []string{"SLUICE_" + strings.TrimPrefix(variable[0], "KONG_")}); got != want {
 				t.Errorf("%s = %s: the %s %s with a SLUICE_ variable, want: %s", test.name, test.value, plane, got, want)
 			}
+
 			if want != "stops" {
 				continue
 			}
@@ -109,6 +110,7 @@ func TestIncludedDirectivesAreClassified(t *testing.T) {
 	if err := os.WriteFile(cycle, []byte("include "+cycle+";"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, test := range []struct{ text, name, want string }{
 		{"location /a { location /a/b {" + include(include("add_header A b;")) + "} }", "nginx_http_location", "warns"},
 		{"location /a {" + include(include("deny all;")) + "}", "nginx_http_location", "stops"},
@@ -147,6 +149,7 @@ func TestIncludedDirectivesAreClassified(t *testing.T) {
 			}
 		}
 	}
+
 	// A setting's value can contain another directive after a semicolon. That directive is classified
 	// even if the setting belongs to the other plane.
 	environ := []string{"KONG_NGINX_HTTP_CLIENT_MAX_BODY_SIZE=1m; auth_basic realm"}

@@ -29,6 +29,7 @@ func TestConfigurationMatchesKong(t *testing.T) {
 	if err := json.Unmarshal(data, &root); err != nil {
 		t.Fatal(err)
 	}
+
 	const listen = "--proxy_listen=127.0.0.1:28000,127.0.0.1:28443 http2 ssl"
 	for _, test := range []struct {
 		plane settings.Plane
@@ -56,9 +57,11 @@ func TestConfigurationMatchesKong(t *testing.T) {
 		if err := json.Unmarshal(data, &got); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, key := range []string{"admin_ssl_cert_key", "cluster_cert_key", "ssl_cert_key"} {
 			delete(root.Configuration, key) // Kong generates these at startup
 		}
+
 		compared := 0
 		for key, want := range root.Configuration {
 			have, ok := got[key]
@@ -73,6 +76,7 @@ func TestConfigurationMatchesKong(t *testing.T) {
 				t.Errorf("%s: %s (-Kong +ours):\n%s", test.plane, key, diff)
 			}
 		}
+
 		if compared < 12 {
 			t.Errorf("%s: only %d keys were compared", test.plane, compared)
 		}

@@ -23,6 +23,7 @@ func TestExample(t *testing.T) {
 					t.Errorf("a line is too long: %s", line)
 				}
 			}
+
 			load := func(text string) *settings.Settings {
 				t.Helper()
 				path := filepath.Join(t.TempDir(), "sluice.conf")
@@ -35,6 +36,7 @@ func TestExample(t *testing.T) {
 				}
 				return s
 			}
+
 			asIs := load(text)
 			var active strings.Builder
 			for line := range strings.Lines(text) {
@@ -43,6 +45,7 @@ func TestExample(t *testing.T) {
 				}
 			}
 			changed := load(strings.Replace(active.String(), "use_kong_database = off", "use_kong_database = on", 1)) // or pg_* are ignored
+
 			for _, k := range settings.Keys(plane) {
 				if !strings.Contains(text, "\n#"+k.Name+" =") {
 					t.Errorf("%s is missing", k.Name)
@@ -54,6 +57,7 @@ func TestExample(t *testing.T) {
 					t.Errorf("%s is not set by its own line", k.Name)
 				}
 			}
+
 			if w := changed.Warnings(); len(w) > 0 {
 				t.Error(w)
 			}

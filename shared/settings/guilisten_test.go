@@ -31,6 +31,7 @@ func TestUnsetWebUIListensOnTheHostsOfTheAdminAPI(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, s := range []*settings.Settings{single, mustLoad(t, o.Plane, nil, o.Args...)} {
 			var addresses []string
 			for _, l := range s.Listeners("admin_gui_listen") {

@@ -32,6 +32,7 @@ func TestDatabaseSelection(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.environ, err)
 		}
+
 		for _, s := range []*settings.Settings{single, mustLoad(t, settings.ControlPlane, environ)} {
 			if got := s.String("store_url"); got != c.url {
 				t.Errorf("%s: store_url = %q, want %q", c.environ, got, c.url)
@@ -43,6 +44,7 @@ func TestDatabaseSelection(t *testing.T) {
 				t.Errorf("%s: database is from %s with the warnings %q, want it implied and none", c.environ, s.Source("database"), s.Warnings())
 			}
 		}
+
 		if data := mustLoad(t, settings.DataPlane, environ); data.UsesKongDatabase() || data.UnusedDatabase() != "" {
 			t.Errorf("%s: a data plane has a database", c.environ)
 		}

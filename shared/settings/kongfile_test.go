@@ -31,11 +31,13 @@ func TestOnlyKongsFilesMayHaveUnknownKeys(t *testing.T) {
 		if err := os.WriteFile(path, []byte("upstream_read_timeout = 5\nlog_levle = warn\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		s, err := load(t, settings.DataPlane, nil, "-c", path)
 		if (err == nil) != test.accepted {
 			t.Errorf("%+v: Load returned %v", test, err)
 			continue
 		}
+
 		var message string
 		if err != nil {
 			message = err.Error()

@@ -11,6 +11,7 @@ import (
 
 func TestParseListeners(t *testing.T) {
 	off := false
+
 	for _, test := range []struct {
 		text string
 		want []settings.Listener

@@ -53,16 +53,19 @@ func TestIncludes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	save("conf/20.conf", "\ufeffdeny all;\r\nclient_max_body_size \"2m\";\r\nlua_shared_dict b 2m;")
 	save("conf/10.conf", "include nested; log_format a '$a'; log_format b '$b; $c'; log_format c '$d';")
 	save("conf/.10.conf.swp", "allow all;")
 	save("nested", "allow ::1;")
+
 	s := mustLoad(t, settings.DataPlane, []string{
 		"KONG_NGINX_HTTP_INCLUDE=conf/*",
 		"KONG_NGINX_HTTP_LUA_SHARED_DICT=a 1m; c 3m",
 		"KONG_NGINX_HTTP_GZIP=on; gzip_vary on",
 		"KONG_PROXY_ACCESS_LOG=/dev/stdout b",
 	}, "-p", prefix)
+
 	allows := func(s *settings.Settings, ip string) bool {
 		return s.Server(settings.ProxyServer).Access.Allows(netip.MustParseAddr(ip))
 	}

@@ -75,6 +75,7 @@ func TestSourcePrecedence(t *testing.T) {
 	file := writeSettingsFile(t, "log_level = error\nprefix = /from/file # a comment\nadmin_listen = 127.0.0.1:1\nadmin_gui_path=/a\\#b\n")
 	environ := []string{"SLUICE_LOG_LEVEL=warn", "KONG_LOG_LEVEL=info", "KONG_ADMIN_LISTEN=127.0.0.1:2"}
 	s := mustLoad(t, settings.ControlPlane, environ, "-c", file, "--log-level=debug", "start")
+
 	got := map[string]string{
 		"log_level":      s.String("log_level"),
 		"its source":     s.Source("log_level"),
@@ -94,6 +95,7 @@ func TestSourcePrecedence(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("settings (-want +got):\n%s", diff)
 	}
+
 	if s := mustLoad(t, settings.ControlPlane, environ[:2]); s.String("log_level") != "warn" {
 		t.Errorf("log_level = %s, want SLUICE_ to win over KONG_", s.String("log_level"))
 	}
@@ -115,6 +117,7 @@ func TestFirstDefaultFileThatExists(t *testing.T) {
 
 func TestInvalidSettings(t *testing.T) {
 	cp, dp := settings.ControlPlane, settings.DataPlane
+
 	for _, test := range []struct {
 		name    string
 		plane   settings.Plane
@@ -217,6 +220,7 @@ func TestInvalidSettings(t *testing.T) {
 				args = append(args, "-c", file)
 				test.want = strings.ReplaceAll(test.want, "FILE", file)
 			}
+
 			_, err := load(t, test.plane, []string{test.environ}, args...)
 			if _, ok := errors.AsType[*settings.Error](err); !ok {
 				t.Fatalf("Load: %v, want an *Error", err)
@@ -308,6 +312,7 @@ func TestAccessors(t *testing.T) {
 		"--dns_stale_ttl", "2.5", "--nginx_http_client_max_body_size=8M", "--cluster_dp_labels={vault://env/my-zone}",
 		"--trusted_ips=10.0.0.0/8, unix:", "--headers=VIA, off, x-kong-request-id", "--headers_upstream=off,X-Kong-Request-Id", "--proxy_error_log=/dev/stderr",
 		"--proxy_access_log=logs/a.log combined", "--", "--not-a-flag")
+
 	got := map[string]any{
 		"path":         s.Path("prefix"),
 		"lone bool":    s.Bool("allow_debug_header"),
@@ -327,6 +332,7 @@ func TestAccessors(t *testing.T) {
 		"args":         s.Args(),
 		"address":      s.String("cluster_control_plane"),
 	}
+
 	want := map[string]any{
 		"path": filepath.Join(dir, "here"), "lone bool": true, "bool": true, "chain": 90 * time.Second, "fraction": 2500 * time.Millisecond,
 		"unset": time.Duration(0), "size": int64(8 << 20), "labels": map[string]string{"zone": "b"}, "networks": []string{"10.0.0.0/8", "unix:"},
@@ -381,6 +387,7 @@ func TestAccessorsPanicOnMistakes(t *testing.T) {
 func TestPEM(t *testing.T) {
 	const text = "-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n"
 	file := writeSettingsFile(t, text)
+
 	for name, given := range map[string]string{
 		"path": file, "text": text, "base64": "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1BQT0KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=",
 	} {
@@ -396,6 +403,7 @@ func TestPEM(t *testing.T) {
 			t.Errorf("%s: PEMs = %q, %v", name, list, err)
 		}
 	}
+
 	s := mustLoad(t, settings.DataPlane, []string{
 		"KONG_CLUSTER_CERT=/not/there", "KONG_CLUSTER_CERT_KEY=" + writeSettingsFile(t, "no pem"),
 		"KONG_SSL_CERT=/not/there", "KONG_SSL_CERT_KEY=/not/there",
@@ -409,6 +417,7 @@ func TestPEM(t *testing.T) {
 	if _, err := s.PEMs("ssl_cert"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("PEMs of a missing file: %v", err)
 	}
+
 	if data, err := mustLoad(t, settings.DataPlane, nil).PEM("cluster_cert"); data != nil || err != nil {
 		t.Errorf("PEM unset = %q, %v; want nothing", data, err)
 	}

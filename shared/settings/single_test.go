@@ -15,6 +15,7 @@ func TestLoadSingle(t *testing.T) {
 	if err := os.WriteFile(key, bytes.Repeat([]byte("ab"), 32), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	control, data, err := settings.LoadSingle(settings.Options{
 		Args:    []string{"--store_encryption_key", key, "--store_encryption_key_previous", "{vault://env/old}", "--port_maps", "80:8000"},
 		Environ: []string{"SLUICE_ADMIN_LISTEN=off", "KONG_STATUS_LISTEN=127.0.0.1:9", "OLD=" + strings.Repeat("cd", 32)},
@@ -23,6 +24,7 @@ func TestLoadSingle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cacheKey, _ := data.AESKey("cache_encryption_key")
 	for want, ok := range map[string]bool{
 		"no cluster port":               len(control.Listeners("cluster_listen")) == 0,
@@ -36,6 +38,7 @@ func TestLoadSingle(t *testing.T) {
 			t.Errorf("want %s", want)
 		}
 	}
+
 	example := settings.Example(settings.BothPlanes, "sluice")
 	for _, k := range settings.Keys(settings.BothPlanes) {
 		if n := strings.Count(example, "\n#"+k.Name+" ="); n != 1 {

@@ -14,6 +14,7 @@ import (
 func TestServerNames(t *testing.T) {
 	free := tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true})
 	bound := tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true, Edit: func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"good.test"} }})
+
 	for _, c := range []struct {
 		name      string
 		authority *tlstest.Certificate
@@ -37,6 +38,7 @@ func TestServerNames(t *testing.T) {
 		roots := c.authority.Pool()
 		c.leaf.Issuer = c.authority
 		state := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{tlstest.Issue(t, c.leaf).Leaf}}
+
 		for _, name := range c.good {
 			if err := tlsclient.Verify(state, name, roots, 0); err != nil {
 				t.Errorf("%s: %q: %v", c.name, name, err)

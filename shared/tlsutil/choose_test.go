@@ -27,18 +27,21 @@ func TestChooser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var list []tls.Certificate
 	for name, key := range map[string]crypto.Signer{"ecdsa": elliptical, "rsa": usual} {
 		pair := tlstest.Issue(t, tlstest.Options{Name: name, Hosts: []string{"in.test"}, Key: key}).TLS()
 		pair.Leaf = nil // Chooser must not depend on this optional field
 		list = append(list, pair)
 	}
+
 	for suite, want := range map[uint16]string{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: "rsa", tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: "ecdsa"} {
 		for _, name := range []string{"in.test", "other.test", ""} {
 			there, here := net.Pipe()
 			_ = here.SetDeadline(time.Now().Add(testkit.Timeout))
 			server := tls.Server(there, &tls.Config{GetCertificate: tlsutil.Chooser(list)})
 			go func() { _ = server.Handshake() }()
+
 			client := tls.Client(here, &tls.Config{ServerName: name, InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}})
 			if err := client.Handshake(); err != nil {
 				t.Errorf("%s for %q: %v", want, name, err)
@@ -48,6 +51,7 @@ func TestChooser(t *testing.T) {
 			_, _ = here.Close(), there.Close()
 		}
 	}
+
 	if c := tlsutil.Choose(&tls.ClientHelloInfo{}, nil); c != nil {
 		t.Error("a certificate of none")
 	}

@@ -21,6 +21,7 @@ func TestDefaultServerPairs(t *testing.T) {
 		}
 		return [2]*x509.Certificate{pairs[0].Leaf, pairs[1].Leaf}
 	}
+
 	before := read(dir)
 	for _, step := range []struct {
 		name string
@@ -40,5 +41,6 @@ func TestDefaultServerPairs(t *testing.T) {
 		}
 		before = now
 	}
+
 	read(filepath.Join(dir, "default.crt", "below a file"))
 }

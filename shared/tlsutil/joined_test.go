@@ -26,6 +26,7 @@ func TestJoinLine(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", want, got, err)
 		}
 	}
+
 	good := sampleJoinToken.String()
 	for name, text := range map[string]string{
 		"empty":          "",
@@ -78,9 +79,11 @@ func TestNodeOf(t *testing.T) {
 		}
 		return u
 	}
+
 	if got, epoch, ok := tlsutil.NodeOf(&x509.Certificate{URIs: []*url.URL{tlsutil.NodeURI(id, 7)}}); !ok || got != id || epoch != 7 {
 		t.Errorf("got %q %d %v", got, epoch, ok)
 	}
+
 	good := "sluice://node/" + id + "/1"
 	for _, uris := range [][]string{
 		nil,
@@ -126,6 +129,7 @@ func TestPin(t *testing.T) {
 	now := time.Now()
 	later, past := now.Add(time.Hour), now.AddDate(-3, 0, 0)
 	ours, other := newIssuer(t, nil, later), newIssuer(t, nil, later)
+
 	pin := tlsutil.PinOf(ours.ca.Leaf)
 	if got, err := tlsutil.ParsePin(pin.String()); err != nil || got != pin {
 		t.Errorf("the pin is read as %v, %v", got, err)
@@ -134,6 +138,7 @@ func TestPin(t *testing.T) {
 	if label, _, _ := strings.Cut(name, "."); len(label) > 63 || !tlsutil.IsJoined(name) || tlsutil.IsJoined(tlsutil.Name) {
 		t.Errorf("the server name is %s", name)
 	}
+
 	server := func(c tls.Certificate) *tls.Config {
 		return &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{c}, ClientAuth: tls.RequestClientCert}
 	}
@@ -141,6 +146,7 @@ func TestPin(t *testing.T) {
 	alone.Certificate = alone.Certificate[:1]
 	forged := other.issue(x509.ExtKeyUsageServerAuth, past, later)
 	forged.Certificate[1] = ours.ca.Leaf.Raw // append the pinned CA to a foreign leaf
+
 	for _, test := range []struct {
 		name  string
 		shown tls.Certificate
@@ -162,6 +168,7 @@ func TestPin(t *testing.T) {
 			}
 		})
 	}
+
 	mine := ours.issue(x509.ExtKeyUsageClientAuth, past, later)
 	old := server(ours.issue(x509.ExtKeyUsageServerAuth, past, later))
 	old.MinVersion, old.MaxVersion = tls.VersionTLS12, tls.VersionTLS12

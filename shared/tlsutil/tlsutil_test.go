@@ -22,6 +22,7 @@ func handshake(t *testing.T, server, client *tls.Config) (serverErr, clientErr e
 		t.Fatal(err)
 	}
 	defer func() { _ = listener.Close() }()
+
 	b, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -30,6 +31,7 @@ func handshake(t *testing.T, server, client *tls.Config) (serverErr, clientErr e
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	done := make(chan error, 1)
 	s := tls.Server(a, server)
 	go func() {
@@ -40,6 +42,7 @@ func handshake(t *testing.T, server, client *tls.Config) (serverErr, clientErr e
 		_ = a.Close()
 		done <- err
 	}()
+
 	c := tls.Client(b, client)
 	clientErr = c.Handshake()
 	if clientErr == nil {

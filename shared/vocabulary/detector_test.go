@@ -70,6 +70,7 @@ func TestDetector(t *testing.T) {
 		"listeners", "plugins:acl", "partials:redis-ee", "workspaces.comment", "routes.protocols=ws", "routes.fallback",
 		"keyauth_credentials.expires_at", "plugins:cors.config.credentials", "routes.filters.request_headers.set.value", "services.retries",
 	}
+
 	first, second := stored(), stored()
 	for _, gone := range missing {
 		if !first[gone] {
@@ -83,6 +84,7 @@ func TestDetector(t *testing.T) {
 	}
 	first["services.retries"+defaultOnly] = true
 	delete(second, "routes.fallback")
+
 	d := newDetector(plugins.Bundled(), []Set{first, second})
 	for _, tc := range []struct {
 		kind, body   string

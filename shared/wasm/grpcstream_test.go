@@ -13,6 +13,7 @@ import (
 func TestStreamedGRPCBody(t *testing.T) {
 	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
+
 	for _, test := range []struct {
 		name, do         string
 		open             bool
@@ -36,6 +37,7 @@ func TestStreamedGRPCBody(t *testing.T) {
 				_ = to.Close()
 			}
 		}()
+
 		if err := p.Phases.Access(x); err != nil || x.Exited() {
 			t.Fatalf("%s: access: %v, status %d", test.name, err, x.Response.Status)
 		}
@@ -43,10 +45,12 @@ func TestStreamedGRPCBody(t *testing.T) {
 		if string(sent) != test.sent || (err != nil) != (test.status != 0) {
 			t.Errorf("%s: the upstream got %q and %v, want %q", test.name, sent, err, test.sent)
 		}
+
 		_ = p.Phases.HeaderFilter(x)
 		if got := x.Response.Header.Get("grpc-status"); x.Response.Status != test.status || got != test.grpcStatus {
 			t.Errorf("%s: got %d with grpc-status %q, want %d and %q", test.name, x.Response.Status, got, test.status, test.grpcStatus)
 		}
+
 		_ = from.Close()
 		x.Reset()
 	}

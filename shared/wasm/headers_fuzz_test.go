@@ -35,11 +35,13 @@ func FuzzHeaderMap(f *testing.F) {
 	}
 	f.Add([]byte("\xff\xff\xff\xff"))
 	f.Add([]byte("\x01\x00\x00\x00\xff\xff\xff\xff\x00\x00\x00\x00\x00\x00"))
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		raw := []pdk.Field{{Name: string(b[:len(b)/2]), Value: string(b[len(b)/2:])}}
 		if got, ok := unmarshalHeaders(marshalHeaders(raw)); !ok || !slices.Equal(got, raw) {
 			t.Errorf("got %v, %t; want %v", got, ok, raw)
 		}
+
 		fields, ok := unmarshalHeaders(b)
 		if !ok || len(b) == 0 {
 			return
@@ -57,6 +59,7 @@ func FuzzHeaderMap(f *testing.F) {
 				e.apply(&x.Request.Header)
 			}
 		}
+
 		for _, field := range x.Request.Header.Fields() { // check only CR, LF and NUL: like nginx, the gateway allows other control characters in values
 			if !httpguts.ValidHeaderFieldName(field.Name) || strings.ContainsAny(field.Value, "\r\n\x00") {
 				t.Errorf("invalid header %q: %q", field.Name, field.Value)
@@ -65,6 +68,7 @@ func FuzzHeaderMap(f *testing.F) {
 		if x.Request.Header.Has("Content-Length") || x.Request.Header.Has("Transfer-Encoding") {
 			t.Errorf("the filter changed the framing: %v", x.Request.Header.Fields())
 		}
+
 		up := &x.Upstream
 		if !httpguts.ValidHeaderFieldName(up.Method) || strings.ContainsAny(up.HostHeader, "\r\n\x00") ||
 			strings.ContainsFunc(up.Path+up.RawQuery, func(r rune) bool { return r <= ' ' }) {

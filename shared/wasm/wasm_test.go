@@ -162,6 +162,7 @@ func TestHeaders(t *testing.T) {
 // the client and the upstream receive.
 func TestCommands(t *testing.T) {
 	testkit.Integration(t)
+
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		w.WriteHeader(207)
@@ -169,11 +170,14 @@ func TestCommands(t *testing.T) {
 	}))
 	defer server.Close()
 	at := strings.TrimPrefix(server.URL, "http://")
+
 	closed := httptest.NewServer(nil)
 	closed.Close()
 	long := "x-probe: " + strings.Repeat("a", 100)
+
 	r, log := newRuntime(t, nil)
 	p := buildChain(t, r, "configure tick 5; configure queue q")
+
 	for _, tt := range []struct {
 		name, do string
 		request  pdktest.Request
@@ -247,6 +251,7 @@ func TestCommands(t *testing.T) {
 			if got.Err != nil {
 				t.Fatal(got.Err)
 			}
+
 			if tt.status != 0 && got.Status != tt.status || tt.body != "" && got.Body != tt.body {
 				t.Errorf("got %d %q, want %d %q", got.Status, got.Body, tt.status, tt.body)
 			}
@@ -259,6 +264,7 @@ func TestCommands(t *testing.T) {
 			if tt.sent != "" && !strings.HasSuffix(got.Upstream.URL, tt.sent) {
 				t.Errorf("the upstream got %s, want %s", got.Upstream.URL, tt.sent)
 			}
+
 			for _, check := range []struct {
 				want string
 				get  func(string) string
@@ -273,6 +279,7 @@ func TestCommands(t *testing.T) {
 			}
 		})
 	}
+
 	for _, want := range []string{"as it was told", long[9:]} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log has no %q", want)
@@ -396,10 +403,12 @@ func TestFind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write("b.wasm", "x")
 	write("a.WASM", "x")
 	write("a.meta.json", `{"config_schema":{"type":"object"},"metrics":{"label_patterns":[{"label":"l","pattern":"(_l=(\\w+))"}]}}`)
 	write("readme.txt", "x")
+
 	names := func(allowed ...string) string {
 		files, err := wasm.Find(dir, allowed)
 		if err != nil {
@@ -411,11 +420,13 @@ func TestFind(t *testing.T) {
 		}
 		return strings.Join(out, " ")
 	}
+
 	for allowed, want := range map[string]string{"bundled,user": "a b", "user": "a b", "b": "b", "bundled": "", "off": "", "user,off": ""} {
 		if got := names(strings.Split(allowed, ",")...); got != want {
 			t.Errorf("wasm_filters = %s: %q, want %q", allowed, got, want)
 		}
 	}
+
 	for text, want := range map[string]string{
 		"oops!": "JSON decode error",
 		`{"metrics":{"label_patterns":["invalid"]}}`:     "file contains invalid metadata",
@@ -426,6 +437,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
+
 	if _, err := wasm.Find(filepath.Join(dir, "none"), nil); err == nil || !strings.Contains(err.Error(), "is not a valid directory") {
 		t.Errorf("without the folder: %v", err)
 	}
@@ -600,6 +612,7 @@ func (m *cancelableEnv) Go(fn func(ctx context.Context)) { m.work.Go(func() { fn
 // A request that waits for a tick resumes even if its filter is reconfigured meanwhile.
 func TestTickAfterReconfigure(t *testing.T) {
 	testkit.Integration(t)
+
 	r, log := newRuntime(t, nil)
 	ctx, drop := context.WithCancel(t.Context())
 	env := &cancelableEnv{ctx: ctx}
@@ -611,11 +624,13 @@ func TestTickAfterReconfigure(t *testing.T) {
 			return wasm.NewChain([]*wasm.Filter{f}), err
 		}),
 	}})
+
 	done := make(chan *pdktest.Result, 1)
 	go func() {
 		done <- p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request say about to wait; request pause now"}}})
 	}()
 	testkit.WaitFor(t, "the request to pause", func() bool { return strings.Contains(log.String(), "to wait") })
+
 	drop()
 	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()

@@ -15,6 +15,7 @@ func TestConnectionWithLoginIsNotReused(t *testing.T) {
 	defer server.Close()
 	client := relay.New(relay.Options{})
 	defer func() { _ = client.Close() }()
+
 	for name, send := range map[string]func(*http.Request) (peer string, err error){
 		"Client.Do": func(r *http.Request) (string, error) {
 			response, err := client.Do(r)
@@ -41,6 +42,7 @@ func TestConnectionWithLoginIsNotReused(t *testing.T) {
 			}
 			return peer
 		}
+
 		for authorization, want := range map[string]bool{"Bearer a": true, "NTLM a": false, "Negotiate a": false} {
 			first := peerOf(authorization)
 			if reused := peerOf("Bearer b") == first; reused != want {

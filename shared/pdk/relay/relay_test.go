@@ -48,6 +48,7 @@ func TestInvalidResponses(t *testing.T) {
 			t.Cleanup(s.Close)
 			c := relay.New(relay.Options{})
 			t.Cleanup(func() { _ = c.Close() })
+
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/?code=secret", nil)
 			if err != nil {
 				t.Fatal(err)

@@ -31,6 +31,7 @@ func TestStatuses(t *testing.T) {
 			w.Header().Set("Content-Length", "9") // a 2xx must count as success even if its body is truncated
 			w.WriteHeader(test.status)
 		}))
+
 		err := sink.NewHTTP(sink.HTTPOptions{URL: s.URL}).Send(t.Context(), nil)
 		s.Close()
 		if test.status < 300 && err == nil {

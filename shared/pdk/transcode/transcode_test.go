@@ -102,6 +102,7 @@ func TestJSON(t *testing.T) {
 		}
 		return s
 	}
+
 	for in, want := range map[string]string{
 		`{}`: empty,
 		`{"unknown":null,"text":"a\"\n/ü","raw":"x"}`: with(`"text":""`, `"text":"a\"\n/ü"`, `"raw":""`, `"raw":"x"`),
@@ -151,6 +152,7 @@ func TestJSON(t *testing.T) {
 			t.Errorf("%s: %v", in, err)
 			continue
 		}
+
 		message, err := transcode.Encode(kind, v.(map[string]any))
 		if (err != nil) != (want == "") {
 			t.Errorf("%s: %v", in, err)
@@ -158,10 +160,12 @@ func TestJSON(t *testing.T) {
 		if err != nil {
 			continue
 		}
+
 		if got, err := transcode.AppendJSON(nil, kind, message); err != nil || string(got) != want {
 			t.Errorf("%s: %v, got\n%s, want\n%s", in, err, got, want)
 		}
 	}
+
 	for _, in := range []string{``, `{`, `{"a":1}x`, `{"a":1} {}`} {
 		if v, err := transcode.ReadJSON([]byte(in)); err == nil {
 			t.Errorf("%s is read as %v", in, v)

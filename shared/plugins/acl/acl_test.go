@@ -31,6 +31,7 @@ func TestAccess(t *testing.T) {
 		pdktest.NewEntity(t, entity.ConsumerGroups, schema.Object{"id": goldID, "name": "gold"}),
 		pdktest.NewEntity(t, entity.GroupMembers, schema.Object{"consumer": consumer, "consumer_group": schema.Object{"id": goldID}}),
 	)
+
 	for _, test := range []struct {
 		name, config          string
 		bob                   bool
@@ -69,6 +70,7 @@ func TestAccess(t *testing.T) {
 				x.Authenticate(c, pdk.Credential{ID: "c", ConsumerID: bobID})
 			}
 			x.Groups = test.found
+
 			r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 			if r.Status != test.status {
 				t.Fatalf("got %d %s", r.Status, r.Body)

@@ -98,6 +98,7 @@ func TestChallenge(t *testing.T) {
 		if err := p.Phases.Rewrite(x); err != nil {
 			t.Error(err)
 		}
+
 		status := 0
 		if x.Exited() {
 			status = x.Response.Status
@@ -113,6 +114,7 @@ func TestCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		plane := pdktest.NewControlPlane(t, Plugin, storedEntity(t, pairPrefix+"a.test", live), storedEntity(t, pairPrefix+"broken.b.test", "{}"))
 		p := buildNode(t, plane, `,"enable_ipv4_common_name":false`)
+
 		try := func(sni string) bool {
 			x := p.NewExchange(pdktest.Request{At: time.Now()})
 			x.Start, x.Request.SNI = time.Now(), sni
@@ -121,9 +123,11 @@ func TestCertificate(t *testing.T) {
 			}
 			return x.Certificate != nil
 		}
+
 		if !try("a.test") || try("broken.b.test") || try("") || try("c.test") || try("127.0.0.1") {
 			t.Error("other certificates are served than stored ones of allowed names")
 		}
+
 		for range 3 { // repeated handshakes must request a valid host only once, and never request an invalid one
 			if try("new.b.test") || try("..b.test") || try("a/../b.test") || try("a b.b.test") {
 				t.Error("there is a certificate for a name that has none")
@@ -133,6 +137,7 @@ func TestCertificate(t *testing.T) {
 		if n := plane.Writes(); n != 1 {
 			t.Errorf("the control plane was asked %d times", n)
 		}
+
 		var keys []string
 		for _, s := range plane.Entities(Storage) {
 			keys = append(keys, s.(*Stored).Key)
@@ -140,6 +145,7 @@ func TestCertificate(t *testing.T) {
 		if !slices.Contains(keys, certRequestPrefix+"new.b.test") {
 			t.Errorf("got %q", keys)
 		}
+
 		time.Sleep(requestInterval)
 		try("new.b.test")
 		plane.Fail(pdk.ErrControlPlaneUnreachable)
@@ -201,6 +207,7 @@ func TestEndpoints(t *testing.T) {
 		http.Error(w, "down", http.StatusForbidden)
 	}))
 	t.Cleanup(ca.Close)
+
 	h := newFakeFleet(t,
 		`{"account_email":"a@b.co","storage":"kong","cert_type":"ecc","fail_backoff_minutes":5,"account_key":{"key_id":"k"},"domains":["a.test"],"api_uri":"`+
 			ca.URL+`"}`)
@@ -208,6 +215,7 @@ func TestEndpoints(t *testing.T) {
 	h.add("acme_storage", schema.Object{"id": "c", "key": pairPrefix + "a.test", "value": storedPair(t)})
 	h.add("acme_storage", schema.Object{"id": "r", "key": renewPrefix + "a.test", "value": "{}"})
 	h.add("acme_storage", schema.Object{"id": "s", "key": renewPrefix + "gone.test", "value": "{}"})
+
 	for _, test := range []struct {
 		method, path string
 		body         url.Values
@@ -235,9 +243,11 @@ func TestEndpoints(t *testing.T) {
 			t.Errorf("%s %s %v: %d %s, want %d %s", test.method, test.path, test.body, status, respBody, test.status, test.says)
 		}
 	}
+
 	if keys := h.keys(); slices.Contains(keys, lockPrefix+"b.test") || !slices.Contains(keys, backoffPrefix+"b.test") || calls != 1 {
 		t.Errorf("after a failure there are %q, and the authority was asked %d times", keys, calls)
 	}
+
 	if status, _ := callAdmin(t, newFakeFleet(t, ""), "GET", "/acme/certificates", nil); status != 404 {
 		t.Errorf("without the plugin: %d", status)
 	}
@@ -285,6 +295,7 @@ func jwk(t *testing.T, kind string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o := map[string]string{"kty": kind, "kid": "k"}
 	put := func(name string, b []byte) { o[name] = base64.RawURLEncoding.EncodeToString(b) }
 	switch k := key.(type) {
@@ -302,6 +313,7 @@ func jwk(t *testing.T, kind string) string {
 		put("p", k.Primes[0].Bytes())
 		put("q", k.Primes[1].Bytes())
 	}
+
 	body, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)
@@ -318,6 +330,7 @@ func TestAccountKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h := newFakeFleet(t, "")
 	h.add("key_sets", schema.Object{"id": "set", "name": "mine"})
 	h.add("keys", schema.Object{"id": "1", "kid": "pem", "set": schema.Object{"id": "set"}, "pem": schema.Object{"private_key": text}})
@@ -326,6 +339,7 @@ func TestAccountKey(t *testing.T) {
 	h.add("keys", schema.Object{"id": "4", "kid": "public", "jwk": `{"kty":"EC","crv":"P-256","x":"AA","y":"AA"}`})
 	h.add("keys", schema.Object{"id": "5", "kid": "sealed", "jwk": `{vault://env/x}`})
 	h.add("keys", schema.Object{"id": "6", "kid": "okp", "jwk": `{"kty":"OKP","d":"AA"}`})
+
 	for _, test := range []struct{ kid, set, err string }{
 		{"pem", "mine", ""},
 		{"rsa", "", ""},
@@ -341,6 +355,7 @@ func TestAccountKey(t *testing.T) {
 			t.Errorf("%+v: %v", test, err)
 			continue
 		}
+
 		if got != nil {
 			if _, err := got.Sign(nil, make([]byte, 32), crypto.SHA256); err != nil {
 				t.Errorf("%+v does not sign: %v", test, err)

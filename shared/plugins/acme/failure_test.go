@@ -115,6 +115,7 @@ func TestOnlyTheOperatorStartsTheWaitOver(t *testing.T) {
 				h.skipWait()
 				h.expectWait(5 * time.Minute << i)
 			}
+
 			h.expire(backoffPrefix + "a.test")
 			tt.event(h)
 			h.expectWait(tt.want)

@@ -94,11 +94,13 @@ func TestFailedRenewalWaits(t *testing.T) {
 			h := newIssuedFleet(t, p)
 			_, leaf := h.certificate()
 			p.suggest(t, leaf, time.Now())
+
 			p.faults.Store(&fault{orderPath, func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Retry-After", tt.retryAfter)
 				w.WriteHeader(tt.status)
 			}})
 			isDown := func(s retry.Status) bool { return s.Name == retry.ServerName(p.URL) && !s.Up }
+
 			began := time.Now()
 			first := h.newRenewer()
 			for _, r := range []*renewer{first, h.newRenewer()} {
@@ -107,6 +109,7 @@ func TestFailedRenewalWaits(t *testing.T) {
 					t.Errorf("check() = in %v, %v, want in %v and an error", time.Until(next), err, tt.wait)
 				}
 			}
+
 			if n := p.orders.Load(); n != 2 {
 				t.Errorf("got %d orders, want the first and one renewal", n)
 			}

@@ -50,11 +50,13 @@ func newFakeKV() *fakeKV {
 func (s *fakeKV) consul(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	key, below := strings.CutPrefix(r.URL.Path, "/v1/kv/a b/c/")
 	if !below || r.Header.Get("X-Consul-Token") != "t0k" {
 		http.Error(w, "Permission denied", http.StatusForbidden)
 		return
 	}
+
 	value, there := s.values[key]
 	switch {
 	case r.URL.Query().Has("keys"):
@@ -72,6 +74,7 @@ func (s *fakeKV) consul(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, "false")
 			return
 		}
+
 		body, _ := io.ReadAll(r.Body)
 		s.values[key], s.flags[key] = string(body), r.URL.Query().Get("flags")
 		s.versions[key]++
@@ -87,16 +90,19 @@ func (s *fakeKV) consul(w http.ResponseWriter, r *http.Request) {
 func (s *fakeKV) vault(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	body, _ := io.ReadAll(r.Body)
 	if r.URL.Path == "/v1/auth/k8s/login" {
 		s.login = string(body)
 		_, _ = io.WriteString(w, `{"auth":{"client_token":"t0k"}}`)
 		return
 	}
+
 	if r.Header.Get("X-Vault-Token") != "t0k" {
 		http.Error(w, `{"errors":["permission denied"]}`, http.StatusForbidden)
 		return
 	}
+
 	key, data := strings.CutPrefix(r.URL.Path, "/v1/a b/data/c/")
 	name, metadata := strings.CutPrefix(r.URL.Path, "/v1/a b/metadata/c/")
 	switch value, there := s.values[key]; {
@@ -121,6 +127,7 @@ func (s *fakeKV) vault(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, `{"errors":["check-and-set parameter did not match the current version"]}`, http.StatusBadRequest)
 			return
 		}
+
 		s.values[key] = in.Data.Value
 		s.versions[key]++
 		_, _ = io.WriteString(w, `{"data":{}}`)
@@ -167,16 +174,19 @@ func TestStorageBackends(t *testing.T) {
 	consul, vault := newFakeKV(), newFakeKV()
 	atConsul, atVault := startServer(t, consul.consul), startServer(t, vault.vault)
 	atConsul.KVPath, atVault.KVPath = "/a b/c/", "a b/c"
+
 	jwt := filepath.Join(t.TempDir(), "jwt")
 	if err := os.WriteFile(jwt, []byte("j.w.t\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	atVault.Token, atVault.AuthMethod, atVault.AuthPath, atVault.AuthRole, atVault.JWTPath = "", "kubernetes", "k8s", "gate", jwt
+
 	for _, name := range []string{storageKong, storageRedis, storageConsul, storageVault, "real vault"} {
 		t.Run(name, func(t *testing.T) {
 			if name == storageRedis || name == "real vault" {
 				testkit.Integration(t)
 			}
+
 			c := &config{Storage: name, StorageConfig: storageOptions{Consul: atConsul, Vault: atVault}}
 			if name == "real vault" {
 				c.Storage, c.StorageConfig.Vault = storageVault, startVault(t)
@@ -185,11 +195,13 @@ func TestStorageBackends(t *testing.T) {
 				r := &c.StorageConfig.Redis
 				r.Host, r.Port, r.Password, r.Extra.Namespace, r.Extra.ScanCount = "127.0.0.1", redistest.Start(t).Port, redistest.Password, "n[*]:", 1
 			}
+
 			s, err := openStorage(t.Context(), newFakeFleet(t, ""), c)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer s.close()
+
 			const key = "kong_acme:account:https://ca/dir?x#y:YQ=="
 			check := func(want string) {
 				t.Helper()
@@ -203,6 +215,7 @@ func TestStorageBackends(t *testing.T) {
 					t.Error(err)
 				}
 			}
+
 			check("")
 			must(s.set(t.Context(), key, "one", 0))
 			must(s.set(t.Context(), key, "two", time.Hour))
@@ -210,10 +223,12 @@ func TestStorageBackends(t *testing.T) {
 			if err := s.add(t.Context(), key, "three", time.Hour); !errors.Is(err, errExists) {
 				t.Errorf("add what is there: %v", err)
 			}
+
 			must(s.remove(t.Context(), key))
 			must(s.remove(t.Context(), key))
 			must(s.add(t.Context(), key, "four", time.Hour))
 			check("four")
+
 			for _, host := range []string{"a.test", "b.test", "c.test"} {
 				must(s.set(t.Context(), renewPrefix+host, "{}", 0))
 			}
@@ -224,14 +239,17 @@ func TestStorageBackends(t *testing.T) {
 			}
 		})
 	}
+
 	if want := `{"jwt":"j.w.t","role":"gate"}`; vault.login != want {
 		t.Errorf("log in with %s, want %s", vault.login, want)
 	}
+
 	t.Run("what has ended", func(t *testing.T) {
 		s := newConsul(&atConsul, nil)
 		if err := s.set(t.Context(), "k", "v", time.Hour); err != nil {
 			t.Fatal(err)
 		}
+
 		consul.expire("k")
 		if got, err := s.get(t.Context(), "k"); got != "" || err != nil {
 			t.Errorf("got %q, %v", got, err)
@@ -245,6 +263,7 @@ func TestStorageBackends(t *testing.T) {
 func TestStorageErrors(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") }))
 	defer elsewhere.Close()
+
 	for name, respBody := range map[string]http.HandlerFunc{
 		"refuses":  func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "no", http.StatusForbidden) },
 		"nonsense": func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") },
@@ -260,11 +279,13 @@ func TestStorageErrors(t *testing.T) {
 			if name == "hangs" {
 				at.Timeout = 20
 			}
+
 			for _, storage := range []string{storageConsul, storageVault} {
 				s, err := openStorage(t.Context(), newFakeFleet(t, ""), &config{Storage: storage, StorageConfig: storageOptions{Consul: at, Vault: at}})
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				_, failed := s.get(t.Context(), "secret-host")
 				if failed == nil || !strings.HasPrefix(failed.Error(), storage) || strings.Contains(failed.Error(), "secret-host") {
 					t.Errorf("%s: %v", storage, failed)

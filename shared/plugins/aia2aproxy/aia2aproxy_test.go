@@ -49,6 +49,7 @@ func TestCardURLs(t *testing.T) {
 		{"X-Forwarded-Port", "443"},
 		{"X-Forwarded-Prefix", "/edge/"},
 	}
+
 	for _, c := range []struct {
 		route, service, address, want string
 		trusted                       bool
@@ -73,6 +74,7 @@ func TestCardURLs(t *testing.T) {
 		x.Upstream.Host = "agent"
 		x.Upstream.Port = 9000
 		x.Upstream.Path = c.service + cardPath
+
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, respond(`{"url":"`+c.address+`"}`))
 		if r.Body != `{"url":"`+c.want+`"}` {
 			t.Errorf("%+v: got %s", c, r.Body)
@@ -102,6 +104,7 @@ func TestCardMembers(t *testing.T) {
 func TestStatistics(t *testing.T) {
 	p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: statistics})
 	version := [2]string{versionHeader, "1.0"}
+
 	for _, c := range []struct {
 		request        pdktest.Request
 		response, want string
@@ -121,12 +124,14 @@ func TestStatistics(t *testing.T) {
 		{pdktest.Request{Path: "/tasks/t"}, "{}", ""},
 	} {
 		r := p.DoWith(c.request, respond(c.response))
+
 		var got []string
 		for field := range strings.FieldsSeq("method binding id task_id context_id task_state error") {
 			if value, ok := logEntry(r)[field].(string); ok {
 				got = append(got, value)
 			}
 		}
+
 		if strings.Join(got, " ") != c.want || r.Body != c.response || r.Upstream.Body != c.request.Body {
 			t.Errorf("%+v: logged %q, want %q; the bodies were %q and %q", c.request, got, c.want, r.Upstream.Body, r.Body)
 		}

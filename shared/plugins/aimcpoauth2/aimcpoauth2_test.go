@@ -51,6 +51,7 @@ func newFixture(t *testing.T, members string) *fixture {
 			_ = json.NewEncoder(w).Encode(body(r))
 		})
 	}
+
 	for name, path := range map[string]string{"a": "/.well-known/oauth-authorization-server/a", "b": "/b/.well-known/openid-configuration"} {
 		serve(path, func(*http.Request) schema.Object {
 			return schema.Object{"issuer": f.url + "/" + name, "jwks_uri": f.url + "/keys/" + name}
@@ -59,6 +60,7 @@ func newFixture(t *testing.T, members string) *fixture {
 			return schema.Object{"keys": []jose.JSONWebKey{{Key: keyOf(name).Public()}}}
 		})
 	}
+
 	serve("/introspect", func(r *http.Request) schema.Object {
 		f.calls.Add(1)
 		return schema.Object{"active": r.FormValue("token") == r.FormValue("extra")+r.Header.Get("Extra"), "aud": resource, "exp": pdktest.Start.Unix() + 400}
@@ -71,9 +73,11 @@ func newFixture(t *testing.T, members string) *fixture {
 		}
 		return schema.Object{"access_token": r.FormValue("actor_token"), "expires_in": 3600}
 	})
+
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	f.url = server.URL
+
 	view := pdktest.NewView(
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"username": "alice"}), pdktest.NewEntity(t, entity.ConsumerGroups, schema.Object{"name": "staff"}))
 	f.Plugin = pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: configWith(f.url, members), View: view})

@@ -27,6 +27,7 @@ func TestReferencesValidateLikeLiterals(t *testing.T) {
 		{"tls_client_auth_cert", certificate.PEM},
 		{"client_alg", "EdDSA"},
 	}
+
 	verdict := func(members map[string]string) string {
 		var c config
 		text, _ := json.Marshal(members)
@@ -35,6 +36,7 @@ func TestReferencesValidateLikeLiterals(t *testing.T) {
 		}
 		return fmt.Sprint(c.validate())
 	}
+
 	for _, method := range []string{"", idp.None, idp.SecretBasic, idp.SecretPost, idp.SecretJWT, idp.PrivateKeyJWT, idp.TLS, idp.SelfSignedTLS} {
 		for subset := range 1 << len(fields) {
 			literals := map[string]string{"resource": resource, "client_auth": method}
@@ -43,6 +45,7 @@ func TestReferencesValidateLikeLiterals(t *testing.T) {
 					literals[field[0]] = field[1]
 				}
 			}
+
 			for _, name := range []string{"client_id", "client_secret", "client_jwk", "tls_client_auth_key"} {
 				referring := maps.Clone(literals)
 				referring[name] = "{vault://env/a}"

@@ -33,6 +33,7 @@ func TestArgumentsStayData(t *testing.T) {
 		body, _ := io.ReadAll(r.Body)
 		_, _ = io.WriteString(w, r.Method+" "+r.URL.String()+" "+r.Header.Get("X-Http-Method-Override")+r.Header.Get("X-A")+r.Header.Get("Cookie")+string(body))
 	}
+
 	for _, c := range []struct{ tool, arguments, want string }{ // "" is a refusal
 		{path, `{"path_id":"a b?#{id}"}`, "GET /api/u/a%20b%3F%23%7Bid%7D "},
 		{path, `{"path_id":9007199254740993}`, "GET /api/u/9007199254740993 "},
@@ -65,6 +66,7 @@ func TestArgumentsStayData(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		r := p.Do(post(callBody("api-1", c.arguments), [2]string{"X-HTTP-Method-Override", "DELETE"}))
 		ok := gjson.Get(r.Body, "result.content.0.text").Str == c.want
 		if c.want == "" {

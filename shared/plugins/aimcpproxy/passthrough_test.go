@@ -46,6 +46,7 @@ func respondWith(contentType, body string) func(*pdk.Exchange) pdktest.Response 
 func TestRefusedRequestsReachNoServer(t *testing.T) {
 	p := buildPassthrough(t, dropRule+`,"max_request_body_size":200`)
 	read := callBody("read", "{}")
+
 	for want, requests := range map[string][]pdktest.Request{
 		"200 0": {
 			post(read), post(read, [2]string{"Mcp-Name", "=?base64?cmVhZA==?="}), post(`{"jsonrpc":"2.0","id":1,"result":{}}`),
@@ -113,6 +114,7 @@ func TestListsAreFiltered(t *testing.T) {
 		want = `{"id":9007199254740993,"result":{"tools":[{"name":"read","x":[]}],"cacheScope":"private","nextCursor":"c"}}`
 	)
 	p := buildPassthrough(t, dropRule)
+
 	for _, c := range []struct{ contentType, body, want string }{
 		{"application/json", head + tail + "\n", want},
 		{"application/json", "[" + head + tail + "]", "[" + want + "]"},
@@ -125,6 +127,7 @@ func TestListsAreFiltered(t *testing.T) {
 			}
 		}
 	}
+
 	x := p.NewExchange(post(listBody))
 	x.Response = pdk.Response{Status: 200, Buffered: []byte(head)}
 	if err := errors.Join(p.Phases.Access(x), p.Phases.HeaderFilter(x)); err != nil {
@@ -133,6 +136,7 @@ func TestListsAreFiltered(t *testing.T) {
 	if got, err := io.ReadAll(x.Response.Body); err == nil || len(got) > 0 {
 		t.Errorf("a truncated list became %q, %v, want only an error", got, err)
 	}
+
 	q := post(listBody)
 	q.MemoryBudget = 1 << 20
 	if r := p.DoWith(q, respondWith("application/json", head+strings.Repeat(" ", 1<<20)+tail)); !r.Aborted {

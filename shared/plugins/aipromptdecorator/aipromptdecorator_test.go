@@ -30,6 +30,7 @@ func TestConfigs(t *testing.T) {
 
 func TestMessages(t *testing.T) {
 	const prompts = `"prompts":{"prepend":[{"content":"Be kind."},{"role":"assistant","content":"Yes."}],"append":[{"role":"user","content":"Thanks."}]}`
+
 	for _, test := range []struct {
 		name, format, contentType, body string
 		want                            string // upstream body; "" expects a 400
@@ -76,6 +77,7 @@ func TestMessages(t *testing.T) {
 			if test.contentType != "" {
 				r.Header = [][2]string{{"Content-Type", test.contentType}}
 			}
+
 			got := p.Do(r)
 			if test.want == "" {
 				message := "this LLM route only supports llm/chat type requests"
@@ -87,6 +89,7 @@ func TestMessages(t *testing.T) {
 				}
 				return
 			}
+
 			if got.Upstream.Body != test.want || got.Upstream.Get("Content-Type") != "application/json" {
 				t.Errorf("the upstream gets\n%s, want\n%s", got.Upstream.Body, test.want)
 			}

@@ -30,6 +30,7 @@ func TestRequests(t *testing.T) {
 		chat   = `{"messages":[{"role":"system","content":"a cheese shop"},{"role":"user","content":"I like brie"},{"role":"assistant","content":"edam is better"},{"role":"user","content":"Why?"}]}`
 		native = `{"contents":[{"parts":[{"text":"I like"},{"text":"brie"}]},{"role":"model","parts":[{"text":"edam"}]}]}`
 	)
+
 	for _, test := range []struct {
 		name, config, body string
 		status             int
@@ -105,6 +106,7 @@ func TestRequests(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: aipromptguard.Plugin, Config: `{` + test.config + `}`})
 			r := p.Do(pdktest.Request{Method: "POST", Header: [][2]string{{"Content-Type", "application/json"}}, Body: test.body})
+
 			want := `{"error":{"message":"bad request"}}`
 			switch {
 			case strings.Contains(test.config, `"anthropic"`):

@@ -98,6 +98,7 @@ func send(t *testing.T, config string, r pdktest.Request, response pdktest.Respo
 
 func TestRequests(t *testing.T) {
 	const openAI = `"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt"}`
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request
@@ -224,6 +225,7 @@ func TestRequests(t *testing.T) {
 				}
 				return
 			}
+
 			if to != test.to || test.body != "" && r.Upstream.Body != test.body {
 				t.Errorf("%s gets %s, want %s and %s, answer %s", to, r.Upstream.Body, test.to, test.body, r.Body)
 			}
@@ -280,6 +282,7 @@ func TestGoogleServiceAccount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	asked, status := 0, 200
 	tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked++
@@ -288,6 +291,7 @@ func TestGoogleServiceAccount(t *testing.T) {
 		_, _ = io.WriteString(w, `{"access_token":"T`+r.URL.RawQuery+`","token_type":"Bearer","expires_in":3600}`)
 	}))
 	defer tokens.Close()
+
 	account, err := json.Marshal(map[string]string{
 		"type": "service_account", "client_email": "a@b", "private_key_id": "1", "token_uri": tokens.URL,
 		"private_key": string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})),
@@ -295,11 +299,13 @@ func TestGoogleServiceAccount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	config := func(account string) string {
 		quoted, _ := json.Marshal(account)
 		return `{"route_type":"llm/v1/chat","auth":{"gcp_use_service_account":true,"gcp_service_account_json":` +
 			string(quoted) + `},"model":{"provider":"gemini","name":"g"}}`
 	}
+
 	p := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: config(string(account))})
 	for range 2 {
 		if r := p.Do(pdktest.Request{Method: "POST", Body: chatRequestBody}); r.Upstream.Get("Authorization") != "Bearer T" {
@@ -309,10 +315,12 @@ func TestGoogleServiceAccount(t *testing.T) {
 	if asked != 1 {
 		t.Errorf("a token was asked for %d times", asked)
 	}
+
 	other := strings.Replace(config(string(account)), `"auth":{`, `"auth":{"gcp_oauth_token_url":"`+tokens.URL+`?2",`, 1)
 	if r, _ := send(t, other, pdktest.Request{Body: chatRequestBody}, pdktest.Response{}); r.Upstream.Get("Authorization") != "Bearer T2" {
 		t.Errorf("with gcp_oauth_token_url: got %q", r.Upstream.Get("Authorization"))
 	}
+
 	status = 403
 	for name, account := range map[string]string{"refused": string(account), "no key file": "x"} {
 		r, _ := send(t, config(account), pdktest.Request{Body: chatRequestBody}, pdktest.Response{})
@@ -338,6 +346,7 @@ func TestResponses(t *testing.T) {
 		translated = `{"choices":[{"finish_reason":"stop","index":0,"message":{"content":"Hi","role":"assistant"}}],"created":0,"id":"m1","model":"c","object":"chat.completion"}`
 	)
 	stream := `{"stream":true,` + chatRequestBody[1:]
+
 	for _, test := range []struct {
 		name, config, request string
 		response              pdktest.Response
@@ -397,6 +406,7 @@ func TestResponses(t *testing.T) {
 			}
 		})
 	}
+
 	r, _ := send(t, openAI,
 		pdktest.Request{Body: chatRequestBody, Header: [][2]string{{"Accept-Encoding", "br, gzip;q=0.5"}}},
 		pdktest.Response{Body: `{"choices":[]}`})

@@ -13,6 +13,7 @@ import (
 
 func TestKeyFromRequestTransformer(t *testing.T) {
 	const ownKey, ownURL = `"header_name":"Authorization","header_value":"k"`, `"upstream_url":"http://127.0.0.1:9/"`
+
 	for _, test := range []struct {
 		edit, auth, options string
 		want                bool
@@ -29,10 +30,12 @@ func TestKeyFromRequestTransformer(t *testing.T) {
 		transformer := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: "{" + test.edit + "}"})
 		proxy := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: fmt.Sprintf(
 			`{"route_type":"llm/v1/chat","auth":{%s},"model":{"provider":"openai","name":"m","options":{%s}}}`, test.auth, test.options)})
+
 		x := proxy.NewExchange(pdktest.Request{
 			Method: "POST", Path: "/?key=client%41", Body: chatRequestBody,
 			Header: [][2]string{{"Content-Type", "application/json"}, {"Api-Key", "client"}},
 		})
+
 		var sent string
 		pdktest.Run(t, x, []*pdktest.Plugin{transformer, proxy}, func(x *pdk.Exchange) pdktest.Response {
 			sent = fmt.Sprint(x.Request.Header.Fields(), x.Upstream.RawQuery)

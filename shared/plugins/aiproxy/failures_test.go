@@ -26,6 +26,7 @@ func TestFailedGenerationIsAnErrorAndIsCounted(t *testing.T) {
 func TestThinkingOmitsConfiguredSampling(t *testing.T) {
 	const messages, thinking = `"messages":[{"role":"user","content":"Hi"}]`, `"thinking":{"type":"enabled","budget_tokens":1024}`
 	const converse = `"messages":[{"role":"user","content":[{"text":"Hi"}]}],"additionalModelRequestFields":`
+
 	for _, test := range []struct {
 		format, provider, path, body string
 		kept                         bool
@@ -50,6 +51,7 @@ func TestThinkingOmitsConfiguredSampling(t *testing.T) {
 		case "bedrock":
 			auth = `"auth":{"aws_access_key_id":"a","aws_secret_access_key":"b"},`
 		}
+
 		for topP, allowed := range map[string]bool{"0.5": false, "0.95": true} {
 			r, _ := send(t, `{"route_type":"llm/v1/chat","llm_format":"`+test.format+`",`+auth+`"model":{"provider":"`+test.provider+`","name":"`+name+
 				`","options":{"anthropic_version":"v","bedrock":{"aws_region":"us-east-1"},"temperature":0.2,"top_k":5,"top_p":`+topP+`}}}`,

@@ -26,6 +26,7 @@ func TestOperationIsPassedOnOrRefused(t *testing.T) {
 		google   = "https://generativelanguage.googleapis.com /v1beta/models/m"
 		aws      = "https://bedrock-runtime.r.amazonaws.com /model/m"
 	)
+
 	for _, test := range []struct {
 		format, options, path, body string
 		want                        string // the upstream address, or part of the 400 message
@@ -134,6 +135,7 @@ func TestPromptGuardLetsOnlyTheModelListThrough(t *testing.T) {
 func TestClientCredentials(t *testing.T) {
 	headers := []string{"Authorization", "Cookie", "Apikey", "X-Api-Key", "Api-Key", "X-Goog-Api-Key", "X-Amz-Security-Token"}
 	const key = `"header_name":"x-api-key","header_value":"k"`
+
 	for _, test := range []struct{ provider, auth, want string }{
 		{"anthropic", key, ""},
 		{"anthropic", key + `,"allow_override":true`, "X-Api-Key"},
@@ -149,10 +151,12 @@ func TestClientCredentials(t *testing.T) {
 		for _, name := range headers {
 			request.Header = append(request.Header, [2]string{name, "mine"})
 		}
+
 		r, to := send(t, fmt.Sprintf(
 			`{"route_type":"llm/v1/chat","auth":{%s},"model":{"provider":%q,"name":"m","options":{"anthropic_version":"1","bedrock":{"aws_region":"r"}}}}`,
 			test.auth, test.provider,
 		), request, pdktest.Response{})
+
 		var got []string
 		for _, name := range headers {
 			if r.Upstream.Get(name) == "mine" {
@@ -164,6 +168,7 @@ func TestClientCredentials(t *testing.T) {
 				got = append(got, name)
 			}
 		}
+
 		if strings.Join(got, ",") != test.want || !strings.Contains(to, "other=1") {
 			t.Errorf("%+v: %s got the client's %v", test, to, got)
 		}

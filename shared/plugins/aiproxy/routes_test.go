@@ -28,6 +28,7 @@ func TestUntranslatedRoutes(t *testing.T) {
 		messages = `"messages":[{"role":"user","content":"Say hi to me"}]`
 	)
 	large := strings.Repeat(file, 500) + "--b\r\nContent-Disposition: form-data; name=\"pad\"\r\n\r\n" + strings.Repeat("a", 1<<20) + "\r\n" + end
+
 	for _, test := range []struct {
 		format, provider, route, request, body string
 		path, want                             string // if path is empty, want is part of the 400 message
@@ -67,6 +68,7 @@ func TestUntranslatedRoutes(t *testing.T) {
 			if strings.HasSuffix(test.body, end) {
 				request.Header = [][2]string{{"Content-Type", "multipart/form-data; boundary=b"}}
 			}
+
 			r := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: configOf(test.format, test.provider, test.route)}).Do(request)
 			if test.path == "" {
 				if r.Status != 400 || !strings.Contains(r.Body, test.want) {
@@ -88,6 +90,7 @@ func (m *meter) Record(_ *pdk.Exchange, r llm.Result) { m.results = append(m.res
 func TestMetering(t *testing.T) {
 	const usage = `"usage":{"input_tokens":2,"output_tokens":3}`
 	stream := `{"stream":true,` + chatRequestBody[1:]
+
 	for _, test := range []struct {
 		name, provider, route, method, request, response string
 		status                                           int
@@ -110,9 +113,11 @@ func TestMetering(t *testing.T) {
 			p, m := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: config}), new(meter)
 			x := p.NewExchange(pdktest.Request{Method: test.method, Body: test.request})
 			llm.SetMeter(x, m)
+
 			r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response {
 				return pdktest.Response{Status: test.status, Body: test.response}
 			})
+
 			var got []string
 			for _, result := range m.results {
 				got = append(got, fmt.Sprint(result.Usage.Prompt, result.Usage.Completion, result.Cost))

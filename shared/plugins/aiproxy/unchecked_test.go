@@ -36,6 +36,7 @@ func TestStoredObjectsAgainstEveryPromptControl(t *testing.T) {
 			requests = append(requests, c.request)
 		}
 	}
+
 	for _, control := range promptControls {
 		for choice, want := range map[string]bool{"": !control.isAllowList, `,"stored_objects":"allow"`: true, `,"stored_objects":"deny"`: false} {
 			t.Run(control.fields+choice, func(t *testing.T) {
@@ -46,16 +47,19 @@ func TestStoredObjectsAgainstEveryPromptControl(t *testing.T) {
 						t.Errorf("%s %s: got %d, want admitted = %t", request, body, r.Status, want)
 					}
 				}
+
 				for _, request := range requests {
 					expect(request, "", want)
 					expect(request, control.body, want)
 				}
+
 				for _, request := range []string{"GET /v1/chat/completions/c/messages", "GET /v1/vector_stores", "POST /v1/fine_tuning/jobs/j/cancel"} {
 					expect(request, control.body, want)
 					if choice != "" {
 						expect(request, "", want)
 					}
 				}
+
 				expect("GET /ai/conversations/c/items", "", strings.Contains(choice, "allow"))
 				expect("POST /support/orders/cancel", control.body, true)
 				expect("GET /operations/chat", control.body, true)

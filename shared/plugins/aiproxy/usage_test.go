@@ -54,6 +54,7 @@ func TestInterruptedStreamIsChargedForOutput(t *testing.T) {
 			t.Errorf("charged %d completion tokens, want about 1000", u.Completion)
 		}
 	}
+
 	const start = `{"type":"message_start","message":{"usage":{"input_tokens":3,"output_tokens":1}}}` + "\n\ndata: "
 	for _, test := range [][3]string{ // client format, provider, event
 		{"openai", "openai", `{"choices":[{"delta":{"tool_calls":[{"function":{"arguments":"$"}}]}}]}`},
@@ -85,6 +86,7 @@ func TestInterruptedStreamIsChargedForOutput(t *testing.T) {
 			check(t, config, "/", response)
 		})
 	}
+
 	chunk := base64.StdEncoding.EncodeToString([]byte(`{"generation":"` + output + `"}`))
 	check(t, chatConfig("bedrock", "bedrock", "", ""), "/model/m/invoke-with-response-stream", awsEvent(t, "chunk", `{"bytes":"`+chunk+`"}`))
 }
@@ -114,6 +116,7 @@ func TestSpan(t *testing.T) {
 		"gen_ai.response.id": "id1", "gen_ai.response.model": "m-1", "gen_ai.response.finish_reasons": []string{"stop"},
 		"gen_ai.usage.input_tokens": int64(6), "gen_ai.usage.output_tokens": int64(3), "gen_ai.usage.cache_read.input_tokens": int64(4),
 	}
+
 	for _, test := range []struct {
 		stream   bool
 		response pdktest.Response
@@ -132,6 +135,7 @@ func TestSpan(t *testing.T) {
 		x := p.NewExchange(pdktest.Request{Method: "POST", Body: fmt.Sprintf(`{"temperature":1,"stream":%t,`, test.stream) + chatRequestBody[1:]})
 		x.Trace.Begin(pdk.TraceRequest, 1, time.Now())
 		pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return test.response })
+
 		span, got, want := x.Trace.Spans[len(x.Trace.Spans)-1], map[string]any{}, map[string]any{}
 		for _, a := range span.Attributes {
 			if got[a.Name] = a.Value; strings.HasSuffix(a.Name, "first_chunk") {
@@ -141,6 +145,7 @@ func TestSpan(t *testing.T) {
 		for _, attributes := range test.want {
 			maps.Copy(want, attributes)
 		}
+
 		if diff := cmp.Diff(want, got); diff != "" ||
 			span.Name != "chat m" || span.Parent != x.Trace.Spans[0].ID || span.Failed != (test.response.Status == 529) {
 			t.Errorf("span %q, failed %t (-want +got):\n%s", span.Name, span.Failed, diff)

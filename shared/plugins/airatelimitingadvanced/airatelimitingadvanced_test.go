@@ -52,6 +52,7 @@ func TestBudgets(t *testing.T) {
 	}
 	one := func(match string) string { return policies(policyOf(match, 80)) }
 	const first = `{"type":"model","values":["model1"]}`
+
 	// The values are how many of 20 calls are admitted for client 1 and then for client 2.
 	for config, want := range map[string][2]int{
 		providers("openai", 100, ""): {3, 3},
@@ -83,6 +84,7 @@ func TestBudgets(t *testing.T) {
 					got[i/20]++
 				}
 			}
+
 			if got != want {
 				t.Errorf("%s: admitted %v, want %v", config, got, want)
 			}

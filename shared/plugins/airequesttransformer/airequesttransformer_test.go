@@ -73,6 +73,7 @@ func TestRequests(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()
 	const auth = `"auth":{"header_name":"Authorization","header_value":"Bearer k","param_name":"key","param_value":"k","param_location":"body"}`
+
 	for _, test := range []struct {
 		name, more, provider, url, body string
 		want                            string // the new body, or the message of a 400
@@ -106,6 +107,7 @@ func TestRequests(t *testing.T) {
 					`,"model":{"provider":"` + test.provider + `","name":"gpt","options":{"upstream_url":"` +
 					test.url + `","input_cost":10,"output_cost":10}}}}`,
 			})
+
 			r := p.Do(pdktest.Request{Method: "POST", Body: test.body})
 			if !r.Called {
 				if r.Status != 400 || r.Body != `{"error":{"message":"`+test.want+`"}}` {
@@ -113,6 +115,7 @@ func TestRequests(t *testing.T) {
 				}
 				return
 			}
+
 			if r.Upstream.Body != test.want {
 				t.Errorf("the upstream gets %s, want %s", r.Upstream.Body, test.want)
 			}

@@ -27,6 +27,7 @@ func TestResponses(t *testing.T) {
 		if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), `{"content":"from the service","role":"user"}`) {
 			t.Errorf("the model gets %s", body)
 		}
+
 		if original == "" {
 			w.WriteHeader(500)
 			return
@@ -35,10 +36,12 @@ func TestResponses(t *testing.T) {
 			_, _ = io.WriteString(w, `{"choices":[{"message":{"content":""},"finish_reason":"abort"}]}`)
 			return
 		}
+
 		b, _ := schema.EncodeJSON(original)
 		_, _ = io.WriteString(w, `{"choices":[{"message":{"content":`+string(b)+`}}]}`)
 	}))
 	defer s.Close()
+
 	for _, test := range []struct {
 		name, more, modelOutput string
 		status                  int
@@ -80,9 +83,11 @@ func TestResponses(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: airesponsetransformer.Plugin, Config: `{"prompt":"x",` + test.more +
 				`"llm":{"route_type":"llm/v1/chat","logging":{"log_payloads":true},"model":{"provider":"openai","name":"gpt","options":{"upstream_url":"` +
 				s.URL + `"}}}}`})
+
 			r := p.DoWith(pdktest.Request{Method: "POST", Body: "from the client"}, func(*pdk.Exchange) pdktest.Response {
 				return pdktest.Response{Status: 201, Header: [][2]string{{"X-A", "service"}, {"Content-Type", "text/plain"}}, Body: "from the service"}
 			})
+
 			if r.Upstream.Body != "from the client" {
 				t.Errorf("the upstream gets %s", r.Upstream.Body)
 			}

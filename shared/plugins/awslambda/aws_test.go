@@ -79,6 +79,7 @@ func (c *fakeAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		c.t.Error(err)
 	}
+
 	service := "lambda"
 	if r.URL.Path == "/" {
 		service = "sts"
@@ -93,13 +94,16 @@ func (c *fakeAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+
 	if service == "sts" {
 		c.assumeRole(w, form, key)
 		return
 	}
+
 	c.mu.Lock()
 	c.calls = append(c.calls, invocation{key, r.Header.Get("X-Amz-Security-Token"), r.RequestURI, string(body), r.Header})
 	c.mu.Unlock()
+
 	w.Header().Set("X-Amzn-Requestid", "aws")
 	if c.respond != nil {
 		c.respond(w, string(body))

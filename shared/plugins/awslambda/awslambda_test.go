@@ -60,6 +60,7 @@ func TestEvents(t *testing.T) {
 		}
 		return r
 	}
+
 	const all = `"forward_request_method":true,"forward_request_uri":true,"forward_request_headers":true,"forward_request_body":true`
 	const body = `"forward_request_body":true`
 	large := strings.Repeat("x", pdk.DefaultBodyBuffer+1)
@@ -120,6 +121,7 @@ func TestGatewayEvents(t *testing.T) {
 			})
 			x.Captures = pdk.Captures{Names: []string{"", "version"}, Values: []string{"/123/strip", "123"}}
 			x.Upstream.Path = "/more"
+
 			if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, nil); r.Err != nil || r.Status != 200 {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
@@ -160,6 +162,7 @@ func TestResponses(t *testing.T) {
 	bad := func(why string) string {
 		return `{"message":"Bad Gateway","error":"could not JSON decode Lambda function response: ` + why + `"}`
 	}
+
 	for _, test := range []struct {
 		name, config string
 		status       int
@@ -222,6 +225,7 @@ func TestResponses(t *testing.T) {
 				w.WriteHeader(test.status)
 				_, _ = w.Write([]byte(test.result))
 			}
+
 			r := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: server.config(test.config)}).Do(pdktest.Request{})
 			if r.Status != test.want || r.Body != test.body && test.body != "*" || r.Called || (r.Err != nil) != (test.want == 500) {
 				t.Errorf("got %d %s, %v; want %d %s", r.Status, r.Body, r.Err, test.want, test.body)

@@ -23,6 +23,7 @@ func startMetadataServer(t *testing.T, tokens bool) string {
 		_, _ = fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"%[1]s","SecretAccessKey":"%[2]s","Token":"token-%[1]s","Expiration":"2999-01-01T00:00:00Z"}`,
 			id, secrets[id])
 	}
+
 	m.HandleFunc("PUT /latest/api/token", func(w http.ResponseWriter, _ *http.Request) {
 		if !tokens {
 			w.WriteHeader(http.StatusForbidden)
@@ -31,6 +32,7 @@ func startMetadataServer(t *testing.T, tokens bool) string {
 		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "300")
 		_, _ = w.Write([]byte("session"))
 	})
+
 	const role = "/latest/meta-data/iam/security-credentials/"
 	m.HandleFunc("GET "+role, func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -42,6 +44,7 @@ func startMetadataServer(t *testing.T, tokens bool) string {
 			credentials(w, "EC2")
 		}
 	})
+
 	m.HandleFunc("GET /box", func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "box-token" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -49,6 +52,7 @@ func startMetadataServer(t *testing.T, tokens bool) string {
 		}
 		credentials(w, "BOX")
 	})
+
 	s := httptest.NewServer(m)
 	t.Cleanup(s.Close)
 	return s.URL
@@ -66,6 +70,7 @@ func TestCredentials(t *testing.T) {
 	keys := func(head, id string) string {
 		return head + "\naws_access_key_id = " + id + "\naws_secret_access_key = " + secrets[id] + "\n"
 	}
+
 	server := newFakeAWS(t)
 	box := []string{
 		"AWS_CONTAINER_CREDENTIALS_FULL_URI", startMetadataServer(t, true) + "/box",
@@ -76,6 +81,7 @@ func TestCredentials(t *testing.T) {
 		return []string{"AWS_EC2_METADATA_DISABLED", "false", "AWS_EC2_METADATA_SERVICE_ENDPOINT", startMetadataServer(t, tokens)}
 	}
 	role := `,"aws_assume_role_arn":"arn:aws:iam::1:role/own","aws_role_session_name":"me"`
+
 	for _, test := range []struct {
 		name, config string
 		env          []string
@@ -119,6 +125,7 @@ func TestCredentials(t *testing.T) {
 			for i := 0; i < len(test.env); i += 2 {
 				t.Setenv(test.env[i], test.env[i+1])
 			}
+
 			p := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: `{` + server.endpointFields() + test.config + `}`})
 			r := p.Do(pdktest.Request{Path: "/?a=b"})
 			if test.err != "" {
@@ -127,6 +134,7 @@ func TestCredentials(t *testing.T) {
 				}
 				return
 			}
+
 			if r.Err != nil || r.Status != 200 {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
@@ -144,6 +152,7 @@ func TestSTSEndpoints(t *testing.T) {
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	t.Cleanup(proxy.Close)
+
 	for _, test := range []struct{ name, endpoint, mode, want string }{
 		{"the region's", "", "", "sts.eu-west-1.amazonaws.com"},
 		{"the region's in place of the global one", "https://sts.amazonaws.com", "", "sts.eu-west-1.amazonaws.com"},
@@ -162,12 +171,14 @@ func TestSTSEndpoints(t *testing.T) {
 				Config: `{"function_name":"f","aws_region":"eu-west-1","proxy_url":"` + proxy.URL + `",
 				"aws_key":"k","aws_secret":"s","aws_assume_role_arn":"arn:aws:iam::1:role/own"` + endpoint + `}`,
 			})
+
 			if r := p.Do(pdktest.Request{}); r.Status != 500 || r.Err == nil || !strings.Contains(r.Err.Error(), "get AWS credentials") {
 				t.Errorf("got %d, %v", r.Status, r.Err)
 			}
 			if got, want := <-requests, "CONNECT "+test.want+":443"; got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
+
 			for len(requests) > 0 {
 				<-requests // wait for the retried request
 			}

@@ -53,6 +53,7 @@ func TestInvoke(t *testing.T) {
 			t.Error(err)
 		}
 		got, body = r, string(b)
+
 		w.Header().Set("X-Own", "1")
 		w.Header().Add("Set-Cookie", "a=1")
 		w.Header().Add("Set-Cookie", "b=2")
@@ -61,6 +62,7 @@ func TestInvoke(t *testing.T) {
 		w.WriteHeader(http.StatusTeapot)
 		_, _ = w.Write([]byte("tea"))
 	})
+
 	for _, test := range []struct {
 		name, config, path string
 		want, key, client  string
@@ -81,6 +83,7 @@ func TestInvoke(t *testing.T) {
 				{"X-Hop", "1"},
 				{"Expect", "100-continue"},
 			}})
+
 			if r.Err != nil || r.Status != http.StatusTeapot || r.Body != "tea" || r.Called || !r.Exchange.Relayed {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
@@ -88,6 +91,7 @@ func TestInvoke(t *testing.T) {
 				r.Get("Connection")+r.Get("X-Gone")+r.Get("Content-Length") != "" {
 				t.Errorf("the client gets %v", r.Header)
 			}
+
 			if got.Method != "PUT" || got.RequestURI != test.want || body != "I'll be back" {
 				t.Errorf("called with %s %s and %q, want %s", got.Method, got.RequestURI, body, test.want)
 			}
@@ -105,6 +109,7 @@ func TestFailures(t *testing.T) {
 	gone.Close()
 	secure := httptest.NewTLSServer(nil)
 	t.Cleanup(secure.Close)
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request

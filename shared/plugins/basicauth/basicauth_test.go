@@ -33,6 +33,7 @@ func TestAccess(t *testing.T) {
 		pdktest.NewEntity(t, basicauth.Credentials, schema.Object{"username": "bcrypt", "password": bcryptOfBP, "consumer": schema.Object{"id": bobID}}),
 	)
 	basic := func(text string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(text)) }
+
 	for _, test := range []struct {
 		name, config string
 		header       [][2]string
@@ -61,6 +62,7 @@ func TestAccess(t *testing.T) {
 			if r.Status != test.status {
 				t.Fatalf("got %d %s", r.Status, r.Body)
 			}
+
 			if r.Status == 401 && r.Get("WWW-Authenticate") != `Basic realm="service"` {
 				t.Errorf("challenge %q", r.Get("WWW-Authenticate"))
 			}

@@ -34,25 +34,30 @@ func TestPasswordsAreHashed(t *testing.T) {
 		if op == schema.Update {
 			before = mustProcessCredential(t, "other", schema.Insert, nil)
 		}
+
 		o := mustProcessCredential(t, "bp", op, before)
 		text, _ := o["password"].(string)
 		if !strings.HasPrefix(text, "$argon2id$v=19$m=7168,t=5,p=1$") || !basicauth.Verify(text, "bp", bobID) || basicauth.Verify(text, "bq", bobID) {
 			t.Fatalf("op %d: %s", op, text)
 		}
+
 		same := mustProcessCredential(t, "bp", schema.Update, o)
 		if same["password"] != text {
 			t.Errorf("the same password again: %v", same["password"])
 		}
+
 		same, err := basicauth.Credentials.Schema.Process(schema.Object{"tags": []any{"x"}}, schema.Update, o)
 		if err != nil || same["password"] != text {
 			t.Errorf("after an update of something else: %v, %v", same["password"], err)
 		}
+
 		if same = mustProcessCredential(t, text, schema.Upsert, o); same["password"] != text {
 			t.Errorf("written back as it was read: %v", same["password"])
 		}
 		if same = mustProcessCredential(t, text, schema.Insert, nil); same["password"] != text {
 			t.Errorf("written elsewhere as it was read: %v", same["password"])
 		}
+
 		if again := mustProcessCredential(t, "new", schema.Update, o); again["password"] == text ||
 			!basicauth.Verify(again["password"].(string), "new", bobID) {
 			t.Errorf("another password: %v", again["password"])
@@ -66,15 +71,18 @@ func TestKongHash(t *testing.T) {
 	if basicauth.Digest("bp", bobID) != recordedKongHash {
 		t.Fatal("Kong's form is another one")
 	}
+
 	inClear := mustProcessCredential(t, "bp", schema.Declare, nil)
 	if inClear["password"] != recordedKongHash {
 		t.Errorf("declared in clear: %v", inClear["password"])
 	}
+
 	for op, given := range map[schema.Op]string{schema.DeclareStored: recordedKongHash, schema.Declare: basicauth.KongMark + recordedKongHash} {
 		o := mustProcessCredential(t, given, op, nil)
 		if o["password"] != recordedKongHash || !basicauth.Credentials.Schema.Outdated(o) {
 			t.Fatalf("imported: %v", o["password"])
 		}
+
 		better := basicauth.Upgrade(o)
 		text, _ := better["password"].(string)
 		if !strings.HasPrefix(text, "$sha1+argon2id$") || !basicauth.Verify(text, "bp", bobID) ||
@@ -84,6 +92,7 @@ func TestKongHash(t *testing.T) {
 		if basicauth.Credentials.Schema.Outdated(better) || o["password"] != recordedKongHash {
 			t.Error("the upgrade is not done, or has changed what was stored")
 		}
+
 		for _, again := range []struct {
 			op    schema.Op
 			given string
@@ -101,11 +110,13 @@ func TestKongHash(t *testing.T) {
 				t.Errorf("import %d of %q over it: %v", again.op, again.given, got["password"])
 			}
 		}
+
 		other := schema.Object{"consumer": schema.Object{"id": "00000004-0000-4000-8000-000000000003"}}
 		if moved, err := basicauth.Credentials.Schema.Process(other, schema.Update, better); err == nil {
 			t.Errorf("given to another consumer, whose password it is not: %v", moved["password"])
 		}
 	}
+
 	// Outside declarative imports, a value that looks like a Kong hash is a password.
 	if o := mustProcessCredential(t, recordedKongHash, schema.Insert, nil); !basicauth.Verify(o["password"].(string), recordedKongHash, bobID) {
 		t.Errorf("a password of 40 hex digits: %v", o["password"])
@@ -153,15 +164,18 @@ func TestPasswordCache(t *testing.T) {
 		}
 		return valid
 	}
+
 	for range 3 {
 		if !check("a", stored, "good") || check("a", stored, "bad") || check("a", stored, "") {
 			t.Fatal("wrong verdict")
 		}
 	}
+
 	// A changed hash does not reuse the cached result.
 	if other := basicauth.Hash("other"); check("a", other, "good") || !check("a", other, "other") {
 		t.Error("the verdict on the form before counts")
 	}
+
 	allocations := testing.AllocsPerRun(100, func() {
 		if valid, err := v.Check("a", stored, "good", bobID); !valid || err != nil {
 			t.Error("wrong verdict")

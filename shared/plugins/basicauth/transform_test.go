@@ -17,10 +17,12 @@ func TestWritesThatNeedKeyDerivation(t *testing.T) {
 	if !s.IsExpensive(given, schema.Insert, nil) {
 		t.Error("a new password takes no time")
 	}
+
 	stored, err := s.Process(given, schema.Insert, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other := schema.Object{"username": "u", "password": "other", "consumer": consumer}
 	for name, test := range map[string]struct {
 		in     schema.Object

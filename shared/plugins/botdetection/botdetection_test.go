@@ -41,6 +41,7 @@ func TestBotDetection(t *testing.T) {
 			for _, a := range test.agents {
 				lines = append(lines, [2]string{"User-Agent", a})
 			}
+
 			for range 2 { // the second request hits the cache
 				r := p.Do(pdktest.Request{Header: lines})
 				if r.Status != test.status || r.Status == 400 && !strings.Contains(r.Body, "Only one User-Agent header allowed") {
@@ -49,6 +50,7 @@ func TestBotDetection(t *testing.T) {
 			}
 		})
 	}
+
 	if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: botdetection.Plugin, Config: `{"deny":["("]}`}); err == nil {
 		t.Error("a broken expression is taken")
 	}

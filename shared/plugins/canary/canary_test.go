@@ -46,6 +46,7 @@ func asTester(x *pdk.Exchange, _ int) { x.Consumer = &entity.Consumer{ID: tester
 func TestTrafficSplit(t *testing.T) {
 	at := func(when time.Time) func(*pdk.Exchange, int) { return func(x *pdk.Exchange, _ int) { x.Start = when } }
 	const rollout = `"hash":"none","start":1000,"duration":100,"steps":10`
+
 	for _, test := range []struct {
 		config          string
 		prepare         func(*pdk.Exchange, int)
@@ -116,10 +117,12 @@ func TestRolloutRestart(t *testing.T) {
 		}
 		return in
 	}
+
 	running, fixed := write(schema.Insert, `,"start":1000`, nil), write(schema.Insert, `,"percentage":10`, nil)
 	if start := schema.Get(fixed, "config.start"); start != nil {
 		t.Errorf("a fixed share has the start %v, which decK would report as a difference", start)
 	}
+
 	for i, test := range []struct {
 		op       schema.Op
 		config   string

@@ -12,6 +12,7 @@ func TestCORSHeaders(t *testing.T) {
 		return [][2]string{{"Origin", origin}, {"Access-Control-Request-Method", "PUT"}, {"Access-Control-Request-Headers", "x-a, x-b"}}
 	}
 	const listed = `{"origins":["http://a.example","https?://.*\\.b\\.example","c.example","d\\.example"],"credentials":true,"exposed_headers":["x-e","x-f"],"max_age":600,"methods":["GET","PUT"],"headers":["x-h"]}`
+
 	for _, test := range []struct {
 		name, config, method string
 		header               [][2]string
@@ -95,6 +96,7 @@ func TestCORSHeaders(t *testing.T) {
 			}
 		})
 	}
+
 	if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: cors.Plugin, Config: `{"origins":["("]}`}); err == nil {
 		t.Error("a broken expression is taken")
 	}

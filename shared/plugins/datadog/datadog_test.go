@@ -44,6 +44,7 @@ func TestMetricLines(t *testing.T) {
 	}
 	defer func() { _ = c.Close() }()
 	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
+
 	for _, test := range []struct {
 		config string
 		source pdk.Source
@@ -72,6 +73,7 @@ func TestMetricLines(t *testing.T) {
 			Plugin: datadog.Plugin, Service: &entity.Service{Name: "my.service"},
 			Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d%s}`, c.LocalAddr().(*net.UDPAddr).Port, test.config),
 		})
+
 		x := p.NewExchange(pdktest.Request{})
 		x.Consumer = &entity.Consumer{ID: "c-1", CustomID: "b-1", Username: "a:b|c,d\r\n"}
 		x.Request.Bytes, x.Response.Bytes, x.Response.Status, x.Source = 100, 2000, 201, test.source
@@ -81,6 +83,7 @@ func TestMetricLines(t *testing.T) {
 		}
 		x.AccessDone, x.UpstreamSent, x.UpstreamFirst, x.Done = at(2), at(3), at(13), at(20)
 		p.Phases.Log(x)
+
 		var got []string
 		buf := make([]byte, 1<<16)
 		for range test.want {
@@ -90,6 +93,7 @@ func TestMetricLines(t *testing.T) {
 			}
 			got = append(got, string(buf[:n]))
 		}
+
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)
 		}

@@ -17,12 +17,14 @@ func TestOpenFilesAreBoundedWithoutLosingLines(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	// Neither a device nor a failed open may keep a slot.
 	device := &file{pool: p, path: os.DevNull}
 	write(device)
 	if err := (&file{pool: p, path: dir}).write(t.Context(), nil); err == nil {
 		t.Error("writing to a directory succeeded")
 	}
+
 	files := make([]*file, paths)
 	var writers sync.WaitGroup
 	for i := range files {
@@ -37,12 +39,14 @@ func TestOpenFilesAreBoundedWithoutLosingLines(t *testing.T) {
 		})
 	}
 	writers.Wait()
+
 	for _, f := range files[limit:] {
 		write(f)
 	}
 	for _, f := range files[:limit] {
 		write(f)
 	}
+
 	for i, f := range files {
 		if open := f.handle.out != nil; open != (i < limit) {
 			t.Errorf("file %d: open is %t, but the first %d were used last", i, open, limit)
@@ -54,6 +58,7 @@ func TestOpenFilesAreBoundedWithoutLosingLines(t *testing.T) {
 	if device.handle.out == nil {
 		t.Error("the device was closed")
 	}
+
 	for _, f := range append(files, device) {
 		if err := f.closeFile(); err != nil {
 			t.Error(err)

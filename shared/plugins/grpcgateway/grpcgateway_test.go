@@ -61,6 +61,7 @@ func TestCalls(t *testing.T) {
 		}
 		return s
 	}
+
 	for _, test := range []struct {
 		method, path, body string
 		call, want         string
@@ -91,6 +92,7 @@ func TestCalls(t *testing.T) {
 		if diff := cmp.Diff(test.want, r.Body); diff != "" || r.Status != 200 || r.Err != nil {
 			t.Errorf("%s %s: %d, %v, -want +got:\n%s", test.method, test.path, r.Status, r.Err, diff)
 		}
+
 		if r.Upstream.Method != "POST" || r.Upstream.URL != "/shelf.Shelf/"+test.call ||
 			r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" || r.Upstream.Has("grpc-accept-encoding") {
 			t.Errorf("%s %s: the upstream gets %+v", test.method, test.path, r.Upstream)
@@ -105,6 +107,7 @@ func TestRejectedRequests(t *testing.T) {
 	p := build(t)
 	none := pdktest.Build(t, pdktest.Options{Plugin: grpcgateway.Plugin})
 	missing := pdktest.Build(t, pdktest.Options{Plugin: grpcgateway.Plugin, Config: `{"proto":"/does/not/exist.proto"}`})
+
 	for _, test := range []struct {
 		p                  *pdktest.Plugin
 		method, path, body string
@@ -127,6 +130,7 @@ func TestRejectedRequests(t *testing.T) {
 			t.Errorf("%s %s %.20s: %d %s %s", test.method, test.path, test.body, r.Status, r.Get("Content-Type"), r.Body)
 		}
 	}
+
 	r := p.Do(pdktest.Request{Method: "OPTIONS", Path: "/anything"})
 	if r.Status != 200 || r.Body != "OK" || r.Called ||
 		r.Get("Access-Control-Allow-Methods") != "GET,POST,PATCH,DELETE" || r.Get("Access-Control-Allow-Headers") != "content-type" ||

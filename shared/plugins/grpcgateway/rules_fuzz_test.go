@@ -54,15 +54,18 @@ func FuzzPathTemplate(f *testing.F) {
 	} {
 		f.Add(seed[0], seed[1])
 	}
+
 	variable := regexp.MustCompile(`\{([\w.]+)(?:=([^{}]+))?\}`)
 	f.Fuzz(func(t *testing.T, template, path string) {
 		if len(template)+len(path) > 512 || !utf8.ValidString(template) { // protobuf strings are valid UTF-8
 			return
 		}
+
 		match, names := compilePathTemplate(template)
 		if match.NumSubexp() != len(names) {
 			t.Fatalf("%q: %d groups for the variables %q", template, match.NumSubexp(), names)
 		}
+
 		var wantNames, patterns []string
 		glob := variable.ReplaceAllStringFunc(template, func(text string) string {
 			m := variable.FindStringSubmatch(text)
@@ -72,6 +75,7 @@ func FuzzPathTemplate(f *testing.F) {
 		if strings.ContainsAny(glob, "{}") || strings.Count(glob, "**") != strings.Count(template, "**") || strings.Contains(glob, "***") {
 			return // skip templates that are malformed or have adjacent wildcards
 		}
+
 		values := match.FindStringSubmatch(path)
 		if want := matchGlob(glob, path); (values != nil) != want || !slices.Equal(names, wantNames) {
 			t.Fatalf("%q on %q: got %q = %q; want %q, match = %t", template, path, names, values, wantNames, want)

@@ -58,6 +58,7 @@ func upstreamWith(trailers [][2]string, messages ...string) func(x *pdk.Exchange
 func TestCalls(t *testing.T) {
 	good := [][2]string{{"grpc-status", "0"}}
 	long := strings.Repeat("x", 120) // longer than one pdktest body chunk
+
 	for _, test := range []struct {
 		contentType, body string
 		sent              string // the body that the upstream receives
@@ -116,10 +117,12 @@ func TestCalls(t *testing.T) {
 			Body:   test.body,
 		})
 		x.Upstream.Path = "/stripped"
+
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, test.upstream)
 		if diff := cmp.Diff(test.want, r.Body); diff != "" || r.Err != nil {
 			t.Errorf("%s: %v, the client gets (-want +got):\n%s", test.contentType, r.Err, diff)
 		}
+
 		if r.Upstream.Body != test.sent || r.Upstream.URL != "/greet.Greeter/Greet" ||
 			r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" {
 			t.Errorf("%s: the upstream gets %+v", test.contentType, r.Upstream)

@@ -20,6 +20,7 @@ func FuzzHeader(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+
 	documented := regexp.MustCompile(`^hmac username="([^"]+)", ?algorithm="([^"]*)", ?headers="([^"]*)", ?signature="([^"]*)"$`)
 	f.Fuzz(func(t *testing.T, header string) {
 		got, ok := parseSignature(header)
@@ -29,18 +30,21 @@ func FuzzHeader(f *testing.F) {
 				t.Fatalf("%q: got %q, %t; want %q", header, got, ok, want)
 			}
 		}
+
 		if !ok {
 			return
 		}
 		if got.username == "" || len(got.headers) == 0 {
 			t.Fatalf("%q was accepted without a username or headers", header)
 		}
+
 		names := strings.Join(got.headers, " ")
 		for _, value := range []string{got.username, got.algorithm, names, got.value} {
 			if value != "" && !strings.Contains(header, `="`+value+`"`) {
 				t.Errorf("%q has no parameter with the value %q", header, value)
 			}
 		}
+
 		canonical := fmt.Sprintf(`hmac username="%s", algorithm="%s", headers="%s", signature="%s"`, got.username, got.algorithm, names, got.value)
 		if again, ok := parseSignature(canonical); !ok || !reflect.DeepEqual(again, got) {
 			t.Errorf("%q: got %q, %t; want %q", canonical, again, ok, got)

@@ -34,10 +34,12 @@ func TestAccess(t *testing.T) {
 		pdktest.NewEntity(t, hmacauth.Credentials, schema.Object{"username": "bob", "secret": "s3cret", "consumer": schema.Object{"id": bobID}}),
 		pdktest.NewEntity(t, hmacauth.Credentials, schema.Object{"username": "none", "secret": nil, "consumer": schema.Object{"id": bobID}}),
 	)
+
 	date := pdktest.Start.UTC().Format(http.TimeFormat)
 	old := pdktest.Start.Add(-10 * time.Minute).UTC().Format(http.TimeFormat)
 	zoned, rfc850 := strings.Replace(date, "GMT", "+0000", 1), pdktest.Start.UTC().Format("Monday, 02-Jan-06 15:04:05 GMT")
 	good := authorizationHeader("date request-line", "date: "+date+"\nGET /a?b=c HTTP/1.1", "s3cret")
+
 	request := func(authorization, date string) pdktest.Request {
 		r := pdktest.Request{Path: "/a?b=c", Header: [][2]string{{"Date", date}}}
 		if authorization != "" {
@@ -54,6 +56,7 @@ func TestAccess(t *testing.T) {
 			{"X-Date", date}, {"Digest", digest}, {"Authorization", authorizationHeader("x-date digest", "x-date: "+date+"\ndigest: "+digest, "s3cret")},
 		}}
 	}
+
 	const unverified = "HMAC signature cannot be verified"
 	for _, test := range []struct {
 		name, config string
@@ -113,6 +116,7 @@ func TestAccess(t *testing.T) {
 			if r.Err != nil || r.Status != test.status || !strings.Contains(r.Body, test.says) {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
+
 			if r.Status == 401 && r.Get("WWW-Authenticate") != "hmac" {
 				t.Errorf("challenge %q", r.Get("WWW-Authenticate"))
 			}
@@ -121,10 +125,12 @@ func TestAccess(t *testing.T) {
 			}
 		})
 	}
+
 	p := pdktest.Build(t, pdktest.Options{Plugin: hmacauth.Plugin, Config: `{"hide_credentials":true}`, View: view})
 	if r := p.Do(request(good, date)); r.Upstream.Has("Authorization") {
 		t.Error("the upstream gets the signature")
 	}
+
 	p = pdktest.Build(t, pdktest.Options{Plugin: hmacauth.Plugin, Config: `{"hide_credentials":true,"anonymous":"bob"}`, View: view})
 	if r := p.Do(request(authorizationHeader("date", "date: "+date, "x"), date)); r.Status != 200 || r.Upstream.Has("Authorization") {
 		t.Errorf("%d: the upstream gets a signature that is wrong", r.Status)

@@ -36,6 +36,7 @@ func TestReasonNamesTheMistake(t *testing.T) {
 	withValue := func(value string) string {
 		return `hmac username="bob", algorithm="hmac-sha256", headers="date", signature="` + value + `"`
 	}
+
 	const line, target, host = "GET /a?b=c HTTP/2.0", "@request-target: get /a?b=c", "host: proxy.test"
 	date := "date: " + now
 	hex := strings.Repeat("1f", 32)
@@ -78,6 +79,7 @@ func TestReasonNamesTheMistake(t *testing.T) {
 	} {
 		x := p.NewExchange(datedRequest("/a?b=c", c.authorization, [2]string{"Digest", "SHA-256=" + hex}))
 		x.Request.Proto = 20
+
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, nil)
 		if r.Status != 401 || !strings.Contains(x.Ending.Reason, c.want) || strings.Contains(r.Body, c.want) {
 			t.Errorf("%s: got %d %s with reason %q\nwant 401 with %q in the reason only", c.authorization, r.Status, r.Body, x.Ending.Reason, c.want)

@@ -31,12 +31,14 @@ func TestAllowAndDenyLists(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: iprestriction.Plugin, Config: test.config})
 			x := p.NewExchange(pdktest.Request{})
 			x.Request.Client = netip.AddrPortFrom(netip.MustParseAddr(test.client), 1)
+
 			r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 			if r.Status != test.status || !strings.Contains(r.Body, test.says) {
 				t.Errorf("got %d %s", r.Status, r.Body)
 			}
 		})
 	}
+
 	if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: iprestriction.Plugin, Config: `{"allow":["x"]}`}); err == nil {
 		t.Error("a range that is none is taken")
 	}

@@ -48,6 +48,7 @@ func TestAlgorithms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ec := func(curve elliptic.Curve) *ecdsa.PrivateKey {
 		k, err := ecdsa.GenerateKey(curve, rand.Reader)
 		if err != nil {
@@ -55,6 +56,7 @@ func TestAlgorithms(t *testing.T) {
 		}
 		return k
 	}
+
 	edPublic, edKey, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -63,6 +65,7 @@ func TestAlgorithms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type pair struct{ key, other any }
 	pairs := map[string]pair{
 		"HS256": {[]byte("s3cret"), []byte("x")},
@@ -79,10 +82,12 @@ func TestAlgorithms(t *testing.T) {
 		"ES512": {ec(elliptic.P521()), ec(elliptic.P521())},
 		"EdDSA": {edKey, otherEd},
 	}
+
 	aliases := map[string]string{"ESP256": "ES256", "ESP384": "ES384", "ESP512": "ES512", "Ed25519": "EdDSA"}
 	for alias, name := range aliases {
 		pairs[alias] = pairs[name]
 	}
+
 	consumer := schema.Object{"id": "00000000-0000-4000-8000-0000000000b0"}
 	entities := []pdktest.Entity{pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": consumer["id"], "username": "bob"})}
 	for name, p := range pairs {
@@ -94,6 +99,7 @@ func TestAlgorithms(t *testing.T) {
 		}
 		entities = append(entities, pdktest.NewEntity(t, jwt.Credentials, o))
 	}
+
 	// A certificate is accepted as a public key.
 	certificate := tlstest.Issue(t, tlstest.Options{Key: edKey})
 	entities = append(entities,
@@ -113,6 +119,7 @@ func TestAlgorithms(t *testing.T) {
 			"secret":   base64.URLEncoding.EncodeToString([]byte("s3cret")),
 		}),
 	)
+
 	view := pdktest.NewView(entities...)
 	check := func(config, token string, status int, wantBody string) {
 		t.Helper()
@@ -124,14 +131,17 @@ func TestAlgorithms(t *testing.T) {
 			}
 		}
 	}
+
 	for name, p := range pairs {
 		method := gojwt.GetSigningMethod(name)
 		if method == nil {
 			method = renamedSigningMethod{gojwt.GetSigningMethod(aliases[name]), name}
 		}
+
 		good := sign(t, method, p.key, gojwt.MapClaims{"iss": name})
 		check("", good, 200, "")
 		check("", sign(t, method, p.other, gojwt.MapClaims{"iss": name}), 401, "Invalid signature")
+
 		head, rest, _ := strings.Cut(good, ".")
 		_, signature, _ := strings.Cut(rest, ".")
 		claims := base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"` + name + `","admin":true}`))
@@ -139,6 +149,7 @@ func TestAlgorithms(t *testing.T) {
 		check("", head+"."+claims+".", 401, "Invalid signature")
 		check("", head+"."+claims+"."+signature+".x", 401, "Bad token; invalid signature")
 	}
+
 	check("", sign(t, gojwt.SigningMethodEdDSA, edKey, gojwt.MapClaims{"iss": "certificate"}), 200, "")
 	check("", sign(t, gojwt.SigningMethodRS256, rsaKey, gojwt.MapClaims{"iss": "mixed"}), 401, "Invalid key/secret")
 	check(`{"secret_is_base64":true}`, sign(t, gojwt.SigningMethodHS256, []byte("s3cret"), gojwt.MapClaims{"iss": "base64"}), 200, "")

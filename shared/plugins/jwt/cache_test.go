@@ -48,6 +48,7 @@ func TestCachedTokenIsCheckedOnEveryRequest(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: jwt.Plugin, Config: config, View: view, Node: node})
 			return p.Do(pdktest.Request{Header: header, At: pdktest.Start.Add(after)})
 		}
+
 		for _, test := range []struct {
 			config string
 			view   pdk.View

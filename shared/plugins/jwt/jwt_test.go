@@ -98,12 +98,14 @@ func TestAccess(t *testing.T) {
 		t.Fatal(err)
 	}
 	public := string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
+
 	consumer := schema.Object{"id": bobID}
 	view := pdktest.NewView(
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": bobID, "username": "bob"}),
 		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "iss1", "secret": "s3cret", "consumer": consumer}),
 		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "ec", "algorithm": "ES256", "rsa_public_key": public, "consumer": consumer}),
 	)
+
 	hs := func(claims gojwt.MapClaims) string {
 		return sign(t, gojwt.SigningMethodHS256, []byte("s3cret"), claims)
 	}
@@ -111,6 +113,7 @@ func TestAccess(t *testing.T) {
 	good := hs(gojwt.MapClaims{"iss": "iss1"})
 	bearer := func(token string) [][2]string { return [][2]string{{"Authorization", "Bearer " + token}} }
 	const invalid = `Bearer error="invalid_token"`
+
 	for _, test := range []struct {
 		name, config    string
 		request         pdktest.Request

@@ -77,9 +77,11 @@ func newGateway(t *testing.T, plane *pdktest.ControlPlane, members string) *pdkt
 
 func TestChecks(t *testing.T) {
 	t.Parallel()
+
 	provider := httptest.NewServer(http.HandlerFunc(serveProvider))
 	defer provider.Close()
 	good := issue(issuerKey, nil)
+
 	for _, c := range []struct {
 		members, token string
 		want           int
@@ -119,6 +121,7 @@ func TestChecks(t *testing.T) {
 		plane := pdktest.NewControlPlane(t, Plugin, pdktest.NewEntity(t, entity.Consumers, object{"username": "alice"}))
 		members := strings.NewReplacer("*", accessToken, "$IDP", provider.URL).Replace(`"*_jwks_uri":"$IDP","*_introspection_endpoint":"$IDP",` + c.members)
 		g := newGateway(t, plane, members)
+
 		for _, pass := range []string{"new", "cached"} {
 			if got := g.Do(bearer(c.token)).Status; got != c.want {
 				t.Errorf("%s, %s token %s: status %d, want %d", c.members, pass, c.token, got, c.want)
@@ -191,6 +194,7 @@ func TestKeysAcrossAnOutage(t *testing.T) {
 		plane := pdktest.NewControlPlane(t, Plugin)
 		plane.Fail(pdk.ErrControlPlaneUnreachable)
 		g := newGateway(t, plane, unverified+`"verify_access_token_expiry":false,"access_token_keyset_rotate_period":100`)
+
 		request := bearer(issue(issuerKey, nil))
 		send := func(after time.Duration) *pdktest.Result {
 			time.Sleep(after)
@@ -203,18 +207,22 @@ func TestKeysAcrossAnOutage(t *testing.T) {
 			_, id := signedClaims(t, plane, "kong", send(0).Upstream.Get("Authorization"))
 			return id
 		}
+
 		if got := send(0).Status; got != 503 {
 			t.Fatalf("without a key: status %d, want 503", got)
 		}
+
 		plane.Fail(nil)
 		first := keyID(time.Minute)
 		if keyID(time.Minute) != first {
 			t.Error("the key was rotated early")
 		}
+
 		plane.Fail(pdk.ErrControlPlaneUnreachable)
 		if keyID(time.Minute) != first {
 			t.Error("the key changed without a control plane")
 		}
+
 		plane.Fail(nil)
 		if keyID(time.Minute) == first {
 			t.Error("the key was not rotated")

@@ -14,6 +14,7 @@ func TestBearer(t *testing.T) {
 		named     = `{"key_in_bearer":true,"hide_credentials":true,"key_names":["Authorization"]}`
 		anonymous = `{"key_in_bearer":true,"hide_credentials":true,"anonymous":"anon"}`
 	)
+
 	for _, test := range []struct {
 		name, config, path string
 		sent               []string
@@ -37,6 +38,7 @@ func TestBearer(t *testing.T) {
 		for _, value := range test.sent {
 			request.Header = append(request.Header, [2]string{"authorization", value})
 		}
+
 		r := pdktest.Build(t, pdktest.Options{Plugin: keyauth.Plugin, Config: test.config, View: newView(t)}).Do(request)
 		if r.Status != test.status {
 			t.Errorf("%s: status = %d, want %d", test.name, r.Status, test.status)

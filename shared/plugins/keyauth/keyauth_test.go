@@ -70,6 +70,7 @@ func TestAccess(t *testing.T) {
 		duplicate = "Duplicate API key found"
 		unknown   = "Unauthorized"
 	)
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request
@@ -155,6 +156,7 @@ func TestAccess(t *testing.T) {
 			if r.Err != nil || r.Status != test.status || !strings.Contains(r.Body, test.message) {
 				t.Fatalf("got %d %q, %v, want %d %q", r.Status, r.Body, r.Err, test.status, test.message)
 			}
+
 			if test.status == 401 && r.Get("WWW-Authenticate") != "Key" {
 				t.Errorf("WWW-Authenticate is %q", r.Get("WWW-Authenticate"))
 			}
@@ -179,6 +181,7 @@ func TestConsumerHeaders(t *testing.T) {
 		{"X-Credential-Identifier", "forged"},
 		{"X-Anonymous-Consumer", "true"},
 	}
+
 	for _, test := range []struct {
 		name, config, key string
 		want              [5]string
@@ -201,10 +204,12 @@ func TestConsumerHeaders(t *testing.T) {
 			}
 		})
 	}
+
 	p := pdktest.Build(t, pdktest.Options{Plugin: keyauth.Plugin, Config: `{"anonymous":"nobody","realm":"my \"realm\""}`, View: newView(t)})
 	if r := p.Do(pdktest.Request{}); r.Status != 500 || !strings.Contains(r.Body, "An unexpected error occurred") || r.Called {
 		t.Errorf("an unknown anonymous consumer gave %d %q", r.Status, r.Body)
 	}
+
 	p = pdktest.Build(t, pdktest.Options{Plugin: keyauth.Plugin, Config: `{"realm":"my \"realm\""}`, View: newView(t)})
 	if r := p.Do(pdktest.Request{}); r.Get("WWW-Authenticate") != `Key realm="my \"realm\""` {
 		t.Errorf("got the challenge %q", r.Get("WWW-Authenticate"))
@@ -215,6 +220,7 @@ func TestSeveralPlugins(t *testing.T) {
 	first := func(config string) *pdktest.Plugin {
 		return pdktest.Build(t, pdktest.Options{Plugin: keyauth.Plugin, Config: config, View: newView(t)})
 	}
+
 	for _, test := range []struct {
 		name     string
 		one, two string

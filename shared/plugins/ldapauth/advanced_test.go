@@ -14,12 +14,14 @@ import (
 
 func TestAdvanced(t *testing.T) {
 	testkit.Integration(t)
+
 	const (
 		nested   = "ou=gone," + ldaptest.BaseDN
 		groupsDN = "ou=groups,dc=example,dc=com"
 		groups   = `"group_member_attribute":"seeAlso","group_base_dn":"OU=Groups, dc=example,dc=com"`
 		account  = groups + `,"bind_dn":"cn=jo,` + ldaptest.BaseDN + `","ldap_password":"` + ldaptest.Password + `"`
 	)
+
 	server := ldaptest.Start(t)
 	server.Add("deep", nested, "pw")
 	server.Add("twice", nested, "pw")
@@ -28,10 +30,12 @@ func TestAdvanced(t *testing.T) {
 	server.Set("cn=plain,"+ldaptest.BaseDN, "seeAlso", "cn=dev,"+groupsDN)
 	server.Set("cn=deep,"+nested, "seeAlso",
 		"cn=dev,"+groupsDN, "cn=ops,"+groupsDN, "cn=admin,ou=other,"+groupsDN, `cn=x\, admin,`+groupsDN, "ou=unit,"+groupsDN)
+
 	view := pdktest.NewView(
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"username": "guest"}),
 		pdktest.NewEntity(t, entity.Consumers, schema.Object{"username": "mapped", "custom_id": "deep"}),
 	)
+
 	build := func(t *testing.T, config string) *pdktest.Plugin {
 		return pdktest.Build(t, pdktest.Options{
 			Plugin: ldapauth.Advanced, Config: configFor(server.Port, config), View: view, Node: pdktest.NewNode(t).WithTrustedRoots(server.Roots()),
@@ -45,6 +49,7 @@ func TestAdvanced(t *testing.T) {
 			{"X_Consumer_ID", "forged"},
 		}}
 	}
+
 	for _, tt := range []struct {
 		name, config, user, password string
 		status                       int
@@ -70,6 +75,7 @@ func TestAdvanced(t *testing.T) {
 			if r.Status != tt.status || consumer != tt.consumer || groups != tt.groups || strings.Join(r.Exchange.Groups, ", ") != tt.groups {
 				t.Errorf("got %d %q %q (%v), want %d %q %q", r.Status, consumer, groups, r.Err, tt.status, tt.consumer, tt.groups)
 			}
+
 			if r.Upstream.Has("X_Authenticated_Groups") || r.Upstream.Has("X_Consumer_ID") {
 				t.Error("the client's own header reached the upstream")
 			}

@@ -12,6 +12,7 @@ import (
 
 func TestSpellingsOfAUserShareAQuota(t *testing.T) {
 	testkit.Integration(t)
+
 	users := [][]string{
 		{"few", "Few", "FEW", " few", "few  ", "\uff46ew"},
 		{"fe w", "Fe   W", "fe\u00a0w"},
@@ -22,6 +23,7 @@ func TestSpellingsOfAUserShareAQuota(t *testing.T) {
 	for _, spellings := range users {
 		server.Add(spellings[0], ldaptest.BaseDN, "pw")
 	}
+
 	const optional = `"consumer_optional":true`
 	for members, plugin := range map[string]*pdk.Plugin{
 		`"cache_ttl":60`: ldapauth.Plugin,
@@ -37,6 +39,7 @@ func TestSpellingsOfAUserShareAQuota(t *testing.T) {
 				if owners[key] == "" {
 					owners[key] = name
 				}
+
 				if r.Status != 200 || owners[key] != spellings[0] {
 					t.Errorf("%s: %q got %d and the quota of %q, want 200 and that of %q", members, name, r.Status, owners[key], spellings[0])
 				}

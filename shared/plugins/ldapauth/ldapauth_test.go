@@ -35,11 +35,13 @@ func configFor(port int, more string) string {
 
 func TestAccess(t *testing.T) {
 	testkit.Integration(t)
+
 	directory := ldaptest.Start(t)
 	directory.Add("odd, + \\ one", ldaptest.BaseDN, "odd")
 	directory.Add("former", "ou=gone,"+ldaptest.BaseDN, "former")
 	good := authorizationHeader("ldap", ldaptest.User, ldaptest.Password)
 	view := pdktest.NewView(pdktest.NewEntity(t, entity.Consumers, schema.Object{"username": "guest"}))
+
 	for _, test := range []struct {
 		name, config string
 		header       [][2]string
@@ -84,11 +86,13 @@ func TestAccess(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{
 				Plugin: ldapauth.Plugin, Config: configFor(port, test.config), View: view, Node: pdktest.NewNode(t).WithTrustedRoots(directory.Roots()),
 			})
+
 			for range 2 { // the second request uses the cache and pooled connections
 				r := p.Do(pdktest.Request{Header: test.header})
 				if r.Err != nil || r.Status != test.status {
 					t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)
 				}
+
 				if r.Status == 200 {
 					user := r.Upstream.Get("X-Credential-Identifier")
 					if user != ldaptest.User && user != "odd, + \\ one" || r.Upstream.Has("X-Consumer-ID") || r.Upstream.Has("X-Anonymous-Consumer") {
@@ -99,6 +103,7 @@ func TestAccess(t *testing.T) {
 					}
 					continue
 				}
+
 				want := test.challenge
 				if want == "" {
 					want = "LDAP"
@@ -109,6 +114,7 @@ func TestAccess(t *testing.T) {
 			}
 		})
 	}
+
 	for _, test := range []struct {
 		name, config string
 		given        string
@@ -199,6 +205,7 @@ func TestFaultyLDAPServers(t *testing.T) {
 	result := func(code byte) string {
 		return "\x30\x0c\x02\x01\x01\x61\x07\x0a\x01" + string(code) + "\x04\x00\x04\x00"
 	}
+
 	for _, test := range []struct {
 		name, config string
 		answer       func(c net.Conn)
@@ -224,6 +231,7 @@ func TestFaultyLDAPServers(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
+
 			// Only silence and HTTP, which reads as an incomplete message, may end in a timeout.
 			timeout := `"timeout":3600000`
 			if strings.HasPrefix(test.name, "says nothing") || test.name == "speaks something else" {
@@ -232,6 +240,7 @@ func TestFaultyLDAPServers(t *testing.T) {
 			if test.config != "" {
 				timeout += "," + test.config
 			}
+
 			p := pdktest.Build(t, pdktest.Options{Plugin: ldapauth.Plugin, Config: configFor(startFakeServer(t, test.answer), timeout)})
 			r := p.Do(pdktest.Request{Header: [][2]string{{"Authorization", authorizationHeader("ldap", "jo", "x")}}})
 			if r.Status != test.status {

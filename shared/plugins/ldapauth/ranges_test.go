@@ -13,6 +13,7 @@ func TestCompleteRanges(t *testing.T) {
 		words := strings.Fields(text)
 		return ldap.NewEntry("cn=jo", map[string][]string{words[0]: words[1:]})
 	}
+
 	const first = "memberOf;range=0-1 a b"
 	for _, test := range []struct {
 		name, first, second string
@@ -35,6 +36,7 @@ func TestCompleteRanges(t *testing.T) {
 			}
 			return &ldap.SearchResult{Entries: []*ldap.Entry{entry(text)}}, nil
 		})
+
 		got := strings.Join(e.GetEqualFoldAttributeValues("memberof"), " ")
 		denied := !isEntryHiddenError(err)
 		if got != test.want || denied != (test.want == "") {

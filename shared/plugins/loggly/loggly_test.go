@@ -27,6 +27,7 @@ func TestMessages(t *testing.T) {
 	}
 	defer func() { _ = c.Close() }()
 	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
+
 	p := pdktest.Build(t, pdktest.Options{Plugin: loggly.Plugin, Config: fmt.Sprintf(
 		`{"host":"127.0.0.1","port":%d,"key":"K","tags":["a","b"],"log_level":"warning","server_errors_severity":"err","custom_fields_by_lua":{"mine":"return 1"}}`,
 		c.LocalAddr().(*net.UDPAddr).Port,
@@ -36,11 +37,13 @@ func TestMessages(t *testing.T) {
 		x.Response.Status, x.Source, x.Done = status, pdk.SourceUpstream, pdktest.Start
 		p.Phases.Log(x)
 	}
+
 	buf := make([]byte, 1<<16)
 	n, err := c.Read(buf)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	hostname, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -49,6 +52,7 @@ func TestMessages(t *testing.T) {
 	if want := "<11>1 2026-11-23T16:15:01Z " + hostname + ` kong - - [K@41058 tag="a" tag="b"`; head != want {
 		t.Errorf("got %s, want %s", head, want)
 	}
+
 	var v struct {
 		Mine     int
 		Response struct{ Status int }

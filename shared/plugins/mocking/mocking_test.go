@@ -54,6 +54,7 @@ func mockOptions(spec, more string) pdktest.Options {
 
 func TestMockResponses(t *testing.T) {
 	const base = `,"include_base_path":true`
+
 	for _, c := range []struct {
 		spec, config string
 		request      pdktest.Request

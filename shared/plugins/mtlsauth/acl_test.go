@@ -22,9 +22,11 @@ import (
 func TestACLDeniesEverySpellingOfOpenSSL(t *testing.T) {
 	testkit.Integration(t)
 	openssl := testkit.Program(t, "openssl")
+
 	root := issue(t, nil, "root", x509.Certificate{IsCA: true})
 	view := pdktest.NewView(caEntity(t, 1, root))
 	login := build(t, 1, `,"skip_consumer_lookup":true,"authenticated_group_by":"DN"`)
+
 	values := []string{"Müller", "日本", "A, B", `a"b`, `a\b`, `a\, b`, "a+b", "a/b", "a=b", "<a>;", "#a", " a ", "a b"}
 	var clients []*tlstest.Certificate
 	for _, value := range values {
@@ -40,6 +42,7 @@ func TestACLDeniesEverySpellingOfOpenSSL(t *testing.T) {
 		}))
 		clients = append(clients, tlstest.Issue(t, tlstest.Options{Issuer: root, Edit: func(c *x509.Certificate) { c.RawSubject = subject }}))
 	}
+
 	for _, options := range []string{
 		"", "RFC2253", "RFC2253,-esc_msb", "RFC2253,oid", "RFC2253,lname", "oneline", "oneline,-esc_msb", "oneline,-space_eq", "compat",
 	} {
@@ -51,6 +54,7 @@ func TestACLDeniesEverySpellingOfOpenSSL(t *testing.T) {
 			command := exec.CommandContext(t.Context(), openssl, args...)
 			command.Stdin = strings.NewReader(client.PEM)
 			printed := strings.TrimSuffix(string(must(command.Output())), "\n")
+
 			deny := pdktest.Build(t, pdktest.Options{Plugin: acl.Plugin, Config: fmt.Sprintf(`{"deny":[%s]}`, must(schema.EncodeJSON(printed)))})
 			var denied []string
 			for i, other := range clients {
@@ -62,6 +66,7 @@ func TestACLDeniesEverySpellingOfOpenSSL(t *testing.T) {
 					denied = append(denied, values[i])
 				}
 			}
+
 			if !slices.Equal(denied, values[n:n+1]) {
 				t.Errorf("-nameopt %q: %s denies %q, want %q", options, printed, denied, values[n])
 			}

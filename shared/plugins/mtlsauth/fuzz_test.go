@@ -21,10 +21,12 @@ func FuzzStatus(f *testing.F) {
 		}
 		return der
 	}
+
 	issued := tlstest.Issue(f, tlstest.Options{Name: "ca", CA: true})
 	ca := issued.Leaf
 	key := issued.Key
 	now := time.Now()
+
 	f.Add(check(ocsp.CreateResponse(ca, ca, ocsp.Response{
 		Status:       ocsp.Revoked,
 		SerialNumber: ca.SerialNumber,
@@ -36,6 +38,7 @@ func FuzzStatus(f *testing.F) {
 		Number: big.NewInt(1), ThisUpdate: now, NextUpdate: now.Add(time.Hour),
 		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: ca.SerialNumber, RevocationTime: now, ReasonCode: ocsp.KeyCompromise}},
 	}, ca, key)))
+
 	f.Fuzz(func(t *testing.T, der []byte) {
 		if s, envelope, err := parseOCSP(der, ca, ca); err == nil && envelope.verify(ca) == nil && !s.revoked {
 			t.Error("a forged OCSP response was accepted")

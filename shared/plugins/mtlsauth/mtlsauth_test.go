@@ -71,6 +71,7 @@ func TestAuthentication(t *testing.T) {
 	type chain = []*tlstest.Certificate
 	root, other := issue(t, nil, "root", cert{IsCA: true}), issue(t, nil, "other", cert{IsCA: true})
 	middle := issue(t, root, "middle", cert{IsCA: true})
+
 	consumer := func(n int, name string) pdktest.Entity {
 		return pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": testUUID(n), "username": name, "custom_id": "custom-" + name})
 	}
@@ -82,6 +83,7 @@ func TestAuthentication(t *testing.T) {
 			"ca_certificate": schema.Object{"id": testUUID(2)},
 		}),
 	)
+
 	email := cert{EmailAddresses: []string{"a@example.test"}}
 	for _, tt := range []struct {
 		name   string
@@ -148,6 +150,7 @@ func TestRevocation(t *testing.T) {
 			RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: big.NewInt(revoked), RevocationTime: past}},
 		}, signer.Leaf, signer.Key))
 	}
+
 	responder := issue(t, root, "responder", x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}})
 	files := map[string][]byte{
 		"/good": response(root, ocsp.Good, future), "/revoked": response(root, ocsp.Revoked, future), "/unknown": response(root, ocsp.Unknown, future),
@@ -155,6 +158,7 @@ func TestRevocation(t *testing.T) {
 		"/by-a-client": response(issue(t, root, "client", x509.Certificate{}), ocsp.Good, future),
 		"/good.crl":    crl(root, 1, future), "/revoked.crl": crl(root, 77, future), "/stale.crl": crl(root, 1, past), "/foreign.crl": crl(other, 1, future),
 	}
+
 	var calls atomic.Int32
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		calls.Add(1)
@@ -167,11 +171,13 @@ func TestRevocation(t *testing.T) {
 	defer server.Close()
 	defer secure.Close()
 	closed.Close()
+
 	view := pdktest.NewView(caEntity(t, 1, root))
 	client := func(ocspURL, crlURL string) *tlstest.Certificate {
 		return issue(t, root, "x", x509.Certificate{SerialNumber: serial, OCSPServer: strings.Fields(ocspURL), CRLDistributionPoints: strings.Fields(crlURL)})
 	}
 	at := server.URL
+
 	for _, tt := range []struct {
 		ocsp, crl, config  string
 		bestEffort, strict int

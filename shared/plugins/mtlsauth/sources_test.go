@@ -31,11 +31,13 @@ func TestOnlyTheFirstDownloadWaitsForAHungServer(t *testing.T) {
 			reported := func(up bool) bool {
 				return slices.ContainsFunc(retry.Statuses(), func(s retry.Status) bool { return s.Kind == kind && s.Name == "ca.test" && s.Up == up })
 			}
+
 			server := new(hangingServer)
 			server.hung.Store(true)
 			s := revocationConfig{}.newSources(nil)
 			s.client.Transport = server
 			defer func() { _ = s.Close() }()
+
 			_, _ = s.download(address, requests[0], 100)
 			for range 30 {
 				time.Sleep(failureTTL)
@@ -45,11 +47,13 @@ func TestOnlyTheFirstDownloadWaitsForAHungServer(t *testing.T) {
 					t.Fatalf("%s during the outage: got %v after %v, reports %v", kind, err, time.Since(start), retry.Statuses())
 				}
 			}
+
 			server.hung.Store(false)
 			time.Sleep(4 * time.Second)
 			if _, err := s.download(address, requests[1], 100); err != nil || !reported(true) {
 				t.Errorf("%s after the outage: got %v, reports %v", kind, err, retry.Statuses())
 			}
+
 			time.Sleep(2 * sourceLifetime)
 			s.Prune()
 			if reported(true) {

@@ -14,6 +14,7 @@ func TestRequestLimitLeaks(t *testing.T) {
 		Plugin: Plugin,
 		Config: `{"request_limit":{"second":10,"minute":30,"burst_multiplier":2},"connection_exempt":["10.0.0.0/8"]}`,
 	})
+
 	for _, c := range []struct {
 		client       string
 		second, want int

@@ -51,6 +51,7 @@ func checkRequest(t *testing.T, o pdktest.Options, request pdktest.Request, want
 
 func TestRequests(t *testing.T) {
 	const twoFaults = `{"item":1,"pin":"x"}`
+
 	for _, test := range []struct {
 		config  string
 		request pdktest.Request
@@ -160,14 +161,17 @@ func TestResponses(t *testing.T) {
 func TestRefusedDocuments(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a reference was fetched") }))
 	defer server.Close()
+
 	file := filepath.Join(t.TempDir(), "schema.json")
 	if err := os.WriteFile(file, []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	var aliases strings.Builder
 	for i := range 30 {
 		fmt.Fprintf(&aliases, "a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
 	}
+
 	for spec, want := range map[string]string{
 		specWithBodySchema(`{"$ref":"` + server.URL + `"}`):                      "not supported by Sluice",
 		specWithBodySchema(`{"$dynamicRef":"file://` + file + `"}`):              "not supported by Sluice",
@@ -206,6 +210,7 @@ components:
       - anyOf: [{$ref: "#/components/schemas/Pug"}]
     Pug: {allOf: [{$ref: "#/components/schemas/Dog"}, {required: [snores], properties: {friend: {$ref: "#/components/schemas/Animal"}}}]}
 `
+
 	for _, test := range []struct{ schema, body, want string }{
 		{"Animal", `{"kind":"Cat","lives":9}`, ""},
 		{"Animal", `{"kind":"other"}`, ""},

@@ -156,6 +156,7 @@ func TestHashSecretUpdate(t *testing.T) {
 func TestAuthorizationCode(t *testing.T) {
 	plane := newControlPlane(t)
 	s := build(t, plane, "", "")
+
 	r, response := s.post("/x/oauth2/authorize/",
 		"response_type=code&provision_key=pk&authenticated_userid=u+1&client_id=app&scope=email+phone&state=a%26b&redirect_uri="+
 			url.QueryEscape("http://cb.example/two?x=1"))
@@ -166,15 +167,18 @@ func TestAuthorizationCode(t *testing.T) {
 	if err != nil || u.Query().Get("x") != "1" || u.Query().Get("state") != "a&b" || u.Path != "/two" {
 		t.Fatalf("redirect to %v, %v", response, err)
 	}
+
 	exchange := "grant_type=authorization_code&client_id=app&client_secret=secret&code=" + u.Query().Get("code")
 	if _, response := s.post("/oauth2/token", strings.Replace(exchange, "=app", "=other", 1)); stringMember(response, "error_description") != "Invalid code" {
 		t.Errorf("another client's code: %v", response)
 	}
+
 	r, response = s.post("/oauth2/token", exchange+"&state=st")
 	if r.Status != 200 || response["token_type"] != "bearer" || response["expires_in"] != 7200.0 ||
 		stringMember(response, "refresh_token") == "" || response["state"] != "st" || r.Get("Cache-Control") != "no-store" {
 		t.Fatalf("%d %s", r.Status, r.Body)
 	}
+
 	used := s.callWithToken(stringMember(response, "access_token"))
 	for name, want := range map[string]string{
 		"X-Consumer-ID": bobID, "X-Consumer-Username": "bob", "X-Consumer-Custom-ID": "b", "X-Credential-Identifier": "app",
@@ -184,6 +188,7 @@ func TestAuthorizationCode(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
+
 	if r, response := s.post("/oauth2/token", exchange); r.Status != 400 ||
 		response["error"] != "invalid_request" || response["error_description"] != "Invalid code" {
 		t.Errorf("a code twice: %d %s", r.Status, r.Body)
@@ -198,6 +203,7 @@ func TestForeignAndExpiredCodes(t *testing.T) {
 	s := build(t, plane, "", "")
 	token := "grant_type=authorization_code&client_id=app&client_secret=secret&code="
 	code := s.requestAuthorizationCode("client_id=app")
+
 	elsewhere := build(t, plane, "", "")
 	elsewhere.Plugin = pdktest.Build(t, pdktest.Options{
 		Plugin: oauth2.Plugin, Config: "{" + allGrantsConfig + "}", View: plane, Node: pdktest.NewNode(t).WithControl(plane),
@@ -206,12 +212,14 @@ func TestForeignAndExpiredCodes(t *testing.T) {
 	if _, response := elsewhere.post("/oauth2/token", token+code); response["error_description"] != "Invalid code" {
 		t.Errorf("another service's code: %v", response)
 	}
+
 	global := build(t, plane, `"global_credentials":true`, "00000000-0000-4000-8000-000000000011")
 	code = global.requestAuthorizationCode("client_id=app")
 	otherPlugin := build(t, plane, `"global_credentials":true`, "00000000-0000-4000-8000-000000000012")
 	if _, response := otherPlugin.post("/oauth2/token", token+code); response["error_description"] != "Invalid code" {
 		t.Errorf("another plugin's code: %v", response)
 	}
+
 	_, response := global.post("/oauth2/token", token+code)
 	if r := otherPlugin.callWithToken(stringMember(response, "access_token")); r.Status != 200 {
 		t.Errorf("a global token elsewhere: %d %s", r.Status, r.Body)
@@ -219,6 +227,7 @@ func TestForeignAndExpiredCodes(t *testing.T) {
 	if r := s.callWithToken(stringMember(response, "access_token")); r.Status != 401 || !strings.Contains(r.Body, "without 'global_credentials'") {
 		t.Errorf("a global token where they are not: %d %s", r.Status, r.Body)
 	}
+
 	// Codes expire.
 	x := s.NewExchange(pdktest.Request{
 		Method: "POST", Path: "/oauth2/token", Body: token + s.requestAuthorizationCode("client_id=app"), At: time.Now().Add(301 * time.Second),
@@ -234,6 +243,7 @@ func TestPKCE(t *testing.T) {
 	verifier := strings.Repeat("v", 50)
 	sum := sha256.Sum256([]byte(verifier))
 	challenge := base64.URLEncoding.EncodeToString(sum[:]) // with padding
+
 	for _, test := range []struct {
 		name, config, authorize, exchange string
 		authorizeError, error             string
@@ -307,6 +317,7 @@ func TestPKCE(t *testing.T) {
 			if test.authorizeError != "" {
 				return
 			}
+
 			r, response = s.post("/oauth2/token", "grant_type=authorization_code&code="+u.Query().Get("code")+"&"+test.exchange)
 			if stringMember(response, "error_description") != test.error || (r.Status == 200) != (test.error == "") {
 				t.Errorf("exchanging: %d %s, want %q", r.Status, r.Body, test.error)
@@ -333,6 +344,7 @@ func TestClientCredentials(t *testing.T) {
 	basic := func(text string) [2]string {
 		return [2]string{"Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte(text))}
 	}
+
 	for _, test := range []struct {
 		name, form string
 		header     [2]string
@@ -363,6 +375,7 @@ func TestClientCredentials(t *testing.T) {
 			if r.Status != test.status || stringMember(response, "error") != test.error || response["refresh_token"] != nil {
 				t.Fatalf("%d %s", r.Status, r.Body)
 			}
+
 			want := ""
 			if test.status == 401 {
 				want = `Basic realm="OAuth2.0"`
@@ -370,6 +383,7 @@ func TestClientCredentials(t *testing.T) {
 			if got := r.Get("WWW-Authenticate"); got != want {
 				t.Errorf("challenge %q", got)
 			}
+
 			if test.status == 200 {
 				if used := s.callWithToken(stringMember(response, "access_token")); used.Status != 200 {
 					t.Errorf("using it: %d %s", used.Status, used.Body)
@@ -385,6 +399,7 @@ func TestPasswordAndRefresh(t *testing.T) {
 		if reuse {
 			config += `,"reuse_refresh_token":true`
 		}
+
 		plane := newControlPlane(t)
 		s := build(t, plane, config, "")
 		form := "grant_type=password&client_id=app&client_secret=secret&provision_key=pk&scope=email&authenticated_userid=u"
@@ -394,11 +409,13 @@ func TestPasswordAndRefresh(t *testing.T) {
 				t.Errorf("%v: %d %s", scopeErr, r.Status, r.Body)
 			}
 		}
+
 		_, first := s.post("/oauth2/token", form)
 		refresh := "grant_type=refresh_token&client_id=app&client_secret=secret&refresh_token=" + stringMember(first, "refresh_token")
 		if r, _ := s.post("/oauth2/token", strings.Replace(refresh, "=app", "=other", 1)); !strings.Contains(r.Body, "invalid_client") {
 			t.Errorf("another client's refresh token: %d %s", r.Status, r.Body)
 		}
+
 		r, second := s.post("/oauth2/token", refresh)
 		if r.Status != 200 || second["access_token"] == first["access_token"] || (second["refresh_token"] == first["refresh_token"]) != reuse {
 			t.Fatalf("reuse %v: %s", reuse, r.Body)
@@ -409,9 +426,11 @@ func TestPasswordAndRefresh(t *testing.T) {
 		if r := s.callWithToken(stringMember(second, "access_token")); r.Status != 200 || r.Upstream.Get("X-Authenticated-Scope") != "email" {
 			t.Errorf("the new token: %d", r.Status)
 		}
+
 		if r, _ := s.post("/oauth2/token", refresh); (r.Status == 200) != reuse {
 			t.Errorf("reuse %v, a second time: %d %s", reuse, r.Status, r.Body)
 		}
+
 		narrow := build(t, plane, config+`,"scopes":["phone"]`, "")
 		_, third := s.post("/oauth2/token", form)
 		if r, _ := narrow.post(
@@ -420,6 +439,7 @@ func TestPasswordAndRefresh(t *testing.T) {
 		); !strings.Contains(r.Body, "Scope mismatch") {
 			t.Errorf("a scope that is no more: %d %s", r.Status, r.Body)
 		}
+
 		x := s.NewExchange(pdktest.Request{
 			At:     time.Now().Add(7 * time.Second),
 			Header: [][2]string{{"Authorization", "Bearer " + stringMember(third, "access_token")}},
@@ -447,6 +467,7 @@ func TestNonExpiringTokens(t *testing.T) {
 
 func TestEndpointErrors(t *testing.T) {
 	good := "response_type=code&provision_key=pk&authenticated_userid=u&client_id=app"
+
 	for _, test := range []struct {
 		name, config, path, form string
 		error, description       string
@@ -553,6 +574,7 @@ func TestEndpointErrors(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			s := build(t, newControlPlane(t), test.config, "")
 			r, response := s.post("/oauth2/"+test.path, test.form+"&state=st")
+
 			code, description, state := stringMember(response, "error"), stringMember(response, "error_description"), stringMember(response, "state")
 			if test.redirected {
 				u, err := url.Parse(stringMember(response, "redirect_uri"))
@@ -561,6 +583,7 @@ func TestEndpointErrors(t *testing.T) {
 				}
 				code, description, state = u.Query().Get("error"), u.Query().Get("error_description"), u.Query().Get("state")
 			}
+
 			if r.Status != 400 || code != test.error || test.description != "" && description != test.description || state != "st" {
 				t.Errorf("%d %s", r.Status, r.Body)
 			}
@@ -571,6 +594,7 @@ func TestEndpointErrors(t *testing.T) {
 func TestHTTPSAndMethods(t *testing.T) {
 	plane := newControlPlane(t)
 	form := "grant_type=client_credentials&client_id=app&client_secret=secret"
+
 	for _, test := range []struct {
 		name, config string
 		scheme       string
@@ -605,12 +629,14 @@ func TestHTTPSAndMethods(t *testing.T) {
 			for _, p := range test.proto {
 				x.Request.Header.Add("X-Forwarded-Proto", p)
 			}
+
 			r, response := s.run(x)
 			if stringMember(response, "error_description") != test.description || (r.Status == 200) != (test.description == "") {
 				t.Errorf("%d %s", r.Status, r.Body)
 			}
 		})
 	}
+
 	s := build(t, plane, `"realm":"re\"alm"`, "")
 	for path, name := range map[string]string{"/a/oauth2/token": "token", "/oauth2/authorize/": "authorization"} {
 		r, response := s.run(s.NewExchange(pdktest.Request{Path: path}))
@@ -620,6 +646,7 @@ func TestHTTPSAndMethods(t *testing.T) {
 			t.Errorf("%s: %d %s %v", path, r.Status, r.Body, r.Header)
 		}
 	}
+
 	if r, _ := s.run(s.NewExchange(pdktest.Request{Path: "/oauth2/tokens"})); r.Status != 401 {
 		t.Errorf("a path that only looks like it: %d", r.Status)
 	}
@@ -630,6 +657,7 @@ func TestBearer(t *testing.T) {
 	s := build(t, plane, "", "")
 	_, response := s.post("/oauth2/token", "grant_type=client_credentials&client_id=app&client_secret=secret")
 	token := stringMember(response, "access_token")
+
 	form := [2]string{"Content-Type", "application/x-www-form-urlencoded"}
 	missing, invalid := "The access token is missing", "The access token is invalid or has expired"
 	for _, test := range []struct {
@@ -707,6 +735,7 @@ func TestBearer(t *testing.T) {
 				}
 				return
 			}
+
 			if r.Status != 200 || r.Exchange.Consumer == nil || r.Exchange.Consumer.Username != test.username {
 				t.Fatalf("%d %s", r.Status, r.Body)
 			}
@@ -727,6 +756,7 @@ func TestControlPlaneUnreachable(t *testing.T) {
 	plane := newControlPlane(t)
 	s := build(t, plane, "", "")
 	_, response := s.post("/oauth2/token", "grant_type=client_credentials&client_id=app&client_secret=secret")
+
 	for _, err := range []error{pdk.ErrControlPlaneUnreachable, pdk.ErrControlBusy} {
 		plane.Fail(err)
 		for path, form := range map[string]string{
@@ -742,6 +772,7 @@ func TestControlPlaneUnreachable(t *testing.T) {
 			t.Errorf("a token from before: %d %s", r.Status, r.Body)
 		}
 	}
+
 	plane.Fail(pdk.ErrWriteRefused)
 	x := s.NewExchange(pdktest.Request{
 		Method: "POST",
@@ -781,12 +812,14 @@ func TestSecretsAreHashed(t *testing.T) {
 		}
 		return o
 	}
+
 	in := schema.Object{"name": "n", "client_secret": "s", "hash_secret": true, "consumer": schema.Object{"id": bobID}}
 	o := process(in, schema.Insert, nil)
 	hashed, _ := o["client_secret"].(string)
 	if !strings.HasPrefix(hashed, "$pbkdf2-sha512$i=10000,l=32$") {
 		t.Errorf("kept as %q", hashed)
 	}
+
 	if o := process(schema.Object{"name": "m"}, schema.Update, o); o["client_secret"] != hashed {
 		t.Error("another change hashes again")
 	}
@@ -796,6 +829,7 @@ func TestSecretsAreHashed(t *testing.T) {
 	if o := process(schema.Object{"client_secret": "new"}, schema.Update, o); o["client_secret"] == "new" || o["client_secret"] == hashed {
 		t.Errorf("a new secret is kept as %v", o["client_secret"])
 	}
+
 	for _, scopeErr := range []string{"/x", "http://", "http://a#b", "%", "a.example/cb"} {
 		in["redirect_uris"] = []any{scopeErr}
 		if _, err := oauth2.Credentials.Schema.Process(in, schema.Insert, nil); err == nil {

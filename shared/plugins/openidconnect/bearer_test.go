@@ -20,6 +20,7 @@ import (
 
 func TestBearerClaims(t *testing.T) {
 	now := pdktest.Start.Unix()
+
 	for _, test := range []struct {
 		config string
 		claims object

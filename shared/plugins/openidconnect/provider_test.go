@@ -148,6 +148,7 @@ func (p *provider) respond(r *http.Request) object {
 	if p.down {
 		return nil
 	}
+
 	if assertion := r.Form.Get("client_assertion"); p.audience != "" && assertion != "" {
 		var claims gojwt.RegisteredClaims
 		if _, _, err := gojwt.NewParser().ParseUnverified(assertion, &claims); err != nil || len(claims.Audience) != 1 || claims.Audience[0] != p.audience {
@@ -157,6 +158,7 @@ func (p *provider) respond(r *http.Request) object {
 	if _, secret, ok := r.BasicAuth(); ok && p.basicSecret != "" && secret != p.basicSecret {
 		return object{"status": 403, "error": "unauthorized_client"}
 	}
+
 	switch r.URL.Path {
 	case "/.well-known/openid-configuration":
 		metadata := object{"issuer": p.URL, "jwks_uri": p.URL + "/jwks", "scopes_supported": []string{"openid"}}

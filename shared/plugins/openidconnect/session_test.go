@@ -149,12 +149,14 @@ func TestLogout(t *testing.T) {
 		config += `,"logout_uri_suffix":"/out","logout_query_arg":"q","logout_post_arg":"b","logout_revoke":true,` +
 			`"revocation_token_param_name":"t","logout_redirect_uri":["http://app.test"]`
 		a, b := p.gateway(config).withCookies(cookieJar{}), p.gateway(config)
+
 		for i, logout := range []pdktest.Request{post("/a/out", ""), post("/?q&post_logout_redirect_uri=x", ""), post("/", "b=1")} {
 			// From the second iteration on, b's cache holds revoked tokens for this password.
 			token := get("/", "Authorization", b.withCookies(a.jar).expect(200, alice).Upstream.Get("Authorization"))
 			copied := b.withCookies(maps.Clone(a.jar))
 			copied.expect(200, get("/out"))
 			b.expect(200, token)
+
 			assertContains(t, a.expect(302, logout).Get("Location"),
 				"/end_session?client_id=app&id_token_hint=ey", "post_logout_redirect_uri=http%3A%2F%2Fapp.test")
 			assertEqual(t, a.jar["session"], "")
@@ -162,6 +164,7 @@ func TestLogout(t *testing.T) {
 			copied.expect(302, home)
 			b.expect(401, token)
 		}
+
 		// Logout must also work without token revocation and while the provider is down.
 		a.login(200, home)
 		copied := b.withCookies(maps.Clone(a.jar))
@@ -172,6 +175,7 @@ func TestLogout(t *testing.T) {
 			Get("Location"), "http://app.test")
 		copied.expect(302, home)
 	}
+
 	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)

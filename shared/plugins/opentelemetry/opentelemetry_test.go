@@ -52,6 +52,7 @@ func startCollector(t testing.TB, statuses ...int) (url string, next func() (*ht
 		body []byte
 	}
 	all := make(chan got, 1000)
+
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -64,6 +65,7 @@ func startCollector(t testing.TB, statuses ...int) (url string, next func() (*ht
 		all <- got{r, b}
 	}))
 	t.Cleanup(s.Close)
+
 	return s.URL + "/v1/traces", func() (*http.Request, []byte) {
 		t.Helper()
 		select {
@@ -161,22 +163,26 @@ func TestSpans(t *testing.T) {
 	url, next := startCollector(t)
 	p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"headers":{"X-Token":"k"},
 		"resource_attributes":{"service.name":"mine","deployment":"test"},"queue":{"max_batch_size":6,"max_coalescing_delay":3600}}`})
+
 	x := tracedExchange(p, 0, "traceparent", "00-"+long+"-"+id+"-01")
 	if err := p.Phases.Access(x); err != nil {
 		t.Fatal(err)
 	}
 	finishExchange(x)
 	p.Phases.Log(x)
+
 	r, body := next()
 	if r.Method != "POST" || r.URL.Path != "/v1/traces" || r.Header.Get("Content-Type") != "application/x-protobuf" || r.Header.Get("X-Token") != "k" {
 		t.Errorf("%s %s %v", r.Method, r.URL, r.Header)
 	}
+
 	resource, list := decodeSpans(t, body)
 	if diff := cmp.Diff(map[string]any{
 		"service.name": "mine", "deployment": "test", "service.version": "3.9.3", "service.instance.id": p.Env.ID(),
 	}, resource); diff != "" {
 		t.Errorf("resource: -want +got:\n%s", diff)
 	}
+
 	root := hex.EncodeToString(list[0].GetSpanId())
 	type row struct {
 		name, parent string
@@ -213,6 +219,7 @@ func TestSpans(t *testing.T) {
 			"http.response.status_code": int64(200),
 		}},
 	}
+
 	if len(list) != len(want) {
 		t.Fatalf("%d spans: %v", len(list), list)
 	}
@@ -232,6 +239,7 @@ func TestSpans(t *testing.T) {
 			t.Errorf("span %d took %d ms, want %d", i, took, want[i].ms)
 		}
 	}
+
 	// The upstream receives the span ID of the last try.
 	last := hex.EncodeToString(list[5].GetSpanId())
 	if got := x.Request.Header.Get("traceparent"); got != "00-"+long+"-"+last+"-01" {
@@ -241,6 +249,7 @@ func TestSpans(t *testing.T) {
 
 func TestSampling(t *testing.T) {
 	url, next := startCollector(t)
+
 	for _, test := range []struct {
 		name, config string
 		rate         float64
@@ -260,6 +269,7 @@ func TestSampling(t *testing.T) {
 				Plugin: opentelemetry.Plugin,
 				Config: `{"traces_endpoint":"` + url + `"` + test.config + `,"queue":{"max_batch_size":1}}`,
 			})
+
 			x := tracedExchange(p, test.rate, test.lines...)
 			if err := p.Phases.Access(x); err != nil {
 				t.Fatal(err)
@@ -267,6 +277,7 @@ func TestSampling(t *testing.T) {
 			finishExchange(x)
 			x.Tries = nil
 			p.Phases.Log(x)
+
 			if x.Trace.Sampled != test.want {
 				t.Errorf("sampled: %v", x.Trace.Sampled)
 			}
@@ -382,6 +393,7 @@ func TestLogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	plain := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"logs_endpoint":"` + url + `"}`})
 	config, err := pdktest.Config(opentelemetry.Plugin, `{"logs_endpoint":"`+url+`","queue":{"max_batch_size":1}}`)
 	if err != nil {
@@ -391,14 +403,17 @@ func TestLogs(t *testing.T) {
 	if err != nil || phases.Access != nil || phases.Log != nil {
 		t.Fatalf("%v, %+v", err, phases)
 	}
+
 	log.Named("plugin").Named("opentelemetry").Info("not this one")
 	log.Named("proxy").Debug("nor this one")
 	log.Named("proxy").Warn("upstream failed", "request_id", "r1", "trace_id", long, "span_id", id, "tries", 2, "password", "secret", "bad", "\xff")
+
 	_, body := next()
 	var data logs.LogsData
 	if err := proto.Unmarshal(body, &data); err != nil {
 		t.Fatal(err)
 	}
+
 	r := data.GetResourceLogs()[0].GetScopeLogs()[0].GetLogRecords()[0]
 	if r.GetSeverityNumber() != 13 || r.GetSeverityText() != "WARN" || r.GetBody().GetStringValue() != "upstream failed" ||
 		r.GetTimeUnixNano() == 0 || r.GetObservedTimeUnixNano() == 0 ||

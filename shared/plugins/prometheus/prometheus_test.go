@@ -96,6 +96,7 @@ func TestMetrics(t *testing.T) {
 	x := newExchange(p, 429, pdk.SourceExit)
 	x.Consumer = &entity.Consumer{ID: "c", Username: `b"o\b`}
 	p.Phases.Log(x)
+
 	f := parse(t, p.Env)
 	if diff := cmp.Diff(map[string]float64{
 		"service=my-service route=my-route code=200 source=service workspace=default consumer=":     2,
@@ -103,6 +104,7 @@ func TestMetrics(t *testing.T) {
 	}, series(f["kong_http_requests_total"])); diff != "" {
 		t.Errorf("requests: -want +got:\n%s", diff)
 	}
+
 	if diff := cmp.Diff(map[string]float64{
 		"service=my-service route=my-route direction=ingress workspace=default consumer=":        200,
 		"service=my-service route=my-route direction=egress workspace=default consumer=":         2000,
@@ -111,6 +113,7 @@ func TestMetrics(t *testing.T) {
 	}, series(f["kong_bandwidth_bytes"])); diff != "" {
 		t.Errorf("bandwidth: -want +got:\n%s", diff)
 	}
+
 	for name, want := range map[string]struct {
 		count uint64
 		sum   float64
@@ -128,6 +131,7 @@ func TestMetrics(t *testing.T) {
 		if h.GetSampleCount() != want.count || h.GetSampleSum() != want.sum {
 			t.Errorf("%s: %d values, sum %v", name, h.GetSampleCount(), h.GetSampleSum())
 		}
+
 		got := map[float64]uint64{}
 		for _, b := range h.GetBucket() {
 			got[b.GetUpperBound()] = b.GetCumulativeCount()
@@ -154,10 +158,12 @@ func TestMetricToggles(t *testing.T) {
 		if p.Phases.Log != nil {
 			p.Phases.Log(x)
 		}
+
 		f := parse(t, p.Env)
 		if f["kong_nginx_metric_errors_total"] == nil {
 			t.Errorf("%s: left-out measurements are not counted", config)
 		}
+
 		delete(f, "kong_nginx_metric_errors_total")
 		delete(f, "sluice_dataplane_prometheus_series")
 		delete(f, "sluice_dataplane_prometheus_series_limit")
@@ -170,6 +176,7 @@ func TestMetricToggles(t *testing.T) {
 			}
 		}
 	}
+
 	// Without per_consumer, all consumers share one series.
 	p := pdktest.Build(t, pdktest.Options{
 		Plugin:  prometheus.Plugin,
@@ -177,12 +184,14 @@ func TestMetricToggles(t *testing.T) {
 		Route:   &entity.Route{ID: "r9"},
 		Service: &entity.Service{Host: "host"},
 	})
+
 	x := newExchange(p, 200, pdk.SourceUpstream)
 	x.Consumer = &entity.Consumer{Username: "bob"}
 	p.Phases.Log(x)
 	x = newExchange(p, 404, pdk.SourceError)
 	x.Route = nil
 	p.Phases.Log(x)
+
 	if diff := cmp.Diff(map[string]float64{
 		"service=host route=r9 code=200 source=service workspace=default consumer=": 1,
 	}, series(parse(t, p.Env)["kong_http_requests_total"])); diff != "" {

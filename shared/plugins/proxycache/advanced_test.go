@@ -44,6 +44,7 @@ func TestEntrySharing(t *testing.T) {
 	type request = pdktest.Request
 	with := func(pairs ...string) request { return request{Header: headerPairs(pairs...)} }
 	gzipped, takesGzip := []string{"Content-Encoding", "gzip"}, with("Accept-Encoding", "gzip")
+
 	test := func(t *testing.T, store string) {
 		for i, test := range []struct {
 			config        string
@@ -79,6 +80,7 @@ func TestEntrySharing(t *testing.T) {
 				r.Path, r.At = fmt.Sprintf("/%d%s", i, r.Path), time.Now().Add(after)
 				return p.DoWith(r, upstreamWith(body, test.response...))
 			}
+
 			do(test.first, 0, "first")
 			r := do(test.second, test.after, "second")
 			if r.Get("X-Cache-Status") != test.want || r.Get("Set-Cookie") != "" || test.want == "Hit" && r.Body != "first" {
@@ -89,6 +91,7 @@ func TestEntrySharing(t *testing.T) {
 			}
 		}
 	}
+
 	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)
@@ -138,6 +141,7 @@ func TestAdminStaysInItsWorkspace(t *testing.T) {
 			x.Workspace = "pay"
 			return pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith("{}"))
 		}
+
 		key := map[string]string{"key": request().Get("X-Cache-Key")}
 		purge, get, remove := proxycache.Advanced.Endpoints[0], proxycache.Advanced.Endpoints[1], proxycache.Advanced.Endpoints[2]
 		for i, call := range []struct {
@@ -162,6 +166,7 @@ func TestAdminStaysInItsWorkspace(t *testing.T) {
 			}
 		}
 	}
+
 	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)

@@ -26,6 +26,7 @@ func receiveHeaders(p *pdktest.Plugin, x *pdk.Exchange, body io.Reader) {
 func TestStreamedResponseIsStoredWholeOrNotAtAll(t *testing.T) {
 	const entryLimit = 4000
 	text := strings.Repeat("0123456789", 100)
+
 	for name, test := range map[string]struct {
 		body            io.Reader
 		budget          int64
@@ -39,12 +40,14 @@ func TestStreamedResponseIsStoredWholeOrNotAtAll(t *testing.T) {
 	} {
 		node := pdktest.NewNode(t).WithCacheSize(4 * entryLimit)
 		p := pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Config: `{"strategy":"memory"}`, Node: node})
+
 		x := p.NewExchange(pdktest.Request{MemoryBudget: test.budget})
 		_ = p.Phases.Access(x)
 		receiveHeaders(p, x, test.body)
 		if test.trailer {
 			x.Response.Trailer.Set("Checksum", "1")
 		}
+
 		chunk := make([]byte, 64)
 		for {
 			n, err := x.Response.Body.Read(chunk)
@@ -59,6 +62,7 @@ func TestStreamedResponseIsStoredWholeOrNotAtAll(t *testing.T) {
 		if memory := x.Budget().Stats(); memory.Used != 0 || memory.Peak > 2*entryLimit {
 			t.Errorf("%s: got %d bytes reserved after a peak of %d, want 0 after at most %d", name, memory.Used, memory.Peak, 2*entryLimit)
 		}
+
 		want := "fetched again"
 		if test.stored {
 			want = text

@@ -53,6 +53,7 @@ func TestMissesCollapse(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Config: `{"strategy":"memory"` + test.config + `}`})
+
 				var calls, hits atomic.Int64
 				var work sync.WaitGroup
 				began := time.Now()
@@ -83,6 +84,7 @@ func TestMissesCollapse(t *testing.T) {
 				if calls.Load() != test.calls || hits.Load() != test.hits || time.Since(began) != test.duration {
 					t.Errorf("%d calls, %d hits in %v; want %d, %d in %v", calls.Load(), hits.Load(), time.Since(began), test.calls, test.hits, test.duration)
 				}
+
 				// After an uncacheable response, requests for the same key no longer wait for each
 				// other.
 				began = time.Now()
@@ -95,6 +97,7 @@ func TestMissesCollapse(t *testing.T) {
 					})
 					work.Wait()
 				}
+
 				for range 3 {
 					work.Go(func() {
 						p.DoWith(pdktest.Request{Path: "/x", At: time.Now()}, func(*pdk.Exchange) pdktest.Response {
@@ -150,6 +153,7 @@ func TestSlowClientReleasesWaiters(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Config: `{"strategy":"memory"}`})
 				var slow, fast sync.WaitGroup
+
 				// slowGet simulates a client that reads one byte every 150 ms.
 				slowGet := func() {
 					x := p.NewExchange(pdktest.Request{At: time.Now()})
@@ -157,6 +161,7 @@ func TestSlowClientReleasesWaiters(t *testing.T) {
 					if _ = p.Phases.Access(x); x.Exited() {
 						return
 					}
+
 					x.Source, x.Response.Status, x.Response.ContentLength = pdk.SourceUpstream, 200, 100
 					x.Response.Body = strings.NewReader(strings.Repeat("b", 100))
 					x.Response.Header.Set("Content-Type", "text/plain")
@@ -166,11 +171,13 @@ func TestSlowClientReleasesWaiters(t *testing.T) {
 						time.Sleep(150 * time.Millisecond)
 					}
 				}
+
 				for range test.slowClients {
 					slow.Go(slowGet)
 				}
 				synctest.Wait()
 				time.Sleep(test.after)
+
 				began := time.Now()
 				var calls atomic.Int64
 				for range 10 {
@@ -186,6 +193,7 @@ func TestSlowClientReleasesWaiters(t *testing.T) {
 					})
 				}
 				fast.Wait()
+
 				if waited := time.Since(began) - time.Second; waited != test.waited || calls.Load() != 1 {
 					t.Errorf("waited %v and made %d calls; want %v and 1", waited, calls.Load(), test.waited)
 				}

@@ -47,6 +47,7 @@ func checkPurgeDropsExactlyWhatMatches(t *testing.T, store string) {
 	p := buildAdvanced(t, store)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	pick := func(from ...string) string { return from[rnd.IntN(len(from))] }
+
 	type resource struct{ workspace, route, path, tag string }
 	misses := func(r resource) bool {
 		x := p.NewExchange(pdktest.Request{Path: r.path, At: time.Now()})
@@ -55,11 +56,13 @@ func checkPurgeDropsExactlyWhatMatches(t *testing.T, store string) {
 		upstream := upstreamWith("{}", "Cache-Tag", "first", pick("Cache-Tag", "surrogate-key"), "other"+pick(",", " ", ", ")+r.tag)
 		return pdktest.Run(t, x, []*pdktest.Plugin{p}, upstream).Called
 	}
+
 	resources := make([]resource, 30)
 	for i := range resources {
 		resources[i] = resource{pick("team", "pay"), pick("r1", "r2"), fmt.Sprint(pick("/a/", "/ab/", "/A/", "/b/a/"), i), pick("", "t", "tt", "T")}
 		misses(resources[i])
 	}
+
 	for range 60 {
 		f := resource{pick("", "team"), pick("", "r1"), pick("", "/", "/a", "/a/"), pick("", "t", "tt")}
 		query := url.Values{}
@@ -69,6 +72,7 @@ func checkPurgeDropsExactlyWhatMatches(t *testing.T, store string) {
 			}
 		}
 		purge(t, p, f.workspace, query.Encode())
+
 		allows := func(filter, value string) bool { return filter == "" || filter == value }
 		for _, r := range resources {
 			want := allows(f.workspace, r.workspace) && allows(f.route, r.route) && allows(f.tag, r.tag) && strings.HasPrefix(r.path, f.path)

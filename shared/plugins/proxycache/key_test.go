@@ -22,6 +22,7 @@ func TestDifferentRequestsHaveDifferentEntries(t *testing.T) {
 	query := func(text string) change {
 		return func(x *pdk.Exchange) { x.Upstream.RawQuery = text }
 	}
+
 	var p plugin
 	p.VaryHeaders = []string{"a", "b"}
 	addressAfter := func(apply change) cacheAddress {
@@ -84,6 +85,7 @@ func TestDifferentRequestsHaveDifferentEntries(t *testing.T) {
 			t.Errorf("%q and %q share an entry, want one each", name, other)
 		}
 		seen[id] = name
+
 		if again := addressAfter(apply).id; again != id {
 			t.Errorf("%s: a repeated request has the entry %x, want %x", name, again, id)
 		}
@@ -99,6 +101,7 @@ func TestUnlistedArgumentCountsOnlyIfAPluginSetIt(t *testing.T) {
 		x.Upstream.RawQuery = sent
 		return p.addressOf(x).id
 	}
+
 	if entryOf("page=1", "page=1&tenant=a") == entryOf("page=1", "page=1&tenant=b") {
 		t.Error("two tenants that a plugin set share an entry, want one each")
 	}
@@ -111,6 +114,7 @@ func TestUnlistedArgumentCountsOnlyIfAPluginSetIt(t *testing.T) {
 	if entryOf("page=1", "page=1") == entryOf("page=2", "page=2") {
 		t.Error("two values of the listed argument share an entry, want one each")
 	}
+
 	rewrittenTo := func(query string) key {
 		x := new(pdk.Exchange)
 		pdktest.Fill(x, pdktest.Request{Path: "/?" + query})

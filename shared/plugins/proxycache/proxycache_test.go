@@ -128,6 +128,7 @@ func TestWithoutCacheControl(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { runSteps(t, `{"strategy":"memory","response_code":[200,404,206,304]}`, steps) })
 	}
+
 	t.Run("storage", func(t *testing.T) {
 		runSteps(t, `{"strategy":"memory","cache_ttl":5,"storage_ttl":60}`, []step{
 			{want: "Miss"},
@@ -137,6 +138,7 @@ func TestWithoutCacheControl(t *testing.T) {
 			{after: 71 * time.Second, want: "Miss"},
 		})
 	})
+
 	t.Run("types", func(t *testing.T) {
 		runSteps(t, `{"strategy":"memory","content_type":["text/*","*/json","a/b; x=1","bogus"]}`, []step{
 			{path: "/1", responseHeader: ct("text/html"), want: "Miss"},
@@ -147,9 +149,11 @@ func TestWithoutCacheControl(t *testing.T) {
 			{path: "/6", responseHeader: ct("a/b;x=2"), want: "Bypass"},
 		})
 	})
+
 	t.Run("case", func(t *testing.T) {
 		runSteps(t, `{"strategy":"memory","ignore_uri_case":true}`, []step{{path: "/a/B", want: "Miss"}, {path: "/A/b", want: "Hit", age: "0"}})
 	})
+
 	t.Run("vary", func(t *testing.T) {
 		v := func(s ...string) (out [][2]string) {
 			for _, e := range s {
@@ -250,6 +254,7 @@ func TestCacheControl(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { runSteps(t, `{"strategy":"memory","cache_control":true}`, steps) })
 	}
+
 	t.Run("stale", func(t *testing.T) {
 		runSteps(t, `{"strategy":"memory","cache_control":true,"storage_ttl":600}`, []step{
 			{responseHeader: fresh, want: "Miss"},
@@ -278,6 +283,7 @@ func TestCachedResponses(t *testing.T) {
 		Body: strings.Repeat("0123456789", 100),
 	}
 	resp := func(*pdk.Exchange) pdktest.Response { return upstream }
+
 	miss := p.DoWith(pdktest.Request{}, resp)
 	hit := p.DoWith(pdktest.Request{}, resp)
 	key := miss.Get("X-Cache-Key")
@@ -290,14 +296,17 @@ func TestCachedResponses(t *testing.T) {
 	if hit.Exchange.Source != pdk.SourceUpstream || hit.Exchange.Response.ContentLength != 1000 {
 		t.Errorf("source %v, length %d", hit.Exchange.Source, hit.Exchange.Response.ContentLength)
 	}
+
 	for range 2 {
 		if head := p.DoWith(pdktest.Request{Method: "HEAD"}, resp); head.Get("X-Cache-Status") != "Miss" || !head.Called {
 			t.Error("an answer to HEAD was stored")
 		}
 	}
+
 	if post := p.DoWith(pdktest.Request{Method: "POST"}, resp); post.Get("X-Cache-Status") != "Bypass" || post.Get("X-Cache-Key") != "" {
 		t.Errorf("POST: %v", post.Header)
 	}
+
 	bare := build(t, `{"strategy":"memory","response_headers":{"age":false,"X-Cache-Status":false,"X-Cache-Key":false}}`)
 	for i := range 2 {
 		r := bare.Do(pdktest.Request{})
@@ -336,6 +345,7 @@ func TestUncacheableResponses(t *testing.T) {
 		if err := p.Phases.Access(x); err != nil {
 			t.Fatal(err)
 		}
+
 		x.Source, x.Response.Status, x.Response.ContentLength = pdk.SourceUpstream, 200, 10
 		x.Response.Header.Add("Content-Type", "text/plain")
 		x.Response.Body = strings.NewReader("12345")
@@ -345,10 +355,12 @@ func TestUncacheableResponses(t *testing.T) {
 		_, _ = p.Phases.BodyFilter(x, []byte("12345"), false)
 		_, _ = p.Phases.BodyFilter(x, nil, true)
 		p.Phases.Log(x)
+
 		if r := p.Do(pdktest.Request{}); r.Get("X-Cache-Status") != "Miss" {
 			t.Error("stored a body that is too short")
 		}
 	})
+
 	t.Run("too large", func(t *testing.T) {
 		node := pdktest.NewNode(t).WithCacheSize(10000)
 		p := pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Config: `{"strategy":"memory"}`, Node: node})
@@ -361,6 +373,7 @@ func TestUncacheableResponses(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("exit of another plugin", func(t *testing.T) {
 		p := build(t, "")
 		x := p.NewExchange(pdktest.Request{})
@@ -381,6 +394,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		m.Put(i, body, now.Add(time.Duration(i)*time.Second))
 		m.Has(0, now.Add(-time.Second)) // keep entry 0 recently used
 	}
+
 	used, entries, links := m.Used()
 	if used > 100_000 || entries < 90 || entries != links || int64(entries)*1000 != used {
 		t.Errorf("%d bytes in %d entries, %d links", used, entries, links)
@@ -391,19 +405,23 @@ func TestMemoryIsBounded(t *testing.T) {
 	if m.Has(999, now.Add(999*time.Second)) {
 		t.Error("an entry outlived its time")
 	}
+
 	m.Put(5000, make([]byte, 30_000), now)
 	if m.Has(5000, now.Add(-1)) {
 		t.Error("an entry of more than a quarter was stored")
 	}
+
 	m.Put(2000, body, now.Add(time.Hour))
 	m.Put(2000, body, now.Add(time.Hour))
 	m.Sweep(now.Add(time.Minute * 30))
 	if _, entries, links = m.Used(); entries != 1 || links != 1 {
 		t.Errorf("%d entries, %d links after the sweep", entries, links)
 	}
+
 	if !m.Remove(2000) || m.Remove(2000) {
 		t.Error("remove")
 	}
+
 	m.Put(1, body, now)
 	m.Purge()
 	if used, entries, links = m.Used(); used != 0 || entries != 0 || links != 0 {
@@ -468,6 +486,7 @@ func TestHitDoesNotAllocate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := build(t, `{"strategy":"memory","vary_headers":["accept"]}`)
 			p.Do(request)
+
 			x, template := new(pdk.Exchange), p.NewExchange(request)
 			n := testing.AllocsPerRun(100, func() {
 				x.Reset()
@@ -478,6 +497,7 @@ func TestHitDoesNotAllocate(t *testing.T) {
 				for _, l := range request.Header {
 					x.Request.Header.Add(l[0], l[1])
 				}
+
 				if err := p.Phases.Access(x); err != nil || !x.Exited() {
 					t.Fatal(err, "no hit")
 				}
@@ -485,6 +505,7 @@ func TestHitDoesNotAllocate(t *testing.T) {
 				_, _ = p.Phases.BodyFilter(x, x.Response.Buffered, true)
 				p.Phases.Log(x)
 			})
+
 			if n != 0 {
 				t.Errorf("got %v allocations, want 0", n)
 			}
@@ -562,6 +583,7 @@ func TestAdmin(t *testing.T) {
 		}
 		return key
 	}
+
 	call := func(f fleet, method, path string, params map[string]string) (int, string) {
 		t.Helper()
 		for _, e := range proxycache.Plugin.Endpoints {
@@ -577,10 +599,12 @@ func TestAdmin(t *testing.T) {
 		t.Fatalf("no endpoint %s %s", method, path)
 		return 0, ""
 	}
+
 	all := fleet{nodes: []pdk.Node{empty, one, two}}
 	byKey, byPlugin := "/proxy-cache/{key}", "/proxy-cache/{plugin_id}/caches/{key}"
 	with := func(key, plugin string) map[string]string { return map[string]string{"key": key, "plugin_id": plugin} }
 	key := fill()
+
 	for _, c := range []struct {
 		method, path string
 		params       map[string]string
@@ -611,10 +635,12 @@ func TestAdmin(t *testing.T) {
 			t.Errorf("%s %s %v: got %d %s, want %d %s", c.method, c.path, c.params, status, body, c.status, c.body)
 		}
 	}
+
 	fill()
 	if status, _ := call(all, http.MethodDelete, byPlugin, with(key, "good")); status != 204 {
 		t.Errorf("DELETE of a key: %d", status)
 	}
+
 	fill()
 	if status, _ := call(all, http.MethodDelete, "/proxy-cache", nil); status != 204 {
 		t.Errorf("DELETE of all: %d", status)
@@ -622,9 +648,11 @@ func TestAdmin(t *testing.T) {
 	if status, _ := call(all, http.MethodGet, byKey, with(key, "")); status != 404 {
 		t.Errorf("GET after DELETE of all: %d", status)
 	}
+
 	if status, _ := call(fleet{nodes: all.nodes, lost: errors.New("x")}, http.MethodDelete, "/proxy-cache", nil); status != 504 {
 		t.Errorf("DELETE of all without a node: %d", status)
 	}
+
 	for _, c := range [][2]string{{"nope", `{}`}, {"get", `[]`}} {
 		if _, err := proxycache.Plugin.Command(t.Context(), one, c[0], json.RawMessage(c[1])); err == nil {
 			t.Errorf("command %s %s was taken", c[0], c[1])

@@ -73,6 +73,7 @@ func TestHTTPCachingRules(t *testing.T) {
 	date := func(seconds int) string {
 		return start.Add(time.Duration(seconds) * time.Second).UTC().Format(http.TimeFormat)
 	}
+
 	const cc, tag = "Cache-Control: ", `|ETag: "a"`
 	miss := func(response string) exchange { return exchange{response: response, want: "200 Miss 0"} }
 	bypass := func(request, response string) []exchange {
@@ -80,6 +81,7 @@ func TestHTTPCachingRules(t *testing.T) {
 	}
 	stale := func(response string) []exchange { return []exchange{miss(response), {at: 1, want: "200 Bypass 1"}} }
 	tagged, fallback := miss(cc+"max-age=10|A: 1|B: 1|Last-Modified: "+date(-50)+tag), miss(cc+"max-age=10, stale-if-error=20")
+
 	scenarios := map[string][]exchange{
 		"304 from a hit": {
 			tagged,
@@ -167,11 +169,13 @@ func TestHTTPCachingRules(t *testing.T) {
 			{caller: "b", response: cc + "max-age=10", want: "200 Miss 7"},
 		},
 	}
+
 	test := func(t *testing.T, store string) {
 		p := buildAdvanced(t, store+`,"cache_control":true`)
 		for name, steps := range scenarios {
 			t.Run(name, func(t *testing.T) { play(t, p, "/"+strings.ReplaceAll(name, " ", "-"), start, steps) })
 		}
+
 		t.Run("a write during a miss", func(t *testing.T) {
 			get := pdktest.Request{Path: "/raced", At: start}
 			p.DoWith(get, func(x *pdk.Exchange) pdktest.Response {
@@ -182,6 +186,7 @@ func TestHTTPCachingRules(t *testing.T) {
 				t.Error("a response from before the write was stored")
 			}
 		})
+
 		t.Run("without cache_control", func(t *testing.T) {
 			play(t, buildAdvanced(t, store+`,"cache_ttl":10,"storage_ttl":60`), "/off", start, []exchange{
 				miss(cc + "max-age=1, stale-if-error=60" + tag),
@@ -191,6 +196,7 @@ func TestHTTPCachingRules(t *testing.T) {
 			})
 		})
 	}
+
 	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
 	t.Run("redis", func(t *testing.T) {
 		testkit.Integration(t)

@@ -43,6 +43,7 @@ func TestCluster(t *testing.T) {
 			Config: `{"policy":"cluster","minute":3,"hour":5,"limit_by":"header","header_name":"x-id"}`,
 		})
 	}
+
 	one, two := node(), node()
 	long := strings.Repeat("x", 5000)
 	for i, want := range []struct {
@@ -64,6 +65,7 @@ func TestCluster(t *testing.T) {
 			t.Errorf("request %d: %d %v %v", i, r.Status, headers(r), r.Err)
 		}
 	}
+
 	for name := range s.names {
 		if len(name) > 200 {
 			t.Errorf("a counter is named %d bytes long", len(name))

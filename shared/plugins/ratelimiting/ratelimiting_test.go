@@ -71,6 +71,7 @@ func headers(r *pdktest.Result) map[string]string {
 func TestHeaders(t *testing.T) {
 	p := build(t, `{"minute":2,"hour":100.5,"limit_by":"ip"}`)
 	at := time.Date(2026, 11, 23, 16, 15, 1, 5e8, time.UTC)
+
 	for i, want := range []map[string]string{
 		{
 			"X-RateLimit-Limit-Minute":     "2",
@@ -109,6 +110,7 @@ func TestHeaders(t *testing.T) {
 			t.Errorf("request %d: got %d", i, r.Status)
 		}
 	}
+
 	if r := p.Do(pdktest.Request{At: at.Add(59 * time.Second)}); r.Status != 200 ||
 		r.Get("RateLimit-Reset") != "60" || r.Get("X-RateLimit-Remaining-Hour") != "97.5" {
 		t.Errorf("the next minute gave %d %v", r.Status, headers(r))
@@ -123,6 +125,7 @@ func TestWindows(t *testing.T) {
 		}
 		return parsed
 	}
+
 	for _, test := range []struct {
 		period, first, same, next string
 		reset                     string // RateLimit-Reset of the first request
@@ -184,6 +187,7 @@ func TestLimitBy(t *testing.T) {
 	}
 	from := func(ip string) pdktest.Request { return pdktest.Request{Client: ip} }
 	id := func(v string) pdktest.Request { return pdktest.Request{Header: [][2]string{{"X-Id", v}}} }
+
 	for _, test := range []struct {
 		by       string
 		service  *entity.Service
@@ -237,6 +241,7 @@ func TestLimitBy(t *testing.T) {
 				Plugin: ratelimiting.Plugin, Service: test.service,
 				Config: `{"minute":1,"header_name":"x_id","path":"/p","limit_by":"` + test.by + `"}`,
 			})
+
 			for i, r := range test.requests {
 				x := p.NewExchange(r.r)
 				x.Consumer, x.Credential.ID = r.consumer, r.credential
@@ -266,6 +271,7 @@ func TestCountersSurviveConfigChanges(t *testing.T) {
 
 func TestConcurrentRequestsNeverExceedTheLimit(t *testing.T) {
 	p := build(t, `{"minute":500,"hour":100000}`)
+
 	var passed atomic.Int64
 	var all sync.WaitGroup
 	for range 8 {
@@ -287,6 +293,7 @@ func TestConcurrentRequestsNeverExceedTheLimit(t *testing.T) {
 		})
 	}
 	all.Wait()
+
 	if passed.Load() != 500 {
 		t.Errorf("%d passed, want 500", passed.Load())
 	}

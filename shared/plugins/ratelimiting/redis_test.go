@@ -29,14 +29,17 @@ func withLongTimeout(redis string) string {
 func TestRedis(t *testing.T) {
 	testkit.Integration(t)
 	t.Run("server", func(t *testing.T) { checkCounts(t, redistest.Start(t).Config()) })
+
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
 		checkCounts(t, withLongTimeout(redistest.ClusterConfig(redistest.StartCluster(t))))
 	})
+
 	t.Run("sentinel", func(t *testing.T) {
 		t.Parallel()
 		w := redistest.StartSentinelGroup(t)
 		checkCounts(t, withLongTimeout(w.Config()))
+
 		// After a failover, the replica continues with the replicated counts.
 		p := build(t, config(withLongTimeout(w.Config()), `"year":1000,"fault_tolerant":false`))
 		if r := p.Do(pdktest.Request{}); r.Status != 200 || r.Get("RateLimit-Remaining") != "999" {
@@ -45,6 +48,7 @@ func TestRedis(t *testing.T) {
 		if n, err := w.Master.Do("WAIT", 1, testkit.Timeout.Milliseconds()); err != nil || fmt.Sprint(n) != "1" {
 			t.Fatalf("the replica has %v, %v", n, err)
 		}
+
 		w.Master.Stop()
 		var r *pdktest.Result
 		testkit.Eventually(t, func() error {
@@ -144,14 +148,17 @@ func TestRedisDown(t *testing.T) {
 
 func TestRedisSync(t *testing.T) {
 	testkit.Integration(t)
+
 	s := redistest.Start(t)
 	settings := config(s.Config(), `"hour":10,"limit_by":"header","header_name":"x-id","sync_rate":3600`)
 	one, two := build(t, settings), build(t, settings)
+
 	// Synchronization ignores windows that are over by the real clock, so the requests are in a later one.
 	at := time.Now().Add(time.Hour)
 	do := func(p *pdktest.Plugin, id string) *pdktest.Result {
 		return p.Do(pdktest.Request{At: at, Header: [][2]string{{"x-id", id}}})
 	}
+
 	for range 4 {
 		do(one, "a")
 		do(two, "a")
@@ -159,6 +166,7 @@ func TestRedisSync(t *testing.T) {
 	if r := do(one, "a"); r.Get("RateLimit-Remaining") != "5" {
 		t.Errorf("before an exchange: %v", headers(r))
 	}
+
 	for range 2 { // the first tick sends each node's counts, and the second fetches the other node's
 		one.Env.Tick()
 		two.Env.Tick()
@@ -169,16 +177,19 @@ func TestRedisSync(t *testing.T) {
 			t.Errorf("after an exchange: %d %v", r.Status, headers(r))
 		}
 	}
+
 	for i := range 1200 { // more counters than fit in one Redis batch
 		do(one, fmt.Sprint("many", i))
 	}
 	one.Env.Tick()
+
 	s.Stop()
 	do(one, "b")
 	one.Env.Tick() // Redis is down: no counts are lost
 	if r := do(one, "b"); r.Status != 200 || r.Get("RateLimit-Remaining") != "8" {
 		t.Errorf("without Redis: %d %v", r.Status, headers(r))
 	}
+
 	var c redis.Config
 	if err := json.Unmarshal([]byte(s.Config()), &c); err != nil || !redis.Shared(one.Env, &c).Paused() {
 		t.Errorf("a Redis that is away is asked, and logged about, at each exchange: %v", err)

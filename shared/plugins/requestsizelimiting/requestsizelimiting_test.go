@@ -13,6 +13,7 @@ func contentLengthHeader(n int) [][2]string { return [][2]string{{"Content-Lengt
 
 func TestRequestSizeLimit(t *testing.T) {
 	const limit = `"allowed_payload_size":10,"size_unit":"bytes"`
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request

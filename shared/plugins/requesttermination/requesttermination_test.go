@@ -70,11 +70,13 @@ func TestEcho(t *testing.T) {
 		Header: [][2]string{{"Content-Type", "application/json"}, {"X-A", "1"}, {"x-a", "2"}},
 	})
 	x.Captures = pdk.Captures{Names: []string{"", "id", ""}, Values: []string{"/x/1", "1", ""}}
+
 	r := pdktest.Run(t, x, []*pdktest.Plugin{p}, nil)
 	var got map[string]any
 	if err := json.Unmarshal([]byte(r.Body), &got); err != nil {
 		t.Fatal(err)
 	}
+
 	hostname, _ := os.Hostname()
 	var want map[string]any
 	if err := json.Unmarshal([]byte(`{
@@ -86,6 +88,7 @@ func TestEcho(t *testing.T) {
 	if diff := cmp.Diff(want, got["request"].(map[string]any)); diff != "" {
 		t.Errorf("request (-want +got):\n%s", diff)
 	}
+
 	route, service := got["matched_route"].(map[string]any), got["matched_service"].(map[string]any)
 	if route["name"] != "route" || route["regex_priority"] != 0.0 || service["host"] != "h" || got["message"] != "m" {
 		t.Errorf("got %s", r.Body)

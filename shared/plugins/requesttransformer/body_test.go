@@ -14,6 +14,7 @@ func TestRemovalNeverFailsOpen(t *testing.T) {
 	padded := sent + strings.Repeat(" ", requesttransformer.MaxBody)
 	removes := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"remove":{"body":["admin"]}}`})
 	adds := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"add":{"body":["a:1"]}}`})
+
 	for _, test := range []struct {
 		subtype, encoding, body string
 		status                  int

@@ -14,6 +14,7 @@ import (
 
 func TestAccess(t *testing.T) {
 	form, json := [2]string{"Content-Type", "application/x-www-form-urlencoded"}, [2]string{"Content-Type", "application/json"}
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request
@@ -92,6 +93,7 @@ func TestAccess(t *testing.T) {
 			if r.Err != nil || r.Upstream.URL != test.url {
 				t.Errorf("the upstream gets %q, want %q, %v", r.Upstream.URL, test.url, r.Err)
 			}
+
 			var lines []string
 			for _, l := range r.Upstream.Header {
 				lines = append(lines, strings.ToLower(l[0])+": "+l[1])
@@ -102,6 +104,7 @@ func TestAccess(t *testing.T) {
 					t.Errorf("the upstream does not get %q but %q", want, lines)
 				}
 			}
+
 			if test.without != "" && r.Upstream.Has(test.without) {
 				t.Errorf("the upstream gets %s", test.without)
 			}
@@ -140,6 +143,7 @@ func TestInvalidTemplates(t *testing.T) {
 func TestTemplatesInLua(t *testing.T) {
 	node := pdktest.NewNode(t)
 	before := pdktest.Build(t, pdktest.Options{Plugin: prefunction.Plugin, Config: `{"access":["kong.ctx.shared.version = '1.2.3'"]}`, Node: node})
+
 	for template, want := range map[string]string{
 		`$(type(headers['X-Foo']) == 'table' and headers['X-Foo'][1] .. '-first' or headers['X-Foo'])`: "1-first",
 		`a$(2 * uri_captures.id)b$(uri_captures[0])`:                                                   "a14b/old/7",
@@ -159,6 +163,7 @@ func TestTemplatesInLua(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: string(config), Node: node})
+
 		x := p.NewExchange(pdktest.Request{Path: "/old?user=bobby", Header: [][2]string{{"X-Foo", "1"}, {"X-Foo", "2"}, {"X-Rm", "gone"}}})
 		x.Captures = pdk.Captures{Names: []string{"", "id", "", ""}, Values: []string{"/old/7", "7", "", ""}, Absent: 1 << 2}
 		r := pdktest.Run(t, x, []*pdktest.Plugin{before, p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
@@ -166,6 +171,7 @@ func TestTemplatesInLua(t *testing.T) {
 			t.Errorf("%s: got %q, want %q, %v", template, got, want, r.Err)
 		}
 	}
+
 	p := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"replace":{"uri":"/$(10 * uri_captures.none)"}}`})
 	if r := p.Do(pdktest.Request{}); r.Err == nil {
 		t.Errorf("a template that fails: %d", r.Status)
@@ -192,6 +198,7 @@ func TestInvalidEntries(t *testing.T) {
 
 func TestBodiesAndMethods(t *testing.T) {
 	form, json := [2]string{"Content-Type", "application/x-www-form-urlencoded"}, [2]string{"Content-Type", "application/json"}
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request

@@ -25,6 +25,7 @@ func post(contentType, encoding, body string) pdktest.Request {
 
 func TestBodies(t *testing.T) {
 	const fields = `[{"name":{"type":"string","required":true,"match":"^%a+$"}},{"ages":{"type":"array","elements":{"type":"integer","between":[1,9]}}}]`
+
 	for _, test := range []struct{ version, schema, more, valid, invalid, reason string }{
 		{"kong", fields, "", `{"name":"a"}`, `{}`, "name: required field missing"},
 		{"kong", fields, "", `{"name":"a"}`, `{"name":"1"}`, "name"},
@@ -63,6 +64,7 @@ func TestContentTypesAndParameters(t *testing.T) {
 		query = `,"parameter_schema":[{"in":"query","name":"n","required":false,"style":"pipeDelimited","explode":false,"schema":"{\"items\":{\"type\":\"integer\"}}"}]`
 	)
 	at := func(path string) pdktest.Request { r := post("application/json", "", "{}"); r.Path = path; return r }
+
 	for i, test := range []struct {
 		more    string
 		request pdktest.Request

@@ -69,6 +69,7 @@ func TestCacheHitsNeedQuotaButConsumeNone(t *testing.T) {
 
 func TestLocal(t *testing.T) {
 	p := build(t, `{"limits":{"videos":{"minute":5,"hour":7},"images":{"second":100}}}`)
+
 	for i, step := range []struct {
 		at           time.Duration
 		uses         string

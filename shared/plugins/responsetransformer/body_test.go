@@ -49,6 +49,7 @@ func TestRemovalNeverFailsOpen(t *testing.T) {
 	ranged := func(name, value, body string) pdktest.Response {
 		return pdktest.Response{Status: 206, Header: [][2]string{{name, value}}, Body: body}
 	}
+
 	for _, test := range []struct {
 		name, config string
 		response     pdktest.Response

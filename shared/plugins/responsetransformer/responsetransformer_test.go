@@ -12,6 +12,7 @@ import (
 func TestJSONBodies(t *testing.T) {
 	const members = `{"remove":{"json":["rm"]},"rename":{"json":["old:new"]},"replace":{"json":["rep:R","none:R","n:5"],"json_types":["string","string","number"]},` +
 		`"add":{"json":["added:1","flag:true","rep:no"],"json_types":["number","boolean"]},"append":{"json":["list:x"]}}`
+
 	for _, test := range []struct {
 		name, config, contentType, body, want string
 	}{

@@ -44,6 +44,7 @@ func TestPolicy(t *testing.T) {
 			t.Errorf("%s (-want +got)\n%s", config, diff)
 		}
 	}
+
 	for config, field := range map[string]string{
 		`{"retries":101}`:                   "retries",
 		`{"on":["luck"]}`:                   "on",
@@ -77,6 +78,7 @@ func TestBudget(t *testing.T) {
 				}
 				policy = x.Retry
 			}
+
 			for range retries {
 				if policy.Allow() {
 					n++
@@ -84,16 +86,19 @@ func TestBudget(t *testing.T) {
 			}
 			return n
 		}
+
 		if n := allowed(1, 100); n != 3 {
 			t.Errorf("of one request %d further tries are allowed, want the least of 3", n)
 		}
 		if n := allowed(99, 100); n != 7 {
 			t.Errorf("of 100 requests %d more are allowed, want 7: a tenth of them all", n)
 		}
+
 		time.Sleep(9 * time.Second)
 		if n := allowed(0, 100); n != 0 {
 			t.Errorf("%d more are allowed although nothing has ended", n)
 		}
+
 		time.Sleep(2 * time.Second)
 		if n := allowed(0, 100); n != 3 {
 			t.Errorf("%d are allowed when the requests no longer count, want 3", n)

@@ -26,14 +26,17 @@ func TestGeneratedSecret(t *testing.T) {
 		}
 		return o, schema.GetString(o, "config.generated_secret")
 	}
+
 	first, secret := write(schema.Insert, nil, nil)
 	if _, other := write(schema.Insert, nil, nil); len(secret) < 32 || other == secret {
 		t.Fatalf("two configs got %q and %q", secret, other)
 	}
+
 	shown := s.Read(first)
 	if strings.Contains(fmt.Sprint(shown), secret) {
 		t.Errorf("the secret is in %v", shown)
 	}
+
 	for _, op := range []schema.Op{schema.Update, schema.Upsert, schema.Declare, schema.DeclareStored} {
 		for _, config := range []any{nil, schema.Object{"secret": nil}, schema.Object{"audience": "a"}, shown["config"]} {
 			if _, got := write(op, config, first); got != secret {
@@ -41,6 +44,7 @@ func TestGeneratedSecret(t *testing.T) {
 			}
 		}
 	}
+
 	own, left := write(schema.Update, schema.Object{"secret": "{vault://env/s}"}, first)
 	if left != "" {
 		t.Error("the generated secret stayed beside a given one")
@@ -48,6 +52,7 @@ func TestGeneratedSecret(t *testing.T) {
 	if _, rotated := write(schema.Update, schema.Object{"secret": nil}, own); rotated == "" || rotated == secret {
 		t.Errorf("after a rotation: got %q", rotated)
 	}
+
 	if _, err := s.Process(schema.Object{"name": "session", "config": schema.Object{"generated_secret": "x"}}, schema.Update, first); err == nil {
 		t.Error("a caller set the generated secret")
 	}

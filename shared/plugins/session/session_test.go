@@ -78,6 +78,7 @@ func (b *browser) call(r pdktest.Request, consumer *entity.Consumer) (*pdktest.R
 	for name, value := range b.cookies {
 		r.Header = append(r.Header, [2]string{"cookie", "other=1; " + name + "=" + value})
 	}
+
 	x := b.NewExchange(r)
 	result := pdktest.Run(b.t, x, []*pdktest.Plugin{b.Plugin, login(consumer, b.credential)}, func(*pdk.Exchange) pdktest.Response {
 		return pdktest.Response{}
@@ -85,6 +86,7 @@ func (b *browser) call(r pdktest.Request, consumer *entity.Consumer) (*pdktest.R
 	if result.Err != nil {
 		b.t.Fatal(result.Err)
 	}
+
 	var lines []string
 	for _, l := range result.Header {
 		if l[0] != "Set-Cookie" {
@@ -95,12 +97,14 @@ func (b *browser) call(r pdktest.Request, consumer *entity.Consumer) (*pdktest.R
 		if err != nil {
 			b.t.Fatalf("%s: %v", l[1], err)
 		}
+
 		if c.MaxAge < 0 {
 			delete(b.cookies, c.Name)
 		} else {
 			b.cookies[c.Name] = c.Value
 		}
 	}
+
 	return result, lines
 }
 
@@ -142,6 +146,7 @@ func TestSessionLifecycle(t *testing.T) {
 			if r, lines := b.call(pdktest.Request{}, nil); len(lines) > 0 || r.Upstream.Has("X-Consumer-Username") {
 				t.Fatalf("nobody gets a session: %v", lines)
 			}
+
 			r, lines := b.call(pdktest.Request{}, bob)
 			if len(lines) != 1 || !strings.HasSuffix(lines[0], "; Path=/; SameSite=Strict; Secure; HttpOnly") || r.Get("Session-Timeout") != "900" {
 				t.Fatalf("%v %v", lines, r.Header)
@@ -152,6 +157,7 @@ func TestSessionLifecycle(t *testing.T) {
 			if strings.Contains(lines[0], bobID) {
 				t.Error("the cookie can be read")
 			}
+
 			r, lines = b.call(pdktest.Request{}, nil)
 			if len(lines) > 0 {
 				t.Errorf("a session in use is told again: %v", lines)
@@ -176,10 +182,12 @@ func TestSessionLifecycle(t *testing.T) {
 			if len(r.Upstream.Get("Session-Id")) != 32 || r.Exchange.Credential.ID != "key1" || len(r.Exchange.Groups) != 2 {
 				t.Errorf("id %q, credential %v, groups %v", r.Upstream.Get("Session-Id"), r.Exchange.Credential, r.Exchange.Groups)
 			}
+
 			// A request with both a session and a key keeps the session.
 			if _, lines := b.call(pdktest.Request{}, &entity.Consumer{ID: bobID, Username: "bob"}); len(lines) > 0 {
 				t.Error("the session is enough, no key is looked at")
 			}
+
 			r, lines = b.call(pdktest.Request{Method: "POST", Path: "/?session_logout"}, nil)
 			if r.Status != 200 || r.Called || len(lines) != 1 || !strings.Contains(lines[0], "session=; Path=/") || !strings.Contains(lines[0], "Max-Age=0") {
 				t.Fatalf("logout: %d %v", r.Status, lines)
@@ -211,6 +219,7 @@ func TestTimeouts(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					b := newBrowser(t, newControlPlane(t), `,"storage":"`+storage+`"`+test.config)
 					b.call(pdktest.Request{}, bob)
+
 					times := 0
 					for range 20 {
 						time.Sleep(test.every)
@@ -224,6 +233,7 @@ func TestTimeouts(t *testing.T) {
 							break
 						}
 					}
+
 					if times != test.times {
 						t.Errorf("it is known %d times, want %d", times, test.times)
 					}
@@ -279,6 +289,7 @@ func TestRemember(t *testing.T) {
 
 func TestLogout(t *testing.T) {
 	form := [2]string{"Content-Type", "application/x-www-form-urlencoded"}
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request
@@ -314,6 +325,7 @@ func TestForgedCookies(t *testing.T) {
 	b := newBrowser(t, plane, "")
 	b.call(pdktest.Request{}, bob)
 	good := b.cookies["session"]
+
 	flipped := []byte(good)
 	flipped[len(flipped)/2] ^= 1
 	for name, value := range map[string]string{
@@ -329,6 +341,7 @@ func TestForgedCookies(t *testing.T) {
 			t.Errorf("%s is believed", name)
 		}
 	}
+
 	for name, config := range map[string]string{"another audience": `,"audience":"x"`, "another name": `,"cookie_name":"s2"`} {
 		other := newBrowser(t, plane, config)
 		other.cookies["session"], other.cookies["s2"] = good, good
@@ -336,6 +349,7 @@ func TestForgedCookies(t *testing.T) {
 			t.Errorf("%s: believed", name)
 		}
 	}
+
 	other := &browser{
 		Plugin:  pdktest.Build(t, pdktest.Options{Plugin: session.Plugin, Config: `{"secret":"other"}`, View: plane}),
 		t:       t,
@@ -345,6 +359,7 @@ func TestForgedCookies(t *testing.T) {
 	if other.authenticated() {
 		t.Error("another secret: believed")
 	}
+
 	b.cookies["session"] = good
 	if !b.authenticated() {
 		t.Error("the good one is not believed")

@@ -32,6 +32,7 @@ func TestSignatureVerification(t *testing.T) {
 	signed := func(at, body string) pdktest.Request { return send("m1", at, sign("s3cret", "m1."+at+"."+body), body) }
 	good := sign("s3cret", "m1."+at(0)+".{}")
 	large := strings.Repeat("x", 1<<20)
+
 	for _, test := range []struct {
 		name, config string
 		request      pdktest.Request
@@ -65,6 +66,7 @@ func TestSignatureVerification(t *testing.T) {
 				config += "," + test.config
 			}
 			p := pdktest.Build(t, pdktest.Options{Plugin: standardwebhooks.Plugin, Config: "{" + config + "}"})
+
 			r := p.Do(test.request)
 			if r.Err != nil || r.Status != test.status {
 				t.Fatalf("got %d %s, %v", r.Status, r.Body, r.Err)

@@ -110,6 +110,7 @@ func TestConfigVariants(t *testing.T) {
 		t.Fatal(err)
 	}
 	host = strings.ReplaceAll(host, ".", "_")
+
 	tags := []string{"service", "my.service", "route", "r1", "workspace", record.DefaultWorkspaceID, "consumer", "bob", "node", host, "status", "201"}
 	list := func(separator string) string {
 		var out []string
@@ -118,6 +119,7 @@ func TestConfigVariants(t *testing.T) {
 		}
 		return strings.Join(out, ",")
 	}
+
 	for config, want := range map[string]string{
 		`"prefix":"p","hostname_in_prefix":true,"metrics":[{"name":"latency","stat_type":"gauge","sample_rate":0.5,"service_identifier":"service_id"}]`:                 "p.node." + host + ".service.s1.latency:20|g|@0.5",
 		`"tag_style":"dogstatsd","consumer_identifier_default":"username","metrics":[{"name":"latency","stat_type":"timer"},{"name":"unique_users","stat_type":"set"}]`: "kong.latency:20|ms|#" + list(":"),
@@ -134,6 +136,7 @@ func TestConfigVariants(t *testing.T) {
 			Service: service,
 			Config:  fmt.Sprintf(`{"host":"127.0.0.1","port":%d,%s}`, port, config),
 		})
+
 		p.Phases.Log(newExchange(p, bob))
 		if got := next(); got != want {
 			t.Errorf("%s: got %s, want %s", config, got, want)

@@ -48,6 +48,7 @@ func TestSeverities(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	t.Cleanup(syslog.SetSockets(path+".not", path))
 	c := listenSyslog(t, path)
+
 	for _, test := range []struct {
 		config string
 		status int
@@ -66,6 +67,7 @@ func TestSeverities(t *testing.T) {
 			t.Errorf("%s: %q", test.config, m)
 		}
 	}
+
 	// Entries below log_level are not sent.
 	p := pdktest.Build(t, pdktest.Options{Plugin: syslog.Plugin, Config: `{"log_level":"warning","server_errors_severity":"warning"}`})
 	for _, status := range []int{200, 404, 500} {

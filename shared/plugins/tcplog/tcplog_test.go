@@ -65,6 +65,7 @@ func newListener(t *testing.T) net.Listener {
 func TestLines(t *testing.T) {
 	port, accept := listen(t, newListener(t))
 	p := pdktest.Build(t, pdktest.Options{Plugin: tcplog.Plugin, Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d}`, port)})
+
 	p.Do(pdktest.Request{Path: "/1"})
 	c := accept()
 	r := bufio.NewReader(c)
@@ -74,6 +75,7 @@ func TestLines(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+
 	// A connection that the server closed is replaced. Entries written before the close is detected are
 	// lost.
 	_ = c.Close()
@@ -89,6 +91,7 @@ func TestLines(t *testing.T) {
 			}
 		}
 	}()
+
 	again := bufio.NewReader(accept())
 	if got := readURI(t, again); got != "/3" {
 		t.Errorf("got %s", got)

@@ -24,6 +24,7 @@ func TestDatagrams(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
+
 	p := pdktest.Build(t, pdktest.Options{Plugin: udplog.Plugin, Config: fmt.Sprintf(`{"host":"localhost","port":%d}`, c.LocalAddr().(*net.UDPAddr).Port)})
 	buf := make([]byte, 1<<16)
 	next := func() string {
@@ -33,16 +34,19 @@ func TestDatagrams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var v struct{ Request struct{ URI string } }
 		if err := json.Unmarshal(buf[:n], &v); err != nil {
 			t.Fatal(err)
 		}
 		return v.Request.URI
 	}
+
 	p.Do(pdktest.Request{Path: "/1"})
 	if got := next(); got != "/1" {
 		t.Errorf("got %s", got)
 	}
+
 	// An entry too large for a datagram is dropped, and the next one is sent.
 	p.Do(pdktest.Request{Path: "/" + strings.Repeat("x", 70000)})
 	p.Do(pdktest.Request{Path: "/2"})

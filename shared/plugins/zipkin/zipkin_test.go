@@ -146,21 +146,25 @@ func TestSpans(t *testing.T) {
 	p := build(t, fmt.Sprintf(
 		`{"http_endpoint":%q,"sample_ratio":1,"local_service_name":"edge","static_tags":[{"name":"zone","value":"eu"},{"name":"k","value":"static"}],
 		"http_response_header_for_traceid":"X-Trace","queue":{"max_batch_size":4,"max_coalescing_delay":10}}`, s.url))
+
 	x := p.NewExchange(pdktest.Request{
 		Method: "POST", Path: "/users/%31?q=1", Host: "Proxy.test:8000", Client: "10.0.0.9", At: time.Now(),
 		Header: [][2]string{{"b3", long + "-" + id + "-1-" + above}, {"Zipkin-Tags", "k = v; bad; lc=mine"}, {"zipkin-tags", `q="\`}},
 	})
 	x.Credential, x.Consumer = pdk.Credential{ID: "credential"}, &entity.Consumer{ID: "consumer"}
+
 	r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{Status: 201, Body: "made"} })
 	if r.Get("X-Trace") != long {
 		t.Errorf("the client is told of the trace %q", r.Get("X-Trace"))
 	}
+
 	got := s.spans(4)
 	start := x.Start.UnixMicro()
 	request, proxy := got["POST"], got["POST (proxy)"]
 	if b3 := r.Upstream.Get("b3"); b3 != long+"-"+proxy.ID+"-1-"+id {
 		t.Errorf("the upstream is told of %q, the span is %s", b3, proxy.ID)
 	}
+
 	for _, sp := range got {
 		notes := map[string]bool{}
 		for _, n := range sp.Annotations {
@@ -173,6 +177,7 @@ func TestSpans(t *testing.T) {
 			t.Errorf("%s: annotations (-want +got):\n%s", sp.Name, diff)
 		}
 	}
+
 	entities := map[string]string{"kong.service": "s", "kong.service_name": "backend", "kong.route": "r", "kong.route_name": "users"}
 	with := func(pairs ...string) map[string]string {
 		m := maps.Clone(entities)
@@ -181,6 +186,7 @@ func TestSpans(t *testing.T) {
 		}
 		return m
 	}
+
 	edge := endpoint{ServiceName: "edge"}
 	one, two := got["POST (balancer try 1)"], got["POST (balancer try 2)"]
 	request.Annotations, proxy.Annotations = nil, nil
@@ -326,6 +332,7 @@ func TestSampling(t *testing.T) {
 		if test.header[0] != "" {
 			r.Header = [][2]string{test.header}
 		}
+
 		told := p.Do(r).Upstream.Get("traceparent")
 		if strings.HasSuffix(told, "-01") != test.sampled {
 			t.Errorf("%v: the upstream is told %s", test, told)
@@ -334,6 +341,7 @@ func TestSampling(t *testing.T) {
 			s.spans(4)
 			continue
 		}
+
 		p.Env.Each(func(_ string, state any) {
 			if c := state.(*sink.Feed).Counts(); c != (queue.Counts{}) {
 				t.Errorf("%v: spans are sent: %+v", test, c)
@@ -347,6 +355,7 @@ func TestSampling(t *testing.T) {
 func TestPropagation(t *testing.T) {
 	w3c := [2]string{"traceparent", "00-" + long + "-" + id + "-01"}
 	b3 := [2]string{"b3", short + "-" + id + "-1"}
+
 	for _, test := range []struct {
 		config string
 		header [2]string
@@ -372,6 +381,7 @@ func TestPropagation(t *testing.T) {
 		if len(r.Upstream.Header) != len(test.want) {
 			t.Errorf("%s: the upstream gets %v", test.config, r.Upstream.Header)
 		}
+
 		for name, want := range test.want {
 			got := r.Upstream.Get(name)
 			rest := got

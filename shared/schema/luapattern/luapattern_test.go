@@ -55,6 +55,7 @@ func TestMatch(t *testing.T) {
 		{`a-b`, "aaab", true},
 		{`^ab?c$`, "ac", true},
 	}
+
 	for _, tt := range tests {
 		p, err := luapattern.Compile(tt.pattern)
 		if err != nil {

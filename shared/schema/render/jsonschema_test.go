@@ -14,6 +14,7 @@ import (
 func TestProperty(t *testing.T) {
 	str := schema.Field{Type: schema.String}
 	with := func(f schema.Field, set func(*schema.Field)) *schema.Field { set(&f); return &f }
+
 	tests := []struct {
 		name  string
 		field *schema.Field
@@ -84,6 +85,7 @@ func TestProperty(t *testing.T) {
 		{"anything", &schema.Field{Type: schema.Any}, render.Whole, `{}`},
 		{"abstract", &schema.Field{Type: schema.Record, Abstract: true}, render.Whole, `{"type":["object","null"]}`},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := schema.EncodeJSON(render.Property(tt.field, tt.form))
@@ -107,6 +109,7 @@ func TestJSONSchema(t *testing.T) {
 			{Field: schema.Host().Named("old"), Deprecation: &schema.Deprecation{ReplacedWith: []schema.Replacement{{Path: []string{"host"}}}}},
 		},
 	}
+
 	for form, want := range map[render.Form][]string{
 		render.Answer:  {"host", "id", "port"},
 		render.Whole:   nil, // requires either host or the shorthand url
@@ -124,6 +127,7 @@ func TestJSONSchema(t *testing.T) {
 		if alternatives, _ := got["anyOf"].([]any); (len(alternatives) == 2) != (form == render.Whole) {
 			t.Errorf("form %d requires any of %v", form, alternatives)
 		}
+
 		properties, _ := got["properties"].(schema.Object)
 		_, url := properties["url"]
 		_, shows := properties["hidden"]
@@ -147,6 +151,7 @@ func FuzzRegex(f *testing.F) {
 			f.Add(pattern, text)
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, pattern, text string) {
 		p, err := luapattern.Compile(pattern)
 		if err != nil || len(pattern) > 16 || len(text) > 24 {
@@ -159,11 +164,13 @@ func FuzzRegex(f *testing.F) {
 				}
 			}
 		}
+
 		o := render.Property(&schema.Field{Type: schema.String, Required: true, Match: pattern}, render.Answer)
 		source, ok := o["pattern"].(string)
 		if !ok {
 			return
 		}
+
 		want, err := p.Test(text)
 		if got := regexp.MustCompile(source).MatchString(text); err == nil && got != want {
 			t.Errorf("pattern %q as %q matches %q: %v, want %v", pattern, source, text, got, want)

@@ -28,10 +28,12 @@ func TestSchema(t *testing.T) {
 		}},
 		{Fields: []string{"a"}, RunWithInvalid: true},
 	}
+
 	got, err := schema.EncodeJSON(render.Schema(&schema.Schema{Fields: []schema.Field{config}}))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := `{"entity_checks":[],"fields":[{"config":{"entity_checks":[{"only_one_of":["a","b"]},` +
 		`{"conditional_at_least_one_of":{"else_match":{"contains":"y"},"else_then_at_least_one_of":["c"],"else_then_err":"or %s",` +
 		`"if_field":"a","if_match":{"contains":"x"},"then_at_least_one_of":["b"],"then_err":"set %s"}},` +

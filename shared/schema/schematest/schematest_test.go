@@ -42,6 +42,7 @@ func TestAgrees(t *testing.T) {
 		{Name: "j", Type: schema.Any},
 		{Name: "k", Type: schema.String, Transient: true},
 	}}
+
 	type inner struct {
 		X string `json:"x"`
 	}
@@ -62,6 +63,7 @@ func TestAgrees(t *testing.T) {
 		TTL  int                 `json:"ttl"`
 		Note string              `json:"-"`
 	}
+
 	schematest.Agrees(t, s, good{})
 	schematest.Agrees(t, s, &good{})
 
@@ -77,6 +79,7 @@ func TestAgrees(t *testing.T) {
 		J int               `json:"j"`
 		Z string            `json:"z"`
 	}
+
 	r := &recorder{TB: t}
 	schematest.Agrees(r, s, bad{})
 	all := strings.Join(r.failures, "\n")

@@ -10,6 +10,7 @@ import (
 
 func TestParseProxyHeader(t *testing.T) {
 	t.Parallel()
+
 	const (
 		tcp4      = "PROXY TCP4 192.0.2.7 192.0.2.1 "
 		addresses = "\xc0\x00\x02\x07\xc0\x00\x02\x01\x12\x67\x00\x50"
@@ -19,6 +20,7 @@ func TestParseProxyHeader(t *testing.T) {
 	v2 := func(command, protocol byte, body string) string {
 		return "\r\n\r\n\x00\r\nQUIT\n" + string(binary.BigEndian.AppendUint16([]byte{command, protocol}, uint16(len(body)))) + body
 	}
+
 	for _, c := range []struct{ name, header, want string }{
 		{"version 1", tcp4 + "4711 80\r\n", client},
 		{"padded ports", tcp4 + "04711 00\r\n", client},
@@ -50,6 +52,7 @@ func TestParseProxyHeader(t *testing.T) {
 		for split := range min(len(c.header), maxProxyLine) {
 			r := bufio.NewReader(io.MultiReader(strings.NewReader(c.header[:split]), strings.NewReader(c.header[split:]+payload)))
 			header, err := parseProxyHeader(r)
+
 			var got string
 			switch {
 			case err != nil:
@@ -62,6 +65,7 @@ func TestParseProxyHeader(t *testing.T) {
 			if got != c.want {
 				t.Errorf("%s, split at %d: got %s (%v), want %s", c.name, split, got, err, c.want)
 			}
+
 			rest, _ := io.ReadAll(r)
 			if err == nil && string(rest) != payload {
 				t.Errorf("%s, split at %d: %q follows the header, want %q", c.name, split, rest, payload)

@@ -47,6 +47,7 @@ func TestFollowUsesLastCompletePair(t *testing.T) {
 	for i := range 3 {
 		pairs = append(pairs, tlstest.Issue(t, tlstest.Options{Name: fmt.Sprint(i), Issuer: ca}))
 	}
+
 	dir := t.TempDir()
 	data := filepath.Join(dir, "..data")
 	files := [2]string{filepath.Join(data, "crt"), filepath.Join(data, "key")}
@@ -55,6 +56,7 @@ func TestFollowUsesLastCompletePair(t *testing.T) {
 		next := t.TempDir()
 		check(t, write(next+"/crt", textOf(pair, 0)), write(next+"/key", textOf(pair, 1)), os.Symlink(next, data+"_tmp"), os.Rename(data+"_tmp", data))
 	}
+
 	swap(0)
 	set := newSet(t, "--ssl_cert", files[0], "--ssl_cert_key", files[1])
 	var inUse tls.Certificate
@@ -88,10 +90,12 @@ func TestFollowUsesLastCompletePair(t *testing.T) {
 			check(t, write(files[file], text))
 			onDisk[file] = pair
 		}
+
 		set.poll()
 		if got := inUse.Leaf.Subject.CommonName; got != fmt.Sprint(want) {
 			t.Fatalf("step %d: pair %s was loaded before its files had settled", step, got)
 		}
+
 		complete := onDisk[0] == onDisk[1] && onDisk[0] != unusable
 		if complete {
 			want = onDisk[0]
@@ -101,6 +105,7 @@ func TestFollowUsesLastCompletePair(t *testing.T) {
 		} else if err := set.Reload(); (err == nil) != complete {
 			t.Fatalf("step %d: Reload() = %v with the files %v", step, err, onDisk)
 		}
+
 		if got := inUse.Leaf.Subject.CommonName; got != fmt.Sprint(want) || len(inUse.Certificate) != 2 {
 			t.Fatalf("step %d: pair %s is in use with %d certificates, want pair %d with 2", step, got, len(inUse.Certificate), want)
 		}
@@ -117,6 +122,7 @@ func TestClusterIdentityExpiry(t *testing.T) {
 	}
 	ca, ending, ended := issue("ca", nil, day, 999*day), issue("ending", nil, 999*day, 10*day), issue("ended", nil, 999*day, -day)
 	intermediate := issue("intermediate", ca, 999*day, 10*day)
+
 	for _, c := range []struct {
 		name, mode       string
 		leaf             *tlstest.Certificate
@@ -137,6 +143,7 @@ func TestClusterIdentityExpiry(t *testing.T) {
 			_, err := f.ClusterIdentity(false)
 			return err
 		}), set.Reload())
+
 		got := ""
 		for _, status := range set.Statuses() {
 			got += status.Warning(time.Now())

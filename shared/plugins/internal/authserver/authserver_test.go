@@ -34,6 +34,7 @@ func TestClientCannotForgeHeaders(t *testing.T) {
 		w.Header().Set("Authorization", "Bearer upstream")
 		w.Header().Set("Unlisted", "x")
 	}), `,"upstream_headers":["Remote-User","Remote-Groups","Authorization"]`)
+
 	request := pdktest.Request{Method: "DELETE", Host: "App.test.", Path: "/a?b=c", Body: "body", Client: "192.0.2.7", Header: [][2]string{
 		{"Authorization", "Bearer client"}, {"User-Agent", "test"},
 	}}
@@ -42,10 +43,12 @@ func TestClientCannotForgeHeaders(t *testing.T) {
 		request.Header = append(request.Header, [2]string{name, "forged"})
 	}
 	request.Header = append(request.Header, [2]string{"X-Forwarded-Host", "proxy"}, [2]string{"X-Forwarded-For", "proxy"})
+
 	for _, trusted := range []bool{false, true} {
 		x := p.NewExchange(request)
 		x.Request.Trusted, x.Request.RawPath = trusted, "/public/../a"
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
+
 		want := http.Header{
 			"Authorization": {"Bearer client"}, "User-Agent": {"test"}, "X-Forwarded-Method": {"DELETE"}, "X-Forwarded-Proto": {"http"},
 			"X-Forwarded-Host": {"app.test"}, "X-Forwarded-Uri": {"/a?b=c"}, "X-Forwarded-For": {"192.0.2.7"}, "X-Real-Ip": {"192.0.2.7"},
@@ -55,6 +58,7 @@ func TestClientCannotForgeHeaders(t *testing.T) {
 		if diff := cmp.Diff(want, <-received); diff != "" {
 			t.Errorf("authorization request (-want +got):\n%s", diff)
 		}
+
 		up := &r.Upstream
 		if strings.Contains(fmt.Sprint(up.Header), "forged") || up.Has("X-Forwarded-For") != trusted || up.Has("Unlisted") ||
 			up.Get("Remote-User") != "alice" || up.Get("Authorization") != "Bearer upstream" || up.Body != "body" {

@@ -21,6 +21,7 @@ func TestUserReachesLimitsAndLogs(t *testing.T) {
 		w.Header().Set("X-Super-User", "false")
 		w.Header().Set("Authorization", "Bearer minted")
 	})
+
 	for config, want := range map[string]string{
 		`,"upstream_headers":["Authorization","X-User","Remote-User"]`:  "alice",
 		`,"upstream_headers":["Remote-User"],"user_header":"X-Account"`: "1234",
@@ -41,6 +42,7 @@ func TestUserReachesLimitsAndLogs(t *testing.T) {
 				return pdktest.Response{}
 			})
 		}
+
 		if counted := len(keys) == 1; counted != (want != "") {
 			t.Errorf("%s: two addresses have the counters %v, want one only for a named user", config, keys)
 		}

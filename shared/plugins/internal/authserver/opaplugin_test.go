@@ -48,6 +48,7 @@ func TestOPAPluginResults(t *testing.T) {
 func TestOPAPluginInput(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
+
 	server := startPeer(t, "opa", "policy.rego", `package app
 default allow := false
 allow if {
@@ -60,6 +61,7 @@ allow if {
 	[input.route.name, input.service.name, input.consumer.username, input.client_ip] == ["r", "s", "alice", "127.0.0.1"]
 }
 `, "run --server --skip-version-check --addr=$ADDRESS $FILE")
+
 	const everything = `,"include_route_in_opa_input":true,"include_service_in_opa_input":true,"include_consumer_in_opa_input":true,
 		"include_body_in_opa_input":true,"include_parsed_json_body_in_opa_input":true,"include_uri_captures_in_opa_input":true`
 	for _, c := range []struct {
@@ -80,6 +82,7 @@ allow if {
 		})
 		x.Consumer = &entity.Consumer{Username: "alice"}
 		x.Captures = pdk.Captures{Names: []string{"", "id"}, Values: []string{"/7", "7"}}
+
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 		if r.Status != c.status || (r.Called && r.Upstream.Body != c.body) {
 			t.Errorf("%+v: got %d %s, upstream %v", c, r.Status, r.Body, r.Upstream)

@@ -43,17 +43,20 @@ func startPeer(t *testing.T, program, fileName, content, arguments string) strin
 func TestOAuth2Proxy(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
+
 	// The password is "password". The OAuth provider is never called.
 	server := startPeer(t, "oauth2-proxy", "htpasswd", "alice:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n", `--http-address=$ADDRESS --htpasswd-file=$FILE
 		--provider=oidc --skip-oidc-discovery --oidc-issuer-url=http://$ADDRESS --login-url=http://$ADDRESS/login --redeem-url=http://$ADDRESS/token
 		--oidc-jwks-url=http://$ADDRESS/keys --client-id=a --client-secret=b --cookie-secret=0123456789abcdef --email-domain=*
 		--reverse-proxy --set-xauthrequest --skip-auth-route=^/public/ --upstream=static://202`)
+
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	signedIn, err := client.PostForm(server+"/oauth2/sign_in", url.Values{"username": {"alice"}, "password": {"password"}})
 	if err != nil || len(signedIn.Cookies()) == 0 {
 		t.Fatalf("sign in: %v, %v", signedIn, err)
 	}
 	session, _, _ := strings.Cut(signedIn.Header.Get("Set-Cookie"), ";")
+
 	p := build(t, server+"/oauth2/auth", `,"signin_url":"/oauth2/start?rd=$escaped_request_uri","upstream_headers":["X-Auth-Request-User","Authorization"]`)
 	for _, c := range []struct {
 		header [2]string
@@ -75,6 +78,7 @@ func TestOAuth2Proxy(t *testing.T) {
 func TestOPA(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
+
 	server := startPeer(t, "opa", "policy.rego", `package app
 allow if {
 	input.request.http.method == "GET"
@@ -85,6 +89,7 @@ default strict := false
 decision := {"allow": true, "headers": {"X-User": "alice"}} if allow
 else := {"allow": false, "status": 401, "message": "Sign in"}
 `, "run --server --skip-version-check --addr=$ADDRESS $FILE")
+
 	for _, c := range []struct {
 		rule, team string
 		status     int

@@ -105,6 +105,7 @@ func TestCostOfQueries(t *testing.T) {
 	for i := range 1100 {
 		bomb = fmt.Appendf(bomb, "fragment f%d on User{...f%d ...f%[2]d}", i, i+1)
 	}
+
 	const nested = "{users(first:20){id friends(first:10){id photo}}}"
 	s := newService(t)
 	for _, c := range [][2]string{
@@ -135,6 +136,7 @@ func TestCostOfQueries(t *testing.T) {
 	} {
 		s.want(t, c[0], c[1])
 	}
+
 	s.PlainCost = 0
 	s.want(t, nested, "costs 3301.")
 	s.want(t, "{node{__typename}}", "costs 1.")
@@ -146,6 +148,7 @@ func TestFormsOfRequests(t *testing.T) {
 		member = `"query":"` + query + `"`
 		body   = "{" + member + "}"
 	)
+
 	s := newService(t)
 	for _, c := range []struct{ method, arguments, contentType, body, want string }{
 		{"POST", "apikey=a", JSONType + "; charset=UTF-8", "{" + member + `,"variables":{"n":50},"operationName":null}`, "costs 52."},

@@ -50,6 +50,7 @@ func TestMatchesKongRecordings(t *testing.T) {
 			}
 			continue
 		}
+
 		if r.Status != test.want.Status || r.Body != test.want.Body {
 			t.Errorf("%s: got %d %q, want %d %q, %v", test.source, r.Status, r.Body, test.want.Status, test.want.Body, r.Err)
 		}
@@ -89,10 +90,12 @@ func TestLuaAPI(t *testing.T) {
 		Settings:  map[string]any{"plugins": []string{"bundled"}, "proxy_listen": nil},
 		Vault:     func(reference string) (string, error) { return "secret of " + reference, nil },
 	})
+
 	request := pdktest.Request{
 		Method: "POST", Path: "/a/b?x=1&y=2&x=3&flag&e=%20z", Host: "Example.com:8080", Body: "name=joe&n=1",
 		Header: [][2]string{{"X-One", "1"}, {"X-Two", "a"}, {"X-Two", "b"}, {"Content-Type", "application/x-www-form-urlencoded"}, {"Cookie", "s=abc; t=d"}},
 	}
+
 	for source, want := range map[string]string{
 		"return kong.request.get_method()":                                                                                   "POST",
 		"return kong.request.get_path()":                                                                                     "/a/b",
@@ -160,6 +163,7 @@ func TestLuaAPI(t *testing.T) {
 				ID:     "00000000-0000-4000-8000-000000000001",
 				Config: config(t, map[string][]string{"access": {wrapped}}),
 			})
+
 			r := p.Do(request)
 			if got := r.Upstream.Get("X-Out"); got != want || r.Err != nil {
 				t.Errorf("got %q, want %q, %v", got, want, r.Err)
@@ -477,6 +481,7 @@ func TestCachedFunctions(t *testing.T) {
 
 func TestFailures(t *testing.T) {
 	node := pdktest.NewNode(t).WithLua(t, kit.Options{Machines: 1, Limits: lua.Limits{Instructions: 100_000, Memory: 4 << 20}})
+
 	for _, test := range []struct {
 		name, source, want string
 		request            pdktest.Request
@@ -506,6 +511,7 @@ func TestFailures(t *testing.T) {
 			if r := p.Do(test.request); r.Err == nil || !strings.Contains(r.Err.Error(), test.want) {
 				t.Errorf("got %v, want %q", r.Err, test.want)
 			}
+
 			next := pdktest.Build(t, pdktest.Options{
 				Plugin: prefunction.Plugin,
 				Node:   node,

@@ -23,6 +23,7 @@ func FuzzTemplate(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+
 	f.Fuzz(func(t *testing.T, expression string) {
 		var scripts []string
 		parsed, err := Parse("$("+expression+")", &scripts)
@@ -34,6 +35,7 @@ func FuzzTemplate(f *testing.F) {
 		}) {
 			return // skip: Go reads headers.x-a as a header name, but Lua reads it as a subtraction
 		}
+
 		empty := &schema.Schema{Name: "reference", Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig()}}
 		reference := &pdk.Plugin{Name: empty.Name, Schema: empty, Build: pdk.Build(func(env pdk.Env, _ struct{}) (pdk.Phases, error) {
 			script, err := kit.Compile(env, empty.Name, "template", LuaChunk([]string{expression}))
@@ -47,10 +49,12 @@ func FuzzTemplate(f *testing.F) {
 				return nil
 			}}, err
 		})}
+
 		p, err := pdktest.TryBuild(t, pdktest.Options{Plugin: reference})
 		if err != nil {
 			return
 		}
+
 		x := p.NewExchange(pdktest.Request{Path: "/old/7?q=a%26b+c&a+b=2&e=&f", Header: [][2]string{{"X-A", "1"}, {"E", ""}}})
 		x.Captures = pdk.Captures{Names: []string{"", "id", "e", "no"}, Values: []string{"/old/7", "7", "", ""}, Absent: 1 << 3}
 		x.Consumer = &entity.Consumer{Username: "bob"}
