@@ -82,6 +82,7 @@ func TestDamagedPrefix(t *testing.T) {
 	if revision, log, err := runNode(t, intact, certArgs...); err != nil || revision != 2 {
 		t.Fatalf("revision %d, %v\n%s", revision, err, log)
 	}
+
 	var files []string
 	if err := filepath.WalkDir(intact, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
@@ -91,6 +92,7 @@ func TestDamagedPrefix(t *testing.T) {
 	}); err != nil || len(files) < 6 {
 		t.Fatalf("files %v, %v", files, err)
 	}
+
 	for name, damage := range map[string]func(path string, text []byte) error{
 		"deleted": func(path string, _ []byte) error { return os.Remove(path) },
 		"empty":   func(path string, _ []byte) error { return os.Truncate(path, 0) },
@@ -112,6 +114,7 @@ func TestDamagedPrefix(t *testing.T) {
 				if err := os.CopyFS(prefix, os.DirFS(intact)); err != nil {
 					t.Fatal(err)
 				}
+
 				text, err := os.ReadFile(prefix + file)
 				if err != nil {
 					t.Fatal(err)
@@ -119,6 +122,7 @@ func TestDamagedPrefix(t *testing.T) {
 				if err := damage(prefix+file, text); err != nil {
 					t.Fatal(err)
 				}
+
 				// A node that cannot record its revocations may have applied one that the cache lacks.
 				wantCache := name+file != "not to be written/crashes.json"
 				if revision, log, err := runNode(t, prefix, certArgs...); err != nil || (revision > 0) != wantCache {
@@ -152,6 +156,7 @@ func TestBrokenCredentials(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			revision, log, err := runNode(t, prefix, test.args...)
 			switch {
 			case cached && (err != nil || revision != 2 || !strings.Contains(log, test.want)):

@@ -22,6 +22,7 @@ func TestTicketKey(t *testing.T) {
 		}
 		return path
 	}
+
 	keys := map[[32]byte]bool{}
 	for _, tt := range []struct{ path, wantErr string }{
 		{"", ""},
@@ -38,11 +39,13 @@ func TestTicketKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var key *[32]byte
 		err = tlssource.New(s, hclog.NewNullLogger()).Follow(ticketKeySetting, func(f *tlssource.Files) (err error) {
 			key, err = ticketKey(s, f)
 			return err
 		})
+
 		switch {
 		case tt.wantErr != "":
 			if err == nil || !strings.Contains(err.Error(), tt.wantErr) {
@@ -54,6 +57,7 @@ func TestTicketKey(t *testing.T) {
 			keys[*key] = true
 		}
 	}
+
 	if len(keys) != 2 {
 		t.Errorf("%d keys of two files", len(keys))
 	}

@@ -57,6 +57,7 @@ func TestDocLinks(t *testing.T) {
 			if strings.Contains(found[1], ":") {
 				continue
 			}
+
 			target, anchor := name, found[2]
 			if found[1] != "" {
 				target = path.Join(path.Dir(name), found[1])
@@ -67,6 +68,7 @@ func TestDocLinks(t *testing.T) {
 				t.Errorf("%s links to the missing heading %s#%s", name, target, anchor)
 			}
 		}
+
 		index := "docs/README.md"
 		relative := strings.TrimPrefix(name, "docs/")
 		if name == index {

@@ -28,6 +28,7 @@ func TestReleaseIsReproducible(t *testing.T) {
 	for _, name := range []string{"git", "sha256sum", "tar", "gzip"} {
 		testkit.Program(t, name)
 	}
+
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
@@ -35,6 +36,7 @@ func TestReleaseIsReproducible(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "git", "-C", root, "rev-parse").CombinedOutput(); err != nil {
 		t.Skipf("this tree is no git repository: %s", out)
 	}
+
 	const version = "1.2.3-test"
 	again := t.TempDir()
 	script := `set -eu; umask 077; cd "$1"
@@ -46,10 +48,12 @@ func TestReleaseIsReproducible(t *testing.T) {
 	if os.Getenv("RELEASE_COLD") != "" {
 		command.Env = append(os.Environ(), "GOCACHE="+t.TempDir())
 	}
+
 	checked, err := command.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, checked)
 	}
+
 	archive := fmt.Sprintf("sluice-%s-linux-%s", version, runtime.GOARCH)
 	for _, suffix := range []string{archive + ".tar.gz", archive + ".cdx.json", ".deb", ".rpm"} {
 		if !strings.Contains(string(checked), suffix+": OK") {
@@ -59,6 +63,7 @@ func TestReleaseIsReproducible(t *testing.T) {
 	if sbom, err := os.ReadFile(filepath.Join(folder, "sluice-manager-"+version+".cdx.json")); !strings.Contains(string(sbom), "pkg:npm/vue@") {
 		t.Errorf("the web UI's SBOM lacks Vue (%v)", err)
 	}
+
 	programs := extractAndCheckArchive(t, filepath.Join(folder, archive+".tar.gz"), archive)
 	for _, name := range []string{"sluice", "sluice-controlplane", "sluice-dataplane"} {
 		out, err := exec.CommandContext(t.Context(), filepath.Join(programs, archive, name), "version").Output()
@@ -85,9 +90,11 @@ func checkBuild(t *testing.T, binary, sbomFile string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if !strings.Contains(string(notices), "## vue-router - ") {
 		t.Error("THIRD_PARTY_NOTICES lacks the packages of the web UI")
 	}
+
 	for _, m := range info.Deps {
 		if strings.Contains(m.Path, "sluice-gateway") {
 			continue
@@ -98,6 +105,7 @@ func checkBuild(t *testing.T, binary, sbomFile string) {
 			}
 		}
 	}
+
 	has := map[string]string{}
 	for _, s := range info.Settings {
 		has[s.Key] = s.Value
@@ -119,6 +127,7 @@ func extractAndCheckArchive(t *testing.T, path, top string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	want := map[string]bool{}
 	for _, name := range []string{
@@ -127,6 +136,7 @@ func extractAndCheckArchive(t *testing.T, path, top string) string {
 	} {
 		want[top+"/"+name] = true
 	}
+
 	for archive := tar.NewReader(plain); ; {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -138,6 +148,7 @@ func extractAndCheckArchive(t *testing.T, path, top string) string {
 		if h.ModTime.Unix() != 1000000000 || h.Uid != 0 || h.Gid != 0 || h.Mode&0o022 != 0 || h.Mode&0o444 != 0o444 {
 			t.Errorf("%s: time %v, owner %d:%d, mode %o", h.Name, h.ModTime, h.Uid, h.Gid, h.Mode)
 		}
+
 		target := filepath.Join(dir, filepath.Clean("/"+h.Name))
 		if h.Typeflag == tar.TypeDir {
 			if err := os.MkdirAll(target, 0o750); err != nil {
@@ -145,10 +156,12 @@ func extractAndCheckArchive(t *testing.T, path, top string) string {
 			}
 			continue
 		}
+
 		if !want[h.Name] {
 			t.Errorf("%s should not be in the archive", h.Name)
 		}
 		delete(want, h.Name)
+
 		out, err := os.OpenFile(target, os.O_CREATE|os.O_WRONLY, 0o700)
 		if err != nil {
 			t.Fatal(err)
@@ -158,6 +171,7 @@ func extractAndCheckArchive(t *testing.T, path, top string) string {
 			t.Fatal(err)
 		}
 	}
+
 	for name := range want {
 		t.Errorf("%s is not in the archive", name)
 	}

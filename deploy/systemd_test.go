@@ -26,6 +26,7 @@ func TestSystemdUnits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, line := range []string{
 				"DynamicUser=yes", "AmbientCapabilities=CAP_NET_BIND_SERVICE", "ProtectSystem=strict", "NoNewPrivileges=yes", "StartLimitIntervalSec=0",
 			} {
@@ -36,11 +37,13 @@ func TestSystemdUnits(t *testing.T) {
 			if strings.Contains(string(text), "%d") {
 				t.Errorf("the specifier %s needs systemd 251, and Ubuntu 22.04 has 249", "%d")
 			}
+
 			// systemd requires the executable to exist.
 			program := filepath.Join(t.TempDir(), name)
 			if err := os.WriteFile(program, []byte("#!/bin/sh\n"), 0o755); err != nil {
 				t.Fatal(err)
 			}
+
 			unit := filepath.Join(t.TempDir(), name+".service")
 			checked := strings.ReplaceAll(string(text), "/usr/bin/"+name, program)
 			if checked == string(text) {
@@ -49,6 +52,7 @@ func TestSystemdUnits(t *testing.T) {
 			if err := os.WriteFile(unit, []byte(checked), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			if out, err := exec.CommandContext(t.Context(), analyze, "verify", "--man=no", unit).CombinedOutput(); err != nil || len(out) > 0 {
 				t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 			}

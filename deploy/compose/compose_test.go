@@ -131,18 +131,21 @@ func TestDemoComposeFile(t *testing.T) {
 				t.Errorf("%s: %s is in the file", name, variable)
 			}
 		}
+
 		if !strings.HasPrefix(s.Image, "sluice/") {
 			if strings.HasSuffix(s.Image, ":latest") || !strings.Contains(s.Image, ":") {
 				t.Errorf("%s: %s may be another image tomorrow", name, s.Image)
 			}
 			continue
 		}
+
 		if !s.ReadOnly {
 			t.Errorf("%s may write to its root", name)
 		}
 		if strings.HasPrefix(s.Image, "sluice/demo:") || name == "certificate" {
 			continue
 		}
+
 		planes = append(planes, name)
 		if loaded := checkSettings(t, s); loaded != nil && len(loaded.Warnings()) > 0 {
 			t.Errorf("%s: %v", name, loaded.Warnings())
@@ -150,6 +153,7 @@ func TestDemoComposeFile(t *testing.T) {
 		if s.HealthCheck == nil || !slices.Equal(s.HealthCheck.Test, []string{"CMD", "sluice", "health"}) {
 			t.Errorf("%s has the health check %+v", name, s.HealthCheck)
 		}
+
 		// Each node has its own volume, so that its state outlives the container.
 		if !slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return v.Target == "/var/lib/sluice" && v.Source == name }) {
 			t.Errorf("%s keeps nothing: %+v", name, s.Volumes)
@@ -158,6 +162,7 @@ func TestDemoComposeFile(t *testing.T) {
 			t.Errorf("the balancer does not find %s", name)
 		}
 	}
+
 	slices.Sort(planes)
 	if want := []string{"controlplane", "dataplane-1", "dataplane-2", "dataplane-3", "dataplane-4", "dataplane-5"}; !slices.Equal(planes, want) {
 		t.Errorf("planes are %v, want %v", planes, want)
@@ -175,6 +180,7 @@ func TestKongComposeOverride(t *testing.T) {
 func checkOverride(t *testing.T, dir string, images int) {
 	t.Helper()
 	before, after := loadProject(t, dir, "docker-compose.yml"), loadProject(t, dir, "docker-compose.yml", "sluice.yml")
+
 	changed := 0
 	for name, s := range after.Services {
 		old := before.Services[name]
@@ -185,14 +191,17 @@ func checkOverride(t *testing.T, dir string, images int) {
 			}
 			checkSettings(t, s)
 		}
+
 		s.Image = old.Image
 		if diff := cmp.Diff(old, s, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s: more changed than its image: %s", name, diff)
 		}
 	}
+
 	if changed != images || len(after.Services) != len(before.Services) {
 		t.Errorf("%d images changed", changed)
 	}
+
 	text, err := os.ReadFile(dir + "/sluice.yml")
 	if err != nil {
 		t.Fatal(err)

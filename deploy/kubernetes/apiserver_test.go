@@ -63,6 +63,7 @@ func TestInstallOnAPIServer(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	testkit.Program(t, "helm")
+
 	a := &apiServer{kube.StartForTest(t, kube.Options{})}
 	crd, err := os.ReadFile("testdata/servicemonitor-crd.yaml")
 	if err != nil {
@@ -79,6 +80,7 @@ func TestInstallOnAPIServer(t *testing.T) {
 		checkClaimIsUnchanged(t, a)
 		checkOldPodsKeepWhatTheyNeed(t, a)
 	})
+
 	t.Run("kustomize", func(t *testing.T) {
 		t.Parallel()
 		dir := t.TempDir()
@@ -87,6 +89,7 @@ func TestInstallOnAPIServer(t *testing.T) {
 		mustRunHelm(t, "install", "base", dir, "--kubeconfig", a.Kubeconfig, "--namespace=kube-system")
 		a.admitPods(t, "sluice", decodeObjects(t, buildKustomizeBase(t)))
 	})
+
 	for name, flag := range installations {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -96,6 +99,7 @@ func TestInstallOnAPIServer(t *testing.T) {
 			}
 			a.post(t, "/api/v1/namespaces", "metadata: {name: "+name+", labels: {pod-security.kubernetes.io/enforce: "+level+"}}")
 			core := "/api/v1/namespaces/" + name
+
 			install := func(values string) (secrets string) {
 				mustRunHelm(t, "upgrade", "--install", "sluice", chart, "--kubeconfig", a.Kubeconfig, "--namespace", name, flag, "--set", values)
 				return fmt.Sprint(listItems[struct{ Data map[string]string }](t, a, core+"/secrets?labelSelector=app.kubernetes.io/part-of=sluice"))
@@ -103,8 +107,10 @@ func TestInstallOnAPIServer(t *testing.T) {
 			if install("image.tag=old") != install("serviceMonitor.enabled=true,serviceMonitor.labels.release=prometheus") {
 				t.Error("the upgrade changed a generated secret")
 			}
+
 			all := renderChart(t, name)
 			a.admitPods(t, name, all)
+
 			type monitor struct {
 				Spec struct {
 					Selector  metav1.LabelSelector

@@ -50,11 +50,13 @@ func grants(all []runtime.Object) map[string]bool {
 func TestControllerRBAC(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
+
 	// The package is internal to the control plane, so it cannot be imported.
 	source, err := os.ReadFile("../../controlplane/internal/kubernetes/kinds/kinds.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for watched, values := range map[string]string{"*": "controller.enabled=true", "shop": "controller.enabled=true,controller.namespaces={shop}"} {
 		want := map[string]bool{}
 		allow := func(namespace, verbs, resources string) {
@@ -64,6 +66,7 @@ func TestControllerRBAC(t *testing.T) {
 				}
 			}
 		}
+
 		for _, kind := range regexp.MustCompile(`WithResource\("(\w+)"\)(.*)`).FindAllStringSubmatch(string(source), -1) {
 			if strings.Contains(kind[2], "ClusterScoped") {
 				allow("*", "get list watch", kind[1])
@@ -71,11 +74,13 @@ func TestControllerRBAC(t *testing.T) {
 				allow(watched, "get list watch", kind[1])
 			}
 		}
+
 		allow("gateway", "get list watch create update patch delete", "services")
 		allow(watched, "create patch", "events")
 		if watched != "*" {
 			allow("default", "create patch", "events")
 		}
+
 		got := grants(renderChart(t, "hybrid", "--namespace=gateway", "--set", values))
 		allow(watched, "list", `securitypolicies backendtrafficpolicies clienttrafficpolicies envoyextensionpolicies envoypatchpolicies
 			trafficpolicies httplistenerpolicies listenerpolicies backendconfigpolicies xbackendtrafficpolicies clientsettingspolicies
@@ -90,6 +95,7 @@ func TestControllerRBAC(t *testing.T) {
 func TestControllerInEachMode(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
+
 	for installation, name := range map[string]string{"hybrid": controlPlane, "ha": controlPlane, "single": "sluice-gateway"} {
 		all := renderChart(t, installation, "--set=controller.enabled=true", "--api-versions=gateway.networking.k8s.io/v1/GatewayClass")
 		checkSettingsMatchServices(t, all)
@@ -101,11 +107,13 @@ func TestControllerInEachMode(t *testing.T) {
 		if env := environmentOf(t, all, name); env["SLUICE_KUBERNETES_CONTROLLER"] != "on" || env["SLUICE_KUBERNETES_PROXY_SERVICE"] != "default/sluice-proxy" {
 			t.Errorf("%s: the settings are %v", installation, env)
 		}
+
 		for _, pod := range podTemplates(all) {
 			account := pod.Spec.ServiceAccountName
 			if *pod.Spec.AutomountServiceAccountToken != (account == name) {
 				t.Errorf("%s: %s gets a token: %v", installation, account, account != name)
 			}
+
 			policy := findObject[*networkingv1.NetworkPolicy](t, all, account).Spec
 			if (len(policy.Egress) > 0) != (installation == "ha" && account == name) {
 				t.Errorf("%s: the egress rules of %s are %v", installation, account, policy.Egress)
@@ -118,6 +126,7 @@ func TestControllerInEachMode(t *testing.T) {
 			}
 		}
 	}
+
 	if got := grants(renderChart(t, "hybrid")); len(got) > 0 {
 		t.Errorf("without the controller the chart grants %v", got)
 	}

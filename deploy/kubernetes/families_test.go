@@ -30,6 +30,7 @@ func checkFamilies(t *testing.T, all []runtime.Object, ipv6 bool) {
 				if key.Kind != settings.Listeners || shownOnly || offInOneProcess {
 					continue
 				}
+
 				for _, l := range s.Listeners(key.Name) {
 					served[l.Port] = true
 					dualStack := l.IP == "::" && l.Family() == l.Network
@@ -45,6 +46,7 @@ func checkFamilies(t *testing.T, all []runtime.Object, ipv6 bool) {
 				}
 			}
 		}
+
 		for _, p := range c.Ports {
 			if !served[int(p.ContainerPort)] {
 				t.Errorf("%s: the port %s has no listener", c.Name, p.Name)

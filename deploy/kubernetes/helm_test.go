@@ -144,6 +144,7 @@ func checkSettingsMatchServices(t *testing.T, all []runtime.Object) {
 		if image, _, _ := strings.Cut(c.Image, "@"); !strings.HasSuffix(image, ":"+versionFromMakefile(t)) {
 			t.Errorf("image %s does not have the Makefile's version", c.Image)
 		}
+
 		if c.Name != "dataplane" {
 			s := loadContainerSettings(t, all, c, settings.ControlPlane)
 			if len(s.Listeners("admin_listen")) > 0 && (!s.Bool("enforce_rbac") || !s.IsSet("admin_gui_url")) {
@@ -153,6 +154,7 @@ func checkSettingsMatchServices(t *testing.T, all []runtime.Object) {
 		if c.Name == "controlplane" {
 			continue
 		}
+
 		s, proxy := loadContainerSettings(t, all, c, settings.DataPlane), findObject[*corev1.Service](t, all, "sluice-proxy")
 		checkGracePeriod(t, &pod.Spec, s)
 		checkProxyPorts(t, all, &pod, s)
@@ -161,6 +163,7 @@ func checkSettingsMatchServices(t *testing.T, all []runtime.Object) {
 				t.Errorf("port_maps %v lacks %s", s.List("port_maps"), want)
 			}
 		}
+
 		for _, key := range []string{"cluster_control_plane", "cluster_peers"} {
 			if host, port, _ := strings.Cut(s.String(key), ":"); s.IsSet(key) {
 				if service := findObject[*corev1.Service](t, all, host); service.Spec.ClusterIP != "None" ||
@@ -170,6 +173,7 @@ func checkSettingsMatchServices(t *testing.T, all []runtime.Object) {
 			}
 		}
 	}
+
 	onHost := slices.ContainsFunc(podTemplates(all), func(p corev1.PodTemplateSpec) bool { return p.Spec.HostNetwork })
 	for _, o := range all {
 		if policy, ok := o.(*networkingv1.NetworkPolicy); ok {

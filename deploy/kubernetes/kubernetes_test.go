@@ -159,6 +159,7 @@ func TestPods(t *testing.T) {
 			if spec.EnableServiceLinks == nil || *spec.EnableServiceLinks {
 				t.Error("variables of all services are in the environment")
 			}
+
 			c := spec.SecurityContext
 			if c == nil || c.RunAsNonRoot == nil || !*c.RunAsNonRoot ||
 				c.RunAsUser == nil || *c.RunAsUser != 65532 ||
@@ -166,6 +167,7 @@ func TestPods(t *testing.T) {
 				c.SeccompProfile == nil || c.SeccompProfile.Type != corev1.SeccompProfileTypeRuntimeDefault {
 				t.Errorf("securityContext is %+v", c)
 			}
+
 			if len(spec.Containers) != 1 || len(spec.InitContainers) > 0 {
 				t.Fatal("not one container")
 			}
@@ -174,15 +176,18 @@ func TestPods(t *testing.T) {
 			if want := strings.Replace(w.name, "sluice-", "/", 1) + ":" + version; !strings.HasSuffix(container.Image, want) {
 				t.Errorf("image %s, want REGISTRY%s, which make images builds", container.Image, want)
 			}
+
 			s := container.SecurityContext
 			if s == nil || s.AllowPrivilegeEscalation == nil || *s.AllowPrivilegeEscalation || s.ReadOnlyRootFilesystem == nil || !*s.ReadOnlyRootFilesystem ||
 				s.Capabilities == nil || !slices.Contains(s.Capabilities.Drop, "ALL") || len(s.Capabilities.Add) > 0 || s.Privileged != nil && *s.Privileged {
 				t.Errorf("securityContext of the container is %+v", s)
 			}
+
 			r := container.Resources
 			if r.Requests.Cpu().IsZero() || r.Requests.Memory().IsZero() || r.Limits.Memory().IsZero() {
 				t.Errorf("resources are %+v", r)
 			}
+
 			for name, probe := range map[string]*corev1.Probe{
 				"startup":   container.StartupProbe,
 				"readiness": container.ReadinessProbe,
@@ -196,6 +201,7 @@ func TestPods(t *testing.T) {
 					t.Errorf("%s probe asks %s", name, probe.HTTPGet.Path)
 				}
 			}
+
 			for _, v := range spec.Volumes {
 				if v.HostPath != nil {
 					t.Errorf("volume %s is the machine's own", v.Name)
@@ -228,6 +234,7 @@ func TestSelectors(t *testing.T) {
 	for _, w := range workloads(t, all) {
 		pods[w.name] = w
 	}
+
 	find := func(what string, selector map[string]string) *workload {
 		t.Helper()
 		for _, w := range pods {
@@ -238,9 +245,11 @@ func TestSelectors(t *testing.T) {
 		t.Errorf("%s selects no pods: %v", what, selector)
 		return nil
 	}
+
 	hasPort := func(w *workload, name string) bool {
 		return slices.ContainsFunc(w.pod.Spec.Containers[0].Ports, func(p corev1.ContainerPort) bool { return p.Name == name })
 	}
+
 	for _, o := range all {
 		switch o := o.(type) {
 		case *corev1.Service:
@@ -268,9 +277,11 @@ func TestSelectors(t *testing.T) {
 			}
 		}
 	}
+
 	for _, name := range []string{controlPlane, dataPlane} {
 		findObject[*networkingv1.NetworkPolicy](t, all, name)
 	}
+
 	// Only data planes may reach the cluster port, and the Admin API is not open to all sources.
 	for _, rule := range findObject[*networkingv1.NetworkPolicy](t, all, controlPlane).Spec.Ingress {
 		if len(rule.From) == 0 {
@@ -307,6 +318,7 @@ func TestDataPlane(t *testing.T) {
 	if rolling := deployment.Spec.Strategy.RollingUpdate; rolling == nil || rolling.MaxUnavailable.IntValue() != 0 {
 		t.Error("an upgrade takes nodes away before others are there")
 	}
+
 	pod := deployment.Spec.Template.Spec
 	keys := map[string]bool{}
 	for _, c := range pod.TopologySpreadConstraints {
@@ -318,10 +330,12 @@ func TestDataPlane(t *testing.T) {
 	if !keys["topology.kubernetes.io/zone"] || !keys["kubernetes.io/hostname"] {
 		t.Errorf("spread over %v", keys)
 	}
+
 	hook := pod.Containers[0].Lifecycle
 	if hook == nil || hook.PreStop == nil || hook.PreStop.Exec == nil || !slices.Equal(hook.PreStop.Exec.Command, []string{"sluice", "drain", "15"}) {
 		t.Fatalf("preStop is %+v", hook)
 	}
+
 	scaler := findObject[*autoscalingv2.HorizontalPodAutoscaler](t, all, dataPlane)
 	if ref := scaler.Spec.ScaleTargetRef; ref.Kind != "Deployment" || ref.Name != deployment.Name ||
 		scaler.Spec.MinReplicas == nil || *scaler.Spec.MinReplicas < 2 {
@@ -341,6 +355,7 @@ func TestConfigMapSettings(t *testing.T) {
 		for name, value := range config.Data {
 			environ = append(environ, name+"="+value)
 		}
+
 		s, err := settings.Load(settings.Options{Plane: planes[w.name], Environ: environ, Files: []string{}})
 		if err != nil {
 			t.Errorf("%s: %v", w.name, err)
@@ -349,6 +364,7 @@ func TestConfigMapSettings(t *testing.T) {
 		if len(s.Warnings()) > 0 {
 			t.Errorf("%s: %v", w.name, s.Warnings())
 		}
+
 		listens := map[string][]string{
 			controlPlane: {"admin_listen", "cluster_listen", "status_listen"}, dataPlane: {"proxy_listen", "cluster_peer_listen", "status_listen"},
 		}
@@ -361,11 +377,13 @@ func TestConfigMapSettings(t *testing.T) {
 				}
 			}
 		}
+
 		for _, p := range container.Ports {
 			if !open[p.ContainerPort] {
 				t.Errorf("%s: nobody listens on %s, %d", w.name, p.Name, p.ContainerPort)
 			}
 		}
+
 		if w.name == dataPlane {
 			host, port, _ := strings.Cut(s.String("cluster_control_plane"), ":")
 			if service := findObject[*corev1.Service](t, all, host); strconv.Itoa(int(service.Spec.Ports[0].Port)) != port {
@@ -375,6 +393,7 @@ func TestConfigMapSettings(t *testing.T) {
 		if w.name == controlPlane && !s.Bool("enforce_rbac") {
 			t.Error("everybody who reaches the Admin API may change the configuration")
 		}
+
 		limit := container.Resources.Limits.Memory().Value()
 		soft, err := resource.ParseQuantity(strings.TrimSuffix(config.Data["GOMEMLIMIT"], "B"))
 		if n := soft.Value(); err != nil || n >= limit || n < limit*8/10 {

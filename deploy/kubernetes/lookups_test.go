@@ -22,10 +22,12 @@ func TestChartLookups(t *testing.T) {
 		`secrets.yaml "Secret"`,               // the generated admin token
 		`webhook.yaml "Secret"`,               // the generated webhook certificate
 	}
+
 	files, err := filepath.Glob(chart + "/templates/*")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	call := regexp.MustCompile(`\blookup\s+\S+\s+(\S+)`)
 	var found []string
 	for _, file := range files {
@@ -37,6 +39,7 @@ func TestChartLookups(t *testing.T) {
 			found = append(found, filepath.Base(file)+" "+match[1])
 		}
 	}
+
 	slices.Sort(found)
 	expect(t, map[string][2]any{"lookup calls, by file and kind": {found, allowed}})
 }

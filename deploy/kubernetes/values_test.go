@@ -27,16 +27,19 @@ func checkProxyPorts(t *testing.T, all []runtime.Object, pod *corev1.PodTemplate
 		if i < 0 {
 			t.Fatalf("the container has no port %s", name)
 		}
+
 		udp := protocol != nil && *protocol == corev1.ProtocolUDP
 		if udp != (ports[i].Protocol == corev1.ProtocolUDP) {
 			t.Errorf("the container's port %s has another protocol", name)
 		}
 		return fmt.Sprint(ports[i].ContainerPort, " udp=", udp)
 	}
+
 	var listening, published, allowed []string
 	for _, l := range slices.Concat(s.Listeners("proxy_listen"), s.Listeners("stream_listen")) {
 		listening = append(listening, fmt.Sprint(l.Port, " udp=", l.Network == "udp"))
 	}
+
 	for _, o := range all {
 		if service, ok := o.(*corev1.Service); ok && strings.HasPrefix(service.Name, "sluice-proxy") {
 			for _, p := range service.Spec.Ports {
@@ -44,6 +47,7 @@ func checkProxyPorts(t *testing.T, all []runtime.Object, pod *corev1.PodTemplate
 			}
 		}
 	}
+
 	for _, rule := range findObject[*networkingv1.NetworkPolicy](t, all, pod.Spec.ServiceAccountName).Spec.Ingress {
 		for _, p := range rule.Ports {
 			if len(rule.From) == 0 && p.EndPort == nil && p.Port.StrVal != "peer" {
@@ -51,6 +55,7 @@ func checkProxyPorts(t *testing.T, all []runtime.Object, pod *corev1.PodTemplate
 			}
 		}
 	}
+
 	for _, list := range [][]string{listening, published, allowed} {
 		slices.Sort(list)
 	}

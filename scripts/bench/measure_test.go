@@ -262,6 +262,7 @@ func TestBaselinesAreMeasured(t *testing.T) {
 	for _, tool := range []string{"wrk", "nginx", "haproxy", "caddy", "h2load"} {
 		testkit.Program(t, tool)
 	}
+
 	s := &stack{dir: t.TempDir()}
 	s.initAddressesAndBody()
 	t.Cleanup(func() {
@@ -269,15 +270,18 @@ func TestBaselinesAreMeasured(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	if err := s.writeFiles(); err != nil {
 		t.Fatal(err)
 	}
 	if difference := len(s.tokens.rs256[0]) - len(s.tokens.hs256[0]); difference < -2 || difference > 2 {
 		t.Errorf("the lengths of RS256 and HS256 tokens differ by %d", difference)
 	}
+
 	if err := s.startUpstream(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	// One row for each proxy configuration and load generator.
 	cases, err := selectCases(s.cases(), "caddy,haproxy-jwt,nginx-stack,nginx-h2,nginx-handshake,nginx-conns")
 	if err != nil {
@@ -286,17 +290,20 @@ func TestBaselinesAreMeasured(t *testing.T) {
 	for i := range cases {
 		cases[i].connections = min(cases[i].connections, 100)
 	}
+
 	o := options{rowSeconds: 1, connections: 8, rate: 200}
 	rows, err := s.startRows(t.Context(), cases, o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	peer := rows[slices.IndexFunc(rows, func(r *rowClient) bool { return r.row.id == "nginx-stack" })].stack
 	testkit.Eventually(t, func() error {
 		log, err := os.ReadFile(filepath.Join(peer.dir, logName))
 		line, _, _ := strings.Cut(string(log), "\n")
 		return errors.Join(err, json.Unmarshal([]byte(line), new(map[string]any)))
 	})
+
 	var r result
 	if _, err := measureRound(t.Context(), rows, o, &r); err != nil || len(r.Rows) != len(cases) {
 		t.Fatalf("%d of %d rows: %v", len(r.Rows), len(cases), err)
@@ -306,12 +313,14 @@ func TestBaselinesAreMeasured(t *testing.T) {
 			t.Errorf("%s: %+v", row.ID, m)
 		}
 	}
+
 	t.Run("tail latency", func(t *testing.T) {
 		tail := tailRow{Rate: 500}
 		if err := tail.measure(t.Context(), rows[0], 4, 200*time.Millisecond); err != nil || tail.P50[0] <= 0 || tail.P99[0] < tail.P50[0] {
 			t.Errorf("got %+v, %v", tail, err)
 		}
 	})
+
 	t.Run("system calls", func(t *testing.T) {
 		counted, err := measureSyscalls(t.Context(), rows[:1], o.connections)
 		if errors.Is(err, errNoPerf) {

@@ -26,12 +26,14 @@ func startReplayServer(t *testing.T, n int) (f *replayServer, dial func() *fleet
 		frame := &configv1.Frame{To: &configv1.Position{Revision: uint64(i) + 2}}
 		f.changes = append(f.changes, &configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{Frame: frame}})
 	}
+
 	address := process.FreeAddress()
 	stop, err := f.serve(t.Context(), address, &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
+
 	return f, func() *fleet.Conn {
 		t.Helper()
 		config := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2"}, InsecureSkipVerify: true}
@@ -40,6 +42,7 @@ func startReplayServer(t *testing.T, n int) (f *replayServer, dial func() *fleet
 			t.Fatal(err)
 		}
 		t.Cleanup(conn.Close)
+
 		if err := conn.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: &configv1.Hello{}}}); err != nil {
 			t.Fatal(err)
 		}
@@ -52,6 +55,7 @@ func startReplayServer(t *testing.T, n int) (f *replayServer, dial func() *fleet
 func TestReplayRunsOutOfChanges(t *testing.T) {
 	f, dial := startReplayServer(t, 3)
 	conn := dial()
+
 	done := make(chan error, 1)
 	go func() {
 		for {
@@ -61,6 +65,7 @@ func TestReplayRunsOutOfChanges(t *testing.T) {
 			}
 		}
 	}()
+
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	change := func(ctx context.Context, i int) error {
@@ -69,10 +74,12 @@ func TestReplayRunsOutOfChanges(t *testing.T) {
 		}
 		return f.sendChange(ctx, i)
 	}
+
 	count := 0
 	if err := changeAtFixedRate(ctx, &count, change); err != nil || count != 3 {
 		t.Errorf("%d changes were made, want 3; %v", count, err)
 	}
+
 	testkit.Eventually(t, f.checkApplied)
 	select {
 	case err := <-done:

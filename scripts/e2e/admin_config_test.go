@@ -30,6 +30,7 @@ consumers:
 plugins:
 - name: key-auth
 `, "UP", up.URL)
+
 			loaded := c.must("POST", "/config", form("config", yaml), 201)
 			if loaded.field("services") == nil || loaded.field("routes") == nil {
 				t.Errorf("what was loaded: %s", loaded.body)
@@ -47,11 +48,13 @@ plugins:
 			if rows := c.get("/consumers").list("data"); len(rows) != 0 {
 				t.Errorf("consumers are left: %v", rows)
 			}
+
 			head := func() any { return c.get("/history").list("data")[0]["revision"] }
 			revision := head()
 			preview := c.must("POST", "/config?dry_run=1", object{
 				"_format_version": "3.0", "services": []object{{"name": "two", "url": up.URL, "retries": 1}, {"name": "three", "url": up.URL}},
 			}, 200)
+
 			for path, want := range map[string]any{
 				"created": 1.0, "updated": 1.0, "deleted": 1.0, "changes": 3.0,
 			} {
@@ -65,11 +68,13 @@ plugins:
 			if !strings.Contains(string(preview.body), `{"after":1,"before":5,"field":"retries","secret":false}`) {
 				t.Errorf("the preview does not show retries: %s", preview.body)
 			}
+
 			c.must("POST", "/config?dry_run=1", object{"_format_version": "3.0", "services": []object{{"name": "x", "port": "y"}}}, 400)
 			c.must("GET", "/services/three", nil, 404)
 			if now := head(); now != revision {
 				t.Errorf("a preview led from revision %v to %v", revision, now)
 			}
+
 			for name, bad := range map[string]any{
 				"no version":  object{"services": []object{}},
 				"unknown key": object{"_format_version": "3.0", "colours": []object{}},
@@ -81,6 +86,7 @@ plugins:
 			}
 			n.get("/two")
 			c.must("POST", "/config", `{"_format`, 400)
+
 			if database == "off" {
 				c.must("POST", "/services", form("name", "x", "host", "h"), 405)
 				if controlHash, nodeHash := c.get("/status").field("configuration_hash"),

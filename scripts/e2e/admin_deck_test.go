@@ -221,6 +221,7 @@ func TestDeck(t *testing.T) {
 	if again := d.sync(content); again != (syncCounts{}) {
 		t.Errorf("the second sync is not empty: %+v", again)
 	}
+
 	dumped := d.dump()
 	for _, text := range []string{
 		"name: one-tls", "custom_id: \"17\"", "instance_name: limits", "group: admins", "prefix: my-env",
@@ -236,6 +237,7 @@ func TestDeck(t *testing.T) {
 	if diff := cmp.Diff(dumped, d.dump()); diff != "" {
 		t.Errorf("the dump changes (-before +after):\n%s", diff)
 	}
+
 	changed := strings.NewReplacer(
 		"retries: 3", "retries: 4",
 		"minute: 5,", "minute: 6,",
@@ -255,12 +257,14 @@ func TestDeck(t *testing.T) {
 	if dump := tagged.dump(); !strings.Contains(dump, "name: tagged") || strings.Contains(dump, "name: one") {
 		t.Errorf("the dump of what is tagged: %s", dump)
 	}
+
 	if got := tagged.sync("_format_version: \"3.0\"\n"); got != (syncCounts{Deleted: 2}) {
 		t.Errorf("a reset of what is tagged: %+v", got)
 	}
 	if got := d.sync(changed); got != (syncCounts{}) {
 		t.Errorf("what is tagged took others along: %+v", got)
 	}
+
 	if got := d.sync("_format_version: \"3.0\"\n"); got.Deleted < 25 || got.Created+got.Updated > 0 {
 		t.Errorf("the reset: %+v", got)
 	}

@@ -24,9 +24,11 @@ func TestGoClientWorkspaces(t *testing.T) {
 	c := newCluster(t, 0)
 	ctx, g := t.Context(), goClient(c, "")
 	team := new("team")
+
 	if exists, err := g.Workspaces.ExistsByName(ctx, team); err != nil || exists {
 		t.Fatalf("before it is made: %v, %v", exists, err)
 	}
+
 	created, err := g.Workspaces.Create(ctx, &kong.Workspace{Name: team, Meta: map[string]any{"color": "#814CA6", "thumbnail": nil}})
 	if err != nil {
 		t.Fatal(err)
@@ -37,15 +39,18 @@ func TestGoClientWorkspaces(t *testing.T) {
 	if exists, err := g.Workspaces.Exists(ctx, created.ID); err != nil || !exists {
 		t.Errorf("by id: %v, %v", exists, err)
 	}
+
 	created.Comment = new("new comment")
 	updated, err := g.Workspaces.Update(ctx, created)
 	if err != nil || *updated.Comment != "new comment" || updated.Meta["color"] != "#814CA6" || updated.Config == nil {
 		t.Errorf("updated: %+v, %v", updated, err)
 	}
+
 	given := &kong.Workspace{Name: new("other"), ID: new("9d7a6c0e-4d3c-4f6a-8f55-0f4f0f3a9d01")}
 	if other, err := g.Workspaces.Create(ctx, given); err != nil || *other.ID != *given.ID {
 		t.Errorf("with an id: %+v, %v", other, err)
 	}
+
 	page, next, err := g.Workspaces.List(ctx, &kong.ListOpt{Size: 1})
 	if err != nil || len(page) != 1 || next == nil {
 		t.Errorf("a page: %v, %v, %v", page, next, err)
@@ -58,6 +63,7 @@ func TestGoClientWorkspaces(t *testing.T) {
 	if root, err := in.Root(ctx); err != nil || root["version"] == nil {
 		t.Errorf("root: %v", err)
 	}
+
 	for _, client := range []*kong.Client{g, in} {
 		service, err := client.Services.Create(ctx, &kong.Service{Name: new("s"), Host: new("h"), Tags: kong.StringSlice("t")})
 		if err != nil {
@@ -71,12 +77,14 @@ func TestGoClientWorkspaces(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if services, err := client.Services.ListAll(ctx); err != nil || len(services) != 1 || *services[0].ID != *service.ID {
 			t.Errorf("services: %v, %v", services, err)
 		}
 		if tagged, _, err := client.Services.List(ctx, &kong.ListOpt{Size: 10, Tags: kong.StringSlice("t")}); err != nil || len(tagged) != 1 {
 			t.Errorf("tagged: %v, %v", tagged, err)
 		}
+
 		var names []string
 		for o := (&kong.ListOpt{Size: 1}); o != nil; {
 			var page []*kong.Consumer
@@ -91,9 +99,11 @@ func TestGoClientWorkspaces(t *testing.T) {
 			t.Errorf("pages of consumers: %v", names)
 		}
 	}
+
 	if _, err := goClient(c, "nobody").Services.ListAll(ctx); !kong.IsNotFoundErr(err) {
 		t.Errorf("a workspace that is not there: %v", err)
 	}
+
 	if err := g.Workspaces.Delete(ctx, team); err == nil {
 		t.Error("a workspace with entities was deleted")
 	}
@@ -110,12 +120,14 @@ func TestGoClientConsumerGroups(t *testing.T) {
 	if _, err := goClient(c, "").Workspaces.Create(ctx, &kong.Workspace{Name: new("team")}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, workspace := range []string{"", "team"} {
 		g := goClient(c, workspace)
 		gold, err := g.ConsumerGroups.Create(ctx, &kong.ConsumerGroup{Name: new("gold"), Tags: kong.StringSlice("a", "b")})
 		if err != nil || len(gold.Tags) != 2 {
 			t.Fatalf("%+v, %v", gold, err)
 		}
+
 		var consumers []*kong.Consumer
 		for _, name := range []string{"one", "two", "three"} {
 			u, err := g.Consumers.Create(ctx, &kong.Consumer{Username: new(name)})
@@ -128,9 +140,11 @@ func TestGoClientConsumerGroups(t *testing.T) {
 				t.Fatalf("%+v, %v", joined, err)
 			}
 		}
+
 		if _, err := g.ConsumerGroupConsumers.Create(ctx, gold.Name, new("nobody")); err == nil {
 			t.Error("nobody is in a group")
 		}
+
 		if list, err := g.ConsumerGroupConsumers.ListAll(ctx, gold.Name); err != nil || len(list) != 3 {
 			t.Errorf("consumers: %v, %v", list, err)
 		}
@@ -140,6 +154,7 @@ func TestGoClientConsumerGroups(t *testing.T) {
 		if visible, err := g.ConsumerGroups.GetWithNoConsumers(ctx, gold.Name); err != nil || visible.ConsumerGroup == nil || visible.Consumers != nil {
 			t.Errorf("%+v, %v", visible, err)
 		}
+
 		plugin, err := g.Plugins.CreateForConsumerGroup(ctx, gold.ID, &kong.Plugin{Name: new("rate-limiting"), Config: kong.Configuration{"minute": 5}})
 		if err != nil || plugin.ConsumerGroup == nil || *plugin.ConsumerGroup.ID != *gold.ID {
 			t.Fatalf("%+v, %v", plugin, err)
@@ -147,20 +162,24 @@ func TestGoClientConsumerGroups(t *testing.T) {
 		if list, err := g.Plugins.ListAllForConsumerGroups(ctx, gold.ID); err != nil || len(list) != 1 {
 			t.Errorf("plugins: %v, %v", list, err)
 		}
+
 		plugin.Enabled = new(false)
 		if plugin, err = g.Plugins.UpdateForConsumerGroup(ctx, gold.Name, plugin); err != nil || *plugin.Enabled {
 			t.Errorf("%+v, %v", plugin, err)
 		}
+
 		gold.Name = new("silver")
 		if gold, err = g.ConsumerGroups.Update(ctx, gold); err != nil || *gold.Name != "silver" {
 			t.Fatalf("%+v, %v", gold, err)
 		}
+
 		if err := g.ConsumerGroupConsumers.Delete(ctx, gold.ID, consumers[0].ID); err != nil {
 			t.Error(err)
 		}
 		if list, err := g.ConsumerGroupConsumers.ListAll(ctx, gold.Name); err != nil || len(list) != 2 {
 			t.Errorf("consumers: %v, %v", list, err)
 		}
+
 		id := "6b3bd3c8-6a59-4bd1-8f0e-2f1f0f3a9d0" + string(rune('1'+len(workspace)))
 		if given, err := g.ConsumerGroups.Create(ctx, &kong.ConsumerGroup{Name: new("given"), ID: &id}); err != nil || *given.ID != id {
 			t.Errorf("%+v, %v", given, err)
@@ -168,6 +187,7 @@ func TestGoClientConsumerGroups(t *testing.T) {
 		if all, err := g.ConsumerGroups.ListAll(ctx); err != nil || len(all) != 2 {
 			t.Errorf("%v, %v", all, err)
 		}
+
 		if err := g.ConsumerGroups.Delete(ctx, gold.Name); err != nil {
 			t.Error(err)
 		}

@@ -16,6 +16,7 @@ func TestGoKong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := t.Context()
 	check := func(err error) {
 		t.Helper()
@@ -45,17 +46,21 @@ func TestGoKong(t *testing.T) {
 	if text(service.Host) != "h" || *service.Port != 8443 || text(service.Path) != "/p" {
 		t.Errorf("made %+v", service)
 	}
+
 	_, err = client.Services.Create(ctx, &kong.Service{Name: new("one"), Host: new("h")})
 	if kongErr, ok := err.(*kong.APIError); !ok || kongErr.Code() != http.StatusConflict { //nolint:errorlint // the error is never wrapped
 		t.Errorf("a second one: %v", err)
 	}
+
 	service.Retries = new(2)
 	service, err = client.Services.Update(ctx, service)
 	check(err)
+
 	for _, name := range []string{"a", "b", "c"} {
 		_, err := client.Routes.CreateInService(ctx, service.ID, &kong.Route{Name: &name, Paths: kong.StringSlice("/" + name)})
 		check(err)
 	}
+
 	page, next, err := client.Routes.ListForService(ctx, service.ID, &kong.ListOpt{Size: 2})
 	check(err)
 	if len(page) != 2 || next == nil {
@@ -66,6 +71,7 @@ func TestGoKong(t *testing.T) {
 	if len(page) != 1 || next != nil {
 		t.Errorf("the second page has %d routes, and then %v", len(page), next)
 	}
+
 	both, err := client.Services.ListAll(ctx)
 	check(err)
 	tagged, _, err := client.Services.List(ctx, &kong.ListOpt{Tags: kong.StringSlice("t", "u"), MatchAllTags: true})
@@ -73,6 +79,7 @@ func TestGoKong(t *testing.T) {
 	if len(both) != 1 || len(tagged) != 1 {
 		t.Errorf("%d services, %d with both tags", len(both), len(tagged))
 	}
+
 	if ok, _, err := client.Plugins.Validate(ctx, &kong.Plugin{Name: new("key-auth")}); err != nil || !ok {
 		t.Errorf("a good plugin: %v, %v", ok, err)
 	}
@@ -80,6 +87,7 @@ func TestGoKong(t *testing.T) {
 		ok || why != "schema violation (config.garbage: unknown field)" {
 		t.Errorf("a bad plugin: %v, %q, %v", ok, why, err)
 	}
+
 	filled := &kong.Plugin{Name: new("rate-limiting"), Config: kong.Configuration{"minute": 5}}
 	schema, err := client.Plugins.GetFullSchema(ctx, filled.Name)
 	check(err)
@@ -97,11 +105,13 @@ func TestGoKong(t *testing.T) {
 	if *found.ID != *consumer.ID {
 		t.Errorf("found %+v", found)
 	}
+
 	key, err := client.KeyAuths.Create(ctx, consumer.ID, &kong.KeyAuth{})
 	check(err)
 	if len(text(key.Key)) != 32 {
 		t.Errorf("the key that was made up is %q", text(key.Key))
 	}
+
 	_, err = client.ACLs.Create(ctx, consumer.ID, &kong.ACLGroup{Group: new("g")})
 	check(err)
 	if _, err := client.KeyAuths.Get(ctx, consumer.ID, new("nope")); !kong.IsNotFoundErr(err) {
@@ -112,6 +122,7 @@ func TestGoKong(t *testing.T) {
 	check(err)
 	target, err := client.Targets.Create(ctx, upstream.ID, &kong.Target{Target: new("127.0.0.1:1")})
 	check(err)
+
 	// go-kong sets target health with POST, which Kong has rejected with 405 since 3.0, so use PUT
 	// directly.
 	c.must("PUT", "/upstreams/up/targets/"+*target.Target+"/unhealthy", nil, 204)
@@ -123,11 +134,13 @@ func TestGoKong(t *testing.T) {
 		}
 		return err
 	})
+
 	tags, err := client.Tags.Exists(ctx)
 	check(err)
 	if !tags {
 		t.Error("the client finds no tags")
 	}
+
 	check(client.Consumers.Delete(ctx, consumer.Username))
 	check(client.Consumers.Delete(ctx, consumer.Username)) // deleting a missing entity succeeds
 	if err := client.Services.Delete(ctx, service.ID); err == nil {

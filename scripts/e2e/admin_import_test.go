@@ -77,17 +77,20 @@ func TestStreamedImport(t *testing.T) {
 		b.WriteString(`],"consumers":[{"username":"last"}]}`)
 		return b.String()
 	}
+
 	first := document("one.test")
 	start := time.Now()
 	c.must("POST", "/config", first, 201, headers{"Content-Type", "application/json"})
 	t.Logf("%d MB took %v", len(first)>>20, time.Since(start))
 	checkPeakMemory(c, 280)
+
 	start = time.Now()
 	c.must("POST", "/config", strings.Replace(first, `"host":"one.test"`, `"host":"other.test"`, 1), 201, headers{"Content-Type", "application/json"})
 	t.Logf("again with one change: %v", time.Since(start))
 	if host := c.get("/services/service-0").text("host"); host != "other.test" {
 		t.Errorf("the changed service has host %s", host)
 	}
+
 	c.must("POST", "/config", `{"_format_version":"3.0"}`, 201, headers{"Content-Type", "application/json"})
 	if left := c.get("/routes").text("next"); left != "" {
 		t.Errorf("routes are left: %s", left)

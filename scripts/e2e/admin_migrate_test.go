@@ -52,6 +52,7 @@ func TestMigrateReportsThenCopies(t *testing.T) {
 			"/event-hooks": `{}`,
 		})
 	g := newGateway(t)
+
 	g.expect("migrate", 2, "--from is required")
 	g.expect("migrate"+strings.Replace(from, "secret", "wrong", 1), 1, "401")
 	g.expect("migrate"+from, 3,
@@ -59,6 +60,7 @@ func TestMigrateReportsThenCopies(t *testing.T) {
 	g.expect("migrate"+from, 3, "150 entities: name: plugin 'geo'", "and 147 more")
 	g.expect("migrate --all-errors"+from, 3, `plugins[150] "geo"`)
 	g.expect("migrate --output "+filepath.Join(t.TempDir(), "kong.json")+from, 3, "kong.json before you load it")
+
 	from += " --skip-plugins geo,cors"
 	g.expect("migrate --dry-run"+from, 0, "would create 5", "tls_certificate_verify = on")
 	g.expect("migrate --database off --dry-run"+from, 0, "database is off")
@@ -66,6 +68,7 @@ func TestMigrateReportsThenCopies(t *testing.T) {
 	if _, err := os.Stat(g.prefix); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a refused migration or a dry run created the prefix: %v", err)
 	}
+
 	t.Log(g.expect("migrate"+from, 0, "5 created", `"geo": 150 left out`))
 	g.startAndWait().proxy.must("GET", "/s", nil, 401)
 	g.proxy.get("/s", headers{"Authorization", "Basic YTpi"})
@@ -90,6 +93,7 @@ func TestMigrateRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	document := fmt.Appendf(nil, `_format_version: "3.0"
 services: [{name: s, host: pool, routes: [{name: r, paths: [/s], plugins: [{name: rate-limiting, config: {minute: 5}}]}]}]
 upstreams: [{name: pool, targets: [{target: "127.0.0.1:1"}, {target: "127.0.0.1:2", weight: 0}]}]
@@ -108,14 +112,17 @@ consumers:
 	for i := range 1100 { // enough consumers for two pages of results
 		document = fmt.Appendf(document, "- username: c%d\n", i)
 	}
+
 	dir, source, target := t.TempDir(), newGateway(t).startAndWait(), newGateway(t).startAndWait()
 	created := source.expect("migrate --from "+saveText(t, filepath.Join(dir, "kong.yml"), string(document)), 0)
 	_, summary, _ := strings.Cut(created, "Migrated:")
 	migrate := "migrate --from " + source.admin.base
+
 	target.expect(migrate+" --dry-run", 0, "consumers: 1101")
 	target.admin.must("GET", "/services/s", nil, 404)
 	target.expect(migrate, 0, summary, "revision 1.")
 	target.expect(migrate, 0, "0 created, 0 updated, revision 1.")
+
 	for _, path := range []string{
 		"/routes/r/plugins", "/upstreams/pool/targets/all", "/certificates", "/snis", "/consumer_groups/gold", "/key-auths", "/jwts", "/oauth2",
 	} {
@@ -136,6 +143,7 @@ consumers:
 	dbless.expect(migrate+" --output "+file, 0)
 	dbless.expect(migrate+" --output "+file, 1, "exists")
 	dbless.startAndWait().admin.get("/consumers/c1099")
+
 	for _, broken := range []string{"", "a: [", "services: []"} {
 		target.expect("migrate --from "+saveText(t, file, broken), 3, "Errors:")
 	}

@@ -51,6 +51,7 @@ func (c *checkedClient) call(method, path, body string) (int, []byte) {
 	if body != "" {
 		request.Header.Set("Content-Type", "application/json")
 	}
+
 	response, err := httpClient.Do(request)
 	if err != nil {
 		c.t.Fatal(err)
@@ -60,9 +61,11 @@ func (c *checkedClient) call(method, path, body string) (int, []byte) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	if response.StatusCode == http.StatusMethodNotAllowed {
 		return response.StatusCode, got
 	}
+
 	request.Body, _ = request.GetBody()
 	in := c.route(request)
 	if response.StatusCode < 300 {
@@ -70,6 +73,7 @@ func (c *checkedClient) call(method, path, body string) (int, []byte) {
 			c.t.Errorf("request %s %s %s: %.600v", method, path, body, err)
 		}
 	}
+
 	out := &openapi3filter.ResponseValidationInput{RequestValidationInput: in, Status: response.StatusCode, Header: response.Header, Options: in.Options}
 	if err := openapi3filter.ValidateResponse(c.t.Context(), out.SetBodyBytes(got)); err != nil {
 		c.t.Errorf("response %d to %s %s: %.200s: %.600v", response.StatusCode, method, path, got, err)
@@ -110,10 +114,12 @@ func TestOpenAPI(t *testing.T) {
 	t.Parallel()
 	cluster := newCluster(t, 0)
 	c := newCheckedClient(t, cluster.base)
+
 	var endpoints struct{ Data []string }
 	if err := json.Unmarshal(c.do("GET", "/endpoints", "", 200), &endpoints); err != nil {
 		t.Fatal(err)
 	}
+
 	var document struct {
 		OpenAPI string
 		Paths   map[string]map[string]any
@@ -124,6 +130,7 @@ func TestOpenAPI(t *testing.T) {
 	if document.OpenAPI != "3.1.0" || len(document.Paths) != len(endpoints.Data) {
 		t.Errorf("OpenAPI %s with %d paths of %d", document.OpenAPI, len(document.Paths), len(endpoints.Data))
 	}
+
 	c.do("POST", "/services", `{"name":"s","url":"http://h:80/p","tags":["t"]}`, 201)
 	c.do("POST", "/services/s/routes", `{"name":"r","paths":["/a"],"headers":{"x":["1"]}}`, 201)
 	c.do("PATCH", "/services/s", `{"retries":3,"path":null}`, 200)
@@ -133,22 +140,27 @@ func TestOpenAPI(t *testing.T) {
 	c.do("GET", "/services/nope", "", 404)
 	c.do("POST", "/services", `{"name":"s","host":"h"}`, 409)
 	c.do("POST", "/services", `{"name":5}`, 400)
+
 	c.do("POST", "/consumers", `{"username":"u","custom_id":"1"}`, 201)
 	c.do("POST", "/consumers/u/key-auth", `{"key":"k","ttl":100}`, 201)
 	c.do("POST", "/consumers/u/jwt", `{}`, 201)
 	c.do("POST", "/consumers/u/acls", `{"group":"g"}`, 201)
 	c.do("GET", "/consumers/u/key-auth", "", 200)
+
 	c.do("POST", "/upstreams", `{"name":"up","healthchecks":{"active":{"http_path":"/h"}}}`, 201)
 	c.do("POST", "/upstreams/up/targets", `{"target":"1.2.3.4:80"}`, 201)
 	c.do("GET", "/upstreams/up/health", "", 200)
+
 	c.do("POST", "/plugins", `{"name":"rate-limiting","config":{"minute":5,"redis_host":"h"}}`, 201)
 	c.do("POST", "/services/s/plugins", `{"name":"key-auth"}`, 201)
 	c.do("POST", "/routes/r/plugins", `{"name":"request-transformer","config":{"add":{"headers":["a:b"]}}}`, 201)
 	c.do("GET", "/plugins", "", 200)
+
 	c.do("POST", "/vaults", `{"name":"env","prefix":"my-env","config":{"prefix":"X_"}}`, 201)
 	c.do("GET", "/vaults/my-env", "", 200)
 	c.do("POST", "/key-sets", `{"name":"ks"}`, 201)
 	c.do("POST", "/keys", `{"kid":"a","set":{"name":"ks"},"jwk":"{\"kty\":\"OKP\",\"kid\":\"a\",\"crv\":\"Ed25519\",\"x\":\"eHg\"}"}`, 201)
+
 	c.do("GET", "/", "", 200)
 	c.do("GET", "/status", "", 200)
 	c.do("GET", "/tags", "", 200)
@@ -156,6 +168,7 @@ func TestOpenAPI(t *testing.T) {
 	c.do("POST", "/schemas/services/validate", `{"host":"h"}`, 200)
 	c.do("DELETE", "/services/s/routes/r", "", 204)
 	c.do("GET", "/clustering/data-planes", "", 200)
+
 	c.do("POST", "/consumer_groups", `{"name":"gold"}`, 201)
 	c.do("POST", "/consumer_groups/gold/consumers", `{"consumer":"u"}`, 201)
 	c.do("POST", "/consumer_groups/gold/consumers", `{}`, 400)
@@ -169,8 +182,10 @@ func TestOpenAPI(t *testing.T) {
 	c.do("DELETE", "/consumers/u/consumer_groups/gold", "", 204)
 	c.do("POST", "/consumers/u/consumer_groups", `{"group":"gold"}`, 201)
 	c.do("DELETE", "/consumers/u/consumer_groups", "", 204)
+
 	c.do("POST", "/workspaces", `{"name":"team"}`, 201)
 	c.do("DELETE", "/workspaces/team?cascade=true", "", 204)
+
 	c.getAllPaths(endpoints.Data)
 }
 

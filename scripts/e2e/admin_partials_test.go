@@ -16,6 +16,7 @@ func TestPartialReachesDataPlanes(t *testing.T) {
 	redis := redistest.Start(t)
 	c := newCluster(t, 1)
 	c.addService("s", newEcho(t, "s").URL, "/")
+
 	partial := func(database int) object {
 		var config object
 		if err := json.Unmarshal([]byte(redis.Config()), &config); err != nil {
@@ -24,6 +25,7 @@ func TestPartialReachesDataPlanes(t *testing.T) {
 		config["database"] = database
 		return object{"name": "shared", "type": "redis-ce", "config": config}
 	}
+
 	expectCountersIn := func(database int) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -35,13 +37,17 @@ func TestPartialReachesDataPlanes(t *testing.T) {
 			return nil
 		})
 	}
+
 	c.must("POST", "/partials", partial(1), 201)
 	linked := c.must("POST", "/plugins", `{"name":"rate-limiting","partials":[{"name":"shared"}],"config":{"hour":100000,"policy":"redis"}}`, 201, waitForAll)
 	expectCountersIn(1)
+
 	c.must("PATCH", "/partials/shared", form("config.database", "2"), 200, waitForAll)
 	expectCountersIn(2)
+
 	c.must("POST", "/config?merge=1", object{"_format_version": "3.0", "partials": []any{partial(3)}}, 200, waitForAll)
 	expectCountersIn(3)
+
 	c.must("POST", "/history/"+linked.header.Get("X-Sluice-Revision")+"/restore", nil, 200, waitForAll)
 	expectCountersIn(1)
 }
@@ -101,15 +107,18 @@ plugins:
 `
 	c := newCluster(t, 0)
 	d := newDeck(t, c.base)
+
 	if got := d.sync(file); got != (syncCounts{Created: 2}) {
 		t.Errorf("first sync: %+v", got)
 	}
+
 	dump := d.dump()
 	for _, same := range []string{file, dump} {
 		if got := d.sync(same); got != (syncCounts{}) {
 			t.Errorf("sync changed %+v with\n%s", got, same)
 		}
 	}
+
 	d.sync(strings.Replace(file, "a.test", "b.test", 1))
 	other := newCluster(t, 0)
 	other.must("POST", "/config", strings.Replace(dump, "a.test", "b.test", 1), 201, yamlContent)
@@ -118,6 +127,7 @@ plugins:
 			t.Errorf("host is %q, want the partial's", got)
 		}
 	}
+
 	if got := d.sync(`_format_version: "3.0"`); got != (syncCounts{Deleted: 2}) {
 		t.Errorf("reset: %+v", got)
 	}

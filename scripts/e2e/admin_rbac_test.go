@@ -18,6 +18,7 @@ func TestWorkspaceIsolation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	c, root := newEnforcingCluster(t), headers{"Kong-Admin-Token", "root"}
 	tokens := map[string]headers{}
 	for _, name := range []string{"team", "pay"} {
@@ -26,6 +27,7 @@ func TestWorkspaceIsolation(t *testing.T) {
 			"Kong-Admin-Token", c.must("POST", "/admin-tokens", object{"name": name, "role": "editor", "workspace": name}, 201, root).text("token"),
 		}
 	}
+
 	c.must("POST", "/rbac/users", object{"name": "weak", "user_token": "hunter2"}, 201, root)
 	eventually(t, waitTimeout, func() error {
 		if log := c.control.proc.Output(); !strings.Contains(log, "password is short") || !strings.Contains(log, "user_token is short") ||
@@ -34,6 +36,7 @@ func TestWorkspaceIsolation(t *testing.T) {
 		}
 		return nil
 	})
+
 	team, pay, up := tokens["team"], tokens["pay"], newEcho(t, "pay")
 	c.must("POST", "/pay/services", object{"name": "s", "url": "http://" + up.address()}, 201, pay)
 	c.must("POST", "/pay/services/s/routes", object{"paths": []string{"/pay"}}, 201, pay)
@@ -61,6 +64,7 @@ func TestWorkspaceIsolation(t *testing.T) {
 		}
 		return nil
 	})
+
 	if got := string(c.must("GET", "/team/routes/explain?path=/pay", nil, 200, team).body); strings.Contains(got, "http-log") ||
 		strings.Contains(got, up.address()) {
 		t.Errorf("team sees %s", got)
@@ -69,12 +73,14 @@ func TestWorkspaceIsolation(t *testing.T) {
 		strings.Contains(got, "from-vault") {
 		t.Errorf("pay sees %s", got)
 	}
+
 	c.must("GET", "/team/routes/explain?path=/pay&consumer=shop", nil, 400, team)
 	c.must("GET", "/team"+cached, nil, 404, team)
 	c.must("DELETE", "/team/proxy-cache", nil, 204, team)
 	c.must("GET", "/pay"+cached, nil, 200, pay)
 	c.must("POST", "/team/routes", object{"paths": []string{"/pay/v1"}}, 409, team)
 	c.must("POST", "/team/plugins", object{"name": "file-log", "config": object{"path": filepath.Join(secrets, "log")}}, 403, team)
+
 	c.must("DELETE", "/workspaces/team", nil, 204, root)
 	c.must("POST", "/workspaces", object{"name": "team"}, 201, root)
 	c.must("GET", "/team/services", nil, 401, team)

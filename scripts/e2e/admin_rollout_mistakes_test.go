@@ -82,10 +82,12 @@ func TestRolloutCatchesMistakes(t *testing.T) {
 	plugin := func(name string, config object) object {
 		return operation("POST", "/routes/small/plugins", object{"name": name, "config": config})
 	}
+
 	type mistake struct {
 		name, reason string
 		operation    object
 	}
+
 	const small = "gate success failed on route small"
 	// Each group has its own cluster, so that they run in parallel.
 	for i, group := range [][]mistake{{
@@ -105,6 +107,7 @@ func TestRolloutCatchesMistakes(t *testing.T) {
 			t.Parallel()
 			c, up, _ := startRolloutMistakeCluster(t)
 			c.addService("small", up+"/v1", "/small")
+
 			for _, n := range slices.Repeat(c.nodes, 3) {
 				kept := &http.Transport{}
 				small, busy := newGetFunc(t, kept, n.base+"/small"), newGetFunc(t, kept, n.base+"/busy")
@@ -115,6 +118,7 @@ func TestRolloutCatchesMistakes(t *testing.T) {
 					}
 				})
 			}
+
 			for _, m := range group {
 				expectRollback(c, m.name, m.reason, m.operation)
 			}
@@ -135,21 +139,25 @@ func expectRollback(c *cluster, name, reason string, op object) {
 func TestRolloutCatchesFailuresWithoutStatus(t *testing.T) {
 	t.Parallel()
 	c, _, streams := startRolloutMistakeCluster(t)
+
 	cert, key := selfSignedPEMPair(t, "shop.example")
 	trusted := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "shop.example", MinVersion: tls.VersionTLS12}
 	trusted.RootCAs.AppendCertsFromPEM([]byte(cert))
 	c.must("POST", "/certificates", object{"cert": cert, "key": key, "snis": []string{"shop.example"}}, 201)
+
 	c.must("PUT", "/services/grpc", object{"url": "grpc://" + startInteropServer(t)}, 200)
 	c.must("PUT", "/services/grpc/routes/grpc", object{"protocols": []string{"grpcs"}, "paths": []string{"/grpc.testing"}, "strip_path": false}, 200)
 	c.must("PUT", "/services/tcp", object{"url": "tcp://" + startTCPEcho(t, nil)}, 200)
 	c.must("PUT", "/services/tcp/routes/tcp", object{"protocols": []string{"tcp"}, "sources": []object{{"ip": "127.0.0.0/8"}}}, 200, waitForAll)
 	_, tlsOnlyPort := splitHostPort(t, startTCPEcho(t, &tls.Config{MinVersion: tls.VersionTLS12})) // this server closes connections that are not TLS
+
 	for i, n := range c.nodes {
 		conn, err := grpc.NewClient(n.tls, grpc.WithTransportCredentials(credentials.NewTLS(trusted)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = conn.Close() })
+
 		callRepeatedly(t, 60*time.Millisecond, func() { _, _ = testgrpc.NewTestServiceClient(conn).EmptyCall(t.Context(), &testgrpc.Empty{}) })
 		callRepeatedly(t, 60*time.Millisecond, newGetFunc(t, &http.Transport{TLSClientConfig: trusted, DisableKeepAlives: true}, "https://"+n.tls+"/busy"))
 		callRepeatedly(t, 60*time.Millisecond, func() {
@@ -163,6 +171,7 @@ func TestRolloutCatchesFailuresWithoutStatus(t *testing.T) {
 			}
 		})
 	}
+
 	expectRollback(c, "deleted SNI", "gate (tls_handshake|success) failed", operation("DELETE", "/snis/shop.example", nil))
 	expectRollback(c, "gRPC method not found", "gate success failed", operation("PATCH", "/routes/grpc", object{
 		"paths":      []string{"/grpc.testing.TestService/"},
@@ -214,6 +223,7 @@ func TestRestoredRolloutIsPaused(t *testing.T) {
 			c, backup := newCluster(t, 2, settings...), filepath.Join(t.TempDir(), "backup")
 			c.addService("api", newEcho(t, "up").URL, "/api")
 			r := c.startRollout("POST", "/services/api/routes", object{"paths": []string{"/new"}}, object{"labels": object{"name": "node1"}})
+
 			c.cli().must("backup", backup)
 			c.must("POST", r+"/abort", nil, 200, waitForAll)
 			c.control.stop()
@@ -222,17 +232,20 @@ func TestRestoredRolloutIsPaused(t *testing.T) {
 			} else {
 				c.storeCLI().must("restore", backup)
 			}
+
 			c.control.start()
 			c.awaitAdminAPI()
 			if got := c.awaitRollout(r, "paused"); !strings.Contains(got.text("reason"), "restored") {
 				t.Fatalf("paused for another reason: %s", got.body)
 			}
+
 			if way != "copied file" { // after a file copy, the nodes refuse the older store and get no updates
 				awaitEqual(t, "reconnected", "2/2", func() any { return c.writeAndGetAppliedCount("all") })
 			}
 			if got := nodeStatusCodes(c.nodes, "/new"); got != "[404 404]" {
 				t.Fatalf("the aborted change is served again: %s", got)
 			}
+
 			if way != "copied file" {
 				c.must("POST", r+"/resume", nil, 200, waitForAll)
 				wantSubset(t, "after resume", nodeStatusCodes(c.nodes, "/new"), "[200 404]")
@@ -248,6 +261,7 @@ func TestRevocationDuringRollout(t *testing.T) {
 	c := newCluster(t, 2)
 	c.addService("api", newEcho(t, "up").URL, "/api")
 	c.must("POST", "/routes/api/plugins", object{"name": "key-auth"}, 201)
+
 	unrelated := operation("PATCH", "/services/api", object{"retries": 1})
 	for _, test := range []struct {
 		staged      object
@@ -265,15 +279,18 @@ func TestRevocationDuringRollout(t *testing.T) {
 			"operations": []object{test.staged},
 			"stages":     []object{{"percent": 50}},
 		}, 201, waitForAll).text("id")
+
 		expect := func(when, want string) {
 			t.Helper()
 			if got := nodeStatusCodes(c.nodes, "/api?apikey=k"); got != want {
 				t.Fatalf("%v, %s: got %s, want %s", test, when, got, want)
 			}
 		}
+
 		expect("at first", "[200 200]")
 		c.must("DELETE", test.revoke, nil, 204, waitForAll)
 		expect("after the deletion", "[401 401]")
+
 		if test.end == "" {
 			wantSubset(t, "a conflicting rollout", c.get(r).text("state"), "rolled_back")
 		} else {

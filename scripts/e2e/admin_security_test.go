@@ -116,6 +116,7 @@ func TestAdminMutualTLS(t *testing.T) {
 		"--nginx_admin_ssl_client_certificate", ours.file, "--nginx_admin_ssl_verify_client", "on", "--enforce_rbac", "on",
 	}}
 	control.start()
+
 	send := func(certificates []tls.Certificate, token string) (int, error) {
 		transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
 			InsecureSkipVerify: true, Certificates: certificates,
@@ -126,6 +127,7 @@ func TestAdminMutualTLS(t *testing.T) {
 		}
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		request.Header.Set("Kong-Admin-Token", token)
+
 		r, err := (&http.Client{Transport: transport, Timeout: waitTimeout}).Do(request)
 		if err != nil {
 			return 0, err
@@ -134,11 +136,13 @@ func TestAdminMutualTLS(t *testing.T) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		return r.StatusCode, nil
 	}
+
 	good := []tls.Certificate{ours.client("operator")}
 	eventually(t, waitTimeout, func() error {
 		_, err := send(good, "")
 		return err
 	}, control)
+
 	for name, certificates := range map[string][]tls.Certificate{"none": nil, "another authority's": {others.client("operator")}} {
 		if code, err := send(certificates, ""); err == nil {
 			t.Errorf("certificate %s: %d", name, code)
@@ -147,6 +151,7 @@ func TestAdminMutualTLS(t *testing.T) {
 	if code, err := send(good, ""); code != 401 {
 		t.Errorf("without a token: %d %v", code, err)
 	}
+
 	token, err := os.ReadFile(filepath.Join(prefix, "admin.token"))
 	if err != nil {
 		t.Fatal(err)
@@ -154,6 +159,7 @@ func TestAdminMutualTLS(t *testing.T) {
 	if code, err := send(good, strings.TrimSpace(string(token))); code != 201 {
 		t.Errorf("with both: %d %v", code, err)
 	}
+
 	for want, bad := range map[string][]string{
 		"no admin_listen address has the ssl flag": {"--admin_listen", process.FreeAddress(), "--nginx_admin_ssl_verify_client", "on"},
 		"must be set to the client CAs":            {"--admin_listen", process.FreeAddress() + " ssl", "--nginx_admin_ssl_verify_client", "on"},

@@ -14,6 +14,7 @@ import (
 func TestWorkspaces(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
+
 	workspaces := []string{"", "/red", "/blue"}
 	keys := map[string]string{}
 	for i, space := range workspaces {
@@ -33,6 +34,7 @@ func TestWorkspaces(t *testing.T) {
 		c.must("POST", space+"/consumers/luka/key-auth", object{"key": "same"}, 201)
 		c.must("POST", space+"/consumers/luka/key-auth", object{"key": "only" + strconv.Itoa(i)}, 201, waitForAll)
 	}
+
 	for _, n := range c.nodes {
 		for i, space := range workspaces {
 			n.must("GET", "/api"+space, nil, 401)
@@ -49,12 +51,14 @@ func TestWorkspaces(t *testing.T) {
 			}
 		}
 	}
+
 	// Log entries include the request's workspace.
 	log := filepath.Join(t.TempDir(), "red.log")
 	c.must("POST", "/red/plugins", object{"name": "file-log", "config": object{"path": log}}, 201, waitForAll)
 	for _, space := range workspaces {
 		c.nodes[0].must("GET", "/api"+space, nil, 200, headers{"apikey", "same"})
 	}
+
 	eventually(t, waitTimeout, func() error {
 		text, err := os.ReadFile(log)
 		if lines := strings.Count(string(text), "\n"); err == nil && (lines != 1 || !strings.Contains(string(text), `"workspace_name":"red"`)) {
@@ -62,6 +66,7 @@ func TestWorkspaces(t *testing.T) {
 		}
 		return err
 	}, c.nodes[0].program)
+
 	// A change in one workspace does not affect the others, and survives a node restart without the
 	// control plane.
 	for _, p := range c.get("/red/plugins").list("data") {
@@ -70,6 +75,7 @@ func TestWorkspaces(t *testing.T) {
 		}
 	}
 	c.must("PATCH", "/red/services/api", object{"enabled": true}, 200, waitForAll)
+
 	check := func(n *node) {
 		t.Helper()
 		n.must("GET", "/api/red", nil, 200)
@@ -79,6 +85,7 @@ func TestWorkspaces(t *testing.T) {
 	for _, n := range c.nodes {
 		check(n)
 	}
+
 	c.control.kill()
 	c.nodes[0].stop()
 	c.nodes[0].start()
@@ -86,6 +93,7 @@ func TestWorkspaces(t *testing.T) {
 	check(c.nodes[0])
 	c.control.start()
 	c.awaitAdminAPI()
+
 	// Load a document into one workspace, then delete the workspace.
 	c.must("POST", "/blue/config",
 		`{"_format_version":"3.0","services":[{"name":"api","url":"http://127.0.0.1:1","routes":[{"name":"api","paths":["/new"]}]}]}`, 201, waitForAll)
@@ -99,6 +107,7 @@ func TestWorkspaces(t *testing.T) {
 	if text := c.get("/blue/config").text("config"); !strings.Contains(text, "_workspace: blue\n") || strings.Contains(text, "machines") {
 		t.Errorf("the document of blue is %s", text)
 	}
+
 	c.must("DELETE", "/workspaces/red", nil, 400)
 	c.must("DELETE", "/workspaces/red?cascade=true", nil, 204, waitForAll)
 	for _, n := range c.nodes {
@@ -114,6 +123,7 @@ func TestConsumerGroups(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("api", up.URL, "/api")
 	c.must("POST", "/plugins", object{"name": "key-auth"}, 201)
+
 	limit := func(path string, minute int) {
 		c.must("POST", path, object{"name": "rate-limiting", "config": object{"minute": minute, "policy": "local"}}, 201)
 	}
@@ -122,6 +132,7 @@ func TestConsumerGroups(t *testing.T) {
 		c.must("POST", "/consumer_groups", object{"name": name}, 201)
 		limit("/consumer_groups/"+name+"/plugins", minute)
 	}
+
 	for name, groups := range map[string][]string{"ana": {"gold"}, "ida": {"silver", "gold"}, "luka": nil, "own": {"gold"}} {
 		c.must("POST", "/consumers", object{"username": name}, 201)
 		c.must("POST", "/consumers/"+name+"/key-auth", object{"key": name}, 201)
@@ -129,11 +140,13 @@ func TestConsumerGroups(t *testing.T) {
 			c.must("POST", "/consumers/"+name+"/consumer_groups", object{"group": g}, 201)
 		}
 	}
+
 	limit("/consumers/own/plugins", 700)
 	c.must("POST", "/services/api/plugins", object{
 		"name":   "acl",
 		"config": object{"deny": []string{"barred"}, "include_consumer_groups": true},
 	}, 201, waitForAll)
+
 	n := c.nodes[0]
 	limits := func(want map[string]int) {
 		t.Helper()
@@ -144,12 +157,14 @@ func TestConsumerGroups(t *testing.T) {
 			}
 		}
 	}
+
 	// The consumer "ida" is in two groups. The limit of the group whose name sorts first applies.
 	limits(map[string]int{"luka": 100, "ana": 400, "ida": 400, "own": 700})
 	got := n.must("GET", "/api", nil, 200, headers{"apikey", "ida"}).echoed(t)
 	if g := got.Headers["X-Consumer-Groups"]; len(g) != 1 || g[0] != "gold, silver" {
 		t.Errorf("the upstream is told of the groups %v", g)
 	}
+
 	// A plugin scoped to both a route and a group takes precedence over one on the route, which takes
 	// precedence over one on the group.
 	limit("/routes/api/plugins", 50)
@@ -159,13 +174,16 @@ func TestConsumerGroups(t *testing.T) {
 		"consumer_group": object{"name": "silver"}, "route": object{"id": route},
 	}, 201, waitForAll)
 	limits(map[string]int{"luka": 50, "ana": 400, "ida": 300, "own": 700})
+
 	// Removal from a group takes effect immediately.
 	c.must("DELETE", "/consumer_groups/silver/consumers/ida", nil, 204)
 	c.must("DELETE", "/consumers/ana/consumer_groups", nil, 204, waitForAll)
 	limits(map[string]int{"ida": 400, "ana": 50})
+
 	c.must("POST", "/consumer_groups", object{"name": "barred"}, 201)
 	c.must("POST", "/consumer_groups/barred/consumers", object{"consumer": "luka"}, 201, waitForAll)
 	n.must("GET", "/api", nil, 403, headers{"apikey", "luka"})
+
 	c.must("DELETE", "/consumer_groups/gold", nil, 204, waitForAll)
 	limits(map[string]int{"ida": 50})
 	limits(map[string]int{"own": 700})

@@ -26,6 +26,7 @@ func TestOfficialMCPClient(t *testing.T) {
 	s := newOIDCSetup(t, false)
 	front := alternateBetween(t, s.nodes)
 	s.addService("rest", startRESTTools(t), "/rest")
+
 	for _, revision := range suiteRevisions {
 		server := startEverythingServer(t, revision)
 		for _, mode := range []string{"passthrough-listener", "conversion-listener"} {
@@ -43,12 +44,14 @@ func TestOfficialMCPClient(t *testing.T) {
 				"mode": mode, "tools": []object{allowed, restTool("test_image_content")}, "default_acl": []object{{"allow": []string{"bob"}}},
 				"acl_attribute_type": "oauth_access_token", "access_token_claim_field": "sub",
 			})
+
 			if _, err := runTool(project, nil, "node", "login.js", resource, revision); err != nil {
 				t.Error(err)
 			}
 			s.nodes[0].must("GET", "/"+route, nil, 401, s.token("urn:other"))
 		}
 	}
+
 	checkMCPIntrospection(t, s)
 }
 

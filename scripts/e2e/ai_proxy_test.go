@@ -27,6 +27,7 @@ func fakeAnthropic(t *testing.T, more chan struct{}) *httptest.Server {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
+
 		message := request.System + " " + request.Messages[len(request.Messages)-1].Content
 		if !request.Stream {
 			w.Header().Set("Content-Type", "application/json")
@@ -36,12 +37,14 @@ func fakeAnthropic(t *testing.T, more chan struct{}) *httptest.Server {
 			})
 			return
 		}
+
 		w.Header().Set("Content-Type", "text/event-stream")
 		event := func(kind string, data object) {
 			b, _ := json.Marshal(data)
 			_, _ = fmt.Fprintf(w, "event: %s\ndata: %s\n\n", kind, b)
 			w.(http.Flusher).Flush()
 		}
+
 		event("message_start", object{"message": object{"id": "msg_2", "role": "assistant", "model": "claude-1", "usage": object{"input_tokens": 4}}})
 		event("content_block_delta", object{"index": 0, "delta": object{"type": "text_delta", "text": message}})
 		<-more

@@ -75,12 +75,14 @@ func TestAIFailover(t *testing.T) {
 		anthropic.ServeHTTP(w, r)
 	}))
 	defer backup.Close()
+
 	c := newCluster(t, 0)
 	n := c.addNode("--client_body_buffer_size", "16k")
 	c.addService("ai", primary+"/200", "/ai")
 	wait := waitForAll
 	c.must("POST", "/plugins", object{"name": "http-log", "config": object{"http_endpoint": logs.url}}, 201, wait)
 	c.must("POST", "/upstreams", object{"name": "no-targets.test"}, 201, wait)
+
 	configure := func(first, second string, balancer object) {
 		balancer["algorithm"] = "priority"
 		c.must("PUT", "/plugins/00000000-0000-4000-8000-0000000000a1", object{"name": "ai-proxy-advanced", "config": object{
@@ -103,6 +105,7 @@ func TestAIFailover(t *testing.T) {
 		}}, 200, wait)
 		calls.Store(0)
 	}
+
 	chat := func(stream bool, size int) object {
 		return object{
 			"model":    "gpt",
@@ -110,6 +113,7 @@ func TestAIFailover(t *testing.T) {
 			"messages": []object{{"role": "system", "content": "Echo"}, {"role": "user", "content": strings.Repeat("x", size)}},
 		}
 	}
+
 	criteria := []string{"error", "timeout", "invalid_header", "http_429", "http_404", "non_idempotent"}
 	for _, test := range []struct {
 		name, first, second string
@@ -152,6 +156,7 @@ func TestAIFailover(t *testing.T) {
 	if got := n.must("POST", "/ai", chat(false, 17000), 400).text("error", "message"); !strings.Contains(got, "limit of 16384 bytes") {
 		t.Errorf("an oversized prompt got %q", got)
 	}
+
 	eventually(t, waitTimeout, func() error {
 		entries := bytes.Join(logs.bodies(), nil)
 		if !bytes.Contains(entries, []byte(`"provider_name":"anthropic"`)) || bytes.Contains(entries, []byte("secret")) {

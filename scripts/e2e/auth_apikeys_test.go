@@ -54,15 +54,18 @@ func openKeyedSockets(t *testing.T, c *cluster) func(key string) func() error {
 		}
 	}))
 	t.Cleanup(upstream.Close)
+
 	c.addService("socket", upstream.URL, "/socket")
 	c.must("POST", "/routes/socket/plugins", object{"name": "key-auth"}, 201)
 	c.nodes[0].awaitStatus("/socket", 401)
+
 	return func(key string) func() error {
 		socket, _, err := websocket.Dial(t.Context(), c.nodes[0].base+"/socket?apikey="+key, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = socket.CloseNow() })
+
 		return func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()

@@ -21,6 +21,7 @@ func TestClientCertificates(t *testing.T) {
 	c.must("POST", "/routes/cert/plugins", object{"name": "pre-function", "config": object{"access": []string{
 		`local chain = kong.client.tls.get_full_client_certificate_chain() kong.response.exit(200, chain or "none")`,
 	}}}, 201)
+
 	for _, test := range []struct {
 		verify string
 		// Expected results for a client with no certificate, a trusted one and an untrusted one: the
@@ -35,6 +36,7 @@ func TestClientCertificates(t *testing.T) {
 		n := c.newNode("--nginx_proxy_ssl_verify_client", test.verify, "--nginx_proxy_ssl_client_certificate", ours.file)
 		n.start()
 		n.awaitReady()
+
 		for _, h2 := range []bool{false, true} {
 			for want, certificate := range map[*string]*tls.Certificate{&test.without: nil, &test.good: &good, &test.foreign: &foreign} {
 				if got := clientCertNameSeenByNode(t, n, certificate, h2); got != *want {
@@ -44,6 +46,7 @@ func TestClientCertificates(t *testing.T) {
 		}
 		n.stop()
 	}
+
 	n := c.newNode("--nginx_proxy_ssl_verify_client", "on")
 	if out := n.expectFailure(); !strings.Contains(out, "nginx_proxy_ssl_client_certificate: is required") {
 		t.Errorf("without authorities: %s", out)

@@ -98,6 +98,7 @@ func TestTenantDeletesAConsumerWithEntitiesOfAnUninstalledPlugin(t *testing.T) {
 return {{name = "badges", primary_key = {"id"}, fields = {
   {id = typedefs.uuid}, {holder = {type = "foreign", reference = "consumers", required = true, on_delete = "cascade"}},
 }}}`)
+
 	root := headers{"Kong-Admin-Token", "the-first-password"}
 	c := prepareCluster(t, "", filepath.Join(dir, "cp"), "--enforce_rbac", "on", "--password", root[1], "--lua_package_path", dir+"/?.lua")
 	start := func(plugins string) {
@@ -105,6 +106,7 @@ return {{name = "badges", primary_key = {"id"}, fields = {
 		c.control.start()
 		eventually(t, waitTimeout, func() error { return c.try("GET", "/", nil, root).checkStatus(200) }, c.control)
 	}
+
 	start("key-auth,badge")
 	c.must("POST", "/workspaces", object{"name": "team"}, 201, root)
 	team := headers{"Kong-Admin-Token", c.must("POST", "/admin-tokens", object{"name": "team", "role": "editor", "workspace": "team"}, 201, root).text("token")}
@@ -113,9 +115,11 @@ return {{name = "badges", primary_key = {"id"}, fields = {
 		c.must("POST", "/team/consumers/"+name+"/key-auth", object{}, 201, team)
 		c.must("POST", "/team/badges", object{"holder": object{"id": id}}, 201, team)
 	}
+
 	c.control.stop()
 	start("off")
 	c.must("DELETE", "/team/consumers/ann", nil, 204, team)
+
 	c.control.stop()
 	start("key-auth,badge")
 	for _, path := range []string{"/team/key-auths", "/team/badges"} {
@@ -134,21 +138,25 @@ func TestUpgradeFromReleaseDeletesOrphans(t *testing.T) {
 	if slices.Contains([]string{release030, release040, release050}, filepath.Base(released)) {
 		t.Skip("the scenario starts from 0.6.0 or later")
 	}
+
 	t.Parallel()
 	db := postgrestest.New(t)
 	c := newClusterWithBinaries(t, released, 1, "--store_url", db.URL())
 	c.applyText(membersOnly + annAsMember)
+
 	restartWithPlugins(c, released, "request-termination")
 	c.must("DELETE", "/consumers/ann", nil, 204)
 	restartWithPlugins(c, released, "bundled")
 	if len(c.get("/acls").list("data")) == 1 {
 		t.Skip("this release leaves no orphans")
 	}
+
 	c.control.stop()
 	other := prepareCluster(t, "", filepath.Join(t.TempDir(), "cp"), "--store_url", db.URL())
 	other.control.start()
 	c.startControlFrom("")
 	other.awaitAdminAPI()
+
 	awaitEqual(t, "logged deletions", 2, func() any {
 		return strings.Count(c.control.proc.Output()+other.control.proc.Output(), "deleted an entity that refers to a deleted one")
 	})
@@ -158,5 +166,6 @@ func TestUpgradeFromReleaseDeletesOrphans(t *testing.T) {
 	if strings.Contains(c.control.proc.Output()+other.control.proc.Output(), "anns-key") {
 		t.Error("a log has the key")
 	}
+
 	checkNewAnnInheritsNothing(c)
 }

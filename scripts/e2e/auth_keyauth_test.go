@@ -12,6 +12,7 @@ func TestKeyAuth(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	consumer := c.must("POST", "/consumers", form("username", "luka", "custom_id", "l-1"), 201).text("id")
 	credential := c.must("POST", "/consumers/luka/key-auth", form("key", "top-secret-key"), 201)
 	if credential.text("consumer", "id") != consumer || credential.text("key") != "top-secret-key" {
@@ -20,6 +21,7 @@ func TestKeyAuth(t *testing.T) {
 	if created := c.must("POST", "/consumers/luka/key-auth", object{}, 201).text("key"); len(created) < 32 {
 		t.Errorf("a key that was made is %q", created)
 	}
+
 	plugin := c.must("POST", "/plugins", form("name", "key-auth", "config.key_names", "apikey", "config.key_in_body", "true"), 201).text("id")
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(401) }, n.program)
 
@@ -33,6 +35,7 @@ func TestKeyAuth(t *testing.T) {
 	if got := n.must("GET", "/one", nil, 401, headers{"apikey", "top-secret-key", "apikey", "other"}).text("message"); got != "Duplicate API key found" {
 		t.Errorf("two keys: %q", got)
 	}
+
 	for name, r := range map[string]*response{
 		"header": n.get("/one", headers{"apikey", "top-secret-key", "X-Consumer-Username", "forged"}),
 		"query":  n.get("/one?apikey=top-secret-key", headers{"X-Consumer-Id", "forged"}),
@@ -47,9 +50,11 @@ func TestKeyAuth(t *testing.T) {
 			}
 		}
 	}
+
 	if seen := n.get("/one", headers{"apikey", "top-secret-key"}).echoed(t); len(seen.Headers["Apikey"]) != 1 {
 		t.Errorf("the key is hidden without hide_credentials: %v", seen.Headers)
 	}
+
 	c.must("PATCH", "/plugins/"+plugin, form("config.hide_credentials", "true"), 200)
 	eventually(t, waitTimeout, func() error {
 		if seen := n.get("/one?apikey=top-secret-key&z=1").echoed(t); seen.URL != "/?z=1" {
@@ -57,6 +62,7 @@ func TestKeyAuth(t *testing.T) {
 		}
 		return nil
 	}, n.program)
+
 	anonymous := c.must("POST", "/consumers", form("username", "nobody"), 201).text("id")
 	c.must("PATCH", "/plugins/"+plugin, form("config.anonymous", anonymous), 200)
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(200) }, n.program)
@@ -64,11 +70,14 @@ func TestKeyAuth(t *testing.T) {
 		fmt.Sprint(seen.Headers["X-Consumer-Username"]) != "[nobody]" {
 		t.Errorf("anonymous: %v", seen.Headers)
 	}
+
 	c.must("PATCH", "/plugins/"+plugin, object{"config": object{"anonymous": nil, "run_on_preflight": false}}, 200)
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(401) }, n.program)
 	n.must("OPTIONS", "/one", nil, 200)
+
 	c.must("DELETE", "/consumers/luka", nil, 204)
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil, headers{"apikey", "top-secret-key"}).checkStatus(401) }, n.program)
+
 	c.must("PATCH", "/plugins/"+plugin, form("enabled", "false"), 200)
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(200) }, n.program)
 }

@@ -14,6 +14,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 	for range 3 {
 		c.addNode("--trusted_ips", "127.0.0.1")
 	}
+
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	c.must("POST", "/consumers", form("username", "bob"), 201)
@@ -27,6 +28,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 		"enable_authorization_code": true, "enable_client_credentials": true, "enable_password_grant": true, "provision_key": "pk",
 		"accept_http_if_already_terminated": true, "scopes": []string{"email"},
 	}}, 201, waitForAll)
+
 	secure := headers{"X-Forwarded-Proto", "https"}
 	token := func(n *node, pairs ...string) *response {
 		return n.try("POST", "/one/oauth2/token", form(append([]string{"client_id", "app", "client_secret", "secret"}, pairs...)...), secure)
@@ -35,6 +37,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 		t.Helper()
 		return n.must("GET", "/one", nil, status, headers{"Authorization", "Bearer " + token})
 	}
+
 	for i := range 10 {
 		issuer := c.nodes[i%3]
 		r := token(issuer, "grant_type", "client_credentials", "scope", "email")
@@ -50,6 +53,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 	if got := len(c.get("/oauth2/app/oauth2_tokens").list("data")); got != 10 {
 		t.Errorf("%d tokens are listed", got)
 	}
+
 	// Only one of several concurrent refreshes succeeds.
 	first := token(c.nodes[0], "grant_type", "password", "provision_key", "pk", "authenticated_userid", "u", "scope", "email")
 	var work sync.WaitGroup
@@ -60,6 +64,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 		})
 	}
 	work.Wait()
+
 	good := 0
 	for _, r := range replies {
 		switch r.status {
@@ -73,19 +78,23 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 	if good != 1 {
 		t.Errorf("a refresh token was good for %d of 3", good)
 	}
+
 	last := token(c.nodes[1], "grant_type", "client_credentials").text("access_token")
 	c.control.kill()
 	for _, n := range c.nodes {
 		eventually(t, waitTimeout, func() error { return token(n, "grant_type", "client_credentials").checkStatus(503) }, n.program)
 		use(n, last, 200)
 	}
+
 	c.nodes[2].stop()
 	c.nodes[2].start()
 	c.nodes[2].awaitReady()
 	use(c.nodes[2], last, 200)
+
 	c.control.start()
 	c.awaitAdminAPI()
 	eventually(t, waitTimeout, func() error { return token(c.nodes[2], "grant_type", "client_credentials").checkStatus(200) })
+
 	// A token revoked through the Admin API is rejected by all nodes.
 	c.must("DELETE", "/oauth2_tokens/"+last, nil, 204)
 	for _, n := range c.nodes {
@@ -93,6 +102,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 			return n.try("GET", "/one", nil, headers{"Authorization", "Bearer " + last}).checkStatus(401)
 		}, n.program)
 	}
+
 	// So are the tokens of a deleted application.
 	r := token(c.nodes[0], "grant_type", "client_credentials")
 	c.must("DELETE", "/consumers/bob/oauth2/"+app.text("id"), nil, 204)
@@ -113,6 +123,7 @@ func TestSessionAcrossNodes(t *testing.T) {
 	c.must("POST", "/consumers/bob/key-auth", form("key", "bobkey"), 201)
 	c.must("POST", "/services/one/plugins", object{"name": "key-auth", "config": object{"anonymous": "anon"}}, 201)
 	c.must("POST", "/services/one/plugins", object{"name": "session", "config": object{"storage": "kong", "cookie_secure": false}}, 201, waitForAll)
+
 	caller := func(n *node, with ...string) (string, *response) {
 		t.Helper()
 		r := n.get("/one", headers(with))
@@ -122,11 +133,13 @@ func TestSessionAcrossNodes(t *testing.T) {
 		}
 		return names[0], r
 	}
+
 	name, r := caller(c.nodes[0], "apikey", "bobkey")
 	cookie, _, _ := strings.Cut(r.header.Get("Set-Cookie"), ";")
 	if name != "bob" || !strings.HasPrefix(cookie, "session=") {
 		t.Fatalf("%s with the cookie %q", name, cookie)
 	}
+
 	for _, n := range c.nodes {
 		if name, _ := caller(n, "Cookie", cookie); name != "bob" {
 			t.Errorf("with the cookie the caller is %s", name)
@@ -138,6 +151,7 @@ func TestSessionAcrossNodes(t *testing.T) {
 	if got := len(c.get("/sessions").list("data")); got != 1 {
 		t.Errorf("%d sessions are listed", got)
 	}
+
 	c.nodes[1].must("POST", "/one?session_logout", nil, 200, headers{"Cookie", cookie})
 	for _, n := range c.nodes {
 		if name, _ := caller(n, "Cookie", cookie); name != "anon" {

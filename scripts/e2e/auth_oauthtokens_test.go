@@ -49,6 +49,7 @@ func TestOAuthTokenPlugins(t *testing.T) {
 func checkSignerKeys(t *testing.T, s *oidcSetup) {
 	const path = "/jwt-signer/jwks/kong"
 	token := s.token("urn:api")
+
 	// keyID checks that all nodes sign with the one published key, and returns its ID.
 	keyID := func(token headers) string {
 		t.Helper()
@@ -59,6 +60,7 @@ func checkSignerKeys(t *testing.T, s *oidcSetup) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			err = json.Unmarshal(s.must("GET", path, nil, 200).body, &published)
 			if err != nil || len(published.Keys) != 1 || !published.Keys[0].IsPublic() {
 				t.Fatalf("JWKS = %v, %v; want one public key", published, err)
@@ -69,6 +71,7 @@ func checkSignerKeys(t *testing.T, s *oidcSetup) {
 		}
 		return published.Keys[0].KeyID
 	}
+
 	s.must("GET", "/jwt-signer/jwks/unused", nil, 404)
 	deleted := keyID(s.token(""))
 	s.must("DELETE", path, nil, 204)
@@ -76,11 +79,13 @@ func checkSignerKeys(t *testing.T, s *oidcSetup) {
 	if r := s.try("GET", path, nil); strings.Contains(string(r.body), deleted) {
 		t.Errorf("the deleted key is still published: %s", r.body)
 	}
+
 	s.awaitEqualRootHashes()
 	first := keyID(token)
 	if first == deleted {
 		t.Error("the deleted key still signs")
 	}
+
 	if previous := s.must("POST", path+"/rotate", nil, 200).list("previous"); len(previous) != 1 || previous[0]["kid"] != first {
 		t.Errorf("previous = %v, want the key %s", previous, first)
 	}
@@ -95,6 +100,7 @@ func checkSignerKeys(t *testing.T, s *oidcSetup) {
 	s.nodes[0].start()
 	s.nodes[0].awaitReady()
 	s.nodes[0].must("GET", "/sign", nil, 200, token)
+
 	s.control.start()
 	s.awaitAdminAPI()
 	if got := keyID(token); got != second {

@@ -23,6 +23,7 @@ func TestOpenIDConnectLogin(t *testing.T) {
 	s := newOIDCSetup(t, true)
 	s.must("POST", "/consumers", form("username", "Alice"), 201)
 	s.addService("bye", s.upstream, "/bye")
+
 	variants := map[string]object{
 		"client_secret_post": {"response_mode": "form_post", "session_storage": "redis", "redis": json.RawMessage(redistest.Start(t).Config())},
 		"client_secret_jwt":  {"session_secret": "shared", "session_remember": true},
@@ -33,6 +34,7 @@ func TestOpenIDConnectLogin(t *testing.T) {
 			"mtls_revocation_endpoint": s.mtlsURL + "/token/revocation", "userinfo_endpoint": s.mtlsURL + "/me", "tls_client_auth_ssl_verify": false,
 		},
 	}
+
 	for _, name := range oidcClients {
 		s.addOIDCRoute(name, object{
 			"client_id": []string{name}, "client_auth": []string{name}, "auth_methods": []string{"authorization_code", "session"},
@@ -46,6 +48,7 @@ func TestOpenIDConnectLogin(t *testing.T) {
 		"redirect_uri": []string{s.nginx + "/app/callback"}, "login_action": "redirect", "login_tokens": nil, "session_remember": true,
 		"logout_uri_suffix": "/logout", "logout_methods": []string{"GET"},
 	})
+
 	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
 	defer cancel()
 	browser := exec.CommandContext(ctx, "node", append([]string{"browser.js", s.nodes[0].base, s.nodes[1].base, s.nginx}, oidcClients...)...)

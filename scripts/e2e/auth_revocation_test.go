@@ -124,6 +124,7 @@ func TestRevocationAfterLostCache(t *testing.T) {
 	n := c.addNode()
 	c.revokeKey("first")
 	c.awaitNoneHeldBack(n)
+
 	var passed atomic.Int64
 	var clients sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
@@ -138,6 +139,7 @@ func TestRevocationAfterLostCache(t *testing.T) {
 			}
 		})
 	}
+
 	for range 2 {
 		n.restartWithout([]string{"cache"})
 		n.awaitReady()

@@ -18,6 +18,7 @@ func TestAuthTLSAsksOnlyItsHosts(t *testing.T) {
 	c.must("POST", "/routes", object{"name": "r", "expression": `http.host == "a.test" || http.host =^ ".b.test"`}, 201)
 	config := object{"verify_client": "on", "client_cas": ca.PEM, "location": []object{{"name": "return", "args": []string{"204"}}}}
 	c.must("POST", "/routes/r/plugins", object{"name": "nginx-directives", "config": config}, 201, waitForAll)
+
 	for _, want := range []struct {
 		sni, host string
 		asked     bool
@@ -32,6 +33,7 @@ func TestAuthTLSAsksOnlyItsHosts(t *testing.T) {
 				return &certificate, nil
 			},
 		}}
+
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+n.tls, nil)
 		request.Host = want.host
 		response, err := transport.RoundTrip(request)
@@ -39,6 +41,7 @@ func TestAuthTLSAsksOnlyItsHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = response.Body.Close()
+
 		got.status = response.StatusCode
 		if got != want {
 			t.Errorf("got %+v, want %+v", got, want)

@@ -111,23 +111,28 @@ func TestPluginOrderingAndCondition(t *testing.T) {
 	c.addService("one", up.URL, "/one")
 	c.must("POST", "/routes/one/plugins", object{"name": "key-auth"}, 201)
 	n.awaitResponse("/one", 401, "No API key found")
+
 	// request-termination has the lowest priority, but responds first when ordered before key-auth.
 	id := c.must("POST", "/routes/one/plugins", object{
 		"name": "request-termination", "config": object{"status_code": 403, "message": "closed"},
 		"ordering": object{"before": object{"access": []string{"key-auth"}}},
 	}, 201).text("id")
 	n.awaitResponse("/one", 403, "closed")
+
 	cycle := c.must("PATCH", "/plugins/"+id, object{"ordering": object{"before": object{"access": []string{"request-termination"}}}}, 400)
 	if got := cycle.text("message"); !strings.Contains(got, "ordering: circular plugin ordering: request-termination before request-termination") {
 		t.Errorf("refused with %q", got)
 	}
+
 	c.must("PATCH", "/plugins/"+id, object{"condition": `http.headers.x_closed == "1"`}, 200)
 	n.awaitResponse("/one", 401, "No API key found")
 	n.awaitResponse("/one", 403, "closed", headers{"X-Closed", "1"})
+
 	wrong := c.must("PATCH", "/plugins/"+id, object{"condition": "http.path =="}, 400)
 	if got := wrong.text("message"); !strings.Contains(got, "condition") {
 		t.Errorf("refused with %q", got)
 	}
+
 	// Responses omit condition and ordering when they are unset.
 	plain := c.must("PATCH", "/plugins/"+id, object{"condition": nil, "ordering": nil}, 200)
 	if body := string(plain.body); strings.Contains(body, "condition") || strings.Contains(body, "ordering") {

@@ -69,22 +69,26 @@ func checkRefusal(c *cluster, written *response, n *node) {
 			name, row = label, r
 		}
 	}
+
 	id, _ := row["id"].(string)
 	if got := written.header.Get("X-Sluice-Refused"); got != id || id == "" {
 		c.t.Errorf("X-Sluice-Refused is %q, want %s", got, id)
 	}
+
 	// The write still waited for the other nodes.
 	revision := c.get("/clustering/revisions/" + written.header.Get("X-Sluice-Revision"))
 	refused := revision.list("refused")
 	if len(refused) != 1 || refused[0]["id"] != id || len(revision.list("applied")) != len(c.nodes)-1 {
 		c.t.Fatalf("the revision: %s", revision.body)
 	}
+
 	errs, _ := refused[0]["errors"].([]any)
 	why, _ := errs[0].(map[string]any)
 	if len(errs) != 1 || why["kind"] != "plugins" || why["name"] != "hello" || why["field"] != "name" ||
 		!strings.Contains(fmt.Sprint(why["message"]), "does not have the plugin") || why["id"] != written.text("id") {
 		c.t.Errorf("%s refuses because of %v", name, errs)
 	}
+
 	if reasons := written.header.Get("X-Sluice-Refused-Reasons"); !strings.Contains(reasons, written.text("id")) {
 		c.t.Errorf("X-Sluice-Refused-Reasons is %q", reasons)
 	}

@@ -101,6 +101,7 @@ func TestLuaFunctionsWithBufferedResponses(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
+
 	big := strings.Repeat("0123456789abcdef", 17<<16)
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -123,6 +124,7 @@ func TestLuaFunctionsWithBufferedResponses(t *testing.T) {
 	for _, name := range []string{"buffered", "streamed"} {
 		c.addService(name, up.URL, "/"+name)
 	}
+
 	inspectBody := "local ok, b = pcall(kong.service.response.get_raw_body) kong.response.set_header('X-Body', ok and #b or b:match('only available'))"
 	addPreFunction(c, "streamed", object{"header_filter": []string{inspectBody}})
 	addPreFunction(c, "buffered", object{
@@ -134,6 +136,7 @@ func TestLuaFunctionsWithBufferedResponses(t *testing.T) {
 	})
 	n.awaitHeader("/buffered", "X-Body", "0") // awaitHeader sends HEAD requests, so the body length is 0
 	n.awaitHeader("/streamed", "X-Body", "only available")
+
 	if r := n.get("/buffered"); string(r.body) != `{"n":41}` ||
 		r.header.Get("X-Body") != "8" || r.header.Get("X-N") != "42" || r.header.Get("Content-Length") != "8" {
 		t.Errorf("buffered: %v %s", r.header, r.body)
@@ -161,6 +164,7 @@ func TestVaultSecrets(t *testing.T) {
 		}
 	}
 	write("token", "first\n")
+
 	c := newCluster(t, 0)
 	n := c.newNode("--vault_file_path", dir, "--vault_env_prefix", "E2E_")
 	n.env = append(n.env, "E2E_SECRET=from-env", "MINE_SECRET=from-mine")
@@ -168,11 +172,13 @@ func TestVaultSecrets(t *testing.T) {
 	n.awaitReady()
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	lua := func(reference string) string {
 		return addPreFunction(c, "one", object{
 			"access": []string{"local v, err = kong.vault.get('" + reference + "') kong.response.exit(200, 'got ' .. tostring(v or err))"},
 		})
 	}
+
 	for _, step := range [][2]string{
 		{"{vault://env/secret}", "got from-env"}, {"{vault://file/token?ttl=1}", "got first"}, {"{vault://env/none}", "got no value found"},
 	} {
@@ -180,6 +186,7 @@ func TestVaultSecrets(t *testing.T) {
 		n.awaitResponse("/one", 200, step[1])
 		c.must("DELETE", "/plugins/"+id, nil, 204)
 	}
+
 	c.must("POST", "/vaults", object{"name": "env", "prefix": "mine", "config": object{"prefix": "MINE_"}}, 201)
 	id := lua("{vault://mine/secret}")
 	n.awaitResponse("/one", 200, "got from-mine")
@@ -205,6 +212,7 @@ func TestVaultSecrets(t *testing.T) {
 	if got := created.text("key"); !strings.HasPrefix(got, "{vault://") {
 		t.Errorf("the Admin API shows %q", got)
 	}
+
 	served := func(want string) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -215,10 +223,12 @@ func TestVaultSecrets(t *testing.T) {
 		}, n.program)
 	}
 	served("first.test")
+
 	cert, key = selfSignedPEMPair(t, "second.test")
 	write("tls.crt", cert)
 	write("tls.key", key)
 	served("second.test")
+
 	for _, name := range []string{"tls.crt", "tls.key"} {
 		if err := os.Remove(filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)

@@ -29,9 +29,11 @@ services:
   - {name: one, paths: [/one], plugins: [{name: session}]}
   - {name: two, paths: [/two], plugins: [{name: session}]}
 `
+
 	wait := waitForAll
 	c.must("POST", "/config", form("config", declared), 201, wait)
 	cookie, _, _ := strings.Cut(c.nodes[0].get("/one", headers{"apikey", "bobkey"}).header.Get("Set-Cookie"), ";")
+
 	expect := func(when, path, want string) {
 		t.Helper()
 		c.must("PATCH", "/consumers/anon", object{"custom_id": when}, 200, wait)
@@ -39,6 +41,7 @@ services:
 			t.Errorf("%s: the cookie identifies %q, want %q", when, got, want)
 		}
 	}
+
 	expect("on another node", "/one", "bob")
 	expect("with another config", "/two", "anon")
 	c.must("POST", "/config", form("config", declared), 201, wait)
@@ -72,6 +75,7 @@ func TestLuaResponsePhaseIsNotSkipped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain")
 		switch {
@@ -93,6 +97,7 @@ func TestLuaResponsePhaseIsNotSkipped(t *testing.T) {
 		}
 	}))
 	defer up.Close()
+
 	installed := []string{"--plugins", "bundled,mask", "--lua_package_path", path}
 	c := newCluster(t, 0, installed...)
 	n := c.addNode(installed...)

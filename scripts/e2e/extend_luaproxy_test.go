@@ -20,6 +20,7 @@ func TestLuaSteersTheProxy(t *testing.T) {
 		_, _ = fmt.Fprint(w, r.RequestURI)
 	}))
 	defer upstream.Close()
+
 	c := newCluster(t, 0)
 	n := c.addNode("--untrusted_lua", "on")
 	route := func(name, url string, config object) {
@@ -69,6 +70,7 @@ func TestLuaSteersTheProxy(t *testing.T) {
 			if name == "once" then assert(kong.client.tls.disable_session_reuse()) end`},
 		"rewrite": []string{`kong.response.exit(200, ngx.var.ssl_client_verify:match("%u+"))`},
 	}}, 201, waitForAll)
+
 	trusted, stranger := ca.client("trusted"), newClientCA(t, "other").client("stranger")
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		for _, row := range []struct {
@@ -82,6 +84,7 @@ func TestLuaSteersTheProxy(t *testing.T) {
 				GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return row.certificate, nil },
 				VerifyConnection:     func(s tls.ConnectionState) error { resumed = s.DidResume; return nil },
 			}}
+
 			for range 2 {
 				r := (&client{t: t, base: "https://" + n.tls}).getCertWith(&http.Client{Transport: transport})
 				expect(fmt.Sprint(row.name, " ", r.err), string(r.body), row.want)

@@ -18,9 +18,11 @@ func TestLuaPluginHoldsUploads(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	installed := []string{"--plugins", "bundled,scanner", "--lua_package_path", path}
 	c := newCluster(t, 0, installed...)
 	n := c.addNode(installed...)
+
 	// The service responds to none until each upload has either reached it or failed.
 	settled, release := make(chan struct{}, 1000), make(chan struct{}, 1000)
 	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -49,6 +51,7 @@ func TestLuaPluginHoldsUploads(t *testing.T) {
 				}
 			})
 		}
+
 		for range count {
 			select {
 			case <-settled:
@@ -56,6 +59,7 @@ func TestLuaPluginHoldsUploads(t *testing.T) {
 				failures = append(failures, err)
 			}
 		}
+
 		for range count - len(failures) {
 			release <- struct{}{}
 		}

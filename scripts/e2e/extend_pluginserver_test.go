@@ -17,6 +17,7 @@ func TestPluginServers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	settings := []string{"--plugins", "bundled,protobuf-hello,msgpack-hello", "--pluginserver_names", "protobuf,msgpack"}
 	for name, protocol := range map[string]string{"protobuf": "ProtoBuf:1", "msgpack": "MsgPack:1"} {
@@ -25,6 +26,7 @@ func TestPluginServers(t *testing.T) {
 		settings = append(settings, "--pluginserver_"+name+"_socket", socket, "--pluginserver_"+name+"_query_cmd", as+self,
 			"--pluginserver_"+name+"_start_cmd", as+pluginSocket+"="+socket+" "+self)
 	}
+
 	c := newCluster(t, 0, settings...)
 	n := c.addNode(settings...)
 	up := newEcho(t, "up")
@@ -32,18 +34,21 @@ func TestPluginServers(t *testing.T) {
 	if r := c.must("GET", "/", nil, 200); !strings.Contains(string(r.body), `"protobuf-hello":{"priority":10,"version":"1.2.3"}`) {
 		t.Errorf("GET / does not have the plugin: %s", r.body)
 	}
+
 	for _, name := range []string{"protobuf-hello", "msgpack-hello"} {
 		t.Run(name, func(t *testing.T) {
 			if r := c.try("POST", "/plugins", form("name", name, "config.mesage", "x")); r.status != 400 ||
 				!strings.Contains(string(r.body), `"mesage":"unknown field"`) {
 				t.Errorf("a wrong config: %d %s", r.status, r.body)
 			}
+
 			id := c.must("POST", "/plugins", form("name", name, "config.message", "Hi"), 201, waitForAll).text("id")
 			first := n.get("/up")
 			greeting, pid, _ := strings.Cut(first.header.Get("X-Hello"), " from ")
 			if greeting != "Hi" || first.header.Get("X-Length") != strconv.Itoa(len(first.body)) {
 				t.Fatalf("got %v", first.header)
 			}
+
 			// A killed server is restarted, and requests wait for it.
 			number, err := strconv.Atoi(pid)
 			if err != nil {
@@ -59,6 +64,7 @@ func TestPluginServers(t *testing.T) {
 				}
 				return nil
 			}, n.program)
+
 			c.must("PATCH", "/plugins/"+id, form("config.message", "refuse"), 200, waitForAll)
 			awaitReason := func(r *response, want string) {
 				eventually(t, waitTimeout, func() error {
@@ -69,6 +75,7 @@ func TestPluginServers(t *testing.T) {
 				})
 			}
 			awaitReason(n.must("GET", "/up", nil, 403), name+": trial ended")
+
 			// A crashing plugin fails its own requests, and the node keeps serving.
 			c.must("PATCH", "/plugins/"+id, form("config.die", "true"), 200, waitForAll)
 			awaitReason(n.must("GET", "/up", nil, 500), name+": error: ")
@@ -76,12 +83,14 @@ func TestPluginServers(t *testing.T) {
 			eventually(t, waitTimeout, func() error { return n.try("GET", "/up", nil).checkStatus(200) }, n.program)
 		})
 	}
+
 	// A node without the plugin servers reports that and keeps serving.
 	plain := c.addNode()
 	r := c.must("POST", "/plugins", form("name", "msgpack-hello", "config.message", "Hi"), 201, waitForAll)
 	if r.header.Get("X-Sluice-Refused") == "" || plain.get("/up").status != 200 {
 		t.Errorf("a node without the plugin: %v", r.header)
 	}
+
 	last := 0
 	eventually(t, waitTimeout, func() (err error) {
 		_, pid, _ := strings.Cut(n.try("GET", "/up", nil).header.Get("X-Hello"), " from ")

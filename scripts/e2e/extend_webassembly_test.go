@@ -17,6 +17,7 @@ func TestWasm(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(files, "strict.meta.json"), []byte(`{"config_schema":{"type":"object","required":["add"]}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	on := []string{"--wasm=on", "--wasm_filters_path", files}
 	c := newCluster(t, 0, on...)
 	n := c.addNode(on...)
@@ -30,6 +31,7 @@ func TestWasm(t *testing.T) {
 	if got := c.get("/schemas/filters/probe").list("type"); got == nil && c.get("/schemas/filters/probe").field("type") == nil {
 		t.Error("a filter without a schema shows none")
 	}
+
 	headerFilter := func(v string) object { return object{"name": "probe", "config": "response answer X-Filter " + v} }
 	own := c.must("POST", "/routes/one/filter-chains", object{"name": "own", "tags": []string{"a"}, "filters": []any{headerFilter("route")}}, 201)
 	n.awaitHeaderValues("/one", "X-Filter", "route")
@@ -41,11 +43,13 @@ func TestWasm(t *testing.T) {
 	plugin := c.must("POST", "/routes/one/plugins", object{"name": "probe", "config": "response answer X-Filter plugin"}, 201).text("id")
 	n.awaitHeaderValues("/one", "X-Filter", "service", "route", "plugin")
 	n.awaitHeaderValues("/two", "X-Filter")
+
 	for which, want := range map[string]int{"all": 3, "enabled": 2, "disabled": 1} {
 		if got := c.get("/routes/one/filters/" + which).list("filters"); len(got) != want {
 			t.Errorf("/routes/one/filters/%s shows %v", which, got)
 		}
 	}
+
 	c.must("DELETE", "/plugins/"+plugin, nil, 204)
 	c.must("PATCH", "/filter-chains/own", object{"enabled": false}, 200)
 	n.awaitHeaderValues("/one", "X-Filter", "service")
@@ -169,6 +173,7 @@ func TestDeckWasm(t *testing.T) {
 	files := buildFilters(t, "probe")
 	c := newCluster(t, 0, "--wasm=on", "--wasm_filters_path", files)
 	d := newDeck(t, c.base)
+
 	const text = `
 _format_version: "3.0"
 services:
@@ -182,12 +187,14 @@ services:
       enabled: true
       config: response answer X-Filter deck
 `
+
 	if got := d.sync(text); got != (syncCounts{Created: 2}) {
 		t.Fatalf("sync: %+v", got)
 	}
 	if got := c.get("/filter-chains/chain").list("filters"); len(got) != 1 || got[0]["config"] != "response answer X-Filter deck" {
 		t.Errorf("the chain has %v", got)
 	}
+
 	if got := d.sync(text); got != (syncCounts{}) {
 		t.Errorf("the same again: %+v", got)
 	}

@@ -17,6 +17,7 @@ func TestDamagedCache(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	for name, damage := range map[string]func(path string) error{
 		"deleted":   os.Remove,
 		"empty":     func(path string) error { return os.Truncate(path, 0) },
@@ -43,17 +44,20 @@ func TestDamagedCache(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			n.start()
 			eventually(t, waitTimeout, func() error { return n.status.try("GET", "/status", nil).checkStatus(200) }, n.program)
 			// The node serves the readable part of the cache or nothing, never a wrong configuration.
 			if r := n.try("GET", "/one", nil); r.err != nil || r.status == 200 && r.echoed(t).Name != "up" {
 				t.Errorf("answer from a damaged cache: %d %s %v", r.status, r.body, r.err)
 			}
+
 			c.control.start()
 			c.awaitAdminAPI()
 			n.awaitReady()
 			n.awaitRoute("/one")
 			n.get("/one")
+
 			// The repaired cache is usable without the control plane.
 			eventually(t, waitTimeout, func() error {
 				for _, row := range c.listNodes() {
@@ -75,6 +79,7 @@ func TestOneDamagedCacheFile(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	// Add enough routes that the middle of each file holds later changes.
 	for i := range 20 {
 		c.must("POST", "/services/one/routes", form("paths[]", fmt.Sprint("/later", i)), 201)
@@ -87,6 +92,7 @@ func TestOneDamagedCacheFile(t *testing.T) {
 		}
 		return nil
 	})
+
 	n.stop()
 	c.control.stop()
 	original := map[string][]byte{}
@@ -97,6 +103,7 @@ func TestOneDamagedCacheFile(t *testing.T) {
 		}
 		original[path] = data
 	}
+
 	for damaged, data := range original {
 		for how, left := range map[string][]byte{
 			"gone":        nil,
@@ -109,6 +116,7 @@ func TestOneDamagedCacheFile(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				err := os.WriteFile(damaged, left, 0o600)
 				if how == "gone" {
 					err = os.Remove(damaged)
@@ -116,6 +124,7 @@ func TestOneDamagedCacheFile(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				n.start()
 				defer n.stop()
 				eventually(t, waitTimeout, func() error {
@@ -135,6 +144,7 @@ func TestOneDamagedCacheFile(t *testing.T) {
 			})
 		}
 	}
+
 	for path, data := range original {
 		if err := os.WriteFile(path, data, 0o600); err != nil {
 			t.Fatal(err)

@@ -27,6 +27,7 @@ func TestChaosHighAvailability(t *testing.T) {
 	for _, n := range x.planes[0].nodes {
 		defer n.startTraffic(t, "/one", "up").stopAndCheck()
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	defer writers.Wait()
@@ -35,6 +36,7 @@ func TestChaosHighAvailability(t *testing.T) {
 		writers.Go(func() { x.write(ctx, i) })
 	}
 	goSeeded(&writers, rnd, func(rnd *rand.Rand) { rollOut(ctx, x.planes[0], rnd, t.Errorf) })
+
 	faults := []func(){
 		func() { x.kill(0) }, func() { x.kill(1) }, func() { x.kill(2) }, func() { x.kill(0, 1, 2) },
 		func() { x.primary.Stop(); x.primary.Start(t) },
@@ -51,6 +53,7 @@ func TestChaosHighAvailability(t *testing.T) {
 				faults = faults[:1] // keeps the default run short
 			}
 		}
+
 		for end := time.Now().Add(chaosDuration(t) / 2); ; {
 			for _, i := range rnd.Perm(len(faults)) {
 				faults[i]()
@@ -61,6 +64,7 @@ func TestChaosHighAvailability(t *testing.T) {
 			}
 		}
 	}
+
 	stop()
 	writers.Wait()
 	x.check()

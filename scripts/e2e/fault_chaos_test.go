@@ -74,6 +74,7 @@ const (
 func TestChaos(t *testing.T) {
 	parallelUnlessLongChaos(t)
 	x := newChaos(t)
+
 	var work sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -89,6 +90,7 @@ func TestChaos(t *testing.T) {
 	goSeeded(&work, x.rnd, func(rnd *rand.Rand) { x.churnEntities(ctx, rnd) })
 	goSeeded(&work, x.rnd, func(rnd *rand.Rand) { rollOut(ctx, x.c, rnd, x.errorf) })
 	work.Go(func() { x.checkHistory(ctx, stop) })
+
 	// Record some writes and reads before the first fault.
 	eventually(t, waitTimeout, func() error {
 		if x.waited.Load() == 0 || x.reads.Load() == 0 {
@@ -96,11 +98,13 @@ func TestChaos(t *testing.T) {
 		}
 		return nil
 	}, x.c.control)
+
 	if length := chaosDuration(t); length > 0 {
 		x.injectRandomFaults(ctx, length)
 	} else {
 		x.injectEachFault(ctx)
 	}
+
 	stop()
 	work.Wait()
 	x.restoreLinks()
@@ -191,8 +195,10 @@ func (x *chaos) write(ctx context.Context, rnd *rand.Rand, r *register) {
 		r.mu.Lock()
 		r.writes = append(r.writes, registerWrite{value: value, start: x.now()})
 		r.mu.Unlock()
+
 		reply := x.c.try("PATCH", "/plugins/"+r.plugin, object{"config": object{"body": value}}, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "3"})
 		end := x.now()
+
 		r.mu.Lock()
 		last := &r.writes[len(r.writes)-1]
 		switch {
@@ -213,6 +219,7 @@ func (x *chaos) write(ctx context.Context, rnd *rand.Rand, r *register) {
 			r.mu.Unlock()
 			x.resolveWrite(ctx, r)
 		}
+
 		sleepContext(ctx, time.Duration(rnd.IntN(60))*time.Millisecond) // limits the write rate
 	}
 }
@@ -423,10 +430,12 @@ func (x *chaos) restartNodeWhile(ctx context.Context, n *chaosNode, kill, damage
 		x.corruptCache(n)
 	}
 	sleepContext(ctx, time.Duration(x.rnd.IntN(300))*time.Millisecond)
+
 	n.start()
 	n.awaitReady()
 	n.downEpoch.Add(1)
 	afterStart()
+
 	// From here on, the node must not serve anything older than the control plane's current revision.
 	x.control.RLock()
 	defer x.control.RUnlock()
@@ -442,6 +451,7 @@ func (x *chaos) restartNodeWhile(ctx context.Context, n *chaosNode, kill, damage
 		}
 		return nil
 	}, n.program)
+
 	n.syncEpoch.Add(1)
 	x.restarts.Add(1)
 }
@@ -482,21 +492,25 @@ func linearizable(writes []registerWrite, reads []registerRead) error {
 	for i, w := range writes {
 		writeIndex[w.value] = i
 	}
+
 	byStart := slices.SortedFunc(slices.Values(reads), func(a, b registerRead) int { return cmp.Compare(a.start, b.start) })
 	byEnd := slices.SortedFunc(slices.Values(reads), func(a, b registerRead) int { return cmp.Compare(a.end, b.end) })
 	seen, ended := -1, 0 // seen is the index of the newest write returned by a completed read
 	done := -1           // index of the newest write that completed before the read began
+
 	for _, r := range byStart {
 		i, ok := writeIndex[r.value]
 		if !ok {
 			return fmt.Errorf("%q was never written", r.value)
 		}
+
 		for ; ended < len(byEnd) && byEnd[ended].end < r.start; ended++ {
 			seen = max(seen, writeIndex[byEnd[ended].value])
 		}
 		for done+1 < len(writes) && writes[done+1].end != 0 && writes[done+1].end < r.start {
 			done++
 		}
+
 		switch {
 		case writes[i].start > r.end:
 			return fmt.Errorf("%s was read at %v and written at %v", r.value, time.Duration(r.end), time.Duration(writes[i].start))

@@ -37,12 +37,14 @@ func TestUnbuildablePluginIsHeldBack(t *testing.T) {
 	c.addService("one", up.URL, "/one")
 	c.addService("other", up.URL, "/other")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	for where, reason := range map[string]string{"error": "is nothing for this node", "build": "panic"} {
 		id := c.must("POST", "/services/other/plugins", object{"name": "faulty", "config": object{"where": where}}, 201).text("id")
 		c.awaitOneHeldBack(n, "faulty", "omitted", reason)
 		c.must("POST", "/services/one/routes", form("paths[]", "/during-"+where), 201, waitForAll)
 		n.get("/during-" + where)
 		n.get("/other")
+
 		// A new route that the plugin would cover returns 503 instead of being served without the
 		// plugin.
 		c.must("POST", "/services/other/routes", form("paths[]", "/new-"+where), 201, waitForAll)
@@ -51,12 +53,14 @@ func TestUnbuildablePluginIsHeldBack(t *testing.T) {
 		if times := strings.Count(n.proc.Output(), "entity held back: kind=plugins id="+id); times != 1 {
 			t.Errorf("%s: it was logged %d times", where, times)
 		}
+
 		c.must("DELETE", "/plugins/"+id, nil, 204)
 		c.awaitNoneHeldBack(n)
 		n.get("/new-" + where)
 		c.must("POST", "/services/one/routes", form("paths[]", "/after-"+where), 201)
 		n.awaitRoute("/after-" + where)
 	}
+
 	traffic.stopAndCheck()
 	c.awaitEqualRootHashes()
 }
@@ -71,6 +75,7 @@ func TestPluginPanic(t *testing.T) {
 	c.addService("other", up.URL, "/other")
 	traffic := n.startTraffic(t, "/one", "up")
 	pid := n.proc.PID()
+
 	for _, where := range []string{"access", "header_filter", "log"} {
 		r := c.must("POST", "/services/other/plugins", object{"name": "faulty", "config": object{"where": where}}, 201, waitForAll)
 		for range 50 {
@@ -82,6 +87,7 @@ func TestPluginPanic(t *testing.T) {
 		c.must("DELETE", "/plugins/"+r.text("id"), nil, 204, waitForAll)
 		n.get("/other")
 	}
+
 	traffic.stopAndCheck()
 	n.awaitOutput("faulty was told to")
 	if n.proc.PID() != pid {
@@ -101,6 +107,7 @@ func TestLargeEntities(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	// 3 MB that compress poorly.
 	large := incompressibleText(3 << 20)
 	c.must("POST", "/services", object{"name": "large", "host": "h"}, 201)
@@ -112,6 +119,7 @@ func TestLargeEntities(t *testing.T) {
 	if got := n.get("/large"); string(got.body) != large {
 		t.Errorf("%d bytes arrived of %d", len(got.body), len(large))
 	}
+
 	// More than 20 MB in total, for a node that joins later and one that starts from its cache.
 	for i := range 7 {
 		c.must("POST", "/services", object{"name": fmt.Sprintf("large%d", i), "host": "h"}, 201)
@@ -124,6 +132,7 @@ func TestLargeEntities(t *testing.T) {
 	if got := late.get("/large"); string(got.body) != large {
 		t.Errorf("%d bytes arrived at the later node of %d", len(got.body), len(large))
 	}
+
 	traffic.stopAndCheck()
 	c.awaitEqualRootHashes()
 	eventually(t, waitTimeout, func() error {
@@ -133,6 +142,7 @@ func TestLargeEntities(t *testing.T) {
 		}
 		return nil
 	})
+
 	c.control.kill()
 	late.kill()
 	late.start()
@@ -162,6 +172,7 @@ func TestCascadingDelete(t *testing.T) {
 	const many = 5000
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
+
 	routes := make([]object, many)
 	for i := range routes {
 		routes[i] = object{"name": fmt.Sprintf("r%d", i), "paths": []string{fmt.Sprintf("/many%d", i)}}
@@ -175,25 +186,30 @@ func TestCascadingDelete(t *testing.T) {
 		"_format_version": "3.0", "services": []object{kept, {"name": "large", "url": up.URL, "routes": routes}},
 		"consumers": []object{{"username": "holder", "keyauth_credentials": keys}},
 	}
+
 	c.must("POST", "/config", document, 201)
 	for _, n := range c.nodes {
 		n.awaitRoute("/many4999")
 	}
+
 	traffic := c.nodes[0].startTraffic(t, "/one", "up")
 	c.must("DELETE", "/services/large", nil, 400)
 	c.nodes[0].get("/many4999")
+
 	before := c.must("PATCH", "/services/one", object{"retries": 4}, 200).header.Get("X-Sluice-Revision")
 	after := c.must("DELETE", "/consumers/holder", nil, 204, waitForAll).header.Get("X-Sluice-Revision")
 	if a, b := parseInt(before), parseInt(after); b != a+1 {
 		t.Errorf("a consumer with %d credentials took revisions %d to %d", many, a, b)
 	}
 	c.must("GET", "/key-auths/key17", nil, 404)
+
 	c.must("POST", "/config", object{"_format_version": "3.0", "services": []object{kept}}, 201)
 	for _, n := range c.nodes {
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/many4999", nil).checkStatus(404) }, n.program)
 		n.must("GET", "/many0", nil, 404)
 		n.get("/one")
 	}
+
 	traffic.stopAndCheck()
 	c.awaitEqualRootHashes()
 }
@@ -213,6 +229,7 @@ func TestDuplicateNodeID(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := first.startTraffic(t, "/one", "up")
+
 	second := c.newNode("--node_id", id)
 	second.start()
 	second.awaitReady()
@@ -220,6 +237,7 @@ func TestDuplicateNodeID(t *testing.T) {
 		!strings.Contains(fmt.Sprint(row["reason"]), "same node id") {
 		t.Errorf("the second one is listed as %v", row)
 	}
+
 	if r := c.must("POST", "/services/one/routes", form("paths[]", "/first"), 201, waitForAll); r.header.Get("X-Sluice-Applied") != "2/2" {
 		t.Errorf("applied by %s", r.header.Get("X-Sluice-Applied"))
 	}
@@ -228,6 +246,7 @@ func TestDuplicateNodeID(t *testing.T) {
 	if rows := c.listNodes(); len(rows) != 2 || rows["node1"]["state"] != "applied" || rows["node1"]["id"] != id {
 		t.Errorf("listed are %v", rows)
 	}
+
 	traffic.stopAndCheck()
 	first.stop()
 	eventually(t, waitTimeout, func() error {
@@ -237,6 +256,7 @@ func TestDuplicateNodeID(t *testing.T) {
 		return nil
 	})
 	second.get("/first")
+
 	c.nodes = c.nodes[1:]
 	c.awaitEqualRootHashes()
 }
@@ -255,6 +275,7 @@ func TestUnknownEntityKindsArePreserved(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	leftOut := func(want bool) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -268,6 +289,7 @@ func TestUnknownEntityKindsArePreserved(t *testing.T) {
 			return nil
 		}, n.program)
 	}
+
 	for i := range 3 {
 		if r := c.must("POST", "/novelties", form("name", fmt.Sprint("n", i)), 201, waitForAll); r.header.Get("X-Sluice-Applied") != "2/2" {
 			t.Errorf("a novelty is applied by %s", r.header.Get("X-Sluice-Applied"))
@@ -277,6 +299,7 @@ func TestUnknownEntityKindsArePreserved(t *testing.T) {
 	c.must("DELETE", "/novelties/n1", nil, 204)
 	c.must("POST", "/services/one/routes", form("paths[]", "/two"), 201)
 	n.awaitRoute("/two")
+
 	leftOut(true)
 	if row := c.awaitStateWithin(n, waitTimeout, "applied"); !strings.Contains(fmt.Sprint(row["left_out"]), "novelties") {
 		t.Errorf("the control plane lists %v", row)
@@ -309,6 +332,7 @@ func TestUnknownEntityKindsArePreserved(t *testing.T) {
 	}
 	c.must("GET", "/novelties", nil, 404)
 	c.awaitEqualRootHashes()
+
 	c.control.stop()
 	c.control.dir = newer
 	c.control.start()

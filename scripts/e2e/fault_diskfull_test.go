@@ -53,6 +53,7 @@ func TestNodeRecoversFromFullDisk(t *testing.T) {
 	n.awaitReady()
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	filler := filepath.Join(n.prefix, "filler")
 	f, err := os.Create(filler)
 	if err != nil {
@@ -67,11 +68,13 @@ func TestNodeRecoversFromFullDisk(t *testing.T) {
 	if err := f.Close(); err != nil && !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
+
 	// The name is too long to fit in the last allocated page of the cache file, so the write needs new
 	// disk space.
 	c.must("POST", "/services/one/routes", form("paths[]", "/two", "name", strings.Repeat("x", 9000)), 201)
 	n.awaitRoute("/two")
 	n.get("/two")
+
 	eventually(t, waitTimeout, func() error {
 		if message := n.status.must("GET", "/status", nil, 200).text("cache", "error"); !strings.Contains(message, "no space left") {
 			return fmt.Errorf("the node says %q", message)
@@ -81,6 +84,7 @@ func TestNodeRecoversFromFullDisk(t *testing.T) {
 	if r := n.status.get("/metrics"); !strings.Contains(string(r.body), "kong_datastore_reachable 0") {
 		t.Error("the node's metrics do not say it")
 	}
+
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
@@ -91,6 +95,7 @@ func TestNodeRecoversFromFullDisk(t *testing.T) {
 		}
 		return nil
 	}, n.program)
+
 	c.control.stop()
 	n.kill()
 	n.start()

@@ -54,6 +54,7 @@ func TestReconnectsDuringSync(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	many := newRelay(t, c.clusterAddress)
 	f := fleet.New(t.Context(), fleet.Options{Address: many.Address(), TLS: clusterTLS(c), Position: configPosition(c)})
 	t.Cleanup(f.Close)
@@ -63,6 +64,7 @@ func TestReconnectsDuringSync(t *testing.T) {
 	if err := f.Connected(ctx, size); err != nil {
 		t.Fatal(err)
 	}
+
 	routes := make([]object, 25*size)
 	for i := range routes {
 		routes[i] = object{"name": fmt.Sprint("r", i), "paths": []string{fmt.Sprint("/many", i)}}
@@ -70,6 +72,7 @@ func TestReconnectsDuringSync(t *testing.T) {
 	document := object{"_format_version": "3.0", "services": []object{
 		{"name": "one", "url": up.URL, "routes": []object{{"name": "one", "paths": []string{"/one"}}}}, {"name": "large", "url": up.URL, "routes": routes},
 	}}
+
 	synced := make(chan error, 1)
 	go func() { synced <- c.try("POST", "/config", document).checkStatus(201) }()
 	for busy := true; busy; {
@@ -87,6 +90,7 @@ func TestReconnectsDuringSync(t *testing.T) {
 		default:
 		}
 	}
+
 	last := c.must("POST", "/services/one/routes", form("paths[]", "/last"), 201).header.Get("X-Sluice-Revision")
 	if _, err := f.Progress().Wait(ctx, uint64(parseInt(last)), size); err != nil {
 		t.Error(err)
@@ -94,11 +98,13 @@ func TestReconnectsDuringSync(t *testing.T) {
 	n.awaitRoute("/last")
 	n.get(fmt.Sprint("/many", len(routes)-1))
 	traffic.stopAndCheck()
+
 	seen := f.Seen()
 	if seen.Welcomes < 2*int64(size) {
 		t.Errorf("%d welcomes of %d nodes: nobody had to come back", seen.Welcomes, size)
 	}
 	t.Logf("%d nodes connected %d times", size, seen.Welcomes)
+
 	eventually(t, waitTimeout, func() error {
 		all, err := (&client{t: t, base: c.status}).metrics()
 		if err != nil {
@@ -107,6 +113,7 @@ func TestReconnectsDuringSync(t *testing.T) {
 		if got, _ := seriesValue(all["sluice_data_planes_connected"]); got != float64(size+1) {
 			return fmt.Errorf("%v nodes are counted as connected, want %d", got, size+1)
 		}
+
 		want := fmt.Sprintf("%x", configPosition(c).GetRoot())
 		if got := n.configuration()["position"].(map[string]any)["root"]; got != want {
 			return fmt.Errorf("the node has root %v, want %s", got, want)

@@ -83,9 +83,11 @@ func TestHostileNode(t *testing.T) {
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
 	before := processResourceUsage(t, c.control.proc.PID())
+
 	position := func(revision uint64) *configv1.Position {
 		return &configv1.Position{Lineage: strings.Repeat("a", 32), Generation: 9, Revision: revision, Root: make([]byte, 32)}
 	}
+
 	for name, sendMessages := range map[string]func(conn *fleet.Conn) error{
 		"huge hello": func(conn *fleet.Conn) error {
 			m := helloRequest(uuid.NewString())
@@ -138,12 +140,14 @@ func TestHostileNode(t *testing.T) {
 		conn.Close()
 		n.get("/one")
 	}
+
 	// X-Sluice-Wait still waits briefly for the node that sent the flood, as for any node that may
 	// reconnect.
 	r := c.must("POST", "/services/one/routes", form("paths[]", "/alone"), 201, waitForAll)
 	if got := r.header.Get("X-Sluice-Applied"); got != "1/1" {
 		t.Errorf("X-Sluice-Applied after the flood is %q, want 1/1", got)
 	}
+
 	// Forged acks of nonexistent revisions neither unblock waiting writes nor update the node's row.
 	id := uuid.NewString()
 	conn := dialAsNode(c)
@@ -157,12 +161,14 @@ func TestHostileNode(t *testing.T) {
 			}
 		}
 	}()
+
 	eventually(t, waitTimeout, func() error {
 		if !slices.ContainsFunc(c.get("/clustering/data-planes").list("data"), func(row map[string]any) bool { return row["id"] == id }) {
 			return errors.New("the hostile node is not listed")
 		}
 		return nil
 	})
+
 	for i := range uint64(20) {
 		for _, state := range []configv1.Ack_State{configv1.Ack_STATE_APPLIED, configv1.Ack_STATE_PERSISTED} {
 			p := position(1 << 40)
@@ -174,6 +180,7 @@ func TestHostileNode(t *testing.T) {
 			}
 		}
 	}
+
 	r = c.must("POST", "/services/one/routes", form("paths[]", "/waited"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", expiringWait})
 	if got := r.header.Get("X-Sluice-Applied"); got != "1/2" {
 		t.Errorf("X-Sluice-Applied with forged acks is %q, want 1/2", got)
@@ -183,6 +190,7 @@ func TestHostileNode(t *testing.T) {
 			t.Errorf("the hostile node is listed as %v", row)
 		}
 	}
+
 	conn.Close()
 	traffic.stopAndCheck()
 	if after := processResourceUsage(t, c.control.proc.PID()); after.resident > before.resident+200<<20 {
@@ -228,6 +236,7 @@ func TestDecompressionBomb(t *testing.T) {
 	n, link := c.addRelayedNode()
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
 		t.Fatal(err)
@@ -235,6 +244,7 @@ func TestDecompressionBomb(t *testing.T) {
 	bomb := z.EncodeAll(make([]byte, 1<<30), nil)
 	t.Logf("%d bytes become 1 GiB", len(bomb))
 	farAhead := &configv1.Position{Lineage: strings.Repeat("b", 32), Generation: 1, Revision: 77, Root: make([]byte, 32)}
+
 	// The expected error for each case, which shows that the node hit the intended check.
 	reported := map[string]string{
 		"frame that says so":       "decompressed size of 1073741824 bytes",
@@ -242,6 +252,7 @@ func TestDecompressionBomb(t *testing.T) {
 		"chunk":                    "size exceeds",
 		"chunks beyond any number": "2147483648 chunks",
 	}
+
 	for name, m := range map[string]*configv1.SyncResponse{
 		"frame that says so": {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{
 			To: farAhead, Encoding: "zstd", Payload: bomb, RawLength: 1 << 30, RemovalIntended: true,
@@ -282,12 +293,14 @@ func TestDecompressionBomb(t *testing.T) {
 				return nil
 			}
 			address := startFakeControlPlane(t, c, l)
+
 			before := processResourceUsage(t, n.proc.PID())
 			link.Retarget(address)
 			traffic := n.startTraffic(t, "/one", "up")
 			testkit.WaitFor(t, "the node to get the message and close the stream", streamEnded.Load)
 			n.awaitDisconnected(faultDetectionTimeout, reported[name])
 			traffic.stopAndCheck()
+
 			if after := processResourceUsage(t, n.proc.PID()); after.resident > before.resident+300<<20 {
 				t.Errorf("the node went from %d MiB to %d MiB", before.resident>>20, after.resident>>20)
 			}
@@ -296,6 +309,7 @@ func TestDecompressionBomb(t *testing.T) {
 			}
 		})
 	}
+
 	link.Retarget(c.clusterAddress)
 	c.must("POST", "/services/one/routes", form("paths[]", "/after"), 201)
 	eventually(t, 3*waitTimeout, func() error { return n.try("GET", "/after", nil).checkStatus(200) }, n.program)

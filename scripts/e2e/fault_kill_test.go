@@ -50,6 +50,7 @@ func (p *sequenceWriter) write(c *client) error {
 	if p.revision, err = strconv.ParseUint(r.header.Get("X-Sluice-Revision"), 10, 64); err != nil {
 		return err
 	}
+
 	if p.consumerExists {
 		p.unacknowledged = true
 		if err := c.try("DELETE", "/consumers/"+p.consumer, nil).checkStatus(204); err != nil {
@@ -58,6 +59,7 @@ func (p *sequenceWriter) write(c *client) error {
 		p.consumerExists, p.unacknowledged = false, false
 		return nil
 	}
+
 	p.consumer = fmt.Sprintf("%s-%d", p.name, p.sent)
 	p.unacknowledged = true
 	if err := c.try("PUT", "/consumers/"+p.consumer, object{}).checkStatus(200); err != nil {
@@ -136,10 +138,12 @@ func TestKilledControlPlane(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("steady", up.URL, "/steady")
+
 	writers := make([]*sequenceWriter, 4)
 	for i := range writers {
 		writers[i] = &sequenceWriter{name: "pen" + strconv.Itoa(i)}
 	}
+
 	acknowledged := 0
 	traffic := n.startTraffic(t, "/steady", "up")
 	rounds := killCount(t)
@@ -154,6 +158,7 @@ func TestKilledControlPlane(t *testing.T) {
 				}
 			})
 		}
+
 		// Kill anywhere between the process's first write and about its hundredth. A call of write makes 2 or 7.
 		calls := rnd.Int64N(25)
 		testkit.WaitFor(t, "the writes before the kill", func() bool { return completed.Load() >= calls })
@@ -162,6 +167,7 @@ func TestKilledControlPlane(t *testing.T) {
 		if round == 0 {
 			n.awaitDisconnected(waitTimeout, "")
 		}
+
 		c.control.start()
 		c.awaitAdminAPI()
 		for _, p := range writers {
@@ -172,11 +178,13 @@ func TestKilledControlPlane(t *testing.T) {
 			t.Fatalf("in round %d", round)
 		}
 	}
+
 	traffic.stopAndCheck()
 	t.Logf("%d kills", rounds)
 	if acknowledged == 0 {
 		t.Error("nothing was written between the kills")
 	}
+
 	c.must("POST", "/services/steady/routes", form("paths[]", "/last"), 201)
 	n.awaitRoute("/last")
 	c.awaitEqualRootHashes()

@@ -124,6 +124,7 @@ func newNamespace(t *testing.T) *namespace {
 	t.Helper()
 	testkit.Program(t, "ip")
 	testkit.Program(t, "iptables")
+
 	number := os.Getpid() % 250
 	ns := &namespace{
 		t:           t,
@@ -136,6 +137,7 @@ func newNamespace(t *testing.T) *namespace {
 		_ = exec.Command("ip", "link", "del", hostLink).Run()
 		_ = exec.Command("ip", "netns", "del", ns.name).Run()
 	})
+
 	for _, args := range [][]string{
 		{"ip", "netns", "add", ns.name},
 		{"ip", "link", "add", hostLink, "type", "veth", "peer", "name", peerLink, "netns", ns.name},
@@ -218,6 +220,7 @@ func TestStopUnderLoad(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	background := c.nodes[0].startTraffic(t, "/one", "up")
+
 	for round := range 3 {
 		var written atomic.Int64
 		done := make(chan error, 1)
@@ -231,11 +234,13 @@ func TestStopUnderLoad(t *testing.T) {
 				written.Add(1)
 			}
 		}()
+
 		testkit.WaitFor(t, "some writes", func() bool { return written.Load() >= 20 })
 		c.control.stop()
 		if err := <-done; err == nil {
 			t.Error("a write was answered with an error by a control plane that stops")
 		}
+
 		c.control.start()
 		c.awaitAdminAPI()
 		got := c.get("/services/counter").text("path")
@@ -244,7 +249,9 @@ func TestStopUnderLoad(t *testing.T) {
 		}
 		c.must("PUT", "/services/counter", object{"host": "h", "path": "/0"}, 200)
 	}
+
 	background.stopAndCheck()
+
 	// Stop a data plane while clients send requests.
 	n := c.nodes[1]
 	before := up.calls.Load()
@@ -252,6 +259,7 @@ func TestStopUnderLoad(t *testing.T) {
 	for range cap(errs) {
 		go func() { errs <- requestUntilStopped(n) }()
 	}
+
 	testkit.WaitFor(t, "some requests", func() bool { return up.calls.Load() >= before+200 })
 	n.stop()
 	for range cap(errs) {
@@ -259,6 +267,7 @@ func TestStopUnderLoad(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	c.nodes = c.nodes[:1]
 	c.awaitStateWithin(n, waitTimeout, "away")
 }

@@ -29,6 +29,7 @@ func TestCrashLoop(t *testing.T) {
 			n := c.nodes[0]
 			c.addProtectedAPI("first")
 			c.addService("one", newEcho(t, "up").URL, "/one")
+
 			// A plugin without a role blocks only the routes that the node has not served without it. So the node
 			// must have it on disk, whichever revision it saves before a crash.
 			c.must("POST", want.scope+"/plugins", object{"name": "faulty", "instance_name": "bad"}, 201, waitForAll)
@@ -41,6 +42,7 @@ func TestCrashLoop(t *testing.T) {
 				n.awaitCrash()
 				n.start()
 			}
+
 			holdsBack := func() {
 				t.Helper()
 				c.awaitOneHeldBack(n, "faulty", "blocking", "exited 3 times within a minute", "panic: as the configuration says")
@@ -49,10 +51,12 @@ func TestCrashLoop(t *testing.T) {
 				n.must("GET", "/api?apikey=kept", nil, want.other)
 				n.must("GET", "/api?apikey=first", nil, max(401, want.other))
 			}
+
 			holdsBack()
 			n.stop()
 			n.start()
 			holdsBack()
+
 			c.must("POST", "/services/api/routes", form("paths[]", "/later"), 201)
 			n.awaitStatus("/later", want.other)
 			holdsBack()
@@ -88,6 +92,7 @@ func TestKillsHoldNothingBack(t *testing.T) {
 			up := newEcho(t, "up")
 			c.addService("one", up.URL, "/one")
 			n := c.addNode()
+
 			serves := func() {
 				eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(200) }, n.program)
 			}
@@ -96,6 +101,7 @@ func TestKillsHoldNothingBack(t *testing.T) {
 			if !control {
 				c.control.stop()
 			}
+
 			for range 4 {
 				n.kill()
 				n.start()
@@ -104,6 +110,7 @@ func TestKillsHoldNothingBack(t *testing.T) {
 					t.Fatal("the node blames its configuration")
 				}
 			}
+
 			n.awaitReady()
 			if f := n.configuration(); f["refused"] != nil || f["source"] != "cache" {
 				t.Errorf("the node says %v", f)
@@ -123,6 +130,7 @@ func TestMemoryCorruptionIsRepaired(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	c.must("POST", "/plugins", form("name", "faulty"), 201)
+
 	eventually(t, waitTimeout, func() error {
 		r := n.try("GET", "/one", nil, headers{"X-Flip", "127.0.0.99"})
 		if r.err == nil && string(r.body) == "{\"message\":\"flipped\"}" {
@@ -131,11 +139,13 @@ func TestMemoryCorruptionIsRepaired(t *testing.T) {
 		return fmt.Errorf("%d %s", r.status, r.body)
 	}, n.program)
 	flipped := time.Now()
+
 	if r := n.try("GET", "/one", nil); r.status != 502 {
 		t.Errorf("the change in memory has no effect: %d %s", r.status, r.body)
 	}
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(200) }, n.program)
 	t.Logf("found and repaired after %v", time.Since(flipped).Round(time.Millisecond))
+
 	f, _ := n.configuration()["integrity"].(map[string]any)
 	if fmt.Sprint(f["found"]) != "1" || fmt.Sprint(f["repaired"]) != "1" || !strings.Contains(fmt.Sprint(f["last"]), "services") {
 		t.Errorf("the node says %v", f)
@@ -143,6 +153,7 @@ func TestMemoryCorruptionIsRepaired(t *testing.T) {
 	if r := n.status.get("/metrics"); !strings.Contains(string(r.body), "sluice_dataplane_integrity_repaired_total 1") {
 		t.Error("the node's metrics do not count it")
 	}
+
 	eventually(t, waitTimeout, func() error {
 		if message := fmt.Sprint(c.listNodes()["node1"]["integrity"]); !strings.Contains(message, "repaired:1") || !strings.Contains(message, "services") {
 			return fmt.Errorf("the control plane says %s", message)
@@ -162,16 +173,19 @@ func TestDivergedNodeReceivesOnlyDifferences(t *testing.T) {
 	for i := range 300 {
 		c.must("POST", "/consumers", form("username", fmt.Sprint("c", i)), 201)
 	}
+
 	c.control.stop()
 	store := filepath.Join(c.prefix, "sluice.db")
 	copied, err := os.ReadFile(store)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c.control.start()
 	c.awaitAdminAPI()
 	c.must("POST", "/services/one/routes", form("paths[]", "/this"), 201)
 	n.awaitRoute("/this")
+
 	c.control.stop()
 	if err := os.WriteFile(store, copied, 0o600); err != nil {
 		t.Fatal(err)
@@ -181,9 +195,11 @@ func TestDivergedNodeReceivesOnlyDifferences(t *testing.T) {
 	c.must("POST", "/services/one/routes", form("paths[]", "/that"), 201)
 	c.awaitStateWithin(n, waitTimeout, "held")
 	n.get("/this")
+
 	c.cli().must("nodes", "release")
 	n.awaitRoute("/that")
 	n.must("GET", "/this", nil, 404)
+
 	eventually(t, waitTimeout, func() error {
 		if row := c.listNodes()["node1"]; row["state"] != "applied" {
 			return fmt.Errorf("state %v", row["state"])
@@ -202,6 +218,7 @@ func TestFallbackConfig(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	n := c.nodes[0]
+
 	n.stop()
 	n.start() // the next write compacts the node's cache log into a base snapshot
 	n.awaitReady()
@@ -209,11 +226,13 @@ func TestFallbackConfig(t *testing.T) {
 	n.awaitRoute("/two")
 	c.must("DELETE", "/routes/one", nil, 204, waitForAll)
 	n.stop()
+
 	bases, err := filepath.Glob(filepath.Join(n.prefix, "cache", "*.base"))
 	if err != nil || len(bases) == 0 {
 		t.Fatalf("bases %v, %v", bases, err)
 	}
 	c.control.stop()
+
 	for name, test := range map[string]struct {
 		file  string
 		ready bool
@@ -235,6 +254,7 @@ func TestFallbackConfig(t *testing.T) {
 			}
 			continue
 		}
+
 		other.awaitReady()
 		other.must("GET", "/one", nil, 404)
 		other.must("GET", "/two", nil, 200)

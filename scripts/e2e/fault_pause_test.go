@@ -19,6 +19,7 @@ func TestPausedNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
+
 	const clients, readTimeout = 10, 3 * time.Second
 	var arrived, responded atomic.Int64
 	suspended, respond := context.WithCancel(t.Context())
@@ -36,10 +37,12 @@ func TestPausedNode(t *testing.T) {
 		_, _ = w.Write([]byte("fine"))
 		responded.Add(1)
 	})
+
 	for _, name := range []string{"plain", "tls"} {
 		c.addService(name, startServer(t, handler, name == "tls"), "/"+name)
 		c.must("PATCH", "/services/"+name, object{"read_timeout": readTimeout.Milliseconds(), "retries": 0}, 200, waitForAll)
 	}
+
 	bodies := map[string]string{"/plain/head": "fine", "/plain/body": "first fine", "/tls/head": "fine", "/tls/body": "first fine"}
 	var requests sync.WaitGroup
 	defer requests.Wait()
@@ -52,8 +55,10 @@ func TestPausedNode(t *testing.T) {
 			})
 		}
 	}
+
 	total := int64(clients * len(bodies))
 	testkit.WaitFor(t, "all requests", func() bool { return arrived.Load() == total })
+
 	resume := suspend(t, n.program)
 	respond()
 	testkit.WaitFor(t, "all responses", func() bool { return responded.Load() == total })

@@ -13,12 +13,14 @@ func TestDeletedKeyStaysDeletedWithReadOnlyPrefix(t *testing.T) {
 	c := newCluster(t, 0)
 	n := c.newNode()
 	mountTmpfs(t, n.prefix, "2m")
+
 	remount := func(mode string) {
 		t.Helper()
 		if out, err := exec.Command("mount", "-o", "remount,"+mode, n.prefix).CombinedOutput(); err != nil {
 			t.Fatalf("%v %s", err, out)
 		}
 	}
+
 	restartWithMount := func(mode string) {
 		t.Helper()
 		n.kill()
@@ -26,6 +28,7 @@ func TestDeletedKeyStaysDeletedWithReadOnlyPrefix(t *testing.T) {
 		n.start()
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).err }, n.program)
 	}
+
 	awaitSaved := func() {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -36,6 +39,7 @@ func TestDeletedKeyStaysDeletedWithReadOnlyPrefix(t *testing.T) {
 			return nil
 		}, n.program)
 	}
+
 	n.start()
 	n.awaitReady()
 	c.addService("one", newEcho(t, "up").URL, "/one")
@@ -50,6 +54,7 @@ func TestDeletedKeyStaysDeletedWithReadOnlyPrefix(t *testing.T) {
 	c.must("DELETE", "/consumers/alice/key-auth/deleted", nil, 204)
 	n.awaitResponse("/one?apikey=deleted", 401, "")
 	c.control.stop()
+
 	for _, mode := range []string{"ro", "rw", "rw"} {
 		restartWithMount(mode)
 		if r := n.try("GET", "/one?apikey=deleted", nil); r.status == 200 {

@@ -62,6 +62,7 @@ func startCompany(t *testing.T, rnd *rand.Rand, onPostgres bool) *company {
 	for range 2 {
 		c.targets = append(c.targets, object{"target": newEcho(t, "up").Listener.Addr().String()})
 	}
+
 	var planes []*cluster
 	if onPostgres {
 		c.db = newManagedPostgres(t)
@@ -70,16 +71,19 @@ func startCompany(t *testing.T, rnd *rand.Rand, onPostgres bool) *company {
 		planes = []*cluster{newCluster(t, 0)}
 	}
 	c.first = planes[0]
+
 	var addresses []string
 	for _, p := range planes {
 		addresses = append(addresses, p.clusterAddress)
 		c.controlPlanes = append(c.controlPlanes, &member{program: p.control, prefix: p.prefix, api: p.client, status: &client{t: t, base: p.status}})
 	}
+
 	var customers []object
 	for i := range companyCustomers + 1 { // the last one is audited
 		customers = append(customers, object{"username": fmt.Sprint("c", i), "keyauth_credentials": []object{{"key": fmt.Sprint("key-", i)}}})
 	}
 	c.first.must("POST", "/config", string(c.document(customers)), 201)
+
 	identity := append(c.copyCertificate(), "--cluster_control_plane", strings.Join(addresses, ","))
 	for range companyNodes {
 		n := c.first.newNodeWithIdentity(identity, "--proxy_access_log=off")
@@ -87,6 +91,7 @@ func startCompany(t *testing.T, rnd *rand.Rand, onPostgres bool) *company {
 		n.start()
 		c.nodes = append(c.nodes, &member{program: n.program, prefix: n.prefix, api: n.client, status: n.status})
 	}
+
 	for _, m := range c.members() {
 		m.enterService()
 	}

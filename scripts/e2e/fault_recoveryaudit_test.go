@@ -28,6 +28,7 @@ func (c *company) startAudit() *billAudit {
 		a.billedBefore, a.takenBefore, err = a.read()
 		return err
 	})
+
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var calls sync.WaitGroup
 	a.stop = func() {
@@ -35,6 +36,7 @@ func (c *company) startAudit() *billAudit {
 		calls.Wait()
 	}
 	c.t.Cleanup(a.stop)
+
 	call := func(n *member) {
 		if served := c.callAsCustomer(n, auditedCustomer, companyPath(0, 0)); served {
 			a.served.Add(1)
@@ -49,6 +51,7 @@ func (c *company) startAudit() *billAudit {
 			}
 		})
 	}
+
 	return a
 }
 

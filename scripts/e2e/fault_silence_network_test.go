@@ -28,6 +28,7 @@ func rerunIsolated(t *testing.T) {
 	if out, err := trial.CombinedOutput(); err != nil {
 		testkit.Missing(t, fmt.Sprintf("root for nftables in a network namespace (%v: %s)", err, out))
 	}
+
 	binaries, err := binDir()
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +37,7 @@ func rerunIsolated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	child, err := process.Start(process.Options{
 		Name:   t.Name(),

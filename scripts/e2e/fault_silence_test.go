@@ -102,9 +102,11 @@ func TestSilentNetwork(t *testing.T) {
 		rerunIsolated(t)
 		return
 	}
+
 	network := newSilentNetwork(t)
 	quick := os.Getenv("DEFAULT_TIMEOUTS") == ""
 	starting := make(chan struct{}, 3) // keeps the rows from starting all their processes at once
+
 	run := func(name string, check func(*silenceRow)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -114,6 +116,7 @@ func TestSilentNetwork(t *testing.T) {
 			check(&silenceRow{t: t, quick: quick, host: network.newHost(t), started: started})
 		})
 	}
+
 	for name, check := range silenceRules {
 		run(name, check)
 	}

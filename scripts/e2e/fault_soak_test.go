@@ -121,6 +121,7 @@ func (s *soak) slowRequest(_ context.Context, rnd *rand.Rand) error {
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(30 * time.Second))
+
 	id := strconv.FormatUint(rnd.Uint64(), 16)
 	for _, piece := range []string{
 		"POST /echo/slow HT",
@@ -134,6 +135,7 @@ func (s *soak) slowRequest(_ context.Context, rnd *rand.Rand) error {
 		}
 		time.Sleep(5 * time.Millisecond) // simulates a slow client
 	}
+
 	resp, err := http.ReadResponse(bufio.NewReader(nc), nil)
 	if err != nil {
 		return err
@@ -208,6 +210,7 @@ func TestSoak(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	echo := startBodyEchoServer(t)
+
 	var others []object
 	for i := range 1200 { // enough routes to enable the node's route match cache
 		others = append(others, object{"name": fmt.Sprint("other", i), "paths": []string{fmt.Sprint("/other", i)}})
@@ -219,6 +222,7 @@ func TestSoak(t *testing.T) {
 	c.addService("left", echo+"/left", "/turning")
 	c.must("PATCH", "/routes/left", object{"name": "turning"}, 200)
 	c.must("POST", "/services", form("name", "right", "url", echo+"/right"), 201)
+
 	s := &soak{
 		t:         t,
 		c:         c,
@@ -229,6 +233,7 @@ func TestSoak(t *testing.T) {
 			ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		}},
 	}
+
 	run := func(length time.Duration) {
 		ctx, cancel := context.WithTimeout(t.Context(), length)
 		defer cancel()
@@ -242,10 +247,12 @@ func TestSoak(t *testing.T) {
 		s.keepAlive.CloseIdleConnections()
 		s.secure.CloseIdleConnections()
 	}
+
 	pid := n.proc.PID()
 	run(length / 5) // warm up the pools and the heap
 	before := processResourceUsage(t, pid)
 	run(length - length/5)
+
 	eventually(t, waitTimeout, func() error {
 		after := processResourceUsage(t, pid)
 		if after.descriptors > before.descriptors+40 {
@@ -259,6 +266,7 @@ func TestSoak(t *testing.T) {
 		}
 		return nil
 	})
+
 	after := processResourceUsage(t, pid)
 	t.Logf("%d operations in %v, %d of them wrong; %d descriptors became %d, %d MiB became %d MiB", s.done.Load(), length, s.failures.Load(),
 		before.descriptors, after.descriptors, before.resident>>20, after.resident>>20)

@@ -26,6 +26,7 @@ func TestDamagedStore(t *testing.T) {
 		c.must("PUT", fmt.Sprintf("/services/filler%d", i), object{"host": strings.Repeat("h", 100)}, 200)
 	}
 	c.awaitEqualRootHashes()
+
 	c.control.stop()
 	backup := filepath.Join(t.TempDir(), "backup")
 	c.cli().must("backup", backup)
@@ -33,11 +34,13 @@ func TestDamagedStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	page := os.Getpagesize()
 	at := strings.Index(string(good), `"name":"filler100"`)
 	if at < 0 {
 		t.Fatal("the store does not have what was written")
 	}
+
 	// Damage every copy of the entity, because free pages are not verified.
 	each := func(damage func(b []byte, at int)) func(b []byte) []byte {
 		return func(b []byte) []byte {
@@ -49,6 +52,7 @@ func TestDamagedStore(t *testing.T) {
 			return b
 		}
 	}
+
 	traffic := n.startTraffic(t, "/one", "up")
 	for name, damage := range map[string]func(b []byte) []byte{
 		"zeroed page": each(func(b []byte, at int) { clear(b[at/page*page : (at/page+1)*page]) }),
@@ -67,6 +71,7 @@ func TestDamagedStore(t *testing.T) {
 			n.get("/one")
 		})
 	}
+
 	c.cli().must("restore", backup)
 	c.control.start()
 	c.awaitAdminAPI()
@@ -85,13 +90,16 @@ func TestOldStoreFileDoesNotRollBackNodes(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	c.control.stop()
 	old := filepath.Join(t.TempDir(), "old")
 	copyFile(t, old, c.storeFile())
 	c.control.start()
 	c.awaitAdminAPI()
+
 	c.addService("two", up.URL, "/two")
 	traffic := n.startTraffic(t, "/two", "up")
+
 	c.control.kill()
 	copyFile(t, c.storeFile(), old)
 	c.control.start()
@@ -103,10 +111,12 @@ func TestOldStoreFileDoesNotRollBackNodes(t *testing.T) {
 	if r := c.get("/services"); len(r.list("data")) != 1 {
 		t.Errorf("the old store has %s", r.body)
 	}
+
 	// New writes do not reach the node either while the store is behind.
 	c.must("POST", "/services/one/routes", form("paths[]", "/forked"), 201)
 	n.must("GET", "/forked", nil, 404)
 	traffic.stopAndCheck()
+
 	c.control.stop()
 	backup := filepath.Join(t.TempDir(), "backup")
 	c.cli().must("backup", backup)
@@ -128,6 +138,7 @@ func TestDivergedStoreCopies(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	c.control.stop()
 	other := filepath.Join(t.TempDir(), "other")
 	if err := os.MkdirAll(other, 0o700); err != nil {
@@ -138,6 +149,7 @@ func TestDivergedStoreCopies(t *testing.T) {
 	}
 	c.control.start()
 	c.awaitAdminAPI()
+
 	admin, stream := process.FreeAddress(), process.FreeAddress()
 	second := &program{
 		t:    t,
@@ -147,10 +159,12 @@ func TestDivergedStoreCopies(t *testing.T) {
 	second.start()
 	api := &client{t: t, base: "http://" + admin}
 	eventually(t, waitTimeout, func() error { return api.try("GET", "/", nil).checkStatus(200) }, second)
+
 	c.must("POST", "/services/one/routes", form("name", "mine", "paths[]", "/mine"), 201)
 	n.awaitRoute("/mine")
 	api.must("POST", "/services/one/routes", form("name", "theirs", "paths[]", "/theirs"), 201)
 	api.must("POST", "/services/one/routes", form("name", "also", "paths[]", "/also"), 201)
+
 	link.Retarget(stream)
 	eventually(t, waitTimeout, func() error {
 		if rows := api.get("/clustering/data-planes").list("data"); len(rows) != 1 || rows[0]["state"] != "held" {
@@ -160,16 +174,19 @@ func TestDivergedStoreCopies(t *testing.T) {
 	}, second)
 	n.get("/mine")
 	n.must("GET", "/theirs", nil, 404)
+
 	api.must("POST", "/clustering/release", object{}, 200, waitForAll)
 	n.awaitRoute("/theirs")
 	n.get("/also")
 	n.must("GET", "/mine", nil, 404)
+
 	root := func() string { return n.status.get("/status").text("configuration", "position", "root") }
 	row := api.get("/clustering/data-planes").list("data")[0]
 	position, _ := row["position"].(map[string]any)
 	if position["root"] != root() || row["state"] != "applied" {
 		t.Errorf("the node has root %s and is listed as %v", root(), row)
 	}
+
 	// Switch back. The first control plane's store now has an older generation than the node, so the
 	// node keeps serving its own configuration.
 	link.Retarget(c.clusterAddress)
@@ -179,6 +196,7 @@ func TestDivergedStoreCopies(t *testing.T) {
 	c.must("PUT", "/routes/mine", object{"service": object{"name": "one"}, "paths": []string{"/mine", "/mine3"}}, 200)
 	c.awaitStateWithin(n, waitTimeout, "held")
 	n.get("/theirs")
+
 	c.cli().must("nodes", "release")
 	n.awaitRoute("/mine3")
 	n.must("GET", "/theirs", nil, 404)
@@ -196,6 +214,7 @@ func TestControlPlaneDiskFull(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	free := fillDisk(t, dir)
 	refused, written := 0, 0
 	for i := range 200 {
@@ -214,14 +233,17 @@ func TestControlPlaneDiskFull(t *testing.T) {
 			t.Fatalf("status %d: %s", r.status, r.body)
 		}
 	}
+
 	if refused == 0 {
 		t.Fatalf("%d writes fit on a full disk", written)
 	}
 	t.Logf("%d writes refused, %d made in what the store had left", refused, written)
+
 	c.checkWriteError("no space left")
 	c.get("/services/one")
 	late := c.addNode()
 	late.get("/one")
+
 	free()
 	c.must("PUT", "/services/after", object{"host": "h"}, 200)
 	c.checkWriteError("")
@@ -229,6 +251,7 @@ func TestControlPlaneDiskFull(t *testing.T) {
 	n.awaitRoute("/after")
 	traffic.stopAndCheck()
 	c.awaitEqualRootHashes()
+
 	c.control.kill()
 	c.control.start()
 	c.awaitAdminAPI()
@@ -245,6 +268,7 @@ func TestFsyncFailure(t *testing.T) {
 	c.addService("one", up.URL, "/one")
 	c.awaitEqualRootHashes()
 	traffic := c.nodes[0].startTraffic(t, "/one", "up")
+
 	heal := injectFsyncFailures(t, c.control)
 	for i := range 3 {
 		r := c.must("PUT", fmt.Sprintf("/services/lost%d", i), object{"host": "h"}, 503)
@@ -253,6 +277,7 @@ func TestFsyncFailure(t *testing.T) {
 		}
 	}
 	heal()
+
 	// Writes stay disabled after the disk recovers.
 	c.must("PUT", "/services/lost0", object{"host": "h"}, 503)
 	c.must("GET", "/services/lost0", nil, 404)
@@ -260,6 +285,7 @@ func TestFsyncFailure(t *testing.T) {
 	late := c.addNode()
 	late.get("/one")
 	c.awaitEqualRootHashes()
+
 	c.control.stop()
 	c.control.start()
 	c.awaitAdminAPI()
@@ -313,6 +339,7 @@ func TestDataPlaneDiskFull(t *testing.T) {
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
 	traffic := n.startTraffic(t, "/one", "up")
+
 	free := fillDisk(t, dir)
 	c.must("PUT", "/services/big", object{"host": "h", "tags": []string{strings.Repeat("x", 100_000)}}, 200)
 	c.must("POST", "/services/one/routes", form("paths[]", "/full"), 201)
@@ -323,6 +350,7 @@ func TestDataPlaneDiskFull(t *testing.T) {
 		}
 		return nil
 	})
+
 	free()
 	c.must("POST", "/services/one/routes", form("paths[]", "/room"), 201)
 	n.awaitRoute("/room")
@@ -332,6 +360,7 @@ func TestDataPlaneDiskFull(t *testing.T) {
 		}
 		return nil
 	})
+
 	traffic.stopAndCheck()
 	c.control.kill()
 	n.kill()

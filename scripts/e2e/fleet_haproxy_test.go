@@ -33,11 +33,13 @@ func TestAdminAPIBehindHAProxy(t *testing.T) {
 	}, args...)}
 	control.start()
 	control.awaitOutput("control plane started")
+
 	token, err := newCLI(t, args...).try("admin-token", "create", "ci", "role=admin")
 	if err != nil {
 		t.Fatalf("admin-token create: %v\n%s", err, token)
 	}
 	direct, authorized := &client{t: t, base: "http://" + admin}, headers{"Kong-Admin-Token", strings.TrimSpace(token)}
+
 	var trusted *client
 	for i, c := range []struct{ server, want string }{
 		{admin + " send-proxy source 127.0.0.2", "127.0.0.2"},
@@ -48,6 +50,7 @@ func TestAdminAPIBehindHAProxy(t *testing.T) {
 		front := process.FreeAddress()
 		startHAProxy(t, front, "listen a\nbind "+front+"\n"+claimedClient+"server s "+c.server)
 		trusted = &client{t: t, base: "http://" + front}
+
 		name := fmt.Sprint("c", i)
 		trusted.must("POST", "/consumers", form("username", name), 201, authorized, headers{"X-Client", "192.0.2.7", "proxy_protocol", "192.0.2.99"})
 		objects := direct.get("/audit/objects?dao_name=consumers", authorized).list("data")

@@ -82,6 +82,7 @@ func TestJoinedNodeLosesFiles(t *testing.T) {
 	addServiceForNode(c, n, "one", up.URL, "/one")
 	id, path := n.nodeID(), filepath.Join(n.prefix, "kong.id")
 	n.args = withoutFlag(n.args, "--join")
+
 	for _, damage := range []func() error{
 		func() error { return os.Remove(path) },
 		func() error { return os.Truncate(path, 0) },
@@ -98,6 +99,7 @@ func TestJoinedNodeLosesFiles(t *testing.T) {
 		}
 		c.awaitState(n, "applied")
 	}
+
 	// Delete the disk cache while the node runs, and make no further configuration changes.
 	if err := os.RemoveAll(filepath.Join(n.prefix, "cache")); err != nil {
 		t.Fatal(err)
@@ -108,6 +110,7 @@ func TestJoinedNodeLosesFiles(t *testing.T) {
 		}
 		return nil
 	}, n.program)
+
 	n.kill()
 	if err := os.Truncate(filepath.Join(n.prefix, "cluster-identity.pem"), 100); err != nil {
 		t.Fatal(err)
@@ -126,12 +129,14 @@ func TestJoinTokenUseLimit(t *testing.T) {
 	c := newCluster(t, 0)
 	line := c.cli().must("token", "create", "--uses", "1", "--ttl", "30m")
 	first := c.joinNode(line)
+
 	unauthorized := c.newNodeWithIdentity([]string{"--join", line})
 	unauthorized.start()
 	unauthorized.awaitOutput("the join token is used up")
 	if r := unauthorized.status.try("GET", "/status/ready", nil); r.checkStatus(503) != nil {
 		t.Error(r.checkStatus(503))
 	}
+
 	eventually(t, waitTimeout, func() error {
 		for _, l := range c.get("/audit/requests?status=401").list("data") {
 			if l["path"] == "/clustering/join" && l["method"] == "JOIN" && l["client_ip"] == "127.0.0.1" {
@@ -143,6 +148,7 @@ func TestJoinTokenUseLimit(t *testing.T) {
 	if r := c.get("/clustering/data-planes").list("data"); len(r) != 1 {
 		t.Errorf("%d nodes are listed", len(r))
 	}
+
 	var tokens []map[string]any
 	if err := json.Unmarshal([]byte(c.cli().must("token", "list", "--json")), &tokens); err != nil {
 		t.Fatal(err)
@@ -162,6 +168,7 @@ func TestJoinTokenUseLimit(t *testing.T) {
 	if used != 1 {
 		t.Errorf("tokens: %v", tokens)
 	}
+
 	// The first node stays connected, even after restarting with the exhausted token.
 	first.stop()
 	first.start()
@@ -215,10 +222,12 @@ func TestNodeCertificateExpiresDuringOutage(t *testing.T) {
 			up := newEcho(t, "up")
 			n := c.joinNode(c.cli().must("token", "create", "--uses", test.uses))
 			c.addService("one", up.URL, "/one")
+
 			c.control.kill()
 			n.stop()
 			n.start()
 			n.awaitReady()
+
 			end := n.status.get("/status").number("certificate", "expiry_timestamp")
 			eventually(t, waitTimeout, func() error {
 				if r := n.try("GET", "/one", nil); r.checkStatus(200) != nil {
@@ -229,6 +238,7 @@ func TestNodeCertificateExpiresDuringOutage(t *testing.T) {
 				}
 				return nil
 			}, n.program)
+
 			c.control.start()
 			c.awaitAdminAPI()
 			if test.back {
@@ -236,6 +246,7 @@ func TestNodeCertificateExpiresDuringOutage(t *testing.T) {
 				c.addService("two", up.URL, "/two")
 				return
 			}
+
 			n.awaitOutput("has expired")
 			n.get("/one")
 			eventually(t, waitTimeout, func() error {
@@ -244,6 +255,7 @@ func TestNodeCertificateExpiresDuringOutage(t *testing.T) {
 				}
 				return nil
 			}, n.program)
+
 			// A new token lets the node rejoin.
 			n.stop()
 			n.args = append(withoutFlag(n.args, "--join"), "--join", c.cli().must("token", "create"))
@@ -421,11 +433,13 @@ func TestClusterMembershipAPI(t *testing.T) {
 	}}
 	c.control.start()
 	eventually(t, waitTimeout, func() error { return c.try("GET", "/", nil).checkStatus(401) }, c.control)
+
 	token := func(role string) headers {
 		t.Helper()
 		return headers{"Kong-Admin-Token", c.cli().must("admin-token", "create", role, "role="+role)}
 	}
 	reader, editor, adminToken := token("read-only"), token("editor"), token("admin")
+
 	for _, call := range []struct{ method, path string }{
 		{"GET", "/clustering/tokens"},
 		{"POST", "/clustering/tokens"},
@@ -439,6 +453,7 @@ func TestClusterMembershipAPI(t *testing.T) {
 			c.must(call.method, call.path, nil, 403, caller)
 		}
 	}
+
 	created := c.must("POST", "/clustering/tokens", object{"uses": 3, "ttl": 600, "comment": "from afar"}, 201, adminToken)
 	if line := created.text("join"); line != created.text("token")+"@cp.example:8005" || created.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("the join line: %q", line)
@@ -448,9 +463,11 @@ func TestClusterMembershipAPI(t *testing.T) {
 		fetched.number("uses") != 3 || fetched.text("state") != "good" {
 		t.Errorf("the token is shown as %s", fetched.body)
 	}
+
 	for _, wrong := range []object{{"uses": -1}, {"ttl": 0}, {"address": "here"}, {"secret": "mine"}} {
 		c.must("POST", "/clustering/tokens", wrong, 400, adminToken)
 	}
+
 	line := c.must("POST", "/clustering/tokens", object{"address": c.clusterAddress}, 201, adminToken).text("join")
 	c.must("DELETE", path, nil, 204, adminToken)
 	c.must("GET", path, nil, 404, adminToken)
@@ -473,19 +490,23 @@ func TestClusterMembershipAPI(t *testing.T) {
 		return nil
 	}, n.program)
 	n.awaitReady()
+
 	c.must("POST", id+"/drain", nil, 204, adminToken)
 	n.status.must("GET", "/status/ready", nil, 503)
 	c.must("DELETE", id+"/drain", nil, 204, adminToken)
+
 	c.must("POST", id+"/revoke", nil, 204, adminToken)
 	n.awaitOutput("the node is revoked")
 	if row := c.must("GET", id, nil, 200, reader); row.text("state") != "revoked" || row.number("revoked_at") == 0 {
 		t.Errorf("the row: %s", row.body)
 	}
 	eventually(t, waitTimeout, func() error { return c.try("POST", id+"/drain", nil, adminToken).checkStatus(409) })
+
 	c.must("DELETE", id, nil, 204, adminToken)
 	c.must("GET", id, nil, 404, adminToken)
 	c.must("DELETE", id, nil, 404, adminToken)
 	c.must("POST", id+"/revoke", nil, 404, adminToken)
+
 	objects := fmt.Sprint(c.must("GET", "/audit/objects?dao_name=cluster_nodes", nil, 200, adminToken).list("data"))
 	if !strings.Contains(objects, "revoke node") || !strings.Contains(objects, "admin") {
 		t.Errorf("the audit log does not say who revoked: %s", objects)

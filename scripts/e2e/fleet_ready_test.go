@@ -47,6 +47,7 @@ func TestNewNodeIsReadyOnceItHasItsSecrets(t *testing.T) {
 				_, _ = fmt.Fprint(w, `{"data":{"secret":"the-secret-of-all-sessions-of-this-test"}}`)
 			}))
 			defer vault.Close()
+
 			c := newCluster(t, 0)
 			upstream := newEcho(t, "up").URL
 			c.addService("plain", upstream, "/plain")
@@ -60,6 +61,7 @@ func TestNewNodeIsReadyOnceItHasItsSecrets(t *testing.T) {
 			n := c.newNode()
 			n.copyPrefixTemplate()
 			n.start()
+
 			waited := false
 			eventually(t, waitTimeout, func() error {
 				r := n.status.try("GET", "/status/ready", nil)
@@ -67,6 +69,7 @@ func TestNewNodeIsReadyOnceItHasItsSecrets(t *testing.T) {
 				waited = waited || err != nil && strings.Contains(err.Error(), "waiting for secrets")
 				return err
 			}, n.program)
+
 			n.must("GET", "/secret", nil, test.want)
 			n.get("/plain")
 			if waited != test.waits {

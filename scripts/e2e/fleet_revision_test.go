@@ -19,11 +19,13 @@ func TestFleetRevisions(t *testing.T) {
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	began := time.Now()
 	r := c.must("POST", "/services/one/routes", form("name", "two", "paths[]", "/two"), 201, waitForAll)
 	if got := r.header.Get("X-Sluice-Applied"); got != "3/3" {
 		t.Errorf("X-Sluice-Applied: %s", got)
 	}
+
 	n := r.header.Get("X-Sluice-Revision")
 	one := c.get("/clustering/revisions/" + n)
 	applied := one.list("applied")
@@ -37,10 +39,12 @@ func TestFleetRevisions(t *testing.T) {
 			t.Errorf("applied by %v", a)
 		}
 	}
+
 	rows := c.get("/clustering/revisions?size=3").list("data")
 	if len(rows) != 3 || fmt.Sprint(rows[0]["revision"]) != n || fmt.Sprint(rows[0]["nodes"]) != "map[applied:3 missing:0 refused:0]" {
 		t.Errorf("the list: %v", rows)
 	}
+
 	// A suspended node is reported as missing from the revision. After it resumes, it is reported as
 	// late.
 	resume := suspend(t, c.nodes[2].program)
@@ -51,12 +55,14 @@ func TestFleetRevisions(t *testing.T) {
 	if len(missing) != 1 || missing[0]["id"] != r.header.Get("X-Sluice-Missing") || r.header.Get("X-Sluice-Applied") != "2/3" {
 		t.Errorf("missing %v, headers %v", missing, r.header)
 	}
+
 	for name, row := range c.listNodes() {
 		lag, _ := row["lag_seconds"].(float64)
 		if late := row["id"] == missing[0]["id"]; late != (lag > 0) || late != (row["lag"] == 1.0) {
 			t.Errorf("%s: lag %v, %v seconds", name, row["lag"], lag)
 		}
 	}
+
 	resume()
 	eventually(t, waitTimeout, func() error {
 		r := c.get("/clustering/revisions/" + n)
@@ -65,6 +71,7 @@ func TestFleetRevisions(t *testing.T) {
 		}
 		return fmt.Errorf("revision %s: %s", n, r.body)
 	})
+
 	eventually(t, waitTimeout, func() error {
 		for name, row := range c.listNodes() {
 			config, _ := row["configuration"].(map[string]any)
@@ -74,6 +81,7 @@ func TestFleetRevisions(t *testing.T) {
 		}
 		return nil
 	})
+
 	all, err := (&client{t: t, base: c.status}).metrics()
 	if err != nil {
 		t.Fatal(err)
@@ -116,6 +124,7 @@ func TestRevisionInLogsAndHeaders(t *testing.T) {
 	records := filepath.Join(t.TempDir(), "records.log")
 	c.must("POST", "/plugins", object{"name": "file-log", "config": object{"path": records}}, 201)
 	revision := c.must("POST", "/services/one/routes", form("name", "two", "paths[]", "/two"), 201, waitForAll).header.Get("X-Sluice-Revision")
+
 	for path, status := range map[string]int{"/two?mark=1": 200, "/nowhere?mark=1": 404} {
 		if got := n.must("GET", path, nil, status).header.Get("X-Sluice-Revision"); got != revision {
 			t.Errorf("%s is answered with revision %q, want %s", path, got, revision)
@@ -124,6 +133,7 @@ func TestRevisionInLogsAndHeaders(t *testing.T) {
 			t.Errorf("a node that was not told to says revision %s", got)
 		}
 	}
+
 	eventually(t, waitTimeout, func() error {
 		text, err := os.ReadFile(log)
 		if err == nil && strings.Count(string(text), "mark=1") != 2 {
@@ -137,6 +147,7 @@ func TestRevisionInLogsAndHeaders(t *testing.T) {
 			t.Errorf("the access log has %s", line)
 		}
 	}
+
 	eventually(t, waitTimeout, func() error {
 		text, err := os.ReadFile(records)
 		if err == nil && strings.Count(string(text), `"sluice_revision":`+revision) < 4 {
@@ -158,6 +169,7 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 		"instance_name": "answer",
 	}, 201, waitForAll)
 	plugin := c.get("/routes/r/plugins").list("data")[0]["id"].(string)
+
 	var written atomic.Int64 // the last value that all nodes confirmed
 	var wait sync.WaitGroup
 	stop := make(chan struct{})
@@ -171,6 +183,7 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 						return
 					default:
 					}
+
 					least := written.Load()
 					r := n.try("GET", "/r", nil)
 					if r.err != nil {
@@ -187,6 +200,7 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 			})
 		}
 	}
+
 	specs := []string{"all", "100%", "3", "all"}
 	for i := int64(1); i <= 60 && !t.Failed(); i++ {
 		r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": strconv.FormatInt(i, 10)}}, 200,
@@ -196,11 +210,13 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 		}
 		written.Store(i)
 	}
+
 	close(stop)
 	wait.Wait()
 	if requests.Load() < 60 {
 		t.Errorf("only %d requests were made", requests.Load())
 	}
+
 	// A write can wait for fewer nodes, and never waits for more nodes than exist.
 	resume := suspend(t, c.nodes[0].program)
 	for spec, least := range map[string]int{"quorum": 2, "60%": 2, "2": 2, "1": 1} {
@@ -211,6 +227,7 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 			t.Errorf("%s: applied by %q", spec, r.header.Get("X-Sluice-Applied"))
 		}
 	}
+
 	began := time.Now()
 	r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "7"}}, 200,
 		headers{"X-Sluice-Wait", "90%", "X-Sluice-Wait-Timeout", expiringWait})
@@ -218,6 +235,7 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 		t.Errorf("90%% with a stopped node: %v after %v", r.header, took)
 	}
 	resume()
+
 	for _, wrong := range []headers{
 		{"X-Sluice-Wait", "0%"},
 		{"X-Sluice-Wait", "101%"},

@@ -64,6 +64,7 @@ func TestWriteDoesNotWaitForStoppedNodes(t *testing.T) {
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+
 	eventually(t, waitTimeout, func() error {
 		for name, row := range c.listNodes() {
 			if seen, _ := row["last_seen"].(float64); seen < row["created_at"].(float64)+4 {
@@ -72,6 +73,7 @@ func TestWriteDoesNotWaitForStoppedNodes(t *testing.T) {
 		}
 		return nil
 	})
+
 	// The total in X-Sluice-Applied is the number of nodes that "all" waits for at that moment. No write may
 	// need its timeout, which is longer than the client's.
 	for i, step := range []struct {

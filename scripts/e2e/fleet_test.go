@@ -61,11 +61,13 @@ func TestFleetSync(t *testing.T) {
 			t.Errorf("node %d is answered by %q", i+1, got)
 		}
 	}
+
 	eventually(t, waitTimeout, func() error {
 		rows := c.listNodes()
 		if len(rows) != 3 {
 			return fmt.Errorf("%d data planes are listed, want 3: %v", len(rows), rows)
 		}
+
 		hashes := map[any]bool{}
 		for name, row := range rows {
 			for _, field := range []string{
@@ -87,11 +89,13 @@ func TestFleetSync(t *testing.T) {
 			}
 			hashes[row["config_hash"]] = true
 		}
+
 		if len(hashes) != 1 {
 			return fmt.Errorf("config hashes differ: %v", hashes)
 		}
 		return nil
 	})
+
 	// A node that joins later has the full configuration as soon as it is ready.
 	late := c.addNode()
 	late.get("/one")

@@ -43,12 +43,14 @@ func newPebble(t *testing.T, proxy string) *pebble {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	quiet, store := log.New(io.Discard, "", 0), db.NewMemoryStore()
 	if err := store.AddExternalAccountKeyByID(eabKID, eabKey); err != nil {
 		t.Fatal(err)
 	}
 	issuingCA := ca.New(quiet, store, "", "ecdsa", 1, 1, map[string]ca.Profile{"default": {}})
 	front := wfe.New(quiet, store, va.New(quiet, number, number, false, startLoopbackDNS(t), store), issuingCA, []string{"ca.test"}, false, true, 1, 1)
+
 	handler := front.Handler()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/directory" { // the path that other CAs use
@@ -57,6 +59,7 @@ func newPebble(t *testing.T, proxy string) *pebble {
 		handler.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
+
 	a := &pebble{directory: server.URL + "/directory", root: filepath.Join(t.TempDir(), "ca.pem"), roots: x509.NewCertPool()}
 	if err := os.WriteFile(a.root, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)

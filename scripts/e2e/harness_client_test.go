@@ -61,10 +61,12 @@ func (c *client) try(method, path string, body any, with ...headers) *response {
 		}
 		reader = bytes.NewReader(data)
 	}
+
 	request, err := http.NewRequestWithContext(context.Background(), method, c.base+path, reader)
 	if err != nil {
 		return &response{err: err}
 	}
+
 	if contentType != "" {
 		request.Header.Set("Content-Type", contentType)
 	}
@@ -80,6 +82,7 @@ func (c *client) try(method, path string, body any, with ...headers) *response {
 			request.Header.Add(h[i], h[i+1])
 		}
 	}
+
 	r := &response{request: method + " " + path}
 	reply, err := httpClient.Do(request)
 	if err != nil {
@@ -87,6 +90,7 @@ func (c *client) try(method, path string, body any, with ...headers) *response {
 		return r
 	}
 	defer func() { _ = reply.Body.Close() }()
+
 	r.status, r.header = reply.StatusCode, reply.Header
 	if r.body, err = io.ReadAll(reply.Body); err != nil {
 		r.err = fmt.Errorf("body of %s: %w", r.request, err)

@@ -70,6 +70,7 @@ func (c *cluster) awaitEqualRootHashes() {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*waitTimeout)
 	defer cancel()
+
 	err := process.Poll(ctx, func() error {
 		root := ""
 		for i, n := range c.nodes {
@@ -86,6 +87,7 @@ func (c *cluster) awaitEqualRootHashes() {
 			}
 			root = at
 		}
+
 		listed := map[string]bool{}
 		for _, row := range c.get("/clustering/data-planes").list("data") {
 			// A node that restarts behind a stalled link is listed twice until its old session expires.
@@ -94,6 +96,7 @@ func (c *cluster) awaitEqualRootHashes() {
 				return fmt.Errorf("%s is listed twice", name)
 			}
 			listed[name] = true
+
 			position, _ := row["position"].(map[string]any)
 			if row["state"] != "applied" || row["lag"] != 0.0 || root != "" && position["root"] != root {
 				return fmt.Errorf("%s is %v with a lag of %v at %v", name, row["state"], row["lag"], position["root"])

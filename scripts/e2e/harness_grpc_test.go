@@ -77,12 +77,14 @@ func interopClient(target string) error {
 		target = target[:n]
 		security = credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})
 	}
+
 	cc, err := grpc.NewClient(target, grpc.WithTransportCredentials(security))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = cc.Close() }()
 	client := testgrpc.NewTestServiceClient(cc)
+
 	for _, test := range []struct {
 		name string
 		run  func(ctx context.Context)
@@ -109,6 +111,7 @@ func interopClient(target string) error {
 		test.run(ctx)
 		cancel()
 	}
+
 	_, _ = fmt.Fprintln(os.Stdout, interopSuccessLine)
 	return nil
 }

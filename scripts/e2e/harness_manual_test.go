@@ -194,11 +194,13 @@ func (h *howTo) bash(script string) (stdout, stderr string, err error) {
 	cmd := exec.CommandContext(ctx, "bash", "-ec", script)
 	cmd.Dir, cmd.SysProcAttr = h.t.TempDir(), &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = append(append(process.Environ(), h.env...), "PATH="+h.path())
+
 	// A gateway that the page starts gets the default listeners, on this page's ports.
 	for setting, port := range map[string]string{"ADMIN": "8001", "ADMIN_GUI": "8002", "STATUS": "8007"} {
 		cmd.Env = append(cmd.Env, "SLUICE_"+setting+"_LISTEN=127.0.0.1:"+h.port(port))
 	}
 	cmd.Env = append(cmd.Env, "SLUICE_PROXY_LISTEN=127.0.0.1:"+h.port("8000")+", 127.0.0.1:"+h.port("8443")+" ssl http2")
+
 	// Files instead of pipes, which the servers would keep open.
 	var files [2]*os.File
 	for i := range files {
@@ -208,11 +210,13 @@ func (h *howTo) bash(script string) (stdout, stderr string, err error) {
 		h.t.Cleanup(func() { _ = files[i].Close() })
 	}
 	cmd.Stdout, cmd.Stderr = files[0], files[1]
+
 	if err := cmd.Start(); err != nil {
 		h.t.Fatal(err)
 	}
 	err = cmd.Wait()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+
 	if logs, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.log")); err != nil { // the pattern is valid
 		for _, file := range logs {
 			h.t.Logf("%s:\n%s", filepath.Base(file), readDoc(h.t, file))
@@ -228,12 +232,14 @@ func runReadmeCommands(t *testing.T, localize func(string) string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, walkthrough, found := strings.Cut(string(text), "## Walk through it")
 	_, walkthrough, opened := strings.Cut(walkthrough, "```sh\n")
 	walkthrough, _, closed := strings.Cut(walkthrough, "```")
 	if !found || !opened || !closed {
 		t.Fatal("README.md has no walk")
 	}
+
 	walkthrough = localize(walkthrough)
 	walkthrough = strings.ReplaceAll(walkthrough, "\\\n", " ")
 	for line := range strings.Lines(walkthrough) {
@@ -241,10 +247,12 @@ func runReadmeCommands(t *testing.T, localize func(string) string) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
+
 		out, err := exec.Command("bash", "-c", line).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
+
 		want := regexp.MustCompile(`^HTTP/1\.1 200 `)
 		switch {
 		case strings.HasSuffix(line, "# 401"):
@@ -257,6 +265,7 @@ func runReadmeCommands(t *testing.T, localize func(string) string) {
 		case strings.HasPrefix(line, "for "):
 			want = regexp.MustCompile(`^(200\n){5,10}429\n(200\n|429\n)*$`)
 		}
+
 		// Skip curl's progress meter, which it writes first, to standard error.
 		output := string(out)
 		if at := strings.Index(output, "HTTP/1.1"); at > 0 {

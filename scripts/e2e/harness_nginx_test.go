@@ -76,6 +76,7 @@ func (p *probe) send(f proxyAddresses, id string) string {
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return p.certificate, nil }
 	}
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(p.from)}}
+
 	base := "http://" + f.plain
 	if p.secure {
 		base = "https://" + f.secure
@@ -88,11 +89,13 @@ func (p *probe) send(f proxyAddresses, id string) string {
 	for i := 0; i < len(p.header); i += 2 {
 		request.Header.Add(p.header[i], p.header[i+1])
 	}
+
 	r, err := (&http.Transport{DisableKeepAlives: true, TLSClientConfig: config, DialContext: dialer.DialContext}).RoundTrip(request)
 	if err != nil {
 		return "refused"
 	}
 	defer func() { _ = r.Body.Close() }()
+
 	seen := strconv.Itoa(r.StatusCode)
 	for _, name := range []string{"X-One", "X-Two", "X-Internal", "X-Client", "ETag", "Cache-Control"} {
 		if values := r.Header.Values(name); len(values) > 0 {

@@ -46,10 +46,12 @@ func newOIDCSetup(t *testing.T, withNginx bool, redirects ...string) *oidcSetup 
 	if s.clientKey.Key, err = rsa.GenerateKey(rand.Reader, 2048); err != nil {
 		t.Fatal(err)
 	}
+
 	_, port, _ := net.SplitHostPort(process.FreeAddress())
 	_, tlsPort, _ := net.SplitHostPort(process.FreeAddress())
 	// For a browser, localhost and the gateway's 127.0.0.1 are different sites.
 	s.issuer, s.mtlsURL = "http://localhost:"+port, "https://127.0.0.1:"+tlsPort
+
 	redirects = append(redirects, s.nodes[0].base+"/bye")
 	if withNginx {
 		blocks := nginxBlocks{"location": "proxy_set_header Host $http_host;"}
@@ -59,6 +61,7 @@ func newOIDCSetup(t *testing.T, withNginx bool, redirects ...string) *oidcSetup 
 	for _, name := range oidcClients {
 		redirects = append(redirects, s.nodes[1].base+"/"+name+"/callback")
 	}
+
 	settings, _ := json.Marshal(object{
 		"port":      port,
 		"tlsPort":   tlsPort,

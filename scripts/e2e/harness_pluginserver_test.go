@@ -37,17 +37,20 @@ func pluginServer(protocol string) error {
 		)
 		return err
 	}
+
 	_ = os.Remove(socket) // remove the socket left by the previous process
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		return err
 	}
+
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGTERM)
 	go func() {
 		<-ended
 		_ = l.Close() // makes Serve return
 	}()
+
 	s := &servertest.Server{Event: func(k servertest.Kong, phase string, config map[string]any) {
 		if config["die"] == true {
 			os.Exit(3)
@@ -61,6 +64,7 @@ func pluginServer(protocol string) error {
 			}
 			return
 		}
+
 		if phase == "response" {
 			out, _ := k.Call("kong.service.response.get_raw_body")
 			b, isBytes := out.([]byte)
@@ -71,8 +75,10 @@ func pluginServer(protocol string) error {
 			setHeader(k, protocol, "X-Length", strconv.Itoa(len(b)), isBytes)
 			return
 		}
+
 		setHeader(k, protocol, "X-Hello", fmt.Sprint(config["message"], " from ", os.Getpid()), true)
 	}}
+
 	s.Serve(l, protocol)
 	return nil
 }

@@ -97,12 +97,14 @@ func startWebSocketEcho(t *testing.T) string {
 			http.Error(w, "not today", http.StatusForbidden)
 			return
 		}
+
 		c, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{"chat"}, InsecureSkipVerify: true})
 		if err != nil {
 			return
 		}
 		defer func() { _ = c.CloseNow() }()
 		c.SetReadLimit(16 << 20)
+
 		for {
 			kind, b, err := c.Read(r.Context())
 			if err != nil {

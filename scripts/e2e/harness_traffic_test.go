@@ -36,11 +36,13 @@ func (n *node) startTraffic(t testing.TB, path, upstream string) *traffic {
 				case !strings.Contains(string(r.body), `"name":"`+upstream+`"`):
 					fault = fmt.Sprintf("a wrong answer: %.200s", r.body)
 				}
+
 				tr.mu.Lock()
 				if tr.requests++; fault != "" {
 					tr.failures = append(tr.failures, fault)
 				}
 				tr.mu.Unlock()
+
 				select {
 				case <-tr.stop:
 					return
@@ -48,6 +50,7 @@ func (n *node) startTraffic(t testing.TB, path, upstream string) *traffic {
 					return
 				default:
 				}
+
 				// The rate falls to 40 requests per second, so that long faults leave the CPU to other tests.
 				time.Sleep(time.Duration(min(sent, 25)) * time.Millisecond)
 			}

@@ -95,6 +95,7 @@ func TestChartWithoutAStore(t *testing.T) {
 		r.moveEndpoint("the installation")
 		return r.startTraffic()
 	}
+
 	t.Run("failures", func(t *testing.T) {
 		withChartRelease(t, func(r *chartRelease) {
 			defer install(r, "mode=stateless,controller.webhook.enabled=true")()
@@ -136,9 +137,11 @@ metadata: {name: bad, namespace: sluice, annotations: {kubernetes.io/ingress.cla
 			})
 		})
 	})
+
 	t.Run("last valid versions", func(t *testing.T) {
 		withChartRelease(t, func(r *chartRelease) {
 			defer install(r, "mode=stateless")()
+
 			const secret = "secret/sluice-controlplane-last-valid"
 			const global = `{apiVersion: configuration.konghq.com/v1, kind: KongClusterPlugin, plugin: ip-restriction, config: {deny: [192.0.2.0/%d]},
 metadata: {name: deny, labels: {global: "true"}, annotations: {kubernetes.io/ingress.class: sluice}}}`
@@ -146,18 +149,22 @@ metadata: {name: deny, labels: {global: "true"}, annotations: {kubernetes.io/ing
 			r.run("kubectl wait kongclusterplugin/deny --for=condition=Programmed")
 			r.must(r.cluster.Apply(t.Context(), fmt.Sprintf(global, 33)))
 			r.run("kubectl wait %s --for=jsonpath='{.data.records}'", secret)
+
 			r.run(upgrade + "controlPlane.settings.log_level=info")
 			r.awaitRollout()
 			r.moveEndpoint("an upgrade with an invalid global plugin")
 		})
 	})
+
 	t.Run("switch", func(t *testing.T) {
 		withChartRelease(t, func(r *chartRelease) {
 			defer install(r, "mode=hybrid")()
 			r.run("(! " + upgrade + "mode=stateless) 2>&1 | grep 'would drop'")
+
 			r.run("kubectl delete deployment/sluice-controlplane-0 pvc/state-sluice-controlplane-0")
 			r.run(upgrade + "mode=stateless")
 			r.moveEndpoint("the switch to stateless")
+
 			r.run(upgrade + "mode=hybrid")
 			r.awaitRollout()
 			r.moveEndpoint("the switch back")

@@ -73,6 +73,7 @@ func chartScenarios(t *testing.T) func(name string, test func(r *chartRelease)) 
 func TestChartUpgrades(t *testing.T) {
 	releasedCharts(t)
 	scenario := chartScenarios(t)
+
 	scenario("values", func(r *chartRelease) {
 		r.checkUndone(currentChart, "--set controller.enabled=true,dataPlane.settings.request_debug_token=secret",
 			"settings.log_level=loud,cluster.peers=false",
@@ -85,6 +86,7 @@ func TestChartUpgrades(t *testing.T) {
 			"settings.proxy_listen=0.0.0.0:9000 nonsense",
 			"dataPlane.autoscaling.enabled=true,"+badSetting)
 	})
+
 	scenario("kubectl", func(r *chartRelease) {
 		r.upgrade(currentChart, "--set dataPlane.settings.request_debug_token=secret")
 		defer r.startTraffic()()
@@ -92,6 +94,7 @@ func TestChartUpgrades(t *testing.T) {
 		r.checkControlPlane()
 		r.run(helmRollback)
 	})
+
 	scenario("listeners", func(r *chartRelease) {
 		r.upgrade(currentChart, "")
 		defer r.startTraffic()()
@@ -100,6 +103,7 @@ func TestChartUpgrades(t *testing.T) {
 			"--set=settings.{proxy_listen=0.0.0.0:9000,admin_listen=0.0.0.0:9001,cluster_listen=0.0.0.0:9005,status_listen=0.0.0.0:9007,cluster_peer_listen=0.0.0.0:9008}",
 		)
 	})
+
 	scenario("reinstall", func(r *chartRelease) {
 		r.upgrade(currentChart, "--set dataPlane.drainSeconds=0")
 		r.must(r.cluster.UninstallChart(r.t.Context()))
@@ -121,6 +125,7 @@ func TestChartUpgradesFromReleases(t *testing.T) {
 
 func checkUpgradesFrom(t *testing.T, released string) {
 	scenario := chartScenarios(t)
+
 	scenario("dbless", func(r *chartRelease) {
 		const config = `{"_format_version": "3.0", "routes": [{"paths": ["/"], "protocols": ["http"]}], "plugins": [{"name": "request-termination", "config": {"status_code": 200}}]}`
 		r.run("helm install sluice %s --wait --set mode=single,dataPlane.replicas=2 --set-literal 'declarativeConfig=%s'", released, config)
@@ -130,6 +135,7 @@ func checkUpgradesFrom(t *testing.T, released string) {
 		r.awaitRollout()
 		r.failUpgrade("declarativeConfig=nonsense", helmRollback)
 	})
+
 	scenario("released", func(r *chartRelease) {
 		r.checkUndone(released, "--set controller.enabled=true", badSetting+","+missingSecret)
 		defer r.startTraffic()()
@@ -138,11 +144,13 @@ func checkUpgradesFrom(t *testing.T, released string) {
 		r.awaitRollout()
 		r.checkControlPlane()
 	})
+
 	scenario("single", func(r *chartRelease) {
 		for _, chart := range []string{released, currentChart, released} {
 			r.upgrade(chart, "--set mode=single,dataPlane.drainSeconds=1")
 		}
 	})
+
 	scenario("template", func(r *chartRelease) {
 		r.run("helm template secrets %s --set fullnameOverride=sluice --show-only templates/secrets.yaml | kubectl create -f -", released)
 		const prune = `helm template sluice %s --set admin.existingSecret=sluice-admin,cluster.existingSecret=sluice-cluster |
@@ -152,12 +160,14 @@ func checkUpgradesFrom(t *testing.T, released string) {
 			r.awaitRollout()
 			r.checkControlPlane()
 		}
+
 		apply(prune, released)
 		defer r.startTraffic()()
 		apply(prune, currentChart+" --set store.pruneGuard=true")
 		// If the API server refuses to prune the claim, do what its error says.
 		apply("revert() { "+prune+"; }; revert 2>~/error || { $(grep -o 'kubectl -n .*' ~/error); revert; }", released)
 	})
+
 	scenario("kustomize", func(r *chartRelease) {
 		const base = "../../deploy/kubernetes/base"
 		r.run("helm template sluice %s --show-only templates/secrets.yaml | kubectl create -f -", released)
@@ -165,6 +175,7 @@ func checkUpgradesFrom(t *testing.T, released string) {
 		r.awaitRollout()
 		r.run("kubectl apply -k %s", base)
 		r.awaitRollout()
+
 		r.run("cp -r %s ~/bad; sed -i s/LOG_FORMAT=json/LOG_FORMAT=nonsense/ ~/bad/kustomization.yaml; kubectl apply -k ~/bad", base)
 		r.awaitPods("a broken pod of each plane", func(p releasePods) bool { return len(p.broken) == 2 })
 		r.run("kubectl delete pod --wait=false %s", r.pods().proxies[0])

@@ -181,6 +181,7 @@ func TestLargeHeaders(t *testing.T) {
 func TestProtocols(t *testing.T) {
 	s := startServer(t, "127.0.0.1:0, 127.0.0.1:0 ssl http2, 127.0.0.1:0 http2, 127.0.0.1:0 ssl", nil)
 	large := strings.Repeat("sluice ", 200_000)
+
 	for _, test := range []struct {
 		name     string
 		listener int
@@ -199,6 +200,7 @@ func TestProtocols(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c := newClient(t, test.h2)
 			base := test.scheme + "://" + s.Addrs()[test.listener].String()
+
 			for _, body := range []string{"", "hello", large} {
 				resp, got := get(t, c, "POST", base+"/x", strings.NewReader(body))
 				if got != body || !strings.HasPrefix(resp.Header.Get("Seen"), "POST "+test.seen) ||
@@ -210,9 +212,11 @@ func TestProtocols(t *testing.T) {
 					t.Errorf("streamed: %d bytes came as %d, trailer %v", len(body), len(got), resp.Trailer)
 				}
 			}
+
 			if resp, body := get(t, c, "HEAD", base+"/x", nil); resp.StatusCode != 200 || body != "" {
 				t.Errorf("HEAD: %d %q", resp.StatusCode, body)
 			}
+
 			resp, err := c.Get(base + "/broken")
 			if err == nil {
 				_, err = io.ReadAll(resp.Body)
@@ -238,6 +242,7 @@ func TestConnectionsAreCounted(t *testing.T) {
 			return nil
 		})
 	}
+
 	accepted := int64(0)
 	for _, test := range []struct {
 		h2   bool
@@ -248,6 +253,7 @@ func TestConnectionsAreCounted(t *testing.T) {
 		p.SetHTTP2(test.h2)
 		tr := &http.Transport{Protocols: p, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 		c := &http.Client{Transport: tr, Timeout: testkit.Timeout}
+
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -256,15 +262,19 @@ func TestConnectionsAreCounted(t *testing.T) {
 				_ = resp.Body.Close()
 			}
 		}()
+
 		<-gate.entered
 		accepted++
 		waitFor(server.Connections{Accepted: accepted, Active: 1, Writing: 1})
+
 		gate.release <- struct{}{}
 		<-done
 		waitFor(server.Connections{Accepted: accepted, Active: 1, Waiting: 1})
+
 		tr.CloseIdleConnections()
 		waitFor(server.Connections{Accepted: accepted})
 	}
+
 	stalled, err := net.Dial("tcp", s.Addrs()[1].String())
 	if err != nil {
 		t.Fatal(err)
@@ -298,6 +308,7 @@ func TestCertificates(t *testing.T) {
 		}
 		o.MinTLS = tls.VersionTLS13
 	})
+
 	servedName := func(name string, newest uint16) (string, error) {
 		var seen string
 		c, err := tls.Dial("tcp", s.Addrs()[0].String(), &tls.Config{
@@ -315,15 +326,18 @@ func TestCertificates(t *testing.T) {
 		}
 		return seen, err
 	}
+
 	for name, want := range map[string]string{"named.example": "named", "other.example": "fallback"} {
 		if got, err := servedName(name, 0); got != want {
 			t.Errorf("%s gets %q, %v, want %q", name, got, err, want)
 		}
 	}
+
 	s.SetCertificates([]tls.Certificate{later})
 	if got, err := servedName("other.example", 0); got != "later" {
 		t.Errorf("after a change: %q, %v", got, err)
 	}
+
 	if _, err := servedName("named.example", tls.VersionTLS12); err == nil {
 		t.Error("a version below the lowest is spoken")
 	}
@@ -383,6 +397,7 @@ func TestDisableKeepAlives(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "127.0.0.1:0", nil)
 	address := s.Addrs()[0].String()
+
 	dial := func() net.Conn {
 		t.Helper()
 		c, err := net.Dial("tcp", address)
@@ -392,6 +407,7 @@ func TestDisableKeepAlives(t *testing.T) {
 		t.Cleanup(func() { _ = c.Close() })
 		return c
 	}
+
 	roundTrip := func(c net.Conn) *http.Response {
 		t.Helper()
 		if _, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: a\r\n\r\n"); err != nil {
@@ -405,11 +421,13 @@ func TestDisableKeepAlives(t *testing.T) {
 		_ = r.Body.Close()
 		return r
 	}
+
 	idle := dial()
 	if r := roundTrip(idle); r.StatusCode != 200 || r.Close {
 		t.Fatalf("before: %d, closes %v", r.StatusCode, r.Close)
 	}
 	testkit.WaitFor(t, "the connection to count as idle", func() bool { return s.Connections().Waiting > 0 })
+
 	s.DisableKeepAlives(true)
 	_ = idle.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	if n, err := idle.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
@@ -418,6 +436,7 @@ func TestDisableKeepAlives(t *testing.T) {
 	if r := roundTrip(dial()); r.StatusCode != 200 || !r.Close {
 		t.Errorf("a new connection: %d, closes %v", r.StatusCode, r.Close)
 	}
+
 	s.DisableKeepAlives(false)
 	kept := dial()
 	for range 2 {
@@ -460,10 +479,12 @@ func TestSessionTickets(t *testing.T) {
 		return startServer(t, "127.0.0.1:0 ssl", configure)
 	}
 	startWithKey := func() *server.Server { return startWith(func(o *server.Options) { o.TicketKey = &one }) }
+
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		plain, old := startWith(nil), startWith(func(o *server.Options) { o.SessionTimeout = time.Nanosecond })
 		off := startWith(func(o *server.Options) { o.NoTickets = true })
 		a, b := startWithKey(), startWithKey()
+
 		for _, tt := range []struct {
 			name          string
 			first, second *server.Server
@@ -495,11 +516,13 @@ func TestClientCAReload(t *testing.T) {
 		p.AddCert(c.Leaf)
 		return &serverblock.ClientAuth{Mode: tls.RequireAndVerifyClientCert, Named: p, CAs: p}
 	}
+
 	for _, key := range []*[32]byte{nil, {1}} {
 		s := startServer(t, "127.0.0.1:0 ssl", func(o *server.Options) {
 			o.ClientAuth, o.TicketKey = authWithCA(one), key
 		})
 		sessions := tls.NewLRUClientSessionCache(4)
+
 		for i, tt := range []struct {
 			now, client tls.Certificate
 			resumed, ok bool
@@ -518,16 +541,19 @@ func TestClientCAReload(t *testing.T) {
 				ClientSessionCache: sessions,
 				Certificates:       []tls.Certificate{tt.client},
 			}
+
 			c, err := tls.Dial("tcp", s.Addrs()[0].String(), config)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: a.test\r\n\r\nGET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n")
 			b, err := io.ReadAll(c)
 			if resumed := c.ConnectionState().DidResume; resumed != tt.resumed && tt.ok {
 				t.Errorf("%d: resumed %v", i, resumed)
 			}
 			_ = c.Close()
+
 			// A denied client gets a single response.
 			responses, denied := strings.Count(string(b), "HTTP/1.1 "), strings.Count(string(b), "HTTP/1.1 495")
 			if err != nil || tt.ok && (responses != 2 || denied != 0) || !tt.ok && (responses != 1 || denied != 1) {

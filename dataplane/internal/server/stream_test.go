@@ -27,6 +27,7 @@ func TestStreams(t *testing.T) {
 		o.ClientAuth = &serverblock.ClientAuth{Mode: tls.RequireAndVerifyClientCert} // applies only to HTTP listeners
 		o.Streams, o.StreamTrustedProxies = streams, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	})
+
 	for _, c := range []struct {
 		name     string
 		listener int
@@ -46,18 +47,21 @@ func TestStreams(t *testing.T) {
 			}
 			defer func() { _ = conn.Close() }()
 			_ = conn.SetDeadline(time.Now().Add(testkit.Timeout))
+
 			if _, err := io.WriteString(conn, c.send); err != nil {
 				t.Fatal(err)
 			}
 			if c.sni != "" {
 				conn = tls.Client(conn, &tls.Config{ServerName: c.sni, InsecureSkipVerify: true, NextProtos: []string{"any"}})
 			}
+
 			got, err := io.ReadAll(conn)
 			if err != nil || string(got) != c.want {
 				t.Errorf("%q, %v; want %q", got, err, c.want)
 			}
 		})
 	}
+
 	// The last stream still counts as open briefly after its response.
 	testkit.WaitFor(t, "the streams to close", func() bool { return s.Streams().Active == 0 })
 	if got := s.Streams(); got != (server.Connections{Accepted: 4}) || s.Connections() != (server.Connections{}) {

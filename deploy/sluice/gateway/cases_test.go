@@ -78,14 +78,17 @@ func TestFailedCasesAreReported(t *testing.T) {
 - expect: {upstream: {path: /}}
 - expect: {status: 404}
 `)
+
 	junit := filepath.Join(t.TempDir(), "junit.xml")
 	out, _ := runCommand(t, 3, "test", "--json", tempFile(t, "kong.yml", oneRoute), "--junit", junit, "--cases", cases)
 	wantTexts(t, out, "cases.yml:5: tests[1].expect.status: got 200, want 201", "got no request, want a request",
 		`"reason": "no route`, `"unreached_routes": []`)
+
 	var report struct{ Tests []struct{ Failures []string } }
 	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Tests[0].Failures) != 12 {
 		t.Errorf("want 12 failures of the first case, got error %v and:\n%s", err, out)
 	}
+
 	text, _ := os.ReadFile(junit)
 	var suites struct {
 		Failures []string `xml:"testsuite>testcase>failure"`

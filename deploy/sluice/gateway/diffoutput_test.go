@@ -23,6 +23,7 @@ routes:
 plugins: []
 `
 	g.wantLines(rootToken, "apply --yes "+g.document(stored))
+
 	for _, c := range []struct {
 		old, edited string
 		total       int

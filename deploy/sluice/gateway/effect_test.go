@@ -50,6 +50,7 @@ func TestEffectOfNewRoutes(t *testing.T) {
 		return "services: [{name: s, " + service + ", routes: [{name: r, " + route + "}]}]\n"
 	}
 	plain := route("host: h", "paths: [/a]")
+
 	for _, c := range []struct{ entities, want string }{
 		{route("url: 'http://h', port: 3001", "paths: [/a]"), "r: GET http://any-host/a -> route r -> http://h:80/ (Host: h); plugins: none"},
 		{route("url: 'https://h/v1'", "paths: [/a], hosts: ['*.b.test'], strip_path: false, preserve_host: true"), "-> https://h:443/v1/a (Host: x.b.test)"},
@@ -84,6 +85,7 @@ func TestEffectOfNewRoutes(t *testing.T) {
 	} {
 		g.wantLines(rootToken, "diff --effect "+g.document(c.entities), c.want)
 	}
+
 	g.wantLines(rootToken, "explain /a", "Route none Response 404")
 	g.wantLines(rootToken, "diff --json "+g.document(plain), `"url": "http://h:80/"`)
 	for _, line := range []string{"diff ", "diff --json --effect=false "} {

@@ -113,6 +113,7 @@ func (w *markerWriter) mark(def *entity.Def, path string, o schema.Object) {
 		root.Fields = def.Schema.FieldsOf(o)
 		name += "/" + schema.GetString(o, def.Schema.SubschemaKey)
 	}
+
 	for i := range root.Fields {
 		for _, s := range appendSlots(nil, slot{}, &root.Fields[i]) {
 			field := name + s.String()
@@ -122,6 +123,7 @@ func (w *markerWriter) mark(def *entity.Def, path string, o schema.Object) {
 			if w.stored[field] {
 				continue
 			}
+
 			candidates := w.candidates(root, o, s)
 			masked, _ := mask.Entity(def.Schema, candidates[0])
 			w.wantNoMarker("the masker, for "+field, fmt.Sprint(masked))
@@ -129,6 +131,7 @@ func (w *markerWriter) mark(def *entity.Def, path string, o schema.Object) {
 				w.unsupported[field] = true
 				continue
 			}
+
 			accepted := w.putFirstValid(path, candidates)
 			w.stored[field] = accepted != nil
 			if accepted != nil {

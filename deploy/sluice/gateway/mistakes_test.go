@@ -104,6 +104,7 @@ func TestMistakesInCommandsAndFlags(t *testing.T) {
 			})
 		}
 	}
+
 	wantMistake(t, allPrograms()[0], "migrate --dry-run -f a -f b", "take one source")
 	p := parseOnly(allPrograms()[0])
 	for line, want := range map[string]string{
@@ -150,6 +151,7 @@ func TestMistakesInFiles(t *testing.T) {
 	testkit.Integration(t)
 	g := startGateway(t, plugins.Bundled())
 	p := allPrograms()[0]
+
 	const header = "_format_version: '3.0'\n"
 	readers := map[string]command.FileKind{"migrate --dry-run": command.DeclarativeFile, "check": "a settings file"}
 	for _, c := range p.Commands {
@@ -163,6 +165,7 @@ func TestMistakesInFiles(t *testing.T) {
 			readers[c.Name] = c.Reads
 		}
 	}
+
 	for line, reads := range readers {
 		line += " --prefix " + t.TempDir() + " -f "
 		for kind, text := range map[command.FileKind]string{
@@ -175,11 +178,13 @@ func TestMistakesInFiles(t *testing.T) {
 				wantMistake(t, p, line+g.configFile(text), "looks like "+string(kind))
 			}
 		}
+
 		folder := filepath.Dir(g.configFile("apiVersion: v1"))
 		if reads != command.DeclarativeFile {
 			wantMistake(t, p, line+folder, "is a folder")
 			continue
 		}
+
 		wantMistake(t, p, line+folder, "kong.yaml looks like a Kubernetes manifest")
 		for text, want := range map[string]string{
 			"service: []":                                  "did you mean 'services'?",
@@ -201,6 +206,7 @@ func TestMistakesInTheAdminURL(t *testing.T) {
 	defer ui.Close()
 	secure := httptest.NewTLSServer(pages)
 	defer secure.Close()
+
 	mistakes := map[string]string{
 		ui.URL:                "web UI",
 		g.proxy:               "is a proxy port",
@@ -209,12 +215,14 @@ func TestMistakesInTheAdminURL(t *testing.T) {
 		strings.Replace(g.admin, "http", "https", 1): "write http://",
 		g.admin + "/api/v1":                          "without the path",
 	}
+
 	p := allPrograms()[0]
 	file := g.configFile(ordersFile)
 	for _, c := range p.Commands {
 		if flagsOf(c).Lookup("admin-url") == nil {
 			continue
 		}
+
 		line := c.Name
 		switch {
 		case c.Name == "purge":
@@ -226,10 +234,12 @@ func TestMistakesInTheAdminURL(t *testing.T) {
 		case len(c.Args) > 0 && !strings.HasPrefix(c.Args[0], "["):
 			line += " 11111111-1111-4111-8111-111111111111"
 		}
+
 		for address, want := range mistakes {
 			wantMistake(t, p, line+" --admin-token "+rootToken+" --admin-url "+address, want)
 		}
 	}
+
 	wantMistake(t, p, "status --admin-url "+strings.Replace(secure.URL, "https", "http", 1), "write https://")
 	wantMistake(t, p, "status --admin-url "+g.admin, "401: pass a valid token")
 	wantMistake(t, p, "status --admin-token not-the-token-of-the-super-admin --admin-url "+g.admin, "wrong, expired or revoked")

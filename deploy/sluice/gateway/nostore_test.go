@@ -28,6 +28,7 @@ func TestFailedCommandLeavesNoStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = taken.Close() }()
+
 	invalid := tempFile(t, "kong.yml", "_format_version: '3.0'\nservices: [{port: -1}]")
 	lateFailures := []string{
 		"token create",
@@ -39,18 +40,22 @@ func TestFailedCommandLeavesNoStore(t *testing.T) {
 		"start --admin_listen " + taken.Addr().String(),
 		"start --proxy_listen " + taken.Addr().String(),
 	}
+
 	p := singleProcessProgram(plugins.Bundled())
 	p.Stdout = io.Discard
 	p.Stderr = io.Discard
+
 	lines := slices.Clone(lateFailures)
 	for _, c := range p.Commands[1:] { // a plain start would not return
 		lines = append(lines, c.Name, c.Name+" "+invalid)
 	}
+
 	for _, line := range lines {
 		prefix := t.TempDir()
 		if p.Run(offline(prefix, line)) == 0 {
 			continue
 		}
+
 		for _, name := range []string{controlplane.StoreFile, controlplane.TokenFile, "usage.db"} {
 			if _, err := os.Stat(filepath.Join(prefix, name)); err == nil {
 				t.Errorf("%s failed and left %s", line, name)

@@ -55,11 +55,13 @@ func TestSecretsStayHidden(t *testing.T) {
 	t.Cleanup(collector.Close)
 	upstream := httptest.NewServer(http.NotFoundHandler()) // an error status makes a request record
 	t.Cleanup(upstream.Close)
+
 	fixture := plugintest.NewFixture(t, upstream.Listener.Addr())
 	cert := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
 	down := testkit.RefusingAddress(t)
 	registry := plugins.NewRegistry(append(slices.Clone(plugins.All), careless))
 	kinds := entity.NewKinds(entity.Options{Flavor: entity.Expressions, Plugins: registry.Schema, Extra: registry.Entities()})
+
 	w := &markerWriter{
 		testGateway: startGateway(t, registry), stored: map[string]bool{}, unsupported: map[string]bool{},
 		forms: map[schema.Visibility][]string{
@@ -78,6 +80,7 @@ func TestSecretsStayHidden(t *testing.T) {
 			schema.PublicExpression: {`http.queries["api-key"] != "MARK"`, `http.path ^= "/filters" && http.headers.a == "MARK"`},
 		},
 	}
+
 	w.mustWrite("PUT", "/services/"+parentID, `{"retries":0,"url":"`+upstream.URL+`"}`)
 	w.mustWrite("PUT", "/consumers/"+parentID, `{"username":"parent"}`)
 	w.mustWrite("PUT", "/consumers/"+plugintest.ConsumerID, `{"username":"anonymous"}`)
@@ -96,28 +99,33 @@ func TestSecretsStayHidden(t *testing.T) {
 		w.wantAll(path, text, wanted...)
 		return text
 	}
+
 	w.addRoute("last")
 	testkit.WaitFor(t, "the last route", func() bool {
 		text, _ := w.write("GET", "/routes/explain?path=/last/", "")
 		return strings.Contains(text, `"matched":true`)
 	})
+
 	for _, route := range append(routes, "last") {
 		header := http.Header{"Authorization": {"Bearer " + marker + "bearer"}, "Cookie": {"session=" + marker + "cookie"}, "X-Client": {marker + "header"}}
 		_, _ = w.send("POST", w.proxy+"/"+route+"/?apikey="+marker+"query", header, `{"messages":[{"role":"user","content":"hi"}]}`)
 		view(observer, "/routes/explain?path=/"+route+"/", `"matched":true`)
 	}
+
 	view(observer, "/routes/explain?path=/filters/", "/a?k=******", "x-key is missing", "http.headers.a ==")
 	for _, path := range slices.Compact(w.paths) {
 		view(observer, path)
 	}
 	view(observer, "/routes?search="+marker, `"data":[]`)
 	view(observer, "/clustering/data-planes", "careless build")
+
 	view(rootToken, "/debug/requests?limit=1000", "careless call", "evaluate condition")
 	view(rootToken, "/audit/objects?size=1000", `"next":null`, "api-key")
 	view(rootToken, "/audit/requests?size=1000")
 	for _, entry := range w.decode(view(rootToken, "/history?size=1000", `"next":null`))["data"].([]any) {
 		view(rootToken, fmt.Sprint("/history/", entry.(schema.Object)["revision"]))
 	}
+
 	testkit.WaitFor(t, "the last spans of both tracers", func() bool {
 		return strings.Contains(spans.String(), "/last/?apikey=") && strings.Contains(spans.String(), `"/last/"`)
 	})
@@ -145,6 +153,7 @@ func (w *markerWriter) markEntities(kinds *entity.Kinds, cert *tlstest.Certifica
 	const rewrite = `"service":{"id":"` + parentID + `"},"filters":{"rewrite":{"regex":".","substitution":"/a?k=` + marker + `"}}`
 	w.mustWrite("PUT", "/routes/"+parentID, `{"paths":["/backends/"]}`)
 	w.mustWrite("POST", "/routes", `{"paths":["/filters/"],`+rewrite+`}`)
+
 	bases := map[string][]string{
 		"route_backends": {`{` + rewrite + `}`},
 		"certificates":   {fmt.Sprintf(`{"cert":%q,"key":%q}`, cert.PEM, cert.KeyPEM)},
@@ -157,6 +166,7 @@ func (w *markerWriter) markEntities(kinds *entity.Kinds, cert *tlstest.Certifica
 	for _, name := range entity.VaultNames() {
 		bases["vaults"] = append(bases["vaults"], `{"name":"`+name+`","prefix":"my-`+name+`"}`)
 	}
+
 	for _, def := range kinds.All() {
 		if def.Kind() == "plugins" {
 			continue
@@ -165,6 +175,7 @@ func (w *markerWriter) markEntities(kinds *entity.Kinds, cert *tlstest.Certifica
 		if def.Schema.NoTopLevel {
 			path = "/routes/" + parentID + "/" + def.Schema.Nested() + "/"
 		}
+
 		if bases[def.Kind()] == nil {
 			w.mark(def, path+parentID, schema.Object{})
 		}

@@ -224,6 +224,7 @@ func TestDumpHasNoDiff(t *testing.T) {
 	g := startGateway(t, plugins.Bundled())
 	cert, key, err := tlsutil.Generate("test", tlsutil.DefaultLife, time.Now())
 	g.check(err)
+
 	const guest = "0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a01"
 	g.create(
 		fmt.Sprintf(`/certificates {"cert":%q,"key":%q,"snis":["a.test"],"tags":["a"]}`, cert, key),
@@ -246,6 +247,7 @@ func TestDumpHasNoDiff(t *testing.T) {
 	for _, p := range plugins.All {
 		g.create(fmt.Sprintf(`/plugins {"name":%q,"enabled":false,"config":%s}`, p.Name, cmp.Or(string(plugintest.Of(t, p.Name).Example), "{}")))
 	}
+
 	for _, flags := range []string{"", "--json", "--select-tag a"} {
 		dump := g.wantCommand(rootToken, "dump "+flags, 0, "a.test")
 		g.wantCommand(rootToken, "diff --exit-code "+g.configFile(dump), 0, "No changes.")

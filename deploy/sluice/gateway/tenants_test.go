@@ -226,6 +226,7 @@ func TestOperatorsSecretJoinsATenantsEntities(t *testing.T) {
 	testkit.Integration(t)
 	g := startTeam(t)
 	undo := g.rollback()
+
 	wantHidden := func(name, arrived string) {
 		g.seen.take()
 		g.addSecret("/routes/r", name)
@@ -235,6 +236,7 @@ func TestOperatorsSecretJoinsATenantsEntities(t *testing.T) {
 		}
 		g.check(g.do(rootToken, undo))
 	}
+
 	const mirror = `POST /services {"name":"own","url":"http://$UPSTREAM"}; POST /routes/r/mirrors {"service":{"name":"own"}}`
 	for name, config := range operatorPlugins {
 		g.check(g.do(g.token, `POST /plugins {"name":"http-log","config":{"http_endpoint":"http://$UPSTREAM"}}`))
@@ -243,6 +245,7 @@ func TestOperatorsSecretJoinsATenantsEntities(t *testing.T) {
 			g.check(g.do(g.token, mirror))
 			wantHidden(name, "messages")
 		}
+
 		g.check(g.do(g.token, mirror+`; POST /upstreams {"name":"localhost"}; POST /plugins {"name":"request-termination","config":{"echo":true}}`))
 		g.check(g.do(rootToken, fmt.Sprintf(`POST /routes/r/plugins {"name":%q,"config":%s}`, name, config)))
 		problems := g.read(rootToken, "/team/clustering/problems")
@@ -251,6 +254,7 @@ func TestOperatorsSecretJoinsATenantsEntities(t *testing.T) {
 				t.Errorf("%s: the problems do not name %s: %s", name, want, problems)
 			}
 		}
+
 		if err := g.do(g.token, `POST /upstreams/localhost/targets {"target":"$UPSTREAM"}`); !isForbidden(err) {
 			t.Errorf("%s: adding a target returned %v, want 403", name, err)
 		}
@@ -307,6 +311,7 @@ func TestTenantCannotUndoAnOperatorsPlugin(t *testing.T) {
 	const login = `{"name":"oauth2-introspection","config":{"introspection_url":"http://127.0.0.1:$PROVIDER","authorization_value":"%s"}}`
 	file := g.configFile(g.wantCommand(g.token, "dump", 0, ""))
 	rollback := g.rollback()
+
 	for scope, more := range map[string][]string{
 		"":            {"POST /services/s/plugins " + fmt.Sprintf(login, "own")},
 		"/services/s": {"POST /routes/r/plugins " + fmt.Sprintf(login, "own"), `PATCH /routes/r {"service":null}`},
@@ -314,6 +319,7 @@ func TestTenantCannotUndoAnOperatorsPlugin(t *testing.T) {
 	} {
 		g.check(g.do(rootToken, "PUT "+scope+"/plugins/p "+fmt.Sprintf(login, "{vault://env/operator-key}")))
 		undo := g.rollback()
+
 		for _, write := range append(more, rollback, "DELETE /plugins/p", `PATCH /plugins/p {"enabled":false,"config":{"authorization_value":"own"}}`,
 			`POST /batch {"operations":[{"method":"DELETE","path":"/plugins/p"}]}`,
 			`POST /plugins {"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":["*"]}}}`,
@@ -323,6 +329,7 @@ func TestTenantCannotUndoAnOperatorsPlugin(t *testing.T) {
 				g.check(g.do(rootToken, undo))
 			}
 		}
+
 		g.check(g.do(g.token, `POST /plugins {"name":"rate-limiting","config":{"minute":9},"ordering":{"before":{"access":["*"]}}}`))
 		g.wantCommand(g.token, "apply --yes "+g.configFile(g.wantCommand(g.token, "dump", 0, "")), 0, "No changes.")
 		g.wantCommand(g.token, "apply --yes "+file, 0, "keeping plugin oauth2-introspection")
@@ -330,6 +337,7 @@ func TestTenantCannotUndoAnOperatorsPlugin(t *testing.T) {
 		if g.reachesProvider() {
 			t.Errorf("a request passed the plugin on %q", scope)
 		}
+
 		if scope != "" {
 			g.wantCommand(g.token, "apply --yes "+g.configFile(ordersFile), 1, "oauth2-introspection")
 		}

@@ -27,6 +27,7 @@ func TestRunKeepsRateAndCountsDelays(t *testing.T) {
 			}
 			return nil
 		}}
+
 		const interval = 10 * time.Millisecond
 		took, err := load.Run(t.Context(), 1/interval.Seconds(), 30*interval)
 		if err != nil {
@@ -35,6 +36,7 @@ func TestRunKeepsRateAndCountsDelays(t *testing.T) {
 		if len(took) < 28 || len(took) > 30 {
 			t.Errorf("%d calls in 30 periods", len(took))
 		}
+
 		late := 0
 		for _, d := range took {
 			if d > stall/2 {

@@ -16,6 +16,7 @@ import (
 func TestNoRequestSmuggling(t *testing.T) {
 	const inner = "GET /smuggled HTTP/1.1\r\nHost: h\r\n\r\n"
 	post := func(lines, body string) string { return "POST / HTTP/1.1\r\nHost: h\r\n" + lines + "\r\n" + body }
+
 	for _, test := range []struct {
 		name, text string
 		status     int // status of the single expected response
@@ -70,6 +71,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 				}
 				echo(x, r)
 			}, nil)
+
 			c := dial(t, address)
 			c.send(test.text)
 			resp, err := http.ReadResponse(c.r, nil)
@@ -79,6 +81,7 @@ func TestNoRequestSmuggling(t *testing.T) {
 			if _, err := io.Copy(io.Discard, resp.Body); err != nil {
 				t.Error(err)
 			}
+
 			if resp.StatusCode != test.status && (test.status != 501 || resp.StatusCode != 400) || !resp.Close {
 				t.Errorf("got %d, closed %v, want %d", resp.StatusCode, resp.Close, test.status)
 			}

@@ -26,17 +26,20 @@ func TestAllocations(t *testing.T) {
 		_ = x.ExitBody(200, "text/plain", body)
 		_ = r.Send(x, nil)
 	}, nil)
+
 	nc, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
+
 	_, _ = io.WriteString(nc, wire.ClientPreface)
 	framer := wire.NewFramer(nc, nc)
 	if err := framer.WriteSettings(); err != nil {
 		t.Fatal(err)
 	}
+
 	fields := []hpack.HeaderField{
 		{Name: ":method", Value: "GET"},
 		{Name: ":scheme", Value: "http"},
@@ -46,6 +49,7 @@ func TestAllocations(t *testing.T) {
 	for i := range 20 {
 		fields = append(fields, hpack.HeaderField{Name: "x-" + strconv.Itoa(i), Value: "value"})
 	}
+
 	var block bytes.Buffer
 	encoder, id, buf := hpack.NewEncoder(&block), uint32(1), make([]byte, 1<<10)
 	exchange := func() {
@@ -53,6 +57,7 @@ func TestAllocations(t *testing.T) {
 		for _, f := range fields {
 			_ = encoder.WriteField(f)
 		}
+
 		err := framer.WriteHeaders(wire.HeadersFrameParam{StreamID: id, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: true})
 		id += 2
 		for ended := false; err == nil && !ended; { // Framer.ReadFrame would allocate
@@ -66,6 +71,7 @@ func TestAllocations(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	exchange()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -73,6 +79,7 @@ func TestAllocations(t *testing.T) {
 		exchange()
 	}
 	runtime.ReadMemStats(&after)
+
 	objects, size := (after.Mallocs-before.Mallocs)/requests, (after.TotalAlloc-before.TotalAlloc)/requests
 	t.Logf("a request allocates %d objects of %d bytes", objects, size)
 	if objects > maxObjects || size > maxBytes {

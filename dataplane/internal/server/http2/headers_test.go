@@ -100,6 +100,7 @@ func TestContentLengthWithoutBody(t *testing.T) {
 		if err := r.Informational(103, &early); err != nil {
 			t.Error(err)
 		}
+
 		x.Source = pdk.SourceUpstream
 		x.Response.Status, x.Response.ContentLength = 200, 5
 		if x.Request.RawPath == "/204" {
@@ -110,6 +111,7 @@ func TestContentLengthWithoutBody(t *testing.T) {
 			t.Error(err)
 		}
 	}, nil)
+
 	p := newRawClient(t, address)
 	for i, test := range []struct {
 		method, path string
@@ -175,6 +177,7 @@ func TestFilterOnEmptyBody(t *testing.T) {
 		x.Source = pdk.SourceUpstream
 		x.Response.Status, x.Response.ContentLength = 200, -1
 		x.Response.Header.Add("grpc-status", "5")
+
 		err := r.Send(x, func(chunk []byte, last bool) ([]byte, error) {
 			switch {
 			case !last || len(chunk) > 0:
@@ -190,6 +193,7 @@ func TestFilterOnEmptyBody(t *testing.T) {
 			t.Error(err)
 		}
 	}, nil)
+
 	p := newRawClient(t, address)
 	for i, test := range []struct{ path, want string }{{"/", "head"}, {"/more", "more"}, {"/fails", "reset"}} {
 		p.sendHeaders(uint32(2*i+1), true, ":method", "POST", ":scheme", "http", ":path", test.path, ":authority", "h")
@@ -198,6 +202,7 @@ func TestFilterOnEmptyBody(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			switch f := f.(type) {
 			case *wire.MetaHeadersFrame:
 				if f.StreamEnded() {
@@ -208,6 +213,7 @@ func TestFilterOnEmptyBody(t *testing.T) {
 			case *wire.RSTStreamFrame:
 				got = "reset"
 			}
+
 			if got != "" && got != test.want {
 				t.Errorf("%s: got %q, want %q", test.path, got, test.want)
 			}

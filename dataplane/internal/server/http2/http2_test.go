@@ -42,6 +42,7 @@ func startServer(t *testing.T, h handler, configure func(o *http2.Options)) (add
 		configure(&o)
 	}
 	e = http2.New(o)
+
 	l := testnet.Listen(t)
 	done := make(chan struct{})
 	go func() {
@@ -54,9 +55,11 @@ func startServer(t *testing.T, h handler, configure func(o *http2.Options)) (add
 			e.Serve(nc, http2.Info{})
 		}
 	}()
+
 	t.Cleanup(func() {
 		_ = l.Close()
 		<-done
+
 		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := e.Drain(ctx); err != nil {
@@ -64,6 +67,7 @@ func startServer(t *testing.T, h handler, configure func(o *http2.Options)) (add
 		}
 		e.Wait()
 	})
+
 	return l.Addr().String(), e
 }
 
@@ -85,12 +89,14 @@ func sendRawRequest(t *testing.T, address string, fields ...string) string {
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
+
 	_, _ = io.WriteString(nc, wire.ClientPreface)
 	framer := wire.NewFramer(nc, nc)
 	framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	if err := framer.WriteSettings(); err != nil {
 		t.Fatal(err)
 	}
+
 	var block bytes.Buffer
 	enc := hpack.NewEncoder(&block)
 	for i := 0; i < len(fields); i += 2 {
@@ -99,6 +105,7 @@ func sendRawRequest(t *testing.T, address string, fields ...string) string {
 	if err := framer.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	for {
 		f, err := framer.ReadFrame()
 		if err != nil {
@@ -123,6 +130,7 @@ func TestRequestsInvalidInHTTP1(t *testing.T) {
 		_ = x.ExitBody(200, "", []byte("fine"))
 		_ = r.Send(x, nil)
 	}, nil)
+
 	for _, test := range []struct {
 		name, method, path, authority string
 		extra                         []string
@@ -178,11 +186,13 @@ func TestTruncatedBodiesAreDetectable(t *testing.T) {
 		default:
 			x.Response.Body = strings.NewReader("ten bytes!")
 		}
+
 		if err := r.Send(x, nil); (err != nil) != (x.Request.RawPath != "/") {
 			sendErr, ok := errors.AsType[*proxy.SendError](err)
 			t.Errorf("%s: send: %v, the upstream's %v", x.Request.RawPath, err, ok && sendErr.Upstream)
 		}
 	}, nil)
+
 	c := newClient(t)
 	for _, path := range []string{"/panic", "/short", "/long"} {
 		resp, err := c.Get("http://" + address + path)
@@ -193,6 +203,7 @@ func TestTruncatedBodiesAreDetectable(t *testing.T) {
 		if err == nil {
 			t.Errorf("%s looks whole", path)
 		}
+
 		resp, err = c.Get("http://" + address + "/")
 		if err != nil {
 			t.Fatal(err)
@@ -214,6 +225,7 @@ func TestFullDuplex(t *testing.T) {
 			t.Error(err)
 		}
 	}, nil)
+
 	in, out := io.Pipe()
 	req, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+address+"/", in)
 	if err != nil {
@@ -223,6 +235,7 @@ func TestFullDuplex(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := make([]byte, 16)
 	for range 3 {
 		if _, err := io.WriteString(out, "piece"); err != nil {
@@ -232,6 +245,7 @@ func TestFullDuplex(t *testing.T) {
 			t.Fatalf("got %q, %v", b[:n], err)
 		}
 	}
+
 	_ = out.Close()
 	if rest, err := io.ReadAll(resp.Body); len(rest) > 0 || err != nil {
 		t.Errorf("got %q, %v", rest, err)
@@ -249,6 +263,7 @@ func TestSlowClientsGetLargeResponses(t *testing.T) {
 				t.Errorf("send: %v", err)
 			}
 		}, func(o *http2.Options) { o.WriteTimeout = time.Second })
+
 		var p http.Protocols
 		p.SetUnencryptedHTTP2(true)
 		// A small window makes the server wait for the client.
@@ -258,11 +273,13 @@ func TestSlowClientsGetLargeResponses(t *testing.T) {
 			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 256 << 10},
 		}
 		t.Cleanup(tr.CloseIdleConnections)
+
 		resp, err := (&http.Client{Transport: tr}).Get("http://" + address + "/")
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = resp.Body.Close() }()
+
 		got, chunk := 0, make([]byte, 256<<10)
 		for startTime := time.Now(); ; {
 			n, err := io.ReadFull(resp.Body, chunk)
@@ -274,6 +291,7 @@ func TestSlowClientsGetLargeResponses(t *testing.T) {
 				time.Sleep(60 * time.Millisecond) // simulates a slow client
 			}
 		}
+
 		if got != len(large) {
 			t.Errorf("%d bytes of %d came", got, len(large))
 		}
@@ -289,12 +307,14 @@ func TestBodyTimeout(t *testing.T) {
 		_ = x.ExitBody(408, "", nil)
 		_ = r.Send(x, nil)
 	}, func(o *http2.Options) { o.BodyTimeout = 30 * time.Millisecond })
+
 	in, out := io.Pipe()
 	defer func() { _ = out.Close() }()
 	req, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+address+"/", in)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	resp, err := newClient(t).Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -303,12 +323,14 @@ func TestBodyTimeout(t *testing.T) {
 	if err := <-readErrs; !errors.Is(err, os.ErrDeadlineExceeded) || resp.StatusCode != 408 {
 		t.Errorf("a slow client: %v, %d", err, resp.StatusCode)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	req, _ = http.NewRequestWithContext(ctx, "POST", "http://"+address+"/", in)
 	cancel()
 	if resp, err := newClient(t).Do(req); err == nil {
 		_ = resp.Body.Close()
 	}
+
 	select {
 	case err := <-readErrs:
 		if err == nil {
@@ -328,12 +350,14 @@ func TestDrainIsBounded(t *testing.T) {
 			_ = x.ExitBody(200, "", nil)
 			_ = r.Send(x, nil)
 		})})
+
 		l := testnet.Listen(t)
 		go func() {
 			if nc, err := l.Accept(); err == nil {
 				e.Serve(nc, http2.Info{})
 			}
 		}()
+
 		requestDone := make(chan error, 1)
 		c := newClient(t)
 		go func() {
@@ -344,6 +368,7 @@ func TestDrainIsBounded(t *testing.T) {
 			requestDone <- err
 		}()
 		<-entered
+
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 		defer cancel()
 		startTime := time.Now()
@@ -353,6 +378,7 @@ func TestDrainIsBounded(t *testing.T) {
 		if err := <-requestDone; err == nil {
 			t.Error("the client was not cut off")
 		}
+
 		close(release)
 		e.Wait()
 		_ = l.Close()

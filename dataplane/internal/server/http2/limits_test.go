@@ -20,12 +20,14 @@ func TestHeaderLimits(t *testing.T) {
 		_ = x.ExitBody(200, "", nil)
 		_ = r.Send(x, nil)
 	}, nil)
+
 	many := func(n, size int) (fields []string) {
 		for i := range n {
 			fields = append(fields, "x-"+strconv.Itoa(i), strings.Repeat("a", size))
 		}
 		return fields
 	}
+
 	for _, test := range []struct {
 		name, path string
 		fields     []string
@@ -54,6 +56,7 @@ func TestHeaderLimits(t *testing.T) {
 			}, test.fields...); i < len(fields); i += 2 {
 				_ = enc.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]})
 			}
+
 			part := block.Next(16 << 10)
 			if err := p.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: part, EndStream: true, EndHeaders: block.Len() == 0}); err != nil {
 				t.Fatal(err)
@@ -64,6 +67,7 @@ func TestHeaderLimits(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			if got := p.readHeaders()[0][0]; got != ":status: "+test.want {
 				t.Errorf("got %q, want %s", got, test.want)
 			}

@@ -26,6 +26,7 @@ func TestPanicsEndOneStream(t *testing.T) {
 		_ = x.ExitBody(200, "text/plain", []byte("here"))
 		_ = r.Send(x, nil)
 	}, nil)
+
 	c := newClient(t)
 	for range 2 {
 		resp, err := c.Get("http://" + address + "/")
@@ -36,11 +37,13 @@ func TestPanicsEndOneStream(t *testing.T) {
 			t.Errorf("got %q, %v", b, err)
 		}
 		_ = resp.Body.Close()
+
 		select {
 		case <-h.released:
 			return
 		default:
 		}
+
 		if resp, err := c.Post("http://"+address+"/panic", "text/plain", strings.NewReader("body")); err == nil {
 			_ = resp.Body.Close()
 			t.Errorf("a fault answers %d", resp.StatusCode)

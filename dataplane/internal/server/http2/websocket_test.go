@@ -63,6 +63,7 @@ func echo(t *testing.T, acceptFor func(key string) string) handler {
 		if len(h.Get("Sec-WebSocket-Key")) != 24 || h.Count("Sec-WebSocket-Key") != 1 {
 			t.Errorf("the key is %q", h.Values(nil, "Sec-WebSocket-Key"))
 		}
+
 		x.Response.Status = 101
 		x.Response.Header.Set("Upgrade", "websocket")
 		x.Response.Header.Set("Sec-WebSocket-Accept", acceptFor(h.Get("Sec-WebSocket-Key")))
@@ -71,6 +72,7 @@ func echo(t *testing.T, acceptFor func(key string) string) handler {
 		if err != nil {
 			return
 		}
+
 		b := make([]byte, 64)
 		for {
 			n, err := conn.Read(b)
@@ -83,6 +85,7 @@ func echo(t *testing.T, acceptFor func(key string) string) handler {
 				break
 			}
 		}
+
 		if err := conn.Close(); err != nil {
 			t.Error(err)
 		}
@@ -177,12 +180,14 @@ func TestTunnelEndsFromBothSides(t *testing.T) {
 			t.Error(err)
 			return
 		}
+
 		ended := make(chan error)
 		go func() {
 			_, err := conn.Write(make([]byte, 1<<20))
 			_ = conn.(interface{ CloseWrite() error }).CloseWrite()
 			ended <- err
 		}()
+
 		_, _ = conn.Read(make([]byte, 1)) // the client's window is full by now
 		_ = conn.Close()
 		if err := <-ended; !errors.Is(err, h2.ErrEnded) {
@@ -190,6 +195,7 @@ func TestTunnelEndsFromBothSides(t *testing.T) {
 		}
 		close(done)
 	}, nil)
+
 	p := newRawClient(t, address)
 	p.sendHeaders(1, false, ":method", "CONNECT", ":protocol", "websocket", ":scheme", "http", ":path", "/", ":authority", "h")
 	for got := 0; got < 65535; {
@@ -201,6 +207,7 @@ func TestTunnelEndsFromBothSides(t *testing.T) {
 			got += len(d.Data())
 		}
 	}
+
 	if err := p.WriteData(1, false, []byte("x")); err != nil {
 		t.Fatal(err)
 	}

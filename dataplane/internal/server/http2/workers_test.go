@@ -22,11 +22,13 @@ func TestWorkersAreReusedAndExitWhenIdle(t *testing.T) {
 			_ = r.Send(x, nil)
 		}, nil)
 		client := newClient(t)
+
 		expectWorkers := func(when string, want int) {
 			t.Helper()
 			synctest.Wait()
 			stacks := make([]byte, 4<<20)
 			stacks = stacks[:runtime.Stack(stacks, true)]
+
 			got := 0
 			for stack := range strings.SplitSeq(string(stacks), "\n\n") {
 				if strings.Contains(stack, "synctest bubble") && strings.Contains(stack, "(*Engine).work(") {
@@ -37,6 +39,7 @@ func TestWorkersAreReusedAndExitWhenIdle(t *testing.T) {
 				t.Errorf("%d workers %s, want %d", got, when, want)
 			}
 		}
+
 		for range 2 {
 			var requests sync.WaitGroup
 			for range streams {
@@ -50,12 +53,14 @@ func TestWorkersAreReusedAndExitWhenIdle(t *testing.T) {
 				})
 			}
 			expectWorkers("while all handlers block", streams)
+
 			for range streams {
 				release <- struct{}{}
 			}
 			requests.Wait()
 			expectWorkers("after the responses", streams)
 		}
+
 		time.Sleep(2 * time.Second)
 		expectWorkers("after a sweep", 0)
 	})

@@ -50,12 +50,14 @@ func TestSmallResponseTakesOneWrite(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = l.Close() }()
+
 			var writes atomic.Int32
 			go func() {
 				if nc, err := l.Accept(); err == nil {
 					e.Serve(writeCounter{nc, &writes}, http2.Info{})
 				}
 			}()
+
 			const responses, otherWrites = 50, 10 // SETTINGS, and responses that a concurrent flush splits
 			client := newClient(t)
 			for range responses {
@@ -68,6 +70,7 @@ func TestSmallResponseTakesOneWrite(t *testing.T) {
 					t.Fatalf("got %q, %v", body, err)
 				}
 			}
+
 			if n := writes.Load(); n > responses+otherWrites {
 				t.Errorf("%d responses took %d writes", responses, n)
 			}

@@ -31,6 +31,7 @@ func TestResetsKeepConcurrencyLimit(t *testing.T) {
 		running.Add(-1)
 		echo(x, r)
 	}, nil)
+
 	qc, _ := dial(t, address)
 	for range 5 * http2.MaxStreams {
 		s, err := qc.OpenStream()
@@ -41,6 +42,7 @@ func TestResetsKeepConcurrencyLimit(t *testing.T) {
 		s.CancelRead(0x10c)
 		s.CancelWrite(0x10c)
 	}
+
 	close(release)
 	if got := responseFields(t, qc, getFrame()); !strings.HasPrefix(got, ":status: 200") {
 		t.Errorf("the next request got %q", got)
@@ -55,6 +57,7 @@ func TestResetsKeepConcurrencyLimit(t *testing.T) {
 func TestUselessStreamFlood(t *testing.T) {
 	http3.DisableSweep(t)
 	address, _ := startServer(t, echo, nil)
+
 	for name, open := range map[string]func(qc *quic.Conn) error{
 		"requests that are taken back": func(qc *quic.Conn) error {
 			s, err := qc.OpenStreamSync(qc.Context())
@@ -117,6 +120,7 @@ func TestUselessFrameFlood(t *testing.T) {
 		echo(x, r)
 	}, nil)
 	defer close(release)
+
 	for name, test := range map[string]struct {
 		control bool
 		frame   func(n byte) []byte
@@ -136,6 +140,7 @@ func TestUselessFrameFlood(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			_, _ = control.Write([]byte{0, 4, 0})
 			to := io.Writer(control)
 			if _, _ = request.Write(getFrame()); test.control {
@@ -143,6 +148,7 @@ func TestUselessFrameFlood(t *testing.T) {
 			} else {
 				to = request
 			}
+
 			n := byte(0)
 			expectExcessiveLoad(t, qc, func() error {
 				n++

@@ -61,9 +61,11 @@ func roundTrip(t *testing.T, qc *quic.Conn, frames ...[]byte) (head, body string
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_ = s.SetDeadline(time.Now().Add(testkit.Timeout))
 	_, _ = s.Write(bytes.Join(frames, nil)) // the server may stop reading early
 	_ = s.Close()
+
 	var lines, text strings.Builder
 	for r := quicvarint.NewReader(s); ; {
 		kind, err := quicvarint.Read(r)
@@ -73,6 +75,7 @@ func roundTrip(t *testing.T, qc *quic.Conn, frames ...[]byte) (head, body string
 		if err != nil {
 			return err.Error(), ""
 		}
+
 		size, err := quicvarint.Read(r)
 		if err != nil {
 			t.Fatal(err)
@@ -81,6 +84,7 @@ func roundTrip(t *testing.T, qc *quic.Conn, frames ...[]byte) (head, body string
 		if _, err := io.ReadFull(r, payload); err != nil {
 			t.Fatal(err)
 		}
+
 		if kind != 1 {
 			text.Write(payload)
 			continue

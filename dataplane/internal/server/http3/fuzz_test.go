@@ -20,9 +20,11 @@ func FuzzFrames(f *testing.F) {
 	} {
 		_ = e.WriteField(qpack.HeaderField{Name: pair[0], Value: pair[1]})
 	}
+
 	request := append([]byte{frameHeaders, byte(block.Len())}, block.Bytes()...)
 	f.Add(append(request, frameData, 3, 'a', 'b', 'c', 0x21, 1, 0, frameHeaders, 0))
 	f.Add(append([]byte{0x40, 0x21, 0x80, 0, 0, 2, 0, 0}, request...))
+
 	const maxList = 64 << 10
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		r := bytes.NewReader(stream)
@@ -36,12 +38,14 @@ func FuzzFrames(f *testing.F) {
 				}
 				return
 			}
+
 			if r.Len() >= before {
 				t.Fatal("a frame of nothing")
 			}
 			if kind != frameHeaders {
 				continue
 			}
+
 			truncated := frames.remaining > maxList
 			part, err := io.ReadAll(io.LimitReader(&frames, maxList))
 			if err != nil {
@@ -51,6 +55,7 @@ func FuzzFrames(f *testing.F) {
 			if err != nil && !truncated || h.Malformed != "" {
 				continue
 			}
+
 			size := 0
 			for _, f := range h.Fields {
 				if size += int(f.Size()); f.Name == "" || strings.ContainsAny(f.Name+f.Value, "\r\n\x00") {

@@ -34,21 +34,25 @@ func TestUnreadResponseHeaders(t *testing.T) {
 				} else {
 					x.Response.Header.Add("Link", strings.Repeat("x", 8<<10))
 				}
+
 				x.Response.Status = 200
 				if err := r.Send(x, nil); err == nil {
 					t.Error("the head was written")
 				}
 			}, func(o *http2.Options) { o.HeaderTimeout = 100 * time.Millisecond })
+
 			qc := dialQUICWith(t, address, &quic.Config{InitialStreamReceiveWindow: 100, MaxStreamReceiveWindow: 100})
 			s, err := (&wire.Transport{}).NewClientConn(qc).OpenRequestStream(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			req := newRequest(t.Context(), t, "GET", "https://"+address, nil)
 			if err := s.SendRequestHeader(req); err != nil {
 				t.Fatal(err)
 			}
 			_ = s.Close()
+
 			timer := time.NewTimer(testkit.Timeout)
 			select {
 			case <-ended:
@@ -70,11 +74,13 @@ func TestGetWithExpectContinue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	req := newRequest(t.Context(), t, "GET", "https://"+address, nil)
 	req.Header.Set("Expect", "100-continue")
 	if err := s.SendRequestHeader(req); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := s.SetReadDeadline(time.Now().Add(testkit.Timeout)); err != nil {
 		t.Fatal(err)
 	}
@@ -82,10 +88,12 @@ func TestGetWithExpectContinue(t *testing.T) {
 	if err != nil || resp.StatusCode != http.StatusContinue {
 		t.Fatalf("%+v, %v; want 100", resp, err)
 	}
+
 	if _, err := s.Write([]byte("rare")); err != nil {
 		t.Fatal(err)
 	}
 	_ = s.Close()
+
 	if resp, err = s.ReadResponse(); err != nil {
 		t.Fatal(err)
 	}

@@ -52,6 +52,7 @@ func serve(t *testing.T, socket net.PacketConn, h handler, configure func(o *htt
 		configure(&o)
 	}
 	e := http2.New(o)
+
 	pair := tlstest.Issue(t, tlstest.Options{Name: "a.test"}).TLS()
 	config := &tls.Config{Certificates: []tls.Certificate{pair}}
 	s := http3.New(http3.Options{
@@ -59,17 +60,20 @@ func serve(t *testing.T, socket net.PacketConn, h handler, configure func(o *htt
 		Engine:   e, HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, TLS: func() *tls.Config { return config },
 		Identify: func(state *tls.ConnectionState) http2.Info { return http2.Info{TLS: true, SNI: state.ServerName} },
 	})
+
 	l, err := s.Listen(socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan error, 1)
 	go func() { done <- l.Serve() }()
+
 	t.Cleanup(func() {
 		_ = l.Close()
 		if err := <-done; err != nil {
 			t.Errorf("serve: %v", err)
 		}
+
 		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := s.Drain(ctx); err != nil {
@@ -77,11 +81,13 @@ func serve(t *testing.T, socket net.PacketConn, h handler, configure func(o *htt
 		}
 		s.Wait()
 		l.Release()
+
 		if err := e.Drain(ctx); err != nil {
 			t.Errorf("drain: %v", err)
 		}
 		e.Wait()
 	})
+
 	return s
 }
 
@@ -125,6 +131,7 @@ func TestRequests(t *testing.T) {
 	address, _ := startServer(t, echo, nil)
 	c := newClient(t)
 	large := strings.Repeat("0123456789abcdef", 1<<16)
+
 	for _, test := range []struct {
 		name, method string
 		body         io.Reader
@@ -145,6 +152,7 @@ func TestRequests(t *testing.T) {
 			if test.trailer != "" {
 				req.Trailer = http.Header{"X-Sum": {test.trailer}}
 			}
+
 			resp, err := c.Do(req)
 			if err != nil {
 				t.Fatal(err)
@@ -154,6 +162,7 @@ func TestRequests(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			want := test.method + " 30 https " + address + " /a%20b/?q=1 " + test.want + ` peer=127.0.0.1 sni= cookie="a=1; b=2"`
 			if got := resp.Header.Get("Seen"); got != want {
 				t.Errorf("the handler saw %q\nwant %q", got, want)
@@ -345,6 +354,7 @@ func TestIdleConnectionsClose(t *testing.T) {
 			}
 			echo(x, r)
 		}, nil)
+
 		idle, _ := dial(t, address)
 		busy, c := dial(t, address)
 		responded := make(chan error, 1)
@@ -360,17 +370,20 @@ func TestIdleConnectionsClose(t *testing.T) {
 			}
 			responded <- err
 		}()
+
 		testkit.Eventually(t, func() error {
 			if got := s.Connections(); got != (http3.Connections{Accepted: 2, Writing: 1, Waiting: 1}) {
 				return fmt.Errorf("connections are %+v", got)
 			}
 			return nil
 		})
+
 		s.DisableKeepAlives(true)
 		<-idle.Context().Done()
 		if busy.Context().Err() != nil {
 			t.Error("a connection with a request was closed")
 		}
+
 		s.DisableKeepAlives(false)
 		stopped := make(chan error, 1)
 		go func() { stopped <- s.Drain(t.Context()) }()
@@ -416,11 +429,13 @@ func TestEarlyResponse(t *testing.T) {
 			defer close(read)
 			_, _ = io.Copy(io.Discard, body)
 		}()
+
 		x.Source, x.Response.Status, x.Response.ContentLength, x.Response.Body = pdk.SourceUpstream, 200, -1, strings.NewReader(large)
 		_ = r.Send(x, nil)
 		_ = body.(io.Closer).Close()
 		<-read
 	}, nil)
+
 	c := newClient(t)
 	for range 20 {
 		pr, pw := io.Pipe()
@@ -429,6 +444,7 @@ func TestEarlyResponse(t *testing.T) {
 				_, err = pw.Write(make([]byte, 1<<10))
 			}
 		}()
+
 		req := newRequest(t.Context(), t, "POST", "https://"+address, pr)
 		resp, err := c.Do(req)
 		if err != nil {

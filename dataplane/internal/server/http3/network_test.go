@@ -84,6 +84,7 @@ func runOnNetwork(t *testing.T, h handler, test func(t *testing.T, n *network, s
 func TestBadNetwork(t *testing.T) {
 	runOnNetwork(t, echo, func(t *testing.T, n *network, _ *http3.Server, qc *quic.Conn) {
 		c := (&wire.Transport{}).NewClientConn(qc)
+
 		var mu sync.Mutex
 		count, lost := 0, 0
 		delays := func(simnet.Packet) []time.Duration {
@@ -102,6 +103,7 @@ func TestBadNetwork(t *testing.T) {
 			return []time.Duration{0}
 		}
 		n.delays.Store(&delays)
+
 		large := strings.Repeat("0123456789abcdef", 1<<14)
 		for range 3 {
 			resp, err := c.RoundTrip(newRequest(t.Context(), t, "POST", "https://a.test/", strings.NewReader(large)))
@@ -112,6 +114,7 @@ func TestBadNetwork(t *testing.T) {
 				t.Errorf("%d bytes came back, %v", len(b), err)
 			}
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		if lost == 0 {
@@ -162,18 +165,21 @@ func TestSlowClientIsNotCutOff(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				ended := make(chan error, 1)
 				go func() { ended <- end(s) }()
 				time.Sleep(30 * time.Second)
 				if _, err := c.OpenRequestStream(t.Context()); err == nil || !strings.Contains(err.Error(), "shutdown") {
 					t.Errorf("another request: %v; want that the server has said GOAWAY", err)
 				}
+
 				if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "hello" {
 					t.Errorf("%q, %v", b, err)
 				}
 				if err := <-ended; err != nil {
 					t.Error(err)
 				}
+
 				synctest.Wait()
 				time.Sleep(time.Second)
 				if n := s.Connections(); n.Waiting+n.Writing > 0 {
@@ -349,9 +355,11 @@ func TestHandshakeFlood(t *testing.T) {
 			return nil
 		}
 		n.delays.Store(&delays)
+
 		socket := simnet.NewSimConn(hostAddr(4), n)
 		tr := &quic.Transport{Conn: socket}
 		defer func() { _, _ = tr.Close(), socket.Close() }()
+
 		var wg sync.WaitGroup
 		for range 600 {
 			time.Sleep(time.Millisecond)
@@ -364,6 +372,7 @@ func TestHandshakeFlood(t *testing.T) {
 			})
 		}
 		wg.Wait()
+
 		time.Sleep(10 * time.Second)
 		if sent.Load() == 0 || got.Load() > 3*sent.Load() {
 			t.Errorf("%d bytes were answered with %d", sent.Load(), got.Load())

@@ -19,6 +19,7 @@ func TestRefusedRequests(t *testing.T) {
 	pseudo := func(method, path, authority string, more ...string) []byte {
 		return headersFrame(append([]string{":method", method, ":scheme", "https", ":authority", authority, ":path", path}, more...)...)
 	}
+
 	const malformed = "canceled by remote with error code 270"
 	for _, test := range []struct {
 		name   string
@@ -108,6 +109,7 @@ func TestMisplacedFrames(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			if test.control != nil {
 				s, err := qc.OpenUniStream()
 				if err != nil {
@@ -120,6 +122,7 @@ func TestMisplacedFrames(t *testing.T) {
 			} else {
 				responseFields(t, qc, test.request)
 			}
+
 			<-qc.Context().Done()
 			if got, ok := closeError(qc); !ok || got.ErrorCode != test.want {
 				t.Errorf("got %v, want %#x", got, test.want)

@@ -28,6 +28,7 @@ func TestStatelessResetAfterRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tickets := tls.NewLRUClientSessionCache(1)
 	qc, err := quic.DialAddr(t.Context(), l.Addr().String(), &tls.Config{
 		InsecureSkipVerify: true,
@@ -38,6 +39,7 @@ func TestStatelessResetAfterRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	testkit.WaitFor(t, "the server to finish the handshake", func() bool {
 		_, ok := tickets.Get("a.test")
 		return ok
@@ -46,6 +48,7 @@ func TestStatelessResetAfterRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l.Release() // tells no client, like a crash
 	serve(t, socket, echo, nil)
 	_, _ = stream.Write(make([]byte, 100))

@@ -67,11 +67,13 @@ func TestWebSocket(t *testing.T) {
 		if x.Request.Method != "GET" || !x.Request.WebSocket || h.Get("Upgrade") != "websocket" || x.Request.RawPath != "/chat" {
 			t.Errorf("the request is %s %s with %+v", x.Request.Method, x.Request.RawPath, h.Fields())
 		}
+
 		conn, err := acceptWebSocket(x, r)
 		if err != nil {
 			t.Error(err)
 			return
 		}
+
 		b, err := io.ReadAll(conn)
 		if err != nil {
 			t.Error(err)
@@ -83,11 +85,13 @@ func TestWebSocket(t *testing.T) {
 			t.Error(err)
 		}
 	}, nil)
+
 	_, c := dial(t, address)
 	s, resp := openWebSocket(t, c, address)
 	if resp.StatusCode != http.StatusOK {
 		t.Fatalf("%s; want 200", resp.Status)
 	}
+
 	if _, err := s.Write([]byte("this")); err != nil {
 		t.Fatal(err)
 	}
@@ -126,6 +130,7 @@ func TestCloseWhileWriting(t *testing.T) {
 			t.Error(err)
 			return
 		}
+
 		written := make(chan struct{})
 		go func() {
 			defer close(written)
@@ -133,10 +138,12 @@ func TestCloseWhileWriting(t *testing.T) {
 				_, err = conn.Write(make([]byte, 10<<10))
 			}
 		}()
+
 		_, _ = conn.Read(make([]byte, 1))
 		_ = conn.Close()
 		<-written
 	}, nil)
+
 	_, c := dial(t, address)
 	for range 20 {
 		s, resp := openWebSocket(t, c, address)
@@ -163,23 +170,27 @@ func TestWebSocketHalfClose(t *testing.T) {
 				t.Error(err)
 				return
 			}
+
 			if err := conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
 				t.Error(err)
 			}
 			if b, err := io.ReadAll(conn); err != nil || string(b) != "bye" {
 				t.Errorf("%q, %v", b, err)
 			}
+
 			select {
 			case <-notified:
 				t.Error("the client is said to have gone")
 			case <-time.NewTimer(50 * time.Millisecond).C:
 			}
 		}, nil)
+
 		_, c := dial(t, address)
 		s, resp := openWebSocket(t, c, address)
 		if b, err := io.ReadAll(resp.Body); err != nil || len(b) > 0 {
 			t.Errorf("%q, %v", b, err)
 		}
+
 		if _, err := s.Write([]byte("bye")); err != nil {
 			t.Error(err)
 		}

@@ -46,6 +46,7 @@ func TestMetrics(t *testing.T) {
 		},
 		Metrics: func(b []byte) []byte { return append(pdk.AppendMetric(b, "mine", "counter", "Mine."), "mine 3\n"...) },
 	})
+
 	w := get(t, h, "/metrics")
 	p := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := p.TextToMetricFamilies(bytes.NewReader(w.Body.Bytes()))
@@ -55,6 +56,7 @@ func TestMetrics(t *testing.T) {
 	if w.Header().Get("Content-Type") != "text/plain; version=0.0.4; charset=utf-8" {
 		t.Error(w.Header())
 	}
+
 	value := func(name string, labels ...string) float64 {
 		for _, m := range families[name].GetMetric() {
 			found := 0
@@ -74,6 +76,7 @@ func TestMetrics(t *testing.T) {
 		}
 		return -1
 	}
+
 	for _, test := range []struct {
 		want   float64
 		name   string
@@ -102,9 +105,11 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s%v is %v, want %v", test.name, test.labels, got, test.want)
 		}
 	}
+
 	if value("kong_memory_workers_lua_vms_bytes", "node_id", "n1", "kong_subsystem", "http") <= 0 {
 		t.Error("no memory is used")
 	}
+
 	// Check the output of a node that has a cache error, no target metrics and no certificate.
 	h = status.New(status.Options{NodeID: "n1", Targets: func() []status.Target { return nil }, State: func() status.NodeState {
 		return status.NodeState{CacheError: "full"}
@@ -155,6 +160,7 @@ func TestKongCompatibility(t *testing.T) {
 			return []*entity.Target{{ID: "t1", Target: "a.test:80", Weight: 9}}, name == "up"
 		},
 	})
+
 	const target = `{"id":"t1","upstream":null,"target":"a.test:80","weight":9,"tags":null,"created_at":0,"updated_at":0,"failover":false}`
 	for _, test := range []struct {
 		method, path, body string

@@ -125,6 +125,7 @@ func TestRetrySkipsTriedTargets(t *testing.T) {
 		t.Run(a, func(t *testing.T) {
 			u := newUpstream(t, &entity.Upstream{Algorithm: a, HashOn: "path", StickySessionsCookie: "c"}, targets(100, 1, 50, 0, 10))
 			u.mark("t5", false)
+
 			x := &pdk.Exchange{}
 			for i := range 60 {
 				x.Request.Path = fmt.Sprint("/", i)
@@ -137,6 +138,7 @@ func TestRetrySkipsTriedTargets(t *testing.T) {
 					seen[p.Port] = true
 					skip.Add(p)
 				}
+
 				// Once all targets have been tried, picking starts over. The latency algorithm does so
 				// only with a retry policy.
 				if a == "latency" {
@@ -150,12 +152,14 @@ func TestRetrySkipsTriedTargets(t *testing.T) {
 					t.Fatalf("it goes to %d", p.Port)
 				}
 			}
+
 			for _, id := range []string{"t1", "t2", "t3"} {
 				u.mark(id, false)
 			}
 			if _, err := u.Pick(t.Context(), x, &balancer.Skip{}); !errors.Is(err, balancer.ErrNoPeer) {
 				t.Errorf("with all targets down: %v", err)
 			}
+
 			u.mark("t2", true)
 			skip := &balancer.Skip{}
 			for range 3 { // a single target can be retried any number of times

@@ -120,6 +120,7 @@ func TestPicksAllocateNothing(t *testing.T) {
 			if (a == "consistent-hashing") != (on != "none") {
 				continue
 			}
+
 			e := withPassiveChecks(1, 5, 5, 5)
 			e.Algorithm, e.HashOn, e.HashOnHeader, e.HashOnQueryArg, e.HashOnURICapture, e.HashOnCookie = a, on, "X-Key", "k", "id", "ck"
 			e.StickySessionsCookie, e.OutlierDetection = "sc", &entity.OutlierDetection{ConsecutiveErrors: 5}
@@ -129,6 +130,7 @@ func TestPicksAllocateNothing(t *testing.T) {
 					weights[i] = 100 + i
 				}
 				u := newUpstream(t, e, targets(weights...))
+
 				x, skip := &pdk.Exchange{}, &balancer.Skip{}
 				first := &pdk.Exchange{}
 				pick(t, u, first, nil)
@@ -136,6 +138,7 @@ func TestPicksAllocateNothing(t *testing.T) {
 				x.Request.Header.Add("Cookie", "ck=v; "+first.HashCookieLine)
 				x.Request.Path, x.Request.RawQuery, x.Consumer = "/p", "a=b&k=v", &entity.Consumer{ID: "c"}
 				x.Captures.Names, x.Captures.Values = []string{"", "id"}, []string{"/1", "1"}
+
 				ctx := t.Context()
 				if n := testing.AllocsPerRun(200, func() {
 					p, _ := u.Pick(ctx, x, skip)

@@ -24,18 +24,21 @@ func TestProbeIntervalFollowsHealth(t *testing.T) {
 				status.Store(500)
 			}
 			balancer.ProbeWith(t, func(context.Context, string) (int, error) { return int(status.Load()), nil }, func() { probes.Add(1) })
+
 			e := withPassiveChecks(1, 1, 1, 1)
 			e.HealthChecks.Active = withActiveChecks("http").HealthChecks.Active
 			e.HealthChecks.Active.Healthy.Interval = c.healthyInterval
 			e.HealthChecks.Active.Unhealthy.Interval = 5
 			e.HealthChecks.Active.Unhealthy.HTTPFailures = 1
 			u := newUpstream(t, e, targets(1))
+
 			probesIn := func(d time.Duration) int64 {
 				before := probes.Load()
 				time.Sleep(d)
 				synctest.Wait()
 				return probes.Load() - before
 			}
+
 			probesIn(time.Minute)
 			status.Store(500)
 			switch c.cause {
@@ -45,9 +48,11 @@ func TestProbeIntervalFollowsHealth(t *testing.T) {
 			case "mark":
 				u.mark("t1", false)
 			}
+
 			if got := probesIn(100 * time.Second); got < 17 || got > 23 {
 				t.Errorf("%+v: got %d probes of an unhealthy target in 100s, want one every 5s", c, got)
 			}
+
 			status.Store(200)
 			if got := probesIn(10 * time.Minute); got != 2 || !u.Usable() {
 				t.Errorf("%+v: after recovery, got %d probes and Usable() = %t, want 2 and true", c, got, u.Usable())

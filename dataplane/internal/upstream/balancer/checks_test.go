@@ -71,6 +71,7 @@ func TestHTTPChecks(t *testing.T) {
 				http.Redirect(w, r, nowhere, http.StatusFound)
 			}
 		}))
+
 		server.Config.ErrorLog = nil
 		if kind == "https" {
 			server.StartTLS()
@@ -78,6 +79,7 @@ func TestHTTPChecks(t *testing.T) {
 			server.Start()
 		}
 		t.Cleanup(server.Close)
+
 		e := withActiveChecks(kind)
 		e.HealthChecks.Active.HTTPPath, e.HealthChecks.Active.Headers = "/up?x=1", map[string][]string{"x-probe": {"a", "b"}}
 		e.HostHeader = "probe.test"
@@ -86,6 +88,7 @@ func TestHTTPChecks(t *testing.T) {
 		impatient.HealthChecks.Active.Timeout = 0.2
 		u := newFixture(newBalancer(t, balancer.Options{}), &impatient, []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)})
 		id := u.targets[0].ID
+
 		if h := waitForHealth(t, u, id, balancer.Unhealthy); h.Detail != "2 timeouts" || h.Why != "checks" {
 			t.Errorf("%s, hang: because of %s, %q", kind, h.Why, h.Detail)
 		}
@@ -93,6 +96,7 @@ func TestHTTPChecks(t *testing.T) {
 		if h := waitForHealth(t, u, id, balancer.Healthy); h.Detail != "2 successes" {
 			t.Errorf("%s, after hang: because of %q", kind, h.Detail)
 		}
+
 		u.e = e
 		u.setTargets(u.targets)
 		r := <-seen
@@ -102,6 +106,7 @@ func TestHTTPChecks(t *testing.T) {
 		if len(r.Header["User-Agent"])+len(r.Header["Accept-Encoding"]) > 0 {
 			t.Errorf("the check has fields that nobody asked for: %v", r.Header)
 		}
+
 		for fault, why := range map[string]string{"500": "2 bad statuses, the last one 500", "cut": "2 connection failures"} {
 			mode.Store(fault)
 			if h := waitForHealth(t, u, id, balancer.Unhealthy); h.Detail != why || h.Why != "checks" {
@@ -112,6 +117,7 @@ func TestHTTPChecks(t *testing.T) {
 				t.Errorf("%s, after %s: because of %q", kind, fault, h.Detail)
 			}
 		}
+
 		server.Close()
 		if h := waitForHealth(t, u, id, balancer.Unhealthy); h.Detail != "2 connection failures" {
 			t.Errorf("%s, gone: because of %q", kind, h.Detail)
@@ -216,6 +222,7 @@ func TestGRPCChecks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var options []grpc.ServerOption
 		if kind == "grpcs" {
 			pair := httptest.NewUnstartedServer(nil)
@@ -223,6 +230,7 @@ func TestGRPCChecks(t *testing.T) {
 			options = append(options, grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: pair.TLS.Certificates})))
 			pair.Close()
 		}
+
 		server := grpc.NewServer(options...)
 		state := health.NewServer()
 		healthv1.RegisterHealthServer(server, state)
@@ -231,17 +239,21 @@ func TestGRPCChecks(t *testing.T) {
 			defer close(done)
 			_ = server.Serve(l)
 		}()
+
 		e := withActiveChecks(kind)
 		e.HealthChecks.Active.HTTPPath = "/my.Service"
 		e.HealthChecks.Active.Healthy.HTTPStatuses = nil // the protocol has its own statuses
 		e.HealthChecks.Active.Unhealthy.HTTPStatuses = nil
 		state.SetServingStatus("my.Service", healthv1.HealthCheckResponse_NOT_SERVING)
 		u := newFixture(newBalancer(t, balancer.Options{}), e, []*entity.Target{namedTarget(l.Addr().String(), 1)})
+
 		if h := waitForHealth(t, u, u.targets[0].ID, balancer.Unhealthy); !strings.HasPrefix(h.Detail, "2 bad statuses") {
 			t.Errorf("%s: %+v", kind, h)
 		}
+
 		state.SetServingStatus("my.Service", healthv1.HealthCheckResponse_SERVING)
 		waitForHealth(t, u, u.targets[0].ID, balancer.Healthy)
+
 		server.Stop()
 		<-done
 		if h := waitForHealth(t, u, u.targets[0].ID, balancer.Unhealthy); h.Detail != "2 connection failures" {
@@ -315,6 +327,7 @@ func TestChecksAreSpread(t *testing.T) {
 			weights = append(weights, 1)
 		}
 		list := targets(weights...)
+
 		var running, most atomic.Int32
 		var perSecond [600]atomic.Int32
 		began := time.Now()
@@ -327,11 +340,13 @@ func TestChecksAreSpread(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 			return 200, nil
 		}, func() { perSecond[int(time.Since(began)/time.Second)].Add(1) })
+
 		newFixture(newBalancer(t, balancer.Options{}), e, list)
 		time.Sleep(2 * time.Minute)
 		if most.Load() > 3 {
 			t.Errorf("%d checks are under way at the same time, want 3 at most", most.Load())
 		}
+
 		checks := 0
 		for second := 60; second < 100; second++ {
 			n := int(perSecond[second].Load())

@@ -36,10 +36,12 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 	s := resolvertest.New(t, "a.test. 1 A 10.0.0.1", "a.test. 1 A 10.0.0.2", "b.test. 1 A 10.0.0.9")
 	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1),
 		[]*entity.Target{namedTarget("a.test:80", 10), namedTarget("b.test:81", 20)})
+
 	got := countByAddress(t, u, 40)
 	if fmt.Sprint(got) != "map[10.0.0.1:80:10 10.0.0.2:80:10 10.0.0.9:81:20]" {
 		t.Errorf("%v", got)
 	}
+
 	// Health is tracked per address, so it survives changes to the other DNS records.
 	for {
 		if p := pick(t, u, nil, nil); p.Address == "10.0.0.2:80" {
@@ -47,6 +49,7 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 			break
 		}
 	}
+
 	s.Say(t, "a.test. 1 A 10.0.0.2", "a.test. 1 A 10.0.0.3", "b.test. 1 A 10.0.0.9")
 	testkit.WaitFor(t, "requests to go to the new address and not to the old one", func() bool {
 		got := countByAddress(t, u, 40)
@@ -55,10 +58,12 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 	if got := countByAddress(t, u, 40); got["10.0.0.2:80"] > 0 {
 		t.Error("the address that is down is picked after a change of the others")
 	}
+
 	h := healthOf(u, "a.test:80")
 	if len(h.Addresses) != 2 || h.Health != balancer.Healthy || h.DNS != "A" || h.Addresses[0].Health != balancer.Unhealthy || h.Addresses[0].Why != "traffic" {
 		t.Errorf("%+v", h)
 	}
+
 	// A name that stops resolving is served from the stale answer.
 	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
 	asked := s.Questions("a.test.", "A")
@@ -81,10 +86,12 @@ func TestSRVRecords(t *testing.T) {
 	)
 	e := &entity.Upstream{UseSRVName: true}
 	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), e, []*entity.Target{namedTarget("_w._tcp.test:80", 1000)})
+
 	got := countByAddress(t, u, 82)
 	if fmt.Sprint(got) != "map[10.0.0.1:8001:60 10.0.0.2:8002:20 10.0.0.2:8003:2]" {
 		t.Errorf("%v", got)
 	}
+
 	p := pick(t, u, nil, nil)
 	if p.Host != "a.test" || p.Port != 8001 {
 		t.Errorf("the peer is %+v", p)
@@ -92,11 +99,13 @@ func TestSRVRecords(t *testing.T) {
 	if h := healthOf(u, "_w._tcp.test:80"); h.DNS != "SRV" || len(h.Addresses) != 3 || h.Addresses[0].Weight != 30 {
 		t.Errorf("%+v", h)
 	}
+
 	e.UseSRVName = false
 	u.setTargets(u.targets)
 	if p := pick(t, u, nil, nil); p.Host != "_w._tcp.test" {
 		t.Errorf("without use_srv_name the host is %s", p.Host)
 	}
+
 	// A host that is not an upstream also uses its SRV record's port.
 	ports := map[int]int{}
 	for range 410 {

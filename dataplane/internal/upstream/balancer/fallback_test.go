@@ -24,6 +24,7 @@ func TestRetriesMoveThroughTheTiers(t *testing.T) {
 			}
 			e := &entity.Upstream{Algorithm: algorithm, HashOn: "path", StickySessionsCookie: "c", ZoneLabel: "zone"}
 			u := newFixture(newBalancer(t, balancer.Options{Labels: map[string]string{"zone": "0"}}), e, list)
+
 			firstStandbys := map[int]bool{}
 			for request := range 400 {
 				x := &pdk.Exchange{Retry: &pdk.RetryPolicy{}}
@@ -40,10 +41,12 @@ func TestRetriesMoveThroughTheTiers(t *testing.T) {
 					tried[p.Port] = true
 					skip.Add(p)
 				}
+
 				if p := pick(t, u, x, skip); tierOf[p.Port-1] != tierOf[0] {
 					t.Fatalf("%s, %v: started over on port %d, want a preferred target", algorithm, sizes, p.Port)
 				}
 			}
+
 			if len(firstStandbys) != sizes[2] {
 				t.Errorf("%s, %v: only the failover targets %v took over, want all", algorithm, sizes, firstStandbys)
 			}

@@ -51,6 +51,7 @@ func TestHashingIsStable(t *testing.T) {
 			u := newUpstream(t, e(), targets(c.before...))
 			before := pickByPath(t, u)
 			u.setTargets(targets(c.after...))
+
 			moved := 0
 			for path, now := range pickByPath(t, u) {
 				was := before[path]
@@ -62,6 +63,7 @@ func TestHashingIsStable(t *testing.T) {
 					t.Fatalf("%s moves from %s to %s", path, was, now)
 				}
 			}
+
 			if !withinTolerance(moved, int(c.share*keys), keys, 0.012) {
 				t.Errorf("%d of %d keys move, want about %.0f", moved, keys, c.share*keys)
 			}
@@ -73,6 +75,7 @@ func TestHashingIsStable(t *testing.T) {
 func TestHashingFailover(t *testing.T) {
 	u := newUpstream(t, &entity.Upstream{Algorithm: "consistent-hashing", HashOn: "path"}, targets(100, 100, 50, 100))
 	before := pickByPath(t, u)
+
 	u.mark("t2", false)
 	others := map[string]int{}
 	for path, now := range pickByPath(t, u) {
@@ -87,6 +90,7 @@ func TestHashingFailover(t *testing.T) {
 	if len(others) != 3 {
 		t.Errorf("its keys go to %v", others)
 	}
+
 	// A retry goes to the target that the key would hash to if the first target were unhealthy.
 	for path, was := range before {
 		if was == "10.0.0.1:2" {
@@ -101,6 +105,7 @@ func TestHashingFailover(t *testing.T) {
 			break
 		}
 	}
+
 	for path, now := range pickByPath(t, u) {
 		if now != before[path] {
 			t.Fatalf("%s did not come back", path)
@@ -118,6 +123,7 @@ func TestHashKeys(t *testing.T) {
 		}
 	}
 	query := func(q string) func(x *pdk.Exchange) { return func(x *pdk.Exchange) { x.Request.RawQuery = q } }
+
 	for _, c := range []struct {
 		name     string
 		upstream entity.Upstream
@@ -187,6 +193,7 @@ func TestHashKeys(t *testing.T) {
 				many = append(many, 10)
 			}
 			u := newUpstream(t, &c.upstream, targets(many...))
+
 			at := func(set func(x *pdk.Exchange)) string {
 				x := &pdk.Exchange{}
 				if set != nil {
@@ -194,6 +201,7 @@ func TestHashKeys(t *testing.T) {
 				}
 				return pick(t, u, x, nil).Address
 			}
+
 			first := at(c.with)
 			if c.same == nil {
 				c.same = c.with
@@ -203,9 +211,11 @@ func TestHashKeys(t *testing.T) {
 					t.Errorf("an equal request goes to %s, not %s", again, first)
 				}
 			}
+
 			if at(c.other) == first {
 				t.Error("another value goes to the same target of 200")
 			}
+
 			nothing := map[string]bool{}
 			for range 20 {
 				nothing[at(nil)] = true
@@ -247,12 +257,14 @@ func TestStickySessions(t *testing.T) {
 		return newFixture(b, e(), targets(1, 1, 1, 1))
 	}
 	u, other, stranger := node("one"), node("one"), node("two")
+
 	ask := func(u *fixture, cookie string, skip *balancer.Skip) (port int, set string) {
 		x := &pdk.Exchange{}
 		x.Request.ForwardedProto = "https"
 		if cookie != "" {
 			x.Request.Header.Add("Cookie", "x=y; sc="+cookie)
 		}
+
 		p := pick(t, u, x, skip)
 		if x.HashCookieLine == "" {
 			return p.Port, ""
@@ -263,6 +275,7 @@ func TestStickySessions(t *testing.T) {
 		}
 		return p.Port, value
 	}
+
 	port, cookie := ask(u, "", nil)
 	if cookie == "" || strings.Contains(cookie, "10.0.0") {
 		t.Fatalf("the cookie is %q", cookie)
@@ -274,6 +287,7 @@ func TestStickySessions(t *testing.T) {
 			}
 		}
 	}
+
 	for name, bad := range map[string]string{"cut": cookie[:len(cookie)-1], "other": "A" + cookie[1:], "nonsense": "!", "long": strings.Repeat("A", 5000)} {
 		if _, set := ask(u, bad, nil); set == "" {
 			t.Errorf("%s: a cookie that was not signed here is taken", name)
@@ -282,6 +296,7 @@ func TestStickySessions(t *testing.T) {
 	if _, set := ask(stranger, cookie, nil); set == "" {
 		t.Error("a cookie of another cluster is taken")
 	}
+
 	u.mark(fmt.Sprint("t", port), false)
 	moved, next := ask(u, cookie, nil)
 	if moved == port || next == "" {
@@ -290,6 +305,7 @@ func TestStickySessions(t *testing.T) {
 	if p, set := ask(u, next, nil); p != moved || set != "" {
 		t.Errorf("the new cookie leads to %d, not %d", p, moved)
 	}
+
 	u.mark(fmt.Sprint("t", port), true)
 	x, skip := &pdk.Exchange{}, &balancer.Skip{}
 	x.Request.Header.Add("Cookie", "sc="+cookie)
@@ -298,6 +314,7 @@ func TestStickySessions(t *testing.T) {
 	if p := pick(t, u, x, skip); p.Port == first.Port || !strings.HasPrefix(x.HashCookieLine, "sc=") {
 		t.Errorf("a retry goes to %d and the client gets %q", p.Port, x.HashCookieLine)
 	}
+
 	own := e()
 	own.StickySessionsKey = "a key of sixteen characters"
 	if _, set := ask(newFixture(newBalancer(t, balancer.Options{}), own, targets(1, 1, 1, 1)), cookie, nil); set == "" {

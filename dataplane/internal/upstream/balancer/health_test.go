@@ -66,6 +66,7 @@ func TestPassiveCounters(t *testing.T) {
 						p.Report(balancer.Responded, o)
 					}
 				}
+
 				h := healthOf(u, "t1")
 				if h.Health != c.want || h.Detail != c.detail {
 					t.Errorf("%s because of %q, want %s because of %q", h.Health, h.Detail, c.want, c.detail)
@@ -76,6 +77,7 @@ func TestPassiveCounters(t *testing.T) {
 				if other := healthOf(u, "t2"); other.Health == balancer.Unhealthy {
 					t.Error("the other target is down, too")
 				}
+
 				for range 4 {
 					if got := pick(t, u, nil, nil); got.Port == 1 && c.want == balancer.Unhealthy {
 						t.Error("a target that is down is picked")
@@ -152,23 +154,28 @@ func TestHealthSurvivesChanges(t *testing.T) {
 func TestManualHealthMarks(t *testing.T) {
 	u := newUpstream(t, withPassiveChecks(1, 1, 1, 1), targets(1, 1))
 	down := pick(t, u, nil, nil)
+
 	u.mark("t1", false)
 	if h := healthOf(u, "t1"); h.Health != balancer.Unhealthy || h.Why != "by hand" || h.Since != u.marked/1000 {
 		t.Errorf("%+v", h)
 	}
+
 	down.Report(balancer.Responded, 200)
 	if h := healthOf(u, "t1"); h.Health != balancer.Healthy || h.Why != "traffic" {
 		t.Errorf("after a success: %+v", h)
 	}
+
 	u.setTargets(u.targets)
 	if h := healthOf(u, "t1"); h.Health != balancer.Healthy {
 		t.Errorf("the mark was obeyed a second time: %+v", h)
 	}
+
 	u.mark("t1", false)
 	u.mark("t1", true)
 	if h := healthOf(u, "t1"); h.Health != balancer.Healthy || h.Why != "by hand" {
 		t.Errorf("marked down and up: %+v", h)
 	}
+
 	u.mark("t2", false)
 	var marks []*entity.TargetMark
 	for _, m := range u.marks {
@@ -178,6 +185,7 @@ func TestManualHealthMarks(t *testing.T) {
 	if h := restarted.Health().Targets["t2"]; h.Health != balancer.Unhealthy || h.Why != "by hand" || h.Since != u.marked/1000 {
 		t.Errorf("on a node that starts later: %+v", h)
 	}
+
 	one := newBalancer(t, balancer.Options{}).Upstream(u.e, u.targets, []*entity.TargetMark{
 		{Target: &entity.Ref{ID: "t1"}, Address: "10.0.0.1:1", At: 1}, {Target: &entity.Ref{ID: "t2"}, Address: "10.0.0.9:2", At: 1},
 	}, nil).Health().Targets
@@ -299,9 +307,11 @@ func TestSlowStart(t *testing.T) {
 				}
 				return float64(got[3]) / 2000
 			}
+
 			if got := countByPort(t, u, 100); a == "round-robin" && got[1] != 50 {
 				t.Errorf("%s: at the start: %v", a, got)
 			}
+
 			u.setTargets(targets(100, 100, 100))
 			// The third target should get 0.1/2.1 of the requests at a tenth of its weight, and 0.5/2.5
 			// at half of its weight.
@@ -314,6 +324,7 @@ func TestSlowStart(t *testing.T) {
 					t.Errorf("%s: %v later a new target gets %.3f, want %v to %v", a, at.after, s, at.low, at.high)
 				}
 			}
+
 			u.mark("t3", false)
 			u.mark("t3", true)
 			if s := share(); s > 0.07 {
@@ -335,6 +346,7 @@ func TestOutlierDetection(t *testing.T) {
 			p := pick(t, u, nil, nil)
 			byPort[p.Port] = p
 		}
+
 		fail := func(port int, outcomes ...int) {
 			for _, status := range outcomes {
 				p := byPort[port]
@@ -346,10 +358,12 @@ func TestOutlierDetection(t *testing.T) {
 			}
 		}
 		out := func(port int) bool { return countByPort(t, u, 40)[port] == 0 }
+
 		fail(1, 0, 500, 200, 503, 0)
 		if out(1) {
 			t.Error("ejected without three failures in a row")
 		}
+
 		fail(1, 599)
 		if !out(1) {
 			t.Error("three failures in a row do not eject")
@@ -357,21 +371,25 @@ func TestOutlierDetection(t *testing.T) {
 		if h := healthOf(u, "t1"); h.Health != balancer.Unhealthy || h.Why != "outlier detection" || h.Detail != "3 consecutive failures" {
 			t.Errorf("%+v", h)
 		}
+
 		for range 10 {
 			fail(2, 200, 500)
 		}
 		if !out(2) {
 			t.Error("half of an interval's requests fail and it is not ejected")
 		}
+
 		// The limit of 50% ejected is reached, so a further failing target is not ejected.
 		fail(3, 0, 0, 0, 0, 0, 0, 0, 0)
 		if out(3) {
 			t.Error("more than the cap is ejected")
 		}
+
 		time.Sleep(31 * time.Second)
 		if out(1) || out(2) {
 			t.Error("they do not come back after the time of an ejection")
 		}
+
 		// Each further ejection is longer by ejection_time, up to the maximum.
 		for _, took := range []time.Duration{60, 70, 70} {
 			fail(1, 0, 0, 0)
@@ -384,12 +402,14 @@ func TestOutlierDetection(t *testing.T) {
 				t.Errorf("it is not back after %d seconds", took)
 			}
 		}
+
 		time.Sleep(time.Hour)
 		fail(1, 0, 0, 0)
 		time.Sleep(31 * time.Second)
 		if out(1) {
 			t.Error("what was long ago still counts")
 		}
+
 		fail(4, 0, 0, 0)
 		u.mark("t4", true)
 		if out(4) {
@@ -408,6 +428,7 @@ func TestConcurrencyLimits(t *testing.T) {
 				t.Errorf("admitted %v %q, want %v %q", ok, got, want, why)
 			}
 		}
+
 		admit(true, "")
 		admit(true, "")
 		began := time.Now()
@@ -415,6 +436,7 @@ func TestConcurrencyLimits(t *testing.T) {
 		if took := time.Since(began); took != 3*time.Second {
 			t.Errorf("it waited for %v", took)
 		}
+
 		results := make(chan time.Duration, 2)
 		for i := range 2 {
 			go func() {
@@ -425,11 +447,13 @@ func TestConcurrencyLimits(t *testing.T) {
 				results <- time.Since(began)
 			}()
 		}
+
 		time.Sleep(time.Second)
 		if h := u.Health(); h.Requests != 4 || h.Pending != 2 {
 			t.Errorf("%+v", h)
 		}
 		admit(false, balancer.RefusedPending)
+
 		u.Leave()
 		first := <-results
 		time.Sleep(time.Second)
@@ -439,6 +463,7 @@ func TestConcurrencyLimits(t *testing.T) {
 		}
 		u.Leave()
 		u.Leave()
+
 		// max_requests counts both active and pending requests.
 		e.Limits = &entity.UpstreamLimits{MaxConnections: 10, MaxRequests: 2}
 		u.setTargets(u.targets)
@@ -449,6 +474,7 @@ func TestConcurrencyLimits(t *testing.T) {
 		admit(true, "")
 		u.Leave()
 		u.Leave()
+
 		e.Limits = nil
 		u.setTargets(u.targets)
 		admit(false, "")

@@ -32,6 +32,7 @@ func TestOutlierRulesCountOnlyRecentRequests(t *testing.T) {
 			c.rule.EjectionTime = 5
 			c.rule.MaxEjectedPercent = 100
 			u := newUpstream(t, &entity.Upstream{OutlierDetection: &c.rule}, targets(1))
+
 			for _, event := range c.events {
 				switch event {
 				case '.':
@@ -43,6 +44,7 @@ func TestOutlierRulesCountOnlyRecentRequests(t *testing.T) {
 					p.Report(balancer.Responded, map[rune]int{'s': 499, 'f': 500}[event])
 				}
 			}
+
 			if got := !u.Usable(); got != c.ejected {
 				t.Errorf("after %s: ejected = %t, want %t", c.events, got, c.ejected)
 			}

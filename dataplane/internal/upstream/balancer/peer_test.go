@@ -20,12 +20,14 @@ func TestFailureFindsNewAddressBeforeTTL(t *testing.T) {
 				}
 				return 200, nil
 			}, func() {})
+
 			b, server := newBalancerWithDNS(t, "a.test. 600 A 10.0.0.1")
 			e := &entity.Upstream{}
 			if failing == "probe" {
 				e = withActiveChecks("http")
 			}
 			u := newFixture(b, e, []*entity.Target{namedTarget("a.test:80", 1)})
+
 			next := func() balancer.Peer {
 				if failing != "service" {
 					return pick(t, u, nil, nil)
@@ -36,6 +38,7 @@ func TestFailureFindsNewAddressBeforeTTL(t *testing.T) {
 				}
 				return p
 			}
+
 			synctest.Wait()
 			old := next()
 			server.Say(t, "a.test. 600 A 10.0.0.2")
@@ -43,6 +46,7 @@ func TestFailureFindsNewAddressBeforeTTL(t *testing.T) {
 			if failing != "probe" {
 				old.Report(balancer.Failed, 502)
 			}
+
 			synctest.Wait()
 			if got := next().Address; got != "10.0.0.2:80" {
 				t.Errorf("after a failed %s: got %s, want 10.0.0.2:80", failing, got)

@@ -61,9 +61,11 @@ func TestTLSProbesSendAndVerifyConfiguredNames(t *testing.T) {
 				e.HealthChecks.Active.HTTPSSNI = c.sni
 				e.HealthChecks.Active.HTTPSVerifyCertificate = true
 				e.HealthChecks.Active.Headers = map[string][]string{"X-Probe": {"1"}}
+
 				b := newBalancer(t, balancer.Options{TrustedRoots: certificate.Pool})
 				u := newFixture(b, e, []*entity.Target{namedTarget(address, 1)})
 				testkit.WaitFor(t, "a probe to arrive or fail", func() bool { return first.Load() != nil || !u.Usable() })
+
 				got := ""
 				if r := first.Load(); r != nil {
 					got = r.TLS.ServerName + " " + r.Host + " " + r.Header.Get("X-Probe")
@@ -103,16 +105,19 @@ func TestProbeBlamesOnlyTheTargetsFaults(t *testing.T) {
 				}
 				return 200, nil
 			}, func() {})
+
 			e := withActiveChecks("http")
 			e.HealthChecks.Active.Timeout = c.timeout
 			u := newUpstream(t, e, targets(1))
 			pick(t, u, nil, nil)
+
 			for range 5 {
 				time.Sleep(time.Second)
 				if c.edit {
 					u.setTargets(u.targets)
 				}
 			}
+
 			if got := u.Usable(); got != c.usable {
 				t.Errorf("%s: Usable() = %t, want %t", c.name, got, c.usable)
 			}

@@ -30,11 +30,13 @@ func TestReasonOfNoPeer(t *testing.T) {
 		e := withPassiveChecks(1, 1, 1, 1)
 		e.Name, e.HealthChecks.Threshold = "u", c.threshold
 		u := newFixture(newBalancer(t, balancer.Options{}, dns.Address), e, c.targets)
+
 		for range c.fail {
 			p := pick(t, u, nil, nil)
 			p.Report(balancer.Failed, 0)
 			c.want = strings.Replace(c.want, "ADDRESS", p.Address, 1)
 		}
+
 		_, err := u.Pick(t.Context(), &pdk.Exchange{}, &balancer.Skip{})
 		for _, err := range []error{err, u.Unavailable()} {
 			if err == nil || err.Error() != balancer.ErrNoPeer.Error() {

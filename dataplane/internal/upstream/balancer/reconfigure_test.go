@@ -18,6 +18,7 @@ func TestEditReleasesOnlyThatChecksVerdicts(t *testing.T) {
 		"passive": withPassiveChecks(1, 1, 1, 1),
 		"outlier": {OutlierDetection: &entity.OutlierDetection{ConsecutiveErrors: 1, EjectionTime: 3600, MaxEjectedPercent: 100}},
 	}
+
 	for i, edit := range []struct {
 		releases string
 		apply    func(e *entity.Upstream)
@@ -45,15 +46,18 @@ func TestEditReleasesOnlyThatChecksVerdicts(t *testing.T) {
 						}
 						time.Sleep(time.Second)
 					}
+
 					fail()
 					u.mark("t2", false)
 					u.e = new(*e)
 					edit.apply(u.e)
 					u.setTargets(u.targets)
+
 					want := check == edit.releases
 					if got := u.Usable(); got != want {
 						t.Errorf("after the edit, Usable() = %v, want %v", got, want)
 					}
+
 					fail()
 					if got := u.Usable(); got != want {
 						t.Errorf("after older requests failed, Usable() = %v, want %v", got, want)

@@ -16,6 +16,7 @@ func TestHangWithoutTimeout(t *testing.T) {
 		p.Observe(10*time.Millisecond, time.Now())
 		p.Done()
 	}
+
 	for name, hang := range map[string]func(balancer.Peer){
 		"clients wait": func(balancer.Peer) {},
 		"clients give up": func(p balancer.Peer) {
@@ -40,6 +41,7 @@ func TestHangWithoutTimeout(t *testing.T) {
 				}
 				return n
 			}
+
 			send(respond)
 			during := send(hang)
 			after := send(respond)
@@ -78,6 +80,7 @@ func TestLatencyFollowsRecentResponses(t *testing.T) {
 		skip := &balancer.Skip{}
 		skip.Add(steady)
 		varying := pick(t, u, nil, skip)
+
 		const fast, usual, slow = 10 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond
 		for i, step := range []struct {
 			after, took time.Duration

@@ -33,6 +33,7 @@ func TestSessionLeavesUpstream(t *testing.T) {
 	second := namedTarget("10.0.0.2:80", 1)
 	named := namedTarget("a.test:80", 1)
 	const original = "a.test. 60 A 10.0.0.1"
+
 	for _, c := range []struct {
 		name, record         string
 		before               *entity.Target
@@ -54,6 +55,7 @@ func TestSessionLeavesUpstream(t *testing.T) {
 			u := newFixture(b, &entity.Upstream{}, []*entity.Target{c.before})
 			peer := pick(t, u, nil, nil)
 			s := b.Session(&peer)
+
 			names.Say(t, c.record)
 			u.setTargets(c.after)
 			time.Sleep(2 * time.Minute)
@@ -77,6 +79,7 @@ func TestSessionLeavesHost(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := b.Session(&peer)
+
 			leavesInAMinute := func(isSilent bool) bool {
 				for range 600 {
 					time.Sleep(100 * time.Millisecond)
@@ -86,16 +89,19 @@ func TestSessionLeavesHost(t *testing.T) {
 				}
 				return false
 			}
+
 			if leavesInAMinute(true) {
 				t.Errorf("TTL %d: HasLeftHost = true for a listed address, want false", ttl)
 			}
 			if got := names.Questions("a.test.", "A"); got == 0 || got > maxQuestions {
 				t.Errorf("TTL %d: got %d queries in a minute, want 1 to %d", ttl, got, maxQuestions)
 			}
+
 			names.Say(t, record("b.test.", "10.0.0.1"))
 			if leavesInAMinute(true) {
 				t.Errorf("TTL %d: HasLeftHost = true while the name does not resolve, want false", ttl)
 			}
+
 			names.Say(t, record("a.test.", "10.0.0.2"))
 			if !leavesInAMinute(true) {
 				t.Errorf("TTL %d: HasLeftHost = false for a silent, unlisted address, want true", ttl)

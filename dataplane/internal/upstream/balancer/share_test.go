@@ -75,6 +75,7 @@ func TestRoundRobinCyclesAreExact(t *testing.T) {
 				}
 			}
 		}
+
 		for range 3 {
 			got := make([]int, len(weights))
 			for range sum / divisor {
@@ -87,6 +88,7 @@ func TestRoundRobinCyclesAreExact(t *testing.T) {
 			}
 		}
 	}
+
 	u := newUpstream(t, &entity.Upstream{}, targets(2, 1))
 	row, longest := 0, 0
 	for range 30 {
@@ -154,11 +156,13 @@ func TestLeastConnections(t *testing.T) {
 		count[p.Port]++
 		open = append(open, p)
 	}
+
 	for port, want := range map[int]int{1: 10, 2: 20, 3: 30} {
 		if count[port] != want {
 			t.Errorf("target %d has %d, want %d", port, count[port], want)
 		}
 	}
+
 	for _, p := range open {
 		if p.Port == 2 {
 			p.Done()
@@ -182,6 +186,7 @@ func simulate(t *testing.T, algorithm string, clients int, weights []int, took f
 	if clients > 100 {
 		length = 10 * time.Second
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		u := newUpstream(t, &entity.Upstream{Algorithm: algorithm}, targets(weights...))
 		began := time.Now()
@@ -196,6 +201,7 @@ func simulate(t *testing.T, algorithm string, clients int, weights []int, took f
 						t.Error(err)
 						break
 					}
+
 					p.Start()
 					d := took(p.Port, time.Since(began))
 					time.Sleep(d + time.Duration(random.Int64N(int64(d/4+1))))
@@ -206,12 +212,14 @@ func simulate(t *testing.T, algorithm string, clients int, weights []int, took f
 				done <- mine
 			}()
 		}
+
 		for range clients {
 			for i, n := range <-done {
 				counts[i] += n
 			}
 		}
 	})
+
 	return counts
 }
 
@@ -222,6 +230,7 @@ func TestSlowTargets(t *testing.T) {
 	for i := range ten {
 		ten[i] = 100
 	}
+
 	slowFirst := func(fast, slow time.Duration) func(int, time.Duration) time.Duration {
 		return func(port int, _ time.Duration) time.Duration {
 			if port == 1 {
@@ -230,6 +239,7 @@ func TestSlowTargets(t *testing.T) {
 			return fast
 		}
 	}
+
 	share := func(counts []int, i int) float64 {
 		all := 0
 		for _, n := range counts {
@@ -237,6 +247,7 @@ func TestSlowTargets(t *testing.T) {
 		}
 		return float64(counts[i]) / float64(all)
 	}
+
 	for _, c := range []struct {
 		name, algorithm string
 		clients         int

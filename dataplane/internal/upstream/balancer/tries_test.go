@@ -76,6 +76,7 @@ func TestTargetStaysDown(t *testing.T) {
 				var log strings.Builder
 				b := newBalancer(t, balancer.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
 				u := newFixture(b, &entity.Upstream{}, targets(1))
+
 				for _, event := range c.events {
 					u.setTargets(targets(1)) // a change of the configuration does not end the run
 					p := pick(t, u, nil, nil)
@@ -88,6 +89,7 @@ func TestTargetStaysDown(t *testing.T) {
 						time.Sleep(20 * time.Second)
 					}
 				}
+
 				failing := b.Report(10).Failing
 				if got := len(failing) == 1 && failing[0].StaysDown; got != c.want {
 					t.Errorf("Report().Failing = %+v, want StaysDown = %v", failing, c.want)

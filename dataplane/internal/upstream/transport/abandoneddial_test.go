@@ -61,10 +61,12 @@ func TestAbandonedDials(t *testing.T) {
 					})
 					time.Sleep(time.Millisecond)
 				}
+
 				synctest.Wait()
 				if got := limiter.Stats().Open; got != c.wantRunning {
 					t.Errorf("%d dials run on, want %d", got, c.wantRunning)
 				}
+
 				if c.recovers {
 					dialTime.Store(0)
 				}

@@ -62,6 +62,7 @@ func TestAllocations(t *testing.T) {
 	chunked := "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n"
 	body := append(bytes.Repeat([]byte("a"), 998), "\r\n"...)
 	streamed, inMemory := &rewindableBody{p: body}, &memoryBody{rewindableBody{p: body}}
+
 	for _, tt := range []struct {
 		name, response string
 		begin          func(x *pdk.Exchange, c *transport.Call)
@@ -82,6 +83,7 @@ func TestAllocations(t *testing.T) {
 			e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
 			x, c, buf := newExchange(nil, 0), newCall(), make([]byte, 4096)
 			x.Reset()
+
 			once := func() {
 				tt.begin(x, c)
 				x.Request.Header.Add("Accept", "*/*")
@@ -97,6 +99,7 @@ func TestAllocations(t *testing.T) {
 				}
 				x.Reset()
 			}
+
 			once()
 			if n := testing.AllocsPerRun(500, once); n > 0 {
 				t.Errorf("allocations = %v, want 0", n)
@@ -118,6 +121,7 @@ func TestLargeBodiesTakeNoMemory(t *testing.T) {
 			_, _ = io.WriteString(c, okResponse)
 			return
 		}
+
 		_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 268435456\r\n\r\n")
 		for range size / len(buf) {
 			if _, err := c.Write(buf); err != nil {
@@ -126,14 +130,17 @@ func TestLargeBodiesTakeNoMemory(t *testing.T) {
 		}
 	})
 	e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
+
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
+
 	x := newExchange(&sizedBody{left: size}, size)
 	if err := e.RoundTrip(x, newCall()); err != nil {
 		t.Fatal(err)
 	}
 	readAll(t, x)
 	x.Reset()
+
 	initExchange(x, nil, 0)
 	if err := e.RoundTrip(x, newCall()); err != nil {
 		t.Fatal(err)
@@ -142,6 +149,7 @@ func TestLargeBodiesTakeNoMemory(t *testing.T) {
 		t.Errorf("body = %d bytes, %v", n, err)
 	}
 	x.Reset()
+
 	runtime.ReadMemStats(&after)
 	if n := after.TotalAlloc - before.TotalAlloc; n > 2<<20 {
 		t.Errorf("allocated %d bytes for two bodies of %d", n, size)
@@ -166,6 +174,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() { _ = ln.Close() }()
+
 	go func() {
 		for {
 			c, err := ln.Accept()
@@ -177,8 +186,10 @@ func BenchmarkRoundTrip(b *testing.B) {
 			)(c, 0)
 		}
 	}()
+
 	e := plainEndpoint(newTransport(b, transport.Options{}), ln.Addr().String())
 	x, c, buf := new(pdk.Exchange), newCall(), make([]byte, 4096)
+
 	b.ReportAllocs()
 	for b.Loop() {
 		initExchange(x, nil, 0)

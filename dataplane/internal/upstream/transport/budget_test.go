@@ -23,6 +23,7 @@ func TestUploadExceedingBudgetsIsStreamed(t *testing.T) {
 		}
 		return "HTTP/1.1 204 No Content\r\n\r\n"
 	}))
+
 	for _, tt := range []struct {
 		name                  string
 		memory, files, length int64
@@ -38,6 +39,7 @@ func TestUploadExceedingBudgetsIsStreamed(t *testing.T) {
 		x, call := newExchange(bytes.NewReader(payloadOfSize(size)), tt.length), newCall()
 		x.SetBudget(budget.New(budget.Options{Limit: tt.memory}))
 		call.BufferRequest = true
+
 		if err := e.RoundTrip(x, call); err != nil || x.Overloaded() != nil || transport.Replayable(x) != tt.replayable {
 			t.Errorf("%s: %v, %v, replayable: %v", tt.name, err, x.Overloaded(), transport.Replayable(x))
 		}

@@ -41,12 +41,14 @@ func TestDatagrams(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = up.Close() }()
+
 	nobody, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	gone := nobody.LocalAddr().String()
 	_ = nobody.Close()
+
 	for _, c := range []struct {
 		name   string
 		to     string
@@ -62,6 +64,7 @@ func TestDatagrams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		s := &fakeDatagramClient{got: make(chan string, 2), disconnects: c.leaves, closed: make(chan struct{})}
 		u := &transport.Upgraded{Conn: conn}
 		if err := transport.RelayDatagrams(s, u, transport.Timeouts{Read: c.read}); err != nil != c.fails {

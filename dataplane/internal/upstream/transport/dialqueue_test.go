@@ -38,11 +38,13 @@ func runBurst(t *testing.T, firstDial, laterDials, responseTime, connectTimeout 
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			}
+
 			near, far := net.Pipe()
 			go respondAfter(far, responseTime)
 			return near, nil
 		}})
 		defer func() { _ = tr.Close() }()
+
 		e := tr.Endpoint(EndpointKey{Network: "tcp", Address: "upstream.test:80", Protocol: HTTP1}, nil)
 		send := func() {
 			x := &pdk.Exchange{Upstream: pdk.Upstream{Method: http.MethodGet}, UpstreamSent: time.Now()}
@@ -52,6 +54,7 @@ func runBurst(t *testing.T, firstDial, laterDials, responseTime, connectTimeout 
 				result.failures.Add(1)
 			}
 		}
+
 		send()
 		began := time.Now()
 		var requests sync.WaitGroup
@@ -61,6 +64,7 @@ func runBurst(t *testing.T, firstDial, laterDials, responseTime, connectTimeout 
 		requests.Wait()
 		result.took = time.Since(began)
 	})
+
 	return result
 }
 

@@ -51,6 +51,7 @@ func TestClientDisconnect(t *testing.T) {
 		requested <-chan struct{} // the upstream received the request
 		aborted   <-chan struct{} // the upstream saw the abort
 	}
+
 	http1 := func(t *testing.T, sendsHeaders bool) side {
 		requested, aborted := make(chan struct{}), make(chan struct{})
 		u := listen(t, func(c net.Conn, nth int) {
@@ -61,6 +62,7 @@ func TestClientDisconnect(t *testing.T) {
 			if _, err := c.Read(b); err != nil {
 				t.Error(err)
 			}
+
 			close(requested)
 			if sendsHeaders {
 				_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\npart")
@@ -70,6 +72,7 @@ func TestClientDisconnect(t *testing.T) {
 		})
 		return side{plainEndpoint(newTransport(t, transport.Options{}), u.address()), requested, aborted}
 	}
+
 	framed := func(t *testing.T, sendsHeaders bool) side {
 		requested, aborted := make(chan struct{}), make(chan struct{})
 		return side{frameUpstream(t, func(f *http2.Framer) {
@@ -79,6 +82,7 @@ func TestClientDisconnect(t *testing.T) {
 				if err != nil {
 					return
 				}
+
 				switch frame := frame.(type) {
 				case *http2.HeadersFrame:
 					if frame.StreamID > 1 {
@@ -98,6 +102,7 @@ func TestClientDisconnect(t *testing.T) {
 			}
 		}), requested, aborted}
 	}
+
 	for name, upstream := range map[string]func(*testing.T, bool) side{"HTTP/1.1": http1, "HTTP/2": framed} {
 		t.Run(name, func(t *testing.T) {
 			up := upstream(t, false)
@@ -108,22 +113,26 @@ func TestClientDisconnect(t *testing.T) {
 				<-up.requested
 				c.disconnect()
 			}()
+
 			if err := up.endpoint.RoundTrip(x, call); err == nil || err.Kind != transport.ErrClient {
 				t.Errorf("RoundTrip = %v", err)
 			}
 			<-up.aborted
 		})
+
 		t.Run(name+" with a head", func(t *testing.T) {
 			up := upstream(t, true)
 			x, call, c := newExchange(nil, 0), newCall(), &fakeClient{}
 			defer x.Reset()
 			call.Timeouts.Read, call.Client = 0, c
+
 			if err := up.endpoint.RoundTrip(x, call); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := io.ReadFull(x.Response.Body, make([]byte, 4)); err != nil {
 				t.Fatal(err)
 			}
+
 			go c.disconnect()
 			if n, err := x.Response.Body.Read(make([]byte, 4)); err == nil {
 				t.Errorf("Read = %d", n)
@@ -167,6 +176,7 @@ func TestOtherClientDisconnectWhileDialing(t *testing.T) {
 		}
 		return testnet.Dial(ctx, network, address)
 	}}
+
 	simulateEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, o, func(t *testing.T, e *transport.Endpoint) {
 		c, left, begun := &fakeClient{}, make(chan struct{}), make(chan struct{})
 		dialing = begun
@@ -179,6 +189,7 @@ func TestOtherClientDisconnectWhileDialing(t *testing.T) {
 				t.Errorf("RoundTrip = %v", err)
 			}
 		}()
+
 		<-begun
 		time.AfterFunc(shortTimeout, c.disconnect)
 		if _, err := get(t, e); err != nil {

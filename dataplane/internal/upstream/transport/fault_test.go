@@ -85,6 +85,7 @@ func TestTimeouts(t *testing.T) {
 			if tt.serve != nil {
 				handle = tt.serve(t)
 			}
+
 			received := make(chan bool, 1)
 			u := listen(t, func(c net.Conn, nth int) {
 				n, _ := c.Read(make([]byte, 1))
@@ -93,16 +94,19 @@ func TestTimeouts(t *testing.T) {
 			})
 			tt.options.TempDir = t.TempDir()
 			e := plainEndpoint(newTransport(t, tt.options), u.address())
+
 			x := newExchange(nil, 0)
 			if tt.body > 0 {
 				x = newExchange(&patternBody{n: tt.body}, int64(tt.body))
 			}
 			defer x.Reset()
+
 			start := time.Now()
 			err := e.RoundTrip(x, &transport.Call{Timeouts: tt.calls, BufferRequest: tt.buffer})
 			if err != nil && tt.sent && !err.Sent {
 				tt.sent = <-received // on a stalled machine, the timeout can precede the first write
 			}
+
 			if err == nil || err.Kind != tt.want || err.Sent != tt.sent {
 				t.Errorf("RoundTrip = %+v, want kind %d, sent %v", err, tt.want, tt.sent)
 			}
@@ -239,6 +243,7 @@ func TestEarlyResponses(t *testing.T) {
 				e := plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir()}), u.address())
 				x, c := newExchange(&patternBody{n: 64 << 20}, 64<<20), newCall()
 				c.BufferRequest = buffer
+
 				if err := e.RoundTrip(x, c); err != nil {
 					t.Fatal(err)
 				}

@@ -67,6 +67,7 @@ func FuzzResponse(f *testing.F) {
 		f.Add([]byte(s), false)
 		f.Add([]byte(s), true)
 	}
+
 	tr := New(Options{})
 	f.Cleanup(func() { _ = tr.Close() })
 	f.Fuzz(func(t *testing.T, data []byte, head bool) {
@@ -78,6 +79,7 @@ func FuzzResponse(f *testing.F) {
 		if !one {
 			return
 		}
+
 		got.header = "" // net/http does not preserve header order
 		want, err := parseWithNetHTTP(dropInvalidHeaders(data), head)
 		if err != nil {
@@ -104,11 +106,13 @@ func parseWithTransport(t *testing.T, tr *Transport, data []byte, step int, head
 	if head {
 		x.Upstream.Method = "HEAD"
 	}
+
 	trip := newRoundTrip(tr.options.MaxHeaderBytes)
 	trip.pool = e.shared
 	if err := trip.prepare(e, x, c); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := trip.run(newConn(&scriptedConn{data: data, step: step}, nil), false, x, c); err != nil {
 		if x.Response.Body != nil || x.Response.Status != 0 {
 			t.Errorf("response after an error: %+v", &x.Response)
@@ -119,6 +123,7 @@ func parseWithTransport(t *testing.T, tr *Transport, data []byte, step int, head
 		}
 		return false, s
 	}
+
 	s.status, s.whole = x.Response.Status, true
 	for _, f := range x.Response.Header.Fields() {
 		s.header += strings.ToLower(f.Name) + ":" + f.Value + "\n"
@@ -130,6 +135,7 @@ func parseWithTransport(t *testing.T, tr *Transport, data []byte, step int, head
 			s.body = "" // the length of a truncated body is not compared
 		}
 	}
+
 	s.header = strings.Clone(s.header)
 	trip.Release()
 	e.close()

@@ -20,6 +20,7 @@ func TestHTTP2Retries(t *testing.T) {
 		_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: encodeHeaders(":status", "200"), EndHeaders: true})
 		_ = f.WriteData(id, true, []byte("fine"))
 	}
+
 	for _, test := range []struct {
 		name   string
 		method string
@@ -85,15 +86,18 @@ func TestHTTP2Retries(t *testing.T) {
 					}
 				}
 			})
+
 			if got, err := get(t, e); err != nil || got != "fine" {
 				t.Fatalf("the first: %q, %v", got, err)
 			}
+
 			x := newExchange(test.body, -1)
 			x.Request.Proto, x.Upstream.Method = 20, test.method
 			if _, ok := test.body.(*bytes.Reader); ok {
 				x.Request.Proto = 11 // an HTTP/1.1 body is buffered first
 			}
 			defer x.Reset()
+
 			err := e.RoundTrip(x, newCall())
 			switch {
 			case test.want == 0 && err != nil, test.want != 0 && (err == nil || err.Kind != test.want):

@@ -44,6 +44,7 @@ func frameUpstream(t *testing.T, serve func(f *http2.Framer)) *transport.Endpoin
 			})
 		}
 	})
+
 	tr := transport.New(transport.Options{Dial: testnet.Dial})
 	t.Cleanup(func() {
 		_ = l.Close()
@@ -78,6 +79,7 @@ func TestSettingsAreAwaited(t *testing.T) {
 				if !ok {
 					continue
 				}
+
 				if opened++; opened > 1 && !settled {
 					t.Error("a second stream before SETTINGS")
 				}
@@ -86,6 +88,7 @@ func TestSettingsAreAwaited(t *testing.T) {
 					settled = true
 					_ = f.WriteSettings(http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: 2})
 				}
+
 				if err := f.WriteHeaders(http2.HeadersFrameParam{
 					StreamID:      h.StreamID,
 					BlockFragment: encodeHeaders(":status", "200"),
@@ -96,6 +99,7 @@ func TestSettingsAreAwaited(t *testing.T) {
 				}
 			}
 		})
+
 		var done sync.WaitGroup
 		for range 20 {
 			done.Go(func() {
@@ -118,6 +122,7 @@ func TestRequestTrailers(t *testing.T) {
 		trailer []pdk.Field
 		ended   bool
 	}
+
 	requests := make(chan seen, 1)
 	e := frameUpstream(t, func(f *http2.Framer) {
 		_ = f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 20})
@@ -129,6 +134,7 @@ func TestRequestTrailers(t *testing.T) {
 			if err != nil {
 				return
 			}
+
 			switch frame := frame.(type) {
 			case *http2.DataFrame:
 				s.body += len(frame.Data())
@@ -147,6 +153,7 @@ func TestRequestTrailers(t *testing.T) {
 			default:
 				continue
 			}
+
 			if s.ended {
 				requests <- s
 				s = seen{}
@@ -159,6 +166,7 @@ func TestRequestTrailers(t *testing.T) {
 			}
 		}
 	})
+
 	for name, tt := range map[string]struct {
 		proto  int
 		buffer bool
@@ -177,6 +185,7 @@ func TestRequestTrailers(t *testing.T) {
 			x.Request.Proto = tt.proto
 			c := newCall()
 			c.BufferRequest = tt.buffer
+
 			if err := e.RoundTrip(x, c); err != nil {
 				t.Fatal(err)
 			}
@@ -218,6 +227,7 @@ func TestUnexpectedResponseBody(t *testing.T) {
 			if !ok {
 				continue
 			}
+
 			_ = f.WriteHeaders(http2.HeadersFrameParam{
 				StreamID:      h.StreamID,
 				BlockFragment: encodeHeaders(":status", status, "content-length", "3"),
@@ -227,6 +237,7 @@ func TestUnexpectedResponseBody(t *testing.T) {
 			_ = f.WriteData(h.StreamID, true, []byte("abc"))
 		}
 	})
+
 	for _, tt := range []struct{ method, status string }{{"GET", "204"}, {"GET", "304"}, {"HEAD", "200"}} {
 		status = tt.status
 		for range 2 {
@@ -265,6 +276,7 @@ func TestEndlessInterimResponses(t *testing.T) {
 				break
 			}
 		}
+
 		for range 100 {
 			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: encodeHeaders(":status", "103"), EndHeaders: true})
 			select {
@@ -275,6 +287,7 @@ func TestEndlessInterimResponses(t *testing.T) {
 		}
 		t.Error("a hundred were passed on")
 	})
+
 	x, c := newExchange(nil, 0), newCall()
 	defer x.Reset()
 	c.Informational = interims

@@ -70,6 +70,7 @@ func TestHTTP2(t *testing.T) {
 		_, _ = fmt.Fprintf(w, "%s %s %s %s %d %s TE=%s UA=%s", r.Proto, r.Method, r.Host, r.RequestURI, r.ContentLength, b, r.Header.Get("Te"), r.UserAgent())
 		w.Header().Set("Grpc-Status", "0")
 	}
+
 	forEachHTTP2(t, handler, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		for _, tt := range []struct {
 			path string
@@ -88,9 +89,11 @@ func TestHTTP2(t *testing.T) {
 			x.Upstream.Path, x.Upstream.RawQuery, x.Upstream.HasQuery = strings.Cut(tt.path, "?")
 			x.Request.Header.Add("te", "trailers")
 			x.Request.Header.Add("Connection", "close")
+
 			if err := e.RoundTrip(x, newCall()); err != nil {
 				t.Fatalf("RoundTrip = %v", err)
 			}
+
 			r := &x.Response
 			if body := readAll(t, x); body != tt.want || r.Status != 200 || r.UpstreamStatus != 200 {
 				t.Errorf("response = %d %q, want %q", r.Status, body, tt.want)
@@ -130,6 +133,7 @@ func TestHTTP2Streams(t *testing.T) {
 	forEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(200)
 		_ = http.NewResponseController(w).Flush()
+
 		buf := make([]byte, 100)
 		for {
 			n, err := r.Body.Read(buf)
@@ -139,6 +143,7 @@ func TestHTTP2Streams(t *testing.T) {
 			_, _ = w.Write([]byte(strings.ToUpper(string(buf[:n]))))
 			_ = http.NewResponseController(w).Flush()
 		}
+
 		w.Header().Set(http.TrailerPrefix+"Grpc-Status", "3")
 	}, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		pr, pw := io.Pipe()
@@ -148,6 +153,7 @@ func TestHTTP2Streams(t *testing.T) {
 		if err := e.RoundTrip(x, &transport.Call{BufferRequest: true}); err != nil {
 			t.Fatal(err)
 		}
+
 		buf := make([]byte, 100)
 		for range 5 {
 			_, _ = io.WriteString(pw, "ping")
@@ -155,6 +161,7 @@ func TestHTTP2Streams(t *testing.T) {
 				t.Fatalf("read = %q, %v", buf[:n], err)
 			}
 		}
+
 		_ = pw.Close()
 		if body := readAll(t, x); body != "" || x.Response.Trailer.Get("grpc-status") != "3" {
 			t.Errorf("end = %q, trailer %v", body, x.Response.Trailer.Fields())
@@ -196,11 +203,13 @@ func TestHTTP2Timeouts(t *testing.T) {
 			err.Kind != transport.ErrReadTimeout || !err.Sent {
 			t.Errorf("head: RoundTrip = %+v, want ErrReadTimeout", err)
 		}
+
 		initExchange(x, &patternBody{n: 10000}, -1)
 		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: shortTimeout}}); err == nil || err.Kind != transport.ErrReadTimeout {
 			t.Errorf("head after a body: RoundTrip = %+v, want ErrReadTimeout", err)
 		}
 		x.Reset()
+
 		for _, proto := range []int{11, 20} {
 			initExchange(x, &patternBody{n: 4 << 20}, 4<<20)
 			x.Request.Proto, x.Upstream.Path = proto, "/write"
@@ -210,6 +219,7 @@ func TestHTTP2Timeouts(t *testing.T) {
 			}
 			x.Reset()
 		}
+
 		initExchange(x, nil, 0)
 		x.Upstream.Path = "/body"
 		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: shortTimeout}}); err != nil {
@@ -331,6 +341,7 @@ func TestHTTP2Burst(t *testing.T) {
 		arrived.Store(0)
 		together := make(chan struct{})
 		all.Store(&together)
+
 		start := make(chan struct{})
 		for range n {
 			done.Go(func() {
@@ -344,6 +355,7 @@ func TestHTTP2Burst(t *testing.T) {
 				x.Reset()
 			})
 		}
+
 		close(start)
 		done.Wait()
 	})

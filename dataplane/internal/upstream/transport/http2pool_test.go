@@ -120,6 +120,7 @@ func TestHTTP2PoolSettings(t *testing.T) {
 				if got := p.dials.Load(); got != c.wantDials {
 					t.Errorf("%d connections were made, want %d", got, c.wantDials)
 				}
+
 				end()
 				time.Sleep(11 * time.Second)
 				if got := p.limiter.Stats().Open; got != c.wantIdle {

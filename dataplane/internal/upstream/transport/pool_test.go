@@ -34,11 +34,13 @@ func TestKeepAlive(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			u := listen(t, alwaysRespond(tt.response))
 			e := plainEndpoint(newTransport(t, tt.options), u.address())
+
 			for range 4 {
 				if body, err := get(t, e); err != nil || body != "ok" {
 					t.Fatalf("RoundTrip = %q, %v", body, err)
 				}
 			}
+
 			if n := u.accepted.Load(); n != tt.want {
 				t.Errorf("connections = %d, want %d", n, tt.want)
 			}
@@ -144,10 +146,12 @@ func TestStaleConnectionIsReplaced(t *testing.T) {
 					}
 				}
 			})
+
 			e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
 			if _, err := get(t, e); err != nil {
 				t.Fatal(err)
 			}
+
 			// The close is detected before anything is sent, so even a POST succeeds.
 			transport.WaitForIdleInput(t, e)
 			x := newExchange(nil, 0)
@@ -156,6 +160,7 @@ func TestStaleConnectionIsReplaced(t *testing.T) {
 				t.Errorf("RoundTrip = %v", err)
 			}
 			x.Reset()
+
 			if n := u.accepted.Load(); n != 2 {
 				t.Errorf("connections = %d, want 2", n)
 			}
@@ -177,15 +182,18 @@ func TestSentRequestIsRetriedOnlyIfSafe(t *testing.T) {
 				}
 				return okResponse
 			}))
+
 			e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
 			if _, err := get(t, e); err != nil {
 				t.Fatal(err)
 			}
+
 			x := newExchange(nil, 0)
 			defer x.Reset()
 			x.Upstream.Method = tt.method
 			x.Request.Header.Add("Second", "yes")
 			err := e.RoundTrip(x, newCall())
+
 			switch {
 			case tt.repeated && err != nil:
 				t.Errorf("RoundTrip = %v", err)

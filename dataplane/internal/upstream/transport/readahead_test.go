@@ -50,6 +50,7 @@ func TestReadAhead(t *testing.T) {
 		w.Header().Set("Sum", "1")
 		written <- struct{}{}
 	}
+
 	test := func(t *testing.T, e *transport.Endpoint) {
 		for i := range 2 {
 			x, first := startReadAhead(t, e)
@@ -60,6 +61,7 @@ func TestReadAhead(t *testing.T) {
 					t.Errorf("%d lines of the trailer are there while plugins may write to it", n)
 				}
 			}
+
 			expectLargeBody(t, first, x.Response.Body)
 			if got := x.Response.Trailer.Get("Sum"); got != "1" {
 				t.Errorf("trailer %q", got)
@@ -67,6 +69,7 @@ func TestReadAhead(t *testing.T) {
 			x.Reset()
 		}
 	}
+
 	o := transport.Options{TempDir: t.TempDir(), MaxReadAhead: 1 << 30}
 	forEachHTTP2(t, handler, o, test)
 	t.Run(transport.HTTP1, func(t *testing.T) {

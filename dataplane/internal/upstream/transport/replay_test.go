@@ -43,14 +43,17 @@ func TestOpenStreamMovesToAnotherTarget(t *testing.T) {
 			_ = http.NewResponseController(w).Flush()
 			_, _ = io.Copy(w, r.Body)
 		}, transport.Options{})
+
 		for _, moves := range []bool{true, false} { // if it does not move, Reset must end the pending read
 			body, client := io.Pipe()
 			go func() { _, _ = io.WriteString(client, "one") }()
 			x := newExchange(body, -1)
 			x.Request.Proto = 20
+
 			if err := refusing.RoundTrip(x, newCall()); err == nil || err.Sent || err.BodyConsumed {
 				t.Fatalf("RoundTrip = %+v, want an error that allows a retry", err)
 			}
+
 			if moves {
 				if err := echo.RoundTrip(x, newCall()); err != nil {
 					t.Fatal(err)

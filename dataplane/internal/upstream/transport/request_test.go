@@ -66,12 +66,14 @@ func TestRequestHeaders(t *testing.T) {
 				got <- string(buf[:n])
 				_, _ = io.WriteString(c, okResponse)
 			})
+
 			x, c := newExchange(nil, 0), newCall()
 			tt.change(x, c)
 			if err := plainEndpoint(newTransport(t, transport.Options{}), u.address()).RoundTrip(x, c); err != nil {
 				t.Fatal(err)
 			}
 			x.Reset()
+
 			if diff := cmp.Diff(tt.want, <-got); diff != "" {
 				t.Errorf("request (-want +got):\n%s", diff)
 			}
@@ -167,10 +169,12 @@ func TestRequestBodies(t *testing.T) {
 				if buffered == "plugin" && !known {
 					continue
 				}
+
 				t.Run(fmt.Sprintf("%d bytes, length known %v, buffered %s", size, known, buffered), func(t *testing.T) {
 					u := listen(t, checksumHandler())
 					e := plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir()}), u.address())
 					x := newExchange(nil, 0)
+
 					for range 2 {
 						p := &patternBody{n: size}
 						length, coding := int64(size), "[]"
@@ -178,6 +182,7 @@ func TestRequestBodies(t *testing.T) {
 							length, coding = -1, "[chunked]"
 						}
 						initExchange(x, p, length)
+
 						c := newCall()
 						switch buffered {
 						case "call":
@@ -188,6 +193,7 @@ func TestRequestBodies(t *testing.T) {
 								t.Fatal(err)
 							}
 						}
+
 						want := fmt.Sprintf("%d %d %d %s", size, p.sum(), length, coding)
 						if err := e.RoundTrip(x, c); err != nil {
 							t.Fatal(err)
@@ -197,6 +203,7 @@ func TestRequestBodies(t *testing.T) {
 						}
 						x.Reset()
 					}
+
 					if n := u.accepted.Load(); n != 1 {
 						t.Errorf("connections = %d, want 1", n)
 					}
@@ -310,6 +317,7 @@ func TestRequestTrailersOverHTTP1(t *testing.T) {
 		}
 		return fmt.Sprintf("%x\r\n%s\r\n", n, strings.Repeat("x", n))
 	}
+
 	for name, tt := range map[string]struct {
 		size    int
 		length  int64
@@ -352,14 +360,17 @@ func TestRequestTrailersOverHTTP1(t *testing.T) {
 				got <- string(buf[:n])
 				_, _ = io.WriteString(c, okResponse)
 			})
+
 			x, c := newExchange(nil, 0), newCall()
 			c.BufferRequest = tt.buffer
 			initExchange(x, &lateTrailerBody{strings.NewReader(strings.Repeat("x", tt.size)), x, tt.trailer}, tt.length)
 			x.Request.Header.Add("X-Here", "1")
+
 			if err := plainEndpoint(newTransport(t, transport.Options{MaxBuffered: 10_000, TempDir: t.TempDir()}), u.address()).RoundTrip(x, c); err != nil {
 				t.Fatal(err)
 			}
 			x.Reset()
+
 			if diff := cmp.Diff(want, <-got); diff != "" {
 				t.Errorf("request (-want +got):\n%s", diff)
 			}

@@ -37,6 +37,7 @@ func respondInPieces(s string, n int) func(net.Conn, int) {
 func TestResponses(t *testing.T) {
 	long := strings.Repeat("0123456789abcdef", 10<<10)
 	large := strings.Repeat("v", 6<<10)
+
 	for _, tt := range []struct {
 		name, method, response string
 		status                 int
@@ -147,10 +148,12 @@ func TestResponses(t *testing.T) {
 			if size == 7 && len(tt.response) > 1000 {
 				size = 1000
 			}
+
 			t.Run(tt.name, func(t *testing.T) {
 				u := listen(t, respondInPieces(tt.response, size))
 				e := plainEndpoint(newTransport(t, transport.Options{MaxLine: 16 << 10}), u.address())
 				x := newExchange(nil, 0)
+
 				for range 2 { // twice, to cover a reused connection and reused buffers
 					initExchange(x, nil, 0)
 					if tt.method != "" {
@@ -159,6 +162,7 @@ func TestResponses(t *testing.T) {
 					if err := e.RoundTrip(x, newCall()); err != nil {
 						t.Fatalf("RoundTrip = %v", err)
 					}
+
 					r := &x.Response
 					if r.Status != tt.status || r.UpstreamStatus != tt.status || r.Reason != tt.reason {
 						t.Errorf("status = %d %d %q, want %d %q", r.Status, r.UpstreamStatus, r.Reason, tt.status, tt.reason)
@@ -169,6 +173,7 @@ func TestResponses(t *testing.T) {
 					if (r.Body == nil) != tt.noBody {
 						t.Errorf("Body = %v, want none: %v", r.Body, tt.noBody)
 					}
+
 					if body := readAll(t, x); body != tt.body {
 						t.Errorf("body = %d bytes %.40q, want %d", len(body), body, len(tt.body))
 					}
@@ -218,10 +223,12 @@ func TestMalformedResponses(t *testing.T) {
 			e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
 			x := newExchange(nil, 0)
 			x.Response.Header.Add("Mine", "stays")
+
 			err := e.RoundTrip(x, newCall())
 			if err == nil || err.Kind != transport.ErrBadResponse || !err.Sent || err.Error() == "" {
 				t.Fatalf("RoundTrip = %+v, want ErrBadResponse", err)
 			}
+
 			want := []pdk.Field{{Name: "Mine", Value: "stays"}}
 			if diff := cmp.Diff(want, x.Response.Header.Fields()); diff != "" {
 				t.Errorf("header after an error (-want +got):\n%s", diff)
@@ -248,6 +255,7 @@ func TestBrokenBodies(t *testing.T) {
 				_, _ = io.WriteString(c, response)
 			})
 			e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
+
 			x := newExchange(nil, 0)
 			if err := e.RoundTrip(x, newCall()); err != nil {
 				t.Fatal(err)
@@ -256,11 +264,13 @@ func TestBrokenBodies(t *testing.T) {
 				t.Error("body was read without an error")
 			}
 			x.Reset()
+
 			initExchange(x, nil, 0)
 			if err := e.RoundTrip(x, newCall()); err != nil {
 				t.Error(err)
 			}
 			x.Reset()
+
 			if n := u.accepted.Load(); n != 2 {
 				t.Errorf("connections = %d, want 2", n)
 			}

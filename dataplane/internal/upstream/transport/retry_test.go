@@ -24,15 +24,18 @@ func refuseFirstStream(c net.Conn, _ int) {
 	if _, err := io.ReadFull(c, preface); err != nil {
 		return
 	}
+
 	f := http2.NewFramer(c, c)
 	_ = f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 20})
 	_ = f.WriteWindowUpdate(0, 1<<20)
+
 	sizes, streams := map[uint32]int{}, 0
 	for {
 		frame, err := f.ReadFrame()
 		if err != nil {
 			return
 		}
+
 		switch frame := frame.(type) {
 		case *http2.SettingsFrame:
 			if !frame.IsAck() {
@@ -48,6 +51,7 @@ func refuseFirstStream(c net.Conn, _ int) {
 				streams++
 				continue
 			}
+
 			if frame.StreamEnded() && frame.StreamID > 1 {
 				var b bytes.Buffer
 				e := hpack.NewEncoder(&b)
@@ -168,6 +172,7 @@ func TestUnusedEndpointIsUnregistered(t *testing.T) {
 func TestConcurrentRoundTrips(t *testing.T) {
 	u := listen(t, checksumHandler())
 	e := plainEndpoint(newTransport(t, transport.Options{PoolSize: 4, MaxRequests: 10}), u.address())
+
 	done := make(chan error, 8)
 	for n := range cap(done) {
 		go func() {
@@ -177,11 +182,13 @@ func TestConcurrentRoundTrips(t *testing.T) {
 				if i%2 == 0 {
 					length = -1
 				}
+
 				x := newExchange(p, length)
 				if err := e.RoundTrip(x, newCall()); err != nil {
 					done <- err
 					return
 				}
+
 				b, err := io.ReadAll(x.Response.Body)
 				if want := fmt.Sprintf("%d %d ", p.n, p.sum()); err != nil || !bytes.HasPrefix(b, []byte(want)) {
 					done <- fmt.Errorf("body = %q, %w, want %q", b, err, want)
@@ -192,6 +199,7 @@ func TestConcurrentRoundTrips(t *testing.T) {
 			done <- nil
 		}()
 	}
+
 	for range cap(done) {
 		if err := <-done; err != nil {
 			t.Error(err)

@@ -33,15 +33,18 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 						if err != nil {
 							return
 						}
+
 						if r.URL.Path == "/victim" {
 							_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 							continue
 						}
+
 						length := 12000
 						body := strings.Repeat("x", length)
 						if r.Method == "HEAD" {
 							body = ""
 						}
+
 						head := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n", length)
 						if mode == "same record" && r.Method == "GET" {
 							_, _ = io.WriteString(c, head+body+evil)
@@ -52,6 +55,7 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 						written <- struct{}{}
 					}
 				})
+
 				tr := newTransport(t, transport.Options{})
 				e := tr.Endpoint(transport.EndpointKey{
 					Network:    "tcp",
@@ -62,6 +66,7 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 				}, func() *tls.Config {
 					return &tls.Config{RootCAs: a.pool}
 				})
+
 				x := newExchange(nil, 0)
 				x.Request.Method, x.Upstream.Method = method, method
 				if err := e.RoundTrip(x, newCall()); err != nil {
@@ -70,6 +75,7 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 				readAll(t, x)
 				x.Reset()
 				<-written // over loopback, the data has arrived too
+
 				x = newExchange(nil, 0)
 				x.Upstream.Path = "/victim"
 				if err := e.RoundTrip(x, newCall()); err != nil {
@@ -95,6 +101,7 @@ func TestSlowBufferedBody(t *testing.T) {
 					BufferRequest: true,
 					Timeouts:      transport.Timeouts{Connect: time.Second, Write: 300 * time.Millisecond, Read: 300 * time.Millisecond},
 				}
+
 				for i := range 2 {
 					pr, pw := io.Pipe()
 					go func() {
@@ -106,6 +113,7 @@ func TestSlowBufferedBody(t *testing.T) {
 						}
 						_ = pw.Close()
 					}()
+
 					x := newExchange(&streamedBody{r: pr}, -1)
 					x.UpstreamSent = time.Now() // as the proxy's tryTarget does
 					err := e.RoundTrip(x, c)
@@ -220,6 +228,7 @@ func TestTLSClosedWhileIdle(t *testing.T) {
 		_, _ = io.WriteString(c, okResponse)
 		<-idle.Done() // simulates the upstream's keep-alive timeout
 	})
+
 	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{
 		Network:    "tcp",
 		Address:    u.address(),
@@ -229,11 +238,14 @@ func TestTLSClosedWhileIdle(t *testing.T) {
 	}, func() *tls.Config {
 		return &tls.Config{RootCAs: a.pool}
 	})
+
 	if _, err := get(t, e); err != nil {
 		t.Fatal(err)
 	}
+
 	expire()
 	transport.WaitForIdleInput(t, e)
+
 	x := newExchange(nil, 0)
 	defer x.Reset()
 	x.Request.Method, x.Upstream.Method, x.Request.Buffered = "POST", "POST", []byte("abc")
@@ -273,11 +285,13 @@ func TestExtraDataAfterHEAD(t *testing.T) {
 				_, _ = io.WriteString(c, okResponse)
 				continue
 			}
+
 			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n")
 			_, _ = io.WriteString(c, evil)
 			sent <- struct{}{}
 		}
 	})
+
 	e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
 	for range 200 {
 		x := newExchange(nil, 0)
@@ -287,6 +301,7 @@ func TestExtraDataAfterHEAD(t *testing.T) {
 		}
 		<-sent
 		x.Reset()
+
 		if body, err := get(t, e); err != nil || body != "ok" {
 			t.Fatalf("the next client got %q, %v", body, err)
 		}

@@ -93,6 +93,7 @@ func TestListeningClient(t *testing.T) {
 					_, _ = io.WriteString(w, " second")
 				}, transport.Options{})
 				defer time.Sleep(time.Hour) // lets the handler return
+
 				x := newExchange(&subscription{closed: make(chan struct{})}, -1)
 				x.Request.Proto = 20
 				defer x.Reset()
@@ -101,6 +102,7 @@ func TestListeningClient(t *testing.T) {
 						t.Fatalf("RoundTrip = %+v, want an error that allows a retry", err)
 					}
 				}
+
 				err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: time.Hour}})
 				if timedOut := err != nil && errors.Is(err, h2.ErrBodyTimeout); timedOut != (c.want == "") {
 					t.Errorf("RoundTrip = %v", err)

@@ -52,6 +52,7 @@ func TestTLS(t *testing.T) {
 				return okResponse
 			})(c, nth)
 		})
+
 	tr := newTransport(t, transport.Options{})
 	made := 0
 	e := tr.Endpoint(transport.EndpointKey{
@@ -64,11 +65,13 @@ func TestTLS(t *testing.T) {
 		made++
 		return &tls.Config{RootCAs: a.pool, Certificates: []tls.Certificate{a.issue(t, "client")}}
 	})
+
 	for range 3 {
 		if body, err := get(t, e); err != nil || body != "ok" {
 			t.Fatalf("RoundTrip = %q, %v", body, err)
 		}
 	}
+
 	for _, length := range []int64{1 << 20, -1} {
 		x := newExchange(&patternBody{n: 1 << 20}, length)
 		if err := e.RoundTrip(x, newCall()); err != nil || x.Response.Status != 201 {
@@ -77,6 +80,7 @@ func TestTLS(t *testing.T) {
 		readAll(t, x)
 		x.Reset()
 	}
+
 	if u.accepted.Load() != 1 || made != 1 {
 		t.Errorf("connections = %d, configs = %d, want 1, 1", u.accepted.Load(), made)
 	}
@@ -85,6 +89,7 @@ func TestTLS(t *testing.T) {
 func TestTLSErrors(t *testing.T) {
 	a, other := newTestCA(t), newTestCA(t)
 	good := &tls.Config{Certificates: []tls.Certificate{a.issue(t, "good.test")}}
+
 	for _, tt := range []struct {
 		name   string
 		server *tls.Config // nil for a plain server
@@ -102,6 +107,7 @@ func TestTLSErrors(t *testing.T) {
 			if protocol == transport.H2 && tt.want == 0 {
 				continue
 			}
+
 			t.Run(tt.name+" "+protocol, func(t *testing.T) {
 				u := listen(t, alwaysRespond("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n"))
 				if tt.server != nil {
@@ -110,6 +116,7 @@ func TestTLSErrors(t *testing.T) {
 				e := newTransport(t, transport.Options{}).Endpoint(
 					transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: protocol, TLS: true, ServerName: "good.test"},
 					func() *tls.Config { return tt.client })
+
 				x := newExchange(nil, 0)
 				defer x.Reset()
 				err := e.RoundTrip(x, newCall())

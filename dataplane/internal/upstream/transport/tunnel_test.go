@@ -174,11 +174,13 @@ func TestTunnelEOFWithLastBytes(t *testing.T) {
 						_, _ = c.Write(rest)
 					}
 				}, "", transport.Timeouts{Read: time.Minute, Write: time.Minute})
+
 				b := make([]byte, 3)
 				_, _ = io.WriteString(client, "one")
 				if _, err := io.ReadFull(client, b); err != nil {
 					t.Fatal(err)
 				}
+
 				_, _ = io.WriteString(client, "two")
 				want := "two"
 				if side == "client" {
@@ -186,11 +188,13 @@ func TestTunnelEOFWithLastBytes(t *testing.T) {
 					_ = client.CloseWrite()
 					want = "twothree"
 				}
+
 				_ = client.SetReadDeadline(time.Now().Add(testkit.Timeout))
 				got, err := io.ReadAll(client)
 				if err != nil || string(got) != want {
 					t.Fatalf("got %q, %v, want %q and the end", got, err, want)
 				}
+
 				_ = client.Close()
 				if err := <-done; err != nil {
 					t.Fatal(err)

@@ -29,11 +29,13 @@ func TestIdleTunnelsAreSmall(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("plaintext tunnels need hangup notifications to wait without a buffer")
 	}
+
 	const tunnels = 20
 	source := httptest.NewUnstartedServer(nil)
 	source.StartTLS()
 	source.Close()
 	config := &tls.Config{Certificates: source.TLS.Certificates, InsecureSkipVerify: true}
+
 	for _, tt := range []struct {
 		name   string
 		secure bool
@@ -47,8 +49,10 @@ func TestIdleTunnelsAreSmall(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = ln.Close() }()
+
 			e := plainEndpoint(newTransport(t, transport.Options{}), ln.Addr().String())
 			payload := payloadOfSize(300 << 10)
+
 			before := liveHeap()
 			for range tunnels {
 				u, fault := e.Connect(t.Context(), transport.Timeouts{Connect: time.Minute})
@@ -60,12 +64,14 @@ func TestIdleTunnelsAreSmall(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Cleanup(func() { _ = socket.Close() })
+
 				near, far := tcpPair(t)
 				client, accepted, upstream := net.Conn(near), net.Conn(far), socket
 				if tt.secure {
 					client, accepted = tls.Client(near, config), tls.Server(&rawio.RecordConn{Conn: far}, config)
 					u.Conn, upstream = tls.Client(&rawio.RecordConn{Conn: u.Conn}, config), tls.Server(socket, config)
 				}
+
 				running.Go(func() {
 					_ = transport.Tunnel(accepted, nil, u, transport.Timeouts{Read: time.Minute, Write: time.Minute})
 				})
@@ -74,6 +80,7 @@ func TestIdleTunnelsAreSmall(t *testing.T) {
 					sendThrough(t, upstream, client, payload[:size])
 				}
 			}
+
 			each := (liveHeap() - before) / tunnels
 			runtime.KeepAlive(payload)
 			if t.Logf("%d bytes per tunnel", each); each > tt.limit {

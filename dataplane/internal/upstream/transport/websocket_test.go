@@ -106,6 +106,7 @@ func TestOnlyQuietWebSocketsAreClosed(t *testing.T) {
 			if c.fromClient {
 				sender, receiver = client, upstream
 			}
+
 			start := time.Now()
 			closed := make(chan time.Duration, 1)
 			go func() { _, _ = io.Copy(io.Discard, receiver) }()
@@ -116,6 +117,7 @@ func TestOnlyQuietWebSocketsAreClosed(t *testing.T) {
 			go func() {
 				_ = tr.WebSocketTunnel(front, nil, &transport.Upgraded{Conn: back}, transport.Timeouts{Read: time.Hour, Write: time.Hour})
 			}()
+
 			for second := 1; second <= 30; second++ {
 				time.Sleep(time.Second)
 				if second <= 10 {
@@ -124,6 +126,7 @@ func TestOnlyQuietWebSocketsAreClosed(t *testing.T) {
 				synctest.Wait()
 				tr.CloseWebSockets(3 * time.Second)
 			}
+
 			if got := <-closed; got != c.want {
 				t.Errorf("%s: closed after %v, want %v", c.name, got, c.want)
 			}

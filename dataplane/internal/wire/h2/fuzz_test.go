@@ -22,10 +22,12 @@ func FuzzClient(f *testing.F) {
 	fr := wire.NewFramer(&seed, nil)
 	_ = fr.WriteSettings(wire.Setting{ID: wire.SettingMaxFrameSize, Val: 1 << 20})
 	_ = fr.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true})
+
 	block.Reset()
 	_ = enc.WriteField(hpack.HeaderField{Name: ":status", Value: "200"})
 	_ = enc.WriteField(hpack.HeaderField{Name: "content-length", Value: "3"})
 	_ = fr.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true})
+
 	_ = fr.WriteSettings(wire.Setting{ID: wire.SettingInitialWindowSize, Val: 0})
 	_ = fr.WriteWindowUpdate(1, 10)
 	_ = fr.WriteDataPadded(1, false, []byte("ab"), []byte{0, 0})
@@ -34,6 +36,7 @@ func FuzzClient(f *testing.F) {
 	_ = fr.WriteRSTStream(1, wire.ErrCodeNo)
 	_ = fr.WriteGoAway(1, wire.ErrCodeNo, nil)
 	f.Add(seed.Bytes())
+
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		ours, peer := net.Pipe()
 		c := h2.New(ours, h2.Options{})
@@ -43,10 +46,12 @@ func FuzzClient(f *testing.F) {
 			_ = c.Serve()
 		}()
 		go func() { _, _ = io.Copy(io.Discard, peer) }()
+
 		s, ok, err := c.Open(getFields, false, false)
 		if !ok || err != nil {
 			t.Fatal(ok, err)
 		}
+
 		go func() {
 			defer close(asked)
 			defer s.Close()
@@ -64,6 +69,7 @@ func FuzzClient(f *testing.F) {
 			}
 			s.Trailer()
 		}()
+
 		_ = peer.SetDeadline(time.Now().Add(longTimeout))
 		_, _ = peer.Write(frames)
 		_ = peer.Close()

@@ -137,15 +137,18 @@ func TestBodiesArriveIntact(t *testing.T) {
 				return
 			}
 			defer s.Close()
+
 			if n, err := s.Write(body, true, longTimeout); n != size || err != nil {
 				t.Errorf("%d bytes: wrote %d, %v", size, n, err)
 				return
 			}
+
 			fields, ended, err := s.ReadHeaders(longTimeout)
 			if err != nil || ended && size > 0 || fields[0].Value != "200" {
 				t.Errorf("%d bytes: head %v, %v, %v", size, fields, ended, err)
 				return
 			}
+
 			if got := readAll(t, s); !bytes.Equal(got, body) {
 				t.Errorf("%d bytes came back as %d", size, len(got))
 			}
@@ -154,6 +157,7 @@ func TestBodiesArriveIntact(t *testing.T) {
 			}
 		})
 	}
+
 	wait.Wait()
 	testkit.WaitFor(t, "the stream count to settle", func() bool {
 		return client.State() == h2.State{SettingsReceived: true} && server.State() == h2.State{SettingsReceived: true}
@@ -175,6 +179,7 @@ func TestLargeHeaders(t *testing.T) {
 		got["large"] = fmt.Sprint(s.TooLarge(), err)
 		_ = s.WriteHeaders(statusFields("204"), true)
 	})
+
 	for _, size := range []int{10, 40_000, 100_000} {
 		value := strings.Repeat("v", size)
 		s, ok, err := client.Open(func(add func(name, value string, secret bool)) {
@@ -184,10 +189,12 @@ func TestLargeHeaders(t *testing.T) {
 		if !ok || err != nil {
 			t.Fatal(ok, err)
 		}
+
 		if fields, ended, err := s.ReadHeaders(longTimeout); err != nil || !ended || fields[0].Value != "204" {
 			t.Errorf("%v, %v, %v", fields, ended, err)
 		}
 		s.Close()
+
 		mu.Lock()
 		if size < 64<<10 && (got["x-large"] != value || got["large"] != "false <nil>") || size > 64<<10 && got["large"] != "true <nil>" {
 			t.Errorf("%d bytes: %q, %d came", size, got["large"], len(got["x-large"]))
@@ -211,6 +218,7 @@ func TestWaitsEndOnTimeoutResetOrClose(t *testing.T) {
 				<-release
 			}
 		})
+
 		s, _, _ := client.Open(getFields, false, false)
 		if _, _, err := s.ReadHeaders(time.Millisecond); !errors.Is(err, h2.ErrTimeout) {
 			t.Errorf("head: %v", err)
@@ -221,6 +229,7 @@ func TestWaitsEndOnTimeoutResetOrClose(t *testing.T) {
 		if _, err := s.Read(make([]byte, 1), time.Millisecond); !errors.Is(err, h2.ErrTimeout) {
 			t.Errorf("read: %v", err)
 		}
+
 		refused, _, _ := client.Open(func(add func(name, value string, secret bool)) {
 			getFields(add)
 			add("refuse", "1", false)
@@ -229,11 +238,13 @@ func TestWaitsEndOnTimeoutResetOrClose(t *testing.T) {
 			t.Errorf("refused: %v", err)
 		}
 		refused.Close()
+
 		testkit.WaitFor(t, "the stream count to settle", func() bool { return availableStreams(client) == 1 })
 		other, ok, _ := client.Open(getFields, true, false)
 		if _, more, _ := client.Open(getFields, true, false); !ok || more || availableStreams(client) != 0 {
 			t.Errorf("of two streams allowed, %v and %v are open", ok, more)
 		}
+
 		waited := make(chan error, 1)
 		go func() {
 			_, _, err := other.ReadHeaders(0)
@@ -243,6 +254,7 @@ func TestWaitsEndOnTimeoutResetOrClose(t *testing.T) {
 		if err := <-waited; err == nil {
 			t.Error("the connection's end was not told")
 		}
+
 		s.Close()
 		other.Close()
 		close(release)
@@ -378,6 +390,7 @@ func TestHostilePeers(t *testing.T) {
 			release := make(chan struct{})
 			nc, c, _ := serve(t, h2.Options{MaxStreams: 4}, func(s *h2.Stream) { <-release })
 			r := newRawPeer(t, nc)
+
 			test.do(r)
 			if got := r.waitEnd(); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
@@ -425,17 +438,20 @@ func TestMalformedRequests(t *testing.T) {
 				}
 				_ = s.WriteHeaders(statusFields("400"), true)
 			})
+
 			r := newRawPeer(t, nc)
 			r.headers(1, test.body == nil, test.fields...)
 			for i, piece := range test.body {
 				_ = r.WriteData(1, i == len(test.body)-1, []byte(piece))
 			}
+
 			if got := r.waitEnd(); got != "headers" {
 				t.Errorf("the answer is %q", got)
 			}
 			if got := r.waitEnd(); got != "reset PROTOCOL_ERROR" {
 				t.Errorf("behind the answer is %q", got)
 			}
+
 			r.headers(3, true, test.fields...)
 			if got := r.waitEnd(); got != "headers" {
 				t.Errorf("the next request gets %q", got)
@@ -522,6 +538,7 @@ func FuzzServer(f *testing.F) {
 	for i := 0; i < len(getRequest); i += 2 {
 		_ = enc.WriteField(hpack.HeaderField{Name: getRequest[i], Value: getRequest[i+1]})
 	}
+
 	_ = fr.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true})
 	_ = fr.WriteDataPadded(1, false, []byte("abc"), []byte{0, 0})
 	_ = fr.WriteWindowUpdate(1, 100)
@@ -530,6 +547,7 @@ func FuzzServer(f *testing.F) {
 	_ = fr.WritePing(false, [8]byte{})
 	_ = fr.WriteGoAway(0, wire.ErrCodeNo, nil)
 	f.Add(seed.Bytes())
+
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		client, server := net.Pipe()
 		var streams sync.WaitGroup
@@ -539,12 +557,14 @@ func FuzzServer(f *testing.F) {
 				echo(s)
 			})
 		}})
+
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			_ = c.Serve()
 		}()
 		go func() { _, _ = io.Copy(io.Discard, client) }()
+
 		_ = client.SetDeadline(time.Now().Add(longTimeout))
 		_, _ = io.WriteString(client, wire.ClientPreface)
 		_, _ = client.Write(frames)

@@ -24,10 +24,12 @@ func TestUnreadDataIsBounded(t *testing.T) {
 		if slow {
 			<-release
 		}
+
 		got, n := 0, 0
 		for buf := make([]byte, window); err == nil; got += n {
 			n, err = s.Read(buf, longTimeout)
 		}
+
 		switch {
 		case slow && errors.Is(err, io.EOF) && got != window:
 			results <- io.ErrUnexpectedEOF
@@ -38,8 +40,10 @@ func TestUnreadDataIsBounded(t *testing.T) {
 		}
 		_ = s.WriteHeaders(statusFields("200"), true)
 	})
+
 	read := sync.OnceFunc(func() { close(release) })
 	defer read()
+
 	upload := func(fields h2.Fields, size, piece int) *h2.Stream {
 		s, _, err := client.Open(fields, false, false)
 		for ; err == nil && size > 0; size -= piece {
@@ -51,16 +55,19 @@ func TestUnreadDataIsBounded(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s
 	}
+
 	for range unread {
 		upload(func(add func(name, value string, secret bool)) {
 			getFields(add)
 			add("slow", "1", false)
 		}, window, window)
 	}
+
 	_, _, err := upload(getFields, size, 16<<10).ReadHeaders(longTimeout)
 	if read(); err != nil {
 		t.Fatal(err)
 	}
+
 	refused := 0
 	for range unread {
 		if err := <-results; errors.Is(err, budget.ErrExhausted) {
@@ -72,6 +79,7 @@ func TestUnreadDataIsBounded(t *testing.T) {
 	if kept := (unread - refused) * window; kept == 0 || kept > 2<<20 {
 		t.Errorf("%d bytes were kept with a budget of 2 MiB", kept)
 	}
+
 	testkit.Eventually(t, func() error {
 		if used := memory.Stats().Used; used != 0 {
 			return fmt.Errorf("%d bytes stay reserved", used)

@@ -37,6 +37,7 @@ func TestResetDiscardsRequest(t *testing.T) {
 		read, head error
 		whole      bool
 	}
+
 	got := make(chan result)
 	begun, taken := make(chan struct{}), make(chan struct{})
 	nc, _, _ := serve(t, h2.Options{}, func(s *h2.Stream) {
@@ -48,10 +49,12 @@ func TestResetDiscardsRequest(t *testing.T) {
 			close(begun)
 			<-taken
 		}
+
 		_, r.whole = s.Whole()
 		_, r.read = s.Read(make([]byte, 10), longTimeout)
 		got <- r
 	})
+
 	r := newRawPeer(t, nc)
 	writeBatch(t, nc, func(r *rawPeer) {
 		r.headers(1, false, getRequest...)
@@ -62,6 +65,7 @@ func TestResetDiscardsRequest(t *testing.T) {
 	if g := <-got; !errors.As(g.head, &reset) || !errors.As(g.read, &reset) || g.whole {
 		t.Errorf("before it began: %+v", g)
 	}
+
 	r.headers(3, false, getRequest...)
 	<-begun
 	writeBatch(t, nc, func(r *rawPeer) {
@@ -69,6 +73,7 @@ func TestResetDiscardsRequest(t *testing.T) {
 		_ = r.WriteRSTStream(3, wire.ErrCodeCancel)
 		_ = r.WritePing(false, [8]byte{1})
 	})
+
 	for ponged := false; !ponged; {
 		f, err := r.ReadFrame()
 		if err != nil {
@@ -76,6 +81,7 @@ func TestResetDiscardsRequest(t *testing.T) {
 		}
 		_, ponged = f.(*wire.PingFrame)
 	}
+
 	close(taken)
 	if g := <-got; !errors.As(g.read, &reset) || errors.Is(g.read, io.EOF) || g.whole {
 		t.Errorf("after it began: %+v", g)
@@ -181,6 +187,7 @@ func TestRapidReset(t *testing.T) {
 				case <-c.Done():
 				}
 			}
+
 			r := newRawPeer(t, nc)
 			next := uint32(1)
 			for range 3 {
@@ -188,6 +195,7 @@ func TestRapidReset(t *testing.T) {
 					reset(r, next, ran)
 					next += 2
 				}
+
 				_ = r.WritePing(false, [8]byte{})
 				for ponged := false; !ponged; {
 					f, err := r.ReadFrame()
@@ -201,10 +209,12 @@ func TestRapidReset(t *testing.T) {
 				}
 				c.Sweep(time.Now(), h2.Limits{})
 			}
+
 			for range 100 {
 				reset(r, next, ran)
 				next += 2
 			}
+
 			_ = r.WritePing(false, [8]byte{})
 			for last := false; ; {
 				f, err := r.ReadFrame()
@@ -240,6 +250,7 @@ func TestIdleConnectionFreesBuffers(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapAlloc)
 	}
+
 	before := heap()
 	var all []*h2.Conn
 	body := make([]byte, 200<<10)
@@ -249,6 +260,7 @@ func TestIdleConnectionFreesBuffers(t *testing.T) {
 			_, _ = s.Write(body, true, longTimeout)
 		})
 		all = append(all, c)
+
 		r := newRawPeer(t, nc)
 		_ = r.WriteSettings(wire.Setting{ID: wire.SettingInitialWindowSize, Val: 1 << 30})
 		_ = r.WriteWindowUpdate(0, 1<<30)
@@ -261,9 +273,11 @@ func TestIdleConnectionFreesBuffers(t *testing.T) {
 			d, ok := f.(*wire.DataFrame)
 			whole = ok && d.StreamEnded()
 		}
+
 		testkit.WaitFor(t, "the stream count to settle", func() bool { return c.State().Running == 0 })
 		c.Sweep(time.Now().Add(time.Minute), h2.Limits{})
 	}
+
 	if each := (heap() - before - int64(len(body))) / conns; each > maxBytes {
 		t.Errorf("a connection at rest keeps %d bytes", each)
 	}
@@ -280,6 +294,7 @@ func serveSlowClient(t *testing.T, size int) (client net.Conn, r *rawPeer, ended
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
+
 	d := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 32<<10) })
 	}}
@@ -287,11 +302,13 @@ func serveSlowClient(t *testing.T, size int) (client net.Conn, r *rawPeer, ended
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = client.Close() })
+
 	server, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = server.(*net.TCPConn).SetWriteBuffer(4 << 20)
+
 	written := make(chan struct{})
 	c := h2.New(server, h2.Options{Server: true, WriteTimeout: time.Hour, OnStream: func(s *h2.Stream) {
 		go func() {
@@ -303,10 +320,12 @@ func serveSlowClient(t *testing.T, size int) (client net.Conn, r *rawPeer, ended
 	}})
 	done := make(chan error, 1)
 	go func() { done <- c.Serve() }()
+
 	r = newRawPeer(t, client)
 	_ = r.WriteSettings(wire.Setting{ID: wire.SettingInitialWindowSize, Val: 1 << 30})
 	_ = r.WriteWindowUpdate(0, 1<<30)
 	r.headers(1, true, getRequest...)
+
 	<-written
 	c.GoAway()
 	return client, r, done

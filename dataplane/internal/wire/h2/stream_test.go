@@ -54,11 +54,13 @@ func TestDiscardedBodiesDoNotBlockOthers(t *testing.T) {
 	defer close(release)
 	var checked sync.WaitGroup // keeps the connection open until all streams are checked
 	checked.Add(streams)
+
 	client, _ := connPair(t, h2.Options{}, func(s *h2.Stream) {
 		if fields, _, err := s.ReadHeaders(longTimeout); err != nil || fields[0].Value == "POST" {
 			echo(s)
 			return
 		}
+
 		s.CloseRead()
 		if n, err := s.Read(make([]byte, 1), longTimeout); !errors.Is(err, h2.ErrEnded) {
 			t.Errorf("Read = %d, %v", n, err)
@@ -67,6 +69,7 @@ func TestDiscardedBodiesDoNotBlockOthers(t *testing.T) {
 		<-release
 		_ = s.WriteHeaders(statusFields("200"), true)
 	})
+
 	for range streams {
 		s, _, err := client.Open(getFields, false, false)
 		if err != nil {
@@ -78,6 +81,7 @@ func TestDiscardedBodiesDoNotBlockOthers(t *testing.T) {
 		}
 		s.Flush()
 	}
+
 	checked.Wait()
 }
 
@@ -100,6 +104,7 @@ func TestContinuousBodyAvoidsPartialFrameTimeout(t *testing.T) {
 				read <- n
 			}
 		})
+
 		r := newRawPeer(t, nc)
 		r.headers(1, false, getRequest...)
 		frame := append([]byte{0, 0, 4, 0, 0, 0, 0, 0, 1}, "abcd"...)
@@ -107,6 +112,7 @@ func TestContinuousBodyAvoidsPartialFrameTimeout(t *testing.T) {
 		for range 40 {
 			all = append(all, frame...)
 		}
+
 		for at, cut := 0, 5; at+cut < len(all); { // never stop on a frame boundary
 			if _, err := nc.Write(all[at : at+cut]); err != nil {
 				t.Fatal(err)
@@ -117,6 +123,7 @@ func TestContinuousBodyAvoidsPartialFrameTimeout(t *testing.T) {
 			cut = len(frame)
 			time.Sleep(5 * time.Millisecond)
 		}
+
 		c.Sweep(start.Add(time.Minute+100*time.Millisecond), limits) // past the limit for the first partial frame
 		select {
 		case <-c.Done():
@@ -132,6 +139,7 @@ func TestStreamsAfterGoAway(t *testing.T) {
 	release := make(chan struct{})
 	respond := sync.OnceFunc(func() { close(release) })
 	defer respond()
+
 	nc, c, _ := serve(t, h2.Options{}, func(s *h2.Stream) {
 		if _, _, err := s.ReadHeaders(longTimeout); err != nil {
 			return
@@ -139,17 +147,21 @@ func TestStreamsAfterGoAway(t *testing.T) {
 		<-release
 		_ = s.WriteHeaders(statusFields("200"), true)
 	})
+
 	r := newRawPeer(t, nc)
 	r.headers(1, true, getRequest...)
 	testkit.WaitFor(t, "the stream count to settle", func() bool { return c.State().Running == 1 })
+
 	c.GoAway()
 	c.FinalGoAway()
+
 	r.headers(3, false, getRequest...)
 	_ = r.WriteData(3, false, []byte("abc"))
 	_ = r.WriteWindowUpdate(3, 10)
 	r.headers(3, true, "a", "b")
 	_ = r.WriteRSTStream(3, wire.ErrCodeCancel)
 	_ = r.WritePing(false, [8]byte{1})
+
 	for ponged := false; !ponged; {
 		f, err := r.ReadFrame()
 		if err != nil {
@@ -166,6 +178,7 @@ func TestStreamsAfterGoAway(t *testing.T) {
 			ponged = f.IsAck()
 		}
 	}
+
 	respond()
 	if got := r.waitEnd(); got != "headers" {
 		t.Errorf("got %q, want the response", got)
@@ -334,8 +347,10 @@ func TestStreamRemovedBeforeEndIsSent(t *testing.T) {
 					}
 				}()
 			}})
+
 			done := make(chan error, 1)
 			go func() { done <- c.Serve() }()
+
 			r := newRawPeer(t, nc)
 			testkit.WaitFor(t, "the SETTINGS", func() bool { return c.State().SettingsReceived })
 			_ = r.WritePing(false, [8]byte{})
@@ -347,10 +362,12 @@ func TestStreamRemovedBeforeEndIsSent(t *testing.T) {
 					break
 				}
 			}
+
 			r.headers(1, true, getRequest...)
 			if n := <-left; n != 0 {
 				t.Errorf("%d streams are left", n)
 			}
+
 			_ = nc.Close()
 			if err := <-done; err != nil {
 				t.Logf("the connection: %v", err)

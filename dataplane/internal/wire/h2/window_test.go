@@ -17,6 +17,7 @@ func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
 	const size = 5 << 20
 	release := make(chan struct{})
 	defer close(release)
+
 	client, _ := connPair(t, h2.Options{}, func(s *h2.Stream) {
 		fields, _, err := s.ReadHeaders(longTimeout)
 		if err != nil {
@@ -28,6 +29,7 @@ func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
 				return
 			}
 		}
+
 		var got int64
 		for buf := make([]byte, 16<<10); err == nil; {
 			var n int
@@ -39,6 +41,7 @@ func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
 		}
 		_ = s.WriteHeaders(statusFields("200"), true)
 	})
+
 	for range 60 {
 		s, ok, err := client.Open(func(add func(name, value string, secret bool)) {
 			getFields(add)
@@ -52,11 +55,13 @@ func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	s, _, err := client.Open(getFields, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
+
 	if _, err := s.Write(bytes.Repeat([]byte("x"), size), true, longTimeout); err != nil {
 		t.Fatal(err)
 	}
@@ -78,8 +83,10 @@ func TestWindowsGrow(t *testing.T) {
 			}
 		}
 	})
+
 	r := newRawPeer(t, nc)
 	windows := map[uint32]int64{}
+
 	// fill repeatedly sends half of a stream's window, which triggers a WINDOW_UPDATE, until the window
 	// stops growing.
 	fill := func(id uint32) {
@@ -92,6 +99,7 @@ func TestWindowsGrow(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			for granted = 0; granted == 0; {
 				f, err := r.ReadFrame()
 				if err != nil {
@@ -103,11 +111,13 @@ func TestWindowsGrow(t *testing.T) {
 			}
 		}
 	}
+
 	total := int64(0)
 	for i := range uint32(12) {
 		fill(2*i + 1)
 		total += windows[2*i+1] - 64<<10
 	}
+
 	if windows[1] != 512<<10 || windows[23] != 64<<10 {
 		t.Errorf("the first stream's window became %d, the last one's %d", windows[1], windows[23])
 	}
@@ -124,16 +134,19 @@ func TestEndStreamWithNegativeWindow(t *testing.T) {
 		if _, _, err := s.ReadHeaders(longTimeout); err != nil {
 			return
 		}
+
 		_ = s.WriteHeaders(statusFields("200"), false)
 		if _, err := s.Write(make([]byte, 1000), false, longTimeout); err != nil {
 			t.Error(err)
 		}
 		s.Flush()
+
 		<-windowShrunk
 		if n, err := s.Write(nil, true, longTimeout); n != 0 || err != nil {
 			t.Errorf("Write = %d, %v", n, err)
 		}
 	})
+
 	r := newRawPeer(t, nc)
 	r.headers(1, false, getRequest...)
 	for {
@@ -141,6 +154,7 @@ func TestEndStreamWithNegativeWindow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		switch f := f.(type) {
 		case *wire.DataFrame:
 			if f.StreamEnded() {

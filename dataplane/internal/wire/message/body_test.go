@@ -39,12 +39,14 @@ func TestReadyPredictsRead(t *testing.T) {
 					trailer pdk.Header
 				)
 				body.Start(&source, []byte(test.wire+" "), 0, buffered, test.length, test.untilClose, &trailer, 0)
+
 				for err := error(nil); err == nil; {
 					ready := body.Ready()
 					if _, err = body.Read(make([]byte, 2)); ready == source.wasRead {
 						t.Fatalf("with %q buffered: ready is %v, and so is whether Read used the connection", test.wire[:buffered], ready)
 					}
 				}
+
 				if buffered == len(test.wire) && trailer.Len() != test.trailers {
 					t.Errorf("got %d trailers, want %d", trailer.Len(), test.trailers)
 				}

@@ -60,6 +60,7 @@ func FuzzRequest(f *testing.F) {
 	for _, r := range invalidRequests {
 		f.Add([]byte(r.text))
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		ours, fields, body, rest, err := parseRequest(b)
 		var refusal *message.Refusal
@@ -69,6 +70,7 @@ func FuzzRequest(f *testing.F) {
 			}
 			return
 		}
+
 		reader := bufio.NewReader(bytes.NewReader(b))
 		theirs, err := http.ReadRequest(reader)
 		if err != nil {
@@ -77,6 +79,7 @@ func FuzzRequest(f *testing.F) {
 		if ours.Method != theirs.Method || ours.Host != theirs.Host {
 			t.Fatalf("method %q, host %q; net/http has %q, %q", ours.Method, ours.Host, theirs.Method, theirs.Host)
 		}
+
 		target := ours.Path
 		if ours.HasQuery {
 			target += "?" + ours.Query
@@ -84,12 +87,14 @@ func FuzzRequest(f *testing.F) {
 		if got := theirs.RequestURI; got != target && !strings.HasSuffix(got, target) && target != "/" && !strings.HasPrefix(target, "/?") {
 			t.Fatalf("target %q; net/http has %q", target, got)
 		}
+
 		for _, field := range fields.Fields() {
 			if name := http.CanonicalHeaderKey(field.Name); name != "Transfer-Encoding" && name != "Trailer" &&
 				!containsString(theirs.Header[name], field.Value) {
 				t.Fatalf("field %s: %q; net/http has %q", field.Name, field.Value, theirs.Header[name])
 			}
 		}
+
 		theirBody, err := io.ReadAll(theirs.Body)
 		if err != nil {
 			t.Fatalf("net/http can't read the body: %v\n%q", err, b)
@@ -97,6 +102,7 @@ func FuzzRequest(f *testing.F) {
 		if !bytes.Equal(theirBody, body) {
 			t.Fatalf("body %q; net/http has %q", body, theirBody)
 		}
+
 		theirRest, err := io.ReadAll(reader)
 		if err != nil {
 			t.Fatal(err)

@@ -136,6 +136,7 @@ func TestValidRequestsAreAccepted(t *testing.T) {
 			t.Errorf("%q: %v", test.text, err)
 			continue
 		}
+
 		if r.Path != test.path || r.Query != test.query || r.Host != test.host ||
 			string(body) != test.body || string(rest) != test.rest || r.KeepAlive != test.keep {
 			t.Errorf("%q:\n got path %q query %q host %q body %q rest %q keep %v", test.text, r.Path, r.Query, r.Host, body, rest, r.KeepAlive)

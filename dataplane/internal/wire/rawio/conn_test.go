@@ -47,10 +47,12 @@ func TestWrapFailsLikeNet(t *testing.T) {
 		}
 		return err
 	}
+
 	closePeer := func(_ net.Conn, peer *net.TCPConn) { _ = peer.Close() }
 	closeOurs := func(c net.Conn, _ *net.TCPConn) { _ = c.Close() }
 	expire := func(c net.Conn, _ *net.TCPConn) { _ = c.SetDeadline(time.Now().Add(20 * time.Millisecond)) }
 	reset := func(_ net.Conn, peer *net.TCPConn) { _, _ = peer.SetLinger(0), peer.Close() }
+
 	for name, test := range map[string]struct {
 		fault func(c net.Conn, peer *net.TCPConn)
 		use   func(c net.Conn) error
@@ -75,6 +77,7 @@ func TestWrapFailsLikeNet(t *testing.T) {
 				}
 				return strings.ReplaceAll(fmt.Sprintf("%T %[1]v", err), fmt.Sprint(c.LocalAddr(), "->", c.RemoteAddr()), "addresses")
 			}
+
 			if got, want := describe(rawio.Wrap), describe(func(c net.Conn) net.Conn { return c }); got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}

@@ -17,12 +17,14 @@ func TestHangups(t *testing.T) {
 	var h rawio.Hangups
 	defer h.Close()
 	next := 0
+
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": testkit.SocketPath(t)} {
 		l, err := net.Listen(network, address)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = l.Close() }()
+
 		pair := func() (client, server net.Conn) {
 			client, err := net.Dial(network, l.Addr().String())
 			if err != nil {
@@ -35,6 +37,7 @@ func TestHangups(t *testing.T) {
 			t.Cleanup(func() { _, _ = client.Close(), server.Close() })
 			return client, server
 		}
+
 		for name, end := range map[string]func(c net.Conn){
 			"closed":      func(c net.Conn) { _ = c.Close() },
 			"half closed": func(c net.Conn) { _ = c.(interface{ CloseWrite() error }).CloseWrite() },
@@ -47,11 +50,13 @@ func TestHangups(t *testing.T) {
 				if end == nil {
 					_ = client.Close()
 				}
+
 				id, err := h.Add(rawio.Of(server), func() { notify <- number })
 				if err != nil {
 					t.Fatal(err)
 				}
 				defer h.Forget(id)
+
 				if end != nil {
 					if _, err := io.WriteString(client, "unread"); err != nil {
 						t.Fatal(err)
@@ -62,6 +67,7 @@ func TestHangups(t *testing.T) {
 					}
 					end(client)
 				}
+
 				select {
 				case id := <-notify:
 					if id != next {
@@ -73,6 +79,7 @@ func TestHangups(t *testing.T) {
 			})
 		}
 	}
+
 	if len(notify) > 0 {
 		t.Errorf("%d is told of twice", <-notify)
 	}
@@ -85,6 +92,7 @@ func TestHangupsClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
+
 	client, err := net.Dial("unix", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -94,16 +102,19 @@ func TestHangupsClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = server.Close() }()
+
 	var h rawio.Hangups
 	notify := make(chan struct{})
 	id, err := h.Add(rawio.Of(server), func() { close(notify) })
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h.Close()
 	if _, err := h.Add(rawio.Of(server), func() {}); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("Add = %v, want that it is closed", err)
 	}
+
 	_ = client.Close()
 	select {
 	case <-notify:

@@ -67,6 +67,7 @@ func TestFront(t *testing.T) {
 			return []string{"127.0.0.2", "127.0.0.1", "127.0.0.3"}, nil // nothing listens on the last address
 		},
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -74,6 +75,7 @@ func TestFront(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- f.serve(ctx, l) }()
+
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
 	ask := func() (string, error) {
 		response, err := client.Post("http://"+l.Addr().String()+"/", "text/plain", http.NoBody)
@@ -84,6 +86,7 @@ func TestFront(t *testing.T) {
 		b, err := io.ReadAll(response.Body)
 		return string(b), err
 	}
+
 	until := func(what string, good func(seen map[string]int, failed int) bool) {
 		t.Helper()
 		testkit.Eventually(t, func() error {
@@ -101,13 +104,16 @@ func TestFront(t *testing.T) {
 			return fmt.Errorf("%s: %v, %d failed", what, seen, failed)
 		})
 	}
+
 	until("both in turns", func(seen map[string]int, failed int) bool {
 		return failed == 0 && seen["127.0.0.1 "] == 5 && seen["127.0.0.2 "] == 5
 	})
+
 	second.ready.Store(false)
 	until("one drains", func(seen map[string]int, failed int) bool { return failed == 0 && seen["127.0.0.1 "] == 10 })
 	second.ready.Store(true)
 	until("both again", func(seen map[string]int, failed int) bool { return failed == 0 && len(seen) == 2 })
+
 	// A node that reports ready but refuses connections is skipped.
 	second.traffic.Close()
 	for range 10 {
@@ -115,8 +121,10 @@ func TestFront(t *testing.T) {
 			t.Errorf("with a dead node: %q, %v", who, err)
 		}
 	}
+
 	first.ready.Store(false)
 	until("nobody is ready but the dead one", func(_ map[string]int, failed int) bool { return failed == 10 })
+
 	stop()
 	if err := <-ended; err != nil {
 		t.Error(err)
