@@ -11,6 +11,7 @@ import (
 func TestOrdinaryMistakes(t *testing.T) {
 	t.Parallel()
 	b := openTestPlane(t, t.TempDir()).browser()
+
 	const id = "0a0a0a0a-0000-4000-8000-000000000000"
 	plugin := func(name, config string) string {
 		return `"plugins":[{"name":"` + name + `","config":{` + config + `}}]`
@@ -18,10 +19,12 @@ func TestOrdinaryMistakes(t *testing.T) {
 	active := func(fields string) string {
 		return `"upstreams":[{"name":"u","healthchecks":{"active":{` + fields + `}}}]`
 	}
+
 	const acl = `"plugins":[{"name":"key-auth"},{"name":"acl","config":{"allow":["gold"]`
 	const gold = `,"consumer_groups":[{"name":"gold"}]`
 	const cors = `"routes":[{"paths":["/a/b"],"methods":["PUT"],"plugins":[{"name":"cors"}]}`
 	const healthy = `"healthy":{"interval":1,"successes":1}`
+
 	// Each document has the warning, if any, until old is replaced with new. Without old, new is appended.
 	for _, c := range []struct{ document, warning, old, new string }{
 		{plugin("key-auth", `"anonymous":"guest"`), `config.anonymous: no consumer has the id or username "guest"`, "", `,"consumers":[{"username":"guest"}]`},
@@ -65,6 +68,7 @@ func TestOrdinaryMistakes(t *testing.T) {
 		if c.old != "" {
 			corrected = strings.Replace(c.document, c.old, c.new, 1)
 		}
+
 		b.send(201, `POST /config {"_format_version":"3.0"}`)
 		// The last step undoes the correction, so its dry run must also find what that does to other entities.
 		for step, entities := range []string{c.document, corrected, c.document} {
@@ -151,6 +155,7 @@ func TestCertificatesCoverTheirSNIs(t *testing.T) {
 			t.Errorf("%.120s: warned %t, want %t", request, got, want)
 		}
 	}
+
 	const path = " /certificates/" + parentID
 	certificate := pair("a.one.test", "*.two.test")
 	for name, want := range map[string]bool{
@@ -163,6 +168,7 @@ func TestCertificatesCoverTheirSNIs(t *testing.T) {
 		expect("GET /clustering/problems", want)
 		b.send(204, "DELETE"+path)
 	}
+
 	expect("PUT"+path+` {"snis":["a.one.test"],`+certificate+"}", false)
 	expect("PATCH"+path+" {"+pair("other.test")+"}", true)
 	expect("PATCH"+path+` {"tags":["allow-uncovered_sni"]}`, false)

@@ -22,6 +22,7 @@ func TestInterruptedBackup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		if running {
@@ -46,6 +47,7 @@ func TestInterruptedBackup(t *testing.T) {
 			}
 			interrupt()
 		}
+
 		file := filepath.Join(t.TempDir(), "backup")
 		if err := controlplane.Backup(ctx, s, file, nil); !errors.Is(err, context.Canceled) {
 			t.Errorf("running %t: %v", running, err)

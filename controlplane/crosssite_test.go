@@ -9,6 +9,7 @@ func TestOtherSitesCannotCallLoopback(t *testing.T) {
 	t.Parallel()
 	const site = "https://other.test"
 	b := openTestPlane(t, t.TempDir()).browser()
+
 	for _, c := range []struct {
 		request, origin, relation, destination string
 		want                                   int
@@ -31,6 +32,7 @@ func TestOtherSitesCannotCallLoopback(t *testing.T) {
 			t.Errorf("%v: got %s, want the name of the setting", c, r.Body)
 		}
 	}
+
 	for _, url := range []string{site, "*"} {
 		b := openTestPlane(t, t.TempDir(), "--admin_gui_url="+url).browser()
 		b.send(201, `POST http://localhost/services {"host":"h"}`, "Origin", site, "Sec-Fetch-Site", "cross-site")

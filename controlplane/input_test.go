@@ -39,6 +39,7 @@ func TestEveryValueIsObeyedOrNamed(t *testing.T) {
 	t.Parallel()
 	b := openTestPlane(t, t.TempDir(), "--basic_auth_password_hash=sha1").browser()
 	subjects, parents := inputSubjects(t)
+
 	total := 0
 	covered := 0
 	for _, s := range subjects {
@@ -50,6 +51,7 @@ func TestEveryValueIsObeyedOrNamed(t *testing.T) {
 			continue
 		}
 		w.checkEchoIsQuiet(base.stored)
+
 		fields := s.fields()
 		for _, f := range fields {
 			accepted := w.checkField(f, base)
@@ -60,6 +62,7 @@ func TestEveryValueIsObeyedOrNamed(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("wrote %d of the %d fields of %d schemas; the others refuse every sample", covered, total, len(subjects))
 	if covered < total*3/4 {
 		t.Errorf("wrote %d of %d fields, want at least 75%%", covered, total)

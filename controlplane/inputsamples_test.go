@@ -43,6 +43,7 @@ func inputSubjects(t *testing.T) (all []inputSubject, parents string) {
 	kinds := entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()})
 	ca := tlstest.Issue(t, tlstest.Options{CA: true})
 	pair := fmt.Sprintf(`"cert":%q,"key":%q`, ca.PEM, ca.KeyPEM)
+
 	// bases holds what validation needs besides any value in each required field.
 	bases := map[string]string{
 		"ca_certificates":  fmt.Sprintf(`"cert":%q`, ca.PEM),
@@ -57,12 +58,14 @@ func inputSubjects(t *testing.T) (all []inputSubject, parents string) {
 		"vault hcv":        `"token":"t"`,
 		"degraphql_routes": `"uri":"/s","query":"{a}"`,
 	}
+
 	add := func(name string, def *entity.Def, members string) {
 		base := mustObject(t, "{"+members+"}")
 		base["id"] = subjectID
 		fillRequired(def.Schema.FieldsOf(base), base)
 		all = append(all, inputSubject{name, def, base})
 	}
+
 	for _, def := range kinds.All() {
 		s := def.Schema
 		needsWasm := s.Name == "filter_chains"
@@ -76,6 +79,7 @@ func inputSubjects(t *testing.T) (all []inputSubject, parents string) {
 	for _, name := range entity.VaultNames() {
 		add("vault "+name, entity.Vaults, fmt.Sprintf(`"name":%q,"config":{%s}`, name, bases["vault "+name]))
 	}
+
 	return all, fmt.Sprintf(`{"_format_version":"3.0","services":[{"id":%[1]q,"host":"p"}],"routes":[{"id":%[1]q,"paths":["/p"]}],
 		"consumers":[{"id":%[1]q,"username":"p"}],"consumer_groups":[{"id":%[1]q,"name":"p"}],"upstreams":[{"id":%[1]q,"name":"p"}],
 		"key_sets":[{"id":%[1]q,"name":"p"}],"certificates":[{"id":%[1]q,%[2]s}],"ca_certificates":[{"id":%[1]q,"cert":%[3]q}]}`,
@@ -123,6 +127,7 @@ func sampleValues(f schema.Field) []any {
 	default:
 		values = []any{"sample", "/sample", "https://url.test:81/u", "sample:81", "192.0.2.7", "PUT", "Lax", "Type.field", "return", "{}", parentID, "other"}
 	}
+
 	f.Name = "value"
 	alone := &schema.Schema{Fields: []schema.Field{f}}
 	return slices.DeleteFunc(values, func(v any) bool {

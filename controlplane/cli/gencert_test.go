@@ -32,6 +32,7 @@ func TestGenerateCertificate(t *testing.T) {
 	if want := "cluster_cert: " + cert + "\ncluster_cert_key: " + key + "\n"; out.String() != want {
 		t.Errorf("printed %q, want %q", out.String(), want)
 	}
+
 	pair, err := tls.LoadX509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -43,6 +44,7 @@ func TestGenerateCertificate(t *testing.T) {
 	if left := time.Until(leaf.NotAfter); left < 9*24*time.Hour || left > 11*24*time.Hour {
 		t.Errorf("it lives %v, want ten days", left)
 	}
+
 	before, err := os.ReadFile(key)
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +58,7 @@ func TestGenerateCertificate(t *testing.T) {
 	if after, err := os.ReadFile(key); err != nil || !bytes.Equal(before, after) {
 		t.Errorf("the key was replaced (%v)", err)
 	}
+
 	// --keep must fail if only one of the two files exists.
 	if err := os.Remove(cert); err != nil {
 		t.Fatal(err)

@@ -105,6 +105,7 @@ func TestMigrateListsExactlyTheDependents(t *testing.T) {
 			manifest("networking.k8s.io/v1", "Ingress", "name: web2, namespace: shop", "spec: {ingressClassName: other}"),
 			manifest(gatewayAPI, "HTTPRoute", "name: web2, namespace: shop", "spec: {}"),
 		}
+
 		depends := map[string]bool{}
 		specs := map[string]string{}
 		for i := range 3 * len(dependencies) {
@@ -120,6 +121,7 @@ func TestMigrateListsExactlyTheDependents(t *testing.T) {
 				documents = append(documents, specs[kind])
 			}
 		}
+
 		out, _ := checkManifests(t, old.flags+" --json", strings.Join(documents, ""))
 		var report struct {
 			Objects []struct{ Kind, Verdict string }
@@ -127,6 +129,7 @@ func TestMigrateListsExactlyTheDependents(t *testing.T) {
 		if err := json.Unmarshal([]byte(out), &report); err != nil || strings.Contains(out, "hunter2") {
 			t.Fatalf("want JSON without the secret (%v): %s", err, out)
 		}
+
 		listed := map[string]bool{}
 		for _, object := range report.Objects {
 			listed[object.Kind] = object.Verdict != "served"
@@ -146,6 +149,7 @@ func TestMigrateReportsWhatIsLeft(t *testing.T) {
 	const sluicePeer = "{namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: sluice-dataplane}}}"
 	kongShop := oldKong("") + shopIngress("kong", "")
 	nginxShop := oldNginx + shopIngress("nginx", "")
+
 	basicAuth := func(target string) string {
 		return manifest("gateway.envoyproxy.io/v1", "SecurityPolicy", "name: auth, namespace: shop",
 			"spec: {basicAuth: {users: hunter2}, targetRefs: [{"+target+"}]}")
@@ -154,6 +158,7 @@ func TestMigrateReportsWhatIsLeft(t *testing.T) {
 		return oldKong("") + shopIngress("kong", "konghq.com/plugins: limit") +
 			manifest("configuration.konghq.com/v1", "KongPlugin", "name: limit, namespace: shop", "plugin: rate-limiting, config: {"+config+"}")
 	}
+
 	// Each case has flags and manifests, followed by what the output and the error must contain or, after "!", must not.
 	for name, c := range map[string][]string{
 		"policy on a route": {

@@ -20,6 +20,7 @@ func TestMigrateInPlace(t *testing.T) {
 	const nothingLeft = "0 incomplete, 0 different, 0 refused"
 	nginx := oldProxy(`{name: controller, image: r.test/ingress-nginx/controller, args: [--publish-service=edge/old, "--validating-webhook=:8443"],
 ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {name: metrics, containerPort: 10254}]}`, 80) + shopIngress("nginx", "")
+
 	webhook := func(target, policy string) string {
 		return edgeService("hook", "ports: [{port: 443, targetPort: "+target+"}]") +
 			manifest("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration", "name: hook",
@@ -33,6 +34,7 @@ ports: [{name: http, containerPort: 80}, {name: webhook, containerPort: 8443}, {
 	}
 	withPod := func(fields string) string { return strings.Replace(nginx, "containers:", fields+", containers:", 1) }
 	withOwner := func(metadata string) string { return nginx + edgeService("extra, "+metadata, "ports: [{port: 80}]") }
+
 	// Each case has manifests, followed by what the output and the error must contain or, after "!", must not.
 	for name, c := range map[string][]string{
 		"plain": {
@@ -171,6 +173,7 @@ func TestMigrateReportsActionsFirst(t *testing.T) {
 		manifests += manifest("networking.k8s.io/v1", "Ingress", fmt.Sprint("name: other-", i), "spec: {ingressClassName: other}")
 	}
 	manifests += manifest("networking.k8s.io/v1beta1", "Ingress", "name: old", "")
+
 	short, _ := checkManifests(t, "--ingress_class nginx --values "+t.TempDir()+"/values.yaml", manifests)
 	expectTexts(t, "default", short, []string{
 		"ignored-19", "skipped: 17 more", "20 different", "!fine-", "!carried over:", "!mode: stateless", "publishStatus: true",
@@ -178,6 +181,7 @@ func TestMigrateReportsActionsFirst(t *testing.T) {
 	if !strings.HasPrefix(short, "refused: ") || strings.Count(short, "http2-push-preload") != 1 {
 		t.Errorf("want the refusal first, and each finding once:\n%s", short)
 	}
+
 	for _, flag := range []string{"--all", "--json"} {
 		full, _ := checkManifests(t, "--ingress_class nginx "+flag, manifests)
 		expectTexts(t, flag, full, []string{"fine-19", "other-19", "proxy.httpPort", "stateless"})

@@ -43,6 +43,7 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 	user := badgeUser("text: a")
 	code := luaConfigMap("badge", luaHandler, "")
 	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
+
 	for name, c := range map[string][]string{
 		"ConfigMap":      {mounted + code + user, "0 refused", sameProxy, "configMap: badge", "!extraVolumes", "!sluice-migrate-"},
 		"not loadable":   {mounted + luaConfigMap("badge", "error('no')", "") + user, "the plugin badge cannot run", "!configMap: badge"},
@@ -88,6 +89,7 @@ func TestMigrateCarriesLuaPlugins(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { expectReport(t, "kong --in-place --run-lua", c[0], c[1:]...) })
 	}
+
 	expectReport(t, "kong", mounted+code+user, "0 refused", "need the Lua code of namespace edge: ConfigMap badge")
 }
 

@@ -19,6 +19,7 @@ func TestMigrateKubernetesManifests(t *testing.T) {
 		}
 		return err
 	}
+
 	err := check("--ingress_class kong --from testdata/manifests --all",
 		"served: Ingress default/good", "served: KongPlugin default/auth", "served: Gateway default/edge", "served: HTTPRoute default/good",
 		"skipped: Ingress default/foreign", "incomplete: HTTPRoute default/elsewhere", "different: Ingress default/ignored", "fix: remove it",
@@ -27,6 +28,7 @@ func TestMigrateKubernetesManifests(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "fix the refused") {
 		t.Errorf("got %v, want a refusal", err)
 	}
+
 	if err := check("--ingress_class kong --from testdata/manifests/app.yaml --json", `"counts":{"incomplete":2,"served":4,"skipped":1}`); err != nil {
 		t.Error(err)
 	}
@@ -36,12 +38,14 @@ func TestMigrateKubernetesManifests(t *testing.T) {
 	if err := check("--ingress_class nginx --from testdata/location.yaml", "Warning: found no Deployment or DaemonSet"); err != nil {
 		t.Error(err)
 	}
+
 	noController := "--ingress_class nginx --from testdata/location.yaml --values " + prefix + "/values.yaml"
 	for _, flags := range []string{noController, "--from testdata/absent", "--from testdata/manifests/app.yaml --kubernetes_namespaces other"} {
 		if err := check(flags); err == nil || strings.Contains(err.Error(), "fix the refused") {
 			t.Errorf("%s: got %v, want a failure", flags, err)
 		}
 	}
+
 	if files, _ := os.ReadDir(prefix); len(files) > 0 {
 		t.Errorf("the check wrote %v", files)
 	}

@@ -18,6 +18,7 @@ func TestMigrateKeepsWhatIngressNginxIgnores(t *testing.T) {
 		passthrough = "ssl-passthrough: 'true'"
 		snippet     = "configuration-snippet: 'add_header A a;'"
 	)
+
 	for name, c := range map[string]struct {
 		tag, flags, keys, annotation string
 		want                         []string
@@ -69,6 +70,7 @@ func TestMigrateNamesLimitsOnRequests(t *testing.T) {
 rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}`), want...)
 		})
 	}
+
 	for directive, advice := range map[string]string{
 		"large_client_header_buffers 4 16k": buffers,
 		"client_header_buffer_size 16k":     buffers,
@@ -82,6 +84,7 @@ rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {serv
 		check("server-snippet with "+directive, "server"+snippet, "", want...)
 		check("http-snippet with "+directive, "http"+snippet, "", want...)
 	}
+
 	check("default", "server-snippet: 'large_client_header_buffers 4 8k; client_header_buffer_size 4k;'", "", same)
 	check("key", "large-client-header-buffers: 4 16k", "", same, "nginx_http_large_client_header_buffers: 4 16k")
 	check("key of a timeout", "client-body-timeout: '300'", "", same, "nginx_http_client_body_timeout")

@@ -34,6 +34,7 @@ func TestTokenLifecycle(t *testing.T) {
 	st := openStore(t, path)
 	c := &clock{time.Unix(1_800_000_000, 0)}
 	tokens := access.NewDirectory(st, c.now)
+
 	known, token, err := tokens.CreateToken(t.Context(), access.TokenRequest{Name: "ci", Role: access.Editor, ExpiresAt: c.at.Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
@@ -44,6 +45,7 @@ func TestTokenLifecycle(t *testing.T) {
 	if _, _, err := tokens.CreateToken(t.Context(), access.TokenRequest{Name: "ci", Role: access.Admin}); !errors.Is(err, access.ErrNameTaken) {
 		t.Errorf("a name twice: %v", err)
 	}
+
 	last := token[len(token)-1]
 	flipped := token[:len(token)-1] + string(last^1)
 	for name, wrong := range map[string]string{
@@ -57,10 +59,12 @@ func TestTokenLifecycle(t *testing.T) {
 	if _, err := tokens.Authenticate(t.Context(), ""); !errors.Is(err, access.ErrNoToken) {
 		t.Errorf("no token: %v", err)
 	}
+
 	again := access.NewDirectory(st, c.now)
 	if _, err := again.Authenticate(t.Context(), token); err != nil {
 		t.Errorf("after a restart: %v", err)
 	}
+
 	if err := st.View(t.Context(), func(tx store.Tx) error {
 		return tx.List(access.KindTokens, "", 10, func(_ string, body []byte) bool {
 			if strings.Contains(string(body), token[len(known.Prefix)+1:]) {
@@ -71,11 +75,13 @@ func TestTokenLifecycle(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	c.at = c.at.Add(time.Hour)
 	if got, err := tokens.Authenticate(t.Context(), token); !errors.Is(err, access.ErrExpired) || got == nil {
 		t.Errorf("expired: %v", err)
 	}
 	c.at = c.at.Add(-time.Hour)
+
 	if err := tokens.RevokeToken(t.Context(), "ci"); err != nil {
 		t.Fatal(err)
 	}
@@ -85,6 +91,7 @@ func TestTokenLifecycle(t *testing.T) {
 	if err := tokens.RevokeToken(t.Context(), "ci"); !errors.Is(err, access.ErrNotFound) {
 		t.Errorf("revoked twice: %v", err)
 	}
+
 	if p, err := st.Position(); err != nil || p.Revision != 0 {
 		t.Errorf("tokens make revisions: %v %v", p, err)
 	}
@@ -122,6 +129,7 @@ func TestRoles(t *testing.T) {
 	use := func(action access.Action, area access.Area, workspace string) access.Attributes {
 		return access.Attributes{Action: action, Area: area, Workspace: workspace}
 	}
+
 	for _, test := range []struct {
 		use  access.Attributes
 		want string
@@ -162,6 +170,7 @@ func TestRoles(t *testing.T) {
 			t.Errorf("%+v: %q may, want %q", test.use, got, test.want)
 		}
 	}
+
 	inDefault := access.Token{Role: access.ReadOnly, Workspace: "default"}
 	if !inDefault.Principal().Allows(use(access.Read, access.Entities, "")) || inDefault.Principal().Allows(use(access.Create, access.Entities, "")) {
 		t.Error("a reader of the default workspace")
@@ -175,6 +184,7 @@ func TestThrottle(t *testing.T) {
 	c := &clock{time.Unix(1_800_000_000, 0)}
 	th := access.NewThrottle(c.now)
 	a := netip.MustParseAddr("192.0.2.1")
+
 	var holds []time.Duration
 	for range 13 {
 		hold, release := th.RecordFailure(a)
@@ -188,9 +198,11 @@ func TestThrottle(t *testing.T) {
 			t.Fatalf("held %v, want %v", holds, want)
 		}
 	}
+
 	if hold, _ := th.RecordFailure(netip.MustParseAddr("192.0.2.2")); hold != 0 {
 		t.Error("another address is held")
 	}
+
 	var releases []func()
 	for range 4 {
 		if _, blocked := th.Blocked(a); blocked {
@@ -202,14 +214,17 @@ func TestThrottle(t *testing.T) {
 	if after, blocked := th.Blocked(a); !blocked || after != 10*time.Second {
 		t.Errorf("not blocked with four held: %v", after)
 	}
+
 	releases[0]()
 	if _, blocked := th.Blocked(a); blocked {
 		t.Error("still blocked")
 	}
+
 	c.at = c.at.Add(11 * time.Minute)
 	if hold, _ := th.RecordFailure(a); hold != 0 {
 		t.Errorf("not forgotten: %v", hold)
 	}
+
 	// IPv6 clients are throttled per /64, and IPv4-mapped addresses count as IPv4.
 	for i, text := range []string{"2001:db8::1", "2001:db8::2", "2001:db8::ffff:3", "2001:db8:0:0:9::", "2001:db8::5", "2001:db8::6"} {
 		hold, _ := th.RecordFailure(netip.MustParseAddr(text))
@@ -217,6 +232,7 @@ func TestThrottle(t *testing.T) {
 			t.Errorf("%s: held %v", text, hold)
 		}
 	}
+
 	// Memory is bounded: the oldest addresses are evicted.
 	for i := range 20_000 {
 		th.RecordFailure(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}))

@@ -13,6 +13,7 @@ func TestAdmit(t *testing.T) {
 	f := newFixture(t)
 	f.ann.Account.Groups = []string{"everyone", editors}
 	f.update("default", f.saveAnn)
+
 	for _, c := range []struct {
 		about, name, subject, group string
 		proof                       access.Proof
@@ -42,6 +43,7 @@ func TestAdmit(t *testing.T) {
 			t.Fatalf("%s: admitted as %s, want %s", c.about, u.Name, c.want)
 		}
 	}
+
 	f.wantWorkspaces() // the demotion reaches the session that ann already had
 }
 

@@ -18,6 +18,7 @@ func TestControlPlanesShareTheDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, b := access.NewDirectory(st, nil), access.NewDirectory(st, nil)
+
 	saved := make(chan string, 2)
 	var starts sync.WaitGroup
 	for _, d := range []*access.Directory{a, b} {
@@ -31,12 +32,14 @@ func TestControlPlanesShareTheDirectory(t *testing.T) {
 	if len(saved) != 1 {
 		t.Fatalf("%d first tokens, want 1", len(saved))
 	}
+
 	tokens := []string{<-saved, "password"}
 	for _, token := range tokens {
 		if p, err := b.Authenticate(t.Context(), token); err != nil || !p.Allows(access.Attributes{Action: access.Create, Area: access.Security}) {
 			t.Fatalf("got %+v, %v, want a super-admin", p, err)
 		}
 	}
+
 	if err := errors.Join(a.RevokeToken(t.Context(), "first"), a.Update(t.Context(), "default", "", func(r *access.Realm) error {
 		u, err := r.User("kong_admin")
 		if err != nil {

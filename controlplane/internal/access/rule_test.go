@@ -29,6 +29,7 @@ func TestAuthorize(t *testing.T) {
 	read := func(area Area, workspace, path string) Attributes {
 		return Attributes{Action: Read, Area: area, Workspace: workspace, Path: strings.Split(path, "/")[1:], Aliases: Aliases{Names: []string{"alias"}}}
 	}
+
 	all := allow(Any, Any)
 	service := read(Entities, "team", "/services/a")
 	export := read(Configuration, "", "/config")
@@ -37,6 +38,7 @@ func TestAuthorize(t *testing.T) {
 	load.Action = Create
 	dump := read(Entities, "team", "/dump")
 	dump.Bulk = true
+
 	for _, c := range []struct {
 		name    string
 		rules   []Rule
@@ -97,6 +99,7 @@ func TestAuthorize(t *testing.T) {
 func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 	noConsumers := []Rule{allow(Any, Any), deny("team", "/consumers/*")}
 	noDeletes := []Rule{allow(Any, Any), deny("team", "/consumers/*", Delete)}
+
 	for _, c := range []struct {
 		own   []Rule
 		other Rule
@@ -184,6 +187,7 @@ func TestNobodyGrantsARequestThatTheyAreDenied(t *testing.T) {
 				rules = append(rules, allow(workspace, endpoint, action))
 			}
 		}
+
 		for _, path := range paths {
 			segments := strings.Split(path, "/")[1:]
 			bulk := segments[0] != "consumers"
@@ -195,6 +199,7 @@ func TestNobodyGrantsARequestThatTheyAreDenied(t *testing.T) {
 			}
 		}
 	}
+
 	for _, denial := range rules {
 		denial.Negative = true
 		caller := &Principal{Rules: []Rule{allow(Any, Any), denial}}

@@ -44,11 +44,13 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = st.Close() })
+
 	g := &authServer{T: t}
 	if g.log, err = audit.New(audit.Options{Store: st, Kinds: kinds, IgnoreMethods: []string{"GET", "HEAD"}}); err != nil {
 		t.Fatal(err)
 	}
 	g.tokens = access.NewDirectory(g.log.Store(), nil)
+
 	batches := &batch.Store{Store: g.log.Store()}
 	guard := &rollout.Guard{Store: batches}
 	c, err := catalog.New(t.Context(), catalog.Options{
@@ -61,6 +63,7 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 		t.Fatal(err)
 	}
 	guard.Catalog = c
+
 	o := admin.Options{
 		Rollouts: rollout.New(rollout.Options{
 			Store: guard, Traffic: traffic.New(traffic.Options{}), Fleet: func() []nodelist.NodeStatus { return nil },
@@ -72,6 +75,7 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 	if change != nil {
 		change(&o)
 	}
+
 	if g.api, err = admin.New(o); err != nil {
 		t.Fatal(err)
 	}
@@ -117,6 +121,7 @@ func TestTokensAreRequired(t *testing.T) {
 	if err := g.tokens.RevokeToken(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, token := range map[string]string{"none": "", "wrong": good + "x", "revoked": revoked, "word": "secret"} {
 		for i, path := range []string{"/", "/services", "/status", "/admin-tokens", "/nothing", "/schemas/services"} {
 			w := g.sendFrom(fmt.Sprintf("192.0.2.%d:1", i), "GET", path, token, "")
@@ -128,6 +133,7 @@ func TestTokensAreRequired(t *testing.T) {
 	if w := g.send("GET", "/nothing", good, ""); w.Code != 404 {
 		t.Errorf("a path that is not there: %d", w.Code)
 	}
+
 	r := httptest.NewRequestWithContext(t.Context(), "GET", "/services", nil)
 	r.Header.Set("Authorization", "bearer "+good)
 	w := httptest.NewRecorder()
@@ -135,6 +141,7 @@ func TestTokensAreRequired(t *testing.T) {
 	if w.Code != 200 {
 		t.Errorf("as a bearer: %d %s", w.Code, w.Body)
 	}
+
 	r = httptest.NewRequestWithContext(t.Context(), "OPTIONS", "/services", nil)
 	r.Header.Set("Origin", "https://manager.example")
 	r.Header.Set("Access-Control-Request-Headers", "Kong-Admin-Token")
@@ -144,6 +151,7 @@ func TestTokensAreRequired(t *testing.T) {
 		w.Header().Get("Access-Control-Allow-Origin") != "https://manager.example" {
 		t.Errorf("a preflight: %d %v", w.Code, w.Header())
 	}
+
 	w = httptest.NewRecorder()
 	g.api.Status().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/status/ready", nil))
 	if w.Code != 200 {
@@ -175,6 +183,7 @@ func TestRolesByMethodAndPath(t *testing.T) {
 		"d": g.createToken(access.TokenRequest{Role: access.Editor, Workspace: "default"}),
 		"o": g.createToken(access.TokenRequest{Role: access.Admin, Workspace: "other"}),
 	}
+
 	for _, test := range []struct {
 		method, path, body, may string
 	}{
@@ -230,6 +239,7 @@ func TestRolesByMethodAndPath(t *testing.T) {
 			t.Errorf("%s %s: %q may, want %q", test.method, test.path, may, test.may)
 		}
 	}
+
 	w := g.send("DELETE", "/services/x", tokens["r"], "")
 	if want := `{"message":"read-only, you do not have permissions to delete this resource"}`; w.Body.String() != want {
 		t.Errorf("got %s", w.Body)
@@ -265,6 +275,7 @@ func decodeRecorded(t *testing.T, w *httptest.ResponseRecorder, v any) {
 func TestTokensByAPI(t *testing.T) {
 	g := newAuthServer(t, nil)
 	first := g.createToken(access.TokenRequest{Name: "first", Role: access.Admin})
+
 	for body, want := range map[string]string{
 		`{"role":"admin"}`:           `"name":"required field missing"`,
 		`{"name":"x"}`:               `"role":"required field missing"`,
@@ -280,6 +291,7 @@ func TestTokensByAPI(t *testing.T) {
 			t.Errorf("%s: %d %s", body, w.Code, w.Body)
 		}
 	}
+
 	w := g.send("POST", "/admin-tokens", first, `{"name":"ci","role":"editor","workspace":"default","ttl":3600,"comment":"pipeline"}`)
 	var created map[string]any
 	decodeRecorded(t, w, &created)
@@ -288,12 +300,14 @@ func TestTokensByAPI(t *testing.T) {
 		w.Header().Get("Cache-Control") != "no-store" {
 		t.Fatalf("%d %s", w.Code, w.Body)
 	}
+
 	if w := g.send("POST", "/admin-tokens", first, `{"name":"ci","role":"editor"}`); w.Code != 409 || !strings.Contains(w.Body.String(), `UNIQUE violation`) {
 		t.Errorf("a name twice: %d %s", w.Code, w.Body)
 	}
 	if w := g.send("POST", "/services", token, `{"host":"h"}`); w.Code != 201 {
 		t.Errorf("the new token: %d %s", w.Code, w.Body)
 	}
+
 	for _, path := range []string{"/admin-tokens", "/admin-tokens/ci", "/audit/objects", "/audit/requests"} {
 		if w := g.send("GET", path, first, ""); w.Code != 200 || strings.Contains(w.Body.String(), token) ||
 			strings.Contains(w.Body.String(), "hash\":") && strings.Contains(path, "tokens") {
@@ -303,6 +317,7 @@ func TestTokensByAPI(t *testing.T) {
 	if w := g.send("GET", "/admin-tokens/none", first, ""); w.Code != 404 {
 		t.Errorf("a token that is not there: %d", w.Code)
 	}
+
 	if w := g.send("DELETE", "/admin-tokens/first", first, ""); w.Code != 400 || !strings.Contains(w.Body.String(), "last token") {
 		t.Errorf("the last admin: %d %s", w.Code, w.Body)
 	}
@@ -334,6 +349,7 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newAuthServer(t, nil)
 		good := g.createToken(access.TokenRequest{Role: access.Admin})
+
 		start := time.Now()
 		for range 5 {
 			g.send("GET", "/", "guess", "")
@@ -341,12 +357,14 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 		if d := time.Since(start); d != 0 {
 			t.Errorf("the first five took %v", d)
 		}
+
 		for range 3 {
 			g.send("GET", "/", "guess", "")
 		}
 		if d := time.Since(start); d != 1750*time.Millisecond {
 			t.Errorf("the next three took %v", d)
 		}
+
 		start = time.Now()
 		if w := g.send("GET", "/", "", ""); w.Code != 401 || time.Since(start) != 0 {
 			t.Errorf("without a token: %d after %v", w.Code, time.Since(start))
@@ -357,6 +375,7 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 		if w := g.sendFrom("192.0.2.2:1", "GET", "/", "guess", ""); w.Code != 401 || time.Since(start) != 0 {
 			t.Errorf("another address: %d after %v", w.Code, time.Since(start))
 		}
+
 		codes := make(chan int, 20)
 		var wait sync.WaitGroup
 		for range 20 {
@@ -366,6 +385,7 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 		if w := g.send("GET", "/", good, ""); w.Code != 200 || time.Since(start) != 0 {
 			t.Errorf("a good token while its address is throttled: %d after %v", w.Code, time.Since(start))
 		}
+
 		wait.Wait()
 		close(codes)
 		count := map[int]int{}
@@ -382,6 +402,7 @@ func TestAuditOverHTTP(t *testing.T) {
 	g := newAuthServer(t, nil)
 	adminToken := g.createToken(access.TokenRequest{Name: "boss", Role: access.Admin})
 	reader := g.createToken(access.TokenRequest{Name: "reader", Role: access.ReadOnly})
+
 	written := g.send("POST", "/services", adminToken, `{"name":"one","host":"h"}`)
 	g.send("GET", "/services", adminToken, "")
 	g.send("POST", "/services", adminToken, `{"name":"one"}`)
@@ -390,6 +411,7 @@ func TestAuditOverHTTP(t *testing.T) {
 	if err := g.log.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	var requests struct {
 		Data  []map[string]any
 		Total int
@@ -400,6 +422,7 @@ func TestAuditOverHTTP(t *testing.T) {
 	for _, r := range requests.Data {
 		lines = append(lines, fmt.Sprintf("%v %v %v %v %v %v", r["method"], r["path"], r["status"], r["rbac_user_name"], r["client_ip"], r["changes"]))
 	}
+
 	want := []string{
 		"GET /services 401 <nil> 192.0.2.1 0", "POST /services 403 reader 192.0.2.1 0", "POST /services 400 boss 192.0.2.1 0",
 		"POST /services 201 boss 192.0.2.1 1",
@@ -411,6 +434,7 @@ func TestAuditOverHTTP(t *testing.T) {
 		r["request_id"] != written.Header().Get("X-Kong-Admin-Request-Id") {
 		t.Errorf("%v is not of revision %s", r, written.Header().Get("X-Sluice-Revision"))
 	}
+
 	var objects struct {
 		Data   []map[string]any
 		Total  int
@@ -422,10 +446,12 @@ func TestAuditOverHTTP(t *testing.T) {
 		objects.Data[0]["dao_name"] != "services" || objects.Data[0]["entity_name"] != "one" || objects.Data[0]["operation"] != "create" {
 		t.Errorf("got %v", objects)
 	}
+
 	decodeRecorded(t, g.send("GET", "/audit/objects?size=1", adminToken, ""), &objects)
 	if objects.Next == "" || g.send("GET", objects.Next, adminToken, "").Code != http.StatusOK {
 		t.Errorf("the next page is %q", objects.Next)
 	}
+
 	for _, bad := range []string{"?size=0", "?offset=x", "?before=never", "?after=-1", "?colour=red"} {
 		if w := g.send("GET", "/audit/requests"+bad, adminToken, ""); w.Code != 400 {
 			t.Errorf("%s: %d %s", bad, w.Code, w.Body)
@@ -459,6 +485,7 @@ func TestWhoami(t *testing.T) {
 	} {
 		r.Name = name
 		token := g.createToken(r)
+
 		var me struct {
 			Enforced   bool
 			Name, Role string
@@ -472,6 +499,7 @@ func TestWhoami(t *testing.T) {
 			me.ExpiresAt != nil || w.Header().Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
 		}
+
 		for _, call := range []struct{ area, action, method, path, body string }{
 			{"entities", "read", "GET", "/services", ""},
 			{"entities", "create", "POST", "/services", `{"host":"h"}`},
@@ -488,9 +516,11 @@ func TestWhoami(t *testing.T) {
 			}
 		}
 	}
+
 	if w := g.send("GET", "/whoami", "", ""); w.Code != 401 {
 		t.Errorf("nobody: %d %s", w.Code, w.Body)
 	}
+
 	open := newAuthServer(t, func(o *admin.Options) { o.EnforceTokens = false })
 	if w := open.send("GET", "/whoami", "", ""); w.Code != 200 ||
 		!strings.Contains(w.Body.String(), `"security":["read","create","update","delete"]`) || !strings.Contains(w.Body.String(), `"enforced":false`) {

@@ -128,6 +128,7 @@ func TestDryRunsShowImpact(t *testing.T) {
 		}
 		metrics.Add("node", name, []traffic.Slice{{Sequence: 1, Cells: []traffic.Cell{{Key: key, Statuses: []traffic.Count{{Of: 200, N: n}}}}}})
 	}
+
 	const dryRun = "POST /batch?dry_run=1 "
 	for request, want := range map[string][]string{
 		dryRun + batchBody(`DELETE /routes/a`):                                {"a delete 70"},
@@ -141,6 +142,7 @@ func TestDryRunsShowImpact(t *testing.T) {
 	} {
 		var out struct{ Impact impact.Report }
 		g.wantStatus(200, g.root, request).decode(&out)
+
 		var got []string
 		for _, e := range out.Impact.Routes {
 			got = append(got, fmt.Sprint(e.Name, " ", e.Operation, " ", e.Requests))

@@ -94,6 +94,7 @@ func BenchmarkAdmin(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	n := 0
 	for _, bench := range []struct {
 		name string
@@ -125,11 +126,13 @@ func BenchmarkAdmin(b *testing.B) {
 				took = append(took, time.Since(start))
 				n++
 			}
+
 			slices.Sort(took)
 			b.ReportMetric(float64(took[len(took)/2].Microseconds()), "us/p50")
 			b.ReportMetric(float64(took[len(took)*99/100].Microseconds()), "us/p99")
 		})
 	}
+
 	b.Run("memory", func(b *testing.B) {
 		for b.Loop() {
 			runtime.GC()

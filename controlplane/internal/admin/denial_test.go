@@ -46,6 +46,7 @@ func TestRollbackKeepsAWorkspaceThatHasPermissions(t *testing.T) {
 			before := g.wantStatus(201, g.root, `POST /services {"host":"h"}`).revision()
 			g.wantStatus(201, g.root, `POST /workspaces {"name":"new"}`, `POST /workspaces {"name":"unused"}`, `POST /new/services {"host":"later.test"}`)
 			token := create(g)
+
 			g.wantStatus(200, g.root, "POST /history/"+before+"/restore").
 				wantWarning(`keeping workspace "new", because a rollback does not delete ` + dependent)
 			g.wantStatus(200, token, "GET /new/services").wantAbsent("later.test")
@@ -74,6 +75,7 @@ func TestNoEndpointReachesADeniedWorkspace(t *testing.T) {
 	workspace := g.wantStatus(200, g.root, `PATCH /workspaces/pay {"comment":"seeded"}`).id()
 	g.createToken(access.TokenRequest{Name: "seeded", Role: access.Editor, Workspace: "pay"})
 	denied := g.createUser("denied", allowAllRule, denyPayRule)
+
 	state := func() (all string) {
 		for _, path := range []string{"/pay/config", "/workspaces/pay", "/admin-tokens/seeded"} {
 			all += g.wantStatus(200, g.root, "GET "+path).body
@@ -81,6 +83,7 @@ func TestNoEndpointReachesADeniedWorkspace(t *testing.T) {
 		return all
 	}
 	before := state()
+
 	for pattern := range g.api.Areas() {
 		for _, value := range []string{id, workspace, "pay", "5"} {
 			for _, prefix := range []string{"", "/team", "/pay"} {
@@ -96,12 +99,15 @@ func TestNoEndpointReachesADeniedWorkspace(t *testing.T) {
 	if after := state(); after != before {
 		t.Errorf("the workspace changed:\n%s\n%s", before, after)
 	}
+
 	g.wantStatus(403, denied, "GET /audit/objects", "GET /clustering/data-planes", "GET /sessions", "GET /workspaces/pay/meta",
 		`POST /batch {"operations":[{"method":"DELETE","path":"/workspaces/pay?cascade=true"}]}`,
 		`POST /rbac/roles/denied/endpoints {"endpoint":"/audit/objects","actions":"read"}`)
+
 	g.wantStatus(201, g.root, `POST /rbac/roles {"name":"helper"}`)
 	g.wantStatus(403, denied, `POST /rbac/roles/helper/endpoints {"endpoint":"/audit/objects","actions":"read"}`,
 		`POST /rbac/roles/helper/endpoints {"endpoint":"/workspaces/*","actions":"delete"}`)
+
 	g.wantStatus(200, denied, "PUT /workspaces/other {}", "GET /workspaces").wantBody(`"other"`)
 	g.wantStatus(204, denied, "DELETE /workspaces/other")
 

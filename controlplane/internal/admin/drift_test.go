@@ -121,6 +121,7 @@ func TestKongVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = st.Close() })
+
 	kinds := entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()})
 	open := func(version string) (flagFixture, *catalog.Catalog) {
 		d := dialect.Of(version)
@@ -128,6 +129,7 @@ func TestKongVersion(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		api, err := admin.New(admin.Options{Catalog: c, Kinds: kinds, Dialect: d, Plugins: plugins.Bundled().Set, Fleet: &fakeFleet{}})
 		if err != nil {
 			t.Fatal(err)
@@ -135,13 +137,16 @@ func TestKongVersion(t *testing.T) {
 		t.Cleanup(api.Close)
 		return flagFixture{authServer: &authServer{T: t, api: api}}, c
 	}
+
 	older, _ := open("3.9")
 	newer, newerCatalog := open("3.15")
+
 	newer.shows("GET /", "", `"version":"3.15.0.0"`, `"edition":"enterprise"`, `"rbac":"off"`)
 	basic := newer.shows("PUT /plugins/b", `{"name":"basic-auth"}`, `"strategy":"off"`, `"error_on_miss":true`)
 	newer.shows("PUT /plugins/b", basic)
 	newer.shows("DELETE /plugins/b", "")
 	newer.shows("GET /schemas/routes", "", `"default":["https"]`, "!tie_break")
+
 	newer.shows("GET /schemas/plugins/cors", "", "allow_origin_absent", "!allow_requested_method")
 	newer.shows("POST /plugins", `{"name":"cors"}`, `"allow_origin_absent":true`, "!allow_requested_method")
 	older.shows("GET /plugins", "", "!allow_origin_absent")
@@ -161,6 +166,7 @@ func TestKongVersion(t *testing.T) {
 		newer.shows("PUT "+item, tt.body, tt.after)
 		older.shows("GET "+item, "", tt.after)
 	}
+
 	route, err := newerCatalog.Prepare(kinds.ByKind("routes"), schema.Object{"paths": []any{"/"}}, nil)
 	if err != nil || fmt.Sprint(route["protocols"]) != "[http https]" {
 		t.Errorf("a controller's route = %v, %v, want the protocols http and https", route, err)

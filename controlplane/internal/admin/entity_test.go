@@ -78,6 +78,7 @@ func TestWaitParameter(t *testing.T) {
 		err:    nodelist.ErrNotApplied,
 	}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
+
 	for _, bad := range []headers{
 		{"X-Sluice-Wait": "some"},
 		{"X-Sluice-Wait": "-1"},
@@ -94,6 +95,7 @@ func TestWaitParameter(t *testing.T) {
 		s.do("POST", "/services", bad, `{"name":"x","host":"h"}`).wantStatus(400).wantBody("X-Sluice-Wait")
 	}
 	s.do("GET", "/services/x", nil, "").wantStatus(404) // rejected before the write
+
 	for _, spec := range []string{"all", "quorum", "50%", "2"} {
 		r := s.do("POST", "/services", headers{
 			"Content-Type":          "application/json",
@@ -109,6 +111,7 @@ func TestWaitParameter(t *testing.T) {
 	if len(f.waited) != 4 || f.waited[3].Revision <= f.waited[0].Revision {
 		t.Errorf("waited for %v", f.waited)
 	}
+
 	twice, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL+"/services", strings.NewReader("host=h"))
 	if err != nil {
 		t.Fatal(err)
@@ -121,12 +124,14 @@ func TestWaitParameter(t *testing.T) {
 	if _ = r.Body.Close(); r.StatusCode != http.StatusBadRequest {
 		t.Errorf("two headers are answered with %d", r.StatusCode)
 	}
+
 	// A request that writes in two steps waits once, after the second.
 	s.do("POST", "/routes", asForm, `name=alone&paths[]=/`).wantStatus(201)
 	s.do("PUT", "/routes/alone/service", headers{"Content-Type": asForm["Content-Type"], "X-Sluice-Wait": "all"}, `host=h`).wantStatus(200)
 	if len(f.waited) != 5 {
 		t.Errorf("waited for %v", f.waited)
 	}
+
 	f.err = errors.New("hub is gone")
 	s.do("POST", "/services", headers{"Content-Type": "application/json", "X-Sluice-Wait": "all"}, `{"host":"h"}`).wantStatus(201)
 }
@@ -155,21 +160,25 @@ func TestNestedAndReferencePaths(t *testing.T) {
 	s.do("POST", "/services", asForm, "name=one&url=http://a.example").wantStatus(201)
 	s.do("POST", "/services", asForm, "name=two&url=http://b.example").wantStatus(201)
 	s.do("POST", "/services/one/routes", asForm, "name=r&paths[]=/r").wantStatus(201)
+
 	s.do("GET", "/services/two/routes/r", nil, "").wantStatus(404).wantBody(`{"message":"Not found"}`)
 	s.do("PATCH", "/services/two/routes/r", asForm, "paths[]=/x").wantStatus(404).wantBody(`{"message":"Not found"}`)
 	s.do("DELETE", "/services/two/routes/r", nil, "").wantStatus(404)
+
 	s.do("GET", "/routes/r/service", nil, "").wantStatus(200).wantBody(`"name":"one"`)
 	s.do("PUT", "/services/two/routes/r", asForm, "paths[]=/r").wantStatus(200) // moves the route to the other service
 	s.do("GET", "/routes/r/service", nil, "").wantStatus(200).wantBody(`"name":"two"`)
 	s.do("PUT", "/services/one/routes/r", asForm, "paths[]=/r").wantStatus(200)
 	s.do("DELETE", "/routes/r/service", nil, "").wantStatus(405)
 	s.do("PATCH", "/services/one/routes/r", asForm, "paths[]=/x").wantStatus(200).wantBody(`"paths":["/x"]`)
+
 	var routes struct{ Data []map[string]any }
 	s.do("GET", "/services/one/routes", nil, "").wantStatus(200).decode(&routes)
 	if len(routes.Data) != 1 {
 		t.Errorf("routes of one: %v", routes.Data)
 	}
 	s.do("GET", "/services/two/routes", nil, "").wantStatus(200).wantBody(`{"data":[],"next":null}`)
+
 	s.do("POST", "/consumers", asForm, "username=a b/c&custom_id=cid").wantStatus(201)
 	s.do("GET", "/consumers/a%20b%2Fc", nil, "").wantStatus(200).wantBody(`"custom_id":"cid"`)
 	s.do("GET", "/consumers/a+b%2Fc", nil, "").wantStatus(200).wantBody(`"custom_id":"cid"`)
@@ -177,6 +186,7 @@ func TestNestedAndReferencePaths(t *testing.T) {
 	s.do("GET", "/consumers?custom_id=nope", nil, "").wantStatus(200).wantBody(`{"data":[],"next":null}`)
 	s.do("PUT", "/consumers/a%20b%2Fc/key-auth/k", nil, "").wantStatus(200).wantBody(`"key":"k"`)
 	s.do("GET", "/key-auths/k/consumer", nil, "").wantStatus(200).wantBody(`"username":"a b/c"`)
+
 	s.do("GET", "/snis/x/certificate", nil, "").wantStatus(404)
 	s.do("GET", "/targets", nil, "").wantStatus(404)
 }
@@ -186,6 +196,7 @@ func TestPagination(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		s.do("POST", "/services", asForm, "host=h&tags=t&name="+name).wantStatus(201)
 	}
+
 	seen := map[string]bool{}
 	for path, pages := "/services?size=2&tags=t", 0; path != ""; pages++ {
 		var page struct {
@@ -194,6 +205,7 @@ func TestPagination(t *testing.T) {
 			Offset *string
 		}
 		s.do("GET", path, nil, "").wantStatus(200).decode(&page)
+
 		for _, e := range page.Data {
 			seen[e.Name] = true
 		}
@@ -210,6 +222,7 @@ func TestPagination(t *testing.T) {
 	if len(seen) != 5 {
 		t.Errorf("saw %v", seen)
 	}
+
 	s.do("GET", "/services?tags=t/x", nil, "").wantStatus(200).wantBody(`"name":"a"`)
 	s.do("GET", "/services?tags=t,x", nil, "").wantStatus(200).wantBody(`{"data":[],"next":null}`)
 	s.do("GET", "/tags/t?size=2", nil, "").wantStatus(200).wantBody(`"next":"/tags/t?offset=`)
@@ -270,9 +283,11 @@ func TestUpstreamHealth(t *testing.T) {
 	s.do("GET", "/upstreams/nope/health", nil, "").wantStatus(404)
 	s.do("POST", "/upstreams", asForm, "name=u").wantStatus(201)
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"data":[],"next":null,"node_id":"` + nodeID + `"`)
+
 	var target struct{ ID string }
 	s.do("POST", "/upstreams/u/targets", asForm, "target=127.0.0.1:1").wantStatus(201).decode(&target)
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`)
+
 	f.replies = func(string, string) []pdk.NodeReply {
 		reply := func(health string) json.RawMessage {
 			return json.RawMessage(`{"` + target.ID + `":{"health":"` + health +
@@ -286,6 +301,7 @@ func TestUpstreamHealth(t *testing.T) {
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"node_id":"a"`).wantBody(`"health":"HEALTHY","node_id":"a"`)
 	s.do("GET", "/upstreams/u/health?balancer_health=1", nil, "").wantStatus(200).wantBody(`"balancer_health":"UNHEALTHY"`).
 		wantBody(`"details":{"healthy":false`).wantBody(`"health":"HEALTHCHECKS_OFF","id"`).wantBody(`"weight":{"available":0,"total":100,"unavailable":100}`)
+
 	f.replies = nil
 	s.do("PATCH", "/upstreams/u", asForm, "healthchecks.active.healthy.interval=1").wantStatus(200)
 	s.do("POST", "/upstreams/u/targets", asForm, "target=::1&weight=0").wantStatus(201)
@@ -318,6 +334,7 @@ func TestSchemasAndValidate(t *testing.T) {
 func TestPutCertificate(t *testing.T) {
 	s := newServer(t, nil)
 	cert, key := pemPair(t)
+
 	put := func(path string, more schema.Object) []any {
 		t.Helper()
 		body := schema.Object{"cert": cert, "key": key}
@@ -326,6 +343,7 @@ func TestPutCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var out struct {
 			SNIs []any `json:"snis"`
 		}
@@ -334,6 +352,7 @@ func TestPutCertificate(t *testing.T) {
 		}
 		return out.SNIs
 	}
+
 	for _, tt := range []struct {
 		path string
 		more schema.Object
@@ -349,6 +368,7 @@ func TestPutCertificate(t *testing.T) {
 		}
 	}
 	s.do("GET", "/snis", nil, "").wantStatus(200).wantBody(`"data":[]`)
+
 	const path = "/certificates/00000000-0000-4000-8000-000000000001"
 	s.do("PATCH", path, asJSON, `{"snis":"c.test"}`).wantStatus(200).wantBody(`"snis":["c.test"]`)
 	s.do("PATCH", path, asJSON, `{"tags":null}`).wantStatus(200).wantBody(`"snis":["c.test"]`)

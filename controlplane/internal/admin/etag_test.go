@@ -92,6 +92,7 @@ func TestCompression(t *testing.T) {
 	if plain.header.Get("Content-Encoding") != "" || plain.header.Get("Vary") != "" {
 		t.Errorf("what was not asked for: %v", plain.header)
 	}
+
 	compressed := s.do("GET", "/schemas/upstreams", requested, "").wantStatus(200)
 	if compressed.header.Get("Content-Encoding") != "gzip" || compressed.header.Get("Vary") != "Accept-Encoding" || len(compressed.body) >= len(plain.body) {
 		t.Fatalf("%d bytes of %d: %v", len(compressed.body), len(plain.body), compressed.header)
@@ -103,11 +104,13 @@ func TestCompression(t *testing.T) {
 	if got, err := io.ReadAll(r); err != nil || string(got) != plain.body {
 		t.Errorf("another body: %v", err)
 	}
+
 	tag := compressed.header.Get("ETag")
 	if tag != "W/"+plain.header.Get("ETag") {
 		t.Errorf("ETag %q, uncompressed %q", tag, plain.header.Get("ETag"))
 	}
 	s.do("GET", "/schemas/upstreams", withHeaders(requested, headers{"If-None-Match": tag}), "").wantStatus(304)
+
 	for _, no := range []string{"gzip;q=0", "*;q=0", "br", "", "gzip;q=x"} {
 		if got := s.do("GET", "/schemas/upstreams", headers{"Accept-Encoding": no}, "").header.Get("Content-Encoding"); got != "" {
 			t.Errorf("Accept-Encoding %q gave %s", no, got)

@@ -59,6 +59,7 @@ func TestHistory(t *testing.T) {
 	s.do("POST", "/consumers", asJSON, `{"username":"luka"}`).wantStatus(201)
 	s.do("POST", "/consumers/luka/key-auth", asJSON, `{"key":"very-secret"}`).wantStatus(201)
 	good := s.position()
+
 	s.do("PATCH", "/services/one", asJSON, `{"host":"b.example","tags":["x"]}`).wantStatus(200)
 	patched := s.position().Revision
 	s.do("PUT", "/consumers/luka/key-auth/very-secret", asJSON, `{"key":"other-secret","tags":["x"]}`) // a change of timestamps alone would not be undone
@@ -81,6 +82,7 @@ func TestHistory(t *testing.T) {
 	if len(list.Data) < 9 || list.Data[0].First[0].Operation != "create" || list.Data[0].First[0].Name != "r" || !list.Data[0].Restorable || list.Oldest != 0 {
 		t.Errorf("the list: %+v", list)
 	}
+
 	one := s.history(fmt.Sprint("/history/", patched))
 	if len(one.Entities) != 1 || one.Entities[0].Operation != "update" || one.Entities[0].Name != "one" || one.Entities[0].Workspace != "default" {
 		t.Fatalf("the patch: %+v", one)
@@ -88,6 +90,7 @@ func TestHistory(t *testing.T) {
 	if got := one.fields(0); got != "host=a.example>b.example tags=<nil>>[x]" {
 		t.Errorf("fields of the patch: %s", got)
 	}
+
 	preview := s.history(fmt.Sprint("/history/", good.Revision, "/preview"))
 	byKind := map[string][]string{}
 	for _, e := range preview.Entities {
@@ -98,6 +101,7 @@ func TestHistory(t *testing.T) {
 		preview.Head != int64(s.position().Revision) {
 		t.Errorf("preview %s, head %d", got, preview.Head)
 	}
+
 	for _, path := range []string{
 		"/history?size=50",
 		fmt.Sprint("/history/", good.Revision),
@@ -110,6 +114,7 @@ func TestHistory(t *testing.T) {
 			}
 		}
 	}
+
 	// The restore fails if the configuration has changed since the preview.
 	before := s.position()
 	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d}`, before.Revision-1)).
@@ -119,6 +124,7 @@ func TestHistory(t *testing.T) {
 	if s.position() != before {
 		t.Error("a refused restore changed something")
 	}
+
 	restored := s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d}`, before.Revision)).wantStatus(200)
 	now := s.position()
 	if restored.header.Get("X-Sluice-Revision") != fmt.Sprint(now.Revision) || now.Revision != before.Revision+1 {
@@ -132,6 +138,7 @@ func TestHistory(t *testing.T) {
 	if got := s.history(fmt.Sprint("/history/", good.Revision, "/preview")); got.Changes != 0 {
 		t.Errorf("there is something left to restore: %+v", got)
 	}
+
 	// Restoring the current state changes nothing, and a restore can itself be undone.
 	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), nil, "").wantStatus(200).wantBody(`"changes":0`)
 	if s.position() != now {
@@ -141,6 +148,7 @@ func TestHistory(t *testing.T) {
 	if s.position().Root != before.Root {
 		t.Error("the undone restore is not undone")
 	}
+
 	s.do("GET", "/history/9999", nil, "").wantStatus(404)
 	s.do("GET", "/history/x", nil, "").wantStatus(400)
 	s.do("GET", "/history/9999/preview", nil, "").wantStatus(404)
@@ -156,9 +164,11 @@ func TestHistoryOfAWorkspace(t *testing.T) {
 	s.do("POST", "/services", asJSON, `{"name":"one","host":"a.example"}`).wantStatus(201)
 	s.do("POST", "/team/services", asJSON, `{"name":"one","host":"a.example"}`).wantStatus(201)
 	good := s.position()
+
 	s.do("PATCH", "/services/one", asJSON, `{"host":"b.example"}`).wantStatus(200)
 	elsewhere := s.position().Revision
 	s.do("PATCH", "/team/services/one", asJSON, `{"host":"b.example"}`).wantStatus(200)
+
 	if r := s.do("GET", "/team/history", nil, "").wantStatus(200); strings.Count(r.body, `"revision":`) != 2 {
 		t.Errorf("the team's history: %s", r.body)
 	}
@@ -166,9 +176,11 @@ func TestHistoryOfAWorkspace(t *testing.T) {
 	if p := s.history(fmt.Sprint("/team/history/", good.Revision, "/preview")); p.Changes != 1 || p.Entities[0].Workspace != "team" {
 		t.Errorf("preview %+v", p)
 	}
+
 	s.do("POST", fmt.Sprint("/team/history/", good.Revision, "/restore"), nil, "").wantStatus(200)
 	s.do("GET", "/team/services/one", nil, "").wantStatus(200).wantBody("a.example")
 	s.do("GET", "/services/one", nil, "").wantStatus(200).wantBody("b.example")
+
 	// A workspace deleted with cascade is restored with its entities.
 	s.do("DELETE", "/workspaces/team?cascade=true", nil, "").wantStatus(204)
 	s.do("GET", "/team/services/one", nil, "").wantStatus(404)
@@ -177,12 +189,14 @@ func TestHistoryOfAWorkspace(t *testing.T) {
 	if s.position().Root != good.Root {
 		t.Error("the configuration is not what it was")
 	}
+
 	// The restore also works if a new workspace has taken the deleted workspace's name.
 	s.do("DELETE", "/workspaces/team?cascade=true", nil, "").wantStatus(204)
 	s.do("POST", "/workspaces", asJSON, `{"name":"team"}`).wantStatus(201)
 	s.do("POST", "/team/services", asJSON, `{"name":"one","host":"c.example"}`).wantStatus(201)
 	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), nil, "").wantStatus(200)
 	s.do("GET", "/team/services/one", nil, "").wantStatus(200).wantBody("a.example")
+
 	// A workspace created after the revision is deleted.
 	s.do("POST", "/history/0/restore", nil, "").wantStatus(200)
 	s.do("GET", "/workspaces/team", nil, "").wantStatus(404)
@@ -234,6 +248,7 @@ func TestHistoryPermissions(t *testing.T) {
 		"editor": g.createToken(access.TokenRequest{Role: access.Editor}),
 		"reader": g.createToken(access.TokenRequest{Role: access.ReadOnly}),
 	}
+
 	if w := g.send("POST", "/workspaces", tokens["admin"], `{"name":"team"}`); w.Code != 201 {
 		t.Fatal(w.Body)
 	}
@@ -242,6 +257,7 @@ func TestHistoryPermissions(t *testing.T) {
 	}
 	tokens["team editor"] = g.createToken(access.TokenRequest{Role: access.Editor, Workspace: "team"})
 	tokens["team reader"] = g.createToken(access.TokenRequest{Role: access.ReadOnly, Workspace: "team"})
+
 	for _, test := range []struct {
 		who, method, path string
 		want              int
@@ -264,6 +280,7 @@ func TestHistoryPermissions(t *testing.T) {
 			t.Errorf("%s %s by %s: %d %s, want %d", test.method, test.path, test.who, w.Code, w.Body, test.want)
 		}
 	}
+
 	w := g.send("GET", "/history", tokens["reader"], "")
 	if r := (&response{t: t, body: w.Body.String()}); w.Code == 200 {
 		r.wantBody(`"actor":"editorteam"`)

@@ -73,12 +73,14 @@ func TestHistoryOfAService(t *testing.T) {
 		if step.affects {
 			want = int64(s.position().Revision)
 		}
+
 		var list struct{ Data []historyBody }
 		s.do("GET", "/history?service=app&size=1", nil, "").wantStatus(200).decode(&list)
 		if len(list.Data) != 1 || list.Data[0].Revision != want {
 			t.Errorf("after %s the latest is %+v, want revision %d", step.request, list.Data, want)
 		}
 	}
+
 	s.do("GET", "/history?service=app&size=1", nil, "").wantBody("service=")
 	s.do("GET", "/team/history?service=app", nil, "").wantStatus(404)
 }

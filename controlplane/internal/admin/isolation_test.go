@@ -16,6 +16,7 @@ func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 		`POST /team/vaults {"name":"env","prefix":"ours","config":{"prefix":"TEAM_"}}`,
 		`POST /pay/vaults {"name":"env","prefix":"theirs"}`)
 	g.wantStatus(201, g.team, `POST /team/services {"name":"s","host":"h"}`)
+
 	for body, field := range map[string]string{
 		logPluginWithHeader("{vault://env/home}"):         "config.headers.A",
 		logPluginWithHeader("{vault://conjur/a}"):         "config.headers.A",
@@ -38,17 +39,20 @@ func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 		for _, path := range []string{"POST /team/plugins ", "POST /team/services/s/plugins ", "PUT /team/plugins/p "} {
 			g.wantStatus(403, g.team, path+body).wantBody("(" + field + ": ")
 		}
+
 		revision := g.wantStatus(200, g.root, "PUT /team/plugins/p "+body).header.Get("X-Sluice-Revision")
 		g.wantStatus(403, g.team, `PATCH /team/plugins/p {"tags":["a"]}`, `PUT /team/plugins/p {"name":"cors"}`, "DELETE /team/plugins/p")
 		g.wantStatus(204, g.root, "DELETE /team/plugins/p")
 		g.wantStatus(403, g.team, "POST /team/history/"+revision+"/restore")
 	}
+
 	g.wantStatus(403, g.team,
 		`POST /team/vaults {"name":"file","prefix":"mine"}`,
 		`PATCH /team/vaults/ours {"config":{"prefix":"X_"}}`,
 		"DELETE /team/vaults/ours",
 		`POST /team/certificates {"cert":"{vault://file/c}","key":"{vault://file/k}"}`,
 		`POST /team/plugins {"name":"acme","config":{"account_email":"a@b.test","tos_accepted":true,"storage":"kong"}}`)
+
 	g.wantStatus(201, g.team,
 		"POST /team/plugins "+logPluginWithHeader("{vault://ours/a?ttl=5}"),
 		`POST /team/plugins {"name":"grpc-web"}`,

@@ -29,12 +29,14 @@ func TestNameContains(t *testing.T) {
 			wantStatus(200)
 	}
 	s.do("POST", "/services", asJSON, `{"host":"pay"}`).wantStatus(201)
+
 	list := func(path string) rows {
 		t.Helper()
 		var got rows
 		s.do("GET", path, nil, "").wantStatus(200).decode(&got)
 		return got
 	}
+
 	if got := list("/services?name_contains=pay").names(); got != "pay-api PAYMENTS repay~ä" {
 		t.Errorf("names with pay: %s", got)
 	}
@@ -47,6 +49,7 @@ func TestNameContains(t *testing.T) {
 	if got := list("/services?name_contains=nope").names(); got != "" {
 		t.Errorf("names with nope: %s", got)
 	}
+
 	first := list("/services?name_contains=pay&size=2&tags=pay")
 	if first.names() != "pay-api PAYMENTS" || first.Next != "/services?offset="+first.Offset+"&tags=pay&size=2&name_contains=pay" {
 		t.Fatalf("first page: %+v", first)
@@ -54,15 +57,18 @@ func TestNameContains(t *testing.T) {
 	if second := list(first.Next); second.names() != "repay~ä" || second.Next != "" {
 		t.Errorf("second page: %+v", second)
 	}
+
 	s.do("POST", "/services/shop/routes", asJSON, `{"name":"pay-in","paths":["/a"]}`).wantStatus(201)
 	s.do("POST", "/services/shop/routes", asJSON, `{"name":"out","paths":["/b"]}`).wantStatus(201)
 	if got := list("/services/shop/routes?name_contains=PAY").names(); got != "pay-in" {
 		t.Errorf("routes of shop with PAY: %s", got)
 	}
+
 	s.do("POST", "/consumers", asJSON, `{"username":"a \"quoted\" name"}`).wantStatus(201)
 	if got := list("/consumers?name_contains=" + url.QueryEscape(`"Quoted"`)).names(); got != `a "quoted" name` {
 		t.Errorf("consumers: %s", got)
 	}
+
 	s.do("GET", "/certificates?name_contains=x", nil, "").wantStatus(400).wantBody("invalid option (name_contains: cannot be used with 'certificates')")
 }
 

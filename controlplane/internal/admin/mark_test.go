@@ -50,11 +50,13 @@ func TestHealthMarks(t *testing.T) {
 	s.do("POST", "/upstreams", asForm, "name=u").wantStatus(201)
 	s.do("POST", "/upstreams/u/targets", asForm, "target=10.0.0.1:80").wantStatus(201)
 	s.do("POST", "/upstreams/u/targets", asForm, "target=name.test:81").wantStatus(201)
+
 	last := int64(0)
 	put := func(path string, status int) {
 		t.Helper()
 		s.do("PUT", "/upstreams/u/targets/"+path, nil, "").wantStatus(status)
 	}
+
 	for i, state := range []string{"unhealthy", "healthy", "unhealthy"} {
 		r := s.do("PUT", "/upstreams/u/targets/10.0.0.1:80/"+state, nil, "").wantStatus(204)
 		if r.header.Get("X-Sluice-Revision") == "" {
@@ -66,6 +68,7 @@ func TestHealthMarks(t *testing.T) {
 		}
 		last = m[""].At
 	}
+
 	put("name.test:81/10.0.0.7/unhealthy", 204)
 	put("name.test:81/10.0.0.7:8443/unhealthy", 204)
 	put("name.test:81/%5B::1%5D:82/healthy", 204)
@@ -76,21 +79,25 @@ func TestHealthMarks(t *testing.T) {
 			t.Errorf("%q: %+v, there %v", address, got, ok)
 		}
 	}
+
 	put("name.test:81/name.test:81/unhealthy", 204)
 	put("name.test:81/name.test/healthy", 204)
 	if after := s.marks(); len(after) != len(m) {
 		t.Errorf("the name of a target does not stand for all of its addresses: %+v", after)
 	}
+
 	put("10.0.0.1:80/10.0.0.2:80/healthy", 404)
 	put("name.test:81/nonsense/healthy", 400)
 	put("nope:1/healthy", 404)
 	s.do("PUT", "/upstreams/nope/targets/10.0.0.1:80/healthy", nil, "").wantStatus(404)
+
 	// Exports do not include health marks, and loading a document keeps the marks of the targets that
 	// remain.
 	if doc := s.do("GET", "/config", nil, ""); strings.Contains(doc.body, "target_marks") {
 		t.Error("marks are exported")
 	}
 	s.do("GET", "/target_marks", nil, "").wantStatus(404)
+
 	s.do("DELETE", "/upstreams/u/targets/name.test:81", nil, "").wantStatus(204)
 	if m := s.marks(); len(m) != 2 {
 		t.Errorf("after its target is gone: %+v", m)
@@ -120,6 +127,7 @@ func TestHealthOfNodes(t *testing.T) {
 	var upstream, target struct{ ID string }
 	s.do("GET", "/upstreams/u", nil, "").wantStatus(200).decode(&upstream)
 	s.do("POST", "/upstreams/u/targets", asForm, "target=name.test:80").wantStatus(201).decode(&target)
+
 	f.replies = func(string, string) []pdk.NodeReply {
 		return []pdk.NodeReply{{NodeID: "a", Hostname: "host-a", Result: json.RawMessage(`{"` + target.ID + `":{
 			"health":"UNHEALTHY","dns":"SRV","since":1700000000,"why":"checks","detail":"2 timeouts",
@@ -128,6 +136,7 @@ func TestHealthOfNodes(t *testing.T) {
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).
 		wantBody(`"dns":"SRV"`).wantBody(`"weight":{"available":0,"total":7,"unavailable":7}`).
 		wantBody(`"nodes":[{"addresses":[{"detail":"2 timeouts","health":"UNHEALTHY","ip":"10.0.0.1","port":81,"since":1700000000,"weight":7,"why":"checks"}],"detail":"2 timeouts","health":"UNHEALTHY","hostname":"host-a","node_id":"a","since":1700000000,"why":"checks"}]`)
+
 	f.replies = nil
 	report := nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{
 		{Upstream: upstream.ID, Target: target.ID, Health: "DNS_ERROR", Since: 5, Reason: "names"}, {Upstream: "other", Target: "t", Health: "UNHEALTHY"},
@@ -140,6 +149,7 @@ func TestHealthOfNodes(t *testing.T) {
 	}, {State: nodelist.Applied}}
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`).
 		wantBody(`"nodes":[{"addresses":[],"health":"DNS_ERROR","hostname":"host-b","node_id":"b","reported":true,"since":5,"why":"names"}]`)
+
 	f.nodes[0].State = nodelist.Applied
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"DNS_ERROR","id"`)
 }

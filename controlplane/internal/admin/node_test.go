@@ -148,6 +148,7 @@ func TestRootHasWhatClientsNeed(t *testing.T) {
 	if got["sluice_version"] == "" {
 		t.Error("no sluice_version")
 	}
+
 	enabled := func() any {
 		var root struct {
 			Plugins struct {
@@ -161,6 +162,7 @@ func TestRootHasWhatClientsNeed(t *testing.T) {
 		}
 		return strings.Join(root.Plugins.Enabled, ",")
 	}
+
 	if got := enabled(); got != "" {
 		t.Errorf("enabled in an empty cluster: %v", got)
 	}
@@ -215,24 +217,29 @@ func TestLogLevel(t *testing.T) {
 	}}
 	s := newServer(t, func(o *admin.Options) { o.LogLevel, o.Fleet = l, f })
 	json := headers{"Content-Type": "application/json"}
+
 	s.do("GET", "/debug/node/log-level", nil, "").wantStatus(200).wantBody("log level: notice")
 	s.do("PUT", "/debug/node/log-level/nope", nil, "").wantStatus(400).wantBody("unknown log level: nope")
 	s.do("PUT", "/debug/node/log-level/notice", nil, "").wantStatus(200).wantBody("log level is already notice")
 	s.do("PUT", "/debug/node/log-level/debug", json, `{"timeout":-1}`).wantStatus(400).wantBody("timeout must be greater than or equal to 0")
 	s.do("PUT", "/debug/node/log-level/debug?timeout=90000", nil, "").wantStatus(400).wantBody("timeout must be at most 86400")
 	s.do("PUT", "/debug/node/log-level/nope", json, `{"timeout":-1}`).wantStatus(400).wantBody("unknown log level: nope")
+
 	s.do("PUT", "/debug/node/log-level/debug", nil, "").wantStatus(200).wantBody("log level changed")
 	if got := l.Get(); got != "debug" {
 		t.Fatalf("level is %s", got)
 	}
+
 	// When a second temporary change expires, the original level is restored.
 	s.do("PUT", "/debug/node/log-level/error", headers{"Content-Type": "application/x-www-form-urlencoded"}, "timeout=0.01").wantStatus(200)
 	testkit.WaitFor(t, "the original log level", func() bool { return l.Get() == "notice" })
+
 	s.do("PUT", "/debug/node/log-level/error", json, `{"timeout":0}`).wantStatus(200)
 	s.do("PUT", "/debug/cluster/log-level/debug", json, `{"timeout":5}`).wantStatus(200).wantBody(`"bad":"no answer"`)
 	if len(f.commands) != 1 || f.commands[0] != `node log-level {"level":"debug","seconds":5}` {
 		t.Errorf("asked %q", f.commands)
 	}
+
 	s.api.Close()
 	if got := l.Get(); got != "error" {
 		t.Errorf("after Close the level is %s, want the lasting one", got)
@@ -320,6 +327,7 @@ func TestConfig(t *testing.T) {
 		o.Declarative, o.MaxConfig = d, 100
 		o.Position = func() (store.Position, error) { return store.Position{}, nil }
 	})
+
 	for _, test := range []struct{ contentType, body, document, media string }{
 		{"application/json", `{"a":1}`, `{"a":1}`, "application/json"},
 		{"text/yaml; charset=utf-8", `a: 1`, `a: 1`, "text/yaml"},
@@ -335,11 +343,13 @@ func TestConfig(t *testing.T) {
 			t.Error("no X-Sluice-Revision")
 		}
 	}
+
 	json := headers{"Content-Type": "application/json"}
 	s.do("POST", "/config?check_hash=1", json, `{}`).wantStatus(304)
 	if s.do("POST", "/config?merge=1", json, `{"b":1}`).wantStatus(200).wantBody(`{"created":2,"updated":1}`); d.got != `{"b":1}` {
 		t.Errorf("merged %q", d.got)
 	}
+
 	s.do("POST", "/config", json, " ").wantStatus(400).wantBody("expected a declarative configuration")
 	s.do("POST", "/config", headers{"Content-Type": "application/x-www-form-urlencoded"}, "x=1").wantStatus(400)
 	s.do("POST", "/config", json, strings.Repeat(" ", 101)).wantStatus(413).wantBody("larger than 100 bytes")
@@ -351,6 +361,7 @@ func TestConfig(t *testing.T) {
 		"--x\r\nContent-Disposition: form-data; name=\"config\"; filename=\"kong.yml\"\r\n\r\na: 3").wantStatus(400)
 	s.do("POST", "/services", headers{"Content-Type": "text/yaml"}, "a: 1").wantStatus(415)
 	s.do("GET", "/config", nil, "").wantStatus(200).wantBody(`{"config":"_format_version: '3.0'\n"}`)
+
 	d.err = invalidDocumentError{}
 	s.do("POST", "/config", json, `{}`).wantStatus(400).wantBody(`{"code":14}`)
 	d.err = store.ErrReadOnly

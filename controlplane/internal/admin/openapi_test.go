@@ -14,10 +14,12 @@ func TestOpenAPI(t *testing.T) {
 	if again := s.do("GET", "/openapi.json", headers{"If-None-Match": first.header.Get("ETag")}, ""); again.status != 304 {
 		t.Errorf("the description asked for again: %d", again.status)
 	}
+
 	var document map[string]any
 	first.decode(&document)
 	var endpoints struct{ Data []string }
 	s.do("GET", "/endpoints", nil, "").wantStatus(200).decode(&endpoints)
+
 	paths, _ := document["paths"].(map[string]any)
 	ids := map[string]bool{}
 	for _, path := range endpoints.Data {
@@ -26,6 +28,7 @@ func TestOpenAPI(t *testing.T) {
 			t.Errorf("%s is not described", path)
 			continue
 		}
+
 		allowed := s.do("OPTIONS", strings.NewReplacer("{", "", "}", "").Replace(path), nil, "").wantStatus(204).header.Get("Allow")
 		for method := range strings.SplitSeq(allowed, ", ") {
 			if method == "HEAD" || method == "OPTIONS" {
@@ -38,6 +41,7 @@ func TestOpenAPI(t *testing.T) {
 			}
 			ids[id] = true
 		}
+
 		parameters, _ := item["parameters"].([]any)
 		if want := strings.Count(path, "{"); len(parameters) != want {
 			t.Errorf("%s has %d parameters in its path, want %d", path, len(parameters), want)
@@ -55,6 +59,7 @@ func TestOpenAPI(t *testing.T) {
 			t.Errorf("there is no schema %s", name)
 		}
 	}
+
 	text, err := json.Marshal(schemas["plugins.rate-limiting.new"])
 	if err != nil {
 		t.Fatal(err)
@@ -64,6 +69,7 @@ func TestOpenAPI(t *testing.T) {
 			t.Errorf("the schema of rate-limiting does not have %s: %s", part, text)
 		}
 	}
+
 	s.do("POST", "/openapi.json", nil, "").wantStatus(405)
 }
 

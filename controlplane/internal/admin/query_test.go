@@ -52,6 +52,7 @@ func (f flagFixture) send(status int, request, body string, header ...string) *h
 func TestEveryWriteHonorsOrRefusesADryRun(t *testing.T) {
 	f := newFlagFixture(t)
 	f.api.Intercept(func(method, pattern string) { t.Errorf("%s %s ran despite a dry run", method, pattern) })
+
 	before, previews, pluginAreas := f.revision(), 0, 0
 	for _, write := range f.api.Writes() {
 		request := write[0] + " " + regexp.MustCompile(`\{\w+\}`).ReplaceAllString(write[1], "x")
@@ -64,6 +65,7 @@ func TestEveryWriteHonorsOrRefusesADryRun(t *testing.T) {
 				previews++
 			}
 		}
+
 		for _, query := range []string{
 			"dry_run", "dry_run=", "dry_run=ture", "dry_run=0&dry_run=1", "dryrun=1", "dry-run=true", "dryRun=All", "DRY_RUN=1", "dry_run[]=1",
 			"dyr_run=1", "dry_run%3D1", "a=b;dry_run=1", "dry_run=%zz", "?dry_run=1", "a=b&amp;dry_run=1", "preview=1", "validate_only=true",
@@ -74,6 +76,7 @@ func TestEveryWriteHonorsOrRefusesADryRun(t *testing.T) {
 		if w := f.send(0, request, `{"dry_run":true}`); w.Code < 400 {
 			t.Errorf("%s with dry_run in the body: %d %s", request, w.Code, w.Body)
 		}
+
 		if f.revision() != before {
 			t.Fatalf("%s wrote a revision", request)
 		}
@@ -81,6 +84,7 @@ func TestEveryWriteHonorsOrRefusesADryRun(t *testing.T) {
 			pluginAreas++
 		}
 	}
+
 	if previews < 50 || pluginAreas < 5 {
 		t.Errorf("the walk saw %d dry runs with changes and %d endpoints of plugins", previews, pluginAreas)
 	}
@@ -95,6 +99,7 @@ func TestAmbiguousFlagsChangeNothing(t *testing.T) {
 		}
 		return body + "--b--\r\n"
 	}
+
 	before := f.revision()
 	for _, query := range []string{
 		"merge", "merge=ture", "mege=1", "Merge=1", "merge=0&merge=1", "append=1", "workspace=x", "select_tag=a", "cascade=true", "check_hash=2",
@@ -107,6 +112,7 @@ func TestAmbiguousFlagsChangeNothing(t *testing.T) {
 	} {
 		f.send(400, request, `{}`)
 	}
+
 	f.send(400, "POST /batch", batchBody("DELETE /consumers/x?dryrun=1"))
 	f.send(400, "POST /rollouts?merge=1", rolloutBody("DELETE /consumers/x"))
 	f.send(400, "DELETE /consumers/x", "dry_run=1", "Content-Type", form)
@@ -117,6 +123,7 @@ func TestAmbiguousFlagsChangeNothing(t *testing.T) {
 		f.send(400, "POST /config", parts(name, "config"), "Content-Type", multipart)
 		f.send(400, "POST /config", `{"config":"_format_version: '3.0'","`+name+`":true}`)
 	}
+
 	if f.revision() != before {
 		t.Error("a refused request wrote a revision")
 	}

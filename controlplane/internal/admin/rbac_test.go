@@ -68,6 +68,7 @@ func TestRBACLifecycle(t *testing.T) {
 func TestRBACRefusesBadInput(t *testing.T) {
 	g := newTenants(t, nil)
 	g.createUser("r", allowAllRule)
+
 	for request, text := range map[string]string{
 		`POST /rbac/users {"name":"a"}`:                                                     `"user_token":"required`,
 		`PUT /rbac/users/a {}`:                                                              `"user_token":"required`,
@@ -90,9 +91,11 @@ func TestRBACRefusesBadInput(t *testing.T) {
 	} {
 		g.wantStatus(400, g.root, request).wantBody(text)
 	}
+
 	g.wantStatus(200, g.root, "GET /rbac/users/r/roles").wantAbsent(`"admin"`)
 	g.wantStatus(409, g.root, `POST /rbac/users {"name":"r","user_token":"x"}`, `POST /team/rbac/users {"name":"x","user_token":"r"}`,
 		`POST /rbac/roles {"name":"admin"}`, "POST /rbac/roles/r/endpoints {"+allowAllRule+"}")
+
 	g.wantStatus(201, g.root, `POST /rbac/roles {"name":"editor"}`)
 	g.wantStatus(204, "r", "DELETE /admin-tokens/root")
 	g.wantStatus(400, "r", "DELETE /rbac/users/r", `PATCH /rbac/users/r {"enabled":false}`, "DELETE /rbac/roles/r").wantBody("last token")

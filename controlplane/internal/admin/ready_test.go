@@ -22,6 +22,7 @@ func TestStatusListener(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer api.Close()
+
 	h := api.Status()
 	for _, test := range []struct {
 		method, path string

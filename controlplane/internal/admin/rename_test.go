@@ -132,10 +132,12 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 	id, pluginID := uuid.NewString(), uuid.NewString()
 	kind, field, _ := strings.Cut(d.target, ".")
 	path := workspace + "/" + kind + "/" + id
+
 	named := func(name string) string {
 		more := map[string]string{"services": `,"host":"h"`, "routes": `,"paths":["/a"]`}[kind]
 		return fmt.Sprintf(`{"id":%q,%q:%q%s}`, id, field, name, more)
 	}
+
 	document := func(name, denied string) string {
 		names := strings.NewReplacer("OLD", denied)
 		plugin := schema.Object{"id": pluginID, "name": d.plugin, "config": json.RawMessage(names.Replace(d.config))}
@@ -148,6 +150,7 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 		}
 		return fmt.Sprintf(`{"_format_version":"3.0",%q:[%s],"plugins":[%s]}`, kind, named(name), text)
 	}
+
 	wantDenied := func(after string) {
 		g.Helper()
 		var page struct{ Data []schema.Object }
@@ -158,8 +161,10 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 			g.Errorf("after %s, %s %q is not denied by %v %v", after, d.target, name, plugin["condition"], d.list)
 		}
 	}
+
 	first := g.wantStatus(201, g.root, "POST "+workspace+"/config "+document(old, old)).revision()
 	wantDenied("the first load")
+
 	for _, request := range []string{
 		"PATCH " + path + " " + named(fresh),
 		"PUT " + path + " " + named(fresh),
@@ -170,6 +175,7 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 			wantDenied(request)
 			continue
 		}
+
 		g.wantStatus(200, g.root, request).wantWarning("so it now names")
 		wantDenied(request)
 		if got := g.wantStatus(200, g.root, "POST "+workspace+"/history/"+first+"/restore").warnings(); got != "" {
@@ -177,13 +183,16 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 		}
 		wantDenied("a rollback")
 	}
+
 	for _, endpoint := range []string{"/config", "/config?merge=1", "/config/sync", "/config/sync?dry_run=1"} {
 		g.wantStatus(400, g.root, "POST "+workspace+endpoint+" "+document(fresh, old)).wantBody("would lift its denial").wantBody(pluginID)
 	}
+
 	if got := g.wantStatus(200, g.root, "POST "+workspace+"/config/sync "+document(fresh, fresh)).warnings(); strings.Contains(got, "lift") {
 		g.Errorf("a document that renames both warns %q", got)
 	}
 	wantDenied("a document")
+
 	g.wantStatus(200, g.root, "POST "+workspace+"/config/sync?dry_run=1 "+document(fresh, old)).wantWarning("lifts a denial")
 	g.wantStatus(201, g.root, "POST "+workspace+`/config {"_format_version":"3.0"}`)
 }
@@ -201,11 +210,13 @@ func TestEveryListOfNamesIsDeclared(t *testing.T) {
 		"ldap-auth-advanced groups_required": "it has groups of the directory",
 		"openid-connect groups_required":     "it has groups of the provider",
 	}
+
 	suspect := regexp.MustCompile(`(?i)\b(deny|denied|block\w*|consumers?|groups?)\b`)
 	for _, p := range plugins.All {
 		if p.Role == pdk.RoleOptional {
 			continue
 		}
+
 		declared := map[string]bool{}
 		var walk func(f *schema.Field, prefix string)
 		walk = func(f *schema.Field, prefix string) {
@@ -217,6 +228,7 @@ func TestEveryListOfNamesIsDeclared(t *testing.T) {
 					}
 				}
 			}
+
 			for i := range f.Fields {
 				member := &f.Fields[i]
 				path := prefix + member.Name
@@ -230,6 +242,7 @@ func TestEveryListOfNamesIsDeclared(t *testing.T) {
 				}
 			}
 		}
+
 		walk(p.Schema.Field("config"), "")
 	}
 }

@@ -63,6 +63,7 @@ func TestReplay(t *testing.T) {
 	// Unlike Go's default client, the recorded client did not request compression.
 	r.client.Transport.(*http.Transport).DisableCompression = true
 	r.findAbsentPlugins(exchanges)
+
 	good, total, absent := map[string]int{}, map[string]int{}, map[string]int{}
 	for i := range exchanges {
 		e := &exchanges[i]
@@ -74,6 +75,7 @@ func TestReplay(t *testing.T) {
 			absent[e.Group]++
 			continue
 		}
+
 		total[e.Group]++
 		diff := r.compare(e, status, header, body)
 		if diff == "" {
@@ -87,6 +89,7 @@ func TestReplay(t *testing.T) {
 			t.Logf("%d %s %s %s %.200s:\n%s", e.N, e.Group, e.Request.Method, e.Request.Path, e.Request.Body, diff)
 		}
 	}
+
 	sum, of := 0, 0
 	for _, group := range slices.Sorted(maps.Keys(total)) {
 		sum, of = sum+good[group], of+total[group]
@@ -137,6 +140,7 @@ func (r *replay) findAbsentPlugins(exchanges []referencetest.Exchange) {
 		missing = []string{`\z.`} // matches nothing
 	}
 	r.absentPlugin = regexp.MustCompile(`(?:"name": ?"|name=|/schemas/plugins/)(?:` + strings.Join(missing, "|") + `)(?:"|&|$)`)
+
 	r.absentPath = map[string]bool{}
 	here := map[string]bool{}
 	for _, path := range r.endpoints() {
@@ -144,6 +148,7 @@ func (r *replay) findAbsentPlugins(exchanges []referencetest.Exchange) {
 			here[part] = true
 		}
 	}
+
 	for _, e := range exchanges {
 		if e.Request.Path != "/endpoints" {
 			continue
@@ -197,6 +202,7 @@ func (r *replay) send(e *referencetest.Exchange) (int, http.Header, []byte) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+
 	target, err := url.Parse(r.server)
 	if err != nil {
 		r.t.Fatal(err)
@@ -209,6 +215,7 @@ func (r *replay) send(e *referencetest.Exchange) (int, http.Header, []byte) {
 			request.Header.Add(h[0], h[1])
 		}
 	}
+
 	response, err := r.client.Do(request)
 	if err != nil {
 		r.t.Fatalf("%d: %v", e.N, err)
@@ -218,6 +225,7 @@ func (r *replay) send(e *referencetest.Exchange) (int, http.Header, []byte) {
 	if err != nil {
 		r.t.Fatalf("%d: %v", e.N, err)
 	}
+
 	if response.Close {
 		response.Header.Set("Connection", "close") // the HTTP client strips this header
 	}
@@ -241,6 +249,7 @@ func (r *replay) compare(e *referencetest.Exchange, status int, header http.Head
 	if diff := compareHeaders(e, header, len(body)); diff != "" {
 		return diff
 	}
+
 	var want, got any
 	if json.Unmarshal([]byte(e.Response.Body), &want) != nil {
 		if string(body) != e.Response.Body {
@@ -254,6 +263,7 @@ func (r *replay) compare(e *referencetest.Exchange, status int, header http.Head
 	if refusal, ok := got.(map[string]any); ok && status == http.StatusBadRequest {
 		delete(refusal, "hints") // Sluice adds them beside Kong's members
 	}
+
 	path, query, _ := strings.Cut(e.Request.Path, "?")
 	if within, ok := nodeSpecific[path]; ok {
 		return compareShape(want, got, within)
@@ -261,6 +271,7 @@ func (r *replay) compare(e *referencetest.Exchange, status int, header http.Head
 	if strings.Contains(query, "size=") || strings.Contains(query, "offset=") {
 		return r.comparePage(want, got)
 	}
+
 	r.mapGeneratedValues(want, got)
 	return cmp.Diff(normalize(r.translated(want)), normalize(got))
 }
@@ -348,6 +359,7 @@ func (r *replay) comparePage(want, got any) string {
 	if diff := cmp.Diff(slices.Sorted(maps.Keys(w)), slices.Sorted(maps.Keys(g))); diff != "" {
 		return diff
 	}
+
 	list, _ := w["data"].([]any)
 	ours, _ := g["data"].([]any)
 	if len(list) != len(ours) {
@@ -362,6 +374,7 @@ func (r *replay) comparePage(want, got any) string {
 			return diff
 		}
 	}
+
 	if (w["next"] == nil) != (g["next"] == nil) {
 		return fmt.Sprintf("next %v, recorded %v", g["next"], w["next"])
 	}
@@ -369,6 +382,7 @@ func (r *replay) comparePage(want, got any) string {
 	if !ok {
 		return ""
 	}
+
 	offset, _ := g["offset"].(string)
 	r.ours[recorded] = offset
 	if next, _ := w["next"].(string); strings.ReplaceAll(next, recorded, offset) != g["next"] {
@@ -438,6 +452,7 @@ func normalize(v any) any {
 			}
 			out[name] = normalize(e)
 		}
+
 		if list, ok := out["data"].([]any); ok {
 			sort.Slice(list, func(i, j int) bool { return jsonOf(list[i]) < jsonOf(list[j]) })
 		}

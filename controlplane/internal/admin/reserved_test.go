@@ -16,6 +16,7 @@ func TestWritesBesideAnOperatorsSecret(t *testing.T) {
 	revision := g.wantStatus(201, g.team, `POST /team/upstreams {"name":"pool"}`, `POST /team/services {"name":"s","host":"pool"}`,
 		`POST /team/services/s/routes {"name":"r","paths":["/r"]}`, `POST /team/services {"name":"own","host":"own.test"}`,
 		`POST /team/services/own/routes {"name":"other","paths":["/other"]}`).header.Get("X-Sluice-Revision")
+
 	const (
 		echo     = `{"name":"request-termination","config":{"echo":true}}`
 		twoSteps = `{"operations":[{"method":"POST","path":"/routes/other/mirrors","body":{"service":{"name":"own"}}},` +
@@ -23,6 +24,7 @@ func TestWritesBesideAnOperatorsSecret(t *testing.T) {
 		document = `{"_format_version":"3.0","upstreams":[{"name":"pool","targets":[{"target":"own.test:80"}]}],` +
 			`"services":[{"name":"s","host":"pool","routes":[{"name":"r","paths":["/r"]}]}]}`
 	)
+
 	for _, test := range []struct {
 		plugin, write string
 		want          int

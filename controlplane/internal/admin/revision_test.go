@@ -30,11 +30,13 @@ func TestRevisions(t *testing.T) {
 		}},
 		Missing: []nodelist.NodeRevision{{ID: "n3"}},
 	}}
+
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	s.do("POST", "/services", asJSON, `{"name":"one","host":"h"}`).wantStatus(201)
 	s.do("POST", "/services/one/routes", asJSON, `{"name":"r","paths":["/r"]}`).wantStatus(201)
 	began := time.Now()
 	last := s.do("DELETE", "/routes/r", nil, "").wantStatus(204).header.Get("X-Sluice-Revision")
+
 	var page struct {
 		Data []struct {
 			Revision                                 int64
@@ -50,6 +52,7 @@ func TestRevisions(t *testing.T) {
 	if len(page.Data) != 2 || page.Next == nil {
 		t.Fatalf("got %+v", page)
 	}
+
 	r := page.Data[0]
 	if strconv.FormatInt(r.Revision, 10) != last || r.Deleted != 1 || r.Created != 0 || r.Kinds["routes"] != 1 ||
 		r.Nodes["applied"] != 1 || r.Nodes["refused"] != 1 || r.Nodes["missing"] != 1 || len(r.Root) != 64 {
@@ -61,10 +64,12 @@ func TestRevisions(t *testing.T) {
 	if r := page.Data[1]; r.Created != 1 || r.Size < 100 {
 		t.Errorf("the one before: %+v", r)
 	}
+
 	s.do("GET", *page.Next, nil, "").wantStatus(200).decode(&page)
 	if len(page.Data) == 0 || page.Data[0].Kinds["services"] != 1 {
 		t.Errorf("the next page: %+v", page)
 	}
+
 	var one struct {
 		Revision int64
 		Known    bool
@@ -96,6 +101,7 @@ func TestRevisions(t *testing.T) {
 	if m := one.Missing[0]; m["id"] != "n3" || m["at"] != nil || m["connected"] != false {
 		t.Errorf("missing %+v", one.Missing)
 	}
+
 	s.do("GET", "/clustering/revisions/99", nil, "").wantStatus(404)
 	s.do("GET", "/clustering/revisions/0", nil, "").wantStatus(410).wantBody(`"oldest":1`)
 	s.do("GET", "/clustering/revisions/x", nil, "").wantStatus(400).wantBody("revision: expected a number")

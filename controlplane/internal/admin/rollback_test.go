@@ -62,6 +62,7 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 		"no trigger":       {"PATCH", "/plugins/stop", `{"config":{"trigger":null}}`},
 		"wider scope":      {"PATCH", "/plugins/ban", `{"service":null}`},
 	}
+
 	for _, p := range plugins.All {
 		if p.Role != pdk.RoleOptional && !p.NeverRefuses {
 			config := string(plugintest.Of(t, p.Name).Example)
@@ -71,6 +72,7 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 			denials[p.Name] = []string{"POST", "/services/other/plugins", fmt.Sprintf(`{"name":%q,"config":%s}`, p.Name, config)}
 		}
 	}
+
 	s := newServer(t, nil)
 	s.write("POST", "/services", `{"name":"s","host":"h"}`)
 	s.write("POST", "/services", `{"name":"other","host":"h"}`)
@@ -88,6 +90,7 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 	s.write("POST", "/services", `{"name":"lax","host":"h"}`)
 	s.write("POST", "/services/lax/routes", `{"name":"lenient","paths":["/lenient"]}`)
 	s.write("POST", "/services/lax/plugins", `{"name":"acl","config":{"deny":["nobody"]}}`)
+
 	random := rand.New(rand.NewPCG(1, 0))
 	unrelated := [][]string{
 		{"PATCH", "/services/s", `{"read_timeout":1}`},
@@ -95,6 +98,7 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 		{"POST", "/plugins", `{"name":"correlation-id"}`},
 		{"POST", "/consumers", `{"username":"d"}`},
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(denials)) {
 		start := s.position().Revision
 		change := unrelated[random.IntN(len(unrelated))]

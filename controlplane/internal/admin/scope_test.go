@@ -108,10 +108,12 @@ func TestNoEndpointExposesOtherWorkspaces(t *testing.T) {
 	ids := []string{uuid.NewString(), uuid.NewString()}
 	g.seed("/pay", ids[0], "s3cr3t")
 	g.seed("/default", ids[1], "s3cr3t")
+
 	dump := func() string {
 		return g.wantStatus(200, g.root, "GET /pay/config").body + g.wantStatus(200, g.root, "GET /config").body
 	}
 	before := dump()
+
 	bound := g.createToken(access.TokenRequest{Role: access.Admin, Workspace: "team"})
 	for pattern, area := range g.api.Areas() {
 		for _, value := range append(ids, "5") {
@@ -129,6 +131,7 @@ func TestNoEndpointExposesOtherWorkspaces(t *testing.T) {
 			}
 		}
 	}
+
 	if after := dump(); after != before {
 		t.Errorf("other workspaces changed:\n%s\n%s", before, after)
 	}
@@ -179,6 +182,7 @@ func TestNoSecretsInHistoryOrAudit(t *testing.T) {
 	} {
 		g.wantStatus(201, g.root, `POST /plugins {"name":"`+name+`","config":`+config+`}`)
 	}
+
 	g.wantStatus(201, g.root, `POST /rbac/users {"name":"u","user_token":"s3cr3t"}`, `POST /routes {"headers":{"x-key":["s3cr3t"]}}`,
 		`POST /routes {"expression":"http.headers.x_key == \"s3cr3t\""}`)
 	g.wantStatus(200, g.root, `PUT /consumers/c/key-auth/a%2Fs3cr3t {}`)
@@ -187,6 +191,7 @@ func TestNoSecretsInHistoryOrAudit(t *testing.T) {
 	if err := g.log.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	g.wantStatus(200, g.root, "GET /audit/objects").wantAbsent("s3cr3t").wantAbsent("$2a$").wantBody("X-Shown:").wantBody("shown.test")
 	g.wantStatus(200, g.root, "GET /audit/requests").wantAbsent("s3cr3t").wantAbsent(g.root).wantBody("/default/key-auths/******")
 	for n := 1; fmt.Sprint(n-1) != last && !t.Failed(); n++ {

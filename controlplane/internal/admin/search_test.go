@@ -37,6 +37,7 @@ func TestSearchAndSort(t *testing.T) {
 		"consumer_groups":[{"name":"gold"},{"name":"empty"}],"consumers":[{"username":"anna","groups":[{"name":"gold"}]},
 			{"username":"bob","custom_id":"ann-2","groups":[{"name":"gold"}]},{"username":"cy","groups":[{"name":"gold"}]},{"username":"annie"}]}`,
 		`POST /team/routes {"name":"team-orders","paths":["/"]}`)
+
 	for path, want := range map[string]string{
 		"/routes?search=ORDERS&sort_by=name":                                    "a-orders by-host by-path Orders",
 		"/routes?search=orders&sort_by=name&sort_desc=1":                        "Orders by-path by-host a-orders",
@@ -66,6 +67,7 @@ func TestSearchAndSort(t *testing.T) {
 	if got := g.allNames(g.root, first.Next); got != "mail shop" {
 		t.Errorf("pages after an insert before the offset: %s", got)
 	}
+
 	g.wantStatus(400, g.root, "GET /services?sort_by=port&offset="+first.Offset).wantBody("another order")
 	g.wantStatus(400, g.root, "GET /key-auths?sort_by=key").wantBody("sort_by: expected one of: id, created_at")
 	g.wantStatus(400, g.root, "GET /services?sort_by=name&sort_desc=maybe").wantBody("sort_desc")

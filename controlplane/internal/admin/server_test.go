@@ -48,6 +48,7 @@ func newServerWithFlavor(t *testing.T, flavor entity.Flavor, change func(o *admi
 		Flavor: flavor, Plugins: plugins.Bundled().Schema, Expression: expression.Validate, ExpressionHints: expression.Hints,
 		ExpressionRegexSize: expression.RegexSize, Extra: plugins.Bundled().Entities(),
 	})
+
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "sluice.db")})
 	if err != nil {
 		t.Fatal(err)
@@ -57,10 +58,12 @@ func newServerWithFlavor(t *testing.T, flavor entity.Flavor, change func(o *admi
 			t.Error(err)
 		}
 	})
+
 	log, err := audit.New(audit.Options{Store: st, Kinds: kinds, IgnoreMethods: []string{"GET", "HEAD", "OPTIONS"}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	batches := &batch.Store{Store: log.Store()}
 	c := newCatalog(t, batches, kinds)
 	o := admin.Options{
@@ -70,10 +73,12 @@ func newServerWithFlavor(t *testing.T, flavor entity.Flavor, change func(o *admi
 	if change != nil {
 		change(&o)
 	}
+
 	api, err := admin.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := &server{log: log, store: st, Server: httptest.NewUnstartedServer(api), t: t, api: api}
 	s.Config.ConnState = api.ConnState
 	s.Start()

@@ -84,11 +84,13 @@ func TestTraffic(t *testing.T) {
 		o.Fleet = &fakeFleet{nodes: []*nodelist.NodeInfo{{Row: nodelist.Row{ID: "n1", Hostname: "east"}}, {Row: nodelist.Row{ID: "n2", Hostname: "west"}}}}
 	})
 	s.do("GET", "/clustering/traffic", nil, "").wantStatus(200).wantBody(`"groups":[]`).wantBody(`"latency":{"total":null`)
+
 	var one, route, two, team struct{ ID string }
 	s.do("POST", "/workspaces", asJSON, `{"name":"team"}`).wantStatus(201).decode(&team)
 	s.do("POST", "/services", asJSON, `{"name":"one","host":"h"}`).wantStatus(201).decode(&one)
 	s.do("POST", "/services/one/routes", asJSON, `{"name":"r","paths":["/r"]}`).wantStatus(201).decode(&route)
 	s.do("POST", "/team/services", asJSON, `{"name":"two","host":"h"}`).wantStatus(201).decode(&two)
+
 	store.Add("n1", "n1/a", []traffic.Slice{{Sequence: 1, Length: time.Second, Cells: []traffic.Cell{
 		trafficCell(traffic.Key{Service: one.ID, Route: route.ID}, 5), trafficCell(traffic.Key{}, 1), trafficCell(traffic.Key{Route: traffic.Overflow}, 2),
 	}}})
@@ -105,6 +107,7 @@ func TestTraffic(t *testing.T) {
 	if len(all.Times) < 6 || len(all.Total.Points["p99"]) != len(all.Times) || len(all.Groups) != 2 || len(all.Groups[0].Points["requests"]) != len(all.Times) {
 		t.Errorf("points: %v, %+v", all.Times, all.Groups)
 	}
+
 	if g := all.Services[0]; g.ID != two.ID || g.Name != "two" || g.Workspace != "team" || g.Requests != 7 || g.Points != nil {
 		t.Errorf("the busiest service: %+v", g)
 	}
@@ -120,6 +123,7 @@ func TestTraffic(t *testing.T) {
 	if g := all.Nodes[0]; len(all.Nodes) != 2 || g.ID != "n1" || g.Name != "east" || g.Requests != 8 {
 		t.Errorf("nodes: %+v", all.Nodes)
 	}
+
 	for path, want := range map[string]uint64{
 		"/clustering/traffic?node=n2": 8, "/clustering/traffic?node=west": 8, "/clustering/traffic?service=one": 6, "/clustering/traffic?route=r&node=n1": 5,
 		"/clustering/traffic?service=" + two.ID: 7, "/team/clustering/traffic": 7, "/default/clustering/traffic": 9, "/" + team.ID + "/clustering/traffic": 7,
@@ -131,11 +135,13 @@ func TestTraffic(t *testing.T) {
 			t.Errorf("%s: %d requests, want %d", path, got.Total.Requests, want)
 		}
 	}
+
 	for path, field := range map[string]string{
 		"window=0": "window", "window=4000": "window", "step=x": "step", "window=3600&step=1": "step", "by=colour": "by", "top=0": "top", "x=1": "x",
 	} {
 		s.do("GET", "/clustering/traffic?"+path, nil, "").wantStatus(400).wantBody(`{"message":"` + field + ":")
 	}
+
 	s.do("GET", "/clustering/traffic?service=nobody", nil, "").wantStatus(404)
 	s.do("GET", "/clustering/traffic?node=nobody", nil, "").wantStatus(404)
 	s.do("GET", "/clustering/traffic?node="+nodeID, nil, "").wantStatus(200) // an unknown node id is accepted; it may have been listed earlier

@@ -84,17 +84,20 @@ func (c *transcriptClient) send(request *transcripttest.Request) *transcripttest
 	for _, line := range request.Headers {
 		h[line[0]] = line[1]
 	}
+
 	got := c.server.do(request.Method, request.Target, h, request.Body)
 	out := &transcripttest.Response{Status: got.status, Mask: c.mask}
 	out.AddHeader("", got.header)
 	if got.body == "" {
 		return out
 	}
+
 	var body map[string]any
 	if err := json.Unmarshal([]byte(got.body), &body); err != nil {
 		out.Add("body", got.body)
 		return out
 	}
+
 	c.variables["next"], _ = body["next"].(string)
 	_, isSchema := body["fields"].([]any)
 	switch {
@@ -111,6 +114,7 @@ func (c *transcriptClient) send(request *transcripttest.Request) *transcripttest
 		out.Add("@members", slices.Sorted(maps.Keys(body)))
 		out.Add("", body)
 	}
+
 	return out
 }
 
@@ -124,6 +128,7 @@ func (c *transcriptClient) addSchema(out *transcripttest.Response, owner, name s
 		}
 		c.printed[text] = owner + "." + name
 	}
+
 	attributes := []string{fmt.Sprint(field["type"])}
 	for _, key := range slices.Sorted(maps.Keys(field)) {
 		switch key {
@@ -136,6 +141,7 @@ func (c *transcriptClient) addSchema(out *transcripttest.Response, owner, name s
 		out.AddText(name, strings.Join(attributes, " "))
 		name += "."
 	}
+
 	for _, key := range []string{"elements", "keys", "values"} {
 		if inner, ok := field[key].(map[string]any); ok {
 			c.addSchema(out, owner, name+key, inner)
@@ -149,6 +155,7 @@ func (c *transcriptClient) addSchema(out *transcripttest.Response, owner, name s
 			}
 		}
 	}
+
 	checks, _ := field["entity_checks"].([]any)
 	for _, check := range checks {
 		out.AddText(name+"check", transcripttest.JSON(check))

@@ -48,6 +48,7 @@ func TestUsageHasEveryRowAndOnlyReadableNames(t *testing.T) {
 	g.wantStatus(200, g.root, "PUT /consumers/"+alice.String()+` {"username":"alice","custom_id":"alice-7"}`)
 	g.wantStatus(200, g.root, "PUT /consumers/"+bob.String()+` {"username":"robert"}`)
 	g.wantStatus(201, g.root, `POST /workspaces {"name":"elsewhere"}`)
+
 	allow := func(endpoint string) string { return `"endpoint":"` + endpoint + `","actions":"read"` }
 	deny := func(endpoint string) string { return allow(endpoint) + `,"negative":true` }
 	for role, test := range map[string]struct {
@@ -73,6 +74,7 @@ func TestUsageHasEveryRowAndOnlyReadableNames(t *testing.T) {
 			r.Header.Set("Accept", request[1])
 			w := httptest.NewRecorder()
 			g.api.ServeHTTP(w, r)
+
 			body := strings.NewReplacer(alice.String(), "<A>", bob.String(), "<B>").Replace(w.Body.String())
 			var shown []string
 			for _, text := range []string{"<A>", "alice", "<B>", "robert"} {
@@ -85,9 +87,11 @@ func TestUsageHasEveryRowAndOnlyReadableNames(t *testing.T) {
 			}
 		}
 	}
+
 	g.wantStatus(403, "only-usage", "GET /elsewhere/usage", "GET /consumers/alice/usage", "GET /consumers/nobody/usage")
 	g.wantStatus(400, "only-usage", "GET /usage?username=alice", "GET /usage?consumer=alice")
 	g.wantStatus(200, "only-usage", "GET /usage?search=alice").wantBody(`"data":[]`).wantBody(`"consumers":0`) // it cannot probe for names
+
 	g.wantStatus(204, g.root, "DELETE /consumers/robert")
 	g.wantStatus(200, "only-usage", "GET /usage").wantBody(bob.String()).wantAbsent("robert")
 	g.wantStatus(200, "picks-by-name", "GET /usage").wantAbsent(bob.String()) // the name may be another's now

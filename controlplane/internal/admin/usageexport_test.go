@@ -59,6 +59,7 @@ func TestUsageExportIsWholeOrFails(t *testing.T) {
 	for i := range consumers {
 		consumers[i] = uuid.UUID{byte(i), byte(i >> 8), 1}
 	}
+
 	var views atomic.Int64
 	g := newTenants(t, func(o *admin.Options) {
 		withUsage(t, consumers...)(o)
@@ -66,6 +67,7 @@ func TestUsageExportIsWholeOrFails(t *testing.T) {
 	})
 	server := httptest.NewServer(g.api)
 	defer server.Close()
+
 	export := func(query, encoding string) (records [][]string, transferErr, formatErr error) {
 		r, _ := http.NewRequestWithContext(t.Context(), "GET", server.URL+"/usage"+query, nil)
 		r.Header.Set("Kong-Admin-Token", g.root)
@@ -73,6 +75,7 @@ func TestUsageExportIsWholeOrFails(t *testing.T) {
 		if encoding != "" {
 			r.Header.Set("Accept-Encoding", encoding)
 		}
+
 		response, err := server.Client().Do(r)
 		if err != nil {
 			t.Fatal(err)
@@ -81,17 +84,20 @@ func TestUsageExportIsWholeOrFails(t *testing.T) {
 		records, formatErr = csv.NewReader(strings.NewReader(string(body))).ReadAll()
 		return records, errors.Join(transferErr, response.Body.Close()), formatErr
 	}
+
 	views.Store(1000)
 	for query, want := range map[string]int{"": 2500, "?month=" + time.Now().UTC().Format("2006-01"): 2500, "?offset=2400": 100, "?size=7": 7} {
 		if records, transferErr, formatErr := export(query, ""); len(records) != want+1 || transferErr != nil || formatErr != nil {
 			t.Errorf("%q: got %d lines, %v, %v, want a header and %d", query, len(records), transferErr, formatErr, want)
 		}
 	}
+
 	for range 3 { // more than may run at once
 		views.Store(1)
 		if _, transferErr, formatErr := export("", "identity"); transferErr == nil || formatErr == nil {
 			t.Errorf("a failed export gave the errors %v and %v, want an aborted transfer and invalid CSV", transferErr, formatErr)
 		}
+
 		views.Store(1)
 		if _, transferErr, _ := export("", ""); transferErr == nil {
 			t.Error("a failed export with gzip ended without an error")

@@ -48,6 +48,7 @@ func TestUsageSearchAndOrder(t *testing.T) {
 		}
 		return "invalid"
 	}}
+
 	g := newTenants(t, func(o *admin.Options) {
 		withUsage(t, ids...)(o)
 		o.Usage.Fleet = fleet
@@ -56,6 +57,7 @@ func TestUsageSearchAndOrder(t *testing.T) {
 		g.wantStatus(200, g.root, "PUT /consumers/"+ids[i].String()+` {"username":"`+name+`"}`)
 	}
 	g.wantStatus(201, g.root, "POST /consumers/cyan/key-auth {}")
+
 	usernames := regexp.MustCompile(`"username":"(\w+)"`)
 	for query, want := range map[string]string{
 		"sort_by=name": "Ann bob cyan dan",
@@ -74,6 +76,7 @@ func TestUsageSearchAndOrder(t *testing.T) {
 			t.Errorf("GET /usage?%s lists %v, want %s", query, got, want)
 		}
 	}
+
 	g.wantStatus(200, g.root, "GET /usage?search=an&size=1").wantBody(`"consumers":3`).wantBody(`"requests":3`).wantBody("search=an")
 	g.wantStatus(200, g.root, "GET /usage?sort_by=quota").wantBody(`"quotas_unread":0`)
 	g.wantStatus(400, g.root, "GET /usage?sort_by=plan", "GET /usage?sort_desc=true", "GET /usage?sort_by=name&sort_desc=maybe")

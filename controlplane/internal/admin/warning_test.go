@@ -11,6 +11,7 @@ import (
 func TestWarningHeaders(t *testing.T) {
 	s := newServerWithFlavor(t, entity.Expressions, nil)
 	json := headers{"Content-Type": "application/json"}
+
 	for _, c := range []struct {
 		body   string
 		status int
@@ -29,6 +30,7 @@ func TestWarningHeaders(t *testing.T) {
 	} {
 		r := s.do("POST", "/routes", json, c.body).wantStatus(c.status)
 		lines := r.header.Values("X-Sluice-Warning")
+
 		want := strings.Split(c.want, ";")
 		if c.want == "" {
 			want = nil
@@ -43,6 +45,7 @@ func TestWarningHeaders(t *testing.T) {
 			}
 		}
 	}
+
 	s.do("PUT", "/routes/r", json, `{"paths":["~/a(?=b)"]}`).wantStatus(200)
 	if r := s.do("PATCH", "/routes/r", json, `{"methods":["GET"]}`).wantStatus(200); !strings.Contains(r.header.Get("X-Sluice-Warning"), "paths.1") {
 		t.Errorf("%v", r.header)

@@ -26,11 +26,13 @@ func TestCopiesOfACertificateAreNoConflict(t *testing.T) {
 listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {certificateRefs: [{name: %[1]s}]}}]}}`, name)
 		},
 	}
+
 	issue := func() *tlstest.Certificate { return tlstest.Issue(t, tlstest.Options{Hosts: []string{"a.test"}}) }
 	original, renewed := issue(), issue()
 	secret := func(name string, c *tlstest.Certificate, suffix string) string {
 		return fmt.Sprintf("{kind: Secret, metadata: {name: %s}, stringData: {tls.crt: %q, tls.key: %q}}", name, c.PEM+suffix, c.KeyPEM)
 	}
+
 	for firstKind, first := range users {
 		for secondKind, second := range users {
 			t.Run(firstKind+" and "+secondKind, func(t *testing.T) {
@@ -39,6 +41,7 @@ listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {ce
 					t.Helper()
 					s.replace(append(manifests, scenarioService, class)...)
 					s.served()
+
 					// A unit that was rejected for another certificate gets the name only when it is retried.
 					if snis := s.list("snis"); len(snis) != 1 && step != "first removed" {
 						t.Errorf("%s: got SNIs %v after one write, want one", step, snis)
@@ -46,6 +49,7 @@ listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {ce
 					for s.retryRejected(true) {
 						s.served()
 					}
+
 					var events strings.Builder
 					for u := range s.graph.Units() {
 						for _, e := range EventsOf(u) {
@@ -57,6 +61,7 @@ listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {ce
 						t.Errorf("%s: got SNIs %v and Events %q, want one SNI and conflict = %t", step, snis, &events, wantConflict)
 					}
 				}
+
 				expect("alone", false, first("a"), secret("a", original, ""))
 				holder := s.list("snis")[0]["id"]
 				expect("copy", false, first("a"), second("b"), secret("a", original, ""), secret("b", original, "\n"))
@@ -65,6 +70,7 @@ listeners: [{name: https, port: 443, protocol: HTTPS, hostname: a.test, tls: {ce
 				if got := s.list("snis")[0]["id"]; got != holder && !isOutranked {
 					t.Errorf("the SNI is %v, want that of the first user, %v", got, holder)
 				}
+
 				expect("first removed", false, second("b"), secret("b", original, ""))
 				expect("first restored", false, first("a"), second("b"), secret("a", original, ""), secret("b", original, ""))
 				expect("second removed", false, first("a"), secret("a", original, ""))

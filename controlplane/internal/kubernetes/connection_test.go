@@ -13,6 +13,7 @@ func TestSharedOutageFavorsNoControlPlane(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		isOutage := func() bool { return time.Since(began)/time.Minute == 1 }
+
 		var refused, hung connection
 		go refused.monitor(t.Context(), func(context.Context) error {
 			if isOutage() {
@@ -20,6 +21,7 @@ func TestSharedOutageFavorsNoControlPlane(t *testing.T) {
 			}
 			return nil
 		})
+
 		time.Sleep(probeInterval - time.Millisecond)
 		go hung.monitor(t.Context(), func(ctx context.Context) error {
 			if isOutage() {
@@ -27,6 +29,7 @@ func TestSharedOutageFavorsNoControlPlane(t *testing.T) {
 			}
 			return ctx.Err()
 		})
+
 		for ; time.Since(began) < 3*time.Minute; time.Sleep(100 * time.Millisecond) {
 			synctest.Wait()
 			for c, other := range map[*connection]*connection{&refused: &hung, &hung: &refused} {

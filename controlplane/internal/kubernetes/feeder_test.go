@@ -22,12 +22,14 @@ func TestChangesWaitForTheirSecrets(t *testing.T) {
 		service    = "{kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}"
 		and        = "\n---\n"
 	)
+
 	type step struct{ action, want string }
 	open := step{shopIngress("", "/a"), "/a=open"}
 	refer := step{shopIngress("konghq.com/plugins: auth", "/b") + and + plugin, "/a=open"}
 	fetch := step{"fetch", "/b=key-auth"}
 	other := strings.Replace(shopIngress("", "/c"), "shop", "other", 1)
 	oldGlobal := strings.Replace(globalPlugin("plugin: basic-auth"), "all", "old", 1)
+
 	for name, steps := range map[string][]step{
 		"unrelated route":      {{refer.action + and + other, "/a=open /c=open"}, {"fetch", "/b=key-auth /c=open"}},
 		"revocation":           {refer, {consumer + and + key, "/a=open key"}, {"delete " + key, "/a=open"}},
@@ -50,6 +52,7 @@ func TestChangesWaitForTheirSecrets(t *testing.T) {
 			cache.fetch = func(graph.Ref) {}
 			f := newFeeder(w.graph, cache)
 			w.unloaded = f.unloaded
+
 			impatient, cancel := context.WithCancel(t.Context())
 			cancel()
 			for i, s := range append([]step{{service + and + secret, ""}, open}, steps...) {
@@ -66,6 +69,7 @@ func TestChangesWaitForTheirSecrets(t *testing.T) {
 				default:
 					deliver(t, cache, s.action)
 				}
+
 				f.feed(impatient)
 				_, err := w.write(t.Context())
 				if got := w.served(); got != s.want || !errors.Is(err, wantErr) {

@@ -19,6 +19,7 @@ func TestFormerServices(t *testing.T) {
 			Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{TargetPort: intstr.FromInt32(port)}}},
 		}
 	}
+
 	for name, test := range map[string]struct {
 		current *corev1.Service
 		next    metav1.Object
@@ -34,6 +35,7 @@ func TestFormerServices(t *testing.T) {
 		kept := func() bool {
 			return g.Object(graph.Ref{Kind: kinds.FormerService.Kind, Name: graph.Name{Name: "a@1"}}) != nil
 		}
+
 		g.Set(ref, test.current)
 		former.record(g, ref, test.next, now)
 		if former.expire(g, now.Add(formerServiceLifetime-time.Second)) || kept() != test.kept {

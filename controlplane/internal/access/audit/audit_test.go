@@ -85,6 +85,7 @@ func TestChangesAreRecordedWithTheirRevision(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	entries := f.objects(audit.Query{Equal: map[string]string{"dao_name": "services"}})
 	if len(entries) != 3 {
 		t.Fatalf("%d lines", len(entries))
@@ -95,6 +96,7 @@ func TestChangesAreRecordedWithTheirRevision(t *testing.T) {
 			t.Errorf("line %d: %v", i, entries[i])
 		}
 	}
+
 	if entries[2]["revision"] != int64(w.Position.Revision) || entries[0]["revision"] != int64(last.Position.Revision) {
 		t.Errorf("revisions %v and %v, want %d and %d", entries[2]["revision"], entries[0]["revision"], w.Position.Revision, last.Position.Revision)
 	}
@@ -104,6 +106,7 @@ func TestChangesAreRecordedWithTheirRevision(t *testing.T) {
 	if r.Changed() != 3 {
 		t.Errorf("the request changed %d", r.Changed())
 	}
+
 	if err := f.store.View(t.Context(), func(tx store.Tx) error {
 		return tx.ChangeSets(w.Position.Revision-1, func(set *store.ChangeSet) bool {
 			if set.Actor != "luka" {
@@ -149,6 +152,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	ctx, _ := f.contextFor("luka")
 	consumer := f.insert(ctx, "consumers", schema.Object{"username": "bob"})
 	ref := schema.Object{"id": consumer.Entity["id"]}
+
 	const secret = "very-secret-value"
 	f.insert(ctx, "keyauth_credentials", schema.Object{"consumer": ref, "key": secret})
 	f.insert(ctx, "basicauth_credentials", schema.Object{"consumer": ref, "username": "bu", "password": secret})
@@ -157,6 +161,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	f.insert(ctx, "plugins", schema.Object{"name": "rate-limiting", "config": schema.Object{
 		"minute": int64(5), "policy": "redis", "redis": schema.Object{"host": "redis.example", "password": secret},
 	}})
+
 	masked := 0
 	for _, entry := range f.objects(audit.Query{Size: 1000}) {
 		text := fmt.Sprint(entry)
@@ -173,6 +178,7 @@ func TestSecretsAreMasked(t *testing.T) {
 			t.Errorf("the key of a jwt secret is its name: %s", text)
 		}
 	}
+
 	if masked != 5 {
 		t.Errorf("%d lines have something masked", masked)
 	}
@@ -189,6 +195,7 @@ func TestPagesAndFilters(t *testing.T) {
 	if err := f.log.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	read := func(q audit.Query) audit.Page {
 		t.Helper()
 		p, err := f.log.Requests(t.Context(), q)
@@ -197,6 +204,7 @@ func TestPagesAndFilters(t *testing.T) {
 		}
 		return p
 	}
+
 	var seen []int64
 	q := audit.Query{Size: 10}
 	for {
@@ -215,6 +223,7 @@ func TestPagesAndFilters(t *testing.T) {
 	if len(seen) != 25 || seen[0] != start.Unix()+25 || seen[24] != start.Unix()+1 {
 		t.Errorf("pages have %v", seen)
 	}
+
 	if p := read(audit.Query{Equal: map[string]string{"rbac_user_name": "u1", "status": "401"}}); len(p.Entries) != 12 {
 		t.Errorf("%d lines of u1", len(p.Entries))
 	}
@@ -222,6 +231,7 @@ func TestPagesAndFilters(t *testing.T) {
 	if len(p.Entries) != 5 || p.Entries[0]["request_timestamp"] != start.Unix()+9 || p.Entries[4]["request_timestamp"] != start.Unix()+5 {
 		t.Errorf("from 5 to before 10: %v", p.Entries)
 	}
+
 	for _, bad := range []string{"x", "0000", strings.Repeat("z", 25)} {
 		if _, err := f.log.Requests(t.Context(), audit.Query{Offset: bad}); !errors.Is(err, audit.ErrOffset) {
 			t.Errorf("offset %q: %v", bad, err)
@@ -241,6 +251,7 @@ func TestRetention(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	count := func() (n int, newest any) {
 		if err := f.log.Prune(t.Context()); err != nil {
 			t.Fatal(err)
@@ -254,18 +265,22 @@ func TestRetention(t *testing.T) {
 		}
 		return p.Total, newest
 	}
+
 	write(25)
 	if n, newest := count(); n != 10 || newest != f.now.Unix() {
 		t.Errorf("%d records are left, the newest of %v", n, newest)
 	}
+
 	f.now = f.now.Add(55 * time.Minute)
 	if n, _ := count(); n != 5 {
 		t.Errorf("%d records are left after 55 minutes", n)
 	}
+
 	f.now = f.now.Add(time.Hour)
 	if n, _ := count(); n != 0 {
 		t.Errorf("%d records are left after an hour", n)
 	}
+
 	if err := f.store.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -275,6 +290,7 @@ func TestIgnoreOptions(t *testing.T) {
 	f := newFixture(t, func(o *audit.Options) {
 		o.IgnoreMethods, o.IgnorePaths, o.IgnoreKinds = []string{"GET"}, []string{"/status", "/x/*"}, []string{"consumers"}
 	})
+
 	for _, test := range []struct {
 		method, path string
 		status       int
@@ -293,10 +309,12 @@ func TestIgnoreOptions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		f.log.RecordRequest(&audit.Request{Method: test.method, Path: test.path, At: f.now}, test.status, "")
 		if err := f.log.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
+
 		after, err := f.log.Requests(t.Context(), audit.Query{})
 		if err != nil {
 			t.Fatal(err)
@@ -305,6 +323,7 @@ func TestIgnoreOptions(t *testing.T) {
 			t.Errorf("%s %s %d: recorded is %v", test.method, test.path, test.status, got)
 		}
 	}
+
 	ctx, _ := f.contextFor("u")
 	f.insert(ctx, "consumers", schema.Object{"username": "bob"})
 	if entries := f.objects(audit.Query{Equal: map[string]string{"dao_name": "consumers"}}); len(entries) != 0 {
@@ -322,6 +341,7 @@ func TestQueueOverflowIsRecorded(t *testing.T) {
 	if err := f.log.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	p, err := f.log.Requests(t.Context(), audit.Query{Size: 1000})
 	if err != nil {
 		t.Fatal(err)
@@ -333,6 +353,7 @@ func TestQueueOverflowIsRecorded(t *testing.T) {
 	if p.Total != 4097 || !told {
 		t.Errorf("%d records, told: %v", p.Total, told)
 	}
+
 	ctx, r := f.contextFor("many")
 	entities := make([]schema.Object, 1500)
 	for i := range entities {
@@ -341,6 +362,7 @@ func TestQueueOverflowIsRecorded(t *testing.T) {
 	if _, err := f.catalog.Replace(ctx, map[string][]schema.Object{"consumers": entities}); err != nil {
 		t.Fatal(err)
 	}
+
 	if r.Changed() != 1500 {
 		t.Errorf("the request changed %d", r.Changed())
 	}

@@ -29,6 +29,7 @@ func TestEverySchemaDeclaresItsReach(t *testing.T) {
 	for _, def := range entity.All(entity.Options{Extra: plugins.Bundled().Entities()}) {
 		schemas = append(schemas, def.Schema)
 	}
+
 	declaredHarmless := map[string]bool{}
 	for _, p := range plugins.All {
 		schemas = append(schemas, p.Schema)
@@ -40,6 +41,7 @@ func TestEverySchemaDeclaresItsReach(t *testing.T) {
 			declaredHarmless[p.Name+".config."+field] = true
 		}
 	}
+
 	var walk func(path string, f *schema.Field)
 	walk = func(path string, f *schema.Field) {
 		if f == nil || f.Unsupported || f.Reach != 0 || declaredHarmless[path] {
@@ -50,12 +52,14 @@ func TestEverySchemaDeclaresItsReach(t *testing.T) {
 			!harmless.MatchString(path) {
 			t.Errorf("%s may reach the node: mark it with Reaching, or add it to harmless or its manifest's harmless_fields (%s)", path, f.Description)
 		}
+
 		walk(path, f.Elements)
 		walk(path, f.Values)
 		for i := range f.Fields {
 			walk(path+"."+f.Fields[i].Name, &f.Fields[i])
 		}
 	}
+
 	for _, s := range schemas {
 		walk(s.Name, &schema.Field{Fields: s.Fields})
 	}

@@ -159,6 +159,7 @@ func TestPolicy(t *testing.T) {
 			}
 		})
 	}
+
 	// An invalid Host header cannot inject directives.
 	h := handler(t, manager.Options{Path: "/", Port: 8001, Files: builtFiles(t)})
 	r := httptest.NewRequest(http.MethodGet, "/", nil)

@@ -37,6 +37,7 @@ func TestAlertsAndChecksMatch(t *testing.T) {
 	for _, names := range independentAlerts {
 		independent = append(independent, names...)
 	}
+
 	selector := regexp.MustCompile(`sluice_problems\{check=~?"([^"]+)"\}`)
 	alerted := map[check]bool{}
 	for _, group := range strings.Split(readText(t, "deploy/compose/prometheus/sluice.rules.yml"), "- name: ")[1:] {
@@ -49,6 +50,7 @@ func TestAlertsAndChecksMatch(t *testing.T) {
 				}
 				continue
 			}
+
 			for pattern := range strings.SplitSeq(selected[1], "|") {
 				matcher := regexp.MustCompile("^" + pattern + "$")
 				exists := false
@@ -64,6 +66,7 @@ func TestAlertsAndChecksMatch(t *testing.T) {
 			}
 		}
 	}
+
 	_, table, _ := strings.Cut(readText(t, "docs/production/problems.md"), "## Checks of the configuration")
 	table, _, _ = strings.Cut(table, "## Checks of the running gateway")
 	for name := range checks {

@@ -72,11 +72,13 @@ func TestEveryServedCertificateIsChecked(t *testing.T) {
 			n.Report.TLSSettings = []tlssource.Status{tlssource.StatusOf("ssl_cert", cert.Leaf)}
 		},
 	}
+
 	for _, storage := range []string{"kong", "redis", "consul", "vault"} {
 		sources["acme in "+storage] = func(t *testing.T, c *Checker, _ *nodelist.NodeInfo, cert *tlstest.Certificate) {
 			put(t, c, acmePlugin(storage, "*.test", 14, ""), acmePair(cert))
 		}
 	}
+
 	for name, serve := range sources {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

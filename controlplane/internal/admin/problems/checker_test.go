@@ -99,6 +99,7 @@ func TestFaultsOfTheFleet(t *testing.T) {
 				Balancer:       &nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},
 				LimitedProxies: []nodereport.LimitedProxy{{Plugin: "shared", Address: proxy, Anonymous: true}, {Plugin: "own", Address: proxy}},
 			}})
+
 		const limiter = ` {"config":{"limit_by":"consumer"}}`
 		put(t, c, "plugins log {}", "plugins shared"+limiter, "plugins own"+limiter, "upstreams u {}", `targets t {"target":"h:1","upstream":{"id":"u"}}`,
 			"services locked {}", "services down {}", "services fine {}")
@@ -107,6 +108,7 @@ func TestFaultsOfTheFleet(t *testing.T) {
 			{Key: traffic.Key{Service: "down", Route: "b"}, Statuses: []traffic.Count{{Of: 200, N: 1}, {Of: 502, N: 1}}},
 			{Key: traffic.Key{Service: "fine", Route: "c"}, Statuses: []traffic.Count{{Of: 200, N: 50}, {Of: 404, N: 50}, {Of: 500, N: 1}}},
 		}}})
+
 		found := list(t, c).Problems
 		var got []string
 		for _, p := range found {

@@ -20,6 +20,7 @@ func TestSharedFaultsAreOneProblem(t *testing.T) {
 			&nodelist.NodeInfo{Row: nodelist.Row{ID: "lost-" + name, LastSeen: time.Unix(int64(i), 0)}, State: nodelist.Away, Missing: true},
 			&nodelist.NodeInfo{Row: nodelist.Row{ID: name}, State: nodelist.Applied, Report: nodereport.Report{CacheError: name + " is full"}})
 	}
+
 	c := newChecker(t, nodes...)
 	c.o.ControlPlanes = func() []cluster.Member {
 		return []cluster.Member{
@@ -31,6 +32,7 @@ func TestSharedFaultsAreOneProblem(t *testing.T) {
 	c.o.Kubernetes = func() KubernetesStatus {
 		return KubernetesStatus{Behind: true, Unwatched: []string{"Secret"}, Rejected: 2}
 	}
+
 	var got []string
 	for _, p := range list(t, c).Problems {
 		got = append(got, strings.TrimSuffix(p.String(), ". "+p.Fix))

@@ -79,6 +79,7 @@ func TestLawHiddenPluginsAreThoseThatSomeRequestEvades(t *testing.T) {
 	c := newChecker(t)
 	put(t, c, `routes a {"service":{"id":"s"}}`, `routes b {"service":{"id":"s"}}`, `routes c {"service":{"id":"t"}}`,
 		`plugins login {"name":"key-auth","service":{"id":"s"}}`)
+
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(values ...string) string { return values[random.IntN(len(values))] }
 	faulty := 0
@@ -97,12 +98,14 @@ func TestLawHiddenPluginsAreThoseThatSomeRequestEvades(t *testing.T) {
 				entities = append(entities, config.stored())
 			}
 		}
+
 		want := hiding(configs, map[string]string{"a": "s", "b": "s", "c": "t"}, map[string]bool{"a": true, "b": true})
 		if got := idsWith(drafted(t, c, entities), "hidden_plugin"); !slices.Equal(got, want) {
 			t.Fatalf("%s\ngot %v, want %v", strings.Join(entities, "\n"), got, want)
 		}
 		faulty += min(len(want), 1)
 	}
+
 	if faulty < rounds/10 || faulty > rounds*9/10 {
 		t.Errorf("%d of %d configurations are faulty, want both kinds", faulty, rounds)
 	}

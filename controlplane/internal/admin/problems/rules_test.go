@@ -147,6 +147,7 @@ func TestEveryRuleFiresUntilItIsSatisfied(t *testing.T) {
 	t.Parallel()
 	kinds, subjects := bundledSubjects()
 	checker := newChecker(t)
+
 	count := 0
 	for _, s := range subjects {
 		rules, _ := declared(s.root())
@@ -155,12 +156,14 @@ func TestEveryRuleFiresUntilItIsSatisfied(t *testing.T) {
 			if !checker.isChecked(s.of.Name, []byte("{}")) && !mayBreakRules(s.of, breaking(r.Rule)) {
 				t.Errorf("%s has the rule %+v, but is never inspected", s.name, r.Rule)
 			}
+
 			for _, target := range slices.Concat(r.Targets, strings.Fields(r.Lookalike)) {
 				kind, field, _ := strings.Cut(target, ".")
 				if def := kinds.ByKind(kind); def == nil || def.Schema.Field(field) == nil {
 					t.Errorf("%s refers to %s, which does not exist", s.name, target)
 				}
 			}
+
 			if r.Type == schema.RuleDenial { // the catalog applies it; see TestLawDenialSurvivesARename
 				continue
 			}
@@ -173,6 +176,7 @@ func TestEveryRuleFiresUntilItIsSatisfied(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("checked %d rules of %d schemas", count, len(subjects))
 }
 
@@ -283,6 +287,7 @@ func TestDefaultsAreNeverIgnored(t *testing.T) {
 				}
 				o["name"] = s.name
 				root := node{field: s.root().field, value: o}
+
 				forced := *r // as if its clauses held
 				w := ruleWalk{summary: &summary{}, entity: root, otherDefaults: map[string][]any{}, rules: []*activeRule{&forced}}
 				forced.record = root
@@ -290,6 +295,7 @@ func TestDefaultsAreNeverIgnored(t *testing.T) {
 				for _, pattern := range r.Fields {
 					forced.Fields = append(forced.Fields, r.record.pathOf(pattern))
 				}
+
 				w.walk(root)
 				if len(forced.ignored) > 0 || len(w.references) > 0 {
 					t.Errorf("%s of Kong %s: the defaults of %v %v count as set", s.name, version, forced.ignored, w.references)

@@ -26,9 +26,11 @@ func TestClientsThatGiveUpAreNotRefused(t *testing.T) {
 			put(t, c, "services s {}")
 			cell := traffic.Cell{Key: traffic.Key{Service: "s", Route: "r"}, Statuses: test.statuses}
 			c.o.Traffic.Add("n", "p", []traffic.Slice{{Sequence: 1, Length: time.Second, Cells: []traffic.Cell{cell}}})
+
 			put(t, c, `services polled {"tags":["allow-refusing_service"]}`)
 			cell.Key = traffic.Key{Service: "polled", Route: "other"}
 			c.o.Traffic.Add("n", "p", []traffic.Slice{{Sequence: 2, Length: time.Second, Cells: []traffic.Cell{cell}}})
+
 			var found []string
 			for _, p := range list(t, c).Problems {
 				found = append(found, p.Check+": "+p.Message)

@@ -17,6 +17,7 @@ func TestRouterFind(t *testing.T) {
 	} {
 		tb.Get(pattern, none)
 	}
+
 	for _, test := range []struct {
 		path, pattern string
 		values        []string
@@ -51,6 +52,7 @@ func TestRouterFind(t *testing.T) {
 		if !found {
 			continue
 		}
+
 		if e.Pattern != test.pattern {
 			t.Errorf("%q: got %q, want %q", test.path, e.Pattern, test.pattern)
 		}

@@ -16,6 +16,7 @@ func TestPeriodsAreWholeOrRefused(t *testing.T) {
 	full := usage.Retention{Days: 100, Months: 13}.Horizon(today)
 	short := usage.Retention{Days: 35, Months: 1}.Horizon(today)
 	upgraded := full.Later(usage.ReleasedHorizon(today))
+
 	for _, test := range []struct {
 		kept        usage.Horizon
 		query, want string

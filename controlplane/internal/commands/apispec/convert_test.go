@@ -23,6 +23,7 @@ func TestConvert(t *testing.T) {
 		head = "openapi: 3.0.3\n"
 		one  = head + "paths: {/a: {get: {}}}\n"
 	)
+
 	for _, tt := range []struct{ document, want string }{
 		{"[]", "error: expected an OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document"},
 		{"swagger: '2.0'", "error: the document has no operations"},

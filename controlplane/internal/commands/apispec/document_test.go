@@ -91,6 +91,7 @@ func TestOnlyNeededReferencesStopAnImport(t *testing.T) {
 	// Each of these needs more of the document than the one before.
 	modes := []Options{{}, {MCP: true}, {Validate: true, Mock: true}}
 	extensions := []string{"x-a", "info x-a", "paths x-a", "paths /pets/{id} x-a", put + "x-a b", put + "responses 200 x-a"}
+
 	for _, tt := range []struct {
 		document     string
 		passingModes int

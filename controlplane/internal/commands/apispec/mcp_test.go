@@ -12,11 +12,13 @@ func TestMCP(t *testing.T) {
 		one  = "paths: {/a: {get: {}}}\n"
 		body = "paths: {/a: {put: {requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/0'}}}}}}}\ncomponents:\n schemas:\n"
 	)
+
 	var exponential strings.Builder
 	for i := range 20 {
 		ref := fmt.Sprintf("{$ref: '#/components/schemas/%d'},", (i+1)%20)
 		fmt.Fprintf(&exponential, "  '%d': {oneOf: [%s]}\n", i, strings.Repeat(ref, 20))
 	}
+
 	for _, tt := range []struct{ document, want string }{
 		{one, `"read_only_hint":true,"title":"GET /a"},"description":"GET /a","method":"GET","name":"get-a","path":"/a"}]`},
 		{one + "x-kong-route-defaults: {hosts: [a.test]}", `"hosts":["a.test"],"methods":["GET","POST","DELETE"],"name":"api-mcp","paths":["~/api-mcp$"]`},

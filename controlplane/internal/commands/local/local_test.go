@@ -23,6 +23,7 @@ func serve(t *testing.T, prefix string) (stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/echo":
@@ -41,11 +42,13 @@ func serve(t *testing.T, prefix string) (stop func()) {
 			panic(http.ErrAbortHandler)
 		}
 	})}
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		_ = server.Serve(l)
 	}()
+
 	return func() {
 		_ = server.Close()
 		<-done
@@ -58,22 +61,26 @@ func TestSocket(t *testing.T) {
 	if err := os.Mkdir(prefix, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := local.Dial(t.Context(), prefix); !errors.Is(err, local.ErrNotRunning) {
 		t.Errorf("before: %v", err)
 	}
 	if _, err := local.Dial(t.Context(), filepath.Join(prefix, "none")); !errors.Is(err, local.ErrNotRunning) {
 		t.Errorf("no prefix: %v", err)
 	}
+
 	stop := serve(t, prefix)
 	path := filepath.Join(prefix, local.File)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 || info.Mode().Type() != os.ModeSocket {
 		t.Errorf("the socket: %v, %v", info, err)
 	}
+
 	c, err := local.Dial(t.Context(), prefix)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	var back map[string]int
 	if err := c.Call(t.Context(), http.MethodPost, "/echo", map[string]int{"n": 7}, &back); err != nil || back["n"] != 7 {
 		t.Errorf("echo: %v, %v", back, err)
@@ -88,6 +95,7 @@ func TestSocket(t *testing.T) {
 	if err := c.Call(t.Context(), http.MethodGet, "/strange", nil, nil); !errors.As(err, &answer) || answer.Status != 500 {
 		t.Errorf("strange: %v", err)
 	}
+
 	body, err := c.Get(t.Context(), "/cut")
 	if err != nil {
 		t.Fatal(err)
@@ -96,11 +104,13 @@ func TestSocket(t *testing.T) {
 		t.Errorf("what is cut off looks whole after %d bytes", n)
 	}
 	_ = body.Close()
+
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := c.Call(ended, http.MethodGet, "/echo", nil, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("ended: %v", err)
 	}
+
 	stop()
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the socket is left: %v", err)
@@ -113,6 +123,7 @@ func TestSocket(t *testing.T) {
 	if _, err := local.Dial(t.Context(), prefix); !errors.Is(err, local.ErrNotRunning) {
 		t.Errorf("a left one: %v", err)
 	}
+
 	stop = serve(t, prefix)
 	defer stop()
 	if c, err := local.Dial(t.Context(), prefix); err != nil {

@@ -79,6 +79,7 @@ func TestIncompleteListFails(t *testing.T) {
 			_, _ = io.WriteString(w, second.body)
 		}))
 		t.Cleanup(server.Close)
+
 		c, err := newClient(Options{From: strings.Replace(server.URL, "//", "//user:hunter2@", 1)})
 		if err != nil {
 			t.Fatal(err)

@@ -100,6 +100,7 @@ func TestRestoreBringsBackTheCA(t *testing.T) {
 		{"supply a pair", func(p *testPrefix) { p.supply(identity.CAFile, identity.CAKeyFile) }},
 		{"supply a certificate", func(p *testPrefix) { p.supply(identity.CAFile) }},
 	}
+
 	for seed := range uint64(24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -108,17 +109,20 @@ func TestRestoreBringsBackTheCA(t *testing.T) {
 				p.must(err)
 				backup := filepath.Join(t.TempDir(), "backup")
 				p.must(Backup(t.Context(), p.s, backup, nil))
+
 				for range 2 {
 					for range random.IntN(5) {
 						event := events[random.IntN(len(events))]
 						t.Log(event.name)
 						event.run(p)
 					}
+
 					before := p.keys()
 					if random.IntN(3) == 0 {
 						t.Log("a restore ends after it has replaced the store")
 						p.restoreStoreOnly(backup)
 					}
+
 					t.Log("restore")
 					p.must(Restore(t.Context(), p.s, backup, RestoreOptions{}, io.Discard))
 					got, at, err := p.start()
@@ -129,6 +133,7 @@ func TestRestoreBringsBackTheCA(t *testing.T) {
 						t.Errorf("generation = %d, want more than %d", at.Generation, last.Generation)
 					}
 					last = at
+
 					for _, text := range before {
 						if !slices.ContainsFunc(p.keys(), func(kept []byte) bool { return bytes.Equal(kept, text) }) {
 							t.Errorf("a file was destroyed:\n%s", text)

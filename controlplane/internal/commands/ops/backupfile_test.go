@@ -61,6 +61,7 @@ func TestBackupWithABadLedgerChangesNothing(t *testing.T) {
 		b[at]++
 		return b
 	}
+
 	storeFile := filepath.Join(s.Path("prefix"), state.StoreFile)
 	before, _ := os.ReadFile(storeFile)
 	for name, test := range map[string]struct {
@@ -81,6 +82,7 @@ func TestBackupWithABadLedgerChangesNothing(t *testing.T) {
 			t.Errorf("%s: Verify() = nil, want an error", name)
 		}
 	}
+
 	if after, _ := os.ReadFile(storeFile); !bytes.Equal(before, after) {
 		t.Error("the store has changed")
 	}

@@ -49,6 +49,7 @@ func TestWaitingCommandsOutlastTransientFailures(t *testing.T) {
 		a.Watch(ctx, func(err error) { last = err })
 		return last
 	}
+
 	const running, changed = `200 {"id":"r","state":"running"}`, `200 {"changes":1,"fingerprint":"f"}`
 	for name, test := range map[string]struct {
 		run       func(context.Context, Apply) error
@@ -70,6 +71,7 @@ func TestWaitingCommandsOutlastTransientFailures(t *testing.T) {
 			client := local.NewClient(transport, "script://gateway", nil)
 			a := Apply{Sync: Sync{Client: client, Paths: []string{t.TempDir()}, Out: io.Discard, Messages: io.Discard}}
 			saveFile(t, a, "routes")
+
 			if err := test.run(t.Context(), a); !strings.Contains(fmt.Sprint(err), test.want) {
 				t.Errorf("%s: got %v, want %q", name, err, test.want)
 			}

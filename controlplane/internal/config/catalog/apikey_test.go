@@ -47,12 +47,14 @@ func TestOnlyANewKeyEndsSessions(t *testing.T) {
 	w := newFixture(t)
 	w.load(annWithKey(`"a-key-that-is-long-enough-1234"`))
 	plain, _ := w.storedAPIKey()
+
 	w.reopen(catalog.Options{Plugins: plugins.Bundled().Set, HashAPIKeys: true})
 	for _, want := range []int{1, 0} {
 		if got, err := w.HashStoredKeys(t.Context(), w.store); got != want || err != nil {
 			t.Fatalf("HashStoredKeys = %d, %v, want %d", got, err, want)
 		}
 	}
+
 	for _, step := range []struct {
 		patch         schema.Object
 		hash          string
@@ -69,6 +71,7 @@ func TestOnlyANewKeyEndsSessions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		stored, body := w.storedAPIKey()
 		if stored.KeyHash != step.hash || result.Entity["key_hint"] != step.hint {
 			t.Errorf("after %v: got %s, want the hash %q and the hint %v", step.patch, body, step.hash, step.hint)

@@ -16,12 +16,14 @@ func TestDocumentsAndTheControllerCannotRepeatAKeyInItsOtherForm(t *testing.T) {
 	plain := schema.Object{"id": numberedID(2), "consumer": ref(ann), "key": "k"}
 	hashed := schema.Object{"id": numberedID(3), "consumer": ref(ann), "key_hash": hashOfKey("k")}
 	unrelated := schema.Object{"id": numberedID(4), "consumer": ref(ann), "key_hash": hashOfKey("unrelated")}
+
 	w := newFixture(t)
 	declare := func(ctx context.Context, merge bool, keys ...schema.Object) error {
 		entities := bulk.Objects{"consumers": {ann}, "keyauth_credentials": keys}
 		_, err := w.Declare(ctx, bulk.Declaration{Workspace: "default", Entities: entities, Merge: merge})
 		return err
 	}
+
 	for _, c := range []struct {
 		stored, added schema.Object
 		refused       bool
@@ -38,6 +40,7 @@ func TestDocumentsAndTheControllerCannotRepeatAKeyInItsOtherForm(t *testing.T) {
 				t.Errorf("%s with %v: got %v, want refused %t", how, c.added, err, c.refused)
 			}
 		}
+
 		if err := declare(t.Context(), false, c.stored); err != nil {
 			t.Fatal(err)
 		}
@@ -45,6 +48,7 @@ func TestDocumentsAndTheControllerCannotRepeatAKeyInItsOtherForm(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		write := catalog.ManagedWrite{Ref: catalog.Ref{Kind: "keyauth_credentials", ID: schema.GetString(c.added, "id")}, Entity: prepared}
 		_, rejected, err := w.WriteManaged(t.Context(), store.Info{}, []catalog.ManagedWrite{write})
 		if err != nil || (len(rejected) > 0) != c.refused {

@@ -25,6 +25,7 @@ func TestApply(t *testing.T) {
 	w := newFixture(t)
 	bob := w.insert("consumers", schema.Object{"username": "bob"})
 	app := w.insert("oauth2_credentials", schema.Object{"name": "app", "consumer": ref(bob)})
+
 	token := func(access string, more schema.Object) catalog.Change {
 		in := schema.Object{"access_token": access, "expires_in": 10, "credential": ref(app)}
 		maps.Copy(in, more)
@@ -33,6 +34,7 @@ func TestApply(t *testing.T) {
 	}
 	const id = "11111111-1111-4111-8111-111111111111"
 	remove := catalog.Change{Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: id}
+
 	before := w.revision()
 	if p, err := w.Apply(t.Context(), []catalog.Change{
 		token("a", nil),
@@ -40,10 +42,12 @@ func TestApply(t *testing.T) {
 	}); err != nil || p.Revision != before+1 {
 		t.Fatalf("%v: two changes are one revision, got %d after %d", err, p.Revision, before)
 	}
+
 	// A delete frees its ID and unique values for an insert in the same list.
 	if _, err := w.Apply(t.Context(), []catalog.Change{remove, token("c", schema.Object{"id": id, "refresh_token": "r"})}); err != nil {
 		t.Error(err)
 	}
+
 	for name, changes := range map[string][]catalog.Change{
 		"taken": {token("x", nil), token("a", nil)},
 		"gone":  {token("x", nil), {Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: "22222222-2222-4222-8222-222222222222"}},
@@ -64,11 +68,13 @@ func TestApply(t *testing.T) {
 			t.Errorf("%s: %d tokens, want none more than 2", name, n)
 		}
 	}
+
 	if _, err := w.Apply(t.Context(), []catalog.Change{
 		{Op: catalog.UpdateChange, Def: w.def("oauth2_tokens"), ID: id, In: schema.Object{"scope": "s"}},
 	}); err != nil {
 		t.Error(err)
 	}
+
 	if _, err := w.Apply(t.Context(), []catalog.Change{remove}); err != nil {
 		t.Error(err)
 	}
@@ -82,6 +88,7 @@ func TestApplyEach(t *testing.T) {
 	w := newFixture(t)
 	bob := w.insert("consumers", schema.Object{"username": "bob"})
 	app := w.insert("oauth2_credentials", schema.Object{"name": "app", "consumer": ref(bob)})
+
 	token := func(access string) catalog.Change {
 		return catalog.Change{
 			Op:  catalog.InsertChange,
@@ -90,6 +97,7 @@ func TestApplyEach(t *testing.T) {
 		}
 	}
 	gone := catalog.Change{Op: catalog.DeleteChange, Def: w.def("oauth2_tokens"), ID: "22222222-2222-4222-8222-222222222222"}
+
 	before := w.revision()
 	at, refused := w.ApplyEach(t.Context(), [][]catalog.Change{{token("a")}, {token("x"), gone}, {token("b")}, {token("a")}, {token("c"), token("d")}})
 	if at.Revision != before+1 || w.count("oauth2_tokens") != 4 {
@@ -103,9 +111,11 @@ func TestApplyEach(t *testing.T) {
 	if !errors.Is(refused[1], reject.ErrNotFound) {
 		t.Errorf("list 1: %v", refused[1])
 	}
+
 	if _, refused := w.ApplyEach(t.Context(), [][]catalog.Change{{gone}}); refused[0] == nil || w.revision() != before+1 {
 		t.Errorf("nothing but a refusal: %v, revision %d", refused, w.revision())
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, refused := w.ApplyEach(ctx, [][]catalog.Change{{token("e")}, {token("f")}}); refused[0] == nil || refused[1] == nil {
@@ -125,6 +135,7 @@ func TestReplaceKeepsRuntimeEntities(t *testing.T) {
 		}
 		return out
 	}
+
 	if _, err := w.Replace(t.Context(), declared(appID, otherID)); err != nil {
 		t.Fatal(err)
 	}
@@ -132,12 +143,14 @@ func TestReplaceKeepsRuntimeEntities(t *testing.T) {
 		w.insert("oauth2_tokens", schema.Object{"expires_in": 10, "credential": schema.Object{"id": id}})
 		w.insert("oauth2_authorization_codes", schema.Object{"credential": schema.Object{"id": id}})
 	}
+
 	if _, err := w.Replace(t.Context(), declared(appID, otherID)); err != nil {
 		t.Fatal(err)
 	}
 	if got, codes := w.count("oauth2_tokens"), w.count("oauth2_authorization_codes"); got != 2 || codes != 2 {
 		t.Errorf("%d tokens and %d codes, want 2", got, codes)
 	}
+
 	if _, err := w.Replace(t.Context(), declared(appID)); err != nil {
 		t.Fatal(err)
 	}

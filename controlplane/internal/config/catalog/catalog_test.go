@@ -45,6 +45,7 @@ func newFixture(t *testing.T) *fixture {
 			t.Error(err)
 		}
 	})
+
 	w := &fixture{t: t, store: st, clock: time.Now()}
 	w.kinds = entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()})
 	w.Catalog, err = catalog.New(t.Context(), catalog.Options{
@@ -196,10 +197,12 @@ func TestDeleteCascades(t *testing.T) {
 	s := w.insert("services", schema.Object{"name": "s", "host": "h"})
 	w.insert("routes", schema.Object{"name": "r", "paths": []any{"/"}, "service": ref(s)})
 	w.insert("plugins", schema.Object{"name": "key-auth", "service": ref(s)})
+
 	_, err := w.Delete(t.Context(), w.def("services"), catalog.Key{Value: "s"}, catalog.Scope{})
 	if e, ok := errors.AsType[*reject.Error](err); !ok || e.Code != reject.CodeForeignKeyViolation || e.Fields["@referenced_by"] != "routes" {
 		t.Errorf("a service with routes: %v", err)
 	}
+
 	before := w.revision()
 	if _, err := w.Delete(t.Context(), w.def("consumers"), catalog.Key{Value: "u"}, catalog.Scope{}); err != nil {
 		t.Fatal(err)
@@ -213,6 +216,7 @@ func TestDeleteCascades(t *testing.T) {
 	if got := w.names("plugins", catalog.ListOptions{}); len(got) != 1 {
 		t.Errorf("%d plugins left, want that of the service", len(got))
 	}
+
 	if _, err := w.Delete(t.Context(), w.def("routes"), catalog.Key{Value: "r"}, catalog.Scope{}); err != nil {
 		t.Fatal(err)
 	}
@@ -222,6 +226,7 @@ func TestDeleteCascades(t *testing.T) {
 	if got := w.names("plugins", catalog.ListOptions{}); len(got) != 0 {
 		t.Errorf("plugins left: %v", got)
 	}
+
 	// Deleting a missing entity succeeds, except within a scope.
 	if _, err := w.Delete(t.Context(), w.def("services"), catalog.Key{Value: "s"}, catalog.Scope{}); err != nil {
 		t.Error(err)
@@ -284,6 +289,7 @@ func TestPagination(t *testing.T) {
 		}
 		w.insert("services", schema.Object{"name": name, "host": "h", "tags": tags})
 	}
+
 	if got := w.names("services", catalog.ListOptions{Size: 4}); len(got) != 25 {
 		t.Errorf("%d of 25 on pages of 4", len(got))
 	}
@@ -293,11 +299,13 @@ func TestPagination(t *testing.T) {
 	if got := w.names("services", catalog.ListOptions{Size: 3, Tags: []string{"none", "even"}, AnyTag: true}); !slices.Equal(got, want) {
 		t.Errorf("any tag: %v", got)
 	}
+
 	for _, bad := range []catalog.ListOptions{{Size: -1}, {Size: 1001}, {Offset: "%"}, {Offset: "abc"}} {
 		if _, err := w.List(t.Context(), w.def("services"), bad); err == nil {
 			t.Errorf("%+v is taken", bad)
 		}
 	}
+
 	rows := 0
 	for offset := ""; ; {
 		page, err := w.Tagged(t.Context(), "", 5, offset)
@@ -353,6 +361,7 @@ func TestReplace(t *testing.T) {
 	w := newFixture(t)
 	w.insert("services", schema.Object{"name": "goes", "host": "h"})
 	kept := w.insert("services", schema.Object{"name": "s", "host": "old"})
+
 	before := w.revision()
 	p, err := w.Replace(t.Context(), sampleDocument())
 	if err != nil || p.Revision != before+1 {
@@ -365,6 +374,7 @@ func TestReplace(t *testing.T) {
 	if err != nil || s["id"] != kept["id"] || s["host"] != "h" {
 		t.Errorf("what has the name keeps its id: %v, %v", s, err)
 	}
+
 	// Repeating the Replace changes nothing, and another store derives the same IDs.
 	again, err := w.Replace(t.Context(), sampleDocument())
 	if err != nil || again != p {
@@ -374,6 +384,7 @@ func TestReplace(t *testing.T) {
 	if _, err := other.Replace(t.Context(), sampleDocument()); err != nil {
 		t.Fatal(err)
 	}
+
 	ids := func(w *fixture, kind string) []string {
 		page, err := w.List(t.Context(), w.def(kind), catalog.ListOptions{})
 		if err != nil {
@@ -401,6 +412,7 @@ func TestReplaceIsAllOrNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, change := range map[string]func(d map[string][]schema.Object){
 		"violation": func(d map[string][]schema.Object) { d["services"][1] = schema.Object{"name": "t"} },
 		"reference": func(d map[string][]schema.Object) { d["routes"][0]["service"] = "gone" },
@@ -415,6 +427,7 @@ func TestReplaceIsAllOrNothing(t *testing.T) {
 		d := sampleDocument()
 		d["services"] = append(d["services"], schema.Object{"name": "also-new", "host": "h"})
 		change(d)
+
 		_, err := w.Replace(t.Context(), d)
 		refused, ok := errors.AsType[*bulk.ReplaceError](err)
 		if !ok || len(refused.Failures) != 1 {
@@ -424,6 +437,7 @@ func TestReplaceIsAllOrNothing(t *testing.T) {
 			t.Errorf("%s: position %v, %v", name, after, err)
 		}
 	}
+
 	if _, err := w.Replace(t.Context(), map[string][]schema.Object{"workspaces": nil}); err == nil {
 		t.Error("a kind that stays here is declared")
 	}
@@ -454,6 +468,7 @@ func TestReplaceMovedEntities(t *testing.T) {
 		fields["name"] = "key-auth"
 		return fields
 	}
+
 	for _, c := range []struct {
 		name, kind    string
 		before, after []schema.Object
@@ -476,6 +491,7 @@ func TestReplaceMovedEntities(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			if page, err := w.List(t.Context(), w.def(c.kind), catalog.ListOptions{}); err != nil || len(page.Entities) != len(c.after) {
 				t.Errorf("%v, %v", page.Entities, err)
 			}
@@ -534,6 +550,7 @@ func TestUpperCaseStoredIDs(t *testing.T) {
 			}); err != nil {
 				t.Fatal(err)
 			}
+
 			if err := change(w); err != nil {
 				t.Fatal(err)
 			}
@@ -554,16 +571,19 @@ func TestCertificateSNIs(t *testing.T) {
 	if diff := cmp.Diff([]any{"a.example", "b.example"}, c["snis"]); diff != "" {
 		t.Error(diff)
 	}
+
 	byName, err := w.Get(t.Context(), def, catalog.Key{Value: "a.example"}, catalog.Scope{})
 	if err != nil || byName["id"] != c["id"] {
 		t.Errorf("by name: %v", err)
 	}
+
 	for wantMessage, snis := range map[string][]any{"already associated with existing certificate": {"a.example"}, "x is duplicated": {"x", "x"}} {
 		_, err := w.Insert(t.Context(), def, schema.Object{"cert": certificate, "key": key, "snis": snis})
 		if err == nil || !strings.Contains(err.Error(), wantMessage) {
 			t.Errorf("%v: %v", snis, err)
 		}
 	}
+
 	if _, err := w.Update(t.Context(), def, catalog.Key{ID: c["id"].(string)}, catalog.Scope{},
 		schema.Object{"snis": []any{"a.example", "c.example"}}); err != nil {
 		t.Fatal(err)
@@ -571,6 +591,7 @@ func TestCertificateSNIs(t *testing.T) {
 	if got := w.names("snis", catalog.ListOptions{}); !slices.Equal(got, []string{"a.example", "c.example"}) {
 		t.Errorf("snis %v", got)
 	}
+
 	if _, err := w.Delete(t.Context(), def, catalog.Key{ID: c["id"].(string)}, catalog.Scope{}); err != nil {
 		t.Fatal(err)
 	}

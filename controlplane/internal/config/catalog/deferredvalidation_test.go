@@ -148,6 +148,7 @@ func TestDeferredValidation(t *testing.T) {
 			w := newFixture(t)
 			service := w.insert("services", schema.Object{"name": "s", "host": "h"})
 			plugin := w.insert("plugins", expensivePlugin(schema.Object{"service": ref(w.insert("services", schema.Object{"name": "t", "host": "h"}))}))
+
 			var asked atomic.Int64
 			w.check = func(schema.Object) error {
 				if asked.Add(1) == 1 {
@@ -159,6 +160,7 @@ func TestDeferredValidation(t *testing.T) {
 				}
 				return nil
 			}
+
 			err := test.write(w, service, plugin)
 			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
 				t.Errorf("got %v, want %q", err, test.err)
@@ -251,6 +253,7 @@ func TestValidationConcurrencyLimit(t *testing.T) {
 			time.Sleep(time.Millisecond) // let other validations start
 			return nil
 		}
+
 		var writes sync.WaitGroup
 		for i := range 100 {
 			writes.Go(func() {
@@ -263,6 +266,7 @@ func TestValidationConcurrencyLimit(t *testing.T) {
 			})
 		}
 		writes.Wait()
+
 		if limit := int64(runtime.GOMAXPROCS(0) + 1); peak.Load() > limit {
 			t.Errorf("%d at a time, want %d at most", peak.Load(), limit)
 		}

@@ -74,6 +74,7 @@ func (w *fixture) addFamily(workspace string) family {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	f := family{id, map[string]string{}}
 	add := func(kind string, o schema.Object) {
 		out, err := w.In(id).Insert(w.t.Context(), w.def(kind), o)
@@ -82,10 +83,12 @@ func (w *fixture) addFamily(workspace string) family {
 		}
 		f.ids[kind] = schema.GetString(out.Entity, "id")
 	}
+
 	add("consumers", schema.Object{"username": "ann", "tags": []any{"a"}})
 	add("consumer_groups", schema.Object{"name": "gold", "tags": []any{"a"}})
 	add("services", schema.Object{"name": "s", "host": "h", "tags": []any{"a"}})
 	add("plugins", schema.Object{"name": "cors", "tags": []any{"a"}})
+
 	for _, def := range pluginKinds() {
 		o := schema.Object{}
 		for _, field := range def.Schema.Fields {
@@ -96,12 +99,14 @@ func (w *fixture) addFamily(workspace string) family {
 		if len(o) == 0 {
 			continue
 		}
+
 		maps.Copy(o, dependentFields[def.Kind()])
 		if def.Kind() == "keyauth_credentials" {
 			o["ttl"] = 3600
 		}
 		add(def.Kind(), o)
 	}
+
 	return f
 }
 
@@ -160,6 +165,7 @@ func deletions() map[string]func(w *fixture, f family, before uint64) error {
 		_, err := w.Declare(ctx, bulk.Declaration{Workspace: "team", Entities: bulk.Objects(nil), Selection: selection})
 		return err
 	}
+
 	ways := map[string]func(*fixture, family, uint64) error{
 		"replace": func(w *fixture, _ family, _ uint64) error { return declare(w, nil, bulk.Selection{}) },
 		"apply":   func(w *fixture, _ family, _ uint64) error { return declare(w, &bulk.Sync{}, bulk.Selection{}) },
@@ -175,6 +181,7 @@ func deletions() map[string]func(w *fixture, f family, before uint64) error {
 			return w.rollBack(history.Rollback{Revision: before, Workspace: &f.workspace})
 		},
 	}
+
 	for _, kind := range []string{"consumers", "consumer_groups", "services", "plugins"} {
 		ways["delete "+kind] = func(w *fixture, f family, _ uint64) error {
 			_, err := w.In(f.workspace).Delete(w.t.Context(), w.def(kind), catalog.Key{ID: f.ids[kind]}, catalog.Scope{})
@@ -193,6 +200,7 @@ func deletions() map[string]func(w *fixture, f family, before uint64) error {
 			return err
 		}
 	}
+
 	return ways
 }
 
@@ -210,11 +218,13 @@ func TestDeletionIsTheSameWhetherOrNotPluginsAreEnabled(t *testing.T) {
 				}
 				before := w.revision()
 				f := w.addFamily("team")
+
 				w.enable(enabled, catalog.Options{})
 				at := w.revision()
 				if err := remove(w, f, before); err != nil || w.revision() != at+1 {
 					t.Fatalf("with %d kinds: got %v and %d revisions, want one", len(enabled), err, w.revision()-at)
 				}
+
 				if i == 0 {
 					want = w.remaining(f)
 				}
@@ -312,16 +322,19 @@ func TestRepairCompletesEarlierDeletions(t *testing.T) {
 			if err := deletions()["delete "+kind](w, model, 0); err != nil {
 				t.Fatal(err)
 			}
+
 			for i, enabled := range [][]*entity.Def{pluginKinds(), plugins.Bundled().Entities(), nil} {
 				w.enable(pluginKinds(), catalog.Options{})
 				f := w.addFamily(fmt.Sprint("team", i))
 				w.deleteAsReleased(f, kind)
+
 				var log bytes.Buffer
 				w.enable(enabled, catalog.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
 				before := w.revision()
 				if err := errors.Join(w.RepairOrphans(t.Context()), w.RepairOrphans(t.Context())); err != nil || w.revision() != before+1 {
 					t.Fatalf("with %d kinds: got %v and %d revisions, want one", len(enabled), err, w.revision()-before)
 				}
+
 				if i > 0 {
 					for _, def := range customKinds() {
 						if !slices.Contains(w.remaining(f), def.Kind()) {
@@ -346,6 +359,7 @@ func TestRepairCompletesEarlierDeletions(t *testing.T) {
 				if strings.Contains(log.String(), "hunter2") {
 					t.Errorf("the log has a secret:\n%s", &log)
 				}
+
 				if err := w.rollBack(history.Rollback{Revision: before}); err != nil || len(w.problems()) > 0 {
 					t.Errorf("a rollback past the repair: got %v and the problems %q", err, w.problems())
 				}
@@ -384,15 +398,18 @@ func TestRepairLeavesTheStandingOfAStore(t *testing.T) {
 			w.enable(pluginKinds(), catalog.Options{})
 			w.deleteAsReleased(w.addFamily("default"), "consumers")
 		}
+
 		before, err := w.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
 			return store.SetIdentity(tx, store.Identity{Standing: c.standing})
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if err := w.RepairOrphans(t.Context()); !errors.Is(err, c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
+
 		err = w.store.View(t.Context(), func(tx store.Tx) error {
 			id, err := store.IdentityOf(tx)
 			if isWritten := tx.Position() != before; id.Standing != c.standing || id.Goal != 0 || isWritten != (c.hasOrphans && c.want == nil) {

@@ -20,6 +20,7 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 	const withoutID = `{"consumers": [{"username": "ann"}]}`
 	const mentioned = `{"consumers": [{"id": "$ID", "username": "ann"}, {"username": "bob", "custom_id": "$ID"}]}`
 	placeholders := strings.NewReplacer("$ID", numberedID(1), "$HASH", strings.Repeat("ab", 32))
+
 	for _, c := range []struct {
 		name         string
 		options      bulk.DumpOptions
@@ -73,6 +74,7 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 		if _, err := w.ReplaceStored(t.Context(), entities); err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
+
 		got, err := collectDump(t, w.Catalog, c.options)
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)

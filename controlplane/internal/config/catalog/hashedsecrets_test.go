@@ -29,12 +29,14 @@ func TestRememberedSecretIsNotHashed(t *testing.T) {
 			return nil
 		},
 	}}
+
 	dir := t.TempDir()
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(dir, "db")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = st.Close() }()
+
 	for i, step := range []struct {
 		password string
 		want     int
@@ -49,6 +51,7 @@ func TestRememberedSecretIsNotHashed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		credential := schema.Object{"id": "00000003-0000-4000-8000-000000000001", "password": step.password}
 		_, err = c.Replace(bulk.RememberHashes(t.Context()), map[string][]schema.Object{def.Kind(): {credential}})
 		if err = errors.Join(err, memo.Save()); err != nil || hashed != step.want {

@@ -74,6 +74,7 @@ func TestSearchAndSortListEachMatchOnceInOrder(t *testing.T) {
 		}
 		return fields
 	}
+
 	for _, c := range []struct {
 		name    string
 		options catalog.ListOptions

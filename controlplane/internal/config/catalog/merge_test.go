@@ -19,9 +19,11 @@ func TestMergeFitsInWithTheEntitiesThatItKeeps(t *testing.T) {
 		"keyauth_credentials": [{"id": ` + id + `, "key": "issued", "consumer": "ann"}, {"key": "declared", "consumer": "ann"}]}`
 	const renamed = `"services": [{"id": ` + id + `, "name": "new", "host": "h"}], `
 	routeTo := func(service string) string { return `"routes": [{"paths": ["/"], "service": ` + service + `}]` }
+
 	w := newFixture(t)
 	w.workspace("other").insert("services", schema.Object{"id": numberedID(9), "host": "h"})
 	w.load(stored)
+
 	for _, c := range []struct {
 		name, lists string
 		refused     bool

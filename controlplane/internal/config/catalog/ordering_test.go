@@ -27,6 +27,7 @@ func TestOrderingRejectsCycles(t *testing.T) {
 		r := w.insert("routes", schema.Object{"name": name, "paths": []any{"/" + name}})
 		return schema.Object{"id": r["id"]}
 	}
+
 	a, b := route("a"), route("b")
 	refused := func(o schema.Object, cycle string) {
 		t.Helper()
@@ -35,20 +36,25 @@ func TestOrderingRejectsCycles(t *testing.T) {
 			t.Errorf("%v: got %v, want %s", o, err, cycle)
 		}
 	}
+
 	refused(schema.Object{"name": "cors", "ordering": before("cors")}, "cors before cors")
 	w.insert("plugins", schema.Object{"name": "cors", "ordering": before("acl")})
 	refused(schema.Object{"name": "acl", "config": schema.Object{"allow": []any{"x"}}, "ordering": before("cors")}, "")
+
 	acl := func(extra schema.Object) schema.Object {
 		o := schema.Object{"name": "acl", "config": schema.Object{"allow": []any{"x"}}}
 		maps.Copy(o, extra)
 		return o
 	}
+
 	// The global cors plugin also applies to a route.
 	refused(acl(schema.Object{"route": a, "ordering": before("cors")}), "")
+
 	// A route's own cors plugin overrides the global one.
 	w.insert("plugins", schema.Object{"name": "cors", "route": a})
 	created := w.insert("plugins", acl(schema.Object{"route": a, "ordering": before("cors")}))
 	w.insert("plugins", acl(schema.Object{"route": b, "ordering": after("cors")}))
+
 	// A disabled plugin cannot form a cycle until it is enabled.
 	off := w.insert("plugins", acl(schema.Object{"enabled": false, "ordering": before("cors")}))
 	_, err := w.Update(t.Context(), w.def("plugins"), catalog.Key{ID: off["id"].(string)}, catalog.Scope{}, schema.Object{"enabled": true})
@@ -58,6 +64,7 @@ func TestOrderingRejectsCycles(t *testing.T) {
 	if _, err := w.Update(t.Context(), w.def("plugins"), catalog.Key{ID: created["id"].(string)}, catalog.Scope{}, schema.Object{"ordering": nil}); err != nil {
 		t.Error(err)
 	}
+
 	// Whole configurations are checked, too.
 	_, err = w.Replace(t.Context(), map[string][]schema.Object{"plugins": {
 		{"name": "cors", "ordering": before("acl")}, acl(schema.Object{"ordering": before("cors")}),
@@ -186,6 +193,7 @@ func TestLawAcceptedOrderingsCanBeDeclared(t *testing.T) {
 	empty := newFixture(t)
 	cycles := 0
 	var checked uint64
+
 	for seed := range uint64(6) {
 		w.load(`{"routes": [{"id": "` + numberedID(101) + `", "paths": ["/"]}], "services": [{"id": "` + numberedID(102) + `", "host": "h"}]}`)
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -196,6 +204,7 @@ func TestLawAcceptedOrderingsCanBeDeclared(t *testing.T) {
 				continue
 			}
 			checked = position.Revision
+
 			delete(entities, "workspaces")
 			for _, target := range []*fixture{w, empty} {
 				d := bulk.Declaration{Workspace: "default", Entities: bulk.Objects(entities), Stored: true}
@@ -206,6 +215,7 @@ func TestLawAcceptedOrderingsCanBeDeclared(t *testing.T) {
 			}
 		}
 	}
+
 	if cycles == 0 {
 		t.Error("no seed has left a cycle")
 	}

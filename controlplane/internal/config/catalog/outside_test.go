@@ -22,8 +22,10 @@ func TestAttachedEntitiesAreNotLostUnnoticed(t *testing.T) {
 	const moved = `{
 		"services": [{"name": "spare", "host": "spare", "tags": ["team"]}],
 		"routes": [{"name": "r", "paths": ["/"], "service": "spare", "tags": ["team"]}]}`
+
 	w := newFixture(t)
 	w.load(stored)
+
 	for _, c := range []struct{ name, tag, document, warned, refused string }{
 		{"parent stays", "team", `{"services": [{"name": "s", "host": "h", "tags": ["team"]}]}`, "belongs to", ""},
 		{"parent is deleted", "team", `{}`, "is deleted with", ""},
@@ -35,6 +37,7 @@ func TestAttachedEntitiesAreNotLostUnnoticed(t *testing.T) {
 		d := w.document(c.document)
 		d.Selection.Tags = []string{c.tag}
 		d.Warn = func(warning review.Warning) { warnings += warning.Message }
+
 		_, err := w.Preview(t.Context(), d)
 		if (err == nil) != (c.refused == "") || !strings.Contains(refusal(err), c.refused) {
 			t.Errorf("%s: got the refusal %q, want %q", c.name, refusal(err), c.refused)

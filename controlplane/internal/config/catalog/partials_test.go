@@ -29,10 +29,12 @@ func TestPluginsFollowTheirPartialUnlessThatBreaksThem(t *testing.T) {
 	both := func(host any) map[string][]schema.Object {
 		return map[string][]schema.Object{"partials": {partial(host)}, "plugins": {limiterWithPartial("shared")}}
 	}
+
 	w.insert("partials", partial("first"))
 	if err := declare(true, map[string][]schema.Object{"plugins": {limiterWithPartial("shared")}}); err != nil {
 		t.Fatal(err)
 	}
+
 	for way, setHost := range map[string]func(host any) error{
 		"update": func(host any) error {
 			_, err := w.Update(t.Context(), w.def("partials"), catalog.Key{Value: "shared"}, catalog.Scope{}, partial(host))
@@ -53,6 +55,7 @@ func TestPluginsFollowTheirPartialUnlessThatBreaksThem(t *testing.T) {
 			t.Errorf("the plugin has the host %v, %v, want %s", got, err, way)
 		}
 	}
+
 	err := declare(false, map[string][]schema.Object{"partials": {partial("last")}})
 	if got := w.count("plugins"); err != nil || got != 0 {
 		t.Errorf("got %d plugins, %v after a document without any, want 0", got, err)

@@ -14,6 +14,7 @@ func TestLoadCheckLeavesOnlyVaultValuesToDataPlanes(t *testing.T) {
 	const reference = "{vault://env/password}"
 	badPassword := schema.Violate("config.redis.password", "unusable")
 	badPort := schema.Violate("config.redis.port", "unusable")
+
 	for _, c := range []struct {
 		name, password            string
 		buildError                error
@@ -32,6 +33,7 @@ func TestLoadCheckLeavesOnlyVaultValuesToDataPlanes(t *testing.T) {
 		if c.custom {
 			p.Schema = &schema.Schema{Name: p.Name, Fields: p.Schema.Fields}
 		}
+
 		check := catalog.PluginLoadCheck(plugins.NewRegistry([]*pdk.Plugin{&p}).Set, nil)
 		config := schema.Object{"redis": schema.Object{"password": c.password, "port": 1}}
 		err := check(schema.Object{"name": p.Name, "enabled": !c.disabled, "config": config})

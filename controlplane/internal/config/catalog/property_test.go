@@ -94,6 +94,7 @@ func (a *generator) value(f *schema.Field) any {
 	if len(f.OneOf) > 0 {
 		return pick(a, f.OneOf)
 	}
+
 	switch f.Type {
 	case schema.String:
 		return a.text(f)
@@ -201,6 +202,7 @@ func (a *generator) randomWrite() {
 	} else {
 		key.ID = uuid.NewString()
 	}
+
 	before, at := w.snapshot()
 	var (
 		written catalog.WriteResult
@@ -226,6 +228,7 @@ func (a *generator) randomWrite() {
 		a.checkRejected(what, kind, in, err, before, at)
 		return
 	}
+
 	if what == "delete" {
 		if _, err := w.Get(w.t.Context(), def, key, catalog.Scope{}); !errors.Is(err, reject.ErrNotFound) {
 			w.t.Fatalf("%s %s is there after it was deleted: %v", kind, key.ID, err)
@@ -239,6 +242,7 @@ func (a *generator) randomWrite() {
 		}
 		return
 	}
+
 	id, _ := written.Entity["id"].(string)
 	got, err := w.Get(w.t.Context(), def, catalog.Key{ID: id}, catalog.Scope{})
 	if err != nil {
@@ -249,6 +253,7 @@ func (a *generator) randomWrite() {
 	if diff := cmp.Diff(written.Entity, got); diff != "" {
 		w.t.Fatalf("%s %s %v is read back otherwise (-written +read):\n%s", what, kind, in, diff)
 	}
+
 	if !slices.Contains(a.ids[kind], id) {
 		a.ids[kind] = append(a.ids[kind], id)
 	}
@@ -278,6 +283,7 @@ func (a *generator) checkConsistency() {
 	if err := w.store.Check(ctx); err != nil {
 		w.t.Fatalf("the store is not consistent: %v", err)
 	}
+
 	all, _ := w.snapshot()
 	exists := map[string]bool{}
 	for kind, list := range all {
@@ -285,6 +291,7 @@ func (a *generator) checkConsistency() {
 			exists[kind+" "+o["id"].(string)] = true
 		}
 	}
+
 	contains := func(def *entity.Def, o catalog.ListOptions, id any) bool {
 		o.Size = catalog.MaxPageSize
 		page, err := w.List(ctx, def, o)
@@ -293,6 +300,7 @@ func (a *generator) checkConsistency() {
 		}
 		return slices.ContainsFunc(page.Entities, func(e schema.Object) bool { return e["id"] == id })
 	}
+
 	for _, def := range w.writableKinds() {
 		page, err := w.List(ctx, def, catalog.ListOptions{Size: catalog.MaxPageSize, JSON: true})
 		if err != nil {
@@ -301,6 +309,7 @@ func (a *generator) checkConsistency() {
 		if want, err := schema.EncodeJSON(all[def.Kind()]); page.JSON != nil && !def.Schema.TTL && (err != nil || string(want) != "["+string(page.JSON)+"]") {
 			w.t.Errorf("%s listed as JSON: %s, want %s", def.Kind(), page.JSON, want)
 		}
+
 		for _, o := range all[def.Kind()] {
 			if name, _ := o[def.Schema.EndpointKey].(string); name != "" && def.Kind() != "targets" && def.Schema.EndpointKey != "" {
 				got, err := w.Get(ctx, def, catalog.Key{Value: name}, catalog.Scope{})
@@ -311,6 +320,7 @@ func (a *generator) checkConsistency() {
 					w.t.Errorf("%s %v is not listed by its name %s", def.Kind(), o["id"], name)
 				}
 			}
+
 			for i := range def.Schema.Fields {
 				f := &def.Schema.Fields[i]
 				ref, _ := o[f.Name].(schema.Object)
@@ -325,6 +335,7 @@ func (a *generator) checkConsistency() {
 					w.t.Errorf("%s %v is not listed below %s %s", def.Kind(), o["id"], f.Reference, id)
 				}
 			}
+
 			tags, _ := o["tags"].([]any)
 			for _, tag := range tags {
 				if !contains(def, catalog.ListOptions{Tags: []string{tag.(string)}}, o["id"]) {

@@ -18,6 +18,7 @@ func TestFilteredPagesHaveEveryMatchOnce(t *testing.T) {
 		w.insert("consumers", schema.Object{"id": numberedID(i), "username": name, "tags": []any{"ann", fmt.Sprint(i % 3)}})
 	}
 	w.workspace("other").insert("consumers", schema.Object{"username": "hannah", "tags": []any{"0"}})
+
 	for _, c := range []struct {
 		filter catalog.ListOptions
 		want   []string
@@ -39,6 +40,7 @@ func TestFilteredPagesHaveEveryMatchOnce(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := w.List(t.Context(), w.def("certificates"), catalog.ListOptions{NameContains: "a"}); errorCode(err) != reject.CodeInvalidOptions {
 		t.Errorf("name filter on a kind without names: got %v, want an invalid option", err)
 	}
@@ -52,6 +54,7 @@ func TestTagPagesHaveEveryRowOnceAcrossKinds(t *testing.T) {
 	for i := range 4 {
 		w.insert("upstreams", schema.Object{"id": numberedID(i), "name": fmt.Sprint("u", i), "tags": []any{fmt.Sprint(i)}})
 	}
+
 	for tag, want := range map[string][]string{
 		"":  {"consumers a", "consumers b", "routes b", "services a", "services c", "upstreams 0", "upstreams 1", "upstreams 2", "upstreams 3"},
 		"3": {"upstreams 3"},
@@ -69,6 +72,7 @@ func TestTagPagesHaveEveryRowOnceAcrossKinds(t *testing.T) {
 				got = append(got, fmt.Sprint(row["entity_name"], " ", row["tag"]))
 			}
 		}
+
 		if !slices.Equal(got, want) || page.Next != "" {
 			t.Errorf("tag %q: got %q and the offset %q, want %q and none", tag, got, page.Next, want)
 		}

@@ -30,18 +30,21 @@ func TestEveryConfigValidatesAlikeWithReferences(t *testing.T) {
 		}
 		return load(o)
 	}
+
 	for _, p := range plugins.All {
 		f := p.Schema.Field("config")
 		configs := manifestConfigs(t, p.Name)
 		for i := range configs {
 			configs[i] = plugintest.MapSecrets(f, configs[i], resolveSample)
 		}
+
 		example := withOptionalSecrets(f, configs[0], func(config any) bool { return validate(p.Name, config) == nil })
 		for _, config := range append(configs, neighbors(f, example)...) {
 			referring := plugintest.MapSecrets(f, config, func(string) string { return "{vault://env/secret}" })
 			if reflect.DeepEqual(config, referring) {
 				continue
 			}
+
 			want := validate(p.Name, config)
 			if want != nil && strings.Contains(want.Error(), "all or none of these fields") {
 				continue // Kong skips this rule for a reference, and such configs run

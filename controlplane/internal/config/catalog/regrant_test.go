@@ -16,8 +16,10 @@ func TestRevokedAccessIsRecognizedByWhatItAdmits(t *testing.T) {
 	named := func(name string) string {
 		return `{"consumers": [{"id": "` + numberedID(1) + `", "username": "` + name + `"}]}`
 	}
+
 	const ann = `{"consumers": [{"username": "ann"}]}`
 	group := ofAnn("acls", `"group": "admins"`)
+
 	for _, c := range []struct {
 		name              string
 		history           []string
@@ -42,6 +44,7 @@ func TestRevokedAccessIsRecognizedByWhatItAdmits(t *testing.T) {
 		for _, document := range c.history {
 			w.load(document)
 		}
+
 		warnings := 0
 		d := w.document(c.document)
 		d.Warn = func(review.Warning) { warnings++ }

@@ -14,6 +14,7 @@ const syncedID = "00000007-0000-4000-8000-000000000007"
 func TestCopyToAnotherWorkspaceGetsItsOwnIDs(t *testing.T) {
 	const ann = `"consumers": [{"id": "` + syncedID + `", "username": "ann"}]`
 	const original = ann + `, "acls": [{"id": "` + syncedID + `", "group": "g", "consumer": {"id": "` + syncedID + `"}}]`
+
 	w := newFixture(t)
 	apply := func(workspace, document string, want bulk.Tally) {
 		t.Helper()
@@ -22,7 +23,9 @@ func TestCopyToAnotherWorkspaceGetsItsOwnIDs(t *testing.T) {
 			t.Fatalf("apply to %s: got %+v (%v), want %+v", workspace, s.Tally, err, want)
 		}
 	}
+
 	apply("staging", original, bulk.Tally{Created: 2})
+
 	anonymous := func(who string) string {
 		return ann + `, "plugins": [{"name": "key-auth", "config": {"anonymous": "` + who + `"}}]`
 	}
@@ -36,6 +39,7 @@ func TestCopyToAnotherWorkspaceGetsItsOwnIDs(t *testing.T) {
 		{name: "ID in a config", document: anonymous(syncedID), refused: "another workspace"},
 		{name: "merge", document: ann, merge: true, refused: "primary key"},
 	})
+
 	apply("default", original, bulk.Tally{Created: 2})
 	apply("default", original, bulk.Tally{})
 	apply("staging", "", bulk.Tally{Deleted: 2})

@@ -29,8 +29,10 @@ func TestRestoreLeavesNoDanglingReference(t *testing.T) {
 		}
 		return present, absent
 	}
+
 	service, noService := insert("services", schema.Object{"name": "s", "host": "h"})
 	route, noRoute := insert("routes", schema.Object{"paths": []any{"/"}, "service": schema.Object{"name": "s"}})
+
 	for _, step := range []struct {
 		name    string
 		entries []catalog.RestoreEntry

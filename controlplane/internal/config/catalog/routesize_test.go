@@ -66,10 +66,12 @@ func TestStoredRouteWithTooManyCombinationsKeepsWorking(t *testing.T) {
 	if _, err := newFixture(t).Declare(t.Context(), dump); err != nil {
 		t.Errorf("a dump on a new gateway: %v", err)
 	}
+
 	w := newFixture(t)
 	if _, err := w.Declare(bulk.ForStartupFile(t.Context()), declareRoutes(large)); err != nil {
 		t.Fatalf("a startup file: %v", err)
 	}
+
 	saved := w.restorePoint("routes", large)
 	if _, err := w.Declare(t.Context(), declareRoutes(large, schema.Object{"paths": []any{"/new"}})); err != nil {
 		t.Errorf("a document that repeats it: %v", err)
@@ -77,6 +79,7 @@ func TestStoredRouteWithTooManyCombinationsKeepsWorking(t *testing.T) {
 	if _, err := w.Prepare(w.def("routes"), large, large); err != nil {
 		t.Errorf("a controller that repeats it: %v", err)
 	}
+
 	for _, c := range []struct {
 		name    string
 		patch   schema.Object
@@ -91,6 +94,7 @@ func TestStoredRouteWithTooManyCombinationsKeepsWorking(t *testing.T) {
 			t.Errorf("%s: got %v, want refused = %t", c.name, err, c.refused)
 		}
 	}
+
 	w.checkRestore("", saved)
 }
 

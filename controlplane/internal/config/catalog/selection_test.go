@@ -53,10 +53,12 @@ func TestPartialDocumentChangesOnlyItsSelection(t *testing.T) {
 			{"key": "ann-key", "consumer": {"username": "ann"}},
 			{"key": "bob-key", "consumer": {"username": "bob"}, "tags": ["portal"]}]}`
 	const newRoute = `{"routes": [{"name": "new", "paths": ["/new"], "service": {"name": "a"}, "tags": ["new"]}]}`
+
 	tagged := func(tags ...string) bulk.Selection { return bulk.Selection{Tags: tags} }
 	lookingUp := func(tags ...string) bulk.Selection {
 		return bulk.Selection{Tags: []string{"new"}, Lookup: map[string][]string{"services": tags}}
 	}
+
 	w := newFixture(t)
 	other := w.workspace("other")
 	other.insert("services", schema.Object{"name": "elsewhere", "host": "h", "tags": []any{"a"}})
@@ -67,6 +69,7 @@ func TestPartialDocumentChangesOnlyItsSelection(t *testing.T) {
 		}
 		return all
 	}
+
 	for _, c := range []struct {
 		name                       string
 		selection                  bulk.Selection
@@ -93,6 +96,7 @@ func TestPartialDocumentChangesOnlyItsSelection(t *testing.T) {
 		if (err == nil) != (c.refused == "") || !strings.Contains(refusal(err), c.refused) {
 			t.Errorf("%s: got the refusal %q, want %q", c.name, refusal(err), c.refused)
 		}
+
 		after := names()
 		deleted := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(after, name) })
 		if got := strings.Join(deleted, " "); got != c.deleted {
@@ -111,6 +115,7 @@ func TestOwnershipOfEntitiesWithoutTheSelectedTags(t *testing.T) {
 		return bulk.Selection{Tags: team.Tags, Lookup: map[string][]string{"consumer_groups": tags}}
 	}
 	skipping := bulk.Selection{SkipConsumers: true}
+
 	newFixture(t).checkSyncs([]syncCase{
 		{name: "membership in a looked-up group", stored: member, document: ann, selection: lookingUp("shared"), want: "-consumer_group_consumers"},
 		{name: "membership in another group", stored: member, document: ann, selection: lookingUp()},

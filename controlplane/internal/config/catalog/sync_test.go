@@ -35,6 +35,7 @@ func (w *fixture) checkSyncs(cases []syncCase) {
 		if c.stored != "" {
 			w.load("{" + c.stored + "}")
 		}
+
 		var warnings string
 		d := w.document("{" + c.document + "}")
 		d.Selection = c.selection
@@ -44,6 +45,7 @@ func (w *fixture) checkSyncs(cases []syncCase) {
 		if !c.merge {
 			ctx = bulk.WithSync(ctx, &c.sync)
 		}
+
 		preview, err := w.Preview(ctx, d)
 		if (err == nil) != (c.refused == "") || !strings.Contains(refusal(err), c.refused) {
 			w.t.Errorf("%s: got the refusal %q, want %q", c.name, refusal(err), c.refused)
@@ -51,6 +53,7 @@ func (w *fixture) checkSyncs(cases []syncCase) {
 		if err != nil {
 			continue
 		}
+
 		if got := summarizeSync(preview.Changes); got != c.want {
 			w.t.Errorf("%s: got the changes %q, want %q", c.name, got, c.want)
 		}
@@ -96,6 +99,7 @@ func TestSyncDeletesOnlyItsScope(t *testing.T) {
 	w := newFixture(t)
 	other := w.workspace("other")
 	other.insert("vaults", schema.Object{"name": "env", "prefix": "theirs"})
+
 	cert, key := newKeyPair(t)
 	certificate := func(tag, sniTag string) string {
 		return fmt.Sprintf(`"certificates": [{"id": %[1]q, "cert": %[2]q, "key": %[3]q, "tags": [%[4]q]}],
@@ -105,12 +109,14 @@ func TestSyncDeletesOnlyItsScope(t *testing.T) {
 	const vault = `"vaults": [{"name": "env", "prefix": "ours"}]`
 	const mixed = vault + `, "services": [{"name": "s", "host": "h"}], "listeners": [{"name": "l", "port": 9000, "protocol": "http"}]`
 	const byHost = vault + `, "services": [{"name": "a", "host": "ours"}, {"name": "b", "host": "theirs"}]`
+
 	reserving := bulk.Sync{Reserved: func(_ *schema.Schema, o schema.Object, vaults []string) string {
 		if o["name"] == "key-auth" || o["name"] == "operator" || slices.Contains(vaults, schema.GetString(o, "host")) {
 			return "reserved entity"
 		}
 		return ""
 	}}
+
 	w.checkSyncs([]syncCase{
 		{name: "everything", stored: mixed, want: "-env -l -s"},
 		{name: "global kinds", stored: mixed, sync: bulk.Sync{WorkspaceOnly: true}, want: "-env -s"},
@@ -148,12 +154,14 @@ func TestSyncFailsIfItsScopeChangedSinceTheDiff(t *testing.T) {
 		if _, err := w.Preview(bulk.WithSync(t.Context(), &diff), w.document(document)); err != nil {
 			t.Fatal(err)
 		}
+
 		if err := w.syncTo(c.workspace, `{"services": [`+c.services+`]}`, &between); err != nil {
 			t.Fatal(err)
 		}
 		if between.Unchanged() {
 			t.Errorf("%s: Unchanged = true, want false", c.name)
 		}
+
 		if id := diff.Changes[0].ID; !diff.Includes("services", id) {
 			t.Errorf("%s: Includes(the edited service) = false, want true", c.name)
 		}

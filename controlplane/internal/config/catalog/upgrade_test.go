@@ -17,6 +17,7 @@ func TestUpgradeDoesNotUndoConcurrentWrites(t *testing.T) {
 		Fields:   []schema.Field{schema.ID(), {Name: "value", Type: schema.String, Unique: true}},
 		Outdated: func(o schema.Object) bool { return strings.HasPrefix(schema.GetString(o, "value"), "weak") },
 	}}
+
 	def.Schema.Upgrade = func(o schema.Object) schema.Object {
 		key := catalog.Key{Value: schema.GetString(o, "value")}
 		var err error
@@ -31,9 +32,11 @@ func TestUpgradeDoesNotUndoConcurrentWrites(t *testing.T) {
 		}
 		return schema.Object{"id": o["id"], "value": strings.Replace(key.Value, "weak", "strong", 1)}
 	}
+
 	w.kinds = entity.NewKinds(entity.Options{Extra: []*entity.Def{def}})
 	w.reopen(catalog.Options{})
 	w.load(`{"secrets": [{"value": "weak"}, {"value": "weak-deleted"}, {"value": "weak-rotated"}]}`)
+
 	if _, err := w.Upgrade(t.Context()); err != nil {
 		t.Fatal(err)
 	}

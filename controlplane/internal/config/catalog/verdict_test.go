@@ -28,6 +28,7 @@ func drawConflicts(random *rand.Rand, cert, key string) (list []drawn) {
 		list = append(list, drawn{kind, o})
 		return ref(o)
 	}
+
 	service := add("services", schema.Object{"host": "h"})
 	var routes, certificates []any
 	for range 2 {
@@ -41,6 +42,7 @@ func drawConflicts(random *rand.Rand, cert, key string) (list []drawn) {
 		certificates = append(certificates,
 			add("certificates", schema.Object{"cert": cert, "key": key, "snis": []any{fmt.Sprint("s", random.IntN(9), ".test")}}))
 	}
+
 	names := []any{"syslog", "prometheus", "zipkin"}
 	topic := random.IntN(5)
 	for i := range 2 {
@@ -64,6 +66,7 @@ func drawConflicts(random *rand.Rand, cert, key string) (list []drawn) {
 			add("plugins", schema.Object{"name": names[i], "route": pick(routes[i], nil), "ordering": ordering, "enabled": pick(true, true, false)})
 		}
 	}
+
 	return list
 }
 
@@ -90,11 +93,13 @@ func TestEntityWritesAndDocumentsAgree(t *testing.T) {
 	testkit.Integration(t)
 	w := newFixture(t)
 	pair := tlstest.Issue(t, tlstest.Options{})
+
 	seen := map[string]int{}
 	for seed := range uint64(150) {
 		if _, err := w.Replace(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
+
 		list := drawConflicts(rand.New(rand.NewPCG(seed, 1)), pair.PEM, pair.KeyPEM)
 		for i, e := range list {
 			whole := w.declare(list[:i+1], false)
@@ -109,6 +114,7 @@ func TestEntityWritesAndDocumentsAgree(t *testing.T) {
 			}
 		}
 	}
+
 	want := []string{"plugins warned", "snis warned"}
 	for _, kind := range []string{"routes", "certificates", "snis", "route_backends", "route_mirrors", "plugins"} {
 		want = append(want, kind+" accepted", kind+" refused")

@@ -19,6 +19,7 @@ func TestVerifyEntities(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = st.Close() }()
+
 	const a, b = "11111111-0000-4000-8000-000000000000", "22222222-0000-4000-8000-000000000000"
 	write := func(kind, id, body string) {
 		t.Helper()
@@ -26,6 +27,7 @@ func TestVerifyEntities(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	examine := func() []string {
 		t.Helper()
 		var problems []string
@@ -36,15 +38,18 @@ func TestVerifyEntities(t *testing.T) {
 		}
 		return problems
 	}
+
 	write("services", a, `{"id":"`+a+`"}`)
 	write("routes", a, `{"id":"`+a+`","service":{"id":"`+a+`"}}`)
 	write("routes", b, `{"id":"`+b+`","service":null}`)
 	if got := examine(); len(got) > 0 {
 		t.Errorf("whole: %q", got)
 	}
+
 	write("routes", b, `{"id":"`+a+`","service":{"id":"`+b+`"}}`)
 	write("upstreams", a, `{"id":`)
 	write("targets", a, `{"id":"`+a+`","upstream":"x"}`)
+
 	got := strings.Join(examine(), "\n")
 	for _, want := range []string{
 		"routes " + b + ` has "` + a + `" as its id`, "routes " + b + " refers to services " + b + " in service", "upstreams " + a + " is not a JSON",

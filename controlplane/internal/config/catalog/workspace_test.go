@@ -54,6 +54,7 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 		u := in.insert("upstreams", schema.Object{"name": "up"})
 		in.insert("targets", schema.Object{"target": "a:1", "upstream": ref(u)})
 	}
+
 	for i, in := range fixtures {
 		for _, o := range []catalog.ListOptions{{}, {Tags: []string{"t"}}, {Tags: []string{"t", "x"}, AnyTag: true}, {Size: 1}} {
 			page, err := in.List(t.Context(), w.def("services"), o)
@@ -61,6 +62,7 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 				t.Errorf("workspace %d, list %+v: %v, %v", i, o, page, err)
 			}
 		}
+
 		o, err := in.Get(t.Context(), w.def("services"), catalog.Key{Value: "s"}, catalog.Scope{})
 		if err != nil || o["id"] != services[i]["id"] {
 			t.Errorf("workspace %d: by name %v, %v", i, o, err)
@@ -71,6 +73,7 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 		if c, err := in.Find(t.Context(), w.def("consumers"), "custom_id", "1"); err != nil || c["username"] != "u" {
 			t.Errorf("workspace %d: by custom_id %v, %v", i, c, err)
 		}
+
 		page, err := in.Tagged(t.Context(), "t", 0, "")
 		if err != nil || len(page.Entities) != 1 || page.Entities[0]["entity_id"] != services[i]["id"] {
 			t.Errorf("workspace %d: tagged %v, %v", i, page, err)
@@ -82,11 +85,13 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 		if err != nil || counts["services"] != 1 || counts["targets"] != 1 || counts["snis"] != 0 {
 			t.Errorf("workspace %d: counts %v, %v", i, counts, err)
 		}
+
 		for j, other := range services {
 			key := catalog.Key{ID: other["id"].(string)}
 			if i == j {
 				continue
 			}
+
 			if _, err := in.Get(t.Context(), w.def("services"), key, catalog.Scope{}); !errors.Is(err, reject.ErrNotFound) {
 				t.Errorf("workspace %d reads an entity of workspace %d: %v", i, j, err)
 			}
@@ -110,6 +115,7 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 			}
 		}
 	}
+
 	for i, in := range fixtures {
 		if got := in.names("services", catalog.ListOptions{}); !slices.Equal(got, []string{"s"}) {
 			t.Errorf("workspace %d lost its service: %v", i, got)
@@ -122,11 +128,13 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 			t.Errorf("workspace %d has a plugin twice: %v", i, err)
 		}
 	}
+
 	// Globally unique values stay unique across workspaces.
 	w.insert("vaults", schema.Object{"name": "env", "prefix": "my-env"})
 	if _, err := a.Insert(t.Context(), w.def("vaults"), schema.Object{"name": "env", "prefix": "my-env"}); errorCode(err) != reject.CodeUniqueViolation {
 		t.Errorf("a prefix is there twice: %v", err)
 	}
+
 	// An update keeps the workspace.
 	if _, err := a.Update(t.Context(), w.def("services"), catalog.Key{Value: "s"}, catalog.Scope{}, schema.Object{"port": 81}); err != nil {
 		t.Fatal(err)
@@ -162,6 +170,7 @@ func TestDeleteWorkspace(t *testing.T) {
 	s := a.insert("services", schema.Object{"name": "s", "host": "h"})
 	a.insert("routes", schema.Object{"paths": []any{"/a"}, "service": ref(s)})
 	w.insert("services", schema.Object{"name": "s", "host": "h"})
+
 	key := catalog.Key{Value: "a"}
 	if _, err := w.DeleteWorkspace(t.Context(), key, false); !errors.Is(err, reject.ErrNotEmpty) {
 		t.Errorf("not empty: %v", err)
@@ -172,6 +181,7 @@ func TestDeleteWorkspace(t *testing.T) {
 	if _, err := w.DeleteWorkspace(t.Context(), catalog.Key{Value: "default"}, true); !errors.Is(err, reject.ErrDefaultWorkspace) {
 		t.Errorf("default: %v", err)
 	}
+
 	if _, err := w.DeleteWorkspace(t.Context(), key, true); err != nil {
 		t.Fatal(err)
 	}
@@ -184,6 +194,7 @@ func TestDeleteWorkspace(t *testing.T) {
 	if got := w.names("services", catalog.ListOptions{}); len(got) != 1 {
 		t.Errorf("the default workspace has %v", got)
 	}
+
 	if _, err := w.DeleteWorkspace(t.Context(), key, false); err != nil {
 		t.Errorf("what is not there: %v", err)
 	}
@@ -200,6 +211,7 @@ func TestWorkspaceNames(t *testing.T) {
 			t.Errorf("%s is taken", name)
 		}
 	}
+
 	o := w.insert("workspaces", schema.Object{"name": "a", "meta": schema.Object{"color": "#fff"}})
 	if id, _, err := w.Workspace(t.Context(), "a"); err != nil || id != o["id"] {
 		t.Errorf("by name: %q, %v", id, err)
@@ -210,6 +222,7 @@ func TestWorkspaceNames(t *testing.T) {
 	if id, _, err := w.Workspace(t.Context(), "default"); err != nil || id != "" {
 		t.Errorf("default: %q, %v", id, err)
 	}
+
 	if _, err := w.Update(t.Context(), def, catalog.Key{Value: "a"}, catalog.Scope{}, schema.Object{"name": "b"}); err == nil {
 		t.Error("a partial update renames")
 	}
@@ -217,9 +230,11 @@ func TestWorkspaceNames(t *testing.T) {
 	if err != nil || got.Entity["comment"] != "c" || got.Entity["meta"].(schema.Object)["color"] != "#fff" {
 		t.Errorf("comment: %v, %v", got.Entity, err)
 	}
+
 	if _, err := w.Upsert(t.Context(), def, catalog.Key{ID: o["id"].(string)}, catalog.Scope{}, schema.Object{"name": "b"}); err != nil {
 		t.Errorf("rename: %v", err)
 	}
+
 	if _, err := w.Upsert(t.Context(), def, catalog.Key{Value: "default"}, catalog.Scope{}, schema.Object{"comment": "ours"}); err != nil {
 		t.Error(err)
 	}
@@ -239,6 +254,7 @@ func TestWorkspaceNamesAreStreamed(t *testing.T) {
 	if at := w.revision(); at != 0 {
 		t.Errorf("a new store is at revision %d", at)
 	}
+
 	names := func() map[any]any {
 		t.Helper()
 		page, err := w.List(t.Context(), w.def("workspace_names"), catalog.ListOptions{})
@@ -251,8 +267,10 @@ func TestWorkspaceNamesAreStreamed(t *testing.T) {
 		}
 		return out
 	}
+
 	o := w.insert("workspaces", schema.Object{"name": "a"})
 	id, _ := o["id"].(string)
+
 	at := w.revision()
 	if _, err := w.Update(t.Context(), w.def("workspaces"), catalog.Key{ID: id}, catalog.Scope{}, schema.Object{"comment": "c"}); err != nil {
 		t.Fatal(err)
@@ -260,6 +278,7 @@ func TestWorkspaceNamesAreStreamed(t *testing.T) {
 	if diff := cmp.Diff(map[any]any{id: "a"}, names()); diff != "" || w.revision() != at {
 		t.Errorf("%s, revision %d after %d", diff, w.revision(), at)
 	}
+
 	if _, err := w.Upsert(t.Context(), w.def("workspaces"), catalog.Key{ID: id}, catalog.Scope{}, schema.Object{"name": "b"}); err != nil {
 		t.Fatal(err)
 	}
@@ -269,6 +288,7 @@ func TestWorkspaceNamesAreStreamed(t *testing.T) {
 	if diff := cmp.Diff(map[any]any{id: "b"}, names()); diff != "" {
 		t.Error(diff)
 	}
+
 	if _, err := w.DeleteWorkspace(t.Context(), catalog.Key{ID: id}, false); err != nil {
 		t.Fatal(err)
 	}
@@ -299,6 +319,7 @@ func TestIndexKeysAreBackwardCompatible(t *testing.T) {
 func TestReplaceOneWorkspace(t *testing.T) {
 	w := newFixture(t)
 	a := w.workspace("a")
+
 	document := func(names ...any) map[string][]schema.Object {
 		out := map[string][]schema.Object{}
 		for _, name := range names {
@@ -307,15 +328,18 @@ func TestReplaceOneWorkspace(t *testing.T) {
 		}
 		return out
 	}
+
 	for _, in := range []*fixture{w, a} {
 		if _, err := in.Replace(t.Context(), document("x", "y")); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	at := w.revision()
 	if _, err := a.Replace(t.Context(), document("x", "y")); err != nil || w.revision() != at {
 		t.Errorf("the same again is a change: %v", err)
 	}
+
 	if _, err := a.Replace(t.Context(), document("y")); err != nil {
 		t.Fatal(err)
 	}
@@ -325,12 +349,14 @@ func TestReplaceOneWorkspace(t *testing.T) {
 	if diff := cmp.Diff([]string{"x", "y"}, w.names("routes", catalog.ListOptions{})); diff != "" {
 		t.Error(diff)
 	}
+
 	if _, err := w.Replace(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"y"}, a.names("services", catalog.ListOptions{})); diff != "" {
 		t.Error(diff)
 	}
+
 	// Use the ID of an entity in another workspace.
 	y, err := a.Get(t.Context(), w.def("services"), catalog.Key{Value: "y"}, catalog.Scope{})
 	if err != nil {
@@ -341,6 +367,7 @@ func TestReplaceOneWorkspace(t *testing.T) {
 	if !ok || errorCode(refused.Failures[0].Err) != reject.CodePrimaryKeyViolation {
 		t.Errorf("got %v", err)
 	}
+
 	a.insert("vaults", schema.Object{"name": "env", "prefix": "my-env"})
 	_, err = w.Replace(t.Context(), map[string][]schema.Object{"vaults": {{"name": "env", "prefix": "my-env"}}})
 	if refused, ok = errors.AsType[*bulk.ReplaceError](err); !ok || errorCode(refused.Failures[0].Err) != reject.CodeUniqueViolation {
@@ -391,16 +418,19 @@ func TestGroupMemberships(t *testing.T) {
 	g := w.insert("consumer_groups", schema.Object{"name": "gold", "tags": []any{"t"}})
 	c := w.insert("consumers", schema.Object{"username": "u"})
 	members := w.def("consumer_group_consumers")
+
 	in := schema.Object{"consumer": ref(c), "consumer_group": ref(g)}
 	w.insert("consumer_group_consumers", in)
 	if _, err := w.Insert(t.Context(), members, in); errorCode(err) != reject.CodeUniqueViolation {
 		t.Errorf("twice: %v", err)
 	}
+
 	w.insert("plugins", schema.Object{"name": "rate-limiting", "config": schema.Object{"minute": 1}})
 	p := w.insert("plugins", schema.Object{"name": "rate-limiting", "config": schema.Object{"minute": 2}, "consumer_group": schema.Object{"name": "gold"}})
 	if diff := cmp.Diff(any(ref(g)), p["consumer_group"]); diff != "" {
 		t.Error(diff)
 	}
+
 	_, err := w.Insert(t.Context(), w.def("plugins"), schema.Object{"name": "rate-limiting", "config": schema.Object{"minute": 2}, "consumer_group": ref(g)})
 	if errorCode(err) != reject.CodeUniqueViolation || !strings.Contains(err.Error(), "consumer_group={id=") {
 		t.Errorf("twice: %v", err)
@@ -409,6 +439,7 @@ func TestGroupMemberships(t *testing.T) {
 	if errorCode(err) != reject.CodeUniqueViolation || strings.Contains(err.Error(), "consumer_group") {
 		t.Errorf("twice without a group: %v", err)
 	}
+
 	_, err = w.Insert(t.Context(), w.def("plugins"), schema.Object{"name": "key-auth", "consumer_group": ref(g)})
 	if v, ok := errors.AsType[*schema.Violation](err); !ok || v.Fields["consumer_group"] != "value must be null" {
 		t.Errorf("key-auth for a group: %v", err)
@@ -417,6 +448,7 @@ func TestGroupMemberships(t *testing.T) {
 	if errorCode(err) != reject.CodeForeignKeyViolation {
 		t.Errorf("a group that is not there: %v", err)
 	}
+
 	// Deleting a consumer removes its memberships; deleting a group deletes its plugins.
 	if _, err := w.Delete(t.Context(), w.def("consumers"), catalog.Key{Value: "u"}, catalog.Scope{}); err != nil {
 		t.Fatal(err)
@@ -424,6 +456,7 @@ func TestGroupMemberships(t *testing.T) {
 	if page, _ := w.List(t.Context(), members, catalog.ListOptions{}); len(page.Entities) > 0 {
 		t.Errorf("left behind: %v", page)
 	}
+
 	if _, err := w.Delete(t.Context(), w.def("consumer_groups"), catalog.Key{Value: "gold"}, catalog.Scope{}); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ func writeDocument(to io.Writer, services int) (int64, error) {
 	counted := &countingWriter{Writer: to}
 	w := bufio.NewWriter(counted)
 	encoder := json.NewEncoder(w)
+
 	type object = map[string]any
 	list := func(name string, entity func(i int) object) {
 		_, _ = fmt.Fprintf(w, "%q:[", name)
@@ -28,6 +29,7 @@ func writeDocument(to io.Writer, services int) (int64, error) {
 		}
 		_ = w.WriteByte(']')
 	}
+
 	_, _ = w.WriteString(`{"_format_version":"3.0",`)
 	list("services", func(i int) object {
 		var routes []object
@@ -42,6 +44,7 @@ func writeDocument(to io.Writer, services int) (int64, error) {
 			"plugins": []object{{"name": "rate-limiting", "config": object{"minute": 5, "policy": "local"}}},
 		}
 	})
+
 	_ = w.WriteByte(',')
 	list("consumers", func(i int) object {
 		return object{
@@ -50,6 +53,7 @@ func writeDocument(to io.Writer, services int) (int64, error) {
 			"keyauth_credentials": []object{{"key": fmt.Sprintf("key-%06d", i)}},
 		}
 	})
+
 	_ = w.WriteByte('}')
 	return counted.n, w.Flush()
 }

@@ -118,6 +118,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if _, err := w.load(nestedDocument + "\nbasicauth_credentials: [{username: b, password: p, consumer: u}]\n"); err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := w.Export(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
@@ -125,6 +126,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if strings.Contains(text, "service:\n") {
 		t.Error("references are not written as ids")
 	}
+
 	before, err := w.store.Position()
 	if err != nil {
 		t.Fatal(err)
@@ -135,6 +137,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if after, err := w.store.Position(); err != nil || after != before {
 		t.Errorf("position %v after %v, %v", after, before, err)
 	}
+
 	other := newFixture(t)
 	if _, err := other.load(text); err != nil {
 		t.Fatal(err)
@@ -142,6 +145,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if p, err := other.store.Position(); err != nil || p.Root != before.Root {
 		t.Errorf("another store has another root: %v", err)
 	}
+
 	if again, err := w.Export(t.Context(), ""); err != nil || again != text {
 		t.Errorf("a second export differs: %v", err)
 	}
@@ -170,6 +174,7 @@ func TestDocumentFormats(t *testing.T) {
 			t.Errorf("%s: %v", name, result)
 		}
 	}
+
 	w := newFixture(t)
 	result, err := w.load(`{"_format_version":"1.1","routes":[{"name":"r","paths":["/x\\d+","/plain","/a//%62/./c","/%7B%62%2f.*"]}]}`)
 	if err != nil {
@@ -212,6 +217,7 @@ vaults: [{name: env, prefix: my-v}]
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for kind, ids := range map[string][]string{
 		"routes":                {"da7ba03a-f1be-52d4-8a7e-c8f32640689a"},
 		"consumers":             {"006a59a7-8eb1-5cc5-9890-db96d542fcca"},
@@ -241,6 +247,7 @@ func TestInvalidDocuments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for text, wantMessage := range map[string]string{
 		`{}`:                                 `declarative config is invalid: {_format_version="required field missing"}`,
 		`{"_format_version":"9.0"}`:          `{_format_version="expected one of: 1.1, 2.1, 3.0"}`,
@@ -271,6 +278,7 @@ func TestInvalidDocuments(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", text, err, wantMessage)
 			continue
 		}
+
 		body, _ := rejected.Body().(schema.Object)
 		if body["code"] != int64(14) || body["name"] != "invalid declarative configuration" || body["fields"] == nil {
 			t.Errorf("%s: body %v", text, body)
@@ -293,6 +301,7 @@ func TestFlattenedErrors(t *testing.T) {
 	if diff := cmp.Diff(schema.Object{"foo": "unknown field"}, rejected.Fields); diff != "" {
 		t.Error(diff)
 	}
+
 	b, err := json.Marshal(rejected.Flattened)
 	if err != nil {
 		t.Fatal(err)
@@ -301,6 +310,7 @@ func TestFlattenedErrors(t *testing.T) {
 	if err := json.Unmarshal(b, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	want := []map[string]any{
 		{
 			"entity": map[string]any{"name": "r", "paths": []any{"bad"}}, "entity_name": "r", "entity_type": "route",

@@ -13,6 +13,7 @@ func TestEnterpriseDocuments(t *testing.T) {
 		limits   = "{name: rate-limiting-advanced, id: " + two + ", model: null, config: {limit: [1], window_size: [60]}}"
 		plugin   = "plugins: [" + limits + "]\n"
 	)
+
 	w := newFixture(t)
 	for _, test := range []struct{ name, document, kind, field, want string }{
 		{"consumer fields", "consumers: [{username: Ann, username_lower: ann, type: 0}]", "consumers", "username", "Ann"},

@@ -11,6 +11,7 @@ func TestReadFiles(t *testing.T) {
 	t.Setenv("DECK_TEXT", "one\ntwo\nthree")
 	const first = "_format_version: 3.0\n_info: {select_tags: [a]}\nservices:\n- name: a\n"
 	const templated = "_comment: |\n  ${{ env \"DECK_TEXT\" | indent 2 }}\n"
+
 	for _, test := range []struct{ second, message, want string }{
 		{second: `{"_format_version":"3.0","services":[{"name":"b"}]}`, want: `"services":[{"name":"a"},{"name":"b"}]`},
 		{second: "services:\n" + strings.Repeat("- name: "+strings.Repeat("b", 1<<15)+"\n  routes:\n  - name: r\n", 40), want: `b","routes":[{"name":"r"}]}]`},
@@ -28,6 +29,7 @@ func TestReadFiles(t *testing.T) {
 		if err := os.CopyFS(dir, tree); err != nil {
 			t.Fatal(err)
 		}
+
 		var got string
 		switch files, err := ReadFiles(t.Context(), []string{dir, dir + "/a.yaml"}); {
 		case err != nil:

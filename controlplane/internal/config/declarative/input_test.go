@@ -96,6 +96,7 @@ func TestDocumentLimits(t *testing.T) {
 	}
 	text := strings.Repeat("x", 100<<10)
 	const object = `{"_format_version":"3.0",`
+
 	for _, tt := range []struct{ name, document, want string }{
 		{"invalid entities", object + `"services":` + times("{}", 40_000) + "}", schema.MsgMoreErrors},
 		{"no entities", object + `"services":` + times("1", 40_000) + "}", schema.MsgMoreErrors},

@@ -41,12 +41,14 @@ func TestLawAnIDMeansOneCustomer(t *testing.T) {
 		if o.Tag != "" {
 			header += "_info: {select_tags: [mine]}\n"
 		}
+
 		customerOfID := map[string]string{}
 		names := map[string]string{} // of the present customers
 		for step := range 40 {
 			before := g.consumerIDs()
 			customer := fmt.Sprint(random.IntN(5))
 			name := []string{"acme", "initech", "globex"}[random.IntN(3)]
+
 			if random.IntN(3) == 0 {
 				delete(names, customer)
 				if id := before[customer]; id != "" && random.IntN(2) == 0 {
@@ -61,11 +63,13 @@ func TestLawAnIDMeansOneCustomer(t *testing.T) {
 				}
 				names[customer] = name
 			}
+
 			var list []string
 			for customer, name := range names {
 				list = append(list, fmt.Sprintf("{username: %s, custom_id: %q}", name, customer))
 			}
 			g.apply(header + "consumers: [" + strings.Join(list, ", ") + "]")
+
 			for customer, id := range g.consumerIDs() {
 				if earlier, used := customerOfID[id]; used && earlier != customer {
 					t.Fatalf("step %d: customer %s got the ID of customer %s", step, customer, earlier)

@@ -48,6 +48,7 @@ func (g *gateway) keyWriters() []func(schema.Object) error {
 	ctx := g.t.Context()
 	def := keyauth.Credentials
 	id := func(in schema.Object) string { return schema.GetString(in, "id") }
+
 	return []func(schema.Object) error{
 		func(in schema.Object) error {
 			_, err := g.c.Upsert(ctx, def, catalog.Key{ID: id(in)}, catalog.Scope{}, in)
@@ -89,6 +90,7 @@ func TestLawEveryWriteKeepsKeysUniqueAndObeysHashing(t *testing.T) {
 	const uuid = "0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0"
 	g := newGateway(t, nil)
 	g.apply(formatLine + "consumers: [{username: c, id: " + uuid + "f}]")
+
 	random := rand.New(rand.NewPCG(1, 1))
 	writers := g.keyWriters()
 	keys := map[string]string{} // by ID
@@ -102,6 +104,7 @@ func TestLawEveryWriteKeepsKeysUniqueAndObeysHashing(t *testing.T) {
 			delete(in, "key")
 			in["key_hash"] = (&keyauth.Credential{Key: key}).Hash()
 		}
+
 		taken := false
 		for other, held := range keys {
 			taken = taken || (other != id && held == key)
@@ -113,6 +116,7 @@ func TestLawEveryWriteKeepsKeysUniqueAndObeysHashing(t *testing.T) {
 		if taken {
 			continue
 		}
+
 		got, err := g.c.Get(t.Context(), keyauth.Credentials, catalog.Key{Value: key}, catalog.Scope{})
 		g.check(err)
 		isHashed := got["key_hash"] != nil

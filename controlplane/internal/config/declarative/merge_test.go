@@ -56,6 +56,7 @@ upstreams:
 - {name: up, targets: [{target: "1.1.1.1:80", weight: 1}]}
 `
 	)
+
 	for _, test := range []struct {
 		name, document string
 		created        int
@@ -123,6 +124,7 @@ upstreams:
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			out, err := w.merge(header + test.document)
 			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
 				t.Errorf("got %v, want %q", err, test.err)
@@ -130,16 +132,19 @@ upstreams:
 			if err == nil && (out.Created != test.created || out.Updated != test.updated || out.Deleted != 0) {
 				t.Errorf("got %+v", out.Tally)
 			}
+
 			if got := w.fieldValues(test.kind, test.field); got != test.want {
 				t.Errorf("%s have %s, want %s", test.kind, got, test.want)
 			}
 			if got := w.fieldValues("keyauth_credentials", "key"); got != "k" {
 				t.Errorf("keys are %q", got)
 			}
+
 			now, err := w.store.Position()
 			if want := min(1, uint64(test.created+test.updated)); err != nil || now.Revision-at.Revision != want {
 				t.Errorf("%d revisions, want %d; %v", now.Revision-at.Revision, want, err)
 			}
+
 			problems := 0
 			if err := w.store.View(t.Context(), func(tx store.Tx) error {
 				return catalog.VerifyEntities(tx, w.kinds, plugins.Bundled().Set, func(p string) { problems++; t.Error(p) })
@@ -158,6 +163,7 @@ func TestMergeSNIs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	certificate := func(id, names string) string {
 		text, err := schema.EncodeJSON(schema.Object{"cert": string(c), "key": string(k), "id": id})
 		if err != nil {
@@ -169,6 +175,7 @@ func TestMergeSNIs(t *testing.T) {
 	document := func(certificates ...string) string {
 		return `{"_format_version":"3.0","certificates":[` + strings.Join(certificates, ",") + `]}`
 	}
+
 	for _, step := range []struct{ document, want, err string }{
 		{document(certificate(one, `,"snis":["a.test","b.test"]`)), "a.test b.test", ""},
 		{document(certificate(one, "")), "a.test b.test", ""},
@@ -235,6 +242,7 @@ upstreams:
 consumers:
 - {username: c, keyauth_credentials: [{key: k}]}
 `
+
 	w := newFixture(t)
 	for name, load := range map[string]func() error{
 		"load":  func() error { _, err := w.load(document); return err },
@@ -243,6 +251,7 @@ consumers:
 		if err := load(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
+
 		for _, test := range []struct{ kind, field, want string }{
 			{"services", "tags", "[own a team] [team a]"},
 			{"services", "retries", "2 3"},
@@ -257,6 +266,7 @@ consumers:
 				t.Errorf("%s: %s of %s are %s, want %s", name, test.field, test.kind, got, test.want)
 			}
 		}
+
 		if got := w.fieldValues("upstreams", "healthchecks"); !strings.Contains(got, "concurrency:3") || !strings.Contains(got, "timeout:7") {
 			t.Errorf("%s: health checks are %s", name, got)
 		}
@@ -270,6 +280,7 @@ func TestMergeWithoutIDs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	certificate := func(names string) string {
 		text, err := schema.EncodeJSON(schema.Object{"cert": string(c), "key": string(k)})
 		if err != nil {
@@ -277,6 +288,7 @@ func TestMergeWithoutIDs(t *testing.T) {
 		}
 		return `{"_format_version":"3.0","certificates":[` + strings.TrimSuffix(string(text), "}") + `,"snis":` + names + `}]}`
 	}
+
 	const routes = "_format_version: '3.0'\nservices: [{host: h, routes: [{paths: [/a]}]}]"
 	for _, test := range []struct{ name, first, then, kind, change, field, want string }{
 		{"a route that was changed", routes, routes, "routes", "name", "paths", "[/a]"},
@@ -299,6 +311,7 @@ func TestMergeWithoutIDs(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			if _, err := w.merge(test.then); err != nil {
 				t.Fatal(err)
 			}

@@ -15,6 +15,7 @@ func TestOpenStreamsLargeFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	in, err := Open(t.Context(), []string{path})
@@ -22,6 +23,7 @@ func TestOpenStreamsLargeFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer in.Close()
+
 	for range 2 { // a migration reads it twice
 		document, err := in.Document()
 		if err != nil {
@@ -31,10 +33,12 @@ func TestOpenStreamsLargeFile(t *testing.T) {
 			t.Errorf("read %d bytes and %v, want %d", n, err, len(text))
 		}
 	}
+
 	const message = "services[2]: port: wrong"
 	if got := in.Locate(t.Context(), message)[0]; got != path+": "+message {
 		t.Errorf("Locate() = %q, want the file without a line", got)
 	}
+
 	runtime.ReadMemStats(&after)
 	if used := after.TotalAlloc - before.TotalAlloc; used > maxLocatedBytes {
 		t.Errorf("allocated %d bytes for a file of %d", used, len(text))

@@ -48,6 +48,7 @@ func TestPasswordsInDocuments(t *testing.T) {
 			if got := w.password(); got != kongHashOfBob {
 				t.Fatalf("loaded as %s", got)
 			}
+
 			if n, err := w.c.Upgrade(t.Context()); n != 1 || err != nil {
 				t.Fatalf("%d were upgraded: %v", n, err)
 			}
@@ -58,6 +59,7 @@ func TestPasswordsInDocuments(t *testing.T) {
 			if n, err := w.c.Upgrade(t.Context()); n != 0 || err != nil {
 				t.Errorf("%d were upgraded again: %v", n, err)
 			}
+
 			before, _ := w.store.Position()
 			if _, err := w.load(document); err != nil {
 				t.Fatal(err)
@@ -72,17 +74,20 @@ func TestPasswordsInDocuments(t *testing.T) {
 			if after, _ := w.store.Position(); after != before || w.password() != upgraded {
 				t.Errorf("loading it again changed %v to %v, %s", before, after, w.password())
 			}
+
 			if _, err := w.load(documentWithPassword("", "another")); err != nil {
 				t.Fatal(err)
 			}
 			if w.password() == upgraded {
 				t.Error("another password changes nothing")
 			}
+
 			if err := w.store.Check(t.Context()); err != nil {
 				t.Error(err)
 			}
 		})
 	}
+
 	w := newFixture(t)
 	if _, err := w.load(documentWithPassword("_transform: true\n", kongHashOfBob)); err != nil || w.password() == kongHashOfBob {
 		t.Errorf("40 hex digits that are a password by their document: %s %v", w.password(), err)
@@ -113,6 +118,7 @@ func TestManyPasswords(t *testing.T) {
 func TestAmbiguousPasswordsAreReported(t *testing.T) {
 	long := strings.Repeat("0a", 32)
 	withoutID := func(document string) string { return strings.Replace(document, "id: "+bob, "custom_id: c", 1) }
+
 	for name, c := range map[string]struct {
 		document        string
 		migrate, isHash bool
@@ -133,6 +139,7 @@ func TestAmbiguousPasswordsAreReported(t *testing.T) {
 			if c.migrate {
 				m.Keep = func(string, schema.Object) bool { return true }
 			}
+
 			_, err := w.Migrate(ctx, strings.NewReader(c.document), m)
 			if (err == nil) != (c.err == "") || !strings.Contains(fmt.Sprint(err), c.err) {
 				t.Fatalf("got %v, want %q", err, c.err)

@@ -21,6 +21,7 @@ func TestSelectTags(t *testing.T) {
 		token  = "consumers: [{username: u, tags: [b], oauth2_credentials: [{name: n, client_id: c, client_secret: s, oauth2_tokens: [{access_token: t, expires_in: 0}]}]}]"
 		linked = "partials: [{name: p, type: redis-ce, config: {host: r}, tags: [b]}]\nplugins: [{name: rate-limiting, tags: [a], config: {minute: 1}, partials: [{name: p}]}]"
 	)
+
 	for _, test := range []struct {
 		name, stored, document string
 		// want is "kind.field: values" after the load, and err is part of its error.
@@ -114,6 +115,7 @@ func TestSelectTags(t *testing.T) {
 			if _, err := w.load(header + base + test.stored); err != nil {
 				t.Fatal(err)
 			}
+
 			_, err := w.load(header + test.document)
 			if (err == nil) != (test.err == "") || !strings.Contains(fmt.Sprint(err), test.err) {
 				t.Fatalf("Load = %v, want error %q", err, test.err)
@@ -121,11 +123,13 @@ func TestSelectTags(t *testing.T) {
 			if err != nil {
 				return
 			}
+
 			path, want, _ := strings.Cut(test.want, ": ")
 			kind, field, _ := strings.Cut(path, ".")
 			if got := w.fieldValues(kind, field); got != want {
 				t.Errorf("%s = %q, want %q", path, got, want)
 			}
+
 			again, err := w.Preview(t.Context(), "", strings.NewReader(header+test.document), false, false)
 			if err != nil || len(again.Changes) > 0 {
 				t.Errorf("second load: %+v, %v, want no changes", again, err)

@@ -150,6 +150,7 @@ func TestLargeResults(t *testing.T) {
 	for i := range 5500 {
 		fmt.Fprintf(&b, "- username: 'c\"%d'\n", i)
 	}
+
 	result, _, err := w.Load(t.Context(), "", strings.NewReader(b.String()), "", false)
 	if err != nil {
 		t.Fatal(err)
@@ -158,6 +159,7 @@ func TestLargeResults(t *testing.T) {
 	if !ok {
 		t.Fatalf("the result is a %T", result)
 	}
+
 	var text bytes.Buffer
 	if err := stream.WriteJSON(&text); err != nil {
 		t.Fatal(err)
@@ -166,6 +168,7 @@ func TestLargeResults(t *testing.T) {
 	if err := json.Unmarshal(text.Bytes(), &got); err != nil {
 		t.Fatal(err)
 	}
+
 	if len(got["consumers"]) != 5500 || len(got["upstreams"]) != 1 || len(got) != 2 {
 		t.Errorf("%d consumers and %d upstreams", len(got["consumers"]), len(got["upstreams"]))
 	}
@@ -186,12 +189,14 @@ func TestWrittenYAML(t *testing.T) {
 		"{", "[", "/a/b", "a.b-c", "_x", "a ", " a", "<<", "=", "?", "|", ">",
 		"-----BEGIN X-----\nabc\n-----END X-----\n", strings.Repeat("long ", 100),
 	}
+
 	var value func(depth int) any
 	value = func(depth int) any {
 		n := 7
 		if depth > 3 {
 			n = 5
 		}
+
 		switch random.IntN(n) {
 		case 0:
 			return nil
@@ -217,12 +222,14 @@ func TestWrittenYAML(t *testing.T) {
 			return o
 		}
 	}
+
 	for range 3000 {
 		want := schema.Object{"a": value(0), "b": value(0)}
 		text, err := declarative.WriteYAML(want)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var got map[string]any
 		if err := yaml.Unmarshal([]byte(text), &got); err != nil {
 			t.Fatalf("%v in\n%s", err, text)
@@ -257,16 +264,19 @@ func TestFlattenedReferences(t *testing.T) {
 	if !ok {
 		t.Fatal(err)
 	}
+
 	byPlace := map[string]map[string]any{}
 	for _, e := range rejected.Flattened {
 		o, _ := e.(map[string]any)
 		entity, _ := o["entity"].(map[string]any)
 		byPlace[fmt.Sprint(o["entity_type"], entity["name"])] = o
 	}
+
 	nested, _ := byPlace["router"]["entity"].(map[string]any)
 	if diff := cmp.Diff(map[string]any{"id": id}, nested["service"]); diff != "" {
 		t.Errorf("the service of a nested route: %s in %v", diff, byPlace)
 	}
+
 	bad := byPlace["route"]
 	entity, _ := bad["entity"].(map[string]any)
 	for _, name := range []string{"entity_name", "entity_id", "entity_tags"} {
@@ -277,6 +287,7 @@ func TestFlattenedReferences(t *testing.T) {
 	if _, has := entity["service"]; has || entity["id"] != "x" {
 		t.Errorf("the other route: %v", entity)
 	}
+
 	if _, has := byPlace["consumer<nil>"]["entity_name"]; has {
 		t.Errorf("a consumer has a name: %v", byPlace["consumer<nil>"])
 	}

@@ -26,6 +26,7 @@ func TestRender(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
+
 	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(`é: ${{ env "DECK_KEY" }}`)
 	for text, want := range map[string]string{
 		`a: "${{ env "DECK_KEY" }}-${{env "DECK_EMPTY"}}"`:                                                       `a: "k-"`,
@@ -50,6 +51,7 @@ func TestRender(t *testing.T) {
 			}
 		}
 	}
+
 	for action, want := range map[string]string{
 		`${{ env "DECK_UNSET" }}`: "DECK_UNSET is not set", `${{ env "HOME" }}`: "must start with DECK_", `${{ env "DECK_KEY" | toInt }}`: "toInt",
 		`${{ secrets.KEY }}`: `"secrets" not defined`, `${{DECK_KEY}}`: "not defined", `${{ env "DECK_KEY" `: "unclosed", `${{ .Values.key }}`: "Values",
@@ -68,6 +70,7 @@ func TestTemplatesAreBounded(t *testing.T) {
 	for i := range 3000 {
 		fmt.Fprintf(&variables, "${{ $v%d := 1 }}", i)
 	}
+
 	for name, text := range map[string]string{
 		"nested printf": "${{ " + strings.Repeat(`printf "%[1]s%[1]s%[1]s%[1]s" (`, 20) + `"a"` + strings.Repeat(")", 20) + " }}",
 		"width":         `${{ printf "` + strings.Repeat("%9999999[1]d", 200) + `" 1 }}`,
@@ -92,6 +95,7 @@ func TestTemplatesAreBounded(t *testing.T) {
 			t.Errorf("%s: allocated %d MiB, want up to 400", name, allocated)
 		}
 	}
+
 	t.Setenv("DECK_PEM", strings.Repeat(strings.Repeat("a", 64)+"\n", 30))
 	if _, err := declarative.RenderBytes([]byte(strings.Repeat(`- ${{ env "DECK_PEM" | indent 8 }} ${{ printf "%s-%05d" "a" 1 }}`+"\n", 10_000))); err != nil {
 		t.Errorf("10,000 certificates: %v", err)

@@ -74,6 +74,7 @@ func TestConsumerGroups(t *testing.T) {
 			if diff := cmp.Diff(want, memberships(result)); diff != "" {
 				t.Error(diff)
 			}
+
 			before, err := w.store.Position()
 			if err != nil {
 				t.Fatal(err)
@@ -82,6 +83,7 @@ func TestConsumerGroups(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, again := range []string{text, exported} {
 				if _, err := w.load(again); err != nil {
 					t.Fatal(err)

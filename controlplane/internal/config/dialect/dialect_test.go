@@ -28,6 +28,7 @@ func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
 	for _, p := range plugins.Bundled().Ordered() {
 		schemas = append(schemas, p.Schema)
 	}
+
 	exists := map[string]bool{}
 	var visit func(path string, fields []schema.Field)
 	visit = func(path string, fields []schema.Field) {
@@ -40,6 +41,7 @@ func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
 		d.Published(s).Compile() // panics on an invalid default
 		visit(s.Name, s.Fields)
 	}
+
 	for _, path := range slices.Concat(d.required, slices.Collect(maps.Keys(d.defaults)), slices.Collect(maps.Keys(d.unset))) {
 		if !exists[path] {
 			t.Errorf("%s is not a field", path)

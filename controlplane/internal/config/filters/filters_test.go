@@ -26,6 +26,7 @@ func TestCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, tt := range []struct{ filter, config, want string }{
 		{"plain", `null`, ""},
 		{"plain", `"any text"`, ""},
@@ -55,6 +56,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s %s: got %q, want %q", tt.filter, tt.config, got, tt.want)
 		}
 	}
+
 	if s, ok := f.Schema("plain"); !ok || len(s["type"].([]any)) != 2 {
 		t.Errorf("a filter without a schema shows %v", s)
 	}

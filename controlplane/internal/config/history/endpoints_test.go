@@ -82,16 +82,19 @@ func testEndpointChurn(t *testing.T, backend func(bolt.Options) store.Backend) {
 		})
 		f.must(err)
 	}
+
 	reopen(history.IsEndpointChange)
 	first := f.put("s", "first")
 	f.churn()
 	second := f.put("s", "second")
 	f.wantCurrent(first, false)
+
 	f.churn()
 	reopen(history.IsEndpointChange)
 	f.wantCurrent(first, false)
 	f.wantCurrent(second, true)
 	f.wantCurrent(second+1, true)
+
 	undo, _, err := f.preview(first + 1)
 	if err != nil || len(undo) != 1 || undo[0].Fields[0].After != "first" {
 		t.Errorf("Preview = %+v, %v, want the first host", undo, err)

@@ -69,21 +69,25 @@ func TestCompactedLog(t *testing.T) {
 	for i := range 200 {
 		n = f.put("s", fmt.Sprint("host", i))
 	}
+
 	oldest, err := f.Oldest(t.Context())
 	if err != nil || oldest > n-10 || oldest < n-80 {
 		t.Fatalf("the oldest of %d is %d: %v", n, oldest, err)
 	}
+
 	_, _, err = f.preview(oldest - 1)
 	f.wantGone(err, oldest)
 	list, head, err := f.preview(oldest)
 	if err != nil || len(list) != 1 || head.Revision != n || list[0].Fields[0].After != fmt.Sprint("host", oldest-1) {
 		t.Errorf("preview of the oldest: %+v %v", list, err)
 	}
+
 	_, _, err = f.Changes(t.Context(), oldest, nil)
 	f.wantGone(err, oldest+1)
 	if changes, r, err := f.Changes(t.Context(), oldest+1, nil); err != nil || len(changes) != 1 || r.Actor != "me" || r.Updated != 1 {
 		t.Errorf("the oldest change: %+v %+v %v", changes, r, err)
 	}
+
 	seen, before := 0, uint64(0)
 	for {
 		list, more, err := f.List(t.Context(), before, 7, nil)
@@ -101,6 +105,7 @@ func TestCompactedLog(t *testing.T) {
 			break
 		}
 	}
+
 	if uint64(seen) != n-oldest {
 		t.Errorf("%d revisions are listed, want %d", seen, n-oldest)
 	}
@@ -114,10 +119,12 @@ func TestTooLargeToUndo(t *testing.T) {
 	f.put("s", strings.Repeat("x", 3000))
 	irreversible := f.put("s", strings.Repeat("y", 3000)) // too large together with its previous body
 	after := f.put("t", "small")
+
 	oldest, err := f.Oldest(t.Context())
 	if err != nil || oldest != irreversible {
 		t.Errorf("the oldest is %d, want %d: %v", oldest, irreversible, err)
 	}
+
 	_, _, err = f.preview(irreversible - 1)
 	f.wantGone(err, irreversible)
 	if list, _, err := f.preview(irreversible); err != nil || len(list) != 1 || list[0].Operation != history.Deleted {
@@ -126,11 +133,13 @@ func TestTooLargeToUndo(t *testing.T) {
 	if changes, r, err := f.Changes(t.Context(), irreversible, nil); err != nil || r.Reversible || len(changes) != 1 || changes[0].Operation != "" {
 		t.Errorf("what it changed: %+v %v", changes, err)
 	}
+
 	omitted := f.put("s", strings.Repeat("z", 6000))
 	last := f.put("t", "other")
 	if oldest, err := f.Oldest(t.Context()); err != nil || oldest != omitted {
 		t.Errorf("the oldest is %d, want %d: %v", oldest, omitted, err)
 	}
+
 	list, more, err := f.List(t.Context(), 0, 100, nil)
 	if err != nil || more || len(list) != int(last) || !list[1].Omitted || list[0].Omitted || list[2].Position.Revision != after {
 		t.Errorf("the list: %+v %v %v", list, more, err)

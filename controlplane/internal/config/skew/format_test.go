@@ -55,6 +55,7 @@ func TestFormatGuard(t *testing.T) {
 			g.Members = func(context.Context) ([]ControlPlane, error) {
 				return []ControlPlane{{NodeID: "new", Format: format, Up: true}, old}, listErr
 			}
+
 			expect := func(ctx context.Context, body []byte, wantErr string, wantFormat uint32, wantBlockers int) {
 				t.Helper()
 				_, err := g.Load(ctx, store.Info{}, func(tx store.BulkTx) error { return write(tx, body) })
@@ -66,13 +67,17 @@ func TestFormatGuard(t *testing.T) {
 					t.Fatalf("LowerFormat = %+v, %v; want format %d and %d blockers", d, err, wantFormat, wantBlockers)
 				}
 			}
+
 			ctx := t.Context()
 			expect(ctx, released, "", 1, 0)
 			expect(Allow(ctx), newer, "policy_only; upgrade it", 1, 0)
+
 			old.Up = false
 			expect(ctx, newer, "policy_only; it is down", 1, 0)
+
 			listErr = errors.New("timeout")
 			expect(Allow(ctx), newer, "list the control planes", 1, 0)
+
 			listErr = nil
 			expect(Allow(ctx), newer, "", format, 1)
 			expect(ctx, released, "", format, 0)

@@ -25,6 +25,7 @@ func TestEveryRecordIsDeclared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	declared := map[string][]string{}
 	for line := range strings.Lines(string(text)) {
 		line, _, _ = strings.Cut(line, "#")
@@ -32,6 +33,7 @@ func TestEveryRecordIsDeclared(t *testing.T) {
 			declared[name] = append(declared[name], strings.Fields(words)...)
 		}
 	}
+
 	src := parseSource(t)
 	var names []string
 	for pkg := range src.funcs {
@@ -40,6 +42,7 @@ func TestEveryRecordIsDeclared(t *testing.T) {
 	if !slices.Contains(names, stagedChangesKey) {
 		t.Errorf("the source stores %q, want also %s", names, stagedChangesKey)
 	}
+
 	members := map[string][]string{}
 	for _, name := range names {
 		encodes, isDeclared := declared[name]
@@ -50,11 +53,13 @@ func TestEveryRecordIsDeclared(t *testing.T) {
 			src.addMembers(members, typ)
 		}
 	}
+
 	for name := range declared {
 		if _, isType := members[name]; !isType && !slices.Contains(names, name) {
 			t.Errorf("testdata/records.txt lists %s, which is not stored", name)
 		}
 	}
+
 	for typ, list := range members {
 		for _, member := range list {
 			raises := slices.ContainsFunc(newRecords, func(r newRecord) bool { return r.member == member })
@@ -82,10 +87,12 @@ func parseSource(t *testing.T) *source {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
+
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
+
 		pkg := file.Name.Name
 		ast.Inspect(file, func(n ast.Node) bool {
 			switch n := n.(type) {
@@ -106,6 +113,7 @@ func parseSource(t *testing.T) *source {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return s
 }
 
@@ -168,6 +176,7 @@ func (s *source) evaluate(t *testing.T, pkg string, in *ast.FuncDecl, e ast.Expr
 			return s.evaluate(t, pkg, in, value)
 		}
 	}
+
 	t.Errorf("%s.%s stores a record whose name is not a constant", pkg, in.Name.Name)
 	return nil
 }
@@ -177,6 +186,7 @@ func (s *source) addMembers(members map[string][]string, typ string) {
 	if _, seen := members[typ]; seen || s.types[typ] == nil {
 		return
 	}
+
 	members[typ] = nil
 	pkg, _, _ := strings.Cut(typ, ".")
 	var visit func(n ast.Node) bool
@@ -191,6 +201,7 @@ func (s *source) addMembers(members map[string][]string, typ string) {
 			if tag == "-" || !stored {
 				return false
 			}
+
 			for _, name := range n.Names {
 				members[typ] = append(members[typ], cmp.Or(tag, name.Name))
 			}
@@ -204,5 +215,6 @@ func (s *source) addMembers(members map[string][]string, typ string) {
 		}
 		return true
 	}
+
 	ast.Inspect(s.types[typ], visit)
 }

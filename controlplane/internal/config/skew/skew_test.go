@@ -33,6 +33,7 @@ func TestFind(t *testing.T) {
 	bundled := plugins.Bundled()
 	kinds := entity.NewKinds(entity.Options{Plugins: bundled.Schema, Extra: bundled.Entities()})
 	c := NewChecker(kinds, bundled.Set)
+
 	terms := vocabulary.Of(kinds, bundled.Names())
 	delete(terms, "routes.filters.request_headers.set.value")
 	lacks := map[string]Lacks{}
@@ -45,6 +46,7 @@ func TestFind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	const filtered = `{"listeners":["a"],"filters":{"request_headers":{"set":[{"name":"a","value":"b"}]}}}`
 	for _, tc := range []struct{ node, kind, body, want string }{
 		{"205fee0", "routes", filtered, ""},
@@ -70,6 +72,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%s, %s %s: got %q, want %q", tc.node, tc.kind, tc.body, got, tc.want)
 		}
 	}
+
 	for _, name := range bundled.Names() {
 		o, err := kinds.ByKind("plugins").Schema.Process(schema.Object{"name": name}, schema.Insert, nil)
 		if err != nil {
@@ -82,6 +85,7 @@ func TestFind(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := c.Compare(Build{Vocabulary: []byte("damaged")}); err == nil {
 		t.Error("Compare(damaged vocabulary) = nil, want an error")
 	}

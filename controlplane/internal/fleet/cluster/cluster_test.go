@@ -25,6 +25,7 @@ func TestImpairedLeaderYieldsOnlyToAFitMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		terms := countTerms(t.Context(), c)
+
 		for _, step := range []struct {
 			other Member
 			leads bool
@@ -40,6 +41,7 @@ func TestImpairedLeaderYieldsOnlyToAFitMember(t *testing.T) {
 			c.members = []Member{step.other}
 			c.heartbeatAt = time.Now()
 			c.mu.Unlock()
+
 			time.Sleep(2 * time.Second)
 			if c.leader.Load() != step.leads || terms.Load() != step.terms {
 				t.Errorf("leads = %t after %d terms, want %+v", c.leader.Load(), terms.Load(), step)

@@ -97,6 +97,7 @@ func TestPurgesSurviveDisconnectsAndRestarts(t *testing.T) {
 			overflows := seed == 0
 			first := st.put(t, "first")
 			nodes := make([]*cachingNode, 3)
+
 			var h *plane
 			var stop func()
 			start := func() {
@@ -109,6 +110,7 @@ func TestPurgesSurviveDisconnectsAndRestarts(t *testing.T) {
 					stopHub()
 				}
 			}
+
 			purge := func(key int) {
 				h.Broadcast(t.Context(), "cache", "purge", key)
 				synctest.Wait()
@@ -118,11 +120,13 @@ func TestPurgesSurviveDisconnectsAndRestarts(t *testing.T) {
 					}
 				}
 			}
+
 			start()
 			for i := range nodes {
 				nodes[i] = &cachingNode{t: t, id: strconv.Itoa(i), position: first, cache: map[string]bool{"never purged": false}}
 				nodes[i].connect(h)
 			}
+
 			for step := range 60 {
 				synctest.Wait()
 				switch n := nodes[rnd.IntN(len(nodes))]; rnd.IntN(12) {
@@ -144,12 +148,14 @@ func TestPurgesSurviveDisconnectsAndRestarts(t *testing.T) {
 					st.put(t, strconv.Itoa(step))
 				}
 			}
+
 			if overflows {
 				nodes[0].disconnect()
 				for key := range 300 {
 					purge(key)
 				}
 			}
+
 			synctest.Wait()
 			last := st.put(t, "last")
 			for _, n := range nodes {
@@ -159,6 +165,7 @@ func TestPurgesSurviveDisconnectsAndRestarts(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			synctest.Wait()
+
 			for _, n := range nodes {
 				if _, kept := n.cache["never purged"]; n.position != last || !kept && !overflows {
 					t.Errorf("seed %d: node %s is at revision %d of %d, with the entries %v", seed, n.id, n.position.Revision, last.Revision, n.cache)

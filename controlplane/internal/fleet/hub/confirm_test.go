@@ -36,18 +36,21 @@ func checkConfirmations(t *testing.T, seed uint64) {
 		t.Fatal(err)
 	}
 	defer func() { _ = st.Close() }()
+
 	source, err := snapshot.New(snapshot.Options{Store: st, Encoder: &replacesEncoder{}, Kinds: []string{"services"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h, stop := startHub(t, st)
 	defer func() { stop() }()
+
 	at := func(lineage string) store.Position {
 		return store.Position{Lineage: lineage, Generation: 1, Revision: 2, Root: roothash.Root{1}}
 	}
 	connected := map[string]*hub.Session{}
 	replaced := map[string]bool{}
 	var deadline time.Time
+
 	load := func() {
 		p, err := st.Update(t.Context(), store.Info{Confirms: store.DefaultConfirmed}, func(store.WriteTx) error { return nil })
 		if err != nil {
@@ -59,12 +62,14 @@ func checkConfirmations(t *testing.T, seed uint64) {
 			replaced[lineage] = true
 		}
 	}
+
 	disconnect := func() {
 		for _, s := range connected {
 			s.Close(nil)
 		}
 		clear(connected)
 	}
+
 	load()
 	random := rand.New(rand.NewPCG(seed, 0))
 	for step := range 14 {
@@ -86,6 +91,7 @@ func checkConfirmations(t *testing.T, seed uint64) {
 				t.Fatal(err)
 			}
 			synctest.Wait()
+
 			d, err := s.Next(t.Context(), nil)
 			if err != nil || d.Snapshot == nil {
 				t.Fatalf("seed %d: Next = %+v, %v; want a snapshot", seed, d, err)
@@ -96,6 +102,7 @@ func checkConfirmations(t *testing.T, seed uint64) {
 			}
 			connected[lineage] = s
 		}
+
 		for lineage, want := range replaced {
 			offer, err := source.Snapshot(0, at(lineage), store.Position{})
 			if err != nil {

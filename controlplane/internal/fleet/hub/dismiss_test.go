@@ -16,6 +16,7 @@ func TestEvictionDuringReports(t *testing.T) {
 		head := st.put(t, "one")
 		st.positions <- head
 		synctest.Wait()
+
 		var work sync.WaitGroup
 		for i := range 200 {
 			s := join(t, h, hub.Hello{})
@@ -38,6 +39,7 @@ func TestEvictionDuringReports(t *testing.T) {
 					s.Applied(head, 0, nil, nil)
 				}
 			})
+
 			work.Go(func() {
 				h.Evict(s.NodeID(), reason, 0)
 				if !s.Ended() {
@@ -45,6 +47,7 @@ func TestEvictionDuringReports(t *testing.T) {
 				}
 			})
 		}
+
 		work.Wait()
 		if got := h.Connected(); got != 0 {
 			t.Errorf("Connected() = %d, want 0", got)

@@ -99,6 +99,7 @@ func (f *flakyNode) respond(s *hub.Session, d *hub.Delivery) {
 	if err != nil && !s.Ended() {
 		f.t.Error(err)
 	}
+
 	switch n := f.random.IntN(10); {
 	case to == store.Position{} || s.Ended():
 	case n == 0 && to.Revision < f.last:
@@ -120,6 +121,7 @@ func TestNoLostWakeups(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			first := st.put(t, "first")
 			st.positions <- first
+
 			nodes := make([]*flakyNode, 40)
 			for i := range nodes {
 				f := &flakyNode{t: t, hub: h, last: first.Revision + changes, hello: hub.Hello{
@@ -133,6 +135,7 @@ func TestNoLostWakeups(t *testing.T) {
 				nodes[i] = f
 				f.work.Go(func() { f.run(ctx) })
 			}
+
 			var head store.Position
 			for i := range changes {
 				if i == changes/2 { // as after a restore
@@ -143,6 +146,7 @@ func TestNoLostWakeups(t *testing.T) {
 					st.positions <- p
 					randomDelay(random)
 				}
+
 				head = st.put(t, fmt.Sprint(i))
 				st.positions <- head
 				randomDelay(random)
@@ -154,12 +158,14 @@ func TestNoLostWakeups(t *testing.T) {
 					}()
 				}
 			}
+
 			time.Sleep(3 * time.Second)
 			for i, f := range nodes {
 				if p := *f.at.Load(); p != head {
 					t.Errorf("node %d serves revision %d, not %d", i, p.Revision, head.Revision)
 				}
 			}
+
 			cancel()
 			for _, f := range nodes {
 				f.work.Wait()

@@ -86,6 +86,7 @@ func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 	type write struct{ kind, id, body string }
 	dependency := uuid.NewString()
 	other, bad := write{"services", "other", "{}"}, write{"services", "bad", "{}"}
+
 	for _, c := range []struct {
 		name     string
 		writes   [2]write
@@ -109,6 +110,7 @@ func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 					writes = append(writes, st.write(t, w.kind, w.id, w.body))
 				}
 				time.Sleep(time.Second) // let the distribution round time out
+
 				report := func() *heldback.List {
 					b := heldServices(writes[2].Revision, c.held)
 					b.Total += c.unlisted
@@ -117,6 +119,7 @@ func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 				applyNext(t, s, report())
 				writes = append(writes, st.write(t, "services", "later", "{}"))
 				applyNext(t, s, report())
+
 				if diff := cmp.Diff(c.want, refusedWrites(t, h, writes...)); diff != "" {
 					t.Errorf("refused writes: %s", diff)
 				}
@@ -203,6 +206,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 					Bodies: map[snapshot.Key][]byte{{Kind: "services", ID: "changed"}: []byte("{}")},
 					Nodes:  map[string]bool{"n": true},
 				}
+
 				source, err := snapshot.New(snapshot.Options{
 					Store:   st,
 					Encoder: &countingEncoder{},
@@ -219,6 +223,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 				}
 				h := newPlane(t, hub.Options{Store: st.Store, Source: source})
 				defer h.start(t)()
+
 				report := func(lists ...[]string) *heldback.List {
 					b := &heldback.List{}
 					for i, ids := range lists {
@@ -230,6 +235,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 					b.Total += c.unlisted
 					return b
 				}
+
 				s, err := h.Connect(hub.Hello{NodeID: "n", Position: first, HeldBack: report(c.before)})
 				if err != nil {
 					t.Fatal(err)
@@ -238,6 +244,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 				applyNext(t, s, report(c.before, c.entry))
 				st.write(t, "services", "later", "{}")
 				applyNext(t, s, report(c.before, c.entry, c.later))
+
 				status := h.Statuses()[0]
 				var got []string
 				for _, why := range status.Refusals {

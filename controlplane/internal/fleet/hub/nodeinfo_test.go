@@ -24,18 +24,22 @@ func TestOnlyNodesThatMayStillServeAreMissing(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", when, got, want)
 			}
 		}
+
 		join(t, h, hub.Hello{Hostname: "stopped"}).Close(io.EOF)
 		join(t, h, hub.Hello{Hostname: "killed"}).Close(io.ErrUnexpectedEOF)
 		join(t, h, hub.Hello{Hostname: "running"})
 		wantMissing("at first", "killed")
+
 		stop()
 		h, stop = startHub(t, st.Store)
 		wantMissing("after a restart", "killed", "running")
+
 		stop()
 		time.Sleep(time.Hour)
 		h, stop = startHub(t, st.Store)
 		defer stop()
 		wantMissing("after a long outage", "running")
+
 		time.Sleep(15 * time.Minute)
 		wantMissing("in the end")
 	})

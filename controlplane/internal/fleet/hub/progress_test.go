@@ -87,6 +87,7 @@ func TestRelease(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			hello := hub.Hello{Position: head}
 			if c.change(&hello.Position); hello.Position.Lineage != head.Lineage {
 				hello.Refused = head
@@ -95,12 +96,14 @@ func TestRelease(t *testing.T) {
 			if _, err := s.Greet(); err != nil {
 				t.Fatal(err)
 			}
+
 			r, err := release.Run(t.Context(), f.store, f.hub.Statuses(), release.Request{Force: c.force})
 			foreign := hello.Refused == head && !c.force
 			if err != nil || slices.Contains(r.Released, s.NodeID()) != c.released || (r.Position != head) != c.released ||
 				slices.Contains(r.Foreign, s.NodeID()) != foreign {
 				t.Fatalf("got %+v, %v", r, err)
 			}
+
 			if c.released {
 				applyNext(t, s, nil)
 				if got := f.hub.Statuses()[0].Position; got != r.Position {

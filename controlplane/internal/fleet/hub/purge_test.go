@@ -19,6 +19,7 @@ func TestFakeNodesDoNotFillTheList(t *testing.T) {
 	for i := range 64 {
 		labels[fmt.Sprint(i)] = strings.Repeat("x", 250)
 	}
+
 	for name, c := range map[string]struct {
 		stay int64
 		most int
@@ -31,6 +32,7 @@ func TestFakeNodesDoNotFillTheList(t *testing.T) {
 				s.MarkSeen()
 				s.Close(nil)
 			}
+
 			last := ""
 			for range 20 {
 				var made []*hub.Session
@@ -47,10 +49,12 @@ func TestFakeNodesDoNotFillTheList(t *testing.T) {
 					s.Close(nil)
 				}
 			}
+
 			rows := f.hub.Nodes()
 			if len(rows) > c.most {
 				t.Errorf("%d nodes are listed after two thousand came and went", len(rows))
 			}
+
 			listed := map[any]bool{}
 			for _, row := range rows {
 				listed[row.ID] = true

@@ -59,12 +59,14 @@ func newFleetWith(t *testing.T, n int, o hub.Options) *fleet {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f := &fleet{t: t, store: st, encoder: &countingEncoder{}}
 	f.put("first")
 	source, err := snapshot.New(snapshot.Options{Store: st, Encoder: f.encoder, Kinds: []string{"services"}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o.Store, o.Source = st, source
 	h := newPlane(t, o)
 	f.hub = h
@@ -78,6 +80,7 @@ func newFleetWith(t *testing.T, n int, o hub.Options) *fleet {
 			t.Error(err)
 		}
 	})
+
 	head, err := st.Position()
 	if err != nil {
 		t.Fatal(err)
@@ -120,6 +123,7 @@ func TestChangesAreBatchedInRounds(t *testing.T) {
 		// With a frozen clock, rounds never time out.
 		began := time.Now()
 		f := newFleet(t, 20, func() time.Time { return began })
+
 		// The last node does not pick up its update, which keeps the round open.
 		one := f.put("one")
 		for i := range 19 {
@@ -128,6 +132,7 @@ func TestChangesAreBatchedInRounds(t *testing.T) {
 			}
 			f.sessions[i].Applied(one, 0, nil, nil)
 		}
+
 		var last store.Position
 		for i := range 10 {
 			last = f.put(fmt.Sprint("more", i))
@@ -136,6 +141,7 @@ func TestChangesAreBatchedInRounds(t *testing.T) {
 			t.Errorf("the last node of the round is sent revision %d, want %d", step.To.Revision, one.Revision)
 		}
 		f.sessions[19].Applied(one, 0, nil, nil)
+
 		var all sync.WaitGroup
 		for _, session := range f.sessions {
 			all.Go(func() {
@@ -153,6 +159,7 @@ func TestChangesAreBatchedInRounds(t *testing.T) {
 			})
 		}
 		all.Wait()
+
 		// The hub may be notified of the last of the ten changes during the second round.
 		if n := f.encoder.frames.Load(); n > 4 {
 			t.Errorf("%d frames were encoded for eleven changes to twenty nodes", n)

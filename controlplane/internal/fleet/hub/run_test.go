@@ -195,6 +195,7 @@ func TestWaitTimeoutReturnsCurrentCounts(t *testing.T) {
 		st.positions <- first
 		synctest.Wait()
 		sessions := []*hub.Session{join(t, h, hub.Hello{Position: first}), join(t, h, hub.Hello{Position: first}), join(t, h, hub.Hello{Position: first})}
+
 		second := st.put(t, "two")
 		st.positions <- second
 		results := make(chan nodelist.WaitResult, 2)
@@ -207,6 +208,7 @@ func TestWaitTimeoutReturnsCurrentCounts(t *testing.T) {
 			}()
 		}
 		synctest.Wait()
+
 		if _, err := sessions[0].Next(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
@@ -214,6 +216,7 @@ func TestWaitTimeoutReturnsCurrentCounts(t *testing.T) {
 		if r := <-results; r.Applied != 1 || r.Total != 3 {
 			t.Errorf("after a minute: %+v", r)
 		}
+
 		// Evicted nodes are not waited for, whether or not they are still connected.
 		sessions[1].Close(nil)
 		synctest.Wait()
@@ -232,6 +235,7 @@ func TestCrashLoopsAreNotWaitedFor(t *testing.T) {
 		st.positions <- first
 		synctest.Wait()
 		good := join(t, h, hub.Hello{Position: first})
+
 		ctx, stop := context.WithCancel(t.Context())
 		var loops sync.WaitGroup
 		loops.Go(func() {
@@ -243,6 +247,7 @@ func TestCrashLoopsAreNotWaitedFor(t *testing.T) {
 			}
 		})
 		time.Sleep(10 * time.Second)
+
 		second := st.put(t, "two")
 		st.positions <- second
 		synctest.Wait()
@@ -250,12 +255,14 @@ func TestCrashLoopsAreNotWaitedFor(t *testing.T) {
 			t.Fatal(err)
 		}
 		good.Applied(second, 0, nil, nil)
+
 		at := time.Now()
 		if r, err := h.Wait(t.Context(), second, mustParseWaitSpec(t, "all")); err != nil || r.Applied != 1 || time.Since(at) > 3*time.Second {
 			t.Errorf("after %v: %+v, %v", time.Since(at), r, err)
 		}
 		stop()
 		loops.Wait()
+
 		// A longer-lived node is waited for until its grace period expires.
 		third := st.put(t, "three")
 		good.Close(nil)
@@ -275,6 +282,7 @@ func TestWaitIncludesNodesFromBeforeRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = st.Close() }()
+
 		h, stop := startHub(t, st)
 		back, gone := join(t, h, hub.Hello{}), join(t, h, hub.Hello{})
 		left := join(t, h, hub.Hello{})
@@ -295,12 +303,14 @@ func TestWaitIncludesNodesFromBeforeRestart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		at := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if r, err := h.Wait(ctx, p, all); !errors.Is(err, nodelist.ErrNotApplied) || r.Total != 2 || len(r.Missing) != 2 {
 			t.Errorf("nobody is back: %+v, %v", r, err)
 		}
+
 		s, err := h.Connect(hub.Hello{NodeID: back.NodeID(), BootID: "b", Position: p})
 		if err != nil {
 			t.Fatal(err)

@@ -104,6 +104,7 @@ func TestWaitForForkedNode(t *testing.T) {
 		if _, err := s.Greet(); err != nil {
 			t.Fatal(err)
 		}
+
 		waitsFor := func(p store.Position) bool {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
@@ -112,10 +113,12 @@ func TestWaitForForkedNode(t *testing.T) {
 			}
 			return ctx.Err() != nil
 		}
+
 		f.put("two")
 		if waitsFor(f.put("three")) {
 			t.Error("a write waited for the held node")
 		}
+
 		r, err := release.Run(t.Context(), f.store, f.hub.Statuses(), release.Request{})
 		if err != nil || len(r.Released) != 1 {
 			t.Fatalf("Release() = %+v, %v; want one released node", r, err)
@@ -170,10 +173,12 @@ func TestCrashIsRecorded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		test.leave(s)
 		if got := f.hub.Statuses()[0].LostAt; (got != 0) != test.lost {
 			t.Errorf("%s: lost at revision %d", test.name, got)
 		}
+
 		if _, err := f.hub.Connect(hub.Hello{NodeID: "n", BootID: test.nextBoot}); err != nil {
 			t.Fatal(err)
 		}

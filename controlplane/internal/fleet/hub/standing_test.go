@@ -19,6 +19,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	other := store.Position{Lineage: "other", Revision: 2, Root: roothash.Root{1}}
 	var st *bolt.Store // of the running subtest
 	type event func(*testing.T, *plane, store.Position)
+
 	offer := func(t *testing.T, h *plane, at store.Position) *hub.Session {
 		s := join(t, h, hub.Hello{Position: at, ComparesStores: true})
 		if d, err := s.Next(t.Context(), nil); err != nil || d.Snapshot == nil {
@@ -26,6 +27,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		}
 		return s
 	}
+
 	rejects := func(at store.Position, why ...heldback.Refusal) event {
 		return func(t *testing.T, h *plane, head store.Position) {
 			s := offer(t, h, at)
@@ -36,6 +38,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	applies := func(at store.Position) event {
 		return func(t *testing.T, h *plane, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
 	}
+
 	takesWithoutProof := func(hello hub.Hello) event {
 		return func(t *testing.T, h *plane, head store.Position) {
 			s := join(t, h, hello)
@@ -48,12 +51,14 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 			s.Applied(head, 0, nil, nil)
 		}
 	}
+
 	oldNodeTakesAnything := takesWithoutProof(hub.Hello{Position: other})
 	stale := other
 	stale.Revision--
 	servesRoutes := func(t *testing.T, h *plane, head store.Position) {
 		join(t, h, hub.Hello{Position: head}).Beat([]byte(`{"configuration":{"routes":1}}`))
 	}
+
 	waits := func(d time.Duration) event { return func(*testing.T, *plane, store.Position) { time.Sleep(d) } }
 	releases := func(force bool) event {
 		return func(t *testing.T, h *plane, _ store.Position) {
@@ -62,6 +67,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 			}
 		}
 	}
+
 	keepsRefusing := func(t *testing.T, h *plane, head store.Position) { offer(t, h, other).Rejected(head, other, nil) }
 	appliesDefault := func(t *testing.T, _ *plane, _ store.Position) {
 		if _, err := st.Update(t.Context(), store.Info{Confirms: store.DefaultConfirmed}, func(store.WriteTx) error { return nil }); err != nil {
@@ -71,6 +77,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	}
 	stray := store.Position{Lineage: "stray", Revision: 1, Root: roothash.Root{2}}
 	var none store.Position
+
 	for name, test := range map[string]struct {
 		events []event
 		lost   bool
@@ -105,12 +112,14 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 				}
 				defer func() { _ = st.Close() }()
 				(&busyStore{Store: st}).put(t, "partial")
+
 				h, stop := startHub(t, st)
 				for _, happen := range test.events {
 					head, _ := st.Position()
 					happen(t, h, head)
 				}
 				stop()
+
 				h, stop = startHub(t, st)
 				defer stop()
 				if g, err := join(t, h, hub.Hello{}).Greet(); err != nil || g.StoreLost != test.lost {

@@ -30,6 +30,7 @@ func TestUnlistedEntitiesAffectOnlyTheirWorkspaces(t *testing.T) {
 	for i := range tooMany {
 		tooMany[i] = fmt.Sprint(i)
 	}
+
 	for _, c := range []struct {
 		name string
 		// unlisted and named are what the node reports, and added the workspaces of unsupported entities.
@@ -55,6 +56,7 @@ func TestUnlistedEntitiesAffectOnlyTheirWorkspaces(t *testing.T) {
 					held.AddUnlisted(workspace)
 				}
 				join(t, h, hub.Hello{Position: head, HeldBack: held})
+
 				for _, workspace := range everywhere {
 					repeat := mustParseWaitSpec(t, "all")
 					repeat.Scope = unchangedWorkspace(workspace)
@@ -62,6 +64,7 @@ func TestUnlistedEntitiesAffectOnlyTheirWorkspaces(t *testing.T) {
 						t.Errorf("a repeated apply in %q: got %v, want errors only in %q", workspace, err, c.want)
 					}
 				}
+
 				if got, want := h.Acknowledged().Incomplete, slices.Contains(c.want, ""); got != want {
 					t.Errorf("Incomplete = %t, want %t", got, want)
 				}
@@ -82,6 +85,7 @@ func TestNoVerdictRestsOnATruncatedList(t *testing.T) {
 						writes = append(writes, st.write(t, "services", fmt.Sprint(i), "{}"))
 					}
 					head := writes[services-1]
+
 					report := func(limit int) *heldback.List {
 						list := &heldback.List{Total: services / 2}
 						for i := services - 2; len(list.Entities) < limit; i -= 2 {
@@ -89,6 +93,7 @@ func TestNoVerdictRestsOnATruncatedList(t *testing.T) {
 						}
 						return list
 					}
+
 					s := join(t, h, hub.Hello{Position: head, HeldBack: report(limit)})
 					if completed {
 						s.Applied(head, 0, nil, report(services/2))
@@ -97,6 +102,7 @@ func TestNoVerdictRestsOnATruncatedList(t *testing.T) {
 					if got := h.Acknowledged().Incomplete; got == whole {
 						t.Errorf("Incomplete = %t, want %t", got, !whole)
 					}
+
 					for i, p := range writes {
 						isHeld := i%2 == 0
 						repeat := mustParseWaitSpec(t, "all")

@@ -35,6 +35,7 @@ func TestWaitCountsNodes(t *testing.T) {
 		clock *atomic.Int64
 		ids   []string
 	}
+
 	for _, c := range []struct {
 		name, spec string
 		// before changes the state of the second node before the wait.
@@ -83,6 +84,7 @@ func TestWaitCountsNodes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			ahead.Revision += 5
 			session, err := s.hub.Connect(hub.Hello{NodeID: s.ids[1], BootID: "again", Position: ahead})
 			if err != nil {
@@ -107,12 +109,14 @@ func TestWaitCountsNodes(t *testing.T) {
 			p := s.put("one")
 			s.nextStep(0)
 			s.sessions[0].Applied(p, 0, nil, nil)
+
 			for _, session := range s.sessions {
 				s.ids = append(s.ids, session.NodeID())
 			}
 			if c.before != nil {
 				c.before(s)
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			got, err := s.hub.Wait(ctx, p, mustParseWaitSpec(t, c.spec))
@@ -162,6 +166,7 @@ func TestWaitIncludesReconnectingNode(t *testing.T) {
 	}
 	id, p := f.sessions[0].NodeID(), f.put("one")
 	f.sessions[0].Close(nil)
+
 	type outcome struct {
 		nodelist.WaitResult
 		err error
@@ -173,11 +178,13 @@ func TestWaitIncludesReconnectingNode(t *testing.T) {
 		r, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all"))
 		done <- outcome{r, err}
 	}()
+
 	if f.sessions[0], err = f.hub.Connect(hub.Hello{NodeID: id, BootID: uuid.NewString(), Position: before}); err != nil {
 		t.Fatal(err)
 	}
 	f.nextStep(0)
 	f.sessions[0].Applied(p, 0, nil, nil)
+
 	if got := <-done; got.err != nil || got.Applied != 1 || got.Total != 1 {
 		t.Errorf("got %+v", got)
 	}

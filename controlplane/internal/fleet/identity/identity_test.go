@@ -376,6 +376,7 @@ func TestRequestsAreChecked(t *testing.T) {
 		_, err := c.Join(t.Context(), identity.JoinRequest{TokenID: line.TokenID, Secret: line.Secret, NodeID: id, Request: request})
 		return err
 	}
+
 	weak, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -386,6 +387,7 @@ func TestRequestsAreChecked(t *testing.T) {
 	}
 	forged := append([]byte(nil), good...)
 	forged[len(forged)-1] ^= 1
+
 	for name, err := range map[string]error{
 		"no UUID":          ask("../../etc", good),
 		"UUID in braces":   ask("{"+n.id+"}", good),
@@ -400,6 +402,7 @@ func TestRequestsAreChecked(t *testing.T) {
 	if c.Token(line.TokenID).Used != 0 {
 		t.Error("what was refused has used the token")
 	}
+
 	for field, r := range map[string]identity.TokenRequest{
 		"ttl": {Life: time.Millisecond}, "uses": {Uses: 1 << 40}, "comment": {Comment: strings.Repeat("c", 2000)},
 	} {
@@ -428,6 +431,7 @@ func TestAuthorityIsRenewed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, years := range []int{5, 6, 30} { // mid-life, shortly before expiry, after expiry
 		c.now = c.now.AddDate(years, 0, 0)
 		c.open()
@@ -440,9 +444,11 @@ func TestAuthorityIsRenewed(t *testing.T) {
 	if err != nil || string(after) == string(before) {
 		t.Errorf("the certificate is the same: %v", err)
 	}
+
 	old := time.Unix(1_800_000_000, 0)
 	c.now = old.Add(time.Minute)
 	c.assertErr("a certificate of the authority's first one", n.admit(n.id), nil)
+
 	if err := os.Remove(filepath.Join(c.dir, identity.CAFile)); err != nil {
 		t.Fatal(err)
 	}
@@ -459,6 +465,7 @@ func TestAuthorityFiles(t *testing.T) {
 	if info, err := os.Stat(key); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode of the key: %v, %v", info.Mode(), err)
 	}
+
 	again := func() error {
 		_, err := identity.New(identity.Options{Dir: c.dir, Store: c.store})
 		return err
@@ -467,6 +474,7 @@ func TestAuthorityFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other := newCluster(t)
 	foreign, err := os.ReadFile(filepath.Join(other.dir, identity.CAKeyFile))
 	if err != nil {
@@ -480,6 +488,7 @@ func TestAuthorityFiles(t *testing.T) {
 			t.Errorf("%s key: %v, want an error that names the file", name, err)
 		}
 	}
+
 	if err := os.Remove(key); err != nil {
 		t.Fatal(err)
 	}
@@ -495,6 +504,7 @@ func BenchmarkJoin(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() { _ = st.Close() }()
+
 	a, err := identity.New(identity.Options{Dir: dir, Store: st})
 	if err != nil {
 		b.Fatal(err)
@@ -503,6 +513,7 @@ func BenchmarkJoin(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		b.Fatal(err)
@@ -511,6 +522,7 @@ func BenchmarkJoin(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	i := 0
 	for b.Loop() {
 		i++

@@ -45,6 +45,7 @@ func TestStoredPairWins(t *testing.T) {
 			if c.openPair(c.dir, false, nil) != c.Pin() {
 				t.Fatal("the CA of an existing prefix was not imported")
 			}
+
 			var err error
 			if test.samePrefix {
 				dir = c.dir
@@ -53,6 +54,7 @@ func TestStoredPairWins(t *testing.T) {
 			if test.otherKey {
 				err = errors.Join(err, os.Rename(filepath.Join(newCluster(t).dir, identity.CAKeyFile), filepath.Join(dir, identity.CAKeyFile)))
 			}
+
 			if test.samePrefix {
 				refusal := identity.Pair{Store: c.store, Dir: dir, Name: identity.CAPair}.Open(t.Context(), nil)
 				if refusal == nil || !strings.Contains(refusal.Error(), "ca rotate") {
@@ -63,6 +65,7 @@ func TestStoredPairWins(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			if got := c.openPair(dir, false, nil); got != c.Pin() {
 				t.Errorf("CA = %v, want the store's, %v", got, c.Pin())
 			}

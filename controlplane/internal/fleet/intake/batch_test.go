@@ -28,6 +28,7 @@ func TestWritesShareTransactions(t *testing.T) {
 			}
 			return store.Position{Revision: uint64(len(sizes))}, refused
 		}}
+
 		var work sync.WaitGroup
 		write := func(id string) {
 			began := time.Now()
@@ -39,6 +40,7 @@ func TestWritesShareTransactions(t *testing.T) {
 				t.Errorf("%s took %v", id, took)
 			}
 		}
+
 		work.Go(func() { write("first") })
 		synctest.Wait()
 		for range 30 {
@@ -49,11 +51,13 @@ func TestWritesShareTransactions(t *testing.T) {
 		if len(sizes) != 2 || sizes[0] != 1 || sizes[1] != 60 {
 			t.Errorf("transactions of %v", sizes)
 		}
+
 		sizes = nil
 		for range 200 {
 			work.Go(func() { write("late") })
 		}
 		work.Wait()
+
 		total := 0
 		for _, n := range sizes {
 			total += n
@@ -64,6 +68,7 @@ func TestWritesShareTransactions(t *testing.T) {
 		if total != 200 || len(sizes) > 5 {
 			t.Errorf("transactions of %v", sizes)
 		}
+
 		if b.writing || len(b.waiting) > 0 {
 			t.Error("somebody is left")
 		}

@@ -49,6 +49,7 @@ func TestBackgroundJob(t *testing.T) {
 			}
 		}
 	})
+
 	d, _, _, _ := newHandlerWith(t, plugins.NewRegistry([]*pdk.Plugin{p}), lease.New(lease.Options{}))
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -65,6 +66,7 @@ func TestBackgroundJob(t *testing.T) {
 		pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "consumers", Body: []byte(`{"username":"bob"}`)}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{`{"text":"node"}`, `{"text":"endpoint"}`} {
 		if got := <-received; got != want {
 			t.Errorf("heard %s, want %s", got, want)
@@ -73,6 +75,7 @@ func TestBackgroundJob(t *testing.T) {
 	if got := <-received; got != `{"username":"bob"}` {
 		t.Errorf("heard %s", got)
 	}
+
 	for _, test := range []struct {
 		write pdk.EntityWrite
 		want  error
@@ -86,6 +89,7 @@ func TestBackgroundJob(t *testing.T) {
 			t.Errorf("%s %s: %v, want %v", test.write.Kind, test.write.Body, err, test.want)
 		}
 	}
+
 	if found, err := fleet.Find(t.Context(), "consumers", "username", "bob"); err != nil || found == nil {
 		t.Errorf("bob: %s, %v", found, err)
 	}
@@ -98,9 +102,11 @@ func TestBackgroundJob(t *testing.T) {
 	if _, ok := fleet.Plugin(keyID, "notes"); ok {
 		t.Error("there is a plugin")
 	}
+
 	if err := fleet.Write(t.Context(), 0, insert("panic")); err != nil {
 		t.Error(err)
 	}
+
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)

@@ -55,11 +55,13 @@ func newHandlerWith(
 			t.Error(err)
 		}
 	})
+
 	kinds := entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})
 	c, err := catalog.New(t.Context(), catalog.Options{Plugins: plugins.Bundled().Set, Store: st, Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	source, err := snapshot.New(snapshot.Options{Store: st, Encoder: encoder{}, Kinds: c.StreamedKinds()})
 	if err != nil {
 		t.Fatal(err)
@@ -72,6 +74,7 @@ func newHandlerWith(
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d, err := intake.New(intake.Options{Catalog: c, Hub: h, Nodes: nodes, Plugins: registry.Set, Leases: leases, Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
@@ -87,11 +90,13 @@ func TestWrite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	bob, _ := consumer.Entity["id"].(string)
 	kind := "keyauth_credentials"
 	insert := func(id, key string) pdk.EntityWrite {
 		return pdk.EntityWrite{Op: pdk.WriteInsert, Kind: kind, ID: id, Body: []byte(`{"key":"` + key + `","consumer":{"id":"` + bob + `"}}`)}
 	}
+
 	for _, test := range []struct {
 		name   string
 		plugin string
@@ -154,23 +159,28 @@ func TestWriteWaitsForNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close(nil)
+
 		consumer, err := c.Insert(t.Context(), kinds.ByKind("consumers"), schema.Object{"username": "bob"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		id, _ := consumer.Entity["id"].(string)
+
 		write := func(key string, wait time.Duration) error {
 			_, err := d.Write(t.Context(), "key-auth", []pdk.EntityWrite{{
 				Op: pdk.WriteInsert, Kind: "keyauth_credentials", Body: []byte(`{"key":"` + key + `","consumer":{"id":"` + id + `"}}`),
 			}}, wait)
 			return err
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		ran := make(chan error, 1)
 		go func() { ran <- h.Run(ctx) }()
+
 		done := make(chan error, 1)
 		go func() { done <- write("k", 5*time.Second) }()
 		synctest.Wait()
+
 		for at := (store.Position{}); at != s.Head(); { // the consumer and the key arrive in one update or in two
 			if len(done) > 0 {
 				t.Fatal("Write returned before the node applied the key")
@@ -187,10 +197,12 @@ func TestWriteWaitsForNodes(t *testing.T) {
 			s.Applied(at, 0, nil, nil)
 			synctest.Wait()
 		}
+
 		began := time.Now()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
+
 		// A node that does not apply writes neither delays them for long nor fails them.
 		if err := write("k2", time.Millisecond); err != nil {
 			t.Error(err)
@@ -201,6 +213,7 @@ func TestWriteWaitsForNodes(t *testing.T) {
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the writes waited for %v, want at most 1s", took)
 		}
+
 		cancel()
 		if err := <-ran; err != nil {
 			t.Error(err)

@@ -107,6 +107,7 @@ func TestHealthyClusterAdmitsExactlyTheLimit(t *testing.T) {
 				}
 			}
 		}
+
 		s.exhaust()
 		if s.admitted != s.limit {
 			t.Errorf("the first refusal came after %d requests, want %d", s.admitted, s.limit)
@@ -124,6 +125,7 @@ func TestConcurrentRequestsGetExactlyTheLimit(t *testing.T) {
 		for _, n := range s.nodes[:min(uint64(len(s.nodes)), s.limit)] {
 			s.take(n)
 		}
+
 		var admitted atomic.Uint64
 		var work sync.WaitGroup
 		const clients = 12
@@ -140,10 +142,12 @@ func TestConcurrentRequestsGetExactlyTheLimit(t *testing.T) {
 		}
 		work.Wait()
 		s.admitted += admitted.Load()
+
 		// A call may get quota for a request that is refused meanwhile. The node's next report returns it.
 		if s.admitted+clients < s.limit {
 			t.Errorf("all %d clients were refused after %d requests of %d, want at most one left for each", clients, s.admitted, s.limit)
 		}
+
 		time.Sleep(time.Second)
 		s.exhaust()
 		if s.admitted != s.limit {

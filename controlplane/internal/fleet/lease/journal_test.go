@@ -114,6 +114,7 @@ func TestJournalIsBoundedAndRecovers(t *testing.T) {
 	at, now := clock()
 	log := newLog(t)
 	table, journal := open(log, now)
+
 	log.err = syscall.ENOSPC
 	r := lease.Request{Counter: "c", End: 1e9, Limit: 1e6, Used: 1, Fresh: 1, Foldable: true}
 	for i := range 1000 { // a node that restarts every hour
@@ -124,6 +125,7 @@ func TestJournalIsBoundedAndRecovers(t *testing.T) {
 	if err := journal.Save(); err == nil {
 		t.Error("Save() = nil on a full disk, want an error")
 	}
+
 	log.err = nil
 	checkSize := func(most int) {
 		t.Helper()
@@ -133,12 +135,14 @@ func TestJournalIsBoundedAndRecovers(t *testing.T) {
 		}
 	}
 	checkSize(8 << 10)
+
 	for used := range uint64(20) {
 		for i := range 1000 {
 			table.Lease("a", 1, lease.Request{Counter: strconv.Itoa(i), End: 1e9, Used: used})
 		}
 		checkSize(2 << 20)
 	}
+
 	table, _ = open(log, now)
 	if g := table.Lease("new", 1, r); g.Taken != 1001 {
 		t.Errorf("taken %d, want 1001", g.Taken)

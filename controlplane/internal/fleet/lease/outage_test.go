@@ -287,6 +287,7 @@ func (s *simulation) outage(state int32) {
 		n.inOutage = 0
 	}
 	time.Sleep(300 * time.Millisecond) // the nodes save what they know
+
 	s.state.Store(state)
 	s.beforeOutage = s.admitted
 	uncounted := s.lost
@@ -297,6 +298,7 @@ func (s *simulation) outage(state int32) {
 		leased = 0
 	}
 	s.forfeited += leased
+
 	for range 8 {
 		switch action := s.random.IntN(12); {
 		case action == 0 || time.Now().Unix() > s.window.End-30:
@@ -309,6 +311,7 @@ func (s *simulation) outage(state int32) {
 		default:
 			s.traffic(s.random.Uint64N(s.limit))
 		}
+
 		for _, n := range s.nodes {
 			remaining := s.limit
 			if n.informed {
@@ -319,9 +322,11 @@ func (s *simulation) outage(state int32) {
 			}
 		}
 	}
+
 	if s.waited > time.Duration(processes)*time.Second {
 		s.t.Fatalf("requests waited %v in an outage, want at most a second for each of %d processes", s.waited, processes)
 	}
+
 	s.shares = max(s.shares, s.limit+size)
 	s.state.Store(planeUp)
 	time.Sleep(3 * time.Second)

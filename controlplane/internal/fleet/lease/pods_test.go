@@ -68,6 +68,7 @@ func TestPodsComeAndGo(t *testing.T) {
 			}
 			return s.admitted - before
 		}
+
 		for step := range 20 {
 			announce()
 			n := s.anyNode()
@@ -88,16 +89,19 @@ func TestPodsComeAndGo(t *testing.T) {
 				n.link.breaks.Store(false)
 				n.link.cut.Store(false)
 			}
+
 			time.Sleep(2 * time.Second)
 			if got := s.counted(); got > s.admitted || got+s.lost < s.admitted {
 				t.Fatalf("step %d: the ledger counts %d, want the %d admitted, less at most %d of killed pods", step, got, s.admitted, s.lost)
 			}
 		}
+
 		announce()
 		time.Sleep(11 * time.Minute)
 		if got := s.ledger.Entries(); got > len(s.nodes) {
 			t.Errorf("the ledger has %d entries, want at most one for each of %d nodes", got, len(s.nodes))
 		}
+
 		for _, n := range s.nodes {
 			if n.table.Counter("c").Known(s.window) == 0 {
 				continue
@@ -206,10 +210,12 @@ func TestNewPodsContinueTheirPeersShare(t *testing.T) {
 				s.limit = 1000
 				s.scale(2)
 				s.window = client.Window{Start: time.Now().Unix(), End: time.Now().Unix() + month}
+
 				for s.admitted < before {
 					s.take(s.anyNode())
 				}
 				time.Sleep(2 * time.Second)
+
 				s.state.Store(planeDown)
 				exhaust := func(n *simulatedNode) {
 					for admitted := true; admitted; {
@@ -219,12 +225,14 @@ func TestNewPodsContinueTheirPeersShare(t *testing.T) {
 				exhaust(s.nodes[0])
 				exhaust(s.nodes[1])
 				want := s.admitted
+
 				for range 13 {
 					n := &simulatedNode{path: filepath.Join(s.dir, fmt.Sprint("pod", s.boots)), peer: s.anyNode()}
 					s.nodes = append(s.nodes, n)
 					s.start(n)
 					exhaust(n)
 				}
+
 				s.state.Store(planeUp)
 				time.Sleep(3 * time.Second)
 				if got := s.counted(); s.admitted != want || got != want {

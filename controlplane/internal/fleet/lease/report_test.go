@@ -95,6 +95,7 @@ func TestReportRepeatsOnlyWhatTheLedgerMayLack(t *testing.T) {
 				s, d := newCustomers(t, test.unnamed)
 				s.state.Store(test.state)
 				time.Sleep(7*time.Second + test.longer)
+
 				// Just after a maintenance run, so that notices resume before the next. A report ahead of them is repeated.
 				time.Sleep(10 * time.Millisecond)
 				for i := range 10 {
@@ -103,6 +104,7 @@ func TestReportRepeatsOnlyWhatTheLedgerMayLack(t *testing.T) {
 				if test.losesCounts {
 					d.table.Store(lease.New(lease.Options{}))
 				}
+
 				s.state.Store(planeUp)
 				time.Sleep(time.Minute)
 				if got := d.counters.Load(); got < test.wantLeast || got > test.wantAtMost {

@@ -157,6 +157,7 @@ func TestWitnessedLoss(t *testing.T) {
 		f := newFixture(t, bodies{"first": `{}`}, nil)
 		f.at = store.Position{} // no node is held
 		path := filepath.Join(t.TempDir(), "before")
+
 		change := func(f *fixture, content bodies, prefix string) {
 			id := fmt.Sprint(prefix, random.IntN(6))
 			body := fmt.Sprintf(`{"n":"%d"}`, random.Int())
@@ -166,6 +167,7 @@ func TestWitnessedLoss(t *testing.T) {
 			content[id] = body
 			f.write(bodies{id: body})
 		}
+
 		for range 8 {
 			change(f, content, "")
 		}
@@ -174,10 +176,12 @@ func TestWitnessedLoss(t *testing.T) {
 		for range 1 + random.IntN(5) {
 			change(before, lost, "")
 		}
+
 		later := bodies{}
 		for range random.IntN(8) {
 			change(f, later, "later")
 		}
+
 		want := map[string]Effect{}
 		for id, body := range lost {
 			switch {
@@ -195,6 +199,7 @@ func TestWitnessedLoss(t *testing.T) {
 		f.wantWrites(want)
 		f.Witness(before.o.Store, f.o.Store) // as a second control plane does
 		f.wantWrites(want)
+
 		served, _ := before.o.Store.Position()
 		if head, _ := f.o.Store.Position(); head.Generation != served.Generation+1 {
 			t.Errorf("seed %d: generation = %d, want %d", seed, head.Generation, served.Generation+1)

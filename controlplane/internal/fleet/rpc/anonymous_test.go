@@ -21,6 +21,7 @@ func TestNodesConnectDuringAnonymousFlood(t *testing.T) {
 		}
 		good := p.connect(hello("good"))
 		good.recv()
+
 		anonymous := make([]net.Conn, 0, 600)
 		for i := range cap(anonymous) {
 			c, err := p.dialer(t.Context(), p.address)
@@ -35,6 +36,7 @@ func TestNodesConnectDuringAnonymousFlood(t *testing.T) {
 			}
 			anonymous = append(anonymous, c)
 		}
+
 		var left atomic.Int32
 		var reads sync.WaitGroup
 		for i := 0; i < len(anonymous); i += 2 {
@@ -49,6 +51,7 @@ func TestNodesConnectDuringAnonymousFlood(t *testing.T) {
 		if n := left.Load(); n == 0 || n > 256 {
 			t.Errorf("%d strangers are left", n)
 		}
+
 		p.connect(hello("shared")).recv()
 		if _, err := joined.openStream(joined.tls(), joined.id); err != nil {
 			t.Errorf("a node that has joined: %v", err)
@@ -56,6 +59,7 @@ func TestNodesConnectDuringAnonymousFlood(t *testing.T) {
 		if err := p.joiner("new").join(p.token(1)); err != nil {
 			t.Errorf("a node that joins: %v", err)
 		}
+
 		p.put("a")
 		good.apply()
 	})

@@ -23,12 +23,14 @@ func TestFailedHandshakesAreReported(t *testing.T) {
 		}
 		return id
 	}
+
 	ours := load()
 	foreign := ours.Client("")
 	foreign.Certificates = []tls.Certificate{load().Certificate}
 	connect := func(config *tls.Config) func(*net.TCPConn) {
 		return func(c *net.TCPConn) { _ = tls.Client(c, config).HandshakeContext(t.Context()) }
 	}
+
 	for _, test := range []struct {
 		name   string
 		client func(*net.TCPConn)
@@ -51,6 +53,7 @@ func TestFailedHandshakesAreReported(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = l.Close() }()
+
 			client, err := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
 			if err != nil {
 				t.Fatal(err)
@@ -60,11 +63,13 @@ func TestFailedHandshakesAreReported(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = raw.Close() }()
+
 			var server sync.WaitGroup
 			server.Go(func() { _, _ = s.handshake(t.Context(), raw) })
 			test.client(client)
 			_ = client.Close()
 			server.Wait()
+
 			if got := out.String(); !strings.Contains(got, test.logged) || (got == "") != (test.logged == "") {
 				t.Errorf("log = %q, want %q", got, test.logged)
 			}

@@ -17,6 +17,7 @@ func TestHeldBackReports(t *testing.T) {
 	h.Position, h.HeldBack = toProto(head), &configv1.HeldBack{Total: 40, Entities: []*configv1.HeldEntity{
 		{Error: &configv1.EntityError{Kind: "services", Id: "7", Name: "a", Field: "host", Message: "no"}, Revision: 1, Outcome: "previous", Workspace: "w"},
 	}}
+
 	n := p.connect(h)
 	if features := n.recv().GetWelcome().GetFeatures(); !slices.Contains(features, "held-back") {
 		t.Errorf("features %v", features)
@@ -26,6 +27,7 @@ func TestHeldBackReports(t *testing.T) {
 		"[map[field:host id:7 kind:services message:no name:a outcome:previous revision:1 workspace:w]] 40" {
 		t.Errorf("after the hello: %s", got)
 	}
+
 	repeat := func(held *configv1.HeldBack) []map[string]any {
 		short := &configv1.Position{Revision: head.Revision, Root: head.Root[:8]}
 		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{
@@ -35,6 +37,7 @@ func TestHeldBackReports(t *testing.T) {
 		n.recv() // the response arrives after the ack was handled
 		return p.nodes.Nodes()[0].JSON()["held_back"].([]map[string]any)
 	}
+
 	long := strings.Repeat("é", 600)
 	huge := &configv1.HeldEntity{
 		Error:     &configv1.EntityError{Kind: long, Id: long, Name: long, Field: long, Message: long},
@@ -46,6 +49,7 @@ func TestHeldBackReports(t *testing.T) {
 	if size := len(fmt.Sprint(list)); len(list) != 32 || size > 32*2700 || list[0]["revision"] != head.Revision {
 		t.Errorf("an oversized report is kept as %d entities in %d bytes, at revision %v", len(list), size, list[0]["revision"])
 	}
+
 	if list := repeat(&configv1.HeldBack{Entities: []*configv1.HeldEntity{{}}}); len(list) != 1 {
 		t.Errorf("an empty entity: %v", list)
 	}

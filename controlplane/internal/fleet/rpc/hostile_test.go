@@ -49,6 +49,7 @@ func TestFloodingNodeIsDisconnected(t *testing.T) {
 		good.recv()
 		to, _ := good.apply()
 		good.ack(configv1.Ack_STATE_APPLIED, to)
+
 		bad := p.connect(hello("bad"))
 		bad.recv()
 		ended := make(chan error, 1)
@@ -60,6 +61,7 @@ func TestFloodingNodeIsDisconnected(t *testing.T) {
 				}
 			}
 		}()
+
 		sent := 0
 		for sent < 200_000 && bad.stream.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Beat{Beat: &configv1.Beat{}}}) == nil {
 			sent++
@@ -67,6 +69,7 @@ func TestFloodingNodeIsDisconnected(t *testing.T) {
 		if err := <-ended; status.Code(err) != codes.ResourceExhausted {
 			t.Errorf("after %d words: %v", sent, err)
 		}
+
 		head := p.put("b")
 		if to, _ := good.apply(); to.GetRevision() != head.Revision {
 			t.Errorf("the other node got revision %d", to.GetRevision())
@@ -96,9 +99,11 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 				n := p.connect(helloWithFeatures("n"))
 				n.recv()
 				n.apply()
+
 				future := toProto(head)
 				future.Revision += 100
 				lie(n, future)
+
 				spec, err := nodelist.ParseWaitSpec("all")
 				if err != nil {
 					t.Fatal(err)
@@ -111,6 +116,7 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 			})
 		})
 	}
+
 	// A node that connects ahead of the store must not satisfy a wait either, once the store reaches
 	// the same revision with different writes.
 	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
@@ -120,6 +126,7 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 		h.Position.Revision++
 		n := p.connect(h)
 		n.recv()
+
 		head = p.put("b")
 		spec, err := nodelist.ParseWaitSpec("all")
 		if err != nil {
@@ -153,6 +160,7 @@ func TestSlowReadersAreNotBuffered(t *testing.T) {
 	p := startPlane(t)
 	p.put(serviceNames(6000)...) // 3 MB
 	const fleet = 12
+
 	slow, end := &atomic.Bool{}, make(chan struct{})
 	var conns []*grpc.ClientConn
 	var ends []context.CancelFunc
@@ -170,6 +178,7 @@ func TestSlowReadersAreNotBuffered(t *testing.T) {
 			t.Fatal(err)
 		}
 		conns = append(conns, conn)
+
 		ctx, cancel := context.WithCancel(t.Context())
 		ends = append(ends, cancel)
 		stream, err := configv1.NewSyncServiceClient(conn).Sync(ctx)
@@ -183,6 +192,7 @@ func TestSlowReadersAreNotBuffered(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	slow.Store(true)
 	heap := func() uint64 {
 		runtime.GC()
@@ -190,6 +200,7 @@ func TestSlowReadersAreNotBuffered(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc
 	}
+
 	before := heap()
 	for i := range 100 {
 		p.put(fmt.Sprint("change", i))
@@ -200,6 +211,7 @@ func TestSlowReadersAreNotBuffered(t *testing.T) {
 		t.Errorf("%d slow readers have %d bytes kept for them", fleet, grown)
 	}
 	t.Logf("heap grows by %d KiB with %d slow readers of 3 MB and 100 changes", grown>>10, fleet)
+
 	// A node that reads is still served.
 	fast := p.connect(hello("fast"))
 	fast.recv()
@@ -214,6 +226,7 @@ func TestSlowReadersAreNotBuffered(t *testing.T) {
 		}
 	}
 	fast.assertRoot(head)
+
 	for _, cancel := range ends {
 		cancel()
 	}
@@ -241,6 +254,7 @@ func TestPositionRejectedInHelloIsNotResent(t *testing.T) {
 		if row["state"] != "refused" || !strings.Contains(fmt.Sprint(row["refused"]), "no such thing") {
 			t.Errorf("row %v", row)
 		}
+
 		if err := n.stream.CloseSend(); err != nil {
 			t.Fatal(err)
 		}
@@ -248,11 +262,13 @@ func TestPositionRejectedInHelloIsNotResent(t *testing.T) {
 			t.Errorf("it was sent %v", m)
 		}
 	}
+
 	h := helloWithFeatures("n")
 	h.Position, h.Refused = toProto(then), toProto(head)
 	n := p.connect(h)
 	n.recv()
 	n.preload("a")
+
 	head = p.put("good")
 	if to, _ := n.apply(); to.GetRevision() != head.Revision {
 		t.Errorf("got revision %d, want the next change", to.GetRevision())

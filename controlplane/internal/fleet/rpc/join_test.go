@@ -264,6 +264,7 @@ func TestJoinFlood(t *testing.T) {
 			_, err := service.Join(t.Context(), request)
 			p.assertCode("a wrong secret", err, codes.Unauthenticated)
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		var busy, tried atomic.Int32
@@ -286,6 +287,7 @@ func TestJoinFlood(t *testing.T) {
 				}
 			})
 		}
+
 		p.put("a")
 		n.apply()
 		wait.Wait()

@@ -36,6 +36,7 @@ func TestFrameFloodClosesTheConnection(t *testing.T) {
 	p := startPlane(t)
 	good := p.connect(hello("good"))
 	good.recv()
+
 	ping := func(f *http2.Framer) error { return f.WritePing(false, [8]byte{}) }
 	settings := func(f *http2.Framer) error { return f.WriteSettings() }
 	data := func(f *http2.Framer) error { return f.WriteData(1, false, make([]byte, 16<<10)) }
@@ -57,18 +58,21 @@ func TestFrameFloodClosesTheConnection(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			conn, err := tls.Dial("tcp", p.address, test.tls)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer func() { _ = conn.Close() }()
 			_ = conn.SetDeadline(time.Now().Add(testkit.Timeout))
+
 			go func() { _, _ = flood.WriteTo(conn) }()
 			if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Error("the connection stays open")
 			}
 		})
 	}
+
 	p.put("a")
 	good.apply()
 }

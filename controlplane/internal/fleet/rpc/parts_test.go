@@ -79,6 +79,7 @@ func TestLargeHelloIsNotRead(t *testing.T) {
 func TestMessageWithTooManyPartsIsRejected(t *testing.T) {
 	p := startPlane(t)
 	p.handler.Store(&fakeHandler{})
+
 	const many = 1 << 18
 	h := marshal(t, &configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: hello("n")}})
 	large := hello("n")
@@ -86,6 +87,7 @@ func TestMessageWithTooManyPartsIsRejected(t *testing.T) {
 	for i := range large.Plugins {
 		large.Plugins[i] = &configv1.Plugin{}
 	}
+
 	for name, messages := range map[string][][]byte{
 		"hello": {marshal(t, &configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: large}})},
 		"traffic": {h, marshal(t, &configv1.SyncRequest{Message: &configv1.SyncRequest_Traffic{Traffic: &configv1.Traffic{
@@ -106,6 +108,7 @@ func TestMessageWithTooManyPartsIsRejected(t *testing.T) {
 			runtime.ReadMemStats(&before)
 			err := p.sendRaw(messages...)
 			runtime.ReadMemStats(&after)
+
 			if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "parts") {
 				t.Errorf("ended with %v", err)
 			}

@@ -41,6 +41,7 @@ func (n *node) sendInventory(at *configv1.Position) (buckets int) {
 	if q := n.recv().GetInventoryQuery(); q == nil || len(q.GetBuckets()) != 0 {
 		n.t.Fatalf("instead of a query for all buckets: %v", q)
 	}
+
 	sums := make([]uint64, roothash.Buckets)
 	for id, b := range n.services {
 		sums[roothash.BucketOf("services", id)] += shortHash(id, b)
@@ -50,6 +51,7 @@ func (n *node) sendInventory(at *configv1.Position) (buckets int) {
 		all = binary.LittleEndian.AppendUint64(all, s)
 	}
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{Inventory: &configv1.Inventory{Position: at, BucketHashes: all, Last: true}}})
+
 	q := n.recv().GetInventoryQuery()
 	if q == nil {
 		n.t.Fatal("no query for buckets")
@@ -75,6 +77,7 @@ func (n *node) applyRepair() (f *configv1.Frame) {
 	for id, b := range n.services {
 		by[shortHash(id, b)] = id
 	}
+
 	for {
 		m := n.recv()
 		if f = m.GetFrame(); f == nil {
@@ -91,6 +94,7 @@ func (n *node) applyRepair() (f *configv1.Frame) {
 				Dropped:  c.GetDropped(),
 			}
 		}
+
 		for b := f.GetDropped(); len(b) >= 8; b = b[8:] {
 			id, has := by[binary.LittleEndian.Uint64(b)]
 			if !has {
@@ -98,6 +102,7 @@ func (n *node) applyRepair() (f *configv1.Frame) {
 			}
 			delete(n.services, id)
 		}
+
 		n.applyChanges(f.GetChanges(), f.GetEncoding(), f.GetPayload())
 		if c := m.GetSnapshotChunk(); c == nil || c.GetIndex() == c.GetCount()-1 {
 			return f
@@ -131,14 +136,17 @@ func TestRepairSendsWhatDiffers(t *testing.T) {
 	if w := n.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_REPAIR {
 		t.Fatalf("welcome %v", w)
 	}
+
 	n.preload(serviceNames(5000)...)
 	n.services[id("s7")] = "flipped"
 	delete(n.services, id("s8"))
 	n.services[id("nobody")] = "made up"
+
 	before := n.bytesReceived + n.bytesSent
 	if buckets := n.sendInventory(h.GetPosition()); buckets == 0 || buckets > 3 {
 		t.Errorf("%d buckets were asked for", buckets)
 	}
+
 	f := n.applyRepair()
 	n.assertRoot(head)
 	if len(f.GetChanges()) != 2 || len(f.GetDropped()) != 16 {
@@ -150,6 +158,7 @@ func TestRepairSendsWhatDiffers(t *testing.T) {
 		t.Logf("the repair takes %d bytes", used)
 	}
 	n.ack(configv1.Ack_STATE_APPLIED, toProto(head))
+
 	// After the repair, the node gets ordinary deltas.
 	head = p.put("more")
 	if to, whole := n.apply(); whole || to.GetRevision() != head.Revision {
@@ -192,9 +201,11 @@ func TestChangesDuringARepair(t *testing.T) {
 	h.Position.Root = make([]byte, 32)
 	n := p.connect(h)
 	n.recv()
+
 	n.preload(serviceNames(500)...)
 	n.services[id("s7")] = "flipped"
 	n.recv()
+
 	sums := make([]byte, 0, 8*roothash.Buckets)
 	tree := roothash.New()
 	for id, b := range n.services {
@@ -203,6 +214,7 @@ func TestChangesDuringARepair(t *testing.T) {
 	for _, s := range tree.BucketHashes() {
 		sums = binary.LittleEndian.AppendUint64(sums, uint64(s))
 	}
+
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{
 		Inventory: &configv1.Inventory{Position: h.GetPosition(), BucketHashes: sums, Last: true},
 	}})
@@ -210,9 +222,11 @@ func TestChangesDuringARepair(t *testing.T) {
 	if len(q.GetBuckets()) != 1 {
 		t.Fatalf("query %v", q)
 	}
+
 	p.put("x1", "x2")
 	p.remove("s9")
 	head = p.remove("x1")
+
 	e := &configv1.BucketEntities{Bucket: q.GetBuckets()[0]}
 	for id, b := range n.services {
 		if roothash.BucketOf("services", id) == int(e.GetBucket()) {
@@ -222,6 +236,7 @@ func TestChangesDuringARepair(t *testing.T) {
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{
 		Inventory: &configv1.Inventory{Position: h.GetPosition(), Entities: []*configv1.BucketEntities{e}, Last: true},
 	}})
+
 	n.applyRepair()
 	n.assertRoot(head)
 }
@@ -236,10 +251,12 @@ func TestFailedRepairEscalates(t *testing.T) {
 	if w := n.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_UP_TO_DATE {
 		t.Fatalf("welcome %v", w)
 	}
+
 	n.preload(serviceNames(300)...)
 	n.services[id("s1")] = "flipped"
 	corrupt := toProto(head)
 	corrupt.Root = make([]byte, 32)
+
 	// The node detects the divergence itself.
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{
 		Ack: &configv1.Ack{State: configv1.Ack_STATE_DIVERGED, Position: corrupt, Serving: corrupt},
@@ -247,10 +264,12 @@ func TestFailedRepairEscalates(t *testing.T) {
 	n.sendInventory(corrupt)
 	f := n.applyRepair()
 	n.assertRoot(head)
+
 	n.ack(configv1.Ack_STATE_DIVERGED, f.GetTo())
 	if to, whole := n.receiveSnapshot(nil); !whole || to.GetRevision() != head.Revision {
 		t.Errorf("after a repair that did not help: revision %d, whole %v", to.GetRevision(), whole)
 	}
+
 	n.ack(configv1.Ack_STATE_DIVERGED, toProto(head))
 	head = p.put("next")
 	if to, _ := n.receiveSnapshot(nil); to.GetRevision() != head.Revision {
@@ -324,11 +343,13 @@ func TestSnapshotResumesAfterInterruption(t *testing.T) {
 	h.Features = []string{"manifest"}
 	n := p.connect(h)
 	n.recv()
+
 	m := n.recv().GetManifest()
 	if len(m.GetChunks()) < 20 {
 		t.Fatalf("%d chunks", len(m.GetChunks()))
 	}
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Inventory{Inventory: &configv1.Inventory{Last: true}}})
+
 	held := map[string][]*configv1.Change{}
 	half := len(m.GetChunks()) / 2
 	for range half {
@@ -338,10 +359,12 @@ func TestSnapshotResumesAfterInterruption(t *testing.T) {
 	if err := n.stream.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
+
 	head := p.put("s17", "one more") // s17 is unchanged
 	again := p.connect(h)
 	again.recv()
 	before := again.bytesReceived
+
 	// The snapshot may be the cached one, followed by a delta.
 	for to, _ := again.receiveSnapshot(held); ; to, _ = again.apply() {
 		again.ack(configv1.Ack_STATE_APPLIED, to)
@@ -350,6 +373,7 @@ func TestSnapshotResumesAfterInterruption(t *testing.T) {
 		}
 	}
 	again.assertRoot(head)
+
 	whole := 0
 	for id, b := range again.services {
 		whole += len(id) + len(b)
@@ -364,6 +388,7 @@ func TestContentDefinedChunking(t *testing.T) {
 	testkit.Integration(t)
 	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
 		p.put(serviceNames(4000)...)
+
 		sums := func(name string) map[string]bool {
 			h := hello(name)
 			h.Features = []string{"manifest"}
@@ -375,9 +400,11 @@ func TestContentDefinedChunking(t *testing.T) {
 			}
 			return out
 		}
+
 		before := sums("a")
 		p.remove("s5")
 		p.put("new 1", "new 2")
+
 		// The cached snapshot is reused briefly; a node that rejected it gets a new one.
 		_, err := p.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
 			for i := range 1100 {
@@ -394,6 +421,7 @@ func TestContentDefinedChunking(t *testing.T) {
 			p.put("again")
 			p.remove("again")
 		}
+
 		after := sums("b")
 		same := 0
 		for sum := range maps.Keys(before) {
@@ -418,9 +446,11 @@ func TestLargeDeltaComesInParts(t *testing.T) {
 	if w := n.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_UP_TO_DATE {
 		t.Fatalf("welcome %v", w)
 	}
+
 	n.preload(serviceNames(4000)...)
 	more := serviceNames(5000)[4000:]
 	head := p.put(more...)
+
 	for {
 		c := n.recv().GetSnapshotChunk()
 		if c == nil || c.GetFrom().GetRevision() != then.Revision || c.GetTo().GetRevision() != head.Revision {
@@ -436,6 +466,7 @@ func TestLargeDeltaComesInParts(t *testing.T) {
 	}
 	n.assertRoot(head)
 	n.ack(configv1.Ack_STATE_APPLIED, toProto(head))
+
 	// A change to most entities is sent as a snapshot.
 	all := serviceNames(5000)
 	head, err := p.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
@@ -449,6 +480,7 @@ func TestLargeDeltaComesInParts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if to, whole := n.apply(); !whole || to.GetRevision() != head.Revision {
 		t.Errorf("revision %d, whole %v", to.GetRevision(), whole)
 	}
@@ -493,6 +525,7 @@ func TestDeltaWireSize(t *testing.T) {
 	h.Position = toProto(then)
 	n := p.connect(h)
 	n.recv()
+
 	id := uuid.NewString()
 	body := fmt.Appendf(nil, `{"created_at":1795660129,"destinations":null,"headers":null,"hosts":null,"https_redirect_status_code":426,"id":%q,`+
 		`"methods":["GET","POST"],"name":"cart-checkout-r17","path_handling":"v0","paths":["/cart/v1/checkout"],"preserve_host":false,`+
@@ -502,6 +535,7 @@ func TestDeltaWireSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n.bytesReceived, n.bytesSent = 0, 0
 	f := n.recv().GetFrame()
 	if f.GetEncoding() != "zstd-1" {
@@ -511,6 +545,7 @@ func TestDeltaWireSize(t *testing.T) {
 	if n.services[id] != string(body) {
 		t.Errorf("the node gets %q", n.services[id])
 	}
+
 	at := &configv1.Position{Revision: f.GetTo().GetRevision(), Root: f.GetTo().GetRoot()[:8]}
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: configv1.Ack_STATE_APPLIED, Position: at, ApplyUs: 700}}})
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: configv1.Ack_STATE_PERSISTED, Position: at}}})

@@ -65,6 +65,7 @@ func TestNodeRequests(t *testing.T) {
 	p := startPlane(t)
 	p.handler.Store(&fakeHandler{at: p.put("a")})
 	n := p.connect(hello("n"))
+
 	requests := uint64(0)
 	ask := func(plugin string, m *configv1.Ask) *configv1.Answer {
 		t.Helper()
@@ -73,6 +74,7 @@ func TestNodeRequests(t *testing.T) {
 		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: m}})
 		return n.awaitAnswer(requests)
 	}
+
 	write := func() *configv1.Ask {
 		return &configv1.Ask{Question: &configv1.Ask_EntityWrites{EntityWrites: &configv1.EntityWrites{WaitMs: 7, Writes: []*configv1.EntityWrite{
 			{Op: configv1.EntityWrite_OP_INSERT, Kind: "k", Body: []byte(`{}`)}, {Op: configv1.EntityWrite_OP_DELETE, Kind: "k", Id: "x"},
@@ -83,6 +85,7 @@ func TestNodeRequests(t *testing.T) {
 			{Counter: "c", WindowStart: 1, WindowEnd: 2, Limit: 3, Used: 4, Held: 5, Waiting: 6, Ahead: 7},
 		}}}}
 	}
+
 	if a := ask("good", write()); a.GetOutcome() != configv1.Answer_OUTCOME_DONE || a.GetPosition().GetRevision() != p.handler.Load().at.Revision {
 		t.Errorf("write: %v", a)
 	}
@@ -92,6 +95,7 @@ func TestNodeRequests(t *testing.T) {
 	if a := ask("good", &configv1.Ask{}); a.GetOutcome() != configv1.Answer_OUTCOME_INVALID {
 		t.Errorf("no question: %v", a)
 	}
+
 	for plugin, want := range map[string]configv1.Answer_Outcome{
 		"gone": configv1.Answer_OUTCOME_NOT_FOUND, "forbidden": configv1.Answer_OUTCOME_FORBIDDEN, "nonsense": configv1.Answer_OUTCOME_INVALID,
 		"full": configv1.Answer_OUTCOME_BUSY, "taken": configv1.Answer_OUTCOME_CONFLICT, "foreign": configv1.Answer_OUTCOME_INVALID,

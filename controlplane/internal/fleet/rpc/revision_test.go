@@ -24,6 +24,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		n.ack(configv1.Ack_STATE_APPLIED, to)
 		nodes[name] = n
 	}
+
 	first := p.nodes.Nodes()
 	testkit.WaitFor(t, "all nodes to be where they are", func() bool {
 		first = p.nodes.Nodes()
@@ -34,6 +35,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		}
 		return len(first) == 3
 	})
+
 	began := time.Now()
 	head := p.put("second")
 	for name, n := range nodes {
@@ -45,6 +47,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 			n.ack(configv1.Ack_STATE_REJECTED, to, &configv1.EntityError{Kind: "services", Id: id("second"), Name: "second", Field: "host", Message: "no"})
 		}
 	}
+
 	var r nodelist.Revision
 	testkit.WaitFor(t, "two answers", func() bool {
 		r = p.nodes.Revision(head.Revision)
@@ -65,6 +68,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		c[1].Applied != 3 {
 		t.Errorf("counts %+v", c)
 	}
+
 	for _, n := range p.nodes.Nodes() {
 		row := n.JSON()
 		lag, _ := row["lag_seconds"].(float64)
@@ -75,6 +79,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 			t.Errorf("bad has refused %v", row["refused_revision"])
 		}
 	}
+
 	// Once the slow node disconnects, the revision is complete.
 	_ = nodes["slow"].stream.CloseSend()
 	testkit.WaitFor(t, "a node to be gone", func() bool {
@@ -86,6 +91,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		f.Sent["snapshot"] != 3 || f.Sent["delta"] != 3 || f.SentBytes < 3*500 {
 		t.Errorf("figures %+v", f)
 	}
+
 	// All remaining nodes apply the next revision.
 	next := p.put("third")
 	for _, name := range []string{"good", "bad"} {
@@ -96,6 +102,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	if r := p.nodes.Revision(head.Revision); len(r.Refused) != 1 || r.Refused[0].Serving.Revision != next.Revision {
 		t.Errorf("the refusal is forgotten: %+v", r)
 	}
+
 	total := uint64(0)
 	f = p.hub.Stats()
 	for _, n := range f.FleetBuckets {

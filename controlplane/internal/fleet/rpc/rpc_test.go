@@ -126,6 +126,7 @@ func servePlane(t *testing.T, o bolt.Options, l net.Listener) *testPlane {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	encoder, err := rpc.NewEncoder([]string{"services"})
 	if err != nil {
 		t.Fatal(err)
@@ -142,12 +143,14 @@ func servePlane(t *testing.T, o bolt.Options, l net.Listener) *testPlane {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &testPlane{t: t, store: st, hub: h, nodes: nodes, traffic: traffic.New(traffic.Options{}), identity: identity(t)}
 	if p.members, err = members.New(members.Options{
 		Dir: t.TempDir(), Store: st, Life: time.Hour, Grace: time.Hour, Now: func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	server, err := rpc.New(rpc.Options{
 		Hub:      h,
 		Nodes:    nodes,
@@ -160,12 +163,14 @@ func servePlane(t *testing.T, o bolt.Options, l net.Listener) *testPlane {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p.address = l.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 3)
 	go func() { done <- server.Serve(l) }()
 	go func() { done <- nodes.Run(ctx) }()
 	go func() { done <- h.Run(ctx) }()
+
 	t.Cleanup(func() {
 		stop, stopped := context.WithTimeout(context.Background(), 3*time.Second)
 		defer stopped()
@@ -385,6 +390,7 @@ func TestNodeFollowsChanges(t *testing.T) {
 			names[i] = fmt.Sprint("s", i)
 		}
 		head := p.put(names...)
+
 		n := p.connect(hello("n"))
 		if w := n.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_SNAPSHOT || w.GetHead().GetRevision() != head.Revision {
 			t.Fatalf("welcome %v", w)
@@ -395,12 +401,14 @@ func TestNodeFollowsChanges(t *testing.T) {
 		}
 		n.assertRoot(head)
 		n.ack(configv1.Ack_STATE_APPLIED, to)
+
 		// While one frame is unacknowledged, two more changes are merged into a single frame.
 		p.put("a")
 		first, whole := n.apply()
 		if whole {
 			t.Fatal("one change came as a snapshot")
 		}
+
 		p.put("b")
 		p.put("a", "c")
 		head = p.remove("s0")
@@ -412,6 +420,7 @@ func TestNodeFollowsChanges(t *testing.T) {
 		}
 		n.assertRoot(head)
 		n.ack(configv1.Ack_STATE_APPLIED, to)
+
 		spec, err := nodelist.ParseWaitSpec("all")
 		if err != nil {
 			t.Fatal(err)
@@ -422,6 +431,7 @@ func TestNodeFollowsChanges(t *testing.T) {
 			t.Errorf("wait: %+v, %v", r, err)
 		}
 		n.ack(configv1.Ack_STATE_PERSISTED, to)
+
 		// A node that reconnects with its position gets only what it lacks.
 		again := hello("n2")
 		again.Position = to
@@ -429,6 +439,7 @@ func TestNodeFollowsChanges(t *testing.T) {
 		if w := up.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_UP_TO_DATE {
 			t.Errorf("welcome of a node that is there: %v", w)
 		}
+
 		maps.Copy(up.services, n.services)
 		head = p.put("d")
 		if to, whole := up.apply(); whole || to.GetRevision() != head.Revision {
@@ -445,6 +456,7 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 	n.recv()
 	to, _ := n.apply()
 	n.ack(configv1.Ack_STATE_REJECTED, to, &configv1.EntityError{Kind: "services", Id: id("bad"), Field: "host", Message: "no such thing"})
+
 	spec, err := nodelist.ParseWaitSpec("1")
 	if err != nil {
 		t.Fatal(err)
@@ -458,10 +470,12 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 	if ctx.Err() != nil {
 		t.Error("waiting for what was refused goes on")
 	}
+
 	row := p.nodes.Nodes()[0].JSON()
 	if row["state"] != "refused" || row["refused"] == nil {
 		t.Errorf("row %v", row)
 	}
+
 	// The next message is the next change, as a delta from the node's position.
 	head = p.put("good")
 	to, _ = n.apply()
@@ -571,6 +585,7 @@ func TestInvalidHellos(t *testing.T) {
 			}
 		})
 	}
+
 	client, closeConn := p.dial(p.identity.Client(""))
 	defer closeConn()
 	stream, err := client.Sync(t.Context())
@@ -583,6 +598,7 @@ func TestInvalidHellos(t *testing.T) {
 	if _, err := stream.Recv(); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("no hello: %v", err)
 	}
+
 	if rows := p.nodes.Nodes(); len(rows) != 0 {
 		t.Errorf("refused nodes are listed: %v", rows)
 	}

@@ -63,6 +63,7 @@ func TestTraffic(t *testing.T) {
 		if b.GetTrafficSequence() != 2 || b.GetTrafficIntervalMs() != 2000 {
 			t.Errorf("the beat says %v", b)
 		}
+
 		r, err := p.traffic.Query(traffic.Query{Window: time.Minute, Node: me.GetNodeId()})
 		if err != nil {
 			t.Fatal(err)
@@ -71,6 +72,7 @@ func TestTraffic(t *testing.T) {
 			len(r.Routes) != 1 || r.Routes[0].Route != id("r") {
 			t.Errorf("kept %+v, routes %+v", s, r.Routes)
 		}
+
 		truncated := uint32(0)
 		p.traffic.Each(time.Now().Add(-time.Minute), time.Now().Add(time.Second), func(_ string, c *traffic.Cell) {
 			for _, f := range c.Failures {
@@ -82,6 +84,7 @@ func TestTraffic(t *testing.T) {
 		if truncated != 2 {
 			t.Errorf("kept %d truncated responses, want 2", truncated)
 		}
+
 		// The connection breaks before the node receives the acknowledgment, so it resends.
 		_ = n.stream.CloseSend()
 		n = p.connect(me)

@@ -40,6 +40,7 @@ func TestDeltaStopsReadingWhenTooLarge(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = inner.Close() }()
+
 	var positions []store.Position
 	for i := range 11 {
 		p, err := inner.Update(t.Context(), store.Info{}, func(w store.WriteTx) error {
@@ -55,11 +56,13 @@ func TestDeltaStopsReadingWhenTooLarge(t *testing.T) {
 		}
 		positions = append(positions, p)
 	}
+
 	st := &countingStore{Store: inner}
 	source, err := snapshot.New(snapshot.Options{Store: st, Encoder: &frameRecorder{}, Kinds: []string{"services"}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	step, err := source.Step(snapshot.StepRequest{Verified: true, From: positions[0], To: positions[10]})
 	if err != nil || step.Plan != snapshot.FullSnapshot {
 		t.Fatalf("got %+v, %v", step, err)

@@ -17,6 +17,7 @@ func TestForkedNodesAreHeld(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = st.Close() }()
+
 	var past []store.Position
 	for i := range 90 {
 		p, err := st.Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.Put("services", "1", fmt.Append(nil, i), nil) })
@@ -26,6 +27,7 @@ func TestForkedNodesAreHeld(t *testing.T) {
 		past = append(past, p)
 	}
 	compacted, staged, recent, head := past[0], past[85], past[87], past[89]
+
 	source, err := snapshot.New(snapshot.Options{
 		Store: st, Encoder: &frameRecorder{}, Kinds: []string{"services"},
 		WasStaged: func(_ store.Tx, revision uint64) (bool, error) { return revision == staged.Revision, nil },
@@ -33,6 +35,7 @@ func TestForkedNodesAreHeld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other := func(p store.Position) store.Position { p.Root[0]++; return p }
 	damaged, released := recent, other(recent)
 	damaged.Root = roothash.Root{}

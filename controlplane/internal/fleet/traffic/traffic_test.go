@@ -76,10 +76,12 @@ func TestAggregation(t *testing.T) {
 		f.send("n2", cell(keyA, 30), cell(keyC, 40), cell(traffic.Key{}, 50))
 	}
 	f.at = f.at.Add(time.Second)
+
 	r := f.query(traffic.Query{Window: time.Minute, Step: 10 * time.Second, By: traffic.ByNode})
 	if r.Total.Stats.Requests != 60*150 || r.Unmatched != 60*50 {
 		t.Errorf("%d requests, %d without route", r.Total.Stats.Requests, r.Unmatched)
 	}
+
 	s := r.Total.Stats
 	if s.Statuses["5xx"] != 60*15 || s.Codes["200"] != 60*135 || s.Codes["5xx"] != 60*15 || s.ErrorRate != 0.1 || s.UpstreamErrors != 60*15 {
 		t.Errorf("statuses %v, codes %v, error rate %v, upstream errors %d", s.Statuses, s.Codes, s.ErrorRate, s.UpstreamErrors)
@@ -90,12 +92,14 @@ func TestAggregation(t *testing.T) {
 	if l := s.Latency.Total; l == nil || math.Abs(l.P50-10) > 0.7 || math.Abs(l.Mean-10) > 0.7 || s.Latency.Upstream != nil {
 		t.Errorf("latency %+v", s.Latency)
 	}
+
 	if len(r.Times) < 6 || len(r.Times) > 8 || r.Times[1]-r.Times[0] != 10 {
 		t.Errorf("times %v", r.Times)
 	}
 	if len(r.Groups) != 2 || r.Groups[0].Node != "n2" || r.Groups[0].Stats.Requests != 60*120 || r.Groups[1].Stats.Requests != 60*30 {
 		t.Errorf("groups %+v", r.Groups)
 	}
+
 	sum := uint64(0)
 	for i, n := range r.Total.Points.Requests {
 		sum += n
@@ -106,12 +110,14 @@ func TestAggregation(t *testing.T) {
 	if sum != s.Requests || r.Total.Points.Rate[2] != 150 || r.Total.Points.P99[2] == nil || r.Total.Points.UpstreamP50[2] != nil {
 		t.Errorf("points %+v", r.Total.Points)
 	}
+
 	if len(r.Services) != 2 || r.Services[0].Service != "s1" || r.Services[0].Stats.Requests != 60*60 || r.Services[0].Points != nil {
 		t.Errorf("services %+v", r.Services)
 	}
 	if len(r.Routes) != 3 || r.Routes[2].Route != "b" {
 		t.Errorf("routes %+v", r.Routes)
 	}
+
 	space, none := "w", ""
 	for _, test := range []struct {
 		name string
@@ -131,6 +137,7 @@ func TestAggregation(t *testing.T) {
 			t.Errorf("%s: %d requests, want %d", test.name, r.Total.Stats.Requests, test.want)
 		}
 	}
+
 	if r := f.query(traffic.Query{Top: 1}); len(r.Routes) != 1 || r.Routes[0].Key != keyA && r.Routes[0].Key != keyC {
 		t.Errorf("the busiest route is %+v", r.Routes)
 	}
@@ -166,6 +173,7 @@ func TestRollupAndRetention(t *testing.T) {
 		f.send("n1", cell(keyA, 2))
 		f.send("n2", cell(keyB, 3))
 	}
+
 	r := f.query(traffic.Query{Window: time.Hour, By: traffic.ByRoute})
 	if r.Step != 60 || len(r.Times) < 59 || len(r.Times) > 61 {
 		t.Errorf("step %d, %d points", r.Step, len(r.Times))
@@ -178,10 +186,12 @@ func TestRollupAndRetention(t *testing.T) {
 			t.Fatalf("minute %d has %d requests, %d of the busiest", i, r.Total.Points.Requests[i], r.Groups[0].Points.Requests[i])
 		}
 	}
+
 	r = f.query(traffic.Query{Window: time.Minute, Step: time.Second})
 	if r.Step != 1 || r.Total.Points.Requests[30] != 5 {
 		t.Errorf("step %d, %v", r.Step, r.Total.Points.Requests)
 	}
+
 	// A late report from ten minutes ago is added to its minute; one from two hours ago is dropped.
 	before := f.query(traffic.Query{Window: time.Hour}).Total.Stats.Requests
 	f.sendSlices("late", traffic.Slice{Sequence: 1, Age: 10 * time.Minute, Length: time.Second, Cells: []traffic.Cell{cell(keyA, 100)}},
@@ -189,11 +199,13 @@ func TestRollupAndRetention(t *testing.T) {
 	if got := f.query(traffic.Query{Window: time.Hour}).Total.Stats.Requests; got != before+100 {
 		t.Errorf("%d requests more, want 100", got-before)
 	}
+
 	// No reports for hours, and then the clock jumps back.
 	f.at = f.at.Add(5 * time.Hour)
 	if r := f.query(traffic.Query{Window: time.Hour}); r.Total.Stats.Requests != 0 {
 		t.Errorf("%d requests after hours of silence", r.Total.Stats.Requests)
 	}
+
 	f.send("n1", cell(keyA, 2))
 	f.at = f.at.Add(-24 * time.Hour)
 	f.send("n1", cell(keyA, 2))
@@ -208,6 +220,7 @@ func TestMemoryLimit(t *testing.T) {
 	const limit = 1 << 20
 	f := newFixture(t, limit)
 	random := rand.New(rand.NewPCG(3, 4))
+
 	largest := int64(0)
 	for range 1200 {
 		f.at = f.at.Add(time.Second)
@@ -223,6 +236,7 @@ func TestMemoryLimit(t *testing.T) {
 		}
 		largest = max(largest, f.store.Bytes())
 	}
+
 	if largest > limit*11/10 {
 		t.Errorf("%d bytes are used, %d may be", largest, limit)
 	}
@@ -230,6 +244,7 @@ func TestMemoryLimit(t *testing.T) {
 	if got := r.Total.Stats.Rate; got < 590 || got > 610 {
 		t.Errorf("%v requests a second, want 600", got)
 	}
+
 	// Short-lived routes do not fill the memory.
 	for i := range 30_000 {
 		if i%100 == 0 {
@@ -316,6 +331,7 @@ func TestStaleProcessesAreEvicted(t *testing.T) {
 // Steady traffic has the same rate in all steps, including partial first and last ones.
 func TestRates(t *testing.T) {
 	f := newFixture(t, 0)
+
 	check := func(when string, window, step time.Duration) {
 		t.Helper()
 		r := f.query(traffic.Query{Window: window, Step: step, Delay: 3 * time.Second, By: traffic.ByNode})
@@ -329,16 +345,19 @@ func TestRates(t *testing.T) {
 			}
 		}
 	}
+
 	steady := func(seconds int) {
 		for range seconds {
 			f.at = f.at.Add(time.Second)
 			f.send("n", cell(keyA, 10))
 		}
 	}
+
 	steady(100)
 	for _, q := range [][2]time.Duration{{60, 7}, {60, 60}, {300, 5}, {300, 300}, {3600, 60}, {3600, 3600}} {
 		check("soon after the start", q[0]*time.Second, q[1]*time.Second)
 	}
+
 	steady(3700)
 	for range 10 {
 		steady(37)

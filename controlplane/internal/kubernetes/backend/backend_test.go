@@ -95,6 +95,7 @@ func TestExternalName(t *testing.T) {
 			test.namespace, test.host)) {
 			g.Set(o.Ref, o.Object)
 		}
+
 		var targets []any
 		events := 0
 		for _, u := range g.Flush() {
@@ -108,6 +109,7 @@ func TestExternalName(t *testing.T) {
 				}
 			}
 		}
+
 		want, wantEvents := []any{strings.TrimSuffix(test.host, ".") + ":443"}, 0
 		if !test.allowed {
 			want, wantEvents = nil, 1
@@ -127,6 +129,7 @@ func TestClientCertificate(t *testing.T) {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
 	goodCert, goodKey := good.PEM, good.KeyPEM
+
 	for _, c := range [][3]string{
 		{goodCert, goodKey, `"client_certificate":{"id":"<certificates 1>"}`},
 		{goodCert, "", "the Secret default/client is invalid: tls.key is missing or empty"},

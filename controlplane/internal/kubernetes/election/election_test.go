@@ -142,6 +142,7 @@ func TestTakeover(t *testing.T) {
 				if got := standby.Leader(); got != "a" {
 					t.Errorf("Leader() = %q, want a", got)
 				}
+
 				test.fault(leader, standby)
 				time.Sleep(test.wait)
 				got := [3]bool{leader.serves(), standby.serves(), leader.deposed.Load()}
@@ -162,6 +163,7 @@ func TestOnlyTheLatestTermServes(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		s := &server{}
 		all := []*candidate{s.start(t, "a"), s.start(t, "b"), s.start(t, "c")}
+
 		holders := map[uint64]*candidate{}
 		var latest uint64
 		for step := range 20_000 {
@@ -178,6 +180,7 @@ func TestOnlyTheLatestTermServes(t *testing.T) {
 				holders[term] = c
 				latest = term
 			}
+
 			i := random.IntN(len(all))
 			if all[i].finished.Load() {
 				all[i] = s.start(t, strconv.Itoa(step))
@@ -186,6 +189,7 @@ func TestOnlyTheLatestTermServes(t *testing.T) {
 				all[i].delay.Store(max(0, random.Int64N(50)-35) * int64(time.Second))
 			}
 		}
+
 		if len(holders) < 20 {
 			t.Errorf("%d terms, want at least 20", len(holders))
 		}

@@ -144,6 +144,7 @@ func TestTLS(t *testing.T) {
     {name: exact, port: 443, protocol: HTTPS, hostname: a.example, tls: *tls},
     {name: optional, port: 444, protocol: HTTPS, tls: *tls},
     {name: forbidden, port: 445, protocol: HTTPS, tls: *tls}]`))
+
 	got := map[any]any{}
 	for _, l := range c.entities("listeners") {
 		got[strings.TrimPrefix(l["name"].(string), "gateway.default.web_")] = l["verify_client"]
@@ -154,6 +155,7 @@ func TestTLS(t *testing.T) {
 	if services := c.entities("services"); len(services) != 1 || services[0]["client_certificate"] == nil {
 		t.Errorf("got services %v, want one with a client certificate", services)
 	}
+
 	status := c.status("web", graph.Progress{})
 	wantCondition(t, status.Conditions, "InsecureFrontendValidationMode", "True ConfigurationChanged")
 	wantCondition(t, status.Listeners[0].Conditions, "Programmed", "False Pending")

@@ -18,6 +18,7 @@ import (
 func TestPrecedence(t *testing.T) {
 	rule := func(match string) string { return "rules: [{matches: [{" + match + "}]}]" }
 	const h1, h2, q1 = `{name: X-A, value: 'a" || "\'}`, "{name: b.c, value: b}", "{name: 'f[x-y]', value: a b}"
+
 	// One request matches all of these, which are in order of precedence.
 	routes := [][2]string{
 		{"exact-host", "hostnames: [a.b.example]"},
@@ -34,6 +35,7 @@ func TestPrecedence(t *testing.T) {
 		{"name", ""},
 		{"name-longer", ""},
 	}
+
 	manifests := base + gatewayManifest("web", httpListener) + routeManifest("name: other-segment", rule("path: {value: /a/bc}")) +
 		routeManifest("name: apex", `hostnames: ["*.a.b.example"]`)
 	var want []string
@@ -45,10 +47,12 @@ func TestPrecedence(t *testing.T) {
 		manifests += routeManifest(fmt.Sprintf("name: %s, creationTimestamp: %d-01-01T00:00:00Z", r[0], year), r[1])
 	}
 	want[1] += "_1"
+
 	entities := newCluster(t, graphtest.Config, manifests).entities("routes")
 	slices.SortFunc(entities, func(a, b schema.Object) int {
 		return cmp.Or(cmp.Compare(b["priority"].(int64), a["priority"].(int64)), cmp.Compare(a["tie_break"].(string), b["tie_break"].(string)))
 	})
+
 	request := expression.Request{Method: "GET", Host: "a.b.example", Path: "/a/b", RawQuery: "f[x-y]=a+b", Header: &pdk.Header{}}
 	request.Header.Add("X-A", `a" || "\`)
 	request.Header.Add("B.C", "b")

@@ -126,6 +126,7 @@ func TestPastProcessesAreFolded(t *testing.T) {
 	t.Parallel()
 	server := database(t)
 	leases := openLeases(t, server, "")
+
 	const counters = 300 // more than a page
 	end := time.Now().Unix() + 3600
 	report := func(process string, used, fresh uint64) (taken uint64) {
@@ -142,6 +143,7 @@ func TestPastProcessesAreFolded(t *testing.T) {
 		}
 		return taken
 	}
+
 	expect := func(after string, total, entries int) {
 		t.Helper()
 		got := server.SQL(t, "SELECT DISTINCT total, (SELECT count(*) FROM jsonb_object_keys(shares - "+settledShare+")) FROM sluice.cluster_leases")
@@ -149,6 +151,7 @@ func TestPastProcessesAreFolded(t *testing.T) {
 			t.Errorf("after %s, the totals and numbers of entries are %q, want %q", after, got, want)
 		}
 	}
+
 	for _, process := range []string{"a", "b", "c"} {
 		report(process, 7, 7)
 		check(t, leases.Release(t.Context(), process))
@@ -162,9 +165,11 @@ func TestPastProcessesAreFolded(t *testing.T) {
 	report("older", 10, 0)
 	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
 	expect("a recent report", 37, 3)
+
 	server.SQL(t, ageReports)
 	check(t, leases.FoldExcept(t.Context(), []string{"live"}))
 	expect("a long silence", 37, 2)
+
 	report("silent", 9, 4)
 	expect("its end", 41, 3)
 	report("older", 10, 0)

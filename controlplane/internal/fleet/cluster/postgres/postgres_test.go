@@ -63,6 +63,7 @@ func TestMessagesAndLeadership(t *testing.T) {
 	t.Parallel()
 	server := database(t)
 	var leaders, received atomic.Int64
+
 	join := func(name string) (*cluster.Cluster, func()) {
 		backend, err := postgres.Open(t.Context(), openPool(t, server.URL()))
 		check(t, err)
@@ -70,14 +71,17 @@ func TestMessagesAndLeadership(t *testing.T) {
 			Backend: withoutNotifications{backend}, Key: make([]byte, 32), Describe: func() cluster.Details { return cluster.Details{NodeID: name} },
 		})
 		check(t, err)
+
 		cluster.Serve(c, "echo", func(_ context.Context, text string) string { return name + text })
 		cluster.Subscribe(c, "count", func(_ string, n int64) {
 			if want := received.Add(1); n != want {
 				t.Errorf("got message %d, want %d", n, want)
 			}
 		})
+
 		leave, err := c.Join(t.Context())
 		check(t, err)
+
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
 		work.Go(func() {
@@ -90,17 +94,21 @@ func TestMessagesAndLeadership(t *testing.T) {
 				return nil
 			})
 		})
+
 		stop := sync.OnceFunc(func() { cancel(); work.Wait(); leave() })
 		t.Cleanup(stop)
 		return c, stop
 	}
+
 	_, stopA := join("a")
 	testkit.WaitFor(t, "a leader", func() bool { return leaders.Load() == 1 })
 	b, _ := join("b")
 	a := b.Peers()[0]
+
 	for n := range 50 {
 		check(t, b.Publish(t.Context(), "count", n+1))
 	}
+
 	echo := func() error {
 		sent, got := strings.Repeat("x", 1<<20), ""
 		err := b.Call(t.Context(), a, "echo", sent, &got)
@@ -132,6 +140,7 @@ func TestLeases(t *testing.T) {
 	v1, err := os.ReadFile("testdata/leases-v1.sql")
 	check(t, err)
 	server.SQL(t, string(v1))
+
 	mac := hmac.New(sha256.New, nil)
 	mac.Write([]byte("0 4000000000 old"))
 	useWithV1 := func(t *testing.T, used int) {
@@ -141,12 +150,14 @@ func TestLeases(t *testing.T) {
 		))
 	}
 	useWithV1(t, 4)
+
 	var ledgers [2]*postgres.Leases
 	for i := range ledgers {
 		var err error
 		ledgers[i], err = postgres.OpenLeases(t.Context(), openPool(t, server.URL()), postgres.LeaseOptions{Max: 10, Logger: hclog.NewNullLogger()})
 		check(t, err)
 	}
+
 	end := time.Now().Unix() + 3600
 	ask := func(t *testing.T, node string, sequence int, requests ...lease.Request) []lease.Grant {
 		t.Helper()
@@ -157,6 +168,7 @@ func TestLeases(t *testing.T) {
 		}
 		return grants
 	}
+
 	t.Run("counts of version 1", func(t *testing.T) {
 		if g := ask(t, "a", 1, lease.Request{Counter: "old", Group: "g", End: 4e9, Limit: 10})[0]; g.Taken != 4 {
 			t.Errorf("got %+v, want 4 taken", g)
@@ -166,20 +178,24 @@ func TestLeases(t *testing.T) {
 			t.Errorf("got %+v, want 4 granted", g)
 		}
 	})
+
 	// The functions read the clock, which the test replaces.
 	server.SQL(t,
 		`CREATE TABLE public.clock AS SELECT now() AS at; CREATE FUNCTION public.now() RETURNS timestamptz AS 'SELECT at FROM public.clock' LANGUAGE sql`)
 	t.Run("equal to a book", func(t *testing.T) {
 		server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v4 SET search_path = public, pg_catalog")
 		defer server.SQL(t, "ALTER FUNCTION sluice.cluster_lease_v4 RESET search_path")
+
 		now := time.Now().Truncate(time.Second)
 		book, random := lease.New(lease.Options{Now: func() time.Time { return now }}), rand.New(rand.NewPCG(1, 2))
 		amount := func() uint64 { return random.Uint64N(2) * random.Uint64N(60) }
+
 		for i := range 200 {
 			if i%20 == 0 {
 				now = now.Add(time.Duration(random.IntN(9)) * time.Second)
 				server.SQL(t, fmt.Sprintf("UPDATE public.clock SET at = to_timestamp(%d)", now.Unix()))
 			}
+
 			node, batch := fmt.Sprint(random.IntN(3)), make([]lease.Request, 4)
 			for j := range batch {
 				batch[j] = lease.Request{
@@ -199,6 +215,7 @@ func TestLeases(t *testing.T) {
 			slices.SortStableFunc(batch, func(a, b lease.Request) int { // the order in which PostgreSQL grants
 				return slices.Compare(a.Sum(mac, a.Counter), b.Sum(mac, b.Counter))
 			})
+
 			want, _ := book.LeaseAll(t.Context(), lease.Holder{Process: node}, 3, batch)
 			got := ask(t, node, i, batch...)
 			for j := range want {
@@ -209,6 +226,7 @@ func TestLeases(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("concurrent batches in opposite orders", func(t *testing.T) {
 		var granted atomic.Uint64
 		var work sync.WaitGroup
@@ -225,6 +243,7 @@ func TestLeases(t *testing.T) {
 			t.Errorf("granted %d, want 100", granted.Load())
 		}
 	})
+
 	t.Run("a stopped process loses nothing", func(t *testing.T) {
 		r := lease.Request{Counter: "stopped", End: end, Limit: 60_000, Waiting: 1, Ahead: 60_000, Recallable: true}
 		if g := ask(t, "stopping", 1, r)[0]; g.Granted != 10_000 {
@@ -236,10 +255,12 @@ func TestLeases(t *testing.T) {
 			t.Errorf("got %+v, want the other 59999 granted", g)
 		}
 	})
+
 	t.Run("short windows are evicted first", func(t *testing.T) {
 		server.SQL(t, "DELETE FROM sluice.cluster_leases")
 		monthly := lease.Request{Counter: "customer", Start: end - 86400, End: end, Limit: 1e6, Waiting: 1}
 		ask(t, "a", 1, monthly)
+
 		for _, long := range []bool{false, true} {
 			for i := range 20 {
 				r := lease.Request{Counter: fmt.Sprint(long, i), Start: end - 3600, End: end, Limit: 1, Waiting: 2}
@@ -248,6 +269,7 @@ func TestLeases(t *testing.T) {
 				}
 				ask(t, "a", 1, r)
 			}
+
 			check(t, ledgers[1].Sweep(t.Context()))
 			at, err := ledgers[0].LongEvictedAt(t.Context())
 			check(t, err)
@@ -257,6 +279,7 @@ func TestLeases(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("neither a late request nor a sweep frees a full window", func(t *testing.T) {
 		server.SQL(t, "UPDATE sluice.cluster_leases SET window_end = 0, asked_at = now() - interval '1 hour'")
 		ask(t, "a", 2, lease.Request{Counter: "full", End: end, Limit: 10, Used: 4, Waiting: 7})
@@ -264,6 +287,7 @@ func TestLeases(t *testing.T) {
 		for i := range 29 {
 			ask(t, "a", 3, lease.Request{Counter: fmt.Sprint("flood", i), End: end, Limit: 1, Waiting: 1})
 		}
+
 		check(t, ledgers[0].Sweep(t.Context()))
 		if n := ledgers[0].Evicted(); n != 20 {
 			t.Errorf("evicted %d windows, want 20", n)

@@ -31,6 +31,7 @@ func TestUsageLedgersMatchAModel(t *testing.T) {
 func fillLedger(t *testing.T, ledger usage.Ledger, rnd *rand.Rand, today usage.Day) (all []usage.Count) {
 	var work sync.WaitGroup
 	defer work.Wait()
+
 	for source := range 3 {
 		var batches []usage.Batch
 		for sequence := range int64(4) {
@@ -46,6 +47,7 @@ func fillLedger(t *testing.T, ledger usage.Ledger, rnd *rand.Rand, today usage.D
 			batches = append(batches, b)
 			all = append(all, b.Counts...)
 		}
+
 		for range 2 {
 			work.Go(func() {
 				for _, b := range batches {
@@ -56,6 +58,7 @@ func fillLedger(t *testing.T, ledger usage.Ledger, rnd *rand.Rand, today usage.D
 			})
 		}
 	}
+
 	return all
 }
 

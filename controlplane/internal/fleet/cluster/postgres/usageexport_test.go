@@ -52,6 +52,7 @@ func totalOf(t *testing.T, ledger usage.Ledger, q usage.Query) (total int64) {
 func TestRetentionHoldsThroughCopies(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
+
 	today := usage.Today()
 	consumer := uuid.UUID{1}
 	batch := usage.Batch{Source: "node", Sequence: 1}
@@ -64,12 +65,14 @@ func TestRetentionHoldsThroughCopies(t *testing.T) {
 		})
 	}
 	late := usage.Batch{Source: "late", Sequence: 1, Counts: batch.Counts[50:51]}
+
 	expect := func(name string, ledger usage.Ledger) {
 		t.Helper()
 		check(t, ledger.Add(t.Context(), batch)) // a duplicate
 		if got := totalOf(t, ledger, usage.Query{From: today - 99, To: today}); got != 101 {
 			t.Errorf("%s: 100 days have %d requests, want 101", name, got)
 		}
+
 		for age := 1; age <= 14; age++ {
 			q := usage.Query{From: today.Month(-age), To: today.Month(1-age) - 1, IsMonth: true}
 			want := int64(q.To - q.From + 1)
@@ -83,6 +86,7 @@ func TestRetentionHoldsThroughCopies(t *testing.T) {
 				t.Errorf("%s: the month of %s has %d requests, want %d", name, q.From, got, want)
 			}
 		}
+
 		days, err := ledger.Daily(t.Context(), uuid.Nil, consumer)
 		if err != nil || len(days) > 130 {
 			t.Errorf("%s: Daily() has %d days, %v, want at most 130", name, len(days), err)
@@ -95,6 +99,7 @@ func TestRetentionHoldsThroughCopies(t *testing.T) {
 			t.Errorf("%s: Horizon() = %v, %v, want %v", name, h, err, longest.Horizon(today))
 		}
 	}
+
 	server := database(t)
 	for name, ledger := range map[string]usage.Ledger{"bbolt": newFileLedger(t), "PostgreSQL": openUsage(t, openPool(t, server.URL()))} {
 		check(t, ledger.Add(t.Context(), batch))
@@ -127,6 +132,7 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 	server := database(t)
 	pool := openPool(t, server.URL())
 	today := usage.Today()
+
 	readOnly, err := pgx.ParseConfig(server.URL())
 	check(t, err)
 	readOnly.RuntimeParams["default_transaction_read_only"] = "on"
@@ -143,7 +149,9 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 		}))
 		return copied, windows
 	}
+
 	export() // there are no tables
+
 	for _, file := range []string{"usage.sql", "testdata/leases-v1.sql"} {
 		schema, err := os.ReadFile(file)
 		check(t, err)
@@ -152,6 +160,7 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 	server.SQL(t, fmt.Sprintf(`INSERT INTO sluice.usage_days VALUES ('%s', '%s', %d, 0, 7, 0, 0, 0, 0);
 		INSERT INTO sluice.cluster_leases (key, shares, total, window_end) VALUES (decode(md5('a'), 'hex'), '{"00000000000000ff": [2, 3, 9]}', 3, %d)`,
 		uuid.Nil, uuid.UUID{1}, today-30, time.Now().Unix()+3600))
+
 	expect := func(name string, ledger usage.Ledger) {
 		t.Helper()
 		h, err := ledger.Horizon(t.Context())
@@ -159,6 +168,7 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 			t.Errorf("%s: %d requests since %s, %v, want 7 in 35 days", name, total, h.Day, err)
 		}
 	}
+
 	copied, windows := export()
 	expect("exported", copied)
 	if len(windows) != 1 || windows[0].Total != 3 || windows[0].Shares[0].Process != 255 || windows[0].Shares[0].Used != 2 {
@@ -174,6 +184,7 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 	windows[0].Long = true
 	windows[0].Group = [2]uint64{1, 2}
 	check(t, migrated.Windows().Import(t.Context(), windows))
+
 	copied, again := export()
 	expect("exported after the migration", copied)
 	if got, want := fmt.Sprint(again), fmt.Sprint(windows); got != want {
