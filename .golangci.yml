@@ -211,6 +211,7 @@ formatters:
   enable:
     - gci
     - gofumpt
+    - golines
   settings:
     gci:
       sections:
@@ -221,6 +222,9 @@ formatters:
       extra:
         group-params: true
       module-path: github.com/sluice-gateway/sluice
+    golines:
+      max-len: 160 # a tab counts as 4
+      reformat-tags: false
   exclusions:
     generated: strict
     paths: [proto/gen]
