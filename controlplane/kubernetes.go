@@ -13,8 +13,14 @@ func (c *ControlPlane) openKubernetes(context.Context) (err error) {
 		return nil
 	}
 	c.kubernetes, err = kubernetes.New(kubernetes.Options{
-		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: c.registry.Set, Store: c.store, Acknowledged: c.nodes.Acknowledged, Logger: c.log.Named("kubernetes"),
-		Unsupported: c.nodes.Unsupported,
+		Settings:     c.s,
+		Catalog:      c.catalog,
+		Kinds:        c.kinds,
+		Plugins:      c.registry.Set,
+		Store:        c.store,
+		Acknowledged: c.nodes.Acknowledged,
+		Logger:       c.log.Named("kubernetes"),
+		Unsupported:  c.nodes.Unsupported,
 	})
 	if err == nil {
 		c.coordination.jobs = append(c.coordination.jobs, c.kubernetes.Lead)

@@ -622,15 +622,36 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	},
 
 	// Plugins.
-	{Name: "plugins", Kind: List, Default: "bundled", Planes: BothPlanes, Description: "Enabled plugins: bundled for all built-in plugins, off for none, or names, including Lua plugins and those from plugin servers. Must be the same on both planes."},
-	{Name: "pluginserver_names", Kind: List, Planes: BothPlanes, Description: "Names of plugin servers, which run Kong plugins written in Go, JavaScript or Python. Each has three settings: replace xxx with its name, using _ for -."},
+	{
+		Name:        "plugins",
+		Kind:        List,
+		Default:     "bundled",
+		Planes:      BothPlanes,
+		Description: "Enabled plugins: bundled for all built-in plugins, off for none, or names, including Lua plugins and those from plugin servers. Must be the same on both planes.",
+	},
+	{
+		Name:        "pluginserver_names",
+		Kind:        List,
+		Planes:      BothPlanes,
+		Description: "Names of plugin servers, which run Kong plugins written in Go, JavaScript or Python. Each has three settings: replace xxx with its name, using _ for -.",
+	},
 	{
 		Name: "pluginserver_xxx_socket", Kind: String, Planes: BothPlanes,
 		Description: "Unix socket of the plugin server. Defaults to xxx.socket in the prefix or, if nothing listens there, " +
 			"to the socket that query_cmd prints, in the directory of any -kong-prefix in start_cmd.",
 	},
-	{Name: "pluginserver_xxx_start_cmd", Kind: String, Planes: BothPlanes, Description: "Command that a data plane uses to run the plugin server while the configuration needs it. Defaults to /usr/local/bin/xxx if that exists; otherwise the server must be managed externally."},
-	{Name: "pluginserver_xxx_query_cmd", Kind: String, Planes: BothPlanes, Description: "Command that prints the server's plugin information as JSON, or a .json file with that output. Defaults to /usr/local/bin/xxx -dump."},
+	{
+		Name:        "pluginserver_xxx_start_cmd",
+		Kind:        String,
+		Planes:      BothPlanes,
+		Description: "Command that a data plane uses to run the plugin server while the configuration needs it. Defaults to /usr/local/bin/xxx if that exists; otherwise the server must be managed externally.",
+	},
+	{
+		Name:        "pluginserver_xxx_query_cmd",
+		Kind:        String,
+		Planes:      BothPlanes,
+		Description: "Command that prints the server's plugin information as JSON, or a .json file with that output. Defaults to /usr/local/bin/xxx -dump.",
+	},
 
 	// Lua.
 	{
@@ -1396,19 +1417,77 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	},
 
 	// Upstreams.
-	{Name: "upstream_keepalive_pool_size", Kind: Int, Default: "512", Planes: DataPlane, Max: 1 << 30, Description: "Maximum idle connections per upstream address; 0 disables pooling."},
-	{Name: "upstream_keepalive_max_requests", Kind: Int, Default: "10000", Planes: DataPlane, Max: 1 << 30, Description: "Maximum number of requests per upstream connection; 0 is unlimited."},
-	{Name: "upstream_keepalive_idle_timeout", Kind: Duration, Default: "60", Planes: DataPlane, Description: "Idle timeout of upstream connections; 0 is unlimited."},
-	{Name: "lua_ssl_trusted_certificate", Kind: PEMs, Default: "system", Planes: BothPlanes, Description: "CAs that verify upstreams and servers that plugins call; system means the system CAs."},
+	{
+		Name:        "upstream_keepalive_pool_size",
+		Kind:        Int,
+		Default:     "512",
+		Planes:      DataPlane,
+		Max:         1 << 30,
+		Description: "Maximum idle connections per upstream address; 0 disables pooling.",
+	},
+	{
+		Name:        "upstream_keepalive_max_requests",
+		Kind:        Int,
+		Default:     "10000",
+		Planes:      DataPlane,
+		Max:         1 << 30,
+		Description: "Maximum number of requests per upstream connection; 0 is unlimited.",
+	},
+	{
+		Name:        "upstream_keepalive_idle_timeout",
+		Kind:        Duration,
+		Default:     "60",
+		Planes:      DataPlane,
+		Description: "Idle timeout of upstream connections; 0 is unlimited.",
+	},
+	{
+		Name:        "lua_ssl_trusted_certificate",
+		Kind:        PEMs,
+		Default:     "system",
+		Planes:      BothPlanes,
+		Description: "CAs that verify upstreams and servers that plugins call; system means the system CAs.",
+	},
 	{
 		Name: "nginx_proxy_lua_ssl_trusted_certificate", Kind: PEM, Planes: DataPlane,
 		Description: "CAs for the servers that a data plane's plugins and Lua code call, in place of lua_ssl_trusted_certificate and the system CAs.",
 	},
-	{Name: "tls_certificate_verify", Kind: Bool, Default: "off", Planes: BothPlanes, Description: "Verify the certificates of all upstreams and of the servers that plugins call, whatever their configs say. Data planes enforce it; a control plane refuses services with tls_verify = false."},
-	{Name: "nginx_proxy_proxy_ssl_verify_depth", Kind: Int, Default: "100", Planes: DataPlane, Max: 100, Description: "Maximum number of intermediate CAs above the upstream certificates of services that do not set tls_verify_depth."},
-	{Name: "nginx_proxy_proxy_ssl_verify", Also: []string{"nginx_http_proxy_ssl_verify"}, Kind: Bool, Default: "off", Planes: DataPlane, Description: "Also verify the upstream certificates of services that do not set tls_verify."},
-	{Name: "nginx_proxy_proxy_ssl_trusted_certificate", Also: []string{"nginx_http_proxy_ssl_trusted_certificate"}, Kind: PEM, Planes: DataPlane, Description: "CAs for upstreams whose service specifies none. Defaults to lua_ssl_trusted_certificate."},
-	{Name: "client_ssl", Kind: Bool, Default: "off", Planes: DataPlane, Description: "Send client_ssl_cert to upstreams that request a client certificate (mTLS), unless the service or upstream has its own."},
+	{
+		Name:        "tls_certificate_verify",
+		Kind:        Bool,
+		Default:     "off",
+		Planes:      BothPlanes,
+		Description: "Verify the certificates of all upstreams and of the servers that plugins call, whatever their configs say. Data planes enforce it; a control plane refuses services with tls_verify = false.",
+	},
+	{
+		Name:        "nginx_proxy_proxy_ssl_verify_depth",
+		Kind:        Int,
+		Default:     "100",
+		Planes:      DataPlane,
+		Max:         100,
+		Description: "Maximum number of intermediate CAs above the upstream certificates of services that do not set tls_verify_depth.",
+	},
+	{
+		Name:        "nginx_proxy_proxy_ssl_verify",
+		Also:        []string{"nginx_http_proxy_ssl_verify"},
+		Kind:        Bool,
+		Default:     "off",
+		Planes:      DataPlane,
+		Description: "Also verify the upstream certificates of services that do not set tls_verify.",
+	},
+	{
+		Name:        "nginx_proxy_proxy_ssl_trusted_certificate",
+		Also:        []string{"nginx_http_proxy_ssl_trusted_certificate"},
+		Kind:        PEM,
+		Planes:      DataPlane,
+		Description: "CAs for upstreams whose service specifies none. Defaults to lua_ssl_trusted_certificate.",
+	},
+	{
+		Name:        "client_ssl",
+		Kind:        Bool,
+		Default:     "off",
+		Planes:      DataPlane,
+		Description: "Send client_ssl_cert to upstreams that request a client certificate (mTLS), unless the service or upstream has its own.",
+	},
 	{Name: "client_ssl_cert", Kind: PEM, Planes: DataPlane, Description: "Client certificate for client_ssl."},
 	{Name: "client_ssl_cert_key", Kind: PEM, Planes: DataPlane, Secret: true, Description: "Private key for client_ssl_cert."},
 	{Name: "dns_resolver", Kind: List, Planes: BothPlanes, Description: "DNS servers as ip or ip:port. Defaults to those in /etc/resolv.conf."},
