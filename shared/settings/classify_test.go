@@ -199,6 +199,25 @@ func TestIgnoreSettingsKeepsRestrictions(t *testing.T) {
 	}
 }
 
+// Up to 0.8.0, a node started with this directive only if ignore_settings listed it, and never read its file.
+func TestIgnoredPluginCAsStayIgnored(t *testing.T) {
+	const name = "nginx_proxy_lua_ssl_trusted_certificate"
+	include := writeSettingsFile(t, "lua_ssl_trusted_certificate /absent.crt;")
+
+	for _, args := range [][]string{
+		{"--" + name + "=/absent.crt", "--ignore_settings=" + name},
+		{"--" + name + "=/absent.crt", "--ignore_settings=lua_ssl_trusted_certificate"},
+		{"--nginx_location_lua_ssl_trusted_certificate=/absent.crt", "--ignore_settings=nginx_location_lua_ssl_trusted_certificate"},
+		{"--nginx_proxy_include=" + include, "--ignore_settings=" + name},
+		{"--nginx_proxy_include=" + include, "--ignore_settings=nginx_proxy_include"},
+	} {
+		s := mustLoad(t, settings.DataPlane, nil, args...)
+		if w := s.Warnings(); s.IsSet(name) || len(w) != 1 || !strings.Contains(w[0], "skipped because ignore_settings lists it") {
+			t.Errorf("%q: IsSet() = %t with the warnings %q, want false and one warning that it is skipped", args, s.IsSet(name), w)
+		}
+	}
+}
+
 func TestRepeatedLineIsReported(t *testing.T) {
 	s := mustLoad(t, settings.DataPlane, nil, "-c", writeSettingsFile(t, "nginx_proxy_deny = ::1\nnginx_proxy_deny = ::2\n"))
 	if w := s.Warnings(); len(w) != 1 || !strings.Contains(w[0], "first; deny second") {

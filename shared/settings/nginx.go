@@ -104,6 +104,9 @@ func (l *loader) applyDirective(d *directive) {
 	case k == nil && lookupKey(BothPlanes, d.key()) != nil: // belongs to the other plane
 	case k == nil:
 		l.classifyDirective(d)
+	case l.ignoresPluginCAs(d):
+		delete(l.values, d.key())
+		l.addFinding(d.key(), d.setting, d.source, Restricts, "supported, but not applied")
 	case d.IsBlock || len(d.Args) == 0:
 		l.reportInvalidDirective(d, errors.New("expected a value and a semicolon"))
 	default:
@@ -126,6 +129,12 @@ func (l *loader) applyDirective(d *directive) {
 			l.reportInvalidDirective(d, err)
 		}
 	}
+}
+
+// ignoresPluginCAs reports whether d is a lua_ssl_trusted_certificate directive that ignore_settings lists. Unlike other
+// supported directives, it is then skipped: up to 0.8.0 it had to be listed, and its file may be missing or lack CAs.
+func (l *loader) ignoresPluginCAs(d *directive) bool {
+	return d.Name == "lua_ssl_trusted_certificate" && (l.ignores(d.key()) || l.ignores(d.setting) || l.ignores(d.Name))
 }
 
 // builtinWritableVariables are the variables of nginx and Kong that a set directive can change.
