@@ -141,7 +141,10 @@ add_kong_files() { # add_kong_files ROOTFS ENTRYPOINT
   install -m 755 "deploy/docker/$2" "$1/docker-entrypoint.sh"
   install -m 755 "deploy/docker/$2" "$1/entrypoint.sh"
 
-  mkdir -p "$1/usr/local/bin"
+  mkdir -p "$1/usr/local/bin" "$1/usr/share/sluice"
+  install -m 755 deploy/docker/default-entrypoint.sh "$1/"
+  install -m 644 "deploy/docker/$2" "$1/usr/share/sluice/entrypoint.sh" # the original, for comparison
+
   rm -f "$1/usr/local/bin/kong"
   install -m 755 deploy/docker/kong.sh "$1/usr/local/bin/kong"
 }
@@ -187,7 +190,6 @@ kong_image() { # kong_image LIMIT_MB
   add_kong_files "$rootfs" kong-entrypoint.sh
   install -m 755 deploy/docker/entrypoint.sh "$rootfs/sluice-entrypoint.sh"
   install -m 755 deploy/docker/luarocks.lua "$rootfs/usr/local/bin/luarocks"
-  mkdir "$rootfs/usr/share/sluice"
   awk '/^[^#]/ { print $1 }' shared/lua/kit/rocks.txt "$rootfs.rocks" | LC_ALL=C sort -u >"$rootfs/usr/share/sluice/rocks"
   make_image kong '' "$1" kong.Dockerfile "$stage/kong" "${base[@]}"
 }

@@ -36,9 +36,22 @@ SCRIPT
 docker build --quiet --force-rm --build-arg "IMAGE=$image" --tag "$built" deploy/docker/testdata >/dev/null
 trap 'docker rmi "$built" >/dev/null' EXIT
 
-prints "runs a team's own /entrypoint.sh, which calls the image's" 'prepared: version' "$built" <<'SCRIPT'
-timeout 60 /entrypoint.sh version
-SCRIPT
+# prepares WHAT DOCKER_ARGUMENT... expects a container to run the team's entrypoint once, and then kong version.
+prepares() {
+  local output
+  if output=$(timeout 120 docker run --rm --cap-drop ALL --network none "${@:2}" kong version 2>&1) && [[ $output = 'prepared: kong version'* ]]; then
+    echo "$1"
+    return
+  fi
+  printf 'kong-dockerfile-test: %s: got:\n%s\n' "$1" "$output" >&2
+  return 1
+}
+
+prepares "starts with a team's own /entrypoint.sh, which calls the image's" "$built"
+prepares 'does so if it is named as the entrypoint' --entrypoint /entrypoint.sh "$built"
+prepares 'does so if it is the command' "$built" /entrypoint.sh
+prepares "starts with a team's own /docker-entrypoint.sh, which calls the image's" \
+  --volume "$PWD/deploy/docker/testdata/entrypoint.sh:/docker-entrypoint.sh:ro" --env NEXT=/entrypoint.sh "$image"
 
 prints 'runs the command kong under another name, as a wrapper of it does' 'has started' "$image" <<'SCRIPT'
 cp /usr/local/bin/kong /tmp/kong.real

@@ -52,5 +52,5 @@ VOLUME ["/var/lib/sluice"]
 EXPOSE 8000 8001 8443 8444
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=6s --start-period=10s --retries=3 CMD ["sluice", "health"]
-ENTRYPOINT ["/docker-entrypoint.sh"]
+ENTRYPOINT ["/default-entrypoint.sh"]
 CMD ["kong", "docker-start"]

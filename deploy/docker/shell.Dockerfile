@@ -7,4 +7,4 @@ COPY rootfs/ /
 COPY --chown=65532:65532 state/home/kong /home/kong
 COPY --chown=65532:65532 state/local/kong /usr/local/kong
 ENV HOME=/home/kong
-ENTRYPOINT ["/docker-entrypoint.sh"]
+ENTRYPOINT ["/default-entrypoint.sh"]

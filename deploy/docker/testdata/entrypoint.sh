@@ -7,4 +7,4 @@ fi
 
 export PREPARED=yes
 echo "prepared: $*"
-exec /docker-entrypoint.sh "$@"
+exec "${NEXT:-/docker-entrypoint.sh}" "$@"
