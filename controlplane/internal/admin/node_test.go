@@ -145,7 +145,7 @@ func TestRootHasWhatClientsNeed(t *testing.T) {
 			t.Errorf("%s is %v, want %v", name, got[name], value)
 		}
 	}
-	if got["sluice_version"] == "" {
+	if version, _ := got["sluice_version"].(string); version == "" {
 		t.Error("no sluice_version")
 	}
 

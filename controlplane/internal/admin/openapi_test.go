@@ -36,7 +36,8 @@ func TestOpenAPI(t *testing.T) {
 			}
 			operation, _ := item[strings.ToLower(method)].(map[string]any)
 			id, _ := operation["operationId"].(string)
-			if id == "" || ids[id] || operation["summary"] == "" || operation["responses"] == nil {
+			summary, _ := operation["summary"].(string)
+			if id == "" || ids[id] || summary == "" || operation["responses"] == nil {
 				t.Errorf("%s %s is described as %v", method, path, operation)
 			}
 			ids[id] = true

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -173,7 +174,7 @@ func TestSpans(t *testing.T) {
 		if diff := cmp.Diff(map[string]map[string]bool{
 			"POST":         {"krs": true, "krf": true},
 			"POST (proxy)": {"kas": true, "kaf": true, "khs": true, "khf": true, "kbs": true, "kbf": true},
-		}[sp.Name], notes, cmp.Transformer("empty", func(m map[string]bool) int { return len(m) })); diff != "" {
+		}[sp.Name], notes, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s: annotations (-want +got):\n%s", sp.Name, diff)
 		}
 	}
