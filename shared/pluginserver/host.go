@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -49,6 +48,8 @@ type host struct {
 	protocol protocol
 	// fallbackSocket is dialed if nothing listens on server.Socket; "" means none.
 	fallbackSocket string
+	// listenedInPrefix is set once server.Socket has accepted a connection. A server on fallbackSocket is then another gateway's.
+	listenedInPrefix atomic.Bool
 
 	// mu guards users and writes to current.
 	mu      sync.Mutex
@@ -104,6 +105,8 @@ type serverRun struct {
 	epoch atomic.Int64
 	// usesFallback is set if the last connection went to the host's fallbackSocket.
 	usesFallback atomic.Bool
+	// fallbackAtStart is the modification time that the fallbackSocket had before the node started the server.
+	fallbackAtStart int64
 	// socketFree is closed when the previous run's server has exited.
 	// done is closed when this run's server has exited.
 	socketFree, done chan struct{}
@@ -127,6 +130,7 @@ func newServerRun(h *host, log hclog.Logger, previousDone chan struct{}) *server
 		close(l.socketFree)
 	}
 	if h.server.Start != "" {
+		l.fallbackAtStart = modTime(h.fallbackSocket)
 		l.process = startProcess(l.ctx, h.server, log, l.socketFree, l.closeIdle)
 	}
 	return l
@@ -279,18 +283,23 @@ func (l *serverRun) acquireSlot(w *clientWatcher) error {
 
 // refreshEpoch returns the current epoch. If the server has changed, it closes the idle connections.
 func (l *serverRun) refreshEpoch() int64 {
-	modTime := int64(0)
-	if socket, err := os.Stat(l.currentSocket()); err == nil {
-		modTime = socket.ModTime().UnixNano()
+	epoch := modTime(l.host.server.Socket)
+	if l.usesFallback.Load() {
+		epoch += modTime(l.host.fallbackSocket) // so a new socket in either place is a change
 	}
-	if l.epoch.Swap(modTime) != modTime {
+
+	if l.epoch.Swap(epoch) != epoch {
 		l.closeIdle()
 	}
-	return modTime
+	return epoch
 }
 
 // getConn returns an idle connection or dials a new one.
 func (l *serverRun) getConn(w *clientWatcher) (*conn, error) {
+	if l.process == nil && l.usesFallback.Load() {
+		l.refreshEpoch() // an externally managed server may yet start in the prefix
+	}
+
 	l.mu.Lock()
 	if n := len(l.idle); n > 0 {
 		c := l.idle[n-1]

@@ -41,12 +41,13 @@ func (l *serverRun) dialOnce() (net.Conn, error) {
 	d := dial.Dialer{Timeout: startTimeout}
 	socket, err := d.DialContext(l.ctx, "unix", l.host.server.Socket)
 	if err == nil {
+		l.host.listenedInPrefix.Store(true)
 		l.usesFallback.Store(false)
 		return socket, nil
 	}
 
 	busy := errors.Is(err, syscall.EAGAIN)
-	if busy || l.host.fallbackSocket == "" {
+	if busy || !l.mayFallBack() {
 		return nil, err
 	}
 
@@ -55,14 +56,27 @@ func (l *serverRun) dialOnce() (net.Conn, error) {
 		return nil, fmt.Errorf("%w; %w", err, fallbackErr)
 	}
 
-	l.usesFallback.Store(true)
+	if !l.usesFallback.Swap(true) {
+		l.log.Info("plugin server listens outside the prefix", "socket", l.host.fallbackSocket)
+	}
 	return socket, nil
 }
 
-// currentSocket returns the path of the socket that last accepted a connection.
-func (l *serverRun) currentSocket() string {
-	if l.usesFallback.Load() {
-		return l.host.fallbackSocket
+// mayFallBack reports whether the fallback socket can be this server's. A Kong on the same machine has the same default.
+func (l *serverRun) mayFallBack() bool {
+	if l.host.fallbackSocket == "" || l.host.listenedInPrefix.Load() {
+		return false
 	}
-	return l.host.server.Socket
+
+	// A server that the node starts creates its socket anew.
+	return l.process == nil || modTime(l.host.fallbackSocket) != l.fallbackAtStart
+}
+
+// modTime returns a socket's modification time in Unix nanoseconds, or 0 if it does not exist.
+func modTime(socket string) int64 {
+	info, err := os.Stat(socket)
+	if err != nil {
+		return 0
+	}
+	return info.ModTime().UnixNano()
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pluginserver"
@@ -21,7 +22,8 @@ func TestSocketChoice(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
 		listening []string
-		stale     string // a socket file that nothing listens on
+		started   []string // listening only after the start command has run
+		stale     string   // a socket file that nothing listens on
 		setSocket bool
 		arguments string // of the start command, with DIR for the folder of "flag"
 		want      string // "" if the request must fail
@@ -32,9 +34,10 @@ func TestSocketChoice(t *testing.T) {
 		{name: "a leftover in the prefix", listening: []string{"printed"}, stale: "prefix", want: "printed"},
 		{name: "the setting", listening: []string{"set", "prefix", "printed"}, setSocket: true, want: "set"},
 		{name: "the setting has no fallback", listening: []string{"prefix", "printed"}, setSocket: true},
-		{name: "the flag", listening: []string{"flag", "printed"}, arguments: "-kong-prefix DIR", want: "flag"},
-		{name: "the flag in quotes", listening: []string{"flag", "printed"}, arguments: `--kong-prefix="DIR"`, want: "flag"},
-		{name: "the flag with a variable", listening: []string{"flag", "printed"}, arguments: "-kong-prefix $KONG_PREFIX", want: "flag"},
+		{name: "a started server", started: []string{"printed"}, arguments: "-v", want: "printed"},
+		{name: "the flag", listening: []string{"printed"}, started: []string{"flag"}, arguments: "-kong-prefix DIR", want: "flag"},
+		{name: "the flag in quotes", listening: []string{"printed"}, started: []string{"flag"}, arguments: `--kong-prefix="DIR"`, want: "flag"},
+		{name: "the flag with a variable", listening: []string{"printed"}, started: []string{"flag"}, arguments: "-kong-prefix $KONG_PREFIX", want: "flag"},
 		{name: "the flag names the prefix", listening: []string{"prefix", "printed"}, arguments: "-kong-prefix $(pwd)", want: "prefix"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -45,10 +48,13 @@ func TestSocketChoice(t *testing.T) {
 			t.Setenv("KONG_PREFIX", filepath.Dir(sockets["flag"]))
 
 			servers := map[string]*servertest.Server{}
-			for _, name := range tt.listening {
-				servers[name] = &servertest.Server{Event: func(servertest.Kong, string, map[string]any) {}}
-				serve(t, servers[name], sockets[name], "ProtoBuf:1")
+			listen := func(names []string) {
+				for _, name := range names {
+					servers[name] = idleServer()
+					serve(t, servers[name], sockets[name], "ProtoBuf:1")
+				}
 			}
+			listen(tt.listening)
 			if tt.stale != "" {
 				leaveSocketFile(t, sockets[tt.stale])
 			}
@@ -61,7 +67,9 @@ func TestSocketChoice(t *testing.T) {
 				arguments := strings.ReplaceAll(tt.arguments, "DIR", filepath.Dir(sockets["flag"]))
 				args = append(args, "--pluginserver_s_start_cmd", "sh -c 'exec sleep 1000' "+arguments)
 			}
-			r := buildWithPrintedSocket(t, sockets["printed"], args).Do(pdktest.Request{})
+			p := buildWithPrintedSocket(t, sockets["printed"], args)
+			listen(tt.started)
+			r := p.Do(pdktest.Request{})
 
 			if failed := r.Err != nil; failed != (tt.want == "") {
 				t.Errorf("the request's error is %v, want a call of the server %q", r.Err, tt.want)
@@ -72,6 +80,54 @@ func TestSocketChoice(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func idleServer() *servertest.Server {
+	return &servertest.Server{Event: func(servertest.Kong, string, map[string]any) {}}
+}
+
+// besideAnotherServer builds a plugin while another gateway's server listens on the printed socket. It returns that
+// server, and the socket in the prefix.
+func besideAnotherServer(t *testing.T, args ...string) (p *pdktest.Plugin, other *servertest.Server, socket string) {
+	t.Helper()
+	printed := testkit.SocketPath(t)
+	other = idleServer()
+	serve(t, other, printed, "ProtoBuf:1")
+
+	prefix := filepath.Dir(testkit.SocketPath(t))
+	return buildWithPrintedSocket(t, printed, append(args, "--prefix", prefix)), other, filepath.Join(prefix, "s.socket")
+}
+
+func TestStartingServerIsAwaitedBesideAnother(t *testing.T) {
+	p, other, socket := besideAnotherServer(t, "--pluginserver_s_start_cmd", "sleep 1000")
+
+	done := make(chan error)
+	go func() { done <- p.Do(pdktest.Request{}).Err }()
+	time.Sleep(100 * time.Millisecond) // the server is slow to start
+	serve(t, idleServer(), socket, "ProtoBuf:1")
+
+	if err := <-done; err != nil || other.Accepted() > 0 {
+		t.Errorf("got the error %v and %d connections to the other server, want none", err, other.Accepted())
+	}
+}
+
+func TestServerInThePrefixIsKept(t *testing.T) {
+	p, other, socket := besideAnotherServer(t)
+	if err := p.Do(pdktest.Request{}).Err; err != nil {
+		t.Fatal(err)
+	}
+
+	own := idleServer()
+	stop := serve(t, own, socket, "ProtoBuf:1")
+	if err := p.Do(pdktest.Request{}).Err; err != nil || own.Accepted() == 0 {
+		t.Fatalf("once it listens: got the error %v and %d connections to it, want it to be called", err, own.Accepted())
+	}
+
+	stop()
+	before := other.Accepted()
+	if err := p.Do(pdktest.Request{}).Err; err == nil || other.Accepted() != before {
+		t.Errorf("while it is down: got the error %v and %d connections to the other server, want an error and none", err, other.Accepted()-before)
 	}
 }
 
