@@ -32,10 +32,16 @@ var (
 	ErrNoModule = errors.New("it does not come with this gateway and is not in lua_package_path")
 )
 
+// replaceableModule is bundled, but a file in Path takes precedence: up to 0.8.0, plugins had to bring their own.
+const replaceableModule = "kong.db.schema.json"
+
 // Find returns the file of a module, or "" for a bundled one.
 func (d *Loader) Find(name string) (string, error) {
 	if name == "ffi" {
 		return "", ErrFFI
+	}
+	if name == replaceableModule && d.isBundled(name) {
+		return searchPath(d.Path, name), nil
 	}
 	if d.isBundled(name) {
 		return "", nil
