@@ -72,6 +72,10 @@ func (c *Checker) inspectLua(s *summary, plugin schema.Object) {
 		}
 		calls, _ := lua.SourceUnsupportedCalls(chunk.Field, chunk.Code)
 		for _, call := range calls[:min(len(calls), limit-len(s.findings))] {
+			if call.Name == lua.Connector { // it is also listed where the code only tests for it
+				s.report(luaUnsupported, "line %d of %s gets nil, because %s is not supported by Sluice", call.Line, chunk.Field, call.Name)
+				continue
+			}
 			s.report(luaUnsupported, "line %d of %s fails, because %s is not supported by Sluice", call.Line, chunk.Field, call.Name)
 		}
 	}
