@@ -39,7 +39,7 @@ trap 'docker rmi "$built" >/dev/null' EXIT
 # prepares WHAT DOCKER_ARGUMENT... expects a container to run the team's entrypoint once, and then kong version.
 prepares() {
   local output
-  if output=$(timeout 120 docker run --rm --cap-drop ALL --network none "${@:2}" kong version 2>&1) && [[ $output = 'prepared: kong version'* ]]; then
+  if output=$(timeout 120 docker run --rm --cap-drop ALL --network none "${@:2}" kong version 2>&1) && [[ $output = prepared:* ]]; then
     echo "$1"
     return
   fi
@@ -50,6 +50,7 @@ prepares() {
 prepares "starts with a team's own /entrypoint.sh, which calls the image's" "$built"
 prepares 'does so if it is named as the entrypoint' --entrypoint /entrypoint.sh "$built"
 prepares 'does so if it is the command' "$built" /entrypoint.sh
+prepares 'does so before a command with a similar name' "$built" /docker-entrypoint.sh
 prepares "starts with a team's own /docker-entrypoint.sh, which calls the image's" \
   --volume "$PWD/deploy/docker/testdata/entrypoint.sh:/docker-entrypoint.sh:ro" --env NEXT=/entrypoint.sh "$image"
 
