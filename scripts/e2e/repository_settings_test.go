@@ -45,6 +45,7 @@ func TestEverySettingIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	directives = bytes.Join(bytes.Fields(directives), []byte(" ")) // an entry can span several lines
 
 	for plane, folder := range map[settings.Plane]string{settings.ControlPlane: "controlplane", settings.DataPlane: "dataplane"} {
 		var source strings.Builder
