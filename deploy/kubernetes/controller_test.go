@@ -67,7 +67,7 @@ func TestControllerRBAC(t *testing.T) {
 			}
 		}
 
-		for _, kind := range regexp.MustCompile(`WithResource\("(\w+)"\)(.*)`).FindAllStringSubmatch(string(source), -1) {
+		for _, kind := range regexp.MustCompile(`(?s)WithResource\("(\w+)"\)(.*?)\}\)`).FindAllStringSubmatch(string(source), -1) {
 			if strings.Contains(kind[2], "ClusterScoped") {
 				allow("*", "get list watch", kind[1])
 			} else {
