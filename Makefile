@@ -274,9 +274,10 @@ chart-upgrade-test: test-binaries ## Fail and undo upgrades of the Helm chart, a
 	RELEASED_CHARTS="$$source" go test -vet=off -count=1 -run 'KeepsTheStore$$' -timeout 20m ./deploy/kubernetes
 	RELEASED_CHARTS="$$source" E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestChart(Upgrades|UpgradesFromReleases|WithoutAStore)$$' -timeout 75m ./scripts/e2e
 
+# The compiler and the tests have small heaps, which the default GOGC collects too often.
 .PHONY: race
 race: ## Run the tests of every package and tier with the race detector (needs a C compiler)
-	@GOTOOLCHAIN='$(RACE_TOOLCHAIN)' CGO_ENABLED=1 go test -vet=off -race -count=1 -p 4 -timeout 25m $(packages)
+	@GOTOOLCHAIN='$(RACE_TOOLCHAIN)' CGO_ENABLED=1 GOGC=400 go test -vet=off -race -count=1 -p 4 -timeout 25m $(packages)
 
 .PHONY: race-core
 race-core: ## Run the race detector on the request path, the configuration stream and the shared limits

@@ -33,7 +33,7 @@ version=$(node --version)
 lock=$(cat package-lock.json .npmrc | sha256sum)
 if [ "$(cat node_modules/.sluice-lock 2>/dev/null || true)" != "$lock" ]; then
   echo "manager: installing its packages; the first time takes a minute" >&2
-  npm ci --loglevel=error >&2 || without "npm could not install its packages"
+  npm ci --prefer-offline --loglevel=error >&2 || without "npm could not install its packages"
   echo "$lock" >node_modules/.sluice-lock
 fi
 [ "$mode" != --packages ] || exit 0
