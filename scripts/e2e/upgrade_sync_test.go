@@ -283,6 +283,15 @@ func (p *syncPair) compareOnOneStore() {
 		return texts
 	}
 
+	// The release rehashes imported SHA-1 passwords in the background, which changes its dumps.
+	sha1Password := regexp.MustCompile(`"password": ?"[0-9a-f]{40}"`)
+	eventually(p.t, waitTimeout, func() error {
+		if found := sha1Password.Find(c.get("/config/sync").body); found != nil {
+			return fmt.Errorf("the dump still has %s", found)
+		}
+		return nil
+	}, c.control)
+
 	want := read()
 	c.control.stop()
 	c.startControlFrom("")
