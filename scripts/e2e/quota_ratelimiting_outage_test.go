@@ -138,12 +138,18 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 			for range 10 {
 				old.must("GET", "/one", nil, 200, who)
 			}
-			n.must("GET", "/one", nil, 200, who)
+			// 19 remain, but the node may not have heard of the last requests, which are reported in the background.
+			heard, err := strconv.Atoi(n.must("GET", "/one", nil, 200, who).header.Get("RateLimit-Remaining"))
+			if err != nil {
+				t.Fatal(err)
+			}
 
 			c.control.stop()
-			if got := exhaustLimit(t, n, "/one", who); got != 10 {
-				t.Errorf("admitted %d in the outage, want half of the remaining 19", got)
+			share := exhaustLimit(t, n, "/one", who)
+			if share < 10 || share > (heard+1)/2 {
+				t.Errorf("admitted %d in the outage, want half of what remained when the node last heard: from 19 to %d", share, heard)
 			}
+
 			// Since 0.6.0, an idle node notices the outage too. A used-up share shows when it is over.
 			name := filepath.Base(release)
 			noticesOutage := name != release040 && name != release050
@@ -165,8 +171,9 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 			if noticesOutage {
 				eventually(t, waitTimeout, func() error { return old.try("GET", "/one", nil, probe).checkStatus(200) })
 			}
-			if got := exhaustLimit(t, old, "/one", who); got != 8 {
-				t.Errorf("the release's node admitted %d after 22 of 30 requests, want 8", got)
+			used := 12 + share
+			if got := exhaustLimit(t, old, "/one", who); got != 30-used {
+				t.Errorf("the release's node admitted %d after %d of 30 requests, want %d", got, used, 30-used)
 			}
 		}
 
