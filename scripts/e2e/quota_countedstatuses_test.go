@@ -60,9 +60,9 @@ func TestUpgradeFromReleaseDowngradesOnline(t *testing.T) {
 	older := rollbacks[release040]
 	c := newClusterWithBinaries(t, r.dir, 0)
 	c.must("PUT", newerPath, older.newerPlugin(older.value), 200)
-	expectAllWords(t, c.storeCLI().must("downgrade"), "Sluice 0.5.0 can open the store.")
+	expectAllWords(t, c.storeCLI().must("downgrade", "--to", "0.5.0"), "Sluice 0.5.0 can open the store.")
 	c.must("DELETE", newerPath, nil, 204)
-	c.storeCLI().must("downgrade")
+	c.storeCLI().must("downgrade", "--to", "0.5.0")
 	expectAllWords(t, c.storeCLI().must("downgrade", "--to", "0.4.0", "--dry-run"), "Only the history")
 
 	// The command of 0.5.0 still leads to 0.4.0.

@@ -11,10 +11,9 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// restoreFormat2 restores a backup that release 0.5.0 made. It has a route, a rate-limiting plugin, a
-// forward-auth plugin with policy_only, and a CA that was generated for it.
-func (p *testPrefix) restoreFormat2() {
-	packed, err := os.Open("testdata/format2.db.gz")
+// restoreFixture restores a backup that a release made. Its CA was generated for it.
+func (p *testPrefix) restoreFixture(name string) {
+	packed, err := os.Open(filepath.Join("testdata", name))
 	p.must(err)
 	defer func() { _ = packed.Close() }()
 	r, err := gzip.NewReader(packed)
@@ -46,18 +45,32 @@ func (p *testPrefix) wantDowngrade(release, want string, wantFormat uint32) {
 	p.wantFormat(wantFormat)
 }
 
-func TestBackupOfFormat2OpensUnchanged(t *testing.T) {
-	p := newTestPrefix(t)
-	p.restoreFormat2()
-	_, _, err := p.start()
-	p.must(err)
-	var out strings.Builder
-	p.must(Verify(t.Context(), p.s, "", false, &out))
-	if !strings.Contains(out.String(), " 3 entities") {
-		t.Errorf("verify printed %q, want 3 entities", out.String())
+func TestBackupsOfReleasesOpenUnchanged(t *testing.T) {
+	for _, c := range []struct {
+		file, release, entities string
+		format                  uint32
+		// releaseBefore lacks the feature.
+		releaseBefore, feature string
+	}{
+		{"format2.db.gz", "0.5.0", " 3 entities", 2, "0.4.0", "plugins:forward-auth.config.policy_only"},
+		{"format3.db.gz", "0.8.0", " 2 entities", 3, "0.5.0", "plugins:rate-limiting.config.counted_statuses"},
+	} {
+		t.Run(c.release, func(t *testing.T) {
+			p := newTestPrefix(t)
+			p.restoreFixture(c.file)
+			_, _, err := p.start()
+			p.must(err)
+
+			var out strings.Builder
+			p.must(Verify(t.Context(), p.s, "", false, &out))
+			if !strings.Contains(out.String(), c.entities) {
+				t.Errorf("verify printed %q, want%s", out.String(), c.entities)
+			}
+
+			p.wantDowngrade(c.release, "Sluice "+c.release+" can open the store.", c.format)
+			p.wantDowngrade(c.releaseBefore, c.feature, c.format)
+		})
 	}
-	p.wantDowngrade("0.5.0", "Sluice 0.5.0 can open the store.", 2)
-	p.wantDowngrade("0.4.0", "plugins:forward-auth.config.policy_only", 2)
 }
 
 func TestDowngradeReachesEachRelease(t *testing.T) {

@@ -131,18 +131,21 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	}
 }
 
-// Release 0.5.0 wrote the cache. It has a route and two plugins, of which one needs format 2.
-func TestCacheOfFormat2LoadsUnchanged(t *testing.T) {
+// Release 0.5.0 wrote the cache of format 2, and 0.8.0 that of format 3. Each has a route, and a plugin that needs the format.
+func TestCachesOfReleasesLoadUnchanged(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/format2")); err != nil {
-		t.Fatal(err)
-	}
-	got := load(t, dir)
-	if got.Update.To.Revision != 3 || len(got.Update.Changes) != 3 || len(got.Faults) > 0 {
-		t.Errorf("loaded %d entities at %v with faults %q, want 3 at revision 3", len(got.Update.Changes), got.Update.To, got.Faults)
-	}
-	if formats := formatsOfBases(t, dir); !slices.Equal(formats, []int{2}) {
-		t.Errorf("the bases have the formats %v, want 2", formats)
+	for format, entities := range map[int]int{2: 3, 3: 2} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS(fmt.Sprint("testdata/format", format))); err != nil {
+			t.Fatal(err)
+		}
+
+		got := load(t, dir)
+		if got.Update.To.Revision != uint64(entities) || len(got.Update.Changes) != entities || len(got.Faults) > 0 {
+			t.Errorf("format %d: loaded %d entities at %v with faults %q, want %d of each", format, len(got.Update.Changes), got.Update.To, got.Faults, entities)
+		}
+		if formats := formatsOfBases(t, dir); !slices.Equal(formats, []int{format}) {
+			t.Errorf("the bases have the formats %v, want %d", formats, format)
+		}
 	}
 }
