@@ -50,6 +50,15 @@ func currentResolver() Resolver {
 	return resolvers.list[len(resolvers.list)-1]
 }
 
+// NameServers returns the servers that the process's resolver asks, as ip:port, for a caller that needs
+// other records than addresses. It returns nil unless that resolver has a method NameServers.
+func NameServers() []string {
+	if r, ok := currentResolver().(interface{ NameServers() []string }); ok {
+		return r.NameServers()
+	}
+	return nil
+}
+
 // LookupHost is like net.LookupHost. It is for callers that choose among the addresses
 // themselves, and ignores SRV records.
 func LookupHost(ctx context.Context, host string) ([]string, error) {

@@ -43,6 +43,15 @@ func (s *server) failedRecently(now time.Time) bool {
 	return at != 0 && now.Sub(time.Unix(0, at)) < failurePenalty
 }
 
+// NameServers returns the addresses of the name servers, for [dial.NameServers].
+func (r *Resolver) NameServers() []string {
+	var addresses []string
+	for _, s := range r.Servers() {
+		addresses = append(addresses, s.Address)
+	}
+	return addresses
+}
+
 // nameServers returns the servers in Options.Servers, or else those in resolv.conf.
 func (r *Resolver) nameServers(c *resolvConf) []*server {
 	addresses := r.o.Servers
