@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -105,4 +106,24 @@ func TestACME(t *testing.T) {
 	if r := c.must("GET", "/acme/certificates/c.shop.test", nil, 200); r.text("data", "host") != "c.shop.test" {
 		t.Errorf("got %s", r.body)
 	}
+}
+
+// A node of a release would not serve wildcard certificates, so a DNS provider is refused while one is connected.
+func TestUpgradeFromReleaseRefusesACMEByDNS(t *testing.T) {
+	t.Parallel()
+	release := rollbackBinaries(t)
+	if version := releaseVersions[filepath.Base(release)]; version == "" || version > "0.8.0" {
+		t.Skip("needs a release without the field dns")
+	}
+	c := newCluster(t, 0)
+	n := c.newNode()
+	n.dir = release
+	n.start()
+	c.awaitState(n, "applied")
+
+	config := object{"account_email": "a@b.co", "storage": "kong", "api_uri": "http://127.0.0.1:9", "domains": []string{"*.shop.test"}}
+	path := "/plugins/" + c.must("POST", "/plugins", object{"name": "acme", "config": config}, 201, waitForAll).text("id")
+	dns := object{"provider": "rfc2136", "rfc2136": object{"server": "127.0.0.1:9", "tsig_key_name": "key", "tsig_secret": "YQ=="}}
+	refusal := c.must("PATCH", path, object{"config": object{"dns": dns}}, 409)
+	expectAllWords(t, string(refusal.body), "plugins:acme.config.dns")
 }

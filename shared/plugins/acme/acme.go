@@ -5,7 +5,8 @@
 // Only the control plane talks to the CA and the storage backend, so nodes do not race. Data planes
 // serve challenges and certificates from entities that the control plane writes, and keep doing so
 // while it is down. For a host without a certificate they request one and serve the default certificate
-// meanwhile.
+// meanwhile. With a DNS provider, the control plane completes DNS-01 challenges by itself, and the <host> of a
+// wildcard certificate is its name, such as *.example.com.
 //
 // Storage keys (challenges, wanted, failure and start_over are entities; the others are in the configured backend):
 //
@@ -20,13 +21,15 @@
 //	sluice_acme:failure:<host>     the failed attempts since the last certificate, and their growing wait
 //	sluice_acme:start_over         a token that changes when the operator ends those waits
 //	sluice_acme:adopted            the CA of the certificates that do not record one
+//	sluice_acme:dns_records:<host> the TXT records of an order, until they are removed
+//	sluice_acme:dns_lock:<name>    a TXT record is being changed
 package acme
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -40,6 +43,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/plugins/acme/internal/dns01"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -56,6 +60,8 @@ const (
 	failurePrefix     = "sluice_acme:failure:"
 	startOverKey      = "sluice_acme:start_over"
 	adoptedKey        = "sluice_acme:adopted"
+	dnsRecordsPrefix  = "sluice_acme:dns_records:"
+	dnsLockPrefix     = "sluice_acme:dns_lock:"
 	challengeSuffix   = "#http-01"
 )
 
@@ -108,6 +114,7 @@ type config struct {
 	StorageConfig        storageOptions `json:"storage_config"`
 	PreferredChain       string         `json:"preferred_chain"`
 	EnableIPv4CommonName bool           `json:"enable_ipv4_common_name"`
+	DNS                  *dns01.Config  `json:"dns"`
 
 	// unresolved is the config as the control plane stores it. It is empty on a data plane.
 	unresolved string
@@ -131,50 +138,6 @@ type storageOptions struct {
 	} `json:"redis"`
 	Consul serverConfig `json:"consul"`
 	Vault  serverConfig `json:"vault"`
-}
-
-// matchesDomains reports whether host matches an entry of domains, exactly or by a leading "*"
-// wildcard.
-func (c *config) matchesDomains(host string) bool {
-	matches := func(domain string) bool {
-		if suffix, wild := strings.CutPrefix(domain, "*"); wild {
-			return hasSuffixFold(host, suffix)
-		}
-		return pdk.EqualFold(domain, host)
-	}
-
-	if c.domainFilter == nil {
-		return slices.ContainsFunc(c.Domains, matches)
-	}
-	return c.domainFilter.ContainsFunc(host, matches)
-}
-
-func hasSuffixFold(s, end string) bool {
-	return len(s) >= len(end) && pdk.EqualFold(s[len(s)-len(end):], end)
-}
-
-// allowsHost reports whether a certificate may be issued for host.
-func (c *config) allowsHost(host string) bool {
-	if !c.EnableIPv4CommonName {
-		if ip, err := netip.ParseAddr(host); err == nil && ip.Is4() {
-			return false
-		}
-	}
-	return c.AllowAnyDomain || c.matchesDomains(host)
-}
-
-// isHost reports whether s is a valid server name, and thus safe to use in storage keys and paths.
-func isHost(s string) bool {
-	if s == "" || len(s) > 253 || s[0] == '.' || s[0] == '-' || strings.Contains(s, "..") {
-		return false
-	}
-	for i := range len(s) {
-		c := s[i]
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '.' && c != '_' {
-			return false
-		}
-	}
-	return true
 }
 
 // dataPlanePlugin is the data plane side of the plugin.
@@ -256,21 +219,46 @@ func (n *dataPlanePlugin) selectCertificate(x *pdk.Exchange) error {
 	if x.Certificate != nil || !isHost(host) || !n.allowsHost(host) {
 		return nil
 	}
-	s := lookupStored(x, pairPrefix+host)
-	if s == nil {
-		n.requestCertificate(host, x.Start)
-		return nil
+
+	name := n.certificateName(host)
+	x.Certificate = n.storedCertificate(x, name, host)
+	if x.Certificate == nil && name != host {
+		// The certificate that the host had before serves until a wildcard one covers it.
+		if s := lookupStored(x, pairPrefix+host); s != nil {
+			x.Certificate, _ = s.certificate()
+		}
 	}
-	s.once.Do(func() { s.pair, s.err = parseTLSCertificate(s.Value) })
-	if s.err != nil {
-		n.log.Warn("the stored certificate is invalid; serving the default certificate", "host", host, "error", s.err)
-		return nil
-	}
-	if leaf := s.pair.Leaf; leaf != nil && x.Start.After(leaf.NotAfter) { // the storage may have lost it
-		n.requestCertificate(host, x.Start)
-	}
-	x.Certificate = s.pair
 	return nil
+}
+
+// storedCertificate returns the certificate with a name if it covers host, or nil. It requests one that is missing or expired.
+func (n *dataPlanePlugin) storedCertificate(x *pdk.Exchange, name, host string) *tls.Certificate {
+	s := lookupStored(x, pairPrefix+name)
+	if s == nil {
+		if n.ordersOnFirstUse(name) {
+			n.requestCertificate(name, x.Start)
+		}
+		return nil
+	}
+
+	pair, err := s.certificate()
+	if err != nil {
+		n.log.Warn("the stored certificate is invalid; serving the default certificate", "host", name, "error", err)
+		return nil
+	}
+	if pair.Leaf == nil {
+		return pair
+	}
+
+	isDomain := isWildcard(name) && name[len(wildcardPrefix):] == host // it may have been listed after the order
+	covers := !isDomain || slices.Contains(pair.Leaf.DNSNames, host)
+	if !covers || x.Start.After(pair.Leaf.NotAfter) { // the storage may have lost it
+		n.requestCertificate(name, x.Start)
+	}
+	if !covers {
+		return nil
+	}
+	return pair
 }
 
 // requestCertificate queues a certificate request for host, at most once per requestInterval.

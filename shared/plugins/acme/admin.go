@@ -11,6 +11,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,9 +22,12 @@ import (
 // probeResponse is a node's response to a request for the challenge token "x".
 const probeResponse = "Not found\n"
 
+// createTimeout is longer than the order of any config.
+const createTimeout = orderTimeout + (maxPropagationTimeout+maxPropagationDelay)*time.Second + time.Minute
+
 // endpoints are the plugin's Admin API endpoints.
 var endpoints = []pdk.Endpoint{
-	{Method: http.MethodPost, Path: "/acme", Timeout: orderTimeout + time.Minute, Scope: pdk.GatewayScope, Handle: handleCreate},
+	{Method: http.MethodPost, Path: "/acme", Timeout: createTimeout, Scope: pdk.GatewayScope, Handle: handleCreate},
 	{Method: http.MethodPatch, Path: "/acme", Scope: pdk.GatewayScope, Handle: handleRenew},
 	{Method: http.MethodGet, Path: "/acme/certificates", Timeout: time.Minute, Scope: pdk.GatewayScope, Handle: handleList},
 	{Method: http.MethodGet, Path: "/acme/certificates/{host}", Scope: pdk.GatewayScope, Handle: handleGet},
@@ -79,15 +83,17 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 	defer j.close()
 
 	host, _ := args["host"].(string)
+	host = strings.ToLower(host)
 	switch {
 	case host == "":
 		return messageResponse(http.StatusBadRequest, "host must be provided and containing a single domain")
 	case strings.Contains(host, ":"):
 		return messageResponse(http.StatusBadRequest, "port is not allowed in host")
-	case !isHost(strings.ToLower(host)):
+	case !isCertificateName(host):
 		return messageResponse(http.StatusBadRequest, "host is not a valid server name")
+	case isWildcard(host) && !j.keepsCertificate(host):
+		return messageResponse(http.StatusBadRequest, "host is not a valid server name: a wildcard needs config.dns.provider, and must be in config.domains")
 	}
-	host = strings.ToLower(host)
 
 	if test := args["test_http_challenge_flow"]; test == true || test == "true" {
 		if err := j.probeHost(ctx, host); err != nil {
@@ -96,6 +102,7 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 		return messageResponse(http.StatusOK, "sanity test for host %s passed", host)
 	}
 
+	host = j.certificateName(host)
 	j.byOperator = true
 	if err := j.issueWithLock(ctx, host, nil); err != nil && !errors.Is(err, errLocked) {
 		return messageResponse(http.StatusInternalServerError, "failed to update certificate: %v", err)
@@ -105,6 +112,9 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 
 // probeHost sends a challenge request to host, as the CA would, to check that it reaches a data plane.
 func (j *job) probeHost(ctx context.Context, host string) error {
+	if isWildcard(host) {
+		return errors.New("a wildcard has no HTTP challenge")
+	}
 	if !j.matchesDomains(host) {
 		return errors.New("host is not included in plugin config.domains")
 	}
@@ -161,9 +171,15 @@ type certificateInfo struct {
 	Valid        bool   `json:"valid"`
 	SerialNumber string `json:"serial_number"`
 	PubkeyType   string `json:"pubkey_type"`
+
+	// Kong has none of these. NotAfter is in the control plane's time zone, and ExpiresAt in Unix seconds.
+	DNSNames  []string `json:"dns_names"`
+	ExpiresAt int64    `json:"expires_at"`
+	// AutoRenew is false once the config no longer has the host, or a wildcard certificate covers it.
+	AutoRenew bool `json:"auto_renew"`
 }
 
-func newCertificateInfo(host string, p *keyPair) (*certificateInfo, error) {
+func (j *job) certificateInfo(host string, p *keyPair) (*certificateInfo, error) {
 	c, err := p.leaf()
 	if err != nil {
 		return nil, err
@@ -173,6 +189,7 @@ func newCertificateInfo(host string, p *keyPair) (*certificateInfo, error) {
 		Digest: hexWithColons(digest[:]), Host: c.Subject.CommonName, IssuerCN: c.Issuer.CommonName,
 		NotBefore: c.NotBefore.Local().Format(time.DateTime), NotAfter: c.NotAfter.Local().Format(time.DateTime),
 		Valid: c.NotBefore.Before(now) && c.NotAfter.After(now), SerialNumber: hexWithColons(c.SerialNumber.Bytes()), PubkeyType: "id-ecPublicKey",
+		DNSNames: append([]string{}, c.DNSNames...), ExpiresAt: c.NotAfter.Unix(), AutoRenew: j.keepsCertificate(host),
 	}
 	if d.Host == "" { // newer certificates have only subject alternative names
 		d.Host = host
@@ -217,7 +234,7 @@ func handleList(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *ht
 			continue
 		}
 
-		d, err := newCertificateInfo(host, p)
+		d, err := j.certificateInfo(host, p)
 		if err != nil {
 			return errorResponse(err)
 		}
@@ -235,16 +252,23 @@ func handleGet(ctx context.Context, fleet pdk.Fleet, params map[string]string, _
 	}
 	defer j.close()
 	host := strings.ToLower(params["host"])
+	var name string
 	var p *keyPair
-	if isHost(host) {
-		if p, _, err = j.loadCertificate(ctx, host); err != nil {
-			return errorResponse(err)
+	for _, name = range slices.Compact([]string{j.certificateName(host), host}) {
+		if isCertificateName(name) {
+			p, _, err = j.loadCertificate(ctx, name)
 		}
+		if p != nil || err != nil {
+			break
+		}
+	}
+	if err != nil {
+		return errorResponse(err)
 	}
 	if p == nil {
 		return messageResponse(http.StatusNotFound, "Certificate for host %snot found in storage", host)
 	}
-	d, err := newCertificateInfo(host, p)
+	d, err := j.certificateInfo(name, p)
 	if err != nil {
 		return errorResponse(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -113,7 +112,7 @@ func (j *job) recordFailedOrder(ctx context.Context, host string, previous *keyP
 // isExpected reports whether a host is listed by name or has a certificate. Clients choose the other names, so
 // their failures are no problem, and are forgotten sooner.
 func (j *job) isExpected(ctx context.Context, host string) bool {
-	if slices.ContainsFunc(j.Domains, func(d string) bool { return pdk.EqualFold(d, host) }) {
+	if j.lists(host) {
 		return true
 	}
 	served, _ := entityStorage{j.fleet}.get(ctx, pairPrefix+host) // the storage may have lost it
@@ -155,6 +154,9 @@ func (c *config) describe(err error) string {
 	if c != nil {
 		o := &c.StorageConfig
 		secrets := mask.Secrets{}.With(c.AccountEmail, c.EABKID, c.EABHMACKey, o.Consul.Token, o.Vault.Token, o.Redis.Password, o.Redis.SentinelPassword)
+		for _, secret := range c.DNS.Secrets() {
+			secrets = secrets.With(*secret, strings.TrimSpace(*secret))
+		}
 		text = secrets.Redact(text)
 	}
 	return fmt.Sprintf("%.*s", maxCauseLength, strings.Join(strings.Fields(text), " "))

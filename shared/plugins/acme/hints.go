@@ -7,18 +7,23 @@ import (
 
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
-	Summary:  "Issues certificates on first use from Let's Encrypt or another ACME v2 CA, and renews them.",
+	Summary:  "Automatic HTTPS: issues certificates on first use from Let's Encrypt or another ACME v2 CA, and renews them.",
 	Category: layout.Security,
-	First:    layout.Paths("account_email tos_accepted domains storage"),
+	First:    layout.Paths("account_email tos_accepted domains storage dns.provider dns.cloudflare dns.route53 dns.rfc2136"),
 	Groups: []schema.FieldGroup{
 		layout.Group("Certificate authority", "api_uri eab_* account_key preferred_chain"),
 		layout.Group("Certificates", "cert_type rsa_key_size renew_threshold_days allow_any_domain fail_backoff_minutes enable_ipv4_common_name"),
+		layout.Group("DNS propagation", "dns"),
 		layout.Group("Redis", "storage_config.redis"),
 		layout.Group("Consul", "storage_config.consul"),
 		layout.Group("HashiCorp Vault", "storage_config.vault"),
 	},
 	Conditions: []schema.FieldCondition{
 		layout.OnlyIf("rsa_key_size", "cert_type", "rsa"),
+		layout.OnlyIf("dns.resolvers dns.propagation_*", "dns.provider"),
+		layout.OnlyIf("dns.cloudflare", "dns.provider", "cloudflare"),
+		layout.OnlyIf("dns.route53", "dns.provider", "route53"),
+		layout.OnlyIf("dns.rfc2136", "dns.provider", "rfc2136"),
 		layout.OnlyIf("storage_config.shm", "storage", "shm"),
 		layout.OnlyIf("storage_config.redis", "storage", "redis"),
 		layout.OnlyIf("storage_config.consul", "storage", "consul"),

@@ -117,7 +117,7 @@ func (s *issuer) trackCertificates(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case host := <-s.issued:
-			if c := s.config.Load(); c != nil && isHost(host) && c.allowsHost(host) {
+			if c := s.config.Load(); c != nil && isCertificateName(host) && c.keepsCertificate(host) {
 				offer(s.renewerOf(ctx, host).changed, struct{}{})
 			}
 			continue
@@ -154,7 +154,8 @@ func (s *issuer) startRenewers(ctx context.Context, forced bool) error {
 		}
 		for _, key := range keys {
 			host := strings.TrimPrefix(key, renewPrefix)
-			if !j.allowsHost(host) {
+			if !j.keepsCertificate(host) {
+				s.retireLegacyCertificate(ctx, j, host)
 				continue // the entry stays: the host may return, or belong to another gateway
 			}
 			r := s.renewerOf(ctx, host)
@@ -169,6 +170,27 @@ func (s *issuer) startRenewers(ctx context.Context, forced bool) error {
 		s.lastRun = time.Now()
 		return j.storage.set(ctx, renewLastRun, s.lastRun.Format(time.DateTime), 0)
 	})
+}
+
+// retireLegacyCertificate replaces the legacy certificate of a host by the wildcard one that now covers it. It is no
+// longer renewed, but would take precedence, and keep handshakes from requesting the other.
+func (s *issuer) retireLegacyCertificate(ctx context.Context, j *job, host string) {
+	name := j.certificateName(host)
+	if name == host {
+		return
+	}
+	if sni, _, _ := j.findLegacyCertificate(ctx, host); sni == nil { // the next listing looks again
+		return
+	}
+
+	p, _, _ := j.loadCertificate(ctx, name)
+	if p == nil {
+		offer(s.requested, name)
+		return
+	}
+	if leaf, err := p.leaf(); err == nil && leaf.VerifyHostname(host) == nil {
+		_ = j.removeLegacyCertificate(ctx, host)
+	}
 }
 
 // renewerOf returns the renewer of a host, and starts it if necessary.
@@ -196,6 +218,7 @@ func (s *issuer) serveRequests(ctx context.Context) {
 		}
 		err := s.resolve(ctx)
 		if err == nil {
+			host = s.config.Load().certificateName(host) // the data plane may have an older config or version
 			err = s.withJob(ctx, nil, func(j *job) error { return j.ensureCertificate(ctx, host) })
 		}
 		if err != nil {
@@ -216,12 +239,15 @@ func (s *issuer) logFailure(ctx context.Context, message, host string, err error
 
 // ensureCertificate publishes the stored certificate for a requested host, or orders a new one.
 func (j *job) ensureCertificate(ctx context.Context, host string) error {
-	if !isHost(host) || !j.allowsHost(host) {
+	if !isCertificateName(host) || !j.keepsCertificate(host) {
 		return errors.New("a data plane requested a domain that is not allowed")
 	}
 	text, err := j.storage.get(ctx, pairPrefix+host)
 	if err != nil {
 		return err
+	}
+	if text == "" && !j.ordersOnFirstUse(host) {
+		return errors.New("a data plane requested a domain that no wildcard certificate covers")
 	}
 	if text == "" {
 		return j.issueWithLock(ctx, host, nil)
@@ -230,7 +256,7 @@ func (j *job) ensureCertificate(ctx context.Context, host string) error {
 	if err != nil {
 		return err
 	}
-	if leaf, err := p.leaf(); err != nil || time.Now().After(leaf.NotAfter) {
+	if leaf, err := p.leaf(); err != nil || time.Now().After(leaf.NotAfter) || j.lacksDomain(host, leaf) {
 		return j.issueWithLock(ctx, host, p)
 	}
 	return j.publishCertificate(ctx, host, text)

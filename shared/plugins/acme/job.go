@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,7 +17,7 @@ import (
 )
 
 const (
-	// orderTimeout bounds one certificate order.
+	// orderTimeout bounds one certificate order, apart from its wait for DNS.
 	orderTimeout = 3 * time.Minute
 	// lockHoldAfterIssue is how long the lock is kept after a successful order, to absorb duplicate
 	// requests.
@@ -67,73 +66,6 @@ func openJob(ctx context.Context, fleet pdk.Fleet, c *config) (*job, error) {
 
 func (j *job) close() { j.storage.close() }
 
-func loadConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (*config, error) {
-	raw, err := findConfig(ctx, fleet, includeDisabled)
-	if err != nil {
-		return nil, err
-	}
-	return resolveConfig(ctx, fleet, raw)
-}
-
-// findConfig returns the plugin's config as it is stored.
-func findConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (json.RawMessage, error) {
-	all, err := fleet.List(ctx, "plugins")
-	if err != nil {
-		return nil, err
-	}
-	for _, body := range all {
-		var p struct {
-			Name    string
-			Enabled bool
-			Config  json.RawMessage
-		}
-		if err := json.Unmarshal(body, &p); err != nil {
-			return nil, fmt.Errorf("decode a plugin: %w", err)
-		}
-		if p.Name == pluginName && (p.Enabled || includeDisabled) {
-			return p.Config, nil
-		}
-	}
-	return nil, errNotConfigured
-}
-
-// resolveConfig decodes a config and resolves its vault references.
-func resolveConfig(ctx context.Context, fleet pdk.Fleet, raw json.RawMessage) (*config, error) {
-	var stored, c config
-	unresolved := string(raw)
-	_ = json.Unmarshal(raw, &stored) // errors are reported below
-	if strings.Contains(string(raw), "{vault://") {
-		var err error
-		if raw, err = fetchResolvedConfig(ctx, fleet); err != nil {
-			return nil, err
-		}
-	}
-	if err := json.Unmarshal(raw, &c); err != nil {
-		return nil, errors.New("decode acme config: invalid format")
-	}
-	// The data plane may not have the last edit yet. Take only the fields that can hold references.
-	stored.AccountEmail = c.AccountEmail
-	stored.EABKID = c.EABKID
-	stored.EABHMACKey = c.EABHMACKey
-	stored.Storage = c.Storage // it belongs with its options
-	stored.StorageConfig = c.StorageConfig
-	stored.unresolved = unresolved
-	return &stored, nil
-}
-
-// fetchResolvedConfig gets the config with its secrets from a data plane, because only data planes can
-// read vaults.
-func fetchResolvedConfig(ctx context.Context, fleet pdk.Fleet) (json.RawMessage, error) {
-	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
-	defer cancel()
-	for _, reply := range fleet.Broadcast(ctx, pluginName, commandConfig, nil) {
-		if reply.Err == nil && len(reply.Result) > 0 {
-			return reply.Result, nil
-		}
-	}
-	return nil, errors.New("the config refers to secrets that only data planes can read, and no data plane responded")
-}
-
 // issueWithLock orders a certificate for host, which replaces previous unless that is nil. It returns
 // errBackoff after a failed order, and errLocked if another order holds the host's lock.
 func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair) error {
@@ -141,7 +73,7 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 		return err
 	}
 
-	err := j.storage.add(ctx, lockPrefix+host, "placeholder", orderTimeout)
+	err := j.storage.add(ctx, lockPrefix+host, "placeholder", j.orderTimeLimit())
 	if errors.Is(err, errExists) {
 		return errLocked
 	}
@@ -176,7 +108,7 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 
 // obtainCertificate orders a certificate with the key of the previous one if possible, or else with a new key.
 func (j *job) obtainCertificate(ctx context.Context, ca *caClient, host string, previous *keyPair) (*keyPair, error) {
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	ctx, cancel := context.WithTimeout(ctx, j.orderTimeLimit())
 	defer cancel()
 	if previous != nil {
 		if key, err := pemdata.ParseKey(previous.Key); err == nil {

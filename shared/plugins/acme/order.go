@@ -25,8 +25,6 @@ const (
 	// propagationTimeout bounds the wait for a challenge or certificate to reach all data planes, so
 	// that a hung node does not block issuance.
 	propagationTimeout = 10 * time.Second
-	// challengeTTL is the time after which a challenge expires, in case removing it fails.
-	challengeTTL = time.Hour
 	// maxCommonName is the maximum length of a common name in bytes.
 	maxCommonName = 64
 )
@@ -41,17 +39,21 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 		return nil, fmt.Errorf("failed to create account: %w", err)
 	}
 
-	id := acme.Identifier{Type: "dns", Value: host}
-	request := x509.CertificateRequest{DNSNames: []string{host}}
+	names := j.identifiers(host)
+	idType := "dns"
+	request := x509.CertificateRequest{DNSNames: names}
 	if ip := net.ParseIP(host); ip != nil {
-		id.Type = "ip"
+		idType = "ip"
 		request = x509.CertificateRequest{IPAddresses: []net.IP{ip}}
 	}
 	if len(host) <= maxCommonName {
 		request.Subject = pkix.Name{CommonName: host}
 	}
 
-	order := acme.Order{Identifiers: []acme.Identifier{id}, Replaces: j.replacedID(ca, previous)}
+	order := acme.Order{Replaces: j.replacedID(ca, previous)}
+	for _, name := range names {
+		order.Identifiers = append(order.Identifiers, acme.Identifier{Type: idType, Value: name})
+	}
 	order, err = ca.NewOrder(ctx, account, order)
 	if problem, ok := errors.AsType[acme.Problem](err); ok && order.Replaces != "" && problem.Status != http.StatusTooManyRequests {
 		order.Replaces = "" // it may be another account's, or already replaced by an interrupted order
@@ -61,10 +63,8 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 		return nil, fmt.Errorf("failed to create new order: %w", err)
 	}
 
-	for _, at := range order.Authorizations {
-		if err := j.authorize(ctx, ca, account, at); err != nil {
-			return nil, err
-		}
+	if err := j.authorize(ctx, ca, account, host, order); err != nil {
+		return nil, err
 	}
 	for pause := time.Duration(0); order.Status == acme.StatusPending; pause = time.Second {
 		retry.Sleep(ctx, pause)
@@ -151,42 +151,6 @@ func fetchEABCredentials(ctx context.Context, httpClient *http.Client, endpoint,
 		return "", "", fmt.Errorf("request external account binding: missing from the response (status %d)", response.StatusCode)
 	}
 	return respBody.KID, respBody.Key, nil
-}
-
-// authorize completes the HTTP-01 challenge of one authorization.
-func (j *job) authorize(ctx context.Context, ca *caClient, account acme.Account, authzURL string) error {
-	a, err := ca.GetAuthorization(ctx, account, authzURL)
-	if err != nil {
-		return fmt.Errorf("failed to fetch authz: %w", err)
-	}
-	if a.Status == acme.StatusValid {
-		return nil
-	}
-
-	for _, c := range a.Challenges {
-		if c.Type != "http-01" {
-			continue
-		}
-
-		nodes := entityStorage{j.fleet}
-		if err := nodes.publish(ctx, c.Token+challengeSuffix, c.KeyAuthorization, challengeTTL, propagationTimeout); err != nil {
-			return fmt.Errorf("error registering challenge: %w", err)
-		}
-		defer func() {
-			if err := nodes.remove(context.WithoutCancel(ctx), c.Token+challengeSuffix); err != nil {
-				j.log.Warn("failed to remove a challenge; it will expire", "error", err)
-			}
-		}()
-
-		if _, err := ca.InitiateChallenge(ctx, account, c); err != nil {
-			return fmt.Errorf("error start challenge check: %w", err)
-		}
-		if _, err := ca.PollAuthorization(ctx, account, a); err != nil {
-			return fmt.Errorf("error checking challenge: %w", err)
-		}
-		return nil
-	}
-	return errors.New("no challenge is registered and no challenge is valid")
 }
 
 // preferredChain returns the chain whose root matches preferred_chain, or else the default chain.

@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/json"
 	"io"
@@ -23,9 +24,19 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	_ = os.Setenv("PEBBLE_VA_ALWAYS_VALID", "1") // scripts/e2e tests the challenges
+	_ = os.Setenv("PEBBLE_VA_ALWAYS_VALID", "1") // but see newValidatingPebble
 	_ = os.Setenv("PEBBLE_VA_NOSLEEP", "1")
 	_ = os.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
+	// No test may reach a DNS provider through a proxy, or use the machine's AWS identity.
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "AMAZON_") {
+			_ = os.Unsetenv(name)
+		}
+	}
+	_ = os.Setenv("NO_PROXY", "*")
+	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	_ = os.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	_ = os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	m.Run()
 }
 
@@ -45,11 +56,21 @@ type fault struct {
 
 const orderPath = "/order-plz"
 
-func newPebble(t *testing.T, lifetime time.Duration) *pebble {
+func newPebble(t *testing.T, lifetime time.Duration) *pebble { return startPebble(t, lifetime, "") }
+
+// newValidatingPebble returns a CA that checks DNS challenges at a resolver. The test cannot be parallel.
+func newValidatingPebble(t *testing.T, resolver string) *pebble {
+	t.Setenv("PEBBLE_VA_ALWAYS_VALID", "0")
+	t.Setenv("PEBBLE_AUTHZREUSE", "0")
+	return startPebble(t, 90*day, resolver)
+}
+
+func startPebble(t *testing.T, lifetime time.Duration, resolver string) *pebble {
 	p := &pebble{Server: httptest.NewUnstartedServer(nil), store: db.NewMemoryStore()}
 	quiet := log.New(io.Discard, "", 0)
 	signer := ca.New(quiet, p.store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(lifetime.Seconds())}})
-	front := wfe.New(quiet, p.store, va.New(quiet, 0, 0, false, p.Listener.Addr().String(), p.store), signer, []string{"ca.test"}, false, false, 0, 0)
+	validator := va.New(quiet, 0, 0, false, cmp.Or(resolver, p.Listener.Addr().String()), p.store)
+	front := wfe.New(quiet, p.store, validator, signer, []string{"ca.test"}, false, false, 0, 0)
 	handler := front.Handler()
 	p.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == orderPath {

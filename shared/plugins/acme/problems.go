@@ -34,5 +34,5 @@ func certificatePolicy(plugin schema.Object) trait.CertificatePolicy {
 	if body, err := schema.EncodeJSON(plugin["config"]); err == nil {
 		_ = json.Unmarshal(body, c) // the config is valid
 	}
-	return trait.CertificatePolicy{Serves: c.allowsHost, RenewBefore: c.renewBefore}
+	return trait.CertificatePolicy{Serves: c.keepsCertificate, RenewBefore: c.renewBefore}
 }

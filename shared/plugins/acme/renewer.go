@@ -123,7 +123,7 @@ func (r *renewer) check(ctx context.Context, forced bool) (time.Time, error) {
 			return s.reconnectBy, nil
 		}
 		// An urgent renewal waits only for the first data plane.
-		if _, err := fetchResolvedConfig(ctx, s.fleet); err != nil {
+		if _, err := fetchResolvedConfig(ctx, s.fleet, nil); err != nil {
 			return time.Now().Add(errorBackoff.First), nil
 		}
 	}
@@ -176,6 +176,9 @@ func (r *renewer) dueTime(c *config) time.Time {
 	renewed := !r.renewedAt.IsZero()
 	// Change the CA only once, or gateways that share a storage but not a CA would take turns forever.
 	if r.cert.origin.CA != c.caID() && !renewed {
+		return time.Time{}
+	}
+	if c.lacksDomain(r.host, r.cert.leaf) && !renewed {
 		return time.Time{}
 	}
 	due := c.renewalTime(r.cert.leaf)

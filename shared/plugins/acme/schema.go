@@ -35,7 +35,8 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 				Described("RSA key size, in bits."),
 			schema.Field{Name: "renew_threshold_days", Type: schema.Number, Default: 14}.
 				Described("Renew a certificate this many days before it expires."),
-			schema.ArrayOf(schema.WildcardHost()).Named("domains").Described("Domains to issue certificates for. *.example.com allows all subdomains."),
+			schema.ArrayOf(schema.WildcardHost()).Named("domains").
+				Described("Domains to issue certificates for. *.example.com is a wildcard certificate with a DNS provider, and otherwise allows one per subdomain."),
 			schema.Field{Name: "allow_any_domain", Type: schema.Boolean, Default: false}.
 				Described("Issue a certificate for any domain that a client requests."),
 			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.
@@ -45,6 +46,7 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 			storageConfig(),
 			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the preferred root, if the CA offers several chains."),
 			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow an IPv4 address as the common name."),
+			dnsConfig(),
 		).With(schema.Public, `domains preferred_chain account_key.key_id account_key.key_set storage_config.shm.shm_name storage_config.consul.kv_path
 		storage_config.vault.kv_path storage_config.vault.tls_server_name storage_config.vault.auth_path
 		storage_config.vault.auth_role storage_config.vault.jwt_path`).
@@ -154,6 +156,15 @@ type Stored struct {
 	once sync.Once
 	pair *tls.Certificate
 	err  error
+}
+
+// certificate returns the entity's certificate, which it parses once.
+func (s *Stored) certificate() (*tls.Certificate, error) {
+	s.once.Do(func() { s.pair, s.err = parseTLSCertificate(s.Value) })
+	if s.err != nil {
+		return nil, s.err
+	}
+	return s.pair, nil
 }
 
 // Storage defines the "acme_storage" entity kind. It holds the challenge responses and certificates
