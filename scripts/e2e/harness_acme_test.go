@@ -35,6 +35,12 @@ const eabKID, eabKey = "kid-1", "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nM
 
 func newPebble(t *testing.T, proxy string) *pebble {
 	t.Helper()
+	return newPebbleWithResolver(t, proxy, startLoopbackDNS(t))
+}
+
+// newPebbleWithResolver is newPebble for a CA that looks up names and DNS challenges at a given server.
+func newPebbleWithResolver(t *testing.T, proxy, resolver string) *pebble {
+	t.Helper()
 	_, port, err := net.SplitHostPort(proxy)
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +55,7 @@ func newPebble(t *testing.T, proxy string) *pebble {
 		t.Fatal(err)
 	}
 	issuingCA := ca.New(quiet, store, "", "ecdsa", 1, 1, map[string]ca.Profile{"default": {}})
-	front := wfe.New(quiet, store, va.New(quiet, number, number, false, startLoopbackDNS(t), store), issuingCA, []string{"ca.test"}, false, true, 1, 1)
+	front := wfe.New(quiet, store, va.New(quiet, number, number, false, resolver, store), issuingCA, []string{"ca.test"}, false, true, 1, 1)
 
 	handler := front.Handler()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

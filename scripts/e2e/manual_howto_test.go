@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
 )
 
 // howToSetups provide what a page cannot create itself: programs, and the accounts or servers that it
@@ -49,6 +50,16 @@ var howToSetups = map[string]func(h *howTo){
 		h.replace("127.0.0.1:443", "127.0.0.1:"+h.port("8443"))
 		h.replace("Let's Encrypt\n```", "Pebble\n```")
 		h.replace(`grep -o "Let's Encrypt"`, "grep -o Pebble")
+	},
+	"wildcard-certificates": func(h *howTo) {
+		bind := resolvertest.StartBIND(h.t, "example.com")
+		ca := newPebbleWithResolver(h.t, "127.0.0.1:"+h.port("8000"), bind)
+		h.env = append(h.env, "SLUICE_LUA_SSL_TRUSTED_CERTIFICATE="+ca.root, "SLUICE_DNS_RESOLVER="+bind)
+		h.replace("https://acme-staging-v02.api.letsencrypt.org/directory", ca.directory)
+		h.replace("ns1.example.com", bind)
+		h.replace("change-me", resolvertest.TSIGSecret)
+		h.replace("-d config.storage", "-d config.eab_kid="+eabKID+" -d config.eab_hmac_key="+eabKey+" -d config.dns.propagation_delay=0"+
+			" -d config.dns.propagation_servers[]="+bind+" -d config.storage")
 	},
 	// TestUpgradeFromReleaseRecoveryHowTo has the real release.
 	"recovery": func(h *howTo) { h.replace(previousRelease+":", "") },
