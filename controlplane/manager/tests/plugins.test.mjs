@@ -41,12 +41,12 @@ describe('plugins', () => {
     await t.check()
   })
 
-  test('each is found by its title, and limiters by "quota"', async () => {
+  test('each is found by its title, limiters by "quota", and acme by "https"', async () => {
     const { page } = t
     await t.go('/plugins/select')
     const titles = await page.locator('.cards a').evaluateAll((cards) => cards.map((card) => [card.querySelector('b').textContent, card.dataset.testid]))
     assert.equal(titles.length, plugins.length)
-    for (const [text, card] of [...titles, ['Key Authentication', 'key-auth-card'], ['quota', 'rate-limiting-card']]) {
+    for (const [text, card] of [...titles, ['Key Authentication', 'key-auth-card'], ['quota', 'rate-limiting-card'], ['https', 'acme-card']]) {
       await page.getByTestId('plugins-filter').fill(text)
       assert.equal(await page.getByTestId(card).count(), 1, text)
     }
@@ -85,6 +85,9 @@ describe('plugins', () => {
       const height = await page.locator('form.schema-form').evaluate((form) => form.offsetHeight)
       assert.ok(height < 2200, `the form is ${height} px high`)
       if (plugin === 'acme') {
+        const storage = page.getByTestId('ff-config.storage')
+        assert.equal(await storage.inputValue(), 'kong')
+        assert.equal(await storage.locator('option[value="shm"]').count(), 0)
         await openGroups(page) // for the directory URL, which keeps the test away from Let's Encrypt
       }
       if (plugin === 'response-ratelimiting') {

@@ -88,6 +88,7 @@ export const kinds: Kind[] = [
     facts: facts.certificate,
     nameOf: (e) => e.id,
     search: 'Search by SNI, tag or ID',
+    listFooter: lazy(async () => (await import('@/pages/certificates/IssuedCertificates.vue')).default),
   },
   {
     key: 'ca-certificate', path: 'ca-certificates', collection: 'ca_certificates', title: 'CA Certificate', titles: 'CA Certificates',

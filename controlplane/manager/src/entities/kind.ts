@@ -58,6 +58,8 @@ export interface Kind {
   hasTraffic?: boolean
   /** Shown above the card on the detail page. It gets the entity's id. */
   overview?: Component
+  /** Shown below the list. */
+  listFooter?: Component
   /** Kind-specific additions to the config of the list. */
   listConfig?: (scope: Scope | undefined) => Record<string, unknown>
   /** Additional props for the list and card. */

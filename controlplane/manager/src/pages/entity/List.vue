@@ -54,4 +54,8 @@ const label = (entity: Entity) => String(kind.nameOf(entity) ?? entity.id ?? '')
     @remove:success="(entity: Entity) => done(`&quot;${label(entity)}&quot; was removed.`)"
     @toggle:success="(entity: Entity) => done(`${kind.title} &quot;${label(entity)}&quot; was updated.`)"
   />
+  <component
+    :is="kind.listFooter"
+    v-if="kind.listFooter && !scope"
+  />
 </template>

@@ -10,7 +10,7 @@ import { useBack } from '@/composables/useBack'
 import PartialPicker from '@/pages/partials/PartialPicker.vue'
 import type { PartialLink } from '@/pages/partials/partials'
 import { useClusterProposal } from './quota'
-import { loadSlot, ownValues, pluginSchema } from './schema'
+import { initialValues, loadSlot, ownValues, pluginSchema } from './schema'
 import { scopeOf } from './scope'
 
 const route = useRoute()
@@ -27,13 +27,13 @@ const { data, error } = useLoaded(async () => {
   if (plugin && plugin.name !== type) {
     throw new Error(`This plugin is ${String(plugin.name)}, not ${type}.`)
   }
-  const [schema, slot] = [pluginSchema(base, own), await loadSlot(own)]
+  const [schema, slot] = [pluginSchema(type, base, own), await loadSlot(own)]
   const scopeField = scope?.field
   if (scopeField && !memberOf(schema, scopeField)) {
     throw new Error(`${type} cannot be limited to a ${scopeField.replace('_', ' ')}.`)
   }
   const stored = plugin && ownValues(plugin, slot)
-  values.value = stored ?? { name: type, ...scopeField && { [scopeField]: { id: scope?.id } } }
+  values.value = stored ?? { ...initialValues(type), ...scopeField && { [scopeField]: { id: scope?.id } } }
   return { schema, slot, stored, plugin }
 })
 

@@ -13,7 +13,18 @@ const hints: Hints = {
   multiline: ['condition'],
 }
 
-export function pluginSchema(base: Field, own: Schema): Field {
+/** Kong's defaults that the Admin API refuses, by plugin, and what a new plugin's form selects instead. */
+const refusedDefaults: Record<string, { path: string, proposal: string } | undefined> = {
+  acme: { path: 'config.storage', proposal: 'kong' },
+}
+
+/** The values that the form of a new plugin starts with. */
+export function initialValues(name: string): Values {
+  const refused = refusedDefaults[name]
+  return refused ? withValue({ name }, refused.path, refused.proposal) : { name }
+}
+
+export function pluginSchema(name: string, base: Field, own: Schema): Field {
   let schema: Field = { ...editable(withMembers(base, membersOf(own))), hints }
   if (!memberOf(schema, 'consumer')) {
     schema = withField(schema, 'consumer_group', () => undefined) // a plugin that refuses consumers refuses their groups too
@@ -21,11 +32,15 @@ export function pluginSchema(base: Field, own: Schema): Field {
   if (!own.supports_log_only) {
     schema = withField(schema, 'log_only', () => undefined)
   }
-  for (const name of ['name', 'partials']) {
-    schema = withField(schema, name, (f) => ({ ...f, hidden: true }))
+  const refused = refusedDefaults[name]
+  if (refused) {
+    schema = withField(schema, refused.path, (f) => ({ ...f, one_of: f.one_of?.filter((value) => value !== f.default) }))
   }
-  for (const name of scopeFields) {
-    schema = withField(schema, name, (f) => ({ ...f, placeholder: 'Any' }))
+  for (const field of ['name', 'partials']) {
+    schema = withField(schema, field, (f) => ({ ...f, hidden: true }))
+  }
+  for (const field of scopeFields) {
+    schema = withField(schema, field, (f) => ({ ...f, placeholder: 'Any' }))
   }
   return withField(schema, 'config', (f) => ({ ...withPickers(f), label: 'Configuration', hints: f.hints ?? {} }))
 }

@@ -8,8 +8,13 @@ const metadata: Record<string, { name: string } | undefined> = PLUGIN_GROUP_AND_
 /** The name that lists show, such as "Key Authentication" for key-auth. */
 export const titleOf = (name: string): string => metadata[name]?.name ?? name
 
-/** Other pages call a limiter's limits quotas. */
-const synonymsOf = (name: string) => /rate-?limiting|service-protection/.test(name) ? 'rate limits limiters quotas' : ''
+/** What users look for under other words. Other pages call a limiter's limits quotas. */
+const synonyms: Array<[plugins: RegExp, words: string]> = [
+  [/rate-?limiting|service-protection/, 'rate limits limiters quotas'],
+  [/^acme$/, 'automatic https tls ssl wildcard certificates letsencrypt'],
+]
+
+const synonymsOf = (name: string) => synonyms.find(([plugins]) => plugins.test(name))?.[1] ?? ''
 
 function hasWords(search: string, ...texts: string[]): boolean {
   const text = texts.join(' ').toLowerCase()
