@@ -156,10 +156,10 @@ func TestLaggingNameServer(t *testing.T) {
 	asked := secondary.Questions(challengeName, "TXT udp")
 	done := make(chan error)
 	go func() { done <- h.order("*.a.test") }()
-	testkit.WaitFor(t, "a query", func() bool { return secondary.Questions(challengeName, "TXT udp") > asked })
-	v.mu.Lock()
-	secondary.Say(t, v.recordsLocked()...)
-	v.mu.Unlock()
+	testkit.WaitFor(t, "a query for the new record", func() bool {
+		return len(v.records()) > 0 && secondary.Questions(challengeName, "TXT udp") > asked
+	})
+	secondary.Say(t, v.records()...)
 	h.must(<-done)
 }
 
@@ -311,7 +311,7 @@ func TestBIND(t *testing.T) {
 	}
 	h.expectNames("*.a.test", "*.a.test", "a.test")
 
-	response, err := dns.Exchange(new(dns.Msg).SetQuestion(challengeName, dns.TypeTXT), bind)
+	response, _, err := (&dns.Client{Timeout: time.Minute}).Exchange(new(dns.Msg).SetQuestion(challengeName, dns.TypeTXT), bind)
 	if err != nil || len(response.Answer) != 1 || !strings.HasSuffix(response.Answer[0].String(), foreignValue) {
 		t.Errorf("BIND has %v (%v), want only the other client's value", response, err)
 	}

@@ -111,6 +111,12 @@ func (v *vendors) setLocked(name string, values []string) {
 	v.public.Say(v.t, slices.Concat(v.static, v.recordsLocked())...)
 }
 
+func (v *vendors) records() []string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.recordsLocked()
+}
+
 func (v *vendors) recordsLocked() (records []string) {
 	for name, values := range v.values {
 		for _, value := range values {
@@ -124,9 +130,7 @@ func (v *vendors) recordsLocked() (records []string) {
 // expectRecords fails unless the zone has exactly these TXT records.
 func (v *vendors) expectRecords(want ...string) {
 	v.t.Helper()
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if got := v.recordsLocked(); !slices.Equal(got, want) {
+	if got := v.records(); !slices.Equal(got, want) {
 		v.t.Errorf("the zone has %q, want %q", got, want)
 	}
 }
