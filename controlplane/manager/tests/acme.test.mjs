@@ -18,6 +18,7 @@ test('acme gets a DNS provider, and its certificates are listed', { skip: !base 
   const { id } = await admin('POST', '/plugins', { name: 'acme', config, enabled: false }, api)
   const dns = { provider: 'rfc2136', rfc2136: { server: '127.0.0.1:9', tsig_key_name: 'key', tsig_secret: 'c2VjcmV0' } }
   await go(`/plugins/acme/${id}/edit`)
+  assert.equal(await page.getByLabel('DNS provider', { exact: true }).locator('option:checked').innerText(), 'Not set')
   await fillField(page, 'config.dns', dns)
   await shot(page, 'plugin-acme-dns')
   assert.deepEqual((await save(page, 200)).config.dns.rfc2136, { ...dns.rfc2136, tsig_algorithm: 'hmac-sha256' })

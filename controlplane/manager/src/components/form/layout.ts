@@ -16,7 +16,7 @@ export interface Leaf {
 /** The first section has no title and is always open. */
 export interface Section { title: string, leaves: Leaf[] }
 
-const acronyms = 'acl|ai|api|arn|aws|ca|dn|dns|eab|gcp|hmac|hs|http|https|http2|iam|id|imds|ip|json|jwk|jwks|jwt|kv|ldap|ldaps|llm|mtls|pem|pkce|rsa|sni|srv|ssl|sts|tcp|tls|tos|tsig|ttl|udp|uri|url'
+const acronyms = 'acl|ai|api|arn|aws|ca|dns|dn|eab|gcp|hmac|hs|http|https|http2|iam|id|imds|ip|json|jwk|jwks|jwt|kv|ldap|ldaps|llm|mtls|pem|pkce|rsa|sni|srv|ssl|sts|tcp|tls|tos|tsig|ttl|udp|uri|url'
 const words = new RegExp(`\\b(${acronyms})(s?)\\b`, 'g')
 
 export const labelOf = (path: string): string =>
@@ -29,9 +29,13 @@ const matches = (pattern: string, path: string): boolean => pattern.includes('*'
 
 const listed = (patterns: string[] | undefined, path: string): boolean => !!patterns?.some((pattern) => matches(pattern, path))
 
+/** A choice that turns an optional record on, such as a DNS provider, need not be made. */
+const isSwitch = (record: Field, field: Field) => !record.required && (field.one_of?.length ?? 0) > 1 && field.default === undefined
+
 export function flattened(record: Field, prefix = ''): Array<[path: string, field: Field]> {
-  return membersOf(record).filter(([, f]) => !f.hidden).flatMap(([name, f]): Array<[string, Field]> =>
-    f.type === 'record' && !f.hints ? flattened(f, `${prefix}${name}.`) : [[prefix + name, f]])
+  return membersOf(record).filter(([, f]) => !f.hidden).flatMap(([name, f]): Array<[string, Field]> => f.type === 'record' && !f.hints
+    ? flattened(f, `${prefix}${name}.`)
+    : [[prefix + name, prefix && isSwitch(record, f) ? { ...f, required: false } : f]])
 }
 
 /** The record that a field is or holds, if any. */

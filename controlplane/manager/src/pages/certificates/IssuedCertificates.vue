@@ -65,7 +65,7 @@ const shown = computed(() => rows.value.slice(0, mostRows))
         <SearchBox
           v-model="search"
           data-testid="issued-search"
-          placeholder="Search issued certificates"
+          placeholder="Search by name"
         />
       </p>
       <PlainTable caption="Certificates issued by ACME">
