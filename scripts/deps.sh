@@ -13,7 +13,7 @@ wanted=("${for_images[@]}" rpm:rpm gcc:build-essential
   curl:curl jq:jq redis-server:redis-server nutcracker:nutcracker slapd:slapd wrk:wrk h2load:nghttp2-client nginx:nginx-light haproxy:haproxy
   docker-compose:docker-compose strace:strace perf:linux-perf valgrind:valgrind
   systemd-analyze:systemd promtool:prometheus chromium:chromium chromium-headless-shell:chromium-headless-shell
-  openssl:openssl initdb:postgresql pgbouncer:pgbouncer dnsmasq:dnsmasq-base tinyproxy:tinyproxy-bin
+  openssl:openssl initdb:postgresql pgbouncer:pgbouncer dnsmasq:dnsmasq-base named:bind9 tinyproxy:tinyproxy-bin
   squid:squid docker-registry:docker-registry skopeo:skopeo debootstrap:debootstrap websocketd:websocketd nft:nftables
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
   /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
