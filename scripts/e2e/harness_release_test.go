@@ -82,6 +82,13 @@ var rollbacks = map[string]rollback{
 		plugin:       "rate-limiting", field: "counted_statuses", term: "plugins:rate-limiting.config.counted_statuses",
 		required: object{"month": 20}, value: []any{"2xx", 404}, harmless: []any{"1xx", "2xx", "3xx", "4xx", "5xx"},
 	},
+	release080: {
+		cacheRefusal: "a newer version wrote it",
+		plugin:       "acme", field: "dns", term: "plugins:acme.config.dns",
+		required: object{"account_email": "ops@example.com", "storage": "kong", "api_uri": "https://127.0.0.1:1/"},
+		value:    object{"provider": "cloudflare", "cloudflare": object{"api_token": "one"}},
+		harmless: object{"provider": "cloudflare", "cloudflare": object{"api_token": "another"}},
+	},
 }
 
 const newerPath = "/plugins/5f0d1c1e-7a0b-4c57-9d53-0c6f3c2b8a11"
