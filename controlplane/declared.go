@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -45,6 +46,21 @@ func LintFiles(ctx context.Context, o Options, environ, files []string, out io.W
 		v.Locate(ctx, in)
 		verdict.PrintLines(out, v.Lines())
 		return v.Refusal("config parse: " + strings.Join(files, " with ") + " is invalid")
+	})
+}
+
+// WriteJSONSchema writes a JSON Schema of the declarative files that Validate accepts with the same options.
+func WriteJSONSchema(ctx context.Context, o Options, environ []string, out io.Writer) (err error) {
+	o.Settings, err = withEnviron(o.Settings, environ)
+	if err != nil {
+		return err
+	}
+
+	return o.withEmptyCatalog(ctx, func(c *ControlPlane) error {
+		if err := c.declarative.WriteJSONSchema(out, dialect.Of(c.s.String("kong_version"))); err != nil {
+			return fmt.Errorf("config schema: %w", err)
+		}
+		return nil
 	})
 }
 

@@ -45,6 +45,7 @@ func (o Options) commands() []command.Command {
 do not change the exit code.`,
 			Run: o.runParse,
 		},
+		o.schemaCommand(),
 		{
 			Name: "config db_export", Args: []string{"[FILE]"}, Summary: "export the configuration (default: kong.yml)",
 			Group: command.GroupConfiguration,

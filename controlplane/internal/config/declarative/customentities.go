@@ -37,11 +37,16 @@ func (f *flattener) addCustomEntities(items any) error {
 	})
 }
 
+// The names of the GraphQL costs in Kong's db_export and in decK.
+const (
+	keyCostTable = "graphql_ratelimiting_advanced_cost_decoration"
+	kindCosts    = "graphql_ratelimiting_cost_decorations"
+)
+
 // renameCostTable gives the GraphQL costs in Kong's db_export the name that decK has for them.
 func renameCostTable(top schema.Object) {
-	const table, kind = "graphql_ratelimiting_advanced_cost_decoration", "graphql_ratelimiting_cost_decorations"
-	if items, ok := top[table]; ok && top[kind] == nil {
-		top[kind] = items
-		delete(top, table)
+	if items, ok := top[keyCostTable]; ok && top[kindCosts] == nil {
+		top[kindCosts] = items
+		delete(top, keyCostTable)
 	}
 }

@@ -27,6 +27,9 @@ type deckInfo struct {
 // lookupKinds are the kinds that decK finds outside a file only through default_lookup_tags.
 var lookupKinds = []string{"consumer_groups", "consumers", "partials", "routes", "services"}
 
+// defaultsNames are the members of _info.defaults.
+var defaultsNames = []string{"service", "route", "upstream", "target"}
+
 // readDeckInfo reads _info.
 func (f *flattener) readDeckInfo(v any) {
 	// include_plugin_definitions concerns only unsupportedLists.
@@ -59,9 +62,8 @@ func (f *flattener) readDeckInfo(v any) {
 	}
 
 	f.info.defaults = map[string]schema.Object{}
-	names := []string{"service", "route", "upstream", "target"}
-	defaults := f.readInfoRecord(section["defaults"], docPath{"_info", "defaults"}, names...)
-	for _, name := range names {
+	defaults := f.readInfoRecord(section["defaults"], docPath{"_info", "defaults"}, defaultsNames...)
+	for _, name := range defaultsNames {
 		f.info.defaults[name+"s"] = readAs[schema.Object](f, defaults[name], docPath{"_info", "defaults", name}, "a record")
 	}
 }

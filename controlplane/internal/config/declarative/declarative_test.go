@@ -53,6 +53,9 @@ func newFixtureWithFilters(t testing.TB, filters entity.FilterRules) *fixture {
 func (w *fixture) load(text string) (schema.Object, error) {
 	w.t.Helper()
 	result, _, err := w.Load(w.t.Context(), "", strings.NewReader(text), "", false)
+	if err == nil {
+		wantSchemaAccepts(w.t, text)
+	}
 	o, _ := result.(schema.Object)
 	return o, err
 }

@@ -33,6 +33,7 @@ func (g *gateway) dumpWith(o configtest.Options, how bulk.DumpOptions) string {
 	file.ForDeck()
 	var text strings.Builder
 	g.check(file.WriteYAML(&text))
+	wantSchemaAccepts(g.t, text.String())
 	return text.String()
 }
 
