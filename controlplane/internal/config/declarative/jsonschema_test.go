@@ -98,6 +98,7 @@ func TestJSONSchemaAgreesWithLoaderOnForms(t *testing.T) {
 	t.Setenv("DECK_N", "5")
 	t.Setenv("DECK_ON", "true")
 	t.Setenv("DECK_PLUGIN", "cors")
+	g := newGateway(t, nil)
 	const service = "services: [{name: s, host: h}]\n"
 
 	for text, want := range map[string]bool{
@@ -145,7 +146,8 @@ func TestJSONSchemaAgreesWithLoaderOnForms(t *testing.T) {
 		"vaults: [{name: env, prefix: mine, config: {prefx: A}}]":                         false,
 		"partials: [{type: redis-ce, config: {hots: h}}]":                                 false,
 
-		"partials: [{name: r, type: redis-ce, config: {host: h}}]\nplugins: [{name: rate-limiting, config: {day: 1, policy: redis}, partials: [{name: r}]}]": true,
+		"partials: [{name: r, type: redis-ce, config: {host: h}}]\n" +
+			"plugins: [{name: rate-limiting, config: {day: 1, policy: redis}, partials: [{name: r}]}]": true,
 
 		"services:\n- host: h\n  port: ${{ env \"DECK_N\" }}\n  enabled: ${{ env \"DECK_ON\" | toBool }}": true,
 		"plugins:\n- name: ${{ env \"DECK_PLUGIN\" }}\n  config:\n    max_age: 1${{ env \"DECK_N\" }}":    true,
@@ -161,7 +163,7 @@ func TestJSONSchemaAgreesWithLoaderOnForms(t *testing.T) {
 		if err := schemaError(t, document); (err == nil) != want {
 			t.Errorf("Validate(%q) = %v, want valid = %v", text, err, want)
 		}
-		if err := newGateway(t, nil).loadError(text); (err == nil) != want {
+		if err := g.loadError(text); (err == nil) != want {
 			t.Errorf("Load(%q) = %v, want valid = %v", text, err, want)
 		}
 	}
