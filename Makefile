@@ -158,14 +158,15 @@ manager-test: web test-binaries ## Test the web UI in Chromium
 ##@ Package and release
 
 .PHONY: docs
-docs: docs/node_modules/.package-lock.json ## Build the manual as a searchable site into bin/docs (needs Node.js)
+docs: docs/node_modules/.package-lock.json ## Build the manual as a searchable site into bin/docs, with the JSON Schema (needs Node.js)
 	@npm --prefix docs run --silent build
+	@PGO='$(or $(PGO),off)' scripts/schema.sh bin/docs/gateway.schema.json
 
 docs/node_modules/.package-lock.json: docs/package-lock.json
 	npm --prefix docs ci
 
 .PHONY: release
-release: manager ## Build reproducible archives, deb and rpm packages, SBOMs and checksums into bin/release
+release: manager ## Build reproducible archives, deb and rpm packages, SBOMs, the JSON Schema and checksums into bin/release
 	@VERSION='$(VERSION)' PGO='$(PGO)' scripts/release.sh bin/release
 
 .PHONY: release-tags

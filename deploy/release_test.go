@@ -55,7 +55,7 @@ func TestReleaseIsReproducible(t *testing.T) {
 	}
 
 	archive := fmt.Sprintf("sluice-%s-linux-%s", version, runtime.GOARCH)
-	for _, suffix := range []string{archive + ".tar.gz", archive + ".cdx.json", ".deb", ".rpm"} {
+	for _, suffix := range []string{archive + ".tar.gz", archive + ".cdx.json", ".deb", ".rpm", version + ".schema.json"} {
 		if !strings.Contains(string(checked), suffix+": OK") {
 			t.Errorf("no checksum for %s:\n%s", suffix, checked)
 		}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds archives, deb and rpm packages, CycloneDX SBOMs and their checksums. The same commit and tool versions
-# produce the same bytes in any folder and at any time.
+# Builds archives, deb and rpm packages, CycloneDX SBOMs, the JSON Schema of declarative files and their checksums.
+# The same commit and tool versions produce the same bytes in any folder and at any time.
 #
 #   scripts/release.sh [FOLDER]     FOLDER defaults to bin/release
 #
@@ -25,7 +25,7 @@ if ! tar --version 2>/dev/null | grep -q 'GNU tar'; then
 fi
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
-rm -f "$out"/sluice[-_]*.{tar.gz,deb,rpm,cdx.json} "$out/SHA256SUMS"
+rm -f "$out"/sluice[-_]*.{tar.gz,deb,rpm,cdx.json,schema.json} "$out/SHA256SUMS"
 
 # install_tool PACKAGE@VERSION builds a tool once and adds it to PATH. Its flags are fixed because an SBOM records
 # the hash of its generator.
@@ -72,6 +72,8 @@ done
   delete sbom.serialNumber
   delete sbom.metadata.timestamp
   JSON.stringify(sbom, null, 2)' >"$out/sluice-manager-$version.cdx.json"
+
+GOFLAGS=-trimpath scripts/schema.sh "$out/sluice-$version.schema.json"
 
 cd "$out"
 LC_ALL=C

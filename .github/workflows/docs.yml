@@ -5,7 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
-    paths: ["docs/**", Makefile, .github/workflows/docs.yml]
+    paths: ["docs/**", Makefile, scripts/schema.sh, .github/workflows/docs.yml]
 
 permissions:
   contents: read
