@@ -64,6 +64,8 @@ type Options struct {
 	StoreIdentity func() store.Identity
 	// QuotaEvictedAt returns when the count of a long window was last evicted, or the zero time. It may be nil.
 	QuotaEvictedAt func() time.Time
+	// OnFaults gets the faults of each background check, and must not block. It may be nil.
+	OnFaults func([]Fault)
 }
 
 // Checker finds problems. It is safe for concurrent use.

@@ -67,117 +67,168 @@ const (
 	needsStore          check = "needs_store"
 )
 
-var checks = map[check]struct{ severity, title, fix string }{
-	certificateExpired:  {Error, "Invalid certificate", "Replace it with a current certificate, or delete it."},
-	certificateExpiring: {Warning, "Expiring certificate", "Renew it, or find out why its automatic renewal fails."},
+// class says whether alerts report a kind of problem, and how long it must last first.
+type class int
+
+const (
+	// advice is about the configuration, and is never posted.
+	advice class = iota + 1
+	// fault is a failure of the running gateway.
+	fault
+	// lastingFault also occurs briefly on a normal day, as during a rollout or after one failed call.
+	lastingFault
+	// chronicFault can also come from one burst of requests, which keeps it listed for 5 minutes.
+	chronicFault
+)
+
+// checks declares each kind of problem. Its literals have no field names, so that a new kind must choose its class.
+var checks = map[check]struct {
+	class                class
+	severity, title, fix string
+}{
+	certificateExpired:  {fault, Error, "Invalid certificate", "Replace it with a current certificate, or delete it."},
+	certificateExpiring: {fault, Warning, "Expiring certificate", "Renew it, or find out why its automatic renewal fails."},
 	certificateRenewal: {
-		Warning, "Certificate renewal fails",
+		fault, Warning, "Certificate renewal fails",
 		"Correct the cause. Retries are up to a day apart; for an earlier one, edit the plugin or ask it to renew.",
 	},
-	uncoveredSNI:     {Warning, "Certificate for another name", "Use a certificate that has this name as a subject alternative name, or correct the SNI."},
-	noAuthentication: {Warning, "No authentication", "Add an authentication plugin, such as key-auth, to the route or service."},
+	uncoveredSNI: {
+		advice,
+		Warning,
+		"Certificate for another name",
+		"Use a certificate that has this name as a subject alternative name, or correct the SNI.",
+	},
+	noAuthentication: {advice, Warning, "No authentication", "Add an authentication plugin, such as key-auth, to the route or service."},
 	lateAuthentication: {
-		Warning, "Plugin runs too early",
+		advice, Warning, "Plugin runs too early",
 		"Scope it to a route or service instead of a consumer, or change the order with the field ordering.",
 	},
 	openAuthentication: {
+		advice,
 		Warning,
 		"Open route",
 		"To require one of the logins, add request-termination with status_code 401 to the anonymous consumer. If the route is public, tag it allow-open_authentication.",
 	},
 	hiddenPlugin: {
+		advice,
 		Warning,
 		"Plugin hidden by a conditional one",
 		"Make the more specific config cover the other's requests too, or use another plugin for one of them. If that is done or intended, tag either allow-hidden_plugin.",
 	},
-	tracingOff:       {Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},
-	literalReference: {Error, "Unresolved secret", "Make the reference the whole value of a referenceable field, and put any prefix into the secret."},
-	duplicateRoute:   {Warning, "Duplicate route", "Delete one of them, or change its conditions."},
+	tracingOff:       {advice, Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},
+	literalReference: {advice, Error, "Unresolved secret", "Make the reference the whole value of a referenceable field, and put any prefix into the secret."},
+	duplicateRoute:   {advice, Warning, "Duplicate route", "Delete one of them, or change its conditions."},
 	literalPath: {
-		Warning, "Path is not a pattern",
+		advice, Warning, "Path is not a pattern",
 		"Use a plain prefix such as /users, or a regular expression such as ~/users/[^/]+$. Only an expression can match the query.",
 	},
-	unusableURL:      {Error, "Unusable URL", "Change the scheme of the URL."},
-	wrongPort:        {Warning, "Unusual port", "Change the protocol or the port."},
-	riskyPattern:     {Warning, "Risky pattern", "Rewrite it."},
-	riskyConfig:      {Warning, "Risky configuration", ""},
-	ignoredField:     {Warning, "Ignored field", "Remove what is ignored, or turn on what it needs."},
-	missingReference: {Warning, "Missing entity", "Create it, or correct the name."},
+	unusableURL:      {advice, Error, "Unusable URL", "Change the scheme of the URL."},
+	wrongPort:        {advice, Warning, "Unusual port", "Change the protocol or the port."},
+	riskyPattern:     {advice, Warning, "Risky pattern", "Rewrite it."},
+	riskyConfig:      {advice, Warning, "Risky configuration", ""},
+	ignoredField:     {advice, Warning, "Ignored field", "Remove what is ignored, or turn on what it needs."},
+	missingReference: {advice, Warning, "Missing entity", "Create it, or correct the name."},
 	wrongReference: {
-		Warning, "Wrong kind of entity",
+		advice, Warning, "Wrong kind of entity",
 		"Name the kind that the field expects. For consumer groups in acl, set config.include_consumer_groups.",
 	},
-	noPreflight: {Warning, "Preflight requests fail", "Add OPTIONS to the route's methods."},
+	noPreflight: {advice, Warning, "Preflight requests fail", "Add OPTIONS to the route's methods."},
 	exposedSecret: {
-		Warning, "Secret exposed to tenants",
+		advice, Warning, "Secret exposed to tenants",
 		"Remove what must not get the secret, replace the secret, and tag the plugin allow-exposed_secret.",
 	},
-	overriddenPlugin:  {Warning, "Operator's plugin overridden", "Delete the other config or its ordering, or tag this one allow-overridden_plugin."},
-	luaModule:         {Error, "Lua module unavailable", "Use an installed module, and list it in untrusted_lua_sandbox_requires on both planes."},
-	luaUnsupported:    {Warning, "Unsupported Lua function", "Rewrite the code without it."},
-	oddName:           {Warning, "Odd name", "Correct the name wherever it is used."},
-	cannotEnable:      {Warning, "Plugin cannot be enabled", "Change that or delete the plugin. The response to enabling it has the reason."},
-	startUndoesWrites: {Warning, "A start undoes writes", "Set database = postgres to keep writes and ignore the file, or database = off to refuse writes."},
-	fileNotLoaded:     {Warning, "Edited file not loaded", "Correct the file before the next start. See the errors in the log, or with: sluice reload"},
-	routeCollision:    {Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
-	failingService:    {Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
-	refusingService:   {Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},
+	overriddenPlugin: {advice, Warning, "Operator's plugin overridden", "Delete the other config or its ordering, or tag this one allow-overridden_plugin."},
+	luaModule:        {advice, Error, "Lua module unavailable", "Use an installed module, and list it in untrusted_lua_sandbox_requires on both planes."},
+	luaUnsupported:   {advice, Warning, "Unsupported Lua function", "Rewrite the code without it."},
+	oddName:          {advice, Warning, "Odd name", "Correct the name wherever it is used."},
+	cannotEnable:     {advice, Warning, "Plugin cannot be enabled", "Change that or delete the plugin. The response to enabling it has the reason."},
+	startUndoesWrites: {
+		advice,
+		Warning,
+		"A start undoes writes",
+		"Set database = postgres to keep writes and ignore the file, or database = off to refuse writes.",
+	},
+	fileNotLoaded:   {fault, Warning, "Edited file not loaded", "Correct the file before the next start. See the errors in the log, or with: sluice reload"},
+	routeCollision:  {advice, Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
+	failingService:  {fault, Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
+	refusingService: {chronicFault, Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},
 	abortedRequests: {
-		Warning, "Clients give up",
+		fault, Warning, "Clients give up",
 		"Check whether the upstream is slow or unreachable. See the requests with: sluice requests --outcome aborted",
 	},
 	untrustedProxy: {
-		Warning, "Clients limited as one",
+		advice, Warning, "Clients limited as one",
 		"If that is your load balancer, add it to trusted_ips and set real_ip_header to the header that it sends.",
 	},
-	unhealthyTarget:    {Error, "Unhealthy target", "Repair or remove the target. Without active health checks, mark it healthy afterward."},
-	unresolvedTarget:   {Error, "Unresolved target", "Correct the host name or its DNS record."},
-	unresponsiveTarget: {Warning, "Target not responding", "Repair or remove the target. Health checks can take such a target out of rotation."},
+	unhealthyTarget:    {fault, Error, "Unhealthy target", "Repair or remove the target. Without active health checks, mark it healthy afterward."},
+	unresolvedTarget:   {fault, Error, "Unresolved target", "Correct the host name or its DNS record."},
+	unresponsiveTarget: {fault, Warning, "Target not responding", "Repair or remove the target. Health checks can take such a target out of rotation."},
 	handshakeFailed: {
-		Warning, "TLS handshake fails",
+		lastingFault, Warning, "TLS handshake fails",
 		"Give both planes the same cluster_cert. In pki mode, check cluster_ca_cert, cluster_server_name and the allowed common names.",
 	},
-	dependencyDown:   {Error, "Dependency down", "Check the server and its address."},
-	limitNotEnforced: {Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},
-	capacityReached:  {Warning, "Capacity reached", "Add data planes."},
+	dependencyDown:   {lastingFault, Error, "Dependency down", "Check the server and its address."},
+	limitNotEnforced: {lastingFault, Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},
+	capacityReached:  {chronicFault, Warning, "Capacity reached", "Add data planes."},
 	sharedRedis: {
-		Warning, "Cache shares the rate limits' Redis",
+		advice, Warning, "Cache shares the rate limits' Redis",
 		"Move the cache to another Redis server. Another database of the same server is not enough.",
 	},
-	outageShares:     {Warning, "Quotas on outage shares", "Check the load of the control planes and of PostgreSQL, and the node's link to them."},
-	heldBack:         {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
-	nodeDisconnected: {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen. If it is gone for good, run: sluice nodes forget ID"},
+	outageShares: {
+		lastingFault,
+		Warning,
+		"Quotas on outage shares",
+		"Check the load of the control planes and of PostgreSQL, and the node's link to them.",
+	},
+	heldBack: {lastingFault, Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
+	nodeDisconnected: {
+		fault,
+		Warning,
+		"Disconnected node",
+		"Check that it runs and can reach cluster_listen. If it is gone for good, run: sluice nodes forget ID",
+	},
 	nodeUnknown: {
-		Warning, "Node state unknown",
+		lastingFault, Warning, "Node state unknown",
 		"It may still serve, without getting changes. Check that all control planes run and can reach PostgreSQL.",
 	},
-	allNodesDrained: {Error, "All nodes drained", "Start another data plane, or run: sluice nodes drain --off ID"},
-	nodeStuck:       {Error, "Node not updating", "See its log, and: sluice nodes"},
-	nodeLagging:     {Warning, "Lagging node", "Check its CPU, memory and network."},
+	allNodesDrained: {lastingFault, Error, "All nodes drained", "Start another data plane, or run: sluice nodes drain --off ID"},
+	nodeStuck:       {lastingFault, Error, "Node not updating", "See its log, and: sluice nodes"},
+	nodeLagging:     {lastingFault, Warning, "Lagging node", "Check its CPU, memory and network."},
 	diskUnwritable: {
-		Error, "Node cannot save its configuration",
+		fault, Error, "Node cannot save its configuration",
 		"Free space in its prefix, or make it writable. Do not restart it while the control plane is down.",
 	},
 	storeUnwritable: {
-		Error, "Store not writable",
+		fault, Error, "Store not writable",
 		"Free space in the prefix, or restore the connection to a writable PostgreSQL. After a disk error, restart the control plane.",
 	},
-	ignoredStoreOption: {Warning, "Ignored store option", "Remove the option from store_url, and restart the control plane."},
-	storeIsLocal:       {Warning, "Store is not in PostgreSQL", "Remove the ignored settings, or set that and move the store there with backup and restore."},
-	kongChanged:        {Error, "Kong has changes that were not copied", KongChangedFix},
+	ignoredStoreOption: {advice, Warning, "Ignored store option", "Remove the option from store_url, and restart the control plane."},
+	storeIsLocal: {
+		advice,
+		Warning,
+		"Store is not in PostgreSQL",
+		"Remove the ignored settings, or set that and move the store there with backup and restore.",
+	},
+	kongChanged: {fault, Error, "Kong has changes that were not copied", KongChangedFix},
 	storeLost: {
+		fault,
 		Error,
 		"Store lost",
 		"Stop the control plane and restore a backup, or apply the whole configuration. To refill the store with single writes, first run: sluice nodes release. To serve this store as it is, run: sluice nodes release --force",
 	},
-	controlPlaneDown:   {Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},
-	writesLost:         {Error, "Writes lost", "Repeat the lost writes, above all revocations. To accept the loss of the others, run: sluice nodes release"},
-	kubernetesBehind:   {Error, "Kubernetes changes are waiting", "See the control plane's log."},
-	kubernetesWatch:    {Error, "Kubernetes watch failing", "Check the API server and the controller's RBAC rules."},
-	kubernetesRejected: {Warning, "Kubernetes objects refused", "See the controller's Warning Events."},
-	needsStore:         {Warning, "Lost in a takeover", "Configure it to keep no state in the control plane, or use the chart's mode hybrid or ha."},
+	controlPlaneDown: {lastingFault, Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},
+	writesLost: {
+		fault,
+		Error,
+		"Writes lost",
+		"Repeat the lost writes, above all revocations. To accept the loss of the others, run: sluice nodes release",
+	},
+	kubernetesBehind:   {lastingFault, Error, "Kubernetes changes are waiting", "See the control plane's log."},
+	kubernetesWatch:    {lastingFault, Error, "Kubernetes watch failing", "Check the API server and the controller's RBAC rules."},
+	kubernetesRejected: {lastingFault, Warning, "Kubernetes objects refused", "See the controller's Warning Events."},
+	needsStore:         {advice, Warning, "Lost in a takeover", "Configure it to keep no state in the control plane, or use the chart's mode hybrid or ha."},
 	quotaEvicted: {
-		Error, "Quota counts lost",
+		fault, Error, "Quota counts lost",
 		"Raise rate_limiting_max_keys on the control planes above the number of clients with a daily or longer limit.",
 	},
 }

@@ -65,11 +65,11 @@ func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster
 
 // describeFault says what a failing server does, and what to do about it.
 func describeFault(d retry.Status) (state, fix string) {
-	fault := dependencyFaults[d.Cause]
-	state = "the server " + cmp.Or(fault.state, "is down or fails")
+	known := dependencyFaults[d.Cause]
+	state = "the server " + cmp.Or(known.state, "is down or fails")
 	if d.Reply != "" {
 		state = "the server responds with " + d.Reply
 	}
-	fix = cmp.Or(replyFixes[d.Reply], fault.fix, checks[dependencyDown].fix)
+	fix = cmp.Or(replyFixes[d.Reply], known.fix, checks[dependencyDown].fix)
 	return state, fix + " The node's log has the error."
 }

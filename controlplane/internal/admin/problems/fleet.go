@@ -82,7 +82,7 @@ func (q *search) checkTargets(nodes []*nodelist.NodeInfo) {
 		}
 		target := q.read(ref{"targets", id})
 		q.add(c, ref{kindUpstreams, text(target, "upstream.id")}, "%s is down on %s since %s: %s",
-			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason))
+			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason)).target = id
 	}
 }
 
@@ -100,7 +100,7 @@ func (q *search) checkUnresponsiveTargets(nodes []*nodelist.NodeInfo) {
 		first := slices.MinFunc(list, func(a, b nodereport.UnhealthyTarget) int { return cmp.Compare(a.Since, b.Since) })
 		target := q.read(ref{"targets", id})
 		q.add(unresponsiveTarget, ref{kindUpstreams, text(target, "upstream.id")}, "%s still gets requests, but has not responded to %s since %s: %s",
-			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(first.Since, 0)), first.Detail)
+			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(first.Since, 0)), first.Detail).target = id
 	}
 }
 

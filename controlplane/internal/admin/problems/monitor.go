@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	monitorInterval = 15 * time.Second
+	// MonitorInterval is the time between two background checks.
+	MonitorInterval = 15 * time.Second
 	// maxLogged bounds the log lines of one check in one round.
 	maxLogged = 5
 )
@@ -20,18 +21,19 @@ const (
 // loggedElsewhere are the checks whose events have their own log lines.
 var loggedElsewhere = []check{routeCollision, nodeDisconnected, controlPlaneDown, kubernetesBehind, kubernetesWatch, kubernetesRejected}
 
-// Run keeps the metric current, and logs each problem when it appears, until ctx is done.
+// Run keeps the metric current, logs each problem when it appears, and calls Options.OnFaults, until ctx is done.
 func (c *Checker) Run(ctx context.Context) error {
 	var probe sync.WaitGroup
 	defer probe.Wait()
 	probe.Go(func() { c.probeStore(ctx) })
-	ticker := time.NewTicker(monitorInterval)
+	ticker := time.NewTicker(MonitorInterval)
 	defer ticker.Stop()
 	var known map[identity]bool
 	for {
 		report, err := c.List(ctx)
 		if err == nil {
 			known = c.logNew(report.Problems, known)
+			c.publishFaults(report.Problems)
 		} else if ctx.Err() == nil {
 			c.o.Logger.Warn("cannot check for problems", "error", err)
 		}

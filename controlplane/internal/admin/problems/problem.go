@@ -35,6 +35,10 @@ type Problem struct {
 
 	// rank orders the problems of one check, before their names do.
 	rank int
+	// target is the ID of the upstream's target that the problem is about, or "".
+	target string
+	// serverErrors is the number of 5xx responses of a failing service.
+	serverErrors int
 }
 
 // Entity is what a problem is about: an entity, a node of either plane or a dependency.

@@ -51,7 +51,9 @@ func (q *search) checkTraffic(services map[string]statusCounts) {
 		}
 		service := ref{kindServices, id}
 		if n, codes := counts.class(5); 100*n > failingWarning*total {
-			q.add(failingService, service, "%d%% of %s failed with %s", 100*n/total, plural(total, "request"), codes).errorIf(100*n > failingError*total)
+			p := q.add(failingService, service, "%d%% of %s failed with %s", 100*n/total, plural(total, "request"), codes)
+			p.errorIf(100*n > failingError*total)
+			p.serverErrors = n
 		}
 		if n, _ := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total {
 			q.reportClientErrors(service, counts, total)
