@@ -31,6 +31,9 @@ func (c *ControlPlane) addWorkers(group *lifecycle.Group) {
 	group.Add(lifecycle.Func("TLS settings", c.tls.Run))
 	group.Add(lifecycle.Func("fitness", c.publishFitness))
 
+	if c.alerts != nil {
+		group.Add(lifecycle.Func("alerts", c.alerts.Run))
+	}
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run))
 	}

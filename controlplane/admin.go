@@ -71,6 +71,9 @@ func (c *ControlPlane) runtimeChecks() problems.Options {
 	if c.kongWatcher != nil {
 		checks.KongDifference = c.kongWatcher.Difference
 	}
+	if c.alerts != nil {
+		checks.OnFaults = c.alerts.Observe
+	}
 	return checks
 }
 
@@ -116,6 +119,7 @@ func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
 		Audit:          c.audit,
 
 		Problems:      c.problems,
+		Alerts:        c.alerts,
 		Collisions:    c.collisions,
 		Fitness:       c.checkFitness,
 		Health:        func() error { return c.store.Health().Unavailable },

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/alerts"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/node"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate/kongdb"
@@ -76,6 +77,7 @@ type ControlPlane struct {
 	declarative  *declarative.Service
 	collisions   *isolation.Scanner
 	problems     *problems.Checker
+	alerts       *alerts.Notifier // nil without alert_webhook_url
 	lostWrites   *lostwrites.Finder
 	audit        *audit.Log // nil when audit_log is off
 	tokens       *access.Directory

@@ -64,6 +64,7 @@ func (c *ControlPlane) open(ctx context.Context) error {
 		c.openHub,           // the configuration stream
 		c.openMembers,       // the data planes' certificates
 		c.openKubernetes,    // the controller
+		c.openAlerts,        // alert_webhook_url
 		c.openAdmin,         // the Admin API
 		c.openAccessLogs,    // of the listeners below
 		c.loadConfiguration, // declarative_config

@@ -258,6 +258,7 @@ func (w *costWalk) walkFleet(size int) {
 
 	w.flat("GET /clustering/status", "GET /clustering/data-planes", "GET /clustering/control-planes", "GET /clustering/traffic")
 	w.flat("GET /clustering/unhealthy-targets", "POST /clustering/release")
+	w.refused(400, "POST /clustering/alerts/test") // there is no alert_webhook_url
 	token := "/clustering/tokens/" + schema.GetString(w.flat(`POST /clustering/tokens {"address":"127.0.0.1:8005"}`), "id")
 	w.flat("GET /clustering/tokens", "GET "+token, "DELETE "+token)
 

@@ -82,6 +82,7 @@ and creates the store if there is none. With database = off, the configuration c
 		rotateCommand,
 		statusCommand,
 		tailCommand,
+		alertsTestCommand,
 		usageCommand,
 		clientCommand(command.Command{
 			Name: "nodes", Summary: "list the data planes", Flags: addJSONFlag,

@@ -27,6 +27,14 @@ Data planes are omitted for a token that may not read them.`,
 	return ops.ShowStatus(ctx, client, c.Bool("json"), c.Stdout)
 })
 
+var alertsTestCommand = clientCommand(command.Command{
+	Name: "alerts test", Summary: "send a test message to alert_webhook_url",
+	Group: command.GroupTraffic,
+	Help:  `The running control plane sends it once, with its own setting. The command fails unless the receiver responds with 2xx.`,
+}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+	return ops.SendTestAlert(ctx, client, c.Stdout)
+})
+
 var tailCommand = clientCommand(command.Command{
 	Name: "tail", Summary: "follow refused, failed and slow requests",
 	Group: command.GroupTraffic, Everyday: true, SuggestFor: []string{"logs", "log"},

@@ -110,6 +110,12 @@ func (r *silenceRow) postgres() silenceProbe {
 	return r.changeProbe()
 }
 
+func (r *silenceRow) alertWebhook() silenceProbe {
+	receiver := &logReceiver{t: r.t}
+	r.cluster = newCluster(r.t, 0, "--alert_webhook_url", "http://"+viaSilentName(receiver.listenHTTP()), "--dns_resolver", r.host.dns.Address)
+	return func(string) error { return r.cluster.try("POST", "/clustering/alerts/test", nil).checkStatus(200) }
+}
+
 func (r *silenceRow) configStream() silenceProbe {
 	r.cluster = newCluster(r.t, 0)
 	r.addNode("--cluster_control_plane", viaSilentName(r.cluster.clusterAddress))

@@ -64,6 +64,7 @@ var outgoingKinds = []struct {
 	{name: "lua cosocket", start: (*silenceRow).cosocket},
 	{name: "wasm call", start: (*silenceRow).wasmCall, nightly: true},
 
+	{name: "alert webhook", start: (*silenceRow).alertWebhook},
 	{name: "postgresql", start: (*silenceRow).postgres},
 	{name: "configuration stream", start: (*silenceRow).configStream},
 	{name: "kubernetes", start: (*silenceRow).kubernetes, nightly: true},

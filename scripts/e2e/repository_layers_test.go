@@ -141,7 +141,7 @@ func TestImportLayers(t *testing.T) {
 				"controlplane/internal/admin/rest", "controlplane/internal/admin/health",
 				"controlplane/internal/admin/metrics", "controlplane/internal/admin/openapi",
 			},
-			{"controlplane/internal/config/filewatch"},
+			{"controlplane/internal/config/filewatch", "controlplane/internal/admin/alerts"},
 			{
 				"controlplane/internal/config/declarative", "controlplane/internal/fleet/intake",
 				"controlplane/internal/admin/problems", "controlplane/internal/rollout",

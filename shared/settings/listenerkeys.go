@@ -160,6 +160,14 @@ var adminKeys = []Key{
 		Description: "URLs of the web UI. The Admin API refuses requests with any other Origin. Unset refuses only the cross-site requests to localhost; * allows all.",
 	},
 	{
+		Name:        "alert_webhook_url",
+		Kind:        URL,
+		Planes:      ControlPlane,
+		Secret:      true,
+		Own:         true,
+		Description: "URL that gets a JSON message when a fault begins or ends, such as an incoming webhook of Slack or Mattermost.",
+	},
+	{
 		Name:        "admin_gui_auth",
 		Kind:        String,
 		Planes:      ControlPlane,

@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/accesscontrol"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/alerts"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/changes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/clustering"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/entities"
@@ -81,6 +82,8 @@ type Options struct {
 	Collisions *isolation.Scanner
 	// Problems serves /clustering/problems and checks the writes that go through Batches. It is optional.
 	Problems *problems.Checker
+	// Alerts sends the message of /clustering/alerts/test. Nil means that alert_webhook_url is not set.
+	Alerts *alerts.Notifier
 	// WriteWarnings are the warnings for every write that changes an entity. FleetWarnings returns those for every
 	// write, because one that changes nothing in the store may still be missing on a node. Both are optional, and need Problems.
 	WriteWarnings []string
@@ -252,6 +255,7 @@ func (a *API) register() {
 	usageapi.Register(a.router, o.Usage)
 	a.router.Get(pathProblems, a.listProblems)
 	a.router.Add(pathRelease, map[string]rest.Handler{http.MethodPost: a.releaseNodes})
+	a.router.Add(pathAlertTest, map[string]rest.Handler{http.MethodPost: a.testAlerts})
 
 	a.changes = changes.Register(a.router, changes.Options{
 		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Fleet: o.Fleet, Audit: o.Audit,

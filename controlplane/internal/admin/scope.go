@@ -57,6 +57,7 @@ var scopes = map[string]rest.Scope{
 	"/rollouts/*":          {Area: access.Configuration, Bulk: true, PerWorkspace: true},
 	"/history/*":           {Area: access.Configuration, Bulk: true, PerWorkspace: true},
 	"/clustering/*":        {Area: access.Operations},
+	pathAlertTest:          {Area: access.Operations},
 	rest.PathTraffic:       {Area: access.Operations, PerWorkspace: true},
 	"/debug/*":             {Area: access.Operations, Filtered: true},
 	"/debug/requests/*":    {Area: access.Operations, Bulk: true, PerWorkspace: true},

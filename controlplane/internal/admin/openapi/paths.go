@@ -212,6 +212,7 @@ var summaries = map[string]string{
 	"POST /rollouts/{rollout}/pause":          "Pause a rollout",
 	"POST /rollouts/{rollout}/resume":         "Resume a rollout",
 	"POST /clustering/release":                "Make held data planes follow the store",
+	"POST /clustering/alerts/test":            "Send a test message to alert_webhook_url",
 	"GET /clustering/traffic":                 "Get traffic metrics for the last hour",
 	"GET /routes/explain":                     "Explain how a request would be handled",
 	"POST /routes/explain":                    "Explain how a request would be handled",

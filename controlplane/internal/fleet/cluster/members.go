@@ -107,6 +107,22 @@ func (c *Cluster) Members() []Member {
 	return WithoutReplaced(all)
 }
 
+// Leading reports whether this control plane runs the leader's jobs.
+func (c *Cluster) Leading() bool { return c.leader.Load() }
+
+// Rank returns how many members that were up at the last successful heartbeat started after this one. It orders
+// the members while the backend is down, when they can neither talk nor elect a leader.
+func (c *Cluster) Rank() (rank int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range c.members {
+		if m.Up() && cmp.Or(m.StartedAt.Compare(c.started), cmp.Compare(m.ID, c.id)) > 0 {
+			rank++
+		}
+	}
+	return rank
+}
+
 // WithoutReplaced sorts members by node ID, and omits those that are down and have a successor.
 func WithoutReplaced(all []Member) []Member {
 	slices.SortFunc(all, func(a, b Member) int { return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.Age, b.Age)) })

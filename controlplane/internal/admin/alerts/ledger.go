@@ -1,0 +1,109 @@
+package alerts
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+const (
+	metaAlerts = "alerts"
+	// storeTimeout bounds one read or write of the ledger.
+	storeTimeout = 3 * time.Second
+)
+
+// ledger is what the receiver has been told, by the fault's key.
+type ledger map[string]record
+
+// record is a fault whose beginning was posted. It has what the message about its end needs.
+type record struct {
+	Check    string `json:"check"`
+	Severity string `json:"severity"`
+	Title    string `json:"title"`
+	// Subject is the entity as text.
+	Subject   string `json:"subject"`
+	Kind      string `json:"kind"`
+	ID        string `json:"id"`
+	Name      string `json:"name,omitempty"`
+	Workspace string `json:"workspace,omitempty"`
+	// Flapping means that it began within flapWindow of its last end.
+	Flapping bool `json:"flapping,omitempty"`
+	// EndedAt is when its end was posted, or zero.
+	EndedAt time.Time `json:"ended_at,omitzero"`
+}
+
+func recordOf(p *problems.Problem) record {
+	return record{
+		Check:     p.Check,
+		Severity:  p.Severity,
+		Title:     p.Title,
+		Subject:   p.Entity.String(),
+		Kind:      p.Entity.Kind,
+		ID:        p.Entity.ID,
+		Name:      p.Entity.Name,
+		Workspace: p.Entity.Workspace,
+	}
+}
+
+// apply records that the changes were posted, and forgets the faults that ended long ago.
+func (l ledger) apply(now time.Time, changes []change) {
+	for _, c := range changes {
+		if c.fault == nil {
+			c.record.EndedAt = now
+		}
+		l[c.key] = c.record
+	}
+	maps.DeleteFunc(l, func(_ string, r record) bool { return !r.EndedAt.IsZero() && now.Sub(r.EndedAt) >= flapWindow })
+}
+
+// storedLedger is the ledger that leaders share.
+type storedLedger struct {
+	store store.Store
+	// unsaved is the ledger while the store refuses it, and otherwise nil.
+	unsaved ledger
+}
+
+// load reads the ledger each time, because another control plane may have led in between.
+func (s *storedLedger) load(ctx context.Context) (ledger, error) {
+	if told := s.unsaved; told != nil {
+		_ = s.save(ctx, told) // the first failure was logged
+		return told, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	told := ledger{}
+	err := s.store.View(ctx, func(tx store.Tx) error {
+		value, err := tx.Meta(metaAlerts)
+		if err == nil && json.Unmarshal(value, &told) != nil {
+			clear(told) // one repeated summary is better than no more alerts
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return nil, err
+	}
+	return told, nil
+}
+
+// save also works during a shutdown, so that the next start does not repeat the last message.
+func (s *storedLedger) save(ctx context.Context, told ledger) error {
+	s.unsaved = told
+	value, err := json.Marshal(told)
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
+	defer cancel()
+	_, err = s.store.Update(ctx, store.Info{Summary: "posted alerts"}, func(tx store.WriteTx) error { return tx.SetMeta(metaAlerts, value) })
+	if err == nil {
+		s.unsaved = nil
+	}
+	return err
+}

@@ -1,0 +1,121 @@
+package alerts
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+)
+
+const (
+	// maxTextBytes keeps a text in one post: Slack splits it at 4,000 characters, which could cut a code span.
+	maxTextBytes = 3800
+	// maxQuotedBytes bounds each quoted value, so that the first problem always fits.
+	maxQuotedBytes = 500
+	zeroWidthSpace = '\u200b'
+)
+
+// lookalikes replace the characters that keep a meaning in a code span. HTML entities would do for Slack, but
+// Markdown, which Mattermost uses, shows them undecoded there.
+var lookalikes = map[rune]rune{'`': '\'', '<': '‹', '>': '›', '&': '＆'}
+
+func (m *message) heading() string { return "Sluice on " + quote(m.ControlPlane) + ": " }
+
+// render returns the text in the syntax that Slack and Mattermost share: lines, code spans and <URL|label>.
+func (m *message) render() string {
+	var counts []string
+	if m.Began > 0 {
+		counts = append(counts, countProblems(m.Began)+" began")
+	}
+	if m.Ended > 0 {
+		counts = append(counts, countProblems(m.Ended)+" ended")
+	}
+
+	var text strings.Builder
+	text.WriteString(m.heading() + strings.Join(counts, ", ") + ".")
+	omitted := m.Began + m.Ended
+	for i := range m.Problems {
+		paragraph := "\n\n" + m.Problems[i].render()
+		if text.Len()+len(paragraph) > maxTextBytes {
+			break
+		}
+		text.WriteString(paragraph)
+		omitted--
+	}
+
+	if omitted > 0 {
+		fmt.Fprintf(&text, "\n\nAnd %d more. `sluice status` lists the current problems.", omitted)
+	}
+	return text.String()
+}
+
+func (e *entry) render() string {
+	if e.Status == statusEnded {
+		return "Ended: " + e.Title + ": " + quote(e.subject)
+	}
+
+	lines := []string{e.Title + " (" + e.Severity + "): " + quote(e.subject), quote(e.Message)}
+	if e.Cause != "" {
+		lines = append(lines, "Cause: "+quote(e.Cause))
+	}
+	if e.Fix != "" {
+		lines = append(lines, "Fix: "+quote(e.Fix))
+	}
+	if e.Flapping {
+		lines = append(lines, fmt.Sprintf("It keeps returning, so its next message comes when it has been gone for %.0f minutes.", flapWindow.Minutes()))
+	}
+	if e.Link != "" {
+		lines = append(lines, linkTo(e.Link))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func countProblems(n int) string {
+	if n == 1 {
+		return "1 problem"
+	}
+	return fmt.Sprintf("%d problems", n)
+}
+
+func linkTo(url string) string { return "<" + url + "|Open the web UI>" }
+
+// quote returns text as a code span on one line, in which Mattermost finds no mention, link or formatting. Slack can
+// find addresses there, so a zero-width space breaks each.
+func quote(text string) string {
+	var b strings.Builder
+	var previous rune
+	for _, r := range text {
+		if b.Len() >= maxQuotedBytes {
+			b.WriteRune('…')
+			break
+		}
+
+		if other, special := lookalikes[r]; special {
+			r = other
+		} else if !unicode.IsPrint(r) {
+			r = ' '
+		}
+		if continuesAddress(previous, r) {
+			b.WriteRune(zeroWidthSpace)
+		}
+		b.WriteRune(r)
+		previous = r
+	}
+
+	if b.Len() == 0 {
+		return "` `" // two backticks would open a longer span
+	}
+	return "`" + b.String() + "`"
+}
+
+// continuesAddress reports whether two characters can join the parts of a mention, a host name or a URL.
+func continuesAddress(first, second rune) bool {
+	switch first {
+	case '@', '#':
+		return second != ' '
+	case '.':
+		return unicode.IsLetter(second)
+	case ':':
+		return second == '/' || unicode.IsLetter(second)
+	}
+	return false
+}
