@@ -283,6 +283,33 @@ func TestChartValues(t *testing.T) {
 	}
 }
 
+func TestChartTakesTheAlertURLFromASecret(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	for _, mode := range []string{"hybrid", "ha", "single", "dbless"} {
+		for _, w := range workloads(t, renderChart(t, mode, "--set=alerts.existingSecret=chat")) {
+			got := ""
+			for _, v := range w.pod.Spec.Containers[0].Env {
+				if v.Name == "SLUICE_ALERT_WEBHOOK_URL" {
+					got = v.ValueFrom.SecretKeyRef.Name + "/" + v.ValueFrom.SecretKeyRef.Key
+				}
+			}
+
+			want := "chat/url"
+			if strings.HasSuffix(w.name, dataPlane) {
+				want = ""
+			}
+			expect(t, map[string][2]any{mode + " " + w.name: {got, want}})
+		}
+	}
+
+	for _, w := range workloads(t, renderChart(t, "hybrid", "--set=controlPlane.settings.alert_webhook_url=https://chat.example.com/hooks/key")) {
+		if strings.Contains(w.pod.String(), "hooks/key") {
+			t.Errorf("%s has the URL in its spec", w.name)
+		}
+	}
+}
+
 func TestChartMountsLuaPlugins(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()

@@ -309,6 +309,11 @@ serviceMonitor:
   interval: 30s
   labels: {}
 
+alerts:
+  # Secret with alert_webhook_url under the key "url". Control planes read it when they start.
+  # With networkPolicy.apiServer, another policy must let them reach the receiver.
+  existingSecret: ""
+
 # The alerts of files/sluice.rules.yml. Requires serviceMonitor.enabled.
 prometheusRule:
   enabled: false

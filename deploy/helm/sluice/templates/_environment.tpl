@@ -22,7 +22,7 @@ An upgrade therefore changes nothing for old pods or their replacements.
 {{- define "sluice.secretSettings" -}}
 {{- $secret := dict }}
 {{- range $key, $value := include "sluice.givenSettings" . | fromYaml }}
-{{- $sensitive := regexMatch "(^|_)(key|key_previous|password|token|secret|secret_id|conf)$|^(join|proxy_server|store_url|declarative_config_string|license_data)$" $key }}
+{{- $sensitive := regexMatch "(^|_)(key|key_previous|password|token|secret|secret_id|conf)$|^(alert_webhook_url|join|proxy_server|store_url|declarative_config_string|license_data)$" $key }}
 {{- if and $value (or $sensitive (gt (len $value) 4096)) }}{{ $_ := set $secret (print "SLUICE_" (upper $key)) $value }}{{ end }}
 {{- end }}
 {{- toJson $secret }}
@@ -106,6 +106,9 @@ or refers to the variable, or for images before 0.4.0, which refuse SLUICE_*_FIL
 {{- end }}
 {{- if $w.admin }}
 {{- $_ := set $references "SLUICE_PASSWORD" (dict "name" ($.Values.admin.existingSecret | default (print (include "sluice.name" $) "-admin")) "key" "token") }}
+{{- end }}
+{{- with and $w.control ($.Values.alerts).existingSecret }}
+{{- $_ := set $references "SLUICE_ALERT_WEBHOOK_URL" (dict "name" . "key" "url") }}
 {{- end }}
 {{- $storeSecret := $.Values.store.existingSecret | default ($secrets.store).name }}
 {{- if include "sluice.mountedStoreSecret" . }}
