@@ -20,6 +20,8 @@ const (
 	heartbeatInterval = 500 * time.Millisecond
 	// DownAfter is how long a control plane may miss heartbeats before it counts as down.
 	DownAfter = 3 * time.Second
+	// rankedFor is how long a silent member keeps its rank. A failing backend does not lose all members at once.
+	rankedFor = 30 * time.Second
 	// resignAfter is how long a leader's heartbeats must keep failing before it resigns. It outlasts a short pause
 	// of the backend, during which no other member could do better.
 	resignAfter = 10 * time.Second

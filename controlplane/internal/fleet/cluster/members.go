@@ -110,13 +110,13 @@ func (c *Cluster) Members() []Member {
 // Leading reports whether this control plane runs the leader's jobs.
 func (c *Cluster) Leading() bool { return c.leader.Load() }
 
-// Rank returns how many members that were up at the last successful heartbeat started after this one. It orders
-// the members while the backend is down, when they can neither talk nor elect a leader.
+// Rank returns how many members started after this one, as of the last successful heartbeat. It orders the
+// members while the backend is down, when they can neither talk nor elect a leader.
 func (c *Cluster) Rank() (rank int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.members {
-		if m.Up() && cmp.Or(m.StartedAt.Compare(c.started), cmp.Compare(m.ID, c.id)) > 0 {
+		if m.Age < rankedFor && cmp.Or(m.StartedAt.Compare(c.started), cmp.Compare(m.ID, c.id)) > 0 {
 			rank++
 		}
 	}
