@@ -18,14 +18,14 @@ const (
 	maxProblems = 500
 	// maxCauses bounds the services for which a message asks the data planes, and causeTimeout the wait for them.
 	maxCauses    = 10
-	causeTimeout = 2 * time.Second
+	causeTimeout = 5 * time.Second
 
 	statusBegan = "began"
 	statusEnded = "ended"
 )
 
 // kindsWithPage are the entities that have a page at KIND/ID in the web UI.
-var kindsWithPage = []string{"services", "routes", "upstreams", "plugins", "certificates"}
+var kindsWithPage = []string{"services", "routes", "upstreams", "certificates"}
 
 // message is the body of a post.
 type message struct {
