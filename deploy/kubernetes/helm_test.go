@@ -287,19 +287,19 @@ func TestChartTakesTheAlertURLFromASecret(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	for _, mode := range []string{"hybrid", "ha", "single", "dbless"} {
-		for _, w := range workloads(t, renderChart(t, mode, "--set=alerts.existingSecret=chat")) {
+		for _, pod := range podTemplates(renderChart(t, mode, "--set=alerts.existingSecret=chat")) {
 			got := ""
-			for _, v := range w.pod.Spec.Containers[0].Env {
+			for _, v := range pod.Spec.Containers[0].Env {
 				if v.Name == "SLUICE_ALERT_WEBHOOK_URL" {
 					got = v.ValueFrom.SecretKeyRef.Name + "/" + v.ValueFrom.SecretKeyRef.Key
 				}
 			}
 
 			want := "chat/url"
-			if strings.HasSuffix(w.name, dataPlane) {
+			if pod.Labels[nameLabel] == dataPlane {
 				want = ""
 			}
-			expect(t, map[string][2]any{mode + " " + w.name: {got, want}})
+			expect(t, map[string][2]any{mode + " " + pod.Labels[nameLabel]: {got, want}})
 		}
 	}
 
