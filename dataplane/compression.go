@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
@@ -18,29 +19,38 @@ const textTypes = `text/plain text/css text/csv text/javascript text/markdown te
 // minCompressedBytes is the shortest body that compression = on compresses.
 const minCompressedBytes = 256
 
-// gzipOptions returns the gzip settings, or nil if gzip is off.
-func (d *DataPlane) gzipOptions() *respond.Gzip {
+// compressionOptions returns the compression settings, or nil if compression is off.
+func (d *DataPlane) compressionOptions() *respond.Compression {
 	s := d.s
 	preset := func(name string) bool { return s.Bool("compression") && !s.IsSet(name) }
 	if !s.Bool("nginx_http_gzip") && !preset("nginx_http_gzip") {
 		if s.Bool("compression") {
 			d.log.Warn("ignored compression: nginx_http_gzip is set to off", "source", s.Source("nginx_http_gzip"))
 		}
+		if s.IsSet("compression_encodings") {
+			d.log.Warn("ignored compression_encodings: compression is off", "source", s.Source("compression_encodings"))
+		}
 		return nil
 	}
-	g := &respond.Gzip{
+
+	encodings := s.List("compression_encodings")
+	if s.IsSet("nginx_http_gzip_comp_level") && !slices.Contains(encodings, "gzip") {
+		d.log.Warn("ignored nginx_http_gzip_comp_level: compression_encodings does not list gzip", "source", s.Source("nginx_http_gzip_comp_level"))
+	}
+
+	c := &respond.Compression{
+		Encodings:       respond.Encodings(encodings, s.Int("nginx_http_gzip_comp_level")),
 		Types:           strings.Fields(strings.ToLower(s.String("nginx_http_gzip_types"))),
 		MinLength:       s.Size("nginx_http_gzip_min_length"),
-		Level:           s.Int("nginx_http_gzip_comp_level"),
 		Proxied:         s.String("nginx_http_gzip_proxied") != "off" || preset("nginx_http_gzip_proxied"),
 		Vary:            s.Bool("nginx_http_gzip_vary") || preset("nginx_http_gzip_vary"),
 		ObeyNoTransform: s.Bool("compression"),
 	}
 	if preset("nginx_http_gzip_types") {
-		g.Types = strings.Fields(textTypes)
+		c.Types = strings.Fields(textTypes)
 	}
 	if preset("nginx_http_gzip_min_length") {
-		g.MinLength = minCompressedBytes
+		c.MinLength = minCompressedBytes
 	}
-	return g
+	return c
 }

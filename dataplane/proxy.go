@@ -121,7 +121,7 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 		ErrorType:           errorType,
 		Errors:              templates,
 		MaxBody:             d.s.Size("nginx_http_client_max_body_size"),
-		Gzip:                d.gzipOptions(),
+		Compression:         d.compressionOptions(),
 		Charset:             d.s.String("nginx_http_charset"),
 		AccessLog:           access,
 		StreamLog:           streams,

@@ -2,12 +2,19 @@ package e2e
 
 import (
 	"bufio"
+	"context"
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // The upstream never ends a response, so each case also shows that nothing is held back.
@@ -73,4 +80,80 @@ func getFirstLine(t *testing.T, url string) *http.Response {
 		t.Errorf("%s: got %q, %v; want the first line", url, line, err)
 	}
 	return r
+}
+
+// Chromium and curl have their own decoders. The page has several blocks, and is larger than the encoders' windows.
+func TestCompressionWithRealClients(t *testing.T) {
+	t.Parallel()
+	testkit.Program(t, "chromium")
+	testkit.Program(t, "curl")
+
+	var text strings.Builder
+	for i := range 30_000 {
+		fmt.Fprintf(&text, "order %d\n", i*i)
+	}
+	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/html")
+		if r.URL.Path == "/orders" {
+			_, _ = io.WriteString(w, text.String())
+			return
+		}
+		_, _ = io.WriteString(w, comparingPage)
+	}))
+	t.Cleanup(up.Close)
+
+	// A page cannot set Accept-Encoding, so a route for each encoding does.
+	document := fmt.Sprintf(`{_format_version: "3.0", services: [{url: %q, routes: [{paths: [/]}`, up.URL)
+	for _, encoding := range []string{"br", "gzip"} {
+		document += fmt.Sprintf(`, {paths: [/%s], plugins: [{name: request-transformer, config: {replace: {headers: ["Accept-Encoding:%[1]s"]}}}]}`, encoding)
+	}
+	g := newGateway(t,
+		"SLUICE_COMPRESSION=on",
+		"SLUICE_COMPRESSION_ENCODINGS=zstd,br,gzip",
+		"KONG_DATABASE=off",
+		"KONG_DECLARATIVE_CONFIG_STRING="+document+"]}]}",
+	).startAndWait()
+
+	for _, encoding := range []string{"zstd", "br", "gzip"} {
+		got := runClient(t, "curl", "-sS", "--compressed", "-H", "Accept-Encoding: "+encoding, "-w", "%header{content-encoding}", g.proxy.base+"/orders")
+		if got != text.String()+encoding {
+			t.Errorf("curl with %s: got %d bytes that end in %q", encoding, len(got), got[max(len(got)-30, 0):])
+		}
+	}
+
+	page := runClient(t, "chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-background-networking",
+		"--user-data-dir="+t.TempDir(), "--dump-dom", g.proxy.base+"/")
+	if !strings.Contains(page, "zstd=true br=true gzip=true") {
+		t.Errorf("Chromium shows %s", page)
+	}
+}
+
+// comparingPage shows the encoding of each response, and whether it decodes to the orders. Its requests are
+// synchronous, so they end before the page has loaded.
+const comparingPage = `<body><script>
+let want = "";
+for (let i = 0; i < 30000; i++) want += "order " + i * i + "\n";
+for (const path of ["/orders", "/br/orders", "/gzip/orders"]) {
+  const request = new XMLHttpRequest();
+  request.open("GET", path, false);
+  request.send();
+  document.body.append(request.getResponseHeader("Content-Encoding") + "=" + (request.responseText === want) + " ");
+}
+</script>`
+
+// runClient returns the standard output of a program.
+func runClient(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Stderr = &stderr
+	cmd.WaitDelay = 5 * time.Second
+	out, err := cmd.Output()
+	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+		t.Fatalf("%s: %v\n%s", name, err, stderr.String())
+	}
+	return string(out)
 }

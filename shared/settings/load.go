@@ -480,6 +480,7 @@ var blockPrefixes = []string{"nginx_http_", "nginx_proxy_", "nginx_location_"}
 func (l *loader) checkRelatedSettings() {
 	s := &l.Settings
 	l.checkServers()
+	l.checkCompressionEncodings()
 	l.warnAboutListenerFlags()
 	l.warnAboutKongFallback()
 

@@ -180,7 +180,17 @@ var proxyKeys = []Key{
 		Default:     "off",
 		Planes:      DataPlane,
 		Own:         true,
-		Description: "Compress HTML, CSS, JavaScript, JSON, XML and other text responses of 256 bytes or more with gzip. It changes the defaults of the nginx_http_gzip settings; those that are set still apply.",
+		Description: "Compress HTML, CSS, JavaScript, JSON, XML and other text responses of 256 bytes or more, with one of compression_encodings. It changes the defaults of the nginx_http_gzip settings; those that are set still apply.",
+	},
+	{
+		Name:    "compression_encodings",
+		Kind:    List,
+		Default: "gzip",
+		Planes:  DataPlane,
+		OneOf:   []string{"zstd", "br", "gzip"},
+		Own:     true,
+		Description: "Encodings for compressed responses, such as zstd,br,gzip. The client's q-values choose among them, and this order breaks ties. " +
+			"It needs compression or nginx_http_gzip. The nginx_http_gzip settings apply to all encodings, except the level.",
 	},
 	{
 		Name:        "error_default_type",
@@ -365,7 +375,7 @@ var proxyKeys = []Key{
 		Kind:        Bool,
 		Default:     "off",
 		Planes:      DataPlane,
-		Description: "Compress responses for clients that accept gzip, unless the upstream already compressed them.",
+		Description: "Compress responses for clients that accept one of compression_encodings, unless the upstream already compressed them.",
 	},
 	{
 		Name:        "nginx_http_gzip_types",
@@ -390,7 +400,7 @@ var proxyKeys = []Key{
 		Planes:      DataPlane,
 		Min:         1,
 		Max:         9,
-		Description: "gzip compression level.",
+		Description: "gzip compression level. zstd and Brotli have fixed levels.",
 	},
 	{
 		Name:        "nginx_http_gzip_proxied",

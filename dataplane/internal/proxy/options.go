@@ -57,10 +57,10 @@ type Options struct {
 	RequestDebug bool
 	DebugToken   string
 	ErrorType    pdk.ErrorType
-	Errors       *pdk.ErrorTemplates // custom error bodies; nil uses the defaults
-	MaxBody      int64               // request body limit in bytes; 0 means no limit
-	Gzip         *respond.Gzip       // nil disables compression
-	Charset      string              // added to text content types that have no charset; "" means UTF-8, "off" disables
+	Errors       *pdk.ErrorTemplates  // custom error bodies; nil uses the defaults
+	MaxBody      int64                // request body limit in bytes; 0 means no limit
+	Compression  *respond.Compression // nil disables compression
+	Charset      string               // added to text content types that have no charset; "" means UTF-8, "off" disables
 	AccessLog    *accesslog.Log
 	StreamLog    *accesslog.Log // access log for streams
 	Counters     *counters.Set  // nil disables traffic metrics

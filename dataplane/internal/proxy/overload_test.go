@@ -74,7 +74,8 @@ func TestRefusedReservationFailsClosed(t *testing.T) {
 	t.Cleanup(up.Close)
 
 	memory := budget.New(budget.Options{Limit: 64 << 10})
-	g := newGateway(t, func(o *proxy.Options) { o.Memory, o.Gzip = memory, &respond.Gzip{Types: []string{"*"}, Level: 1} }, budgetIgnoringPlugin)
+	compression := &respond.Compression{Encodings: respond.Encodings([]string{"gzip"}, 1), Types: []string{"*"}}
+	g := newGateway(t, func(o *proxy.Options) { o.Memory, o.Compression = memory, compression }, budgetIgnoringPlugin)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": up.URL}),
 		g.change("routes", schema.Object{"paths": []any{"/"}, "strip_path": false, "service": schema.Object{"id": serviceID}}),

@@ -43,8 +43,8 @@ func (resp *clientResponse) send(x *pdk.Exchange, r Responder) {
 	if rc.access != nil {
 		rc.access.WrapResponse(x)
 	}
-	if p.o.Gzip != nil {
-		filter = p.o.Gzip.Apply(x, p.o.Product, filter)
+	if p.o.Compression != nil {
+		filter = p.o.Compression.Apply(x, p.o.Product, filter)
 	}
 	rc.traffic.EndPending()
 	rc.share.CountResponse(x)
