@@ -19,10 +19,10 @@ const (
 		lua_socket_* lua_thread_cache_max_entries lua_worker_thread_vm_pool_size
 		ssl_dhparam ssl_prefer_server_ciphers ssl_session_* ssl_stapling_* *_ssl_session_reuse ssl_password_file
 		geo map split_clients types default_type upstream zone limit_req_zone limit_req_status limit_req_log_level limit_conn_zone
-		limit_conn_status limit_conn_log_level proxy_cache_path proxy_wasm_* brotli_* gzip_disable gzip_http_version`
+		limit_conn_status limit_conn_log_level proxy_cache_path proxy_wasm_* gzip_disable gzip_http_version`
 
 	// trafficDirectives change what clients or upstreams see, or what is logged.
-	trafficDirectives = `access_log log_by_lua* absolute_redirect add_after_body add_before_body add_trailer addition_types brotli charset*
+	trafficDirectives = `access_log log_by_lua* absolute_redirect add_after_body add_before_body add_trailer addition_types brotli* charset*
 		source_charset override_charset chunked_transfer_encoding client_body_timeout client_header_timeout error_page etag expires
 		gunzip gzip* if_modified_since max_ranges merge_slashes mirror* more_clear_headers more_set_headers msie_* port_in_redirect
 		recursive_error_pages resolver satisfy send_timeout server_name* set slice sub_filter* subs_filter* userid* zstd*
@@ -41,7 +41,7 @@ var inertValues = map[string][]string{
 	"access_log": {"off"}, "auth_basic": {"off"}, "auth_request": {"off"}, "brotli": {"off"}, "charset": {"UTF-8", "utf-8"}, "expires": {"off"},
 	"gzip": {"off"}, "modsecurity": {"off"}, "proxy_cache": {"off"}, "proxy_http_version": {"1.1"}, "proxy_protocol": {"off"}, "satisfy": {"all"},
 	"ssl_early_data": {"off"}, "ssl_ocsp": {"off"}, "ssl_reject_handshake": {"off"}, "ssl_stapling": {"off"}, "underscores_in_headers": {"on"},
-	"proxy_ssl_server_name": {"on"}, "client_max_body_size": {"0"},
+	"proxy_ssl_server_name": {"on"}, "client_max_body_size": {"0"}, "brotli_static": {"off"},
 }
 
 // directiveHints suggest replacements for unsupported directives.
@@ -56,7 +56,11 @@ var directiveHints = []struct{ names, hint string }{
 	{"lua_ssl_trusted_certificate", "set lua_ssl_trusted_certificate"},
 	{"*_ssl_verify *_ssl_trusted_certificate", "nginx_proxy_proxy_ssl_verify and nginx_proxy_proxy_ssl_trusted_certificate apply to all services"},
 	{"*_ssl_certificate *_ssl_certificate_key", "use client_ssl"},
-	{"brotli", "use nginx_http_gzip"},
+	{"brotli", "set compression = on and compression_encodings = br,gzip"},
+	{"zstd", "set compression = on and compression_encodings = zstd,gzip"},
+	{"brotli_types zstd_types", "nginx_http_gzip_types applies to all compression_encodings"},
+	{"brotli_min_length zstd_min_length", "nginx_http_gzip_min_length applies to all compression_encodings"},
+	{"brotli_* zstd_*", "compression_encodings compresses each response as it passes, with a fixed level and window"},
 	{"server", "nothing listens on its addresses"},
 }
 

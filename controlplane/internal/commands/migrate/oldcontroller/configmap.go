@@ -112,6 +112,10 @@ func (in *Installation) readKey(r *Report, key, value string) {
 		in.carry(r, "key "+key, "proxy.http2", isTrue(value))
 	case key == "log-format-upstream":
 		in.readLogFormat(r, key, value)
+	case key == "enable-brotli" && isTrue(value):
+		in.configure(r, key, in.brotliSettings())
+	case brotliKeys[key] != "" && isTrue(in.config["enable-brotli"]):
+		in.readBrotliKey(r, key, value)
 	case isOneOf(key, "log-format-escape-json log-format-escape-none") && in.config["log-format-upstream"] != "":
 	case !isTrue(value):
 		return

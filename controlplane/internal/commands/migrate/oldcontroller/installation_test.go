@@ -165,6 +165,15 @@ var cases = map[string][]string{
 		"key gzip-level is not", "!-> dataPlane.settings",
 	},
 	"gzip": {withKeys("use-gzip: 'true', gzip-types: a/b"), `gzip="on"`, `gzip_types="a/b"`},
+	"Brotli": {
+		withKeys("enable-brotli: 'true', brotli-types: a/b, gzip-types: c/d"),
+		`compression_encodings="br"`, `gzip="on"`, `gzip_vary="on"`, `gzip_types="a/b"`, `gzip_min_length="20"`,
+	},
+	"Brotli and gzip": {
+		withKeys("enable-brotli: 'true', brotli-types: a/b, use-gzip: 'true', gzip-types: c/d"),
+		`compression_encodings="br,gzip"`, `gzip_types="c/d"`, "key brotli-types is not",
+	},
+	"Brotli off": {withKeys("enable-brotli: 'false', brotli-types: a/b"), "!compression_encodings", "!gzip_types"},
 	"log format": {
 		withKeys("log-format-upstream: $status $req_id $namespace, log-format-escape-json: 'true'"),
 		"escape=json '$status $request_id", "$namespace is empty",
