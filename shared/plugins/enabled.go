@@ -72,7 +72,7 @@ func enable(
 	for _, name := range missing {
 		hint := "install kong/plugins/" + name + "/handler.lua in lua_package_path"
 		if slices.Contains(lacking, name) {
-			hint = "Sluice does not have this plugin of Kong Enterprise"
+			hint = "Sluice does not have this plugin of Kong Enterprise" + substitutes[name]
 		} else if near := intendedName(name, append(compiled.Names(), "bundled")); near != "" {
 			hint = "did you mean " + near + "? If not, " + hint
 		}

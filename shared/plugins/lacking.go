@@ -13,11 +13,17 @@ var lacking = strings.Fields(`ace ai-aws-guardrails ai-azure-content-safety ai-c
 	tls-handshake-modifier tls-metadata-headers vault-auth websocket-size-limit websocket-validator
 	xml-threat-protection`)
 
+// substitutes says what to use in place of a lacking plugin, and names the how-to that shows it.
+var substitutes = map[string]string{
+	"jq":        `; use the advanced transformers or Lua, as in the how-to "Replace the jq plugin"`,
+	"kafka-log": `; use tcp-log and a log shipper, as in the how-to "Send logs to Kafka"`,
+}
+
 // lackingErrors returns the error for a config of each such plugin. A custom plugin may still have the name.
 func lackingErrors() map[string]string {
 	messages := make(map[string]string, len(lacking))
 	for _, name := range lacking {
-		messages[name] = "plugin '" + name + "' not enabled; it is a Kong Enterprise plugin that Sluice does not have"
+		messages[name] = "plugin '" + name + "' not enabled; it is a Kong Enterprise plugin that Sluice does not have" + substitutes[name]
 	}
 	return messages
 }
