@@ -17,7 +17,7 @@ wanted=("${for_images[@]}" rpm:rpm gcc:build-essential
   squid:squid docker-registry:docker-registry skopeo:skopeo debootstrap:debootstrap websocketd:websocketd nft:nftables
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
   /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
-  /usr/share/doc/lua-dkjson:lua-dkjson)
+  /usr/share/doc/lua-dkjson:lua-dkjson /usr/share/doc/rsyslog-kafka:rsyslog-kafka kcat:kcat)
 if [ "${1:-}" = --images ]; then wanted=("${for_images[@]}"); fi
 
 PATH="$PATH:/usr/sbin:/sbin"

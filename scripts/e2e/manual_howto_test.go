@@ -21,6 +21,7 @@ var howToSetups = map[string]func(h *howTo){
 	"caching":            func(h *howTo) { h.install("redis-server", "redis-cli") },
 	"forward-auth":       func(h *howTo) { h.install("opa") },
 	"grpc":               func(h *howTo) { h.install("etcd", "grpcurl") },
+	"kafka-logs":         setUpKafkaHowTo,
 	"ldap-auth-advanced": func(h *howTo) { h.install("slapd") },
 	"partials":           func(h *howTo) { h.install("redis-server", "redis-cli") },
 	"s3-and-registries":  func(h *howTo) { h.install("rclone", "docker-registry", "skopeo") },

@@ -78,6 +78,8 @@ func omissionOf(d directive) (o omission, omitted bool) {
 		return omission{lostLimit, o.what + ", so this rate limit is not enforced"}, true
 	case limitSetting(d) != "":
 		return omission{lostBehavior, o.what + ", which decides what requests are accepted: on the data planes, set " + limitSetting(d)}, true
+	case names{"brotli*", "zstd*"}.has(d.Name) && args != "off":
+		return omission{lostTuning, o.what + ", for which the data planes have the setting compression_encodings"}, true
 	case tuningDirectives.has(d.Name):
 		return omission{lostTuning, o.what + ", which only tunes nginx"}, true
 	case equalAnnotations[d.Name] != "" && len(d.Args) == 1:
