@@ -27,6 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/usage"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/geoip"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
@@ -102,6 +103,8 @@ type DataPlane struct {
 	conns           connLimiters
 	proxy           *proxy.Proxy
 	recent          *requestlog.Buffer // nil if debug_requests_max is 0
+	countries       *geoip.Database    // nil without geoip_database
+	countryUse      countryUse
 	server          *server.Server
 	client          *controlclient.Client
 	logLevel        *logging.Switch
@@ -317,6 +320,9 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("memory monitor", d.watchMemory))       //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("TLS settings", d.tls.Run))             //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("shared Redis", d.sharedRedis.run))     //nolint:contextcheck // same reason as above
+	if d.countries != nil {
+		group.Add(lifecycle.Func("countries", d.countries.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
+	}
 	if d.auth.issued != nil {
 		group.Add(lifecycle.Func("identity", d.auth.issued.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}

@@ -109,6 +109,7 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 		RealIPHeader:        d.s.String("real_ip_header"),
 		RealIPRecursive:     d.s.Bool("real_ip_recursive"),
 		TrustProxiedHeaders: trustsProxiedHeaders(d.s),
+		Countries:           d.openCountries(),
 		Tracing:             parseInstrumentations(d.s.List("tracing_instrumentations")),
 		TraceRate:           d.s.Share("tracing_sampling_rate"),
 		Headers:             parseHeadersSetting(d.s.List("headers")),

@@ -52,6 +52,8 @@ type statusReporter struct {
 	shortages func() []pluginhost.Shortage
 	// tls returns the state of the TLS settings.
 	tls func() []tlssource.Status
+	// countryFault is DataPlane.countryFault. It may be nil.
+	countryFault func() (fault string, stale bool)
 	// tracingOff means that tracing_instrumentations selects no spans.
 	tracingOff bool
 	// cacheDir is the directory of the disk cache.
@@ -85,6 +87,12 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if r.cacheError != nil {
 		fields["cache_error"] = r.cacheError()
+	}
+	if r.countryFault != nil {
+		if fault, stale := r.countryFault(); fault != "" {
+			fields["geoip_error"] = fault
+			fields["geoip_stale"] = stale
+		}
 	}
 
 	if r.leases != nil {

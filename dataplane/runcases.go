@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -61,6 +62,9 @@ func RunCases(ctx context.Context, o Options, c Cases) (failed int, err error) {
 	}
 	if err := d.applyInSandbox(ctx, c.Entities); err != nil {
 		return 0, err
+	}
+	if fault, _ := d.countryFault(); fault != "" {
+		return 0, fmt.Errorf("geoip_database: %s", fault)
 	}
 	report := file.Run(&sandbox.Client{Sandbox: box, Proxy: d.proxy, Plan: d.plans.Current(), Limits: headerLimits(d.s)}, routes)
 	return report.Failed, c.write(report)

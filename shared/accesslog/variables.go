@@ -134,6 +134,9 @@ func (s variableScope) lookup(name string) (templatePart, error) {
 	if value := streamVariables[name]; value != nil && s.stream {
 		return templatePart{value: value}, nil
 	}
+	if name == "geoip2_country_code" || name == "geoip2_city_country_code" { // as in ingress-nginx
+		name = "sluice_country"
+	}
 	if s.readsUpstreamHeader != nil && (strings.HasPrefix(name, "upstream_http_") || strings.HasPrefix(name, "upstream_cookie_")) {
 		*s.readsUpstreamHeader = true
 	}

@@ -10,6 +10,8 @@ import (
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // namespaces are the first components of field names.
@@ -115,6 +117,9 @@ func stringLiteral(e ast.Expr) (string, bool) {
 func (f field) presenceField() field {
 	return field{cel.BoolType, func(in *input) ref.Val {
 		v := f.get(in)
-		return types.Bool(v != types.NullValue && !isMissingKey(v))
+		if isError(v, pdk.ErrNoCountryData) {
+			return v
+		}
+		return types.Bool(v != types.NullValue && !isError(v, errNoKey))
 	}}
 }

@@ -166,6 +166,8 @@ func (p *celProgram) eval(in *input) (bool, error) {
 	switch {
 	case in.limitErr != nil:
 		return false, fmt.Errorf("%w: %w", ErrLimit, in.limitErr)
+	case in.countryErr != nil: // with the fallback, a missing file would lift a denial
+		return false, in.countryErr
 	case p.fallback != nil:
 		return *p.fallback, nil
 	case err == nil:

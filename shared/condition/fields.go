@@ -28,6 +28,8 @@ type input struct {
 	values []ref.Val
 	// limitErr is set when a field was too large to read.
 	limitErr error
+	// countryErr is set when the country was read on a node that has no data.
+	countryErr error
 }
 
 // ResolveName implements cel.Activation.
@@ -71,6 +73,8 @@ func fixedField(name string) (field, bool) {
 		return stringField(func(in *input) string { return formatIP(in.q.Source) }), true
 	case "net.src.port":
 		return field{cel.IntType, func(in *input) ref.Val { return types.Int(in.q.Source.Port()) }}, true
+	case "net.src.country":
+		return field{cel.NullableType(cel.StringType), clientCountry}, true
 	case "net.dst.ip":
 		return stringField(func(in *input) string { return formatIP(in.q.Destination) }), true
 	case "net.dst.port":
@@ -145,9 +149,9 @@ func lookupField(path []string) (field, bool) {
 
 var errNoKey = errors.New("no such key")
 
-func isMissingKey(v ref.Val) bool {
+func isError(v ref.Val, target error) bool {
 	err, ok := v.(*types.Err)
-	return ok && errors.Is(err, errNoKey)
+	return ok && errors.Is(err, target)
 }
 
 func orZero[T any](p *T) *T {
@@ -155,6 +159,19 @@ func orZero[T any](p *T) *T {
 		return new(T)
 	}
 	return p
+}
+
+// clientCountry returns null for an address without a country, and an error if the node cannot tell.
+func clientCountry(in *input) ref.Val {
+	code, err := in.x.Country()
+	switch {
+	case err != nil:
+		in.countryErr = err
+		return types.WrapErr(err)
+	case code == "":
+		return types.NullValue
+	}
+	return types.String(code)
 }
 
 func formatIP(a netip.AddrPort) string {

@@ -17,7 +17,7 @@ func (x *Exchange) Detach() *Exchange {
 		Route: x.Route, Service: x.Service, Consumer: x.Consumer, Credential: x.Credential,
 		ConsumerGroups: slices.Clone(x.ConsumerGroups), Groups: slices.Clone(x.Groups),
 		MatchedPrefix: x.MatchedPrefix, View: x.View, Errors: x.Errors, Workspace: x.Workspace, WorkspaceName: x.WorkspaceName,
-		ID: x.ID, Revision: x.Revision, DefaultWorkspaceID: x.DefaultWorkspaceID,
+		ID: x.ID, Revision: x.Revision, DefaultWorkspaceID: x.DefaultWorkspaceID, Countries: x.Countries,
 		Start: x.Start, AccessDone: x.AccessDone, UpstreamSent: x.UpstreamSent, UpstreamFirst: x.UpstreamFirst, HeaderDone: x.HeaderDone, Done: x.Done,
 		Tries: slices.Clone(x.Tries), Source: x.Source, Waited: x.Waited, Relayed: x.Relayed, exited: x.exited,
 		forwarded: x.forwarded, hasForwarded: x.hasForwarded, caller: x.caller.clone(),

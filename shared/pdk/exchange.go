@@ -62,6 +62,9 @@ type Exchange struct {
 	// Errors holds custom bodies for gateway-generated errors. If it is nil, the defaults are used.
 	// For the host.
 	Errors *ErrorTemplates
+	// Countries backs [Exchange.Country]. It is nil without the setting geoip_database.
+	// For the host.
+	Countries Countries
 	// Workspace is the ID of the route's workspace, or "" for the default workspace. WorkspaceName is
 	// its name.
 	Workspace, WorkspaceName string

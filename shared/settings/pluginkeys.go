@@ -32,6 +32,15 @@ var pluginKeys = []Key{
 		Planes:      BothPlanes,
 		Description: "Command that prints the server's plugin information as JSON, or a .json file with that output. Defaults to /usr/local/bin/xxx -dump.",
 	},
+	{
+		Name:   "geoip_database",
+		Kind:   Path,
+		Planes: BothPlanes,
+		Own:    true,
+		Description: "MaxMind-format file with the countries of addresses, such as GeoLite2-Country.mmdb, for geo-restriction, conditions and logs. " +
+			"A data plane follows changes within a minute. A control plane does not read the file: there, the setting lets Ingresses use " +
+			"$geoip2_country_code.",
+	},
 }
 
 // luaKeys are the settings of Lua.

@@ -129,6 +129,7 @@ func (rc *requestContext) bind(p *Proxy, current *plan.Plan, x *pdk.Exchange) {
 	rc.plan = current
 	rc.x = x
 	rc.response.rc = rc
+	x.Countries = p.o.Countries
 }
 
 // beginRequest returns the exchange's requestContext and initializes what every request needs: the

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/shared/condition"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Explain reports how Serve would handle a request under the current plan.
@@ -65,7 +66,7 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 }
 
 // explainPlugins adds the plugins of a chain to out. It returns an error only if a plugin's condition
-// exceeded an evaluation limit. Other condition errors may not occur in a real request, where earlier
+// exceeded an evaluation limit or lacks country data. Other condition errors may not occur in a real request, where earlier
 // plugins have run. As in such a request, the consumer is unknown until a plugin has authenticated it.
 func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Routed, out *explain.Explanation) (limitErr error) {
 	x := rc.x
@@ -97,7 +98,8 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 			} else {
 				step.ConditionError = err.Error()
 			}
-			if limitErr == nil && !inst.IsLogOnly() && errors.Is(err, condition.ErrLimit) {
+			undecided := errors.Is(err, condition.ErrLimit) || errors.Is(err, pdk.ErrNoCountryData)
+			if limitErr == nil && !inst.IsLogOnly() && undecided {
 				limitErr = fmt.Errorf("condition of plugin %s: %w", inst.Plugin.Name, err)
 			}
 		}

@@ -40,6 +40,8 @@ type Options struct {
 	RealIPRecursive bool
 	// TrustProxiedHeaders says that a peer that sends a PROXY header also writes the HTTP headers.
 	TrustProxiedHeaders bool
+	// Countries finds the countries of clients. It is nil without geoip_database.
+	Countries pdk.Countries
 	// Ports maps listener ports to the ports that clients connect to. Unlisted ports map to themselves.
 	Ports map[uint16]uint16
 	// Tracing selects the instrumentations enabled for all requests. TraceRate is the fraction of

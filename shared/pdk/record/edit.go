@@ -18,6 +18,7 @@ var builtinFields = map[string]bool{
 	"request": true, "upstream_uri": true, "upstream_status": true, "response": true, "latencies": true, "tries": true,
 	"authenticated_entity": true, "route": true, "service": true, "consumer": true, "client_ip": true, "started_at": true,
 	"source": true, "workspace": true, "workspace_name": true, "sluice_revision": true, "session": true, "upstream": true,
+	"sluice_country": true,
 }
 
 // applyEdits applies edits to the log entry in b[from:].

@@ -111,6 +111,8 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = appendConsumer(b, x.Consumer)
 	}
 
+	country, _ := x.Country() // without data, the member is omitted
+	b = appendMember(b, `,"sluice_country":`, country)
 	b = append(b, `,"client_ip":"`...)
 	b = x.Request.Client.Addr().Unmap().AppendTo(b)
 	b = append(b, `","started_at":`...)

@@ -45,6 +45,13 @@ func nodeProblems(n *nodelist.NodeInfo) (found []*Problem) {
 	if n.Report.CacheError != "" {
 		found = append(found, diskUnwritable.at(node, "its configuration would not survive a restart: %s", n.Report.CacheError))
 	}
+	if fault := n.Report.GeoIPError; fault != "" {
+		outcome := "requests that a rule checks by country fail"
+		if n.Report.GeoIPStale {
+			outcome = "the last good data stays in use"
+		}
+		found = append(found, geoipNotLoaded.at(node, "geoip_database is not loaded, so %s: %s", outcome, fault).errorIf(!n.Report.GeoIPStale))
+	}
 	if since := n.Report.OutageSharesSince; since != 0 {
 		found = append(found, outageShares.at(node, "it cannot lease quota since %s, so its cluster limits admit only its share",
 			formatTime(time.Unix(since, 0))))

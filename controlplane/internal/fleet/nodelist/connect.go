@@ -139,6 +139,7 @@ func (n *Node) describe(p *Process, now time.Time) {
 		n.bootID = p.BootID
 		n.report.Draining = false
 		n.report.CacheError = ""
+		n.report.GeoIPError = ""
 	}
 	n.Hostname = p.Hostname
 	n.IP = p.IP

@@ -98,6 +98,8 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.Draining = r.Draining
 	n.report.Waiting = r.Waiting
 	n.report.CacheError = r.CacheError
+	n.report.GeoIPError = r.GeoIPError
+	n.report.GeoIPStale = r.GeoIPStale
 	n.report.Dependencies = r.Dependencies
 	n.report.SharedRedis = r.SharedRedis
 	n.report.Shortages = r.Shortages

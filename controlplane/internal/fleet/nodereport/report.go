@@ -38,6 +38,9 @@ type Report struct {
 	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
 	// CacheError is why the node's configuration would not survive a restart, or "".
 	CacheError string `json:"cache_error,omitempty"`
+	// GeoIPError is why the file of geoip_database is not in use, or "". GeoIPStale means that an earlier version is.
+	GeoIPError string `json:"geoip_error,omitempty"`
+	GeoIPStale bool   `json:"geoip_stale,omitempty"`
 	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
 	// TracingOff means that the node records no spans. Older nodes do not say.
@@ -154,6 +157,7 @@ func Parse(b []byte) (r Report) {
 	}
 
 	r.CacheError = strings.ToValidUTF8(r.CacheError[:min(len(r.CacheError), maxDetail)], "")
+	r.GeoIPError = strings.ToValidUTF8(r.GeoIPError[:min(len(r.GeoIPError), maxDetail)], "")
 	if i := r.Integrity; i != nil {
 		for _, s := range []*string{&i.Kind, &i.ID, &i.Message} {
 			*s = (*s)[:min(len(*s), maxDetail)]
