@@ -36,6 +36,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/filelog"
 	"github.com/sluice-gateway/sluice/shared/plugins/forwardauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/forwardproxy"
+	"github.com/sluice-gateway/sluice/shared/plugins/georestriction"
 	"github.com/sluice-gateway/sluice/shared/plugins/graphqlratelimitingadvanced"
 	"github.com/sluice-gateway/sluice/shared/plugins/grpcgateway"
 	"github.com/sluice-gateway/sluice/shared/plugins/grpcweb"
@@ -115,6 +116,7 @@ var All = []*pdk.Plugin{
 	withHints(forwardauth.Plugin, forwardauth.Hints),
 	withHints(opa.Plugin, opa.Hints),
 	withHints(forwardproxy.Plugin, forwardproxy.Hints),
+	withHints(georestriction.Plugin, georestriction.Hints),
 	withHints(grpcgateway.Plugin, grpcgateway.Hints),
 	withHints(grpcweb.Plugin, grpcweb.Hints),
 	withHints(hmacauth.Plugin, hmacauth.Hints),

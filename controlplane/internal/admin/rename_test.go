@@ -205,6 +205,8 @@ func TestEveryListOfNamesIsDeclared(t *testing.T) {
 		"ai-prompt-guard deny_patterns":      "it matches prompts",
 		"bot-detection deny":                 "it matches user agents",
 		"canary groups":                      "it picks an upstream by ACL groups",
+		"geo-restriction allow":              "it has countries",
+		"geo-restriction deny":               "it has countries",
 		"ip-restriction allow":               "it has addresses",
 		"ip-restriction deny":                "it has addresses",
 		"ldap-auth-advanced groups_required": "it has groups of the directory",

@@ -74,6 +74,18 @@ func TestWatchingAccessDoesNotAllocate(t *testing.T) {
 	}
 }
 
+func TestCountriesDoNotAllocate(t *testing.T) {
+	g := newCountryGateway(t, testCountries(t))
+	g.serveWithPlugins(zeroAllocUpstream(t), `"name":"geo-restriction","config":{"allow":["DE"]}`)
+	once := g.keepAliveClient()
+	for range 100 {
+		once()
+	}
+	if got := testing.AllocsPerRun(500, once); got > 0 {
+		t.Errorf("%v allocations a request, want 0", got)
+	}
+}
+
 func TestRefundsDoNotAllocate(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serve(

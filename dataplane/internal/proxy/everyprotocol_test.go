@@ -79,6 +79,7 @@ func newSecureGateway(t *testing.T, more ...*pdk.Plugin) *secureGateway {
 		o.Recent = g.recent
 		o.TrustedIPs = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 		o.RealIPHeader = "X-Real-IP"
+		o.Countries = testCountries(t)
 	}, more...)
 
 	listeners, err := settings.ParseListeners("127.0.0.1:0 ssl http2, 127.0.0.1:0 quic")

@@ -25,9 +25,6 @@ var Plugin = &pdk.Plugin{
 	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
 }
 
-// maxAddressLength is the length of the longest IPv6 address.
-const maxAddressLength = 39
-
 var pluginSchema = &schema.Schema{
 	Name: "ip-restriction",
 	Fields: []schema.Field{
@@ -116,21 +113,9 @@ func (p *plugin) checkClientIP(x *pdk.Exchange) error {
 // describe returns the reason for refusing an address.
 func (p *plugin) describe(x *pdk.Exchange, a netip.Addr) string {
 	t := &x.Text
-	address := reason.Plain(t.Commit(a.AppendTo(t.Reserve(maxAddressLength))))
+	address := reason.ClientAddress(x)
 	if i := p.deny.Index(a); i >= 0 {
-		return reason.Format(t, "the client address is in deny: %v matches %v%v", address, p.config.Deny[i], ignoredForwarding(&x.Request))
+		return reason.Format(t, "the client address is in deny: %v matches %v%v", address, p.config.Deny[i], reason.IgnoredForwarding(&x.Request))
 	}
-	return reason.Format(t, "the client address is not in allow: got %v, expected %v%v", address, p.config.Allow, ignoredForwarding(&x.Request))
-}
-
-// ignoredForwarding returns a clause if the client address is the peer's, although a header may name another.
-func ignoredForwarding(q *pdk.Request) reason.Plain {
-	forwarded := q.Header.Has("X-Forwarded-For") || q.Header.Has("X-Real-IP")
-	switch {
-	case !forwarded || q.Client.Addr() != q.Peer.Addr():
-		return ""
-	case q.Trusted:
-		return "; that is the address of a trusted proxy, and the header that real_ip_header names gave no other"
-	}
-	return "; the request has X-Forwarded-For or X-Real-IP, which is ignored because that address is not in trusted_ips"
+	return reason.Format(t, "the client address is not in allow: got %v, expected %v%v", address, p.config.Allow, reason.IgnoredForwarding(&x.Request))
 }

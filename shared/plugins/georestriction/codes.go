@@ -1,0 +1,42 @@
+package georestriction
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// countryCodes are the assigned codes of ISO 3166-1 alpha-2, and XK, which databases use for Kosovo. They are sorted.
+var countryCodes = strings.Fields(`
+	AD AE AF AG AI AL AM AO AQ AR AS AT AU AW AX AZ BA BB BD BE BF BG BH BI BJ BL BM BN BO BQ BR BS BT BV BW BY BZ CA CC CD CF CG
+	CH CI CK CL CM CN CO CR CU CV CW CX CY CZ DE DJ DK DM DO DZ EC EE EG EH ER ES ET FI FJ FK FM FO FR GA GB GD GE GF GG GH GI GL
+	GM GN GP GQ GR GS GT GU GW GY HK HM HN HR HT HU ID IE IL IM IN IO IQ IR IS IT JE JM JO JP KE KG KH KI KM KN KP KR KW KY KZ LA
+	LB LC LI LK LR LS LT LU LV LY MA MC MD ME MF MG MH MK ML MM MN MO MP MQ MR MS MT MU MV MW MX MY MZ NA NC NE NF NG NI NL NO NP
+	NR NU NZ OM PA PE PF PG PH PK PL PM PN PR PS PT PW PY QA RE RO RS RU RW SA SB SC SD SE SG SH SI SJ SK SL SM SN SO SR SS ST SV
+	SX SY SZ TC TD TF TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ VA VC VE VG VI VN VU WF WS XK YE YT ZA ZM ZW`)
+
+// mistakenCodes maps the codes that the European Union uses to those of ISO.
+var mistakenCodes = map[string]string{"UK": "GB", "EL": "GR"}
+
+// checkCode refuses a code that no address can have, since it would silently deny or allow nobody.
+func checkCode(value any) error {
+	text, _ := value.(string)
+	code := strings.ToUpper(text)
+	if meant := mistakenCodes[code]; meant != "" {
+		return fmt.Errorf("%q is not an ISO 3166-1 country code: use %s", text, meant)
+	}
+	if _, exists := slices.BinarySearch(countryCodes, code); !exists || len(text) != 2 {
+		return fmt.Errorf("%q is not an ISO 3166-1 country code: expected two letters, such as DE or US", schema.Shorten(text))
+	}
+	return nil
+}
+
+func codeSet(codes []string) map[string]bool {
+	set := make(map[string]bool, len(codes))
+	for _, code := range codes {
+		set[strings.ToUpper(code)] = true
+	}
+	return set
+}
