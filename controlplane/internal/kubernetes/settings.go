@@ -71,6 +71,7 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		}
 		return graph.Name{Namespace: namespace, Name: name}
 	}
+	config.GeoIP = s.Path("geoip_database") != ""
 	config.NginxConfigMap = object("ConfigMap", "kubernetes_nginx_configmap")
 	config.TCPServices = object("ConfigMap", "kubernetes_tcp_services")
 	config.UDPServices = object("ConfigMap", "kubernetes_udp_services")

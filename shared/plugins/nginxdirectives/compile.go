@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -150,7 +151,11 @@ func (c *compiler) finish() error {
 	}
 
 	for _, name := range c.used {
-		if !c.declared[name] {
+		switch {
+		case c.declared[name]:
+		case slices.Contains(countryVariables, name):
+			c.failf("variable $%s needs config.geoip2, which an Ingress gets if geoip_database is set on both planes", name)
+		default:
 			c.failf("variable $%s is not supported", name)
 		}
 	}

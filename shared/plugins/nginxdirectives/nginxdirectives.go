@@ -82,6 +82,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p.location = &block{context: inLocation, parent: p.server, proxyHeaders: []headerEdit{}}
 
 	compiler := &compiler{declared: map[string]bool{}, maps: map[string]func(*request) string{}, zones: map[string]zoneLimit{}}
+	if c.GeoIP2 {
+		compiler.declareCountry()
+	}
 	if err := compiler.compile(p.server.parent, c.HTTP); err != nil {
 		return pdk.Phases{}, schema.Violate("config.http", err.Error())
 	}
@@ -142,6 +145,12 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	err := p.checkClient(x)
 	if err != nil || x.Exited() {
 		return err
+	}
+
+	if p.GeoIP2 {
+		if _, err := x.Country(); err != nil { // an empty variable would pass a deny list
+			return x.WithReason(err.Error()).Fail(http.StatusServiceUnavailable, "")
+		}
 	}
 
 	r := p.requestOf(x)

@@ -20,6 +20,9 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.Field{Type: schema.String, UUID: true}).Named("ca_certificates").Described("CAs that the handshake names to the client."),
 			directivesField().Named("http").
 				Described("Directives of the http block. A map or geo takes its source, its variable, and then keys and values.").AsExtra(),
+			schema.Field{Name: "geoip2", Type: schema.Boolean}.
+				Described("Defines $geoip2_country_code and $geoip2_city_country_code. A node without the data of geoip_database then responds with 503.").
+				AsExtra(),
 			directivesField().Named("server").Described("Directives of the server block."),
 			directivesField().Named("location").Described("Directives of the route's own location."),
 			schema.Field{Name: "exact_match", Type: schema.String}.Described("The URI for which the route outranks all locations of the server block."),
@@ -56,6 +59,7 @@ func directivesField() schema.Field {
 type config struct {
 	clientConfig
 	HTTP             []directive       `json:"http"`
+	GeoIP2           bool              `json:"geoip2"`
 	Server           []directive       `json:"server"`
 	Location         []directive       `json:"location"`
 	ExactMatch       string            `json:"exact_match"`

@@ -39,6 +39,20 @@ var ownVariables = map[string]func(*request) string{
 	"full_x_forwarded_for": func(r *request) string { return r.x.Forwarded().For },
 }
 
+// countryVariables are ingress-nginx's names for the client's country, in a Country and in a City database.
+var countryVariables = []string{"geoip2_country_code", "geoip2_city_country_code"}
+
+// declareCountry defines the countryVariables. They are not built in, because a config may have its own of those names.
+func (c *compiler) declareCountry() {
+	for _, name := range countryVariables {
+		c.declared[name] = true
+		c.maps[name] = func(r *request) string {
+			code, _ := r.x.Country() // without data, the access phase has refused the request
+			return code
+		}
+	}
+}
+
 func (r *request) id() string   { return cmp.Or(r.x.Request.Header.Get("X-Request-ID"), r.x.ID) }
 func (r *request) port() string { return r.x.Text.Int(int64(r.x.Request.Port)) }
 
@@ -79,7 +93,7 @@ func (c *compiler) variable(name string, escape *strings.Replacer) func(*request
 		return own
 	}
 
-	builtIn := ops.Lookup(name)
+	builtIn := builtInVariable(name)
 	if builtIn == nil {
 		c.used = append(c.used, name)
 	}
@@ -96,10 +110,18 @@ func (c *compiler) variable(name string, escape *strings.Replacer) func(*request
 	}
 }
 
+// builtInVariable returns a variable of access logs, or nil. It omits the country, which they leave empty without data.
+func builtInVariable(name string) ops.Value {
+	if name == "sluice_country" {
+		return nil
+	}
+	return ops.Lookup(name)
+}
+
 // declare returns the name of a variable that a directive assigns.
 func (c *compiler) declare(word string) string {
 	name, isVariable := strings.CutPrefix(strings.ToLower(word), "$")
-	builtIn := ownVariables[name] != nil || ops.Lookup(name) != nil
+	builtIn := ownVariables[name] != nil || builtInVariable(name) != nil
 	changeable := name == "args" || strings.HasPrefix(name, "http_")
 	if !isVariable || (builtIn && !changeable) {
 		c.failf("cannot assign to %s", word)

@@ -18,7 +18,13 @@ func TestNginxConfigMap(t *testing.T) {
 		definitions = `http-snippet: 'map $geoip2_country_code $far { default 1; FR 0; } map $host $site { hostnames; *.test 1; }
 			upstream u { server a:80; keepalive 2; } proxy_cache_path /tmp/c keys_zone=c:1m; log_format j "{$status}";
 			limit_req_zone $http_key zone=z:1m rate=1r/s;'`
+
+		hasCountry    = `"geoip2":true`
+		countryHeader = "nginx/configuration-snippet: 'proxy_set_header Country $geoip2_city_country_code;'"
+		countryRule   = "nginx/server-snippet: 'if ($geoip2_country_code = FR) { return 403; }'"
+		countryAuth   = "nginx/auth-url: 'http://sso.test', nginx/auth-snippet: 'proxy_set_header Country $geoip2_country_code;'"
 	)
+	noCountry := []string{"plugins:nginx-directives.config.geoip2"}
 	noHTTP := []string{"plugins:nginx-directives.config.http"}
 	old := []string{"plugins:cors.config.ingress_nginx", nginx.FilterTerm}
 	validator := graphtest.NewValidator(t)
@@ -26,6 +32,7 @@ func TestNginxConfigMap(t *testing.T) {
 	for _, c := range []struct {
 		data, annotations, want, unwanted string
 		unsupported                       []string
+		geoIP                             bool
 	}{
 		{want: `"allowed_payload_size":1,`, unwanted: "Ignored"},
 		{want: "max-age=31536000; includeSubDomains"},
@@ -116,13 +123,38 @@ func TestNginxConfigMap(t *testing.T) {
 		{data: "force-ssl-redirect: 'true', http-redirect-code: '301'", want: `"https_redirect_status_code":301`},
 		{unsupported: old, annotations: "nginx/enable-cors: 'true'", want: `"credentials":false`, unwanted: "ingress_nginx"},
 		{unsupported: old, data: "block-cidrs: 192.0.2.1", want: "block_cidrs"},
+
+		{annotations: countryHeader, want: `["Country",""]`, unwanted: hasCountry},
+		{annotations: countryHeader, geoIP: true, want: hasCountry, unwanted: "Ignored"},
+		{annotations: countryHeader, geoIP: true, unsupported: noCountry, want: `["Country",""]`, unwanted: hasCountry},
+		{annotations: countryRule, want: "geoip_database", unwanted: `"services"`},
+		{annotations: countryRule, geoIP: true, want: hasCountry},
+		{annotations: countryRule, geoIP: true, unsupported: noCountry, want: hasCountry}, // the store keeps or rejects it
+		{annotations: "nginx/server-snippet: 'if ($far) { return 403; }'", data: definitions, geoIP: true, want: hasCountry},
+		{annotations: "nginx/server-snippet: 'deny all;'", data: definitions, geoIP: true, want: `"deny"`, unwanted: hasCountry},
+		{annotations: "nginx/configuration-snippet: 'proxy_set_header City $geoip2_city;'", geoIP: true, want: `["City",""]`},
+		{annotations: countryAuth, want: "unsupported variable", unwanted: "sluice_country"},
+		{annotations: countryAuth, geoIP: true, want: `"Country":"${sluice_country}"`},
+		{data: definitions + ", server-snippet: 'if ($far) { return 403; }'", want: refused, unwanted: `"services"`},
+		{data: definitions + ", server-snippet: 'if ($far) { return 403; }'", geoIP: true, want: hasCountry},
+		{data: "proxy-set-headers: default/country", want: `"remove":["Country"]`, unwanted: hasCountry},
+		{data: "proxy-set-headers: default/country", geoIP: true, want: hasCountry, unwanted: "Ignored"},
+		{data: "use-geoip2: 'true'", want: "set geoip_database"},
+		{data: "use-geoip2: 'true'", geoIP: true, want: `"services"`, unwanted: "Ignored"},
+		{annotations: countryRule, data: "http-snippet: 'geoip2 a { $geoip2_country_code country iso_code; }'", geoIP: true, want: hasCountry},
+		{
+			annotations: countryRule, data: "http-snippet: 'geoip2 a { $geoip2_country_code default=FR country iso_code; }'", geoIP: true,
+			want: "geoip2 with default=FR", unwanted: `"services"`,
+		},
 	} {
 		config := graphtest.Config
 		config.NginxConfigMap = graph.Name{Namespace: "default", Name: "nginx"}
+		config.GeoIP = c.geoIP
 		g := graph.New(graph.Options{Config: config, Translators: ingress.Translators, Validate: validator.Validate})
 		g.SetUnsupported(c.unsupported)
 
 		manifests := service + manifest("a", "a.test", "Prefix", "/", c.annotations, "") +
+			"{kind: ConfigMap, metadata: {name: country}, data: {Country: $geoip2_country_code}}\n---\n" +
 			"{kind: ConfigMap, metadata: {name: headers}, data: {A: a, B: $geoip_city, C: $host}}"
 		if c.data != "missing" {
 			manifests += "\n---\n{kind: ConfigMap, metadata: {name: nginx}, data: {" + c.data + "}}"

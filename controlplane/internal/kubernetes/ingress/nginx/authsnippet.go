@@ -52,6 +52,9 @@ func (r *reader) authRequestHeaders(config schema.Object) {
 
 	addHeader := func(annotation, name, value string) {
 		value = strings.TrimSpace(value)
+		if sendsCountry(r.v) {
+			value = withLogCountry(value)
+		}
 		delete(templates, http.CanonicalHeaderKey(name))
 		hasOtherDefault := asNginx && strings.EqualFold(name, "X-Auth-Request-Redirect")
 		switch {

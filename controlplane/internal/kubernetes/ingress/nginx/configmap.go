@@ -116,6 +116,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 	for _, key := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := r.text(key); {
 		case neutralValues[strings.ToLower(value)].has(key):
+		case key == "use-geoip2" && v.Config().GeoIP:
 		case inheritedKeys.has(key):
 			g.defaults[key] = value
 		case strings.HasPrefix(key, "global-auth-"):
@@ -128,7 +129,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 	auth := newReader(v, asIngress(v, authKeys))
 	g.auth = auth.externalAuth()
 	_, err := newReader(v, asIngress(v, g.defaults)).settings(true) // reports the defaults once, instead of on each Ingress
-	g.recordFields()
+	g.recordFields(v)
 	g.err = graph.Collect(r.err, err, auth.finish())
 	return g
 }

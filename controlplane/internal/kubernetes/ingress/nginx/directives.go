@@ -83,7 +83,7 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 	}
 
 	global := &d.globals.snippets
-	config := global.config(c, server, d.resolveContent(v, p, "configuration-snippet", d.locationDirectives(p.Path)))
+	config := global.config(v, c, server, d.resolveContent(v, p, "configuration-snippet", d.locationDirectives(p.Path)))
 	maps.Copy(config, d.config)
 	if err = p.Clients.Err; err == nil {
 		maps.Copy(config, p.Clients.Config)
@@ -118,13 +118,13 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 
 func (d *Directives) serverDirectives(v *graph.View, p Placement, c constants) ([]directive, error) {
 	s := p.Server
-	list, err := s.directives()
+	list, err := s.directives(sendsCountry(v))
 	if err != nil || list == nil {
 		return nil, err
 	}
 	list = d.resolveContent(v, p, "server-snippet", list)
 	global := &d.globals.snippets
-	if err := v.Validate(plugin(DirectivesPlugin, global.config(c, list, global.location))); err != nil {
+	if err := v.Validate(plugin(DirectivesPlugin, global.config(v, c, list, global.location))); err != nil {
 		return nil, err
 	}
 	list = unauthenticated(list)

@@ -35,7 +35,7 @@ type globalSnippets struct {
 
 // config returns the plugin's fields for the server and location directives of a route. The latter already
 // include the location-snippet.
-func (g *globalSnippets) config(c constants, server, location []directive) schema.Object {
+func (g *globalSnippets) config(v *graph.View, c constants, server, location []directive) schema.Object {
 	server = slices.Concat(g.ports, server, g.server)
 	all := slices.Concat(g.http, server, location)
 	config := schema.Object{}
@@ -45,6 +45,9 @@ func (g *globalSnippets) config(c constants, server, location []directive) schem
 	http := g.usedBy(all)
 	if hasDirective(http, "limit_req_zone") && g.limitStatus != 0 {
 		http = append(http, newDirective("limit_req_status", strconv.Itoa(g.limitStatus)))
+	}
+	if v.Config().GeoIP && (usesCountry(all) || usesCountry(http)) {
+		config["geoip2"] = true
 	}
 	for field, list := range map[string][]directive{"http": append(http, g.http...), "server": server, "location": location} {
 		if len(list) > 0 {
@@ -76,7 +79,7 @@ func (g *globalSnippets) usedBy(list []directive) (used []directive) {
 // GlobalPlugins returns the plugins that apply the ConfigMap's snippets to requests that match no Ingress path.
 func GlobalPlugins(v *graph.View, host string) []graph.Entity {
 	g := loadGlobals(v).snippets
-	config := g.config(constantsOf(asIngress(v, nil), Placement{Location: Location{Host: host}}), nil, unauthenticated(g.location))
+	config := g.config(v, constantsOf(asIngress(v, nil), Placement{Location: Location{Host: host}}), nil, unauthenticated(g.location))
 	if len(config) == 0 {
 		return nil
 	}
@@ -139,7 +142,7 @@ func (r *reader) refuseSnippet(key string, err error) {
 
 // addSnippet appends directives to a list of r.globals.snippets, if the result can run.
 func (r *reader) addSnippet(key string, list *[]directive, tree []directive) {
-	s, err := newSnippet(tree)
+	s, err := newSnippet(tree, sendsCountry(r.v))
 	if err != nil {
 		r.refuseSnippet(key, err)
 		return

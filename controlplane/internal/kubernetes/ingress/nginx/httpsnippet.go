@@ -22,6 +22,8 @@ func (r *reader) takeDefinitions(tree []directive) (rest []directive) {
 			definitions[zoneOf(d)] = d
 		case d.Name == "server" && d.IsBlock:
 			servers = append(servers, d)
+		case d.Name == "geoip2" && r.v.Config().GeoIP:
+			refuseRedefinedCountry(d.Block, definitions)
 		case !inertDefinitions.has(d.Name):
 			rest = append(rest, d)
 		}

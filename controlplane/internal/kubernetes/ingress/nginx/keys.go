@@ -30,7 +30,7 @@ var (
 		forwarded-host-header generate-request-id ignore-invalid-headers large-client-header-buffers limit-conn-status-code
 		preserve-trailing-slash relative-redirects use-port-in-redirects proxy-next-upstream-timeout retry-non-idempotent
 		proxy-ssl-location-only proxy-stream-* ssl-ciphers ssl-ecdh-curve ssl-protocols ssl-reject-handshake upstream-hash-by-subset
-		use-geoip2 use-http2 use-proxy-protocol`)
+		use-http2 use-proxy-protocol`)
 	// misplacedKeys look protective, but are a flag and an annotation.
 	misplacedKeys = namesOf(`ssl-passthrough enable-global-auth`)
 )
@@ -111,6 +111,8 @@ func (r *reader) reportKey(key, value string) {
 		r.report(lostTuning, key, "it has no effect on its own")
 	case key == "plugins":
 		r.ignore(key, "its Lua plugins do not run, even if they turn requests away")
+	case key == "use-geoip2":
+		r.ignore(key, "for the country codes, set geoip_database on both planes")
 	case behaviorKeys.has(key):
 		r.ignore(key, advice("it is not supported"))
 	case key == "limit-conn-zone-variable":

@@ -175,7 +175,7 @@ func addsDenial(valid map[string]string, key, text string) bool {
 		}
 	}
 	added, appends := strings.CutPrefix(text, valid[key])
-	s, err := parseSnippet(added)
+	s, err := parseSnippet(added, false)
 	return appends && err == nil && hasDirective(s.directives, "deny", "return")
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -35,10 +36,14 @@ func (r *reader) checkField(term string, required bool) error {
 }
 
 // recordFields notes the new fields that the ConfigMap adds to the routes.
-func (g *globals) recordFields() {
+func (g *globals) recordFields(v *graph.View) {
 	terms := map[string]string{}
-	if g.snippets.config(constants{}, nil, slices.Concat(g.directives, g.snippets.location))["http"] != nil {
+	config := g.snippets.config(v, constants{}, nil, slices.Concat(g.directives, g.snippets.location))
+	if config["http"] != nil {
 		terms[httpTerm] = ""
+	}
+	if config["geoip2"] != nil {
+		terms[geoipTerm] = ""
 	}
 	if len(g.auth) > 0 && schema.Get(g.auth[0].Fields, "config.header_templates") != nil {
 		terms[headerTemplatesTerm] = ""

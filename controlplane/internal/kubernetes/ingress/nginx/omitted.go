@@ -51,7 +51,7 @@ func mayRestrict(list []directive) bool {
 
 // snippetMayRestrict is mayRestrict for the text of a snippet.
 func snippetMayRestrict(text string) bool {
-	s, err := parseSnippet(text)
+	s, err := parseSnippet(text, false)
 	return err != nil || mayRestrict(s.directives)
 }
 
@@ -93,8 +93,11 @@ func omissionOf(d directive) (o omission, omitted bool) {
 var moduleVariables = namesOf(`geoip_* geoip2_* opentelemetry_* opentracing_* otel_* proxy_alternative_upstream_name`)
 
 // unavailableVariable returns a variable of a text that has a value in ingress-nginx but not here, or "".
-func unavailableVariable(text string) string {
+func (s *snippet) unavailableVariable(text string) string {
 	for _, name := range variablesOf(text) {
+		if s.sendsCountry && countryVariables.has(name) {
+			continue
+		}
 		lacksValue := ops.Lookup(name) == nil && slices.Contains(ops.VariableNames(), name)
 		if moduleVariables.has(name) || (lacksValue && name != "proxy_host") { // that one is a constant
 			return "$" + name
@@ -106,7 +109,7 @@ func unavailableVariable(text string) string {
 // withoutUnavailable returns a directive without the headers whose values cannot be computed. It removes
 // such a header from requests, so that no client can supply it.
 func (s *snippet) withoutUnavailable(d directive) (_ directive, keep bool) {
-	variable := unavailableVariable(strings.Join(d.Args, " "))
+	variable := s.unavailableVariable(strings.Join(d.Args, " "))
 	switch {
 	case variable == "":
 		return d, true

@@ -68,17 +68,20 @@ type snippet struct {
 	// settings have equal annotations.
 	settings  []directive
 	omissions []omission
+	// sendsCountry keeps the headers that have the countryVariables.
+	sendsCountry bool
 }
 
-func parseSnippet(text string) (snippet, error) {
+func parseSnippet(text string, sendsCountry bool) (snippet, error) {
 	tree, err := nginxconf.Parse(text)
 	if err != nil {
 		return snippet{}, err
 	}
-	return newSnippet(tree)
+	return newSnippet(tree, sendsCountry)
 }
 
-func newSnippet(tree []directive) (s snippet, err error) {
+func newSnippet(tree []directive, sendsCountry bool) (s snippet, err error) {
+	s.sendsCountry = sendsCountry
 	tree = s.sift(tree, 0)
 	s.directives, err = nginxconf.Flatten(tree)
 	if hasDirective(s.directives, "route_pass") { // the plugin's own
@@ -127,7 +130,7 @@ func (r *reader) snippet(name string) []directive {
 	if r.text(name) == "" {
 		return nil
 	}
-	s, err := parseSnippet(r.text(name))
+	s, err := parseSnippet(r.text(name), sendsCountry(r.v))
 	if err != nil {
 		r.refuseFor(name, err)
 	}
@@ -172,15 +175,15 @@ func ServerSnippetOf(ing *networkingv1.Ingress) ServerSnippet {
 
 // Responds reports whether the snippet may answer or deny a request.
 func (s ServerSnippet) Responds() bool {
-	list, err := s.directives()
+	list, err := s.directives(false)
 	return err != nil || hasDirective(list, "location", "return", "rewrite", "deny")
 }
 
-func (s ServerSnippet) directives() ([]directive, error) {
+func (s ServerSnippet) directives(sendsCountry bool) ([]directive, error) {
 	if s.Text == "" {
 		return nil, nil
 	}
-	parsed, err := parseSnippet(s.Text)
+	parsed, err := parseSnippet(s.Text, sendsCountry)
 	return parsed.directives, err
 }
 

@@ -84,9 +84,12 @@ func (r *reader) canRun(d *Directives, location []directive) bool {
 
 // checkDirectives returns why the data planes cannot run directives together with those of the ConfigMap.
 func (r *reader) checkDirectives(server, location []directive, required bool) error {
-	config := r.globals.snippets.config(constantsOf(r.ing, Placement{}), withoutContent(server), withoutContent(location))
+	config := r.globals.snippets.config(r.v, constantsOf(r.ing, Placement{}), withoutContent(server), withoutContent(location))
 	if err := r.v.Validate(plugin(DirectivesPlugin, config)); err != nil {
 		return err
+	}
+	if config["geoip2"] != nil { // the newest field
+		return r.checkField(geoipTerm, required)
 	}
 	if config["http"] != nil {
 		return r.checkField(httpTerm, required)
