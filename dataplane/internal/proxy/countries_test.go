@@ -5,7 +5,6 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -13,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/geoip"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const (
@@ -31,10 +32,20 @@ const (
 	privateClient = "10.0.0.1"
 )
 
-// testCountries returns the database that the manifests assume.
+var sharedCountries struct {
+	sync.Mutex
+	database pdk.Countries
+}
+
+// testCountries returns the database that the manifests assume. Tests share it, because its index is large.
 func testCountries(t testing.TB) pdk.Countries {
 	t.Helper()
-	return openCountries(t, maps.All(map[string]string{"127.0.0.1/32": "DE", "198.51.100.0/24": "DE", "192.0.2.0/24": "FR"}))
+	sharedCountries.Lock()
+	defer sharedCountries.Unlock()
+	if sharedCountries.database == nil {
+		sharedCountries.database = openCountries(t, maps.All(map[string]string{"127.0.0.1/32": "DE", "198.51.100.0/24": "DE", "192.0.2.0/24": "FR"}))
+	}
+	return sharedCountries.database
 }
 
 func openCountries(t testing.TB, networks iter.Seq2[string, string]) pdk.Countries {
@@ -190,14 +201,13 @@ func BenchmarkCountries(b *testing.B) {
 	bare.serveWithPlugins(url)
 	checked := newCountryGateway(b, countries)
 	checked.serveWithPlugins(url, `"name":"geo-restriction","config":{"deny":["AQ"]}`)
-	timeBare, timeChecked := cpuTimer(b, bare), cpuTimer(b, checked)
 
 	var bareTimes, addedTimes []float64
 	for b.Loop() {
 		some := requests[len(bareTimes)*batch%len(requests):][:batch]
-		without := timeBare(some)
+		without := bare.cpuPerRequest(some)
 		bareTimes = append(bareTimes, without)
-		addedTimes = append(addedTimes, timeChecked(some)-without)
+		addedTimes = append(addedTimes, checked.cpuPerRequest(some)-without)
 	}
 
 	median := func(times []float64) float64 { return slices.Sorted(slices.Values(times))[len(times)/2] }
@@ -206,29 +216,24 @@ func BenchmarkCountries(b *testing.B) {
 	b.ReportMetric(100*median(addedTimes)/median(bareTimes), "added-%")
 }
 
-// cpuTimer returns a function that sends requests on one connection, and returns the process's CPU time for each in nanoseconds.
-func cpuTimer(b *testing.B, g *gateway) func(requests [][]byte) float64 {
-	b.Helper()
-	c, err := net.Dial("tcp", g.address)
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { _ = c.Close() })
-	now := func() int64 {
-		var usage syscall.Rusage
-		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
-		return usage.Utime.Nano() + usage.Stime.Nano()
-	}
-
+// cpuPerRequest sends requests on one connection, and returns the process's CPU time for each in nanoseconds.
+func (g *gateway) cpuPerRequest(requests [][]byte) float64 {
+	c := g.dialAndSend("", testkit.Timeout)
+	defer func() { _ = c.Close() }()
 	response := make([]byte, 4096)
-	return func(requests [][]byte) float64 {
-		start := now()
-		for _, request := range requests {
-			_, _ = c.Write(request) // the read reports a failure
-			if n, err := c.Read(response); err != nil || string(response[:12]) != "HTTP/1.1 200" {
-				b.Fatalf("%v: %s", err, response[:n])
-			}
+
+	start := processCPU()
+	for _, request := range requests {
+		_, _ = c.Write(request) // the read reports a failure
+		if n, err := c.Read(response); err != nil || string(response[:12]) != "HTTP/1.1 200" {
+			g.t.Fatalf("%v: %s", err, response[:n])
 		}
-		return float64(now()-start) / float64(len(requests))
 	}
+	return float64(processCPU()-start) / float64(len(requests))
+}
+
+func processCPU() (nanoseconds int64) {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
+	return usage.Utime.Nano() + usage.Stime.Nano()
 }

@@ -1,5 +1,5 @@
 // Package geoip finds the countries of addresses in the MaxMind-format file of the setting geoip_database, and
-// follows changes to it. The file is copied into memory: a mapping would show a rewrite's partial state, and
+// follows changes to it. The file is read, not mapped: a mapping would show a rewrite's partial state, and
 // crash the process when the file is truncated.
 package geoip
 
@@ -117,7 +117,7 @@ func (d *Database) loadLocked() error {
 
 	d.parseErr = nil
 	d.current.Store(t)
-	d.log.Info("loaded geoip_database", "path", d.path, "built", t.reader.Metadata.BuildTime().UTC().Format(time.RFC3339))
+	d.log.Info("loaded geoip_database", "path", d.path, "ranges", len(t.v4)+len(t.v6))
 	return nil
 }
 

@@ -3,6 +3,7 @@ package geoip
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/maxmind/mmdbwriter"
 	"github.com/maxmind/mmdbwriter/mmdbtype"
+	"github.com/oschwald/maxminddb-golang/v2"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
@@ -57,6 +59,42 @@ func TestCountry(t *testing.T) {
 		address, _ := netip.ParseAddr(text)
 		if got := table.country(address); got != want {
 			t.Errorf("country(%s) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+// The table agrees with the library's own lookup, at both ends of generated networks and beside them.
+func TestTableMatchesTheFile(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	var networks []netip.Prefix
+	for range 300 {
+		v4 := netip.AddrFrom4([4]byte{byte(254 + random.IntN(2)), byte(random.IntN(256)), byte(random.IntN(256)), byte(random.IntN(256))})
+		v6 := netip.AddrFrom16([16]byte{0x2a, byte(random.IntN(4)), byte(random.IntN(256)), 7: byte(random.IntN(2)), 15: byte(random.IntN(256))})
+		networks = append(networks, netip.PrefixFrom(v4, 14+random.IntN(19)).Masked(), netip.PrefixFrom(v6, 20+random.IntN(109)).Masked())
+	}
+	content, err := plugintest.CountryDatabase(func(yield func(string, string) bool) {
+		for i := 0; i < len(networks) && yield(networks[i].String(), fmt.Sprintf("%c%c", 'A'+i%26, 'A'+i/26)); {
+			i++
+		}
+	})
+	must(t, err)
+	table, err := parse(content)
+	must(t, err)
+	reader, err := maxminddb.OpenBytes(content)
+	must(t, err)
+
+	for network := range reader.Networks() {
+		first := network.Prefix().Addr()
+		end := first.AsSlice()
+		for bit := network.Prefix().Bits(); bit < first.BitLen(); bit++ {
+			end[bit/8] |= 0x80 >> (bit % 8)
+		}
+		last, _ := netip.AddrFromSlice(end)
+
+		for _, address := range []netip.Addr{first.Prev(), first, last, last.Next()} {
+			if got, want := table.country(address), codeOf(reader.Lookup(address)); got != want {
+				t.Errorf("country(%s) = %q, want %q", address, got, want)
+			}
 		}
 	}
 }

@@ -1,107 +1,106 @@
 package geoip
 
 import (
-	"errors"
-	"fmt"
-	"maps"
+	"encoding/binary"
+	"math"
 	"net/netip"
-	"regexp"
-	"slices"
-
-	"github.com/oschwald/maxminddb-golang/v2"
+	"sort"
 )
 
-// maxNetworksPerNode bounds the walk of a search tree. A tree has about one network per node, but a damaged one
-// can reach its nodes by exponentially many paths.
-const maxNetworksPerNode = 64
+// mixed marks a /24 network whose addresses must be searched for, because their countries differ or have high numbers.
+const mixed = math.MaxUint8
 
-var (
-	// codePaths are the places of the country in a record: that of MaxMind's files, and that of flat ones.
-	codePaths = [][]any{{"country", "iso_code"}, {"country_code"}}
-	// placeholders stand for an unknown country or a whole region.
-	placeholders = []string{"", "-", "ZZ", "XX", "EU", "AP"}
-	codePattern  = regexp.MustCompile(`^[A-Z]{2}$`)
-)
-
-// table is one version of the file. It is immutable.
+// table holds the countries of one version of the file, as sorted ranges. The file's own search tree would cost a
+// request several times as many cache misses, and a City database much more memory.
 type table struct {
-	reader *maxminddb.Reader
-	// codes holds the country of each record, by its offset, so that a request decodes nothing.
-	codes map[uintptr]string
+	// v4 and v6 are in ascending order, and neighbors have different countries.
+	v4, v6 []span
+	// index holds the country of each /24 network, or mixed, as in DIR-24-8. It takes 16 MiB, and one cache miss.
+	index []uint8
+	// codes holds the countries by their numbers. The first is "".
+	codes []string
 }
 
-// parse checks a whole file, so that no lookup meets damage later. The table keeps content.
-func parse(content []byte) (*table, error) {
-	reader, err := maxminddb.OpenBytes(content)
-	if err != nil {
-		return nil, err
-	}
-
-	// Verify demands these texts, which the format's writers leave out by default.
-	reader.Metadata.DatabaseType = "any"
-	reader.Metadata.Description = map[string]string{"en": "any"}
-	if err := reader.Verify(); err != nil {
-		return nil, err
-	}
-
-	t := &table{reader: reader, codes: map[uintptr]string{}}
-	if err := t.readCodes(); err != nil {
-		return nil, err
-	}
-
-	maps.DeleteFunc(t.codes, func(_ uintptr, code string) bool { return code == "" })
-	if len(t.codes) == 0 {
-		return nil, errors.New("no record has country.iso_code or country_code: expected a Country or City database")
-	}
-	return t, nil
+// span is a range of addresses that lasts until the next starts.
+type span struct {
+	high, low uint64
+	country   uint16
 }
 
-func (t *table) readCodes() error {
-	remaining := maxNetworksPerNode * t.reader.Metadata.NodeCount
-	for network := range t.reader.Networks(maxminddb.IncludeNetworksWithoutData()) {
-		if err := network.Err(); err != nil {
-			return err
-		}
-		if remaining == 0 {
-			return errors.New("the search tree has too many paths")
-		}
-		remaining--
-
-		if _, seen := t.codes[network.Offset()]; seen || !network.Found() {
-			continue
-		}
-		code := codeOf(network)
-		if code != "" && !codePattern.MatchString(code) {
-			return fmt.Errorf("%s has the country %.20q: expected two capital letters", network.Prefix(), code)
-		}
-		t.codes[network.Offset()] = code
-	}
-	return nil
+// spanAt returns a span that starts at an address.
+func spanAt(address netip.Addr) span {
+	b := address.As16()
+	return span{high: binary.BigEndian.Uint64(b[:8]), low: binary.BigEndian.Uint64(b[8:])}
 }
 
-// codeOf returns the country of a record, or "". It never uses registered_country, which is that of the network's owner.
-func codeOf(record maxminddb.Result) string {
-	for _, path := range codePaths {
-		var code string
-		err := record.DecodePath(&code, path...) // after Verify, an error means another layout
-		if err == nil && !slices.Contains(placeholders, code) {
-			return code
+// block returns the number of the /24 network in which an IPv4 span starts.
+func (s span) block() int { return int(uint32(s.low) >> 8) }
+
+// add starts a span after all others of its family.
+func (t *table) add(start netip.Addr, country uint16) {
+	spans := &t.v6
+	if start.Is4() {
+		spans = &t.v4
+	}
+	if n := len(*spans); n > 0 && (*spans)[n-1].country == country {
+		return
+	}
+
+	s := spanAt(start)
+	s.country = country
+	*spans = append(*spans, s)
+}
+
+// buildIndex finishes the table, which is immutable afterwards.
+func (t *table) buildIndex() {
+	t.index = make([]uint8, 1<<24)
+	for i, s := range t.v4 {
+		end := len(t.index)
+		if i+1 < len(t.v4) {
+			end = t.v4[i+1].block()
+		}
+		for block := s.block(); block < end && s.country != 0; block++ {
+			t.index[block] = uint8(min(s.country, mixed))
+		}
+
+		if startsInside := uint8(s.low) != 0; startsInside {
+			t.index[s.block()] = mixed
 		}
 	}
-	return ""
 }
+
+// Files repeat their IPv4 networks in these ranges, which the table omits. A Teredo address has a relay's there.
+var (
+	sixToFour = netip.MustParsePrefix("2002::/16")
+	teredo    = netip.MustParsePrefix("2001::/32")
+)
 
 // country returns "" for a private or unknown address.
 func (t *table) country(address netip.Addr) string {
 	address = address.Unmap()
-	uncovered := address.Is6() && t.reader.Metadata.IPVersion == 4
-	if !address.IsValid() || address.IsPrivate() || uncovered {
+	if sixToFour.Contains(address) {
+		b := address.As16()
+		address = netip.AddrFrom4([4]byte(b[2:6]))
+	}
+	if !address.IsValid() || address.IsPrivate() || teredo.Contains(address) {
 		return ""
 	}
 
-	record := t.reader.Lookup(address)
-	if !record.Found() {
+	key := spanAt(address)
+	spans := t.v6
+	if address.Is4() {
+		if country := t.index[key.block()]; country != mixed {
+			return t.codes[country]
+		}
+		spans = t.v4
+	}
+
+	next := sort.Search(len(spans), func(i int) bool {
+		s := &spans[i]
+		return s.high > key.high || (s.high == key.high && s.low > key.low)
+	})
+	if next == 0 {
 		return ""
 	}
-	return t.codes[record.Offset()]
+	return t.codes[spans[next-1].country]
 }
