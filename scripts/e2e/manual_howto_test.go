@@ -62,6 +62,9 @@ var howToSetups = map[string]func(h *howTo){
 		h.replace("-d config.storage", "-d config.eab_kid="+eabKID+" -d config.eab_hmac_key="+eabKey+" -d config.dns.propagation_delay=0"+
 			" -d config.dns.propagation_servers[]="+bind+" -d config.storage")
 	},
+	"countries": func(h *howTo) {
+		h.replace("geoipupdate -f GeoIP.conf -d .", "cat "+writeCountries(h.t, h.t.TempDir(), "8.8.8.0/24", "US")+" > GeoLite2-Country.mmdb")
+	},
 	// TestUpgradeFromReleaseRecoveryHowTo has the real release.
 	"recovery": func(h *howTo) { h.replace(previousRelease+":", "") },
 	"move-to-postgresql": func(h *howTo) {
