@@ -182,6 +182,7 @@ var logVariable = regexp.MustCompile(`\$\{?(\w+)`)
 // logEquivalents maps ingress-nginx's own variables to the closest of Sluice.
 var logEquivalents = map[string]string{
 	"req_id": "request_id", "proxy_upstream_name": "sluice_service", "service_name": "sluice_service", "ingress_name": "sluice_route",
+	"geoip2_country_code": "sluice_country", "geoip2_city_country_code": "sluice_country",
 }
 
 func (in *Installation) readLogFormat(r *Report, key, format string) {

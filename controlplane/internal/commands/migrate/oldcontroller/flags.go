@@ -56,8 +56,8 @@ var differentFlags = map[string]string{
 	"enable-metrics":                "Sluice's metrics have other names; see serviceMonitor.enabled and the prometheus plugin",
 	"enable-ssl-chain-completion":   "Sluice fetches no intermediate certificates, so each Secret needs its whole chain",
 	"enable-topology-aware-routing": "Sluice balances over the endpoints of all zones",
-	"maxmind-license-key":           "Sluice has no GeoIP variables",
-	"maxmind-mirror":                "Sluice has no GeoIP variables",
+	"maxmind-license-key":           "Sluice downloads no data; for the country codes, run geoipupdate and set geoip_database",
+	"maxmind-mirror":                "Sluice downloads no data; for the country codes, run geoipupdate and set geoip_database",
 }
 
 func (in *Installation) readFlags() {
