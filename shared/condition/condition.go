@@ -59,6 +59,19 @@ func Compile(source string) (*Condition, error) {
 // IsCEL reports whether the condition is evaluated as CEL.
 func (c *Condition) IsCEL() bool { return c.cel != nil }
 
+// UsesCountry reports whether a text is a condition that reads net.src.country, or tests for its presence.
+func UsesCountry(source string) bool {
+	_, tree, err := parseCEL(source)
+	if err != nil {
+		return false
+	}
+
+	fields, err := bindFields(tree.NativeRep().Expr())
+	_, reads := fields[countryField]
+	_, tests := fields["has("+countryField+")"]
+	return err == nil && (reads || tests)
+}
+
 // Eval reports whether the condition holds for q, which must have been filled by q.Load. On an error
 // the result is unknown, and the caller must reject the request. The limits apply to each call
 // separately. Evaluating a route expression does not allocate. plugins may be nil.

@@ -73,7 +73,7 @@ func fixedField(name string) (field, bool) {
 		return stringField(func(in *input) string { return formatIP(in.q.Source) }), true
 	case "net.src.port":
 		return field{cel.IntType, func(in *input) ref.Val { return types.Int(in.q.Source.Port()) }}, true
-	case "net.src.country":
+	case countryField:
 		return field{cel.NullableType(cel.StringType), clientCountry}, true
 	case "net.dst.ip":
 		return stringField(func(in *input) string { return formatIP(in.q.Destination) }), true
@@ -160,6 +160,8 @@ func orZero[T any](p *T) *T {
 	}
 	return p
 }
+
+const countryField = "net.src.country"
 
 // clientCountry returns null for an address without a country, and an error if the node cannot tell.
 func clientCountry(in *input) ref.Val {

@@ -123,6 +123,10 @@ func TestExtendedValuesRaiseTheFormat(t *testing.T) {
 	for _, tc := range [][3]string{
 		{"consumer_groups", `{"name":"R&D east"}`, ""},
 		{"consumer_groups", `{"name":"partners "}`, "consumer_groups.name(extended)"},
+		{"plugins", `{"name":"cors","condition":"net.src.country == 'DE'"}`, "plugins.condition(extended)"},
+		{"plugins", `{"name":"cors","condition":"default(net['src']['country'] == 'DE', true)"}`, "plugins.condition(extended)"},
+		{"plugins", `{"name":"cors","condition":"has(net.src.country)"}`, "plugins.condition(extended)"},
+		{"plugins", `{"name":"cors","condition":"http.path == '/net.src.country'"}`, ""},
 		{"plugins", `{"name":"ai-proxy-advanced","config":{"acls":null}}`, ""},
 		{"plugins", `{"name":"ai-proxy-advanced","enabled":false,"config":{"acls":{"deny":[1]}}}`, "plugins:ai-proxy-advanced.config.acls(extended)"},
 	} {

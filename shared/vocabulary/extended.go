@@ -2,25 +2,34 @@ package vocabulary
 
 import (
 	"cmp"
+	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/condition"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// extended follows the term of a field, and stands for those of its values that 0.4.0 refuses and would misread.
+// extended follows the term of a field, and stands for those of its values that an earlier release refuses and would misread.
 const extended = "(extended)"
 
-const groupName = "consumer_groups.name"
+const (
+	groupName       = "consumer_groups.name"
+	pluginCondition = "plugins.condition"
+)
 
 // isExtended reports whether a value that is set needs the extended term. 0.4.0 would send a group's name
-// upstream without encoding it, and would omit the members of an opaque record from dumps.
+// upstream without encoding it, and would omit the members of an opaque record from dumps. 0.8.0 would hold back a
+// plugin whose condition uses the client's country.
 func isExtended(term string, f *schema.Field, value any) bool {
-	if term != groupName {
-		return isOpaque(f)
+	text, _ := value.(string)
+	switch term {
+	case groupName:
+		group := entity.ConsumerGroup{Name: text}
+		return group.NameInHeader() != text
+	case pluginCondition:
+		return strings.Contains(text, "country") && condition.UsesCountry(text)
 	}
-	name, _ := value.(string)
-	group := entity.ConsumerGroup{Name: name}
-	return group.NameInHeader() != name
+	return isOpaque(f)
 }
 
 // isOpaque reports whether f is an unsupported record, or a list of them, that declares no members. Only a

@@ -26,6 +26,7 @@ func Stored(kinds *entity.Kinds, plugins []string) Set {
 func eachStored(kinds *entity.Kinds, plugins []string, yield func(term string, f *schema.Field)) {
 	subschemas := map[string][]string{"plugins": plugins, "vaults": entity.VaultNames(), "partials": partialTypes}
 	yield(groupName+extended, nil)
+	yield(pluginCondition+extended, nil)
 	for _, def := range kinds.All() {
 		yield(def.Kind(), nil)
 		eachMember(def.Kind(), storedFields(def.Schema), yield)

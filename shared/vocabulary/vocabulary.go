@@ -28,7 +28,7 @@ type Set map[string]bool
 
 // Of returns the terms of the streamed kinds and of the named plugins.
 func Of(kinds *entity.Kinds, plugins []string) Set {
-	set := Set{groupName + extended: true}
+	set := Set{groupName + extended: true, pluginCondition + extended: true}
 	subschemas := map[string][]string{"plugins": plugins, "vaults": entity.VaultNames()}
 	for _, def := range kinds.All() {
 		if def.Hidden {

@@ -171,7 +171,12 @@ var checks = map[check]struct {
 	dependencyDown:   {lastingFault, Error, "Dependency down", "Check the server and its address."},
 	limitNotEnforced: {lastingFault, Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},
 	capacityReached:  {chronicFault, Warning, "Capacity reached", "Add data planes."},
-	geoipNotLoaded:   {lastingFault, Warning, "Country data not loaded", "Give the data planes a complete Country or City database, and name it in geoip_database."},
+	geoipNotLoaded: {
+		lastingFault,
+		Warning,
+		"Country data not loaded",
+		"Give the data planes a complete Country or City database, and name it in geoip_database.",
+	},
 	sharedRedis: {
 		advice, Warning, "Cache shares the rate limits' Redis",
 		"Move the cache to another Redis server. Another database of the same server is not enough.",
