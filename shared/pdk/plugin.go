@@ -191,6 +191,10 @@ type Endpoint struct {
 	Handle func(ctx context.Context, fleet Fleet, params map[string]string, r *http.Request) (status int, body any, err error)
 	// Scope declares which workspaces' data the endpoint serves. The default is GatewayScope.
 	Scope EndpointScope
+	// Request and Responses describe the endpoint in /openapi.json, by values of the types that encoding/json reads and writes.
+	// Responses has one for each status of success, or nil for no body. Without it, any JSON is a valid response.
+	Request   any
+	Responses map[int]any
 }
 
 // NodeReply is one node's reply to [Fleet.Broadcast].

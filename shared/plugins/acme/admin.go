@@ -27,10 +27,28 @@ const createTimeout = orderTimeout + (maxPropagationTimeout+maxPropagationDelay)
 
 // endpoints are the plugin's Admin API endpoints.
 var endpoints = []pdk.Endpoint{
-	{Method: http.MethodPost, Path: "/acme", Timeout: createTimeout, Scope: pdk.GatewayScope, Handle: handleCreate},
-	{Method: http.MethodPatch, Path: "/acme", Scope: pdk.GatewayScope, Handle: handleRenew},
-	{Method: http.MethodGet, Path: "/acme/certificates", Timeout: time.Minute, Scope: pdk.GatewayScope, Handle: handleList},
-	{Method: http.MethodGet, Path: "/acme/certificates/{host}", Scope: pdk.GatewayScope, Handle: handleGet},
+	{
+		Method: http.MethodPost, Path: "/acme", Timeout: createTimeout, Scope: pdk.GatewayScope, Handle: handleCreate,
+		Request: createRequest{}, Responses: map[int]any{http.StatusOK: message{}, http.StatusCreated: message{}},
+	},
+	{
+		Method: http.MethodPatch, Path: "/acme", Scope: pdk.GatewayScope, Handle: handleRenew,
+		Responses: map[int]any{http.StatusAccepted: message{}},
+	},
+	{
+		Method: http.MethodGet, Path: "/acme/certificates", Timeout: time.Minute, Scope: pdk.GatewayScope, Handle: handleList,
+		Responses: map[int]any{http.StatusOK: map[string]any{"data": []certificateInfo{}}},
+	},
+	{
+		Method: http.MethodGet, Path: "/acme/certificates/{host}", Scope: pdk.GatewayScope, Handle: handleGet,
+		Responses: map[int]any{http.StatusOK: map[string]any{"data": certificateInfo{}}},
+	},
+}
+
+// createRequest is the JSON body of POST /acme.
+type createRequest struct {
+	Host string `json:"host"`
+	Test bool   `json:"test_http_challenge_flow,omitempty"`
 }
 
 type message struct {

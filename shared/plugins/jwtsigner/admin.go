@@ -17,15 +17,37 @@ import (
 const nodeWait = 5 * time.Second
 
 var endpoints = []pdk.Endpoint{
-	{Method: http.MethodGet, Path: "/jwt-signer/jwks", Scope: pdk.GatewayScope, Handle: listKeysets},
+	{
+		Method: http.MethodGet, Path: "/jwt-signer/jwks", Scope: pdk.GatewayScope, Handle: listKeysets,
+		Responses: map[int]any{http.StatusOK: schema.Object{"data": []listedKeyset{}, "next": nil}},
+	},
 	keysetEndpoint(http.MethodGet, "", showKeyset),
 	keysetEndpoint(http.MethodDelete, "", deleteKeyset),
 	keysetEndpoint(http.MethodPost, "/rotate", rotateKeyset),
 }
 
+// jwksBody and listedKeyset describe the responses. A key is a JWK, whose members depend on its type.
+type (
+	jwksBody struct {
+		Keys     []map[string]any `json:"keys"`
+		Previous []map[string]any `json:"previous"`
+	}
+	listedKeyset struct {
+		jwksBody
+		ID        string `json:"id"`
+		Name      string `json:"name"`
+		UpdatedAt int64  `json:"updated_at"`
+	}
+)
+
 // keysetEndpoint returns an endpoint for the keyset whose name or ID is in the path.
 func keysetEndpoint(method, suffix string, handle func(context.Context, pdk.Fleet, *keyset) (int, any, error)) pdk.Endpoint {
 	e := pdk.Endpoint{Method: method, Path: "/jwt-signer/jwks/{keyset}" + suffix, Timeout: time.Minute, Scope: pdk.GatewayScope}
+	e.Responses = map[int]any{http.StatusOK: jwksBody{}}
+	if method == http.MethodDelete {
+		e.Responses = map[int]any{http.StatusNoContent: nil}
+	}
+
 	e.Handle = func(ctx context.Context, fleet pdk.Fleet, params map[string]string, _ *http.Request) (int, any, error) {
 		sets, err := storedKeysets(ctx, fleet)
 		if err != nil {

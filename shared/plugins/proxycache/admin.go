@@ -57,7 +57,11 @@ func (a adminAPI) endpoint(method, path, command string) pdk.Endpoint {
 		return status, body, nil
 	}
 
-	return pdk.Endpoint{Method: method, Path: "/" + string(a) + path, Scope: pdk.WorkspaceScope, Handle: handle}
+	responses := map[int]any{http.StatusNoContent: nil}
+	if command == commandGet {
+		responses = map[int]any{http.StatusOK: Answer{}}
+	}
+	return pdk.Endpoint{Method: method, Path: "/" + string(a) + path, Scope: pdk.WorkspaceScope, Handle: handle, Responses: responses}
 }
 
 // routeFinder is implemented by the Admin API's pdk.Fleet.
