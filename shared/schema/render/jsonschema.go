@@ -88,7 +88,7 @@ func propertySchema(f *schema.Field, form Form, inContainer bool) schema.Object 
 	o := typeSchema(f, form)
 	if f.Eq != nil && *f.Eq == nil {
 		o = schema.Object{"type": "null"}
-	} else if nullable := !inContainer && (!f.Required || form != Answer); nullable {
+	} else if nullable := !inContainer && (form != Answer || !isAlwaysSet(f)); nullable {
 		allowNull(o)
 	}
 	if f.Description != "" {
@@ -107,6 +107,11 @@ func propertySchema(f *schema.Field, form Form, inContainer bool) schema.Object 
 		o["x-referenceable"] = true
 	}
 	return o
+}
+
+// isAlwaysSet reports whether a stored object has a value for the field.
+func isAlwaysSet(f *schema.Field) bool {
+	return f.Required || f.Auto && f.UUID && f.Name == "id"
 }
 
 // allowNull makes a schema returned by typeSchema nullable.
@@ -214,7 +219,7 @@ func stringPatterns(f *schema.Field) []any {
 // addEnum adds the field's allowed and forbidden values.
 func addEnum(f *schema.Field, o schema.Object) {
 	if f.OneOf != nil {
-		o["enum"] = f.OneOf
+		o["enum"] = slices.Concat(f.OneOf, f.OneOfExtra)
 	}
 	if f.NotOneOf != nil {
 		o["not"] = schema.Object{"enum": f.NotOneOf}
