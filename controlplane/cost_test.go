@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/testkit/openapitest"
 )
 
 // A call costs what its own job costs: in a store ten times as large, it reads at most twice as much and takes no more
@@ -45,6 +46,8 @@ type costWalk struct {
 	// header holds the names and values of the headers that calls send.
 	header []string
 	calls  []callCost
+	// document is the OpenAPI document that every response must match.
+	document *openapitest.Document
 }
 
 type callCost struct {
@@ -58,6 +61,19 @@ func (w *costWalk) with(header ...string) (restore func()) {
 	before := w.header
 	w.header = slices.Concat(before, header)
 	return func() { w.header = before }
+}
+
+// send is browser.send, and checks the response.
+func (w *costWalk) send(want int, request string, header ...string) *httptest.ResponseRecorder {
+	w.t.Helper()
+	response := w.browser.send(want, request, header...)
+
+	parts := strings.Fields(request)
+	sent := httptest.NewRequestWithContext(w.t.Context(), parts[0], parts[1], nil)
+	if err := w.document.Check(sent, response.Code, response.Header(), response.Body.Bytes()); err != nil {
+		w.t.Errorf("%.2000v", err)
+	}
+	return response
 }
 
 // prepare makes a call that must succeed, and is not measured.

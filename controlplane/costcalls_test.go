@@ -229,7 +229,9 @@ func (w *costWalk) walkFleet(size int) {
 	last := numberedID(size - 1)
 	key := strings.Repeat("a", 64)
 	defer w.connectNode(subjectID, map[string]string{
-		"explain":  fmt.Sprintf(`{"matched":true,"route":{"id":%[1]q},"service":{"id":%[1]q}}`, last),
+		"explain": fmt.Sprintf(`{"revision":1,"matched":true,"path":"/","route":%[1]s,"service":%[1]s,"matched_prefix":"/",`+
+			`"uri_captures":[],"candidates":[],"answer":null,"upstream":null}`, `{"id":"`+last+`","name":"last"}`),
+		"get":      `{"status":200,"headers":{},"body":"","body_len":0,"timestamp":1,"ttl":1,"version":1}`,
 		"requests": `{"data":[{"started_at":1}]}`,
 		"trace":    "{}",
 		"delete":   "true",

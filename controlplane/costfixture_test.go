@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit/openapitest"
 )
 
 // idleFilter is a Proxy-Wasm module that has a page of memory and does nothing.
@@ -47,6 +49,9 @@ func openCostWalk(t *testing.T) *costWalk {
 	}
 	t.Cleanup(func() { _ = w.Close() })
 	w.must(w.open(t.Context()))
+
+	w.document, err = openapitest.Parse(w.browser.send(http.StatusOK, "GET /openapi.json", w.header...).Body.Bytes())
+	w.must(err)
 
 	return w
 }

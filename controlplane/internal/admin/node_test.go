@@ -319,7 +319,7 @@ func (d *fakeDeclarative) WriteExport(_ context.Context, w io.Writer, _ string) 
 type invalidDocumentError struct{}
 
 func (invalidDocumentError) Error() string { return "refused" }
-func (invalidDocumentError) Body() any     { return map[string]any{"code": 14} }
+func (invalidDocumentError) Body() any     { return map[string]any{"code": 14, "message": "invalid"} }
 
 func TestConfig(t *testing.T) {
 	d := &fakeDeclarative{}
@@ -363,7 +363,7 @@ func TestConfig(t *testing.T) {
 	s.do("GET", "/config", nil, "").wantStatus(200).wantBody(`{"config":"_format_version: '3.0'\n"}`)
 
 	d.err = invalidDocumentError{}
-	s.do("POST", "/config", json, `{}`).wantStatus(400).wantBody(`{"code":14}`)
+	s.do("POST", "/config", json, `{}`).wantStatus(400).wantBody(`{"code":14,"message":"invalid"}`)
 	d.err = store.ErrReadOnly
 	s.do("POST", "/config", json, `{}`).wantStatus(503)
 	d.err = errors.New("secret detail")

@@ -6,11 +6,15 @@ import (
 	"sync"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/accesscontrol"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/changes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/clustering"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/entities"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/openapi"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/pluginapi"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/usageapi"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -22,46 +26,73 @@ func (a *API) addOpenAPI() {
 }
 
 func (a *API) openAPI() schema.Object {
+	problem := openapi.Named("problem", openapi.TypeOf[listedProblem]())
 	api := openapi.API{
-		Kinds: a.o.Kinds, Variants: a.subschemas, TokenHeader: a.o.TokenHeader, YAMLTypes: rest.YAMLTypes,
-		PageSize: rest.DefaultPageSize, MaxPageSize: rest.MaxPageSize, MaxTags: rest.MaxTags,
+		Kinds:       a.o.Kinds,
+		Dialect:     a.o.Dialect,
+		Variants:    a.subschemas,
+		TokenHeader: a.o.TokenHeader,
+		Operations:  a.operations(problem),
+		Preview:     changes.PreviewSchema(problem),
+		PageSize:    rest.DefaultPageSize,
+		MaxPageSize: rest.MaxPageSize,
+		MaxTags:     rest.MaxTags,
 	}
 
 	for _, e := range a.router.Endpoints {
 		d := a.entities.Paths[e.Pattern]
-		out := &openapi.Endpoint{
+		api.Endpoints = append(api.Endpoints, &openapi.Endpoint{
 			Pattern:        e.Pattern,
 			PathParameters: rest.ParamNames(e.Pattern),
 			Methods:        slices.Collect(maps.Keys(e.Methods)),
 			Entity:         d.Def,
 			Role:           d.Role,
 			Parent:         d.Related,
-		}
-		out.Membership = a.entities.Memberships[e.Pattern]
-
-		switch e.Pattern {
-		case "/routes/" + clustering.CommandExplain:
-			out.Query = clustering.ExplainParameters()
-		case pathProblems:
-			out.Query = clustering.QueryParameters(problemParameters)
-		case usageapi.PathList:
-			out.Query = clustering.QueryParameters(usageapi.ListParameters)
-		case usageapi.PathQuotas:
-			out.Query = clustering.QueryParameters(usageapi.QuotaParameters)
-		case rest.PathTraffic:
-			out.Query = clustering.QueryParameters(clustering.TrafficParameters)
-		case clustering.PathRequests:
-			out.Query = clustering.RequestParameters()
-			_, out.Response = clustering.RequestSchemas()
-		case clustering.PathRequest:
-			out.Response, _ = clustering.RequestSchemas()
-		case rest.PathWhoami:
-			out.Response = accesscontrol.WhoamiSchema()
-		}
-		api.Endpoints = append(api.Endpoints, out)
+			Membership:     a.entities.Memberships[e.Pattern],
+			DryRun:         e.Transactional,
+		})
 	}
 
 	return api.Document()
+}
+
+// operations describes the endpoints that are not generated from an entity schema. Each package declares its own.
+func (a *API) operations(problem openapi.Schema) openapi.Operations {
+	document := openapi.Open(openapi.Members{
+		"openapi":    openapi.String,
+		"info":       openapi.AnyObject,
+		"paths":      openapi.Map(openapi.AnyObject),
+		"components": openapi.AnyObject,
+	})
+	problemList := openapi.Object(openapi.Members{"data": openapi.Array(problem), "total": openapi.Integer, "incomplete": openapi.Boolean})
+	released := openapi.Extend(openapi.Like(renderRelease(nil, release.Result{}, problems.Report{})), openapi.Members{
+		"position":    openapi.Nullable(openapi.Position),
+		"lost_writes": openapi.Array(problem),
+	})
+
+	all := openapi.Operations{
+		"GET /openapi.json": {Summary: "Get this OpenAPI document", Responses: openapi.OK(document)},
+		"GET " + pathProblems: {
+			Summary:    "List configuration mistakes and current faults, with their fixes",
+			Parameters: openapi.Query(problemParameters),
+			Responses:  openapi.OK(problemList),
+		},
+		"POST " + pathRelease: {
+			Summary:    "Make held data planes follow the store",
+			Parameters: []any{openapi.FlagParameter(rest.FlagDryRun, "Release nothing, and return the nodes and the lost writes.")},
+			Body:       openapi.Input(releaseSchema),
+			Responses:  openapi.OK(released),
+		},
+	}
+
+	maps.Copy(all, a.node.Operations())
+	maps.Copy(all, a.entities.Operations())
+	maps.Copy(all, clustering.Operations())
+	maps.Copy(all, usageapi.Operations())
+	maps.Copy(all, changes.Operations(problem))
+	maps.Copy(all, pluginapi.Operations(a.o.Plugins))
+	maps.Copy(all, accesscontrol.Operations())
+	return all
 }
 
 // subschemas returns the subschemas of a kind, such as one for each plugin.

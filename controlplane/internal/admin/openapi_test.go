@@ -1,9 +1,15 @@
 package admin_test
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
 
 // TestOpenAPI checks that the document is complete. The end-to-end tests validate it and compare real
@@ -65,7 +71,7 @@ func TestOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{`"const":"rate-limiting"`, `"fault_tolerant":{"default":true`, `"redis_host":{"deprecated":true`} {
+	for _, part := range []string{`"const":"rate-limiting"`, `"x-default":true`, `"redis_host":{"deprecated":true`} {
 		if !strings.Contains(string(text), part) {
 			t.Errorf("the schema of rate-limiting does not have %s: %s", part, text)
 		}
@@ -99,4 +105,42 @@ func checkRefs(t *testing.T, document map[string]any, v any) {
 			}
 		}
 	}
+}
+
+// Every plugin's example is a valid body by the document, and its response is checked like all others.
+func TestOpenAPIDescribesEveryPlugin(t *testing.T) {
+	s := newServer(t, nil)
+	manifests, err := plugintest.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	document, err := jsonschema.UnmarshalJSON(strings.NewReader(s.do("GET", "/openapi.json", nil, "").body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	compiler := jsonschema.NewCompiler()
+	if err := compiler.AddResource("openapi.json", document); err != nil {
+		t.Fatal(err)
+	}
+
+	for name, m := range manifests {
+		body := fmt.Sprintf(`{"name":%q,"config":%s}`, name, cmp.Or(string(m.Example), "{}"))
+		if r := s.do("POST", "/plugins", headers{"Content-Type": "application/json"}, body); r.status != 201 {
+			t.Logf("the example of %s needs more than a config: %s", name, r.body)
+		}
+
+		input, err := compiler.Compile("openapi.json#/components/schemas/plugins." + name + ".new")
+		if err != nil {
+			t.Fatal(err)
+		}
+		value, err := jsonschema.UnmarshalJSON(strings.NewReader(body))
+		if err == nil {
+			err = input.Validate(value)
+		}
+		if err != nil {
+			t.Errorf("the document refuses the example of %s: %v", name, err)
+		}
+	}
+
+	s.do("GET", "/plugins?size=1000", nil, "").wantStatus(200)
 }

@@ -2,11 +2,14 @@ package admin_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -21,6 +24,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit/openapitest"
 )
 
 const nodeID = "7ca2380f-d638-4962-8ccb-3b50b571ecb7"
@@ -34,6 +38,8 @@ type server struct {
 	api   *admin.API
 	store *bolt.Store
 	log   *audit.Log // used by the API only if a test sets Options.Audit
+	// variant is equal for servers that have the same OpenAPI document.
+	variant string
 }
 
 func newServer(t *testing.T, change func(o *admin.Options)) *server {
@@ -80,6 +86,7 @@ func newServerWithFlavor(t *testing.T, flavor entity.Flavor, change func(o *admi
 	}
 
 	s := &server{log: log, store: st, Server: httptest.NewUnstartedServer(api), t: t, api: api}
+	s.variant = fmt.Sprint(flavor, o.Dialect.Version(), o.Plugins.Names(), api.Patterns())
 	s.Config.ConnState = api.ConnState
 	s.Start()
 	t.Cleanup(func() {
@@ -133,7 +140,38 @@ func (s *server) do(method, path string, h headers, body string) *response {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	s.checkResponse(r, got)
 	return &response{t: s.t, request: method + " " + path + " " + body, status: r.StatusCode, header: r.Header, body: string(got)}
+}
+
+// madeByDataPlanes matches the paths whose bodies come from the tests' fake data planes. The end-to-end tests check real ones.
+var madeByDataPlanes = regexp.MustCompile(`/routes/explain|/proxy-cache(-advanced)?/`)
+
+// documents holds the OpenAPI document of each variant of server.
+var documents sync.Map
+
+// checkResponse fails the test if a response does not match the server's OpenAPI document.
+func (s *server) checkResponse(r *http.Response, body []byte) {
+	s.t.Helper()
+	if madeByDataPlanes.MatchString(r.Request.URL.Path) {
+		return
+	}
+
+	load, _ := documents.LoadOrStore(s.variant, sync.OnceValues(func() (*openapitest.Document, error) {
+		text, err := s.api.OpenAPI()
+		if err != nil {
+			return nil, err
+		}
+		return openapitest.Parse(text)
+	}))
+
+	document, err := load.(func() (*openapitest.Document, error))()
+	if err == nil {
+		err = document.Check(r.Request, r.StatusCode, r.Header, body)
+	}
+	if err != nil {
+		s.t.Errorf("%.2000v", err)
+	}
 }
 
 func (r *response) wantStatus(status int) *response {

@@ -160,6 +160,14 @@ func (l *Log) renderObjectEntry(id string, body []byte) (schema.Object, error) {
 	}, nil
 }
 
+// SampleEntries returns an entry of Requests and one of Objects that have all members, with their types where they are never null.
+func SampleEntries() (request, object schema.Object) {
+	l := &Log{o: Options{Now: time.Now}, maskPath: func(path string) string { return path }}
+	request, _ = l.renderRequestEntry("", []byte("{}")) // the JSON is valid
+	object, _ = l.renderObjectEntry("", []byte("{}"))
+	return request, object
+}
+
 // secondsUntilExpiry returns the seconds until an entry expires.
 func (l *Log) secondsUntilExpiry(at int64) int64 {
 	return max(0, int64(time.Unix(0, at).Add(l.o.MaxAge).Sub(l.o.Now())/time.Second))

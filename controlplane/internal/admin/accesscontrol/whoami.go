@@ -66,30 +66,3 @@ func (a *api) allowsAnyInArea(p *access.Principal, attrs access.Attributes) bool
 		return found && e.Scope.Area == attrs.Area && p.Allows(attrs)
 	})
 }
-
-// WhoamiSchema returns the JSON schema of the response.
-func WhoamiSchema() schema.Object {
-	text := func() schema.Object { return schema.Object{"type": []any{"string", "null"}} }
-	actions := schema.Object{"type": "array", "items": schema.Object{
-		"enum": []any{string(access.Read), string(access.Create), string(access.Update), string(access.Delete)},
-	}}
-	properties, required := schema.Object{}, []any{}
-	for _, s := range whoamiAreas {
-		properties[s.Area.String()] = actions
-		required = append(required, s.Area.String())
-	}
-	return schema.Object{
-		"type": "object", "required": []any{"enforced", "name", "role", "workspace", "expires_at", "may"},
-		"properties": schema.Object{
-			"enforced": schema.Object{"type": "boolean"}, "name": text(), "role": text(), "workspace": text(),
-			"masked": schema.Object{"type": "boolean"},
-			"user": schema.Object{"type": "object", "properties": schema.Object{
-				"admin": schema.Object{"type": "boolean"}, "weak_token": schema.Object{"type": "boolean"},
-				"workspaces": schema.Object{"type": "array", "items": schema.Object{"type": "string"}},
-			}},
-			"roles":      schema.Object{"type": "array", "items": schema.Object{"type": "string"}},
-			"expires_at": schema.Object{"type": []any{"integer", "null"}},
-			"may":        schema.Object{"type": "object", "required": required, "properties": properties},
-		},
-	}
-}

@@ -181,7 +181,10 @@ func (a *API) auditRequestOf(ctx context.Context, r *history.Revision) any {
 	if err != nil || len(page.Entries) == 0 {
 		return nil
 	}
-	line := page.Entries[0]
+	return renderAuditRequest(page.Entries[0])
+}
+
+func renderAuditRequest(line schema.Object) schema.Object {
 	return schema.Object{
 		"id": line["request_id"], "method": line["method"], "path": line["path"], "client_ip": line["client_ip"],
 		"user_id": line["rbac_user_id"], "user_name": line["rbac_user_name"], "workspace": line["workspace"],

@@ -207,30 +207,19 @@ func (q *ExplainArguments) fromQuery(query url.Values) error {
 	return nil
 }
 
-// ExplainParameters describes the query of GET /routes/explain.
-func ExplainParameters() []any {
-	return QueryParameters([][2]string{
-		{"path", "Request path, with an optional query string. Not used for streams."},
-		{"method", "Request method. Defaults to GET."},
-		{"scheme", "http (default) or https; tcp, tls or udp for a stream."},
-		{"host", "The Host header, with port."},
-		{"header", "Request header as name:value. Repeatable."},
-		{"sni", "TLS server name (SNI), or - for none. With https and tls, it defaults to the name in host."},
-		{"source", "Client address."},
-		{"destination", "Destination address of the client's connection."},
-		{"port", "Listener port."},
-		{"http", "1.0, 1.1, 2 or 3."},
-		{"consumer", "The id or username of the consumer that would be authenticated."},
-	})
-}
-
-// QueryParameters converts name and description pairs to OpenAPI query parameters.
-func QueryParameters(list [][2]string) []any {
-	out := make([]any, 0, len(list))
-	for _, p := range list {
-		out = append(out, schema.Object{"name": p[0], "in": "query", "description": p[1], "schema": schema.Object{"type": "string"}})
-	}
-	return out
+// explainParameters are the names and descriptions of the query parameters of GET /routes/explain.
+var explainParameters = [][2]string{
+	{"path", "Request path, with an optional query string. Not used for streams."},
+	{"method", "Request method. Defaults to GET."},
+	{"scheme", "http (default) or https; tcp, tls or udp for a stream."},
+	{"host", "The Host header, with port."},
+	{"header", "Request header as name:value. Repeatable."},
+	{"sni", "TLS server name (SNI), or - for none. With https and tls, it defaults to the name in host."},
+	{"source", "Client address."},
+	{"destination", "Destination address of the client's connection."},
+	{"port", "Listener port."},
+	{"http", "1.0, 1.1, 2 or 3."},
+	{"consumer", "The id or username of the consumer that would be authenticated."},
 }
 
 // headerPairs flattens headers whose values are strings or lists of strings.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 const (
@@ -95,51 +94,13 @@ func (q *requestQuery) set(name, value string) (problem string) {
 	return ""
 }
 
-// RequestParameters describes the query of GET /debug/requests.
-func RequestParameters() []any {
-	return QueryParameters([][2]string{
-		{"route", "Filter by route id or name."},
-		{"service", "Filter by service id or name."},
-		{"consumer", "Filter by consumer id or username."},
-		{"status", "Filter by statuses or classes, separated by commas, such as 401,5xx."},
-		{"outcome", "Filter by outcome: " + strings.Join(requestOutcomes, ", ") + "."},
-		{"trace", "Filter by the id from POST /routes/{routes}/trace."},
-		{"limit", "Number of requests to return, newest first, up to 1000. Defaults to 100."},
-	})
-}
-
-// RequestSchemas returns the response schemas of GET /debug/requests/{id} and GET /debug/requests.
-func RequestSchemas() (one, list schema.Object) {
-	of := func(types ...any) schema.Object { return schema.Object{"type": types} }
-	object := func(properties schema.Object, types ...any) schema.Object {
-		return schema.Object{"type": append(types, "object"), "properties": properties}
-	}
-	array := func(items schema.Object) schema.Object { return schema.Object{"type": "array", "items": items} }
-	text, integer, number := of("string"), of("integer"), of("number")
-	named := object(schema.Object{"id": text, "name": text}, "null")
-
-	one = object(schema.Object{
-		"id": text, "started_at": schema.Object{"type": "integer", "description": "Unix time in milliseconds."}, "revision": integer,
-		"node":    object(schema.Object{"id": text, "hostname": text}),
-		"outcome": schema.Object{"enum": requestOutcomes}, "source": schema.Object{"enum": []string{"gateway", "plugin", "upstream", "client"}},
-		"reason": text, "status": integer, "grpc_status": of("integer", "null"),
-		"protocol": text, "scheme": text, "method": text, "host": text, "path": text, "client_ip": text,
-		"sni": of("string", "null"), "port": of("integer", "null"),
-		"workspace": named, "route": named, "service": named, "consumer": named, "plugin": named, "upstream_path": of("string", "null"),
-		"tool":  of("string", "null"),
-		"tries": array(object(schema.Object{"target": text, "status": integer, "error": text, "duration_ms": number})),
-		"plugins": array(object(schema.Object{
-			"id":          text,
-			"name":        text,
-			"result":      text,
-			"notes":       array(text),
-			"log_only":    of("boolean"),
-			"duration_ms": number,
-		})),
-		"timings": object(schema.Object{"total_ms": number, "gateway_ms": number, "upstream_ms": of("number", "null")}),
-	})
-
-	return one, object(schema.Object{
-		"data": array(one), "nodes_searched": integer, "nodes_missing": array(object(schema.Object{"id": text, "hostname": text, "reason": text})),
-	})
+// requestParameters are the names and descriptions of the query parameters of GET /debug/requests.
+var requestParameters = [][2]string{
+	{"route", "Filter by route id or name."},
+	{"service", "Filter by service id or name."},
+	{"consumer", "Filter by consumer id or username."},
+	{"status", "Filter by statuses or classes, separated by commas, such as 401,5xx."},
+	{"outcome", "Filter by outcome: " + strings.Join(requestOutcomes, ", ") + "."},
+	{"trace", "Filter by the id from POST /routes/{routes}/trace."},
+	{"limit", "Number of requests to return, newest first, up to 1000. Defaults to 100."},
 }

@@ -55,8 +55,8 @@ type trafficTotal struct {
 	Points *traffic.Points `json:"points"`
 }
 
-// TrafficParameters lists the names and descriptions of the query parameters.
-var TrafficParameters = [][2]string{
+// trafficParameters lists the names and descriptions of the query parameters.
+var trafficParameters = [][2]string{
 	{"window", "Time window in seconds, up to 3600. Defaults to 300."},
 	{"step", "Seconds per data point. Defaults to 1/60 of the window. Data older than a few minutes has one-minute resolution."},
 	{"service", "Filter by service id or name."},

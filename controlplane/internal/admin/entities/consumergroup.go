@@ -41,7 +41,7 @@ func (a *API) addConsumerGroupRoutes() {
 	} {
 		path := "/" + s.parent.Schema.Collection() + itemSegment(s.parent) + "/" + s.child.Schema.Collection()
 		described := &openapi.Membership{
-			Parent: s.parent.Kind(), Member: s.child.Kind(), Argument: s.argument.Fields[0].Name, ParentField: s.parentKey, MembersField: s.childrenKey,
+			Parent: s.parent.Kind(), Member: s.child.Kind(), Body: s.argument, ParentField: s.parentKey, MembersField: s.childrenKey,
 		}
 		a.Memberships[path], a.Memberships[path+itemSegment(s.child)] = described, described
 		a.router.Add(path, map[string]rest.Handler{http.MethodGet: s.list, http.MethodPost: s.add, http.MethodDelete: s.removeAll})

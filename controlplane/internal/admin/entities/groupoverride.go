@@ -30,7 +30,7 @@ func (a *API) addGroupOverrideRoutes(groups *entity.Def) {
 	}
 	g := groupOverrides{
 		def: def, group: membership{members: def, parent: groups, parentField: "consumer_group"},
-		body: &schema.Schema{Name: "override", Fields: []schema.Field{*def.Schema.Field("config")}},
+		body: overrideSchema(def),
 	}
 	a.router.Add(PathGroupOverride, map[string]rest.Handler{http.MethodPut: g.put, http.MethodDelete: g.group.removeAll})
 }
@@ -68,4 +68,9 @@ func showOverrides(c *rest.Call, groupID string, body schema.Object) error {
 			body["plugins"] = []any{o}
 			return nil
 		})
+}
+
+// overrideSchema returns the schema of the body that sets an override.
+func overrideSchema(def *entity.Def) *schema.Schema {
+	return &schema.Schema{Name: "override", Fields: []schema.Field{*def.Schema.Field("config")}}
 }

@@ -13,15 +13,7 @@ import (
 func (a *API) listControlPlanes(*rest.Call) (rest.Response, error) {
 	rows := []any{}
 	for _, m := range a.o.ControlPlanes() {
-		row := schema.Object{
-			"id": m.NodeID, "instance_id": m.ID, "hostname": m.Hostname, "sluice_version": m.Version, "cluster_address": m.Address,
-			"state": memberState(&m), "self": m.Self, "leader": m.Leader, "revision": m.Revision, "root": m.Root, "data_planes": m.DataPlanes,
-			"started_at": m.StartedAt.Unix(), "last_seen": time.Now().Add(-m.Age).Unix(),
-		}
-		if m.Up() && len(m.Dependencies) > 0 {
-			row["dependencies"] = m.Dependencies
-		}
-		rows = append(rows, row)
+		rows = append(rows, renderControlPlane(&m))
 	}
 	return rest.OK(schema.Object{"data": rows, "next": nil})
 }
@@ -31,4 +23,16 @@ func memberState(m *cluster.Member) string {
 		return "up"
 	}
 	return "down"
+}
+
+func renderControlPlane(m *cluster.Member) schema.Object {
+	row := schema.Object{
+		"id": m.NodeID, "instance_id": m.ID, "hostname": m.Hostname, "sluice_version": m.Version, "cluster_address": m.Address,
+		"state": memberState(m), "self": m.Self, "leader": m.Leader, "revision": m.Revision, "root": m.Root, "data_planes": m.DataPlanes,
+		"started_at": m.StartedAt.Unix(), "last_seen": time.Now().Add(-m.Age).Unix(),
+	}
+	if m.Up() && len(m.Dependencies) > 0 {
+		row["dependencies"] = m.Dependencies
+	}
+	return row
 }

@@ -2,18 +2,19 @@ package openapi
 
 import (
 	"net/http"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
-	"github.com/sluice-gateway/sluice/shared/schema/render"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
 // Document returns the OpenAPI 3.1 document. The descriptions of entities and plugins are derived from
 // their schemas.
 func (a *API) Document() schema.Object {
+	a.schemas = Schema{"error": errorSchema()}
 	paths := schema.Object{}
 	for _, e := range a.Endpoints {
 		paths[e.Pattern] = a.pathItem(e)
@@ -22,9 +23,10 @@ func (a *API) Document() schema.Object {
 		"openapi": "3.1.0",
 		"info": schema.Object{
 			"title": "Sluice Admin API", "version": version.Sluice(),
-			"summary":     "Gateway configuration through a Kong-compatible Admin API.",
-			"description": "Compatible with the Admin API of Kong " + version.Kong + ". Entities are addressed by id or by a unique key, such as the name.",
-			"license":     schema.Object{"name": "Apache License 2.0", "identifier": "Apache-2.0"},
+			"summary": "Gateway configuration through a Kong-compatible Admin API.",
+			"description": "Compatible with the Admin API of Kong " + version.Kong + ". Entities are addressed by id or by a unique key, such as the name. " +
+				"Only JSON bodies are described. Entities can also be sent as forms: config.minute=5, paths[]=/a; an empty value is null.",
+			"license": schema.Object{"name": "Apache License 2.0", "identifier": "Apache-2.0"},
 		},
 		"servers": []any{
 			schema.Object{"url": "/", "description": "The default workspace."},
@@ -57,16 +59,15 @@ const tagNode = "node"
 
 // components returns the shared schemas, parameters and responses.
 func (a *API) components() schema.Object {
-	schemas := schema.Object{"error": errorSchema()}
 	seen := map[string]bool{}
 	for _, e := range a.Endpoints {
 		if e.Entity != nil && !seen[e.Entity.Kind()] {
 			seen[e.Entity.Kind()] = true
-			a.addKindSchemas(schemas, e.Entity)
+			a.addKindSchemas(e.Entity)
 		}
 	}
 	return schema.Object{
-		"schemas":    schemas,
+		"schemas":    a.schemas,
 		"parameters": a.parameters(),
 		"responses":  errorResponses(),
 		"headers": schema.Object{
@@ -80,83 +81,26 @@ func (a *API) components() schema.Object {
 	}
 }
 
-// Name suffixes of a kind's request schemas. The response schema has no suffix.
-const (
-	suffixNew    = ".new"
-	suffixChange = ".change"
-)
+func (a *API) addSchema(name string, s Schema) { a.schemas[name] = a.publish(s) }
 
-// addKindSchemas adds the response, create and update schemas of a kind. A kind with subschemas, such
-// as plugins, becomes a oneOf over them.
-func (a *API) addKindSchemas(schemas schema.Object, def *entity.Def) {
-	for suffix, form := range map[string]render.Form{"": render.Answer, suffixNew: render.Whole, suffixChange: render.Partial} {
-		base := render.JSONSchema(def.Schema, form)
-		addReferenceKeys(base, def, a.Kinds, form)
-		if def.Schema.TTL {
-			ttl := schema.Object{"type": []any{"integer", "null"}, "minimum": 0, "maximum": 100_000_000, "description": "Seconds until the entity expires."}
-			setProperty(base, "ttl", ttl)
+// publish returns s as the document has it, and adds its Named schemas to the components.
+func (a *API) publish(s Schema) Schema {
+	return rewrite(s, func(s Schema) {
+		if definition, named := s[keyDefinition]; named {
+			a.schemas[path.Base(s["$ref"].(string))] = definition
+			delete(s, keyDefinition)
 		}
-		name := def.Kind() + suffix
-		variants := a.Variants(def)
-		if len(variants) == 0 || form == render.Partial {
-			schemas[name] = base
-			continue
-		}
-		var one []any
-		mapping := schema.Object{}
-		for _, v := range variants {
-			at := def.Kind() + "." + v.Name + suffix
-			schemas[at] = withSubschema(base, def, v, form)
-			one = append(one, schema.Object{"$ref": "#/components/schemas/" + at})
-			mapping[v.Name] = "#/components/schemas/" + at
-		}
-		schemas[name] = schema.Object{
-			"oneOf": one, "discriminator": schema.Object{"propertyName": def.Schema.SubschemaKey, "mapping": mapping},
-		}
-	}
-}
 
-// withSubschema returns a copy of base whose fields are overridden by a subschema.
-func withSubschema(base schema.Object, def *entity.Def, subschema *schema.Schema, form render.Form) schema.Object {
-	out := schema.Clone(base)
-	for i := range subschema.Fields {
-		setProperty(out, subschema.Fields[i].Name, render.Property(&subschema.Fields[i], form))
-	}
-	setProperty(out, def.Schema.SubschemaKey, schema.Object{"const": subschema.Name})
-	return out
-}
-
-func setProperty(object schema.Object, name string, property schema.Object) {
-	if properties, ok := object["properties"].(schema.Object); ok {
-		properties[name] = property
-	}
-}
-
-// addReferenceKeys adds the unique fields by which a foreign field can refer to an entity, besides its
-// id.
-func addReferenceKeys(object schema.Object, def *entity.Def, kinds *entity.Kinds, form render.Form) {
-	if form == render.Answer {
-		return
-	}
-	properties, _ := object["properties"].(schema.Object)
-	for i := range def.Schema.Fields {
-		f := &def.Schema.Fields[i]
-		target := kinds.ByKind(f.Reference)
-		property, _ := properties[f.Name].(schema.Object)
-		keys, _ := property["properties"].(schema.Object)
-		if f.Type != schema.Foreign || target == nil || keys == nil {
-			continue
+		types, _ := s["type"].([]any)
+		isObject := s["type"] == "object" || slices.Contains(types, "object")
+		if isObject && s["properties"] == nil && s["additionalProperties"] == nil {
+			s["additionalProperties"] = true // openapi-typescript would allow no member
 		}
-		for j := range target.Schema.Fields {
-			if u := &target.Schema.Fields[j]; u.Unique && u.Type == schema.String {
-				keys[u.Name] = schema.Object{"type": "string"}
-			}
-		}
-	}
+	})
 }
 
 func errorSchema() schema.Object {
-	messages := schema.Object{"type": "object", "description": "Errors by field; @entity lists errors that span fields.", "additionalProperties": true}
+	messages := described(Nullable(AnyObject), "Errors by field; @entity lists errors that span fields.")
 	return schema.Object{
 		"type": "object", "required": []any{"message"},
 		"properties": schema.Object{
@@ -165,6 +109,8 @@ func errorSchema() schema.Object {
 			"code":    schema.Object{"type": "integer", "description": "Kong's numeric error code."},
 			"fields":  messages,
 			"options": messages,
+			"hints":   described(Strings, "What the request may have meant."),
+			"index":   described(Integer, "The operation of a batch that failed, from 0."),
 		},
 		"additionalProperties": true,
 	}
@@ -183,6 +129,7 @@ func (a *API) parameters() schema.Object {
 		"offset": query("offset", "Pagination cursor: the offset returned with the previous page.", schema.Object{"type": "string", "minLength": 1}),
 		"tags": query("tags", "Filter by tags: a,b matches all tags, a/b matches any; "+strconv.Itoa(a.MaxTags)+" at most.",
 			schema.Object{"type": "string", "minLength": 1}),
+		"custom_id":     query("custom_id", "Only the consumer with this custom_id.", String),
 		"plugin_name":   query("name", "Only the configs of this plugin.", schema.Object{"type": "string"}),
 		"name_contains": query("name_contains", "Case-insensitive substring of the name.", schema.Object{"type": "string"}),
 		"search": query("search", "Case-insensitive substring of the name, paths, hosts, tags or a similar field, or the whole id.",

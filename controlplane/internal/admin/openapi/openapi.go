@@ -1,31 +1,38 @@
-// Package openapi generates the OpenAPI 3.1 document of the Admin API from a list of endpoints and
-// the entity schemas. It does not serve HTTP.
+// Package openapi generates the OpenAPI 3.1 document of the Admin API from a list of endpoints, the entity
+// schemas and the Operations that the other endpoints declare. It does not serve HTTP.
 package openapi
 
 import (
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 const (
-	mediaJSON      = "application/json"
-	mediaForm      = "application/x-www-form-urlencoded"
-	mediaMultipart = "multipart/form-data"
+	mediaJSON   = "application/json"
+	kindPlugins = "plugins"
 )
 
 // API is the input of the generator.
 type API struct {
 	Endpoints []*Endpoint
 	Kinds     *entity.Kinds
+	// Dialect is the Kong version to present. Nil means Kong 3.9.
+	Dialect *dialect.Dialect
 	// Variants returns the subschemas of an entity, such as one for each plugin.
 	Variants func(def *entity.Def) []*schema.Schema
 	// TokenHeader is the header that carries admin tokens.
 	TokenHeader string
-	// YAMLTypes are the media types that POST /config accepts as YAML.
-	YAMLTypes []string
+	// Operations describes the endpoints that are not generated from an entity schema.
+	Operations Operations
+	// Preview is the response to a dry run.
+	Preview Schema
 	// PageSize is the default page size of a list, and MaxPageSize is the maximum.
 	// MaxTags limits the tags in a filter.
 	PageSize, MaxPageSize, MaxTags int
+
+	// schemas collects the components while Document runs.
+	schemas Schema
 }
 
 // Role is the relation of a path to its entity.
@@ -49,10 +56,8 @@ type Endpoint struct {
 	Role           Role
 	// Membership is set for the paths between consumers and consumer groups.
 	Membership *Membership
-	// Query lists the GET parameters of a path that is not generated from an entity schema.
-	// Response is its response schema. Both are optional.
-	Query    []any
-	Response schema.Object
+	// DryRun means that the path's writes return a preview if they have the parameter dry_run.
+	DryRun bool
 }
 
 // Membership describes one direction of a many-to-many relation.
@@ -60,8 +65,8 @@ type Membership struct {
 	// Parent is the kind named in the path.
 	// Member is the kind that the path lists.
 	Parent, Member string
-	// Argument is the request field that names a new member.
-	Argument string
+	// Body is the request that names a new member.
+	Body *schema.Schema
 	// ParentField and MembersField are the fields of the response to a POST.
 	ParentField, MembersField string
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 )
 
-// ListParameters lists the names and descriptions of the query parameters of PathList.
-var ListParameters = [][2]string{
+// listParameters lists the names and descriptions of the query parameters of PathList.
+var listParameters = [][2]string{
 	{"month", "UTC month, as YYYY-MM, instead of from and to. It can be up to 13 months before the current one."},
 	{"from", "First UTC day, as YYYY-MM-DD, among the last 100. Defaults to the first of the last 35 days."},
 	{"to", "Last UTC day, as YYYY-MM-DD. Defaults to today."},

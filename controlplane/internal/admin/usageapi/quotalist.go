@@ -18,8 +18,8 @@ const PathQuotas = "/usage/quotas"
 // maxQuotaConsumers is how many consumers a request to PathQuotas may name.
 const maxQuotaConsumers = 50
 
-// QuotaParameters lists the names and descriptions of the query parameters of PathQuotas.
-var QuotaParameters = [][2]string{
+// quotaParameters lists the names and descriptions of the query parameters of PathQuotas.
+var quotaParameters = [][2]string{
 	{"consumers", fmt.Sprintf("Up to %d consumer IDs, separated by commas. Required.", maxQuotaConsumers)},
 }
 

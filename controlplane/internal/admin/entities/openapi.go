@@ -1,0 +1,112 @@
+package entities
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/openapi"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Operations describes the package's endpoints that are not generated from an entity schema, for the OpenAPI document.
+func (a *API) Operations() openapi.Operations {
+	id := openapi.Object(openapi.Members{"id": openapi.String})
+	tags := openapi.OK(openapi.Page(openapi.Like(schema.Object{"entity_name": "", "entity_id": "", "tag": ""})))
+	links := openapi.Extend(openapi.Page(openapi.Like(schema.Object{"id": "", "name": "", "instance_name": nil})), openapi.Members{"count": openapi.Integer})
+	chain := openapi.Object(openapi.Members{"service": openapi.Nullable(id), "plugins": openapi.Array(openapi.TypeOf[chainStep]())})
+	counts := openapi.Object(openapi.Members{"counts": openapi.Map(openapi.Integer)})
+
+	all := openapi.Operations{
+		"GET /tags":                         {Summary: "List tagged entities", Parameters: openapi.Paging(), Responses: tags},
+		"GET /tags/{tags}":                  {Summary: "List entities by tag", Parameters: openapi.Paging(), Responses: tags},
+		"POST /tags":                        {Summary: "Refuse to create a tag"},
+		"PUT /tags/{tags}":                  {Summary: "Refuse to replace a tag"},
+		"PATCH /tags/{tags}":                {Summary: "Refuse to update a tag"},
+		"DELETE /tags/{tags}":               {Summary: "Refuse to delete a tag"},
+		"GET /partials/{partials}/links":    {Summary: "List the plugins that use a partial", Parameters: openapi.Paging(), Responses: openapi.OK(links)},
+		"GET /workspaces/{workspaces}/meta": {Summary: "Count a workspace's entities", Responses: openapi.OK(counts)},
+		"GET /routes/{routes}/plugin-chain": {
+			Summary:   "List the plugins that run for a route, in order",
+			Responses: openapi.OK(openapi.Object(openapi.Members{"data": openapi.Array(chain)})),
+		},
+	}
+
+	maps.Copy(all, schemaOperations())
+	maps.Copy(all, a.filterOperations())
+	maps.Copy(all, a.overrideOperations())
+	return all
+}
+
+func schemaOperations() openapi.Operations {
+	// Each element of fields has one member: the field's name and its attributes.
+	fields := openapi.Array(openapi.Map(openapi.AnyObject))
+	published := openapi.OK(openapi.Named("schema", openapi.Open(openapi.Members{"fields": fields, "entity_checks?": openapi.Array(openapi.AnyObject)})))
+	config := openapi.OK(openapi.Open(openapi.Members{"type?": openapi.String, "fields?": fields}))
+	extra := []any{openapi.BoolParameter("extra", "Add the fields that Kong does not have, and the hints for forms.")}
+
+	validate := func(what string, body openapi.Schema) openapi.Operation {
+		return openapi.Operation{Summary: "Validate " + what + " without storing it", Body: body, Responses: openapi.OK(openapi.Message)}
+	}
+
+	return openapi.Operations{
+		"GET /schemas/{name}":          {Summary: "Get an entity schema", Parameters: extra, Responses: published},
+		"GET /schemas/plugins/{name}":  {Summary: "Get a plugin schema", Parameters: extra, Responses: published},
+		"GET /schemas/vaults/{name}":   {Summary: "Get a vault schema", Parameters: extra, Responses: published},
+		"GET /schemas/partials/{name}": {Summary: "Get a partial schema", Parameters: extra, Responses: published},
+		"GET /schemas/filters/{name}":  {Summary: "Get a filter schema", Responses: openapi.OK(openapi.AnyObject)},
+		"GET /plugins/schema/{name}":   {Summary: "Get a plugin's config schema", Responses: config},
+
+		// They exist to be sent bodies that may be wrong.
+		"POST /schemas/{db_entity_name}/validate": validate("an entity", openapi.AnyObject),
+		"POST /schemas/plugins/validate":          validate("a plugin", openapi.AnyObject),
+		"POST /schemas/vaults/validate":           validate("a vault", openapi.AnyObject),
+		"POST /schemas/partials/validate":         validate("a partial", openapi.AnyObject),
+	}
+}
+
+func (a *API) filterOperations() openapi.Operations {
+	filter := openapi.Object(openapi.Members{
+		"name":         openapi.String,
+		"config":       openapi.Any,
+		"from":         openapi.Enum("service", "route"),
+		"enabled":      openapi.Boolean,
+		"filter_chain": openapi.Like(schema.Object{"id": "", "name": nil}),
+	})
+
+	all := openapi.Operations{}
+	for _, which := range []string{"all", "enabled", "disabled"} {
+		all["GET /routes/{routes}/filters/"+which] = openapi.Operation{
+			Summary:   "List " + which + " filters of a route",
+			Responses: openapi.OK(openapi.Object(openapi.Members{"filters": openapi.Array(filter)})),
+		}
+	}
+
+	for _, e := range a.router.Endpoints {
+		if a.o.Filters == nil && strings.Contains(e.Pattern, "/filter-chains") {
+			for method := range e.Methods {
+				all[method+" "+e.Pattern] = openapi.Operation{Summary: "Refuse, because wasm is off"}
+			}
+		}
+	}
+	return all
+}
+
+func (a *API) overrideOperations() openapi.Operations {
+	def := a.o.Kinds.ByKind(kindGroupOverrides)
+	if def == nil || a.o.Kinds.ByKind(rest.KindConsumerGroups) == nil {
+		return nil
+	}
+
+	override := openapi.Object(openapi.Members{
+		"group":          openapi.String,
+		"consumer_group": openapi.String,
+		"plugin":         openapi.String,
+		"config":         openapi.Stored(a.o.Dialect.Output(def.Schema).Field("config")),
+	})
+	wait := openapi.Shared(nil, "Wait")
+	return openapi.Operations{
+		"PUT " + PathGroupOverride:    {Parameters: wait, Body: openapi.Input(overrideSchema(def)), Responses: openapi.Created(override)},
+		"DELETE " + PathGroupOverride: {Parameters: wait, Responses: openapi.NoContent()},
+	}
+}

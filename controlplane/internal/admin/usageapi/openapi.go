@@ -1,0 +1,78 @@
+package usageapi
+
+import (
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/openapi"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Operations describes the package's endpoints for the OpenAPI document.
+func Operations() openapi.Operations {
+	text := openapi.Nullable(openapi.String)
+	consumer := openapi.Like(schema.Object{"id": "", "username": nil, "custom_id": nil})
+	quota := quotaSchema()
+
+	row := openapi.Extend(openapi.Like(renderRequests(usage.Requests{})), openapi.Members{"consumer": consumer})
+	list := openapi.Extend(openapi.Page(row), openapi.Members{
+		"from":           openapi.String,
+		"to":             openapi.String,
+		"total?":         openapi.Like(renderTotal(usage.Requests{}, 0)),
+		"quotas_unread?": openapi.Integer,
+	})
+
+	quotas := openapi.Object(openapi.Members{
+		"consumer":       openapi.Object(openapi.Members{"id": openapi.String}),
+		"quotas":         openapi.Array(quota),
+		"quotas_unknown": text,
+		"main_quota":     openapi.Nullable(quota),
+	})
+
+	seconds := openapi.Nullable(openapi.Integer)
+	credential := openapi.Object(openapi.Members{
+		"id":           openapi.String,
+		"kind":         openapi.String,
+		"created_at":   openapi.Nullable(openapi.Number),
+		"ttl":          seconds,
+		"last_used_at": seconds,
+	})
+	details := openapi.Extend(openapi.Like(renderDays(nil)), openapi.Members{
+		"consumer":       consumer,
+		"credentials":    openapi.Array(credential),
+		"quotas":         openapi.Array(quota),
+		"quotas_unknown": text,
+	})
+
+	return openapi.Operations{
+		"GET " + PathList: {
+			Summary:      "List consumers by requests",
+			Parameters:   openapi.Query(listParameters, "size"),
+			Responses:    openapi.OK(list),
+			TextResponse: "text/csv",
+		},
+		"GET " + PathQuotas: {
+			Summary:    "Get the quotas of several consumers",
+			Parameters: openapi.Query(quotaParameters),
+			Responses:  openapi.OK(openapi.Object(openapi.Members{"data": openapi.Array(quotas)})),
+		},
+		"GET " + PathConsumer:    {Summary: "Get a consumer's usage and quotas", Responses: openapi.OK(openapi.Named("consumer_usage", details))},
+		"DELETE " + PathConsumer: {Summary: "Reset a consumer's quotas", Responses: openapi.NoContent()},
+	}
+}
+
+func quotaSchema() openapi.Schema {
+	// A caller that may not read the plugin gets only its id.
+	scope := openapi.Nullable(openapi.Object(openapi.Members{"id": openapi.String, "name?": openapi.String}))
+	plugin := openapi.Object(openapi.Members{
+		"id":              openapi.String,
+		"name?":           openapi.String,
+		"instance_name?":  openapi.Nullable(openapi.String),
+		"route?":          scope,
+		"service?":        scope,
+		"consumer?":       scope,
+		"consumer_group?": scope,
+		"log_only?":       openapi.Nullable(openapi.Boolean),
+	})
+
+	replaced := openapi.Object(openapi.Members{"plugin": plugin, "limits": openapi.TypeOf[map[string]float64]()})
+	return openapi.Named("quota", openapi.Extend(openapi.TypeOf[quota](), openapi.Members{"plugin": plugin, "replaces": openapi.Array(replaced)}))
+}
