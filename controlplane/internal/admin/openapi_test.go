@@ -4,11 +4,16 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
 
@@ -109,7 +114,8 @@ func checkRefs(t *testing.T, document map[string]any, v any) {
 
 // Every plugin's example is a valid body by the document, and its response is checked like all others.
 func TestOpenAPIDescribesEveryPlugin(t *testing.T) {
-	s := newServer(t, nil)
+	var kinds *entity.Kinds
+	s := newServer(t, func(o *admin.Options) { kinds = o.Kinds })
 	manifests, err := plugintest.Load()
 	if err != nil {
 		t.Fatal(err)
@@ -142,5 +148,16 @@ func TestOpenAPIDescribesEveryPlugin(t *testing.T) {
 		}
 	}
 
-	s.do("GET", "/plugins?size=1000", nil, "").wantStatus(200)
+	// Some roles get the plugins with their secrets masked.
+	var page struct{ Data []map[string]any }
+	s.do("GET", "/plugins?size=1000", nil, "").wantStatus(200).decode(&page)
+	for _, plugin := range page.Data {
+		masked, _ := audit.Mask(kinds, "plugins", plugin)
+		body, err := json.Marshal(masked)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request := httptest.NewRequestWithContext(t.Context(), "GET", "/plugins/id", nil)
+		s.checkResponse(&http.Response{Request: request, StatusCode: 200, Header: http.Header{"Content-Type": {"application/json"}}}, body)
+	}
 }
