@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -216,5 +217,42 @@ func (c *checkedClient) getAllPaths(paths []string) {
 	}
 	if requests < 60 {
 		c.t.Errorf("only %d paths could be read", requests)
+	}
+}
+
+// failureLog is a test whose errors and cleanups its caller handles.
+type failureLog struct {
+	testing.TB
+	errors  []string
+	cleanup func()
+}
+
+func (l *failureLog) Errorf(format string, args ...any) {
+	l.errors = append(l.errors, fmt.Sprintf(format, args...))
+}
+
+func (l *failureLog) Cleanup(fn func()) { l.cleanup = fn }
+
+func TestHarnessChecksAdminResponses(t *testing.T) {
+	t.Parallel()
+	address := serveUntilCleanup(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"data":[5]}`)
+	})
+	failures := func() []string {
+		log := &failureLog{TB: t}
+		newAdminClient(log, address).get("/endpoints")
+		log.cleanup()
+		return log.errors
+	}
+
+	testsWithOtherBuilds.Delete(t.Name()) // for -count
+	if got := failures(); len(got) != 1 || !strings.Contains(got[0], "body.data[0]") {
+		t.Errorf("failures = %q, want one about body.data[0]", got)
+	}
+
+	binaryPath(t, "an-earlier-release", "sluice-controlplane")
+	if got := failures(); got != nil {
+		t.Errorf("failures with another build = %q, want none", got)
 	}
 }

@@ -63,6 +63,7 @@
 //	harness_metrics       metrics, request counts and memory use
 //	harness_nginx         nginx, for comparisons
 //	harness_oidc          an OpenID Connect provider
+//	harness_openapi       checking Admin API responses against the OpenAPI document
 //	harness_pluginserver  an external plugin server
 //	harness_problems      reported problems, reasons and target health
 //	harness_program       starting, signaling and stopping any process

@@ -32,6 +32,7 @@ var binDir = sync.OnceValues(func() (string, error) {
 func binaryPath(t testing.TB, dir, name string) string {
 	t.Helper()
 	if dir != "" {
+		noteBuild(t, dir, name)
 		return filepath.Join(dir, name)
 	}
 	dir, err := binDir()

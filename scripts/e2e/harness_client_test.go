@@ -18,6 +18,8 @@ import (
 type client struct {
 	t    testing.TB
 	base string
+	// check, if not nil, sees every complete response.
+	check func(*http.Request, *response)
 }
 
 var httpClient = &http.Client{
@@ -94,6 +96,11 @@ func (c *client) try(method, path string, body any, with ...headers) *response {
 	r.status, r.header = reply.StatusCode, reply.Header
 	if r.body, err = io.ReadAll(reply.Body); err != nil {
 		r.err = fmt.Errorf("body of %s: %w", r.request, err)
+		return r
+	}
+
+	if c.check != nil {
+		c.check(request, r)
 	}
 	return r
 }

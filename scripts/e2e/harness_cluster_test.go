@@ -58,7 +58,7 @@ func startCluster(t testing.TB, dir, prefix string, n int, settings ...string) *
 func prepareCluster(t testing.TB, dir, prefix string, settings ...string) *cluster {
 	c := &cluster{t: t, dir: dir, prefix: prefix, clusterAddress: process.FreeAddress()}
 	admin, status := process.FreeAddress(), process.FreeAddress()
-	c.client = &client{t: t, base: "http://" + admin}
+	c.client = newAdminClient(t, admin)
 	c.status = "http://" + status
 	c.control = &program{t: t, name: "sluice-controlplane", dir: dir, args: append([]string{
 		"--prefix", c.prefix, "--admin_listen", admin, "--cluster_listen", c.clusterAddress, "--status_listen", status,

@@ -27,7 +27,7 @@ func newGateway(t *testing.T, env ...string) *gateway {
 	}
 	admin, proxy, prefix := process.FreeAddress(), process.FreeAddress(), filepath.Join(t.TempDir(), "prefix")
 	return &gateway{
-		admin: &client{t: t, base: "http://" + admin}, proxy: &client{t: t, base: "http://" + proxy}, prefix: prefix,
+		admin: newAdminClient(t, admin), proxy: &client{t: t, base: "http://" + proxy}, prefix: prefix,
 		program: &program{t: t, name: "sluice", dir: dir, args: []string{"kong", "docker-start"}, env: append([]string{
 			"KONG_PREFIX=" + prefix,
 			"KONG_ADMIN_LISTEN=" + admin,
