@@ -51,6 +51,9 @@ func (a *API) addKindSchemas(def *entity.Def) {
 				"type": []any{"integer", "null"}, "minimum": 0, "maximum": 100_000_000, "description": "Seconds until the entity expires.",
 			}
 		}
+		if form == render.Answer && def.Kind() == kindFilterChains { // a stored chain may name a filter that is no longer installed
+			base = rewrite(base, func(s Schema) { delete(s, "enum") })
+		}
 		if suffix == suffixReplace {
 			setRequired(base, def.Schema.EndpointKey, false)
 		}

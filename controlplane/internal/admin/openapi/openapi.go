@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	mediaJSON   = "application/json"
-	kindPlugins = "plugins"
+	mediaJSON        = "application/json"
+	kindPlugins      = "plugins"
+	kindFilterChains = "filter_chains"
 )
 
 // API is the input of the generator.
