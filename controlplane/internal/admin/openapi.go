@@ -83,6 +83,7 @@ func (a *API) operations(problem openapi.Schema) openapi.Operations {
 			Body:       openapi.Input(releaseSchema),
 			Responses:  openapi.OK(released),
 		},
+		"POST " + pathAlertTest: {Summary: "Send a test message to alert_webhook_url", Responses: openapi.OK(openapi.TypeOf[AlertTestResult]())},
 	}
 
 	maps.Copy(all, a.node.Operations())
