@@ -18,6 +18,7 @@ var objectFlags = map[string]string{
 
 // settingValues maps the controller's settings to the Helm values that set them.
 var settingValues = map[string]string{
+	"geoip_database":                   "settings.geoip_database",
 	"kubernetes_annotations":           "controller.annotations",
 	"kubernetes_bind_hosts":            "controller.bindHosts",
 	"kubernetes_class_aliases":         "controller.classAliases",
@@ -151,6 +152,9 @@ func (in *Installation) copySettings() {
 			in.Values.set(path, in.Settings.Bool(setting))
 		case isOneOf(setting, "kubernetes_class_aliases kubernetes_namespaces kubernetes_status_addresses kubernetes_trusted_namespaces"):
 			in.Values.set(path, in.Settings.List(setting))
+		case setting == "geoip_database":
+			in.Values.set(path, in.Settings.Path(setting))
+			in.Warnings = append(in.Warnings, `the values name the file of geoip_database, but do not provide it: see the how-to "Allow or deny countries"`)
 		default:
 			in.Values.set(path, in.Settings.String(setting))
 		}

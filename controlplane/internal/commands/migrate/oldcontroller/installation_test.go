@@ -36,9 +36,9 @@ func behindPROXY(tag string) string {
 }
 
 // describe returns the values as path=JSON, those of the takeover after "later", and the reports.
-func describe(t testing.TB, manifests string) string {
+func describe(t testing.TB, manifests string, environ ...string) string {
 	t.Helper()
-	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Environ: []string{"SLUICE_INGRESS_CLASS=nginx"}, Files: []string{}})
+	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Environ: append(environ, "SLUICE_INGRESS_CLASS=nginx"), Files: []string{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,6 +211,14 @@ func TestEveryFlagIsReported(t *testing.T) {
 				t.Errorf("--%s%s is missing from\n%s", flag, value, got)
 			}
 		}
+	}
+}
+
+// An Ingress with a country is served only with the setting, so the values must have it too.
+func TestValuesKeepGeoIPDatabase(t *testing.T) {
+	got := describe(t, withKeys("use-geoip2: 'true'"), "SLUICE_GEOIP_DATABASE=/data/countries.mmdb")
+	if want := `now.settings.geoip_database="/data/countries.mmdb"`; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
