@@ -17,6 +17,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // probeResponse is a node's response to a request for the challenge token "x".
@@ -122,10 +123,30 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 
 	host = j.certificateName(host)
 	j.byOperator = true
-	if err := j.issueWithLock(ctx, host, nil); err != nil && !errors.Is(err, errLocked) {
+	if err := j.issueOrAwait(ctx, host); err != nil {
 		return messageResponse(http.StatusInternalServerError, "failed to update certificate: %v", err)
 	}
 	return messageResponse(http.StatusCreated, "certificate for host %s is created", host)
+}
+
+// issueOrAwait orders a certificate, unless another order has the lock. That counts as a success, as in Kong. But a
+// first order by DNS takes minutes, and any handshake may have started it, so its outcome is awaited.
+func (j *job) issueOrAwait(ctx context.Context, host string) error {
+	for {
+		err := j.issueWithLock(ctx, host, nil)
+		if !errors.Is(err, errLocked) {
+			return err
+		}
+		if j.DNS == nil {
+			return nil
+		}
+
+		stored, _, err := j.loadCertificate(ctx, host)
+		if stored != nil || err != nil {
+			return err
+		}
+		retry.Sleep(ctx, time.Second) // the lock expires
+	}
 }
 
 // probeHost sends a challenge request to host, as the CA would, to check that it reaches a data plane.

@@ -103,10 +103,13 @@ func TestOrdersShareAName(t *testing.T) {
 			h.must(err)
 
 			var orders sync.WaitGroup
-			for _, host := range []string{"www.a.test", "b.test", "c.test"} {
+			for _, host := range []string{"www.a.test", "shop.a.test", "b.test", "c.test"} { // the first two share an order
 				orders.Go(func() {
 					if status, body := callAdmin(t, h, "POST", "/acme", url.Values{"host": {host}}); status != 201 {
 						t.Errorf("POST /acme for %s: %d %s", host, status, body)
+					}
+					if status, body := callAdmin(t, h, "GET", "/acme/certificates/"+host, nil); status != 200 {
+						t.Errorf("the certificate for %s after its order: %d %s", host, status, body)
 					}
 				})
 			}
