@@ -59,7 +59,7 @@ func (r *receiver) post(ctx context.Context, m *message) (status int, err error)
 	if err != nil {
 		return 0, fmt.Errorf("post to alert_webhook_url: %w", withoutURL(err))
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 
 	if response.StatusCode/100 != 2 {
 		return 0, fmt.Errorf(

@@ -16,7 +16,7 @@ func TestErrorsOmitTheURL(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			defer conn.Close()
+			defer func() { _ = conn.Close() }()
 			_, _ = fmt.Fprintf(conn, format, r.URL)
 		}
 	}

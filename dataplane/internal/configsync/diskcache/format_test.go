@@ -142,7 +142,14 @@ func TestCachesOfReleasesLoadUnchanged(t *testing.T) {
 
 		got := load(t, dir)
 		if got.Update.To.Revision != uint64(entities) || len(got.Update.Changes) != entities || len(got.Faults) > 0 {
-			t.Errorf("format %d: loaded %d entities at %v with faults %q, want %d of each", format, len(got.Update.Changes), got.Update.To, got.Faults, entities)
+			t.Errorf(
+				"format %d: loaded %d entities at %v with faults %q, want %d of each",
+				format,
+				len(got.Update.Changes),
+				got.Update.To,
+				got.Faults,
+				entities,
+			)
 		}
 		if formats := formatsOfBases(t, dir); !slices.Equal(formats, []int{format}) {
 			t.Errorf("the bases have the formats %v, want %d", formats, format)
