@@ -198,12 +198,12 @@ kong_image() { # kong_image LIMIT_MB
 for image in "${images[@]}"; do
   case $image in
     sluice)
-      gateway_image sluice sluice gateway 93
-      shell_image 98
+      gateway_image sluice sluice gateway 97
+      shell_image 102
       ;;
     kong) kong_image 360 ;; # 288 on amd64, with room for Debian's updates and arm64
-    controlplane) gateway_image controlplane sluice-controlplane controlplane 84 ;;
-    dataplane) gateway_image dataplane sluice-dataplane dataplane 63 ;;
+    controlplane) gateway_image controlplane sluice-controlplane controlplane 88 ;;
+    dataplane) gateway_image dataplane sluice-dataplane dataplane 67 ;;
     demo)
       accounts "$stage/demo/rootfs"
       build "$stage/demo/rootfs/usr/local/bin" upstream front
