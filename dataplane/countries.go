@@ -36,10 +36,8 @@ func (d *DataPlane) countryFault() (fault string, stale bool) {
 	if use := &d.countryUse; use.position != current.Position { // the search reads every plugin config
 		use.position = current.Position
 		use.fault = ""
-		for _, p := range d.registry.Ordered() {
-			if p.Traits.NeedsCountries && len(current.Configs(p.Name)) > 0 {
-				use.fault = "it is not set, but " + p.Name + " needs it"
-			}
+		if plugin := current.CountryUser(); plugin != "" {
+			use.fault = "it is not set, but a config of " + plugin + " needs it"
 		}
 	}
 	return d.countryUse.fault, false

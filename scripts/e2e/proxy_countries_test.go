@@ -56,7 +56,7 @@ func TestCountriesWithBadData(t *testing.T) {
 		pluginLines, _ := os.ReadFile(pluginLog)
 		seen := string(slices.Concat(accessLines, pluginLines, c.get("/clustering/problems").body))
 		for _, want := range []string{
-			"country=FR,FR", `"sluice_country":"FR"`, "it is not set, but geo-restriction needs it", "the last good data stays in use: read " + path,
+			"country=FR,FR", `"sluice_country":"FR"`, "it is not set, but a config of geo-restriction needs it", "the last good data stays in use: read " + path,
 		} {
 			if !strings.Contains(seen, want) {
 				return fmt.Errorf("the logs and problems lack %s: %s", want, seen)

@@ -27,7 +27,7 @@ var (
 	commonMembers = []jsonMember{
 		{name: "scheme", value: ops.Lookup("scheme")},
 		{name: "client_ip", value: ops.Lookup("remote_addr")},
-		{name: "country", value: ops.Lookup("sluice_country")},
+		{name: "country", value: ops.Lookup(ops.CountryVariable)},
 		{name: "duration", value: ops.Lookup("request_time"), isNumber: true},
 		{name: "bytes_received", value: ops.Lookup("request_length"), isNumber: true},
 		{name: "bytes_sent", value: ops.Lookup("bytes_sent"), isNumber: true},

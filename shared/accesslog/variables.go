@@ -135,7 +135,7 @@ func (s variableScope) lookup(name string) (templatePart, error) {
 		return templatePart{value: value}, nil
 	}
 	if name == "geoip2_country_code" || name == "geoip2_city_country_code" { // as in ingress-nginx
-		name = "sluice_country"
+		name = ops.CountryVariable
 	}
 	if s.readsUpstreamHeader != nil && (strings.HasPrefix(name, "upstream_http_") || strings.HasPrefix(name, "upstream_cookie_")) {
 		*s.readsUpstreamHeader = true

@@ -59,17 +59,15 @@ func Compile(source string) (*Condition, error) {
 // IsCEL reports whether the condition is evaluated as CEL.
 func (c *Condition) IsCEL() bool { return c.cel != nil }
 
-// UsesCountry reports whether a text is a condition that reads net.src.country, or tests for its presence.
-func UsesCountry(source string) bool {
-	_, tree, err := parseCEL(source)
-	if err != nil {
+// UsesCountry reports whether the condition reads net.src.country, or tests for its presence.
+func (c *Condition) UsesCountry() bool {
+	if c.cel == nil {
 		return false
 	}
 
-	fields, err := bindFields(tree.NativeRep().Expr())
-	_, reads := fields[countryField]
-	_, tests := fields["has("+countryField+")"]
-	return err == nil && (reads || tests)
+	_, reads := c.cel.fields[countryField]
+	_, tests := c.cel.fields["has("+countryField+")"]
+	return reads || tests
 }
 
 // Eval reports whether the condition holds for q, which must have been filled by q.Load. On an error

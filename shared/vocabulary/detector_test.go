@@ -127,6 +127,8 @@ func TestExtendedValuesRaiseTheFormat(t *testing.T) {
 		{"plugins", `{"name":"cors","condition":"default(net['src']['country'] == 'DE', true)"}`, "plugins.condition(extended)"},
 		{"plugins", `{"name":"cors","condition":"has(net.src.country)"}`, "plugins.condition(extended)"},
 		{"plugins", `{"name":"cors","condition":"http.path == '/net.src.country'"}`, ""},
+		{"plugins", `{"name":"forward-auth","config":{"header_templates":{"A":"${sluice_country}"}}}`, "plugins:forward-auth.config.header_templates(extended)"},
+		{"plugins", `{"name":"forward-auth","config":{"header_templates":{"A":"sluice_country"}}}`, "plugins:forward-auth.config.header_templates"},
 		{"plugins", `{"name":"ai-proxy-advanced","config":{"acls":null}}`, ""},
 		{"plugins", `{"name":"ai-proxy-advanced","enabled":false,"config":{"acls":{"deny":[1]}}}`, "plugins:ai-proxy-advanced.config.acls(extended)"},
 	} {

@@ -2,10 +2,12 @@ package vocabulary
 
 import (
 	"cmp"
+	"os"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/condition"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -15,21 +17,45 @@ const extended = "(extended)"
 const (
 	groupName       = "consumer_groups.name"
 	pluginCondition = "plugins.condition"
+	// headerTemplates is the name of the plugins' fields whose values have the variables of access logs.
+	headerTemplates = "header_templates"
 )
 
 // isExtended reports whether a value that is set needs the extended term. 0.4.0 would send a group's name
 // upstream without encoding it, and would omit the members of an opaque record from dumps. 0.8.0 would hold back a
-// plugin whose condition uses the client's country.
+// plugin whose condition or template uses the client's country.
 func isExtended(term string, f *schema.Field, value any) bool {
 	text, _ := value.(string)
-	switch term {
-	case groupName:
+	switch {
+	case term == groupName:
 		group := entity.ConsumerGroup{Name: text}
 		return group.NameInHeader() != text
-	case pluginCondition:
-		return strings.Contains(text, "country") && condition.UsesCountry(text)
+	case term == pluginCondition:
+		return conditionUsesCountry(text)
+	case f.Name == headerTemplates:
+		templates, _ := value.(schema.Object)
+		return templatesUseCountry(templates)
 	}
 	return isOpaque(f)
+}
+
+func conditionUsesCountry(text string) bool {
+	if !strings.Contains(text, "country") { // compiling is slow
+		return false
+	}
+	compiled, err := condition.Compile(text)
+	return err == nil && compiled.UsesCountry()
+}
+
+func templatesUseCountry(templates schema.Object) (found bool) {
+	for _, template := range templates {
+		text, _ := template.(string)
+		os.Expand(text, func(variable string) string {
+			found = found || variable == ops.CountryVariable
+			return ""
+		})
+	}
+	return found
 }
 
 // isOpaque reports whether f is an unsupported record, or a list of them, that declares no members. Only a

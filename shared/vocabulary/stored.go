@@ -51,6 +51,9 @@ func eachMember(term string, fields []schema.Field, yield func(string, *schema.F
 			}
 		default:
 			yield(term+"."+f.Name, f)
+			if f.Name == headerTemplates {
+				yield(term+"."+f.Name+extended, nil)
+			}
 			eachWithin(term+"."+f.Name, f, yield)
 		}
 	}

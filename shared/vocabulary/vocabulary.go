@@ -55,6 +55,10 @@ func (s Set) addField(term string, f *schema.Field) {
 	if f == nil || f.Transient || f.Hidden || f.Unsupported {
 		return
 	}
+	if f.Name == headerTemplates {
+		s[term+extended] = true
+	}
+
 	s.addRecord(term, f.Fields)
 	s.addField(term, f.Elements)
 	s.addField(term, f.Values)

@@ -121,6 +121,13 @@ func TestCountryRules(t *testing.T) {
 		return fmt.Sprintf(`"name":"nginx-directives","config":{"geoip2":true,"http":%s,"location":%s}`, far, snippetJSON(t, text))
 	}
 
+	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Country") == "FR" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	t.Cleanup(auth.Close)
+
 	url := countryEcho(t)
 	loaded := newCountryGateway(t, testCountries(t))
 	unset := newCountryGateway(t, nil)
@@ -143,6 +150,8 @@ func TestCountryRules(t *testing.T) {
 		{snippet(true, `if ($far) { return 451; } proxy_set_header X-Country-Code $geoip2_country_code;`), "DE,451,451", "503"},
 		{snippet(false, `set $geoip2_country_code a$geoip2_country_code; proxy_set_header X-Country-Code $geoip2_country_code;`), "a,a,a", "a"},
 		{snippet(false, `set $sluice_country a$sluice_country; proxy_set_header X-Country-Code $sluice_country;`), "a,a,a", "a"},
+		{`"name":"pre-function","config":{"access":["if ngx.var.sluice_country == 'FR' then kong.response.exit(451) end"]}`, "AQ,451,AQ", "500"},
+		{`"name":"forward-auth","config":{"url":"` + auth.URL + `","header_templates":{"X-Country":"$sluice_country"}}`, "AQ,403,AQ", "503"},
 	} {
 		loaded.serveWithPlugins(url, c.plugin)
 		if got := strings.Join(loaded.outcomesFrom(germanClient, frenchClient, privateClient), ","); got != c.want {
@@ -154,6 +163,11 @@ func TestCountryRules(t *testing.T) {
 			if got := g.outcomesFrom(frenchClient)[0]; got != c.wantWithoutData {
 				t.Errorf("%s without data: got %q, want %q", c.plugin, got, c.wantWithoutData)
 			}
+		}
+
+		wantUser := c.want != "a,a,a" && !strings.Contains(c.plugin, "pre-function") // Lua is not searched
+		if user := unset.plans.Current().CountryUser(); (user != "") != wantUser {
+			t.Errorf("%s: CountryUser() = %q, want a plugin: %t", c.plugin, user, wantUser)
 		}
 	}
 }

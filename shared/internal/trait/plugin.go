@@ -35,8 +35,9 @@ type Plugin struct {
 	// ExportsTargetHealth, if not nil, reports whether a config adds the health of targets to the node's metrics.
 	ExportsTargetHealth func(config json.RawMessage) bool
 
-	// NeedsCountries means that no config of the plugin can do its job without the setting geoip_database.
-	NeedsCountries bool
+	// NeedsCountries, if not nil, reports whether a config cannot do its job without the setting geoip_database.
+	// A node without the setting asks it of every config after a change, so it must be quick.
+	NeedsCountries func(config json.RawMessage) bool
 
 	// Spans is the path of the field that makes a config export the node's spans, or "".
 	Spans string

@@ -56,6 +56,12 @@ func varGet(c call) int {
 		return c.pushString(initial)
 	}
 
+	if name == ops.CountryVariable {
+		if _, err := c.s.x.Country(); err != nil { // nil would pass a deny list
+			c.errorf("ngx.var.%s: %v", name, err)
+		}
+	}
+
 	if value := ops.Lookup(name); value != nil {
 		if v, ok := value(c.s.x); ok {
 			return c.pushString(v)

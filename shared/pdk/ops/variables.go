@@ -89,7 +89,7 @@ var variables = map[string]Value{
 	"realip_remote_addr": stringVariable(func(x *pdk.Exchange) string { return formatIP(x, &x.Request.Peer) }),
 	"realip_remote_port": numberVariable(func(x *pdk.Exchange) int64 { return int64(x.Request.Peer.Port()) }),
 	"binary_remote_addr": stringVariable(func(x *pdk.Exchange) string { return string(x.Request.Client.Addr().Unmap().AsSlice()) }),
-	"sluice_country":     nonEmptyVariable(clientCountry),
+	CountryVariable:      nonEmptyVariable(clientCountry),
 	"server_addr":        stringVariable(func(x *pdk.Exchange) string { return formatIP(x, &x.Request.Local) }),
 	"server_port":        numberVariable(func(x *pdk.Exchange) int64 { return int64(x.Request.Local.Port()) }),
 	"server_name":        stringVariable(func(*pdk.Exchange) string { return "kong" }),
@@ -282,6 +282,10 @@ func appendMillis(b []byte, n int64) []byte {
 	n = max(n, 0)
 	return append(strconv.AppendInt(b, n/1000, 10), '.', byte('0'+n/100%10), byte('0'+n/10%10), byte('0'+n%10))
 }
+
+// CountryVariable is the client's country. It is unset on a node without data, so code that may decide by it must
+// first check the error of [pdk.Exchange.Country].
+const CountryVariable = "sluice_country"
 
 func clientCountry(x *pdk.Exchange) string {
 	code, _ := x.Country() // without data, the variable is unset

@@ -16,5 +16,5 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(authserver.Build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, NeedsCountries: authserver.NeedsCountries},
 }

@@ -4,6 +4,7 @@ package georestriction
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/http"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
@@ -21,7 +22,11 @@ var Plugin = &pdk.Plugin{
 	OnlyRefuses: true,
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, NeedsCountries: true},
+	Traits: trait.Plugin{
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Blind,
+		NeedsCountries: func(json.RawMessage) bool { return true },
+	},
 }
 
 const countryHeader = "X-Country-Code"

@@ -31,6 +31,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets:     trait.Nowhere,
 		SecretAccess:     trait.Redirects,
 		HostIsServerName: true,
+		NeedsCountries:   needsCountries,
 		IsQuotable:       onlyVariable.MatchString,
 	},
 }

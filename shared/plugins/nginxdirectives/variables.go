@@ -1,7 +1,9 @@
 package nginxdirectives
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"net/url"
 	"regexp"
@@ -41,6 +43,11 @@ var ownVariables = map[string]func(*request) string{
 
 // countryVariables are ingress-nginx's names for the client's country, in a Country and in a City database.
 var countryVariables = []string{"geoip2_country_code", "geoip2_city_country_code"}
+
+// needsCountries searches the stored form, which has no spaces between tokens, and escapes the quotes in strings.
+func needsCountries(config json.RawMessage) bool {
+	return bytes.Contains(config, []byte(`"geoip2":true`))
+}
 
 // declareCountry defines the countryVariables. They are not built in, because a config may have its own of those names.
 func (c *compiler) declareCountry() {
@@ -112,7 +119,7 @@ func (c *compiler) variable(name string, escape *strings.Replacer) func(*request
 
 // builtInVariable returns a variable of access logs, or nil. It omits the country, which they leave empty without data.
 func builtInVariable(name string) ops.Value {
-	if name == "sluice_country" {
+	if name == ops.CountryVariable {
 		return nil
 	}
 	return ops.Lookup(name)

@@ -238,6 +238,22 @@ func (p *Plan) Configs(plugin string) []*entity.Plugin {
 	return out
 }
 
+// CountryUser returns the name of a plugin with an enabled config that needs the client's country, or "". It pauses like Configs.
+func (p *Plan) CountryUser() (plugin string) {
+	var pacer percpu.Pacer
+	p.instances.All(func(_ string, i *Instance) bool {
+		pacer.Pause()
+		needs := i.Plugin.Traits.NeedsCountries
+		inConfig := needs != nil && needs(i.Entity.Config)
+		inCondition := i.Condition != nil && i.Condition.UsesCountry()
+		if inConfig || inCondition {
+			plugin = i.Plugin.Name
+		}
+		return plugin == ""
+	})
+	return plugin
+}
+
 // RouteCount returns the number of routes.
 func (p *Plan) RouteCount() int {
 	return p.routing[requests].count() + p.routing[streams].count()

@@ -86,6 +86,12 @@ func (p *Client) access(x *pdk.Exchange) error {
 	if request.climbs(p.URL) {
 		return x.WithReason("the authorization URL has a dot segment").Exit(http.StatusBadRequest, "Invalid path")
 	}
+	if p.variables[ops.CountryVariable] != nil {
+		if _, err := x.Country(); err != nil { // the server would take the client for one without a country
+			return x.WithReason(err.Error()).Fail(http.StatusServiceUnavailable, "Cannot determine the client's country")
+		}
+	}
+
 	response, err := decide(x, request)
 	switch {
 	case errors.Is(err, pdk.ErrClientGone):

@@ -1,7 +1,9 @@
 package authserver
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"maps"
 	"net/http"
 	"os"
@@ -43,6 +45,17 @@ func (c *Config) nginxVariables() (map[string]ops.Value, error) {
 		}
 	}
 	return variables, nil
+}
+
+// NeedsCountries reports whether the header_templates of a config use the client's country.
+func NeedsCountries(config json.RawMessage) bool {
+	var c Config
+	if !bytes.Contains(config, []byte(ops.CountryVariable)) || json.Unmarshal(config, &c) != nil {
+		return false
+	}
+
+	variables, _ := c.nginxVariables() // a config with an error is held back
+	return variables[ops.CountryVariable] != nil
 }
 
 // setTemplateHeaders applies header_templates. It returns false if the request makes one invalid.
