@@ -1,6 +1,9 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -21,6 +24,7 @@ func TestTypeScriptClient(t *testing.T) {
 		return strings.TrimSpace(out)
 	}
 	node("node_modules/.bin/openapi-typescript", c.base+"/openapi.json", "-o", "sluice.d.ts")
+	writeManualExample(t, filepath.Join(project, "manual.ts"))
 	node("node_modules/.bin/tsc")
 	out := node("tutorial.js", c.base, c.nodes[0].base, upstream.URL)
 
@@ -31,4 +35,19 @@ func TestTypeScriptClient(t *testing.T) {
 	}
 
 	c.joinNode(join).awaitStatus("/demo", 429, headers{"apikey", "alice-key"})
+}
+
+// writeManualExample writes the manual's TypeScript, in which exactly the lines that say so must fail to compile.
+func writeManualExample(t *testing.T, path string) {
+	t.Helper()
+	_, rest, _ := strings.Cut(readDoc(t, "../../docs/configuration/api-clients.md"), "```ts\n")
+	example, _, found := strings.Cut(rest, "```")
+	if !found {
+		t.Fatal("the manual has no TypeScript example")
+	}
+
+	example = regexp.MustCompile(`(?m)^.* // does not compile$`).ReplaceAllString(example, "// @ts-expect-error\n$0")
+	if err := os.WriteFile(path, []byte(example), 0o600); err != nil {
+		t.Fatal(err)
+	}
 }

@@ -87,6 +87,11 @@ func Operations(problem openapi.Schema) openapi.Operations {
 	return all
 }
 
+// documentBody describes a request with a declarative file, which may be the text of the member "config".
+func documentBody() openapi.Schema {
+	return openapi.Either(documentSchema(), openapi.Object(openapi.Members{"config": openapi.String}))
+}
+
 // documentSchema describes a declarative file, whose other members are lists of entities.
 func documentSchema() openapi.Schema {
 	document := openapi.Open(openapi.Members{
@@ -121,7 +126,7 @@ func configOperations(problem openapi.Schema) openapi.Operations {
 				dryRun,
 				openapi.FlagParameter(rest.FlagMerge, "Merge: overwrite entities with the same id or name, keep the rest, and return 200 with change counts."),
 			}, "If-Match", "Wait", "Effect"),
-			Body:       documentSchema(),
+			Body:       documentBody(),
 			TextBodies: rest.YAMLTypes,
 			Responses: openapi.Responses{
 				http.StatusOK:          openapi.Either(preview, merged),
@@ -144,7 +149,7 @@ func configOperations(problem openapi.Schema) openapi.Operations {
 				dryRun,
 				openapi.Parameter(rest.ParamFingerprint, "Write only if the changes are those of the dry run that returned it.", openapi.String),
 			}, "If-Match", "Wait", "Effect"),
-			Body:       documentSchema(),
+			Body:       documentBody(),
 			TextBodies: rest.YAMLTypes,
 			Responses:  openapi.OK(openapi.Either(synced, syncPreview)),
 		},

@@ -152,20 +152,11 @@ func errorResponses() schema.Object {
 	for name, description := range map[string]string{
 		"BadRequest": "Invalid input; see fields for details.", "NotFound": "Entity or path not found.",
 		"Conflict": "Unique constraint violation.", "PreconditionFailed": "The entity does not match If-Match.",
-		"TooLarge": "The body is too large.",
+		"TooLarge": "The body is too large.", "UnsupportedMediaType": "Unsupported content type.", "Error": "The request was refused or failed.",
 	} {
 		out[name] = schema.Object{
 			"description": description,
 			"content":     schema.Object{mediaJSON: schema.Object{"schema": schema.Object{"$ref": "#/components/schemas/error"}}},
-		}
-	}
-	// Some errors are HTML pages, like those of nginx.
-	for name, description := range map[string]string{"UnsupportedMediaType": "Unsupported content type.", "Error": "The request was refused or failed."} {
-		out[name] = schema.Object{
-			"description": description, "content": schema.Object{
-				"text/html": schema.Object{"schema": schema.Object{"type": "string"}},
-				mediaJSON:   schema.Object{"schema": schema.Object{"$ref": "#/components/schemas/error"}},
-			},
 		}
 	}
 	out["NotModified"] = schema.Object{"description": "Not modified."}

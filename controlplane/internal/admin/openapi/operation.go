@@ -67,7 +67,8 @@ func (a *API) describeOperation(o Schema, method, pattern string) {
 		o["parameters"] = op.Parameters
 	}
 	if op.Body != nil {
-		body := requestBody(a.publish(op.Body), requiredOf(op.Body) != nil)
+		hasForms := op.Body["anyOf"] != nil
+		body := requestBody(a.publish(op.Body), hasForms || requiredOf(op.Body) != nil)
 		for _, media := range op.TextBodies {
 			body["content"].(Schema)[media] = Schema{"schema": String}
 		}
