@@ -43,6 +43,7 @@ func (c *ControlPlane) clusterDetails() cluster.Details {
 		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
 		DataPlanes: c.nodes.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
 		TLSSettings: c.tls.Statuses(), ExpiredNodes: c.expiredNodes.List(), FailedHandshakes: c.handshakes.List(),
+		PostsAlerts: c.s.String("alert_webhook_url") != "",
 	}
 	if c.kubernetes != nil {
 		details.Fit = c.kubernetes.HasAPIServer()

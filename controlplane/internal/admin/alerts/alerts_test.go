@@ -98,6 +98,17 @@ func TestARestartPostsAtMostOneSummary(t *testing.T) {
 	})
 }
 
+// A new process has no earlier traffic, so a quiet service gets as long to fail again as it would have had.
+func TestARestartDoesNotEndAQuietServicesFault(t *testing.T) {
+	runWorld(t, 1, func(w *world) {
+		w.expect("+1-0", time.Minute, failing("a"))
+
+		w.restart(0)
+		w.expect("", 6*time.Minute)
+		w.expect("+0-1", 2*time.Minute)
+	})
+}
+
 func TestAnOutageOfTheStore(t *testing.T) {
 	outage := newFault("store_unwritable", "cp", 30*time.Second)
 	unknown := newFault("node_unknown", "n", 2*time.Minute)

@@ -105,7 +105,7 @@ func (t *tracker) ends(now time.Time, told ledger) (list []change) {
 
 		seen, known := t.lastSeen[key]
 		if !known {
-			seen = t.started
+			seen = t.started.Add(problems.TimeToReappear(r.Check))
 		}
 		wait := endAfter
 		if r.Flapping {

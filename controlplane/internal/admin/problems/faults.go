@@ -6,8 +6,12 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 )
 
-// minServerErrors is how many 5xx responses of a reachable backend make a fault.
-const minServerErrors = 5
+const (
+	// minServerErrors is how many 5xx responses of a reachable backend make a fault.
+	minServerErrors = 5
+	// unconfirmedHold outlasts the problem that one burst of requests causes.
+	unconfirmedHold = 2 * trafficWindow
+)
 
 // holdTimes is how long a fault of each class must last. A lastingFault outlasts the 90 s for which one failed call is listed.
 var holdTimes = map[class]time.Duration{fault: 30 * time.Second, lastingFault: 2 * time.Minute, chronicFault: 15 * time.Minute}
@@ -27,20 +31,40 @@ func (f *Fault) IsStoreOutage() bool { return check(f.Check) == storeUnwritable 
 // IsFailingService reports whether the fault is that a service's requests get 5xx.
 func (f *Fault) IsFailingService() bool { return check(f.Check) == failingService }
 
+// TimeToReappear returns how long a new process may miss a fault of this kind, because it has no earlier traffic.
+func TimeToReappear(kind string) time.Duration {
+	if check(kind).readsTraffic() {
+		return trafficWindow
+	}
+	return 0
+}
+
+func (c check) readsTraffic() bool {
+	return c == failingService || c == refusingService || c == abortedRequests
+}
+
 // publishFaults passes the faults among the problems to Options.OnFaults, one for each key.
 func (c *Checker) publishFaults(list []*Problem) {
 	if c.o.OnFaults == nil {
 		return
 	}
 
-	latest := latestTraffic(c.o.Traffic, list)
+	histories := trafficHistories(c.o.Traffic, list)
 	listed := map[string]bool{}
 	var faults []Fault
 	for _, p := range list {
 		f := Fault{Problem: *p, Key: p.faultKey(), Hold: holdTimes[checks[check(p.Check)].class]}
-		recent := latest[p.Entity.ID]
+		history := histories[p.Entity.ID]
+		var recent serviceTraffic
+		if len(history) > 0 {
+			recent = history[0]
+		}
 		if f.Hold == 0 || listed[f.Key] || !p.needsAttention(recent) {
 			continue
+		}
+
+		if check(p.Check).readsTraffic() && !p.isConfirmedBy(history) {
+			f.Hold = max(f.Hold, unconfirmedHold)
 		}
 		if f.IsFailingService() && recent.failedTries > 0 {
 			f.Fix = "Start or repair the backend, or correct the service's host and port. " + f.Fix
@@ -75,37 +99,56 @@ func (p *Problem) needsAttention(recent serviceTraffic) bool {
 	return true
 }
 
-// serviceTraffic is a service's traffic in one interval.
+// isConfirmedBy reports whether a service's latest requests show the problem for longer than one interval. A quiet
+// service keeps the problem of one request during a redeploy for minutes, although nothing says that it lasts.
+func (p *Problem) isConfirmedBy(history []serviceTraffic) bool {
+	for _, interval := range history {
+		if !p.needsAttention(interval) {
+			return false
+		}
+		if interval.age-history[0].age > MonitorInterval {
+			return true
+		}
+	}
+	return false
+}
+
+// serviceTraffic is a service's traffic in one MonitorInterval.
 type serviceTraffic struct {
+	// age is the time since the interval ended.
+	age      time.Duration
 	statuses statusCounts
 	requests int
 	// failedTries counts the tries that got no response from the backend.
 	failedTries uint64
 }
 
-// latestTraffic returns the last MonitorInterval with requests of each service that has a traffic problem, by ID.
-// It shows a recovery long before the average of trafficWindow does.
-func latestTraffic(metrics *traffic.Store, list []*Problem) map[string]serviceTraffic {
+// trafficHistories returns the intervals with requests, newest first, of each service that has a traffic problem, by ID.
+// They show a recovery long before the average of trafficWindow does.
+func trafficHistories(metrics *traffic.Store, list []*Problem) map[string][]serviceTraffic {
 	wanted := map[string]bool{}
 	for _, p := range list {
-		if c := check(p.Check); c == failingService || c == refusingService || c == abortedRequests {
+		if check(p.Check).readsTraffic() {
 			wanted[p.Entity.ID] = true
 		}
 	}
 
-	latest := map[string]serviceTraffic{}
+	histories := map[string][]serviceTraffic{}
 	end := time.Now().Truncate(time.Second).Add(time.Second)
 	for age := time.Duration(0); age < trafficWindow && len(wanted) > 0; age += MonitorInterval {
+		sums := map[string]serviceTraffic{}
 		metrics.Each(end.Add(-age-MonitorInterval), end.Add(-age), func(_ string, c *traffic.Cell) {
 			if wanted[c.Service] && len(c.Statuses) > 0 {
-				latest[c.Service] = latest[c.Service].plus(c)
+				sums[c.Service] = sums[c.Service].plus(c)
 			}
 		})
-		for id := range latest {
-			delete(wanted, id)
+
+		for id, sum := range sums {
+			sum.age = age
+			histories[id] = append(histories[id], sum)
 		}
 	}
-	return latest
+	return histories
 }
 
 func (t serviceTraffic) plus(c *traffic.Cell) serviceTraffic {

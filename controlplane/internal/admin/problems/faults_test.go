@@ -46,12 +46,15 @@ func TestOnlyCurrentFailuresAreFaults(t *testing.T) {
 		cells []traffic.Cell
 		want  string
 	}{
-		{"dead backend", `{}`, []traffic.Cell{responses(200, 10), unreachable}, "failing_service: Start"},
+		{"dead backend", `{}`, []traffic.Cell{responses(200, 10), unreachable, unreachable}, "failing_service after 30s: Start"},
+		{"redeploy of a quiet service", `{}`, []traffic.Cell{responses(200, 10), unreachable}, "failing_service after 10m0s: Start"},
+		{"two redeploys", `{}`, []traffic.Cell{unreachable, responses(200, 10), unreachable}, "failing_service after 10m0s: Start"},
 		{"tagged", `{"tags":["allow-failing_service"]}`, []traffic.Cell{unreachable}, ""},
 		{"recovered", `{}`, []traffic.Cell{unreachable, responses(200, 10)}, ""},
 		{"one error", `{}`, []traffic.Cell{responses(500, 1)}, ""},
-		{"several errors", `{}`, []traffic.Cell{responses(500, 4), responses(500, 1)}, "failing_service: See"},
-		{"aborted", `{}`, []traffic.Cell{responses(499, 50)}, "aborted_requests: Check"},
+		{"several errors", `{}`, []traffic.Cell{responses(500, 4), responses(500, 1)}, "failing_service after 30s: See"},
+		{"aborted", `{}`, []traffic.Cell{responses(499, 50), responses(499, 50)}, "aborted_requests after 30s: Check"},
+		{"aborted once", `{}`, []traffic.Cell{responses(499, 50)}, "aborted_requests after 10m0s: Check"},
 		{"no longer aborted", `{}`, []traffic.Cell{responses(499, 50), responses(200, 1)}, ""},
 		{"advice", `{"protocol":"http","host":"h","port":443}`, nil, ""},
 	} {
@@ -67,7 +70,7 @@ func TestOnlyCurrentFailuresAreFaults(t *testing.T) {
 			got := ""
 			c.o.OnFaults = func(faults []Fault) {
 				for _, f := range faults {
-					got += f.Check + ": " + strings.Fields(f.Fix)[0]
+					got += f.Check + " after " + f.Hold.String() + ": " + strings.Fields(f.Fix)[0]
 				}
 			}
 			found := list(t, c).Problems

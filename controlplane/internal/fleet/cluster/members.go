@@ -26,6 +26,8 @@ type Details struct {
 	// Revision and Root identify the newest configuration that this control plane has seen.
 	Revision uint64 `json:"revision"`
 	Root     string `json:"root"`
+	// PostsAlerts means that it has alert_webhook_url.
+	PostsAlerts bool `json:"posts_alerts,omitempty"`
 	// Dependencies lists the servers that its plugins have called, such as an ACME CA.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
 	// TLSSettings is the state of its TLS settings. ExpiredNodes are the data planes that it refuses because
@@ -110,13 +112,14 @@ func (c *Cluster) Members() []Member {
 // Leading reports whether this control plane runs the leader's jobs.
 func (c *Cluster) Leading() bool { return c.leader.Load() }
 
-// Rank returns how many members started after this one, as of the last successful heartbeat. It orders the
-// members while the backend is down, when they can neither talk nor elect a leader.
+// Rank returns how many members that post alerts started after this one, as of the last successful heartbeat. It orders
+// them while the backend is down, when they can neither talk nor elect a leader.
 func (c *Cluster) Rank() (rank int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.members {
-		if m.Age < rankedFor && cmp.Or(m.StartedAt.Compare(c.started), cmp.Compare(m.ID, c.id)) > 0 {
+		newer := cmp.Or(m.StartedAt.Compare(c.started), cmp.Compare(m.ID, c.id)) > 0
+		if m.PostsAlerts && m.Age < rankedFor && newer {
 			rank++
 		}
 	}

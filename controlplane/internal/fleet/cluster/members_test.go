@@ -21,7 +21,9 @@ func TestRankCountsNewerLiveMembers(t *testing.T) {
 		{"lost the backend just before", Member{ID: "a", StartedAt: later, Age: 2 * DownAfter}, 1},
 		{"long gone", Member{ID: "a", StartedAt: later, Age: rankedFor}, 0},
 	} {
-		c := &Cluster{id: "m", started: started, members: []Member{test.other}}
+		silent := test.other // an older release, or one without the setting
+		test.other.PostsAlerts = true
+		c := &Cluster{id: "m", started: started, members: []Member{test.other, silent}}
 		if got := c.Rank(); got != test.want {
 			t.Errorf("%s: Rank() = %d, want %d", test.name, got, test.want)
 		}
