@@ -2,30 +2,13 @@ package e2e
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
-
-// writeCountries writes a database in which one network has a country, and returns its path.
-func writeCountries(t *testing.T, dir, cidr, code string) string {
-	t.Helper()
-	content, err := plugintest.CountryDatabase(maps.All(map[string]string{cidr: code}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(dir, "countries.mmdb")
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 // One node's file is truncated, and another node has no setting. Neither skips the rule, and each is a problem.
 func TestCountriesWithBadData(t *testing.T) {
