@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http/httptest"
-	"testing"
 	"time"
 
 	"github.com/coder/websocket"
@@ -166,22 +165,6 @@ func (r *silenceRow) checkHealth(want string) error {
 		return fmt.Errorf("the target is %s, want %s", health, want)
 	}
 	return err
-}
-
-// serveEachConn starts a TCP server whose connections are closed when the test ends.
-func serveEachConn(t *testing.T, serve func(net.Conn)) (address string) {
-	listener := listenOnLoopback(t)
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			context.AfterFunc(t.Context(), func() { _ = conn.Close() })
-			go serve(conn)
-		}
-	}()
-	return listener.Addr().String()
 }
 
 func echoBytes(conn net.Conn) { _, _ = io.Copy(conn, conn) }

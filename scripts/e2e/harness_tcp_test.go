@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -107,4 +108,20 @@ func (c *lineConn) roundTrip(what string) string {
 		c.t.Error(err)
 	}
 	return c.readLine()
+}
+
+// serveEachConn starts a TCP server whose connections are closed when the test ends.
+func serveEachConn(t *testing.T, serve func(net.Conn)) (address string) {
+	listener := listenOnLoopback(t)
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			context.AfterFunc(t.Context(), func() { _ = conn.Close() })
+			go serve(conn)
+		}
+	}()
+	return listener.Addr().String()
 }
