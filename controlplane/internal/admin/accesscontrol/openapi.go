@@ -146,7 +146,7 @@ func adminOperations(heldRoles, permissions openapi.Schema) openapi.Operations {
 		"GET " + path + "/workspaces":  {Responses: openapi.OK(openapi.Array(workspace))},
 
 		"GET /userinfo":               {Responses: openapi.OK(userInfo)},
-		"GET /auth":                   {Summary: "Log in", Responses: openapi.Responses{http.StatusOK: empty, http.StatusFound: nil}},
+		"GET /auth":                   {Summary: "Log in", Responses: openapi.Responses{http.StatusOK: empty, http.StatusFound: nil}, HTMLErrors: true},
 		"POST /auth":                  {Summary: "Log in", Responses: openapi.OK(empty)},
 		"DELETE /auth":                {Summary: "Log out", Parameters: []any{logout}, Responses: openapi.OK(empty)},
 		"POST /admins/register":       {Summary: "Accept an invitation", Body: openapi.Input(registrationSchema), Responses: openapi.Created(nil)},

@@ -152,12 +152,20 @@ func errorResponses() schema.Object {
 	for name, description := range map[string]string{
 		"BadRequest": "Invalid input; see fields for details.", "NotFound": "Entity or path not found.",
 		"Conflict": "Unique constraint violation.", "PreconditionFailed": "The entity does not match If-Match.",
-		"TooLarge": "The body is too large.", "UnsupportedMediaType": "Unsupported content type.", "Error": "The request was refused or failed.",
+		"TooLarge": "The body is too large.", "Error": "The request was refused or failed.",
 	} {
 		out[name] = schema.Object{
 			"description": description,
 			"content":     schema.Object{mediaJSON: schema.Object{"schema": schema.Object{"$ref": "#/components/schemas/error"}}},
 		}
+	}
+
+	out["ErrorOrPage"] = schema.Object{
+		"description": "The request was refused or failed. Some errors are HTML pages, like those of nginx.",
+		"content": schema.Object{
+			"text/html": schema.Object{"schema": String},
+			mediaJSON:   schema.Object{"schema": ref("schemas/error")},
+		},
 	}
 	out["NotModified"] = schema.Object{"description": "Not modified."}
 	return out

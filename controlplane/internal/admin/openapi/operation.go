@@ -22,6 +22,8 @@ type Operation struct {
 	// TextBodies and TextResponse are the media types that the request and a 200 response can have besides JSON.
 	TextBodies   []string
 	TextResponse string
+	// HTMLErrors means that an error can be an HTML page. A client must then test its type before it reads the message.
+	HTMLErrors bool
 }
 
 // Responses holds the JSON body for each status that is not an error, or nil for a status without one.
@@ -48,6 +50,10 @@ var verbs = map[string]string{
 func (a *API) describeOperation(o Schema, method, pattern string) {
 	op, declared := a.Operations[method+" "+pattern]
 	responses := Schema{"default": ref("responses/Error")}
+	if op.HTMLErrors || !declared {
+		responses["default"] = ref("responses/ErrorOrPage")
+	}
+
 	o["responses"] = responses
 	o["tags"] = []any{tagNode}
 	o["summary"] = op.Summary

@@ -79,7 +79,6 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 	if !methodsWithoutBody[method] {
 		o["requestBody"] = entityBody(method, e)
 		responses["409"], responses["413"] = ref("responses/Conflict"), ref("responses/TooLarge")
-		responses["415"] = ref("responses/UnsupportedMediaType")
 		headers["X-Sluice-Revision"] = ref("headers/Revision")
 	}
 
@@ -218,7 +217,7 @@ func (a *API) describeMembership(o schema.Object, method string, e *Endpoint) {
 		o["requestBody"] = requestBody(a.publish(Input(s.Body)), true)
 		both := Object(Members{s.ParentField: Entity(parent), s.MembersField: Array(Entity(member))})
 		responses["201"] = successResponse("Both entities of the membership.", schema.Object{"schema": both}, revision)
-		responses["409"], responses["413"], responses["415"] = ref("responses/Conflict"), ref("responses/TooLarge"), ref("responses/UnsupportedMediaType")
+		responses["409"], responses["413"] = ref("responses/Conflict"), ref("responses/TooLarge")
 	default:
 		o["summary"] = "Remove one of the " + member
 		if !item {

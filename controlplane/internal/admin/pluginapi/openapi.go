@@ -21,7 +21,7 @@ func Operations(plugins *pluginset.Set) openapi.Operations {
 }
 
 func describe(e *pdk.Endpoint) openapi.Operation {
-	op := openapi.Operation{Responses: openapi.Responses{}}
+	op := openapi.Operation{Responses: openapi.Responses{}, HTMLErrors: true}
 	if e.Request != nil {
 		op.Body = openapi.Like(e.Request)
 	}
