@@ -49,6 +49,7 @@
 //	harness_acme          an ACME server
 //	harness_auth          a protected route, and revoking its keys
 //	harness_build         building binaries, Wasm filters and npm projects
+//	harness_countries     a database of countries
 //	harness_deck          decK's sync and dump
 //	harness_env           numbers in environment variables
 //	harness_fault         relays and small disks
@@ -67,6 +68,7 @@
 //	harness_pluginserver  an external plugin server
 //	harness_problems      reported problems, reasons and target health
 //	harness_program       starting, signaling and stopping any process
+//	harness_receiver      a server that records logs and alerts
 //	harness_release       the binaries and data of earlier releases
 //	harness_store         both stores, losing them and database failover
 //	harness_streaming     server-sent events, WebSockets and HTTP/3
