@@ -166,6 +166,8 @@ type Exchange struct {
 	trial         trialState
 	// notes is nil unless an operator traces the request.
 	notes *[]string
+	// ruleMatches is what RuleMatches returns.
+	ruleMatches []RuleMatch
 	// nextReason is the text that WithReason set for the next exit.
 	nextReason string
 
