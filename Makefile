@@ -385,11 +385,12 @@ api-check: tools ## Fail if the exported Go API is incompatible with one of RELE
 	  PATH="$(CURDIR)/$(tools):$$PATH" scripts/apidiff.sh "$$release"
 	done
 
+# -e accepts a module proxy that lacks what only the tests of a dependency import, such as Coraza's collection of attacks.
 .PHONY: tidy-check
 tidy-check: ## Fail if a go.mod is not tidy
 	@for dir in $(modules) scripts/conformance; do
 	  echo "go mod tidy -diff in $$dir"
-	  (cd "$$dir" && GOWORK=off go mod tidy -diff)
+	  (cd "$$dir" && GOWORK=off go mod tidy -e -diff)
 	done
 
 .PHONY: modules-check
