@@ -237,14 +237,15 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	}
 
 	host := pluginhost.New(pluginhost.Options{
-		Leases:           d.leases,
-		LastQuotaReset:   d.openQuotaResets(),
-		Lua:              luaPool,
-		AlwaysVerify:     d.s.Bool("tls_certificate_verify"),
-		AuthCacheSize:    authCacheSize(d.s, memlimit.Limit()),
-		MaxSeries:        maxSeries(d.s, memlimit.Limit()),
-		MaxRateLimitKeys: d.s.RateLimitKeys(memlimit.Limit()),
-		NodeID:           d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: d.pluginRoots,
+		Leases:              d.leases,
+		LastQuotaReset:      d.openQuotaResets(),
+		Lua:                 luaPool,
+		AlwaysVerify:        d.s.Bool("tls_certificate_verify"),
+		AuthCacheSize:       authCacheSize(d.s, memlimit.Limit()),
+		FirewallConcurrency: d.s.Int("firewall_concurrency"),
+		MaxSeries:           maxSeries(d.s, memlimit.Limit()),
+		MaxRateLimitKeys:    d.s.RateLimitKeys(memlimit.Limit()),
+		NodeID:              d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: d.pluginRoots,
 		Logger:  d.log.Named("plugin"),
 		Control: d.controlOf,
 	})

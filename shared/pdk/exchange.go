@@ -347,6 +347,9 @@ type Request struct {
 	// Replaced reports whether a plugin set Buffered with SetBody. BufferBody's limit does not apply to
 	// such a body.
 	Replaced bool
+	// Transcoded is the client's JSON if a plugin has replaced it by a gRPC message, or nil. It lasts for the access phase.
+	// For bundled plugins.
+	Transcoded []byte
 	// Trailer holds the trailers of a chunked or HTTP/2 body. It is complete once Body has returned
 	// io.EOF.
 	Trailer Header

@@ -34,6 +34,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/degraphql"
 	"github.com/sluice-gateway/sluice/shared/plugins/exittransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/filelog"
+	"github.com/sluice-gateway/sluice/shared/plugins/firewall"
 	"github.com/sluice-gateway/sluice/shared/plugins/forwardauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/forwardproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/georestriction"
@@ -113,6 +114,7 @@ var All = []*pdk.Plugin{
 	withHints(degraphql.Plugin, degraphql.Hints),
 	withHints(exittransformer.Plugin, exittransformer.Hints),
 	withHints(filelog.Plugin, filelog.Hints),
+	withHints(firewall.Plugin, firewall.Hints),
 	withHints(forwardauth.Plugin, forwardauth.Hints),
 	withHints(opa.Plugin, opa.Hints),
 	withHints(forwardproxy.Plugin, forwardproxy.Hints),

@@ -41,6 +41,10 @@ var pluginKeys = []Key{
 			"A data plane follows changes within a minute. A control plane does not read the file: there, the setting lets Ingresses use " +
 			"$geoip2_country_code.",
 	},
+	{
+		Name: "firewall_concurrency", Kind: Int, Default: "0", Planes: DataPlane, Min: 0, Max: 1 << 16, Own: true,
+		Description: "Requests that the firewall plugin inspects at a time. Each keeps a CPU busy. 0 means three quarters of the CPUs, and at least 1.",
+	},
 }
 
 // luaKeys are the settings of Lua.

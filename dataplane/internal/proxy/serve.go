@@ -39,6 +39,7 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 	p.checkAccess(rc, x)
 	rc.timing.EndStep()
 	x.AccessDone = clock.Now()
+	x.Request.Transcoded = nil // the memory budget no longer covers it
 
 	rc.completeRequest(x)
 	if x.Exited() {

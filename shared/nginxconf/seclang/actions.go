@@ -40,7 +40,7 @@ func (d Directive) Actions() ([]Action, error) {
 func cutAction(list string) (a Action, rest string, _ error) {
 	item, rest, _ := strings.Cut(list, ",")
 	name, value, _ := strings.Cut(item, ":")
-	a = Action{Name: strings.Trim(name, blanks), Value: strings.Trim(value, blanks)}
+	a = Action{Name: strings.TrimSpace(name), Value: strings.TrimSpace(value)}
 	if a.Name == "" || strings.ContainsFunc(a.Name, isNotLetter) {
 		return a, "", fmt.Errorf("expected an action, got %.40q", a.Name)
 	}

@@ -105,6 +105,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 
 	c.rule = r
+	if r.body != "" {
+		x.Request.Transcoded = x.Request.Buffered
+	}
 	x.SetBody(transcode.AppendFrame(nil, 0, message))
 	x.Request.Header.Del("grpc-accept-encoding") // compressed messages cannot be converted to JSON
 	transcode.SetGRPCHeaders(x)

@@ -42,6 +42,8 @@ type Options struct {
 	AuthCacheSize int64
 	// MaxSeries limits the metric series of a plugin; 0 means the plugin's default.
 	MaxSeries int
+	// FirewallConcurrency limits how many requests the firewall inspects at a time; 0 means the plugin's default.
+	FirewallConcurrency int
 	// MaxRateLimitKeys limits the number of keys in each table of rate limit counters; 0 means
 	// eviction.DefaultMax.
 	MaxRateLimitKeys int
@@ -294,6 +296,9 @@ func (n *node) TokenPool() *tokencache.Pool { return n.host.tokenPool }
 
 // MaxSeries returns the limit on a plugin's metric series, or 0.
 func (n *node) MaxSeries() int { return n.host.options.MaxSeries }
+
+// FirewallConcurrency returns the limit on concurrent inspections, or 0.
+func (n *node) FirewallConcurrency() int { return n.host.options.FirewallConcurrency }
 
 // TrustedRoots implements pdk.Node.
 func (n *node) TrustedRoots() *x509.CertPool { return n.host.options.TrustedRoots }

@@ -23,6 +23,7 @@ const (
 	kindCounters = "counters"
 	kindQueue    = "queue"
 	kindSeries   = "series"
+	kindTurns    = "turns"
 )
 
 // Shortage is a capacity that is too small for a plugin's traffic.
@@ -37,6 +38,9 @@ type Shortage struct {
 
 // sampleDropper is shared state with a limit on its metric series.
 type sampleDropper interface{ DroppedSamples() int64 }
+
+// turnLimiter is shared state that limits concurrent inspections.
+type turnLimiter interface{ MissedTurns() int64 }
 
 // lossCounter identifies a count of what did not fit. name tells those of one plugin and kind apart.
 type lossCounter struct{ plugin, kind, name string }
@@ -74,9 +78,10 @@ func (w *shortageWatch) update(readings map[lossCounter]lossReading, pressure bo
 			t.sweeps = 0
 		}
 
-		droppedData := lost > 0 && (c.kind == kindQueue || c.kind == kindSeries)
+		droppedData := lost > 0 && (c.kind == kindQueue || c.kind == kindSeries || c.kind == kindTurns)
 		if droppedData || t.sweeps >= minSweeps {
-			t.shortage = Shortage{Plugin: c.plugin, Kind: c.kind, Setting: r.setting, MemoryPressure: pressure && c.kind != kindCounters}
+			shrinks := c.kind != kindCounters && c.kind != kindTurns
+			t.shortage = Shortage{Plugin: c.plugin, Kind: c.kind, Setting: r.setting, MemoryPressure: pressure && shrinks}
 			t.until = time.Now().Add(shortageLinger)
 		}
 		next[c] = t
@@ -107,6 +112,9 @@ func (h *Host) readLosses() map[lossCounter]lossReading {
 	}
 	for _, s := range statesOf[sampleDropper](h) {
 		all[lossCounter{s.node.plugin, kindSeries, s.key}] = lossReading{s.state.DroppedSamples(), "metrics_max_series"}
+	}
+	for _, s := range statesOf[turnLimiter](h) {
+		all[lossCounter{s.node.plugin, kindTurns, s.key}] = lossReading{s.state.MissedTurns(), "firewall_concurrency"}
 	}
 	for _, s := range statesOf[countReporter](h) {
 		all[lossCounter{s.node.plugin, kindQueue, s.key}] = lossReading{s.state.Counts().Dropped, s.node.queueSetting()}

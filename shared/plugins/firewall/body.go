@@ -1,0 +1,174 @@
+package firewall
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+)
+
+// What an inspection takes from the memory budget, besides the body: copies of the text, of which the rules make
+// several, and Coraza's records of each value.
+const (
+	bytesPerTextByte = 12
+	bytesPerFileByte = 2
+	bytesPerValue    = 2 << 10
+)
+
+func (in *inspection) hasBody() bool {
+	return in.x.Request.ContentLength != 0
+}
+
+// addBody reads the body and adds it to the transaction, or reports a gap. A file's contents and a stream's messages stay unread.
+func (in *inspection) addBody() error {
+	q := &in.x.Request
+	format := in.tx.Variables().RequestBodyProcessor().Get() // a rule may have changed it
+
+	switch {
+	case q.Header.Count("Content-Type") > 1:
+		in.reportGap(malformed("it has several Content-Type headers"))
+		return nil
+	case format != "":
+	case isMessageStream(q):
+		in.skipMessages()
+		return nil
+	case isFile(q):
+		in.x.Note("the body is a file, whose contents are not inspected")
+		return nil
+	}
+
+	limit, field := in.MaxBodySize, "max_body_size"
+	if format == formatMultipart {
+		limit, field = in.MaxUploadSize, "max_upload_size"
+	}
+
+	body, err := in.readBody(limit)
+	switch {
+	case errors.Is(err, pdk.ErrOverloaded):
+		return err
+	case errors.Is(err, pdk.ErrBodyTooLarge), int64(len(body)) > limit:
+		in.reportGap(tooLarge(field, limit))
+	case errors.Is(err, payload.ErrCoding):
+		in.reportGap(gap{http.StatusUnsupportedMediaType, "encoding", "the body's Content-Encoding is not supported"})
+	case err != nil:
+		in.reportGap(malformed("it cannot be read or decompressed"))
+	case format == formatMultipart && hasOnlyFiles(q, body):
+		in.x.Note("the body's parts are files, whose contents are not inspected")
+	case len(body) > 0:
+		return in.parseBody(format, body)
+	}
+	return nil
+}
+
+func (in *inspection) readBody(limit int64) ([]byte, error) {
+	if body := in.x.Request.Transcoded; body != nil {
+		return body, nil
+	}
+	return payload.ReadRequest(in.x, limit)
+}
+
+func (in *inspection) parseBody(format string, body []byte) error {
+	if err := in.x.ReserveTemporary(in.memoryFor(format, body)); err != nil {
+		return err
+	}
+
+	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see it in ARGS or XML too, so it would double their work.
+	v := in.tx.Variables()
+	setVariable(v.RequestBodyLength(), strconv.Itoa(len(body)))
+	if in.program.readsBodyText && format != formatMultipart {
+		setVariable(v.RequestBody(), string(body))
+	}
+
+	switch format {
+	case formatJSON:
+		if rest := in.addJSON(body); len(rest) > 0 && in.gap == nil {
+			in.reportGap(malformed("it is not valid JSON"))
+			in.addText(rest)
+		}
+		return nil
+	case "":
+		in.addUndeclared(body)
+		return nil
+	case formatForm:
+		if startsLikeJSON(body) { // as from curl -d, which a lenient server reads as JSON
+			in.addJSON(body)
+		}
+	}
+
+	if _, _, err := in.tx.WriteRequestBody(body); err != nil {
+		return fmt.Errorf("inspect body: %w", err)
+	}
+	return nil
+}
+
+func (in *inspection) memoryFor(format string, body []byte) int64 {
+	text := min(int64(len(body)), in.MaxBodySize)
+	files := int64(len(body)) - text
+
+	separator := map[string]string{formatForm: "&", formatXML: "<", formatMultipart: "\n--"}[format]
+	if separator == "" {
+		separator = ","
+	}
+	values := min(bytes.Count(body, []byte(separator))+1, in.MaxValues)
+
+	return bytesPerTextByte*text + bytesPerFileByte*files + bytesPerValue*int64(values)
+}
+
+// addUndeclared adds a body whose Content-Type names no format. Many servers read JSON whatever the type is.
+func (in *inspection) addUndeclared(body []byte) {
+	if startsLikeJSON(body) {
+		body = in.addJSON(body)
+	}
+	if len(body) > 0 && in.gap == nil {
+		in.addText(body)
+	}
+}
+
+// textArgument is the name under which the rules see a body that has no parser.
+const textArgument = "body"
+
+func (in *inspection) addText(body []byte) {
+	in.addValue(textArgument, string(body))
+}
+
+// checkParsers reports what Coraza's parsers have left out, before any rule of phase 2 runs.
+func (in *inspection) checkParsers() {
+	v := in.tx.Variables()
+	format := v.RequestBodyProcessor().Get()
+
+	switch {
+	case v.ArgumentsLimitReached().Get() == "1", format == formatXML && len(v.RequestXML().FindAll()) > in.MaxValues:
+		in.reportGap(in.tooManyValues())
+	case v.RequestBodyError().Get() == "1", v.MultipartStrictError().Get() == "1":
+		in.reportGap(malformed("it is not valid " + formatNames[format])) // Coraza's error can quote the body
+	case format == formatMultipart && in.multipartTextSize() > in.MaxBodySize:
+		in.reportGap(tooLarge("max_body_size", in.MaxBodySize))
+	case format == formatMultipart && len(v.MultipartName().FindAll()) > in.MaxValues:
+		in.reportGap(in.tooManyValues())
+	}
+}
+
+// multipartTextSize returns the size of a multipart body's fields and part headers.
+func (in *inspection) multipartTextSize() (size int64) {
+	v := in.tx.Variables()
+	for _, m := range append(v.ArgsPost().FindAll(), v.MultipartPartHeaders().FindAll()...) {
+		size += int64(len(m.Value()))
+	}
+	return size
+}
+
+func malformed(why string) gap {
+	return gap{http.StatusBadRequest, "malformed", "the body cannot be inspected: " + why}
+}
+
+func tooLarge(field string, limit int64) gap {
+	return gap{http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body exceeds %s, which is %d", field, limit)}
+}
+
+func (in *inspection) tooManyValues() gap {
+	return gap{http.StatusBadRequest, "too_many_values", fmt.Sprintf("the request exceeds max_values, which is %d", in.MaxValues)}
+}

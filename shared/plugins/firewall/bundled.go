@@ -1,0 +1,94 @@
+package firewall
+
+import (
+	_ "embed"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
+
+	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
+)
+
+// The paths of the Core Rule Set in its module, by which rules can include it.
+const (
+	coreSetup  = "@crs-setup.conf.example"
+	coreFolder = "@owasp_crs"
+)
+
+// The defaults for APIs, which stand before and after the Core Rule Set.
+var (
+	//go:embed api-before.conf
+	apiBefore string
+	//go:embed api-after.conf
+	apiAfter string
+)
+
+// bundledFile is a file of rules that comes with the plugin.
+type bundledFile struct {
+	path       string
+	statements []statement
+}
+
+// bundle holds the rules that come with the plugin.
+type bundle struct {
+	setup, apiBefore, apiAfter []statement
+	// core has the Core Rule Set's files in order. Those for responses are empty.
+	core []bundledFile
+}
+
+// bundled parses the bundled rules on first use. They are constant, so an error is a bug.
+var bundled = sync.OnceValue(func() *bundle {
+	b := &bundle{apiBefore: mustParse(apiBefore), apiAfter: mustParse(apiAfter)}
+
+	// The default actions of the setup file are Coraza's too. Without them, config.rules can set its own.
+	b.setup = slices.DeleteFunc(mustParse(mustRead(coreSetup)), func(s statement) bool { return s.first.Is("SecDefaultAction") })
+
+	paths, _ := fs.Glob(coreruleset.FS, coreFolder+"/*.conf") // the pattern is valid
+	for _, name := range paths {
+		file := bundledFile{path: name}
+		if strings.HasPrefix(path.Base(name), "REQUEST-") {
+			file.statements = mustParse(mustRead(name))
+		}
+		b.core = append(b.core, file)
+	}
+	return b
+})
+
+// include returns the statements of the files that match a pattern, and reports whether any does.
+func (b *bundle) include(pattern string) (statements []statement, found bool) {
+	if pattern == coreSetup {
+		return b.setup, true
+	}
+	for _, file := range b.core {
+		if matches, _ := path.Match(pattern, file.path); matches { // an invalid pattern matches nothing
+			statements = append(statements, file.statements...)
+			found = true
+		}
+	}
+	return statements, found
+}
+
+func mustRead(name string) string {
+	text, err := fs.ReadFile(coreruleset.FS, name)
+	if err != nil {
+		panic(fmt.Errorf("read the Core Rule Set: %w", err))
+	}
+	return string(text)
+}
+
+func mustParse(text string) []statement {
+	directives, err := seclang.Parse(text)
+	if err != nil {
+		panic(fmt.Errorf("parse bundled rules: %w", err))
+	}
+	statements, err := groupStatements(directives)
+	if err != nil {
+		panic(fmt.Errorf("parse bundled rules: %w", err))
+	}
+	return statements
+}

@@ -1,0 +1,88 @@
+// Package firewall implements the firewall plugin, which inspects requests with Coraza and the OWASP Core Rule Set.
+// It changes no request, and inspects no response.
+package firewall
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/internal/trait"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const pluginName = "firewall"
+
+// How long a request waits for a turn. A config that refuses nothing must not hold up traffic for long.
+const (
+	enforcingWait = 10 * time.Second
+	passiveWait   = time.Second
+)
+
+// Plugin is the firewall plugin. It runs after authentication and rate limits, which are cheaper, and before
+// transformers and caches.
+var Plugin = &pdk.Plugin{
+	Name:        pluginName,
+	Priority:    890,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
+	Metrics:     appendMetrics,
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+}
+
+type plugin struct {
+	config
+	rules    *ruleSet
+	removals []removal
+	turns    *turns
+	counts   *counts
+	log      hclog.Logger
+	// passive means that the config refuses no request.
+	passive bool
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	source := ruleSource{rules: c.Rules, core: c.CoreRuleSet, inspectBody: c.InspectBody, maxValues: c.MaxValues}
+	rules := env.Shared(source.key(), func() any { return newRuleSet(source) }).(*ruleSet)
+	program, err := rules.program()
+	if err == nil && env.Validating() {
+		err = validate(source, program)
+	}
+	if err != nil {
+		return pdk.Phases{}, schema.Violate("config.rules", err.Error())
+	}
+
+	removals, err := resolveExclusions(c.Exclusions, program, env.Validating())
+	if err != nil {
+		return pdk.Phases{}, schema.Violate("config.exclusions", err.Error())
+	}
+
+	p := &plugin{
+		config:   c,
+		rules:    rules,
+		removals: removals,
+		turns:    env.Shared("turns", func() any { return newTurns(concurrency(env)) }).(*turns),
+		counts:   env.Shared(countsKey, func() any { return newCounts() }).(*counts),
+		log:      env.Logger(),
+		passive:  pdk.IsLogOnly(env) || !program.canRefuse,
+	}
+
+	// Compiling here would delay the rest of the node's configuration, which may revoke access.
+	env.Go(func(ctx context.Context) {
+		if err := rules.compileWhenIdle(ctx); err != nil {
+			p.log.Error("cannot compile the rules", "plugin_id", env.PluginID(), "error", err)
+		}
+	})
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func (p *plugin) maxWait() time.Duration {
+	if p.passive {
+		return passiveWait
+	}
+	return enforcingWait
+}

@@ -1,0 +1,18 @@
+package firewall
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:   "Web application firewall (WAF): refuses attacks with the OWASP Core Rule Set and your own ModSecurity rules.",
+	Category:  layout.Security,
+	First:     layout.Paths("paranoia_level anomaly_threshold exclusions"),
+	Multiline: layout.Paths("rules"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Rules", "rules core_rule_set"),
+		layout.Group("Bodies and limits", "inspect_body max_* pass_uninspected"),
+	},
+}

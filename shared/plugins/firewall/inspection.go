@@ -1,0 +1,212 @@
+package firewall
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/corazawaf/coraza/v3/types"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// inspection runs the rules on one request. Coraza keeps some strings after a request, so it gets only copies.
+type inspection struct {
+	*plugin
+	x       *pdk.Exchange
+	program *program
+	tx      transaction
+	turn    turnHolder
+
+	// gap is the first reason why a part of the request is not inspected, or nil.
+	gap *gap
+	// checkedParsers is set once the outcome of Coraza's parsers has been checked.
+	checkedParsers bool
+	// stopped is why a checkpoint has ended the inspection early, or nil.
+	stopped error
+}
+
+// gap is a reason why a part of a request cannot be inspected.
+type gap struct {
+	status int
+	// label is its value in the metric.
+	label  string
+	reason string
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	waf, err := p.rules.waf()
+	if err != nil {
+		return fmt.Errorf("compile rules: %w", err)
+	}
+
+	in := &inspection{
+		plugin: p,
+		x:      x,
+		tx:     waf.NewTransactionWithID(strings.Clone(x.ID)).(transaction),
+		turn:   turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), key: flowKey{client: clientOf(x)}},
+	}
+	in.program, _ = p.rules.program() // it has compiled
+	in.tx.OperatorCache()[checkpoint{}] = in
+	defer in.close()
+
+	err = in.run()
+	switch {
+	case errors.Is(err, errBusy):
+		return in.refuseBusy()
+	case err != nil:
+		return err
+	}
+	return in.decide()
+}
+
+func (in *inspection) close() {
+	in.turn.release()
+	delete(in.tx.OperatorCache(), checkpoint{})
+	_ = in.tx.Close() // only files can fail to close
+}
+
+// run evaluates phase 1 on the URL and the headers, and phase 2 on the whole request.
+func (in *inspection) run() error {
+	if in.tx.IsRuleEngineOff() {
+		return nil
+	}
+	if err := in.turn.take(); err != nil {
+		return err
+	}
+
+	in.configure()
+	in.addRequest()
+	in.tx.ProcessRequestHeaders()
+	if in.isDecided() {
+		return nil
+	}
+
+	if in.hasBody() && in.tx.IsRequestBodyAccessible() {
+		// A client that sends slowly must not hold a turn.
+		in.turn.release()
+		if err := in.addBody(); err != nil || in.tx.IsInterrupted() {
+			return err
+		}
+		if err := in.turn.take(); err != nil {
+			return err
+		}
+	}
+
+	if _, err := in.tx.ProcessRequestBody(); err != nil {
+		return fmt.Errorf("inspect body: %w", err)
+	}
+	return in.stopped
+}
+
+// configure applies the fields that are not compiled. The Core Rule Set only sets the variables that are missing.
+func (in *inspection) configure() {
+	settings := in.tx.Variables().TX()
+	settings.Add("blocking_paranoia_level", strconv.Itoa(in.ParanoiaLevel))
+	settings.Add("inbound_anomaly_score_threshold", strconv.Itoa(in.AnomalyThreshold))
+
+	for i := range in.removals {
+		in.removals[i].apply(in.tx)
+	}
+}
+
+func (in *inspection) addRequest() {
+	q, tx := &in.x.Request, in.tx
+	tx.ProcessConnection(q.Client.Addr().Unmap().String(), int(q.Client.Port()), q.Local.Addr().Unmap().String(), int(q.Local.Port()))
+	tx.SetServerName(strings.Clone(pdk.HostName(q.Host)))
+
+	target := strings.Clone(q.RawPath)
+	if q.HasQuery {
+		target += "?" + q.RawQuery
+	}
+	tx.ProcessURI(target, strings.Clone(q.Method), q.Protocol())
+
+	if q.Host != "" {
+		tx.AddRequestHeader("Host", strings.Clone(q.Host))
+	}
+	for _, f := range q.Header.Fields() {
+		tx.AddRequestHeader(strings.Clone(f.Name), strings.Clone(f.Value))
+	}
+
+	setVariable(tx.Variables().RequestBodyProcessor(), declaredFormat(q))
+}
+
+// isDecided reports whether phase 1 has refused or allowed the request.
+func (in *inspection) isDecided() bool {
+	if in.tx.IsInterrupted() || in.tx.IsRuleEngineOff() {
+		return true
+	}
+	return slices.ContainsFunc(in.tx.MatchedRules(), func(m types.MatchedRule) bool {
+		r := in.program.rules[m.Rule().ID()]
+		return r != nil && r.allows && m.Disruptive()
+	})
+}
+
+// checkpoint runs before each costly rule of phase 2, and reports whether the inspection continues.
+func (in *inspection) checkpoint() bool {
+	if !in.checkedParsers {
+		in.checkedParsers = true
+		in.checkParsers()
+		in.inspectGraphQL()
+	}
+
+	in.stopped = in.turn.yield()
+	return in.stopped == nil
+}
+
+// reportGap refuses the request because a part of it cannot be inspected, unless the operator has chosen otherwise.
+func (in *inspection) reportGap(g gap) {
+	if in.gap != nil {
+		return
+	}
+
+	in.gap = &g
+	in.counts.addGap(g.label)
+	if in.PassUninspected {
+		in.x.Note("not inspected in full: ", g.reason)
+		return
+	}
+	in.tx.Interrupt(&types.Interruption{Status: g.status, Action: "deny"}) // it has no effect unless the engine is on
+}
+
+func (in *inspection) refuseBusy() error {
+	in.counts.addGap("busy")
+	if !in.program.canRefuse {
+		return nil
+	}
+	in.x.Response.Header.Set("Retry-After", "1")
+	return in.x.WithReason(errBusy.Error()).Fail(http.StatusServiceUnavailable, "")
+}
+
+// decide records the matches, and responds to a request that is refused. The client learns nothing about the rules.
+func (in *inspection) decide() error {
+	summary := in.recordMatches()
+	verdict := in.tx.Interruption()
+
+	switch {
+	case verdict == nil && in.tx.IsDetectionOnlyInterrupted():
+		if in.gap != nil {
+			summary = cmp.Or(summary, in.gap.reason)
+		}
+		in.log.Warn("the rules would refuse a request, but only detect", "request_id", strings.Clone(in.x.ID), "reason", summary)
+		in.x.Note("only detected: ", summary)
+		return nil
+	case verdict == nil:
+		if summary != "" {
+			in.x.Note("passed, although ", summary)
+		}
+		return nil
+	case verdict.RuleID == 0 && in.gap != nil:
+		return in.x.WithReason(in.gap.reason).Fail(verdict.Status, "")
+	case verdict.Action == "redirect":
+		in.x.Response.Header.Set("Location", verdict.Data)
+		return in.x.WithReason(summary).ExitBody(verdict.Status, "", nil)
+	}
+
+	status := cmp.Or(verdict.Status, http.StatusForbidden)
+	return in.x.WithReason(summary).Fail(status, http.StatusText(status))
+}

@@ -1,0 +1,210 @@
+package firewall
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
+)
+
+// program is the statements of a ruleSource in the order in which they run. It is immutable.
+type program struct {
+	source     ruleSource
+	statements []statement
+	rules      map[int]*rule
+	// lastLine is where the last statement of config.rules begins, or 0 if there is none.
+	lastLine int
+	// canRefuse is false if SecRuleEngine is not On, and no rule turns it on.
+	canRefuse bool
+	// readsBodyText means that config.rules names REQUEST_BODY.
+	readsBodyText bool
+}
+
+// assemble checks config.rules, and puts it together with the bundled rules.
+func assemble(source ruleSource) (*program, error) {
+	own, err := parseOwn(source.rules)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &program{source: source, rules: map[int]*rule{}, readsBodyText: strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY")}
+	if len(own) > 0 {
+		p.lastLine = own[len(own)-1].line
+	}
+
+	if source.core {
+		p.statements, err = withCoreRules(own)
+	} else {
+		p.statements, err = withIncludes(own)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	if err := p.indexRules(); err != nil {
+		return nil, err
+	}
+	return p, p.checkJumps()
+}
+
+func parseOwn(text string) ([]statement, error) {
+	directives, err := seclang.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range directives {
+		if err := checkDirective(d); err != nil {
+			return nil, err
+		}
+	}
+
+	own, err := groupStatements(directives)
+	for i := range own {
+		own[i].line = own[i].first.Line
+		own[i].isOwn = true
+	}
+	return own, err
+}
+
+// withCoreRules puts the operator's rules before the Core Rule Set, where they can configure it, and changes to rules after it.
+func withCoreRules(own []statement) ([]statement, error) {
+	var before, after []statement
+	for _, s := range own {
+		switch {
+		case s.first.Is("Include"):
+			return nil, s.first.Errorf("Include needs core_rule_set to be false")
+		case s.changesEarlierRules():
+			after = append(after, s)
+		default:
+			before = append(before, s)
+		}
+	}
+
+	b := bundled()
+	core, _ := b.include(coreFolder + "/*.conf")
+	return slices.Concat(b.setup, b.apiBefore, before, core, b.apiAfter, after), nil
+}
+
+func withIncludes(own []statement) ([]statement, error) {
+	if len(own) == 0 {
+		return nil, errors.New("expected rules, because core_rule_set is false")
+	}
+
+	var all []statement
+	for _, s := range own {
+		if !s.first.Is("Include") {
+			all = append(all, s)
+			continue
+		}
+
+		included, found := bundled().include(s.first.Args[0])
+		if !found {
+			return nil, s.first.Errorf("Include cannot read files: expected %s or files of %s, such as %[2]s/*.conf", coreSetup, coreFolder)
+		}
+		for _, i := range included {
+			i.line = s.line
+			all = append(all, i)
+		}
+		if len(all) > maxStatements {
+			return nil, s.first.Errorf("the rules have more than %d statements", maxStatements)
+		}
+	}
+	return all, nil
+}
+
+// maxStatements limits what Include can add up to. No config.rules has as many without it.
+const maxStatements = maxRulesSize / 8
+
+func (p *program) indexRules() error {
+	lines := map[int]int{}
+	engineOn := true
+	for _, s := range p.statements {
+		if s.first.Is("SecRuleEngine") {
+			engineOn = strings.EqualFold(s.first.Args[0], "On")
+		}
+		if s.rule == nil {
+			continue
+		}
+
+		id := s.rule.id
+		if id <= 0 {
+			return fmt.Errorf("line %d: the rule needs an id above 0", s.line)
+		}
+		if p.rules[id] != nil {
+			return fmt.Errorf("line %d: another rule has the id %d", max(s.line, lines[id]), id)
+		}
+		p.rules[id] = s.rule
+		lines[id] = s.line
+		p.canRefuse = p.canRefuse || s.rule.turnsEngineOn
+	}
+	p.canRefuse = p.canRefuse || engineOn
+	return nil
+}
+
+// checkJumps refuses a skipAfter without a target, which would skip all later rules.
+func (p *program) checkJumps() error {
+	later := map[string]bool{}
+	for _, s := range slices.Backward(p.statements) {
+		switch {
+		case s.first.Is("SecMarker"):
+			later[s.first.Args[0]] = true
+		case s.rule == nil:
+		case s.rule.skipAfter != "" && !later[s.rule.skipAfter]:
+			return fmt.Errorf("line %d: skipAfter names %q, but no later marker or rule has that name", s.line, s.rule.skipAfter)
+		default:
+			later[strconv.Itoa(s.rule.id)] = true
+		}
+	}
+	return nil
+}
+
+// text returns the directives for Coraza, without those that come from after the given line of config.rules.
+func (p *program) text(lastLine int) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "SecRuleEngine On\nSecRxPreFilter On\nSecArgumentsLimit %d\nSecRequestBodyLimit %d\n", p.source.maxValues, 2*maxBodyLimit)
+	if p.source.inspectBody {
+		b.WriteString("SecRequestBodyAccess On\n")
+	}
+
+	b.WriteString(checkpointRule + "\n")
+	skippable := 0 // the action skip would count a checkpoint as a rule
+	for _, s := range p.statements {
+		if s.line > lastLine {
+			continue
+		}
+
+		if s.isCostly() && skippable == 0 {
+			b.WriteString(checkpointRule + "\n")
+		}
+		if s.rule != nil && s.rule.phase == 2 {
+			skippable = max(skippable-1, s.rule.skip, 0)
+		}
+		b.WriteString(s.text + "\n")
+	}
+
+	// Coraza checks a SecDefaultAction at the next rule.
+	b.WriteString(checkpointRule + "\n")
+	return b.String()
+}
+
+// outline returns a program that compiles if p does, but much faster: its bundled rules have no patterns, and only
+// the actions by which config.rules can name them.
+func (p *program) outline() *program {
+	outline := *p
+	outline.statements = nil
+	for _, s := range p.statements {
+		switch {
+		case s.isOwn:
+		case s.rule == nil:
+			continue
+		default:
+			s.text = s.rule.outline()
+			s.first = seclang.Directive{}
+		}
+		outline.statements = append(outline.statements, s)
+	}
+	return &outline
+}

@@ -1,0 +1,142 @@
+package firewall
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"sort"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/corazawaf/coraza/v3"
+)
+
+// ruleSource is the part of a config that must be compiled. The paranoia level, the threshold and the exclusions are applied
+// to each request instead, so that configs which differ only in them share a ruleSet.
+type ruleSource struct {
+	rules             string
+	core, inspectBody bool
+	maxValues         int
+}
+
+func (s ruleSource) key() string {
+	return fmt.Sprintf("rules:%t:%t:%d:%x", s.core, s.inspectBody, s.maxValues, sha256.Sum256([]byte(s.rules)))
+}
+
+// ruleSet is a ruleSource that is assembled and compiled once, on first use. It is safe for concurrent use.
+type ruleSet struct {
+	// program is quick, and waf takes up to a quarter of a second.
+	program  func() (*program, error)
+	waf      func() (coraza.WAF, error)
+	compiled atomic.Bool
+}
+
+var (
+	// compiling lets a process compile one rule set at a time.
+	compiling sync.Mutex
+	// compilingAhead keeps the rule sets that no request needs yet out of the queue for compiling.
+	compilingAhead sync.Mutex
+)
+
+func newRuleSet(source ruleSource) *ruleSet {
+	s := &ruleSet{program: sync.OnceValues(func() (*program, error) { return assemble(source) })}
+	s.waf = sync.OnceValues(func() (coraza.WAF, error) {
+		p, err := s.program()
+		if err != nil {
+			return nil, err
+		}
+
+		compiling.Lock()
+		defer compiling.Unlock()
+		waf, err := compile(p)
+		s.compiled.Store(err == nil)
+		return waf, err
+	})
+	return s
+}
+
+// compileWhenIdle compiles the rules before a request needs them, unless ctx ends first.
+func (s *ruleSet) compileWhenIdle(ctx context.Context) error {
+	if s.compiled.Load() {
+		return nil
+	}
+
+	compilingAhead.Lock()
+	defer compilingAhead.Unlock()
+	if ctx.Err() != nil {
+		return nil //nolint:nilerr // the config is gone
+	}
+	_, err := s.waf()
+	return err
+}
+
+// Close drops the regular expressions that no other rule set uses.
+func (s *ruleSet) Close() error {
+	if !s.compiled.Load() {
+		return nil
+	}
+	waf, _ := s.waf() // compiled means that there was no error
+	return waf.(io.Closer).Close()
+}
+
+// compile compiles a program. An error names the line of config.rules that causes it, which Coraza does not report.
+func compile(p *program) (coraza.WAF, error) {
+	waf, err := newWAF(p.text(p.lastLine))
+	if err == nil {
+		return waf, nil
+	}
+
+	// Binary search for the first line with which the program fails.
+	line := sort.Search(p.lastLine, func(line int) bool {
+		waf, lineErr := newWAF(p.text(line))
+		if lineErr != nil {
+			err = lineErr
+			return true
+		}
+		_ = waf.(io.Closer).Close() // it has opened nothing
+		return false
+	})
+	if strings.Contains(err.Error(), "error parsing regexp") {
+		return nil, fmt.Errorf("line %d: %.200s; patterns have the syntax of RE2, without lookarounds and backreferences", line, err)
+	}
+	return nil, fmt.Errorf("line %d: %.200s", line, err)
+}
+
+// maxValidated is the number of results that validate remembers.
+const maxValidated = 10_000
+
+// validated has the recent results of validate, by key. A file often has the same rules on many routes.
+var validated struct {
+	sync.Mutex
+	results map[string]error
+}
+
+// validate returns the error that compiling a source's program would give.
+func validate(source ruleSource, p *program) error {
+	if p.lastLine == 0 {
+		return nil
+	}
+
+	key := source.key()
+	validated.Lock()
+	err, isKnown := validated.results[key]
+	validated.Unlock()
+	if isKnown {
+		return err
+	}
+
+	waf, err := compile(p.outline())
+	if err == nil {
+		_ = waf.(io.Closer).Close() // it has opened nothing
+	}
+
+	validated.Lock()
+	defer validated.Unlock()
+	if validated.results == nil || len(validated.results) == maxValidated {
+		validated.results = map[string]error{}
+	}
+	validated.results[key] = err
+	return err
+}

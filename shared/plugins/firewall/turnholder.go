@@ -1,0 +1,108 @@
+package firewall
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/disconnect"
+)
+
+// timeSlice is how long an inspection runs before it lets others have a turn. It is then a long one.
+const timeSlice = 5 * time.Millisecond
+
+var errBusy = errors.New("no turn to inspect the request came in time; the setting firewall_concurrency limits them")
+
+// turnHolder takes the turns of one inspection. Its errors are errBusy and pdk.ErrClientGone.
+type turnHolder struct {
+	turns   *turns
+	x       *pdk.Exchange
+	maxWait time.Duration
+
+	key flowKey
+	// ticket is nil between turns.
+	ticket   *ticket
+	hasBegun bool
+	// client ends when the client disconnects. It is nil until the inspection waits or becomes long.
+	client       context.Context //nolint:containedctx // lives for one phase
+	stopWatching func()
+}
+
+// clientOf returns the caller, or else the client's address. An IPv6 client has a whole /64.
+func clientOf(x *pdk.Exchange) string {
+	if key := x.CallerKey(); key != "" && !x.CallerAnonymous() {
+		return strings.Clone(key)
+	}
+
+	address := x.Request.Client.Addr().Unmap()
+	if network, err := address.Prefix(64); err == nil {
+		address = network.Addr()
+	}
+	return address.String()
+}
+
+// take waits for a turn. Call release afterwards, even after an error.
+func (h *turnHolder) take() error {
+	h.ticket = h.turns.join(h.key, h.hasBegun)
+	h.hasBegun = true
+	return h.wait()
+}
+
+// yield waits for another turn if this one has lasted a timeSlice.
+func (h *turnHolder) yield() error {
+	if time.Since(h.ticket.since) < timeSlice {
+		return nil
+	}
+
+	// Joining first keeps the flow, and with it the time that it has used.
+	last, wasLong := h.ticket, h.key.isLong
+	h.key.isLong = true
+	h.ticket = h.turns.join(h.key, wasLong)
+	h.turns.leave(last)
+
+	if h.watchClient().Err() != nil {
+		return pdk.ErrClientGone
+	}
+	return h.wait()
+}
+
+func (h *turnHolder) wait() error {
+	select {
+	case <-h.ticket.granted:
+		return nil
+	default:
+	}
+
+	timer := time.NewTimer(h.maxWait)
+	defer timer.Stop()
+	select {
+	case <-h.ticket.granted:
+		return nil
+	case <-h.watchClient().Done():
+		return pdk.ErrClientGone
+	case <-timer.C:
+		h.turns.missed.Add(1)
+		return errBusy
+	}
+}
+
+func (h *turnHolder) watchClient() context.Context {
+	if h.client == nil {
+		h.client, h.stopWatching = disconnect.Context(h.x)
+	}
+	return h.client
+}
+
+// release gives up the turn, if there is one.
+func (h *turnHolder) release() {
+	if h.ticket != nil {
+		h.turns.leave(h.ticket)
+		h.ticket = nil
+	}
+	if h.client != nil {
+		h.stopWatching()
+		h.client = nil
+	}
+}
