@@ -72,12 +72,17 @@ func (in *inspection) readBody(limit int64) ([]byte, error) {
 }
 
 func (in *inspection) parseBody(format string, body []byte) error {
+	v := in.tx.Variables()
+	if format == "" && mediaType(&in.x.Request) == "" && !startsLikeJSON(body) {
+		format = formatForm // as some servers read a body without a type
+		setVariable(v.RequestBodyProcessor(), format)
+	}
+
 	if err := in.x.ReserveTemporary(in.memoryFor(format, body)); err != nil {
 		return err
 	}
 
 	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see it in ARGS or XML too, so it would double their work.
-	v := in.tx.Variables()
 	setVariable(v.RequestBodyLength(), strconv.Itoa(len(body)))
 	if in.program.readsBodyText && format != formatMultipart {
 		setVariable(v.RequestBody(), string(body))

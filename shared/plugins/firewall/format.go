@@ -38,6 +38,8 @@ func declaredFormat(q *pdk.Request) string {
 	switch {
 	case q.Transcoded != nil:
 		return formatJSON
+	case isMessageStream(q):
+		return ""
 	case payload.IsJSON(media):
 		return formatJSON
 	case media == "application/xml", media == "text/xml", strings.HasSuffix(media, "+xml"):

@@ -103,13 +103,23 @@ func decisiveData(all []types.MatchData) []types.MatchData {
 		return all
 	}
 
-	first, last := all[:linksAt], strings.ToLower(all[len(all)-1].Key())
-	for i, d := range first {
-		if d.Key() != "" && strings.HasSuffix(last, strings.ToLower(d.Key())) {
-			return first[i : i+1]
+	first := all[:linksAt]
+	lastLevel := all[len(all)-1].ChainLevel()
+	last := all[slices.IndexFunc(all, func(d types.MatchData) bool { return d.ChainLevel() == lastLevel }):]
+
+	var named []types.MatchData
+	for _, link := range last[:min(len(last), pdk.MaxRuleMatches)] {
+		key := strings.ToLower(link.Key())
+		isNamed := func(d types.MatchData) bool { return d.Key() != "" && strings.HasSuffix(key, strings.ToLower(d.Key())) }
+		if i := slices.IndexFunc(first, isNamed); i >= 0 {
+			named = append(named, first[i])
 		}
 	}
-	return first
+
+	if len(named) == 0 {
+		return first
+	}
+	return named
 }
 
 // describePart returns where a rule matched, and the exclusion for that part, without a rule.
