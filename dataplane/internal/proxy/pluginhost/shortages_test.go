@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,15 @@ func logEntries(env pdk.Env, count int) {
 	}
 }
 
+// turnCounter is the state of a plugin that limits concurrent inspections.
+type turnCounter struct{ missed atomic.Int64 }
+
+func (c *turnCounter) MissedTurns() int64 { return c.missed.Load() }
+
+func missTurn(env pdk.Env) {
+	env.Shared("turns", func() any { return &turnCounter{} }).(*turnCounter).missed.Add(1)
+}
+
 func TestShortages(t *testing.T) {
 	type env = *pluginhost.Env
 	for name, test := range map[string]struct {
@@ -65,6 +75,7 @@ func TestShortages(t *testing.T) {
 		"memory pressure": {traffic: func(e env, _ int) { useTokens(e, 0, 3000) }, pressure: true, kind: "cache", setting: "auth_cache_size"},
 		"a busy queue":    {traffic: func(e env, _ int) { logEntries(e, 9) }},
 		"a full queue":    {traffic: func(e env, _ int) { logEntries(e, 100) }, kind: "queue", setting: "config.queue.max_entries"},
+		"too few turns":   {traffic: func(e env, _ int) { missTurn(e) }, kind: "turns", setting: "firewall_concurrency"},
 		"too many keys": {
 			traffic: func(e env, _ int) { e.CounterCapacity().Evicted.Add(99) },
 			kind:    "counters", setting: "rate_limiting_max_keys",

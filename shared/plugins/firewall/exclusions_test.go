@@ -1,0 +1,113 @@
+package firewall
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+)
+
+func TestExclusions(t *testing.T) {
+	inJSON := func(value object) pdktest.Request { return post(jsonType, toJSON(value)) }
+	for _, test := range []struct {
+		exclusion       object
+		passed, refused pdktest.Request
+	}{
+		{object{"rule": 942100}, get("/?" + query("id", sqlAttack)), get("/?" + query("id", scriptAttack))},
+		{object{"tag": "attack-xss"}, get("/?" + query("id", scriptAttack)), get("/?" + query("id", sqlAttack))},
+		{object{"argument": "id"}, get("/?" + query("ID", scriptAttack)), get("/?" + query("id2", scriptAttack))},
+		{object{"rule": 942100, "argument": "id"}, post(formType, query("id", sqlAttack)), post(formType, query("id", scriptAttack))},
+		{object{"argument": "a[0]"}, get("/?" + query("a[0]", sqlAttack)), get("/?" + query("a0", sqlAttack))},
+		{object{"argument": "json.*.html"}, inJSON(object{"a": object{"html": scriptAttack}}), inJSON(object{"a": object{"text": scriptAttack}})},
+		{object{"cookie": "id"}, get("/", "Cookie", "id="+sqlAttack), get("/?" + query("id", sqlAttack))},
+		{object{"header": "referer"}, get("/", "Referer", scriptAttack), get("/", "Cookie", "referer="+scriptAttack)},
+	} {
+		if r := newFirewall(t, nil).Do(test.passed); r.Called {
+			t.Errorf("%v: the request passes without it", test.exclusion)
+		}
+
+		p := newFirewall(t, object{"exclusions": []object{test.exclusion}})
+		if r := p.Do(test.passed); !r.Called {
+			t.Errorf("%v: got %d (%s), want the request to pass", test.exclusion, r.Status, r.Exchange.Ending.Reason)
+		}
+		if r := p.Do(test.refused); r.Called {
+			t.Errorf("%v: another request passed too", test.exclusion)
+		}
+	}
+}
+
+func TestWrongExclusions(t *testing.T) {
+	p, err := assemble(ruleSource{core: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for e, want := range map[exclusion]string{
+		{}:                                 "expected a rule, tag, argument, header or cookie",
+		{Rule: 942100, Tag: "attack-sqli"}: "expected only one of rule and tag",
+		{Argument: "a", Cookie: "a"}:       "expected only one of argument, header and cookie",
+		{Rule: 1}:                          "no rule has this ID or tag",
+		{Tag: "attack-sql"}:                "no rule has this ID or tag",
+	} {
+		if _, err := resolveExclusions([]exclusion{{Rule: 942100}, e}, p, true); err == nil || err.Error() != "entry 2: "+want {
+			t.Errorf("%+v: got %v, want entry 2 and %q", e, err, want)
+		}
+	}
+
+	if _, err := resolveExclusions([]exclusion{{Rule: 1}}, p, false); err != nil {
+		t.Errorf("a node refuses the exclusion of a rule that is gone: %v", err)
+	}
+}
+
+// The exclusions that a refusal shows make the request pass, and quote none of its values.
+func TestShownExclusionsWork(t *testing.T) {
+	const secret = "s3cr3tT0k3n9"
+	var requests []pdktest.Request
+	for _, attack := range []string{sqlAttack, scriptAttack, commandAttack} {
+		for _, place := range places {
+			requests = append(requests, place(attack+" "+secret))
+		}
+		requests = append(requests,
+			get("/?"+query(attack+secret, "1")),
+			get("/", "Referer", attack+secret),
+			post(jsonType, toJSON(object{"keys": object{secret: attack}})),
+			post(jsonType, toJSON(object{"list": []string{attack, "", attack}})),
+		)
+	}
+	requests = append(requests, send("TRACE", "/", "", ""), get("/"+secret+"/.git/config"), get("/", "Proxy", secret))
+
+	for _, request := range requests {
+		refusal := newFirewall(t, nil).Do(request).Exchange
+		if shown := toJSON([]any{refusal.RuleMatches(), refusal.Ending}); strings.Contains(strings.ToLower(shown), strings.ToLower(secret)) {
+			t.Errorf("%+v: the operator sees %s", request, shown)
+		}
+
+		exclusions := []json.RawMessage{}
+		for _, match := range refusal.RuleMatches() {
+			exclusions = append(exclusions, match.Exclusion)
+		}
+		if r := newFirewall(t, object{"exclusions": exclusions}).Do(request); !r.Called {
+			t.Errorf("%+v with %s: got %d (%s), want it to pass", request, exclusions, r.Status, r.Exchange.Ending.Reason)
+		}
+	}
+}
+
+func TestSafeName(t *testing.T) {
+	for name, want := range map[string]string{
+		"json.shippingAddress.line1":           "json.shippingAddress.line1",
+		"X-Forwarded-For":                      "X-Forwarded-For",
+		"$filter":                              "$filter",
+		"json.items.12.note":                   "json.items.*.note",
+		"items[3][note]":                       "items[*][note]",
+		"json.users.ann@example.com.note":      "json.users.*",
+		"eyJhbGciOiJIUzI1NiJ9.e30.abc":         "*",
+		"550e8400-e29b-41d4-a716-446655440000": "*",
+		"":                                     "*",
+		strings.Repeat("abc.", 100):            strings.Repeat("abc.", 32) + "*",
+	} {
+		if got := safeName(name); got != want {
+			t.Errorf("safeName(%q) = %q, want %q", name, got, want)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package firewall
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+)
+
+func TestEveryPartIsInspected(t *testing.T) {
+	p := newFirewall(t, nil)
+	for name, place := range places {
+		request := place("Please leave it at the door")
+		if r := p.Do(request); !r.Called || r.Upstream.Body != request.Body {
+			t.Errorf("%s: got %d (%s) and the body %q upstream, want it unchanged", name, r.Status, r.Exchange.Ending.Reason, r.Upstream.Body)
+		}
+
+		for _, attack := range []string{sqlAttack, scriptAttack, commandAttack} {
+			if r := p.Do(place(attack)); r.Status != 403 || r.Called {
+				t.Errorf("%s with %q: got %d (%s), want 403", name, attack, r.Status, r.Exchange.Ending.Reason)
+			}
+		}
+	}
+}
+
+func TestDefaultsPassAPIRequests(t *testing.T) {
+	p := newFirewall(t, nil)
+	for name, request := range map[string]pdktest.Request{
+		"PUT":                 send("PUT", "/orders/1", jsonType, `{"id":1}`),
+		"PATCH":               send("PATCH", "/orders/1", "application/merge-patch+json", `{"note":null}`),
+		"JSON Patch":          send("PATCH", "/orders/1", "application/json-patch+json", `[{"op":"replace","path":"/a/b","value":1}]`),
+		"DELETE":              send("DELETE", "/orders/1", "", ""),
+		"POST without a body": {Method: "POST", Path: "/orders/1/cancel", Header: get("").Header},
+		"no headers":          {Path: "/health"},
+		"address as host":     {Path: "/", Host: "10.0.0.1:8000", Header: get("").Header},
+		"gRPC":                post("application/grpc+proto", "\x00\x00\x00\x00\x02\x08\x01"),
+		"CSV":                 post("text/csv; charset=utf-8; header=present", "id,name\n1,Ann\n2,Bo\n"),
+		"JSON:API":            post(`application/vnd.api+json; ext="https://jsonapi.org/ext/atomic"`, `{"data":{"type":"orders"}}`),
+		"GraphQL":             send("POST", "/graphql", jsonType, `{"query":"query Q($id: ID!) { user(id: $id) { id name posts(first: 10) { id } } }"}`),
+		"user.profile":        post(jsonType, `{"user":{"profile":{"name":"Ann"}},"user.profile":1}`),
+		"list of fields":      get("/users?fields=user.profile,user.name"),
+		"dotted method":       get("/api/users.profile.get"),
+		"e-mail in the path":  get("/users/ann@example.com"),
+		"OData":               get("/orders?$top=5&$skip=10&$count=true"),
+		"escaped accent":      post(formType, query("payload", `{"name":"Ren\u00e9e"}`)),
+		"resumed upload":      post("application/octet-stream", "\x89PNG", "Content-Range", "bytes 0-3/8", "Expect", "100-continue"),
+		"empty JSON":          post(jsonType, ""),
+	} {
+		if r := p.Do(request); !r.Called {
+			t.Errorf("%s: got %d (%s), want it to pass", name, r.Status, r.Exchange.Ending.Reason)
+		}
+	}
+}
+
+// The defaults for APIs replace some rules. What those were for must still be refused.
+func TestDefaultsKeepProtection(t *testing.T) {
+	p := newFirewall(t, nil)
+	for name, request := range map[string]pdktest.Request{
+		"TRACE":              send("TRACE", "/", "", ""),
+		"dotfile in a path":  get("/home/ann/.profile"),
+		"dotfile in a value": get("/download?" + query("file", "/home/ann/.profile")),
+		"system file":        post(jsonType, `{"file":"/etc/shadow"}`),
+		"backup file":        get("/index.php.bak"),
+		"method override":    get("/orders", "X-HTTP-Method-Override", "DELETE"),
+		"bad Content-Type":   post("application/json; %{x}", "{}"),
+		"escaped ASCII":      post(formType, query("payload", `\u0061lert`)),
+		"MongoDB operator":   get("/users?" + query("name[$ne]", "1")),
+		"SQL as GraphQL":     send("POST", "/graphql", jsonType, toJSON(object{"query": sqlAttack})),
+	} {
+		if r := p.Do(request); r.Status != 403 {
+			t.Errorf("%s: got %d, want 403", name, r.Status)
+		}
+	}
+}
+
+func TestClientLearnsNothing(t *testing.T) {
+	r := newFirewall(t, nil).Do(get("/?" + query("id", sqlAttack)))
+	if want := "rule 942100 matched: anomaly score 5, threshold 5"; r.Exchange.Ending.Reason != want {
+		t.Errorf("got the reason %q, want %q", r.Exchange.Ending.Reason, want)
+	}
+	if response := toJSON([]any{r.Header, r.Body}); strings.Contains(response, "942") || strings.Contains(response, "rule") {
+		t.Errorf("the client got %s, want nothing about the rules", response)
+	}
+}
+
+func TestLevelAndThreshold(t *testing.T) {
+	mild := get("/?" + query("note", "it's (maybe) -- fine; ok? <3 & more = less | $5 ^ #1 @ 100%"))
+	attack := get("/?" + query("id", sqlAttack))
+	for _, test := range []struct {
+		config  object
+		request pdktest.Request
+		status  int
+	}{
+		{nil, mild, 200},
+		{object{"paranoia_level": 4}, mild, 403},
+		{object{"anomaly_threshold": 5}, attack, 403},
+		{object{"anomaly_threshold": 6}, attack, 200},
+		{object{"anomaly_threshold": 6, "paranoia_level": 2}, attack, 403},
+	} {
+		if r := newFirewall(t, test.config).Do(test.request); r.Status != test.status {
+			t.Errorf("%v on %s: got %d (%s), want %d", test.config, test.request.Path, r.Status, r.Exchange.Ending.Reason, test.status)
+		}
+	}
+}
+
+func TestMetrics(t *testing.T) {
+	node := pdktest.NewNode(t)
+	config := toJSON(ownRules(`SecRule ARGS "@streq x" "id:7,deny"` + "\n" + `SecRule ARGS "@streq y" "id:8,pass,log"`))
+	for _, request := range []pdktest.Request{get("/?a=x&b=x"), get("/?a=x"), get("/?a=y"), get("/?a=z"), post(jsonType, "{")} {
+		pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: config, Node: node}).Do(request)
+	}
+
+	metrics := string(Plugin.Metrics(node, nil))
+	for _, want := range []string{matchesMetric + `{rule="7"} 2`, matchesMetric + `{rule="8"} 1`, uninspectedMetric + `{reason="malformed"} 1`} {
+		if !strings.Contains(metrics, want+"\n") {
+			t.Errorf("got the metrics\n%s\nwant %s", metrics, want)
+		}
+	}
+}
+
+func BenchmarkInspection(b *testing.B) {
+	order := object{"id": 48213, "customer": "Ann Smith", "note": "Please leave the parcel at the door", "paid": true}
+	p := newFirewall(b, nil)
+	for name, request := range map[string]pdktest.Request{
+		"GET":  get("/orders?page=2&sort=created"),
+		"JSON": post(jsonType, toJSON(object{"orders": slices.Repeat([]any{order}, 11)})),
+		"text": post("text/plain", strings.Repeat("Please leave the parcel at the door. ", 2700)),
+	} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if r := p.Do(request); !r.Called {
+					b.Fatalf("got %d (%s), want it to pass", r.Status, r.Exchange.Ending.Reason)
+				}
+			}
+		})
+	}
+}
