@@ -55,7 +55,7 @@ func resolveExclusions(exclusions []exclusion, p *program, isWrite bool) ([]remo
 				patterns[removal{rule: r.id}] = nil
 			}
 			for _, variable := range covered {
-				if key := (removal{rule: r.id, variable: variable}); r.reads[variable] {
+				if key := (removal{rule: r.id, variable: variable}); r.reads[variable] || p.updated[variable] {
 					patterns[key] = append(patterns[key], pattern)
 				}
 			}

@@ -75,7 +75,7 @@ func TestShownExclusionsWork(t *testing.T) {
 			post(jsonType, toJSON(object{"list": []string{attack, "", attack}})),
 		)
 	}
-	requests = append(requests, send("TRACE", "/", "", ""), get("/"+secret+"/.git/config"), get("/", "Proxy", secret))
+	requests = append(requests, send("TRACE", "/", "", ""), get("/"+secret+"/.git/config"), get("/", "Proxy", secret), get("/?next=HTTP/1.1"))
 
 	for _, request := range requests {
 		refusal := newFirewall(t, nil).Do(request).Exchange

@@ -45,6 +45,7 @@ func TestDefaultsPassAPIRequests(t *testing.T) {
 		"OData":               get("/orders?$top=5&$skip=10&$count=true"),
 		"escaped accent":      post(formType, query("payload", `{"name":"Ren\u00e9e"}`)),
 		"resumed upload":      post("application/octet-stream", "\x89PNG", "Content-Range", "bytes 0-3/8", "Expect", "100-continue"),
+		"HTML in a form":      upload("<html>Dear {{name}}</html>", ""),
 		"empty JSON":          post(jsonType, ""),
 	} {
 		if r := p.Do(request); !r.Called {
@@ -65,6 +66,7 @@ func TestDefaultsKeepProtection(t *testing.T) {
 		"method override":    get("/orders", "X-HTTP-Method-Override", "DELETE"),
 		"bad Content-Type":   post("application/json; %{x}", "{}"),
 		"escaped ASCII":      post(formType, query("payload", `\u0061lert`)),
+		"split response":     get("/login?" + query("next", "/ HTTP/1.1 200 OK")),
 		"MongoDB operator":   get("/users?" + query("name[$ne]", "1")),
 		"SQL as GraphQL":     send("POST", "/graphql", jsonType, toJSON(object{"query": sqlAttack})),
 	} {

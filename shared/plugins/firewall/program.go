@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/corazawaf/coraza/v3/types/variables"
+
 	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
 )
 
@@ -15,6 +17,8 @@ type program struct {
 	source     ruleSource
 	statements []statement
 	rules      map[int]*rule
+	// updated has the variables that SecRuleUpdateTarget* names, which any rule may therefore read.
+	updated map[variables.RuleVariable]bool
 	// lastLine is where the last statement of config.rules begins, or 0 if there is none.
 	lastLine int
 	// canRefuse is false if SecRuleEngine is not On, and no rule turns it on.
@@ -30,7 +34,12 @@ func assemble(source ruleSource) (*program, error) {
 		return nil, err
 	}
 
-	p := &program{source: source, rules: map[int]*rule{}, readsBodyText: strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY")}
+	p := &program{
+		source:        source,
+		rules:         map[int]*rule{},
+		updated:       map[variables.RuleVariable]bool{},
+		readsBodyText: strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY"),
+	}
 	if len(own) > 0 {
 		p.lastLine = own[len(own)-1].line
 	}
@@ -124,6 +133,9 @@ func (p *program) indexRules() error {
 	for _, s := range p.statements {
 		if s.first.Is("SecRuleEngine") {
 			engineOn = strings.EqualFold(s.first.Args[0], "On")
+		}
+		if s.updatesTargets() {
+			addVariables(p.updated, s.first.Args[1])
 		}
 		if s.rule == nil {
 			continue

@@ -68,7 +68,7 @@ func groupStatements(directives []seclang.Directive) ([]statement, error) {
 		}
 
 		if d.Is("SecRule") {
-			list[len(list)-1].rule.addVariables(d.Args[0])
+			addVariables(list[len(list)-1].rule.reads, d.Args[0])
 		}
 		if isRule {
 			inChain = list[len(list)-1].rule.addActions(actions, inChain)
@@ -85,10 +85,10 @@ func newRule(first seclang.Directive) *rule {
 	return &rule{phase: 2, reads: map[variables.RuleVariable]bool{}, counts: strings.HasPrefix(first.Args[0], "&")}
 }
 
-func (r *rule) addVariables(list string) {
+func addVariables(set map[variables.RuleVariable]bool, list string) {
 	for _, name := range variableNames(list) {
 		if variable, err := variables.Parse(name); err == nil {
-			r.reads[variable] = true
+			set[variable] = true
 		}
 	}
 }
@@ -154,4 +154,8 @@ func (s *statement) isCostly() bool {
 func (s *statement) changesEarlierRules() bool {
 	name := strings.ToLower(s.first.Name)
 	return strings.HasPrefix(name, "secruleremove") || strings.HasPrefix(name, "secruleupdate")
+}
+
+func (s *statement) updatesTargets() bool {
+	return strings.HasPrefix(strings.ToLower(s.first.Name), "secruleupdatetarget")
 }
