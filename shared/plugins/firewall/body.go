@@ -81,6 +81,7 @@ func (in *inspection) parseBody(format string, body []byte) error {
 	if err := in.x.ReserveTemporary(in.memoryFor(format, body)); err != nil {
 		return err
 	}
+	in.turn.expectBody(len(body))
 
 	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see it in ARGS or XML too, so it would double their work.
 	setVariable(v.RequestBodyLength(), strconv.Itoa(len(body)))

@@ -13,6 +13,9 @@ import (
 // timeSlice is how long an inspection runs before it lets others have a turn. It is then a long one.
 const timeSlice = 5 * time.Millisecond
 
+// largeBody is the size in bytes from which the slowest rule takes several time slices.
+const largeBody = 16 << 10
+
 var errBusy = errors.New("no turn to inspect the request came in time; the setting firewall_concurrency limits them")
 
 // turnHolder takes the turns of one inspection. Its errors are errBusy and pdk.ErrClientGone.
@@ -50,6 +53,14 @@ func (h *turnHolder) take() error {
 	return h.wait()
 }
 
+// expectBody tells, between two turns, how many bytes the later ones inspect.
+func (h *turnHolder) expectBody(length int) {
+	if length >= largeBody {
+		h.key.size = large
+		h.hasBegun = false // it must not overtake the large ones that have begun
+	}
+}
+
 // yield waits for another turn if this one has lasted a timeSlice.
 func (h *turnHolder) yield() error {
 	if time.Since(h.ticket.since) < timeSlice {
@@ -57,8 +68,8 @@ func (h *turnHolder) yield() error {
 	}
 
 	// Joining first keeps the flow, and with it the time that it has used.
-	last, wasLong := h.ticket, h.key.isLong
-	h.key.isLong = true
+	last, wasLong := h.ticket, h.key.size != short
+	h.key.size = max(h.key.size, long)
 	h.ticket = h.turns.join(h.key, wasLong)
 	h.turns.leave(last)
 

@@ -17,8 +17,11 @@ type turns struct {
 	// missed counts the requests that gave up waiting.
 	missed atomic.Int64
 
-	mu   sync.Mutex
+	mu sync.Mutex
+	// free is -1 while the spare turn is in use.
 	free int
+	// smallRunning counts the turns that are not of the size large.
+	smallRunning int
 	// flows has those that run or wait, and waiting the latter.
 	flows   map[flowKey]*flow
 	waiting flowHeap
@@ -26,11 +29,22 @@ type turns struct {
 	clock time.Duration
 }
 
-// flowKey identifies a flow. A client's long inspections have their own, so that its short ones do not queue behind them.
+// flowKey identifies a flow. A client has one for each size, so that its short inspections do not queue behind its long ones.
 type flowKey struct {
 	client string
-	isLong bool
+	size   size
 }
+
+// size is how much work an inspection is known to be.
+type size int
+
+const (
+	short size = iota
+	// long means more than one turn.
+	long
+	// large means a body on which a single rule can take many time slices.
+	large
+)
 
 type flow struct {
 	key     flowKey
@@ -98,8 +112,7 @@ func (t *turns) leave(k *ticket) {
 	if k.place != nil {
 		t.dequeueLocked(k)
 	} else {
-		t.free++
-		f.running--
+		t.countLocked(f, -1)
 		f.used += time.Since(k.since)
 	}
 
@@ -113,16 +126,44 @@ func (t *turns) leave(k *ticket) {
 }
 
 func (t *turns) grantLocked() {
-	for t.free > 0 && len(t.waiting) > 0 {
-		f := t.waiting[0]
+	for f := t.nextLocked(); f != nil; f = t.nextLocked() {
 		k := f.queue.Front().Value.(*ticket)
 		t.dequeueLocked(k)
 
-		t.free--
+		t.countLocked(f, 1)
 		t.clock = max(t.clock, f.used)
-		f.running++
 		k.since = time.Now()
 		close(k.granted)
+	}
+}
+
+// nextLocked returns the flow that gets a turn now, or nil. A rule cannot be interrupted, so while large bodies have all turns,
+// the other clients' small requests share a spare one.
+func (t *turns) nextLocked() (next *flow) {
+	switch {
+	case t.free > 0 && len(t.waiting) > 0:
+		return t.waiting[0]
+	case t.free != 0 || t.smallRunning > 0:
+		return nil
+	}
+
+	for _, f := range t.waiting {
+		if f.key.size == large || (next != nil && next.used <= f.used) {
+			continue
+		}
+		if own := t.flows[flowKey{f.key.client, large}]; own == nil || own.running == 0 {
+			next = f
+		}
+	}
+	return next
+}
+
+// countLocked counts turns of a flow that begin, or that end if n is negative.
+func (t *turns) countLocked(f *flow, n int) {
+	t.free -= n
+	f.running += n
+	if f.key.size != large {
+		t.smallRunning += n
 	}
 }
 

@@ -68,6 +68,34 @@ func TestOneClientCannotTakeAllTurns(t *testing.T) {
 	}
 }
 
+func TestLargeBodiesLeaveASpareTurn(t *testing.T) {
+	isGranted := func(k *ticket) bool { return k.place == nil }
+	turns := newTurns(2)
+	first, second := turns.join(flowKey{"a", large}, false), turns.join(flowKey{"b", large}, false)
+
+	third, own := turns.join(flowKey{"c", large}, false), turns.join(flowKey{"a", short}, false)
+	if isGranted(third) || isGranted(own) {
+		t.Errorf("a large body got the spare turn: %t; a client with a turn got it: %t", isGranted(third), isGranted(own))
+	}
+
+	spare, next := turns.join(flowKey{"d", short}, false), turns.join(flowKey{"e", long}, false)
+	if !isGranted(spare) || isGranted(next) {
+		t.Errorf("two other clients got a turn: %t and %t, want only the first", isGranted(spare), isGranted(next))
+	}
+
+	turns.leave(spare)
+	if !isGranted(next) {
+		t.Error("the spare turn was not passed on")
+	}
+
+	for _, k := range []*ticket{first, second, third, own, next} {
+		turns.leave(k)
+	}
+	if turns.free != 2 || turns.smallRunning != 0 || len(turns.flows) != 0 {
+		t.Errorf("%d turns are free, %d run and %d flows remain, want 2, 0 and 0", turns.free, turns.smallRunning, len(turns.flows))
+	}
+}
+
 func TestOverloadStillFinishesWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &workload{turns: newTurns(1)}
