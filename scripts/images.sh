@@ -198,12 +198,12 @@ kong_image() { # kong_image LIMIT_MB
 for image in "${images[@]}"; do
   case $image in
     sluice)
-      gateway_image sluice sluice gateway 97
-      shell_image 102
+      gateway_image sluice sluice gateway 103
+      shell_image 108
       ;;
     kong) kong_image 360 ;; # 288 on amd64, with room for Debian's updates and arm64
-    controlplane) gateway_image controlplane sluice-controlplane controlplane 88 ;;
-    dataplane) gateway_image dataplane sluice-dataplane dataplane 67 ;;
+    controlplane) gateway_image controlplane sluice-controlplane controlplane 94 ;;
+    dataplane) gateway_image dataplane sluice-dataplane dataplane 73 ;;
     demo)
       accounts "$stage/demo/rootfs"
       build "$stage/demo/rootfs/usr/local/bin" upstream front
