@@ -48,9 +48,13 @@ type plugin struct {
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	source := ruleSource{rules: c.Rules, core: c.CoreRuleSet, inspectBody: c.InspectBody, maxValues: c.MaxValues}
 	rules := env.Shared(source.key(), func() any { return newRuleSet(source) }).(*ruleSet)
-	program, err := rules.program()
-	if err == nil && env.Validating() {
-		err = validate(source, program)
+
+	var program *program
+	var err error
+	if env.Validating() {
+		program, err = validate(source)
+	} else {
+		program, err = rules.program()
 	}
 	if err != nil {
 		return pdk.Phases{}, schema.Violate("config.rules", err.Error())
