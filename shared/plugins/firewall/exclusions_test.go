@@ -97,6 +97,11 @@ func TestSafeName(t *testing.T) {
 	for name, want := range map[string]string{
 		"json.shippingAddress.line1":           "json.shippingAddress.line1",
 		"X-Forwarded-For":                      "X-Forwarded-For",
+		"userIDs":                              "userIDs",
+		"oauth2token":                          "oauth2token",
+		"first name":                           "first name",
+		"größe":                                "größe",
+		"_ga_X1Y2Z3":                           "_ga_*",
 		"$filter":                              "$filter",
 		"json.items.12.note":                   "json.items.*.note",
 		"items[3][note]":                       "items[*][note]",

@@ -155,8 +155,11 @@ func describePart(data types.MatchData) (part string, e exclusion) {
 	return part, exclusion{}
 }
 
-// plainName matches words, of which each may end in a small number. It does not match an index, an ID or a random token.
-var plainName = regexp.MustCompile(`^[$@_]{0,2}(?:(?:[A-Z]?[a-z]{1,15}(?:[A-Z][a-z]{1,15}){0,4}(?:[A-Z]{1,4})?|[A-Z]{1,12})[0-9]{0,2}(?:[-_:]{1,2}|$)){1,6}$`)
+// word matches a word such as line1, userIDs, ETAG or oauth2token. It does not match an index, an ID or a random token.
+const word = `(?:(?:\p{Lu}?\p{Ll}{1,15}(?:\p{Lu}\p{Ll}{1,15}){0,4}(?:\p{Lu}{1,4}s?)?|\p{Lu}{1,12})[0-9]{0,2}|[a-z]{2,8}[0-9][a-z]{2,8})`
+
+// plainStart matches the whole words with which a name begins.
+var plainStart = regexp.MustCompile(`^(?:[$@_]{0,2}(?:` + word + `(?:[-_: ]{1,2}|$)){1,6})?`)
 
 // safeName returns a name from the request with * for whatever might be data: clients use secrets as names too.
 // As an exclusion, the result matches the name.
@@ -170,15 +173,17 @@ func safeName(name string) string {
 
 		segment, separator := name[:end], name[end:min(end+1, len(name))]
 		name = name[len(segment)+len(separator):]
-		switch {
-		case safe.Len()+len(segment) >= maxName:
+		if safe.Len()+len(segment) >= maxName {
 			return safe.String() + "*"
-		case segment == "" || plainName.MatchString(segment):
+		}
+
+		switch plain := plainStart.FindString(segment); {
+		case plain == segment:
 			safe.WriteString(segment + separator)
 		case strings.Trim(segment, "0123456789") == "":
 			safe.WriteString("*" + separator)
 		default:
-			return safe.String() + "*" // the data may go on, as in an e-mail address or a JWT
+			return safe.String() + plain + "*" // the data may go on, as in an e-mail address or a JWT
 		}
 	}
 	return cmp.Or(safe.String(), "*")
