@@ -62,6 +62,9 @@ var replacedDirectives = map[string]string{
 	"secargumentslimit":          "max_values",
 }
 
+// modSecurityIndex matches ModSecurity's name for an element of a JSON array, also within a pattern.
+var modSecurityIndex = regexp.MustCompile(`json\S*\.array_[0-9\\[]`)
+
 var macro = regexp.MustCompile(`%\{([A-Za-z_]+)`)
 
 // checkDirective returns an error, with the directive's line, unless config.rules may have it.
@@ -77,6 +80,8 @@ func checkDirective(d seclang.Directive) error {
 		return d.Errorf("%s cannot have %d arguments; each directive needs its own line", d.Name, len(d.Args))
 	case strings.HasSuffix(d.String(), "`"):
 		return d.Errorf("a directive cannot end in a backtick")
+	case modSecurityIndex.MatchString(d.String()):
+		return d.Errorf("an element of a JSON array has a name such as json.items.0, without array_")
 	}
 
 	actions, err := d.Actions()

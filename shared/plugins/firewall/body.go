@@ -83,7 +83,7 @@ func (in *inspection) parseBody(format string, body []byte) error {
 	}
 	in.turn.expectBody(len(body))
 
-	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see it in ARGS or XML too, so it would double their work.
+	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see its values in ARGS or XML, so it would double their work.
 	setVariable(v.RequestBodyLength(), strconv.Itoa(len(body)))
 	if in.program.readsBodyText && format != formatMultipart {
 		setVariable(v.RequestBody(), string(body))
@@ -103,6 +103,8 @@ func (in *inspection) parseBody(format string, body []byte) error {
 		if startsLikeJSON(body) { // as from curl -d, which a lenient server reads as JSON
 			in.addJSON(body)
 		}
+	case formatXML:
+		body = latinToUTF8(body)
 	}
 
 	if _, _, err := in.tx.WriteRequestBody(body); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
@@ -76,6 +77,23 @@ var fieldHeader = regexp.MustCompile(`(?i)content-disposition`)
 // hasOnlyFiles reports whether a multipart body is no form: it has a type such as multipart/related, and its parts have no names.
 func hasOnlyFiles(q *pdk.Request, body []byte) bool {
 	return mediaType(q) != "multipart/form-data" && !fieldHeader.Match(body)
+}
+
+// latinDeclaration matches an XML declaration with an encoding that has one byte for each character, and begins with ASCII.
+var latinDeclaration = regexp.MustCompile(`^<\?xml\s+version=["'][0-9.]+["']\s+encoding=["'](?i:iso-8859-[0-9]+|us-ascii|windows-125[0-8])["'][^<>]*\?>`)
+
+// latinToUTF8 converts XML that has such a declaration, because Coraza reads only UTF-8. It reads all of those encodings as ISO 8859-1.
+func latinToUTF8(document []byte) []byte {
+	declaration := latinDeclaration.Find(document)
+	if declaration == nil {
+		return document
+	}
+
+	converted := make([]byte, 0, len(document))
+	for _, b := range document[len(declaration):] {
+		converted = utf8.AppendRune(converted, rune(b))
+	}
+	return converted
 }
 
 // trimStart removes a byte order mark, or the first bytes of one, and white space.

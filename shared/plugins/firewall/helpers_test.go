@@ -131,6 +131,9 @@ var places = map[string]func(text string) pdktest.Request{
 	"gzip": func(s string) pdktest.Request {
 		return post(jsonType, gzipped(toJSON(object{"note": s})), "Content-Encoding", "gzip")
 	},
+	"XML in Latin-1": func(s string) pdktest.Request {
+		return post("text/xml", `<?xml version="1.0" encoding="ISO-8859-1"?><a><b>Ren`+"\xe9</b><b><![CDATA["+s+"]]></b></a>")
+	},
 	"chunked": func(s string) pdktest.Request {
 		r := get("/orders", "Content-Type", jsonType)
 		r.Method = "POST"
