@@ -67,6 +67,14 @@ var kubernetesKeys = []Key{
 		Description: "Obey the annotation ssl-passthrough. With off, TLS is terminated and the Ingress gets an Event, as in ingress-nginx without --enable-ssl-passthrough.",
 	},
 	{
+		Name:        "kubernetes_nginx_modsecurity",
+		Kind:        Bool,
+		Default:     "off",
+		Planes:      ControlPlane,
+		Own:         true,
+		Description: "Run ingress-nginx's ModSecurity annotations and ConfigMap keys in the firewall plugin, which costs CPU even if it only detects. With off, Ingresses that use them are refused.",
+	},
+	{
 		Name:        "kubernetes_nginx_health_path",
 		Kind:        String,
 		Planes:      ControlPlane,

@@ -72,6 +72,7 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		return graph.Name{Namespace: namespace, Name: name}
 	}
 	config.GeoIP = s.Path("geoip_database") != ""
+	config.ModSecurity = s.Bool("kubernetes_nginx_modsecurity")
 	config.NginxConfigMap = object("ConfigMap", "kubernetes_nginx_configmap")
 	config.TCPServices = object("ConfigMap", "kubernetes_tcp_services")
 	config.UDPServices = object("ConfigMap", "kubernetes_udp_services")

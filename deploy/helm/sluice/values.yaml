@@ -64,6 +64,9 @@ controller:
   # With use-proxy-protocol and use-forwarded-headers, the source of the client's address:
   # proxy_protocol as up to ingress-nginx 1.12, or header as since 1.13. Default: auto.
   nginxRealIP: ""
+  # Run ingress-nginx's ModSecurity annotations and keys in the firewall plugin. It costs CPU even if it
+  # only detects. Without it, Ingresses that use them are refused.
+  nginxModSecurity: false
   # Whose annotations apply on Ingresses and Services: kong or nginx. Default: all.
   annotations: ""
   # Other implementations' policies that the controller may list, by API group, to warn that it

@@ -27,6 +27,8 @@ type Config struct {
 	NginxConfigMap Name
 	// NginxRealIP is the value of kubernetes_nginx_real_ip; "" means auto.
 	NginxRealIP string
+	// ModSecurity translates ingress-nginx's annotations and keys for ModSecurity into the firewall plugin.
+	ModSecurity bool
 	// GeoIP means that the operator has set geoip_database, so snippets may use the client's country. The data planes have the file.
 	GeoIP bool
 	// IgnoreSSLPassthrough terminates TLS for the Ingresses with the annotation ssl-passthrough.

@@ -200,6 +200,9 @@ kubernetes_without_class: "on"
 {{- with $controller.annotations }}
 kubernetes_annotations: {{ quote . }}
 {{- end }}
+{{- if $controller.nginxModSecurity }}
+kubernetes_nginx_modsecurity: "on"
+{{- end }}
 {{- with $controller.nginxRealIP }}
 kubernetes_nginx_real_ip: {{ quote . }}
 {{- end }}
