@@ -219,6 +219,20 @@ func TestChartGracePeriod(t *testing.T) {
 	}
 }
 
+func TestChartModSecurity(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	for values, want := range map[string]string{
+		"controller.enabled=true":                                  "",
+		"controller.enabled=true,controller.nginxModSecurity=true": "on",
+	} {
+		all := decodeObjects(t, mustRunHelm(t, "template", "sluice", chart, "--set", values))
+		if got := environmentOf(t, all, controlPlane)["SLUICE_KUBERNETES_NGINX_MODSECURITY"]; got != want {
+			t.Errorf("%s: kubernetes_nginx_modsecurity is %q, want %q", values, got, want)
+		}
+	}
+}
+
 func TestChartSettingsMatchServices(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
