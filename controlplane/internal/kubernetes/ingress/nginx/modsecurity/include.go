@@ -31,7 +31,7 @@ func (t *translation) include(s statement) error {
 	switch {
 	case file == recommendedFile:
 		maps.Copy(t.settings, recommendedSettings)
-		t.refusesBodyErrors = true
+		t.bodyErrorRules = append(t.bodyErrorRules, bodyErrorRule)
 	case !isCore:
 		return unknownFile(s, file)
 	case name == coreList:

@@ -88,9 +88,9 @@ type translation struct {
 	coreSource string
 	// turnsOn is set if a rule has ctl:ruleEngine=On.
 	turnsOn bool
-	// refusesBodyErrors is set if a rule refuses a body that cannot be parsed, as does one that was cut off.
-	refusesBodyErrors bool
-	omitted           []omitted
+	// bodyErrorRules has the IDs of the rules that refuse a body which cannot be parsed, such as one that was cut off.
+	bodyErrorRules []int
+	omitted        []omitted
 }
 
 // Translate takes blocks in the order in which ModSecurity runs their rules: those of the location, then those of the
@@ -137,7 +137,7 @@ func (t *translation) add(source string, chain []seclang.Directive) error {
 	case s.Is("SecMarker"):
 		t.rules = append(t.rules, s)
 	case strings.HasPrefix(name, "secruleremoveby"), strings.HasPrefix(name, "secruleupdate"):
-		t.exceptions = append(t.exceptions, s)
+		t.addException(s)
 	default:
 		return t.set(s)
 	}

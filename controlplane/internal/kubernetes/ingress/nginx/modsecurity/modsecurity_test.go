@@ -84,7 +84,8 @@ var ruleCases = map[string]struct {
 	"core rules twice": {blocks: []string{modsecurity.CoreRules, modsecurity.CoreRules}, want: core},
 	"single files": {
 		blocks: []string{
-			folder + "crs-setup.conf\n" + folder + "rules/REQUEST-900-EXCLUSION-RULES-BEFORE-CRS.conf\n" + folder + "rules/REQUEST-94*.conf\n" + folder + "rules/RESPONSE-950-DATA-LEAKAGES.conf",
+			folder + "crs-setup.conf\n" + folder + "rules/REQUEST-900-EXCLUSION-RULES-BEFORE-CRS.conf\n" +
+				folder + "rules/REQUEST-94*.conf\n" + folder + "rules/RESPONSE-950-DATA-LEAKAGES.conf",
 		},
 		want:    "Include @crs-setup.conf.example\nInclude @owasp_crs/REQUEST-94*.conf\n",
 		omitted: "0 RESPONSE-* rules",
@@ -100,9 +101,22 @@ var ruleCases = map[string]struct {
 		omitted: "0 ctl:auditEngine",
 	},
 	"response chain": {
-		blocks:  []string{`SecRule ARGS a "id:7,phase:4,deny,chain"` + "\nSecRule RESPONSE_BODY b\n" + rule},
+		blocks:  []string{`SecRule ARGS a "id:7,phase:4,pass,chain"` + "\nSecRule RESPONSE_BODY b\n" + rule},
 		want:    rule,
 		omitted: "0 rule 7",
+	},
+	"denied response":       {blocks: []string{`SecRule RESPONSE_BODY "a" "id:1,phase:4,deny"`}, want: `SecRule RESPONSE_BODY "a" "id:1,phase:4,deny"` + "\n"},
+	"updated response rule": {blocks: []string{`SecRuleUpdateActionById 959100 "t:none,deny"`}, omitted: "0 SecRuleUpdateActionById 959100"},
+	"stock parser":          {blocks: []string{`SecRule REQUEST_HEADERS:Content-Type "json" "id:200001,phase:1,pass,ctl:requestBodyProcessor=JSON"`}},
+	"own parser": {
+		blocks: []string{"SecAction id:1,phase:1,pass,ctl:requestBodyProcessor=XML"},
+		want:   "SecAction id:1,phase:1,pass,ctl:requestBodyProcessor=XML\n",
+	},
+	"array elements": {
+		blocks: []string{`SecRule ARGS:json.array_0.array_size|ARGS:a.array_0 "json.array_0" "id:1,phase:1,pass,ctl:ruleRemoveTargetById=2;ARGS:json.array_1"
+			SecRuleUpdateTargetById 2 !ARGS:/^json\.a\.array_\d+$/`},
+		want: `SecRule ARGS:json.0.array_size|ARGS:a.array_0 "json.array_0" "id:1,phase:1,pass,ctl:ruleRemoveTargetById=2;ARGS:json.1"` + "\n" +
+			`SecRuleUpdateTargetById 2 !ARGS:/^json\.a\.\d+$/` + "\n",
 	},
 	"late access control": {blocks: []string{`SecRule ARGS "a" "id:1,phase:3,deny"`}, want: `SecRule ARGS "a" "id:1,phase:3,deny"` + "\n"},
 	"core response rules": {blocks: []string{modsecurity.Recommended, modsecurity.CoreRules}, want: core, omitted: "1 RESPONSE-* rules"},
@@ -157,6 +171,7 @@ func TestBodyFields(t *testing.T) {
 		{[]string{partial, modsecurity.Recommended}, "pass_uninspected", false},
 		{[]string{partial, bodyError}, "pass_uninspected", false},
 		{[]string{"SecRuleRemoveById 1 200000-200003", modsecurity.Recommended}, "pass_uninspected", true},
+		{[]string{"SecRuleRemoveById 200002", strings.Replace(bodyError, "200002", "5", 1)}, "pass_uninspected", false},
 		{[]string{"SecRuleRemoveById 200003", modsecurity.Recommended}, "pass_uninspected", false},
 	} {
 		if got := mustTranslate(t, c.blocks...).Config[c.field]; got != c.want {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
@@ -21,11 +22,14 @@ var (
 var (
 	loggingAction  = regexp.MustCompile(`(?i)^(?:ctl:(?:auditEngine|auditLogParts|debugLogLevel)=|sanitise)`)
 	responseAction = regexp.MustCompile(`(?i)^ctl:responseBody`)
-	parserAction   = regexp.MustCompile(`(?i)^ctl:requestBodyProcessor=`)
+	targetAction   = regexp.MustCompile(`(?i)^ctl:ruleRemoveTarget`)
 	engineOnAction = regexp.MustCompile(`(?i)^ctl:ruleEngine=\W*On`)
 	bodyRuleAction = regexp.MustCompile(`(?i)^ctl:ruleRemoveById=20000[2-7]$`)
 	oldLevelAction = regexp.MustCompile(`(?i)^setvar:(tx\.(?:executing_)?paranoia_level)=`)
 )
+
+// parserRules are the IDs of the rules in modsecurity.conf that select the parser for XML or JSON. Snippets often copy them.
+var parserRules = []string{"200000", "200001", "200006"}
 
 // bodyErrorVariable matches what the rules of modsecurity.conf test to refuse a body that cannot be parsed.
 var bodyErrorVariable = regexp.MustCompile(`(?i)^(?:REQBODY_ERROR|MULTIPART_STRICT_ERROR|MULTIPART_UNMATCHED_BOUNDARY|TX:/\^MSC_/)$`)
@@ -56,12 +60,18 @@ func (t *translation) addRule(source string, chain []seclang.Directive) error {
 	if err != nil {
 		return err
 	}
+
+	id := valueOf(first, "id")
 	switch {
-	case concernsResponse(chain, first):
-		t.omit(source, "rule "+valueOf(first, "id"), noResponses)
+	case onlyObservesResponse(first):
+		t.omit(source, "rule "+id, noResponses)
 		return nil
-	case len(chain) == 1 && len(first) > 0 && bodyErrorVariable.MatchString(chain[0].Args[0]) && hasAction(first, denyingActions...):
-		t.refusesBodyErrors = true // the plugin does that by itself
+	case len(chain) > 1, len(first) == 0:
+	case selectsStockParser(first): // the plugin does that by itself
+		return nil
+	case bodyErrorVariable.MatchString(chain[0].Args[0]) && hasAction(first, denyingActions...): // and this too
+		number, _ := strconv.Atoi(id) // a rule without an ID cannot be removed
+		t.bodyErrorRules = append(t.bodyErrorRules, number)
 		return nil
 	}
 
@@ -70,6 +80,10 @@ func (t *translation) addRule(source string, chain []seclang.Directive) error {
 		if err != nil {
 			return err
 		}
+		if d.Is("SecRule") && len(d.Args) > 0 {
+			d.Args[0] = withPluginNames(d.Args[0])
+		}
+
 		actions = t.supportedActions(source, actions)
 		if i == 0 {
 			actions = withModSecurityDefaults(actions)
@@ -79,15 +93,17 @@ func (t *translation) addRule(source string, chain []seclang.Directive) error {
 	return nil
 }
 
-// concernsResponse reports whether a rule runs after the backend has responded, unless it denies by the request alone.
-// That is access control, so it stays for the plugin to refuse.
-func concernsResponse(chain []seclang.Directive, actions []seclang.Action) bool {
-	readsResponse := slices.ContainsFunc(chain, func(d seclang.Directive) bool {
-		return len(d.Args) > 0 && strings.Contains(strings.ToUpper(d.Args[0]), "RESPONSE_")
-	})
+// onlyObservesResponse reports whether a rule runs after the backend has responded, and cannot deny. One that can stays
+// for the plugin to refuse.
+func onlyObservesResponse(actions []seclang.Action) bool {
 	phase := phaseOf(actions)
 	canDeny := phase != "5" && hasAction(actions, denyingActions...)
-	return isLate(phase) && (readsResponse || !canDeny)
+	return isLate(phase) && !canDeny
+}
+
+func selectsStockParser(actions []seclang.Action) bool {
+	selectsParser := strings.HasPrefix(valueOf(actions, "ctl"), "requestBodyProcessor=")
+	return selectsParser && slices.Contains(parserRules, valueOf(actions, "id")) && !hasAction(actions, denyingActions...)
 }
 
 func (t *translation) supportedActions(source string, actions []seclang.Action) (kept []seclang.Action) {
@@ -101,11 +117,11 @@ func (t *translation) supportedActions(source string, actions []seclang.Action) 
 		case responseAction.MatchString(text):
 			t.omit(source, name, noResponses)
 			continue
-		case parserAction.MatchString(text): // the plugin selects the parser
-			continue
 		case bodyRuleAction.MatchString(text):
 			t.omit(source, text, checksAllBodies)
 			continue
+		case targetAction.MatchString(text):
+			a.Value = withPluginNames(a.Value)
 		case engineOnAction.MatchString(text):
 			t.turnsOn = true
 		case oldLevelAction.MatchString(text):
@@ -155,6 +171,23 @@ func withActions(d seclang.Directive, actions []seclang.Action) seclang.Directiv
 		d.Args = append(d.Args, strings.Join(items, ","))
 	}
 	return d
+}
+
+// responseRuleID matches the IDs of the Core Rule Set's rules for responses.
+var responseRuleID = regexp.MustCompile(`^9(?:5\d|80)\d{3}$`)
+
+// addException reads a directive that removes or updates rules. The plugin refuses to update a rule that it lacks.
+func (t *translation) addException(s statement) {
+	updatesByID := s.Is("SecRuleUpdateTargetById") || s.Is("SecRuleUpdateActionById")
+	if updatesByID && len(s.Args) > 0 && responseRuleID.MatchString(s.Args[0]) {
+		t.omit(s.source, s.Name+" "+s.Args[0], noResponses)
+		return
+	}
+
+	if strings.HasPrefix(strings.ToLower(s.Name), "secruleupdatetarget") && len(s.Args) > 1 {
+		s.Args[1] = withPluginNames(s.Args[1])
+	}
+	t.exceptions = append(t.exceptions, s)
 }
 
 // addDefault reads a SecDefaultAction.

@@ -170,14 +170,23 @@ func (t *translation) setBodyFields(config schema.Object) (hasLimit bool) {
 	}
 
 	inspects := t.settings[bodyAccess] != "off"
-	passesLarge := t.settings[limitAction] == "processpartial" && !t.refusesBodyErrors
 	config["inspect_body"] = inspects
-	config["pass_uninspected"] = passesLarge || slices.ContainsFunc(t.exceptions, removesBodyErrorRule)
+	config["pass_uninspected"] = t.passesUninspected()
 	return config["max_body_size"] != nil || !inspects
 }
 
-func removesBodyErrorRule(s statement) bool {
-	return s.Is("SecRuleRemoveById") && coversID(s.Directive, bodyErrorRule)
+// passesUninspected reports whether the operator has chosen to pass a body that is too large or cannot be parsed.
+func (t *translation) passesUninspected() bool {
+	for _, id := range t.bodyErrorRules {
+		if !t.removes(id) {
+			return false
+		}
+	}
+	return t.settings[limitAction] == "processpartial" || t.removes(bodyErrorRule)
+}
+
+func (t *translation) removes(id int) bool {
+	return slices.ContainsFunc(t.exceptions, func(s statement) bool { return s.Is("SecRuleRemoveById") && coversID(s.Directive, id) })
 }
 
 // coversID reports whether an ID is among a directive's IDs and ranges.
