@@ -124,7 +124,9 @@ var addDefaultRoute = graph.NewFunc("ingress-default-backend", serviceRef, func(
 	}
 	fields := lastRoute(v)
 	sendTo(service, fields)
-	attachGlobalSnippets(v, "", v.Add("", graph.Entity{Kind: "routes", Fields: fields}), "")
+	id := v.Add("", graph.Entity{Kind: "routes", Fields: fields})
+	attachGlobalSnippets(v, "", id, "")
+	addPlugins(v, "", id, nginx.GlobalFirewall(v))
 	return struct{}{}
 })
 

@@ -39,7 +39,7 @@ func (t *translation) add(r route) {
 	switch {
 	case r.rule == nil && t.err == nil:
 		id := t.v.Add(r.key(), t.entity(r, variant{}))
-		t.addPlugins(r.key(), id, r.plugins)
+		addPlugins(t.v, r.key(), id, r.plugins)
 	case r.rule == nil:
 	case t.err != nil:
 		t.deny(r, http.StatusInternalServerError)
@@ -133,15 +133,15 @@ func (t *translation) addVariant(r route, x variant) {
 	}
 	group := fmt.Sprint(r.rule.host, " ", r.rule.backend.Service) // one route in Kong's controller
 	t.groups.Attach(t.v, t.plugins, group, key, id)
-	t.addPlugins(key, id, r.plugins)
+	addPlugins(t.v, key, id, r.plugins)
 }
 
 // addPlugins adds plugins to the route with a key and an id.
-func (t *translation) addPlugins(key, id string, plugins []graph.Entity) {
+func addPlugins(v *graph.View, key, id string, plugins []graph.Entity) {
 	for _, plugin := range plugins {
 		plugin.Fields = schema.Clone(plugin.Fields)
 		plugin.Fields["route"] = graph.Reference(id)
-		t.v.Add(fmt.Sprint(key, " ", plugin.Fields["name"]), plugin)
+		v.Add(fmt.Sprint(key, " ", plugin.Fields["name"]), plugin)
 	}
 }
 

@@ -110,5 +110,5 @@ func (t *translation) addPassthrough(root rule) {
 		"listeners": []any{passthroughListener}, "protocols": []any{"tls"}, "service": graph.Reference(service),
 		"expression": routing.Hostname("tls.sni", root.host), "tie_break": routing.TieBreak(t.ing),
 	}})
-	t.addPlugins(key, id, t.nginx.Passthrough.Plugins)
+	addPlugins(t.v, key, id, t.nginx.Passthrough.Plugins)
 }

@@ -112,6 +112,12 @@ func (t *translation) readAnnotations() {
 	}
 	t.nginx, err = nginx.Parse(t.v, t.ing, t.class.nginx)
 	t.fail(err)
+
+	// A route has one config of a plugin. Two that enforce are an error, but one that only detects must not cause it.
+	if t.plugins.Has(nginx.FirewallPlugin) && t.nginx.DropLogOnly(nginx.FirewallPlugin) {
+		t.v.Warn(t.ref, "IgnoredAnnotation", "%s is ignored: it only detects, and annotation %splugins configures the firewall",
+			nginx.Sources(t.ing, nginx.FirewallPlugin), kong.Prefix)
+	}
 }
 
 // rules returns the rules to serve. In ingress-nginx, the default backend of an Ingress with rules serves
@@ -268,6 +274,9 @@ func (t *translation) validate(r route) error {
 		name := schema.GetString(e.Fields, "name")
 		if t.plugins.Has(name) {
 			errs = append(errs, fmt.Errorf("annotation %splugins and %s both configure %s", kong.Prefix, nginx.Sources(t.ing, name), name))
+		}
+		if name == nginx.FirewallPlugin { // Parse has validated it, once for all routes with these rules
+			continue
 		}
 		if err := t.v.Validate(e); err != nil && !nginx.Blames(t.err, name) {
 			errs = append(errs, fmt.Errorf("%s: %s: plugin %s: %w", r, nginx.Sources(t.ing, name), name, err))

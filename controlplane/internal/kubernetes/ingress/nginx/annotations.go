@@ -44,6 +44,7 @@ var sources = map[string][]string{
 	"filters.request_headers":  {"x-forwarded-prefix"},
 	"filters.response_headers": {"custom-headers"},
 	DirectivesPlugin:           {"configuration-snippet", "server-snippet", "rewrite-target", "app-root"},
+	FirewallPlugin:             {enableModSecurity, coreRulesAnnotation, modSecuritySnippet},
 	"upstream":                 {"session-cookie-", "upstream-hash-by"},
 }
 
@@ -54,6 +55,9 @@ func Sources(ing *networkingv1.Ingress, target string) string {
 		if slices.ContainsFunc(sources[target], func(start string) bool { return strings.HasPrefix(key, Prefix+start) }) {
 			keys = append(keys, key)
 		}
+	}
+	if keys == nil && target == FirewallPlugin {
+		return "key " + enableModSecurity + " of the ConfigMap"
 	}
 	return "annotation " + strings.Join(keys, " or ")
 }
@@ -247,15 +251,15 @@ func (r *reader) finish() error {
 	for _, name := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := annotation(r.ing, name); {
 		case strings.Contains(name, "snippet"):
-			r.refuse(name, "is not supported, or lacks the annotation that it depends on")
+			r.refuse(name, "is not supported, or lacks the annotation that it depends on%s", r.settingHint(name))
 		case restrictsAccess(name, value):
-			r.refuse(name, "restricts access, but is not supported or lacks the annotation that it depends on")
+			r.refuse(name, "restricts access, but is not supported or lacks the annotation that it depends on%s", r.settingHint(name))
 		case (name == "limit-rate" || name == "global-rate-limit") && value != "0":
 			r.report(lostLimit, name, "this rate limit is not enforced")
 		case r.nginxClass && !slices.Contains(knownAnnotations, name):
 			r.ignoreInert(name, "which has no such annotation")
 		default:
-			r.ignore(name, "it is not supported, or lacks the annotation that it depends on")
+			r.ignore(name, "it is not supported, or lacks the annotation that it depends on"+r.settingHint(name))
 		}
 	}
 	return r.err

@@ -29,6 +29,9 @@ type globals struct {
 	crossNamespace     bool
 	snippets           globalSnippets
 	noAuth, noRedirect exemption
+	modSecurity        modSecurity
+	// firewall holds the plugin, if any, for a location without annotations.
+	firewall []graph.Entity
 	// sources holds the ConfigMaps that were read.
 	sources kinds.ConfigMapData
 	// err is the reason to refuse every Ingress.
@@ -107,6 +110,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 		g.redirectStatus = http.StatusPermanentRedirect
 	}
 	g.snippets.limitStatus = g.limitStatus
+	g.modSecurity, g.firewall = r.readModSecurity()
 	g.directives = r.globals.directives
 	if r.boolean("proxy-add-original-uri-header", false) {
 		g.directives = slices.Insert(g.directives, 0, newDirective("proxy_set_header", "X-Original-URI", "$request_uri"))

@@ -120,9 +120,9 @@ func (r *reader) reportKey(key, value string) {
 	case key == "limit-rate":
 		r.report(lostLimit, key, "this rate limit is not enforced")
 	case key == "enable-modsecurity" && passiveEngine.MatchString(rules) && !activeEngine.MatchString(rules):
-		r.ignore(key, "ModSecurity blocked nothing, and now logs nothing")
+		r.ignore(key, "ModSecurity blocked nothing, and now logs nothing"+r.settingHint(key))
 	case looksProtective(key, value):
-		r.refuse(key, "restricts access, but is not supported")
+		r.refuse(key, "restricts access, but is not supported%s", r.settingHint(key))
 	default:
 		r.ignore(key, "it is not supported")
 	}

@@ -35,6 +35,9 @@ func (r *reader) passthrough(s *Settings) *Passthrough {
 	if slices.ContainsFunc(s.access, func(e graph.Entity) bool { return e.Fields["name"] != "ip-restriction" }) {
 		r.refuse(name, "would skip the authentication of auth-type, auth-url or global-auth-url")
 	}
+	if slices.ContainsFunc(s.plugins, func(e graph.Entity) bool { return e.Fields["name"] == FirewallPlugin && !isLogOnly(e) }) {
+		r.refuse(name, `would skip ModSecurity; set %s to "false"`, enableModSecurity)
+	}
 	class, _ := r.globals.filters["ingress_nginx"].(schema.Object)
 	if class["block_user_agents"] != nil || class["block_referers"] != nil {
 		r.refuse(name, "would skip block-user-agents or block-referers")

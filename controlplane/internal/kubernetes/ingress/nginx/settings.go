@@ -57,6 +57,7 @@ func Parse(v *graph.View, ing *networkingv1.Ingress, nginxClass bool) (*Settings
 
 func (r *reader) settings(nginxClass bool) (*Settings, error) {
 	r.nginxClass = nginxClass
+	firewall := r.firewall()
 	r.dropImplied()
 	if nginxClass {
 		r.dropInert()
@@ -69,7 +70,7 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 		sslRedirect: r.boolean("ssl-redirect", nginxClass), forceSSLRedirect: r.boolean("force-ssl-redirect", false),
 		rewriteTarget: r.text("rewrite-target"), upstreamHost: r.text("upstream-vhost"),
 		fields: schema.Object{}, filters: schema.Object{},
-		sourceRanges: r.sourceRanges(), plugins: slices.Concat(r.cors(), r.bodySize(), r.rateLimit(directives)),
+		sourceRanges: r.sourceRanges(), plugins: slices.Concat(r.cors(), r.bodySize(), r.rateLimit(directives), firewall),
 	}
 	s.sslRedirectStatus = cmp.Or(r.globals.redirectStatus, http.StatusPermanentRedirect)
 
@@ -94,6 +95,13 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 	s.Passthrough = r.passthrough(s)
 	r.redirect(s)
 	return s, r.finish()
+}
+
+// DropLogOnly removes a plugin that refuses no request, and reports whether there was one.
+func (s *Settings) DropLogOnly(name string) bool {
+	before := len(s.plugins)
+	s.plugins = slices.DeleteFunc(s.plugins, func(e graph.Entity) bool { return e.Fields["name"] == name && isLogOnly(e) })
+	return len(s.plugins) < before
 }
 
 // UsesRegex reports whether an Ingress turns all paths of its hosts into regular expressions, including
