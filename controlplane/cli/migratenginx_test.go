@@ -54,6 +54,38 @@ rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {serv
 	}
 }
 
+func TestMigrateNamesTheSettingForModSecurity(t *testing.T) {
+	const (
+		on         = " --kubernetes_nginx_modsecurity=on"
+		hint       = "set kubernetes_nginx_modsecurity = on"
+		annotation = "nginx.ingress.kubernetes.io/enable-modsecurity: 'true'"
+		ownFile    = "volumeMounts: [{name: waf, mountPath: /etc/nginx/modsecurity/modsecurity.conf, subPath: a}]"
+		otherFile  = "volumeMounts: [{name: waf, mountPath: /etc/nginx/modsecurity/custom}]"
+	)
+
+	for name, c := range map[string]struct {
+		flags, keys, annotation, container string
+		want                               []string
+	}{
+		"annotation":     {annotation: annotation, want: []string{hint, "1 refused", "!nginxModSecurity"}},
+		"key":            {keys: "enable-modsecurity: 'true'", want: []string{hint}},
+		"detection only": {keys: "enable-modsecurity: 'true', modsecurity-snippet: SecRuleEngine DetectionOnly", want: []string{hint, "0 refused"}},
+		"setting":        {flags: on, annotation: annotation, want: []string{"!" + hint, "0 different, 0 refused", "nginxModSecurity: true"}},
+		"audit log":      {flags: on, keys: "enable-modsecurity: 'true', modsecurity-snippet: SecAuditLog /a", want: []string{"0 different, 0 refused"}},
+		"replaced file":  {flags: on, annotation: annotation, container: ownFile, want: []string{"volume waf at /etc/nginx/modsecurity/modsecurity.conf"}},
+		"other file":     {flags: on, annotation: annotation, container: otherFile, want: []string{"!replaces files"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expectReport(t, "nginx"+c.flags, shopService+
+				oldProxy("{name: controller, image: r.test/ingress-nginx/controller, args: [--publish-service=edge/old, --configmap=edge/keys], "+
+					c.container+"}", 80)+
+				manifest("v1", "ConfigMap", "name: keys, namespace: edge", "data: {"+c.keys+"}")+
+				manifest("networking.k8s.io/v1", "Ingress", "name: web, namespace: shop, annotations: {"+c.annotation+"}", `spec: {ingressClassName: nginx,
+rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}`), c.want...)
+		})
+	}
+}
+
 // Wherever ingress-nginx is told to accept larger or slower requests, the values do the same or the report names the setting.
 func TestMigrateNamesLimitsOnRequests(t *testing.T) {
 	const (

@@ -28,6 +28,7 @@ var settingValues = map[string]string{
 	"kubernetes_namespaces":            "controller.namespaces",
 	"kubernetes_nginx_configmap":       "controller.nginxConfigMap",
 	"kubernetes_nginx_health_path":     "controlPlane.settings.kubernetes_nginx_health_path",
+	"kubernetes_nginx_modsecurity":     "controller.nginxModSecurity",
 	"kubernetes_nginx_ssl_passthrough": "controlPlane.settings.kubernetes_nginx_ssl_passthrough",
 	"kubernetes_nginx_real_ip":         "controller.nginxRealIP",
 	"kubernetes_status_addresses":      "controller.statusAddresses",
@@ -148,7 +149,7 @@ func (in *Installation) copySettings() {
 	for setting, path := range settingValues {
 		switch {
 		case !in.Settings.IsSet(setting):
-		case isOneOf(setting, "kubernetes_bind_hosts kubernetes_nginx_ssl_passthrough kubernetes_without_class"):
+		case isOneOf(setting, "kubernetes_bind_hosts kubernetes_nginx_modsecurity kubernetes_nginx_ssl_passthrough kubernetes_without_class"):
 			in.Values.set(path, in.Settings.Bool(setting))
 		case isOneOf(setting, "kubernetes_class_aliases kubernetes_namespaces kubernetes_status_addresses kubernetes_trusted_namespaces"):
 			in.Values.set(path, in.Settings.List(setting))

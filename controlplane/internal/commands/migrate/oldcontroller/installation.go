@@ -147,6 +147,7 @@ func (in *Installation) readIngressNginx() {
 	in.Values.set("dataPlane.settings.nginx_http_charset", "off") // ingress-nginx adds none to a Content-Type
 	in.readFlags()
 	in.readConfigMap()
+	in.checkModSecurityFiles()
 	in.readStreams()
 	if in.Values.get("dataPlane.settings.proxy_access_log") == nil {
 		in.Warnings = append(in.Warnings, "the access log will have nginx's combined format and a request ID, without timings and upstreams; "+
