@@ -16,6 +16,7 @@ wanted=("${for_images[@]}" rpm:rpm gcc:build-essential
   openssl:openssl initdb:postgresql pgbouncer:pgbouncer dnsmasq:dnsmasq-base named:bind9 tinyproxy:tinyproxy-bin
   squid:squid docker-registry:docker-registry skopeo:skopeo debootstrap:debootstrap websocketd:websocketd nft:nftables
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
+  /usr/lib/nginx/modules/ngx_http_modsecurity_module.so:libnginx-mod-http-modsecurity
   /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
   /usr/share/doc/lua-dkjson:lua-dkjson /usr/share/doc/rsyslog-kafka:rsyslog-kafka kcat:kcat)
 if [ "${1:-}" = --images ]; then wanted=("${for_images[@]}"); fi
