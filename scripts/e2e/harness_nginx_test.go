@@ -51,11 +51,16 @@ func startNginx(t *testing.T, b nginxBlocks, server, upstream string) proxyAddre
 	return f
 }
 
-// serveWithNginx runs nginx with the directives of an http block, and waits until it listens on address.
-func serveWithNginx(t *testing.T, address, directives string) {
+// serveWithNginx runs nginx with the directives of an http block and the modules, and waits until it listens on address.
+func serveWithNginx(t *testing.T, address, directives string, modules ...string) {
 	t.Helper()
+	loads := ""
+	for _, path := range modules {
+		loads += "load_module " + path + "; "
+	}
+
 	dir := t.TempDir()
-	conf := saveText(t, filepath.Join(dir, "nginx.conf"), `daemon off; master_process off; pid nginx.pid; error_log stderr crit; events {}
+	conf := saveText(t, filepath.Join(dir, "nginx.conf"), loads+`daemon off; master_process off; pid nginx.pid; error_log stderr crit; events {}
 		http { client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t; `+directives+"}")
 	startInstalled(t, "nginx", "-p", dir, "-c", conf, "-e", "stderr").awaitListening(address)
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
@@ -45,6 +46,9 @@ SecRule MULTIPART_STRICT_ERROR "!@eq 0" "id:200003,phase:2,deny,status:400"
 SecRule MULTIPART_UNMATCHED_BOUNDARY "@eq 1" "id:200004,phase:2,deny,status:403"
 `
 
+// alternativesInName matches a target such as !ARGS:/a|b/, which ModSecurity splits at the bar unless the pattern is quoted.
+var alternativesInName = regexp.MustCompile(`(?m)(![A-Z_]+):(/\S*\|\S*/)$`)
+
 // APIRules returns the Core Rule Set with the plugin's defaults for APIs. repository is the root of the checkout.
 func APIRules(repository string) (string, error) {
 	folder := filepath.Join(repository, "shared", "plugins", "firewall")
@@ -56,6 +60,8 @@ func APIRules(repository string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
+	after = alternativesInName.ReplaceAll(after, []byte(`"$1:'$2'"`))
 	return fmt.Sprintf("%s\n%s%s\n", before, StockRules, after), nil
 }
 
@@ -65,8 +71,9 @@ func Directives(dir, rules string) (string, error) {
 		return "", fmt.Errorf("write the Core Rule Set: %w", err)
 	}
 
+	// ModSecurity looks for the lists of @pmFromFile beside the file of the rule.
+	file := filepath.Join(dir, "owasp_crs", "rules")
 	rules = strings.ReplaceAll(rules, "Include @", "Include "+dir+"/")
-	file := filepath.Join(dir, "rules.conf")
 	if err := os.WriteFile(file, []byte(bodyHandling+rules+"\n"), 0o600); err != nil {
 		return "", err
 	}
