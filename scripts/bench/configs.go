@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/modsecurity"
 )
 
 // nginxPreamble makes both nginx instances run in the foreground in their own directory.
@@ -73,6 +75,9 @@ func (s *stack) nginxConf(directives string) string {
 	modules := ""
 	if strings.Contains(directives, "_by_lua") {
 		modules = nginxLuaModules
+	}
+	if strings.Contains(directives, "modsecurity on;") {
+		modules += "load_module " + modsecurity.Module + ";"
 	}
 	if !strings.Contains(directives, "upstream backend ") {
 		directives += nginxUpstream(s.upstream)

@@ -37,7 +37,7 @@ var tablesOfFlag = map[string][]string{
 	"against":     {requestsTable, syscallsTable, latencyTable, tailTable, instructionsTable},
 	"case":        {requestsTable, syscallsTable, tailTable, instructionsTable, pluginsTable, capacityTable},
 	"connections": {requestsTable, syscallsTable, tailTable, pluginsTable},
-	"each":        {requestsTable, tailTable, pluginsTable, capacityTable},
+	"each":        {requestsTable, tailTable, pluginsTable, capacityTable, firewallTable, floodTable},
 	"markdown":    {requestsTable},
 	"profile":     {requestsTable, syscallsTable, latencyTable, tailTable},
 	"rate":        {requestsTable},
@@ -60,7 +60,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/production/performance.md")
 	flags.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
 	flags.StringVar(&o.tables, "tables", "",
-		"what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but the last four; with -case, requests)")
+		"what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: those before tail; with -case, requests)")
 	flags.StringVar(&o.against, "against", "", "folder of another build, to measure beside this one")
 	flags.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flags.BoolVar(&o.write, "write", false, "write the result into scripts/bench/results as well")

@@ -21,9 +21,12 @@ const (
 	tailTable         = "tail"
 	instructionsTable = "instructions"
 	capacityTable     = "capacity"
+	firewallTable     = "firewall"
+	floodTable        = "firewall-flood"
+	ruleSetsTable     = "firewall-routes"
 )
 
-var optionalTables = []string{tailTable, instructionsTable, pluginsTable, capacityTable}
+var optionalTables = []string{tailTable, instructionsTable, pluginsTable, capacityTable, firewallTable, floodTable, ruleSetsTable}
 
 // table is a measurement that starts its own proxies. run prints the results and returns them.
 type table struct {
@@ -47,6 +50,9 @@ var otherTables = []table{
 	newTable(instructionsTable, printInstructions, (*stack).measureInstructions),
 	newTable(pluginsTable, printPlugins, (*stack).measurePlugins),
 	newTable(capacityTable, printCapacities, (*stack).measureCapacities),
+	newTable(firewallTable, printFirewall, (*stack).measureFirewall),
+	newTable(floodTable, printFirewallFlood, (*stack).measureFirewallFlood),
+	newTable(ruleSetsTable, printFirewallRoutes, (*stack).measureFirewallRoutes),
 }
 
 type measureFunc[T any] func(*stack, context.Context, options) (T, error)
