@@ -14,16 +14,17 @@ type firewallDifference struct {
 	requests []string
 }
 
-// The reasons that have several entries.
+// The reasons of firewallDifferences.
 const (
 	filesAreUnread = "Sluice does not inspect files and gRPC messages, while ModSecurity has them in REQUEST_BODY"
 	valuesOnly     = "the Core Rule Set sees REQUEST_BODY only of forms in Sluice, and of all bodies in ModSecurity"
 	textIsRead     = "Sluice inspects a text body as an argument, and reads JSON under any type"
+	graphQLStrings = "Sluice's rules for SQL and commands see only the strings of a GraphQL query"
 	bodyIsDecoded  = "Sluice obeys Content-Encoding, and ModSecurity ignores it"
 	parsersAccept  = "Sluice inspects some bodies that ModSecurity's parsers refuse"
 	limitsAreOther = "Sluice's default limits are 10,000 values and 1 MiB, and ModSecurity's 1,000 values and 128 KiB"
 	tooLargeIs413  = "Sluice responds to a body over its limit with 413"
-	plainXMLOnly   = "Coraza reads only XML that is in UTF-8 and declares no entities"
+	plainXMLOnly   = "Sluice reads only XML that declares no entities, in UTF-8 or an encoding like Latin-1"
 	pathIsCut      = "ModSecurity 3.0.9 ends REQUEST_FILENAME at %3F"
 	linesAreJoined = "ModSecurity 3.0.9 drops the line breaks of a multipart field"
 	elementNames   = "an array's first element is named 0 in Sluice, and array_0 in ModSecurity"
@@ -46,7 +47,7 @@ var firewallDifferences = []firewallDifference{
 	}},
 	{textIsRead, decisions{200, 403}, "level2", []string{"CSV"}},
 
-	{"Sluice's rules for SQL and commands see only the strings of a GraphQL query", decisions{403, 200}, "defaults level2", []string{"GraphQL like SQL"}},
+	{graphQLStrings, decisions{403, 200}, "defaults level2", []string{"GraphQL like SQL"}},
 
 	{bodyIsDecoded, decisions{400, 200}, "defaults", []string{"gzip"}},
 	{bodyIsDecoded, decisions{400, 403}, "defaults", []string{"script tag in gzip"}},
@@ -60,7 +61,7 @@ var firewallDifferences = []firewallDifference{
 		"script tag in a part without a name", "script tag between bare line feeds",
 	}},
 
-	{plainXMLOnly, decisions{200, 400}, "defaults", []string{"XML in Latin-1"}},
+	{plainXMLOnly, decisions{200, 400}, "defaults", []string{"XML in Shift JIS"}},
 	{plainXMLOnly, decisions{403, 400}, "defaults", []string{"XML entity"}},
 
 	{limitsAreOther, decisions{400, 200}, "defaults", []string{"1,001 values", "200 kB of JSON"}},
@@ -74,7 +75,6 @@ var firewallDifferences = []firewallDifference{
 	{linesAreJoined, decisions{200, 403}, "defaults level2 stock", []string{"header injection in multipart"}},
 	{linesAreJoined, decisions{200, 403}, "operator", []string{"two lines in a part"}},
 
-	{elementNames, decisions{403, 200}, "operator", []string{"element named array_0"}},
 	{elementNames, decisions{200, 403}, "operator", []string{"element named 0"}},
 }
 

@@ -38,7 +38,9 @@ func firewallSetups(t *testing.T) []firewallSetup {
 		t.Fatal(err)
 	}
 
-	apiWith := func(setting string) string { return `SecAction "id:900000,phase:1,pass,nolog,setvar:tx.` + setting + "\"\n" + api }
+	apiWith := func(setting string) string {
+		return `SecAction "id:900000,phase:1,pass,nolog,setvar:tx.` + setting + "\"\n" + api
+	}
 	const detectionOnly = "SecRuleEngine DetectionOnly\n" + operatorRules
 
 	// The requests' own statuses are those of the defaults.

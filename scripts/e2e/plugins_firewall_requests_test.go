@@ -116,6 +116,9 @@ func ordinaryAPIRequests() []firewallRequest {
 		firewallGet("list", 200, "/v1/orders?page=2&sort=-created_at&filter%5Bstatus%5D=open&since=2025-03-01T10:00:00Z"),
 		firewallGet("search", 200, queryWith("q", "crème brûlée 東京")),
 		firewallGet("credentials", 200, "/v1/me", "Authorization", "Bearer eyJhbGciOiJub25lIn0.eyJzdWIiOiIxIn0.", "Cookie", "theme=dark; session=4f9a1c"),
+		firewallGet("OData", 200, "/v1/orders?$top=5&$skip=10&$count=true"),
+		firewallGet("domain in path", 200, "/v1/users/ann@example.com"),
+		firewallGet("list of fields", 200, "/v1/me?fields=user.profile,user.name"),
 		firewallGet("HEAD", 200, "/v1/orders/7").withMethod("HEAD"),
 		firewallGet("preflight", 200, "/v1/orders", "Origin", "https://app.example.com", "Access-Control-Request-Method", "PUT").withMethod("OPTIONS"),
 		firewallGet("DELETE", 200, "/v1/orders/7").withMethod("DELETE"),
@@ -127,6 +130,7 @@ func ordinaryAPIRequests() []firewallRequest {
 		firewallPost("JSON:API", 200, "application/vnd.api+json", `{"data":{"type":"orders","attributes":{"state":"open"}}}`),
 		firewallPost("user.profile", 200, jsonMedia, `{"user":{"profile":{"city":"Lyon"}}}`),
 		firewallPost("GraphQL", 200, jsonMedia, `{"query":"query Order($id: ID!) { order(id: $id) { total } }","variables":{"id":"7"}}`),
+		firewallPost("status line in JSON", 200, jsonMedia, jsonNote("got HTTP/1.1 502 twice")),
 		firewallPost("CSV", 200, "text/csv", "sku,quantity\nA-1,2\n"),
 		firewallPost("SOAP", 200, "application/soap+xml", `<?xml version="1.0"?><s:Envelope xmlns:s="urn:soap"><s:Body>7</s:Body></s:Envelope>`),
 		firewallPost("upload", 200, multipartMedia, fieldPart("title", "Lake")+filePart("lake.png", "\x89PNG\x00\x01")+lastBoundary),
@@ -142,6 +146,7 @@ func protocolRequests() []firewallRequest {
 		firewallGet("restricted file", 403, "/.git/config"),
 		firewallGet("restricted extension", 403, "/orders.bak"),
 		firewallGet("restricted header", 403, "/v1/orders", "Proxy", "example.com"),
+		firewallGet("status line in query", 403, queryWith("note", "got HTTP/1.1 502 twice")),
 		firewallGet("null byte", 403, "/v1/orders?note=a%00b"),
 		firewallGet("dot segments", 403, "/v1/orders/../../v1/me"),
 		firewallGet("script tag as a name", 403, queryWith(scriptTag, "1")),
@@ -193,8 +198,12 @@ func unreadableRequests() []firewallRequest {
 		return "--part\r\nContent-Disposition: form-data\r\n\r\n" + value + "\r\n" + lastBoundary
 	}
 	lineFeeds := func(value string) string { return strings.ReplaceAll(fieldPart("note", value)+lastBoundary, "\r", "") }
+	encoded := func(encoding, text string) string {
+		return `<?xml version="1.0" encoding="` + encoding + `"?><note>` + text + "</note>"
+	}
 	padded := func(size int) string { return "{" + strings.Repeat(" ", size) + "}" }
 	upload := func(size int) string { return filePart("a.png", strings.Repeat("a", size)) + lastBoundary }
+
 	return []firewallRequest{
 		firewallPost("truncated JSON", 400, jsonMedia, `{"note":"a`),
 		firewallPost("text after JSON", 400, jsonMedia, `{"note":"a"} b`),
@@ -206,7 +215,9 @@ func unreadableRequests() []firewallRequest {
 		firewallPost("script tag in a second JSON text", 400, jsonMedia, "{}\n"+jsonNote(scriptTag)),
 		firewallPost("two XML roots", 400, xmlMedia, "<a/><b/>"),
 		firewallPost("script tag in a second XML root", 400, xmlMedia, "<a/><b>"+html.EscapeString(scriptTag)+"</b>"),
-		firewallPost("XML in Latin-1", 200, xmlMedia, "<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?><note>two chairs</note>"),
+		firewallPost("XML in Latin-1", 200, xmlMedia, encoded("ISO-8859-1", "caf\xe9")),
+		firewallPost("SQL in XML in Latin-1", 403, xmlMedia, encoded("ISO-8859-1", sqlInjection)),
+		firewallPost("XML in Shift JIS", 200, xmlMedia, encoded("Shift_JIS", "two chairs")),
 		firewallPost("truncated XML", 400, xmlMedia, "<order><note>a"),
 		firewallPost("mismatched XML", 400, xmlMedia, "<order><note>a</order></note>"),
 		firewallPost("XML entity", 0, xmlMedia, `<!DOCTYPE note [<!ENTITY a "`+sqlInjection+`">]><note>&a;</note>`),

@@ -23,7 +23,7 @@ SecRule REQUEST_FILENAME "@streq /export" "id:13,phase:1,pass,ctl:ruleRemoveById
 SecRule REQUEST_FILENAME "@streq /health" "id:14,phase:1,pass,ctl:ruleEngine=Off"
 SecRule REQUEST_FILENAME "@streq /old" "id:15,phase:1,redirect:https://example.com/new"
 SecRule ARGS:mode "@streq plain" "id:16,phase:2,deny"
-SecRule ARGS:json.items.array_0.note "@streq first" "id:17,phase:2,deny,status:403"
+SecRule ARGS:/^json\.items\..*\.note$/ "@streq first" "id:17,phase:2,deny,status:403"
 SecRule ARGS:json.items.0.note "@streq second" "id:18,phase:2,deny,status:403"
 SecRule REQUEST_BODY "@contains forbidden" "id:19,phase:2,deny,status:403"
 SecRule XML:/* "@contains secret" "id:20,phase:2,deny,status:403"
@@ -61,7 +61,7 @@ func operatorRuleRequests() []firewallRequest {
 		firewallGet("not skipped", 403, "/v1/orders?state=draft"),
 		firewallGet("skipped", 200, "/v1/orders?state=draft&preview=1"),
 		firewallPost("member", 403, jsonMedia, `{"user":{"role":"admin"}}`),
-		firewallPost("element named array_0", 403, jsonMedia, jsonNote("first")),
+		firewallPost("any element", 403, jsonMedia, jsonNote("first")),
 		firewallPost("element named 0", 200, jsonMedia, jsonNote("second")),
 		firewallPost("raw form", 403, formMedia, "note=forbidden"),
 		firewallPost("raw JSON", 403, jsonMedia, jsonNote("forbidden")),
