@@ -82,6 +82,9 @@ func (in *inspection) parseBody(format string, body []byte) error {
 		return err
 	}
 	in.turn.expectBody(len(body))
+	if err := in.turn.take(); err != nil {
+		return err
+	}
 
 	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see its values in ARGS or XML, so it would double their work.
 	setVariable(v.RequestBodyLength(), strconv.Itoa(len(body)))

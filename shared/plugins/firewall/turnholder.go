@@ -46,8 +46,12 @@ func clientOf(x *pdk.Exchange) string {
 	return address.String()
 }
 
-// take waits for a turn. Call release afterwards, even after an error.
+// take waits for a turn, unless it has one. Call release afterwards, even after an error.
 func (h *turnHolder) take() error {
+	if h.ticket != nil {
+		return nil
+	}
+
 	h.ticket = h.turns.join(h.key, h.hasBegun)
 	h.hasBegun = true
 	return h.wait()
