@@ -203,14 +203,16 @@ func (p *program) text(lastLine int) string {
 }
 
 // outline returns a program that compiles if p does, but much faster: its bundled rules have no patterns, and only
-// the actions by which config.rules can name them.
+// the actions by which config.rules can name them. Only an update can fail for lack of them.
 func (p *program) outline() *program {
+	hasUpdate := slices.ContainsFunc(p.statements, func(s statement) bool { return s.isOwn && s.isUpdate() })
+
 	outline := *p
 	outline.statements = nil
 	for _, s := range p.statements {
 		switch {
 		case s.isOwn:
-		case s.rule == nil:
+		case s.rule == nil, !hasUpdate:
 			continue
 		default:
 			s.text = s.rule.outline()

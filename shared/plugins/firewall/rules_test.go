@@ -12,12 +12,8 @@ import (
 
 // checkRules returns the error with which a write of the rules would be refused.
 func checkRules(rules string, core bool) error {
-	source := ruleSource{rules: rules, core: core, inspectBody: true, maxValues: 100}
-	p, err := assemble(source)
-	if err != nil {
-		return err
-	}
-	return validate(source, p)
+	_, err := validate(ruleSource{rules: rules, core: core, inspectBody: true, maxValues: 100})
+	return err
 }
 
 func TestWrongRuleIsRefusedWithItsLine(t *testing.T) {

@@ -151,11 +151,12 @@ func (s *statement) isCostly() bool {
 }
 
 // changesEarlierRules reports whether the statement removes or updates the rules before it.
-func (s *statement) changesEarlierRules() bool {
-	name := strings.ToLower(s.first.Name)
-	return strings.HasPrefix(name, "secruleremove") || strings.HasPrefix(name, "secruleupdate")
-}
+func (s *statement) changesEarlierRules() bool { return s.nameBegins("secruleremove") || s.isUpdate() }
 
-func (s *statement) updatesTargets() bool {
-	return strings.HasPrefix(strings.ToLower(s.first.Name), "secruleupdatetarget")
+func (s *statement) isUpdate() bool { return s.nameBegins("secruleupdate") }
+
+func (s *statement) updatesTargets() bool { return s.nameBegins("secruleupdatetarget") }
+
+func (s *statement) nameBegins(lower string) bool {
+	return strings.HasPrefix(strings.ToLower(s.first.Name), lower)
 }
