@@ -53,6 +53,7 @@ func requestSchema() openapi.Schema {
 		"log_only?":   openapi.Boolean,
 		"duration_ms": openapi.Number,
 	})
+	ruleMatch := openapi.Members{"rule": openapi.Integer, "message": openapi.String, "part": openapi.String, "exclusion": openapi.AnyObject}
 
 	record := openapi.Optional(openapi.Open(openapi.Members{
 		"id":            openapi.String,
@@ -79,6 +80,7 @@ func requestSchema() openapi.Schema {
 		"tool":          text,
 		"tries":         openapi.Array(openapi.Open(try)),
 		"plugins":       openapi.Array(step),
+		"rule_matches":  openapi.Array(openapi.Open(ruleMatch)),
 		"timings":       openapi.Open(openapi.Members{"total_ms": duration, "gateway_ms": duration, "upstream_ms": duration}),
 	}))
 	startedAt := openapi.Schema{"type": "integer", "description": "Unix time in milliseconds."}

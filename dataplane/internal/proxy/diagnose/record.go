@@ -89,6 +89,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 	if o := f.Observer; o != nil {
 		r.Traces, r.Steps = o.Result()
 	}
+	r.RuleMatches = requestlog.EncodeRuleMatches(x.RuleMatches())
 	if failure >= 400 {
 		r.GRPCStatus = grpcStatus(x)
 	}

@@ -35,6 +35,8 @@ const (
 	maxUpstreamPath = 128
 	// MaxReason is the length at which a reason is cut. It also gets the room of the tries that a record lacks.
 	MaxReason = 256
+	// maxText is the limit of all strings together. RuleMatches gets the room that the others leave.
+	maxText = 3 << 10
 )
 
 // Record describes one request.
@@ -58,6 +60,8 @@ type Record struct {
 	UpstreamPath string
 	// Tool is the name of the called MCP tool, or "".
 	Tool string
+	// RuleMatches are the firewall rules that matched. A record with long strings loses the last ones.
+	RuleMatches RuleMatches
 
 	Workspace, Route, Service, Consumer, Plugin Ref
 
@@ -113,13 +117,18 @@ func (r *Record) copyStrings() (size int) {
 		*s = (*s)[:min(len(*s), limit)]
 		size += len(*s)
 	})
+	r.RuleMatches = r.RuleMatches.cut(maxText - size)
+	size += len(r.RuleMatches)
+
 	var text strings.Builder
 	text.Grow(size)
-	r.eachString(func(s *string, _ int) {
+	clone := func(s string) string {
 		start := text.Len()
-		text.WriteString(*s)
-		*s = text.String()[start:]
-	})
+		text.WriteString(s)
+		return text.String()[start:]
+	}
+	r.eachString(func(s *string, _ int) { *s = clone(*s) })
+	r.RuleMatches = RuleMatches(clone(string(r.RuleMatches)))
 	return size
 }
 
@@ -172,6 +181,9 @@ func (r *Record) encode() ([]byte, error) {
 	}
 	if len(r.Steps) > 0 {
 		out["plugins"] = r.Steps
+	}
+	if r.RuleMatches != "" {
+		out["rule_matches"] = r.RuleMatches.list()
 	}
 	return json.Marshal(out)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/diagnose"
@@ -55,7 +56,7 @@ func (r *Reroute) AddGatewayHeaders(hops string) {
 // Release implements pdk.Releaser.
 func (r *Reroute) Release() { r.Child.Reset() }
 
-// RelayHeaders gives the parent the child's status and headers.
+// RelayHeaders gives the parent the child's status, headers and rule matches.
 func (r *Reroute) RelayHeaders() {
 	x := r.parent
 	from := &r.Child.Response
@@ -70,6 +71,18 @@ func (r *Reroute) RelayHeaders() {
 	diagnose.AttributeExit(x, r.by, 0)
 	x.Relayed = true
 	from.HeadSent = true
+	r.relayRuleMatches()
+}
+
+// relayRuleMatches gives the parent the child's matches, because the response's headers have the parent's ID. It
+// skips those that the parent has, as when both routes run the same rules.
+func (r *Reroute) relayRuleMatches() {
+	for _, m := range r.Child.RuleMatches() {
+		known := slices.ContainsFunc(r.parent.RuleMatches(), func(own pdk.RuleMatch) bool { return own.Rule == m.Rule && own.Part == m.Part })
+		if !known {
+			r.parent.AddRuleMatch(m)
+		}
+	}
 }
 
 // RelayResponse gives the parent the child's whole response, whose body passes filter if that is not nil.
