@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Requests prints recent refused, failed and slow requests.
@@ -40,8 +41,9 @@ type recentRequest struct {
 		Status        int
 		Duration      float64 `json:"duration_ms"`
 	}
-	Plugins []pluginDecision
-	Timings struct {
+	Plugins     []pluginDecision
+	RuleMatches []pdk.RuleMatch `json:"rule_matches"`
+	Timings     struct {
 		Total    float64 `json:"total_ms"`
 		Gateway  float64 `json:"gateway_ms"`
 		Upstream float64 `json:"upstream_ms"`
@@ -117,7 +119,20 @@ func (c Requests) Show(ctx context.Context, id string) error {
 	}
 	t.addRow("Timings:", fmt.Sprintf("total %.1f ms, gateway %.1f ms, upstream %.1f ms", r.Timings.Total, r.Timings.Gateway, r.Timings.Upstream))
 	addDecisions(t, r.Plugins)
+	if len(r.RuleMatches) > 0 {
+		t.addRow()
+		addRuleMatches(t, r.RuleMatches)
+		t.addRow("If a match is a false alarm, add its exclusion to the firewall's config.exclusions.")
+	}
 	return t.flush()
+}
+
+// addRuleMatches adds the firewall rules that matched. An exclusion stays JSON, which is also YAML.
+func addRuleMatches(t table, matches []pdk.RuleMatch) {
+	for _, m := range matches {
+		t.addRow(fmt.Sprintf("  rule %d matched %s: %q", m.Rule, m.Part, m.Message))
+		t.addRow("    exclusion: " + string(m.Exclusion))
+	}
 }
 
 // fetch decodes the response for a path below /debug/requests, and prints it if c.JSON is set.

@@ -108,6 +108,7 @@ func (c Requests) printTracedRequest(r *recentRequest) error {
 	t := newTable(c.Out, fmt.Sprintf("%s %s: %d in %.1f ms, %s (%s on %s)",
 		cmp.Or(r.Method, r.Protocol), r.Path, r.Status, r.Timings.Total, r.Reason, r.ID, r.Node.Hostname))
 	addDecisions(t, r.Plugins)
+	addRuleMatches(t, r.RuleMatches)
 	t.addRow()
 	return t.flush()
 }
