@@ -123,6 +123,7 @@ func (c Requests) Show(ctx context.Context, id string) error {
 		t.addRow()
 		addRuleMatches(t, r.RuleMatches)
 		t.addRow("If a match is a false alarm, add its exclusion to the firewall's config.exclusions.")
+		t.addRow("In a name, * matches any text. Without a name, the whole rule is turned off.")
 	}
 	return t.flush()
 }
