@@ -56,6 +56,8 @@ type Result struct {
 	RouteID, Route, Service, Consumer string
 	// Reason says why the request was refused or failed.
 	Reason string
+	// RuleMatches are the firewall rules that matched, even if the request passed.
+	RuleMatches []pdk.RuleMatch
 	// Upstream is the request that the upstream got, or nil. UpstreamHost is the target's name or IP address.
 	Upstream     *Message
 	UpstreamHost string
@@ -179,6 +181,7 @@ type observer struct {
 func (o *observer) Serve(x *pdk.Exchange, r proxy.Responder) {
 	o.Handler.Serve(x, r)
 	o.result.Reason = strings.Clone(x.Ending.Reason)
+	o.result.RuleMatches = x.RuleMatches()
 	o.callsTool = slices.ContainsFunc(x.LogEdits(), func(e pdk.LogEdit) bool { return e.Key == "ai.mcp.tool_name" })
 	if x.Route != nil {
 		o.result.RouteID = x.Route.ID

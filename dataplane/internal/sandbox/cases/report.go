@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/sandbox"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Report is the result of a run. Its JSON form is the output of --json.
@@ -30,6 +31,8 @@ type Outcome struct {
 	Route    string   `json:"route,omitempty"`
 	Reason   string   `json:"reason,omitempty"`
 	Failures []string `json:"failures,omitempty"`
+	// RuleMatches are the firewall rules that matched.
+	RuleMatches []pdk.RuleMatch `json:"rule_matches,omitempty"`
 
 	duration time.Duration
 }
@@ -59,7 +62,7 @@ func (f *File) runCase(client *sandbox.Client, c *testCase) (o Outcome, routeID 
 	if err != nil {
 		return Outcome{Name: c.name, Failures: []string{f.locate(c.path + ".request: " + err.Error())}, duration: time.Since(start)}, ""
 	}
-	o = Outcome{Name: c.name, Status: r.Response.Status, Route: r.Route, Reason: r.Reason, duration: time.Since(start)}
+	o = Outcome{Name: c.name, Status: r.Response.Status, Route: r.Route, Reason: r.Reason, RuleMatches: r.RuleMatches, duration: time.Since(start)}
 	for _, check := range c.checks {
 		if failure := check(r); failure != "" {
 			o.Failures = append(o.Failures, f.locate(failure))
@@ -70,10 +73,14 @@ func (f *File) runCase(client *sandbox.Client, c *testCase) (o Outcome, routeID 
 }
 
 func (o *Outcome) details() []string {
-	if o.Reason == "" {
-		return o.Failures
+	lines := slices.Clone(o.Failures)
+	if o.Reason != "" {
+		lines = append(lines, fmt.Sprintf("reason for %d: %s", o.Status, o.Reason))
 	}
-	return slices.Concat(o.Failures, []string{fmt.Sprintf("reason for %d: %s", o.Status, o.Reason)})
+	for _, m := range o.RuleMatches {
+		lines = append(lines, fmt.Sprintf("rule %d matched %s: %q", m.Rule, m.Part, m.Message), "  exclusion: "+string(m.Exclusion))
+	}
+	return lines
 }
 
 // remarks returns the unreached routes and the notes as text.
