@@ -6,6 +6,9 @@ export interface Named { id: string, name: string }
 
 export interface PluginDecision extends Named { result: string, notes: string[], log_only: boolean, duration_ms: number }
 
+/** A firewall rule that matched. `exclusion` is the entry of the plugin's config.exclusions that stops the match. */
+export interface RuleMatch { rule: number, message: string, part: string, exclusion: object }
+
 export interface FailedRequest {
   id: string
   /** Unix milliseconds. */
@@ -37,6 +40,8 @@ export interface FailedRequest {
   plugin: Named | null
   /** All plugins of a traced request. Otherwise the log-only ones that would have refused it, if any. */
   plugins?: PluginDecision[]
+  /** Omitted if there are none. */
+  rule_matches?: RuleMatch[]
   tries: Array<{ target: string, status: number, error: string, duration_ms: number }>
   timings: { total_ms: number, gateway_ms: number, upstream_ms: number | null }
 }

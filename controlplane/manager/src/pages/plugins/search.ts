@@ -12,6 +12,7 @@ export const titleOf = (name: string): string => metadata[name]?.name ?? name
 const synonyms: Array<[plugins: RegExp, words: string]> = [
   [/rate-?limiting|service-protection/, 'rate limits limiters quotas'],
   [/^acme$/, 'automatic https tls ssl wildcard certificates letsencrypt'],
+  [/^firewall$/, 'waf web application modsecurity coraza owasp crs core rule set seclang'],
 ]
 
 const synonymsOf = (name: string) => synonyms.find(([plugins]) => plugins.test(name))?.[1] ?? ''

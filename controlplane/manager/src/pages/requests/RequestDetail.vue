@@ -9,6 +9,7 @@ import EntityLink from '@/components/EntityLink.vue'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import DecisionTable from '@/components/traffic/DecisionTable.vue'
+import RuleMatchTable from '@/components/traffic/RuleMatchTable.vue'
 import { useBack } from '@/composables/useBack'
 import { milliseconds, moment, relative } from '@/format'
 import { workspaceURL } from '@/workspace'
@@ -81,6 +82,10 @@ const explainURL = computed(() => {
       show-icon
       :title="`${request.status}: ${outcomes[request.outcome] ?? request.outcome}`"
     />
+    <template v-if="request.rule_matches">
+      <h2 class="sluice-heading">Matched rules</h2>
+      <RuleMatchTable :request="request" />
+    </template>
     <h2 class="sluice-heading">Request</h2>
     <dl class="sluice-facts">
       <dt>Request</dt>

@@ -7,6 +7,7 @@ import { adminAPI, messageOf } from '@/api/client'
 import { failedRequests, type FailedRequest, type FailedRequests } from '@/api/requests'
 import { caller } from '@/api/rights'
 import DecisionTable from '@/components/traffic/DecisionTable.vue'
+import RuleMatchTable from '@/components/traffic/RuleMatchTable.vue'
 import { usePolling } from '@/composables/usePolling'
 import { clock, milliseconds } from '@/format'
 
@@ -83,6 +84,10 @@ const { error } = usePolling(async () => {
       :request="r"
     />
     <p v-else>No plugin ran.</p>
+    <RuleMatchTable
+      v-if="r.rule_matches"
+      :request="r"
+    />
   </section>
 </template>
 
