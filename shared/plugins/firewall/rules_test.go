@@ -3,6 +3,10 @@ package firewall
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -21,44 +25,47 @@ func TestWrongRuleIsRefusedWithItsLine(t *testing.T) {
 	const after = "\nSecRule ARGS \"@streq b\" \"id:101,deny\"\n"
 
 	for rule, want := range map[string]string{
-		`SecRule ARGS "@rx a(?=b)" "id:1,deny"`:                        "without lookarounds",
-		`SecRule ARGS "@rx (a)\1" "id:1,deny"`:                         "without lookarounds",
-		`SecRule ARGS:/(?!a)/ "@rx a" "id:1,deny"`:                     "without lookarounds",
-		`SecRule REMOTE_ADDR "@geoLookup" "id:1,deny"`:                 "@geoLookup is not allowed",
-		`SecRule GEO:COUNTRY_CODE "@streq X" "id:1,deny"`:              "GEO is not allowed",
-		`SecRule ARGS "@inspectFile /bin/true" "id:1,deny"`:            "@inspectFile is not allowed",
-		`SecRule REMOTE_ADDR "@rbl rbl.test" "id:1,deny"`:              "@rbl is not allowed",
-		`SecRule REMOTE_ADDR "@ipMatchFromFile list" "id:1,deny"`:      "@ipMatchFromFile is not allowed",
-		`SecRule ARGS "@pmFromFile /etc/hostname" "id:1,deny"`:         "/etc/hostname",
-		`SecRule ARGS "@pmFromFile ../go.mod" "id:1,deny"`:             "go.mod",
-		`SecRule ENV:HOME "@rx ." "id:1,deny"`:                         "ENV is not allowed",
-		`SecRule ARGS "@streq %{ENV.HOME}" "id:1,deny"`:                "ENV is not allowed",
-		`SecAction "id:1,setenv:A=b"`:                                  "setenv is not allowed",
-		`SecAction "id:1,exec:/bin/true"`:                              "exec is not allowed",
-		`SecAction "id:1,initcol:ip=%{REMOTE_ADDR}"`:                   "initcol is not allowed",
-		`SecAction "id:1,setvar:ip.count=+1"`:                          "TX",
-		`SecAction "id:1,ctl:debugLogLevel=9"`:                         "ctl:debugLogLevel is not allowed",
-		`SecAction "id:1,ctl:ruleRemoveById=x"`:                        "expected a rule's ID",
-		`SecAction "id:1,ctl:ruleEngine=Maybe"`:                        "expected ctl:ruleEngine=",
-		`SecAction "id:1,skipAfter:NOWHERE"`:                           "no later marker",
-		`SecAction "id:1,deny,status:99"`:                              "expected a status",
-		`SecAction "id:1,t:rot13"`:                                     "rot13",
-		`SecAction "deny"`:                                             "needs an id",
-		`SecAction "id:100,deny"`:                                      "another rule has the id 100",
-		`SecAction "id:942100,deny"`:                                   "another rule has the id 942100",
-		`SecRule RESPONSE_BODY "@rx a" "id:1,deny"`:                    "RESPONSE_BODY is not allowed",
-		`SecRule ARGS "@rx a" "id:1,phase:4,deny"`:                     "responses are not inspected",
-		`SecRule REMOTE_ADDR "@ipMatch 10.0.0.0/99" "id:1,deny"`:       "10.0.0.0/99",
-		`SecRule ARGS "@rx a" "id:1,deny`:                              "not closed",
-		`SecRule ARGS "@rx a" "id:1,deny" SecRule ARGS "@rx b" "id:2"`: "its own line",
-		`SecRuleUpdateTargetById 5 "!ARGS:a"`:                          "5",
-		`SecRuleUpdateActionById 942100 "exec:/bin/true"`:              "exec is not allowed",
-		`SecRuleEngine Maybe`:                                          "Maybe",
-		`SecAuditLog /tmp/audit.log`:                                   "SecAuditLog is not allowed",
-		`SecRemoteRules key https://rules.test`:                        "SecRemoteRules is not allowed",
-		`SecRequestBodyLimit 100`:                                      "config.max_upload_size",
-		`Include /etc/hostname`:                                        "Include",
-		`SecRule ARGS "@checkpoint" "id:1,deny"`:                       "@checkpoint is not allowed",
+		`SecRule ARGS "@rx a(?=b)" "id:1,deny"`:                           "without lookarounds",
+		`SecRule ARGS "@rx (a)\1" "id:1,deny"`:                            "without lookarounds",
+		`SecRule ARGS:/(?!a)/ "@rx a" "id:1,deny"`:                        "without lookarounds",
+		`SecRule REMOTE_ADDR "@geoLookup" "id:1,deny"`:                    "@geoLookup is not allowed",
+		`SecRule GEO:COUNTRY_CODE "@streq X" "id:1,deny"`:                 "GEO is not allowed",
+		`SecRule ARGS "@inspectFile /bin/true" "id:1,deny"`:               "@inspectFile is not allowed",
+		`SecRule REMOTE_ADDR "@rbl rbl.test" "id:1,deny"`:                 "@rbl is not allowed",
+		`SecRule REMOTE_ADDR "@ipMatchFromFile list" "id:1,deny"`:         "@ipMatchFromFile is not allowed",
+		`SecRule ARGS "@pmFromFile /etc/hostname" "id:1,deny"`:            "/etc/hostname",
+		`SecRule ARGS "@pmFromFile ../go.mod" "id:1,deny"`:                "go.mod",
+		`SecRule ENV:HOME "@rx ." "id:1,deny"`:                            "ENV is not allowed",
+		`SecRule ARGS "@streq %{ENV.HOME}" "id:1,deny"`:                   "ENV is not allowed",
+		`SecAction "id:1,setenv:A=b"`:                                     "setenv is not allowed",
+		`SecAction "id:1,exec:/bin/true"`:                                 "exec is not allowed",
+		`SecAction "id:1,initcol:ip=%{REMOTE_ADDR}"`:                      "initcol is not allowed",
+		`SecAction "id:1,setvar:ip.count=+1"`:                             "TX",
+		`SecAction "id:1,ctl:debugLogLevel=9"`:                            "ctl:debugLogLevel is not allowed",
+		`SecAction "id:1,ctl:ruleRemoveById=x"`:                           "expected a rule's ID",
+		`SecAction "id:1,ctl:ruleEngine=Maybe"`:                           "expected ctl:ruleEngine=",
+		`SecAction "id:1,skipAfter:NOWHERE"`:                              "no later marker",
+		`SecAction "id:1,deny,status:99"`:                                 "expected a status",
+		`SecAction "id:1,t:rot13"`:                                        "rot13",
+		`SecAction "deny"`:                                                "needs an id",
+		`SecAction "id:100,deny"`:                                         "another rule has the id 100",
+		`SecAction "id:942100,deny"`:                                      "another rule has the id 942100",
+		`SecRule RESPONSE_BODY "@rx a" "id:1,deny"`:                       "RESPONSE_BODY is not allowed",
+		`SecRule ARGS "@rx a" "id:1,phase:4,deny"`:                        "responses are not inspected",
+		`SecRule REMOTE_ADDR "@ipMatch 10.0.0.0/99" "id:1,deny"`:          "10.0.0.0/99",
+		`SecRule ARGS "@rx a" "id:1,deny`:                                 "not closed",
+		`SecRule ARGS "@rx a" "id:1,deny" SecRule ARGS "@rx b" "id:2"`:    "its own line",
+		`SecRuleUpdateTargetById 5 "!ARGS:a"`:                             "5",
+		`SecRuleUpdateActionById 942100 "exec:/bin/true"`:                 "exec is not allowed",
+		`SecRule ARGS:json.items.array_0.note "a" "id:1,deny"`:            "without array_",
+		`SecRule ARGS:/^json\.array_\d+/ "a" "id:1,deny"`:                 "without array_",
+		`SecAction "id:1,ctl:ruleRemoveTargetById=100;ARGS:json.array_1"`: "without array_",
+		`SecRuleEngine Maybe`:                                             "Maybe",
+		`SecAuditLog /tmp/audit.log`:                                      "SecAuditLog is not allowed",
+		`SecRemoteRules key https://rules.test`:                           "SecRemoteRules is not allowed",
+		`SecRequestBodyLimit 100`:                                         "config.max_upload_size",
+		`Include /etc/hostname`:                                           "Include",
+		`SecRule ARGS "@checkpoint" "id:1,deny"`:                          "@checkpoint is not allowed",
 	} {
 		err := checkRules(before+rule+after, true)
 		if err == nil || !strings.HasPrefix(err.Error(), "line 5: ") || !strings.Contains(err.Error(), want) {
@@ -68,6 +75,21 @@ func TestWrongRuleIsRefusedWithItsLine(t *testing.T) {
 
 	if err := checkRules("Include /etc/hostname", false); err == nil || !strings.Contains(err.Error(), "line 1: Include cannot read files") {
 		t.Errorf("Include of a file: got %v, want it refused", err)
+	}
+}
+
+func TestChangesToBundledRulesAreValid(t *testing.T) {
+	for _, rules := range []string{
+		"SecRuleRemoveById 942100 920000-920999",
+		"SecRuleRemoveByTag attack-xss",
+		`SecRuleUpdateTargetById 942100 "!ARGS:a"`,
+		`SecRuleUpdateTargetByTag attack-xss "!ARGS:a"`,
+		`SecRuleUpdateActionById 949110 "deny,status:406"`,
+		`SecAction "id:1,pass,skipAfter:END-REQUEST-941-APPLICATION-ATTACK-XSS"`,
+	} {
+		if err := checkRules(rules, true); err != nil {
+			t.Errorf("%s: %v", rules, err)
+		}
 	}
 }
 
@@ -199,4 +221,20 @@ func FuzzRules(f *testing.F) {
 			t.Errorf("got the error %v", r.Err)
 		}
 	})
+}
+
+func TestManualListsWhatIsAllowed(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/security/firewall.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	names := slices.Concat(allowedOperators, allowedActions, allowedVariables)
+	names = slices.AppendSeq(names, maps.Keys(allowedDirectives))
+	names = slices.AppendSeq(names, maps.Keys(allowedControls))
+	for _, name := range names {
+		if !regexp.MustCompile("(?i)`@?" + name + "[`=]").Match(page) {
+			t.Errorf("the manual does not list %s", name)
+		}
+	}
 }
