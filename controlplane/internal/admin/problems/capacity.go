@@ -13,7 +13,10 @@ var shortageKinds = map[string]struct{ effect, advice string }{
 	"counters": {"keeps evicting counters before their windows end", ""},
 	"queue":    {"has dropped entries from a full queue", "Check that the destination is up and fast enough."},
 	"series":   {"has dropped samples, because it has too many series", "Turn off the metrics and labels that you do not need."},
-	"turns":    {"has had no turn for some requests in time", "That helps only while the node has idle CPUs. Otherwise add nodes, or lower config.max_body_size."},
+	"turns": {
+		"has had no turn for some requests in time",
+		"That helps only while the node has idle CPUs. Otherwise add nodes, or lower config.max_body_size.",
+	},
 }
 
 func shortageProblem(node Entity, s nodereport.Shortage) *Problem {
