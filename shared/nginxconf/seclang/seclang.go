@@ -10,6 +10,8 @@ import (
 
 const blanks = " \t"
 
+var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
 // Directive is one statement, such as a SecRule.
 type Directive struct {
 	// Line is the number of the line on which it begins, from 1.
@@ -48,7 +50,8 @@ func Parse(text string) ([]Directive, error) {
 		next    Directive
 		pending strings.Builder
 	)
-	lines := strings.Split(strings.TrimPrefix(text, "\uFEFF")+"\n", "\n")
+	text = lineEndings.Replace(strings.TrimPrefix(text, "\uFEFF"))
+	lines := strings.Split(text+"\n", "\n")
 	for i, raw := range lines {
 		line := strings.TrimSpace(raw)
 		if pending.Len() == 0 {

@@ -26,7 +26,11 @@ func TestParse(t *testing.T) {
 		{Line: 8, Name: "SecMarker", Args: []string{"THE END"}},
 	}
 
-	for name, text := range map[string]string{"Unix": sample + "\n", "Windows": "\uFEFF" + strings.ReplaceAll(sample, "\n", "\r\n")} {
+	for name, text := range map[string]string{
+		"Unix":    sample + "\n",
+		"Windows": "\uFEFF" + strings.ReplaceAll(sample, "\n", "\r\n"),
+		"only CR": strings.ReplaceAll(sample, "\n", "\r"),
+	} {
 		got, err := seclang.Parse(text)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("%s: got the error %v, and -want +got:\n%s", name, err, diff)
