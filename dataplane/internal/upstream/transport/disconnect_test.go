@@ -55,12 +55,13 @@ func TestClientDisconnect(t *testing.T) {
 	http1 := func(t *testing.T, sendsHeaders bool) side {
 		requested, aborted := make(chan struct{}), make(chan struct{})
 		u := listen(t, func(c net.Conn, nth int) {
-			if nth > 1 {
-				t.Error("it is sent again")
-			}
 			b := make([]byte, 4096)
 			if _, err := c.Read(b); err != nil {
-				t.Error(err)
+				return // the transport may replace the aborted connection, and leave the new one idle
+			}
+			if nth > 1 {
+				t.Error("it is sent again")
+				return
 			}
 
 			close(requested)
