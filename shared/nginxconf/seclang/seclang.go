@@ -31,15 +31,15 @@ func (d Directive) Errorf(format string, args ...any) error {
 
 // String returns the directive on one line.
 func (d Directive) String() string {
-	line := d.Name
+	words := []string{d.Name}
 	for i, arg := range d.Args {
 		isOperatorOrActions := d.Is("SecRule") && i > 0
 		if isOperatorOrActions || arg == "" || strings.ContainsAny(arg, blanks+`"`) || strings.HasSuffix(arg, `\`) {
 			arg = `"` + arg + `"`
 		}
-		line += " " + arg
+		words = append(words, arg)
 	}
-	return line
+	return strings.Join(words, " ")
 }
 
 // Parse returns the directives of a text. A backslash at the end of a line continues it, and a line that begins with # is a comment.

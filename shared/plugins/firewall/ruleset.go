@@ -88,18 +88,23 @@ func compile(p *program) (coraza.WAF, error) {
 		return waf, nil
 	}
 
-	// Binary search for the first line with which the program fails.
+	// Binary search for the first line with which the program fails. While a WAF is open, the later ones share its patterns.
+	var open []coraza.WAF
 	line := sort.Search(p.lastLine, func(line int) bool {
 		waf, lineErr := newWAF(p.text(line))
 		if lineErr != nil {
 			err = lineErr
 			return true
 		}
-		_ = waf.(io.Closer).Close() // it has opened nothing
+		open = append(open, waf)
 		return false
 	})
-	if strings.Contains(err.Error(), "error parsing regexp") {
-		return nil, fmt.Errorf("line %d: %.200s; patterns have the syntax of RE2, without lookarounds and backreferences", line, err)
+	for _, waf := range open {
+		_ = waf.(io.Closer).Close() // it has opened nothing
 	}
-	return nil, fmt.Errorf("line %d: %.200s", line, err)
+
+	if strings.Contains(err.Error(), "error parsing regexp") {
+		return nil, fmt.Errorf("line %d: %.200s; patterns have the syntax of RE2, without lookarounds and backreferences", line, err.Error())
+	}
+	return nil, fmt.Errorf("line %d: %.200s", line, err.Error())
 }

@@ -131,14 +131,14 @@ func (r *rule) addActions(actions []seclang.Action, isLink bool) (chains bool) {
 
 // outline returns a rule that matches nothing, with the same ID, message and tags.
 func (r *rule) outline() string {
-	actions := fmt.Sprintf("id:%d,phase:%d", r.id, r.phase)
+	actions := []string{fmt.Sprintf("id:%d,phase:%d", r.id, r.phase)}
 	if r.message != "" {
-		actions += ",msg:'" + strings.ReplaceAll(r.message, "'", `\'`) + "'"
+		actions = append(actions, "msg:'"+strings.ReplaceAll(r.message, "'", `\'`)+"'")
 	}
 	for _, tag := range r.tags {
-		actions += ",tag:'" + tag + "'"
+		actions = append(actions, "tag:'"+tag+"'")
 	}
-	return `SecRule ARGS "@noMatch" "` + actions + `"`
+	return `SecRule ARGS "@noMatch" "` + strings.Join(actions, ",") + `"`
 }
 
 // isCostly reports whether the statement is a rule whose time grows with the body.
