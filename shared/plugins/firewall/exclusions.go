@@ -6,7 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/corazawaf/coraza/v3/collection"
 	"github.com/corazawaf/coraza/v3/types/variables"
 )
 
@@ -19,26 +21,24 @@ var (
 	cookieVariables = []variables.RuleVariable{variables.RequestCookies, variables.RequestCookiesNames}
 )
 
-// removal turns off a rule for one request, or only hides some names of a variable from it.
+// maxExactNames is how many names a request hides from the rules one by one. Past it, a pattern stands for the names of an
+// exclusion. That is slower for a few, because each rule tries it on each value.
+const maxExactNames = 64
+
+// removal is an exclusion with the rules that it selects. It is safe for concurrent use.
 type removal struct {
-	rule     int
-	variable variables.RuleVariable
-	// names is nil for the whole rule.
-	names *regexp.Regexp
+	rules []*rule
+	// covered is nil if the rules are turned off.
+	covered []variables.RuleVariable
+	// parts has the texts around each * of the name, in lower case.
+	parts   []string
+	pattern func() *regexp.Regexp
 }
 
-func (r *removal) apply(tx transaction) {
-	if r.names == nil {
-		tx.RemoveRuleByID(r.rule)
-	} else {
-		tx.RemoveRuleTargetByID(r.rule, r.variable, "", r.names)
-	}
-}
-
-// resolveExclusions returns at most one removal for each rule and variable. Only a write refuses an exclusion that
-// selects no rule: a node must still serve it after an upgrade has removed the rule.
+// resolveExclusions takes little time, because it runs for each config while a node applies a change. Only a write refuses an
+// exclusion that selects no rule: a node must still serve it after an upgrade has removed the rule.
 func resolveExclusions(exclusions []exclusion, p *program, isWrite bool) ([]removal, error) {
-	patterns := map[removal][]string{}
+	removals := make([]removal, len(exclusions))
 	for i, e := range exclusions {
 		covered, name, err := e.target()
 		selected := e.selectRules(p)
@@ -49,32 +49,86 @@ func resolveExclusions(exclusions []exclusion, p *program, isWrite bool) ([]remo
 			return nil, fmt.Errorf("entry %d: %w", i+1, err)
 		}
 
-		pattern := strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".*")
-		for _, r := range selected {
-			if name == "" {
-				patterns[removal{rule: r.id}] = nil
-			}
-			for _, variable := range covered {
-				if key := (removal{rule: r.id, variable: variable}); r.reads[variable] || p.updated[variable] {
-					patterns[key] = append(patterns[key], pattern)
-				}
-			}
+		removals[i] = removal{
+			rules:   selected,
+			covered: covered,
+			parts:   strings.Split(strings.ToLower(name), "*"),
+			pattern: sync.OnceValue(func() *regexp.Regexp {
+				return regexp.MustCompile("(?is)^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".*") + "$") // JSON made it valid UTF-8
+			}),
 		}
-	}
-
-	var removals []removal
-	compiled := map[string]*regexp.Regexp{}
-	for r, alternatives := range patterns {
-		if len(alternatives) > 0 {
-			pattern := "(?is)^(?:" + strings.Join(alternatives, "|") + ")$"
-			if compiled[pattern] == nil {
-				compiled[pattern] = regexp.MustCompile(pattern) // the names are quoted, and JSON made them valid UTF-8
-			}
-			r.names = compiled[pattern]
-		}
-		removals = append(removals, r)
 	}
 	return removals, nil
+}
+
+// matches reports whether a name in lower case is one of the exclusion's.
+func (r *removal) matches(name string) bool {
+	rest, found := strings.CutPrefix(name, r.parts[0])
+	if len(r.parts) == 1 {
+		return found && rest == ""
+	}
+
+	last := len(r.parts) - 1
+	for i := 1; found && i < last; i++ {
+		_, rest, found = strings.Cut(rest, r.parts[i])
+	}
+	return found && strings.HasSuffix(rest, r.parts[last])
+}
+
+// removeRules applies the exclusions that have no name.
+func (in *inspection) removeRules() {
+	for _, r := range in.removals {
+		if r.covered != nil {
+			continue
+		}
+		for _, rule := range r.rules {
+			in.tx.RemoveRuleByID(rule.id)
+		}
+	}
+}
+
+// hideNames applies the exclusions that match a name in one part of the request. The others then cost the rules nothing.
+func (in *inspection) hideNames(covered []variables.RuleVariable, part collection.Collection) {
+	names := sync.OnceValue(func() map[string]string {
+		byLower := map[string]string{}
+		for _, value := range part.FindAll() {
+			byLower[strings.ToLower(value.Key())] = value.Key()
+		}
+		return byLower
+	})
+
+	for i := range in.removals {
+		r := &in.removals[i]
+		if !slices.Equal(r.covered, covered) {
+			continue
+		}
+
+		var matched []string
+		for lower, name := range names() {
+			if r.matches(lower) {
+				matched = append(matched, name)
+			}
+		}
+
+		if in.exactNames+len(matched) > maxExactNames {
+			in.hide(r, "", r.pattern())
+			continue
+		}
+		for _, name := range matched {
+			in.exactNames++
+			in.hide(r, name, nil) // Coraza takes "" for all names, and only * matches it
+		}
+	}
+}
+
+func (in *inspection) hide(r *removal, name string, pattern *regexp.Regexp) {
+	for _, rule := range r.rules {
+		for _, variable := range r.covered {
+			if rule.reads[variable] || in.program.updated[variable] {
+				in.tx.RemoveRuleTargetByID(rule.id, variable, name, pattern)
+			}
+		}
+	}
 }
 
 // target returns the part of a request that the exclusion is limited to, if any.
@@ -97,18 +151,12 @@ func (e *exclusion) target() (covered []variables.RuleVariable, name string, _ e
 	return nil, "", errors.New("expected only one of argument, header and cookie")
 }
 
-func (e *exclusion) selectRules(p *program) (selected []*rule) {
-	if e.Rule != 0 {
-		if r := p.rules[e.Rule]; r != nil {
-			return []*rule{r}
-		}
-		return nil
+func (e *exclusion) selectRules(p *program) []*rule {
+	switch {
+	case e.Rule == 0:
+		return p.tagged[e.Tag]
+	case p.rules[e.Rule] != nil:
+		return []*rule{p.rules[e.Rule]}
 	}
-
-	for _, r := range p.rules {
-		if e.Tag == "" || slices.Contains(r.tags, e.Tag) {
-			selected = append(selected, r)
-		}
-	}
-	return selected
+	return nil
 }

@@ -1,7 +1,12 @@
 package firewall
 
 import (
+	"cmp"
 	"encoding/json"
+	"math/rand/v2"
+	"net/url"
+	"path"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -33,6 +38,37 @@ func TestExclusions(t *testing.T) {
 		}
 		if r := p.Do(test.refused); r.Called {
 			t.Errorf("%v: another request passed too", test.exclusion)
+		}
+	}
+}
+
+// An exclusion hides the same values whether it matches few names or many, in the query and in the body.
+func TestExclusionsMatchTheirPatterns(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	draw := func(letters string) string {
+		word := make([]byte, 1+random.IntN(4))
+		for i := range word {
+			word[i] = letters[random.IntN(len(letters))]
+		}
+		return string(word)
+	}
+
+	for range 300 {
+		pattern, name := draw("aB.**"), draw("aAb.")
+		p := newFirewall(t, withLimits(object{"max_values": 1000, "max_body_size": 10_000, "exclusions": []object{{"argument": "x*"}, {"argument": pattern}}}))
+		isHidden, _ := path.Match(strings.ToLower(pattern), strings.ToLower(name))
+
+		for _, others := range []int{0, maxExactNames} {
+			values := url.Values{name: {"forbidden"}}
+			for i := range others {
+				values.Set("x"+strconv.Itoa(i), "forbidden")
+			}
+
+			for _, request := range []pdktest.Request{get("/?" + values.Encode()), post(formType, values.Encode())} {
+				if r := p.Do(request); r.Called != isHidden {
+					t.Errorf("%q on %q beside %d names in a %s: got %d", pattern, name, others, cmp.Or(request.Method, "GET"), r.Status)
+				}
+			}
 		}
 	}
 }

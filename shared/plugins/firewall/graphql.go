@@ -44,8 +44,8 @@ func (in *inspection) inspectGraphQL() {
 	for _, text := range texts {
 		in.addValue(graphQLArgument, text)
 	}
-	for _, r := range in.program.rules {
-		if slices.ContainsFunc(r.tags, func(tag string) bool { return slices.Contains(graphQLTags, tag) }) {
+	for _, tag := range graphQLTags {
+		for _, r := range in.program.tagged[tag] {
 			in.tx.RemoveRuleTargetByID(r.id, variables.Args, "", graphQLDocuments)
 		}
 	}

@@ -26,6 +26,8 @@ type inspection struct {
 	gap *gap
 	// checkedParsers is set once the outcome of Coraza's parsers has been checked.
 	checkedParsers bool
+	// exactNames counts towards maxExactNames.
+	exactNames int
 	// stopped is why a checkpoint has ended the inspection early, or nil.
 	stopped error
 }
@@ -79,8 +81,8 @@ func (in *inspection) run() error {
 		return err
 	}
 
-	in.configure()
 	in.addRequest()
+	in.configure()
 	in.tx.ProcessRequestHeaders()
 	if in.isDecided() {
 		return nil
@@ -109,9 +111,11 @@ func (in *inspection) configure() {
 	settings.Add("blocking_paranoia_level", strconv.Itoa(in.ParanoiaLevel))
 	settings.Add("inbound_anomaly_score_threshold", strconv.Itoa(in.AnomalyThreshold))
 
-	for i := range in.removals {
-		in.removals[i].apply(in.tx)
-	}
+	v := in.tx.Variables()
+	in.removeRules()
+	in.hideNames(argumentVariables, v.ArgsGetNames())
+	in.hideNames(headerVariables, v.RequestHeadersNames())
+	in.hideNames(cookieVariables, v.RequestCookiesNames())
 }
 
 func (in *inspection) addRequest() {
@@ -152,6 +156,7 @@ func (in *inspection) checkpoint() bool {
 		in.checkedParsers = true
 		in.checkParsers()
 		in.inspectGraphQL()
+		in.hideNames(argumentVariables, in.tx.Variables().ArgsPostNames())
 	}
 
 	in.stopped = in.turn.yield()

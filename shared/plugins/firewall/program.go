@@ -17,6 +17,8 @@ type program struct {
 	source     ruleSource
 	statements []statement
 	rules      map[int]*rule
+	// tagged has the rules of each tag, and all rules under "".
+	tagged map[string][]*rule
 	// updated has the variables that SecRuleUpdateTarget* names, which any rule may therefore read.
 	updated map[variables.RuleVariable]bool
 	// lastLine is where the last statement of config.rules begins, or 0 if there is none.
@@ -37,6 +39,7 @@ func assemble(source ruleSource) (*program, error) {
 	p := &program{
 		source:        source,
 		rules:         map[int]*rule{},
+		tagged:        map[string][]*rule{},
 		updated:       map[variables.RuleVariable]bool{},
 		readsBodyText: strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY"),
 	}
@@ -150,6 +153,9 @@ func (p *program) indexRules() error {
 		}
 		p.rules[id] = s.rule
 		lines[id] = s.line
+		for _, tag := range append([]string{""}, s.rule.tags...) {
+			p.tagged[tag] = append(p.tagged[tag], s.rule)
+		}
 		p.canRefuse = p.canRefuse || s.rule.turnsEngineOn
 	}
 	p.canRefuse = p.canRefuse || engineOn
