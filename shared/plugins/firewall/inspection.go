@@ -41,22 +41,18 @@ type gap struct {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
-	waf, err := p.rules.waf()
-	if err != nil {
-		return fmt.Errorf("compile rules: %w", err)
-	}
-
 	in := &inspection{
 		plugin: p,
 		x:      x,
-		tx:     waf.NewTransactionWithID(strings.Clone(x.ID)).(transaction),
-		turn:   turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), key: flowKey{client: clientOf(x)}},
+		turn:   turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), isTotal: p.passive, key: flowKey{client: clientOf(x)}},
 	}
-	in.program, _ = p.rules.program() // it has compiled
-	in.tx.OperatorCache()[checkpoint{}] = in
 	defer in.close()
 
-	err = in.run()
+	err := in.open()
+	if err == nil {
+		err = in.run()
+	}
+
 	switch {
 	case errors.Is(err, errBusy):
 		return in.refuseBusy()
@@ -66,10 +62,32 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	return in.decide()
 }
 
+// open waits for the compiled rules, and begins a transaction. A passive config does not wait long behind other rule sets.
+func (in *inspection) open() error {
+	if in.passive {
+		in.rules.hurry()
+		if err := in.turn.wait(in.rules.started); err != nil {
+			return err
+		}
+	}
+
+	waf, err := in.rules.waf()
+	if err != nil {
+		return fmt.Errorf("compile rules: %w", err)
+	}
+
+	in.program, _ = in.rules.program() // it has compiled
+	in.tx = waf.NewTransactionWithID(strings.Clone(in.x.ID)).(transaction)
+	in.tx.OperatorCache()[checkpoint{}] = in
+	return nil
+}
+
 func (in *inspection) close() {
 	in.turn.release()
-	delete(in.tx.OperatorCache(), checkpoint{})
-	_ = in.tx.Close() // only files can fail to close
+	if in.tx != nil {
+		delete(in.tx.OperatorCache(), checkpoint{})
+		_ = in.tx.Close() // only files can fail to close
+	}
 }
 
 // run evaluates phase 1 on the URL and the headers, and phase 2 on the whole request.
@@ -180,11 +198,13 @@ func (in *inspection) reportGap(g gap) {
 
 func (in *inspection) refuseBusy() error {
 	in.counts.addGap("busy")
-	if !in.program.canRefuse {
+	if in.passive {
+		in.x.Note("not inspected: ", errBusy.Error())
 		return nil
 	}
+
 	in.x.Response.Header.Set("Retry-After", "1")
-	return in.x.WithReason(errBusy.Error()).Fail(http.StatusServiceUnavailable, "")
+	return in.x.WithReason(errBusy.Error()).Fail(http.StatusServiceUnavailable, http.StatusText(http.StatusServiceUnavailable))
 }
 
 // decide records the matches, and responds to a request that is refused. The client learns nothing about the rules.
@@ -206,7 +226,7 @@ func (in *inspection) decide() error {
 		}
 		return nil
 	case verdict.RuleID == 0 && in.gap != nil:
-		return in.x.WithReason(in.gap.reason).Fail(verdict.Status, "")
+		return in.x.WithReason(in.gap.reason).Fail(verdict.Status, http.StatusText(verdict.Status))
 	case verdict.Action == "redirect":
 		in.x.Response.Header.Set("Location", verdict.Data)
 		return in.x.WithReason(summary).ExitBody(verdict.Status, "", nil)

@@ -2,6 +2,7 @@ package firewall
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -189,16 +190,19 @@ func TestConfigsShareRuleSets(t *testing.T) {
 	}
 }
 
-func TestBuildDoesNotWaitForCompiling(t *testing.T) {
+func TestOnlyEnforcementWaitsForCompiling(t *testing.T) {
 	compiling.Lock()
-	p, err := pdktest.TryBuild(t, pdktest.Options{Plugin: Plugin, Config: toJSON(ownRules(markerRules))})
-	compiling.Unlock()
-	if err != nil {
+	enforcing, err := pdktest.TryBuild(t, pdktest.Options{Plugin: Plugin, Config: toJSON(ownRules(markerRules))})
+	detecting, detectingErr := pdktest.TryBuild(t, pdktest.Options{Plugin: Plugin, Config: toJSON(ownRules("SecRuleEngine DetectionOnly"))})
+	if err := errors.Join(err, detectingErr); err != nil {
+		compiling.Unlock()
 		t.Fatal(err)
 	}
 
-	if r := p.Do(get("/?forbidden")); r.Status != 403 {
-		t.Errorf("got %d for the first request, want 403", r.Status)
+	passed := detecting.Do(get("/"))
+	compiling.Unlock()
+	if refused := enforcing.Do(get("/?forbidden")); !passed.Called || refused.Status != 403 {
+		t.Errorf("got %d from rules that only detect, and %d from others, want 200 and 403", passed.Status, refused.Status)
 	}
 }
 

@@ -31,6 +31,9 @@ type ruleSet struct {
 	program  func() (*program, error)
 	waf      func() (coraza.WAF, error)
 	compiled atomic.Bool
+	// hurry calls waf in the background, and started is closed once that waits for no other set.
+	hurry   func()
+	started chan struct{}
 }
 
 var (
@@ -41,7 +44,7 @@ var (
 )
 
 func newRuleSet(source ruleSource) *ruleSet {
-	s := &ruleSet{program: sync.OnceValues(func() (*program, error) { return assemble(source) })}
+	s := &ruleSet{program: sync.OnceValues(func() (*program, error) { return assemble(source) }), started: make(chan struct{})}
 	s.waf = sync.OnceValues(func() (coraza.WAF, error) {
 		p, err := s.program()
 		if err != nil {
@@ -50,9 +53,16 @@ func newRuleSet(source ruleSource) *ruleSet {
 
 		compiling.Lock()
 		defer compiling.Unlock()
+		close(s.started)
+
 		waf, err := compile(p)
 		s.compiled.Store(err == nil)
 		return waf, err
+	})
+
+	// The goroutine ends by itself. That of a config could have ended before the config's last request.
+	s.hurry = sync.OnceFunc(func() {
+		go func() { _, _ = s.waf() }() // the requests get the error
 	})
 	return s
 }

@@ -20,9 +20,11 @@ var errBusy = errors.New("no turn to inspect the request came in time; the setti
 
 // turnHolder takes the turns of one inspection. Its errors are errBusy and pdk.ErrClientGone.
 type turnHolder struct {
-	turns   *turns
-	x       *pdk.Exchange
+	turns *turns
+	x     *pdk.Exchange
+	// maxWait limits each wait, or all of them together if isTotal. Under overload, work that has begun would be lost to a total.
 	maxWait time.Duration
+	isTotal bool
 
 	key flowKey
 	// ticket is nil between turns.
@@ -54,7 +56,7 @@ func (h *turnHolder) take() error {
 
 	h.ticket = h.turns.join(h.key, h.hasBegun)
 	h.hasBegun = true
-	return h.wait()
+	return h.wait(h.ticket.granted)
 }
 
 // expectBody tells, between two turns, how many bytes the later ones inspect.
@@ -80,20 +82,25 @@ func (h *turnHolder) yield() error {
 	if h.watchClient().Err() != nil {
 		return pdk.ErrClientGone
 	}
-	return h.wait()
+	return h.wait(h.ticket.granted)
 }
 
-func (h *turnHolder) wait() error {
+// wait waits for a turn, to inspect or to compile.
+func (h *turnHolder) wait(ready <-chan struct{}) error {
 	select {
-	case <-h.ticket.granted:
+	case <-ready:
 		return nil
 	default:
 	}
 
+	start := time.Now()
 	timer := time.NewTimer(h.maxWait)
 	defer timer.Stop()
 	select {
-	case <-h.ticket.granted:
+	case <-ready:
+		if h.isTotal {
+			h.maxWait -= time.Since(start)
+		}
 		return nil
 	case <-h.watchClient().Done():
 		return pdk.ErrClientGone

@@ -3,6 +3,7 @@ package firewall
 import (
 	"errors"
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,11 +17,12 @@ import (
 // workload plays inspections, in which a sleep stands for the work of one rule.
 type workload struct {
 	turns         *turns
+	isPassive     bool
 	running, most atomic.Int64
 }
 
 func (w *workload) inspect(client string, cost time.Duration) error {
-	h := turnHolder{turns: w.turns, x: &pdk.Exchange{}, maxWait: enforcingWait, key: flowKey{client: client}}
+	h := turnHolder{turns: w.turns, x: &pdk.Exchange{}, maxWait: enforcingWait, isTotal: w.isPassive, key: flowKey{client: client}}
 	defer h.release()
 
 	err := h.take()
@@ -116,6 +118,22 @@ func TestOverloadStillFinishesWork(t *testing.T) {
 		}
 		if err := w.inspect("flooder", time.Second); err != nil {
 			t.Errorf("after the overload: %v", err)
+		}
+	})
+}
+
+func TestPassiveWaitIsATotal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &workload{turns: newTurns(1), isPassive: true}
+		start := time.Now()
+		var all sync.WaitGroup
+		for i := range 100 {
+			all.Go(func() { _ = w.inspect(strconv.Itoa(i), time.Second) })
+		}
+		all.Wait()
+
+		if took := time.Since(start); took > enforcingWait+time.Second {
+			t.Errorf("the last one ended after %v, want its own time and one wait", took)
 		}
 	})
 }
