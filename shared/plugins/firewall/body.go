@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
@@ -32,13 +33,18 @@ func (in *inspection) addBody() error {
 	case q.Header.Count("Content-Type") > 1:
 		in.reportGap(malformed("it has several Content-Type headers"))
 		return nil
+	case in.passive && q.ContentLength < 0 && in.x.Route != nil && !in.x.Route.RequestBuffering:
+		in.x.Note("the body may be a stream, and only a firewall that refuses would wait for it")
+		return nil
 	case format != "":
 	case isMessageStream(q):
 		in.skipMessages()
 		return nil
-	case isFile(q):
-		in.x.Note("the body is a file, whose contents are not inspected")
-		return nil
+	case !textType.MatchString(mediaType(q)):
+		isSkipped, err := in.skipFile()
+		if isSkipped || err != nil {
+			return in.reportUnreadable(err, "max_upload_size", in.MaxUploadSize)
+		}
 	}
 
 	limit, field := in.MaxBodySize, "max_body_size"
@@ -48,18 +54,29 @@ func (in *inspection) addBody() error {
 
 	body, err := in.readBody(limit)
 	switch {
-	case errors.Is(err, pdk.ErrOverloaded):
-		return err
-	case errors.Is(err, pdk.ErrBodyTooLarge), int64(len(body)) > limit:
-		in.reportGap(tooLarge(field, limit))
-	case errors.Is(err, payload.ErrCoding):
-		in.reportGap(gap{http.StatusUnsupportedMediaType, "encoding", "the body's Content-Encoding is not supported"})
 	case err != nil:
-		in.reportGap(malformed("it cannot be read or decompressed"))
+		return in.reportUnreadable(err, field, limit)
+	case int64(len(body)) > limit:
+		in.reportGap(tooLarge(field, limit))
 	case format == formatMultipart && hasOnlyFiles(q, body):
 		in.x.Note("the body's parts are files, whose contents are not inspected")
 	case len(body) > 0:
 		return in.parseBody(format, body)
+	}
+	return nil
+}
+
+// reportUnreadable turns an error from reading the body up to a limit into a gap, unless the node is at fault.
+func (in *inspection) reportUnreadable(err error, field string, limit int64) error {
+	switch {
+	case err == nil, errors.Is(err, pdk.ErrOverloaded):
+		return err
+	case errors.Is(err, pdk.ErrBodyTooLarge):
+		in.reportGap(tooLarge(field, limit))
+	case errors.Is(err, payload.ErrCoding):
+		in.reportGap(gap{http.StatusUnsupportedMediaType, "encoding", "the body's Content-Encoding is not supported"})
+	default:
+		in.reportGap(malformed("it cannot be read or decompressed"))
 	}
 	return nil
 }
@@ -131,7 +148,7 @@ func (in *inspection) memoryFor(format string, body []byte) int64 {
 
 // addUndeclared adds a body whose Content-Type names no format. Many servers read JSON whatever the type is.
 func (in *inspection) addUndeclared(body []byte) {
-	if startsLikeJSON(body) {
+	if startsLikeJSON(body) || strings.Contains(mediaType(&in.x.Request), "json") {
 		body = in.addJSON(body)
 	}
 	if len(body) > 0 && in.gap == nil {

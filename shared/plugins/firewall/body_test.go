@@ -10,8 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"testing/synctest"
 
-	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 )
 
@@ -35,23 +37,24 @@ func TestUninspectedIsRefused(t *testing.T) {
 		status  int
 		reason  string
 	}{
-		"large JSON":       {post(jsonType, toJSON(long)), 413, "max_body_size"},
-		"large text":       {post("text/plain", long), 413, "max_body_size"},
-		"large field":      {upload(long, ""), 413, "max_body_size"},
-		"large upload":     {upload("", strings.Repeat(long, 3)), 413, "max_upload_size"},
-		"large when whole": {post(jsonType, gzipped(toJSON(long)), "Content-Encoding", "gzip"), 413, "max_body_size"},
-		"long names":       {post(jsonType, `{"`+long[:900]+`":[1,2,3,4,5,6,7,8]}`), 413, "max_body_size"},
-		"many in JSON":     {post(jsonType, toJSON(make([]int, 21))), 400, "max_values"},
-		"many in a form":   {post(formType, strings.Repeat("a=1&", 21)), 400, "max_values"},
-		"many in a query":  {get("/?" + strings.Repeat("a=1&", 21)), 400, "max_values"},
-		"many in XML":      {post("text/xml", "<a>"+strings.Repeat("<b>1</b>", 21)+"</a>"), 400, "max_values"},
-		"bad JSON":         {post(jsonType, `{"a":1,}`), 400, "not valid JSON"},
-		"bad XML":          {post("text/xml", `<a b=>`), 400, "not valid XML"},
-		"bad multipart":    {post("multipart/form-data; boundary=x", "--y\r\n"), 400, "not valid multipart"},
-		"bad gzip":         {post(jsonType, "{}", "Content-Encoding", "gzip"), 400, "decompressed"},
-		"unknown encoding": {post(jsonType, "{}", "Content-Encoding", "rot13"), 415, "Content-Encoding"},
-		"two types":        {post(jsonType, "{}", "Content-Type", "image/png"), 400, "several Content-Type"},
-		"JSON as gRPC":     {post("application/grpc", "{}"), 400, "declared as gRPC"},
+		"large JSON":        {post(jsonType, toJSON(long)), 413, "max_body_size"},
+		"large text":        {post("text/plain", long), 413, "max_body_size"},
+		"large field":       {upload(long, ""), 413, "max_body_size"},
+		"large upload":      {upload("", strings.Repeat(long, 3)), 413, "max_upload_size"},
+		"large and gzipped": {post("image/png", strings.Repeat(gzipped(long), 200), "Content-Encoding", "gzip"), 413, "max_upload_size"},
+		"large when whole":  {post(jsonType, gzipped(toJSON(long)), "Content-Encoding", "gzip"), 413, "max_body_size"},
+		"long names":        {post(jsonType, `{"`+long[:900]+`":[1,2,3,4,5,6,7,8]}`), 413, "max_body_size"},
+		"many in JSON":      {post(jsonType, toJSON(make([]int, 21))), 400, "max_values"},
+		"many in a form":    {post(formType, strings.Repeat("a=1&", 21)), 400, "max_values"},
+		"many in a query":   {get("/?" + strings.Repeat("a=1&", 21)), 400, "max_values"},
+		"many in XML":       {post("text/xml", "<a>"+strings.Repeat("<b>1</b>", 21)+"</a>"), 400, "max_values"},
+		"bad JSON":          {post(jsonType, `{"a":1,}`), 400, "not valid JSON"},
+		"bad XML":           {post("text/xml", `<a b=>`), 400, "not valid XML"},
+		"bad multipart":     {post("multipart/form-data; boundary=x", "--y\r\n"), 400, "not valid multipart"},
+		"bad gzip":          {post(jsonType, "{}", "Content-Encoding", "gzip"), 400, "decompressed"},
+		"unknown encoding":  {post(jsonType, "{}", "Content-Encoding", "rot13"), 415, "Content-Encoding"},
+		"two types":         {post(jsonType, "{}", "Content-Type", "image/png"), 400, "several Content-Type"},
+		"JSON as gRPC":      {post("application/grpc", "{}"), 400, "declared as gRPC"},
 	} {
 		r := strict.Do(test.request)
 		if r.Status != test.status || !strings.Contains(r.Exchange.Ending.Reason, test.reason) {
@@ -121,9 +124,13 @@ func TestFilesAreNotInspected(t *testing.T) {
 	p := newFirewall(t, withLimits(nil))
 	file := "\x89PNG forbidden " + strings.Repeat("a", 2000)
 	for name, request := range map[string]pdktest.Request{
-		"in a form":   upload("fine", file),
-		"as the body": post("image/png", strings.Repeat(file, 10)),
-		"as a part":   post("multipart/related; boundary=x", "--x\r\nContent-Type: image/png\r\n\r\n"+file+"\r\n--x--\r\n"),
+		"in a form":       upload("fine", file),
+		"as the body":     post("image/png", strings.Repeat(file, 10)),
+		"gzipped":         post("application/x-protobuf", gzipped(strings.Repeat(file, 10)), "Content-Encoding", "gzip"),
+		"in chunks of S3": post("application/octet-stream", strings.Repeat(file, 10), "Content-Encoding", "aws-chunked"),
+		"like an object":  post("application/x-protobuf", "\n{\n$forbidden\x10\x01"),
+		"like an array":   post("application/x-protobuf", "\n[123 forbidden\x10\x01"),
+		"as a part":       post("multipart/related; boundary=x", "--x\r\nContent-Type: image/png\r\n\r\n"+file+"\r\n--x--\r\n"),
 	} {
 		if r := p.Do(request); !r.Called || r.Upstream.Body != request.Body {
 			t.Errorf("%s: got %d (%s) and %d bytes upstream, want the whole request", name, r.Status, r.Exchange.Ending.Reason, len(r.Upstream.Body))
@@ -133,48 +140,52 @@ func TestFilesAreNotInspected(t *testing.T) {
 
 // openBody is the body of a client that sends only once it has a response.
 type openBody struct {
-	pdk.WrappedBody
+	io.Reader
 
-	t *testing.T
+	hasResponse bool
 }
 
-func (b *openBody) Read([]byte) (int, error) {
-	b.t.Error("the plugin waited for the body of a stream")
-	return 0, io.ErrUnexpectedEOF
+func (b *openBody) Read(p []byte) (int, error) {
+	if !b.hasResponse {
+		return 0, errors.New("the plugin waited for the body of a stream")
+	}
+	return b.Reader.Read(p)
 }
 
 func TestStreamsDoNotWait(t *testing.T) {
+	const disguised = `  {"a":"forbidden"}`
 	for _, test := range []struct {
-		config      object
-		contentType string
+		config            object
+		contentType, body string
+		want              error
 	}{
-		{nil, "application/grpc"},
-		{nil, "application/grpc+json"},
-		{nil, "application/grpc-web-text"},
-		{nil, "application/connect+json"},
-		{withLimits(object{"inspect_body": false}), "application/x-ndjson"},
+		{nil, "application/grpc", "\x00\x00\x00\x00\x00", nil},
+		{nil, "application/grpc+json", "\x00\x00\x00\x00\x02{}", nil},
+		{nil, "application/grpc-web-text", "AAAAAAA=", nil},
+		{nil, "application/connect+json", "\x00\x00\x00\x00\x02{}", nil},
+		{nil, "application/octet-stream", "hello {}", nil},
+		{nil, "application/grpc", disguised, errDisguised},
+		{nil, "application/octet-stream", disguised, errDisguised},
+		{object{"pass_uninspected": true}, "application/grpc", disguised, nil},
+		{object{"inspect_body": false}, "application/x-ndjson", disguised, nil},
+		{object{"rules": "SecRuleEngine DetectionOnly"}, "application/x-ndjson", disguised, nil},
 	} {
-		p := newFirewall(t, test.config)
-		request := get("/chat.Chat/Talk", "Content-Type", test.contentType)
-		x := p.NewExchange(pdktest.Request{Method: "POST", Path: request.Path, Header: request.Header, Body: "x", Chunked: true, Proto: 20})
-		x.Request.Body = &openBody{WrappedBody: pdk.WrappedBody{Body: x.Request.Body}, t: t}
+		synctest.Test(t, func(t *testing.T) {
+			unbuffered := &entity.Route{}
+			p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: toJSON(withLimits(test.config)), Route: unbuffered})
+			x := p.NewExchange(pdktest.Request{Method: "POST", Header: [][2]string{{"Content-Type", test.contentType}}, Body: "x", Chunked: true, Proto: 20})
+			body := &openBody{Reader: iotest.OneByteReader(strings.NewReader(test.body))}
+			x.Request.Body = body
 
-		if err := p.Phases.Access(x); err != nil || x.Exited() {
-			t.Errorf("%s: got %v and %q, want it to pass", test.contentType, err, x.Ending.Reason)
-		}
-	}
-}
+			if err := p.Phases.Access(x); err != nil || x.Exited() {
+				t.Fatalf("%s with %v: got %v and %q, want it to pass", test.contentType, test.config, err, x.Ending.Reason)
+			}
 
-func TestStreamMustBeginLikeMessages(t *testing.T) {
-	p := newFirewall(t, withLimits(nil))
-	for body, want := range map[string]error{"\x00\x00\x00\x00\x00": nil, `{"a":"forbidden"}`: errNotMessages} {
-		x := p.NewExchange(pdktest.Request{Method: "POST", Header: [][2]string{{"Content-Type", "application/grpc"}}, Body: body, Chunked: true})
-		if err := p.Phases.Access(x); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := io.ReadAll(x.Request.Body); !errors.Is(err, want) {
-			t.Errorf("read %q: got %v, want %v", body, err, want)
-		}
+			body.hasResponse = true
+			if _, err := io.ReadAll(x.Request.Body); !errors.Is(err, test.want) {
+				t.Errorf("%q as %s with %v: got %v, want %v", test.body, test.contentType, test.config, err, test.want)
+			}
+		})
 	}
 }
 

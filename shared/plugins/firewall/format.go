@@ -3,6 +3,7 @@ package firewall
 import (
 	"bytes"
 	"errors"
+	"io"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -20,9 +21,6 @@ const (
 )
 
 var formatNames = map[string]string{formatXML: "XML", formatForm: "form data", formatMultipart: "multipart data"}
-
-// sniffSize is how many bytes of a body can show that it is a file.
-const sniffSize = 512
 
 // mediaType returns the Content-Type without parameters, in lower case. Like lenient servers, it stops at a comma or a space.
 func mediaType(q *pdk.Request) string {
@@ -59,17 +57,8 @@ func isMessageStream(q *pdk.Request) bool {
 	return strings.HasPrefix(media, "application/grpc") || strings.HasPrefix(media, "application/connect+")
 }
 
-// isFile reports whether a body without a declared format is neither declared as text, nor could be read as JSON.
-func isFile(q *pdk.Request) bool {
-	media := mediaType(q)
-	isText := media == "" || strings.HasPrefix(media, "text/") || strings.HasPrefix(media, "application/graphql") || strings.HasSuffix(media, "yaml")
-	if isText || q.Header.Has("Content-Encoding") {
-		return false
-	}
-
-	start := trimStart(peek(q))
-	return len(start) > 0 && !startsLikeJSON(start)
-}
+// textType matches the types of text that have no parser. "" is one too.
+var textType = regexp.MustCompile(`^$|^text/|^application/graphql|(?:csv|sql|toml|yaml|json|jsonl|jsonlines|json-seq)$`)
 
 // fieldHeader matches the header by which a part has a name. Some servers read such parts as a form in any multipart type.
 var fieldHeader = regexp.MustCompile(`(?i)content-disposition`)
@@ -109,84 +98,15 @@ func startsLikeJSON(body []byte) bool {
 	return bytes.HasPrefix(start, []byte("{")) || bytes.HasPrefix(start, []byte("["))
 }
 
-// peek returns the first bytes of the body, which the upstream still gets.
-func peek(q *pdk.Request) []byte {
-	if q.Body == nil {
-		return q.Buffered
+// mayBeJSON reports whether a server could read a body that begins so as JSON. Protobuf can begin with a line feed and a
+// bracket too, but has control characters, which even lenient parsers refuse.
+func mayBeJSON(start []byte) bool {
+	if !startsLikeJSON(start) {
+		return false
 	}
 
-	start := make([]byte, sniffSize)
-	n, err := q.Body.Read(start)
-	q.Body = &peekedBody{WrappedBody: pdk.WrappedBody{Body: q.Body}, start: start[:n], err: err}
-	return start[:n]
-}
-
-// peekedBody replays one Read of a body.
-type peekedBody struct {
-	pdk.WrappedBody
-
-	start []byte
-	err   error
-}
-
-// Ready reports whether Read would return without blocking.
-func (b *peekedBody) Ready() bool { return len(b.start) > 0 || b.err != nil || b.WrappedBody.Ready() }
-
-func (b *peekedBody) Read(p []byte) (int, error) {
-	switch {
-	case len(b.start) > 0:
-		n := copy(p, b.start)
-		b.start = b.start[n:]
-		return n, nil
-	case b.err != nil:
-		return 0, b.err
-	}
-	return b.Body.Read(p)
-}
-
-var errNotMessages = errors.New("the body is declared as gRPC messages, but does not begin like one")
-
-// beginsLikeMessage reports whether a byte can begin a stream of messages: it is a message's flags, or their first character in base64.
-func beginsLikeMessage(first byte) bool { return first <= 0x03 || first == 'A' }
-
-// skipMessages passes a stream without waiting for it. It checks the first byte as it goes by, so that a client cannot hide
-// JSON from the rules by declaring it as gRPC.
-func (in *inspection) skipMessages() {
-	q := &in.x.Request
-	in.x.Note("gRPC messages are not inspected")
-
-	// Only a stream of unknown length can wait for the response.
-	if q.ContentLength > 0 {
-		if start := peek(q); len(start) > 0 && !beginsLikeMessage(start[0]) {
-			in.reportGap(malformed("it is declared as gRPC messages, but does not begin like one"))
-		}
-		return
-	}
-	if !in.passive && !in.PassUninspected {
-		q.Body = &messageBody{WrappedBody: pdk.WrappedBody{Body: q.Body}}
-	}
-}
-
-// messageBody fails unless its first byte can begin a message.
-type messageBody struct {
-	pdk.WrappedBody
-
-	hasBegun bool
-	err      error
-}
-
-func (b *messageBody) Read(p []byte) (int, error) {
-	if b.err != nil {
-		return 0, b.err
-	}
-
-	n, err := b.Body.Read(p)
-	if n > 0 && !b.hasBegun {
-		b.hasBegun = true
-		if !beginsLikeMessage(p[0]) {
-			b.err = errNotMessages
-			return 0, b.err
-		}
-	}
-	return n, err
+	start = trimStart(start)
+	err := newJSONDecoder(start).SkipValue()
+	isValid := err == nil || errors.Is(err, io.ErrUnexpectedEOF)
+	return isValid || !bytes.ContainsFunc(start, func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' && r != '\n' })
 }

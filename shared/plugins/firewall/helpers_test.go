@@ -87,11 +87,13 @@ func post(contentType, body string, more ...string) pdktest.Request {
 func query(name, value string) string { return url.Values{name: {value}}.Encode() }
 
 // upload returns a form with a field "note" and a file.
-func upload(note, file string) pdktest.Request {
+func upload(note, file string) pdktest.Request { return uploadAs("report.pdf", note, file) }
+
+func uploadAs(name, note, file string) pdktest.Request {
 	var b bytes.Buffer
 	form := multipart.NewWriter(&b)
 	_ = form.WriteField("note", note)
-	part, _ := form.CreateFormFile("file", "report.pdf")
+	part, _ := form.CreateFormFile("file", name)
 	_, _ = part.Write([]byte(file))
 	_ = form.Close()
 	return post(form.FormDataContentType(), b.String())
@@ -133,6 +135,11 @@ var places = map[string]func(text string) pdktest.Request{
 	},
 	"XML in Latin-1": func(s string) pdktest.Request {
 		return post("text/xml", `<?xml version="1.0" encoding="ISO-8859-1"?><a><b>Ren`+"\xe9</b><b><![CDATA["+s+"]]></b></a>")
+	},
+	"CSV":                   func(s string) pdktest.Request { return post("application/csv", s) },
+	"NDJSON after a number": func(s string) pdktest.Request { return post("application/x-ndjson", "1\n"+toJSON(object{"note": s})) },
+	"gzipped JSON as file": func(s string) pdktest.Request {
+		return post("image/png", gzipped(toJSON(object{"note": s})), "Content-Encoding", "gzip")
 	},
 	"chunked": func(s string) pdktest.Request {
 		r := get("/orders", "Content-Type", jsonType)

@@ -19,7 +19,7 @@ const bytesPerName = 128
 // Coraza's parser would refuse a long array of small numbers, and reads neither several texts nor a valid start.
 func (in *inspection) addJSON(body []byte) (rest []byte) {
 	body = payload.TrimBOM(body)
-	decoder := jsontext.NewDecoder(bytes.NewBuffer(body), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	decoder := newJSONDecoder(body)
 	w := jsonWalk{in: in, decoder: decoder, name: []byte("json"), bytesLeft: in.MaxBodySize + bytesPerName*int64(in.MaxValues)}
 
 	for in.gap == nil {
@@ -29,6 +29,10 @@ func (in *inspection) addJSON(body []byte) (rest []byte) {
 		}
 	}
 	return nil
+}
+
+func newJSONDecoder(text []byte) *jsontext.Decoder {
+	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // jsonWalk flattens JSON. The decoder limits its depth.

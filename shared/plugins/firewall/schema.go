@@ -31,7 +31,7 @@ var pluginSchema = &schema.Schema{
 				"max_upload_size",
 				16<<20,
 				maxBodyLimit,
-			).Described("Most bytes in a multipart body, including its files, which max_body_size does not count."),
+			).Described("Most bytes in a multipart body or a compressed file. max_body_size does not count files."),
 			integerField("max_values", 10_000, 1_000_000).Described("Most values to inspect in a query, and in a body."),
 			booleanField("pass_uninspected", false).
 				Described("Pass a request that exceeds a limit or cannot be parsed, if no rule refuses the rest of it. Clients can then evade the rules."),
