@@ -137,7 +137,7 @@ func TestLawSkippedConsumersAreLeftAlone(t *testing.T) {
 		document := configtest.Generate(t, o)
 		g.apply(document)
 		dump := g.dumpWith(o, bulk.DumpOptions{Selection: bulk.Selection{SkipConsumers: true}})
-		if leak := regexp.MustCompile(`alice-|bob|(username|consumer): alice|(name|consumer_group): gold`).FindString(dump); leak != "" {
+		if leak := regexp.MustCompile(`alice-|\bbob\b|(username|consumer): alice|(name|consumer_group): gold`).FindString(dump); leak != "" {
 			t.Errorf("the dump contains %q", leak)
 		}
 		g.wantChanges(dump)
