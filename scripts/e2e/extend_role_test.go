@@ -97,7 +97,7 @@ func TestRolesOutlastARestart(t *testing.T) {
 func TestUpgradeFromReleaseForgetsRolesAfterARollback(t *testing.T) {
 	t.Parallel()
 	release := releaseBinaries(t)
-	if filepath.Base(release) == release080 {
+	if name := filepath.Base(release); name == release080 || name == release090 {
 		t.Skip("needs a release before 0.8.0, which keeps no roles")
 	}
 	c, changeRole := clusterWithOptionalPlugin(t)

@@ -19,6 +19,7 @@ const (
 	release060 = "a380bedd"
 	release070 = "fb8040f8"
 	release080 = "435ce51d"
+	release090 = "674295ef"
 )
 
 // releaseVersions has the name of each release for downgrade --to.
@@ -28,6 +29,7 @@ var releaseVersions = map[string]string{
 	release060: "0.6.0",
 	release070: "0.7.0",
 	release080: "0.8.0",
+	release090: "0.9.0",
 }
 
 // releaseBinaries returns the folder of the release to upgrade from, or skips the test.

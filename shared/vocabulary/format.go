@@ -17,6 +17,7 @@ var releases = [...]struct {
 	{[]string{"0.4.0"}, "d03a8ed9"},
 	{[]string{"0.5.0"}, "bb6b6f51"},
 	{[]string{"0.6.0", "0.7.0", "0.8.0"}, "435ce51d"},
+	{[]string{"0.9.0"}, "674295ef"},
 }
 
 // Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the
