@@ -79,7 +79,7 @@ help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  %-22s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: ci
-ci: ## Run every check that a change must pass
+ci: ## Run the checks before a merge; ".ci/run full" adds the slow suites
 	@.ci/run
 
 ##@ Run and build
@@ -142,6 +142,10 @@ test-integration: $(if $(tests_e2e),web test-binaries) ## Run the tests that are
 	scripts/test.sh integration $(PKG) || status=$$?
 	$(if $(PKG),,$(submake) conformance)
 	exit $$status
+
+.PHONY: test-smoke
+test-smoke: web test-binaries ## Run one slow test each with PostgreSQL, Redis, Kubernetes, a browser and the tutorial
+	@MANAGER_TEST=1 MANAGER_SPECS=tests/operations.test.mjs scripts/test.sh smoke
 
 .PHONY: test-reference
 test-reference: $(if $(tests_e2e),test-binaries) ## Compare Sluice with recordings from Kong in the folder SLUICE_REFERENCE (they are not in the repository)

@@ -4,6 +4,7 @@
 #
 #   test.sh quick          every test that names no tier, and the end-to-end tests in quick-tests.txt
 #   test.sh integration    the tests that call testkit.Integration, and the other end-to-end tests
+#   test.sh smoke          the end-to-end tests in smoke-tests.txt, which belong to the integration tier
 #   test.sh reference      the tests that call testkit.Reference
 #
 # Package patterns after the tier, such as ./shared/..., limit it to those packages.
@@ -17,6 +18,7 @@ patterns=("${@:2}")
 [ $# -gt 1 ] || patterns=(work)
 e2e=./scripts/e2e
 quick_list=$e2e/testdata/quick-tests.txt
+smoke_list=$e2e/testdata/smoke-tests.txt
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 report=$results/report.json
@@ -66,7 +68,8 @@ uncacheable_folders() {
 # any_of joins the test names on standard input into a pattern for go test.
 any_of() { echo "^($(sort -u | paste -sd '|' -))\$"; }
 
-quick_e2e_tests() { awk '$1 ~ /^[^#]/ { print $1 }' "$quick_list"; }
+listed_tests() { awk '$1 ~ /^[^#]/ { print $1 }' "$1"; }
+quick_e2e_tests() { listed_tests "$quick_list"; }
 
 # run FORMAT ARGUMENT... runs go test and adds its events to the report. make lint runs vet. See build.sh for -toolexec.
 run() {
@@ -109,6 +112,17 @@ run_marked() {
   run pkgname -count=1 -run "$(cut -d ' ' -f 2 <<<"$tests" | any_of)" "${folders[@]}"
 }
 
+# run_smoke fails if a listed test no longer exists, which go test would accept.
+run_smoke() {
+  local name pattern
+  pattern=$(listed_tests "$smoke_list" | sed 's|.*|^&$|; s|/|$/^|g' | paste -sd '|' -)
+  TESTKIT_TIER=integration run testname -count=1 -run "$pattern" "$e2e"
+
+  for name in $(listed_tests "$smoke_list"); do
+    grep -qF "\"Test\":\"$name\"" "$report" || { echo "test.sh: $smoke_list lists $name, which did not run" >&2 && status=2; }
+  done
+}
+
 # summarize prints the failures and skips, without the tests whose skip message ends in "runs it".
 summarize() {
   if [ ! -s "$report" ]; then
@@ -140,8 +154,9 @@ case $tier in
     run_marked Integration
     if includes_e2e; then run testname -count=1 -skip "$(quick_e2e_tests | any_of)" "$e2e"; fi
     ;;
+  smoke) run_smoke ;;
   reference) run_marked Reference ;;
-  *) echo "test.sh: unknown tier \"$tier\", expected quick, integration or reference" >&2 && exit 2 ;;
+  *) echo "test.sh: unknown tier \"$tier\", expected quick, integration, smoke or reference" >&2 && exit 2 ;;
 esac
 summarize
 mkdir -p .run

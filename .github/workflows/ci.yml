@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [test, lint, integration, upgrade, race, manager, release]
+        job: [test, lint, smoke, integration, upgrade, race, manager, release]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     # The tests install Debian's packages, and create namespaces, cgroups and a Docker engine as root.
