@@ -46,6 +46,10 @@ func (d *DataPlane) compressionOptions() *respond.Compression {
 		Vary:            s.Bool("nginx_http_gzip_vary") || preset("nginx_http_gzip_vary"),
 		ObeyNoTransform: s.Bool("compression"),
 	}
+	// nginx's default suits only gzip, which nearly every client of a cache can decode.
+	if !s.IsSet("nginx_http_gzip_vary") && !slices.Equal(encodings, []string{"gzip"}) {
+		c.Vary = true
+	}
 	if preset("nginx_http_gzip_types") {
 		c.Types = strings.Fields(textTypes)
 	}

@@ -29,3 +29,25 @@ func TestCompressionNamesIgnoredSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestNewerEncodingsAddVary(t *testing.T) {
+	for args, want := range map[string]bool{
+		"--nginx_http_gzip=on":                                                        false,
+		"--nginx_http_gzip=on --compression_encodings=gzip":                           false,
+		"--nginx_http_gzip=on --compression_encodings=zstd,br,gzip":                   true,
+		"--nginx_http_gzip=on --compression_encodings=br":                             true,
+		"--nginx_http_gzip=on --compression_encodings=br --nginx_http_gzip_vary=off":  false,
+		"--nginx_http_gzip=on --compression_encodings=br --nginx_proxy_gzip_vary=off": false,
+		"--compression=on": true,
+	} {
+		s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Files: []string{}, Args: strings.Fields(args)})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		d := &DataPlane{s: s, log: hclog.NewNullLogger()}
+		if got := d.compressionOptions().Vary; got != want {
+			t.Errorf("%s: Vary = %v, want %v", args, got, want)
+		}
+	}
+}

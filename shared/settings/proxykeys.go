@@ -416,7 +416,7 @@ var proxyKeys = []Key{
 		Kind:        Bool,
 		Default:     "off",
 		Planes:      DataPlane,
-		Description: "Add Vary: Accept-Encoding to compressible responses.",
+		Description: "Add Vary: Accept-Encoding to compressible responses. Unless it is set, compression = on turns it on, and so does zstd or br in compression_encodings.",
 	},
 	{
 		Name:        "proxy_access_log",
