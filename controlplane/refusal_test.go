@@ -36,6 +36,11 @@ func TestRefusalsSayWhatToWrite(t *testing.T) {
 		{"plugins", `"name":"rate-limiting","config.minute":1`, "config: {minute: ...}"},
 		{"plugins", `"name":"rate-limiting","config":{"minute":1,"enabled":false}`, "beside config"},
 		{"plugins", `"name":"request-transformer","config":{"add":{"headers":[{"a":"s3cr3t"}]}}`, `"NAME:VALUE"`},
+		{"services", `"host":false`, "put it in quotes"},
+		{"routes", `"paths":["/"],"service":true`, "put it in quotes"},
+		{"consumers", `"username":"a","tags":["b",true]`, "put it in quotes"},
+		{"plugins", `"name":"geo-restriction","config":{"allow":[false,"SE"]}`, "put it in quotes"},
+		{"plugins", `"name":"http-log","config":{"http_endpoint":"http://h","headers":{"a":true}}`, "put it in quotes"},
 		{"routes", `"headers":[{"a":"s3cr3t"}]`, "write a map"},
 		{"upstreams", `"name":"u","healthchecks":{"active":{"timeout":"500ms"}}`, "write 0.5, in seconds"},
 		{"plugins", `"name":"rate-limiting-advanced","config":{"limit":[1],"window_size":["1d"]}`, "write 86400, in seconds"},
@@ -112,6 +117,18 @@ func TestEveryDurationAndURLHasAHint(t *testing.T) {
 			if refusal["code"] != nil && !strings.Contains(fmt.Sprint(refusal["hints"]), want) {
 				t.Errorf("%s %s: got the hints %v, want %q", s.name, f.path(), refusal["hints"], want)
 			}
+		}
+	}
+}
+
+func TestBareBooleansOutsideEntitiesSayToQuote(t *testing.T) {
+	t.Parallel()
+	b := openTestPlane(t, t.TempDir()).browser()
+
+	for _, text := range []string{"_workspace: no", "_info: {select_tags: [on]}", "_info: {default_lookup_tags: {routes: [Off]}}"} {
+		body := b.send(400, "POST /config/sync _format_version: '3.0'\n"+text, "Content-Type", "application/yaml").Body.String()
+		if !strings.Contains(body, "put it in quotes") {
+			t.Errorf("%s: got %s, want the advice to quote", text, body)
 		}
 	}
 }

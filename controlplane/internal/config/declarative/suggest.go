@@ -62,6 +62,14 @@ func (e *Error) addHints(def *entity.Def, d errorEntity) {
 	}
 }
 
+// withQuoteHint completes the message about a value outside the entities that is not a string.
+func withQuoteHint(message string, value any) string {
+	if _, isBoolean := value.(bool); isBoolean {
+		return message + "; " + hint.QuoteBoolean
+	}
+	return message
+}
+
 // fieldsAt returns the members of the record at a path of field names and list indexes, or nil.
 func fieldsAt(fields []schema.Field, path []string) []schema.Field {
 	current := &schema.Field{Fields: fields}

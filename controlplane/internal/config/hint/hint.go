@@ -16,6 +16,9 @@ import (
 // Max bounds the hints of one response.
 const Max = 8
 
+// QuoteBoolean is the advice for a boolean in the place of a string.
+const QuoteBoolean = "put it in quotes, because YAML reads a bare yes, no, on, off, true or false as a boolean"
+
 // Hint is advice about one field. It quotes no text of the input, which can be secret.
 type Hint struct {
 	// Path is as in a validation error: indexes count from 1, and the keys of maps are left out.
@@ -111,6 +114,10 @@ func (h *hints) walk(f *schema.Field, description string, value any, path string
 		}
 		for i, element := range v {
 			h.walk(f.Elements, description, element, path+"."+strconv.Itoa(i+1))
+		}
+	case bool:
+		if f.Type == schema.String || f.Type == schema.Foreign {
+			*h = append(*h, Hint{path, QuoteBoolean})
 		}
 	case string:
 		if text := forString(f, description, v); text != "" {

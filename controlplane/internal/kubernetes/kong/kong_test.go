@@ -102,3 +102,14 @@ func TestRevocation(t *testing.T) {
 	g.Set(objects[3].Ref, nil)
 	expectKeys()
 }
+
+func TestBareBooleanSaysToQuote(t *testing.T) {
+	got := graphtest.Translate(t, translators, `
+{kind: KongPlugin, metadata: {name: countries}, plugin: geo-restriction, config: {allow: [NO, SE]}}
+---
+{kind: Ingress, metadata: {name: shop, annotations: {konghq.com/plugins: countries}}}`).Text
+
+	if want := "config.allow.1: put it in quotes"; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %q", got, want)
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/hint"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -64,7 +65,22 @@ func (v Validator) Prepare(e graph.Entity, stored schema.Object) (schema.Object,
 	if err == nil && e.Tenant {
 		err = isolation.CheckTenant(def.Schema, o, "which needs the namespace in kubernetes_trusted_namespaces")
 	}
-	return o, v.Redact(e, err)
+
+	err = v.Redact(e, err)
+	if _, invalid := errors.AsType[*schema.Violation](err); invalid {
+		err = addQuoteHints(err, hint.For(def.Schema, in, nil))
+	}
+	return o, err
+}
+
+// addQuoteHints appends the hints about YAML's booleans to an error. Others can be computed from the value of a Secret.
+func addQuoteHints(err error, hints []hint.Hint) error {
+	for _, h := range hints {
+		if h.Text == hint.QuoteBoolean {
+			err = fmt.Errorf("%w; %s", err, h)
+		}
+	}
+	return err
 }
 
 // addMissingGroups appends an empty group to the regex of a rewrite for each group that only its
