@@ -83,7 +83,12 @@ func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
 	if dbless {
 		entities = catalog.ReadOnly(entities)
 	}
+
 	maxBody := c.s.Size("nginx_admin_client_max_body_size")
+	var maxTenantConfig int64
+	if c.s.IsSet("nginx_admin_client_max_body_size") {
+		maxTenantConfig = maxBody
+	}
 
 	return admin.Options{
 		Catalog:       entities,
@@ -132,10 +137,12 @@ func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
 		Server:        "sluice/" + version.Sluice(),
 		HideServer:    !c.sendsHeader("server_tokens", "server"),
 		HideLatency:   !c.sendsHeader("latency_tokens", "x-kong-admin-latency"),
-		MaxBody:       zeroAsUnlimited(maxBody),
-		MaxConfig:     max(admin.DefaultMaxConfig, maxBody),
 		LogLevel:      logging.LevelOf(c.log, c.s.String("log_level")),
 		Logger:        c.log.Named("admin"),
+
+		MaxBody:         zeroAsUnlimited(maxBody),
+		MaxConfig:       max(admin.DefaultMaxConfig, maxBody),
+		MaxTenantConfig: maxTenantConfig,
 	}
 }
 

@@ -191,10 +191,11 @@ var adminKeys = []Key{
 	{Name: "admin_gui_path", Kind: String, Default: "/", Planes: ControlPlane, Description: "Path prefix of the web UI."},
 	{Name: "admin_gui_api_url", Kind: String, Planes: ControlPlane, Description: "URL at which browsers reach the Admin API."},
 	{
-		Name:        "nginx_admin_client_max_body_size",
-		Kind:        Size,
-		Default:     "10m",
-		Planes:      ControlPlane,
-		Description: "Maximum Admin API request body size; 0 is unlimited. /config and /config/sync take 512 MiB, or this size if it is a larger number.",
+		Name:    "nginx_admin_client_max_body_size",
+		Kind:    Size,
+		Default: "10m",
+		Planes:  ControlPlane,
+		Description: "Maximum Admin API request body size; 0 is unlimited. /config and /config/sync take 512 MiB, or this size if it is a larger number, " +
+			"and at most half of the memory limit. If it is set, it also limits the files of tenants.",
 	},
 }

@@ -39,6 +39,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/logging"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
@@ -133,6 +134,10 @@ type Options struct {
 	// MaxBody limits request bodies, in bytes (default 10 MiB). MaxConfig limits the body of POST
 	// /config and /config/sync (default DefaultMaxConfig).
 	MaxBody, MaxConfig int64
+	// MaxTenantConfig further limits the documents of tenants, in bytes. 0 gives them MaxConfig.
+	MaxTenantConfig int64
+	// Memory is the limit in which documents, previews and dumps must fit, in bytes. Default: that of the process.
+	Memory int64
 	// Logger receives unexpected request failures. Nil disables logging.
 	Logger hclog.Logger
 }
@@ -184,6 +189,9 @@ func New(o Options) (*API, error) {
 	}
 	if o.MaxConfig <= 0 {
 		o.MaxConfig = DefaultMaxConfig
+	}
+	if o.Memory <= 0 {
+		o.Memory = memlimit.Limit()
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -259,7 +267,8 @@ func (a *API) register() {
 
 	a.changes = changes.Register(a.router, changes.Options{
 		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Fleet: o.Fleet, Audit: o.Audit,
-		Position: o.Position, Revision: o.Fleet.Revision, RevisionCounts: o.Fleet.RevisionCounts, MaxBody: o.MaxBody, MaxConfig: o.MaxConfig,
+		Position: o.Position, Revision: o.Fleet.Revision, RevisionCounts: o.Fleet.RevisionCounts,
+		MaxBody: o.MaxBody, MaxConfig: o.MaxConfig, MaxTenantConfig: o.MaxTenantConfig, Memory: o.Memory,
 	})
 
 	pluginapi.Register(a.router, pluginapi.Options{Plugins: o.Plugins, Fleet: o.Fleet, NodeRequests: o.NodeRequests, MaxBody: o.MaxBody})

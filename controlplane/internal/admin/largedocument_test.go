@@ -133,3 +133,45 @@ func TestSyncOfABrokenUploadDeletesNothing(t *testing.T) {
 	}
 	f.send(200, "GET /consumers/x", "")
 }
+
+func TestDocumentsMustFitInMemory(t *testing.T) {
+	const memory = 1 << 20
+	f := flagFixture{authServer: newAuthServer(t, func(o *admin.Options) {
+		o.EnforceTokens = false
+		o.Memory = memory
+	})}
+
+	consumers := func(n int) string {
+		var list []string
+		for i := range n {
+			list = append(list, fmt.Sprintf(`{"username":"c%d"}`, i))
+		}
+		return `{"_format_version":"3.0","consumers":[` + strings.Join(list, ",") + `]}`
+	}
+	for want, document := range map[string]string{
+		"larger than 524288 bytes": consumers(1) + strings.Repeat(" ", memory/2),
+		"more than 2400 entities":  consumers(2401),
+	} {
+		for _, path := range []string{"/config", "/config?merge=1", "/config/sync", "/config/sync?dry_run=1", "/rollouts"} {
+			body := document
+			if path == "/rollouts" {
+				body = `{"stages":[{"percent":50}],"config":` + document + `}`
+			}
+
+			// The second reader has no length, like a chunked or compressed body.
+			for _, reader := range []io.Reader{strings.NewReader(body), io.MultiReader(strings.NewReader(body))} {
+				r := httptest.NewRequestWithContext(t.Context(), "POST", path, reader)
+				r.Header.Set("Content-Type", "application/json")
+				w := httptest.NewRecorder()
+				f.api.ServeHTTP(w, r)
+
+				got := w.Body.String()
+				if w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(got, want) || !strings.Contains(got, "GOMEMLIMIT") {
+					t.Errorf("POST %s = %d %.200s, want 413 with %q and the setting", path, w.Code, got, want)
+				}
+			}
+		}
+	}
+
+	f.send(200, "POST /config/sync", consumers(2400))
+}

@@ -17,7 +17,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
-	"github.com/sluice-gateway/sluice/shared/memlimit"
 )
 
 // Options holds the dependencies of the endpoints. Package admin documents which of them are optional.
@@ -38,6 +37,10 @@ type Options struct {
 	RevisionCounts func(revisions []uint64) []nodelist.Counts
 	// MaxBody limits the body of a batch, and MaxConfig a declarative document, in bytes.
 	MaxBody, MaxConfig int64
+	// MaxTenantConfig further limits a tenant's document, in bytes, unless it is 0.
+	MaxTenantConfig int64
+	// Memory is the process's memory limit, in bytes.
+	Memory int64
 }
 
 // API holds the state of the endpoints. It is safe for concurrent use.
@@ -62,15 +65,14 @@ const (
 
 // Register adds the endpoints to router.
 func Register(router *rest.Router, o Options) *API {
-	memory := memlimit.Limit()
-	largeDumps := min(runtime.GOMAXPROCS(0), int(memory/memoryPerLargeDump))
+	largeDumps := min(runtime.GOMAXPROCS(0), int(o.Memory/memoryPerLargeDump))
 	a := &API{
 		o:         o,
 		router:    router,
 		codec:     spool.NewCodec(),
 		previews:  batch.NewPreviews(),
 		dumps:     batch.NewDumps(max(largeDumps, 1)),
-		transfers: &transfers{limit: memory / transfersDivisor},
+		transfers: &transfers{limit: o.Memory / transfersDivisor},
 	}
 
 	a.addConfigRoutes()

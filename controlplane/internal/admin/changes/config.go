@@ -61,6 +61,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 		document = declarative.Verbatim(document) // the CLI has already expanded the templates
 	}
 	warnAboutDocument(c)
+	a.limitEntities(c)
 	c.Ctx = batch.LoadIf(c.Ctx, c.MatchRevision)
 
 	merge, flatten := c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]

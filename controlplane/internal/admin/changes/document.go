@@ -22,19 +22,19 @@ import (
 // configDocument returns a streaming reader for the declarative document of a request: the body itself,
 // or the "config" field of a form.
 func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType string, err error) {
-	media, params := c.MediaType()
-	limit := a.bodyLimit(c)
-	if c.Request.ContentLength > limit {
-		return nil, "", explainEmbeddedLimit(&http.MaxBytesError{Limit: limit})
+	client, err := a.openBody(c)
+	if err != nil {
+		return nil, "", err
 	}
 
-	body := bufio.NewReaderSize(clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit)}, 64<<10)
+	media, params := c.MediaType()
+	body := bufio.NewReaderSize(client, 64<<10)
 	missing := rest.ResponseError{Response: rest.MessageResponse(http.StatusBadRequest, "expected a declarative configuration")}
 	switch media {
 	case rest.MediaForm:
 		text, err := io.ReadAll(body)
 		if err != nil {
-			return nil, "", explainEmbeddedLimit(err)
+			return nil, "", err
 		}
 		form := string(text)
 		if rest.HasTooManyArguments(form) {
@@ -78,16 +78,6 @@ func (a *API) configDocument(c *rest.Call) (document io.Reader, contentType stri
 	return body, mime.FormatMediaType(media, nil), nil
 }
 
-// explainEmbeddedLimit says that no setting raises declarative.MaxEmbedded. It returns other errors unchanged.
-func explainEmbeddedLimit(err error) error {
-	tooLarge, ok := errors.AsType[*http.MaxBytesError](err)
-	if !ok || tooLarge.Limit != declarative.MaxEmbedded {
-		return err
-	}
-	return rest.TooLargeError(tooLarge.Limit,
-		"the limit is fixed for a rollout or a URL-encoded form; /config and /config/sync take a larger document as their body")
-}
-
 // configForm reads the "config" part of a multipart form. Read returns io.EOF only if all other parts
 // are valid too, including those that follow "config".
 type configForm struct {
@@ -104,7 +94,7 @@ type configForm struct {
 func (f *configForm) skipToConfigPart() error {
 	for range rest.MaxArguments {
 		part, err := f.parts.NextPart()
-		if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge || errors.Is(err, io.EOF) {
+		if _, unreadable := errors.AsType[rest.ResponseError](err); unreadable || errors.Is(err, io.EOF) {
 			return err
 		}
 		if err != nil {
@@ -148,18 +138,6 @@ func (f *configForm) finish() error {
 		return f.invalid
 	}
 	return io.EOF
-}
-
-// clientBody converts read errors to client errors, since the client's connection or encoding causes
-// them.
-type clientBody struct{ io.Reader }
-
-func (b clientBody) Read(p []byte) (int, error) {
-	n, err := b.Reader.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = rest.BodyReadError(err)
-	}
-	return n, err
 }
 
 // checkConfigField rejects form fields sent alongside "config". It allows check_hash, which Kong's

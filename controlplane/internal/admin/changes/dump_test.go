@@ -34,7 +34,7 @@ func renderLargeDump(_ context.Context, w io.Writer) error {
 
 // newTightAPI returns an API with room for one transfer.
 func newTightAPI() *API {
-	a := Register(&rest.Router{}, Options{MaxBody: 1 << 20})
+	a := Register(&rest.Router{}, Options{MaxBody: 1 << 20, Memory: 1 << 30})
 	a.transfers.limit = 0
 	return a
 }
@@ -94,7 +94,7 @@ func TestFailedDumpHasNoBodyAndHoldsNoMemory(t *testing.T) {
 
 func TestPausedTransfersContinueWhileThereIsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := Register(&rest.Router{}, Options{MaxBody: 1 << 20})
+		a := Register(&rest.Router{}, Options{MaxBody: 1 << 20, Memory: 1 << 30})
 		paused := startDownload(t, a)
 		upload, uploaded := startUpload(t, a)
 		time.Sleep(time.Hour)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 )
 
@@ -37,7 +36,7 @@ func (a *API) runPreview(c *rest.Call, handle rest.Handler) (out rest.Response, 
 	defer upload.end()
 	body, err := a.receiveBody(c, upload)
 	if err != nil {
-		return out, explainEmbeddedLimit(err)
+		return out, err
 	}
 
 	run := a.previews.Run
@@ -75,12 +74,11 @@ func takeTurn(c *rest.Call, run func(context.Context, func(context.Context) erro
 
 // receiveBody reads the whole body before a preview takes its turn, so that a slow client delays no other.
 func (a *API) receiveBody(c *rest.Call, upload *transfer) (*spool.Spool, error) {
-	limit := a.bodyLimit(c)
-	if c.Request.ContentLength > limit {
-		return nil, &http.MaxBytesError{Limit: limit}
+	client, err := a.openBody(c)
+	if err != nil {
+		return nil, err
 	}
 
-	client := clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit)}
 	body := a.codec.New()
 	buffer := make([]byte, 32<<10)
 	for {
@@ -97,18 +95,4 @@ func (a *API) receiveBody(c *rest.Call, upload *transfer) (*spool.Spool, error) 
 			return nil, err
 		}
 	}
-}
-
-// bodyLimit returns the largest body of a call, in bytes.
-func (a *API) bodyLimit(c *rest.Call) int64 {
-	media, _ := c.MediaType()
-	isDocument := rest.TakesDocument(c.Pattern)
-
-	switch {
-	case c.Pattern == rest.PathRollouts, isDocument && media == rest.MediaForm:
-		return min(a.o.MaxConfig, declarative.MaxEmbedded)
-	case isDocument:
-		return a.o.MaxConfig
-	}
-	return a.o.MaxBody
 }

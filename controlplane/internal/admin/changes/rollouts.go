@@ -78,8 +78,9 @@ func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) 
 		Stages      []rollout.Stage  `json:"stages"`
 		Gates       gate.Settings    `json:"gates"`
 	}{Gates: gate.Defaults()}
-	if err := c.DecodeJSON(a.bodyLimit(c), &in); err != nil {
-		return nil, explainEmbeddedLimit(err)
+	limit := a.limitOf(c)
+	if err := c.DecodeJSON(limit.bytes, &in); err != nil {
+		return nil, limit.explain(err)
 	}
 	if err := cmp.Or(rollout.ValidateStages(in.Stages), in.Gates.Validate()); err != nil {
 		return nil, err
@@ -130,6 +131,7 @@ func (a *API) recordConfig(c *rest.Call, document []byte, fingerprint string) (*
 	}
 	r, merge, flatten := &batch.Recorder{}, c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]
 	warnAboutDocument(load)
+	a.limitEntities(load)
 	load.Ctx = batch.LoadIf(bulk.WithOrigins(load.Ctx), c.MatchRevision)
 	if _, err := a.o.Declarative.Preview(batch.Record(load.Ctx, r), load.WorkspaceName, bytes.NewReader(document), merge, flatten); err != nil {
 		return nil, syncError(c, err)

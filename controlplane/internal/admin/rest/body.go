@@ -105,6 +105,9 @@ func (c *Call) ReadBody(limit int64) ([]byte, error) {
 	return io.ReadAll(http.MaxBytesReader(c.Writer, c.Request.Body, limit))
 }
 
+// AdviceBodySize is the advice for a body that only the setting limits.
+const AdviceBodySize = "set nginx_admin_client_max_body_size to a larger size"
+
 // TooLargeError returns the 413 for a body of more than limit bytes. advice says what to do about it.
 func TooLargeError(limit int64, advice string) ResponseError {
 	message := fmt.Sprintf("request body is larger than %d bytes: %s", limit, advice)
@@ -116,7 +119,7 @@ func (s *Server) tooLargeResponse(limit int64) Response {
 	if limit == maxAnonymousBody && limit != s.o.MaxBody {
 		return TooLargeError(limit, "the limit is fixed for an endpoint that needs no authentication").Response
 	}
-	return TooLargeError(limit, "set nginx_admin_client_max_body_size to a larger size").Response
+	return TooLargeError(limit, AdviceBodySize).Response
 }
 
 // DecodeBody decodes the body as an object of schema s. stored is the object being updated, or nil; it

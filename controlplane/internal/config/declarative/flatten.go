@@ -263,6 +263,10 @@ func (f *flattener) checkLimits(fields schema.Object, at *pathNode) error {
 	if err != nil {
 		return parseError{fmt.Errorf("%s: %w", at.path(), err)}
 	}
+
+	if limit, ok := f.source.ctx.Value(entityLimitKey{}).(entityLimit); ok && f.order >= limit.entities {
+		return limit.refusal
+	}
 	return f.source.ctx.Err()
 }
 

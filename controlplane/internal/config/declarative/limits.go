@@ -53,6 +53,19 @@ var (
 		"the limit is %d MiB plus %d times the size of the document", freeExpansion>>20, expansionRatio)
 )
 
+// entityLimit is the value of WithEntityLimit.
+type entityLimit struct {
+	entities int
+	refusal  error
+}
+
+type entityLimitKey struct{}
+
+// WithEntityLimit returns a context under which a document with more entities fails with refusal, before the store is read.
+func WithEntityLimit(ctx context.Context, entities int, refusal error) context.Context {
+	return context.WithValue(ctx, entityLimitKey{}, entityLimit{entities, refusal})
+}
+
 // isLibraryDepthError reports whether the YAML or JSON library has reached its own, higher limit. Neither exports that error.
 func isLibraryDepthError(err error) bool { return strings.Contains(err.Error(), "exceeded max depth") }
 
