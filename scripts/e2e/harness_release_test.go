@@ -71,6 +71,8 @@ type rollback struct {
 	required            object
 	// value uses the feature. harmless is its default, or another value if it has none.
 	value, harmless any
+	// removed is the value with which a PATCH ends the use.
+	removed any
 }
 
 var rollbacks = map[string]rollback{
@@ -90,6 +92,12 @@ var rollbacks = map[string]rollback{
 		required: object{"account_email": "ops@example.com", "storage": "kong", "api_uri": "https://127.0.0.1:1/"},
 		value:    object{"provider": "cloudflare", "cloudflare": object{"api_token": "one"}},
 		harmless: object{"provider": "cloudflare", "cloudflare": object{"api_token": "another"}},
+	},
+	release090: {
+		cacheRefusal: "a newer version wrote it",
+		plugin:       "http-log", field: "queue", term: "plugins:http-log.config.queue.max_senders",
+		required: object{"http_endpoint": "http://127.0.0.1:1/"}, value: object{"max_senders": 1}, harmless: object{"max_senders": 512},
+		removed: object{"max_senders": nil},
 	},
 }
 

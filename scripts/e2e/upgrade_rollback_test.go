@@ -96,7 +96,7 @@ func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
 		// The release could not edit an entity that has the field, even with its default.
 		c.must("PUT", newerPath, to.newerPlugin(to.harmless), 200)
 		expectAllWords(t, c.storeCLI().mustFail("downgrade", "--to", to.version, "--dry-run"), to.term)
-		c.must("PATCH", newerPath, to.newerPlugin(nil), 200, waitForAll)
+		c.must("PATCH", newerPath, to.newerPlugin(to.removed), 200, waitForAll)
 		expectAllWords(t, c.storeCLI().must("downgrade", "--to", to.version, "--dry-run"), "Only the history")
 		c.control.stop()
 		expectAllWords(t, c.storeCLI().must("downgrade", "--to", to.version), "Deleted the history")
@@ -178,8 +178,8 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 func TestUpgradeFromReleaseRecoveryHowTo(t *testing.T) {
 	t.Parallel()
 	release := releaseBinaries(t)
-	if filepath.Base(release) != release080 {
-		t.Skip("the page rolls back to 0.8.0")
+	if filepath.Base(release) != release090 {
+		t.Skip("the page rolls back to 0.9.0")
 	}
 	h := &howTo{t: t, page: readDoc(t, "../../docs/how-to/recovery.md"), ports: map[string]string{}}
 	h.replace(previousRelease, release)

@@ -2,6 +2,7 @@ package luaplugin
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	glua "github.com/yuin/gopher-lua"
@@ -31,6 +32,10 @@ func typedefs() map[string]schema.Field {
 	name := schema.Name()
 	name.Unique = true
 
+	// kong.tools.queue obeys only Kong's fields.
+	queue := schema.Queue()
+	queue.Fields = slices.DeleteFunc(queue.Fields, func(f schema.Field) bool { return f.Extra })
+
 	all := map[string]schema.Field{
 		"auto_timestamp_ms": schema.TimestampMillis(), "auto_timestamp_s": schema.CreatedAt(), "uuid": schema.ID(),
 		"certificate": schema.Certificate(), "key": schema.Key(), "pem": *entity.Keys.Schema.Field("pem"), "jwk": jwkTypedef(),
@@ -45,7 +50,7 @@ func typedefs() map[string]schema.Field {
 		"no_consumer": schema.NoConsumer(), "no_route": schema.NoRoute(), "no_service": schema.NoService(),
 		"no_consumer_group": {Type: schema.Foreign, Reference: "consumer_groups", Eq: schema.Must(nil)},
 		"protocol":          schema.OneOf(schema.AllProtocols...), "protocols": schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
-		"protocols_http": schema.ProtocolsHTTP(), "lua_code": schema.CustomFieldsByLua(), "queue": schema.Queue(), "propagation": schema.Propagation("w3c"),
+		"protocols_http": schema.ProtocolsHTTP(), "lua_code": schema.CustomFieldsByLua(), "queue": queue, "propagation": schema.Propagation("w3c"),
 		"semantic_version": {Type: schema.String, Match: "^%d+[%.%d]*[%-%w.]*$"}, "ttl": {Type: schema.Number, Between: []float64{0, 1e8}},
 	}
 

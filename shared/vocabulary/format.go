@@ -27,7 +27,7 @@ const (
 	// LastReleaseFormat is the format of the last release that cannot read CurrentFormat. A downgrade leads to it by default.
 	LastReleaseFormat = CurrentFormat - 1
 	// CurrentFormat is the newest format that this binary reads. The first stored feature after a release raises it.
-	CurrentFormat uint32 = 4
+	CurrentFormat uint32 = 5
 )
 
 // ReleaseBefore returns the version of the newest release that cannot read a format. The format must be

@@ -6,9 +6,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,12 +22,16 @@ import (
 // smallNodeLimit is the total limit of a node with 512 MiB.
 const smallNodeLimit = 512 << 20 / 10
 
+var forbidden = &queue.SendError{Err: io.EOF, Permanent: true, Forbidden: true}
+
 // distantSink is a queue whose sends take time.
 type distantSink struct {
 	*queue.Queue
 	puts    uint64
 	padding int
 	workers chan struct{} // bounds the sends that make progress, unless nil
+	// judge, unless nil, gives a result by the entry's number and by the sends in progress when it began.
+	judge func(number uint64, active int) error
 
 	mu                  sync.Mutex
 	result              func(call int) error // nil means success
@@ -44,25 +49,29 @@ func newDistantSink(t *testing.T, c queue.Config, latency time.Duration) *distan
 
 	s := &distantSink{}
 	s.Queue = queue.New(queue.Options{Config: c, Concurrent: true, Send: func(ctx context.Context, batch []*queue.Entry) error {
-		s.begin(binary.BigEndian.Uint64(batch[0].B))
+		verdict := s.begin(binary.BigEndian.Uint64(batch[0].B))
 		if s.workers != nil {
 			s.workers <- struct{}{}
 			defer func() { <-s.workers }()
 		}
 		retry.Sleep(ctx, latency)
-		return cmp.Or(s.end(), ctx.Err())
+		return cmp.Or(s.end(), verdict, ctx.Err())
 	}})
 	t.Cleanup(s.Close)
 	return s
 }
 
-func (s *distantSink) begin(number uint64) {
+func (s *distantSink) begin(number uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.active++
 	s.peak = max(s.peak, s.active)
 	s.reordered = s.reordered || number < s.last
 	s.last = number
+	if s.judge == nil {
+		return nil
+	}
+	return s.judge(number, s.active)
 }
 
 func (s *distantSink) end() error {
@@ -134,6 +143,8 @@ func TestDistantDestinationLosesNothing(t *testing.T) {
 		"no concurrency limit":     {rate: 5000, millis: 50, concurrency: -1},
 		"large entries":            {rate: 500, millis: 50, padding: 30_000},
 		"rare failures":            {rate: 2000, millis: 50, result: failEvery(200, io.EOF)},
+		"one send in 100 fails":    {rate: 2000, millis: 10, result: failEvery(100, io.EOF)},
+		"one send in 10 fails":     {rate: 2000, millis: 10, result: failEvery(10, io.EOF)},
 		"5,000 traces of 4 spans":  {rate: 20_000, millis: 50, batch: 200},
 		"5,000 traces of 12 spans": {rate: 60_000, millis: 50, batch: 200},
 	} {
@@ -180,8 +191,8 @@ func TestCloseAddsSenders(t *testing.T) {
 func TestTroubledDestinationGetsOneSender(t *testing.T) {
 	for name, result := range map[string]func(int) error{
 		"down":        failEvery(1, io.EOF),
-		"failing":     failEvery(4, io.EOF),
-		"rejecting":   failEvery(4, &queue.SendError{Err: io.EOF, Permanent: true}),
+		"rejecting":   failEvery(1, &queue.SendError{Err: io.EOF, Permanent: true}),
+		"403":         failEvery(1, forbidden),
 		"429":         failEvery(50, &queue.SendError{Err: &retry.Failure{Class: retry.Throttled, Err: io.EOF}}),
 		"Retry-After": failEvery(5, &queue.SendError{Err: io.EOF, RetryAfter: time.Second}),
 	} {
@@ -254,77 +265,187 @@ func limitRate(limit int, window time.Duration, refusal error) func(int) error {
 	}
 }
 
-// A destination whose rate limit allows one sender gets everything that this one would deliver, whenever the node stops.
+// A destination whose rate limit allows one sender gets everything, and no send begins during a Retry-After.
 func TestRateLimitedDestinationLosesNothing(t *testing.T) {
-	const flushTime = queue.DefaultFlushTimeout
 	random := rand.New(rand.NewPCG(1, 2))
 
 	for range 60 {
 		latency := time.Duration(10+random.IntN(90)) * time.Millisecond
 		limit := int(time.Second/latency) * (130 + random.IntN(200)) / 100
 		retryAfter := time.Duration(1+random.IntN(50)) * time.Second
-		entries := int((flushTime - latency) / latency) // they are all left for the stop
-		if random.IntN(2) == 0 {
-			entries = 2500 + random.IntN(2000)
-		}
-		stopAfter := max(time.Duration(entries)*latency-flushTime/2, 0)
-		if stopAfter < flushTime {
-			stopAfter = 0
-		}
+		entries := 2500 + random.IntN(2000)
 
 		t.Run(fmt.Sprintf("%d entries of %v, %d a second, Retry-After %v", entries, latency, limit, retryAfter), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newDistantSink(t, defaultConfig(), latency)
-				s.respond(limitRate(limit, time.Second, &queue.SendError{Err: io.EOF, RetryAfter: retryAfter}))
+				limited := limitRate(limit, time.Second, &queue.SendError{Err: io.EOF, RetryAfter: retryAfter})
+
+				var refusedAt time.Time
+				s.respond(func(call int) error {
+					err := limited(call)
+					if err != nil {
+						refusedAt = time.Now()
+					}
+					return err
+				})
+				s.judge = func(uint64, int) error {
+					// A send may begin in the instant in which another's response arrives.
+					if waited := time.Since(refusedAt); waited > 0 && waited < retryAfter {
+						t.Errorf("a send began %v after the refusal", waited)
+					}
+					return nil
+				}
 
 				s.put(entries)
-				time.Sleep(stopAfter)
+				time.Sleep(time.Duration(entries)*latency + 2*retryAfter)
 				s.checkAllSent(t)
 			})
 		})
 	}
 }
 
-func TestProvokedRefusalsLoseNothing(t *testing.T) {
-	for name, refusal := range map[string]error{
-		"403":         &queue.SendError{Err: io.EOF, Permanent: true, Forbidden: true},
-		"Retry-After": &queue.SendError{Err: io.EOF, RetryAfter: time.Minute},
-	} {
-		for _, seconds := range []int{1, 5, 10, 20} {
-			t.Run(fmt.Sprintf("%s in windows of %d s", name, seconds), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					s := newDistantSink(t, defaultConfig(), 20*time.Millisecond)
-					s.respond(limitRate(100*seconds, time.Duration(seconds)*time.Second, refusal))
+func TestRetryAfterIsObeyedBySendersOfEveryKind(t *testing.T) {
+	for _, c := range []struct{ rate, concurrency int }{{100, 1}, {2000, 1}, {2000, -1}} {
+		synctest.Test(t, func(t *testing.T) {
+			config := defaultConfig()
+			config.ConcurrencyLimit = c.concurrency
+			s := newDistantSink(t, config, 10*time.Millisecond)
+			s.load(c.rate, 2*time.Second)
 
-					s.put(3000)
-					time.Sleep(time.Minute) // what one sender needs
-					s.checkAllSent(t)
-				})
+			var once sync.Once
+			s.respond(func(int) (err error) {
+				once.Do(func() { err = &queue.SendError{Err: io.EOF, RetryAfter: 20 * time.Second} })
+				return err
+			})
+			s.load(c.rate, time.Second/2)
+
+			if peak, _ := s.load(c.rate, 14*time.Second); peak != 0 {
+				t.Errorf("%+v: %d sends at a time during the pause, want none", c, peak)
+			}
+			sent := s.Counts().Sent
+			s.Close()
+			if got := s.Counts(); got.Sent != sent || got.Sent+got.Lost+got.Dropped != int64(s.puts) {
+				t.Errorf("%+v: Counts() = %+v after a stop in the pause, want %d sent of %d", c, got, sent, s.puts)
+			}
+		})
+	}
+}
+
+func TestPermanentErrorCostsOnlyItsBatch(t *testing.T) {
+	invalid := &queue.SendError{Err: io.EOF, Permanent: true}
+
+	for _, c := range []struct {
+		refusal             error
+		rate, millis, every int
+	}{
+		{forbidden, 100, 5, 100}, {forbidden, 2000, 10, 100}, {forbidden, 100, 5, 4},
+		{invalid, 2000, 10, 100}, {invalid, 2000, 50, 100}, {invalid, 2000, 10, 10},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), time.Duration(c.millis)*time.Millisecond)
+			tries := map[uint64]int{}
+			s.judge = func(number uint64, _ int) error {
+				if number%uint64(c.every) != 0 {
+					return nil
+				}
+				tries[number]++
+				return c.refusal
+			}
+
+			s.put(4000)
+			s.load(c.rate, 20*time.Second)
+			time.Sleep(5 * time.Second)
+			s.Close()
+
+			refused := int64(s.puts) / int64(c.every)
+			if got := s.Counts(); got.Lost != refused || got.Sent != int64(s.puts)-refused {
+				t.Errorf("%+v: Counts() = %+v, want %d of %d lost and the others sent", c, got, refused, s.puts)
+			}
+			if most := slices.Max(slices.Collect(maps.Values(tries))); most != 2 {
+				t.Errorf("%+v: a refused batch had up to %d tries, want 2", c, most)
+			}
+		})
+	}
+}
+
+func TestLimitOnConcurrentRequestsLosesNothing(t *testing.T) {
+	for name, refusal := range map[string]error{
+		"400": &queue.SendError{Err: io.EOF, Permanent: true},
+		"403": forbidden,
+		"429": &queue.SendError{Err: &retry.Failure{Class: retry.Throttled, Err: io.EOF}},
+		"503": io.EOF,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
+				s.judge = func(_ uint64, active int) error {
+					if active > 4 {
+						return refusal
+					}
+					return nil
+				}
+
+				s.put(4000)
+				time.Sleep(time.Minute) // one sender needs 40 s
+				s.checkAllSent(t)
+			})
+		})
+	}
+}
+
+// A ban cannot be told from a run of bad entries, so it costs the batches in flight and those that probe it.
+func TestProvokedBanCostsFewBatches(t *testing.T) {
+	for _, seconds := range []int{1, 5, 10, 20} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), 20*time.Millisecond)
+			s.respond(limitRate(100*seconds, time.Duration(seconds)*time.Second, forbidden))
+
+			s.put(4900)
+			time.Sleep(2 * time.Minute)
+			s.Close()
+			if got := s.Counts(); got.Sent < int64(4900-2*(s.peak+seconds)) {
+				t.Errorf("windows of %d s: Counts() = %+v, want two bans to cost at most a batch per sender and per second", seconds, got)
+			}
+		})
+	}
+}
+
+func TestMaxSenders(t *testing.T) {
+	for _, concurrency := range []int{1, -1} {
+		for _, limit := range []int{1, 4, 40} {
+			synctest.Test(t, func(t *testing.T) {
+				config := defaultConfig()
+				config.ConcurrencyLimit = concurrency
+				config.MaxSenders = limit
+				s := newDistantSink(t, config, 50*time.Millisecond)
+				s.respond(failEvery(20, io.EOF))
+
+				s.load(2000, 8*time.Second)
+				s.Close()
+				if s.peak != limit || s.reordered != (limit > 1) {
+					t.Errorf("%+v: %d senders, reordered: %v", config, s.peak, s.reordered)
+				}
 			})
 		}
 	}
 }
 
-// A pause is shortened only if extra senders may have caused it, and then by a few single tries.
-func TestRetryAfterIsHonored(t *testing.T) {
-	for rate, maxTries := range map[int]int{100: 0, 2000: 4} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
-			s.load(rate, 2*time.Second)
-			s.respond(failEvery(1, &queue.SendError{Err: io.EOF, RetryAfter: 30 * time.Second}))
-			s.load(rate, time.Second/2)
+func TestSlowedDestinationGetsOneSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDistantSink(t, defaultConfig(), 50*time.Millisecond)
+		s.workers = make(chan struct{}, 4)
+		s.put(9000)
 
-			var tries atomic.Int64
-			s.respond(func(int) error {
-				tries.Add(1)
-				return &queue.SendError{Err: io.EOF, RetryAfter: 30 * time.Second}
-			})
-			time.Sleep(29 * time.Second)
-			if got := int(tries.Load()); got > maxTries {
-				t.Errorf("after %d entries a second: %d tries during the pause, want at most %d", rate, got, maxTries)
-			}
-		})
-	}
+		var peaks []int
+		for range 40 {
+			peak, _ := s.load(0, 250*time.Millisecond)
+			peaks = append(peaks, peak)
+		}
+		highest := slices.Index(peaks, slices.Max(peaks))
+		if peaks[highest] < 20 || !slices.Contains(peaks[highest:], 1) {
+			t.Errorf("got the senders %v, want at least 20, and later one", peaks)
+		}
+	})
 }
 
 func TestCloseKeepsOneSenderThatHasTime(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/percpu"
@@ -28,6 +29,8 @@ type Config struct {
 	InitialRetryDelay  float64 `json:"initial_retry_delay"`
 	MaxRetryDelay      float64 `json:"max_retry_delay"`
 	ConcurrencyLimit   int     `json:"concurrency_limit"`
+	// MaxSenders bounds the batches that are sent at a time. 0 means MaxConcurrentSends.
+	MaxSenders int `json:"max_senders"`
 }
 
 // Fixed limits.
@@ -35,8 +38,11 @@ const (
 	// bytesPerEntry is the assumed average entry size. If MaxBytes is unset, the queue's byte limit is
 	// MaxEntries multiplied by this value.
 	bytesPerEntry = 8 << 10
-	// maxSenders is the number of permanent senders when there is no concurrency limit.
-	maxSenders = 32
+	// concurrentSenders is the number of permanent senders when there is no concurrency limit.
+	concurrentSenders = 32
+	// MaxConcurrentSends bounds the calls of Options.Send that one queue makes at a time. A sink should be able to keep
+	// as many connections.
+	MaxConcurrentSends = concurrentSenders + maxExtraSenders/2
 	// maxPooledEntry is the largest buffer that is reused, in bytes.
 	maxPooledEntry = 64 << 10
 	// minWait is the shortest remaining coalescing delay that is worth waiting for.
@@ -113,6 +119,8 @@ type Queue struct {
 	closed   atomic.Bool     // set under mu
 
 	permanentSenders int
+	// slots has MaxConcurrentSends. A send takes one, or all to run alone.
+	slots *semaphore.Weighted
 
 	_        percpu.Pad
 	sequence atomic.Uint64 // sequence number of the last staged entry
@@ -126,6 +134,10 @@ type Queue struct {
 	merged  []stagedEntry // scratch space
 	pushed  int64         // new entries that have entered ring
 	extra   extraSenders
+	// pausedUntil is the end of the destination's Retry-After.
+	pausedUntil time.Time
+	// forbidden counts the batches in a row whose first try was forbidden.
+	forbidden int
 	// flushEnd is when Close gives up.
 	flushEnd time.Time
 	// These flags keep the "queue full" and "80% capacity" messages from being logged for every entry.
@@ -157,9 +169,12 @@ func New(o Options) *Queue {
 		o.Logger = hclog.NewNullLogger()
 	}
 
+	if c.MaxSenders <= 0 {
+		c.MaxSenders = MaxConcurrentSends
+	}
 	n := 1
 	if c.ConcurrencyLimit == -1 {
-		n = maxSenders
+		n = min(concurrentSenders, c.MaxSenders)
 		c.MaxBatchSize = 1 // as in Kong, each entry is sent separately
 	}
 
@@ -172,6 +187,7 @@ func New(o Options) *Queue {
 		}
 	}
 
+	q.slots = semaphore.NewWeighted(MaxConcurrentSends)
 	q.wake = make(chan struct{}, n)
 	q.ctx, q.stop = context.WithCancel(context.Background())
 	total.add(q)

@@ -1,30 +1,10 @@
 package queue
 
 import (
-	"errors"
-	"fmt"
-	"runtime/debug"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
-
-// SendError is an error that Options.Send can return to control whether and when a batch is retried.
-type SendError struct {
-	Err error
-	// Permanent drops the batch immediately, so that it does not delay later ones.
-	Permanent bool
-	// RetryAfter is the minimum delay before the next attempt. If it is 0, only the backoff applies.
-	RetryAfter time.Duration
-	// Forbidden marks a refusal that a firewall also sends for too many requests, such as 403. Even if it is
-	// permanent, the batch is retried when extra senders may have caused it.
-	Forbidden bool
-}
-
-func (r *SendError) Error() string { return r.Err.Error() }
-
-// Unwrap returns the cause.
-func (r *SendError) Unwrap() error { return r.Err }
 
 // run takes batches and sends them until the queue is closed and empty.
 func (q *Queue) run() {
@@ -51,8 +31,7 @@ func (q *Queue) deliver(batch []*Entry, isExtra bool) (troubled bool) {
 		size += cap(e.B)
 	}
 
-	start := q.beginSend()
-	failed := q.sendWithRetries(batch, start.time, isExtra)
+	first := q.sendWithRetries(batch, isExtra)
 
 	q.mu.Lock()
 	q.sending -= int64(size)
@@ -62,10 +41,10 @@ func (q *Queue) deliver(batch []*Entry, isExtra bool) (troubled bool) {
 		batch[i] = nil
 	}
 
-	if failed || !q.o.Concurrent {
-		return failed
+	if first.Err != nil || !q.o.Concurrent {
+		return first.Err != nil
 	}
-	return q.noteSuccess(start, len(batch))
+	return q.addSenders(first, len(batch))
 }
 
 // waitForEntries blocks until there may be entries to send. It returns false when the sender should
@@ -151,76 +130,10 @@ func (q *Queue) fillBatch(batch []*Entry, size int) (_ []*Entry, full bool) {
 	return batch, len(batch) == size || !more
 }
 
-// sendWithRetries sends a batch, retrying with exponential backoff. It reports whether any try failed.
-func (q *Queue) sendWithRetries(batch []*Entry, start time.Time, isExtra bool) (failed bool) {
-	c := &q.o.Config
-	backoff := retry.Backoff{First: seconds(c.InitialRetryDelay), Max: seconds(c.MaxRetryDelay)}
-	provoked := false
-	for try := 1; ; try++ {
-		tried := time.Now()
-		err := q.send(batch)
-		if err == nil {
-			q.sent.Add(int64(len(batch)))
-			q.clearFull()
-			return try > 1
-		}
-
-		throttled := q.noteFailure(err, time.Since(tried))
-		if throttled && isExtra { // retries of many senders at once would be refused again
-			if queued := q.putBack(batch); queued {
-				return true
-			}
-		}
-		if try == 1 {
-			q.addFailing(1)
-			defer q.addFailing(-1)
-			q.log.Warn("failed to send entries", "entries", len(batch), "error", err)
-			provoked = q.hadExtraSenders()
-		}
-		if provoked {
-			err = probeAfter(err, try)
-		}
-		if !q.backOff(err, backoff.Delay(try-1), seconds(c.MaxRetryTime)-time.Since(start)) {
-			q.lost.Add(int64(len(batch)))
-			q.log.Error("entries were lost", "entries", len(batch), "tries", try, "error", err)
-			return true
-		}
-	}
-}
-
 // CountLost counts entries that may not have arrived although Send succeeded. They stay counted as sent.
 func (q *Queue) CountLost(entries int, cause error) {
 	q.lost.Add(int64(entries))
 	q.log.Error("sent entries may be lost", "entries", entries, "error", cause)
-}
-
-// backOff waits before the next attempt and reports whether to make it. left is what remains of
-// max_retry_time.
-func (q *Queue) backOff(err error, delay, left time.Duration) bool {
-	sendErr, isSendErr := errors.AsType[*SendError](err)
-	switch {
-	case left < 0 || q.ctx.Err() != nil || isSendErr && sendErr.Permanent:
-		return false
-	case q.o.Retryable != nil && !q.o.Retryable(err):
-		return false
-	case !isSendErr:
-		return retry.Sleep(q.ctx, delay)
-	case sendErr.RetryAfter > left:
-		retry.Sleep(q.ctx, left) // this batch is dropped, but wait anyway so that the next batch is not sent immediately
-		return false
-	}
-	return retry.Sleep(q.ctx, max(delay, sendErr.RetryAfter))
-}
-
-// send calls Options.Send and converts a panic to an error.
-func (q *Queue) send(batch []*Entry) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			q.log.Error("sending panicked", "panic", r, "stack", string(debug.Stack()))
-			err = fmt.Errorf("sending panicked: %v", r)
-		}
-	}()
-	return q.o.Send(q.ctx, batch)
 }
 
 // clearFull resets the full flag after a successful send, and logs the recovery.

@@ -21,7 +21,9 @@ func TestSendErrors(t *testing.T) {
 		{"backoff", queue.SendError{}, []float64{0, 1, 1}},
 		{"permanent", queue.SendError{Permanent: true}, []float64{0, 0}},
 		{"Retry-After beats max_retry_delay", queue.SendError{RetryAfter: 30 * time.Second}, []float64{0, 30, 30}},
-		{"Retry-After past max_retry_time", queue.SendError{RetryAfter: time.Hour}, []float64{0, 60}},
+		{"Retry-After past max_retry_time", queue.SendError{RetryAfter: 10 * time.Minute}, []float64{0, 600}},
+		{"Retry-After with a permanent error", queue.SendError{Permanent: true, RetryAfter: 30 * time.Second}, []float64{0, 30}},
+		{"Retry-After of years", queue.SendError{RetryAfter: 100_000 * time.Hour}, []float64{0, 3600}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var got []float64

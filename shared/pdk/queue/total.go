@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/shared/connlimit"
 )
 
 const (
@@ -16,7 +18,15 @@ const (
 	// maxExtraTrim limits how many bytes trim drops in addition to the excess. Dropping extra bytes
 	// makes the search for the longest queue less frequent.
 	maxExtraTrim = 1 << 20
+
+	// maxExtraSenders bounds the extra senders of all queues. One queue's half makes 10,000 calls a second of 50 ms each.
+	maxExtraSenders = 1024
+	// The process has one extra sender per bytesPerSender of its total limit, and per descriptorsPerSender.
+	bytesPerSender       = 96 << 10
+	descriptorsPerSender = 16
 )
+
+var descriptors = sync.OnceValue(connlimit.Descriptors)
 
 // total limits the combined size of all queues in the process, with the longest-queue-drop policy: the
 // largest queue loses its oldest entries. A hung destination therefore cannot displace the entries of a
@@ -76,6 +86,16 @@ func (t *processTotals) roomFor(q *Queue) int64 {
 		return math.MaxInt64
 	}
 	return max(q.chargedWaiting.Load()-t.excessBytes(), limit/max(t.count.Load(), 1))
+}
+
+// unusedSenders returns how many more extra senders the process may have. A queue has at most as many as stay unused,
+// so a slow destination cannot take them all.
+func (t *processTotals) unusedSenders() int {
+	allowed := min(maxExtraSenders, descriptors()/descriptorsPerSender)
+	if limit := t.limit.Load(); limit > 0 {
+		allowed = min(allowed, int(limit/bytesPerSender))
+	}
+	return allowed - int(t.extraSenders.Load())
 }
 
 // excessBytes returns the number of bytes above the limit. Batches in flight cannot be dropped, so they

@@ -54,6 +54,7 @@ func TestBackupsOfReleasesOpenUnchanged(t *testing.T) {
 	}{
 		{"format2.db.gz", "0.5.0", " 3 entities", 2, "0.4.0", "plugins:forward-auth.config.policy_only"},
 		{"format3.db.gz", "0.8.0", " 2 entities", 3, "0.5.0", "plugins:rate-limiting.config.counted_statuses"},
+		{"format4.db.gz", "0.9.0", " 2 entities", 4, "0.8.0", "plugins:firewall"},
 	} {
 		t.Run(c.release, func(t *testing.T) {
 			p := newTestPrefix(t)

@@ -41,6 +41,8 @@ func Queue() fielddef.Field {
 		},
 		fielddef.Field{Name: "concurrency_limit", Type: fielddef.Integer, Default: 1, OneOf: []any{-1, 1}}.
 			Described("1 sends one batch at a time, until an HTTP or gRPC collector has a backlog; -1 always sends concurrently."),
+		fielddef.Field{Name: "max_senders", Type: fielddef.Integer, Default: 512, Between: []float64{1, 512}}.AsExtra().
+			Described("Maximum batches that a node sends at a time. With 1, entries are sent in order."),
 	).Named("queue").Described("Batching and retries.").AsRequired()
 }
 
