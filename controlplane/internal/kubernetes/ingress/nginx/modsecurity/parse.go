@@ -19,7 +19,10 @@ const (
 // unescape removes the escapes that nginx removes from a quoted string. It leaves others, such as \d.
 var unescape = strings.NewReplacer(`\"`, `"`, `\'`, `'`, `\\`, `\`, `\t`, "\t", `\r`, string(carriageReturn), `\n`, string(lineFeed))
 
-var asRegexEscapes = strings.NewReplacer(string(lineFeed), `\n`, string(carriageReturn), `\r`)
+var (
+	asRegexEscapes = strings.NewReplacer(string(lineFeed), `\n`, string(carriageReturn), `\r`)
+	asLineBreaks   = strings.NewReplacer(string(lineFeed), "\n", string(carriageReturn), "\r")
+)
 
 // regexOperator matches the start of an operator that takes a regular expression, which is the default.
 var regexOperator = regexp.MustCompile(`^(?:!?@(?i:rx)\s|![^@]|[^!@])`)
@@ -29,7 +32,7 @@ func parse(text string) ([]seclang.Directive, error) {
 	if strings.ContainsAny(text, lineBreaks) {
 		return nil, errors.New("unexpected private-use character")
 	}
-	lines, err := seclang.Parse(withoutComments(unescape.Replace(text)))
+	lines, err := seclang.Parse(withStrictLayout(unescape.Replace(text)))
 	if err != nil {
 		return nil, err
 	}
@@ -47,41 +50,6 @@ func parse(text string) ([]seclang.Directive, error) {
 		}
 	}
 	return list, nil
-}
-
-// withoutComments removes the comments, which ModSecurity also allows after a directive. Outside quotes, it
-// turns the stand-ins for line breaks into real ones.
-func withoutComments(text string) string {
-	var (
-		out                            strings.Builder
-		inQuotes, inComment, isEscaped bool
-	)
-	previous := '\n'
-	for _, c := range text {
-		switch {
-		case c == lineFeed && !inQuotes:
-			c = '\n'
-		case c == carriageReturn && !inQuotes:
-			c = '\r'
-		}
-
-		switch {
-		case c == '\n':
-			inComment = false
-		case inComment:
-		case c == '#' && !inQuotes && strings.ContainsRune(" \t\n", previous):
-			inComment = true
-		case c == '"' && !isEscaped:
-			inQuotes = !inQuotes
-		}
-
-		if !inComment {
-			out.WriteRune(c)
-		}
-		isEscaped = c == '\\' && !isEscaped
-		previous = c
-	}
-	return out.String()
 }
 
 var directiveName = regexp.MustCompile(`^(?:Sec[A-Z][A-Za-z]+|Include)$`)
