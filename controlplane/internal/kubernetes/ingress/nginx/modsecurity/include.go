@@ -63,7 +63,7 @@ func (t *translation) includeOnce(s statement, file string) {
 	t.included[file] = true
 
 	if file == pluginSetup {
-		t.dropDefaults()
+		t.addSetupDefaults()
 	} else {
 		t.coreSource = s.source
 	}

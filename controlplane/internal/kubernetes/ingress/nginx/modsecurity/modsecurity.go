@@ -79,8 +79,8 @@ type translation struct {
 	// settings holds the values of the directives that have one, by their names in lower case.
 	settings map[string]string
 	rules    []statement
-	// defaults holds the last SecDefaultAction of each phase. Like exceptions, it applies to all rules, wherever it stands.
-	defaults   map[string]statement
+	// defaults holds the SecDefaultAction of each phase. Like exceptions, it applies to all rules, wherever it stands.
+	defaults   map[string]*defaultAction
 	exceptions []statement
 	// included holds the files that have been included.
 	included map[string]bool
@@ -96,7 +96,7 @@ type translation struct {
 // Translate takes blocks in the order in which ModSecurity runs their rules: those of the location, then those of the
 // http block. Its error is an *Error.
 func Translate(blocks []Block) (*Firewall, error) {
-	t := &translation{settings: map[string]string{}, defaults: map[string]statement{}, included: map[string]bool{}}
+	t := &translation{settings: map[string]string{}, defaults: map[string]*defaultAction{}, included: map[string]bool{}}
 	for _, b := range blocks {
 		// The last value counts within a block, but the first between blocks.
 		earlier := maps.Clone(t.settings)
@@ -162,7 +162,7 @@ func (t *translation) firewall() *Firewall {
 
 	f.lines = []statement{{Directive: first}}
 	for _, phase := range slices.Sorted(maps.Keys(t.defaults)) {
-		f.lines = append(f.lines, t.defaults[phase])
+		f.lines = append(f.lines, t.defaults[phase].statement())
 	}
 	f.lines = slices.Concat(f.lines, t.rules, t.exceptions)
 

@@ -91,10 +91,14 @@ var ruleCases = map[string]struct {
 		omitted: "0 RESPONSE-* rules",
 	},
 	"default action first": {blocks: []string{rule + `SecDefaultAction "phase:2,log,deny"`}, want: "SecDefaultAction phase:2,log,deny\n" + rule},
-	"replaced default":     {blocks: []string{`SecDefaultAction "phase:2,log,deny"`, modsecurity.CoreRules}, want: core, omitted: "0 SecDefaultAction"},
-	"equal default":        {blocks: []string{modsecurity.CoreRules, `SecDefaultAction "phase:2,log,pass"`}, want: core},
-	"logs":                 {blocks: []string{"SecDebugLog /tmp/a\nSecAuditLog /dev/stdout\nSecAuditEngine Off"}, omitted: "0 SecAuditLog, SecDebugLog"},
-	"tuning":               {blocks: []string{on, "SecPcreMatchLimit 5"}, omitted: "1 SecPcreMatchLimit"},
+	"replaced default": {
+		blocks:  []string{`SecDefaultAction "phase:2,log,deny,status:423"`, modsecurity.CoreRules},
+		want:    "SecDefaultAction phase:2,status:423,log,auditlog,pass\n" + core,
+		omitted: "0 deny of SecDefaultAction",
+	},
+	"later default": {blocks: []string{modsecurity.CoreRules, `SecDefaultAction "phase:2,deny"`}, want: "SecDefaultAction phase:2,deny\n" + core},
+	"logs":          {blocks: []string{"SecDebugLog /tmp/a\nSecAuditLog /dev/stdout\nSecAuditEngine Off"}, omitted: "0 SecAuditLog, SecDebugLog"},
+	"tuning":        {blocks: []string{on, "SecPcreMatchLimit 5"}, omitted: "1 SecPcreMatchLimit"},
 	"logging action": {
 		blocks:  []string{`SecRule ARGS "@contains bad" "id:1,phase:2,ctl:auditEngine=Off,deny"`},
 		want:    rule,
@@ -134,14 +138,7 @@ func TestRules(t *testing.T) {
 			if diff := cmp.Diff(on+c.want, f.Config["rules"]); diff != "" {
 				t.Errorf("rules (-want +got):\n%s", diff)
 			}
-
-			var omitted string
-			for _, o := range f.Omissions {
-				omitted += o.Source + " " + o.What
-			}
-			if !strings.HasPrefix(omitted, c.omitted) || len(f.Omissions) != min(len(c.omitted), 1) {
-				t.Errorf("omissions = %q, want %q", omitted, c.omitted)
-			}
+			checkOmissions(t, f, c.omitted)
 		})
 	}
 }
@@ -193,7 +190,7 @@ func TestErrorsNameTheBlockAndLine(t *testing.T) {
 		`SecRule ARGS "a`:                                 "a quote is not closed",
 		`SecRule ARGS "a" "id:1,msg:'b"`:                  "the quote after msg",
 		`SecRule ARGS "@contains \n" "id:1,deny"`:         "within quotes",
-		`SecDefaultAction "phase:2,deny"`:                 "SecDefaultAction cannot replace",
+		`SecDefaultAction phase:2 deny`:                   "SecDefaultAction: expected one list",
 		"'; modsecurity_rules_file /a; modsecurity_rules": "expected a directive",
 	} {
 		_, err := translate(modsecurity.CoreRules, "# first\n"+text)

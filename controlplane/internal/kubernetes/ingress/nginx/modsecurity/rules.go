@@ -2,7 +2,6 @@ package modsecurity
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -188,40 +187,4 @@ func (t *translation) addException(s statement) {
 		s.Args[1] = withPluginNames(s.Args[1])
 	}
 	t.exceptions = append(t.exceptions, s)
-}
-
-// addDefault reads a SecDefaultAction.
-func (t *translation) addDefault(s statement) error {
-	actions, err := s.Actions()
-	if err != nil {
-		return err
-	}
-
-	actions = t.supportedActions(s.source, actions)
-	switch phase := phaseOf(actions); {
-	case isLate(phase):
-		t.omit(s.source, s.Name, noResponses)
-	case hasAction(actions, "pass") && !hasAction(actions, "t") && t.included[pluginSetup]: // it has the same default
-	case t.included[pluginSetup]:
-		return s.Errorf("SecDefaultAction cannot replace that of %s", coreSetup)
-	default:
-		s.Directive = withActions(s.Directive, withModSecurityDefaults(actions))
-		t.defaults[phase] = s
-	}
-	return nil
-}
-
-// dropDefaults makes way for the SecDefaultAction of crs-setup.conf, which is pass in both phases.
-func (t *translation) dropDefaults() {
-	for _, phase := range slices.Sorted(maps.Keys(t.defaults)) {
-		s := t.defaults[phase]
-		actions, _ := s.Actions() // addDefault has read them
-		if hasAction(actions, "t") {
-			continue // ModSecurity keeps its transformations, so the plugin must refuse it
-		}
-		if !hasAction(actions, "pass") {
-			t.omit(s.source, s.Name, replacedDefault)
-		}
-		delete(t.defaults, phase)
-	}
 }

@@ -61,7 +61,7 @@ var (
 	noAuditLog      = reason{"because the firewall has no audit or debug log", true}
 	onlyTunes       = reason{"because the firewall needs no such tuning", true}
 	noResponses     = reason{"because responses are not inspected", false}
-	replacedDefault = reason{"because that of crs-setup.conf replaces it", false}
+	replacedDefault = reason{"because a later one replaces it, such as the pass in crs-setup.conf", false}
 	checksAllBodies = reason{"because the limits on bodies apply to all requests of an Ingress", false}
 	renamed         = reason{"which the Core Rule Set 4 calls tx.blocking_paranoia_level or tx.detection_paranoia_level", false}
 )
