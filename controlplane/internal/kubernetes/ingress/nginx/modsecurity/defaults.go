@@ -23,6 +23,7 @@ type defaultAction struct {
 
 // addDefault reads a SecDefaultAction.
 func (t *translation) addDefault(s statement) error {
+	s.Directive = t.withoutFlagMacros(s.source, s.Directive)
 	actions, err := s.Actions()
 	if err != nil {
 		return err

@@ -71,16 +71,18 @@ func (t *translation) addRule(source string, chain []seclang.Directive) error {
 	case bodyErrorVariable.MatchString(chain[0].Args[0]) && hasAction(first, denyingActions...): // and this too
 		number, _ := strconv.Atoi(id) // a rule without an ID cannot be removed
 		t.bodyErrorRules = append(t.bodyErrorRules, number)
+		t.omitFlag(source, chain[0].Args[0])
 		return nil
 	}
 
 	for i, d := range chain {
+		d = t.withoutFlagMacros(source, d)
 		actions, err := d.Actions()
 		if err != nil {
 			return err
 		}
 		if d.Is("SecRule") && len(d.Args) > 0 {
-			d.Args[0] = withPluginNames(d.Args[0])
+			d.Args[0] = t.withoutFlags(source, withPluginNames(d.Args[0]))
 		}
 
 		actions = t.supportedActions(source, actions)
@@ -120,7 +122,7 @@ func (t *translation) supportedActions(source string, actions []seclang.Action) 
 			t.omit(source, text, checksAllBodies)
 			continue
 		case targetAction.MatchString(text):
-			a.Value = withPluginNames(a.Value)
+			a.Value = t.withoutFlags(source, withPluginNames(a.Value))
 		case engineOnAction.MatchString(text):
 			t.turnsOn = true
 		case oldLevelAction.MatchString(text):
@@ -184,7 +186,10 @@ func (t *translation) addException(s statement) {
 	}
 
 	if strings.HasPrefix(strings.ToLower(s.Name), "secruleupdatetarget") && len(s.Args) > 1 {
-		s.Args[1] = withPluginNames(s.Args[1])
+		s.Args[1] = t.withoutFlags(s.source, withPluginNames(s.Args[1]))
+	}
+	if s.Is("SecRuleUpdateActionById") {
+		s.Directive = t.withoutFlagMacros(s.source, s.Directive)
 	}
 	t.exceptions = append(t.exceptions, s)
 }

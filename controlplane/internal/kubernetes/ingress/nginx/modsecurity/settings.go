@@ -58,12 +58,13 @@ type reason struct {
 }
 
 var (
-	noAuditLog      = reason{"because the firewall has no audit or debug log", true}
-	onlyTunes       = reason{"because the firewall needs no such tuning", true}
-	noResponses     = reason{"because responses are not inspected", false}
-	replacedDefault = reason{"because a later one replaces it, such as the pass in crs-setup.conf", false}
-	checksAllBodies = reason{"because the limits on bodies apply to all requests of an Ingress", false}
-	renamed         = reason{"which the Core Rule Set 4 calls tx.blocking_paranoia_level or tx.detection_paranoia_level", false}
+	noAuditLog         = reason{"because the firewall has no audit or debug log", true}
+	onlyTunes          = reason{"because the firewall needs no such tuning", true}
+	noResponses        = reason{"because responses are not inspected", false}
+	replacedDefault    = reason{"because a later one replaces it, such as the pass in crs-setup.conf", false}
+	checksAllBodies    = reason{"because the limits on bodies apply to all requests of an Ingress", false}
+	ownMultipartChecks = reason{"because the firewall has its own checks of multipart bodies, which refuse less", false}
+	renamed            = reason{"which the Core Rule Set 4 calls tx.blocking_paranoia_level or tx.detection_paranoia_level", false}
 )
 
 // droppedDirectives lists the directives that are left out, as patterns in lower case.
