@@ -95,19 +95,13 @@ type firewall struct {
 
 // firewallOf translates and validates equal rules once for all Ingresses.
 var firewallOf = graph.NewFunc("ingress-nginx-firewall", nil, func(v *graph.View, in firewallInput) firewall {
-	translated, err := modsecurity.Translate(in.blocks())
+	validate := func(f *modsecurity.Firewall) error { return v.Validate(firewall{Firewall: *f}.plugin()) }
+
+	translated, err := modsecurity.Translate(in.blocks(), validate)
 	if fault, ok := errors.AsType[*modsecurity.Error](err); ok {
 		return firewall{fault: fault}
 	}
-
-	f := firewall{Firewall: *translated}
-	if f.Mode == modsecurity.Off {
-		return f
-	}
-	if err := v.Validate(f.plugin()); err != nil {
-		f.fault = f.Locate(err)
-	}
-	return f
+	return firewall{Firewall: *translated}
 })
 
 func (f firewall) plugin() graph.Entity {

@@ -3,12 +3,8 @@
 package modsecurity
 
 import (
-	"cmp"
-	"errors"
 	"maps"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
@@ -60,6 +56,7 @@ type Omission struct {
 
 // Error is a fault in a block.
 type Error struct {
+	// Source is "" if the plugin names no line.
 	Source string
 	Err    error
 }
@@ -94,8 +91,8 @@ type translation struct {
 }
 
 // Translate takes blocks in the order in which ModSecurity runs their rules: those of the location, then those of the
-// http block. Its error is an *Error.
-func Translate(blocks []Block) (*Firewall, error) {
+// http block. validate returns the plugin's error for a Config, and may be called several times. The error of Translate is an *Error.
+func Translate(blocks []Block, validate func(*Firewall) error) (*Firewall, error) {
 	t := &translation{settings: map[string]string{}, defaults: map[string]*defaultAction{}, included: map[string]bool{}}
 	for _, b := range blocks {
 		// The last value counts within a block, but the first between blocks.
@@ -105,7 +102,7 @@ func Translate(blocks []Block) (*Firewall, error) {
 		}
 		maps.Copy(t.settings, earlier)
 	}
-	return t.firewall(), nil
+	return t.validFirewall(validate)
 }
 
 func (t *translation) addBlock(b Block) error {
@@ -174,27 +171,4 @@ func (t *translation) firewall() *Firewall {
 	f.HasBodyLimit = t.setBodyFields(f.Config)
 	f.Omissions = t.omissions()
 	return f
-}
-
-var linePrefix = regexp.MustCompile(`\bline (\d+): `)
-
-// Locate turns the plugin's error about a line of Config into one about the line of its block. The Source is "" if it names no line.
-func (f *Firewall) Locate(err error) *Error {
-	message := err.Error()
-	if violation, ok := errors.AsType[*schema.Violation](err); ok {
-		message = cmp.Or(schema.GetString(violation.Fields, "config.rules"), message)
-	}
-
-	match := linePrefix.FindStringSubmatch(message)
-	if match == nil {
-		return &Error{Err: err}
-	}
-	number, _ := strconv.Atoi(match[1]) // it saturates
-	if number < 1 || number > len(f.lines) {
-		return &Error{Err: err}
-	}
-
-	s := f.lines[number-1]
-	_, reason, _ := strings.Cut(message, match[0])
-	return &Error{s.source, s.Errorf("%s", reason)}
 }

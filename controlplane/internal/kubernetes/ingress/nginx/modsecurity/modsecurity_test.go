@@ -26,7 +26,7 @@ func translate(texts ...string) (*modsecurity.Firewall, error) {
 	for i, text := range texts {
 		blocks = append(blocks, modsecurity.Block{Source: fmt.Sprint(i), Text: text})
 	}
-	return modsecurity.Translate(blocks)
+	return modsecurity.Translate(blocks, func(*modsecurity.Firewall) error { return nil })
 }
 
 func mustTranslate(t *testing.T, texts ...string) *modsecurity.Firewall {

@@ -177,10 +177,10 @@ func withActions(d seclang.Directive, actions []seclang.Action) seclang.Directiv
 // responseRuleID matches the IDs of the Core Rule Set's rules for responses.
 var responseRuleID = regexp.MustCompile(`^9(?:5\d|80)\d{3}$`)
 
-// addException reads a directive that removes or updates rules. The plugin refuses to update a rule that it lacks.
+// addException reads a directive that removes or updates rules.
 func (t *translation) addException(s statement) {
 	updatesByID := s.Is("SecRuleUpdateTargetById") || s.Is("SecRuleUpdateActionById")
-	if updatesByID && len(s.Args) > 0 && responseRuleID.MatchString(s.Args[0]) {
+	if updatesByID && len(s.Args) == 2 && responseRuleID.MatchString(s.Args[0]) {
 		t.omit(s.source, s.Name+" "+s.Args[0], noResponses)
 		return
 	}

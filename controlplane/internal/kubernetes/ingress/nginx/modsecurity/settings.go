@@ -64,6 +64,7 @@ var (
 	replacedDefault    = reason{"because a later one replaces it, such as the pass in crs-setup.conf", false}
 	checksAllBodies    = reason{"because the limits on bodies apply to all requests of an Ingress", false}
 	ownMultipartChecks = reason{"because the firewall has its own checks of multipart bodies, which refuse less", false}
+	noSuchRule         = reason{"because no such rule is loaded (the Core Rule Set has version 4)", false}
 	renamed            = reason{"which the Core Rule Set 4 calls tx.blocking_paranoia_level or tx.detection_paranoia_level", false}
 )
 
