@@ -12,6 +12,11 @@ func TestIngressesRunModSecurityRules(t *testing.T) {
 		enforce   = "SecRuleEngine On\nSecAuditLog /dev/stdout\n"
 		denyAdmin = enforce + `SecRule REQUEST_URI "@beginsWith /app/admin" "id:1,phase:1,deny,status:451"`
 		lookahead = enforce + `SecRule ARGS "@rx ^(?!a)" "id:1,phase:1,deny"`
+		lenient   = enforce + `SecDefaultAction "phase:2,log,deny,status:423"
+			SecRule ARGS:a "@streq bad"
+			  "id:1,phase:2,deny,msg:\"Bad, refused\""
+			SecRule MULTIPART_LF_LINE "!@eq 0" "id:2,phase:2,deny"
+			SecRuleUpdateTargetById 910100 "!ARGS:a"`
 	)
 	snippet := func(rules string) string { return fmt.Sprintf("nginx/modsecurity-snippet: %q, ", rules) }
 
@@ -22,6 +27,7 @@ func TestIngressesRunModSecurityRules(t *testing.T) {
 	k.applyRule("enforces", "Prefix", "/", "one", snippet(enforce), "")
 	k.applyRule("target", "ImplementationSpecific", "/app/(.*)", "one", snippet(denyAdmin)+"nginx/rewrite-target: /$1", "")
 	k.applyRule("rewrite", "Prefix", "/", "one", snippet(denyAdmin)+"nginx/configuration-snippet: 'rewrite ^/app(.*) $1 break;'", "")
+	k.applyRule("lenient", "Prefix", "/", "one", snippet(lenient), "")
 	c := newCluster(t, 1, append(k.nginxSettings(), "--kubernetes_nginx_modsecurity=on")...)
 	n := c.nodes[0]
 
@@ -33,6 +39,14 @@ func TestIngressesRunModSecurityRules(t *testing.T) {
 	for _, host := range []string{"target.test", "rewrite.test"} {
 		n.awaitStatus("/app/shop", 200, headers{"Host", host})
 		n.awaitStatus("/app/admin", 451, headers{"Host", host})
+	}
+
+	// What ModSecurity loads is served, and Events name the parts that are left out.
+	n.awaitStatus("/", 200, headers{"Host", "lenient.test"})
+	n.awaitStatus("/?a=bad", 423, headers{"Host", "lenient.test"})
+	n.awaitStatus(injection, 423, headers{"Host", "lenient.test"})
+	for _, part := range []string{"deny of SecDefaultAction", "checks of MULTIPART_LF_LINE", "SecRuleUpdateTargetById 910100"} {
+		k.await("/api/v1/namespaces/default/events", part)
 	}
 
 	// A wrong rule closes its own Ingress until it is repaired.
