@@ -27,6 +27,9 @@ const (
 	plainXMLOnly   = "Sluice reads only XML that declares no entities, in UTF-8 or an encoding like Latin-1"
 	pathIsCut      = "ModSecurity 3.0.9 ends REQUEST_FILENAME at %3F"
 	linesAreJoined = "ModSecurity 3.0.9 drops the line breaks of a multipart field"
+	charsetIs415   = "Sluice responds with 415 to a charset that the rules cannot read"
+	attributesSeen = "Sluice's defaults inspect the attributes of XML"
+	pathIsResolved = "Sluice's rules see the path after its dot segments are resolved"
 	elementNames   = "an array's first element is named 0 in Sluice, and array_0 in ModSecurity"
 )
 
@@ -39,7 +42,7 @@ var firewallDifferences = []firewallDifference{
 	{valuesOnly, decisions{403, 200}, "defaults level2 level4 threshold stock", []string{"Java in an XML comment"}},
 	{valuesOnly, decisions{403, 200}, "defaults stock", []string{"remote include in JSON"}},
 	{valuesOnly, decisions{403, 200}, "level4", []string{
-		"PATCH", "JSON array", "JSON:API", "user.profile", "SOAP", "upload", "harmless in XML", "script tag in an attribute", "script tag as a file's name",
+		"PATCH", "JSON array", "JSON:API", "user.profile", "SOAP", "upload", "harmless in XML", "script tag as a file's name",
 	}},
 
 	{textIsRead, decisions{200, 403}, "defaults level2 threshold", []string{
@@ -74,6 +77,11 @@ var firewallDifferences = []firewallDifference{
 
 	{linesAreJoined, decisions{200, 403}, "defaults level2 stock", []string{"header injection in multipart"}},
 	{linesAreJoined, decisions{200, 403}, "operator", []string{"two lines in a part"}},
+
+	{charsetIs415, decisions{403, 415}, "defaults level2 level4 stock", []string{"unknown charset", "multipart charset"}},
+	{charsetIs415, decisions{200, 415}, "threshold", []string{"unknown charset", "multipart charset"}},
+	{attributesSeen, decisions{200, 403}, "defaults level2 threshold", []string{"script tag in an attribute"}},
+	{pathIsResolved, decisions{200, 403}, "operator", []string{"path with dot segments"}},
 
 	{elementNames, decisions{200, 403}, "operator", []string{"element named 0"}},
 }

@@ -17,8 +17,24 @@ type RuleMatch struct {
 	Message string `json:"message"`
 	// Part is where the rule matched, such as "argument json.items.*.note" or "header Referer".
 	Part string `json:"part"`
-	// Exclusion is the JSON object that stops this match, as an entry of the plugin's config.exclusions.
+	// Exclusion is the JSON object that stops this match, as an entry of the plugin's config.exclusions. For an
+	// argument, it covers the rule's family. It is nil if any exclusion would cover much more than that part.
 	Exclusion json.RawMessage `json:"exclusion"`
+	// RuleExclusion is the one for this rule alone, if Exclusion covers its family.
+	RuleExclusion json.RawMessage `json:"rule_exclusion,omitempty"`
+}
+
+// Advice returns the lines that show an operator the match's exclusions. They stay JSON, which is also YAML.
+func (m *RuleMatch) Advice() []string {
+	if len(m.Exclusion) == 0 || string(m.Exclusion) == "null" {
+		return []string{"no exclusion is offered, because it would need a wildcard for the whole name"}
+	}
+
+	lines := []string{"exclusion: " + string(m.Exclusion)}
+	if len(m.RuleExclusion) > 0 {
+		lines = append(lines, "for this rule alone: "+string(m.RuleExclusion))
+	}
+	return lines
 }
 
 // AddRuleMatch adds a match to the request's record, unless it has [MaxRuleMatches]. A request that succeeds has no record.

@@ -55,16 +55,18 @@ func TestCasesShowExclusionsToPaste(t *testing.T) {
 	)
 
 	wantTexts(t, out, "reason for 403: firewall: ",
-		`rule 942100 matched argument json.items.*.note: "SQL Injection`, `exclusion: {"rule":942100,"argument":"json.items.*.note"}`)
+		`rule 942100 matched argument json.items.*.note: "SQL Injection`,
+		`exclusion: {"tag":"attack-sqli","argument":"json.items.*.note"}`, `for this rule alone: {"rule":942100,"argument":"json.items.*.note"}`)
 }
 
 // A client chooses the names in an exclusion. They must reveal no data, and be safe in a terminal, in a shell's single
 // quotes and in a file with templates.
 func TestCasesShowOnlyPlainNames(t *testing.T) {
 	out := pasteExclusions(t, "",
-		`{path: "/r?`+escapedInjection+`"}`,
-		`{path: "/r?a%1B%5B2J%27%22%FFb=`+escapedInjection+`"}`,
-		`{path: "/r?c%24%7B%7B%20env%20%60DECK_X%60%20%7D%7D=`+escapedInjection+`"}`,
+		`{path: "/r?a_`+escapedInjection+`"}`,
+		`{path: "/r?b_%1B%5B2J%27%22%FF.b=`+escapedInjection+`"}`,
+		`{path: "/r/%1B%5B2J%27/app.log"}`,
+		`{path: "/r?c_%24%7B%7B%20env%20%60DECK_X%60%20%7D%7D=`+escapedInjection+`"}`,
 	)
 
 	if strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }) {
@@ -72,6 +74,16 @@ func TestCasesShowOnlyPlainNames(t *testing.T) {
 	}
 	if found := regexp.MustCompile(`exclusion: .*'.*`).FindString(out); found != "" {
 		t.Errorf("%s ends a shell's quotes", found)
+	}
+}
+
+func TestCasesOfferNoBareWildcard(t *testing.T) {
+	cases := tempFile(t, "cases.yml", `tests: [{name: a, request: {path: "/r?`+escapedInjection+`"}, expect: {status: 200}}]`)
+	out, _ := runCommand(t, 3, "test", "--cases", cases, tempFile(t, "kong.yml", oneRoute+"plugins:\n- name: firewall\n"))
+
+	wantTexts(t, out, "rule 942100 matched argument *", "no exclusion is offered")
+	if strings.Contains(out, "exclusion: ") {
+		t.Errorf("got an exclusion:\n%s", out)
 	}
 }
 

@@ -89,6 +89,15 @@ func (in *inspection) readBody(limit int64) ([]byte, error) {
 }
 
 func (in *inspection) parseBody(format string, body []byte) error {
+	contentType := in.x.Request.Header.Get("Content-Type")
+	isDeclared := in.x.Request.Transcoded == nil // the gateway writes UTF-8
+	if isDeclared && (!namesOnlyReadableCharsets(contentType) || isWideJSON(body)) {
+		in.reportGap(unreadableCharset)
+		if !in.PassUninspected {
+			return nil
+		}
+	}
+
 	v := in.tx.Variables()
 	if format == "" && mediaType(&in.x.Request) == "" && !startsLikeJSON(body) {
 		format = formatForm // as some servers read a body without a type
@@ -111,20 +120,23 @@ func (in *inspection) parseBody(format string, body []byte) error {
 
 	switch format {
 	case formatJSON:
-		if rest := in.addJSON(body); len(rest) > 0 && in.gap == nil {
+		if rest := in.addJSON(fromSingleByte(contentType, body)); len(rest) > 0 && in.gap == nil {
 			in.reportGap(malformed("it is not valid JSON"))
 			in.addText(rest)
 		}
 		return nil
 	case "":
-		in.addUndeclared(body)
+		in.addUndeclared(fromSingleByte(contentType, body))
 		return nil
 	case formatForm:
 		if startsLikeJSON(body) { // as from curl -d, which a lenient server reads as JSON
 			in.addJSON(body)
 		}
 	case formatXML:
-		body = latinToUTF8(body)
+		body = fromSingleByte(contentType, latinToUTF8(body))
+		if in.CoreRuleSet && !in.program.readsAttributes {
+			in.namespaces = countNamespaces(body)
+		}
 	}
 
 	if _, _, err := in.tx.WriteRequestBody(body); err != nil {
@@ -173,6 +185,8 @@ func (in *inspection) checkParsers() {
 		in.reportGap(in.tooManyValues())
 	case v.RequestBodyError().Get() == "1", v.MultipartStrictError().Get() == "1":
 		in.reportGap(malformed("it is not valid " + formatNames[format])) // Coraza's error can quote the body
+	case (format == formatMultipart || format == formatForm) && !in.fieldsAreReadable():
+		in.reportGap(unreadableCharset)
 	case format == formatMultipart && in.multipartTextSize() > in.MaxBodySize:
 		in.reportGap(tooLarge("max_body_size", in.MaxBodySize))
 	case format == formatMultipart && len(v.MultipartName().FindAll()) > in.MaxValues:

@@ -31,6 +31,7 @@ var (
 // bundledFile is a file of rules that comes with the plugin.
 type bundledFile struct {
 	path       string
+	directives []seclang.Directive
 	statements []statement
 }
 
@@ -39,6 +40,8 @@ type bundle struct {
 	setup, apiBefore, apiAfter []statement
 	// core has the Core Rule Set's files in order. Those for responses are empty.
 	core []bundledFile
+	// apiCore returns their statements with the changes of adaptCoreRule.
+	apiCore func() []statement
 }
 
 // bundled parses the bundled rules on first use. They are constant, so an error is a bug.
@@ -52,10 +55,21 @@ var bundled = sync.OnceValue(func() *bundle {
 	for _, name := range paths {
 		file := bundledFile{path: name}
 		if strings.HasPrefix(path.Base(name), "REQUEST-") {
-			file.statements = mustParse(mustRead(name))
+			file.directives = must(seclang.Parse(mustRead(name)))
+			file.statements = must(groupStatements(file.directives))
 		}
 		b.core = append(b.core, file)
 	}
+
+	b.apiCore = sync.OnceValue(func() []statement {
+		var adapted []seclang.Directive
+		for _, file := range b.core {
+			for _, d := range file.directives {
+				adapted = append(adapted, adaptCoreRule(d))
+			}
+		}
+		return must(groupStatements(adapted))
+	})
 	return b
 })
 
@@ -73,22 +87,13 @@ func (b *bundle) include(pattern string) (statements []statement, found bool) {
 	return statements, found
 }
 
-func mustRead(name string) string {
-	text, err := fs.ReadFile(coreruleset.FS, name)
-	if err != nil {
-		panic(fmt.Errorf("read the Core Rule Set: %w", err))
-	}
-	return string(text)
-}
+func mustRead(name string) string { return string(must(fs.ReadFile(coreruleset.FS, name))) }
 
-func mustParse(text string) []statement {
-	directives, err := seclang.Parse(text)
+func mustParse(text string) []statement { return must(groupStatements(must(seclang.Parse(text)))) }
+
+func must[T any](value T, err error) T {
 	if err != nil {
-		panic(fmt.Errorf("parse bundled rules: %w", err))
+		panic(fmt.Errorf("load the bundled rules: %w", err))
 	}
-	statements, err := groupStatements(directives)
-	if err != nil {
-		panic(fmt.Errorf("parse bundled rules: %w", err))
-	}
-	return statements
+	return value
 }

@@ -10,6 +10,7 @@ import (
 
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"github.com/corazawaf/coraza/v3"
+	"github.com/corazawaf/coraza/v3/collection"
 	"github.com/corazawaf/coraza/v3/experimental/plugins"
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/corazawaf/coraza/v3/types"
@@ -22,14 +23,18 @@ import (
 //go:linkname corazaUsesFiles github.com/corazawaf/coraza/v3/internal/environment.HasAccessToFS
 var corazaUsesFiles bool
 
-// checkpointRule calls the inspection between two rules, and ends it on request. It has no ID, so no rule can remove it.
-const checkpointRule = `SecRule REQUEST_METHOD "@checkpoint" "phase:2,pass,nolog,ctl:ruleEngine=Off"`
+// checkpointRule returns a rule that calls the inspection between two others, and ends it on request. It has no ID, so no
+// rule can remove it.
+func checkpointRule(phase int) string {
+	return fmt.Sprintf(`SecRule REQUEST_METHOD "@checkpoint" "phase:%d,pass,nolog,t:none,ctl:ruleEngine=Off"`, phase)
+}
 
 // transaction is what an inspection uses of Coraza's transaction, whose type is internal.
 type transaction interface {
 	types.Transaction
 	operatorCache
 	Variables() plugintypes.TransactionVariables
+	Collection(variables.RuleVariable) collection.Collection
 	Interrupt(*types.Interruption)
 	IsDetectionOnlyInterrupted() bool
 	RemoveRuleByID(id int)

@@ -30,9 +30,11 @@ type removal struct {
 	rules []*rule
 	// covered is nil if the rules are turned off.
 	covered []variables.RuleVariable
-	// parts has the texts around each * of the name, in lower case.
-	parts   []string
+	// name is in lower case.
+	name    wildcard
 	pattern func() *regexp.Regexp
+	// path is nil if the exclusion applies to all.
+	path wildcard
 }
 
 // resolveExclusions takes little time, because it runs for each config while a node applies a change. Only a write refuses an
@@ -52,33 +54,45 @@ func resolveExclusions(exclusions []exclusion, p *program, isWrite bool) ([]remo
 		removals[i] = removal{
 			rules:   selected,
 			covered: covered,
-			parts:   strings.Split(strings.ToLower(name), "*"),
+			name:    newWildcard(strings.ToLower(name)),
 			pattern: sync.OnceValue(func() *regexp.Regexp {
 				return regexp.MustCompile("(?is)^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".*") + "$") // JSON made it valid UTF-8
 			}),
+		}
+		if e.Path != "" {
+			removals[i].path = newWildcard(unescape(e.Path))
 		}
 	}
 	return removals, nil
 }
 
-// matches reports whether a name in lower case is one of the exclusion's.
-func (r *removal) matches(name string) bool {
-	rest, found := strings.CutPrefix(name, r.parts[0])
-	if len(r.parts) == 1 {
+// wildcard is a pattern, as the texts around each of its *.
+type wildcard []string
+
+func newWildcard(pattern string) wildcard { return strings.Split(pattern, "*") }
+
+func (w wildcard) matches(text string) bool {
+	rest, found := strings.CutPrefix(text, w[0])
+	if len(w) == 1 {
 		return found && rest == ""
 	}
 
-	last := len(r.parts) - 1
+	last := len(w) - 1
 	for i := 1; found && i < last; i++ {
-		_, rest, found = strings.Cut(rest, r.parts[i])
+		_, rest, found = strings.Cut(rest, w[i])
 	}
-	return found && strings.HasSuffix(rest, r.parts[last])
+	return found && strings.HasSuffix(rest, w[last])
+}
+
+// coversPath reports whether the exclusion applies to a request. It never does to a path that may lead elsewhere.
+func (r *removal) coversPath(path string) bool {
+	return r.path == nil || r.path.matches(path) && !isAmbiguous(path)
 }
 
 // removeRules applies the exclusions that have no name.
 func (in *inspection) removeRules() {
 	for _, r := range in.removals {
-		if r.covered != nil {
+		if r.covered != nil || !r.coversPath(in.path) {
 			continue
 		}
 		for _, rule := range r.rules {
@@ -99,13 +113,13 @@ func (in *inspection) hideNames(covered []variables.RuleVariable, part collectio
 
 	for i := range in.removals {
 		r := &in.removals[i]
-		if !slices.Equal(r.covered, covered) {
+		if !slices.Equal(r.covered, covered) || !r.coversPath(in.path) {
 			continue
 		}
 
 		var matched []string
 		for lower, name := range names() {
-			if r.matches(lower) {
+			if r.name.matches(lower) {
 				matched = append(matched, name)
 			}
 		}
@@ -137,8 +151,8 @@ func (e *exclusion) target() (covered []variables.RuleVariable, name string, _ e
 	switch {
 	case e.Rule != 0 && e.Tag != "":
 		return nil, "", errors.New("expected only one of rule and tag")
-	case name == "" && e.Rule == 0 && e.Tag == "":
-		return nil, "", errors.New("expected a rule, tag, argument, header or cookie")
+	case name == "" && e.Rule == 0 && e.Tag == "" && e.Path == "":
+		return nil, "", errors.New("expected a rule, tag, argument, header, cookie or path")
 	case name == "":
 		return nil, "", nil
 	case name == e.Argument:

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -80,7 +81,7 @@ func TestWrongExclusions(t *testing.T) {
 	}
 
 	for e, want := range map[exclusion]string{
-		{}:                                 "expected a rule, tag, argument, header or cookie",
+		{}:                                 "expected a rule, tag, argument, header, cookie or path",
 		{Rule: 942100, Tag: "attack-sqli"}: "expected only one of rule and tag",
 		{Argument: "a", Cookie: "a"}:       "expected only one of argument, header and cookie",
 		{Rule: 1}:                          "no rule has this ID or tag",
@@ -123,6 +124,12 @@ func TestShownExclusionsWork(t *testing.T) {
 		for _, match := range refusal.RuleMatches() {
 			exclusions = append(exclusions, match.Exclusion)
 		}
+		if slices.ContainsFunc(exclusions, func(e json.RawMessage) bool { return e == nil }) {
+			if !strings.Contains(request.Body+request.Path, secret+`"`) && !strings.HasSuffix(request.Path, secret+"=1") {
+				t.Errorf("%+v: got %s, want an exclusion for each match", request, toJSON(refusal.RuleMatches()))
+			}
+			continue // the secret is the name
+		}
 		if r := newFirewall(t, object{"exclusions": exclusions}).Do(request); !r.Called {
 			t.Errorf("%+v with %s: got %d (%s), want it to pass", request, exclusions, r.Status, r.Exchange.Ending.Reason)
 		}
@@ -130,25 +137,113 @@ func TestShownExclusionsWork(t *testing.T) {
 }
 
 func TestSafeName(t *testing.T) {
+	// A leading ! marks a result that is too wide to offer.
 	for name, want := range map[string]string{
-		"json.shippingAddress.line1":           "json.shippingAddress.line1",
-		"X-Forwarded-For":                      "X-Forwarded-For",
-		"userIDs":                              "userIDs",
-		"oauth2token":                          "oauth2token",
-		"first name":                           "first name",
-		"größe":                                "größe",
+		"json.shippingAddress.line1":           "",
+		"json.Messages.HTMLPart":               "",
+		"json.bodyHTMLText":                    "",
+		"json.s3Key.base64Data":                "",
+		"json.本文":                              "",
+		"json.顧客ID":                            "",
+		"json.संदेश":                           "",
+		"json.текстСообщения":                  "",
+		"X-Forwarded-For":                      "",
+		"userIDs":                              "",
+		"oauth2token":                          "",
+		"first name":                           "",
+		"größe":                                "",
+		"$filter":                              "",
 		"_ga_X1Y2Z3":                           "_ga_*",
-		"$filter":                              "$filter",
 		"json.items.12.note":                   "json.items.*.note",
+		"json.tags.3":                          "json.tags.*",
 		"items[3][note]":                       "items[*][note]",
-		"json.users.ann@example.com.note":      "json.users.*",
-		"eyJhbGciOiJIUzI1NiJ9.e30.abc":         "*",
-		"550e8400-e29b-41d4-a716-446655440000": "*",
-		"":                                     "*",
-		strings.Repeat("abc.", 100):            strings.Repeat("abc.", 32) + "*",
+		"items[a1b2c3][note]":                  "items[*[note]",
+		"json.users.ann@example.com.note":      "json.users.*.note",
+		"json.users.a1b2c3":                    "!json.users.*",
+		"json.7":                               "!json.*",
+		`{"note":"hi"}`:                        "!*",
+		"eyJhbGciOiJIUzI1NiJ9.e30.a1b2c3":      "!*",
+		"550e8400-e29b-41d4-a716-446655440000": "!*",
+		"":                                     "!*",
+		strings.Repeat("abc.", 100):            "!" + strings.Repeat("abc.", 32) + "*",
 	} {
-		if got := safeName(name); got != want {
+		got, isNarrow := safeName(name)
+		if !isNarrow {
+			got = "!" + got
+		}
+		if want = cmp.Or(want, name); got != want {
 			t.Errorf("safeName(%q) = %q, want %q", name, got, want)
+		}
+	}
+}
+
+// What is shown of a name or a path matches it, and has hardly any of a random token.
+func TestSafeNamesMatchAndHideTokens(t *testing.T) {
+	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+	random := rand.New(rand.NewPCG(5, 6))
+	shown := 0
+
+	for range 2000 {
+		token := make([]byte, 20+random.IntN(20))
+		for i := range token {
+			token[i] = letters[random.IntN(len(letters))]
+		}
+		parts := []string{"json", "items", "7", string(token), "HTMLPart"}
+		random.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
+
+		name := strings.Join(parts, ".")
+		path := "/" + strings.Join(parts, "/")
+		safe, _ := safeName(name)
+		safeURL, _ := safePath(path)
+		if !newWildcard(safe).matches(name) || !newWildcard(safeURL).matches(path) {
+			t.Errorf("%q and %q do not match %q and %q", safe, safeURL, name, path)
+		}
+		if strings.Contains(safe+safeURL, string(token)) {
+			shown++
+		}
+	}
+
+	if shown > 10 {
+		t.Errorf("%d of 2,000 tokens are shown, want at most 10", shown)
+	}
+}
+
+func TestOfferedExclusions(t *testing.T) {
+	for _, test := range []struct {
+		request         pdktest.Request
+		first, ruleOnly string
+	}{
+		{
+			post(jsonType, toJSON(object{"HTMLPart": scriptAttack})),
+			`{"tag":"attack-xss","argument":"json.HTMLPart"}`, `{"rule":941100,"argument":"json.HTMLPart"}`,
+		},
+		{get("/", "Cookie", "id="+sqlAttack), `{"rule":942100,"cookie":"id"}`, ""},
+		{get("/files/17/app.log"), `{"rule":920440,"path":"/files/*/app.log"}`, ""},
+		{send("PROPFIND", "/dav/", "", ""), `{"rule":911100,"path":"/dav/"}`, ""},
+		{post("text/xml", `<a n="`+sqlAttack+`"/>`), `{"rule":942100,"path":"/orders"}`, ""},
+		{post(jsonType, toJSON(object{"x1y2z3": sqlAttack})), "", ""},
+		{send("PROPFIND", "/17", "", ""), "", ""},
+	} {
+		matches := newFirewall(t, nil).Do(test.request).Exchange.RuleMatches()
+		if len(matches) == 0 || string(matches[0].Exclusion) != test.first || string(matches[0].RuleExclusion) != test.ruleOnly {
+			t.Errorf("%+v: got %s, want first %s and %s", test.request, toJSON(matches), test.first, test.ruleOnly)
+		}
+	}
+}
+
+func TestExclusionsOfPaths(t *testing.T) {
+	p := newFirewall(t, object{"exclusions": []object{
+		{"rule": 920440, "path": "/logs/*"}, {"path": "/raw/*"}, {"tag": "attack-sqli", "argument": "q", "path": "/my notes"},
+	}})
+	attack := "?" + query("q", sqlAttack)
+
+	for target, passes := range map[string]bool{
+		"/logs/app.log": true, "//%6Cogs/a/app.log": true, "/app.log": false, "/LOGS/app.log": false, "/logs/a" + attack: false,
+		"/my%20notes" + attack: true, "/my%20notes/1" + attack: false, "/my%20notes?" + query("r", sqlAttack): false,
+		"/raw/a" + attack: true, "/raw/../a" + attack: false, "/raw/..%2Fa" + attack: false, "/raw/..;/a" + attack: false, "/raw/..%5Ca" + attack: false,
+	} {
+		if r := p.Do(get(target)); r.Called != passes {
+			t.Errorf("%s: got %d (%s), want it to pass: %t", target, r.Status, r.Exchange.Ending.Reason, passes)
 		}
 	}
 }

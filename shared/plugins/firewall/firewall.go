@@ -4,6 +4,7 @@ package firewall
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -38,9 +39,11 @@ type plugin struct {
 	config
 	rules    *ruleSet
 	removals []removal
-	turns    *turns
-	counts   *counts
-	log      hclog.Logger
+	// graphQLPaths is config.graphql_paths in lower case.
+	graphQLPaths []wildcard
+	turns        *turns
+	counts       *counts
+	log          hclog.Logger
 	// passive means that the config refuses no request.
 	passive bool
 }
@@ -73,6 +76,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		counts:   env.Shared(countsKey, func() any { return newCounts() }).(*counts),
 		log:      env.Logger(),
 		passive:  pdk.IsLogOnly(env) || !program.canRefuse,
+	}
+	for _, path := range c.GraphQLPaths {
+		p.graphQLPaths = append(p.graphQLPaths, newWildcard(strings.ToLower(strings.TrimSuffix(path, "/"))))
 	}
 
 	// Compiling here would delay the rest of the node's configuration, which may revoke access.

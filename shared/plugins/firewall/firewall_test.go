@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,22 +28,33 @@ func TestEveryPartIsInspected(t *testing.T) {
 func TestDefaultsPassAPIRequests(t *testing.T) {
 	p := newFirewall(t, nil)
 	for name, request := range map[string]pdktest.Request{
-		"PUT":                  send("PUT", "/orders/1", jsonType, `{"id":1}`),
-		"PATCH":                send("PATCH", "/orders/1", "application/merge-patch+json", `{"note":null}`),
-		"JSON Patch":           send("PATCH", "/orders/1", "application/json-patch+json", `[{"op":"replace","path":"/a/b","value":1}]`),
-		"DELETE":               send("DELETE", "/orders/1", "", ""),
-		"POST without a body":  {Method: "POST", Path: "/orders/1/cancel", Header: get("").Header},
-		"no headers":           {Path: "/health"},
-		"address as host":      {Path: "/", Host: "10.0.0.1:8000", Header: get("").Header},
-		"gRPC":                 post("application/grpc+proto", "\x00\x00\x00\x00\x02\x08\x01"),
-		"CSV":                  post("text/csv; charset=utf-8; header=present", "id,name\n1,Ann\n2,Bo\n"),
-		"JSON:API":             post(`application/vnd.api+json; ext="https://jsonapi.org/ext/atomic"`, `{"data":{"type":"orders"}}`),
-		"GraphQL":              send("POST", "/graphql", jsonType, `{"query":"query Q($id: ID!) { user(id: $id) { id name posts(first: 10) { id } } }"}`),
-		"user.profile":         post(jsonType, `{"user":{"profile":{"name":"Ann"}},"user.profile":1}`),
-		"list of fields":       get("/users?fields=user.profile,user.name"),
-		"dotted method":        get("/api/users.profile.get"),
-		"e-mail in the path":   get("/users/ann@example.com"),
-		"OData":                get("/orders?$top=5&$skip=10&$count=true"),
+		"PUT":                 send("PUT", "/orders/1", jsonType, `{"id":1}`),
+		"PATCH":               send("PATCH", "/orders/1", "application/merge-patch+json", `{"note":null}`),
+		"JSON Patch":          send("PATCH", "/orders/1", "application/json-patch+json", `[{"op":"replace","path":"/a/b","value":1}]`),
+		"DELETE":              send("DELETE", "/orders/1", "", ""),
+		"POST without a body": {Method: "POST", Path: "/orders/1/cancel", Header: get("").Header},
+		"no headers":          {Path: "/health"},
+		"address as host":     {Path: "/", Host: "10.0.0.1:8000", Header: get("").Header},
+		"gRPC":                post("application/grpc+proto", "\x00\x00\x00\x00\x02\x08\x01"),
+		"CSV":                 post("text/csv; charset=utf-8; header=present", "id,name\n1,Ann\n2,Bo\n"),
+		"JSON:API":            post(`application/vnd.api+json; ext="https://jsonapi.org/ext/atomic"`, `{"data":{"type":"orders"}}`),
+		"GraphQL":             send("POST", "/graphql", jsonType, `{"query":"query Q($id: ID!) { user(id: $id) { id name posts(first: 10) { id } } }"}`),
+		"user.profile":        post(jsonType, `{"user":{"profile":{"name":"Ann"}},"user.profile":1}`),
+		"list of fields":      get("/users?fields=user.profile,user.name"),
+		"dotted method":       get("/api/users.profile.get"),
+		"e-mail in the path":  get("/users/ann@example.com"),
+		"OData":               get("/orders?$top=5&$skip=10&$count=true"),
+		"OData's prefixes":    get("/orders?$expand=items($filter=paid;$top=2)&$orderby=items/$count&$select=id&$index=1"),
+		"OData's filter":      get("/orders?" + query("$filter", "year(Date) eq 2010 and Name in ('Milk', 'Tea') or Items/any(i: i/Price gt 6)")),
+		"git":                 get("/shop.git/info/refs?service=git-upload-pack"),
+		"Vault":               get("/v1/sys/mounts"),
+		"longer word":         get("/com.example.environment/config.platform"),
+		"numbered lines":      post(jsonType, toJSON(object{"note": "Steps\n1. Delete my account\n2. Create a new one"})),
+		"URL before ?":        post(jsonType, toJSON(object{"avatar_url": "https://example.com/u/1?"})),
+		"accent in a query":   get("/?" + query("payload", `{"name":"Ren\u00e9e"}`)),
+		"GraphQL comment":     send("POST", "/graphql", jsonType, toJSON(object{"query": "# The newest first\n{ orders(first: 5) { id } }"})),
+		"SOAP": post("text/xml", `<s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/" s:encodingStyle="http://schemas.xmlsoap.org/soap/encoding/">`+
+			`<s:Body><Get xmlns="http://localhost/ws"><p xmlns="http://www.w3.org/1999/xhtml" type="xsd:string">a</p></Get></s:Body></s:Envelope>`),
 		"escaped accent":       post(formType, query("payload", `{"name":"Ren\u00e9e"}`)),
 		"resumed upload":       post("application/octet-stream", "\x89PNG", "Content-Range", "bytes 0-3/8", "Expect", "100-continue"),
 		"HTML in a form":       upload("<html>Dear {{name}}</html>", ""),
@@ -60,20 +72,35 @@ func TestDefaultsPassAPIRequests(t *testing.T) {
 func TestDefaultsKeepProtection(t *testing.T) {
 	p := newFirewall(t, nil)
 	for name, request := range map[string]pdktest.Request{
-		"TRACE":                 send("TRACE", "/", "", ""),
-		"dotfile in a path":     get("/home/ann/.profile"),
-		"dotfile in a value":    get("/download?" + query("file", "/home/ann/.profile")),
-		"system file":           post(jsonType, `{"file":"/etc/shadow"}`),
-		"backup file":           get("/index.php.bak"),
-		"method override":       get("/orders", "X-HTTP-Method-Override", "DELETE"),
-		"bad Content-Type":      post("application/json; %{x}", "{}"),
-		"escaped ASCII":         post(formType, query("payload", `\u0061lert`)),
-		"split response":        get("/login?" + query("next", "/ HTTP/1.1 200 OK")),
-		"name in a file's name": uploadAs("a.pdf';filename='a.php", "", ""),
-		"JSON before a NUL":     post("image/png", toJSON(object{"note": sqlAttack})+"\x00"),
-		"lenient JSON":          post("image/png", `{"a":NaN,"note":"`+scriptAttack+`"}`),
-		"MongoDB operator":      get("/users?" + query("name[$ne]", "1")),
-		"SQL as GraphQL":        send("POST", "/graphql", jsonType, toJSON(object{"query": sqlAttack})),
+		"TRACE":                      send("TRACE", "/", "", ""),
+		"dotfile in a path":          get("/home/ann/.profile"),
+		"dotfile in a value":         get("/download?" + query("file", "/home/ann/.profile")),
+		"system file":                post(jsonType, `{"file":"/etc/shadow"}`),
+		"backup file":                get("/index.php.bak"),
+		"method override":            get("/orders", "X-HTTP-Method-Override", "DELETE"),
+		"bad Content-Type":           post("application/json; %{x}", "{}"),
+		"escaped ASCII":              post(formType, query("payload", `\u0061lert`)),
+		"split response":             get("/login?" + query("next", "/ HTTP/1.1 200 OK")),
+		"name in a file's name":      uploadAs("a.pdf';filename='a.php", "", ""),
+		"JSON before a NUL":          post("image/png", toJSON(object{"note": sqlAttack})+"\x00"),
+		"lenient JSON":               post("image/png", `{"a":NaN,"note":"`+scriptAttack+`"}`),
+		"MongoDB operator":           get("/users?" + query("name[$ne]", "1")),
+		"SQL as a filter":            get("/orders?" + query("$filter", "1)union(select(password)from(users))")),
+		"SQL in a filter's string":   get("/orders?" + query("$filter", "1' or '1'='1")),
+		"SQL in a second filter":     get("/orders?$filter=a+eq+1&" + query("$filter", sqlAttack)),
+		"operator in JSON":           post(jsonType, `{"name":{"$gt":""}}`),
+		"operator in a text":         get("/users?" + query("where", `{"name":{"$regex":"a"}}`)),
+		"git's files":                get("/shop.git/.git/config"),
+		"extension .env":             get("/prod.env"),
+		"variant of a file":          get("/a/.ENV.local"),
+		"dump":                       get("/backup.sql.gz"),
+		"kernel's files":             get("/sys/kernel/notes"),
+		"an assistant's files":       get("/.claude/settings"),
+		"include before ?":           get("/?" + query("page", "https://example.com/a.txt?")),
+		"SQL on a later line":        post(jsonType, toJSON(object{"note": "a\n' union select password from users --"})),
+		"command on a later line":    post(jsonType, toJSON(object{"note": "a\ncat /etc/passwd"})),
+		"address beside a namespace": post("text/xml", `<a xmlns="http://localhost/ws" href="http://localhost/ws"/>`),
+		"SQL as GraphQL":             send("POST", "/graphql", jsonType, toJSON(object{"query": sqlAttack})),
 	} {
 		if r := p.Do(request); r.Status != 403 {
 			t.Errorf("%s: got %d, want 403", name, r.Status)
@@ -142,5 +169,18 @@ func BenchmarkInspection(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// Every entry of the lists that the defaults turn into patterns is still refused as a name of its own.
+func TestRestrictedFilesStayRefused(t *testing.T) {
+	for _, list := range []string{"restricted-files.data", "ai-critical-artifacts.data"} {
+		pattern := regexp.MustCompile(wholeNamesPattern(list))
+		for line := range strings.Lines(mustRead(coreFolder + "/" + list)) {
+			entry := strings.TrimSpace(line)
+			if entry != "" && entry[0] != '#' && !pattern.MatchString("/"+strings.TrimPrefix(entry, "/")) {
+				t.Errorf("%s: the pattern misses %s", list, entry)
+			}
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package firewall
 
 import (
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,40 +8,54 @@ import (
 	"github.com/corazawaf/coraza/v3/types/variables"
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/lexer"
+	"github.com/vektah/gqlparser/v2/parser"
 )
 
-// graphQLArgument is the name under which the rules see each string of a GraphQL document.
-const graphQLArgument = "graphql.string"
+// The names under which the rules see each string and each comment of a GraphQL document.
+const (
+	graphQLString  = "graphql.string"
+	graphQLComment = "graphql.comment"
+)
+
+// maxGraphQLTokens bounds the memory and the depth of the parser. A longer document is inspected as any other text.
+const maxGraphQLTokens = 15_000
 
 var (
-	// graphQLEndpoints are the last segments of the paths that serve GraphQL. A client can send any header to any path, so no header counts.
-	graphQLEndpoints = []string{"graphql", "graphql.json", "gql"}
 	// graphQLDocuments matches the arguments that hold a document: in a URL, in JSON, in a batch, or as the body.
 	graphQLDocuments = regexp.MustCompile(`(?i)^(?:query|json\.(?:[0-9]+\.)?query|` + textArgument + `)$`)
 	// graphQLTags select the rules that take GraphQL's syntax for SQL or for a shell's.
 	graphQLTags = []string{"attack-sqli", "attack-rce"}
 )
 
-// inspectGraphQL shows the rules for SQL and commands only the strings of GraphQL documents. The other rules still see the whole documents.
+// inspectGraphQL shows the rules for SQL and commands only the strings and comments of GraphQL documents. The other rules
+// still see the whole documents. A client can send any header to any path, so only the path counts.
 func (in *inspection) inspectGraphQL() {
-	if !in.CoreRuleSet || !slices.Contains(graphQLEndpoints, strings.ToLower(path.Base(in.x.Request.Path))) {
+	path := strings.ToLower(strings.TrimSuffix(in.path, "/"))
+	isEndpoint := slices.ContainsFunc(in.graphQLPaths, func(w wildcard) bool { return w.matches(path) })
+	if !in.CoreRuleSet || !isEndpoint || isAmbiguous(in.path) {
 		return
 	}
 
-	var texts []string
+	var texts []lexer.Token
 	for _, document := range in.tx.Variables().Args().FindRegex(graphQLDocuments) {
-		var isValid bool
-		if texts, isValid = appendStrings(texts, document.Value(), in.MaxValues); !isValid {
+		source := &ast.Source{Input: document.Value()}
+		if parsed, err := parser.ParseQueryWithTokenLimit(source, maxGraphQLTokens); err != nil || len(parsed.Operations) == 0 {
+			return
+		}
+
+		texts = appendTexts(texts, source)
+		if len(texts) > in.MaxValues {
+			in.reportGap(in.tooManyValues())
 			return
 		}
 	}
-	if len(texts) > in.MaxValues {
-		in.reportGap(in.tooManyValues())
-		return
-	}
 
 	for _, text := range texts {
-		in.addValue(graphQLArgument, text)
+		if text.Kind == lexer.Comment {
+			in.addValue(graphQLComment, strings.TrimPrefix(text.Value, "#"))
+		} else {
+			in.addValue(graphQLString, text.Value)
+		}
 	}
 	for _, tag := range graphQLTags {
 		for _, r := range in.program.tagged[tag] {
@@ -51,19 +64,16 @@ func (in *inspection) inspectGraphQL() {
 	}
 }
 
-// appendStrings appends the strings of a document, until there are more than limit. It reports whether all tokens were GraphQL's.
-func appendStrings(texts []string, document string, limit int) (_ []string, isValid bool) {
-	tokens := lexer.New(&ast.Source{Input: document})
-	for len(texts) <= limit {
+// appendTexts appends the strings and the comments of a valid document.
+func appendTexts(texts []lexer.Token, source *ast.Source) []lexer.Token {
+	tokens := lexer.New(source)
+	for {
 		token, err := tokens.ReadToken()
 		switch {
-		case err != nil:
-			return nil, false
-		case token.Kind == lexer.EOF:
-			return texts, true
-		case token.Kind == lexer.String, token.Kind == lexer.BlockString:
-			texts = append(texts, token.Value)
+		case err != nil, token.Kind == lexer.EOF:
+			return texts
+		case token.Kind == lexer.String, token.Kind == lexer.BlockString, token.Kind == lexer.Comment:
+			texts = append(texts, token)
 		}
 	}
-	return texts, true
 }

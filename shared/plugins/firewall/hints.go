@@ -1,6 +1,9 @@
 package firewall
 
 import (
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -13,6 +16,15 @@ var Hints = schema.Hints{
 	Multiline: layout.Paths("rules"),
 	Groups: []schema.FieldGroup{
 		layout.Group("Rules", "rules core_rule_set"),
-		layout.Group("Bodies and limits", "inspect_body max_* pass_uninspected"),
+		layout.Group("Bodies and limits", "inspect_body graphql_paths max_* pass_uninspected"),
 	},
+	Rules: []schema.Rule{schema.IgnoredValues("rules", whyNoRules)},
+}
+
+func whyNoRules(text string) string {
+	directives, err := seclang.Parse(text)
+	if err != nil || len(directives) > 0 || strings.TrimSpace(text) == "" {
+		return ""
+	}
+	return "it has only comments; in YAML, use | and not >, which joins the lines"
 }

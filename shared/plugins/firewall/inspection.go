@@ -21,16 +21,23 @@ type inspection struct {
 	program *program
 	tx      transaction
 	turn    turnHolder
+	// path is the request's, normalized and decoded.
+	path string
+	// namespaces counts the declarations of each namespace in an XML body.
+	namespaces map[string]int
 
 	// gap is the first reason why a part of the request is not inspected, or nil.
 	gap *gap
-	// checkedParsers is set once the outcome of Coraza's parsers has been checked.
-	checkedParsers bool
+	// awaitsParsers is set from the start of phase 2 until the outcome of Coraza's parsers has been checked.
+	awaitsParsers bool
 	// exactNames counts towards maxExactNames.
 	exactNames int
 	// stopped is why a checkpoint has ended the inspection early, or nil.
 	stopped error
 }
+
+// traversalRule is the rule of the Core Rule Set that judges the dot segments of a path.
+const traversalRule = 930110
 
 // gap is a reason why a part of a request cannot be inspected.
 type gap struct {
@@ -44,6 +51,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	in := &inspection{
 		plugin: p,
 		x:      x,
+		path:   decodePath(x.Request.Path),
 		turn:   turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), isTotal: p.passive, key: flowKey{client: clientOf(x)}},
 	}
 	defer in.close()
@@ -101,9 +109,15 @@ func (in *inspection) run() error {
 
 	in.addRequest()
 	in.configure()
-	in.tx.ProcessRequestHeaders()
+	if isAmbiguous(in.path) && in.program.rules[traversalRule] == nil {
+		in.reportGap(gap{http.StatusBadRequest, "malformed", "the path cannot be inspected: servers disagree on its dot segments"})
+	}
+
+	if !in.tx.IsInterrupted() {
+		in.tx.ProcessRequestHeaders()
+	}
 	if in.isDecided() {
-		return nil
+		return in.stopped
 	}
 
 	if in.hasBody() && in.tx.IsRequestBodyAccessible() {
@@ -117,6 +131,7 @@ func (in *inspection) run() error {
 		}
 	}
 
+	in.awaitsParsers = true
 	if _, err := in.tx.ProcessRequestBody(); err != nil {
 		return fmt.Errorf("inspect body: %w", err)
 	}
@@ -141,11 +156,7 @@ func (in *inspection) addRequest() {
 	tx.ProcessConnection(q.Client.Addr().Unmap().String(), int(q.Client.Port()), q.Local.Addr().Unmap().String(), int(q.Local.Port()))
 	tx.SetServerName(strings.Clone(pdk.HostName(q.Host)))
 
-	target := strings.Clone(q.RawPath)
-	if q.HasQuery {
-		target += "?" + q.RawQuery
-	}
-	tx.ProcessURI(target, strings.Clone(q.Method), q.Protocol())
+	in.addURL()
 
 	if q.Host != "" {
 		tx.AddRequestHeader("Host", strings.Clone(q.Host))
@@ -168,11 +179,12 @@ func (in *inspection) isDecided() bool {
 	})
 }
 
-// checkpoint runs before each costly rule of phase 2, and reports whether the inspection continues.
+// checkpoint runs before each costly rule, and reports whether the inspection continues.
 func (in *inspection) checkpoint() bool {
-	if !in.checkedParsers {
-		in.checkedParsers = true
+	if in.awaitsParsers {
+		in.awaitsParsers = false
 		in.checkParsers()
+		in.hideNamespaces()
 		in.inspectGraphQL()
 		in.hideNames(argumentVariables, in.tx.Variables().ArgsPostNames())
 	}

@@ -1,9 +1,8 @@
 package firewall
 
 import (
-	"cmp"
+	"bytes"
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,15 +16,16 @@ import (
 // scoringTag marks the rules that compare the anomaly score with the threshold. They detect nothing themselves.
 const scoringTag = "anomaly-evaluation"
 
-// Length limits of the texts in a pdk.RuleMatch, in bytes.
-const (
-	maxMessage = 200
-	maxName    = 128
-)
+// maxMessage is the length limit of a rule's message in a pdk.RuleMatch, in bytes.
+const maxMessage = 200
+
+// maxCandidates bounds the matches from which those of a record are chosen.
+const maxCandidates = 10 * pdk.MaxRuleMatches
 
 // recordMatches counts the rules that matched, and adds them to the request's record. It returns a summary, or "" if there are none.
 func (in *inspection) recordMatches() string {
 	var ids []string
+	var matches []pdk.RuleMatch
 	for _, m := range in.tx.MatchedRules() {
 		r := in.program.rules[m.Rule().ID()]
 		if r == nil || !in.isWorthReporting(m, r) {
@@ -35,8 +35,13 @@ func (in *inspection) recordMatches() string {
 		in.counts.addMatch(r.id)
 		if len(ids) < pdk.MaxRuleMatches {
 			ids = append(ids, strconv.Itoa(r.id))
-			in.recordParts(m, r)
 		}
+		if len(matches) < maxCandidates {
+			matches = append(matches, in.describeMatches(m, r)...)
+		}
+	}
+	for _, m := range newExclusionsFirst(matches) {
+		in.x.AddRuleMatch(m)
 	}
 
 	var summary string
@@ -72,27 +77,61 @@ func (in *inspection) number(name string) (n int) {
 	return n
 }
 
-// recordParts adds one match for each exclusion that it takes to stop a rule.
-func (in *inspection) recordParts(m types.MatchedRule, r *rule) {
+// newExclusionsFirst moves the matches that repeat an exclusion to the end, where a full record leaves them out.
+func newExclusionsFirst(matches []pdk.RuleMatch) []pdk.RuleMatch {
+	var first, repeated []pdk.RuleMatch
+	for _, m := range matches {
+		if slices.ContainsFunc(first, func(f pdk.RuleMatch) bool { return bytes.Equal(f.Exclusion, m.Exclusion) }) {
+			repeated = append(repeated, m)
+		} else {
+			first = append(first, m)
+		}
+	}
+	return append(first, repeated...)
+}
+
+// describeMatches returns one match for each exclusion that it takes to stop a rule.
+func (in *inspection) describeMatches(m types.MatchedRule, r *rule) (matches []pdk.RuleMatch) {
+	message := strings.ToValidUTF8(r.message[:min(len(r.message), maxMessage)], "")
+
 	var seen []exclusion
 	for _, data := range decisiveData(m.MatchedDatas()) {
-		part, e := describePart(data)
-		if r.counts {
+		part, e, isNarrow := describePart(data)
+		if r.counts || e == (exclusion{}) {
 			e = exclusion{}
+			e.Path, isNarrow = safePath(in.path)
+			isNarrow = isNarrow && !isAmbiguous(in.path)
 		}
 		e.Rule = r.id
 
 		if slices.Contains(seen, e) {
 			continue
 		}
-		if seen = append(seen, e); len(seen) > pdk.MaxRuleMatches {
-			return
+		seen = append(seen, e)
+		if len(seen) > pdk.MaxRuleMatches {
+			break
 		}
 
-		encoded, _ := json.Marshal(e) // it has only numbers and strings
-		message := strings.ToValidUTF8(r.message[:min(len(r.message), maxMessage)], "")
-		in.x.AddRuleMatch(pdk.RuleMatch{Rule: r.id, Message: message, Part: part, Exclusion: encoded})
+		match := pdk.RuleMatch{Rule: r.id, Message: message, Part: part}
+		if isNarrow {
+			match.Exclusion, match.RuleExclusion = offer(e, r)
+		}
+		matches = append(matches, match)
 	}
+	return matches
+}
+
+// offer returns the exclusion to try first, and that of the rule alone if it differs. A member that one rule of a family
+// matches, such as free text, soon matches the next.
+func offer(e exclusion, r *rule) (first, ruleAlone json.RawMessage) {
+	ruleAlone, _ = json.Marshal(e) // it has only numbers and strings
+	family := slices.IndexFunc(r.tags, func(tag string) bool { return strings.HasPrefix(tag, "attack-") && len(tag) < maxName })
+	if e.Argument == "" || family < 0 {
+		return ruleAlone, nil
+	}
+
+	first, _ = json.Marshal(exclusion{Tag: r.tags[family], Argument: e.Argument})
+	return first, ruleAlone
 }
 
 // decisiveData returns what the first rule of a chain matched. If that rule only collects candidates, such as all headers,
@@ -122,18 +161,18 @@ func decisiveData(all []types.MatchData) []types.MatchData {
 	return named
 }
 
-// describePart returns where a rule matched, and the exclusion for that part, without a rule.
-func describePart(data types.MatchData) (part string, e exclusion) {
+// describePart returns where a rule matched, and the exclusion for that part if it has a name. See safeName for isNarrow.
+func describePart(data types.MatchData) (part string, e exclusion, isNarrow bool) {
 	variable := data.Variable()
-	name := safeName(data.Key())
+	name, isNarrow := safeName(data.Key())
 
 	switch {
 	case slices.Contains(argumentVariables, variable):
-		return "argument " + name, exclusion{Argument: name}
+		return "argument " + name, exclusion{Argument: name}, isNarrow
 	case slices.Contains(headerVariables, variable):
-		return "header " + name, exclusion{Header: name}
+		return "header " + name, exclusion{Header: name}, isNarrow
 	case slices.Contains(cookieVariables, variable):
-		return "cookie " + name, exclusion{Cookie: name}
+		return "cookie " + name, exclusion{Cookie: name}, isNarrow
 	}
 
 	switch variable {
@@ -152,39 +191,5 @@ func describePart(data types.MatchData) (part string, e exclusion) {
 	default:
 		part = "request"
 	}
-	return part, exclusion{}
-}
-
-// word matches a word such as line1, userIDs, ETAG or oauth2token. It does not match an index, an ID or a random token.
-const word = `(?:(?:\p{Lu}?\p{Ll}{1,15}(?:\p{Lu}\p{Ll}{1,15}){0,4}(?:\p{Lu}{1,4}s?)?|\p{Lu}{1,12})[0-9]{0,2}|[a-z]{2,8}[0-9][a-z]{2,8})`
-
-// plainStart matches the whole words with which a name begins.
-var plainStart = regexp.MustCompile(`^(?:[$@_]{0,2}(?:` + word + `(?:[-_: ]{1,2}|$)){1,6})?`)
-
-// safeName returns a name from the request with * for whatever might be data: clients use secrets as names too.
-// As an exclusion, the result matches the name.
-func safeName(name string) string {
-	var safe strings.Builder
-	for name != "" {
-		end := strings.IndexAny(name, ".[]")
-		if end < 0 {
-			end = len(name)
-		}
-
-		segment, separator := name[:end], name[end:min(end+1, len(name))]
-		name = name[len(segment)+len(separator):]
-		if safe.Len()+len(segment) >= maxName {
-			return safe.String() + "*"
-		}
-
-		switch plain := plainStart.FindString(segment); {
-		case plain == segment:
-			safe.WriteString(segment + separator)
-		case strings.Trim(segment, "0123456789") == "":
-			safe.WriteString("*" + separator)
-		default:
-			return safe.String() + plain + "*" // the data may go on, as in an e-mail address or a JWT
-		}
-	}
-	return cmp.Or(safe.String(), "*")
+	return part, exclusion{}, false
 }

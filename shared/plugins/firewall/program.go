@@ -3,6 +3,7 @@ package firewall
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +26,8 @@ type program struct {
 	lastLine int
 	// canRefuse is false if SecRuleEngine is not On, and no rule turns it on.
 	canRefuse bool
-	// readsBodyText means that config.rules names REQUEST_BODY.
-	readsBodyText bool
+	// These mean that config.rules names REQUEST_BODY, the attributes of XML, and escapes in the URL.
+	readsBodyText, readsAttributes, readsEscapes bool
 }
 
 // assemble checks config.rules, and puts it together with the bundled rules.
@@ -37,11 +38,13 @@ func assemble(source ruleSource) (*program, error) {
 	}
 
 	p := &program{
-		source:        source,
-		rules:         map[int]*rule{},
-		tagged:        map[string][]*rule{},
-		updated:       map[variables.RuleVariable]bool{},
-		readsBodyText: strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY"),
+		source:          source,
+		rules:           map[int]*rule{},
+		tagged:          map[string][]*rule{},
+		updated:         map[variables.RuleVariable]bool{},
+		readsBodyText:   strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY"),
+		readsAttributes: strings.Contains(source.rules, attributesKey),
+		readsEscapes:    slices.ContainsFunc(own, func(s statement) bool { return strings.Contains(s.text, "TX:"+escapedPrefix) }),
 	}
 	if len(own) > 0 {
 		p.lastLine = own[len(own)-1].line
@@ -67,10 +70,11 @@ func parseOwn(text string) ([]statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, d := range directives {
+	for i, d := range directives {
 		if err := checkDirective(d); err != nil {
 			return nil, err
 		}
+		directives[i] = countingCheckpoints(withEscapedForms(d))
 	}
 
 	own, err := groupStatements(directives)
@@ -96,8 +100,7 @@ func withCoreRules(own []statement) ([]statement, error) {
 	}
 
 	b := bundled()
-	core, _ := b.include(coreFolder + "/*.conf")
-	return slices.Concat(b.setup, b.apiBefore, before, core, b.apiAfter, after), nil
+	return slices.Concat(b.setup, b.apiBefore, before, b.apiCore(), b.apiAfter, after), nil
 }
 
 func withIncludes(own []statement) ([]statement, error) {
@@ -187,25 +190,42 @@ func (p *program) text(lastLine int) string {
 		b.WriteString("SecRequestBodyAccess On\n")
 	}
 
-	b.WriteString(checkpointRule + "\n")
-	skippable := 0 // the action skip would count a checkpoint as a rule
+	b.WriteString(checkpointRule(2) + "\n")
+	skippable := map[int]int{} // by phase; see countingCheckpoints
 	for _, s := range p.statements {
 		if s.line > lastLine {
 			continue
 		}
 
-		if s.isCostly() && skippable == 0 {
-			b.WriteString(checkpointRule + "\n")
-		}
-		if s.rule != nil && s.rule.phase == 2 {
-			skippable = max(skippable-1, s.rule.skip, 0)
+		if r := s.rule; r != nil {
+			if s.isOwn || s.isCostly() || skippable[r.phase] > 0 {
+				b.WriteString(checkpointRule(r.phase) + "\n")
+			}
+			skippable[r.phase] = max(skippable[r.phase]-1, r.skip/2, 0)
 		}
 		b.WriteString(s.text + "\n")
 	}
 
 	// Coraza checks a SecDefaultAction at the next rule.
-	b.WriteString(checkpointRule + "\n")
+	b.WriteString(checkpointRule(1) + "\n" + checkpointRule(2) + "\n")
 	return b.String()
+}
+
+var skipAction = regexp.MustCompile(`(?i)((?:^|,)\s*skip\s*:\s*'?)([0-9]{1,9})\b`)
+
+// countingCheckpoints doubles the action skip, because each rule that it skips has a checkpoint before it.
+func countingCheckpoints(d seclang.Directive) seclang.Directive {
+	if actions, _ := d.Actions(); countActions(actions, "skip") == 0 { // checkDirective has read them
+		return d
+	}
+
+	last := len(d.Args) - 1
+	d.Args[last] = skipAction.ReplaceAllStringFunc(d.Args[last], func(action string) string {
+		parts := skipAction.FindStringSubmatch(action)
+		n, _ := strconv.Atoi(parts[2]) // it has only digits
+		return parts[1] + strconv.Itoa(2*n)
+	})
+	return d
 }
 
 // outline returns a program that compiles if p does, but much faster: its bundled rules have no patterns, and only

@@ -129,6 +129,9 @@ func TestOwnRules(t *testing.T) {
 		{`SecRule ARGS:a "@eq 1" "id:1,deny,chain"` + "\n" + `SecRule ARGS:b "@eq 2"`, get("/?a=1&b=3"), 200},
 		{`SecAction "id:1,pass,skip:1"` + "\n" + `SecRule ARGS "@eq 1" "id:2,deny"`, get("/?a=1"), 200},
 		{`SecAction "id:1,pass,skip:1"` + "\n" + `SecRule ARGS "@eq 1" "id:2,deny"` + denyAll, get("/?a=1"), 403},
+		{`SecAction "id:1,phase:1,pass,skip:'2'"` + "\n" + `SecAction "id:2,phase:1,deny"` + "\n" + `SecAction "id:3,phase:1,deny"`, get("/"), 200},
+		{`SecAction "id:1,phase:1,pass,skip:1"` + "\n" + `SecAction "id:2,phase:1,deny"` + "\n" + `SecAction "id:3,phase:1,deny"`, get("/"), 403},
+		{`SecAction "id:1,phase:1,pass,skip:9"` + denyAll, get("/"), 403},
 		{`SecAction "id:1,phase:1,allow"` + denyAll, post(jsonType, "{"), 200},
 		{`SecAction "id:1,phase:1,pass,ctl:ruleEngine=Off"` + denyAll, post(jsonType, "{"), 200},
 		{`SecAction "id:1,phase:1,pass,ctl:requestBodyAccess=Off"`, post(jsonType, "{"), 200},
@@ -239,6 +242,18 @@ func TestManualListsWhatIsAllowed(t *testing.T) {
 	for _, name := range names {
 		if !regexp.MustCompile("(?i)`@?" + name + "[`=]").Match(page) {
 			t.Errorf("the manual does not list %s", name)
+		}
+	}
+}
+
+func TestRulesThatAreAllCommentsGetAWarning(t *testing.T) {
+	for text, warns := range map[string]bool{
+		`# Our rules SecRule ARGS "@streq a" "id:1,deny"` + "\n": true,
+		"# Our rules\n" + `SecRule ARGS "@streq a" "id:1,deny"`:  false,
+		" \n": false,
+	} {
+		if got := Hints.Rules[0].Reason(text); (got != "") != warns {
+			t.Errorf("%q: got the warning %q, want one: %t", text, got, warns)
 		}
 	}
 }

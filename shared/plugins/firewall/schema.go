@@ -26,6 +26,8 @@ var pluginSchema = &schema.Schema{
 				"inspect_body",
 				true,
 			).Described("Inspect request bodies. Otherwise they are streamed, and only the URL and the headers are inspected."),
+			schema.ArrayOf(pathPattern()).Named("graphql_paths").Defaults([]any{"*/graphql", "*/graphql.json", "*/gql"}).AsExtra().DefaultingNulls().
+				Described("Paths that serve GraphQL, such as /query. They ignore case, and * matches any text."),
 			integerField("max_body_size", 1<<20, maxBodyLimit).Described("Most bytes to inspect in a body, before and after decompression."),
 			integerField(
 				"max_upload_size",
@@ -35,7 +37,7 @@ var pluginSchema = &schema.Schema{
 			integerField("max_values", 10_000, 1_000_000).Described("Most values to inspect in a query, and in a body."),
 			booleanField("pass_uninspected", false).
 				Described("Pass a request that exceeds a limit or cannot be parsed, if no rule refuses the rest of it. Clients can then evade the rules."),
-		).With(schema.Public, "rules exclusions"),
+		).With(schema.Public, "rules exclusions graphql_paths"),
 	},
 }
 
@@ -47,6 +49,11 @@ func booleanField(name string, byDefault bool) schema.Field {
 	return schema.Field{Name: name, Type: schema.Boolean, Required: true, Default: byDefault}
 }
 
+// pathPattern is a pattern for the decoded path of a request.
+func pathPattern() schema.Field {
+	return schema.Field{Type: schema.String, Match: "^[/*][^?]*$", Err: "expected a path that begins with / or *, without a query"}
+}
+
 func exclusionsField() schema.Field {
 	text := schema.Field{Type: schema.String}
 	list := schema.ArrayOf(schema.RecordOf(
@@ -55,6 +62,7 @@ func exclusionsField() schema.Field {
 		text.Named("argument").Described("Query argument, form field or JSON member to skip, such as json.items.*.note. * matches any text."),
 		text.Named("header").Described("Header to skip. * matches any text."),
 		text.Named("cookie").Described("Cookie to skip. * matches any text."),
+		pathPattern().Named("path").AsExtra().Described("Request path to which the exclusion is limited, such as /files/*. * matches any text."),
 	))
 	list.LenMax = new(maxExclusions)
 	return list.Named("exclusions").Defaults([]any{}).Described("Rules to turn off, for the whole request or for one argument, header or cookie.")
@@ -67,6 +75,7 @@ type config struct {
 	Rules            string      `json:"rules"`
 	CoreRuleSet      bool        `json:"core_rule_set"`
 	InspectBody      bool        `json:"inspect_body"`
+	GraphQLPaths     []string    `json:"graphql_paths"`
 	MaxBodySize      int64       `json:"max_body_size"`
 	MaxUploadSize    int64       `json:"max_upload_size"`
 	MaxValues        int         `json:"max_values"`
@@ -80,4 +89,5 @@ type exclusion struct {
 	Argument string `json:"argument,omitempty"`
 	Header   string `json:"header,omitempty"`
 	Cookie   string `json:"cookie,omitempty"`
+	Path     string `json:"path,omitempty"`
 }

@@ -37,7 +37,7 @@ type rule struct {
 	allows bool
 	// counts means that the rule counts variables, so that excluding one need not stop a match.
 	counts bool
-	// skip is the number of rules that a match skips.
+	// skip is the number of rules and checkpoints that a match skips.
 	skip int
 	// skipAfter is the marker to which a match jumps, or "".
 	skipAfter string

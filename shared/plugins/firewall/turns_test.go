@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -175,6 +176,20 @@ func TestWaitForATurnEnds(t *testing.T) {
 			t.Errorf("got %d once a turn is free, want 200", r.Status)
 		}
 	})
+}
+
+// An inspection notices that its client has left only when it yields, and must then not pass the request.
+func TestOwnRulesYieldInEachPhase(t *testing.T) {
+	for _, actions := range []string{"phase:1", "phase:2", "phase:1,skip:1000"} {
+		rules := repeatRule(`SecRule REQUEST_HEADERS "@detectSQLi" "id:%d,`+actions+`,t:lowercase,t:cssDecode,t:jsDecode,multiMatch"`, 1000)
+		p := newFirewall(t, ownRules(rules))
+
+		x := p.NewExchange(get("/", "Note", strings.Repeat("A long note. ", 3000)))
+		x.Client = goneClient{}
+		if err := p.Phases.Access(x); !errors.Is(err, pdk.ErrClientGone) {
+			t.Errorf("%s: got %v, want %v", actions, err, pdk.ErrClientGone)
+		}
+	}
 }
 
 func TestClientOf(t *testing.T) {

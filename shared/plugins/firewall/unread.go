@@ -57,7 +57,7 @@ func (in *inspection) skipFile() (isSkipped bool, _ error) {
 		start = peek(q)
 	}
 
-	if len(trimStart(start)) == 0 || mayBeJSON(start) {
+	if len(trimStart(start)) == 0 || mayBeJSON(start) || isWideJSON(start) {
 		return false, nil
 	}
 	in.x.Note("the body is a file, whose contents are not inspected")

@@ -3,6 +3,8 @@ package firewall
 import (
 	"io"
 	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
 )
 
 // A control plane shares no state between configs, and a file often has the same rules on thousands of routes.
@@ -11,7 +13,8 @@ var (
 	recentErrors   = memo[struct{}]{limit: 10_000}
 )
 
-// validate returns a source's program, or the error that compiling it would give.
+// validate returns a source's program, or the error that compiling it would give. It also refuses rules that grow
+// without a bound, which a node still serves if they are stored.
 func validate(source ruleSource) (*program, error) {
 	key := source.key()
 	p, err := recentPrograms.get(key, func() (*program, error) { return assemble(source) })
@@ -20,6 +23,11 @@ func validate(source ruleSource) (*program, error) {
 	}
 
 	_, err = recentErrors.get(key, func() (struct{}, error) {
+		directives, _ := seclang.Parse(source.rules) // assemble has read them
+		if err := checkGrowth(directives); err != nil {
+			return struct{}{}, err
+		}
+
 		waf, err := compile(p.outline())
 		if err == nil {
 			_ = waf.(io.Closer).Close() // it has opened nothing

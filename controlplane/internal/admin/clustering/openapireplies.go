@@ -53,7 +53,13 @@ func requestSchema() openapi.Schema {
 		"log_only?":   openapi.Boolean,
 		"duration_ms": openapi.Number,
 	})
-	ruleMatch := openapi.Members{"rule": openapi.Integer, "message": openapi.String, "part": openapi.String, "exclusion": openapi.AnyObject}
+	ruleMatch := openapi.Members{
+		"rule":            openapi.Integer,
+		"message":         openapi.String,
+		"part":            openapi.String,
+		"exclusion":       openapi.Nullable(openapi.AnyObject),
+		"rule_exclusion?": openapi.AnyObject,
+	}
 
 	record := openapi.Optional(openapi.Open(openapi.Members{
 		"id":            openapi.String,

@@ -123,16 +123,18 @@ func (c Requests) Show(ctx context.Context, id string) error {
 		t.addRow()
 		addRuleMatches(t, r.RuleMatches)
 		t.addRow("If a match is a false alarm, add its exclusion to the firewall's config.exclusions.")
-		t.addRow("In a name, * matches any text. Without a name, the whole rule is turned off.")
+		t.addRow("In a name or a path, * matches any text. A tag stands for a family of rules.")
 	}
 	return t.flush()
 }
 
-// addRuleMatches adds the firewall rules that matched. An exclusion stays JSON, which is also YAML.
+// addRuleMatches adds the firewall rules that matched.
 func addRuleMatches(t table, matches []pdk.RuleMatch) {
 	for _, m := range matches {
 		t.addRow(fmt.Sprintf("  rule %d matched %s: %q", m.Rule, m.Part, m.Message))
-		t.addRow("    exclusion: " + string(m.Exclusion))
+		for _, line := range m.Advice() {
+			t.addRow("    " + line)
+		}
 	}
 }
 

@@ -6,8 +6,15 @@ export interface Named { id: string, name: string }
 
 export interface PluginDecision extends Named { result: string, notes: string[], log_only: boolean, duration_ms: number }
 
-/** A firewall rule that matched. `exclusion` is the entry of the plugin's config.exclusions that stops the match. */
-export interface RuleMatch { rule: number, message: string, part: string, exclusion: object }
+/** A firewall rule that matched. `exclusion` is the entry of the plugin's config.exclusions that stops the match, or null if it would be too wide. */
+export interface RuleMatch {
+  rule: number
+  message: string
+  part: string
+  exclusion: object | null
+  /** The entry for this rule alone, if `exclusion` covers its family. */
+  rule_exclusion?: object
+}
 
 export interface FailedRequest {
   id: string

@@ -78,7 +78,10 @@ func (o *Outcome) details() []string {
 		lines = append(lines, fmt.Sprintf("reason for %d: %s", o.Status, o.Reason))
 	}
 	for _, m := range o.RuleMatches {
-		lines = append(lines, fmt.Sprintf("rule %d matched %s: %q", m.Rule, m.Part, m.Message), "  exclusion: "+string(m.Exclusion))
+		lines = append(lines, fmt.Sprintf("rule %d matched %s: %q", m.Rule, m.Part, m.Message))
+		for _, line := range m.Advice() {
+			lines = append(lines, "  "+line)
+		}
 	}
 	return lines
 }

@@ -1,16 +1,20 @@
 <script setup lang="ts">
 // The firewall rules that matched one request, each with the exclusion that stops the match.
-import type { FailedRequest } from '@/api/requests'
+import type { FailedRequest, RuleMatch } from '@/api/requests'
 import CopyButton from '@/components/copy/CopyButton.vue'
 import PlainTable from '@/components/PlainTable.vue'
 
 defineProps<{ request: FailedRequest }>()
+
+function exclusionsOf(match: RuleMatch): string[] {
+  return [match.exclusion, match.rule_exclusion].filter(Boolean).map((exclusion) => JSON.stringify(exclusion))
+}
 </script>
 
 <template>
   <p>
     If a match is a false alarm, add its exclusion to the firewall's <code>config.exclusions</code>.
-    In a name, <code>*</code> matches any text. Without a name, the whole rule is turned off.
+    In a name or a path, <code>*</code> matches any text. A tag stands for a family of rules; the entry below it is for that rule alone.
   </p>
   <PlainTable
     :caption="`Rules that matched request ${request.id}`"
@@ -32,10 +36,17 @@ defineProps<{ request: FailedRequest }>()
       <td>{{ match.message || '–' }}</td>
       <td>{{ match.part || '–' }}</td>
       <td>
-        <div class="exclusion">
-          <code>{{ JSON.stringify(match.exclusion) }}</code>
-          <CopyButton :text="JSON.stringify(match.exclusion)" />
+        <div
+          v-for="exclusion in exclusionsOf(match)"
+          :key="exclusion"
+          class="exclusion"
+        >
+          <code>{{ exclusion }}</code>
+          <CopyButton :text="exclusion" />
         </div>
+        <template v-if="!match.exclusion">
+          None is offered, because it would need a wildcard for the whole name.
+        </template>
       </td>
     </tr>
   </PlainTable>
