@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,9 +26,9 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 	case operator == "@pmFromFile restricted-files.data", operator == "@pmFromFile ai-critical-artifacts.data":
 		d.Args[1] = "@rx " + wholeNamesPattern(strings.TrimPrefix(operator, "@pmFromFile "))
 	case strings.HasPrefix(operator, `@rx (?i)\[?\$(?:`):
-		// 942290 lists MongoDB's operators. $expand is not $exp, and $top=5 and /$count are OData's.
+		// 942290 lists MongoDB's operators. $expand is not $exp, and $top=5 and /$count are OData's. $notIn is Sequelize's.
 		operators := strings.TrimSuffix(strings.TrimPrefix(operator, `@rx (?i)\[?`), `\]?`)
-		d.Args[1] = `@rx (?i)(?:^|[^/])` + operators + `(?:[^\w=]|$)`
+		d.Args[1] = `@rx (?i)(?:^|[^/])` + operators + `(?:[^\w=]|$|(?-i:[A-Z][a-z]))`
 	}
 
 	// Coraza lets ^ and $ match at every line, which the Core Rule Set does not expect.
@@ -35,32 +36,38 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 	return d
 }
 
-// wholeNamesPattern turns a list of the Core Rule Set into a pattern for paths. An entry must begin a segment, and must not
-// end within a word: .git/ matches /.git/config, but not /shop.git/info/refs.
+// wholeNamesPattern turns a list of the Core Rule Set into a pattern for paths. An entry must not begin or end within a word,
+// and one with a leading dot is no extension: .git/ matches /.git/config, but not /shop.git/info/refs.
 func wholeNamesPattern(list string) string {
-	var anywhere, atRoot, atSegment []string
+	byStart := map[string][]string{}
 	for line := range strings.Lines(mustRead(coreFolder + "/" + list)) {
 		entry := strings.ToLower(strings.TrimSpace(line))
-		pattern := regexp.QuoteMeta(strings.TrimPrefix(entry, "/"))
-
-		switch {
-		case entry == "", strings.HasPrefix(entry, "#"):
-		case strings.HasPrefix(entry, ".sql."): // the extensions of dumps
-			anywhere = append(anywhere, pattern)
-		case entry == ".env": // also an extension
-			anywhere = append(anywhere, pattern+`\b`)
-		case entry == "/proc/", entry == "/sys/": // Vault has /v1/sys/
-			atRoot = append(atRoot, pattern)
-		case entry[len(entry)-1] >= 'a' && entry[len(entry)-1] <= 'z':
-			atSegment = append(atSegment, pattern+`(?:[^a-z]|$)`)
-		default:
-			atSegment = append(atSegment, pattern)
+		if entry == "" || entry[0] == '#' {
+			continue
 		}
+
+		pattern := regexp.QuoteMeta(strings.TrimPrefix(entry, "/"))
+		isDump := strings.HasPrefix(entry, ".sql.")
+		if last := entry[len(entry)-1]; last >= 'a' && last <= 'z' && !isDump {
+			pattern += `(?:[^a-z]|$)`
+		}
+
+		start := `[^a-z0-9]`
+		switch {
+		case isDump, entry == ".env", strings.HasPrefix(entry, ".ht"): // these are extensions too
+			start = ""
+		case entry == "/proc/", entry == "/sys/": // Vault has /v1/sys/
+			start = "^/"
+		case entry[0] == '/':
+			start = "/"
+		}
+		byStart[start] = append(byStart[start], pattern)
 	}
 
-	slices.Sort(atSegment) // so that the alternatives share their prefixes
-	for _, pattern := range atRoot {
-		anywhere = append(anywhere, "^/"+pattern)
+	var groups []string
+	for _, start := range slices.Sorted(maps.Keys(byStart)) {
+		slices.Sort(byStart[start]) // so that the alternatives share their prefixes
+		groups = append(groups, start+"(?:"+strings.Join(byStart[start], "|")+")")
 	}
-	return "(?i)" + strings.Join(append(anywhere, "/(?:"+strings.Join(atSegment, "|")+")"), "|")
+	return "(?i)" + strings.Join(groups, "|")
 }

@@ -23,6 +23,7 @@ var (
 	readableName = regexp.MustCompile(`(?i)^(?:` + readableNames + `)?$`)
 	// readableParameter matches a whole parameter of a Content-Type that names such a charset.
 	readableParameter = regexp.MustCompile(`(?i)charset\s*=\s*(?:"(?:` + readableNames + `)"|'(?:` + readableNames + `)'|` + readableNames + `|)\s*(?:[;,]|$)`)
+	anyCharset        = regexp.MustCompile(`(?i)charset\s*[*=]`)
 	singleByte        = regexp.MustCompile(`(?i)charset\s*=\s*["']?(` + singleByteNames + `)`)
 )
 
@@ -34,7 +35,7 @@ var unreadableCharset = gap{
 // and oddly written parameters, so each mention of a charset must be plain.
 func namesOnlyReadableCharsets(contentType string) bool {
 	rest := readableParameter.ReplaceAllString(contentType, ";")
-	return !strings.Contains(strings.ToLower(rest), "charset")
+	return !anyCharset.MatchString(rest)
 }
 
 // fromSingleByte converts a body in a declared charset such as ISO 8859-1 to UTF-8. Clients often declare that for UTF-8,
@@ -74,12 +75,17 @@ var wideJSON = regexp.MustCompile(`^\s*(?:\{\s*(?:"|$)|\[\s*(?:[-\[{"0-9tfn]|$)|
 
 // isWideJSON reports whether a body begins like JSON in UTF-16 or UTF-32, which Python and Jackson detect without a charset.
 func isWideJSON(body []byte) bool {
-	if !bytes.Contains(body[:min(len(body), 4)], []byte{0}) {
+	for _, mark := range []string{"\x00\x00\xfe\xff", "\xff\xfe\x00\x00", "\xfe\xff", "\xff\xfe"} {
+		body = bytes.TrimPrefix(body, []byte(mark))
+	}
+
+	// The first two characters of JSON are ASCII.
+	zeros := func(n int) int { return bytes.Count(body[:min(len(body), n)], []byte{0}) }
+	if zeros(4) != 2 && zeros(8) != 6 {
 		return false
 	}
 
 	narrow := bytes.ReplaceAll(body[:min(len(body), sniffSize)], []byte{0}, nil)
-	narrow = bytes.TrimPrefix(bytes.TrimPrefix(narrow, []byte("\xff\xfe")), []byte("\xfe\xff"))
 	isPadding := len(bytes.TrimSpace(narrow)) == 0 && len(narrow) < sniffSize/8 // as in a binary file
 	return !isPadding && wideJSON.Match(narrow)
 }

@@ -20,6 +20,9 @@ const (
 // maxGraphQLTokens bounds the memory and the depth of the parser. A longer document is inspected as any other text.
 const maxGraphQLTokens = 15_000
 
+// libinjectionRule still sees the whole documents. It reads them as SQL would, where a quote in a comment can end a string.
+const libinjectionRule = 942100
+
 var (
 	// graphQLDocuments matches the arguments that hold a document: in a URL, in JSON, in a batch, or as the body.
 	graphQLDocuments = regexp.MustCompile(`(?i)^(?:query|json\.(?:[0-9]+\.)?query|` + textArgument + `)$`)
@@ -38,12 +41,11 @@ func (in *inspection) inspectGraphQL() {
 
 	var texts []lexer.Token
 	for _, document := range in.tx.Variables().Args().FindRegex(graphQLDocuments) {
-		source := &ast.Source{Input: document.Value()}
-		if parsed, err := parser.ParseQueryWithTokenLimit(source, maxGraphQLTokens); err != nil || len(parsed.Operations) == 0 {
+		if document.Value() != "" && !isGraphQL(document.Value()) { // a persisted query has none
 			return
 		}
 
-		texts = appendTexts(texts, source)
+		texts = appendTexts(texts, document.Value())
 		if len(texts) > in.MaxValues {
 			in.reportGap(in.tooManyValues())
 			return
@@ -52,21 +54,36 @@ func (in *inspection) inspectGraphQL() {
 
 	for _, text := range texts {
 		if text.Kind == lexer.Comment {
-			in.addValue(graphQLComment, strings.TrimPrefix(text.Value, "#"))
+			in.addComment(strings.TrimLeft(text.Value, "# \t"))
 		} else {
 			in.addValue(graphQLString, text.Value)
 		}
 	}
 	for _, tag := range graphQLTags {
 		for _, r := range in.program.tagged[tag] {
-			in.tx.RemoveRuleTargetByID(r.id, variables.Args, "", graphQLDocuments)
+			if r.id != libinjectionRule {
+				in.tx.RemoveRuleTargetByID(r.id, variables.Args, "", graphQLDocuments)
+			}
 		}
 	}
 }
 
+// addComment adds a comment, unless it is GraphQL without strings that is commented out. The document could have that as it is.
+func (in *inspection) addComment(comment string) {
+	isCode := !strings.ContainsAny(comment, `"#`) && isGraphQL("{"+comment+"}")
+	if !isCode {
+		in.addValue(graphQLComment, comment)
+	}
+}
+
+func isGraphQL(document string) bool {
+	parsed, err := parser.ParseQueryWithTokenLimit(&ast.Source{Input: document}, maxGraphQLTokens)
+	return err == nil && len(parsed.Operations) > 0
+}
+
 // appendTexts appends the strings and the comments of a valid document.
-func appendTexts(texts []lexer.Token, source *ast.Source) []lexer.Token {
-	tokens := lexer.New(source)
+func appendTexts(texts []lexer.Token, document string) []lexer.Token {
+	tokens := lexer.New(&ast.Source{Input: document})
 	for {
 		token, err := tokens.ReadToken()
 		switch {

@@ -17,6 +17,9 @@ const (
 	maxSteps = 32
 	// requestSize is the size in bytes with which a rule's own texts are compared.
 	requestSize = 8 << 10
+	// shortSize is the size of a shortVariable, and maxPerValue what a rule may add for each value that it matches.
+	shortSize   = 32.0 / requestSize
+	maxPerValue = 512.0 / requestSize
 )
 
 // encoders has the transformations that lengthen a value each time, by their names in lower case.
@@ -28,8 +31,10 @@ var digests = []string{"md5", "sha1", "length"}
 // macroReference matches a macro, with its variable and its key.
 var macroReference = regexp.MustCompile(`%\{([^.:}]*)[.:]?([^}]*)\}`)
 
-// shortVariable matches the variables whose size no rule or client can raise.
-var shortVariable = regexp.MustCompile(`^(?:rule|time.*|remote_.*|server_(?:addr|port)|unique_id|highest_severity|.*_(?:size|length|error))$`)
+// shortVariable matches the variables that stay short, each with a dot and its key.
+var shortVariable = regexp.MustCompile(
+	`^(?:rule\.(?:id|rev|severity)|request_headers\.host)$|^(?:time\w*|remote_\w+|server_\w+|unique_id|highest_severity|\w+_(?:size|length|error))\.`,
+)
 
 // growth is an abstract interpretation of the rules. It follows the worst case of each value that one rule can leave
 // for another, as a multiple of the request's size.
@@ -42,8 +47,10 @@ type growth struct {
 	allComputed float64
 	// matched is MATCHED_VAR, allMatched is MATCHED_VARS, and captured is TX:0 to TX:9.
 	matched, allMatched, captured float64
-	// grew is set when a variable of TX grows.
-	grew bool
+	// step is how much the variables of TX have grown in a round of a rule's actions.
+	step float64
+	// isLinked means that a default or an update lets any rule read or write what others have matched.
+	isLinked bool
 }
 
 // checkGrowth refuses rules that can multiply the size of a value without a bound.
@@ -87,13 +94,17 @@ func countActions(actions []seclang.Action, name string) (n int) {
 // add notes what a directive leaves behind, and returns the size of its largest value.
 func (g *growth) add(d seclang.Directive, actions []seclang.Action, isLink bool) float64 {
 	if !d.Is("SecRule") && !d.Is("SecAction") {
-		return changeSize(d, actions)
+		return g.addChange(d, actions)
 	}
 
 	size := 1.0
 	largest := 0.0
 	if d.Is("SecRule") {
-		size, largest = transform(g.targetsSize(d.Args[0]), actions)
+		size = g.targetsSize(d.Args[0])
+		if g.isLinked {
+			size = max(size, g.matched, g.largestStored)
+		}
+		size, largest = transform(size, actions)
 		largest = max(largest, g.textSize(d.Args[1], g.matched))
 	}
 
@@ -103,7 +114,7 @@ func (g *growth) add(d seclang.Directive, actions []seclang.Action, isLink bool)
 	if countActions(actions, "capture") > 0 {
 		g.captured = max(g.captured, size)
 	}
-	largest = max(largest, g.addActions(actions, d.Is("SecRule")))
+	largest = max(largest, g.addActions(actions, d.Is("SecRule") && readsCollection.MatchString(d.Args[0])))
 
 	// The rule may not match, and the values of an earlier one then stay.
 	if countActions(actions, "chain") == 0 || !isLink {
@@ -112,21 +123,33 @@ func (g *growth) add(d seclang.Directive, actions []seclang.Action, isLink bool)
 	return largest
 }
 
-// changeSize is add for a directive that changes other rules. It may not add to their growth.
-func changeSize(d seclang.Directive, actions []seclang.Action) float64 {
+// addChange is add for a directive that changes other rules. It may give them more to read, and copies to make, but no growth.
+func (g *growth) addChange(d seclang.Directive, actions []seclang.Action) float64 {
 	for _, a := range actions {
-		_, value, _ := strings.Cut(a.Value, "=")
-		copies := a.Is("setvar") && strings.Contains(a.Value, "%{") && !isArithmetic(value)
-		if copies || a.Is("t") && encoders[strings.ToLower(a.Value)] > 0 {
+		name, value, _ := strings.Cut(strings.ToLower(a.Value), "=")
+		if a.Is("t") && encoders[name] > 0 {
 			return math.Inf(1)
 		}
+		if !a.Is("setvar") || !strings.Contains(a.Value, "%{") || isArithmetic(value) && !strings.Contains(name, "%{") {
+			continue
+		}
+
+		isPlainCopy := strings.Count(a.Value, "%{") == 1 && strings.HasPrefix(value, "%{") && strings.HasSuffix(value, "}")
+		if !isPlainCopy {
+			return math.Inf(1)
+		}
+		g.isLinked = true
+		g.raise(g.stored, name[strings.Index(name, ".")+1:], g.matched)
 	}
 
 	if strings.HasPrefix(strings.ToLower(d.Name), "secruleupdatetarget") && derivedTarget.MatchString(d.Args[1]) {
-		return math.Inf(1)
+		g.isLinked = true
 	}
 	return 1
 }
+
+// readsCollection matches a list of targets that can have many values.
+var readsCollection = regexp.MustCompile(`(?i)(?:^|[|,])(?:ARGS|XML|FILES|MULTIPART|MATCHED_VARS|REQUEST_(?:HEADERS|COOKIES)|TX(?:$|[|,]|:'?/))`)
 
 // derivedTarget matches a list of targets that adds one which rules fill.
 var derivedTarget = regexp.MustCompile(`(?i)(?:^|[|,])(?:TX|MATCHED_)`)
@@ -183,11 +206,11 @@ func transform(size float64, actions []seclang.Action) (last, largest float64) {
 	return size, largest
 }
 
-// addActions returns the size of the largest text that a rule's actions expand. A SecRule runs them for each value that matches.
+// addActions returns the size of the largest text that a rule's actions expand. With repeats, they run for each value that matches.
 func (g *growth) addActions(actions []seclang.Action, repeats bool) (largest float64) {
 	matched := g.matched
 	for round := 0; round <= maxGrowth; round++ {
-		g.grew = false
+		g.step = 0
 		for _, a := range actions {
 			switch {
 			case a.Is("msg"), a.Is("logdata"):
@@ -197,10 +220,14 @@ func (g *growth) addActions(actions []seclang.Action, repeats bool) (largest flo
 			}
 		}
 
-		if !repeats || round > 0 && !g.grew {
-			break
+		if !repeats || round > 0 && g.step == 0 {
+			return largest
 		}
 		matched = 0 // the first round stands for all matched values together
+	}
+
+	if g.step > maxPerValue {
+		return math.Inf(1) // it goes on for as many values as a client sends
 	}
 	return largest
 }
@@ -227,7 +254,7 @@ func (g *growth) assign(assignment string, matched float64) float64 {
 	}
 
 	copied := size + g.textSize(name, matched)
-	if matched == 0 && copied >= 1 {
+	if matched == 0 && copied+float64(len(name))/requestSize > maxPerValue {
 		return math.Inf(1) // a new copy for each value
 	}
 	if matched > 0 {
@@ -244,9 +271,9 @@ func (g *growth) assign(assignment string, matched float64) float64 {
 
 func (g *growth) raise(sizes map[string]float64, name string, size float64) {
 	if size > sizes[name] {
+		g.step += size - sizes[name]
 		sizes[name] = size
 		g.largestStored = max(g.largestStored, size)
-		g.grew = true
 	}
 }
 
@@ -260,8 +287,8 @@ func (g *growth) textSize(text string, matched float64) (size float64) {
 
 func (g *growth) variableSize(name, key string, matched float64) float64 {
 	switch {
-	case shortVariable.MatchString(name):
-		return 0
+	case shortVariable.MatchString(name + "." + key):
+		return shortSize
 	case strings.HasPrefix(name, "matched_vars"):
 		return max(g.allMatched, 1)
 	case strings.HasPrefix(name, "matched_var"):

@@ -32,6 +32,8 @@ type inspection struct {
 	awaitsParsers bool
 	// exactNames counts towards maxExactNames.
 	exactNames int
+	// kept is what reserveKept has counted.
+	kept keptMemory
 	// stopped is why a checkpoint has ended the inspection early, or nil.
 	stopped error
 }
@@ -189,7 +191,12 @@ func (in *inspection) checkpoint() bool {
 		in.hideNames(argumentVariables, in.tx.Variables().ArgsPostNames())
 	}
 
-	in.stopped = in.turn.yield()
+	if in.turn.isOver() {
+		in.stopped = in.reserveKept()
+	}
+	if in.stopped == nil {
+		in.stopped = in.turn.yield()
+	}
 	return in.stopped == nil
 }
 

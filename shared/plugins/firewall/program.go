@@ -3,7 +3,6 @@ package firewall
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,17 +69,20 @@ func parseOwn(text string) ([]statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, d := range directives {
+	for _, d := range directives {
 		if err := checkDirective(d); err != nil {
 			return nil, err
 		}
-		directives[i] = countingCheckpoints(withEscapedForms(d))
 	}
+	adaptOwnRules(directives)
 
 	own, err := groupStatements(directives)
 	for i := range own {
 		own[i].line = own[i].first.Line
 		own[i].isOwn = true
+		if own[i].rule != nil {
+			own[i].rule.isOwn = true
+		}
 	}
 	return own, err
 }
@@ -191,7 +193,7 @@ func (p *program) text(lastLine int) string {
 	}
 
 	b.WriteString(checkpointRule(2) + "\n")
-	skippable := map[int]int{} // by phase; see countingCheckpoints
+	skippable := map[int]int{} // by phase; see countCheckpoints
 	for _, s := range p.statements {
 		if s.line > lastLine {
 			continue
@@ -209,23 +211,6 @@ func (p *program) text(lastLine int) string {
 	// Coraza checks a SecDefaultAction at the next rule.
 	b.WriteString(checkpointRule(1) + "\n" + checkpointRule(2) + "\n")
 	return b.String()
-}
-
-var skipAction = regexp.MustCompile(`(?i)((?:^|,)\s*skip\s*:\s*'?)([0-9]{1,9})\b`)
-
-// countingCheckpoints doubles the action skip, because each rule that it skips has a checkpoint before it.
-func countingCheckpoints(d seclang.Directive) seclang.Directive {
-	if actions, _ := d.Actions(); countActions(actions, "skip") == 0 { // checkDirective has read them
-		return d
-	}
-
-	last := len(d.Args) - 1
-	d.Args[last] = skipAction.ReplaceAllStringFunc(d.Args[last], func(action string) string {
-		parts := skipAction.FindStringSubmatch(action)
-		n, _ := strconv.Atoi(parts[2]) // it has only digits
-		return parts[1] + strconv.Itoa(2*n)
-	})
-	return d
 }
 
 // outline returns a program that compiles if p does, but much faster: its bundled rules have no patterns, and only

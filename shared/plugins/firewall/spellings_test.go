@@ -92,7 +92,7 @@ func TestRulesSeeTheDecodedQuery(t *testing.T) {
 	}
 }
 
-func TestRulesForEscapesKeepTheirMeaning(t *testing.T) {
+func TestRulesForTheEscapedURLKeepTheirMeaning(t *testing.T) {
 	for _, test := range []struct{ rule, refused, passed string }{
 		{`QUERY_STRING "@contains %27"`, "/?a=%27", "/?a=b"},
 		{`REQUEST_URI "@rx %[0-9a-f]{2}"`, "/?a=%41", "/?a=A"},
@@ -100,11 +100,34 @@ func TestRulesForEscapesKeepTheirMeaning(t *testing.T) {
 		{`ARGS|request_line "@contains %2F"`, "/a%2fb", "/a/b"},
 		{`QUERY_STRING "!@streq a=b%20c"`, "/?a=b", "/?a=b%20c"},
 		{`REQUEST_URI "@validateUrlEncoding"`, "/?a=%zz", "/?a=100%25"},
+		{`REQUEST_URI "@contains %2e%2e"`, "/a/%2e%2e/b", "/b"},
+		{`REQUEST_URI "@contains ../"`, "/a/../b", "/b"},
+		{`QUERY_STRING "@rx union\+select"`, "/?x=union+select", "/?x=union"},
+		{`REQUEST_URI "!@rx ^[a-z/?=+]+$"`, "/?q=(", "/?q=red+shoes"},
+		{`REQUEST_URI "@validateByteRange 32-122"`, "/?q={", "/caf%C3%A9"},
+		{`REQUEST_URI "!^/public/"`, "/public/../admin", "/public/a"},
 		{`REQUEST_URI_RAW "@contains /../"`, "/a/../b", "/b"},
 	} {
 		p := newFirewall(t, ownRules("SecRule "+test.rule+` "id:1,phase:1,deny"`))
 		if p.Do(get(test.refused)).Called || !p.Do(get(test.passed)).Called {
 			t.Errorf("%s: want it to refuse %s, and to pass %s", test.rule, test.refused, test.passed)
+		}
+	}
+}
+
+func TestClientCannotSpellItsWayIntoAnException(t *testing.T) {
+	for _, condition := range []string{
+		`REQUEST_URI "@rx ^/health"`, `REQUEST_URI "^/health"`, `REQUEST_FILENAME|request_uri "@rx ^/health"`, `REQUEST_URI "@beginsWith /health"`,
+		`REQUEST_URI "@rx ^/health|^/my%20files"`,
+	} {
+		p := newFirewall(t, ownRules("SecRule "+condition+` "id:1,phase:1,pass,ctl:ruleEngine=Off"`+"\n"+`SecAction "id:2,deny"`))
+		for target, passes := range map[string]bool{
+			"/health": true, "/%68ealth": true,
+			"/a?x=%0A/health": false, "/a.php/%0A/health": false, "/health/../a": false, "/health/..%2Fa": false, "/my%20files/../a": false,
+		} {
+			if r := p.Do(get(target)); r.Called != passes {
+				t.Errorf("%s on %s: got %d, want it to pass: %t", condition, target, r.Status, passes)
+			}
 		}
 	}
 }
@@ -189,12 +212,12 @@ func TestRulesSeeEveryCharsetOrRefuseIt(t *testing.T) {
 func TestReadableCharsetsPass(t *testing.T) {
 	p := newFirewall(t, ownRules(`SecRule ARGS|XML:/* "@contains łódź" "id:1,deny"`))
 
-	for _, parameter := range []string{"", "; charset=UTF-8", `;charset="utf8"`, "; charset=us-ascii; a=b", "; charset=ISO-8859-1", "; charset=windows-1252"} {
+	for _, parameter := range []string{"", "; charset=UTF-8", `;charset="utf8"`, "; charset=us-ascii; a=b", "; charset=ISO-8859-1", `; charset=cp1252; a="GetCharset"`} {
 		if r := p.Do(post(jsonType+parameter, `{"a":"b"}`)); !r.Called {
 			t.Errorf("%q: got %d (%s), want 200", parameter, r.Status, r.Exchange.Ending.Reason)
 		}
 	}
-	for _, file := range []string{"\x00\x00\x00\x20ftypisom", "\x00\x00\x00\x00", "\x0a\x00\x00\x00\x00\x00", encodeAs("utf-16", "a,b")} {
+	for _, file := range []string{"\x00\x00\x00\x20ftypisom", "\x00\x00\x00\x00", "\x0a\x00\x00\x00\x00\x00", "\x00\x00\x00\x0a" + `{"ab":123}`, encodeAs("utf-16", "a,b")} {
 		if r := p.Do(post("video/mp4; charset=binary", file)); !r.Called {
 			t.Errorf("the file %q: got %d (%s), want 200", file, r.Status, r.Exchange.Ending.Reason)
 		}

@@ -28,6 +28,8 @@ type statement struct {
 type rule struct {
 	id    int
 	phase int
+	// isOwn means that the rule is written in config.rules.
+	isOwn bool
 	// message is the rule's msg as written, so it quotes nothing of a request.
 	message string
 	tags    []string

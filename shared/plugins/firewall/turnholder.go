@@ -36,6 +36,7 @@ type turnHolder struct {
 }
 
 // clientOf returns the caller, or else the client's address. An IPv6 client has a whole /64.
+// An address counts apart in each workspace, so that one tenant's slow rules do not delay it in another.
 func clientOf(x *pdk.Exchange) string {
 	if key := x.CallerKey(); key != "" && !x.CallerAnonymous() {
 		return strings.Clone(key)
@@ -45,7 +46,7 @@ func clientOf(x *pdk.Exchange) string {
 	if network, err := address.Prefix(64); err == nil {
 		address = network.Addr()
 	}
-	return address.String()
+	return x.Workspace + " " + address.String()
 }
 
 // take waits for a turn, unless it has one. Call release afterwards, even after an error.
@@ -67,9 +68,12 @@ func (h *turnHolder) expectBody(length int) {
 	}
 }
 
-// yield waits for another turn if this one has lasted a timeSlice.
+// isOver reports whether the turn has lasted a timeSlice.
+func (h *turnHolder) isOver() bool { return time.Since(h.ticket.since) >= timeSlice }
+
+// yield waits for another turn if this one is over.
 func (h *turnHolder) yield() error {
-	if time.Since(h.ticket.since) < timeSlice {
+	if !h.isOver() {
 		return nil
 	}
 

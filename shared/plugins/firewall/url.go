@@ -8,7 +8,6 @@ import (
 
 	"github.com/corazawaf/coraza/v3/types/variables"
 
-	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
@@ -77,36 +76,4 @@ func baseName(decoded string) string {
 		return base
 	}
 	return decoded
-}
-
-// escapedPrefix begins the name of the variable of TX that holds a decoded one as it is forwarded.
-const escapedPrefix = "escaped_"
-
-var decodedVariables = []string{"request_uri", "request_line", "query_string"}
-
-// escapeOperand matches an operator that looks for escapes, such as "@contains %2e" or "@rx %[0-9a-f]{2}".
-var escapeOperand = regexp.MustCompile(`(?i)%(?:[0-9a-f[(]|\\[dw])|^!?@validateUrlEncoding`)
-
-// withEscapedForms gives a rule that looks for escapes the forms that have them. A negated or validating operator gets
-// only those, because the decoded form would match wrongly.
-func withEscapedForms(d seclang.Directive) seclang.Directive {
-	if !d.Is("SecRule") || !escapeOperand.MatchString(d.Args[1]) {
-		return d
-	}
-
-	wantsOnlyEscaped := strings.HasPrefix(d.Args[1], "!") || strings.HasPrefix(strings.ToLower(d.Args[1]), "@validate")
-	targets := strings.Split(d.Args[0], "|")
-	for i, target := range targets {
-		escaped := "TX:" + escapedPrefix + strings.ToLower(target)
-		switch {
-		case !containsFold(decodedVariables, target):
-		case wantsOnlyEscaped:
-			targets[i] = escaped
-		default:
-			targets[i] += "|" + escaped
-		}
-	}
-
-	d.Args[0] = strings.Join(targets, "|")
-	return d
 }

@@ -1,0 +1,96 @@
+package firewall
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
+)
+
+// adaptOwnRules rewrites checked directives in place, so that they keep their meaning beside the decoded URL and the checkpoints.
+func adaptOwnRules(directives []seclang.Directive) {
+	var chain []seclang.Action // the actions of the chain so far
+	for _, d := range directives {
+		actions, _ := d.Actions() // checkDirective has read them
+		chain = append(chain, actions...)
+
+		if d.Is("SecRule") {
+			anchorToWholeURL(d)
+			addEscapedForms(d, chain)
+		}
+		if countActions(actions, "skip") > 0 {
+			countCheckpoints(d)
+		}
+		if countActions(actions, "chain") == 0 {
+			chain = nil
+		}
+	}
+}
+
+// decodedVariables have the URL after decoding. TX has each as it is forwarded, under its name after escapedPrefix.
+var decodedVariables = []string{"request_uri", "request_line", "query_string"}
+
+const escapedPrefix = "escaped_"
+
+var (
+	urlTargets = regexp.MustCompile(`(?i)^(?:(?:request_(?:uri|line|filename|basename)|query_string|path_info)(?:\||$))+$`)
+	// patternStart matches what precedes a regular expression, which is the default operator.
+	patternStart = regexp.MustCompile(`(?i)^!?(?:@rx\s+)?`)
+)
+
+// anchorToWholeURL stops ^ and $ from matching at a line break in a URL. Otherwise ?x=%0A/health would meet a rule for ^/health.
+func anchorToWholeURL(rule seclang.Directive) {
+	start := patternStart.FindString(rule.Args[1])
+	pattern := rule.Args[1][len(start):]
+	isOtherOperator := !strings.Contains(start, "@") && strings.HasPrefix(strings.TrimSpace(pattern), "@")
+	if urlTargets.MatchString(rule.Args[0]) && !isOtherOperator {
+		rule.Args[1] = start + "(?-m)" + pattern
+	}
+}
+
+// escapeOperand matches an operator that looks for escapes, such as "@contains %2e" or "@rx %[0-9a-f]{2}".
+var escapeOperand = regexp.MustCompile(`(?i)%(?:[0-9a-f[(]|\\[dw])|^!?@validateUrlEncoding`)
+
+// addEscapedForms gives a rule the URL with its escapes, if it looks for them or denies. So a denial holds for each spelling.
+// An operator that describes what is valid gets only the forwarded form, since the decoded one has spaces and any other byte.
+func addEscapedForms(rule seclang.Directive, chain []seclang.Action) {
+	denies := countActions(chain, "deny")+countActions(chain, "drop")+countActions(chain, "block") > 0
+	seeksEscapes := escapeOperand.MatchString(rule.Args[1])
+	describesValid := strings.HasPrefix(rule.Args[1], "!") || strings.HasPrefix(strings.ToLower(rule.Args[1]), "@validate")
+	scores := countActions(chain, "setvar") > 0 // a second form would count twice
+	if !seeksEscapes && (!denies || scores && !describesValid) {
+		return
+	}
+
+	targets := splitTargets(rule.Args[0])
+	if !slices.ContainsFunc(targets, func(target string) bool { return containsFold(decodedVariables, target) }) {
+		return
+	}
+	for i, target := range targets {
+		forwarded := "TX:" + escapedPrefix + strings.ToLower(target)
+		switch {
+		case !containsFold(decodedVariables, target):
+		case describesValid:
+			targets[i] = forwarded
+		case denies && strings.EqualFold(target, "REQUEST_URI"):
+			targets[i] += "|REQUEST_URI_RAW"
+		default:
+			targets[i] += "|" + forwarded
+		}
+	}
+	rule.Args[0] = strings.Join(targets, "|")
+}
+
+var skipAction = regexp.MustCompile(`(?i)((?:^|,)\s*skip\s*:\s*'?)([0-9]{1,9})\b`)
+
+// countCheckpoints doubles the action skip, because each rule that it skips has a checkpoint before it.
+func countCheckpoints(d seclang.Directive) {
+	last := len(d.Args) - 1
+	d.Args[last] = skipAction.ReplaceAllStringFunc(d.Args[last], func(action string) string {
+		parts := skipAction.FindStringSubmatch(action)
+		n, _ := strconv.Atoi(parts[2]) // it has only digits
+		return parts[1] + strconv.Itoa(2*n)
+	})
+}
