@@ -102,6 +102,7 @@ const skip = () => document.getElementById('content')?.focus()
       <span
         class="sidebar-version"
         data-testid="sluice-version"
+        :title="config.version"
       >Sluice {{ config.version }}</span>
     </template>
     <template
