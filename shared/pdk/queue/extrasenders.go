@@ -29,9 +29,7 @@ type extraSenders struct {
 	holdOff   time.Duration
 }
 
-func (e *extraSenders) isSlow(took time.Duration) bool {
-	return took > max(slowFactor*e.fastest, minSlowSend)
-}
+func (e *extraSenders) slowAfter() time.Duration { return max(slowFactor*e.fastest, minSlowSend) }
 
 func (e *extraSenders) isHeld() bool { return time.Now().Before(e.heldUntil) }
 
@@ -55,7 +53,7 @@ func (q *Queue) addSenders(a attempt, batchLength int) (slow bool) {
 	defer q.unlock()
 	e := &q.extra
 
-	slow = e.isSlow(a.took)
+	slow = a.took > e.slowAfter()
 	if !a.crowded || a.took < e.fastest {
 		e.fastest = a.took
 	}

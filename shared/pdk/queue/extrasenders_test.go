@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -32,6 +33,8 @@ type distantSink struct {
 	workers chan struct{} // bounds the sends that make progress, unless nil
 	// judge, unless nil, gives a result by the entry's number and by the sends in progress when it began.
 	judge func(number uint64, active int) error
+	// delays has the entries whose sends take longer.
+	delays map[uint64]time.Duration
 
 	mu                  sync.Mutex
 	result              func(call int) error // nil means success
@@ -49,12 +52,13 @@ func newDistantSink(t *testing.T, c queue.Config, latency time.Duration) *distan
 
 	s := &distantSink{}
 	s.Queue = queue.New(queue.Options{Config: c, Concurrent: true, Send: func(ctx context.Context, batch []*queue.Entry) error {
-		verdict := s.begin(binary.BigEndian.Uint64(batch[0].B))
+		number := binary.BigEndian.Uint64(batch[0].B)
+		verdict := s.begin(number)
 		if s.workers != nil {
 			s.workers <- struct{}{}
 			defer func() { <-s.workers }()
 		}
-		retry.Sleep(ctx, latency)
+		retry.Sleep(ctx, latency+s.delays[number])
 		return cmp.Or(s.end(), verdict, ctx.Err())
 	}})
 	t.Cleanup(s.Close)
@@ -363,6 +367,53 @@ func TestPermanentErrorCostsOnlyItsBatch(t *testing.T) {
 			}
 			if most := slices.Max(slices.Collect(maps.Values(tries))); most != 2 {
 				t.Errorf("%+v: a refused batch had up to %d tries, want 2", c, most)
+			}
+		})
+	}
+}
+
+// One send that hangs, whatever its result, costs no other entry.
+func TestSlowSendHoldsUpNoOther(t *testing.T) {
+	for _, refusal := range []error{forbidden, &queue.SendError{Err: io.EOF, Permanent: true}, io.EOF} {
+		for _, slow := range []uint64{9000, 9007} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newDistantSink(t, defaultConfig(), 10*time.Millisecond)
+				s.delays = map[uint64]time.Duration{slow: 8 * time.Second}
+				_, isPermanent := errors.AsType[*queue.SendError](refusal)
+				failed := map[uint64]bool{}
+				s.judge = func(number uint64, _ int) error {
+					if number%100 != 0 || failed[number] && !isPermanent {
+						return nil
+					}
+					failed[number] = true
+					return refusal
+				}
+
+				s.load(2000, 30*time.Second)
+				if got := s.Counts(); got.Dropped > 0 {
+					t.Errorf("%#v, entry %d is slow: Counts() = %+v, want none dropped", refusal, slow, got)
+				}
+			})
+		}
+	}
+}
+
+func TestRunOfForbiddenEntriesCostsNoOther(t *testing.T) {
+	for _, run := range []uint64{10, 200, 2000} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), 5*time.Millisecond)
+			s.judge = func(number uint64, _ int) error {
+				if number >= 300 && number < 300+run {
+					return forbidden
+				}
+				return nil
+			}
+
+			s.put(4000)
+			s.load(150, 90*time.Second)
+			s.Close()
+			if got := s.Counts(); got.Sent != int64(s.puts-run) {
+				t.Errorf("a run of %d: Counts() = %+v, want all others of %d sent", run, got, s.puts)
 			}
 		})
 	}

@@ -119,7 +119,7 @@ type Queue struct {
 	closed   atomic.Bool     // set under mu
 
 	permanentSenders int
-	// slots has MaxConcurrentSends. A send takes one, or all to run alone.
+	// slots has MaxConcurrentSends. A send takes one, or all to run alone, until it ends or is slow.
 	slots *semaphore.Weighted
 
 	_        percpu.Pad

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/retry"
@@ -88,7 +89,7 @@ func (q *Queue) sendWithRetries(batch []*Entry, isExtra bool) attempt {
 	return first
 }
 
-// try sends a batch once, after any Retry-After has passed. If alone is set, no other send runs meanwhile.
+// try sends a batch once, after any Retry-After has passed. If alone is set, only slow sends run meanwhile.
 func (q *Queue) try(batch []*Entry, alone bool) (a attempt) {
 	slots := int64(1)
 	if alone {
@@ -97,7 +98,8 @@ func (q *Queue) try(batch []*Entry, alone bool) (a attempt) {
 	if a.Err = q.slots.Acquire(q.ctx, slots); a.Err != nil {
 		return a
 	}
-	defer q.slots.Release(slots)
+	release := sync.OnceFunc(func() { q.slots.Release(slots) })
+	defer release()
 
 	if a.Err = q.awaitPause(); a.Err != nil {
 		return a
@@ -106,7 +108,11 @@ func (q *Queue) try(batch []*Entry, alone bool) (a attempt) {
 	q.mu.Lock()
 	a.pushed = q.pushed
 	a.crowded = q.extra.running > 0
+	slowAfter := q.extra.slowAfter()
 	q.mu.Unlock()
+
+	// A send that hangs must not hold up a try alone, and all the senders behind that.
+	defer time.AfterFunc(slowAfter, release).Stop()
 
 	a.start = time.Now()
 	err := q.send(batch)
@@ -146,23 +152,23 @@ func (q *Queue) isBannedLocked(a attempt, alone bool) bool {
 	return provoked && q.forbidden >= max(q.extra.running, minBanned)
 }
 
-// noteResult pauses the queue if the destination asks for that, and ends the extra senders if it throttles or times out.
+// noteResult pauses the queue if the destination asks for that, and ends the extra senders if it throttles.
 func (q *Queue) noteResult(a *attempt, alone bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	q.lock()
+	defer q.unlock()
 	a.crowded = a.crowded || q.extra.running > 0
 
 	pause := min(a.RetryAfter, maxPause)
-	if q.isBannedLocked(*a, alone) {
+	isBanned := q.isBannedLocked(*a, alone)
+	if isBanned && !q.isPressedLocked() { // it may be a run of bad entries after all
 		pause = max(pause, banPause)
 	}
 	if pause > time.Until(q.pausedUntil) {
 		q.pausedUntil = time.Now().Add(pause)
 	}
 
-	throttled := pause > 0 || retry.ClassOf(a.Err) == retry.Throttled
-	timedOut := a.Err != nil && q.extra.isSlow(a.took)
-	if a.crowded && (throttled || timedOut) {
+	throttled := isBanned || pause > 0 || retry.ClassOf(a.Err) == retry.Throttled
+	if a.crowded && throttled {
 		q.extra.holdForThrottling(pause)
 	}
 }
@@ -171,8 +177,10 @@ func (q *Queue) noteResult(a *attempt, alone bool) {
 func (q *Queue) isPressed() bool {
 	q.lock()
 	defer q.unlock()
-	return q.closed.Load() || q.exceedsLocked(2)
+	return q.isPressedLocked()
 }
+
+func (q *Queue) isPressedLocked() bool { return q.closed.Load() || q.exceedsLocked(2) }
 
 func (q *Queue) noteThrottling() {
 	q.mu.Lock()
