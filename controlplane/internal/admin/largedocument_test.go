@@ -150,7 +150,7 @@ func TestDocumentsMustFitInMemory(t *testing.T) {
 	}
 	for want, document := range map[string]string{
 		"larger than 524288 bytes": consumers(1) + strings.Repeat(" ", memory/2),
-		"more than 2400 entities":  consumers(2401),
+		"entities: more does not":  consumers(5500),
 	} {
 		for _, path := range []string{"/config", "/config?merge=1", "/config/sync", "/config/sync?dry_run=1", "/rollouts"} {
 			body := document
@@ -173,5 +173,5 @@ func TestDocumentsMustFitInMemory(t *testing.T) {
 		}
 	}
 
-	f.send(200, "POST /config/sync", consumers(2400))
+	f.send(200, "POST /config/sync", consumers(4500))
 }

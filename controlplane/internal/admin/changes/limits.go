@@ -10,12 +10,11 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 )
 
-// A document beyond either of these cannot fit in the memory limit.
+// A document needs at least this much memory, in bytes. The measurements are in docs/production/limits.md.
 const (
 	// memoryPerDocumentByte covers the body that a preview holds, and the entities that are read from it.
 	memoryPerDocumentByte = 2
-	// entitiesPerMiB is measured with customers of four entities each; see docs/production/limits.md.
-	entitiesPerMiB = 2400
+	memoryPerEntity       = 160
 )
 
 const (
@@ -87,7 +86,12 @@ func (b clientBody) Read(p []byte) (int, error) {
 
 // limitEntities makes the call refuse a document whose entities do not fit in memory.
 func (a *API) limitEntities(c *rest.Call) {
-	limit := int(a.o.Memory>>20) * entitiesPerMiB
-	message := fmt.Sprintf("the document has more than %d entities: %s", limit, adviceMemory)
-	c.Ctx = declarative.WithEntityLimit(c.Ctx, limit, rest.NewError(http.StatusRequestEntityTooLarge, message))
+	c.Ctx = declarative.WithSizeCheck(c.Ctx, func(entities, bytes int) error {
+		if int64(entities)*memoryPerEntity+int64(bytes)*memoryPerDocumentByte <= a.o.Memory {
+			return nil
+		}
+
+		message := fmt.Sprintf("the document has more than %d entities: %s", entities-1, adviceMemory)
+		return rest.NewError(http.StatusRequestEntityTooLarge, message)
+	})
 }

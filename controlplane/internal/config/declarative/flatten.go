@@ -264,8 +264,10 @@ func (f *flattener) checkLimits(fields schema.Object, at *pathNode) error {
 		return parseError{fmt.Errorf("%s: %w", at.path(), err)}
 	}
 
-	if limit, ok := f.source.ctx.Value(entityLimitKey{}).(entityLimit); ok && f.order >= limit.entities {
-		return limit.refusal
+	if check, ok := f.source.ctx.Value(sizeCheckKey{}).(SizeCheck); ok {
+		if err := check(f.order+1, f.source.bytes); err != nil {
+			return err
+		}
 	}
 	return f.source.ctx.Err()
 }

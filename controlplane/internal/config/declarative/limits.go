@@ -53,17 +53,14 @@ var (
 		"the limit is %d MiB plus %d times the size of the document", freeExpansion>>20, expansionRatio)
 )
 
-// entityLimit is the value of WithEntityLimit.
-type entityLimit struct {
-	entities int
-	refusal  error
-}
+// SizeCheck returns an error for a document that has at least so many entities and bytes, if that is too large.
+type SizeCheck func(entities, bytes int) error
 
-type entityLimitKey struct{}
+type sizeCheckKey struct{}
 
-// WithEntityLimit returns a context under which a document with more entities fails with refusal, before the store is read.
-func WithEntityLimit(ctx context.Context, entities int, refusal error) context.Context {
-	return context.WithValue(ctx, entityLimitKey{}, entityLimit{entities, refusal})
+// WithSizeCheck returns a context under which a document fails with the error of check, before the store is read.
+func WithSizeCheck(ctx context.Context, check SizeCheck) context.Context {
+	return context.WithValue(ctx, sizeCheckKey{}, check)
 }
 
 // isLibraryDepthError reports whether the YAML or JSON library has reached its own, higher limit. Neither exports that error.
