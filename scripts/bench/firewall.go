@@ -19,6 +19,10 @@ import (
 // modSecurityValues raises ModSecurity's limit of 1,000 values to the plugin's, so that both read 100 kB of JSON to its end.
 const modSecurityValues = "SecArgumentsLimit 10000\nSecRuleRemoveById 200007\n"
 
+// tunedFirewall is the config of a team that has begun to tune.
+const tunedFirewall = `{"rules":"SecRule ARGS \"@rx (?i)internal[-_ ]only\" \"id:1,phase:2,deny\"",` +
+	`"exclusions":[{"tag":"attack-rce","argument":"json.orders.*.note"}]}`
+
 // firewallRow holds the CPU time per request of each round, in microseconds.
 type firewallRow struct {
 	Name        string    `json:"case"`
@@ -38,7 +42,7 @@ func (s *stack) firewallConfig(configs ...string) string {
 	return s.declarativeConfig(`"plugins":[`+strings.Join(plugins, ",")+`],`, len(configs), 0)
 }
 
-// startFirewall starts Sluice on a new stack, with the default firewall on /r0 and none on /r1.
+// startFirewall starts Sluice on a new stack, with the default firewall on /r0, none on /r1 and tunedFirewall on /r2.
 func (s *stack) startFirewall(ctx context.Context) (*stack, error) {
 	own, err := s.newChild("firewall")
 	if err != nil {
@@ -47,7 +51,7 @@ func (s *stack) startFirewall(ctx context.Context) (*stack, error) {
 	if err := own.startSluice(ctx); err != nil {
 		return nil, err
 	}
-	return own, own.configure(ctx, testCase{proxy: sluice, config: s.firewallConfig("{}", ""), path: "/r0"})
+	return own, own.configure(ctx, testCase{proxy: sluice, config: s.firewallConfig("{}", "", tunedFirewall), path: "/r0"})
 }
 
 // startModSecurity starts nginx with the rules of the default firewall.
@@ -94,7 +98,11 @@ func (s *stack) measureFirewall(ctx context.Context, o options) (rows []firewall
 
 func (s *stack) compareFirewalls(ctx context.Context, t apiTraffic, o options) (firewallRow, error) {
 	row := firewallRow{Name: t.name, Goal: t.goal}
-	peer, own := s.newAPIClient(1, nginx, "/r0"), s.newAPIClient(1, sluice, "/r0")
+	path := "/r0"
+	if t.name == apiTunedJSON.name {
+		path = "/r2"
+	}
+	peer, own := s.newAPIClient(1, nginx, "/r0"), s.newAPIClient(1, sluice, path)
 
 	if err := errors.Join(peer.checkInspection(ctx, t), own.checkInspection(ctx, t)); err != nil {
 		return row, err

@@ -10,7 +10,7 @@ func TestAPIBodiesVaryAndHaveTheirSize(t *testing.T) {
 	for _, c := range []struct {
 		traffic apiTraffic
 		size    int
-	}{{apiSmallJSON, 1000}, {apiLargeJSON, 100_000}, {apiLargeText, 100_000}} {
+	}{{apiSmallJSON, 1000}, {apiMediumJSON, 10_000}, {apiLargeJSON, 100_000}, {apiLargeText, 100_000}} {
 		seen := map[string]bool{}
 		for n := range uint64(5) {
 			_, body := c.traffic.generate(apiValues{rand.New(rand.NewPCG(1, n))}, "")

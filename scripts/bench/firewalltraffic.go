@@ -18,21 +18,28 @@ import (
 // times and texts differ between values and between requests.
 type apiTraffic struct {
 	name string
-	// goal is the highest acceptable ratio to ModSecurity's CPU time. Zero means no goal.
+	// goal is the highest acceptable ratio to ModSecurity's CPU time.
 	goal float64
 	// generate returns a query or a JSON body whose last value ends with suffix.
 	generate func(v apiValues, suffix string) (query, body string)
 }
 
+func jsonTraffic(name string, size int, goal float64) apiTraffic {
+	return apiTraffic{name, goal, func(v apiValues, suffix string) (_, body string) { return "", v.orders(size, suffix) }}
+}
+
 var (
-	apiGet       = apiTraffic{"GET", 1.2, apiValues.search}
-	apiSmallJSON = apiTraffic{"1 kB of JSON", 1.2, func(v apiValues, suffix string) (_, body string) { return "", v.orders(1000, suffix) }}
-	apiLargeJSON = apiTraffic{"100 kB of JSON", 1.2, func(v apiValues, suffix string) (_, body string) { return "", v.orders(100_000, suffix) }}
-	apiLargeText = apiTraffic{"100 kB of text in one value", 0, func(v apiValues, suffix string) (_, body string) {
+	apiGet        = apiTraffic{"GET", 0.4, apiValues.search}
+	apiSmallJSON  = jsonTraffic("1 kB of JSON", 1000, 0.2)
+	apiMediumJSON = jsonTraffic("10 kB of JSON", 10_000, 0.125)
+	apiLargeJSON  = jsonTraffic("100 kB of JSON", 100_000, 0.1)
+	apiLargeText  = apiTraffic{"100 kB of text in one value", 0.6, func(v apiValues, suffix string) (_, body string) {
 		return "", `{"text":"` + v.prose(100_000) + suffix + `"}`
 	}}
+	// apiTunedJSON goes to a route with tunedFirewall.
+	apiTunedJSON = jsonTraffic("10 kB of JSON, with an own rule and an exclusion", 10_000, 0.125)
 
-	apiTraffics = []apiTraffic{apiGet, apiSmallJSON, apiLargeJSON, apiLargeText}
+	apiTraffics = []apiTraffic{apiGet, apiSmallJSON, apiMediumJSON, apiTunedJSON, apiLargeJSON, apiLargeText}
 )
 
 const (

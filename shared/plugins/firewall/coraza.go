@@ -23,11 +23,13 @@ import (
 //go:linkname corazaUsesFiles github.com/corazawaf/coraza/v3/internal/environment.HasAccessToFS
 var corazaUsesFiles bool
 
-// checkpointRule returns a rule that calls the inspection between two others, and ends it on request. It has no ID, so no
-// rule can remove it.
-func checkpointRule(phase int) string {
-	return fmt.Sprintf(`SecRule REQUEST_METHOD "@checkpoint" "phase:%d,pass,nolog,t:none,ctl:ruleEngine=Off"`, phase)
-}
+// The screen runs Coraza's own operators and transformations, for which its API has no lookup.
+
+//go:linkname corazaOperator github.com/corazawaf/coraza/v3/internal/operators.Get
+func corazaOperator(name string, options plugintypes.OperatorOptions) (plugintypes.Operator, error)
+
+//go:linkname corazaTransformation github.com/corazawaf/coraza/v3/internal/transformations.GetTransformation
+func corazaTransformation(name string) (plugintypes.Transformation, error)
 
 // transaction is what an inspection uses of Coraza's transaction, whose type is internal.
 type transaction interface {
@@ -44,20 +46,14 @@ type transaction interface {
 // operatorCache holds what the operators of one transaction share.
 type operatorCache interface{ OperatorCache() map[any]any }
 
-// checkpoint is the operator of checkpointRule, and its key in the operatorCache.
-type checkpoint struct{}
-
-// Evaluate reports whether the inspection must stop.
-func (checkpoint) Evaluate(tx plugintypes.TransactionState, _ string) bool {
-	in := tx.(operatorCache).OperatorCache()[checkpoint{}].(*inspection)
-	return !in.checkpoint()
-}
-
 // setUpCoraza changes Coraza's globals. It removes what reaches outside the process, in case Coraza finds it in a rule
 // where checkDirective does not.
 var setUpCoraza = sync.OnceFunc(func() {
 	corazaUsesFiles = false
-	plugins.RegisterOperator("checkpoint", func(plugintypes.OperatorOptions) (plugintypes.Operator, error) { return checkpoint{}, nil })
+	plugins.RegisterOperator("checkpoint", newCheckpoint)
+	plugins.RegisterOperator("screened", func(options plugintypes.OperatorOptions) (plugintypes.Operator, error) {
+		return newScreenedOperator(options)
+	})
 
 	plugins.RegisterAction("setenv", func() plugintypes.Action { return forbiddenAction{} })
 	for _, name := range []string{"inspectFile", "rbl"} {

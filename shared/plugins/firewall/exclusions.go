@@ -97,6 +97,7 @@ func (in *inspection) removeRules() {
 		}
 		for _, rule := range r.rules {
 			in.tx.RemoveRuleByID(rule.id)
+			in.removed[rule.id] = true
 		}
 	}
 }

@@ -49,6 +49,21 @@ type plugin struct {
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p, err := newPlugin(env, c)
+	if err != nil {
+		return pdk.Phases{}, err
+	}
+
+	// Compiling here would delay the rest of the node's configuration, which may revoke access.
+	env.Go(func(ctx context.Context) {
+		if err := p.rules.compileWhenIdle(ctx); err != nil {
+			p.log.Error("cannot compile the rules", "plugin_id", env.PluginID(), "error", err)
+		}
+	})
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func newPlugin(env pdk.Env, c config) (*plugin, error) {
 	source := ruleSource{rules: c.Rules, core: c.CoreRuleSet, inspectBody: c.InspectBody, maxValues: c.MaxValues}
 	rules := env.Shared(source.key(), func() any { return newRuleSet(source) }).(*ruleSet)
 
@@ -60,12 +75,12 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		program, err = rules.program()
 	}
 	if err != nil {
-		return pdk.Phases{}, schema.Violate("config.rules", err.Error())
+		return nil, schema.Violate("config.rules", err.Error())
 	}
 
 	removals, err := resolveExclusions(c.Exclusions, program, env.Validating())
 	if err != nil {
-		return pdk.Phases{}, schema.Violate("config.exclusions", err.Error())
+		return nil, schema.Violate("config.exclusions", err.Error())
 	}
 
 	p := &plugin{
@@ -80,14 +95,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	for _, path := range c.GraphQLPaths {
 		p.graphQLPaths = append(p.graphQLPaths, newWildcard(strings.ToLower(strings.TrimSuffix(path, "/"))))
 	}
-
-	// Compiling here would delay the rest of the node's configuration, which may revoke access.
-	env.Go(func(ctx context.Context) {
-		if err := rules.compileWhenIdle(ctx); err != nil {
-			p.log.Error("cannot compile the rules", "plugin_id", env.PluginID(), "error", err)
-		}
-	})
-	return pdk.Phases{Access: p.access}, nil
+	return p, nil
 }
 
 func (p *plugin) maxWait() time.Duration {

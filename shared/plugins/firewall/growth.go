@@ -178,10 +178,10 @@ func (g *growth) targetsSize(targets string) float64 {
 	return max(most, derived)
 }
 
-// target matches a variable with its key.
-var target = regexp.MustCompile(`[!&]*\w+(?:` + variableKey.String() + `)?`)
+// targetPattern matches a variable with its key.
+var targetPattern = regexp.MustCompile(`[!&]*\w+(?:` + variableKey.String() + `)?`)
 
-func splitTargets(list string) []string { return target.FindAllString(list, -1) }
+func splitTargets(list string) []string { return targetPattern.FindAllString(list, -1) }
 
 // transform returns the size of a rule's input after its transformations, and the largest size on the way.
 func transform(size float64, actions []seclang.Action) (last, largest float64) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/corazawaf/coraza/v3/types"
 
+	"github.com/sluice-gateway/sluice/shared/internal/lazydfa"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -25,6 +26,11 @@ type inspection struct {
 	path string
 	// namespaces counts the declarations of each namespace in an XML body.
 	namespaces map[string]int
+
+	screen screen
+	budget lazydfa.Budget
+	// removed has the IDs of the rules that exclusions turn off.
+	removed map[int]bool
 
 	// gap is the first reason why a part of the request is not inspected, or nil.
 	gap *gap
@@ -49,13 +55,18 @@ type gap struct {
 	reason string
 }
 
-func (p *plugin) access(x *pdk.Exchange) error {
-	in := &inspection{
-		plugin: p,
-		x:      x,
-		path:   decodePath(x.Request.Path),
-		turn:   turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), isTotal: p.passive, key: flowKey{client: clientOf(x)}},
+func (p *plugin) newInspection(x *pdk.Exchange) *inspection {
+	return &inspection{
+		plugin:  p,
+		x:       x,
+		path:    decodePath(x.Request.Path),
+		turn:    turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), isTotal: p.passive, key: flowKey{client: clientOf(x)}},
+		removed: map[int]bool{},
 	}
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	in := p.newInspection(x)
 	defer in.close()
 
 	err := in.open()
@@ -88,14 +99,14 @@ func (in *inspection) open() error {
 
 	in.program, _ = in.rules.program() // it has compiled
 	in.tx = waf.NewTransactionWithID(strings.Clone(in.x.ID)).(transaction)
-	in.tx.OperatorCache()[checkpoint{}] = in
+	in.tx.OperatorCache()[inspectionKey{}] = in
 	return nil
 }
 
 func (in *inspection) close() {
 	in.turn.release()
 	if in.tx != nil {
-		delete(in.tx.OperatorCache(), checkpoint{})
+		delete(in.tx.OperatorCache(), inspectionKey{})
 		_ = in.tx.Close() // only files can fail to close
 	}
 }
@@ -116,6 +127,7 @@ func (in *inspection) run() error {
 	}
 
 	if !in.tx.IsInterrupted() {
+		in.screen = screen{x: in.x, tx: in.tx}
 		in.tx.ProcessRequestHeaders()
 	}
 	if in.isDecided() {
@@ -134,6 +146,7 @@ func (in *inspection) run() error {
 	}
 
 	in.awaitsParsers = true
+	in.screen = screen{x: in.x, tx: in.tx}
 	if _, err := in.tx.ProcessRequestBody(); err != nil {
 		return fmt.Errorf("inspect body: %w", err)
 	}

@@ -21,6 +21,8 @@ type program struct {
 	tagged map[string][]*rule
 	// updated has the variables that SecRuleUpdateTarget* names, which any rule may therefore read.
 	updated map[variables.RuleVariable]bool
+	// conditions has the rules that are screened, by ID.
+	conditions map[int]*condition
 	// lastLine is where the last statement of config.rules begins, or 0 if there is none.
 	lastLine int
 	// canRefuse is false if SecRuleEngine is not On, and no rule turns it on.
@@ -61,6 +63,7 @@ func assemble(source ruleSource) (*program, error) {
 	if err := p.indexRules(); err != nil {
 		return nil, err
 	}
+	p.conditions = p.findConditions()
 	return p, p.checkJumps()
 }
 
@@ -200,7 +203,10 @@ func (p *program) text(lastLine int) string {
 		}
 
 		if r := s.rule; r != nil {
-			if s.isOwn || s.isCostly() || skippable[r.phase] > 0 {
+			if c := p.conditions[r.id]; c != nil {
+				b.WriteString(screeningRule(r, c) + "\n")
+				s.text = screenedText(s)
+			} else if s.isOwn || s.isCostly() || skippable[r.phase] > 0 {
 				b.WriteString(checkpointRule(r.phase) + "\n")
 			}
 			skippable[r.phase] = max(skippable[r.phase]-1, r.skip/2, 0)
@@ -220,6 +226,7 @@ func (p *program) outline() *program {
 
 	outline := *p
 	outline.statements = nil
+	outline.conditions = nil
 	for _, s := range p.statements {
 		switch {
 		case s.isOwn:

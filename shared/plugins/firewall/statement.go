@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/corazawaf/coraza/v3/types/variables"
 
@@ -35,6 +36,8 @@ type rule struct {
 	tags    []string
 	// reads has the variables that the rule or its chain names.
 	reads map[variables.RuleVariable]bool
+	// condition returns nil if the rule cannot be screened.
+	condition func() *condition
 	// allows means that a match ends the inspection, and passes the request.
 	allows bool
 	// counts means that the rule counts variables, so that excluding one need not stop a match.
@@ -84,7 +87,12 @@ func groupStatements(directives []seclang.Directive) ([]statement, error) {
 }
 
 func newRule(first seclang.Directive) *rule {
-	return &rule{phase: 2, reads: map[variables.RuleVariable]bool{}, counts: strings.HasPrefix(first.Args[0], "&")}
+	return &rule{
+		phase:     2,
+		reads:     map[variables.RuleVariable]bool{},
+		condition: sync.OnceValue(func() *condition { return newCondition(first) }),
+		counts:    strings.HasPrefix(first.Args[0], "&"),
+	}
 }
 
 func addVariables(set map[variables.RuleVariable]bool, list string) {

@@ -1,0 +1,172 @@
+package firewall
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/corazawaf/coraza/v3/collection"
+	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
+	"github.com/corazawaf/coraza/v3/types/variables"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+const (
+	// longValues is the mean size in bytes from which Coraza's cost for each value hardly counts. Such values are left to Coraza,
+	// which knows the ones that are excluded.
+	longValues = 256
+	// maxKeptForms bounds the transformed values that an inspection keeps, in bytes.
+	maxKeptForms = 8 << 20
+	// stringHeader is the size of a string in a list, in bytes.
+	stringHeader = 16
+)
+
+// screen finds the rules that no value of a request can match, far faster than Coraza tries them. It never decides a match:
+// in doubt, the rule runs. It serves one phase of one inspection.
+type screen struct {
+	x  *pdk.Exchange
+	tx transaction
+	// sources has the values of the targets that rules have asked for.
+	sources map[target]*source
+	kept    int
+}
+
+// source is the values of a target.
+type source struct {
+	form
+	bytes int
+}
+
+// form is a list of values after some steps, in the order of its source.
+type form struct {
+	values []string
+	next   map[step]*form
+}
+
+// step is a transformation. With multiMatch, Coraza takes a result only if the transformation calls it a change.
+type step struct {
+	name         string
+	isMultiMatch bool
+}
+
+// mayMeet reports whether a value can meet the condition, whose operator is given as a test.
+func (s *screen) mayMeet(c *condition, test func(value string) bool) bool {
+	count, bytes := 0, 0
+	for _, t := range c.targets {
+		from := s.source(t)
+		count += len(from.values)
+		bytes += from.bytes
+	}
+	if bytes > longValues*count {
+		return true
+	}
+
+	return slices.ContainsFunc(c.targets, func(t target) bool { return s.anyMeets(&s.source(t).form, c, test) })
+}
+
+func (s *screen) anyMeets(f *form, c *condition, test func(value string) bool) bool {
+	if len(f.values) == 0 {
+		return false
+	}
+
+	if !c.isMultiMatch {
+		for _, name := range c.steps {
+			f = s.transform(f, step{name: name})
+		}
+		return slices.ContainsFunc(f.values, test)
+	}
+
+	if slices.ContainsFunc(f.values, test) {
+		return true
+	}
+	for _, name := range c.steps {
+		before := f.values
+		f = s.transform(f, step{name: name, isMultiMatch: true})
+		for i, value := range f.values {
+			if value != before[i] && test(value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (s *screen) source(t target) *source {
+	if found := s.sources[t]; found != nil {
+		return found
+	}
+
+	read := &source{form: form{values: readValues(s.tx.Collection(t.variable), t)}}
+	for _, value := range read.values {
+		read.bytes += len(value)
+	}
+
+	if s.sources == nil {
+		s.sources = map[target]*source{}
+	}
+	s.sources[t] = read
+	return read
+}
+
+// readValues returns what Coraza gives to a rule. That has a repeated header also as one list.
+func readValues(all collection.Collection, t target) (values []string) {
+	byHeader := map[string][]string{}
+	for _, m := range all.FindAll() {
+		if t.header != "" && !strings.EqualFold(m.Key(), t.header) {
+			continue
+		}
+
+		values = append(values, m.Value())
+		if t.variable == variables.RequestHeaders {
+			name := strings.ToLower(m.Key())
+			byHeader[name] = append(byHeader[name], m.Value())
+		}
+	}
+
+	for _, repeated := range byHeader {
+		if len(repeated) > 1 {
+			values = append(values, strings.Join(repeated, ", "))
+		}
+	}
+	return values
+}
+
+// transform returns a form after one more step. It keeps the result for other rules if there is room.
+func (s *screen) transform(f *form, next step) *form {
+	if found := f.next[next]; found != nil {
+		return found
+	}
+
+	values, added := applyStep(f.values, must(corazaTransformation(next.name)), next.isMultiMatch)
+	result := &form{values: values}
+	if s.kept+added > maxKeptForms || !s.x.TryReserve(int64(added)) {
+		return result
+	}
+	s.x.ReleaseAfterPhase(int64(added))
+	s.kept += added
+
+	if f.next == nil {
+		f.next = map[step]*form{}
+	}
+	f.next[next] = result
+	return result
+}
+
+// applyStep returns the transformed values, and the bytes that they do not share with the given ones.
+func applyStep(values []string, transformation plugintypes.Transformation, isMultiMatch bool) (results []string, added int) {
+	results = values
+	for i, value := range values {
+		result, changed, err := transformation(value)
+		if err != nil || result == value || isMultiMatch && !changed {
+			continue
+		}
+
+		if added == 0 {
+			results = slices.Clone(values)
+			added = stringHeader * len(values)
+		}
+		results[i] = result
+		added += len(result)
+	}
+	return results, added
+}
