@@ -118,6 +118,8 @@ func (d *DFA) run(text string, isUTF8 bool, budget *Budget) bool {
 	transitions := t.transitions
 	state := startState
 	for i := 0; ; i++ {
+		i, state = followASCII(transitions, &a.ofByte, text, i, state)
+
 		class := endOfText
 		switch {
 		case i >= len(text):
@@ -144,4 +146,16 @@ func (d *DFA) run(text string, isUTF8 bool, budget *Budget) bool {
 		state = next
 		transitions = t.transitions
 	}
+}
+
+// followASCII is the common case of run. It returns where that must go on.
+func followASCII(transitions []atomic.Uint32, classes *[256]uint32, text string, i int, state uint32) (int, uint32) {
+	for ; i < len(text) && text[i] < utf8.RuneSelf; i++ {
+		next := transitions[state+classes[text[i]]].Load()
+		if next < startState {
+			break
+		}
+		state = next
+	}
+	return i, state
 }

@@ -40,12 +40,7 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 // and one with a leading dot is no extension: .git/ matches /.git/config, but not /shop.git/info/refs.
 func wholeNamesPattern(list string) string {
 	byStart := map[string][]string{}
-	for line := range strings.Lines(mustRead(coreFolder + "/" + list)) {
-		entry := strings.ToLower(strings.TrimSpace(line))
-		if entry == "" || entry[0] == '#' {
-			continue
-		}
-
+	for _, entry := range listEntries(list) {
 		pattern := regexp.QuoteMeta(strings.TrimPrefix(entry, "/"))
 		isDump := strings.HasPrefix(entry, ".sql.")
 		if last := entry[len(entry)-1]; last >= 'a' && last <= 'z' && !isDump {
@@ -66,7 +61,6 @@ func wholeNamesPattern(list string) string {
 
 	var groups []string
 	for _, start := range slices.Sorted(maps.Keys(byStart)) {
-		slices.Sort(byStart[start]) // so that the alternatives share their prefixes
 		groups = append(groups, start+"(?:"+strings.Join(byStart[start], "|")+")")
 	}
 	return "(?i)" + strings.Join(groups, "|")

@@ -87,6 +87,18 @@ func (b *bundle) include(pattern string) (statements []statement, found bool) {
 	return statements, found
 }
 
+// listEntries returns the entries of one of the Core Rule Set's lists, in lower case. They are sorted, so that they share
+// their prefixes as the alternatives of a pattern.
+func listEntries(list string) (entries []string) {
+	for line := range strings.Lines(mustRead(coreFolder + "/" + list)) {
+		if entry := strings.ToLower(strings.TrimSpace(line)); entry != "" && entry[0] != '#' {
+			entries = append(entries, entry)
+		}
+	}
+	slices.Sort(entries)
+	return entries
+}
+
 func mustRead(name string) string { return string(must(fs.ReadFile(coreruleset.FS, name))) }
 
 func mustParse(text string) []statement { return must(groupStatements(must(seclang.Parse(text)))) }

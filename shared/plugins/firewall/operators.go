@@ -3,6 +3,7 @@ package firewall
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -30,12 +31,9 @@ func checkpointWith(phase int, argument string) string {
 	return fmt.Sprintf(`SecRule REQUEST_METHOD "@checkpoint%s" "phase:%d,pass,nolog,t:none,ctl:ruleEngine=Off"`, argument, phase)
 }
 
-// screenedText returns a rule in which a DFA comes before the pattern. A rule that runs then spends little on its other values.
+// screenedText returns a rule with a screenedOperator. If the rule runs, it then spends little on the values that do not match.
 func screenedText(s statement) string {
-	if !strings.HasPrefix(s.first.Args[1], "@rx ") {
-		return s.text
-	}
-	return strings.Replace(s.text, `"@rx `, `"@screened @rx `, 1)
+	return strings.Replace(s.text, ` "@`, ` "@screened @`, 1)
 }
 
 // inspectionKey is where a transaction's operatorCache has its inspection.
@@ -88,7 +86,7 @@ func (c checkpoint) Evaluate(tx plugintypes.TransactionState, _ string) bool {
 // screenedOperator is one of Coraza's operators, with a quicker test of whether it may match.
 type screenedOperator struct {
 	exact plugintypes.Operator
-	// dfa is nil unless the operator has a constant pattern.
+	// dfa is nil unless the operator has a constant pattern or a list.
 	dfa *lazydfa.DFA
 	// triesBytes means that Coraza also matches the pattern with each byte as a character.
 	triesBytes bool
@@ -105,7 +103,9 @@ func newScreenedOperator(options plugintypes.OperatorOptions) (*screenedOperator
 		}
 
 		o := &screenedOperator{exact: exact}
-		if pattern, triesBytes, found := compiledPattern(exact); found {
+		if name == "@pmFromFile" {
+			o.dfa = automata.DFA(listPattern(options.Arguments))
+		} else if pattern, triesBytes, found := compiledPattern(exact); found {
 			o.dfa = automata.DFA(pattern)
 			o.triesBytes = triesBytes
 		}
@@ -115,6 +115,15 @@ func newScreenedOperator(options plugintypes.OperatorOptions) (*screenedOperator
 		return nil, fmt.Errorf("screen an operator: %w", err)
 	}
 	return shared.(*screenedOperator), nil
+}
+
+// listPattern returns a pattern for the entries of one of the Core Rule Set's lists.
+func listPattern(list string) string {
+	var patterns []string
+	for _, entry := range listEntries(list) {
+		patterns = append(patterns, regexp.QuoteMeta(entry))
+	}
+	return "(?i)" + strings.Join(patterns, "|")
 }
 
 // compiledPattern returns the pattern of an @rx as Coraza has rewritten it, which its API does not tell.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/corazawaf/coraza/v3/collection"
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
+	"github.com/corazawaf/coraza/v3/types"
 	"github.com/corazawaf/coraza/v3/types/variables"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -33,14 +34,17 @@ type screen struct {
 
 // source is the values of a target.
 type source struct {
+	// form has each value once, whereas count and bytes include the repeated ones.
 	form
-	bytes int
+	count, bytes int
 }
 
 // form is a list of values after some steps, in the order of its source.
 type form struct {
 	values []string
-	next   map[step]*form
+	// step is the last of the steps, and next has the forms after one more.
+	step step
+	next []*form
 }
 
 // step is a transformation. With multiMatch, Coraza takes a result only if the transformation calls it a change.
@@ -51,17 +55,19 @@ type step struct {
 
 // mayMeet reports whether a value can meet the condition, whose operator is given as a test.
 func (s *screen) mayMeet(c *condition, test func(value string) bool) bool {
+	sources := make([]*source, 0, 16)
 	count, bytes := 0, 0
 	for _, t := range c.targets {
 		from := s.source(t)
-		count += len(from.values)
+		sources = append(sources, from)
+		count += from.count
 		bytes += from.bytes
 	}
 	if bytes > longValues*count {
 		return true
 	}
 
-	return slices.ContainsFunc(c.targets, func(t target) bool { return s.anyMeets(&s.source(t).form, c, test) })
+	return slices.ContainsFunc(sources, func(from *source) bool { return s.anyMeets(&from.form, c, test) })
 }
 
 func (s *screen) anyMeets(f *form, c *condition, test func(value string) bool) bool {
@@ -96,10 +102,13 @@ func (s *screen) source(t target) *source {
 		return found
 	}
 
-	read := &source{form: form{values: readValues(s.tx.Collection(t.variable), t)}}
-	for _, value := range read.values {
+	values := readValues(s.tx.Collection(t.variable), t)
+	read := &source{count: len(values)}
+	for _, value := range values {
 		read.bytes += len(value)
 	}
+	slices.Sort(values)
+	read.values = slices.Compact(values)
 
 	if s.sources == nil {
 		s.sources = map[target]*source{}
@@ -110,12 +119,16 @@ func (s *screen) source(t target) *source {
 
 // readValues returns what Coraza gives to a rule. That has a repeated header also as one list.
 func readValues(all collection.Collection, t target) (values []string) {
-	byHeader := map[string][]string{}
-	for _, m := range all.FindAll() {
-		if t.header != "" && !strings.EqualFold(m.Key(), t.header) {
-			continue
-		}
+	var found []types.MatchData
+	if t.header == "" {
+		found = all.FindAll()
+	} else {
+		found = all.(collection.Keyed).FindString(t.header)
+	}
 
+	values = make([]string, 0, len(found))
+	byHeader := map[string][]string{}
+	for _, m := range found {
 		values = append(values, m.Value())
 		if t.variable == variables.RequestHeaders {
 			name := strings.ToLower(m.Key())
@@ -133,22 +146,21 @@ func readValues(all collection.Collection, t target) (values []string) {
 
 // transform returns a form after one more step. It keeps the result for other rules if there is room.
 func (s *screen) transform(f *form, next step) *form {
-	if found := f.next[next]; found != nil {
-		return found
+	for _, kept := range f.next {
+		if kept.step == next {
+			return kept
+		}
 	}
 
 	values, added := applyStep(f.values, must(corazaTransformation(next.name)), next.isMultiMatch)
-	result := &form{values: values}
+	result := &form{values: values, step: next}
 	if s.kept+added > maxKeptForms || !s.x.TryReserve(int64(added)) {
 		return result
 	}
 	s.x.ReleaseAfterPhase(int64(added))
 	s.kept += added
 
-	if f.next == nil {
-		f.next = map[step]*form{}
-	}
-	f.next[next] = result
+	f.next = append(f.next, result)
 	return result
 }
 

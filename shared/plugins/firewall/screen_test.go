@@ -2,12 +2,14 @@ package firewall
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/google/go-cmp/cmp"
 
@@ -159,16 +161,17 @@ func (uncached) Do(_ string, compute func() (any, error)) (any, error) { return 
 func TestDFAsMissNoMatchOfCoraza(t *testing.T) {
 	tx := must(newWAF("")).NewTransaction().(plugintypes.TransactionState)
 	s := sampler{rand.New(rand.NewPCG(7, 8))}
+	lists := must(fs.Sub(coreruleset.FS, coreFolder))
 
 	conditions := must(assemble(ruleSource{core: true})).conditions
 	tried, matched, doubted := 0, 0, 0
 	for _, id := range slices.Sorted(maps.Keys(conditions)) {
 		written := strings.ReplaceAll(conditions[id].operator, `\"`, `"`)
-		if !strings.HasPrefix(written, "@rx ") {
+		if !strings.HasPrefix(written, "@rx ") && !strings.HasPrefix(written, "@pmFromFile ") {
 			continue
 		}
 
-		operator := must(newScreenedOperator(plugintypes.OperatorOptions{Arguments: written, Memoizer: uncached{}}))
+		operator := must(newScreenedOperator(plugintypes.OperatorOptions{Arguments: written, Memoizer: uncached{}, Root: lists, Path: []string{"."}}))
 		if operator.dfa == nil {
 			t.Fatalf("rule %d has no pattern", id)
 		}
