@@ -42,9 +42,13 @@ type source struct {
 // form is a list of values after some steps, in the order of its source.
 type form struct {
 	values []string
-	// step is the last of the steps, and next has the forms after one more.
+	edges  []edge
+}
+
+// edge leads to the form after one more step. Most steps change nothing, and so lead back to the same form.
+type edge struct {
 	step step
-	next []*form
+	to   *form
 }
 
 // step is a transformation. With multiMatch, Coraza takes a result only if the transformation calls it a change.
@@ -146,21 +150,23 @@ func readValues(all collection.Collection, t target) (values []string) {
 
 // transform returns a form after one more step. It keeps the result for other rules if there is room.
 func (s *screen) transform(f *form, next step) *form {
-	for _, kept := range f.next {
-		if kept.step == next {
-			return kept
+	for _, e := range f.edges {
+		if e.step == next {
+			return e.to
 		}
 	}
 
 	values, added := applyStep(f.values, must(corazaTransformation(next.name)), next.isMultiMatch)
-	result := &form{values: values, step: next}
-	if s.kept+added > maxKeptForms || !s.x.TryReserve(int64(added)) {
-		return result
+	result := f
+	if added > 0 {
+		result = &form{values: values}
 	}
-	s.x.ReleaseAfterPhase(int64(added))
-	s.kept += added
 
-	f.next = append(f.next, result)
+	if s.kept+added <= maxKeptForms && s.x.TryReserve(int64(added)) {
+		s.x.ReleaseAfterPhase(int64(added))
+		s.kept += added
+		f.edges = append(f.edges, edge{next, result})
+	}
 	return result
 }
 
