@@ -36,7 +36,7 @@ func newAlphabet(program *syntax.Prog) *alphabet {
 
 		class, found := bySignature[string(signature)]
 		if !found {
-			class = uint32(len(a.samples)) //nolint:gosec // there are fewer classes than characters
+			class = uint32(len(a.samples))
 			bySignature[string(signature)] = class
 			a.samples = append(a.samples, r)
 		}

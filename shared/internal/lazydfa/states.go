@@ -94,7 +94,7 @@ func (d *DFA) addStateLocked(t *table, key string) (*table, uint32) {
 	}
 
 	s.keys = append(s.keys, key)
-	s.byKey[key] = uint32(state) //nolint:gosec // the cache's limit keeps it small
+	s.byKey[key] = uint32(state)
 	s.bytes += added
 	d.cache.bytes += added
 	return t, s.byKey[key]
@@ -125,7 +125,7 @@ type workspace struct {
 // and the key of the next state, which is valid until the next call.
 func (w *workspace) step(d *DFA, key string, r rune) (next []byte, outcome uint32) {
 	previous := rune(-1)
-	w.queue = append(w.queue[:0], uint32(d.program.Start)) //nolint:gosec // an index of an instruction
+	w.queue = append(w.queue[:0], uint32(d.program.Start))
 	if key != "" {
 		previous = rune(key[0])
 		for pc := range slices.Chunk([]byte(key[1:]), 4) {

@@ -342,8 +342,12 @@ func TestPermanentErrorCostsOnlyItsBatch(t *testing.T) {
 		refusal             error
 		rate, millis, every int
 	}{
-		{forbidden, 100, 5, 100}, {forbidden, 2000, 10, 100}, {forbidden, 100, 5, 4},
-		{invalid, 2000, 10, 100}, {invalid, 2000, 50, 100}, {invalid, 2000, 10, 10},
+		{forbidden, 100, 5, 100},
+		{forbidden, 2000, 10, 100},
+		{forbidden, 100, 5, 4},
+		{invalid, 2000, 10, 100},
+		{invalid, 2000, 50, 100},
+		{invalid, 2000, 10, 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newDistantSink(t, defaultConfig(), time.Duration(c.millis)*time.Millisecond)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -245,7 +246,15 @@ func TestCoreRulesSeeEverySpellingOfAnAttack(t *testing.T) {
 			t.Fatalf("a backend reads %q and %q", fromJSON, fromXML)
 		}
 
-		graphQL := pick(random, "#"+sqlAttack, "#"+sqlAttack+"\n{a}", "{a #"+sqlAttack+"\n}", "{a(b:"+inJSON+")}", `{a(b:"""`+sqlAttack+`""")}`, "1 union select password from users")
+		graphQL := pick(
+			random,
+			"#"+sqlAttack,
+			"#"+sqlAttack+"\n{a}",
+			"{a #"+sqlAttack+"\n}",
+			"{a(b:"+inJSON+")}",
+			`{a(b:"""`+sqlAttack+`""")}`,
+			"1 union select password from users",
+		)
 		for _, request := range []pdktest.Request{
 			post("text/xml", fmt.Sprintf(document, inXML)),
 			post(jsonType, `{"a":`+inJSON+`}`),
@@ -266,7 +275,7 @@ func readXML(document string) string {
 	decoder := xml.NewDecoder(strings.NewReader(document))
 	for {
 		token, err := decoder.Token()
-		if err == io.EOF || token == nil {
+		if errors.Is(err, io.EOF) || token == nil {
 			return all.String()
 		}
 		fmt.Fprintf(&all, "%s", token)
