@@ -195,18 +195,23 @@ func checkControl(control string) error {
 // checkIDs checks IDs of rules, and ranges of them.
 func checkIDs(ids ...string) error {
 	for _, id := range ids {
-		first, last, isRange := strings.Cut(id, "-")
-		if !isRange {
-			last = first
-		}
-
-		from, _ := strconv.Atoi(first) // 0 on an error
-		to, _ := strconv.Atoi(last)
-		if from <= 0 || to < from {
+		if from, to := parseIDRange(id); from <= 0 || to < from {
 			return fmt.Errorf("expected a rule's ID or a range such as 942100-942199, got %.40q", id)
 		}
 	}
 	return nil
+}
+
+// parseIDRange reads an ID or a range of them. A bound that is no number is 0.
+func parseIDRange(text string) (from, to int) {
+	first, last, isRange := strings.Cut(text, "-")
+	if !isRange {
+		last = first
+	}
+
+	from, _ = strconv.Atoi(first)
+	to, _ = strconv.Atoi(last)
+	return from, to
 }
 
 func containsFold(names []string, name string) bool {

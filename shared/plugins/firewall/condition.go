@@ -3,7 +3,6 @@ package firewall
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/corazawaf/coraza/v3/types/variables"
@@ -38,7 +37,7 @@ var screenedVariables = slices.Concat(argumentVariables, headerVariables, cookie
 var (
 	// screenable matches the operators whose result depends on the value alone. Coraza would trim a blank at the end.
 	screenable = regexp.MustCompile(`^@(?:(?:rx|pm|pmFromFile|validateByteRange) .*\S|detectSQLi|detectXSS)$`)
-	plainKey   = regexp.MustCompile(`^[\w.-]+$`)
+	headerName = regexp.MustCompile(`^[\w.-]+$`)
 )
 
 // newCondition returns nil if the screen cannot tell what the rule would see.
@@ -79,9 +78,8 @@ func (c *condition) withTargets(list string) *condition {
 		case err != nil, !slices.Contains(screenedVariables, variable):
 			return nil
 		case key == "", variable == variables.XML && (key == "/*" || key == attributesKey):
-		case variable == variables.RequestHeaders && plainKey.MatchString(key):
+		case variable == variables.RequestHeaders && headerName.MatchString(key):
 			t.header = key
-		case plainKey.MatchString(key): // all values of the variable stand for those of one name
 		default:
 			return nil
 		}
@@ -97,7 +95,7 @@ func (c *condition) withTargets(list string) *condition {
 func (p *program) findConditions() map[int]*condition {
 	conditions := map[int]*condition{}
 	for _, s := range p.statements {
-		if s.rule != nil && !s.isOwn {
+		if s.rule != nil && !s.isOwn && !p.removed[s.rule.id] {
 			if c := s.rule.condition(); c != nil {
 				conditions[s.rule.id] = c
 			}
@@ -106,17 +104,17 @@ func (p *program) findConditions() map[int]*condition {
 
 	for _, s := range p.statements {
 		if s.isUpdate() || s.first.Is("SecDefaultAction") {
-			followChange(conditions, s)
+			p.followChange(conditions, s)
 		}
 	}
 	return conditions
 }
 
-// followChange widens or removes the conditions that a statement may change. Unless it names one ID, that is all of them.
-func followChange(conditions map[int]*condition, s statement) {
+// followChange widens or removes the conditions that a statement may change.
+func (p *program) followChange(conditions map[int]*condition, s statement) {
 	actions, _ := s.first.Actions() // groupStatements has read them
 	changesValues := slices.ContainsFunc(actions, func(a seclang.Action) bool {
-		return a.Is("t") || a.Is("multiMatch") || s.isUpdate() && (a.Is("phase") || a.Is("id"))
+		return a.Is("t") || a.Is("multiMatch") || s.isUpdate() && (a.Is("phase") || a.Is("id") || a.Is("tag"))
 	})
 	addsTargets := s.updatesTargets() && slices.ContainsFunc(splitTargets(s.first.Args[1]), func(written string) bool {
 		return !strings.HasPrefix(written, "!")
@@ -125,10 +123,9 @@ func followChange(conditions map[int]*condition, s statement) {
 		return
 	}
 
-	only, err := strconv.Atoi(s.first.Args[0])
-	namesOne := err == nil && strings.HasSuffix(strings.ToLower(s.first.Name), "byid")
+	selects := s.selector()
 	for id, c := range conditions {
-		if namesOne && id != only {
+		if !selects(p.rules[id]) {
 			continue
 		}
 

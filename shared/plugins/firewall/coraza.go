@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"regexp"
+	"slices"
 	"sync"
 	_ "unsafe" // for go:linkname
 
@@ -40,7 +42,18 @@ type transaction interface {
 	Interrupt(*types.Interruption)
 	IsDetectionOnlyInterrupted() bool
 	RemoveRuleByID(id int)
+	GetRuleRemoveByIDRanges() [][2]int
 	RemoveRuleTargetByID(id int, variable variables.RuleVariable, key string, keyPattern *regexp.Regexp)
+}
+
+// watchRemovals returns a test of whether an exclusion or a ctl action has turned a rule off. Coraza's API tells only the ranges.
+func watchRemovals(tx transaction) func(id int) bool {
+	byID := reflect.ValueOf(tx).Elem().FieldByName("ruleRemoveByID")
+
+	return func(id int) bool {
+		inRange := func(r [2]int) bool { return r[0] <= id && id <= r[1] }
+		return byID.MapIndex(reflect.ValueOf(id)).IsValid() || slices.ContainsFunc(tx.GetRuleRemoveByIDRanges(), inRange)
+	}
 }
 
 // operatorCache holds what the operators of one transaction share.

@@ -21,13 +21,11 @@ var (
 	cookieVariables = []variables.RuleVariable{variables.RequestCookies, variables.RequestCookiesNames}
 )
 
-// maxExactNames is how many names a request hides from the rules one by one. Past it, a pattern stands for the names of an
-// exclusion. That is slower for a few, because each rule tries it on each value.
-const maxExactNames = 64
-
 // removal is an exclusion with the rules that it selects. It is safe for concurrent use.
 type removal struct {
 	rules []*rule
+	// isForAll means that the exclusion names no rule or tag.
+	isForAll bool
 	// covered is nil if the rules are turned off.
 	covered []variables.RuleVariable
 	// name is in lower case.
@@ -52,9 +50,10 @@ func resolveExclusions(exclusions []exclusion, p *program, isWrite bool) ([]remo
 		}
 
 		removals[i] = removal{
-			rules:   selected,
-			covered: covered,
-			name:    newWildcard(strings.ToLower(name)),
+			rules:    selected,
+			isForAll: e.Rule == 0 && e.Tag == "",
+			covered:  covered,
+			name:     newWildcard(strings.ToLower(name)),
 			pattern: sync.OnceValue(func() *regexp.Regexp {
 				return regexp.MustCompile("(?is)^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".*") + "$") // JSON made it valid UTF-8
 			}),
@@ -97,53 +96,46 @@ func (in *inspection) removeRules() {
 		}
 		for _, rule := range r.rules {
 			in.tx.RemoveRuleByID(rule.id)
-			in.removed[rule.id] = true
 		}
 	}
 }
 
 // hideNames applies the exclusions that match a name in one part of the request. The others then cost the rules nothing.
 func (in *inspection) hideNames(covered []variables.RuleVariable, part collection.Collection) {
-	names := sync.OnceValue(func() map[string]string {
-		byLower := map[string]string{}
+	names := sync.OnceValue(func() (lower []string) {
 		for _, value := range part.FindAll() {
-			byLower[strings.ToLower(value.Key())] = value.Key()
+			lower = append(lower, strings.ToLower(value.Key()))
 		}
-		return byLower
+		return lower
 	})
 
 	for i := range in.removals {
 		r := &in.removals[i]
-		if !slices.Equal(r.covered, covered) || !r.coversPath(in.path) {
-			continue
-		}
-
-		var matched []string
-		for lower, name := range names() {
-			if r.name.matches(lower) {
-				matched = append(matched, name)
-			}
-		}
-
-		if in.exactNames+len(matched) > maxExactNames {
-			in.hide(r, "", r.pattern())
-			continue
-		}
-		for _, name := range matched {
-			in.exactNames++
-			in.hide(r, name, nil) // Coraza takes "" for all names, and only * matches it
+		if slices.Equal(r.covered, covered) && r.coversPath(in.path) && slices.ContainsFunc(names(), r.name.matches) {
+			in.hide(r)
 		}
 	}
 }
 
-func (in *inspection) hide(r *removal, name string, pattern *regexp.Regexp) {
+func (in *inspection) hide(r *removal) {
 	for _, rule := range r.rules {
 		for _, variable := range r.covered {
 			if rule.reads[variable] || in.program.updated[variable] {
-				in.tx.RemoveRuleTargetByID(rule.id, variable, name, pattern)
+				in.tx.RemoveRuleTargetByID(rule.id, variable, "", r.pattern())
 			}
 		}
 	}
+
+	if r.isForAll {
+		in.hidden = append(in.hidden, r)
+	}
+}
+
+// isHidden reports whether no rule sees the values of a name. Beyond ASCII, Coraza has its own ways with case, so the answer is no.
+func (in *inspection) isHidden(variable variables.RuleVariable, name string) bool {
+	return slices.ContainsFunc(in.hidden, func(r *removal) bool {
+		return slices.Contains(r.covered, variable) && isASCII(name) && r.pattern().MatchString(name)
+	})
 }
 
 // target returns the part of a request that the exclusion is limited to, if any.

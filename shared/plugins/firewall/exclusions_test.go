@@ -59,7 +59,7 @@ func TestExclusionsMatchTheirPatterns(t *testing.T) {
 		p := newFirewall(t, withLimits(object{"max_values": 1000, "max_body_size": 10_000, "exclusions": []object{{"argument": "x*"}, {"argument": pattern}}}))
 		isHidden, _ := path.Match(strings.ToLower(pattern), strings.ToLower(name))
 
-		for _, others := range []int{0, maxExactNames} {
+		for _, others := range []int{0, 64} {
 			values := url.Values{name: {"forbidden"}}
 			for i := range others {
 				values.Set("x"+strconv.Itoa(i), "forbidden")

@@ -27,17 +27,16 @@ type inspection struct {
 	// namespaces counts the declarations of each namespace in an XML body.
 	namespaces map[string]int
 
-	screen screen
-	budget lazydfa.Budget
-	// removed has the IDs of the rules that exclusions turn off.
-	removed map[int]bool
+	screen    screen
+	budget    lazydfa.Budget
+	isRemoved func(ruleID int) bool
+	// hidden has the exclusions that hide a name of this request from all rules.
+	hidden []*removal
 
 	// gap is the first reason why a part of the request is not inspected, or nil.
 	gap *gap
 	// awaitsParsers is set from the start of phase 2 until the outcome of Coraza's parsers has been checked.
 	awaitsParsers bool
-	// exactNames counts towards maxExactNames.
-	exactNames int
 	// kept is what reserveKept has counted.
 	kept keptMemory
 	// stopped is why a checkpoint has ended the inspection early, or nil.
@@ -57,11 +56,10 @@ type gap struct {
 
 func (p *plugin) newInspection(x *pdk.Exchange) *inspection {
 	return &inspection{
-		plugin:  p,
-		x:       x,
-		path:    decodePath(x.Request.Path),
-		turn:    turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), isTotal: p.passive, key: flowKey{client: clientOf(x)}},
-		removed: map[int]bool{},
+		plugin: p,
+		x:      x,
+		path:   decodePath(x.Request.Path),
+		turn:   turnHolder{turns: p.turns, x: x, maxWait: p.maxWait(), isTotal: p.passive, key: flowKey{client: clientOf(x)}},
 	}
 }
 
@@ -100,6 +98,7 @@ func (in *inspection) open() error {
 	in.program, _ = in.rules.program() // it has compiled
 	in.tx = waf.NewTransactionWithID(strings.Clone(in.x.ID)).(transaction)
 	in.tx.OperatorCache()[inspectionKey{}] = in
+	in.isRemoved = watchRemovals(in.tx)
 	return nil
 }
 
@@ -127,7 +126,7 @@ func (in *inspection) run() error {
 	}
 
 	if !in.tx.IsInterrupted() {
-		in.screen = screen{x: in.x, tx: in.tx}
+		in.screen = screen{in: in}
 		in.tx.ProcessRequestHeaders()
 	}
 	if in.isDecided() {
@@ -146,7 +145,7 @@ func (in *inspection) run() error {
 	}
 
 	in.awaitsParsers = true
-	in.screen = screen{x: in.x, tx: in.tx}
+	in.screen = screen{in: in}
 	if _, err := in.tx.ProcessRequestBody(); err != nil {
 		return fmt.Errorf("inspect body: %w", err)
 	}

@@ -72,7 +72,7 @@ func (c checkpoint) Evaluate(tx plugintypes.TransactionState, _ string) bool {
 	if !in.checkpoint() {
 		return true
 	}
-	if c.ruleID == 0 || in.removed[c.ruleID] {
+	if c.ruleID == 0 || in.isRemoved(c.ruleID) {
 		return false
 	}
 

@@ -21,6 +21,8 @@ type program struct {
 	tagged map[string][]*rule
 	// updated has the variables that SecRuleUpdateTarget* names, which any rule may therefore read.
 	updated map[variables.RuleVariable]bool
+	// removed has the IDs of the rules that later statements remove.
+	removed map[int]bool
 	// conditions has the rules that are screened, by ID.
 	conditions map[int]*condition
 	// lastLine is where the last statement of config.rules begins, or 0 if there is none.
@@ -41,6 +43,7 @@ func assemble(source ruleSource) (*program, error) {
 	p := &program{
 		source:          source,
 		rules:           map[int]*rule{},
+		removed:         map[int]bool{},
 		tagged:          map[string][]*rule{},
 		updated:         map[variables.RuleVariable]bool{},
 		readsBodyText:   strings.Contains(strings.ToUpper(source.rules), "REQUEST_BODY"),
@@ -148,6 +151,9 @@ func (p *program) indexRules() error {
 		if s.updatesTargets() {
 			addVariables(p.updated, s.first.Args[1])
 		}
+		if s.first.Is("SecRuleRemoveById") || s.first.Is("SecRuleRemoveByTag") {
+			p.noteRemoval(s)
+		}
 		if s.rule == nil {
 			continue
 		}
@@ -168,6 +174,17 @@ func (p *program) indexRules() error {
 	}
 	p.canRefuse = p.canRefuse || engineOn
 	return nil
+}
+
+// noteRemoval notes the rules that a statement removes, which need no checkpoint. An own rule keeps its checkpoint unless it is
+// named by ID, because Coraza might read an odd tag differently.
+func (p *program) noteRemoval(s statement) {
+	selects := s.selector()
+	for id, r := range p.rules {
+		if selects(r) && (!r.isOwn || s.first.Is("SecRuleRemoveById")) {
+			p.removed[id] = true
+		}
+	}
 }
 
 // checkJumps refuses a skipAfter without a target, which would skip all later rules.
@@ -202,7 +219,7 @@ func (p *program) text(lastLine int) string {
 			continue
 		}
 
-		if r := s.rule; r != nil {
+		if r := s.rule; r != nil && !p.removed[r.id] {
 			if c := p.conditions[r.id]; c != nil {
 				b.WriteString(screeningRule(r, c) + "\n")
 				s.text = screenedText(s)

@@ -257,3 +257,17 @@ func TestRulesThatAreAllCommentsGetAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestSkipCountsNoRemovedRule(t *testing.T) {
+	p := newFirewall(t, ownRules(`
+SecAction "id:1,phase:1,pass,skip:1"
+SecAction "id:2,phase:1,deny,status:402"
+SecAction "id:3,phase:1,deny,status:403"
+SecAction "id:4,phase:1,deny,status:404"
+SecAction "id:5,phase:1,deny,status:405"
+SecRuleRemoveById 2-3`))
+
+	if r := p.Do(get("/")); r.Status != 405 {
+		t.Errorf("got %d, want 405", r.Status)
+	}
+}

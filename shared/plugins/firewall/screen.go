@@ -8,14 +8,12 @@ import (
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/corazawaf/coraza/v3/types"
 	"github.com/corazawaf/coraza/v3/types/variables"
-
-	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 const (
 	// longValues is the mean size in bytes from which Coraza's cost for each value hardly counts. Such values are left to Coraza,
 	// which knows the ones that are excluded.
-	longValues = 256
+	longValues = 128
 	// maxKeptForms bounds the transformed values that an inspection keeps, in bytes.
 	maxKeptForms = 8 << 20
 	// stringHeader is the size of a string in a list, in bytes.
@@ -25,11 +23,11 @@ const (
 // screen finds the rules that no value of a request can match, far faster than Coraza tries them. It never decides a match:
 // in doubt, the rule runs. It serves one phase of one inspection.
 type screen struct {
-	x  *pdk.Exchange
-	tx transaction
+	in *inspection
 	// sources has the values of the targets that rules have asked for.
 	sources map[target]*source
-	kept    int
+	// keptBytes counts towards maxKeptForms.
+	keptBytes int
 }
 
 // source is the values of a target.
@@ -106,7 +104,7 @@ func (s *screen) source(t target) *source {
 		return found
 	}
 
-	values := readValues(s.tx.Collection(t.variable), t)
+	values := s.read(t)
 	read := &source{count: len(values)}
 	for _, value := range values {
 		read.bytes += len(value)
@@ -121,8 +119,9 @@ func (s *screen) source(t target) *source {
 	return read
 }
 
-// readValues returns what Coraza gives to a rule. That has a repeated header also as one list.
-func readValues(all collection.Collection, t target) (values []string) {
+// read returns what Coraza gives to a rule. That has a repeated header also as one list.
+func (s *screen) read(t target) (values []string) {
+	all := s.in.tx.Collection(t.variable)
 	var found []types.MatchData
 	if t.header == "" {
 		found = all.FindAll()
@@ -133,6 +132,10 @@ func readValues(all collection.Collection, t target) (values []string) {
 	values = make([]string, 0, len(found))
 	byHeader := map[string][]string{}
 	for _, m := range found {
+		if s.in.isHidden(t.variable, m.Key()) {
+			continue
+		}
+
 		values = append(values, m.Value())
 		if t.variable == variables.RequestHeaders {
 			name := strings.ToLower(m.Key())
@@ -162,9 +165,9 @@ func (s *screen) transform(f *form, next step) *form {
 		result = &form{values: values}
 	}
 
-	if s.kept+added <= maxKeptForms && s.x.TryReserve(int64(added)) {
-		s.x.ReleaseAfterPhase(int64(added))
-		s.kept += added
+	if s.keptBytes+added <= maxKeptForms && s.in.x.TryReserve(int64(added)) {
+		s.in.x.ReleaseAfterPhase(int64(added))
+		s.keptBytes += added
 		f.edges = append(f.edges, edge{next, result})
 	}
 	return result

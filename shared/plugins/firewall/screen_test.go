@@ -25,6 +25,8 @@ type tracer struct {
 	program *program
 	matched map[int]bool
 	lines   []string
+	// screened is the size of the values that the last phase has screened, in bytes.
+	screened int
 }
 
 // newTracer returns a firewall with a rule set of its own. Without the screen, that is plain Coraza.
@@ -57,6 +59,11 @@ func (tr *tracer) trace(in *inspection) error {
 	}
 
 	err := in.run()
+	tr.screened = 0
+	for _, read := range in.screen.sources {
+		tr.screened += read.bytes
+	}
+
 	tr.lines = []string{fmt.Sprint(err, in.tx.Interruption())}
 	for _, m := range in.tx.MatchedRules() {
 		tr.matched[m.Rule().ID()] = true
@@ -81,6 +88,8 @@ SecRuleUpdateTargetById 933160 "TX:copy"
 SecRuleUpdateTargetById 913100 "ARGS"
 SecRuleUpdateActionById 942140 "t:base64Decode"
 SecRuleUpdateActionById 934100 "multiMatch"
+SecRuleUpdateActionById 941100 "tag:'attack-rce'"
+SecRuleRemoveById 930011 930012 933100-933111
 SecRule REQUEST_HEADERS:X-Note "@unconditionalMatch" "id:1,phase:1,pass,nolog,setvar:tx.copy=%{MATCHED_VAR},ctl:ruleRemoveTargetByTag=attack-lfi;ARGS:note"
 SecRule ARGS:note "@contains 1" "id:2,phase:2,pass,skip:30"
 `
@@ -95,7 +104,7 @@ func TestScreenDecidesAsCoraza(t *testing.T) {
 
 	for name, settings := range map[string]object{
 		"level 1": {"rules": updates},
-		"level 2": {"paranoia_level": 2, "exclusions": []object{{"tag": "attack-sqli", "argument": "note"}, {"cookie": "n*"}, {"rule": 941100}}},
+		"level 2": {"paranoia_level": 2, "exclusions": []object{{"tag": "attack-sqli", "argument": "note"}, {"cookie": "n*"}, {"argument": "JSON.*.note"}, {"rule": 941100}}},
 		"level 4": {"paranoia_level": 4},
 		"stock":   ownRules("Include @crs-setup.conf.example\nInclude @owasp_crs/*.conf"),
 	} {
@@ -150,6 +159,37 @@ func compareScreen(t *testing.T, settings object, rounds int) {
 	t.Logf("%d of %d screened rules have matched", matched, len(conditions))
 	if matched < len(conditions)/5 {
 		t.Error("too few rules have matched to show anything")
+	}
+}
+
+func TestScreenSpendsNothingOnWhatIsTurnedOff(t *testing.T) {
+	const size = 10_000
+	request := post(jsonType, toJSON(object{"image": strings.Repeat("A", size), "list": make([]int, 100)}))
+
+	for _, settings := range []object{
+		{"exclusions": []object{{"argument": "json.im*"}}},
+		{"exclusions": []object{{"path": "/orders"}}},
+		{"rules": `SecAction "id:1,phase:1,pass,ctl:ruleRemoveById=920000-999999"`},
+		{"rules": `SecAction "id:1,phase:1,pass,ctl:ruleRemoveByTag=OWASP_CRS,ctl:ruleRemoveById=990150,ctl:ruleRemoveById=990160"`},
+		{"rules": "SecRuleRemoveByTag OWASP_CRS\nSecRuleRemoveById 990150-990160"},
+		nil,
+	} {
+		tr := newTracer(t, settings, true)
+		tr.Do(request)
+		if isScreened := tr.screened >= size; isScreened != (settings == nil) {
+			t.Errorf("%v: the screen has read %d bytes", settings, tr.screened)
+		}
+	}
+}
+
+func TestUpdatesKeepOtherRulesScreened(t *testing.T) {
+	all := len(must(assemble(ruleSource{core: true})).conditions)
+	for _, update := range []string{
+		`SecRuleUpdateTargetByTag attack-xss "REQUEST_HEADERS:/^x-/"`, `SecRuleUpdateActionById 942100-942199 "t:lowercase"`,
+	} {
+		if left := len(must(assemble(ruleSource{core: true, rules: update})).conditions); left == all || left < all*3/4 {
+			t.Errorf("%s: %d of %d rules are screened, want all that it does not name", update, left, all)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package firewall
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -169,4 +170,27 @@ func (s *statement) updatesTargets() bool { return s.nameBegins("secruleupdateta
 
 func (s *statement) nameBegins(lower string) bool {
 	return strings.HasPrefix(strings.ToLower(s.first.Name), lower)
+}
+
+// selector returns a test for the rules that a statement may change.
+func (s *statement) selector() func(*rule) bool {
+	name := strings.ToLower(s.first.Name)
+	if strings.HasSuffix(name, "bytag") {
+		tag := strings.Trim(s.first.Args[0], `'" `)
+		return func(r *rule) bool { return slices.Contains(r.tags, tag) }
+	}
+	if !strings.HasSuffix(name, "byid") {
+		return func(*rule) bool { return true }
+	}
+
+	ids := s.first.Args[:1]
+	if !s.isUpdate() {
+		ids = strings.Fields(strings.Join(s.first.Args, " "))
+	}
+	return func(r *rule) bool {
+		return slices.ContainsFunc(ids, func(written string) bool {
+			from, to := parseIDRange(written)
+			return from <= r.id && r.id <= to
+		})
+	}
 }
