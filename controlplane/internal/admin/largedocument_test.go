@@ -1,8 +1,10 @@
 package admin_test
 
 import (
+	"bufio"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -174,4 +176,24 @@ func TestDocumentsMustFitInMemory(t *testing.T) {
 	}
 
 	f.send(200, "POST /config/sync", consumers(4500))
+}
+
+// curl waits for 100 Continue before a large upload, and loses a response that comes during it.
+func TestTooLargeDocumentIsNotAskedFor(t *testing.T) {
+	server := httptest.NewServer(newAuthServer(t, func(o *admin.Options) { o.EnforceTokens = false }).api)
+	defer server.Close()
+
+	for _, path := range []string{"/config", "/config/sync", "/config/sync?dry_run=1"} {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", server.Listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, _ = fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n", path)
+		_, _ = fmt.Fprint(conn, "Content-Length: 1000000000\r\nExpect: 100-continue\r\n\r\n")
+		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(line, "HTTP/1.1 413") {
+			t.Errorf("POST %s: got %q (%v), want 413", path, line, err)
+		}
+		_ = conn.Close()
+	}
 }

@@ -63,8 +63,8 @@ func (a *API) limitOf(c *rest.Call) bodyLimit {
 // openBody returns a reader of the call's body that fails past its limit.
 func (a *API) openBody(c *rest.Call) (io.Reader, error) {
 	limit := a.limitOf(c)
-	if c.Request.ContentLength > limit.bytes {
-		return nil, rest.TooLargeError(limit.bytes, limit.advice)
+	if err := c.CheckLength(limit.bytes, limit.advice); err != nil {
+		return nil, err
 	}
 	return clientBody{http.MaxBytesReader(c.Writer, c.Request.Body, limit.bytes), limit}, nil
 }

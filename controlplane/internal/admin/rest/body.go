@@ -252,12 +252,26 @@ func (c *Call) DecodeJSON(limit int64, into any) error {
 	return nil
 }
 
+// CheckLength refuses a body that is declared to be larger than limit. Call it before reading.
+func (c *Call) CheckLength(limit int64, advice string) error {
+	if c.Request.ContentLength <= limit {
+		return nil
+	}
+
+	c.awaitsContinue = strings.EqualFold(c.Request.Header.Get("Expect"), "100-continue")
+	return TooLargeError(limit, advice)
+}
+
 // discardTimeout limits the time spent draining a rejected document.
 const discardTimeout = time.Second
 
 // DiscardBody reads what is left of a body, without decompressing it. A client that is still
 // sending would otherwise see a connection reset instead of the response.
 func (c *Call) DiscardBody() {
+	if c.awaitsContinue {
+		return
+	}
+
 	body, conn := c.Request.Body, http.NewResponseController(c.Writer)
 	if compressed, ok := body.(*gzipBody); ok {
 		body = compressed.body.ReadCloser

@@ -32,6 +32,8 @@ type Call struct {
 	WorkspacePrefix, WorkspaceID, WorkspaceName string
 
 	input input
+	// awaitsContinue means that the client sends its body only if that is read.
+	awaitsContinue bool
 }
 
 // Path returns the escaped request path without a trailing slash.
