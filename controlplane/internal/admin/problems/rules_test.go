@@ -102,8 +102,12 @@ func fires(t *testing.T, s subject, r *activeRule, path string, broken int) bool
 	t.Helper()
 	root := s.root()
 	root.field = withOnly(*root.field, "", r)
-	root.value = assign(root.field, nil, path, "X-Real-IP:X-Real-IP") // no entity, usable URL or editable header
-	lists := map[string][]any{}                                       // several clauses can be about one list
+	sample := "X-Real-IP:X-Real-IP" // no entity, usable URL or editable header
+	if s.name == "firewall" {
+		sample = "# only a comment"
+	}
+	root.value = assign(root.field, nil, path, sample)
+	lists := map[string][]any{} // several clauses can be about one list
 	for i, c := range r.When {
 		for _, name := range c.Fields {
 			f := fieldAt(root.field, r.record.pathOf(name))
