@@ -465,6 +465,20 @@ func TestProvokedBanCostsFewBatches(t *testing.T) {
 	}
 }
 
+// A Retry-After of a minute is as long as the default max_retry_time.
+func TestProvokedRetryAfterLosesNothing(t *testing.T) {
+	for _, seconds := range []int{1, 5, 10, 20} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newDistantSink(t, defaultConfig(), 20*time.Millisecond)
+			s.respond(limitRate(100*seconds, time.Duration(seconds)*time.Second, &queue.SendError{Err: io.EOF, RetryAfter: time.Minute}))
+
+			s.put(3000)
+			time.Sleep(2 * time.Minute) // the pause, and what one sender needs
+			s.checkAllSent(t)
+		})
+	}
+}
+
 func TestMaxSenders(t *testing.T) {
 	for _, concurrency := range []int{1, -1} {
 		for _, limit := range []int{1, 4, 40} {

@@ -70,7 +70,8 @@ func (q *Queue) sendWithRetries(batch []*Entry, isExtra bool) attempt {
 	for last.Err != nil {
 		left := seconds(c.MaxRetryTime) - time.Since(first.start)
 		retryable := left >= 0 && !last.Permanent && (q.o.Retryable == nil || q.o.Retryable(last.Err))
-		if retryable && isExtra {
+		wasProvoked := last.crowded && last.RetryAfter > 0 // its pause must not use up the batch's time
+		if retryable && (isExtra || wasProvoked) {
 			q.putBack(batch)
 			return first
 		}
