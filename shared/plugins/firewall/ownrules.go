@@ -50,8 +50,10 @@ func anchorToWholeURL(rule seclang.Directive) {
 	}
 }
 
-// escapeOperand matches an operator that looks for escapes, such as "@contains %2e" or "@rx %[0-9a-f]{2}".
-var escapeOperand = regexp.MustCompile(`(?i)%(?:[0-9a-f[(]|\\[dw])|^!?@validateUrlEncoding`)
+// escapeOperand matches an operator that looks for escapes, such as "@contains %2e", "@rx %[0-9a-f]{2}" or a + for a space.
+var escapeOperand = regexp.MustCompile(
+	`(?i)%(?:[0-9a-f[(]|\\[dw])|^!?@validateUrlEncoding|\\\+|^!?@(?:contains|streq|strmatch|beginsWith|endsWith|within|pm)\s.*\+`,
+)
 
 // addEscapedForms gives a rule the URL with its escapes, if it looks for them or denies. So a denial holds for each spelling.
 // An operator that describes what is valid gets only the forwarded form, since the decoded one has spaces and any other byte.

@@ -301,3 +301,12 @@ func TestGraphQLPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestScoringRuleStillSeesAPlusAsSent(t *testing.T) {
+	for _, operator := range []string{`@rx red\+shoes`, "@contains red+shoes"} {
+		p := newFirewall(t, ownRules(`SecRule REQUEST_URI "`+operator+`" "id:1,pass,setvar:tx.score=+5"`+"\n"+`SecRule TX:score "@eq 5" "id:2,deny"`))
+		if r := p.Do(get("/?q=red+shoes")); r.Status != 403 {
+			t.Errorf("%s: got %d, want 403", operator, r.Status)
+		}
+	}
+}
