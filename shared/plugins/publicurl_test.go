@@ -14,7 +14,8 @@ var namesURL = regexp.MustCompile(`(^|_)(path|uri|url|endpoint|location)s?$`)
 func TestNoCalledPathIsWhollyPublic(t *testing.T) {
 	// These cannot have a query, are only compared with requests, or name no URL.
 	neverCalled := regexp.MustCompile(
-		`^(acme_storage|file-log|firewall)|(opa|graphql_server|cookie|base|headers|rate-limiting(-advanced)?)_path$|(api|metadata)_endpoint$`,
+		`^(acme_storage|file-log)|(opa|graphql_server|cookie|base|headers|rate-limiting(-advanced)?)_path$|(api|metadata)_endpoint$` +
+			`|^firewall_(exclusions_path|graphql_paths)$`,
 	)
 	var walk func(name string, f *schema.Field, public bool)
 	walk = func(name string, f *schema.Field, public bool) {
