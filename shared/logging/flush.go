@@ -44,7 +44,10 @@ type dropReporter struct {
 
 func (r *dropReporter) report(w *Writer) {
 	total := w.Dropped.Load()
-	if r.log == nil || total == r.reported || time.Since(r.at) < reportEvery && !w.closed.Load() {
+	if r.log == nil || total == r.reported {
+		return
+	}
+	if time.Since(r.at) < reportEvery && !w.closed.Load() {
 		return
 	}
 	r.log.Error(w.kind+" entries were dropped", "path", w.target.Destination, "lines", total-r.reported, "error", cmp.Or(w.lastError, errBacklog))
@@ -131,8 +134,11 @@ func (w *Writer) reopen(r *controlRequest) {
 // flush writes the buffered entries. working reports whether the previous write succeeded. flush
 // returns whether this write succeeded, or working if it wrote nothing.
 func (w *Writer) flush(working, last bool) bool {
-	if w.file != nil && !w.file.ensureOpen() && !last {
-		return working // the entries wait for the FIFO's first reader
+	if w.file != nil {
+		open := w.file.ensureOpen()
+		if !open && !last {
+			return working // the entries wait for the FIFO's first reader
+		}
 	}
 
 	w.mu.Lock()

@@ -21,7 +21,9 @@ func (w lineWriter) LevelWrite(level hclog.Level, p []byte) (_ int, err error) {
 	line := make([]byte, 0, len(p)+1)
 	for len(rest) > 0 {
 		r, size := utf8.DecodeRune(rest)
-		if unicode.IsControl(r) && r != '\t' || r == '\u2028' || r == '\u2029' || r == utf8.RuneError {
+		isControl := unicode.IsControl(r) && r != '\t'
+		isLineSeparator := r == '\u2028' || r == '\u2029'
+		if isControl || isLineSeparator || r == utf8.RuneError {
 			quoted := strconv.Quote(string(rest[:size]))
 			line = append(line, quoted[1:len(quoted)-1]...)
 		} else {

@@ -195,7 +195,10 @@ func (w *Writer) awaitRequest(r *controlRequest) bool {
 			return true
 		case <-ticker.C:
 		}
-		if since := w.blockedSince.Load(); since != nil && time.Since(*since) > stallTimeout && !w.interruptWrites(r) {
+		if since := w.blockedSince.Load(); since == nil || time.Since(*since) <= stallTimeout {
+			continue
+		}
+		if !w.interruptWrites(r) {
 			break
 		}
 	}

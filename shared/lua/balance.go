@@ -1,7 +1,7 @@
 package lua
 
-// expectedRunsPerVM divides the memory limit into the load that a run counts for before it has
-// allocated anything. A request that waits for its body has not, but soon will.
+// expectedRunsPerVM sets the initial load of a run, which is the memory limit divided by this number. A
+// run counts before it allocates, because a request that is waiting for its body will allocate soon.
 const expectedRunsPerVM = 64
 
 // Run runs fn on the given VM, or on the one with the least load if pinned is nil. It returns the VM that
@@ -45,7 +45,11 @@ func (p *Pool) acquire(load int64) *VM {
 	}
 
 	for i := range p.vms {
-		if m := p.Machine(i); m != best && m.load.Load() <= least+4*load && m.mu.TryLock() {
+		m := p.Machine(i)
+		if m == best || m.load.Load() > least+4*load {
+			continue
+		}
+		if m.mu.TryLock() {
 			best.AddLoad(-load)
 			m.AddLoad(load)
 			return m

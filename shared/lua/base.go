@@ -114,16 +114,15 @@ func luaError(l *glua.LState) int {
 }
 
 func assert(l *glua.LState) int {
-	switch {
-	case glua.LVAsBool(l.CheckAny(1)):
-	case l.GetTop() == 1:
-		l.RaiseError("assertion failed!")
-	default:
-		l.Remove(1)
-		l.SetTop(1)
-		luaError(l)
+	if glua.LVAsBool(l.CheckAny(1)) {
+		return l.GetTop()
 	}
-	return l.GetTop()
+	if l.GetTop() == 1 {
+		l.RaiseError("assertion failed!")
+	}
+	l.Remove(1)
+	l.SetTop(1)
+	return luaError(l)
 }
 
 func luaSelect(l *glua.LState) int {

@@ -218,7 +218,10 @@ func (m *VM) endCoroutine(c *coroutine) {
 // endCoroutinesIfUnused ends all coroutines once the VM has left the pool, or the pool is closed, and no
 // run is left. Their goroutines would keep the VM in memory.
 func (m *VM) endCoroutinesIfUnused() {
-	if len(m.coroutines) > 0 && len(m.idle) == len(m.runs) && (m.Retired() || m.pool.ctx.Err() != nil) {
+	if len(m.coroutines) == 0 || len(m.idle) != len(m.runs) {
+		return
+	}
+	if m.Retired() || m.pool.ctx.Err() != nil {
 		for c := range m.coroutines {
 			m.endCoroutine(c)
 		}

@@ -91,8 +91,11 @@ func power(base, exponent float64) float64 {
 	switch {
 	case exponent == 2:
 		return base * base
-	case base == 2 && isInteger, // exact
-		!isFiniteNonzero(base) || !(math.Abs(exponent) < 1<<63) || base < 0 && !isInteger:
+	case base == 2 && isInteger: // math.Pow is exact
+		return math.Pow(base, exponent)
+	case !isFiniteNonzero(base) || !(math.Abs(exponent) < 1<<63): // also true for a NaN exponent
+		return math.Pow(base, exponent)
+	case base < 0 && !isInteger: // no real result
 		return math.Pow(base, exponent)
 	}
 	if _, scale := math.Frexp(base); isInteger && math.Abs(exponent)*(math.Abs(float64(scale))+1) < 900 { // far from overflow

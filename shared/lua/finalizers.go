@@ -13,7 +13,7 @@ type finalizers struct {
 	// due holds those that are unreachable, in the order in which their metamethods are to be called.
 	proxies, due []*glua.LUserData
 	running      bool
-	// uncounted is the size in bytes of what the VM's Holder had when it was last asked.
+	// uncounted is the size in bytes of the values that the VM's Holder last returned.
 	uncounted int64
 }
 

@@ -157,8 +157,11 @@ func (c conversion) formatInteger(f float64) string {
 	case c.verb == 'o' && c.has('#') && n != 0:
 		digits = "0" + digits
 	}
-	if n == 0 && c.precision == 0 && (c.verb != 'o' || !c.has('#')) {
-		digits = ""
+	if n == 0 && c.precision == 0 {
+		keepsZero := c.verb == 'o' && c.has('#')
+		if !keepsZero {
+			digits = ""
+		}
 	}
 
 	return c.pad(prefix, strings.Repeat("0", max(c.precision-len(digits), 0))+digits, c.precision < 0)

@@ -67,7 +67,8 @@ func writeReplacement(l *glua.LState, b *buffer, c *luapattern.Captures, s strin
 		v = Index(l, replacement, captureValue(c, s, min(1, c.N)))
 	case *glua.LFunction:
 		l.Push(replacement)
-		l.Call(pushCaptures(l, c, s, true), 1)
+		arguments := pushCaptures(l, c, s, true)
+		l.Call(arguments, 1)
 		v = l.Get(-1)
 		l.Pop(1)
 	}

@@ -47,14 +47,21 @@ func (m *VM) newIOLibrary() *glua.LTable {
 func osFileFunctions() map[string]glua.LGFunction {
 	return map[string]glua.LGFunction{
 		"remove": func(l *glua.LState) int {
-			return fileResult(l, glua.LTrue, checkString(l, 1), os.Remove(checkString(l, 1)))
+			path := checkString(l, 1)
+			err := os.Remove(path)
+			return fileResult(l, glua.LTrue, path, err)
 		},
 		"rename": func(l *glua.LState) int {
-			return fileResult(l, glua.LTrue, checkString(l, 1), os.Rename(checkString(l, 1), checkString(l, 2)))
+			path := checkString(l, 1)
+			err := os.Rename(path, checkString(l, 2))
+			return fileResult(l, glua.LTrue, path, err)
 		},
 		"tmpname": func(l *glua.LState) int {
 			f, err := os.CreateTemp("", "lua_")
-			if err != nil || f.Close() != nil {
+			if err == nil {
+				err = f.Close()
+			}
+			if err != nil {
 				l.RaiseError("unable to generate a unique filename")
 			}
 			return Return(l, glua.LString(f.Name()))
@@ -70,7 +77,8 @@ func systemMessage(err error) string {
 	return err.Error()
 }
 
-// fileResult pushes v, or else nil, the message of err after the path, if any, and the error number.
+// fileResult pushes v if err is nil. Otherwise it pushes nil, the error message and the error number. The
+// message begins with path, unless that is empty.
 func fileResult(l *glua.LState, v glua.LValue, path string, err error) int {
 	if err == nil {
 		return pushValues(l, v)

@@ -146,7 +146,8 @@ func (d *decoder) decodeMembers(t *glua.LTable, depth int) error {
 		return nil
 	}
 
-	for tableOf(t).prepareHashPart(glua.LNil); ; d.advance() {
+	tableOf(t).prepareHashPart(glua.LNil)
+	for {
 		d.r.Work(d.l, 4)
 		if d.token != tokenString {
 			return d.expected("object key string")
@@ -176,5 +177,6 @@ func (d *decoder) decodeMembers(t *glua.LTable, depth int) error {
 		} else if d.token != tokenComma {
 			return d.expected("comma or object end")
 		}
+		d.advance()
 	}
 }

@@ -50,14 +50,16 @@ var cNumber = regexp.MustCompile(`^(?i)[-+]?(?:inf(?:inity)?|nan|0x(?:[\da-f]+\.
 
 func (d *decoder) scanNumber(s string) jsonToken {
 	n := standardNumberLength(s)
-	if n == 0 || n < len(s) && (isDigit(s[n]) || s[n] == '.' || s[n]|0x20 == 'x') {
+	continues := n < len(s) && (isDigit(s[n]) || s[n] == '.' || s[n]|0x20 == 'x')
+	if n == 0 || continues {
 		d.r.Work(d.l, 32)
 		n = len(cNumber.FindString(s))
 		d.r.Work(d.l, n)
 		unsigned := strings.TrimPrefix(s[:n], "-")
-		invalid := unsigned == "" || isLetter(unsigned[0]) || unsigned[0] == '+' ||
-			len(unsigned) > 1 && unsigned[0] == '0' && (isDigit(unsigned[1]) || unsigned[1]|0x20 == 'x')
-		if d.strict || s[0] == '.' || n == 0 || invalid && !d.decodeInvalid {
+		zeroPrefixed := len(unsigned) > 1 && unsigned[0] == '0' && (isDigit(unsigned[1]) || unsigned[1]|0x20 == 'x')
+		invalid := unsigned == "" || isLetter(unsigned[0]) || unsigned[0] == '+' || zeroPrefixed
+		forbidden := invalid && !d.decodeInvalid
+		if d.strict || s[0] == '.' || n == 0 || forbidden {
 			if s[0] == '-' || isDigit(s[0]) {
 				return "invalid number"
 			}
@@ -116,7 +118,7 @@ func (d *decoder) scanString() jsonToken {
 	from := d.end
 	for i := from; ; i++ {
 		switch {
-		case i == len(d.text) || d.text[i] < ' ' && (d.strict || d.text[i] == 0):
+		case i == len(d.text) || d.isForbiddenInString(d.text[i]):
 			d.start = i
 			return "unexpected end of string"
 		case d.text[i] == '"':
@@ -144,6 +146,9 @@ func (d *decoder) scanString() jsonToken {
 		}
 	}
 }
+
+// isForbiddenInString reports whether c is a zero byte or, in strict mode, any control character.
+func (d *decoder) isForbiddenInString(c byte) bool { return c < ' ' && (d.strict || c == 0) }
 
 // decodeJSONEscape returns the character and length of the escape that s begins with, or a length of 0.
 func decodeJSONEscape(s string) (c rune, length int) {

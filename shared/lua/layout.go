@@ -114,14 +114,18 @@ func sameLayout(ours, theirs reflect.Type) bool {
 	}
 	for i := range ours.NumField() {
 		a, b := ours.Field(i), theirs.Field(i)
-		switch {
-		case a.Offset != b.Offset || a.Type.Kind() != b.Type.Kind():
+		if a.Offset != b.Offset || a.Type.Kind() != b.Type.Kind() {
 			return false
-		case a.Name == "_" || a.Name == b.Name && a.Type == b.Type:
-		case a.Name != b.Name || a.Type.Kind() != reflect.Pointer:
+		}
+		identical := a.Name == b.Name && a.Type == b.Type
+		if a.Name == "_" || identical {
+			continue
+		}
+		if a.Name != b.Name || a.Type.Kind() != reflect.Pointer {
 			return false
-		case a.Type.Elem() == ours && b.Type.Elem() == theirs:
-		case !sameLayout(a.Type.Elem(), b.Type.Elem()):
+		}
+		selfReferential := a.Type.Elem() == ours && b.Type.Elem() == theirs
+		if !selfReferential && !sameLayout(a.Type.Elem(), b.Type.Elem()) {
 			return false
 		}
 	}

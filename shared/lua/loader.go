@@ -32,7 +32,8 @@ var (
 	ErrNoModule = errors.New("it does not come with this gateway and is not in lua_package_path")
 )
 
-// replaceableModule is bundled, but a file in Path takes precedence: up to 0.8.0, plugins had to bring their own.
+// replaceableModule is bundled, but a file in Path takes precedence, because plugins had to ship their own
+// copy up to version 0.8.0.
 const replaceableModule = "kong.db.schema.json"
 
 // Find returns the file of a module, or "" for a bundled one.

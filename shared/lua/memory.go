@@ -31,16 +31,16 @@ type Sized interface {
 }
 
 // Holder is an optional interface of VM.Value and of a userdata's Value, for Lua values that Go code keeps
-// in use. They stay in weak tables and are not finalized. Of those of VM.Value, only coroutines count
-// against the memory limit, so the holder must bound the others.
+// in use. Held values stay in weak tables and are not finalized. Among the values that VM.Value holds, only
+// coroutines count against the memory limit, so VM.Value must limit the rest itself.
 type Holder interface {
 	// HeldValues returns the values. It is called with the VM locked.
 	HeldValues() []glua.LValue
 }
 
-// collect measures the reachable values, and returns their number. Go frees the others, once collect has
-// removed them from weak tables, ended the goroutines of those that are coroutines, and queued those
-// that have a finalizer.
+// collect measures the reachable values and returns their number. So that Go can free the unreachable
+// values, it removes them from weak tables, ends the goroutines of unreachable coroutines, and queues
+// finalizers.
 func (m *VM) collect() (visited int) {
 	w := &heapWalker{seen: map[address]struct{}{}}
 	m.visitState(w)
@@ -49,7 +49,7 @@ func (m *VM) collect() (visited int) {
 	m.inRequests = w.bytes - stateBytes
 	visited = len(w.seen)
 
-	// The holder may have far more than the VM, so it is asked only if that can change the outcome.
+	// The holder may keep far more values than the VM, so they are visited only if that can change the outcome.
 	if holder, ok := m.Value.(Holder); ok && m.wouldDropValues(w) {
 		m.finalizers.uncounted = w.visitUncounted(holder.HeldValues())
 	}

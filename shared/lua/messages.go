@@ -98,8 +98,10 @@ func rewordInstructionError(l *glua.LState, frame *callFrame, message string) st
 		}
 	}
 
-	switch op := i.opcode(); {
-	case message == "attempt to call a non-function object" && (op == glua.OP_CALL || op == glua.OP_TAILCALL || op == glua.OP_TFORLOOP):
+	op := i.opcode()
+	isCall := op == glua.OP_CALL || op == glua.OP_TAILCALL || op == glua.OP_TFORLOOP
+	switch {
+	case message == "attempt to call a non-function object" && isCall:
 		return describe("call", i.a())
 	case message == "__len undefined":
 		return describe("get length of", i.b())

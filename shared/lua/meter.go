@@ -16,9 +16,9 @@ type instructionMeter struct {
 	thread  *threadFields
 	stack   callStack
 	numbers numberAllocator
-	// coroutine is set if the thread is one.
+	// coroutine is nil unless the thread is a coroutine.
 	coroutine *coroutine
-	// lightThread is set if the thread is one.
+	// lightThread is nil unless the thread is a light thread.
 	lightThread *Thread
 }
 
@@ -55,8 +55,11 @@ func (m *instructionMeter) Done() <-chan struct{} {
 	code := frame.Fn.Proto.Code
 	if i := instruction(code[frame.Pc-1]); i > noOperation {
 		m.execute(frame, instruction(code[i-noOperation]))
-	} else if meteredOpcodes>>i.opcode()&1 != 0 && !r.m.chargeAllocation(r, int64(m.prepare(frame, i))) {
-		return closedChan
+	} else if meteredOpcodes>>i.opcode()&1 != 0 {
+		size := m.prepare(frame, i)
+		if !r.m.chargeAllocation(r, int64(size)) {
+			return closedChan
+		}
 	}
 	return nil
 }

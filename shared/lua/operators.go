@@ -8,7 +8,7 @@ import (
 )
 
 // replacedOpcodes has a bit for each instruction that the meter executes in gopher-lua's place:
-//   - Arithmetic, because gopher-lua reads "010" as octal, loses the sign of zero, and has another %.
+//   - Arithmetic, because gopher-lua reads "010" as octal, loses the sign of zero, and computes % differently.
 //   - Concatenation, because it formats numbers as Go does.
 //   - Indexing with a computed key, because it does not look for integers in the hash part.
 const replacedOpcodes uint64 = 1<<glua.OP_ADD | 1<<glua.OP_SUB | 1<<glua.OP_MUL | 1<<glua.OP_DIV | 1<<glua.OP_MOD | 1<<glua.OP_POW |

@@ -139,6 +139,7 @@ func dateNumber(verb byte, at time.Time) (n, width int, ok bool) {
 	isoYear, isoWeek := at.ISOWeek()
 	weekday := int(at.Weekday())
 	hour12 := (at.Hour()+11)%12 + 1
+	// verbs, widths and the array below are parallel: one entry for each strftime conversion.
 	const verbs, widths = "CdegGHIjklmMsSuUVwWyY", "222212232222121221221"
 	i := strings.IndexByte(verbs, verb)
 	if i < 0 {

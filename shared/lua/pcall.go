@@ -17,7 +17,9 @@ func PCall(l *glua.LState, arguments, results int, handler *glua.LFunction) (fai
 			return failure
 		}
 		// After a stack overflow there is no room to call the handler above the frames that failed.
-		if t := threadOf(l); t.currentFrame != nil && t.currentFrame.Idx >= maxCallDepth-1 || t.reg.top+2 > l.Options.RegistryMaxSize {
+		t := threadOf(l)
+		callStackFull := t.currentFrame != nil && t.currentFrame.Idx >= maxCallDepth-1
+		if callStackFull || t.reg.top+2 > l.Options.RegistryMaxSize {
 			return failure
 		}
 		l.Push(handler)

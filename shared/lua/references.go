@@ -180,7 +180,9 @@ func stringValue(t token) string { return strings.Trim(t.text, `"'[]=`) }
 func (f *referenceFinder) resolve(i int) (name string, next int) {
 	next = i + 1
 	switch {
-	case f.kind(i) != kindName || f.isAny(i-1, ".", ":", "local") || f.kind(i-1) == "function" && f.kind(i-2) == "local":
+	case f.kind(i) != kindName || f.isAny(i-1, ".", ":", "local"):
+		return "", next
+	case f.kind(i-1) == "function" && f.kind(i-2) == "local":
 		return "", next
 	case f.at(i).text == "require" && f.kind(i+1) == kindString:
 		name = stringValue(f.at(i + 1))

@@ -80,8 +80,8 @@ func isSimpleAssignment(target, value ast.Expr) bool {
 	return true
 }
 
-// condition turns a literal into a comparison. The compiler would begin the statement with a jump, and
-// it computes a wrong target for a backward jump to a jump.
+// condition turns a literal condition into a comparison. With a literal, the compiler would begin the
+// statement with a jump, and it computes a wrong target for a backward jump that lands on another jump.
 func (p *parser) condition(e ast.Expr) ast.Expr {
 	truth, literal := truthOf(e)
 	switch {

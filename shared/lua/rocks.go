@@ -88,8 +88,11 @@ var rocks = map[string]rock{
 // missingModuleError returns ErrNoModule, with what to install if the module is a known one.
 func missingModuleError(module string) error {
 	for name := module; name != ""; name = name[:max(strings.LastIndexByte(name, '.'), 0)] {
-		switch r, known := rocks[name]; {
-		case !known:
+		r, known := rocks[name]
+		if !known {
+			continue
+		}
+		switch {
 		case r.obstacle != "":
 			return fmt.Errorf("%w; it is part of %s, which %s and is not supported by Sluice", ErrNoModule, r.name, r.obstacle)
 		case r.debian != "":

@@ -85,7 +85,7 @@ func (s *scanner) next() token {
 				return token{kind: text, text: text, line: s.line}
 			}
 			return token{kind: kindName, text: text, line: s.line}
-		case isDigit(c) || c == '.' && s.pos+1 < len(s.src) && isDigit(s.src[s.pos+1]):
+		case isDigit(c), c == '.' && s.pos+1 < len(s.src) && isDigit(s.src[s.pos+1]):
 			return s.scanNumber()
 		case c == '"' || c == '\'':
 			return s.scanQuotedString(c)
@@ -151,11 +151,15 @@ func (s *scanner) skipLongBracket(unfinished string) {
 
 func (s *scanner) scanNumber() token {
 	from := s.pos
-	hex := strings.HasPrefix(s.src[from:], "0x") || strings.HasPrefix(s.src[from:], "0X")
+	exponentLetter := byte('e')
+	if strings.HasPrefix(s.src[from:], "0x") || strings.HasPrefix(s.src[from:], "0X") {
+		exponentLetter = 'p'
+	}
 	for s.pos < len(s.src) {
 		c := s.src[s.pos]
-		exponent := s.pos > from && (!hex && s.src[s.pos-1]|0x20 == 'e' || hex && s.src[s.pos-1]|0x20 == 'p')
-		if !isLetter(c) && !isDigit(c) && c != '.' && (!exponent || c != '+' && c != '-') {
+		startsExponent := s.pos > from && s.src[s.pos-1]|0x20 == exponentLetter
+		isExponentSign := startsExponent && (c == '+' || c == '-')
+		if !isLetter(c) && !isDigit(c) && c != '.' && !isExponentSign {
 			break
 		}
 		s.pos++

@@ -137,7 +137,8 @@ func (p *parser) parseLabels() (list []ast.Stmt) {
 	var names []string
 	for p.accept("::") {
 		names = append(names, p.expect(kindName))
-		for p.expect("::"); p.isAtToken(";"); {
+		p.expect("::")
+		for p.isAtToken(";") {
 			p.advance()
 		}
 	}

@@ -82,11 +82,12 @@ func (p *parser) expect(kind string) string {
 
 // expectClosing consumes the token kind, which closes the token opened on the given line.
 func (p *parser) expectClosing(kind, opened string, line int) {
-	switch {
-	case p.accept(kind):
-	case line == p.current.line:
+	if p.accept(kind) {
+		return
+	}
+	if line == p.current.line {
 		p.errorExpected(kind)
-	default:
+	} else {
 		p.errorAtToken(fmt.Sprintf("'%s' expected (to close '%s' at line %d)", kind, opened, line))
 	}
 }

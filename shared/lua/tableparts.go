@@ -78,7 +78,11 @@ func (r *Run) setInt(l *glua.LState, t *glua.LTable, n int, v glua.LValue) {
 	}
 	if v != glua.LNil && n > len(f.array) {
 		r.Alloc(l, slotBytes+8) // may clear a weak table, and so shorten it
-		if n > len(f.array)+1 || len(f.array) == cap(f.array) && r.dissolveSparseArray(l, t) {
+		pastEnd := n > len(f.array)+1
+		if !pastEnd && len(f.array) == cap(f.array) {
+			pastEnd = r.dissolveSparseArray(l, t)
+		}
+		if pastEnd {
 			r.set(l, t, glua.LNumber(n), v)
 		} else {
 			f.append(v)

@@ -66,12 +66,13 @@ func tableRemove(l *glua.LState) int {
 	return 1
 }
 
-// move copies the items first to last of a table to the indexes that begin with at in another, or the same.
+// move copies the items from[first] through from[last] to to[at] and onward. from and to may be the same table.
 func (r *Run) move(l *glua.LState, from *glua.LTable, first, last int, to *glua.LTable, at int) {
 	for ; first <= last; r.Work(l, 1) {
 		switch source, target := tableOf(from).array, tableOf(to).array; {
 		case first >= 1 && last <= len(source) && at >= 1 && at+last-first <= len(target):
-			r.Work(l, copy(target[at-1:], source[first-1:last])/16)
+			copied := copy(target[at-1:], source[first-1:last])
+			r.Work(l, copied/16)
 			return
 		case from == to && at > first && at <= last:
 			r.setInt(l, to, at+last-first, getInt(from, last))

@@ -7,9 +7,9 @@ import (
 	glua "github.com/yuin/gopher-lua"
 )
 
-// unsupportedNames lists the documented functions of LuaJIT, OpenResty and Kong that Sluice lacks, each
-// after its table if that is missing too. Calling one raises an error that names it, and UnsupportedCalls
-// finds such calls without running the code.
+// unsupportedNames lists the documented functions of LuaJIT, OpenResty and Kong that Sluice lacks. If a
+// function's table is missing too, the table is listed just before it. Calling such a function raises an
+// error that names it, and UnsupportedCalls finds the calls without running the code.
 var unsupportedNames = strings.Fields(`
 	io.popen os.execute os.exit string.dump debug.sethook debug.debug debug.upvalueid package.loadlib
 	ngx.exec ngx.run_worker_thread ngx.location ngx.location.capture ngx.location.capture_multi ngx.req.set_body_file
@@ -94,7 +94,9 @@ func hideTestedFunctions(source string) string {
 	copied := 0
 	for _, r := range references {
 		// If the source supplies the function, only its tests are changed.
-		if r.end > 0 && (r.use == useTest || r.use == useRead && uses[r.name]&(useTest|useDefine) == useTest) {
+		testedNotDefined := uses[r.name]&(useTest|useDefine) == useTest
+		hide := r.use == useTest || (r.use == useRead && testedNotDefined)
+		if r.end > 0 && hide {
 			b.WriteString(source[copied:r.end] + "_unsupported")
 			copied = r.end
 		}

@@ -136,7 +136,7 @@ type VM struct {
 	// runs holds all Run objects of the VM.
 	// idle holds the ones that are available for reuse.
 	runs, idle []*Run
-	// coroutines holds those that have a goroutine. They can yield across pcall and xpcall.
+	// coroutines holds the coroutines that have a goroutine. They can yield across pcall and xpcall.
 	coroutines    map[*coroutine]struct{}
 	pcall, xpcall *glua.LFunction
 	// kept holds the tables passed to Keep and KeepForRequest.
@@ -276,7 +276,8 @@ func (m *VM) dropRun(r *Run) {
 }
 
 // recycleIfFull replaces the VM in the pool if its functions retain more than three quarters of the
-// memory limit. Requests that began on it continue there. What they hold is no reason to replace it.
+// memory limit. Memory that only unfinished requests hold does not count. Those requests continue on the
+// old VM.
 func (m *VM) recycleIfFull() {
 	m.collect()
 	if retained := m.live - m.inRequests; retained > m.pool.limits.Memory/4*3 && m.pool.vms[m.ID].Load() == m {

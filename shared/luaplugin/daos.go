@@ -157,10 +157,11 @@ func rowType(s *schema.Schema) reflect.Type {
 		columns = append(columns, reflect.StructField{Name: fmt.Sprint("F", len(columns)), Type: t, Tag: reflect.StructTag(fmt.Sprintf("json:%q", name))})
 	}
 	for _, f := range s.Fields {
+		isKey := f.Unique || f.Name == "id" || f.Name == s.EndpointKey
 		switch {
 		case f.Type == schema.Foreign:
 			add(f.Name, reflect.TypeFor[*entity.Ref]())
-		case f.Type == schema.String && (f.Unique || f.Name == "id" || f.Name == s.EndpointKey):
+		case f.Type == schema.String && isKey:
 			add(f.Name, reflect.TypeFor[string]())
 		default:
 			add(f.Name, reflect.TypeFor[json.RawMessage]())

@@ -146,7 +146,11 @@ type dependencyWalker struct {
 // library, requires the module. A conditional require of the FFI or a C module is fatal only if it is
 // direct: libraries usually have a fallback, whereas a plugin may reach the call on any request.
 func (w *dependencyWalker) visit(p Problem, direct bool) {
-	if needed, ok := w.seen[p.Module]; ok && (needed || !p.Fatal) || kit.IsNative(p.Module) || w.options.Modules[p.Module] != nil {
+	// A module is visited again only if it was optional before and is required now.
+	if needed, ok := w.seen[p.Module]; ok && (needed || !p.Fatal) {
+		return
+	}
+	if kit.IsNative(p.Module) || w.options.Modules[p.Module] != nil {
 		return
 	}
 

@@ -23,17 +23,20 @@ func aliasOriginalModules(o kit.Options, plugin string) (original string) {
 		return errors.Is(err, lua.ErrNoModule) && !kit.IsNative(module) && o.Modules[module] == nil
 	}
 
-	// A plugin that requires another's handler, or a file's namesake from that file, wants the other plugin's code.
+	// These modules get no alias, because the plugin wants the other plugin's code: the handler, and any module
+	// that the plugin's own file of the same name requires.
 	foreign := map[string]bool{"handler": true}
 	for own, file := range files {
 		dependencies, _ := lua.Dependencies(file) // inspectPlugins reports errors
 		for _, d := range dependencies {
 			rest, ok := strings.CutPrefix(d.Module, "kong.plugins.")
-			switch name, module, _ := strings.Cut(rest, "."); {
-			case !ok || files[module] == "" || !isMissing(d.Module):
-			case module == own || module == "handler":
+			name, module, _ := strings.Cut(rest, ".")
+			if !ok || files[module] == "" || !isMissing(d.Module) {
+				continue
+			}
+			if module == own || module == "handler" {
 				foreign[module] = true
-			default:
+			} else {
 				original = max(original, name)
 			}
 		}

@@ -88,7 +88,7 @@ func (t transformation) apply(o, stored schema.Object) error {
 
 	fields, _ := result.(schema.Object)
 	for _, path := range unchanged {
-		if v := schema.Get(fields, path); v != nil && !reflect.DeepEqual(v, schema.Get(o, path)) { // it would hash a hash
+		if v := schema.Get(fields, path); v != nil && !reflect.DeepEqual(v, schema.Get(o, path)) { // a stored hash would be hashed again
 			return fmt.Errorf("all or none of these fields must be set: '%s'", strings.Join(t.paths, "', '"))
 		}
 	}

@@ -71,7 +71,8 @@ func (m *masker) entity(s *schema.Schema, o schema.Object) schema.Object {
 	})
 }
 
-// memberOf returns the field of a member of a record or map. An alias has that of its replacement.
+// memberOf returns the field of a member of a record or map. For a deprecated alias, it returns the field
+// that replaces the alias.
 func memberOf(f *schema.Field, name string) *schema.Field {
 	for i := range f.Fields {
 		if f.Fields[i].Name == name {

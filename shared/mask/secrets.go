@@ -10,7 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Shorter texts than these, in bytes, are too likely to be an ordinary part of a message.
+// Minimum lengths in bytes of a secret and of a part of one, such as a line. Shorter texts are not masked,
+// because they are too likely to be an ordinary part of a message.
 const (
 	minSecret = 4
 	minLine   = 8

@@ -66,7 +66,9 @@ func cgroupDirs(mountinfo string, v2 bool, group string) (dirs []string) {
 		if len(mount) < 5 || len(system) < 3 {
 			continue
 		}
-		if matches := v2 && system[0] == "cgroup2" || !v2 && system[0] == "cgroup" && hasMemoryController(system[2]); !matches {
+		matchesV2 := v2 && system[0] == "cgroup2"
+		matchesV1 := !v2 && system[0] == "cgroup" && hasMemoryController(system[2])
+		if !matchesV2 && !matchesV1 {
 			continue
 		}
 

@@ -6,11 +6,13 @@ import (
 	"strings"
 )
 
-// Flatten returns directives in the form of the nginx-directives plugin: those of an "if", "location" or
-// "limit_except" follow it up to one named "end", and conditions have no parentheses. Other blocks are an error.
+// Flatten returns directives in the form of the nginx-directives plugin. An "if", "location" or "limit_except"
+// block becomes its opening directive, its contents and a directive named "end". Conditions lose their
+// parentheses. Other blocks are an error.
 func Flatten(list []Directive) (flat []Directive, err error) {
 	for _, d := range list {
-		if d.IsBlock != (d.Name == "if" || d.Name == "location" || d.Name == "limit_except") || d.Name == "end" {
+		takesBlock := d.Name == "if" || d.Name == "location" || d.Name == "limit_except"
+		if d.IsBlock != takesBlock || d.Name == "end" {
 			return nil, fmt.Errorf("directive %s: is not supported", d.Name)
 		}
 

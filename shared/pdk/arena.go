@@ -62,6 +62,7 @@ func (t *Arena) commit(b []byte) string {
 	if len(b) == 0 {
 		return ""
 	}
+	// b is in the chunk unless an append outgrew the reserved space and reallocated it.
 	if used := len(t.chunk); cap(t.chunk)-used >= len(b) && unsafe.SliceData(t.chunk[used:cap(t.chunk)]) == unsafe.SliceData(b) {
 		t.chunk = t.chunk[:used+len(b)]
 	}

@@ -77,8 +77,10 @@ func (x *Exchange) Detach() *Exchange {
 	r.Trailer = Header{}
 
 	d.SetBudget(x.memory.budget)
-	if up.BufferResponse && d.Reserve(int64(len(x.Response.Buffered))) == nil {
-		r.Buffered = slices.Clone(x.Response.Buffered)
+	if up.BufferResponse {
+		if err := d.Reserve(int64(len(x.Response.Buffered))); err == nil {
+			r.Buffered = slices.Clone(x.Response.Buffered)
+		}
 	}
 	return d
 }

@@ -150,7 +150,8 @@ func mediaNameLength(s string) (n int) {
 	}
 	for n < len(s) {
 		c := s[n] | 0x20
-		if (c < 'a' || c > 'z') && (s[n] < '0' || s[n] > '9') && (n == 0 || strings.IndexByte("-!#$&^_+.", s[n]) < 0) {
+		isAlphanumeric := (c >= 'a' && c <= 'z') || (s[n] >= '0' && s[n] <= '9')
+		if !isAlphanumeric && (n == 0 || strings.IndexByte("-!#$&^_+.", s[n]) < 0) {
 			break
 		}
 		n++

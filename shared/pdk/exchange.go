@@ -49,7 +49,7 @@ type Exchange struct {
 	// ConsumerGroups are the groups that Consumer belongs to, sorted by name.
 	ConsumerGroups []*entity.ConsumerGroup
 	// Groups are the group names that an authentication plugin obtained externally, such as from LDAP.
-	// nil means that none has looked, and an empty list that the caller is in no group.
+	// nil means that no plugin has looked them up, and an empty list that the caller is in no group.
 	Groups []string
 
 	// Captures holds the capture groups of the route's regex path.

@@ -130,7 +130,7 @@ func (h *Header) Reset() {
 }
 
 // firstCandidate returns the index of the first field that may have the name, or the number of fields.
-// Most names that are looked up are absent, and this loop shows that without a call.
+// Most names that are looked up are absent, and this loop rules them out without calling EqualFold.
 func (h *Header) firstCandidate(name string) int {
 	last := len(name) - 1
 	if last < 0 {

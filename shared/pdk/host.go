@@ -103,8 +103,8 @@ type AccessHost interface {
 	// RecheckOnChange has check run whenever the digest changes. The digest is compared after each later plugin,
 	// since the next may call a server itself, and before the request is proxied.
 	RecheckOnChange(digest func(*Exchange) uint64, check func(*Exchange) error)
-	// RecordAuthFailure keeps why a request continues as the anonymous consumer, to report that if the request
-	// is refused later.
+	// RecordAuthFailure records why a request continues as the anonymous consumer. The reason is reported if
+	// the request is refused later.
 	RecordAuthFailure(reason, message string)
 }
 

@@ -86,7 +86,7 @@ func (c Caller) Clone() Caller {
 	return c
 }
 
-// AdoptCaller makes the parts that c has the exchange's. It sets no headers.
+// AdoptCaller copies the parts of c that are set to the exchange. It sets no headers.
 //
 // For the host.
 func (x *Exchange) AdoptCaller(c *Caller) {

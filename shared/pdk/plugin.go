@@ -38,8 +38,8 @@ type Plugin struct {
 	// do not wait for it, and ignore the headers that it sets. A hit may skip its access phase, which must therefore
 	// neither deny requests nor set response headers.
 	CacheNeutral bool
-	// CallsRoutes declares that the plugin passes request headers on to the node's own routes. Their caches then know
-	// which of them earlier plugins have changed.
+	// CallsRoutes declares that the plugin passes request headers on to the node's own routes. The caches of those
+	// routes then know which headers earlier plugins have changed.
 	// For bundled plugins.
 	CallsRoutes bool
 	// Partial is the part of the config that a partial can fill. The zero value takes no partials.

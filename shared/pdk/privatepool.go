@@ -61,9 +61,9 @@ type ConnPool interface {
 	Close()
 }
 
-// PrivatePools holds the pools of one client connection. A client gets one in place of a shared pool when it
-// sends a connection login, so that the server never takes another client for it. The zero value is empty.
-// It is safe for concurrent use.
+// PrivatePools holds the pools of one client connection. A client that sends a connection login gets a private
+// pool in place of a shared one, so that no other client uses its authenticated connection. The zero value is
+// empty. It is safe for concurrent use.
 //
 // For the host.
 type PrivatePools struct {

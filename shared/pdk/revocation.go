@@ -15,7 +15,7 @@ type Admission struct {
 	// Secret is [Credential.Secret]. It is "" if another plugin, such as session, authenticated the request.
 	Secret string
 	// Then is the configuration that admitted the request, and Now is the current one. So that a long stream keeps no
-	// old configuration, Then remembers only what it was asked in the first call. It answers a new question from the
-	// configuration of the call before.
+	// old configuration, Then remembers only the lookups made in the first call of Revokes. Any other lookup uses the
+	// configuration of the previous call.
 	Then, Now View
 }

@@ -74,7 +74,7 @@ type target struct {
 
 	failing      bool          // the last call failed
 	wait         time.Duration // peak EWMA of the time to the response headers of successful calls
-	waitingSince time.Time     // start of the first call since one last got a response or ended, or zero
+	waitingSince time.Time     // start of the first call made since any call last got a response or ended; zero if none
 
 	fails    int
 	lastFail time.Time
@@ -169,7 +169,8 @@ func (b *Balancer) scoreLocked(t *target, slot string) float64 {
 		return t.average
 	case ConsistentHashing:
 		if slot != "" { // weighted rendezvous hashing
-			return -math.Log(float64(hashString(slot+" "+t.Name)>>11+1)/(1<<53)) / weight
+			uniform := float64(hashString(slot+" "+t.Name)>>11+1) / (1 << 53) // the hash's top 53 bits, scaled to (0, 1]
+			return -math.Log(uniform) / weight
 		}
 	}
 

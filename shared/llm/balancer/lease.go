@@ -60,8 +60,8 @@ func (l *Lease) Demote() {
 	}
 }
 
-// Abandon demotes the target if the call got no response, although it waited longer than usual. Clients
-// may give up before every timeout.
+// Abandon demotes the target if the call waited longer than usual and got no response. Timeouts alone
+// would miss such a target, because clients may give up before any timeout expires.
 func (l *Lease) Abandon() {
 	l.b.mu.Lock()
 	overdue := !l.reported && time.Since(l.start) > l.t.wait

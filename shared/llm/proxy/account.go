@@ -17,7 +17,7 @@ import (
 // response's ID gets a tag that names the account. The tag is only a hint: whenever an account does not
 // have the object that a request refers to, the next one is asked.
 
-// accountTag matches the tag at the end of a response ID. With it, an ID of OpenAI has up to 64 characters.
+// accountTag matches the tag at the end of a response ID. A tagged OpenAI ID has at most 64 characters.
 const accountTag = `(_gw[0-9a-f]{6})`
 
 var (

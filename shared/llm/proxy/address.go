@@ -39,10 +39,12 @@ func (r *request) setDestination(x *pdk.Exchange, a *attempt, identity *llm.Iden
 	if a.Model.Provider == "anthropic" {
 		a.setHeader("anthropic-version", a.Model.Options.AnthropicVersion)
 	}
-	if a.Translated() || (a.CountTokens || a.Logging.LogPayloads) && !a.Binary() {
+	inspectsResponse := (a.CountTokens || a.Logging.LogPayloads) && !a.Binary()
+	if a.Translated() || inspectsResponse {
 		encodings := "gzip, identity"
-		if a.Stream || a.Model.Provider == "gemini" ||
-			!r.gzip && !a.Translated() || a.RouteType == llm.Embeddings { // these responses may be passed through without decompression
+		// These responses may be passed through without decompression.
+		mustBePlain := a.RouteType == llm.Embeddings || (!r.gzip && !a.Translated())
+		if a.Stream || a.Model.Provider == "gemini" || mustBePlain {
 			encodings = "identity"
 		}
 		a.setHeader("Accept-Encoding", encodings)

@@ -26,7 +26,7 @@ type attempt struct {
 	body    []byte      // nil streams the client's body
 	logged  []byte      // the body for log entries, without credentials
 	buffer  bool
-	// replaced are the header lines that apply overwrote.
+	// replaced are the header lines that rewriteRequest overwrote.
 	replaced []pdk.Field
 	start    time.Time
 
@@ -84,8 +84,11 @@ func (r *request) validateForTarget(x *pdk.Exchange, a *attempt) (err error) {
 	}
 
 	needsModel := a.NeedsModel(x.Upstream.Method, x.Request.Path)
-	generatesText := a.RouteType == llm.Chat || a.RouteType == llm.Completions || a.RouteType == llm.Responses && needsModel
-	a.Stream = r.stream && a.RouteType != llm.Embeddings || r.ResponseStreaming == "always" && (generatesText || a.RouteType == llm.Preserve)
+	createsResponse := a.RouteType == llm.Responses && needsModel
+	generatesText := a.RouteType == llm.Chat || a.RouteType == llm.Completions || createsResponse
+	streamRequested := r.stream && a.RouteType != llm.Embeddings
+	streamForced := r.ResponseStreaming == "always" && (generatesText || a.RouteType == llm.Preserve)
+	a.Stream = streamRequested || streamForced
 	if value, _ := pdk.QueryValue(r.query, "stream"); a.RouteType == llm.Responses && !needsModel && value == "true" {
 		a.Stream = true // the client is resuming the stream of a stored response
 	}
@@ -176,7 +179,9 @@ func (r *request) forwardBody(x *pdk.Exchange, a *attempt, model string) error {
 	a.logged = r.raw
 
 	auth := &a.Auth
-	if model == "" && auth.ParamLocation != "body" || x.Request.Body == nil && len(r.raw) == 0 {
+	nothingToSet := model == "" && auth.ParamLocation != "body"
+	noBody := x.Request.Body == nil && len(r.raw) == 0
+	if nothingToSet || noBody {
 		return nil
 	}
 

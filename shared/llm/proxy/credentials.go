@@ -51,8 +51,8 @@ func (p *proxy) allowedCredentials(a *attempt) (headers []string, parameter stri
 }
 
 // takesConfiguredCredentials reports whether the target gets credentials that an earlier plugin has set.
-// A target with its own needs more only for a gateway in front of its provider, and must not get the key
-// that is meant for another target.
+// A target that has its own credentials needs those only if another gateway is in front of its provider,
+// and it must not get a key that is meant for a target without credentials.
 func (p *proxy) takesConfiguredCredentials(a *attempt) bool {
 	if !hasCredentials(a.Config) {
 		return true

@@ -101,7 +101,8 @@ func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) 
 
 	outcome := failoverCriterion(result.Fault, status)
 	listed := b.lists(outcome)
-	previous.lease.Report(result.Fault != 0 || listed && status != 403 && status != 404)
+	failureStatus := listed && status != 403 && status != 404
+	previous.lease.Report(result.Fault != 0 || failureStatus)
 	if result.Fault != 0 || status >= 500 || slices.Contains([]int{401, 403, 404, 408, 429, 498}, status) {
 		previous.lease.Demote()
 	}
@@ -188,7 +189,11 @@ func failoverCriterion(fault pdk.Fault, status int) string {
 
 // needsUsage reports whether the algorithm depends on token counts. b may be nil.
 func (b *Balancing) needsUsage() bool {
-	return b != nil && (b.Algorithm == balancer.LowestUsage || b.Algorithm == balancer.LowestLatency && b.LatencyStrategy != "e2e")
+	if b == nil {
+		return false
+	}
+	latencyPerToken := b.Algorithm == balancer.LowestLatency && b.LatencyStrategy != "e2e"
+	return b.Algorithm == balancer.LowestUsage || latencyPerToken
 }
 
 // measureCall returns the measurement of a call that the algorithm uses.

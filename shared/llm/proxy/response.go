@@ -131,6 +131,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 	}
 
 	original := body
+	convertsError := a.FromMessages || (a.translate && out.Status >= 400)
 	switch {
 	case err != nil && !a.Translated():
 		return nil // pass the response through unchanged
@@ -139,7 +140,7 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 		if err == nil && a.Omitted() != nil {
 			out.Header.Set("X-Sluice-Omitted", strings.Join(a.Omitted(), ", "))
 		}
-	case !a.succeeded && (a.FromMessages || a.translate && out.Status >= 400):
+	case !a.succeeded && convertsError:
 		if converted := a.ErrorResponse(out.Status, body); !bytes.Equal(converted, body) {
 			body = converted
 			err = nil
@@ -185,7 +186,9 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 
 	out.Header.Del("Content-Encoding")
 	if r.gzip && len(body) > 0 {
-		if err := cmp.Or(x.Retain(cap(a.response)), x.ReserveTemporary(gzipWriterSize+2*int64(len(body)))); err != nil {
+		retainErr := x.Retain(cap(a.response))
+		reserveErr := x.ReserveTemporary(gzipWriterSize + 2*int64(len(body)))
+		if err := cmp.Or(retainErr, reserveErr); err != nil {
 			return err
 		}
 		var b bytes.Buffer

@@ -18,11 +18,13 @@ func (r *request) selectTargets(x *pdk.Exchange) error {
 	all := r.targetsForPath(x.Request.Path)
 	for _, i := range all {
 		t := &r.Targets[i]
-		call, err := t.For(x) // an error is reported later, by prepare
-		switch m := &call.Model; {
+		call, err := t.For(x) // an error is reported later, by prepareAttempt
+		m := &call.Model
+		acceptsModel := err != nil || m.Name == "" || m.Name == r.model
+		switch {
 		case m.Alias != "" && m.Alias == r.model:
 			aliased = append(aliased, i)
-		case r.model != "" && (err != nil || m.Name == "" || m.Name == r.model):
+		case r.model != "" && acceptsModel:
 			named = append(named, i)
 		case m.Alias == "":
 			others = append(others, i)

@@ -116,7 +116,12 @@ func (p *proxy) logOmitted(x *pdk.Exchange, a *attempt) {
 	}
 	names := strings.Join(a.Omitted(), ", ")
 	x.SetLogText("ai.proxy.omitted", names)
-	if now, last := time.Now().UnixNano(), p.warnedAt.Load(); now-last >= int64(omittedWarningInterval) && p.warnedAt.CompareAndSwap(last, now) {
+
+	now, last := time.Now().UnixNano(), p.warnedAt.Load()
+	if now-last < int64(omittedWarningInterval) {
+		return
+	}
+	if p.warnedAt.CompareAndSwap(last, now) {
 		p.log.Warn("omitted parts of the model's response that llm_format cannot carry",
 			"provider", a.Model.Provider, "llm_format", p.LLMFormat, "omitted", names)
 	}

@@ -63,7 +63,8 @@ func (s *session) filterChunk(collected *Collected, chunk []byte, last bool, run
 	if s.chunk != nil {
 		held += cap(chunk)
 	}
-	err = cmp.Or(err, collected.charge.Update(s.x, int64(held)))
+	chargeErr := collected.charge.Update(s.x, int64(held))
+	err = cmp.Or(err, chargeErr)
 	s.inputChunk = nil
 	s.collected = nil
 	s.chunk = nil

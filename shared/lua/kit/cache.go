@@ -61,7 +61,8 @@ func (c call) applySerializer(v, serializer glua.LValue) glua.LValue {
 	if serializer == glua.LNil || v == glua.LNil {
 		return v
 	}
-	c.Call(lua.Return(c.LState, serializer, v)-1, 1)
+	lua.Return(c.LState, serializer, v)
+	c.Call(1, 1)
 	defer c.Pop(1)
 	return c.Get(-1)
 }

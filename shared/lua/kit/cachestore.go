@@ -74,7 +74,8 @@ func (n *nodeCache) get(key cacheKey, m *lua.VM) (*cacheEntry, glua.LValue) {
 	if !ok {
 		return nil, nil
 	}
-	if !e.expires.IsZero() && time.Now().After(e.expires) || slices.ContainsFunc(e.kinds, func(kind string) bool { return n.changed[kind] > e.revision }) {
+	expired := !e.expires.IsZero() && time.Now().After(e.expires)
+	if expired || slices.ContainsFunc(e.kinds, func(kind string) bool { return n.changed[kind] > e.revision }) {
 		n.entries.Remove(key)
 		return nil, nil
 	}
@@ -95,7 +96,8 @@ func (n *nodeCache) addLocked(key cacheKey, e *cacheEntry) {
 	key.name = strings.Clone(key.name)
 	n.history.RecordLoad(maphash.Comparable(cacheSeed, key))
 	n.entries.Add(key, e)
-	for n.used += e.sizeInBytes(key); n.used > n.capacity; {
+	n.used += e.sizeInBytes(key)
+	for n.used > n.capacity {
 		n.evictLocked()
 	}
 }

@@ -131,7 +131,7 @@ func (c call) replaceCtx(t *glua.LTable) {
 
 func reported(get method) ctxField { return ctxField{get, call.reportAssignment} }
 
-// reportAssignment stores a value that only plugins will see, and warns of that.
+// reportAssignment stores a value in ngx.ctx, and warns that only custom plugins will see it.
 func (c call) reportAssignment(name string, v glua.LValue) {
 	c.warnOnce("setting ngx.ctx." + name + " changes only what custom plugins read from it")
 	lua.Set(c.LState, c.s.ctx, glua.LString(name), v)

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 )
 
-// This file disables functions in the phases in which OpenResty does, with its error.
+// This file disables functions in the same phases as OpenResty, with the same error message.
 
 // NonYieldingContext returns OpenResty's name for the current phase if code cannot wait in it, or "".
 func (s *session) NonYieldingContext() string {

@@ -95,8 +95,9 @@ func fromLua(l *glua.LState, v glua.LValue, depth int) (_ any, err error) {
 		}
 	})
 
+	keysAreOneToN := numericKeys == n && int(maxKey) == n
 	switch {
-	case (n > 0 || lua.IsArray(l, t)) && numericKeys == n && int(maxKey) == n:
+	case keysAreOneToN && (n > 0 || lua.IsArray(l, t)):
 		list := make([]any, n)
 		for i := range list {
 			list[i] = element(lua.Get(t, glua.LNumber(i+1)))

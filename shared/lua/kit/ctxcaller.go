@@ -32,7 +32,8 @@ type callerState struct {
 // givenValue is the Lua value that a plugin gave as the consumer or the credential.
 type givenValue[T comparable] struct {
 	value glua.LValue
-	// result is what the exchange made of it. Once the exchange has another, value is out of date.
+	// result is the exchange's consumer or credential that was derived from value. Once the exchange has a
+	// different one, value is out of date.
 	result T
 	// private hides the value from sandboxed code.
 	private bool
@@ -40,9 +41,10 @@ type givenValue[T comparable] struct {
 	assigned bool
 }
 
-// standsFor reports whether the code that s runs gets the value when it asks for current.
+// standsFor reports whether g.value still represents current, and the code that s runs may see it.
 func (g *givenValue[T]) standsFor(s *session, current T) bool {
-	return g.value != nil && g.result == current && (s.installed || !g.private)
+	visible := s.installed || !g.private
+	return g.value != nil && g.result == current && visible
 }
 
 // assignCaller sets ngx.ctx.authenticated_consumer or authenticated_credential, as plugins did before

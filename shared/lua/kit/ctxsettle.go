@@ -21,8 +21,8 @@ const (
 // admissionPhases are the phases that run before the upstream is called.
 const admissionPhases = ops.RequestPhases | Preread
 
-// runPhase calls fn, which runs a plugin's code, and then obeys what that has left in ngx.ctx and
-// kong.ctx.shared. installed says whether the code is that of an installed plugin.
+// runPhase calls fn, which runs a plugin's code, and then applies the values that the code left in ngx.ctx
+// and kong.ctx.shared. installed says whether the code belongs to an installed plugin.
 func (k *kit) runPhase(x *pdk.Exchange, installed bool, fn func(s *session, r *lua.Run) error) error {
 	unsettled := false
 	err := runOnVM(k.pool, x, func(s *session, r *lua.Run) error {

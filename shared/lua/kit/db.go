@@ -52,13 +52,16 @@ func Publish(pool *lua.Pool, next Snapshot, changes iter.Seq[Change]) {
 		k.forEachWorker(k.startWorker)
 	}
 
-	if first || !installed && !watched {
+	hasListeners := installed || watched
+	if first || !hasListeners {
 		return
 	}
 
 	reconfigure := false
 	for change := range changes {
-		reconfigure = reconfigure || installed && change.Def.Kind() == "plugins"
+		if installed && change.Def.Kind() == "plugins" {
+			reconfigure = true
+		}
 		if watched {
 			k.applyChange(change)
 		}
@@ -142,7 +145,9 @@ func daoGet(c call) int {
 	if c.k.o.Kinds != nil && c.k.o.Kinds.ByKind(c.ToString(2)) == nil {
 		return c.pushNil()
 	}
-	c.Call(lua.Return(c.LState, lua.Require(c.LState, "sluice.dao"), c.Get(2), c.customDAO(c.ToString(2)))-1, 1)
+	newDAO := lua.Require(c.LState, "sluice.dao")
+	lua.Return(c.LState, newDAO, c.Get(2), c.customDAO(c.ToString(2)))
+	c.Call(2, 1)
 	c.CheckTable(1).RawSet(c.Get(2), c.Get(-1))
 	return 1
 }
@@ -181,7 +186,10 @@ func RequireDAOs(l *glua.LState, plugin string) glua.LValue {
 
 // warnOfUpgradedPassword warns once if Lua code reads a basic-auth password that is not Kong's hash.
 func (c call) warnOfUpgradedPassword(def *entity.Def, encoded []byte) {
-	if def.Kind() == "basicauth_credentials" && strings.Contains(fieldText(encoded, "password"), "argon2id$") && !c.k.warnedOfHash.Swap(true) {
+	if def.Kind() != "basicauth_credentials" || !strings.Contains(fieldText(encoded, "password"), "argon2id$") {
+		return
+	}
+	if warned := c.k.warnedOfHash.Swap(true); !warned {
 		c.s.log(c.k, hclog.Warn, "Lua code read a basic-auth credential whose password is an Argon2id hash, which kong.plugins.basic-auth.crypto cannot verify",
 			"hint", "set basic_auth_password_hash = sha1 on the control plane, then set the passwords again")
 	}
@@ -247,11 +255,15 @@ func daoFind(c call) int {
 	for _, e := range candidates {
 		lua.RunOf(c.LState).Work(c.LState, 50)
 		encoded := encodeEntity(e)
-		matches := field == "" || fieldText(encoded, field) == value || field == "cache_key" && entityCacheKey(def, workspace, encoded) == value
+		matches := field == "" || fieldText(encoded, field) == value
+		if !matches && field == "cache_key" {
+			matches = entityCacheKey(def, workspace, encoded) == value
+		}
 		expires := gjson.GetBytes(encoded, schema.ExpiresAt).Float()
 		left := expires - float64(time.Now().UnixMilli())/1000
 		expiring := def.Schema.TTL && expires > 0
-		if !matches || expiring && left <= 0 {
+		expired := expiring && left <= 0
+		if !matches || expired {
 			continue
 		}
 

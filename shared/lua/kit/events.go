@@ -142,7 +142,10 @@ func (k *kit) deliverEvents(events ...event) {
 }
 
 func (s subscription) matches(e event) bool {
-	return (s.source == "" || s.source == e.source) && (s.name == "" || s.name == e.name) && (s.installed || s.workspace == e.workspace)
+	sourceMatches := s.source == "" || s.source == e.source
+	nameMatches := s.name == "" || s.name == e.name
+	visible := s.installed || s.workspace == e.workspace
+	return sourceMatches && nameMatches && visible
 }
 
 // deliverChange delivers the events that Kong posts for a changed entity.

@@ -147,7 +147,7 @@ func (f *frame) Wait(usesExchange bool, fn func()) {
 	if c.s.bodyRead == done {
 		c.s.bodyRead = nil
 	}
-	c.operationCall()
+	c.operationCall() // restores f.call, which another thread may have overwritten
 }
 
 // Exit ends the run and discards the output buffered by ngx.say.

@@ -70,14 +70,14 @@ func (f *Function) Run(x *pdk.Exchange, phase Phase) error {
 func (f *Function) Eval(x *pdk.Exchange, phase Phase) (v any, err error) {
 	err = f.run(x, phase, func(r *lua.Run, _ *session) error {
 		result, err := r.Call(f.program)
-		switch {
-		case err != nil:
-		case isTree(result):
-			v = goValue(r.State(), result, 0)
-		default:
-			err = ops.ErrNotPlain
+		if err != nil {
+			return err
 		}
-		return err
+		if !isTree(result) {
+			return ops.ErrNotPlain
+		}
+		v = goValue(r.State(), result, 0)
+		return nil
 	})
 	return v, err
 }
@@ -123,7 +123,7 @@ func goValue(l *glua.LState, v glua.LValue, depth int) any {
 	case glua.LBool:
 		return bool(v)
 	case *glua.LTable:
-		if depth > 32 {
+		if depth > maxDepth {
 			return nil
 		}
 		if n := v.Len(); n > 0 || lua.IsArray(l, v) {

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// findHashedKey returns the key-auth credential that has the hash of a key, as if it had the key itself.
+// findHashedKey looks up a key-auth credential by the hash of key, and returns it with the plain key filled in.
 func findHashedKey(in Snapshot, def *entity.Def, workspace, key string) []any {
 	if def.Schema.Field("key_hash") == nil {
 		return nil

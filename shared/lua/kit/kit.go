@@ -87,7 +87,7 @@ type kit struct {
 	pool  *lua.Pool
 	resty *resty.Library
 	cache *nodeCache
-	// ctxFields holds the result of the function of that name.
+	// ctxFields holds Kong's fields of ngx.ctx by name.
 	ctxFields map[string]ctxField
 
 	snapshot   atomic.Pointer[snapshot]

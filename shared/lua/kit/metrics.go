@@ -63,24 +63,30 @@ func registerMetric(c call) int {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 
-	switch old := set.byName[name]; {
+	old := set.byName[name]
+	switch {
 	case !c.s.installed:
 		return c.fail("metrics are not allowed within sandbox")
 	case isInvalid(name) || slices.ContainsFunc(m.labels, isInvalid):
 		return c.fail(fmt.Sprintf("metric %q has an invalid name or label name", name))
-	case bundledMetric.MatchString(name), old != nil && (old.kind != m.kind || !slices.Equal(old.labels, m.labels) || !slices.Equal(old.bounds, m.bounds)):
+	case bundledMetric.MatchString(name), old != nil && !old.sameDefinition(m):
 		return c.fail("duplicate metric " + name)
 	case old != nil:
+		return c.pushBool(true)
 	case set.values >= maxMetricValues:
 		return c.fail("too many metrics")
-	default:
-		if set.byName == nil {
-			set.byName = map[string]*metric{}
-		}
-		set.byName[name] = m
-		set.values++
 	}
+
+	if set.byName == nil {
+		set.byName = map[string]*metric{}
+	}
+	set.byName[name] = m
+	set.values++
 	return c.pushBool(true)
+}
+
+func (m *metric) sameDefinition(other *metric) bool {
+	return m.kind == other.kind && slices.Equal(m.labels, other.labels) && slices.Equal(m.bounds, other.bounds)
 }
 
 // updateMetric takes a name, an operation (inc, set, observe, del or reset), a number and label values.

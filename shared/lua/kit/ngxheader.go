@@ -105,8 +105,8 @@ func rawHeader(c call) int {
 	return c.pushString(b.String() + "\r\n")
 }
 
-// setRequestHeader replaces a request header. After the access phase, that changes only what plugins and
-// logs see. As in Kong, so does a new Host: ngx.var.upstream_host decides what the upstream gets.
+// setRequestHeader replaces a request header. After the access phase, only plugins and logs see the change.
+// As in Kong, the upstream never sees a new Host, because ngx.var.upstream_host sets that header.
 func (c call) setRequestHeader(name string, values []string) int {
 	c.requireRequest()
 	q := &c.s.x.Request

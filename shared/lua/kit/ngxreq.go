@@ -17,8 +17,9 @@ func ngxRequestMethods() map[string]method {
 		"get_method": func(c call) int { return c.pushString(c.s.x.Upstream.Method) },
 		"set_method": func(c call) int {
 			n := c.CheckInt(1)
+			isMethod := n >= 2 && n <= 32768 && n&(n-1) == 0 // methods are powers of two, unlike the HTTP_ statuses
 			for name, number := range ngxConstants {
-				if number == n && strings.HasPrefix(name, "HTTP_") && n >= 2 && n <= 32768 && n&(n-1) == 0 {
+				if isMethod && number == n && strings.HasPrefix(name, "HTTP_") {
 					c.operationCall().SetMethod(name[len("HTTP_"):])
 					return 0
 				}

@@ -26,7 +26,8 @@ func processSpans(c call) int {
 		span := c.CheckTable(c.GetTop())
 		c.storeSpanFields(span, readOnlySpanFields)
 		before := c.storeSpanFields(span, writableSpanFields)
-		c.Call(1+lua.Return(c.LState, arguments...), 0)
+		lua.Return(c.LState, arguments...)
+		c.Call(1+len(arguments), 0)
 		c.applySpanWrites(span, before)
 	}
 
@@ -36,7 +37,9 @@ func processSpans(c call) int {
 
 	for i := range x.Tries {
 		c.Push(fn)
-		c.Call(c.pushTrySpan(i)+lua.Return(c.LState, arguments...), 0)
+		pushed := c.pushTrySpan(i)
+		pushed += lua.Return(c.LState, arguments...)
+		c.Call(pushed, 0)
 	}
 	return 0
 }

@@ -53,7 +53,7 @@ type session struct {
 	installed bool
 	// retrying is set while the callback of kong.service.set_target_retry_callback runs.
 	retrying bool
-	// operation and frame are reused by all calls, see call.op.
+	// operation and frame are reused by all calls, see call.operationCall.
 	operation ops.Call
 	frame     frame
 

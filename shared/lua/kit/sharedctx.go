@@ -15,9 +15,7 @@ func Shared(pool *lua.Pool, x *pdk.Exchange, name string) (value string, ok bool
 		return "", false
 	}
 	_ = runOnVM(pool, x, func(s *session, _ *lua.Run) error {
-		switch v := s.shared.RawGetString(name).(type) {
-		case *glua.LNilType:
-		default:
+		if v := s.shared.RawGetString(name); v.Type() != glua.LTNil {
 			value = v.String()
 			ok = true
 		}

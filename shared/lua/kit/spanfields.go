@@ -23,6 +23,7 @@ func spanField(c call) int {
 	case name == "is_recording":
 		return c.pushBool(s != nil)
 	case s == nil:
+		return c.pushNil()
 	case name == "trace_id":
 		return c.pushString(string(trace.TraceID[:]))
 	case name == "span_id":

@@ -117,9 +117,8 @@ func varSet(c call) int {
 		"upstream_x_forwarded_path", "upstream_x_forwarded_prefix":
 		if c.s.phase != Rewrite { // routing sets these variables, and replaces earlier values
 			f := x.Forwarded()
-			*map[string]*string{
-				"for": &f.For, "proto": &f.Proto, "host": &f.Host, "port": &f.Port, "path": &f.Path, "prefix": &f.Prefix,
-			}[strings.TrimPrefix(name, "upstream_x_forwarded_")] = ops.SingleLine(v)
+			fields := map[string]*string{"for": &f.For, "proto": &f.Proto, "host": &f.Host, "port": &f.Port, "path": &f.Path, "prefix": &f.Prefix}
+			*fields[strings.TrimPrefix(name, "upstream_x_forwarded_")] = ops.SingleLine(v)
 		}
 	case "upstream_te", "upstream_via", "upstream_upgrade", "upstream_connection", "kong_proxy_mode", "ctx_ref", "limit_rate":
 		c.errorf("setting ngx.var.%s is not supported by Sluice", name)

@@ -32,8 +32,8 @@ type worker struct {
 	inspectOff map[string]bool
 }
 
-// pidStep separates the process IDs of a node's workers. It exceeds Linux's highest ID, so no other
-// process or worker on the host has the same. It is odd, so the lowest bits of the IDs differ too.
+// pidStep separates the process IDs of a node's workers. It exceeds Linux's highest PID, so a worker's
+// ID is unique among the host's processes and workers. It is odd, so the lowest bits of the IDs differ too.
 const pidStep = 1<<22 + 1
 
 func (k *kit) newWorker(m *lua.VM) *worker {
@@ -89,7 +89,8 @@ func (k *kit) requestlessRun(s *session, fn func(l *glua.LState)) func(r *lua.Ru
 
 func callLuaFunction(l *glua.LState, fn glua.LValue, args ...glua.LValue) {
 	l.Push(fn)
-	l.Call(lua.Return(l, args...), 0)
+	lua.Return(l, args...)
+	l.Call(len(args), 0)
 }
 
 func withTraceback(r *lua.Run, err error) error { return fmt.Errorf("%w\n%s", err, r.Traceback()) }

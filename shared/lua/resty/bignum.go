@@ -72,7 +72,10 @@ func applyBig(l *glua.LState, operation string, a, b, m *big.Int) (*big.Int, err
 		}
 		return map[string]func(a, b *big.Int) *big.Int{"div": z.Quo, "mod": z.Rem, "nnmod": z.Mod}[operation](a, b), nil
 	case "exp", "lshift", "rshift":
-		if b.Sign() < 0 || b.Cmp(big.NewInt(maxBigBits)) > 0 || operation == "exp" && int(b.Int64())*(a.BitLen()-1) > maxBigBits {
+		if b.Sign() < 0 || b.Cmp(big.NewInt(maxBigBits)) > 0 {
+			return z, errBigSize
+		}
+		if operation == "exp" && int(b.Int64())*(a.BitLen()-1) > maxBigBits {
 			return z, errBigSize
 		}
 		switch operation {

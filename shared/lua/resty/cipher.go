@@ -37,8 +37,10 @@ func cryptSymmetric(l *glua.LState) int {
 	}
 
 	block, err := newBlock(key)
+	if err != nil {
+		return pushError(l, err.Error())
+	}
 	switch {
-	case err != nil:
 	case mode == "gcm":
 		aead, err := cipher.NewGCMWithNonceSize(block, len(iv))
 		return cryptAEAD(l, aead, err, iv, data)

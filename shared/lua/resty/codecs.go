@@ -156,7 +156,7 @@ func newRequest(l *glua.LState) (*http.Request, error) {
 
 	target := strings.ReplaceAll(l.CheckString(3), " ", "%20")
 	request.URL = (&url.URL{Opaque: target})
-	if strings.HasPrefix(target, "//") { // which Opaque would take for a host
+	if strings.HasPrefix(target, "//") { // in Opaque, a leading "//" would be read as the start of a host
 		request.URL, err = url.ParseRequestURI(target)
 	}
 	return request, err

@@ -114,8 +114,8 @@ func (k *idlePools) popConnection(key poolKey) *connection {
 	}
 }
 
-// closeIdleSince closes the connections that have been idle since one left the pool that then timed out.
-// Whatever silenced it has probably silenced them too.
+// closeIdleSince closes the connections that were already idle at the time left, when another connection
+// was taken from the pool. That connection has since timed out, so these are probably dead too.
 func (k *idlePools) closeIdleSince(key poolKey, left time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

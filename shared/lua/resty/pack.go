@@ -53,8 +53,10 @@ func packItems(l *glua.LState, format string) iter.Seq[packItem] {
 			case item.code == ' ', item.code == ',':
 			case packSizes[item.code] == 0 && strings.IndexByte("AzBXx", item.code) < 0:
 				l.ArgError(1, fmt.Sprintf("bad code `%c'", item.code))
-			case !yield(item):
-				return
+			default:
+				if !yield(item) {
+					return
+				}
 			}
 		}
 	}

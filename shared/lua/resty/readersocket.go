@@ -22,7 +22,8 @@ func PushReaderSocket(l *glua.LState, data []byte) int {
 	}))
 }
 
-// memoryConn is the part of a net.Conn that reading uses. socketArg keeps other methods away from it.
+// memoryConn implements only the methods of net.Conn that reading uses. The others are never called,
+// because socketArg rejects a reader socket in the methods of other socket classes.
 type memoryConn struct {
 	net.Conn
 	data *bytes.Reader

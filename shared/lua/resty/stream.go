@@ -118,7 +118,8 @@ func appendFlattened(l *glua.LState, b []byte, v glua.LValue, depth int) []byte 
 
 	t, ok := v.(*glua.LTable)
 	if !ok {
-		if !glua.LVCanConvToString(v) && (depth > 0 || v != glua.LNil && v.Type() != glua.LTBool) {
+		topLevelNilOrBool := depth == 0 && (v == glua.LNil || v.Type() == glua.LTBool)
+		if !glua.LVCanConvToString(v) && !topLevelNilOrBool {
 			l.RaiseError("bad data type %s found", v.Type())
 		}
 		return append(b, lua.ToString(l, v)...)

@@ -98,7 +98,10 @@ func splitURL(l *glua.LState) int {
 func fileFunctions() functions {
 	return functions{
 		"attributes": fileAttributesFunction(os.Stat), "symlinkattributes": fileAttributesFunction(os.Lstat),
-		"mkdir": func(l *glua.LState) int { return lua.Result(l, glua.LTrue, os.Mkdir(l.CheckString(1), 0o750)) },
+		"mkdir": func(l *glua.LState) int {
+			err := os.Mkdir(l.CheckString(1), 0o750)
+			return lua.Result(l, glua.LTrue, err)
+		},
 		"currentdir": func(l *glua.LState) int {
 			dir, err := os.Getwd()
 			return lua.Result(l, glua.LString(dir), err)

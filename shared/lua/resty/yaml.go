@@ -75,7 +75,8 @@ func emitYAML(l *glua.LState) int {
 	encoder.SetIndent(2)
 	encoder.CompactSeqIndent()
 	size := 0
-	err := errors.Join(encoder.Encode(yamlNodeOf(l, l.CheckTable(1), 0, &size)), encoder.Close())
+	err := encoder.Encode(yamlNodeOf(l, l.CheckTable(1), 0, &size))
+	err = errors.Join(err, encoder.Close())
 	return lua.Result(l, glua.LString(out.String()), err)
 }
 

@@ -21,8 +21,10 @@ func (d Directive) Actions() ([]Action, error) {
 	switch {
 	case d.Is("SecRule") && len(d.Args) == 3:
 		list = d.Args[2]
-	case d.Is("SecRuleUpdateActionById") && len(d.Args) > 1, (d.Is("SecAction") || d.Is("SecDefaultAction")) && len(d.Args) == 1:
+	case d.Is("SecRuleUpdateActionById") && len(d.Args) > 1:
 		list = d.Args[len(d.Args)-1]
+	case (d.Is("SecAction") || d.Is("SecDefaultAction")) && len(d.Args) == 1:
+		list = d.Args[0]
 	}
 
 	var actions []Action

@@ -22,15 +22,16 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
-// hostProvider returns the credentials of the first source that is configured, and never those of a later
-// one, which is another identity. It uses Kong's order, which differs from the AWS SDKs': the environment,
-// the shared files, the container, a web identity and the instance.
+// hostProvider returns the credentials of the first source that is configured. It never falls back to a later
+// source, because that would be another identity. It uses Kong's order, which differs from the AWS SDKs': the
+// environment, the shared files, the container, a web identity and the instance.
 type hostProvider struct {
 	sts      *sts.Client
 	metadata *imds.Client
 	// platform is the source that follows the shared files.
 	platform aws.CredentialsProvider
-	// hadProfile is set once the shared files were the source. They stay so while they are being rewritten.
+	// hadProfile is set once the shared files have been the source. They then remain the source, so that the
+	// identity does not change while they are being rewritten.
 	hadProfile atomic.Bool
 }
 

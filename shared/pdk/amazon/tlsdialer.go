@@ -66,8 +66,8 @@ func (d tlsDialer) open(ctx context.Context, address string, handshake func(net.
 	return ready, nil
 }
 
-// closeSocket closes a connection without telling its pool. That would take a silent one for a reason to
-// close the idle connections, which may use the other path.
+// closeSocket closes a connection without telling its pool. When a connection gets no response, the pool closes
+// its idle connections too, but those may use the other path (direct or proxied) and still work.
 func closeSocket(conn net.Conn) {
 	if pooled, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = pooled.NetConn()

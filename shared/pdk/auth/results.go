@@ -14,8 +14,8 @@ import (
 const (
 	// maxPendingChecks bounds the different credential checks that are pending in one Results cache.
 	maxPendingChecks = 512
-	// memoryPerWaiter is the part of the memory limit, in bytes, for which one request may wait for a check. That
-	// allows about a third of a node's requests, and so leaves room for those whose results are cached.
+	// One request may wait for a check per memoryPerWaiter bytes of the memory limit. That allows about a third of
+	// a node's requests to wait, and leaves room for the requests whose results are cached.
 	memoryPerWaiter = 256 << 10
 )
 

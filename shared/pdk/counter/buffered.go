@@ -51,7 +51,9 @@ func (s *bufferedStore) Read(u *Usage) error { s.takeOrRead(u, false); return ni
 func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
 	e := s.table.attachEntry(u)
 	e.mu.Lock()
-	if exhausted := u.loadCounts(); s.isStaleLocked(u) || take && !exhausted && s.exceedsDriftLocked(u, u.cost()) {
+	exhausted := u.loadCounts()
+	mayAdmit := take && !exhausted
+	if s.isStaleLocked(u) || (mayAdmit && s.exceedsDriftLocked(u, u.cost())) {
 		e.waiting.Add(1)
 		defer e.waiting.Add(-1)
 		onResult := s.beginSendLocked(e, u)

@@ -29,8 +29,8 @@ type clusterStore struct {
 	leases *lease.Table
 	prefix string
 	maxAge time.Duration
-	// With anyAmount, a count is the difference of two counters that only grow (a PN-counter): the amounts
-	// rounded up, which is what older nodes count too, and the credit for what that counts too much.
+	// With anyAmount, a count is the difference of two counters that only grow (a PN-counter). The first adds
+	// up the amounts rounded up, as older nodes do. The second, the credit, adds up the excess of the first.
 	anyAmount bool
 }
 

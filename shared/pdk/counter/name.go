@@ -6,8 +6,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// Name returns a text that two equal configs of a workspace have in common only if they share their counters.
-// namespace is that of the config, or "". The result is for [pdk.SubrequestHost.ClaimCount].
+// Name identifies a config's counters for [pdk.SubrequestHost.ClaimCount]. Two equal configs of a workspace get
+// the same name only if they share their counters. namespace is the config's namespace, or "".
 func Name(env pdk.Env, namespace string) string {
 	_, service, consumer := env.Scope()
 	group := ""

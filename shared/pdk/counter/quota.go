@@ -34,7 +34,7 @@ type Quota struct {
 	Limit  float64 `json:"limit,omitempty"`
 	// Credential is the ID of the credential, if each has its own counter.
 	Credential string `json:"credential,omitempty"`
-	// Remaining, and Reset in seconds, are nil if Unknown says why.
+	// Reset is in seconds. Remaining and Reset are nil if they are not known, and Unknown then gives the reason.
 	Remaining *float64 `json:"remaining"`
 	Reset     *int64   `json:"reset"`
 	Unknown   string   `json:"unknown,omitempty"`
@@ -102,7 +102,8 @@ func (l *Limiter) read(x *pdk.Exchange) (quotas []Quota, ok bool) {
 	u := NewUsage(key, l.Limits(x), time.Now())
 	defer u.Release()
 
-	switch s := l.Store.(type) { // their Read would fall back to the node's own counts
+	// The Read methods of the cluster and buffered stores would fall back to the node's own counts.
+	switch s := l.Store.(type) {
 	case *clusterStore:
 		ok = s.peek(u)
 	case *bufferedStore:

@@ -35,8 +35,8 @@ func refund(store Store, taken *Usage, now time.Time) {
 	}
 }
 
-// refundLocal changes the very counters that Take did, so it never lowers those of a key that was evicted and
-// has come back. It needs no clock, because nothing reads an expired counter.
+// refundLocal decrements the same counters that Take incremented. If the key has been evicted and added again,
+// its new counters are therefore unaffected. It needs no clock, because nothing reads an expired counter.
 func refundLocal(u *Usage) {
 	for i := range u.Windows {
 		w := &u.Windows[i]

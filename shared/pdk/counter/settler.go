@@ -51,7 +51,7 @@ func (s *Settler) Hold(x *pdk.Exchange, u *Usage) {
 	}
 }
 
-// HeaderFilter sets the rate limit headers, as they are if no later filter changes the status.
+// HeaderFilter sets the rate limit headers, assuming that no later filter changes the status.
 func (s *Settler) HeaderFilter(x *pdk.Exchange) error {
 	u, _ := (*x.Slot(s.slot)).(*Usage)
 	if u == nil {

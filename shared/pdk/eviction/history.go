@@ -9,8 +9,8 @@ import (
 // historySlots is the number of evicted entries that a History remembers.
 const historySlots = 1 << 14
 
-// displaceEvery makes a full History keep a sample: only one hash in so many displaces an unexpired one. Otherwise it
-// would forget every entry before that returns, if there are far more clients than slots.
+// displaceEvery makes a full History keep a sample: only one in displaceEvery hashes may overwrite an unexpired slot.
+// Otherwise, with far more clients than slots, every evicted entry would be forgotten before it is loaded again.
 const displaceEvery = 16
 
 // CacheStats describes a cache. The host reads it from each value in pdk.Node.Shared that has a method

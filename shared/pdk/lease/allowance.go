@@ -68,8 +68,8 @@ func (c *Counter) handleRecall() {
 	c.queueLocked()
 }
 
-// handleUsage learns the usage of all nodes from a notice. Notices and grants may overtake each other, so
-// one that does not plainly raise the count only makes the counter ask.
+// handleUsage applies the usage of all nodes from a notice. Notices and grants may arrive out of order. If a
+// call is in flight or the notice would lower the count, the counter therefore queries the control plane instead.
 func (c *Counter) handleUsage(id, usage uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

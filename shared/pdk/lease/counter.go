@@ -49,7 +49,7 @@ type Counter struct {
 	shown, recorded uint64
 	// id is the CounterID under which the node's index lists the counter, or 0.
 	id uint64
-	// epoch is the node's epoch in which held was granted as an allowance, or 0 if it is none.
+	// epoch is the node's epoch in which held was granted as an allowance, or 0 if held is not an allowance.
 	// allowanceLimit is the limit from which that allowance was derived.
 	epoch, allowanceLimit uint64
 	// generation is the node's generation in which the last confirmed report was sent.
@@ -61,7 +61,7 @@ type Counter struct {
 	reported, acknowledged uint64
 	// sent is how much of used the control plane may have counted, also from calls that failed.
 	// usedOffline is the value of used when it last grew without a lease.
-	// inherited is what earlier processes used of the share, and this one does not report.
+	// inherited is the part of the share that earlier processes used. This process does not report it.
 	sent, usedOffline, inherited uint64
 	// sentBefore is the value of sent before the last call.
 	sentBefore uint64
@@ -81,13 +81,13 @@ type Counter struct {
 	removed                  bool // the table has dropped the counter
 	denied                   bool // a request was denied in this window
 	exhaustedLimit           uint64
-	// returned is the amount given back since the last refusal, which is worth a call for a cheaper request.
+	// returned is the amount given back since the last refusal. A request that fits in it may still make a call.
 	// returnedAtCall is its value when the last call was sent.
 	returned, returnedAtCall uint64
 }
 
-// lockLive locks the counter and returns it. If its table has dropped it meanwhile, it locks and returns
-// the one that has its name now, because the reports of two would replace each other.
+// lockLive locks c and returns it. If the table has dropped c, lockLive locks and returns the table's current
+// counter of that name instead, because two counters with one name would overwrite each other's reports.
 func (c *Counter) lockLive() *Counter {
 	for {
 		c.mu.Lock()

@@ -1,6 +1,6 @@
 package lease
 
-// Count is what a node tells a new one about a counter, while no control plane can.
+// Count is the state of a counter that a node passes to a new node while no control plane is reachable.
 type Count struct {
 	// Table and Counter are the names of the table on a node, and of the counter in it.
 	Table, Counter string

@@ -45,7 +45,7 @@ func (t *Table) maintain(ctx context.Context) {
 func (t *Table) report(ctx context.Context, n int) (ok bool) {
 	for left := min(n, t.changedLen()); left > 0 && ctx.Err() == nil; {
 		if t.node.offline.Load() {
-			t.postpone(t.claimReports(left), true) // which saves their usage
+			t.postpone(t.claimReports(left), true) // postponing saves their usage
 			break
 		}
 		size := min(left, t.reportSize)

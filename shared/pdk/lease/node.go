@@ -48,7 +48,8 @@ type Node struct {
 	// epoch numbers the periods in which the node has missed no notice. It is 0 while the node gets none.
 	// An allowance is valid only in the epoch in which it was granted.
 	epoch atomic.Uint64
-	// generation numbers the periods in which the control plane has lost no count, and the node has missed few.
+	// generation increases when the control plane may have lost counts, or when the node has missed notices
+	// for longer than maxNoticeGap.
 	generation atomic.Uint64
 	// expectsNotices is set by Follow, unless the control plane has said that it has none.
 	expectsNotices atomic.Bool
@@ -245,7 +246,7 @@ func (n *Node) claimProbe(now time.Time) bool {
 	defer n.mu.Unlock()
 	offline := n.offline.Load()
 	if !offline && n.file == nil {
-		return false // or every table would probe
+		return false // each such table has a private Node, so every table would probe
 	}
 	interval := max(probeInterval, time.Duration(n.count())*probeSpacing)
 	if offline || !n.responding {

@@ -60,8 +60,8 @@ func CounterID(plugin, name string, w Window) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// maxNoticeGap is how long a node may miss notices without reading all its counters again. Its shares in the next
-// outage come from those.
+// maxNoticeGap is how long a node may miss notices before it reads all its counters again. The counts must be
+// recent, because the node's shares in the next outage are computed from them.
 const maxNoticeGap = 15 * time.Second
 
 // Follow receives notices until ctx is done, and then gives up the node's allowances. The tables made by

@@ -11,14 +11,14 @@ const (
 	// concurrent. It then asks for prefetchFactor times the demand since its last call.
 	prefetchAfter  = 20
 	prefetchFactor = 4
-	// prefetchDivisor is the control plane's: all nodes together prefetch at most limit/prefetchDivisor.
+	// prefetchDivisor mirrors the control plane's bound: all nodes together prefetch at most limit/prefetchDivisor.
 	prefetchDivisor = 25
 )
 
 // prefetchLocked returns how much quota the counter wants to hold in advance.
 func (c *Counter) prefetchLocked(now time.Time) uint64 {
 	if c.table.plugin != "" && c.table.node.expectsNotices.Load() {
-		return 0 // an allowance is near, and a crash would leave prefetched quota counted
+		return 0 // the counter will soon get an allowance, and a crash would leave prefetched quota counted
 	}
 	busy := c.takes >= prefetchAfter && now.Sub(c.lastTake) < idleTimeout
 	if !busy && c.waiters <= 1 {
@@ -28,7 +28,8 @@ func (c *Counter) prefetchLocked(now time.Time) uint64 {
 	return max(prefetchFactor*demand, c.target/2)
 }
 
-// isReservedLocked reports whether n units lack only because others have prefetched under a higher limit.
+// isReservedLocked reports whether n units are unavailable only because other nodes have prefetched quota
+// under a higher limit.
 func (c *Counter) isReservedLocked(limit, n uint64) bool {
 	return c.othersUnused > limit/prefetchDivisor && c.usageLocked()+n <= limit
 }

@@ -39,7 +39,7 @@ func (c *Counter) queueLocked() {
 	}
 }
 
-// listLocked has the table's maintenance call claimReport.
+// listLocked adds the counter to the table's list of changed counters, on which maintenance calls claimReport.
 func (c *Counter) listLocked() {
 	if !c.listed {
 		c.listed = true
@@ -70,8 +70,8 @@ func (c *Counter) keepsQuotaLocked(now time.Time, recallable bool) bool {
 	return c.inDemand && (recallable || now.Sub(c.lastTake) < idleTimeout)
 }
 
-// nextRequest builds the counter's next lease request and marks it as in flight. epoch is the table's.
-// reportsSaved means that it reports usage that the node's file lists as unsent.
+// nextRequest builds the counter's next lease request and marks it as in flight. epoch is the table's epoch.
+// reportsSaved means that the request reports usage that the node's file lists as unsent.
 func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, reportsSaved bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -250,8 +250,9 @@ func (c *Counter) claimReport(now time.Time) bool {
 	return false
 }
 
-// listIfStale lists the counter if the control plane may have lost its last report, or may have recalled its
-// allowance unheard, and reports whether it did. Any other void allowance is renewed by the next request.
+// listIfStale lists the counter if the control plane may have lost its last report, or if the node may have
+// missed a recall of its allowance. It reports whether it listed the counter. Any other void allowance is
+// renewed by the next request.
 func (c *Counter) listIfStale(now time.Time, generation uint64, interval time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -303,8 +304,8 @@ func (c *Counter) detach() {
 	}
 }
 
-// evict reports whether the table may drop the counter, and queues its last report. That report precedes
-// the first of its successor only if no call or request is pending.
+// evict reports whether the table may drop the counter, and if so queues its last report. A counter with a
+// pending call or request is kept, because its last report could follow the first report of its successor.
 func (c *Counter) evict() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -325,8 +326,8 @@ func (c *Counter) evictionRank() eviction.Rank {
 	return eviction.RankOf(float64(c.others+c.used+c.waiting), float64(c.limit), c.denied, c.window.End, c.lastSync.Unix())
 }
 
-// expire returns the end of the counter's window, and whether the table may drop the counter, because that
-// has passed and no request or lease call is pending.
+// expire returns the end of the counter's window, and whether the table may drop the counter. It may once the
+// window has ended and no request or lease call is pending.
 func (c *Counter) expire(now int64) (end int64, expired bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

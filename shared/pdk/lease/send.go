@@ -16,7 +16,7 @@ var ErrNotSent = errors.New("not connected")
 
 // sender makes one lease call at a time.
 type sender struct {
-	// reports means that its calls can wait, so that their failure is no outage.
+	// reports is set for the sender of background reports. Its calls can wait, so a failure alone is not an outage.
 	reports bool
 	// requests is the memory of the last call.
 	requests []pdk.LeaseRequest

@@ -123,8 +123,8 @@ func (f *stateFile) putNodes(nodes int) {
 	f.nodes = nodes
 }
 
-// room returns how full the file may be for the record to be kept. Usage that the control plane does not
-// know comes first, and then the counters that are closer to their limit.
+// room returns the record's priority: it is kept only while the file has fewer other records than that. Usage
+// that the control plane does not know comes first, and then the counters that are closer to their limit.
 func (r *record) room() int {
 	switch {
 	case len(r.table)+len(r.name) > maxNames:

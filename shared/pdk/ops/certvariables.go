@@ -78,10 +78,12 @@ func escapeAttribute(value string, legacy bool) string {
 
 	var b []byte
 	for i, c := range []byte(value) {
+		leadingHash := c == '#' && i == 0
+		outerSpace := c == ' ' && (i == 0 || i == len(value)-1)
 		switch {
 		case c < ' ' || c > '~':
 			b = fmt.Appendf(b, byteFormat, c)
-		case strings.IndexByte(special, c) >= 0, !legacy && (i == 0 && c == '#' || c == ' ' && (i == 0 || i == len(value)-1)):
+		case strings.IndexByte(special, c) >= 0, !legacy && (leadingHash || outerSpace):
 			b = append(b, '\\', c)
 		default:
 			b = append(b, c)

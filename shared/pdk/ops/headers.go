@@ -105,15 +105,16 @@ func (c *Call) SetResponseHeader(name string, values []string) {
 }
 
 func (c *Call) setHeader(h *pdk.Header, name string, values []string) {
-	switch {
-	case !c.canSetHeader(name):
-	case len(values) == 0:
+	if !c.canSetHeader(name) {
+		return
+	}
+	if len(values) == 0 {
 		h.Del(name)
-	default:
-		h.Set(name, values[0])
-		for _, v := range values[1:] {
-			h.Add(name, v)
-		}
+		return
+	}
+	h.Set(name, values[0])
+	for _, v := range values[1:] {
+		h.Add(name, v)
 	}
 }
 

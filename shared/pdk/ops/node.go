@@ -86,7 +86,8 @@ func pluginFunctions() library {
 func ipFunctions() library {
 	return library{"is_trusted": func(c *Call) {
 		a, err := netip.ParseAddr(c.String(1, "address"))
-		// Plugins ask about kong.client.get_ip() to decide on headers, which a TCP load balancer has not written.
+		// Plugins pass kong.client.get_ip() to decide whether to trust the request's headers. A TCP load balancer
+		// does not write headers, so the answer is about its client.
 		if c.X != nil && c.X.Request.ViaTCPProxy && a.Unmap() == c.X.Request.Peer.Addr().Unmap() {
 			c.PushBool(c.X.Request.Trusted)
 			return

@@ -186,8 +186,11 @@ func (p *Payload) add(it argument) {
 // Rename renames all arguments called from, replacing any that are called to. It reports whether there
 // were any to rename.
 func (p *Payload) Rename(from, to string) bool {
-	if !p.Has(from) || from == to {
-		return from == to && p.Has(from)
+	if !p.Has(from) {
+		return false
+	}
+	if from == to {
+		return true
 	}
 	p.Del(to)
 	for i := range p.items {

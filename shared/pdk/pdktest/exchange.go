@@ -187,7 +187,13 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 
 	handleErr := func(err error) {
 		x.ReleaseTemporary()
-		if x.FailOverloaded() || h.failIfCallsAborted() || err == nil {
+		if x.FailOverloaded() {
+			return
+		}
+		if h.failIfCallsAborted() {
+			return
+		}
+		if err == nil {
 			return
 		}
 		if r.Err == nil {

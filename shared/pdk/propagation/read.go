@@ -224,10 +224,14 @@ func readJaeger(h *pdk.Header, c *Context) {
 	var found Context
 	var f [1]byte
 	found.Size = decodeHexRightAligned(found.Trace[:], trace)
-
-	if found.Size == 0 || found.Trace.IsZero() ||
-		decodeHexRightAligned(found.Span[:], span) == 0 || found.Span.IsZero() ||
-		decodeHexRightAligned(f[:], flags) == 0 {
+	if found.Size == 0 || found.Trace.IsZero() {
+		return
+	}
+	spanSize := decodeHexRightAligned(found.Span[:], span)
+	if spanSize == 0 || found.Span.IsZero() {
+		return
+	}
+	if decodeHexRightAligned(f[:], flags) == 0 {
 		return
 	}
 	if decodeHexRightAligned(found.Parent[:], parent) == 0 {
@@ -308,7 +312,11 @@ func readGCP(h *pdk.Header, c *Context) {
 	s := h.Get("x-cloud-trace-context")
 	trace, rest, ok := strings.Cut(s, "/")
 	span, option, optional := strings.Cut(rest, ";o=")
-	if !ok || strings.ToLower(trace) != trace || optional && (len(option) != 1 || option[0] < '0' || option[0] > '9') {
+	if !ok || strings.ToLower(trace) != trace {
+		return
+	}
+	isDigit := len(option) == 1 && '0' <= option[0] && option[0] <= '9'
+	if optional && !isDigit {
 		return
 	}
 

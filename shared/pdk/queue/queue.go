@@ -122,7 +122,8 @@ type Queue struct {
 	closed   atomic.Bool     // set under mu
 
 	permanentSenders int
-	// slots has MaxConcurrentSends. A send takes one, or all to run alone, until it ends or is slow.
+	// slots has MaxConcurrentSends slots. A send holds one of them, or all in order to run alone, until it ends
+	// or turns out to be slow.
 	slots *semaphore.Weighted
 
 	_        percpu.Pad
@@ -219,9 +220,11 @@ func (q *Queue) Put(e *Entry) {
 		q.lock()
 		q.pushLocked(e)
 		q.unlock()
-	case !q.stageEntry(e):
-		q.lock()
-		q.unlock()
+	default:
+		if canWait := q.stageEntry(e); !canWait {
+			q.lock() // moves the staged entries to the ring
+			q.unlock()
+		}
 	}
 
 	q.wakeSender()

@@ -43,7 +43,7 @@ type attempt struct {
 	start  time.Time
 	took   time.Duration
 	pushed int64 // Queue.pushed at the start
-	// crowded means that extra senders ran at its start or at its end.
+	// crowded means that extra senders were running when the attempt began or ended.
 	crowded bool
 }
 
@@ -57,7 +57,7 @@ func (q *Queue) sendWithRetries(batch []*Entry, isExtra bool) attempt {
 	last := first
 	tries := 1
 	if first.Permanent && first.crowded {
-		// A try alone stops the other senders. A queue that is short of room or time does that only to detect throttling.
+		// Retrying alone blocks the other senders, so a queue that is half full or closing does it only to detect throttling.
 		last = q.try(batch, first.Forbidden || !q.isPressed())
 		tries++
 	}
@@ -69,8 +69,12 @@ func (q *Queue) sendWithRetries(batch []*Entry, isExtra bool) attempt {
 	backoff := retry.Backoff{First: seconds(c.InitialRetryDelay), Max: seconds(c.MaxRetryDelay)}
 	for last.Err != nil {
 		left := seconds(c.MaxRetryTime) - time.Since(first.start)
-		retryable := left >= 0 && !last.Permanent && (q.o.Retryable == nil || q.o.Retryable(last.Err))
-		wasProvoked := last.crowded && last.RetryAfter > 0 // its pause must not use up the batch's time
+		retryable := left >= 0 && !last.Permanent
+		if retryable && q.o.Retryable != nil {
+			retryable = q.o.Retryable(last.Err)
+		}
+		// A Retry-After that the extra senders provoked must not use up the batch's retry time.
+		wasProvoked := last.crowded && last.RetryAfter > 0
 		if retryable && (isExtra || wasProvoked) {
 			q.putBack(batch)
 			return first
@@ -112,7 +116,7 @@ func (q *Queue) try(batch []*Entry, alone bool) (a attempt) {
 	slowAfter := q.extra.slowAfter()
 	q.mu.Unlock()
 
-	// A send that hangs must not hold up a try alone, and all the senders behind that.
+	// A slow send releases its slots early. Otherwise it would block a send that needs all slots, and every sender behind that send.
 	defer time.AfterFunc(slowAfter, release).Stop()
 
 	a.start = time.Now()

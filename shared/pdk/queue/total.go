@@ -15,11 +15,12 @@ const (
 	// minSendingBytes is how many bytes a queue may always have in flight, regardless of the
 	// process-wide limit.
 	minSendingBytes = 64 << 10
-	// maxExtraTrim limits how many bytes trim drops in addition to the excess. Dropping extra bytes
-	// makes the search for the longest queue less frequent.
+	// maxExtraTrim limits how many bytes dropExcessEntries drops in addition to the excess. Dropping extra
+	// bytes makes the search for the longest queue less frequent.
 	maxExtraTrim = 1 << 20
 
-	// maxExtraSenders bounds the extra senders of all queues. One queue's half makes 10,000 calls a second of 50 ms each.
+	// maxExtraSenders bounds the extra senders of all queues. One queue can have half of them, which is enough for
+	// 10,000 calls a second at 50 ms each.
 	maxExtraSenders = 1024
 	// The process has one extra sender per bytesPerSender of its total limit, and per descriptorsPerSender.
 	bytesPerSender       = 96 << 10

@@ -43,12 +43,20 @@ func applyEdits(b []byte, from int, edits []pdk.LogEdit) []byte {
 func appendNewFields(b []byte, edits []pdk.LogEdit) ([]byte, bool) {
 	for i := range edits {
 		top, rest, _ := strings.Cut(edits[i].Key, ".")
-		if builtinFields[top] || top == "" || edits[i].Mode != pdk.LogSet || edits[i].IsAny && edits[i].Value == nil || strings.Contains(rest, ".") {
+		if builtinFields[top] || top == "" || strings.Contains(rest, ".") {
+			return b, false
+		}
+		deletes := edits[i].IsAny && edits[i].Value == nil
+		if edits[i].Mode != pdk.LogSet || deletes {
 			return b, false
 		}
 		for j := range i {
 			before, part, _ := strings.Cut(edits[j].Key, ".")
-			if before == top && (part == rest || part == "" || rest == "" || j < i-1 && !allEditsUnderField(edits[j+1:i], top)) {
+			if before != top {
+				continue
+			}
+			overlaps := part == rest || part == "" || rest == ""
+			if overlaps || !allEditsUnderField(edits[j+1:i], top) {
 				return b, false
 			}
 		}
@@ -120,7 +128,10 @@ func applyEdit(root map[string]any, e *pdk.LogEdit) {
 
 	last := parts[len(parts)-1]
 	_, exists := node[last]
-	if e.Mode == pdk.LogAdd && exists || e.Mode == pdk.LogReplace && !exists {
+	if e.Mode == pdk.LogAdd && exists {
+		return
+	}
+	if e.Mode == pdk.LogReplace && !exists {
 		return
 	}
 

@@ -74,9 +74,12 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 
 	for i := range fields {
 		f := &fields[i]
+		if exclude != "" && pdk.EqualFold(f.Name, exclude) {
+			continue
+		}
 		hash := hashes[i]
 		mayRepeat := counts[hash] > 1
-		if exclude != "" && pdk.EqualFold(f.Name, exclude) || mayRepeat && hasHeader(fields[:i], f.Name) {
+		if mayRepeat && hasHeader(fields[:i], f.Name) {
 			continue
 		}
 

@@ -117,7 +117,10 @@ func (b *breaker) guardCommand(ctx context.Context, command string, send func() 
 	}
 
 	err := b.sendUnlessOpen(send) //nolint:contextcheck // the probes outlive the command
-	if b.reloadSlots != nil && command != "cluster" && (isServerUnavailable(err) || redis.IsClusterDownError(err)) {
+	if b.reloadSlots == nil || command == "cluster" {
+		return err
+	}
+	if isServerUnavailable(err) || redis.IsClusterDownError(err) {
 		b.reloadSlots(ctx) // asynchronous and rate-limited
 	}
 	return err

@@ -44,7 +44,10 @@ func (b *breaker) askHello(ctx context.Context, g *generation) error {
 // KeysApart reports whether a call did not run because its keys are in different slots, or in a slot that is
 // moving. Calls with one key each would run.
 func (c *Call) KeysApart() bool {
-	return c.Err != nil && c.Keys > 1 && (isCrossSlot(c.Err) || redis.IsTryAgainError(c.Err))
+	if c.Err == nil || c.Keys <= 1 {
+		return false
+	}
+	return isCrossSlot(c.Err) || redis.IsTryAgainError(c.Err)
 }
 
 func isCrossSlot(err error) bool { return redis.HasErrorPrefix(err, "CROSSSLOT") }

@@ -34,8 +34,9 @@ func (o *outage) spares(call *Call) bool {
 	return spared != nil && call.Keys > 0 && spared[slotOf(fmt.Sprint(call.Args[0]))]
 }
 
-// beginOutage follows a wait that ran out. The outage lasts until the Cluster serves the keys of the declined
-// call again. If that call's slot seems to have a master, the slot map explains nothing, and no slot is spared.
+// beginOutage is called when the time for resending a declined call has run out. The outage lasts until the Cluster
+// serves that call's keys again. If their slot seems to have a master, the slot map does not explain the failure,
+// so no slot is spared.
 func (c *Client) beginOutage(ctx context.Context, declined *Call) {
 	keys := slices.Clone(declined.Args[:declined.Keys])
 	if c.outage.Err() == nil {

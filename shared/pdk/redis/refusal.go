@@ -54,7 +54,7 @@ func (c *Client) CountsLimits() {
 // ReportUnsent reports the server as down because a script call had to be dropped, such as from a full queue.
 func (c *Client) ReportUnsent(err error) { c.refusals.fail(scriptName, err) }
 
-// meansUp lists the outcomes with which a server has done its job.
+// meansUp reports whether err is a normal outcome of a command on a working server.
 func meansUp(err error) bool {
 	return err == nil || errors.Is(err, redis.Nil) || errors.Is(err, redis.TxFailedErr) || redis.HasErrorPrefix(err, "NOSCRIPT")
 }

@@ -12,7 +12,8 @@ import (
 const maxDialGrace = time.Second
 
 // dialGrace lets a call wait for its response after the client has left, for as long as it waited for its connection.
-// Canceling it would close that connection, so clients without time for both would never fill the pool.
+// Canceling the call would close the new connection. The pool would then stay empty if clients time out before both
+// the dial and the response are complete.
 type dialGrace struct{ duration atomic.Int64 }
 
 // measure returns the context for a call that begins now.

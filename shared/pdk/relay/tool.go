@@ -8,10 +8,10 @@ import (
 
 // Tool describes a call to [OwnRoutes] that a config defines, as that of an MCP tool does.
 type Tool struct {
-	// Route has the config. Outside its Kubernetes namespace, the call has neither the client's identity nor its
-	// certificate.
+	// Route is the route whose config defines the tool. A call that leaves the route's Kubernetes namespace carries
+	// neither the client's identity nor the client's certificate.
 	Route *entity.Route
-	// Headers names those that the config sets. Caches keep their values apart.
+	// Headers names the headers that the config sets. Caches keep their values apart.
 	Headers []string
 }
 

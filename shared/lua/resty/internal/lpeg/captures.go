@@ -148,7 +148,11 @@ func (m *matcher) pushTable(i int) {
 }
 
 func (m *matcher) accumulate(fn, accumulator glua.LValue, values []glua.LValue) glua.LValue {
-	return append(m.call(fn, append([]glua.LValue{accumulator}, values...)...), glua.LNil)[0]
+	results := m.call(fn, append([]glua.LValue{accumulator}, values...)...)
+	if len(results) == 0 {
+		return glua.LNil
+	}
+	return results[0]
 }
 
 func (m *matcher) fold(i int) glua.LValue {
@@ -236,8 +240,10 @@ func (m *matcher) format(i int) glua.LValue {
 			m.l.RaiseError("invalid capture index (%d)", n)
 		case n == 0:
 			m.write(&b, m.subject[c.start:c.end])
-		case !m.writeValue(&b, numbered[n], "capture"):
-			m.l.RaiseError("no values in capture index %d", n)
+		default:
+			if !m.writeValue(&b, numbered[n], "capture") {
+				m.l.RaiseError("no values in capture index %d", n)
+			}
 		}
 		template = rest[1:]
 	}

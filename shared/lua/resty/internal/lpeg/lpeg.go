@@ -158,7 +158,8 @@ func newRepetition(l *glua.LState) *pattern {
 
 func newTransformation(l *glua.LState) *pattern {
 	p := combine(captureCall, patternArg(l, 1), nil)
-	switch p.values = []glua.LValue{l.Get(2)}; v := l.Get(2).(type) {
+	p.values = []glua.LValue{l.Get(2)}
+	switch v := l.Get(2).(type) {
 	case glua.LString:
 		p.kind = captureFormat
 		p.text = string(v)

@@ -139,7 +139,9 @@ func (m *matcher) matchText(p *pattern, at int) int {
 	case p.kind == oneOf && rest != "" && p.set.has(rest[0]):
 		return at + 1
 	case p.kind == codePoint:
-		if r, size := utf8.DecodeRuneInString(rest); (r != utf8.RuneError || size > 1) && int(r) >= p.n && int(r) <= p.last {
+		r, size := utf8.DecodeRuneInString(rest)
+		valid := r != utf8.RuneError || size > 1
+		if valid && int(r) >= p.n && int(r) <= p.last {
 			return at + size
 		}
 	}
