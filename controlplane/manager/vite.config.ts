@@ -13,7 +13,7 @@ const substitutes: Record<string, string> = {
 }
 
 // Adapts Kong's packages: replaces the modules above, and the product's name in the texts of lists and cards.
-// Their Enabled switches would write back the whole row, and undo any change since the list loaded.
+// It also makes their Enabled switches send only that field, because the whole row would undo any change since the list loaded.
 const packages: Plugin = {
   name: 'sluice-packages',
   enforce: 'pre',

@@ -46,7 +46,9 @@ func (a Action) info(r *Rollout) store.Info {
 // ended. It also does so if the action would advance a rollout that has changed since the caller read
 // it.
 func (m *Manager) Do(ctx context.Context, seen *Rollout, action Action) (*Rollout, store.Position, error) {
-	if action == Pause && seen.State == Paused || action == Resume && seen.State == Running {
+	alreadyPaused := action == Pause && seen.State == Paused
+	alreadyRunning := action == Resume && seen.State == Running
+	if alreadyPaused || alreadyRunning {
 		p, err := m.o.Store.Position()
 		return seen, p, err
 	}
@@ -78,7 +80,8 @@ func (m *Manager) applyAction(ctx context.Context, seen *Rollout, action Action,
 			return &ConflictError{r.ID, fmt.Sprintf("rollout %s has ended: its state is %s", r.ID, r.State)}
 		case action == Abort || action == rollback:
 			r.State = RolledBack
-		case action == Pause && (audit.RequestFrom(ctx) != nil || r.UpdatedAt == seen.UpdatedAt): // skip an automatic pause if the rollout has changed since it was evaluated
+		// An automatic pause is skipped if the rollout has changed since it was evaluated.
+		case action == Pause && (audit.RequestFrom(ctx) != nil || r.UpdatedAt == seen.UpdatedAt):
 			r.State = Paused
 		case r.UpdatedAt != seen.UpdatedAt:
 			return &ConflictError{r.ID, "rollout " + r.ID + " has just changed: check it and try again"}

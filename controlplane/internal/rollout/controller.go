@@ -79,10 +79,15 @@ func (c *controller) advanceRollout(ctx context.Context) (active bool, err error
 	}
 
 	action, reason := nextAction(r, o)
+	if action == "" {
+		return true, nil
+	}
+
 	// A new leader may not have the nodes' current state yet, so during the grace period it acts only
 	// on a clear gate failure.
 	certain := action == rollback && r.Evidence.Checks[0].Gate != gate.LostNodes
-	if action == "" || !certain && r.StageStartedAt < c.leaderSince && time.Now().Before(c.graceUntil) {
+	inGracePeriod := r.StageStartedAt < c.leaderSince && time.Now().Before(c.graceUntil)
+	if inGracePeriod && !certain {
 		return true, nil
 	}
 

@@ -25,7 +25,8 @@ func (g *Guard) guardDelete(ctx context.Context, tx store.WriteTx, kind string, 
 	err = fn(reads)
 	changes := writes.Changes()
 	deleted := slices.ContainsFunc(changes, func(c store.Change) bool { return c.Kind == kind })
-	if reads.missed && !deleted && (err == nil || errors.Is(err, reject.ErrNotFound)) {
+	failed := err != nil && !errors.Is(err, reject.ErrNotFound)
+	if reads.missed && !deleted && !failed {
 		return &ConflictError{set.id, fmt.Sprintf("this entity of %s exists only in rollout %s: abort the rollout to remove it", kind, set.id)}
 	}
 	if err != nil {
@@ -44,13 +45,17 @@ type stagedReads struct {
 // Get implements store.Tx.
 func (t *stagedReads) Get(kind, id string) ([]byte, error) {
 	body, err := t.WriteTx.Get(kind, id)
-	t.missed = t.missed || errors.Is(err, store.ErrNotFound) && t.set.bodies[snapshot.Key{Kind: kind, ID: id}] != nil
+	if errors.Is(err, store.ErrNotFound) && t.set.bodies[snapshot.Key{Kind: kind, ID: id}] != nil {
+		t.missed = true
+	}
 	return body, err
 }
 
 // Lookup implements store.Tx.
 func (t *stagedReads) Lookup(index, key string) (string, error) {
 	id, err := t.WriteTx.Lookup(index, key)
-	t.missed = t.missed || errors.Is(err, store.ErrNotFound) && t.set.unique[store.Index{Name: index, Key: key, Exclusive: true}]
+	if errors.Is(err, store.ErrNotFound) && t.set.unique[store.Index{Name: index, Key: key, Exclusive: true}] {
+		t.missed = true
+	}
 	return id, err
 }

@@ -74,7 +74,9 @@ func (m *Manager) evaluateGates(tx store.Tx, r *Rollout) (*observation, error) {
 	for i := range fleet {
 		n := &fleet[i]
 		o.reconnecting = o.reconnecting || n.Reconnecting
-		o.nodeAhead = o.nodeAhead || n.State == nodelist.Held && n.Position.Lineage == tx.Position().Lineage
+		if n.State == nodelist.Held && n.Position.Lineage == tx.Position().Lineage {
+			o.nodeAhead = true
+		}
 		switch _, member := members[n.ID]; {
 		case !member && n.State != nodelist.Away:
 			o.others++
@@ -179,8 +181,8 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past [
 	m.o.Traffic.Each(from, to, func(node string, c *traffic.Cell) { sampleOf(node).Add(c) })
 	for i := range fleet {
 		if n := &fleet[i]; n.Waiting != nil {
-			addWaiting(sampleOf(n.ID), n.Waiting,
-				from.Add(-m.edgeMargin()-transitTime)) // include the very start of the stage: a blocked client sends only one request, at that time
+			// Include the very start of the stage: a blocked client sends only one request, at that time.
+			addWaiting(sampleOf(n.ID), n.Waiting, from.Add(-m.edgeMargin()-transitTime))
 		}
 	}
 
@@ -330,5 +332,9 @@ func (r *Rollout) Confine() {
 // isCheckVisible reports whether everyone who can read the rollout may see a check. In a workspace's
 // rollout, checks that measure all traffic are hidden.
 func (r *Rollout) isCheckVisible(c *gate.Check) bool {
-	return r.Workspace == nil || c.Route != nil && c.Route.Workspace == r.Workspace.ID && c.Gate != gate.NoRoute && !c.AllTraffic
+	if r.Workspace == nil {
+		return true
+	}
+	ownRoute := c.Route != nil && c.Route.Workspace == r.Workspace.ID
+	return ownRoute && c.Gate != gate.NoRoute && !c.AllTraffic
 }

@@ -65,7 +65,10 @@ func (g *Guard) checkWrites(ctx context.Context, tx store.WriteTx, writes []stor
 
 	err = set.checkWrites(writes)
 	conflict, found := errors.AsType[*ConflictError](err)
-	if !found || audit.RequestFrom(ctx) != nil && !revokes {
+	if !found {
+		return err
+	}
+	if audit.RequestFrom(ctx) != nil && !revokes {
 		return err
 	}
 

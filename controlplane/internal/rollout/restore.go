@@ -7,7 +7,6 @@ import (
 
 // reasonRestored is the pause reason after a restore. The store may have lost an abort, so an operator
 // must decide again.
-
 const reasonRestored = "the store was restored or has lost writes, and this rollout may have been aborted since: resume or abort it"
 
 // pauseIfRestored pauses a rollout that was saved before the store was restored, and clears its node
@@ -40,5 +39,8 @@ func (r *Rollout) pauseIfRestored(tx store.Tx) {
 // A restore from a file copy or a database dump does not change the generation, so it shows only as
 // nodes that are ahead of the store.
 func (c *controller) needsRestorePause(r *Rollout, o *observation) bool {
-	return r.restored || o.nodeAhead && r.UpdatedAt < c.leaderSince && r.Reason != reasonRestored
+	if r.restored {
+		return true
+	}
+	return o.nodeAhead && r.UpdatedAt < c.leaderSince && r.Reason != reasonRestored
 }

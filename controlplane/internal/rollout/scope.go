@@ -36,7 +36,9 @@ func scopeOf(changes []store.Change) *gate.Scope {
 			s.All = true
 		case "services":
 			name(&s.Services, c.ID)
-			s.All = s.All || before != nil && after != nil && before["enabled"] != after["enabled"]
+			if before != nil && after != nil && before["enabled"] != after["enabled"] {
+				s.All = true
+			}
 		case "route_backends", "route_mirrors":
 			for _, version := range []map[string]any{before, after} {
 				if version != nil {

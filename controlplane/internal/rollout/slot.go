@@ -53,7 +53,9 @@ func (r *Rollout) checkMayFollow(last *Rollout) error {
 		return nil
 	case !last.isTenantRollout() || r.sameTenant(last) || r.Changes == 0:
 		return &ConflictError{last.ID, "rollout " + last.ID + " is still active: wait for it, promote it or abort it"}
-	case r.CreatedAt >= last.ProtectedUntil || last.State == Paused && !r.isTenantRollout():
+	case r.CreatedAt >= last.ProtectedUntil:
+		return nil
+	case last.State == Paused && !r.isTenantRollout(): // an operator need not wait for a paused rollout
 		return nil
 	}
 	return &ConflictError{last.ID, "rollout " + last.ID + " is still active: try again when it has ended, or after " +

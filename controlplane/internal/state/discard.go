@@ -20,7 +20,7 @@ type NewFiles []string
 
 // OpenOrCreate is Open for a command that may create the store, and must remove it if it then fails.
 // NewFiles is empty for a store that existed, and on PostgreSQL, where others may already use a new one.
-// A server passes its record, and a command nil.
+// record is nil for an offline command.
 func OpenOrCreate(ctx context.Context, s *settings.Settings, record *standing.Record, log hclog.Logger) (store.Store, NewFiles, error) {
 	if Stateless(s) {
 		opened, err := openScratch(ctx, s, log)

@@ -16,7 +16,7 @@ import (
 // FormatDetector returns the detector for the bundled plugins. The first call takes some milliseconds.
 var FormatDetector = sync.OnceValue(func() *vocabulary.Detector { return vocabulary.NewDetector(plugins.Bundled()) })
 
-// guardFormat makes every write to a store keep its format true.
+// guardFormat wraps a store so that every write keeps the recorded format version in line with the contents.
 func guardFormat(s *settings.Settings, st store.Store) store.Store {
 	guard := &skew.FormatGuard{Store: st, Detector: FormatDetector(), IgnoreDown: s.Bool("cluster_allow_unsupported")}
 	if pool := Pool(st); pool != nil {

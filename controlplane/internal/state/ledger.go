@@ -101,7 +101,7 @@ func (l *FileLedger) HandOver(ctx context.Context) error {
 // Close closes the file.
 func (l *FileLedger) Close() error { return l.file.Close() }
 
-// HandOverLedger does what a control plane that crashed has not done: FileLedger.HandOver. None may be running.
+// HandOverLedger runs FileLedger.HandOver on behalf of a control plane that crashed. No control plane may be running.
 func HandOverLedger(ctx context.Context, s *settings.Settings) error {
 	if Shared(s) {
 		return nil
@@ -174,8 +174,8 @@ func mergeIntoDatabase(ctx context.Context, s *settings.Settings, from LedgerSou
 	return Ledger{Usage: db, Windows: db.Windows()}.merge(ctx, from)
 }
 
-// MoveLedger merges the prefix's ledger into PostgreSQL, and renames its files. It does nothing without either
-// of them. A backup of release 0.5.0 has no ledger, so this is all that moves that release's counts.
+// MoveLedger merges the prefix's ledger into PostgreSQL, and renames its files. It does nothing unless the store is
+// in PostgreSQL and such files exist. A backup of release 0.5.0 has no ledger, so only MoveLedger moves that release's counts.
 func MoveLedger(ctx context.Context, s *settings.Settings) error {
 	var paths []string
 	for _, name := range []string{releasedWindowsFile, ledgerFile} {

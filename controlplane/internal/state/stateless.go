@@ -47,8 +47,8 @@ func checkStateless(s *settings.Settings) error {
 	return errors.Join(errs...)
 }
 
-// openScratch opens an empty store. All control planes of a Lease give theirs the same lineage, so that data planes
-// can order their configurations. It comes from a secret, because it signs the cookies of sticky sessions.
+// openScratch opens an empty store. All control planes of a Lease use the same lineage, so that data planes can order
+// their configurations. The lineage is derived from a secret, because it signs the cookies of sticky sessions.
 func openScratch(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.Store, error) {
 	if err := checkStateless(s); err != nil {
 		return nil, err

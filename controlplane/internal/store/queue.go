@@ -41,7 +41,8 @@ func (q *Queue) Do(r *Request, lock sync.Locker, commit func([]*Request) error) 
 		batch := q.waiting
 		q.waiting = nil
 		q.mu.Unlock()
-		Finish(batch, commit(batch))
+		err := commit(batch)
+		Finish(batch, err)
 	}
 	switch {
 	case r.Panicked != nil:

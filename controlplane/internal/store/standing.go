@@ -52,8 +52,8 @@ const (
 type Identity struct {
 	Standing Standing
 	Succession
-	// Unexpected means that this control plane has used another store, which this one does not replace. This one may
-	// serve another cluster, so that is never stored.
+	// Unexpected means that this control plane has used another store, which this store does not replace. The flag is
+	// never stored, because this store may be serving another cluster.
 	Unexpected bool
 	// Unsaved means that only this control plane knows yet that the store is Lost.
 	Unsaved bool
@@ -61,10 +61,11 @@ type Identity struct {
 
 // Succession says which stores a store stands in for, and what an operator has decided about that.
 type Succession struct {
-	// Replaces has the lineages of those stores, in the order in which they became known.
+	// Replaces has the lineages of the replaced stores, in the order in which they became known.
 	Replaces []string `json:"replaces,omitempty"`
 	// Goal is the standing that a New or Lost store gets once nodes follow it; 0 means InUse. A Lost store that has
-	// one is open for refilling. Only a forced release sets Confirmed, which limits that standing to Replaces.
+	// a Goal is open for refilling. Only a forced release sets Goal to Confirmed; the confirmation then holds only for
+	// the nodes of the stores in Replaces.
 	Goal Standing `json:"goal,omitempty"`
 	// ForcedAt is the position of the last restore or forced release. Nodes that left the store before may return.
 	ForcedAt Milestone `json:"forced_at,omitzero"`
@@ -93,9 +94,9 @@ func (id *Identity) Confirmation() Standing {
 	return 0
 }
 
-// ConfirmationFor returns the Confirmation if it holds for the nodes of the store with a lineage, or else 0. It
-// holds only for the stores that this one replaces, because any other may be another cluster's. A restore and a
-// configuration that has no other source, such as a DB-less one, hold for all.
+// ConfirmationFor returns the Confirmation if it holds for nodes that come from the store with the given lineage, or
+// else 0. A confirmation holds only for the stores in Replaces, because any other store may be another cluster's. It
+// holds for all stores if it comes from a restore, or from a configuration that has no other source, such as a DB-less one.
 func (id *Identity) ConfirmationFor(lineage string) Standing {
 	holdsForAll := id.Standing == Confirmed && id.Goal != Confirmed
 	if holdsForAll || slices.Contains(id.Replaces, lineage) {
@@ -165,7 +166,7 @@ func storedIdentity(tx Tx) (id Identity, err error) {
 		return id, fmt.Errorf("decode the store's standing: %w", err)
 	}
 	if id.Standing == Lost && id.Goal == 0 && revision != setAt {
-		id.Standing = New // such a release has written to it since
+		id.Standing = New // a release before 0.6.0 has written to the store since it became Lost
 	}
 	return id, nil
 }

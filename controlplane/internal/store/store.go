@@ -244,5 +244,6 @@ func HasLost(tx Tx, p Position) bool {
 		return false
 	}
 	root, known := RootAt(tx, p.Revision)
-	return head.Generation < p.Generation || head.Revision < p.Revision || known && root != p.Root
+	diverged := known && root != p.Root
+	return head.Generation < p.Generation || head.Revision < p.Revision || diverged
 }

@@ -24,7 +24,7 @@ export function number(n: number): string {
   return n >= 1000 ? short.format(n) : n.toLocaleString('en', { maximumSignificantDigits: 3 })
 }
 
-/** Formats a fraction from 0 to 1 as a percentage. Only none is 0%, and only all is 100%. */
+/** Formats a fraction from 0 to 1 as a percentage. It never rounds to 0% or 100%. */
 export function percent(share: number): string {
   if (share > 0 && share < 0.0001) {
     return '<0.01%'

@@ -65,7 +65,14 @@ export async function selectWorkspace(pages: Set<string>): Promise<string> {
     return workspaceURL(named, '')
   }
   const saved = savedWorkspace()
-  if (!(saved && await enter(saved)) && !await enter(defaultWorkspace) && ownWorkspaces().length) {
+  let entered = false
+  if (saved) {
+    entered = await enter(saved)
+  }
+  if (!entered) {
+    entered = await enter(defaultWorkspace)
+  }
+  if (!entered && ownWorkspaces().length) {
     await enter(ownWorkspaces()[0]!)
   }
   if (workspace.value === defaultWorkspace) {

@@ -104,7 +104,7 @@ func Resolve(v *graph.View, ref Ref) (serviceID string, err error) {
 	return r.id, r.err
 }
 
-// resolve keeps routes from depending on the Service itself.
+// resolve is memoized, so that a change of the Service reruns a route only if the result changes.
 var resolve = graph.NewFunc("backend", nil, func(v *graph.View, ref Ref) result {
 	p, err := ref.find(v)
 	if err != nil {

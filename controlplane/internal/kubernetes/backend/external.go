@@ -59,11 +59,13 @@ func checkTenantHost(v *graph.View, s *corev1.Service, host string) error {
 	// The search path of a pod completes "service.namespace" and "pod.service.namespace".
 	name := graph.Name{Namespace: labels[len(labels)-1], Name: labels[len(labels)-2]}
 	other := kinds.Service.Get(v, name.Namespace, name.Name)
-	switch {
-	case !inCluster && other == nil:
-	case !kong.Granted(v, kinds.Service.Ref(s), graph.Ref{Kind: kinds.Service.Kind, Name: name}):
+	if !inCluster && other == nil {
+		return nil
+	}
+	if !kong.Granted(v, kinds.Service.Ref(s), graph.Ref{Kind: kinds.Service.Kind, Name: name}) {
 		return kinds.Service.Blamef(name, "the reference to Service %s needs a ReferenceGrant", name)
-	case other != nil && other.Spec.Type == corev1.ServiceTypeExternalName:
+	}
+	if other != nil && other.Spec.Type == corev1.ServiceTypeExternalName {
 		return errors.New("another ExternalName Service is not allowed")
 	}
 	return nil

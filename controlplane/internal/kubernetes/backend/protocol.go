@@ -48,7 +48,9 @@ func chooseProtocol(s *corev1.Service, port corev1.ServicePort, o Options) (prot
 	if name == "" && port.AppProtocol != nil && !o.ignoreAppProtocol {
 		// Meshes and cloud load balancers define many other values, which say nothing to a gateway.
 		hint := strings.ToLower(*port.AppProtocol)
-		if _, known := protocols[hint]; known || strings.HasPrefix(hint, "kubernetes.io/") && hint != "kubernetes.io/raw" {
+		_, known := protocols[hint]
+		definedByKubernetes := strings.HasPrefix(hint, "kubernetes.io/") && hint != "kubernetes.io/raw"
+		if known || definedByKubernetes {
 			name = hint
 		}
 	}

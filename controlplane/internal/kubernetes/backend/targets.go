@@ -96,7 +96,9 @@ func endpoints(v *graph.View, s *corev1.Service, servicePort corev1.ServicePort)
 			}
 			// Further addresses belong to the same endpoint.
 			if ip, err := netip.ParseAddr(e.Addresses[0]); err == nil {
-				group := &groups[index(valueOr(e.Conditions.Terminating, false))][index(ip.Is6() != primaryIsIPv6)]
+				terminating := valueOr(e.Conditions.Terminating, false)
+				secondaryFamily := ip.Is6() != primaryIsIPv6
+				group := &groups[index(terminating)][index(secondaryFamily)]
 				*group = append(*group, netip.AddrPortFrom(ip, port))
 			}
 		}

@@ -1,7 +1,7 @@
 // Package election elects one of several processes through a coordination.k8s.io Lease, and gives each term a
 // fencing token. The protocol is that of client-go's leaderelection: every write is a compare-and-swap, and a
-// candidate times the holder's silence on its own clock. That package links the clients of all API groups, and ends
-// a term during an outage of the API server, which this one does not.
+// candidate times the holder's silence on its own clock. Unlike leaderelection, this package neither links the clients
+// of all API groups nor ends a term during an outage of the API server.
 package election
 
 import (
@@ -126,14 +126,14 @@ func (e *Elector) Acquire(ctx context.Context) (term uint64, acquired bool) {
 // MissedHandover reports, after Acquire, whether the previous holder ended without claiming Options.CanHandOver.
 func (e *Elector) MissedHandover() bool { return e.missedHandover }
 
-// takeIfFree reports whether a term has begun. Stale reports a failure.
+// takeIfFree tries once to take the Lease, and reports whether a term has begun. Request errors surface through Stale.
 func (e *Elector) takeIfFree(ctx context.Context) bool {
 	started := time.Now()
 	if err := e.read(ctx); err != nil {
 		return false
 	}
 
-	if e.holder != "" { // otherwise a write must succeed
+	if e.holder != "" { // for a free Lease, only the write below counts as a success
 		e.noteSuccess(started)
 	}
 
@@ -157,7 +157,7 @@ func (e *Elector) takeIfFree(ctx context.Context) bool {
 		LeaseTransitions:     new(ptr.Deref(e.lease.Spec.LeaseTransitions, 0) + 1),
 	}
 
-	// The time exceeds the terms that a deleted or restored Lease has forgotten.
+	// A term is at least the Unix time, so that it exceeds earlier terms even if the Lease was deleted or restored.
 	return e.write(ctx, max(e.term+1, uint64(now.Unix()))) == nil
 }
 
@@ -175,7 +175,7 @@ func (e *Elector) Hold(ctx context.Context) error {
 	return nil
 }
 
-// renew takes one request, unless the Lease has changed since the last.
+// renew extends the Lease. If the write fails, it reads the Lease and retries, unless the holder has changed.
 func (e *Elector) renew(ctx context.Context, term uint64) error {
 	if err := e.write(ctx, term); err == nil {
 		return nil

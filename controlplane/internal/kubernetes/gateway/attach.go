@@ -77,7 +77,8 @@ func attach(v *graph.View, route graph.Ref, refs []gatewayv1.ParentReference, ho
 	var list []attachment
 	for _, ref := range refs {
 		kind := ptr.Deref(ref.Kind, "Gateway")
-		if ptr.Deref(ref.Group, gatewayv1.GroupName) != gatewayv1.GroupName || kind != "Gateway" && kind != "ListenerSet" {
+		isParentKind := kind == "Gateway" || kind == "ListenerSet"
+		if ptr.Deref(ref.Group, gatewayv1.GroupName) != gatewayv1.GroupName || !isParentKind {
 			continue
 		}
 		a := attachment{ref: ref, key: parentKey{referencedName(route.Name.Namespace, ref.Namespace, ref.Name), kind == "ListenerSet"}}
@@ -150,7 +151,7 @@ type placement struct {
 	// protocols holds the protocols of the listeners.
 	protocols         []string
 	clientCertificate string
-	// closed is that of the sections.
+	// closed is section.closed, which is the same for all of the listeners.
 	closed bool
 }
 
@@ -175,7 +176,8 @@ func place(attachments []attachment, hostnames []gatewayv1.Hostname) []*placemen
 }
 
 func addPlacement(list []*placement, to *parent, s section, rank int, hostnames []string) []*placement {
-	if hostnames[0] == "" || hostnames[0] == s.hostname && !to.class.unmanaged {
+	matchedByListener := hostnames[0] == s.hostname && !to.class.unmanaged
+	if hostnames[0] == "" || matchedByListener {
 		hostnames = nil
 	}
 

@@ -113,9 +113,9 @@ func missingClass(object *gatewayv1.Gateway) *problem {
 func classOf(v *graph.View, object *gatewayv1.GatewayClass) class {
 	c := class{controller: object.Spec.ControllerName, unmanaged: object.Annotations[unmanagedAnnotation] == "true"}
 	installation, limited := object.Annotations[installationAnnotation]
-	c.served = ownsController(v.Config(), c.controller) &&
-		(c.controller == controllerName || c.unmanaged) &&
-		(!limited || installation == v.Config().IngressClass)
+	supported := c.controller == controllerName || c.unmanaged // Kong's classes are served only if unmanaged
+	forThisInstallation := !limited || installation == v.Config().IngressClass
+	c.served = ownsController(v.Config(), c.controller) && supported && forThisInstallation
 	if object.Spec.ParametersRef != nil {
 		c.refused = newProblem(gatewayv1.GatewayClassReasonInvalidParameters, "spec.parametersRef is not supported")
 	}

@@ -12,8 +12,8 @@ import (
 type portClaims map[socket][]*listener
 
 // add claims ports for the listeners of one object. A listener loses a conflict with one that was added
-// before. Within one object there is no winner, and the first keeps the others out; but a TCP listener
-// yields to those of other protocols.
+// before. Conflicting listeners of the same object all lose, but the first still claims the port against
+// later objects. The exception is a TCP listener, which yields to HTTP, HTTPS and TLS listeners.
 func (c portClaims) add(listeners []*listener) {
 	for _, l := range listeners {
 		for _, earlier := range c[l.socket()] {

@@ -30,7 +30,7 @@ type match struct {
 }
 
 // tieBreak returns the start of the tie_break, which holds the ranks that do not fit into the priority.
-// "!" sorts before the digits that it otherwise starts with.
+// The leading "!" sorts before the digits that start a tie_break without such ranks.
 func (m match) tieBreak() string {
 	if m.method+m.headers+m.parameters == 0 {
 		return ""
@@ -65,7 +65,8 @@ func httpMatch(spec gatewayv1.HTTPRouteMatch) match {
 	}
 
 	if !utf8.ValidString(value) { // an expression is JSON text
-		directory := value[:strings.LastIndex(value[:strings.IndexRune(value, utf8.RuneError)], "/")+1]
+		validPrefix := value[:strings.IndexRune(value, utf8.RuneError)]
+		directory := validPrefix[:strings.LastIndex(validPrefix, "/")+1]
 		m.terms = []string{routing.Predicate("http.path", "^=", directory)}
 		m.invalid = fmt.Errorf("the escapes in path %s are not UTF-8", *path.Value)
 	}
@@ -121,8 +122,10 @@ func grpcMatch(spec gatewayv1.GRPCRouteMatch) match {
 func (m *match) matchPathRegex(pattern string, parts ...string) {
 	for _, part := range append(parts, pattern) {
 		if _, err := regexp.Compile(part); err != nil {
+			// Match a superset: the directory of the literal text between the leading ^ and the first metacharacter.
 			literal := pattern[1 : 1+strings.IndexAny(pattern[1:]+"$", `\.+*?()|[]{}^$`)]
-			m.terms = []string{routing.Predicate("http.path", "^=", cmp.Or(literal[:strings.LastIndex(literal, "/")+1], "/"))}
+			directory := literal[:strings.LastIndex(literal, "/")+1]
+			m.terms = []string{routing.Predicate("http.path", "^=", cmp.Or(directory, "/"))}
 			m.invalid = err
 			return
 		}

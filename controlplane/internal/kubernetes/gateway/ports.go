@@ -93,7 +93,8 @@ var allPorts = graph.NewFunc("gateway-port-allocation", nil, func(v *graph.View,
 		}
 		for _, port := range service.Spec.Ports {
 			key := socket{port.Port, port.Protocol == corev1.ProtocolUDP}
-			if pool.take(port.TargetPort.IntVal) && recorded[service.Name][key] == 0 {
+			wasFree := pool.take(port.TargetPort.IntVal)
+			if wasFree && recorded[service.Name][key] == 0 {
 				recorded[service.Name][key] = port.TargetPort.IntVal
 			}
 		}

@@ -118,8 +118,11 @@ func (r *route) warnIgnoredAnnotations() {
 func (r *route) addRule(rule *rule, index int, p *placement) {
 	targets := r.resolveTargets(rule, p)
 	for i, m := range rule.matches {
-		// A match that is too broad is worth its refused requests only if it guards something.
-		if m.terms == nil || m.invalid != nil && !rule.guarded {
+		if m.terms == nil {
+			continue
+		}
+		// An invalid match refuses more requests than were meant, which is justified only if the rule restricts access.
+		if m.invalid != nil && !rule.guarded {
 			continue
 		}
 
@@ -129,7 +132,7 @@ func (r *route) addRule(rule *rule, index int, p *placement) {
 			name += fmt.Sprintf("_%d", index)
 		}
 		fields := r.matchFields(rule, m, p)
-		if r.v.Rejection() == nil { // the name may be what is taken
+		if r.v.Rejection() == nil { // a duplicate name may have caused the rejection
 			fields["name"] = name
 		}
 

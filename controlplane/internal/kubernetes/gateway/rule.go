@@ -76,7 +76,8 @@ func (rule *rule) parse(v *graph.View) (err error) {
 
 	for i, ref := range rule.BackendRefs {
 		f, err := rule.checkFilters(v, ref.Filters)
-		if err == nil && (f.mirrors != nil || f.cors != nil || f.plugins != nil) {
+		hasRuleOnlyFilter := f.mirrors != nil || f.cors != nil || f.plugins != nil
+		if err == nil && hasRuleOnlyFilter {
 			err = errors.New("the filters RequestMirror, CORS and ExtensionRef are supported only on the rule")
 		}
 		if err != nil {

@@ -102,7 +102,9 @@ func expose(v *graph.View, object *gatewayv1.Gateway, g *gateway, ports portMap)
 
 	current := ownService(v, g.name)
 	address, unusable := requestedAddress(object, template)
-	if len(ports) == 0 || current == nil && (g.refused != nil || unusable != nil) {
+	valid := g.refused == nil && unusable == nil
+	needsService := valid || current != nil
+	if len(ports) == 0 || !needsService {
 		return exposure{unreachable: cmp.Or(unusable, newProblem(gatewayv1.GatewayReasonNoResources, "the Gateway has no port on the data planes"))}
 	}
 
@@ -194,7 +196,9 @@ func addMetadata(v *graph.View, service *corev1.Service, object *gatewayv1.Gatew
 // copyMetadata copies the entries that neither are exclusive nor contradict the operator's.
 func copyMetadata[K, V ~string](v *graph.View, gateway graph.Ref, field string, to map[string]string, from map[K]V) {
 	for _, key := range slices.Sorted(maps.Keys(from)) {
-		if existing, set := to[string(key)]; set && existing != string(from[key]) || exclusiveKey.MatchString(string(key)) {
+		existing, set := to[string(key)]
+		contradicts := set && existing != string(from[key])
+		if contradicts || exclusiveKey.MatchString(string(key)) {
 			v.Warn(gateway, "ReservedKey", "spec.infrastructure.%s: %s is reserved for the operator and was not set on the Service", field, key)
 			continue
 		}

@@ -14,7 +14,7 @@ type referenceError struct {
 func (e referenceError) Unwrap() error { return e.error }
 
 // Blamef is fmt.Errorf for an error that creating or changing the object could resolve. The admission webhook does not
-// refuse another object for such an error, because this one may be applied next.
+// refuse a referring object for such an error, because the blamed object may be applied next.
 func (r Ref) Blamef(format string, arguments ...any) error {
 	return referenceError{fmt.Errorf(format, arguments...), r}
 }

@@ -158,8 +158,8 @@ func (g *Graph) runDirty() {
 }
 
 func (g *Graph) markDirty(u *Unit) {
-	// A rejection outlasts its own consequences; otherwise units that read each other's facts could
-	// alternate forever.
+	// A rejection is cleared only after an object has changed, and not by the reruns that the rejection
+	// itself causes. Otherwise units that read each other's facts could alternate forever.
 	if u.rejectedAt != g.epoch {
 		u.rejection = nil
 		u.rejections = 0

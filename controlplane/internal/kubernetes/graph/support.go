@@ -34,7 +34,8 @@ func (v *View) Supports(term string) bool {
 	v.dependOn(fleetSupport{})
 	return !slices.ContainsFunc(v.graph.unsupported, func(lacking string) bool {
 		rest, found := strings.CutPrefix(term, lacking)
-		return found && (rest == "" || rest[0] == '.' || rest[0] == '=')
+		endsAtBoundary := rest == "" || rest[0] == '.' || rest[0] == '='
+		return found && endsAtBoundary
 	})
 }
 

@@ -67,7 +67,8 @@ func (t *translation) variants(r route, service string) []variant {
 	}
 	main := variant{backends: []weightedService{{id: service}}}
 	canaries := ours(t.v, byPairing.List(t.v, newPairing(t.ing.Namespace, r.rule.ruleKey, true)))
-	if len(canaries) == 0 || r.rule.pathType == pathTypeDefault && len(t.ing.Spec.Rules) > 0 {
+	isHostDefault := r.rule.pathType == pathTypeDefault && len(t.ing.Spec.Rules) > 0 // see byPairing
+	if len(canaries) == 0 || isHostDefault {
 		return []variant{main}
 	}
 	list, err := t.canaryVariants(r, service, canaries[0])

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
 )
 
-// clientAuthOf returns the auth-tls annotations for all Ingresses of a host: the oldest that there are.
+// clientAuthOf returns the auth-tls annotations that apply to a whole host: those of the oldest Ingress that has any.
 var clientAuthOf = graph.NewFunc("ingress-client-auth", nil, func(v *graph.View, host string) nginx.ClientAuth {
 	for _, ing := range slices.DeleteFunc(ours(v, byHost.List(v, host)), nginx.IsCanary) {
 		if c := nginx.ClientAuthOf(v, ing); c.Config != nil {

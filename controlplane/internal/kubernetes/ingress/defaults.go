@@ -13,7 +13,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// translateClassDefaults adds the default certificate, the default backend and the health path. Each Ingress does too, because a class needs no object.
+// translateClassDefaults adds the default certificate, the default backend and the health path. Each Ingress
+// adds them too, because the IngressClass object may not exist.
 func translateClassDefaults(v *graph.View, c *networkingv1.IngressClass) {
 	if c.Name == v.Config().IngressClass && !classOf(v).foreign {
 		addDefaults(v)

@@ -37,10 +37,11 @@ type weightedService struct {
 // add adds the entities of a route.
 func (t *translation) add(r route) {
 	switch {
-	case r.rule == nil && t.err == nil:
-		id := t.v.Add(r.key(), t.entity(r, variant{}))
-		addPlugins(t.v, r.key(), id, r.plugins)
 	case r.rule == nil:
+		if t.err == nil {
+			id := t.v.Add(r.key(), t.entity(r, variant{}))
+			addPlugins(t.v, r.key(), id, r.plugins)
+		}
 	case t.err != nil:
 		t.deny(r, http.StatusInternalServerError)
 	case r.rule.backend == networkingv1.IngressBackend{}: // a host without paths or a default backend
@@ -158,7 +159,8 @@ func (t *translation) deny(r route, status int) {
 	if t.v.Rejection() != nil {
 		delete(e.Fields, "name")
 	}
-	kong.Deny(t.v, key, t.v.Add(key, e), status)
+	id := t.v.Add(key, e)
+	kong.Deny(t.v, key, id, status)
 }
 
 // entity returns a variant's route, without a service.

@@ -15,7 +15,8 @@ func classRef(name string) graph.Ref {
 }
 
 // addHealthRoute responds with 200 to kubernetes_nginx_health_path. In ingress-nginx, that is a prefix location of
-// the catch-all server, which returns before any access check. closeHost keeps the hosts of Ingresses from it.
+// the catch-all server, which returns before any access check. closeHost keeps requests for the hosts of Ingresses
+// from reaching this route.
 var addHealthRoute = graph.NewFunc("ingress-health-path", classRef, func(v *graph.View, _ string) struct{} {
 	// One regular expression makes all other locations of the server regular expressions, which outrank a prefix.
 	if v.Rejection() != nil || serverOf.Call(v, "").regex {
@@ -32,6 +33,7 @@ var addHealthRoute = graph.NewFunc("ingress-health-path", classRef, func(v *grap
 	if !v.Supports(nginx.FilterTerm) {
 		delete(fields, "filters")
 	}
-	kong.Deny(v, "", v.Add("", graph.Entity{Kind: "routes", Fields: fields}), http.StatusOK)
+	id := v.Add("", graph.Entity{Kind: "routes", Fields: fields})
+	kong.Deny(v, "", id, http.StatusOK)
 	return struct{}{}
 })

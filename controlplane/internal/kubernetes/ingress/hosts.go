@@ -110,7 +110,7 @@ var serverOf = graph.NewFunc("ingress-server", nil, func(v *graph.View, host str
 })
 
 // hasNginxCertificate reports whether ingress-nginx would find a certificate for a name, and so redirect it to HTTPS.
-// It gives one, if only the default, to every host of an Ingress with spec.tls, and falls back to the wildcard host.
+// Every host of an Ingress with spec.tls has at least the default certificate, and a name falls back to its wildcard.
 var hasNginxCertificate = graph.NewFunc("ingress-nginx-certificate", nil, func(v *graph.View, name string) bool {
 	_, parent, _ := strings.Cut(name, ".")
 	list := ours(v, slices.Concat(byHost.List(v, name), byHost.List(v, "*."+parent)))
@@ -118,7 +118,7 @@ var hasNginxCertificate = graph.NewFunc("ingress-nginx-certificate", nil, func(v
 })
 
 // isTaken reports whether a host has an Ingress of its own, so that it cannot be an alias or redirect.
-// That of an ACME solver does not count: the host must keep working while its certificate is renewed.
+// An ACME solver's Ingress does not count: the host must keep working while its certificate is renewed.
 var isTaken = graph.NewFunc("ingress-host-taken", nil, func(v *graph.View, host string) bool {
 	return slices.ContainsFunc(ours(v, byHost.List(v, host)), func(ing *networkingv1.Ingress) bool {
 		rules := rulesOf(ing)

@@ -38,7 +38,8 @@ func servedNames(ing *networkingv1.Ingress) []string {
 
 var byServedName = graph.NewIndex(kinds.Ingress, servedNames)
 
-// impliedCertificate chooses for a name that spec.tls does not list: a certificate of its host that is valid for it.
+// impliedCertificate chooses a certificate for a name that spec.tls does not list. It searches the Ingresses of the
+// host that the name stands for, and takes a certificate that is valid for the name.
 var impliedCertificate = graph.NewFunc("ingress-implied-certificate", nil, func(v *graph.View, name string) serverName {
 	_, parent, _ := strings.Cut(name, ".")
 	if chooseCertificate.Call(v, name).host != "" || chooseCertificate.Call(v, "*."+parent).host != "" {
@@ -47,7 +48,10 @@ var impliedCertificate = graph.NewFunc("ingress-implied-certificate", nil, func(
 	seen := map[string]bool{name: !classOf(v).nginx}
 	for _, ing := range ours(v, byServedName.List(v, name)) {
 		for _, host := range hostsByName(ing)[name] {
-			if seen[host] || !mayUse(v, ing.Namespace, certificateName(name)) || (host != name && isTaken.Call(v, name)) {
+			if seen[host] || !mayUse(v, ing.Namespace, certificateName(name)) {
+				continue
+			}
+			if host != name && isTaken.Call(v, name) { // a name with its own Ingress is no alias or redirect
 				continue
 			}
 			seen[host] = true

@@ -36,8 +36,8 @@ type class struct {
 	nginx bool
 }
 
-// configuredClass also serves a class without an object, which is deleted with the chart of the previous
-// controller.
+// configuredClass describes the class to serve. The class is served even if its IngressClass does not exist,
+// because uninstalling the chart of the previous controller deletes that object.
 var configuredClass = graph.NewFunc("ingress-class", nil, func(v *graph.View, _ struct{}) class {
 	name := v.Config().IngressClass
 	c := kinds.IngressClass.Get(v, "", name)

@@ -113,7 +113,8 @@ func (t *translation) closeHost(host string) {
 	key := "rest " + host
 	if service := defaultService(t.v); service != "" && t.err == nil && !t.class.nginx { // see planDefaultBackend
 		sendTo(service, e.Fields)
-		attachGlobalSnippets(t.v, key, t.v.Add(key, e), host)
+		id := t.v.Add(key, e)
+		attachGlobalSnippets(t.v, key, id, host)
 		return
 	}
 

@@ -51,7 +51,7 @@ func (t *translation) parsePath(r rule, s server) (path, error) {
 	case marked && r.pathType == networkingv1.PathTypePrefix && !t.class.nginx && strings.HasPrefix(pattern, "/"): // not /~alice
 		pattern = strings.TrimRight(pattern, "/")
 		p = path{kind: kongRegex, text: "^(?:" + pattern + ")(?:/|$)", length: len(pattern)}
-	case s.regex && !nginx.IsChallenge(r.path) && (nginx.UsesRegex(t.ing, r.path) || compiles(r.path)): // another Ingress cannot break this one
+	case s.regex && t.readsAsRegex(r.path):
 		pattern = r.path
 		p = path{kind: nginxRegex, text: "(?i)^(?:" + r.path + ")", length: len(r.path)}
 	case r.pathType == networkingv1.PathTypeExact:
@@ -67,6 +67,15 @@ func (t *translation) parsePath(r rule, s server) (path, error) {
 		return literalPath(stringPrefix, cmp.Or(literal, "/")), fmt.Errorf("path %s: %w", r.path, err)
 	}
 	return p, nil
+}
+
+// readsAsRegex reports whether a path is a regular expression on a host that has such paths. A path that does not
+// compile stays literal unless its own Ingress asks for a regex, so that another Ingress cannot break it.
+func (t *translation) readsAsRegex(text string) bool {
+	if nginx.IsChallenge(text) {
+		return false
+	}
+	return nginx.UsesRegex(t.ing, text) || compiles(text)
 }
 
 func compiles(pattern string) bool {

@@ -35,7 +35,7 @@ var record = graph.NewFunc("ingress-host-binding",
 	})
 
 // certificateName returns the name whose owner chooses a host's certificate. Many namespaces may list one
-// wildcard certificate, so that binds none of the hosts that it covers.
+// wildcard certificate, so such a certificate has a name of its own and binds none of the hosts that it covers.
 func certificateName(host string) string {
 	if strings.HasPrefix(host, "*") {
 		return "tls:" + host
@@ -120,15 +120,15 @@ func mayUse(v *graph.View, namespace, name string) bool {
 
 // checkOwner is mayUse with an Event for a refusal.
 func checkOwner(v *graph.View, ref graph.Ref, name string) bool {
-	allowed := mayUse(v, ref.Name.Namespace, name)
-	switch wildcard, isCertificate := strings.CutPrefix(name, "tls:"); {
-	case allowed:
-	case isCertificate:
+	if mayUse(v, ref.Name.Namespace, name) {
+		return true
+	}
+	if wildcard, isCertificate := strings.CutPrefix(name, "tls:"); isCertificate {
 		v.Warn(ref, "Conflict", "namespace %s chooses the certificate of %s (kubernetes_bind_hosts)", ownerOf.Call(v, name), wildcard)
-	default:
+	} else {
 		v.Warn(ref, "HostConflict", "host %s belongs to namespace %s (kubernetes_bind_hosts)", name, ownerOf.Call(v, name))
 	}
-	return allowed
+	return false
 }
 
 func translateBindings(v *graph.View, ing *networkingv1.Ingress) {

@@ -113,8 +113,11 @@ func (t *translation) readAnnotations() {
 	t.nginx, err = nginx.Parse(t.v, t.ing, t.class.nginx)
 	t.fail(err)
 
-	// A route has one config of a plugin. Two that enforce are an error, but one that only detects must not cause it.
-	if t.plugins.Has(nginx.FirewallPlugin) && t.nginx.DropLogOnly(nginx.FirewallPlugin) {
+	// A route can have only one firewall config. Two that enforce are an error, but a detection-only one is dropped.
+	if !t.plugins.Has(nginx.FirewallPlugin) {
+		return
+	}
+	if dropped := t.nginx.DropLogOnly(nginx.FirewallPlugin); dropped {
 		t.v.Warn(t.ref, "IgnoredAnnotation", "%s is ignored: it only detects, and annotation %splugins configures the firewall",
 			nginx.Sources(t.ing, nginx.FirewallPlugin), kong.Prefix)
 	}
@@ -140,7 +143,7 @@ func (t *translation) rules() []rule {
 				rules = append(rules, r)
 			}
 		case host != "" && nginx.HasAnnotations(t.ing):
-			// The rule has no backend. That of another Ingress must not be reached without its plugins.
+			// The rule has no backend, but keeps requests from reaching another Ingress's backend without this one's plugins.
 			rules = append(rules, r)
 		default:
 			t.v.Warn(t.ref, "NoBackend",
@@ -216,14 +219,15 @@ func (t *translation) planRedirects() {
 			}
 		}
 
-		other := toggleWWW(host)
-		switch {
-		case !t.nginx.RedirectWWW || !isExactHost(host):
-		case isTaken.Call(t.v, other):
-			t.ignore("from-to-www-redirect", "an Ingress has a rule for host "+other)
-		default:
-			redirect(other, path{kind: anyPath}, schema.Object{"status_code": int64(http.StatusPermanentRedirect), "host": host})
+		if !t.nginx.RedirectWWW || !isExactHost(host) {
+			continue
 		}
+		other := toggleWWW(host)
+		if isTaken.Call(t.v, other) {
+			t.ignore("from-to-www-redirect", "an Ingress has a rule for host "+other)
+			continue
+		}
+		redirect(other, path{kind: anyPath}, schema.Object{"status_code": int64(http.StatusPermanentRedirect), "host": host})
 	}
 }
 

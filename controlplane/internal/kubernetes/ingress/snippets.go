@@ -50,8 +50,11 @@ func (t *translation) planServerSnippet() {
 		return
 	}
 	for _, host := range ruleHosts(t.ing) {
-		switch s := snippetOf.Call(t.v, host); {
-		case !mayUse(t.v, t.ing.Namespace, host):
+		s := snippetOf.Call(t.v, host)
+		if !mayUse(t.v, t.ing.Namespace, host) {
+			continue
+		}
+		switch {
 		case s.Text != own.Text:
 			t.ignore("server-snippet", describeHost(host)+" has that of the older Ingress "+s.Owner)
 		case s.Owner == own.Owner && s.needsRoute && !t.hasDefaultBackend():

@@ -81,7 +81,8 @@ func (s *streamSource) add(v *graph.View, port int, host string, to backend.Ref)
 		v.Add(key, graph.Entity{Kind: "route_backends", Fields: schema.Object{"route": graph.Reference(id), "weight": int64(1)}})
 		return
 	}
-	s.plugins.Attach(v, key, "route", v.Add(key, e))
+	id := v.Add(key, e)
+	s.plugins.Attach(v, key, "route", id)
 }
 
 // claim reports whether this is the first rule with an expression, in the oldest object that has one.

@@ -18,8 +18,8 @@ const classCondition = "DefaultClass"
 func className(o metav1.Object) string { return o.GetAnnotations()["kubernetes.io/ingress.class"] }
 
 // inClass reports whether an object has the controller's class annotation, or has none while the
-// controller's IngressClass is the cluster's default. A global plugin does not leave with the default,
-// because the routes that name their class would be served without it.
+// controller's IngressClass is the cluster's default. A global plugin that has applied stays in the class
+// when that is no longer the default. Otherwise routes that name the class would be served without the plugin.
 func inClass(v *graph.View, o metav1.Object) bool {
 	if class := className(o); class != "" {
 		return class == v.Config().IngressClass

@@ -63,16 +63,8 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 	case object.Disabled:
 	case winner != nil && winner.Name != object.Name:
 		p.err = fmt.Errorf("the older KongClusterPlugin %s already configures %s globally", winner.Name, object.Plugin)
-	case p.err != nil && v.Keep("plugins", "plugin"):
-		p.err = fmt.Errorf("the last valid version stays in effect: %w", p.err)
-	case p.err != nil && (p.optional || v.Config().PluginRole(object.Plugin) == pdk.RoleOptional):
-		p.err = fmt.Errorf("requests are served without this plugin: %w", p.err)
-	case p.err != nil && awaitGlobal(v, object, p.err):
-		p.err = fmt.Errorf("existing routes are served without this plugin, and new or changed ones are refused: %w", p.err)
 	case p.err != nil:
-		p.err = fmt.Errorf("all requests are refused until this global plugin is fixed, disabled or deleted: %w", p.err)
-		brokenGlobals.Publish(v, struct{}{}, object.Name)
-		denyAll(v, object)
+		p.err = handleInvalidGlobal(v, object, p)
 	case object.Plugin == denyPlugin && len(brokenGlobals.Values(v, struct{}{})) > 0:
 		p.err = errors.New("suspended while an invalid global plugin refuses all requests")
 	case v.Rejection() == nil:
@@ -86,6 +78,24 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 	}
 
 	reportPlugin(v, object, cmp.Or(p.err, v.Rejection()))
+}
+
+// handleInvalidGlobal applies the first possible fallback for an invalid global plugin, and returns the
+// plugin's error with its consequence.
+func handleInvalidGlobal(v *graph.View, object *kinds.Plugin, p plugin) error {
+	if kept := v.Keep("plugins", "plugin"); kept {
+		return fmt.Errorf("the last valid version stays in effect: %w", p.err)
+	}
+	if p.optional || v.Config().PluginRole(object.Plugin) == pdk.RoleOptional {
+		return fmt.Errorf("requests are served without this plugin: %w", p.err)
+	}
+	if waiting := awaitGlobal(v, object, p.err); waiting {
+		return fmt.Errorf("existing routes are served without this plugin, and new or changed ones are refused: %w", p.err)
+	}
+
+	brokenGlobals.Publish(v, struct{}{}, object.Name)
+	denyAll(v, object)
+	return fmt.Errorf("all requests are refused until this global plugin is fixed, disabled or deleted: %w", p.err)
 }
 
 // denyAll refuses all requests. There can be only one global request-termination plugin, so the first

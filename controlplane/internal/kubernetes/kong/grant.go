@@ -29,7 +29,9 @@ func Granted(v *graph.View, from, to graph.Ref) bool {
 	}
 	for _, grant := range grants.List(v, grantKey{to.Name.Namespace, from.Name.Namespace, from.Kind.Resource.Group, from.Kind.Name}) {
 		if slices.ContainsFunc(grant.Spec.To, func(t gatewayv1.ReferenceGrantTo) bool {
-			return string(t.Group) == to.Kind.Resource.Group && string(t.Kind) == to.Kind.Name && (t.Name == nil || string(*t.Name) == to.Name.Name)
+			sameKind := string(t.Group) == to.Kind.Resource.Group && string(t.Kind) == to.Kind.Name
+			coversName := t.Name == nil || string(*t.Name) == to.Name.Name
+			return sameKind && coversName
 		}) {
 			return true
 		}

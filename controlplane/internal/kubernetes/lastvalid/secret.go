@@ -78,7 +78,10 @@ func (s *Secret) read(ctx context.Context) ([]Record, error) {
 		if err == nil {
 			return Decode(secret.Data[dataKey])
 		}
-		if isDenied(err) || !retry.Sleep(ctx, retryInterval) {
+		if isDenied(err) {
+			return nil, err
+		}
+		if !retry.Sleep(ctx, retryInterval) {
 			return nil, err
 		}
 	}

@@ -49,7 +49,9 @@ func Query(name string) string { return anyValue("http.queries.", name) }
 func anyValue(prefix, name string) string {
 	var escaped strings.Builder
 	for _, c := range []byte(name) {
-		if c|0x20 >= 'a' && c|0x20 <= 'z' || c >= '0' && c <= '9' {
+		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z' // 0x20 is the bit for lower case
+		isDigit := c >= '0' && c <= '9'
+		if isLetter || isDigit {
 			escaped.WriteByte(c)
 		} else {
 			fmt.Fprintf(&escaped, "%%%02X", c)

@@ -73,7 +73,8 @@ func (v Validator) Prepare(e graph.Entity, stored schema.Object) (schema.Object,
 	return o, err
 }
 
-// addQuoteHints appends the hints about YAML's booleans to an error. Others can be computed from the value of a Secret.
+// addQuoteHints appends the hints about YAML's booleans to an error. It leaves out other hints, because they may be
+// derived from the value of a Secret.
 func addQuoteHints(err error, hints []hint.Hint) error {
 	for _, h := range hints {
 		if h.Text == hint.QuoteBoolean {

@@ -128,8 +128,10 @@ func (e *evaluation) compareRate(gate string, route *Route, tolerance float64) *
 	c.Baseline = b.measurement()
 	c.Limit = b.rate()
 
+	baselineTooSmall := p.own.total > b.total && !e.hasEnoughRequests(b.total)
+	pastCanStandIn := p.others.total < minMissing || p.own.rate() <= b.rate()
 	switch {
-	case p.own.differsNotably(p.others), p.own.total > b.total && !e.hasEnoughRequests(b.total) && (p.others.total < minMissing || p.own.rate() <= b.rate()):
+	case p.own.differsNotably(p.others), baselineTooSmall && pastCanStandIn:
 		c.Before = new(p.own.measurement())
 		c.expected = p.projectCurrentRate(b)
 		c.Limit = doubleOdds(c.expected.rate())
@@ -215,7 +217,9 @@ func (e *evaluation) checkDisplacedTraffic(route *Route) {
 			// not fail.
 			c.Limit = min(1, c.expected.rate()+tolerance)
 			failing := proportion{min(1, c.expected.rate()+2*tolerance) * c.expected.total, c.expected.total}
-			c.trafficVanished = gate != Redirects && tolerance < missing && (failing.evidenceAbove(c.staged) < notableEvidence || e.hadPinnedFailures())
+			if gate != Redirects && tolerance < missing {
+				c.trafficVanished = failing.evidenceAbove(c.staged) < notableEvidence || e.hadPinnedFailures()
+			}
 		}
 		if c.Staged.Value > c.Limit || c.trafficVanished {
 			e.recordVerdict(c)
@@ -259,9 +263,10 @@ func (e *evaluation) recordVerdict(c *comparison) {
 	above := c.Staged.Value > c.Limit
 	sampled := e.hasEnoughSamples(c)
 	worse := above && c.evidence >= e.significant
+	mayPause := above && c.pauseOnNotable && c.evidence >= notableEvidence
 	verdict := Passed
 	why := ""
-	if worse || above && c.pauseOnNotable && c.evidence >= notableEvidence {
+	if worse || mayPause {
 		verdict, why = e.attributeToChange(c)
 	}
 	if c.trafficVanished && (verdict != Failed || !worse) {
@@ -269,6 +274,8 @@ func (e *evaluation) recordVerdict(c *comparison) {
 		why = "the route gets no more requests"
 	}
 
+	acceptable := !above || c.Gate == P99
+	passesAlone := e.Alone && e.hasEnoughRequests(c.Staged.Requests) && !worse && acceptable
 	switch {
 	case verdict == Failed && worse && sampled && !c.cannotFail:
 		c.Verdict = Failed
@@ -277,7 +284,7 @@ func (e *evaluation) recordVerdict(c *comparison) {
 		c.Verdict = Insufficient
 		c.Inconclusive = true
 		c.Message = c.describe() + "; " + cmp.Or(why, "too few requests to be sure")
-	case sampled, e.Alone && e.hasEnoughRequests(c.Staged.Requests) && !worse && (!above || c.Gate == P99):
+	case sampled, passesAlone:
 		c.Verdict = Passed
 	case c.Route != nil && verdict == Passed:
 		return // a low-traffic route delays a rollout only when it looks broken

@@ -189,7 +189,9 @@ func Sort(checks []Check) { slices.SortStableFunc(checks, worstFirst) }
 func worstFirst(x, y Check) int {
 	order := []Verdict{Failed, Insufficient, Passed}
 	rank := func(c *Check) int {
-		if c.Verdict == Failed && c.Gate == Success || c.Verdict == Insufficient && !c.Inconclusive {
+		unspecificFailure := c.Verdict == Failed && c.Gate == Success
+		onlyLacksTraffic := c.Verdict == Insufficient && !c.Inconclusive
+		if unspecificFailure || onlyLacksTraffic { // last among the checks with its verdict
 			return 2*slices.Index(order, c.Verdict) + 1
 		}
 		return 2 * slices.Index(order, c.Verdict)

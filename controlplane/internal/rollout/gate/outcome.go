@@ -46,8 +46,10 @@ func (s *Settings) countsAsFailure(gate string, o outcome) bool {
 		return false
 	case gate != Success:
 		return class == gate && (!o.hidden || gate == TLSHandshake)
+	case class == Success:
+		return true
 	default:
-		return class == Success || class != Redirects && !s.isGateDisabled(class) && s.tolerance(class) <= defaultTolerance
+		return class != Redirects && !s.isGateDisabled(class) && s.tolerance(class) <= defaultTolerance
 	}
 }
 

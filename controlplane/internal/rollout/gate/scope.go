@@ -16,8 +16,12 @@ type Scope struct {
 // targetsRoute reports whether the change modifies a route or its service directly.
 func (t *Trial) targetsRoute(route *Route) bool {
 	s := t.Scope
-	return s != nil && route != nil && (slices.Contains(s.Routes, route.ID) ||
-		slices.Contains(s.Services, t.Staged.countsFor(route).service) || slices.Contains(s.Services, t.Baseline.countsFor(route).service))
+	if s == nil || route == nil {
+		return false
+	}
+	return slices.Contains(s.Routes, route.ID) ||
+		slices.Contains(s.Services, t.Staged.countsFor(route).service) ||
+		slices.Contains(s.Services, t.Baseline.countsFor(route).service)
 }
 
 // changeReach says whether a change applies to the requests that failed in a check.
@@ -36,7 +40,12 @@ const (
 // classifyReach determines whether the change applies to the failures on a route, or in all traffic if
 // route is nil. excess is the number of unexpected failures.
 func (t *Trial) classifyReach(route *Route, metric metricFunc, excess float64) changeReach {
-	if s := t.Scope; s == nil || s.All || t.targetsRoute(route) || route == nil && t.Staged.pooled && len(s.Routes)+len(s.Services) > 0 {
+	s := t.Scope
+	if s == nil || s.All || t.targetsRoute(route) {
+		return reachDirect
+	}
+	// A targeted route may be among those that were not counted separately.
+	if route == nil && t.Staged.pooled && len(s.Routes)+len(s.Services) > 0 {
 		return reachDirect
 	}
 	out := reachNone

@@ -90,7 +90,10 @@ func (s *Settings) Validate() error {
 // hasOwnCounter reports whether data planes count a status individually, not only by its class.
 func hasOwnCounter(status int) bool {
 	const clientClosed = 499
-	return status == clientClosed || status >= http.StatusMultipleChoices && http.StatusText(status) != "" &&
+	if status == clientClosed {
+		return true
+	}
+	return status >= http.StatusMultipleChoices && http.StatusText(status) != "" &&
 		!slices.Contains([]int{http.StatusUseProxy, http.StatusVariantAlsoNegotiates, http.StatusNotExtended}, status)
 }
 

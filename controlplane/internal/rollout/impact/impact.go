@@ -36,7 +36,8 @@ type Report struct {
 	// Requests is the total number of affected requests. It counts each request once, and includes
 	// routes that are not listed.
 	Requests uint64 `json:"requests"`
-	// Uncounted is the most further requests that may be affected. Nodes summed them up with other routes' requests.
+	// Uncounted is an upper bound on the affected requests that Requests lacks, because nodes reported them in one
+	// sum with the requests of other routes.
 	Uncounted uint64   `json:"uncounted,omitempty"`
 	Routes    []*Entry `json:"routes"`
 	Services  []*Entry `json:"services"`

@@ -10,7 +10,7 @@ import (
 type overflows struct {
 	scope    *scope
 	requests map[nodeSeries]uint64
-	// counted holds the routes that a node reports by themselves. Only its node and Route are set.
+	// counted holds the routes that each node counts separately. Its keys have only node and Route set.
 	counted map[nodeSeries]bool
 }
 
@@ -76,7 +76,7 @@ func (o *overflows) setUncounted(r *Report) {
 	}
 }
 
-// lacksAny reports whether a node does not report one of the routes by itself.
+// lacksAny reports whether a node has no separate count for at least one of the routes.
 func (o *overflows) lacksAny(node string, routes []string) bool {
 	return slices.ContainsFunc(routes, func(id string) bool { return !o.counted[nodeSeries{node, traffic.Key{Route: id}}] })
 }

@@ -22,8 +22,8 @@ const (
 // including, End. It is usable only if the log starts at End.
 type archiveExtent struct {
 	First, End, Count, Bytes uint64
-	// Logged measures the log's change sets up to Counted that are not transient. They and the archive share the
-	// log's limits. Earlier releases store neither.
+	// LoggedCount and LoggedBytes measure the log's non-transient change sets up to revision Counted. Those change
+	// sets and the archive share the log's limits. Earlier releases do not store these three fields.
 	Counted                  uint64 `json:",omitempty"`
 	LoggedCount, LoggedBytes uint64 `json:",omitempty"`
 }

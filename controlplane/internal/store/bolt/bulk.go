@@ -169,7 +169,8 @@ func (l *bulkTx) Merge(
 // unique value may move between entities.
 func (l *bulkTx) applyIndividually(m *merge) error {
 	if err := m.walkMerged(m.storedEntities(), func(id string, old, value []byte) error {
-		if old == nil || value != nil && string(old) == string(value) {
+		unchanged := value != nil && string(old) == string(value)
+		if old == nil || unchanged {
 			return nil
 		}
 		return l.Delete(m.kind, id)
@@ -178,7 +179,8 @@ func (l *bulkTx) applyIndividually(m *merge) error {
 	}
 
 	return m.walkMerged(m.storedEntities(), func(id string, old, value []byte) error {
-		if value == nil || old != nil && string(old) == string(value) {
+		unchanged := old != nil && string(old) == string(value)
+		if value == nil || unchanged {
 			return nil
 		}
 		body, indexes, err := decodeEntity(value)

@@ -102,7 +102,6 @@ func decodeHead(b []byte) (head, error) {
 
 // encodeEntity encodes an entity as the number of index entries, each entry's flag, name and key, and
 // then the body.
-
 func encodeEntity(body []byte, indexes []store.Index) []byte {
 	n := len(body) + 1
 	for i := range indexes {
@@ -162,8 +161,8 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 // encodeChangeSet encodes the fields of a change set followed by a 4-byte checksum. The checksum is
 // needed because the root hash does not cover old bodies.
-
 func encodeChangeSet(c *store.ChangeSet) []byte {
+	// n estimates the encoded size. The constants allow for the fixed fields and the length prefixes.
 	n := 132 + len(c.Actor) + len(c.Summary)
 	for i := range c.Changes {
 		n += len(c.Changes[i].Kind) + len(c.Changes[i].ID) + len(c.Changes[i].Body) + len(c.Changes[i].Before) + 20

@@ -18,7 +18,8 @@ func maxInPlaceChanges() int {
 	return int(min(memlimit.Limit()/inPlaceChangeBytes, math.MaxInt32))
 }
 
-// countEntities leaves out the records that are written in key order, such as the audit log's, which share their pages.
+// countEntities counts the records of streamed entities. It leaves out records that are written in key order, such as
+// the audit log's, because those share their pages.
 func countEntities(records []Record) (n int) {
 	for _, r := range records {
 		if r.Bucket == string(bucketEntity) {
@@ -28,8 +29,8 @@ func countEntities(records []Record) (n int) {
 	return n
 }
 
-// limitInPlaceChanges has the kinds with the most changes rewritten, which is slower but needs little memory,
-// so that the other changes fit in one transaction.
+// limitInPlaceChanges marks the kinds with the most changes for a rewrite, so that the other changes fit in one
+// transaction. A rewrite is slower but needs little memory.
 func (l *bulkTx) limitInPlaceChanges() {
 	merges := slices.Clone(l.merges)
 	slices.SortStableFunc(merges, func(a, b *merge) int { return cmp.Compare(a.changes, b.changes) })

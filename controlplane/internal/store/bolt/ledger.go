@@ -76,7 +76,8 @@ func (l *Ledger) open(create bool) (db *bbolt.DB, err error) {
 		}
 	}
 
-	// The array allocates first-fit. The map splits any free span for a small entry, so that large records grow the file.
+	// The array freelist allocates first-fit. The map freelist would split any free span for a small entry, and large
+	// records would then grow the file.
 	l.db, err = bbolt.Open(l.path, fileMode, &bbolt.Options{Timeout: time.Second, FreelistType: bbolt.FreelistArrayType, ReadOnly: l.readOnly})
 	if err != nil {
 		return nil, classifyOpenError(err)
@@ -221,7 +222,7 @@ func (c *prefixCursor) take(key []byte) []byte {
 	return value
 }
 
-// lookUp is like Bucket.Get, which allocates a cursor for each key.
+// lookUp is like Bucket.Get, but reuses a cursor instead of allocating one for each key.
 func lookUp(c *bbolt.Cursor, key []byte) []byte {
 	if k, v := c.Seek(key); bytes.Equal(k, key) {
 		return v

@@ -201,8 +201,11 @@ func (m *merge) compare(keep func(kind, id string, body []byte) (bool, error), c
 		}
 		m.changes++
 		newBody, err := optionalBody(value)
-		if err != nil || value != nil && oldBody != nil && bytes.Equal(oldBody, newBody) {
+		if err != nil {
 			return err
+		}
+		if value != nil && oldBody != nil && bytes.Equal(oldBody, newBody) {
+			return nil // only the index entries differ
 		}
 		return changed(m.kind, id, oldBody, newBody)
 	})
@@ -345,7 +348,7 @@ func (m *merge) joinByID(next entityIterator, fn func(id string, old, value []by
 	return before("")
 }
 
-// walkMerged is like walk, but passes the value that each entity has after the merge: nil if it is
+// walkMerged is like joinByID, but passes the value that each entity has after the merge: nil if it is
 // deleted, and the old value if it is retained. It must run after compare.
 func (m *merge) walkMerged(next entityIterator, fn func(id string, old, value []byte) error) error {
 	n := 0

@@ -60,7 +60,8 @@ func (r *Record) check() error {
 	if r.Kind != "" {
 		buckets = []string{"entity", "local"}
 	}
-	if !slices.Contains(buckets, r.Bucket) || len(r.Key) == 0 || r.Bucket == "log" && len(r.Key) != len(logKey(0)) {
+	badLogKey := r.Bucket == "log" && len(r.Key) != len(logKey(0))
+	if !slices.Contains(buckets, r.Bucket) || len(r.Key) == 0 || badLogKey {
 		return fmt.Errorf("%w: unexpected record %q %q %q", store.ErrDamaged, r.Bucket, r.Kind, r.Key)
 	}
 	return nil

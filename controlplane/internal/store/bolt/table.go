@@ -177,9 +177,13 @@ func (t *table) each(after, prefix []byte, fn func(key, value []byte) bool) {
 		return
 	}
 
+	// Merge the stored keys with the pending ones. The final "" visits the stored keys after the last pending one.
 	for _, k := range append(t.keys(from, prefix), "") {
 		last := k == ""
-		for ; key != nil && bytes.HasPrefix(key, prefix) && (last || string(key) < k); key, value = cursor.Next() {
+		for ; key != nil && bytes.HasPrefix(key, prefix); key, value = cursor.Next() {
+			if !last && string(key) >= k {
+				break
+			}
 			if !bytes.Equal(key, after) && !fn(key, t.decryptValue(key, value)) {
 				return
 			}

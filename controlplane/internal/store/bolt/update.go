@@ -58,7 +58,9 @@ func (s *Store) runBatch(batch []*store.Request) error {
 // must hold s.writeMu.
 func (s *Store) publishCommit(next head, tree *store.Tree) {
 	s.tree = tree
-	if p := next.position(s.lineage); s.head.Swap(&next).position(s.lineage) != p {
+	p := next.position(s.lineage)
+	previous := s.head.Swap(&next)
+	if previous.position(s.lineage) != p {
 		s.notify.NotifyHead(p)
 	}
 	s.notify.NotifyWatchers(func(kind string) bool { return s.writtenKinds[kind] })

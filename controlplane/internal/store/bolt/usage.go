@@ -58,7 +58,7 @@ func (l *Ledger) Top(ctx context.Context, q usage.Query) ([]usage.Row, error) {
 func (l *Ledger) Rank(ctx context.Context, q usage.Query, order usage.Order) (r usage.Ranking, err error) {
 	compare := order.Comparison()
 	end := q.Offset + q.Size
-	trimmed := false // then a row must precede the one at the page's end
+	trimmed := false // once set, a row is kept only if it sorts before the last row of the page
 	err = l.eachRow(ctx, q, func(row usage.Row) {
 		r.Consumers++
 		r.Requests.Add(row.Requests)

@@ -137,8 +137,8 @@ func (l *Ledger) foldAll() error {
 	return nil
 }
 
-// fold moves the counts of a log to the records. In key order, the next key's page is in the CPU cache, and
-// a new key moves no other new ones.
+// fold moves the counts of a log to the records. It works in key order, so that the next key's page is in the
+// CPU cache, and inserting a key shifts none of the keys that were just inserted.
 func fold(tx *bbolt.Tx, log byte) error {
 	today := usage.Today()
 	recent := tx.Bucket(bucketRecent).Cursor()
@@ -186,7 +186,8 @@ func isRepeat(a, b *usage.Count) bool {
 	return compareCounts(a, b) == 0 && a.Credential == b.Credential && usage.DayOf(a.LastUsed) == usage.DayOf(b.LastUsed)
 }
 
-// foldCount adds a count to its day in bucketRecent, however old the day is. Prune moves it on.
+// foldCount adds a count to its day in bucketRecent, however old the day is. Prune later moves
+// old days to bucketPast.
 func foldCount(recent, past *bbolt.Cursor, c *usage.Count, today usage.Day) error {
 	account := keyOfCount(c)
 	key := account.recent()

@@ -17,7 +17,7 @@ const usagePage = 4096
 // pageFunc visits the records from a key on, and returns the key of the next page, or nil after the last.
 type pageFunc func(tx *bbolt.Tx, from []byte) (next []byte, err error)
 
-// eachPage runs each page in its own transaction, and calls then after it.
+// eachPage runs each page in its own transaction, and calls the function then after each one.
 func eachPage(ctx context.Context, transact func(func(*bbolt.Tx) error) error, page pageFunc, then func() error) error {
 	for from := []byte{}; from != nil; {
 		var next []byte

@@ -70,7 +70,7 @@ func cutEntry(value []byte) (number int64, requests, rest []byte) {
 	n, start := binary.Uvarint(value)
 	end := start
 	for left := len(usage.Classes); left > 0; end++ { // a damaged value panics, as a damaged page does in bbolt
-		if value[end] < 0x80 {
+		if value[end] < 0x80 { // the last byte of a varint
 			left--
 		}
 	}
@@ -152,7 +152,7 @@ func storedAccounts(tx *bbolt.Tx, from []byte, pending []usage.Count) iter.Seq[*
 	}
 }
 
-// lowerKey returns the lower of two keys that are not nil.
+// lowerKey returns the lower of two keys. If one is nil, it returns the other.
 func lowerKey(a, b []byte) []byte {
 	if a == nil || b != nil && bytes.Compare(b, a) < 0 {
 		return b

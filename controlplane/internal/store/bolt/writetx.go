@@ -83,7 +83,10 @@ func distinctIndexes(indexes []store.Index) []store.Index {
 func checkNames(kind, id string, indexes []store.Index) error {
 	ok := kind != "" && id != "" && len(id) <= maxKeyBytes
 	for i := range indexes {
-		ok = ok && indexes[i].Name != "" && (indexes[i].Key != "" || !indexes[i].Exclusive)
+		lacksKey := indexes[i].Exclusive && indexes[i].Key == ""
+		if indexes[i].Name == "" || lacksKey {
+			ok = false
+		}
 		if len(indexes[i].Key)+len(id)+8 > maxKeyBytes {
 			return fmt.Errorf("put %s %s: index %s: key has %d bytes, which is too long", kind, id, indexes[i].Name, len(indexes[i].Key))
 		}

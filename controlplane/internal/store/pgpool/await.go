@@ -49,7 +49,7 @@ func (c *Connector) Await(ctx context.Context, limit time.Duration, log hclog.Lo
 	}
 }
 
-// isTemporary reports whether a server that is not up yet explains a failure to connect. That includes an
+// isTemporary reports whether a failure to connect may mean that the server is not up yet. That includes an
 // unknown host, because Docker and Kubernetes publish a name only once its container runs.
 func isTemporary(err error) bool {
 	if reply, ok := errors.AsType[*pgconn.PgError](err); ok {

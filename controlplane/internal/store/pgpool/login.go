@@ -33,7 +33,7 @@ type login struct {
 	logged string
 }
 
-// apply gives config the current credentials. While there are none for its database, it gives the previous ones.
+// apply sets the current credentials in config. If the current URL has none for config's database, the previous ones stay in use.
 func (l *login) apply(config *pgconn.Config) error {
 	if l.o.CurrentURL == nil {
 		return nil
@@ -86,7 +86,7 @@ func checkLoginApplies(url string, own *pgconn.Config) error {
 	sameServer := slices.ContainsFunc(hostsOf(other), func(host string) bool { return slices.Contains(ownHosts, host) })
 	hasAccess := databaseName(other) == databaseName(own) || other.User == own.User
 	if !sameServer || !hasAccess {
-		// It is not named, because a URL that is cut short can have a part of the password in place of the host.
+		// The error does not name the database, because a URL that is cut short can have a part of the password in place of the host.
 		return errors.New("the settings now name another database, which takes a restart")
 	}
 	return nil

@@ -101,7 +101,7 @@ func (p *Pool) Close() {
 	<-closed.Done()
 }
 
-// Doubt has every connection checked before its next use.
+// Doubt makes the pool check every connection before its next use.
 func (p *Pool) Doubt() { p.doubtedAt.Store(new(time.Now())) }
 
 // acquire returns a connection and the slot that it occupies. If the server refuses a new connection, the
@@ -123,6 +123,7 @@ func (p *Pool) acquire(ctx context.Context) (*pgxpool.Conn, semaphore, error) {
 		}
 
 		impatient := errors.Is(err, errSlowConnect)
+		// Give up if the server refused the connection and there is no open one to wait for.
 		if ctx.Err() != nil || !impatient && !p.hasConns() {
 			slot.release()
 			return nil, nil, err
@@ -162,8 +163,8 @@ func (p *Pool) hasConns() bool {
 
 var errSlowConnect = errors.New("the server is slow to accept another connection")
 
-// usableConn returns an idle connection that works, or else a new one. That finds the new primary, or reports
-// why there is none.
+// usableConn returns an idle connection that works, or else a new one. After a failover, connecting finds
+// the new primary, or reports why there is none.
 func (p *Pool) usableConn(ctx context.Context) (*pgxpool.Conn, error) {
 	for {
 		conn, err := p.anyConn(ctx)

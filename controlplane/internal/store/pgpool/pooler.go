@@ -42,7 +42,9 @@ func (c *Connector) checkSessionPooling(ctx context.Context, first *pgconn.PgCon
 		if err != nil {
 			return err
 		}
-		if pids[i] != "" && pid != pids[i] || pid == pids[1-i] {
+		rotated := pids[i] != "" && pid != pids[i]
+		shared := pid == pids[1-i]
+		if rotated || shared {
 			return ErrTransactionPooling
 		}
 		pids[i] = pid

@@ -97,7 +97,7 @@ func (j *journal) Commit() error {
 	}
 
 	batch.Queue("INSERT INTO sluice.commits VALUES ($1, $2)", j.id.seq, j.id.token)
-	if keep := j.b.keepCommits; j.id.seq > keep && j.id.seq%(keep/100+1) == 0 {
+	if keep := j.b.keepCommits; j.id.seq > keep && j.id.seq%(keep/100+1) == 0 { // prune about 1% at a time
 		j.timeout = bulkTimeout
 		batch.Queue(pruneTombstones, j.id.seq-keep)
 		batch.Queue("DELETE FROM sluice.commits WHERE seq < $1", j.id.seq-keep)

@@ -91,8 +91,12 @@ func (b *Backend) createOrReencrypt(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	b.allowPublication(ctx, conn)
-	if ready, err := meta.HasKey(b.o.Replica); err != nil || ready && meta != nil {
+	hasKey, err := meta.HasKey(b.o.Replica)
+	if err != nil {
 		return err
+	}
+	if hasKey && meta != nil {
+		return nil
 	}
 
 	// Check again under the lock: other control planes may be starting at the same time.

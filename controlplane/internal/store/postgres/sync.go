@@ -29,7 +29,7 @@ func (s *Store) Sync(ctx context.Context) (store.Position, error) {
 }
 
 // admitReader waits for a place in s.readers. The wait has no timeout, because a queue is not an outage.
-// During an outage, those who had to wait do not try in turn.
+// During an outage, a caller that had to wait fails at once instead of trying the database again.
 func (s *Store) admitReader(ctx context.Context) error {
 	select {
 	case s.readers <- struct{}{}:
@@ -70,7 +70,8 @@ func (s *Store) follow(ctx context.Context, h head, err error) error {
 func (s *Store) catchUp(ctx context.Context, h head) error {
 	reached := func() bool {
 		at := s.replica.Load().lastCommit
-		return at == h.commitID || h.hasReplicaCommit && at.seq > h.seq
+		isAhead := h.hasReplicaCommit && at.seq > h.seq
+		return at == h.commitID || isAhead
 	}
 	if reached() {
 		return nil
@@ -218,6 +219,6 @@ func (r *replica) lacksPosition(p store.Position) (lost bool) {
 	return lost
 }
 
-// OnLostWrites has witness called when the database has lost commits, with the replicas from before and after.
-// The store waits for the call, in which it must not be used.
+// OnLostWrites registers witness to be called when the database has lost commits, with the replicas from before and
+// after the loss. The store blocks during the call, so witness must not use the store.
 func (s *Store) OnLostWrites(witness func(before, after store.Store)) { s.witness.Store(&witness) }

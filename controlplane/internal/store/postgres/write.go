@@ -204,7 +204,7 @@ func (s *Store) tryLock(ctx context.Context) (conn *writeConn, h head, err error
 
 // releaseConn rolls back an unfinished transaction. If that fails, the pool closes the connection.
 func (s *Store) releaseConn(ctx context.Context, conn *writeConn) {
-	if conn.PgConn().TxStatus() != 'I' {
+	if conn.PgConn().TxStatus() != 'I' { // 'I' is idle: no transaction is open
 		_ = s.b.exec(ctx, conn.Conn, "ROLLBACK")
 	}
 	conn.release()

@@ -205,9 +205,14 @@ func testRandom(t *testing.T, s store.Store) {
 				e := entity{name(4), []store.Index{unique(k.kind+".u", name(10)), multi(k.kind+".m", name(3))}}
 				conflict := false
 				for other, o := range next {
-					conflict = conflict || other != k && o.indexes[0] == e.indexes[0]
+					if other != k && o.indexes[0] == e.indexes[0] {
+						conflict = true
+					}
 				}
-				if err := w.Put(k.kind, k.id, []byte(e.body), e.indexes); conflict != errors.Is(err, store.ErrConflict) || !conflict && err != nil {
+				err := w.Put(k.kind, k.id, []byte(e.body), e.indexes)
+				missedConflict := conflict && !errors.Is(err, store.ErrConflict)
+				unexpectedError := !conflict && err != nil
+				if missedConflict || unexpectedError {
 					t.Fatalf("put of %v gave %v", k, err)
 				}
 				if !conflict {

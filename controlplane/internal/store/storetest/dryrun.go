@@ -132,7 +132,7 @@ func putNext(w store.WriteTx) error {
 	return w.Put("a", fmt.Sprint(w.Position().Revision), []byte("x"), nil)
 }
 
-// testDryRunBlocksNoWrite would deadlock if it did.
+// testDryRunBlocksNoWrite writes from inside a dry run, so it deadlocks if a dry run blocks writes.
 func testDryRunBlocksNoWrite(t *testing.T, s store.Store) {
 	inEachTransaction(t, s, store.Info{DryRun: true}, func(w store.WriteTx) error {
 		before := list(t, w, "a", "", 100)

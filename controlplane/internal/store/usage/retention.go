@@ -16,7 +16,8 @@ func (r Retention) Horizon(today Day) Horizon {
 }
 
 // Horizon holds the first day, and the first day of the first month, that a ledger has in full. The zero
-// value means that nothing was ever deleted. It is stored, because a longer retention brings nothing back.
+// value means that nothing was ever deleted. The horizon is stored, because raising the retention does not
+// restore deleted data.
 type Horizon struct {
 	Day   Day `json:"day"`
 	Month Day `json:"month"`

@@ -133,7 +133,7 @@ type Ledger interface {
 	// Prune deletes what has expired. It deletes days by whole months, after it has saved their total.
 	Prune(ctx context.Context, today Day, keep Retention) error
 	// Export calls fn with all that the ledger holds, in parts. It only reads, and calls fn outside of any
-	// transaction. Sources follow the counts, so a batch that arrives meanwhile is never restored twice.
+	// transaction. It exports the sources after the counts, so a batch that arrives meanwhile is never restored twice.
 	Export(ctx context.Context, fn func(*Part) error) error
 	// Import merges a part: of two values for the same thing, the higher one stays. It is thus idempotent,
 	// and keeps what was counted after the export. No control plane may be running.

@@ -94,8 +94,11 @@ axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
     if (error instanceof AxiosError && error.response?.status === 401) {
       locked.value = true
     }
-    if (originIsUnlisted && error instanceof AxiosError && (error.code === AxiosError.ERR_NETWORK || writes && error.response?.status === 403)) {
-      originRefused.value = true
+    if (originIsUnlisted && error instanceof AxiosError) {
+      const writeForbidden = writes && error.response?.status === 403
+      if (error.code === AxiosError.ERR_NETWORK || writeForbidden) {
+        originRefused.value = true
+      }
     }
     if (writes && error instanceof AxiosError) {
       showFieldErrors(bodyOf(error))

@@ -59,7 +59,7 @@ export interface Traffic {
   nodes: TrafficGroup[]
   unmatched: number
   lost: number
-  /** The most requests that the service or route may have had besides those in `total`. */
+  /** An upper bound on the requests of the service or route that `total` lacks. */
   uncounted?: number
 }
 

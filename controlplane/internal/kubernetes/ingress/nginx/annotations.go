@@ -62,7 +62,7 @@ func Sources(ing *networkingv1.Ingress, target string) string {
 	return "annotation " + strings.Join(keys, " or ")
 }
 
-// annotationError is an error in the annotation of a name, which is without Prefix.
+// annotationError is an error in one annotation. Its name lacks Prefix.
 type annotationError struct {
 	error
 	name string
@@ -116,6 +116,7 @@ func newReader(v *graph.View, ing *networkingv1.Ingress) *reader {
 	return r
 }
 
+// text returns the value of an annotation, and marks it as read so that finish does not report it.
 func (r *reader) text(name string) string {
 	delete(r.unread, name)
 	return annotation(r.ing, name)

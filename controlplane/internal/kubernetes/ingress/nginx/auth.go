@@ -49,7 +49,7 @@ func (r *reader) access(s *Settings) {
 		return
 	}
 
-	if copied != nil { // a client that skips auth-url could forge them
+	if copied != nil { // a client that skips auth-url could forge these headers
 		s.Directives.location = slices.Concat([]directive{newDirective("more_clear_input_headers", copied...)}, s.Directives.location)
 	}
 

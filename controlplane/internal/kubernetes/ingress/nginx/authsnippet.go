@@ -115,7 +115,7 @@ func (r *reader) authSnippet(config schema.Object, addHeader func(annotation, na
 }
 
 // copyAuthHeaders makes forward-auth copy the headers that auth_request_set reads, which also removes those
-// that a client has forged. It passes cookies on by itself.
+// that a client has forged. Set-Cookie is left out, because forward-auth always passes it on.
 func (r *reader) copyAuthHeaders(list []directive) {
 	hasOwn := annotation(r.ing, "auth-url") != ""
 	for i, d := range list {

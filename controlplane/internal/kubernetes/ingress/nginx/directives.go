@@ -50,7 +50,7 @@ func (r *reader) directives() *Directives {
 	r.connectionLimit(d)
 	r.errorPages(d)
 	r.buffers(d)
-	r.clientAuth() // only to check it: the host decides whose applies
+	r.clientAuth() // only validates; the auth-tls annotations that apply are chosen per host
 	return d
 }
 
@@ -128,7 +128,8 @@ func (d *Directives) serverDirectives(v *graph.View, p Placement, c constants) (
 		return nil, err
 	}
 	list = unauthenticated(list)
-	// If a data plane lacks the plugin, the store keeps a protection that it has and rejects a new one.
+	// If a data plane lacks the plugin, a snippet that responds is still kept, because it may restrict access. The
+	// store accepts it if it is stored already, and rejects it if it is new.
 	if v.Supports(directivesTerm) || s.Responds() {
 		return list, nil
 	}

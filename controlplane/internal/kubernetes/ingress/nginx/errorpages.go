@@ -76,7 +76,8 @@ func (r *reader) errorCodes() (codes []any) {
 	return codes
 }
 
-// ForDefaultBackend returns the directives of a location that DefaultBackend serves. They tell it why.
+// ForDefaultBackend returns the directives of a location that DefaultBackend serves. They add the headers
+// that describe the error.
 func (d *Directives) ForDefaultBackend(v *graph.View) *Directives {
 	if !v.Supports(directivesTerm) {
 		return d

@@ -16,7 +16,7 @@ import (
 // FirewallPlugin is the name of the plugin that runs ModSecurity's rules.
 const FirewallPlugin = "firewall"
 
-// The annotations and keys for ModSecurity. Only that for the Core Rule Set differs between the two.
+// The annotations and keys for ModSecurity. Only the Core Rule Set has different names as an annotation and as a key.
 const (
 	enableModSecurity   = "enable-modsecurity"
 	modSecuritySnippet  = "modsecurity-snippet"
@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	// keySource starts the source of a block that comes from the ConfigMap. The rest, like other sources, is a name.
+	// keySource prefixes the key's name in the Source of a block from the ConfigMap. Any other Source is an annotation's name.
 	keySource = "key "
 	// defaultBodySize is the default of the plugin's max_body_size.
 	defaultBodySize = 1 << 20

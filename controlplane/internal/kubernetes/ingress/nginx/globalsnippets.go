@@ -40,7 +40,7 @@ func (g *globalSnippets) config(v *graph.View, c constants, server, location []d
 	all := slices.Concat(g.http, server, location)
 	config := schema.Object{}
 	if hasDirective(all, laterDirectives...) {
-		config["http"] = []any{} // keeps it from data planes that would not understand
+		config["http"] = []any{} // the field keeps the config from data planes that lack these directives
 	}
 
 	http := g.usedBy(all)
@@ -126,8 +126,9 @@ func (r *reader) parseKey(key string) []directive {
 var protectiveDirective = regexp.MustCompile(`(?m)(?:^|[;{}])\s*["']?(deny|return|rewrite|internal|include|location|satisfy|auth_\w+|ssl_verify_client|` +
 	`\w*real_ip\w*|\w+_by_lua\w*|modsecurity\w*|\w+_set_header|more_\w+_input_headers)\b`)
 
-// refuseSnippet records a snippet that cannot run. One that the ConfigMap has had from the start is only
-// ignored, unless it protects: no earlier version could stand in, so every Ingress would stop.
+// refuseSnippet records a snippet that cannot run. If the ConfigMap has had the snippet from the start, there is no
+// valid version to fall back on, and refusing it would stop every Ingress. Such a snippet is only ignored, unless it
+// has a protective directive.
 func (r *reader) refuseSnippet(key string, err error) {
 	kept, found := keptData(r.v, r.v.Config().NginxConfigMap)
 	isEdit := found && strings.TrimSpace(kept[key]) != r.text(key)
@@ -171,8 +172,10 @@ func (r *reader) addSnippet(key string, list *[]directive, tree []directive) {
 	protects := protectiveDirective.MatchString(r.text(key))
 	err = r.checkDirectives(nil, r.globals.snippets.location, protects)
 	kept, _ := keptData(r.v, r.v.Config().NginxConfigMap)
-	inForce := protects && mayRestrict(added) && strings.TrimSpace(kept[key]) == r.text(key) // other kept snippets may be ignored
-	if err == nil || (inForce && errors.Is(err, errOldDataPlane)) {                          // an old node that joins must not stop the others
+	// A protective snippet that is already in force stays when an old data plane joins, because refusing it would
+	// stop the other data planes. Other kept snippets may be ignored.
+	inForce := protects && mayRestrict(added) && strings.TrimSpace(kept[key]) == r.text(key)
+	if err == nil || (inForce && errors.Is(err, errOldDataPlane)) {
 		return
 	}
 

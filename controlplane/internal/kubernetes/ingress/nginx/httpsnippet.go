@@ -100,7 +100,7 @@ func (r *reader) ownServer(block []directive) {
 }
 
 // takeRealIP turns the directives of nginx's realip module into the keys that do the same, and returns the
-// others. With the PROXY protocol no keys do, so they stay and are refused.
+// others. With the PROXY protocol there are no equivalent keys, so the directives stay and are refused.
 func (r *reader) takeRealIP(key string, tree []directive) (rest []directive) {
 	values := map[string][]string{}
 	for _, d := range tree {
@@ -130,7 +130,7 @@ func (r *reader) takeRealIP(key string, tree []directive) (rest []directive) {
 
 	header = cmp.Or(header, annotation(r.ing, "forwarded-for-header"), "X-Forwarded-For")
 	if slices.Index(values["real_ip_recursive"], "off") == 0 && strings.EqualFold(header, "X-Forwarded-For") {
-		return tree // the keys search recursively, which would believe more of the list
+		return tree // the keys imply real_ip_recursive, which would trust more addresses of the header
 	}
 
 	r.override("enable-real-ip", "true")

@@ -130,8 +130,8 @@ func changedKeys(before, after map[string]string) string {
 	return strings.Join(slices.Compact(keys), ", ")
 }
 
-// withNewDenials adds to valid data what an invalid edit denies in addition. It takes nothing away, because
-// the invalid part may have been meant to replace it.
+// withNewDenials returns the valid data plus the restrictions that an invalid edit adds. It removes no
+// restriction, because the invalid part of the edit may have been meant to replace that restriction.
 func withNewDenials(v *graph.View, valid, edit map[string]string) map[string]string {
 	try := func(changes map[string]string) {
 		next := map[string]string{}

@@ -20,8 +20,8 @@ var (
 	errRollback     = errors.New("it would prevent a rollback; set kubernetes_allow_rollback = off")
 )
 
-// checkField returns why a field that release 0.4.0 lacks cannot be used. required means that this
-// release refused the input.
+// checkField returns why a field that release 0.4.0 lacks cannot be used. required skips the check for a
+// rollback; it is for input that 0.4.0 refused.
 func (r *reader) checkField(term string, required bool) error {
 	switch {
 	case !required && !r.v.Supports(NewFieldsTerm):

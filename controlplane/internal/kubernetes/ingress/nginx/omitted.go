@@ -99,7 +99,7 @@ func (s *snippet) unavailableVariable(text string) string {
 			continue
 		}
 		lacksValue := ops.Lookup(name) == nil && slices.Contains(ops.VariableNames(), name)
-		if moduleVariables.has(name) || (lacksValue && name != "proxy_host") { // that one is a constant
+		if moduleVariables.has(name) || (lacksValue && name != "proxy_host") { // constantsOf supplies $proxy_host
 			return "$" + name
 		}
 	}

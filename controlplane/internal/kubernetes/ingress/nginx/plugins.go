@@ -110,7 +110,7 @@ func (r *reader) cors() []graph.Entity {
 		methods = supported
 	}
 	if len(methods) == 0 {
-		methods = known[:6]
+		methods = known[:6] // the defaults: GET to OPTIONS
 	}
 	config["methods"] = kong.Array(methods)
 
@@ -120,7 +120,7 @@ func (r *reader) cors() []graph.Entity {
 	if r.v.Supports("plugins:cors.config.ingress_nginx") {
 		config["ingress_nginx"] = true
 	} else if origins[0] == "*" {
-		config["credentials"] = false // the plugin would allow them for every origin
+		config["credentials"] = false // the plugin would allow credentials for every origin
 	}
 	return []graph.Entity{plugin("cors", config)}
 }

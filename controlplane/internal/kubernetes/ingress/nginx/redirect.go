@@ -35,8 +35,8 @@ var prefixAndRest = regexp.MustCompile(`^((?:/[\w~-]+)*)(/|\(/\|\$\))\(\.\*\)\$?
 
 // rewriteAsRedirect returns the redirect filter for a rewrite-target that is an absolute URL, to which
 // nginx responds with 302. The filter has no regular expressions, so a group must amount to a prefix.
-// That prefix is case-sensitive, and the filter responds after authentication. rewriteWithVariables makes a directive of any other
-// absolute URL, which responds before authentication.
+// That prefix is case-sensitive, and the filter responds after authentication. For any other absolute URL,
+// rewriteWithVariables uses a directive, which responds before authentication.
 func rewriteAsRedirect(path, target string) (schema.Object, error) {
 	location := target
 	hasGroup := false

@@ -43,7 +43,7 @@ type Settings struct {
 	rewriteTarget, upstreamHost   string
 	// fields and filters apply to every route.
 	fields, filters schema.Object
-	// plugins apply to every route. Those for ACME challenges also get sourceRanges, and the others access.
+	// plugins apply to every route. Routes for ACME challenges also get sourceRanges; the other routes also get access.
 	plugins, sourceRanges, access []graph.Entity
 }
 
@@ -108,7 +108,8 @@ func (s *Settings) DropLogOnly(name string) bool {
 // those of other Ingresses.
 func UsesRegex(ing *networkingv1.Ingress, path string) bool {
 	target := annotation(ing, "rewrite-target")
-	return isTrue(annotation(ing, "use-regex")) || target != "" && target != path
+	rewrites := target != "" && target != path
+	return isTrue(annotation(ing, "use-regex")) || rewrites
 }
 
 // RedirectsWWW returns Settings.RedirectWWW without parsing the other annotations.
@@ -159,8 +160,9 @@ func (r *reader) redirect(s *Settings) {
 
 	location, keepPath := strings.CutSuffix(r.text(name), "$request_uri")
 	u, err := url.Parse(location)
+	isFixedURL := err == nil && u.Host != "" && !strings.Contains(location, "$")
 	switch {
-	case err != nil || u.Host == "" || strings.Contains(location, "$") || keepPath && u.RawQuery != "":
+	case !isFixedURL, keepPath && u.RawQuery != "":
 		r.refuse(name, "expected an absolute URL without variables, except for $request_uri at the end of its path")
 	case keepPath && strings.Trim(u.Path, "/") != "":
 		redirect := redirectTo(u, status)

@@ -51,7 +51,7 @@ func isImplied(d directive) bool {
 		return args == "1.1"
 	case "satisfy":
 		return args == "all"
-	case "location": // only directives that are left out lead to a named one
+	case "location": // a named location is unreachable, because the directives that lead to it are left out
 		return strings.HasPrefix(args, "@")
 	case "proxy_pass_request_headers":
 		return args == "on"
@@ -85,7 +85,7 @@ func newSnippet(tree []directive, sendsCountry bool) (s snippet, err error) {
 	s.sendsCountry = sendsCountry
 	tree = s.sift(tree, 0)
 	s.directives, err = nginxconf.Flatten(tree)
-	if hasDirective(s.directives, "route_pass") { // the plugin's own
+	if hasDirective(s.directives, "route_pass") { // only routePass may generate this directive
 		return s, errors.New("directive route_pass: is not supported")
 	}
 	return s, err

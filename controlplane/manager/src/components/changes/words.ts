@@ -1,4 +1,4 @@
-// Describes changes in words. They come from the kind, name and references alone, so a new kind needs no entry.
+// Describes changes in words. The words come from the kind, name and references alone, so a new kind needs no entry.
 import { plural } from '@/format'
 import type { EntityChange, Reference } from './changes'
 
@@ -14,7 +14,7 @@ const nounOf = (kind: string): string => nouns[kind] ?? kind
 const nameOf = ({ name, id }: Reference | EntityChange) => name ?? id.slice(0, 8)
 const named = (entity: Reference | EntityChange) => `${nounOf(entity.kind)} ${nameOf(entity)}`
 
-/** What an entity belongs to. It only uses a client certificate. */
+/** The entities that the changed entity belongs to. A client certificate is only used, so it is not an owner. */
 const ownersOf = (change: EntityChange) => (change.references ?? []).filter(({ field }) => field !== 'client_certificate')
 
 /** Such as "plugin cors of route api". */

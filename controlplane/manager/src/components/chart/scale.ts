@@ -13,7 +13,9 @@ export function roundUp(n: number): number {
 /** Evenly spaced axis ticks from 0 to a round number that is at least most. */
 export function ticks(most: number): number[] {
   const top = roundUp(most)
-  const n = [4, 5].find((parts) => Number.isInteger(Number((top / parts / 10 ** Math.floor(Math.log10(top) - 1)).toPrecision(6)))) ?? 4
+  // Prefer the number of parts whose step is a whole multiple of the unit of top's second digit.
+  const unit = 10 ** Math.floor(Math.log10(top) - 1)
+  const n = [4, 5].find((parts) => Number.isInteger(Number((top / parts / unit).toPrecision(6)))) ?? 4
   return Array.from({ length: n + 1 }, (_, i) => top * i / n)
 }
 

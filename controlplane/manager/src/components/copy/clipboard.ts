@@ -19,7 +19,7 @@ export async function copy(value: unknown): Promise<boolean> {
   }
 }
 
-/** Works without the Clipboard API, which needs HTTPS or localhost. It takes no focus, which a dialog would take back. */
+/** Works without the Clipboard API, which needs HTTPS or localhost. It does not move the focus, because a dialog would take the focus back. */
 function copyByEvent(text: string): boolean {
   let written = false
   const write = (event: ClipboardEvent) => {

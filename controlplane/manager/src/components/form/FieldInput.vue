@@ -24,7 +24,8 @@ const form = useForm()
 const id = useId()
 
 const nested = computed(() => !!recordIn(props.field))
-const several = computed(() => nested.value || isList(props.field) && props.path !== 'tags' || props.field.type === 'map')
+const listOtherThanTags = computed(() => isList(props.field) && props.path !== 'tags')
+const several = computed(() => nested.value || listOtherThanTags.value || props.field.type === 'map')
 const checkbox = computed(() => props.field.type === 'boolean' && typeof props.field.default === 'boolean')
 const wide = computed(() =>
   nested.value || props.multiline || ['map', 'json', 'any'].includes(props.field.type ?? '') || (props.field.elements?.one_of?.length ?? 0) > 4)

@@ -61,7 +61,8 @@ const unresolved = computed(() => props.value instanceof Unresolved ? props.valu
 function leave() {
   const text = query.value?.trim()
   const named = items.value.find((item) => [item.id, titleOf(item)].includes(text ?? ''))
-  if (named || !text && unresolved.value && query.value !== undefined) {
+  const cleared = query.value !== undefined && !text
+  if (named || (cleared && unresolved.value)) {
     pick(named)
   } else if (text) {
     emit('change', new Unresolved(text))

@@ -1,5 +1,5 @@
-// Puts the Admin API's messages at the inputs that the user typed in. It names the fields that it stores, such as a
-// service's host, and not those that it derives them from, such as the URL.
+// Puts the Admin API's messages at the inputs that the user typed in. The Admin API names the stored fields, such as
+// a service's host, and not the input that they are derived from, such as the URL.
 import { memberOf, membersOf, type Field, type Values } from '@/api/schemas'
 import { fieldAt, labelOf } from './layout'
 import { isSet, valueAt } from './values'

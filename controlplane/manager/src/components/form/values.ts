@@ -99,8 +99,11 @@ export function same(field: Field, a: unknown, b: unknown): boolean {
 
 /** Whether a field has a value other than its default. Generated values do not count. */
 export function isSet(field: Field, value: unknown): boolean {
-  if (field.pinned || field.type !== 'record') {
-    return field.pinned || !field.auto && !same(field, value, undefined)
+  if (field.pinned) {
+    return true
+  }
+  if (field.type !== 'record') {
+    return !field.auto && !same(field, value, undefined)
   }
   return membersOf(field).some(([name, member]) => isSet(member, (value as Values | undefined)?.[name]))
 }

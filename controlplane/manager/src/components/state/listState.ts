@@ -1,4 +1,4 @@
-// The health, requests and errors of a page of services, routes or upstreams. It takes two requests, however long the page.
+// The health, requests and errors of a page of services, routes or upstreams. Loading them takes two API calls, however long the page is.
 import { computed, h, watch, type Ref, type VNodeChild } from 'vue'
 import { RouterLink } from 'vue-router'
 import { errorShare, traffic, type Stats } from '@/api/fleet'

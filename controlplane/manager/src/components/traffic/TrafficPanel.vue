@@ -14,7 +14,7 @@ const props = defineProps<{
 
 const height = props.compact ? 110 : undefined
 const uncounted = computed(() => props.traffic?.uncounted ?? 0)
-// Zero requests are unknown, not none, while some are uncounted.
+// While some requests are uncounted, a total of zero means unknown, not none.
 const total = computed(() => uncounted.value && !props.traffic?.total.requests ? undefined : props.traffic?.total)
 const refused = computed(() => total.value?.requests ? total.value.statuses['4xx'] / total.value.requests : 0)
 

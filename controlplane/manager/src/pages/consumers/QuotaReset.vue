@@ -18,7 +18,7 @@ async function reset() {
   } catch (failure) {
     failed(messageOf(failure))
   }
-  emit('reset') // after a timeout, the reset is stored too
+  emit('reset') // also after a failure: a reset that timed out is still stored
 }
 </script>
 

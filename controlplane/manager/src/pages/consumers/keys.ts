@@ -12,7 +12,7 @@ const margin = 10
 
 /**
  * Creates a key that expires no later than the old one, and then makes the old one expire within grace seconds. The new
- * key comes first and goes to show at once, so that a failure never leaves the consumer without one.
+ * key is created first and passed to show() at once, so that a failure never leaves the consumer without a key.
  */
 export async function rotate(collection: string, id: string, grace: number, show: (key: string) => void): Promise<void> {
   const old = await adminAPI.get<Key>(`${collection}/${id}`)
@@ -20,7 +20,8 @@ export async function rotate(collection: string, id: string, grace: number, show
   if (ttl !== null && ttl <= 0) { // a ttl of 0 means never
     throw new Error('The key is about to expire, and so would its replacement. Create a new key instead.')
   }
-  show((await adminAPI.post<{ key: string }>(collection, { tags: old.tags, ttl })).key)
+  const created = await adminAPI.post<{ key: string }>(collection, { tags: old.tags, ttl })
+  show(created.key)
   if (ttl !== null && ttl <= grace) {
     return
   }

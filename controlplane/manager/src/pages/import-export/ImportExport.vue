@@ -109,7 +109,8 @@ async function loadPreview() {
   preview.value = await send(true)
 }
 async function apply() {
-  if (await send(false)) {
+  const imported = await send(false)
+  if (imported) {
     done('The configuration was imported.')
     preview.value = undefined
     text.value = ''

@@ -46,7 +46,10 @@ const Picker = () => h(PartialPicker, {
 
 const withPartials = computed(() => {
   const { schema: whole, slot } = data.value ?? {}
-  if (!whole || !slot || !slot.partials.length && !isLinked.value) {
+  if (!whole || !slot) {
+    return whole
+  }
+  if (!slot.partials.length && !isLinked.value) {
     return whole
   }
   const own = isLinked.value ? slot.supplied.reduce((rest, path) => withField(rest, path, () => undefined), whole) : whole

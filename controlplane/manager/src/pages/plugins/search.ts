@@ -8,7 +8,7 @@ const metadata: Record<string, { name: string } | undefined> = PLUGIN_GROUP_AND_
 /** The name that lists show, such as "Key Authentication" for key-auth. */
 export const titleOf = (name: string): string => metadata[name]?.name ?? name
 
-/** What users look for under other words. Other pages call a limiter's limits quotas. */
+/** Other words that users search for a plugin by. "quotas" is listed because other pages call a limiter's limits quotas. */
 const synonyms: Array<[plugins: RegExp, words: string]> = [
   [/rate-?limiting|service-protection/, 'rate limits limiters quotas'],
   [/^acme$/, 'automatic https tls ssl wildcard certificates letsencrypt'],

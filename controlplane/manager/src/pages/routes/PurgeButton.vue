@@ -1,5 +1,5 @@
 <script setup lang="ts">
-// Purges a route's responses from both cache plugins. One that no longer runs for the route may still hold some.
+// Purges a route's responses from both cache plugins. A plugin that no longer runs for the route may still hold its responses.
 import { ref } from 'vue'
 import { adminAPI, messageOf } from '@/api/client'
 import { isPermitted } from '@/api/rights'

@@ -37,7 +37,7 @@ const month = computed({
 const search = ref('')
 const searched = refDebounced(search, 250)
 const quotaColumn = 'Quota used now'
-/** The values of sort_by. A class of statuses is its own. */
+/** The value of sort_by for each column. A status class, such as 4xx, is sorted by its own name. */
 const orders: Record<string, string> = { Consumer: 'name', [quotaColumn]: 'quota', Requests: 'requests' }
 const sorting: Sorting = reactive({
   column: 'Requests',

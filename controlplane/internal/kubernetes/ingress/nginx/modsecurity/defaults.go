@@ -48,7 +48,7 @@ func (t *translation) addDefault(s statement) error {
 }
 
 // addSetupDefaults applies the SecDefaultAction of crs-setup.conf, which the plugin's copy of that file lacks.
-// A later one needs nothing of it, because it equals the plugin's own default.
+// It only extends earlier SecDefaultActions. Later ones do not need its actions, which equal the plugin's default.
 func (t *translation) addSetupDefaults() {
 	for _, phase := range []string{"1", "2"} {
 		if d := t.defaults[phase]; d != nil {

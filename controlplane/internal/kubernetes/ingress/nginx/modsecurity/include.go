@@ -55,8 +55,8 @@ func unknownFile(s statement, file string) error {
 	return s.Errorf("cannot include %q: expected %s or a file of the Core Rule Set; put other rules in the snippet", file, recommendedFile)
 }
 
-// includeOnce leaves out a second Include of a file. ingress-nginx's manual has a snippet that includes the Core Rule
-// Set replace enable-owasp-core-rules.
+// includeOnce leaves out a second Include of a file. According to ingress-nginx's manual, a snippet that includes the
+// Core Rule Set replaces enable-owasp-core-rules.
 func (t *translation) includeOnce(s statement, file string) {
 	if t.included[file] {
 		return

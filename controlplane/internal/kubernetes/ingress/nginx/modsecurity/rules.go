@@ -66,9 +66,9 @@ func (t *translation) addRule(source string, chain []seclang.Directive) error {
 		t.omit(source, "rule "+id, noResponses)
 		return nil
 	case len(chain) > 1, len(first) == 0:
-	case selectsStockParser(first): // the plugin does that by itself
+	case selectsStockParser(first): // the plugin selects the parser by itself
 		return nil
-	case bodyErrorVariable.MatchString(chain[0].Args[0]) && hasAction(first, denyingActions...): // and this too
+	case bodyErrorVariable.MatchString(chain[0].Args[0]) && hasAction(first, denyingActions...): // the plugin refuses such bodies by itself
 		number, _ := strconv.Atoi(id) // a rule without an ID cannot be removed
 		t.bodyErrorRules = append(t.bodyErrorRules, number)
 		t.omitFlag(source, chain[0].Args[0])
