@@ -15,17 +15,28 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
+// firstTLSSliceLength lets wrk finish its handshakes before it is paused. An unfinished one would time out.
+const firstTLSSliceLength = time.Second
+
 // wrkLoad returns a load that runs a wrk script. One wrk process serves the whole round and is paused
 // between slices, which keeps its connections open.
 func (s *stack) wrkLoad(c testCase, script string, connections int) *load {
 	var wrk *process.Process
 	return &load{pid: s.measured[c.proxy].PID(), length: sliceLength, send: func(ctx context.Context, last bool) (_ int64, err error) {
+		length := sliceLength
 		if wrk == nil {
 			if wrk, err = s.startWrk(ctx, s.url(c)+c.path, script, connections); err != nil {
 				return 0, err
 			}
+			if c.tls {
+				length = firstTLSSliceLength
+			}
 		}
-		if err := errors.Join(wrk.Signal(syscall.SIGCONT), sleep(ctx, sliceLength)); err != nil {
+
+		if err := wrk.Signal(syscall.SIGCONT); err != nil {
+			return 0, err
+		}
+		if err := sleep(ctx, length); err != nil {
 			return 0, err
 		}
 		if !last {
