@@ -92,7 +92,7 @@ type trial struct {
 	client *rowClient
 }
 
-// startNode starts Sluice, and waits until it is idle after one request without credentials has got the given status.
+// startNode starts Sluice, waits until a request without credentials gets the given status, and then until Sluice is idle.
 func (t *trial) startNode(ctx context.Context, config string, status int) error {
 	t.client = t.newRowClient(testCase{proxy: sluice, shape: hostOnly})
 	t.closers = append(t.closers, t.client.disconnect)

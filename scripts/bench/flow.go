@@ -53,7 +53,7 @@ func (s *stack) measureFlows(ctx context.Context, list []flow, rounds int, durat
 		return nil, err
 	}
 
-	// Under root, nginx's workers are another user, who must reach their temporary files.
+	// When nginx is started as root, its workers run as another user and need access to their temporary files.
 	if err := errors.Join(os.Chmod(s.files, 0o711), os.Chmod(s.dir, 0o711)); err != nil {
 		return nil, err
 	}

@@ -45,7 +45,10 @@ func serveBackend(w http.ResponseWriter, r *http.Request) {
 		defer func() { _ = c.CloseNow() }()
 		for {
 			kind, b, err := c.Read(r.Context())
-			if err != nil || c.Write(r.Context(), kind, b) != nil {
+			if err != nil {
+				return
+			}
+			if err := c.Write(r.Context(), kind, b); err != nil {
 				return
 			}
 		}

@@ -21,8 +21,9 @@ type instructionRow struct {
 	PerRequest []float64 `json:"instructions_per_request"`
 }
 
-// callgrindCommand returns what precedes a data plane's command. Valgrind runs one thread at a time, so
-// with several Go's scheduler would spin. Callgrind cannot follow the signals that preempt goroutines.
+// callgrindCommand returns the command prefix that runs a data plane under Callgrind. GOMAXPROCS is 1 because
+// Valgrind runs one thread at a time, so Go's scheduler would spin with more. Asynchronous preemption is off because
+// Callgrind cannot follow its signals.
 func (s *stack) callgrindCommand() []string {
 	return []string{
 		"env", "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1",

@@ -78,7 +78,8 @@ func (r *rowClient) warmUp(ctx context.Context) error {
 
 	// Send each token and request each route once: the first request verifies the signature and looks up
 	// the route's metrics.
-	for r.sent.Store(0); !c.reconnect && r.sent.Load() < int64(max(c.distinctRequests(), c.routes)); {
+	r.sent.Store(0)
+	for !c.reconnect && r.sent.Load() < int64(max(c.distinctRequests(), c.routes)) {
 		if _, err := r.run(ctx, 0, 50*time.Millisecond); err != nil {
 			return err
 		}

@@ -79,7 +79,7 @@ func (s *stack) startLDAP(ctx context.Context, delay time.Duration) (closeAll fu
 
 					time.Sleep(delay)
 					response := byte(0x61) // BindResponse
-					if b[5] == 0x63 {
+					if b[5] == 0x63 {      // SearchRequest
 						response = 0x65 // SearchResultDone
 					}
 					// The fifth byte is the message ID, which the response echoes.

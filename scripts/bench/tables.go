@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The tables that only some flags affect. The first two share the proxies of the test cases, and those of
+// Names of tables. The requests and syscalls tables share the proxies of the test cases. The tables in
 // optionalTables run only on request.
 const (
 	requestsTable     = "requests"

@@ -20,7 +20,7 @@ type tailRow struct {
 	Rate float64   `json:"requests_per_second"`
 	P50  []float64 `json:"p50_us"`
 	P99  []float64 `json:"p99_us"`
-	// Proxy and ControlPlane are their CPU time per request.
+	// Proxy and ControlPlane are the CPU time of each process per request.
 	Proxy        []float64 `json:"cpu_us_per_request"`
 	ControlPlane []float64 `json:"control_plane_cpu_us_per_request"`
 
@@ -63,8 +63,9 @@ func haproxyBeside(base testCase) testCase {
 	return testCase{id: strings.Replace(base.id, "nginx", "haproxy", 1), proxy: haproxy, shape: base.shape, keys: base.keys}
 }
 
-// compareTails loads the cases in turn, by default at a sixth of the capacity of the first. At a third, the
-// rows with plugins would nearly saturate their core, and measure its queue. startRows has used each key once.
+// compareTails loads the cases in turn. The default rate is a sixth of the first case's capacity, because at a third
+// the rows with plugins would nearly saturate their core, and the latency would be queueing time. startRows warms
+// up each key beforehand.
 func (s *stack) compareTails(ctx context.Context, cases []testCase, o options) ([]*tailRow, error) {
 	clients, err := s.startRows(ctx, cases, o)
 	if err != nil {

@@ -243,13 +243,13 @@ func (m *valueMap) value(x *pdk.Exchange) (string, bool) {
 	}
 
 	for _, p := range m.patterns {
-		switch {
-		case source == "" || !p.MatchString(source): // nginx does not match regular expressions against an empty string
-		case p.captures:
-			return p.result.expand(x, p.FindStringSubmatch(source)...), true
-		default:
-			return p.result.expand(x), true
+		if source == "" || !p.MatchString(source) { // nginx does not match regular expressions against an empty string
+			continue
 		}
+		if p.captures {
+			return p.result.expand(x, p.FindStringSubmatch(source)...), true
+		}
+		return p.result.expand(x), true
 	}
 	return m.fallback.expand(x), true
 }

@@ -120,12 +120,17 @@ func (p *parser) parseNumberedReference(offset int) (*node, error) {
 	braced := p.accept("{")
 	back := p.accept("-")
 	n, ok := p.parseNumber()
-	switch {
-	case !ok && braced && !back:
+	if !ok && braced && !back {
 		return p.referenceByName("}", offset)
-	case !ok || braced && !p.accept("}"):
+	}
+	if ok && braced {
+		ok = p.accept("}")
+	}
+	if !ok {
 		return nil, p.fail(`a numbered reference must not be zero`)
-	case back:
+	}
+
+	if back {
 		n = len(p.names) - n
 	}
 	return p.addReference(&node{op: opBackReference, n: n, fold: p.flags.fold, offset: offset}), nil

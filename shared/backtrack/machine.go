@@ -183,7 +183,8 @@ func (m *machine) run(pc, at int) (end int, ok bool) {
 			at = nextAt
 			continue
 		}
-		if pc, at, matched = m.backtrack(base); !matched {
+		pc, at, matched = m.backtrack(base)
+		if !matched {
 			return 0, false
 		}
 	}
@@ -356,8 +357,14 @@ func (m *machine) matchFolded(at int, text string) (int, bool) {
 		}
 		text = text[size:]
 		r, n := m.charAt(at)
-		if n == 0 || r != want && (m.re.bytes && r >= utf8.RuneSelf || !equalFold(r, want)) {
+		if n == 0 {
 			return at, false
+		}
+		if r != want {
+			caseless := m.re.bytes && r >= utf8.RuneSelf // bytes outside ASCII have no case
+			if caseless || !equalFold(r, want) {
+				return at, false
+			}
 		}
 		at += n
 	}

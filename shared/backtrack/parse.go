@@ -303,7 +303,9 @@ func (p *parser) applyQuantifier(n *node) (*node, error) {
 		}
 		if n.op == opAssert || n.op == opLookaround || n.op == opKeep {
 			// Repeating an assertion has no further effect.
-			r.maxCount = min(max(r.maxCount, -r.maxCount), 1)
+			if r.maxCount != 0 {
+				r.maxCount = 1
+			}
 			r.minCount = min(r.minCount, 1)
 		}
 		n = r
@@ -333,7 +335,11 @@ func (p *parser) parseQuantifier() (least, most int, ok bool, err error) {
 		}
 	}
 
-	if !digits || !p.accept("}") {
+	closed := false
+	if digits {
+		closed = p.accept("}")
+	}
+	if !closed {
 		p.pos = start // a brace that starts no quantifier is a literal
 		return 0, 0, false, nil
 	}
@@ -391,8 +397,12 @@ func (p *parser) parseGroup() (*node, error) {
 		return nil, p.fail("recursion, callouts and branch resets are not supported")
 	}
 
-	if p.hasMoreInput() && (p.text[p.pos] >= '0' && p.text[p.pos] <= '9' || p.text[p.pos] == '+') {
-		return nil, p.fail("recursion, callouts and branch resets are not supported")
+	if p.hasMoreInput() {
+		c := p.text[p.pos]
+		isDigit := c >= '0' && c <= '9'
+		if isDigit || c == '+' { // recursion, as in (?1) and (?+1)
+			return nil, p.fail("recursion, callouts and branch resets are not supported")
+		}
 	}
 	return p.parseInlineFlags()
 }

@@ -84,7 +84,8 @@ func (s *Searcher) Search(subject string, from int) (offsets []int, steps int, e
 	if from > len(subject) {
 		return nil, 0, nil
 	}
-	if s.linear != nil && !(s.finalNewlineMatters && strings.HasSuffix(subject, "\n")) {
+	fallbackIsWrong := s.finalNewlineMatters && strings.HasSuffix(subject, "\n")
+	if s.linear != nil && !fallbackIsWrong {
 		if offsets, steps, err = s.backtrack(subject, from, stepsBeforeFallback); err == nil {
 			return offsets, steps, nil
 		}
@@ -106,7 +107,7 @@ func (s *Searcher) backtrack(subject string, from, limit int) (offsets []int, st
 	} else if s.re.anchored || err != nil {
 		end = from
 	}
-	return offsets, m.steps + (end-from)/16, err // nextStart takes no steps
+	return offsets, m.steps + (end-from)/16, err // add the cost of the text that nextStart skipped, which m.steps omits
 }
 
 func (s *Searcher) searchLinear(subject string, from int) (offsets []int, read int, ok bool) {

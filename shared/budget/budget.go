@@ -157,7 +157,12 @@ func (b *Budget) Reserve(a *Account, o Owner, n int64) error {
 	}
 	w := b.enqueue(a, n)
 	b.mu.Unlock()
-	if w == nil || !b.awaitGrant(w) {
+
+	granted := false
+	if w != nil {
+		granted = b.awaitGrant(w)
+	}
+	if !granted {
 		b.lastRefusal.Store(new(time.Now()))
 		return ErrExhausted
 	}

@@ -16,5 +16,8 @@ func ConnectionOwner(client netip.Addr) Owner {
 func (b *Budget) ReserveSpare(a *Account, o Owner, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.stats.Used+n <= b.ceiling/2 && b.tryCharge(a, o, n)
+	if b.stats.Used+n > b.ceiling/2 {
+		return false
+	}
+	return b.tryCharge(a, o, n)
 }

@@ -94,7 +94,9 @@ func Rehearse(s *settings.Settings, log hclog.Logger, open func(*settings.Settin
 		before := len(reset)
 
 		for _, k := range settings.Keys(s.Plane()) {
-			if k.Name != pair && k.Name != pair+"_key" || !s.IsSet(k.Name) || k.Kind == settings.Listeners || k.Name == "prefix" {
+			inPair := k.Name == pair || k.Name == pair+"_key"
+			resettable := k.Kind != settings.Listeners && k.Name != "prefix"
+			if !inPair || !resettable || !s.IsSet(k.Name) {
 				continue
 			}
 			s = s.Without(k.Name)
@@ -148,6 +150,21 @@ func checkWritable(path string) error {
 	}
 }
 
+// listenersConflict reports whether two listeners cannot both be bound.
+func listenersConflict(a, b settings.Listener) bool {
+	bothReusePort := a.ReusePort && b.ReusePort
+	if bothReusePort || a.Family() != b.Family() {
+		return false
+	}
+	if a.Network == "unix" && a.Address == b.Address {
+		return true
+	}
+	if a.Port == 0 || a.Port != b.Port {
+		return false
+	}
+	return a.IP == b.IP || net.ParseIP(a.IP).IsUnspecified() || net.ParseIP(b.IP).IsUnspecified()
+}
+
 // checkAddressConflicts returns an error for each pair of listeners that cannot both be bound.
 func checkAddressConflicts(planes []*settings.Settings) (errs error) {
 	type named struct {
@@ -155,7 +172,6 @@ func checkAddressConflicts(planes []*settings.Settings) (errs error) {
 		setting string
 	}
 
-	wildcard := func(l settings.Listener) bool { return net.ParseIP(l.IP).IsUnspecified() }
 	var seen []named
 	for _, s := range planes {
 		for _, k := range settings.Keys(s.Plane()) {
@@ -166,8 +182,7 @@ func checkAddressConflicts(planes []*settings.Settings) (errs error) {
 
 			for _, l := range s.Listeners(k.Name) {
 				for _, other := range seen {
-					overlap := l.Port != 0 && l.Port == other.Port && (l.IP == other.IP || wildcard(l) || wildcard(other.Listener))
-					if l.Family() == other.Family() && (overlap || l.Network == "unix" && l.Address == other.Address) && !(l.ReusePort && other.ReusePort) {
+					if listenersConflict(l, other.Listener) {
 						errs = errors.Join(errs, fmt.Errorf("%s: %s is also an address of %s", k.Name, l.Address, other.setting))
 					}
 				}

@@ -136,7 +136,10 @@ func showSettings(_ context.Context, c *Invocation) error {
 	}
 
 	values = slices.DeleteFunc(values, func(v settings.Value) bool {
-		return len(c.Args) > 0 && !slices.Contains(c.Args, v.Name) || c.Bool("changed") && v.Source == "default"
+		if len(c.Args) > 0 && !slices.Contains(c.Args, v.Name) {
+			return true
+		}
+		return c.Bool("changed") && v.Source == "default"
 	})
 	if err := printLines(c.Stderr, Warnings(planes...)); err != nil {
 		return err

@@ -105,8 +105,8 @@ func (p *Program) nextWords(words []string) (next []string) {
 	return next
 }
 
-// flags returns the flags of the command in words. It adds all settings for a command that starts the gateway
-// or is about its settings, and for any other once none of its own flags begins with current.
+// flags returns the flags of the command in words. It also returns all settings if the command is start, if it
+// is in GroupSettings, or if none of the command's own flags begins with current.
 func (p *Program) flags(words []string, current string) []string {
 	c, _, err := p.find(words)
 	if err != nil {

@@ -31,7 +31,7 @@ const (
 // notifyStarter tells the command that detached this process, if any, that the listeners are open.
 func notifyStarter() {
 	if parent := os.Getppid(); os.Getenv(starterVariable) == strconv.Itoa(parent) {
-		_ = syscall.Kill(parent, startedSignal) // it has just exited
+		_ = syscall.Kill(parent, startedSignal) // an error means that the parent has just exited
 	}
 }
 
@@ -69,8 +69,8 @@ func openDetachedLog(prefix string) (*os.File, error) {
 	return logging.OpenFile(filepath.Join(dir, "error.log"), 0, 0o640)
 }
 
-// detachedCommand returns the process to start. It inherits only the outputs that a log is set to, because
-// whoever reads this command's output waits until they are closed. Its other output goes to log.
+// detachedCommand returns the process to start. The process inherits stdout or stderr only if a log is set to that
+// stream, because whoever reads this command's output waits until both are closed. All other output goes to log.
 func detachedCommand(args []string, planes []*settings.Settings, log *os.File) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -102,7 +102,7 @@ func detachedCommand(args []string, planes []*settings.Settings, log *os.File) (
 
 // logsTo reports whether a log goes to a standard stream, by its name or through a path such as /dev/stdout.
 func logsTo(planes []*settings.Settings, stream *os.File) bool {
-	streamInfo, _ := stream.Stat() // nil is the same as no file
+	streamInfo, _ := stream.Stat() // on an error, os.SameFile matches nothing
 	for _, s := range planes {
 		for _, k := range settings.Keys(s.Plane()) {
 			if k.Kind != settings.Log {
@@ -127,7 +127,7 @@ func (c *Invocation) startAndWait(ctx context.Context, cmd *exec.Cmd, listeners 
 		return err
 	}
 	exited := make(chan struct{})
-	go func() { // ends with either process
+	go func() { // ends when the child or this process exits
 		_ = cmd.Wait() // ProcessState has the result
 		close(exited)
 	}()
@@ -145,7 +145,7 @@ func (c *Invocation) startAndWait(ctx context.Context, cmd *exec.Cmd, listeners 
 				started = time.Now()
 			} else {
 				interrupted = true
-				_ = cmd.Process.Signal(received) // it has just exited
+				_ = cmd.Process.Signal(received) // an error means that the process has just exited
 			}
 		case <-poll.C:
 		}

@@ -42,7 +42,9 @@ func Health(ctx context.Context, status, other []settings.Listener, out io.Write
 	code, body, err := requestReadiness(ctx, status[0], http.MethodGet, nil)
 	// Treat a refusal by the listener's access rules as healthy. "kong health" does not use the status
 	// listener, so rules written for Kong may not allow this host.
-	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" || code == http.StatusForbidden {
+	opErr, ok := errors.AsType[*net.OpError](err)
+	isTLSAlert := ok && opErr.Op == "remote error"
+	if isTLSAlert || code == http.StatusForbidden {
 		_, err = fmt.Fprintf(out, "%s responds; readiness is unknown because its access rules refuse this client\n", status[0].Address)
 		return err
 	}

@@ -58,9 +58,9 @@ func saveHealthTarget(planes []*settings.Settings) error {
 }
 
 // CheckHealth implements the command "health" for the settings of the control plane, the data plane or
-// both, in that order. It calls Health with the listeners of the process that runs in the prefix. It uses
-// those in the settings if --status_listen is given or the process has not saved its own, or if no process
-// runs there. But it does not guess the default status_listen for a --prefix without a process.
+// both, in that order. It calls Health with the listeners that the process in the prefix has saved. It uses the
+// listeners in the settings instead if --status_listen is given, if none were saved, or if no process runs there.
+// If --prefix names a directory without a process, it fails rather than try the default status_listen.
 func (c *Invocation) CheckHealth(ctx context.Context, planes ...*settings.Settings) error {
 	s := planes[len(planes)-1]
 	t := healthTargetOf(planes)
@@ -70,7 +70,8 @@ func (c *Invocation) CheckHealth(ctx context.Context, planes ...*settings.Settin
 			locks = append(locks, dataPlaneLock) // the same binary with role = data_plane
 		}
 		prefix := planes[0].Path("prefix")
-		if running := t.loadFrom(prefix, locks); !running && isSetByFlag(s, "prefix") && !s.IsSet("status_listen") && !isReadOnly(prefix) {
+		running := t.loadFrom(prefix, locks)
+		if !running && isSetByFlag(s, "prefix") && !s.IsSet("status_listen") && !isReadOnly(prefix) {
 			return fmt.Errorf("health: %s %w with the prefix %s", c.Name, lifecycle.ErrNotRunning, prefix)
 		}
 	}

@@ -71,8 +71,8 @@ func prepareCommand() Command {
 // isMainProcess reports whether a container or a systemd unit would end with this process.
 func isMainProcess() bool { return os.Getpid() == 1 || os.Getenv(sdnotify.Socket) != "" }
 
-// stopIfRunning only prints an error, because a process that has cut off requests must still be replaced.
-// One that keeps running makes the start fail.
+// stopIfRunning stops the target process. It only prints errors, because a process that has cut off requests must
+// still be replaced. If the process keeps running, the following start fails.
 func (c *Invocation) stopIfRunning(ctx context.Context, t target) {
 	defaults := flag.NewFlagSet("quit", flag.ContinueOnError)
 	QuitFlags(defaults)

@@ -178,7 +178,7 @@ func (t target) reload(ctx context.Context, sources settings.Options, out io.Wri
 		case err != nil || json.Unmarshal(text, &result) != nil: // not written yet
 		case !result.Done: // this reload, or an earlier one, is still running: keep waiting
 			deadline = time.Now().Add(confirmTimeout)
-		case result.Began.Before(sent):
+		case result.Began.Before(sent): // the result of an earlier reload
 		default:
 			result.Errors = append(result.Errors, errorLines(result.checkCommandSettings(sources))...)
 			return result.report(out, t.name)
@@ -188,8 +188,8 @@ func (t target) reload(ctx context.Context, sources settings.Options, out io.Wri
 	return fmt.Errorf("reload: %s did not report a result; see its log (it may be an older version, or unable to write to %s)", t.name, t.prefix)
 }
 
-// checkCommandSettings returns an error if the command has other settings than the process. Kong applies
-// those, but a process of Sluice reads only the sources that it was started with.
+// checkCommandSettings returns an error if the command's settings differ from the process's. Kong applies the
+// command's settings, but a Sluice process reads only the sources that it was started with.
 func (r reloadResult) checkCommandSettings(sources settings.Options) error {
 	if r.Settings == nil {
 		return nil

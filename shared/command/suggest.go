@@ -82,8 +82,8 @@ func misplacedFlag(err error, commandFlags []string) string {
 	return ""
 }
 
-// explainFlagError turns an error of settings.Split into a usage error. It speaks of a setting only if
-// the flag resembles one, and none of the command's own.
+// explainFlagError turns an error of settings.Split into a usage error. The error mentions a setting only if the
+// unknown flag resembles a setting and none of the command's own flags.
 func (c *Command) explainFlagError(err error) error {
 	const shortName = 4 // a name of up to this length is near some setting by chance
 	var errs []error

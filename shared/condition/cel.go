@@ -171,7 +171,7 @@ func (p *celProgram) eval(in *input) (bool, error) {
 	switch {
 	case in.limitErr != nil:
 		return false, fmt.Errorf("%w: %w", ErrLimit, in.limitErr)
-	case in.countryErr != nil: // with the fallback, a missing file would lift a denial
+	case in.countryErr != nil: // no fallback, or missing country data could let a denied request through
 		return false, in.countryErr
 	case p.fallback != nil:
 		return *p.fallback, nil

@@ -148,9 +148,11 @@ func (l *Limiter) AdmitFrom(client netip.Addr, evict func()) (*Slot, bool) {
 	for deadline := l.now() + maxWait; ; time.Sleep(pollInterval) {
 		now := l.now()
 		s.state.Store(encodeIdleState(now) | unused)
-		if added, retry := l.addSlot(s, now < deadline); added {
+		added, retry := l.addSlot(s, now < deadline)
+		if added {
 			return s, true
-		} else if !retry {
+		}
+		if !retry {
 			return nil, false
 		}
 	}

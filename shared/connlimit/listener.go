@@ -79,11 +79,18 @@ func ConnState(nc net.Conn, state http.ConnState) {
 		nc = secure.NetConn()
 	}
 	c, ok := nc.(*conn)
-	switch {
-	case !ok:
-	case state == http.StateActive && !c.active.Swap(true):
-		c.slot.Begin()
-	case state == http.StateIdle && c.active.Swap(false):
-		c.slot.End()
+	if !ok {
+		return
+	}
+
+	if state == http.StateActive {
+		if wasActive := c.active.Swap(true); !wasActive {
+			c.slot.Begin()
+		}
+	}
+	if state == http.StateIdle {
+		if wasActive := c.active.Swap(false); wasActive {
+			c.slot.End()
+		}
 	}
 }

@@ -56,23 +56,29 @@ func (s *Slot) Begin() bool {
 	}
 
 	for {
-		switch state := s.state.Load(); {
-		case state > evicted:
+		state := s.state.Load()
+		if state > evicted { // idle
 			if s.state.CompareAndSwap(state, -1) {
 				return true
 			}
-		case state >= released:
+			continue
+		}
+		if state >= released { // released or evicted
 			return false
-		case s.l.streams.Add(1) > int64(s.l.o.Streams):
+		}
+
+		// A request is already in flight, so this one counts toward Options.Streams.
+		streams := s.l.streams.Add(1)
+		if streams > int64(s.l.o.Streams) {
 			s.l.streams.Add(-1)
 			s.l.streamsRefused.Add(1)
 			return false
-		case s.state.CompareAndSwap(state, state-1):
+		}
+		if s.state.CompareAndSwap(state, state-1) {
 			s.l.noteStreamPeak()
 			return true
-		default:
-			s.l.streams.Add(-1)
 		}
+		s.l.streams.Add(-1)
 	}
 }
 
@@ -86,9 +92,11 @@ func (s *Slot) End() {
 			if s.state.CompareAndSwap(state, encodeIdleState(s.l.now())) {
 				return
 			}
-		case s.state.CompareAndSwap(state, state+1):
-			s.l.streams.Add(-1)
-			return
+		default:
+			if s.state.CompareAndSwap(state, state+1) {
+				s.l.streams.Add(-1)
+				return
+			}
 		}
 	}
 }

@@ -76,7 +76,10 @@ func (l *Limiter) evictStalledLocked(newcomer netip.Addr) *Slot {
 	for len(found.slots) > 0 && found.client != newcomer && l.closing < l.maxClosing() {
 		s := found.slots[0]
 		found.slots = found.slots[1:]
-		if s.isStalled(now) && s.state.CompareAndSwap(-1, evicted) {
+		if !s.isStalled(now) {
+			continue
+		}
+		if s.state.CompareAndSwap(-1, evicted) {
 			l.removeLocked(s)
 			l.closing++
 			l.evicted++
@@ -86,8 +89,8 @@ func (l *Limiter) evictStalledLocked(newcomer netip.Addr) *Slot {
 	return nil
 }
 
-// scanStalledLocked finds the client with most connections by the Boyer-Moore majority vote, and lists
-// as many of its stalled ones as it has beyond half.
+// scanStalledLocked finds the client with most connections by the Boyer-Moore majority vote, and lists its stalled
+// connections. The list is limited to the number by which that client exceeds half of all connections.
 func (l *Limiter) scanStalledLocked(now time.Duration) stalledSlots {
 	found := stalledSlots{nextScan: now + max(stallScanPause, 4*time.Duration(len(l.slots))*scanPause)}
 	votes := 0

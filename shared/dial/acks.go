@@ -17,7 +17,7 @@ const (
 	// maxAckTimeout is about when Linux gives up by itself.
 	maxAckTimeout = 15 * time.Minute
 	// checksPerTimeout is high enough that the kernel retransmits once more between a check and the timeout.
-	// It obeys a new timeout only from then on.
+	// The kernel applies a new TCP_USER_TIMEOUT only from the next retransmission on.
 	checksPerTimeout = 3
 )
 
@@ -32,12 +32,12 @@ type AckWatch struct {
 
 	mu       sync.Mutex
 	timer    *time.Timer
-	interval time.Duration // suits the shortest timeout so far
+	interval time.Duration // time between checks, derived from the shortest timeout so far
 	armed    bool          // the watch has set TCP_USER_TIMEOUT
 }
 
 // WatchAcks starts to watch a connection from Unwatched. A timeout of 0 means the kernel's.
-// It returns nil for other connections than TCP.
+// It returns nil if the connection is not TCP.
 func WatchAcks(conn net.Conn, timeout time.Duration) *AckWatch {
 	socket := socketOf(conn)
 	if socket == nil {

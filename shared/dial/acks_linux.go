@@ -7,7 +7,7 @@ import (
 )
 
 // isSilent reports whether the peer ignores retransmissions, or has ignored the probes of its closed window for
-// probeTime. The kernel cannot time those, because it counts from when the window closed.
+// probeTime. The kernel's timeout cannot be used for the probes, because it counts from when the window closed.
 func isSilent(fd uintptr, probeTime time.Duration) bool {
 	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// How long a request must have waited for the lack of an acknowledgment, or of a response, to mean anything.
+// A connection can count as silent only after a request has waited this long for an acknowledgment, or for a response.
 const (
 	minAckWait      = 50 * time.Millisecond
 	minResponseWait = time.Second
 )
 
-// httpPool closes the idle connections of a transport when a request has timed out on another. Whatever
-// silenced that one, such as a lost NAT entry, has probably silenced them too.
+// httpPool closes the idle connections of a transport when a request has timed out on a silent connection. Whatever
+// silenced that connection, such as a lost NAT entry, has probably silenced the idle ones too.
 //
 // It watches the connections rather than the requests, because callers expect a plain http.Transport.
 type httpPool struct {
@@ -79,8 +79,8 @@ func (c *httpConn) Close() error {
 	return c.Conn.Close()
 }
 
-// maybeSilent reports whether a request is waiting in vain. A busy server that is only slow acknowledges it,
-// and responds to others meanwhile.
+// maybeSilent reports whether the network may be dropping the packets of a waiting request. In contrast, a server
+// that is only slow acknowledges the request, and responds on other connections meanwhile.
 func (c *httpConn) maybeSilent() bool {
 	since := c.waitingSince.Load()
 	waited := time.Duration(c.pool.now() - since)

@@ -65,8 +65,8 @@ func NewKinds(o Options) *Kinds {
 	return k
 }
 
-// WithDisabled returns a copy of k that also has those of defs whose names it lacks, without their Admin API
-// collections. It describes a store that may hold the entities of disabled plugins.
+// WithDisabled returns a copy of k with the kinds in defs added, unless k already has their names. The added kinds get
+// no Admin API collections. The result describes a store that may hold the entities of disabled plugins.
 func (k *Kinds) WithDisabled(defs []*Def) *Kinds {
 	out := &Kinds{all: slices.Clone(k.all), byKind: maps.Clone(k.byKind), byAdmin: k.byAdmin, slots: k.slots}
 	for _, d := range defs {

@@ -134,7 +134,8 @@ func (s PartialSlot) copyPartialConfig(plugin *schema.Schema, in schema.Object, 
 
 		v, set := config[f.Name]
 		// Deprecated spellings, such as config.redis_host, are the same field.
-		inline := append(extractShorthandValues(&schema.Field{Fields: plugin.Fields}, in, append(s.pathParts(), f.Name)), values[f.Name])
+		inline := extractShorthandValues(&schema.Field{Fields: plugin.Fields}, in, append(s.pathParts(), f.Name))
+		inline = append(inline, values[f.Name])
 		if strict && slices.ContainsFunc(inline, func(given any) bool { return conflictsWithPartial(&f, given, v) }) {
 			return schema.Violate(s.Path+"."+f.Name, "is set by a partial: change the partial, or remove it from partials")
 		}
@@ -201,7 +202,8 @@ func (k *Kinds) appendConfigs(s PartialSlot, in, kept schema.Object, configs []s
 	}
 
 	list, ok := given.([]any)
-	if !ok && given != nil || len(list) > schema.MaxRecords {
+	wrongType := !ok && given != nil
+	if wrongType || len(list) > schema.MaxRecords {
 		return // Process refuses it
 	}
 

@@ -159,7 +159,9 @@ func (c *compiler) fail(e *Error) {
 // compileSequence builds a conjunction of disjunctions, because || binds tighter than &&.
 func (c *compiler) compileSequence(s *sequence) node {
 	var and, or []node
-	c.program.mixed = c.program.mixed || slices.Contains(s.ops, '&') && slices.Contains(s.ops, '|')
+	if slices.Contains(s.ops, '&') && slices.Contains(s.ops, '|') {
+		c.program.mixed = true
+	}
 	for i, t := range s.terms {
 		if i > 0 && s.ops[i-1] == '&' {
 			and = append(and, joinNodes(nodeOr, or))

@@ -136,7 +136,8 @@ func parseSegments(s string) (field, bool) {
 const maxSegment = 1 << 24
 
 func segmentNumber(s string) (int, bool) {
-	if s == "" || len(s) > 1 && s[0] == '0' || strings.Trim(s, "0123456789") != "" {
+	leadingZero := len(s) > 1 && s[0] == '0'
+	if s == "" || leadingZero || strings.Trim(s, "0123456789") != "" {
 		return 0, false
 	}
 	n, err := strconv.Atoi(s)

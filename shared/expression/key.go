@@ -129,7 +129,8 @@ func unionClauses(alternatives []node) []Clause {
 	return slices.Clone(unions[:min(most, maxUnions)])
 }
 
-// requiredLiterals holds with lower() too, because literals ignore case.
+// requiredLiterals returns the literals that a matching value must contain. The result is also valid with lower(),
+// because literals ignore case.
 func (p *predicate) requiredLiterals() []literal.Clause {
 	if p.field.typ != typeString {
 		return nil

@@ -182,7 +182,11 @@ func (p *predicate) matchHeader(q *Request, r *Result, b *backtrack.Budget) matc
 	name := p.field.header.In(q.Header)
 	all := multiValueOutcome{verdict: no}
 	for i := range fields {
-		if pdk.EqualFold(fields[i].Name, name) && all.add(p.matchString(q, fields[i].Value, r, b), p.any) {
+		if !pdk.EqualFold(fields[i].Name, name) {
+			continue
+		}
+		outcome := p.matchString(q, fields[i].Value, r, b)
+		if decided := all.add(outcome, p.any); decided {
 			break
 		}
 	}
@@ -192,7 +196,11 @@ func (p *predicate) matchHeader(q *Request, r *Result, b *backtrack.Budget) matc
 func (p *predicate) matchQuery(q *Request, r *Result, b *backtrack.Budget) matchOutcome {
 	all := multiValueOutcome{verdict: no}
 	for arg, rest, ok := pdk.NextArg(q.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
-		if pdk.EscapedEqual(arg.Name, p.field.name) && all.add(p.matchString(q, q.unescaped(arg.Value), r, b), p.any) {
+		if !pdk.EscapedEqual(arg.Name, p.field.name) {
+			continue
+		}
+		outcome := p.matchString(q, q.unescaped(arg.Value), r, b)
+		if decided := all.add(outcome, p.any); decided {
 			break
 		}
 	}

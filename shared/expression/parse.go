@@ -354,8 +354,10 @@ func (p *parser) parseIdentifier() (s span, ok bool) {
 // parameter. Kong has no such escapes.
 func (p *parser) acceptNameEscape(identifier string) bool {
 	rest := p.source[p.pos:]
-	if len(rest) < 3 || rest[0] != '%' || !isHexDigit(rest[1]) || !isHexDigit(rest[2]) ||
-		!strings.HasPrefix(identifier, "http.headers.") && !strings.HasPrefix(identifier, "http.queries.") {
+	if len(rest) < 3 || rest[0] != '%' || !isHexDigit(rest[1]) || !isHexDigit(rest[2]) {
+		return false
+	}
+	if !strings.HasPrefix(identifier, "http.headers.") && !strings.HasPrefix(identifier, "http.queries.") {
 		return false
 	}
 	p.pos += 3
@@ -436,7 +438,15 @@ func (p *parser) acceptIPv4() bool {
 }
 
 func (p *parser) acceptIPv6() bool {
-	if !p.accept(":") && !p.acceptRun(1, 4, isHexDigit) || !p.accept(":") {
+	// An address begins with "::", or with a group and a colon.
+	begun := p.accept(":")
+	if !begun {
+		begun = p.acceptRun(1, 4, isHexDigit)
+	}
+	if !begun {
+		return false
+	}
+	if !p.accept(":") {
 		return false
 	}
 	return p.acceptRun(0, len(p.source), func(c byte) bool { return isHexDigit(c) || c == ':' })

@@ -62,8 +62,12 @@ func (q *Request) Load(x *pdk.Exchange) {
 
 // entityName returns the value of one of conditionFields, "" when it is absent.
 func (q *Request) entityName(kind fieldKind) string {
-	switch x := q.Exchange; {
-	case x == nil:
+	x := q.Exchange
+	if x == nil {
+		return ""
+	}
+
+	switch {
 	case kind == fieldRouteName && x.Route != nil:
 		return x.Route.Name
 	case kind == fieldServiceName && x.Service != nil:

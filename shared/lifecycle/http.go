@@ -29,7 +29,7 @@ func HTTP(name string, s *http.Server, l net.Listener) Actor {
 			return nil
 		},
 		Interrupt: func(ctx context.Context) {
-			if s.Shutdown(ctx) != nil {
+			if err := s.Shutdown(ctx); err != nil {
 				ReportCut(ctx, int(active.Load()))
 				_ = s.Close()
 			}

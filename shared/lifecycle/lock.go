@@ -40,7 +40,8 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 
 	for end := time.Now().Add(lockTimeout); ; time.Sleep(lockRetry) {
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) || time.Now().After(end) {
+		retryable := errors.Is(err, syscall.EWOULDBLOCK) || errors.Is(err, syscall.EINTR)
+		if !retryable || time.Now().After(end) {
 			break
 		}
 	}

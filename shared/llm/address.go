@@ -49,6 +49,7 @@ func (c *Call) URL(path, region string) (*url.URL, error) {
 		return nil, err
 	}
 
+	hasNoPath := strings.TrimSuffix(address, "/") == host
 	switch name := c.Model.Provider; {
 	case name == "huggingface" && address != "":
 		address = strings.TrimRight(address, "/") + c.operation
@@ -61,7 +62,7 @@ func (c *Call) URL(path, region string) (*url.URL, error) {
 	case c.RouteType == Preserve && o.UpstreamPath == "":
 		address = host + path
 		query = ""
-	case address == "" || strings.TrimSuffix(address, "/") == host && c.appendsDefaultPath():
+	case address == "", hasNoPath && c.appendsDefaultPath():
 		operation, err := c.path()
 		if err != nil {
 			return nil, err
@@ -86,7 +87,8 @@ func (c *Call) URL(path, region string) (*url.URL, error) {
 // has no path. For compatibility, it is false for configs that Kong 3.9 accepts: Kong sends those
 // requests to "/".
 func (c *Call) appendsDefaultPath() bool {
-	return providers[c.Model.Provider].addedAfterKong39 || c.operation != "" || c.RouteType != Chat && c.RouteType != Completions && c.RouteType != Preserve
+	isKong39RouteType := c.RouteType == Chat || c.RouteType == Completions || c.RouteType == Preserve
+	return providers[c.Model.Provider].addedAfterKong39 || c.operation != "" || !isKong39RouteType
 }
 
 // adjustOperation rewrites the end of a URL's path when it depends on the request: the object ID, the

@@ -68,7 +68,9 @@ func (b *bedrockConverter) chat(r Object) (system, messages []any, err error) {
 
 		// Roles must alternate, starting with the user, and parallel tool results must share a message.
 		merge := valueAt(messages, len(messages)-1, "role") == role
-		if content == nil && role == "user" && !merge || messages == nil && role == "assistant" {
+		emptyUserTurn := content == nil && role == "user" && !merge
+		startsWithAssistant := messages == nil && role == "assistant"
+		if emptyUserTurn || startsWithAssistant {
 			messages = appendTurn(messages, false, "user", "content", []any{Object{"text": placeholderText}})
 			merge = false
 		}

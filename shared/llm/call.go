@@ -28,7 +28,7 @@ type Call struct {
 	hideUsage    bool   // only the gateway requested the usage chunk
 	showThinking bool   // a client of the Messages API wants thinking blocks
 	base64       bool   // the client wants embeddings in base64
-	oneToolCall  bool   // the client forbids parallel tool calls, and the provider cannot
+	oneToolCall  bool   // the client forbids parallel tool calls, and the provider cannot enforce that
 
 	promptWords int
 	toolNames   *toolNames // nil if none was shortened
@@ -173,7 +173,10 @@ func (c *Call) convertResponse(body []byte) ([]byte, error) {
 		if valueAt(v, "choices") == nil {
 			return nil, fmt.Errorf("'choices' not in %s response", c.RouteType)
 		}
-		if c.Model.Provider != "mistral" || !c.output.fromMistral(v) {
+		if c.Model.Provider != "mistral" {
+			return body, nil
+		}
+		if changed := c.output.fromMistral(v); !changed {
 			return body, nil
 		}
 		return EncodeJSON(c.output.reportOmitted(object(v)))

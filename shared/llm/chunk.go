@@ -176,8 +176,10 @@ func (s *Stream) endWithError(cause any) {
 // endSuccessfully finishes a complete stream. It sends the usage chunk, if the client requested it, and then
 // [DONE].
 func (s *Stream) endSuccessfully() {
-	if o := s.output; s.finish != nil && (o.reported < len(o.omitted) || o.annotations != nil || o.images != nil) {
-		s.writeDelta(Object{}, nil) // they came after the finish reason
+	o := s.output
+	hasUnsentOutput := o.reported < len(o.omitted) || o.annotations != nil || o.images != nil
+	if s.finish != nil && hasUnsentOutput {
+		s.writeDelta(Object{}, nil) // sends the output that arrived after the finish reason
 	}
 	if s.call.includeUsage && s.call.Model.format() != "openai" {
 		s.writeChunk(Object{"choices": []any{}, "usage": s.Usage.Object()})
@@ -192,9 +194,11 @@ func (s *Stream) endSuccessfully() {
 func (s *Stream) handleEOF() {
 	d := s.call.Model.dialect()
 	forwarded := d.response == nil && s.messages == nil
+	midResponse := s.started && s.finish == nil
+	needsFinalEvent := d.hasFinalEvent && s.call.RouteType != Completions
 	switch {
-	case s.done, forwarded && (s.finish != nil || !s.started):
-	case s.finish != nil && (!d.hasFinalEvent || s.call.RouteType == Completions):
+	case s.done, forwarded && !midResponse: // nothing to add
+	case s.finish != nil && !needsFinalEvent:
 		s.endSuccessfully()
 	default:
 		s.failTruncated()

@@ -281,9 +281,11 @@ func (a *Client) post(x *pdk.Exchange, c *Call, o Object) ([]byte, error) {
 // logCall adds the call's statistics and payloads to the request's log entry, in Kong's format.
 func (a *Client) logCall(x *pdk.Exchange, c *Call, response, clientBody []byte, latency int64) {
 	key := "ai." + a.plugin
-	if a.LLM.Logging.LogPayloads && x.Retain(len(clientBody)+len(response)) == nil {
-		x.SetLogText(key+".payload.request", string(clientBody))
-		x.SetLogText(key+".payload.response", string(response))
+	if a.LLM.Logging.LogPayloads {
+		if err := x.Retain(len(clientBody) + len(response)); err == nil {
+			x.SetLogText(key+".payload.request", string(clientBody))
+			x.SetLogText(key+".payload.response", string(response))
+		}
 	}
 
 	if !a.LLM.Logging.LogStatistics {

@@ -20,11 +20,13 @@ func toCohere(c *Call, r Object) (Object, error) {
 	}
 
 	messages := list(r["messages"])
-	_, thinks := thinkingBudget(r)
-	if c.RouteType == Chat && (len(list(r["tools"])) > 0 || hasToolResults(r) || thinks ||
-		slices.ContainsFunc(messages, hasMedia) || strings.HasSuffix(c.Model.Options.UpstreamURL, cohereV2)) {
-		c.operation = cohereV2
-		return toCohereV2(out, r), nil
+	if c.RouteType == Chat {
+		_, thinks := thinkingBudget(r)
+		needsV2 := len(list(r["tools"])) > 0 || hasToolResults(r) || thinks || slices.ContainsFunc(messages, hasMedia)
+		if needsV2 || strings.HasSuffix(c.Model.Options.UpstreamURL, cohereV2) {
+			c.operation = cohereV2
+			return toCohereV2(out, r), nil
+		}
 	}
 
 	if isJSON, schema := responseFormat(r); isJSON {

@@ -9,7 +9,9 @@ import (
 // EstimateUsage fills in the counts that the provider did not report. As in Kong, it estimates prompt
 // tokens from the word count and streamed completion tokens from the text length.
 func (c *Call) EstimateUsage(u Usage, request Object, s *Stream) Usage {
-	if u.Prompt == 0 && (!c.Model.dialect().reportsUsage || c.RouteType == Embeddings || c.passesBody() || s != nil && !s.complete) {
+	interrupted := s != nil && !s.complete
+	mayLackUsage := c.RouteType == Embeddings || c.passesBody() || interrupted
+	if u.Prompt == 0 && (!c.Model.dialect().reportsUsage || mayLackUsage) {
 		factor := 1.0
 		if c.Stream {
 			factor = 1.8
@@ -17,7 +19,8 @@ func (c *Call) EstimateUsage(u Usage, request Object, s *Stream) Usage {
 		u.Prompt = int64(math.Floor(float64(c.promptWords+promptWords(request))*factor + 0.5))
 	}
 	// A count from the middle of an interrupted stream may not cover the output that followed it.
-	if s != nil && (u.Completion == 0 || s.finish == nil && !s.complete) {
+	countMayBeStale := interrupted && s.finish == nil
+	if s != nil && (u.Completion == 0 || countMayBeStale) {
 		u.Completion = max(u.Completion, int64((s.length+3)/4))
 	}
 	return u

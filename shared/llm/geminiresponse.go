@@ -109,9 +109,12 @@ func fromGeminiEvent(s *Stream, e *event) {
 	s.writeThinking(thinking, "")
 	candidate := valueAt(v, "candidates", 0)
 	metadata := geminiMetadata(Object{}, v)
-	if content != "" && (calls != nil || hasContent(metadata) || valueAt(candidate, "citationMetadata") != nil) {
-		s.writeDelta(Object{"content": content}, nil)
-		content = ""
+	if content != "" {
+		hasMoreThanText := calls != nil || hasContent(metadata) || valueAt(candidate, "citationMetadata") != nil
+		if hasMoreThanText {
+			s.writeDelta(Object{"content": content}, nil)
+			content = ""
+		}
 	}
 
 	s.writeToolCalls(calls)

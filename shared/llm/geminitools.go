@@ -102,7 +102,10 @@ func addGeminiTools(out, r Object) {
 		}
 	}
 
-	if tools == nil || mode == "auto" && !hasStrictTool(r) || r["tool_config"] != nil {
+	if tools == nil || r["tool_config"] != nil {
+		return
+	}
+	if mode == "auto" && !hasStrictTool(r) {
 		return
 	}
 

@@ -42,7 +42,8 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		return nil, err
 	}
 
-	c.showThinking = r["thinking"] != nil && valueAt(r, "thinking", "type") != "disabled" || c.Model.isClaude() || c.Model.Provider == "deepseek"
+	asksForThinking := r["thinking"] != nil && valueAt(r, "thinking", "type") != "disabled"
+	c.showThinking = asksForThinking || c.Model.isClaude() || c.Model.Provider == "deepseek"
 	if c.usesOpenAIMessages() {
 		effort := thinkingEffort(out)
 		delete(out, "thinking")

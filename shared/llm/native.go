@@ -61,7 +61,11 @@ func RequestedModel(format string, x *pdk.Exchange, r Object) (model string, str
 	if modelPathPatterns[format] != nil {
 		return Named(format, x)
 	}
-	return text(r["model"]), r["stream"] == true || r["stream"] == "true" || format == Huggingface && strings.HasSuffix(x.Request.Path, "/generate_stream")
+	model = text(r["model"])
+	if r["stream"] == true || r["stream"] == "true" {
+		return model, true
+	}
+	return model, format == Huggingface && strings.HasSuffix(x.Request.Path, "/generate_stream")
 }
 
 // FitsNative is like ValidateRequest for formats other than OpenAI's. It also selects the operation,

@@ -32,7 +32,8 @@ func (c *Call) normalize(r Object) {
 	limit := "max_tokens"
 	other := "max_completion_tokens"
 	tokens := firstNonNil(r[other], r[limit])
-	if openAI && c.RouteType == Chat && (r[other] != nil || reasoningModel.MatchString(m.Name)) {
+	isOpenAIChat := openAI && c.RouteType == Chat
+	if isOpenAIChat && (r[other] != nil || reasoningModel.MatchString(m.Name)) {
 		limit, other = other, limit
 	}
 	delete(r, other)

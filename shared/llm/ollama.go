@@ -89,7 +89,9 @@ func ollamaToolCalls(v any) []any {
 }
 
 func (c *Call) ollamaFinishReason(v any) any {
-	if limit := c.Model.Options.MaxTokens; valueAt(v, "done_reason") == "length" || limit != nil && number(valueAt(v, "eval_count")) == *limit {
+	limit := c.Model.Options.MaxTokens
+	reachedLimit := limit != nil && number(valueAt(v, "eval_count")) == *limit
+	if valueAt(v, "done_reason") == "length" || reachedLimit {
 		return "length"
 	}
 	if valueAt(v, "done") == false { // Ollama aborted the generation

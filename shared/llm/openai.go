@@ -58,8 +58,10 @@ func fromOpenAIEvent(s *Stream, e *event) {
 		return
 	}
 
-	if s.call.Model.Provider == "mistral" && !s.raw && s.output.fromMistral(v) {
-		e.data = []byte(jsonString(s.output.reportOmitted(object(v))))
+	if s.call.Model.Provider == "mistral" && !s.raw {
+		if changed := s.output.fromMistral(v); changed {
+			e.data = []byte(jsonString(s.output.reportOmitted(object(v))))
+		}
 	}
 
 	choices := list(valueAt(v, "choices"))
@@ -71,7 +73,8 @@ func fromOpenAIEvent(s *Stream, e *event) {
 		s.id = valueAt(v, "id")
 	}
 
-	if s.updateUsage(v) && len(choices) == 0 && s.call.hideUsage {
+	hasUsage := s.updateUsage(v)
+	if hasUsage && len(choices) == 0 && s.call.hideUsage {
 		return
 	}
 	s.writeData(e.data)
@@ -95,7 +98,9 @@ func observeEvent(s *Stream, e *event) {
 	if valueAt(v, "background") == true {
 		s.BackgroundID = text(s.id)
 	}
-	s.complete = s.updateUsage(v) || s.complete // these APIs report usage in their last event
+	if hasUsage := s.updateUsage(v); hasUsage {
+		s.complete = true // these APIs report usage in their last event
+	}
 }
 
 // Complete applies the configured model options to a request whose route type is not translated, and

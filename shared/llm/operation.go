@@ -119,6 +119,7 @@ func (c *Call) passesBody() bool {
 func (c *Call) checkPassedBody(r Object) error {
 	c.Stream = c.operation == bedrockInvokeStream
 	o := &c.Model.Options
+	hasOptions := o.MaxTokens != nil || o.Temperature != nil || o.TopP != nil || o.TopK != nil
 	switch {
 	case r == nil:
 		return errors.New("request body must be a JSON object")
@@ -128,7 +129,7 @@ func (c *Call) checkPassedBody(r Object) error {
 		if c.Model.Name == "" {
 			return errors.New("rerankingConfiguration must have a modelArn")
 		}
-	case c.invokes() && r["anthropic_version"] == nil && (o.MaxTokens != nil || o.Temperature != nil || o.TopP != nil || o.TopK != nil):
+	case c.invokes() && r["anthropic_version"] == nil && hasOptions:
 		return errors.New("the configured max_tokens and sampling options cannot be applied to this model's own request format: use the Converse API")
 	}
 	return nil

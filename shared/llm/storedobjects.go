@@ -127,7 +127,8 @@ func isUnversionedRead(x *pdk.Exchange) bool {
 
 var jobAction = regexp.MustCompile(`/(fine_tuning/jobs|file_batches|uploads)/[^/]+/(cancel|pause|resume)$`)
 
-// addressesStoredObject ignores the body, as the provider may: a harmless prompt must not admit a DELETE.
+// addressesStoredObject reports whether a request is for an object that the provider stores. It ignores the
+// body, because the provider may ignore it too: a DELETE must not pass because it carries a harmless prompt.
 func addressesStoredObject(x *pdk.Exchange) bool {
 	if id, ok := ModelsRequest(x); ok {
 		return readsStoredObject(id) // the proxies send /models/files/ID to /files/ID

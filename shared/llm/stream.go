@@ -71,7 +71,8 @@ func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keep
 
 	c.output = &output{}
 	s.output = c.output
-	s.keepText = keepText || !native && c.Model.Provider == Gemini // its citations have byte offsets
+	citationsNeedText := !native && c.Model.Provider == Gemini // Gemini's citations are byte offsets into the text
+	s.keepText = keepText || citationsNeedText
 	if c.FromMessages {
 		s.messages = &messageWriter{s: s}
 	}
@@ -135,11 +136,13 @@ func (s *Stream) processEvent() {
 		return
 	}
 
-	if err == nil && s.memory.updateCharge(payload.TreeCost(e.data, 0)) != nil {
-		return // Read returns the memory budget error
-	}
-	if err == nil && s.firstEvent.IsZero() {
-		s.firstEvent = time.Now()
+	if err == nil {
+		if chargeErr := s.memory.updateCharge(payload.TreeCost(e.data, 0)); chargeErr != nil {
+			return // Read returns the memory budget error
+		}
+		if s.firstEvent.IsZero() {
+			s.firstEvent = time.Now()
+		}
 	}
 
 	switch {

@@ -35,5 +35,10 @@ func (m *streamMemory) updateCharge(decoded int64) error {
 	if s.messages != nil {
 		decoded += 2 * int64(s.messages.heldBytes)
 	}
-	return cmp.Or(m.x.Overloaded(), m.charge.Resize(m.x, 3*m.longest+int64(cap(s.out)+s.generated.Cap()+3*(s.thinking.size+s.call.output.size))+decoded))
+	buffers := 3*m.longest + int64(cap(s.out)+s.generated.Cap())
+	collected := 3 * int64(s.thinking.size+s.call.output.size)
+
+	overloaded := m.x.Overloaded()
+	err := m.charge.Resize(m.x, buffers+collected+decoded)
+	return cmp.Or(overloaded, err)
 }

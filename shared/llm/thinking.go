@@ -21,7 +21,10 @@ var budgetOnlyClaude = regexp.MustCompile(`claude-3|claude-[a-z]+-4(-[015])?($|-
 // isClaude reports whether the model is Anthropic's. An inference profile's ARN may hide the model, and
 // is assumed to be one.
 func (m *Model) isClaude() bool {
-	return m.Provider == Anthropic || m.Provider == Bedrock && (strings.Contains(m.Name, "claude") || strings.Contains(m.Name, "application-inference-profile"))
+	if m.Provider == Bedrock {
+		return strings.Contains(m.Name, "claude") || strings.Contains(m.Name, "application-inference-profile")
+	}
+	return m.Provider == Anthropic
 }
 
 func checkThinking(r Object) error {
@@ -180,11 +183,12 @@ func (s *Stream) endThinking() {
 // addThinkingBlock adds a complete block. OpenAI's SDKs cannot merge lists that they do not know, so
 // their clients get all blocks at once, with the finish reason.
 func (s *Stream) addThinkingBlock(block Object) {
-	switch {
-	case !s.holdThinking(thinkingBlockBytes + len(text(block["data"]))):
-	case s.messages != nil:
-		s.writeDelta(Object{"thinking_blocks": []any{block}}, nil)
-	default:
-		s.thinking.blocks = append(s.thinking.blocks, block)
+	if !s.holdThinking(thinkingBlockBytes + len(text(block["data"]))) {
+		return
 	}
+	if s.messages != nil {
+		s.writeDelta(Object{"thinking_blocks": []any{block}}, nil)
+		return
+	}
+	s.thinking.blocks = append(s.thinking.blocks, block)
 }

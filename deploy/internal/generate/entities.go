@@ -106,7 +106,7 @@ func (r *entityReference) adminPaths(s *schema.Schema) string {
 	return "Admin API: " + strings.Join(paths, ", ") + ".\n\n"
 }
 
-// lists renders the table of a file's lists. It fails if one that users write has no section.
+// lists renders the table of a declarative file's entity lists. It fails if a kind that users write has no section.
 func (r *entityReference) lists() (string, error) {
 	rows := []string{"| List | Can be nested in |\n|---|---|\n"}
 	for _, def := range r.kinds.All() {

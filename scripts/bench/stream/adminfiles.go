@@ -125,7 +125,7 @@ func (b *bench) measureCommand(ctx context.Context, s *adminStore, name string, 
 	var peak, commandPeak int64
 	began := time.Now()
 	commandCPU, err := s.runCommand(ctx, args, sampleInterval, func(pid int) error {
-		command, _ := usageOfPID(pid) // it may have exited
+		command, _ := usageOfPID(pid) // the error is ignored, because the command may have exited
 		commandPeak = max(commandPeak, command.anonymous)
 		control, err := usageOf(s.control)
 		peak = max(peak, control.anonymous)

@@ -107,7 +107,7 @@ func (s *adminStore) readUsagePage(ctx context.Context, _ int) error {
 	return err
 }
 
-// costOf returns the control plane's median CPU time for a job. Each round follows a write, which outdates cached results.
+// costOf returns the control plane's median CPU time for a job. Each round follows a write, which invalidates cached results.
 func (s *adminStore) costOf(ctx context.Context, job smallJob) (time.Duration, error) {
 	var costs []time.Duration
 	for round := range jobRounds {

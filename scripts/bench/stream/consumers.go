@@ -98,7 +98,7 @@ func (b *bench) addSettledMemory(ctx context.Context, p *planes, size, event str
 }
 
 // steadyUsage waits until the data plane's RSS has stayed within 1 % for steadyTime, and returns its usage.
-// Low CPU use would not show that it has returned its garbage, because the machine may be busy.
+// It watches RSS rather than CPU use, which on a busy machine can be low before the garbage has been released.
 func (p *planes) steadyUsage(ctx context.Context) (resourceUsage, error) {
 	const steadyTime = 30 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, 10*steadyTime)

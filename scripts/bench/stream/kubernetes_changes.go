@@ -74,7 +74,10 @@ func (k *kubernetesBench) withTraffic(ctx context.Context, what string, disturb 
 	load := &pace.Load{Connections: 4, Send: func(context.Context) error {
 		status, body, err := k.send(ctx, http.MethodPost, k.gateway+routePath(rand.IntN(min(k.routes, changeCount))))
 		sent.Add(1)
-		if (err != nil || status != http.StatusOK) && failed.Add(1) == 1 {
+		if err == nil && status == http.StatusOK {
+			return nil
+		}
+		if failures := failed.Add(1); failures == 1 {
 			fmt.Printf("Kubernetes: the first failure: status %d, error %v: %.200s\n", status, err, body)
 		}
 		return nil

@@ -184,7 +184,13 @@ var benchmarkParts = []benchmarkPart{
 }
 
 func (p benchmarkPart) appliesTo(routes int) bool {
-	return p.routes == anySize || p.routes == routes || p.routes == largeSizes && routes > 1_000
+	switch p.routes {
+	case anySize, routes:
+		return true
+	case largeSizes:
+		return routes > 1_000
+	}
+	return false
 }
 
 func partNames() (out []string) {

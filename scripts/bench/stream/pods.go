@@ -132,7 +132,8 @@ func (p *planes) callAsEachCustomer(ctx context.Context) (time.Duration, error) 
 	return quantile(took, 0.5), errors.Join(errs...)
 }
 
-// replacePod ends the data plane and starts a new one. Its disk has only the default certificates, which take long to generate.
+// replacePod ends the data plane and starts a new one with an empty disk. Only the default certificates are kept,
+// because they take long to generate.
 func (p *planes) replacePod(ctx context.Context, kill bool) error {
 	if kill {
 		p.data.Kill()

@@ -13,8 +13,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
-// postgresPart is the name of the PostgreSQL benchmark. It is not in parts, because it starts its own
-// processes.
+// postgresPart is the name of the PostgreSQL benchmark. It is not in benchmarkParts, because it starts
+// its own processes.
 const postgresPart = "postgres"
 
 // measurePostgres measures two control planes, A and B, that share one database. Writes go to A, and

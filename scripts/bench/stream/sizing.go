@@ -13,7 +13,7 @@ import (
 // sizingPart is the name of the benchmark that prints the sizing table of docs/production/sizing.md.
 const sizingPart = "sizing"
 
-// settleTime is how long after a data plane begins to serve its memory is read.
+// settleTime is the delay between a data plane's first response and the measurement of its memory.
 const settleTime = 8 * time.Second
 
 // measureSizing prints the memory and disk space that both planes need for typical configurations.

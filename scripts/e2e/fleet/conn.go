@@ -26,6 +26,8 @@ const (
 	windowUpdateThreshold = initialWindow / 4
 	// maxMessage is the maximum size of one message.
 	maxMessage = 64 << 20
+	// grpcPrefixSize is the size of a gRPC message's prefix: a compression flag and a 32-bit length.
+	grpcPrefixSize = 5
 )
 
 // Conn is one gRPC stream on its own connection. It implements only the HTTP/2 that a single call
@@ -109,13 +111,13 @@ func (w *Conn) Send(messages ...*configv1.SyncRequest) error {
 	var b bytes.Buffer
 	fr := http2.NewFramer(&b, nil)
 	for _, m := range messages {
-		data := make([]byte, 5, 5+proto.Size(m))
+		data := make([]byte, grpcPrefixSize, grpcPrefixSize+proto.Size(m))
 		data, err := proto.MarshalOptions{}.MarshalAppend(data, m)
 		if err != nil {
 			return fmt.Errorf("encode: %w", err)
 		}
 
-		binary.BigEndian.PutUint32(data[1:], uint32(len(data)-5))
+		binary.BigEndian.PutUint32(data[1:], uint32(len(data)-grpcPrefixSize))
 		for len(data) > 0 {
 			part := data[:min(len(data), 16<<10)]
 			data = data[len(part):]
@@ -152,14 +154,14 @@ func (w *Conn) Receive() (*configv1.SyncResponse, error) {
 // receive returns the next message's bytes, which are valid until the next call.
 func (w *Conn) receive() ([]byte, error) {
 	for {
-		if len(w.buf) >= 5 {
+		if len(w.buf) >= grpcPrefixSize {
 			size := int(binary.BigEndian.Uint32(w.buf[1:]))
 			if size > maxMessage {
 				return nil, fmt.Errorf("message of %d bytes", size)
 			}
-			if len(w.buf) >= 5+size {
-				m := w.buf[5 : 5+size]
-				w.buf = w.buf[5+size:]
+			if end := grpcPrefixSize + size; len(w.buf) >= end {
+				m := w.buf[grpcPrefixSize:end]
+				w.buf = w.buf[end:]
 				return m, nil
 			}
 		}

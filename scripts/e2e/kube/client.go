@@ -94,7 +94,8 @@ func Watch[T any](ctx context.Context, c *Cluster, path string, handle func(obje
 		separator = "&"
 	}
 
-	// Version 0 reads from the API server's cache, which with an old etcd cannot prove that it is current.
+	// resourceVersion=0 accepts the API server's cache as it is. With an old etcd, the API server cannot prove that
+	// its cache is current.
 	events, err := c.send(ctx, http.MethodGet, path+separator+"watch=true&resourceVersion=0&timeoutSeconds=2592000", "application/json", nil)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ const (
 
 var foldToASCII = strings.NewReplacer(string(longS), "s", string(kelvinSign), "k")
 
-// endMark stands for the end of the subject in a key. A subject that has this byte only finds more values.
+// endMark stands for the end of the subject in a key. A subject that contains this byte causes only false positives.
 const endMark = 0
 
 // Index maps literals to values, and finds those that a subject contains. It is a persistent radix tree: a change

@@ -43,7 +43,11 @@ func (f Files) Status(pid int) (s Status, ok bool) {
 }
 
 func (f Files) consumeStopRequest() (deadline time.Time, ok bool) {
-	if f == "" || !readJSONFile(f.requestPath(), &deadline) {
+	if f == "" {
+		return deadline, false
+	}
+	ok = readJSONFile(f.requestPath(), &deadline)
+	if !ok {
 		return deadline, false
 	}
 	_ = os.Remove(f.requestPath()) // a request that stays is only applied again
@@ -55,7 +59,7 @@ func (f Files) writeStatus(s Status) {
 		return
 	}
 	s.PID = os.Getpid()
-	if writeJSONFileAtomically(f.statusPath(), s) != nil {
+	if err := writeJSONFileAtomically(f.statusPath(), s); err != nil {
 		_ = os.Remove(f.statusPath()) // the command then says that it has no result
 	}
 }

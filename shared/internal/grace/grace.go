@@ -20,7 +20,7 @@ type Period struct {
 
 // New returns a period that exchanges files with the quit command, or none if files is empty.
 func New(files Files) *Period {
-	files.remove() // of an earlier process
+	files.remove() // remove the files that an earlier process left
 	return &Period{files: files, changed: make(chan struct{})}
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// Phase wraps a phase, which may be nil, so that the headers it sets count as configured. The exceptions
-// may be the user's credentials: values copied from the request, and all if the phase identifies the caller.
+// Phase wraps a phase, which may be nil, so that the headers it sets count as configured. Headers that may hold the
+// user's credentials do not count: values copied from the request, and all headers of a phase that identifies the caller.
 func Phase(phase func(*pdk.Exchange) error) func(*pdk.Exchange) error { return watch(phase, false) }
 
 // AuthenticationPhase is like Phase, but no header that the phase sets counts as configured.

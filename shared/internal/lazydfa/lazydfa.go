@@ -138,8 +138,10 @@ func (d *DFA) run(text string, isUTF8 bool, budget *Budget) bool {
 			continue
 		}
 
-		if next == unknown && budget.spend() {
-			t, next = d.extend(t, state, class)
+		if next == unknown {
+			if allowed := budget.spend(); allowed {
+				t, next = d.extend(t, state, class)
+			}
 		}
 		if next < startState {
 			return next != failed
@@ -149,7 +151,7 @@ func (d *DFA) run(text string, isUTF8 bool, budget *Budget) bool {
 	}
 }
 
-// followASCII is the common case of run. It returns where that must go on.
+// followASCII is the fast path of run. It returns the offset and the state at which run must continue.
 func followASCII(transitions []atomic.Uint32, classes *[256]uint32, text string, i int, state uint32) (int, uint32) {
 	for ; i < len(text) && text[i] < utf8.RuneSelf; i++ {
 		next := transitions[state+classes[text[i]]].Load()

@@ -26,7 +26,7 @@ type table struct {
 }
 
 // states is guarded by Cache.mu. A state's key has the context of the last character, and then the instructions that wait
-// for the next. That of startState is empty.
+// for the next character. The key of startState is empty.
 type states struct {
 	keys  []string
 	byKey map[string]uint32
@@ -51,7 +51,8 @@ func (d *DFA) start() *table {
 	return d.table.Load()
 }
 
-// extend computes a transition, and returns it with a table that has it. It is unknown if the states have been dropped.
+// extend computes and stores a transition. It returns the current table and the transition, or nil and unknown if the states
+// have been dropped.
 func (d *DFA) extend(old *table, state, class uint32) (*table, uint32) {
 	d.cache.mu.Lock()
 	defer d.cache.mu.Unlock()
@@ -70,11 +71,11 @@ func (d *DFA) extend(old *table, state, class uint32) (*table, uint32) {
 		t, next = d.addStateLocked(t, string(key))
 	}
 
-	if !d.cache.evictLocked(d) {
-		t.transitions[state+class].Store(next)
-		return t, next
+	if evicted := d.cache.evictLocked(d); evicted {
+		return nil, unknown
 	}
-	return nil, unknown
+	t.transitions[state+class].Store(next)
+	return t, next
 }
 
 func (d *DFA) addStateLocked(t *table, key string) (*table, uint32) {
@@ -88,7 +89,7 @@ func (d *DFA) addStateLocked(t *table, key string) (*table, uint32) {
 		for i := range t.transitions {
 			larger.transitions[i].Store(t.transitions[i].Load())
 		}
-		added += 4 * (len(larger.transitions) - len(t.transitions))
+		added += 4 * (len(larger.transitions) - len(t.transitions)) // a transition is a uint32
 		t = larger
 		d.table.Store(t)
 	}
@@ -133,8 +134,9 @@ func (w *workspace) step(d *DFA, key string, r rune) (next []byte, outcome uint3
 		}
 	}
 
+	isMatch := w.follow(d.program, syntax.EmptyOpContext(previous, r), r)
 	switch {
-	case w.follow(d.program, syntax.EmptyOpContext(previous, r), r):
+	case isMatch:
 		return nil, matched
 	case r < 0, len(w.waiting) == 0 && d.isAnchored:
 		return nil, failed
@@ -148,7 +150,8 @@ func (w *workspace) step(d *DFA, key string, r rune) (next []byte, outcome uint3
 	return w.key, unknown
 }
 
-// follow runs the queued instructions up to those that consume r, and sets waiting to what comes after these. It reports a match.
+// follow runs the queued instructions until they consume r, and sets waiting to the instructions that come next. It reports
+// whether the program matched.
 func (w *workspace) follow(program *syntax.Prog, context syntax.EmptyOp, r rune) bool {
 	w.seen = slices.Grow(w.seen[:0], len(program.Inst))[:len(program.Inst)]
 	clear(w.seen)

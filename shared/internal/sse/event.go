@@ -29,7 +29,7 @@ func lineLength(p []byte) int {
 	return len(p)
 }
 
-// valueOf returns the value in a line, if that has the named field.
+// valueOf returns the value of a line, and whether the line is the named field.
 func valueOf(line []byte, name string) (_ []byte, ok bool) {
 	key, value, _ := bytes.Cut(line, []byte(":"))
 	return bytes.TrimPrefix(value, []byte(" ")), string(key) == name

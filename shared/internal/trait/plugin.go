@@ -19,7 +19,7 @@ type Plugin struct {
 	SecretSources []string
 	// ReachesOnlyByLua means that the plugin reaches the node only through the Lua code in its config.
 	ReachesOnlyByLua bool
-	// ChangesOnlyByLua means that it changes the request only where that code does.
+	// ChangesOnlyByLua means that the plugin changes the request only through the Lua code in its config.
 	ChangesOnlyByLua bool
 
 	// SecretAccess is what the author of a config can do with a secret that another plugin sends.
@@ -40,7 +40,7 @@ type Plugin struct {
 	ExportsTargetHealth func(config json.RawMessage) bool
 
 	// NeedsCountries, if not nil, reports whether a config cannot do its job without the setting geoip_database.
-	// A node without the setting asks it of every config after a change, so it must be quick.
+	// It must be quick, because a node without the setting calls it for every config after a change.
 	NeedsCountries func(config json.RawMessage) bool
 
 	// ChecksAddress, if not nil, reports whether a config allows or denies clients by their addresses.
@@ -49,7 +49,7 @@ type Plugin struct {
 	// Spans is the path of the field that makes a config export the node's spans, or "".
 	Spans string
 
-	// Anonymous is the path of the field that names the consumer as which a failed login passes, or "".
+	// Anonymous is the path of the field that names the consumer to use when authentication fails, or "".
 	Anonymous string
 	// OptionalLogin means that an authentication plugin never refuses a request for lacking a credential.
 	OptionalLogin bool
@@ -73,7 +73,7 @@ type Plugin struct {
 	// IsQuotable reports whether an error may quote a value of a secret field.
 	IsQuotable func(value string) bool
 	// Audit logs weaknesses of the plugin's stored entities when a control plane starts. It gets the ID and
-	// body of each, which are valid until the next.
+	// body of each entity, which are valid only until the next iteration.
 	Audit func(log hclog.Logger, stored iter.Seq2[string, []byte])
 }
 

@@ -11,7 +11,7 @@ import (
 const (
 	// maxAbandonedDials is how many dials to an endpoint may run on without a request.
 	maxAbandonedDials = 16
-	// slowDial is the time from which a dial may be why its client gave up.
+	// slowDial is the shortest dial that may have caused its client to give up.
 	slowDial = 10 * time.Millisecond
 	// freshDialTimeout bounds the dial that confirms a timeout. It ends before TCP's retransmissions back off.
 	freshDialTimeout = 2 * time.Second
@@ -94,7 +94,7 @@ func (e *Endpoint) redialIfAbandoned(c *Call) {
 	}
 }
 
-// abandon lets the dial run on, unless too many do.
+// abandon lets the dial continue in the background, or cancels it if the endpoint has too many abandoned dials.
 func (d *backgroundDial) abandon() {
 	running := d.leaveToPool()
 	if running > maxAbandonedDials {
@@ -125,8 +125,8 @@ func (d *backgroundDial) leaveToPool() (running int32) {
 	return running
 }
 
-// hasFailed reports whether an ended dial counts against the target. It does not if another has succeeded
-// meanwhile: the target has recovered, or was only flooded.
+// hasFailed reports whether a finished dial counts as a failure of the target. It does not count if another dial
+// has succeeded meanwhile, because the target has then recovered or was only flooded.
 func (d *backgroundDial) hasFailed() bool {
 	return d.fault != nil && !d.canceled && d.endpoint.successfulDials.Load() == d.priorDials
 }

@@ -20,15 +20,25 @@ const (
 )
 
 // readFromClient reads the whole request body. Data beyond Options.MaxBuffered or the memory budget goes to a
-// temporary file. If the temporary file budget runs out and canStream is set, fill returns a body that
+// temporary file. If the temporary file budget runs out and canStream is set, it returns a body that
 // streams the rest. Without canStream, it waits for space in that budget and fails if none becomes
 // free.
 func (s *storedBody) readFromClient(x *pdk.Exchange, limit int64, canStream bool, o *Options) (*partlyStoredBody, *Error) {
-	if cap(s.buf) == 0 || !x.TryReserve(int64(cap(s.buf)-unchargedBufferSize)) {
+	reusable := false
+	if cap(s.buf) > 0 {
+		reusable = x.TryReserve(int64(cap(s.buf) - unchargedBufferSize))
+	}
+	if !reusable {
 		s.buf = make([]byte, 0, unchargedBufferSize)
 	}
 
-	for len(s.buf) < min(cap(s.buf), o.MaxBuffered) || s.growBuffer(x, o.MaxBuffered) {
+	for {
+		if len(s.buf) >= min(cap(s.buf), o.MaxBuffered) {
+			grown := s.growBuffer(x, o.MaxBuffered)
+			if !grown {
+				break
+			}
+		}
 		n, ended, fault := s.readFull(x, s.buf[len(s.buf):min(cap(s.buf), o.MaxBuffered)], limit)
 		s.buf = s.buf[:len(s.buf)+n]
 		s.memory = s.buf
@@ -46,13 +56,22 @@ func (s *storedBody) spillFromClient(x *pdk.Exchange, limit int64, canStream boo
 
 	for {
 		n, ended, fault := s.readFull(x, *buf, limit)
+		if fault != nil {
+			return nil, fault
+		}
+
+		var reserved bool
+		if canStream {
+			reserved = o.TempFiles.TryReserve(&s.account, x.BudgetOwner(), int64(n))
+		} else {
+			reserved = s.reserveFileSpace(x, int64(n), o)
+		}
+
 		data := (*buf)[:n]
 		switch {
-		case fault != nil:
-			return nil, fault
-		case canStream && !o.TempFiles.TryReserve(&s.account, x.BudgetOwner(), int64(n)):
+		case !reserved && canStream:
 			return &partlyStoredBody{prefix: s, next: bytes.Clone(data), rest: x.Request.Body, ended: ended}, nil
-		case !canStream && !s.reserveFileSpace(x, int64(n), o):
+		case !reserved:
 			return nil, bodyError(x.Overloaded())
 		case n > 0:
 			if err := s.spillToFile(data, o); err != nil {

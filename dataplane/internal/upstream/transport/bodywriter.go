@@ -27,8 +27,8 @@ type bodyWriter struct {
 
 	mu      sync.Mutex // held while src is read
 	stopped atomic.Bool
-	// responded is set once the response has started. The client may then be silent, as one that has subscribed
-	// to a stream is, and the response's timeouts end the call.
+	// responded is set once the response has started. From then on the client may stay silent, as the subscriber
+	// of a stream does, and only the response's timeouts apply.
 	responded atomic.Bool
 
 	// These fields may be read only after done is closed.

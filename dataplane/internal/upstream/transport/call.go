@@ -36,8 +36,8 @@ type Call struct {
 	// DialTime is set to the time taken to get a connection, or 0 if an idle one was reused.
 	DialTime time.Duration
 
-	// ErrorPage is set to the sentence in which a well-known server blames the connection rather than the request,
-	// or to "".
+	// ErrorPage is set to the message of a well-known 400 or 403 page that reports a connection problem, such as a
+	// missing client certificate. It is "" for any other response.
 	ErrorPage string
 
 	// Upgraded is set to the upstream connection after a 101 response. The caller then owns it, and

@@ -21,7 +21,7 @@ type conn struct {
 	available *rawio.AvailableReader // nil until readAvailable needs it
 
 	acks *dial.AckWatch
-	// leftSilent means that the upstream had not acknowledged the request when that was given up.
+	// leftSilent means that the kernel was retransmitting without a reply when the request was abandoned.
 	leftSilent atomic.Bool
 
 	slot          *connlimit.Slot
@@ -153,7 +153,9 @@ func (c *conn) peek(fd uintptr) {
 	n, err := rawio.Peek(fd)
 	// Pending bytes under TLS need not be application data. They may be a session ticket.
 	c.pending = n > 0
-	c.stale = err != rawio.ErrAgain && (err != nil || n == 0 || c.raw != nil) //nolint:errorlint // the error is never wrapped
+	unsolicited := c.pending && c.raw != nil
+	closed := n == 0 && err != rawio.ErrAgain //nolint:errorlint // the error is never wrapped
+	c.stale = unsolicited || closed
 }
 
 // errClosedWhileIdle means that the upstream closed a pooled connection.

@@ -72,7 +72,9 @@ func RelayDatagrams(client DatagramClient, u *Upgraded, t Timeouts) error {
 			s.err = *reason
 			break
 		}
-		if err := raw.Read(s.forwardToClient); err != nil && !isTimeout(err) || s.err != nil || s.clientFailed {
+		err := raw.Read(s.forwardToClient)
+		readFailed := err != nil && !isTimeout(err)
+		if readFailed || s.err != nil || s.clientFailed {
 			break
 		}
 	}

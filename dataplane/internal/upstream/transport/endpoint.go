@@ -26,7 +26,7 @@ type Endpoint struct {
 	certificateRequest atomic.Uint32
 
 	successfulDials atomic.Uint64
-	abandonedDials  atomic.Int32 // those that still run
+	abandonedDials  atomic.Int32 // abandoned dials that are still running
 
 	shared *pool
 

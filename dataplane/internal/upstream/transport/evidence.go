@@ -85,8 +85,8 @@ const (
 	http2GoAway   = "\x07\x00\x00\x00\x00\x00"
 )
 
-// describeBadHead returns err, with which parsing the response headers in head failed, with what arrived instead.
-// maxLine is the limit on one line, in bytes.
+// describeBadHead turns err, the error from parsing the response headers in head, into an error that describes
+// what the upstream sent. maxLine is the limit on one line, in bytes.
 //
 //go:noinline
 func describeBadHead(err error, head []byte, maxLine int) error {
@@ -97,7 +97,7 @@ func describeBadHead(err error, head []byte, maxLine int) error {
 	case bytes.HasPrefix(frame, []byte(http2Settings)), bytes.HasPrefix(frame, []byte(http2GoAway)):
 		return ErrSpeaksHTTP2
 	case !bytes.HasPrefix(head, []byte("HTTP/1.")):
-		return fmt.Errorf(`response begins with %+.8q, expected "HTTP/1."`, head) // more could be a secret
+		return fmt.Errorf(`response begins with %+.8q, expected "HTTP/1."`, head) // a longer quote could reveal a secret
 	case errors.Is(err, message.ErrHeaderTooLarge):
 		for line := range bytes.Lines(head) {
 			if name, _, found := bytes.Cut(line, []byte(":")); found && len(line) > maxLine {

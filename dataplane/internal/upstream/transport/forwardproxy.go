@@ -135,7 +135,8 @@ func (t *roundTrip) proxyError(h *pdk.Header) *Error {
 		kind = ErrBodyTooLarge
 	}
 
-	// A second hop may be a parent proxy, but also one behind a target that has acted on the request.
+	// With a second hop, the error may come from a parent proxy, but also from a proxy behind the target. The
+	// target may then have acted on the request.
 	for _, hops := range []string{"Via", "X-Cache", "Cache-Status"} {
 		if h.Count(hops) > 1 || strings.Contains(h.Get(hops), ",") {
 			kind = ErrProxy

@@ -46,7 +46,8 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 		if c.Context != nil && c.Context.Err() != nil {
 			return fault
 		}
-		if fault.BodyConsumed || try >= retryLimit(cn) || !errors.Is(fault.Err, h2.ErrUnsent) && !stale {
+		retryable := stale || errors.Is(fault.Err, h2.ErrUnsent)
+		if !retryable || fault.BodyConsumed || try >= retryLimit(cn) {
 			return fault
 		}
 	}
@@ -55,8 +56,8 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 const (
 	// maxStreamRetries limits the retries of a request that the upstream did not process.
 	maxStreamRetries = 5
-	// maxRotationRetries replaces it if the upstream works, but limits the requests per connection. Each
-	// new connection then takes only some of the requests that wait.
+	// maxRotationRetries applies instead to a healthy upstream that limits the requests per connection. It is
+	// higher because each new connection then takes only some of the waiting requests.
 	maxRotationRetries = 100
 )
 
@@ -80,7 +81,7 @@ func (h *http2Client) requestFields(x *pdk.Exchange) (h2.Fields, *Error) {
 	switch {
 	case !message.ValidMethod(u.Method):
 		return refuse(errInvalidMethod)
-	case path[0] != '/' || !message.ValidTarget(path) || u.HasQuery && u.RawQuery != "" && !message.ValidTarget(u.RawQuery):
+	case path[0] != '/' || !message.ValidTarget(path) || hasInvalidQuery(u):
 		return refuse(errInvalidTarget)
 	}
 	if u.HasQuery {

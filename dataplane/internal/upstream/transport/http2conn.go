@@ -32,7 +32,8 @@ type http2Conn struct {
 	lost     bool // its packets are dropped
 	requests int
 	picked   time.Time
-	// writeTimeout is the longest of its requests, so that one service does not cut another's streams.
+	// writeTimeout is the longest write timeout of the connection's requests, so that one service's short timeout
+	// does not abort the streams of another service.
 	writeTimeout time.Duration
 }
 

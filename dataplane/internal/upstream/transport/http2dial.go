@@ -52,7 +52,7 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 	defer h.mu.Unlock()
 	if fault != nil {
 		if ctx.Err() == nil {
-			shared := *fault // each request changes its own
+			shared := *fault // a copy, because each request modifies its error
 			d.fault = &shared
 		}
 		h.endDialLocked(d)
@@ -62,7 +62,7 @@ func (h *http2Client) dialShared(ctx context.Context, c *Call, d *pendingDial) (
 	cn.starting = true
 	h.addLocked(cn)
 	h.reserveLocked(cn, c) // before waiting requests take all streams
-	go func() {            // other requests wait for this, also if this one ends
+	go func() {            // other requests wait for the SETTINGS, even after this request has ended
 		cn.awaitSettings(h.e.transport.context)
 		h.mu.Lock()
 		defer h.mu.Unlock()

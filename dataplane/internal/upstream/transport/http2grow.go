@@ -46,7 +46,7 @@ func (g *growth) wait(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// awaitOwn reserves a stream on the connection that g opens, or returns nil unless that is ready promptly.
+// awaitOwn reserves a stream on the connection that g opens. It returns nil if the connection is not ready promptly.
 func (h *http2Client) awaitOwn(ctx context.Context, c *Call, g *growth) *http2Conn {
 	g.wait(ctx, maxSpreadWait)
 
@@ -72,13 +72,13 @@ func (h *http2Client) spreadLocked(open int) *growth {
 	}
 	if node := h.e.transport.options.Limiter.Stats(); node.Open > node.Limit/2 {
 		h.spreadAfter = clock.Now().Add(spreadPause)
-		return nil // the rest is for requests that have no other connection
+		return nil // keep the remaining slots for requests that have no connection at all
 	}
 	h.growLocked()
 	return h.growing
 }
 
-// growLocked opens a connection in the background. Transport.Close ends that.
+// growLocked opens a connection in the background. Transport.Close cancels the dial.
 func (h *http2Client) growLocked() {
 	start := clock.Now()
 	timeout := 2*h.handshake + growthTimeout

@@ -30,8 +30,9 @@ type http2Client struct {
 	closed *atomic.Bool
 
 	mu sync.Mutex
-	// conns take new requests. Those in outgoing do until growing has replaced them. Those in draining do only
-	// if no other can be opened, and close after their last one.
+	// conns are the connections that take new requests.
+	// outgoing connections take requests until the dial in growing has replaced them.
+	// draining connections take requests only if no other can be opened, and close after their last request.
 	conns, outgoing, draining []*http2Conn
 	// dials counts the connections that are being opened. Requests without any connection wait for pending.
 	dials   int
@@ -115,8 +116,9 @@ func (h *http2Client) waitForConn(c *Call, start time.Time, own *growth) (cn *ht
 	return nil, false, &Error{Kind: ErrConnect, Err: ctx.Err()}
 }
 
-// pickLocked reserves a stream, or returns nil if no connection has room. The pool grows if the stream shares
-// its connection. With mayAwaitOwn and a nearby upstream, it returns that growth instead, for awaitOwn.
+// pickLocked reserves a stream, or returns nil if no connection has room. If the stream would share its connection,
+// the pool dials another in the background. With mayAwaitOwn and a nearby upstream, pickLocked then reserves nothing
+// and returns that dial, for awaitOwn.
 func (h *http2Client) pickLocked(c *Call, mayAwaitOwn bool) (*http2Conn, *growth) {
 	now := clock.Now()
 	if b := &h.batch; b.left > 0 && now.Before(b.until) {
@@ -155,8 +157,8 @@ func (h *http2Client) pickLocked(c *Call, mayAwaitOwn bool) (*http2Conn, *growth
 	return cn, nil
 }
 
-// pickDrainingLocked reserves a stream on a retired connection if no other is open, as with a server that takes no
-// more. With mayAwaitGrowth, it returns nil if a new one is under way.
+// pickDrainingLocked reserves a stream on a retired connection if no other is open, as when the server accepts no
+// new connections. With mayAwaitGrowth, it returns nil if a new connection is being dialed.
 func (h *http2Client) pickDrainingLocked(c *Call, mayAwaitGrowth bool) *http2Conn {
 	_, _, open := leastLoaded(h.conns)
 	cn, _, _ := leastLoaded(h.draining)
@@ -178,8 +180,9 @@ func (h *http2Client) pickDrainingLocked(c *Call, mayAwaitGrowth bool) *http2Con
 	return cn
 }
 
-// leastLoaded returns the connection with room that has the fewest streams, or nil. open also counts those that
-// are full. Equal ones take turns, unless all are idle: the surplus can then expire.
+// leastLoaded returns the connection with room that has the fewest streams, or nil. open counts the usable
+// connections, including full ones. Equally loaded connections take turns. If all are idle, it returns the first, so
+// that the others can expire.
 func leastLoaded(conns []*http2Conn) (best *http2Conn, fewest, open int) {
 	var first *http2Conn
 	total := 0

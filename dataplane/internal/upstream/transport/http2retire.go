@@ -16,7 +16,8 @@ const (
 	maxDrainingConns = 32
 	// minSilence is how long a request must have waited for its lack of a response to mean anything.
 	minSilence = 20 * time.Millisecond
-	// longSilence is the number of handshakes that a silence must outlast for requests to rather wait for one.
+	// longSilence is a multiple of the handshake time. After a longer silence, a connection is retired at once, and
+	// requests wait for its replacement.
 	longSilence = 10
 )
 
@@ -54,13 +55,16 @@ func (h *http2Client) replaceIfLocked(match func(*http2Conn) bool) {
 }
 
 func (h *http2Client) retireOutgoingLocked() {
-	h.drainLocked(h.removeLocked(&h.outgoing, anyConn))
+	removed := h.removeLocked(&h.outgoing, anyConn)
+	h.drainLocked(removed)
 }
 
 // retireIfLocked makes the matching connections close after their current requests.
 func (h *http2Client) retireIfLocked(match func(*http2Conn) bool) {
-	h.drainLocked(h.removeLocked(&h.conns, match))
-	h.drainLocked(h.removeLocked(&h.outgoing, match))
+	removed := h.removeLocked(&h.conns, match)
+	h.drainLocked(removed)
+	removed = h.removeLocked(&h.outgoing, match)
+	h.drainLocked(removed)
 }
 
 func (h *http2Client) drainLocked(conns []*http2Conn) {
@@ -84,8 +88,8 @@ func (h *http2Client) removeLocked(list *[]*http2Conn, match func(*http2Conn) bo
 	return removed
 }
 
-// replaceIfSilent replaces a connection that has received nothing since a request began that then failed or
-// was abandoned. Those that have been idle meanwhile are probably dead too.
+// replaceIfSilent replaces cn if it has received nothing since began, the start of a request that failed or was
+// abandoned. It also replaces the idle connections that were silent during that time, which are probably dead too.
 func (h *http2Client) replaceIfSilent(cn *http2Conn, began time.Time) {
 	silence := clock.Now().Sub(began)
 	isBroken := cn.isClosed() && !cn.retired.Load() // a retired one closes with its last request

@@ -132,8 +132,9 @@ func (p *pool) keepConn(cn *conn) {
 	}
 }
 
-// closeIdleSince closes the connections that have been idle since a request began that then timed out. Whatever
-// silenced its connection, such as a lost NAT entry, has probably silenced them too. Those used since then work.
+// closeIdleSince closes the connections that have been idle since began, the start of a request that timed out.
+// Whatever silenced that request's connection, such as a lost NAT entry, has probably silenced them too. Connections
+// that were used since then are known to work.
 func (p *pool) closeIdleSince(began time.Time) {
 	p.idle.closeIf(func(cn *conn) bool { return !cn.idleSince.After(began) })
 }
@@ -159,17 +160,22 @@ func (p *pool) stopPooling() {
 
 // sweep closes idle connections that have expired or that the peer has closed.
 func (p *pool) sweep(now time.Time, interval time.Duration) {
-	limit := now.Add(-p.e.transport.options.IdleTimeout)
-	busy := now.Add(-interval)
-	p.idle.closeIf(func(cn *conn) bool { return cn.idleSince.Before(limit) || cn.idleSince.Before(busy) && cn.isStale() })
+	expiry := now.Add(-p.e.transport.options.IdleTimeout)
+	lastSweep := now.Add(-interval)
+	p.idle.closeIf(func(cn *conn) bool {
+		if cn.idleSince.Before(expiry) {
+			return true
+		}
+		return cn.idleSince.Before(lastSweep) && cn.isStale()
+	})
 	if p.http2 != nil {
 		p.http2.sweep(now)
 	}
 }
 
 // releaseEarly returns a private connection to its pool before the client has the whole response. An HTTP/2
-// client's next request does not wait for this exchange to end, and needs the same connection. Other long
-// responses than a challenge are left to ReadAhead.
+// client's next request does not wait for this exchange to end, and needs the same connection. Long
+// responses are left to ReadAhead, except for a 401 challenge.
 func (t *roundTrip) releaseEarly(x *pdk.Exchange) {
 	switch {
 	case x.Response.Body == nil:

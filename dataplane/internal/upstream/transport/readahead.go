@@ -74,8 +74,8 @@ type responseSource interface {
 	// setTrailer sets where trailers are stored. It must be called before the body is read.
 	setTrailer(to *pdk.Header)
 	// releaseConn is called once the response has been read completely.
-	// abort discards the rest of the response. It may be called concurrently with a Read of the body.
 	releaseConn()
+	// abort discards the rest of the response. It may be called concurrently with a Read of the body.
 	abort()
 }
 
@@ -129,7 +129,7 @@ func (a *readAheadBody) AwaitData() bool {
 }
 
 // awaitSpoolLocked records that the sender wants data. If the background goroutine owns the body, it waits until
-// that has stored some or has stopped.
+// that goroutine has stored data or has stopped.
 func (a *readAheadBody) awaitSpoolLocked() {
 	if a.timer != nil {
 		a.timer.Stop()
@@ -235,16 +235,17 @@ func (a *readAheadBody) spool() {
 		a.reading = len(a.pending) == 0
 	}
 
-	switch {
-	case a.buf != nil:
-	case a.x.TryReserve(readAheadMin):
-		a.buf = make([]byte, readAheadMin)
-	default:
-		a.full = true
-		a.reading = false
+	if a.buf == nil {
+		reserved := a.x.TryReserve(readAheadMin)
+		if reserved {
+			a.buf = make([]byte, readAheadMin)
+		} else {
+			a.full = true
+			a.reading = false
+		}
 	}
 
-	for ; a.reading; a.progress.Signal() {
+	for a.reading {
 		a.mu.Unlock()
 		n, err := a.body.Read(a.buf)
 		if end, ok := a.body.(interface{ Done() bool }); err == nil && ok && end.Done() {
@@ -257,6 +258,7 @@ func (a *readAheadBody) spool() {
 		}
 		a.storeLocked(a.buf[:n])
 		a.reading = err == nil && len(a.pending) == 0 && a.hasSpaceLocked()
+		a.progress.Signal()
 	}
 
 	a.progress.Signal()
@@ -274,7 +276,9 @@ func (a *readAheadBody) storeLocked(p []byte) {
 		a.pending = p
 		return
 	}
-	if size := min(a.writePos+int64(len(p)), a.o.MaxReadAhead); !a.o.TempFiles.TryReserve(&a.account, a.x.BudgetOwner(), size-a.account.Held()) {
+	size := min(a.writePos+int64(len(p)), a.o.MaxReadAhead)
+	reserved := a.o.TempFiles.TryReserve(&a.account, a.x.BudgetOwner(), size-a.account.Held())
+	if !reserved {
 		a.full = true // fall back to backpressure on the upstream
 		a.pending = p
 		return
@@ -319,8 +323,11 @@ func (a *readAheadBody) Done() bool {
 func (a *readAheadBody) Ready() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.reading || a.readPos < a.writePos || len(a.pending) > 0 || a.err != nil {
-		return a.readPos < a.writePos || len(a.pending) > 0 || a.err != nil
+	if a.readPos < a.writePos || len(a.pending) > 0 || a.err != nil {
+		return true
+	}
+	if a.reading {
+		return false
 	}
 	from, ok := a.body.(interface{ Ready() bool })
 	return ok && from.Ready()

@@ -35,13 +35,13 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 		if path[0] != '/' {
 			return b, errInvalidTarget
 		}
-		// The URI does not follow the Host header, with which a client could choose the server.
+		// The URI is not built from the Host header, because a client could then choose the server.
 		b = append(b, "http://"...)
 		b = append(b, strings.TrimSuffix(key.Address, ":80")...)
 	}
 
 	b = append(b, path...)
-	if !message.ValidTarget(path) || u.HasQuery && u.RawQuery != "" && !message.ValidTarget(u.RawQuery) {
+	if !message.ValidTarget(path) || hasInvalidQuery(u) {
 		return b, errInvalidTarget
 	}
 	if u.HasQuery {
@@ -107,6 +107,11 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *Endpoint
 		b = appendFraming(b, length)
 	}
 	return append(b, '\r', '\n'), nil
+}
+
+// hasInvalidQuery reports whether the query has a byte that needs escaping.
+func hasInvalidQuery(u *pdk.Upstream) bool {
+	return u.HasQuery && u.RawQuery != "" && !message.ValidTarget(u.RawQuery)
 }
 
 func appendFraming(b []byte, length int64) []byte {

@@ -274,9 +274,11 @@ func (t *roundTrip) handleInterim(x *pdk.Exchange, c *Call, head []byte, start i
 	}
 
 	switch {
-	case status == 101 && (!c.Upgrade || t.resp.Upgrade == "" || !x.Request.Header.HasToken("Upgrade", t.resp.Upgrade)):
-		return false, t.badResponse(errUnrequestedUpgrade)
 	case status == 101:
+		requested := c.Upgrade && t.resp.Upgrade != "" && x.Request.Header.HasToken("Upgrade", t.resp.Upgrade)
+		if !requested {
+			return false, t.badResponse(errUnrequestedUpgrade)
+		}
 		r := &x.Response
 		r.Status = 101
 		r.UpstreamStatus = 101
@@ -342,7 +344,7 @@ func (t *roundTrip) Read(p []byte) (int, error) {
 // ReadAvailable is like Read, but returns 0, nil instead of waiting.
 func (t *roundTrip) ReadAvailable(p []byte) (int, error) {
 	if t.shortRead && t.cn.raw != nil {
-		return 0, nil // that read emptied the socket, whereas TLS returns one record at a time
+		return 0, nil // a short read means an empty socket, except with TLS, which returns one record at a time
 	}
 
 	n, err := t.cn.readAvailable(p)
@@ -401,7 +403,8 @@ func (t *roundTrip) abandon(x *pdk.Exchange) {
 // maybeStale reports whether an error on a reused connection may just mean that the upstream had closed
 // it while idle.
 func (t *roundTrip) maybeStale(err *Error) bool {
-	return t.noResponse && !err.BodyConsumed && (err.Kind == ErrRead || err.Kind == ErrWrite)
+	broken := err.Kind == ErrRead || err.Kind == ErrWrite
+	return broken && t.noResponse && !err.BodyConsumed
 }
 
 // maybeSilent reports whether an error may mean that the network drops the connection's packets.

@@ -38,7 +38,8 @@ func (t *roundTrip) writeAndRead(now time.Time, reused bool) *Error {
 		t.n = n
 		return nil
 	case err == nil:
-		return t.finishSend(t.writeRest(t.out[written:]), nil)
+		err = t.writeRest(t.out[written:])
+		return t.finishSend(err, nil)
 	case written == len(t.out) || errors.Is(err, errClosedWhileIdle) || isTimeout(err):
 		return t.readError(err)
 	}
@@ -160,7 +161,7 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 		t.early.start() // an early response can interrupt the wait for the client
 	}
 
-	const before, after = 8, 2
+	const before, after = 8, 2 // bytes left free around the data, for the chunk-size line and the final CRLF
 	total := int64(0)
 	for left := t.length; ; {
 		dst := buf[before : len(buf)-after]
@@ -176,7 +177,9 @@ func (t *roundTrip) copyBody() (err error, fault *Error) { //nolint:revive,stati
 			t.early.start() // data has arrived and may be an early response
 		}
 		if t.early.responded.Load() {
-			t.bodyConsumed = t.bodyConsumed || n > 0 && !replayable
+			if n > 0 && !replayable {
+				t.bodyConsumed = true
+			}
 			return errEarlyResponse, nil
 		}
 

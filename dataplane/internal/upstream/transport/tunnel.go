@@ -52,7 +52,7 @@ func (u *Upgraded) Release() { u.slot.Release() }
 // Close closes the connection without a tunnel.
 func (u *Upgraded) Close() error { return u.Conn.Close() }
 
-// Abort makes a running tunnel close both of its connections. It does not wait for that.
+// Abort makes a running tunnel close both of its connections. It does not wait until they are closed.
 func (u *Upgraded) Abort() {
 	if state := u.tunnel.Load(); state != nil {
 		go state.close() // closing TLS writes to the peer
@@ -184,15 +184,19 @@ func (d *tunnelDirection) run(initial []byte) {
 	if d.err == nil {
 		d.err = d.copy()
 	}
-	if d.err != nil && d.frames != nil {
+	if d.err == nil {
+		return
+	}
+
+	if d.frames != nil {
 		d.frames.advanceClose(true)
 	}
-	if d.err != nil && !d.close() {
+	wasOpen := d.close()
+	if !wasOpen {
 		d.err = nil // this error only reflects that the tunnel was already closed
+		return
 	}
-	if d.err != nil {
-		d.err = &TunnelError{Upstream: d.fromUpstream != d.writeFailed, Err: d.err}
-	}
+	d.err = &TunnelError{Upstream: d.fromUpstream != d.writeFailed, Err: d.err}
 }
 
 func (d *tunnelDirection) copy() error {
@@ -277,7 +281,11 @@ func (d *tunnelDirection) propagateEOF() error {
 		d.frames.advanceClose(true)
 	}
 	half, ok := d.to.(interface{ CloseWrite() error })
-	if !ok || half.CloseWrite() != nil {
+	halfClosed := false
+	if ok {
+		halfClosed = half.CloseWrite() == nil
+	}
+	if !halfClosed {
 		d.close()
 		return nil
 	}

@@ -50,8 +50,9 @@ func (d *tunnelDirection) forwardRecord(start []byte, records *rawio.RecordConn)
 	defer rawio.PutBuffer(borrowed)
 	buf := *borrowed
 
+	copied := copy(buf, start)
 	records.SetPaused(true)
-	n, err := d.from.Read(buf[copy(buf, start):])
+	n, err := d.from.Read(buf[copied:])
 	records.SetPaused(false)
 	d.forward(buf[:len(start)+n])
 	if isTimeout(err) { // nothing more was buffered

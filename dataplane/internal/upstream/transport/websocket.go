@@ -17,7 +17,7 @@ const (
 	fragmentTimeout = 5 * time.Second
 	// closeReplyTimeout is how long the peers have to respond to their Close frames.
 	closeReplyTimeout = 2 * time.Second
-	// lastFragmentTimeout replaces fragmentTimeout for EndWebSockets, and endTimeout is when that disconnects.
+	// lastFragmentTimeout replaces fragmentTimeout in EndWebSockets, which disconnects both peers after endTimeout.
 	lastFragmentTimeout = time.Second
 	endTimeout          = 2500 * time.Millisecond
 	// revokedFrameTimeout is how long the Close frame of a revoked WebSocket waits for the other direction,
@@ -206,7 +206,10 @@ func (f *frameWriter) write(p []byte) error {
 func (f *frameWriter) shouldStopLocked() bool {
 	w := f.socket
 	s := &f.scanner
-	return w.isClosing() && s.betweenFrames() && (!s.fragmented || s.closed || w.overdue.Load())
+	if !w.isClosing() || !s.betweenFrames() {
+		return false
+	}
+	return !s.fragmented || s.closed || w.overdue.Load()
 }
 
 // advanceClose takes the next step of the closing handshake, if one is due. last means that this is the
@@ -227,8 +230,11 @@ func (f *frameWriter) advanceCloseLocked(last bool) {
 			w.advanceClose()
 		}
 	}
-	if !f.stopped || f.sent || !last && w.stopped.Load() < 2 {
+	if !f.stopped || f.sent {
 		return
+	}
+	if !last && w.stopped.Load() < 2 {
+		return // wait until the other direction has stopped too
 	}
 	f.sent = true
 	_, _ = f.direction.send(closeFrame(uint16(w.status.Load()), f.masked)) // ignore the error, so that the other peer still gets its Close frame

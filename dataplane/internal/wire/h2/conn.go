@@ -232,11 +232,15 @@ func (c *Conn) Serve() error {
 // linger delays the close so that the peer can read the GOAWAY, or the last response after a graceful
 // shutdown. Closing a socket with unread data sends a TCP reset, which could discard them.
 func (c *Conn) linger(protocolErr, graceful bool) {
-	if half, ok := c.nc.(interface{ CloseWrite() error }); protocolErr && ok && half.CloseWrite() == nil {
-		c.discardInput()
+	if half, ok := c.nc.(interface{ CloseWrite() error }); protocolErr && ok {
+		if err := half.CloseWrite(); err == nil {
+			c.discardInput()
+		}
 	}
+
 	var rest rawio.Unacked
-	for last := time.Now().Add(c.o.WriteTimeout); graceful && rest.Any(rawio.Underlying(c.nc)) && time.Now().Before(last); {
+	deadline := time.Now().Add(c.o.WriteTimeout)
+	for graceful && rest.Any(rawio.Underlying(c.nc)) && time.Now().Before(deadline) {
 		graceful = c.discardInput()
 	}
 }
@@ -386,7 +390,9 @@ func (c *Conn) finalGoAwayLocked() {
 
 // closeIfDrainedLocked ends a connection that is shutting down and has no streams left.
 func (c *Conn) closeIfDrainedLocked() {
-	if len(c.streams) > 0 || c.err != nil || !c.sentFinalGoAway && (c.peerGoAway == nil || c.o.Server) {
+	serverGoingAway := !c.o.Server && c.peerGoAway != nil
+	shuttingDown := c.sentFinalGoAway || serverGoingAway
+	if !shuttingDown || len(c.streams) > 0 || c.err != nil {
 		return
 	}
 	if c.flushing || len(c.out) > 0 {

@@ -23,11 +23,12 @@ func (c *Conn) evict() {
 	}
 
 	var sent rawio.Unacked
-	undelivered := sent.Any(rawio.Of(socket))
+	unacked := sent.Any(rawio.Of(socket))
 	timer := time.AfterFunc(evictTimeout, func() { _ = socket.Close() })
 
 	c.mu.Lock()
-	undelivered = c.lastID != 0 && (undelivered || c.flushing || len(c.out) > 0)
+	hasOutput := unacked || c.flushing || len(c.out) > 0
+	undelivered := hasOutput && c.lastID != 0 // without a request, the output cannot be a response
 	if c.err == nil {
 		c.goingAway = true
 		c.finalGoAwayLocked()

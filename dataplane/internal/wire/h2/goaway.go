@@ -20,8 +20,8 @@ func (c *Conn) PeerGoAway() *GoAwayError {
 	return c.peerGoAway
 }
 
-// Retire closes a client connection when its open and reserved streams have ended. The server learns of
-// it only then, so it has no reason to hurry them.
+// Retire closes a client connection when its open and reserved streams have ended. GOAWAY is sent only
+// then, so that the server has no reason to end those streams early.
 func (c *Conn) Retire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -238,16 +238,21 @@ func (c *Conn) handleHeaderBlockLocked(block []byte) *ConnError {
 	}
 
 	s := c.streams[b.stream]
-	switch {
-	case s == nil && c.isIdleStream(b.stream) && c.o.Server:
-		return c.acceptRequestLocked()
-	case s == nil && c.isIdleStream(b.stream):
-		return protocolErrorf("HEADERS on an idle stream")
-	case s == nil && (!c.o.Server || c.wasReset(b.stream) || b.stream > c.lastID):
-		return nil
-	case s == nil:
+	if s == nil {
+		idle := c.isIdleStream(b.stream)
+		switch {
+		case idle && c.o.Server:
+			return c.acceptRequestLocked()
+		case idle:
+			return protocolErrorf("HEADERS on an idle stream")
+		case !c.o.Server || c.wasReset(b.stream) || b.stream > c.lastID:
+			return nil
+		}
 		return &ConnError{StreamClosed, "HEADERS on a closed stream"}
-	case s.malformed:
+	}
+
+	switch {
+	case s.malformed: // further frames are ignored
 	case s.recvEnded:
 		c.resetStreamLocked(b.stream, StreamClosed)
 	case b.selfDependent:
@@ -283,7 +288,10 @@ func (c *Conn) acceptRequestLocked() *ConnError {
 	case c.peerStreams >= c.o.MaxStreams:
 		c.resetStreamLocked(b.stream, RefusedStream)
 		return nil
-	case !c.o.Slot.Begin():
+	}
+
+	admitted := c.o.Slot.Begin()
+	if !admitted {
 		c.resetStreamLocked(b.stream, RefusedStream)
 		c.rapidResets-- // a refusal caused by the node's request limit does not count against the client
 		return nil
@@ -295,7 +303,13 @@ func (c *Conn) acceptRequestLocked() *ConnError {
 	s.headers = append(s.headers, b.fields)
 	s.tooLarge = b.tooLarge
 	s.contentLength = b.length
-	if b.malformed != "" || !b.tooLarge && b.validateRequest() != "" || b.endStream && b.length > 0 {
+
+	reason := b.malformed
+	if reason == "" && !b.tooLarge {
+		reason = b.validateRequest()
+	}
+	bodyMissing := b.endStream && b.length > 0
+	if reason != "" || bodyMissing {
 		c.markMalformedLocked(s)
 	}
 	c.opened = append(c.opened, s)

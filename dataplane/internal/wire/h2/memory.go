@@ -38,7 +38,13 @@ func (s *Stream) bufferDataLocked(p []byte) {
 	}
 	s.in.write(p)
 	c.queueWakeup(s)
-	for s.updateChargeLocked(); !c.chargeInputLocked() && s.in.unread > 0; {
+	s.updateChargeLocked()
+
+	for {
+		charged := c.chargeInputLocked()
+		if charged || s.in.unread == 0 {
+			return
+		}
 		stalest := s
 		for _, other := range c.streams {
 			if other.in.unread > 0 && other.lastRead < stalest.lastRead {
@@ -109,7 +115,9 @@ func (c *Conn) isOutputFullLocked() bool {
 func (c *Conn) freeEmptyBuffersLocked() {
 	m := &c.charges
 	m.lowMemory = false
-	if m.output.Held() > 0 && (c.err != nil || !c.flushing && len(c.out) == 0) {
+	flushed := !c.flushing && len(c.out) == 0
+	unused := flushed || c.err != nil
+	if unused && m.output.Held() > 0 {
 		if c.err == nil {
 			c.out = nil
 			c.spare = nil

@@ -190,14 +190,16 @@ func (s *Stream) ReadHeaders(limit time.Duration) (fields []hpack.HeaderField, e
 		case len(s.headers) > 0:
 			fields = s.headers[0]
 			s.headers = s.headers[1:]
-			return fields, len(s.headers) == 0 && s.recvEnded && s.in.unread == 0 && s.trailer == nil && !s.evicted, nil
+			ended = len(s.headers) == 0 && s.recvEnded && s.in.unread == 0 && s.trailer == nil && !s.evicted
+			return fields, ended, nil
 		case s.err != nil:
 			return nil, false, s.err
 		case s.recvEnded:
 			return nil, false, io.ErrUnexpectedEOF
 		}
 
-		if !s.waitLocked(s.readWake, limit) && len(s.headers) == 0 && s.err == nil {
+		woken := s.waitLocked(s.readWake, limit)
+		if !woken && len(s.headers) == 0 && s.err == nil {
 			return nil, false, ErrTimeout
 		}
 	}
@@ -298,7 +300,8 @@ func (s *Stream) Came() bool {
 func (s *Stream) Whole() ([]byte, bool) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	if !s.recvEnded || s.malformed || s.dropped || s.err != nil && s.c.o.Server {
+	requestDropped := s.c.o.Server && s.err != nil // see failLocked
+	if !s.recvEnded || s.malformed || s.dropped || requestDropped {
 		return nil, false
 	}
 	b := s.in.readAll()
@@ -446,7 +449,8 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 				}
 				rest = max(deadline.Sub(now), 1)
 			}
-			if !s.waitLocked(s.writeWake, rest) && min(s.sendWindow, c.sendWindow) <= 0 && s.err == nil {
+			woken := s.waitLocked(s.writeWake, rest)
+			if !woken && min(s.sendWindow, c.sendWindow) <= 0 && s.err == nil {
 				return n, ErrStalled
 			}
 			continue

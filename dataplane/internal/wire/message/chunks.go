@@ -50,16 +50,18 @@ func (c *chunkDecoder) decode(dst, src []byte) (n, consumed int, err error) {
 		case chunkSize:
 			switch {
 			case isInCharClass(ch, classHex):
-				if c.digits == 15 {
+				if c.digits == 15 { // another digit could overflow int64
 					return n, i, ErrChunkSize
 				}
 				c.digits++
 				c.left = c.left<<4 | int64(unhex(ch))
-			case c.digits > 0 && ch == '\r':
+			case c.digits == 0:
+				return n, i, ErrChunkSize
+			case ch == '\r':
 				c.state = chunkSizeLF
-			case c.digits > 0 && ch == ';':
+			case ch == ';':
 				c.state = chunkExtension
-			case c.digits > 0 && c.padded && (ch == ' ' || ch == '\t'):
+			case c.padded && (ch == ' ' || ch == '\t'):
 				c.state = chunkPadding
 			default:
 				return n, i, ErrChunkSize

@@ -259,7 +259,7 @@ func (r *Request) parseTarget(s string) error {
 		if !isInCharClass(c, classTarget) {
 			return ErrTarget
 		}
-		if c == '%' && (i+2 >= len(s) || !isInCharClass(s[i+1], classHex) || !isInCharClass(s[i+2], classHex) || s[i+1] == '0' && s[i+2] == '0') {
+		if c == '%' && !hasValidEscape(s[i:]) {
 			return ErrEscape
 		}
 		i++
@@ -279,6 +279,14 @@ func (r *Request) parseTarget(s string) error {
 		}
 	}
 	return nil
+}
+
+// hasValidEscape reports whether the percent sign that begins s is followed by two hexadecimal digits other than 00.
+func hasValidEscape(s string) bool {
+	if len(s) < 3 || s[1:3] == "00" {
+		return false
+	}
+	return isInCharClass(s[1], classHex) && isInCharClass(s[2], classHex)
 }
 
 // escapesRoot reports whether ".." segments lead above the root at any point in path. Such paths are

@@ -46,10 +46,15 @@ func Peek(fd uintptr) (int, error) {
 
 // unackedBytes returns the number of written bytes that the peer has not acknowledged.
 func unackedBytes(raw syscall.RawConn) int32 {
+	if raw == nil {
+		return 0
+	}
+
 	left := int32(0)
-	if raw == nil || raw.Control(func(fd uintptr) {
+	err := raw.Control(func(fd uintptr) {
 		_, _, _ = syscall.RawSyscall(syscall.SYS_IOCTL, fd, syscall.TIOCOUTQ, uintptr(unsafe.Pointer(&left)))
-	}) != nil {
+	})
+	if err != nil {
 		return 0
 	}
 	return left

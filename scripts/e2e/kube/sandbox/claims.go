@@ -18,10 +18,12 @@ func (s *Sandbox) claimDir(namespace, name string) string {
 func (s *Sandbox) startProvisioner(ctx context.Context) {
 	watch(ctx, s, "/api/v1/persistentvolumeclaims", func(claim *corev1.PersistentVolumeClaim, deleted bool) {
 		if deleted {
-			s.warn(ctx, "cannot delete a volume", os.RemoveAll(s.claimDir(claim.Namespace, claim.Name)))
+			err := os.RemoveAll(s.claimDir(claim.Namespace, claim.Name))
+			s.warn(ctx, "cannot delete a volume", err)
 		} else if claim.Status.Phase != corev1.ClaimBound {
 			path := "/api/v1/namespaces/" + claim.Namespace + "/persistentvolumeclaims/" + claim.Name + "/status"
-			s.warn(ctx, "cannot bind a claim", s.Do(ctx, http.MethodPatch, path, "status: {phase: Bound}", nil))
+			err := s.Do(ctx, http.MethodPatch, path, "status: {phase: Bound}", nil)
+			s.warn(ctx, "cannot bind a claim", err)
 		}
 	})
 }

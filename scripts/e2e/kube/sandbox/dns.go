@@ -22,7 +22,10 @@ func (s *Sandbox) startDNS(ctx context.Context) error {
 		response.Answer, response.Rcode = s.resolve(query.Question[0].Name, query.Question[0].Qtype, 0)
 		_ = w.WriteMsg(response)
 	})}
-	s.tasks.Go(func() { s.warn(ctx, "the DNS server stopped", server.ActivateAndServe()) })
+	s.tasks.Go(func() {
+		err := server.ActivateAndServe()
+		s.warn(ctx, "the DNS server stopped", err)
+	})
 	return nil
 }
 

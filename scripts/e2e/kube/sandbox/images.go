@@ -19,7 +19,7 @@ type image struct {
 	standIn bool
 }
 
-// images lists the images by the last part of their names. Sluice's mirror deploy/docker.
+// images lists the images by the last part of their names. The entries for Sluice mirror deploy/docker.
 var images = map[string]image{
 	"controlplane": {binary: "sluice-controlplane", entrypoint: "sluice", env: []string{"SLUICE_PREFIX=/var/lib/sluice/controlplane"}},
 	"dataplane":    {binary: "sluice-dataplane", entrypoint: "sluice", env: []string{"SLUICE_PREFIX=/var/lib/sluice/dataplane"}},

@@ -40,7 +40,10 @@ status:
 	mux.HandleFunc("/attach/{namespace}/{pod}/{container}", s.serveStream)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	s.tasks.Go(func() { s.warn(ctx, "the kubelet's server stopped", server.ServeTLS(listener, s.CertFile, s.KeyFile)) })
+	s.tasks.Go(func() {
+		err := server.ServeTLS(listener, s.CertFile, s.KeyFile)
+		s.warn(ctx, "the kubelet's server stopped", err)
+	})
 
 	known := map[types.UID]*pod{}
 	ip := netip.MustParseAddr(nodeIP)

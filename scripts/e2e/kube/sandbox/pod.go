@@ -59,7 +59,8 @@ func (p *pod) run(ctx context.Context) {
 	if p.Spec.NodeName == "" {
 		binding := corev1.Binding{Target: corev1.ObjectReference{Kind: "Node", Name: nodeName}}
 		binding.Name = p.Name
-		s.warn(ctx, "cannot schedule a pod", s.Do(ctx, http.MethodPost, p.path()+"/binding", binding, nil))
+		err := s.Do(ctx, http.MethodPost, p.path()+"/binding", binding, nil)
+		s.warn(ctx, "cannot schedule a pod", err)
 	}
 
 	err := os.MkdirAll(p.dir, 0o700)
@@ -77,11 +78,13 @@ func (p *pod) run(ctx context.Context) {
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(p.sync(ctx))
+			delay := p.sync(ctx)
+			timer.Reset(delay)
 		case grace := <-p.deleted:
 			p.terminate(ctx, grace)
 			options := fmt.Sprintf("{gracePeriodSeconds: 0, preconditions: {uid: %q}}", p.UID)
-			s.warn(ctx, "cannot delete a pod", s.Do(ctx, http.MethodDelete, p.path(), options, nil))
+			err := s.Do(ctx, http.MethodDelete, p.path(), options, nil)
+			s.warn(ctx, "cannot delete a pod", err)
 			return
 		case <-ctx.Done():
 			return
@@ -114,8 +117,11 @@ func (p *pod) sync(ctx context.Context) time.Duration {
 	default:
 	}
 
-	probe := p.container().ReadinessProbe
-	if ready := probe == nil || p.probe(ctx, probe) == nil; ready != p.ready {
+	ready := true
+	if probe := p.container().ReadinessProbe; probe != nil {
+		ready = p.probe(ctx, probe) == nil
+	}
+	if ready != p.ready {
 		p.ready = ready
 		p.reportRunning(ctx)
 	}
@@ -178,7 +184,8 @@ func (p *pod) terminate(ctx context.Context, grace time.Duration) {
 	defer cancel()
 	if hooks := p.container().Lifecycle; hooks != nil && hooks.PreStop != nil {
 		if hook := hooks.PreStop.Exec; hook != nil {
-			p.sandbox.warn(ctx, "a preStop hook failed", p.exec(ctx, hook.Command))
+			err := p.exec(ctx, hook.Command)
+			p.sandbox.warn(ctx, "a preStop hook failed", err)
 		} else if hook := hooks.PreStop.Sleep; hook != nil {
 			sleep(ctx, time.Duration(hook.Seconds)*time.Second)
 		}

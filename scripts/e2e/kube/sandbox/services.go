@@ -31,8 +31,10 @@ func (s *Sandbox) startServiceProxy(ctx context.Context) {
 			wanted = frontends(service)
 		}
 		listeners[key] = s.updateListeners(ctx, key, listeners[key], wanted)
-		if ip := loadBalancerIP(service); !deleted && ip != "" &&
-			!slices.ContainsFunc(service.Status.LoadBalancer.Ingress, func(i corev1.LoadBalancerIngress) bool { return i.IP == ip }) {
+
+		ip := loadBalancerIP(service)
+		assigned := slices.ContainsFunc(service.Status.LoadBalancer.Ingress, func(i corev1.LoadBalancerIngress) bool { return i.IP == ip })
+		if !deleted && ip != "" && !assigned {
 			status := "status: {loadBalancer: {ingress: [{ip: " + ip + "}]}}"
 			err := s.Do(ctx, http.MethodPatch, "/api/v1/namespaces/"+service.Namespace+"/services/"+service.Name+"/status", status, nil)
 			s.warn(ctx, "cannot assign a load balancer IP", err)

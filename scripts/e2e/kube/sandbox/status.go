@@ -52,5 +52,6 @@ func (p *pod) report(ctx context.Context, state corev1.ContainerState) {
 		status.Conditions = append(status.Conditions, corev1.PodCondition{Type: kind, Status: ready, LastTransitionTime: metav1.Now()})
 	}
 	patch := map[string]any{"metadata": map[string]any{"uid": p.UID}, "status": status}
-	p.sandbox.warn(ctx, "cannot update a pod's status", p.sandbox.Do(ctx, http.MethodPatch, p.path()+"/status", patch, nil))
+	err := p.sandbox.Do(ctx, http.MethodPatch, p.path()+"/status", patch, nil)
+	p.sandbox.warn(ctx, "cannot update a pod's status", err)
 }
