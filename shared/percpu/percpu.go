@@ -50,6 +50,7 @@ func (c *Counter) Add(n int64) {
 	if cells := c.cells.Load(); cells != nil {
 		(*cells)[Index(len(*cells))].n.Add(n)
 	} else if old := c.base.Load(); !c.base.CompareAndSwap(old, old+n) {
+		// Another writer got in between, so switch to one cell per processor.
 		c.base.Add(n)
 		cells := make([]cell, Shards())
 		c.cells.CompareAndSwap(nil, &cells)

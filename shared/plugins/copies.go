@@ -21,18 +21,23 @@ const passwordHashSetting = "basic_auth_password_hash"
 // Argon2id if a Lua plugin defines the same credentials, because that plugin cannot verify the hashes.
 func (r *Registry) applyPasswordHash(s *settings.Settings, custom []*pdk.Plugin, log hclog.Logger) *Registry {
 	at := slices.Index(r.Ordered(), basicauth.Plugin)
-	switch hash := s.Configuration()[passwordHashSetting]; {
-	case at < 0 || hash == nil: // data planes do not have the setting
-	case hash == "sha1":
-		out := NewRegistry(slices.Replace(slices.Clone(r.Ordered()), at, at+1, basicauth.WithKongHashes()))
+	hash := s.Configuration()[passwordHashSetting]
+	if at < 0 || hash == nil { // data planes do not have the setting
+		return r
+	}
+
+	if hash == "sha1" {
+		list := slices.Clone(r.Ordered())
+		list[at] = basicauth.WithKongHashes()
+		out := NewRegistry(list)
 		out.missing = r.missing
 		return out
-	default:
-		for _, p := range custom {
-			if kindIndex(p.Entities, basicauth.Credentials.Kind()) >= 0 {
-				log.Warn("a Lua plugin shares its credentials with basic-auth, whose Argon2id hashes it cannot verify",
-					"plugin", p.Name, "hint", "set "+passwordHashSetting+" = sha1 before you import or create the credentials")
-			}
+	}
+
+	for _, p := range custom {
+		if kindIndex(p.Entities, basicauth.Credentials.Kind()) >= 0 {
+			log.Warn("a Lua plugin shares its credentials with basic-auth, whose Argon2id hashes it cannot verify",
+				"plugin", p.Name, "hint", "set "+passwordHashSetting+" = sha1 before you import or create the credentials")
 		}
 	}
 	return r

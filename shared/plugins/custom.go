@@ -11,7 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// guardCustomPlugins adds the checks that custom plugins and their namesakes need to a new registry.
+// guardCustomPlugins wraps the custom plugins of a new registry, and the bundled plugins that a custom one may replace,
+// in the checks below.
 func (r *Registry) guardCustomPlugins(log hclog.Logger) {
 	guarded := slices.Clone(r.Ordered())
 	for i, p := range guarded {
@@ -40,7 +41,8 @@ func (r *Registry) guardCustomPlugins(log hclog.Logger) {
 	r.Set = r.Select(guarded)
 }
 
-// watchingHeaders returns a copy of a plugin whose provider keys the AI proxies pass on.
+// watchingHeaders returns a copy of p that records which request headers it sets, so that the AI proxies can forward
+// a provider key that p has added.
 func watchingHeaders(p *pdk.Plugin) *pdk.Plugin {
 	watch := headerwatch.Phase
 	if p.Role == pdk.RoleAuthentication {
@@ -56,7 +58,7 @@ func watchingHeaders(p *pdk.Plugin) *pdk.Plugin {
 	return &watched
 }
 
-// requiringCaller returns a copy of an authentication plugin whose caller is unknown unless it names one.
+// requiringCaller returns a copy of an authentication plugin that marks the caller as unknown if the plugin sets no identity.
 func requiringCaller(p *pdk.Plugin) *pdk.Plugin {
 	guarded := *p
 	guarded.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {

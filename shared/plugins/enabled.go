@@ -21,7 +21,7 @@ func Enabled(ctx context.Context, compiled *Registry, names []string, servers []
 	return enable(ctx, compiled, names, nil, servers, log)
 }
 
-// enable is Enabled without the names that the installed Lua plugins have taken.
+// enable is like Enabled, but leaves out any plugin that has the name of an installed Lua plugin.
 func enable(
 	ctx context.Context, compiled *Registry, names []string, installed []*pdk.Plugin, servers []settings.PluginServer, log hclog.Logger,
 ) (*Registry, error) {

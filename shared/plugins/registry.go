@@ -91,9 +91,9 @@ func incompleteReason(p *pdk.Plugin) string {
 		}
 	}
 
+	methods := []string{http.MethodGet, http.MethodDelete, http.MethodPost, http.MethodPut, http.MethodPatch}
 	for _, e := range p.Endpoints {
-		if e.Handle == nil || !strings.HasPrefix(e.Path, "/") || e.Method != http.MethodGet && e.Method != http.MethodDelete &&
-			e.Method != http.MethodPost && e.Method != http.MethodPut && e.Method != http.MethodPatch {
+		if e.Handle == nil || !strings.HasPrefix(e.Path, "/") || !slices.Contains(methods, e.Method) {
 			return "has an endpoint without method, path or Handle"
 		}
 	}

@@ -32,9 +32,9 @@ func warnOfShadowed(log hclog.Logger, winner *pdk.Plugin, ignored string) {
 	log.Warn("an installed plugin is ignored, because another plugin has its name", "plugin", winner.Name, "ignored", ignored, "hint", hint)
 }
 
-// refusingForeignConfigs returns a copy of p that does not build a config of which it knows less than half
-// the fields. Such a config was validated for a namesake: before p replaced that, or on a control plane
-// that has other plugins installed. Fewer unknown fields may come from another version of p.
+// refusingForeignConfigs returns a copy of p that rejects a config in which more than half of the fields are
+// unknown. Such a config was validated for another plugin with the same name, either before p replaced that plugin
+// or on a control plane with different plugins. Fewer unknown fields may come from another version of p.
 func refusingForeignConfigs(p *pdk.Plugin) *pdk.Plugin {
 	guarded := *p
 	guarded.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {

@@ -64,7 +64,8 @@ func Concatenated(write func(ctx context.Context, body []byte) error) func(ctx c
 	}
 }
 
-// A queue without settings holds one entry per limitBytesPerEntry of the limit of all queues, within these bounds.
+// The length of a queue without settings is the byte limit of all queues divided by limitBytesPerEntry, clamped
+// between minQueueEntries and maxQueueEntries.
 const (
 	limitBytesPerEntry = 4 << 10
 	minQueueEntries    = 10_000

@@ -47,8 +47,8 @@ func (b *resendBuffer) unwritten(limit int) []byte {
 	return b.data.Bytes()[b.writtenBytes:][:size]
 }
 
-// markWritten records that the connection took n more bytes, up to the offset end. If they are a TLS record, the peer
-// can read none of them before it has all.
+// markWritten records that n more bytes were written, up to the stream offset end. All entries in a TLS record get
+// the same offset, because the peer can decrypt only the whole record.
 func (b *resendBuffer) markWritten(n int, end int64, isRecord bool) {
 	for n > 0 && int(b.entries[b.written].size) <= n {
 		entry := &b.entries[b.written]
@@ -78,8 +78,8 @@ func (b *resendBuffer) dropThrough(offset int64) {
 	b.writtenBytes -= size
 }
 
-// maxFailures is how many connections may fail at the same entry. A peer that refuses one, such as for its length,
-// must not block the rest.
+// maxFailures is how many connections may fail at the same entry before it is dropped. An entry that the peer
+// refuses, for example as too long, must not block the later entries.
 const maxFailures = 5
 
 // rewind makes all entries unwritten after a connection has failed. It returns how many it gave up.

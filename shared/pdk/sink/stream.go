@@ -20,11 +20,11 @@ import (
 const ResendTime = 15 * time.Minute
 
 const (
-	// checkInterval is how often a Stream looks after its unacknowledged entries without further writes.
+	// checkInterval is how often a Stream checks its unacknowledged entries in the background.
 	checkInterval = 500 * time.Millisecond
 	// closeTimeout is how long Close tries to deliver them.
 	closeTimeout = time.Second
-	// trimBytes is how much is written between two looks at the acknowledgments, each of which is a system call.
+	// trimBytes is how much is written between two checks for acknowledgments. Each check is a system call.
 	trimBytes = 64 << 10
 	// maxWriteBytes bounds a write of several entries, and maxRecordBytes does so with TLS.
 	maxWriteBytes  = 256 << 10
@@ -65,7 +65,7 @@ type streamState struct {
 	ctx      context.Context //nolint:containedctx // bounds the checker, ended by Close
 	stop     context.CancelFunc
 
-	turn      chan struct{} // a lock for the fields below, for which a write can stop waiting
+	turn      chan struct{} // guards the fields below; a channel, so that a canceled write can stop waiting
 	conn      *streamConn
 	lastWrite time.Time
 	kept      resendBuffer
@@ -183,8 +183,11 @@ func (s *Stream) trim() {
 
 // dropStaleConn closes a connection that has ended, or has been idle for too long.
 func (s *Stream) dropStaleConn(ctx context.Context) {
+	if s.conn == nil {
+		return
+	}
+
 	switch {
-	case s.conn == nil:
 	case s.conn.hasEnded():
 		s.conn.awaitAcks(ctx, s.o.Timeout)
 		s.dropConn(s.conn.readErr)
@@ -221,7 +224,7 @@ func (s *Stream) checkUntilDelivered() {
 	}
 }
 
-// check does for the kept entries what the next write would do, and frees their buffer once none is left.
+// check resends the kept entries if their connection has failed. It frees their buffer once all are acknowledged or expired.
 func (s *Stream) check(ctx context.Context) (done bool) {
 	s.lock()
 	defer s.unlock()

@@ -56,7 +56,8 @@ type Item[V any] struct {
 	Bytes int
 	// Expires is the Unix time from which the value is no longer worth its memory. Get may still return it.
 	Expires int64
-	// Cheap marks a value that is quick to compute again. It borrows memory only if the cache evicts tokens that return.
+	// Cheap marks a value that is quick to compute again. It borrows from the pool only if evicted tokens
+	// have been needed again.
 	Cheap bool
 }
 

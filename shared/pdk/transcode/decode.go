@@ -29,7 +29,9 @@ func appendMessage(b []byte, m protoreflect.Message) []byte {
 	fields := m.Descriptor().Fields()
 	if m.Descriptor().FullName() == timestampType {
 		at := time.Unix(m.Get(fields.ByName("seconds")).Int(), 0)
-		return append(at.UTC().AppendFormat(append(b, '"'), "2006-01-02T15:04:05"), '"')
+		b = append(b, '"')
+		b = at.UTC().AppendFormat(b, "2006-01-02T15:04:05")
+		return append(b, '"')
 	}
 
 	b = append(b, '{')

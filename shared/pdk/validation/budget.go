@@ -58,7 +58,8 @@ func (b *compileBudget) chargeSchema(ref string) error {
 		case map[string]any:
 			n++
 			for name, child := range node {
-				if ref, ok := child.(string); ok && (name == "$ref" || name == "$dynamicRef" || name == "$recursiveRef") {
+				isRef := name == "$ref" || name == "$dynamicRef" || name == "$recursiveRef"
+				if ref, ok := child.(string); ok && isRef {
 					child = b.resolveUncounted(ref)
 				}
 				todo = append(todo, child)

@@ -18,7 +18,7 @@ import (
 const (
 	// MaxBody is the largest request body that is validated, in bytes, before and after decompression.
 	MaxBody = 8 << 20
-	// maxDepth bounds the nesting of JSON values and decodeDeepObject parameters.
+	// maxDepth bounds the nesting of JSON values and deepObject parameters.
 	maxDepth = 64
 )
 
@@ -42,7 +42,8 @@ func countValues(text []byte) (values int, _ error) {
 			return 0, fmt.Errorf("invalid JSON: %w", err)
 		}
 
-		if token.Kind() != ']' && (container != '{' || count%2 == 1) {
+		isNameOrObjectEnd := container == '{' && count%2 == 0
+		if token.Kind() != ']' && !isNameOrObjectEnd {
 			values++
 		}
 

@@ -65,10 +65,16 @@ func (p *Parameter) Owns(name string) bool {
 func (p *Parameter) Validate(in *Input, all []*Parameter) Faults {
 	sent := url.Values{}
 	for name, texts := range in.valuesFor(p) {
-		taken := func(other *Parameter) bool { return other.In == p.In && !other.isExplodedObject() && other.Owns(name) }
-		if len(texts) > 0 && p.Owns(name) && (!p.isExplodedObject() || p.Schema.candidates.declaresProperty(name) || !slices.ContainsFunc(all, taken)) {
-			sent[name] = texts
+		if len(texts) == 0 || !p.Owns(name) {
+			continue
 		}
+
+		isAdditionalProperty := p.isExplodedObject() && !p.Schema.candidates.declaresProperty(name)
+		taken := func(other *Parameter) bool { return other.In == p.In && !other.isExplodedObject() && other.Owns(name) }
+		if isAdditionalProperty && slices.ContainsFunc(all, taken) {
+			continue
+		}
+		sent[name] = texts
 	}
 
 	switch {
@@ -92,14 +98,16 @@ func (p *Parameter) decode(sent url.Values) (any, error) {
 	texts := sent[p.Name]
 	array := !p.JSON && schemas.allowsType("array")
 	object := !p.JSON && schemas.allowsType("object")
+	inQueryOrCookie := p.In == InQuery || p.In == InCookie
+	isHeaderList := p.In == InHeader && (array || object)
 	switch {
 	case p.isExplodedObject():
 		return schemas.convertObject(sent), nil
 	case p.Style == "deepObject":
 		return decodeDeepObject(schemas, sent, p.Name, 0)
-	case array && p.Explode && (p.In == InQuery || p.In == InCookie):
+	case array && p.Explode && inQueryOrCookie:
 		return schemas.convertValues(texts), nil
-	case len(texts) > 1 && (p.In != InHeader || !array && !object):
+	case len(texts) > 1 && !isHeaderList:
 		return nil, errors.New("the parameter must not be repeated")
 	case p.JSON:
 		return DecodeJSON([]byte(texts[0]))
@@ -121,8 +129,10 @@ func (p *Parameter) decode(sent url.Values) (any, error) {
 	if text != "" {
 		parts = strings.Split(text, separator)
 	}
-	for i := 0; p.In == InHeader && i < len(parts); i++ {
-		parts[i] = strings.TrimSpace(parts[i])
+	if p.In == InHeader {
+		for i := range parts {
+			parts[i] = strings.TrimSpace(parts[i])
+		}
 	}
 
 	if array {

@@ -56,7 +56,10 @@ func (schemas candidateSchemas) allowsType(name string) bool {
 
 func enumHasType[T any](s *jsonschema.Schema) bool {
 	is := func(v any) bool { _, ok := v.(T); return ok }
-	return s.Const != nil && is(*s.Const) || s.Enum != nil && slices.ContainsFunc(s.Enum.Values, is)
+	if s.Const != nil && is(*s.Const) {
+		return true
+	}
+	return s.Enum != nil && slices.ContainsFunc(s.Enum.Values, is)
 }
 
 func (schemas candidateSchemas) declaresProperty(property string) bool {
@@ -104,6 +107,7 @@ func (schemas candidateSchemas) forItem(index int) (out candidateSchemas) {
 func (schemas candidateSchemas) convertScalar(text string) any {
 	switch {
 	case schemas.allowsType("string") && validateRecovering(schemas[0], text) == nil:
+		return text
 	case (text == "true" || text == "false") && schemas.allowsType("boolean"):
 		return text == "true"
 	case (schemas.allowsType("integer") || schemas.allowsType("number")) && boundedNumber.MatchString(text):

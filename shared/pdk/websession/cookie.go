@@ -67,7 +67,11 @@ func findCookie(h *pdk.Header, name string, fold bool) string {
 			continue
 		}
 		for pair := range strings.SplitSeq(f.Value, ";") {
-			if k, v, ok := strings.Cut(strings.TrimSpace(pair), "="); ok && (k == name || fold && pdk.EqualFold(k, name)) {
+			k, v, ok := strings.Cut(strings.TrimSpace(pair), "=")
+			if !ok {
+				continue
+			}
+			if k == name || (fold && pdk.EqualFold(k, name)) {
 				return v
 			}
 		}

@@ -88,7 +88,7 @@ type plugin struct {
 	config
 	deniedDNs dnList
 	logOnly   bool
-	// sorted has the groups of deny, or without any, those of allow.
+	// sorted holds the groups of deny, or of allow if deny is empty.
 	sorted []string
 }
 

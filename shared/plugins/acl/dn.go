@@ -9,7 +9,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 )
 
-// dnList holds the distinguished names of a deny list. It errs towards a match, so it must not allow anything.
+// dnList holds the distinguished names of a deny list. Matching is loose, so it must not be used for an allow list.
 type dnList []*ldap.DN
 
 // parseDNs returns the groups that are distinguished names. Each is listed in both orders, because

@@ -239,7 +239,7 @@ func (n *dataPlanePlugin) selectCertificate(x *pdk.Exchange) error {
 	name := n.certificateName(host)
 	x.Certificate = n.storedCertificate(x, name, host)
 	if x.Certificate == nil && name != host {
-		// The certificate that the host had before serves until a wildcard one covers it.
+		// Serve the host's own certificate until a wildcard certificate covers the host.
 		if s := lookupStored(x, pairPrefix+host); s != nil {
 			x.Certificate, _ = s.certificate()
 		}
@@ -247,7 +247,8 @@ func (n *dataPlanePlugin) selectCertificate(x *pdk.Exchange) error {
 	return nil
 }
 
-// storedCertificate returns the certificate with a name if it covers host, or nil. It requests one that is missing or expired.
+// storedCertificate returns the certificate stored under name if it covers host, or nil. It requests a new certificate
+// if the stored one is missing or expired.
 func (n *dataPlanePlugin) storedCertificate(x *pdk.Exchange, name, host string) *tls.Certificate {
 	s := lookupStored(x, pairPrefix+name)
 	if s == nil {
@@ -266,9 +267,9 @@ func (n *dataPlanePlugin) storedCertificate(x *pdk.Exchange, name, host string) 
 		return pair
 	}
 
-	isDomain := isWildcard(name) && name[len(wildcardPrefix):] == host // it may have been listed after the order
+	isDomain := isWildcard(name) && name[len(wildcardPrefix):] == host // the bare domain may have been listed after the order
 	covers := !isDomain || slices.Contains(pair.Leaf.DNSNames, host)
-	if !covers || x.Start.After(pair.Leaf.NotAfter) { // the storage may have lost it
+	if !covers || x.Start.After(pair.Leaf.NotAfter) { // the storage backend may have lost the certificate
 		n.requestCertificate(name, x.Start)
 	}
 	if !covers {

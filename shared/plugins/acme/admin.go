@@ -23,7 +23,7 @@ import (
 // probeResponse is a node's response to a request for the challenge token "x".
 const probeResponse = "Not found\n"
 
-// createTimeout is longer than the order of any config.
+// createTimeout bounds POST /acme. It is longer than an order can take with any config.
 const createTimeout = orderTimeout + changeTimeout + (maxPropagationTimeout+maxPropagationDelay)*time.Second + time.Minute
 
 // endpoints are the plugin's Admin API endpoints.
@@ -129,8 +129,8 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 	return messageResponse(http.StatusCreated, "certificate for host %s is created", host)
 }
 
-// issueOrAwait orders a certificate, unless another order has the lock. That counts as a success, as in Kong. But the
-// outcome of a first order is awaited, since the write of the plugin or any handshake may have started it.
+// issueOrAwait orders a certificate. If another order holds the lock, that counts as success, as in Kong, provided that
+// the host has a certificate. Otherwise it waits for the other order, which saving the plugin or a handshake may have started.
 func (j *job) issueOrAwait(ctx context.Context, host string) error {
 	for {
 		err := j.issueWithLock(ctx, host, nil)

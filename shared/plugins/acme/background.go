@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// Looking for an edit of the config reads all plugins. The pause between two looks is configPollFactor
-	// times as long as one took, within the bounds.
+	// Polling the config reads all plugins, so the poll interval is configPollFactor times the duration of
+	// the last poll, clamped between minConfigPoll and maxConfigPoll.
 	minConfigPoll    = 5 * time.Second
 	maxConfigPoll    = 5 * time.Minute
 	configPollFactor = 200
@@ -30,7 +30,7 @@ type background struct {
 	fleet       pdk.Fleet
 	reconnectBy time.Time
 	issuer      *issuer // nil while the plugin is not configured
-	// looked is set after the first look at the config. Any change since is a write.
+	// looked is set after the first poll of the config. A config that changes later was written while this process was leader.
 	looked bool
 	// earlyOrders outlive their issuer, so that a stream of edits does not start an order again and again.
 	earlyOrders sync.WaitGroup
@@ -93,11 +93,13 @@ func (b *background) startIssuer(ctx context.Context, plugin pluginEntity, recon
 	b.earlyOrders.Go(func() { s.orderListedNames(running, ctx) })
 }
 
-// forgetPlugin follows a deletion or disabling, which are edits that the config does not show. Its names count as
-// new when it returns.
+// forgetPlugin is called when the plugin was deleted or disabled, which counts as an edit although the config is the same.
+// It resets the backoffs and the listed names, so that all names count as new if the plugin is enabled again.
 func (b *background) forgetPlugin(ctx context.Context) {
 	b.stopIssuer()
-	if err := errors.Join(startOver(ctx, b.fleet), saveListed(ctx, b.fleet, nameSet{})); err != nil {
+	backoffErr := startOver(ctx, b.fleet)
+	listedErr := saveListed(ctx, b.fleet, nameSet{})
+	if err := errors.Join(backoffErr, listedErr); err != nil {
 		b.fleet.Logger().Warn("cannot end the waits after failed orders", "error", err)
 	}
 }
@@ -123,8 +125,11 @@ func (b *background) handleWrite(ctx context.Context, w pdk.EntityWrite) {
 	}
 
 	b.followConfig(ctx)
+	if b.issuer == nil {
+		return
+	}
+
 	switch {
-	case b.issuer == nil:
 	case requested:
 		offer(b.issuer.requested, requestedHost) // data planes repeat a dropped request
 	case issued:

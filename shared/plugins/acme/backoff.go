@@ -67,7 +67,7 @@ func (j *job) startBackoff(ctx context.Context, host string, previous *keyPair, 
 
 	var configured time.Duration
 	if j.early {
-		_ = j.storage.remove(ctx, backoffPrefix+host) // one from before an edit would apply again; it expires
+		_ = j.storage.remove(ctx, backoffPrefix+host) // a backoff from before the edit would apply again; it expires if this fails
 	} else {
 		configured = j.failBackoff()
 		j.storePause(ctx, backoffPrefix+host, configured)

@@ -19,7 +19,7 @@ const (
 	editTimeout = time.Minute
 	// changeTimeout bounds the wait for a provider that applies changes with a delay.
 	changeTimeout = 2 * time.Minute
-	// editLockPoll is the pause between two tries to take that lock.
+	// editLockPoll is the pause between two attempts to take a record's lock.
 	editLockPoll = 250 * time.Millisecond
 )
 
@@ -150,7 +150,7 @@ func (s *dnsSolver) cleanUp(ctx context.Context, records []dns01.Record) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*cleanupTimeout)
 	defer cancel()
 	if s.remove(ctx, records) {
-		_ = s.storage.remove(ctx, dnsRecordsPrefix+s.host) // the next order does it again
+		_ = s.storage.remove(ctx, dnsRecordsPrefix+s.host) // if this fails, the next order cleans up
 	}
 }
 

@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// lastingOrders is the number of failed orders in a row that is a problem. So is one with a longer wait than lastingWait.
+	// A failure appears in the problem list after lastingOrders failed orders in a row, or once its backoff exceeds lastingWait.
 	lastingOrders = 3
 	lastingWait   = time.Hour
-	// lastingErrors is that number for the errors that errorBackoff spaces. They take about five minutes.
+	// lastingErrors is the same threshold for errors that are retried with errorBackoff. It is reached in about five minutes.
 	lastingErrors = 10
-	// errorsAfterWrite is that number for a config that has never worked. They leave data planes some seconds to get it.
+	// errorsAfterWrite is the threshold for a config that has never worked. It gives data planes a few seconds to receive the config.
 	errorsAfterWrite = 3
 	// missingMemory is how long the failure of a listed name without a certificate stays a problem if nothing tries again.
 	missingMemory = 90 * day
@@ -30,8 +30,8 @@ const (
 	maxCauseLength = 400
 )
 
-// failure records the attempts for a host since its last certificate. It is in the control plane's store
-// whatever the storage, which may be the cause, so all control planes share it.
+// failure records the failed attempts for a host since its last certificate. It is always kept in the control plane's
+// store, which all control planes share, because the configured storage may be the cause of the failure.
 type failure struct {
 	// Orders is the number of failed orders in Epoch; see [job.epoch].
 	Orders int    `json:"orders"`
@@ -41,7 +41,7 @@ type failure struct {
 	// RetryAt is the end of the growing wait in Unix seconds, or 0.
 	RetryAt int64  `json:"retry_at"`
 	Cause   string `json:"cause"`
-	// Lasting makes the failure a problem. It ends only with a certificate, not with the epoch.
+	// Lasting puts the failure in the problem list. A new certificate clears it, but a new epoch does not.
 	Lasting bool `json:"lasting"`
 }
 
@@ -80,7 +80,7 @@ func (j *job) epoch(ctx context.Context) (string, error) {
 	return hex.EncodeToString(sum[:4]), err // too short to confirm a guess of the config's secrets
 }
 
-// editHash changes with each edit that may repair a failure. It omits domains, to which programs add names all day.
+// editHash changes with each edit that may repair a failure. It omits domains, which automation may edit constantly.
 func (c *config) editHash() string {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal([]byte(c.unresolved), &fields) // resolveConfig has decoded it
@@ -106,8 +106,8 @@ func (j *job) currentFailure(ctx context.Context, host string) (failure, error) 
 	return f, err
 }
 
-// recordFailedOrder counts a failed order, after which the CA or the config requires the wait least. It
-// returns the grown wait. previous is the certificate that the order would have replaced, or nil.
+// recordFailedOrder counts a failed order and returns the backoff. least is the minimum backoff that the CA or
+// the config requires. previous is the certificate that the order would have replaced, or nil.
 func (j *job) recordFailedOrder(ctx context.Context, host string, previous *keyPair, least time.Duration, cause error) (time.Duration, error) {
 	f, err := j.currentFailure(ctx, host)
 	if err != nil {
@@ -125,7 +125,7 @@ func (j *job) recordFailedOrder(ctx context.Context, host string, previous *keyP
 		}
 	}
 
-	memory := time.Hour // clients choose the other names, so their failures are no problem
+	memory := time.Hour // for unlisted names without a certificate; clients choose these, so they stay out of the problem list
 	switch {
 	case previous != nil || j.isServed(ctx, host):
 		memory = day
@@ -159,7 +159,7 @@ func (c *config) grownWait(orders int, previous *keyPair) time.Duration {
 	return wait
 }
 
-// recordLastingError makes a problem of an error that keeps a host, or all if it is "", from being ordered.
+// recordLastingError adds an error that prevents orders for host to the problem list. An empty host means all hosts.
 func (s *issuer) recordLastingError(ctx context.Context, host string, cause error) {
 	f, err := loadFailure(ctx, s.fleet, host)
 	text := s.config.Load().describe(cause)

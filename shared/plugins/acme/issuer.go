@@ -34,7 +34,7 @@ type issuer struct {
 	plugin      pluginEntity
 	config      atomic.Pointer[config] // with vault references resolved
 	reconnectBy time.Time
-	// written means that the config was written while this process led.
+	// written means that the config was written while this process was leader.
 	written     bool
 	health      *retry.Health // of the CA
 	redisHealth *retry.Health // gets only failures, which expire
@@ -120,7 +120,8 @@ func (s *issuer) trackCertificates(ctx context.Context) {
 			return
 		case host := <-s.issued:
 			if c := s.config.Load(); c != nil && isCertificateName(host) && c.keepsCertificate(host) {
-				offer(s.renewerOf(ctx, host).changed, struct{}{})
+				r := s.renewerOf(ctx, host)
+				offer(r.changed, struct{}{})
 			}
 			continue
 		case <-s.renewNow:
@@ -132,7 +133,8 @@ func (s *issuer) trackCertificates(ctx context.Context) {
 			s.fleet.Logger().Warn("cannot list the certificates to renew; retrying", "error", err)
 			timer.Reset(errorBackoff.Delay(failures))
 			failures++
-			if failures >= lastingErrors || isFirst && s.isNew() && failures >= errorsAfterWrite {
+			neverWorked := isFirst && s.isNew()
+			if failures >= lastingErrors || (neverWorked && failures >= errorsAfterWrite) {
 				s.recordLastingError(ctx, "", err)
 			}
 			continue
@@ -182,8 +184,8 @@ func (s *issuer) startRenewers(ctx context.Context, forced bool) error {
 	})
 }
 
-// retireLegacyCertificate replaces the legacy certificate of a host by the wildcard one that now covers it. It is no
-// longer renewed, but would take precedence, and keep handshakes from requesting the other.
+// retireLegacyCertificate replaces a host's legacy certificate with the wildcard certificate that now covers the host. The
+// legacy certificate is no longer renewed, but would take precedence and keep handshakes from requesting the wildcard.
 func (s *issuer) retireLegacyCertificate(ctx context.Context, j *job, host string) {
 	name := j.certificateName(host)
 	if name == host {

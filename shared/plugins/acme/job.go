@@ -39,7 +39,8 @@ type job struct {
 	health  *retry.Health // of the CA; nil for the Admin API, whose caller gets the error
 	// byOperator means that an order does not wait for, or add to, the earlier failures of its host.
 	byOperator bool
-	// early means that no client has asked for the certificate yet. The name may not point here, so a failure delays nothing.
+	// early means that no client has asked for the certificate yet. DNS may not point to the gateway yet, so a failure
+	// does not start the fail_backoff_minutes backoff.
 	early bool
 }
 

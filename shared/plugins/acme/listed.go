@@ -17,11 +17,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
-// maxEarlyOrders bounds the orders that one write starts. A long list of names that do not point here yet must leave
-// the CA's limit for the account to the orders that handshakes start.
+// maxEarlyOrders bounds the orders that one config change starts. A long list of names whose DNS does not point to the
+// gateway yet must not use up the account's rate limit at the CA, which the orders started by handshakes need.
 const maxEarlyOrders = 50
 
-// processStart tells a plugin that this process has loaded from a file from one that an earlier release has stored.
+// processStart is compared with a plugin's created_at, to tell whether this process loaded the plugin from a file or
+// an earlier release stored it.
 var processStart = time.Now()
 
 // nameSet holds short hashes of certificate names, so that one stored value has room for 25,000.
@@ -61,8 +62,8 @@ func (c *config) listedNames() (names []string) {
 }
 
 // orderListedNames makes the early orders: one for each name that is listed for the first time, and one for each
-// whose order failed before the last edit. It returns when all have been tried, or when running is done. Only the
-// end of leading cancels an order that has begun.
+// whose order failed before the last edit. It returns when all have been tried, or when the running context is done.
+// An order in progress is canceled only by the leading context.
 func (s *issuer) orderListedNames(running, leading context.Context) {
 	for failures := 0; running.Err() == nil; failures++ {
 		err := s.resolve(running)
@@ -78,7 +79,7 @@ func (s *issuer) orderListedNames(running, leading context.Context) {
 	}
 }
 
-// orderPending returns an error if some name has not had its try.
+// orderPending makes the pending early orders. It returns an error if any of them must be attempted later.
 func (s *issuer) orderPending(running, leading context.Context, j *job) (postponed error) {
 	pending, err := s.pendingNames(running, j)
 	if err != nil {
@@ -190,7 +191,8 @@ func (j *job) needsEarlyOrder(ctx context.Context, name string, isNew bool) (boo
 	return true, nil
 }
 
-// orderEarly returns an error only if the order has not had its try.
+// orderEarly orders a certificate for a listed name. It returns an error only if the order must be attempted later.
+// A failed order is just logged.
 func (s *issuer) orderEarly(ctx context.Context, j *job, name string) error {
 	if j.DNS == nil || net.ParseIP(name) != nil { // a data plane must serve the challenge
 		if _, err := fetchNodeConfigs(ctx, s.fleet); err != nil {
@@ -209,7 +211,8 @@ func (s *issuer) orderEarly(ctx context.Context, j *job, name string) error {
 	case errors.Is(err, errBackoff), errors.Is(err, errLocked):
 		return err
 	case ctx.Err() == nil:
-		_ = entityStorage{j.fleet}.remove(ctx, certRequestPrefix+name) // a handshake's, which met the lock; it expires
+		// Remove a handshake's request that this order's lock has blocked. If that fails, the request expires.
+		_ = entityStorage{j.fleet}.remove(ctx, certRequestPrefix+name)
 		j.log.Warn("cannot get a certificate for a listed name; its first TLS handshake tries again", "host", name, "error", err)
 	}
 	return ctx.Err()

@@ -85,7 +85,7 @@ func (c *config) certificateName(host string) string {
 	return host
 }
 
-// identifiers returns the names that the certificate with a name is ordered for.
+// identifiers returns the names to order for the certificate called name.
 func (c *config) identifiers(name string) []string {
 	if domain, ok := strings.CutPrefix(name, wildcardPrefix); ok && c.lists(domain) {
 		return []string{name, domain}
@@ -98,7 +98,7 @@ func (c *config) lacksDomain(name string, leaf *x509.Certificate) bool {
 	return isWildcard(name) && slices.ContainsFunc(c.identifiers(name), func(id string) bool { return !slices.Contains(leaf.DNSNames, id) })
 }
 
-// keepsCertificate reports whether the certificate with a name is in use, and so is renewed.
+// keepsCertificate reports whether the certificate called name is in use, and so is renewed.
 func (c *config) keepsCertificate(name string) bool {
 	if isWildcard(name) {
 		return c.DNS != nil && c.lists(name)

@@ -93,7 +93,10 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 // replacedID returns the ARI identifier of a certificate, or "" if the CA cannot know it. CAs exempt
 // orders that name one from rate limits.
 func (j *job) replacedID(ca *caClient, p *keyPair) string {
-	if p == nil || ca.directory.RenewalInfo == "" || (p.CA != "" && p.CA != j.caID()) {
+	if p == nil || ca.directory.RenewalInfo == "" {
+		return ""
+	}
+	if p.CA != "" && p.CA != j.caID() { // issued by another CA
 		return ""
 	}
 	leaf, err := p.leaf()
@@ -116,7 +119,8 @@ func (j *job) registerAccount(ctx context.Context, ca *caClient) (account acme.A
 
 	kid := j.EABKID
 	secret := j.EABHMACKey
-	if meta := ca.directory.Meta; meta != nil && meta.ExternalAccountRequired && (kid == "" || secret == "") {
+	hasEAB := kid != "" && secret != ""
+	if meta := ca.directory.Meta; meta != nil && meta.ExternalAccountRequired && !hasEAB {
 		if site, err := url.Parse(meta.Website); err != nil || site.Host != "zerossl.com" {
 			return account, errors.New("the CA requires external account binding: eab_kid and eab_hmac_key must be set")
 		}

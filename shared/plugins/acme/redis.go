@@ -57,13 +57,13 @@ func (r *redisStorage) remove(ctx context.Context, key string) error {
 func (r *redisStorage) list(ctx context.Context, prefix string) ([]string, error) {
 	var out []string
 	pattern := escapeGlob(r.namespace+prefix) + "*"
-	for i := r.client.Scan(ctx, 0, pattern, r.count).Iterator(); ; {
-		if !i.Next(ctx) {
-			slices.Sort(out) // SCAN may return duplicates
-			return slices.Compact(out), r.check(i.Err())
-		}
-		out = append(out, strings.TrimPrefix(i.Val(), r.namespace))
+	keys := r.client.Scan(ctx, 0, pattern, r.count).Iterator()
+	for keys.Next(ctx) {
+		out = append(out, strings.TrimPrefix(keys.Val(), r.namespace))
 	}
+
+	slices.Sort(out) // SCAN may return duplicates
+	return slices.Compact(out), r.check(keys.Err())
 }
 
 // escapeGlob escapes the special characters of Redis glob patterns.

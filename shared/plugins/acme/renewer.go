@@ -153,7 +153,8 @@ func (r *renewer) load(ctx context.Context, j *job) error {
 		return errLocked
 	case p == nil:
 		j.log.Warn("certificate due for renewal not found; removing its renewal entry", "host", r.host)
-		return errors.Join(errDeleted, j.storage.remove(ctx, renewPrefix+r.host))
+		err := j.storage.remove(ctx, renewPrefix+r.host)
+		return errors.Join(errDeleted, err)
 	}
 
 	if *p != r.cert.pair {

@@ -50,7 +50,7 @@ func findPlugin(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (plu
 	return pluginEntity{}, errNotConfigured
 }
 
-// secrets returns the fields that may be vault references. Those at one index are the same field of any config.
+// secrets returns the fields that may be vault references. A field has the same index for every config.
 // The fields that c does not use are nil.
 func (c *config) secrets() []*string {
 	var all []*string
@@ -111,7 +111,7 @@ func resolveConfig(ctx context.Context, fleet pdk.Fleet, raw json.RawMessage) (*
 	return c, nil
 }
 
-// readSecrets resolves the references that it can, and returns the error of the first other one.
+// readSecrets resolves as many references as it can, and returns the first error.
 func (c *config) readSecrets(ctx context.Context, fleet pdk.Fleet, read func(pdk.SecretReader, context.Context, string) (string, error)) (first error) {
 	for _, secret := range c.secrets() {
 		if !isUnresolved(secret) {
@@ -133,10 +133,10 @@ func (c *config) readSecrets(ctx context.Context, fleet pdk.Fleet, read func(pdk
 	return first
 }
 
-// copySecrets resolves references with a data plane's values. One with an older config or version may lack them, and
-// an empty key must not select the control plane's own AWS credentials.
+// copySecrets resolves references with a data plane's values. It skips empty values, which a data plane with an older
+// config or version may send, because an empty key would select the control plane's own AWS credentials.
 func (c *config) copySecrets(node *config) {
-	node.Storage = c.Storage // it may lack the last edit
+	node.Storage = c.Storage // the data plane may not have the last edit yet
 	if node.DNS != nil && c.DNS != nil {
 		node.DNS.Provider = c.DNS.Provider
 	}

@@ -168,7 +168,8 @@ func (m mapping) prefixOf(u *url.URL) string {
 	return m.agentPrefix
 }
 
-// namesAgent reports whether an address is the agent's own. Ports tell best, since agents often say localhost.
+// namesAgent reports whether an address is the agent's own. It compares ports where it can, because agents
+// often give localhost as their host.
 func (m mapping) namesAgent(u *url.URL) bool {
 	if isDefaultPort(u.Port()) {
 		return strings.EqualFold(u.Hostname(), m.agentHost)

@@ -131,7 +131,8 @@ func (c *config) validate() error {
 	return c.validateClient("config.token_exchange", c.exchangeClient())
 }
 
-// validateClient leaves only the content of a vault reference to the data plane, which checks it again.
+// validateClient checks that client has what its auth method needs. It skips keys that are vault references, which
+// the data plane checks after resolving them.
 func (c *config) validateClient(record string, client *idp.Client) (err error) {
 	switch client.Auth {
 	case idp.SecretBasic, idp.SecretPost:

@@ -15,7 +15,7 @@ import (
 // renewalSeconds is how long before its expiry an exchanged token is replaced.
 const renewalSeconds = 5
 
-// exchangeToken returns the token (RFC 8693) that replaces the subject's. lookup is that of the subject.
+// exchangeToken returns the token (RFC 8693) that replaces the subject token. lookup is the subject token's cache lookup.
 func (p *plugin) exchangeToken(x *pdk.Exchange, lookup idp.Lookup, subject *identity) (upstreamToken, error) {
 	actor, err := p.takeActorToken(x)
 	if err != nil {

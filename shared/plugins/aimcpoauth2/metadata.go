@@ -19,7 +19,7 @@ const wellKnownResource = "/.well-known/oauth-protected-resource"
 // metadata is the protected resource metadata (RFC 9728).
 type metadata struct {
 	document []byte
-	// paths are the one in the challenge, and the one that clients derive from the resource.
+	// paths are where document is served: the path in the challenge, and the path that clients derive from the resource.
 	paths     []string
 	challenge string
 }
@@ -72,7 +72,10 @@ func (m *metadata) complete(challenge string) string {
 // unless the identifier is an HTTP URL that is fit to publish.
 func splitURL(identifier string) (origin, path string) {
 	u, err := url.Parse(identifier)
-	if err != nil || u.User != nil || u.Fragment != "" || (u.Scheme != "http" && u.Scheme != "https") {
+	if err != nil || u.User != nil || u.Fragment != "" {
+		return "", ""
+	}
+	if u.Scheme != "http" && u.Scheme != "https" {
 		return "", ""
 	}
 	return u.Scheme + "://" + u.Host, strings.TrimSuffix(u.EscapedPath(), "/")

@@ -16,7 +16,7 @@ import (
 // maxCacheSeconds bounds how long an introspected token outlives its revocation.
 const maxCacheSeconds = 300
 
-// identity is what a config derives from a token. That of an exchanged token has only upstream.
+// identity is what a config derives from a token. For an exchanged token, only the upstream field is set.
 type identity struct {
 	upstream upstreamToken
 	// key is the key of issuer that signed the token, or nil.

@@ -18,7 +18,7 @@ type rules struct {
 // subject is a name by which rules can match the caller.
 type subject struct {
 	kind, name string
-	// denyOnly is set for a name that the allow list does not mean.
+	// denyOnly is set if the name counts only for the deny list.
 	denyOnly bool
 }
 

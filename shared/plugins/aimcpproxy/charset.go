@@ -22,7 +22,7 @@ func decodeText(contentType string, body []byte) (_ []byte, isText bool) {
 		from = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
 	case charset == "utf16be":
 		from = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	case utf8.Valid(body): // other text hardly ever is, and some servers label everything as Latin-1
+	case utf8.Valid(body): // other charsets rarely form valid UTF-8, and some servers label everything as Latin-1
 		return body, true
 	case !isTextual(media):
 		return body, false

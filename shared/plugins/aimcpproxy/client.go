@@ -110,7 +110,8 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 		c.lastResponse = lastResponse{}
 	}
 
-	ctx, cancel := context.WithDeadline(context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects, c.owner}), deadline)
+	ctx := context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects, c.owner})
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	call := r.Clone(relay.WithTool(ctx, relay.Tool{Route: c.server.route}))
 	call.URL.Scheme = c.server.scheme()

@@ -21,7 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 )
 
-// maxRequestHead is the most bytes in the URL and headers of a converted call, which no listener has limited.
+// maxRequestHead limits the URL and headers of a converted call, in bytes. The listeners' limits do not apply to such a call.
 const maxRequestHead = 64 << 10
 
 // callREST sends a tool call through the gateway's routes.
@@ -152,7 +152,8 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	return call, nil
 }
 
-// dropIdentityArguments keeps an authenticated caller from naming another consumer, as its own headers cannot.
+// dropIdentityArguments removes the arguments that would set consumer headers, so that an authenticated caller
+// cannot impersonate another consumer.
 func (t *tool) dropIdentityArguments(arguments object) {
 	for _, p := range t.parameters {
 		if p.in == "header" && auth.MatchesHeader(p.name, idp.ConsumerHeaders...) {

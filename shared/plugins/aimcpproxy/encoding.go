@@ -22,7 +22,7 @@ func encodingOf(from http.Header) *pdk.Header {
 type decodedBody struct {
 	x       *pdk.Exchange
 	from    io.Reader
-	pending []string // the codings that from does not undo yet
+	pending []string // the content codings that have no decoder in the from reader yet
 }
 
 func newDecodedBody(x *pdk.Exchange, body io.Reader, h *pdk.Header) *decodedBody {

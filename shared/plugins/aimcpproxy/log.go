@@ -54,8 +54,12 @@ func (r *request) observe(text []byte) {
 }
 
 func (r *request) payloadOf(text []byte) string {
+	if !r.Logging.Payloads {
+		return ""
+	}
+
 	size := min(len(text), maxLogged)
-	if !r.Logging.Payloads || !r.x.TryReserve(int64(size)) {
+	if !r.x.TryReserve(int64(size)) {
 		return ""
 	}
 	return string(text[:size])

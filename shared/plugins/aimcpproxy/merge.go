@@ -30,7 +30,7 @@ const (
 
 var errLongList = errors.New("the tool list is too long")
 
-// mergedTool is an entry of a server's tool list, with its prefix. It has also the members that the SDK lacks.
+// mergedTool is an entry of a server's tool list, with its name prefixed. It keeps the JSON members that the SDK does not know.
 type mergedTool struct {
 	name    string
 	members map[string]json.RawMessage
@@ -62,7 +62,7 @@ func (s *servedRequest) askServers(ctx context.Context, ask func(context.Context
 	return clients
 }
 
-// failuresOf returns the clients whose server failed. One that denies the caller just has no tools for it.
+// failuresOf returns the clients whose server failed. A 403 is not a failure: that server has no tools for this caller.
 func failuresOf(clients []*client) []*client {
 	return slices.DeleteFunc(slices.Clone(clients), func(c *client) bool { return c.err == nil || c.status == http.StatusForbidden })
 }
@@ -132,7 +132,7 @@ func (s *servedRequest) renameTools(c *client, page *mcp.ListToolsResult) (tools
 	return tools
 }
 
-// reportFailures keeps a client from taking a server that failed for one without tools.
+// reportFailures tells the MCP client about failed servers, so that it does not mistake them for servers without tools.
 func (s *servedRequest) reportFailures(list *toolList, clients []*client) error {
 	failed := failuresOf(clients)
 	switch {
@@ -213,7 +213,7 @@ func (s *servedRequest) callServer(ctx context.Context, c *client, params *mcp.C
 func (s *servedRequest) failCall(ctx context.Context, c *client, err error) (mcp.Result, error) {
 	switch {
 	case errors.Is(err, errSessionLost):
-		s.endSession(ctx) // after a 404, the client will not
+		s.endSession(ctx) // the client does not end the session after a 404
 		s.refusal.status = http.StatusNotFound
 	case c.status == http.StatusForbidden:
 		s.refusal = c.lastResponse

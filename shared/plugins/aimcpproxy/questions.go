@@ -74,7 +74,8 @@ func (e *eventStream) ask(kind string, params gjson.Result) error {
 	return e.send(&jsonrpc.Request{ID: requestID, Method: q.Method, Params: q.Params})
 }
 
-// canAsk cannot know what a client of an older revision said in its handshake. Such a client refuses by itself.
+// canAsk reports whether the client supports this kind of question. A client of an older MCP revision declares its
+// capabilities only in the handshake, which is not kept, so it is asked anyway and refuses if it has to.
 func (e *eventStream) canAsk(kind string, params gjson.Result) bool {
 	capability := e.meta(mcp.MetaKeyClientCapabilities).Get(kind)
 	switch {
@@ -177,7 +178,7 @@ func (s *servedRequest) serveAnswer() error {
 		if status, ok := errors.AsType[answerRefusedError](err); ok && status/100 == 4 {
 			refusal = mcprpc.Refusal{Status: int(status), Code: int(status), Text: err.Error()}
 		}
-		if refusal.Status == http.StatusNotFound { // which means that a session has expired
+		if refusal.Status == http.StatusNotFound { // to an MCP client, 404 means that its session has expired
 			refusal.Status = http.StatusGone
 		}
 		return refusal.Exit(s.x, s.Message, err.Error())

@@ -58,8 +58,8 @@ func (p *plugin) forbid(x *pdk.Exchange, m mcprpc.Message, to target) error {
 	return refusal.Exit(x, m, "the ACL denies the tool")
 }
 
-// scopesFor returns the scopes to request for a denied tool, or nil if the token lacks none. They include those
-// that it has, since a client replaces its token.
+// scopesFor returns the scopes to request for a denied tool, or nil if the token lacks none. The result includes
+// the token's current scopes, because the client replaces its token.
 func (p *plugin) scopesFor(x *pdk.Exchange, name string, to target) []string {
 	var scopes []string
 	lacking := false

@@ -62,9 +62,11 @@ func (r *request) watchResponse() {
 		response.Header.Del("Content-Length")
 		response.Header.Del("ETag")
 		response.Header.Set("Cache-Control", "no-store, no-transform")
-		r.wrapBody(pdk.MaxBufferedResponse).filters = true
+		body := r.wrapBody(pdk.MaxBufferedResponse)
+		body.filters = true
 		payload.RemoveEncodingHeaders(&response.Header)
 	case compressed, !r.logsMessages(), x.Request.Method != http.MethodPost:
+		return
 	case response.Body == nil && mediaType(response.Header.Get("Content-Type")) != eventStreamType:
 		r.observe(response.Buffered)
 	default:

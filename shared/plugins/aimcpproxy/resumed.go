@@ -15,8 +15,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 )
 
-// resumedSession continues a session that an earlier request opened. The SDK's client cannot: it always shakes
-// hands, and numbers its requests from 1, so that concurrent calls would get each other's results.
+// resumedSession continues a session that an earlier request opened. The SDK's client cannot: it always starts
+// a handshake, and numbers its requests from 1, so that concurrent calls would get each other's results.
 type resumedSession struct {
 	*client
 	serverSession
@@ -59,8 +59,8 @@ func (s resumedSession) call(ctx context.Context, method string, params, result 
 	return json.Unmarshal(response.Result, result)
 }
 
-// isLost reports whether the last call failed because the server does not know the session. Many servers say that
-// with 400 instead of 404, so a ping tells it from a bad call.
+// isLost reports whether the last call failed because the server does not know the session. Many servers respond with
+// 400 instead of 404, so it sends a ping to tell a lost session from a bad call.
 func (s resumedSession) isLost(ctx context.Context) bool {
 	if s.status != http.StatusNotFound && s.status != http.StatusBadRequest {
 		return false

@@ -53,7 +53,7 @@ func (r *request) binding() string {
 	return "mcp session " + r.x.Route.ID + callerDigest(r.x, r.x.CallerUnknown())
 }
 
-// callerDigest identifies the caller. withToken adds the credential for which the gateway knows no user.
+// callerDigest identifies the caller. withToken adds the Authorization header, for callers that the gateway cannot identify.
 func callerDigest(x *pdk.Exchange, withToken bool) string {
 	b := x.AppendCaller(nil)
 	if withToken {
@@ -65,12 +65,13 @@ func callerDigest(x *pdk.Exchange, withToken bool) string {
 	return shortDigest(b)
 }
 
-// sessionOwner binds a session to the caller as the merged server's route knows it. The listener may know nobody.
+// sessionOwner binds a session to the caller that the merged server's route has identified, because the listener's
+// route may have no authentication.
 type sessionOwner struct {
 	digest atomic.Pointer[string]
 }
 
-// ownsSession is false if a listener resumes a session for another caller than the one for whom it opened it.
+// ownsSession reports false if a listener resumes a session that it opened for a different caller.
 func ownsSession(x *pdk.Exchange) bool {
 	passed, ok := x.Host().CallValue(subjectsKey{}).(passedSubjects)
 	if !ok || passed.owner == nil {

@@ -238,11 +238,14 @@ func dispatch(next mcp.MethodHandler) mcp.MethodHandler {
 		}
 
 		result, err := next(ctx, method, call)
-		switch {
-		case err != nil, len(s.ciphers) == 0:
-		case method == initialize:
+		if err != nil || len(s.ciphers) == 0 {
+			return result, err
+		}
+
+		switch method {
+		case initialize:
 			err = s.openSession(s.limit(ctx))
-		case method == discover:
+		case discover:
 			err = s.checkStateless(s.limit(ctx))
 		}
 		return result, err
@@ -257,7 +260,8 @@ func (p *plugin) recoverInto(err *error) {
 	}
 }
 
-// acceptLogLevel says that the level is not kept. An error would keep clients from connecting.
+// acceptLogLevel handles logging/setLevel. The level is not stored, but the call succeeds, because an error would keep
+// clients from connecting.
 func (s *servedRequest) acceptLogLevel() (mcp.Result, error) {
 	level := slices.Index(logLevels, s.params().Get("level").Str)
 	if level < 0 {

@@ -31,7 +31,7 @@ func namingOf(c *config) naming {
 	return n
 }
 
-// overrides reports whether a tool's config has chosen other names than a listener's subject.
+// overrides reports whether n, the naming of a tool's config, replaces the listener's subject s by a claim or by another identifier.
 func (n naming) overrides(s subject) bool {
 	namesConsumer := s.kind != byToken && s.kind != byGroup
 	return n.claimPath != "" || (namesConsumer && n.identifier != byUsername)

@@ -197,7 +197,8 @@ func matchesAny(list []*schema.Regex, text string, matchOnLimit bool) (found, va
 		if r == nil {
 			return false, false
 		}
-		if ok, err := r.Test(text, nil); ok || err != nil && matchOnLimit {
+		matched, err := r.Test(text, nil)
+		if matched || (err != nil && matchOnLimit) {
 			return true, true
 		}
 	}

@@ -112,7 +112,8 @@ func (c *config) access(x *pdk.Exchange) error {
 
 	// In the worst case, every placeholder expands to the longest property. The result is built in a
 	// growing buffer and copied twice.
-	if err := x.ReserveTemporary(3 * int64(strings.Count(c.Templates[i].Template, "{{")) * longestProperty(request["properties"])); err != nil {
+	placeholders := int64(strings.Count(c.Templates[i].Template, "{{"))
+	if err := x.ReserveTemporary(3 * placeholders * longestProperty(request["properties"])); err != nil {
 		return err
 	}
 	body, errMessage := render(c.Templates[i].Template, request["properties"])
@@ -148,7 +149,9 @@ var placeholderPattern = regexp.MustCompile(`\{\{\w+\}\}`)
 // client.
 func render(t string, properties any) (out, errMessage string) {
 	values, ok := properties.(schema.Object)
-	if l, isList := properties.([]any); !ok && properties != nil && (!isList || len(l) > 0) {
+	list, isList := properties.([]any)
+	isEmpty := properties == nil || (isList && len(list) == 0)
+	if !ok && !isEmpty {
 		return "", "properties must be an object"
 	}
 

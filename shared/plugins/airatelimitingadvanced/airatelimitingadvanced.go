@@ -96,8 +96,11 @@ func (p *plugin) access(x *pdk.Exchange) error {
 
 func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	m, ok := llm.MeterOf(x).(*meters)
+	if !ok {
+		return nil
+	}
+
 	switch {
-	case !ok:
 	case p.logOnly && m.wouldRefuse: // the host records and undoes a refusal only in the plugin's own phases
 		return m.logOnly.Reject(x)
 	case !p.logOnly && m.enforcing != nil && !p.HideClientHeaders:

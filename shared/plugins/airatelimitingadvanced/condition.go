@@ -29,7 +29,7 @@ func (c *condition) compile() error {
 	switch keys := conditionKeys[c.Type]; {
 	case c.Type == "header" && c.Key == "":
 		return errors.New("match.key: a header name is required for the type header")
-	case c.Type == "header" || c.Key == "":
+	case c.Type == "header" || c.Key == "": // any header name is valid, and the other types need no key
 	case keys == nil:
 		return fmt.Errorf("match.key: the type %s takes no key", c.Type)
 	case !slices.Contains(keys, c.Key):

@@ -103,8 +103,10 @@ func applyProxyResponse(resp *relay.Response) error {
 	}
 
 	var body string
-	if result.Body != nil && (json.Unmarshal(result.Body, &body) != nil || result.Body[0] != '"') {
-		return errors.New("body must be a string")
+	if result.Body != nil {
+		if err := json.Unmarshal(result.Body, &body); err != nil || result.Body[0] != '"' {
+			return errors.New("body must be a string")
+		}
 	}
 	encoded := string(result.IsBase64Encoded)
 	switch encoded {

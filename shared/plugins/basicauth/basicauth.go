@@ -149,7 +149,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			password = given
 			break
 		}
-		why = "unknown username: no basic-auth credential has it" // it may be a secret in the wrong place
+		why = "unknown username: no basic-auth credential has it" // not quoted, because it may be a misplaced password
 		if auth.ConsumerBy(x, username, "username") != nil {
 			why = reason.Format(&x.Text, "unknown username: %v is a consumer, but no basic-auth credential has that username", username)
 		}

@@ -142,7 +142,10 @@ func ignoreMalformed(err error) error {
 }
 
 func isBcrypt(text string) bool {
-	return len(text) == 60 && (strings.HasPrefix(text, "$2a$") || strings.HasPrefix(text, "$2b$") || strings.HasPrefix(text, "$2y$"))
+	if len(text) != 60 {
+		return false
+	}
+	return strings.HasPrefix(text, "$2a$") || strings.HasPrefix(text, "$2b$") || strings.HasPrefix(text, "$2y$")
 }
 
 // isKongHash reports whether text has the format of Kong's SHA-1 or SHA-256 hashes.

@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// rechecking makes open streams take turns, because the cache refuses a check when too many are waiting.
+// rechecking serializes the password checks of open streams, because the cache refuses a check when too many are waiting.
 var rechecking sync.Mutex
 
 // Revokes implements pdk.RevocableCredential. A new hash of the same password revokes nothing.

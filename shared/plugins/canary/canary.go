@@ -105,7 +105,8 @@ func (p *plugin) shouldRouteToCanary(x *pdk.Exchange) bool {
 	}
 	// Bresenham's algorithm interleaves canary and regular requests, so the split is accurate even over
 	// a few requests.
-	return p.sequence.Add(1)%p.steps*canaryBuckets%p.steps < canaryBuckets
+	position := p.sequence.Add(1) % p.steps
+	return (position*canaryBuckets)%p.steps < canaryBuckets
 }
 
 // canaryBuckets returns how many of the hash buckets (config.steps in total) currently go to the

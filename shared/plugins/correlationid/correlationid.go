@@ -101,8 +101,8 @@ func (p *plugin) generateID(x *pdk.Exchange) string {
 	case "uuid":
 		var b [16]byte
 		_, _ = rand.Read(b[:])
-		b[6] = b[6]&0x0f | 0x40
-		b[8] = b[8]&0x3f | 0x80
+		b[6] = b[6]&0x0f | 0x40 // version 4
+		b[8] = b[8]&0x3f | 0x80 // RFC 9562 variant
 
 		out := x.Text.Reserve(36)
 		for i, part := range [][]byte{b[:4], b[4:6], b[6:8], b[8:10], b[10:]} {
@@ -129,7 +129,8 @@ func (p *plugin) generateID(x *pdk.Exchange) string {
 	default:
 		out := append(x.Text.Reserve(len(processID)+21), processID...)
 		out = append(out, '#')
-		return x.Text.Commit(strconv.AppendUint(out, counter.Add(1), 10))
+		out = strconv.AppendUint(out, counter.Add(1), 10)
+		return x.Text.Commit(out)
 	}
 }
 

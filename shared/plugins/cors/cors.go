@@ -127,9 +127,13 @@ type plugin struct {
 }
 
 func build(_ pdk.Env, c config) (pdk.Phases, error) {
+	onlyWildcard := len(c.Origins) == 1 && c.Origins[0] == "*"
 	p := &plugin{
-		config: c, allowAll: len(c.Origins) == 0 || len(c.Origins) == 1 && c.Origins[0] == "*", exposed: strings.Join(c.ExposedHeaders, ","),
-		headers: strings.Join(c.Headers, ","), methods: strings.Join(c.Methods, ","),
+		config:   c,
+		allowAll: len(c.Origins) == 0 || onlyWildcard,
+		exposed:  strings.Join(c.ExposedHeaders, ","),
+		headers:  strings.Join(c.Headers, ","),
+		methods:  strings.Join(c.Methods, ","),
 	}
 	if c.Methods == nil {
 		p.methods = strings.Join(methods, ",")
@@ -172,7 +176,9 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 func isLiteral(text string) bool {
 	for i := 0; i < len(text); i++ {
 		c := text[i]
-		if (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') && strings.IndexByte(".:/-", c) < 0 {
+		isLetter := 'a' <= c|0x20 && c|0x20 <= 'z' // 0x20 makes a letter lower case
+		isDigit := '0' <= c && c <= '9'
+		if !isLetter && !isDigit && strings.IndexByte(".:/-", c) < 0 {
 			return false
 		}
 	}
@@ -194,13 +200,10 @@ func (p *plugin) access(x *pdk.Exchange) error {
 
 	q := &x.Request
 	h := &x.Response.Header
-	switch {
-	case p.headers != "":
+	if p.headers != "" {
 		h.Set("Access-Control-Allow-Headers", p.headers)
-	default:
-		if requested := q.Header.Get("Access-Control-Request-Headers"); requested != "" {
-			h.Set("Access-Control-Allow-Headers", requested)
-		}
+	} else if requested := q.Header.Get("Access-Control-Request-Headers"); requested != "" {
+		h.Set("Access-Control-Allow-Headers", requested)
 	}
 	if p.AllowRequestedMethod {
 		h.Set("Access-Control-Allow-Methods", q.Header.Get("Access-Control-Request-Method"))
@@ -245,8 +248,11 @@ func (p *plugin) setOriginHeaders(x *pdk.Exchange) {
 	if x.KeepsNotes() {
 		x.Note(describeOrigin(x, h.Get("Access-Control-Allow-Origin")))
 	}
+	if !p.Credentials {
+		return
+	}
+
 	switch {
-	case !p.Credentials:
 	case !all:
 		h.Set("Access-Control-Allow-Credentials", "true")
 	case requested != "":
@@ -329,7 +335,9 @@ func normalizeOrigin(origin string) (full, host string) {
 		port = authority[i+1:]
 	}
 	end := len(scheme) + len("://") + len(authority)
-	if port == "80" && scheme == "http" || port == "443" && scheme == "https" {
+	isHTTPDefault := scheme == "http" && port == "80"
+	isHTTPSDefault := scheme == "https" && port == "443"
+	if isHTTPDefault || isHTTPSDefault {
 		end -= len(port) + 1
 	}
 	return origin[:end], host

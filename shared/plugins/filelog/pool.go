@@ -76,11 +76,12 @@ func (p *pool) get(ctx context.Context, h *handle, open func() (*os.File, error)
 // reserve takes a slot, and waits while all files are in use. If it takes the slot of an idle file, the
 // caller must close that file.
 func (p *pool) reserve(ctx context.Context) (evicted *os.File, err error) {
-	defer context.AfterFunc(ctx, func() {
+	stop := context.AfterFunc(ctx, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.changed.Broadcast()
-	})()
+	})
+	defer stop()
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

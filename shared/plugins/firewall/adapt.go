@@ -37,7 +37,7 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 }
 
 // wholeNamesPattern turns a list of the Core Rule Set into a pattern for paths. An entry must not begin or end within a word,
-// and one with a leading dot is no extension: .git/ matches /.git/config, but not /shop.git/info/refs.
+// and a leading dot does not match as an extension: .git/ matches /.git/config, but not /shop.git/info/refs.
 func wholeNamesPattern(list string) string {
 	byStart := map[string][]string{}
 	for _, entry := range listEntries(list) {

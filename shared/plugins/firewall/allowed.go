@@ -136,7 +136,7 @@ func checkOperator(operator string) error {
 	return checkMacros(text)
 }
 
-// checkMacros refuses a variable that would always expand to nothing. Text that names no variable is no macro.
+// checkMacros refuses a macro whose variable would always expand to nothing. It ignores a %{...} that names no known variable.
 func checkMacros(text string) error {
 	for _, m := range macro.FindAllStringSubmatch(text, -1) {
 		if _, err := variables.Parse(m[1]); err == nil && !containsFold(allowedVariables, m[1]) {

@@ -36,7 +36,7 @@ func (in *inspection) addBody() error {
 	case in.passive && q.ContentLength < 0 && in.x.Route != nil && !in.x.Route.RequestBuffering:
 		in.x.Note("the body may be a stream, and only a firewall that refuses would wait for it")
 		return nil
-	case format != "":
+	case format != "": // the body has a parser, so it is read below
 	case isMessageStream(q):
 		in.skipMessages()
 		return nil
@@ -114,7 +114,8 @@ func (in *inspection) parseBody(format string, body []byte) error {
 		return err
 	}
 
-	// ModSecurity has the text of every body in REQUEST_BODY. The bundled rules see its values in ARGS or XML, so it would double their work.
+	// ModSecurity always sets REQUEST_BODY. Here it is set only if config.rules uses it, because the bundled rules already
+	// see the body's values in ARGS or XML, and would inspect them twice.
 	setVariable(v.RequestBodyLength(), strconv.Itoa(len(body)))
 	if in.program.readsBodyText && format != formatMultipart {
 		setVariable(v.RequestBody(), string(body))

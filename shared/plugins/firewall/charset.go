@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// The rules can read a charset only if it writes ASCII as ASCII, and nothing else so. In UTF-7, UTF-16, EBCDIC or
-// Shift JIS, a backend can read a text that the bytes do not show.
+// The rules can read a charset only if it encodes ASCII characters as ASCII bytes, and uses those bytes for nothing else.
+// In UTF-7, UTF-16, EBCDIC or Shift JIS, a backend can decode a text that the rules do not see in the bytes.
 const (
 	unicodeNames    = `utf-?8|(?:us-)?ascii`
 	singleByteNames = `iso[-_]?8859[-_]?[0-9]{1,2}|latin-?[0-9]|(?:windows-|cp)125[0-8]`
@@ -38,8 +38,8 @@ func namesOnlyReadableCharsets(contentType string) bool {
 	return !anyCharset.MatchString(rest)
 }
 
-// fromSingleByte converts a body in a declared charset such as ISO 8859-1 to UTF-8. Clients often declare that for UTF-8,
-// which stays as it is.
+// fromSingleByte converts a body in a declared charset such as ISO 8859-1 to UTF-8. A body that is valid UTF-8 stays
+// unchanged, because clients often mislabel UTF-8.
 func fromSingleByte(contentType string, body []byte) []byte {
 	declared := singleByte.FindStringSubmatch(contentType)
 	if declared == nil || utf8.Valid(body) {
@@ -91,7 +91,7 @@ func isWideJSON(body []byte) bool {
 }
 
 // fieldsAreReadable reports whether no field of a parsed form declares a charset that the rules cannot read. A field
-// named _charset_ does that for all.
+// named _charset_ declares the charset of all fields.
 func (in *inspection) fieldsAreReadable() bool {
 	v := in.tx.Variables()
 	for _, header := range v.MultipartPartHeaders().FindAll() {

@@ -78,6 +78,7 @@ func (c *condition) withTargets(list string) *condition {
 		case err != nil, !slices.Contains(screenedVariables, variable):
 			return nil
 		case key == "", variable == variables.XML && (key == "/*" || key == attributesKey):
+			// The target is the whole variable.
 		case variable == variables.RequestHeaders && headerName.MatchString(key):
 			t.header = key
 		default:
@@ -114,7 +115,11 @@ func (p *program) findConditions() map[int]*condition {
 func (p *program) followChange(conditions map[int]*condition, s statement) {
 	actions, _ := s.first.Actions() // groupStatements has read them
 	changesValues := slices.ContainsFunc(actions, func(a seclang.Action) bool {
-		return a.Is("t") || a.Is("multiMatch") || s.isUpdate() && (a.Is("phase") || a.Is("id") || a.Is("tag"))
+		if a.Is("t") || a.Is("multiMatch") {
+			return true
+		}
+		setsMetadata := a.Is("phase") || a.Is("id") || a.Is("tag")
+		return setsMetadata && s.isUpdate()
 	})
 	addsTargets := s.updatesTargets() && slices.ContainsFunc(splitTargets(s.first.Args[1]), func(written string) bool {
 		return !strings.HasPrefix(written, "!")

@@ -83,7 +83,7 @@ func (w wildcard) matches(text string) bool {
 	return found && strings.HasSuffix(rest, w[last])
 }
 
-// coversPath reports whether the exclusion applies to a request. It never does to a path that may lead elsewhere.
+// coversPath reports whether the exclusion applies to a request. An exclusion with a path never applies to an ambiguous path.
 func (r *removal) coversPath(path string) bool {
 	return r.path == nil || r.path.matches(path) && !isAmbiguous(path)
 }
@@ -100,7 +100,8 @@ func (in *inspection) removeRules() {
 	}
 }
 
-// hideNames applies the exclusions that match a name in one part of the request. The others then cost the rules nothing.
+// hideNames applies the exclusions that match a name in one part of the request. Exclusions that match no name
+// are skipped, so that they do not slow down the rules.
 func (in *inspection) hideNames(covered []variables.RuleVariable, part collection.Collection) {
 	names := sync.OnceValue(func() (lower []string) {
 		for _, value := range part.FindAll() {
@@ -131,7 +132,8 @@ func (in *inspection) hide(r *removal) {
 	}
 }
 
-// isHidden reports whether no rule sees the values of a name. Beyond ASCII, Coraza has its own ways with case, so the answer is no.
+// isHidden reports whether no rule sees the values of a name. It is false for a non-ASCII name, because Coraza folds the case of
+// such names differently.
 func (in *inspection) isHidden(variable variables.RuleVariable, name string) bool {
 	return slices.ContainsFunc(in.hidden, func(r *removal) bool {
 		return slices.Contains(r.covered, variable) && isASCII(name) && r.pattern().MatchString(name)

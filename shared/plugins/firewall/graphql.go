@@ -68,7 +68,8 @@ func (in *inspection) inspectGraphQL() {
 	}
 }
 
-// addComment adds a comment, unless it is GraphQL without strings that is commented out. The document could have that as it is.
+// addComment adds a comment as an argument. It skips commented-out GraphQL without strings, which the document could also
+// contain uncommented.
 func (in *inspection) addComment(comment string) {
 	isCode := !strings.ContainsAny(comment, `"#`) && isGraphQL("{"+comment+"}")
 	if !isCode {

@@ -9,7 +9,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
 )
 
-// A node yields and counts memory only between rules, so a write bounds what the rules can do in between.
+// An inspection yields and counts memory only between rules, so these limits, checked when a config is written, bound what
+// a single rule can do.
 const (
 	// maxGrowth is how many times as large as the request a rule's values may become.
 	maxGrowth = 64
@@ -123,14 +124,18 @@ func (g *growth) add(d seclang.Directive, actions []seclang.Action, isLink bool)
 	return largest
 }
 
-// addChange is add for a directive that changes other rules. It may give them more to read, and copies to make, but no growth.
+// addChange is like add for a directive that changes other rules. Such a directive may add targets and plain copies.
+// If it can make a value grow, the result is infinite.
 func (g *growth) addChange(d seclang.Directive, actions []seclang.Action) float64 {
 	for _, a := range actions {
 		name, value, _ := strings.Cut(strings.ToLower(a.Value), "=")
 		if a.Is("t") && encoders[name] > 0 {
 			return math.Inf(1)
 		}
-		if !a.Is("setvar") || !strings.Contains(a.Value, "%{") || isArithmetic(value) && !strings.Contains(name, "%{") {
+		if !a.Is("setvar") || !strings.Contains(a.Value, "%{") {
+			continue
+		}
+		if isArithmetic(value) && !strings.Contains(name, "%{") { // a number under a fixed name
 			continue
 		}
 
@@ -220,7 +225,8 @@ func (g *growth) addActions(actions []seclang.Action, repeats bool) (largest flo
 			}
 		}
 
-		if !repeats || round > 0 && g.step == 0 {
+		hasConverged := round > 0 && g.step == 0
+		if !repeats || hasConverged {
 			return largest
 		}
 		matched = 0 // the first round stands for all matched values together

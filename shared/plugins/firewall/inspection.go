@@ -49,7 +49,7 @@ const traversalRule = 930110
 // gap is a reason why a part of a request cannot be inspected.
 type gap struct {
 	status int
-	// label is its value in the metric.
+	// label is the value of the reason label in uninspectedMetric.
 	label  string
 	reason string
 }

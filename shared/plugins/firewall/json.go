@@ -24,7 +24,10 @@ func (in *inspection) addJSON(body []byte) (rest []byte) {
 
 	for in.gap == nil {
 		rest = bytes.TrimLeft(body[decoder.InputOffset():], " \t\r\n")
-		if len(rest) == 0 || !w.addValue() {
+		if len(rest) == 0 {
+			return rest
+		}
+		if !w.addValue() {
 			return rest
 		}
 	}
@@ -84,7 +87,10 @@ func (w *jsonWalk) addContainer(isObject bool) bool {
 	if _, err := w.decoder.ReadToken(); err != nil {
 		return false
 	}
-	return members > 0 || w.add("") // the rules must see an empty container's name too
+	if members == 0 {
+		return w.add("") // the rules must see an empty container's name too
+	}
+	return true
 }
 
 func (w *jsonWalk) add(value string) bool {

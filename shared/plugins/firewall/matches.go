@@ -122,8 +122,8 @@ func (in *inspection) describeMatches(m types.MatchedRule, r *rule) (matches []p
 	return matches
 }
 
-// offer returns the exclusion to try first, and that of the rule alone if it differs. A member that one rule of a family
-// matches, such as free text, soon matches the next.
+// offer returns the exclusion to try first, and that of the rule alone if it differs. For an argument, the first
+// covers the rule's whole attack family, because a value such as free text that matches one rule soon matches the others.
 func offer(e exclusion, r *rule) (first, ruleAlone json.RawMessage) {
 	ruleAlone, _ = json.Marshal(e) // it has only numbers and strings
 	family := slices.IndexFunc(r.tags, func(tag string) bool { return strings.HasPrefix(tag, "attack-") && len(tag) < maxName })
@@ -135,8 +135,8 @@ func offer(e exclusion, r *rule) (first, ruleAlone json.RawMessage) {
 	return first, ruleAlone
 }
 
-// decisiveData returns what the first rule of a chain matched. If that rule only collects candidates, such as all headers,
-// a later one names those that count, in a key that ends with theirs.
+// decisiveData returns what the first rule of a chain matched. That rule may only collect candidates, such as all headers.
+// The result is then narrowed to the candidates whose key is a suffix of a key that the last rule matched.
 func decisiveData(all []types.MatchData) []types.MatchData {
 	linksAt := slices.IndexFunc(all, func(d types.MatchData) bool { return d.ChainLevel() > 0 })
 	if linksAt < 0 {

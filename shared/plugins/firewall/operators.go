@@ -143,7 +143,10 @@ func (o *screenedOperator) mayMatch(tx plugintypes.TransactionState, value strin
 	if o.dfa == nil {
 		return o.exact.Evaluate(tx, value)
 	}
-	return o.dfa.MayMatch(value, budget) || o.triesBytes && !isASCII(value) && o.dfa.MayMatchBytes(value, budget)
+	if o.dfa.MayMatch(value, budget) {
+		return true
+	}
+	return o.triesBytes && !isASCII(value) && o.dfa.MayMatchBytes(value, budget)
 }
 
 // Evaluate has the result and the captures of Coraza's operator.

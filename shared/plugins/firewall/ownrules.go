@@ -55,14 +55,15 @@ var escapeOperand = regexp.MustCompile(
 	`(?i)%(?:[0-9a-f[(]|\\[dw])|^!?@validateUrlEncoding|\\\+|^!?@(?:contains|streq|strmatch|beginsWith|endsWith|within|pm)\s.*\+`,
 )
 
-// addEscapedForms gives a rule the URL with its escapes, if it looks for them or denies. So a denial holds for each spelling.
+// addEscapedForms adds the escaped URL to the targets of a rule that looks for escapes or denies, so that a denial holds for both spellings.
 // An operator that describes what is valid gets only the forwarded form, since the decoded one has spaces and any other byte.
 func addEscapedForms(rule seclang.Directive, chain []seclang.Action) {
 	denies := countActions(chain, "deny")+countActions(chain, "drop")+countActions(chain, "block") > 0
 	seeksEscapes := escapeOperand.MatchString(rule.Args[1])
 	describesValid := strings.HasPrefix(rule.Args[1], "!") || strings.HasPrefix(strings.ToLower(rule.Args[1]), "@validate")
 	scores := countActions(chain, "setvar") > 0 // a second form would count twice
-	if !seeksEscapes && (!denies || scores && !describesValid) {
+	deniesWithoutDoubleCount := denies && (!scores || describesValid)
+	if !seeksEscapes && !deniesWithoutDoubleCount {
 		return
 	}
 

@@ -31,7 +31,7 @@ type ruleSet struct {
 	program  func() (*program, error)
 	waf      func() (coraza.WAF, error)
 	compiled atomic.Bool
-	// hurry calls waf in the background, and started is closed once that waits for no other set.
+	// hurry calls waf in the background. started is closed when this set begins to compile.
 	hurry   func()
 	started chan struct{}
 }
@@ -60,7 +60,7 @@ func newRuleSet(source ruleSource) *ruleSet {
 		return waf, err
 	})
 
-	// The goroutine ends by itself. That of a config could have ended before the config's last request.
+	// This goroutine ends by itself. The goroutine that build starts is not enough, because it may stop before the config's last request.
 	s.hurry = sync.OnceFunc(func() {
 		go func() { _, _ = s.waf() }() // the requests get the error
 	})

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// longValues is the mean size in bytes from which Coraza's cost for each value hardly counts. Such values are left to Coraza,
-	// which knows the ones that are excluded.
+	// longValues is the mean value size in bytes above which screening is skipped. Coraza's overhead per value is then
+	// negligible, and Coraza knows which values are excluded.
 	longValues = 128
 	// maxKeptForms bounds the transformed values that an inspection keeps, in bytes.
 	maxKeptForms = 8 << 20
@@ -120,7 +120,7 @@ func (s *screen) source(t target) *source {
 	return read
 }
 
-// read returns what Coraza gives to a rule. That has a repeated header also as one list.
+// read returns the values that Coraza gives to a rule. A repeated header also appears once as a comma-separated list.
 func (s *screen) read(t target) (values []string) {
 	all := s.in.tx.Collection(t.variable)
 	var found []types.MatchData
@@ -166,7 +166,10 @@ func (s *screen) transform(f *form, next step) *form {
 		result = &form{values: values}
 	}
 
-	if s.keptBytes+added <= maxKeptForms && s.in.x.TryReserve(int64(added)) {
+	if s.keptBytes+added > maxKeptForms {
+		return result
+	}
+	if s.in.x.TryReserve(int64(added)) {
 		s.in.x.ReleaseAfterPhase(int64(added))
 		s.keptBytes += added
 		f.edges = append(f.edges, edge{next, result})
@@ -179,7 +182,10 @@ func applyStep(values []string, transformation plugintypes.Transformation, isMul
 	results = values
 	for i, value := range values {
 		result, changed, err := transformation(value)
-		if err != nil || result == value || isMultiMatch && !changed {
+		if err != nil || result == value {
+			continue
+		}
+		if isMultiMatch && !changed { // see step
 			continue
 		}
 

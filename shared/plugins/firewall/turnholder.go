@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/disconnect"
 )
 
-// timeSlice is how long an inspection runs before it lets others have a turn. It is then a long one.
+// timeSlice is how long an inspection runs before it lets others have a turn. After that, its size is at least long.
 const timeSlice = 5 * time.Millisecond
 
 // largeBody is the size in bytes from which the slowest rule takes several time slices.
@@ -22,7 +22,7 @@ var errBusy = errors.New("no turn to inspect the request came in time; the setti
 type turnHolder struct {
 	turns *turns
 	x     *pdk.Exchange
-	// maxWait limits each wait, or all of them together if isTotal. Under overload, work that has begun would be lost to a total.
+	// maxWait limits each wait, or all waits together if isTotal. Under overload, a total limit abandons inspections that have begun.
 	maxWait time.Duration
 	isTotal bool
 
@@ -36,7 +36,7 @@ type turnHolder struct {
 }
 
 // clientOf returns the caller, or else the client's address. An IPv6 client has a whole /64.
-// An address counts apart in each workspace, so that one tenant's slow rules do not delay it in another.
+// An address is a separate client in each workspace, so that one tenant's slow rules do not delay its requests to another tenant.
 func clientOf(x *pdk.Exchange) string {
 	if key := x.CallerKey(); key != "" && !x.CallerAnonymous() {
 		return strings.Clone(key)

@@ -23,7 +23,7 @@ type turns struct {
 	free int
 	// smallRunning counts the turns that are not of the size large.
 	smallRunning int
-	// flows has those that run or wait, and waiting the latter.
+	// flows holds the flows that are running or waiting. waiting holds only the waiting flows.
 	flows   map[flowKey]*flow
 	waiting flowHeap
 	// clock is the time that the last flow to get a turn had used. A flow that begins to wait starts no lower.
@@ -73,7 +73,7 @@ func concurrency(env pdk.Env) int {
 
 func newTurns(n int) *turns { return &turns{free: n, flows: map[flowKey]*flow{}} }
 
-// MissedTurns lets the node report that it has too few.
+// MissedTurns returns how many requests gave up waiting, so that the node can report that it has too few turns.
 func (t *turns) MissedTurns() int64 { return t.missed.Load() }
 
 // join queues for a turn. Work that has begun goes first in its flow, so that an overloaded flow still finishes some.

@@ -64,7 +64,8 @@ func (in *inspection) skipFile() (isSkipped bool, _ error) {
 	return true, nil
 }
 
-// decodedStart buffers a compressed body, of which any length can be needed for the first bytes of its contents.
+// decodedStart returns the first decompressed bytes of the body. It buffers the whole body, because any amount of
+// compressed input may be needed to produce them.
 func (in *inspection) decodedStart(codings []string) ([]byte, error) {
 	body, err := in.x.BufferBody(in.MaxUploadSize)
 	if err != nil {
@@ -148,8 +149,11 @@ func (b *guardedBody) Read(p []byte) (int, error) {
 	}
 
 	n, err := b.Body.Read(p)
+	if b.isDisguised == nil {
+		return n, err
+	}
+
 	switch {
-	case b.isDisguised == nil:
 	case b.isDisguised(p[:n]):
 		b.err = errDisguised
 		return 0, b.err

@@ -33,7 +33,8 @@ func countNamespaces(document []byte) map[string]int {
 		for _, attribute := range element.Attr {
 			isDeclaration := attribute.Name.Space == "xmlns" || attribute.Name == xml.Name{Local: "xmlns"}
 			isLocation := attribute.Name.Space != "" && slices.Contains(schemaAttributes, attribute.Name.Local)
-			if !isDeclaration && !isLocation || !plainURIs.MatchString(attribute.Value) {
+			isNamespace := isDeclaration || isLocation
+			if !isNamespace || !plainURIs.MatchString(attribute.Value) {
 				continue
 			}
 

@@ -85,12 +85,17 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	fields := map[string]any{}
 	if r.body == "" {
 		r.addQuery(fields, x.Request.RawQuery)
-	} else if body, ok := transcode.Body(x); !ok {
-		return nil
-	} else if err := transcode.ReserveJSON(x, body); err != nil {
-		return err
-	} else if reason := r.addBody(fields, body); reason != "" {
-		return refuse(reason)
+	} else {
+		body, ok := transcode.Body(x)
+		if !ok {
+			return nil
+		}
+		if err := transcode.ReserveJSON(x, body); err != nil {
+			return err
+		}
+		if reason := r.addBody(fields, body); reason != "" {
+			return refuse(reason)
+		}
 	}
 	for i, name := range r.names {
 		r.setField(fields, name, values[i]) // path variables are set last, so they take precedence

@@ -224,7 +224,7 @@ func decodeChunkedBase64(s []byte) ([]byte, error) {
 	for len(s) > 0 {
 		end := len(s)
 		if i := bytes.IndexByte(s, '='); i >= 0 {
-			end = min(end, (i+4)/4*4)
+			end = min(end, (i+4)/4*4) // the end of the four-character group that has the padding
 		}
 		var err error
 		if out, err = base64.StdEncoding.AppendDecode(out, s[:end]); err != nil {

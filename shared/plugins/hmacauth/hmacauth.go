@@ -122,13 +122,19 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 
 	// Prevent replay attacks: if a date header is signed, that header must be recent, and not just an
 	// unsigned one.
-	if date, xDate := s.covers("Date"), s.covers("X-Date"); (date || xDate) && !(date && p.hasValidDate(x, "Date") || xDate && p.hasValidDate(x, "X-Date")) {
-		return refuse(msgInvalidDate, p.describeDate(x, xDate))
+	signsDate := s.covers("Date")
+	signsXDate := s.covers("X-Date")
+	isRecent := signsDate && p.hasValidDate(x, "Date")
+	if signsXDate && !isRecent {
+		isRecent = p.hasValidDate(x, "X-Date")
+	}
+	if (signsDate || signsXDate) && !isRecent {
+		return refuse(msgInvalidDate, p.describeDate(x, signsXDate))
 	}
 
 	c, _ := x.View.ByKey(Credentials, "username", s.username).(*Credential)
 	if c == nil || c.Consumer == nil {
-		return refuse(msgUnverified, "unknown username: no hmac-auth credential has it") // it may be a secret in the wrong place
+		return refuse(msgUnverified, "unknown username: no hmac-auth credential has it") // not quoted, because it may be a misplaced secret
 	}
 	if !auth.IsUsableSecret(c.Secret) {
 		return refuse(msgUnverified, reason.Format(&x.Text, "the secret of %v is empty or a vault reference, which credentials do not resolve", c.Username))

@@ -95,7 +95,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 
 	u, known := p.users[name]
 	if !known {
-		return p.refuse(x, "unknown username: no line of htpasswd has it") // it may be a secret in the wrong place
+		return p.refuse(x, "unknown username: no line of htpasswd has it") // not quoted, because it may be a misplaced password
 	}
 
 	valid := len(password) <= maxPasswordLength

@@ -232,7 +232,8 @@ func (p *plugin) checkTimes(t verifiedToken, now time.Time) (claimErrors map[str
 		}
 	}
 
-	if p.MaximumExpiration > 0 && claimErrors == nil && (math.IsNaN(t.exp) || t.exp-seconds > p.MaximumExpiration) {
+	expiresTooLate := math.IsNaN(t.exp) || t.exp-seconds > p.MaximumExpiration
+	if p.MaximumExpiration > 0 && claimErrors == nil && expiresTooLate {
 		fail("exp", "exceeds maximum allowed expiration")
 	}
 	return claimErrors

@@ -62,7 +62,7 @@ func (g *generatedKey) Close() error {
 	return nil
 }
 
-// current returns the key. If it is older than a period other than 0, it also starts a rotation.
+// current returns the key. It also starts a rotation if period is not 0 and the key is older than period.
 func (g *generatedKey) current(x *pdk.Exchange, period time.Duration) (*jose.JSONWebKey, error) {
 	set, key := g.find(x.View)
 	if key == nil {
@@ -92,7 +92,7 @@ func (g *generatedKey) find(view pdk.View) (*keyset, *jose.JSONWebKey) {
 	return set, parsed.key
 }
 
-// await creates the key, and waits until it or that of a faster node arrives.
+// await creates the key, and waits until the configuration has it, or has a key that another node created first.
 func (g *generatedKey) await(x *pdk.Exchange) (*jose.JSONWebKey, error) {
 	for began := time.Now(); time.Since(began) < keyTimeout; time.Sleep(keyPollInterval) {
 		set, key := g.find(x.Host().LatestView())
@@ -110,8 +110,8 @@ func (g *generatedKey) startAdding(set *keyset) error {
 	return g.startChange(set, createPause, func() (*keyset, error) { return set.withKey(g.algorithm) })
 }
 
-// startChange replaces set in the background, unless a change is running. For pause after a change, it
-// only returns that change's error.
+// startChange replaces set in the background, unless a change is running. If the last change ended less than
+// pause ago, it only returns that change's error.
 func (g *generatedKey) startChange(set *keyset, pause time.Duration, successor func() (*keyset, error)) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

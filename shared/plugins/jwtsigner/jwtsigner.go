@@ -57,8 +57,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{realm: gjson.ParseBytes(c["realm"]).Str, log: env.Logger().With("plugin_id", env.PluginID()), cache: idp.SharedCache[token](env)}
 	for _, name := range []string{accessToken, channelToken} {
 		k := &tokenKind{name: name, scope: tokencache.Scope(0).With(key).With(name)}
-		err := errors.Join(k.verifier.configure(env, c, name), k.signer.configure(env, c, name))
-		if err != nil {
+		verifierErr := k.verifier.configure(env, c, name)
+		signerErr := k.signer.configure(env, c, name)
+		if err := errors.Join(verifierErr, signerErr); err != nil {
 			return pdk.Phases{}, fmt.Errorf("configure %s: %w", name, err)
 		}
 

@@ -62,7 +62,12 @@ type token struct {
 
 func (v *verifier) configure(env pdk.Env, c config, kind string) error {
 	var source keySource
-	err := errors.Join(c.decode(kind, v), c.decode(kind, &v.jwtRules), c.decode(kind+introspected, &v.introspectionRules), c.decode(kind+"_jwks_uri", &source))
+	err := errors.Join(
+		c.decode(kind, v),
+		c.decode(kind, &v.jwtRules),
+		c.decode(kind+introspected, &v.introspectionRules),
+		c.decode(kind+"_jwks_uri", &source),
+	)
 	if err == nil {
 		err = c.decode("*", &v.policy) // renames nothing
 	}

@@ -19,7 +19,7 @@ func bearerOf(f pdk.Field) string {
 }
 
 // keyInHeader returns the key in a header of key_names. If that is Authorization, the key is its bearer
-// token, unless a credential includes the scheme, as Kong's users make them.
+// token, unless a credential's key includes the scheme, which is how Kong's users create such keys.
 func (p *plugin) keyInHeader(x *pdk.Exchange, name string) string {
 	value := x.Request.Header.Get(name)
 	if !p.KeyInBearer {

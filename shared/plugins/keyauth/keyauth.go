@@ -192,9 +192,15 @@ func (p *plugin) removeKey(x *pdk.Exchange, name string) {
 	x.Request.Header.Del(name)
 	x.Request.Header.Del(x.Request.Header.ResolveName(name))
 	x.RemoveQueryArg(name)
-	if p.KeyInBody {
-		if body := bodyargs.Read(x, MaxBody); body != nil && body.Del(name) {
-			x.SetBody(body.Encode())
-		}
+	if !p.KeyInBody {
+		return
+	}
+
+	body := bodyargs.Read(x, MaxBody)
+	if body == nil {
+		return
+	}
+	if deleted := body.Del(name); deleted {
+		x.SetBody(body.Encode())
 	}
 }

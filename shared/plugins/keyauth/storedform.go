@@ -37,7 +37,8 @@ func keyHint(key string) string {
 	return string(characters[len(characters)-hintLength:])
 }
 
-// settleKey gives out, the result of validating in, the form in which it is stored.
+// settleKey converts the key in out to the form in which it is stored, plain or hashed. in is the input, and out is
+// the result of validating it.
 func settleKey(op schema.Op, in, out, stored schema.Object, hashesNew bool) error {
 	if !hashesNew && !isHashedKey(in) && !isHashedKey(stored) {
 		return nil
@@ -68,7 +69,8 @@ func settleKey(op schema.Op, in, out, stored schema.Object, hashesNew bool) erro
 		hashes = isHashedKey(stored)
 	}
 	isUnusable := hash == "" || (key != "" && !auth.IsUsableSecret(key))
-	if isUnusable || (!hashes && in[fieldKeyHash] != hash) {
+	staysPlain := !hashes && in[fieldKeyHash] != hash
+	if isUnusable || staysPlain {
 		return nil
 	}
 	setHash(out, hash, earlier)

@@ -41,7 +41,12 @@ func (c *connection) search(request *ldap.SearchRequest) (*ldap.SearchResult, er
 
 // acquire stops the idle timer and reports whether the connection is still usable.
 func (c *connection) acquire() bool {
-	return (c.idleTimer == nil || c.idleTimer.Stop()) && !c.ldap.IsClosing()
+	if c.idleTimer != nil {
+		if stopped := c.idleTimer.Stop(); !stopped {
+			return false
+		}
+	}
+	return !c.ldap.IsClosing()
 }
 
 // close closes the underlying connection first, because ldap.Conn.Close waits for pending writes.

@@ -65,7 +65,8 @@ func (d *document) checkTargets(node any) error {
 	}
 	children, _ := node.([]any)
 	for name, child := range asObject(node) {
-		isData := name == "example" || name == "value" || (name == "examples" && d.isSwagger())
+		isSwaggerExamples := name == "examples" && d.isSwagger()
+		isData := name == "example" || name == "value" || isSwaggerExamples
 		isSchema := name == "schema" || name == "schemas" || name == "definitions"
 		if !isData && !isSchema && !openapi.IsForeignExtension(name) {
 			children = append(children, child)

@@ -140,7 +140,8 @@ func (l *crl) readEntries(entries []pkix.RevokedCertificate, issuer *x509.Certif
 		reason = ocsp.Unspecified
 		l.readExtensions(entry.Extensions, known)
 		serial := entry.SerialNumber.String()
-		if (!l.scope.Indirect || owners == nil || slices.ContainsFunc(owners, isIssuer)) && !l.revokesPermanently(serial) {
+		belongsToIssuer := !l.scope.Indirect || owners == nil || slices.ContainsFunc(owners, isIssuer)
+		if belongsToIssuer && !l.revokesPermanently(serial) {
 			l.entries[serial] = reason
 		}
 	}

@@ -111,7 +111,7 @@ func applyDeltaCRL(s revocationStatus, complete *crl, delta fetchedCRL, c *x509.
 	switch {
 	case d.revoked && (!s.revoked || s.onHold):
 		return d
-	case d.err != nil:
+	case d.err != nil: // reported below
 	case delta.crl == nil:
 		d.err = errors.New("its distribution point has no URL")
 	case delta.base == nil || delta.base.Cmp(complete.number) > 0:

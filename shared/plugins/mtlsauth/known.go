@@ -59,9 +59,11 @@ func (k *knownRevocations) update(c, issuer *x509.Certificate, s revocationStatu
 	defer k.mu.Unlock()
 	before, known := k.revoked.Get(key)
 	newer := s.asOf.After(before.asOf)
+	verifiedRevoked := s.revoked && !s.unverified
 	switch {
 	case known && !before.onHold:
-	case s.revoked && !s.unverified && (!s.onHold || newer):
+		return true
+	case verifiedRevoked && (!s.onHold || newer):
 		k.revoked.Add(key, s)
 	case known && !s.revoked && s.err == nil && newer:
 		k.revoked.Remove(key)
@@ -80,7 +82,10 @@ func (k *knownRevocations) newestCRL(address string, issuer *x509.Certificate, l
 	last, ok := k.crls.Get(key)
 	// Keep the previous CRL unless l is verified and newer. A previous CRL that is dated in the future
 	// is replaced anyway, because it would block all later ones.
-	if ok && (!verified || l.olderThan(last) && !inFuture(last.thisUpdate)) {
+	if ok && !verified {
+		return last
+	}
+	if ok && l.olderThan(last) && !inFuture(last.thisUpdate) {
 		return last
 	}
 	if verified {

@@ -109,8 +109,10 @@ func (r *revocationChecker) check(c, issuer *x509.Certificate, leaf bool) (time.
 			return time.Time{}, err
 		}
 	}
+
+	revoked := r.known.update(c, issuer, s)
 	switch {
-	case r.known.update(c, issuer, s):
+	case revoked:
 		return time.Time{}, errors.Join(fmt.Errorf("certificate %x is revoked", c.SerialNumber), s.err)
 	case r.Mode == modeStrict && s.err != nil:
 		return time.Time{}, s.err

@@ -101,8 +101,18 @@ func (s *signedEnvelope) verifyPSS(signer *x509.Certificate) error {
 
 // sameName compares two DER names, whatever string types they use.
 func sameName(a, b []byte) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+
 	var x, y pkix.RDNSequence
-	return bytes.Equal(a, b) || unmarshalDER(a, &x) == nil && unmarshalDER(b, &y) == nil && x.String() == y.String()
+	if err := unmarshalDER(a, &x); err != nil {
+		return false
+	}
+	if err := unmarshalDER(b, &y); err != nil {
+		return false
+	}
+	return x.String() == y.String()
 }
 
 // rejectCriticalExtensions returns an error if one of the extensions is critical.

@@ -99,7 +99,8 @@ func (s *sources) probe(ctx context.Context, from *source, limit int64) error {
 	response, err := s.client.Do(request)
 	if err == nil {
 		_, err = io.Copy(io.Discard, io.LimitReader(response.Body, limit))
-		err = errors.Join(err, response.Body.Close(), checkStatus(response.StatusCode, response.Header))
+		closeErr := response.Body.Close()
+		err = errors.Join(err, closeErr, checkStatus(response.StatusCode, response.Header))
 	}
 	from.health.Report(err)
 	if response != nil && !s.wasSlow(start) {

@@ -19,7 +19,7 @@ type accessRule struct {
 
 // ruleIndex searches a list of rules. The zero value is an empty list.
 type ruleIndex struct {
-	// networks has those of the rules before the first one for "all". hasAll is set if there is such a rule.
+	// networks holds the networks of the rules that precede the first "all" rule. hasAll is set if there is an "all" rule.
 	networks ipset.Set
 	hasAll   bool
 }

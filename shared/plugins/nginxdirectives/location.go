@@ -52,7 +52,8 @@ func (p *plugin) chooseLocation(r *request) *block {
 }
 
 // find returns an exact match, or else the longest prefix if it has "^~", the first regular expression, or
-// the longest prefix. It returns nil if a rival wins: a prefix of that length or, if nil, a later expression.
+// the longest prefix. It returns nil if a location outside list wins. rival is the length of that location's
+// prefix, or nil if it is a regular expression, which is tried after those in list.
 func (r *request) find(list []location, rival *int) *location {
 	var prefix *location
 	longest := 0

@@ -27,7 +27,8 @@ func (c *compiler) define(d directive, choose func(r *request, source string) te
 			return ""
 		}
 		r.mapDepth++
-		value := r.expand(choose(r, r.expand(source)))
+		chosen := choose(r, r.expand(source))
+		value := r.expand(chosen)
 		r.mapDepth--
 		r.assign(name, value)
 		return value

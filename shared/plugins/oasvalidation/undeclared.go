@@ -40,8 +40,10 @@ func impliedParameters(c *config, spec *openapi3.T) (implied []*validation.Param
 func (p *plugin) checkUndeclaredParameters(x *pdk.Exchange, op *operation, in *validation.Input) *failure {
 	check := func(location, name string) *failure {
 		owns := func(parameter *validation.Parameter) bool {
-			return parameter.In == location && parameter.Owns(name) ||
-				parameter.In == validation.InCookie && location == validation.InHeader && pdk.EqualFold(name, "Cookie")
+			if parameter.In == location && parameter.Owns(name) {
+				return true
+			}
+			return parameter.In == validation.InCookie && location == validation.InHeader && pdk.EqualFold(name, "Cookie")
 		}
 		if slices.ContainsFunc(op.parameters, owns) || slices.ContainsFunc(p.api.implied, owns) {
 			return nil
@@ -60,7 +62,12 @@ func (p *plugin) checkUndeclaredParameters(x *pdk.Exchange, op *operation, in *v
 	if p.OnlyKnownHeaders {
 		authenticated := x.Consumer != nil || x.Credential.ID != ""
 		for _, h := range x.Request.Header.Fields() {
-			if f := check(validation.InHeader, h.Name); f != nil && !(authenticated && slices.Contains(identityHeaders, strings.ToLower(h.Name))) {
+			f := check(validation.InHeader, h.Name)
+			if f == nil {
+				continue
+			}
+			exempt := authenticated && slices.Contains(identityHeaders, strings.ToLower(h.Name))
+			if !exempt {
 				return f
 			}
 		}

@@ -37,7 +37,8 @@ func (p *plugin) authorize(x *pdk.Exchange) error {
 	}
 
 	setNoStore(x)
-	x.WithReason(takeReason(response))
+	why := takeReason(response)
+	x.WithReason(why)
 	if redirect == "" {
 		return x.ExitJSON(status, response)
 	}
@@ -61,7 +62,9 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 
 	// If several checks fail, the last error is reported.
 	kind := in.get("response_type")
-	if !(kind == "code" && p.EnableAuthorizationCode || kind == "token" && p.EnableImplicitGrant) {
+	codeGrant := kind == "code" && p.EnableAuthorizationCode
+	implicitGrant := kind == "token" && p.EnableImplicitGrant
+	if !codeGrant && !implicitGrant {
 		response = withReason(errorResponse("unsupported_response_type", "Invalid response_type"), describeResponseType(x, kind))
 	}
 	scope, scopeErr := p.validateScope(in)
@@ -159,7 +162,13 @@ func redirectURI(client *Credential, in *parameters) (string, bool) {
 
 // requiresPKCE reports whether the client must use PKCE.
 func (p *plugin) requiresPKCE(client *Credential) bool {
-	return client.ClientType == public && p.PKCE != "none" || client.ClientType == confidential && p.PKCE == "strict"
+	switch client.ClientType {
+	case public:
+		return p.PKCE != "none"
+	case confidential:
+		return p.PKCE == "strict"
+	}
+	return false
 }
 
 // codeChallenge parses the PKCE parameters. method is "" if there is no challenge, and reason is set if

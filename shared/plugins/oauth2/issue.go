@@ -14,7 +14,8 @@ import (
 
 const (
 	// expiredTokenTime is how long a token without a refresh token is kept after its expiry. Meanwhile, a refusal's
-	// reason says that it has expired. Deleting it ends its open streams in the first half, which leaves room for clock skew.
+	// reason says that it has expired. Deleting the token in the first half of this time ends its open streams. The
+	// second half leaves room for clock skew; see isDueForDeletion.
 	expiredTokenTime = 5 * time.Minute
 	// maxTTL is the longest time to live of an entity, in seconds.
 	maxTTL = 100_000_000

@@ -242,7 +242,8 @@ func (p *plugin) findToken(x *pdk.Exchange) string {
 		text := h.Get(name)
 		scheme, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
 		rest = strings.TrimSpace(rest)
-		if rest != "" && !strings.ContainsAny(rest, " \t") && (pdk.EqualFold(scheme, "bearer") || pdk.EqualFold(scheme, "token")) {
+		oneWord := rest != "" && !strings.ContainsAny(rest, " \t")
+		if oneWord && (pdk.EqualFold(scheme, "bearer") || pdk.EqualFold(scheme, "token")) {
 			if p.HideCredentials {
 				h.Del(name)
 			}
@@ -265,7 +266,11 @@ func (p *plugin) findToken(x *pdk.Exchange) string {
 func (p *plugin) removeTokenParameter(x *pdk.Exchange) {
 	x.RemoveQueryArg("access_token")
 	if x.Request.Method != "GET" && strings.Contains(x.Request.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
-		if body := bodyargs.Read(x, MaxBody); body != nil && body.Del("access_token") {
+		body := bodyargs.Read(x, MaxBody)
+		if body == nil {
+			return
+		}
+		if deleted := body.Del("access_token"); deleted {
 			x.SetBody(body.Encode())
 		}
 	}

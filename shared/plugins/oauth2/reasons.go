@@ -16,8 +16,8 @@ func withReason(response schema.Object, why string) schema.Object {
 	return response
 }
 
-// takeReason removes the reason from a response, and returns it after the error code. A response without one
-// has a description that is precise and does not quote the request.
+// takeReason removes the reason from a response, and returns it after the error code. If the response has no
+// reason, its error_description is used, which is then precise and does not quote the request.
 func takeReason(response schema.Object) string {
 	code, failed := response["error"].(string)
 	if !failed {

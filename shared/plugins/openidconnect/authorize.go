@@ -47,7 +47,8 @@ func (c *config) checkClaims(id *identity) error {
 
 	// Enforcing claims_forbidden requires the access token's own claims. An ID token does not reveal
 	// the claims of an opaque access token.
-	known := id.accessClaims != "" || id.Introspection != "" || id.Method == byUserInfo && id.userInfo != ""
+	verifiedByUserInfo := id.Method == byUserInfo && id.userInfo != ""
+	known := id.accessClaims != "" || id.Introspection != "" || verifiedByUserInfo
 	if len(c.ClaimsForbidden) > 0 && !known {
 		return idp.ForbiddenError("claims_forbidden is set, but the token's claims are unavailable")
 	}
@@ -70,7 +71,8 @@ func (r *request) checkTimes(id *identity) error {
 	if err := validity.Check(r.now); err != nil {
 		return err
 	}
-	if r.MaxAge != nil && (id.IDToken != "" || id.authTime != 0) && r.now > id.authTime+int64(*r.MaxAge+r.Leeway) {
+	fromLogin := id.IDToken != "" || id.authTime != 0
+	if r.MaxAge != nil && fromLogin && r.now > id.authTime+int64(*r.MaxAge+r.Leeway) {
 		if id.authTime == 0 {
 			return idp.Explain(errMaxAge, "the token has no auth_time claim, which max_age requires")
 		}
@@ -102,12 +104,14 @@ func (r *request) authorize(id *identity) (*entity.Consumer, []*entity.ConsumerG
 // checkProofOfPossession verifies that the caller holds the cookie or certificate (RFC 8705) that
 // the token is bound to.
 func (r *request) checkProofOfPossession(id *identity) error {
-	if r.JWTSessionCookie != "" && id.Method == byBearer && (id.sessionClaim == "" || id.sessionClaim != r.valueAtLocation("cookie", r.JWTSessionCookie)) {
+	needsCookie := r.JWTSessionCookie != "" && id.Method == byBearer
+	if needsCookie && (id.sessionClaim == "" || id.sessionClaim != r.valueAtLocation("cookie", r.JWTSessionCookie)) {
 		return errors.New("jwt_session_cookie does not match the token")
 	}
 
 	exempt := !r.ProofAuthMethodsValidation && id.Method&(byBearer|byIntrospection) == 0
-	if r.ProofMTLS == "off" || exempt || r.ProofMTLS == "optional" && id.thumbprint == "" {
+	optionalAndUnbound := r.ProofMTLS == "optional" && id.thumbprint == ""
+	if r.ProofMTLS == "off" || exempt || optionalAndUnbound {
 		return nil
 	}
 

@@ -73,7 +73,8 @@ func (r *request) verifyRemotely(id *identity, methods methodSet) error {
 	err := fmt.Errorf("no method in auth_methods can verify the token: %w", idp.ErrNoEndpoint)
 	// Providers reject introspection without client credentials. If no client is configured, prefer the
 	// userinfo endpoint.
-	if methods.has(byIntrospection) && (id.Client != "" || r.Introspection != "" || !methods.has(byUserInfo)) {
+	prefersUserInfo := id.Client == "" && r.Introspection == "" && methods.has(byUserInfo)
+	if methods.has(byIntrospection) && !prefersUserInfo {
 		id.Method = byIntrospection
 		err = r.introspect(id)
 	}

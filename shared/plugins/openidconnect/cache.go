@@ -21,7 +21,7 @@ func (r *request) cachedIdentity(kind, key string, load func() (*identity, error
 	return r.cachedIdentityInScope(scope, key, false, load)
 }
 
-// cachedIdentityInScope is like cachedIdentity. With singleUse, requests share a load whatever their hops.
+// cachedIdentityInScope is like cachedIdentity. For singleUse, see [idp.Lookup.SingleUse].
 func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, singleUse bool, load func() (*identity, error)) (*identity, error) {
 	lookup := idp.Lookup{Scope: scope, Key: key, SingleUse: singleUse, RejectionTTL: int64(r.CacheTTLNeg), StaleTTL: int64(r.CacheTTLResurrect)}
 	return r.cache.Find(r.x, lookup, r.isStillTrusted, func() (idp.Entry[identity], error) {
@@ -37,7 +37,10 @@ func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, sing
 // isStillTrusted reports whether the provider, signing keys and token of a cached identity are all still
 // valid.
 func (r *request) isStillTrusted(id *identity) bool {
-	if id.provider != r.provider || id.gatewayToken != nil && r.gatewayToken(id.Access) != id.gatewayToken {
+	if id.provider != r.provider {
+		return false
+	}
+	if id.gatewayToken != nil && r.gatewayToken(id.Access) != id.gatewayToken {
 		return false
 	}
 	for _, key := range [...]*idp.Key{id.accessKey, id.idKey} {

@@ -22,7 +22,10 @@ import (
 // does not belong to a login that this browser started, or was already used, as when a page is reloaded.
 func (r *request) finishLogin() (*identity, error) {
 	login := r.loadLogin()
-	if login == nil || r.records.logins.has(r.x, stateKey(login.ID)) || !r.useClient(login.Client) {
+	if login == nil || r.records.logins.has(r.x, stateKey(login.ID)) {
+		return nil, nil
+	}
+	if found := r.useClient(login.Client); !found {
 		return nil, nil
 	}
 
@@ -57,8 +60,10 @@ func (r *request) finishLogin() (*identity, error) {
 
 	// Mark the OAuth state parameter as used only after the grant succeeds, so that anonymous callers
 	// cannot cause control plane writes.
-	if r.sessions.redis == nil && !r.records.logins.set(r.x, "", stateKey(login.ID), r.login.Expires-r.now) {
-		return nil, errInvalidLoginState
+	if r.sessions.redis == nil {
+		if isNew := r.records.logins.set(r.x, "", stateKey(login.ID), r.login.Expires-r.now); !isNew {
+			return nil, errInvalidLoginState
+		}
 	}
 	return r.identityFromTokens(granted.tokenSet, r.needsReverify(byCode))
 }
@@ -160,7 +165,8 @@ func (r *request) returnURL() string {
 	if start, err := url.Parse(r.login.Origin); err == nil {
 		domain := strings.TrimPrefix(r.AuthorizationCookieDomain, ".")
 		sameHost := start.Scheme == target.Scheme && start.Hostname() == target.Hostname()
-		if sameHost || domain != "" && strings.HasSuffix("."+start.Hostname(), "."+domain) {
+		inCookieDomain := domain != "" && strings.HasSuffix("."+start.Hostname(), "."+domain)
+		if sameHost || inCookieDomain {
 			target.Host = start.Host
 		}
 	}

@@ -103,7 +103,7 @@ func (r *request) encryptValue(plain []byte, purpose string) (string, error) {
 	return key + "~" + cipher.Seal(plain, associated), nil
 }
 
-// decryptValue reverses seal. It returns nil if text is not authentic.
+// decryptValue reverses encryptValue. It returns nil if text is not authentic.
 func (r *request) decryptValue(text, purpose string) []byte {
 	key, sealed, _ := strings.Cut(text, "~")
 	cipher, associated := r.cipherFor(key, purpose)
@@ -145,7 +145,9 @@ func (r *request) encryptTokens(t tokenSet, sessionID string) (string, error) {
 }
 
 func (r *request) decryptTokens(s *session) (t tokenSet, err error) {
-	if json.NewDecoder(flate.NewReader(bytes.NewReader(r.decryptValue(s.tokens, "tokens "+s.ID)))).Decode(&t) != nil {
+	compressed := r.decryptValue(s.tokens, "tokens "+s.ID)
+	decoder := json.NewDecoder(flate.NewReader(bytes.NewReader(compressed)))
+	if err := decoder.Decode(&t); err != nil {
 		return t, errors.New("invalid session")
 	}
 	return t, nil

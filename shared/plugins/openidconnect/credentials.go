@@ -74,7 +74,10 @@ func (r *request) selectClient() {
 		return
 	}
 	name, _ := r.findValue(r.ClientArg, locations, "header", "query")
-	if name == "" || r.useClient(name) {
+	if name == "" {
+		return
+	}
+	if found := r.useClient(name); found {
 		return
 	}
 	if n, err := strconv.Atoi(name); err == nil && n >= 1 && n <= len(r.clients) {

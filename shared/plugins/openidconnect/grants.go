@@ -42,13 +42,16 @@ func (r *request) tryGrants() (*identity, error) {
 		}
 		id, err := r.passwordGrant(user)
 		refusal := clientRefusal(err)
-		if err == nil || user != caller || isOutage(err) && refusal == nil {
+		providerDown := isOutage(err) && refusal == nil
+		if err == nil || user != caller || providerDown {
 			return id, err
 		}
 
 		id, callerErr := r.clientCredentialsGrant(caller)
-		// A client that is merely not allowed the password grant is usual, and not the reason for the failure.
-		if callerErr != nil && refusal != nil && (refusal.Code != "unauthorized_client" || refusal.Status == 401) {
+		// If both grants fail, report that the provider refused the gateway's client. The exception is a client
+		// that only lacks permission for the password grant, which is common and does not explain the failure.
+		clientAtFault := refusal != nil && (refusal.Code != "unauthorized_client" || refusal.Status == 401)
+		if callerErr != nil && clientAtFault {
 			return nil, err
 		}
 		return id, callerErr
@@ -173,9 +176,10 @@ func (r *request) requestTokens(m authMethod, c *idp.Call) (*identity, error) {
 func (c *config) readsClaims() bool {
 	lists := slices.Concat(c.ScopesRequired, c.AudienceRequired, c.GroupsRequired, c.RolesRequired, c.ClaimsForbidden,
 		c.ConsumerGroupsClaim, c.AuthenticatedGroupsClaim, c.UpstreamHeadersClaims, c.DownstreamHeadersClaims)
-	return len(lists)+len(c.ConsumerClaims)+len(c.UpstreamHeaders)+len(c.DownstreamHeaders) > 0 ||
-		c.UpstreamIntrospectionHeader != "" || c.DownstreamIntrospectionHeader != "" || slices.Contains(c.LoginTokens, "introspection") ||
-		len(c.CredentialClaim) > 0 && c.CredentialClaim[0] != "sub"
+	namesClaims := len(lists)+len(c.ConsumerClaims)+len(c.UpstreamHeaders)+len(c.DownstreamHeaders) > 0
+	forwardsIntrospection := c.UpstreamIntrospectionHeader != "" || c.DownstreamIntrospectionHeader != "" || slices.Contains(c.LoginTokens, "introspection")
+	customCredential := len(c.CredentialClaim) > 0 && c.CredentialClaim[0] != "sub"
+	return namesClaims || forwardsIntrospection || customCredential
 }
 
 // identityFromTokens builds the identity for tokens that requestTokens has verified, either in this

@@ -76,7 +76,7 @@ func (id *identity) size(withSession bool) int {
 		id.revocationKey, id.claimsDigest, id.credential.Authority)
 	n += idp.SizeOfHeaders(id.upstream) + idp.SizeOfHeaders(id.downstream)
 	n += tokencache.SizeOfList(id.groups) + tokencache.SizeOfList(id.consumerGroupNames)
-	if withSession { // it has the tokens twice; their compression offsets Base64
+	if withSession { // a session holds the tokens twice, and compression offsets their Base64 overhead
 		n += sessionBytes + 2*(len(id.Access)+len(id.IDToken)+len(id.Refresh)+len(id.Introspection))
 	}
 	return n

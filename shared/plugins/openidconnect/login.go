@@ -147,8 +147,10 @@ func (r *request) authorizationURL(c *idp.Call) (string, error) {
 }
 
 func (r *request) checkParameters(m *idp.Metadata) error {
+	if !r.VerifyParameters {
+		return nil
+	}
 	switch {
-	case !r.VerifyParameters:
 	case m.ResponseModes != nil && !slices.Contains(m.ResponseModes, r.ResponseMode):
 		return fmt.Errorf("the provider does not list response_mode %q", r.ResponseMode)
 	case m.Scopes != nil && len(r.Scopes) > 0 && !idp.Satisfies(m.Scopes, strings.Join(r.Scopes, " ")):

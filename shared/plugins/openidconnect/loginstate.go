@@ -83,7 +83,10 @@ func (r *request) loginCookies() iter.Seq2[string, string] {
 }
 
 func isLoginSuffix(s string) bool {
-	return s == querySuffix || (len(s) == pageSuffixLength || len(s) == sharedSuffixLength) && isRandomText(s)
+	if s == querySuffix {
+		return true
+	}
+	return (len(s) == pageSuffixLength || len(s) == sharedSuffixLength) && isRandomText(s)
 }
 
 // isRandomText reports whether s has only capital letters and digits.

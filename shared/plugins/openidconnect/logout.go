@@ -15,9 +15,18 @@ import (
 
 func (r *request) wantsLogout() bool {
 	q := &r.x.Request
-	return slices.Contains(r.LogoutMethods, q.Method) && (r.LogoutURISuffix != "" && strings.HasSuffix(q.Path, r.LogoutURISuffix) ||
-		r.LogoutQueryArg != "" && pdk.QueryCount(q.RawQuery, r.LogoutQueryArg) > 0 ||
-		r.LogoutPostArg != "" && r.parsedBody() != nil && r.body.Has(r.LogoutPostArg))
+	switch {
+	case !slices.Contains(r.LogoutMethods, q.Method):
+		return false
+	case r.LogoutURISuffix != "" && strings.HasSuffix(q.Path, r.LogoutURISuffix):
+		return true
+	case r.LogoutQueryArg != "" && pdk.QueryCount(q.RawQuery, r.LogoutQueryArg) > 0:
+		return true
+	case r.LogoutPostArg != "":
+		body := r.parsedBody()
+		return body != nil && body.Has(r.LogoutPostArg)
+	}
+	return false
 }
 
 // logout ends the session on all data planes, then sends the browser to the provider's logout.

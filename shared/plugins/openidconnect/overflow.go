@@ -60,7 +60,8 @@ func (r *request) saveOverflow() error {
 
 	record := r.overflowRecord()
 	unchanged := record != nil && record.Secret == s.tokens
-	if s.saved || unchanged && s.OverflowUntil >= r.now+ttl {
+	upToDate := unchanged && s.OverflowUntil >= r.now+ttl
+	if s.saved || upToDate {
 		return nil
 	}
 

@@ -9,8 +9,9 @@ const (
 	defaultSalt = "sluice"
 )
 
-// omitDefaultSalt keeps the default out of the store, where a config of 0.7.0 has no salt either. If an older
-// control plane has stored it from a dump, it stays. Neither config is then rewritten by a file that means the same.
+// omitDefaultSalt keeps the default salt out of the store, because configs stored by 0.7.0 have no salt. If an older
+// control plane has stored the default from a dump, the salt is kept. In both cases, applying an equivalent file
+// does not rewrite the stored config.
 func omitDefaultSalt(o schema.Object, _ schema.Op, stored schema.Object) error {
 	config, _ := o["config"].(schema.Object)
 	if config == nil || (config[saltField] != nil && config[saltField] != defaultSalt) {

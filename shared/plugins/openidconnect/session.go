@@ -62,7 +62,9 @@ func (r *request) startSession(id *identity) error {
 			return nil // the tokens are known to be too large
 		}
 		left, ends := s.Remaining(timeouts, r.now)
-		if age := r.now - s.Created; age < reissueWindow && (!ends || 10*age < left) && !r.records.logouts.has(r.x, s.mark) {
+		age := r.now - s.Created
+		farFromExpiry := !ends || 10*age < left
+		if age < reissueWindow && farFromExpiry && !r.records.logouts.has(r.x, s.mark) {
 			r.session = s.session
 			r.cookies = append(r.cookies, s.cookies...)
 			return nil
@@ -127,7 +129,9 @@ func (r *request) resumeSession() (*identity, error) {
 	}
 	s.Rolled = r.now
 	s.Touched = r.now
-	return id, errors.Join(r.extendStoredSession(), r.writeSession(true))
+	extendErr := r.extendStoredSession()
+	writeErr := r.writeSession(true)
+	return id, errors.Join(extendErr, writeErr)
 }
 
 func (r *request) sessionIdentity() (*identity, error) {
@@ -161,7 +165,7 @@ func (r *request) loadSession() error {
 	}
 	err := r.loadStoredTokens()
 	if r.session.tokens == "" {
-		// Keep the cookie of tokens that another node could not share yet.
+		// Keep the cookies if the tokens are on another node that could not share them yet.
 		elsewhere := r.session.LocalTokens != ""
 		r.session = session{}
 		if err == nil && !elsewhere {
@@ -182,9 +186,14 @@ func (r *request) readSession(c *cookie) bool {
 	}
 	s := &r.session
 	value, s.tokens, _ = strings.Cut(value, ".")
-	if json.Unmarshal(r.decryptValue(value, r.cookiePurpose(c)), s) != nil || s.Expired(c.timeouts, r.now) ||
-		r.records.logouts.has(r.x, sessionKey(s.ID)) || !r.useClient(s.Client) {
+	err := json.Unmarshal(r.decryptValue(value, r.cookiePurpose(c)), s)
+	if err != nil || s.Expired(c.timeouts, r.now) || r.records.logouts.has(r.x, sessionKey(s.ID)) {
 		*s = session{}
+		return false
+	}
+	if found := r.useClient(s.Client); !found {
+		*s = session{}
+		return false
 	}
 	return s.ID != ""
 }

@@ -25,7 +25,8 @@ func (p *plugin) subrequestLogin() *pdk.Login {
 	}
 }
 
-// covers is false for a logout, and for a token that the oauth2 plugin issued for another service.
+// covers reports whether the parent's credential is valid for a subrequest. It returns false for a logout, and for a
+// token that the oauth2 plugin issued for another service.
 func (p *plugin) covers(x *pdk.Exchange, parent pdk.Credential) bool {
 	r := request{plugin: p, x: x}
 	if r.wantsLogout() {

@@ -37,7 +37,8 @@ func specJSON(source string, encoded bool) ([]byte, error) {
 	// Decode only text that looks URL-encoded. api_spec_encoded is on by default, and decoding plain
 	// text would corrupt regex patterns such as a+.
 	if trimmed := strings.TrimSpace(source); encoded && !strings.ContainsAny(trimmed, "\" \r\n") {
-		if strings.Contains(trimmed, "%20") || strings.HasPrefix(trimmed, "%7B") && strings.Contains(trimmed, ":") {
+		isPartlyEncodedJSON := strings.HasPrefix(trimmed, "%7B") && strings.Contains(trimmed, ":")
+		if isPartlyEncodedJSON || strings.Contains(trimmed, "%20") {
 			trimmed = strings.ReplaceAll(trimmed, "+", "%2B") // the text does not encode spaces as +, so a + is literal
 		}
 		source = string(pdk.AppendUnescaped(nil, trimmed))

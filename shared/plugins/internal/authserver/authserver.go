@@ -121,7 +121,7 @@ func (p *Client) Admit(x *pdk.Exchange, response http.Header, names []string) {
 	}
 }
 
-// anyCredential knows the usual names of credentials. Only the server knows which it expects.
+// anyCredential looks for credentials under all usual names, because only the authorization server knows which one it expects.
 var anyCredential = reason.NewMissing("credentials", reason.Sources{Headers: []string{"Cookie"}})
 
 func describeDenial(x *pdk.Exchange, status int) string {

@@ -63,8 +63,9 @@ func (c *Config) validate() error {
 	}
 
 	u, err := url.Parse(c.URL)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+	case !isHTTP || u.Host == "":
 		return schema.Violate("config.url", "expected an http or https URL")
 	case strings.Contains(u.Host, "$") || u.User != nil:
 		// A variable would let the client choose the server that authorizes it.

@@ -20,7 +20,7 @@ var (
 	conditionalHeaders = []string{"Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"}
 )
 
-// isForwardingHeader reports whether servers take a header for a statement of their proxy.
+// isForwardingHeader reports whether servers trust a header as having been set by their proxy.
 func isForwardingHeader(name string) bool {
 	for _, prefix := range [...]string{"X-Forwarded-", "X-Original-", "X-Auth-Request-"} {
 		if len(name) >= len(prefix) && auth.MatchesHeader(name[:len(prefix)], prefix) {

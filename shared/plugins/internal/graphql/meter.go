@@ -87,8 +87,11 @@ func isDenial(err error) bool {
 
 // isRefusal reports whether the service is up, but does not show its schema.
 func isRefusal(err error) bool {
+	if errors.Is(err, errNoSchema) {
+		return true
+	}
 	e, ok := errors.AsType[*pdk.StatusError](err)
-	return errors.Is(err, errNoSchema) || (ok && e.Status/100 == 4 && e.Status != http.StatusTooManyRequests)
+	return ok && e.Status/100 == 4 && e.Status != http.StatusTooManyRequests
 }
 
 // Cost returns the cost of a request that has a service. caller is its counter key.
@@ -116,7 +119,7 @@ func (m *Meter) Cost(x *pdk.Exchange, caller string) (float64, error) {
 	return m.priceByIntrospection(x, maphash.String(callerSeed, caller), operations)
 }
 
-// price guesses the types if they are nil.
+// price returns the cost of operations. If types is nil, it guesses the types.
 func (m *Meter) price(x *pdk.Exchange, types *typeSystem, operations []*Operation) (_ float64, err error) {
 	if types == nil {
 		types, err = guessTypes(x)

@@ -57,7 +57,8 @@ func readUpload(x *pdk.Exchange, body []byte) ([]any, error) {
 
 	// Another parser must not find a part in a file, or after the end.
 	endsThere := bytes.HasSuffix(bytes.TrimSpace(body), []byte(string(delimiter)+"--"))
-	if !bytes.HasPrefix(body, delimiter) || !endsThere || bytes.Count(body, delimiter) != files+3 {
+	wantDelimiters := files + 3 // operations, map and the closing delimiter
+	if !bytes.HasPrefix(body, delimiter) || !endsThere || bytes.Count(body, delimiter) != wantDelimiters {
 		return nil, errUpload
 	}
 

@@ -39,7 +39,7 @@ type Entry[V any] struct {
 type Lookup struct {
 	Scope tokencache.Scope
 	Key   string
-	// SingleUse makes requests share a load whatever their hops.
+	// SingleUse makes concurrent requests share one load even if their [relay.Origin.SharingKey] differs.
 	SingleUse bool
 	// RejectionTTL is the seconds to cache a rejection.
 	// StaleTTL is the seconds to keep using an expired value while the provider is down.
@@ -83,6 +83,7 @@ func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load f
 
 		e, err := load()
 		outage := errors.Is(err, ErrUnavailable)
+		rejected := err != nil && !outage
 		switch {
 		case err == nil && now < e.Until:
 			c.store(l, e)
@@ -93,7 +94,7 @@ func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load f
 			}
 		case outage && old.Value != nil && now < old.Until+l.StaleTTL:
 			return old.Value, nil
-		case err != nil && !outage && (found || l.RejectionTTL > 0):
+		case rejected && (found || l.RejectionTTL > 0):
 			c.entries.Delete(l.Scope, l.Key)
 			c.rejections.Put(l.Scope, l.Key, Entry[V]{err: err, Until: now + l.RejectionTTL}, len(err.Error())+len(Reason(err)))
 		}

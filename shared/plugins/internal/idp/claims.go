@@ -53,8 +53,13 @@ func ClaimValues(v gjson.Result) []string {
 // Satisfies reports whether the claim values in have include every word of a required entry.
 // The entry also matches as a whole, because a group name may contain spaces.
 func Satisfies(have []string, entry string) bool {
+	if slices.Contains(have, entry) {
+		return true
+	}
+
 	words := strings.Fields(entry)
-	return slices.Contains(have, entry) || (len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(have, w) }))
+	isMissing := func(word string) bool { return !slices.Contains(have, word) }
+	return len(words) > 0 && !slices.ContainsFunc(words, isMissing)
 }
 
 // SatisfiesAny reports whether the claim values in have satisfy one of the required entries.

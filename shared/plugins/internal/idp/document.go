@@ -33,7 +33,8 @@ func (d *document[T]) get(now time.Time) (*T, error) {
 	if v := d.cached(now); v != nil {
 		return v, nil
 	}
-	return d.await(d.startFetch(now, false))
+	fetch := d.startFetch(now, false)
+	return d.await(fetch)
 }
 
 // cached returns the value or nil, and revalidates a stale one in the background.

@@ -66,7 +66,7 @@ func (e ForbiddenError) Error() string { return string(e) }
 // quoted matches the values in an error's text. They come from the request, a token or the provider.
 var quoted = regexp.MustCompile(`"(\\.|[^"\\])*"`)
 
-// explainedError has another text for operators than for clients, who may see that of Error.
+// explainedError adds a reason for operators to an error. Clients may see only the text of the wrapped error.
 type explainedError struct {
 	error
 	reason string

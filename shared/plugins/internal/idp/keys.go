@@ -90,11 +90,18 @@ func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Ke
 	}
 
 	for _, raw := range set.Keys {
-		k := &Key{JSON: raw}
 		if i := slices.IndexFunc(before, func(k *Key) bool { return bytes.Equal(k.JSON, raw) }); i >= 0 {
 			keys = append(keys, before[i])
-		} else if k.jwk.UnmarshalJSON(withoutCertificates(raw)) == nil && (k.jwk.IsPublic() || p.config.SecretKeys) && k.jwk.Use != "enc" {
-			keys = append(keys, k) // RFC 7517, section 5: keys that are not understood are skipped
+			continue
+		}
+
+		k := &Key{JSON: raw}
+		if err := k.jwk.UnmarshalJSON(withoutCertificates(raw)); err != nil {
+			continue // RFC 7517, section 5: keys that are not understood are skipped
+		}
+		isAllowed := k.jwk.IsPublic() || p.config.SecretKeys
+		if isAllowed && k.jwk.Use != "enc" {
+			keys = append(keys, k)
 		}
 	}
 
@@ -187,7 +194,8 @@ func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
 	for _, set := range p.keySets {
 		// Fetch concurrently, so that a key server that hangs does not delay the others.
 		p.fetches.Go(func() {
-			keys, err := set.await(set.startFetch(now, unknown))
+			fetch := set.startFetch(now, unknown)
+			keys, err := set.await(fetch)
 			results <- result{keys, err}
 		})
 	}

@@ -44,18 +44,7 @@ func (c *Call) statusError(endpoint string, response *relay.Response) error {
 	// The texts are cut, because a paused call keeps its error.
 	member := func(name string) string { return fmt.Sprintf("%.300s", gjson.GetBytes(response.Body, name).Str) }
 	r := &Refusal{Status: status, Code: member("error"), description: member("error_description")}
-
-	hasHeader := c.Client.Authorization != ""
-	switch {
-	case c.FromCaller || (c.Client.ID == "" && !hasHeader) || endpoint == userInfoEndpoint:
-	case endpoint == introspectionEndpoint:
-		// An unknown token gets status 200 (RFC 7662, section 2.3). Public clients cannot introspect.
-		r.OfClient = (hasHeader || c.method() != None) && r.Code != "invalid_token" &&
-			(status == http.StatusUnauthorized || status == http.StatusForbidden || r.Code == "invalid_client")
-	default:
-		// For a wrong secret, Keycloak sends unauthorized_client, and Auth0 access_denied with status 401.
-		r.OfClient = r.Code == "invalid_client" || r.Code == "unauthorized_client" || r.Code == "access_denied" && status == http.StatusUnauthorized
-	}
+	r.OfClient = c.isClientRefusal(endpoint, r)
 
 	input := retry.CallerCredential
 	if c.own || r.OfClient {
@@ -71,6 +60,30 @@ func (c *Call) statusError(endpoint string, response *relay.Response) error {
 		return Unavailable(endpoint, failure)
 	}
 	return fmt.Errorf("%s: %w", endpoint, failure)
+}
+
+// isClientRefusal reports whether r refuses the gateway's client, and not the caller's credential.
+func (c *Call) isClientRefusal(endpoint string, r *Refusal) bool {
+	hasHeader := c.Client.Authorization != ""
+	hasClient := c.Client.ID != "" || hasHeader
+	if c.FromCaller || !hasClient || endpoint == userInfoEndpoint {
+		return false
+	}
+
+	if endpoint == introspectionEndpoint {
+		// An unknown token gets status 200 (RFC 7662, section 2.3). Public clients cannot introspect.
+		isPublic := !hasHeader && c.method() == None
+		if isPublic || r.Code == "invalid_token" {
+			return false
+		}
+		return r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden || r.Code == "invalid_client"
+	}
+
+	// For a wrong secret, Keycloak sends unauthorized_client, and Auth0 access_denied with status 401.
+	if r.Code == "access_denied" {
+		return r.Status == http.StatusUnauthorized
+	}
+	return r.Code == "invalid_client" || r.Code == "unauthorized_client"
 }
 
 // blamesCredential reports whether a response refuses the caller despite an unusual status, such as 404 for a

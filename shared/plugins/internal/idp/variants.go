@@ -9,7 +9,7 @@ import (
 // Providers disagree on two details of client authentication, and discovery tells neither:
 //   - The audience of an assertion is the endpoint. The variant is the issuer, which Auth0 documents and
 //     Keycloak requires for revocation.
-//   - Basic credentials are form-encoded (RFC 6749, section 2.3.1). The variant is not, for providers that
+//   - Basic credentials are form-encoded (RFC 6749, section 2.3.1). The variant sends them raw, for providers that
 //     do not decode them, such as Glewlwyd.
 
 // sendAuthenticated authenticates a call to address and runs send. If the provider refuses the client, it
@@ -29,14 +29,18 @@ func sendAuthenticated[T any](p *Provider, c *Call, address string, send func() 
 
 	preference := p.variantPreference(c)
 	variant := preference != nil && preference.Load()
-	if attempt(variant) && preference != nil {
-		first := err
-		if attempt(!variant) {
-			return result, first
-		}
-		if err == nil {
-			preference.Store(!variant)
-		}
+	refused := attempt(variant)
+	if !refused || preference == nil {
+		return result, err
+	}
+
+	first := err
+	refused = attempt(!variant)
+	if refused {
+		return result, first
+	}
+	if err == nil {
+		preference.Store(!variant)
 	}
 	return result, err
 }

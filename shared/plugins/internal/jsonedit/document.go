@@ -36,7 +36,8 @@ func Open(x *pdk.Exchange, body []byte) *Document {
 
 // Close returns the edited text, which the caller must charge to the memory budget.
 func (d *Document) Close() ([]byte, error) {
-	d.Fail(d.charge.Resize(d.x, 0))
+	err := d.charge.Resize(d.x, 0)
+	d.Fail(err)
 	return d.text, d.err
 }
 
@@ -49,7 +50,8 @@ func (d *Document) grow(n int) {
 		d.Fail(pdk.ErrBodyTooLarge)
 		return
 	}
-	d.Fail(d.charge.Resize(d.x, 4*int64(d.size))) // the text, its next version, and a child that grows
+	err := d.charge.Resize(d.x, 4*int64(d.size)) // the text, its next version, and a child that grows
+	d.Fail(err)
 }
 
 // Remove drops the values at paths. Indexes refer to the positions before any removal.

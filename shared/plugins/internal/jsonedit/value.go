@@ -91,7 +91,8 @@ func (d *Document) mapChildren(container []byte, fn func(at step, child []byte) 
 			name, _ := jsontext.AppendUnquote(nil, quotedName) // fails only for invalid UTF-8, which it replaces
 			at = step{name: string(name)}
 		}
-		out = appendChild(out, quotedName, fn(at, read()))
+		child := read()
+		out = appendChild(out, quotedName, fn(at, child))
 	}
 
 	return out

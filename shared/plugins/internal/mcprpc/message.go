@@ -107,7 +107,7 @@ func pick(object gjson.Result, found []gjson.Result, names ...string) bool {
 
 func isVariant(s, of string) bool { return s != of && strings.EqualFold(s, of) }
 
-// ValidName reports whether a request may name a method or tool so.
+// ValidName reports whether s is a valid name for a method or tool.
 func ValidName(s string) bool {
 	return s != "" && len(s) <= maxName && s == strings.TrimSpace(s) && !strings.ContainsFunc(s, unicode.IsControl)
 }

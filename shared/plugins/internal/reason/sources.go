@@ -76,8 +76,8 @@ func Bearer(parameters ...string) *Missing {
 	return NewMissing("token", Sources{Headers: []string{"Authorization"}, Scheme: "Bearer", Query: parameters, Body: parameters})
 }
 
-// WithAnonymous returns the explanation for a config with an anonymous consumer, unless that is "". Most of its
-// requests succeed, so only a traced one is searched for what it has instead.
+// WithAnonymous returns the explanation for a config with an anonymous consumer, unless that is "". With such
+// a consumer most requests succeed, so Reason lists what a request has instead only if the request is traced.
 func (m Missing) WithAnonymous(consumer string) *Missing {
 	m.brief = consumer != ""
 	return &m
@@ -208,7 +208,7 @@ func (m *Missing) isCredentialName(name string) bool {
 		return false
 	}
 	switch name[len(name)-1] | 0x20 {
-	case 'y', 'n', 'h', 'r', 't': // the last letters of the names below, which spares most others the copy
+	case 'y', 'n', 'h', 'r', 't': // the last letters of the names below; most other names skip the copy
 	default:
 		return false
 	}

@@ -52,7 +52,8 @@ func (p *Limiter) compileToolLimits() error {
 // toolKey ignores case, as a server may.
 func toolKey(name string) string { return strings.ToLower(strings.ToUpper(name)) }
 
-// limitToolCall counts the request if it calls a tool. Unreadable requests might, so they share one counter.
+// limitToolCall counts the request if it calls a tool. An unreadable request might call one too, so all such
+// requests share one counter.
 func (p *Limiter) limitToolCall(x *pdk.Exchange) error {
 	m, unreadable := mcprpc.Read(x, 0)
 	mayCall := unreadable != nil && !mcprpc.IsConverted(x)

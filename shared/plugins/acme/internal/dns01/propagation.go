@@ -58,7 +58,7 @@ func pollEach(ctx context.Context, servers []string, check func(server string) e
 	return errors.Join(failures...)
 }
 
-// poll repeats check until it succeeds or ctx ends. It returns the last error that the end did not cause.
+// poll repeats check until it succeeds or ctx ends. It returns the last error that was not caused by ctx.
 func poll(ctx context.Context, check func() error) error {
 	failure := check()
 	for failure != nil {

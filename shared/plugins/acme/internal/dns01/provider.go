@@ -76,7 +76,7 @@ type Provider interface {
 
 // Delayed is a Provider whose changes reach its name servers some time after Add has returned.
 type Delayed interface {
-	// AwaitChanges returns when all of them have the added records, or with the reason why that is unknown.
+	// AwaitChanges waits until all name servers have the added records. It returns an error if it cannot confirm that.
 	AwaitChanges(ctx context.Context) error
 }
 

@@ -105,7 +105,7 @@ func (p *route53Provider) Remove(ctx context.Context, r Record) error {
 		return sanitizeAWS(err)
 	}
 
-	action := types.ChangeActionDelete // it must name the set as it is
+	action := types.ChangeActionDelete // a deletion must carry the record set unchanged
 	if len(set.ResourceRecords) > 1 {
 		action = types.ChangeActionUpsert
 		set.ResourceRecords = slices.DeleteFunc(set.ResourceRecords, r.isValueOf)
