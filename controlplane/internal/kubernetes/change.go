@@ -115,8 +115,8 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 	def := w.validator.Kinds.ByKind(c.entity.Kind)
 	var stored schema.Object
 	if def != nil && body != nil {
-		stored, _ = def.Schema.Decode(body)
-		if stored[schema.WorkspaceID] != nil { // one that does not decode is replaced
+		stored, _ = def.Schema.Decode(body) // an entity that does not decode is replaced
+		if stored[schema.WorkspaceID] != nil {
 			c.err = errors.New("another workspace uses the ID " + c.entity.ID)
 			return nil
 		}

@@ -276,10 +276,15 @@ func (c *Controller) writeChanges(ctx context.Context) {
 		case <-positions:
 			c.writer.checkForeignChanges()
 			portsChanged, err := c.readAdminListeners() // after an error, sync reads them again
-			pending = c.writer.retryRejected(true) || c.writer.written == nil || portsChanged || err != nil
+			hasRetries := c.writer.retryRejected(true)
+			pending = hasRetries || c.writer.written == nil || portsChanged || err != nil
 		case <-ticker.C:
 			reporter.setFleet(c.fleet())
-			pending = c.feeder.former.expire(c.graph, time.Now()) || c.writer.expireWaits(time.Now()) || c.writer.retryRejected(false) || c.writer.verifyNext()
+			// The first of these steps that finds work ends the chain. The others run on a later tick.
+			pending = c.feeder.former.expire(c.graph, time.Now()) ||
+				c.writer.expireWaits(time.Now()) ||
+				c.writer.retryRejected(false) ||
+				c.writer.verifyNext()
 			fleetChanged := c.graph.SetUnsupported(c.unsupported())
 			pending = pending || fleetChanged
 		}
@@ -334,10 +339,16 @@ func (c *Controller) missingLists() (missing missingLists, failing bool) {
 
 // recordWrite logs when writes start to fail, and when they succeed again.
 func (c *Controller) recordWrite(ctx context.Context, err error) {
+	isFailing := err != nil
+	if isFailing && ctx.Err() != nil {
+		return
+	}
+
+	wasFailing := c.metrics.writeFailing.Swap(isFailing)
 	switch {
-	case err == nil && c.metrics.writeFailing.Swap(false):
+	case wasFailing && !isFailing:
 		c.o.Logger.Info("applying Kubernetes objects again")
-	case err != nil && ctx.Err() == nil && !c.metrics.writeFailing.Swap(true):
+	case isFailing && !wasFailing:
 		c.o.Logger.Error("cannot apply Kubernetes objects; retrying", "error", err)
 	}
 }

@@ -110,11 +110,13 @@ func (c *Controller) inputsOf(u *graph.Unit) []lastvalid.Input {
 // object is edited or recreated, but not when its status is updated.
 func inputOf(ref graph.Ref, object metav1.Object) lastvalid.Input {
 	in := lastvalid.Input{Kind: ref.Kind.Name, Namespace: ref.Name.Namespace, Name: ref.Name.Name}
-	switch {
-	case object == nil:
-	case ref.Kind.OnDemand: // these kinds have no generation
+	if object == nil {
+		return in
+	}
+
+	if ref.Kind.OnDemand { // these kinds have no generation
 		in.Version = object.GetResourceVersion()
-	default:
+	} else {
 		in.Version = fmt.Sprintf("%s/%d", object.GetUID(), object.GetGeneration())
 	}
 	return in

@@ -51,7 +51,7 @@ func (c *objectCache) get(ref graph.Ref) metav1.Object {
 	return nil
 }
 
-// resourceVersion returns that of an object or a stub, or "".
+// resourceVersion returns the resource version of a cached object or stub, or "" if there is neither.
 func (c *objectCache) resourceVersion(ref graph.Ref) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -50,7 +50,8 @@ func (r *reporter) applyOwned(ctx context.Context, t task) error {
 	// Server-side apply keeps what others set, such as node ports, and changes nothing if nothing differs.
 	_, err = client.Apply(ctx, u.GetName(), u, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
 	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
-		return errors.Join(err, r.warn(ctx, source, "ServiceRejected", err.Error()))
+		warnErr := r.warn(ctx, source, "ServiceRejected", err.Error())
+		return errors.Join(err, warnErr)
 	}
 	return err
 }

@@ -129,7 +129,12 @@ func (p *partialWriter) compare(ctx context.Context, changes []*change) (compare
 	}
 
 	// Passwords that were seen to change go first.
-	changed := func(c *change) int { return map[bool]int{true: 1}[p.compared[c.ref()] != digest{}] }
+	changed := func(c *change) int {
+		if p.compared[c.ref()] != (digest{}) {
+			return 1
+		}
+		return 0
+	}
 	slices.SortFunc(hashed, func(a, b *change) int { return changed(b) - changed(a) })
 	now := hashed[:min(len(hashed), hashesPerWrite)]
 	err = p.prepare(ctx, now, map[digest]*change{}, false)

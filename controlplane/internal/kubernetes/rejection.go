@@ -88,7 +88,10 @@ func (w *writer) adoptRoutes(tx store.Tx) error {
 	failed := map[managed.Source]*graph.Unit{}
 	claimed := map[string]bool{}
 	for _, u := range w.units {
-		if other := failed[sourceOf(u)]; u.Failure() != nil && u.Rejection() == nil && (other == nil || u.Name < other.Name) {
+		if u.Failure() == nil || u.Rejection() != nil {
+			continue
+		}
+		if other := failed[sourceOf(u)]; other == nil || u.Name < other.Name {
 			failed[sourceOf(u)] = u
 		}
 	}

@@ -55,7 +55,8 @@ type watcher struct {
 // run lists and watches until ctx is done.
 func (w *watcher) run(ctx context.Context) {
 	for w.absent = false; ctx.Err() == nil; {
-		w.observe(ctx, w.attempt(ctx))
+		err := w.attempt(ctx)
+		w.observe(ctx, err)
 		interval := relistInterval
 		if w.absent {
 			interval = absentInterval
@@ -74,14 +75,18 @@ func (w *watcher) attempt(ctx context.Context) error {
 		return w.markAbsent()
 	}
 
-	if apierrors.IsForbidden(err) && w.kind.Optional && (w.absent || !w.listed.Load()) {
+	hasNoList := w.absent || !w.listed.Load()
+	if apierrors.IsForbidden(err) && w.kind.Optional && hasNoList {
 		if !w.absent {
 			w.log.Warn("objects of this kind are not served until the controller's role allows list and watch",
 				"resource", w.kind.Resource.GroupResource().String())
 		}
 		return w.markAbsent()
 	}
-	if group := w.kind.Resource.Group; !apierrors.IsNotFound(err) || group != gatewayv1.GroupName && group != kinds.KongGroup {
+
+	group := w.kind.Resource.Group
+	isCRD := group == gatewayv1.GroupName || group == kinds.KongGroup
+	if !apierrors.IsNotFound(err) || !isCRD {
 		return err
 	}
 

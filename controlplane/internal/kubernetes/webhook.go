@@ -46,7 +46,8 @@ func (c *Controller) Webhook() http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: in.TypeMeta, Response: c.admit(in.Request)})
+		response := c.admit(in.Request)
+		_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: in.TypeMeta, Response: response})
 	})
 }
 
@@ -108,9 +109,12 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 	mayBeForeign := ref.Kind == kinds.KongPlugin.Kind && !c.servesPlugin(object)
 	for u := range g.Units() {
 		for _, e := range EventsOf(u) {
+			isSummary := strings.HasPrefix(e.Reason, "NoValid") // such an event only sums up references
+			if e.Object != ref || e.BlamesAnother() || isSummary {
+				continue
+			}
+
 			switch {
-			case e.Object != ref, e.BlamesAnother():
-			case strings.HasPrefix(e.Reason, "NoValid"): // it only sums up references
 			case mayBeForeign:
 				warnings = append(warnings, "if an object that Sluice serves names this plugin: "+e.Message)
 			case Refuses(g, e):

@@ -305,7 +305,7 @@ func (w *writer) commit(next map[string]map[catalog.Ref]digest, revision uint64)
 		for ref := range entities {
 			w.owners[ref] = name
 		}
-		w.written[name] = (&writtenUnit{entities, revision})
+		w.written[name] = &writtenUnit{entities, revision}
 		if len(entities) == 0 {
 			delete(w.written, name)
 		}

@@ -16,7 +16,7 @@ var (
 	// entityLine splits a line into an entity of a document, such as kong.yml:7: routes[0].plugins[1] "jq", and the message.
 	entityLine = regexp.MustCompile(`^((?:.+?: )??\w+\[[\w-]+\]\S*(?: "(?:[^"\\]|\\.)*")?): (.+)$`)
 	severity   = regexp.MustCompile(`^(?:warning|error): `)
-	// unlisted ends the last warning of its sort that a control plane sends.
+	// unlisted matches the suffix with which a control plane counts the similar warnings that it left out.
 	unlisted = regexp.MustCompile(` \(and \d+ more like this\)$`)
 )
 

@@ -17,7 +17,7 @@ import (
 type Store struct {
 	store.Store
 
-	// rehearsing bounds the dry runs that Previews has not admitted, such as the one that starts a rollout.
+	// rehearsing serializes the dry runs that do not go through Previews, such as the dry run that starts a rollout.
 	rehearsing sync.Mutex
 }
 

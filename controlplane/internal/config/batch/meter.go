@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// The cost of a preview stands for the memory that it retains. A small one changes up to 5,000 entities,
+// The cost of a preview estimates the memory that it retains. A small preview changes up to 5,000 entities,
 // or lists or declares up to 100,000.
 const (
 	visitCost    = 1

@@ -108,10 +108,11 @@ func Violation(whole string, err error) error {
 	if typeErr.Field != "" {
 		whole = withoutIndexes(schema.Shorten(typeErr.Field))
 	}
-	return schema.Violate(whole, "expected "+map[reflect.Kind]string{
+	typeNames := map[reflect.Kind]string{
 		reflect.String: "a string", reflect.Int: "an integer", reflect.Float64: "a number", reflect.Bool: "a boolean",
 		reflect.Slice: "an array", reflect.Map: "an object", reflect.Struct: "an object",
-	}[typeErr.Type.Kind()])
+	}
+	return schema.Violate(whole, "expected "+typeNames[typeErr.Type.Kind()])
 }
 
 // withoutIndexes removes the array indexes that Go 1.27 adds to a field's path.

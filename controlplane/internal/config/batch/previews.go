@@ -20,7 +20,7 @@ const MaxWaiting = 1000
 // ErrBusy refuses a preview because its queue is full.
 var ErrBusy = errors.New("too many previews or dumps are waiting")
 
-// errOutgrown stops a preview that must wait among the large ones.
+// errOutgrown stops a preview that has turned out to be large, and must wait in the large queue.
 var errOutgrown = errors.New("the preview is large")
 
 // Previews bounds how many previews run at once. Small and large ones have separate queues, and writes use neither.
@@ -47,9 +47,9 @@ func (ps *Previews) RunLarge(ctx context.Context, fn func(context.Context) error
 	return p.run(ctx, fn)
 }
 
-// Run is RunLarge for a small input. That can still be a large job, such as an empty file that deletes everything.
-// If the transactions of fn show so while a large preview runs, they fail, and fn is called again in its turn.
-// So a preview that waits holds no snapshot.
+// Run is RunLarge for a small input. A small input can still be a large job, such as an empty file that deletes everything.
+// If the job turns out to be large while the large lane is full, the transactions of fn fail, and fn is called again
+// through RunLarge. A waiting preview therefore holds no snapshot.
 func (ps *Previews) Run(ctx context.Context, fn func(context.Context) error) error {
 	p := &preview{queues: ps, lane: ps.small}
 	err := p.run(ctx, fn)
@@ -87,7 +87,7 @@ func (l *lane) leave() { <-l.slots }
 // preview is one attempt at a preview.
 type preview struct {
 	queues *Previews
-	// lane is the one that it runs in.
+	// lane is the lane that the preview currently runs in.
 	lane     *lane
 	cost     int
 	outgrown bool
@@ -104,7 +104,7 @@ func previewOf(ctx context.Context) *preview {
 // IsPreview reports whether ctx is that of a function that Previews runs.
 func IsPreview(ctx context.Context) bool { return previewOf(ctx) != nil }
 
-// MarkLarge makes the preview of ctx, if it has one, a large one. The caller must return the error, like that of a transaction.
+// MarkLarge marks the preview of ctx, if any, as large. The caller must return the error, as it would a transaction's error.
 func MarkLarge(ctx context.Context) error {
 	if p := previewOf(ctx); p != nil {
 		return p.charge(maxSmallCost + 1)
@@ -123,7 +123,7 @@ func (p *preview) run(ctx context.Context, fn func(context.Context) error) error
 	return fn(context.WithValue(ctx, previewKey{}, p))
 }
 
-// charge adds to the cost. Past maxSmallCost, it moves the preview to the large lane, or stops it if that is taken.
+// charge adds to the cost. Past maxSmallCost, it moves the preview to the large lane, or stops the preview if that lane is full.
 func (p *preview) charge(cost int) error {
 	if p.outgrown {
 		return errOutgrown

@@ -14,7 +14,7 @@ func (w *entityWrite) settleKey() error {
 	return w.c.validator.SettleKey(w.k, w.op, w.in, w.out, w.stored)
 }
 
-// showKey puts a key that was hashed into the response to its write.
+// showKey puts the plain key into the response if the write stored only its hash.
 func (w *entityWrite) showKey() error {
 	if w.k.IsHashedKey(w.out) && w.apiKey != "" {
 		w.after[w.k.KeyField] = w.apiKey

@@ -12,7 +12,7 @@ import (
 // keysPerConversion bounds the memory of one transaction of HashStoredKeys.
 const keysPerConversion = 10_000
 
-// checkCanHashKeys rejects a setting that could not be obeyed.
+// checkCanHashKeys rejects hash_api_keys if a custom plugin defines the API key entities, because it cannot read hashes.
 func (c *Catalog) checkCanHashKeys() error {
 	for _, k := range c.kinds.All {
 		if c.o.HashAPIKeys && k.Declared.Traits.APIKey != nil && !k.HoldsAPIKeys() {

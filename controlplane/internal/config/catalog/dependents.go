@@ -20,8 +20,8 @@ import (
 // dependency is an indexed field by which the entities of a plugin may refer to others.
 type dependency struct {
 	kind, field string
-	// target is the kind that the field refers to. Unless isCertain is set, it is only the first one to try: the
-	// schema is unknown, or names a plugin's kind, which another version of the plugin may have called differently.
+	// target is the kind that the field refers to. Unless isCertain is set, target is only a first guess: either the
+	// schema is unknown, or it names a plugin's kind, which may have had another name in another version of the plugin.
 	target    string
 	isCertain bool
 }

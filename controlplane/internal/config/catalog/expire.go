@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// Expire deletes expired entities. After the first call, its cost follows what has changed or expired since the last.
+// Expire deletes expired entities. After the first call, its cost is proportional to what has changed or expired since the previous call.
 func (c *Catalog) Expire(ctx context.Context) error {
 	var due []expiry.Entity
 	err := c.o.Store.View(ctx, func(tx store.Tx) (err error) {

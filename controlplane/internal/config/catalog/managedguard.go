@@ -88,8 +88,8 @@ func (t *guardedTx) checkPut(kind, id string, body []byte, indexes []store.Index
 	return nil
 }
 
-// checkListenerPort keeps listeners off the ports of Gateways, whose load balancers would lead to them.
-// One that already has such a port may keep it, because the controller avoids that port.
+// checkListenerPort rejects a listener on a port reserved for Gateways, because a Gateway's load balancer would send traffic to it.
+// A listener that already has such a port may keep it, because the controller avoids that port.
 func (t *guardedTx) checkListenerPort(id string, body []byte) error {
 	var before, after struct{ Port int }
 	if err := json.Unmarshal(body, &after); err != nil {

@@ -126,7 +126,7 @@ func (w *managedWriter) putAll(writes []ManagedWrite) error {
 		}
 	}
 
-	// These entities may want each other's values, so all release those they do not keep before the second try.
+	// These entities may be swapping unique values. Delete them all before the second try, to free the values that they do not keep.
 	for _, write := range conflicting {
 		if err := w.delete(write.Ref); err != nil {
 			return err
@@ -272,8 +272,12 @@ func (w *managedWriter) release(r model.Reference, id string, deleted Ref) error
 		return nil
 	case r.Field == "": // data planes hold back an entity whose certificate is missing
 		return nil
-	case r.OnDelete != model.OnDeleteCascade && clearReference(r.Kind, w.tx, id, r.Field) == nil:
-		return nil
+	}
+
+	if r.OnDelete != model.OnDeleteCascade {
+		if err := clearReference(r.Kind, w.tx, id, r.Field); err == nil {
+			return nil
+		}
 	}
 	return w.c.remove(w.tx, r.Kind, id)
 }

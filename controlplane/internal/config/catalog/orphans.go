@@ -20,8 +20,8 @@ import (
 // maxLoggedOrphans bounds the orphans that a repair logs one by one. The history has them all.
 const maxLoggedOrphans = 1000
 
-// orphan is an entity of a plugin that refers to a missing one. Releases up to 0.7.0 left it behind if they
-// deleted that one while the plugin was not enabled.
+// orphan is a plugin's entity that refers to a missing parent. Releases up to 0.7.0 left orphans behind if the
+// parent was deleted while the plugin was not enabled.
 type orphan struct {
 	dependency
 	id, parent string
@@ -30,7 +30,7 @@ type orphan struct {
 }
 
 // RepairOrphans completes the deletions that left orphans, in one revision. It writes nothing to a store that has
-// none. Call it before any other write, because a new entity can get the ID of a deleted one and so its orphans.
+// none. Call it before any other write, because a new entity can get the ID of a deleted one, and would inherit its orphans.
 // If it fails, Run tries again.
 func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
 	defer func() { c.mayHaveOrphans.Store(err != nil) }()
@@ -146,7 +146,7 @@ func (s idSet) has(kind, id string) bool {
 	return found
 }
 
-// findMissingParent returns nil if all references of an entity exist. An uncertain one may be to any of the kinds.
+// findMissingParent returns nil if all references of an entity exist. A reference whose target is uncertain may point to any of kinds.
 func findMissingParent(tx store.Tx, parents idSet, kinds []string, dependencies []dependency, body []byte) (*orphan, error) {
 	for _, d := range dependencies {
 		parent := d.parentID(body)

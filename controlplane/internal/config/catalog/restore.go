@@ -60,7 +60,8 @@ func (c *Catalog) Restore(ctx context.Context, summary string, entries func(tx s
 			changed -= r.leftOut[kind]
 			c.client.Warn(fmt.Sprintf("not restoring %d deleted entities of %s, because their plugin is not enabled", r.leftOut[kind], kind))
 		}
-		return c.maskRestoreError(r.run(), list)
+		err = r.run()
+		return c.maskRestoreError(err, list)
 	})
 	if err != nil {
 		return p, 0, err
@@ -130,8 +131,8 @@ func (r *restorer) decodeAll(list []RestoreEntry) error {
 	return nil
 }
 
-// restoreUnknown handles an entity of a custom plugin that is not enabled. Without its schema, it can only be
-// deleted. One that was deleted with its parent must not keep that parent from coming back. written has the IDs
+// restoreUnknown handles an entity of a custom plugin that is not enabled. Without its schema, the entity can only be
+// deleted. If it was deleted with its parent, it is left out, so that the parent can still be restored. written has the IDs
 // of the entities that the restore writes.
 func (r *restorer) restoreUnknown(e RestoreEntry, written map[string]bool) error {
 	_, err := r.tx.Get(e.Kind, e.ID)

@@ -52,11 +52,13 @@ func (c *Catalog) checkServerNames(tx store.Tx, certificate string, names []any)
 	for _, n := range names {
 		name, _ := n.(string)
 		other, err := c.view.CertificateIDBySNI(tx, name)
-		switch {
-		case errors.Is(err, reject.ErrNotFound):
-		case err != nil:
+		if errors.Is(err, reject.ErrNotFound) {
+			continue
+		}
+		if err != nil {
 			return err
-		case other != certificate:
+		}
+		if other != certificate {
 			return reject.SNITaken(name, other)
 		}
 	}

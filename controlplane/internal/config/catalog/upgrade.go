@@ -70,11 +70,14 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 	_, err = c.unguarded.Update(ctx, store.Info{Summary: history.UpgradeSummary}, func(tx store.WriteTx) error {
 		for _, b := range list {
 			body, err := tx.Get(b.kind.Name, b.id)
-			if errors.Is(err, store.ErrNotFound) || err == nil && !bytes.Equal(body, b.was) {
+			if errors.Is(err, store.ErrNotFound) {
 				continue
 			}
 			if err != nil {
 				return err
+			}
+			if !bytes.Equal(body, b.was) {
+				continue
 			}
 			if err := b.kind.Put(tx, b.now); err != nil {
 				return fmt.Errorf("upgrade %s %s: %w", b.kind.Name, b.id, err)
@@ -88,7 +91,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 	return len(list), nil
 }
 
-// rememberUpgrade carries what Options.Hashes knows of an entity over to its upgraded form.
+// rememberUpgrade updates the entity's entry in Options.Hashes from its old password hash to the upgraded hash.
 func (c *Catalog) rememberUpgrade(k *model.Kind, old, upgraded schema.Object) {
 	field := k.Declared.Traits.Password.Field
 	if field == "" || c.o.Hashes == nil {

@@ -20,7 +20,7 @@ func VerifyEntities(tx store.Tx, kinds *entity.Kinds, plugins *pluginset.Set, fo
 	}
 	for _, k := range compiled.All {
 		var failed error
-		err := tx.List(k.Name, "", int(^uint(0)>>1), func(id string, body []byte) bool {
+		err := tx.List(k.Name, "", model.NoLimit, func(id string, body []byte) bool {
 			failed = verifyEntity(tx, k, id, body, found)
 			return failed == nil
 		})

@@ -145,8 +145,11 @@ func (c *Catalog) publishWorkspaceName(tx store.WriteTx, k *model.Kind, workspac
 	}
 	o := schema.Object{"id": id, "name": workspace["name"]}
 	published, err := names.Load(tx, id)
-	if err == nil && published["name"] == o["name"] || err != nil && !errors.Is(err, store.ErrNotFound) {
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
 		return err
+	}
+	if err == nil && published["name"] == o["name"] {
+		return nil
 	}
 	return names.Put(tx, o)
 }
@@ -167,7 +170,10 @@ func (c *Catalog) checkWorkspace(k *model.Kind, o, stored schema.Object, partial
 	name, _ := o["name"].(string)
 	taken := reservedNames[name]
 	for _, other := range c.kinds.All {
-		taken = taken || !other.Schema.NoAdmin && other.Schema.Collection() == name
+		if !other.Schema.NoAdmin && other.Schema.Collection() == name {
+			taken = true
+			break
+		}
 	}
 	switch {
 	case taken && stored["name"] != name: // an existing workspace keeps its name: it may be older than the endpoint
@@ -231,7 +237,7 @@ func (c *Catalog) count(tx store.Tx, k *model.Kind) (n int, err error) {
 		return n, err
 	}
 
-	// The default workspace has no index. It has what the others lack.
+	// The default workspace has no index, so subtract the counts of the other workspaces from the total.
 	others, err := c.view.CandidateIDs(tx, c.kinds.ByName[model.Workspaces], &ListOptions{}, "", model.NoLimit)
 	if err != nil {
 		return 0, err

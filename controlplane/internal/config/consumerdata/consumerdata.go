@@ -1,5 +1,5 @@
-// Package consumerdata says which entities belong to consumers, and remembers whom the ID of a deleted
-// consumer meant.
+// Package consumerdata says which entities belong to consumers, and records which customer had the ID of a
+// deleted consumer.
 package consumerdata
 
 import (
@@ -19,8 +19,11 @@ func Includes(kinds *entity.Kinds, kind string, o schema.Object) bool {
 	}
 	for i := range def.Schema.Fields {
 		f := &def.Schema.Fields[i]
-		refers := f.Type == schema.Foreign && f.Reference != kind && (f.Required || o[f.Name] != nil)
-		if refers && Includes(kinds, f.Reference, nil) {
+		if f.Type != schema.Foreign || f.Reference == kind {
+			continue
+		}
+		isSet := f.Required || o[f.Name] != nil
+		if isSet && Includes(kinds, f.Reference, nil) {
 			return true
 		}
 	}

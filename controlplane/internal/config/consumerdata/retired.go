@@ -14,7 +14,7 @@ import (
 // KindRetiredIDs is the local kind that holds, by ID, a hash of the customer that a deleted consumer was.
 const KindRetiredIDs = "retired_consumer_ids"
 
-// derivedVersion is the UUID version of IDs that are derived from names. Only those can come about again.
+// derivedVersion is the UUID version of IDs that are derived from names. Only such an ID can be generated a second time.
 const derivedVersion = 5
 
 // Retirement collects deleted consumers. Their counters and cache entries outlive them, so their IDs must

@@ -67,7 +67,8 @@ func (s *deckShaper) add(e bulk.Dumped) (err error) {
 		err = s.hoist(e.Fields, "keys", "set", nil)
 	case "services":
 		for _, kind := range deckCustomKinds {
-			err = cmp.Or(err, s.hoist(e.Fields, kind, "service", nil))
+			hoistErr := s.hoist(e.Fields, kind, "service", nil)
+			err = cmp.Or(err, hoistErr)
 		}
 	}
 	if err != nil {
@@ -106,8 +107,8 @@ func (s *deckShaper) finish() error {
 	return nil
 }
 
-// addMembership lists the group below the consumer, or else the consumer below the group. That has no place for a
-// membership's ID, which nothing refers to, nor for its tags, with which it stays where it is.
+// addMembership lists the group below the consumer, or else the consumer below the group. The nested form drops the
+// membership's ID, which nothing refers to. It cannot hold tags, so a tagged membership stays at the top level.
 func (s *deckShaper) addMembership(e bulk.Dumped) error {
 	consumer := schema.GetString(e.Fields, "consumer")
 	group := schema.GetString(e.Fields, "consumer_group")
@@ -166,7 +167,7 @@ func (s *deckShaper) completeGroup(group schema.Object) error {
 	})
 }
 
-// hoist moves the children of a kind to the top level, except those that stay, which may be nil.
+// hoist moves the children of a kind to the top level, except those for which stays returns true. stays may be nil.
 func (s *deckShaper) hoist(parent schema.Object, kind, field string, stays func(schema.Object) bool) error {
 	reference := referenceTo(parent, "name")
 	children := entitiesIn(parent, kind)

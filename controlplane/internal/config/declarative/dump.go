@@ -56,7 +56,7 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 		info["select_tags"] = dump.Selection.Tags
 	}
 	if dump.Selection.SkipConsumers {
-		info["skip_consumers"] = true // without it, applying the dump would delete them all; so would decK, which refuses the field
+		info["skip_consumers"] = true // without it, applying the dump would delete all consumers; decK would too, but it refuses this field
 	}
 	if dump.KeepExistingIDs {
 		info["keep_existing_ids"] = true

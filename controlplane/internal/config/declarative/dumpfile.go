@@ -28,7 +28,7 @@ func newDumpFile(codec *spool.Codec) *DumpFile {
 	return &DumpFile{codec: codec, lists: map[string]*spool.Spool{}, meta: schema.Object{}}
 }
 
-// ReadDump reads a JSON object. It fails unless r has all of it, and then ends.
+// ReadDump reads a JSON object. It fails if the object is truncated or followed by more data.
 func ReadDump(r io.Reader) (*DumpFile, error) {
 	in := jsontext.NewDecoder(r, jsontext.AllowInvalidUTF8(true))
 	start, err := in.ReadToken()

@@ -198,11 +198,12 @@ func flattenedError(def *entity.Def, d errorEntity, errs any) schema.Object {
 	for i := range def.Schema.Fields {
 		fd := &def.Schema.Fields[i]
 		ref, ok := entity[fd.Name].(schema.Object)
-		switch {
-		case fd.Type != schema.Foreign || !ok:
-		case isID(ref["id"]):
+		if fd.Type != schema.Foreign || !ok {
+			continue
+		}
+		if isID(ref["id"]) {
 			entity[fd.Name] = schema.Object{"id": ref["id"]}
-		default:
+		} else {
 			delete(entity, fd.Name)
 		}
 	}

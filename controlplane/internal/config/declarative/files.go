@@ -245,6 +245,7 @@ func mergeTop(merged, top schema.Object) string {
 		case merged[key] == nil:
 			merged[key] = v
 		case v == nil, key == "_comment", key == "_ignore":
+			// Keep the earlier value.
 		case isList && wasList:
 			merged[key] = append(earlier, list...)
 		case isSection && wasSection:

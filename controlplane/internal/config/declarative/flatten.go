@@ -98,6 +98,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 		case s.names[name] == nil && name != keyCustomEntities:
 			f.addError(docPath{schema.Shorten(name)}, "unknown field")
 		case v == nil, isList(v), isObject && len(empty) == 0:
+			// The value is valid: null and {} count as empty lists.
 		default:
 			f.errs[name] = "expected an array"
 		}
@@ -117,7 +118,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	}
 
 	if f.teams != nil {
-		f.info = deckInfo{} // no team's applies to the whole document
+		f.info = deckInfo{} // each team has its own _info, and none applies to the whole document
 	}
 	f.rejectUnusedLinks()
 	f.warnOfSkipped()
@@ -226,7 +227,8 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 	if len(order) > 0 {
 		known := isID(fields["id"])
 		hasID := fields["id"] != nil
-		p := &parent{def, f.referenceForChildren(def, fields), known}
+		ref := f.referenceForChildren(def, fields) // may set fields["id"]
+		p := &parent{def, ref, known}
 		if !hasID && fields["id"] != nil {
 			added += " id"
 		}
@@ -238,8 +240,8 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 	}
 
 	for _, nested := range members {
-		if err := f.addMembers(nested, given[nested.key],
-			f.referenceForChildren(def, fields), fields[def.Schema.EndpointKey], &pathNode{at, nested.key, -1}); err != nil {
+		ref := f.referenceForChildren(def, fields)
+		if err := f.addMembers(nested, given[nested.key], ref, fields[def.Schema.EndpointKey], &pathNode{at, nested.key, -1}); err != nil {
 			return err
 		}
 	}
@@ -362,10 +364,10 @@ func (f *flattener) referenceForChildren(def *entity.Def, fields schema.Object) 
 	return schema.Object{"id": id.String()}
 }
 
-// Kinds implements catalog.EntitySource.
+// Kinds implements bulk.EntitySource.
 func (f *flattener) Kinds() []string { return slices.Collect(maps.Keys(f.records)) }
 
-// Len implements catalog.EntitySource.
+// Len implements bulk.EntitySource.
 func (f *flattener) Len(kind string) int {
 	if records := f.records[kind]; records != nil {
 		return records.Len()
@@ -373,7 +375,7 @@ func (f *flattener) Len(kind string) int {
 	return 0
 }
 
-// Each implements catalog.EntitySource.
+// Each implements bulk.EntitySource.
 func (f *flattener) Each(kind string, fn func(i int, entity []byte) error) error {
 	records := f.records[kind]
 	if records == nil {
@@ -402,7 +404,7 @@ func (f *flattener) entitiesAt(kind string, wanted map[int]bool) map[int]flatEnt
 	return out
 }
 
-// Done implements catalog.EntitySource.
+// Done implements bulk.EntitySource.
 func (f *flattener) Done() {
 	for kind, records := range f.records {
 		f.count += records.Len()

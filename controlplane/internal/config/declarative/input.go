@@ -123,6 +123,7 @@ func (in *Input) locate(ctx context.Context, message string) string {
 	cause, isSyntax := strings.CutPrefix(message, syntaxErrorLine)
 	switch {
 	case in.single == nil:
+		return in.files.Locate(message)
 	case in.single.name == "":
 		return message
 	case isSyntax:

@@ -103,9 +103,11 @@ func (f *Files) Locate(message string) string {
 	below := strings.FieldsFunc(m[3]+"."+m[4]+m[5], func(r rune) bool { return strings.ContainsRune(".[]", r) })
 	for _, s := range f.sources {
 		v, present := s.top[key]
+		if !present {
+			continue
+		}
 		list, _ := v.([]any)
 		switch {
-		case !present:
 		case index == 0:
 			return s.position(append([]string{key}, below...)) + ": " + message
 		case index <= len(list):

@@ -67,7 +67,9 @@ func (f *flattener) addMembers(n nestedMembers, v any, parentRef schema.Object, 
 		if err := f.checkLimits(fields, at); err != nil {
 			return err
 		}
-		if f.recordMembership(n, referenceOf(child)+schema.GetString(child, n.name), referenceOf(parentRef), referenceOf(parentName)) {
+		listed := referenceOf(child) + schema.GetString(child, n.name) // child has either an ID or a name
+		isNew := f.recordMembership(n, listed, referenceOf(parentRef), referenceOf(parentName))
+		if isNew {
 			f.add(f.s.names[kindMembers], fields, "", at)
 		}
 		return nil

@@ -203,7 +203,8 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 		}
 	}
 
-	return out, atLine(p.offset+n.Line, p.merge(out, bases))
+	err := p.merge(out, bases)
+	return out, atLine(p.offset+n.Line, err)
 }
 
 // merge applies merge keys: it adds the members of bases that out lacks.

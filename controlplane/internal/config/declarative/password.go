@@ -23,8 +23,8 @@ const (
 	msgTakenAsHash     = "passwords of 64 hex digits are taken as Kong's hashes; set _transform: true if the file has plain passwords"
 )
 
-// passwordOf returns the password of a basic-auth credential. A Lua plugin's entity of that kind has none,
-// because it does not know the mark for hashes.
+// passwordOf returns the password of a basic-auth credential. If a Lua plugin defines that kind, it returns "",
+// because such a plugin does not understand basicauth.KongMark.
 func passwordOf(def *entity.Def, fields schema.Object) (password string, ok bool) {
 	if def.Kind() != "basicauth_credentials" {
 		return "", false
@@ -60,6 +60,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 	saysHashed := f.info.hashedPasswords || f.transform == false
 	switch {
 	case upgradedHash.MatchString(password):
+		// An upgraded hash needs no mark, but still needs its consumer's ID.
 	case !looksHashed(password):
 		if f.info.hashedPasswords {
 			f.addError(append(at.path(), "password"), "expected a SHA-1 hash from Kong, or a SHA-256 one, because _info.skip_hash_for_basic_auth is set")
@@ -77,11 +78,12 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 		return
 	}
 
-	switch {
-	case consumerHasID:
-	case migrating:
+	if consumerHasID {
+		return
+	}
+	if migrating {
 		f.reportOnce(f.addError, at, msgHashNeedsID)
-	default: // the consumer may exist, or get the ID that DB-less Kong gave it
+	} else { // the consumer may exist, or get the ID that DB-less Kong gave it
 		f.reportOnce(f.warn, at, msgHashNeedsID)
 	}
 }

@@ -39,7 +39,8 @@ func plainYAML(text []byte) (v any, ok bool) {
 				return nil, false
 			}
 		}
-		if first && line == "---" || trimmed == "" || trimmed[0] == '#' {
+		isDocumentStart := first && line == "---"
+		if isDocumentStart || trimmed == "" || trimmed[0] == '#' {
 			continue
 		}
 		r.lines = append(r.lines, plainLine{len(line) - len(trimmed), strings.TrimRight(trimmed, " ")})
@@ -128,7 +129,10 @@ func (r *plainReader) readMapping(indent int) (any, bool) {
 
 // canEnd reports whether a block at the given indentation may end before the next line.
 func (r *plainReader) canEnd(indent int) bool {
-	return r.at == len(r.lines) || r.lines[r.at].indent < indent || r.lines[r.at].indent == indent && isDash(r.lines[r.at-1].text) != isDash(r.lines[r.at].text)
+	if r.at == len(r.lines) || r.lines[r.at].indent < indent {
+		return true
+	}
+	return r.lines[r.at].indent == indent && isDash(r.lines[r.at-1].text) != isDash(r.lines[r.at].text)
 }
 
 // nestedValue parses the value on the lines after a key or dash, or returns null if there is none. A
@@ -169,7 +173,10 @@ func isWord(text string) bool {
 // isInt reports whether text is a canonical integer of up to 18 digits.
 func isInt(text string) bool {
 	digits := strings.TrimPrefix(text, "-")
-	if digits == "" || len(digits) > 18 || digits[0] == '0' && text != "0" {
+	if digits == "" || len(digits) > 18 {
+		return false
+	}
+	if digits[0] == '0' && text != "0" { // a leading zero, or "-0"
 		return false
 	}
 	for i := range len(digits) {
@@ -298,7 +305,8 @@ func unquote(text string) (string, bool) {
 				return "", false
 			}
 			n, err := strconv.ParseUint(text[i+1:i+5], 16, 16)
-			if err != nil || n >= 0xd800 && n < 0xe000 {
+			isSurrogate := n >= 0xd800 && n < 0xe000
+			if err != nil || isSurrogate {
 				return "", false
 			}
 			b.WriteRune(rune(n))

@@ -76,7 +76,8 @@ func (sp *splitter) read() (schema.Object, error) {
 	}
 
 	// Report a decK template in preference to a syntax error, because it probably caused that error.
-	if found := templates.err(); found != nil && !sp.verbatim && (err == nil || errors.As(err, new(parseError))) {
+	isReadError := err != nil && !errors.As(err, new(parseError))
+	if found := templates.err(); found != nil && !sp.verbatim && !isReadError {
 		return nil, found
 	}
 	return top, err

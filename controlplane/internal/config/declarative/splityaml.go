@@ -86,7 +86,10 @@ func lineSplitter() bufio.SplitFunc {
 // startsWithWord reports whether text starts with word, followed by white space or the end of the text.
 func startsWithWord(text []byte, word string) bool {
 	n := len(word)
-	return len(text) >= n && string(text[:n]) == word && (len(text) == n || text[n] <= ' ')
+	if len(text) < n || string(text[:n]) != word {
+		return false
+	}
+	return len(text) == n || text[n] <= ' '
 }
 
 // yamlMapping splits a block mapping: the document, or a large entity.
@@ -153,6 +156,7 @@ func (m *yamlMapping) endPieceIfComplete(text []byte, indent, number int) (err e
 	}
 
 	dash := startsWithWord(text, "-")
+	isOutsideItems := indent < m.dashColumn || (indent == m.dashColumn && !dash)
 	switch {
 	case m.start == 0, indent == m.indent && !dash && text[0] != ']' && text[0] != '}':
 		err = m.endMember()
@@ -161,7 +165,7 @@ func (m *yamlMapping) endPieceIfComplete(text []byte, indent, number int) (err e
 				m.kind = name
 			}
 		}
-	case indent < m.indent, m.list != nil && (indent < m.dashColumn || indent == m.dashColumn && !dash):
+	case indent < m.indent, m.list != nil && isOutsideItems:
 		return syntaxError(number, indent+1, "unexpected indentation")
 	case m.list != nil && indent == m.dashColumn:
 		err = m.endEntity()
@@ -200,13 +204,15 @@ func (m *yamlMapping) endEntity() error {
 		if err := e.endMember(); err != nil {
 			return err
 		}
-		return atLine(m.start, m.list.addValue(e.fields, e.lists))
+		err := m.list.addValue(e.fields, e.lists)
+		return atLine(m.start, err)
 	}
 	v, err := m.parser.parse(m.piece, m.start)
 	if err != nil {
 		return err
 	}
-	return atLine(m.start, eachItem(v, func(_ int, e any) error { return m.list.addValue(e, nil) }))
+	err = eachItem(v, func(_ int, e any) error { return m.list.addValue(e, nil) })
+	return atLine(m.start, err)
 }
 
 func (m *yamlMapping) endMember() error {
@@ -243,7 +249,8 @@ func (m *yamlMapping) endMember() error {
 		}
 		m.fields[name] = v
 	}
-	return atLine(m.start, m.size.add(member, 0))
+	err = m.size.add(member, 0)
+	return atLine(m.start, err)
 }
 
 func (m *yamlMapping) addKey(name string) error {

@@ -42,7 +42,7 @@ var templateFunctions = map[string]any{
 		}
 		return !isTruthy(args[0]), nil
 	}),
-	"and":   templateFunction(lastArg), // evaluator.command short-circuits
+	"and":   templateFunction(lastArg), // evaluator.evalCommand short-circuits
 	"or":    templateFunction(lastArg),
 	"print": templateFunction(func(args []any) (any, error) { return fmt.Sprint(args...), nil }),
 	"printf": templateFunction(func(args []any) (any, error) {
@@ -207,8 +207,15 @@ func (e *evaluator) evalCommand(n *parse.CommandNode, piped any, vars variables)
 	var args []any
 	for _, arg := range n.Args[1:] {
 		v, err := e.evalOperand(arg, vars)
-		if err != nil || name.Ident == "or" && isTruthy(v) || name.Ident == "and" && !isTruthy(v) {
+		if err != nil {
 			return v, err
+		}
+		// "or" and "and" short-circuit.
+		if name.Ident == "or" && isTruthy(v) {
+			return v, nil
+		}
+		if name.Ident == "and" && !isTruthy(v) {
+			return v, nil
 		}
 		args = append(args, v)
 	}

@@ -2,8 +2,8 @@
 // restart need not compute thousands of slow hashes to learn that nothing has changed.
 //
 // The file is a sequence of pairs: the HMAC-SHA256 of a stored hash, and that of its input. A pair never
-// becomes wrong, so a stale, damaged or missing file only costs time. Guessing against it is fast, so it
-// stays on the machine that reads the plaintext anyway, and out of the store and its backups.
+// becomes wrong, so a stale, damaged or missing file only costs time. The file allows fast brute-force guessing
+// of the secrets, so it stays on the machine that reads the plaintext anyway, and out of the store and its backups.
 package hashmemo
 
 import (

@@ -58,7 +58,7 @@ func (h *hints) walkRecord(record *schema.Field, o schema.Object, prefix string)
 	}
 }
 
-// findDottedMember finds a member of the record f that o has beside it, as a form would, such as "config.minute".
+// findDottedMember adds a hint if o has a member of the record f under a dotted key, as in a form: "config.minute".
 func (h *hints) findDottedMember(f *schema.Field, o schema.Object, prefix string) {
 	for i := range f.Fields {
 		member := f.Fields[i].Name
@@ -68,7 +68,7 @@ func (h *hints) findDottedMember(f *schema.Field, o schema.Object, prefix string
 	}
 }
 
-// findNestedSibling finds a field of record that o has one level too deep, in its record f.
+// findNestedSibling adds a hint if o has a field of record one level too deep, inside the sibling field f.
 func (h *hints) findNestedSibling(record, f *schema.Field, o schema.Object, prefix string) {
 	nested, _ := o[f.Name].(schema.Object)
 	if len(f.Fields) == 0 {

@@ -66,7 +66,7 @@ func (h *History) Changes(ctx context.Context, n uint64, workspace *string) (out
 	return out, r, err
 }
 
-// Compare returns the diffs of changes that have both bodies, such as those of a catalog.Preview.
+// Compare returns the diffs of changes that have both bodies, such as those of a bulk.Preview.
 func (h *History) Compare(changes []store.Change) []Change {
 	out := make([]Change, len(changes))
 	for i := range changes {
@@ -174,9 +174,10 @@ func (d *differ) diffValues(path string, old, updated, maskedOld, maskedNew any)
 	b, newIsObject := updated.(schema.Object)
 	shownA, _ := maskedOld.(schema.Object)
 	shownB, _ := maskedNew.(schema.Object)
-	areObjects := (oldIsObject || old == nil) && (newIsObject || updated == nil)
+	oldIsObjectOrNil := oldIsObject || old == nil
+	newIsObjectOrNil := newIsObject || updated == nil
 	hasSecretKeys := shownA[mask.Placeholder] != nil || shownB[mask.Placeholder] != nil
-	if areObjects && !hasSecretKeys {
+	if oldIsObjectOrNil && newIsObjectOrNil && !hasSecretKeys {
 		d.diffObjects(path, a, b, shownA, shownB)
 		return
 	}

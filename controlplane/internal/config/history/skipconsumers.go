@@ -13,7 +13,7 @@ func (h *History) belongsToConsumers(c store.Change) bool {
 	return consumerdata.IncludesStored(h.o.Kinds, c.Kind, c.Before) || consumerdata.IncludesStored(h.o.Kinds, c.Kind, c.Body)
 }
 
-// consumerFilter decides which changes of what belongs to consumers follow from the other changes of a rollback.
+// consumerFilter decides which changes of consumer data a rollback must keep, because its other changes require them.
 type consumerFilter struct {
 	h      *History
 	tx     store.Tx
@@ -21,7 +21,7 @@ type consumerFilter struct {
 	others map[entityKey]store.Change
 }
 
-// withoutConsumers removes the changes of what belongs to consumers, except those that follow from the others.
+// withoutConsumers removes the changes of consumer data, except those that the other changes require.
 func (h *History) withoutConsumers(tx store.Tx, changes []store.Change, trails map[entityKey]*trail) []store.Change {
 	f := consumerFilter{h, tx, trails, map[entityKey]store.Change{}}
 	for _, c := range changes {
@@ -47,7 +47,8 @@ func (f *consumerFilter) keeps(c store.Change) bool {
 	return f.isRenamedWithPlugin(c)
 }
 
-// returnsWithParent reports whether an entity was deleted with one that comes back, and has all its others.
+// returnsWithParent reports whether an entity was deleted in the same revision as a parent that the rollback restores,
+// and all of its other parents exist.
 func (f *consumerFilter) returnsWithParent(c store.Change) (returns bool) {
 	deletedIn := f.trails[entityKey{c.Kind, c.ID}].deletedIn
 	for _, key := range f.parentsOf(c.Kind, c.Body) {

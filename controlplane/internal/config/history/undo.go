@@ -137,7 +137,7 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 	if r.Alone {
 		first = r.Revision
 	}
-	lead := first - r.Revision // between the first revision that is undone and the one that names the rollback
+	lead := first - r.Revision // the distance from the revision that names the rollback to the first undone revision
 	if first < oldest {
 		return nil, &GoneError{r.Revision, max(oldest, h.lastIrreversible(tx, oldest-1)+1) - lead}
 	}

@@ -24,7 +24,7 @@ type ControlPlane struct {
 // releases would misread. It refuses that write while a control plane that cannot read the format is a member.
 type FormatGuard struct {
 	store.Store
-	// Detector is that of the bundled plugins.
+	// Detector is built from the bundled plugins.
 	Detector *vocabulary.Detector
 	// Members reads the control planes that share the store; nil means that there can be no others.
 	Members func(context.Context) ([]ControlPlane, error)

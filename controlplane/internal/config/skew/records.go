@@ -13,12 +13,12 @@ type newRecord struct {
 	// member, if set, is the name of a JSON member at any depth. Only records that have it count, so it must
 	// be omitted while it is unused.
 	member string
-	// format is the first format that no release had when the data was added. Raise vocabulary.CurrentFormat to it.
+	// format is the first unreleased format at the time when the data was added. Raise vocabulary.CurrentFormat to it.
 	format uint32
 }
 
-// newRecords lists them. Every other record and member is in testdata/records.txt; a test finds any that is
-// in neither.
+// newRecords lists the data that needs a newer format. Every other record and member is in testdata/records.txt;
+// a test finds any that is in neither.
 var newRecords []newRecord
 
 // stagedChangesKey is the key of Tx.Meta that holds the active rollout's []store.Change.

@@ -61,8 +61,8 @@ type Build struct {
 	Vocabulary []byte
 }
 
-// Lacks is the sorted list of the control plane's terms that a node does not have, without the fields of
-// what is listed itself. It is immutable.
+// Lacks is the sorted list of the control plane's terms that a node does not have. The fields of a listed
+// term are left out. It is immutable.
 type Lacks []string
 
 // Has reports whether the node lacks a term.
@@ -104,7 +104,7 @@ func (c *Checker) isLacking(n *node, term string) bool {
 	subject, field, _ := strings.Cut(term, ".")
 	if name, isPlugin := strings.CutPrefix(subject, "plugins:"); isPlugin {
 		if _, enabled := n.Plugins[name]; !enabled {
-			// A node that holds back a plugin which its operator left out misapplies nothing.
+			// If the operator only left the plugin out, the node holds back its configs, and so misapplies nothing.
 			tooOld := c.bundled.ByName(name) != nil && !n.terms[subject]
 			return field == "" && (tooOld || n.rejectsRevisions)
 		}

@@ -144,7 +144,9 @@ func (c *Cluster) Join(ctx context.Context) (leave func(), err error) {
 		c.work.Wait()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		if err := errors.Join(c.o.Backend.Leave(ctx, c.id), c.send(ctx, "", &message{Leaving: true})); err != nil {
+		leaveErr := c.o.Backend.Leave(ctx, c.id)
+		sendErr := c.send(ctx, "", &message{Leaving: true})
+		if err := errors.Join(leaveErr, sendErr); err != nil {
 			c.o.Logger.Warn("could not leave the cluster; this control plane will be listed as down", "error", err)
 		}
 	}, nil

@@ -113,8 +113,8 @@ func (c *Cluster) Members() []Member {
 // Leading reports whether this control plane runs the leader's jobs.
 func (c *Cluster) Leading() bool { return c.leader.Load() }
 
-// Rank returns how many members that post alerts started after this one, as of the last successful heartbeat. It orders
-// them while the backend is down, when they can neither talk nor elect a leader.
+// Rank returns how many members that post alerts started after this one, as of the last successful heartbeat. The rank
+// orders those members while the backend is down, when they can neither exchange messages nor elect a leader.
 func (c *Cluster) Rank() (rank int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

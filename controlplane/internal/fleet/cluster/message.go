@@ -57,7 +57,8 @@ func Serve[Request, Response any](c *Cluster, topic string, fn func(context.Cont
 		c.work.Go(func() {
 			timeoutCtx, cancel := context.WithTimeout(ctx, m.Timeout)
 			defer cancel()
-			if err := c.sendBody(ctx, m.From, &message{ReplyTo: m.Call}, fn(timeoutCtx, request)); err != nil {
+			response := fn(timeoutCtx, request)
+			if err := c.sendBody(ctx, m.From, &message{ReplyTo: m.Call}, response); err != nil {
 				c.o.Logger.Warn("could not respond to another control plane", "topic", topic, "error", err)
 			}
 		})

@@ -24,7 +24,7 @@ const (
 
 // Peer is what a control plane knows about a client before it has authenticated.
 type Peer struct {
-	// IP is the balancer's, if there is one.
+	// IP is the client's address, or the load balancer's if the client connects through one.
 	IP string `json:"ip"`
 	// Joined means that the client pins a cluster CA. Otherwise it uses cluster_cert.
 	Joined bool `json:"joined,omitempty"`
@@ -87,7 +87,7 @@ func (f *Failures) Add(failure Failure) {
 	}
 }
 
-// Remove drops a peer that has authenticated. Another data plane at its address returns with its next attempt.
+// Remove drops a peer that has authenticated. A failing data plane with the same address is listed again on its next attempt.
 func (f *Failures) Remove(peer Peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -11,7 +11,7 @@ const (
 	minDuration = 25 * time.Second
 	// latestPercent is the share of the latest requests that must have failed or hung.
 	latestPercent = 5
-	// lastingPercent is the lower share that is enough if each minute of the window has it.
+	// lastingPercent is a lower error rate, which is enough if every minute of the window exceeds it.
 	lastingPercent = 1
 	// minSamples is the number of samples that a verdict needs.
 	minSamples = 2

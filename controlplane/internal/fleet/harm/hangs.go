@@ -18,12 +18,13 @@ const (
 	calmTime = 2 * time.Minute
 	// lateWindow is how long a late request counts.
 	lateWindow = 2 * window
-	// patientWait is late for a service that has responded to nobody in the window, unless its responses take longer.
+	// patientWait is the wait after which a request is late if its service has had no success in the window. A route
+	// whose responses usually take longer uses its 99th percentile instead.
 	patientWait = 5 * time.Second
 	// A route can hang if minStalled requests still wait, the first for stallTime. That is just under the default read_timeout.
 	minStalled = 2
 	stallTime  = 50 * time.Second
-	// usualCount is how many responses as slow as that show that it is no hang.
+	// usualCount responses that were as slow as the oldest stalled request show that the route is slow, not hanging.
 	usualCount = 3
 	// lastBucket holds the waits of more than two minutes. A client that waits so long expects no quick response.
 	lastBucket = sketch.Buckets - 1
@@ -55,10 +56,10 @@ func (r *route) add(of *interval, t tally, waits []traffic.Count) {
 	part.waits = append(part.waits, waits...)
 }
 
-// habit is how a route responds while no request waits for it in vain.
+// habit is a route's normal latency, measured in the intervals in which almost no slow request fails or is abandoned.
 type habit struct {
 	waits sketch.Counts
-	// calm is the longest such period.
+	// calm is the longest run of such intervals.
 	calm time.Duration
 }
 
@@ -160,7 +161,7 @@ func (s *service) silence() time.Duration {
 	return last.Sub(first)
 }
 
-// judgeStalled finds a hang while its clients still wait. With the default timeouts and retries, they do for six minutes.
+// judgeStalled finds a hang while its clients still wait. With the default timeouts and retries, they wait for six minutes.
 func (s *service) judgeStalled(now time.Time) Verdict {
 	latest := tally{ok: sumBetween(s.intervals, now.Add(-time.Minute), now).ok}
 	for _, r := range s.routes {

@@ -13,7 +13,7 @@ const (
 	window = 5 * time.Minute
 	// recoveryTime is how long a service must have worked to have recovered.
 	recoveryTime = 2 * time.Minute
-	// plentyOfErrors is how many errors in the window make the samples of judgeLatest without older ones.
+	// plentyOfErrors is the number of errors in the window from which judgeLatest needs no older intervals for its samples.
 	plentyOfErrors = 4 * sampleErrors
 )
 
@@ -25,7 +25,7 @@ type summary struct {
 	lastOK, lastHarmed, lastAbandoned time.Time
 	// stalled counts the waiting requests of the routes where one has waited for stallTime.
 	stalled int
-	// slowResponses counts those that took as long.
+	// slowResponses counts the responses that took stallTime or longer.
 	slowResponses int
 }
 
@@ -91,7 +91,8 @@ func (s *summary) isSuspect() bool {
 
 func (s *summary) hasWaits() bool { return s.all.abandoned+s.stalled > 0 }
 
-// periodToRead spares the history of a busy service that just fails, as thousands may at once.
+// periodToRead returns how much of the service's history Judge reads. For a busy service that simply fails, the window
+// is enough. That saves work when thousands of services fail at once.
 func (s *summary) periodToRead() time.Duration {
 	if s.all.harmed() >= plentyOfErrors && !s.hasWaits() && !s.latest.isMostlyRefused() {
 		return window
@@ -121,8 +122,8 @@ func (r *Report) MayHaveRecovered(service string) bool {
 	return !s.recent.isHarmedAbove(lastingPercent)
 }
 
-// HasRecovered reports whether successes show that a service no longer harms its users in some way. Those of a
-// health check do not, while the other requests are still refused or given up.
+// HasRecovered reports whether successes show that a service has recovered from a kind of harm. Successful
+// health checks are not enough while the other requests are still refused or abandoned.
 func (r *Report) HasRecovered(service string, from Kind) bool {
 	if !r.MayHaveRecovered(service) {
 		return false

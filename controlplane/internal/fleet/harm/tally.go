@@ -23,7 +23,7 @@ type tally struct {
 	unanswered int
 	// abandoned requests were given up by their clients after minWait or more.
 	abandoned int
-	// overdue requests are those of them that had waited longer than the route usually takes.
+	// overdue requests are the abandoned ones that had waited longer than the route usually takes.
 	overdue int
 	// failedTries counts the tries that got no response.
 	failedTries int
@@ -86,7 +86,7 @@ func (t *tally) count(status uint32, n int) {
 	}
 }
 
-// add keeps the statuses of t, if it has any.
+// add adds the counts of other to t. It keeps the statuses of t, if t has any.
 func (t *tally) add(other tally) {
 	if t.failed == 0 {
 		t.failedWith = other.failedWith
@@ -106,8 +106,8 @@ func (t *tally) add(other tally) {
 
 func (t *tally) harmed() int { return t.failed + t.unanswered }
 
-// judged returns the requests of which harmed is a share. A backend that does not respond has not sent the 4xx
-// responses, so a scanner's do not hide its failures.
+// judged returns the denominator of the error rate. If the backend does not respond, the 4xx responses cannot be
+// from it. They are then left out, so that a scanner's requests do not hide the failures.
 func (t *tally) judged() int {
 	if t.failedTries > 0 || t.unanswered > 0 {
 		return t.ok + t.harmed()

@@ -10,9 +10,9 @@ const (
 	lossesPerSuccess = 4
 	// comparedTime is how much of the traffic before and after the first loss is compared.
 	comparedTime = 10 * time.Minute
-	// minChanged is how many successes before it, and how many losses since, show a change.
+	// minChanged is the minimum number of successes before the first loss, and of losses since.
 	minChanged = 10
-	// minMissed is how many successes must have failed to come.
+	// minMissed is the minimum number of expected successes that must be missing.
 	minMissed = 5
 )
 
@@ -28,8 +28,8 @@ func judgeRefusals(intervals []*interval, now time.Time) Verdict {
 	return v
 }
 
-// judgeTurn finds successes that have turned into losses, and returns only their numbers. A scanner's or an
-// impatient client's come on top of the successes, or at a time without any.
+// judgeTurn finds successes that have turned into losses. It sets only Percent and Requests. The losses of a scanner
+// or an impatient client do not count, because they come on top of the successes, or at a time without any.
 func judgeTurn(intervals []*interval, now time.Time, lost losses) Verdict {
 	since := intervals[startOfLosses(intervals, lost):]
 	if len(since) == 0 {

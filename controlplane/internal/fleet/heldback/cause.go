@@ -108,13 +108,15 @@ func (f *Finder) findCauses(held []*Entity, before map[snapshot.Key]*Entity, t *
 		}
 
 		staged := t.Rollout != nil && t.Rollout.Bodies[e.key()] != nil
-		byRollout := staged || t.EntersRollout && old == nil && len(written) == 0 && e.Revision == t.To.Revision
+		beganWithRollout := t.EntersRollout && old == nil && len(written) == 0 && e.Revision == t.To.Revision
+		byRollout := staged || beganWithRollout
 		if byRollout {
 			e.Rollout = t.Rollout.ID
 		}
 
 		fresh := exact && e.Revision > after
-		if fresh && (byRollout || !log.complete && len(written) == 0) { // the change log cannot identify the cause
+		writeMayBeMissing := !log.complete && len(written) == 0
+		if fresh && (byRollout || writeMayBeMissing) { // the change log cannot identify the cause
 			e.addCauses(revisionsBetween(after, e.Revision), false)
 		} else if fresh && len(written) == 0 {
 			e.addCauses(related, false)

@@ -30,7 +30,8 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldback.Refusal, held *heldback.List) {
 	h := s.hub
 	if lineage, adopts := s.adopts(p); adopts {
-		s.retryUnlessKept(h.keeper.Adopted(lineage))
+		err := h.keeper.Adopted(lineage)
+		s.retryUnlessKept(err)
 	}
 	if held != nil || len(s.lacks) > 0 {
 		t := s.transitionTo(p)
@@ -61,7 +62,10 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldba
 // expectsLocked reports whether p is valid in an acknowledgment: it was just sent to the node, or the
 // node already serves it.
 func (s *Session) expectsLocked(p store.Position) bool {
-	return !s.endedLocked() && p != store.Position{} && (s.awaitsLocked(p) || p == s.served.position)
+	if s.endedLocked() || p == (store.Position{}) {
+		return false
+	}
+	return s.awaitsLocked(p) || p == s.served.position
 }
 
 // transitionTo returns the transition that an acknowledgment of p refers to, or nil if p is unexpected.
@@ -88,7 +92,8 @@ func (s *Session) Persisted(p store.Position) { s.conn.RecordPersisted(p) }
 func (s *Session) Rejected(p, serving store.Position, why []heldback.Refusal) {
 	h := s.hub
 	if from, awaited := s.originOf(p); awaited && showsLoss(from, p, why) {
-		s.retryUnlessKept(h.keeper.Refused(from.Lineage, h.isFollowed()))
+		err := h.keeper.Refused(from.Lineage, h.isFollowed())
+		s.retryUnlessKept(err)
 	}
 	s.conn.MarkSeen()
 	h.mu.Lock()

@@ -105,6 +105,7 @@ func (s *Session) replayLocked(commands []dispatch.Request, done func()) {
 		s.replaying = false
 		switch {
 		case s.endedLocked(), errors.Is(err, dispatch.ErrBusy):
+			// Stop without advancing the mark.
 		case len(commands) > 1:
 			s.replayLocked(commands[1:], done)
 		default:

@@ -76,7 +76,8 @@ func (h *Hub) sendCommand(ctx context.Context, r dispatch.Request) []pdk.NodeRep
 	var commands []*Command
 	h.mu.Lock()
 	for _, s := range h.sessions {
-		if s.endedLocked() || r.Node != "" && r.Node != s.nodeID {
+		isAddressed := r.Node == "" || r.Node == s.nodeID
+		if s.endedLocked() || !isAddressed {
 			continue
 		}
 		c := s.queueCommandLocked(r)

@@ -74,7 +74,10 @@ func (s *Session) pollDelivery() (Delivery, error) {
 	}
 
 	s.hub.mu.Lock()
-	send := step != nil && s.planLocked(step)
+	send := false
+	if step != nil {
+		send = s.planLocked(step)
+	}
 	if send && step.Plan == snapshot.Delta {
 		d.Step = step
 		s.sendLocked(&d)
@@ -113,6 +116,7 @@ func (s *Session) takeDue() (Delivery, *snapshot.StepRequest, error) {
 	missesPurges := s.replayPurgesLocked()
 	switch next := s.state.next; {
 	case missesPurges:
+		// The node gets no configuration until it has replayed the purges.
 	case next != nil:
 		s.sendLocked(next)
 		return *next, nil, nil
@@ -212,7 +216,8 @@ func (s *Session) Greet() (Greeting, error) {
 	g.Reason = s.state.reason
 	switch {
 	case s.state.hold == holdStoreLost:
-		ownsStore := h.identity.Unexpected && s.served.position.Lineage == g.Head.Lineage // it may be right, and this control plane wrong
+		// The node may have the right store, and this control plane's record may be wrong.
+		ownsStore := h.identity.Unexpected && s.served.position.Lineage == g.Head.Lineage
 		g.StoreLost = !ownsStore
 	case s.state.hold == holdUnconfigured:
 		g.Place = 1 // nodes log a hold without a place as an error

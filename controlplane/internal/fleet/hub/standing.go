@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// reofferDelay is the least time between two snapshots for a node that keeps to another store. It compares each
-// with its whole configuration, and a refill has thousands of revisions.
+// reofferDelay is the least time between two snapshots for a node that keeps to another store. The node compares each
+// snapshot with its whole configuration, and refilling a lost store can take thousands of revisions.
 const reofferDelay = time.Second
 
 // StoreIdentity returns the identity of the store.
@@ -24,7 +24,7 @@ func (h *Hub) IsOtherStore(lineage string) bool {
 	return err == nil && !mayBeOurs
 }
 
-// setIdentity has the nodes reconnect whose hold begins or ends with a new identity, because only a
+// setIdentity records the store's new identity. Nodes whose hold begins or ends with it must reconnect, because only a
 // greeting tells a node why it is held.
 func (h *Hub) setIdentity(id store.Identity) {
 	h.mu.Lock()
@@ -109,8 +109,8 @@ func refusalHold(serves, rejected store.Position, why []heldback.Refusal) hold {
 	return holdRejected
 }
 
-// showsLoss reports whether a node's refusal shows that the store may stand in for the node's own. One that the
-// node has left does not.
+// showsLoss reports whether a node's refusal shows that this store may be a replacement for the node's own, lost store.
+// The refusal of a store that the node has left does not show that.
 func showsLoss(serves, rejected store.Position, why []heldback.Refusal) bool {
 	left := slices.ContainsFunc(why, func(r heldback.Refusal) bool { return r.Field == heldback.FieldFormerStore })
 	return !left && refusalHold(serves, rejected, why) == holdOtherStore

@@ -256,9 +256,12 @@ func (s *Session) planLocked(step *snapshot.Step) bool {
 	if step.Snapshot != nil { // a reduced snapshot is due even if the node serves the head
 		s.served.needs = snapshot.FullSnapshot
 	}
-	if step.Plan != snapshot.Delta && !s.hub.slots.acquireOrQueueLocked(s, s.hub.o.Now()) {
-		s.enterLocked(state{phase: queued})
-		return false
+	if step.Plan != snapshot.Delta {
+		acquired := s.hub.slots.acquireOrQueueLocked(s, s.hub.o.Now())
+		if !acquired {
+			s.enterLocked(state{phase: queued})
+			return false
+		}
 	}
 
 	s.enterLocked(state{phase: idle})

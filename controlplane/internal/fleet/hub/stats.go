@@ -44,7 +44,9 @@ func (s *sentCounters) count(d *Delivery) {
 	}
 
 	for i, m := range messages {
-		if d.Snapshot != nil && i < len(messages)-1 && i/8 < len(d.Skip) && d.Skip[i/8]&(1<<(i%8)) != 0 {
+		isChunk := d.Snapshot != nil && i < len(messages)-1 // the last message is always sent
+		hasSkipBit := i/8 < len(d.Skip) && d.Skip[i/8]&(1<<(i%8)) != 0
+		if isChunk && hasSkipBit {
 			continue
 		}
 		s.bytes.Add(uint64(len(m)))

@@ -226,6 +226,7 @@ func (a *Authority) verifyNode(tx store.Tx, presented *x509.Certificate) (id str
 	case err != nil:
 		return "", 0, err
 	case record == nil:
+		// A node without a record is accepted; see the package comment.
 	case record.RevokedAt != 0:
 		return "", 0, ErrRevoked
 	case epoch < record.Epoch:

@@ -25,6 +25,7 @@ func (a *Authority) admit(tx store.Tx, s tls.ConnectionState, nodeID string) err
 		case err != nil:
 			return err
 		case record == nil || record.isObsolete(a.o.Now(), a.o.Grace):
+			return nil
 		case record.RevokedAt != 0:
 			return ErrRevoked
 		case record.ForgottenAt == 0:

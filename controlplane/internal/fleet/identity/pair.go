@@ -20,8 +20,8 @@ import (
 // same ones and backups include them. The files in the prefix directory are copies: they count only while
 // the store has no pair. Files that differ are renamed, never overwritten.
 //
-// A marker file records which pair was last copied. It never makes the files count. It lets Open refuse a
-// key that an operator has since changed or removed, who would otherwise believe that it was rotated.
+// A marker file records which pair was last copied. It never gives the files precedence over the store. It lets Open
+// refuse a key file that an operator has since changed or removed. The operator would otherwise believe that the key was rotated.
 type Pair struct {
 	Store store.Store
 	// Shared means that other control planes may use the store.

@@ -47,7 +47,8 @@ func (a *Authority) Follow(ctx context.Context, ended func(*Node)) {
 		now := map[Node]bool{}
 		for _, n := range readRecords[Node](a, KindNodes) {
 			// Skip nodes that were forgotten before Follow started: their IDs may be in use again.
-			if n.RevokedAt != 0 || n.ForgottenAt != 0 && before != nil && !before[*n] {
+			newlyForgotten := n.ForgottenAt != 0 && before != nil && !before[*n]
+			if n.RevokedAt != 0 || newlyForgotten {
 				ended(n)
 			}
 			now[*n] = true

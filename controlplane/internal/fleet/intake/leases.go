@@ -14,7 +14,7 @@ import (
 const (
 	// topicNotices carries counter notices between control planes.
 	topicNotices = "counter-notices"
-	// formatWithNotices is the store format that the first control planes with notices read.
+	// formatWithNotices is the lowest cluster.Member.Format of a control plane that sends counter notices.
 	formatWithNotices = 3
 )
 

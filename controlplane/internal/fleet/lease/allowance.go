@@ -21,7 +21,7 @@ func allowanceOf(limit, usage, allowances uint64, nodes int) uint64 {
 	return size
 }
 
-// recall marks the allowances of a group's windows, except one, as recalled. It reports whether any was not yet.
+// recall marks the allowances of a group's windows, except one, as recalled. It reports whether any was newly marked.
 func recall(family []*window, except *share, now time.Time) (started bool) {
 	for _, w := range family {
 		for i := range w.Shares {
@@ -35,8 +35,8 @@ func recall(family []*window, except *share, now time.Time) (started bool) {
 	return started
 }
 
-// reclaim frees the allowances whose nodes have not answered a recall. What a node has used of one without
-// reporting it stays uncounted, unless it reports again.
+// reclaim frees the allowances whose nodes have not responded to a recall in time. A node's unreported usage of
+// such an allowance stays uncounted, unless the node reports again.
 func reclaim(family []*window, now time.Time) {
 	overdue := now.Add(-client.RecallTimeout).UnixMilli()
 	for _, w := range family {

@@ -38,7 +38,7 @@ func (w *window) Supersedes(other *Saved) bool {
 	return w.LastRequest >= other.LastRequest
 }
 
-// spent returns Total without what processes only hold.
+// spent returns Total minus the quota that processes hold but have not used.
 func (w *window) spent() uint64 {
 	spent := w.Total
 	for _, s := range w.Shares {

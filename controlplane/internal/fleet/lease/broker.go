@@ -55,7 +55,7 @@ func (b *Broker) Lease(ctx context.Context, holder Holder, nodes int, plugin str
 		}
 
 		if grants[i].Recalling && !requests[i].Recallable {
-			// It tells its client to retry soon only if others seem to have prefetched more than they may.
+			// Such a node tells its client to retry soon only if other nodes seem to have prefetched more than they may.
 			tooMuch := min(requests[i].Limit, MaxCount)/prefetchDivisor + 1
 			grants[i].Taken += tooMuch
 			grants[i].Unused += tooMuch

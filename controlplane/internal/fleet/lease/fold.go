@@ -25,7 +25,8 @@ const (
 	stopMemory = time.Hour
 	// watchInterval is the time between two looks at the connected processes.
 	watchInterval = 5 * time.Second
-	// foldInterval is the time between two folds while no process goes. They find the processes that came and went unseen.
+	// foldInterval is the time between two folds while no process disconnects. These folds catch the processes
+	// that connected and disconnected between two checks.
 	foldInterval = 10 * time.Minute
 )
 

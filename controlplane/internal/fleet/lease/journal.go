@@ -62,7 +62,7 @@ type Journal struct {
 	// room is how many bytes may be appended before the next compaction. It is zero if the log may lack a
 	// window that is not marked as unsaved.
 	room int
-	// record is the memory of the last record.
+	// record is the buffer of the last record, kept for reuse.
 	record []byte
 }
 

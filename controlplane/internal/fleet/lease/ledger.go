@@ -15,8 +15,8 @@ type Ledger interface {
 	Evicted() int64
 	// LongEvictedAt returns the Unix time at which a window of a day or more was last evicted, or 0.
 	LongEvictedAt(ctx context.Context) (int64, error)
-	// Release folds the shares of a process that has reported all its usage and stops into those of SettledProcess.
-	// That frees its allowances.
+	// Release folds the shares of a stopping process into those of SettledProcess, which frees its allowances.
+	// The process must have reported all its usage.
 	Release(ctx context.Context, process string) error
 	// FoldExcept folds the shares of all other processes, unless they were reported within RecentSeconds, or
 	// by a request that was not Foldable. Such a share ends with its window.
@@ -30,7 +30,7 @@ type Holder struct {
 	// Sequence is a fencing token that increases with each call from the process. It orders calls that
 	// arrive through different control planes.
 	Sequence int64
-	// Foldable is that of the process's requests.
+	// Foldable is the value of Request.Foldable for all requests of the process.
 	Foldable bool
 }
 

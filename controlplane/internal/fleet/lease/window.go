@@ -36,7 +36,7 @@ type share struct {
 	Used       uint64 `json:"used"`
 	Taken      uint64 `json:"taken"`
 	LastReport int64  `json:"at"`
-	// Foldable is that of the last request.
+	// Foldable is the Request.Foldable of the process's last request.
 	Foldable bool `json:"foldable,omitzero"`
 
 	unused uint64 // the part of Taken that no request has used or waited for
@@ -107,7 +107,7 @@ func (w *window) keepUsage(process uint64) {
 	}
 }
 
-// totals is what processes have of some windows.
+// totals sums the quota that all processes have in a set of windows.
 type totals struct {
 	// taken is the sum of Total, and unused the part of it that is only prefetched.
 	taken, unused uint64

@@ -69,7 +69,7 @@ func newLoss(served store.Position, since uint64) *loss {
 	return &loss{Served: served, Searched: since, counts: map[group]int{}}
 }
 
-// covers reports whether l, which may be nil, has what the held nodes would lose. The first is the newest.
+// covers reports whether l, which may be nil, lists the writes that the held nodes would lose. held is sorted newest first.
 func (l *loss) covers(held []nodelist.NodeStatus) bool {
 	return len(held) == 0 || l != nil && l.Served == held[0].Position
 }

@@ -100,6 +100,7 @@ func (f *Finder) Report() Report {
 
 	switch {
 	case r.Err != nil:
+		// Keep the store's error.
 	case !l.covers(r.Nodes):
 		r.Err = cmp.Or(f.compareErr, errPending)
 	case l != nil && l.Truncated:

@@ -38,7 +38,7 @@ func (l *loss) hasAccessRecords() bool {
 	return l != nil && slices.ContainsFunc(l.List, func(d difference) bool { return isAccessKind(d.Kind) })
 }
 
-// addAccessRecords adds the records in which has differs from had.
+// addAccessRecords adds the records that differ between the store before the loss (had) and after it (has).
 func (l *loss) addAccessRecords(had, has store.Tx) error {
 	for _, kind := range slices.Sorted(maps.Keys(accessKinds)) {
 		lost, err := readBodies(had, kind)

@@ -47,7 +47,7 @@ func (l *loss) prune(tx store.Tx, traits Traits) (writes []Write, changed bool, 
 	return writes, changed || len(left) != before, nil
 }
 
-// check returns the write that the store still lacks, or nil. It updates d to what is left of that.
+// check returns the write that the store still lacks, or nil. It narrows d to the part that has not been repeated.
 func (d *difference) check(tx store.Tx, traits Traits) (*Write, error) {
 	stored, err := readEntity(tx, key{d.Kind, d.ID})
 	if err != nil {
@@ -109,8 +109,8 @@ func (d *difference) narrow(stored, lost schema.Object, generated []string) {
 	d.Stale = stale
 }
 
-// removeRecreated removes the missing entities that were created again. A repeated POST gives one another ID,
-// which the entities that referred to it then need too.
+// removeRecreated removes the missing entities that were created again. A repeated POST gives an entity a new ID,
+// so the references to it in the other lost entities are rewritten too.
 func (l *loss) removeRecreated(tx store.Tx, traits Traits) {
 	written := l.searchWritten(tx, traits)
 	for len(written) > 0 {

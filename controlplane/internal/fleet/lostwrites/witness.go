@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
-// compareStores returns what after has lost of before. The loss is not nil, even after an error.
+// compareStores returns the writes that the store before has and the store after lacks. The loss is not nil, even after an error.
 func compareStores(before, after store.Store, kinds []string) (*loss, error) {
 	served, _ := before.Position() // a replica has it in memory
 	l := newLoss(served, 0)
@@ -35,7 +35,7 @@ func compareStores(before, after store.Store, kinds []string) (*loss, error) {
 	return merge(earlier, l), err
 }
 
-// readLostList returns the list that a store had, if it has lost that too.
+// readLostList returns the store's earlier list of lost writes, if that list itself was lost.
 func readLostList(had, has store.Tx) (*loss, error) {
 	if kept, err := readLoss(has); kept != nil || err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ type Acknowledgment struct {
 	Revision uint64
 	// HeldBack maps the IDs of the entities that any of them holds back to the reason.
 	HeldBack map[string]heldback.Refusal
-	// Incomplete means that one of them may hold back entities of the default workspace, which has those of the
-	// Kubernetes controller, that HeldBack lacks.
+	// Incomplete means that HeldBack may lack entities that a node holds back in the default workspace. That workspace
+	// has the entities of the Kubernetes controller.
 	Incomplete bool
 }
 

@@ -55,7 +55,13 @@ func (n *Node) isAlive(now time.Time) bool {
 // not about to reconnect.
 func (l *List) isIDVacantLocked(id string) bool {
 	n := l.nodes[id]
-	return n == nil || !n.isOnline() && (n.Departed || l.graceLeftLocked(n) <= 0)
+	if n == nil {
+		return true
+	}
+	if n.isOnline() {
+		return false
+	}
+	return n.Departed || l.graceLeftLocked(n) <= 0
 }
 
 // reconcileClonesLocked drops clones (processes with a duplicate node ID) that are gone. When the
@@ -64,8 +70,10 @@ func (l *List) isIDVacantLocked(id string) bool {
 func (l *List) reconcileClonesLocked() {
 	offered := map[string]bool{}
 	for _, n := range l.nodes {
+		if n.DuplicateOf == "" {
+			continue
+		}
 		switch {
-		case n.DuplicateOf == "":
 		case l.isIDVacantLocked(n.ID):
 			l.removeLocalNodeLocked(n)
 		case n.conn != nil && !offered[n.DuplicateOf] && l.isIDVacantLocked(n.DuplicateOf):

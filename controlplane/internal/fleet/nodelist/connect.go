@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// Process is a data plane process that connects. The fields that Row has too mean the same.
+// Process is a data plane process that connects. See Row for the fields that they share.
 type Process struct {
 	NodeID, BootID, Hostname, Version, IP string
 	Labels                                map[string]string
@@ -36,7 +36,7 @@ func (p *Process) Refuses(head store.Position) bool {
 	return p.Refused != (store.Position{}) && p.Refused.Lineage == head.Lineage
 }
 
-// Listing is the result of Attach. The fields that Row has too mean the same.
+// Listing is the result of Attach. See Row for the fields that they share.
 type Listing struct {
 	// Conn takes the session's reports.
 	Conn *Connection
@@ -136,7 +136,8 @@ func (l *List) findOrAddLocked(id string, p *Process, now time.Time) *Node {
 func (n *Node) carryOverState(p *Process) {
 	same := store.SameHistory(n.Position, p.Position) && n.Position.Revision == p.Position.Revision
 	n.Forked = p.Ahead || same && n.Forked
-	n.damaged = same && n.bootID == p.BootID && (n.damaged || n.Position != p.Position)
+	isCorrupt := n.damaged || n.Position != p.Position
+	n.damaged = same && n.bootID == p.BootID && isCorrupt
 }
 
 // describe replaces what the list knew of a node with what its process says.

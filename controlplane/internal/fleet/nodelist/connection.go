@@ -80,7 +80,7 @@ func (c *Connection) RecordHeldBack(held *heldback.List) {
 	c.update(func(n *Node) { n.setHeldBack(held) })
 }
 
-// Ack is a node's acknowledgment of an update. The fields that Row has too mean the same.
+// Ack is a node's acknowledgment of an update. See Row for the fields that they share.
 type Ack struct {
 	Position  store.Position
 	ApplyTime time.Duration

@@ -24,7 +24,8 @@ func (l *List) ServesOtherStore() bool {
 	now := l.o.Now()
 	for _, n := range l.nodes {
 		returning := n.Reconnecting || !n.Departed && now.Sub(n.LastSeen) < ReconnectWindow
-		if n.Position.HasEntities() && n.Position.Lineage != l.head.Lineage && (n.isOnline() || returning) {
+		servesOther := n.Position.HasEntities() && n.Position.Lineage != l.head.Lineage
+		if servesOther && (n.isOnline() || returning) {
 			return true
 		}
 	}

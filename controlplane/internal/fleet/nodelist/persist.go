@@ -18,10 +18,10 @@ func (l *List) loadNodes() error {
 	var rows []Row
 	err := l.o.Store.ViewCached(func(tx store.Tx) error {
 		b, err := tx.Meta(store.MetaNodes)
-		if errors.Is(err, store.ErrNotFound) || err == nil && len(b) == 0 {
+		if errors.Is(err, store.ErrNotFound) {
 			return nil
 		}
-		if err != nil {
+		if err != nil || len(b) == 0 {
 			return err
 		}
 		return json.Unmarshal(b, &rows)

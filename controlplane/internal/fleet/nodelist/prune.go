@@ -51,8 +51,10 @@ func (l *List) pruneLocked() {
 	oldest := l.o.Now().Add(-l.o.PurgeDelay)
 	var disconnected, shortLived []*Node
 	for _, n := range l.nodes {
+		if n.isOnline() {
+			continue
+		}
 		switch {
-		case n.isOnline():
 		case n.LastSeen.Before(oldest):
 			l.removeLocalNodeLocked(n)
 		case n.lifetime() < minLifetime:

@@ -102,8 +102,11 @@ func (l *List) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
 	if n.Position != s.Row.Position && s.Known {
 		l.propagation.RecordApplied(n.number, n.Position, s.Row.Position, s.HeldBack, now)
 	}
-	if at := s.Row.RefusedAt; at != nil && n.remote != nil && (n.RefusedAt == nil || *n.RefusedAt != *at) {
-		l.propagation.RecordRejected(n.number, s.Row.Position, *at, s.Row.Refusals, now)
+	if at := s.Row.RefusedAt; at != nil && n.remote != nil {
+		alreadyKnown := n.RefusedAt != nil && *n.RefusedAt == *at
+		if !alreadyKnown {
+			l.propagation.RecordRejected(n.number, s.Row.Position, *at, s.Row.Refusals, now)
+		}
 	}
 
 	n.Row = s.Row

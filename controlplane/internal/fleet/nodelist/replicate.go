@@ -199,6 +199,7 @@ func (l *List) takeUpdate() nodesUpdate {
 	for n, c := range out.changed {
 		switch {
 		case n.remote != nil || l.nodes[n.ID] != n:
+			// The node is connected to another control plane, or has been removed.
 		case c == positionChanged:
 			i := slices.IndexFunc(u.Applied, func(a appliedNodes) bool { return a.Position == n.Position })
 			if i < 0 {

@@ -77,7 +77,8 @@ func (l *List) resultLocked(n *Node, revision uint64) (applied, rejected bool) {
 		return false, true
 	}
 	p := n.Position
-	inHistory := store.SameHistory(p, l.head) && p.Revision <= l.head.Revision && (!n.isOnline() || n.status().Verified)
+	isUnverified := n.isOnline() && !n.status().Verified
+	inHistory := store.SameHistory(p, l.head) && p.Revision <= l.head.Revision && !isUnverified
 	return inHistory && p.Revision >= revision, false
 }
 
@@ -135,7 +136,8 @@ func (l *List) recipientsLocked(head store.Position) []uint32 {
 	out := make([]uint32, 0, l.connected)
 	for _, n := range l.nodes {
 		p := n.Position
-		has := p == head || p.Lineage == head.Lineage && p.Generation == head.Generation && p.Revision > head.Revision
+		isPastHead := p.Lineage == head.Lineage && p.Generation == head.Generation && p.Revision > head.Revision
+		has := p == head || isPastHead
 		active := n.isActiveHere() || n.remote != nil
 		if active && !n.status().Ahead && !has {
 			out = append(out, n.number)

@@ -50,7 +50,10 @@ func (l *List) hasUncomparedNode() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, n := range l.nodes {
-		if !n.Compared && !n.Departed && (n.isOnline() || l.graceLeftLocked(n) > 0) {
+		if n.Compared || n.Departed {
+			continue
+		}
+		if n.isOnline() || l.graceLeftLocked(n) > 0 {
 			return true
 		}
 	}

@@ -216,7 +216,8 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 
 		q := n.Position
 		ahead := q.Lineage == p.Lineage && store.Compare(q, p) > 0
-		applied := ahead || q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
+		sameRevision := q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
+		applied := ahead || sameRevision
 		if n.Departed || !n.isOnline() && applied {
 			continue
 		}

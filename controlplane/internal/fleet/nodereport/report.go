@@ -68,7 +68,7 @@ type Shortage struct {
 	MemoryPressure bool   `json:"memory_pressure,omitempty"`
 }
 
-// LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from the plugin with the ID Plugin.
+// LimitedProxy is an untrusted proxy whose forwarded client address was ignored, and that got 429 from the plugin with the ID Plugin.
 type LimitedProxy struct {
 	Plugin  string     `json:"plugin"`
 	Address netip.Addr `json:"address"`

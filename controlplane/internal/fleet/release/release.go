@@ -64,7 +64,7 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	}
 
 	mayServeOthers := id.Unexpected && max(id.Standing, id.Goal) >= store.InUse
-	if mayServeOthers && !request.Force { // to open it would stop that cluster
+	if mayServeOthers && !request.Force { // the store may serve another cluster, which opening it would stop
 		return r, store.ErrUnexpected
 	}
 
@@ -131,7 +131,7 @@ func force(tx store.WriteTx, confirms bool, lineages []string) error {
 	if id.Unexpected {
 		id.AddReplaced(tx.ExpectedLineage())
 	}
-	if id.Standing != store.Confirmed { // an earlier confirmation keeps its reach
+	if id.Standing != store.Confirmed { // an earlier confirmation keeps its Goal
 		id.Standing = store.Confirmed
 		id.Goal = store.Confirmed
 	}
@@ -163,6 +163,7 @@ func (r *Result) addNodes(nodes []nodelist.NodeStatus) (generation uint64, linea
 		hasLostWrites := p.Revision > head.Revision || n.State == nodelist.Held && n.Forked
 		switch {
 		case n.State == nodelist.Away:
+			// Disconnected nodes are not listed.
 		case p.Lineage != head.Lineage:
 			if n.State == nodelist.Refused && n.KeepsToOtherStore() {
 				r.Foreign = append(r.Foreign, n.ID)

@@ -46,7 +46,8 @@ func (s *Server) accept(ctx context.Context, l net.Listener, nodes, anonymous *h
 			case authenticated != nil:
 				nodes.put(newMeteredConn(secure, nodeAllowance, func() { s.limiter.untrack(raw) }))
 			default:
-				anonymous.put(newMeteredConn(secure, anonymousAllowance, s.limiter.trackAnonymous(raw)))
+				release := s.limiter.trackAnonymous(raw)
+				anonymous.put(newMeteredConn(secure, anonymousAllowance, release))
 			}
 		})
 	}

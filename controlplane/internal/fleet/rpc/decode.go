@@ -99,7 +99,8 @@ func handleAck(session *hub.Session, a *configv1.Ack) error {
 
 	switch a.GetState() {
 	case configv1.Ack_STATE_APPLIED:
-		session.Applied(p, time.Duration(min(a.GetApplyUs(), 1<<40))*time.Microsecond, decodeRefusals(a.GetErrors()), decodeHeldBack(a.GetHeldBack()))
+		took := time.Duration(min(a.GetApplyUs(), 1<<40)) * time.Microsecond // capped, so that it cannot overflow
+		session.Applied(p, took, decodeRefusals(a.GetErrors()), decodeHeldBack(a.GetHeldBack()))
 	case configv1.Ack_STATE_PERSISTED:
 		session.Persisted(p)
 	case configv1.Ack_STATE_REJECTED:

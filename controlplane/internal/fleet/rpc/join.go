@@ -122,8 +122,10 @@ func (j *joinService) join(ctx context.Context, m *clusterv1.JoinRequest, r *aud
 		TokenID: m.GetTokenId(), Secret: m.GetSecret(), NodeID: m.GetNodeId(), Hostname: m.GetHostname(), Request: m.GetRequest(),
 	})
 	if err != nil {
-		if errors.Is(err, identity.ErrTokenUsed) && !j.throttle.Delay(ctx, address) {
-			return nil, errTooManyAttempts
+		if errors.Is(err, identity.ErrTokenUsed) {
+			if !j.throttle.Delay(ctx, address) {
+				return nil, errTooManyAttempts
+			}
 		}
 		return nil, err
 	}

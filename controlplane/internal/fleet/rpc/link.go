@@ -105,7 +105,8 @@ func newMeteredConn(secure *tls.Conn, allowance float64, release func()) *metere
 func (c *meteredConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	now := time.Now()
-	c.tokens = min(c.allowance, c.tokens+now.Sub(c.refilledAt).Seconds()*refillPerSecond+float64(c.credit.Swap(0))) - float64(n)
+	credit := float64(c.credit.Swap(0))
+	c.tokens = min(c.allowance, c.tokens+now.Sub(c.refilledAt).Seconds()*refillPerSecond+credit) - float64(n)
 	c.refilledAt = now
 	if c.tokens < 0 {
 		_ = c.raw.Close()

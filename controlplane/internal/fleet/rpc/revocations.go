@@ -52,7 +52,8 @@ func (f *revocationFeed) publish(nodes []*identity.Node, grace time.Duration) {
 		list.Nodes = append(list.Nodes, &clusterv1.Revocation{NodeId: n.ID, Revoked: n.RevokedAt != 0, MinEpoch: n.Epoch})
 	}
 	if !proto.Equal(list, f.current.Load().list) {
-		close(f.current.Swap(&revocationVersion{list, make(chan struct{})}).replaced)
+		previous := f.current.Swap(&revocationVersion{list, make(chan struct{})})
+		close(previous.replaced)
 	}
 }
 

@@ -82,7 +82,8 @@ func (t *nodeStream) writeDelivery(session *hub.Session, d *hub.Delivery) error 
 // so that the node can detect the end.
 func (t *nodeStream) writeAll(messages [][]byte, skip []byte) error {
 	for i, b := range messages {
-		if i/8 < len(skip) && skip[i/8]&(1<<(i%8)) != 0 && i < len(messages)-1 {
+		hasSkipBit := i/8 < len(skip) && skip[i/8]&(1<<(i%8)) != 0
+		if hasSkipBit && i < len(messages)-1 {
 			continue
 		}
 		if err := t.write(b); err != nil {

@@ -122,7 +122,10 @@ func (s *syncService) Sync(stream configv1.SyncService_SyncServer) error {
 	}
 	defer s.watchdog.remove(t.liveness)
 	t.ctx, t.cancel = context.WithCancelCause(stream.Context())
-	s.work.Go(func() { t.close(t.receive()) })
+	s.work.Go(func() {
+		err := t.receive()
+		t.close(err)
+	})
 
 	session, err := t.awaitSession()
 	if err == nil {

@@ -12,7 +12,10 @@ import (
 // nil for any other node.
 func (s *Source) forkStep(n *StepRequest, head store.Position) (*Step, error) {
 	from := n.From
-	if n.Inexact && !n.Forked || from == head || from.Lineage != head.Lineage || from.Generation != head.Generation {
+	if n.Inexact && !n.Forked {
+		return nil, nil
+	}
+	if from == head || from.Lineage != head.Lineage || from.Generation != head.Generation {
 		return nil, nil
 	}
 	if from.Revision > head.Revision {
@@ -49,9 +52,11 @@ func (s *Source) hasForked(n *StepRequest) (forked bool, err error) {
 		damaged := n.From.Root == roothash.Root{} // the node does not know its root
 		switch {
 		case ours == n.stable():
+			// The store had the node's position.
 		case n.Forked:
 			forked = true
 		case damaged, ours.Revision != n.From.Revision, ours.Generation != n.From.Generation:
+			// The change log is inconclusive.
 		case n.StableRoot != roothash.Root{}, s.o.WasStaged == nil:
 			forked = true
 		default:

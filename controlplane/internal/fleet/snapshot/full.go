@@ -184,14 +184,14 @@ func (c *chunker) isBoundaryAfter(kind, id string, body int) bool {
 
 // hashFraction maps an entity's kind and ID to a stable number in [0, 1).
 func hashFraction(kind, id string) float64 {
-	const offset, prime = 14695981039346656037, 1099511628211
+	const offset, prime = 14695981039346656037, 1099511628211 // 64-bit FNV-1a
 	h := uint64(offset)
 	for _, s := range [...]string{kind, "/", id} {
 		for i := range len(s) {
 			h = (h ^ uint64(s[i])) * prime
 		}
 	}
-	// Mix the result, since FNV's high bits are poor for short inputs.
+	// Mix the result with MurmurHash3's finalizer, since FNV's high bits are poor for short inputs.
 	h = (h ^ h>>33) * 0xff51afd7ed558ccd
 	h = (h ^ h>>33) * 0xc4ceb9fe1a85ec53
 	return float64((h^h>>33)>>11) / (1 << 53)

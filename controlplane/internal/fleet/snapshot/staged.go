@@ -222,7 +222,11 @@ func (v *Staged) changesSince(tx store.Tx, from store.Position) (*merger, error)
 		}
 		return true
 	})
-	if errors.Is(err, store.ErrCompacted) || !stable && (from.Revision < v.Since || from.Revision >= v.stable.Revision) {
+	if errors.Is(err, store.ErrCompacted) {
+		return nil, nil
+	}
+	isWithinRollout := from.Revision >= v.Since && from.Revision < v.stable.Revision
+	if !stable && !isWithinRollout {
 		return nil, nil
 	}
 

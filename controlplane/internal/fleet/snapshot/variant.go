@@ -49,7 +49,7 @@ func (s *Source) variantFor(form Form, serves store.Position) (head store.Positi
 	switch {
 	case serves.Lineage == head.Lineage, confirmed == store.Confirmed:
 		v.replaces = ReplacesAll
-	case !serves.HasEntities() && v.standing >= store.InUse: // whatever its peers serve, or it once did
+	case !serves.HasEntities() && v.standing >= store.InUse: // regardless of what the node's peers serve, or what the node served before
 		v.replaces = ReplacesAll
 	case confirmed == store.DefaultConfirmed:
 		v.replaces = ReplacesDefaultWorkspace

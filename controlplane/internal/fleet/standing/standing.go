@@ -93,8 +93,8 @@ func (k *Keeper) Refused(lineage string, followed bool) error {
 	})
 }
 
-// Extend makes the store's confirmation hold for the stores with the given lineages. If that is news, it creates a
-// revision, so that every control plane offers the store again, and returns it. Otherwise it returns zero.
+// Extend makes the store's confirmation hold for the stores with the given lineages. If this changes anything, it creates a
+// revision, so that every control plane offers the store again, and returns the revision. Otherwise it returns zero.
 func (k *Keeper) Extend(lineages []string) (store.Position, error) {
 	isDue := func(id store.Identity) bool {
 		isLeftOut := func(lineage string) bool { return id.ConfirmationFor(lineage) < id.Confirmation() }

@@ -458,11 +458,12 @@ func (s *cellSum) stats(seconds float64) Stats {
 	}
 
 	for i, n := range s.statuses {
-		switch {
-		case n == 0:
-		case i < 10:
+		if n == 0 {
+			continue
+		}
+		if i < 10 {
 			out.Codes[strconv.Itoa(i)+"xx"] = n
-		default:
+		} else {
 			out.Codes[strconv.Itoa(i)] = n
 		}
 	}

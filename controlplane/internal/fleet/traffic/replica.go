@@ -145,7 +145,10 @@ func (r *Replica) forwardReports(ctx context.Context) {
 	batch := r.queue
 	cells := r.queued
 	r.mu.Unlock()
-	if len(batch) == 0 || r.cluster.Publish(ctx, topicReports, batch) != nil {
+	if len(batch) == 0 {
+		return
+	}
+	if err := r.cluster.Publish(ctx, topicReports, batch); err != nil {
 		return // the next tick retries
 	}
 	r.mu.Lock()

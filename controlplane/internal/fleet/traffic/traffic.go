@@ -85,7 +85,7 @@ const (
 	fineSeconds     = 360
 	minFineSeconds  = 120
 	retainedMinutes = 62
-	// spareKeys is the room for the series of workspaces, and then of nodes, once that for services is used up.
+	// spareKeys is the room for the series of workspaces, and then of nodes, once the room for services is used up.
 	// processTTL is how long a node process that stopped reporting is remembered.
 	// maxProcesses bounds the number of remembered processes.
 	spareKeys    = 10_000

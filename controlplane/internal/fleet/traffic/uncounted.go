@@ -5,7 +5,10 @@ import "cmp"
 // MayInclude reports whether k is an Overflow series that may have requests to a service. The service "" stands
 // for any, as for a route that has backends.
 func (k Key) MayInclude(service string) bool {
-	return k.Route == Overflow && (service == "" || k.Service == "" || k.Service == service)
+	if k.Route != Overflow {
+		return false
+	}
+	return service == "" || k.Service == "" || k.Service == service
 }
 
 // uncounted returns Result.Uncounted. A node that reports a route by itself does not have it in an Overflow series.

@@ -17,7 +17,7 @@ import (
 // This file finds what a valid entity of a document may do by accident.
 
 var (
-	// shellVariable is in upper case, because rewrites and nginx directives have variables of their own.
+	// shellVariable matches only upper-case names, because rewrites and nginx directives have variables of their own.
 	shellVariable = regexp.MustCompile(`\$\{([A-Z_][A-Z0-9_]*)(:?[-?=][^}]*)?\}`)
 	// placeholder is a whole value that a shell, Compose, Kubernetes or Helm would replace.
 	placeholder = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]+|\$\{.+\}|\$\(\w+\)|\{\{.+\}\})$`)
@@ -36,7 +36,7 @@ func (r *replacer) review(k *model.Kind, p *pendingEntity) error {
 	return cmp.Or(r.checkSelection(k, p), r.checkCopy(k, p), r.checkCustomer(k, p), r.checkCredential(k, p), r.checkHeaderFields(k, p), r.checkRouteSize(k, p))
 }
 
-// warnOfNewID reports an entity that replaces its namesake.
+// warnOfNewID reports an entity that replaces a stored entity with the same name but another ID.
 func (r *replacer) warnOfNewID(k *model.Kind, p *pendingEntity) {
 	name := model.UniqueValue(p.out, k.Schema.EndpointKey)
 	if !statesID(k, p) || name == "" || len(k.Referrers) == 0 || len(r.selected[k]) == 0 {
@@ -46,7 +46,7 @@ func (r *replacer) warnOfNewID(k *model.Kind, p *pendingEntity) {
 	if err == nil && !r.names[k.Name].hasID(old) {
 		advice := "; to keep them, remove the id, or in a dump set _info.keep_existing_ids"
 		if r.bindingIDs != nil {
-			advice = "" // the ID binds in spite of that
+			advice = "" // keep_existing_ids is already set, and this ID is exempt from it
 		}
 		r.warnings.Add(originAt(k, p.index), "id: replaces its namesake %s, whose counters and tokens are lost%s", old, advice)
 	}

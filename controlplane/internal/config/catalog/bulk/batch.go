@@ -165,7 +165,7 @@ func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
 			return err
 		}
 	}
-	if text, isText := in[k.PK].(string); in[k.PK] == nil || isText && text != "" {
+	if text, _ := in[k.PK].(string); in[k.PK] == nil || text != "" {
 		in[k.PK] = id // the schema rejects any other value
 	}
 

@@ -18,8 +18,8 @@ func ForStartupFile(ctx context.Context) context.Context {
 // IsStartupFile reports whether a context comes from ForStartupFile.
 func IsStartupFile(ctx context.Context) bool { return ctx.Value(startupKey{}) != nil }
 
-// checkCredential rejects an unusable credential, unless the document only repeats what a gateway has stored,
-// and no working credential can be lost for it.
+// checkCredential rejects an unusable credential. It only warns for a startup file, for a credential that is already stored
+// that way, and for an exported credential that cannot displace a working one.
 func (r *replacer) checkCredential(k *model.Kind, p *pendingEntity) error {
 	path, why := k.UnusableField(p.in, p.out)
 	if path == "" {
@@ -28,7 +28,7 @@ func (r *replacer) checkCredential(k *model.Kind, p *pendingEntity) error {
 	unchanged := p.stored != nil && !k.IsHashedKey(p.stored) && schema.Get(p.stored, path) == schema.Get(p.out, path)
 	exported := p.stored == nil && r.op == schema.DeclareStored && p.given[k.PK] != nil && !r.mayDelete(k)
 	if r.isMigration && why == model.MsgSecretReference {
-		exported = false // the gateway that it is migrated from may have resolved it
+		exported = false // the source gateway may have resolved the vault reference
 	}
 	if !unchanged && !exported && !r.isStartupFile {
 		return schema.Violate(path, why)
@@ -61,7 +61,7 @@ func hasHashSaltedWithID(k *model.Kind, in schema.Object, stored bool) bool {
 	return password.NeedsConsumerID != nil && password.NeedsConsumerID(schema.GetString(in, password.Field), stored)
 }
 
-// checkHeaderFields only warns if the document repeats what a gateway has stored or has started with.
+// checkHeaderFields rejects a new value that cannot be sent in a header. For an export, a migration or a startup file, it only warns.
 func (r *replacer) checkHeaderFields(k *model.Kind, p *pendingEntity) error {
 	field := k.NewUnsendableField(p.out, p.stored)
 	if field == "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// This file keeps an ID, and so what is attached to it and counted under it, with one customer.
+// This file keeps a consumer ID from passing to another customer, who would inherit its attached entities and counters.
 
 // customerID returns the ID of the selected consumer that has a declared one's custom_id.
 func (m *matcher) customerID(_ int, in schema.Object) string {
@@ -44,8 +44,8 @@ func (r *replacer) selectedWith(k *model.Kind, field string, in schema.Object) s
 	return model.CanonicalID(id)
 }
 
-// checkCustomer refuses a consumer that has the custom_id of one stored consumer and the username of another,
-// if the document deletes that other. Either may be meant.
+// checkCustomer refuses a consumer that has the custom_id of one stored consumer and the username of a second,
+// if the document deletes the second. The document could mean either of them.
 func (r *replacer) checkCustomer(k *model.Kind, p *pendingEntity) error {
 	if k.Name != model.Consumers || p.stored == nil || statesID(k, p) {
 		return nil
@@ -61,7 +61,7 @@ func (r *replacer) checkCustomer(k *model.Kind, p *pendingEntity) error {
 // statesID reports whether an entity has the ID that the document gives it.
 func statesID(k *model.Kind, p *pendingEntity) bool { return model.CanonicalID(k.ID(p.given)) == p.id }
 
-// isAnothersID reports whether an ID that was derived for a new entity means another one: a stored entity
+// isAnothersID reports whether the ID derived for a new entity belongs to another entity: a stored entity
 // that was renamed, or a deleted consumer that was another customer.
 func (r *replacer) isAnothersID(k *model.Kind, id string, in schema.Object) bool {
 	if r.isSoleFile || len(k.Referrers) == 0 {

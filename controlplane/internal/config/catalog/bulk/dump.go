@@ -171,7 +171,7 @@ func (d *dumper) encode(p *placement) (encodedEntity, error) {
 	return encodedEntity{placement: p, sortKey: name + "\x00" + string(text)}, nil
 }
 
-// minimize sets e.in. transformed is that of minimalInput.
+// minimize sets e.in to the entity's minimal input. See minimalInput for the meaning of transformed.
 func (d *dumper) minimize(e *dumpedEntity) (transformed bool) {
 	e.in, transformed = minimalInput(e.kind, e.stored)
 	for _, ref := range e.kind.Foreign {

@@ -10,8 +10,8 @@ import (
 
 // This file implements Declaration.KeepExistingIDs.
 
-// findBindingIDs collects the forced IDs, and those that the document does not work without: those that an entity mentions
-// other than in a reference, and those that a password's hash is salted with.
+// findBindingIDs collects the declared IDs that must be used as written: forced IDs, IDs that an entity mentions
+// other than in a reference, and IDs that a password's hash is salted with.
 func (r *replacer) findBindingIDs(ctx context.Context, d *Declaration) error {
 	r.bindingIDs = map[string]bool{}
 	bind := func(id string) { r.bindingIDs[id] = true }

@@ -102,7 +102,7 @@ func (d *dumper) isAgeDecisive(e *dumpedEntity) bool {
 	return contest != "" && d.rivals[model.HashOf(e.kind.Name, contest)] > 1
 }
 
-// contest returns a text that the entity shares with those that it competes with by age, or "".
+// contest returns a key that is equal for entities among which the oldest wins, such as listeners on one port, or "".
 func (e *dumpedEntity) contest() string {
 	switch {
 	case e.kind.Name == "listeners":

@@ -119,13 +119,17 @@ func (r *replacer) unnamedID(k *model.Kind, p *pendingEntity, in schema.Object) 
 		if err != nil {
 			return "", err
 		}
-		if stored, err := r.tx.Lookup(k.TupleIndex, key); err == nil && r.names[k.Name].reserve(model.CanonicalID(stored)) {
-			return model.CanonicalID(stored), nil
+		if stored, err := r.tx.Lookup(k.TupleIndex, key); err == nil {
+			if id := model.CanonicalID(stored); r.names[k.Name].reserve(id) {
+				return id, nil
+			}
 		}
 
 		written := model.CanonicalID(k.ID(p.given))
-		if _, err := r.tx.Get(k.Name, written); err != nil && r.isFallbackID(written) && r.names[k.Name].reserve(written) {
-			return written, nil
+		if _, err := r.tx.Get(k.Name, written); err != nil && r.isFallbackID(written) {
+			if r.names[k.Name].reserve(written) {
+				return written, nil
+			}
 		}
 
 		// An entity that has an ID here is a copy; see wasCopied.
@@ -154,7 +158,10 @@ func (r *replacer) unnamedID(k *model.Kind, p *pendingEntity, in schema.Object) 
 	for n := r.repeats[key]; ; n++ {
 		id := r.idFromName(k, fmt.Sprintf("%s\x00%d", name, n))
 		isTaken := (k.Tuple != nil && r.isRetainedID(k, id)) || r.isAnothersID(k, id, in)
-		if !isTaken && r.names[k.Name].reserve(id) {
+		if isTaken {
+			continue
+		}
+		if r.names[k.Name].reserve(id) {
 			if n > 0 {
 				r.repeats[key] = n + 1
 			}

@@ -56,7 +56,7 @@ func (r *replacer) addRegexSizeToTotal(k *model.Kind, p *pendingEntity) error {
 }
 
 // checkRouteSize rejects a route that is too large, alone or with the routes before it. It only warns if the
-// document is what a gateway without routes starts with or is restored from.
+// document is a startup file or a dump, and its scope has no stored routes.
 func (r *replacer) checkRouteSize(k *model.Kind, p *pendingEntity) error {
 	if k.Name != model.Routes {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// aliasField indexes, in a nameIndex, the IDs that a document uses for entities that get other ones.
+// aliasField is the nameIndex field for the declared ID of an entity that is assigned a different ID.
 const aliasField = "\x00alias"
 
 // matcher gives the declared entities of one kind their IDs.
@@ -93,6 +93,7 @@ func (m *matcher) declaredID(i int, in schema.Object) string {
 	id := model.CanonicalID(m.k.ID(in))
 	switch {
 	case id == "":
+		return ""
 	case m.inventedIDs[id] && m.keepsStored() && !m.isMerge:
 		return ""
 	case m.sync != nil && (m.isElsewhere(id) || m.wasCopied(id)):

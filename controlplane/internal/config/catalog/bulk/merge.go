@@ -48,7 +48,10 @@ func (r *replacer) mergeScope(kinds []string) (store.MergeScope, error) {
 func (r *replacer) resolveRetained(target *model.Kind, ref any) (id string, ok bool) {
 	findBy := func(field, value string) (string, bool) {
 		id, err := r.w.View.LookupIDByField(r.tx, target, field, value)
-		if err != nil || field != target.PK && r.names[target.Name].hasID(id) { // the document renames it
+		if err != nil {
+			return "", false
+		}
+		if field != target.PK && r.names[target.Name].hasID(id) { // the document renames it
 			return "", false
 		}
 		return id, !r.selected[target][id] && r.w.View.CheckExists(r.tx, target, id) == nil
@@ -85,11 +88,18 @@ func (r *replacer) isRetainedID(k *model.Kind, id string) bool {
 	return err == nil // other store errors surface when the entity is read
 }
 
-// unusedID derives an ID from a name, skipping those of retained and declared entities, and those that
-// isAnothers rejects, which may be nil.
+// unusedID derives an ID from a name. It skips the IDs of retained and declared entities, and the IDs for which
+// isAnothers returns true. isAnothers may be nil.
 func (r *replacer) unusedID(k *model.Kind, name string, isAnothers func(id string) bool) string {
+	isTaken := func(id string) bool {
+		if r.isRetainedID(k, id) || r.names[k.Name].hasID(id) {
+			return true
+		}
+		return isAnothers != nil && isAnothers(id)
+	}
+
 	id := r.idFromName(k, name)
-	for r.isRetainedID(k, id) || r.names[k.Name].hasID(id) || (isAnothers != nil && isAnothers(id)) {
+	for isTaken(id) {
 		name = "\x00" + name
 		id = r.idFromName(k, name)
 	}
@@ -105,7 +115,13 @@ func (r *replacer) isTupleTaken(k *model.Kind, tuple, id string) (bool, error) {
 	if errors.Is(err, store.ErrNotFound) {
 		return false, nil
 	}
-	return err == nil && other != id && !r.isReplaced(k, other) && (r.keepsStored() || r.w.isProtected(r.tx, k.Name, other)), err
+	if err != nil {
+		return false, err
+	}
+	if other == id || r.isReplaced(k, other) {
+		return false, nil
+	}
+	return r.keepsStored() || r.w.isProtected(r.tx, k.Name, other), nil
 }
 
 // sniOwner reports whether an SNI belongs to another certificate, and returns that certificate's ID. A

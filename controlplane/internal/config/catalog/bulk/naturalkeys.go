@@ -20,7 +20,8 @@ type naturalKey struct {
 	unless string
 }
 
-// naturalKeys has those of the core kinds. Generated keys have none, because a file rotates one by changing anything else.
+// naturalKeys holds the natural keys of the core kinds. Kinds with a generated key have no natural key, because a file
+// rotates such a key by changing any other field.
 var naturalKeys = map[string]naturalKey{
 	model.CACertificates: {fields: "cert"},
 	model.Certificates:   {fields: "cert"},
@@ -40,8 +41,8 @@ func naturalKeyOf(k *model.Kind) naturalKey {
 // namedID is the ID of an entity, and its unique name or "".
 type namedID struct{ id, name string }
 
-// assignByNaturalKey pairs an entity that would be created with the one that would be deleted, if they alone
-// have the same natural key. If both have a name, the names say that they differ, and it only warns.
+// assignByNaturalKey gives a new entity the ID of a stored entity that would be deleted, if only these two have
+// the same natural key. If both have a name, they count as different entities, and it only warns.
 func (m *matcher) assignByNaturalKey(ctx context.Context) error {
 	natural := naturalKeyOf(m.k)
 	if natural.fields == "" || m.left == 0 {

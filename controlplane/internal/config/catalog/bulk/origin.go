@@ -11,7 +11,7 @@ import (
 type Origins struct {
 	// declared holds the indexes of the document's own entities. There may be millions, so the key is a hash of kind and ID.
 	declared map[model.Hash]uint32
-	// derived holds the entities for which a field of another one stands.
+	// derived holds the entities that are written because of another entity's field, such as a certificate's snis.
 	derived map[model.Ref]review.Origin
 }
 
@@ -42,13 +42,14 @@ func (o *Origins) Find(written model.Ref) (_ review.Origin, ok bool) {
 }
 
 func (o *Origins) note(written model.Ref, origin review.Origin) {
-	switch {
-	case o == nil:
-	case origin.Field != "":
-		o.derived[written] = origin
-	default:
-		o.declared[model.HashOf(written.Kind, written.ID)] = uint32(origin.Index)
+	if o == nil {
+		return
 	}
+	if origin.Field != "" {
+		o.derived[written] = origin
+		return
+	}
+	o.declared[model.HashOf(written.Kind, written.ID)] = uint32(origin.Index)
 }
 
 func originAt(k *model.Kind, index int) review.Origin {

@@ -56,8 +56,8 @@ func (r *selector) eachOutsiderIn(referrers []model.Reference, id string, fn fun
 	return nil
 }
 
-// warnOfAttached names what the selection's tags miss of a selected entity: its children, and untagged
-// entities that refer to it.
+// warnOfAttached warns of the entities that belong to a selected entity but lack the selection's tags: its children,
+// and untagged entities that refer to it.
 func (r *selector) warnOfAttached(k *model.Kind, id string) error {
 	if len(r.selection.Tags) == 0 {
 		return nil
@@ -77,7 +77,7 @@ func (r *selector) warnOfAttached(k *model.Kind, id string) error {
 	})
 }
 
-// description puts off describe, which reads the entity, because most warnings of a sort are only counted.
+// description calls describe lazily, because describe reads the entity and most repeated warnings are only counted.
 type description struct {
 	selector *selector
 	kind     *model.Kind
@@ -129,6 +129,7 @@ func (r *replacer) cascadeFrom(k *model.Kind, id string) error {
 			return refuse(", but only an operator can delete its %s: declare it, with its id if you rename it",
 				r.sync.Kept[model.Ref{Kind: ref.Kind.Name, ID: child}])
 		case ref.Kind.Schema.Runtime:
+			// Runtime entities, such as tokens, are deleted without a warning.
 		case !cascades:
 			return refuse(", but %s is outside %s and refers to it", r.describe(ref.Kind, child), scope)
 		case k.Name == model.Services && r.moves.fromServices[id]:
@@ -150,15 +151,15 @@ func (r *replacer) cascadeFrom(k *model.Kind, id string) error {
 	})
 }
 
-// mayBeRenamed reports whether a new entity of the document may be meant to continue a deleted one.
+// mayBeRenamed reports whether a deleted entity may be meant to be renamed to a new entity of the document.
 func (r *replacer) mayBeRenamed(k *model.Kind, id string) bool {
 	if r.isStartupFile {
-		return false // nobody could answer a refusal
+		return false // no client is there to handle a rejection
 	}
 	if k.Name != model.Consumers {
 		return r.creates[k]
 	}
-	// An unrelated newcomer must not delay a revocation.
+	// An unrelated new consumer must not block this deletion, which revokes access.
 	o, _ := k.Load(r.tx, id) // it was just selected
 	return slices.ContainsFunc(k.Uniques, func(u model.UniqueField) bool {
 		_, declared := r.names[k.Name].find(u.Name, model.UniqueValue(o, u.Name))

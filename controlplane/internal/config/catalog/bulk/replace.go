@@ -71,7 +71,11 @@ func (w *Workspace) Replace(
 	// transaction.
 	for _, first := range []bool{true, false} {
 		for _, k := range w.View.Kinds.All {
-			if k.Local || (validate.MayBeExpensive(k) || k.Name == model.Partials) != first { // plugins need their partials
+			if k.Local {
+				continue
+			}
+			goesFirst := validate.MayBeExpensive(k) || k.Name == model.Partials // plugins need their partials
+			if goesFirst != first {
 				continue
 			}
 			if err := r.processAll(ctx, k, d.Entities); err != nil {

@@ -46,7 +46,8 @@ func (r *replacer) noteMove(k *model.Kind, p *pendingEntity) {
 	}
 }
 
-// checkTakeovers refuses to give a route's conditions to another, if only its name would keep its children.
+// checkTakeovers refuses a document that moves a route's conditions to another route, while entities outside the
+// document stay attached to the old route only because it keeps its name.
 func (r *replacer) checkTakeovers() error {
 	k := r.kinds.ByName[model.Routes]
 	for _, id := range slices.Sorted(maps.Keys(r.moves.vacated)) {

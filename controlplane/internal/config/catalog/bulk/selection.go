@@ -103,7 +103,10 @@ func (r *selector) selectStored(ctx context.Context, k *model.Kind) error {
 			return err
 		}
 
-		if k.Workspace(o) != r.w.View.Workspace || r.w.isProtected(r.tx, k.Name, id) || (r.sync != nil && managed.IsObject(o)) {
+		if k.Workspace(o) != r.w.View.Workspace || r.w.isProtected(r.tx, k.Name, id) {
+			continue
+		}
+		if r.sync != nil && managed.IsObject(o) {
 			continue
 		}
 		if r.skips(k, o) {

@@ -102,8 +102,10 @@ func (r *replacer) checkKeyUnique(k *model.Kind, p *pendingEntity) error {
 	if !k.HoldsAPIKeys() {
 		return nil
 	}
-	if k.PlainKey(p.out) != "" && r.names[k.Name].markTaken(k.KeyHashField, k.KeyHash(p.out)) {
-		return declaredTwiceError(k, k.KeyField, k.PlainKey(p.out))
+	if key := k.PlainKey(p.out); key != "" {
+		if r.names[k.Name].markTaken(k.KeyHashField, k.KeyHash(p.out)) {
+			return declaredTwiceError(k, k.KeyField, key)
+		}
 	}
 	if !r.keepsStored() && !r.w.ProtectManaged {
 		return nil

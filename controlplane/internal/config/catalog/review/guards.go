@@ -146,7 +146,7 @@ func (r *Reviewer) reviewGuards(ctx context.Context) error {
 	for _, key := range sortedKeysOf(g.before) {
 		updated, stays := g.after[key]
 		switch {
-		case key.isScopedToAny(g.deleted): // reviewRoutes has the requests that remain
+		case key.isScopedToAny(g.deleted): // its scope is deleted too; reviewRoutes covers the requests that move elsewhere
 		case !stays:
 			r.warn(g.before[key].subject, "no longer checks these requests, which lifts its denials")
 		case g.before[key].verdict != updated.verdict:

@@ -144,7 +144,7 @@ func (r *Reviewer) Finish(ctx context.Context, warn func(Warning)) (Review, erro
 // note adds a note to an entity's change.
 func (r *Reviewer) note(s subject, text string) { r.notes[s.ref] = append(r.notes[s.ref], text) }
 
-// warn is note with a warning, which is seen also if the list of changes is long or cut.
+// warn adds both a note and a warning. The warning stays visible even if the list of changes is long or truncated.
 func (r *Reviewer) warn(s subject, text string) { r.warnOfSort(text, s, text) }
 
 // warnOfSort is warn for a text that varies. Only the first warnings of each sort are kept.

@@ -42,7 +42,8 @@ func (x *RevocationIndex) find(ctx context.Context, tx store.Tx, isWanted func(g
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
-	if err := cmp.Or(x.update(ctx, tx), ctx.Err()); err != nil {
+	err := x.update(ctx, tx)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		x.upTo = store.Position{}
 		return nil, err
 	}

@@ -74,8 +74,10 @@ func (r *Reviewer) reviewRoutes(stored *storedGuards, moves []routeMove) {
 		for _, former := range slices.Concat(stored.scopedTo("route", move.from.route), stored.scopedTo("service", move.from.service)) {
 			key := former.key
 			verdict, remains := r.verdictAfter(stored, move.to.guardsAt(key)...)
+			if !stored.decides(key, move.from) || r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.consumer}] {
+				continue
+			}
 			switch {
-			case !stored.decides(key, move.from), r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.consumer}]:
 			case !remains:
 				lost = append(lost, key.name)
 			case verdict != former.verdict:
@@ -139,12 +141,13 @@ func (r *Reviewer) reviewMemberships(tx store.Tx, stored *storedGuards) {
 	const text = "ends a group membership, which lifts the denials of the group's plugins"
 	undecided := map[string][]membership{} // by workspace
 	for _, m := range r.guards.memberships {
+		if r.guards.deleted[model.Ref{Kind: model.Consumers, ID: m.consumer}] {
+			continue
+		}
 		isInWorkspace := func(g *storedGuard) bool { return g.key.workspace == m.workspace }
-		switch {
-		case r.guards.deleted[model.Ref{Kind: model.Consumers, ID: m.consumer}]:
-		case slices.ContainsFunc(stored.scopedTo("consumer_group", m.group), isInWorkspace):
+		if slices.ContainsFunc(stored.scopedTo("consumer_group", m.group), isInWorkspace) {
 			r.note(m.subject, text)
-		default:
+		} else {
 			undecided[m.workspace] = append(undecided[m.workspace], m)
 		}
 	}

@@ -73,7 +73,7 @@ func (s *storedGuards) find(key guardKey) *storedGuard {
 	return s.load(id)
 }
 
-// scopedTo returns the guards that refer to an entity in a field. One with a route counts for that, and not for its service.
+// scopedTo returns the guards whose field refers to parent. A guard with both a route and a service counts only for the route.
 func (s *storedGuards) scopedTo(field, parent string) []*storedGuard {
 	guards, known := s.byParent[[2]string{field, parent}]
 	if known {

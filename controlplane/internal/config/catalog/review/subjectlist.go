@@ -18,7 +18,7 @@ var codec = sync.OnceValue(spool.NewCodec)
 // The zero value is empty.
 type subjectList struct{ records *spool.Spool }
 
-// add returns the number by which each reports the subject.
+// add appends a subject and returns its number, which the method each passes to its callback.
 func (l *subjectList) add(s subject) uint32 {
 	if l.records == nil {
 		l.records = codec().New()

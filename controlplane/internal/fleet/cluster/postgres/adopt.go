@@ -22,7 +22,7 @@ type adoptingLeases struct {
 // is not counted twice. The tables of Usage must exist.
 func (l *Leases) Adopting(ctx context.Context) (lease.Ledger, error) {
 	a := adoptingLeases{Leases: l}
-	// Only a restore changes it, and no control plane runs during one.
+	// Only a restore changes imported_until, and no control plane runs during one.
 	if err := l.pool.Slow.QueryRow(ctx, `SELECT imported_until FROM sluice.ledger`).Scan(&a.until); err != nil {
 		return nil, fmt.Errorf("read the ledger: %w", err)
 	}

@@ -41,7 +41,7 @@ const (
 	leaseTimeout = time.Second
 	// reportStep bounds the reports in one transaction, and so how long they hold locks that requests need.
 	reportStep = 32
-	// reportPatience is how long a call without waiting requests waits for its turn.
+	// reportPatience is how long a call that has only reports waits for the reporting semaphore.
 	reportPatience = leaseTimeout * 3 / 4
 	sweepInterval  = 5 * time.Second
 	sweepTimeout   = 30 * time.Second
@@ -65,7 +65,7 @@ type Leases struct {
 	o       LeaseOptions
 	pool    *pgpool.Pool
 	evicted atomic.Int64
-	// reporting is a semaphore that leaves half of the connections for leases to waiting requests.
+	// reporting is a semaphore for large batches of reports. It keeps half of the lease connections free for waiting requests.
 	reporting chan struct{}
 	// keyID identifies the key, without which the counts mean nothing.
 	keyID uint64
@@ -94,7 +94,8 @@ func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases
 	return &Leases{o: o, pool: pool, reporting: make(chan struct{}, max(1, pool.Size()/2-1)), keyID: keyID}, nil
 }
 
-// upgradeFunctions upgrades the functions of 0.6.0 to 0.8.0. A role that may not do so can work with those.
+// upgradeFunctions upgrades the SQL functions of releases 0.6.0 to 0.8.0. If the database role lacks the permission,
+// the old functions still work.
 func upgradeFunctions(ctx context.Context, pool *pgpool.Pool) error {
 	err := defineIf(ctx, pool, lacksFunction("cluster_lease_v4", "settled"), grantFunction)
 	if err != nil {
@@ -124,7 +125,7 @@ var (
 	chargesForCrashes = lacksFunction("cluster_recall", "freed")
 )
 
-// lacksFunction returns the SQL condition that the schema has no function with a name whose source has a text.
+// lacksFunction returns an SQL condition that is true unless the named function exists and its source contains text.
 func lacksFunction(name, text string) string {
 	return fmt.Sprintf(`NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND proname = '%s' AND strpos(prosrc, '%s') > 0)`,
 		name, text)
@@ -189,8 +190,8 @@ func stepLength(requests []lease.Request) int {
 	return len(requests)
 }
 
-// ledgerID is an SQL expression that changes whenever committed counts may be gone. That takes another run of a
-// server, such as a promoted standby, or another table.
+// ledgerID is an SQL expression that changes whenever committed counts may have been lost: after a server restart,
+// a failover to a standby, or a replacement of the table.
 const ledgerID = `(SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint
 	+ coalesce(pg_relation_filenode('sluice.cluster_leases')::bigint, 0))`
 
@@ -277,7 +278,7 @@ func (l *Leases) Sweep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The released cluster_recall takes a process that is not listed for a crashed one, as long as its window runs.
+	// The cluster_recall of 0.6.0 and 0.7.0 treats an unlisted process as crashed until its window ends, so it needs the rows for longer.
 	_, err = l.pool.Slow.Exec(ctx, `DELETE FROM sluice.cluster_stopped_holders
 		WHERE stopped_at < now() - CASE WHEN `+chargesForCrashes+` THEN interval '400 days' ELSE interval '1 hour' END`)
 	if err != nil {

@@ -32,7 +32,10 @@ func (b *Backend) Lead(ctx context.Context, fn func(context.Context)) error {
 		}
 		ctx, cancel := context.WithCancelCause(ctx)
 		var work sync.WaitGroup
-		work.Go(func() { cancel(pgpool.KeepAlive(ctx, conn, pingInterval, func(*pgconn.Notification) {})) })
+		work.Go(func() {
+			err := pgpool.KeepAlive(ctx, conn, pingInterval, func(*pgconn.Notification) {})
+			cancel(err)
+		})
 		fn(ctx)
 		cancel(nil)
 		work.Wait()

@@ -200,7 +200,7 @@ func (u *Usage) raiseHorizon(ctx context.Context, h usage.Horizon) error {
 	return err
 }
 
-// movePastDays moves the days that are no longer recent to usage_past_days, by the trigger.
+// movePastDays moves the days that are no longer recent to usage_past_days. A trigger copies the deleted rows there.
 func (u *Usage) movePastDays(ctx context.Context, today usage.Day) error {
 	_, err := u.pool.Exec(ctx, `DELETE FROM sluice.usage_days WHERE day <= $1`, int32(today-usage.RecentDays))
 	return err
@@ -215,12 +215,12 @@ func (u *Usage) Prune(ctx context.Context, today usage.Day, keep usage.Retention
 	if err := u.movePastDays(ctx, today); err != nil {
 		return err
 	}
-	_, days := u.pool.Exec(ctx, `WITH expired AS (DELETE FROM sluice.usage_past_days WHERE day < $1 RETURNING *)
+	_, daysErr := u.pool.Exec(ctx, `WITH expired AS (DELETE FROM sluice.usage_past_days WHERE day < $1 RETURNING *)
 		INSERT INTO sluice.usage_months AS d
 		SELECT workspace, consumer, day + 1 - extract(day FROM date '1970-01-01' + day)::int, `+sumClasses+`
 		FROM expired GROUP BY 1, 2, 3 ORDER BY 1, 2, 3 `+keepHigher, int32(h.Day.Month(0)))
-	_, months := u.pool.Exec(ctx, `DELETE FROM sluice.usage_months WHERE day < $1`, int32(h.Month))
-	_, sources := u.pool.Exec(ctx, `DELETE FROM sluice.usage_sources WHERE day <= $1`, int32(today-usage.SourceDays))
-	_, credentials := u.pool.Exec(ctx, `DELETE FROM sluice.usage_credentials WHERE last_used < $1`, (today - usage.CredentialDays + 1).Unix())
-	return errors.Join(days, months, sources, credentials)
+	_, monthsErr := u.pool.Exec(ctx, `DELETE FROM sluice.usage_months WHERE day < $1`, int32(h.Month))
+	_, sourcesErr := u.pool.Exec(ctx, `DELETE FROM sluice.usage_sources WHERE day <= $1`, int32(today-usage.SourceDays))
+	_, credentialsErr := u.pool.Exec(ctx, `DELETE FROM sluice.usage_credentials WHERE last_used < $1`, (today - usage.CredentialDays + 1).Unix())
+	return errors.Join(daysErr, monthsErr, sourcesErr, credentialsErr)
 }

@@ -61,13 +61,14 @@ type deferredOrdering struct {
 // addOrdering indexes a declared plugin, or leaves it to CheckOrderings if it has an ordering.
 func (d *Document) addOrdering(p Declared, out schema.Object) {
 	own, ok := toOrderedPlugin(out)
-	switch {
-	case !ok:
-	case own.ordering != nil:
-		d.deferred = append(d.deferred, deferredOrdering{own, p})
-	default:
-		d.plugins.add(own)
+	if !ok {
+		return
 	}
+	if own.ordering != nil {
+		d.deferred = append(d.deferred, deferredOrdering{own, p})
+		return
+	}
+	d.plugins.add(own)
 }
 
 // CheckOrderings checks for ordering cycles once both the declared and the retained plugins are

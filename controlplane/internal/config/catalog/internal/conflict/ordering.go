@@ -13,10 +13,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// A cycle across scopes cannot be ruled out: deleting, disabling or moving an overriding plugin uncovers
-// one, and such a write may revoke access, so it is never refused. Hence only a write that states a new
-// ordering is refused for such a cycle, and a document, which may be a dump, gets a warning. A cycle among
-// the orderings of one scope cannot be uncovered, and is always refused.
+// A cycle across scopes cannot be ruled out: deleting, disabling or moving an overriding plugin can expose
+// one. Such a write may revoke access, so it is never refused. Only a write that states a new ordering is
+// refused for a cycle across scopes. A document, which may be a dump, gets a warning instead. A cycle among
+// the orderings of one scope cannot appear in that way, and is always refused.
 
 // maxRouteServicePairs limits the route and service combinations that are examined for cycles.
 const maxRouteServicePairs = 1000

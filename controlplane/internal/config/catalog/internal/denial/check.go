@@ -78,7 +78,7 @@ func (d *denialCheck) noteName(c *nameChange) {
 	if c.isRename() && c.field == c.k.Schema.EndpointKey {
 		d.keyChanges = append(d.keyChanges, c)
 	}
-	// In a document, a deletion may be half of a rename. Elsewhere, only that of a group concerns other entities.
+	// In a document, a deletion may be half of a rename. Elsewhere, only a group's deletion affects other entities.
 	isPlainDeletion := c.deleted && !d.isDocument && c.target != targetGroup
 	if c.noun(c.k) == "" || isPlainDeletion {
 		return
@@ -91,7 +91,10 @@ func (d *denialCheck) noteName(c *nameChange) {
 }
 
 func (d *denialCheck) cloneIfDenies(plugin []byte) []byte {
-	if plugin == nil || !hasCondition(plugin) && !d.declaresDenials(plugin) {
+	if plugin == nil {
+		return nil
+	}
+	if !hasCondition(plugin) && !d.declaresDenials(plugin) {
 		return nil
 	}
 	return bytes.Clone(plugin)
@@ -127,7 +130,7 @@ func (d *denialCheck) run() error {
 	return nil
 }
 
-// affectedPlugins returns the plugins that may lose a denial, by ID. Only a change of a name reads all of its workspace.
+// affectedPlugins returns the plugins that may lose a denial, by ID. It scans a workspace's plugins only if a name has changed there.
 func (d *denialCheck) affectedPlugins() (map[string]pluginChange, error) {
 	affected := map[string]pluginChange{}
 	for id, p := range d.plugins {
@@ -258,9 +261,12 @@ func (d *denialCheck) canFollow(denial denial, c *nameChange) bool {
 }
 
 func (d *denialCheck) refuseOrWarn(p *deniedPlugin, denial denial, c *nameChange) error {
+	if !isEnforced(p.o) {
+		return nil
+	}
+
 	place := denial.path + " of " + p.String()
 	switch {
-	case !isEnforced(p.o):
 	case c.isLabel():
 		d.client.Warn(fmt.Sprintf("consumer %s leaves the %s, which lifts its denial by %s", c.consumer, c, place))
 	case c.deleted:
@@ -310,8 +316,12 @@ func (d *denialCheck) warnOfDropped(before, after *deniedPlugin) error {
 		for _, name := range denial.names {
 			old := entityName{workspace, denial.target, name}
 			current, changed := d.currentName(old)
-			isKept := after.names[current] || after.names[old] && changed // missedChanges has the latter
-			if isKept && isEnforced(after.o) || changed && current.name == "" {
+			keepsOldName := changed && after.names[old] // missedChanges handles this case
+			isKept := after.names[current] || keepsOldName
+			if isKept && isEnforced(after.o) {
+				continue
+			}
+			if changed && current.name == "" { // the entity was deleted, or has no name now
 				continue
 			}
 

@@ -122,7 +122,10 @@ func ruleDenials(rule schema.Rule, record schema.Object, prefix string) (found [
 	for _, clause := range rule.When {
 		matches := slices.ContainsFunc(clause.Fields, func(name string) bool {
 			value := record[name]
-			return len(clause.Is) == 0 && value == true || slices.Contains(clause.Is, fmt.Sprint(value))
+			if len(clause.Is) == 0 {
+				return value == true
+			}
+			return slices.Contains(clause.Is, fmt.Sprint(value))
 		})
 		if matches == clause.Not {
 			return nil

@@ -28,7 +28,7 @@ type Store struct {
 type Client struct {
 	// Warn receives the effects that the client did not ask for.
 	Warn func(line string)
-	// Unattended means that the control plane acts on its own, so that nobody could answer a refusal.
+	// Unattended means that the control plane acts on its own, so no client is there to handle a rejection.
 	Unattended bool
 }
 
@@ -60,7 +60,7 @@ func (g *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	})
 }
 
-// denialTx remembers what the entities that a denialCheck reads were before the transaction.
+// denialTx records the previous body of each written entity that a denialCheck needs.
 type denialTx struct {
 	store.WriteTx
 	kinds   *model.Kinds

@@ -71,7 +71,8 @@ func (k *Kind) NewUnsendableField(out, stored schema.Object) string {
 	return ""
 }
 
-// HoldsAPIKeys is false also for a custom plugin's own version of such a kind, if that has no field for the hash.
+// HoldsAPIKeys reports whether the kind stores API keys. It is false for a custom plugin's version of such a kind
+// that has no field for the hash.
 func (k *Kind) HoldsAPIKeys() bool { return k.KeyField != "" }
 
 // IsHashedKey reports whether a credential has its API key only as a hash.

@@ -80,6 +80,7 @@ type UniqueField struct {
 func (k *Kind) compile(byName map[string]*Kind) error {
 	for i := range k.Schema.Fields {
 		f := &k.Schema.Fields[i]
+		isList := f.Type == schema.Array || f.Type == schema.Set
 		switch {
 		case f.Type == schema.Foreign:
 			target := byName[f.Reference]
@@ -94,7 +95,7 @@ func (k *Kind) compile(byName map[string]*Kind) error {
 			target.Referrers = append(target.Referrers, r)
 		case f.Name == FieldTags:
 			k.Tagged = true
-		case (f.Name == CACertificates || f.Name == Certificates) && (f.Type == schema.Array || f.Type == schema.Set):
+		case isList && (f.Name == CACertificates || f.Name == Certificates):
 			k.addSoftField(byName[f.Name], f.Name)
 		}
 		if f.Unique && f.Name != k.PK {

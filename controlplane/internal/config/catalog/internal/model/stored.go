@@ -29,7 +29,7 @@ func (k *Kind) Put(tx store.WriteTx, o schema.Object) error {
 	return k.PutBody(tx, o, body)
 }
 
-// PutBody is put for an entity that is already encoded.
+// PutBody is Put for an entity that is already encoded.
 func (k *Kind) PutBody(tx store.WriteTx, o schema.Object, body []byte) error {
 	indexes, err := k.Indexes(o)
 	if err != nil {

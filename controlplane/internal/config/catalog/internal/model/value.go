@@ -45,7 +45,7 @@ func CanonicalID(id string) string {
 	return id
 }
 
-// KeyOfFields returns "" if none of the fields has a value.
+// KeyOfFields joins the names and values of the fields into a key. It returns "" if none of the fields has a value.
 func KeyOfFields(fields []string, o schema.Object) string {
 	var key []byte
 	for _, name := range fields {

@@ -216,7 +216,9 @@ func (v *View) Tagged(ctx context.Context, tag string, size int, offset string) 
 				}
 				tags, _ := o[model.FieldTags].([]any)
 				for _, t := range sortedTags(tags) {
-					if tag != "" && t != tag || k.Name == from[0] && id == from[1] && t <= from[2] {
+					isOtherTag := tag != "" && t != tag
+					isOnEarlierPage := k.Name == from[0] && id == from[1] && t <= from[2]
+					if isOtherTag || isOnEarlierPage {
 						continue
 					}
 					if len(page.Entities) == size {

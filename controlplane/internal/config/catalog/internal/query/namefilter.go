@@ -14,7 +14,9 @@ func nameFields(k *model.Kind) []string {
 	var out []string
 	for _, name := range []string{k.Schema.EndpointKey, "name"} {
 		f := k.Schema.Field(name)
-		if name != "" && f != nil && f.Type == schema.String && (len(out) == 0 || out[0] != name) {
+		isString := name != "" && f != nil && f.Type == schema.String
+		isDuplicate := len(out) > 0 && out[0] == name
+		if isString && !isDuplicate {
 			out = append(out, name)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// PluginSummary knows what no index says about the stored plugins. It reads them on first use, and then follows the
+// PluginSummary indexes the stored plugins in memory, by name and scope. It reads them on first use, and then follows the
 // change log. Like Store.ViewCached, it never waits for the network. It is safe for concurrent use.
 type PluginSummary struct {
 	Store store.Store
@@ -21,8 +21,8 @@ type PluginSummary struct {
 	// at is the position that the maps describe, or zero if they must be rebuilt.
 	at     store.Position
 	counts map[string]int // by name
-	// The enabled plugins are indexed only once a chain has been asked for, and until then both maps are nil. general
-	// holds the IDs of those without a consumer or group, and perConsumer the instance names of the others by their IDs.
+	// general holds the IDs of the enabled plugins without a consumer or group. perConsumer holds the instance names of
+	// the other enabled plugins, by ID. Both maps are nil until the first call of OfRoute.
 	general     map[pluginPlace][]string
 	perConsumer map[pluginPlace]map[pluginClass]map[string]string
 }
@@ -172,19 +172,21 @@ func (s *PluginSummary) add(id string, body []byte) {
 	}
 
 	o, at, class := classifyPlugin(body)
-	switch {
-	case o["enabled"] != true:
-	case class == pluginClass{}:
-		s.general[at] = append(s.general[at], strings.Clone(id))
-	default:
-		if s.perConsumer[at] == nil {
-			s.perConsumer[at] = map[pluginClass]map[string]string{}
-		}
-		if s.perConsumer[at][class] == nil {
-			s.perConsumer[at][class] = map[string]string{}
-		}
-		s.perConsumer[at][class][strings.Clone(id)] = schema.GetString(o, "instance_name")
+	if o["enabled"] != true {
+		return
 	}
+	if class == (pluginClass{}) {
+		s.general[at] = append(s.general[at], strings.Clone(id))
+		return
+	}
+
+	if s.perConsumer[at] == nil {
+		s.perConsumer[at] = map[pluginClass]map[string]string{}
+	}
+	if s.perConsumer[at][class] == nil {
+		s.perConsumer[at][class] = map[string]string{}
+	}
+	s.perConsumer[at][class][strings.Clone(id)] = schema.GetString(o, "instance_name")
 }
 
 func (s *PluginSummary) remove(id string, body []byte) {

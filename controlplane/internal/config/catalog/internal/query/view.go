@@ -82,11 +82,14 @@ func (v *View) Find(tx store.Tx, k *model.Kind, key Key, scope Scope) (schema.Ob
 		return nil, err
 	}
 	o, err := k.Load(tx, id)
-	if errors.Is(err, store.ErrNotFound) || err == nil && (v.IsExpired(k, o) || !k.InWorkspace(o, v.Workspace)) {
+	if errors.Is(err, store.ErrNotFound) {
 		return nil, reject.NotFound(key.ID, k.Schema.EndpointKey, key.Value)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if v.IsExpired(k, o) || !k.InWorkspace(o, v.Workspace) {
+		return nil, reject.NotFound(key.ID, k.Schema.EndpointKey, key.Value)
 	}
 	if scope.Field != "" && model.RefID(o, scope.Field) != scope.ParentID {
 		return nil, reject.NotFound(key.ID, k.Schema.EndpointKey, key.Value)
@@ -129,11 +132,11 @@ func (v *View) resolveKeyToID(tx store.Tx, k *model.Kind, key Key, scope Scope) 
 			return "", err
 		}
 		id, err := tx.Lookup(k.TupleIndex, tuple)
-		if err == nil || !errors.Is(err, store.ErrNotFound) || endpoint == "" {
-			if errors.Is(err, store.ErrNotFound) {
-				return "", reject.ErrNotFound
-			}
+		if !errors.Is(err, store.ErrNotFound) {
 			return id, err
+		}
+		if endpoint == "" {
+			return "", reject.ErrNotFound
 		}
 	}
 

@@ -123,8 +123,13 @@ func isExpensive(k *model.Kind, in schema.Object, op schema.Op, stored schema.Ob
 	if k.Schema.IsExpensive(in, op, stored) {
 		return true
 	}
-	return k.Name == model.Plugins &&
-		(stringBytes(in["config"]) >= largeConfigBytes || op == schema.Update && stringBytes(stored["config"]) >= largeConfigBytes)
+	if k.Name != model.Plugins {
+		return false
+	}
+	if stringBytes(in["config"]) >= largeConfigBytes {
+		return true
+	}
+	return op == schema.Update && stringBytes(stored["config"]) >= largeConfigBytes
 }
 
 // stringBytes returns the total length of the strings in a value.

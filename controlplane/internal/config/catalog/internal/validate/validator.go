@@ -41,7 +41,7 @@ func New(o Options) *Validator {
 	return &Validator{o: o, slots: make(chan struct{}, slots), previewSlots: make(chan struct{}, slots)}
 }
 
-// ForPreview returns a validator for whose expensive validations no write waits.
+// ForPreview returns a validator that uses a separate semaphore, so that writes never wait for a preview's expensive validations.
 func (v *Validator) ForPreview() *Validator {
 	preview := *v
 	preview.slots = v.previewSlots
@@ -114,7 +114,7 @@ func (v *Validator) Standalone(k *model.Kind, in schema.Object) error {
 	return v.checkLoadable(k, o)
 }
 
-// SettleKey gives out, the result of validating in, the form in which it is stored.
+// SettleKey converts the API key in out to its stored form, plain or hashed. out is the result of validating in.
 func (v *Validator) SettleKey(k *model.Kind, op schema.Op, in, out, stored schema.Object) error {
 	if !k.HoldsAPIKeys() {
 		return nil
