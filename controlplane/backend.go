@@ -13,7 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/memlimit"
 )
 
-// awaitDatabase waits up to limit for PostgreSQL, if the store is there, and logs what store_url asks for in vain.
+// awaitDatabase waits up to limit for PostgreSQL, if the store uses it. It logs the options of store_url that have no effect.
 func (c *ControlPlane) awaitDatabase(ctx context.Context, limit time.Duration) error {
 	if !state.Shared(c.s) {
 		return nil

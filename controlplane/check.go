@@ -51,7 +51,7 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 	databaseErr := c.checkDatabase(ctx)
 	return errors.Join(databaseErr, command.Rehearse(c.s.Without("store_url"), c.log, func(s *settings.Settings) error {
 		switch {
-		case databaseErr != nil, state.Stateless(c.s):
+		case databaseErr != nil, state.Stateless(c.s): // there is no store to copy
 		case c.s.UsesKongDatabase() && state.Require(ctx, c.s) != nil:
 			if err := c.rehearseKongCopy(ctx, s.Path("prefix")); err != nil {
 				return err
@@ -77,7 +77,10 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 			claimErr = c.rehearseClaim(ctx, plane.store)
 		}
 		plane.logCollisions(ctx)
-		return errors.Join(claimErr, plane.problems.LogConfiguration(ctx), inspect(plane), plane.Close())
+		problemsErr := plane.problems.LogConfiguration(ctx)
+		inspectErr := inspect(plane)
+		closeErr := plane.Close()
+		return errors.Join(claimErr, problemsErr, inspectErr, closeErr)
 	}))
 }
 

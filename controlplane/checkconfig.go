@@ -34,7 +34,7 @@ func (c *ControlPlane) storedEntities(kinds ...string) (entities []command.Store
 }
 
 // checkPlugins builds the stored plugin configs as a write does. Only a data plane can build the rest.
-// It reports the errors that counts selects.
+// It reports only the errors for which counts returns true.
 func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool) error {
 	stored, err := c.storedEntities("plugins")
 	if err != nil || len(stored) == 0 {

@@ -18,7 +18,7 @@ func (c *ControlPlane) logCollisions(ctx context.Context) {
 	}
 	path := func(r isolation.RouteRef) string {
 		workspace := cmp.Or(r.Workspace, access.DefaultWorkspace)
-		_, name, _ := c.catalog.Workspace(ctx, workspace) // the ID will do
+		_, name, _ := c.catalog.Workspace(ctx, workspace) // on an error, the ID is logged instead
 		return "/" + cmp.Or(name, workspace) + "/routes/" + cmp.Or(r.Name, r.ID)
 	}
 	total := len(report.Collisions)

@@ -115,7 +115,7 @@ type ControlPlane struct {
 	tls          *tlssource.Set
 	roots        *x509.CertPool                    // of lua_ssl_trusted_certificate at the start
 	identity     atomic.Pointer[tlsutil.Identity]  // of cluster_listen
-	directives   atomic.Pointer[settings.Settings] // those whose nginx directives apply; a reload replaces it
+	directives   atomic.Pointer[settings.Settings] // the source of the nginx directives; a reload replaces it
 	expiredNodes tlssource.Refusals
 	handshakes   handshake.Failures
 

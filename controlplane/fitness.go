@@ -50,7 +50,7 @@ func (c *ControlPlane) publishFitness(ctx context.Context) error {
 		c.rpc.SetServing(fit && !c.isStandby())
 		starting := errors.Is(reason, kubernetes.ErrNotRead)
 		switch {
-		case starting: // every stateless control plane begins so
+		case starting: // not logged: every stateless control plane is unfit at first
 		case wasFit && !fit:
 			c.log.Error("not fit to serve; data planes will look for another control plane", "reason", reason)
 		case fit && !wasFit:

@@ -104,8 +104,8 @@ var routingKinds = []string{
 	"services", "routes", "upstreams", "targets", "consumers", "plugins", "filter_chains", "certificates", "snis", "listeners", "route_backends",
 }
 
-// snapshotKinds returns the streamed kinds, and then those that the store has of plugins that are not enabled. The root
-// hash covers these too, so a node would refuse a snapshot without them.
+// snapshotKinds returns the streamed kinds, followed by the stored kinds of plugins that are not enabled. The root
+// hash covers the latter too, so a node would refuse a snapshot without them.
 func (c *ControlPlane) snapshotKinds() ([]string, error) {
 	kinds := c.catalog.StreamedKinds()
 	err := c.store.ViewCached(func(tx store.Tx) error {

@@ -65,8 +65,8 @@ func (p *InProcess) ReportProxy(metrics func() []byte, server func() map[string]
 func (p *InProcess) MergeMetrics(node []byte) []byte { return p.plane.admin.MergeMetrics(node) }
 
 // ReadyRevision returns the revision that the data plane must have applied before it reports ready. A
-// gateway waits for its Kubernetes controller. A DB-less one without that or a declarative file waits for
-// the first POST /config, as Kong does.
+// gateway with a Kubernetes controller waits for its first sync. A DB-less gateway with neither a controller
+// nor a declarative file waits for the first POST /config, as Kong does.
 func (p *InProcess) ReadyRevision() uint64 { return p.plane.readyRevision() }
 
 // awaitsFirstLoad implements hub.Options.AwaitsFirstLoad.

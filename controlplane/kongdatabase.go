@@ -41,7 +41,7 @@ func (c *ControlPlane) backUpKong(ctx context.Context, backup io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if record.Lineage() != "" { // Kong's tables lack its revocations; the empty store will count as lost
+	if record.Lineage() != "" { // Kong's tables lack the earlier store's revocations; the empty store will count as lost
 		log.Warn("Kong's configuration is not copied, because this control plane has used another store", "to_copy_it", "sluice migrate --replace")
 		return nil
 	}

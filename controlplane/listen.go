@@ -95,7 +95,8 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 			if l.TLS {
 				served = c.wrapTLS(served, group.server)
 			}
-			if path := strings.Trim(c.s.String("admin_gui_path"), "/"); group.server == settings.GUIServer && path != "" && l.Network != "unix" {
+			path := strings.Trim(c.s.String("admin_gui_path"), "/")
+			if group.server == settings.GUIServer && path != "" && l.Network != "unix" {
 				address += "/" + path
 			}
 			c.log.Info(group.name+" listening", "address", address)

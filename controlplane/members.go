@@ -53,7 +53,10 @@ func (m members) Revoke(ctx context.Context, id string) error {
 	id = m.nodes.StatedID(id) // a process with a duplicate node ID is revoked under the ID that it claims
 	known := m.Node(id)
 	registered := known != nil && known.ForgottenAt == 0
-	if _, err := uuid.Parse(id); err != nil || !registered && !m.nodes.Known(id) {
+	if _, err := uuid.Parse(id); err != nil {
+		return identity.ErrNotFound
+	}
+	if !registered && !m.nodes.Known(id) {
 		return identity.ErrNotFound
 	}
 	if err := m.Authority.Revoke(ctx, id); err != nil {
@@ -66,11 +69,9 @@ func (m members) Revoke(ctx context.Context, id string) error {
 // Forget implements clustering.Members.
 func (m members) Forget(ctx context.Context, id string) error {
 	known := m.Node(id)
-	revoked := false
-	if known != nil {
-		revoked = known.RevokedAt != 0
-	}
-	if m.nodes.Online(id) && !revoked && (known == nil || known.ForgottenAt != 0) {
+	revoked := known != nil && known.RevokedAt != 0
+	registered := known != nil && known.ForgottenAt == 0
+	if m.nodes.Online(id) && !revoked && !registered {
 		return clustering.ErrSharedCertificate
 	}
 	err := m.Authority.Forget(ctx, id)

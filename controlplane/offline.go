@@ -23,7 +23,9 @@ func (o Options) withCatalog(ctx context.Context, use func(*ControlPlane) error)
 	if err != nil {
 		c.failed = true
 	}
-	return errors.Join(err, c.Close(), state.RestoreOwner(c.s.Path("prefix")))
+	closeErr := c.Close()
+	ownerErr := state.RestoreOwner(c.s.Path("prefix"))
+	return errors.Join(err, closeErr, ownerErr)
 }
 
 // withEmptyCatalog is withCatalog on a temporary store.

@@ -11,15 +11,15 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// pluginCheck refuses the plugin configs that do not build. Releases up to 0.4.0 accepted any that had a vault
-// reference, so it tolerates the mistakes of that kind which the gateway started with. They must neither prevent
-// the start nor block a write of the whole configuration. Data planes hold those configs back.
+// pluginCheck refuses the plugin configs that do not build. Releases up to 0.4.0 accepted any config with a vault
+// reference, so an error in such a config is tolerated if the gateway started with it. These errors must neither
+// prevent the start nor block a write of the whole configuration. Data planes hold such configs back.
 type pluginCheck struct {
 	build func(schema.Object) error
 	// loadingFile is set while declarative_config is loaded.
 	loadingFile atomic.Bool
 
-	// stored holds the plugins with references until the first mistake needs them.
+	// stored holds the stored plugins that have vault references. They are built only once check meets such an error.
 	stored      [][]byte
 	checkStored sync.Once
 	// tolerated is a set of the results of mistakeOf.
@@ -60,7 +60,7 @@ func (p *pluginCheck) tolerateStored() {
 	p.stored = nil
 }
 
-// mistakeOf omits the plugin's ID, as a file may.
+// mistakeOf returns the key of an error in tolerated. It omits the plugin's ID, because a declarative file may have none.
 func mistakeOf(o schema.Object, err error) string {
 	return schema.GetString(o, "name") + ": " + err.Error()
 }

@@ -153,7 +153,9 @@ func (c *ControlPlane) reloadCertificates() error {
 	if err == nil {
 		c.directives.Store(s)
 	}
-	if err = errors.Join(err, c.tls.Reload()); err == nil {
+	reloadErr := c.tls.Reload()
+	err = errors.Join(err, reloadErr)
+	if err == nil {
 		c.log.Info("certificates reloaded")
 	}
 	return err
@@ -165,7 +167,8 @@ func (c *ControlPlane) checkAdminListeners() error {
 	admin := c.s.Server(settings.AdminServer)
 	denyAll := slices.ContainsFunc(admin.Access, func(r settings.AccessRule) bool { return r.All && r.Deny })
 	for _, l := range admin.Listeners {
-		protected := c.s.Bool("enforce_rbac") || l.TLS && admin.Clients.Mode == tls.RequireAndVerifyClientCert || denyAll
+		requiresMTLS := l.TLS && admin.Clients.Mode == tls.RequireAndVerifyClientCert
+		protected := c.s.Bool("enforce_rbac") || requiresMTLS || denyAll
 		if l.Network != "unix" && !isLoopback(l.IP) && !protected {
 			c.log.Warn(
 				"anyone who can reach the Admin API can change the configuration: set enforce_rbac, require client certificates (mTLS), or listen on 127.0.0.1",

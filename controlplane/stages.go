@@ -67,7 +67,7 @@ func (c *ControlPlane) openAccessLogs(context.Context) error {
 	return c.logs.OpenListeners("admin", "admin_gui", "status")
 }
 
-// loadConfiguration loads the startup file, if any. Later writes must suit the versions of the nodes.
+// loadConfiguration loads the startup file, if any. It then enables the check that the nodes' versions support a write.
 func (c *ControlPlane) loadConfiguration(ctx context.Context) (err error) {
 	if err := c.loadDeclarativeConfig(ctx, openStartupFile); err != nil {
 		return err

@@ -116,7 +116,7 @@ func (c *ControlPlane) checkElection() error {
 	if err := c.elector.Stale(); err != nil {
 		return fmt.Errorf("cannot read or renew kubernetes_lease: %w", err)
 	}
-	// This keeps a rollout or a drain from stopping that leader. If it stops anyway, the standby leads.
+	// An unfit standby keeps a rollout or a drain from stopping the leader. If the leader stops anyway, the standby takes over.
 	if object := c.kubernetes.NeedsLastValid(); object != "" && c.elector.LacksHandover() {
 		return fmt.Errorf("%s is invalid or missing, and the leader does not save last valid versions, so a takeover would refuse all requests", object)
 	}

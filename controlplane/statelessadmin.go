@@ -53,7 +53,7 @@ func (c *ControlPlane) forwardOnStandby(own http.Handler, token string) http.Han
 			Rewrite: func(p *httputil.ProxyRequest) {
 				p.Out.URL.Scheme = "http"
 				p.Out.URL.Host = leader
-				p.Out.URL.RawQuery = p.In.URL.RawQuery // the leader refuses what the proxy would drop
+				p.Out.URL.RawQuery = p.In.URL.RawQuery // ReverseProxy drops malformed parameters, which the leader must see to refuse them
 				p.Out.Header.Set(headerForwarded, c.hostname)
 				if token != "" && p.Out.Header.Get(tokenHeader) == "" {
 					p.Out.Header.Set(tokenHeader, token)
@@ -98,7 +98,7 @@ func (g scratchGuard) Load(ctx context.Context, info store.Info, fn func(store.B
 
 func refuseCommit[Tx any](r *audit.Request, info store.Info, write func(Tx) error) func(Tx) error {
 	ownWrite := r == nil || r.Method == ""
-	if ownWrite || info.DryRun || r.Path == rest.PathAuth { // a login is simply repeated
+	if ownWrite || info.DryRun || r.Path == rest.PathAuth { // after a takeover, an admin can simply log in again
 		return write
 	}
 	return func(tx Tx) error {

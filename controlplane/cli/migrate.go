@@ -95,10 +95,17 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 	}
 
 	fromDatabase := m.IsDatabase() && !m.Kubernetes
+	hasKongFlags := m.Output != "" || m.KongVersion != "" || len(m.SkipPlugins) > 0
+	hasKubernetesFlags := m.InPlace || m.RunLua || m.All
+	hasDatabaseFlags := m.Replace || m.MarkCopied || len(m.SkipTables) > 0
+	hasCopyFlags := m.Replace || m.DryRun || m.Workspace != "" || len(m.SkipPlugins) > 0 || len(m.SkipTables) > 0
+	hasHTTPFlags := m.CACert != "" || len(m.Header) > 0
+	fromFile := !m.IsURL() && !fromDatabase
+
 	switch {
 	case m.Kubernetes && m.IsURL():
 		return command.UsageError("migrate: --kubernetes takes a file or folder in --from; name a cluster with --kubeconfig")
-	case m.Kubernetes && (m.Output != "" || m.KongVersion != "" || len(m.SkipPlugins) > 0):
+	case m.Kubernetes && hasKongFlags:
 		return command.UsageError("migrate: --kubernetes cannot be used with --output, --kong-version or --skip-plugins")
 	case !m.Kubernetes && (m.Values != "" || m.TakeoverValues != ""):
 		return command.UsageError("migrate: --values and --takeover-values require --kubernetes")
@@ -108,7 +115,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		return command.UsageError("migrate: --from and -f take one source; put several files in a folder")
 	case m.GatewayClass != "" && !m.Kubernetes:
 		return command.UsageError("migrate: --gateway-class requires --kubernetes")
-	case (m.InPlace || m.RunLua || m.All) && !m.Kubernetes:
+	case hasKubernetesFlags && !m.Kubernetes:
 		return command.UsageError("migrate: --in-place, --run-lua and --all require --kubernetes")
 	case m.InPlace && m.GatewayClass != "":
 		return command.UsageError("migrate: --in-place cannot be used with --gateway-class, because each Gateway gets a Service of its own")
@@ -116,13 +123,13 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		return command.UsageError("migrate: --json requires --kubernetes")
 	case m.From == "" && !m.Kubernetes && !c.Settings.UsesKongDatabase():
 		return command.UsageError("migrate: --from is required: the URL of Kong's Admin API or database, or a declarative file")
-	case !fromDatabase && (m.Replace || m.MarkCopied || len(m.SkipTables) > 0):
+	case !fromDatabase && hasDatabaseFlags:
 		return command.UsageError("migrate: --replace, --mark-copied and --skip-tables require Kong's database as the source")
-	case fromDatabase && (m.CACert != "" || len(m.Header) > 0 || m.KongVersion != ""):
+	case fromDatabase && (hasHTTPFlags || m.KongVersion != ""):
 		return command.UsageError("migrate: --header, --ca-cert and --kong-version cannot be used with a database; its URL takes sslrootcert")
-	case m.MarkCopied && (m.Replace || m.DryRun || m.Workspace != "" || len(m.SkipPlugins)+len(m.SkipTables) > 0):
+	case m.MarkCopied && hasCopyFlags:
 		return command.UsageError("migrate: --mark-copied takes no other flag than --from")
-	case !m.IsURL() && !fromDatabase && (m.Workspace != "" || m.CACert != "" || len(m.Header) > 0):
+	case fromFile && (hasHTTPFlags || m.Workspace != ""):
 		return command.UsageError("migrate: --workspace, --header and --ca-cert require a URL in --from")
 	case m.Output != "" && len(m.SkipPlugins) > 0:
 		return command.UsageError("migrate: --output writes the configuration unchanged and cannot be used with --skip-plugins")

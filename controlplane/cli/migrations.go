@@ -10,7 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/command"
 )
 
-// exitNeedsBootstrap is the exit code of Kong's "migrations list" on an empty database. Scripts seed on it.
+// exitNeedsBootstrap is the exit code of Kong's "migrations list" on an empty database.
+// Scripts test for it to decide whether to seed the database.
 const exitNeedsBootstrap = 3
 
 func (o Options) migrationsCommand() command.Command {

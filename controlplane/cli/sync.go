@@ -143,7 +143,7 @@ func runApply(ctx context.Context, c *command.Invocation, client *local.Client) 
 		return a.Run(ctx)
 	}
 
-	if a.Answers == nil { // a question cannot be canceled, so there a signal must end the process
+	if a.Answers == nil { // a prompt cannot be canceled, so signals are caught only with --yes
 		var stop func()
 		ctx, stop = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()

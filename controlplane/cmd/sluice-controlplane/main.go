@@ -1,5 +1,5 @@
-// Command sluice-controlplane keeps the configuration, serves the Admin API and streams
-// to data planes what they are to do.
+// Command sluice-controlplane stores the configuration, serves the Admin API and streams
+// the configuration to data planes.
 package main
 
 import (

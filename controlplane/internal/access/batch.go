@@ -13,10 +13,12 @@ func (p *Principal) MayBatch(u Attributes) bool {
 	u.Workspace = cmp.Or(workspace, DefaultWorkspace)
 	writes := false
 	for i := range p.Rules {
-		switch r := &p.Rules[i]; {
+		r := &p.Rules[i]
+		inWorkspace := workspace == "" || r.Workspace == Any || r.Workspace == workspace
+		switch {
 		case r.Negative && r.Endpoint != Any && r.matches(&u):
 			return false
-		case !r.Negative && (workspace == "" || r.Workspace == Any || r.Workspace == workspace):
+		case !r.Negative && inWorkspace:
 			writes = writes || slices.ContainsFunc(r.Actions, func(a Action) bool { return a != Read })
 		}
 	}

@@ -76,23 +76,23 @@ func (d *Directory) authenticate(view func(func(store.Tx) error) error, token st
 	}
 
 	for _, t := range tokens {
-		switch {
-		case !t.hasDigest(tokenDigest(token)):
-		case t.Expired(d.now()):
-			return t.Principal(), ErrExpired
-		default:
-			return t.Principal(), nil
+		if !t.hasDigest(tokenDigest(token)) {
+			continue
 		}
+		if t.Expired(d.now()) {
+			return t.Principal(), ErrExpired
+		}
+		return t.Principal(), nil
 	}
 
 	for u, p := range users {
-		switch {
-		case !d.verifier.verify(u.TokenHash, token):
-		case !u.Enabled, !u.mayUseToken():
-			return p, ErrDisabled
-		default:
-			return p, nil
+		if !d.verifier.verify(u.TokenHash, token) {
+			continue
 		}
+		if !u.Enabled || !u.mayUseToken() {
+			return p, ErrDisabled
+		}
+		return p, nil
 	}
 	return nil, ErrUnknown
 }
@@ -105,8 +105,11 @@ func (d *Directory) update(ctx context.Context, summary string, fn func(store.Wr
 		if err != nil {
 			return err
 		}
-		if err := fn(tx); err != nil || !had || GrantOf(ctx) == nil {
+		if err := fn(tx); err != nil {
 			return err
+		}
+		if !had || GrantOf(ctx) == nil {
+			return nil
 		}
 		if has, err := d.hasAdmin(tx); has || err != nil {
 			return err

@@ -79,10 +79,10 @@ func (p *Principal) Authorize(u Attributes) *Grant {
 
 	// The caller is confined to this workspace unless it could make the same request in every
 	// workspace.
-	g.Confined = !p.allowedByRules(&u, func(r *Rule) bool { return r.Workspace == Any && (g.Masked || !r.masked) }) ||
-		slices.ContainsFunc(p.Rules, func(r Rule) bool {
-			return r.Workspace != Any && r.Workspace != u.Workspace && r.restrictsBulkAction(u.Action)
-		})
+	allowedEverywhere := p.allowedByRules(&u, func(r *Rule) bool { return r.Workspace == Any && (g.Masked || !r.masked) })
+	g.Confined = !allowedEverywhere || slices.ContainsFunc(p.Rules, func(r Rule) bool {
+		return r.Workspace != Any && r.Workspace != u.Workspace && r.restrictsBulkAction(u.Action)
+	})
 	return g
 }
 
@@ -93,7 +93,8 @@ func (r *Rule) restrictsBulkAction(a Action) bool {
 }
 
 // IsDeniedWorkspace reports whether a negative rule of the workspace with one of the names forbids an action on
-// the workspace itself. Any endpoint's rule forbids a deletion, which deletes what all endpoints serve.
+// the workspace itself. A rule for any one endpoint forbids deleting the workspace, because that deletes
+// the data of all its endpoints.
 func (p *Principal) IsDeniedWorkspace(a Action, names ...string) bool {
 	return slices.ContainsFunc(p.Rules, func(r Rule) bool {
 		applies := r.Negative && slices.Contains(names, r.Workspace) && slices.Contains(r.Actions, a)
@@ -116,7 +117,10 @@ func (p *Principal) allowedByRules(u *Attributes, include func(*Rule) bool) bool
 func (p *Principal) decidingRule(u *Attributes, include func(*Rule) bool) (best *Rule) {
 	for i := range p.Rules {
 		r := &p.Rules[i]
-		if include(r) && r.matches(u) && (best == nil || r.precedence() > best.precedence()) {
+		if !include(r) || !r.matches(u) {
+			continue
+		}
+		if best == nil || r.precedence() > best.precedence() {
 			best = r
 		}
 	}

@@ -43,7 +43,9 @@ func (role *RBACRole) pin(rule Rule, collection, name, id string) {
 	parts := rule.segments()
 	for i := 1; i < len(parts); i++ {
 		// A nested collection can be in the singular, as in /consumers/alice/key-auth.
-		inCollection := parts[i-1] == collection || parts[i-1]+"s" == collection || i == 1 && parts[0] == Any
+		namesCollection := parts[i-1] == collection || parts[i-1]+"s" == collection
+		anyCollection := i == 1 && parts[0] == Any
+		inCollection := namesCollection || anyCollection
 		if !inCollection || parts[i] != name {
 			continue
 		}

@@ -30,7 +30,7 @@ type Rule struct {
 
 // gatewayRoots are the first segments of gateway-wide endpoints. A rule of the default workspace grants
 // access to one only by naming it explicitly.
-// A new root widens the stored rules that name it, so those of plugins are listed too.
+// Adding a root widens the stored rules that name it, so the roots of plugins' endpoints are listed here too.
 var gatewayRoots = []string{
 	"admin-tokens", "audit", "ca_certificates", "cache", "clustering", "config", "debug", "history", "listeners", "rollouts", "workspaces",
 	"acme", "acme_storage", "jwt-signer", "sessions",
@@ -80,7 +80,8 @@ func (r *Rule) hidesEntities() bool {
 }
 
 func (u *Attributes) isGatewayWide() bool {
-	return u.Area != Entities && u.Area != RBAC && (u.Area != Information || u.Action != Read)
+	readsInformation := u.Area == Information && u.Action == Read
+	return u.Area != Entities && u.Area != RBAC && !readsInformation
 }
 
 // servesAllWorkspaces reports whether the endpoint may show or change what belongs to any workspace.
@@ -118,7 +119,7 @@ func (u *Attributes) keyIndex() int {
 // ChildKeyIndex is the index in Path of the segment that ChildAliases apply to.
 const ChildKeyIndex = 3
 
-// hasAlias reports whether a name is an alias of the segment at an index of Path, or an API key whose hash is.
+// hasAlias reports whether name is an alias of the segment at an index of Path. An API key also matches by its hash.
 func (u *Attributes) hasAlias(index int, name string) bool {
 	switch index {
 	case u.keyIndex():
@@ -132,7 +133,7 @@ func (u *Attributes) hasAlias(index int, name string) bool {
 // Aliases are the other names of an entity in a path, such as its id. Negative rules match them.
 type Aliases struct {
 	Names []string
-	// HashKey is that of the entity's definition, or nil.
+	// HashKey hashes an API key as the entity's definition does. It may be nil.
 	HashKey func(key string) string
 }
 
@@ -192,18 +193,30 @@ func (r *Rule) precedence() (n int) {
 
 // includes reports whether r matches every request that other matches. It does not compare actions.
 func (r *Rule) includes(other *Rule) bool {
-	switch {
-	case r.masked && !other.masked:
-		return false
-	case r.Workspace != Any && (r.Workspace != other.Workspace || other.isGatewayEndpointRule() && !r.isGatewayEndpointRule()):
+	if r.masked && !other.masked {
 		return false
 	}
+	if r.Workspace != Any {
+		if r.Workspace != other.Workspace {
+			return false
+		}
+		if other.isGatewayEndpointRule() && !r.isGatewayEndpointRule() {
+			return false
+		}
+	}
+
 	needed := other.areaSet()
 	if other.Workspace != Any && !other.isGatewayEndpointRule() {
 		needed &= workspaceOnlyAreas
 	}
-	return needed&^r.areaSet() == 0 && (r.Endpoint == Any || other.Endpoint != Any &&
-		slices.EqualFunc(r.segments(), other.segments(), func(a, b string) bool { return a == Any || a == b }))
+	if needed&^r.areaSet() != 0 {
+		return false
+	}
+
+	if r.Endpoint == Any {
+		return true
+	}
+	return other.Endpoint != Any && slices.EqualFunc(r.segments(), other.segments(), func(a, b string) bool { return a == Any || a == b })
 }
 
 // mayOverlap reports whether other, with action a, could grant something that the negative rule r denies.

@@ -88,7 +88,6 @@ func (s *Sessions) Authenticate(ctx context.Context, token string, now time.Time
 	if errors.Is(err, ErrNotFound) {
 		return nil, ErrNoToken
 	}
-
 	if err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ type Throttle struct {
 	now func() time.Time
 
 	mu        sync.Mutex
-	addresses map[netip.Addr]*list.Element // values are *failures
+	addresses map[netip.Addr]*list.Element // values are *addressFailures
 	recent    *list.List                   // most recent failure first
 }
 

@@ -131,8 +131,8 @@ func WorkspaceDependents(tx store.Tx, id, name string) (found []string, _ error)
 	return found, errors.Join(usersErr, rolesErr, groupsErr, tokensErr)
 }
 
-// deleteUsersAndRoles deletes those of a workspace. A role with negative rules stays with its admins and groups,
-// and has no effect unless the workspace returns. moveRules removes its other rules.
+// deleteUsersAndRoles deletes the users and roles of a workspace. A role with negative rules stays assigned to its
+// admins and groups, and has no effect unless the workspace returns. moveRules removes that role's other rules.
 func deleteUsersAndRoles(tx store.WriteTx, workspaceID string) error {
 	users, err := scanIndex[Record](tx, KindUsers, workspaceIndex, workspaceID)
 	for _, user := range users {
@@ -206,11 +206,11 @@ func (r *Rule) afterChanges(changes []WorkspaceChange) []Rule {
 	var returned []string
 	for _, c := range changes {
 		switch {
-		case c.Before == c.After:
+		case c.Before == c.After: // the name is unchanged
 		case c.Before == "" && slices.Contains(r.DeletedWorkspaces, c.ID):
 			returned = append(returned, c.After)
 			moved.DeletedWorkspaces = setMember(slices.Clone(moved.DeletedWorkspaces), c.ID, false)
-		case c.Before != r.Workspace:
+		case c.Before != r.Workspace: // the change is to another workspace
 		case c.After != "":
 			moved.setWorkspace(c.After)
 		case r.Negative:

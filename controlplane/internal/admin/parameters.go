@@ -56,5 +56,6 @@ func (a *API) queryParametersForWrite(method, pattern string) []string {
 func (a *API) isTransactional(pattern string) bool {
 	_, generated := a.entities.Paths[pattern]
 	_, isMembership := a.entities.Memberships[pattern]
-	return a.o.Batches != nil && !a.pluginPaths[pattern] && (generated || isMembership || pattern == entities.PathGroupOverride)
+	writesEntities := generated || isMembership || pattern == entities.PathGroupOverride
+	return a.o.Batches != nil && !a.pluginPaths[pattern] && writesEntities
 }

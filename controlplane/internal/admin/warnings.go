@@ -19,13 +19,14 @@ func reportSideEffects(handle rest.Handler) rest.Handler {
 		more := 0
 		c.Ctx = catalog.ForClient(c.Ctx, func(line string) {
 			line = rest.HeaderSafe(line)
-			switch {
-			case slices.Contains(lines, line):
-			case len(lines) == maxSideEffects:
-				more++
-			default:
-				lines = append(lines, line)
+			if slices.Contains(lines, line) {
+				return
 			}
+			if len(lines) == maxSideEffects {
+				more++
+				return
+			}
+			lines = append(lines, line)
 		})
 
 		out, err := handle(c)

@@ -144,7 +144,8 @@ func RequestFrom(ctx context.Context) *Request {
 // RecordRequest queues the entry of a completed request. reason is why it was denied, or "".
 func (l *Log) RecordRequest(r *Request, status int, reason string) {
 	denied := status == 401 || status == 403 || status == 429
-	if !denied && r.Changed() == 0 && (slices.Contains(l.o.IgnoreMethods, r.Method) || matchesAnyPath(l.o.IgnorePaths, r.Path)) {
+	mustRecord := denied || r.Changed() != 0
+	if !mustRecord && (slices.Contains(l.o.IgnoreMethods, r.Method) || matchesAnyPath(l.o.IgnorePaths, r.Path)) {
 		return
 	}
 	select {
@@ -177,16 +178,20 @@ func (l *Log) Run(ctx context.Context) error {
 		}
 	}
 
-	warn("failed to prune old audit entries", l.Prune(ctx))
+	err := l.Prune(ctx)
+	warn("failed to prune old audit entries", err)
 	for {
 		select {
 		case <-ctx.Done():
-			warn("audit entries were lost", l.Flush(context.WithoutCancel(ctx)))
+			err = l.Flush(context.WithoutCancel(ctx))
+			warn("audit entries were lost", err)
 			return nil
 		case <-flush.C:
-			warn("failed to write audit entries; will retry", l.Flush(ctx))
+			err = l.Flush(ctx)
+			warn("failed to write audit entries; will retry", err)
 		case <-prune.C:
-			warn("failed to prune old audit entries", l.Prune(ctx))
+			err = l.Prune(ctx)
+			warn("failed to prune old audit entries", err)
 		}
 	}
 }
@@ -202,7 +207,8 @@ func (l *Log) Flush(ctx context.Context) error {
 		}
 
 		if len(l.unwritten) < flushBatch && l.dropped.Load() > 0 {
-			l.unwritten = append(l.unwritten, l.droppedRecord(l.dropped.Swap(0)))
+			dropped := l.dropped.Swap(0)
+			l.unwritten = append(l.unwritten, l.droppedRecord(dropped))
 		}
 
 		if len(l.unwritten) == 0 {

@@ -28,8 +28,10 @@ func PathMasker(kinds *entity.Kinds) func(path string) string {
 		for i := 1; i < len(parts); i++ {
 			// Kong's cache keys contain credentials, as in /cache/keyauth_credentials:KEY.
 			cacheKey := parts[i-1] == "cache" && strings.Contains(parts[i], ":")
+			startsSecret := cacheKey || keyed[strings.ToLower(parts[i-1])]
+			trailingSlash := parts[i] == "" && i == len(parts)-1
 			// A key can contain slashes, so the whole rest is masked.
-			if (cacheKey || keyed[strings.ToLower(parts[i-1])]) && (parts[i] != "" || i < len(parts)-1) {
+			if startsSecret && !trailingSlash {
 				parts = append(parts[:i], Masked)
 			}
 		}

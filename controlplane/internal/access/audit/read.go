@@ -53,7 +53,8 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 	}
 
 	start := q.Offset
-	if start != "" && (len(start) != len(timeKey(time.Time{}))+9 || strings.Trim(start, "0123456789abcdef-") != "") {
+	keyLength := len(timeKey(time.Time{})) + 9 // a dash and 8 digits of a serial number follow the time
+	if start != "" && (len(start) != keyLength || strings.Trim(start, "0123456789abcdef-") != "") {
 		return page, ErrOffset
 	}
 	if !q.Before.IsZero() && start == "" {
@@ -160,7 +161,8 @@ func (l *Log) renderObjectEntry(id string, body []byte) (schema.Object, error) {
 	}, nil
 }
 
-// SampleEntries returns an entry of Requests and one of Objects that have all members, with their types where they are never null.
+// SampleEntries returns a sample entry of Requests and one of Objects. Each has all members, and a member that is
+// never null has a value of its type.
 func SampleEntries() (request, object schema.Object) {
 	l := &Log{o: Options{Now: time.Now}, maskPath: func(path string) string { return path }}
 	request, _ = l.renderRequestEntry("", []byte("{}")) // the JSON is valid

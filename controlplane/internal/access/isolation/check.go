@@ -85,7 +85,7 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 	var workspaces []access.WorkspaceChange
 	for _, c := range t.changes {
 		switch {
-		case bytes.Equal(c.before, c.after):
+		case bytes.Equal(c.before, c.after): // no net change
 		case c.kind == kindWorkspaces:
 			var names access.WorkspaceChange
 			names, err = t.checkWorkspaceChange(c)
@@ -171,7 +171,7 @@ func (t *tracker) newConfinement() (*confinement, error) {
 func (in *confinement) check(ctx context.Context, c *change) error {
 	def := in.kinds.ByKind(c.kind)
 	if def == nil && c.after == nil && schema.GetString(schema.Peek(c.before, schema.WorkspaceID), schema.WorkspaceID) == in.workspace {
-		return nil // an entity of a plugin that is not installed goes with the one that it depends on
+		return nil // an entity of a plugin that is not installed is deleted with the entity that it depends on
 	}
 	if def == nil || !def.Schema.Workspaceable {
 		if use := &in.grant.Attributes; def != nil && use.Area == access.Configuration && slices.Index(use.Path, def.Schema.Collection()) == 0 {

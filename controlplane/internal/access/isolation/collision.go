@@ -89,7 +89,10 @@ func (in *confinement) checkSNI(c *change) error {
 	name := hostPatterns([]string{after.Name})
 	taken := false
 	if err := eachExisting(in.tracker, entity.SNIs.Kind(), func(other *entityIdentity) {
-		taken = taken || other.Workspace != in.workspace && other.Name != "*" && conditionsOverlap(name, hostPatterns([]string{other.Name}), hostsOverlap)
+		if taken || other.Workspace == in.workspace || other.Name == "*" {
+			return
+		}
+		taken = conditionsOverlap(name, hostPatterns([]string{other.Name}), hostsOverlap)
 	}); err != nil {
 		return err
 	}

@@ -76,12 +76,12 @@ func (s *guardedStore) Load(ctx context.Context, info store.Info, fn func(store.
 	})
 }
 
-// WorkspaceDependents gives the catalog access.WorkspaceDependents.
+// WorkspaceDependents exposes access.WorkspaceDependents to the catalog.
 func (*guardedStore) WorkspaceDependents(tx store.Tx, id, name string) ([]string, error) {
 	return access.WorkspaceDependents(tx, id, name)
 }
 
-// PinDenials gives the catalog access.PinDenials.
+// PinDenials exposes access.PinDenials to the catalog.
 func (*guardedStore) PinDenials(tx store.WriteTx, workspace, collection, name, id string) error {
 	return access.PinDenials(tx, workspace, collection, name, id)
 }

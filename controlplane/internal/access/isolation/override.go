@@ -72,7 +72,7 @@ func (w *Workspace) movesAhead(p *member, ordered []*member) map[reordering]bool
 		}
 	}
 
-	for count := -1; count < len(moved); {
+	for count := -1; count < len(moved); { // repeat until a pass moves no further plugin
 		count = len(moved)
 		for _, q := range ordered {
 			if slices.ContainsFunc(q.before, isEarly) {

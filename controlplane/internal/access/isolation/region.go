@@ -39,8 +39,8 @@ type matchSet struct {
 	regex, wholeSegments bool
 }
 
-// matchSets returns none for a route with listeners. Only an operator can attach routes to those, so it
-// shares no requests with a tenant's route.
+// matchSets returns the route's match sets, or none for a route with listeners. Only an operator can attach
+// routes to listeners, so such a route shares no requests with a tenant's route.
 func (r *route) matchSets() (out []matchSet) {
 	if len(r.Listeners) > 0 {
 		return nil
@@ -117,10 +117,16 @@ func (r *matchSet) overlaps(o *matchSet) bool {
 	if r.isStream() && !both("udp") && !both("tcp", "tls", "tls_passthrough") {
 		return false
 	}
+	if !conditionsOverlap(r.hosts, o.hosts, hostsOverlap) {
+		return false
+	}
+
 	// Without TLS the router ignores snis.
 	plaintext := o.usesProtocol("http", "grpc", "ws", "tcp", "udp")
-	return conditionsOverlap(r.hosts, o.hosts, hostsOverlap) && (plaintext || conditionsOverlap(r.snis, o.snis, hostsOverlap)) &&
-		conditionsOverlap(r.Methods, o.Methods, strings.EqualFold) &&
+	if !plaintext && !conditionsOverlap(r.snis, o.snis, hostsOverlap) {
+		return false
+	}
+	return conditionsOverlap(r.Methods, o.Methods, strings.EqualFold) &&
 		conditionsOverlap(r.Sources, o.Sources, endpointsOverlap) && conditionsOverlap(r.Destinations, o.Destinations, endpointsOverlap)
 }
 
@@ -178,7 +184,10 @@ func (r *matchSet) outranks(o *matchSet) bool {
 	case r.hasWildcardHost() || o.hasWildcardHost():
 		return !r.hasWildcardHost()
 	}
-	return len(r.Headers) == len(o.Headers) && !o.regex && (r.regex || len(r.prefix) > len(o.prefix))
+	if len(r.Headers) != len(o.Headers) || o.regex {
+		return false
+	}
+	return r.regex || len(r.prefix) > len(o.prefix)
 }
 
 // contains reports whether r is certain to match every request of o. A whole-segment path contains nothing:
@@ -205,7 +214,9 @@ func hostsOverlap(a, b string) bool {
 	bStart, bEnd, bWild := strings.Cut(b, "*")
 	switch {
 	case aWild && bWild:
-		return (strings.HasPrefix(aStart, bStart) || strings.HasPrefix(bStart, aStart)) && (strings.HasSuffix(aEnd, bEnd) || strings.HasSuffix(bEnd, aEnd))
+		startsOverlap := strings.HasPrefix(aStart, bStart) || strings.HasPrefix(bStart, aStart)
+		endsOverlap := strings.HasSuffix(aEnd, bEnd) || strings.HasSuffix(bEnd, aEnd)
+		return startsOverlap && endsOverlap
 	case aWild:
 		return strings.HasPrefix(b, aStart) && strings.HasSuffix(b, aEnd)
 	case bWild:
@@ -216,7 +227,9 @@ func hostsOverlap(a, b string) bool {
 
 func endpointsOverlap(a, b entity.Endpoint) bool {
 	x, y := parseNetwork(a.IP), parseNetwork(b.IP)
-	return (a.Port == 0 || b.Port == 0 || a.Port == b.Port) && (!x.IsValid() || !y.IsValid() || x.Overlaps(y))
+	portsOverlap := a.Port == 0 || b.Port == 0 || a.Port == b.Port
+	networksOverlap := !x.IsValid() || !y.IsValid() || x.Overlaps(y)
+	return portsOverlap && networksOverlap
 }
 
 // parseNetwork parses an IP address or CIDR range. For "" and for IPv4-mapped addresses it returns an

@@ -83,7 +83,8 @@ func (w *Workspace) risks() risks {
 
 // Threats names the entities that weaken an operator's plugin, in no order and with repeats.
 type Threats struct {
-	// Exposing get or can reveal its secret. Overriding run in its place or ahead of it.
+	// Exposing lists the entities that receive or can reveal the plugin's secret. Overriding lists those that run
+	// in the plugin's place or ahead of it.
 	Exposing, Overriding []string
 }
 

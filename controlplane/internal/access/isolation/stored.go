@@ -27,7 +27,8 @@ type RouteRef struct{ ID, Name, Workspace string }
 // Collision is a stored route that could take requests from a route of another workspace.
 type Collision struct{ Route, TakesFrom RouteRef }
 
-// Report lists collisions. It has each affected route at least once on its side, but not every pair.
+// Report lists collisions, but not every pair. A route that takes requests appears at least once as Route, and a
+// route that loses requests at least once as TakesFrom.
 type Report struct {
 	Collisions []Collision
 	// Incomplete means that the search stopped at its limit.
@@ -49,7 +50,7 @@ type storedRoute struct {
 	route
 	ID, Name string
 	Tags     []string
-	// takes and loses record on which sides the report has the route.
+	// takes and loses are set once the report lists the route as Route and as TakesFrom, respectively.
 	takes, loses bool
 }
 

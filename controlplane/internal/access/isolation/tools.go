@@ -68,7 +68,7 @@ func (s *exposureSearch) followCalls(caller *member) {
 	}
 }
 
-// calledPrefixes returns texts with one of which the path of each of a plugin's calls starts.
+// calledPrefixes returns the path prefixes of a plugin's calls. The path of every call starts with one of them.
 func (s *exposureSearch) calledPrefixes(caller *member) (prefixes []string) {
 	if !strings.HasPrefix(schema.GetString(caller.fields, "config.mode"), "conversion-") {
 		return []string{""} // its config does not list them
@@ -104,7 +104,7 @@ func (s *exposureSearch) calledPrefixes(caller *member) (prefixes []string) {
 	return prefixes
 }
 
-// pathPrefixes returns texts with one of which each path that a route matches starts.
+// pathPrefixes returns the path prefixes of a route. Every path that the route matches starts with one of them.
 func pathPrefixes(m *member) (prefixes []string) {
 	r := route{Paths: stringsAt(m.fields, "paths"), Protocols: stringsAt(m.fields, "protocols"), Expression: schema.GetString(m.fields, "expression")}
 	for _, set := range r.matchSets() {

@@ -140,7 +140,8 @@ func (w *Workspace) read(tx store.Tx, kind string, overlay []store.Change) error
 	return nil
 }
 
-// storedIDs uses the catalog's index by workspace. That omits the default one, which therefore gets all IDs.
+// storedIDs lists the IDs of a kind from the catalog's index by workspace. The index omits the default workspace,
+// so for that workspace storedIDs returns all IDs.
 func (w *Workspace) storedIDs(tx store.Tx, kind string) (ids []string, err error) {
 	add := func(id string) bool {
 		ids = append(ids, strings.Clone(id))

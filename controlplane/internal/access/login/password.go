@@ -56,7 +56,7 @@ func (s *Service) HasSession(r *http.Request, id string) bool {
 	return err == nil && p.ID == id
 }
 
-// ReplaceSession starts a session for an admin whose own request has ended theirs by changing the password.
+// ReplaceSession starts a new session for an admin whose request has changed the password, and so ended the old session.
 func (s *Service) ReplaceSession(w http.ResponseWriter, r *http.Request, u *access.User) error {
 	s.rememberBrowser(w, r, u)
 	return s.startSession(w, r, u)

@@ -81,5 +81,6 @@ func setGroupRole(c *rbacCall) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	g.SetRole(role, c.Request.Method == http.MethodPost)
-	return c.respond(renderGroupRole(g, role)), c.realm.SaveGroup(g)
+	err = c.realm.SaveGroup(g)
+	return c.respond(renderGroupRole(g, role)), err
 }

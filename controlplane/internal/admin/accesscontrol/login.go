@@ -76,7 +76,8 @@ func (a *api) logIn(c *rest.Call) (rest.Response, error) {
 	if err := c.CheckCSRF(); err != nil {
 		return rest.Response{}, err
 	}
-	return a.loginResponse(c, a.o.Logins.WithPassword(c.Writer, c.Request))
+	err := a.o.Logins.WithPassword(c.Writer, c.Request)
+	return a.loginResponse(c, err)
 }
 
 func (a *api) logInWithProvider(c *rest.Call) (rest.Response, error) {
@@ -95,7 +96,8 @@ func (a *api) logOut(c *rest.Call) (rest.Response, error) {
 	if err := c.CheckCSRF(); err != nil {
 		return rest.Response{}, err
 	}
-	return a.loginResponse(c, a.o.Logins.LogOut(c.Writer, c.Request))
+	err := a.o.Logins.LogOut(c.Writer, c.Request)
+	return a.loginResponse(c, err)
 }
 
 func (a *api) register(c *rest.Call) (rest.Response, error) {

@@ -84,7 +84,8 @@ func (a *api) runInRealm(
 	if action == access.Read {
 		err = a.o.Tokens.View(c.Ctx, workspace, run)
 	} else {
-		err = a.o.Tokens.Update(c.Ctx, workspace, string(action)+" RBAC "+rest.SplitPath(strings.TrimPrefix(c.Pattern, "/rbac"))[0], run)
+		collection := rest.SplitPath(strings.TrimPrefix(c.Pattern, "/rbac"))[0]
+		err = a.o.Tokens.Update(c.Ctx, workspace, string(action)+" RBAC "+collection, run)
 	}
 	return out, accessError(err, in)
 }
@@ -270,10 +271,11 @@ func listPage[T any](c *rbacCall, all func() ([]T, error), show func(T) schema.O
 
 	var p catalog.Page
 	id := func(row schema.Object) string { return fmt.Sprint(row["id"]) }
+	name := func(row schema.Object) string { return fmt.Sprint(cmp.Or(row["name"], row["username"])) }
+	search := strings.ToLower(query.Get(rest.ParamNameContains))
 	for _, v := range list {
 		row := show(v)
-		if id(row) > offset &&
-			strings.Contains(strings.ToLower(fmt.Sprint(cmp.Or(row["name"], row["username"]))), strings.ToLower(query.Get(rest.ParamNameContains))) {
+		if id(row) > offset && strings.Contains(strings.ToLower(name(row)), search) {
 			p.Entities = append(p.Entities, row)
 		}
 	}

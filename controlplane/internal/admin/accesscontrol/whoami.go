@@ -38,12 +38,13 @@ func (a *api) handleWhoami(c *rest.Call) (rest.Response, error) {
 			body["user"] = schema.Object{"admin": p.Account != nil, "workspaces": p.Workspaces(), "weak_token": c.HasWeakToken()}
 		}
 
-		if read := p.Authorize(access.Attributes{
+		read := p.Authorize(access.Attributes{
 			Area:      access.Entities,
 			Action:    access.Read,
 			Workspace: c.WorkspaceName,
 			Path:      []string{"plugins"},
-		}); read != nil && read.Masked {
+		})
+		if read != nil && read.Masked {
 			body["masked"] = true
 		}
 	}

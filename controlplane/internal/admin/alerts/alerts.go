@@ -135,7 +135,10 @@ func (n *Notifier) runRound(ctx context.Context, round problems.Round) {
 		n.failures = 0
 		return
 	}
-	if now.Add(slack).Before(n.retryAt) || !n.post(ctx, changes) {
+	if now.Add(slack).Before(n.retryAt) {
+		return
+	}
+	if accepted := n.post(ctx, changes); !accepted {
 		return
 	}
 
@@ -154,14 +157,14 @@ func (n *Notifier) track(now time.Time, faults []problems.Fault, leading bool) {
 		case f.IsStoreOutage():
 			f.Hold += time.Duration(n.o.Cluster.Rank()) * deputyDelay
 			own = append(own, f)
-		case f.Entity.ID != dependencyKind+" "+dependencyName: // the receiver's own outage is over when it can hear of it
+		case f.Entity.ID != dependencyKind+" "+dependencyName: // the receiver's own outage is over by the time an alert can reach it
 			shared = append(shared, f)
 		}
 	}
 
 	n.own.observe(now, own)
 	if len(own) > 0 && !leading {
-		n.shared = &tracker{} // without the store, it sees only its own data planes
+		n.shared = &tracker{} // without the store, a follower sees only its own data planes
 		return
 	}
 	n.shared.observe(now, shared)

@@ -35,9 +35,9 @@ type record struct {
 	// Harm and Hang are the fault's, as last posted. Earlier releases stored neither.
 	Harm int  `json:"harm,omitempty"`
 	Hang bool `json:"hang,omitempty"`
-	// Doubtful means that it may have ended unannounced, so that its return is news.
+	// Doubtful means that the fault may have ended without a message, so it is posted again if it returns.
 	Doubtful bool `json:"doubtful,omitempty"`
-	// Flapping means that it began or got worse within flapWindow of the opposite message.
+	// Flapping means that the fault began or got worse within flapWindow of being posted as ended or better.
 	Flapping bool `json:"flapping,omitempty"`
 	// EndedAt is when its end was posted, or zero.
 	EndedAt time.Time `json:"ended_at,omitzero"`
@@ -78,7 +78,8 @@ func (l ledger) rekeyed(name func(check string) string) ledger {
 		key = name(r.Check) + "/" + rest
 
 		other, taken := out[key]
-		if !taken || !other.isOpen() || r.isOpen() && r.Severity == problems.Error {
+		isOpenError := r.isOpen() && r.Severity == problems.Error
+		if !taken || !other.isOpen() || isOpenError {
 			out[key] = r
 		}
 	}
@@ -119,10 +120,13 @@ func (s *storedLedger) load(ctx context.Context) (ledger, error) {
 	told := ledger{}
 	err := s.store.View(ctx, func(tx store.Tx) error {
 		value, err := tx.Meta(metaAlerts)
-		if err == nil && json.Unmarshal(value, &told) != nil {
+		if err != nil {
+			return err
+		}
+		if err := json.Unmarshal(value, &told); err != nil {
 			clear(told) // one repeated summary is better than no more alerts
 		}
-		return err
+		return nil
 	})
 	if err != nil && !errors.Is(err, store.ErrNotFound) {
 		return nil, err

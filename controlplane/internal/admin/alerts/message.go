@@ -137,13 +137,17 @@ func (n *Notifier) latestFailure(ctx context.Context, service string) (reason st
 	query := map[string]any{"service": service, "statuses": [][2]int{{500, 599}}, "limit": 1}
 	var newest int64
 	for _, reply := range n.o.Broadcast(ctx, "node", "requests", query) {
+		if reply.Err != nil {
+			continue
+		}
+
 		var result struct {
 			Data []struct {
 				StartedAt int64 `json:"started_at"`
 				Reason    string
 			}
 		}
-		if reply.Err != nil || json.Unmarshal(reply.Result, &result) != nil || len(result.Data) == 0 {
+		if err := json.Unmarshal(reply.Result, &result); err != nil || len(result.Data) == 0 {
 			continue
 		}
 

@@ -12,12 +12,13 @@ import (
 const (
 	// endAfter is how long a fault must be gone, or better, before that is posted.
 	endAfter = 2 * time.Minute
-	// flapWindow is how long after that a fault that returns counts as flapping. It must then be gone for as long.
+	// flapWindow is the time after such a message within which a returning fault counts as flapping. A flapping
+	// fault must be gone for a whole flapWindow before its end is posted.
 	flapWindow = 30 * time.Minute
 	// slack keeps a round that comes slightly early from adding a whole interval to a wait.
 	slack = problems.MonitorInterval / 3
-	// nextRound is how early a change may join a message that is posted anyway. What happens at once can fall
-	// into two rounds.
+	// nextRound is how early a change may join a message that is posted anyway. Simultaneous changes can be
+	// observed in two consecutive rounds.
 	nextRound = problems.MonitorInterval + slack
 	// keptRounds is how many rounds of a fault's harm are known.
 	keptRounds = int(flapWindow/problems.MonitorInterval) + 1
@@ -94,7 +95,8 @@ func (t *tracker) observe(now time.Time, faults []problems.Fault) {
 	maps.DeleteFunc(t.lastSeen, func(_ string, seen time.Time) bool { return now.Sub(seen) > flapWindow })
 }
 
-// changes returns those of the present faults, errors first, and then the ends. It marks the doubtful records in told.
+// changes returns the changes of the present faults, errors first, followed by the faults that have ended. It marks
+// the doubtful records in told.
 func (t *tracker) changes(now time.Time, told ledger, outcome func(*problems.Fault) problems.Outcome) (list []change) {
 	for i := range t.present {
 		s := &t.present[i]
@@ -122,9 +124,12 @@ func (t *tracker) changes(now time.Time, told ledger, outcome func(*problems.Fau
 // beginning returns a change without an event if the fault has not lasted long enough.
 func (t *tracker) beginning(now time.Time, s *sighting) change {
 	left := s.Hold - now.Sub(s.since)
-	// What a new process finds may be old, and goes into one summary. An outage of the store must await its rank.
+	// The faults that a new process finds may be old, so they go into one summary. An outage of the store is
+	// excluded, because each control plane must wait for it according to its rank.
 	inherited := s.since.Sub(t.started) <= nextRound && now.After(s.since) && !s.IsStoreOutage()
-	if left > nextRound && !inherited || s.Tentative && left > slack {
+	tooRecent := left > nextRound && !inherited
+	unconfirmed := s.Tentative && left > slack
+	if tooRecent || unconfirmed {
 		return change{}
 	}
 	return change{event: began, key: s.Key, record: recordOf(&s.Fault), fault: &s.Fault, due: left <= slack}

@@ -16,8 +16,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// slowBatch is how long the dry run of a batch may take, as when it hashes passwords, before it is a large preview.
-// Beside other slow ones, it would exceed batch.MaxDuration where the write does not.
+// slowBatch is the time after which the dry run of a batch, such as one that hashes passwords, counts as a large preview.
+// If it ran alongside other slow dry runs, it could exceed batch.MaxDuration although the real write would not.
 const slowBatch = time.Second
 
 // handleBatch applies operations as one revision.

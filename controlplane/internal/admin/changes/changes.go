@@ -27,7 +27,7 @@ type Options struct {
 	History     *history.History
 	// Traffic provides the traffic that a previewed change would affect.
 	Traffic *traffic.Store
-	// Fleet provides its effect.
+	// Fleet provides the effect of a previewed change.
 	Fleet impact.Fleet
 	// Audit provides the request that created a revision.
 	Audit    *audit.Log

@@ -84,7 +84,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	return c.FinishWrite(p, rest.Response{Status: http.StatusCreated, Body: result})
 }
 
-// mergeConfig gives "config db_import" the errors of a sync.
+// mergeConfig merges a document into the configuration. For "config db_import", it formats errors as a sync does.
 func (a *API) mergeConfig(c *rest.Call, document io.Reader, flatten bool) (rest.Response, error) {
 	if c.Local && c.Request.ContentLength > 0 { // a streamed file has no length, and too many entities
 		c.Ctx = bulk.WithOrigins(c.Ctx)
@@ -112,7 +112,8 @@ func (a *API) previewConfig(c *rest.Call, document io.Reader, merge, flatten boo
 	body := a.renderPreview(c, preview)
 	body["revision"] = int64(touched.Base.Revision)
 	header := [][2]string{{rest.HeaderETag, rest.RevisionTag(touched.Base)}}
-	return rest.Response{Status: http.StatusOK, Body: body, Header: header}, a.addImpact(c, body, touched.Changes())
+	err = a.addImpact(c, body, touched.Changes())
+	return rest.Response{Status: http.StatusOK, Body: body, Header: header}, err
 }
 
 func (a *API) position() (store.Position, bool) {

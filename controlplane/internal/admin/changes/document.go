@@ -89,7 +89,7 @@ type configForm struct {
 	invalid, end error
 }
 
-// skipToConfigPart skips to the first "config" part. If there is none, or it has already been read, advance
+// skipToConfigPart skips to the first "config" part. If there is none, or it has already been read, it
 // reads to the end of the form and returns io.EOF.
 func (f *configForm) skipToConfigPart() error {
 	for range rest.MaxArguments {

@@ -47,7 +47,9 @@ func (a *API) dryRunResponse(c *rest.Call, r *batch.Recorder) (rest.Response, er
 	preview.Review = review
 	body := a.renderPreview(c, preview)
 	body["revision"] = int64(r.Base.Revision)
-	return rest.Response{Status: http.StatusOK, Body: body, Header: [][2]string{{rest.HeaderETag, rest.RevisionTag(r.Base)}}}, a.addImpact(c, body, changes)
+	header := [][2]string{{rest.HeaderETag, rest.RevisionTag(r.Base)}}
+	err = a.addImpact(c, body, changes)
+	return rest.Response{Status: http.StatusOK, Body: body, Header: header}, err
 }
 
 // renderPreview renders the changes of a dry run with secrets masked. For batches and entity endpoints it
@@ -56,11 +58,12 @@ func (a *API) dryRunResponse(c *rest.Call, r *batch.Recorder) (rest.Response, er
 func (a *API) renderPreview(c *rest.Call, p *bulk.Preview) schema.Object {
 	changes := a.o.History.Compare(p.Changes)
 	names := newChangeRenderer(c)
+	hidesUnreadable := c.Pattern == rest.PathBatch || c.Transactional
 	for i := range changes {
 		change := &changes[i]
 		workspace, _ := names.workspaceName(change).(string)
 		def := c.Kinds().ByKind(change.Kind)
-		if (c.Pattern == rest.PathBatch || c.Transactional) && (def == nil || !c.CanRead(workspace, "/"+def.Schema.Collection())) {
+		if hidesUnreadable && (def == nil || !c.CanRead(workspace, "/"+def.Schema.Collection())) {
 			change.Name = ""
 			change.Fields = nil
 		}

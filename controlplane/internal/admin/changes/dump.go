@@ -46,8 +46,11 @@ func (a *API) respondWithDump(c *rest.Call, render func(context.Context, io.Writ
 	var text *spool.Spool
 	err := takeTurn(c, a.dumps.Run, func(ctx context.Context) error {
 		text = a.codec.New()
-		if err := render(ctx, text); err != nil || text.Bytes() <= maxSmallDump {
+		if err := render(ctx, text); err != nil {
 			return err
+		}
+		if text.Bytes() <= maxSmallDump {
+			return nil
 		}
 		return download.resize(ctx, text.Memory()) // it keeps its turn, which bounds the dumps that wait here
 	})

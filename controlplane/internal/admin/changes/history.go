@@ -128,7 +128,7 @@ func restoreConflict(e *catalog.RestoreError) error {
 type changeRenderer struct {
 	c              *rest.Call
 	workspaceNames map[string]any
-	// withReferences is set once they have names.
+	// withReferences is set once nameReferences has succeeded.
 	withReferences bool
 }
 

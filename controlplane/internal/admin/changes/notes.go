@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// notesOf says what a new entity's records do, such as a plugin's config, and names the main defaults that its
-// author has left in them. The notes quote only the schema, so they have no secret.
+// notesOf describes the record fields of a new entity, such as a plugin's config, and lists the main fields in them
+// that keep their defaults. The notes quote only the schema, so they contain no secret.
 func notesOf(s *schema.Schema, change store.Change) []string {
 	if change.Before != nil || change.Body == nil {
 		return nil

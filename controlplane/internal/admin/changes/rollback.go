@@ -78,7 +78,8 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 	if err := a.addParents(c, body, changes); err != nil {
 		return rest.Response{}, err
 	}
-	return rest.Response{Status: http.StatusOK, Body: body}, a.addImpact(c, body, changes)
+	err = a.addImpact(c, body, changes)
+	return rest.Response{Status: http.StatusOK, Body: body}, err
 }
 
 func parsePreviewRequest(c *rest.Call) (r history.Rollback, err error) {

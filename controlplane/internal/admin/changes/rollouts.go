@@ -60,7 +60,8 @@ func (a *API) startRollout(c *rest.Call) (rest.Response, error) {
 		}
 	}
 
-	if q.Diff, err = rest.EncodeJSON(newChangeRenderer(c).renderChanges(a.o.History.Compare(changes))); err != nil {
+	rows := newChangeRenderer(c).renderChanges(a.o.History.Compare(changes))
+	if q.Diff, err = rest.EncodeJSON(rows); err != nil {
 		return rest.Response{}, err
 	}
 
@@ -134,7 +135,8 @@ func (a *API) recordConfig(c *rest.Call, document []byte, fingerprint string) (*
 	if load.Confined() {
 		load.WorkspaceName = load.Caller.Grant.Attributes.Workspace // the document must not select another workspace
 	}
-	if text := ""; json.Unmarshal(document, &text) == nil {
+	var text string
+	if err := json.Unmarshal(document, &text); err == nil {
 		document = []byte(text)
 	}
 

@@ -138,7 +138,7 @@ func (a *API) makeReadable(c *rest.Call, tx store.Tx, rows []any, changes []stor
 	}
 	nameOf := func(ref catalog.Ref) string {
 		if _, known := names[ref]; !known {
-			body, _ := tx.Get(ref.Kind, ref.ID) // the ID will do
+			body, _ := tx.Get(ref.Kind, ref.ID) // on an error, the ID is shown instead
 			names[ref] = a.o.History.Compare([]store.Change{{Kind: ref.Kind, Body: body}})[0].Name
 		}
 		return cmp.Or(names[ref], ref.ID)

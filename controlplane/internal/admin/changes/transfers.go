@@ -21,7 +21,7 @@ const (
 
 var errStalled = rest.NewError(http.StatusRequestTimeout, "the request body stalled while other requests needed its memory")
 
-// transfers bounds the memory of large bodies that wait for a client or for their turn: those of previews, and dumps.
+// transfers bounds the memory of large preview bodies and dumps while they wait for a client or for their turn.
 // It is safe for concurrent use.
 type transfers struct {
 	// limit is in bytes. A transfer is not counted against itself, and the oldest never waits, so all of them finish.
@@ -35,7 +35,7 @@ type transfers struct {
 // transfer is one body. Its fields are guarded by all.mu.
 type transfer struct {
 	all *transfers
-	// setDeadline is that of the client's reads or writes.
+	// setDeadline sets the read or write deadline of the client's connection.
 	setDeadline func(time.Time) error
 
 	bytes int64
@@ -93,7 +93,10 @@ func (ts *transfers) evictOneLocked() bool {
 	stalledBefore := time.Now().Add(-stallTime)
 	for _, t := range ts.open {
 		stalled := t.awaitsClient && t.progressAt.Before(stalledBefore)
-		if stalled && t.setDeadline(time.Now()) == nil {
+		if !stalled {
+			continue
+		}
+		if err := t.setDeadline(time.Now()); err == nil {
 			t.endLocked()
 			return true
 		}

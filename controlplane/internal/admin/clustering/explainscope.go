@@ -86,7 +86,8 @@ func (e *explanation) useStoredConfigs() {
 	for _, v := range all {
 		step, isObject := v.(schema.Object)
 		plugin := e.storedEntity("plugins", step)
-		if !isObject || plugin == nil && e.c.Confined() {
+		isForeign := plugin == nil && e.c.Confined()
+		if !isObject || isForeign {
 			continue
 		}
 		step["config"] = nil
@@ -141,5 +142,10 @@ func (e *explanation) canRead(path ...string) bool {
 		return true
 	}
 	g := mine.Principal.Authorize(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: e.c.WorkspaceName, Path: path})
-	return g != nil && (!g.Masked || mine.Masked) && (!g.Confined || mine.Confined)
+	if g == nil {
+		return false
+	}
+	moreMasked := g.Masked && !mine.Masked
+	moreConfined := g.Confined && !mine.Confined
+	return !moreMasked && !moreConfined
 }

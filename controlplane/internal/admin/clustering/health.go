@@ -60,7 +60,8 @@ func (a *api) balancerHealth(c *rest.Call, upstream schema.Object, scope catalog
 			break
 		}
 	}
-	return rest.OK(schema.Object{"data": a.collectHealth(c.Ctx, scope.ParentID).Balancer(upstream, targets), "next": nil, "node_id": a.o.NodeID})
+	report := a.collectHealth(c.Ctx, scope.ParentID)
+	return rest.OK(schema.Object{"data": report.Balancer(upstream, targets), "next": nil, "node_id": a.o.NodeID})
 }
 
 func (a *api) collectHealth(ctx context.Context, upstream string) health.Report {

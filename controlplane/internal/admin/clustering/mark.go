@@ -101,11 +101,10 @@ func parseMarkAddress(target schema.Object, text string) (string, error) {
 	addrPort, err := netip.ParseAddrPort(text)
 	if err != nil {
 		ip, ipErr := netip.ParseAddr(trimBrackets(text))
-		switch {
-		case ipErr == nil:
-		case text == host, text == target["target"]:
-			return "", nil
-		default:
+		if ipErr != nil {
+			if text == host || text == target["target"] {
+				return "", nil
+			}
 			return "", rest.NewError(http.StatusBadRequest, "address: "+text+" is not an IP address with an optional port")
 		}
 		addrPort = netip.AddrPortFrom(ip, uint16(port))

@@ -125,7 +125,7 @@ func (a *api) createJoinToken(c *rest.Call) (rest.Response, error) {
 	request := identity.TokenRequest{By: c.Caller.Request.UserName}
 	request.Comment, _ = o["comment"].(string)
 	if seconds, given := o["ttl"].(int64); given {
-		request.Life = time.Duration(min(seconds, 1<<32)) * time.Second
+		request.Life = time.Duration(min(seconds, 1<<32)) * time.Second // the cap prevents an overflow
 	}
 	if uses, given := o["uses"].(int64); given {
 		request.Uses = int(uses)

@@ -158,7 +158,6 @@ func (s *requestSearch) add(reply *pdk.NodeReply, limit int) error {
 		Data      []json.RawMessage `json:"data"`
 		Truncated bool              `json:"truncated"`
 	}
-
 	if err := json.Unmarshal(reply.Result, &result); err != nil {
 		return fmt.Errorf("invalid reply: %w", err)
 	}

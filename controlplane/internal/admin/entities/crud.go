@@ -69,7 +69,7 @@ func (k resource) setParent(c *rest.Call, in schema.Object, scope catalog.Scope)
 	}
 }
 
-// warnIfPathOverrules names a key or reference in the body that is none of the keys that the path stands for.
+// warnIfPathOverrules warns that a key or reference in the body is ignored, unless it equals one of the path's keys.
 func warnIfPathOverrules(c *rest.Call, in schema.Object, field string, keys ...string) {
 	given := []any{in[field]}
 	if ref, ok := in[field].(schema.Object); ok {
@@ -107,10 +107,11 @@ func (k resource) update(c *rest.Call) (rest.Response, error) {
 	// For nested paths, and for certificates addressed by SNI, a 404 takes precedence over errors in
 	// the body.
 	byName := k.def.Kind() == rest.KindCertificates && key.ID == ""
+	mustExist := k.parent != nil || byName
 	var stored schema.Object
-	if k.parent != nil || byName || k.def.Schema.SubschemaKey != "" {
+	if mustExist || k.def.Schema.SubschemaKey != "" {
 		stored, err = c.Catalog().Get(c.Ctx, k.def, key, scope)
-		if err != nil && (k.parent != nil || byName || !rest.IsNotFound(err)) {
+		if err != nil && (mustExist || !rest.IsNotFound(err)) {
 			return rest.Response{}, rest.MapNotFound(err, k.def, c.Params[len(c.Params)-1])
 		}
 	}

@@ -18,7 +18,7 @@ import (
 type chainStep struct {
 	Name    string `json:"name"`
 	LogOnly bool   `json:"log_only"`
-	// ID, Scope and Conditional describe the config for callers without one of their own, if there is one.
+	// ID, Scope and Conditional describe the config, if any, that applies to callers without a config of their own.
 	ID          string `json:"id,omitempty"`
 	Scope       string `json:"scope,omitempty"`
 	Conditional bool   `json:"conditional"`
@@ -162,7 +162,8 @@ func selectSteps(configs []*entity.Plugin, counts []catalog.PluginCount, service
 	for _, p := range configs {
 		name := entity.StepName(p.Name, p.LogOnly)
 		isOverridden := steps[name].ID != "" || steps[p.Name].ID != ""
-		if isOverridden || p.Service != nil && p.Service.ID != service {
+		otherService := p.Service != nil && p.Service.ID != service
+		if isOverridden || otherService {
 			continue
 		}
 		steps[name] = chainStep{Name: p.Name, LogOnly: p.LogOnly, ID: p.ID, Scope: describeScope(p), Conditional: p.Condition != "", ordering: p.Ordering}

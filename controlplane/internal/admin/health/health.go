@@ -121,8 +121,11 @@ func Collect(ctx context.Context, fleet Fleet, upstream string) Report {
 	}
 
 	for _, reply := range fleet.Broadcast(ctx, commandTarget, commandName, commandArguments{upstream}) {
+		if reply.Err != nil {
+			continue
+		}
 		var result map[string]targetHealth
-		if reply.Err != nil || json.Unmarshal(reply.Result, &result) != nil {
+		if err := json.Unmarshal(reply.Result, &result); err != nil {
 			continue
 		}
 		out.hostnames[reply.NodeID] = reply.Hostname

@@ -54,7 +54,7 @@ func (a *API) handleEnabledPlugins(c *rest.Call) (rest.Response, error) {
 	return rest.OK(body)
 }
 
-// scopesOf returns the fields that can limit a plugin to an entity. One that refuses consumers refuses their groups too.
+// scopesOf returns the fields that can limit a plugin to an entity. A plugin that refuses consumers refuses their groups too.
 func scopesOf(plugin *schema.Schema) []string {
 	refuses := func(name string) bool {
 		f := plugin.Field(name)

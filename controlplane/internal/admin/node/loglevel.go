@@ -124,7 +124,7 @@ func (a *API) setLevel(c *rest.Call, reach levelReach) (rest.Response, error) {
 	}
 
 	if toPeers {
-		ctx, cancel := context.WithTimeout(c.Ctx, rest.CommandTimeout) // a silent node may have used up the first
+		ctx, cancel := context.WithTimeout(c.Ctx, rest.CommandTimeout) // a silent node may have used up the first timeout
 		defer cancel()
 		if err := a.o.Cluster.Publish(ctx, CommandLogLevel, change); err != nil {
 			failed["control_planes"] = err.Error()

@@ -24,8 +24,8 @@ func (a *API) StatusRouter() *rest.Router {
 	return t
 }
 
-// handleReadiness serves GET /status/ready. The health command passes allow_unconfigured. Container runtimes
-// restart what fails that command, so it passes while a lost store waits for its operator.
+// handleReadiness serves GET /status/ready. With allow_unconfigured, which the health command sends, it returns 200
+// while a lost store waits for its operator, because container runtimes restart a process that fails that command.
 func (a *API) handleReadiness(c *rest.Call) (rest.Response, error) {
 	reason := a.o.Fitness()
 	if reason == nil {

@@ -13,7 +13,7 @@ import (
 // TypeOf describes what encoding/json writes for a T. Pointers, slices and maps may be null.
 func TypeOf[T any]() Schema { return describeType(reflect.TypeFor[T](), nil) }
 
-// Like describes the values that the code that made sample returns. It takes the members of a map[string]any and the
+// Like describes values that have the same shape as sample. It takes the members of a map[string]any and the
 // items of a list from the sample, and all else from the types. A list in the sample is never null.
 //
 // A nil in the sample stands for a string or null. Use Extend to correct that, and to add the members that the sample lacks.

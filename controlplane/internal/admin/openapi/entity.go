@@ -120,9 +120,11 @@ func leaveToPartial(plugin Schema, slot entity.PartialSlot, form render.Form) {
 		parent, _ = propertiesOf(parent)[step].(Schema)
 	}
 	filled, found := propertiesOf(parent)[name].(Schema)
+	if !found {
+		return
+	}
 
 	switch {
-	case !found:
 	case isList:
 		propertiesOf(parent)[name] = Nullable(filled)
 		setRequired(parent, name, form == render.Answer)

@@ -166,8 +166,11 @@ func entityBody(method string, e *Endpoint) Schema {
 	for i := range def.Schema.Fields {
 		f := &def.Schema.Fields[i]
 		isInPath := suffix == suffixReplace && f.Name == def.Schema.EndpointKey
+		if !f.Required || f.Auto || f.Default != nil || f.Type == schema.Record || isInPath {
+			continue
+		}
+
 		switch {
-		case !f.Required || f.Auto || f.Default != nil || f.Type == schema.Record || isInPath:
 		case f.Type != schema.Foreign:
 			required = true
 		case e.Parent == nil:

@@ -52,7 +52,8 @@ func isManaged(o schema.Object) bool {
 	return slices.ContainsFunc(texts(o["tags"]), func(tag string) bool { return strings.HasPrefix(tag, "managed-by") })
 }
 
-// managedNotice allows for ACME and cert-manager, which renew late in a lifetime that can be shorter than the notice.
+// managedNotice returns the notice period of a managed certificate. ACME and cert-manager renew late in a certificate's
+// lifetime, which can be shorter than expiryNotice.
 func managedNotice(s tlssource.Status) time.Duration { return min(expiryNotice, s.Lifetime()/10) }
 
 // checkExpiry is the check of every certificate, whatever its source. The findings call it s.Setting.

@@ -77,7 +77,7 @@ func fieldAt(f *schema.Field, path string) *schema.Field {
 	return f
 }
 
-// isGiven reports whether somebody chose the value. A dump spells out the others.
+// isGiven reports whether a user chose the value. Defaults do not count, because a dump writes them out too.
 func (n node) isGiven(otherDefaults []any) bool {
 	if n.field.Auto || n.value == "" || len(n.elements()) == 0 {
 		return false
@@ -112,7 +112,7 @@ func (n node) isPublic() bool {
 	return element.UUID || cmp.Or(element.Visibility, n.field.Visibility) == schema.Public
 }
 
-// holds evaluates a clause of a record. It is false if that would take the value of a secret.
+// holds evaluates a clause of a record. It returns false if the result depends on the value of a vault reference.
 func holds(c schema.Clause, record, entity node) bool {
 	for _, path := range c.Fields {
 		from := record

@@ -84,7 +84,7 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	return found
 }
 
-// lostStoreProblems reports a store that is lost, or that nodes which cannot connect claim to be.
+// lostStoreProblems reports a lost store. It also reports a new store if nodes that cannot connect claim to serve another.
 func lostStoreProblems(self Entity, id store.Identity, members []cluster.Member) []*Problem {
 	claimed := slices.ContainsFunc(members, func(m cluster.Member) bool {
 		return m.Up() && slices.ContainsFunc(m.FailedHandshakes, func(f handshake.Failure) bool { return f.OtherStore })

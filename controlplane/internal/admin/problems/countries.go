@@ -29,7 +29,8 @@ func (c *Checker) countNodesWithoutCountries() func() int {
 		}
 
 		for _, n := range connectedNodes(c.o.Nodes()) {
-			if n.Report.NoGeoIP || n.Report.GeoIPError != "" && !n.Report.GeoIPStale {
+			notLoaded := n.Report.GeoIPError != "" && !n.Report.GeoIPStale
+			if n.Report.NoGeoIP || notLoaded {
 				count++
 			}
 		}

@@ -33,7 +33,8 @@ type Fault struct {
 	Hold time.Duration
 	// Harm is the percentage of a service's requests that suffer. For other faults, it follows the severity.
 	Harm int
-	// Explained means that another fault says enough, as a failing service does about its targets. Hold begins after that.
+	// Explained means that another fault covers this one, as a failing service covers its targets. Hold begins only
+	// once the fault is no longer explained.
 	Explained bool
 	// Tentative means that the fault must not join a message before its Hold has passed.
 	Tentative bool
@@ -43,7 +44,7 @@ type Fault struct {
 
 // Round is the result of one background check.
 type Round struct {
-	// Faults has one for each key, errors first.
+	// Faults has one fault for each key, errors first.
 	Faults []Fault
 	// Outcome says what has become of a fault that is not among them. It must be given the Key, Check, Entity and Hang.
 	Outcome func(*Fault) Outcome
@@ -113,7 +114,8 @@ func worstByKey(faults []Fault) []Fault {
 	})
 }
 
-// faultKey omits the ID of a node, because nodes are replaced, and a problem of several names only the first.
+// faultKey returns Fault.Key. It omits the ID of a node, because nodes are replaced, and because a problem that
+// several nodes share names only the first of them.
 func (p *Problem) faultKey() string {
 	if p.Entity.Kind == kindNodes || p.Entity.Kind == kindControlPlanes {
 		return KeyOf(p.Check) + "/" + p.Entity.Kind

@@ -92,8 +92,9 @@ func (q *search) checkTargets(nodes []*nodelist.NodeInfo) {
 			c = unresolvedTarget
 		}
 		target := q.read(ref{"targets", id})
-		q.add(c, ref{kindUpstreams, text(target, "upstream.id")}, "%s is down on %s since %s: %s",
-			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason)).target = id
+		p := q.add(c, ref{kindUpstreams, text(target, "upstream.id")}, "%s is down on %s since %s: %s",
+			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason))
+		p.target = id
 	}
 }
 
@@ -110,8 +111,9 @@ func (q *search) checkUnresponsiveTargets(nodes []*nodelist.NodeInfo) {
 	for id, list := range reports {
 		first := slices.MinFunc(list, func(a, b nodereport.UnhealthyTarget) int { return cmp.Compare(a.Since, b.Since) })
 		target := q.read(ref{"targets", id})
-		q.add(unresponsiveTarget, ref{kindUpstreams, text(target, "upstream.id")}, "%s still gets requests, but has not responded to %s since %s: %s",
-			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(first.Since, 0)), first.Detail).target = id
+		p := q.add(unresponsiveTarget, ref{kindUpstreams, text(target, "upstream.id")}, "%s still gets requests, but has not responded to %s since %s: %s",
+			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(first.Since, 0)), first.Detail)
+		p.target = id
 	}
 }
 
@@ -135,7 +137,7 @@ func (q *search) checkHeldBack(nodes []*nodelist.NodeInfo) {
 	}
 }
 
-// checkSharedLimits reports the limiters and rules that take the clients behind a proxy for that proxy.
+// checkSharedLimits reports the limiters and rules that identify all clients behind a proxy by the proxy's address.
 func (q *search) checkSharedLimits(nodes []*nodelist.NodeInfo) {
 	reports := map[string]nodereport.LimitedProxy{}
 	for _, n := range nodes {

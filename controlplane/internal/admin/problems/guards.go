@@ -87,7 +87,8 @@ func (at place) scopes() []string {
 	return []string{at.route, at.workspace, at.service}
 }
 
-// guardedPart leaves out a place's route and service unless a guard names them. Places for which it is equal have the same guards.
+// guardedPart returns a place without its route and service, unless a guard names them. Places with an equal
+// result have the same guards.
 func (x *index) guardedPart(at place) place {
 	if len(x.groups[groupOf(guardsNaming, at.route)]) > 0 {
 		return at
@@ -101,7 +102,9 @@ func (x *index) guardedPart(at place) place {
 
 // appliesAt reports whether the route and service of a plugin of the same workspace match.
 func (s *summary) appliesAt(at place) bool {
-	return (s.route == "" || s.route == at.route) && (s.service == "" || s.service == at.service)
+	routeMatches := s.route == "" || s.route == at.route
+	serviceMatches := s.service == "" || s.service == at.service
+	return routeMatches && serviceMatches
 }
 
 // placesOf returns the places in a plugin's scope that serve requests.
@@ -135,7 +138,7 @@ func (x *index) placesOf(plugin *summary) (places []place) {
 	return places
 }
 
-// pluginsAt yields the plugins that apply at a place, of a relation whose key is a prefix and the scope.
+// pluginsAt yields the plugins of relation r that apply at a place. The keys of r must be prefix followed by a scope.
 func (x *index) pluginsAt(at place, r relation, prefix string) iter.Seq[*summary] {
 	return func(yield func(*summary) bool) {
 		for _, scope := range at.scopes() {

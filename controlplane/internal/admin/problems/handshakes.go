@@ -11,8 +11,8 @@ import (
 
 const rejoinFix = "Restart it with a new join token from: sluice token create. If the CA changed by mistake, restore a backup that has the old one."
 
-// checkHandshakes reports the data planes whose TLS handshakes fail. Those have stated no node ID, so their
-// address serves as one. It also corrects the advice for disconnected nodes at those addresses.
+// checkHandshakes reports the data planes whose TLS handshakes fail. They have sent no node ID, so their
+// address is used as the ID. It also corrects the advice for disconnected nodes at those addresses.
 func (q *search) checkHandshakes(nodes []*nodelist.NodeInfo, members []cluster.Member) {
 	failing := map[handshake.Peer]bool{}
 	var found []*Problem

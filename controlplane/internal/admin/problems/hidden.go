@@ -64,8 +64,8 @@ func (q *search) hiddenPlugins(s *summary) (list []finding) {
 	return list
 }
 
-// hides reports whether a config that applies to only some requests turns another off for the rest. Its class must
-// be able to.
+// hides reports whether a config that applies to only some requests turns another off for the remaining requests.
+// The caller must have checked guardClass.canHide.
 func (x *index) hides(partial *summary, other placedGuard) bool {
 	p := partial.guard
 	o := other.guard
@@ -103,7 +103,8 @@ type coverQuery struct {
 	except *summary
 }
 
-// coveredBy returns the guards that would run in the scope of s without it, by class. It omits those that may be hidden.
+// coveredBy returns the guards that would run in the scope of s if s did not exist, by class. It omits the guards
+// whose tag allows hiding them.
 func (q *search) coveredBy(s *summary) [][]placedGuard {
 	key := coverQuery{name: s.position.name, scope: place{s.workspace, s.route, s.service}}
 	if s.guard.owner == "" {

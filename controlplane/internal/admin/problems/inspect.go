@@ -156,7 +156,8 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	return s, o
 }
 
-// addHints reports the warnings that a kind declares. They quote the field, so those of a secret one are cut.
+// addHints reports the warnings that a kind declares. A warning quotes its field, so for a secret field it is
+// replaced with a generic text.
 func (s *summary) addHints(def *entity.Def, o schema.Object) {
 	for _, hint := range def.Hints(o) {
 		field := hint[:max(0, strings.IndexAny(hint, ".:"))]

@@ -51,11 +51,16 @@ func (q *search) isOpen(at place) bool {
 	var last *summary // its anonymous consumer replaces those of the others
 	for s := range x.pluginsAt(at, guardsOn, "") {
 		g := s.guard
-		switch {
-		case !x.isChosenAt(at, s):
-		case g.logsIn && !g.yields, g.checksCaller, g.endsRequests && g.filter == 0, s.public:
+		if !x.isChosenAt(at, s) {
+			continue
+		}
+
+		requiresLogin := g.logsIn && !g.yields
+		endsAllRequests := g.endsRequests && g.filter == 0
+		if requiresLogin || g.checksCaller || endsAllRequests || s.public {
 			return false
-		case g.logsIn:
+		}
+		if g.logsIn {
 			logins++
 			if g.anonymous != "" && (last == nil || last.position.precedes(s.position)) {
 				last = s

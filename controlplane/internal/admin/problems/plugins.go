@@ -13,7 +13,7 @@ import (
 // position is the place of a plugin in the access phase.
 type position struct {
 	name string
-	// priority of a plugin whose order is unknown is the value that raises no problem.
+	// priority is the plugin's priority. If its order is unknown, it is the extreme value that raises no problem.
 	priority int
 	ordering *entity.Ordering
 	// builtIn is the plugin's own priority, if it is known.
@@ -71,7 +71,7 @@ func (p position) precedes(other position) bool {
 // scope returns the ID of the route, service or workspace that a plugin applies to.
 func (s *summary) scope() string { return cmp.Or(s.route, s.service, s.workspace) }
 
-// mayAuthenticate assumes that custom code does.
+// mayAuthenticate reports whether a plugin may authenticate requests. It assumes that custom code does.
 func mayAuthenticate(p *pdk.Plugin) bool {
 	if p == nil || p.Role == pdk.RoleAuthentication || p.Role == pdk.RoleUndeclared {
 		return true

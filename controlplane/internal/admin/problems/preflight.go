@@ -13,7 +13,7 @@ const maxPrefix = 64
 // addresses are the hosts and path prefixes of a route.
 type addresses struct{ hosts, prefixes []string }
 
-// inspectMethods records where an HTTP route takes OPTIONS requests, or where it needs another route to.
+// inspectMethods records the addresses at which an HTTP route accepts OPTIONS requests, or needs another route to accept them.
 // It errs toward a match: only a single host and the literal start of each path count.
 func (s *summary) inspectMethods(o schema.Object) {
 	protocols := texts(o["protocols"])
@@ -61,11 +61,13 @@ func literalPrefixes(paths []string) []string {
 
 // missedPreflights reports a route's own plugin that never sees preflight requests, or the route if it inherits one.
 func (q *search) missedPreflights(s *summary) []finding {
-	switch {
-	case s.needsPreflight && q.refusesOptions(q.index.entities[ref{kindRoutes, s.route}]):
+	if s.needsPreflight && q.refusesOptions(q.index.entities[ref{kindRoutes, s.route}]) {
 		return []finding{{noPreflight, "its route does not match OPTIONS, so the preflight requests of browsers fail"}}
-	case s.withoutOptions == nil, q.index.hasPreflightOn(s.id):
-	case q.index.inheritsPreflight(s) && q.refusesOptions(s):
+	}
+	if s.withoutOptions == nil || q.index.hasPreflightOn(s.id) {
+		return nil
+	}
+	if q.index.inheritsPreflight(s) && q.refusesOptions(s) {
 		return []finding{{noPreflight, "a CORS plugin applies to it, but it does not match OPTIONS, so the preflight requests of browsers fail"}}
 	}
 	return nil

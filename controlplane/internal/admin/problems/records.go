@@ -22,7 +22,7 @@ var recordEndpoints = map[string]access.Attributes{
 	access.KindRoles:        {Area: access.RBAC, Path: []string{"rbac", "roles"}},
 }
 
-// RecordReads returns the requests that a caller must be allowed, to learn of an admin, a token, a user, a role or a
+// RecordReads returns the requests that a caller must be allowed to make in order to see an admin, token, user, role or
 // group. It returns nil for any other entity.
 func (e *Entity) RecordReads() []access.Attributes {
 	list, found := recordEndpoints[e.Kind]
@@ -37,7 +37,7 @@ func (e *Entity) RecordReads() []access.Attributes {
 	return []access.Attributes{list, item}
 }
 
-// locateRecord identifies one of those records by its name, which is no secret.
+// locateRecord identifies a record of a kind in recordEndpoints by its name, which is no secret.
 func (q *search) locateRecord(w lostwrites.Write) Entity {
 	e := Entity{Kind: w.Kind, ID: w.ID, Name: text(w.Entity, "name"), Workspace: defaultWorkspace}
 	if w.Entity["account"] != nil {

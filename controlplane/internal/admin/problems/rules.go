@@ -14,7 +14,7 @@ import (
 type ruleWalk struct {
 	*summary
 	entity node
-	// rules are those about fields whose clauses hold, of the records that the walk is in, outermost first.
+	// rules are the field rules of the enclosing records, outermost first. Only rules whose clauses hold are included.
 	rules []*activeRule
 	// otherDefaults holds Hints.OtherDefaults by full path.
 	otherDefaults map[string][]any
@@ -124,7 +124,7 @@ func (w *ruleWalk) activate(r schema.Rule, record node) {
 	}
 }
 
-// checkField checks a field that somebody has set. What an ignored one contains does not matter.
+// checkField checks a field that a user has set. The value of an ignored field is not checked.
 func (w *ruleWalk) checkField(n node) {
 	for _, r := range w.rules {
 		if r.Type == schema.RuleIgnored && r.covers(n) {
@@ -136,7 +136,7 @@ func (w *ruleWalk) checkField(n node) {
 	for _, element := range n.elements() {
 		switch value := element.value.(type) {
 		case schema.Object:
-			if element.field.Type == schema.Foreign && strings.Contains(n.path, ".") { // the catalog enforces those of the entity itself
+			if element.field.Type == schema.Foreign && strings.Contains(n.path, ".") { // the catalog enforces top-level foreign keys
 				w.refer(reference{path: n.path, value: text(value, "id"), public: true, targets: []string{element.field.Reference + ".id"}})
 			}
 		case string:

@@ -104,12 +104,12 @@ func (q *search) findingsOf(s *summary) []finding {
 		return list
 	}
 
-	switch {
-	case !s.needsConsumer, q.hasLogin(s, s.position):
-	case q.hasLogin(s, position{priority: math.MinInt}):
-		list = append(list, finding{lateAuthentication, "it needs a consumer, but runs before every authentication plugin"})
-	default:
-		list = append(list, finding{noAuthentication, "it needs a consumer, but no authentication plugin runs where it applies"})
+	if s.needsConsumer && !q.hasLogin(s, s.position) {
+		if q.hasLogin(s, position{priority: math.MinInt}) {
+			list = append(list, finding{lateAuthentication, "it needs a consumer, but runs before every authentication plugin"})
+		} else {
+			list = append(list, finding{noAuthentication, "it needs a consumer, but no authentication plugin runs where it applies"})
+		}
 	}
 
 	if q.index.duplicateOf(s) != nil {

@@ -100,8 +100,8 @@ func (c *certificateSource) findings(o *obtained) []finding {
 	return found
 }
 
-// checkVaultCertificates reports the certificates that only data planes can read. Nodes can have different
-// versions of one, of which it takes the first to expire.
+// checkVaultCertificates reports the certificates that only data planes can read. If nodes have different
+// versions of a certificate, it checks the version that expires first.
 func (q *search) checkVaultCertificates(nodes []*nodelist.NodeInfo) {
 	reports := map[string]tlssource.Status{}
 	for _, n := range nodes {
@@ -119,7 +119,7 @@ func (q *search) checkVaultCertificates(nodes []*nodelist.NodeInfo) {
 			continue // only its key is in a vault
 		}
 		if stored := q.index.entities[r]; stored != nil && stored.validity != nil && stored.validity.status.NotAfter == s.NotAfter {
-			continue // the one of its two certificates that is not in a vault
+			continue // the report is about whichever of cert and cert_alt is not in a vault
 		}
 
 		s.Setting = cmp.Or(s.Subject, "cert") + " in the vault"

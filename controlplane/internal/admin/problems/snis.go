@@ -41,8 +41,8 @@ func (x *index) uncoveredSNI(s *summary) []finding {
 	return nil
 }
 
-// dnsNamesOf returns the DNS names of each of an entity's leaf certificates. A certificate's tag counts for
-// its SNIs, which cannot have tags if it lists them by name.
+// dnsNamesOf returns the DNS names of each of an entity's leaf certificates. It returns nil if the certificate
+// has the tag that allows uncoveredSNI, because SNIs that a certificate lists by name cannot have tags of their own.
 func dnsNamesOf(o schema.Object) (lists [][]string) {
 	if slices.Contains(texts(o["tags"]), allowTag+string(uncoveredSNI)) {
 		return nil

@@ -18,7 +18,7 @@ func nodeTLSProblems(node Entity, n *nodelist.NodeInfo) []*Problem {
 }
 
 // memberTLSProblems returns the problems with the control planes' TLS settings, and the data planes that
-// they refuse because of an expired certificate. Those have stated no node ID, so their address serves as one.
+// they refuse because of an expired certificate. Such data planes have sent no node ID, so their address is used as the ID.
 func memberTLSProblems(members []cluster.Member) (found []*Problem) {
 	refused := map[Entity]tlssource.Status{}
 	for i := range members {

@@ -38,7 +38,7 @@ func (c *Call) entityAliases(path []string) (access.Aliases, error) {
 	return aliasesOf(def, o), err
 }
 
-// addChildAliases does the same for the second entity in a path. The aliases of the first must be set.
+// addChildAliases sets attrs.ChildAliases to the aliases of the second entity in a path. attrs.Aliases must be set.
 func (c *Call) addChildAliases(attrs *access.Attributes) error {
 	pattern := SplitPath(c.Pattern)
 	if len(pattern) <= access.ChildKeyIndex || len(attrs.Aliases.Names) == 0 {

@@ -99,9 +99,12 @@ func (c *Call) authorize(p *access.Principal, attrs access.Attributes) (err erro
 	}
 
 	who.Grant = p.Authorize(attrs)
-	if who.Grant == nil &&
-		(c.Pattern == PathWhoami && attrs.Action == access.Read || c.Pattern == PathBatch && p.MayBatch(attrs)) {
-		who.Grant = &access.Grant{Principal: p, Attributes: attrs, Confined: true, Masked: true}
+	if who.Grant == nil {
+		readsWhoami := c.Pattern == PathWhoami && attrs.Action == access.Read
+		isAllowedBatch := c.Pattern == PathBatch && p.MayBatch(attrs)
+		if readsWhoami || isAllowedBatch {
+			who.Grant = &access.Grant{Principal: p, Attributes: attrs, Confined: true, Masked: true}
+		}
 	}
 
 	if who.Grant == nil {
@@ -157,7 +160,7 @@ func (c *Call) GuardCreate(key catalog.Key) catalog.Key {
 func (c *Call) authenticate(t *Router, attrs *access.Attributes) (*access.Principal, error) {
 	s := c.server
 	who := c.Caller
-	// The socket needs no token, but a command that has one asks for its workspace.
+	// The local socket needs no token, but a command that has a token calls /whoami to find the token's workspace.
 	asksForToken := c.Request.URL.Path == "/whoami" && c.Request.Header.Get(s.o.TokenHeader) != ""
 	if t.local && !asksForToken {
 		return (&access.Token{Name: who.Request.UserName, Role: access.Admin}).Principal(), nil
@@ -181,8 +184,10 @@ func (c *Call) authenticate(t *Router, attrs *access.Attributes) (*access.Princi
 	// Only failures are throttled: a valid token from the same address is never delayed.
 	who.DenyReason = err.Error()
 	address, _ := netip.ParseAddr(who.Request.ClientIP)
-	if !errors.Is(err, access.ErrNoToken) && !s.throttle.Delay(c.Ctx, address) {
-		return nil, ResponseError{s.throttledResponse(who, address)}
+	if !errors.Is(err, access.ErrNoToken) {
+		if ok := s.throttle.Delay(c.Ctx, address); !ok {
+			return nil, ResponseError{s.throttledResponse(who, address)}
+		}
 	}
 
 	m := MessageResponse(http.StatusUnauthorized, msgBadCredentials)

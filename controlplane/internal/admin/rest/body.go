@@ -285,7 +285,7 @@ func (c *Call) DiscardBody() {
 	if compressed, ok := body.(*gzipBody); ok {
 		body = compressed.body.ReadCloser
 	}
-	if conn.SetReadDeadline(time.Now().Add(discardTimeout)) != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(discardTimeout)); err != nil {
 		return
 	}
 	if _, err := io.Copy(io.Discard, body); err == nil {

@@ -32,7 +32,7 @@ type Call struct {
 	WorkspacePrefix, WorkspaceID, WorkspaceName string
 
 	input input
-	// awaitsContinue means that the client sends its body only if that is read.
+	// awaitsContinue means that the client has sent Expect: 100-continue, and sends its body only once the server reads it.
 	awaitsContinue bool
 }
 

@@ -49,7 +49,8 @@ func parseTagFilter(query url.Values) (list []string, either bool, err error) {
 	list = strings.Split(filter, separator)
 	for i, tag := range list {
 		// The last tag may be empty; it matches no entity.
-		if !isTag(tag) || tag == "" && (i == 0 || i < len(list)-1) {
+		mayBeEmpty := i > 0 && i == len(list)-1
+		if !isTag(tag) || (tag == "" && !mayBeEmpty) {
 			return nil, false, invalidTagsError("invalid filter syntax")
 		}
 	}

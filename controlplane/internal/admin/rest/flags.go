@@ -64,7 +64,7 @@ func (c *Call) ParseFlags(e *Endpoint) error {
 			if err := c.setFlag(name, query[name]); err != nil {
 				return err
 			}
-		case slices.Contains(accepted, name), slices.Contains(proxyCredentials, name):
+		case slices.Contains(accepted, name), slices.Contains(proxyCredentials, name): // valid, but not a flag
 		case e.Plugin && len(accepted) == 0 && meant != FlagDryRun: // the plugin reads its own parameters
 		case slices.Contains(accepted, meant):
 			return NewError(http.StatusBadRequest, fmt.Sprintf("unknown query parameter %q; did you mean %s?", name, meant))
@@ -95,7 +95,8 @@ func (c *Call) parseHeaderFlags() error {
 // isBulkWrite reports whether a write can remove more than the entity in its path. Such writes reject
 // unknown parameters, which the client may have meant as filters.
 func (c *Call) isBulkWrite(e *Endpoint) bool {
-	return e.Scope.Bulk || e.Pattern == PathBatch || c.Request.Method == http.MethodDelete && !strings.HasSuffix(e.Pattern, "}")
+	deletesCollection := c.Request.Method == http.MethodDelete && !strings.HasSuffix(e.Pattern, "}")
+	return e.Scope.Bulk || e.Pattern == PathBatch || deletesCollection
 }
 
 func (c *Call) setFlag(name string, values []string) error {

@@ -23,7 +23,8 @@ func (c *Call) refuseMisplacedDryRun(e *Endpoint) error {
 			return MisplacedFlagError("header", name)
 		}
 	}
-	checksOwnBody := e.Generated && c.Request.Method != http.MethodDelete || slices.Contains([]string{PathBatch, PathRollouts}, e.Pattern)
+	writesEntity := e.Generated && c.Request.Method != http.MethodDelete
+	checksOwnBody := writesEntity || slices.Contains([]string{PathBatch, PathRollouts}, e.Pattern)
 	if checksOwnBody || TakesDocument(e.Pattern) {
 		return nil
 	}

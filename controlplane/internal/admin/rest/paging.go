@@ -114,7 +114,9 @@ func PageBody(c *Call, p catalog.Page, query url.Values, topLevel bool) schema.O
 			if name == "tags" && value == "" {
 				value = strings.Join(query["tags[]"], ",")
 			}
-			if value != "" && (topLevel || name != "size") && (name != paramSortDesc || query.Get(paramSortBy) != "") {
+			nestedSize := name == "size" && !topLevel
+			unusedDirection := name == paramSortDesc && query.Get(paramSortBy) == ""
+			if value != "" && !nestedSize && !unusedDirection {
 				next = append(next, name+"="+strings.ReplaceAll(url.QueryEscape(value), "+", "%20"))
 			}
 		}

@@ -189,8 +189,9 @@ func (out Response) etag(body []byte) string {
 		return ""
 	}
 	o, isObject := out.Body.(schema.Object)
+	hasUnstableFields := isObject && (o["ttl"] != nil || o["key_hash"] != nil)
 	switch {
-	case out.entity && isObject && (o["ttl"] != nil || o["key_hash"] != nil):
+	case out.entity && hasUnstableFields:
 		tag, err := entityTag(o)
 		if err != nil {
 			return ""

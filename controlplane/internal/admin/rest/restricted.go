@@ -12,8 +12,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// restrictedCatalog is the catalog of a caller who has negative rules. It leaves out what they deny, where
-// an endpoint that they do not match would show it.
+// restrictedCatalog is the catalog of a caller who has negative rules. It omits the data that the rules deny,
+// which would otherwise be visible through an endpoint that the rules do not match.
 type restrictedCatalog struct {
 	catalog.API
 	c *Call
@@ -64,8 +64,8 @@ func (c *Call) WithoutDeniedNames(consumer schema.Object) schema.Object {
 	return consumer
 }
 
-// isDeniedConsumers reports whether a negative rule denies reading the consumer with the aliases, or without
-// any the list.
+// isDeniedConsumers reports whether a negative rule denies reading the consumer with the aliases. Without
+// aliases, it checks the list of consumers.
 func (c *Call) isDeniedConsumers(aliases access.Aliases) bool {
 	path := []string{KindConsumers}
 	if len(aliases.Names) > 0 {
@@ -94,7 +94,7 @@ func (c *Call) IsDeniedEntity(def *entity.Def, o schema.Object, below string) bo
 	})
 }
 
-// HasGrantBelow reports whether a rule of the caller names that path, for one entity or for all.
+// HasGrantBelow reports whether a rule of the caller names the path below an entity, for one entity or for all.
 func (c *Call) HasGrantBelow(def *entity.Def, below string) bool {
 	g := c.Caller.Grant
 	path := []string{def.Schema.Collection(), access.Any, below}

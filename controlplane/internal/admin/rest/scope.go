@@ -57,7 +57,9 @@ func (c *Call) accessAttributes(e *Endpoint) access.Attributes {
 
 	// Clients check that their workspace exists with GET /team/workspaces/team.
 	own := s.Area == access.Workspaces && len(u.Path) == 2 && u.Path[1] == c.WorkspaceName
-	if s.PerWorkspace && c.WorkspacePrefix != "" || (s.Public || own) && u.Action == access.Read {
+	servesOneWorkspace := s.PerWorkspace && c.WorkspacePrefix != ""
+	isOpenRead := (s.Public || own) && u.Action == access.Read
+	if servesOneWorkspace || isOpenRead {
 		u.Area = access.Entities
 	}
 	return u

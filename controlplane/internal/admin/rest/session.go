@@ -33,7 +33,8 @@ func (c *Call) identify(attrs *access.Attributes) (*access.Principal, error) {
 		return o.Logins.Authenticate(c.Request)
 	}
 	p, err := o.Tokens.Authenticate(c.Ctx, token)
-	if errors.Is(err, store.ErrUnavailable) && attrs.Action == access.Read && (attrs.Area == access.Information || attrs.Area == access.Operations) {
+	isMonitoring := attrs.Action == access.Read && (attrs.Area == access.Information || attrs.Area == access.Operations)
+	if errors.Is(err, store.ErrUnavailable) && isMonitoring {
 		// During a database outage, monitoring endpoints authenticate against the cache. Other
 		// endpoints do not, because the cache could still contain a revoked token.
 		return o.Tokens.AuthenticateCached(token)

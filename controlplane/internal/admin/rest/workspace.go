@@ -52,7 +52,10 @@ func cutWorkspace(path string) (name, rest string) {
 // fail in resolveWorkspace.
 func (c *Call) isWorkspace(name string) bool {
 	_, _, err := c.server.o.Catalog.Workspace(c.Ctx, name)
-	return err == nil || !errors.Is(err, reject.ErrNotFound) && ActionOf(c.Request.Method) != access.Read
+	if err == nil {
+		return true
+	}
+	return !errors.Is(err, reject.ErrNotFound) && ActionOf(c.Request.Method) != access.Read
 }
 
 // resolveWorkspace looks up the workspace in the path prefix.

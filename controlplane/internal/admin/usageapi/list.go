@@ -108,7 +108,7 @@ func (a *api) page(ctx context.Context, c *rest.Call, q usage.Query, s selection
 	return out, nil
 }
 
-// export responds with all consumers as CSV. It reads their counts first, so that they are of one moment, and a
+// export responds with all consumers as CSV. It reads all counts first, so that they are consistent, and a
 // slow client holds no transaction.
 func (a *api) export(ctx context.Context, c *rest.Call, q usage.Query) (rest.Response, error) {
 	release, err := acquire(ctx, a.exports)

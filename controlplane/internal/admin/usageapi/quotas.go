@@ -55,8 +55,8 @@ func (a *api) readQuotas(c *rest.Call, consumer string, credentials []string) (l
 	return read.limiters, read.unknown
 }
 
-// askNodes asks data planes, because they resolve precedence and reach the counters. Each gets the reads that
-// those before it have not answered.
+// askNodes gets the quotas from the data planes, because they resolve precedence and reach the counters. Each
+// node gets the reads that no earlier node has answered.
 func (a *api) askNodes(ctx context.Context, c *rest.Call, reads []*quotaRead) {
 	var nodes []string
 	missing := 0

@@ -71,7 +71,7 @@ func (s selection) needsOnlyCounts() bool {
 	return s.search == "" && (s.sortBy == byRequests || slices.Contains(usage.Classes[:], s.sortBy))
 }
 
-// rankRows is pageRows for such a selection. It reads the names of only the page.
+// rankRows implements pageRows for a selection that needs only counts. It reads only the names on the page.
 func (a *api) rankRows(ctx context.Context, c *rest.Call, q usage.Query, s selection, body schema.Object) ([]namedRow, bool, error) {
 	order := usage.Order{Ascending: !s.descending}
 	if s.sortBy != byRequests {

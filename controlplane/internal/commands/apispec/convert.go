@@ -61,7 +61,7 @@ type scope struct {
 	// created when the first route needs them.
 	serviceOwner, upstreamOwner *scope
 	service, upstream           object
-	// peers are the owners of services that differ from this scope's only in their servers, by those.
+	// peers are the owners of the services that differ from this scope's only in their servers. The key is the server URLs.
 	peers map[string]*scope
 	// paths has the path of each operation that service serves.
 	paths []string

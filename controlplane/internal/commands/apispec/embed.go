@@ -62,7 +62,8 @@ func (c *converter) encodeDocuments(indent string, limit int) (texts []string) {
 	return texts
 }
 
-// checkDocument asks a plugin whether it accepts a document, while errors can still point into that.
+// checkDocument asks a plugin whether it accepts a document. It runs during the conversion, while an error can
+// still be located in the source document.
 func (c *converter) checkDocument(name, text string) error {
 	plugin := c.o.Plugin(name)
 	if plugin == nil {

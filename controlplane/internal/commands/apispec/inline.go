@@ -17,7 +17,7 @@ const (
 // beyond the limits allows any value.
 type inliner struct {
 	document *Document
-	// open are the references that are being inlined, of which there may be depth.
+	// open are the references that are being inlined. Their number is limited to depth.
 	open         []string
 	depth, count int
 	err          error

@@ -112,7 +112,7 @@ func (c *converter) addressOf(s *scope, given object) (object, error) {
 	first := servers[0]
 	address := object{"protocol": first.protocol, "port": first.port, "path": first.path}
 	switch {
-	case given["host"] != nil:
+	case given["host"] != nil: // an extension sets the host
 	case len(servers) > 1 || s.defaults[upstreamDefaults] != nil:
 		address["host"] = c.upstreamOf(s.upstreamOwner, servers)["name"]
 	default:

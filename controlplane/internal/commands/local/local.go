@@ -45,11 +45,9 @@ func Listen(prefix string) (net.Listener, error) {
 	}
 
 	path := filepath.Join(prefix, File)
-	err = errors.Join(
-		os.Chmod(filepath.Join(folder, File), 0o600),
-		os.Rename(filepath.Join(folder, File), path), //nolint:forbidigo // a socket need not be durable
-	)
-	if err != nil {
+	chmodErr := os.Chmod(filepath.Join(folder, File), 0o600)
+	renameErr := os.Rename(filepath.Join(folder, File), path) //nolint:forbidigo // a socket need not be durable
+	if err := errors.Join(chmodErr, renameErr); err != nil {
 		return nil, errors.Join(fmt.Errorf("create %s: %w", File, err), l.Close())
 	}
 	return &listener{l, path}, nil

@@ -43,7 +43,8 @@ type client struct {
 
 func newClient(o Options) (*client, error) {
 	base, err := url.Parse(o.From)
-	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
+	isHTTP := err == nil && (base.Scheme == "http" || base.Scheme == "https")
+	if !isHTTP || base.Host == "" {
 		return nil, errors.New("--from: expected a URL such as http://kong:8001")
 	}
 

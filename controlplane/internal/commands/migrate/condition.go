@@ -42,14 +42,14 @@ func (c *conditionAdapter) adapt(name, id, text string) string {
 	}
 
 	differences := condition.Differences(text)
-	switch {
-	case differences == nil:
-	case cel:
+	if differences == nil {
+		return text
+	}
+	if cel {
 		warn("the condition is rewritten to %s, so that it is read as CEL", condition.AsCEL(text))
 		return condition.AsCEL(text)
-	default:
-		warn("the condition %s is read as a route expression; pass --kong-version if it is from Kong 3.15 or later: %s", text, strings.Join(differences, "; "))
 	}
+	warn("the condition %s is read as a route expression; pass --kong-version if it is from Kong 3.15 or later: %s", text, strings.Join(differences, "; "))
 	return text
 }
 

@@ -126,7 +126,7 @@ func (l *leftovers) dropUnknown(path string, record *schema.Field, o schema.Obje
 	}
 }
 
-// drop removes a member of the record at a path, if it has that.
+// drop removes a member of the record at a path, if the member is present.
 func (l *leftovers) drop(path string, o schema.Object, name string) {
 	if _, given := o[name]; given {
 		delete(o, name)

@@ -65,17 +65,17 @@ type Options struct {
 	Output string
 	// Kubernetes checks the manifests in From, or a cluster if that is empty. It copies nothing.
 	Kubernetes bool
-	// JSON prints the report of that check as JSON.
+	// JSON prints the report of the Kubernetes check as JSON.
 	JSON bool
-	// Values and TakeoverValues, if set, are new files that receive the Helm values of that check.
+	// Values and TakeoverValues, if set, are new files that receive the Helm values of the Kubernetes check.
 	Values, TakeoverValues string
-	// GatewayClass, if set, makes that check treat the Gateways of another implementation's class as Sluice's.
+	// GatewayClass, if set, makes the Kubernetes check treat the Gateways of another implementation's class as Sluice's.
 	GatewayClass string
-	// InPlace makes that check write values that run Sluice behind the old controller's Services.
+	// InPlace makes the Kubernetes check write values that run Sluice behind the old controller's Services.
 	InPlace bool
-	// RunLua lets that check run the Lua plugins that Kong mounts, with access to the user's files.
+	// RunLua lets the Kubernetes check run the Lua plugins that Kong mounts, with access to the user's files.
 	RunLua bool
-	// All makes the report of that check also list what needs no action.
+	// All makes the report of the Kubernetes check also list what needs no action.
 	All bool
 	// Report and Progress are required.
 	Report, Progress io.Writer

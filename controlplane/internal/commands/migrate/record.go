@@ -56,7 +56,8 @@ func (t *Target) serveSaveRecord(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	respond(w, nil, t.saveRecord(r.Context(), record))
+	err := t.saveRecord(r.Context(), record)
+	respond(w, nil, err)
 }
 
 func (d destination) copyState(ctx context.Context) (out copyState, err error) {

@@ -50,8 +50,12 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		k, ok := known[name]
 		text := values[name]
+		alreadyReported := reported[name] && k.Kind != settings.Directive
+		if text == "" || !ok || alreadyReported {
+			continue
+		}
+
 		switch {
-		case text == "" || !ok || reported[name] && k.Kind != settings.Directive:
 		case k.Secret || strings.HasPrefix(text, "***"):
 			changed = append(changed, name+" = (secret)")
 		case k.Kind == settings.Directive || strings.HasPrefix(name, "nginx_") && strings.Contains(text, ";"):
@@ -83,8 +87,10 @@ func isGeneratedSetting(name string, values map[string]string) bool {
 		return true
 	case name == "cluster_listen":
 		return values["role"] != "control_plane"
+	case name == "nginx_http_lua_shared_dict":
+		return strings.HasPrefix(values[name], "prometheus_metrics ")
 	}
-	return name == "prefix" || name == "node_id" || name == "nginx_http_lua_shared_dict" && strings.HasPrefix(values[name], "prometheus_metrics ")
+	return name == "prefix" || name == "node_id"
 }
 
 // flattenSettings converts Kong's configuration to kong.conf values, including the entries of

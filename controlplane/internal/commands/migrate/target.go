@@ -67,7 +67,7 @@ type result struct {
 	Counts  map[string]int
 	// DBLess means that the destination accepts only complete declarative files.
 	DBLess bool
-	// Cleaned has the entities that had leftovers, without them, by entityKey.
+	// Cleaned has the cleaned form of each entity that had leftovers, by entityKey.
 	Cleaned map[string]json.RawMessage
 }
 

@@ -46,7 +46,8 @@ func (a Apply) Run(ctx context.Context) error {
 	if err := a.show(p); err != nil {
 		return err
 	}
-	if err := requireYes(a.ask(p, applyQuestion)); err != nil {
+	answer := a.ask(p, applyQuestion)
+	if err := requireYes(answer); err != nil {
 		return err
 	}
 

@@ -45,7 +45,8 @@ func Connect(ctx context.Context, s *settings.Settings, address, caFile string) 
 
 func connectToURL(s *settings.Settings, address, caFile string) (*local.Client, error) {
 	base, err := url.Parse(address)
-	if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") || strings.ContainsAny(address, "?#") {
+	isHTTP := err == nil && (base.Scheme == "http" || base.Scheme == "https")
+	if !isHTTP || base.Host == "" || strings.ContainsAny(address, "?#") {
 		return nil, invalidArgument("--admin-url: expected a URL such as http://localhost:8001")
 	}
 

@@ -28,7 +28,8 @@ func CopyStore(ctx context.Context, s *settings.Settings, prefix string) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(readStore(ctx, s, backend, into), into.Close())
+	err = readStore(ctx, s, backend, into)
+	err = errors.Join(err, into.Close())
 	if err != nil {
 		return errors.Join(err, os.Remove(into.Name()))
 	}

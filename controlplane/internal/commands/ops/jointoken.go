@@ -143,7 +143,7 @@ func RevokeJoinToken(ctx context.Context, s *settings.Settings, id string) error
 	}, func(m state.Issuer) error {
 		return m.RevokeToken(withAuditRequest(ctx, "token revoke"), id)
 	})
-	if rejected, ok := errors.AsType[*local.ResponseError](err); ok && rejected.Status == http.StatusNotFound || errors.Is(err, identity.ErrNotFound) {
+	if hasStatus(err, http.StatusNotFound) || errors.Is(err, identity.ErrNotFound) {
 		return unknown
 	}
 	return err

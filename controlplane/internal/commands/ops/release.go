@@ -134,7 +134,8 @@ func awaitNodes(ctx context.Context, client *local.Client, ids []string, want no
 		rows = slices.DeleteFunc(rows, func(r nodeRow) bool {
 			_, released := slices.BinarySearch(ids, r.ID)
 			p := r.Position
-			return !released || p != nil && p.Lineage == want.Lineage && p.Generation >= want.Generation && p.Revision >= want.Revision
+			caughtUp := p != nil && p.Lineage == want.Lineage && p.Generation >= want.Generation && p.Revision >= want.Revision
+			return !released || caughtUp
 		})
 		if len(rows) == 0 {
 			return nil

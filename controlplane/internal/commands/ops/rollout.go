@@ -56,7 +56,8 @@ func (c Rollouts) Start(ctx context.Context, request *declarative.Files, message
 		v.Warnings[i] = config.Locate(line)
 	}
 	v.Print(messages)
-	return locateInRollout(request, c.callAndPrint(ctx, http.MethodPost, "", json.RawMessage(request.JSON)))
+	err := c.callAndPrint(ctx, http.MethodPost, "", json.RawMessage(request.JSON))
+	return locateInRollout(request, err)
 }
 
 // Status prints a rollout and the results of its gate checks.
@@ -75,11 +76,13 @@ func (c Rollouts) callAndPrint(ctx context.Context, method, path string, body an
 	for err == nil && c.Wait && r.State == rollout.Running {
 		r, raw, err = c.poll(ctx, r.ID)
 	}
-	switch {
-	case err != nil:
-	case c.JSON:
+	if err != nil {
+		return err
+	}
+
+	if c.JSON {
 		err = printJSON(c.Out, raw)
-	default:
+	} else {
 		err = printGateChecks(c.Out, r)
 	}
 	if err == nil && c.Wait && r.State != rollout.Completed {

@@ -94,16 +94,18 @@ func (c Requests) printTraced(ctx context.Context, id string, count int, printed
 	for _, body := range slices.Backward(page.Data) {
 		var r recentRequest
 		err := json.Unmarshal(body, &r)
-		switch {
-		case err != nil:
-		case printed[r.ID] || len(printed) == count:
+		if err != nil {
+			return err
+		}
+		if printed[r.ID] || len(printed) == count {
 			continue
-		case c.JSON:
-			_, err = fmt.Fprintf(c.Out, "%s\n", body)
-		default:
-			err = c.printTracedRequest(&r)
 		}
 
+		if c.JSON {
+			_, err = fmt.Fprintf(c.Out, "%s\n", body)
+		} else {
+			err = c.printTracedRequest(&r)
+		}
 		if err != nil {
 			return err
 		}

@@ -32,7 +32,8 @@ func (t *table) expiry() string {
 
 func (s *snapshot) hashExpiring(ctx context.Context, kinds Kinds) (*Expiring, error) {
 	e := &Expiring{Sums: map[string]map[int64]int64{}}
-	// Unlike now(), this is later than the snapshot, and so than the expiry of any row that Kong has cleaned up.
+	// Unlike now(), clock_timestamp() is later than the snapshot, and therefore later than the expiry of any row that
+	// Kong has already deleted.
 	if err := s.tx.QueryRow(ctx, "SELECT floor(extract(epoch FROM clock_timestamp()))::bigint").Scan(&e.After); err != nil {
 		return nil, err
 	}

@@ -114,8 +114,8 @@ func Exists(ctx context.Context, conn *pgx.Conn, schema string) (bool, error) {
 	return err == nil, err
 }
 
-// explainNoKong replaces ErrNoKong with another error if Kong's tables are in another schema. An empty store
-// would take the place of their copy.
+// explainNoKong replaces ErrNoKong with another error if Kong's tables are in another schema. Otherwise the store
+// would start empty instead of copying them.
 func explainNoKong(ctx context.Context, conn *pgx.Conn, cause error) error {
 	if !errors.Is(cause, ErrNoKong) {
 		return cause

@@ -142,7 +142,7 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 	switch {
 	case kind.Kind == "Ingress" && u.GroupVersionKind().Version == "v1beta1":
 		c.refuse(checked, "Kubernetes 1.22 removed this apiVersion", "convert it to networking.k8s.io/v1")
-	case ref.Kind == nil && c.installation.Reports[u] != nil:
+	case ref.Kind == nil && c.installation.Reports[u] != nil: // reportInstallation lists it
 	case !c.fromFiles && ref.Kind == nil && !configuresGateways(kind.Group): // listed only to find the old controller and its dependents
 	case ref.Kind == nil:
 		c.result.UnreadKinds[kind.String()]++
@@ -228,7 +228,7 @@ func (c *checker) collect(u *graph.Unit) {
 
 		switch checked := c.objects[e.Object]; {
 		case c.fromFiles && e.Reason == "NoEndpoints":
-		case slices.Contains(checked.keys, e.Key):
+		case slices.Contains(checked.keys, e.Key): // the Helm values cover the key
 		case e.Inert:
 			c.inert[e.Object] = append(c.inert[e.Object], e.Message)
 		case e.Reason == "TuningKey":
@@ -246,7 +246,7 @@ func (c *checker) collect(u *graph.Unit) {
 	}
 }
 
-// isElsewhere reports whether an object is missing that is often not kept with the manifests.
+// isElsewhere reports whether an object is missing, and of a kind that is often not kept with the manifests.
 func (c *checker) isElsewhere(ref graph.Ref) bool {
 	return ref.Name.Name != "" && slices.Contains(supporting, ref.Kind) && c.objects[ref] == nil
 }

@@ -41,7 +41,7 @@ type Result struct {
 	// Values are the Helm values that run Sluice beside the old controller, and TakeoverValues those to add once it is gone.
 	Values         map[string]any `json:"values,omitempty"`
 	TakeoverValues map[string]any `json:"takeover_values,omitempty"`
-	// Steps lists those of a takeover in place.
+	// Steps lists the steps of an in-place takeover.
 	Steps []oldcontroller.Step `json:"steps,omitempty"`
 	// OnlyKong is set if Kong was found, but nothing of its class.
 	OnlyKong bool `json:"-"`
@@ -52,8 +52,11 @@ type Result struct {
 // ProposeMode makes the values run control planes without a volume, unless something, such as the named plugins, stores state.
 func (r *Result) ProposeMode(plugins []string) {
 	const warning = "the values run one control plane on a volume, not mode stateless, because of %s; for several, set mode ha"
+	if len(r.Values) == 0 {
+		return
+	}
+
 	switch {
-	case len(r.Values) == 0:
 	case r.hasDatabase:
 		r.Warnings = append(r.Warnings, fmt.Sprintf(warning, "Kong's stored entities"))
 	case r.bindsHosts:

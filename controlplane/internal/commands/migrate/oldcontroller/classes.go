@@ -41,7 +41,8 @@ func (in *Installation) classesOf(c *controller) (names []string) {
 	return names
 }
 
-// readAliases carries over the further classes that the controller serves, unless another is named for them.
+// readAliases carries over the further classes that the controller serves, except for the classes that another
+// controller has as its --ingress-class.
 func (in *Installation) readAliases(r *Report) {
 	aliases := in.classesOf(in.controller)
 	annotated := in.controller.annotationClass()
@@ -124,8 +125,11 @@ func (in *Installation) getsDefaultClass() bool {
 
 // Compare reports an Ingress that the controller's flags treat differently than Sluice does.
 func (in *Installation) Compare(u *unstructured.Unstructured, servedBySluice bool) {
+	if in.controller == nil || in.product != ingressNginx {
+		return
+	}
 	var ing networkingv1.Ingress
-	if in.controller == nil || in.product != ingressNginx || convert(u.Object, &ing) != nil {
+	if err := convert(u.Object, &ing); err != nil {
 		return
 	}
 	switch reason := in.whyIgnored(&ing); {

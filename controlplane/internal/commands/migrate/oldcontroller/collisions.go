@@ -19,13 +19,14 @@ func (d *dependents) avoidCollisions() {
 	usesKongCRD := func(u *unstructured.Unstructured) bool {
 		return u.GroupVersionKind().Group == kinds.KongGroup || strings.HasSuffix(u.GetName(), "."+kinds.KongGroup)
 	}
-	if d.o.HasKongCRDs || (d.o.FromFiles && d.product == kong) || slices.ContainsFunc(d.o.Objects, usesKongCRD) {
+	isKongFromFiles := d.o.FromFiles && d.product == kong
+	if d.o.HasKongCRDs || isKongFromFiles || slices.ContainsFunc(d.o.Objects, usesKongCRD) {
 		d.Values.set("controller.createCRDs", false)
 	}
 
 	owner := d.classController(d.class)
-	isUnrendered := d.o.FromFiles && d.product == kong // its chart renders the class only for a cluster
-	if owner == ChartController || (owner == "" && !isUnrendered) {
+	hasNoClass := owner == "" && !isKongFromFiles // Kong's chart renders the class only for a cluster
+	if owner == ChartController || hasNoClass {
 		return
 	}
 

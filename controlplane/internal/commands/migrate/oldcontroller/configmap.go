@@ -69,7 +69,7 @@ func (in *Installation) readConfigMap() {
 	}
 }
 
-// version returns that of the image's tag or else of the pod's label, or nil.
+// version returns the controller's version from the image's tag or else from the pod's label, or nil.
 func (c *controller) version() *version.Version {
 	image, _, _ := strings.Cut(path.Base(c.container.Image), "@")
 	_, tag, _ := strings.Cut(image, ":")
@@ -85,7 +85,7 @@ func (in *Installation) readRealIP(r *Report) {
 	const setting = "kubernetes_nginx_real_ip"
 	source := "proxy_protocol"
 	switch v := in.controller.version(); {
-	case in.Settings.IsSet(setting):
+	case in.Settings.IsSet(setting): // derive keeps the user's value
 	case v == nil:
 		r.differ("for 1.13 or later, set controller.nginxRealIP=header",
 			"ingress-nginx's version is unknown, so the client's address comes from the PROXY header, as before 1.13")
@@ -119,7 +119,7 @@ func (in *Installation) readKey(r *Report, key, value string) {
 		in.configure(r, key, in.brotliSettings())
 	case brotliKeys[key] != "" && isTrue(in.config["enable-brotli"]):
 		in.readBrotliKey(r, key, value)
-	case isOneOf(key, "log-format-escape-json log-format-escape-none") && in.config["log-format-upstream"] != "":
+	case isOneOf(key, "log-format-escape-json log-format-escape-none") && in.config["log-format-upstream"] != "": // see readLogFormat
 	case !isTrue(value):
 		return
 	case key == "use-gzip":

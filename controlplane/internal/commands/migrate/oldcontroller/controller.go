@@ -23,7 +23,7 @@ type controller struct {
 	flags     map[string]string
 	// carriedMounts holds the paths of the mounts that the values or a finding of their own account for.
 	carriedMounts []string
-	// carriedVariables holds the names of those that became extraEnv.
+	// carriedVariables holds the names of the environment variables that became extraEnv.
 	carriedVariables []string
 	lua              mountedLua
 }

@@ -67,7 +67,8 @@ type dependents struct {
 	// gateways lists the served Gateways that get a Service of their own.
 	gateways []*unstructured.Unstructured
 	old      footprint
-	// pods has one for each workload, and sluice is a data plane: in the namespace sluice, unless it runs in place.
+	// pods has one pod for each workload. sluice is a pod of Sluice's data plane, which is in the namespace sluice
+	// unless it runs in place.
 	pods   []labeled
 	sluice labeled
 }
@@ -93,7 +94,10 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 
 	var unrendered []string
 	for _, u := range in.o.Objects {
-		if understood[idOf(u)] || IsInert(u.GroupVersionKind().GroupKind()) || (in.isInPlace() && isOfSluice(u)) {
+		if understood[idOf(u)] || IsInert(u.GroupVersionKind().GroupKind()) {
+			continue
+		}
+		if in.isInPlace() && isOfSluice(u) {
 			continue
 		}
 		fields := allFields(u)
@@ -168,7 +172,10 @@ func (d *dependents) reportObject(u *unstructured.Unstructured, fields []field) 
 
 	isPolicy := d.reportTargets(u, fields)
 	isOfPod := slices.ContainsFunc(u.GetOwnerReferences(), func(owner metav1.OwnerReference) bool { return isOneOf(owner.Kind, "Pod ReplicaSet Node") })
-	if isOfPod || d.reportRelease(u, fields) {
+	if isOfPod {
+		return
+	}
+	if reported := d.reportRelease(u, fields); reported {
 		return
 	}
 

@@ -38,9 +38,11 @@ var embeddedValues = regexp.MustCompile(`^values(Content|Inline)?$|values\.ya?ml
 func allFields(u *unstructured.Unstructured) (fields []field) {
 	var visit func(f field)
 	visit = func(f field) {
-		var values map[string]any
-		if f.text() != "" && embeddedValues.MatchString(f.key) && yaml.Unmarshal([]byte(f.text()), &values) == nil {
-			f.value = values
+		if f.text() != "" && embeddedValues.MatchString(f.key) {
+			var values map[string]any
+			if err := yaml.Unmarshal([]byte(f.text()), &values); err == nil {
+				f.value = values
+			}
 		}
 		if items, ok := f.value.([]any); ok {
 			for i, item := range items {

@@ -147,8 +147,11 @@ func (in *Installation) derive(r *Report, source, setting, value string) {
 func (in *Installation) copySettings() {
 	in.Values.set("controller.ingressClass", in.class)
 	for setting, path := range settingValues {
+		if !in.Settings.IsSet(setting) {
+			continue
+		}
+
 		switch {
-		case !in.Settings.IsSet(setting):
 		case isOneOf(setting, "kubernetes_bind_hosts kubernetes_nginx_modsecurity kubernetes_nginx_ssl_passthrough kubernetes_without_class"):
 			in.Values.set(path, in.Settings.Bool(setting))
 		case isOneOf(setting, "kubernetes_class_aliases kubernetes_namespaces kubernetes_status_addresses kubernetes_trusted_namespaces"):

@@ -33,7 +33,7 @@ func (f *footprint) isNamedIn(text string) bool {
 	return slices.ContainsFunc(f.names, func(name string) bool { return strings.Contains(text, name) })
 }
 
-// labelMatcher matches one of a query for logs or metrics, such as namespace=~"a|b", also inside JSON.
+// labelMatcher matches a label matcher in a query for logs or metrics, such as namespace=~"a|b", also inside JSON.
 var labelMatcher = regexp.MustCompile(`[{,]\s*\w+\s*=~?\s*\\?"([^"\\]+)`)
 
 // isQueriedIn reports whether a query selects the old controller by its namespace, workload, Service or product.
@@ -163,6 +163,29 @@ func listsNamespaces(f field) bool {
 	return strings.HasSuffix(strings.ToLower(f.key), "namespaces") && (!isShared || strings.Contains(f.path, ".from["))
 }
 
+// refersTo reports whether the field's text names an object. beside is the field's parent, read as a reference.
+func (f field) refersTo(object, beside id) bool {
+	text := f.text()
+	isLocal := beside.namespace == object.namespace
+	switch {
+	case f.key == "name" && beside == object:
+		return true
+	case isLocal && text == object.name && strings.HasSuffix(f.path, "scaleTargetRef.name"):
+		return true
+	case object.kind != "Service":
+		return false
+	case text == object.namespace+"/"+object.name && servicePath.MatchString(f.path):
+		return true
+	case !isLocal:
+		return false
+	case text == object.name && servicePath.MatchString(f.path):
+		return true
+	case containsName(strings.ReplaceAll(text, ".", "-"), "//"+object.name): // the host of a URL
+		return true
+	}
+	return f.key != "image" && strings.HasPrefix(text, object.name+":") // host:port
+}
+
 // referent describes the part of the old controller that a field refers to, or returns "".
 func (d *dependents) referent(u *unstructured.Unstructured, f field) string {
 	text := f.text()
@@ -172,17 +195,10 @@ func (d *dependents) referent(u *unstructured.Unstructured, f field) string {
 
 	beside := referenceAt(u, field{value: f.parent}, "")
 	for _, object := range d.old.objects {
-		isLocal := beside.namespace == object.namespace
-		isService := object.kind == "Service"
-		switch {
-		case f.key == "name" && beside == object,
-			isLocal && text == object.name && strings.HasSuffix(f.path, "scaleTargetRef.name"),
-			isService && isLocal && text == object.name && servicePath.MatchString(f.path),
-			isService && isLocal && containsName(strings.ReplaceAll(text, ".", "-"), "//"+object.name),
-			isService && isLocal && f.key != "image" && strings.HasPrefix(text, object.name+":"),
-			isService && text == object.namespace+"/"+object.name && servicePath.MatchString(f.path):
+		if f.refersTo(object, beside) {
 			return object.String()
-		case text == object.namespace && listsNamespaces(f) && !d.isInPlace():
+		}
+		if text == object.namespace && listsNamespaces(f) && !d.isInPlace() {
 			return "namespace"
 		}
 	}

@@ -60,7 +60,7 @@ func (d *dependents) findGatewayControllers() {
 	if d.o.GatewayClass != "" {
 		d.old.gatewayClasses = append(d.old.gatewayClasses, d.o.GatewayClass)
 	}
-	if d.o.GatewayClass != "" && passed == nil { // a class that its controller creates is named after that
+	if d.o.GatewayClass != "" && passed == nil { // a class that a controller creates is named after that controller
 		d.old.addDomain(d.o.GatewayClass + ".io")
 	}
 	for _, gateway := range d.gateways {
@@ -160,10 +160,11 @@ func (d *dependents) reportConfiguration(u *unstructured.Unstructured) {
 	}
 }
 
-// independentAnnotation matches those that Sluice reads, or a tool that works with every implementation.
+// independentAnnotation matches the annotations that are read by Sluice, or by a tool that works with every implementation.
 var independentAnnotation = regexp.MustCompile(`^external-dns\.|(cert-manager\.io|konghq\.com|sluice-gateway\.github\.io)/`)
 
-// reportAnnotations lists those that the old implementation may read: on a Gateway all, and elsewhere its own.
+// reportAnnotations lists the annotations that the old implementation may read: any annotation on a Gateway, and
+// its own annotations on other objects.
 func (d *dependents) reportAnnotations(u *unstructured.Unstructured) {
 	if len(d.gateways) == 0 || d.affects[idOf(u)] == nil || isOneOf(u.GetKind(), "Ingress Namespace") {
 		return

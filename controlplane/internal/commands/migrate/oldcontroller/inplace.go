@@ -196,6 +196,7 @@ func (d *dependents) reportNeighbors() {
 		case idOf(u) == newID("Namespace", "", namespace):
 			d.reportInjection(u, u.GetLabels(), u.GetAnnotations())
 		case namespaceOf(u) != namespace, IsInert(u.GroupVersionKind().GroupKind()):
+			continue
 		case u.GetKind() == "ResourceQuota":
 			d.report(u).differ("raise it if necessary", "it must have room for Sluice's pods beside the old ones")
 		default:

@@ -61,7 +61,7 @@ func isAdditive(u *unstructured.Unstructured) bool {
 		"NetworkPolicy.networking.k8s.io CiliumNetworkPolicy.cilium.io CiliumClusterwideNetworkPolicy.cilium.io")
 }
 
-// networkPolicies returns those of any implementation that can apply in the old namespace, other than Sluice's own.
+// networkPolicies returns the network policies of any implementation that can apply in the old namespace, except Sluice's own.
 func (d *dependents) networkPolicies() (policies []*unstructured.Unstructured) {
 	for _, u := range d.o.Objects {
 		isClusterWide := u.GetNamespace() == "" && !isOneOf(u.GetKind(), "NetworkPolicy CiliumNetworkPolicy")

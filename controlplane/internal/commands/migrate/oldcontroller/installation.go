@@ -81,7 +81,7 @@ type Installation struct {
 	Stateful bool
 	// UncheckedPlugins names the Lua plugins whose schemas are unknown. In Settings they accept only an empty config.
 	UncheckedPlugins []string
-	// Steps lists those of a takeover in place. It is empty if no controller was found.
+	// Steps lists the steps of an in-place takeover. It is empty if no controller was found.
 	Steps []Step
 
 	// product is nil if the class is neither ingress-nginx's nor Kong's.
@@ -93,7 +93,7 @@ type Installation struct {
 	controller *controller
 	others     []*controller
 	classes    []*unstructured.Unstructured
-	// namespaces lists those that the controller watches; nil means all.
+	// namespaces lists the namespaces that the controller watches; nil means all.
 	namespaces []string
 	// config holds the keys of the controller's ConfigMap.
 	config map[string]string
@@ -101,7 +101,8 @@ type Installation struct {
 	streams []*stream
 	// redirectPort is the port of a server block that the main Service leads to, or 0.
 	redirectPort int32
-	// In place, Sluice depends on the kept objects, and the takeover values succeed the replaced ones.
+	// In an in-place takeover, kept lists the objects that Sluice depends on, and replaced lists the objects that the
+	// takeover values replace.
 	kept, replaced []*unstructured.Unstructured
 }
 

@@ -14,7 +14,8 @@ import (
 type firewall struct {
 	object  *unstructured.Unstructured
 	subject selection
-	// admitsSluice is set if a rule does so for all ports, and ports lists those of the other rules that do.
+	// admitsSluice is set if a rule admits Sluice's pods to all ports. ports lists the single ports to which other
+	// rules admit them.
 	admitsSluice bool
 	ports        []string
 }
@@ -147,7 +148,7 @@ func (d *dependents) reportIsolation() {
 	}
 }
 
-// closedFirewalls returns those that apply to a Service's pods, unless they admit Sluice to all of its ports.
+// closedFirewalls returns the firewalls that apply to a Service's pods, unless they admit Sluice to all of its ports.
 func (d *dependents) closedFirewalls(service *unstructured.Unstructured, firewalls []firewall) (closed []firewall) {
 	var spec corev1.ServiceSpec
 	_ = convert(service.Object["spec"], &spec) // the check reports wrong types

@@ -30,16 +30,17 @@ func isKongNode(container corev1.Container) bool {
 // unread stands for a value that comes from another object.
 const unread = "$(valueFrom)"
 
-// variables returns those with a prefix, by the rest of their names in lower case.
+// variables returns the container's environment variables that have a prefix, keyed by the rest of their names in lower case.
 func (c *controller) variables(prefix string) map[string]string {
 	values := map[string]string{}
 	for _, e := range c.container.Env {
 		name, found := strings.CutPrefix(e.Name, prefix)
-		switch {
-		case !found:
-		case e.ValueFrom != nil:
+		if !found {
+			continue
+		}
+		if e.ValueFrom != nil {
 			values[strings.ToLower(name)] = unread
-		default:
+		} else {
 			values[strings.ToLower(name)] = c.expand([]string{e.Value})[0]
 		}
 	}
@@ -122,7 +123,7 @@ func (in *Installation) closeness(c, node *controller) int {
 }
 
 var (
-	// harmlessKongFlag matches those that concern only the controller's own process, or its connection to Kong.
+	// harmlessKongFlag matches the flags that concern only the controller's own process, or its connection to Kong.
 	harmlessKongFlag = regexp.MustCompile(`^(kong-admin-(url|svc|tls|ca|token|header|init|concurrency)|kong-url|election-|log-|admission-webhook-(cert|key)|` +
 		`gateway-discovery-|apiserver-(qps|burst)|dump-|proxy-(sync|timeout)-|(health-probe|metrics)-bind-address|anonymous-reports|profiling|sync-period|term-delay)`)
 	// alwaysOn matches feature gates that only turn on what Sluice always does.
@@ -176,8 +177,11 @@ func (c *controller) hasDatabase() bool {
 
 // leadsOnlyTo reports whether a Service selects a node of Kong, and has only the ports of one of its settings.
 func (c *controller) leadsOnlyTo(service *unstructured.Unstructured, setting, standard string) bool {
+	if namespaceOf(service) != namespaceOf(c.object) || !selectsPod(service, c.pod.Labels) {
+		return false
+	}
 	var spec corev1.ServiceSpec
-	if namespaceOf(service) != namespaceOf(c.object) || !selectsPod(service, c.pod.Labels) || convert(service.Object["spec"], &spec) != nil {
+	if err := convert(service.Object["spec"], &spec); err != nil {
 		return false
 	}
 	listeners, _ := settings.ParseListeners(cmp.Or(c.variables("KONG_")[setting], standard)) // none after an error

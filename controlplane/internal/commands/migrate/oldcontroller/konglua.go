@@ -84,7 +84,8 @@ func moduleOf(file, packagePath string) (module string, found bool) {
 	for template := range strings.SplitSeq(packagePath+";/usr/local/share/lua/5.1/?.lua", ";") {
 		folder, isTemplate := strings.CutSuffix(strings.TrimSpace(template), "/?.lua")
 		rest, isBelow := strings.CutPrefix(file, folder+"/")
-		if isTemplate && isBelow && (!found || len(rest) < len(module)) {
+		isInnermost := !found || len(rest) < len(module)
+		if isTemplate && isBelow && isInnermost {
 			module = rest
 			found = true
 		}

@@ -94,11 +94,21 @@ func (in *Installation) writeLua(r *Report, folder string) (incomplete []string,
 			r.lack("add it to the manifests, or check the cluster", "%s was not found, so the Lua code in %s was not checked", m, m.MountPath)
 			incomplete = append(incomplete, m.plugin())
 		}
+		refuse := func(name string) {
+			r.differ("correct or remove the key", "%s: %q cannot be a file in %s", m, name, m.MountPath)
+		}
 		for name, content := range sorted(m.files) {
 			file := path.Join(m.module, name)
-			isValid := isWithin(file, m.module) && root.MkdirAll(path.Dir(file), 0o700) == nil
-			if !isValid || root.WriteFile(file, content, 0o600) != nil {
-				r.differ("correct or remove the key", "%s: %q cannot be a file in %s", m, name, m.MountPath)
+			if !isWithin(file, m.module) {
+				refuse(name)
+				continue
+			}
+			if err := root.MkdirAll(path.Dir(file), 0o700); err != nil {
+				refuse(name)
+				continue
+			}
+			if err := root.WriteFile(file, content, 0o600); err != nil {
+				refuse(name)
 			}
 		}
 	}

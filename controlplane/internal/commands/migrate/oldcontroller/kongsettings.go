@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	// harmlessKongSetting matches those that the chart has its own values for, or that concern only Kong's processes.
+	// harmlessKongSetting matches the settings that the chart has its own values for, or that concern only Kong's processes.
 	harmlessKongSetting = regexp.MustCompile(`^(pg_|cluster_|status_|admin_(listen|gui_listen|ssl_)|nginx_(main_)?(daemon|worker_processes)$)|` +
 		`^(admin|portal)\w*_log$|_error_log$|^(prefix|kic|role|database|lua_package_path|router_flavor|anonymous_reports)$`)
 	// localValue matches a value that names a file in Kong's pod, or another variable.
@@ -96,8 +96,10 @@ func valuePath(name string) string {
 	}
 
 	for _, k := range settings.Keys(settings.DataPlane) {
+		if k.Name != name && !slices.Contains(k.Also, name) {
+			continue
+		}
 		switch {
-		case k.Name != name && !slices.Contains(k.Also, name):
 		case k.Secret, k.Own, namesFiles(k):
 			return ""
 		case k.Planes == settings.BothPlanes:

@@ -11,9 +11,9 @@ type product struct {
 	// aliases are found in the names of its charts, namespaces and labels.
 	aliases []string
 	image   *regexp.Regexp
-	// mounts lists those of its own chart, which hold no configuration.
+	// mounts lists the mount paths of the product's own chart, which hold no configuration.
 	mounts string
-	// annotations is its value of kubernetes_annotations, and ignoredPrefix starts those of the other product.
+	// annotations is the product's value of kubernetes_annotations. ignoredPrefix is the prefix of the other product's annotations.
 	annotations, ignoredPrefix string
 }
 
@@ -30,7 +30,7 @@ var (
 	}
 )
 
-// productOfClass tells whose the class seems to be if no controller was found, or returns nil.
+// productOfClass guesses the product from the ingress class, for use when no controller was found. It returns nil if it cannot tell.
 func (in *Installation) productOfClass() *product {
 	name := in.classController(in.class)
 	switch {

@@ -36,7 +36,7 @@ func selectionAt(u *unstructured.Unstructured, f field) (selection, bool) {
 	if isNamespaceKey(f.key) {
 		for key, value := range f.parent {
 			if !isNamespaceKey(key) && isSelector(key, value) {
-				return s, false // it is the scope of that one
+				return s, false // the namespace selector only scopes the selector beside it
 			}
 		}
 		s.namespace = parseSelector(f.value)

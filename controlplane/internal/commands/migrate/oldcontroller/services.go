@@ -98,7 +98,7 @@ var exclusive = regexp.MustCompile(`(?i)^external-dns\.|[/.-](ips?|ipv[46]|addre
 // balancerID matches the annotations that identify a load balancer, which may be deleted with its Service.
 var balancerID = regexp.MustCompile(`(load-?balancer|nodebalancer|elb)[-.]id$`)
 
-// isExclusive reports whether only one Service can have an annotation. A switch claims nothing.
+// isExclusive reports whether only one Service can have an annotation. An annotation with a boolean value is never exclusive.
 func isExclusive(key, value string) bool {
 	return exclusive.MatchString(key) && !isOneOf(value, "true false")
 }

@@ -113,8 +113,11 @@ func (in *Installation) isDiscoveryService(service *unstructured.Unstructured) b
 func (d *dependents) noteWebhooks(join, stop *Step) {
 	services := d.servicesOf(d.controller.object)
 	for _, u := range d.o.Objects {
+		if !strings.HasSuffix(u.GetKind(), "WebhookConfiguration") {
+			continue
+		}
 		var configuration admissionv1.ValidatingWebhookConfiguration
-		if !strings.HasSuffix(u.GetKind(), "WebhookConfiguration") || convert(u.Object, &configuration) != nil {
+		if err := convert(u.Object, &configuration); err != nil {
 			continue
 		}
 
