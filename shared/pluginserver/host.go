@@ -48,7 +48,8 @@ type host struct {
 	protocol protocol
 	// fallbackSocket is dialed if nothing listens on server.Socket; "" means none.
 	fallbackSocket string
-	// listenedInPrefix is set once server.Socket has accepted a connection. A server on fallbackSocket is then another gateway's.
+	// listenedInPrefix is set once server.Socket has accepted a connection. From then on, any server on fallbackSocket
+	// belongs to another gateway.
 	listenedInPrefix atomic.Bool
 
 	// mu guards users and writes to current.
@@ -214,10 +215,11 @@ func (l *serverRun) withConn(w *clientWatcher, fn func(c *conn) (finish func() e
 	}
 
 	c.beginSession(nil, responseTimeout)
-	if !l.runInBackground(func() {
+	started := l.runInBackground(func() {
 		_, err := l.callRecovering(c, func(*conn) (func() error, error) { return nil, finish() })
 		l.putConn(c, err)
-	}) {
+	})
+	if !started {
 		l.putConn(c, errStopped)
 	}
 	return err
@@ -327,7 +329,12 @@ func (l *serverRun) getConn(w *clientWatcher) (*conn, error) {
 
 	epoch := l.refreshEpoch()
 	socket, err := l.dial(w)
-	for err == nil && l.refreshEpoch() != epoch { // the server restarted during the dial, so it is unknown which process accepted it
+	for err == nil {
+		if l.refreshEpoch() == epoch {
+			break
+		}
+
+		// The server restarted during the dial, so it is unknown which process accepted the connection.
 		_ = socket.Close() // not used yet
 		epoch = l.refreshEpoch()
 		socket, err = l.dial(w)
@@ -353,8 +360,13 @@ func (l *serverRun) dial(w *clientWatcher) (net.Conn, error) {
 	began := time.Now()
 	for {
 		socket, err := l.dialOnce()
+		if err == nil {
+			return socket, nil
+		}
+
 		busy := errors.Is(err, syscall.EAGAIN) && time.Since(began) < startTimeout
-		if err == nil || !busy && (l.process == nil || !l.process.isStarting()) {
+		starting := l.process != nil && l.process.isStarting()
+		if !busy && !starting {
 			return socket, err
 		}
 

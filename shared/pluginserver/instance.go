@@ -56,7 +56,8 @@ func (i *instance) runEvent(x *pdk.Exchange, phase ops.Phase, name, entry string
 			callStarted := time.Now()
 			i.server.releaseSlot(c) // the server is now waiting for the gateway
 			results, ended, err := caller.Call(x, function, args)
-			err = errors.Join(err, i.server.reacquireSlot(c))
+			slotErr := i.server.reacquireSlot(c)
+			err = errors.Join(err, slotErr)
 			took := time.Since(callStarted)
 			waited += took
 			c.deadline = c.deadline.Add(took) // this does not count against the server's time limit

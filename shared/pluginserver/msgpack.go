@@ -55,7 +55,9 @@ const eventDone = "ret"
 
 func (p *msgpackProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkCaller) (finish func() error, err error) {
 	response, err := c.call("plugin.HandleEvent", map[string]any{"InstanceId": float64(id), "EventName": phase})
-	if r, ok := errors.AsType[*serverError](err); ok && strings.Contains(strings.ToLower(r.message), "no plugin instance") || isConnClosed(err) {
+	serverErr, ok := errors.AsType[*serverError](err)
+	noInstance := ok && strings.Contains(strings.ToLower(serverErr.message), "no plugin instance")
+	if noInstance || isConnClosed(err) {
 		return nil, errUnknownInstance
 	}
 	if errors.Is(err, pdk.ErrClientGone) {
@@ -212,6 +214,7 @@ func (c *conn) readResult(method string) (map[string]any, error) {
 		message, _ := normalizeDecoded(v).([]any)
 		switch {
 		case len(message) >= 2 && message[0] == float64(rpcNotification):
+			continue
 		case len(message) != 4 || message[0] != float64(rpcResponse) || message[1] != float64(c.sequence):
 			return nil, errors.New("the plugin server's response does not match the call")
 		case message[2] != nil:

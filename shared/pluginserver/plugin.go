@@ -44,7 +44,7 @@ func (u *hostRef) start(log hclog.Logger) *serverRun {
 
 // Close implements io.Closer.
 func (u *hostRef) Close() error {
-	u.once.Do(func() {})
+	u.once.Do(func() {}) // wait for a start in progress, and prevent a later one
 	if u.run != nil {
 		u.host.release()
 	}
@@ -105,7 +105,9 @@ func (i *instance) logAsync(x *pdk.Exchange) {
 		l.counters.heldBytes.Add(-held)
 	}
 
-	if waiting, all := l.counters.waiting.Add(1), l.counters.heldBytes.Add(held); waiting > maxPendingLogs || all > maxHeldBytes {
+	waiting := l.counters.waiting.Add(1)
+	totalHeld := l.counters.heldBytes.Add(held)
+	if waiting > maxPendingLogs || totalHeld > maxHeldBytes {
 		release()
 		l.counters.dropped.Add(1)
 		return
@@ -113,20 +115,25 @@ func (i *instance) logAsync(x *pdk.Exchange) {
 
 	copied := x.Detach()
 	entry := ops.PrepareDetachedLog(i.host, copied, x)
-	if copied.Overloaded() != nil || copied.Retain(len(entry)) != nil {
+	err := copied.Overloaded()
+	if err == nil {
+		err = copied.Retain(len(entry))
+	}
+	if err != nil {
 		release()
 		copied.Reset()
 		l.counters.dropped.Add(1)
 		return
 	}
 
-	if !l.runInBackground(func() {
+	started := l.runInBackground(func() {
 		defer release()
 		defer copied.Reset()
 		if err := i.runEvent(copied, ops.Log, "log", entry); err != nil && shouldLog(&l.counters.lastFailureLog) {
 			l.log.Error("log phase failed", "plugin", i.plugin, "request_id", copied.ID, "error", i.scope.Redact(err))
 		}
-	}) {
+	})
+	if !started {
 		release()
 		copied.Reset()
 	}

@@ -90,7 +90,7 @@ func (protobufProtocol) runEvent(c *conn, id int64, phase string, callPDK pdkCal
 			return nil, err
 		}
 
-		c.out = append(c.out[:0], 0, 0, 0, 0)
+		c.out = append(c.out[:0], 0, 0, 0, 0) // room for the length prefix
 		if !ended {
 			c.out = f.result.encode(c.out, results)
 		}

@@ -14,17 +14,18 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// prefixFlag matches the flag that tells a server of Kong's Go kit in which directory to listen.
+// prefixFlag matches the flag that tells a server built with Kong's Go PDK in which directory to listen.
 var prefixFlag = regexp.MustCompile(`\s--?kong-prefix[=\s]+(\S+)`)
 
-// fallbackSocket returns where a server listens if not in the prefix, given the SocketPath that its query
-// printed. It returns "" if that is unknown, or if the settings name the socket.
+// fallbackSocket returns the socket to try if a server does not listen in the prefix directory. printed is the SocketPath
+// in the output of its query command. It returns "" if the socket is unknown, or if the settings name one explicitly.
 func fallbackSocket(server settings.PluginServer, printed string) string {
 	if !server.SocketIsDefault || printed == "" {
 		return ""
 	}
 
-	// The query usually lacks the start command's flag. What it prints may then be the socket of a Kong on this machine.
+	// The query command usually lacks the start command's prefix flag, so the path that it prints may belong to a Kong
+	// instance on the same host.
 	if flag := prefixFlag.FindStringSubmatch(server.Start); flag != nil {
 		directory := os.ExpandEnv(strings.Trim(flag[1], `"'`))
 		printed = filepath.Join(directory, filepath.Base(printed))
@@ -62,7 +63,8 @@ func (l *serverRun) dialOnce() (net.Conn, error) {
 	return socket, nil
 }
 
-// mayFallBack reports whether the fallback socket can be this server's. A Kong on the same machine has the same default.
+// mayFallBack reports whether the fallback socket can belong to this server. It may not, because a Kong instance on
+// the same host uses the same default path.
 func (l *serverRun) mayFallBack() bool {
 	if l.host.fallbackSocket == "" || l.host.listenedInPrefix.Load() {
 		return false

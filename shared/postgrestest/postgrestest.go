@@ -31,7 +31,7 @@ func New(t testing.TB) *Server {
 // oldBin is where make deps installs PostgreSQL 9.5.
 const oldBin = "/opt/sluice-deps/postgresql-9.5/bin"
 
-// NewOld is New for PostgreSQL 9.5, on which Kong runs and the store does not.
+// NewOld is like New for PostgreSQL 9.5, which Kong supports but Sluice's store does not.
 func NewOld(t testing.TB) *Server {
 	t.Helper()
 	testkit.Needs(t, "PostgreSQL")

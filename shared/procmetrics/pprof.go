@@ -8,7 +8,7 @@ import (
 )
 
 // WithProfiles adds Go's profiles to a handler, under /debug/pprof/. It leaves out the command line, which
-// may hold secrets. Running profiles end with stopping, so that they do not delay a shutdown.
+// may hold secrets. Running profiles are canceled when the stopping context is done, so that they do not delay a shutdown.
 func WithProfiles(stopping context.Context, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, isProfile := strings.CutPrefix(r.URL.Path, "/debug/pprof/")

@@ -114,13 +114,15 @@ func (a *Answer) Endpoints(port int) *Endpoints {
 		return e.(*Endpoints)
 	}
 	e := a.newEndpoints(port)
-	switch {
-	case p.first.CompareAndSwap(nil, e):
-	case p.count.Load() < maxPorts:
+	if p.first.CompareAndSwap(nil, e) {
+		return e
+	}
+
+	if p.count.Load() < maxPorts {
 		p.count.Add(1)
 		p.others.Store(port, e)
-	default:
-		e.next.Store(rand.Uint32())
+	} else {
+		e.next.Store(rand.Uint32()) // e is not cached, so its round robin starts at a random position
 	}
 	return e
 }

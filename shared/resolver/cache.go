@@ -142,9 +142,10 @@ func (r *Resolver) Names() []State {
 			continue
 		}
 
+		cacheable := a.TTL > 0 || a.failing
 		s := State{
 			Name: name, Type: a.Type.String(), Records: []StateRecord{}, TTL: a.TTL.Seconds(), ExpiresIn: a.Until.Sub(now).Round(time.Millisecond).Seconds(),
-			Stale: a.Err == nil && (a.TTL > 0 || a.failing) && !now.Before(a.Until), Watched: watched[name],
+			Stale: a.Err == nil && cacheable && !now.Before(a.Until), Watched: watched[name],
 			Hits: e.hits.Load(), StaleHits: e.stale.Load(), Questions: e.resolutions.Load(), Failures: e.failures.Load(),
 		}
 		if a.Err != nil {

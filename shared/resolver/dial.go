@@ -44,9 +44,14 @@ func (r *Resolver) ownAddresses(ctx context.Context, host string, port uint16, r
 		}
 	}
 
-	if slices.Contains(r.o.Order, AAAA) || err == nil && (!refresh || a.Type == SRV) || errors.Is(err, errNoResponse) || ctx.Err() != nil {
+	if slices.Contains(r.o.Order, AAAA) || errors.Is(err, errNoResponse) || ctx.Err() != nil {
 		return out, err
 	}
+	if err == nil && (!refresh || a.Type == SRV) {
+		return out, nil
+	}
+
+	// The lookup failed, or the caller asked for a refresh: add the AAAA records that Options.Order omits.
 	if both, failed := lookup(ctx, host+ipsSuffix); failed == nil {
 		for _, addr := range filterFamily(both.addrs(), true) {
 			out = append(out, netip.AddrPortFrom(addr, port))

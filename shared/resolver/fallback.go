@@ -25,7 +25,7 @@ func newWithFallback(o Options, systemHosts string) (*Resolver, error) {
 	o.Servers = nil
 	o.Hosts = systemHosts
 	o.Order = []Type{A}
-	o.Logger = nil // r has already warned of the name
+	o.Logger = nil // r has already logged a warning about any name that reaches the fallback
 	r.fallback, err = New(o)
 	if err != nil {
 		r.Close()

@@ -134,7 +134,8 @@ func (l *lookup) queryServer(ctx context.Context, s *server, m *dns.Msg) (*dns.M
 		m.Extra = nil
 		answer, err = l.send(ctx, network, s.address, m)
 	}
-	if network == "udp" && (err == nil && answer.Truncated || errors.Is(err, errMalformed)) {
+	truncated := err == nil && answer.Truncated
+	if network == "udp" && (truncated || errors.Is(err, errMalformed)) {
 		answer, err = l.send(ctx, "tcp", s.address, m)
 	}
 
@@ -177,11 +178,19 @@ func (l *lookup) send(ctx context.Context, network, address string, m *dns.Msg) 
 	if err != nil {
 		return nil, err
 	}
-	if !answer.Response ||
-		len(answer.Question) > 0 && (answer.Question[0].Qtype != m.Question[0].Qtype || !equalName(answer.Question[0].Name, m.Question[0].Name)) {
+	if !answer.Response || hasOtherQuestion(answer, m) {
 		return nil, errors.New("DNS response does not match the query")
 	}
 	return answer, nil
+}
+
+// hasOtherQuestion reports whether a response repeats a question that differs from the query's.
+func hasOtherQuestion(response, query *dns.Msg) bool {
+	if len(response.Question) == 0 {
+		return false
+	}
+	got, want := response.Question[0], query.Question[0]
+	return got.Qtype != want.Qtype || !equalName(got.Name, want.Name)
 }
 
 var errMalformed = errors.New("malformed DNS response")

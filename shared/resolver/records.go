@@ -152,7 +152,8 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 	a := &Answer{Type: SRV, TTL: ttlOf(m, chain)}
 	var queryErr, missing error
 	for i, s := range list {
-		if i > 0 && s.Priority != list[i-1].Priority && (len(a.Records) > 0 || queryErr != nil) {
+		nextPriority := i > 0 && s.Priority != list[i-1].Priority
+		if nextPriority && (len(a.Records) > 0 || queryErr != nil) {
 			break
 		}
 		addrs, ttl, err := l.resolveTarget(ctx, m, s.Target, depth)
@@ -181,7 +182,10 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 	// A dual-stack Kubernetes headless Service has one SRV target for each address of a pod. Keep only
 	// the IP families in Options.Order, unless that leaves none.
 	enabled := func(r Record) bool {
-		return r.Addr.Is4() && slices.Contains(l.o.Order, A) || r.Addr.Is6() && slices.Contains(l.o.Order, AAAA)
+		if r.Addr.Is4() {
+			return slices.Contains(l.o.Order, A)
+		}
+		return r.Addr.Is6() && slices.Contains(l.o.Order, AAAA)
 	}
 	if slices.ContainsFunc(a.Records, enabled) {
 		a.Records = slices.DeleteFunc(a.Records, func(r Record) bool { return !enabled(r) })

@@ -86,7 +86,7 @@ type Resolver struct {
 	log        hclog.Logger
 	system     *systemFiles
 	servers    sync.Map // address to *server
-	cache      sync.Map // name to *entry; written under mu
+	cache      sync.Map // name to *cacheEntry; written under mu
 	unregister func()   // unregisters from package dial; nil unless created by Start
 	// fallback resolves the names that this resolver cannot, for package dial only. It may be nil.
 	fallback *Resolver

@@ -168,7 +168,10 @@ func (r *Resolver) recordTypes(name string, last Type) []Type {
 		if t == Last {
 			t = last
 		}
-		if t != 0 && (t != SRV || !r.o.StrictSRV) && !slices.Contains(out, t) {
+		if t == SRV && r.o.StrictSRV {
+			continue
+		}
+		if t != 0 && !slices.Contains(out, t) {
 			out = append(out, t)
 		}
 	}
@@ -280,7 +283,8 @@ func (l *lookup) tryNames(ctx context.Context, name string, names []string, t Ty
 			// If the query that produced the cached records failed or was skipped, stop here. The
 			// cached records are more likely right than those of another search domain or record type.
 			skipped := timedOut && l.previous.name != dns.Fqdn(name) && slices.Contains(names[i:], l.previous.name)
-			if t == l.previous.kind && (fqdn == l.previous.name || skipped) || ctx.Err() != nil {
+			previousFailed := t == l.previous.kind && (fqdn == l.previous.name || skipped)
+			if previousFailed || ctx.Err() != nil {
 				o.final = err
 				return o
 			}

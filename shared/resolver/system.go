@@ -182,6 +182,7 @@ func (c *resolvConf) applyOption(o string) {
 	case name == "no-reload":
 		c.noReload = true
 	case err != nil:
+		return // the remaining options need a number
 	case name == "ndots":
 		c.ndots = min(max(n, 0), 15)
 	case name == "timeout":
@@ -208,7 +209,8 @@ func (c *resolvConf) candidateNames(name string) []string {
 		out = append(out, name+"."+s+".")
 	}
 
-	if !hasNdots && (!c.noTLD || len(c.search) == 0 || strings.Contains(name, ".")) {
+	skipTLD := c.noTLD && len(c.search) > 0 && !strings.Contains(name, ".")
+	if !hasNdots && !skipTLD {
 		out = append(out, fqdn)
 	}
 	if !hasNdots && c.hostDomain != "" {

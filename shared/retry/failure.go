@@ -11,8 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dial"
 )
 
-// Class says whose fault the failure of a call to another server is. The client's status, the delay before
-// the next call and the server's [Health] derive from it.
+// Class says who is at fault when a call to another server fails. It determines the status that the client
+// gets, the delay before the next call, and the server's [Health].
 type Class uint8
 
 // The classes of outcomes.
@@ -48,7 +48,7 @@ func (f *Failure) Error() string { return f.Err.Error() }
 // Unwrap returns the cause.
 func (f *Failure) Unwrap() error { return f.Err }
 
-// ClassOf returns the class of a call's error. Without a [Failure] or a local cause, that is Down.
+// ClassOf returns the class of a call's error. An error that is not a [Failure] and has no local cause is Down.
 func ClassOf(err error) Class {
 	if err == nil {
 		return Succeeded
@@ -65,7 +65,7 @@ func ClassOf(err error) Class {
 // IsOutage reports whether a failure of this class is for an operator or the server to fix.
 func (c Class) IsOutage() bool { return c == Misconfigured || c == Throttled || c == Down }
 
-// Input says how much of a call comes from the gateway's caller, and so which statuses can be its fault.
+// Input says how much of a call comes from the gateway's caller. It determines which statuses are blamed on that caller.
 type Input uint8
 
 // The kinds of input.

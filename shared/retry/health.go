@@ -17,7 +17,7 @@ const (
 	// MaxStatuses bounds the dependencies that a process reports.
 	MaxStatuses = 100
 	// failureLifetime is how long a failure is reported if no call follows, since the server may have
-	// recovered unnoticed. It is shorter than the alert's delay, so that one failure alerts nobody.
+	// recovered unnoticed. It is shorter than the alert's delay, so that a single failure fires no alert.
 	failureLifetime = 90 * time.Second
 )
 
@@ -69,8 +69,11 @@ func (h *Health) Report(err error) { h.ReportRetry(err, PauseAfter(err)) }
 func (h *Health) ReportRetry(err error, wait time.Duration) {
 	class := ClassOf(err)
 	up := !class.IsOutage()
-	if h == nil || class == Local || (up && h.up.Load()) {
+	if h == nil || class == Local {
 		return
+	}
+	if up && h.up.Load() {
+		return // already known to be up
 	}
 
 	registry.Lock()
@@ -100,8 +103,8 @@ func (h *Health) ReportRetry(err error, wait time.Duration) {
 	registry.all[h] = struct{}{}
 }
 
-// Fade records a success of calls that may fail only in part, such as for some keys. The last failure stays
-// listed until it is as old as hold, so that a mix of both does not flap.
+// Fade records a success for a dependency that may fail partially, such as for some keys only. The last failure stays
+// listed until it is as old as hold, so that the status does not flap while successes and failures alternate.
 func (h *Health) Fade(hold time.Duration) {
 	if h == nil || h.fading.Load() {
 		return
@@ -124,8 +127,8 @@ func (h *Health) Close() error {
 	return nil
 }
 
-// Statuses returns up to MaxStatuses dependencies of this process, those that are down first. One that
-// has several clients is down if it is down for any.
+// Statuses returns up to MaxStatuses dependencies of this process, with those that are down first. A dependency
+// with several clients counts as down if it is down for any of them.
 func Statuses() []Status {
 	byName := map[[2]string]Status{}
 	registry.Lock()

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// minPause follows a refusal that names no delay.
+	// minPause is the shortest pause after a Throttled or Misconfigured failure. It applies if there is no Retry-After.
 	minPause = time.Second
 	// maxPause bounds the outage that one wrong Retry-After causes.
 	maxPause = 5 * time.Minute
@@ -15,8 +15,8 @@ const (
 	maxPauses = 1024
 )
 
-// PauseAfter returns how long a call that failed with err must not be repeated. A server that is down and
-// names no delay may be called at once, so that the outage ends with its cause.
+// PauseAfter returns how long a call that failed with err must not be repeated. A server that is down and sent
+// no Retry-After may be called again at once, so that calls succeed as soon as it recovers.
 func PauseAfter(err error) time.Duration {
 	f, ok := errors.AsType[*Failure](err)
 	if !ok || !ClassOf(err).IsOutage() {

@@ -135,7 +135,8 @@ func compileRecord(path string, fields []Field, checks []EntityCheck, shorthands
 		if f.mayContainRegex() {
 			r.withRegexes = append(r.withRegexes, f)
 		}
-		if f.Auto || f.hasDefault || f.record != nil && f.record.defaults != nil {
+		hasRecordDefaults := f.record != nil && f.record.defaults != nil
+		if f.Auto || f.hasDefault || hasRecordDefaults {
 			r.filled++
 		}
 	}

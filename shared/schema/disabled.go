@@ -26,7 +26,8 @@ func (c *processState) excuses(err error) bool {
 	return c.disabled && strings.Contains(err.Error(), MsgUnsupported)
 }
 
-// keeps reports whether v is one of a field's unsupported values in a disabled plugin. OneOf may lack it.
+// keeps reports whether v is one of a field's unsupported values in a disabled plugin. Such a value is kept even
+// if OneOf does not list it.
 func (c *processState) keeps(f *field, v any) bool {
 	return c.disabled && contains(f.UnsupportedValues, v)
 }

@@ -2,9 +2,9 @@ package schema
 
 import "strings"
 
-// Overruled calls report for each value of an input that is lost when its shorthands are expanded, such as
-// port beside url. Defaults do not count, because clients fill them in. whole is the complete entity, which
-// selects the subschema. The warning has no value.
+// Overruled calls report for each input value that is lost when the shorthands are expanded, such as a port that is
+// given together with url. Default values are not reported, because clients fill them in. whole is the complete
+// entity, which selects the subschema. The warning does not quote the value.
 func (s *Schema) Overruled(in, whole Object, report func(path, warning string)) {
 	if r, _, err := s.selectRecord(whole, Select, nil); err == nil {
 		r.reportOverruled(in, "", report)
@@ -53,11 +53,12 @@ func (r *record) compareShorthand(s *shorthand, in, expanded Object, report func
 		setsNone = setsNone && isLost(alone, path)
 	}
 
-	switch {
-	case !setsNone:
-	case len(targets) == 0:
+	if !setsNone {
+		return
+	}
+	if len(targets) == 0 {
 		report(name, "ignored, because it no longer has an effect")
-	default:
+	} else {
 		report(name, "ignored in favor of "+strings.Join(targets, ", "))
 	}
 }

@@ -161,7 +161,7 @@ func (s *Schema) applyTransforms(sub *Schema, out, given Object, op Op, stored O
 	return nil
 }
 
-// keepUpdatedAtIfUnchanged gives out the stored updated_at if the two objects are otherwise equal.
+// keepUpdatedAtIfUnchanged copies updated_at from stored to out if the two objects are otherwise equal.
 func (s *Schema) keepUpdatedAtIfUnchanged(out, stored Object) {
 	now := out["updated_at"]
 	out["updated_at"] = stored["updated_at"]

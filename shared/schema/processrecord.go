@@ -85,7 +85,10 @@ func (f *field) countsAsMissing(v any) bool {
 	if v == nil && nullIsMissing {
 		return true
 	}
-	blankIsMissing := f.Unsupported && (f.Required || f.record != nil || f.Extra)
+	if !f.Unsupported {
+		return false
+	}
+	blankIsMissing := f.Required || f.record != nil || f.Extra
 	return blankIsMissing && isBlank(v) && f.nonDefaultParts(v) == nil
 }
 

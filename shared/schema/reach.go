@@ -47,7 +47,7 @@ func fieldReaches(f *Field, record Object, v any) (below string, r Reach) {
 		if f.ReachWhen(record) {
 			return "", f.Reach
 		}
-	case f.Reach != 0 && !isBlank(v) && v != false && (f.Default == nil || f.Default == Null || !equal(normalizeValue(f.Default), v)):
+	case f.Reach != 0 && isSetToNonDefault(f, v):
 		return "", f.Reach
 	}
 
@@ -64,4 +64,12 @@ func fieldReaches(f *Field, record Object, v any) (below string, r Reach) {
 		}
 	}
 	return "", 0
+}
+
+// isSetToNonDefault reports whether v is neither blank, false, nor the default of f.
+func isSetToNonDefault(f *Field, v any) bool {
+	if isBlank(v) || v == false {
+		return false
+	}
+	return f.Default == nil || f.Default == Null || !equal(normalizeValue(f.Default), v)
 }

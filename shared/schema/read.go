@@ -34,7 +34,7 @@ func (r *record) toResponseObject(stored Object, shorthands bool) Object {
 		switch {
 		case f.Transient && !given, f.Extra && v == nil:
 			continue
-		case given && (v != nil || !f.Required):
+		case given && (v != nil || !f.Required): // keep the stored value
 		case f.record != nil && f.record.defaults != nil:
 			v = Clone(f.record.defaults)
 		case f.hasDefault:
@@ -43,10 +43,12 @@ func (r *record) toResponseObject(stored Object, shorthands bool) Object {
 		out[f.Name] = f.toResponseValue(v, shorthands)
 	}
 
+	if !shorthands {
+		return out
+	}
 	for i := range r.shorthands {
 		s := &r.shorthands[i]
 		switch {
-		case !shorthands:
 		case s.Translate != nil:
 			out[s.field.Name] = s.Translate(out)
 		case s.Expand == nil:

@@ -29,8 +29,13 @@ func (s *Schema) RegexSize(in Object) (int, error) {
 }
 
 func (f *field) mayContainRegex() bool {
-	return f != nil && (f.IsRegex || f.RegexSize != nil || f.elements.mayContainRegex() || f.values.mayContainRegex() ||
-		f.record != nil && len(f.record.withRegexes) > 0)
+	if f == nil {
+		return false
+	}
+	if f.IsRegex || f.RegexSize != nil || f.elements.mayContainRegex() || f.values.mayContainRegex() {
+		return true
+	}
+	return f.record != nil && len(f.record.withRegexes) > 0
 }
 
 func (r *record) addRegexSizes(in Object, total *int) Object {

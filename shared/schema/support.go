@@ -40,7 +40,10 @@ func (r *record) withDefaults(in Object) Object {
 // nonDefaultParts returns MsgUnsupported for each part of a value that differs from the field's
 // default, or nil.
 func (f *field) nonDefaultParts(v any) any {
-	if isBlank(v) && (f.Extra || !isNonEmpty(f.Default)) || v == nil || f.isDefault(v) {
+	if v == nil || f.isDefault(v) {
+		return nil
+	}
+	if isBlank(v) && (f.Extra || !isNonEmpty(f.Default)) {
 		return nil
 	}
 	members, ok := v.(Object)
@@ -142,7 +145,7 @@ func (s *Schema) CompleteConfig(config []byte) ([]byte, error) {
 // extraDefault returns the default that CompleteConfig adds for a field, or nil.
 func (f *field) extraDefault() any {
 	switch {
-	case !f.Extra && !f.NullIsDefault || f.Unsupported:
+	case f.Unsupported, !f.Extra && !f.NullIsDefault:
 		return nil
 	case f.record != nil && f.record.defaults != nil:
 		return f.record.defaults
@@ -151,8 +154,13 @@ func (f *field) extraDefault() any {
 }
 
 func (f *field) hasExtraDefaults() bool {
-	return f != nil && (f.extraDefault() != nil || f.elements.hasExtraDefaults() || f.values.hasExtraDefaults() ||
-		f.record != nil && slices.ContainsFunc(f.record.fields, (*field).hasExtraDefaults))
+	if f == nil {
+		return false
+	}
+	if f.extraDefault() != nil || f.elements.hasExtraDefaults() || f.values.hasExtraDefaults() {
+		return true
+	}
+	return f.record != nil && slices.ContainsFunc(f.record.fields, (*field).hasExtraDefaults)
 }
 
 func (f *field) fillExtraDefaults(v any) {

@@ -103,13 +103,13 @@ func SplitEntry(entry string) (name, value string) {
 func HeaderEntry(both bool) func(v any) error {
 	return syntax.StringCheck(func(s string) error {
 		name, value := SplitEntry(s)
-		if name != "" && syntax.CheckHeaderName(name) == nil {
-			name = value
-			if !both || name != "" && syntax.CheckHeaderName(name) == nil {
-				return nil
-			}
+		if name == "" || syntax.CheckHeaderName(name) != nil {
+			return fmt.Errorf("'%s' is not a valid header", name)
 		}
-		return fmt.Errorf("'%s' is not a valid header", name)
+		if both && (value == "" || syntax.CheckHeaderName(value) != nil) {
+			return fmt.Errorf("'%s' is not a valid header", value)
+		}
+		return nil
 	})
 }
 

@@ -104,7 +104,7 @@ func (g *Group) dropLocked(e *rendering) {
 	g.live = slices.DeleteFunc(g.live, func(other *rendering) bool { return other == e })
 }
 
-// render completes e unless another request has, and gives up the turn. It returns false if ctx ends
+// render completes e unless another request already has, and then releases g.turn. It returns false if ctx ends
 // while it waits for room. If fill panics, the other requests of e get a 500.
 func (g *Group) render(ctx context.Context, e *rendering, fill func(http.ResponseWriter)) bool {
 	defer func() { <-g.turn }()

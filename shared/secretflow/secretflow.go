@@ -1,4 +1,4 @@
-// Package secretflow is package flow for the bundled plugins, with the types that it was released with.
+// Package secretflow applies the rules of package flow to the bundled plugins. It keeps its own types, as they were released.
 package secretflow
 
 import (
@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/secretflow/flow"
 )
 
-// SharedTag on a plugin lets the tenants of its workspace have the secret that it sends.
+// SharedTag is the tag that allows the tenants of a plugin's workspace to obtain the secret that the plugin sends.
 const SharedTag = flow.SharedTag
 
 // Destination is where a plugin's secret goes.

@@ -46,8 +46,16 @@ func Suites(s *settings.Settings) (list []uint16, err error) {
 		return customSuites(s.String("ssl_ciphers"))
 	}
 	for i, suite := range suites {
-		inIntermediate := i < intermediateCount
-		if profile == "old" || profile == "intermediate" && inIntermediate || profile == "fips" && inIntermediate && !strings.Contains(suite.name, "CHACHA20") {
+		var selected bool
+		switch profile {
+		case "old":
+			selected = true
+		case "intermediate":
+			selected = i < intermediateCount
+		case "fips":
+			selected = i < intermediateCount && !strings.Contains(suite.name, "CHACHA20")
+		}
+		if selected {
 			list = append(list, suite.id)
 		}
 	}

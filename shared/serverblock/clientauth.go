@@ -134,7 +134,9 @@ func (a *ClientAuth) Check(sent []*x509.Certificate) (refusal int, err error) {
 	switch {
 	case len(sent) == 0 && a.Mode == tls.RequireAndVerifyClientCert:
 		refusal = pdk.StatusNoCertificate
-	case len(sent) > 0 && err != nil && a.Mode >= tls.VerifyClientCertIfGiven, errors.Is(err, errRevoked) && a.Mode == tls.RequestClientCert:
+	case len(sent) > 0 && err != nil && a.Mode >= tls.VerifyClientCertIfGiven:
+		refusal = pdk.StatusBadCertificate
+	case errors.Is(err, errRevoked) && a.Mode == tls.RequestClientCert:
 		refusal = pdk.StatusBadCertificate
 	}
 	return refusal, err

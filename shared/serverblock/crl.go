@@ -76,7 +76,10 @@ func checkRevocation(lists []*revocationList, chain []*x509.Certificate) error {
 				return fmt.Errorf("the certificate of %s %w", c.Subject, errRevoked)
 			}
 			tbs := &r.list.TBSCertList
-			covered = covered || !now.Before(tbs.ThisUpdate) && (tbs.NextUpdate.IsZero() || now.Before(tbs.NextUpdate))
+			expired := !tbs.NextUpdate.IsZero() && !now.Before(tbs.NextUpdate)
+			if !now.Before(tbs.ThisUpdate) && !expired {
+				covered = true
+			}
 		}
 
 		if !covered {

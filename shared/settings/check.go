@@ -84,7 +84,7 @@ func (s *Settings) Rehearsal(dir string) *Settings {
 }
 
 // Changed rereads the sources and returns the names of changed settings that need a restart. It omits
-// the nginx directives that Server returns, because a reload applies those, and a rotated login to PostgreSQL.
+// the nginx directives that Server returns, because a reload applies those. It also omits rotated PostgreSQL credentials.
 func (s *Settings) Changed() (names []string, err error) {
 	current, err := s.Reread()
 	if err != nil {
@@ -98,7 +98,8 @@ func (s *Settings) Changed() (names []string, err error) {
 		}
 		block, word, _ := splitNginxSettingName(k.Name)
 		old := s.values[k.Name]
-		inherited := old.source == "override" || s.sibling != nil && k.Name == "cache_encryption_key" && !current.IsSet(k.Name)
+		fromSibling := s.sibling != nil && k.Name == "cache_encryption_key" && !current.IsSet(k.Name)
+		inherited := old.source == "override" || fromSibling
 		if old.text != current.values[k.Name].text && !inherited && serverDirective(block, word) == nil && k.Name != "ignore_settings" {
 			names = append(names, k.Name)
 		}

@@ -41,11 +41,15 @@ const (
 // to their values. Review reads no files.
 func Review(values map[string]string) []Finding {
 	var all []Finding
-	for _, plane := range []Plane{ControlPlane, DataPlane} {
-		if role := values["role"]; role == "control_plane" && plane == DataPlane || role == "data_plane" && plane == ControlPlane {
-			continue
-		}
+	planes := []Plane{ControlPlane, DataPlane}
+	switch values["role"] {
+	case "control_plane":
+		planes = []Plane{ControlPlane}
+	case "data_plane":
+		planes = []Plane{DataPlane}
+	}
 
+	for _, plane := range planes {
 		l := newLoader(Options{Plane: plane})
 		l.offline = true
 		for name, text := range values {
@@ -130,8 +134,10 @@ func (l *loader) reportInvalidDirective(d *directive, err error) {
 func (l *loader) addFinding(key, setting, source string, class Class, message string) {
 	l.named[setting] = true
 	// Skip duplicates and cap the list, because a file can have thousands of directives of one kind.
-	if slices.ContainsFunc(l.findings, func(f Finding) bool { return f.Key == key && f.Message == message }) ||
-		len(l.findings) >= maxFindings && class != Restricts {
+	if slices.ContainsFunc(l.findings, func(f Finding) bool { return f.Key == key && f.Message == message }) {
+		return
+	}
+	if len(l.findings) >= maxFindings && class != Restricts {
 		return
 	}
 
@@ -141,9 +147,10 @@ func (l *loader) addFinding(key, setting, source string, class Class, message st
 	}
 
 	_, word, _ := splitNginxSettingName(key)
+	ignoresDirective := word != "" && l.ignores(word)
 	switch {
-	case class == Changes:
-	case l.ignores(key) || l.ignores(setting) || word != "" && l.ignores(word):
+	case class == Changes: // only a warning
+	case l.ignores(key) || l.ignores(setting) || ignoresDirective:
 		l.skipped[key] = true
 		l.skipped[setting] = true
 		f.Message += "; skipped because ignore_settings lists it"
@@ -216,6 +223,7 @@ func (l *loader) warnAboutHarmlessSettings() {
 		for key, shown := range group.names {
 			switch {
 			case l.named[key]:
+				continue
 			case l.mayBeForPlugin(key, shown):
 				forPlugins = append(forPlugins, shown)
 			default:
@@ -236,8 +244,8 @@ func (l *loader) warnAboutHarmlessSettings() {
 	}
 }
 
-// mayBeForPlugin reports whether name is a KONG_ variable that is no setting of Kong or Sluice, and the
-// setting plugins names a plugin, which may read it.
+// mayBeForPlugin reports whether a custom plugin may read the variable name: it starts with KONG_, it is not a setting
+// of Kong or Sluice, and the plugins setting lists at least one plugin by name.
 func (l *loader) mayBeForPlugin(key, name string) bool {
 	if _, known := kongRule(key); known || !strings.HasPrefix(name, "KONG_") || lookupKey(BothPlanes, key) != nil {
 		return false

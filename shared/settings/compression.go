@@ -2,9 +2,9 @@ package settings
 
 import "slices"
 
-// checkCompressionEncodings refuses a list that is empty or repeats an encoding, and one that nothing turns on.
-// If compression is explicitly off, the data plane only warns, so that one setting is enough to turn it off.
-// It also only warns of a list that restates the default.
+// checkCompressionEncodings rejects a list that is empty or repeats an encoding, or that is set although no setting
+// enables compression. Two cases only get a warning from the data plane: a list that equals the default, and
+// compression that is explicitly off, so that one setting is enough to turn it off.
 func (l *loader) checkCompressionEncodings() {
 	const name = "compression_encodings"
 	if l.plane != DataPlane || !l.IsSet(name) {

@@ -11,7 +11,7 @@ func (l *loader) readDaemon() {
 		if err == nil {
 			l.foreground = !on
 		}
-		if err == nil || text == "" { // an image can empty a variable of its base, but not remove it
+		if err == nil || text == "" { // a container image can set a variable of its base image to "", but cannot unset it
 			l.named[name] = true
 		}
 	}

@@ -189,7 +189,10 @@ func affectsProcess(name string) bool {
 		return false
 	}
 	_, word, isDirective := splitNginxSettingName(name)
-	return lookupKey(BothPlanes, name) != nil || isDirective && (word == "map" || word == "set")
+	if isDirective && (word == "map" || word == "set") {
+		return true
+	}
+	return lookupKey(BothPlanes, name) != nil
 }
 
 // canonicalText returns one text for all spellings of a value, such as on and true.

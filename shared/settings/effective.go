@@ -44,7 +44,7 @@ func Effective(planes ...*Settings) []Value {
 	}
 
 	for _, k := range Documented(plane) {
-		// Of a setting that both planes have, the data plane's value counts unless k is the control plane's.
+		// If both planes have the setting, show the data plane's value, unless k belongs only to the control plane.
 		for _, s := range slices.Backward(planes) {
 			if k.Planes&s.plane != 0 || k.Planes == 0 {
 				add(k.Name, &k, s.values[k.Name])

@@ -65,7 +65,7 @@ func isKongFile(path string) bool {
 	return strings.Contains(strings.ToLower(names), "kong")
 }
 
-// continues reports whether the value goes on in the next line. Only JSON values can, because others,
+// continues reports whether the value continues on the next line. Only JSON values can, because others,
 // such as passwords, may end in a backslash.
 func (l fileLine) continues() bool {
 	return matchesAnyPattern("admin_gui_*_conf", l.key) && strings.HasSuffix(l.text, `\`)

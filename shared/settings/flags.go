@@ -80,8 +80,9 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 		if !inline {
 			next := i + 1
 			has := next < len(args) && !startsFlag(args[next], "--")
+			hasBool := has && isBool(args[next])
 			switch {
-			case key != nil && key.Kind == Bool && (!has || !isBool(args[next])):
+			case key != nil && key.Kind == Bool && !hasBool:
 				text = "on"
 			case has:
 				text = args[next]

@@ -19,7 +19,8 @@ type kongSettingRule struct {
 func matchesAnyPattern(patterns, name string) bool {
 	for pattern := range strings.FieldsSeq(patterns) {
 		before, after, wild := strings.Cut(pattern, "*")
-		if pattern == name || wild && strings.HasPrefix(name, before) && strings.HasSuffix(name, after) {
+		matchesWildcard := wild && strings.HasPrefix(name, before) && strings.HasSuffix(name, after)
+		if pattern == name || matchesWildcard {
 			return true
 		}
 	}
@@ -30,7 +31,9 @@ func matchesAnyPattern(patterns, name string) bool {
 // or listed in inert.
 func classUnlessDisabled(class Class, inert ...string) func(*loader, string) Class {
 	return func(_ *loader, text string) Class {
-		if on, err := parseBool(text); text == "" || err == nil && !on || slices.Contains(inert, text) {
+		on, err := parseBool(text)
+		off := err == nil && !on
+		if text == "" || off || slices.Contains(inert, text) {
 			return Harmless
 		}
 		return class

@@ -82,6 +82,29 @@ func classOfDirective(name string) Class {
 	return Restricts
 }
 
+// isSSL reports whether d is a TLS directive of any module that makes outgoing connections, such as
+// proxy_ssl_<suffix> or grpc_ssl_<suffix>.
+func (d *directive) isSSL(suffix string) bool { return matchesAnyPattern("*_ssl_"+suffix, d.Name) }
+
+// isInert reports whether an unsupported directive is harmless in its block, or with the arguments in text.
+func (l *loader) isInert(d *directive, text string) bool {
+	switch {
+	case slices.Contains(inertValues[d.Name], text):
+		return true
+	case d.block == "status" && planesOfDirective(d.Name) == DataPlane:
+		return true
+	case d.block == "wasm" && (!strings.HasPrefix(d.Name, "tls_") || text == "on"):
+		return true
+	case strings.HasSuffix(d.Name, "ssl_conf_command"):
+		return strings.HasSuffix(text, "DEFAULT:@SECLEVEL=0")
+	case d.isSSL("verify"):
+		return text == "off" || l.isOn("tls_certificate_verify", "nginx_proxy_proxy_ssl_verify", "nginx_http_proxy_ssl_verify")
+	case d.isSSL("trusted_certificate") && !strings.HasPrefix(d.Name, "lua_"):
+		return text == l.resolvedText("nginx_proxy_proxy_ssl_trusted_certificate") || text == l.resolvedText("nginx_http_proxy_ssl_trusted_certificate")
+	}
+	return false
+}
+
 // classifyDirective reports a directive that Sluice does not implement in its block.
 func (l *loader) classifyDirective(d *directive) {
 	if planesOfDirective(d.Name)&l.plane == 0 {
@@ -93,20 +116,12 @@ func (l *loader) classifyDirective(d *directive) {
 
 	class := classOfDirective(d.Name)
 	text := strings.Join(d.Args, " ")
-	// isSSLDirective matches a directive of any module that makes outgoing connections, such as
-	// proxy_ssl_<suffix> or grpc_ssl_<suffix>.
-	isSSLDirective := func(suffix string) bool { return matchesAnyPattern("*_ssl_"+suffix, d.Name) }
 	switch {
-	case slices.Contains(inertValues[d.Name], text), d.block == "status" && planesOfDirective(d.Name) == DataPlane,
-		d.block == "wasm" && (!strings.HasPrefix(d.Name, "tls_") || text == "on"),
-		strings.HasSuffix(d.Name, "ssl_conf_command") && strings.HasSuffix(text, "DEFAULT:@SECLEVEL=0"),
-		isSSLDirective("verify") && (text == "off" || l.isOn("tls_certificate_verify", "nginx_proxy_proxy_ssl_verify", "nginx_http_proxy_ssl_verify")),
-		isSSLDirective("trusted_certificate") && !strings.HasPrefix(d.Name, "lua_") &&
-			(text == l.resolvedText("nginx_proxy_proxy_ssl_trusted_certificate") || text == l.resolvedText("nginx_http_proxy_ssl_trusted_certificate")):
+	case l.isInert(d, text):
 		class = Harmless
-	case isSSLDirective("protocols"):
+	case d.isSSL("protocols"):
 		class = classifyTLSVersions(l, text)
-	case isSSLDirective("verify_depth"):
+	case d.isSSL("verify_depth"):
 		class = classifyVerifyDepth(l, text)
 	case d.Name == "server" && d.IsBlock && !l.sharesListener(d), d.Name == "client_max_body_size", isOpenBlock(&d.Directive):
 		class = Changes

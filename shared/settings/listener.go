@@ -76,8 +76,10 @@ func ParseListeners(text string) ([]Listener, error) {
 		if err != nil {
 			return nil, err
 		}
+
+		anyFreePort := l.Port == 0 && l.Network != "unix"
 		for _, other := range out {
-			if other.Network == l.Network && other.Address == l.Address && (l.Port != 0 || l.Network == "unix") {
+			if other.Network == l.Network && other.Address == l.Address && !anyFreePort {
 				return nil, fmt.Errorf("%s is given twice", l.Address)
 			}
 		}
@@ -138,6 +140,7 @@ func (l *Listener) checkUDP() error {
 	for _, flag := range l.Flags {
 		switch {
 		case slices.Contains([]string{"udp", "reuseport", "bind", "ipv6only=on", "ipv6only=off"}, flag), flag == "quic" && !datagrams:
+			continue
 		case datagrams:
 			return fmt.Errorf("%s: udp cannot be combined with %s", l.Address, flag)
 		default:

@@ -40,7 +40,7 @@ type Options struct {
 	// SingleProcess means that both planes run in this process: the other plane's settings are
 	// accepted, and some defaults differ.
 	SingleProcess bool
-	// AsKong means that the program stands in for Kong's: any file may have unknown keys, and
+	// AsKong means that the binary runs in place of the kong command: any file may have unknown keys, and
 	// SecondKongFile follows DefaultFiles.
 	AsKong bool
 }
@@ -141,7 +141,7 @@ func load(o Options, running *Settings) (*loader, error) {
 	return l, nil
 }
 
-// readSources reads the file, the environment and the flags. The file is that of running, unless it is nil.
+// readSources reads the file, the environment and the flags. If running is not nil, it reads the same file as running.
 func (l *loader) readSources(running *Settings) error {
 	flags, err := l.readFlags(l.options.Args)
 	if err != nil {
@@ -296,9 +296,11 @@ func (l *loader) setFromFile(key, path, name string, environ []string) {
 		return
 	}
 	source := "environment " + name
-	if without := strings.TrimSuffix(name, "_FILE"); slices.ContainsFunc(environ, func(pair string) bool {
+	without := strings.TrimSuffix(name, "_FILE")
+	alsoSet := slices.ContainsFunc(environ, func(pair string) bool {
 		return strings.HasPrefix(pair, without+"=") && pair != without+"="
-	}) {
+	})
+	if alsoSet {
 		l.addProblem(key, source, "%s is also set", without)
 		return
 	}

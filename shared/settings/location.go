@@ -10,8 +10,8 @@ import (
 // contentDirectives make nginx itself respond to a request, or pass it on.
 const contentDirectives = "root alias index autoindex* try_files stub_status empty_gif echo *_pass fastcgi_param uwsgi_param"
 
-// isOpenBlock reports whether d is a location or if block that keeps no request from the routes' upstreams
-// for reasons of access, so that Sluice can start without it.
+// isOpenBlock reports whether d is a location or if block that does not restrict access to the routes' upstreams.
+// Sluice can start without such a block.
 func isOpenBlock(d *nginxconf.Directive) bool {
 	if !d.IsBlock || !matchesAnyPattern("location if", d.Name) {
 		return false

@@ -56,7 +56,11 @@ func (l *loader) readDirectives() {
 		if !ok {
 			continue
 		}
-		if b := nginxBlocks[block]; b.planes&l.plane == 0 || b.listen != "" && l.resolvedText(b.listen) == "off" {
+		b := nginxBlocks[block]
+		if b.planes&l.plane == 0 {
+			continue
+		}
+		if b.listen != "" && l.resolvedText(b.listen) == "off" {
 			continue
 		}
 
@@ -72,11 +76,11 @@ func (l *loader) readDirectives() {
 		}
 
 		switch {
-		case err != nil && checked && word != "log_format" && !strings.Contains(text, ";"):
+		case err != nil && checked && word != "log_format" && !strings.Contains(text, ";"): // left to parseAndValidate
 		case err != nil:
 			l.reportInvalidDirective(&d, err)
 		case len(list) > 1 && checked && !l.assigned[name]:
-			delete(l.values, name) // assign sets the value again from the first directive alone
+			delete(l.values, name) // setFromDirective sets the value again from the first directive alone
 		}
 
 		for _, d.Directive = range list {
@@ -100,7 +104,7 @@ func (l *loader) applyDirective(d *directive) {
 
 	k := lookupKey(l.plane, d.key())
 	switch {
-	case d.declaresVariable():
+	case d.declaresVariable(): // recorded above
 	case d.Name == "include":
 		l.includeFiles(d)
 	case k == nil && lookupKey(BothPlanes, d.key()) != nil: // belongs to the other plane
@@ -134,9 +138,13 @@ func (l *loader) applyDirective(d *directive) {
 }
 
 // ignoresPluginCAs reports whether d is a lua_ssl_trusted_certificate directive that ignore_settings lists. Unlike other
-// supported directives, it is then skipped: up to 0.8.0 it had to be listed, and its file may be missing or lack CAs.
+// supported directives, it is then skipped. Versions up to 0.8.0 required it to be listed, so its file may be missing
+// or lack CAs.
 func (l *loader) ignoresPluginCAs(d *directive) bool {
-	return d.Name == "lua_ssl_trusted_certificate" && (l.ignores(d.key()) || l.ignores(d.setting) || l.ignores(d.Name))
+	if d.Name != "lua_ssl_trusted_certificate" {
+		return false
+	}
+	return l.ignores(d.key()) || l.ignores(d.setting) || l.ignores(d.Name)
 }
 
 // builtinWritableVariables are the variables of nginx and Kong that a set directive can change.
@@ -145,8 +153,16 @@ const builtinWritableVariables = "$args $limit_rate $ctx_ref $kong_* $upstream_*
 // declaresVariable reports whether d is a set directive that gives a new variable a constant value. Lua
 // plugins can read and write such a variable.
 func (d *directive) declaresVariable() bool {
-	return d.Name == "set" && (d.block == "proxy" || d.block == "location") && len(d.Args) == 2 && strings.HasPrefix(d.Args[0], "$") &&
-		!strings.Contains(d.Args[1], "$") && !matchesAnyPattern(builtinWritableVariables, strings.ToLower(d.Args[0]))
+	if d.Name != "set" || len(d.Args) != 2 {
+		return false
+	}
+	if d.block != "proxy" && d.block != "location" {
+		return false
+	}
+
+	variable := d.Args[0]
+	isConstant := !strings.Contains(d.Args[1], "$")
+	return isConstant && strings.HasPrefix(variable, "$") && !matchesAnyPattern(builtinWritableVariables, strings.ToLower(variable))
 }
 
 var errDuplicate = errors.New("is set more than once in its block")
@@ -160,8 +176,9 @@ func (l *loader) setFromDirective(d *directive) {
 	l.assigned[key] = true
 
 	own := first && isSet && key == d.setting && len(d.files) == 0
+	usableAsWritten := strings.HasPrefix(old.text, "{vault://") || !strings.ContainsAny(old.text, `;"'`) || d.Name == "log_format"
 	switch {
-	case own && (strings.HasPrefix(old.text, "{vault://") || !strings.ContainsAny(old.text, `;"'`) || d.Name == "log_format"):
+	case own && usableAsWritten:
 		return
 	case d.Name == "log_format": // only the access log's format matters
 		text = d.Raw
@@ -228,8 +245,11 @@ func (l *loader) sharesListener(server *directive) bool {
 		}
 
 		for _, k := range Keys(l.plane) {
-			if k.Kind != Listeners || l.plane == ControlPlane && lookupKey(DataPlane, k.Name) != nil && k.Name != "status_listen" {
+			if k.Kind != Listeners {
 				continue
+			}
+			if l.plane == ControlPlane && lookupKey(DataPlane, k.Name) != nil && k.Name != "status_listen" {
+				continue // the control plane only reports the data plane's addresses
 			}
 			own, _ := ParseListeners(l.resolvedText(k.Name)) // parseAndValidate reports any error later
 			if slices.ContainsFunc(own, func(o Listener) bool { return o.Port == port || "unix:"+o.Address == address }) {

@@ -133,7 +133,8 @@ func parseInt(k *Key, text string) (int, error) {
 	if err != nil {
 		return 0, errors.New("expected a whole number")
 	}
-	if (k.Min != 0 || k.Max != 0) && (n < k.Min || n > k.Max) {
+	bounded := k.Min != 0 || k.Max != 0
+	if bounded && (n < k.Min || n > k.Max) {
 		return 0, fmt.Errorf("expected a number between %d and %d", k.Min, k.Max)
 	}
 	return n, nil
@@ -338,7 +339,8 @@ func checkURL(text string) error {
 		return nil
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return errors.New("expected a URL that begins with http:// or https://")
 	}
 	return nil
@@ -362,8 +364,14 @@ func parseLog(text string) (LogTarget, error) {
 	target := LogTarget{Path: fields[0]}
 	rest := fields[1:]
 	isParameter := func(word string) bool { return strings.Contains(word, "=") || word == "gzip" }
-	// As in nginx, the second word is a format even if it is gzip, unless the file is named *.gz.
-	if len(rest) > 0 && (!isParameter(rest[0]) || rest[0] == "gzip" && !strings.HasSuffix(target.Path, ".gz")) {
+	isFormat := func(word string) bool {
+		// As in nginx, the second word is a format even if it is gzip, unless the file is named *.gz.
+		if word == "gzip" {
+			return !strings.HasSuffix(target.Path, ".gz")
+		}
+		return !isParameter(word)
+	}
+	if len(rest) > 0 && isFormat(rest[0]) {
 		target.Format = rest[0]
 		rest = rest[1:]
 	}

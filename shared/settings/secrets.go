@@ -76,8 +76,9 @@ func (s *Settings) secretFiles() []string {
 
 	for i := range keys {
 		k := &keys[i]
-		keyFile := k.Kind == Path && strings.HasSuffix(k.Name, "_key") || strings.HasPrefix(k.Name, "vault_") && strings.HasSuffix(k.Name, "_file")
-		if !k.Secret && !keyFile {
+		keyFile := k.Kind == Path && strings.HasSuffix(k.Name, "_key")
+		vaultFile := strings.HasPrefix(k.Name, "vault_") && strings.HasSuffix(k.Name, "_file")
+		if !k.Secret && !keyFile && !vaultFile {
 			continue
 		}
 		switch v := s.parsed[k.Name].(type) {

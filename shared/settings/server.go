@@ -185,7 +185,9 @@ func (s *Settings) Server(server Server) *ServerBlock {
 			name := strings.Replace(d.Name, "deny", "allow", 1)
 			// Skip a directive that an inner block has already set. The exception is the server block's
 			// set_real_ip_from, which nginx applies before it chooses a location.
-			if inner, set := from[name]; set && inner != block && (outer || name != "set_real_ip_from") {
+			inner, set := from[name]
+			overridden := set && inner != block
+			if overridden && (outer || name != "set_real_ip_from") {
 				continue
 			}
 			from[name] = block
@@ -197,7 +199,8 @@ func (s *Settings) Server(server Server) *ServerBlock {
 		b.RealIP.Header = s.String("real_ip_header")
 		b.RealIP.Recursive = s.Bool("real_ip_recursive")
 	}
-	if server == GUIServer && s.guiFollowsAdmin() { // nobody asked for these addresses, so they admit no further clients
+	if server == GUIServer && s.guiFollowsAdmin() {
+		// The operator did not configure these addresses, so they admit only the clients that the Admin API admits.
 		admin := s.Server(AdminServer)
 		b.Access = admin.Access
 		b.RealIP = admin.RealIP

@@ -34,7 +34,8 @@ func Distant(dial DialFunc) DialFunc {
 	}
 }
 
-// DistantPort returns a loopback port at which another is RoundTripTime away, and the count of its connections.
+// DistantPort returns a loopback port that relays to port with a latency of RoundTripTime, and a counter of
+// the connections that it has accepted.
 func DistantPort(t testing.TB, port int) (distant int, accepted *atomic.Int32) {
 	t.Helper()
 	loopback := net.IPv4(127, 0, 0, 1)

@@ -101,13 +101,12 @@ func Ensure(dir string, now time.Time) (certificate, key []byte, made bool, err 
 	certificateFile := filepath.Join(dir, file+".crt")
 	keyFile := filepath.Join(dir, file+".key")
 	certificate, certErr := os.ReadFile(certificateFile)
-
 	key, keyErr := os.ReadFile(keyFile)
-	switch {
-	case certErr == nil && keyErr == nil:
+	if certErr == nil && keyErr == nil {
 		return certificate, key, false, nil
-	case errors.Is(certErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
-	default:
+	}
+	bothMissing := errors.Is(certErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist)
+	if !bothMissing {
 		return nil, nil, false, fmt.Errorf("read certificate %s in %s: %w", file, dir, errors.Join(certErr, keyErr))
 	}
 

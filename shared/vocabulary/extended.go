@@ -11,13 +11,13 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// extended follows the term of a field, and stands for those of its values that an earlier release refuses and would misread.
+// extended is a suffix for the term of a field. It stands for the field's values that an earlier release refuses and would misread.
 const extended = "(extended)"
 
 const (
 	groupName       = "consumer_groups.name"
 	pluginCondition = "plugins.condition"
-	// localStorage is the term of a field with whose values "shm" and null 0.9.0 gets no certificates.
+	// localStorage is the term of acme's storage field. Release 0.9.0 gets no certificates if it is "shm" or null.
 	localStorage = "plugins:acme.config.storage"
 	// headerTemplates is the name of the plugins' fields whose values have the variables of access logs.
 	headerTemplates = "header_templates"

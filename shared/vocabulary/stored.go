@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// defaultOnly follows the term of a field that may be stored with its default, but with no other value.
+// defaultOnly is a suffix for the term of a field that may be stored with its default, but with no other value.
 const defaultOnly = "?"
 
 // partialTypes names the subschemas of partials.

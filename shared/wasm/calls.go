@@ -138,7 +138,7 @@ func httpCall(c *call) status {
 	if !ok {
 		return statusParseFailure
 	}
-	if c.g.run != nil && c.exchange() == nil || c.phase() > phaseRequestBody {
+	if !c.mayCallOut() {
 		return c.fail("can only send HTTP dispatch during requests and in the background")
 	}
 
@@ -163,7 +163,7 @@ func httpCall(c *call) status {
 		origin = relay.OriginOf(x)
 	}
 
-	if !c.runAsync(func(ctx context.Context) *callResult {
+	started := c.runAsync(func(ctx context.Context) *callResult {
 		defer memory.Reset() // release the reservation: the filter receives the response right after this returns
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -174,11 +174,21 @@ func httpCall(c *call) status {
 		}
 		a.token = token
 		return a
-	}) {
+	})
+	if !started {
 		memory.Reset()
 		return statusFailure
 	}
 	return c.writeUint32(9, token)
+}
+
+// mayCallOut reports whether the filter may start an asynchronous call: in the background, or before the
+// response phases of an exchange.
+func (c *call) mayCallOut() bool {
+	if c.g.run != nil && c.exchange() == nil {
+		return false
+	}
+	return c.phase() <= phaseRequestBody
 }
 
 // newMemoryAccount returns a placeholder Exchange that is charged for the memory of an HTTP call. The real
@@ -374,12 +384,12 @@ func callForeign(c *call) status {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return c.returnBytes(4, 5, ip.Unmap().AsSlice())
 	}
-	if c.g.run != nil && c.exchange() == nil || c.phase() > phaseRequestBody {
+	if !c.mayCallOut() {
 		return c.fail("can only call resolve_lua during requests and in the background")
 	}
 
 	s := &c.i.m.r.calls
-	if !c.runAsync(func(ctx context.Context) *callResult {
+	started := c.runAsync(func(ctx context.Context) *callResult {
 		ctx, cancel := context.WithTimeout(ctx, timeoutOrDefault(s.r.o.ConnectTimeout))
 		defer cancel()
 		ip, err := s.resolve(ctx, host)
@@ -388,7 +398,8 @@ func callForeign(c *call) status {
 			address = ip.Unmap().AsSlice()
 		}
 		return &callResult{foreign: true, body: slices.Concat([]byte{byte(len(address))}, address, []byte(host))}
-	}) {
+	})
+	if !started {
 		return statusFailure
 	}
 	return c.returnBytes(4, 5, nil) // the result arrives in a callback

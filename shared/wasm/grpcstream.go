@@ -32,7 +32,7 @@ type streamedBody struct {
 	// held is what the filter has paused, and pauseTimer interrupts the wait for more.
 	held       []byte
 	pauseTimer *time.Timer
-	// approved is what the filter has let pass and Read has yet to return, before it returns err.
+	// approved holds the bytes that the filter has let pass. Read returns all of them before it returns err.
 	approved []byte
 	err      error
 }

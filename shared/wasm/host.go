@@ -175,7 +175,10 @@ func (c *call) returnBytes(address, length int, b []byte) status {
 			return statusInvalidMemory
 		}
 	}
-	if c.writeUint32(address, uint32(ptr)) != statusOK || c.writeUint32(length, uint32(len(b))) != statusOK {
+	if c.writeUint32(address, uint32(ptr)) != statusOK {
+		return statusInvalidMemory
+	}
+	if c.writeUint32(length, uint32(len(b))) != statusOK {
 		return statusInvalidMemory
 	}
 	return statusOK

@@ -125,7 +125,10 @@ func (m *module) ensureInstance() error {
 
 // addInstanceInBackground adds an instance to the pool without waiting, unless the pool is full.
 func (m *module) addInstanceInBackground() {
-	if p := m.instances.Load(); p != nil && len(*p) >= m.r.o.Instances || !m.growing.CompareAndSwap(false, true) {
+	if p := m.instances.Load(); p != nil && len(*p) >= m.r.o.Instances {
+		return
+	}
+	if !m.growing.CompareAndSwap(false, true) {
 		return
 	}
 	_ = m.r.runInBackground(func(context.Context) { // fails only when the runtime is closed

@@ -231,8 +231,8 @@ func setProperty(c *call) status {
 		}
 		x.Upstream.Host = value
 	case "kong.service.request.scheme":
-		switch {
-		case !inRequestPhase, value != "http" && value != "https" && value != "grpc" && value != "grpcs":
+		knownScheme := value == "http" || value == "https" || value == "grpc" || value == "grpcs"
+		if !inRequestPhase || !knownScheme {
 			return c.fail("could not set kong.service.request.scheme to " + value)
 		}
 		x.Upstream.Scheme = value

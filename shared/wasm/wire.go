@@ -6,12 +6,15 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
+// headerFraming is the size of a serialized header without its name and value: two 4-byte lengths and two NULs.
+const headerFraming = 10
+
 // marshalHeaders serializes a header map for the ABI: the number of headers, all lengths, and then the
 // NUL-terminated names and values.
 func marshalHeaders(headers []pdk.Field) []byte {
 	size := 4
 	for i := range headers {
-		size += len(headers[i].Name) + len(headers[i].Value) + 10
+		size += len(headers[i].Name) + len(headers[i].Value) + headerFraming
 	}
 	b := binary.LittleEndian.AppendUint32(make([]byte, 0, size), uint32(len(headers)))
 	for i := range headers {
@@ -34,7 +37,7 @@ func unmarshalHeaders(b []byte) ([]pdk.Field, bool) {
 		return nil, false
 	}
 	n := uint64(binary.LittleEndian.Uint32(b))
-	if n*10 > uint64(len(b)-4) {
+	if n*headerFraming > uint64(len(b)-4) {
 		return nil, false
 	}
 

@@ -59,6 +59,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, nil
 	}
 
+	// A deprecated field overrides the queue setting unless it has its old default.
 	if c.BatchSpanCount != nil && *c.BatchSpanCount != 200 {
 		c.Queue.MaxBatchSize = *c.BatchSpanCount
 	}
@@ -184,8 +185,9 @@ func (p *plugin) joinTrace(x *pdk.Exchange) {
 		if p.SamplingRate != nil {
 			rate = *p.SamplingRate
 		}
-		t.Sampled = c.Sampling != propagation.Dropped && t.TraceID.Sample(rate) ||
-			c.Sampling == propagation.Sampled && p.SamplingStrategy == parentSamplingStrategy
+		sampledByRate := c.Sampling != propagation.Dropped && t.TraceID.Sample(rate)
+		sampledByParent := c.Sampling == propagation.Sampled && p.SamplingStrategy == parentSamplingStrategy
+		t.Sampled = sampledByRate || sampledByParent
 		c.Parent = root.Parent
 		c.Span = root.ID
 		if !t.Balancer.IsZero() {
@@ -198,7 +200,7 @@ func (p *plugin) joinTrace(x *pdk.Exchange) {
 	c.Trace = t.TraceID
 	c.Sampling = propagation.Dropped
 	if t.Sampled {
-		t.Flags |= 1
+		t.Flags |= 1 // the W3C "sampled" flag
 		c.Sampling = propagation.Sampled
 	}
 	p.propagation.Write(x, &c, from)

@@ -144,7 +144,8 @@ func (s *span) appendProto(b []byte) []byte {
 		}
 	}
 	if s.failed {
-		b = append(protowire.AppendTag(b, spanStatus, protowire.BytesType), 2, statusCode<<3, statusError)
+		b = protowire.AppendTag(b, spanStatus, protowire.BytesType)
+		b = append(b, 2, statusCode<<3, statusError) // a Status message of two bytes: the tag of its code, and the code
 	}
 	return b
 }

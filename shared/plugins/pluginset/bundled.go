@@ -31,11 +31,11 @@ func newBundle(plugins *Set) *bundle {
 	}
 }
 
-// Bundled returns the bundled plugins, whichever of them s has.
+// Bundled returns all bundled plugins, including those that are not in s.
 func (s *Set) Bundled() *Set { return s.bundle.plugins }
 
-// Declared returns the plugin whose Partial, LuaFields, Offline and Traits apply to configs with the name, or an
-// empty one. That is the bundled plugin even if it is disabled or replaced, because its configs may remain.
+// Declared returns the plugin whose Partial, LuaFields, Offline and Traits apply to configs with the name. A bundled plugin
+// takes precedence even if it is disabled or replaced, because its configs may remain. An unknown name yields an empty plugin.
 func (s *Set) Declared(name string) *pdk.Plugin {
 	if p := cmp.Or(s.Bundled().ByName(name), s.ByName(name)); p != nil {
 		return p
@@ -62,13 +62,14 @@ func (s *Set) PartialSlots() map[string]entity.PartialSlot {
 	return slots
 }
 
-// DeclaredEntity returns the definition whose Traits apply to an entity kind. That is the core's or a bundled
-// plugin's, even if a custom plugin defines the kind instead. For any other kind, only its Traits are set.
+// DeclaredEntity returns the definition whose Traits apply to an entity kind. A core or bundled definition takes
+// precedence, even if a custom plugin redefines the kind. For any other kind, the result has only Traits set.
 func (s *Set) DeclaredEntity(kind string) *entity.Def {
 	return cmp.Or(s.bundle.entities()[kind], customEntity)
 }
 
-// customEntity has the traits of the kinds of custom plugins, which declare none. Some are renamed copies of bundled kinds.
+// customEntity holds the traits of the entity kinds that custom plugins define, because those plugins declare no traits.
+// Some of those kinds are renamed copies of bundled kinds.
 var customEntity = &entity.Def{Traits: trait.Entity{
 	Additive: true,
 	Password: trait.Password{IsHashed: func(o schema.Object) bool { return o["hash_secret"] == true }},

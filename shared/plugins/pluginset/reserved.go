@@ -12,6 +12,6 @@ var kongPlugins = strings.Fields(`acl acme ai-prompt-decorator ai-prompt-guard a
 	rate-limiting redirect request-size-limiting request-termination request-transformer response-ratelimiting response-transformer session
 	standard-webhooks statsd syslog tcp-log udp-log zipkin`)
 
-// IsReserved reports whether open-source Kong has a plugin with the name. Operators may use any other
-// name already, so a custom plugin replaces a bundled one that has it.
+// IsReserved reports whether open-source Kong has a plugin with the name. Operators may already use any other
+// name for a custom plugin, which then replaces the bundled plugin of that name.
 func IsReserved(name string) bool { return slices.Contains(kongPlugins, name) }

@@ -1,8 +1,10 @@
 package plugintest
 
-// Change is a setup in which a plugin changes alice's upstream request or its destination, and bob's in
-// another way or not at all. They are not authenticated, and send their name in X-User. $PEER is a second
-// upstream, and $SERVICE the ID of the service. With is not used, and Entities are not templates.
+// Change is a setup in which a plugin changes alice's upstream request or its destination, and changes bob's
+// differently or not at all. Neither user is authenticated; each sends their name in X-User.
+//
+// $PEER is a second upstream, and $SERVICE is the ID of the service. Setup.With is not used, and Setup.Entities
+// are not templates.
 type Change struct {
 	Setup `yaml:",inline"`
 

@@ -60,10 +60,10 @@ type Manifest struct {
 	Redis map[string]RedisUse
 }
 
-// RedisUse is a config with which nodes share something through Redis. After one request, that of a new node
-// does not reach the upstream, or the HTTP server $PEER if the config has one.
+// RedisUse is a config with which nodes share state through Redis. After a request to one node, a request to a new
+// node must not reach the upstream. If the config names the HTTP server $PEER, it must not reach that server instead.
 type RedisUse struct {
-	// Config has $REDIS for the record.
+	// Config has the placeholder $REDIS in place of the Redis record.
 	Config JSON
 	// Limits is true for a limiter.
 	Limits bool
@@ -77,9 +77,9 @@ type Call struct {
 	Config JSON
 	// Input is the name of the call's retry.Input, such as CallerContent.
 	Input string
-	// Outage is the client's status if the failure is not its fault; 0 means the server's status.
+	// Outage is the status that the client gets if the failure is not the client's fault; 0 means the server's status.
 	Outage int
-	// Pauses is set if an equal call waits for Retry-After.
+	// Pauses is set if an identical call waits until Retry-After has passed.
 	Pauses bool
 }
 

@@ -47,7 +47,7 @@ type histogram struct {
 }
 
 func newHistogram(bounds []int64) histogram {
-	width := (len(bounds) + 2 + 7) &^ 7
+	width := (len(bounds) + 2 + 7) &^ 7 // buckets, overflow and sum, rounded up to cache lines of 8 cells
 	return histogram{bounds: bounds, cells: make([]atomic.Uint64, width*shardCount), width: width}
 }
 

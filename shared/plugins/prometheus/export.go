@@ -104,7 +104,8 @@ func sortedKeys[V any](m map[string]V, pacer *percpu.Pacer) []string {
 	return slices.SortedFunc(maps.Keys(m), paced(pacer, cmp.Compare[string]))
 }
 
-// paced makes a sort pause now and then. Reading the clock takes longer than a comparison.
+// paced wraps compare so that a long sort can pause. It calls the pacer only on every 256th comparison, because
+// reading the clock takes longer than a comparison.
 func paced[T any](pacer *percpu.Pacer, compare func(a, b T) int) func(a, b T) int {
 	calls := 0
 	return func(a, b T) int {

@@ -9,8 +9,8 @@ import (
 
 var sizeBuckets = []int64{256, 1 << 10, 4 << 10, 16 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20}
 
-// Clients choose method and tool names, so a route gets only so many label sets. Successful tool calls have the higher
-// limit, since the server knew their names.
+// Clients choose method and tool names, so the number of label sets per route is limited. Successful tool calls have
+// the higher limit, because the server has recognized their names.
 const (
 	maxMCPLabels     = 64
 	maxMCPToolLabels = 512
@@ -53,7 +53,8 @@ func (s *seriesSet) observeMCPMessage(x *pdk.Exchange, r *routeMetrics, message 
 	if known := r.mcp.published(); known[labels] == nil && len(known) >= limit {
 		labels = otherMCPLabels
 	}
-	m := r.mcp.find(s, x, r, labels, len(upstreamBuckets)+len(sizeBuckets)+2*3, func() mcpMetrics {
+	series := len(upstreamBuckets) + len(sizeBuckets) + 2*seriesBesidesBuckets
+	m := r.mcp.find(s, x, r, labels, series, func() mcpMetrics {
 		return mcpMetrics{newHistogram(upstreamBuckets), newHistogram(sizeBuckets)}
 	})
 	if m != nil {
@@ -63,7 +64,8 @@ func (s *seriesSet) observeMCPMessage(x *pdk.Exchange, r *routeMetrics, message 
 	if errorType == "" {
 		return
 	}
-	c := r.mcpErrors.find(s, x, r, string(pdk.AppendLabel([]byte(labels), "type", errorType)), 1, newCounter)
+	errorLabels := string(pdk.AppendLabel([]byte(labels), "type", errorType))
+	c := r.mcpErrors.find(s, x, r, errorLabels, 1, newCounter)
 	if c != nil {
 		c.add(1)
 	}
@@ -87,7 +89,7 @@ func (l *byLabels[V]) find(s *seriesSet, x *pdk.Exchange, r *routeMetrics, label
 	}
 	v := create()
 	l.addLocked(labels, &v)
-	l.publishLocked() // readers count the labels, of which there are few
+	l.publishLocked() // publish at once: readers count the label sets, and the map is small
 	return &v
 }
 

@@ -12,8 +12,8 @@ import (
 
 var modelBuckets = []int64{250, 500, 1000, 1500, 2000, 2500, 3000, 3500, 4000, 4500, 5000, 10000, 30000, 60000}
 
-// seriesPerModel is the number of series per model.
-var seriesPerModel = 5 + len(modelBuckets) + 3
+// seriesPerModel is the number of series per model: five counters and a histogram.
+var seriesPerModel = 5 + len(modelBuckets) + seriesBesidesBuckets
 
 // modelKey holds the labels of a language model's series.
 type modelKey struct{ provider, name, workspace string }

@@ -73,8 +73,8 @@ func (s *seriesSet) Prune() {
 	}
 }
 
-// hasDeletedEntities reports whether there is anything to prune. Unlike pruning, it can pause for requests:
-// if it takes an entity that is added meanwhile for deleted, pruning finds that it is not.
+// hasDeletedEntities reports whether there is anything to prune. Unlike pruneLocked, it releases the lock periodically to let
+// requests through. It may therefore report a newly added entity as deleted, which is harmless because pruneLocked checks again.
 func (s *seriesSet) hasDeletedEntities() bool {
 	views := s.workspaces()
 	if views == nil {
@@ -140,7 +140,9 @@ func (s *seriesSet) pruneLocked(idleSince time.Time) {
 		if r.configured && views == nil {
 			return false
 		}
-		if r.configured && !hasRoute(view, key) || !r.configured && r.lastUsed.Load() < idleSince.Unix()/60 {
+		deleted := r.configured && !hasRoute(view, key)
+		idle := !r.configured && r.lastUsed.Load() < idleSince.Unix()/60
+		if deleted || idle {
 			s.series -= r.series
 			r.removed = true
 			return true
@@ -148,9 +150,11 @@ func (s *seriesSet) pruneLocked(idleSince time.Time) {
 		s.pruneConsumersLocked(view, r)
 		return false
 	})
-	s.series -= seriesPerModel * s.byModel.deleteLocked(func(key modelKey, _ *modelMetrics) bool {
+
+	models := s.byModel.deleteLocked(func(key modelKey, _ *modelMetrics) bool {
 		return views != nil && views[key.workspace] == nil
 	})
+	s.series -= seriesPerModel * models
 }
 
 func (s *seriesSet) pruneConsumersLocked(view pdk.View, r *routeMetrics) {
@@ -170,8 +174,16 @@ func (s *seriesSet) pruneConsumersLocked(view pdk.View, r *routeMetrics) {
 		return
 	}
 
-	freed := requestSeries*r.codes.deleteLocked(func(key codeKey, _ *counter) bool { _, ok := gone[key.consumer]; return ok }) +
-		bandwidthSeries*r.traffic.deleteLocked(func(name string, _ *byteCounters) bool { _, ok := gone[name]; return ok })
+	codes := r.codes.deleteLocked(func(key codeKey, _ *counter) bool {
+		_, ok := gone[key.consumer]
+		return ok
+	})
+	traffic := r.traffic.deleteLocked(func(name string, _ *byteCounters) bool {
+		_, ok := gone[name]
+		return ok
+	})
+
+	freed := requestSeries*codes + bandwidthSeries*traffic
 	s.series -= freed
 	r.series -= freed
 	r.consumers = maps.Collect(maps.All(r.consumers)) // copy the map to free memory, because Go maps do not shrink

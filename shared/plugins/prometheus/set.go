@@ -42,7 +42,12 @@ const (
 	bandwidthSeries = 2
 )
 
-func latencySeriesCount() int { return len(kongBuckets) + 2*len(upstreamBuckets) + 3*3 }
+// seriesBesidesBuckets is the number of series that a histogram has besides one per bound: +Inf, _count and _sum.
+const seriesBesidesBuckets = 3
+
+func latencySeriesCount() int {
+	return len(kongBuckets) + 2*len(upstreamBuckets) + 3*seriesBesidesBuckets
+}
 
 // routeMetrics holds the metrics of a route. Its maps are copy-on-write, and writers hold seriesSet.mu.
 type routeMetrics struct {
@@ -182,7 +187,8 @@ func (s *seriesSet) bandwidthCounters(x *pdk.Exchange, r *routeMetrics, consumer
 		return nil
 	}
 	t := &byteCounters{newCounter(), newCounter()}
-	r.traffic.addLocked(r.trackConsumerLocked(x, consumer), t)
+	consumer = r.trackConsumerLocked(x, consumer)
+	r.traffic.addLocked(consumer, t)
 	return t
 }
 

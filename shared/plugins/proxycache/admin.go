@@ -48,12 +48,15 @@ func (a adminAPI) endpoint(method, path, command string) pdk.Endpoint {
 			name = command + workspaceSuffix
 		}
 		if _, valid := parseKey(which.Key); !valid && command == commandDelete {
-			return http.StatusNotFound, nil, nil // the control plane would store the text
+			return http.StatusNotFound, nil, nil // a broadcast would make the control plane store the invalid key
 		}
 
 		replies := fleet.Broadcast(ctx, string(a), name, which)
-		if len(replies) == 0 && a == advancedName && (which.Workspace != nil || usesRedis(ctx, fleet)) {
-			return http.StatusServiceUnavailable, map[string]string{"message": "no data plane is connected to reach the cache"}, nil
+		if len(replies) == 0 && a == advancedName {
+			mayUseRedis := which.Workspace != nil || usesRedis(ctx, fleet)
+			if mayUseRedis {
+				return http.StatusServiceUnavailable, map[string]string{"message": "no data plane is connected to reach the cache"}, nil
+			}
 		}
 		status, body := combineReplies(command, replies)
 		return status, body, nil

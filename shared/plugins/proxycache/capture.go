@@ -29,7 +29,8 @@ func (r *bodyRecorder) Read(p []byte) (int, error) {
 	defer r.client.start()
 	n, err := r.source.Read(p)
 	source, ok := r.source.(interface{ Done() bool })
-	r.add(p[:n], errors.Is(err, io.EOF) || err == nil && ok && source.Done())
+	done := err == nil && ok && source.Done()
+	r.add(p[:n], done || errors.Is(err, io.EOF))
 	return n, err
 }
 
@@ -45,7 +46,10 @@ func (r *bodyRecorder) Ready() bool {
 func (r *bodyRecorder) add(chunk []byte, last bool) {
 	r.ended = last
 	size := int64(len(r.body) + len(chunk))
-	if r.dropped || max(size, r.length) > r.limit || last && (r.x.Response.Trailer.Len() > 0 || r.length >= 0 && size != r.length) {
+	tooLarge := max(size, r.length) > r.limit
+	hasTrailers := last && r.x.Response.Trailer.Len() > 0
+	wrongLength := last && r.length >= 0 && size != r.length
+	if r.dropped || tooLarge || hasTrailers || wrongLength {
 		r.drop()
 		return
 	}
@@ -111,16 +115,19 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	if w.invalidates {
 		p.invalidateAfterWrite(x, w.url)
 	}
+
+	storable := w.entry != nil && p.checkStorable(x, w.entry, w.own)
 	switch {
-	case w.entry == nil || !p.checkStorable(x, w.entry, w.own):
+	case !storable:
 		if w.superseded {
-			p.logError(p.store.remove(w.address))
+			err := p.store.remove(w.address)
+			p.logError(err)
 		}
 		w.status = statusBypass
 		p.finishCapture(x, w, false)
 	case w.freshened:
 		p.save(x, w)
-	case p.CacheControl && w.entry.status == 204: // body filters do not run for it
+	case p.CacheControl && w.entry.status == 204: // body filters do not run for a 204
 		p.save(x, w)
 	}
 
@@ -154,7 +161,8 @@ func (p *plugin) storeIfComplete(x *pdk.Exchange, w *requestState) {
 	case w.recorder.dropped || w.entry.expires.IsZero(): // expires is zero if headerFilter was skipped because of an error
 		x.Note("not stored: the body is too large, is incomplete or has trailers")
 		if w.superseded {
-			p.logError(p.store.remove(w.address))
+			err := p.store.remove(w.address)
+			p.logError(err)
 		}
 		p.finishCapture(x, w, false)
 	case w.recorder.ended:

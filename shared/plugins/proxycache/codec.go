@@ -76,7 +76,7 @@ func (in *decoder) fields() (fields []pdk.Field) {
 	return fields
 }
 
-// optionalFields reads a list that a nil announces, if there is one.
+// optionalFields reads a list of fields that is preceded by a MessagePack nil. Without that marker it reads nothing.
 func (in *decoder) optionalFields() []pdk.Field {
 	if !msgp.IsNil(in.rest) {
 		return nil

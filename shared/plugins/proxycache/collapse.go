@@ -144,7 +144,8 @@ func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, a cacheAddress, url key
 		if other == nil {
 			return nil, own
 		}
-		if !other.wait(until) {
+		abandoned := other.wait(until)
+		if !abandoned {
 			break
 		}
 	}

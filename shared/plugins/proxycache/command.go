@@ -106,7 +106,8 @@ func storesOf(node pdk.Node, pluginID string) (stores []store) {
 		case *memory:
 			stores = append(stores, s)
 		case *redisStore:
-			if s.users.Load() > 0 && !seen[s.client] && (pluginID == "" || pluginID == s.pluginID) {
+			selected := pluginID == "" || pluginID == s.pluginID
+			if selected && s.users.Load() > 0 && !seen[s.client] {
 				stores = append(stores, s)
 				seen[s.client] = true
 			}

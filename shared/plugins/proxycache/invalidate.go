@@ -22,7 +22,7 @@ const (
 	// redisIndexPrefix starts the name of the set that lists a URL's entries, each as its cache key followed
 	// by its hash field.
 	redisIndexPrefix = "sluice:proxy-cache:2-url:"
-	// maxIndexSize limits that set, whose members outlive their entries. A larger one is invalidated.
+	// maxIndexSize limits that set, because its members outlive their entries. A URL with a larger set is invalidated.
 	maxIndexSize = 1 << 16
 	// indexBatch is the number of entries that are deleted in one round trip.
 	indexBatch = 1024
@@ -51,14 +51,16 @@ func isSafeMethod(method string) bool {
 // invalidateAfterWrite drops the entries of a URL if an unsafe request for it succeeded (RFC 9111,
 // section 4.4).
 func (p *plugin) invalidateAfterWrite(x *pdk.Exchange, url key) {
-	if (x.Source == pdk.SourceUpstream || x.Response.UpstreamStatus != 0) && cmp.Or(x.Response.UpstreamStatus, x.Response.Status) < 400 {
+	upstreamResponded := x.Source == pdk.SourceUpstream || x.Response.UpstreamStatus != 0
+	if upstreamResponded && cmp.Or(x.Response.UpstreamStatus, x.Response.Status) < 400 {
 		p.writes.of(url).Add(1)
-		p.logError(p.store.invalidate(url))
+		err := p.store.invalidate(url)
+		p.logError(err)
 	}
 }
 
-// writeCounters counts a node's invalidations and purges, so that a response which was requested before
-// one is not stored after it. URLs, keys and workspaces share counters, which at worst costs a miss.
+// writeCounters counts a node's invalidations and purges, so that a response is not stored if either happened
+// while it was in flight. URLs, keys and workspaces share counters, which at worst costs a miss.
 type writeCounters [4096]atomic.Uint32
 
 func (c *writeCounters) of(url key) *atomic.Uint32 {
@@ -206,7 +208,8 @@ func (s *redisStore) readIfIndexed(ctx context.Context, a cacheAddress, url key)
 	value := pipe.HGet(ctx, a.key.redisKey(), a.redisField())
 	member := pipe.SIsMember(ctx, url.redisIndex(), a.indexMember())
 	ctx = redis.Optional(ctx, "sismember", "scard")
-	if _, err := pipe.Exec(ctx); value.Val() == "" {
+	_, err := pipe.Exec(ctx)
+	if value.Val() == "" {
 		if errors.Is(err, goredis.Nil) {
 			err = nil
 		}
@@ -222,7 +225,7 @@ func (s *redisStore) readIfIndexed(ctx context.Context, a cacheAddress, url key)
 
 	switch {
 	case indexed, redis.IsCommandRefused(err):
-		b, _ := value.Bytes() // it has a value
+		b, _ := value.Bytes() // cannot fail, because HGET returned a value
 		return decodeVariants(b, a), nil
 	case err != nil:
 		return nil, err

@@ -25,8 +25,9 @@ func parseMediaType(s string) (m mediaType, ok bool) {
 // matches reports whether a response's type matches the configured type m. "*" matches any type or
 // subtype, and the parameters must be equal.
 func (m *mediaType) matches(actual *mediaType) bool {
-	if m.major != "*" && m.major != actual.major || m.minor != "*" && m.minor != actual.minor ||
-		len(m.parameters) != len(actual.parameters) {
+	majorMatches := m.major == "*" || m.major == actual.major
+	minorMatches := m.minor == "*" || m.minor == actual.minor
+	if !majorMatches || !minorMatches || len(m.parameters) != len(actual.parameters) {
 		return false
 	}
 	for name, value := range m.parameters {

@@ -38,8 +38,8 @@ type entry struct {
 	mustRevalidate  bool
 	// staleWhileRevalidate and staleIfError are how long after ttl the entry may be served in those cases.
 	staleWhileRevalidate, staleIfError time.Duration
-	// url is what an unsafe request invalidates the entry by. It is zero without cache_control, and is not
-	// loaded from Redis.
+	// url identifies the URL, so that an unsafe request for it can invalidate the entry. It is zero without
+	// cache_control, and is not loaded from Redis.
 	url  key
 	link *urlLink
 	// vary holds the request headers listed in the response's Vary, with their values.
@@ -214,7 +214,10 @@ func (m *memory) find(_ context.Context, which *entrySelector) (newest *entry, _
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
 		e = e.firstUnexpired(now)
-		if e != nil && which.covers(&e.cacheAddress) && (newest == nil || e.stored.After(newest.stored)) {
+		if e == nil || !which.covers(&e.cacheAddress) {
+			continue
+		}
+		if newest == nil || e.stored.After(newest.stored) {
 			newest = e
 		}
 	}
@@ -226,15 +229,20 @@ func (m *memory) evict(_ context.Context, which *entrySelector) (bool, error) {
 	if which.Key != "" {
 		in = in[which.key[0]%shards:][:1]
 	}
-	return m.dropMatching(in, func(e *entry) bool { return which.covers(&e.cacheAddress) && which.matchesEntry(e) }), nil
+	dropped := m.dropMatching(in, func(e *entry) bool { return which.covers(&e.cacheAddress) && which.matchesEntry(e) })
+	return dropped, nil
 }
 
 // sweep removes expired responses, at most once per sweepInterval.
 func (m *memory) sweep(now time.Time) {
 	last := m.swept.Load()
-	if now.UnixNano()-last < int64(sweepInterval) || !m.swept.CompareAndSwap(last, now.UnixNano()) {
+	if now.UnixNano()-last < int64(sweepInterval) {
 		return
 	}
+	if !m.swept.CompareAndSwap(last, now.UnixNano()) {
+		return // another goroutine has started this sweep
+	}
+
 	var pacer percpu.Pacer
 	for i := range m.shards {
 		s := &m.shards[i]

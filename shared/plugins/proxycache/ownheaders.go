@@ -11,16 +11,16 @@ import (
 // run for a hit, so they belong to that request and not to the stored response.
 type ownHeaders []pdk.Field
 
-// describesEntry reports whether a header is stored whoever set it, because reading the body or purging
-// by tag depends on it.
+// describesEntry reports whether a header is always stored, even if a plugin set it. Such headers are needed to
+// read the body or to purge by tag.
 func describesEntry(f pdk.Field) bool {
 	return isOneOf(f.Name, "Content-Type", "Content-Encoding", "Cache-Tag", "Surrogate-Key")
 }
 
-// unstored returns those of o that an entry must not have.
+// unstored returns the headers in o that must not be stored in an entry.
 func (o ownHeaders) unstored() ownHeaders { return slices.DeleteFunc(slices.Clone(o), describesEntry) }
 
-// others returns a copy of the response's headers without o. A field that the upstream has sent too remains once.
+// others returns a copy of the response's headers without those in o. If the upstream sent the same field, its copy is kept.
 func (o ownHeaders) others(x *pdk.Exchange) []pdk.Field {
 	fields := slices.Clone(x.Response.Header.Fields())
 	for _, f := range o {
@@ -39,8 +39,8 @@ func (o ownHeaders) others(x *pdk.Exchange) []pdk.Field {
 	return fields
 }
 
-// overwrittenIn returns those of o, without values, that have another value in h. A plugin after the
-// lookup has set it. A hit skips that plugin, so the entry must overwrite the header in its place.
+// overwrittenIn returns the names of the headers in o that have a different value in h, because a plugin changed them
+// after the lookup. A hit skips that plugin, so the cached entry must overwrite these headers instead.
 func (o ownHeaders) overwrittenIn(h *pdk.Header) (names []pdk.Field) {
 	for _, f := range o {
 		if h.Has(f.Name) && indexOfField(h.Fields(), f) < 0 && !isOneOf(f.Name, unstoredHeaders...) {
@@ -57,7 +57,7 @@ func (o ownHeaders) restore(h *pdk.Header, more []pdk.Field) {
 	addMissing(h, more)
 }
 
-// addMissing adds fields to h, except those that it had with the same value.
+// addMissing adds fields to h, except those that h already had with the same value.
 func addMissing(h *pdk.Header, fields []pdk.Field) {
 	had := h.Fields()
 	for _, f := range fields {

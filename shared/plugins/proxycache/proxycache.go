@@ -179,7 +179,7 @@ func (p *plugin) postpone(x *pdk.Exchange) error {
 	if bypassed {
 		return nil
 	}
-	w := p.newState(x, statusBypass) // which stays if a later plugin responds
+	w := p.newState(x, statusBypass) // the status remains Bypass if a later plugin responds
 	w.postponed = true
 	w.address = p.addressOf(x)
 	if p.CacheControl {
@@ -211,8 +211,8 @@ func (p *plugin) bypass(x *pdk.Exchange, d *directives) bool {
 	return true
 }
 
-// lookUpAgain follows a miss or a postponed lookup. The new address only narrows the earlier
-// one, because a plugin may have removed what told two requests apart.
+// lookUpAgain repeats the lookup after a miss, or performs a postponed one. It combines the new address with the
+// earlier one instead of replacing it, because a plugin may have removed the part that distinguished two requests.
 func (p *plugin) lookUpAgain(x *pdk.Exchange, earlier requestState, d *directives) error {
 	bypassed := earlier.status == statusBypass && !earlier.postponed
 	if bypassed || x.CallerUnknown() {
@@ -234,14 +234,14 @@ func (p *plugin) lookUpAgain(x *pdk.Exchange, earlier requestState, d *directive
 
 	err := p.lookUp(x, a, earlier.url, d)
 	if w, ok := (*x.Slot(p.slot)).(*requestState); ok && !earlier.postponed && a.id == earlier.address.id {
-		w.own = earlier.own // the earlier lookup will find this entry, and skip the plugins since then
+		w.own = earlier.own // later requests will hit this entry at the first lookup, and skip the plugins between the two
 	}
 	return err
 }
 
 // lookUp serves the response at an address, or prepares to store it. url is zero unless it is already known.
 func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives) error {
-	if x.Request.OpensTunnel() { // not in bypass, because a later plugin may add or remove the headers
+	if x.Request.OpensTunnel() { // checked here and not in bypass, because a later plugin may add or remove the upgrade headers
 		x.Note("bypass: the request is an upgrade")
 		p.newState(x, statusBypass)
 		return nil
@@ -300,14 +300,14 @@ func bypassReason(x *pdk.Exchange, cacheableMethod bool, d *directives) string {
 }
 
 // forward lets a request without a fresh response continue to the upstream, unless another request is
-// already fetching that response. r is nil if there is no stale one.
+// already fetching that response. r is nil if there is no stale response.
 func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, url key, d *directives, status string, r *revalidation) error {
 	var hit *entry
 	var own *flight
 	writes := p.writes.sum(&a, url)
+	mayServeStale := r != nil && isGet(x) && x.Request.Body == nil && d.maxAge == unset && d.minFresh == unset
 	switch {
-	case r != nil && isGet(x) && x.Request.Body == nil && d.maxAge == unset && d.minFresh == unset &&
-		r.stale.isWithin(r.stale.staleWhileRevalidate, x.Start):
+	case mayServeStale && r.stale.isWithin(r.stale.staleWhileRevalidate, x.Start):
 		r.background = true
 		own, _ = p.flights.join(&a.id)
 		if own == nil { // a refresh is running or has just failed

@@ -32,7 +32,7 @@ type redisStore struct {
 	maxEntry int64
 	// users counts the live configs. A node keeps the store for a while after the last one is removed.
 	users atomic.Int32
-	// unindexed is set while an ACL forbids the index, so that entries stay until they expire.
+	// unindexed is set while a Redis ACL forbids the commands of the URL index. Entries then stay until they expire.
 	unindexed atomic.Bool
 }
 
@@ -120,7 +120,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		if err != nil {
 			return err
 		}
-		keepVariants = keepVariants && !added // those outside the index may have missed an invalidation
+		keepVariants = keepVariants && !added // variants that were not in the index may have missed an invalidation
 	}
 
 	ctx, cancel := s.client.Context()
@@ -148,6 +148,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		err = cmp.Or(written.Err(), expiry.Err())
 	}
 
+	// Each resource takes two hash fields: its variants and its labels.
 	switch {
 	case err != nil:
 		return err

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// resourceSuffix ends the hash field of a resource. Version 0.4.0 writes fields without it, and so cannot
-	// replace a response while its labels stay. Both versions share the hash, so each purges the other's fields.
+	// resourceSuffix ends the hash field of a resource. Version 0.4.0 writes fields without the suffix, so it cannot overwrite
+	// a response and leave outdated labels behind. Both versions share the hash, so each purges the other's fields.
 	resourceSuffix = ":2"
 	// labelsSuffix turns the hash field of a resource into that of its labels. They are kept apart so that
 	// a purge reads no bodies.

@@ -26,15 +26,21 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
 	case !p.isCacheableContentType(&r.Header):
 		return notStored(x, "the Content-Type, with its parameters such as charset, is not in content_type")
 	}
-	if !e.recordVary(own, &x.Request.Header) || !e.recordVary(e.header, &x.Request.Header) {
+	if !e.recordVary(own, &x.Request.Header) {
+		return notStored(x, reasonVary)
+	}
+	if !e.recordVary(e.header, &x.Request.Header) {
 		return notStored(x, reasonVary)
 	}
 
 	now := later(x.Start, x.UpstreamFirst)
 	e.stored = now
 	e.ttl = time.Duration(p.CacheTTL) * time.Second
-	if p.CacheControl && !p.applyCacheControl(x, e, now) {
-		return false
+	if p.CacheControl {
+		storable := p.applyCacheControl(x, e, now)
+		if !storable {
+			return false
+		}
 	}
 
 	keep := e.ttl + max(e.staleWhileRevalidate, e.staleIfError)
@@ -97,8 +103,10 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 	if e.ttl == 0 {
 		// Upstreams often mark a personal response only with no-cache or max-age=0, and two users' responses
 		// can have the same validator.
-		personal := !d.public && (authorized || x.Request.Header.Has("Cookie") || h.Has("Set-Cookie"))
-		reusable := isGet(x) && e.hasValidator() && e.get("ETag") != "" || e.staleWhileRevalidate+e.staleIfError > 0
+		hasCredentials := authorized || x.Request.Header.Has("Cookie") || h.Has("Set-Cookie")
+		personal := hasCredentials && !d.public
+		canRevalidate := isGet(x) && e.hasValidator() && e.get("ETag") != ""
+		reusable := canRevalidate || e.staleWhileRevalidate+e.staleIfError > 0
 		if personal || !reusable {
 			return notStored(x, "the response is never fresh, and is personal or has no ETag")
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// revalidation is the state of a request that found a stored response which it cannot simply be served.
+// revalidation is the state of a request that found a stored response that is not fresh enough to be served.
 // It implements pdk.Cache.
 type revalidation struct {
 	p     *plugin
@@ -33,7 +33,7 @@ func (p *plugin) newRevalidation(x *pdk.Exchange, variants, stale *entry, d *dir
 		return nil
 	}
 	var held int64
-	for v := variants; v != nil && p.Strategy == strategyRedis; v = v.next { // they share one buffer
+	for v := variants; v != nil && p.Strategy == strategyRedis; v = v.next { // variants loaded from Redis share one buffer
 		held += v.ownSize
 	}
 	if !x.TryReserve(held) {
@@ -133,7 +133,8 @@ func (r *revalidation) Substitute(x *pdk.Exchange) (respond func()) {
 	case status == 304 && r.conditional:
 		return r.freshen(x)
 	case status == 500 || status >= 502 && status <= 504:
-		if p.wasInvalidated(w) || !e.isWithin(max(e.staleIfError, duration(r.staleIfError)), later(x.Start, x.UpstreamFirst)) {
+		window := max(e.staleIfError, duration(r.staleIfError))
+		if p.wasInvalidated(w) || !e.isWithin(window, later(x.Start, x.UpstreamFirst)) {
 			return nil
 		}
 		return func() {

@@ -68,7 +68,9 @@ func memoryField() schema.Field {
 func checkDictionary(o schema.Object) error {
 	name := schema.GetString(o, "config.memory.dictionary_name")
 	if strings.ContainsFunc(name, func(r rune) bool {
-		return r != '_' && (r < '0' || r > '9') && (r|0x20 < 'a' || r|0x20 > 'z')
+		isDigit := r >= '0' && r <= '9'
+		isLetter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
+		return !isDigit && !isLetter && r != '_'
 	}) {
 		return fmt.Errorf("missing shared dict '%s'", name)
 	}

@@ -47,5 +47,8 @@ type entrySelector struct {
 }
 
 func (s *entrySelector) covers(a *cacheAddress) bool {
-	return (s.Key == "" || s.key == a.key) && (s.Workspace == nil || *s.Workspace == a.workspace)
+	if s.Key != "" && s.key != a.key {
+		return false
+	}
+	return s.Workspace == nil || *s.Workspace == a.workspace
 }

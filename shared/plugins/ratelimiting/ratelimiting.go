@@ -33,7 +33,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
-		// The value of a header becomes a key in the author's Redis.
+		// The value of a header becomes a key in a Redis server that the config's author chooses.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
 	},
 }
@@ -85,7 +85,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 
 	u := counter.NewUsage(key, p.limits, x.Start)
-	if p.store.Take(u) != nil {
+	if err := p.store.Take(u); err != nil {
 		u.Release()
 		if p.FaultTolerant {
 			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")

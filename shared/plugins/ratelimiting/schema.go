@@ -77,6 +77,7 @@ func checkConfig(v any) error {
 	rate, ok := schema.Float(o["sync_rate"])
 	switch {
 	case !ok || rate == syncAlways:
+		return nil
 	case o["policy"] != counter.Redis:
 		return errors.New("sync_rate can only be used with the redis policy")
 	case rate < 0.02:

@@ -73,7 +73,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return p.rejectTooLarge(x)
 	case hasLength:
 		return nil
-	case p.requireLength && (q.ContentLength >= 0 || q.Proto >= 20): // chunked HTTP/1.1 bodies are exempt
+	case p.requireLength && (q.ContentLength >= 0 || q.Proto >= 20): // 20 is HTTP/2; chunked HTTP/1.1 bodies are exempt
 		return x.Fail(411, "A valid Content-Length header is required")
 	case q.Buffered != nil && int64(len(q.Buffered)) > p.limit:
 		return p.rejectTooLarge(x)
@@ -91,6 +91,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	r := &x.Response
 	switch {
 	case body == nil:
+		return nil
 	case body.exceeded.Load():
 		if x.Source == pdk.SourceUpstream {
 			r.Header.Reset()

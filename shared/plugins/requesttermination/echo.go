@@ -95,14 +95,20 @@ func describeRequest(x *pdk.Exchange) map[string]any {
 	}
 
 	// A body that is too large or unreadable is omitted.
-	if body, err := x.BufferBody(maxEchoBodyBytes); err == nil && x.ReserveTemporary(echoCost(x, body)) == nil {
-		out["raw_body"] = string(body)
-		switch kind := payload.KindOf(r.Header.Get("Content-Type")); {
-		case kind == payload.Form:
-			out["body"] = payload.Query(string(body))
-		case kind == payload.JSON && json.Valid(body):
-			out["body"] = json.RawMessage(body)
-		}
+	body, err := x.BufferBody(maxEchoBodyBytes)
+	if err != nil {
+		return out
+	}
+	if err := x.ReserveTemporary(echoCost(x, body)); err != nil {
+		return out
+	}
+
+	out["raw_body"] = string(body)
+	switch kind := payload.KindOf(r.Header.Get("Content-Type")); {
+	case kind == payload.Form:
+		out["body"] = payload.Query(string(body))
+	case kind == payload.JSON && json.Valid(body):
+		out["body"] = json.RawMessage(body)
 	}
 	return out
 }

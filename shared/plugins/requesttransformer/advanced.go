@@ -92,8 +92,8 @@ func withAnyHeaderName(remove schema.Field) schema.Field {
 	return remove
 }
 
-// withReferences lets each entry of an operation be a vault reference. That needs the permissions of Lua,
-// because a data plane of 0.4.0 evaluates the secret as a template.
+// withReferences lets each entry of an operation be a vault reference. A reference requires the same permissions as
+// Lua code, because a data plane of version 0.4.0 evaluates the secret as a template.
 func withReferences(operation schema.Field) schema.Field {
 	operation.Fields = slices.Clone(operation.Fields)
 	for i, list := range operation.Fields {

@@ -49,9 +49,12 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 	}
 
 	raw, err := payload.ReadRequest(s.Exchange, MaxBody)
-	addsFields := len(p.body.add) > 0 || len(p.body.append) > 0 && kind != payload.Multipart
-	if err != nil || len(raw) == 0 && !addsFields {
+	if err != nil {
 		return err
+	}
+	addsFields := len(p.body.add) > 0 || len(p.body.append) > 0 && kind != payload.Multipart
+	if len(raw) == 0 && !addsFields {
+		return nil
 	}
 	if isJSON {
 		contentType = "application/json"

@@ -153,7 +153,7 @@ func formToQuery(x *pdk.Exchange) {
 
 	// Reserve 12 times the form's size: escaping can triple an argument, and the query is built in a
 	// growing buffer.
-	if x.ReserveTemporary(12*int64(len(form))) != nil {
+	if err := x.ReserveTemporary(12 * int64(len(form))); err != nil {
 		return
 	}
 
@@ -317,8 +317,8 @@ func (p *plugin) editQuery(s *template.Scope) {
 	x.Upstream.HasQuery = len(b) > 0
 }
 
-// newArgument returns a query argument that the config sets. Caches are told of it, because they cannot see that it was
-// set if the client sent the same value.
+// newArgument returns a query argument that the config sets. It also reports the argument to caches, which could not
+// otherwise detect the edit when the client sent the same value.
 func newArgument(s *template.Scope, name string, t *template.Template) argument {
 	value := t.Value(s)
 	s.Exchange.DistinguishCaller(name, value)

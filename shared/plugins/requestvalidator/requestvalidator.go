@@ -66,8 +66,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	in := validation.NewInput(x, &x.Captures)
 	for _, parameter := range p.parameters {
 		if faults := parameter.Validate(in, p.parameters); faults != nil {
-			return p.rejectRequest(x.WithReason(faults.Reason(parameter.In+" parameter "+parameter.Name)),
-				"request param doesn't conform to schema", parameter.Failure(faults))
+			x.WithReason(faults.Reason(parameter.In + " parameter " + parameter.Name))
+			return p.rejectRequest(x, "request param doesn't conform to schema", parameter.Failure(faults))
 		}
 	}
 
@@ -88,7 +88,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return x.Exit(payload.ErrorResponse(err, validation.MaxBody))
 	}
 	if faults := p.validateBody(x, payload.TrimBOM(body)); faults != nil {
-		return p.rejectRequest(x.WithReason(faults.Reason("the body")), "request body doesn't conform to schema", faults.String())
+		x.WithReason(faults.Reason("the body"))
+		return p.rejectRequest(x, "request body doesn't conform to schema", faults.String())
 	}
 	return nil
 }
@@ -118,7 +119,9 @@ func (p *plugin) allowsContentType(contentType string) bool {
 	sent, ok := parseMediaType(contentType)
 	major, _, _ := strings.Cut(sent.name, "/")
 	return ok && slices.ContainsFunc(p.types, func(allowed mediaType) bool {
-		return (allowed.name == sent.name || allowed.name == major+"/*" || allowed.name == "*/*") &&
-			(!p.MatchTypeParameters || maps.Equal(allowed.parameters, sent.parameters))
+		if allowed.name != sent.name && allowed.name != major+"/*" && allowed.name != "*/*" {
+			return false
+		}
+		return !p.MatchTypeParameters || maps.Equal(allowed.parameters, sent.parameters)
 	})
 }

@@ -61,7 +61,7 @@ type quota struct {
 type plugin struct {
 	config
 	quotas []quota
-	// sent are the quotas whose header the upstream gets too.
+	// sent holds the quotas whose header is also sent to the upstream.
 	sent     []quota
 	limits   []counter.Limit
 	identity counter.Identity
@@ -104,7 +104,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 
 	u := counter.NewUsage(p.identity.Key(x, p.LimitBy), p.limits, x.Start)
-	if p.store.Read(u) != nil {
+	if err := p.store.Read(u); err != nil {
 		u.Release()
 		if p.FaultTolerant {
 			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
@@ -191,7 +191,7 @@ func (p *plugin) parseUsage(h *pdk.Header, u *counter.Usage) {
 		for part := range strings.SplitSeq(fields[i].Value, ",") {
 			name, value, ok := strings.Cut(part, "=")
 			n, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-			if !ok || err != nil || n != n || n < -1e15 || n > 1e15 {
+			if !ok || err != nil || math.IsNaN(n) || math.Abs(n) > 1e15 {
 				continue
 			}
 			name = strings.TrimSpace(name)

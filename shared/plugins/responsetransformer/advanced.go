@@ -77,7 +77,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (phases pdk.Phases, err error)
 
 	slot := env.Slot()
 	variants := map[selection]*plugin{}
-	for status := minStatus - 1; status <= maxStatus; status++ { // the first stands for all invalid ones
+	for status := minStatus - 1; status <= maxStatus; status++ { // minStatus-1 stands for all invalid statuses
 		selected := conditions.selectFor(status)
 		if variants[selected] != nil {
 			continue

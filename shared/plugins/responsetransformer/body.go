@@ -194,8 +194,11 @@ func (p *plugin) failResponse(x *pdk.Exchange, err error) error {
 	if err := x.Overloaded(); err != nil {
 		return err
 	}
-	if x.Client != nil && !x.Client.Watch(nil) {
-		return pdk.ErrClientGone
+	if x.Client != nil {
+		connected := x.Client.Watch(nil)
+		if !connected {
+			return pdk.ErrClientGone
+		}
 	}
 	p.log.Error("cannot transform the response body", "request_id", strings.Clone(x.ID), "error", err)
 	x.Response.Header.Reset()

@@ -19,8 +19,8 @@ type bodyBuffer struct {
 	result pooledBytes // the edited body, if hasResult is set
 	// readCharge is what Exchange.ReadAll reserved for a large body in read.
 	readCharge int64
-	// edited is set once a body has been edited, and inputHash identifies that body. Its address would
-	// not, because a filter may change a chunk in place.
+	// edited is set once a body has been edited, and inputHash identifies that body. Comparing slice addresses
+	// would not work, because a filter may change a chunk in place.
 	edited, hasResult bool
 	inputHash         uint64
 }
@@ -57,7 +57,6 @@ func (g *bodyBuffer) fill(x *pdk.Exchange, from io.Reader, length int64) error {
 		b := g.read.bytes
 		n, err := from.Read(b[len(b):cap(b)])
 		g.read.bytes = b[:len(b)+n]
-
 		if errors.Is(err, io.EOF) {
 			return nil
 		} else if errors.Is(err, pdk.ErrOverloaded) {

@@ -56,7 +56,7 @@ func literalPattern(name, line string) string {
 }
 
 func splitValues(name, line string) []string {
-	if pdk.EqualFold(name, "Set-Cookie") { // its commas separate nothing
+	if pdk.EqualFold(name, "Set-Cookie") { // commas in Set-Cookie do not separate values
 		return []string{line}
 	}
 	return strings.Split(line, ",")

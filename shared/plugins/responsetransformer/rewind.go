@@ -21,12 +21,14 @@ type rewindableReader struct {
 
 func (c *rewindableReader) Read(p []byte) (int, error) {
 	n, err := c.source.Read(p)
-	if c.stopped || len(c.read)+n > MaxBody || err != nil && !errors.Is(err, io.EOF) {
+	failed := err != nil && !errors.Is(err, io.EOF)
+	if c.stopped || failed || len(c.read)+n > MaxBody {
 		c.stop()
 		return n, err
 	}
 	c.read = append(c.read, p[:n]...)
-	return n, cmp.Or(c.charge.Resize(c.x, int64(cap(c.read))), err)
+	chargeErr := c.charge.Resize(c.x, int64(cap(c.read)))
+	return n, cmp.Or(chargeErr, err)
 }
 
 // stop drops the recording. c may be nil.

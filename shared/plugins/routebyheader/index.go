@@ -16,7 +16,7 @@ type ruleIndex struct {
 	fallback int
 }
 
-// newRuleIndex stores each rule under its least crowded condition.
+// newRuleIndex indexes each rule under whichever of its conditions has the fewest rules so far.
 func newRuleIndex(rules []rule) *ruleIndex {
 	x := &ruleIndex{rules: rules, positions: map[string]map[string][]int{}, fallback: len(rules)}
 	for i, r := range rules {

@@ -30,7 +30,10 @@ func warnOfSecrets(log hclog.Logger, stored iter.Seq2[string, []byte]) {
 	}
 
 	maps.DeleteFunc(ids, func(secret string, plugins []string) bool {
-		return secret == "" || strings.HasPrefix(secret, "{vault://") || len(plugins) == 1 && !formerDefaultSecret.MatchString(secret)
+		if secret == "" || strings.HasPrefix(secret, "{vault://") {
+			return true
+		}
+		return len(plugins) == 1 && !formerDefaultSecret.MatchString(secret)
 	})
 	secrets := slices.SortedFunc(maps.Keys(ids), func(a, b string) int { return len(ids[b]) - len(ids[a]) })
 	for _, secret := range secrets[:min(len(secrets), maxSecretWarnings)] {

@@ -166,7 +166,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if consumer == nil || v.state.isRevoked(x.View) {
 		x.Host().RecordAuthFailure("the session's consumer or credential was deleted or changed", "")
 		v.state = nil
-		if err := errors.Join(p.session.remove(x), p.remember.remove(x)); err != nil {
+		sessionErr := p.session.remove(x)
+		rememberErr := p.remember.remove(x)
+		if err := errors.Join(sessionErr, rememberErr); err != nil {
 			p.log.Warn("failed to remove the session of a revoked consumer or credential", "error", err)
 		}
 		v.setCookies = []string{p.session.expiredCookie()}
@@ -180,7 +182,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	auth.Succeed(x, consumer, pdk.Credential{ID: v.state.Credential, Authority: v.state.Authority, ConsumerID: consumer.ID, Key: v.state.Credential})
 	x.DistinguishCaller("session", v.state.ID) // many users may have logged in with that credential
 
-	// An earlier plugin's empty list stays, or acl would use the consumer's groups.
+	// Do not replace an earlier plugin's empty list with nil, because acl would then use the consumer's groups.
 	if v.state.Groups != nil || len(x.Groups) > 0 {
 		x.Groups = v.state.Groups
 	}
@@ -314,7 +316,8 @@ func (p *plugin) logout(x *pdk.Exchange) error {
 	err := p.session.remove(x)
 	x.Response.Header.Add("Set-Cookie", p.session.expiredCookie())
 	if p.Remember {
-		err = errors.Join(err, p.remember.remove(x))
+		rememberErr := p.remember.remove(x)
+		err = errors.Join(err, rememberErr)
 		x.Response.Header.Add("Set-Cookie", p.remember.expiredCookie())
 	}
 	if err != nil {

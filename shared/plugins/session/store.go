@@ -33,7 +33,7 @@ type sessionData struct {
 	Consumer   string   `json:"u,omitempty"`
 	Credential string   `json:"c,omitempty"`
 	Groups     []string `json:"g,omitzero"` // an empty list differs from none
-	// Authority is that of the credential.
+	// Authority is the credential's Authority.
 	Authority string `json:"y,omitempty"`
 	// Fingerprint is the credential's fingerprint at login.
 	Fingerprint string `json:"f,omitempty"`
@@ -81,8 +81,8 @@ func (c *cookieStore) cipherContext(x *pdk.Exchange) string {
 	return c.name + websession.Binding(x, c.bind)
 }
 
-// load returns the request's valid session, or nil. refusal is the reason why its cookie has none, or "" if
-// there is no cookie.
+// load returns the request's valid session, or nil. refusal says why the cookie was rejected. It is "" if there
+// is no cookie.
 func (c *cookieStore) load(x *pdk.Exchange, audience string, now int64) (s *sessionData, refusal string) {
 	s = c.decryptCookie(x)
 	if s == nil && websession.Cookie(&x.Request.Header, c.name) == "" {
@@ -113,7 +113,10 @@ func (c *cookieStore) load(x *pdk.Exchange, audience string, now int64) (s *sess
 
 func (c *cookieStore) findStoredSession(x *pdk.Exchange, id string) *Stored {
 	s, _ := x.View.ByKey(Sessions, "session_id", id).(*Stored)
-	if s == nil || s.ExpiresAt > 0 && float64(x.Start.UnixMilli()) >= s.ExpiresAt*1000 {
+	if s == nil {
+		return nil
+	}
+	if s.ExpiresAt > 0 && float64(x.Start.UnixMilli()) >= s.ExpiresAt*1000 {
 		return nil
 	}
 	return s

@@ -255,17 +255,21 @@ func (p *plugin) appendCount(b []byte, x *pdk.Exchange, m *metric) []byte {
 	status := int64(x.Response.Status)
 	switch m.Name {
 	case "unique_users":
-		b = statsdtext.Name.Append(append(p.appendScope(b, x, m), ".user.uniques:"...), consumer)
+		b = append(p.appendScope(b, x, m), ".user.uniques:"...)
+		b = statsdtext.Name.Append(b, consumer)
 		return append(b, "|s\n"...)
 	case "request_per_user":
-		b = append(statsdtext.Name.Append(append(p.appendScope(b, x, m), ".user."...), consumer), ".request.count"...)
+		b = append(p.appendScope(b, x, m), ".user."...)
+		b = append(statsdtext.Name.Append(b, consumer), ".request.count"...)
 	case "status_count":
 		b = strconv.AppendInt(append(p.appendScope(b, x, m), ".status."...), status, 10)
 	case "status_count_per_user":
-		b = append(statsdtext.Name.Append(append(p.appendScope(b, x, m), ".user."...), consumer), ".status."...)
+		b = append(p.appendScope(b, x, m), ".user."...)
+		b = append(statsdtext.Name.Append(b, consumer), ".status."...)
 		b = strconv.AppendInt(b, status, 10)
 	case "status_count_per_workspace":
-		b = append(statsdtext.Name.Append(append(p.appendScope(b, x, m), ".workspace."...), p.workspaceOf(x, m)), ".status."...)
+		b = append(p.appendScope(b, x, m), ".workspace."...)
+		b = append(statsdtext.Name.Append(b, p.workspaceOf(x, m)), ".status."...)
 		b = strconv.AppendInt(b, status, 10)
 	case "status_count_per_user_per_route":
 		if x.Route == nil {

@@ -89,7 +89,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	return pdk.Phases{Log: p.log}, nil
 }
 
-// queueOptions makes new entries wait out a network outage for as long as those that were already written.
+// queueOptions retries unsent entries during a network outage for sink.ResendTime, the limit that also applies to
+// entries that were already written to the connection.
 func queueOptions(env pdk.Env) queue.Options {
 	c := sink.BestEffortQueueConfig(maxBatchSize)
 	c.MaxRetryTime = sink.ResendTime.Seconds()
@@ -98,7 +99,7 @@ func queueOptions(env pdk.Env) queue.Options {
 	return queue.Options{Config: c, Retryable: isUnreachable, Logger: env.Logger()}
 }
 
-// isUnreachable reports whether err means that the network failed, and not that the server said no.
+// isUnreachable reports whether err is a network failure, as opposed to a refused connection or an unknown host.
 func isUnreachable(err error) bool {
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		return !lookup.IsNotFound

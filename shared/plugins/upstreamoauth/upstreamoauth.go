@@ -146,7 +146,7 @@ func (p *plugin) newCall(x *pdk.Exchange) *idp.Call {
 	return call
 }
 
-// purgeRefusedToken discards only the token that this request sent, so a late response spares its successor.
+// purgeRefusedToken discards only the token that this request sent, so that a late response cannot discard a newer token.
 func (p *plugin) purgeRefusedToken(x *pdk.Exchange) error {
 	t, _ := (*x.Slot(p.slot)).(*token)
 	if t == nil || !t.usable() || !slices.Contains(p.Behavior.PurgeOn, x.Response.UpstreamStatus) {
@@ -157,7 +157,7 @@ func (p *plugin) purgeRefusedToken(x *pdk.Exchange) error {
 		return nil
 	}
 	if p.lastPurge.CompareAndSwap(last, new(x.Start)) {
-		t.shared.Discard(t.header) // first, or the next request would load it again
+		t.shared.Discard(t.header) // delete it from Redis first, or the next request would load it again
 		t.purged.Store(true)
 	}
 	return nil

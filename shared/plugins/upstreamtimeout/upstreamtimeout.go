@@ -53,7 +53,7 @@ func (c config) access(x *pdk.Exchange) error {
 
 func override(timeout *time.Duration, milliseconds *int64) {
 	switch {
-	case milliseconds == nil:
+	case milliseconds == nil: // keep the service's timeout
 	case *milliseconds == 0:
 		*timeout = time.Minute
 	default:

@@ -158,7 +158,8 @@ func (p *plugin) addRequestTags(x *pdk.Exchange, t *trace) {
 	for i := range p.StaticTags {
 		t.tags.set(p.StaticTags[i].Name, p.StaticTags[i].Value)
 	}
-	if bad := t.tags.addClientTags(t.lines); bad > 0 && p.env.Logger().IsDebug() {
+	bad := t.tags.addClientTags(t.lines)
+	if bad > 0 && p.env.Logger().IsDebug() {
 		p.env.Logger().Debug("client tags are invalid or too many", "request_id", strings.Clone(x.ID), "header", p.TagsHeader, "tags", bad)
 	}
 
@@ -198,7 +199,7 @@ func (p *plugin) sendSpan(t *trace, s *span) {
 	b = append(b, s.kind...)
 	b = append(b, `","name":`...)
 	b = record.AppendString(b, s.name)
-	b = append(append(b[:len(b)-1], s.suffix...), '"')
+	b = append(append(b[:len(b)-1], s.suffix...), '"') // insert the suffix before the closing quote
 	b = strconv.AppendInt(append(b, `,"timestamp":`...), s.start.UnixMicro(), 10)
 	b = strconv.AppendInt(append(b, `,"duration":`...), max(0, s.end.Sub(s.start).Microseconds()), 10)
 	b = append(b, `,"localEndpoint":{"serviceName":`...)

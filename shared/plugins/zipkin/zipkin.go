@@ -187,7 +187,8 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	t.headerFilter = time.Now()
 	if p.ResponseHeader != "" {
 		id := t.id[len(t.id)-t.size:]
-		x.Response.Header.Add(p.ResponseHeader, x.Text.Commit(hex.AppendEncode(x.Text.Reserve(2*len(id)), id)))
+		encoded := hex.AppendEncode(x.Text.Reserve(2*len(id)), id)
+		x.Response.Header.Add(p.ResponseHeader, x.Text.Commit(encoded))
 	}
 	return nil
 }

@@ -110,7 +110,10 @@ func (s *Server) serveMsgpack(c net.Conn) {
 			errValue = err.Error()
 			response = nil
 		}
-		if w.WriteIntf([]any{1, message[1], errValue, response}) != nil || w.Flush() != nil {
+		if err := w.WriteIntf([]any{1, message[1], errValue, response}); err != nil {
+			return
+		}
+		if err := w.Flush(); err != nil {
 			return
 		}
 	}

@@ -27,7 +27,9 @@ func (k protobufKong) Call(function string, in ...any) (any, error) {
 			args = b
 		}
 	}
-	if err := errors.Join(writeFrame(k.c, []byte(function)), writeFrame(k.c, args)); err != nil {
+	nameErr := writeFrame(k.c, []byte(function))
+	argsErr := writeFrame(k.c, args)
+	if err := errors.Join(nameErr, argsErr); err != nil {
 		return nil, err
 	}
 	return readFrame(k.c)
@@ -84,7 +86,7 @@ func (s *Server) serveProtobuf(c net.Conn) {
 		numbers, calls := parseFields(b)
 		response := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), uint64(numbers[1]))
 		switch {
-		case calls[33] != nil:
+		case calls[33] != nil: // start an instance
 			_, start := parseFields(calls[33])
 			id, err := s.start(start[2])
 			if err != nil {
@@ -92,10 +94,10 @@ func (s *Server) serveProtobuf(c net.Conn) {
 			}
 			status := protowire.AppendVarint(protowire.AppendTag(nil, 2, protowire.VarintType), uint64(id))
 			response = protowire.AppendBytes(protowire.AppendTag(response, 33, protowire.BytesType), status)
-		case calls[35] != nil:
+		case calls[35] != nil: // close an instance
 			n, _ := parseFields(calls[35])
 			s.close(n[1])
-		case calls[36] != nil:
+		case calls[36] != nil: // handle an event
 			n, event := parseFields(calls[36])
 			config, err := s.instance(n[1])
 			if err != nil {

@@ -20,7 +20,7 @@ const (
 	TSIGSecret  = "c2x1aWNlLXRlc3Qta2V5LW9mLTMyLWJ5dGVzLWxvbmc="
 )
 
-// A reservation takes a UDP port, which BIND needs too. So it listens bindPortCount above the reserved port.
+// A reservation holds the UDP port, which BIND also needs. BIND therefore listens on the reserved port plus bindPortCount.
 const (
 	firstBINDPort = 9700
 	bindPortCount = 100
@@ -38,7 +38,7 @@ zone "%[5]s" { type primary; file "zone"; update-policy { grant %[3]s zonesub TX
 `
 
 // StartBIND starts BIND as the primary server of a zone, such as example.com, and returns its address. The records are
-// in zone file syntax. The zone's name server is ns.invalid, so that nobody finds an address at which to ask it.
+// in zone file syntax. The zone's name server is ns.invalid, so that no client can resolve it to an address.
 func StartBIND(t testing.TB, zone string, records ...string) string {
 	t.Helper()
 	named := testkit.Program(t, "named")

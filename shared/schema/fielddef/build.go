@@ -101,8 +101,8 @@ func (f Field) Except(values ...any) Field { f.UnsupportedValues = values; retur
 // the enclosing record, has or contains one of the values. Without values, any but null and false
 // will do.
 //
-// While it is off, AsUnsupported and Except do not apply, so that the field accepts whatever a dump
-// holds, such as the default of an earlier Kong version.
+// While that condition is not met, AsUnsupported and Except do not apply, so that the field accepts whatever
+// a dump holds, such as the default of an earlier Kong version.
 func (f Field) OnlyWhen(path string, values ...any) Field {
 	f.FeatureOn = func(record Object) bool {
 		var v any = record
@@ -115,7 +115,10 @@ func (f Field) OnlyWhen(path string, values ...any) Field {
 			list = []any{v}
 		}
 		return slices.ContainsFunc(list, func(e any) bool {
-			return slices.Contains(values, e) || len(values) == 0 && e != nil && e != false
+			if len(values) == 0 {
+				return e != nil && e != false
+			}
+			return slices.Contains(values, e)
 		})
 	}
 	return f

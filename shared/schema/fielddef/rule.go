@@ -13,17 +13,18 @@ import (
 // lists and maps, without an index or key.
 type Rule struct {
 	Type RuleType
-	// Fields are what the rule is about. One that is empty or has its default breaks no rule.
+	// Fields are the fields that the rule checks. A field that is empty or has its default breaks no rule.
 	Fields []string
 	// When must all hold for the rule to apply.
 	When []Clause
-	// Text is the reason for RuleIgnored, which defaults to When in words, or the consequence for RuleRisk.
-	// For RuleStore it names the state.
+	// Text depends on Type. For RuleIgnored it is the reason, and defaults to a description of When. For RuleRisk
+	// it is the consequence. For RuleStore it names the stored state.
 	Text string
 	// Targets are the entity fields, such as "consumers.username", in one of which RuleReference expects a value.
 	// For RuleDenial they are the fields that a value is compared with.
 	Targets []string
-	// Lookalike limits RuleReference to the values that this entity field has instead.
+	// Lookalike is an entity field that is easily confused with Targets. If it is set, RuleReference warns only of
+	// values that are found in that field instead.
 	Lookalike string
 	// Schemes are those that RuleScheme accepts.
 	Schemes []string

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Visibility is how much of a string observers, history, the audit log and diagnostics may show. That of
-// a container applies to the strings in it that declare none. An Encrypted field is always secret.
+// Visibility is how much of a string may be shown to observers and in history, the audit log and diagnostics. Strings
+// that declare no visibility inherit that of their container. An Encrypted field is always secret.
 type Visibility uint8
 
 // Visibilities of fields.

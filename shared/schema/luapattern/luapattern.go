@@ -284,7 +284,8 @@ func hasByte(set *[4]uint64, c byte) bool { return set[c>>6]&(1<<(c&63)) != 0 }
 // literal character.
 func addClass(set *[4]uint64, class byte) {
 	in := classPredicate(class | 0x20)
-	if in == nil || class < 'A' || class > 'z' || class > 'Z' && class < 'a' {
+	isLetter := (class >= 'a' && class <= 'z') || (class >= 'A' && class <= 'Z')
+	if in == nil || !isLetter {
 		addByte(set, class)
 		return
 	}

@@ -49,8 +49,10 @@ func (r *schemaParser) parseExclusiveSets(path string, o schema.Object) schema.E
 		set := func(names []string) string {
 			return strings.Join(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 				v := schema.Get(o, name)
-				list, isList := v.([]any)
-				return v == nil || v == "" || isList && len(list) == 0
+				if list, isList := v.([]any); isList {
+					return len(list) == 0
+				}
+				return v == nil || v == ""
 			}), "', '")
 		}
 		if a, b := set(first), set(second); a != "" && b != "" {

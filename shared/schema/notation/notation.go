@@ -73,7 +73,9 @@ func (r *schemaParser) parseFields(path string, v any) []schema.Field {
 
 func (r *schemaParser) parseList(path string, v any) []any {
 	list, ok := v.([]any)
-	if o, isObject := v.(schema.Object); !ok && (!isObject || len(o) > 0) { // Lua writes an empty list as {}
+	o, isObject := v.(schema.Object)
+	emptyTable := isObject && len(o) == 0 // Lua writes an empty list as {}
+	if !ok && !emptyTable {
 		r.fail(path, "expected an array")
 	}
 	return list
@@ -127,7 +129,7 @@ func (r *schemaParser) parseField(path string, v any) schema.Field {
 func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.Field) {
 	f, _ = o[Typedef].(schema.Field)
 	if o["referenceable"] == true {
-		f.Visibility = schema.Secret // whatever its typedef says: a webhook's URL has the secret in its path
+		f.Visibility = schema.Secret // overrides the typedef, because a URL such as a webhook's may have a secret in its path
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(o)) {

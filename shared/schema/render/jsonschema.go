@@ -39,7 +39,9 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 			continue
 		}
 		properties[f.Name] = propertySchema(f, form, false)
-		if form == Answer && !f.Transient && !f.Extra || form == Whole && requiredOnCreate(f) {
+		alwaysReturned := form == Answer && !f.Transient && !f.Extra
+		mustBeSent := form == Whole && requiredOnCreate(f)
+		if alwaysReturned || mustBeSent {
 			required = append(required, f.Name)
 		}
 	}
@@ -80,7 +82,8 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 // requiredOnCreate reports whether the body that creates an object must have the field. Foreign keys
 // can come from the path instead.
 func requiredOnCreate(f *schema.Field) bool {
-	return f.Required && !f.Auto && f.Type != schema.Record && f.Type != schema.Foreign && (f.Default == nil || f.Default == schema.Null)
+	hasDefault := f.Default != nil && f.Default != schema.Null
+	return f.Required && !f.Auto && !hasDefault && f.Type != schema.Record && f.Type != schema.Foreign
 }
 
 // propertySchema renders a field. Values inside containers are not nullable.
@@ -112,7 +115,8 @@ func propertySchema(f *schema.Field, form Form, inContainer bool) schema.Object 
 
 // isAlwaysSet reports whether a stored object has a value for the field.
 func isAlwaysSet(f *schema.Field) bool {
-	return f.Required || f.Auto && f.UUID && f.Name == "id"
+	generatedID := f.Auto && f.UUID && f.Name == "id"
+	return f.Required || generatedID
 }
 
 // allowNull makes a schema returned by typeSchema nullable.

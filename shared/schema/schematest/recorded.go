@@ -87,12 +87,12 @@ func stripDescriptions(v any, names bool) {
 		}
 
 		for k, e := range v {
-			switch list, ok := e.([]any); {
-			case ok && !names && (k == "fields" || k == "shorthand_fields"):
+			declaresFields := !names && (k == "fields" || k == "shorthand_fields")
+			if list, ok := e.([]any); ok && declaresFields {
 				for _, f := range list {
 					stripDescriptions(f, true)
 				}
-			default:
+			} else {
 				stripDescriptions(e, false)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// SharedTag on a plugin lets the tenants of its workspace have the secret that it sends.
+// SharedTag is the tag that allows the tenants of a plugin's workspace to obtain the secret that the plugin sends.
 const SharedTag = "share-secret"
 
 // Destination is where a plugin's secret goes.
@@ -62,7 +62,7 @@ func (r Rules) Bundled(name string) *pdk.Plugin {
 	return nil
 }
 
-// These translate traits. An undeclared one gives the zero value, which assumes the worst.
+// These maps translate plugin traits. An undeclared trait maps to the zero value, which is the least safe level.
 var (
 	destinations = map[trait.Destination]Destination{trait.ToService: ToService, trait.ToProvider: ToProvider, trait.ToRoutes: ToRoutes, trait.Nowhere: Nowhere}
 	accessLevels = map[trait.Access]Access{trait.Redirects: Redirects, trait.Reads: Reads, trait.Logs: Logs, trait.Blind: Blind}
@@ -117,7 +117,7 @@ func (r Rules) AccessOf(o schema.Object) Access {
 	if t.RedirectsIf != nil && t.RedirectsIf(o) {
 		return Redirects
 	}
-	hasCondition := o["condition"] != nil // it can test a header, one character at a time
+	hasCondition := o["condition"] != nil // a condition can reveal a header by testing it one character at a time
 	if hasCondition || (t.ReadsIf != nil && t.ReadsIf(o)) {
 		return min(accessLevels[t.SecretAccess], Reads)
 	}

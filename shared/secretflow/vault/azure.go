@@ -99,7 +99,8 @@ func (t azureTransport) Do(r *http.Request) (*http.Response, error) {
 func (a *azure) GetToken(ctx context.Context, _ policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	token, err := a.credential.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{a.scope}})
 	if err != nil { // the library's errors span many lines
-		return token, fmt.Errorf("get an access token for Key Vault: %.600s", strings.Join(strings.Fields(strings.ReplaceAll(err.Error(), "--", "")), " "))
+		words := strings.Fields(strings.ReplaceAll(err.Error(), "--", ""))
+		return token, fmt.Errorf("get an access token for Key Vault: %.600s", strings.Join(words, " "))
 	}
 	return token, nil
 }

@@ -43,13 +43,14 @@ type document struct {
 	loaded     bool
 	value      string
 	err        error
-	// atStart means that the node had no configuration yet, and transient that err may pass by itself.
+	// atStart means that the node had no configuration yet.
+	// transient means that err may go away without an operator's action.
 	atStart, transient bool
 	// cacheLimit is how long the vault lets the value be cached, whatever the ttl; zero means no limit.
 	cacheLimit time.Duration
 }
 
-// load returns the result of the first call's read.
+// load calls read the first time, and returns the same result from then on.
 func (d *document) load(read func() (string, error)) (string, error) {
 	if !d.loaded {
 		d.value, d.err = read()
@@ -112,8 +113,11 @@ func (v *Vaults) refreshLocked(text string) {
 
 	texts := slices.Clone(v.references[from])
 	if v.secrets[text] == nil {
-		if len(texts) > 0 && v.reuseLocked(text, v.secrets[texts[0]].document) {
-			return
+		if len(texts) > 0 {
+			reused := v.reuseLocked(text, v.secrets[texts[0]].document)
+			if reused {
+				return
+			}
 		}
 		texts = append(texts, text)
 	}
@@ -189,7 +193,8 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 
 	next.used = old.used
 	v.secrets[text] = next
-	if r.err != nil && old.err == nil && (old.expires.IsZero() || now.Before(old.expires)) {
+	oldExpired := !old.expires.IsZero() && !now.Before(old.expires)
+	if r.err != nil && old.err == nil && !oldExpired {
 		next.value = old.value
 		next.err = nil
 		next.expires = old.expires
@@ -199,7 +204,8 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 		v.log.Warn("failed to refresh secret; keeping the previous value", "reference", text, "error", r.err)
 	}
 
-	if old.used && (old.value != next.value || (old.err == nil) != (next.err == nil)) {
+	changed := old.value != next.value || (old.err == nil) != (next.err == nil)
+	if old.used && changed {
 		v.rotated[text] = true
 		if next.err != nil {
 			v.log.Error("secret is no longer available", "reference", text, "error", next.err)

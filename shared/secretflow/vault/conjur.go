@@ -79,7 +79,7 @@ func (c *conjur) authenticate(ctx context.Context) error {
 		return err
 	case status != http.StatusOK:
 		return responseError(status, body)
-	case !json.Valid(body): // a server that has one page for all paths must not supply secrets
+	case !json.Valid(body): // otherwise a server that returns the same page for every path would have that page used as a secret
 		return errors.New("the response is not an access token: check endpoint_url")
 	}
 	c.token = base64.StdEncoding.EncodeToString(body)

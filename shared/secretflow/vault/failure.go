@@ -47,11 +47,13 @@ type classifyingTransport struct{ next http.RoundTripper }
 func (t classifyingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(r)
 	last, watched := r.Context().Value(lastResponseKey{}).(*lastResponse)
-	switch {
-	case !watched:
-	case err == nil && response.StatusCode >= http.StatusMultipleChoices:
+	if !watched {
+		return response, err
+	}
+
+	if err == nil && response.StatusCode >= http.StatusMultipleChoices {
 		last.failure.Store(retry.StatusFailure(retry.NoInput, response.StatusCode, response.Header))
-	default:
+	} else {
 		last.failure.Store(nil)
 	}
 	return response, err

@@ -68,10 +68,11 @@ func (h *hcv) renew(ctx context.Context) error {
 	defer cancel()
 	secret, err := h.client.Auth().Token().RenewSelfWithContext(ctx, 0)
 	response, _ := errors.AsType[*api.ResponseError](err)
+	refused := response != nil && (response.StatusCode == http.StatusBadRequest || response.StatusCode == http.StatusForbidden)
 	switch {
 	case err == nil && secret != nil:
 		h.scheduleRenewal(secret.Auth)
-	case err == nil, response != nil && (response.StatusCode == http.StatusBadRequest || response.StatusCode == http.StatusForbidden):
+	case err == nil || refused:
 		h.scheduleRenewal(nil) // a root or batch token, or one that has reached its maximum TTL
 	default:
 		h.renewAt = h.now().Add(remoteTimeout)

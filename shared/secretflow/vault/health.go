@@ -7,7 +7,7 @@ import (
 )
 
 // reportHealth records the outcome of reading d from a remote vault. A failed read is repeated after wait
-// or its pause.
+// or after [retry.PauseAfter], whichever is longer.
 func (v *Vaults) reportHealth(prefix string, d *document, err error, wait time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

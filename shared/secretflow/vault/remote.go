@@ -114,7 +114,11 @@ func (v *Vaults) fetch(kind string, config []byte, r schema.Reference, d *docume
 	if h, ok := server.backend.(*hcv); ok && err == nil {
 		d.cacheLimit = h.cacheLimit
 	}
-	if failure, ok := errors.AsType[net.Error](err); ok && failure.Timeout() || err != nil && ctx.Err() != nil {
+
+	netErr, ok := errors.AsType[net.Error](err)
+	networkTimeout := ok && netErr.Timeout()
+	deadlinePassed := err != nil && ctx.Err() != nil
+	if networkTimeout || deadlinePassed {
 		server.failure = err
 		server.retryAt = v.o.Now().Add(remoteTimeout)
 	}
@@ -220,7 +224,12 @@ func (v *Vaults) resolveLocal(reference string) (string, error) {
 	v.mu.Lock()
 	e := v.entities[r.Vault]
 	v.mu.Unlock()
-	if e == nil && isRemote(r.Vault) || e != nil && isRemote(e.Name) {
+
+	kind := r.Vault
+	if e != nil {
+		kind = e.Name
+	}
+	if isRemote(kind) {
 		return "", fmt.Errorf("%s: the config of a vault can refer only to env and file vaults", reference)
 	}
 	value, _, err := v.read(reference, new(document))

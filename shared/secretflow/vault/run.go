@@ -11,8 +11,8 @@ import (
 // minRefreshInterval is the minimum time between two checks for expired secrets.
 const minRefreshInterval = time.Second
 
-// scanPauseFactor is how much longer Run pauses than its scan of all secrets took. Each new secret wakes it, and
-// a configuration can have thousands.
+// scanPauseFactor limits the time that Run spends scanning all secrets: after a scan, it sleeps this many times as
+// long as the scan took. Each new secret wakes Run, and a configuration can have thousands.
 const scanPauseFactor = 10
 
 // Run refreshes the secrets that configurations use as they expire, until ctx is done. It calls changed
@@ -48,11 +48,12 @@ func (v *Vaults) refreshExpiredSecrets() map[string]bool {
 	v.mu.Lock()
 	var due []string
 	for text, s := range v.secrets {
-		switch {
-		case s.isFresh(now):
-		case s.used:
+		if s.isFresh(now) {
+			continue
+		}
+		if s.used {
 			due = append(due, text)
-		default:
+		} else {
 			v.dropLocked(text) // no configuration uses it
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // A new node often cannot reach its vault in the first seconds, as while a pod's metadata server starts. It has no
 // previous values to serve, so it retries quickly, and is unready meanwhile.
 const (
-	// startTimeout is how long that lasts at most, from the first such read.
+	// startTimeout limits the period of quick retries, counted from the first failed read.
 	startTimeout       = 15 * time.Second
 	startRetryInterval = 250 * time.Millisecond
 )
@@ -59,7 +59,8 @@ func (v *Vaults) awaitLocked(text string, s *secret) {
 	}
 }
 
-// settleAwaited stops waiting for the secrets whose outcome the configuration has, and for those that it does not use.
+// settleAwaited stops waiting for the secrets that the configuration does not use, and for those that are no longer
+// being retried and have no change left to report.
 func (v *Vaults) settleAwaited() {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 const headerTimeout = 10 * time.Second
 
 // proxiedListener removes the PROXY headers from its connections. It reads each in a goroutine of its own,
-// so that a silent peer delays nobody. The header is optional, because probes, commands and nodes also
-// connect directly. No HTTP request or TLS handshake starts like one.
+// so that a silent peer does not delay other connections. The header is optional, because probes, commands and
+// nodes also connect directly. No HTTP request or TLS handshake can be mistaken for a PROXY header.
 type proxiedListener struct {
 	net.Listener
 
@@ -81,7 +81,15 @@ func (l *proxiedListener) acceptAll() {
 		l.work.Go(func() {
 			defer slot.Release()
 			conn, err := l.readHeader(nc.(halfCloser))
-			if err != nil || !slot.Begin() || !l.deliver(acceptResult{conn: conn}) {
+			if err != nil {
+				_ = nc.Close()
+				return
+			}
+			if !slot.Begin() {
+				_ = nc.Close()
+				return
+			}
+			if !l.deliver(acceptResult{conn: conn}) {
 				_ = nc.Close()
 			}
 		})
@@ -99,7 +107,9 @@ func (l *proxiedListener) deliver(r acceptResult) bool {
 }
 
 func (l *proxiedListener) readHeader(nc halfCloser) (net.Conn, error) {
-	defer context.AfterFunc(l.ctx, func() { _ = nc.Close() })()
+	stop := context.AfterFunc(l.ctx, func() { _ = nc.Close() })
+	defer stop()
+
 	_ = nc.SetReadDeadline(time.Now().Add(headerTimeout))
 	r := bufio.NewReader(nc)
 	if _, err := r.Peek(1); err != nil {
@@ -119,7 +129,8 @@ func (l *proxiedListener) readHeader(nc halfCloser) (net.Conn, error) {
 
 	buffered, err := r.Peek(r.Buffered())
 	conn.buffered = *bytes.NewBuffer(bytes.Clone(buffered))
-	return conn, errors.Join(err, nc.SetReadDeadline(time.Time{}))
+	deadlineErr := nc.SetReadDeadline(time.Time{})
+	return conn, errors.Join(err, deadlineErr)
 }
 
 // IP returns the IP address of a TCP connection's end, or the zero value for a Unix socket.
@@ -147,7 +158,7 @@ type proxiedConn struct {
 
 func (c *proxiedConn) setAddresses(header *ProxyHeader) {
 	c.remote = net.TCPAddrFromAddrPort(header.Source)
-	if !IP(c.local).IsValid() { // servers take a connection with a Unix address for a local client's
+	if !IP(c.local).IsValid() { // servers would treat a connection with a Unix local address as coming from a local client
 		c.local = net.TCPAddrFromAddrPort(header.Destination)
 	}
 }

@@ -103,7 +103,7 @@ func (f *Files) trustedRoots() (*x509.CertPool, error) {
 
 // FollowTrustedRoots follows lua_ssl_trusted_certificate. The function that it returns gives the current
 // CAs, or nil for the system CAs. The plugin API hands out a pool that cannot change, so every change is
-// also reported as needing a restart for the users that fixed names.
+// also reported as needing a restart. The argument fixed names the users of that pool in the report.
 func (s *Set) FollowTrustedRoots(fixed string) (func() *x509.CertPool, error) {
 	return s.followRoots(trustedSetting, fixed, (*Files).trustedRoots)
 }

@@ -116,7 +116,7 @@ func (s *Set) poll() {
 		previous := src.seen
 		src.seen = src.tried.currentDigest()
 
-		// Files must be the same in two polls, so that a writer can finish a file, or both of a pair.
+		// Load only files that are unchanged since the last poll: a writer may be halfway through a file or a key pair.
 		if src.seen != previous || src.seen == src.tried.digest() {
 			continue
 		}

@@ -234,12 +234,13 @@ func redisCloudAuth() fielddef.Field {
 
 func checkRedisCloud(v any) error {
 	o, _ := v.(fielddef.Object)
+	hasAzurePrincipal := o["azure_client_id"] != nil && o["azure_client_secret"] != nil && o["azure_tenant_id"] != nil
 	switch provider := o["auth_provider"]; {
 	case provider == "aws" && o["aws_cache_name"] == nil:
 		return errors.New("aws_cache_name is required when auth_provider is aws")
 	case (o["aws_access_key_id"] == nil) != (o["aws_secret_access_key"] == nil):
 		return errors.New("aws_access_key_id and aws_secret_access_key must be set together")
-	case provider == "azure" && (o["azure_client_id"] == nil || o["azure_client_secret"] == nil || o["azure_tenant_id"] == nil):
+	case provider == "azure" && !hasAzurePrincipal:
 		return errors.New("azure_client_id, azure_client_secret and azure_tenant_id are required: managed identities are " + fielddef.MsgUnsupported)
 	}
 	return nil

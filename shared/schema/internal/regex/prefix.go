@@ -68,7 +68,8 @@ func literalPrefixWithoutParsing(pattern string) string {
 		return ""
 	}
 	end := strings.IndexFunc(pattern, func(r rune) bool {
-		return r != '/' && r != '-' && r != '_' && r != '%' && r != '~' && !(r < 0x80 && (unicode.IsLetter(r) || unicode.IsDigit(r)))
+		alphanumeric := r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+		return !alphanumeric && r != '/' && r != '-' && r != '_' && r != '%' && r != '~'
 	})
 	switch {
 	case end < 0:

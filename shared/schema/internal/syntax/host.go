@@ -126,9 +126,10 @@ func parseHostName(s string) (HostPort, error) {
 
 	labels := strings.Split(name, ".")
 	for i, label := range labels {
-		last := i == len(labels)-1
+		afterTrailingDot := i > 0 && i == len(labels)-1
+		missing := label == "" && !afterTrailingDot
 		// A leading dash is allowed, because punycode labels may have one.
-		if label == "" && (!last || i == 0) || strings.HasSuffix(label, "-") {
+		if missing || strings.HasSuffix(label, "-") {
 			return HostPort{}, fmt.Errorf("invalid hostname: %s", s)
 		}
 	}
