@@ -12,8 +12,8 @@ const (
 	authCacheDivisor    = 4
 	maxDefaultAuthCache = 2 << 30
 
-	// memoryPerSeries is the part of the memory limit that allows one series. A series takes far less: its
-	// counters, and a line in each scrape in progress.
+	// By default, one series is allowed per memoryPerSeries bytes of the memory limit. A series uses far less:
+	// only its counters, and a line in each scrape in progress.
 	memoryPerSeries = 3 << 10
 	// With more than maxDefaultSeries, a scrape risks the default timeout of Prometheus.
 	minDefaultSeries, maxDefaultSeries = 100_000, 1_000_000

@@ -7,8 +7,8 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 )
 
-// textTypes are what compression = on compresses besides text/html. The types of streams are not among them,
-// because each open response would hold a compressor. A pattern such as +json would match those too.
+// textTypes are the media types that compression = on compresses besides text/html. Streaming types are left out,
+// because each open response would hold a compressor. A pattern such as +json would also match streaming types.
 const textTypes = `text/plain text/css text/csv text/javascript text/markdown text/xml text/calendar text/vtt text/yaml
 	application/javascript application/x-javascript application/wasm application/yaml
 	application/json application/fhir+json application/geo+json application/graphql-response+json application/hal+json

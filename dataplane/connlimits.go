@@ -39,15 +39,21 @@ type connLimits struct {
 // stream, DNS, health checks, plugins, logs and files. The rest is split 2:3, so that there is an
 // upstream connection for each client connection, and for half as many mirrors, hedges and idle ones.
 func deriveConnLimits(descriptors int, memory int64, configured int) connLimits {
-	client := min((descriptors-max(descriptors/4, minReserve))/5*2, int(memory/memoryPerClient))
+	const minLimit, maxInternal, maxListening = 8, 256, 4096
+
+	reserve := max(descriptors/4, minReserve)
+	client := min((descriptors-reserve)/5*2, int(memory/memoryPerClient))
 	if configured > 0 {
 		client = min(client, configured)
 	}
-	client = max(client, 8)
+	client = max(client, minLimit)
 	return connLimits{
-		client: client, upstream: client + client/2, quic: max(min(client, int(memory/memoryPerQUIC)), 8),
-		largeHeader: max(int(memory/memoryPerLargeHeader), 8), internal: min(max(descriptors/32, 8), 256),
-		listening: min(max(descriptors/16, 8), 4096),
+		client:      client,
+		upstream:    client + client/2,
+		quic:        max(min(client, int(memory/memoryPerQUIC)), minLimit),
+		largeHeader: max(int(memory/memoryPerLargeHeader), minLimit),
+		internal:    min(max(descriptors/32, minLimit), maxInternal),
+		listening:   min(max(descriptors/16, minLimit), maxListening),
 	}
 }
 
@@ -118,7 +124,7 @@ func (c *connLimiters) appendMetrics(b []byte) []byte {
 		}
 	}
 
-	const multiplexed = 2
+	const multiplexed = 2 // only the first two pools have streams
 	all := len(pools)
 	family("connections_limit", "gauge", "Connection limit.", all, func(s connlimit.Stats) int64 { return s.Limit })
 	family("connections_open", "gauge", "Open connections.", all, func(s connlimit.Stats) int64 { return s.Open })

@@ -91,19 +91,18 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		Guard:        d.crashGuard,
 		Fallback:     d.fallbackLoader(key, previous),
 		Command: func(ctx context.Context, target, name string, arguments json.RawMessage) (any, error) {
-			if target == "balancer" {
+			switch target {
+			case "balancer":
 				return d.runBalancerCommand(ctx, name, arguments)
-			}
-			if target == "node" && (name == "quotas" || name == "sync-quota-resets") {
-				return d.runQuotaCommand(ctx, name, arguments)
-			}
-			if target == "router" {
+			case "router":
 				return d.runRouterCommand(ctx, previews, name, arguments)
-			}
-			if target == "node" && (name == "requests" || name == "trace" || name == "traced-requests") {
-				return d.runRequestsCommand(name, arguments)
-			}
-			if target == "node" {
+			case "node":
+				switch name {
+				case "quotas", "sync-quota-resets":
+					return d.runQuotaCommand(ctx, name, arguments)
+				case "requests", "trace", "traced-requests":
+					return d.runRequestsCommand(name, arguments)
+				}
 				return d.runNodeCommand(name, arguments)
 			}
 			p := registry.ByName(target)
@@ -203,8 +202,8 @@ func allKinds(registry *plugins.Registry) *entity.Kinds {
 	return entity.NewKinds(entity.Options{Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Extra: registry.Entities()})
 }
 
-// describeVocabulary returns what the node understands, for the control plane. It names the bundled plugins
-// that are disabled too, which tells them from those of a later version.
+// describeVocabulary returns the terms that the node understands, for the control plane. It includes disabled
+// bundled plugins, so that the control plane can tell them from plugins that a later version added.
 func describeVocabulary(registry *plugins.Registry) []byte {
 	terms := vocabulary.Of(allKinds(registry), registry.Names())
 	for _, name := range plugins.Bundled().Names() {

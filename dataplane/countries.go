@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// countryUse remembers whether the configuration at a position lacks geoip_database.
+// countryUse caches whether the configuration at a position needs geoip_database although it is not set.
 type countryUse struct {
 	position config.Position
 	fault    string
@@ -20,7 +20,7 @@ func (d *DataPlane) openCountries() pdk.Countries {
 	}
 	d.countries = geoip.Open(path, d.log.Named("geoip"))
 	if d.sandbox != nil {
-		d.countries.Verify() // no request waits, and no Run follows
+		d.countries.Verify() // a sandbox never calls Run, and has no traffic that this could delay
 	}
 	return d.countries
 }
@@ -36,7 +36,7 @@ func (d *DataPlane) countryFault() (fault string, stale bool) {
 	}
 
 	current := d.plans.Current()
-	if use := &d.countryUse; use.position != current.Position { // the search reads every plugin config
+	if use := &d.countryUse; use.position != current.Position { // cached, because CountryUser reads every plugin config
 		use.position = current.Position
 		use.fault = ""
 		if plugin := current.CountryUser(); plugin != "" {

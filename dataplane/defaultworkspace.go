@@ -14,7 +14,8 @@ import (
 const defaultWorkspaceFile = ".default_workspace_id"
 
 // rememberDefaultWorkspace sets current to the ID in the prefix, so that logs and metrics keep it if the node
-// restarts while the control plane is down. It returns a function that updates both, unless it gets no UUID.
+// restarts while the control plane is down. The returned function updates current and the file,
+// and ignores an ID that is not a UUID.
 func rememberDefaultWorkspace(prefix string, current *atomic.Pointer[string], log hclog.Logger) func(id string) {
 	path := filepath.Join(prefix, defaultWorkspaceFile)
 	saved, _ := os.ReadFile(path) // without it, the node waits for the control plane

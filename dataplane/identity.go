@@ -33,7 +33,7 @@ type clusterAuth struct {
 
 // staticIdentity is the last usable state of the files of cluster_cert.
 type staticIdentity struct {
-	current atomic.Pointer[tlsutil.Identity] // nil until they have been usable
+	current atomic.Pointer[tlsutil.Identity] // nil until the files have loaded once
 	err     atomic.Pointer[error]            // of the last load
 }
 
@@ -122,7 +122,7 @@ func (d *DataPlane) openClusterAuth(prefix string, hasConfig bool) (*clusterAuth
 		return nil, fmt.Errorf("join: %w", err)
 	}
 
-	if line != nil || !hasCert && identity.Exists(prefix) {
+	if line != nil || !hasCert && identity.Exists(prefix) { // the node joins now, or has joined before
 		d.auth, err = d.authFromJoin(prefix, line)
 	} else {
 		d.auth, err = d.authFromSettings(hasConfig)

@@ -68,8 +68,8 @@ func (d *DataPlane) isStarting() bool {
 }
 
 // isUnconfigured reports whether the in-process control plane is still waiting to be given its first
-// configuration, or the node has not applied that yet. It is also true while a control plane disowns the
-// configuration that it sent earlier.
+// configuration, or the node has not applied that yet. It is also true while the served configuration came
+// from a store that has replaced a lost one.
 func (d *DataPlane) isUnconfigured(f *controlclient.Status) bool {
 	if f.ServesLostStore {
 		return true
@@ -80,5 +80,8 @@ func (d *DataPlane) isUnconfigured(f *controlclient.Status) bool {
 
 // isSynced reports whether the node has applied or refused the control plane's current configuration.
 func isSynced(f *controlclient.Status) bool {
-	return f.Connected && !f.Head.IsZero() && (f.Position == f.Head || f.Refused == f.Head || f.HoldReason != "")
+	if !f.Connected || f.Head.IsZero() {
+		return false
+	}
+	return f.Position == f.Head || f.Refused == f.Head || f.HoldReason != ""
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// deliveryTimeout is how long a stopping node tries to deliver its usage. It has only deliveryOvertime
-	// beyond the grace period, because its supervisor's remaining time is for flushing logs.
+	// deliveryTimeout is how long a stopping node tries to deliver its usage. Delivery may outlast the grace period
+	// only by deliveryOvertime, because the node must still flush its logs before the supervisor kills it.
 	deliveryTimeout  = 5 * time.Second
 	deliveryOvertime = time.Second
 	deliveryPause    = 50 * time.Millisecond
@@ -30,7 +30,8 @@ func (d *DataPlane) lastDelivery() lifecycle.Actor {
 			defer close(done)
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(grace), deliveryTimeout)
 			defer cancel()
-			defer context.AfterFunc(grace, func() { time.AfterFunc(deliveryOvertime, cancel) })()
+			stop := context.AfterFunc(grace, func() { time.AfterFunc(deliveryOvertime, cancel) })
+			defer stop()
 			d.deliverRemaining(ctx)
 		},
 	}

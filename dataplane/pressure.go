@@ -55,7 +55,8 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 			}
 
 			// Under pressure, shrink again every second, so that newly created caches are included.
-			if a.Divisor != divisor || divisor > 1 && time.Since(shrunk) >= time.Second {
+			shrinkAgain := divisor > 1 && time.Since(shrunk) >= time.Second
+			if a.Divisor != divisor || shrinkAgain {
 				divisor = a.Divisor
 				shrunk = time.Now()
 				queue.SetTotalLimit(size / queueDivisor / divisor)
@@ -66,8 +67,8 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 	return nil
 }
 
-// shedTunnels closes tunnels to free excess bytes. Those that fill a quarter of the request limit stay,
-// because so few cannot be the cause.
+// shedTunnels closes tunnels to free excess bytes. It keeps as many tunnels as a quarter of the request limit,
+// because so few cannot be the cause of the memory pressure.
 func (d *DataPlane) shedTunnels(excess, maxRequests int64) {
 	closed := d.proxy.Shares.Tunnels.Shed(int(excess/estimatedClientBytes)+1, int(maxRequests/4))
 	if closed > 0 {

@@ -267,15 +267,15 @@ func parsePortMaps(list []string) (map[uint16]uint16, error) {
 	out := make(map[uint16]uint16, len(list))
 	for _, pair := range list {
 		public, listening, _ := strings.Cut(pair, ":")
-		o, errO := strconv.ParseUint(public, 10, 16)
-		i, errI := strconv.ParseUint(listening, 10, 16)
-		if errO != nil || errI != nil || o == 0 || i == 0 {
+		publicPort, publicErr := strconv.ParseUint(public, 10, 16)
+		listenPort, listenErr := strconv.ParseUint(listening, 10, 16)
+		if publicErr != nil || listenErr != nil || publicPort == 0 || listenPort == 0 {
 			return nil, fmt.Errorf("port_maps: %q is not of the form port:port, such as 80:8000", pair)
 		}
-		if _, duplicate := out[uint16(i)]; duplicate {
-			return nil, fmt.Errorf("port_maps: port %d is mapped twice", i)
+		if _, duplicate := out[uint16(listenPort)]; duplicate {
+			return nil, fmt.Errorf("port_maps: port %d is mapped twice", listenPort)
 		}
-		out[uint16(i)] = uint16(o)
+		out[uint16(listenPort)] = uint16(publicPort)
 	}
 	return out, nil
 }

@@ -39,8 +39,9 @@ type statusReporter struct {
 	draining func() bool
 	// counters tracks the requests that wait for a response; nil when traffic is not reported.
 	counters *counters.Set
-	// limited and certificates, which returns those of ssl_cert, may be nil.
-	limited      *diagnose.LimitedProxies
+	// limited may be nil.
+	limited *diagnose.LimitedProxies
+	// certificates returns the certificates of ssl_cert. It may be nil.
 	certificates func() []tls.Certificate
 	// cacheError returns the error of the disk cache or the prefix. It may be nil.
 	cacheError func() string

@@ -51,7 +51,8 @@ func (d *DataPlane) defaultPort(q *explain.Request) int {
 		secure = q.Scheme == "tls"
 	}
 	for _, l := range d.s.Listeners(setting) {
-		if l.Network != "unix" && l.TLS == secure && (l.Network == "udp") == (q.Scheme == "udp") {
+		sameTransport := (l.Network == "udp") == (q.Scheme == "udp")
+		if l.Network != "unix" && l.TLS == secure && sameTransport {
 			return l.Port
 		}
 	}

@@ -72,7 +72,8 @@ func RunCases(ctx context.Context, o Options, c Cases) (failed int, err error) {
 	}
 
 	report := file.Run(&sandbox.Client{Sandbox: box, Proxy: d.proxy, Plan: d.plans.Current(), Limits: headerLimits(d.s)}, routes)
-	return report.Failed, c.write(report)
+	err = c.write(report)
+	return report.Failed, err
 }
 
 func (c *Cases) write(report *cases.Report) error {
@@ -88,7 +89,7 @@ func (c *Cases) write(report *cases.Report) error {
 
 const sandboxNodeID = "00000000-0000-4000-8000-000000000000"
 
-// openInSandbox is open without listeners, access logs and a control plane.
+// openInSandbox is like DataPlane.open, but without listeners, access logs and a control plane.
 func (d *DataPlane) openInSandbox() (err error) {
 	for _, name := range []string{"proxy_access_log", "stream_listen", "status_listen"} {
 		d.s, err = d.s.With(name, "off")

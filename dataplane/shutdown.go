@@ -48,6 +48,7 @@ func (d *DataPlane) portSharingCheck() func() bool {
 		if held, _ := d.plans.HeldBack(); held.Unready != nil {
 			return false
 		}
-		return isSynced(&f) || !f.Connected && f.ControlError != "" || time.Now().After(deadline)
+		unreachable := !f.Connected && f.ControlError != ""
+		return isSynced(&f) || unreachable || time.Now().After(deadline)
 	}
 }

@@ -25,7 +25,7 @@ func (d *DataPlane) reportUsage(ctx context.Context) error {
 	return nil
 }
 
-// runQuotaCommand runs "sync-quota-resets", or "quotas", which reads those of a consumer.
+// runQuotaCommand runs "sync-quota-resets", or "quotas", which reads a consumer's quotas.
 func (d *DataPlane) runQuotaCommand(ctx context.Context, name string, arguments json.RawMessage) (any, error) {
 	if name == "sync-quota-resets" {
 		return nil, d.client.SyncQuotaResets(ctx)

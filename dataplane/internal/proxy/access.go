@@ -116,7 +116,8 @@ func (rc *requestContext) runAccess(i *plan.Instance, phase func(*pdk.Exchange) 
 	rc.runPhase(i, phase)
 }
 
-// runWatchedAccess is runAccess with tracing and the record of changes. A cache has to wait.
+// runWatchedAccess is like runAccess, but traces the phase and, on a cached route, records its changes to the
+// request. A cache's own access phase is postponed instead.
 //
 //go:noinline
 func (rc *requestContext) runWatchedAccess(i *plan.Instance, phase func(*pdk.Exchange) error) {
@@ -141,7 +142,7 @@ type recheck struct {
 	checked uint64
 }
 
-// recheckAfter is called after a plugin's access phase, and with nil for the final request.
+// recheckAfter repeats the other plugins' checks if the access phase of i has changed their input. i is nil for the final request.
 func (rc *requestContext) recheckAfter(i *plan.Instance) {
 	for n := range rc.rechecks {
 		if r := &rc.rechecks[n]; r.owner != i {

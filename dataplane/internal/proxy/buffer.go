@@ -49,8 +49,10 @@ func (resp *clientResponse) readBody(x *pdk.Exchange) forward.Outcome {
 	}
 
 	body, err := x.ReadAll(bufferingReader{x}, r.ContentLength, pdk.MaxBufferedResponse)
+	if shed := rc.p.errors.ShedIfOverloaded(x); shed {
+		return forward.ResponseReady
+	}
 	switch tooLarge := errors.Is(err, pdk.ErrBodyTooLarge); {
-	case rc.p.errors.ShedIfOverloaded(x):
 	case err == nil:
 		r.Buffered = body
 		r.Body = nil
@@ -96,8 +98,11 @@ func (b bufferingReader) Read(p []byte) (int, error) {
 // buffered. If a plugin has a response phase, the route must also be a gRPC route. Otherwise a client
 // could bypass that plugin by sending a gRPC request.
 func (resp *clientResponse) isGRPCStream(x *pdk.Exchange) bool {
-	return strings.HasPrefix(x.Upstream.Scheme, "grpc") && strings.HasPrefix(x.Response.Header.Get("Content-Type"), "application/grpc") &&
-		(resp.rc.route.GRPC != 0 || !resp.hasResponsePhase(x))
+	isGRPC := strings.HasPrefix(x.Upstream.Scheme, "grpc") && strings.HasPrefix(x.Response.Header.Get("Content-Type"), "application/grpc")
+	if !isGRPC {
+		return false
+	}
+	return resp.rc.route.GRPC != 0 || !resp.hasResponsePhase(x)
 }
 
 // reject replaces a response that the response phases cannot inspect with a 502.

@@ -11,7 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// postponeCaches shows the waiting caches the request as it is at their own position.
+// postponeCaches runs the Postponed phase of the waiting caches, so that they see the request as it is at their
+// own position in the plugin chain.
 func (rc *requestContext) postponeCaches() {
 	for _, cache := range rc.lookup.Postpone() {
 		if cache.Phases.Postponed != nil {
@@ -49,7 +50,7 @@ func (rc *requestContext) runCaches() {
 	}
 	rc.lookup.End(x)
 	if wasm := rc.route.Chain.Filters; x.Exited() && rc.plugins[0] == wasm {
-		rc.plugins[0] = wasm.Unstored() // a stored response has already passed them
+		rc.plugins[0] = wasm.Unstored() // a stored response has already passed the Wasm filters
 	}
 }
 

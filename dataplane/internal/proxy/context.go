@@ -45,7 +45,7 @@ type requestContext struct {
 	hops loop.Hops
 	// filter caches the method value of bodyFilter, to avoid an allocation per request.
 	filter respond.Filter
-	// keptAccess is the memory of access. It is nil until a request has been authenticated.
+	// keptAccess is the Watch that requestState.access reuses. It is nil until a request has been authenticated.
 	keptAccess *revocation.Watch
 	// lookup lets a cache see the request as the upstream would.
 	lookup caching.Lookup
@@ -133,8 +133,8 @@ func (rc *requestContext) bind(p *Proxy, current *plan.Plan, x *pdk.Exchange) {
 	x.Countries = p.o.Countries
 }
 
-// releasePlan lets an established stream keep only its route and plugins. It may stay open for months, and each
-// change that precedes a stream would otherwise stay in memory with it.
+// releasePlan lets an established stream keep only its route and plugins. A stream may stay open for months,
+// and would otherwise keep its whole outdated plan in memory.
 func (rc *requestContext) releasePlan() {
 	rc.x.View = rc.currentPlan().StreamView(rc.x)
 	rc.plan = nil

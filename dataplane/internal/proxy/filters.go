@@ -73,8 +73,12 @@ func (resp *clientResponse) runHeaderFilter(i *plan.Instance) (ok bool) {
 	}
 	rc.x.ReleaseTemporary()
 
+	failed := rc.p.errors.ShedIfOverloaded(rc.x)
+	if !failed && rc.calls.IsStarted() {
+		failed = rc.failIfCallsAborted(i)
+	}
 	switch {
-	case rc.p.errors.ShedIfOverloaded(rc.x), rc.calls.IsStarted() && rc.failIfCallsAborted(i):
+	case failed:
 		resp.shedInFilter = true
 		return false
 	case err != nil:

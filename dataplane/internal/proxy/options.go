@@ -68,7 +68,7 @@ type Options struct {
 	Counters     *counters.Set  // nil disables traffic metrics
 	Usage        *usage.Meter   // nil disables the counts per consumer
 	Memory       *budget.Budget // memory budget for bodies; nil means no limit
-	MaxMirrors   int            // mirrored requests in flight; 0 means, and the most is, 1024
+	MaxMirrors   int            // mirrored requests in flight; the default and maximum is 1024
 	// Clients limits the client connections. It may be nil.
 	Clients *connlimit.Limiter
 	// KeepRevoked lets open requests and tunnels outlive their consumer and credential.

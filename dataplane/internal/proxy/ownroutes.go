@@ -66,7 +66,7 @@ type reroute struct {
 	client Responder
 	// watched is the parent's Client, or nil. Round trips still use it after the parent's context was reset.
 	watched pdk.Client
-	// sent is set once the parent has responded and logged, and upgraded if it has got a 101 instead.
+	// sent is set once the parent has responded and logged. upgraded is set instead if the response is a 101.
 	sent, upgraded bool
 }
 
@@ -139,7 +139,8 @@ func (r *reroute) Hijack(*pdk.Exchange) (net.Conn, []byte, error) {
 	conn, ahead, err := r.client.Hijack(x)
 	rc.response.sendErr = err
 	if err == nil && rc.access != nil {
-		context.AfterFunc(rc.access.BeginTunnel(), func() { _ = conn.Close() })
+		revoked := rc.access.BeginTunnel()
+		context.AfterFunc(revoked, func() { _ = conn.Close() })
 	}
 	return conn, ahead, err
 }

@@ -102,8 +102,12 @@ func (rc *requestContext) runPhase(i *plan.Instance, phase func(*pdk.Exchange) e
 	}
 
 	rc.x.ReleaseTemporary()
+	failed := rc.p.errors.ShedIfOverloaded(rc.x)
+	if !failed && rc.calls.IsStarted() {
+		failed = rc.failIfCallsAborted(i)
+	}
 	switch {
-	case rc.p.errors.ShedIfOverloaded(rc.x), rc.calls.IsStarted() && rc.failIfCallsAborted(i):
+	case failed:
 		return false
 	case err != nil:
 		rc.handlePluginError(i, err)
@@ -112,8 +116,8 @@ func (rc *requestContext) runPhase(i *plan.Instance, phase func(*pdk.Exchange) e
 	return !rc.x.Exited() || rc.x.Response.HeadSent
 }
 
-// failIfCallsAborted overrules the phase of i if a loop or a disconnect has ended the request's calls, and
-// reports whether it did. A client can cause both, so neither may let it pass a plugin that fails open.
+// failIfCallsAborted fails the request, whatever the phase of i returned, if a loop or a disconnect has canceled the
+// plugins' calls. It reports whether it did. A client can cause both, and must not bypass a fail-open plugin that way.
 func (rc *requestContext) failIfCallsAborted(i *plan.Instance) bool {
 	cause := rc.calls.Cause()
 	if cause == nil || rc.x.Source == pdk.SourceError {

@@ -134,5 +134,5 @@ func (p *Proxy) Close() error {
 // CloseWebSockets closes the WebSockets that have carried no message for quiet, with status 1001 (going away).
 func (p *Proxy) CloseWebSockets(quiet time.Duration) { p.o.Transport.CloseWebSockets(quiet) }
 
-// EndWebSockets closes all WebSockets with that status, within three seconds.
+// EndWebSockets closes all WebSockets with status 1001 (going away), within three seconds.
 func (p *Proxy) EndWebSockets() { p.o.Transport.EndWebSockets() }

@@ -110,7 +110,7 @@ func (resp *clientResponse) recordSendFailure(x *pdk.Exchange, err error) {
 }
 
 // finishClientClosed finishes an exchange whose client disconnected before the response. Nothing is
-// sent, and the request is logged with status 499. If the disconnect stands for a revocation, it sends 401.
+// sent, and the request is logged with status 499. If a revocation interrupted the request instead, it sends 401.
 func (resp *clientResponse) finishClientClosed(x *pdk.Exchange) {
 	rc := resp.rc
 	if rc.access.Interrupted() {

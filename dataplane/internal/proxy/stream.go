@@ -37,7 +37,11 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 	defer p.endRequest(rc)
 	accepted := p.runPrereadPhase(rc, x, c)
 	x.AccessDone = clock.Now()
-	if accepted && p.connectStream(ctx, rc, x) {
+	connected := false
+	if accepted {
+		connected = p.connectStream(ctx, rc, x)
+	}
+	if connected {
 		rc.share.TrackTunnel(rc.upstream.Tunnel())
 		rc.upstream.WatchTarget(x, p.o.Plan)
 		upgraded := rc.upstream.Tunnel()

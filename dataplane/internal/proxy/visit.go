@@ -7,7 +7,7 @@ import (
 )
 
 // visit returns the config to select at one of the two steps of a plugin that dynamic ordering has moved, or nil.
-// config is that of the caller. See plan.Visit.
+// config is the one that applies to the request's consumer. See plan.Visit.
 //
 //go:noinline
 func (rc *requestContext) visit(step *plan.Step, config *plan.Instance) *plan.Instance {

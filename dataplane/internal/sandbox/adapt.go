@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Adapt returns a configuration without the work that would run beside the requests.
+// Adapt returns the configuration without mirrors, active health checks and skipped plugins, and with local stores in place of remote ones.
 func (s *Sandbox) Adapt(registry *pluginset.Set, entities []command.StoredEntity) (changes []config.Change, err error) {
 	for _, e := range entities {
 		o, err := schema.DecodeObject(e.Body)

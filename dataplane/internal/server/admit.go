@@ -16,7 +16,7 @@ const overloadedResponse = "HTTP/1.1 503 Service Unavailable\r\nContent-Type: ap
 // refusalLogInterval is the shortest time between two warnings about refused connections.
 const refusalLogInterval = time.Minute
 
-// admitConn registers an accepted connection with the connection limiter. If the limiter refuses it, admit
+// admitConn registers an accepted connection with the connection limiter. If the limiter refuses it, admitConn
 // closes it and returns false.
 func (s *Server) admitConn(l *listener, nc net.Conn) (*connlimit.Slot, bool) {
 	client := toAddrPort(nc.RemoteAddr()).Addr()
@@ -60,7 +60,8 @@ func shutdownSocket(nc net.Conn) {
 // evicted, so they may use only three quarters of the connection limit if the node also serves HTTP.
 // The caller must decrement streams.tcp in either case.
 func (s *Server) beginStream(slot *connlimit.Slot) bool {
-	if open := s.streams.tcp.Add(1); slot != nil && len(s.o.Listeners) > 0 && open > s.o.Clients.Stats().Limit*3/4 {
+	open := s.streams.tcp.Add(1)
+	if slot != nil && len(s.o.Listeners) > 0 && open > s.o.Clients.Stats().Limit*3/4 {
 		s.o.Clients.CountRefusal()
 		return false
 	}
@@ -84,8 +85,10 @@ func (m *handshakeMeter) Read(p []byte) (int, error) {
 	if m.slot == nil {
 		return m.Conn.Read(p)
 	}
-	if m.read >= connlimit.LargeHeader && !m.slot.Grow() {
-		return 0, net.ErrClosed
+	if m.read >= connlimit.LargeHeader {
+		if admitted := m.slot.Grow(); !admitted {
+			return 0, net.ErrClosed
+		}
 	}
 	n, err := m.Conn.Read(p)
 	m.read += n

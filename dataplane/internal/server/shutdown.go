@@ -156,8 +156,11 @@ func (s *Server) drainAcceptQueues(ctx context.Context) {
 
 		wg.Go(func() {
 			earliest := time.Now()
-			if l.Network != "unix" && dropNewSYNs(raw) && l.ReusePort {
-				earliest = earliest.Add(handshakeWindow)
+			if l.Network != "unix" {
+				dropping := dropNewSYNs(raw)
+				if dropping && l.ReusePort {
+					earliest = earliest.Add(handshakeWindow)
+				}
 			}
 			for ctx.Err() == nil && (time.Now().Before(earliest) || hasPendingConnection(raw)) {
 				time.Sleep(time.Millisecond)

@@ -68,7 +68,11 @@ func (s *Server) Standby() bool { return s.standby.Load() > 0 }
 // openOrStandBy opens a listener. If the node is starting and another process serves the address, it
 // returns a listener that opens only once the node is configured.
 func (s *Server) openOrStandBy(l settings.Listener, open func(settings.Listener) (*listener, error)) (*listener, error) {
-	if s.o.Configured == nil || s.serving && !s.Standby() || !portSharedWithOtherProcess(l) {
+	if s.o.Configured == nil {
+		return open(l)
+	}
+	started := s.serving && !s.Standby()
+	if started || !portSharedWithOtherProcess(l) {
 		return open(l)
 	}
 	s.log.Info("another process serves this address; listening starts once there is a configuration", "address", l.Address)

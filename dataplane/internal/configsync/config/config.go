@@ -106,8 +106,8 @@ type Update struct {
 	CommittedAt time.Time
 	// Suspects are the entities in Changes that must not be built.
 	Suspects Suspects
-	// OptionalPlugins names the plugins that the control plane last declared optional. Only a configuration
-	// from the cache or a peer has them.
+	// OptionalPlugins names the plugins that the control plane last declared optional. It is set only for a
+	// configuration from the cache or a peer.
 	OptionalPlugins []string
 	// BeforeSwap, if set, is called when the build has succeeded, before any request sees its result.
 	BeforeSwap func()

@@ -171,8 +171,8 @@ type Client struct {
 	partialChunks chunkSet
 	// dialed is the address of the current or last session. Run owns it.
 	dialed string
-	// formerAddresses has an address for each of the last sessions, if all of those had a store that the node has
-	// left. Run owns it.
+	// formerAddresses holds the addresses of the latest consecutive sessions whose control plane served a store
+	// that the node has left. Run owns it.
 	formerAddresses []string
 	// replacement is the connection for the next session, or nil.
 	replacement atomic.Pointer[controldial.Conn]

@@ -47,7 +47,8 @@ func (c *Client) checkFloor(u *config.Update) error {
 		return fmt.Errorf("revision %d is of a store that this node has left", u.To.Revision)
 	}
 	floor := c.o.Guard.Floor()
-	if isOlderRevision(u.To, floor) || u.Source == config.SourceCache && !floor.IsZero() && u.To.Lineage != floor.Lineage {
+	cacheOfOtherStore := u.Source == config.SourceCache && !floor.IsZero() && u.To.Lineage != floor.Lineage
+	if isOlderRevision(u.To, floor) || cacheOfOtherStore {
 		return fmt.Errorf("revision %d predates revision %d, which this node applied and which may have revoked access", u.To.Revision, floor.Revision)
 	}
 	return nil
@@ -55,7 +56,7 @@ func (c *Client) checkFloor(u *config.Update) error {
 
 // postponeSnapshot defers a snapshot that would restore revoked access, provided that the control plane has the
 // later changes. This happens because the control plane reuses older snapshots and sends deltas after
-// them. If u is such a delta, postpone replaces it with the snapshot and the delta merged. It reports
+// them. If u is such a delta, it is replaced with the snapshot and the delta merged. The result reports
 // whether u was deferred.
 func (s *session) postponeSnapshot(u *config.Update) bool {
 	if p := s.postponed; p != nil && !u.Full { // the root hash later verifies that u follows the snapshot

@@ -14,7 +14,7 @@ const (
 	featureHeldBack = "held-back"
 	// maxHelloHeld bounds the held-back entities in a Hello, which must stay small. An ack lists the others.
 	maxHelloHeld = 32
-	// maxHeldBytes bounds the size of those in an ack.
+	// maxHeldBytes bounds the encoded size of the held-back entities in an ack.
 	maxHeldBytes = 256 << 10
 	// maxUnlistedWorkspaces bounds the workspaces that a node names for the entities that it does not list.
 	maxUnlistedWorkspaces = 100
@@ -50,7 +50,7 @@ func heldToProto(h *config.HeldBack, limit int) *configv1.HeldBack {
 	return out
 }
 
-// unlistedWorkspaces returns the workspaces of all entities but the first listed ones, or nil if there are too many.
+// unlistedWorkspaces returns the workspaces of the entities that follow h.Entities[:listed], or nil if there are too many.
 func unlistedWorkspaces(h *config.HeldBack, listed int) []string {
 	all := slices.Concat(h.UnlistedWorkspaces, config.WorkspacesOf(h.Entities[listed:]))
 	slices.Sort(all)

@@ -33,7 +33,7 @@ func (p *checkBudget) startSlice() { p.remaining = min(p.remaining+sliceBudget, 
 // charge deducts the duration of a check.
 func (p *checkBudget) charge(d time.Duration) { p.remaining = max(p.remaining-d, -maxDebt) }
 
-// checkCursor is where the integrity check continues. An update may move an entity past it, until the next pass.
+// checkCursor is where the integrity check continues. An entity that an update moves behind the cursor is checked in the next pass.
 type checkCursor struct{ bucket, entry int }
 
 // Integrity holds the results of the node's in-memory integrity checks.

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 )
 
-// leaseMessages holds the messages of finished calls. New ones would be much of a busy node's garbage.
+// leaseMessages pools the lease request messages, which would otherwise be much of a busy node's garbage.
 var leaseMessages = sync.Pool{New: func() any { return new([]configv1.LeaseRequest) }}
 
 // Lease implements pdk.Control.

@@ -18,14 +18,14 @@ import (
 // or if it lacks nothing that the node serves. It returns to a store that it has left only after a restore or a
 // forced release there.
 
-// A node that serves entities offers both of these in the TLS handshake, the second followed by its store's
-// lineage. A control plane that has lost its keys learns nothing else from the node.
+// A node that serves entities offers both ALPN protocols in the TLS handshake, with its store's lineage appended
+// to alpnStore. They are all that a control plane that has lost its keys can learn from the node.
 const (
 	alpnConfigured = "sluice-configured"
 	alpnStore      = "sluice-store/"
 )
 
-// These fields mark the errors with which a node keeps to its store.
+// These values of EntityError.Field mark the errors with which a node refuses another store's configuration.
 const (
 	otherStoreField  = "lineage"
 	formerStoreField = "former_lineage"
@@ -76,7 +76,7 @@ func (c *Client) hasLeft(lineage string) bool {
 	return left
 }
 
-// mayReturn reports whether the node may take a snapshot, as far as the stores that it has left are concerned.
+// mayReturn reports false for a snapshot of a store that the node has left, unless an operator has confirmed that store since.
 func (c *Client) mayReturn(to config.Position, m *configv1.SnapshotChunk) bool {
 	if c.o.Guard == nil {
 		return true

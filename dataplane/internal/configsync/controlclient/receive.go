@@ -30,7 +30,7 @@ type partialUpdate struct {
 	dropped  []byte
 }
 
-// chunk is one part of an assembly. It is the zero value until it is received.
+// chunk is one part of a partialUpdate. It is the zero value until it is received.
 type chunk struct {
 	sum      string
 	changes  []config.Change
@@ -205,7 +205,7 @@ func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []b
 	}
 
 	revokes = c.state.mayRevokeAccess(u, next, c.o.Declarations)
-	// A node that is killed just after it has refused a request must remember why.
+	// Raise the floor before the swap, so that a node that is killed just after it has denied a request cannot restart with that access restored.
 	updateFloor := sync.OnceFunc(func() { c.updateFloor(c.state.position, u, revokes) })
 	built := *u
 	built.BeforeSwap = updateFloor
@@ -305,9 +305,10 @@ func (s *session) decodePosition(p *configv1.Position) (config.Position, error) 
 	if base.IsZero() {
 		base = s.head
 	}
-	if root := p.GetRoot(); len(root) == shortRootBytes && serving.Revision == p.GetRevision() && bytes.HasPrefix(serving.Root[:], root) {
-		return serving, nil
-	} else if len(root) == shortRootBytes {
+	if root := p.GetRoot(); len(root) == shortRootBytes {
+		if serving.Revision == p.GetRevision() && bytes.HasPrefix(serving.Root[:], root) {
+			return serving, nil
+		}
 		return config.Position{Lineage: base.Lineage, Generation: base.Generation, Revision: p.GetRevision()}, nil
 	}
 

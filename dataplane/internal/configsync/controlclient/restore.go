@@ -33,7 +33,12 @@ func (c *Client) restoreLocked(ctx context.Context) {
 		}()
 	}
 
-	if c.o.Cache != nil && c.restoreCache(ctx) || c.o.Fallback == nil {
+	if c.o.Cache != nil {
+		if served := c.restoreCache(ctx); served {
+			return
+		}
+	}
+	if c.o.Fallback == nil {
 		return
 	}
 
@@ -76,7 +81,10 @@ func (c *Client) restoreCache(ctx context.Context) (served bool) {
 		c.updateStatus(func(f *Status) { f.CacheError = fault })
 	}
 	u := loaded.Update
-	if u.To.IsZero() || suspects == nil && c.baseline == nil && c.includesCrash(u.To) { // every entity would be a suspect
+	if u.To.IsZero() {
+		return false
+	}
+	if suspects == nil && c.baseline == nil && c.includesCrash(u.To) { // every entity would be a suspect
 		return false
 	}
 
@@ -163,8 +171,10 @@ func (c *Client) build(ctx context.Context, u config.Update) ([]config.EntityErr
 		c.baseline = nil
 	}
 
+	if c.o.Guard == nil {
+		return reasons, err
+	}
 	switch {
-	case c.o.Guard == nil:
 	case err != nil:
 		c.o.Guard.MarkApplying(before)
 	case u.Source == config.SourceStream && len(suspects) == 0:
@@ -192,8 +202,8 @@ func (c *Client) recordServed(u config.Update, skipped []config.EntityError) {
 	}
 
 	c.updateStatus(func(f *Status) {
-		short := isOlderRevision(u.To, f.initialHead)
-		f.Behind = u.Source == config.SourceStream && short && (f.Behind || f.Position.IsZero() || f.ServesLostStore)
+		startedEmpty := f.Behind || f.Position.IsZero() || f.ServesLostStore
+		f.Behind = u.Source == config.SourceStream && startedEmpty && isOlderRevision(u.To, f.initialHead)
 		f.ServesLostStore = false
 		f.Position = u.To
 		f.Source = u.Source
@@ -209,7 +219,7 @@ func (c *Client) recordServed(u config.Update, skipped []config.EntityError) {
 	})
 }
 
-// snapshot returns the whole served configuration, for saving. It pauses for requests while no update waits.
+// snapshot returns the whole served configuration, for saving. It yields the CPU to requests unless an update is waiting.
 func (c *Client) snapshot() (pendingSave, []config.Change) {
 	c.lockForApply()
 	defer c.applyMu.Unlock()

@@ -48,7 +48,7 @@ func (c *Client) keepOptionalPlugins(lineage string, names []string) {
 	}
 }
 
-// optionalPluginsOf returns the kept names, if they are those of a store.
+// optionalPluginsOf returns the kept names if they came from the store with the given lineage, and nil otherwise.
 func (c *Client) optionalPluginsOf(lineage string) []string {
 	if kept := c.optional.Load(); kept != nil && kept.lineage == lineage {
 		return kept.names

@@ -39,7 +39,7 @@ type saver struct {
 	progress chan struct{}
 	// awaited is the sequence number of the last update that revokes access.
 	awaited atomic.Uint64
-	// overdue is the sequence number of the last update for which await timed out. Only the session
+	// overdue is the sequence number of the last update for which awaitSaved timed out. Only the session
 	// uses it.
 	overdue uint64
 
@@ -204,7 +204,11 @@ func (s *saver) run(ctx context.Context, c *Client) {
 		case <-due:
 			s.sync(c)
 		case <-retry.C:
-			if now := time.Now(); !now.Before(s.nextAttempt) && (s.broken || s.filesMissing(now)) {
+			now := time.Now()
+			if now.Before(s.nextAttempt) {
+				continue
+			}
+			if s.broken || s.filesMissing(now) {
 				s.saveAgain(c)
 				s.sync(c)
 			}

@@ -14,14 +14,14 @@ import (
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
-// The control planes of all releases end the stream of a node that exceeds their limits, so the node keeps
-// within them. They are 4 MiB and 20,500 parts per message, and 1 MiB/s with a burst of 32 MiB for all but Asks.
+// Control planes of every release close the stream of a node that exceeds their limits: 4 MiB and 20,500 parts
+// per message and, for all messages except Asks, 1 MiB/s with a burst of 32 MiB. The node stays within them.
 const (
 	maxSend     = 4 << 20
 	maxAskItems = 20_000
-	// The rest of the burst is for messages that the network delivers together.
+	// sendBurst is below the control plane's burst, to allow for messages that the network delivers together.
 	sendRate, sendBurst = 768 << 10, 24 << 20
-	// sendReserve is the part of the burst that results above smallResult leave to other messages.
+	// sendReserve is the part of the burst that command results larger than smallResult may not use.
 	sendReserve = 8 << 20
 	smallResult = 64 << 10
 )

@@ -115,7 +115,8 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
-	defer context.AfterFunc(stopping, func() { c.closeStreamGracefully(cancel) })()
+	stop := context.AfterFunc(stopping, func() { c.closeStreamGracefully(cancel) })
+	defer stop()
 	c.mu.Lock()
 	c.cancelSession = cancel
 	c.mu.Unlock()
@@ -199,7 +200,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	for m := range queue {
 		if err := s.handleMessage(ctx, m); err != nil {
 			if stopping.Err() != nil {
-				continue // an ack fails after the half-close, which a reset of the stream could overtake
+				continue // acks fail after the half-close; returning would reset the stream, and the reset could overtake the half-close
 			}
 			if _, ok := errors.AsType[*goodbyeError](err); ok {
 				hint = time.Duration(m.GetGoodbye().GetRetryAfterMs()) * time.Millisecond
@@ -376,11 +377,14 @@ func (s *session) sendHeartbeats(ctx context.Context, interval time.Duration) {
 		case <-ctx.Done():
 			return
 		case <-s.saved:
-			if time.Since(reportedAt) > interval && reportPersisted() != nil {
+			if time.Since(reportedAt) <= interval {
+				continue
+			}
+			if err := reportPersisted(); err != nil {
 				return
 			}
 		case now := <-ticker.C:
-			if reportPersisted() != nil {
+			if err := reportPersisted(); err != nil {
 				return
 			}
 
@@ -389,7 +393,7 @@ func (s *session) sendHeartbeats(ctx context.Context, interval time.Duration) {
 				b.Report = s.c.o.Report(full)
 				full = false
 			}
-			if s.sendBeat(b) != nil {
+			if err := s.sendBeat(b); err != nil {
 				return
 			}
 		}

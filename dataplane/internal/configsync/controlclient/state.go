@@ -230,7 +230,7 @@ func (s *state) countRemoved(n *state) int {
 // all returns the entities as a full configuration.
 func (s *state) all() []config.Change { return s.allWithPauses(func() {}) }
 
-// allWithPauses is all, and calls pause before each bucket.
+// allWithPauses is like all, but calls pause before each bucket.
 func (s *state) allWithPauses(pause func()) []config.Change {
 	out := make([]config.Change, 0, s.count())
 	for _, b := range s.buckets {

@@ -44,14 +44,16 @@ func (c *Client) isCrashRevision(p config.Position) bool {
 // includesCrash reports whether p is or follows a revision that crashed the process.
 func (c *Client) includesCrash(p config.Position) bool {
 	last, _, ok := c.lastCrash()
-	return c.isCrashRevision(p) || ok && sameHistory(p, last) && p.Revision > last.Revision
+	followsCrash := ok && sameHistory(p, last) && p.Revision > last.Revision
+	return c.isCrashRevision(p) || followsCrash
 }
 
 // introducesSuspects reports whether an update to p introduces a revision that crashed the process.
 func (c *Client) introducesSuspects(p config.Position) bool {
 	last, _, _ := c.lastCrash()
 	at := c.comparisonBase().position
-	return !at.IsZero() && c.includesCrash(p) && (!sameHistory(at, last) || at.Revision < last.Revision)
+	baseHasCrash := sameHistory(at, last) && at.Revision >= last.Revision
+	return !at.IsZero() && c.includesCrash(p) && !baseHasCrash
 }
 
 // comparisonBase returns the configuration that an update is compared with to find its suspects.
@@ -89,7 +91,8 @@ func (c *Client) markSuspects(u *config.Update, all bool) map[key]suspect {
 		k := key{change.Kind, change.ID}
 		delete(next, k)
 		s, known := c.suspects[k]
-		if change.Op != config.Put || !known && !all {
+		mayBeSuspect := known || all
+		if change.Op != config.Put || !mayBeSuspect {
 			continue
 		}
 

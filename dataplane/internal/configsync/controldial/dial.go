@@ -103,7 +103,8 @@ func (o *Options) raceEndpoints(ctx context.Context, queue []endpoint) (*Conn, e
 	var failures []string
 	for running := 0; ; {
 		if len(queue) > 0 && ctx.Err() == nil {
-			i := max(0, slices.IndexFunc(queue, func(e endpoint) bool { return e.address == "" || !slices.Contains(o.Avoid, e.address) }))
+			preferred := slices.IndexFunc(queue, func(e endpoint) bool { return e.address == "" || !slices.Contains(o.Avoid, e.address) })
+			i := max(0, preferred) // if only avoided addresses remain, take the first
 			e := queue[i]
 			queue = slices.Delete(queue, i, i+1)
 			running++
@@ -125,7 +126,8 @@ func (o *Options) raceEndpoints(ctx context.Context, queue []endpoint) (*Conn, e
 				queue = append(r.endpoints, queue...)
 			case best == nil:
 				best = r.conn
-				defer time.AfterFunc(fallbackWait, cancel).Stop()
+				giveUp := time.AfterFunc(fallbackWait, cancel)
+				defer giveUp.Stop()
 			case r.conn.serving && !best.serving:
 				_ = best.Close()
 				best = r.conn

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// checkInterval is the time between health checks. Without WatchSilence no other control plane is known,
-	// and one that is serving is checked only every relaxedTicks intervals.
+	// checkInterval is the time between health checks. WatchSilence runs only if there may be other control
+	// planes. Without it, a serving control plane is checked only every relaxedTicks intervals.
 	checkInterval = time.Second
 	relaxedTicks  = 10
 	// maxSilence is how long a control plane may send nothing. It is measured by counting ticks rather
@@ -89,7 +89,8 @@ func (c *Conn) AwaitReplacement(ctx context.Context) *Conn {
 	}
 }
 
-// pollHealth offers the start of the current outage after each check that finds the control plane not serving.
+// pollHealth sends the start time of the current outage to outages, without blocking, after each check that
+// finds the control plane not serving.
 func (c *Conn) pollHealth(ctx context.Context, outages chan<- time.Time) {
 	var began time.Time
 	for ticks := 0; retry.Sleep(ctx, checkInterval); ticks++ {

@@ -11,8 +11,8 @@
 // without them, everything since the last revision that was served for a minute is refused too.
 //
 // The record also holds the floor: the last position that revoked access, below which no later process
-// may start. While the record cannot be written, the floor is unknown to later processes. It lists the stores
-// that the node has left, too.
+// may start. While the record cannot be written, the floor is unknown to later processes. The record also
+// lists the stores that the node has left.
 //
 // The package knows configurations only by their positions.
 package crashloop
@@ -172,7 +172,7 @@ func Open(o Options) (*Guard, error) {
 	return g, nil
 }
 
-// countCrash judges the end of a process that was still trying a position.
+// countCrash counts a crash if the previous process, which was still trying a position, panicked or died during a build.
 func (g *Guard) countCrash() {
 	r := &g.record
 	if r.Building || g.crashMessage() != "" {
@@ -187,10 +187,8 @@ func (g *Guard) countCrash() {
 
 func (r *record) valid() bool {
 	ok := func(p *position) bool { return p == nil || len(p.Root) == roothash.Size }
-	good := ok(r.Trusted) && ok(r.Trying) && ok(r.Floor) &&
-		(r.Retrying == nil || ok(&r.Retrying.Last)) &&
-		(r.Refused == nil || ok(&r.Refused.Last)) &&
-		len(r.Crashes) <= maxCrashes
+	rangeOK := func(refused *refusedRange) bool { return refused == nil || ok(&refused.Last) }
+	good := ok(r.Trusted) && ok(r.Trying) && ok(r.Floor) && rangeOK(r.Retrying) && rangeOK(r.Refused) && len(r.Crashes) <= maxCrashes
 	for i := range r.Crashes {
 		good = good && ok(&r.Crashes[i])
 	}
@@ -315,7 +313,8 @@ func (g *Guard) closeFile() {
 // needsRewrite reports whether the record file was removed, replaced, resized or failed to be written.
 // It checks at most once per checkInterval.
 func (g *Guard) needsRewrite() bool {
-	if g.file == nil && g.writeErr == nil || g.now().Sub(g.checkedAt) < checkInterval {
+	closedCleanly := g.file == nil && g.writeErr == nil
+	if closedCleanly || g.now().Sub(g.checkedAt) < checkInterval {
 		return false
 	}
 	g.checkedAt = g.now()
@@ -356,7 +355,7 @@ func (g *Guard) LastRefused() (p config.Position, reason string, ok bool) {
 	return g.record.Refused.Last.toConfig(), g.record.Refused.Reason, true
 }
 
-// FailedRetries returns how often the refused revisions crashed the process again after Retry.
+// FailedRetries returns how often the refused revisions crashed the process again after AllowRetry.
 func (g *Guard) FailedRetries() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -383,7 +382,8 @@ func (g *Guard) MarkApplying(p config.Position) {
 		g.trialStart = g.appliedAt
 	}
 
-	if trusted := r.Trusted; p.IsZero() || trusted != nil && trusted.toConfig() == p {
+	trusted := r.Trusted != nil && r.Trusted.toConfig() == p
+	if p.IsZero() || trusted {
 		if r.Trying == nil {
 			return
 		}
@@ -430,6 +430,7 @@ func (g *Guard) AllowRetry() {
 	}
 	first := r.Refused.Last
 	first.Revision = r.Refused.First
+	// Start at maxCrashes-1 crashes, so that the next one reaches the limit.
 	r.Crashes = append(slices.Repeat([]position{r.Refused.Last}, maxCrashes-2), first)
 	if r.Trusted != nil && r.Trusted.sameHistory(&first) && r.Trusted.Revision >= first.Revision {
 		r.Trusted = nil // that revision ran with the suspected entities held back, so it proves nothing
@@ -450,7 +451,8 @@ func (g *Guard) Check() {
 	if lost {
 		g.closeFile()
 	}
-	if g.updateTrust() || lost {
+	changed := g.updateTrust()
+	if changed || lost {
 		g.writeRecord()
 	}
 }
@@ -478,7 +480,8 @@ func (g *Guard) Close() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	defer g.closeFile()
-	if g.updateTrust() || g.record.Trying != nil {
+	changed := g.updateTrust()
+	if changed || g.record.Trying != nil {
 		g.record.Trying = nil
 		g.record.Crashes = nil
 		g.record.Retrying = nil

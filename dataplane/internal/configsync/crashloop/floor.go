@@ -35,8 +35,8 @@ func (g *Guard) Floor() config.Position {
 // maxLeft bounds record.Left.
 const maxLeft = 16
 
-// RecordMove records that the node leaves its store at a position, for the store with a lineage. The next
-// RecordRevocation writes it to disk.
+// RecordMove records that the node leaves its store at position from, and moves to the store with the given
+// lineage. The next RecordRevocation writes the move to disk.
 func (g *Guard) RecordMove(from config.Position, lineage string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

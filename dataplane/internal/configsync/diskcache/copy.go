@@ -12,9 +12,9 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 )
 
-// ReadFile reads a copy of another node's cache, and changes nothing in it. path is the directory, or a base
-// whose log is read too if it is beside it. Unlike Load, it fails on any damage, because what precedes the
-// damage may have credentials that were revoked since.
+// ReadFile reads a copy of another node's cache, and changes nothing in it. path is the cache directory or a base
+// file; a log beside that base is read too. Unlike Load, ReadFile fails on any damage, because the configuration
+// from before the damage may have credentials that were revoked since.
 func ReadFile(path string, key []byte, previous ...[]byte) (config.Update, error) {
 	all, err := newSealers(append([][]byte{key}, previous...))
 	if err != nil {

@@ -231,7 +231,7 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 		c.format = state.format
 		c.newUses = newUses{}
 		if need := c.newUses.apply(c.detector(), out.Update.Changes, noPause); need.Format > c.format {
-			_ = c.raise(need) // an older release wrote the cache; after an error it can still read it, as before
+			_ = c.raise(need) // an older release wrote the cache; after an error, that release can still read the files, as before
 		}
 		if serial == c.serial && from == c.sealer && reader == c.sealer { // otherwise the next Save writes a new base and log
 			c.validLogSize = max(validSize, int64(len(logMagic)))
@@ -347,7 +347,8 @@ func (c *Cache) Sync() error {
 // PaceWhile makes compactions pause for requests while canWait reports true. Call it before the first Save.
 func (c *Cache) PaceWhile(canWait func() bool) { c.canWait = canWait }
 
-// compact is saveBase for a cache whose files are intact, so that only the newest updates wait for it.
+// compact is like saveBase, but pauses for requests. The cache's files must be intact, so that the pauses delay
+// only the newest updates.
 func (c *Cache) compact(p config.Position, changes []config.Change) error {
 	var pacer percpu.Pacer
 	return c.replaceBase(p, changes, func() {

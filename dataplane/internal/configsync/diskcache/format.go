@@ -62,13 +62,13 @@ func (e newerError) explain(dir string) error {
 }
 
 // newUses holds, for each format above the first, the entities that need it. If there are very many, such as
-// hashed keys, it holds only some. Once those are gone, the next base finds the others.
+// hashed keys, it holds only some. Once those are deleted, writing the next base finds the others.
 type newUses map[uint32]map[entityKey]bool
 
 // maxNewUses bounds the entities of one format in newUses.
 const maxNewUses = 10_000
 
-// apply updates the sets, and returns the most that any of the changes needs. It calls pause before each.
+// apply updates the sets, and returns the highest format that any change needs. It calls pause before each change.
 func (u newUses) apply(d *vocabulary.Detector, changes []config.Change, pause func()) (most vocabulary.Need) {
 	for i := range changes {
 		pause()
@@ -114,9 +114,9 @@ func (u newUses) highest() (highest uint32) {
 	return highest
 }
 
-// raise gives every base at least a format, before anything that needs it is written. An older release would
-// otherwise fall back to a base from before the raise, with credentials that were revoked since. For the same
-// reason the newest base comes last.
+// raise marks every base with at least need.Format, before anything that needs that format is written. An older
+// release would otherwise fall back to a base from before the raise, with credentials that were revoked since.
+// For the same reason, the newest base is marked last.
 func (c *Cache) raise(need vocabulary.Need) error {
 	if need.Format <= vocabulary.FirstFormat {
 		return nil

@@ -99,7 +99,8 @@ func reencrypt(out io.Writer, path string, from, to *sealer) error {
 
 	for {
 		payload, _, err := from.readRecord(r, from.magicOf(path))
-		if errors.Is(err, io.EOF) || err != nil && strings.HasSuffix(path, ".log") {
+		tornLog := err != nil && strings.HasSuffix(path, ".log")
+		if errors.Is(err, io.EOF) || tornLog {
 			break
 		}
 		if err != nil {

@@ -48,7 +48,9 @@ func (c *Cache) SaveOptionalPlugins(lineage string, names []string) error {
 
 	path := filepath.Join(c.dir, rolesFile)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		if err := errors.Join(os.Remove(path), atomicfile.SyncDir(c.dir)); err != nil {
+		removeErr := os.Remove(path)
+		syncErr := atomicfile.SyncDir(c.dir)
+		if err := errors.Join(removeErr, syncErr); err != nil {
 			return fmt.Errorf("delete the plugins' roles: %w", err)
 		}
 	}

@@ -93,8 +93,9 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	}
 
 	for {
+		buffer := <-buffers
 		var payload []byte
-		payload, _, err = sealed.readRecordInto(<-buffers, r, magic)
+		payload, _, err = sealed.readRecordInto(buffer, r, magic)
 		if err != nil || len(payload) == 0 {
 			break
 		}

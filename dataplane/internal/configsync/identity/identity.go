@@ -166,8 +166,9 @@ func (i *Identity) TLS(ctx context.Context) (*tls.Config, error) {
 	i.mu.Unlock()
 	// The local clock may be wrong, so a failed renewal is not fatal: the control plane decides.
 	expired := current != nil && !i.o.Now().Before(current.leaf.NotAfter)
-	if current == nil || rejected || expired {
-		if err := i.obtainCertificate(ctx, current); err != nil && (current == nil || rejected) {
+	required := current == nil || rejected
+	if required || expired {
+		if err := i.obtainCertificate(ctx, current); err != nil && required {
 			return nil, err
 		}
 	}

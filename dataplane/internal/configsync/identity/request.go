@@ -141,6 +141,7 @@ func (i *Identity) verifyIssued(key *ecdsa.PrivateKey, issued *clusterv1.Issued)
 	if id, _, ok := tlsutil.NodeOf(next.leaf); !ok || id != i.o.NodeID {
 		return nil, errors.New("read the issued certificate: it is for another node")
 	}
-	next.lifetime = min(max(time.Duration(min(issued.GetLifeMs(), 1<<50))*time.Millisecond, minLifetime), maxLifetime)
+	reported := time.Duration(min(issued.GetLifeMs(), 1<<50)) * time.Millisecond
+	next.lifetime = min(max(reported, minLifetime), maxLifetime)
 	return next, nil
 }

@@ -1,6 +1,7 @@
 // Package missing finds the entities of one store's configuration that another store's lacks. Tools such as
 // decK give an entity a different ID in each store, so an entity is present if the other store has its ID, or
-// else the values that its schema makes unique. An entity without such values needs an equal one.
+// else the values that its schema makes unique. An entity without such values is present only if the other store
+// has an equal entity.
 package missing
 
 import (
@@ -117,7 +118,7 @@ func (x *index) has(other *index, kind, id string) bool {
 // maxDepth bounds the references that identify follows, because a custom kind may refer to itself.
 const maxDepth = 5
 
-// identify hashes an entity's workspace and identifying fields. It hashes the ID of one that it cannot read.
+// identify hashes an entity's workspace and identifying fields. If the entity cannot be read, it hashes the ID.
 func (x *index) identify(kind, id string, depth int) identity {
 	def := x.kinds.ByKind(kind)
 	var o schema.Object

@@ -33,7 +33,7 @@ type Options struct {
 	LookupHost func(ctx context.Context, host string) ([]string, error)
 	// QuotaResets travel with a configuration, since they name the counters in use. It may be nil.
 	QuotaResets *usage.Resets
-	// Leases has the counts that travel with a configuration, so that a new node refills no quota. It may be nil.
+	// Leases has the quota counts that are sent with a configuration, so that a new node does not start with unused quotas. It may be nil.
 	Leases *lease.Node
 	// Logger may be nil, which disables logging.
 	Logger hclog.Logger

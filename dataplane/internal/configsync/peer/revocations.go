@@ -44,7 +44,11 @@ func checkNotRevoked(list *revocationList, leaf *x509.Certificate, id string) er
 		return fmt.Errorf("the certificate of node %s expired more than cluster_node_cert_grace ago", id)
 	}
 	for _, r := range list.GetNodes() {
-		if strings.EqualFold(r.GetNodeId(), id) && (r.GetRevoked() || joined && epoch < r.GetMinEpoch()) {
+		if !strings.EqualFold(r.GetNodeId(), id) {
+			continue
+		}
+		superseded := joined && epoch < r.GetMinEpoch()
+		if r.GetRevoked() || superseded {
 			return fmt.Errorf("node %s is revoked", id)
 		}
 	}
@@ -126,7 +130,11 @@ func (n *Node) updateRevocationList(next func(old *revocationList) *revocationLi
 func (n *Node) WatchRevocations(ctx context.Context, conn grpc.ClientConnInterface) {
 	retry := time.NewTicker(watchRetry)
 	defer retry.Stop()
-	for !n.dropListIfRefused(n.receiveRevocations(ctx, conn, true)) {
+	for {
+		err := n.receiveRevocations(ctx, conn, true)
+		if dropped := n.dropListIfRefused(err); dropped {
+			return
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -140,7 +148,8 @@ func (n *Node) WatchRevocations(ctx context.Context, conn grpc.ClientConnInterfa
 func (n *Node) CheckMembership(ctx context.Context, conn grpc.ClientConnInterface) {
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
-	n.dropListIfRefused(n.receiveRevocations(ctx, conn, false))
+	err := n.receiveRevocations(ctx, conn, false)
+	n.dropListIfRefused(err)
 }
 
 func (n *Node) receiveRevocations(ctx context.Context, conn grpc.ClientConnInterface, follow bool) error {

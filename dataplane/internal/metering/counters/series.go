@@ -26,7 +26,7 @@ type Mark uint8
 const (
 	// Configured is a response that the operator asked for, such as a maintenance page.
 	Configured Mark = 1 + iota
-	// TimedOut is a request that a try kept waiting until its timeout.
+	// TimedOut is a request that waited for an upstream attempt until that attempt timed out.
 	TimedOut
 )
 

@@ -42,7 +42,7 @@ func (n *packedSample) markCell() uint32 {
 // unmeasuredBucket is the bucket value of a latency that was not measured.
 const unmeasuredBucket = 0xff
 
-// Compile-time check that no bucket or slot equals unmeasured.
+// Compile-time check that no bucket or slot equals unmeasuredBucket.
 const _ = uint(unmeasuredBucket - max(sketch.Buckets, statusSlots))
 
 // Add counts a request in a series. worker selects the shard, so different workers rarely contend.

@@ -40,7 +40,7 @@ type Slice struct {
 }
 
 const (
-	// maxSlices and maxDeltas bound the backlog, unless minIntervals of every series need more.
+	// maxSlices and maxDeltas bound the backlog. The bounds grow if needed to hold minIntervals intervals of every series.
 	maxSlices    = 300
 	maxDeltas    = 8000
 	minIntervals = 4

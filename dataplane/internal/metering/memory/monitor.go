@@ -107,20 +107,29 @@ type sample struct {
 }
 
 func newRuntimeReader() func() sample {
+	const (
+		gcCycles = iota
+		heapLive
+		heapObjects
+		total
+		heapReleased
+		heapFree
+		heapUnused
+	)
 	s := []metrics.Sample{
-		{Name: "/gc/cycles/total:gc-cycles"},
-		{Name: "/gc/heap/live:bytes"},
-		{Name: "/memory/classes/heap/objects:bytes"},
-		{Name: "/memory/classes/total:bytes"},
-		{Name: "/memory/classes/heap/released:bytes"},
-		{Name: "/memory/classes/heap/free:bytes"},
-		{Name: "/memory/classes/heap/unused:bytes"},
+		gcCycles:     {Name: "/gc/cycles/total:gc-cycles"},
+		heapLive:     {Name: "/gc/heap/live:bytes"},
+		heapObjects:  {Name: "/memory/classes/heap/objects:bytes"},
+		total:        {Name: "/memory/classes/total:bytes"},
+		heapReleased: {Name: "/memory/classes/heap/released:bytes"},
+		heapFree:     {Name: "/memory/classes/heap/free:bytes"},
+		heapUnused:   {Name: "/memory/classes/heap/unused:bytes"},
 	}
 	value := func(i int) int64 { return int64(s[i].Value.Uint64()) }
 	return func() sample {
 		metrics.Read(s)
-		allocated := value(3) - value(4) - value(5) - value(6) // objects, stacks and metadata
-		return sample{cycles: value(0), live: allocated - value(2) + value(1), allocated: allocated}
+		allocated := value(total) - value(heapReleased) - value(heapFree) - value(heapUnused) // objects, stacks and metadata
+		return sample{cycles: value(gcCycles), live: allocated - value(heapObjects) + value(heapLive), allocated: allocated}
 	}
 }
 

@@ -16,7 +16,7 @@ const (
 // ids holds the UUIDs of a workspace, a consumer and a credential. Zero is the default workspace, or no credential.
 type ids [idsSize]byte
 
-// parseIDs reports false if a plugin has made up the consumer.
+// parseIDs converts the entry's IDs to binary. It reports false if the consumer or workspace ID is not a UUID, as when a plugin made up the consumer.
 func (e *entry) parseIDs(into *ids) bool {
 	consumer, err := uuid.ParseBytes(e.consumer[:])
 	if err != nil {
@@ -48,8 +48,8 @@ type Batch struct {
 	unsaved bool
 }
 
-// delivered holds batches for the memory of their columns. Requests allocate almost nothing, so new columns
-// would cause much of a node's garbage collection.
+// delivered pools delivered batches, so that their columns are reused. Requests allocate almost nothing, so new
+// columns would cause much of a node's garbage collection.
 var delivered = sync.Pool{New: func() any { return new(Batch) }}
 
 func newBatch(source string, sequence uint64) *Batch {

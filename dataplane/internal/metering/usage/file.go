@@ -38,7 +38,7 @@ func (w *fileWriter) write(path string, value any) error {
 	return atomicfile.Write(path, w.content.Bytes(), 0o600)
 }
 
-// define encodes a value twice. The definition is what only the first encoding has.
+// define measures gob's type definition by encoding a value twice: only the first encoding contains the definition.
 func (w *fileWriter) define(value any) error {
 	w.content.Reset()
 	encoder := gob.NewEncoder(&w.content)

@@ -20,7 +20,7 @@ const (
 	idLength = len(noID)
 )
 
-// id is a UUID as text. It is a copy, because an exchange's strings end with it.
+// id is a UUID as text. It is a copy, because an exchange's strings are valid only until the exchange ends.
 type id [idLength]byte
 
 // entry holds the requests of one consumer with one credential on the UTC day of lastUsed.
@@ -55,7 +55,7 @@ func NewMeter() *Meter {
 	return m
 }
 
-// Add counts a request that ended at the Unix time now. The strings are IDs, and it keeps workspace.
+// Add counts a request that ended at the Unix time now. The strings are IDs. Add retains workspace, and copies the others.
 func (m *Meter) Add(workspace, consumer, credential string, status int, now int64) {
 	if len(consumer) != idLength { // a plugin has made it up
 		return

@@ -23,8 +23,8 @@ const (
 	saveInterval = 2 * time.Second
 	sendInterval = 5 * time.Second
 	minPause     = 2 * time.Second
-	// sendSpread is the time over which a delivery's batches are spread, so that storing them is no burst
-	// of work for a control plane that shares the node's CPUs.
+	// sendSpread is the time over which a delivery's batches are spread, so that a control plane that shares
+	// the node's CPUs does not store them all in one burst.
 	sendSpread = 3 * time.Second
 	// maxCounts bounds the counts of an Outbox.
 	maxCounts = 1 << 20
@@ -247,7 +247,7 @@ func (o *Outbox) seal(b *Batch) {
 		delete(o.index, o.hash(b.idsOf(i), b.LastUsed[i]))
 	}
 	if len(o.index) == 0 {
-		o.index = map[uint64]place{} // frees what an outage has needed
+		o.index = map[uint64]place{} // free the memory that the map took during an outage
 	}
 }
 

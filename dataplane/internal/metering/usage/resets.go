@@ -59,7 +59,7 @@ func (r *Resets) Adopt(ctx context.Context, all map[string]string) {
 	if r == nil || len(all) == 0 {
 		return
 	}
-	_ = r.Sync(ctx, func(_ context.Context, after string) (map[string]string, error) { // it fails only if this does
+	_ = r.Sync(ctx, func(_ context.Context, after string) (map[string]string, error) { // Sync fails only if this function does
 		page := maps.Clone(all)
 		maps.DeleteFunc(page, func(_, reset string) bool { return reset <= after })
 		return page, nil

@@ -66,7 +66,7 @@ func (s *Share) BeginWait(x *pdk.Exchange) bool {
 	return s.waiting
 }
 
-// makeRoomOrShed evicts a stalled upload, so that one client cannot use up a service's share with those.
+// makeRoomOrShed evicts a stalled upload, so that one client cannot fill a service's share with stalled uploads.
 // If there is none, it responds with 503 and returns false.
 //
 //go:noinline
@@ -93,7 +93,7 @@ func (s *Share) EndWait() {
 	}
 }
 
-// TrackTunnel ends the wait of a request that became a tunnel, and lets memory pressure close that.
+// TrackTunnel ends the wait of a request that became a tunnel, and registers the tunnel to be closed under memory pressure.
 func (s *Share) TrackTunnel(tunnel fairshare.Tunnel) {
 	s.EndWait()
 	if s.usage != nil {

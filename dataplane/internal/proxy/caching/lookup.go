@@ -118,7 +118,7 @@ type Pending struct {
 }
 
 // Begin returns the caches whose access phase must run now, or nil if they have already seen the request as it
-// is. They get its changes as part of the caller's identity. If there are any, End must follow.
+// is. The digest of the request's changes becomes part of the caller's identity. If Begin returns caches, End must follow.
 func (l *Lookup) Begin(x *pdk.Exchange, pending Pending) []*plan.Instance {
 	if x.Exited() {
 		return nil

@@ -183,8 +183,8 @@ func (c *requestChanges) addHeaders(x *pdk.Exchange, fields ...pdk.Field) {
 	}
 }
 
-// Incidental headers identify, trace or date a request, or have its remaining quota or the client's
-// address, which the gateway always sends.
+// Incidental headers do not separate cache entries. They identify, trace or date a request, or carry its
+// remaining quota, or the client's address, which the gateway always sends.
 var (
 	incidentalNames = []string{
 		"traceparent", "tracestate", "b3", "sentry-trace", "x-cloud-trace-context",

@@ -18,7 +18,9 @@ func DescribePlainHTTP(x *pdk.Exchange, ignored bool) string {
 	}
 	sender := "its sender"
 	if a := x.Request.Sender().Addr(); a.IsValid() {
-		sender = x.Text.Commit(a.Unmap().AppendTo(x.Text.Reserve(46)))
+		const maxIPLength = 46 // INET6_ADDRSTRLEN
+		text := a.Unmap().AppendTo(x.Text.Reserve(maxIPLength))
+		sender = x.Text.Commit(text)
 	}
 	return x.Text.Concat("X-Forwarded-Proto: https was ignored, because ", sender, " is not in trusted_ips")
 }

@@ -26,7 +26,7 @@ func (t *trust) mayNameAddress(a netip.Addr) bool {
 
 func (t *trust) mayNameClient(a netip.Addr) bool { return t.mayNameAddress(a) || t.mayForward(a) }
 
-// identifyClient decides who has written the request's headers and whether they count. It sets Client,
+// identifyClient decides who has written the request's headers and whether they are trusted. It sets Client,
 // ViaTCPProxy and Trusted, on which everything else that reads forwarded headers relies.
 func (r *Resolver) identifyClient(q *pdk.Request) {
 	if !q.Client.IsValid() {

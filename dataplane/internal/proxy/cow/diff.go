@@ -35,6 +35,7 @@ func (n *node[V]) eachUnshared(other *node[V], fn func(*entry[V]) bool) {
 	case n == nil || other == nil:
 		n.all(fn)
 	case n.sharesMemory(other):
+		return
 	case n.children == nil || other.children == nil:
 		n.all(fn)
 	default:

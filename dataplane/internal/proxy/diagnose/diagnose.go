@@ -33,8 +33,8 @@ const (
 // exit. The client does not get it.
 const headerReason = "X-Sluice-Reason"
 
-// AttributeExit records i as the plugin that ended the exchange, unless the status of the Ending is still
-// that from before its phase.
+// AttributeExit records i as the plugin that ended the exchange, if its phase changed x.Ending.Status. before is
+// the status from before the phase.
 func AttributeExit(x *pdk.Exchange, i *plan.Instance, before int) {
 	if x.Ending.Status != before {
 		x.Ending.Plugin = i.Plugin.Name
@@ -48,8 +48,10 @@ func AttributeExit(x *pdk.Exchange, i *plan.Instance, before int) {
 
 // FailureCode returns the counters.Sample.Failure of a finished exchange. The arguments are as in Facts.
 func FailureCode(x *pdk.Exchange, call *forward.Call, sendErr error, stream bool) int {
+	if x.Response.Status >= 300 {
+		return 0
+	}
 	switch {
-	case x.Response.Status >= 300:
 	case stream:
 		if x.Response.Bytes == 0 {
 			return counters.NoReply
@@ -68,7 +70,7 @@ func FailureCode(x *pdk.Exchange, call *forward.Call, sendErr error, stream bool
 }
 
 // NeedsDiagnosis reports whether a finished exchange was refused, failed or slow. failure is its
-// FailureCode. With IsRedirectLoop, it is all that a successful request pays for the diagnosis.
+// FailureCode. This check and IsRedirectLoop are the only cost of diagnosis for a successful request.
 func (rec *Recorder) NeedsDiagnosis(x *pdk.Exchange, failure int, sendErr error) bool {
 	failed := failure != 0 && failure != counters.NoReply
 	return x.Response.Status >= 400 || failed || sendErr != nil || rec.isSlow(x)
@@ -78,7 +80,10 @@ func (rec *Recorder) NeedsDiagnosis(x *pdk.Exchange, failure int, sendErr error)
 // event streams and tunnels are long by design.
 func (rec *Recorder) isSlow(x *pdk.Exchange) bool {
 	limit := rec.SlowRequest
-	return limit > 0 && x.Done.Sub(x.Start) >= limit && (x.UpstreamFirst.Sub(x.Start) >= limit || x.AccessDone.Sub(x.Start) >= limit)
+	if limit <= 0 || x.Done.Sub(x.Start) < limit {
+		return false
+	}
+	return x.UpstreamFirst.Sub(x.Start) >= limit || x.AccessDone.Sub(x.Start) >= limit
 }
 
 // diagnose completes x.Ending, and returns the status that describes the exchange best.
@@ -96,7 +101,9 @@ func (f *Facts) diagnose(x *pdk.Exchange, failure int) (status int) {
 	redact.Ending(f.Plugins, e)
 	var reason string
 	e.Outcome, e.Source, reason = f.classify(x, status)
-	if e.Source == sourcePlugin && e.Plugin != "" || e.Source == sourceUpstream && x.Relayed {
+	endedByPlugin := e.Source == sourcePlugin && e.Plugin != ""
+	relayedByPlugin := e.Source == sourceUpstream && x.Relayed
+	if endedByPlugin || relayedByPlugin {
 		reason = x.Text.Concat(e.Plugin, ": ", reason)
 	} else {
 		e.Plugin = ""
@@ -150,7 +157,7 @@ func (f *Facts) classify(x *pdk.Exchange, status int) (outcome, source, reason s
 			return requestlog.Slow, sourceGateway, "the response began late, mostly because of plugins or a slow request body"
 		}
 		return requestlog.Slow, sourceUpstream, "the response began late, mostly because of the upstream"
-	case e.Reason == "" && (x.Relayed || r.UpstreamStatus == r.Status && e.Status <= r.Status || x.Source == pdk.SourceUpstream && e.Status == r.Status):
+	case e.Reason == "" && isUpstreamStatus(x):
 		return requestlog.UpstreamError, sourceUpstream, f.describeUpstreamError(x, status)
 	}
 
@@ -174,6 +181,14 @@ func (f *Facts) classify(x *pdk.Exchange, status int) (outcome, source, reason s
 		reason = x.Text.Concat("responded with ", x.Text.Int(int64(status)))
 	}
 	return outcome, source, reason
+}
+
+// isUpstreamStatus reports whether the response's status came from the upstream, directly or through a plugin.
+func isUpstreamStatus(x *pdk.Exchange) bool {
+	r := &x.Response
+	unchanged := r.UpstreamStatus == r.Status && x.Ending.Status <= r.Status
+	exitedAsUpstream := x.Source == pdk.SourceUpstream && x.Ending.Status == r.Status
+	return x.Relayed || unchanged || exitedAsUpstream
 }
 
 // classifyIncomplete describes a response that was not sent completely.
@@ -253,7 +268,8 @@ func RefusalReason(x *pdk.Exchange, status int, maxBody int64) string {
 // reportWouldRefuse makes the first log-only refusal the outcome of a successful exchange.
 func reportWouldRefuse(x *pdk.Exchange, o *observe.Observer) {
 	_, steps := o.Result()
-	s := &steps[slices.IndexFunc(steps, func(s requestlog.Step) bool { return s.Result == requestlog.WouldRefuse })]
+	first := slices.IndexFunc(steps, func(s requestlog.Step) bool { return s.Result == requestlog.WouldRefuse })
+	s := &steps[first]
 	x.Ending = pdk.Ending{
 		Outcome: requestlog.WouldRefuse, Source: sourcePlugin, Plugin: s.Name, PluginID: s.ID, Reason: x.Text.Concat(s.Name, ": ", s.Notes[0]),
 	}

@@ -17,7 +17,8 @@ const (
 	limitedProxyInterval = 10 * time.Second
 )
 
-// LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from a plugin or met its rule about clients.
+// LimitedProxy is a peer whose forwarded client address was ignored, and whose request then got 429 from a plugin
+// or reached a plugin that decides by the client's address.
 type LimitedProxy struct {
 	// Plugin is the ID of the plugin.
 	Plugin  string     `json:"plugin"`
@@ -41,8 +42,8 @@ func (s *proxySlots) of(id string) *atomic.Pointer[LimitedProxy] {
 	return &s[int(id[len(id)-1])%len(s)]
 }
 
-// ignoresForwardedClient reports whether a request's peer named another client in vain. It is false for public
-// peers, because any client can send the headers.
+// ignoresForwardedClient reports whether a request's peer forwarded a client address that was ignored. It is false
+// for public peers, because any client can send the headers.
 func ignoresForwardedClient(q *pdk.Request) bool {
 	peer := q.Peer.Addr()
 	internal := peer.IsPrivate() || peer.IsLoopback()
@@ -64,7 +65,7 @@ func describeSharedAddress(x *pdk.Exchange) string {
 	return "; the client has its proxy's address, because that proxy is not in trusted_ips"
 }
 
-// record takes a request that got 429.
+// record notes the peer of a request that got 429, if its forwarded client address was ignored.
 func (l *LimitedProxies) record(x *pdk.Exchange) {
 	id := x.Ending.PluginID
 	if id == "" {
@@ -79,8 +80,8 @@ func (l *LimitedProxies) record(x *pdk.Exchange) {
 	}
 }
 
-// RecordRule takes a request that reaches a plugin which decides by the client's address. A plugin keeps its slot
-// while its requests go on, so that the same few of many are listed.
+// RecordRule is like record, for a request that reaches a plugin which decides by the client's address. A plugin
+// keeps its slot while its requests continue, so that the list stays stable when many plugins share a slot.
 func (l *LimitedProxies) RecordRule(x *pdk.Exchange, id string) {
 	if id == "" || x.Request.Client.Addr() != x.Request.Peer.Addr() {
 		return
@@ -89,7 +90,10 @@ func (l *LimitedProxies) RecordRule(x *pdk.Exchange, id string) {
 	slot := l.rules.of(id)
 	if last := slot.Load(); last != nil {
 		age := x.Start.Sub(last.at)
-		if age < limitedProxyInterval || last.Plugin != id && age < limitedProxyLifetime {
+		if age < limitedProxyInterval {
+			return
+		}
+		if last.Plugin != id && age < limitedProxyLifetime {
 			return
 		}
 	}

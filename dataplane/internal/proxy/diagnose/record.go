@@ -24,7 +24,7 @@ import (
 type Recorder struct {
 	// Recent receives the records; nil keeps none.
 	Recent *requestlog.Buffer
-	// SlowRequest is the time after which a response begins late; 0 means never.
+	// SlowRequest is the time within which a response must begin, or the request counts as slow; 0 means no limit.
 	SlowRequest    time.Duration
 	LimitedProxies *LimitedProxies
 	Log            hclog.Logger

@@ -10,7 +10,7 @@ import (
 // accessList is settings.AccessRules with an index.
 type accessList struct {
 	rules settings.AccessRules
-	// networks has those of the rules before the first one for all clients, which sets deniesOthers.
+	// networks indexes the rules that precede the first "allow all" or "deny all". That rule sets deniesOthers.
 	networks     ipset.Set
 	deniesOthers bool
 	deniesUnix   bool

@@ -51,7 +51,7 @@ func (r *Request) configChanges() []config.Change {
 	return changes
 }
 
-// Report has a line for each route whose samples fare differently, up to maxLines. Those with a warning come first.
+// Report has a line for each route whose sample requests the change affects, up to maxLines. Lines with a warning come first.
 type Report struct {
 	Routes []*Line `json:"routes"`
 	// Total and Warnings also count the lines that are not listed.

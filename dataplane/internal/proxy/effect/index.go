@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
-// streamPath is the path under which the samples of streams are indexed. That of a request starts with a slash.
+// streamPath is the path under which the samples of streams are indexed. A request's path starts with a slash, so they cannot collide.
 const streamPath = "stream"
 
 // routeIndex finds routes by their samples. It is the inverse of a router, which finds routes by a request.
@@ -26,7 +26,7 @@ type routeIndex struct {
 	routes          plan.RouteSet
 	toRemove, toAdd []*entity.Route
 
-	// ambiguous has both readings of the samples that nginx reads differently, and plain has the other samples.
+	// ambiguous has the samples that nginx would decode differently, each in both forms. plain has the other samples.
 	plain, ambiguous sampleIndex
 	hosts            hostIndex
 }
@@ -56,7 +56,7 @@ func (x *routeIndex) finishEdits(ctx context.Context, d *plan.Draft) error {
 	return ctx.Err()
 }
 
-// editRoutes returns the routes for which it had no time.
+// editRoutes applies an edit for each route. It returns the routes that remain when ctx ends.
 func (x *routeIndex) editRoutes(ctx context.Context, d *plan.Draft, routes []*entity.Route, apply edit) []*entity.Route {
 	for i, r := range routes {
 		if ctx.Err() != nil {

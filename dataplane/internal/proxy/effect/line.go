@@ -122,7 +122,7 @@ func (c *comparison) routeName(route *explain.EntityRef) string {
 	return "route " + nameOf(route)
 }
 
-// limitsOf names the conditions of a route that its sample meets without showing that it must.
+// limitsOf names a route's restrictions on protocols and methods, which its sample request alone does not reveal.
 func limitsOf(r *entity.Route) (limits []string) {
 	isUsual := slices.Contains(r.Protocols, "http") // such a route also serves HTTPS
 	if !isUsual {

@@ -21,7 +21,7 @@ const (
 	anyHost = "any-host"
 	// maxSamples bounds the samples of one route.
 	maxSamples = 32
-	// maxRouteHosts bounds those that have the hosts of other routes.
+	// maxRouteHosts bounds the hosts of other routes that are tried for a route that accepts every host.
 	maxRouteHosts = 8
 )
 

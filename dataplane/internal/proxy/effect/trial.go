@@ -88,8 +88,8 @@ func (c *comparison) firstDifferent(route *entity.Route, samples []explain.Reque
 	return nil
 }
 
-// isUnchanged reports whether a route's line would say the same about a sample as before the change. A sample that
-// another route takes cannot show that, and its warning says why the change does nothing.
+// isUnchanged reports whether a route's line would say the same about a sample as before the change. It is false
+// if another route takes the sample: such a sample proves nothing, and its warning says why the change has no effect.
 func (c *comparison) isUnchanged(route *entity.Route, t *trial) bool {
 	switch winner := winnerOf(t.after); {
 	case winner != winnerOf(t.before):
@@ -105,7 +105,8 @@ func (c *comparison) try(q explain.Request) *trial {
 	return &trial{request: &q, before: c.explain(c.before, q), after: c.explain(c.after, q)}
 }
 
-// firstLost returns the first sample that a route does not win, although it did, or newly matches it; or nil.
+// firstLost returns the first sample that a route does not win after the change, although the route won it before or
+// newly matches it. It returns nil if there is none.
 func (c *comparison) firstLost(route *entity.Route, samples []explain.Request) *trial {
 	for _, q := range samples {
 		after := c.explain(c.after, q)

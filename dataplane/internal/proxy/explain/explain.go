@@ -226,19 +226,31 @@ func (out *Explanation) AddOutcome(r *Routed, limitErr error) {
 		out.Response = &LocalResponse{Status: 500, Message: routing.ErrNoRoute.Error()}
 	case limitErr != nil:
 		out.Response = &LocalResponse{Status: 500, Message: limitErr.Error()}
-	case !out.Matched || x.Exited():
-	case r.Route.Chain.Rules != nil && r.explainRules(out):
-	case r.Route.Service == nil:
-		out.Response = &LocalResponse{Status: 503, Message: routing.ErrNoService.Error()}
-	default:
-		if r.Stream {
-			r.Search.ApplyToStream(x, r.Route)
+	case out.Matched && !x.Exited():
+		out.addDestination(r)
+	}
+}
+
+// addDestination adds the upstream of a routed request, or the response that the gateway would give instead.
+func (out *Explanation) addDestination(r *Routed) {
+	if r.Route.Chain.Rules != nil {
+		if responded := r.explainRules(out); responded {
+			return
 		}
-		out.Upstream = r.explainUpstream()
-		if u, ok := r.Plan.UpstreamIn(x.Workspace, x.Upstream.Host); ok {
-			if err := u.Unavailable(); err != nil {
-				out.Response = &LocalResponse{Status: 503, Message: err.Error() + " (" + balancer.Reason(err) + ")"}
-			}
+	}
+	if r.Route.Service == nil {
+		out.Response = &LocalResponse{Status: 503, Message: routing.ErrNoService.Error()}
+		return
+	}
+
+	x := r.Exchange
+	if r.Stream {
+		r.Search.ApplyToStream(x, r.Route)
+	}
+	out.Upstream = r.explainUpstream()
+	if u, ok := r.Plan.UpstreamIn(x.Workspace, x.Upstream.Host); ok {
+		if err := u.Unavailable(); err != nil {
+			out.Response = &LocalResponse{Status: 503, Message: err.Error() + " (" + balancer.Reason(err) + ")"}
 		}
 	}
 }

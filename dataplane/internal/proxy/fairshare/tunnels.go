@@ -32,8 +32,8 @@ func (t *Tunnels) Remove(tunnel Tunnel) {
 	delete(t.open, tunnel)
 }
 
-// Shed aborts up to n tunnels of the service that has the most, but leaves the node at least keep. It
-// returns how many it aborted.
+// Shed aborts up to n tunnels of the service that has the most, but leaves at least keep tunnels open on the
+// node. It returns how many it aborted.
 func (t *Tunnels) Shed(n, keep int) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -41,7 +41,8 @@ func (u *Call) canHedge(x *pdk.Exchange) bool {
 // response wins, and the other attempt is canceled. err is set if no target is available.
 func (u *Call) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *transport.Error, err error) {
 	finished := make(chan *hedgeAttempt, 2)
-	clientCtx, cancel := context.WithCancel(cmp.Or(u.Deadlines.beginTry(), context.Background())) // canceled when the client disconnects
+	tryCtx := u.Deadlines.beginTry()
+	clientCtx, cancel := context.WithCancel(cmp.Or(tryCtx, context.Background())) // canceled when the client disconnects
 	x.OnRelease(releaseFunc(cancel))
 	if u.call.Client != nil {
 		u.call.Client.Watch(transport.WatcherFunc(cancel))

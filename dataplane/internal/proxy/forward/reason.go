@@ -53,7 +53,7 @@ func (u *Call) describeFault(x *pdk.Exchange, fault *transport.Error) string {
 		return x.Text.Concat(step, ": ", cause)
 	}
 
-	if cause == TimedOut { // by a field of the service; a route's timeouts name themselves
+	if cause == TimedOut { // one of the service's timeouts; the error of a route's timeout already names its field
 		cause = describeTimeout(&x.Text, step, limit, override)
 	}
 	if errors.Is(fault, transport.ErrHandshakeTimeout) {

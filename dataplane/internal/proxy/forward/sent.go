@@ -40,7 +40,7 @@ func (u *Call) describeLastFault(x *pdk.Exchange, fault *transport.Error) string
 	return x.Text.Concat(reason, "; ", detail)
 }
 
-// describeLoopback says what a loopback address that refused the connection stands for.
+// describeLoopback explains that a loopback target that refused the connection is the gateway's own host. It returns "" for other faults.
 func (u *Call) describeLoopback(fault *transport.Error) string {
 	address, err := netip.ParseAddrPort(u.peer.Address)
 	if err != nil || u.Proxies != nil || !errors.Is(fault, syscall.ECONNREFUSED) {
@@ -61,7 +61,8 @@ func (u *Call) describeConnection(x *pdk.Exchange, fault *transport.Error) strin
 
 	alert := remoteAlert(fault)
 	closed := errors.Is(fault, io.EOF) || errors.Is(fault, syscall.ECONNRESET) || errors.Is(fault, syscall.EPIPE)
-	turnedAway := alert != "" || fault.Unconfirmed || fault.Kind == transport.ErrTLS && closed
+	closedInHandshake := fault.Kind == transport.ErrTLS && closed
+	turnedAway := alert != "" || fault.Unconfirmed || closedInHandshake
 	record, notTLS := errors.AsType[tls.RecordHeaderError](fault)
 
 	switch {

@@ -32,7 +32,8 @@ func (u *Call) ConnectStream(ctx context.Context, x *pdk.Exchange) *StreamFailur
 	u.clientCtx = clientContext{Context: ctx}
 	u.balanced, _ = u.Plan.UpstreamIn(x.Workspace, x.Upstream.Host)
 
-	if !u.admit(x) { //nolint:contextcheck // ctx is in u.clientCtx
+	admitted := u.admit(x) //nolint:contextcheck // ctx is in u.clientCtx
+	if !admitted {
 		chargeWaitToGateway(x)
 		err := errors.New("upstream has no capacity for the stream")
 		return &StreamFailure{Status: 503, Err: err, Reason: err.Error()}
@@ -58,7 +59,7 @@ func (u *Call) ConnectStream(ctx context.Context, x *pdk.Exchange) *StreamFailur
 	}
 }
 
-// WatchTarget makes the tunnel of a UDP session tell when the current plan no longer leads to its address.
+// WatchTarget sets IsRemoved on the tunnel of a UDP session, to report when the current plan no longer leads to its target.
 func (u *Call) WatchTarget(x *pdk.Exchange, current func() *plan.Plan) {
 	if x.Request.Scheme != "udp" {
 		return

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// pollInterval leaves time for a second try within a minute, if the first meets a writer.
+	// pollInterval leaves time for a second try within a minute, if the file was being written during the first.
 	pollInterval = 15 * time.Second
 	// maxSize is the size of the largest file, in bytes.
 	maxSize = 1 << 30
@@ -74,7 +74,7 @@ func (d *Database) discard(t *table, cause error) {
 	}
 }
 
-// Verify makes the check for which the first load of a large file does not wait.
+// Verify checks the structure of the whole file, and discards it if it is damaged. The first load of a large file skips this check.
 func (d *Database) Verify() {
 	t := d.current.Load()
 	if t == nil {
@@ -108,7 +108,7 @@ func (d *Database) Run(ctx context.Context) error {
 	for {
 		if t := d.current.Load(); t != verified {
 			verified = t
-			go d.Verify() // the library cannot stop it, and an exit must not wait for seconds
+			go d.Verify() // not awaited: it cannot be canceled, and would delay the exit by seconds
 		}
 
 		select {

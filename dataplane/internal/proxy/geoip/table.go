@@ -20,15 +20,15 @@ const (
 )
 
 var (
-	// codePaths are the places of the country in a record: that of MaxMind's files, and that of flat ones. Neither is
-	// registered_country, which is that of the network's owner.
+	// codePaths are the paths to the country code in a record of MaxMind's files and of flat files. registered_country
+	// is not used, because it is the country of the network's owner.
 	codePaths = [][]any{{"country", "iso_code"}, {"country_code"}}
 	// placeholders stand for an unknown country or a whole region.
 	placeholders = []string{"-", "ZZ", "XX", "EU", "AP"}
 	// codes saves the allocation of each lookup's result.
 	codes = sync.Pool{New: func() any { return new(string) }}
 
-	// Files repeat their IPv4 networks in these ranges. A Teredo address has a relay's there.
+	// Files repeat their IPv4 networks in these ranges. For a Teredo address, that gives the location of a relay.
 	sixToFour = netip.MustParsePrefix("2002::/16")
 	teredo    = netip.MustParsePrefix("2001::/32")
 )
@@ -118,7 +118,7 @@ func (t *table) codeOf(record maxminddb.Result) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case code == "": // that passes a deny list, so the rest of the record must be sound
+	case code == "": // an unknown country passes a deny list, so make sure that the record is not damaged
 		var members map[string]any
 		return "", record.Decode(&members)
 	case slices.Contains(placeholders, code):

@@ -55,7 +55,8 @@ func formatIP(t *pdk.Arena, a netip.AddrPort) string {
 	if !a.IsValid() {
 		return ""
 	}
-	return t.Commit(a.Addr().Unmap().AppendTo(t.Reserve(46)))
+	const maxIPLength = 46 // INET6_ADDRSTRLEN
+	return t.Commit(a.Addr().Unmap().AppendTo(t.Reserve(maxIPLength)))
 }
 
 func setOrDel(h *pdk.Header, name, value string) {
@@ -173,7 +174,10 @@ func Host(t *pdk.Arena, scheme, name string, port int) string {
 	if isDefaultPort(scheme, port) {
 		return name
 	}
-	return t.Commit(strconv.AppendInt(append(append(t.Reserve(len(name)+6), name...), ':'), int64(port), 10))
+	b := t.Reserve(len(name) + len(":65535"))
+	b = append(b, name...)
+	b = append(b, ':')
+	return t.Commit(strconv.AppendInt(b, int64(port), 10))
 }
 
 func isDefaultPort(scheme string, port int) bool {

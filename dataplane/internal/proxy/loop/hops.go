@@ -52,7 +52,7 @@ func parseHops(hops hopCounts, value string) hopCounts {
 	for entry := range strings.SplitSeq(value, ",") {
 		name, count, _ := strings.Cut(strings.TrimSpace(entry), "=")
 		id, idErr := strconv.ParseUint(name, 16, 32)
-		passes, passesErr := strconv.ParseUint(count, 10, 7) // leaves room to count on
+		passes, passesErr := strconv.ParseUint(count, 10, 7) // 7 bits, so that adding a pass cannot overflow a uint8
 		if idErr != nil || passesErr != nil {
 			continue
 		}

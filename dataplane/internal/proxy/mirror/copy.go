@@ -99,11 +99,15 @@ func cloneFields(to, from *pdk.Header) {
 // reserve charges n bytes to the spare half of the memory budget, so that mirrors never take memory that
 // requests wait for. It drops the copy if that fails.
 func (c *requestCopy) reserve(n int) bool {
-	if b := c.pool.node.Memory; b != nil && !b.ReserveSpare(&c.account, budget.Owner{Route: "mirror " + c.route.ID}, int64(n)) {
-		c.drop(droppedMemory)
-		return false
+	b := c.pool.node.Memory
+	if b == nil {
+		return true
 	}
-	return true
+	reserved := b.ReserveSpare(&c.account, budget.Owner{Route: "mirror " + c.route.ID}, int64(n))
+	if !reserved {
+		c.drop(droppedMemory)
+	}
+	return reserved
 }
 
 // addBody appends p to the body, and sends the copy if p is the last part.
@@ -172,7 +176,8 @@ func (t *teeBody) Read(p []byte) (int, error) {
 	n, err := t.source.Read(p)
 	t.read += int64(n)
 	if ended := errors.Is(err, io.EOF); err == nil || ended {
-		t.copy.addBody(p[:n], ended || t.length > 0 && t.read == t.length, t.trailer)
+		reachedLength := t.length > 0 && t.read == t.length
+		t.copy.addBody(p[:n], ended || reachedLength, t.trailer)
 	} else {
 		t.copy.drop(droppedIncomplete)
 	}

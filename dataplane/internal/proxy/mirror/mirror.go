@@ -89,13 +89,14 @@ func (m *Pool) AppendMetrics(b []byte) []byte {
 func (m *Pool) Start(x *pdk.Exchange, from Origin) {
 	var services []*plan.Service
 	for _, mirror := range from.Route.Chain.Rules.Mirrors {
-		switch {
-		case rand.Float64()*100 >= mirror.Entity.Percentage:
-		case mirror.Service == nil:
-			m.results[droppedUnavailable].Add(1)
-		default:
-			services = append(services, mirror.Service)
+		if rand.Float64()*100 >= mirror.Entity.Percentage {
+			continue // not sampled
 		}
+		if mirror.Service == nil {
+			m.results[droppedUnavailable].Add(1)
+			continue
+		}
+		services = append(services, mirror.Service)
 	}
 	if len(services) > 0 {
 		m.copyRequest(x, from, services)

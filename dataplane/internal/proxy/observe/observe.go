@@ -124,8 +124,11 @@ func (o *Observer) RecordPhase(x *pdk.Exchange, i *plan.Instance, refusal pdk.En
 
 // noteAuthentication notes whom the running phase has authenticated, so that no plugin has to.
 func (o *Observer) noteAuthentication(x *pdk.Exchange) {
-	switch c := x.Consumer; {
-	case c == o.consumer && x.Credential.ID == o.credential.ID && x.Credential.Key == o.credential.Key:
+	c := x.Consumer
+	if c == o.consumer && x.Credential.ID == o.credential.ID && x.Credential.Key == o.credential.Key {
+		return
+	}
+	switch {
 	case c == nil:
 		x.Note("authenticated without a consumer")
 	case x.Credential == (pdk.Credential{}):

@@ -5,8 +5,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// admittedView stands for the plan that admitted a request, without keeping it. It remembers what it has answered.
-// A Grant's first check asks the admitting plan, and each later one the plan of the check before.
+// admittedView memoizes lookups in the plan that admitted a request, so that the plan need not stay in memory. A new
+// lookup goes to the admitting plan during a Grant's first check, and later to the plan of the previous check.
 type admittedView struct {
 	source  pdk.View
 	answers map[question]any

@@ -125,7 +125,8 @@ func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForc
 // buildBlockers creates a blocker, an instance that responds with 503, for each missing plugin. It
 // indexes the blockers by scope, like ordinary plugin instances.
 func (n *buildState) buildBlockers(p *Plan) {
-	if len(n.holds.missingChanged) == 0 && (len(p.blockers) == 0 || len(p.spaces) == len(n.from.spaces)) {
+	spacesChanged := len(p.blockers) > 0 && len(p.spaces) != len(n.from.spaces)
+	if len(n.holds.missingChanged) == 0 && !spacesChanged {
 		return
 	}
 	now := n.holds.done()
@@ -206,8 +207,10 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 	id := r.Entity.ID
 	was, _ := n.old.holds.blocked.Get(id)
 	old := n.old.routing[traffic].route(id).forService(service)
-	continues := old != nil && (was == nil || !was.allRequests) && old.Workspace == r.Workspace &&
+	wasFullyBlocked := was != nil && was.allRequests
+	continues := old != nil && !wasFullyBlocked && old.Workspace == r.Workspace &&
 		SameTraffic(old.Entity, r.Entity) && keepsEnforcingPlugins(old.Chain, r.Chain)
+	blocksRoute := func(key string) bool { return !continues || p.required[key] }
 
 	var blocked blockedRoute
 	chain := r.Chain
@@ -222,14 +225,17 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 		}
 
 		step.name = blockerPlugin
-		if b := step.Base; b != nil && !r.Chain.overrides(b.Entity) && (!continues || p.required[b.Entity.ID]) {
+		if b := step.Base; b != nil && !r.Chain.overrides(b.Entity) && blocksRoute(b.Entity.ID) {
 			blocked.allRequests = true
 			blocked.missingKeys = append(blocked.missingKeys, b.Entity.ID)
 			chain = chain.withStep(0, Step{Base: b, name: blockerPlugin})
 		}
 
 		keys := step.consumerConfigs(s)
-		if len(keys) > 0 && (!continues || was != nil || slices.ContainsFunc(keys, func(key string) bool { return p.required[key] })) {
+		if len(keys) == 0 {
+			continue
+		}
+		if was != nil || slices.ContainsFunc(keys, blocksRoute) {
 			blocked.missingKeys = append(blocked.missingKeys, keys...)
 			// Block after the usual authentication plugins, and again at the end in case one has an
 			// unusually low priority.
@@ -293,8 +299,13 @@ func keepsEnforcingPlugins(old, next *Chain) bool {
 		}
 		kept := slices.ContainsFunc(next.Steps, func(s Step) bool {
 			now := s.Base
-			return now != nil && !now.IsLogOnly() && now.Entity.ID == was.Entity.ID && now.Entity.Condition == was.Entity.Condition &&
-				now.WebSocketOnly == was.WebSocketOnly && (now.env == was.env || !controlsAccess(now.Plugin))
+			if now == nil || now.IsLogOnly() || now.Entity.ID != was.Entity.ID {
+				return false
+			}
+			if now.Entity.Condition != was.Entity.Condition || now.WebSocketOnly != was.WebSocketOnly {
+				return false
+			}
+			return now.env == was.env || !controlsAccess(now.Plugin)
 		})
 		if !kept {
 			return false

@@ -131,7 +131,8 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 		n.from = b.empty()
 	}
 	n.holds = n.from.holds.edit()
-	u.Changes = n.configureVaults(n.changesToBuild(u, rebuilt))
+	changes := n.changesToBuild(u, rebuilt)
+	u.Changes = n.configureVaults(changes)
 	n.bodies = u.Changes
 
 	// The lineage (the random id of the configuration store) is the cookie signing key, because all

@@ -52,7 +52,7 @@ func (i *Instance) needsCountries() bool {
 	return inConfig || i.Condition != nil && i.Condition.UsesCountry()
 }
 
-// Stored returns the part of an instance whose output a cache stores. It applies only if that runs before the capture.
+// Stored returns the part of an instance whose output a cache stores. It is meaningful only for an instance that runs before the capture.
 func (i *Instance) Stored() *Instance { return cmp.Or(i.stored, i) }
 
 // Unstored returns the rest of such an instance, which runs after the capture and for each hit.
@@ -72,7 +72,7 @@ type Step struct {
 	// Base runs if no consumer or group config applies. If it is nil, nothing runs.
 	Base *Instance
 	// overrides lists where consumers or groups have configs that take precedence over Base, the highest first. The
-	// step finds them in the plan's index that has the key index, so that one consumer's config changes no chain.
+	// configs themselves are in Plan.indexes under the key index, so that changing one consumer's config rebuilds no chain.
 	overrides []override
 	index     string
 	name      string // see entity.StepName

@@ -36,7 +36,8 @@ func (n *buildState) buildCertificateRequests(p *Plan) {
 	var changed bool
 	p.certificatePlugins, changed = n.updatedSubset(p, p.certificatePlugins, func(i *Instance) bool { return i.Phases.ClientCertificate != nil })
 	namesChanged := n.changes["routes"] != nil || n.changes["route_backends"] != nil || n.changes["ca_certificates"] != nil
-	if !changed && (p.certificatePlugins.Len() == 0 || !namesChanged) {
+	outdated := namesChanged && p.certificatePlugins.Len() > 0
+	if !changed && !outdated {
 		return
 	}
 
@@ -50,7 +51,9 @@ func (n *buildState) buildCertificateRequests(p *Plan) {
 	p.certificateRequests = make(map[string]*x509.CertPool, len(ids))
 	pools := map[string]*x509.CertPool{} // names with the same CAs share a pool
 	for name, own := range ids {
-		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(own, ids[anyServerName]))))
+		all := slices.Concat(own, ids[anyServerName])
+		slices.Sort(all)
+		all = slices.Compact(all)
 		key := strings.Join(all, ",")
 		if pools[key] == nil {
 			pools[key] = x509.NewCertPool()

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// expiredKeysPerSet is the number of expired keys that a node remembers at least.
+	// expiredKeysPerSet is the minimum number of expired keys that a node remembers.
 	expiredKeysPerSet = 25_000
 	// expirySkew is how far the control plane's clock may be ahead when it removes an expired key.
 	expirySkew = 5 * time.Second

@@ -56,7 +56,9 @@ func (b *Builder) reportHeldBack(old, p *Plan) {
 	}
 
 	for _, e := range last.Entities[:min(len(last.Entities), config.MaxHeldShown)] {
-		if _, blocked := p.holds.blocked.Get(e.ID); !p.holds.has(e.Kind+"/"+e.ID) && (!blocked || e.Kind != "routes") {
+		_, blocked := p.holds.blocked.Get(e.ID)
+		isBlockedRoute := blocked && e.Kind == "routes"
+		if !p.holds.has(e.Kind+"/"+e.ID) && !isBlockedRoute {
 			b.log.Info("entity no longer held back", "kind", e.Kind, "id", e.ID, "name", e.Name)
 		}
 	}
@@ -93,7 +95,8 @@ func (p *Plan) HeldBack() (list []config.Held, unready *config.Held) {
 
 		e := h.Held
 		m := h.missing
-		global := m != nil && m.required && (m.space == "" || m.everywhere) && scopeOf(m.entity) == scope{}
+		inDefaultWorkspace := m != nil && (m.space == "" || m.everywhere)
+		global := inDefaultWorkspace && m.required && scopeOf(m.entity) == scope{}
 		if blocking[key] || global {
 			e.Outcome = config.Blocking
 		}
@@ -132,7 +135,10 @@ func (p *Plan) blockedRouteEntry(r *blockedRoute) (e config.Held, ok bool) {
 	if len(r.missingKeys) > 0 {
 		cause = p.holds.get(slices.Min(r.missingKeys))
 	}
-	if cause == nil || cause.Revision > r.written || cause.Revision == r.written && !r.causeIsOlder {
+	if cause == nil || cause.Revision > r.written {
+		return e, false
+	}
+	if cause.Revision == r.written && !r.causeIsOlder { // the cause's own entry already reports this revision
 		return e, false
 	}
 	e = p.heldEntity("routes", r.route.ID, r.route.Name, config.Blocking)

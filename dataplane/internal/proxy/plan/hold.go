@@ -60,7 +60,7 @@ func (h *heldEntities) get(key string) *heldEntry {
 	return e
 }
 
-// heldEntitiesEdit is the mutable form of holds during a build.
+// heldEntitiesEdit is the mutable form of heldEntities during a build.
 type heldEntitiesEdit struct {
 	withheld, unbuilt *cow.Edit[*heldEntry]
 	blocked           *cow.Edit[*blockedRoute]
@@ -177,9 +177,11 @@ func (n *buildState) recordHeld(m *cow.Edit[*heldEntry], h *heldEntry) {
 	h.Revision = n.revision
 	// Keep the revision at which this version was first held back, unless it is higher than the current
 	// revision, as can happen after a restore from backup.
-	if old := n.old.holds.get(key); old != nil && old.Revision <= n.revision &&
-		(old.change.Body == nil && n.full || bytes.Equal(old.change.Body, h.change.Body)) {
-		h.Revision = old.Revision
+	if old := n.old.holds.get(key); old != nil && old.Revision <= n.revision {
+		presumedSame := old.change.Body == nil && n.full // the old entry has no body to compare with
+		if presumedSame || bytes.Equal(old.change.Body, h.change.Body) {
+			h.Revision = old.Revision
+		}
 	}
 	m.Set(key, h)
 }

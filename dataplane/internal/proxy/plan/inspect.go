@@ -27,8 +27,9 @@ func (b *Builder) Inspect(kind, id string) error {
 		return nil
 	}
 	e, exists := t.byID.Get(id)
+	intact := exists && (e.checksum == 0 || t.schema.hasher.checksum(e.value) == e.checksum)
 	switch {
-	case exists && (e.checksum == 0 || t.schema.hasher.checksum(e.value) == e.checksum), p.holds.has(kind + "/" + id):
+	case intact, p.holds.has(kind + "/" + id):
 		return nil
 	case exists:
 		return errCorrupted

@@ -116,7 +116,8 @@ func (p *cacheTable) shouldCache(hash uint64) bool {
 
 func (p *cacheTable) store(hash uint64, host, path string, match router.CachedMatch, found *Route) {
 	k := &cacheEntry{route: Route{RouteConfig: found.RouteConfig}, match: match, hostSize: uint8(len(host)), size: uint8(len(host) + len(path))}
-	copy(k.key[copy(k.key[:], host):], path)
+	n := copy(k.key[:], host)
+	copy(k.key[n:], path)
 	at := hash % cacheSize
 	if p.entries[at].Load() != nil && (p.entries[at^1].Load() == nil || randomOneIn(2)) {
 		at ^= 1

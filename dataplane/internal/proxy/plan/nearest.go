@@ -58,7 +58,11 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 			continue
 		}
 		search.AddTable(t.router, more, func(e *entity.Route) (bool, *router.Mismatch) {
-			if e.Listeners[0] != name || o.Listener != nil && slices.Contains(e.Listeners, o.Listener.Entity.Name) || !visible(e) {
+			if e.Listeners[0] != name { // consider each route once, under its first listener
+				return false, nil
+			}
+			onOwnListener := o.Listener != nil && slices.Contains(e.Listeners, o.Listener.Entity.Name)
+			if onOwnListener || !visible(e) {
 				return false, nil
 			}
 			return true, &router.Mismatch{Condition: "listener", Message: "the route is served only on the listeners " + strings.Join(e.Listeners, ", ")}
@@ -78,8 +82,11 @@ func (p *Plan) Nearest(q *router.Request, o NearestOptions) (found []router.Near
 	}
 
 	for h := range p.holds.all {
-		if h.Kind != "routes" || h.Outcome == config.Blocking || o.Workspace != nil && h.Workspace != *o.Workspace {
+		if h.Kind != "routes" || h.Outcome == config.Blocking {
 			continue // a blocking route matches, and responds with 503
+		}
+		if o.Workspace != nil && h.Workspace != *o.Workspace {
+			continue
 		}
 		if e := p.heldRoute(h); trafficKindOf(e) == traffic && more() {
 			search.AddRoute(e, &router.Mismatch{Condition: "held_back", Message: "this node holds back the route's current version: " + h.Message})

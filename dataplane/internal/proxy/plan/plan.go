@@ -230,7 +230,7 @@ func (p *Plan) Upstreams() []*balancer.Upstream {
 	return out
 }
 
-// Configs returns the enabled configs of a plugin. It pauses for requests, so they must not call it.
+// Configs returns the enabled configs of a plugin. It yields the CPU to requests, so do not call it on the request path.
 func (p *Plan) Configs(plugin string) []*entity.Plugin {
 	var out []*entity.Plugin
 	var pacer percpu.Pacer

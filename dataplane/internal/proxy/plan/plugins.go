@@ -191,7 +191,8 @@ func appliesTo(e *entity.Plugin, traffic trafficKind) bool {
 		return traffic == requests
 	}
 	return slices.ContainsFunc(e.Protocols, func(p string) bool {
-		return (strings.HasPrefix(p, "http") || strings.HasPrefix(p, "grpc") || isWebSocket(p)) == (traffic == requests)
+		isRequestProtocol := strings.HasPrefix(p, "http") || strings.HasPrefix(p, "grpc") || isWebSocket(p)
+		return isRequestProtocol == (traffic == requests)
 	})
 }
 

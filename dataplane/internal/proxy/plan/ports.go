@@ -83,7 +83,8 @@ func (p *Port) conflict(e *entity.Listener) *failure {
 // held back. An update without changes retries the ports that could not be opened.
 func (n *buildState) buildPorts(p *Plan) {
 	changed := n.changes["listeners"] != nil || n.changes["certificates"] != nil || n.changes["ca_certificates"] != nil
-	if !n.full && !changed && !(p.hasClosedPorts && len(n.bodies) == 0) {
+	isRetry := p.hasClosedPorts && len(n.bodies) == 0
+	if !n.full && !changed && !isRetry {
 		return
 	}
 

@@ -54,7 +54,8 @@ func (p *Plan) Quotas(ctx context.Context, q QuotaQuery) (out []LimiterQuotas, e
 	// canReplace reports whether two configs compete. One that is log-only never displaces one that enforces.
 	canReplace := func(higher, lower *Instance) bool {
 		runsAnyway := early[lower] && isPerConsumer(higher)
-		return higher.Plugin == lower.Plugin && (!higher.IsLogOnly() || lower.IsLogOnly()) && !runsAnyway
+		onlyLowerEnforces := higher.IsLogOnly() && !lower.IsLogOnly()
+		return higher.Plugin == lower.Plugin && !onlyLowerEnforces && !runsAnyway
 	}
 
 	var running []*Instance
@@ -122,8 +123,8 @@ func isPerConsumer(i *Instance) bool {
 	return scopeOf(i.Entity).isPerConsumer()
 }
 
-// configsBeforeLogin returns the general configs that some route runs before it knows the consumer. It looks only if
-// one of limiters could replace them.
+// configsBeforeLogin returns the general configs that some route runs before the consumer is known. It returns nil
+// unless one of limiters is for a consumer or group, and so could replace them.
 func (p *Plan) configsBeforeLogin(limiters []*Instance) map[*Instance]bool {
 	if !slices.ContainsFunc(limiters, isPerConsumer) {
 		return nil

@@ -62,8 +62,8 @@ func (n *buildState) reindexPlugins(p *Plan) {
 	p.indexes = indexes.Done()
 }
 
-// updatedIndexes returns an index for each chain step of one plugin. A log-only config runs wherever it would if it
-// enforced, so its step's index has all configs. The config that applies without it runs next.
+// updatedIndexes returns an index for each chain step of one plugin. A log-only config runs wherever it would run as an
+// enforcing one, so the log-only step's index has all configs. The next step runs the enforcing config that applies.
 func (p *Plan) updatedIndexes(at pluginIn, c *instanceChanges) (steps []*scopeIndex) {
 	enforcing, ok := p.indexes.Get(at.key(false))
 	if !ok {

@@ -12,7 +12,7 @@ import (
 )
 
 // roleOf returns the role of a plugin. A bundled plugin has its role even if this node does not enable it. The
-// control plane's declaration counts unless the node's own denies requests.
+// control plane's declaration applies only if the node's own role for the plugin is undeclared or optional.
 func (b *Builder) roleOf(name string) pdk.Role {
 	own := b.options.Bundled.Role(name)
 	if p, ok := b.options.Plugin(name); ok {

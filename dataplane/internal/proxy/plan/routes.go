@@ -92,8 +92,12 @@ func (n *buildState) holdRoute(p *Plan, traffic trafficKind, why router.Error) {
 	h := n.recordBuildFailure(p.heldEntity("routes", e.ID, e.Name, config.Omitted), &failure{field: why.Field, message: why.Message})
 	h.uncompiled = true
 	n.holds.blocked.Delete(e.ID)
-	if old := n.old.routing[traffic].route(e.ID); old != nil && old.Workspace == h.Workspace && entity.RefID(old.Entity.Service) == entity.RefID(e.Service) &&
-		slices.Equal(old.Entity.Listeners, e.Listeners) {
+
+	old := n.old.routing[traffic].route(e.ID)
+	if old == nil || old.Workspace != h.Workspace {
+		return
+	}
+	if entity.RefID(old.Entity.Service) == entity.RefID(e.Service) && slices.Equal(old.Entity.Listeners, e.Listeners) {
 		h.Outcome = config.Previous
 		h.previousRoute = old.Entity
 	}

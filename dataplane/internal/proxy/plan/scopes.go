@@ -61,14 +61,15 @@ func (s scope) place() place {
 
 // placedConfigs holds the configs of one plugin at one place. It is immutable.
 type placedConfigs struct {
-	// base has no consumer or group. The others are by the id of theirs.
+	// base has no consumer or group. consumers and groups hold the other configs by consumer id and group id.
 	base              *Instance
 	consumers, groups cow.Map[*Instance]
 }
 
 var noConfigs = &placedConfigs{}
 
-// scopeIndex holds the configs of one chain step in a workspace. It is immutable, and an update costs what it changes.
+// scopeIndex holds the configs of one chain step in a workspace. It is immutable, and the cost of an update is
+// proportional to the number of changes.
 type scopeIndex struct {
 	// key finds the index, and its later versions, in Plan.indexes.
 	key    string
@@ -78,7 +79,7 @@ type scopeIndex struct {
 
 	configs cow.Map[*Instance] // by plugin id
 	places  [numPlaceLevels]cow.Map[*placedConfigs]
-	// logOnlyConfigs counts those among configs.
+	// logOnlyConfigs is the number of log-only configs in configs.
 	logOnlyConfigs int
 	// hasShadowed is set if two configs have one scope, as when one is held back, so that places lacks one of them.
 	hasShadowed bool
@@ -272,8 +273,8 @@ func (o override) configsIn(s *scopeIndex) cow.Map[*Instance] {
 	return s.at(o.place).consumers
 }
 
-// hasOverridesLike reports whether the index has a config of the same place as at, for a consumer or for a group as
-// at is. s may be nil.
+// hasOverridesLike reports whether the index has any consumer's config at the place of at or, if at has no consumer,
+// any group's config there. s may be nil.
 func (s *scopeIndex) hasOverridesLike(at scope) bool {
 	return override{place: at.place(), byGroup: at.consumer == ""}.configsIn(s).Len() > 0
 }

@@ -262,7 +262,8 @@ func vaultsOf(p *Plan) map[string]*entity.Vault {
 
 // retainUsedSecrets tells Secrets which references the active plan uses.
 func (n *buildState) retainUsedSecrets(p *Plan) {
-	if n.b.options.Secrets == nil || len(p.withSecrets)+len(n.old.withSecrets)+p.holds.unbuilt.Len()+n.old.holds.unbuilt.Len() == 0 {
+	possibleUsers := len(p.withSecrets) + len(n.old.withSecrets) + p.holds.unbuilt.Len() + n.old.holds.unbuilt.Len()
+	if n.b.options.Secrets == nil || possibleUsers == 0 {
 		return
 	}
 	used := map[string]bool{}

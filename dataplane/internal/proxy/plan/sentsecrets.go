@@ -13,13 +13,13 @@ import (
 
 // SentSecrets describes a config that puts a secret from a vault or from the node on the proxied request.
 type SentSecrets struct {
-	// Values are those of its vault references.
+	// Values are the resolved values of the config's vault references.
 	Values []string
-	// ToProvider means that it also chooses the host and the path.
+	// ToProvider means that the plugin also chooses the host and the path.
 	ToProvider bool
 	// HiddenFromMirrors is set for a provider's key in a workspace that can have tenants.
 	HiddenFromMirrors bool
-	// derived means that it may send other secrets than Values, such as a token that it gets for one.
+	// derived means that the plugin may send secrets other than Values, such as a token that it obtains with one of them.
 	derived bool
 	// config is the JSON text without resolved references.
 	config string

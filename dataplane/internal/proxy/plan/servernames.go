@@ -68,7 +68,7 @@ func (n *buildState) affectedSNIs(p *Plan) map[string]struct{} {
 	for _, c := range n.changes["certificates"] {
 		_, had := n.from.keyPairs.Get(c.id)
 		_, has := p.keyPairs.Get(c.id)
-		if had && !has { // the SNIs of one that comes were held back
+		if had && !has { // the SNIs of a certificate that becomes usable were held back, and so are already in ids
 			for _, sni := range entitiesReferringTo[entity.SNI](p, "snis", "certificate", c.id) {
 				ids[sni.ID] = struct{}{}
 			}

@@ -24,7 +24,7 @@ func (s *routeSlots) edit() *routeSlotsEdit {
 	return &routeSlotsEdit{pages: slices.Clone(s.pages), own: map[int]struct{}{}}
 }
 
-// routeSlotsEdit is the mutable form of slots. It is not safe for concurrent use.
+// routeSlotsEdit is the mutable form of routeSlots. It is not safe for concurrent use.
 type routeSlotsEdit struct {
 	pages []*page
 	own   map[int]struct{}

@@ -43,16 +43,22 @@ func (p *Plan) viewOrEmpty(workspace string) fullView {
 
 func (v *streamView) now() fullView { return v.active.Load().viewOrEmpty(v.workspace) }
 
-// own returns the stream's own entity of a kind if its id, or one of its names, has a value.
+// own returns the stream's own entity of a kind if field is its id or one of its names, and equals value. Otherwise it returns nil.
 func (v *streamView) own(def *entity.Def, field, value string) any {
 	is := func(name, text string) bool { return field == name && value == text && text != "" }
 	switch kind := def.Schema.Name; {
-	case kind == "routes" && v.route != nil && (is("id", v.route.ID) || is("name", v.route.Name)):
-		return v.route
-	case kind == "services" && v.service != nil && (is("id", v.service.ID) || is("name", v.service.Name)):
-		return v.service
-	case kind == "consumers" && v.consumer != nil && (is("id", v.consumer.ID) || is("username", v.consumer.Username) || is("custom_id", v.consumer.CustomID)):
-		return v.consumer
+	case kind == "routes" && v.route != nil:
+		if is("id", v.route.ID) || is("name", v.route.Name) {
+			return v.route
+		}
+	case kind == "services" && v.service != nil:
+		if is("id", v.service.ID) || is("name", v.service.Name) {
+			return v.service
+		}
+	case kind == "consumers" && v.consumer != nil:
+		if is("id", v.consumer.ID) || is("username", v.consumer.Username) || is("custom_id", v.consumer.CustomID) {
+			return v.consumer
+		}
 	}
 	return nil
 }

@@ -16,11 +16,20 @@ import (
 // that the suspect version refused. Changes that only revoke access are applied unchanged.
 func (n *buildState) replaceSuspect(c config.Change, previous []byte, reason string) config.Change {
 	if c.Kind == "upstreams" || c.Kind == "targets" {
-		return c // those that they replace are already deleted
+		return c // the upstreams and targets that they replace are already deleted
 	}
 
 	s := n.b.schemas[c.Kind]
-	if s == nil || !isRoutingKind(c.Kind) && (previous != nil || !s.grantsAccess(n.b.options.Bundled)) || isDisabled(c.Body) {
+	if s == nil {
+		return c
+	}
+	if !isRoutingKind(c.Kind) {
+		onlyAddsAccess := previous == nil && s.grantsAccess(n.b.options.Bundled)
+		if !onlyAddsAccess {
+			return c
+		}
+	}
+	if isDisabled(c.Body) {
 		return c
 	}
 

@@ -180,14 +180,14 @@ func updateKeyIndex(t *table, keys cow.Index, keyColumn column, space string, ch
 
 // keys returns a workspace's index on the i-th key column. x may be nil.
 func (x *index) keys(space string, i int) cow.Index {
-	switch {
-	case x == nil:
-	case space == "":
+	if x == nil {
+		return cow.Index{}
+	}
+	if space == "" {
 		return x.byKey[i]
-	default:
-		if keys, ok := x.keysOf[space]; ok {
-			return keys[i]
-		}
+	}
+	if keys, ok := x.keysOf[space]; ok {
+		return keys[i]
 	}
 	return cow.Index{}
 }

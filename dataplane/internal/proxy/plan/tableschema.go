@@ -65,10 +65,11 @@ func newTableSchema(def *entity.Def) *tableSchema {
 		if t.Field(index).Type.Kind() == reflect.String {
 			c.field = cow.FieldOf(t, index)
 		}
+		isKey := f.Unique || f.Indexed || slices.Contains(def.Indexes, f.Name) || f.Name == def.Schema.EndpointKey
 		switch kind := t.Field(index).Type; {
 		case f.Type == schema.Foreign && kind == reflect.TypeFor[*entity.Ref]() && !def.Many:
 			s.refs = append(s.refs, c)
-		case kind.Kind() == reflect.String && (f.Unique || f.Indexed || slices.Contains(def.Indexes, f.Name) || f.Name == def.Schema.EndpointKey):
+		case kind.Kind() == reflect.String && isKey:
 			s.keys = append(s.keys, c)
 		}
 

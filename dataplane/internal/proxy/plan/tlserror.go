@@ -11,8 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
-// describeRejection returns err, with which the verification of a server's chain failed, with what the
-// certificate has and what was expected.
+// describeRejection rewrites err, the failure to verify a server's chain, to say what the certificate has and
+// what was expected.
 func (u *UpstreamTLS) describeRejection(err error, chain []*x509.Certificate) error {
 	if len(chain) == 0 {
 		return err

@@ -60,7 +60,10 @@ func removeUnused(f *schema.Field, value any, prefix string, unused []string) {
 }
 
 func isReferenceable(f *schema.Field) bool {
-	return f != nil && (f.Referenceable || isReferenceable(f.Elements) || isReferenceable(f.Values))
+	if f == nil {
+		return false
+	}
+	return f.Referenceable || isReferenceable(f.Elements) || isReferenceable(f.Values)
 }
 
 func unusedPatterns(hints *schema.Hints, record schema.Object, prefix string) (patterns []string) {

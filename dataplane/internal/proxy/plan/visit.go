@@ -54,7 +54,8 @@ func (c *Chain) withoutLateVisits() Chain {
 	return out
 }
 
-// Authenticates also recognizes a plugin that was written for Kong, and so declares no role.
+// Authenticates reports whether the step's base config is of an authentication plugin. A plugin that was written for
+// Kong declares no role, and is recognized by its config.anonymous field.
 func (s *Step) Authenticates() bool {
 	if s.Base == nil {
 		return false
@@ -92,8 +93,8 @@ func (e *EarlyChoices) Reset() {
 	e.list = e.list[:0]
 }
 
-// Choose returns and records the config of an early visit, given that of the caller. An anonymous consumer does not
-// count while a later plugin may still identify the caller.
+// Choose returns and records the config of an early visit, given the one that applies to the request's consumer. An
+// anonymous consumer does not count while a later plugin may still identify the caller.
 func (e *EarlyChoices) Choose(x *pdk.Exchange, s *Step, config *Instance) *Instance {
 	if s.BeforeLogin && x.CallerAnonymous() {
 		config = s.Base

@@ -44,10 +44,14 @@ func (p *Plan) Workspaces() map[string]pdk.View {
 // HasRoute reports whether a route with that id exists in any workspace and sends traffic to that service.
 func (p *Plan) HasRoute(id, serviceID string) bool {
 	r := getEntity[entity.Route](p, "routes", id)
-	return r != nil && (entity.RefID(r.Service) == serviceID ||
-		slices.ContainsFunc(entitiesReferringTo[entity.RouteBackend](p, "route_backends", "route", id), func(b *entity.RouteBackend) bool {
-			return entity.RefID(b.Service) == serviceID
-		}))
+	if r == nil {
+		return false
+	}
+	if entity.RefID(r.Service) == serviceID {
+		return true
+	}
+	backends := entitiesReferringTo[entity.RouteBackend](p, "route_backends", "route", id)
+	return slices.ContainsFunc(backends, func(b *entity.RouteBackend) bool { return entity.RefID(b.Service) == serviceID })
 }
 
 // ByID implements pdk.View.

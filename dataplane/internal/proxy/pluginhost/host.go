@@ -233,7 +233,8 @@ func (h *Host) dropUnusedState(now time.Time) {
 	for _, n := range h.nodes {
 		for key, s := range n.shared {
 			if s.users == 0 && now.Sub(s.unusedSince) > UnusedStateTTL {
-				unused = append(unused, expired{n, key, n.removeLocked(key)})
+				removed := n.removeLocked(key)
+				unused = append(unused, expired{n, key, removed})
 			}
 		}
 	}

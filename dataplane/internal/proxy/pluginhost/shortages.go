@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// Evictions are a shortage once there are minEvictions in each of minSweeps sweeps in a row. Dropped data is
-	// one at once.
+	// Evictions are a shortage once there are minEvictions in each of minSweeps sweeps in a row. Any dropped data is
+	// a shortage immediately.
 	minEvictions, minSweeps = 10, 3
 	// shortageLinger is how long a shortage is reported after it was last seen.
 	shortageLinger = 5 * time.Minute
@@ -44,7 +44,7 @@ type sampleDropper interface{ DroppedSamples() int64 }
 // turnLimiter is shared state that limits concurrent inspections.
 type turnLimiter interface{ MissedTurns() int64 }
 
-// lossCounter identifies a count of what did not fit. name tells those of one plugin and kind apart.
+// lossCounter identifies a count of what did not fit. name distinguishes the counters of one plugin and kind.
 type lossCounter struct{ plugin, kind, name string }
 
 type lossReading struct {
@@ -80,7 +80,8 @@ func (w *shortageWatch) update(readings map[lossCounter]lossReading, pressure bo
 			t.sweeps = 0
 		}
 
-		droppedData := lost > 0 && (c.kind == kindQueue || c.kind == kindSeries || c.kind == kindTurns)
+		lossDropsData := c.kind == kindQueue || c.kind == kindSeries || c.kind == kindTurns
+		droppedData := lost > 0 && lossDropsData
 		if droppedData || t.sweeps >= minSweeps {
 			shrinks := c.kind != kindCounters && c.kind != kindTurns
 			t.shortage = Shortage{Plugin: c.plugin, Kind: c.kind, Setting: r.setting, MemoryPressure: pressure && shrinks}

@@ -35,11 +35,15 @@ func enableVerification(f *schema.Field, v any) (changed bool) {
 	switch v := v.(type) {
 	case []any:
 		for _, element := range v {
-			changed = f.Elements != nil && enableVerification(f.Elements, element) || changed
+			if f.Elements != nil {
+				changed = enableVerification(f.Elements, element) || changed
+			}
 		}
 	case schema.Object:
 		for _, value := range v {
-			changed = f.Values != nil && enableVerification(f.Values, value) || changed
+			if f.Values != nil {
+				changed = enableVerification(f.Values, value) || changed
+			}
 		}
 		for i := range f.Fields {
 			if inner := &f.Fields[i]; inner.Type != schema.Boolean {

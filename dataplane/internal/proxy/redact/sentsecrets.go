@@ -36,8 +36,8 @@ type Before struct {
 	Path, Query string
 }
 
-// Collect takes each header, query value and path segment that a phase of i has added for a secret, unless
-// the request or the config already showed it. That also finds derived ones, such as tokens.
+// Collect treats each header, query value and path segment that a phase of i has added as a secret, unless the
+// request or the config already showed it. This also finds derived secrets, such as tokens.
 func (s *SentSecrets) Collect(x *pdk.Exchange, i *plan.Instance, before Before) {
 	q := &x.Request
 	up := &x.Upstream

@@ -59,8 +59,8 @@ func Mask(x *pdk.Exchange, message string) string {
 	return x.Text.Commit(b)
 }
 
-// Secrets returns the credential and the header, cookie and query values of a request. Unlike Mask, they
-// leave the rest of a message whole, such as a stack trace.
+// Secrets returns the credential and the header, cookie and query values of a request. Unlike Mask, redacting
+// them leaves the rest of a message, such as a stack trace, intact.
 func Secrets(x *pdk.Exchange) mask.Secrets {
 	values := []string{x.Credential.Token, x.Credential.Key}
 	for arg, rest, ok := pdk.NextArg(x.Request.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
@@ -156,10 +156,20 @@ func (m *masker) scan(text string) {
 			continue
 		}
 		for i, word := range m.words[:m.n] {
-			m.masked[i] = m.masked[i] || word == secret ||
-				min(len(word), len(secret)) >= minFragment && (strings.Contains(word, secret) || strings.Contains(secret, word))
+			m.masked[i] = m.masked[i] || revealsSecret(word, secret)
 		}
 	}
+}
+
+// revealsSecret reports whether word equals secret or, if both are long enough, one contains the other.
+func revealsSecret(word, secret string) bool {
+	if word == secret {
+		return true
+	}
+	if min(len(word), len(secret)) < minFragment {
+		return false
+	}
+	return strings.Contains(word, secret) || strings.Contains(secret, word)
 }
 
 // nextWord returns the first run of letters, digits and non-ASCII bytes, and the text after it.

@@ -88,7 +88,8 @@ func (b *Buffer) Add(r *Record) {
 		s.free--
 		e = &entry{}
 	} else {
-		e = s.queueToEvict(q, r.Start.Add(-protectedFor)).pop()
+		victim := s.queueToEvict(q, r.Start.Add(-protectedFor))
+		e = victim.pop()
 	}
 
 	e.Record = *r
@@ -101,11 +102,15 @@ func (b *Buffer) Add(r *Record) {
 func (s *shard) queueToEvict(own *queue, stale time.Time) *queue {
 	longest := own
 	for i := range s.queues {
-		switch q := &s.queues[i]; {
-		case q.length == 0:
-		case q.head.Start.Before(stale):
+		q := &s.queues[i]
+		if q.length == 0 {
+			continue
+		}
+		if q.head.Start.Before(stale) {
 			return q
-		case q.length > longest.length, q.length == longest.length && longest != own && q.head.Start.Before(longest.head.Start):
+		}
+		winsTie := q.length == longest.length && longest != own && q.head.Start.Before(longest.head.Start)
+		if q.length > longest.length || winsTie {
 			longest = q
 		}
 	}

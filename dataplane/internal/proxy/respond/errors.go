@@ -50,7 +50,11 @@ func (e *Errors) ShedIfOverloaded(x *pdk.Exchange) bool {
 //go:noinline
 func (e *Errors) LogOverload(x *pdk.Exchange, err error) {
 	now := x.Start.Unix()
-	if last := e.overloadLoggedAt.Load(); now <= last || !e.overloadLoggedAt.CompareAndSwap(last, now) {
+	last := e.overloadLoggedAt.Load()
+	if now <= last {
+		return
+	}
+	if !e.overloadLoggedAt.CompareAndSwap(last, now) {
 		return
 	}
 	owner := x.BudgetOwner()

@@ -143,7 +143,7 @@ func (w *Watch) stopFollowingLocked() {
 	}
 }
 
-// Release implements pdk.Releaser. It runs after that of the round trips, which still call Watch.
+// Release implements pdk.Releaser. It runs after the round trips are released, because they still call Watch.
 func (w *Watch) Release() {
 	cause := w.Stop() // a panic skips the log phase
 	if cause != nil {
@@ -249,7 +249,7 @@ func (w *Watch) interruptLocked() {
 	}
 	w.interrupted.Store(true)
 	w.o.Calls.Abort(pdk.ErrClientGone) // Lua code does not watch the client
-	connected := w.client.Watch(nil)   // otherwise the watcher has been told
+	connected := w.client.Watch(nil)   // after a disconnect, the watcher has already been notified
 	if connected && w.watcher != nil {
 		go w.watcher.Gone()
 	}

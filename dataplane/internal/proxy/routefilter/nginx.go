@@ -118,7 +118,8 @@ func (n *nginxFilter) resolveClient(x *pdk.Exchange) (host string) {
 		q.Client = serverblock.RealIP(q.Client, h.Values(values[:0], n.realIPHeader), true, n.proxies.contains)
 	}
 	if n.config.ForwardedFor == "replace" && !q.Trusted {
-		f.For = x.Text.Commit(q.Client.Addr().Unmap().AppendTo(x.Text.Reserve(46)))
+		const maxIPLength = 46 // INET6_ADDRSTRLEN
+		f.For = x.Text.Commit(q.Client.Addr().Unmap().AppendTo(x.Text.Reserve(maxIPLength)))
 	}
 
 	forwardHostPort(x)
@@ -133,8 +134,8 @@ func (n *nginxFilter) resolveClient(x *pdk.Exchange) (host string) {
 	return host
 }
 
-// TrustProxyHeader makes the source in the PROXY header the request's sender. It also becomes the client,
-// unless that is known, as for a subrequest.
+// TrustProxyHeader makes the source in the PROXY header the request's sender. The source also becomes the
+// client, unless the client is already known, as for a subrequest.
 func TrustProxyHeader(q *pdk.Request) {
 	q.ViaTCPProxy = true
 	if q.Client == q.Peer {

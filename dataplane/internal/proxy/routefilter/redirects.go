@@ -36,8 +36,9 @@ func clientLocation(x *pdk.Exchange, location string) string {
 	path, query := cutBefore(location, "?#")
 	scheme, rest, isURL := strings.Cut(path, "//")
 	secure := pdk.EqualFold(scheme, "https:")
+	isWebScheme := secure || scheme == "" || pdk.EqualFold(scheme, "http:")
 	asksForHTTPS := false
-	if isURL && (secure || scheme == "" || pdk.EqualFold(scheme, "http:")) {
+	if isURL && isWebScheme {
 		authority, after := cutBefore(rest, "/")
 		name, port := expression.SplitHost(authority)
 		if !isOwnServer(x, name, port) {
@@ -66,11 +67,12 @@ func clientLocation(x *pdk.Exchange, location string) string {
 // isPublicHTTPS reports whether an HTTPS URL names the client's host on the default port, and so not the upstream.
 func isPublicHTTPS(x *pdk.Exchange, name string, port int) bool {
 	clientName, _ := expression.SplitHost(x.Request.Host)
-	return (port == 0 || port == 443) && pdk.EqualFold(name, clientName) && !pdk.EqualFold(name, x.Upstream.Host)
+	defaultPort := port == 0 || port == 443
+	return defaultPort && pdk.EqualFold(name, clientName) && !pdk.EqualFold(name, x.Upstream.Host)
 }
 
-// repeatsRequest reports whether a redirect has the client send the same request again, so that only the scheme can
-// be its point. A redirect after a POST, or one that sets a cookie, changes the request.
+// repeatsRequest reports whether a redirect makes the client send the same request again, in which case its only
+// purpose can be to change the scheme. A redirect after a POST, or one that sets a cookie, changes the request.
 func repeatsRequest(x *pdk.Exchange, path, query string) bool {
 	sameURL := path == x.Upstream.Path && strings.TrimPrefix(query, "?") == x.Upstream.RawQuery
 	if !sameURL || x.Response.Header.Get("Set-Cookie") != "" {

@@ -51,7 +51,8 @@ func compileRoute(flavor entity.Flavor, r *entity.Route) (*compiledRoute, *Error
 		e.route = c.out
 		e.entity = r
 		e.tieText = r.TieBreak
-		e.hasChecks = conditions.any || e.matcher != nil && (e.matcher.regex != nil || e.matcher.program != nil)
+		hasMatcher := e.matcher != nil && (e.matcher.regex != nil || e.matcher.program != nil)
+		e.hasChecks = conditions.any || hasMatcher
 	}
 	return c.out, nil
 }
@@ -335,7 +336,8 @@ func (c *compiler) pathSortKeys() []sortKey {
 	}
 
 	for i, p := range r.Paths {
-		keys[i] = sortKeyOf(uuid.NewSHA1(pathGroupNamespace, []byte(r.ID+"#"+strconv.Itoa(groups[pathGroup(p)]))).String())
+		groupName := r.ID + "#" + strconv.Itoa(groups[pathGroup(p)])
+		keys[i] = sortKeyOf(uuid.NewSHA1(pathGroupNamespace, []byte(groupName)).String())
 	}
 	return keys
 }

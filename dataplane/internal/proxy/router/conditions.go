@@ -75,7 +75,11 @@ func (c *conditions) methodMatches(q *Request) bool {
 }
 
 func (c *conditions) sniMatches(q *Request) bool {
-	return len(c.snis) == 0 || !q.checksSNI() && !(c.traditional && q.Protocol == "tls") || matchSNI(c.sniFilter, q.SNI)
+	if len(c.snis) == 0 {
+		return true
+	}
+	required := q.checksSNI() || c.traditional && q.Protocol == "tls"
+	return !required || matchSNI(c.sniFilter, q.SNI)
 }
 
 func (c *conditions) sourceMatches(q *Request) bool {

@@ -72,7 +72,8 @@ func (t *Table) Explain(q *Request) []Candidate {
 
 // path returns the configured route path that the entry was compiled from.
 func (e *entry) path() string {
-	if int(e.index) >= len(e.route.entity.Paths) || e.matcher != nil && e.matcher.program != nil {
+	isExpression := e.matcher != nil && e.matcher.program != nil
+	if isExpression || int(e.index) >= len(e.route.entity.Paths) {
 		return ""
 	}
 	return e.route.entity.Paths[e.index]

@@ -79,7 +79,8 @@ func (x *index) mutable(ed *editor) *index {
 	return &c
 }
 
-// sniPenalty is how many more entries other keys must have for an index to prefer SNIs, which do not help plain HTTP.
+// sniPenalty is how many more entries the other keys must have before an index prefers to store an entry under its
+// SNIs. SNI keys do not narrow the search for plain HTTP.
 const sniPenalty = 4
 
 // add stores an entry under those of its keys that have the fewest entries.
@@ -154,7 +155,7 @@ func (x *index) entries() (out []*entry) {
 // newFieldPenalty is the cost of a lookup in one more field, which every request pays, as a number of entries.
 const newFieldPenalty = 2
 
-// leastCrowded returns the clause whose keys have the fewest entries, and their number. Of equals it takes the one
+// leastCrowded returns the clause whose keys have the fewest entries, and their number. On a tie it takes the clause
 // with the longer literal, which is likely to be rarer.
 func (x *index) leastCrowded(clauses []expression.Clause) (best expression.Clause, fewest int) {
 	fewest = math.MaxInt

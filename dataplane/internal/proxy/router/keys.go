@@ -52,7 +52,7 @@ func (e *entry) clauses() (out []expression.Clause) {
 	return out
 }
 
-// implies reports whether the entry's path prefix has a key, which then rules out no request.
+// implies reports whether the entry's path prefix already contains the literal of k, so that k rules out no request.
 func (e *entry) implies(k expression.Key) bool {
 	return *k.Field == *pathField && !k.Literal.AtEnd && strings.HasPrefix(e.key, k.Literal.Text)
 }
@@ -71,7 +71,7 @@ func (s *entryMatcher) clauses() []expression.Clause {
 		switch {
 		case s.regex != nil:
 			s.required = pathField.Clauses(literal.Required(s.regex.source)...)
-		case s.program.Backtracks() == "": // the others share a step budget, and must spend it in order of precedence
+		case s.program.Backtracks() == "": // expressions that backtrack share a step budget, and must spend it in order of precedence
 			s.required = s.program.Clauses()
 		}
 	})

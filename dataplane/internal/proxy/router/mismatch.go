@@ -30,7 +30,7 @@ type Mismatch struct {
 	Message   string `json:"message"`
 }
 
-// failedCheck is a Mismatch whose message has not been written yet, which is too slow for every route.
+// failedCheck is a Mismatch without its message, because formatting a message for every route would be too slow.
 type failedCheck struct {
 	condition string
 	// header is set for a header of a classic route, and operand for a part of an expression.

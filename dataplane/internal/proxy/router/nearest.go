@@ -97,7 +97,9 @@ func (s *NearestSearch) add(r *compiledRoute, obstacle *Mismatch) {
 	}
 
 	if s.hasFailed(conditionPath) && !unmarkedRegex {
-		if s.matched || d.similarity == 0 && (wrongHost || !hasHost) {
+		namesRequestHost := hasHost && !wrongHost
+		nothingInCommon := d.similarity == 0 && !namesRequestHost
+		if s.matched || nothingInCommon {
 			return
 		}
 	} else {

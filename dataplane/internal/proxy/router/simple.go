@@ -127,7 +127,8 @@ func classOf(re *syntax.Regexp) (class [2]uint64) {
 func (s *simpleRegex) isDeterministic() bool {
 	for i := range s.steps {
 		step := &s.steps[i]
-		if !(step.kind == stepClass && step.many || step.kind == stepOptional) {
+		repeats := step.kind == stepClass && step.many
+		if !repeats && step.kind != stepOptional {
 			continue
 		}
 		next := s.nextStep(i)
@@ -172,8 +173,11 @@ func (s *simpleRegex) match(path string, found []int) (ok, decided bool) {
 			}
 		case stepClass:
 			from := at
-			for at < len(path) && step.has(path[at]) && (step.many || at == from) {
+			for at < len(path) && step.has(path[at]) {
 				at++
+				if !step.many {
+					break
+				}
 			}
 			if at < len(path) && path[at] >= 0x80 {
 				return false, false

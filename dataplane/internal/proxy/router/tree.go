@@ -345,8 +345,12 @@ func (t *tree) remove(key string, e *entry, ed *editor) (left bool) {
 		t.removeEntry(e, ed)
 	} else if i := t.child(key[0]); i >= 0 {
 		c := &t.children[i]
-		if rest, ok := strings.CutPrefix(key, c.label()); ok && !c.remove(rest, e, ed) {
-			t.setChildren(slices.Delete(slices.Clone(t.firstBytes()), i, i+1), slices.Delete(t.children, i, i+1))
+		if rest, ok := strings.CutPrefix(key, c.label()); ok {
+			hasEntries := c.remove(rest, e, ed)
+			if !hasEntries {
+				first := slices.Delete(slices.Clone(t.firstBytes()), i, i+1)
+				t.setChildren(first, slices.Delete(t.children, i, i+1))
+			}
 		}
 	}
 

@@ -52,7 +52,11 @@ func (c *Conn) listenerOf(current *plan.Plan, x *pdk.Exchange) (l *plan.Listener
 	if c.Secured != nil {
 		bySNI = port.Listener(q.SNI)
 	}
-	if port == nil || port.TLS != (c.Secured != nil) || (port.TLS && !c.isValidFor(bySNI, q)) {
+	valid := port != nil && port.TLS == (c.Secured != nil)
+	if valid && port.TLS {
+		valid = c.isValidFor(bySNI, q)
+	}
+	if !valid {
 		if c.Drain != nil {
 			c.Drain()
 		}

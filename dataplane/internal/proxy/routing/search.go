@@ -52,7 +52,7 @@ func (s *Search) Find(current *plan.Plan, x *pdk.Exchange) (*plan.Route, bool) {
 }
 
 // rematchDecoded routes a request again if decoding changes its host or path. It is for requests that matched
-// a route whose filters decode them, or none. The latter can only find such a route.
+// a route whose filters decode them, or matched no route. In the second case, only a decoding route is accepted.
 //
 //go:noinline
 func (s *Search) rematchDecoded(current *plan.Plan, q *pdk.Request, first *plan.Route, matched bool) (*plan.Route, bool) {

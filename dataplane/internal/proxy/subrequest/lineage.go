@@ -17,7 +17,7 @@ import (
 type Lineage struct {
 	// call is the context of the plugin's call, or nil unless a plugin has sent the request.
 	call context.Context //nolint:containedctx // it lives as long as the exchange
-	// parent is nil unless it did so for a request that has a route.
+	// parent is nil unless a plugin has sent the request on behalf of a request that has a route.
 	parent *parentRequest
 	// depth is the number of ancestors that are subrequests.
 	depth int
@@ -49,10 +49,11 @@ func (lin *Lineage) Child(ctx context.Context, x *pdk.Exchange) Lineage {
 // IsSubrequest reports whether a plugin has sent the request.
 func (lin *Lineage) IsSubrequest() bool { return lin.call != nil }
 
-// HasParent reports whether it did so for a request that has a route. ConfineToParent and InheritCaller need that.
+// HasParent reports whether a plugin has sent the request on behalf of a request that has a route. ConfineToParent
+// and InheritCaller require a parent.
 func (lin *Lineage) HasParent() bool { return lin.parent != nil }
 
-// IsTooDeep reports whether the request must not be rerouted again. Hop counts miss a cycle of more routes.
+// IsTooDeep reports whether the request must not be rerouted again. Hop counts alone miss a cycle of more than loop.MaxHops routes.
 func (lin *Lineage) IsTooDeep() bool { return lin.depth >= loop.MaxHops }
 
 // ParentHasConsumer reports whether the request has a parent whose consumer is c.

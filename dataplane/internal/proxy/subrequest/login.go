@@ -19,10 +19,10 @@ type login struct {
 	headers []pdk.Field
 }
 
-// BeginLogin returns the access phase to run for a config with a [pdk.Login]: its own, unless its verdict on the
-// parent request holds. The new entry of logins has the earlier caller until EndLogin.
+// BeginLogin returns the access phase to run for a config with a [pdk.Login]: the config's own phase, or one that
+// repeats the parent request's login if that is still valid. The new entry of logins has the earlier caller until EndLogin.
 //
-// Neither is inlined, to keep the stacks of idle connections small. See forward.Call.pickPeer.
+// BeginLogin and EndLogin are not inlined, to keep the stacks of idle connections small. See forward.Call.pickPeer.
 //
 //go:noinline
 func (lin *Lineage) BeginLogin(x *pdk.Exchange, i *plan.Instance, own func(*pdk.Exchange) error) func(*pdk.Exchange) error {

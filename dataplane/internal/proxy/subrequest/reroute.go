@@ -25,7 +25,7 @@ type Reroute struct {
 	by     *plan.Instance
 }
 
-// NewReroute returns a copy of x for target, to which the plugin by hands it.
+// NewReroute returns a copy of x for the path and query in target. by is the plugin config that reroutes it.
 func NewReroute(x *pdk.Exchange, by *plan.Instance, target string) *Reroute {
 	from := &x.Request
 	r := &Reroute{parent: x, by: by}

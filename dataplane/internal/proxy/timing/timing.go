@@ -68,9 +68,15 @@ func Start(x *pdk.Exchange, nodeToken string) *Tree {
 		h.Del(name)
 	}
 
-	local := x.Request.Client.Addr().Unmap().IsLoopback()
-	if filter != "*" || !local && (nodeToken == "" || subtle.ConstantTimeCompare([]byte(token), []byte(nodeToken)) == 0) {
+	if filter != "*" {
 		return nil
+	}
+	local := x.Request.Client.Addr().Unmap().IsLoopback()
+	if !local {
+		validToken := nodeToken != "" && subtle.ConstantTimeCompare([]byte(token), []byte(nodeToken)) == 1
+		if !validToken {
+			return nil
+		}
 	}
 
 	root := &node{}

@@ -15,7 +15,7 @@ import (
 const (
 	// maxQuickUpload is the size in bytes of a request body that even a slow client sends within seconds.
 	maxQuickUpload = 256 << 10
-	// noticeableWait is the delay from which a try that timed out has harmed a request that succeeded in the end.
+	// noticeableWait is the shortest wait for the upstream at which a timed-out attempt marks its request as TimedOut, even if a retry succeeded.
 	noticeableWait = 2 * time.Second
 )
 
@@ -148,7 +148,7 @@ func isConfigured(x *pdk.Exchange) bool {
 	case x.Ending.Status == http.StatusTooManyRequests:
 		return !x.Relayed // a rate limit
 	}
-	return x.Response.Status < http.StatusBadRequest && x.Request.IsCORSPreflight() // it also succeeds if every login fails
+	return x.Response.Status < http.StatusBadRequest && x.Request.IsCORSPreflight() // a preflight succeeds even if all authentication fails
 }
 
 // CountTLSFailure counts a TLS connection that ended before its first request.

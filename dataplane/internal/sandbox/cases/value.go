@@ -82,7 +82,8 @@ func (v value) texts() (out []string) {
 // integer returns 0 for a missing field.
 func (v value) integer(least, most uint16) uint16 {
 	n, err := strconv.ParseUint(fmt.Sprint(v.v), 10, 16)
-	if v.given && (err != nil || n < uint64(least) || n > uint64(most)) {
+	valid := err == nil && n >= uint64(least) && n <= uint64(most)
+	if v.given && !valid {
 		v.fail("expected an integer from %d to %d", least, most)
 	}
 	return uint16(n)

@@ -37,8 +37,8 @@ const remainingAfterError = math.MaxInt64
 // begin prepares the body for reading; see message.Body.Start.
 func (b *body) begin(c *conn, buf []byte, buffered int, length int64, expectContinue bool) {
 	b.Start(c, buf, 0, buffered, length, false, &c.x.Request.Trailer, 0)
-	// A client that has started to send the body does not need 100 Continue.
 	b.c = c
+	// A client that has started to send the body does not need 100 Continue.
 	b.needsContinue = expectContinue && buffered == 0
 	b.remaining.Store(b.Remaining())
 	b.chunkedRead.Store(0)
@@ -107,7 +107,13 @@ func (b *body) beginResponse() bool {
 	b.needsContinue = false
 	b.mu.Unlock()
 	left := b.remaining.Load()
-	return !neededContinue && left <= maxDiscardBytes && (left == 0 || !b.closed.Load() && !b.reading.Load())
+	if neededContinue || left > maxDiscardBytes {
+		return false
+	}
+	if left == 0 {
+		return true
+	}
+	return !b.closed.Load() && !b.reading.Load()
 }
 
 // Close interrupts a blocked Read, after which the connection cannot be reused. It is safe to call

@@ -427,7 +427,8 @@ func (c *conn) startRequest() {
 	q.Proto = m.Proto
 	q.RawHeader = m.Raw
 	c.setConnInfo()
-	c.keepAlive = m.KeepAlive && c.allowsKeepAlive() && (c.e.o.MaxRequests < 0 || c.requests < c.e.o.MaxRequests)
+	belowMaxRequests := c.e.o.MaxRequests < 0 || c.requests < c.e.o.MaxRequests
+	c.keepAlive = m.KeepAlive && c.allowsKeepAlive() && belowMaxRequests
 
 	q.ContentLength = m.Length
 	q.Bytes += max(m.Length, 0)

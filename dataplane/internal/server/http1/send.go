@@ -116,8 +116,10 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 				declaredLength = f.Value
 				continue
 			}
-			if pdk.EqualFold(f.Name, "Connection") && !pdk.EqualFold(f.Value, "Upgrade") ||
-				pdk.EqualFold(f.Name, "Transfer-Encoding") || pdk.EqualFold(f.Name, "Keep-Alive") {
+			if pdk.EqualFold(f.Name, "Connection") && !pdk.EqualFold(f.Value, "Upgrade") {
+				continue
+			}
+			if pdk.EqualFold(f.Name, "Transfer-Encoding") || pdk.EqualFold(f.Name, "Keep-Alive") {
 				continue
 			}
 		}
@@ -143,12 +145,12 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 
 	switch {
 	case bodiless:
+		knowsLength := r.ContentLength > 0 || r.ContentLength == 0 && x.Source != pdk.SourceUpstream
 		if declaredLength != "" && r.Status != 204 && r.Status >= 200 {
 			b = append(b, "Content-Length: "...)
 			b = append(b, message.EscapeValue(declaredLength)...)
 			b = append(b, "\r\n"...)
-		} else if c.req.Method == "HEAD" && r.ContentLength >= 0 && r.Status != 204 && r.Status != 304 &&
-			(r.ContentLength > 0 || x.Source != pdk.SourceUpstream) {
+		} else if c.req.Method == "HEAD" && knowsLength && r.Status != 204 && r.Status != 304 {
 			b = append(b, "Content-Length: "...)
 			b = strconv.AppendInt(b, r.ContentLength, 10)
 			b = append(b, "\r\n"...)
@@ -221,7 +223,10 @@ func (c *conn) write(p []byte) error {
 		n, err := c.nc.Write(p[:min(len(p), copyBufferSize)])
 		*sent += int64(n)
 		p = p[n:]
-		if err == nil || n > 0 && c.raw != nil && errors.Is(err, os.ErrDeadlineExceeded) {
+		if err == nil {
+			continue
+		}
+		if n > 0 && c.raw != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 			continue // a partial write can be resumed on a plain socket, but not on TLS
 		}
 		c.done = true

@@ -23,6 +23,14 @@ const (
 // doneReporter is a body that can report its end without another Read.
 type doneReporter interface{ Done() bool }
 
+// bodyEnded reports whether the Read that returned err reached the end of the body. reporter may be nil.
+func bodyEnded(reporter doneReporter, err error) bool {
+	if err != nil {
+		return err == io.EOF
+	}
+	return reporter != nil && reporter.Done()
+}
+
 var (
 	errBodyTooShort = errors.New("body is shorter than Content-Length")
 	errBodyTooLong  = errors.New("body is longer than Content-Length")
@@ -48,7 +56,7 @@ func (c *conn) copyBody(x *pdk.Exchange, length int64) error {
 			remaining -= int64(n)
 		}
 		out := buf[:at]
-		ended := err == io.EOF || err == nil && reporter != nil && reporter.Done()
+		ended := bodyEnded(reporter, err)
 		switch {
 		case length >= 0 && remaining == 0:
 		case err != nil && err != io.EOF:
@@ -218,7 +226,7 @@ func (c *conn) copyFiltered(x *pdk.Exchange, filter func(chunk []byte, last bool
 		}
 		rawio.PutBuffer(buf)
 
-		done = readErr == io.EOF || readErr == nil && reporter != nil && reporter.Done()
+		done = bodyEnded(reporter, readErr)
 		switch {
 		case done:
 		case readErr != nil:

@@ -110,13 +110,21 @@ func (r *responder) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) (
 		length = 0
 	}
 	declaredLength := int64(-1)
-	if length >= 0 && (!bodiless || r.isHead && x.Source != pdk.SourceUpstream) && resp.Trailer.Len() == 0 && !(length == 0 && x.IsGRPC()) {
-		declaredLength = length
+	hasTrailers := resp.Trailer.Len() > 0
+	isLocalHead := r.isHead && x.Source != pdk.SourceUpstream
+	knowsLength := length >= 0 && (!bodiless || isLocalHead)
+	if knowsLength && !hasTrailers {
+		isEmptyGRPC := length == 0 && x.IsGRPC()
+		if !isEmptyGRPC {
+			declaredLength = length
+		}
 	}
 
-	endStream := bodiless || length == 0 && filter == nil && resp.Body == nil && resp.Trailer.Len() == 0
+	isEmpty := length == 0 && filter == nil && resp.Body == nil && !hasTrailers
+	endStream := bodiless || isEmpty
 	skip := isContentLength
-	if (r.isHead || resp.Status == 304) && declaredLength < 0 && resp.Status != 204 {
+	omitsBody := r.isHead || resp.Status == 304
+	if omitsBody && declaredLength < 0 && resp.Status != 204 {
 		skip = func(string) bool { return false } // keep the Content-Length that a GET would have
 	}
 	if err := r.s.WriteHeaders(responseFields(resp.Status, &resp.Header, declaredLength, skip, &resp.Bytes), endStream); err != nil {

@@ -159,7 +159,7 @@ func (c *conn) finalGoAwayLocked() {
 		return
 	}
 	c.goAwaySent = true
-	_ = c.isUnresponsiveLocked()
+	_ = c.isUnresponsiveLocked() // updates the packet counts that the next check compares with
 	c.writeGoAwayLocked(uint64(c.nextID))
 }
 
@@ -199,7 +199,8 @@ func (c *conn) handleUniStream(str *quic.ReceiveStream) {
 	case kind == streamPush, kind <= streamDecoder && c.uniStreams.Or(1<<kind)&(1<<kind) != 0:
 		c.closeWithError(http3.ErrCodeStreamCreationError)
 	case kind == streamControl:
-		c.closeWithError(c.readControlStream(&frameReader{r: str}))
+		code := c.readControlStream(&frameReader{r: str})
+		c.closeWithError(code)
 	case kind > streamDecoder:
 		str.CancelRead(quic.StreamErrorCode(http3.ErrCodeStreamCreationError))
 		c.recordWastedWork()

@@ -81,15 +81,22 @@ const maxUselessFrames = 4
 func (s *stream) nextFrame() (uint64, error) {
 	for {
 		kind, err := s.frames.Next()
-		if err == nil && (!isKnownFrame(kind) || kind == frameData && s.frames.remaining == 0) {
+		if err != nil {
+			return kind, err
+		}
+
+		isEmptyData := kind == frameData && s.frames.remaining == 0
+		if !isKnownFrame(kind) || isEmptyData {
 			s.uselessFrames++
 			if s.uselessFrames > maxUselessFrames {
 				s.c.recordWastedWork()
 			}
 		}
 		switch {
-		case err != nil || kind == frameData && !s.gotTrailers || kind == frameHeaders && !s.gotTrailers && !s.websocket:
-			return kind, err
+		case kind == frameData && !s.gotTrailers:
+			return kind, nil
+		case kind == frameHeaders && !s.gotTrailers && !s.websocket:
+			return kind, nil
 		case isKnownFrame(kind):
 			s.c.closeWithError(http3.ErrCodeFrameUnexpected)
 			return 0, errUnexpectedFrame

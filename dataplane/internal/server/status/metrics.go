@@ -57,8 +57,8 @@ func (h *Handler) Metrics() []byte {
 // heapPerScrapedByte counts the rendering, its copy for the response, and as much again until the next collection.
 const heapPerScrapedByte = 4
 
-// TakePeak estimates the heap that scrapes have needed since the last call, for memory.Reclaim. It falls when
-// they shrink, and not between two of them.
+// TakePeak estimates the heap that scrapes have needed since the last call, for memory.Reclaim. The estimate
+// falls when the scrapes get smaller, but not merely because there was no scrape since the last call.
 func (h *Handler) TakePeak() int64 {
 	return heapPerScrapedByte * h.metricsPeak.Swap(h.metricsSize.Load())
 }

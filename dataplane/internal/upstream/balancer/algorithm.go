@@ -105,7 +105,8 @@ func gcd(a, b uint64) uint64 {
 
 // nextRoundRobin returns the next address by weighted round robin.
 func (u *Upstream) nextRoundRobin(l *pickTable, skip *Skip) *address {
-	if l.isFallback { // the cursor advances with each earlier try, which could always give the same address
+	if l.isFallback {
+		// The request's earlier tries also advance the cursor, so the cursor could select the same fallback address every time.
 		return u.drawUntried(l, skip, time.Now().UnixNano())
 	}
 

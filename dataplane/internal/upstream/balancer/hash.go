@@ -23,7 +23,9 @@ func pickByRendezvousHash(l *pickTable, key uint64, skip *Skip) *address {
 	if l.equal {
 		top := uint64(0)
 		for i := range l.scores {
-			if s := murmurFinalize(key ^ l.scores[i].hash); (best < 0 || s > top) && (skip.n == 0 || !skip.has(l.usable[i].state)) {
+			s := murmurFinalize(key ^ l.scores[i].hash)
+			isBetter := best < 0 || s > top
+			if isBetter && (skip.n == 0 || !skip.has(l.usable[i].state)) {
 				best = i
 				top = s
 			}
@@ -32,7 +34,8 @@ func pickByRendezvousHash(l *pickTable, key uint64, skip *Skip) *address {
 		lowest := math.Inf(1)
 		for i := range l.scores {
 			// An exponentially distributed draw whose rate is the weight.
-			if s := negLog2(murmurFinalize(key^l.scores[i].hash)) * l.scores[i].inverseWeight; s < lowest && (skip.n == 0 || !skip.has(l.usable[i].state)) {
+			s := negLog2(murmurFinalize(key^l.scores[i].hash)) * l.scores[i].inverseWeight
+			if s < lowest && (skip.n == 0 || !skip.has(l.usable[i].state)) {
 				best = i
 				lowest = s
 			}

@@ -129,7 +129,8 @@ func (h *healthCounters) applyMark(s *addressState, m *entity.TargetMark) {
 	}
 	h.marked = m.At
 	changed := h.setDownLocked(s, !m.Healthy, byOperator, "")
-	if changed || !m.Healthy { // the mark takes over a check's verdict, so that it outlasts the check
+	// An unhealthy mark replaces a check as the cause, so that the address stays down if that check is changed or removed.
+	if changed || !m.Healthy {
 		h.since = time.UnixMilli(m.At)
 		h.why = byOperator
 		h.detail = ""

@@ -71,7 +71,7 @@ func (u *Upstream) configureGroup() {
 	}
 }
 
-// releaseVerdicts returns the addresses that a check took out to the rotation, and resets its counters.
+// releaseVerdicts puts the addresses that a check has taken out of rotation back in, and resets the check's counters.
 func (u *Upstream) releaseVerdicts(cause string) {
 	g := u.group
 	g.mu.Lock()

@@ -65,7 +65,7 @@ func (u *Upstream) setStickyCookie(l *pickTable, x *pdk.Exchange, a *address) {
 
 	attributes := cmp.Or(u.Entity.StickySessionsCookieAttributes, "SameSite=Lax")
 	line := u.Entity.StickySessionsCookie + "=" + value + "; Path=" + path + "; HttpOnly"
-	if attributes != "HttpOnly" { // which asks for no others
+	if attributes != "HttpOnly" { // "HttpOnly" alone means no further attributes
 		line += "; " + attributes
 	}
 	if x.Request.ForwardedProto == "https" && !strings.HasSuffix(line, "; Secure") {

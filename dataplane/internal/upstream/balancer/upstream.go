@@ -185,7 +185,8 @@ func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer,
 	return u.peerAt(ctx, l, u.chooseAddress(l, x, skip))
 }
 
-// pickHedge chooses a peer beside one that is only slow, which is no reason to move to a fallback.
+// pickHedge chooses a peer for a hedged attempt. It stays in the tier of the pending attempt, because a slow
+// response is no reason to move to a fallback.
 func (u *Upstream) pickHedge(ctx context.Context, l *pickTable, x *pdk.Exchange, skip *Skip) (Peer, error) {
 	l = l.holding(skip.pending)
 	if l.allTried(skip) {
