@@ -122,7 +122,7 @@ func (d *DataPlane) openClusterAuth(prefix string, hasConfig bool) (*clusterAuth
 		return nil, fmt.Errorf("join: %w", err)
 	}
 
-	if line != nil || !hasCert && identity.Exists(prefix) { // the node joins now, or has joined before
+	if line != nil || (!hasCert && identity.Exists(prefix)) { // the node joins now, or has joined before
 		d.auth, err = d.authFromJoin(prefix, line)
 	} else {
 		d.auth, err = d.authFromSettings(hasConfig)

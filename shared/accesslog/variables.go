@@ -68,7 +68,7 @@ func parseTemplate(text string, variable func(name string) (templatePart, error)
 }
 
 func isWordByte(c byte) bool {
-	return c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return c == '_' || ('0' <= c && c <= '9') || ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
 }
 
 // expand evaluates the template for an exchange. groups holds the captures of a map's regular

@@ -251,7 +251,7 @@ func (p *parser) parseBracedNumber(base int) (rune, error) {
 	if !ok || err != nil {
 		return 0, p.fail(`non-hex character in \x{} or non-octal character in \o{}`)
 	}
-	if n > unicode.MaxRune || p.bytes && n > unicode.MaxLatin1 {
+	if n > unicode.MaxRune || (p.bytes && n > unicode.MaxLatin1) {
 		return 0, p.fail(`character code point value in \x{} or \o{} is too large`)
 	}
 	p.pos += len(text) + 1

@@ -379,11 +379,11 @@ func (m *machine) matchesAssertion(a assertion, at int) bool {
 	case searchStart:
 		return at == m.from
 	case lineStart:
-		return at == 0 || at < len(s) && s[at-1] == '\n'
+		return at == 0 || (at < len(s) && s[at-1] == '\n')
 	case subjectEnd:
 		return at == len(s)
 	case endBeforeNewline:
-		return at == len(s) || at == len(s)-1 && s[at] == '\n'
+		return at == len(s) || (at == len(s)-1 && s[at] == '\n')
 	case lineEnd:
 		return at == len(s) || s[at] == '\n'
 	}

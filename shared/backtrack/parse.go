@@ -216,7 +216,7 @@ func (p *parser) skipIgnoredText() bool {
 	}
 
 	switch c := p.text[p.pos]; {
-	case c == ' ' || c >= '\t' && c <= '\r':
+	case c == ' ' || (c >= '\t' && c <= '\r'):
 		p.pos++
 	case c == '#':
 		if i := strings.IndexByte(p.text[p.pos:], '\n'); i >= 0 {

@@ -143,7 +143,7 @@ var (
 )
 
 func isWord(r rune) bool {
-	return r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r == '_' || r >= 'a' && r <= 'z'
+	return (r >= '0' && r <= '9') || (r >= 'A' && r <= 'Z') || r == '_' || (r >= 'a' && r <= 'z')
 }
 
 // parseClass parses what follows an opening bracket.

@@ -110,7 +110,7 @@ func invokedAs(name string) bool { return len(os.Args) > 0 && filepath.Base(os.A
 // standsInForKong reports whether a command line was written for Kong. In an image whose entrypoint is
 // sluice, the name kong is the first argument.
 func standsInForKong(args []string) bool {
-	return invokedAs("kong") || len(args) > 0 && args[0] == "kong"
+	return invokedAs("kong") || (len(args) > 0 && args[0] == "kong")
 }
 
 func (p *Program) run(ctx context.Context, args []string) error {

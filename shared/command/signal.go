@@ -150,7 +150,7 @@ func (t target) waitForExit(ctx context.Context, process *os.Process, wait time.
 	defer ticker.Stop()
 	for {
 		now, err := t.running()
-		if errors.Is(err, lifecycle.ErrNotRunning) || err == nil && now.Pid != process.Pid {
+		if errors.Is(err, lifecycle.ErrNotRunning) || (err == nil && now.Pid != process.Pid) {
 			return true, nil
 		}
 		select {

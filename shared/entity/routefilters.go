@@ -109,7 +109,7 @@ func checkFilterHeaderName(name string, request bool) error {
 func checkFilterHeaderValue(v any) error {
 	s, _ := v.(string)
 	switch {
-	case strings.ContainsFunc(s, func(c rune) bool { return c < ' ' && c != '\t' || c == 0x7f }):
+	case strings.ContainsFunc(s, func(c rune) bool { return (c < ' ' && c != '\t') || c == 0x7f }):
 		return errors.New("must not contain line breaks or other control characters")
 	case strings.Trim(s, " \t") != s:
 		return errors.New("must not start or end with white space")

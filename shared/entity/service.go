@@ -228,7 +228,7 @@ func expandURL(v any) (schema.Object, error) {
 // isScheme reports whether s can be the scheme of a URL.
 func isScheme(s string) bool {
 	for i, c := range s {
-		alphanumeric := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+		alphanumeric := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
 		innerPunctuation := i > 0 && strings.ContainsRune("+-.", c)
 		if !alphanumeric && !innerPunctuation {
 			return false

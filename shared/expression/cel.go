@@ -24,7 +24,7 @@ func (p *Program) CELDifferences() []string {
 		case fieldHeader, fieldQuery, fieldHost, fieldRouteName, fieldServiceName, fieldConsumerUsername:
 			add(c.op != opEqual, "a comparison with an absent "+name+" is false here, while in CEL != is true")
 			add(c.field.kind == fieldHost && c.text == "", "an absent http.host is empty in CEL")
-			repeats := c.field.kind == fieldQuery || c.field.kind == fieldHeader && c.field.header.dashed != "host"
+			repeats := c.field.kind == fieldQuery || (c.field.kind == fieldHeader && c.field.header.dashed != "host")
 			add(repeats, "all values of a repeated "+name+" must match here, and only the first in CEL")
 		case fieldDestinationPort:
 			add(true, "net.dst.port prefers the port in the Host header here, and is the listener's in CEL")

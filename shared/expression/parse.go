@@ -470,4 +470,4 @@ func (p *parser) acceptNumber() bool {
 func isLetter(c byte) bool     { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 func isDigit(c byte) bool      { return c >= '0' && c <= '9' }
 func isOctalDigit(c byte) bool { return c >= '0' && c <= '7' }
-func isHexDigit(c byte) bool   { return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f' }
+func isHexDigit(c byte) bool   { return isDigit(c) || (c|0x20 >= 'a' && c|0x20 <= 'f') }

@@ -143,5 +143,5 @@ func (t *memberTable) walkValue(to dialectSet, path string, rule memberRule, v a
 
 // isEmpty reports whether v is null or []. SDKs send these for members that are not set.
 func isEmpty(v any) bool {
-	return v == nil || list(v) != nil && len(list(v)) == 0
+	return v == nil || (list(v) != nil && len(list(v)) == 0)
 }

@@ -76,7 +76,7 @@ func (c *Call) normalize(r Object) {
 // checkTranslatable rejects requests that cannot be converted from OpenAI's format to another.
 func checkTranslatable(r Object) error {
 	for i, t := range list(r["tools"]) {
-		if object(t) == nil || elementType(t) == "function" && text(valueAt(t, "function", "name")) == "" {
+		if object(t) == nil || (elementType(t) == "function" && text(valueAt(t, "function", "name")) == "") {
 			return fmt.Errorf("tools[%d] must be a function with a name", i)
 		}
 	}

@@ -27,7 +27,7 @@ func (c *Call) Arguments() []Argument {
 // usesAzureV1 reports whether the call goes to Azure's v1 API, which has no dated versions.
 func (c *Call) usesAzureV1() bool {
 	o := &c.Model.Options
-	return strings.Contains(o.UpstreamURL, "/openai/v1/") || c.RouteType == Responses && !strings.Contains(o.UpstreamURL, "/openai/responses")
+	return strings.Contains(o.UpstreamURL, "/openai/v1/") || (c.RouteType == Responses && !strings.Contains(o.UpstreamURL, "/openai/responses"))
 }
 
 // Query returns the raw query string with the arguments added.

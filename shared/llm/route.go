@@ -79,7 +79,7 @@ func (c *Config) OpenAICompatible() bool { return c.Model.format() == "openai" }
 // MatchesPath reports whether a client's path is the one that OpenAI's SDKs use for the route type.
 func (c *Config) MatchesPath(path string) bool {
 	r := routes[c.RouteType]
-	return r.resourceSuffix(path) != "" || r.path != "" && strings.HasSuffix(path, r.path)
+	return r.resourceSuffix(path) != "" || (r.path != "" && strings.HasSuffix(path, r.path))
 }
 
 // NeedsModel reports whether a request must name a model, unlike one that lists, reads or

@@ -61,7 +61,7 @@ func OpenErrorLog(s *settings.Settings, name string, stderr io.Writer, names ...
 func (l *ErrorLog) open(target settings.LogTarget) error {
 	minLevel, known := Level(target.Format)
 	switch {
-	case target.Parameters != "" || target.Format != "" && !known:
+	case target.Parameters != "" || (target.Format != "" && !known):
 		return errors.New("expected a destination and at most a log level")
 	case strings.HasPrefix(target.Path, "memory:"):
 		return errors.New("a log in memory is not supported")

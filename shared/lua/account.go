@@ -30,7 +30,7 @@ func (r *Run) chargeAccount(n int64) bool {
 	n = r.uncharged
 	r.uncharged = 0
 	account, ok := r.Value.(Account)
-	if !ok || r.charged >= r.m.pool.limits.Memory && !r.decoding {
+	if !ok || (r.charged >= r.m.pool.limits.Memory && !r.decoding) {
 		return true
 	}
 	r.charged += n

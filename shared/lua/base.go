@@ -182,7 +182,7 @@ func rawLen(l *glua.LState) int {
 
 func checkMetatable(l *glua.LState, n int) glua.LValue {
 	v := l.Get(n)
-	if l.GetTop() < n || v != glua.LNil && asTable(v) == nil {
+	if l.GetTop() < n || (v != glua.LNil && asTable(v) == nil) {
 		l.ArgError(n, "nil or table expected")
 	}
 	return v

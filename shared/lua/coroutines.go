@@ -66,7 +66,7 @@ func statusOf(th, l *glua.LState) string {
 		return m.coroutine.status
 	case m.lightThread != nil && m.lightThread.Done && !m.lightThread.reaped:
 		return zombie
-	case !m.run.busy || m.lightThread != nil && m.lightThread.reaped:
+	case !m.run.busy || (m.lightThread != nil && m.lightThread.reaped):
 		return dead
 	case m.run == RunOf(l) && th != l:
 		return normal

@@ -156,7 +156,7 @@ func (e *encoder) encodeTable(t *glua.LTable, depth int) error {
 	length, err := e.arrayLength(t)
 	first := true
 	member := func(key, value glua.LValue) {
-		if err != nil || e.skipUnsupported && !hasJSONForm(value) {
+		if err != nil || (e.skipUnsupported && !hasJSONForm(value)) {
 			return
 		}
 

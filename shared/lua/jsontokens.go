@@ -21,7 +21,7 @@ func (d *decoder) advance() {
 	d.start = i
 	d.end = i + 1
 	switch rest := d.text[i:]; {
-	case rest == "" || rest[0] == 0 && !d.strict:
+	case rest == "" || (rest[0] == 0 && !d.strict):
 		d.token = tokenEnd
 		d.end = i
 	case jsonPunctuation[rest[0]] != "":

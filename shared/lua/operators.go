@@ -194,7 +194,7 @@ func (m *instructionMeter) assign(object, key, v glua.LValue) {
 	for range maxMetatableChain {
 		t, isTable := object.(*glua.LTable)
 		handler := glua.LNil
-		if !isTable || t.Metatable != glua.LNil && Get(t, key) == glua.LNil {
+		if !isTable || (t.Metatable != glua.LNil && Get(t, key) == glua.LNil) {
 			handler = l.GetMetaField(object, "__newindex")
 		}
 

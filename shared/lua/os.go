@@ -116,7 +116,7 @@ func strftime(format string, at time.Time) string {
 			switch {
 			case flag == '-':
 				return strconv.Itoa(n)
-			case flag == '_' || flag != '0' && strings.IndexByte("ekl", verb) >= 0:
+			case flag == '_' || (flag != '0' && strings.IndexByte("ekl", verb) >= 0):
 				return fmt.Sprintf("%*d", width, n)
 			}
 			return fmt.Sprintf("%0*d", width, n)

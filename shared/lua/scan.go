@@ -71,7 +71,7 @@ func (s *scanner) next() token {
 		case c == '\n':
 			s.line++
 			s.pos++
-		case c == ' ' || c >= '\t' && c <= '\r':
+		case c == ' ' || (c >= '\t' && c <= '\r'):
 			s.pos++
 		case strings.HasPrefix(s.src[s.pos:], "--"):
 			s.skipComment()
@@ -223,6 +223,6 @@ func decodeEscape(escape string) (string, bool) {
 	return string([]byte{byte(n)}), err == nil
 }
 
-func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' || c >= 0x80 }
+func isLetter(c byte) bool { return (c|0x20 >= 'a' && c|0x20 <= 'z') || c == '_' || c >= 0x80 }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }

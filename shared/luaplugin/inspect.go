@@ -173,7 +173,7 @@ func (w *dependencyWalker) visit(p Problem, direct bool) {
 	if err != nil {
 		missing := errors.Is(err, lua.ErrNoModule)
 		p.Reason = err.Error()
-		p.Fatal = p.Fatal || direct && !missing
+		p.Fatal = p.Fatal || (direct && !missing)
 		if missing && slices.Contains(w.options.Loader.Loaded(), p.Module) {
 			return // the module was loaded after all, because the plugin extended package.path
 		}

@@ -39,7 +39,7 @@ func cgroupLimit(root fs.FS) int64 {
 	mounts, _ := fs.ReadFile(root, "proc/self/mountinfo")
 	for line := range strings.Lines(string(groups)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // ID, controllers, path
-		if len(fields) != 3 || fields[1] != "" && !hasMemoryController(fields[1]) {
+		if len(fields) != 3 || (fields[1] != "" && !hasMemoryController(fields[1])) {
 			continue
 		}
 		for _, dir := range cgroupDirs(string(mounts), fields[1] == "", fields[2]) {

@@ -237,7 +237,7 @@ func writeResponse(nc net.Conn, up *instructions, body string) error {
 	closing := false
 	for _, h := range up.Headers {
 		typed = typed || strings.EqualFold(h[0], "Content-Type")
-		closing = closing || strings.EqualFold(h[0], "Connection") && strings.Contains(h[1], "close")
+		closing = closing || (strings.EqualFold(h[0], "Connection") && strings.Contains(h[1], "close"))
 		fmt.Fprintf(&b, "%s: %s\r\n", h[0], h[1])
 	}
 	if big != "" {

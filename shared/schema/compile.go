@@ -251,7 +251,7 @@ func (f *field) compileDefault(path string) {
 // hasAuto reports whether the record has generated fields at any depth.
 func (r *record) hasAuto() bool {
 	for _, f := range r.fields {
-		if f.Auto || f.record != nil && f.record.hasAuto() {
+		if f.Auto || (f.record != nil && f.record.hasAuto()) {
 			return true
 		}
 	}

@@ -91,7 +91,7 @@ func (f *field) template() (out templateField, ok bool) {
 // equals that of Read followed by EncodeJSON, but the object is not decoded. It returns dst unchanged
 // and false if the response has computed fields or the JSON is not canonical.
 func (s *Schema) AppendResponse(dst, stored []byte) ([]byte, bool) {
-	if s.TTL || s.Present != nil && bytes.Contains(stored, []byte(s.PresentOn)) {
+	if s.TTL || (s.Present != nil && bytes.Contains(stored, []byte(s.PresentOn))) {
 		return dst, false
 	}
 
@@ -138,7 +138,7 @@ func (t *responseTemplate) append(dst, in []byte) (out, rest []byte, ok bool) {
 
 	for last := []byte(nil); in[0] != '}'; {
 		name, value, ok := readMember(in)
-		if !ok || last != nil && bytes.Compare(name, last) <= 0 {
+		if !ok || (last != nil && bytes.Compare(name, last) <= 0) {
 			return dst, nil, false
 		}
 		last = name

@@ -68,7 +68,7 @@ func (list Headers) Add(x *pdk.Exchange) {
 // controlToSpace replaces control characters, so that a decoded path or a multi-line value cannot end
 // the header.
 func controlToSpace(r rune) rune {
-	if r < ' ' && r != '\t' || r == 0x7f {
+	if (r < ' ' && r != '\t') || r == 0x7f {
 		return ' '
 	}
 	return r

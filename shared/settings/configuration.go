@@ -16,7 +16,7 @@ const maskedValue = "******"
 func (s *Settings) Configuration() map[string]any {
 	out := map[string]any{}
 	for _, k := range Keys(s.plane) {
-		if isTemplateKey(&k) || isKongDatabaseKey(k.Name) && !s.UsesKongDatabase() {
+		if isTemplateKey(&k) || (isKongDatabaseKey(k.Name) && !s.UsesKongDatabase()) {
 			continue
 		}
 		if k.Kind == Directive {

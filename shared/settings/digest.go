@@ -79,7 +79,7 @@ func NewDigest(planes ...*Settings) (*Digest, error) {
 		text := canonicalText(name, a.text)
 		d.add(inEffect, name, text)
 		k := lookupKey(BothPlanes, name)
-		isDefault := text == "" || k != nil && text == canonicalText(name, k.Default)
+		isDefault := text == "" || (k != nil && text == canonicalText(name, k.Default))
 		if a.kind() == fromFile && !isDefault {
 			d.FromFile = append(d.FromFile, name)
 		}

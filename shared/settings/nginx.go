@@ -268,7 +268,7 @@ func addBlockAliases(table []Key) []Key {
 		k := &table[i]
 		for _, name := range append([]string{k.Name}, k.Also...) {
 			word, ok := strings.CutPrefix(name, "nginx_proxy_")
-			if !ok || strings.HasPrefix(word, "ssl_") && serverDirective("proxy", word) != nil {
+			if !ok || (strings.HasPrefix(word, "ssl_") && serverDirective("proxy", word) != nil) {
 				continue
 			}
 

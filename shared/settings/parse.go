@@ -302,7 +302,7 @@ func isLabel(s string) bool {
 	}
 	for i := range len(s) {
 		c := s[i]
-		alphanumeric := c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+		alphanumeric := (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
 		inside := i > 0 && i < len(s)-1
 		if !alphanumeric && (!inside || !strings.ContainsRune("-_.", rune(c))) {
 			return false

@@ -29,7 +29,7 @@ func (s *Settings) SecretVariable(name string) bool {
 	for _, prefix := range []string{"SLUICE_", "KONG_"} {
 		if key, found := strings.CutPrefix(name, prefix); found {
 			key = strings.ToLower(key)
-			if k := lookupKey(BothPlanes, key); k != nil && k.Secret || slices.Contains(kongSecrets, key) {
+			if k := lookupKey(BothPlanes, key); (k != nil && k.Secret) || slices.Contains(kongSecrets, key) {
 				return true
 			}
 		}

@@ -231,5 +231,5 @@ func (s *Settings) Reread() (*Settings, error) {
 // planes are checked.
 func (s *Settings) ClusterMTLS() (mode string, checkNames bool) {
 	mode, checkNames = strings.CutSuffix(s.String("cluster_mtls"), "_check_cn")
-	return mode, checkNames || mode == "pki" && s.IsSet("cluster_allowed_common_names")
+	return mode, checkNames || (mode == "pki" && s.IsSet("cluster_allowed_common_names"))
 }

@@ -49,7 +49,7 @@ func hasExtendedDefault(term string, o schema.Object) bool {
 
 	config, _ := o["config"].(schema.Object)
 	storage, present := config["storage"]
-	return storage == "shm" || present && storage == nil
+	return storage == "shm" || (present && storage == nil)
 }
 
 func conditionUsesCountry(text string) bool {

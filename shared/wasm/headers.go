@@ -210,7 +210,7 @@ func applyPseudoHeader(x *pdk.Exchange, kind uint32, e headerEdit) status {
 		up.HostHeader = value
 	case kind == mapResponse && name == ":status":
 		code, err := strconv.Atoi(value)
-		if err != nil || !isFinalStatus(code) && code != x.Response.Status {
+		if err != nil || (!isFinalStatus(code) && code != x.Response.Status) {
 			return statusBadArgument
 		}
 		x.Response.Status = code

@@ -116,7 +116,7 @@ func recordMetric(c *call) status {
 func incrementMetric(c *call) status {
 	return c.withMetric(func(m *metric) status {
 		delta := int64(c.args[1])
-		if m.kind == metricHistogram || m.kind == metricCounter && delta < 0 {
+		if m.kind == metricHistogram || (m.kind == metricCounter && delta < 0) {
 			return statusBadArgument
 		}
 		m.value += uint64(delta)
@@ -189,7 +189,7 @@ func (m *metric) nameAndLabels() (name, labels string) {
 		}
 	}
 	return strings.Map(func(c rune) rune {
-		if c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' {
+		if c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') {
 			return c
 		}
 		return '_'

@@ -34,7 +34,7 @@ func (r *Realm) Roles() ([]*RBACRole, error) {
 func (r *Realm) Role(key string) (*RBACRole, error) {
 	role, err := findRecord[RBACRole](r, KindRoles, key)
 	for _, b := range builtinRoles(r.workspace) {
-		if b.ID == key || b.Name == key && errors.Is(err, ErrNotFound) {
+		if b.ID == key || (b.Name == key && errors.Is(err, ErrNotFound)) {
 			return b, nil
 		}
 	}

@@ -154,11 +154,11 @@ func (r *Rule) matchesWorkspace(u *Attributes) bool {
 		return true
 	case r.Negative:
 		// A workspace prefix does not change what a gateway-wide endpoint does.
-		return r.Workspace == u.Workspace || u.isGatewayWide() && r.Workspace == DefaultWorkspace
+		return r.Workspace == u.Workspace || (u.isGatewayWide() && r.Workspace == DefaultWorkspace)
 	case u.isGatewayWide():
 		return u.Area != 0 && u.Workspace == DefaultWorkspace && r.isGatewayEndpointRule()
 	}
-	return r.Workspace == u.Workspace || u.Area == Information && u.Workspace == DefaultWorkspace
+	return r.Workspace == u.Workspace || (u.Area == Information && u.Workspace == DefaultWorkspace)
 }
 
 func (r *Rule) matchesPath(u *Attributes) bool {

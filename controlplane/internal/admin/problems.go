@@ -199,7 +199,7 @@ func canRead(c *rest.Call, e *problems.Entity) bool {
 	reads := e.RecordReads()
 	switch {
 	case reads != nil:
-		inScope := only == nil || reads[0].Area == access.RBAC && *only == e.WorkspaceID
+		inScope := only == nil || (reads[0].Area == access.RBAC && *only == e.WorkspaceID)
 		isDenied := func(read access.Attributes) bool {
 			return c.Caller.Grant != nil && !c.Caller.Grant.Principal.Allows(read)
 		}

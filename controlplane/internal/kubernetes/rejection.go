@@ -71,7 +71,7 @@ func (w *writer) retryRejected(storeChanged bool) (found bool) {
 		retry := now.After(b.retryAt)
 		if storeChanged && b.cause.ID != "" {
 			body, err := w.read(b.cause)
-			retry = retry || err == nil && !bytes.Equal(body, b.body)
+			retry = retry || (err == nil && !bytes.Equal(body, b.body))
 		}
 		if u := w.units[name]; retry && u != nil {
 			delete(w.blocked, name)

@@ -218,7 +218,7 @@ func Admit(tx WriteTx, info Info, wroteEntities bool) (Info, error) {
 
 	raises := info.Confirms > id.Confirmation()
 	widens := info.Confirms == Confirmed && id.Goal == Confirmed
-	if id.Unexpected || !raises && !widens {
+	if id.Unexpected || (!raises && !widens) {
 		if err := id.Refusal(); err != nil || tx.Position().Revision > 0 {
 			return info, err
 		}

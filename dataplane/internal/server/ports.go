@@ -225,7 +225,7 @@ func covers(a, b settings.Listener) bool {
 	case "0.0.0.0":
 		return !isIPv6
 	case "::":
-		return a.Family() == "tcp" || isIPv6 && b.Family() != "tcp"
+		return a.Family() == "tcp" || (isIPv6 && b.Family() != "tcp")
 	}
 	return ipOf(a) == ipOf(b)
 }

@@ -43,7 +43,7 @@ func (k *kubernetesBench) timeUntilServed(ctx context.Context, path, prefix stri
 	for began := time.Now(); ; {
 		status, body, err := k.send(ctx, http.MethodGet, k.gateway+path)
 		took := time.Since(began)
-		if err != nil || status == http.StatusOK && strings.HasPrefix(body, prefix) {
+		if err != nil || (status == http.StatusOK && strings.HasPrefix(body, prefix)) {
 			return took, err
 		}
 		if took > 2*time.Minute {

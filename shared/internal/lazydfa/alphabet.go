@@ -62,7 +62,7 @@ func characterSets(program *syntax.Prog) (sets []*syntax.Inst) {
 	byFirst := map[rune][]*syntax.Inst{}
 	for i := range program.Inst {
 		inst := &program.Inst[i]
-		if inst.Op != syntax.InstRune && inst.Op != syntax.InstRune1 || len(inst.Rune) == 0 {
+		if (inst.Op != syntax.InstRune && inst.Op != syntax.InstRune1) || len(inst.Rune) == 0 {
 			continue
 		}
 

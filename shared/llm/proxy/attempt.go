@@ -57,7 +57,7 @@ func (r *request) prepareAttempt(x *pdk.Exchange, lease *balancer.Lease) (*attem
 
 	a.Model.Name = cmp.Or(a.Model.Name, r.model)
 	a.FromMessages = r.LLMFormat == llm.Anthropic && a.Model.Provider != llm.Anthropic
-	a.translate = a.FromMessages || r.LLMFormat == llm.OpenAI && a.Translated()
+	a.translate = a.FromMessages || (r.LLMFormat == llm.OpenAI && a.Translated())
 	if err := r.validateForTarget(x, a); err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (r *request) encodeBody(x *pdk.Exchange, a *attempt) (err error) {
 	case r.LLMFormat != llm.OpenAI:
 		a.Tune(r.LLMFormat, body)
 	case !a.NeedsModel(x.Upstream.Method, x.Request.Path):
-		if r.model == "" || a.Opaque() && r.model == a.Model.Name {
+		if r.model == "" || (a.Opaque() && r.model == a.Model.Name) {
 			return r.forwardBody(x, a, "")
 		}
 		return r.forwardBody(x, a, a.Complete(body))

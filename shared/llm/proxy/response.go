@@ -45,7 +45,7 @@ func (p *proxy) headerFilter(x *pdk.Exchange) error {
 
 	// Also check the response's Content-Type, because a request body that was too large to parse may
 	// have requested a stream.
-	streamed := a.Stream || !a.Translated() && strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
+	streamed := a.Stream || (!a.Translated() && strings.HasPrefix(h.Get("Content-Type"), "text/event-stream"))
 	switch {
 	case streamed && a.succeeded:
 		if a.RouteType != llm.Preserve || a.CountTokens {

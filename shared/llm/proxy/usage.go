@@ -33,7 +33,7 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 		a.backgroundID = "" // the response is still running
 	}
 
-	if a.Free() || !a.Translated() && x.Upstream.Method != "POST" {
+	if a.Free() || (!a.Translated() && x.Upstream.Method != "POST") {
 		if a.backgroundID != "" && r.meter != nil {
 			r.meter.Record(x, a.result())
 		}

@@ -43,7 +43,7 @@ func (c call) cacheKey() cacheKey {
 func (c call) cachedValue(key cacheKey, serializer glua.LValue) (*cacheEntry, glua.LValue) {
 	m := lua.RunOf(c.LState).Machine()
 	e, v := c.k.cache.get(key, m)
-	if e == nil || v == nil && e.frozen == nil {
+	if e == nil || (v == nil && e.frozen == nil) {
 		return nil, nil
 	}
 	if v == nil {

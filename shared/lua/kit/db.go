@@ -237,7 +237,7 @@ func daoFind(c call) int {
 
 	c.s.recordEntityReads(def.Kind())
 	current := c.k.snapshot.Load()
-	if current == nil || field != "" && value == "" {
+	if current == nil || (field != "" && value == "") {
 		return lua.Return(c.LState, rows)
 	}
 

@@ -129,7 +129,7 @@ func (k *kit) deliverEvents(events ...event) {
 
 		for _, e := range events {
 			for _, sub := range subscriptions {
-				if !sub.matches(e) || e.onlyVM != nil && e.onlyVM != m {
+				if !sub.matches(e) || (e.onlyVM != nil && e.onlyVM != m) {
 					continue
 				}
 				s := origin{sub.scope, sub.installed, e.workspace}.newSession("timer")

@@ -154,7 +154,7 @@ func Follow(later, x *pdk.Exchange) {
 // Share implements ops.Host.
 func (*kit) Share(later, x *pdk.Exchange) {
 	from, ok := x.Script.(*session)
-	if !ok || from.shared == nil && from.ctx == nil {
+	if !ok || (from.shared == nil && from.ctx == nil) {
 		return
 	}
 	to := sessionOf(later)

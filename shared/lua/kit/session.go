@@ -202,7 +202,7 @@ func kongCtxGet(c call) int {
 func kongCtxSet(c call) int {
 	name := c.Get(2).String()
 	t, ok := c.Get(3).(*glua.LTable)
-	if !ok || name != "shared" && name != "plugin" {
+	if !ok || (name != "shared" && name != "plugin") {
 		c.errorf("kong.ctx.%s cannot be set", name)
 	}
 

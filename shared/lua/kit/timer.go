@@ -153,7 +153,7 @@ func (k *kit) runTimer(t *timer, refs *glua.LTable) {
 func sleep(c call) int {
 	r := lua.RunOf(c.LState)
 	d := lua.Seconds(float64(c.CheckNumber(1)))
-	if d < 0 || d > maxSleep && !r.Background {
+	if d < 0 || (d > maxSleep && !r.Background) {
 		c.errorf("invalid sleep duration %s", lua.ToString(c.LState, c.Get(1)))
 	}
 	c.allowWaiting()

@@ -105,7 +105,7 @@ func cryptBlocks(next func(dst, src []byte), size int, encrypt, padded bool, dat
 	if encrypt && padded {
 		data = append(data, padding(size-len(data)%size)...)
 	}
-	if len(data)%size != 0 || padded && len(data) == 0 {
+	if len(data)%size != 0 || (padded && len(data) == 0) {
 		return nil, errors.New("data not multiple of block length")
 	}
 

@@ -97,7 +97,7 @@ func (c *Results[V]) lookupLocked(k VerdictKey) (value V, known bool) {
 	if !known {
 		found, known = c.previous[k]
 	}
-	if !known || !found.expires.IsZero() && !time.Now().Before(found.expires) {
+	if !known || (!found.expires.IsZero() && !time.Now().Before(found.expires)) {
 		return value, false
 	}
 	return found.value, true

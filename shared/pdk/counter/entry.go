@@ -64,7 +64,7 @@ func (e *entry) attachWindow(w *Window) {
 	// A delayed request from an earlier window must not reset the counter; it is counted in the newer
 	// window. The exception is a stored window in the future, which means that the clock was set back.
 	s := w.counter()
-	if start := s.start.Load(); start < w.start || start > w.start && start > time.Now().Unix() {
+	if start := s.start.Load(); start < w.start || (start > w.start && start > time.Now().Unix()) {
 		s.count.Store(0)
 		s.pending = nil
 		s.start.Store(w.start)

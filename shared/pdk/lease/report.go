@@ -244,7 +244,7 @@ func (c *Counter) claimReport(now time.Time) bool {
 		c.inFlight = true
 		return true
 	}
-	if due || c.recorded > 0 && c.epoch == 0 {
+	if due || (c.recorded > 0 && c.epoch == 0) {
 		c.listLocked()
 	}
 	return false

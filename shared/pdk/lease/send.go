@@ -66,7 +66,7 @@ func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) 
 	if err != nil {
 		// A request that has waited for a report must not wait again for a control plane that hangs.
 		hangs := ctx.Err() != nil && !t.node.respondedSince(sent)
-		outage := !s.reports || hangs && slices.ContainsFunc(list, (*Counter).hasWaiters)
+		outage := !s.reports || (hangs && slices.ContainsFunc(list, (*Counter).hasWaiters))
 		if outage {
 			t.node.markOffline()
 		}

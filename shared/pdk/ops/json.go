@@ -31,7 +31,7 @@ var (
 // integers and bytes that are not UTF-8.
 func decodeJSON(body []byte) (any, error) {
 	text := jsontext.Value(bytes.ToValidUTF8(body, []byte("\uFFFD")))
-	if kind := text.Kind(); kind != '{' && kind != '[' || !text.IsValid(jsontext.AllowDuplicateNames(true)) {
+	if kind := text.Kind(); (kind != '{' && kind != '[') || !text.IsValid(jsontext.AllowDuplicateNames(true)) {
 		return nil, errNotJSON
 	}
 	var d decoder

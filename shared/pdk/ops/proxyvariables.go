@@ -22,7 +22,7 @@ func routedVariable(text func(x *pdk.Exchange) string) Value {
 
 // isProxied reports whether the access phase has ended without a response from a plugin.
 func isProxied(x *pdk.Exchange) bool {
-	return len(x.Tries) > 0 || !x.AccessDone.IsZero() && x.Source != pdk.SourceExit
+	return len(x.Tries) > 0 || (!x.AccessDone.IsZero() && x.Source != pdk.SourceExit)
 }
 
 // upstreamURI returns $upstream_uri. As in Kong, the query is appended only after the access phase, so

@@ -129,7 +129,7 @@ func RemoveEncodingHeaders(h *pdk.Header) {
 func IsJSON(contentType string) bool {
 	media, _, _ := strings.Cut(contentType, ";")
 	media = strings.ToLower(strings.TrimSpace(media))
-	return media == "application/json" || strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json")
+	return media == "application/json" || (strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json"))
 }
 
 // LenientKinds yields every kind that a lenient parser could infer from a Content-Type, treating +json

@@ -87,7 +87,7 @@ func stringContent(text []byte) []byte {
 
 // addEmbedded counts the content of a string if it begins like a JSON object or array.
 func (s *jsonCounts) addEmbedded(content []byte) {
-	if rest := bytes.TrimLeft(content, ` \nrt`); len(rest) == 0 || rest[0] != '{' && rest[0] != '[' {
+	if rest := bytes.TrimLeft(content, ` \nrt`); len(rest) == 0 || (rest[0] != '{' && rest[0] != '[') {
 		return
 	}
 	count := func(part string) int64 { return int64(bytes.Count(content, []byte(part))) }
@@ -106,7 +106,7 @@ func QuotedCost(text []byte) int64 {
 		switch {
 		case c == '"' || c == '\\' || c == '\n' || c == '\t' || c == '\r':
 			size++
-		case c < ' ' || c >= utf8.RuneSelf && !valid:
+		case c < ' ' || (c >= utf8.RuneSelf && !valid):
 			size += 5
 		case c == 0xe2: // U+2028 and U+2029 are escaped
 			size += 3

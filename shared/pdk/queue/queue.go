@@ -251,7 +251,7 @@ func (q *Queue) pushLocked(e *Entry) {
 // appendLocked appends an entry to the ring, and drops the oldest ones to make room.
 func (q *Queue) appendLocked(e *Entry) {
 	size := int64(cap(e.B))
-	for q.n >= q.o.Config.MaxEntries || q.n > 0 && q.bytes+size > q.maxBytes {
+	for q.n >= q.o.Config.MaxEntries || (q.n > 0 && q.bytes+size > q.maxBytes) {
 		q.popOldestLocked().Free()
 		q.dropped.Add(1)
 		q.becameFull = q.becameFull || !q.full
@@ -262,7 +262,7 @@ func (q *Queue) appendLocked(e *Entry) {
 	q.n++
 	q.bytes += size
 	near := q.n*5 >= q.o.Config.MaxEntries*4 && q.o.Config.MaxEntries > 1
-	q.becameNearlyFull = q.becameNearlyFull || near && !q.warned
+	q.becameNearlyFull = q.becameNearlyFull || (near && !q.warned)
 	q.warned = near
 }
 

@@ -163,7 +163,7 @@ func (q *Queue) chargeLocked() bool {
 // made.
 func updateByteCounters(sum, part *atomic.Int64, size, step int64) int64 {
 	change := size - part.Load()
-	if change == 0 || size != 0 && max(change, -change) < step {
+	if change == 0 || (size != 0 && max(change, -change) < step) {
 		return 0
 	}
 	part.Store(size)

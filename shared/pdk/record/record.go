@@ -90,7 +90,7 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = appendExchange(b, x)
 	}
 
-	if x.Service != nil || x.Route != nil && x.Source == pdk.SourceExit { // a plugin may respond in place of a service
+	if x.Service != nil || (x.Route != nil && x.Source == pdk.SourceExit) { // a plugin may respond in place of a service
 		b = append(b, `,"tries":`...)
 		b = appendTries(b, x)
 	}

@@ -205,7 +205,7 @@ func handleCommand(_ context.Context, node pdk.Node, name string, _ json.RawMess
 // lookupStored returns the unexpired entity with the given key, or nil.
 func lookupStored(x *pdk.Exchange, key string) *Stored {
 	s, _ := x.View.ByKey(Storage, "key", key).(*Stored)
-	if s == nil || s.ExpiresAt > 0 && float64(x.Start.UnixMilli()) >= s.ExpiresAt*1000 {
+	if s == nil || (s.ExpiresAt > 0 && float64(x.Start.UnixMilli()) >= s.ExpiresAt*1000) {
 		return nil
 	}
 	return s

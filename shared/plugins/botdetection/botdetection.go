@@ -102,7 +102,7 @@ func (p *plugin) isBot(agent string) bool {
 		var budget backtrack.Budget
 		return list.ContainsFunc(agent, func(r *schema.Regex) bool {
 			ok, err := r.Test(agent, &budget)
-			return ok || err != nil && undecided
+			return ok || (err != nil && undecided)
 		})
 	}
 	return !matches(p.allow, false) && (matches(p.deny, true) || matches(p.known, true))

@@ -85,7 +85,7 @@ func (w wildcard) matches(text string) bool {
 
 // coversPath reports whether the exclusion applies to a request. An exclusion with a path never applies to an ambiguous path.
 func (r *removal) coversPath(path string) bool {
-	return r.path == nil || r.path.matches(path) && !isAmbiguous(path)
+	return r.path == nil || (r.path.matches(path) && !isAmbiguous(path))
 }
 
 // removeRules applies the exclusions that have no name.

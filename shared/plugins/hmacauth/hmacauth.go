@@ -216,7 +216,7 @@ func parseSignature(text string) (*signature, bool) {
 			return s, text == "" && s.username != "" && len(s.headers) > 0
 		}
 		value, after, ok := strings.Cut(rest, `"`)
-		if !ok || strings.Trim(after, ` "`) != "" && after[0] != ',' {
+		if !ok || (strings.Trim(after, ` "`) != "" && after[0] != ',') {
 			return nil, false
 		}
 

@@ -54,7 +54,7 @@ const wrongSeparator = "the names in the signature's headers must be separated b
 
 func (s *signature) hasWrongSeparator() bool {
 	return slices.ContainsFunc(s.headers, func(name string) bool {
-		return strings.ContainsAny(name, ",;") || name == "" && len(s.headers) > 1
+		return strings.ContainsAny(name, ",;") || (name == "" && len(s.headers) > 1)
 	})
 }
 

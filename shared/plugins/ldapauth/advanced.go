@@ -150,6 +150,6 @@ func (a *advancedPlugin) inRequiredGroups(groups []string) bool {
 	missing := func(name string) bool { return !slices.Contains(groups, name) }
 	return len(a.c.GroupsRequired) == 0 || slices.ContainsFunc(a.c.GroupsRequired, func(element string) bool {
 		names := strings.Fields(element)
-		return !missing(element) || len(names) > 0 && !slices.ContainsFunc(names, missing)
+		return !missing(element) || (len(names) > 0 && !slices.ContainsFunc(names, missing))
 	})
 }

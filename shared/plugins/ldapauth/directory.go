@@ -170,7 +170,7 @@ func (d *directory) acquireSlot() bool {
 // serverResponded reports whether err is nil or an LDAP result, as opposed to a network error.
 func serverResponded(err error) bool {
 	ldapErr, ok := errors.AsType[*ldap.Error](err)
-	return err == nil || ok && ldapErr.ResultCode < ldap.ErrorNetwork
+	return err == nil || (ok && ldapErr.ResultCode < ldap.ErrorNetwork)
 }
 
 // interpretResult returns the name of an LDAP result, or "" for success, and logs results that are unrelated

@@ -30,7 +30,7 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 	if !ok || q.Header.Count("Content-Type") > 1 {
 		return 400, unsupportedType(contentType)
 	}
-	if s == nil || !payload.IsJSON(contentType) && payload.KindOf(contentType) == payload.None {
+	if s == nil || (!payload.IsJSON(contentType) && payload.KindOf(contentType) == payload.None) {
 		return 0, nil
 	}
 

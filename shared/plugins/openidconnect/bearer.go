@@ -143,7 +143,7 @@ const googleIssuer = "https://accounts.google.com"
 func (r *request) checkIssuer(issuer string, mustBeProvider bool) error {
 	allowed := r.IssuersAllowed
 	if len(allowed) == 0 {
-		if !mustBeProvider || issuer != "" && issuer == r.provider.Issuer {
+		if !mustBeProvider || (issuer != "" && issuer == r.provider.Issuer) {
 			return nil
 		}
 		m, err := r.provider.Metadata(r.x.Start)

@@ -131,7 +131,7 @@ var compressorPool = sync.Pool{New: func() any {
 }}
 
 func (r *request) encryptTokens(t tokenSet, sessionID string) (string, error) {
-	if t.Method&byAccessToken != 0 || r.IntrospectJWTTokens && idp.IsJWT(t.Access) {
+	if t.Method&byAccessToken != 0 || (r.IntrospectJWTTokens && idp.IsJWT(t.Access)) {
 		t.Introspection = "" // fetched again when the session is resumed
 	}
 	var b bytes.Buffer

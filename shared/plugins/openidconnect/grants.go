@@ -37,7 +37,7 @@ func (r *request) tryGrants() (*identity, error) {
 
 		// Basic credentials may belong to a user or to an OAuth client. Try the password grant first,
 		// unless the name is a configured client ID.
-		if user.name == "" || user == caller && slices.Contains(r.ClientID, user.name) {
+		if user.name == "" || (user == caller && slices.Contains(r.ClientID, user.name)) {
 			return r.clientCredentialsGrant(caller)
 		}
 		id, err := r.passwordGrant(user)
@@ -238,7 +238,7 @@ func (r *request) checkIDToken(id *identity, clientID string) error {
 		return err
 	}
 
-	if party := gjson.Get(id.idClaims, "azp"); token.Subject == "" || party.Exists() && party.Str != clientID {
+	if party := gjson.Get(id.idClaims, "azp"); token.Subject == "" || (party.Exists() && party.Str != clientID) {
 		return errors.New("sub is missing or azp is another client")
 	}
 

@@ -266,7 +266,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 
 	e := variants.selectVariant(&x.Request.Header, x.Start)
 	status := statusMiss
-	if e != nil || variants != nil && p.CacheControl {
+	if e != nil || (variants != nil && p.CacheControl) {
 		status = statusRefresh
 	}
 	usable := e != nil && p.isFresh(e, d, x)

@@ -95,7 +95,7 @@ func (r *revalidation) Detach(x, refresh *pdk.Exchange) (finish func()) {
 	x.Cache = nil
 	refresh.Cache = r
 	refresh.Request.Header.DelFunc(func(f *pdk.Field) bool { // the cache needs the whole response
-		return isOneOf(f.Name, "Range", "If-Range", "If-Match", "If-Unmodified-Since") || isCondition(f) && !r.conditional
+		return isOneOf(f.Name, "Range", "If-Range", "If-Match", "If-Unmodified-Since") || (isCondition(f) && !r.conditional)
 	})
 
 	late := slices.DeleteFunc(w.own.others(x), func(f pdk.Field) bool { return hasHeader(r.stale.header, f.Name) })
@@ -132,7 +132,7 @@ func (r *revalidation) Substitute(x *pdk.Exchange) (respond func()) {
 	switch status := x.Response.Status; {
 	case status == 304 && r.conditional:
 		return r.freshen(x)
-	case status == 500 || status >= 502 && status <= 504:
+	case status == 500 || (status >= 502 && status <= 504):
 		window := max(e.staleIfError, duration(r.staleIfError))
 		if p.wasInvalidated(w) || !e.isWithin(window, later(x.Start, x.UpstreamFirst)) {
 			return nil
@@ -160,7 +160,7 @@ func (r *revalidation) freshen(x *pdk.Exchange) (respond func()) {
 	kept := slices.DeleteFunc(slices.Clone(r.w.own), func(f pdk.Field) bool { return indexOfField(x.Response.Header.Fields(), f) < 0 })
 	var merged pdk.Header
 	for _, f := range r.stale.header {
-		if isOneOf(f.Name, bodyHeaders...) || !hasHeader(updates, f.Name) && !pdk.EqualFold(f.Name, "Date") {
+		if isOneOf(f.Name, bodyHeaders...) || (!hasHeader(updates, f.Name) && !pdk.EqualFold(f.Name, "Date")) {
 			merged.Add(f.Name, f.Value)
 		}
 	}

@@ -52,7 +52,7 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 	if err != nil {
 		return err
 	}
-	addsFields := len(p.body.add) > 0 || len(p.body.append) > 0 && kind != payload.Multipart
+	addsFields := len(p.body.add) > 0 || (len(p.body.append) > 0 && kind != payload.Multipart)
 	if len(raw) == 0 && !addsFields {
 		return nil
 	}

@@ -153,7 +153,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	for _, q := range p.quotas {
 		for _, w := range u.Windows[q.start:q.end] {
 			left := w.Max - w.Used()
-			denied = denied || w.Amount > 0 && left <= 0
+			denied = denied || (w.Amount > 0 && left <= 0)
 			used = used || w.Amount != 0
 			if !p.HideClientHeaders {
 				if !cached {

@@ -316,13 +316,13 @@ func classPredicate(class byte) func(byte) bool {
 	case 'p':
 		return func(c byte) bool { return graph(c) && !lower(c) && !upper(c) && !digit(c) }
 	case 's':
-		return func(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+		return func(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 	case 'u':
 		return upper
 	case 'w':
 		return func(c byte) bool { return lower(c) || upper(c) || digit(c) }
 	case 'x':
-		return func(c byte) bool { return digit(c) || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F' }
+		return func(c byte) bool { return digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F') }
 	case 'z':
 		return func(c byte) bool { return c == 0 }
 	}

@@ -85,7 +85,7 @@ func applyToMembers(f *schema.Field, old, before, after schema.Object) schema.Ob
 	maps.Copy(out, old)
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
 		member := memberField(f, name)
-		if reflect.DeepEqual(before[name], after[name]) || f.Type == schema.Record && member == nil {
+		if reflect.DeepEqual(before[name], after[name]) || (f.Type == schema.Record && member == nil) {
 			continue
 		}
 		out[name] = luaChange{before[name], after[name]}.applyTo(member, old[name])

@@ -97,7 +97,7 @@ func (t *translator) translateClass(inSet bool) bool {
 		t.out.WriteString("[^" + set + "]")
 	case known:
 		t.out.WriteString("[" + set + "]")
-	case lower >= 'a' && lower <= 'z' || c >= '0' && c <= '9':
+	case (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9'):
 		return false // %b, %f and back references
 	default:
 		t.out.WriteString(quoteRegex(string(c)))

@@ -116,7 +116,7 @@ func (d *Document) operation(r *http.Request) object {
 
 func (d *Document) pathItem(segments []string) object {
 	matches := func(pattern, segment string) bool {
-		return pattern == segment || strings.HasPrefix(pattern, "{") && segment != ""
+		return pattern == segment || (strings.HasPrefix(pattern, "{") && segment != "")
 	}
 	for _, pattern := range d.paths {
 		if slices.EqualFunc(pattern, segments, matches) {

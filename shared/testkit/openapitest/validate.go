@@ -69,7 +69,7 @@ func hasType(v, name any) bool {
 	case bool:
 		return name == "boolean"
 	case float64:
-		return name == "number" || name == "integer" && v == math.Trunc(v)
+		return name == "number" || (name == "integer" && v == math.Trunc(v))
 	case []any:
 		return name == "array"
 	case object:

@@ -200,7 +200,7 @@ func (r *matchSet) contains(o *matchSet) bool {
 // isConditionSubset reports whether the route condition outer matches everything that a matches. An empty list
 // matches everything.
 func isConditionSubset(a, outer []string) bool {
-	return len(outer) == 0 || len(a) > 0 && !slices.ContainsFunc(a, func(s string) bool { return !slices.Contains(outer, s) })
+	return len(outer) == 0 || (len(a) > 0 && !slices.ContainsFunc(a, func(s string) bool { return !slices.Contains(outer, s) }))
 }
 
 func conditionsOverlap[T any](a, b []T, overlap func(a, b T) bool) bool {

@@ -62,7 +62,7 @@ func scopesOf(plugin *schema.Schema) []string {
 	}
 	scopes := []string{}
 	for _, name := range []string{"service", "route", "consumer", "consumer_group"} {
-		refused := refuses(name) || name == "consumer_group" && refuses("consumer")
+		refused := refuses(name) || (name == "consumer_group" && refuses("consumer"))
 		if !refused {
 			scopes = append(scopes, name)
 		}

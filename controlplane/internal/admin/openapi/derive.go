@@ -116,7 +116,7 @@ func structMembers(t reflect.Type, outer []reflect.Type) Members {
 
 // describeField returns the entry of Members for a field whose tag has the given options.
 func describeField(name string, t reflect.Type, options []string, outer []reflect.Type) (key string, s Schema) {
-	omitted := slices.Contains(options, "omitzero") || slices.Contains(options, "omitempty") && t.Kind() != reflect.Struct
+	omitted := slices.Contains(options, "omitzero") || (slices.Contains(options, "omitempty") && t.Kind() != reflect.Struct)
 	key = name
 	s = describeType(t, outer)
 	if omitted {

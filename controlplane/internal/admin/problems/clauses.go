@@ -56,7 +56,7 @@ func (n node) find(path string) (found []node) {
 	}
 	members, _ := n.value.(schema.Object)
 	value, stored := members[name]
-	if !stored || value == nil && f.NullIsDefault {
+	if !stored || (value == nil && f.NullIsDefault) {
 		value = f.Default
 	}
 	for _, element := range (node{field: f, value: value}).elements() {

@@ -17,7 +17,7 @@ func (s *summary) inspectCountries(o schema.Object, p *pdk.Plugin) {
 
 	if source := text(o, "condition"); strings.Contains(source, "country") { // compiling is slow
 		compiled, err := condition.Compile(source)
-		s.needsCountries = s.needsCountries || err == nil && compiled.UsesCountry()
+		s.needsCountries = s.needsCountries || (err == nil && compiled.UsesCountry())
 	}
 }
 

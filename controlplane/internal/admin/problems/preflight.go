@@ -78,7 +78,7 @@ func (x *index) hasPreflightOn(scope string) bool {
 }
 
 func (x *index) inheritsPreflight(route *summary) bool {
-	return x.hasPreflightOn(route.workspace) || route.service != "" && x.hasPreflightOn(route.service)
+	return x.hasPreflightOn(route.workspace) || (route.service != "" && x.hasPreflightOn(route.service))
 }
 
 // refusesOptions reports whether a route has a path whose OPTIONS requests no route is meant to answer.

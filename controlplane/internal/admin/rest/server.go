@@ -146,7 +146,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 			return s.errorResponse(r, err)
 		}
 	}
-	if !found || len(e.Methods) == 0 && r.Method != http.MethodOptions {
+	if !found || (len(e.Methods) == 0 && r.Method != http.MethodOptions) {
 		return MessageResponse(http.StatusNotFound, "Not found")
 	}
 

@@ -23,7 +23,7 @@ func visibilityOf(c *rest.Call) visibility {
 // showsAllCounts reports whether showsCounts is certain to be true of every consumer.
 func (v visibility) showsAllCounts() bool {
 	g := v.c.Caller.Grant
-	return g == nil || !v.narrowed && !g.Principal.MayDenyReading(entity.Consumers.Schema.Collection())
+	return g == nil || (!v.narrowed && !g.Principal.MayDenyReading(entity.Consumers.Schema.Collection()))
 }
 
 // showsCounts reports whether a consumer is listed.

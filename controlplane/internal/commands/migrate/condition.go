@@ -16,7 +16,7 @@ func UsesCEL(version string) (bool, error) {
 	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
 		return false, fmt.Errorf("%q is not a version such as 3.15", version)
 	}
-	return major > 3 || major == 3 && minor >= 15, nil
+	return major > 3 || (major == 3 && minor >= 15), nil
 }
 
 // conditionAdapter rewrites plugin conditions, or warns about them, so that they keep the meaning they

@@ -58,7 +58,7 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 		switch {
 		case k.Secret || strings.HasPrefix(text, "***"):
 			changed = append(changed, name+" = (secret)")
-		case k.Kind == settings.Directive || strings.HasPrefix(name, "nginx_") && strings.Contains(text, ";"):
+		case k.Kind == settings.Directive || (strings.HasPrefix(name, "nginx_") && strings.Contains(text, ";")):
 			changed = append(changed, name+" = "+text)
 		default:
 			if set, err := k.defaults.With(name, text); err != nil {

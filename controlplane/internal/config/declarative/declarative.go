@@ -209,7 +209,7 @@ func (s *Service) parseAndDeclare(
 func (f *flattener) targetWorkspace(top schema.Object, requested string) string {
 	name, ok := top["_workspace"].(string)
 	switch {
-	case top["_workspace"] == nil || ok && name == "":
+	case top["_workspace"] == nil || (ok && name == ""):
 		name = requested
 	case !ok:
 		f.errs["_workspace"] = withQuoteHint("expected a string", top["_workspace"])

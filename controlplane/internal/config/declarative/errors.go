@@ -167,7 +167,7 @@ func asErrorObject(node any) schema.Object {
 
 // mergeMessages combines two nodes at one position of an error tree. Several messages become a list.
 func mergeMessages(old, added any) any {
-	if text, ok := old.(string); old == nil || ok && text == added {
+	if text, ok := old.(string); old == nil || (ok && text == added) {
 		return added
 	}
 	_, oldHasFields := old.(schema.Object)

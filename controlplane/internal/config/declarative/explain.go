@@ -79,7 +79,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 		}
 	}
 
-	if f.errorCount > schema.MaxErrors || rejected != nil && rejected.Truncated {
+	if f.errorCount > schema.MaxErrors || (rejected != nil && rejected.Truncated) {
 		putErrorAt(e.Fields, docPath{"@entity"}, []any{schema.MsgMoreErrors})
 		e.Lines = append(e.Lines, schema.MsgMoreErrors)
 	}

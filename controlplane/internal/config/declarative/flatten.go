@@ -197,7 +197,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 				order = append(order, child)
 				continue
 			}
-			if empty, isObject := v.(schema.Object); v == nil || isObject && len(empty) == 0 {
+			if empty, isObject := v.(schema.Object); v == nil || (isObject && len(empty) == 0) {
 				continue
 			}
 		}

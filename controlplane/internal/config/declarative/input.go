@@ -81,7 +81,7 @@ func (in *Input) Close() { closeFile(in.file) }
 
 // IsLarge reports whether the document should not be held in memory.
 func (in *Input) IsLarge() bool {
-	return in.large != nil || in.single != nil && len(in.single.text) > maxLocatedBytes
+	return in.large != nil || (in.single != nil && len(in.single.text) > maxLocatedBytes)
 }
 
 // Document returns a new reader of the document, with its templates expanded.

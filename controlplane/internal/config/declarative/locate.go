@@ -71,7 +71,7 @@ func (s *sourceFile) locateSyntaxError(err error) error {
 		return err
 	}
 	m := syntaxPosition.FindStringSubmatch(err.Error())
-	if m == nil || m[1] == "byte" && s.text == nil {
+	if m == nil || (m[1] == "byte" && s.text == nil) {
 		return fmt.Errorf("%s: %w", s.name, err)
 	}
 	n, _ := strconv.Atoi(m[2])

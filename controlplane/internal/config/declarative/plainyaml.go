@@ -162,7 +162,7 @@ func isWord(text string) bool {
 	for i := range len(text) {
 		switch c := text[i]; {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c == '_':
-		case i > 0 && (c >= '0' && c <= '9' || c == '.' || c == '/' || c == '-'):
+		case i > 0 && ((c >= '0' && c <= '9') || c == '.' || c == '/' || c == '-'):
 		default:
 			return false
 		}
@@ -242,7 +242,7 @@ func plainScalar(text string) (any, bool) {
 			return nil, false
 		}
 		return strings.ReplaceAll(inner[:len(inner)-1], "''", "'"), true
-	case c >= '0' && c <= '9' || c == '-':
+	case (c >= '0' && c <= '9') || c == '-':
 		switch {
 		case isInt(text):
 			n, err := strconv.ParseInt(text, 10, 64)

@@ -70,7 +70,7 @@ func lineSplitter() bufio.SplitFunc {
 		for end < len(data) && data[end] != '\n' && data[end] != '\r' {
 			end++
 		}
-		if len(data) == 0 || !atEOF && end+1 >= len(data) {
+		if len(data) == 0 || (!atEOF && end+1 >= len(data)) {
 			return 0, nil, nil
 		}
 		line := data[:end]

@@ -85,7 +85,7 @@ func literalWidths(format string) (sum int64) {
 		}
 		sum += number
 		number = 0
-		inVerb = c == '%' || inVerb && !unicode.IsLetter(c)
+		inVerb = c == '%' || (inVerb && !unicode.IsLetter(c))
 	}
 	return sum
 }

@@ -20,7 +20,7 @@ func (h *Hub) StoreIdentity() store.Identity { return h.keeper.Refresh() }
 // IsOtherStore reports whether a lineage that a configured node names is another store's. Nodes of 0.5.0 name none.
 func (h *Hub) IsOtherStore(lineage string) bool {
 	head, err := h.o.Store.Position()
-	mayBeOurs := lineage == head.Lineage || lineage == "" && head.Revision > 0
+	mayBeOurs := lineage == head.Lineage || (lineage == "" && head.Revision > 0)
 	return err == nil && !mayBeOurs
 }
 

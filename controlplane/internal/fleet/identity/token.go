@@ -90,7 +90,7 @@ const (
 // Check validates the request and returns the first invalid field.
 func (r *TokenRequest) Check() (field string, err error) {
 	switch {
-	case r.Life < 0 || r.Life > 0 && r.Life < time.Second:
+	case r.Life < 0 || (r.Life > 0 && r.Life < time.Second):
 		return "ttl", errors.New("must be at least a second")
 	case r.Life > maxTokenLife:
 		return "ttl", errors.New("must be at most ten years")

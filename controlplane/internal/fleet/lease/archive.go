@@ -71,7 +71,7 @@ func (b *QuotaTable) merge(w *Saved) {
 	b.mu.Lock()
 	old := b.shardOf(w.Key).windows[w.Key]
 	keepOld := old != nil && !w.Supersedes(old)
-	w.Long = w.Long || old != nil && old.Long
+	w.Long = w.Long || (old != nil && old.Long)
 	b.mu.Unlock()
 	if !keepOld {
 		w.durable = true

@@ -161,9 +161,9 @@ func (w *window) grant(own *share, r *Request, nodes int, others totals) (g Gran
 	g.Taken = others.taken + own.Taken
 	short := forWaiting < r.Waiting
 	g.Recalling = short && free < remaining
-	w.Denied = w.Denied || short && !g.Recalling
+	w.Denied = w.Denied || (short && !g.Recalling)
 	nearLimit := others.allowances > recallFactor*min(free-forWaiting, MaxCount)
-	return g, g.Recalling || nearLimit && r.Wanted(nodes) > 0
+	return g, g.Recalling || (nearLimit && r.Wanted(nodes) > 0)
 }
 
 // excess returns a-b, or 0 if b is larger.

@@ -71,7 +71,7 @@ func newLoss(served store.Position, since uint64) *loss {
 
 // covers reports whether l, which may be nil, lists the writes that the held nodes would lose. held is sorted newest first.
 func (l *loss) covers(held []nodelist.NodeStatus) bool {
-	return len(held) == 0 || l != nil && l.Served == held[0].Position
+	return len(held) == 0 || (l != nil && l.Served == held[0].Position)
 }
 
 func (l *loss) hasRevisions() bool { return l.Served.Generation > 0 }

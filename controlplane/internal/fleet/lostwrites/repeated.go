@@ -95,7 +95,7 @@ func (d *difference) narrow(stored, lost schema.Object, generated []string) {
 		if slices.Contains(generated, name) && lost[name] != nil {
 			value := fmt.Sprint(stored[name])
 			reverted, known := d.Stale[name]
-			isNew := d.Effect == Missing || known && value != reverted
+			isNew := d.Effect == Missing || (known && value != reverted)
 			if isNew && stored[name] != nil {
 				continue
 			}

@@ -40,7 +40,7 @@ func (l *List) assignIDLocked(p *Process, now time.Time) (id string, previous *N
 		}
 	}
 
-	if previous == nil && !original.isAlive(now) || l.isIDVacantLocked(p.NodeID) {
+	if (previous == nil && !original.isAlive(now)) || l.isIDVacantLocked(p.NodeID) {
 		id = p.NodeID
 	}
 	return id, previous

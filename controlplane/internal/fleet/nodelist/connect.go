@@ -135,7 +135,7 @@ func (l *List) findOrAddLocked(id string, p *Process, now time.Time) *Node {
 // corruption found while disconnected.
 func (n *Node) carryOverState(p *Process) {
 	same := store.SameHistory(n.Position, p.Position) && n.Position.Revision == p.Position.Revision
-	n.Forked = p.Ahead || same && n.Forked
+	n.Forked = p.Ahead || (same && n.Forked)
 	isCorrupt := n.damaged || n.Position != p.Position
 	n.damaged = same && n.bootID == p.BootID && isCorrupt
 }

@@ -23,7 +23,7 @@ func (l *List) ServesOtherStore() bool {
 	defer l.mu.Unlock()
 	now := l.o.Now()
 	for _, n := range l.nodes {
-		returning := n.Reconnecting || !n.Departed && now.Sub(n.LastSeen) < ReconnectWindow
+		returning := n.Reconnecting || (!n.Departed && now.Sub(n.LastSeen) < ReconnectWindow)
 		servesOther := n.Position.HasEntities() && n.Position.Lineage != l.head.Lineage
 		if servesOther && (n.isOnline() || returning) {
 			return true

@@ -132,5 +132,5 @@ func (s *nodeState) supersedes(n *Node, peer string) bool {
 	if !n.isOnline() {
 		return s.Connected || s.Row.Connection >= n.Connection
 	}
-	return n.connectedTo(peer) || s.Connected && s.Row.Connection > n.Connection
+	return n.connectedTo(peer) || (s.Connected && s.Row.Connection > n.Connection)
 }

@@ -189,7 +189,7 @@ func (l *List) takeUpdate() nodesUpdate {
 	l.outbox = outbox{changed: map[*Node]changeKind{}, removed: map[string]int64{}}
 	if out.sendConnected {
 		for _, n := range l.nodes {
-			if n.conn != nil || out.sendDisconnected && !n.Reconnecting {
+			if n.conn != nil || (out.sendDisconnected && !n.Reconnecting) {
 				out.changed[n] = stateChanged
 			}
 		}

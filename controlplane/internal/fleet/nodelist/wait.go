@@ -218,7 +218,7 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 		ahead := q.Lineage == p.Lineage && store.Compare(q, p) > 0
 		sameRevision := q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
 		applied := ahead || sameRevision
-		if n.Departed || !n.isOnline() && applied {
+		if n.Departed || (!n.isOnline() && applied) {
 			continue
 		}
 		if !n.isOnline() {

@@ -147,7 +147,7 @@ func (t *Tracker) acknowledgedEntries(number uint32, from, to store.Position) []
 	}
 	var out []*entry
 	for _, e := range t.entries {
-		if e.position.Revision == to.Revision || e.position.Revision < to.Revision && e.get(number) == resultPending {
+		if e.position.Revision == to.Revision || (e.position.Revision < to.Revision && e.get(number) == resultPending) {
 			out = append(out, e)
 		}
 	}

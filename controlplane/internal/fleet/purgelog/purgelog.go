@@ -111,7 +111,7 @@ func (f *Follower) Load() error {
 		}
 		return err
 	})
-	if errors.Is(err, store.ErrNotFound) || err == nil && b == nil {
+	if errors.Is(err, store.ErrNotFound) || (err == nil && b == nil) {
 		return nil
 	}
 

@@ -70,7 +70,7 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 
 	generation, lineages := r.addNodes(nodes)
 	// The nodes that have the lost writes may be disconnected.
-	raises := len(r.Released) > 0 || lost.Generation >= r.Position.Generation && lost != store.Position{}
+	raises := len(r.Released) > 0 || (lost.Generation >= r.Position.Generation && lost != store.Position{})
 	r.Opened = !request.Force && id.Distrusted()
 	r.Confirmed = request.Force && (id.Distrusted() || len(r.Foreign) > 0)
 	if r.Confirmed {
@@ -93,7 +93,7 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	}
 
 	mayHaveLeft := func(n nodelist.NodeStatus) bool { return n.State == nodelist.Away }
-	forces := r.Confirmed || request.Force && slices.ContainsFunc(nodes, mayHaveLeft)
+	forces := r.Confirmed || (request.Force && slices.ContainsFunc(nodes, mayHaveLeft))
 	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: forces}
 	r.Position, err = st.Update(ctx, info, func(tx store.WriteTx) error {
 		if err := lostwrites.Forget(tx); err != nil {
@@ -160,7 +160,7 @@ func (r *Result) addNodes(nodes []nodelist.NodeStatus) (generation uint64, linea
 		n := &nodes[i]
 		p := n.Position
 		laterGeneration := p.Generation > head.Generation && p.Generation < lostwrites.MaxGeneration
-		hasLostWrites := p.Revision > head.Revision || n.State == nodelist.Held && n.Forked
+		hasLostWrites := p.Revision > head.Revision || (n.State == nodelist.Held && n.Forked)
 		switch {
 		case n.State == nodelist.Away:
 			// Disconnected nodes are not listed.

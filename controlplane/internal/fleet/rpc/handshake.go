@@ -78,5 +78,5 @@ func isAlert(err error) bool {
 // isDisconnect reports whether a handshake ended without either side refusing the other.
 func isDisconnect(err error) bool {
 	_, isNetwork := errors.AsType[*net.OpError](err)
-	return errors.Is(err, io.EOF) || isNetwork && !isAlert(err)
+	return errors.Is(err, io.EOF) || (isNetwork && !isAlert(err))
 }

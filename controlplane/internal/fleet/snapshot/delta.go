@@ -48,7 +48,7 @@ func (f *frameCache) add(from store.Position, form Form, step *Step) {
 	}
 	f.list = append(f.list, cachedFrame{from, form, size, step})
 	f.size += size
-	for len(f.list) > maxCachedFrames || f.size > maxFrameCacheSize && len(f.list) > 1 {
+	for len(f.list) > maxCachedFrames || (f.size > maxFrameCacheSize && len(f.list) > 1) {
 		f.size -= f.list[0].size
 		f.list[0] = cachedFrame{}
 		f.list = f.list[1:]
@@ -194,7 +194,7 @@ func (m *merger) add(c store.Change) {
 
 // isTooLarge reports whether a snapshot should be sent instead of the delta.
 func (m *merger) isTooLarge(entities int, form Form) bool {
-	return m.hasTooManyChanges(entities) || form&Parts == 0 && m.size > maxFrameBytes
+	return m.hasTooManyChanges(entities) || (form&Parts == 0 && m.size > maxFrameBytes)
 }
 
 // hasTooManyChanges is like isTooLarge but checks only the number of changes. That number never shrinks as

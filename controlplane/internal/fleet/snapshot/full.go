@@ -175,7 +175,7 @@ func newChunker(average int) *chunker {
 func (c *chunker) isBoundaryAfter(kind, id string, body int) bool {
 	size := len(kind) + len(id) + body
 	c.size += size
-	if c.size >= c.maxSize || c.size >= c.minSize && hashFraction(kind, id) < float64(size)*c.perByte {
+	if c.size >= c.maxSize || (c.size >= c.minSize && hashFraction(kind, id) < float64(size)*c.perByte) {
 		c.size = 0
 		return true
 	}

@@ -43,7 +43,7 @@ func (v *Staged) Includes(node string) bool { return v != nil && v.Overlay != ni
 // revision.
 func (s *Source) Staged(head store.Position) (v *Staged, err error) {
 	v = s.staged.Load()
-	if s.o.Overlay == nil || v != nil && v.stable == head {
+	if s.o.Overlay == nil || (v != nil && v.stable == head) {
 		return v, nil
 	}
 	s.stagedMu.Lock()

@@ -200,7 +200,7 @@ func (c *Cell) check() error {
 
 	for _, list := range [][]Count{c.Total, c.Upstream, c.Gateway} {
 		for i, b := range list {
-			if b.Of >= sketch.Buckets || i > 0 && list[i-1].Of >= b.Of {
+			if b.Of >= sketch.Buckets || (i > 0 && list[i-1].Of >= b.Of) {
 				return errors.New("traffic report has an invalid latency bucket")
 			}
 		}

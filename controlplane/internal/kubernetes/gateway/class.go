@@ -87,7 +87,7 @@ type class struct {
 // ownsController reports whether this installation serves the classes of a controller name. It acts as
 // Kong's controller only if it also took over Kong's IngressClass, so that both can run side by side.
 func ownsController(config *graph.Config, name gatewayv1.GatewayController) bool {
-	return name == controllerName || name == kongControllerName && config.IngressClass == "kong"
+	return name == controllerName || (name == kongControllerName && config.IngressClass == "kong")
 }
 
 // leavesStatus reports whether the statuses under a controller name stay with Kong's controller, because

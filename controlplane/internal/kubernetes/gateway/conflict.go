@@ -100,5 +100,5 @@ func isExact(hostname string) bool { return hostname != "" && hostname[0] != '*'
 
 // covers reports whether the hostname broad matches every host that narrow matches.
 func covers(broad, narrow string) bool {
-	return broad == narrow || !isExact(broad) && strings.HasSuffix(narrow, strings.TrimPrefix(broad, "*"))
+	return broad == narrow || (!isExact(broad) && strings.HasSuffix(narrow, strings.TrimPrefix(broad, "*")))
 }

@@ -154,7 +154,7 @@ func storedAccounts(tx *bbolt.Tx, from []byte, pending []usage.Count) iter.Seq[*
 
 // lowerKey returns the lower of two keys. If one is nil, it returns the other.
 func lowerKey(a, b []byte) []byte {
-	if a == nil || b != nil && bytes.Compare(b, a) < 0 {
+	if a == nil || (b != nil && bytes.Compare(b, a) < 0) {
 		return b
 	}
 	return a

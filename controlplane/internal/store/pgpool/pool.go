@@ -124,7 +124,7 @@ func (p *Pool) acquire(ctx context.Context) (*pgxpool.Conn, semaphore, error) {
 
 		impatient := errors.Is(err, errSlowConnect)
 		// Give up if the server refused the connection and there is no open one to wait for.
-		if ctx.Err() != nil || !impatient && !p.hasConns() {
+		if ctx.Err() != nil || (!impatient && !p.hasConns()) {
 			slot.release()
 			return nil, nil, err
 		}

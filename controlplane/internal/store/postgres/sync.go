@@ -195,7 +195,7 @@ func (s *Store) rebuildReplica(ctx context.Context, reason string, lostCommit bo
 	}
 
 	after, _ := next.Position() // the replica has just been read
-	lostWrites := lostRevisions || lostCommit && after.Lineage == before.Lineage
+	lostWrites := lostRevisions || (lostCommit && after.Lineage == before.Lineage)
 	if witness := s.witness.Load(); lostWrites && witness != nil {
 		(*witness)(s.replica.Load(), next)
 	}

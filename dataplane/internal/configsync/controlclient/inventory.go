@@ -194,7 +194,7 @@ func (c *Client) localChunks(m *configv1.Manifest) chunkSet {
 			id := next.GetFirstId()
 			n = sort.Search(len(all), func(j int) bool {
 				k := number[all[j].Kind]
-				return k > kind || k == kind && all[j].ID >= id
+				return k > kind || (k == kind && all[j].ID >= id)
 			})
 		}
 

@@ -98,7 +98,7 @@ func (c *Client) markSuspects(u *config.Update, all bool) map[key]suspect {
 
 		if hash := roothash.Entity(k.kind, k.id, change.Body); !known || hash != s.hash {
 			before, existed := c.comparisonBase().get(k)
-			if !all || existed && before.hash() == hash {
+			if !all || (existed && before.hash() == hash) {
 				continue
 			}
 			s.hash = hash

@@ -412,7 +412,7 @@ func (g *Guard) MarkApplied(p config.Position) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r := g.record.Refused
-	if r == nil || r.Last.sameHistory(positionFromConfig(p)) && p.Revision <= r.Last.Revision {
+	if r == nil || (r.Last.sameHistory(positionFromConfig(p)) && p.Revision <= r.Last.Revision) {
 		return
 	}
 	g.record.Refused = nil

@@ -67,7 +67,7 @@ func (q *Request) NewExchange() (*pdk.Exchange, error) {
 	case q.IsStream():
 	case q.Scheme != "http" && q.Scheme != "https":
 		return nil, fmt.Errorf("scheme: %q is not http, https, tcp, tls or udp", q.Scheme)
-	case q.Path == "" || q.Path[0] != '/' && q.Path != "*":
+	case q.Path == "" || (q.Path[0] != '/' && q.Path != "*"):
 		return nil, errors.New("path: must begin with /")
 	}
 
@@ -127,7 +127,7 @@ func (q *Request) serverName(host string) string {
 	switch {
 	case q.SNI == "-":
 		return ""
-	case q.SNI != "" || q.Scheme != "https" && q.Scheme != "tls":
+	case q.SNI != "" || (q.Scheme != "https" && q.Scheme != "tls"):
 		return strings.ToLower(q.SNI)
 	}
 	host, _ = expression.SplitHost(host)

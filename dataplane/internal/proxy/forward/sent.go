@@ -146,7 +146,7 @@ func (u *Call) sentHost(x *pdk.Exchange) string { return cmp.Or(x.Upstream.HostH
 // hostOrigin says what chose sentHost.
 func (u *Call) hostOrigin(x *pdk.Exchange) string {
 	host := u.sentHost(x)
-	asReceived := host == x.Request.Host || u.stream && host == x.Request.SNI
+	asReceived := host == x.Request.Host || (u.stream && host == x.Request.SNI)
 	filters := u.Route.Entity.Filters
 	switch {
 	case u.hostFixed && u.Route.PreserveHost && asReceived:

@@ -185,7 +185,7 @@ func (n *buildState) blockIfUnservable(p *Plan, traffic trafficKind, r *Route, s
 	broken := service != "" && (r.Service == nil || r.Service.blocked)
 	if n.holds.withheld.Len() > 0 {
 		h, ok := n.holds.withheld.Get("routes/" + e.ID)
-		broken = broken || ok && h.Outcome == config.Blocking
+		broken = broken || (ok && h.Outcome == config.Blocking)
 	}
 	if broken {
 		n.blockAll(traffic, r, service)

@@ -49,7 +49,7 @@ func (i *Instance) setCondition(when *condition.Condition) {
 func (i *Instance) needsCountries() bool {
 	needs := i.Plugin.Traits.NeedsCountries
 	inConfig := needs != nil && needs(i.Entity.Config)
-	return inConfig || i.Condition != nil && i.Condition.UsesCountry()
+	return inConfig || (i.Condition != nil && i.Condition.UsesCountry())
 }
 
 // Stored returns the part of an instance whose output a cache stores. It is meaningful only for an instance that runs before the capture.

@@ -30,7 +30,7 @@ func (p *Plan) byID(def *entity.Def, space, id string) any {
 	if t == nil {
 		return nil
 	}
-	if t.spaces.Len() > 0 || space != "" && def.Schema.Workspaceable {
+	if t.spaces.Len() > 0 || (space != "" && def.Schema.Workspaceable) {
 		if entityWorkspace, _ := t.spaces.Get(id); entityWorkspace != space {
 			return nil
 		}

@@ -186,7 +186,7 @@ func nextWord(text string) (word, rest string) {
 }
 
 func isWordByte(c byte) bool {
-	return c >= 0x80 || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
+	return c >= 0x80 || ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z')
 }
 
 // isPublicHeader reports whether a header holds no secrets. Its words are common in messages.

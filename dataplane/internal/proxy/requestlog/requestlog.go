@@ -159,7 +159,7 @@ func (q *Query) matches(r *Record) bool {
 	return (q.ID == "" || q.ID == r.ID) && q.matchesOutcome(r) && r.Start.UnixMilli() >= q.Since &&
 		(q.Trace == "" || slices.Contains(r.Traces, q.Trace)) &&
 		r.Route.matches(q.Route) && r.Service.matches(q.Service) && r.Consumer.matches(q.Consumer) &&
-		(q.Workspace == nil || r.Route.ID != "" && r.Workspace.ID == *q.Workspace) &&
+		(q.Workspace == nil || (r.Route.ID != "" && r.Workspace.ID == *q.Workspace)) &&
 		(len(q.Statuses) == 0 || slices.ContainsFunc(q.Statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }))
 }
 

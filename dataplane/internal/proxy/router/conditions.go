@@ -78,7 +78,7 @@ func (c *conditions) sniMatches(q *Request) bool {
 	if len(c.snis) == 0 {
 		return true
 	}
-	required := q.checksSNI() || c.traditional && q.Protocol == "tls"
+	required := q.checksSNI() || (c.traditional && q.Protocol == "tls")
 	return !required || matchSNI(c.sniFilter, q.SNI)
 }
 

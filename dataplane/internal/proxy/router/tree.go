@@ -85,9 +85,9 @@ func (h *bestMatch) matchedEntry() *entry {
 func (h *bestMatch) losesTo(priority uint64, e *entry) bool {
 	switch {
 	case h.plain != nil:
-		return priority > h.plain.priority || priority == h.plain.priority && e.outranks(h.plain.single)
+		return priority > h.plain.priority || (priority == h.plain.priority && e.outranks(h.plain.single))
 	case h.entry != nil:
-		return priority > h.entry.priority || priority == h.entry.priority && e.outranks(h.entry)
+		return priority > h.entry.priority || (priority == h.entry.priority && e.outranks(h.entry))
 	}
 	return true
 }

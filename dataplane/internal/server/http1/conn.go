@@ -526,7 +526,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if at, ok := c.readDeadline.Due(clock.Now(), c.e.o.BodyTimeout); ok {
 		_ = c.nc.SetReadDeadline(at)
 	}
-	if c.body.closed.Load() || c.e.draining.Load() && c.phase.Load() == phaseWaiting {
+	if c.body.closed.Load() || (c.e.draining.Load() && c.phase.Load() == phaseWaiting) {
 		return 0, net.ErrClosed // the deadline that Close or Drain set may have been overwritten
 	}
 	c.info.Slot.BeginBodyRead()

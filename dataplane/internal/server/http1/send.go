@@ -145,7 +145,7 @@ func (c *conn) appendHeaders(x *pdk.Exchange, length int64, bodiless bool) {
 
 	switch {
 	case bodiless:
-		knowsLength := r.ContentLength > 0 || r.ContentLength == 0 && x.Source != pdk.SourceUpstream
+		knowsLength := r.ContentLength > 0 || (r.ContentLength == 0 && x.Source != pdk.SourceUpstream)
 		if declaredLength != "" && r.Status != 204 && r.Status >= 200 {
 			b = append(b, "Content-Length: "...)
 			b = append(b, message.EscapeValue(declaredLength)...)

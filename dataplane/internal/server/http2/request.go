@@ -152,7 +152,7 @@ func (p *pseudoHeaders) host(fields []hpack.HeaderField) (string, *message.Refus
 		if f.Name != "host" {
 			continue
 		}
-		if seen || p.authority != "" && !strings.EqualFold(f.Value, p.authority) {
+		if seen || (p.authority != "" && !strings.EqualFold(f.Value, p.authority)) {
 			return "", message.ErrHostMismatch
 		}
 		seen = true

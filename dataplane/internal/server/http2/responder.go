@@ -54,7 +54,7 @@ func responseFields(status int, header *pdk.Header, length int64, skip func(name
 		hasDate := status < 200
 		for i := range list {
 			f := &list[i]
-			hasDate = hasDate || len(f.Name) == len("Date") && pdk.EqualFold(f.Name, "Date")
+			hasDate = hasDate || (len(f.Name) == len("Date") && pdk.EqualFold(f.Name, "Date"))
 			if !isConnectionHeader(f.Name) && !skip(f.Name) {
 				if !message.ValidName(f.Name) {
 					continue

@@ -490,7 +490,7 @@ func (s *stream) Watch(w h2.Watcher) bool {
 	defer s.mu.Unlock()
 	notified := s.stopWatch != nil && !s.stopWatch()
 	s.stopWatch = nil
-	if notified || !s.writeClosed && s.str.Context().Err() != nil {
+	if notified || (!s.writeClosed && s.str.Context().Err() != nil) {
 		if w != nil {
 			go w.Gone()
 		}

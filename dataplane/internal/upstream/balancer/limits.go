@@ -63,7 +63,7 @@ func (u *Upstream) Admit(ctx context.Context) (admitted bool, why Refusal) {
 	case l.limits.MaxRequests > 0 && l.requests >= l.limits.MaxRequests:
 		l.mu.Unlock()
 		return false, RefusedRequests
-	case l.limits.MaxConnections <= 0 || l.connections < l.limits.MaxConnections && len(l.waiting) == 0:
+	case l.limits.MaxConnections <= 0 || (l.connections < l.limits.MaxConnections && len(l.waiting) == 0):
 		l.requests++
 		l.connections++
 		l.mu.Unlock()

@@ -43,7 +43,7 @@ func (u *Upstream) detectOutlier(d *entity.OutlierDetection, a *address, failed 
 	o := &a.state.outlier
 
 	o.mu.Lock()
-	if interval := secondsToDuration(d.Interval); o.from.IsZero() || interval > 0 && now.Sub(o.from) >= interval {
+	if interval := secondsToDuration(d.Interval); o.from.IsZero() || (interval > 0 && now.Sub(o.from) >= interval) {
 		o.from = now
 		o.all = 0
 		o.bad = 0

@@ -42,7 +42,7 @@ func (u *Upstream) sessionAddress(l *pickTable, h *pdk.Header) *address {
 // stickyAddress returns the address that the request's cookie names, or nil if it is not usable.
 func (u *Upstream) stickyAddress(l *pickTable, x *pdk.Exchange, skip *Skip) *address {
 	a := u.sessionAddress(l, &x.Request.Header)
-	if a == nil || skip.n > 0 && skip.has(a.state) {
+	if a == nil || (skip.n > 0 && skip.has(a.state)) {
 		return nil
 	}
 	x.HashCookieLine = "" // discard the cookie of an earlier attempt

@@ -54,7 +54,7 @@ type pickTable struct {
 // table returns the current pick table, rebuilding it if it is stale.
 func (u *Upstream) table() *pickTable {
 	l := u.current.Load()
-	if l.epoch != u.group.epoch.Load() || l.until != 0 && time.Now().UnixNano() >= l.until {
+	if l.epoch != u.group.epoch.Load() || (l.until != 0 && time.Now().UnixNano() >= l.until) {
 		return u.rebuildPickTable()
 	}
 	return l

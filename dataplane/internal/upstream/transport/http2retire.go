@@ -98,7 +98,7 @@ func (h *http2Client) replaceIfSilent(cn *http2Conn, began time.Time) {
 		return
 	}
 	lost := isBroken || dial.IsSilent(cn.socket.Conn)
-	isSuspect := func(other *http2Conn) bool { return other == cn || other.isIdle() && !other.ReceivedAfter(began) }
+	isSuspect := func(other *http2Conn) bool { return other == cn || (other.isIdle() && !other.ReceivedAfter(began)) }
 
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -168,7 +168,7 @@ func (c *Conn) endRecvLocked(s *Stream) {
 }
 
 func (c *Conn) handleHeadersLocked(f *frame) *ConnError {
-	if f.stream == 0 || c.o.Server && f.stream%2 == 0 {
+	if f.stream == 0 || (c.o.Server && f.stream%2 == 0) {
 		return protocolErrorf("unexpected HEADERS on stream %d", f.stream)
 	}
 
@@ -328,7 +328,7 @@ func (c *Conn) acceptResponseLocked(s *Stream) {
 	}
 
 	status, reason := b.validateResponse()
-	if reason != "" || status < 200 && b.endStream {
+	if reason != "" || (status < 200 && b.endStream) {
 		c.resetStreamLocked(s.id, ProtocolError)
 		return
 	}
@@ -442,7 +442,7 @@ func (c *Conn) applySettingLocked(id uint16, v uint32) *ConnError {
 	case settingTableSize:
 		c.encoder.SetMaxDynamicTableSize(v)
 	case settingPush:
-		if v > 1 || v == 1 && !c.o.Server {
+		if v > 1 || (v == 1 && !c.o.Server) {
 			return protocolErrorf("ENABLE_PUSH is %d", v)
 		}
 	case settingMaxStreams:

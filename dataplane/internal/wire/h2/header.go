@@ -113,11 +113,11 @@ func (b *headerBlock) validateField(f *hpack.HeaderField) {
 		b.sawRegular = true
 		if !isLowerToken(f.Name) {
 			b.malformed = "invalid header name"
-		} else if isConnectionSpecific(f.Name) || f.Name == "te" && f.Value != "trailers" {
+		} else if isConnectionSpecific(f.Name) || (f.Name == "te" && f.Value != "trailers") {
 			b.malformed = "connection-specific header"
 		} else if f.Name == "content-length" {
 			n, err := strconv.ParseUint(f.Value, 10, 63)
-			if err != nil || b.length >= 0 && b.length != int64(n) {
+			if err != nil || (b.length >= 0 && b.length != int64(n)) {
 				b.malformed = "content-length"
 			} else {
 				b.length = int64(n)

@@ -503,7 +503,7 @@ func (s *Stream) endSendLocked() {
 // removeIfDoneLocked removes the stream from the connection once both sides have ended or it has
 // failed.
 func (s *Stream) removeIfDoneLocked() {
-	if s.sendEnded && s.recvEnded || s.err != nil {
+	if (s.sendEnded && s.recvEnded) || s.err != nil {
 		s.c.removeStreamLocked(s)
 	}
 }
@@ -516,7 +516,7 @@ func (s *Stream) Reset(code ErrCode) {
 }
 
 func (s *Stream) resetLocked(code ErrCode) {
-	if s.err != nil || s.recvEnded && s.sendEnded {
+	if s.err != nil || (s.recvEnded && s.sendEnded) {
 		return
 	}
 	s.watcher = nil // a local reset does not notify the watcher

@@ -88,7 +88,7 @@ func (b *Body) Remaining() int64 {
 
 // FullyBuffered reports whether the rest of the body is available without reading from the connection.
 func (b *Body) FullyBuffered() bool {
-	return b.err == io.EOF || b.kind == bodyLength && b.left <= int64(b.w-b.r)
+	return b.err == io.EOF || (b.kind == bodyLength && b.left <= int64(b.w-b.r))
 }
 
 // Begun reports whether the body has ended or some of its bytes are buffered, as when they arrived

@@ -115,7 +115,7 @@ func ValidMethod(s string) bool { return s != "" && allInClass(s, classToken) }
 
 func hasNoControlBytes(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; c < 0x20 && c != '\t' || c == 0x7f {
+		if c := s[i]; (c < 0x20 && c != '\t') || c == 0x7f {
 			return false
 		}
 	}

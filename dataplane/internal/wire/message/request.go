@@ -228,7 +228,7 @@ func (r *Request) parseRequestLine(s string) (target string, err error) {
 func (r *Request) parseTarget(s string) error {
 	if s[0] != '/' {
 		i := strings.Index(s, "://")
-		if i < 0 || !pdk.EqualFold(s[:i], "http") && !pdk.EqualFold(s[:i], "https") {
+		if i < 0 || (!pdk.EqualFold(s[:i], "http") && !pdk.EqualFold(s[:i], "https")) {
 			return ErrTarget
 		}
 		s = s[i+3:]
@@ -314,7 +314,7 @@ func escapesRoot(path string) bool {
 				if depth < 0 {
 					return true
 				}
-			case length > 1 || length == 1 && dots == 0:
+			case length > 1 || (length == 1 && dots == 0):
 				depth++
 			}
 			length = 0
@@ -381,7 +381,7 @@ func validHost(s string) bool {
 			}
 		}
 		s = s[i+1:]
-		return s == "" || s[0] == ':' && validPort(s[1:])
+		return s == "" || (s[0] == ':' && validPort(s[1:]))
 	}
 
 	i := strings.IndexByte(s, ':')

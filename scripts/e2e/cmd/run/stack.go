@@ -168,7 +168,7 @@ func (s *stack) closeLogs() {
 // clientAddress replaces a wildcard host with localhost.
 func clientAddress(address string) string {
 	host, port, err := net.SplitHostPort(address)
-	if err != nil || host != "0.0.0.0" && host != "::" {
+	if err != nil || (host != "0.0.0.0" && host != "::") {
 		return address
 	}
 	return net.JoinHostPort("localhost", port)

@@ -37,7 +37,7 @@ func (p *Provider) proxy(r *http.Request) (*url.URL, error) {
 	}
 	for domain := range strings.SplitSeq(strings.ToLower(p.config.NoProxy), ",") {
 		domain = strings.Trim(domain, " .")
-		if domain == "*" || domain != "" && strings.HasSuffix("."+strings.ToLower(r.URL.Hostname()), "."+domain) {
+		if domain == "*" || (domain != "" && strings.HasSuffix("."+strings.ToLower(r.URL.Hostname()), "."+domain)) {
 			address = ""
 		}
 	}

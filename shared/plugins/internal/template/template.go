@@ -238,7 +238,7 @@ func (s *scanner) takeWhile(is func(c byte) bool) string {
 
 func (s *scanner) scanWord() string {
 	return s.takeWhile(func(c byte) bool {
-		return c == '_' || c == '-' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+		return c == '_' || c == '-' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
 	})
 }
 

@@ -52,7 +52,7 @@ func Size(pattern string) int {
 	if folds {
 		size += foldCost * len(wideRange.FindAllStringIndex(pattern, -1))
 	}
-	if size > MaxSize || !folds && !strings.Contains(pattern, "{") {
+	if size > MaxSize || (!folds && !strings.Contains(pattern, "{")) {
 		return size + len(pattern)
 	}
 

@@ -17,7 +17,7 @@ var oldestVersion = version{2, 8}
 func (v version) String() string { return fmt.Sprintf("%d.%d", v.major, v.minor) }
 
 func (v version) before(other version) bool {
-	return v.major < other.major || v.major == other.major && v.minor < other.minor
+	return v.major < other.major || (v.major == other.major && v.minor < other.minor)
 }
 
 // migrationTarget matches the major, minor and patch version in a name such as 028_3120_to_3130.

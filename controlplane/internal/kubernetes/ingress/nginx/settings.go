@@ -215,7 +215,7 @@ func (s *Settings) Apply(l Location, fields schema.Object) (plugins []graph.Enti
 		return slices.Concat(s.sourceRanges, s.plugins), nil
 	}
 
-	needsHTTPS := s.forceSSLRedirect || s.sslRedirect && l.TLS
+	needsHTTPS := s.forceSSLRedirect || (s.sslRedirect && l.TLS)
 	if needsHTTPS && !s.Directives.globals.noRedirect.covers(l.Path) {
 		fields["protocols"] = kong.Array([]string{"https"})
 		fields["https_redirect_status_code"] = int64(s.sslRedirectStatus)

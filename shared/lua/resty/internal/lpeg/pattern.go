@@ -96,7 +96,7 @@ func (p *pattern) asSet() *byteSet {
 }
 
 func combine(k kind, a, b *pattern) *pattern {
-	return &pattern{kind: k, a: a, b: b, open: a.open || b != nil && b.open}
+	return &pattern{kind: k, a: a, b: b, open: a.open || (b != nil && b.open)}
 }
 
 func either(a, b *pattern) *pattern {
