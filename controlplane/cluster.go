@@ -32,7 +32,11 @@ func (c *ControlPlane) openCluster(ctx context.Context) (err error) {
 		return err
 	}
 	c.cluster, err = cluster.New(cluster.Options{
-		Backend: c.coordination.backend, Key: c.coordination.key, Elected: state.Stateless(c.s), Describe: c.clusterDetails, Logger: c.log.Named("cluster"),
+		Backend:  c.coordination.backend,
+		Key:      c.coordination.key,
+		Elected:  state.Stateless(c.s),
+		Describe: c.clusterDetails,
+		Logger:   c.log.Named("cluster"),
 	})
 	return err
 }
@@ -40,10 +44,18 @@ func (c *ControlPlane) openCluster(ctx context.Context) (err error) {
 func (c *ControlPlane) clusterDetails() cluster.Details {
 	head, _ := c.store.Position() // zero when the store is damaged, which /status reports
 	details := cluster.Details{
-		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
-		DataPlanes: c.nodes.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
-		TLSSettings: c.tls.Statuses(), ExpiredNodes: c.expiredNodes.List(), FailedHandshakes: c.handshakes.List(),
-		PostsAlerts: c.s.String("alert_webhook_url") != "",
+		NodeID:           c.id,
+		Hostname:         c.hostname,
+		Version:          version.Sluice(),
+		Address:          c.members.advertised,
+		DataPlanes:       c.nodes.ConnectedHere(),
+		Revision:         head.Revision,
+		Root:             head.Root.String(),
+		Dependencies:     retry.Statuses(),
+		TLSSettings:      c.tls.Statuses(),
+		ExpiredNodes:     c.expiredNodes.List(),
+		FailedHandshakes: c.handshakes.List(),
+		PostsAlerts:      c.s.String("alert_webhook_url") != "",
 	}
 	if c.kubernetes != nil {
 		details.Fit = c.kubernetes.HasAPIServer()

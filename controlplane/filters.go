@@ -29,8 +29,12 @@ func (c *ControlPlane) openFilters(registry *plugins.Registry) (*plugins.Registr
 	}
 
 	runtime := wasm.New(wasm.Options{
-		Files: files, MaxMemory: c.s.Size("wasm_max_memory"), MaxTime: c.s.Duration("wasm_max_time"), Instances: 1,
-		Cache: filepath.Join(c.s.Path("prefix"), ".wasm_cache"), Logger: c.log.Named("wasm"),
+		Files:     files,
+		MaxMemory: c.s.Size("wasm_max_memory"),
+		MaxTime:   c.s.Duration("wasm_max_time"),
+		Instances: 1,
+		Cache:     filepath.Join(c.s.Path("prefix"), ".wasm_cache"),
+		Logger:    c.log.Named("wasm"),
 	})
 	c.onClose(runtime.Close)
 	runtime.Warm() // otherwise the first write would compile the filters and block other writes

@@ -108,7 +108,11 @@ func (c *ControlPlane) openKongWatcher(ctx context.Context) error {
 		return nil
 	}
 	c.kongWatcher = &kongdb.Watcher{
-		Store: c.store, Pool: c.pool, Schema: c.s.String("pg_schema"), Kinds: migrate.KindNames(c.kinds), Logger: c.log.Named("store"),
+		Store:  c.store,
+		Pool:   c.pool,
+		Schema: c.s.String("pg_schema"),
+		Kinds:  migrate.KindNames(c.kinds),
+		Logger: c.log.Named("store"),
 	}
 	return c.pool.Slow.Do(ctx, func(conn *pgx.Conn) error { return kongdb.ClaimStore(ctx, conn, c.store, c.kongWatcher.Schema) })
 }

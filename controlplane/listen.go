@@ -36,9 +36,21 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 		return fmt.Errorf("read default workspace: %w", err)
 	}
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
-		Hub: c.hub, Nodes: c.nodes, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
-		Usage: c.coordination.ledger.Usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes, DefaultWorkspaceID: schema.GetString(workspace, "id"),
-		Replicated: c.cluster.Shared() || state.Stateless(c.s), Version: version.Sluice(), Plugins: c.registry.Ordered(), Logger: c.log.Named("rpc"),
+		Hub:                c.hub,
+		Nodes:              c.nodes,
+		Requests:           c.nodeRequests,
+		Traffic:            c.traffic,
+		TLS:                withInProcess(c.clusterTLS()),
+		Members:            c.members,
+		Audit:              c.audit,
+		Usage:              c.coordination.ledger.Usage,
+		QuotaResets:        c.quotaResets(),
+		Failures:           &c.handshakes,
+		DefaultWorkspaceID: schema.GetString(workspace, "id"),
+		Replicated:         c.cluster.Shared() || state.Stateless(c.s),
+		Version:            version.Sluice(),
+		Plugins:            c.registry.Ordered(),
+		Logger:             c.log.Named("rpc"),
 	})
 	if err != nil {
 		return err
@@ -138,8 +150,11 @@ func (c *ControlPlane) generatedIdentity(ctx context.Context, prefix string) (*t
 // newManagerHandler returns the handler for admin_gui_listen.
 func (c *ControlPlane) newManagerHandler() (http.Handler, error) {
 	o := manager.Options{
-		Path: c.s.String("admin_gui_path"), APIURL: c.s.String("admin_gui_api_url"), URLs: c.s.List("admin_gui_url"),
-		Auth: c.logins.Method(), Version: version.Sluice(),
+		Path:    c.s.String("admin_gui_path"),
+		APIURL:  c.s.String("admin_gui_api_url"),
+		URLs:    c.s.List("admin_gui_url"),
+		Auth:    c.logins.Method(),
+		Version: version.Sluice(),
 	}
 	for _, l := range c.s.Listeners("admin_listen") {
 		if l.TLS && o.SecurePort == 0 {

@@ -20,9 +20,15 @@ func (c *ControlPlane) openLogins(ctx context.Context) error {
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "control plane", Path: "start"})
 	var err error
 	c.logins, err = login.New(ctx, login.Options{
-		Method: method, AuthConfig: c.s.String("admin_gui_auth_conf"), SessionConfig: c.s.String("admin_gui_session_conf"),
-		InvitationTTL: c.s.Duration("admin_invitation_expiry"), Directory: c.tokens, Store: c.store, Roots: c.roots, Logger: c.log.Named("login"),
-		UI: login.UI{URLs: c.s.List("admin_gui_url"), Path: c.s.String("admin_gui_path"), Listeners: c.s.Listeners("admin_gui_listen")},
+		Method:        method,
+		AuthConfig:    c.s.String("admin_gui_auth_conf"),
+		SessionConfig: c.s.String("admin_gui_session_conf"),
+		InvitationTTL: c.s.Duration("admin_invitation_expiry"),
+		Directory:     c.tokens,
+		Store:         c.store,
+		Roots:         c.roots,
+		Logger:        c.log.Named("login"),
+		UI:            login.UI{URLs: c.s.List("admin_gui_url"), Path: c.s.String("admin_gui_path"), Listeners: c.s.Listeners("admin_gui_listen")},
 	})
 	switch {
 	case errors.Is(err, store.ErrUnavailable):

@@ -40,8 +40,10 @@ func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
 		return loaded.Set, nil
 	}
 	result, err := kubecheck.Check(ctx, o.Settings, c.log, kubecheck.Options{
-		From: m.From, GatewayClass: m.GatewayClass, InPlace: m.InPlace,
-		Lua: oldcontroller.LuaOptions{Folder: luaFolder, Run: m.RunLua, Load: load},
+		From:         m.From,
+		GatewayClass: m.GatewayClass,
+		InPlace:      m.InPlace,
+		Lua:          oldcontroller.LuaOptions{Folder: luaFolder, Run: m.RunLua, Load: load},
 		Open: func(s *settings.Settings) (opened kubernetes.Options, err error) {
 			if err := c.openScratchCatalog(ctx, s, scratch); err != nil {
 				return opened, err

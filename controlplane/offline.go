@@ -43,6 +43,11 @@ func (o Options) withEmptyCatalog(ctx context.Context, use func(*ControlPlane) e
 func (c *ControlPlane) configurationChecks() problems.Options {
 	return problems.Options{
 		CheckPlugin: c.pluginCheck.build,
-		Store:       c.store, Kinds: c.kinds, Plugins: c.registry.Set, Settings: c.s, EnforceRBAC: c.s.Bool("enforce_rbac"), Logger: c.log.Named("problems"),
+		Store:       c.store,
+		Kinds:       c.kinds,
+		Plugins:     c.registry.Set,
+		Settings:    c.s,
+		EnforceRBAC: c.s.Bool("enforce_rbac"),
+		Logger:      c.log.Named("problems"),
 	}
 }

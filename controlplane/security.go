@@ -139,7 +139,8 @@ func hasTLS(l settings.Listener) bool { return l.TLS }
 // wrapTLS wraps an Admin API, web UI or status listener with TLS.
 func (c *ControlPlane) wrapTLS(listener net.Listener, server settings.Server) net.Listener {
 	return tls.NewListener(listener, c.guards[server].TLS(&tls.Config{
-		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"},
+		MinVersion: tls.VersionTLS12,
+		NextProtos: []string{"h2", "http/1.1"},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return tlsutil.Chooser(*c.certificates.Load())(hello)
 		},

@@ -36,8 +36,12 @@ func (c *ControlPlane) openElection(context.Context) error {
 		return err
 	}
 	c.elector = election.New(election.Options{
-		Lock: lock, Identity: c.hostname + "_" + uuid.NewString(), Address: address, Logger: c.log.Named("election"),
-		Eligible: c.checkCandidate, CanHandOver: c.kubernetes.SavesLastValid,
+		Lock:        lock,
+		Identity:    c.hostname + "_" + uuid.NewString(),
+		Address:     address,
+		Logger:      c.log.Named("election"),
+		Eligible:    c.checkCandidate,
+		CanHandOver: c.kubernetes.SavesLastValid,
 	})
 	return nil
 }

@@ -106,7 +106,8 @@ func refuseCommit[Tx any](r *audit.Request, info store.Info, write func(Tx) erro
 			return err
 		}
 		return &reject.Error{
-			Code: reject.CodeUnsupported, Name: "operation unsupported",
+			Code:    reject.CodeUnsupported,
+			Name:    "operation unsupported",
 			Message: fmt.Sprintf("cannot store %s %s: the control plane is stateless (kubernetes_lease), so the next takeover would lose it", r.Method, r.Path),
 		}
 	}

@@ -26,8 +26,13 @@ func (c *ControlPlane) exportLedger(ctx context.Context, fn func(*state.LedgerPa
 
 func (c *ControlPlane) usageOptions() usageapi.Options {
 	return usageapi.Options{
-		Ledger: c.coordination.ledger.Usage, Retention: state.Retention(c.s), Store: c.store,
-		Resets: c.quotaResets(), Fleet: c.fleet(), Stateless: state.Stateless(c.s), Logger: c.log.Named("usage"),
+		Ledger:    c.coordination.ledger.Usage,
+		Retention: state.Retention(c.s),
+		Store:     c.store,
+		Resets:    c.quotaResets(),
+		Fleet:     c.fleet(),
+		Stateless: state.Stateless(c.s),
+		Logger:    c.log.Named("usage"),
 	}
 }
 

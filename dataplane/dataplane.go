@@ -209,7 +209,10 @@ func (d *DataPlane) open() error {
 // filters, the plugin host and the balancer.
 func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balancer, error) {
 	kinds := entity.NewKinds(entity.Options{
-		Flavor: entity.Flavor(d.s.String("router_flavor")), Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Extra: registry.Entities(),
+		Flavor:       entity.Flavor(d.s.String("router_flavor")),
+		Plugins:      registry.Schema,
+		PartialSlots: registry.PartialSlots(),
+		Extra:        registry.Entities(),
 	})
 
 	if err := d.followUpstreamTLS(); err != nil {
@@ -220,8 +223,13 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	}
 	roots := d.roots()
 	d.vaults = vault.New(vault.Options{
-		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots, Starting: d.isStarting,
-		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
+		Settings:     d.s.Vault,
+		Own:          d.s,
+		TrustedRoots: roots,
+		Starting:     d.isStarting,
+		EnvPrefix:    d.s.String("vault_env_prefix"),
+		FilePath:     d.s.Path("vault_file_path"),
+		Logger:       d.log.Named("vault"),
 	})
 
 	luaPool, err := d.openLuaPool(registry, kinds)

@@ -24,7 +24,10 @@ func (d *DataPlane) openLeases() (*lease.Node, error) {
 	}
 
 	node, err := lease.OpenNode(lease.NodeOptions{
-		Path: filepath.Join(d.s.Path("prefix"), "leases.state"), Key: key, PreviousKeys: previous, Logger: d.log.Named("lease"),
+		Path:         filepath.Join(d.s.Path("prefix"), "leases.state"),
+		Key:          key,
+		PreviousKeys: previous,
+		Logger:       d.log.Named("lease"),
 	})
 	if err != nil {
 		return nil, err

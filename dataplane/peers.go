@@ -37,8 +37,14 @@ func (d *DataPlane) openPeers(prefix string, hasConfig bool) error {
 	}
 
 	d.peers = peer.New(peer.Options{
-		NodeID: d.id, Dir: prefix, Trust: trust, Addresses: addresses, LookupHost: dial.LookupHost, QuotaResets: d.quotaResets, Leases: d.leases,
-		Logger: d.log.Named("peer"),
+		NodeID:      d.id,
+		Dir:         prefix,
+		Trust:       trust,
+		Addresses:   addresses,
+		LookupHost:  dial.LookupHost,
+		QuotaResets: d.quotaResets,
+		Leases:      d.leases,
+		Logger:      d.log.Named("peer"),
 	})
 
 	for _, l := range listeners {

@@ -31,7 +31,8 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 
 	memlimit.AllowHeapGrowth()
 	memory.Monitor(ctx, memory.MonitorOptions{
-		Limit: memlimit.Limit(), Logger: d.log,
+		Limit:  memlimit.Limit(),
+		Logger: d.log,
 		Load: func() memory.Load {
 			return memory.Load{Bodies: b.memory.Stats().Used, Connections: clients()*estimatedClientBytes + c.quic.Stats().Open*estimatedQUICBytes}
 		},

@@ -50,12 +50,18 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 	transportLog, flushTransportLog := logging.LimitRepeats(d.log.Named("transport"))
 	d.onClose(func() error { flushTransportLog(); return nil })
 	options := transport.Options{
-		MaxLine: maxLine, MaxHeaderBytes: max(maxLine, 64<<10),
-		MaxBuffered: max(int(d.s.Size("client_body_buffer_size")), 64<<10),
-		TempFiles:   d.budgets.files, Memory: d.budgets.memory,
-		TempDir: tempDir, MaxReadAhead: d.s.Size("nginx_proxy_proxy_max_temp_file_size"),
-		PoolSize: zeroToNegative(pool), MaxRequests: zeroToNegative(requests), IdleTimeout: zeroToForever(d.s.Duration("upstream_keepalive_idle_timeout")),
-		Limiter: d.conns.upstream, Logger: transportLog,
+		MaxLine:        maxLine,
+		MaxHeaderBytes: max(maxLine, 64<<10),
+		MaxBuffered:    max(int(d.s.Size("client_body_buffer_size")), 64<<10),
+		TempFiles:      d.budgets.files,
+		Memory:         d.budgets.memory,
+		TempDir:        tempDir,
+		MaxReadAhead:   d.s.Size("nginx_proxy_proxy_max_temp_file_size"),
+		PoolSize:       zeroToNegative(pool),
+		MaxRequests:    zeroToNegative(requests),
+		IdleTimeout:    zeroToForever(d.s.Duration("upstream_keepalive_idle_timeout")),
+		Limiter:        d.conns.upstream,
+		Logger:         transportLog,
 	}
 	if d.sandbox != nil {
 		options.Dial = d.sandbox.DialUpstream
@@ -157,21 +163,38 @@ func (d *DataPlane) openServer(prefix string) error {
 	}
 
 	d.server, err = server.New(server.Options{
-		Listeners: d.s.Listeners("proxy_listen"), Streams: d.s.Listeners("stream_listen"), Handler: d.proxy,
-		Ports:     d.portOptions(),
-		Handshake: d.proxy.Handshake,
-		OnRefused: d.proxy.RecordRefusedConnection, OnTLSFailure: d.proxy.CountTLSFailure,
-		Certificate:        func(hello *tls.ClientHelloInfo) *tls.Certificate { return d.plans.Current().Certificate(hello) },
-		CertificateRequest: func(name string) (*x509.CertPool, bool) { return d.plans.Current().ClientCertificateRequest(name) },
-		TrustedProxies:     proxies, StreamTrustedProxies: realIPPeers(p.stream), ClientAuth: p.proxy.ClientAuth, StreamClientAuth: p.stream.ClientAuth,
-		MinTLS: p.proxy.MinTLS, MaxTLS: p.proxy.MaxTLS, StreamMinTLS: p.stream.MinTLS, StreamMaxTLS: p.stream.MaxTLS,
-		Suites: p.proxy.Suites, NoTickets: d.s.String("ssl_session_tickets") == "off",
-		HeaderTimeout: d.s.Duration("nginx_http_client_header_timeout"), BodyTimeout: d.s.Duration("nginx_http_client_body_timeout"),
-		WriteTimeout: d.s.Duration("nginx_http_send_timeout"), IdleTimeout: d.s.Duration("nginx_http_keepalive_timeout"), MaxRequests: requests,
-		Limits:         headerLimits(d.s),
-		QUICResetKey:   quicResetKey(prefix, d.s.Listeners("proxy_listen"), d.log),
-		SessionTimeout: d.s.Duration("ssl_session_timeout"),
-		Configured:     d.portSharingCheck(), Clients: d.conns.client, QUIC: d.conns.quic, Memory: d.budgets.memory, Logger: d.log.Named("server"),
+		Listeners:            d.s.Listeners("proxy_listen"),
+		Streams:              d.s.Listeners("stream_listen"),
+		Handler:              d.proxy,
+		Ports:                d.portOptions(),
+		Handshake:            d.proxy.Handshake,
+		OnRefused:            d.proxy.RecordRefusedConnection,
+		OnTLSFailure:         d.proxy.CountTLSFailure,
+		Certificate:          func(hello *tls.ClientHelloInfo) *tls.Certificate { return d.plans.Current().Certificate(hello) },
+		CertificateRequest:   func(name string) (*x509.CertPool, bool) { return d.plans.Current().ClientCertificateRequest(name) },
+		TrustedProxies:       proxies,
+		StreamTrustedProxies: realIPPeers(p.stream),
+		ClientAuth:           p.proxy.ClientAuth,
+		StreamClientAuth:     p.stream.ClientAuth,
+		MinTLS:               p.proxy.MinTLS,
+		MaxTLS:               p.proxy.MaxTLS,
+		StreamMinTLS:         p.stream.MinTLS,
+		StreamMaxTLS:         p.stream.MaxTLS,
+		Suites:               p.proxy.Suites,
+		NoTickets:            d.s.String("ssl_session_tickets") == "off",
+		HeaderTimeout:        d.s.Duration("nginx_http_client_header_timeout"),
+		BodyTimeout:          d.s.Duration("nginx_http_client_body_timeout"),
+		WriteTimeout:         d.s.Duration("nginx_http_send_timeout"),
+		IdleTimeout:          d.s.Duration("nginx_http_keepalive_timeout"),
+		MaxRequests:          requests,
+		Limits:               headerLimits(d.s),
+		QUICResetKey:         quicResetKey(prefix, d.s.Listeners("proxy_listen"), d.log),
+		SessionTimeout:       d.s.Duration("ssl_session_timeout"),
+		Configured:           d.portSharingCheck(),
+		Clients:              d.conns.client,
+		QUIC:                 d.conns.quic,
+		Memory:               d.budgets.memory,
+		Logger:               d.log.Named("server"),
 	})
 	if err != nil {
 		return err
@@ -375,8 +398,16 @@ func parseHeadersSetting(list []string) headers.Enabled {
 
 func (d *DataPlane) openStatus() error {
 	d.status = status.New(status.Options{
-		NodeID: d.id, Hostname: d.hostname, Version: version.Sluice(), State: d.nodeState, Targets: d.targetHealth, Metrics: d.appendMetrics,
-		DNS: d.dnsStatus, Upstream: d.upstreamHealth, UpstreamTargets: d.upstreamTargets, MergeMetrics: d.controlPlaneMetrics(),
+		NodeID:          d.id,
+		Hostname:        d.hostname,
+		Version:         version.Sluice(),
+		State:           d.nodeState,
+		Targets:         d.targetHealth,
+		Metrics:         d.appendMetrics,
+		DNS:             d.dnsStatus,
+		Upstream:        d.upstreamHealth,
+		UpstreamTargets: d.upstreamTargets,
+		MergeMetrics:    d.controlPlaneMetrics(),
 	})
 
 	for _, l := range d.s.Listeners("status_listen") {
@@ -411,11 +442,26 @@ func (d *DataPlane) nodeState() status.NodeState {
 	p := d.plans.Current()
 	counts := &d.proxy.Counts
 	out := status.NodeState{
-		Position: f.Position, Head: f.Head, Source: f.Source, AppliedAt: f.AppliedAt, Unconfigured: d.isUnconfigured(&f),
-		Connected: f.Connected, Behind: f.Behind, ControlError: f.ControlError, CacheError: f.CacheError,
-		Refused: f.Refused, Reasons: f.Reasons, LeftOut: f.Skipped, Integrity: toStatusIntegrity(&f.Integrity),
-		Requests: counts.Requests.Load(), Active: counts.Active.Load(), Panics: counts.Panics.Load(),
-		Connections: status.Connections(d.server.Connections()), Routes: p.RouteCount(), Entities: p.EntityCount(), Standby: d.server.Standby(),
+		Position:     f.Position,
+		Head:         f.Head,
+		Source:       f.Source,
+		AppliedAt:    f.AppliedAt,
+		Unconfigured: d.isUnconfigured(&f),
+		Connected:    f.Connected,
+		Behind:       f.Behind,
+		ControlError: f.ControlError,
+		CacheError:   f.CacheError,
+		Refused:      f.Refused,
+		Reasons:      f.Reasons,
+		LeftOut:      f.Skipped,
+		Integrity:    toStatusIntegrity(&f.Integrity),
+		Requests:     counts.Requests.Load(),
+		Active:       counts.Active.Load(),
+		Panics:       counts.Panics.Load(),
+		Connections:  status.Connections(d.server.Connections()),
+		Routes:       p.RouteCount(),
+		Entities:     p.EntityCount(),
+		Standby:      d.server.Standby(),
 	}
 
 	if streams := d.server.Streams(); streams.Accepted > 0 || len(d.s.Listeners("stream_listen")) > 0 {

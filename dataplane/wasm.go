@@ -26,10 +26,17 @@ func (d *DataPlane) openFilters(roots *x509.CertPool) error {
 	}
 
 	d.filters = wasm.New(wasm.Options{
-		Files: files, MaxMemory: d.s.Size("wasm_max_memory"), MaxTime: d.s.Duration("wasm_max_time"), SharedMemory: d.s.Size("nginx_wasm_shm_kv"),
-		Cache: filepath.Join(d.s.Path("prefix"), ".wasm_cache"), Verify: d.s.Bool("nginx_wasm_tls_verify_cert"), Roots: roots,
-		ConnectTimeout: d.s.Duration("nginx_wasm_socket_connect_timeout"), ReadTimeout: d.s.Duration("nginx_wasm_socket_read_timeout"),
-		Settings: d.wasmConfiguration(), Logger: d.log.Named("wasm"),
+		Files:          files,
+		MaxMemory:      d.s.Size("wasm_max_memory"),
+		MaxTime:        d.s.Duration("wasm_max_time"),
+		SharedMemory:   d.s.Size("nginx_wasm_shm_kv"),
+		Cache:          filepath.Join(d.s.Path("prefix"), ".wasm_cache"),
+		Verify:         d.s.Bool("nginx_wasm_tls_verify_cert"),
+		Roots:          roots,
+		ConnectTimeout: d.s.Duration("nginx_wasm_socket_connect_timeout"),
+		ReadTimeout:    d.s.Duration("nginx_wasm_socket_read_timeout"),
+		Settings:       d.wasmConfiguration(),
+		Logger:         d.log.Named("wasm"),
 	})
 	d.onClose(d.filters.Close)
 	return nil

@@ -44,9 +44,12 @@ func Run(o Options) int { return NewProgram(o).Run(o.Args) }
 // NewProgram returns the control plane's command line. It ignores o.Args.
 func NewProgram(o Options) *command.Program {
 	p := &command.Program{
-		Name: cmp.Or(o.Name, "sluice-controlplane"), Plane: settings.ControlPlane, SingleProcess: o.SingleProcess,
-		Examples: []string{"start --prefix ./state", "token create --prefix ./state", "help backup"},
-		Stdout:   o.Stdout, Stderr: o.Stderr,
+		Name:          cmp.Or(o.Name, "sluice-controlplane"),
+		Plane:         settings.ControlPlane,
+		SingleProcess: o.SingleProcess,
+		Examples:      []string{"start --prefix ./state", "token create --prefix ./state", "help backup"},
+		Stdout:        o.Stdout,
+		Stderr:        o.Stderr,
 	}
 	for _, c := range o.commands() {
 		p.Commands = append(p.Commands, adapt(c))

@@ -39,24 +39,35 @@ func (o Options) commands() []command.Command {
 		command.ConfigCommand(),
 		command.ConfigShowCommand(),
 		{
-			Name: "config parse", Args: []string{"FILE", "[FILE]..."}, Summary: "validate declarative files", Validates: true,
-			Group: command.GroupConfiguration, Everyday: true, Reads: command.DeclarativeFile, SuggestFor: []string{"validate", "lint"},
+			Name:       "config parse",
+			Args:       []string{"FILE", "[FILE]..."},
+			Summary:    "validate declarative files",
+			Validates:  true,
+			Group:      command.GroupConfiguration,
+			Everyday:   true,
+			Reads:      command.DeclarativeFile,
+			SuggestFor: []string{"validate", "lint"},
 			Help: `FILE may be a folder, or "-" for standard input. Likely mistakes in a valid file are listed on standard error, and
 do not change the exit code.`,
 			Run: o.runParse,
 		},
 		o.schemaCommand(),
 		{
-			Name: "config db_export", Args: []string{"[FILE]"}, Summary: "export the configuration (default: kong.yml)",
-			Group: command.GroupConfiguration,
-			Help:  `FILE must not exist; "-" writes to standard output. The control plane must be running. Load the file with POST /config.`,
+			Name:    "config db_export",
+			Args:    []string{"[FILE]"},
+			Summary: "export the configuration (default: kong.yml)",
+			Group:   command.GroupConfiguration,
+			Help:    `FILE must not exist; "-" writes to standard output. The control plane must be running. Load the file with POST /config.`,
 			Run: func(ctx context.Context, c *command.Invocation) error {
 				return ops.ExportDeclared(ctx, c.Settings, c.Arg(0, "kong.yml"), c.Stdout)
 			},
 		},
 		{
-			Name: "config db_import", Args: []string{"FILE"}, Summary: "merge a declarative file into the configuration",
-			Group: command.GroupConfiguration, Reads: command.DeclarativeFile,
+			Name:    "config db_import",
+			Args:    []string{"FILE"},
+			Summary: "merge a declarative file into the configuration",
+			Group:   command.GroupConfiguration,
+			Reads:   command.DeclarativeFile,
 			Help: `Entities in FILE overwrite those with the same id or name; all others are unchanged. The import is atomic: any error
 in FILE leaves the configuration unchanged. FILE may be a folder, or "-" for standard input. Works online or offline,
 and creates the store if there is none. With database = off, the configuration comes from declarative_config instead.`,
@@ -85,8 +96,10 @@ and creates the store if there is none. With database = off, the configuration c
 		alertsTestCommand,
 		usageCommand,
 		clientCommand(command.Command{
-			Name: "nodes", Summary: "list the data planes", Flags: addJSONFlag,
-			Group: command.GroupCluster,
+			Name:    "nodes",
+			Summary: "list the data planes",
+			Flags:   addJSONFlag,
+			Group:   command.GroupCluster,
 			Help: `IDENTITY is "own" for nodes that joined with a token, and "shared" for those that use cluster_cert.
 HELD BACK counts the entities that a node cannot build; REASON names the latest, or why the node does not advance.
 --json prints the rows of /clustering/data-planes. The control plane must be running.`,
@@ -94,8 +107,10 @@ HELD BACK counts the entities that a node cannot build; REASON names the latest,
 			return ops.ListNodes(ctx, client, c.Bool("json"), c.Stdout)
 		}),
 		clientCommand(command.Command{
-			Name: "nodes revoke", Args: []string{"ID"}, Summary: "disconnect a data plane and revoke its certificates",
-			Group: command.GroupCluster,
+			Name:    "nodes revoke",
+			Args:    []string{"ID"},
+			Summary: "disconnect a data plane and revoke its certificates",
+			Group:   command.GroupCluster,
 			Help: `The node is disconnected immediately, its certificates become invalid, and it cannot rejoin until you run
 "nodes forget". It keeps proxying with its last configuration, so stop it too. A node with the shared
 certificate can reconnect under another id: rotate that certificate on the other nodes.`,
@@ -103,14 +118,18 @@ certificate can reconnect under another id: rotate that certificate on the other
 			return ops.RevokeNode(ctx, client, c.Args[0])
 		}),
 		clientCommand(command.Command{
-			Name: "nodes forget", Args: []string{"ID"}, Summary: "remove a data plane; it must join again to reconnect",
-			Group: command.GroupCluster,
+			Name:    "nodes forget",
+			Args:    []string{"ID"},
+			Summary: "remove a data plane; it must join again to reconnect",
+			Group:   command.GroupCluster,
 		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
 			return ops.ForgetNode(ctx, client, c.Args[0])
 		}),
 		clientCommand(command.Command{
-			Name: "nodes drain", Args: []string{"ID"}, Summary: "mark a data plane as not ready for traffic",
-			Group: command.GroupCluster,
+			Name:    "nodes drain",
+			Args:    []string{"ID"},
+			Summary: "mark a data plane as not ready for traffic",
+			Group:   command.GroupCluster,
 			Help: `The node's /status/ready returns 503, so load balancers remove it, and its idle connections are closed.
 Requests that still arrive are served. --off, or a restart of the node, makes it ready again.`,
 			Flags: func(f *flag.FlagSet) { f.Bool("off", false, "mark the node as ready again") },
@@ -118,8 +137,9 @@ Requests that still arrive are served. --off, or a restart of the node, makes it
 			return ops.DrainNode(ctx, client, c.Args[0], c.Bool("off"))
 		}),
 		clientCommand(command.Command{
-			Name: "nodes release", Summary: "accept the loss of writes, or open a lost store for refilling",
-			Group: command.GroupCluster,
+			Name:    "nodes release",
+			Summary: "accept the loss of writes, or open a lost store for refilling",
+			Group:   command.GroupCluster,
 			Help: `Clears the list of lost writes, as after the promotion of a lagging standby, and makes held nodes follow the store.
 They discard those writes, including revocations: list them with --dry-run, and repeat them first.
 A lost store accepts writes afterward, and stays lost until it lacks nothing that the nodes serve.
@@ -132,8 +152,9 @@ The control plane must be running. Fails if a node does not follow within a minu
 			return ops.ReleaseNodes(ctx, client, ops.ReleaseOptions{Force: c.Bool("force"), DryRun: c.Bool("dry-run")}, c.Stdout)
 		}),
 		{
-			Name: "token create", Summary: "create a join token and print TOKEN@host:port",
-			Group: command.GroupCluster,
+			Name:    "token create",
+			Summary: "create a join token and print TOKEN@host:port",
+			Group:   command.GroupCluster,
 			Help: `Pass the output to a data plane as --join. It is shown only once: the store keeps a hash of the secret.
 On a terminal and with --json, it also prints the command that starts the data plane.`,
 			Flags: func(f *flag.FlagSet) {
@@ -146,37 +167,50 @@ On a terminal and with --json, it also prints the command that starts the data p
 			Run: createToken,
 		},
 		{
-			Name: "token list", Summary: "list join tokens, without their secrets", Flags: addJSONFlag,
-			Group: command.GroupCluster,
+			Name:    "token list",
+			Summary: "list join tokens, without their secrets",
+			Flags:   addJSONFlag,
+			Group:   command.GroupCluster,
 			Run: func(ctx context.Context, c *command.Invocation) error {
 				return ops.ListJoinTokens(ctx, c.Settings, c.Bool("json"), c.Stdout)
 			},
 		},
 		{
-			Name: "token revoke", Args: []string{"ID"}, Summary: "revoke a join token; joined nodes stay connected",
-			Group: command.GroupCluster,
+			Name:    "token revoke",
+			Args:    []string{"ID"},
+			Summary: "revoke a join token; joined nodes stay connected",
+			Group:   command.GroupCluster,
 			Run: func(ctx context.Context, c *command.Invocation) error {
 				return ops.RevokeJoinToken(ctx, c.Settings, c.Args[0])
 			},
 		},
 		{
-			Name: "admin-token create", Args: []string{"NAME", "[OPTION]..."}, Summary: "create an Admin API token and print it",
-			Group: command.GroupAccess,
-			Help:  `The options are role=observer|read-only|editor|admin, workspace=NAME, expires=30d and comment=TEXT.`,
-			Run:   adminToken("create"),
+			Name:    "admin-token create",
+			Args:    []string{"NAME", "[OPTION]..."},
+			Summary: "create an Admin API token and print it",
+			Group:   command.GroupAccess,
+			Help:    `The options are role=observer|read-only|editor|admin, workspace=NAME, expires=30d and comment=TEXT.`,
+			Run:     adminToken("create"),
 		},
 		{
-			Name: "admin-token list", Summary: "list Admin API tokens, without their secrets", Run: adminToken("list"),
-			Group: command.GroupAccess,
+			Name:    "admin-token list",
+			Summary: "list Admin API tokens, without their secrets",
+			Run:     adminToken("list"),
+			Group:   command.GroupAccess,
 		},
 		{
-			Name: "admin-token revoke", Args: []string{"NAME"}, Summary: "revoke an Admin API token", Run: adminToken("revoke"),
-			Group: command.GroupAccess,
+			Name:    "admin-token revoke",
+			Args:    []string{"NAME"},
+			Summary: "revoke an Admin API token",
+			Run:     adminToken("revoke"),
+			Group:   command.GroupAccess,
 		},
 		{
-			Name: "backup", Args: []string{"FILE"}, Summary: "back up the store, usage and quotas, online or offline",
-			Group: command.GroupStore,
-			Help:  `FILE must not exist; "-" writes to standard output. The backup includes the cluster CA, so protect it like a private key.`,
+			Name:    "backup",
+			Args:    []string{"FILE"},
+			Summary: "back up the store, usage and quotas, online or offline",
+			Group:   command.GroupStore,
+			Help:    `FILE must not exist; "-" writes to standard output. The backup includes the cluster CA, so protect it like a private key.`,
 			Run: func(ctx context.Context, c *command.Invocation) error {
 				// An interrupted backup must not leave a partial file.
 				ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
@@ -186,8 +220,11 @@ On a terminal and with --json, it also prints the command that starts the data p
 		},
 		restoreCommand,
 		{
-			Name: "verify", Args: []string{"[FILE]"}, Summary: "check the store or a backup for corruption",
-			Group: command.GroupStore, Reads: command.BackupFile,
+			Name:    "verify",
+			Args:    []string{"[FILE]"},
+			Summary: "check the store or a backup for corruption",
+			Group:   command.GroupStore,
+			Reads:   command.BackupFile,
 			Help: `Checks pages, checksums, the root hash, indexes, the change log and references between entities, without
 changing anything. Without FILE, checks the store in the prefix; pages are skipped while the control plane
 is running. Exits with code 3 if it finds problems.`,
@@ -197,8 +234,9 @@ is running. Exits with code 3 if it finds problems.`,
 			},
 		},
 		{
-			Name: "downgrade", Summary: "prepare the store for a rollback to an earlier release",
-			Group: command.GroupStore,
+			Name:    "downgrade",
+			Summary: "prepare the store for a rollback to an earlier release",
+			Group:   command.GroupStore,
 			Help: `Lists the stored features that the release would misread, and fails if there are any. If there once were,
 it deletes the revision history and lowers the store's format. Works online or offline. Offline, it also writes
 the quotas where 0.5.0 reads them, which a control plane on bbolt that has crashed has not done.`,

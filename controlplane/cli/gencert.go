@@ -22,9 +22,12 @@ type certificateRequest struct {
 }
 
 var genCertCommand = command.Command{
-	Name: "hybrid gen_cert", Args: []string{"[CERT KEY]..."}, Summary: "generate a certificate for cluster_mtls=shared", NoSettings: true,
-	Group: command.GroupCluster,
-	Help:  `The files are cluster.crt and cluster.key by default.`,
+	Name:       "hybrid gen_cert",
+	Args:       []string{"[CERT KEY]..."},
+	Summary:    "generate a certificate for cluster_mtls=shared",
+	NoSettings: true,
+	Group:      command.GroupCluster,
+	Help:       `The files are cluster.crt and cluster.key by default.`,
 	Flags: func(f *flag.FlagSet) {
 		f.String("days", "", "validity period in `DAYS`")
 		f.Var(f.Lookup("days").Value, "d", "alias for --days `DAYS`")

@@ -11,8 +11,10 @@ import (
 )
 
 var historyCommand = clientCommand(command.Command{
-	Name: "history", Summary: "list the revisions of the configuration",
-	Group: command.GroupConfiguration, SuggestFor: []string{"revisions"},
+	Name:       "history",
+	Summary:    "list the revisions of the configuration",
+	Group:      command.GroupConfiguration,
+	SuggestFor: []string{"revisions"},
 	Help: `Lists operators' changes, newest first. "rollback" undoes the first, and "rollback REVISION" all that follow
 that one. Without a workspace, it covers all workspaces.`,
 	Flags: func(f *flag.FlagSet) {

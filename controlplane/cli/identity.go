@@ -9,8 +9,9 @@ import (
 )
 
 var rotateCommand = command.Command{
-	Name: "ca rotate", Summary: "replace the cluster CA; nodes must join again",
-	Group: command.GroupCluster,
+	Name:    "ca rotate",
+	Summary: "replace the cluster CA; nodes must join again",
+	Group:   command.GroupCluster,
 	Help: `Stores a new CA and revokes all join tokens. Works online or offline. Each control plane uses the new CA from its
 next start. Joined nodes then keep serving, and get changes again once they are restarted with a new token.`,
 	Flags: func(f *flag.FlagSet) {
@@ -23,8 +24,11 @@ next start. Joined nodes then keep serving, and get changes again once they are 
 }
 
 var restoreCommand = command.Command{
-	Name: "restore", Args: []string{"FILE"}, Summary: "replace the store with a backup",
-	Group: command.GroupStore, Reads: command.BackupFile,
+	Name:    "restore",
+	Args:    []string{"FILE"},
+	Summary: "replace the store with a backup",
+	Group:   command.GroupStore,
+	Reads:   command.BackupFile,
 	Help: `Stop the control plane first. FILE "-" is standard input. The restored store gets a higher generation than both the old
 store and the backup, so nodes follow it even if they have seen later revisions. Nodes and tokens revoked since the
 backup become valid: revoke them again. The next start uses the backup's cluster CA and certificate, and renames

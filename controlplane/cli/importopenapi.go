@@ -20,8 +20,13 @@ import (
 
 func (o Options) importOpenAPICommand() command.Command {
 	return command.Command{
-		Name: "import openapi", Args: []string{"FILE"}, Summary: "print a configuration for an OpenAPI document", NoSettings: true,
-		Group: command.GroupConfiguration, Reads: command.OpenAPIFile, SuggestFor: []string{"openapi2kong"},
+		Name:       "import openapi",
+		Args:       []string{"FILE"},
+		Summary:    "print a configuration for an OpenAPI document",
+		NoSettings: true,
+		Group:      command.GroupConfiguration,
+		Reads:      command.OpenAPIFile,
+		SuggestFor: []string{"openapi2kong"},
 		Help: `Example: import openapi orders.yaml --validate > kong.yml
 
 FILE is OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0, in YAML or JSON; "-" reads standard input. Each operation
@@ -61,7 +66,10 @@ func readInput(name string) ([]byte, error) {
 func (o Options) importOpenAPI(c *command.Invocation, text []byte) error {
 	registry := cmp.Or(o.Registry, plugins.Bundled())
 	config, warnings, err := apispec.Convert(text, apispec.Options{
-		Server: c.Flag("server"), Validate: c.Bool("validate"), Mock: c.Bool("mock"), MCP: c.Bool("mcp"),
+		Server:     c.Flag("server"),
+		Validate:   c.Bool("validate"),
+		Mock:       c.Bool("mock"),
+		MCP:        c.Bool("mcp"),
 		SelectTags: strings.FieldsFunc(c.Flag("select-tag"), func(r rune) bool { return r == ',' || r == '\n' }),
 		Plugin:     registry.ByName,
 	})

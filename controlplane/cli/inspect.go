@@ -15,9 +15,13 @@ import (
 
 func (o Options) getCommand() command.Command {
 	return clientCommand(command.Command{
-		Name: "get", Args: []string{"KIND", "[NAME]"}, Summary: "list services, routes, plugins or other entities",
-		Group: command.GroupConfiguration, Everyday: true, SuggestFor: []string{"ls", "describe"},
-		FlagHints: map[string]string{"o": "did you mean --json?", "output": "did you mean --json?"},
+		Name:       "get",
+		Args:       []string{"KIND", "[NAME]"},
+		Summary:    "list services, routes, plugins or other entities",
+		Group:      command.GroupConfiguration,
+		Everyday:   true,
+		SuggestFor: []string{"ls", "describe"},
+		FlagHints:  map[string]string{"o": "did you mean --json?", "output": "did you mean --json?"},
 		Help: `KIND is a collection of the Admin API, such as services, routes, plugins, consumers, upstreams or targets.
 With a NAME or ID, it shows all fields. Tables mask secrets. --json prints a list of whole entities, with credentials.`,
 		Flags: func(f *flag.FlagSet) {
@@ -39,8 +43,11 @@ With a NAME or ID, it shows all fields. Tables mask secrets. --json prints a lis
 }
 
 var explainCommand = clientCommand(command.Command{
-	Name: "explain", Args: []string{"URL"}, Summary: "show the route, upstream URL and plugins of a request",
-	Group: command.GroupTraffic, Everyday: true,
+	Name:      "explain",
+	Args:      []string{"URL"},
+	Summary:   "show the route, upstream URL and plugins of a request",
+	Group:     command.GroupTraffic,
+	Everyday:  true,
 	FlagHints: map[string]string{"X": "did you mean --method?", "H": "did you mean --header?"},
 	Help: `Asks a data plane how it would handle the request, and why other routes lose or do not match. Nothing is sent,
 and no plugin runs. URL may be only a path, or start with tcp://, tls:// or udp:// for a stream.`,

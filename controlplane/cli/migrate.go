@@ -17,8 +17,10 @@ import (
 
 func (o Options) migrateCommand() command.Command {
 	return command.Command{
-		Name: "migrate", Summary: "check and copy a configuration from Kong",
-		Group: command.GroupMigration, Everyday: true,
+		Name:     "migrate",
+		Summary:  "check and copy a configuration from Kong",
+		Group:    command.GroupMigration,
+		Everyday: true,
 		Help: `Example: migrate --from http://kong:8001 --dry-run
 
 Reports the plugins, fields, settings and Lua modules that would not carry over. With errors, nothing
@@ -78,12 +80,28 @@ func splitNames(list string) []string { return strings.Fields(strings.ReplaceAll
 
 func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 	m := controlplane.Migration{
-		From: c.Flag("from"), Header: http.Header{}, CACert: c.Flag("ca-cert"), Workspace: c.Flag("workspace"), KongVersion: c.Flag("kong-version"),
-		SkipPlugins: splitNames(c.Flag("skip-plugins")), SkipTables: splitNames(c.Flag("skip-tables")),
-		Replace: c.Bool("replace"), MarkCopied: c.Bool("mark-copied"), AllErrors: c.Bool("all-errors"),
-		DryRun: c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
-		Kubernetes: c.Bool("kubernetes"), JSON: c.Bool("json"), Values: c.Flag("values"), TakeoverValues: c.Flag("takeover-values"),
-		GatewayClass: c.Flag("gateway-class"), InPlace: c.Bool("in-place"), RunLua: c.Bool("run-lua"), All: c.Bool("all"),
+		From:           c.Flag("from"),
+		Header:         http.Header{},
+		CACert:         c.Flag("ca-cert"),
+		Workspace:      c.Flag("workspace"),
+		KongVersion:    c.Flag("kong-version"),
+		SkipPlugins:    splitNames(c.Flag("skip-plugins")),
+		SkipTables:     splitNames(c.Flag("skip-tables")),
+		Replace:        c.Bool("replace"),
+		MarkCopied:     c.Bool("mark-copied"),
+		AllErrors:      c.Bool("all-errors"),
+		DryRun:         c.Bool("dry-run") || c.Flag("output") != "",
+		Output:         c.Flag("output"),
+		Report:         c.Stdout,
+		Progress:       c.Stderr,
+		Kubernetes:     c.Bool("kubernetes"),
+		JSON:           c.Bool("json"),
+		Values:         c.Flag("values"),
+		TakeoverValues: c.Flag("takeover-values"),
+		GatewayClass:   c.Flag("gateway-class"),
+		InPlace:        c.Bool("in-place"),
+		RunLua:         c.Bool("run-lua"),
+		All:            c.Bool("all"),
 	}
 
 	for line := range strings.Lines(c.Flag("header")) {

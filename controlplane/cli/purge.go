@@ -14,8 +14,9 @@ import (
 )
 
 var purgeCommand = clientCommand(command.Command{
-	Name: "purge", Summary: "drop cached responses by route, path or tag",
-	Group: command.GroupTraffic,
+	Name:    "purge",
+	Summary: "drop cached responses by route, path or tag",
+	Group:   command.GroupTraffic,
 	Help: `Drops the responses that match all given filters, on all data planes and in Redis. Without a workspace,
 it covers all workspaces, and --route names a route of the default one.`,
 	Flags: func(f *flag.FlagSet) {

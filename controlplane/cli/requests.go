@@ -21,8 +21,10 @@ var requestFilters = [][2]string{
 }
 
 var requestsCommand = clientCommand(command.Command{
-	Name: "requests", Args: []string{"[ID]"}, Summary: "show why recent requests were refused, failed or slow",
-	Group: command.GroupTraffic,
+	Name:    "requests",
+	Args:    []string{"[ID]"},
+	Summary: "show why recent requests were refused, failed or slow",
+	Group:   command.GroupTraffic,
 	Help: `Lists the requests of all data planes, newest first. ID is the X-Kong-Request-Id of one request to show in detail.
 Data planes that could not be searched are named on standard error. The control plane must be running.
 It is an error if nothing is found and the route, service or consumer does not exist.`,

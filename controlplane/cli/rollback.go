@@ -11,8 +11,12 @@ import (
 )
 
 var rollbackCommand = clientCommand(command.Command{
-	Name: "rollback", Args: []string{"[REVISION]"}, Summary: "roll the configuration back to a revision",
-	Group: command.GroupConfiguration, Everyday: true, SuggestFor: []string{"undo", "revert"},
+	Name:       "rollback",
+	Args:       []string{"[REVISION]"},
+	Summary:    "roll the configuration back to a revision",
+	Group:      command.GroupConfiguration,
+	Everyday:   true,
+	SuggestFor: []string{"undo", "revert"},
 	Help: `Shows the diff and its warnings, asks, and writes one new revision. Without REVISION, it undoes an operator's
 latest change, even if that was a rollback. Without a workspace, it covers all workspaces. Fails if it would
 undo a change that the diff did not show, or if a connected data plane does not apply the revision.`,

@@ -12,9 +12,12 @@ import (
 
 var rolloutCommands = []command.Command{
 	rolloutCommand(command.Command{
-		Name: "rollout start", Args: []string{"FILE"}, Summary: "start a staged rollout", Flags: addWaitFlags,
-		Reads: command.RolloutFile,
-		Help:  `FILE is the body of POST /rollouts, in YAML or JSON; "-" is standard input.`,
+		Name:    "rollout start",
+		Args:    []string{"FILE"},
+		Summary: "start a staged rollout",
+		Flags:   addWaitFlags,
+		Reads:   command.RolloutFile,
+		Help:    `FILE is the body of POST /rollouts, in YAML or JSON; "-" is standard input.`,
 	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
 		file, err := declarative.ReadFile(ctx, c.Args[0])
 		if err != nil {
@@ -23,17 +26,24 @@ var rolloutCommands = []command.Command{
 		return r.Start(ctx, file, c.Stderr)
 	}),
 	rolloutCommand(command.Command{
-		Name: "rollout list", Summary: "list rollouts", Flags: addJSONFlag,
+		Name:    "rollout list",
+		Summary: "list rollouts",
+		Flags:   addJSONFlag,
 	}, func(ctx context.Context, _ *command.Invocation, r ops.Rollouts) error { return r.List(ctx) }),
 	rolloutCommand(command.Command{
-		Name: "rollout status", Args: []string{"ID"}, Summary: "show a rollout and the results of its gates", Flags: addWaitFlags,
+		Name:    "rollout status",
+		Args:    []string{"ID"},
+		Summary: "show a rollout and the results of its gates",
+		Flags:   addWaitFlags,
 	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
 		return r.Status(ctx, c.Args[0])
 	}),
 	rolloutAction("pause", "stop a rollout from advancing"),
 	rolloutAction("resume", "restart the current stage of a paused rollout"),
 	rolloutCommand(command.Command{
-		Name: "rollout promote", Args: []string{"ID"}, Summary: "start the next stage, or complete the rollout",
+		Name:    "rollout promote",
+		Args:    []string{"ID"},
+		Summary: "start the next stage, or complete the rollout",
 		Flags: func(f *flag.FlagSet) {
 			f.Bool("full", false, "skip all remaining stages")
 			addJSONFlag(f)
@@ -46,7 +56,10 @@ var rolloutCommands = []command.Command{
 
 func rolloutAction(action, summary string) command.Command {
 	return rolloutCommand(command.Command{
-		Name: "rollout " + action, Args: []string{"ID"}, Summary: summary, Flags: addJSONFlag,
+		Name:    "rollout " + action,
+		Args:    []string{"ID"},
+		Summary: summary,
+		Flags:   addJSONFlag,
 	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
 		return r.Control(ctx, c.Args[0], action)
 	})

@@ -12,8 +12,9 @@ import (
 
 func (o Options) schemaCommand() command.Command {
 	return command.Command{
-		Name: "config schema", Summary: "print a JSON Schema of declarative files, for editors",
-		Group: command.GroupConfiguration,
+		Name:    "config schema",
+		Summary: "print a JSON Schema of declarative files, for editors",
+		Group:   command.GroupConfiguration,
 		Help: `Works offline. The schema has the enabled plugins, also custom ones, so pass the gateway's settings.
 Save it beside your files as .gateway.schema.json, a hidden name that "apply FOLDER" skips, and start each with:
   # yaml-language-server: $schema=.gateway.schema.json`,

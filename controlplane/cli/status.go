@@ -15,8 +15,10 @@ import (
 )
 
 var statusCommand = clientCommand(command.Command{
-	Name: "status", Summary: "show data planes, traffic and problems",
-	Group: command.GroupTraffic, Everyday: true,
+	Name:     "status",
+	Summary:  "show data planes, traffic and problems",
+	Group:    command.GroupTraffic,
+	Everyday: true,
 	Help: `Traffic covers the last 5 minutes. Each problem comes with its fix, and does not change the exit code.
 Data planes are omitted for a token that may not read them.`,
 	Flags: func(f *flag.FlagSet) {
@@ -28,16 +30,20 @@ Data planes are omitted for a token that may not read them.`,
 })
 
 var alertsTestCommand = clientCommand(command.Command{
-	Name: "alerts test", Summary: "send a test message to alert_webhook_url",
-	Group: command.GroupTraffic,
-	Help:  `The running control plane sends it once, with its own setting. The command fails unless the receiver responds with 2xx.`,
+	Name:    "alerts test",
+	Summary: "send a test message to alert_webhook_url",
+	Group:   command.GroupTraffic,
+	Help:    `The running control plane sends it once, with its own setting. The command fails unless the receiver responds with 2xx.`,
 }, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
 	return ops.SendTestAlert(ctx, client, c.Stdout)
 })
 
 var tailCommand = clientCommand(command.Command{
-	Name: "tail", Summary: "follow refused, failed and slow requests",
-	Group: command.GroupTraffic, Everyday: true, SuggestFor: []string{"logs", "log"},
+	Name:       "tail",
+	Summary:    "follow refused, failed and slow requests",
+	Group:      command.GroupTraffic,
+	Everyday:   true,
+	SuggestFor: []string{"logs", "log"},
 	Help: `Prints the last 10 requests, and then new ones until it is interrupted. It continues after an outage of the
 control plane. --json prints one object per line.`,
 	Flags: func(f *flag.FlagSet) {

@@ -26,9 +26,15 @@ are the whole workspace, or the part of it that has all of _info.select_tags.`
 const useFileFlag = "name the file with -f FILE"
 
 var diffCommand = clientCommand(command.Command{
-	Name: "diff", Args: []string{"FILE", "[FILE]..."}, Summary: "show what apply would change, and the traffic affected", Help: filesHelp,
-	Group: command.GroupConfiguration, Everyday: true, Reads: command.DeclarativeFile, SuggestFor: []string{"plan"},
-	FlagHints: map[string]string{"s": useFileFlag, "state": useFileFlag},
+	Name:       "diff",
+	Args:       []string{"FILE", "[FILE]..."},
+	Summary:    "show what apply would change, and the traffic affected",
+	Help:       filesHelp,
+	Group:      command.GroupConfiguration,
+	Everyday:   true,
+	Reads:      command.DeclarativeFile,
+	SuggestFor: []string{"plan"},
+	FlagHints:  map[string]string{"s": useFileFlag, "state": useFileFlag},
 	Flags: func(f *flag.FlagSet) {
 		f.Bool("exit-code", false, "exit with 3 if there is a difference")
 		addEffectFlag(f)
@@ -45,9 +51,14 @@ var diffCommand = clientCommand(command.Command{
 })
 
 var applyCommand = clientCommand(command.Command{
-	Name: "apply", Args: []string{"FILE", "[FILE]..."}, Summary: "make the gateway match files, deletions included",
-	Group: command.GroupConfiguration, Everyday: true, Reads: command.DeclarativeFile, SuggestFor: []string{"sync", "deploy"},
-	FlagHints: map[string]string{"dry-run": `"diff" shows what apply would change`, "s": useFileFlag, "state": useFileFlag},
+	Name:       "apply",
+	Args:       []string{"FILE", "[FILE]..."},
+	Summary:    "make the gateway match files, deletions included",
+	Group:      command.GroupConfiguration,
+	Everyday:   true,
+	Reads:      command.DeclarativeFile,
+	SuggestFor: []string{"sync", "deploy"},
+	FlagHints:  map[string]string{"dry-run": `"diff" shows what apply would change`, "s": useFileFlag, "state": useFileFlag},
 	Help: filesHelp + `
 Shows the diff, asks, and writes one revision. Fails if that scope has changed since the diff, or if a
 connected data plane does not apply the revision.`,
@@ -62,10 +73,14 @@ connected data plane does not apply the revision.`,
 }, runApply)
 
 var dumpCommand = clientCommand(command.Command{
-	Name: "dump", Args: []string{"[FILE]"}, Summary: "write the configuration as a minimal file",
-	Group: command.GroupConfiguration, Everyday: true, SuggestFor: []string{"export"},
-	FlagHints: map[string]string{"o": useFileFlag, "output": useFileFlag, "output-file": useFileFlag},
-	Help:      `Writes to standard output, or to FILE, which must not exist. The output contains credentials.`,
+	Name:       "dump",
+	Args:       []string{"[FILE]"},
+	Summary:    "write the configuration as a minimal file",
+	Group:      command.GroupConfiguration,
+	Everyday:   true,
+	SuggestFor: []string{"export"},
+	FlagHints:  map[string]string{"o": useFileFlag, "output": useFileFlag, "output-file": useFileFlag},
+	Help:       `Writes to standard output, or to FILE, which must not exist. The output contains credentials.`,
 	Flags: func(f *flag.FlagSet) {
 		f.Bool("no-ids", false, "omit IDs, for another gateway that should keep its own")
 		addSyncFlags(f)

@@ -12,8 +12,10 @@ import (
 )
 
 var traceCommand = clientCommand(command.Command{
-	Name: "trace", Args: []string{"ROUTE"}, Summary: "show what each plugin does with a route's next requests",
-	Group: command.GroupTraffic,
+	Name:    "trace",
+	Args:    []string{"ROUTE"},
+	Summary: "show what each plugin does with a route's next requests",
+	Group:   command.GroupTraffic,
 	Help: `Waits for requests to the route with this name or ID on any data plane, and prints each plugin's decision and time.
 Data planes that cannot trace are named on standard error. It is an error if no request finishes before the timeout.`,
 	Flags: func(f *flag.FlagSet) {

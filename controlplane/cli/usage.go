@@ -19,8 +19,10 @@ var usageFilters = [][2]string{
 }
 
 var usageCommand = clientCommand(command.Command{
-	Name: "usage", Args: []string{"[CONSUMER]"}, Summary: "show the requests and quotas of consumers",
-	Group: command.GroupTraffic,
+	Name:    "usage",
+	Args:    []string{"[CONSUMER]"},
+	Summary: "show the requests and quotas of consumers",
+	Group:   command.GroupTraffic,
 	Help: `Lists consumers by their requests in the last 35 days, or in a month. With a username or ID, it shows that
 consumer's days, quotas and credentials.`,
 	Flags: func(f *flag.FlagSet) {

@@ -38,7 +38,10 @@ func Run(o Options) int { return NewProgram(o).Run(o.Args) }
 // NewProgram returns the data plane's command line. It ignores o.Args.
 func NewProgram(o Options) *command.Program {
 	return &command.Program{
-		Name: cmp.Or(o.Name, program), Plane: settings.DataPlane, Stdout: o.Stdout, Stderr: o.Stderr,
+		Name:     cmp.Or(o.Name, program),
+		Plane:    settings.DataPlane,
+		Stdout:   o.Stdout,
+		Stderr:   o.Stderr,
 		Examples: []string{"start --prefix ./node --join TOKEN@controlplane:8005", "quit --prefix ./node --wait 5"},
 		Commands: []command.Command{
 			command.StartCommand(func(_ context.Context, c *command.Invocation) error {

@@ -103,7 +103,8 @@ func runStreamingCalls(ctx context.Context, s *stack, p proxyKind) (int64, error
 	defer end()
 
 	message := &testgrpc.StreamingOutputCallRequest{
-		ResponseParameters: []*testgrpc.ResponseParameters{{Size: 64}}, Payload: &testgrpc.Payload{Body: make([]byte, 64)},
+		ResponseParameters: []*testgrpc.ResponseParameters{{Size: 64}},
+		Payload:            &testgrpc.Payload{Body: make([]byte, 64)},
 	}
 	var next atomic.Int64
 	return runParallel(ctx, grpcStreams, func(ctx context.Context, done *atomic.Int64) error {

@@ -62,7 +62,8 @@ func (s *stack) sustainedLoad(c testCase, connections int) *load {
 	}
 
 	return &load{
-		pid: s.measured[c.proxy].PID(), length: length,
+		pid:    s.measured[c.proxy].PID(),
+		length: length,
 		leadIn: func(ctx context.Context) error {
 			_, err := run(ctx, length/2)
 			return err

@@ -52,7 +52,10 @@ func (s *stack) measureWriteLatency(ctx context.Context, count int) (writeStats,
 	slices.Sort(served)
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 	return writeStats{
-		Count: count, AdminP50: ms(admin[count/2]), ServedP50: ms(served[count/2]), ServedP90: ms(served[count*9/10]),
+		Count:     count,
+		AdminP50:  ms(admin[count/2]),
+		ServedP50: ms(served[count/2]),
+		ServedP90: ms(served[count*9/10]),
 	}, nil
 }
 

@@ -25,7 +25,12 @@ func (s *stack) listRows() []testCase {
 	return slices.Concat(
 		shortAndLong(regex, testCase{id: "regex", items: 2000, name: "regex routes with (?i)", path: "/app$ITEM/orders/$ID"}),
 		shortAndLong(header, testCase{
-			id: "by-header", items: 2000, name: "routes by header", path: "/$ID", headers: []string{"X-Tenant: t$ITEM"}, settings: expressions,
+			id:       "by-header",
+			items:    2000,
+			name:     "routes by header",
+			path:     "/$ID",
+			headers:  []string{"X-Tenant: t$ITEM"},
+			settings: expressions,
 		}),
 		shortAndLong(query, testCase{id: "by-query", items: 5000, name: "routes by query", path: "/$ID?tenant=t$ITEM", settings: expressions}),
 		shortAndLong(lower, testCase{id: "by-lower", items: 5000, name: "routes by lower(path)", path: "/App$ITEM/$ID", settings: expressions}),
@@ -33,7 +38,10 @@ func (s *stack) listRows() []testCase {
 		shortAndLong(s.allowList, testCase{id: "ip-ranges", items: 75_000, name: "ranges in ip-restriction"}),
 		shortAndLong(s.trustedList, testCase{id: "trusted-ips", items: 5000, name: "trusted_ips", headers: []string{"X-Real-IP: 192.0.2.1"}}),
 		shortAndLong(s.originList, testCase{
-			id: "origins", items: 1000, name: "CORS patterns", headers: []string{"Origin: https://app.t$ITEM.example.com"},
+			id:         "origins",
+			items:      1000,
+			name:       "CORS patterns",
+			headers:    []string{"Origin: https://app.t$ITEM.example.com"},
 			wantHeader: "Access-Control-Allow-Origin",
 		}),
 	)

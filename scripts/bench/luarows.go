@@ -32,20 +32,31 @@ func (s *stack) luaRows() []testCase {
 	body := customersJSON("maria.garcia@example.com", "+1-202-555-")
 	return slices.Concat(
 		s.luaPair(claimsScript, testCase{
-			id: "lua-claims", name: "Lua that copies three JWT claims to headers",
+			id:     "lua-claims",
+			name:   "Lua that copies three JWT claims to headers",
 			probes: []probe{{wantHeaders: "user-0 orders openid orders:read"}},
 		}),
 		s.luaPair(maskScript, testCase{
-			id: "lua-mask", name: "Lua that masks fields in 7 KB of JSON", body: body, rateDivisor: 5, target: 3,
-			probes: []probe{{body: body, wantBody: customersJSON("***", "***")}},
+			id:          "lua-mask",
+			name:        "Lua that masks fields in 7 KB of JSON",
+			body:        body,
+			rateDivisor: 5,
+			target:      3,
+			probes:      []probe{{body: body, wantBody: customersJSON("***", "***")}},
 		}),
 		s.luaPair(rulesScript, testCase{
-			id: "lua-rules", name: "Lua with six ngx.re rules on 7 KB", body: body, target: 4,
+			id:     "lua-rules",
+			name:   "Lua with six ngx.re rules on 7 KB",
+			body:   body,
+			target: 4,
 			probes: []probe{{body: body, wantHeaders: "none"}, {body: suspicious, wantHeaders: "sql,script,path,shell,card,secret"}},
 		}),
 		s.luaPair(bytesScript, testCase{
-			id: "lua-bytes", name: "Lua that loops over each byte of 7 KB", body: body, rateDivisor: 20,
-			probes: []probe{{body: body, wantHeaders: fmt.Sprint(adler32.Checksum([]byte(body)))}},
+			id:          "lua-bytes",
+			name:        "Lua that loops over each byte of 7 KB",
+			body:        body,
+			rateDivisor: 20,
+			probes:      []probe{{body: body, wantHeaders: fmt.Sprint(adler32.Checksum([]byte(body)))}},
 		}),
 	)
 }

@@ -99,7 +99,8 @@ func (s *stack) computedPluginCases() []pluginCase {
 		{name: "loggly", config: `{"name":"loggly","config":{"key":"k","host":"` + host + `","port":` + port + `}}`},
 		{name: "oas-validation", config: `{"name":"oas-validation","config":{"api_spec_encoded":false,"api_spec":` + strconv.Quote(spec) + `}}`},
 		{
-			name: "oauth2", config: `{"name":"oauth2","config":{"enable_client_credentials":true,"provision_key":"p","global_credentials":true}}`,
+			name:   "oauth2",
+			config: `{"name":"oauth2","config":{"enable_client_credentials":true,"provision_key":"p","global_credentials":true}}`,
 			consumer: `"oauth2_credentials":[{"id":"` + clientID +
 				`","name":"app","client_id":"app","client_secret":"s","redirect_uris":["http://a.example"]}]`,
 			entities: `"oauth2_tokens":[{"access_token":"token","expires_in":0,"token_type":"bearer","credential":{"id":"` + clientID + `"}}]`,
@@ -143,8 +144,10 @@ func jwtCase() pluginCase {
 	text := base64.RawURLEncoding.EncodeToString
 	signed := text([]byte(`{"alg":"HS256","typ":"JWT"}`)) + "." + text([]byte(`{"iss":"k"}`))
 	return pluginCase{
-		name: "jwt", config: `{"name":"jwt"}`, consumer: `"jwt_secrets":[{"key":"k","secret":"s","algorithm":"HS256"}]`,
-		headers: []string{"Authorization: Bearer " + signed + "." + text(hmacSHA256("s", signed))},
+		name:     "jwt",
+		config:   `{"name":"jwt"}`,
+		consumer: `"jwt_secrets":[{"key":"k","secret":"s","algorithm":"HS256"}]`,
+		headers:  []string{"Authorization: Bearer " + signed + "." + text(hmacSHA256("s", signed))},
 	}
 }
 
@@ -152,7 +155,8 @@ func jwtCase() pluginCase {
 func hmacCase() pluginCase {
 	date := time.Now().UTC().Format(http.TimeFormat)
 	return pluginCase{
-		name: "hmac-auth", config: `{"name":"hmac-auth","config":{"clock_skew":86400}}`,
+		name:     "hmac-auth",
+		config:   `{"name":"hmac-auth","config":{"clock_skew":86400}}`,
 		consumer: `"hmacauth_credentials":[{"username":"u","secret":"s"}]`,
 		headers: []string{
 			"Date: " + date,
@@ -167,7 +171,9 @@ func webhookCase() pluginCase {
 	const body = `{"type":"user.created"}`
 	at := strconv.FormatInt(time.Now().Unix(), 10)
 	return pluginCase{
-		name: "standard-webhooks", config: `{"name":"standard-webhooks","config":{"secret_v1":"s","tolerance_second":86400}}`, body: body,
+		name:   "standard-webhooks",
+		config: `{"name":"standard-webhooks","config":{"secret_v1":"s","tolerance_second":86400}}`,
+		body:   body,
 		headers: []string{
 			"Webhook-Id: m", "Webhook-Timestamp: " + at,
 			"Webhook-Signature: v1," + base64.StdEncoding.EncodeToString(hmacSHA256("s", "m."+at+"."+body)),

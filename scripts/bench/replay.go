@@ -55,7 +55,12 @@ func (s *stack) recordChanges(ctx context.Context, n int) (*replayServer, error)
 	defer context.AfterFunc(ctx, conn.Close)()
 
 	err = conn.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: &configv1.Hello{
-		NodeId: uuid.NewString(), BootId: uuid.NewString(), Hostname: "recorder", Version: "0.1.0", ProtocolMin: 1, ProtocolMax: 1,
+		NodeId:      uuid.NewString(),
+		BootId:      uuid.NewString(),
+		Hostname:    "recorder",
+		Version:     "0.1.0",
+		ProtocolMin: 1,
+		ProtocolMax: 1,
 		// The features of a real data plane, except those that make the control plane query the node.
 		Features: []string{"zstd", "zstd-1", "parts", "short"},
 	}}})
@@ -106,7 +111,9 @@ func receiveUpdate(conn *fleet.Conn) (list []*configv1.SyncResponse, err error) 
 		list = append(list, m)
 		if to != nil {
 			return list, conn.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{
-				State: configv1.Ack_STATE_APPLIED, Position: to, Serving: to,
+				State:    configv1.Ack_STATE_APPLIED,
+				Position: to,
+				Serving:  to,
 			}}})
 		}
 	}

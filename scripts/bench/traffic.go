@@ -109,8 +109,11 @@ type rowClient struct {
 func (s *stack) newRowClient(c testCase) *rowClient {
 	return &rowClient{stack: s, row: c, transport: &http.Transport{
 		// Use full handshakes with a key exchange that every proxy supports.
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}},
-		ForceAttemptHTTP2: c.http2, DisableKeepAlives: c.reconnect, MaxIdleConnsPerHost: 64, ResponseHeaderTimeout: 30 * time.Second,
+		TLSClientConfig:       &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}},
+		ForceAttemptHTTP2:     c.http2,
+		DisableKeepAlives:     c.reconnect,
+		MaxIdleConnsPerHost:   64,
+		ResponseHeaderTimeout: 30 * time.Second,
 	}}
 }
 

@@ -52,8 +52,10 @@ func (p *Program) useKongStart() {
 // prepareCommand returns Kong's "prepare", which scripts run before a start.
 func prepareCommand() Command {
 	return Command{
-		Name: "prepare", Summary: "validate the settings and create the prefix, as a start also does", NoSettings: true,
-		Group: GroupMigration,
+		Name:       "prepare",
+		Summary:    "validate the settings and create the prefix, as a start also does",
+		NoSettings: true,
+		Group:      GroupMigration,
 		Run: func(_ context.Context, c *Invocation) error {
 			planes, err := c.loadPlanes()
 			if err != nil {

@@ -174,8 +174,12 @@ func (c *Invocation) execute(ctx context.Context, found *Command) (err error) {
 func (p *Program) SourcesFor(args []string) settings.Options {
 	args, _ = CheckArgs(args)
 	o := settings.Options{
-		Plane: p.Plane, SingleProcess: p.SingleProcess, AsKong: standsInForKong(args),
-		Args: args, Environ: os.Environ(), Pass: []string{"help", "h"},
+		Plane:         p.Plane,
+		SingleProcess: p.SingleProcess,
+		AsKong:        standsInForKong(args),
+		Args:          args,
+		Environ:       os.Environ(),
+		Pass:          []string{"help", "h"},
 	}
 
 	for _, c := range p.Commands {
@@ -218,13 +222,20 @@ func (p *Program) Replace(commands ...Command) {
 func (p *Program) allCommands() []Command {
 	return append(slices.Clip(p.Commands),
 		Command{
-			Name: "completion", Args: []string{"SHELL"}, Summary: "print a completion script for bash, zsh or fish", NoSettings: true,
-			Group: GroupOther,
-			Help:  completionHelp(p.Name), Run: printCompletionScript,
+			Name:       "completion",
+			Args:       []string{"SHELL"},
+			Summary:    "print a completion script for bash, zsh or fish",
+			NoSettings: true,
+			Group:      GroupOther,
+			Help:       completionHelp(p.Name),
+			Run:        printCompletionScript,
 		},
 		Command{
-			Name: "help", Args: []string{"[COMMAND]..."}, Summary: `describe a command; "help all" lists them all`, NoSettings: true,
-			Group: GroupOther,
-			Run:   runHelp,
+			Name:       "help",
+			Args:       []string{"[COMMAND]..."},
+			Summary:    `describe a command; "help all" lists them all`,
+			NoSettings: true,
+			Group:      GroupOther,
+			Run:        runHelp,
 		})
 }

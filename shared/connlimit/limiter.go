@@ -98,8 +98,13 @@ func (l *Limiter) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return Stats{
-		Limit: int64(l.ceiling), Open: int64(len(l.slots)), Evicted: l.evicted, Refused: l.refused,
-		StreamLimit: int64(l.o.Streams), StreamsOpen: l.streams.Load(), StreamsRefused: l.streamsRefused.Load(),
+		Limit:          int64(l.ceiling),
+		Open:           int64(len(l.slots)),
+		Evicted:        l.evicted,
+		Refused:        l.refused,
+		StreamLimit:    int64(l.o.Streams),
+		StreamsOpen:    l.streams.Load(),
+		StreamsRefused: l.streamsRefused.Load(),
 	}
 }
 

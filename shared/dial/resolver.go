@@ -83,7 +83,10 @@ func LookupHost(ctx context.Context, host string) ([]string, error) {
 // lookupError wraps err in a *net.DNSError, as callers of the standard library expect.
 func lookupError(host string, err error) error {
 	return &net.DNSError{
-		Name: host, Err: err.Error(), UnwrapErr: err,
-		IsNotFound: errors.Is(err, ErrNotFound), IsTimeout: errors.Is(err, context.DeadlineExceeded),
+		Name:       host,
+		Err:        err.Error(),
+		UnwrapErr:  err,
+		IsNotFound: errors.Is(err, ErrNotFound),
+		IsTimeout:  errors.Is(err, context.DeadlineExceeded),
 	}
 }

@@ -33,8 +33,9 @@ var Certificates = &Def{
 			{MutuallyRequired: []string{"cert_alt", "key_alt"}},
 			{Fields: []string{"cert", "key"}, FuncName: "key_pair", Func: checkKeyPair("cert", "key", "certificate does not match key")},
 			{
-				Fields: []string{"cert_alt", "key_alt"}, FuncName: "key_pair",
-				Func: checkKeyPair("cert_alt", "key_alt", "alternative certificate does not match key"),
+				Fields:   []string{"cert_alt", "key_alt"},
+				FuncName: "key_pair",
+				Func:     checkKeyPair("cert_alt", "key_alt", "alternative certificate does not match key"),
 			},
 			{Fields: []string{"cert", "cert_alt"}, FuncName: "different_types", Func: checkDifferentKeyTypes},
 		},

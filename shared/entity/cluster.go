@@ -68,7 +68,9 @@ var ClusteringDataPlanes = &Def{
 			{Name: "config_hash", Type: schema.String, Visibility: schema.Public, LenEq: new(32)},
 			schema.Host().Named("hostname").AsRequired(),
 			{
-				Name: "version", Type: schema.String, Visibility: schema.Public,
+				Name:       "version",
+				Type:       schema.String,
+				Visibility: schema.Public,
 				MatchAny: &schema.PatternSet{
 					Patterns: []string{`^%d+[%.%d]*$`, `^%d+[%.%d]*%-?.*$`},
 					Err:      "invalid version number: must be in format of X.Y.Z",

@@ -41,9 +41,12 @@ func orderingField(lookup func(name string) (*schema.Schema, bool)) schema.Field
 
 	side := func(which string, name schema.Field, description string) schema.Field {
 		return schema.Field{
-			Name: which, Type: schema.Map, Visibility: schema.Public, Description: description,
-			Keys:   &schema.Field{Type: schema.String, OneOf: []any{OrderedPhase}},
-			Values: &schema.Field{Type: schema.Array, Elements: &name},
+			Name:        which,
+			Type:        schema.Map,
+			Visibility:  schema.Public,
+			Description: description,
+			Keys:        &schema.Field{Type: schema.String, OneOf: []any{OrderedPhase}},
+			Values:      &schema.Field{Type: schema.Array, Elements: &name},
 		}
 	}
 
@@ -60,7 +63,10 @@ func orderingField(lookup func(name string) (*schema.Schema, bool)) schema.Field
 // conditionField is the field "condition" of plugins.
 func conditionField(compile func(expression string, protocols []string) error) schema.Field {
 	return schema.Field{
-		Name: "condition", Type: schema.String, Visibility: schema.PublicExpression, Extra: true,
+		Name:        "condition",
+		Type:        schema.String,
+		Visibility:  schema.PublicExpression,
+		Extra:       true,
 		Description: "CEL or route expression that a request must match for the plugin to run.",
 		Check: func(v any) error {
 			text, ok := v.(string)

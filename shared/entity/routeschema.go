@@ -40,8 +40,11 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 			schema.Name().Named("name").AsUnique(),
 			routeProtocolsField(),
 			{
-				Name: "https_redirect_status_code", Type: schema.Integer, Required: true,
-				Default: 426, OneOf: []any{426, 301, 302, 307, 308},
+				Name:     "https_redirect_status_code",
+				Type:     schema.Integer,
+				Required: true,
+				Default:  426,
+				OneOf:    []any{426, 301, 302, 307, 308},
 			},
 			{Name: "strip_path", Type: schema.Boolean, Default: true, Required: true},
 			{Name: "preserve_host", Type: schema.Boolean, Default: false, Required: true},
@@ -61,16 +64,22 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 		},
 		Checks: []schema.EntityCheck{
 			{Conditional: &schema.Conditional{
-				If: "protocols", IfMatch: schema.Field{Elements: &schema.Field{
-					Type: schema.String, NotOneOf: []any{"grpcs", "https", "tls", "tls_passthrough"}, Check: rejectWSS,
+				If: "protocols",
+				IfMatch: schema.Field{Elements: &schema.Field{
+					Type:     schema.String,
+					NotOneOf: []any{"grpcs", "https", "tls", "tls_passthrough"},
+					Check:    rejectWSS,
 				}},
-				Then: "snis", ThenMatch: schema.Field{LenEq: new(0)},
-				ThenErr: "'snis' can only be set when 'protocols' is 'grpcs', 'https', 'tls' or 'tls_passthrough'",
+				Then:      "snis",
+				ThenMatch: schema.Field{LenEq: new(0)},
+				ThenErr:   "'snis' can only be set when 'protocols' is 'grpcs', 'https', 'tls' or 'tls_passthrough'",
 			}},
 			// Kong's check only logs a warning. This no-op keeps it listed in /schemas.
 			{Func: func(schema.Object) error { return nil }, FuncName: "path_handling", Fields: []string{"path_handling"}},
 			{
-				FuncName: "match", RunWithMissing: true, Func: checkMatchFields(flavor, expression),
+				FuncName:       "match",
+				RunWithMissing: true,
+				Func:           checkMatchFields(flavor, expression),
 				Fields: []string{
 					"id", "protocols", "snis", "sources", "destinations", "methods", "hosts", "paths", "headers",
 					"expression", "regex_priority", "priority",

@@ -41,8 +41,12 @@ func routeSubschemas(flavor Flavor) map[string]*schema.Schema {
 		Fields: append(
 			forbiddenFields(grpcProtocols, "methods"),
 			schema.Field{
-				Name: "strip_path", Type: schema.Boolean, Required: true, Default: false, Ne: schema.Must(true),
-				Err: "cannot set 'strip_path' when 'protocols' is " + grpcProtocols,
+				Name:     "strip_path",
+				Type:     schema.Boolean,
+				Required: true,
+				Default:  false,
+				Ne:       schema.Must(true),
+				Err:      "cannot set 'strip_path' when 'protocols' is " + grpcProtocols,
 			},
 		),
 		Checks: []schema.EntityCheck{
@@ -75,8 +79,9 @@ func forbiddenFields(family string, names ...string) []schema.Field {
 	out := make([]schema.Field, len(names))
 	for i, n := range names {
 		out[i] = schema.Field{
-			Name: n, Eq: schema.Must(nil),
-			Err: "cannot set '" + n + "' when 'protocols' is " + family,
+			Name: n,
+			Eq:   schema.Must(nil),
+			Err:  "cannot set '" + n + "' when 'protocols' is " + family,
 		}
 	}
 	return out
@@ -91,7 +96,13 @@ func onlyProtocols(protocols ...string) *schema.Field {
 
 func requireOneOfWhen(match *schema.Field, names []string, err string, otherwise *schema.Field, otherNames []string, otherErr string) schema.EntityCheck {
 	return schema.EntityCheck{ConditionalAtLeastOneOf: &schema.ConditionalAtLeastOneOf{
-		If: "protocols", IfMatch: *match, ThenAtLeastOneOf: names, ThenErr: err,
-		ElseMatch: otherwise, ElseAtLeastOneOf: otherNames, ElseErr: otherErr, Unless: []string{"expression"},
+		If:               "protocols",
+		IfMatch:          *match,
+		ThenAtLeastOneOf: names,
+		ThenErr:          err,
+		ElseMatch:        otherwise,
+		ElseAtLeastOneOf: otherNames,
+		ElseErr:          otherErr,
+		Unless:           []string{"expression"},
 	}}
 }

@@ -96,8 +96,10 @@ var Services = &Def{
 		Transform: checkProtocolFields,
 		Checks: []schema.EntityCheck{
 			{Conditional: &schema.Conditional{
-				If: "protocol", IfMatch: schema.Field{OneOf: []any{"tcp", "tls", "udp", "grpc", "grpcs"}},
-				Then: "path", ThenMatch: schema.Field{Eq: schema.Must(nil)},
+				If:        "protocol",
+				IfMatch:   schema.Field{OneOf: []any{"tcp", "tls", "udp", "grpc", "grpcs"}},
+				Then:      "path",
+				ThenMatch: schema.Field{Eq: schema.Must(nil)},
 			}},
 			allowOnlyWithTLS("client_certificate"),
 			allowOnlyWithTLS("tls_verify"),
@@ -121,8 +123,10 @@ func serviceTimeout(name string) schema.Field {
 
 func allowOnlyWithTLS(field string) schema.EntityCheck {
 	return schema.EntityCheck{Conditional: &schema.Conditional{
-		If: "protocol", IfMatch: schema.Field{NotOneOf: []any{"https", "tls"}, Check: rejectOtherTLS},
-		Then: field, ThenMatch: schema.Field{Eq: schema.Must(nil)},
+		If:        "protocol",
+		IfMatch:   schema.Field{NotOneOf: []any{"https", "tls"}, Check: rejectOtherTLS},
+		Then:      field,
+		ThenMatch: schema.Field{Eq: schema.Must(nil)},
 	}}
 }
 

@@ -213,7 +213,10 @@ func upstreamChecks() []schema.EntityCheck {
 	var out []schema.EntityCheck
 	when := func(field, value, then string, match schema.Field) {
 		out = append(out, schema.EntityCheck{Conditional: &schema.Conditional{
-			If: field, IfMatch: schema.Field{Match: "^" + value + "$"}, Then: then, ThenMatch: match,
+			If:        field,
+			IfMatch:   schema.Field{Match: "^" + value + "$"},
+			Then:      then,
+			ThenMatch: match,
 		}})
 	}
 	needs := func(field, value, then string) { when(field, value, then, schema.Field{Required: true}) }

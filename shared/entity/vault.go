@@ -31,8 +31,12 @@ var Vaults = &Def{
 		Fields: []schema.Field{
 			schema.ID(),
 			uniqueAcrossWorkspaces(schema.Field{
-				Name: "prefix", Type: schema.String, Visibility: schema.Public, Required: true,
-				Match: `^[a-z][a-z%d-]-[a-z%d]+$`, NotOneOf: []any{"env"},
+				Name:       "prefix",
+				Type:       schema.String,
+				Visibility: schema.Public,
+				Required:   true,
+				Match:      `^[a-z][a-z%d-]-[a-z%d]+$`,
+				NotOneOf:   []any{"env"},
 			}),
 			{Name: "name", Type: schema.String, Visibility: schema.Public, Required: true},
 			{Name: "description", Type: schema.String, Visibility: schema.Public},

@@ -146,7 +146,10 @@ func vaultSecretField(name, description string) schema.Field {
 func authMethodRequires(method string, fields ...string) (checks []schema.EntityCheck) {
 	for _, name := range fields {
 		checks = append(checks, schema.EntityCheck{Conditional: &schema.Conditional{
-			If: "config.auth_method", IfMatch: schema.Field{Eq: schema.Must(method)}, Then: "config." + name, ThenMatch: schema.Field{Required: true},
+			If:        "config.auth_method",
+			IfMatch:   schema.Field{Eq: schema.Must(method)},
+			Then:      "config." + name,
+			ThenMatch: schema.Field{Required: true},
 		}})
 	}
 	return checks

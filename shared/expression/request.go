@@ -54,9 +54,20 @@ func (q *Request) Load(x *pdk.Exchange) {
 		port = r.Port
 	}
 	*q = Request{
-		Protocol: r.Scheme, SNI: r.SNI, Method: r.Method, Host: LowerHost(&x.Text, host), HostHeader: r.Host, Path: r.Path,
-		RawQuery: r.RawQuery, Header: &r.Header, Source: r.Client, Destination: r.Local, Port: port,
-		Exchange: x, decoded: q.decoded, lowered: q.lowered,
+		Protocol:    r.Scheme,
+		SNI:         r.SNI,
+		Method:      r.Method,
+		Host:        LowerHost(&x.Text, host),
+		HostHeader:  r.Host,
+		Path:        r.Path,
+		RawQuery:    r.RawQuery,
+		Header:      &r.Header,
+		Source:      r.Client,
+		Destination: r.Local,
+		Port:        port,
+		Exchange:    x,
+		decoded:     q.decoded,
+		lowered:     q.lowered,
 	}
 }
 

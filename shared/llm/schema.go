@@ -118,16 +118,20 @@ func optionsField() schema.Field {
 func targetChecks() []schema.EntityCheck {
 	needs := func(provider, field, message string) schema.EntityCheck {
 		return schema.EntityCheck{ConditionalAtLeastOneOf: &schema.ConditionalAtLeastOneOf{
-			If: "model.provider", IfMatch: schema.Field{OneOf: []any{provider}},
-			ThenAtLeastOneOf: []string{"model.options." + field}, ThenErr: "must set %s for " + message,
+			If:               "model.provider",
+			IfMatch:          schema.Field{OneOf: []any{provider}},
+			ThenAtLeastOneOf: []string{"model.options." + field},
+			ThenErr:          "must set %s for " + message,
 		}}
 	}
 
 	return []schema.EntityCheck{
 		{Conditional: &schema.Conditional{
-			If: "model.provider", IfMatch: schema.Field{OneOf: []any{"bedrock", "gemini"}},
-			Then: "auth.allow_override", ThenMatch: schema.Field{Eq: schema.Must(false)},
-			ThenErr: "bedrock and gemini only support auth.allow_override = false",
+			If:        "model.provider",
+			IfMatch:   schema.Field{OneOf: []any{"bedrock", "gemini"}},
+			Then:      "auth.allow_override",
+			ThenMatch: schema.Field{Eq: schema.Must(false)},
+			ThenErr:   "bedrock and gemini only support auth.allow_override = false",
 		}},
 		{MutuallyRequired: []string{"auth.header_name", "auth.header_value"}},
 		{MutuallyRequired: []string{"auth.param_name", "auth.param_value", "auth.param_location"}},
@@ -170,9 +174,11 @@ func ClientFields() []schema.Field {
 func ClientChecks() []schema.EntityCheck {
 	return []schema.EntityCheck{
 		{Conditional: &schema.Conditional{
-			If: "config.llm.route_type", IfMatch: schema.Field{NotOneOf: []any{Chat}},
-			Then: "config.llm.route_type", ThenMatch: schema.Field{Eq: schema.Must(Chat)},
-			ThenErr: "'config.llm.route_type' must be 'llm/v1/chat' for AI transformer plugins",
+			If:        "config.llm.route_type",
+			IfMatch:   schema.Field{NotOneOf: []any{Chat}},
+			Then:      "config.llm.route_type",
+			ThenMatch: schema.Field{Eq: schema.Must(Chat)},
+			ThenErr:   "'config.llm.route_type' must be 'llm/v1/chat' for AI transformer plugins",
 		}},
 		{MutuallyRequired: []string{"config.http_proxy_host", "config.http_proxy_port"}},
 		{MutuallyRequired: []string{"config.https_proxy_host", "config.https_proxy_port"}},

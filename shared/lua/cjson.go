@@ -35,8 +35,15 @@ type jsonSettings struct {
 
 func cjsonDefaults() jsonSettings {
 	return jsonSettings{
-		precision: 14, encodeDepth: defaultDepth, decodeDepth: defaultDepth, sparseRatio: 2, sparseSafe: 10,
-		emptyAsObject: true, escapeSlash: true, decodeInvalid: true, keepBuffer: true,
+		precision:     14,
+		encodeDepth:   defaultDepth,
+		decodeDepth:   defaultDepth,
+		sparseRatio:   2,
+		sparseSafe:    10,
+		emptyAsObject: true,
+		escapeSlash:   true,
+		decodeInvalid: true,
+		keepBuffer:    true,
 	}
 }
 

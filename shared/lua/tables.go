@@ -169,8 +169,12 @@ func tableClone(l *glua.LState) int {
 	RunOf(l).Alloc(l, tableBytes+len(from.array)*slotBytes+len(from.keys)*entryBytes)
 	t := &glua.LTable{}
 	*tableOf(t) = tableFields{
-		Metatable: glua.LNil, array: slices.Clone(from.array), keys: slices.Clone(from.keys),
-		dict: maps.Clone(from.dict), strdict: maps.Clone(from.strdict), k2i: maps.Clone(from.k2i),
+		Metatable: glua.LNil,
+		array:     slices.Clone(from.array),
+		keys:      slices.Clone(from.keys),
+		dict:      maps.Clone(from.dict),
+		strdict:   maps.Clone(from.strdict),
+		k2i:       maps.Clone(from.k2i),
 	}
 	return pushValues(l, t)
 }

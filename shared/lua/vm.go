@@ -166,14 +166,23 @@ type VM struct {
 
 func (p *Pool) newVM(id int) *VM {
 	m := &VM{
-		pool: p, ID: id, loaded: map[*Program]*loadedProgram{}, kept: map[*glua.LTable]keptTable{},
-		modules: map[string]glua.LValue{}, patterns: map[string]*luapattern.Pattern{}, coroutines: map[*coroutine]struct{}{},
-		collector: collectorOptions{pause: 200, stepMultiplier: 200},
+		pool:       p,
+		ID:         id,
+		loaded:     map[*Program]*loadedProgram{},
+		kept:       map[*glua.LTable]keptTable{},
+		modules:    map[string]glua.LValue{},
+		patterns:   map[string]*luapattern.Pattern{},
+		coroutines: map[*coroutine]struct{}{},
+		collector:  collectorOptions{pause: 200, stepMultiplier: 200},
 	}
 
 	m.main = glua.NewState(glua.Options{
-		SkipOpenLibs: true, CallStackSize: maxCallDepth, MinimizeStackMemory: true,
-		RegistrySize: 256, RegistryGrowStep: 256, RegistryMaxSize: 1 << 16,
+		SkipOpenLibs:        true,
+		CallStackSize:       maxCallDepth,
+		MinimizeStackMemory: true,
+		RegistrySize:        256,
+		RegistryGrowStep:    256,
+		RegistryMaxSize:     1 << 16,
 	})
 
 	m.arrayMeta = m.main.NewTable()

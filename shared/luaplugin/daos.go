@@ -104,10 +104,22 @@ func readDAO(o schema.Object) (*schema.Schema, error) {
 		return nil, err
 	}
 	s := &schema.Schema{
-		Name: a.Name, PrimaryKey: []string{"id"}, EndpointKey: a.EndpointKey, CacheKey: a.CacheKey,
-		AdminName: a.AdminName, AdminNestedName: a.NestedName, NoAdmin: !a.GenerateAdmin, NotExported: !a.Export, Runtime: !a.Export,
-		TransformFor: read.TransformFor, Slow: read.Slow,
-		Workspaceable: a.Workspaceable, TTL: a.TTL, Fields: slices.Clone(read.Fields), Checks: read.Checks, Shorthands: read.Shorthands,
+		Name:            a.Name,
+		PrimaryKey:      []string{"id"},
+		EndpointKey:     a.EndpointKey,
+		CacheKey:        a.CacheKey,
+		AdminName:       a.AdminName,
+		AdminNestedName: a.NestedName,
+		NoAdmin:         !a.GenerateAdmin,
+		NotExported:     !a.Export,
+		Runtime:         !a.Export,
+		TransformFor:    read.TransformFor,
+		Slow:            read.Slow,
+		Workspaceable:   a.Workspaceable,
+		TTL:             a.TTL,
+		Fields:          slices.Clone(read.Fields),
+		Checks:          read.Checks,
+		Shorthands:      read.Shorthands,
 	}
 
 	for _, name := range slices.Concat(a.PrimaryKey, a.CacheKey, strings.Fields(a.EndpointKey)) {

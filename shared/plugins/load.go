@@ -129,7 +129,9 @@ func Check(ctx context.Context, compiled *Registry, plane settings.Plane, file s
 		return fmt.Errorf("check: %w", err)
 	}
 	log := hclog.New(&hclog.LoggerOptions{
-		Output: out, Level: hclog.Warn, DisableTime: true,
+		Output:      out,
+		Level:       hclog.Warn,
+		DisableTime: true,
 		// Check does not start plugin servers, so their plugins appear to be missing.
 		Exclude: func(_ hclog.Level, message string, _ ...any) bool {
 			return message == notInstalledMessage && len(s.PluginServers()) > 0

@@ -19,7 +19,10 @@ var phaseNames = map[string]ops.Phase{
 
 func newPlugin(h *host, name, version string, priority int, s *schema.Schema, phases []string) *pdk.Plugin {
 	return &pdk.Plugin{
-		Name: name, Version: version, Priority: priority, Schema: s,
+		Name:     name,
+		Version:  version,
+		Priority: priority,
+		Schema:   s,
 		Build: func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
 			if env.Validating() {
 				return pdk.Phases{}, nil // only the schema can be validated without the server

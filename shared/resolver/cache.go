@@ -144,9 +144,17 @@ func (r *Resolver) Names() []State {
 
 		cacheable := a.TTL > 0 || a.failing
 		s := State{
-			Name: name, Type: a.Type.String(), Records: []StateRecord{}, TTL: a.TTL.Seconds(), ExpiresIn: a.Until.Sub(now).Round(time.Millisecond).Seconds(),
-			Stale: a.Err == nil && cacheable && !now.Before(a.Until), Watched: watched[name],
-			Hits: e.hits.Load(), StaleHits: e.stale.Load(), Questions: e.resolutions.Load(), Failures: e.failures.Load(),
+			Name:      name,
+			Type:      a.Type.String(),
+			Records:   []StateRecord{},
+			TTL:       a.TTL.Seconds(),
+			ExpiresIn: a.Until.Sub(now).Round(time.Millisecond).Seconds(),
+			Stale:     a.Err == nil && cacheable && !now.Before(a.Until),
+			Watched:   watched[name],
+			Hits:      e.hits.Load(),
+			StaleHits: e.stale.Load(),
+			Questions: e.resolutions.Load(),
+			Failures:  e.failures.Load(),
 		}
 		if a.Err != nil {
 			s.Error = a.Err.Error()

@@ -168,8 +168,11 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 
 		a.TTL = min(a.TTL, ttl)
 		record := Record{
-			Port: s.Port, Priority: s.Priority, Target: strings.TrimSuffix(s.Target, "."), subdomain: dns.IsSubDomain(owner, s.Target),
-			Weight: uint16(max(int(s.Weight)/len(addrs), 1)), // the addresses of one target share its weight
+			Port:      s.Port,
+			Priority:  s.Priority,
+			Target:    strings.TrimSuffix(s.Target, "."),
+			subdomain: dns.IsSubDomain(owner, s.Target),
+			Weight:    uint16(max(int(s.Weight)/len(addrs), 1)), // the addresses of one target share its weight
 		}
 		for _, record.Addr = range addrs {
 			a.Records = append(a.Records, record)

@@ -83,8 +83,10 @@ const (
 // StatusFailure classifies an HTTP response whose status is not the one that the call expects.
 func StatusFailure(input Input, status int, header http.Header) *Failure {
 	return &Failure{
-		Class: input.classify(status), RetryAfter: parseRetryAfter(header.Get("Retry-After")),
-		Err: fmt.Errorf("status %d", status), Reply: "HTTP " + strconv.Itoa(status),
+		Class:      input.classify(status),
+		RetryAfter: parseRetryAfter(header.Get("Retry-After")),
+		Err:        fmt.Errorf("status %d", status),
+		Reply:      "HTTP " + strconv.Itoa(status),
 	}
 }
 

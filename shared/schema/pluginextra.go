@@ -4,7 +4,10 @@ package schema
 // defaults to false, because Kong 3.9 does not verify certificates.
 func SSLVerify() Field {
 	return Field{
-		Name: "ssl_verify", Type: Boolean, Default: false, Extra: true,
+		Name:        "ssl_verify",
+		Type:        Boolean,
+		Default:     false,
+		Extra:       true,
 		Description: "Whether the server's certificate is verified against lua_ssl_trusted_certificate.",
 	}
 }

@@ -56,8 +56,11 @@ func (l *loader) includeFiles(d *directive) {
 		}
 		for _, found := range list {
 			l.applyDirective(&directive{
-				Directive: found, block: d.block, setting: d.setting, files: append(slices.Clip(d.files), path),
-				source: fmt.Sprintf("%s:%d, included by %s", path, found.Line, d.setting),
+				Directive: found,
+				block:     d.block,
+				setting:   d.setting,
+				files:     append(slices.Clip(d.files), path),
+				source:    fmt.Sprintf("%s:%d, included by %s", path, found.Line, d.setting),
 			})
 		}
 	}

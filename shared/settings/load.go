@@ -192,10 +192,18 @@ type loader struct {
 func newLoader(o Options) *loader {
 	return &loader{
 		Settings: Settings{
-			plane: o.Plane, single: o.SingleProcess, options: o,
-			values: map[string]value{}, parsed: map[string]any{}, directives: map[string][]*directive{},
+			plane:      o.Plane,
+			single:     o.SingleProcess,
+			options:    o,
+			values:     map[string]value{},
+			parsed:     map[string]any{},
+			directives: map[string][]*directive{},
 		},
-		environ: o.Environ, passThroughFlags: o.Pass, skipped: map[string]bool{}, named: map[string]bool{}, assigned: map[string]bool{},
+		environ:          o.Environ,
+		passThroughFlags: o.Pass,
+		skipped:          map[string]bool{},
+		named:            map[string]bool{},
+		assigned:         map[string]bool{},
 	}
 }
 

@@ -16,7 +16,9 @@ var pluginKeys = []Key{
 		Description: "Names of plugin servers, which run Kong plugins written in Go, JavaScript or Python. Each has three settings: replace xxx with its name, using _ for -.",
 	},
 	{
-		Name: "pluginserver_xxx_socket", Kind: String, Planes: BothPlanes,
+		Name:   "pluginserver_xxx_socket",
+		Kind:   String,
+		Planes: BothPlanes,
 		Description: "Unix socket of the plugin server. Defaults to xxx.socket in the prefix or, if nothing listens there, " +
 			"to the socket that query_cmd prints, in the directory of any -kong-prefix in start_cmd.",
 	},
@@ -42,7 +44,13 @@ var pluginKeys = []Key{
 			"$geoip2_country_code.",
 	},
 	{
-		Name: "firewall_concurrency", Kind: Int, Default: "0", Planes: DataPlane, Min: 0, Max: 1 << 16, Own: true,
+		Name:        "firewall_concurrency",
+		Kind:        Int,
+		Default:     "0",
+		Planes:      DataPlane,
+		Min:         0,
+		Max:         1 << 16,
+		Own:         true,
 		Description: "Requests that the firewall plugin inspects at a time. Each keeps a CPU busy. 0 means three quarters of the CPUs, and at least 1.",
 	},
 }

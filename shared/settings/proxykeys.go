@@ -250,7 +250,13 @@ var proxyKeys = []Key{
 		Description: "Maximum request body size that aws-lambda forwards with skip_large_bodies.",
 	},
 	{
-		Name: "rate_limiting_max_keys", Kind: Int, Default: "262144", Planes: BothPlanes, Min: 16, Max: 1 << 28, Own: true,
+		Name:    "rate_limiting_max_keys",
+		Kind:    Int,
+		Default: "262144",
+		Planes:  BothPlanes,
+		Min:     16,
+		Max:     1 << 28,
+		Own:     true,
 		Description: "Rate limit keys that a data plane keeps per plugin config or namespace, and a control plane in total; " +
 			"keys furthest from their limit are evicted first. " +
 			"Unless it is set, a process with over 2 GiB keeps one per 8 KiB of its memory limit, up to 1,048,576.",
@@ -272,13 +278,23 @@ var proxyKeys = []Key{
 		Description: "Total size of the temporary files that buffer bodies. Past it, bodies are streamed. 0 means 512m, or at most 10% of the memory limit if the prefix is on tmpfs.",
 	},
 	{
-		Name: "auth_cache_size", Kind: Size, Default: "0", Planes: DataPlane, Own: true,
+		Name:    "auth_cache_size",
+		Kind:    Size,
+		Default: "0",
+		Planes:  DataPlane,
+		Own:     true,
 		Description: "Memory that the caches of verified tokens, logins and client certificates share, " +
 			"beyond the quarter of mem_cache_size that each has to itself. " +
 			"0 means a quarter of the node's memory limit, up to 2g, or none if mem_cache_size is set below 128m.",
 	},
 	{
-		Name: "metrics_max_series", Kind: Int, Default: "0", Planes: DataPlane, Min: 0, Max: 1 << 28, Own: true,
+		Name:    "metrics_max_series",
+		Kind:    Int,
+		Default: "0",
+		Planes:  DataPlane,
+		Min:     0,
+		Max:     1 << 28,
+		Own:     true,
 		Description: "Series that the prometheus plugin keeps. A route with all metrics has about 60. " +
 			"0 means one per 3 KiB of the node's memory limit, from 100,000 to 1,000,000.",
 	},

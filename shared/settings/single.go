@@ -101,7 +101,9 @@ func (l *loader) singleProcessValue(name string, v value) value {
 
 func singleProcessRoleKey() Key {
 	return Key{
-		Name: "role", Kind: String, OneOf: []string{"traditional", "control_plane", "data_plane"},
+		Name:        "role",
+		Kind:        String,
+		OneOf:       []string{"traditional", "control_plane", "data_plane"},
 		Description: "Planes to run: both (traditional), or one, with that plane's own defaults.",
 	}
 }

@@ -33,7 +33,9 @@ var upstreamKeys = []Key{
 		Description: "CAs that verify upstreams and servers that plugins call; system means the system CAs.",
 	},
 	{
-		Name: "nginx_proxy_lua_ssl_trusted_certificate", Kind: PEM, Planes: DataPlane,
+		Name:        "nginx_proxy_lua_ssl_trusted_certificate",
+		Kind:        PEM,
+		Planes:      DataPlane,
 		Description: "CAs for the servers that a data plane's plugins and Lua code call, in place of lua_ssl_trusted_certificate and the system CAs.",
 	},
 	{

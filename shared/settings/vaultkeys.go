@@ -27,7 +27,9 @@ func vaultKeys() (list []Key) {
 	for _, kind := range slices.Sorted(maps.Keys(vaultFields)) {
 		for _, field := range vaultFields[kind] {
 			list = append(list, Key{
-				Name: "vault_" + kind + "_" + field, Kind: String, Planes: BothPlanes,
+				Name:        "vault_" + kind + "_" + field,
+				Kind:        String,
+				Planes:      BothPlanes,
 				Secret:      slices.Contains([]string{"token", "api_key", "approle_secret_id", "cert_auth_cert_key", "oauth2_client_secret"}, field),
 				Description: "Sets config." + vaultConfigName(field) + " of the built-in vault {vault://" + kind + "/...}.",
 			})

@@ -30,7 +30,9 @@ func For(name string, roots *x509.CertPool, verify bool) *tls.Config {
 // certificate after reading the request.
 func Config() *tls.Config {
 	return &tls.Config{
-		MinVersion: tls.VersionTLS12, CipherSuites: suites, Renegotiation: tls.RenegotiateOnceAsClient,
+		MinVersion:         tls.VersionTLS12,
+		CipherSuites:       suites,
+		Renegotiation:      tls.RenegotiateOnceAsClient,
 		InsecureSkipVerify: true, //nolint:gosec // the caller verifies the certificate with Verify
 	}
 }

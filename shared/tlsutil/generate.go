@@ -49,11 +49,14 @@ func generate(newKey func() (crypto.Signer, error), name string, life time.Durat
 	}
 
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: name},
+		SerialNumber: serial,
+		Subject:      pkix.Name{CommonName: name},
 		// Allow for clock skew.
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(life),
-		BasicConstraintsValid: true, IsCA: true,
-		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+		NotBefore:             now.Add(-time.Hour),
+		NotAfter:              now.Add(life),
+		BasicConstraintsValid: true,
+		IsCA:                  true,
+		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
 	}
 	if _, ok := private.(*rsa.PrivateKey); ok {
 		template.KeyUsage |= x509.KeyUsageKeyEncipherment // ssl_cipher_suite = old allows RSA key exchange

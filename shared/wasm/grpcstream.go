@@ -40,8 +40,11 @@ type streamedBody struct {
 // streamRequestBody makes a filter see the request body as it is read.
 func (r *chainRun) streamRequestBody(g *filterContext) {
 	b := &streamedBody{
-		WrappedBody: pdk.WrappedBody{Body: r.x.Request.Body}, run: r, context: g, instance: g.i,
-		detached: &chainRun{x: r.x.Detach(), phase: phaseRequestBody},
+		WrappedBody: pdk.WrappedBody{Body: r.x.Request.Body},
+		run:         r,
+		context:     g,
+		instance:    g.i,
+		detached:    &chainRun{x: r.x.Detach(), phase: phaseRequestBody},
 	}
 	r.x.Request.Body = b
 	r.streams = append(r.streams, b)

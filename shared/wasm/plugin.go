@@ -15,8 +15,9 @@ func Plugins(files []File, check func(name string, config any) error) []*pdk.Plu
 	list := make([]*pdk.Plugin, len(files))
 	for i, f := range files {
 		list[i] = &pdk.Plugin{
-			Name: f.Name, Version: "0.1.0",
-			Build: func(pdk.Env, json.RawMessage) (pdk.Phases, error) { return pdk.Phases{}, nil },
+			Name:    f.Name,
+			Version: "0.1.0",
+			Build:   func(pdk.Env, json.RawMessage) (pdk.Phases, error) { return pdk.Phases{}, nil },
 			Schema: &schema.Schema{
 				Name:   f.Name,
 				Slow:   schema.Always, // validation runs the filter

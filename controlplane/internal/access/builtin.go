@@ -88,8 +88,12 @@ func builtinRoles(w *workspace) []*RBACRole {
 	roles := make([]*RBACRole, len(builtins))
 	for i, b := range builtins {
 		roles[i] = &RBACRole{Builtin: true, sluiceOnly: b.sluiceOnly, Rules: b.rules(bound), Record: Record{
-			ID: uuid.NewSHA1(uuid.NameSpaceOID, []byte(w.ID+"/"+b.name)).String(), WorkspaceID: w.ID,
-			Name: b.nameInWorkspace(bound), Comment: b.comment, CreatedAt: w.CreatedAt, UpdatedAt: w.CreatedAt,
+			ID:          uuid.NewSHA1(uuid.NameSpaceOID, []byte(w.ID+"/"+b.name)).String(),
+			WorkspaceID: w.ID,
+			Name:        b.nameInWorkspace(bound),
+			Comment:     b.comment,
+			CreatedAt:   w.CreatedAt,
+			UpdatedAt:   w.CreatedAt,
 		}}
 	}
 	return roles

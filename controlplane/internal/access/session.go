@@ -47,7 +47,12 @@ func (s *Sessions) update(ctx context.Context, fn func(store.WriteTx) error) err
 func (s *Sessions) Start(ctx context.Context, u *User, now time.Time) (string, error) {
 	token := rand.Text()
 	started := &session{Stamp: u.Account.SessionStamp, Session: websession.Session{
-		ID: tokenDigest(token), Audience: s.Method, Subject: u.ID, Created: now.Unix(), Rolled: now.Unix(), Touched: now.Unix(),
+		ID:       tokenDigest(token),
+		Audience: s.Method,
+		Subject:  u.ID,
+		Created:  now.Unix(),
+		Rolled:   now.Unix(),
+		Touched:  now.Unix(),
 	}}
 	return token, s.update(ctx, func(tx store.WriteTx) error {
 		all, err := readAll[session](tx, kindSessions, "")

@@ -43,8 +43,15 @@ func (d *Directory) CreateToken(ctx context.Context, r TokenRequest) (record *To
 func (d *Directory) newToken(r *TokenRequest) (*Token, string) {
 	token, prefix := generateToken()
 	record := &Token{
-		ID: uuid.NewString(), Name: r.Name, Role: r.Role, Workspace: r.Workspace, Comment: r.Comment,
-		CreatedAt: d.now().Unix(), CreatedBy: r.CreatedBy, Prefix: prefix, Hash: tokenDigest(token),
+		ID:        uuid.NewString(),
+		Name:      r.Name,
+		Role:      r.Role,
+		Workspace: r.Workspace,
+		Comment:   r.Comment,
+		CreatedAt: d.now().Unix(),
+		CreatedBy: r.CreatedBy,
+		Prefix:    prefix,
+		Hash:      tokenDigest(token),
 	}
 	if !r.ExpiresAt.IsZero() {
 		record.ExpiresAt = r.ExpiresAt.Unix()

@@ -204,13 +204,26 @@ func New(o Options) (*API, error) {
 	a.declareParameters()
 
 	a.server = rest.NewServer(a.router, rest.Options{
-		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Conns: &a.conns,
+		Catalog: o.Catalog,
+		Kinds:   o.Kinds,
+		Wait:    o.Fleet.Wait,
+		DryRun:  a.changes.WithoutCommit,
+		Conns:   &a.conns,
 		Middleware: func(h rest.Handler) rest.Handler {
 			return a.changes.LimitPreviews(a.changes.ShowEffect(reportSideEffects(a.reportProblems(h))))
 		},
-		Tokens: o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
-		ServerHeader: o.Server, HideServer: o.HideServer, HideLatency: o.HideLatency, MaxBody: o.MaxBody, Logger: o.Logger,
-		WaitInProcess: o.WaitInProcess,
+		Tokens:         o.Tokens,
+		Logins:         o.Logins,
+		EnforceTokens:  o.EnforceTokens,
+		TokenHeader:    o.TokenHeader,
+		Audit:          o.Audit,
+		AllowedOrigins: o.AllowedOrigins,
+		ServerHeader:   o.Server,
+		HideServer:     o.HideServer,
+		HideLatency:    o.HideLatency,
+		MaxBody:        o.MaxBody,
+		Logger:         o.Logger,
+		WaitInProcess:  o.WaitInProcess,
 	})
 	return a, nil
 }
@@ -255,8 +268,14 @@ func (a *API) register() {
 	})
 
 	clustering.Register(a.router, clustering.Options{
-		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
-		Collisions: o.Collisions, NodeID: o.NodeID, MaxBody: o.MaxBody,
+		Fleet:        o.Fleet,
+		Kinds:        o.Kinds,
+		Members:      o.Members,
+		Traffic:      o.Traffic,
+		ItemHandlers: entities.ItemHandlers,
+		Collisions:   o.Collisions,
+		NodeID:       o.NodeID,
+		MaxBody:      o.MaxBody,
 	})
 
 	o.Usage.Plugins = o.Plugins
@@ -266,14 +285,30 @@ func (a *API) register() {
 	a.router.Add(pathAlertTest, map[string]rest.Handler{http.MethodPost: a.testAlerts})
 
 	a.changes = changes.Register(a.router, changes.Options{
-		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Fleet: o.Fleet, Audit: o.Audit,
-		Position: o.Position, Revision: o.Fleet.Revision, RevisionCounts: o.Fleet.RevisionCounts,
-		MaxBody: o.MaxBody, MaxConfig: o.MaxConfig, MaxTenantConfig: o.MaxTenantConfig, Memory: o.Memory,
+		Declarative:     o.Declarative,
+		Batches:         o.Batches,
+		Rollouts:        o.Rollouts,
+		History:         o.History,
+		Traffic:         o.Traffic,
+		Fleet:           o.Fleet,
+		Audit:           o.Audit,
+		Position:        o.Position,
+		Revision:        o.Fleet.Revision,
+		RevisionCounts:  o.Fleet.RevisionCounts,
+		MaxBody:         o.MaxBody,
+		MaxConfig:       o.MaxConfig,
+		MaxTenantConfig: o.MaxTenantConfig,
+		Memory:          o.Memory,
 	})
 
 	pluginapi.Register(a.router, pluginapi.Options{Plugins: o.Plugins, Fleet: o.Fleet, NodeRequests: o.NodeRequests, MaxBody: o.MaxBody})
 	accesscontrol.Register(a.router, accesscontrol.Options{
-		Tokens: o.Tokens, Logins: o.Logins, Audit: o.Audit, EnforceTokens: o.EnforceTokens, Kinds: o.Kinds, Logger: o.Logger,
+		Tokens:        o.Tokens,
+		Logins:        o.Logins,
+		Audit:         o.Audit,
+		EnforceTokens: o.EnforceTokens,
+		Kinds:         o.Kinds,
+		Logger:        o.Logger,
 	})
 }
 

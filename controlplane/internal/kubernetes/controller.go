@@ -109,9 +109,12 @@ func New(o Options) (*Controller, error) {
 func (c *Controller) addGraph() {
 	validator := validation.Validator{Catalog: c.o.Catalog, Kinds: c.o.Kinds}
 	c.graph = graph.New(graph.Options{
-		Config: c.config, Translators: append(translators(), c.kept.translator()), Validate: validator.Validate, OnPanic: c.logPanic,
-		Stored: func(kind, id string) []byte { return c.writer.stored(kind, id) },
-		OnRead: c.trackNamedPlugin,
+		Config:      c.config,
+		Translators: append(translators(), c.kept.translator()),
+		Validate:    validator.Validate,
+		OnPanic:     c.logPanic,
+		Stored:      func(kind, id string) []byte { return c.writer.stored(kind, id) },
+		OnRead:      c.trackNamedPlugin,
 	})
 	c.graph.AllowWaits()
 	c.writer = newWriter(c.graph, c.o.Store, validator)

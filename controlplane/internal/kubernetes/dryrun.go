@@ -52,7 +52,10 @@ func (d *DryRun) Open(o Options, extra ...*graph.Translator) *graph.Graph {
 	config := d.controller.config
 	config.PluginRole = o.Plugins.Role
 	g := graph.New(graph.Options{
-		Config: config, Translators: append(translators(), extra...), Validate: validator.Validate, OnPanic: d.controller.logPanic,
+		Config:      config,
+		Translators: append(translators(), extra...),
+		Validate:    validator.Validate,
+		OnPanic:     d.controller.logPanic,
 	})
 	d.writer = newWriter(g, o.Store, validator)
 	return g

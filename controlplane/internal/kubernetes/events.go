@@ -65,8 +65,13 @@ func (r *reporter) warn(ctx context.Context, ref graph.Ref, reason, message stri
 			Name:       ref.Name.Name,
 			UID:        object.GetUID(),
 		},
-		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Count: 1, FirstTimestamp: now, LastTimestamp: now,
-		Source: corev1.EventSource{Component: fieldManager},
+		Type:           corev1.EventTypeWarning,
+		Reason:         reason,
+		Message:        message,
+		Count:          1,
+		FirstTimestamp: now,
+		LastTimestamp:  now,
+		Source:         corev1.EventSource{Component: fieldManager},
 	})
 	if err != nil {
 		return err

@@ -111,8 +111,14 @@ type reporter struct {
 
 func newReporter(client dynamic.Interface, cache *objectCache, proxyService graph.Name, log hclog.Logger, m *metrics) *reporter {
 	r := &reporter{
-		client: client, cache: cache, proxyService: proxyService, log: log, metrics: m,
-		wanted: map[task]map[string]struct{}{}, waiting: map[task]struct{}{}, fleetSince: time.Now(),
+		client:       client,
+		cache:        cache,
+		proxyService: proxyService,
+		log:          log,
+		metrics:      m,
+		wanted:       map[task]map[string]struct{}{},
+		waiting:      map[task]struct{}{},
+		fleetSince:   time.Now(),
 	}
 	for i := range r.queues {
 		r.queues[i] = workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[task](20*time.Millisecond, 30*time.Second))

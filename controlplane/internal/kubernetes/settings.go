@@ -28,12 +28,17 @@ var healthPath = regexp.MustCompile(`^/[\w.~/-]*$`)
 // readSettings returns the translators' configuration and the namespaces to watch; none means all.
 func readSettings(s *settings.Settings) (config graph.Config, namespaces []string, err error) {
 	config = graph.Config{
-		IngressClass: s.String("ingress_class"), ClusterDomain: strings.Trim(s.String("kubernetes_cluster_domain"), "."),
-		TrustedNamespaces: s.List("kubernetes_trusted_namespaces"), BindHosts: s.Bool("kubernetes_bind_hosts"),
-		ClassAliases: s.List("kubernetes_class_aliases"), WithoutClass: s.Bool("kubernetes_without_class"),
-		StatusAddresses: s.List("kubernetes_status_addresses"), NginxRealIP: s.String("kubernetes_nginx_real_ip"),
+		IngressClass:         s.String("ingress_class"),
+		ClusterDomain:        strings.Trim(s.String("kubernetes_cluster_domain"), "."),
+		TrustedNamespaces:    s.List("kubernetes_trusted_namespaces"),
+		BindHosts:            s.Bool("kubernetes_bind_hosts"),
+		ClassAliases:         s.List("kubernetes_class_aliases"),
+		WithoutClass:         s.Bool("kubernetes_without_class"),
+		StatusAddresses:      s.List("kubernetes_status_addresses"),
+		NginxRealIP:          s.String("kubernetes_nginx_real_ip"),
 		IgnoredAnnotations:   ignoredAnnotations[s.String("kubernetes_annotations")],
-		IgnoreSSLPassthrough: !s.Bool("kubernetes_nginx_ssl_passthrough"), HealthPath: s.String("kubernetes_nginx_health_path"),
+		IgnoreSSLPassthrough: !s.Bool("kubernetes_nginx_ssl_passthrough"),
+		HealthPath:           s.String("kubernetes_nginx_health_path"),
 	}
 
 	var errs []error

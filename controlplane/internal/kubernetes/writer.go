@@ -55,9 +55,16 @@ type writtenUnit struct {
 
 func newWriter(g *graph.Graph, st store.Store, v validation.Validator) *writer {
 	return &writer{
-		graph: g, store: st, validator: v, units: map[string]*graph.Unit{}, dirty: map[string]*graph.Unit{}, blocked: map[string]blocker{},
-		refused: map[string][]graph.Ref{}, waits: waits{since: map[string]time.Time{}, closed: map[string]bool{}},
-		keeping: map[string]*graph.Unit{}, unloaded: func() map[graph.Ref]bool { return nil },
+		graph:     g,
+		store:     st,
+		validator: v,
+		units:     map[string]*graph.Unit{},
+		dirty:     map[string]*graph.Unit{},
+		blocked:   map[string]blocker{},
+		refused:   map[string][]graph.Ref{},
+		waits:     waits{since: map[string]time.Time{}, closed: map[string]bool{}},
+		keeping:   map[string]*graph.Unit{},
+		unloaded:  func() map[graph.Ref]bool { return nil },
 	}
 }
 

@@ -88,7 +88,10 @@ func NewFileLedger(s *settings.Settings, key []byte, log hclog.Logger) *FileLedg
 func newFileLedger(s *settings.Settings, file *bolt.Ledger, key []byte, log hclog.Logger) *FileLedger {
 	table := lease.New(lease.Options{Max: s.RateLimitKeys(memlimit.Limit()), Key: key})
 	journal := lease.NewJournal(lease.JournalOptions{
-		Table: table, Log: file, ReleasedFile: filepath.Join(s.Path("prefix"), releasedWindowsFile), Logger: log,
+		Table:        table,
+		Log:          file,
+		ReleasedFile: filepath.Join(s.Path("prefix"), releasedWindowsFile),
+		Logger:       log,
 	})
 	return &FileLedger{Ledger: Ledger{Usage: file, Windows: journal}, Table: table, Journal: journal, file: file}
 }

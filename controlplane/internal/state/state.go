@@ -156,8 +156,14 @@ func OpenAudit(s *settings.Settings, st store.Store, kinds *entity.Kinds, log hc
 		methods[i] = strings.ToUpper(methods[i])
 	}
 	return audit.New(audit.Options{
-		Store: st, Kinds: kinds, MaxAge: s.Duration("audit_log_record_ttl"), MaxRecords: s.Int("audit_log_max_records"),
-		IgnoreMethods: methods, IgnorePaths: s.List("audit_log_ignore_paths"), IgnoreKinds: s.List("audit_log_ignore_tables"), Logger: log,
+		Store:         st,
+		Kinds:         kinds,
+		MaxAge:        s.Duration("audit_log_record_ttl"),
+		MaxRecords:    s.Int("audit_log_max_records"),
+		IgnoreMethods: methods,
+		IgnorePaths:   s.List("audit_log_ignore_paths"),
+		IgnoreKinds:   s.List("audit_log_ignore_tables"),
+		Logger:        log,
 	})
 }
 

@@ -60,7 +60,10 @@ func (rc *requestContext) runCaches() {
 //go:noinline
 func (rc *requestContext) prepareCache(x *pdk.Exchange) {
 	inBackground := caching.Prepare(x, caching.Fetch{
-		Route: rc.route, Plugins: rc.plugins, HasResponsePhase: rc.response.hasResponsePhase(x), Upgrade: rc.upstream.Upgrade,
+		Route:            rc.route,
+		Plugins:          rc.plugins,
+		HasResponsePhase: rc.response.hasResponsePhase(x),
+		Upgrade:          rc.upstream.Upgrade,
 	})
 	if inBackground {
 		rc.startRefresh(x)

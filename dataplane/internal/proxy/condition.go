@@ -66,7 +66,9 @@ func (rc *requestContext) PluginState(name string) condition.PluginState {
 		chain = &current.GlobalStreams
 	}
 	return condition.PluginState{
-		Configured: true, Matched: chain.Has(plugin.Name), Priority: plugin.Priority,
-		Executed: slices.ContainsFunc(rc.plugins[:rc.accessed], func(i *plan.Instance) bool { return i.Plugin.Name == plugin.Name && !i.IsLogOnly() }),
+		Configured: true,
+		Matched:    chain.Has(plugin.Name),
+		Priority:   plugin.Priority,
+		Executed:   slices.ContainsFunc(rc.plugins[:rc.accessed], func(i *plan.Instance) bool { return i.Plugin.Name == plugin.Name && !i.IsLogOnly() }),
 	}
 }

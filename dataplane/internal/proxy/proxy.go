@@ -95,19 +95,34 @@ func New(o Options) *Proxy {
 	p.errors = respond.Errors{Type: o.ErrorType, Log: o.Logger}
 
 	p.clients = clientaddr.Resolver{
-		TrustedIPs: directives.NewProxies(o.TrustedIPs),
-		TrustUnix:  o.TrustUnix, RealIPHeader: o.RealIPHeader, RealIPRecursive: o.RealIPRecursive,
-		TrustProxiedHeaders: o.TrustProxiedHeaders, Ports: o.Ports, Directives: &p.directives,
+		TrustedIPs:          directives.NewProxies(o.TrustedIPs),
+		TrustUnix:           o.TrustUnix,
+		RealIPHeader:        o.RealIPHeader,
+		RealIPRecursive:     o.RealIPRecursive,
+		TrustProxiedHeaders: o.TrustProxiedHeaders,
+		Ports:               o.Ports,
+		Directives:          &p.directives,
 	}
 	p.headers = headers.NewWriter(headers.Options{
-		Product: o.Product, Headers: o.Headers, UpstreamID: o.UpstreamID, AltSvc: o.AltSvc, AllowDebug: o.AllowDebug,
-		Charset: o.Charset, Directives: &p.directives,
+		Product:    o.Product,
+		Headers:    o.Headers,
+		UpstreamID: o.UpstreamID,
+		AltSvc:     o.AltSvc,
+		AllowDebug: o.AllowDebug,
+		Charset:    o.Charset,
+		Directives: &p.directives,
 	})
 
 	p.gate = admission.Gate{Pool: &p.Shares, Clients: o.Clients}
 	p.upstreams = forward.Node{
-		Balancer: o.Balancer, Transport: o.Transport, Directives: &p.directives, Errors: &p.errors,
-		Memory: o.Memory, MaxBody: o.MaxBody, AccessLog: o.AccessLog, Log: o.Logger,
+		Balancer:   o.Balancer,
+		Transport:  o.Transport,
+		Directives: &p.directives,
+		Errors:     &p.errors,
+		Memory:     o.Memory,
+		MaxBody:    o.MaxBody,
+		AccessLog:  o.AccessLog,
+		Log:        o.Logger,
 	}
 	p.mirrors = mirror.NewPool(&p.upstreams, p.background, o.MaxMirrors)
 

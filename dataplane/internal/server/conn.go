@@ -208,8 +208,19 @@ func (s *Server) setTLSInfo(i *http1.Info, state *tls.ConnectionState, auth *ser
 // toHTTP2Info converts connection information for the HTTP/2 and HTTP/3 servers.
 func toHTTP2Info(i *http1.Info) http2.Info {
 	return http2.Info{
-		Peer: i.Peer, Local: i.Local, Client: i.Client, ProxyHeader: i.ProxyHeader, TLS: i.TLS, SNI: i.SNI, Version: i.Version, Cipher: i.Cipher,
-		ClientChain: i.ClientChain, ClientVerified: i.ClientVerified, DenyStatus: i.DenyStatus, Slot: i.Slot, Owner: i.Owner,
+		Peer:           i.Peer,
+		Local:          i.Local,
+		Client:         i.Client,
+		ProxyHeader:    i.ProxyHeader,
+		TLS:            i.TLS,
+		SNI:            i.SNI,
+		Version:        i.Version,
+		Cipher:         i.Cipher,
+		ClientChain:    i.ClientChain,
+		ClientVerified: i.ClientVerified,
+		DenyStatus:     i.DenyStatus,
+		Slot:           i.Slot,
+		Owner:          i.Owner,
 	}
 }
 

@@ -217,8 +217,15 @@ func New(o Options) (*Server, error) {
 		OnTLSFailure:  o.OnTLSFailure,
 	})
 	s.http2 = http2.New(http2.Options{
-		Handler: o.Handler, Limits: o.Limits, Memory: o.Memory, Logger: o.Logger,
-		HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, BodyTimeout: o.BodyTimeout, WriteTimeout: o.WriteTimeout, OnTLSFailure: o.OnTLSFailure,
+		Handler:       o.Handler,
+		Limits:        o.Limits,
+		Memory:        o.Memory,
+		Logger:        o.Logger,
+		HeaderTimeout: o.HeaderTimeout,
+		IdleTimeout:   o.IdleTimeout,
+		BodyTimeout:   o.BodyTimeout,
+		WriteTimeout:  o.WriteTimeout,
+		OnTLSFailure:  o.OnTLSFailure,
 	})
 
 	err := s.openListeners("proxy_listen", o.Listeners, s.openHTTP)
@@ -275,9 +282,14 @@ func (s *Server) startHTTP3() {
 		return
 	}
 	s.http3 = http3.New(http3.Options{
-		Engine: s.http2, Limiter: s.o.QUIC, HeaderTimeout: s.o.HeaderTimeout, IdleTimeout: s.o.IdleTimeout, OnTLSFailure: s.o.OnTLSFailure, Logger: s.log,
-		ResetKey: s.o.QUICResetKey,
-		TLS:      func() *tls.Config { return (*s.tls.Load())[alpnHTTP2] },
+		Engine:        s.http2,
+		Limiter:       s.o.QUIC,
+		HeaderTimeout: s.o.HeaderTimeout,
+		IdleTimeout:   s.o.IdleTimeout,
+		OnTLSFailure:  s.o.OnTLSFailure,
+		Logger:        s.log,
+		ResetKey:      s.o.QUICResetKey,
+		TLS:           func() *tls.Config { return (*s.tls.Load())[alpnHTTP2] },
 		Identify: func(state *tls.ConnectionState) http2.Info {
 			var i http1.Info
 			s.setTLSInfo(&i, state, s.clientAuth.Load().requests)
@@ -312,8 +324,10 @@ func (s *Server) Connections() Connections {
 	h2 := s.http2.Connections()
 	inSetup := s.inSetup.Load()
 	c := Connections{
-		Accepted: s.accepted.Load(), Reading: inSetup + int64(h1.Reading),
-		Writing: int64(h1.Writing + h2.Writing), Waiting: int64(h1.Waiting + h2.Waiting),
+		Accepted: s.accepted.Load(),
+		Reading:  inSetup + int64(h1.Reading),
+		Writing:  int64(h1.Writing + h2.Writing),
+		Waiting:  int64(h1.Waiting + h2.Waiting),
 	}
 	if s.http3 != nil {
 		h3 := s.http3.Connections()

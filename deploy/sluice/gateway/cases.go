@@ -15,8 +15,12 @@ import (
 
 func testCommand(run runFunc) command.Command {
 	return command.Command{
-		Name: "test", Args: []string{"FILE", "[FILE]..."}, Summary: "run test cases against declarative files, offline", Run: run,
-		Group: command.GroupConfiguration, Reads: command.DeclarativeFile,
+		Name:    "test",
+		Args:    []string{"FILE", "[FILE]..."},
+		Summary: "run test cases against declarative files, offline",
+		Run:     run,
+		Group:   command.GroupConfiguration,
+		Reads:   command.DeclarativeFile,
 		Help: `Example: test --cases cases.yml kong.yml
 
 Sends each case through the router and the plugins, with stand-in upstreams and no network, and lists

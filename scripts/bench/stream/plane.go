@@ -41,8 +41,14 @@ const routesPerService = 100
 // newPlanes chooses the addresses and settings of planes, and starts neither.
 func newPlanes(dir, bin string, routes int, settings ...string) *planes {
 	p := &planes{
-		dir: dir, bin: bin, admin: process.FreeAddress(), stream: process.FreeAddress(), proxy: process.FreeAddress(), status: process.FreeAddress(),
-		routes: routes, http: &http.Client{Timeout: 20 * time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
+		dir:    dir,
+		bin:    bin,
+		admin:  process.FreeAddress(),
+		stream: process.FreeAddress(),
+		proxy:  process.FreeAddress(),
+		status: process.FreeAddress(),
+		routes: routes,
+		http:   &http.Client{Timeout: 20 * time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
 	}
 	control := filepath.Join(dir, "cp")
 	p.controlArgs = []string{"--prefix", control, "--admin_listen", p.admin, "--cluster_listen", p.stream, "--status_listen", "off", "--log_level", "warn"}

@@ -51,7 +51,10 @@ func TLS(certificate, key string) (*tls.Config, error) {
 		return nil, fmt.Errorf("certificate of the link: %w", err)
 	}
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2"}, ServerName: "kong_clustering",
+		MinVersion:         tls.VersionTLS13,
+		Certificates:       []tls.Certificate{pair},
+		NextProtos:         []string{"h2"},
+		ServerName:         "kong_clustering",
 		InsecureSkipVerify: true,
 	}, nil
 }

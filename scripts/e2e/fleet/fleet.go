@@ -135,8 +135,15 @@ func (f *Fleet) Seen() Seen {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return Seen{
-		Connected: f.connected.Load(), Welcomes: f.welcomes.Load(), Dials: f.dials.Load(), LastWelcome: f.lastWelcome.Load(),
-		Deliveries: f.deliveries.Load(), Chunks: f.chunks.Load(), Received: f.received.Load(), Errors: f.errors.Load(), Error: f.lastErr,
+		Connected:   f.connected.Load(),
+		Welcomes:    f.welcomes.Load(),
+		Dials:       f.dials.Load(),
+		LastWelcome: f.lastWelcome.Load(),
+		Deliveries:  f.deliveries.Load(),
+		Chunks:      f.chunks.Load(),
+		Received:    f.received.Load(),
+		Errors:      f.errors.Load(),
+		Error:       f.lastErr,
 	}
 }
 

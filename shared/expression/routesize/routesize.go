@@ -33,7 +33,9 @@ func OfStored(route schema.Object) Size {
 		protocols = append(protocols, protocol)
 	}
 	return Size{
-		Hosts: len(list("hosts")), Paths: len(list("paths")), Listeners: len(list("listeners")),
+		Hosts:        len(list("hosts")),
+		Paths:        len(list("paths")),
+		Listeners:    len(list("listeners")),
 		Alternatives: countAlternatives(schema.GetString(route, "expression"), protocols),
 	}
 }

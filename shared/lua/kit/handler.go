@@ -40,7 +40,9 @@ type binding struct {
 // NewHandler returns the handler for one plugin config, which is a JSON object.
 func NewHandler(env pdk.Env, plugin string, config []byte) *Handler {
 	h := &Handler{
-		kit: kitOf(env.Lua()), scope: ops.ScopeOf(env, plugin), config: config,
+		kit:      kitOf(env.Lua()),
+		scope:    ops.ScopeOf(env, plugin),
+		config:   config,
 		bindings: make([]atomic.Pointer[binding], env.Lua().Size()),
 	}
 	h.kit.handlers.add(h)

@@ -121,8 +121,14 @@ func NewPool(o Options) (*lua.Pool, error) {
 	var err error
 
 	k.pool, err = lua.NewPool(lua.Options{
-		Limits: o.Limits, Sandbox: o.Sandbox, Machines: o.Machines, Open: k.openGlobals, Modules: k.allModules(),
-		Loader: cmp.Or(o.Loader, NewLoader(nil, nil)), Host: k, Finalize: k.finalize,
+		Limits:   o.Limits,
+		Sandbox:  o.Sandbox,
+		Machines: o.Machines,
+		Open:     k.openGlobals,
+		Modules:  k.allModules(),
+		Loader:   cmp.Or(o.Loader, NewLoader(nil, nil)),
+		Host:     k,
+		Finalize: k.finalize,
 		Print: func(r *lua.Run, text string) {
 			if s, ok := r.Value.(*session); ok {
 				s.log(k, hclog.Info, text)

@@ -92,8 +92,10 @@ func injectTrace(c call) int {
 	t := c.CheckTable(2)
 	field := func(name string) glua.LValue { return c.GetField(t, name) }
 	out := propagation.Context{
-		Size: int(glua.LVAsNumber(field("trace_id_original_size"))), Sampling: propagation.Dropped,
-		Single: glua.LVAsBool(field("single_header")), Debug: field("flags") == glua.LString("1"),
+		Size:     int(glua.LVAsNumber(field("trace_id_original_size"))),
+		Sampling: propagation.Dropped,
+		Single:   glua.LVAsBool(field("single_header")),
+		Debug:    field("flags") == glua.LString("1"),
 	}
 
 	copyID(out.Trace[:], field("trace_id"))

@@ -70,8 +70,10 @@ func newHostCredentials(region string, requireIMDSv2 bool) *cachedProvider {
 func (h *hostProvider) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	for _, prefix := range []string{"AWS", "AMAZON"} {
 		creds := aws.Credentials{
-			AccessKeyID: os.Getenv(prefix + "_ACCESS_KEY_ID"), SecretAccessKey: os.Getenv(prefix + "_SECRET_ACCESS_KEY"),
-			SessionToken: os.Getenv(prefix + "_SESSION_TOKEN"), Source: prefix,
+			AccessKeyID:     os.Getenv(prefix + "_ACCESS_KEY_ID"),
+			SecretAccessKey: os.Getenv(prefix + "_SECRET_ACCESS_KEY"),
+			SessionToken:    os.Getenv(prefix + "_SESSION_TOKEN"),
+			Source:          prefix,
 		}
 		if creds.HasKeys() {
 			return creds, nil

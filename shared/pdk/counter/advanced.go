@@ -131,8 +131,13 @@ func (c *Config) Check(identifiers ...string) error {
 // store's methods never return errors.
 func (c *Config) Open(env pdk.Env, redisPrefix string) (Store, Identity) {
 	o := Options{
-		Strategy: c.Strategy, Namespace: c.Namespace, SyncRate: Seconds(c.SyncRate),
-		Redis: &c.Redis, RedisPrefix: redisPrefix, Buffered: true, MaxDrift: advancedMaxDrift,
+		Strategy:    c.Strategy,
+		Namespace:   c.Namespace,
+		SyncRate:    Seconds(c.SyncRate),
+		Redis:       &c.Redis,
+		RedisPrefix: redisPrefix,
+		Buffered:    true,
+		MaxDrift:    advancedMaxDrift,
 	}
 	if c.SyncRate < 0 {
 		o.Strategy = Local

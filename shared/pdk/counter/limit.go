@@ -34,8 +34,13 @@ type Limit struct {
 // fraction of the current window that remains.
 func Every(seconds int64, limit float64, sliding bool) Limit {
 	l := Limit{
-		Name: strconv.FormatInt(seconds, 10), Max: limit, Text: strconv.FormatFloat(limit, 'f', -1, 64),
-		size: seconds, ttl: 2 * seconds, sliding: sliding, scale: 1,
+		Name:    strconv.FormatInt(seconds, 10),
+		Max:     limit,
+		Text:    strconv.FormatFloat(limit, 'f', -1, 64),
+		size:    seconds,
+		ttl:     2 * seconds,
+		sliding: sliding,
+		scale:   1,
 		// Subtracting 0.5 in effect rounds a sliding window's fractional count to the nearest integer.
 		// Rounding down would admit an extra request at each window boundary; rounding up would never
 		// let a steady client reach its limit.

@@ -91,8 +91,15 @@ func NewSized(control pdk.Control, capacity *eviction.Capacity) *Table {
 func (n *Node) NewTable(id string, control pdk.Control, capacity *eviction.Capacity) *Table {
 	count, _ := capacity.Shards()
 	t := &Table{
-		node: n, id: id, control: control, capacity: capacity, seed: maphash.MakeSeed(), shards: make([]shard, count),
-		running: make(chan struct{}, 1), wake: make(chan struct{}, 1), reportSize: maxReportSize / 2,
+		node:       n,
+		id:         id,
+		control:    control,
+		capacity:   capacity,
+		seed:       maphash.MakeSeed(),
+		shards:     make([]shard, count),
+		running:    make(chan struct{}, 1),
+		wake:       make(chan struct{}, 1),
+		reportSize: maxReportSize / 2,
 	}
 	t.background.reports = true
 	for _, r := range n.file.recordsOf(id) {

@@ -88,8 +88,15 @@ func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, 
 	}
 
 	r = pdk.LeaseRequest{
-		Counter: c.name, Group: c.groupLocked(), Start: c.window.Start, End: c.window.End, Limit: c.limit,
-		Used: c.used, Held: c.held, Waiting: excess(c.waiting, c.held), Recallable: recallable,
+		Counter:    c.name,
+		Group:      c.groupLocked(),
+		Start:      c.window.Start,
+		End:        c.window.End,
+		Limit:      c.limit,
+		Used:       c.used,
+		Held:       c.held,
+		Waiting:    excess(c.waiting, c.held),
+		Recallable: recallable,
 	}
 	if c.held >= c.waiting { // a grant has woken these requests, but they have not run yet
 		r.Used += c.waiting

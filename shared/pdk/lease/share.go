@@ -69,7 +69,10 @@ func (c *Counter) saveLocked() {
 func (c *Counter) recordLocked() record {
 	used := min(c.used, c.usedOffline)
 	return record{
-		table: c.table.id, name: c.name, window: c.window, limit: c.limit,
+		table:     c.table.id,
+		name:      c.name,
+		window:    c.window,
+		limit:     c.limit,
 		taken:     c.others + c.acknowledged,
 		overdraft: excess(used, c.acknowledged) + c.inherited,
 		unsent:    excess(used, max(c.acknowledged, c.sent)),

@@ -86,9 +86,11 @@ func (c *Cloud) tokenSource(ctx context.Context) (oauth2.TokenSource, error) {
 	case c.Provider == "azure":
 		authority := strings.TrimSuffix(cmp.Or(os.Getenv("AZURE_AUTHORITY_HOST"), "https://login.microsoftonline.com"), "/")
 		principal := clientcredentials.Config{
-			ClientID: c.AzureClientID, ClientSecret: c.AzureClientSecret, AuthStyle: oauth2.AuthStyleInParams,
-			TokenURL: authority + "/" + url.PathEscape(c.AzureTenantID) + "/oauth2/v2.0/token",
-			Scopes:   []string{"https://redis.azure.com/.default"},
+			ClientID:     c.AzureClientID,
+			ClientSecret: c.AzureClientSecret,
+			AuthStyle:    oauth2.AuthStyleInParams,
+			TokenURL:     authority + "/" + url.PathEscape(c.AzureTenantID) + "/oauth2/v2.0/token",
+			Scopes:       []string{"https://redis.azure.com/.default"},
 		}
 		return oauth2.ReuseTokenSourceWithExpiry(nil, principal.TokenSource(ctx), 2*cloudConnLifetime), nil
 	case c.Provider != "gcp":

@@ -99,8 +99,13 @@ func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 // options returns what pools, probes and queries to Sentinels have in common.
 func (d dialer) options() *redis.UniversalOptions {
 	return &redis.UniversalOptions{
-		Addrs: d.addresses(), Dialer: d.dial, Username: d.Username, Password: d.Password,
-		DialTimeout: d.timeout(d.ConnectTimeout), ReadTimeout: d.timeout(d.ReadTimeout), WriteTimeout: d.timeout(d.SendTimeout),
+		Addrs:                    d.addresses(),
+		Dialer:                   d.dial,
+		Username:                 d.Username,
+		Password:                 d.Password,
+		DialTimeout:              d.timeout(d.ConnectTimeout),
+		ReadTimeout:              d.timeout(d.ReadTimeout),
+		WriteTimeout:             d.timeout(d.SendTimeout),
 		PoolTimeout:              d.longestTimeout(),
 		ContextTimeoutEnabled:    true,
 		MaxRetries:               -1, // no retries: a repeated write could count twice

@@ -65,7 +65,12 @@ func New(o Options) *Client {
 		}
 	}
 	c := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: o.Timeout, Read: o.Timeout, Idle: o.Idle, Verify: o.Verify, Roots: o.TrustedRoots, Proxy: o.Proxy,
+		Connect: o.Timeout,
+		Read:    o.Timeout,
+		Idle:    o.Idle,
+		Verify:  o.Verify,
+		Roots:   o.TrustedRoots,
+		Proxy:   o.Proxy,
 	})
 	c.Timeout = 3 * o.Timeout
 	return &Client{HTTP: c}

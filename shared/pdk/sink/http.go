@@ -73,7 +73,12 @@ func NewHTTP(o HTTPOptions) *HTTP {
 	}
 
 	client := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: o.Connect, Read: o.Read, Idle: o.Idle, Verify: o.Verify, Roots: o.TrustedRoots, ClientCertificate: o.ClientCertificate,
+		Connect:           o.Connect,
+		Read:              o.Read,
+		Idle:              o.Idle,
+		Verify:            o.Verify,
+		Roots:             o.TrustedRoots,
+		ClientCertificate: o.ClientCertificate,
 	})
 	if transport, ok := client.Transport.(*http.Transport); ok {
 		transport.MaxIdleConnsPerHost = queue.MaxConcurrentSends

@@ -158,7 +158,9 @@ func parseJWK(text string) (crypto.Signer, error) {
 		return ecdsa.ParseRawPrivateKey(curve, k.D)
 	case k.Kind == "RSA" && len(k.P) > 0 && len(k.Q) > 0 && len(k.E) <= 4:
 		key := &rsa.PrivateKey{
-			PublicKey: rsa.PublicKey{N: k.N.int(), E: int(k.E.int().Int64())}, D: k.D.int(), Primes: []*big.Int{k.P.int(), k.Q.int()},
+			PublicKey: rsa.PublicKey{N: k.N.int(), E: int(k.E.int().Int64())},
+			D:         k.D.int(),
+			Primes:    []*big.Int{k.P.int(), k.Q.int()},
 		}
 		if err := key.Validate(); err != nil {
 			return nil, fmt.Errorf("invalid JWK: %w", err)

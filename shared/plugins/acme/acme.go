@@ -166,8 +166,11 @@ const activeConfigKey = "config"
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	n := &dataPlanePlugin{
-		config: c, control: env.Control(), log: env.Logger().With("plugin_id", env.PluginID()),
-		pending: make(chan string, maxPendingHosts), requestedAt: map[string]time.Time{},
+		config:      c,
+		control:     env.Control(),
+		log:         env.Logger().With("plugin_id", env.PluginID()),
+		pending:     make(chan string, maxPendingHosts),
+		requestedAt: map[string]time.Time{},
 	}
 	if !env.Validating() {
 		n.domainFilter = new(literal.NewFilter(c.Domains, literal.RequiredByHost))

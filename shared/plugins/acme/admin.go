@@ -29,19 +29,34 @@ const createTimeout = orderTimeout + changeTimeout + (maxPropagationTimeout+maxP
 // endpoints are the plugin's Admin API endpoints.
 var endpoints = []pdk.Endpoint{
 	{
-		Method: http.MethodPost, Path: "/acme", Timeout: createTimeout, Scope: pdk.GatewayScope, Handle: handleCreate,
-		Request: createRequest{}, Responses: map[int]any{http.StatusOK: message{}, http.StatusCreated: message{}},
+		Method:    http.MethodPost,
+		Path:      "/acme",
+		Timeout:   createTimeout,
+		Scope:     pdk.GatewayScope,
+		Handle:    handleCreate,
+		Request:   createRequest{},
+		Responses: map[int]any{http.StatusOK: message{}, http.StatusCreated: message{}},
 	},
 	{
-		Method: http.MethodPatch, Path: "/acme", Scope: pdk.GatewayScope, Handle: handleRenew,
+		Method:    http.MethodPatch,
+		Path:      "/acme",
+		Scope:     pdk.GatewayScope,
+		Handle:    handleRenew,
 		Responses: map[int]any{http.StatusAccepted: message{}},
 	},
 	{
-		Method: http.MethodGet, Path: "/acme/certificates", Timeout: time.Minute, Scope: pdk.GatewayScope, Handle: handleList,
+		Method:    http.MethodGet,
+		Path:      "/acme/certificates",
+		Timeout:   time.Minute,
+		Scope:     pdk.GatewayScope,
+		Handle:    handleList,
 		Responses: map[int]any{http.StatusOK: map[string]any{"data": []certificateInfo{}}},
 	},
 	{
-		Method: http.MethodGet, Path: "/acme/certificates/{host}", Scope: pdk.GatewayScope, Handle: handleGet,
+		Method:    http.MethodGet,
+		Path:      "/acme/certificates/{host}",
+		Scope:     pdk.GatewayScope,
+		Handle:    handleGet,
 		Responses: map[int]any{http.StatusOK: map[string]any{"data": certificateInfo{}}},
 	},
 }
@@ -224,10 +239,17 @@ func (j *job) certificateInfo(host string, p *keyPair) (*certificateInfo, error)
 	digest := sha1.Sum(c.Raw) //nolint:gosec // only a certificate fingerprint
 	now := time.Now()
 	d := &certificateInfo{
-		Digest: hexWithColons(digest[:]), Host: c.Subject.CommonName, IssuerCN: c.Issuer.CommonName,
-		NotBefore: c.NotBefore.Local().Format(time.DateTime), NotAfter: c.NotAfter.Local().Format(time.DateTime),
-		Valid: c.NotBefore.Before(now) && c.NotAfter.After(now), SerialNumber: hexWithColons(c.SerialNumber.Bytes()), PubkeyType: "id-ecPublicKey",
-		DNSNames: append([]string{}, c.DNSNames...), ExpiresAt: c.NotAfter.Unix(), AutoRenew: j.keepsCertificate(host),
+		Digest:       hexWithColons(digest[:]),
+		Host:         c.Subject.CommonName,
+		IssuerCN:     c.Issuer.CommonName,
+		NotBefore:    c.NotBefore.Local().Format(time.DateTime),
+		NotAfter:     c.NotAfter.Local().Format(time.DateTime),
+		Valid:        c.NotBefore.Before(now) && c.NotAfter.After(now),
+		SerialNumber: hexWithColons(c.SerialNumber.Bytes()),
+		PubkeyType:   "id-ecPublicKey",
+		DNSNames:     append([]string{}, c.DNSNames...),
+		ExpiresAt:    c.NotAfter.Unix(),
+		AutoRenew:    j.keepsCertificate(host),
 	}
 	if d.Host == "" { // newer certificates have only subject alternative names
 		d.Host = host

@@ -78,7 +78,9 @@ func checkNameServer(v any) error {
 // requireOptions returns the check that a provider has its record.
 func requireOptions(provider string) schema.EntityCheck {
 	return schema.EntityCheck{Conditional: &schema.Conditional{
-		If: "provider", IfMatch: schema.Field{Eq: schema.Must(provider)},
-		Then: provider, ThenMatch: schema.Field{Required: true},
+		If:        "provider",
+		IfMatch:   schema.Field{Eq: schema.Must(provider)},
+		Then:      provider,
+		ThenMatch: schema.Field{Required: true},
 	}}
 }

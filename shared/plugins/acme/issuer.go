@@ -53,10 +53,16 @@ func newIssuer(fleet pdk.Fleet, plugin pluginEntity) *issuer {
 	var c config
 	_ = json.Unmarshal(plugin.Config, &c) // resolveConfig reports an invalid config
 	return &issuer{
-		fleet: fleet, plugin: plugin, health: retry.NewHealth(pluginName, retry.ServerName(c.APIURI)),
+		fleet:       fleet,
+		plugin:      plugin,
+		health:      retry.NewHealth(pluginName, retry.ServerName(c.APIURI)),
 		redisHealth: retry.NewHealth("redis", c.StorageConfig.Redis.Name()),
-		requested:   make(chan string, maxQueuedHosts), issued: make(chan string, maxQueuedHosts), renewNow: make(chan struct{}, 1),
-		reads: semaphore.NewWeighted(workers), queries: semaphore.NewWeighted(workers), orders: semaphore.NewWeighted(workers),
+		requested:   make(chan string, maxQueuedHosts),
+		issued:      make(chan string, maxQueuedHosts),
+		renewNow:    make(chan struct{}, 1),
+		reads:       semaphore.NewWeighted(workers),
+		queries:     semaphore.NewWeighted(workers),
+		orders:      semaphore.NewWeighted(workers),
 	}
 }
 

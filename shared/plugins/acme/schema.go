@@ -53,10 +53,11 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 	},
 	Checks: []schema.EntityCheck{
 		{Conditional: &schema.Conditional{
-			If:      "config.api_uri",
-			IfMatch: schema.Field{OneOf: []any{"https://acme-v02.api.letsencrypt.org", "https://acme-staging-v02.api.letsencrypt.org"}},
-			Then:    "config.tos_accepted", ThenMatch: schema.Field{Eq: schema.Must(true)},
-			ThenErr: "terms of service must be accepted, see https://letsencrypt.org/repository/",
+			If:        "config.api_uri",
+			IfMatch:   schema.Field{OneOf: []any{"https://acme-v02.api.letsencrypt.org", "https://acme-staging-v02.api.letsencrypt.org"}},
+			Then:      "config.tos_accepted",
+			ThenMatch: schema.Field{Eq: schema.Must(true)},
+			ThenErr:   "terms of service must be accepted, see https://letsencrypt.org/repository/",
 		}},
 		requireRedisField("host"), requireRedisField("port"),
 		// Kong's check refuses shm in hybrid mode. This no-op keeps it listed in /schemas.
@@ -66,8 +67,10 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 
 func requireRedisField(name string) schema.EntityCheck {
 	return schema.EntityCheck{Conditional: &schema.Conditional{
-		If: "config.storage", IfMatch: schema.Field{Eq: schema.Must(storageRedis)},
-		Then: "config.storage_config.redis." + name, ThenMatch: schema.Field{Required: true},
+		If:        "config.storage",
+		IfMatch:   schema.Field{Eq: schema.Must(storageRedis)},
+		Then:      "config.storage_config.redis." + name,
+		ThenMatch: schema.Field{Required: true},
 	}}
 }
 
@@ -121,7 +124,8 @@ func renamedField(old string, f schema.Field, path ...string) schema.Shorthand {
 	f.Deprecation = &schema.Deprecation{
 		Message: fmt.Sprintf("acme: config.storage_config.redis.%s is deprecated, please use config.storage_config.redis.%s instead",
 			old, strings.Join(path, ".")),
-		RemovalInVersion: "4.0", ReplacedWith: []schema.Replacement{{Path: path}},
+		RemovalInVersion: "4.0",
+		ReplacedWith:     []schema.Replacement{{Path: path}},
 	}
 	return schema.Shorthand{Field: f}
 }

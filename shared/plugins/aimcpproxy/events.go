@@ -58,10 +58,14 @@ type eventStream struct {
 func (s *servedRequest) readEvents(ctx context.Context, arguments object, response *http.Response) *callResult {
 	body := newDecodedBody(s.x, response.Body, encodingOf(response.Header))
 	e := &eventStream{
-		servedRequest: s, ctx: ctx, body: response.Body, frames: newFrameScanner(s.x, body, eventStreamType, relay.MaxResponseSize),
-		listens: s.x.Request.Header.HasToken("Accept", eventStreamType),
-		answers: map[string]json.RawMessage{}, provisional: newResult(),
-		callDigest: sha256.Sum256([]byte(jsonText([]any{s.Tool, arguments}))),
+		servedRequest: s,
+		ctx:           ctx,
+		body:          response.Body,
+		frames:        newFrameScanner(s.x, body, eventStreamType, relay.MaxResponseSize),
+		listens:       s.x.Request.Header.HasToken("Accept", eventStreamType),
+		answers:       map[string]json.RawMessage{},
+		provisional:   newResult(),
+		callDigest:    sha256.Sum256([]byte(jsonText([]any{s.Tool, arguments}))),
 	}
 
 	if token := s.meta("progressToken"); token.Type == gjson.String || token.Type == gjson.Number {

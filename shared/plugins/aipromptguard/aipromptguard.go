@@ -51,8 +51,10 @@ var pluginSchema = &schema.Schema{
 	Checks: []schema.EntityCheck{
 		{AtLeastOneOf: []string{"config.allow_patterns", "config.deny_patterns"}},
 		{Conditional: &schema.Conditional{
-			If: "config.match_all_roles", IfMatch: schema.Field{Eq: schema.Must(true)},
-			Then: "config.allow_all_conversation_history", ThenMatch: schema.Field{Eq: schema.Must(false)},
+			If:        "config.match_all_roles",
+			IfMatch:   schema.Field{Eq: schema.Must(true)},
+			Then:      "config.allow_all_conversation_history",
+			ThenMatch: schema.Field{Eq: schema.Must(false)},
 		}},
 	},
 }

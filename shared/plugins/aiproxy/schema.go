@@ -43,6 +43,10 @@ func nativeFormatCheck(formats []any, field, value, message string) schema.Entit
 		match = schema.Field{Eq: schema.Must(value)}
 	}
 	return schema.EntityCheck{Conditional: &schema.Conditional{
-		If: "config.llm_format", IfMatch: match, Then: field, ThenMatch: schema.Field{Eq: schema.Must(value)}, ThenErr: message,
+		If:        "config.llm_format",
+		IfMatch:   match,
+		Then:      field,
+		ThenMatch: schema.Field{Eq: schema.Must(value)},
+		ThenErr:   message,
 	}}
 }

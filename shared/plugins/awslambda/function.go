@@ -89,7 +89,12 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 		return &lambdaClient{
 			client: amazon.NewDirectFirstClient(options, proxy),
 			account: amazon.New(amazon.Options{
-				Keys: keys, Machine: defaultCredentials, Region: f.region, Endpoint: c.STSEndpoint, Session: c.RoleSession, Proxy: proxy,
+				Keys:     keys,
+				Machine:  defaultCredentials,
+				Region:   f.region,
+				Endpoint: c.STSEndpoint,
+				Session:  c.RoleSession,
+				Proxy:    proxy,
 			}),
 		}
 	}).(*lambdaClient)

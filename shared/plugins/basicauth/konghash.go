@@ -15,9 +15,17 @@ func WithKongHashes() *pdk.Plugin {
 	def := *Credentials
 	s := Credentials.Schema
 	def.Schema = &schema.Schema{
-		Name: s.Name, PrimaryKey: s.PrimaryKey, EndpointKey: s.EndpointKey, CacheKey: s.CacheKey, Workspaceable: s.Workspaceable,
-		AdminName: s.AdminName, AdminNestedName: s.AdminNestedName, Fields: s.Fields, TransformOn: s.TransformOn, TransformFor: kongHashPasswordField,
-		Outdated: s.Outdated, // keeps the credentials indexed, so that they are upgraded if Plugin is used again
+		Name:            s.Name,
+		PrimaryKey:      s.PrimaryKey,
+		EndpointKey:     s.EndpointKey,
+		CacheKey:        s.CacheKey,
+		Workspaceable:   s.Workspaceable,
+		AdminName:       s.AdminName,
+		AdminNestedName: s.AdminNestedName,
+		Fields:          s.Fields,
+		TransformOn:     s.TransformOn,
+		TransformFor:    kongHashPasswordField,
+		Outdated:        s.Outdated, // keeps the credentials indexed, so that they are upgraded if Plugin is used again
 	}
 	p.Entities = []*entity.Def{&def}
 	return &p

@@ -52,7 +52,10 @@ func configField() schema.Field {
 		schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Described("Field that identifies the consumer. Unset omits the tag."),
 	)
 	metric.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
-		If: "stat_type", IfMatch: schema.Field{OneOf: []any{"counter", "gauge"}}, Then: "sample_rate", ThenMatch: schema.Field{Required: true},
+		If:        "stat_type",
+		IfMatch:   schema.Field{OneOf: []any{"counter", "gauge"}},
+		Then:      "sample_rate",
+		ThenMatch: schema.Field{Required: true},
 	}}}
 
 	defaultMetric := func(name, kind string) any {

@@ -32,7 +32,10 @@ var pluginSchema = &schema.Schema{
 	Slow: schema.Always, // it compiles Lua
 	Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(
 		schema.Field{
-			Name: "functions", Type: schema.Array, Elements: &schema.Field{Type: schema.String}, Required: true,
+			Name:        "functions",
+			Type:        schema.Array,
+			Elements:    &schema.Field{Type: schema.String},
+			Required:    true,
 			Reach:       schema.ReachEnvironment | schema.ReachAllTraffic,
 			Description: "Lua chunks that each return a function, which takes and returns status, body and headers.",
 		},

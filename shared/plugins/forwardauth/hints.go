@@ -15,7 +15,9 @@ var Hints = schema.Hints{
 	Conditions: []schema.FieldCondition{layout.OnlyIf("path_spelling", "mode", authserver.ModeOPA)},
 	Warnings: []schema.FieldWarning{{
 		Text:  "Without a path spelling, a path such as /a%20b is denied unless the policy allows both its escaped and its decoded spelling.",
-		Unset: "path_spelling", If: "mode", Is: []string{authserver.ModeOPA},
+		Unset: "path_spelling",
+		If:    "mode",
+		Is:    []string{authserver.ModeOPA},
 	}},
 	Rules: []schema.Rule{layout.RequestHeaders("upstream_headers")},
 }

@@ -9,7 +9,9 @@ import (
 )
 
 var sources = reason.Sources{
-	Headers: []string{"Authorization"}, Scheme: "hmac", Syntax: "username, algorithm, headers and signature, in double quotes and separated by commas",
+	Headers: []string{"Authorization"},
+	Scheme:  "hmac",
+	Syntax:  "username, algorithm, headers and signature, in double quotes and separated by commas",
 }
 
 func hasSignature(h *pdk.Header) bool {

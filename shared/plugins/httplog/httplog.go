@@ -92,9 +92,15 @@ func newFeed(env pdk.Env, c *config, certificate *clientCertificate) *sink.Feed 
 
 	timeout := time.Duration(c.Timeout * float64(time.Millisecond))
 	options := sink.HTTPOptions{
-		URL: endpoint, Method: c.Method, Header: header, Connect: timeout, Send: timeout, Read: timeout,
-		Idle:   time.Duration(c.Keepalive * float64(time.Millisecond)),
-		Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
+		URL:          endpoint,
+		Method:       c.Method,
+		Header:       header,
+		Connect:      timeout,
+		Send:         timeout,
+		Read:         timeout,
+		Idle:         time.Duration(c.Keepalive * float64(time.Millisecond)),
+		Verify:       c.SSLVerify,
+		TrustedRoots: env.TrustedRoots(),
 	}
 
 	if certificate != nil {

@@ -40,8 +40,10 @@ var pluginSchema = &schema.Schema{
 		).With(schema.Public, "uri_param_names cookie_names key_claim_name anonymous header_names realm"),
 	},
 	Checks: []schema.EntityCheck{{Conditional: &schema.Conditional{
-		If: "config.maximum_expiration", IfMatch: schema.Field{Gt: new(float64(0))},
-		Then: "config.claims_to_verify", ThenMatch: schema.Field{Contains: "exp"},
+		If:        "config.maximum_expiration",
+		IfMatch:   schema.Field{Gt: new(float64(0))},
+		Then:      "config.claims_to_verify",
+		ThenMatch: schema.Field{Contains: "exp"},
 	}}},
 }
 
@@ -86,10 +88,12 @@ var Credentials = &entity.Def{
 				Because("algorithm is HS256 (the default), HS384 or HS512; set it to the tokens' algorithm, such as RS256"),
 		},
 		Checks: []schema.EntityCheck{{Conditional: &schema.Conditional{
-			If: "algorithm", IfMatch: schema.Field{MatchAny: &schema.PatternSet{Patterns: []string{
+			If: "algorithm",
+			IfMatch: schema.Field{MatchAny: &schema.PatternSet{Patterns: []string{
 				"^RS256$", "^RS384$", "^RS512$", "^PS256$", "^PS384$", "^PS512$", "^EdDSA$",
 			}}},
-			Then: "rsa_public_key", ThenMatch: schema.Field{Required: true, Check: checkPublicKey, CheckName: "public_key"},
+			Then:      "rsa_public_key",
+			ThenMatch: schema.Field{Required: true, Check: checkPublicKey, CheckName: "public_key"},
 		}}},
 	}),
 	Traits: trait.Entity{Additive: true, Proof: proofField, HeaderFields: []string{"key"}},

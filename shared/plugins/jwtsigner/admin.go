@@ -18,7 +18,10 @@ const nodeWait = 5 * time.Second
 
 var endpoints = []pdk.Endpoint{
 	{
-		Method: http.MethodGet, Path: "/jwt-signer/jwks", Scope: pdk.GatewayScope, Handle: listKeysets,
+		Method:    http.MethodGet,
+		Path:      "/jwt-signer/jwks",
+		Scope:     pdk.GatewayScope,
+		Handle:    listKeysets,
 		Responses: map[int]any{http.StatusOK: schema.Object{"data": []listedKeyset{}, "next": nil}},
 	},
 	keysetEndpoint(http.MethodGet, "", showKeyset),

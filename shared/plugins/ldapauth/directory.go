@@ -53,8 +53,12 @@ type directory struct {
 
 func newDirectory(s server, binds *logincache.Table[string], roots *x509.CertPool, log hclog.Logger) *directory {
 	d := &directory{
-		server: s, address: net.JoinHostPort(s.Host, strconv.Itoa(s.Port)), log: log,
-		timeout: milliseconds(s.Timeout), keepalive: milliseconds(s.Keepalive), slots: make(chan struct{}, maxConnections),
+		server:    s,
+		address:   net.JoinHostPort(s.Host, strconv.Itoa(s.Port)),
+		log:       log,
+		timeout:   milliseconds(s.Timeout),
+		keepalive: milliseconds(s.Keepalive),
+		slots:     make(chan struct{}, maxConnections),
 	}
 	d.health = retry.NewHealth("ldap", d.address)
 	if d.timeout <= 0 {

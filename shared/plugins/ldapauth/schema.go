@@ -35,8 +35,11 @@ func pluginConfig() schema.Field {
 	).With(schema.Public, "base_dn attribute anonymous header_type realm")
 
 	f.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
-		If: "ldaps", IfMatch: schema.Field{Eq: schema.Must(true)},
-		Then: "start_tls", ThenMatch: schema.Field{Eq: schema.Must(false)}, ThenErr: "'ldaps' and 'start_tls' cannot be enabled simultaneously",
+		If:        "ldaps",
+		IfMatch:   schema.Field{Eq: schema.Must(true)},
+		Then:      "start_tls",
+		ThenMatch: schema.Field{Eq: schema.Must(false)},
+		ThenErr:   "'ldaps' and 'start_tls' cannot be enabled simultaneously",
 	}}}
 	return f
 }

@@ -80,8 +80,11 @@ func (a *advancedPlugin) queryUser(username, password string) (*user, error) {
 		name = a.directory.userDN(foldName(username))
 	}
 	return &user{
-		dn: entry.DN, credentialID: a.credentialID(name), groups: groups, groupsHeader: auth.JoinGroups(groups),
-		authorized: a.inRequiredGroups(groups),
+		dn:           entry.DN,
+		credentialID: a.credentialID(name),
+		groups:       groups,
+		groupsHeader: auth.JoinGroups(groups),
+		authorized:   a.inRequiredGroups(groups),
 	}, nil
 }
 
@@ -113,7 +116,11 @@ func (a *advancedPlugin) userSearchFilter(username string) string {
 // searchUserEntry returns the only entry of a user, or nil when there is none or more than one.
 func (a *advancedPlugin) searchUserEntry(c *connection, base string, scope int, username string) (*ldap.Entry, error) {
 	result, err := c.search(&ldap.SearchRequest{
-		BaseDN: base, Scope: scope, SizeLimit: 2, Filter: a.userSearchFilter(username), Attributes: []string{a.c.GroupMember},
+		BaseDN:     base,
+		Scope:      scope,
+		SizeLimit:  2,
+		Filter:     a.userSearchFilter(username),
+		Attributes: []string{a.c.GroupMember},
 	})
 	if err != nil || len(result.Entries) == 0 {
 		return nil, err

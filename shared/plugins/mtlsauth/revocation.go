@@ -72,9 +72,12 @@ func newRevocationChecker(env pdk.Env, c revocationConfig) *revocationChecker {
 	key, _ := pdk.SharedKey(c) // never fails for strings and numbers
 	shared, _ := env.Shared("sources/"+key, func() any { return c.newSources(env.TrustedRoots()) }).(*sources)
 	return &revocationChecker{
-		revocationConfig: c, log: env.Logger(), known: known, sources: shared,
-		responses: logincache.New(logincache.SharedTable[revocationStatus](env, "ocsp")),
-		crls:      auth.NewResults[fetchedCRL](maxCRLs, 0),
+		revocationConfig: c,
+		log:              env.Logger(),
+		known:            known,
+		sources:          shared,
+		responses:        logincache.New(logincache.SharedTable[revocationStatus](env, "ocsp")),
+		crls:             auth.NewResults[fetchedCRL](maxCRLs, 0),
 	}
 }
 

@@ -141,8 +141,12 @@ func (b *builder) buildParameter(from *openapi3.Parameter) (*validation.Paramete
 	}
 
 	p := &validation.Parameter{
-		Name: from.Name, In: from.In, Required: from.Required, AllowEmpty: from.AllowEmptyValue,
-		Style: method.Style, Explode: *cmp.Or(from.Explode, new(method.Style == "form")),
+		Name:       from.Name,
+		In:         from.In,
+		Required:   from.Required,
+		AllowEmpty: from.AllowEmptyValue,
+		Style:      method.Style,
+		Explode:    *cmp.Or(from.Explode, new(method.Style == "form")),
 	}
 
 	ref := from.Schema

@@ -171,7 +171,11 @@ func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) 
 	}
 
 	response, err := p.issueToken(grant{
-		client: client, service: service, user: code.AuthenticatedUserID, scope: code.Scope, refreshable: true,
+		client:      client,
+		service:     service,
+		user:        code.AuthenticatedUserID,
+		scope:       code.Scope,
+		refreshable: true,
 	}, deleteWrite(Codes, code.ID))
 	if errors.Is(err, pdk.ErrWriteNotFound) {
 		return withReason(invalid, "a concurrent request redeemed the code"), nil

@@ -87,7 +87,11 @@ type plugin struct {
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	server := url.URL{Scheme: c.Protocol, Host: net.JoinHostPort(strings.Trim(c.Host, "[]"), strconv.Itoa(c.Port))}
 	engine := authserver.New(env, "opa", authserver.Config{
-		URL: server.String() + c.Path, Mode: authserver.ModeOPA, Timeout: timeout, SSLVerify: c.SSLVerify, PolicyOnly: c.PolicyOnly,
+		URL:        server.String() + c.Path,
+		Mode:       authserver.ModeOPA,
+		Timeout:    timeout,
+		SSLVerify:  c.SSLVerify,
+		PolicyOnly: c.PolicyOnly,
 	})
 	p := &plugin{config: c, engine: engine}
 	return pdk.Phases{Access: p.access}, nil

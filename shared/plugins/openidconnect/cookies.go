@@ -55,15 +55,23 @@ func (p *plugin) buildSessions(env pdk.Env) (err error) {
 	s := &p.sessions
 	s.loginPrefix = p.AuthorizationCookieName + "_"
 	s.login = cookie{secure: p.AuthorizationCookieSecure, attributes: websession.Attributes{
-		Path: p.AuthorizationCookiePath, Domain: p.AuthorizationCookieDomain, SameSite: p.AuthorizationCookieSameSite, HTTPOnly: p.AuthorizationCookieHTTPOnly,
+		Path:     p.AuthorizationCookiePath,
+		Domain:   p.AuthorizationCookieDomain,
+		SameSite: p.AuthorizationCookieSameSite,
+		HTTPOnly: p.AuthorizationCookieHTTPOnly,
 	}}
 	s.cookie = cookie{names: chunkNames(p.SessionCookieName), secure: p.SessionCookieSecure, attributes: websession.Attributes{
-		Path: p.SessionCookiePath, Domain: p.SessionCookieDomain, SameSite: p.SessionCookieSameSite, HTTPOnly: p.SessionCookieHTTPOnly,
+		Path:     p.SessionCookiePath,
+		Domain:   p.SessionCookieDomain,
+		SameSite: p.SessionCookieSameSite,
+		HTTPOnly: p.SessionCookieHTTPOnly,
 	}}
 	s.remember = s.cookie
 	s.remember.names = chunkNames(p.SessionRememberCookieName)
 	s.cookie.timeouts = websession.Timeouts{
-		Idling: int64(p.SessionIdlingTimeout), Rolling: int64(p.SessionRollingTimeout), Absolute: int64(p.SessionAbsoluteTimeout),
+		Idling:   int64(p.SessionIdlingTimeout),
+		Rolling:  int64(p.SessionRollingTimeout),
+		Absolute: int64(p.SessionAbsoluteTimeout),
 	}
 	s.remember.timeouts = websession.Timeouts{Rolling: int64(p.SessionRememberRollingTimeout), Absolute: int64(p.SessionRememberAbsoluteTimeout)}
 	if p.SessionStorage == "redis" {

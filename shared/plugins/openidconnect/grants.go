@@ -228,8 +228,11 @@ func (r *request) readTokens(id *identity, verify bool) error {
 // the signature, which readTokens has already verified with rate-limited key fetching.
 func (r *request) checkIDToken(id *identity, clientID string) error {
 	token, err := oidc.NewVerifier("", nil, &oidc.Config{
-		ClientID: clientID, SupportedSigningAlgs: algorithmNames(), SkipIssuerCheck: true, InsecureSkipSignatureCheck: true,
-		Now: func() time.Time { return r.x.Start.Add(-idp.Seconds(r.Leeway)) },
+		ClientID:                   clientID,
+		SupportedSigningAlgs:       algorithmNames(),
+		SkipIssuerCheck:            true,
+		InsecureSkipSignatureCheck: true,
+		Now:                        func() time.Time { return r.x.Start.Add(-idp.Seconds(r.Leeway)) },
 	}).Verify(context.Background(), id.IDToken)
 	if err != nil {
 		if audiences := idp.ClaimValues(gjson.Get(id.idClaims, "aud")); !slices.Contains(audiences, clientID) {

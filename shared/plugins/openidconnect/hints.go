@@ -47,7 +47,9 @@ var Hints = schema.Hints{
 	},
 	Warnings: []schema.FieldWarning{{
 		Text:  "Without a required audience, any token of the issuer is accepted, including tokens issued for other applications.",
-		Unset: "audience_required", If: "auth_methods", Is: []string{"bearer", "introspection", "userinfo"},
+		Unset: "audience_required",
+		If:    "auth_methods",
+		Is:    []string{"bearer", "introspection", "userinfo"},
 	}},
 	Rules: []schema.Rule{
 		layout.RequestHeaders("upstream_headers.header upstream_headers_names upstream_*_header"),

@@ -54,7 +54,10 @@ func (r *request) startLogin() error {
 	}
 	q := &r.x.Request
 	login := pendingLogin{
-		Client: r.clients[r.client].ID, RedirectURI: nthOrFirst(r.RedirectURI, r.client), Origin: r.origin(), Path: q.RawPath,
+		Client:      r.clients[r.client].ID,
+		RedirectURI: nthOrFirst(r.RedirectURI, r.client),
+		Origin:      r.origin(),
+		Path:        q.RawPath,
 	}
 	if q.Trusted {
 		login.Path = cmp.Or(q.Header.Get("X-Forwarded-Path"), login.Path)

@@ -97,8 +97,10 @@ type recordStore struct {
 func newRecordStore(control pdk.Control, log hclog.Logger) *recordStore {
 	s := &recordStore{
 		localTokens: tokencache.New[string](localOverflowBytes),
-		control:     control, log: log, localKey: Record{Name: rand.Text()[:10], Secret: rand.Text() + rand.Text()},
-		ciphers: tokencache.New[*websession.Cipher](1 << 20),
+		control:     control,
+		log:         log,
+		localKey:    Record{Name: rand.Text()[:10], Secret: rand.Text() + rand.Text()},
+		ciphers:     tokencache.New[*websession.Cipher](1 << 20),
 	}
 	s.logins = newMarkers(s, "logins", 0)
 	s.logouts = newMarkers(s, "logouts", logoutReserve)

@@ -72,7 +72,12 @@ func (r *request) startSession(id *identity) error {
 	}
 
 	r.session = session{Client: id.Client, LoggedIn: r.now, Session: websession.Session{
-		ID: websession.NewID(), Audience: r.SessionAudience, Subject: idp.HeaderValue(id.claim("sub")), Created: r.now, Rolled: r.now, Touched: r.now,
+		ID:       websession.NewID(),
+		Audience: r.SessionAudience,
+		Subject:  idp.HeaderValue(id.claim("sub")),
+		Created:  r.now,
+		Rolled:   r.now,
+		Touched:  r.now,
 	}}
 	err := r.storeTokens(id.tokenSet, true)
 	if err == nil {

@@ -25,7 +25,8 @@ func configField() schema.Field {
 	deprecatedField := func(name string, oldDefault any, replacement string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Integer, Deprecation: &schema.Deprecation{
 			Message:          "opentelemetry: config." + name + " is deprecated, please use config.queue." + replacement + " instead",
-			RemovalInVersion: "4.0", OldDefault: oldDefault,
+			RemovalInVersion: "4.0",
+			OldDefault:       oldDefault,
 		}}.Described("Deprecated alias of queue." + replacement + ".")
 	}
 

@@ -46,7 +46,9 @@ func advancedSchema() *schema.Schema {
 	fields := slices.Concat(configFields("memory", strategyRedis), []schema.Field{
 		schema.RedisEnterprise(),
 		{
-			Name: "bypass_on_err", Type: schema.Boolean, Default: false,
+			Name:        "bypass_on_err",
+			Type:        schema.Boolean,
+			Default:     false,
 			Description: "Proxy the request when Redis fails, instead of responding with 502.",
 		},
 	})

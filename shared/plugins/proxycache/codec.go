@@ -37,11 +37,18 @@ func decodeVariants(b []byte, a cacheAddress) (first *entry) {
 	in := &decoder{rest: b}
 	for tail, n := &first, 0; len(in.rest) > 0 && n < maxVariants; n++ {
 		e := &entry{
-			cacheAddress: a, overwritten: in.optionalFields(), status: decodeNext(in, msgp.ReadIntBytes),
-			stored: decodeNext(in, msgp.ReadTimeBytes), expires: decodeNext(in, msgp.ReadTimeBytes),
-			ttl: decodeNext(in, msgp.ReadDurationBytes), mustRevalidate: decodeNext(in, msgp.ReadBoolBytes),
-			staleWhileRevalidate: decodeNext(in, msgp.ReadDurationBytes), staleIfError: decodeNext(in, msgp.ReadDurationBytes),
-			header: in.fields(), vary: in.fields(), body: decodeNext(in, msgp.ReadBytesZC),
+			cacheAddress:         a,
+			overwritten:          in.optionalFields(),
+			status:               decodeNext(in, msgp.ReadIntBytes),
+			stored:               decodeNext(in, msgp.ReadTimeBytes),
+			expires:              decodeNext(in, msgp.ReadTimeBytes),
+			ttl:                  decodeNext(in, msgp.ReadDurationBytes),
+			mustRevalidate:       decodeNext(in, msgp.ReadBoolBytes),
+			staleWhileRevalidate: decodeNext(in, msgp.ReadDurationBytes),
+			staleIfError:         decodeNext(in, msgp.ReadDurationBytes),
+			header:               in.fields(),
+			vary:                 in.fields(),
+			body:                 decodeNext(in, msgp.ReadBytesZC),
 		}
 		if in.err != nil || e.status < 200 || e.status > 999 {
 			return nil

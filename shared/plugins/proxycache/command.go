@@ -132,8 +132,13 @@ type Answer struct {
 
 func (e *entry) toJSON() Answer {
 	a := Answer{
-		Status: e.status, Headers: map[string]any{"X-Cache-Key": hex.EncodeToString(e.key[:])}, Body: string(e.body), BodyLen: len(e.body),
-		Timestamp: e.stored.Unix(), TTL: int64(e.ttl / time.Second), Version: 1,
+		Status:    e.status,
+		Headers:   map[string]any{"X-Cache-Key": hex.EncodeToString(e.key[:])},
+		Body:      string(e.body),
+		BodyLen:   len(e.body),
+		Timestamp: e.stored.Unix(),
+		TTL:       int64(e.ttl / time.Second),
+		Version:   1,
 	}
 	for _, f := range e.header {
 		switch old := a.Headers[f.Name].(type) {

@@ -67,11 +67,19 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, limits: c.Limits(), identity: counter.Identity{Header: c.HeaderName, Path: c.Path}}
 	p.counters = counter.Name(env, "")
 	p.store = counter.Open(env, counter.Options{
-		Strategy: c.Policy, Redis: &c.Redis, RedisPrefix: "ratelimit", KongKeys: true,
-		Buffered: c.SyncRate > 0, SyncRate: counter.Seconds(c.SyncRate), MaxDrift: math.Inf(1),
+		Strategy:    c.Policy,
+		Redis:       &c.Redis,
+		RedisPrefix: "ratelimit",
+		KongKeys:    true,
+		Buffered:    c.SyncRate > 0,
+		SyncRate:    counter.Seconds(c.SyncRate),
+		MaxDrift:    math.Inf(1),
 	})
 	counter.Publish(env, counter.Limiter{
-		Store: p.store, Identity: &p.identity, Identifiers: []string{p.LimitBy}, Limits: func(*pdk.Exchange) []counter.Limit { return p.limits },
+		Store:       p.store,
+		Identity:    &p.identity,
+		Identifiers: []string{p.LimitBy},
+		Limits:      func(*pdk.Exchange) []counter.Limit { return p.limits },
 	})
 	p.settler = counter.NewSettler(env, p.store, c.CountedStatuses, c.HideClientHeaders)
 	return pdk.Phases{Access: p.access, HeaderFilter: p.settler.HeaderFilter}, nil

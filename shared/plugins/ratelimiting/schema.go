@@ -59,8 +59,10 @@ func configField() schema.Field {
 
 func requiredIf(field, value, then string) schema.EntityCheck {
 	return schema.EntityCheck{Conditional: &schema.Conditional{
-		If: field, IfMatch: schema.Field{Eq: schema.Must(value)},
-		Then: then, ThenMatch: schema.Field{Required: true},
+		If:        field,
+		IfMatch:   schema.Field{Eq: schema.Must(value)},
+		Then:      then,
+		ThenMatch: schema.Field{Required: true},
 	}}
 }
 

@@ -90,10 +90,18 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 
 	p.store = counter.Open(env, counter.Options{
-		Strategy: c.Policy, SyncRate: time.Second, AnyAmount: true, Redis: &c.Redis, RedisPrefix: "response-ratelimit", KongKeys: true,
+		Strategy:    c.Policy,
+		SyncRate:    time.Second,
+		AnyAmount:   true,
+		Redis:       &c.Redis,
+		RedisPrefix: "response-ratelimit",
+		KongKeys:    true,
 	})
 	counter.Publish(env, counter.Limiter{
-		Store: p.store, Identity: &p.identity, Identifiers: []string{p.LimitBy}, Limits: func(*pdk.Exchange) []counter.Limit { return p.limits },
+		Store:       p.store,
+		Identity:    &p.identity,
+		Identifiers: []string{p.LimitBy},
+		Limits:      func(*pdk.Exchange) []counter.Limit { return p.limits },
 	})
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
 }

@@ -83,9 +83,14 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	percent := c.BudgetPercent
 	minRetries := c.BudgetMin
 	p.policy = pdk.RetryPolicy{
-		Retries: c.Retries, Statuses: c.Statuses, Methods: c.Methods, PerTry: duration(c.PerTryTimeout),
-		Backoff: duration(c.Backoff), MaxBackoff: duration(c.MaxBackoff), Hedge: duration(c.HedgeAfter),
-		Allow: func() bool { return p.budget.allowRetry(time.Now(), percent, minRetries) },
+		Retries:    c.Retries,
+		Statuses:   c.Statuses,
+		Methods:    c.Methods,
+		PerTry:     duration(c.PerTryTimeout),
+		Backoff:    duration(c.Backoff),
+		MaxBackoff: duration(c.MaxBackoff),
+		Hedge:      duration(c.HedgeAfter),
+		Allow:      func() bool { return p.budget.allowRetry(time.Now(), percent, minRetries) },
 	}
 	for _, name := range c.On {
 		p.policy.On |= faults[name]

@@ -109,10 +109,19 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 
 	p := &plugin{config: c, slot: env.Slot(), log: env.Logger().With("plugin_id", env.PluginID())}
 	p.session = cookieStore{
-		name: c.CookieName, cipher: cipher, bind: c.Bind, staleTTL: int64(c.StaleTTL), storeMetadata: c.StoreMetadata, hashSubject: c.HashSubject,
-		timeouts: websession.Timeouts{Idling: int64(c.IdlingTimeout), Rolling: int64(c.RollingTimeout), Absolute: int64(c.AbsoluteTimeout)},
+		name:          c.CookieName,
+		cipher:        cipher,
+		bind:          c.Bind,
+		staleTTL:      int64(c.StaleTTL),
+		storeMetadata: c.StoreMetadata,
+		hashSubject:   c.HashSubject,
+		timeouts:      websession.Timeouts{Idling: int64(c.IdlingTimeout), Rolling: int64(c.RollingTimeout), Absolute: int64(c.AbsoluteTimeout)},
 		attributes: websession.Attributes{
-			Path: c.CookiePath, Domain: c.CookieDomain, SameSite: c.CookieSameSite, Secure: c.CookieSecure, HTTPOnly: c.CookieHTTPOnly,
+			Path:     c.CookiePath,
+			Domain:   c.CookieDomain,
+			SameSite: c.CookieSameSite,
+			Secure:   c.CookieSecure,
+			HTTPOnly: c.CookieHTTPOnly,
 		}.String(),
 	}
 
@@ -347,9 +356,12 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 				old = v.state.ID
 			}
 			s := p.newSession(&sessionData{
-				Session:  websession.Session{Audience: p.Audience, Subject: subject(x.Consumer)},
-				Consumer: x.Consumer.ID, Credential: strings.Clone(id), Groups: cloneStrings(x.Groups), Fingerprint: fingerprint.Find(x.View, id),
-				Authority: strings.Clone(x.Credential.Authority),
+				Session:     websession.Session{Audience: p.Audience, Subject: subject(x.Consumer)},
+				Consumer:    x.Consumer.ID,
+				Credential:  strings.Clone(id),
+				Groups:      cloneStrings(x.Groups),
+				Fingerprint: fingerprint.Find(x.View, id),
+				Authority:   strings.Clone(x.Credential.Authority),
 			}, now)
 			v.state = s
 			v.setCookies = p.saveSession(x, s, old, now)

@@ -29,7 +29,10 @@ func configField() schema.Field {
 		workspace.Named("workspace_identifier").Described("Overrides workspace_identifier_default for this metric."),
 	)
 	metric.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
-		If: "stat_type", IfMatch: schema.Field{OneOf: []any{"counter", "gauge"}}, Then: "sample_rate", ThenMatch: schema.Field{Required: true},
+		If:        "stat_type",
+		IfMatch:   schema.Field{OneOf: []any{"counter", "gauge"}},
+		Then:      "sample_rate",
+		ThenMatch: schema.Field{Required: true},
 	}}}
 
 	defaultMetric := func(name, kind string) any {

@@ -81,9 +81,13 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{custom: custom}
 	p.feed, _ = env.Shared(key, func() any {
 		return sink.NewStreamFeed(queueOptions(env), sink.StreamOptions{
-			Address: net.JoinHostPort(c.Host, strconv.Itoa(c.Port)), TLS: c.TLS, ServerName: c.TLSSNI,
-			Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
-			Timeout: time.Duration(c.Timeout * float64(time.Millisecond)), Idle: time.Duration(c.Keepalive * float64(time.Millisecond)),
+			Address:      net.JoinHostPort(c.Host, strconv.Itoa(c.Port)),
+			TLS:          c.TLS,
+			ServerName:   c.TLSSNI,
+			Verify:       c.SSLVerify,
+			TrustedRoots: env.TrustedRoots(),
+			Timeout:      time.Duration(c.Timeout * float64(time.Millisecond)),
+			Idle:         time.Duration(c.Keepalive * float64(time.Millisecond)),
 		})
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil

@@ -33,7 +33,8 @@ func configField() schema.Field {
 		Described("Trace header format when the client sent none. Deprecated: use propagation.default_format.")
 	fallback.Deprecation = &schema.Deprecation{
 		Message:          "zipkin: config.default_header_type is deprecated, please use config.propagation.default_format instead",
-		RemovalInVersion: "4.0", OldDefault: "b3",
+		RemovalInVersion: "4.0",
+		OldDefault:       "b3",
 	}
 
 	return schema.PluginConfig(

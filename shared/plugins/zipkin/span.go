@@ -61,8 +61,15 @@ func (p *plugin) reportSpans(x *pdk.Exchange, t *trace) {
 		}
 		t.addEntityTags(x)
 		p.sendSpan(t, &span{
-			id: pdk.NewSpanID(), parent: t.request, name: name, suffix: x.Text.Concat(" (balancer try ", number, ")"), kind: "CLIENT",
-			start: began, end: try.Start.Add(try.Connect), service: service, remote: proxy.remote,
+			id:      pdk.NewSpanID(),
+			parent:  t.request,
+			name:    name,
+			suffix:  x.Text.Concat(" (balancer try ", number, ")"),
+			kind:    "CLIENT",
+			start:   began,
+			end:     try.Start.Add(try.Connect),
+			service: service,
+			remote:  proxy.remote,
 		})
 	}
 

@@ -106,8 +106,13 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 func newFeed(env pdk.Env, c *config) *sink.Feed {
 	millis := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 	exporter := sink.NewHTTP(sink.HTTPOptions{
-		URL: c.HTTPEndpoint, Header: http.Header{"Content-Type": {"application/json"}}, Verify: true, TrustedRoots: env.TrustedRoots(),
-		Connect: millis(c.ConnectTimeout), Send: millis(c.SendTimeout), Read: millis(c.ReadTimeout),
+		URL:          c.HTTPEndpoint,
+		Header:       http.Header{"Content-Type": {"application/json"}},
+		Verify:       true,
+		TrustedRoots: env.TrustedRoots(),
+		Connect:      millis(c.ConnectTimeout),
+		Send:         millis(c.SendTimeout),
+		Read:         millis(c.ReadTimeout),
 	})
 	send := sink.Joined("[", ",", "]", exporter.Send)
 	return sink.NewFeed(queue.Options{Config: c.Queue, Send: send, Concurrent: true, Logger: env.Logger()}, exporter)

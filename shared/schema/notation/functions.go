@@ -37,8 +37,10 @@ func (r *schemaParser) parseCustomCheck(path string, o schema.Object) schema.Ent
 		return schema.EntityCheck{}
 	}
 	return schema.EntityCheck{
-		Fields: r.parseStringList(path+".field_sources", o["field_sources"]), Func: func(o schema.Object) error { return fn(o) },
-		RunWithMissing: o["run_with_missing_fields"] == true, RunWithInvalid: o["run_with_invalid_fields"] == true,
+		Fields:         r.parseStringList(path+".field_sources", o["field_sources"]),
+		Func:           func(o schema.Object) error { return fn(o) },
+		RunWithMissing: o["run_with_missing_fields"] == true,
+		RunWithInvalid: o["run_with_invalid_fields"] == true,
 	}
 }
 

@@ -46,11 +46,18 @@ func newAWS(v *Vaults, config []byte) (backend, error) {
 	}
 
 	account := amazon.New(amazon.Options{
-		Keys: amazon.Keys{Role: c.Role}, Machine: amazon.NodeCredentials(c.Region), Region: c.Region, Endpoint: c.STSEndpoint, Session: c.Session,
+		Keys:     amazon.Keys{Role: c.Role},
+		Machine:  amazon.NodeCredentials(c.Region),
+		Region:   c.Region,
+		Endpoint: c.STSEndpoint,
+		Session:  c.Session,
 	})
 	client := secretsmanager.New(secretsmanager.Options{ //nolint:forbidigo // uses a client from package dial
-		Region: c.Region, BaseEndpoint: c.Endpoint, Credentials: account.Credentials(), RetryMaxAttempts: 1,
-		HTTPClient: classifying(tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: dial.ProxyFromEnvironment})),
+		Region:           c.Region,
+		BaseEndpoint:     c.Endpoint,
+		Credentials:      account.Credentials(),
+		RetryMaxAttempts: 1,
+		HTTPClient:       classifying(tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: dial.ProxyFromEnvironment})),
 	})
 	return &secretsManager{client}, nil
 }

@@ -15,7 +15,12 @@ import (
 // cloudClient returns a client for the API or the token endpoint of a cloud.
 func (v *Vaults) cloudClient(verify bool) *http.Client {
 	return classifying(tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: remoteTimeout, Read: remoteTimeout, Idle: time.Minute, Verify: verify, Roots: v.o.TrustedRoots, Proxy: dial.ProxyFromEnvironment,
+		Connect: remoteTimeout,
+		Read:    remoteTimeout,
+		Idle:    time.Minute,
+		Verify:  verify,
+		Roots:   v.o.TrustedRoots,
+		Proxy:   dial.ProxyFromEnvironment,
 	}))
 }
 

@@ -103,9 +103,18 @@ func New(o Options) *Vaults {
 	}
 
 	return &Vaults{
-		o: o, log: o.Logger, entities: map[string]*entity.Vault{}, secrets: map[string]*secret{}, references: map[source][]string{},
-		reading: map[source]chan struct{}{}, remotes: map[string]*remoteBackend{}, current: map[string]*remoteBackend{},
-		health: map[string]*retry.Health{}, rotated: map[string]bool{}, awaited: map[string]bool{}, wake: make(chan struct{}, 1),
+		o:          o,
+		log:        o.Logger,
+		entities:   map[string]*entity.Vault{},
+		secrets:    map[string]*secret{},
+		references: map[source][]string{},
+		reading:    map[source]chan struct{}{},
+		remotes:    map[string]*remoteBackend{},
+		current:    map[string]*remoteBackend{},
+		health:     map[string]*retry.Health{},
+		rotated:    map[string]bool{},
+		awaited:    map[string]bool{},
+		wake:       make(chan struct{}, 1),
 	}
 }
 

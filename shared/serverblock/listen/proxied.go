@@ -40,7 +40,10 @@ type acceptResult struct {
 func newProxiedListener(inner net.Listener, trusts func(netip.Addr) bool) *proxiedListener {
 	limit := max(min(connlimit.Descriptors()/32, 256), 8)
 	l := &proxiedListener{
-		Listener: inner, trusts: trusts, waiting: connlimit.New(connlimit.Options{Connections: limit}), accepted: make(chan acceptResult),
+		Listener: inner,
+		trusts:   trusts,
+		waiting:  connlimit.New(connlimit.Options{Connections: limit}),
+		accepted: make(chan acceptResult),
 	}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.work.Go(l.acceptAll)

@@ -101,8 +101,18 @@ func putRecords(tx store.WriteTx, kind string, records []record) error {
 func (l *Log) requestRecord(r *Request, status int, reason string) record {
 	r.mu.Lock()
 	entry := RequestEntry{
-		RequestID: r.ID, At: r.At.UnixNano(), ClientIP: r.ClientIP, Method: r.Method, Path: l.maskPath(truncate(r.Path)), Status: status,
-		UserID: r.UserID, UserName: r.UserName, Workspace: l.maskPath(truncate(r.Workspace)), Revision: r.revision, Changes: r.changes, Reason: reason,
+		RequestID: r.ID,
+		At:        r.At.UnixNano(),
+		ClientIP:  r.ClientIP,
+		Method:    r.Method,
+		Path:      l.maskPath(truncate(r.Path)),
+		Status:    status,
+		UserID:    r.UserID,
+		UserName:  r.UserName,
+		Workspace: l.maskPath(truncate(r.Workspace)),
+		Revision:  r.revision,
+		Changes:   r.changes,
+		Reason:    reason,
 	}
 	r.mu.Unlock()
 	return l.encode(r.At, entry)

@@ -173,8 +173,13 @@ func (w *Workspace) put(key entityKey, body []byte) error {
 	}
 
 	m := &member{
-		entityKey: key, fields: o, name: schema.GetString(o, "name"), disabled: o["enabled"] == false,
-		route: schema.GetString(o, "route.id"), service: schema.GetString(o, "service.id"), consumer: schema.GetString(o, "consumer.id"),
+		entityKey: key,
+		fields:    o,
+		name:      schema.GetString(o, "name"),
+		disabled:  o["enabled"] == false,
+		route:     schema.GetString(o, "route.id"),
+		service:   schema.GetString(o, "service.id"),
+		consumer:  schema.GetString(o, "consumer.id"),
 	}
 
 	if key.kind == kindPlugins {

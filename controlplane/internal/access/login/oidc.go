@@ -47,8 +47,11 @@ func (s *Service) WithProvider(w http.ResponseWriter, r *http.Request) (location
 	h := &x.Request.Header
 	attribute(r, "", name)
 	l := &access.Login{
-		Match: s.mapping.matcher(name), Groups: x.Groups, GroupsDelimiter: s.mapping.GroupsDelimiter,
-		Identity: &access.Identity{Issuer: h.Get(headerIssuer), Subject: h.Get(headerSubject)}, Proof: s.proofOf(claim, h),
+		Match:           s.mapping.matcher(name),
+		Groups:          x.Groups,
+		GroupsDelimiter: s.mapping.GroupsDelimiter,
+		Identity:        &access.Identity{Issuer: h.Get(headerIssuer), Subject: h.Get(headerSubject)},
+		Proof:           s.proofOf(claim, h),
 	}
 	if s.mapping.AutoCreate {
 		l.Template = &access.User{Record: access.Record{Name: name}, Account: access.NewAccount()}
@@ -85,8 +88,14 @@ func (s *Service) ReturnURL(r *http.Request) string {
 
 func exchangeFor(r *http.Request) *pdk.Exchange {
 	x := &pdk.Exchange{Request: pdk.Request{
-		Method: http.MethodGet, Scheme: scheme(r), ForwardedProto: scheme(r), Host: r.Host,
-		Path: r.URL.Path, RawPath: r.URL.EscapedPath(), RawQuery: r.URL.RawQuery, HasQuery: r.URL.RawQuery != "",
+		Method:         http.MethodGet,
+		Scheme:         scheme(r),
+		ForwardedProto: scheme(r),
+		Host:           r.Host,
+		Path:           r.URL.Path,
+		RawPath:        r.URL.EscapedPath(),
+		RawQuery:       r.URL.RawQuery,
+		HasQuery:       r.URL.RawQuery != "",
 	}}
 	for _, line := range r.Header.Values("Cookie") {
 		x.Request.Header.Add("Cookie", line)

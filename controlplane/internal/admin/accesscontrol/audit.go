@@ -78,8 +78,10 @@ func parseAuditFilter(q *audit.Query, query url.Values, name string, filters []s
 
 	if err != nil {
 		return &reject.Error{
-			Code: reject.CodeInvalidOptions, Name: "invalid options",
-			Message: "invalid option (" + name + ": " + err.Error() + ")", Fields: schema.Object{name: err.Error()},
+			Code:    reject.CodeInvalidOptions,
+			Name:    "invalid options",
+			Message: "invalid option (" + name + ": " + err.Error() + ")",
+			Fields:  schema.Object{name: err.Error()},
 		}
 	}
 	return nil

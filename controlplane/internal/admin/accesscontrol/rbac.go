@@ -171,8 +171,10 @@ func accessError(err error, in schema.Object) error {
 
 func uniqueViolation(field string, value any) error {
 	return &reject.Error{
-		Code: reject.CodeUniqueViolation, Name: "unique constraint violation",
-		Message: fmt.Sprintf(`UNIQUE violation detected on '{%s="%v"}'`, field, value), Fields: schema.Object{field: value},
+		Code:    reject.CodeUniqueViolation,
+		Name:    "unique constraint violation",
+		Message: fmt.Sprintf(`UNIQUE violation detected on '{%s="%v"}'`, field, value),
+		Fields:  schema.Object{field: value},
 	}
 }
 

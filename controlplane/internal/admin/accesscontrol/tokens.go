@@ -84,7 +84,11 @@ func (a *api) createToken(c *rest.Call) (rest.Response, error) {
 
 	text := func(name string) string { s, _ := o[name].(string); return s }
 	request := access.TokenRequest{
-		Name: text("name"), Role: access.Role(text("role")), Workspace: text("workspace"), Comment: text("comment"), CreatedBy: c.Caller.Request.UserName,
+		Name:      text("name"),
+		Role:      access.Role(text("role")),
+		Workspace: text("workspace"),
+		Comment:   text("comment"),
+		CreatedBy: c.Caller.Request.UserName,
 		MustExist: true,
 	}
 	if at, given := o["expires_at"].(int64); given {

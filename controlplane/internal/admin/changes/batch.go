@@ -48,8 +48,9 @@ func (a *API) handleBatch(c *rest.Call) (rest.Response, error) {
 	}
 
 	return c.FinishWrite(p, rest.Response{
-		Status: http.StatusOK, Header: [][2]string{{rest.HeaderETag, rest.RevisionTag(p)}},
-		Body: rest.RawBody{ContentType: rest.ContentTypeJSON, Content: fmt.Sprintf(`{"revision":%d,"results":[%s]}`, p.Revision, run.results[1:])},
+		Status: http.StatusOK,
+		Header: [][2]string{{rest.HeaderETag, rest.RevisionTag(p)}},
+		Body:   rest.RawBody{ContentType: rest.ContentTypeJSON, Content: fmt.Sprintf(`{"revision":%d,"results":[%s]}`, p.Revision, run.results[1:])},
 	})
 }
 

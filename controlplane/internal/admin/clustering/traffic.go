@@ -108,11 +108,23 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 
 	n := &trafficNames{c: c, hostnames: hostnames, workspaceNames: map[string]any{}, entityNames: map[string]any{}}
 	out := trafficResponse{
-		Window: r.To - r.From, Step: r.Step, From: r.From, To: r.To, Oldest: r.Oldest, SecondsSince: r.Fine,
-		Filter: schema.Object{"service": rest.OrNull(q.Service), "route": rest.OrNull(q.Route), "node": rest.OrNull(q.Node), "workspace": nil},
-		Times:  r.Times, Total: trafficTotal{r.Total.Stats, r.Total.Points}, Unmatched: r.Unmatched, Lost: r.Lost, Uncounted: r.Uncounted,
-		By: rest.OrNull(string(q.By)), Services: n.renderGroups(r.Services, traffic.ByService), Routes: n.renderGroups(r.Routes, traffic.ByRoute),
-		Nodes: n.renderGroups(r.Nodes, traffic.ByNode), Groups: n.renderGroups(r.Groups, q.By),
+		Window:       r.To - r.From,
+		Step:         r.Step,
+		From:         r.From,
+		To:           r.To,
+		Oldest:       r.Oldest,
+		SecondsSince: r.Fine,
+		Filter:       schema.Object{"service": rest.OrNull(q.Service), "route": rest.OrNull(q.Route), "node": rest.OrNull(q.Node), "workspace": nil},
+		Times:        r.Times,
+		Total:        trafficTotal{r.Total.Stats, r.Total.Points},
+		Unmatched:    r.Unmatched,
+		Lost:         r.Lost,
+		Uncounted:    r.Uncounted,
+		By:           rest.OrNull(string(q.By)),
+		Services:     n.renderGroups(r.Services, traffic.ByService),
+		Routes:       n.renderGroups(r.Routes, traffic.ByRoute),
+		Nodes:        n.renderGroups(r.Nodes, traffic.ByNode),
+		Groups:       n.renderGroups(r.Groups, q.By),
 	}
 	if q.Workspace != nil {
 		out.Filter["workspace"] = c.WorkspaceName

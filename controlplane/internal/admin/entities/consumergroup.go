@@ -44,7 +44,11 @@ func (a *API) addConsumerGroupRoutes() {
 	} {
 		path := "/" + s.parent.Schema.Collection() + itemSegment(s.parent) + "/" + s.child.Schema.Collection()
 		described := &openapi.Membership{
-			Parent: s.parent.Kind(), Member: s.child.Kind(), Body: s.argument, ParentField: s.parentKey, MembersField: s.childrenKey,
+			Parent:       s.parent.Kind(),
+			Member:       s.child.Kind(),
+			Body:         s.argument,
+			ParentField:  s.parentKey,
+			MembersField: s.childrenKey,
 		}
 		a.Memberships[path] = described
 		a.Memberships[path+itemSegment(s.child)] = described

@@ -29,8 +29,9 @@ func (a *API) addGroupOverrideRoutes(groups *entity.Def) {
 		return // the plugin is not enabled
 	}
 	g := groupOverrides{
-		def: def, group: membership{members: def, parent: groups, parentField: "consumer_group"},
-		body: overrideSchema(def),
+		def:   def,
+		group: membership{members: def, parent: groups, parentField: "consumer_group"},
+		body:  overrideSchema(def),
 	}
 	a.router.Add(PathGroupOverride, map[string]rest.Handler{http.MethodPut: g.put, http.MethodDelete: g.group.removeAll})
 }

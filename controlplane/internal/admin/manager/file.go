@@ -62,8 +62,11 @@ func loadFiles(files fs.FS, prefix string) (map[string]*file, error) {
 func newFile(name string, body []byte, compressed bool) *file {
 	sum := sha256.Sum256(body)
 	f := &file{
-		contentType: contentType(name), cacheControl: "no-cache", etag: `"` + hex.EncodeToString(sum[:12]) + `"`,
-		body: body, compressed: compressed,
+		contentType:  contentType(name),
+		cacheControl: "no-cache",
+		etag:         `"` + hex.EncodeToString(sum[:12]) + `"`,
+		body:         body,
+		compressed:   compressed,
 	}
 	if strings.HasPrefix(name, assets) {
 		f.cacheControl = "public, max-age=31536000, immutable"

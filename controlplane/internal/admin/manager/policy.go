@@ -24,7 +24,10 @@ func newPolicy(o Options) *policy {
 	return &policy{
 		fixed: "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; font-src 'self' data:; " +
 			"worker-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; connect-src 'self'",
-		origins: origins(o.APIURL), port: o.Port, securePort: o.SecurePort, usePageHost: o.APIURL == "",
+		origins:     origins(o.APIURL),
+		port:        o.Port,
+		securePort:  o.SecurePort,
+		usePageHost: o.APIURL == "",
 	}
 }
 

@@ -179,8 +179,12 @@ func (a *API) MergeMetrics(proxy []byte) []byte { return metrics.Merge(proxy, a.
 // ownMetrics renders the metrics of the control plane alone.
 func (a *API) ownMetrics(withEntities bool) []byte {
 	s := metrics.Snapshot{
-		NodeID: a.o.NodeID, Server: a.serverCounts(),
-		StoreReachable: a.storeHealth() == nil, StoreWritable: a.writeError() == nil, DataPlanes: a.o.Fleet.Nodes(), Stream: a.o.StreamStats(),
+		NodeID:         a.o.NodeID,
+		Server:         a.serverCounts(),
+		StoreReachable: a.storeHealth() == nil,
+		StoreWritable:  a.writeError() == nil,
+		DataPlanes:     a.o.Fleet.Nodes(),
+		Stream:         a.o.StreamStats(),
 	}
 	if !withEntities {
 		s.Stream.EntityErrors = nil

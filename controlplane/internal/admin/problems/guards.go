@@ -44,7 +44,8 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	scope := entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
 	condition := text(o, "condition")
 	g := &guard{
-		owner: scope.Consumer + scope.ConsumerGroup, precedence: scope.Precedence(),
+		owner:        scope.Consumer + scope.ConsumerGroup,
+		precedence:   scope.Precedence(),
 		config:       maphash.String(seed, fmt.Sprint(o["config"])),
 		anonymous:    text(o, traits.Anonymous),
 		logsIn:       mayAuthenticate(plugins.ByName(name)),

@@ -185,8 +185,13 @@ func labelOf(def *entity.Def, id string, o schema.Object) label {
 		return label{}
 	}
 	e := Entity{
-		Kind: def.Kind(), ID: id, Name: text(o, "name"), Key: text(o, def.Schema.EndpointKey),
-		WorkspaceID: text(o, schema.WorkspaceID), Route: text(o, "route.id"), Service: text(o, "service.id"),
+		Kind:        def.Kind(),
+		ID:          id,
+		Name:        text(o, "name"),
+		Key:         text(o, def.Schema.EndpointKey),
+		WorkspaceID: text(o, schema.WorkspaceID),
+		Route:       text(o, "route.id"),
+		Service:     text(o, "service.id"),
 	}
 	return label{e, texts(o["tags"])}
 }

@@ -51,7 +51,10 @@ func (c *Call) headerValue(name string) (text string, given bool) {
 // Subcall routes and authorizes an operation. A path without a workspace inherits that of c.
 func (c *Call) Subcall(ctx context.Context, op *batch.Operation) (*Call, *Endpoint, error) {
 	sub := &Call{server: c.server, Writer: c.Writer, Ctx: ctx, Caller: &Caller{Request: c.Caller.Request}, Request: &http.Request{
-		Method: op.Method, URL: op.URL, Header: http.Header{"Content-Type": {mediaJSON}}, Body: io.NopCloser(bytes.NewReader(op.Body)),
+		Method: op.Method,
+		URL:    op.URL,
+		Header: http.Header{"Content-Type": {mediaJSON}},
+		Body:   io.NopCloser(bytes.NewReader(op.Body)),
 	}}
 
 	e, found := sub.matchEndpoint(c.server.router)

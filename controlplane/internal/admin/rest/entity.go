@@ -49,8 +49,11 @@ func (c *Call) CanReadEntityByName(workspace string, def *entity.Def, o schema.O
 func (c *Call) canReadAt(workspace string, def *entity.Def, o schema.Object, key string, below []string) bool {
 	g := c.Caller.Grant
 	return g == nil || g.Principal.Allows(access.Attributes{
-		Action: access.Read, Area: access.Entities, Workspace: workspace,
-		Path: append([]string{def.Schema.Collection(), key}, below...), Aliases: aliasesOf(def, o),
+		Action:    access.Read,
+		Area:      access.Entities,
+		Workspace: workspace,
+		Path:      append([]string{def.Schema.Collection(), key}, below...),
+		Aliases:   aliasesOf(def, o),
 	})
 }
 

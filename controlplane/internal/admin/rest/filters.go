@@ -76,7 +76,9 @@ func isTag(s string) bool {
 
 func invalidTagsError(reason string) error {
 	return &reject.Error{
-		Code: reject.CodeInvalidOptions, Name: "invalid options",
-		Message: "invalid option (tags: " + reason + ")", Fields: schema.Object{"tags": reason},
+		Code:    reject.CodeInvalidOptions,
+		Name:    "invalid options",
+		Message: "invalid option (tags: " + reason + ")",
+		Fields:  schema.Object{"tags": reason},
 	}
 }

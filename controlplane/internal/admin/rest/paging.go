@@ -72,7 +72,8 @@ func ParsePaging(query url.Values) (size int, offset string, err error) {
 		}
 		if n != math.Trunc(n) || n < 1 || n > MaxPageSize {
 			return 0, "", &reject.Error{
-				Code: reject.CodeInvalidSize, Name: "invalid size",
+				Code:    reject.CodeInvalidSize,
+				Name:    "invalid size",
 				Message: "size must be an integer between 1 and " + strconv.Itoa(MaxPageSize),
 			}
 		}
@@ -89,7 +90,9 @@ func ParsePaging(query url.Values) (size int, offset string, err error) {
 // InvalidOffset returns Kong's error for a malformed offset.
 func InvalidOffset(offset string) error {
 	return &reject.Error{
-		Code: reject.CodeInvalidOffset, Name: "invalid offset", Message: "'" + offset + "' is not a valid offset: bad json encoding",
+		Code:    reject.CodeInvalidOffset,
+		Name:    "invalid offset",
+		Message: "'" + offset + "' is not a valid offset: bad json encoding",
 	}
 }
 

@@ -44,7 +44,11 @@ func (c *Call) reasonsHeader(reasons []heldback.Entity) string {
 		encoder := json.NewEncoder(&item)
 		encoder.SetEscapeHTML(false)
 		_ = encoder.Encode(reason{heldback.Refusal{ // strings always encode
-			Kind: toASCII(e.Kind, 64), ID: toASCII(e.ID, 64), Name: toASCII(e.Name, 128), Field: toASCII(e.Field, 128), Message: toASCII(e.Message, 320),
+			Kind:    toASCII(e.Kind, 64),
+			ID:      toASCII(e.ID, 64),
+			Name:    toASCII(e.Name, 128),
+			Field:   toASCII(e.Field, 128),
+			Message: toASCII(e.Message, 320),
 		}, toASCII(e.Outcome, 16)})
 		if len(list)+item.Len() >= maxReasonsHeader {
 			break

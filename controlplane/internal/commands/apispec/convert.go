@@ -166,8 +166,14 @@ func (c *converter) newScope(outer *scope, name string, servers openapi3.Servers
 	}
 
 	s := &scope{
-		name: name, servers: outer.servers, serviceOwner: outer.serviceOwner, upstreamOwner: outer.upstreamOwner, peers: outer.peers,
-		defaults: merged(outer.defaults, defaults), plugins: merged(outer.plugins, plugins), routePlugins: merged(outer.routePlugins, plugins),
+		name:          name,
+		servers:       outer.servers,
+		serviceOwner:  outer.serviceOwner,
+		upstreamOwner: outer.upstreamOwner,
+		peers:         outer.peers,
+		defaults:      merged(outer.defaults, defaults),
+		plugins:       merged(outer.plugins, plugins),
+		routePlugins:  merged(outer.routePlugins, plugins),
 	}
 
 	// Even equal plugins keep their services apart, because a limiter counts per service.

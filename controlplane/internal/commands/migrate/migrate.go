@@ -127,8 +127,13 @@ func (m *migration) run(ctx context.Context) error {
 
 	verdict.PrintLine(m.Progress, "Checking the configuration")
 	r := request{
-		DryRun: true, Replace: m.Replace, SkipPlugins: m.SkipPlugins, KongVersion: cmp.Or(from.version, m.KongVersion),
-		FromTables: m.IsDatabase(), WantsCleaned: m.Output != "", LuaModules: settingText(from.configuration["untrusted_lua_sandbox_requires"]),
+		DryRun:       true,
+		Replace:      m.Replace,
+		SkipPlugins:  m.SkipPlugins,
+		KongVersion:  cmp.Or(from.version, m.KongVersion),
+		FromTables:   m.IsDatabase(),
+		WantsCleaned: m.Output != "",
+		LuaModules:   settingText(from.configuration["untrusted_lua_sandbox_requires"]),
 	}
 	checked, err := m.applyAll(ctx, r, from.documents)
 	if err != nil {

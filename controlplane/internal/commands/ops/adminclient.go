@@ -82,7 +82,8 @@ func adminTransport(s *settings.Settings) (*http.Transport, string, error) {
 		return nil, "", err
 	}
 	transport.TLSClientConfig = &tls.Config{
-		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
+		MinVersion:         tls.VersionTLS12,
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
 		VerifyConnection: func(conn tls.ConnectionState) error {
 			for _, pair := range pairs {
 				if len(conn.PeerCertificates) > 0 && bytes.Equal(pair.Certificate[0], conn.PeerCertificates[0].Raw) {

@@ -151,7 +151,12 @@ func RevokeJoinToken(ctx context.Context, s *settings.Settings, id string) error
 
 func newJoinTokenRow(t *identity.Token) joinTokenRow {
 	r := joinTokenRow{
-		ID: t.ID, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Uses: t.Uses, Used: t.Used, State: string(t.State(time.Now())),
+		ID:        t.ID,
+		CreatedAt: t.CreatedAt,
+		ExpiresAt: t.ExpiresAt,
+		Uses:      t.Uses,
+		Used:      t.Used,
+		State:     string(t.State(time.Now())),
 	}
 	if t.CreatedBy != "" {
 		r.CreatedBy = &t.CreatedBy

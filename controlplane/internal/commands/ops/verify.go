@@ -38,9 +38,17 @@ type verifyResult struct {
 
 func newVerifyResult(r *store.Report, running bool) verifyResult {
 	return verifyResult{
-		Lineage: r.Position.Lineage, Generation: r.Position.Generation, Revision: r.Position.Revision, Root: r.Position.Root.String(),
-		Encrypted: r.Encrypted, Format: r.Format, Running: running, Entities: r.Entities, Locals: r.Locals, ChangeSets: r.ChangeSets,
-		Problems: append([]string{}, r.Problems...),
+		Lineage:    r.Position.Lineage,
+		Generation: r.Position.Generation,
+		Revision:   r.Position.Revision,
+		Root:       r.Position.Root.String(),
+		Encrypted:  r.Encrypted,
+		Format:     r.Format,
+		Running:    running,
+		Entities:   r.Entities,
+		Locals:     r.Locals,
+		ChangeSets: r.ChangeSets,
+		Problems:   append([]string{}, r.Problems...),
 	}
 }
 
@@ -141,7 +149,10 @@ func verifyBackup(ctx context.Context, s *settings.Settings, file string) (verif
 func configuredKinds(s *settings.Settings) *entity.Kinds {
 	registry := plugins.Bundled()
 	return entity.NewKinds(entity.Options{
-		Flavor: entity.Flavor(s.String("router_flavor")), Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Extra: registry.Entities(),
+		Flavor:       entity.Flavor(s.String("router_flavor")),
+		Plugins:      registry.Schema,
+		PartialSlots: registry.PartialSlots(),
+		Extra:        registry.Entities(),
 	})
 }
 

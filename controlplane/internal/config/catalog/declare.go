@@ -100,7 +100,11 @@ func (c *Catalog) Dump(ctx context.Context, workspace string, o bulk.DumpOptions
 
 func (c *Catalog) bulkIn(workspace string) *bulk.Workspace {
 	return &bulk.Workspace{
-		View: c.view.In(workspace), Validator: c.validator,
-		Defs: c.o.Kinds, Hashes: c.o.Hashes, ProtectManaged: c.o.ProtectManaged, OlderRouteWins: c.o.OlderRouteWins,
+		View:           c.view.In(workspace),
+		Validator:      c.validator,
+		Defs:           c.o.Kinds,
+		Hashes:         c.o.Hashes,
+		ProtectManaged: c.o.ProtectManaged,
+		OlderRouteWins: c.o.OlderRouteWins,
 	}
 }

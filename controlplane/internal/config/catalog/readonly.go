@@ -30,8 +30,10 @@ func unsupportedError(verb string, def *entity.Def, key Key) error {
 		by = " by '" + def.Schema.EndpointKey + "'"
 	}
 	return &reject.Error{
-		Code: reject.CodeUnsupported, Name: "operation unsupported",
-		Message: fmt.Sprintf("cannot %s '%s' entities%s when not using a database", verb, def.Kind(), by), Fields: nil,
+		Code:    reject.CodeUnsupported,
+		Name:    "operation unsupported",
+		Message: fmt.Sprintf("cannot %s '%s' entities%s when not using a database", verb, def.Kind(), by),
+		Fields:  nil,
 	}
 }
 

@@ -102,7 +102,11 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 
 	c := &Catalog{o: o, log: o.Logger, mayHaveOrphans: new(atomic.Bool)}
 	c.validator = validate.New(validate.Options{
-		Kinds: o.Kinds, Dialect: o.Dialect, Check: o.Check, RequireTLSVerify: o.RequireTLSVerify, HashAPIKeys: o.HashAPIKeys,
+		Kinds:            o.Kinds,
+		Dialect:          o.Dialect,
+		Check:            o.Check,
+		RequireTLSVerify: o.RequireTLSVerify,
+		HashAPIKeys:      o.HashAPIKeys,
 	})
 	c.pluginSummary = &query.PluginSummary{Store: o.Store}
 	c.uncascaded = o.Store

@@ -128,7 +128,8 @@ func (s *Service) Merge(ctx context.Context, workspace string, document io.Reade
 
 // ErrMergeUnsupported rejects a merge in DB-less mode, where it would be lost on restart.
 var ErrMergeUnsupported = &reject.Error{
-	Code: reject.CodeUnsupported, Name: "operation unsupported",
+	Code:    reject.CodeUnsupported,
+	Name:    "operation unsupported",
 	Message: "cannot merge into the configuration when not using a database: put it into the declarative configuration, and load that",
 }
 
@@ -153,8 +154,9 @@ func (s *Service) parseAndDeclare(
 	defer func() { end() }()
 
 	sp := splitter{
-		source: &documentSource{ctx: ctx, r: document},
-		isKind: func(name string) bool { return s.names[name] != nil }, codec: s.codec,
+		source:  &documentSource{ctx: ctx, r: document},
+		isKind:  func(name string) bool { return s.names[name] != nil },
+		codec:   s.codec,
 		onLarge: sync.OnceFunc(func() { end = lowerGCPercent() }),
 	}
 	_, sp.verbatim = document.(verbatim)
@@ -179,9 +181,17 @@ func (s *Service) parseAndDeclare(
 		f.ignoreLookupWithoutSelection()
 	}
 	declaration := bulk.Declaration{
-		Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Sole: s.o.DBLess,
-		Merge: merge, Selection: selection, Migration: s.keep != nil, InventedIDs: f.inventedIDs, Warn: f.warnOfEntity,
-		KeepExistingIDs: f.info.keepExistingIDs, ForcedIDs: f.info.forcedIDs,
+		Workspace:       f.targetWorkspace(top, workspace),
+		Entities:        f,
+		Stored:          top["_transform"] == false,
+		Sole:            s.o.DBLess,
+		Merge:           merge,
+		Selection:       selection,
+		Migration:       s.keep != nil,
+		InventedIDs:     f.inventedIDs,
+		Warn:            f.warnOfEntity,
+		KeepExistingIDs: f.info.keepExistingIDs,
+		ForcedIDs:       f.info.forcedIDs,
 	}
 
 	if f.errorCount > schema.MaxErrors {

@@ -119,8 +119,13 @@ type yamlMapping struct {
 
 func newYAMLMapping(sp *splitter, parser *yamlParser, depth int) *yamlMapping {
 	return &yamlMapping{
-		sp: sp, parser: parser, depth: depth, indent: -1,
-		fields: schema.Object{}, lists: schema.Object{}, keyLines: map[string]int{},
+		sp:       sp,
+		parser:   parser,
+		depth:    depth,
+		indent:   -1,
+		fields:   schema.Object{},
+		lists:    schema.Object{},
+		keyLines: map[string]int{},
 	}
 }
 

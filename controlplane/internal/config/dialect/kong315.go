@@ -45,7 +45,9 @@ func kong315() *Dialect {
 		setAll(unset, "pre-function post-function", "config."+phase, []any{})
 	}
 	return &Dialect{
-		version: "3.15.0.0", defaults: defaults, unset: unset,
+		version:  "3.15.0.0",
+		defaults: defaults,
+		unset:    unset,
 		required: []string{
 			"key-auth.config.principals", "basic-auth.config.principals",
 			"basic-auth.config.brute_force_protection", "basic-auth.config.brute_force_protection.redis",

@@ -107,8 +107,12 @@ func New(o Options) (*Cluster, error) {
 		o.Logger = hclog.NewNullLogger()
 	}
 	c := &Cluster{
-		o: o, id: uuid.NewString(), started: time.Now(),
-		handlers: map[string]func(context.Context, *message){}, peers: map[string]*peer{}, calls: map[string]chan *message{},
+		o:        o,
+		id:       uuid.NewString(),
+		started:  time.Now(),
+		handlers: map[string]func(context.Context, *message){},
+		peers:    map[string]*peer{},
+		calls:    map[string]chan *message{},
 	}
 	var err error
 	if c.Shared() {

@@ -160,10 +160,17 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 // stepRequestLocked returns the request for the node's next step.
 func (s *Session) stepRequestLocked() *snapshot.StepRequest {
 	return &snapshot.StepRequest{
-		Node: s.nodeID, From: s.served.position, StableRoot: s.served.stableRoot, To: s.hub.target,
-		Form: s.encodingFormLocked(s.served.position), Repair: s.repair,
-		Diverged: s.served.needs == snapshot.Repair, ForceSnapshot: s.served.needs == snapshot.FullSnapshot,
-		Verified: s.served.verified, Forked: !s.served.verified && s.served.forked, Inexact: s.served.damaged || s.served.reduced,
+		Node:          s.nodeID,
+		From:          s.served.position,
+		StableRoot:    s.served.stableRoot,
+		To:            s.hub.target,
+		Form:          s.encodingFormLocked(s.served.position),
+		Repair:        s.repair,
+		Diverged:      s.served.needs == snapshot.Repair,
+		ForceSnapshot: s.served.needs == snapshot.FullSnapshot,
+		Verified:      s.served.verified,
+		Forked:        !s.served.verified && s.served.forked,
+		Inexact:       s.served.damaged || s.served.reduced,
 	}
 }
 

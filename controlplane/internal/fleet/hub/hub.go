@@ -100,8 +100,14 @@ func New(o Options) (*Hub, error) {
 
 	head := o.Nodes.Head()
 	h := &Hub{
-		o: o, log: o.Logger, nodes: o.Nodes, sessions: map[*nodelist.Connection]*Session{}, head: head, target: head,
-		slots: transferSlots{taken: map[*Session]time.Time{}}, identityChanged: make(chan struct{}, 1),
+		o:               o,
+		log:             o.Logger,
+		nodes:           o.Nodes,
+		sessions:        map[*nodelist.Connection]*Session{},
+		head:            head,
+		target:          head,
+		slots:           transferSlots{taken: map[*Session]time.Time{}},
+		identityChanged: make(chan struct{}, 1),
 	}
 
 	h.commands = dispatch.New(dispatch.Options{Cluster: o.Cluster, SendHere: h.sendCommand, NodesAt: h.nodesAt})

@@ -122,9 +122,18 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 
 	s := &Session{
-		hub: h, process: nodelist.ProcessName(hello.NodeID, hello.BootID), signal: make(chan struct{}, 1), pending: map[uint64]*Command{},
-		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, compares: hello.ComparesStores,
-		lacks: process.Lacks, inProcess: hello.InProcess, hostname: hello.Hostname, greetingHead: h.head,
+		hub:          h,
+		process:      nodelist.ProcessName(hello.NodeID, hello.BootID),
+		signal:       make(chan struct{}, 1),
+		pending:      map[uint64]*Command{},
+		form:         hello.Form,
+		repair:       hello.Repair,
+		manifest:     hello.Manifest,
+		compares:     hello.ComparesStores,
+		lacks:        process.Lacks,
+		inProcess:    hello.InProcess,
+		hostname:     hello.Hostname,
+		greetingHead: h.head,
 	}
 	s.beginLocked(process, hello.StableRoot)
 	listing, err := h.nodes.Attach(process, s.reported, s.dismissByList)
@@ -154,9 +163,19 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 // processOf describes a connecting node for the list, with what its build lacks and why it holds entities back.
 func (h *Hub) processOf(hello *Hello) (p *nodelist.Process, err error) {
 	p = &nodelist.Process{
-		NodeID: hello.NodeID, BootID: hello.BootID, Hostname: hello.Hostname, Version: hello.Version, IP: hello.IP, Labels: hello.Labels,
-		Position: hello.Position, Source: hello.Source, CertExpiry: hello.CertExpiry, Joined: hello.Joined,
-		Refused: hello.Refused, Refusals: hello.Refusals, Ahead: hello.Ahead,
+		NodeID:     hello.NodeID,
+		BootID:     hello.BootID,
+		Hostname:   hello.Hostname,
+		Version:    hello.Version,
+		IP:         hello.IP,
+		Labels:     hello.Labels,
+		Position:   hello.Position,
+		Source:     hello.Source,
+		CertExpiry: hello.CertExpiry,
+		Joined:     hello.Joined,
+		Refused:    hello.Refused,
+		Refusals:   hello.Refusals,
+		Ahead:      hello.Ahead,
 	}
 	if h.o.Skew != nil {
 		if p.Lacks, err = h.o.Skew.Compare(hello.Build); err != nil {

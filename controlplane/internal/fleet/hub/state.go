@@ -166,9 +166,13 @@ func (s *Session) inheritLocked(listing *nodelist.Listing) {
 
 func (s *Session) statusLocked() nodelist.SessionStatus {
 	return nodelist.SessionStatus{
-		Verified: s.served.verified, Forked: s.served.forked,
-		Hold: uint8(s.state.hold), Reason: s.state.reason, Ahead: s.state.hold == holdWritesLost,
-		Replaying: s.replaying, InProcess: s.inProcess,
+		Verified:  s.served.verified,
+		Forked:    s.served.forked,
+		Hold:      uint8(s.state.hold),
+		Reason:    s.state.reason,
+		Ahead:     s.state.hold == holdWritesLost,
+		Replaying: s.replaying,
+		InProcess: s.inProcess,
 	}
 }
 

@@ -109,8 +109,13 @@ func (a *Authority) CreateToken(ctx context.Context, r TokenRequest) (record *To
 	now := a.o.Now()
 	id, secret := generateToken()
 	record = &Token{
-		ID: id, Hash: digest(secret), Comment: r.Comment, CreatedAt: now.Unix(), CreatedBy: r.By,
-		ExpiresAt: now.Add(cmp.Or(r.Life, defaultTokenLife)).Unix(), Uses: max(0, cmp.Or(r.Uses, 1)),
+		ID:        id,
+		Hash:      digest(secret),
+		Comment:   r.Comment,
+		CreatedAt: now.Unix(),
+		CreatedBy: r.By,
+		ExpiresAt: now.Add(cmp.Or(r.Life, defaultTokenLife)).Unix(),
+		Uses:      max(0, cmp.Or(r.Uses, 1)),
 	}
 	err = a.update(ctx, a.o.Store, "create join token "+id, func(tx store.WriteTx) error { return putRecord(tx, KindTokens, id, record) })
 	if err != nil {

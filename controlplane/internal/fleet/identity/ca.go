@@ -146,8 +146,14 @@ func (c *ca) selfSign(now time.Time) error {
 		return err
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: caName}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(caLifetime),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
+		SerialNumber:          serial,
+		Subject:               pkix.Name{CommonName: caName},
+		NotBefore:             now.Add(-time.Hour),
+		NotAfter:              now.Add(caLifetime),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, c.key.Public(), c.key)
 	if err != nil {
@@ -163,8 +169,11 @@ func (c *ca) issueServerCert(now time.Time) error {
 		return err
 	}
 	der, err := c.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "sluice-controlplane"}, DNSNames: []string{c.pin.ServerName()},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(caLifetime), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		Subject:     pkix.Name{CommonName: "sluice-controlplane"},
+		DNSNames:    []string{c.pin.ServerName()},
+		NotBefore:   now.Add(-time.Hour),
+		NotAfter:    now.Add(caLifetime),
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}, key.Public())
 	if err != nil {
 		return err
@@ -176,8 +185,11 @@ func (c *ca) issueServerCert(now time.Time) error {
 // signNode issues a node's certificate.
 func (c *ca) signNode(id string, epoch uint64, key crypto.PublicKey, now time.Time, life time.Duration) ([]byte, error) {
 	return c.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: id}, URIs: []*url.URL{tlsutil.NodeURI(id, epoch)},
-		NotBefore: now, NotAfter: now.Add(life), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Subject:     pkix.Name{CommonName: id},
+		URIs:        []*url.URL{tlsutil.NodeURI(id, epoch)},
+		NotBefore:   now,
+		NotAfter:    now.Add(life),
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}, key)
 }
 

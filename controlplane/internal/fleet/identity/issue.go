@@ -105,8 +105,13 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 
 		isRetry := node.ForgottenAt == 0 && node.TokenID == token.ID && node.Key == keyHash
 		next := &Node{
-			ID: r.NodeID, Epoch: node.Epoch, Hostname: r.Hostname[:min(len(r.Hostname), maxHostnameLength)],
-			TokenID: token.ID, Key: keyHash, JoinedAt: now.Unix(), ExpiresAt: now.Add(a.o.Life).Unix(),
+			ID:        r.NodeID,
+			Epoch:     node.Epoch,
+			Hostname:  r.Hostname[:min(len(r.Hostname), maxHostnameLength)],
+			TokenID:   token.ID,
+			Key:       keyHash,
+			JoinedAt:  now.Unix(),
+			ExpiresAt: now.Add(a.o.Life).Unix(),
 		}
 		if !isRetry {
 			// Another node may have used up the token in the meantime.

@@ -69,8 +69,17 @@ func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin
 	batch := make([]Request, len(requests))
 	for i, r := range requests {
 		batch[i] = Request{
-			Counter: plugin + "\x00" + r.Counter, Start: r.Start, End: r.End, Limit: r.Limit,
-			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable, Fresh: r.Fresh, Foldable: holder.Foldable,
+			Counter:    plugin + "\x00" + r.Counter,
+			Start:      r.Start,
+			End:        r.End,
+			Limit:      r.Limit,
+			Used:       r.Used,
+			Held:       r.Held,
+			Waiting:    r.Waiting,
+			Ahead:      r.Ahead,
+			Recallable: r.Recallable,
+			Fresh:      r.Fresh,
+			Foldable:   holder.Foldable,
 		}
 		if r.Group != "" {
 			batch[i].Group = plugin + "\x00" + r.Group
@@ -87,8 +96,14 @@ func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin
 	for i, g := range grants {
 		r := &requests[i]
 		out[i] = pdk.LeaseGrant{
-			Granted: g.Granted, Taken: g.Taken, Unused: g.Unused, Ahead: g.Ahead, Nodes: nodes,
-			Recallable: r.Recallable, Recalling: g.Recalling, Ledger: g.Ledger,
+			Granted:    g.Granted,
+			Taken:      g.Taken,
+			Unused:     g.Unused,
+			Ahead:      g.Ahead,
+			Nodes:      nodes,
+			Recallable: r.Recallable,
+			Recalling:  g.Recalling,
+			Ledger:     g.Ledger,
 		}
 		notices = appendNotices(notices, plugin, r, g)
 	}

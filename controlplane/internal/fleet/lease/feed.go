@@ -85,7 +85,8 @@ func (f *Feed) After(ctx context.Context, after client.Cursor) client.Notices {
 	end := min(f.next, after.Offset+pageSize)
 	page := client.Notices{
 		Cursor:  client.Cursor{Feed: f.id, Offset: end},
-		Changed: make([]uint64, 0, end-after.Offset), Usage: make([]uint64, 0, end-after.Offset),
+		Changed: make([]uint64, 0, end-after.Offset),
+		Usage:   make([]uint64, 0, end-after.Offset),
 	}
 
 	for offset := after.Offset; offset < end; offset++ {

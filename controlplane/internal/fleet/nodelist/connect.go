@@ -84,8 +84,14 @@ func (l *List) Attach(p *Process, status SessionStatus, dismiss func(reason stri
 	conn := &Connection{node: n, dismiss: dismiss, status: status}
 	l.attachLocked(conn, p, now)
 	return Listing{
-		Conn: conn, Replaced: replaced,
-		ID: n.ID, Connection: n.Connection, Forked: n.Forked, Reduced: n.Reduced, Purged: n.Purged, Damaged: n.damaged,
+		Conn:       conn,
+		Replaced:   replaced,
+		ID:         n.ID,
+		Connection: n.Connection,
+		Forked:     n.Forked,
+		Reduced:    n.Reduced,
+		Purged:     n.Purged,
+		Damaged:    n.damaged,
 	}, nil
 }
 

@@ -50,10 +50,14 @@ func (l *List) Nodes() []*NodeInfo {
 
 func (l *List) nodeInfoLocked(n *Node) *NodeInfo {
 	info := &NodeInfo{
-		Row: n.Row, State: l.nodeStateLocked(n), Report: n.report,
-		HeldBack: heldback.List{Entities: n.heldBack.Listed(), Total: n.heldBack.Count()},
-		Lag:      l.revisionLagLocked(n), LagSeconds: l.lagSecondsLocked(n),
-		Silence: max(0, l.o.Now().Sub(n.LastSeen)), TTL: l.o.PurgeDelay,
+		Row:        n.Row,
+		State:      l.nodeStateLocked(n),
+		Report:     n.report,
+		HeldBack:   heldback.List{Entities: n.heldBack.Listed(), Total: n.heldBack.Count()},
+		Lag:        l.revisionLagLocked(n),
+		LagSeconds: l.lagSecondsLocked(n),
+		Silence:    max(0, l.o.Now().Sub(n.LastSeen)),
+		TTL:        l.o.PurgeDelay,
 	}
 	info.Reason = l.describeNodeProblemLocked(n, info.State)
 	if !n.isOnline() {

@@ -92,8 +92,14 @@ func New(o Options) (*List, error) {
 	}
 
 	l := &List{
-		o: o, log: o.Logger, head: head, nodes: map[string]*Node{}, waiters: map[*waiter]struct{}{},
-		persistSoon: make(chan struct{}, 1), nextPersist: make(chan struct{}), reconnectDeadline: o.Now().Add(ReconnectWindow),
+		o:                 o,
+		log:               o.Logger,
+		head:              head,
+		nodes:             map[string]*Node{},
+		waiters:           map[*waiter]struct{}{},
+		persistSoon:       make(chan struct{}, 1),
+		nextPersist:       make(chan struct{}),
+		reconnectDeadline: o.Now().Add(ReconnectWindow),
 	}
 
 	if o.Cluster.Shared() {

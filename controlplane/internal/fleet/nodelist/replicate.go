@@ -209,9 +209,16 @@ func (l *List) takeUpdate() nodesUpdate {
 			u.Applied[i].ApplyTimes[n.ID] = n.ApplyTime
 		default:
 			u.Nodes = append(u.Nodes, nodeState{
-				Row: n.Row, Report: n.report, Boot: n.bootID, Silence: l.o.Now().Sub(n.LastSeen),
-				Connected: n.conn != nil, Known: n.status().Verified, Held: n.status().Ahead, Departed: n.Departed,
-				HeldBack: n.heldBack, SinceProgress: l.o.Now().Sub(cmp.Or(l.lastProgressLocked(n), n.LastSeen)),
+				Row:           n.Row,
+				Report:        n.report,
+				Boot:          n.bootID,
+				Silence:       l.o.Now().Sub(n.LastSeen),
+				Connected:     n.conn != nil,
+				Known:         n.status().Verified,
+				Held:          n.status().Ahead,
+				Departed:      n.Departed,
+				HeldBack:      n.heldBack,
+				SinceProgress: l.o.Now().Sub(cmp.Or(l.lastProgressLocked(n), n.LastSeen)),
 			})
 		}
 	}

@@ -161,8 +161,9 @@ func (l *List) Totals() Totals {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := Totals{
-		Metrics: l.propagation.Metrics(), Connected: l.connected + l.remote,
-		States: map[State]int{Syncing: 0, Applied: 0, Refused: 0, Held: 0, Stalled: 0, Away: 0},
+		Metrics:   l.propagation.Metrics(),
+		Connected: l.connected + l.remote,
+		States:    map[State]int{Syncing: 0, Applied: 0, Refused: 0, Held: 0, Stalled: 0, Away: 0},
 	}
 	var faults [][]heldback.Entity
 	for _, n := range l.nodes {

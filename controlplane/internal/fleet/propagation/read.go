@@ -76,7 +76,11 @@ type Metrics struct {
 // Metrics returns a copy of the totals.
 func (t *Tracker) Metrics() Metrics {
 	return Metrics{
-		Bounds: histogramBounds[:], NodeBuckets: slices.Clone(t.nodeLatency.buckets[:]), FleetBuckets: slices.Clone(t.fleetLatency.buckets[:]),
-		NodeSum: t.nodeLatency.sum, FleetSum: t.fleetLatency.sum, Refused: t.refused,
+		Bounds:       histogramBounds[:],
+		NodeBuckets:  slices.Clone(t.nodeLatency.buckets[:]),
+		FleetBuckets: slices.Clone(t.fleetLatency.buckets[:]),
+		NodeSum:      t.nodeLatency.sum,
+		FleetSum:     t.fleetLatency.sum,
+		Refused:      t.refused,
 	}
 }

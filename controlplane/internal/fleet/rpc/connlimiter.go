@@ -33,7 +33,10 @@ type connLimiter struct {
 
 func newConnLimiter(handshakes, anonymous int) *connLimiter {
 	return &connLimiter{
-		freed: make(chan struct{}, 1), handshaking: newConnSet(handshakes), anonymous: newConnSet(anonymous), authenticated: map[net.Conn]*tls.Conn{},
+		freed:         make(chan struct{}, 1),
+		handshaking:   newConnSet(handshakes),
+		anonymous:     newConnSet(anonymous),
+		authenticated: map[net.Conn]*tls.Conn{},
 	}
 }
 

@@ -149,7 +149,9 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 				Field:   truncateTo(e.GetField(), maxText),
 				Message: truncateMessage(e.GetMessage()),
 			},
-			Revision: held.GetRevision(), Outcome: truncateTo(held.GetOutcome(), maxText), Workspace: truncateTo(held.GetWorkspace(), maxText),
+			Revision:  held.GetRevision(),
+			Outcome:   truncateTo(held.GetOutcome(), maxText),
+			Workspace: truncateTo(held.GetWorkspace(), maxText),
 		})
 	}
 

@@ -132,9 +132,14 @@ const shortRootBytes = 8
 // Chunk implements snapshot.Encoder.
 func (e *Encoder) Chunk(c *snapshot.Chunk, _ snapshot.Form) ([]byte, error) {
 	m := &configv1.SnapshotChunk{
-		From: positionToProto(c.From), To: positionToProto(c.To), Index: uint32(c.Index), Count: uint32(c.Count),
-		RemovalIntended: c.Replaces != snapshot.ReplacesNothing, DefaultWorkspaceOnly: c.Replaces == snapshot.ReplacesDefaultWorkspace,
-		Checksum: c.Part.Sum[:], Dropped: encodeShortHashes(c.Dropped),
+		From:                 positionToProto(c.From),
+		To:                   positionToProto(c.To),
+		Index:                uint32(c.Index),
+		Count:                uint32(c.Count),
+		RemovalIntended:      c.Replaces != snapshot.ReplacesNothing,
+		DefaultWorkspaceOnly: c.Replaces == snapshot.ReplacesDefaultWorkspace,
+		Checksum:             c.Part.Sum[:],
+		Dropped:              encodeShortHashes(c.Dropped),
 	}
 
 	if c.From == (store.Position{}) {

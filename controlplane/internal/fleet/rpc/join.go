@@ -119,7 +119,11 @@ func (j *joinService) join(ctx context.Context, m *clusterv1.JoinRequest, r *aud
 	}
 
 	issued, err := j.members.Join(ctx, identity.JoinRequest{
-		TokenID: m.GetTokenId(), Secret: m.GetSecret(), NodeID: m.GetNodeId(), Hostname: m.GetHostname(), Request: m.GetRequest(),
+		TokenID:  m.GetTokenId(),
+		Secret:   m.GetSecret(),
+		NodeID:   m.GetNodeId(),
+		Hostname: m.GetHostname(),
+		Request:  m.GetRequest(),
 	})
 	if err != nil {
 		if errors.Is(err, identity.ErrTokenUsed) {

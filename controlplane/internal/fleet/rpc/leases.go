@@ -13,8 +13,17 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 	requests := make([]pdk.LeaseRequest, len(list.GetRequests()))
 	for i, r := range list.GetRequests() {
 		requests[i] = pdk.LeaseRequest{
-			Counter: r.GetCounter(), Group: r.GetGroup(), Start: r.GetWindowStart(), End: r.GetWindowEnd(), Limit: r.GetLimit(),
-			Used: r.GetUsed(), Held: r.GetHeld(), Waiting: r.GetWaiting(), Ahead: r.GetAhead(), Recallable: r.GetRecallable(), Fresh: r.GetFresh(),
+			Counter:    r.GetCounter(),
+			Group:      r.GetGroup(),
+			Start:      r.GetWindowStart(),
+			End:        r.GetWindowEnd(),
+			Limit:      r.GetLimit(),
+			Used:       r.GetUsed(),
+			Held:       r.GetHeld(),
+			Waiting:    r.GetWaiting(),
+			Ahead:      r.GetAhead(),
+			Recallable: r.GetRecallable(),
+			Fresh:      r.GetFresh(),
 		}
 	}
 
@@ -31,8 +40,14 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 	a.Grants = make([]*configv1.LeaseGrant, len(grants))
 	for i, g := range grants {
 		a.Grants[i] = &configv1.LeaseGrant{
-			Granted: g.Granted, Taken: g.Taken, Unused: g.Unused, Ahead: g.Ahead, Nodes: uint32(g.Nodes),
-			Recallable: g.Recallable, Recalling: g.Recalling, Ledger: g.Ledger,
+			Granted:    g.Granted,
+			Taken:      g.Taken,
+			Unused:     g.Unused,
+			Ahead:      g.Ahead,
+			Nodes:      uint32(g.Nodes),
+			Recallable: g.Recallable,
+			Recalling:  g.Recalling,
+			Ledger:     g.Ledger,
 		}
 	}
 	return a
@@ -48,8 +63,11 @@ func (q *requestDispatcher) awaitNotices(ctx context.Context, m *configv1.Ask) *
 		return a
 	}
 	a.Notices = &configv1.CounterNotices{
-		Cursor: &configv1.NoticeCursor{Feed: n.Cursor.Feed, Offset: n.Cursor.Offset},
-		Gap:    n.Gap, Changed: n.Changed, Usage: n.Usage, Recalled: n.Recalled,
+		Cursor:   &configv1.NoticeCursor{Feed: n.Cursor.Feed, Offset: n.Cursor.Offset},
+		Gap:      n.Gap,
+		Changed:  n.Changed,
+		Usage:    n.Usage,
+		Recalled: n.Recalled,
 	}
 	return a
 }

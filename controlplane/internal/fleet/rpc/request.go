@@ -48,8 +48,11 @@ type requestDispatcher struct {
 
 func newRequestDispatcher(t *nodeStream, session *hub.Session) requestDispatcher {
 	return requestDispatcher{
-		service: t.syncService, session: session, answer: t.answer,
-		writeSlots: make(chan struct{}, maxConcurrentRequests), leaseSlots: make(chan struct{}, maxConcurrentRequests),
+		service:     t.syncService,
+		session:     session,
+		answer:      t.answer,
+		writeSlots:  make(chan struct{}, maxConcurrentRequests),
+		leaseSlots:  make(chan struct{}, maxConcurrentRequests),
 		noticeSlots: make(chan struct{}, maxNoticeRequests),
 	}
 }

@@ -22,9 +22,18 @@ func (t *nodeStream) send(session *hub.Session) error {
 	}
 
 	welcome := &configv1.Welcome{
-		Protocol: Protocol, Plan: planToProto[greeting.Plan], Head: positionToProto(greeting.Head), Version: t.version, Features: features,
-		BeatIntervalMs: uint32(nodelist.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place), StoreLost: greeting.StoreLost,
-		DefaultWorkspaceId: t.defaultWorkspaceID, PluginRoles: t.pluginRoles, Nodes: uint32(t.nodes.Connected()),
+		Protocol:           Protocol,
+		Plan:               planToProto[greeting.Plan],
+		Head:               positionToProto(greeting.Head),
+		Version:            t.version,
+		Features:           features,
+		BeatIntervalMs:     uint32(nodelist.BeatInterval.Milliseconds()),
+		Reason:             greeting.Reason,
+		Place:              uint32(greeting.Place),
+		StoreLost:          greeting.StoreLost,
+		DefaultWorkspaceId: t.defaultWorkspaceID,
+		PluginRoles:        t.pluginRoles,
+		Nodes:              uint32(t.nodes.Connected()),
 	}
 	if t.replicated {
 		welcome.Features = append(slices.Clone(features), featureReplicated)

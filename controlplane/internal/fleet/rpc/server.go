@@ -107,15 +107,26 @@ func New(o Options) (*Server, error) {
 	}
 
 	s := &Server{
-		nodes: newGRPCServer(maxReceive), anonymous: newGRPCServer(maxAnonymousReceive),
-		tls: o.TLS.Clone(), health: health.NewServer(), limiter: newConnLimiter(connLimits()),
+		nodes:     newGRPCServer(maxReceive),
+		anonymous: newGRPCServer(maxAnonymousReceive),
+		tls:       o.TLS.Clone(),
+		health:    health.NewServer(),
+		limiter:   newConnLimiter(connLimits()),
 	}
 	s.failures = cmp.Or(o.Failures, &handshake.Failures{})
 	s.tls.NextProtos = []string{"h2"}
 
 	s.sync = &syncService{
-		hub: o.Hub, nodes: o.Nodes, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated,
-		defaultWorkspaceID: o.DefaultWorkspaceID, log: o.Logger, watchdog: newWatchdog(),
+		hub:                o.Hub,
+		nodes:              o.Nodes,
+		requests:           o.Requests,
+		traffic:            o.Traffic,
+		members:            o.Members,
+		version:            o.Version,
+		replicated:         o.Replicated,
+		defaultWorkspaceID: o.DefaultWorkspaceID,
+		log:                o.Logger,
+		watchdog:           newWatchdog(),
 	}
 	s.sync.pluginRoles = rolesOf(o.Plugins)
 	s.sync.usage = o.Usage

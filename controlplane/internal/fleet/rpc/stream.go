@@ -117,8 +117,13 @@ func (s *syncService) Sync(stream configv1.SyncService_SyncServer) error {
 
 	defer link.conn.holdOpen()()
 	t := &nodeStream{
-		syncService: s, stream: stream, link: link, liveness: s.watchdog.add(link.conn.raw),
-		sessions: make(chan *hub.Session, 1), welcomed: make(chan struct{}), writing: make(chan struct{}, 1),
+		syncService: s,
+		stream:      stream,
+		link:        link,
+		liveness:    s.watchdog.add(link.conn.raw),
+		sessions:    make(chan *hub.Session, 1),
+		welcomed:    make(chan struct{}),
+		writing:     make(chan struct{}, 1),
 	}
 	defer s.watchdog.remove(t.liveness)
 	t.ctx, t.cancel = context.WithCancelCause(stream.Context())

@@ -159,8 +159,14 @@ func (s *cellSum) classCount(n int) (count uint64) {
 // cell converts the sum to a Cell.
 func (s *cellSum) cell() *Cell {
 	return &Cell{
-		Statuses: nonZeroCounts(s.statuses[:]), Failures: nonZeroCounts(s.failures[:]), BytesIn: s.in, BytesOut: s.out, UpstreamErrs: s.errors,
-		Total: nonZeroCounts(s.total[:]), Upstream: nonZeroCounts(s.upstream[:]), Gateway: nonZeroCounts(s.gateway[:]),
+		Statuses:     nonZeroCounts(s.statuses[:]),
+		Failures:     nonZeroCounts(s.failures[:]),
+		BytesIn:      s.in,
+		BytesOut:     s.out,
+		UpstreamErrs: s.errors,
+		Total:        nonZeroCounts(s.total[:]),
+		Upstream:     nonZeroCounts(s.upstream[:]),
+		Gateway:      nonZeroCounts(s.gateway[:]),
 	}
 }
 

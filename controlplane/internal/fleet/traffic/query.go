@@ -448,9 +448,14 @@ func (v *aggregator) finish() {
 
 func (s *cellSum) stats(seconds float64) Stats {
 	out := Stats{
-		Requests: s.requests, Rate: perSecond(s.requests, seconds), Statuses: map[string]uint64{}, Codes: map[string]uint64{},
-		UpstreamErrors: s.errors, BytesIn: s.in, BytesOut: s.out,
-		Latency: Latencies{summarizeLatency(&s.total), summarizeLatency(&s.upstream), summarizeLatency(&s.gateway)},
+		Requests:       s.requests,
+		Rate:           perSecond(s.requests, seconds),
+		Statuses:       map[string]uint64{},
+		Codes:          map[string]uint64{},
+		UpstreamErrors: s.errors,
+		BytesIn:        s.in,
+		BytesOut:       s.out,
+		Latency:        Latencies{summarizeLatency(&s.total), summarizeLatency(&s.upstream), summarizeLatency(&s.gateway)},
 	}
 
 	for n := 1; n <= 5; n++ {

@@ -150,8 +150,13 @@ func New(o Options) *Store {
 	}
 	now := o.Now().Unix()
 	return &Store{
-		o: o, seconds: map[int64]*timeBucket{}, minutes: map[int64]*timeBucket{}, keyIndex: map[nodeKey]uint32{}, processes: map[string]*process{},
-		fineFrom: now - fineSeconds, since: now,
+		o:         o,
+		seconds:   map[int64]*timeBucket{},
+		minutes:   map[int64]*timeBucket{},
+		keyIndex:  map[nodeKey]uint32{},
+		processes: map[string]*process{},
+		fineFrom:  now - fineSeconds,
+		since:     now,
 	}
 }
 

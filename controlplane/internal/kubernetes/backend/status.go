@@ -27,8 +27,10 @@ const (
 
 func ancestorRef(kind *graph.Kind, name graph.Name) gatewayv1.ParentReference {
 	return gatewayv1.ParentReference{
-		Group: new(gatewayv1.Group(kind.Resource.Group)), Kind: new(gatewayv1.Kind(kind.Name)),
-		Namespace: new(gatewayv1.Namespace(name.Namespace)), Name: gatewayv1.ObjectName(name.Name),
+		Group:     new(gatewayv1.Group(kind.Resource.Group)),
+		Kind:      new(gatewayv1.Kind(kind.Name)),
+		Namespace: new(gatewayv1.Namespace(name.Namespace)),
+		Name:      gatewayv1.ObjectName(name.Name),
 	}
 }
 

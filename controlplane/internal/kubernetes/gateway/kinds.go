@@ -97,8 +97,11 @@ func convertFilters(specs []gatewayv1.GRPCRouteFilter) []gatewayv1.HTTPRouteFilt
 	var filters []gatewayv1.HTTPRouteFilter
 	for _, f := range specs {
 		filters = append(filters, gatewayv1.HTTPRouteFilter{
-			Type: gatewayv1.HTTPRouteFilterType(f.Type), RequestHeaderModifier: f.RequestHeaderModifier,
-			ResponseHeaderModifier: f.ResponseHeaderModifier, RequestMirror: f.RequestMirror, ExtensionRef: f.ExtensionRef,
+			Type:                   gatewayv1.HTTPRouteFilterType(f.Type),
+			RequestHeaderModifier:  f.RequestHeaderModifier,
+			ResponseHeaderModifier: f.ResponseHeaderModifier,
+			RequestMirror:          f.RequestMirror,
+			ExtensionRef:           f.ExtensionRef,
 		})
 	}
 	return filters

@@ -76,7 +76,9 @@ func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner gr
 	tls := ptr.Deref(spec.TLS, gatewayv1.ListenerTLSConfig{})
 	namespaces := ptr.Deref(allowed.Namespaces, gatewayv1.RouteNamespaces{})
 	l := &listener{section: section{
-		name: spec.Name, port: spec.Port, hostname: string(ptr.Deref(spec.Hostname, "")),
+		name:     spec.Name,
+		port:     spec.Port,
+		hostname: string(ptr.Deref(spec.Hostname, "")),
 		// Kubernetes names have no underscore, and namespaces have no dot.
 		entity:     fmt.Sprintf("%s.%s.%s_%s", strings.ToLower(owner.Kind.Name), owner.Name.Namespace, owner.Name.Name, spec.Name),
 		namespaces: namespaceRule{ptr.Deref(namespaces.From, gatewayv1.NamespacesFromSame), namespaces.Selector, owner.Name.Namespace},

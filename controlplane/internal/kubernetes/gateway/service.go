@@ -155,14 +155,24 @@ func newService(template *corev1.Service, name string, ports portMap) *corev1.Se
 	from := template.Spec
 	service := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: template.Namespace, Name: name, Labels: map[string]string{}, Annotations: map[string]string{},
+			Namespace:   template.Namespace,
+			Name:        name,
+			Labels:      map[string]string{},
+			Annotations: map[string]string{},
 		},
 		Spec: corev1.ServiceSpec{
-			Type: from.Type, Selector: from.Selector, IPFamilies: from.IPFamilies, IPFamilyPolicy: from.IPFamilyPolicy,
-			LoadBalancerClass: from.LoadBalancerClass, LoadBalancerSourceRanges: from.LoadBalancerSourceRanges,
-			AllocateLoadBalancerNodePorts: from.AllocateLoadBalancerNodePorts, TrafficDistribution: from.TrafficDistribution,
-			ExternalTrafficPolicy: from.ExternalTrafficPolicy, InternalTrafficPolicy: from.InternalTrafficPolicy,
-			SessionAffinity: from.SessionAffinity, SessionAffinityConfig: from.SessionAffinityConfig,
+			Type:                          from.Type,
+			Selector:                      from.Selector,
+			IPFamilies:                    from.IPFamilies,
+			IPFamilyPolicy:                from.IPFamilyPolicy,
+			LoadBalancerClass:             from.LoadBalancerClass,
+			LoadBalancerSourceRanges:      from.LoadBalancerSourceRanges,
+			AllocateLoadBalancerNodePorts: from.AllocateLoadBalancerNodePorts,
+			TrafficDistribution:           from.TrafficDistribution,
+			ExternalTrafficPolicy:         from.ExternalTrafficPolicy,
+			InternalTrafficPolicy:         from.InternalTrafficPolicy,
+			SessionAffinity:               from.SessionAffinity,
+			SessionAffinityConfig:         from.SessionAffinityConfig,
 		},
 	}
 
@@ -174,7 +184,10 @@ func newService(template *corev1.Service, name string, ports portMap) *corev1.Se
 
 	for _, s := range slices.SortedFunc(maps.Keys(ports), socket.compare) {
 		service.Spec.Ports = append(service.Spec.Ports, corev1.ServicePort{
-			Name: "port-" + s.String(), Protocol: s.protocol(), Port: s.port, TargetPort: intstr.FromInt32(ports[s]),
+			Name:       "port-" + s.String(),
+			Protocol:   s.protocol(),
+			Port:       s.port,
+			TargetPort: intstr.FromInt32(ports[s]),
 		})
 	}
 	return service

@@ -81,9 +81,17 @@ type Graph struct {
 // New returns a graph without objects.
 func New(o Options) *Graph {
 	return &Graph{
-		o: o, objects: map[*Kind]map[Name]metav1.Object{}, indexes: map[*Kind][]index{}, indexed: map[indexEntry]map[Name]metav1.Object{},
-		facts: map[factKey]map[any]int{}, units: map[unitKey]*Unit{}, readers: map[any]map[*Unit]struct{}{}, changed: map[string]*Unit{},
-		undecodable: map[Ref]error{}, ignored: map[Ref][]string{}, missing: map[Ref]bool{},
+		o:           o,
+		objects:     map[*Kind]map[Name]metav1.Object{},
+		indexes:     map[*Kind][]index{},
+		indexed:     map[indexEntry]map[Name]metav1.Object{},
+		facts:       map[factKey]map[any]int{},
+		units:       map[unitKey]*Unit{},
+		readers:     map[any]map[*Unit]struct{}{},
+		changed:     map[string]*Unit{},
+		undecodable: map[Ref]error{},
+		ignored:     map[Ref][]string{},
+		missing:     map[Ref]bool{},
 	}
 }
 

@@ -107,8 +107,10 @@ func (t *translation) canaryVariants(r route, mainID string, canary *networkingv
 	list := []variant{{backends: []weightedService{{mainID, c.Total - c.Weight}, {canaryID, c.Weight}}}}
 	for i, rule := range c.Rules {
 		x := variant{
-			name: "canary-" + rule.Name, condition: routing.Predicate(routing.Header(rule.Header), "~", rule.Pattern),
-			rank: len(c.Rules) - i, backends: []weightedService{{id: mainID}},
+			name:      "canary-" + rule.Name,
+			condition: routing.Predicate(routing.Header(rule.Header), "~", rule.Pattern),
+			rank:      len(c.Rules) - i,
+			backends:  []weightedService{{id: mainID}},
 		}
 		if rule.ToCanary {
 			x.backends[0].id = canaryID

@@ -100,8 +100,12 @@ func (t *translation) addPassthrough(root rule) {
 
 	ref := t.backendRef(root.backend.Service)
 	ref.Options = backend.Options{
-		Protocol: "tcp", Passthrough: true, ConnectTimeout: ref.Options.ConnectTimeout, ReadTimeout: passthroughTimeout, WriteTimeout: passthroughTimeout,
-		Upstream: backend.UpstreamOptions{ServiceUpstream: ref.Options.Upstream.ServiceUpstream},
+		Protocol:       "tcp",
+		Passthrough:    true,
+		ConnectTimeout: ref.Options.ConnectTimeout,
+		ReadTimeout:    passthroughTimeout,
+		WriteTimeout:   passthroughTimeout,
+		Upstream:       backend.UpstreamOptions{ServiceUpstream: ref.Options.Upstream.ServiceUpstream},
 	}
 
 	service, err := backend.Resolve(t.v, ref)

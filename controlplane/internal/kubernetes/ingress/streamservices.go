@@ -52,7 +52,8 @@ func addStreamServices(v *graph.View, object *corev1.ConfigMap, protocol string)
 		}
 
 		s.add(v, int(port), "", backend.Ref{
-			Service: graph.Name{Namespace: parts[1], Name: parts[2]}, Port: intstr.Parse(parts[3]),
+			Service: graph.Name{Namespace: parts[1], Name: parts[2]},
+			Port:    intstr.Parse(parts[3]),
 			Options: options,
 		})
 	}

@@ -39,8 +39,10 @@ func Of(policy *unstructured.Unstructured) (targets []Target) {
 
 func parse(fields map[string]any, home string) Target {
 	t := Target{
-		Group: text(fields, "group"), Kind: text(fields, "kind"),
-		Namespace: cmp.Or(text(fields, "namespace"), home), Name: text(fields, "name"),
+		Group:     text(fields, "group"),
+		Kind:      text(fields, "kind"),
+		Namespace: cmp.Or(text(fields, "namespace"), home),
+		Name:      text(fields, "name"),
 	}
 	if t.Group == "core" {
 		t.Group = ""

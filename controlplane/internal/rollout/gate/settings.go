@@ -48,9 +48,16 @@ const defaultTolerance = 0.01
 // Defaults returns the default settings.
 func Defaults() Settings {
 	return Settings{
-		MinRequests: 30, Max5xxIncrease: defaultTolerance, MaxNoRouteIncrease: defaultTolerance, MaxAuthIncrease: defaultTolerance,
-		Max3xxIncrease: defaultTolerance, MaxSuccessDecrease: defaultTolerance,
-		MaxP99Ratio: 2, MinP99IncreaseMs: 50, ExpectedStatuses: []int{}, Disabled: []string{},
+		MinRequests:        30,
+		Max5xxIncrease:     defaultTolerance,
+		MaxNoRouteIncrease: defaultTolerance,
+		MaxAuthIncrease:    defaultTolerance,
+		Max3xxIncrease:     defaultTolerance,
+		MaxSuccessDecrease: defaultTolerance,
+		MaxP99Ratio:        2,
+		MinP99IncreaseMs:   50,
+		ExpectedStatuses:   []int{},
+		Disabled:           []string{},
 	}
 }
 

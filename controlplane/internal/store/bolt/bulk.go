@@ -195,8 +195,10 @@ func (l *bulkTx) applyIndividually(m *merge) error {
 func (l *bulkTx) commit(next *head, info store.Info) error {
 	s := l.s
 	st := &stage{l: l, batchWriter: batchWriter{
-		ctx: l.ctx, root: bucketStage, commit: s.commitTo,
-		begin: func() (*bbolt.Tx, error) { return s.db.Begin(true) },
+		ctx:    l.ctx,
+		root:   bucketStage,
+		commit: s.commitTo,
+		begin:  func() (*bbolt.Tx, error) { return s.db.Begin(true) },
 	}}
 
 	for _, m := range l.merges {
@@ -249,8 +251,14 @@ func (l *bulkTx) commitFinal(st *stage, next *head, info store.Info) error {
 		next.revision++
 		next.root = l.tree.Root()
 		set := &store.ChangeSet{
-			From: from, To: next.position(s.lineage), At: time.Now(), Changes: l.set.sorted(), Omitted: l.set.omitted, Reversible: !l.set.irreversible,
-			Actor: info.Actor, Summary: info.Summary,
+			From:       from,
+			To:         next.position(s.lineage),
+			At:         time.Now(),
+			Changes:    l.set.sorted(),
+			Omitted:    l.set.omitted,
+			Reversible: !l.set.irreversible,
+			Actor:      info.Actor,
+			Summary:    info.Summary,
 		}
 		if err := s.appendLog(b, next, set); err != nil {
 			return fmt.Errorf("update store: %w", err)

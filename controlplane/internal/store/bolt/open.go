@@ -114,8 +114,11 @@ func openForWriting(o Options, sealed *sealer, tree *store.Tree) (s *Store, err 
 	s.maxInPlace = maxInPlaceChanges()
 	s.codec = sync.OnceValue(spool.NewCodec)
 	options := &bbolt.Options{
-		Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType, NoFreelistSync: true,
-		InitialMmapSize: mmapSize, NoStatistics: true,
+		Timeout:         lockTimeout,
+		FreelistType:    bbolt.FreelistMapType,
+		NoFreelistSync:  true,
+		InitialMmapSize: mmapSize,
+		NoStatistics:    true,
 		OpenFile: func(name string, flag int, mode os.FileMode) (*os.File, error) {
 			f, err := openNoAtime(name, flag, mode)
 			s.file = f

@@ -119,8 +119,13 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	next.root = tree.Root()
 	r.Position = next.position(s.lineage)
 	return true, s.appendLog(b, next, &store.ChangeSet{
-		From: from, To: r.Position, At: time.Now(), Changes: changes,
-		Actor: r.Info.Actor, Summary: r.Info.Summary, Reversible: true,
+		From:       from,
+		To:         r.Position,
+		At:         time.Now(),
+		Changes:    changes,
+		Actor:      r.Info.Actor,
+		Summary:    r.Info.Summary,
+		Reversible: true,
 	})
 }
 

@@ -172,8 +172,10 @@ func addIn(periods map[usage.Day]usage.Requests, period usage.Day, requests usag
 
 func (a *storedAccount) decode() usage.Account {
 	out := usage.Account{
-		Workspace: a.key.workspace(), Consumer: a.key.consumer(),
-		Days: map[usage.Day]usage.Requests{}, Months: map[usage.Day]usage.Requests{},
+		Workspace: a.key.workspace(),
+		Consumer:  a.key.consumer(),
+		Days:      map[usage.Day]usage.Requests{},
+		Months:    map[usage.Day]usage.Requests{},
 	}
 	for _, value := range [][]byte{a.recent, a.past} {
 		for day, requests := range encodedDays(value) {

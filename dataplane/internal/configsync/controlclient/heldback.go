@@ -38,7 +38,10 @@ func heldToProto(h *config.HeldBack, limit int) *configv1.HeldBack {
 	size := 0
 	for _, e := range h.Entities[:min(len(h.Entities), limit)] {
 		listed := &configv1.HeldEntity{
-			Error: helloErrors([]config.EntityError{e.EntityError})[0], Revision: e.Revision, Outcome: string(e.Outcome), Workspace: truncate(e.Workspace),
+			Error:     helloErrors([]config.EntityError{e.EntityError})[0],
+			Revision:  e.Revision,
+			Outcome:   string(e.Outcome),
+			Workspace: truncate(e.Workspace),
 		}
 		size += proto.Size(listed)
 		if size > maxHeldBytes {

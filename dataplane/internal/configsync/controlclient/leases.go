@@ -26,8 +26,17 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	for i, r := range requests {
 		m.Requests[i] = &messages[i]
 		messages[i] = configv1.LeaseRequest{
-			Counter: r.Counter, Group: r.Group, WindowStart: r.Start, WindowEnd: r.End, Limit: r.Limit,
-			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead, Recallable: r.Recallable, Fresh: r.Fresh,
+			Counter:     r.Counter,
+			Group:       r.Group,
+			WindowStart: r.Start,
+			WindowEnd:   r.End,
+			Limit:       r.Limit,
+			Used:        r.Used,
+			Held:        r.Held,
+			Waiting:     r.Waiting,
+			Ahead:       r.Ahead,
+			Recallable:  r.Recallable,
+			Fresh:       r.Fresh,
 		}
 	}
 
@@ -50,8 +59,14 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	out := make([]pdk.LeaseGrant, len(requests))
 	for i, g := range a.GetGrants() {
 		out[i] = pdk.LeaseGrant{
-			Granted: g.GetGranted(), Taken: g.GetTaken(), Unused: g.GetUnused(), Ahead: g.GetAhead(), Nodes: max(1, int(g.GetNodes())),
-			Recallable: g.GetRecallable(), Recalling: g.GetRecalling(), Ledger: g.GetLedger(),
+			Granted:    g.GetGranted(),
+			Taken:      g.GetTaken(),
+			Unused:     g.GetUnused(),
+			Ahead:      g.GetAhead(),
+			Nodes:      max(1, int(g.GetNodes())),
+			Recallable: g.GetRecallable(),
+			Recalling:  g.GetRecalling(),
+			Ledger:     g.GetLedger(),
 		}
 	}
 	return out, nil
@@ -63,8 +78,11 @@ func (c *Client) NoticesAfter(ctx context.Context, after lease.Cursor) (lease.No
 	a, err := pluginControl{client: c}.roundTrip(ctx, &configv1.Ask{Question: question})
 	n := a.GetNotices()
 	return lease.Notices{
-		Cursor: lease.Cursor{Feed: n.GetCursor().GetFeed(), Offset: n.GetCursor().GetOffset()},
-		Gap:    n.GetGap(), Changed: n.GetChanged(), Usage: n.GetUsage(), Recalled: n.GetRecalled(),
+		Cursor:   lease.Cursor{Feed: n.GetCursor().GetFeed(), Offset: n.GetCursor().GetOffset()},
+		Gap:      n.GetGap(),
+		Changed:  n.GetChanged(),
+		Usage:    n.GetUsage(),
+		Recalled: n.GetRecalled(),
 	}, err
 }
 

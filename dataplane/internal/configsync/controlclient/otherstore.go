@@ -120,7 +120,10 @@ func (c *Client) checkStore(ctx context.Context, u *config.Update, confirmed con
 	}
 	_, served := c.snapshot()
 	found := missing.Find(missing.Options{
-		Kinds: c.o.Kinds, Served: served, Offered: u.Changes, NamedWorkspacesOnly: confirmed == confirmsDefaultWorkspace,
+		Kinds:               c.o.Kinds,
+		Served:              served,
+		Offered:             u.Changes,
+		NamedWorkspacesOnly: confirmed == confirmsDefaultWorkspace,
 	})
 	if found.Count > 0 {
 		return fmt.Errorf("this node serves another store's configuration, of which this store lacks %s", found)

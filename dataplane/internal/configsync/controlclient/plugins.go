@@ -103,8 +103,11 @@ type requestMux struct {
 
 func newRequestMux(send func(m *configv1.SyncRequest) error) *requestMux {
 	return &requestMux{
-		send: send, slots: make(chan struct{}, maxInFlight), writeSlots: make(chan struct{}, maxWritesInFlight),
-		closed: make(chan struct{}), pending: map[uint64]chan *configv1.Answer{},
+		send:       send,
+		slots:      make(chan struct{}, maxInFlight),
+		writeSlots: make(chan struct{}, maxWritesInFlight),
+		closed:     make(chan struct{}),
+		pending:    map[uint64]chan *configv1.Answer{},
 	}
 }
 

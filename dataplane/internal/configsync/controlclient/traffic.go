@@ -130,10 +130,19 @@ func toTraffic(slices []counters.Slice, now time.Time) *configv1.Traffic {
 		for j := range s.Deltas {
 			d := &s.Deltas[j]
 			out.Series[j] = &configv1.TrafficSeries{
-				Workspace: d.Workspace, Service: d.Service, Route: d.Route, Statuses: encodePairs(d.Statuses), Failures: encodePairs(d.Failures),
-				Configured: encodePairs(d.Configured), TimedOut: encodePairs(d.TimedOut),
-				BytesIn: d.In, BytesOut: d.Out, UpstreamErrors: d.Failed,
-				Total: encodeGaps(d.Total), Upstream: encodeGaps(d.Upstream), Gateway: encodeGaps(d.Gateway),
+				Workspace:      d.Workspace,
+				Service:        d.Service,
+				Route:          d.Route,
+				Statuses:       encodePairs(d.Statuses),
+				Failures:       encodePairs(d.Failures),
+				Configured:     encodePairs(d.Configured),
+				TimedOut:       encodePairs(d.TimedOut),
+				BytesIn:        d.In,
+				BytesOut:       d.Out,
+				UpstreamErrors: d.Failed,
+				Total:          encodeGaps(d.Total),
+				Upstream:       encodeGaps(d.Upstream),
+				Gateway:        encodeGaps(d.Gateway),
 			}
 		}
 		m.Slices[i] = out

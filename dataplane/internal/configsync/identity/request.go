@@ -53,7 +53,11 @@ func (i *Identity) join(ctx context.Context) error {
 	var response *clusterv1.JoinResponse
 	err = i.callOnNewConn(ctx, nil, func(ctx context.Context, c clusterv1.JoinServiceClient) (err error) {
 		response, err = c.Join(ctx, &clusterv1.JoinRequest{
-			TokenId: line.TokenID, Secret: line.Secret, NodeId: i.o.NodeID, Hostname: i.o.Hostname, Request: request,
+			TokenId:  line.TokenID,
+			Secret:   line.Secret,
+			NodeId:   i.o.NodeID,
+			Hostname: i.o.Hostname,
+			Request:  request,
 		})
 		return err
 	})
@@ -119,8 +123,12 @@ func (i *Identity) callOnNewConn(ctx context.Context, clientCert *tls.Certificat
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	conn, err := controldial.Dial(ctx, controldial.Options{
-		Addresses: i.address, Proxy: i.o.Dial, JoinedName: i.o.ServerName, Logger: i.log, TLS: func(string) *tls.Config { return config },
-		GRPC: []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive))},
+		Addresses:  i.address,
+		Proxy:      i.o.Dial,
+		JoinedName: i.o.ServerName,
+		Logger:     i.log,
+		TLS:        func(string) *tls.Config { return config },
+		GRPC:       []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive))},
 	})
 	if err != nil {
 		return err

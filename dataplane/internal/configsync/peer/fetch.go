@@ -246,16 +246,23 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 		for _, c := range m.GetQuotaCounts() {
 			size += entityOverhead + len(c.GetTable()) + len(c.GetCounter())
 			counts = append(counts, lease.Count{
-				Table: string(c.GetTable()), Counter: string(c.GetCounter()), Window: lease.Window{Start: c.GetWindowStart(), End: c.GetWindowEnd()},
-				Limit: c.GetLimit(), Taken: c.GetTaken(), Overdraft: c.GetOverdraft(),
+				Table:     string(c.GetTable()),
+				Counter:   string(c.GetCounter()),
+				Window:    lease.Window{Start: c.GetWindowStart(), End: c.GetWindowEnd()},
+				Limit:     c.GetLimit(),
+				Taken:     c.GetTaken(),
+				Overdraft: c.GetOverdraft(),
 			})
 		}
 
 		for _, e := range m.GetEntities() {
 			size += entityOverhead + len(e.GetKind()) + len(e.GetId()) + len(e.GetBody())
 			u.Changes = append(u.Changes, config.Change{
-				Op: config.Put, Kind: unique.Make(e.GetKind()).Value(), ID: config.ShareText(e.GetBody(), e.GetId()),
-				Body: e.GetBody(), MustUnderstand: e.GetMustUnderstand(),
+				Op:             config.Put,
+				Kind:           unique.Make(e.GetKind()).Value(),
+				ID:             config.ShareText(e.GetBody(), e.GetId()),
+				Body:           e.GetBody(),
+				MustUnderstand: e.GetMustUnderstand(),
 			})
 		}
 	}

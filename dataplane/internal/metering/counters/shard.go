@@ -58,9 +58,16 @@ func (s *Set) Add(worker uint32, series *Series, m *Sample) {
 	}
 
 	b.samples[b.used] = packedSample{
-		series: series, in: max(m.In, 0), out: max(m.Out, 0), failed: uint16(min(max(m.Failed, 0), math.MaxUint16)),
-		failure: uint8(failureSlot(m.Failure)), status: uint8(statusSlot(m.Status)), mark: m.Mark,
-		total: latencyBucket(m.Total), upstream: latencyBucket(m.Upstream), gateway: latencyBucket(m.Gateway),
+		series:   series,
+		in:       max(m.In, 0),
+		out:      max(m.Out, 0),
+		failed:   uint16(min(max(m.Failed, 0), math.MaxUint16)),
+		failure:  uint8(failureSlot(m.Failure)),
+		status:   uint8(statusSlot(m.Status)),
+		mark:     m.Mark,
+		total:    latencyBucket(m.Total),
+		upstream: latencyBucket(m.Upstream),
+		gateway:  latencyBucket(m.Gateway),
 	}
 
 	b.used++

@@ -186,7 +186,8 @@ func (m *monitor) sampleOnce() time.Duration {
 		Bodies:   max(m.percentOfLimit(bodyPercent)+raise-other, m.o.Limit/minBodyDivisor),
 		Headroom: m.percentOfLimit(connectionPercent) + raise - used,
 		Excess:   max(confirmed-m.percentOfLimit(connectionPercent)-raise, 0),
-		Divisor:  m.divisor, Used: used,
+		Divisor:  m.divisor,
+		Used:     used,
 	})
 
 	if used >= m.percentOfLimit(restorePercent) {

@@ -271,6 +271,10 @@ func reportWouldRefuse(x *pdk.Exchange, o *observe.Observer) {
 	first := slices.IndexFunc(steps, func(s requestlog.Step) bool { return s.Result == requestlog.WouldRefuse })
 	s := &steps[first]
 	x.Ending = pdk.Ending{
-		Outcome: requestlog.WouldRefuse, Source: sourcePlugin, Plugin: s.Name, PluginID: s.ID, Reason: x.Text.Concat(s.Name, ": ", s.Notes[0]),
+		Outcome:  requestlog.WouldRefuse,
+		Source:   sourcePlugin,
+		Plugin:   s.Name,
+		PluginID: s.ID,
+		Reason:   x.Text.Concat(s.Name, ": ", s.Notes[0]),
 	}
 }

@@ -79,9 +79,23 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 		return
 	}
 	r := requestlog.Record{
-		ID: x.ID, Start: x.Start, Revision: x.Revision, Outcome: e.Outcome, Source: e.Source, Reason: e.Reason, Status: status,
-		Protocol: q.Protocol(), Scheme: q.Scheme, Method: q.Method, Host: q.Host, Path: recordedPath(q), Client: q.Client.Addr(),
-		SNI: q.SNI, Port: q.Local.Port(), Plugin: requestlog.Ref{ID: e.PluginID, Name: e.Plugin}, Total: x.Done.Sub(x.Start),
+		ID:       x.ID,
+		Start:    x.Start,
+		Revision: x.Revision,
+		Outcome:  e.Outcome,
+		Source:   e.Source,
+		Reason:   e.Reason,
+		Status:   status,
+		Protocol: q.Protocol(),
+		Scheme:   q.Scheme,
+		Method:   q.Method,
+		Host:     q.Host,
+		Path:     recordedPath(q),
+		Client:   q.Client.Addr(),
+		SNI:      q.SNI,
+		Port:     q.Local.Port(),
+		Plugin:   requestlog.Ref{ID: e.PluginID, Name: e.Plugin},
+		Total:    x.Done.Sub(x.Start),
 	}
 	r.Host = r.Host[strings.LastIndexByte(r.Host, '@')+1:] // an invalid request can have a password there
 	if f.Stream {
@@ -159,8 +173,16 @@ func (rec *Recorder) RecordRefusedConnection(client netip.Addr, ids *requestid.G
 	}
 	var id [32]byte
 	rec.Recent.Add(&requestlog.Record{
-		ID: string(ids.AppendNext(id[:0])), Start: clock.Now(), Revision: revision,
-		Outcome: requestlog.Failed, Source: sourceGateway, Reason: "the connection limit is reached and no connection is idle", Status: 503,
-		Protocol: "tcp", Scheme: "tcp", Client: client, Upstream: -1,
+		ID:       string(ids.AppendNext(id[:0])),
+		Start:    clock.Now(),
+		Revision: revision,
+		Outcome:  requestlog.Failed,
+		Source:   sourceGateway,
+		Reason:   "the connection limit is reached and no connection is idle",
+		Status:   503,
+		Protocol: "tcp",
+		Scheme:   "tcp",
+		Client:   client,
+		Upstream: -1,
 	})
 }

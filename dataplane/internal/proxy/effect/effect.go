@@ -116,8 +116,13 @@ func (p *Previewer) compare(ctx context.Context, current *plan.Plan, r *Request)
 		before.Plan, after.Plan = after.Plan, before.Plan // a change affects the same routes as its inverse
 	}
 	c := &comparison{
-		o: p.o, before: before, after: after, idleBefore: before.IdlePlugins(), idleAfter: after.IdlePlugins(),
-		visible: r.Workspaces, ownHosts: ownHosts(p.o.Hostname),
+		o:          p.o,
+		before:     before,
+		after:      after,
+		idleBefore: before.IdlePlugins(),
+		idleAfter:  after.IdlePlugins(),
+		visible:    r.Workspaces,
+		ownHosts:   ownHosts(p.o.Hostname),
 	}
 	return c, nil
 }

@@ -77,7 +77,10 @@ func samplesOf(d *plan.Draft, r *entity.Route, otherHosts []string) []explain.Re
 
 func firstSample(d *plan.Draft, r *entity.Route) explain.Request {
 	q := explain.Request{
-		Method: firstOf(r.Methods), Host: sampleHost(firstOf(r.Hosts)), Path: samplePath(firstOf(r.Paths)), SNI: sampleHost(firstOf(r.SNIs)),
+		Method: firstOf(r.Methods),
+		Host:   sampleHost(firstOf(r.Hosts)),
+		Path:   samplePath(firstOf(r.Paths)),
+		SNI:    sampleHost(firstOf(r.SNIs)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
 		value := firstOf(r.Headers[name])

@@ -27,9 +27,15 @@ type Post struct {
 // Post sends post on behalf of from, returns the body of a 200 response, and releases the call.
 func (u *Call) Post(ctx context.Context, from *pdk.Exchange, post Post) ([]byte, error) {
 	x := &pdk.Exchange{
-		ID: from.ID, Route: from.Route, Service: from.Service, Workspace: from.Workspace, Consumer: from.Consumer,
-		Request:  pdk.Request{Method: http.MethodPost, Proto: 11, Client: from.Request.Client, PrivatePools: from.Request.PrivatePools},
-		Upstream: from.Upstream, Start: clock.Now(), AccessDone: clock.Now(),
+		ID:         from.ID,
+		Route:      from.Route,
+		Service:    from.Service,
+		Workspace:  from.Workspace,
+		Consumer:   from.Consumer,
+		Request:    pdk.Request{Method: http.MethodPost, Proto: 11, Client: from.Request.Client, PrivatePools: from.Request.PrivatePools},
+		Upstream:   from.Upstream,
+		Start:      clock.Now(),
+		AccessDone: clock.Now(),
 	}
 	defer x.Reset()
 	x.Upstream.Method = http.MethodPost

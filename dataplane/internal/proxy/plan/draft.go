@@ -35,8 +35,12 @@ type Draft struct {
 func (b *Builder) Draft(ctx context.Context, from *Plan, changes []config.Change) (*Draft, error) {
 	o := Options{Kinds: b.options.Kinds, Flavor: b.options.Flavor, Plugin: b.options.Plugin, Bundled: b.options.Bundled, Filters: b.options.Filters}
 	n := &buildState{
-		b:   &Builder{options: o, log: hclog.NewNullLogger(), schemas: b.schemas, draft: true},
-		old: from, from: from, holds: from.holds.edit(), changes: map[string][]change{}, spaces: map[string]map[string]string{},
+		b:       &Builder{options: o, log: hclog.NewNullLogger(), schemas: b.schemas, draft: true},
+		old:     from,
+		from:    from,
+		holds:   from.holds.edit(),
+		changes: map[string][]change{},
+		spaces:  map[string]map[string]string{},
 	}
 	n.b.announcedRoles.Store(b.announcedRoles.Load())
 	n.bodies = n.changesToBuild(config.Update{Changes: changes}, nil)

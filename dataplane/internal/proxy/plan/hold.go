@@ -165,7 +165,9 @@ func (n *buildState) withholdChange(c *config.Change, outcome config.Outcome, re
 	}
 	_ = json.Unmarshal(c.Body, &e) // best effort
 	h := &heldEntry{change: *c, Held: config.Held{
-		EntityError: config.EntityError{Kind: c.Kind, ID: c.ID, Name: e.Name, Message: reason}, Outcome: outcome, Workspace: e.Workspace,
+		EntityError: config.EntityError{Kind: c.Kind, ID: c.ID, Name: e.Name, Message: reason},
+		Outcome:     outcome,
+		Workspace:   e.Workspace,
 	}}
 	n.recordHeld(n.holds.withheld, h)
 	return h

@@ -268,8 +268,12 @@ func (p *Plan) EntityCount() int {
 
 func newRoute(flavor entity.Flavor, r *entity.Route, s *Service) *Route {
 	route := &Route{RouteConfig: RouteConfig{
-		Entity: r, Service: s, PathV1: flavor == entity.Traditional && r.PathHandling == "v1",
-		StripPath: r.StripPath, PreserveHost: r.PreserveHost, BufferRequest: r.RequestBuffering,
+		Entity:        r,
+		Service:       s,
+		PathV1:        flavor == entity.Traditional && r.PathHandling == "v1",
+		StripPath:     r.StripPath,
+		PreserveHost:  r.PreserveHost,
+		BufferRequest: r.RequestBuffering,
 	}}
 
 	for _, p := range r.Protocols {

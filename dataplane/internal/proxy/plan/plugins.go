@@ -154,8 +154,14 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 func (b *Builder) buildPhases(i *Instance) *failure {
 	e := i.Entity
 	scope := pluginhost.Scope{
-		PluginID: e.ID, RouteID: entity.RefID(e.Route), ServiceID: entity.RefID(e.Service), ConsumerID: entity.RefID(e.Consumer),
-		ConsumerGroupID: entity.RefID(e.ConsumerGroup), WorkspaceID: i.Workspace, SharedCounters: e.CounterScope, LogOnly: e.LogOnly,
+		PluginID:        e.ID,
+		RouteID:         entity.RefID(e.Route),
+		ServiceID:       entity.RefID(e.Service),
+		ConsumerID:      entity.RefID(e.Consumer),
+		ConsumerGroupID: entity.RefID(e.ConsumerGroup),
+		WorkspaceID:     i.Workspace,
+		SharedCounters:  e.CounterScope,
+		LogOnly:         e.LogOnly,
 	}
 
 	body := e.Config

@@ -81,9 +81,18 @@ func (t *Table) UpdateShared(put []*entity.Route, removed []string, shared *Shar
 	}
 
 	return &Table{
-		flavor: next.flavor, exact: next.exact.Done(), suffixes: next.suffixes.Done(), prefixes: next.prefixes.Done(),
-		any: next.any, routes: next.routes.Done(), slots: next.slots, free: next.free, suffixDots: next.suffixDots, prefixDots: next.prefixDots,
-		slashes: next.slashes, depth: next.slashes.highest(),
+		flavor:     next.flavor,
+		exact:      next.exact.Done(),
+		suffixes:   next.suffixes.Done(),
+		prefixes:   next.prefixes.Done(),
+		any:        next.any,
+		routes:     next.routes.Done(),
+		slots:      next.slots,
+		free:       next.free,
+		suffixDots: next.suffixDots,
+		prefixDots: next.prefixDots,
+		slashes:    next.slashes,
+		depth:      next.slashes.highest(),
 	}, slots, nil
 }
 

@@ -59,8 +59,12 @@ func NewCall(r *http.Request, from *pdk.Request, realIPHeader string) (*Call, er
 	}
 
 	return &Call{
-		ContextClient: respond.ContextClient{Context: ctx}, Exchange: x,
-		response: make(chan *http.Response, 1), body: writer, reader: reader, result: io.ErrUnexpectedEOF,
+		ContextClient: respond.ContextClient{Context: ctx},
+		Exchange:      x,
+		response:      make(chan *http.Response, 1),
+		body:          writer,
+		reader:        reader,
+		result:        io.ErrUnexpectedEOF,
 	}, nil
 }
 
@@ -88,10 +92,21 @@ func (s *Call) Finish() {
 func requestOnConnectionOf(from *pdk.Request, target string) pdk.Request {
 	path, query, hasQuery := strings.Cut(target, "?")
 	return pdk.Request{
-		RawPath: path, RawQuery: query, HasQuery: hasQuery, Proto: 11,
-		Scheme: strings.Clone(from.Scheme), Peer: from.Peer, Client: from.Client, Local: from.Local, ProxyHeader: from.ProxyHeader,
-		SNI: strings.Clone(from.SNI), TLSVersion: from.TLSVersion, TLSCipher: from.TLSCipher,
-		ClientChain: from.ClientChain, ClientVerified: from.ClientVerified, PrivatePools: from.PrivatePools,
+		RawPath:        path,
+		RawQuery:       query,
+		HasQuery:       hasQuery,
+		Proto:          11,
+		Scheme:         strings.Clone(from.Scheme),
+		Peer:           from.Peer,
+		Client:         from.Client,
+		Local:          from.Local,
+		ProxyHeader:    from.ProxyHeader,
+		SNI:            strings.Clone(from.SNI),
+		TLSVersion:     from.TLSVersion,
+		TLSCipher:      from.TLSCipher,
+		ClientChain:    from.ClientChain,
+		ClientVerified: from.ClientVerified,
+		PrivatePools:   from.PrivatePools,
 	}
 }
 

@@ -105,8 +105,12 @@ func (m *Meter) Record(t *Tracker, x *pdk.Exchange, route *plan.Route, failure i
 	}
 
 	sample := counters.Sample{
-		Status: x.Response.Status, Failure: failure, In: x.Request.Bytes, Out: max(x.Response.Bytes, x.Response.Sent),
-		Total: total, Upstream: -1,
+		Status:   x.Response.Status,
+		Failure:  failure,
+		In:       x.Request.Bytes,
+		Out:      max(x.Response.Bytes, x.Response.Sent),
+		Total:    total,
+		Upstream: -1,
 	}
 	if x.Response.Status == 101 || stream {
 		sample.Total = -1 // the lifetime of a tunnel is not a latency

@@ -180,8 +180,14 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 	info.PrivatePools = new(pdk.PrivatePools)
 	var used atomic.Bool
 	c := h2.New(nc, h2.Options{
-		Server: true, MaxStreams: MaxStreams, MaxHeaderBytes: e.MaxHeaderListSize(), Connect: true, WriteTimeout: e.o.WriteTimeout, Slot: info.Slot,
-		Budget: e.o.Memory, Owner: budget.ConnectionOwner(cmp.Or(info.Client, info.Peer).Addr()),
+		Server:         true,
+		MaxStreams:     MaxStreams,
+		MaxHeaderBytes: e.MaxHeaderListSize(),
+		Connect:        true,
+		WriteTimeout:   e.o.WriteTimeout,
+		Slot:           info.Slot,
+		Budget:         e.o.Memory,
+		Owner:          budget.ConnectionOwner(cmp.Or(info.Client, info.Peer).Addr()),
 		OnStream: func(s *h2.Stream) {
 			used.Store(true)
 			e.dispatch(streamJob{s, &info})

@@ -139,12 +139,16 @@ func (s *Server) Listen(socket net.PacketConn) (*Listener, error) {
 			return c, nil
 		},
 	}), &quic.Config{
-		MaxIncomingStreams: http2.MaxStreams, MaxIncomingUniStreams: 8,
+		MaxIncomingStreams:    http2.MaxStreams,
+		MaxIncomingUniStreams: 8,
 		// Keep-alives stop QUIC's idle timeout from closing a connection that waits for a slow
 		// response. sweep closes the connections that have no requests.
-		MaxIdleTimeout: s.o.IdleTimeout, KeepAlivePeriod: s.o.IdleTimeout / 2,
-		InitialStreamReceiveWindow: initialStreamWindow, MaxStreamReceiveWindow: maxStreamWindow,
-		InitialConnectionReceiveWindow: connWindow, MaxConnectionReceiveWindow: connWindow,
+		MaxIdleTimeout:                 s.o.IdleTimeout,
+		KeepAlivePeriod:                s.o.IdleTimeout / 2,
+		InitialStreamReceiveWindow:     initialStreamWindow,
+		MaxStreamReceiveWindow:         maxStreamWindow,
+		InitialConnectionReceiveWindow: connWindow,
+		MaxConnectionReceiveWindow:     connWindow,
 	})
 	if err != nil {
 		return nil, errors.Join(err, t.Close(), socket.Close())

@@ -69,11 +69,21 @@ func (b *Balancer) Report(limit int) Report {
 			if h.Health == Unhealthy || h.Health == DNSError {
 				r.Unhealthy++
 				r.UnhealthyTargets = append(r.UnhealthyTargets, UnhealthyTarget{
-					Upstream: g.id, Target: t.Entity.ID, Health: h.Health, Since: h.Since, Why: h.Why, Detail: h.Detail,
+					Upstream: g.id,
+					Target:   t.Entity.ID,
+					Health:   h.Health,
+					Since:    h.Since,
+					Why:      h.Why,
+					Detail:   h.Detail,
 				})
 			} else if h.Tries.FailingSince != 0 {
 				r.Failing = append(r.Failing, UnhealthyTarget{
-					Upstream: g.id, Target: t.Entity.ID, Health: h.Health, Since: h.Tries.FailingSince, Why: byTraffic, Detail: h.Tries.Error,
+					Upstream:  g.id,
+					Target:    t.Entity.ID,
+					Health:    h.Health,
+					Since:     h.Tries.FailingSince,
+					Why:       byTraffic,
+					Detail:    h.Tries.Error,
 					StaysDown: h.Tries.staysDown,
 				})
 			}

@@ -74,7 +74,11 @@ type address struct {
 // health marks. client is the upstream's own certificate, or nil.
 func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks []*entity.TargetMark, client *ClientCertificate) *Upstream {
 	view := &Upstream{
-		Entity: u, Client: client, algorithm: algorithmOf(u), passive: hasPassiveChecks(u) || u.OutlierDetection != nil, checks: hasActiveChecks(u),
+		Entity:    u,
+		Client:    client,
+		algorithm: algorithmOf(u),
+		passive:   hasPassiveChecks(u) || u.OutlierDetection != nil,
+		checks:    hasActiveChecks(u),
 		slowStart: secondsToDuration(u.SlowStart),
 	}
 

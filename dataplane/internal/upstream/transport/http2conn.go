@@ -47,7 +47,8 @@ func (h *http2Client) open(socket *conn) (*http2Conn, *Error) {
 	}
 	cn := h2.New(socket.Conn, h2.Options{
 		MaxHeaderBytes: h.e.transport.options.MaxHeaderBytes,
-		Budget:         h.e.transport.options.Memory, Owner: budget.Owner{Route: h.e.key.Address},
+		Budget:         h.e.transport.options.Memory,
+		Owner:          budget.Owner{Route: h.e.key.Address},
 	})
 	go h.serve(cn)
 	return &http2Conn{Conn: cn, socket: socket, opened: clock.Now()}, nil

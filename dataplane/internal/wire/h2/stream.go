@@ -48,8 +48,13 @@ type Stream struct {
 
 func (c *Conn) newStreamLocked(id uint32, recvEnded bool) *Stream {
 	s := &Stream{
-		c: c, id: id, recvWindow: c.initialStreamWindow(), windowSize: c.initialStreamWindow(), sendWindow: c.peer.window, contentLength: -1,
-		recvEnded: recvEnded,
+		c:             c,
+		id:            id,
+		recvWindow:    c.initialStreamWindow(),
+		windowSize:    c.initialStreamWindow(),
+		sendWindow:    c.peer.window,
+		contentLength: -1,
+		recvEnded:     recvEnded,
 	}
 	s.headers = s.firstHeaders[:0]
 	if !recvEnded {

@@ -52,8 +52,11 @@ status:
 		if p == nil && !deleted {
 			ip = ip.Next()
 			p = &pod{
-				Pod: object, sandbox: s, ip: ip, deleted: make(chan time.Duration, 1),
-				dir: filepath.Join(s.Dir, "pods", fmt.Sprintf("%s_%s_%.8s", object.Namespace, object.Name, object.UID)),
+				Pod:     object,
+				sandbox: s,
+				ip:      ip,
+				deleted: make(chan time.Duration, 1),
+				dir:     filepath.Join(s.Dir, "pods", fmt.Sprintf("%s_%s_%.8s", object.Namespace, object.Name, object.UID)),
 			}
 			known[object.UID] = p
 			s.pods.Store(object.Namespace+"/"+object.Name, p)

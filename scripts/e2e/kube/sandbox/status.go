@@ -25,7 +25,9 @@ func (p *pod) reportTerminated(ctx context.Context, exitCode int) {
 // report writes the pod's status.
 func (p *pod) report(ctx context.Context, state corev1.ContainerState) {
 	status := corev1.PodStatus{
-		Phase: corev1.PodRunning, PodIP: p.ip.String(), PodIPs: []corev1.PodIP{{IP: p.ip.String()}},
+		Phase:  corev1.PodRunning,
+		PodIP:  p.ip.String(),
+		PodIPs: []corev1.PodIP{{IP: p.ip.String()}},
 		ContainerStatuses: []corev1.ContainerStatus{{
 			Name:         p.container().Name,
 			Image:        p.container().Image,

@@ -76,8 +76,12 @@ func (c *Client) Assertion(method, audience string, now time.Time) (string, erro
 	}
 
 	return jwt.Signed(signer).Claims(jwt.Claims{
-		Issuer: c.ID, Subject: c.ID, Audience: jwt.Audience{audience}, ID: rand.Text(),
-		IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(time.Minute)),
+		Issuer:   c.ID,
+		Subject:  c.ID,
+		Audience: jwt.Audience{audience},
+		ID:       rand.Text(),
+		IssuedAt: jwt.NewNumericDate(now),
+		Expiry:   jwt.NewNumericDate(now.Add(time.Minute)),
 	}).Serialize()
 }
 

@@ -19,7 +19,10 @@ type TokenPolicy struct {
 // TokenPolicyField returns the config field of [TokenPolicy].
 func TokenPolicyField() schema.Field {
 	return schema.Field{
-		Name: "require_access_token", Type: schema.Boolean, Default: false, Extra: true,
+		Name:        "require_access_token",
+		Type:        schema.Boolean,
+		Default:     false,
+		Extra:       true,
 		Description: "Refuses a token unless the provider marks it as an access token. Kong does not have this field.",
 	}
 }

@@ -75,8 +75,14 @@ type Config struct {
 func WithoutDiscovery(endpoint string, timeout float64, verify bool) *Config {
 	scheme, _, _ := strings.Cut(endpoint, "://")
 	return &Config{
-		Issuer: scheme + "://" + retry.ServerName(endpoint) + "/", UsingPseudoIssuer: true, RediscoveryLifetime: 30, CacheTTL: 3600,
-		Timeout: cmp.Or(timeout, 10000), Keepalive: true, SSLVerify: verify, TLSClientAuthSSLVerify: verify,
+		Issuer:                 scheme + "://" + retry.ServerName(endpoint) + "/",
+		UsingPseudoIssuer:      true,
+		RediscoveryLifetime:    30,
+		CacheTTL:               3600,
+		Timeout:                cmp.Or(timeout, 10000),
+		Keepalive:              true,
+		SSLVerify:              verify,
+		TLSClientAuthSSLVerify: verify,
 	}
 }
 

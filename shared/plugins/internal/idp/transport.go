@@ -27,7 +27,11 @@ const (
 
 func (p *Provider) newTransport(verify bool) *http.Transport {
 	t, _ := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: p.Timeout, Idle: cmp.Or(p.config.IdleTimeout, 30*time.Second), Verify: verify, Roots: p.roots, Proxy: p.proxy,
+		Connect: p.Timeout,
+		Idle:    cmp.Or(p.config.IdleTimeout, 30*time.Second),
+		Verify:  verify,
+		Roots:   p.roots,
+		Proxy:   p.proxy,
 	}).Transport.(*http.Transport)
 	t.DisableKeepAlives = !p.config.Keepalive
 	t.MaxConnsPerHost = maxConnections

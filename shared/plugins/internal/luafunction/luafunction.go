@@ -21,7 +21,11 @@ import (
 // NewPlugin returns a plugin that runs the Lua code in its config.
 func NewPlugin(name string, priority int, role pdk.Role) *pdk.Plugin {
 	return &pdk.Plugin{
-		Name: name, Priority: priority, Role: role, Schema: newSchema(name), LuaFields: []string{"*"},
+		Name:      name,
+		Priority:  priority,
+		Role:      role,
+		Schema:    newSchema(name),
+		LuaFields: []string{"*"},
 		Traits: trait.Plugin{
 			SendsSecrets:     trait.ToService,
 			SecretSources:    []string{"rewrite", "access"},

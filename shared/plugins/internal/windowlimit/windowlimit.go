@@ -80,7 +80,10 @@ func New(env pdk.Env, c Options, redisPrefix string) (*Limiter, error) {
 	p.identity.ConsumerKey = c.CounterKey
 	p.settler = counter.NewSettler(env, p.store, c.CountedStatuses, c.HideClientHeaders)
 	counter.Publish(env, counter.Limiter{
-		Store: p.store, Identity: &p.identity, Identifiers: p.identifiers, Limits: func(x *pdk.Exchange) []counter.Limit { return p.limitsFor(x).limits },
+		Store:       p.store,
+		Identity:    &p.identity,
+		Identifiers: p.identifiers,
+		Limits:      func(x *pdk.Exchange) []counter.Limit { return p.limitsFor(x).limits },
 	})
 	if c.Throttling.Enabled {
 		p.waiting, _ = env.Shared("throttled/"+env.PluginID(), func() any { return new(atomic.Int64) }).(*atomic.Int64)

@@ -58,7 +58,9 @@ func CustomFieldsByLua() fielddef.Field {
 func LegacyQueue(plugin string) []fielddef.Field {
 	moved := func(name string, t fielddef.Type, was any, message string) fielddef.Field {
 		return fielddef.Field{Name: name, Type: t, Deprecation: &fielddef.Deprecation{
-			Message: plugin + ": config." + name + message, RemovalInVersion: "4.0", OldDefault: was,
+			Message:          plugin + ": config." + name + message,
+			RemovalInVersion: "4.0",
+			OldDefault:       was,
 		}}
 	}
 	return []fielddef.Field{
@@ -98,7 +100,9 @@ func HeaderType(plugin string) fielddef.Field {
 		Named("header_type").Defaults("preserve").
 		Described("Trace header format. Deprecated: use propagation.")
 	f.Deprecation = &fielddef.Deprecation{
-		Message: plugin + ": config.header_type is deprecated, please use config.propagation options instead", RemovalInVersion: "4.0", OldDefault: "preserve",
+		Message:          plugin + ": config.header_type is deprecated, please use config.propagation options instead",
+		RemovalInVersion: "4.0",
+		OldDefault:       "preserve",
 	}
 	return f
 }

@@ -251,9 +251,11 @@ func RedisChecks() []fielddef.EntityCheck {
 	list := make([]fielddef.EntityCheck, 0, 3)
 	for _, name := range []string{"host", "port", "timeout"} {
 		list = append(list, fielddef.EntityCheck{Conditional: &fielddef.Conditional{
-			If: "config.policy", IfMatch: fielddef.Field{Eq: fielddef.Must("redis")},
-			Then: "config.redis." + name, ThenMatch: fielddef.Field{Required: true},
-			Unless: []string{"config.redis.cluster_nodes", "config.redis.sentinel_nodes"},
+			If:        "config.policy",
+			IfMatch:   fielddef.Field{Eq: fielddef.Must("redis")},
+			Then:      "config.redis." + name,
+			ThenMatch: fielddef.Field{Required: true},
+			Unless:    []string{"config.redis.cluster_nodes", "config.redis.sentinel_nodes"},
 		}})
 	}
 	return list

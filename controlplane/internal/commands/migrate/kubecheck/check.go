@@ -72,9 +72,14 @@ func Check(ctx context.Context, s *settings.Settings, log hclog.Logger, check Op
 	from := check.From
 	gatewayClass := check.GatewayClass
 	c := &checker{
-		fromFiles: from != "", objects: map[graph.Ref]*Checked{}, used: map[graph.Ref]bool{}, inert: map[graph.Ref][]string{},
-		gatewayClass: gatewayClass, inPlace: check.InPlace, unlisted: map[string][]string{},
-		result: Result{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
+		fromFiles:    from != "",
+		objects:      map[graph.Ref]*Checked{},
+		used:         map[graph.Ref]bool{},
+		inert:        map[graph.Ref][]string{},
+		gatewayClass: gatewayClass,
+		inPlace:      check.InPlace,
+		unlisted:     map[string][]string{},
+		result:       Result{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
 	}
 	var err error
 	c.dryRun, err = kubernetes.NewDryRun(s, log)

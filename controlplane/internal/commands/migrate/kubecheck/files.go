@@ -122,7 +122,8 @@ func (c *checker) addManifest(file string, document any, implied metav1.TypeMeta
 // addImplied adds the chart's GatewayClass and the manifests' namespaces, which manifests may then replace.
 func (c *checker) addImplied() {
 	chartClass := &gatewayv1.GatewayClass{
-		ObjectMeta: metav1.ObjectMeta{Name: oldcontroller.ChartClass}, Spec: gatewayv1.GatewayClassSpec{ControllerName: oldcontroller.ChartController},
+		ObjectMeta: metav1.ObjectMeta{Name: oldcontroller.ChartClass},
+		Spec:       gatewayv1.GatewayClassSpec{ControllerName: oldcontroller.ChartController},
 	}
 	c.graph.Set(kinds.GatewayClass.Ref(chartClass), chartClass)
 	for _, m := range c.manifests {

@@ -21,8 +21,13 @@ func (c *checker) readInstallation(s *settings.Settings) {
 		objects = append(objects, m.object)
 	}
 	c.installation = oldcontroller.Read(oldcontroller.Options{
-		Settings: s, Objects: objects, Validate: kubernetes.ValidateSettings, FromFiles: c.fromFiles, GatewayClass: c.gatewayClass, HasKongCRDs: c.hasKongCRDs,
-		InPlace: c.inPlace,
+		Settings:     s,
+		Objects:      objects,
+		Validate:     kubernetes.ValidateSettings,
+		FromFiles:    c.fromFiles,
+		GatewayClass: c.gatewayClass,
+		HasKongCRDs:  c.hasKongCRDs,
+		InPlace:      c.inPlace,
 	})
 	c.result.hasDatabase = c.installation.Stateful
 	c.result.bindsHosts = s.Bool("kubernetes_bind_hosts")

@@ -125,8 +125,10 @@ func (in *Installation) isInPlace() bool { return in.o.InPlace && in.controller 
 
 func newDependents(in *Installation) *dependents {
 	d := &dependents{
-		Installation: in, namespaceSets: in.namespaceLabels(),
-		byID: map[id]*unstructured.Unstructured{}, affects: map[id][]*unstructured.Unstructured{},
+		Installation:  in,
+		namespaceSets: in.namespaceLabels(),
+		byID:          map[id]*unstructured.Unstructured{},
+		affects:       map[id][]*unstructured.Unstructured{},
 	}
 
 	for _, u := range in.o.Objects {

@@ -109,8 +109,12 @@ type Installation struct {
 // Read finds the controller of the class and reads it.
 func Read(o Options) *Installation {
 	in := &Installation{
-		Settings: o.Settings, Values: Values{}, Takeover: Values{}, Reports: map[*unstructured.Unstructured]*Report{},
-		o: o, class: o.Settings.String("ingress_class"),
+		Settings: o.Settings,
+		Values:   Values{},
+		Takeover: Values{},
+		Reports:  map[*unstructured.Unstructured]*Report{},
+		o:        o,
+		class:    o.Settings.String("ingress_class"),
 	}
 
 	in.classes = in.list("IngressClass")

@@ -19,14 +19,20 @@ type product struct {
 
 var (
 	ingressNginx = &product{
-		name: "ingress-nginx", aliases: []string{"ingress-nginx", "nginx-ingress"}, annotations: "nginx", ignoredPrefix: "konghq.com/",
-		image:  regexp.MustCompile(`(ingress-nginx[/-]controller|` + binaryName + `)(-\w+)?([:@]|$)`),
-		mounts: "/tmp /tmp/nginx /etc/localtime /etc/ingress-controller/ssl",
+		name:          "ingress-nginx",
+		aliases:       []string{"ingress-nginx", "nginx-ingress"},
+		annotations:   "nginx",
+		ignoredPrefix: "konghq.com/",
+		image:         regexp.MustCompile(`(ingress-nginx[/-]controller|` + binaryName + `)(-\w+)?([:@]|$)`),
+		mounts:        "/tmp /tmp/nginx /etc/localtime /etc/ingress-controller/ssl",
 	}
 	kong = &product{
-		name: "Kong", aliases: []string{"kong"}, annotations: "kong", ignoredPrefix: annotationPrefix + "/",
-		image:  regexp.MustCompile(`(^|(^|/)(library|kong|docker\.io)/)kong(-gateway)?([:@]|$)`),
-		mounts: "/tmp /kong_prefix /etc/localtime /var/run/secrets/kubernetes.io/serviceaccount",
+		name:          "Kong",
+		aliases:       []string{"kong"},
+		annotations:   "kong",
+		ignoredPrefix: annotationPrefix + "/",
+		image:         regexp.MustCompile(`(^|(^|/)(library|kong|docker\.io)/)kong(-gateway)?([:@]|$)`),
+		mounts:        "/tmp /kong_prefix /etc/localtime /var/run/secrets/kubernetes.io/serviceaccount",
 	}
 )
 

@@ -27,11 +27,24 @@ func (w *Workspace) Replace(
 	changed func(kind, id string, before, after []byte) error,
 ) error {
 	r := &replacer{
-		selector: newSelector(ctx, w, tx, d.Selection), tx: tx, op: d.op(), isMigration: d.Migration,
-		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[model.Hash]int{},
-		partials: map[string]*pendingEntity{}, neededBy: map[model.Ref]model.Ref{}, origins: OriginsOf(ctx),
-		inventedIDs: d.InventedIDs, copiedIDs: map[string]bool{}, creates: map[*model.Kind]bool{}, hasStored: map[*model.Kind]bool{}, reviewer: reviewer,
-		listedSNIs: map[string][]string{}, began: time.Now(),
+		selector:    newSelector(ctx, w, tx, d.Selection),
+		tx:          tx,
+		op:          d.op(),
+		isMigration: d.Migration,
+		names:       map[string]*nameIndex{},
+		added:       map[string]bool{},
+		listsSNIs:   map[string]bool{},
+		repeats:     map[model.Hash]int{},
+		partials:    map[string]*pendingEntity{},
+		neededBy:    map[model.Ref]model.Ref{},
+		origins:     OriginsOf(ctx),
+		inventedIDs: d.InventedIDs,
+		copiedIDs:   map[string]bool{},
+		creates:     map[*model.Kind]bool{},
+		hasStored:   map[*model.Kind]bool{},
+		reviewer:    reviewer,
+		listedSNIs:  map[string][]string{},
+		began:       time.Now(),
 	}
 
 	r.isMerge = d.Merge
@@ -46,7 +59,10 @@ func (w *Workspace) Replace(
 
 	r.rememberHashes = w.Hashes != nil && ctx.Value(rememberKey{}) != nil
 	r.conflicts = conflict.Document{
-		View: w.View, Tx: tx, KeepsStored: r.keepsStored(), IsReplaced: r.isReplaced,
+		View:             w.View,
+		Tx:               tx,
+		KeepsStored:      r.keepsStored(),
+		IsReplaced:       r.isReplaced,
 		HasRouteChildren: d.Entities.Len(model.RouteBackends)+d.Entities.Len(model.RouteMirrors) > 0,
 	}
 

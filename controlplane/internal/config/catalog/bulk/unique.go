@@ -91,7 +91,8 @@ func declaredTwiceError(k *model.Kind, field, value string) error {
 		name = "primary key"
 	}
 	return &reject.Error{
-		Code: reject.CodeUniqueViolation, Name: "unique constraint violation",
+		Code:    reject.CodeUniqueViolation,
+		Name:    "unique constraint violation",
 		Message: fmt.Sprintf("uniqueness violation: '%s' entity with %s set to '%s' already declared", k.Name, name, value),
 		Fields:  schema.Object{field: value},
 	}

@@ -41,8 +41,11 @@ type guardChanges struct {
 
 func newGuardChanges() guardChanges {
 	return guardChanges{
-		before: map[guardKey]guard{}, after: map[guardKey]guard{}, created: map[model.Ref]bool{}, deleted: map[model.Ref]bool{},
-		routes: routeChanges{created: map[model.Hash]routePlace{}, deleted: map[model.Hash]routePlace{}},
+		before:  map[guardKey]guard{},
+		after:   map[guardKey]guard{},
+		created: map[model.Ref]bool{},
+		deleted: map[model.Ref]bool{},
+		routes:  routeChanges{created: map[model.Hash]routePlace{}, deleted: map[model.Hash]routePlace{}},
 	}
 }
 

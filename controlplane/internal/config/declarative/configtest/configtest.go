@@ -30,8 +30,10 @@ var skeleton string
 // Kinds returns the kinds of a gateway with the bundled plugins and the WebAssembly filter "filter".
 var Kinds = sync.OnceValue(func() *entity.Kinds {
 	return entity.NewKinds(entity.Options{
-		Plugins: plugins.Bundled().Schema, PartialSlots: plugins.Bundled().PartialSlots(),
-		Extra: plugins.Bundled().Entities(), Filters: entity.FilterRules{Names: []string{"filter"}},
+		Plugins:      plugins.Bundled().Schema,
+		PartialSlots: plugins.Bundled().PartialSlots(),
+		Extra:        plugins.Bundled().Entities(),
+		Filters:      entity.FilterRules{Names: []string{"filter"}},
 	})
 })
 

@@ -50,8 +50,14 @@ func sumOf(digest [2]uint64) []byte {
 
 func (r *windowRow) saved() (lease.Saved, error) {
 	w := lease.Saved{
-		Key: digestOf(r.Key), Group: digestOf(r.Group), End: r.End, LastRequest: r.LastRequest,
-		Total: uint64(r.Total), Limit: uint64(r.Quota), Denied: r.Denied, Long: r.Long,
+		Key:         digestOf(r.Key),
+		Group:       digestOf(r.Group),
+		End:         r.End,
+		LastRequest: r.LastRequest,
+		Total:       uint64(r.Total),
+		Limit:       uint64(r.Quota),
+		Denied:      r.Denied,
+		Long:        r.Long,
 	}
 
 	for name, stored := range r.Shares {

@@ -33,8 +33,13 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 // Config is the configuration under which the translators run.
 var Config = graph.Config{
-	IngressClass: "sluice", ProxyService: graph.Name{Namespace: "sluice", Name: "proxy"}, FirstGatewayPort: 10000, LastGatewayPort: 19999,
-	ClusterDomain: "cluster.local", TrustedNamespaces: []string{"trusted"}, PluginRole: plugins.Bundled().Role,
+	IngressClass:      "sluice",
+	ProxyService:      graph.Name{Namespace: "sluice", Name: "proxy"},
+	FirstGatewayPort:  10000,
+	LastGatewayPort:   19999,
+	ClusterDomain:     "cluster.local",
+	TrustedNamespaces: []string{"trusted"},
+	PluginRole:        plugins.Bundled().Role,
 }
 
 // Golden translates each testdata/*.yaml and compares the result with the .golden file next to it.

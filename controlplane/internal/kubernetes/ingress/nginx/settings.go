@@ -65,12 +65,18 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 
 	directives := r.directives()
 	s := &Settings{
-		Directives: directives,
-		Backend:    r.backendOptions(), AppRoot: r.text("app-root"), RedirectWWW: r.boolean("from-to-www-redirect", false),
-		sslRedirect: r.boolean("ssl-redirect", nginxClass), forceSSLRedirect: r.boolean("force-ssl-redirect", false),
-		rewriteTarget: r.text("rewrite-target"), upstreamHost: r.text("upstream-vhost"),
-		fields: schema.Object{}, filters: schema.Object{},
-		sourceRanges: r.sourceRanges(), plugins: slices.Concat(r.cors(), r.bodySize(), r.rateLimit(directives), firewall),
+		Directives:       directives,
+		Backend:          r.backendOptions(),
+		AppRoot:          r.text("app-root"),
+		RedirectWWW:      r.boolean("from-to-www-redirect", false),
+		sslRedirect:      r.boolean("ssl-redirect", nginxClass),
+		forceSSLRedirect: r.boolean("force-ssl-redirect", false),
+		rewriteTarget:    r.text("rewrite-target"),
+		upstreamHost:     r.text("upstream-vhost"),
+		fields:           schema.Object{},
+		filters:          schema.Object{},
+		sourceRanges:     r.sourceRanges(),
+		plugins:          slices.Concat(r.cors(), r.bodySize(), r.rateLimit(directives), firewall),
 	}
 	s.sslRedirectStatus = cmp.Or(r.globals.redirectStatus, http.StatusPermanentRedirect)
 

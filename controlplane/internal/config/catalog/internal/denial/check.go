@@ -49,8 +49,14 @@ type pluginChange struct {
 
 func (g *Store) newDenialCheck(ctx context.Context, tx store.WriteTx) *denialCheck {
 	return &denialCheck{
-		g: g, tx: tx, client: g.ClientOf(ctx), byName: map[entityName][]*nameChange{}, taken: map[entityName]bool{},
-		deletedConsumers: map[string]bool{}, plugins: map[string]pluginChange{}, declares: map[string]bool{},
+		g:                g,
+		tx:               tx,
+		client:           g.ClientOf(ctx),
+		byName:           map[entityName][]*nameChange{},
+		taken:            map[entityName]bool{},
+		deletedConsumers: map[string]bool{},
+		plugins:          map[string]pluginChange{},
+		declares:         map[string]bool{},
 	}
 }
 

@@ -90,7 +90,12 @@ func nameChangesOf(k *model.Kind, id string, before, after []byte) (changes []*n
 		}
 		changes = append(changes, &nameChange{
 			entityName: entityName{text(before, schema.WorkspaceID), k.Name + "." + field, old},
-			k:          k, id: strings.Clone(id), field: field, newName: current, deleted: after == nil, consumer: text(before, "consumer.id"),
+			k:          k,
+			id:         strings.Clone(id),
+			field:      field,
+			newName:    current,
+			deleted:    after == nil,
+			consumer:   text(before, "consumer.id"),
 		})
 	}
 	return changes
