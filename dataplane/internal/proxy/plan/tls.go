@@ -7,17 +7,16 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"fmt"
-	"strings"
-	"sync/atomic"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
-	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
+
+// cachedTLSSessions is the number of sessions that one UpstreamTLS keeps for resumption.
+const cachedTLSSessions = 64
 
 // UpstreamTLS holds the TLS client settings for a service's targets.
 type UpstreamTLS struct {
@@ -128,42 +127,9 @@ func (u *UpstreamTLS) WithClientCertificate(client *balancer.ClientCertificate) 
 	out := *u
 	out.ID = u.ID + " " + client.ID
 	out.config = u.config.Clone()
-	out.config.ClientSessionCache = tls.NewLRUClientSessionCache(64) // a resumed session would keep the other certificate's identity
+	out.config.ClientSessionCache = tls.NewLRUClientSessionCache(cachedTLSSessions) // a resumed session would keep the other certificate's identity
 	client.ApplyTo(out.config)
 	return &out
-}
-
-// maxEndpoints is the size at which an EndpointCache is reset. It needs a bound because with
-// preserve_host the client chooses the server name.
-const maxEndpoints = 1000
-
-// EndpointCache caches the transport's endpoints by address. The zero value is an empty cache. It is
-// safe for concurrent use.
-type EndpointCache struct {
-	entries atomic.Pointer[cow.Map[*transport.Endpoint]]
-}
-
-// Get returns the endpoint for key, an address and server name. On a miss it calls dial to create one.
-func (c *EndpointCache) Get(key string, dial func() *transport.Endpoint) *transport.Endpoint {
-	for {
-		known := c.entries.Load()
-		var now cow.Map[*transport.Endpoint]
-		if known != nil {
-			if e, ok := known.Get(key); ok {
-				return e
-			}
-			now = *known
-			if now.Len() >= maxEndpoints {
-				now = cow.Map[*transport.Endpoint]{} // clients can send arbitrary names
-			}
-		}
-
-		e := dial()
-		next := now.With(strings.Clone(key), e)
-		if c.entries.CompareAndSwap(known, &next) {
-			return e
-		}
-	}
 }
 
 func isTLSScheme(scheme string) bool {
@@ -177,7 +143,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 	}
 
 	c := tlsclient.Config()
-	c.ClientSessionCache = tls.NewLRUClientSessionCache(64)
+	c.ClientSessionCache = tls.NewLRUClientSessionCache(cachedTLSSessions)
 	id := sha256.New()
 
 	verify := b.options.VerifyUpstreams
@@ -205,7 +171,14 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 		}
 	}
 
-	u := &UpstreamTLS{config: c, verify: verify, roots: roots, defaultRoots: b.options.TrustedRoots, depth: -1, alwaysVerify: b.options.AlwaysVerify}
+	u := &UpstreamTLS{
+		config:       c,
+		verify:       verify,
+		roots:        roots,
+		defaultRoots: b.options.TrustedRoots,
+		depth:        -1,
+		alwaysVerify: b.options.AlwaysVerify,
+	}
 	if depth := cmp.Or(s.TLSVerifyDepth, b.options.VerifyDepth); depth != nil {
 		u.depth = *depth
 	}
@@ -232,14 +205,4 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 
 	u.ID = hex.EncodeToString(id.Sum(nil)[:16])
 	return u, nil
-}
-
-// Find returns the endpoint of an address, or nil. It does not allocate.
-func (c *EndpointCache) Find(key string) *transport.Endpoint {
-	if known := c.entries.Load(); known != nil {
-		if e, ok := known.Get(key); ok {
-			return e
-		}
-	}
-	return nil
 }
