@@ -53,18 +53,19 @@ func (x *Exchange) Detach() *Exchange {
 			*s = d.Text.Concat(*s)
 		}
 	}
-	header := func(to, from *Header) {
+	cloneHeader := func(to, from *Header) {
 		*to = Header{fields: slices.Clone(from.fields), names: from.names}
 		for i := range to.fields {
 			cloneStrings(&to.fields[i].Name, &to.fields[i].Value)
 		}
 	}
 
-	q := &d.Request
+	req := &d.Request
 	up := &d.Upstream
-	r := &d.Response
-	cloneStrings(&q.Method, &q.Scheme, &q.Host, &q.RawPath, &q.Path, &q.RawQuery, &q.ReceivedURI, &q.RawHeader, &q.SNI, &q.ForwardedProto, &q.ForwardedHost)
-	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.RawQuery, &r.Reason)
+	resp := &d.Response
+	cloneStrings(&req.Method, &req.Scheme, &req.Host, &req.RawPath, &req.Path, &req.RawQuery)
+	cloneStrings(&req.ReceivedURI, &req.RawHeader, &req.SNI, &req.ForwardedProto, &req.ForwardedHost)
+	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.RawQuery, &resp.Reason)
 	cloneStrings(&d.Credential.ID, &d.Credential.Authority, &d.Credential.ConsumerID, &d.Credential.Key, &d.Credential.Token, &d.Credential.Secret)
 	cloneStrings(&d.MatchedPrefix, &d.Workspace, &d.WorkspaceName, &d.DefaultWorkspaceID, &d.ID)
 	f := &d.forwarded
@@ -85,25 +86,25 @@ func (x *Exchange) Detach() *Exchange {
 	}
 	d.Captures.Absent = x.Captures.Absent
 
-	header(&q.Header, &x.Request.Header)
-	header(&q.logHeader, &x.Request.logHeader)
-	header(&r.Header, &x.Response.Header)
+	cloneHeader(&req.Header, &x.Request.Header)
+	cloneHeader(&req.logHeader, &x.Request.logHeader)
+	cloneHeader(&resp.Header, &x.Response.Header)
 	if x.hasUpstreamHeader {
 		d.keepUpstreamHeader(x.upstreamHeader.fields)
 	}
 
-	q.Body = nil
-	q.Buffered = nil
-	q.Trailer = Header{}
-	q.PrivatePools = nil
-	r.Body = nil
-	r.Buffered = nil
-	r.Trailer = Header{}
+	req.Body = nil
+	req.Buffered = nil
+	req.Trailer = Header{}
+	req.PrivatePools = nil
+	resp.Body = nil
+	resp.Buffered = nil
+	resp.Trailer = Header{}
 
 	d.SetBudget(x.memory.budget)
 	if up.BufferResponse {
 		if err := d.Reserve(int64(len(x.Response.Buffered))); err == nil {
-			r.Buffered = slices.Clone(x.Response.Buffered)
+			resp.Buffered = slices.Clone(x.Response.Buffered)
 		}
 	}
 	return d

@@ -27,11 +27,12 @@ type Plugin struct {
 	// does. Its configs may then set log_only, unless its role is authentication.
 	OnlyRefuses bool
 	// NeverRefuses declares that the plugin denies no request, although its role is not optional: it edits requests, or
-	// takes the place of the upstream. A review then does not warn that removing it lifts a denial.
+	// takes the place of the upstream. A preview, such as that of `sluice diff`, then does not warn that removing the
+	// plugin lifts a denial.
 	NeverRefuses bool
-	// Caches declares a response cache. Its access phase waits for the plugins that may refuse or change the request,
-	// and [Exchange.AppendCaller] then covers their changes to the headers, body and connection. It runs again if
-	// the request changes after a miss.
+	// Caches declares a response cache. The cache's access phase runs after the plugins that may refuse or change the
+	// request. [Exchange.AppendCaller] then includes what those plugins changed in the headers, body and connection.
+	// If the request changes again after a miss, the cache's access phase runs a second time.
 	// For bundled plugins.
 	Caches bool
 	// CacheNeutral declares that the plugin changes nothing in a request that the response depends on. Caches
@@ -77,8 +78,8 @@ type Plugin struct {
 
 // Offline adapts a plugin to `sluice test`, which has no network. The zero value runs it as configured.
 type Offline struct {
-	// Skip leaves out a plugin that only sends data to a file, or to or through another server, or that
-	// needs a real service.
+	// Skip leaves the plugin out of tests. Set it for a plugin that only exports data, that sends the request
+	// through another server, or that needs an external service.
 	Skip bool
 	// StoreField is the config field that selects where state is kept, and LocalStore is its value for the
 	// node's memory. Any other value is replaced, and the fields redis and sync_rate are then removed.
@@ -167,7 +168,7 @@ type Phases struct {
 	// names of the routes that the config applies to. The plugin must verify Request.ClientChain
 	// itself.
 	ClientCertificate *CertificateRequest
-	// Login, if not nil, lets the subrequests of a request that Access has authenticated pass too.
+	// Login, if not nil, applies the authentication that Access made for a request to that request's subrequests.
 	Login *Login
 }
 
@@ -191,8 +192,9 @@ type Endpoint struct {
 	Handle func(ctx context.Context, fleet Fleet, params map[string]string, r *http.Request) (status int, body any, err error)
 	// Scope declares which workspaces' data the endpoint serves. The default is GatewayScope.
 	Scope EndpointScope
-	// Request and Responses describe the endpoint in /openapi.json, by values of the types that encoding/json reads and writes.
-	// Responses has one for each status of success, or nil for no body. Without it, any JSON is a valid response.
+	// Request and Responses describe the endpoint in /openapi.json. Request is a value of the request body's Go type.
+	// Responses maps each success status to a value of the response body's Go type, or to nil for no body. If
+	// Responses is nil, any JSON is a valid response.
 	Request   any
 	Responses map[int]any
 }

@@ -55,6 +55,7 @@ type consumerUsage struct {
 func (u Usage) List(ctx context.Context, query url.Values) error {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
+
 	var page struct {
 		From, To, Offset string
 		Data             []usageRow
@@ -75,6 +76,7 @@ func (u Usage) Export(ctx context.Context, query url.Values) error {
 		return fmt.Errorf("read usage: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
+
 	if !query.Has("size") && response.Header.Get("Link") != "" {
 		return errors.New("read usage: this control plane exports only pages; upgrade it, or use --size and --offset")
 	}
@@ -88,16 +90,24 @@ func (u Usage) Export(ctx context.Context, query url.Values) error {
 func (u Usage) Show(ctx context.Context, consumer string, reset bool) error {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
+
 	path := u.Client.InWorkspace("/consumers/" + url.PathEscape(consumer) + "/usage")
 	if reset {
 		if err := u.Client.Call(ctx, http.MethodDelete, path, nil, nil); err != nil {
 			return fmt.Errorf("reset the quotas of %s: %w", consumer, err)
 		}
 	}
+
 	var c consumerUsage
 	return u.print(ctx, path, &c, func() error {
 		title := fmt.Sprintf("Requests in the last %d days: %d", len(c.Days), c.Requests)
-		return errors.Join(u.printRows(title, "DAY", c.Days), c.printQuotas(u.Out), c.printCredentials(u.Out))
+		if err := u.printRows(title, "DAY", c.Days); err != nil {
+			return err
+		}
+		if err := c.printQuotas(u.Out); err != nil {
+			return err
+		}
+		return c.printCredentials(u.Out)
 	})
 }
 
@@ -123,7 +133,8 @@ func (u Usage) printRows(title, label string, rows []usageRow) error {
 		if r.Requests == 0 {
 			continue
 		}
-		cells := []string{"", cmp.Or(r.Date, r.Consumer.Username, r.Consumer.CustomID, r.Consumer.ID), strconv.FormatInt(r.Requests, 10)}
+		name := cmp.Or(r.Date, r.Consumer.Username, r.Consumer.CustomID, r.Consumer.ID)
+		cells := []string{"", name, strconv.FormatInt(r.Requests, 10)}
 		for _, class := range usage.Classes {
 			cells = append(cells, strconv.FormatInt(r.Statuses[class], 10))
 		}
@@ -173,12 +184,14 @@ func describeLimiter(p *entity.Plugin) string {
 	if p.Consumer != nil {
 		scope = append(scope, "own")
 	}
-
-	labels := []string{"group ", "route ", "service "}
-	for i, ref := range []*entity.Ref{p.ConsumerGroup, p.Route, p.Service} {
-		if ref != nil {
-			scope = append(scope, labels[i]+ref.ID)
-		}
+	if p.ConsumerGroup != nil {
+		scope = append(scope, "group "+p.ConsumerGroup.ID)
+	}
+	if p.Route != nil {
+		scope = append(scope, "route "+p.Route.ID)
+	}
+	if p.Service != nil {
+		scope = append(scope, "service "+p.Service.ID)
 	}
 
 	text := cmp.Or(strings.Join(scope, ", "), "global")

@@ -35,43 +35,53 @@ type orphan struct {
 func (c *Catalog) RepairOrphans(ctx context.Context) (err error) {
 	defer func() { c.mayHaveOrphans.Store(err != nil) }()
 
-	var repaired []orphan
-	err = c.o.Store.View(ctx, func(tx store.Tx) error {
-		repaired, err = c.findOrphans(ctx, tx)
+	var found []orphan
+	err = c.o.Store.View(ctx, func(tx store.Tx) (err error) {
+		found, err = c.findOrphans(ctx, tx)
 		return err
 	})
-	if err != nil || len(repaired) == 0 {
+	if err != nil || len(found) == 0 {
 		return err
 	}
 
-	// This searches again, because another control plane may have written since. Each round can orphan more entities.
-	p, err := c.uncascaded.Update(ctx, store.Info{Summary: history.OrphansSummary}, func(tx store.WriteTx) error {
+	// The write searches again, because another control plane may have written since.
+	var repaired []orphan
+	p, err := c.uncascaded.Update(ctx, store.Info{Summary: history.OrphansSummary}, func(tx store.WriteTx) (err error) {
 		if err := store.RefuseIfLost(tx); err != nil {
 			return err
 		}
-		for repaired = nil; ; {
-			found, err := c.findOrphans(ctx, tx)
-			if err != nil || len(found) == 0 {
-				return err
-			}
-			for _, o := range found {
-				o.onlyCleared, err = c.repairOrphan(tx, o)
-				if err != nil {
-					return fmt.Errorf("repair %s: %w", o.kind, err)
-				}
-				repaired = append(repaired, o)
-			}
-		}
+		repaired, err = c.repairAllOrphans(ctx, tx)
+		return err
 	})
-
-	if err == nil {
-		c.logRepair(repaired, p.Revision)
+	if err != nil {
+		return err
 	}
-	return err
+
+	c.logRepair(repaired, p.Revision)
+	return nil
 }
 
-// findOrphans returns each orphan once. It reads only the entities of plugins whose schema it has, because the others'
-// on_delete is unknown.
+// repairAllOrphans repairs orphans until none is left, because each deletion can orphan more entities.
+func (c *Catalog) repairAllOrphans(ctx context.Context, tx store.WriteTx) ([]orphan, error) {
+	var repaired []orphan
+	for {
+		found, err := c.findOrphans(ctx, tx)
+		if err != nil || len(found) == 0 {
+			return repaired, err
+		}
+
+		for _, o := range found {
+			o.onlyCleared, err = c.repairOrphan(tx, o)
+			if err != nil {
+				return nil, fmt.Errorf("repair %s: %w", o.kind, err)
+			}
+			repaired = append(repaired, o)
+		}
+	}
+}
+
+// findOrphans returns each orphan once. It skips the entities of plugins without a known schema, because their
+// on_delete rule is unknown.
 func (c *Catalog) findOrphans(ctx context.Context, tx store.Tx) (found []orphan, err error) {
 	kinds := tx.Kinds()
 	for _, k := range c.kinds.All {
@@ -92,17 +102,17 @@ func (c *Catalog) findOrphans(ctx context.Context, tx store.Tx) (found []orphan,
 			}
 		}
 
-		var failed error
+		var lookupErr error
 		err := tx.List(kind, "", model.NoLimit, func(id string, body []byte) bool {
 			var o *orphan
-			o, failed = findMissingParent(tx, parents, kinds, dependencies, body)
+			o, lookupErr = findMissingParent(tx, parents, kinds, dependencies, body)
 			if o != nil {
 				o.id = strings.Clone(id)
 				found = append(found, *o)
 			}
-			return failed == nil && ctx.Err() == nil
+			return lookupErr == nil && ctx.Err() == nil
 		})
-		if err := cmp.Or(err, failed, ctx.Err()); err != nil {
+		if err := cmp.Or(err, lookupErr, ctx.Err()); err != nil {
 			return nil, fmt.Errorf("read %s: %w", kind, err)
 		}
 	}

@@ -91,7 +91,7 @@ const defaultWorkspace = "default"
 // an *Error and changes nothing. If flatten is set, the error lists the problems per entity.
 func (s *Service) Load(ctx context.Context, workspace string, document io.Reader, _ string, flatten bool) (any, store.Position, error) {
 	var out bulk.DeclareResult
-	f, err := s.parseAndDeclare(ctx, workspace, document, false, flatten, func(d bulk.Declaration) (err error) {
+	f, err := s.parseAndDeclare(ctx, document, declareOptions{workspace: workspace, flatten: flatten}, func(d bulk.Declaration) (err error) {
 		out, err = s.o.Catalog.Declare(ctx, d)
 		return err
 	})
@@ -119,7 +119,8 @@ func (s *Service) Merge(ctx context.Context, workspace string, document io.Reade
 	if s.o.DBLess {
 		return out, ErrMergeUnsupported
 	}
-	_, err = s.parseAndDeclare(ctx, workspace, document, true, flatten, func(d bulk.Declaration) (err error) {
+	o := declareOptions{workspace: workspace, merge: true, flatten: flatten}
+	_, err = s.parseAndDeclare(ctx, document, o, func(d bulk.Declaration) (err error) {
 		out, err = s.o.Catalog.Declare(ctx, d)
 		return err
 	})
@@ -139,17 +140,25 @@ func (s *Service) Preview(ctx context.Context, workspace string, document io.Rea
 		return nil, ErrMergeUnsupported
 	}
 	var out *bulk.Preview
-	_, err := s.parseAndDeclare(ctx, workspace, document, merge, flatten, func(d bulk.Declaration) (err error) {
+	o := declareOptions{workspace: workspace, merge: merge, flatten: flatten}
+	_, err := s.parseAndDeclare(ctx, document, o, func(d bulk.Declaration) (err error) {
 		out, err = s.o.Catalog.Preview(ctx, d)
 		return err
 	})
 	return out, err
 }
 
+type declareOptions struct {
+	// workspace is the workspace that the caller has selected, or "".
+	workspace string
+	// merge keeps the stored entities that the document lacks.
+	merge bool
+	// flatten lists the entities' errors as with flatten_errors.
+	flatten bool
+}
+
 // parseAndDeclare parses a document, passes its content to declare, and converts a rejection to an *Error.
-func (s *Service) parseAndDeclare(
-	ctx context.Context, workspace string, document io.Reader, merge, flatten bool, declare func(bulk.Declaration) error,
-) (*flattener, error) {
+func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o declareOptions, declare func(bulk.Declaration) error) (*flattener, error) {
 	end := func() {}
 	defer func() { end() }()
 
@@ -177,15 +186,15 @@ func (s *Service) parseAndDeclare(
 	if s.ignoredInfo != nil {
 		selection = bulk.Selection{SkipConsumers: selection.SkipConsumers}
 		f.forgiveInfo(s.ignoredInfo)
-	} else if !merge {
+	} else if !o.merge {
 		f.ignoreLookupWithoutSelection()
 	}
 	declaration := bulk.Declaration{
-		Workspace:       f.targetWorkspace(top, workspace),
+		Workspace:       f.targetWorkspace(top, o.workspace),
 		Entities:        f,
 		Stored:          top["_transform"] == false,
 		Sole:            s.o.DBLess,
-		Merge:           merge,
+		Merge:           o.merge,
 		Selection:       selection,
 		Migration:       s.keep != nil,
 		InventedIDs:     f.inventedIDs,
@@ -195,10 +204,10 @@ func (s *Service) parseAndDeclare(
 	}
 
 	if f.errorCount > schema.MaxErrors {
-		return nil, f.buildError(nil, flatten)
+		return nil, f.buildError(nil, o.flatten)
 	}
 	if f.sampler.isErrorListFull() {
-		return nil, f.buildError(&f.sampler.rejected, flatten)
+		return nil, f.buildError(&f.sampler.rejected, o.flatten)
 	}
 
 	if len(f.errs) > 0 {
@@ -207,7 +216,7 @@ func (s *Service) parseAndDeclare(
 		err = declare(declaration)
 	}
 	if rejected, ok := errors.AsType[*bulk.ReplaceError](err); ok || len(f.errs) > 0 {
-		return nil, f.buildError(rejected, flatten)
+		return nil, f.buildError(rejected, o.flatten)
 	}
 	if v, ok := errors.AsType[*schema.Violation](err); ok {
 		return nil, newError(schema.Object{"_workspace": v.Fields["name"]})

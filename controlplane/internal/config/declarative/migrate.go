@@ -26,7 +26,8 @@ func (s *Service) Migrate(ctx context.Context, document io.Reader, m Migration) 
 	}
 	filtered := *s
 	filtered.keep = m.Keep
-	_, err = filtered.parseAndDeclare(ctx, "", document, !s.o.DBLess && !m.Replace, false, func(d bulk.Declaration) (err error) {
+	o := declareOptions{merge: !s.o.DBLess && !m.Replace}
+	_, err = filtered.parseAndDeclare(ctx, document, o, func(d bulk.Declaration) (err error) {
 		if !m.DryRun {
 			out, err = s.o.Catalog.Declare(ctx, d)
 			return err

@@ -14,6 +14,9 @@ const (
 	minChanged = 10
 	// minMissed is the minimum number of expected successes that must be missing.
 	minMissed = 5
+	// toleratedPause may pass between the last success and the first loss. It is the length of an old interval, or a
+	// client's timeout.
+	toleratedPause = time.Minute
 )
 
 // losses selects the requests of a tally that may be their clients' own fault, such as the refused ones.
@@ -31,27 +34,32 @@ func judgeRefusals(intervals []*interval, now time.Time) Verdict {
 // judgeTurn finds successes that have turned into losses. It sets only Percent and Requests. The losses of a scanner
 // or an impatient client do not count, because they come on top of the successes, or at a time without any.
 func judgeTurn(intervals []*interval, now time.Time, lost losses) Verdict {
-	since := intervals[startOfLosses(intervals, lost):]
-	if len(since) == 0 {
+	lossIntervals := intervals[startOfLosses(intervals, lost):]
+	if len(lossIntervals) == 0 {
 		return Verdict{}
 	}
 
-	first := since[0].start
-	last := since[len(since)-1].start
-	all := sumBetween(since, first, now)
-	latest := sumBetween(since, last.Add(-2*resolution), now)
-	goesOn := now.Sub(last) <= window && lost(&latest) > latest.ok
-	if !goesOn || last.Sub(first) < minDuration || lost(&all) < minChanged {
+	firstLoss := lossIntervals[0].start
+	lastLoss := lossIntervals[len(lossIntervals)-1].start
+	latest := sumBetween(lossIntervals, lastLoss.Add(-2*resolution), now)
+	ongoing := now.Sub(lastLoss) <= window && lost(&latest) > latest.ok
+	if !ongoing {
 		return Verdict{}
 	}
 
-	end := first.Add(min(comparedTime, last.Sub(first)+resolution))
-	if !replacedSuccesses(intervals, first, end, lost) {
+	duration := lastLoss.Sub(firstLoss)
+	total := sumBetween(lossIntervals, firstLoss, now)
+	if duration < minDuration || lost(&total) < minChanged {
 		return Verdict{}
 	}
 
-	requests := all.ok + lost(&all)
-	return Verdict{Percent: 100 * lost(&all) / requests, Requests: requests}
+	end := firstLoss.Add(min(comparedTime, duration+resolution))
+	if !replacedSuccesses(intervals, firstLoss, end, lost) {
+		return Verdict{}
+	}
+
+	requests := total.ok + lost(&total)
+	return Verdict{Percent: 100 * lost(&total) / requests, Requests: requests}
 }
 
 // startOfLosses returns the index from which most requests are lost, or len(intervals). It is the start of the
@@ -69,12 +77,13 @@ func startOfLosses(intervals []*interval, lost losses) int {
 	return start
 }
 
-// replacedSuccesses reports whether successes went on until first, and whether new losses took their place until end.
-func replacedSuccesses(intervals []*interval, first, end time.Time, lost losses) bool {
+// replacedSuccesses reports whether successes continued until firstLoss, and whether new losses took their place
+// between firstLoss and end.
+func replacedSuccesses(intervals []*interval, firstLoss, end time.Time, lost losses) bool {
 	var before tally
 	var began, lastOK time.Time
 	for _, in := range intervals {
-		if !in.start.Before(first) || first.Sub(in.start) > comparedTime {
+		if !in.start.Before(firstLoss) || firstLoss.Sub(in.start) > comparedTime {
 			continue
 		}
 
@@ -94,13 +103,16 @@ func replacedSuccesses(intervals []*interval, first, end time.Time, lost losses)
 	expected := func(n int, period time.Duration) float64 {
 		return float64(n) * period.Seconds() / lastOK.Add(resolution).Sub(began).Seconds()
 	}
-	pause := first.Sub(lastOK) - time.Minute // the length of an old interval, or a client's timeout
+	pause := firstLoss.Sub(lastOK) - toleratedPause
 	if expected(before.ok, pause) >= minMissed {
 		return false // the clients had stopped anyway
 	}
 
-	after := sumBetween(intervals, first, end)
-	successes := expected(before.ok, end.Sub(first))
-	newLosses := float64(lost(&after)) - expected(lost(&before), end.Sub(first))
-	return successes >= minMissed && float64(after.ok) <= successes/lossesPerSuccess && newLosses >= successes/2
+	after := sumBetween(intervals, firstLoss, end)
+	successes := expected(before.ok, end.Sub(firstLoss))
+	newLosses := float64(lost(&after)) - expected(lost(&before), end.Sub(firstLoss))
+	enoughTraffic := successes >= minMissed
+	successesDropped := float64(after.ok) <= successes/lossesPerSuccess
+	lossesReplacedHalf := newLosses >= successes/2
+	return enoughTraffic && successesDropped && lossesReplacedHalf
 }

@@ -14,43 +14,49 @@ import (
 
 // sendAuthenticated authenticates a call to address and runs send. If the provider refuses the client, it
 // tries the other variant once. Later calls start with the one that was accepted.
-func sendAuthenticated[T any](p *Provider, c *Call, address string, send func() (T, error)) (result T, err error) {
-	attempt := func(variant bool) (refused bool) {
+func sendAuthenticated[T any](p *Provider, c *Call, address string, send func() (T, error)) (T, error) {
+	attempt := func(useVariant bool) (T, error) {
 		audience := address
-		if variant {
+		if useVariant {
 			audience = p.discoveredIssuer(c)
 		}
-		if err = c.authenticate(audience, variant); err == nil {
-			result, err = send()
+		if err := c.authenticate(audience, useVariant); err != nil {
+			var zero T
+			return zero, err
 		}
-		refusal, ok := errors.AsType[*Refusal](err)
-		return ok && refusal.OfClient
+		return send()
 	}
 
 	preference := p.variantPreference(c)
-	variant := preference != nil && preference.Load()
-	refused := attempt(variant)
-	if !refused || preference == nil {
-		return result, err
+	useVariant := preference != nil && preference.Load()
+	result, firstErr := attempt(useVariant)
+	if preference == nil || !refusesClient(firstErr) {
+		return result, firstErr
 	}
 
-	first := err
-	refused = attempt(!variant)
-	if refused {
-		return result, first
+	result, err := attempt(!useVariant)
+	if refusesClient(err) {
+		return result, firstErr
 	}
 	if err == nil {
-		preference.Store(!variant)
+		preference.Store(!useVariant)
 	}
 	return result, err
 }
 
-// variantPreference returns the flag that selects the variant for a call, or nil if it has none.
+// refusesClient reports whether err is the provider's refusal of the gateway's client credentials.
+func refusesClient(err error) bool {
+	refusal, ok := errors.AsType[*Refusal](err)
+	return ok && refusal.OfClient
+}
+
+// variantPreference returns the flag that selects the variant for a call, or nil if the call has no variant.
 func (p *Provider) variantPreference(c *Call) *atomic.Bool {
-	switch credentials := c.Client.ID + c.Client.Secret; c.method() {
+	switch c.method() {
 	case SecretJWT, PrivateKeyJWT:
 		return &p.assertsToIssuer
 	case SecretBasic:
+		credentials := c.Client.ID + c.Client.Secret
 		if url.QueryEscape(credentials) != credentials {
 			return &p.sendsRawBasic
 		}
