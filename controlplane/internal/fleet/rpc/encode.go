@@ -37,7 +37,7 @@ type Encoder struct {
 }
 
 // NewEncoder returns an Encoder. mustUnderstand lists the entity kinds that a node may not skip: a node
-// that does not know one of them rejects the update. Nodes ignore other unknown kinds.
+// that does not know one of them holds such entities back. Nodes ignore other unknown kinds.
 func NewEncoder(mustUnderstand []string) (*Encoder, error) {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
