@@ -12,7 +12,7 @@ import (
 )
 
 func TestLackingPlugins(t *testing.T) {
-	page, err := os.ReadFile("../../docs/start/from-kong.md")
+	page, err := os.ReadFile("../../docs/start/kong-differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestLackingPlugins(t *testing.T) {
 			t.Errorf("%s: got %v", name, err)
 		}
 		if !strings.Contains(string(page), "`"+name+"`") {
-			t.Errorf("docs/start/from-kong.md does not list %s", name)
+			t.Errorf("docs/start/kong-differences.md does not list %s", name)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package harm judges from the traffic metrics whether a service's users suffer now, and whether a service works again.
-// It keeps no state, so every control plane comes to the same verdicts. The rules are in docs/how-to/alerts.md.
+// It keeps no state, so every control plane comes to the same verdicts. The rules are in docs/production/alerts.md.
 package harm
 
 import (
