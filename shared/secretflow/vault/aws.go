@@ -57,7 +57,9 @@ func newAWS(v *Vaults, config []byte) (backend, error) {
 		BaseEndpoint:     c.Endpoint,
 		Credentials:      account.Credentials(),
 		RetryMaxAttempts: 1,
-		HTTPClient:       classifying(tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: dial.ProxyFromEnvironment})),
+		HTTPClient: classifying(
+			tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: dial.ProxyFromEnvironment}),
+		),
 	})
 	return &secretsManager{client}, nil
 }
