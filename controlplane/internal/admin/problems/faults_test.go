@@ -8,7 +8,7 @@ import (
 func TestTheManualSaysWhenEachFaultIsPosted(t *testing.T) {
 	t.Parallel()
 	cells := map[class]string{
-		symptom: "[See the rules](../production/alerts.md#what-is-posted)", advice: "No",
+		symptom: "[See the rules](alerts.md#what-is-posted)", advice: "No",
 		fault: "30 s", lastingFault: "2 min", targetFault: "5 min", chronicFault: "15 min",
 	}
 
