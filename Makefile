@@ -189,11 +189,11 @@ release-images: manager images ## Push this architecture's images to REGISTRY; "
 	@VERSION='$(VERSION)' scripts/publish.sh images
 
 .PHONY: release-test
-release-test: web bin/upstream ## Test a release for this machine: reproducibility, packages and Go module tags
+release-test: web test-binaries ## Test a release for this machine: reproducibility, packages and Go module tags
 	@export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(CURDIR)/$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
 	export VERSION=1.2.3-test COMMIT=0123456789ab SOURCE_DATE_EPOCH=1000000000
 	scripts/release.sh "$$RELEASE_DIR"
-	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 20m -run '^TestRelease[A-Z]' ./deploy ./scripts/e2e
+	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 20m -run '^TestRelease(IsReproducible|Packages|Modules)$$' ./deploy ./scripts/e2e
 
 .PHONY: images
 images: web ## Build the container images with Docker, or those in IMAGES; only sluice/kong needs the network
