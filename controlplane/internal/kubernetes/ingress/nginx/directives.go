@@ -71,8 +71,8 @@ type Placement struct {
 	Exact, Prefix string
 }
 
-// Apply returns the plugins of a location with its variables replaced, and with nginx-directives if needed.
-// It may return them with an error too, so that their own errors are found.
+// Apply returns a location's plugins with ingress-nginx's variables expanded, and appends nginx-directives if the location needs it.
+// Unless the server-snippet is invalid, it returns the plugins even with an error, so that the caller can report their errors too.
 func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) ([]graph.Entity, error) {
 	c := constantsOf(d.ing, p)
 	plugins = c.expandAuthURLs(plugins)
@@ -83,12 +83,16 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 	}
 
 	global := &d.globals.snippets
-	config := global.config(v, c, server, d.resolveContent(v, p, "configuration-snippet", d.locationDirectives(p.Path)))
+	location := d.locationDirectives(p.Path)
+	location = d.resolveContent(v, p, "configuration-snippet", location)
+	config := global.config(v, c, server, location)
 	maps.Copy(config, d.config)
-	if err = p.Clients.Err; err == nil {
+
+	err = p.Clients.Err
+	if err == nil {
 		maps.Copy(config, p.Clients.Config)
 	}
-	if slices.ContainsFunc(global.hosts, func(host string) bool { return host != "" && strings.EqualFold(host, p.Host) }) {
+	if global.ownsHost(p.Host) {
 		ref := configMapRef(v.Config().NginxConfigMap)
 		err = graph.Collect(err, ref.Blamef("host %s belongs to a server in the http-snippet of %s", p.Host, ref))
 	}
@@ -116,6 +120,14 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 	return append(plugins, plugin(DirectivesPlugin, config)), err
 }
 
+// ownsHost reports whether a server block in the http-snippet has host as a server_name.
+func (g *globalSnippets) ownsHost(host string) bool {
+	if host == "" {
+		return false
+	}
+	return slices.ContainsFunc(g.hosts, func(name string) bool { return strings.EqualFold(name, host) })
+}
+
 func (d *Directives) serverDirectives(v *graph.View, p Placement, c constants) ([]directive, error) {
 	s := p.Server
 	list, err := s.directives(sendsCountry(v))
@@ -128,8 +140,9 @@ func (d *Directives) serverDirectives(v *graph.View, p Placement, c constants) (
 		return nil, err
 	}
 	list = unauthenticated(list)
-	// If a data plane lacks the plugin, a snippet that responds is still kept, because it may restrict access. The
-	// store accepts it if it is stored already, and rejects it if it is new.
+
+	// If a data plane lacks the plugin, the snippet is dropped with a warning, unless it sends a response: dropping that
+	// could lift an access restriction. The store then accepts the plugin's config only if it is already stored.
 	if v.Supports(directivesTerm) || s.Responds() {
 		return list, nil
 	}
