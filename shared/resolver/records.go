@@ -70,13 +70,13 @@ func (l *lookup) queryType(ctx context.Context, fqdn string, t Type, depth int) 
 	}
 
 	target := chain[len(chain)-1]
-	o := l.search(ctx, target, []string{target}, l.recordTypes(target, 0), depth+1)
-	if o.answer == nil {
-		return nil, o.err()
+	result := l.search(ctx, target, []string{target}, l.recordTypes(target, 0), depth+1)
+	if result.answer == nil {
+		return nil, result.err()
 	}
 
-	o.answer.TTL = min(o.answer.TTL, ttlOf(m, chain))
-	return o.answer, nil
+	result.answer.TTL = min(result.answer.TTL, ttlOf(m, chain))
+	return result.answer, nil
 }
 
 // addressesOf returns the A or AAAA records of a fully qualified name.
@@ -131,19 +131,14 @@ func tooManyIndirectionsError(name string) error {
 // resolveSRV resolves the SRV records of the best priority that has a target with an address.
 func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, depth int) (*Answer, error) {
 	owner := chain[len(chain)-1]
-	var list []*dns.SRV
-	for _, rr := range m.Answer {
-		if s, ok := rr.(*dns.SRV); ok && equalName(s.Hdr.Name, owner) && s.Target != "." {
-			list = append(list, s)
-		}
-	}
+	list := srvRecordsOf(m, owner)
 	if len(list) == 0 {
 		return nil, noRecordsError(m)
 	}
 
 	// Ignore SRV records that all point at the name itself, which is how Kubernetes lists the ports of
 	// a Service. StrictSRV skips this rule, as Kong's new DNS client does.
-	if !l.o.StrictSRV && !slices.ContainsFunc(list, func(s *dns.SRV) bool { return !equalName(s.Target, owner) }) {
+	if !l.o.StrictSRV && allTargetsEqual(list, owner) {
 		return nil, errSelfSRV
 	}
 	l.sawSRV.Store(true)
@@ -174,7 +169,8 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 			subdomain: dns.IsSubDomain(owner, s.Target),
 			Weight:    uint16(max(int(s.Weight)/len(addrs), 1)), // the addresses of one target share its weight
 		}
-		for _, record.Addr = range addrs {
+		for _, addr := range addrs {
+			record.Addr = addr
 			a.Records = append(a.Records, record)
 		}
 	}
@@ -182,20 +178,45 @@ func (l *lookup) resolveSRV(ctx context.Context, m *dns.Msg, chain []string, dep
 		return nil, finalError{cmp.Or(queryErr, missing)}
 	}
 
-	// A dual-stack Kubernetes headless Service has one SRV target for each address of a pod. Keep only
-	// the IP families in Options.Order, unless that leaves none.
-	enabled := func(r Record) bool {
-		if r.Addr.Is4() {
-			return slices.Contains(l.o.Order, A)
-		}
-		return r.Addr.Is6() && slices.Contains(l.o.Order, AAAA)
-	}
-	if slices.ContainsFunc(a.Records, enabled) {
-		a.Records = slices.DeleteFunc(a.Records, func(r Record) bool { return !enabled(r) })
-	}
+	a.Records = keepEnabledFamilies(a.Records, l.o.Order)
 	a.Records = sortRecords(a.Records)
 	a.partial = queryErr != nil
 	return a, nil
+}
+
+// srvRecordsOf returns the SRV records of owner in m. It skips the target ".", which means that the service is not available.
+func srvRecordsOf(m *dns.Msg, owner string) []*dns.SRV {
+	var list []*dns.SRV
+	for _, rr := range m.Answer {
+		if s, ok := rr.(*dns.SRV); ok && equalName(s.Hdr.Name, owner) && s.Target != "." {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+func allTargetsEqual(list []*dns.SRV, name string) bool {
+	for _, s := range list {
+		if !equalName(s.Target, name) {
+			return false
+		}
+	}
+	return true
+}
+
+// keepEnabledFamilies filters records in place to the IP families in order, unless that leaves none. A dual-stack
+// Kubernetes headless Service needs this, because it has one SRV target for each address of a pod.
+func keepEnabledFamilies(records []Record, order []Type) []Record {
+	enabled := func(r Record) bool {
+		if r.Addr.Is4() {
+			return slices.Contains(order, A)
+		}
+		return r.Addr.Is6() && slices.Contains(order, AAAA)
+	}
+	if !slices.ContainsFunc(records, enabled) {
+		return records
+	}
+	return slices.DeleteFunc(records, func(r Record) bool { return !enabled(r) })
 }
 
 // resolveTarget resolves the target of an SRV record. The target may be an IP literal, which some
@@ -225,11 +246,11 @@ func (l *lookup) resolveTarget(ctx context.Context, m *dns.Msg, target string, d
 		types = []Type{A}
 	}
 
-	o := l.search(ctx, target, []string{target}, types, depth+1)
-	if o.answer == nil {
-		return nil, 0, o.err()
+	result := l.search(ctx, target, []string{target}, types, depth+1)
+	if result.answer == nil {
+		return nil, 0, result.err()
 	}
-	return o.answer.addrs(), o.answer.TTL, nil
+	return result.answer.addrs(), result.answer.TTL, nil
 }
 
 func (a *Answer) addrs() []netip.Addr {
