@@ -43,7 +43,7 @@ func NewReroute(x *pdk.Exchange, by *plan.Instance, target string) *Reroute {
 	return r
 }
 
-// AddGatewayHeaders gives the child its hop counts and the parent's wish to upgrade.
+// AddGatewayHeaders sets the child's X-Sluice-Hops header, and "Connection: Upgrade" if the parent requests an upgrade.
 func (r *Reroute) AddGatewayHeaders(hops string) {
 	q := &r.Child.Request
 	from := &r.parent.Request
@@ -67,7 +67,7 @@ func (r *Reroute) RelayHeaders() {
 		x.Response.Header.Add(f.Name, f.Value)
 	}
 	x.ClearExit()
-	_ = x.ExitBody(from.Status, "", nil)
+	_ = x.ExitBody(from.Status, "", nil) // always returns nil
 	diagnose.AttributeExit(x, r.by, 0)
 	x.Relayed = true
 	from.HeadSent = true
@@ -85,7 +85,7 @@ func (r *Reroute) relayRuleMatches() {
 	}
 }
 
-// RelayResponse gives the parent the child's whole response, whose body passes filter if that is not nil.
+// RelayResponse gives the parent the child's status, headers, body and trailers. If filter is not nil, it is applied to the body.
 func (r *Reroute) RelayResponse(filter respond.Filter) {
 	child := &r.Child
 	x := r.parent
@@ -93,6 +93,7 @@ func (r *Reroute) RelayResponse(filter respond.Filter) {
 	to := &x.Response
 	r.RelayHeaders()
 
+	// By default, the parent streams the child's body through the filter.
 	body := &reroutedBody{source: from.Body, filter: filter, from: from, to: to}
 	if from.Body == nil {
 		body.source = bytes.NewReader(from.Buffered)
@@ -102,18 +103,23 @@ func (r *Reroute) RelayResponse(filter respond.Filter) {
 
 	switch {
 	case x.Request.Method == http.MethodHead:
+		// No body is sent, so report the length that a GET would have, or -1 if the upstream did not send it.
 		if length, err := strconv.ParseInt(from.Header.Get("Content-Length"), 10, 64); err == nil {
 			to.ContentLength = length
 		} else if child.Source == pdk.SourceUpstream && from.Buffered == nil {
 			to.ContentLength = -1
 		}
 	case from.Body != nil, from.Status == http.StatusNoContent, from.Status == http.StatusNotModified:
+		// Keep the default: the body is already a stream, or the status has no body to measure.
 	case filter == nil:
+		// The body is in memory and needs no filtering, so hand over the buffer.
 		to.Body = nil
 		to.Buffered = from.Buffered
 		to.ContentLength = int64(len(from.Buffered))
 		to.Trailer.CopyFrom(&from.Trailer)
 	case len(from.Buffered) == 0:
+		// The body is empty, but the filter may add to it. Reading an empty source needs no buffer and returns
+		// EOF at once, so fill(nil) makes the filter's final call and shows whether there is anything to send.
 		body.fill(nil)
 		if body.pending.Len() == 0 && body.err == io.EOF { //nolint:errorlint // a wrapped EOF is a truncated body
 			to.Body = nil // gRPC needs the headers of an immediate error to end the stream
