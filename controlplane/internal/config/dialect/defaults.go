@@ -13,7 +13,7 @@ import (
 // changedDefaults holds the defaults of all dialects by the name of a schema, and then by path.
 var changedDefaults = sync.OnceValue(func() map[string]map[string][]any {
 	all := map[string]map[string][]any{}
-	for _, d := range All()[1:] {
+	for _, d := range All()[1:] { // the first is nil: Kong 3.9, whose defaults are in the schemas
 		for full, value := range d.defaults {
 			name, path, _ := strings.Cut(full, ".")
 			if all[name] == nil {
@@ -25,15 +25,16 @@ var changedDefaults = sync.OnceValue(func() map[string]map[string][]any {
 	return all
 })
 
-// Effective returns, by path, the values in effect of a stored entity's fields whose default depends on kong_version.
+// Effective returns the effective value of each field of a stored entity whose default depends on kong_version.
+// The keys are field paths, such as "config.ssl_verify".
 func Effective(s *schema.Schema, stored schema.Object) map[string]any {
 	values := map[string]any{}
 	eachChanged(s, stored, func(path string, value any, _ []any) { values[path] = value })
 	return values
 }
 
-// Disputed returns those values of Effective that are not the default under every kong_version.
-func Disputed(s *schema.Schema, stored schema.Object) map[string]any {
+// NonDefault is like Effective, but returns only the values that differ from the default of at least one kong_version.
+func NonDefault(s *schema.Schema, stored schema.Object) map[string]any {
 	values := map[string]any{}
 	eachChanged(s, stored, func(path string, value any, defaults []any) {
 		if slices.ContainsFunc(defaults, func(other any) bool { return !reflect.DeepEqual(other, value) }) {
@@ -43,6 +44,8 @@ func Disputed(s *schema.Schema, stored schema.Object) map[string]any {
 	return values
 }
 
+// eachChanged calls fn for each field of a stored entity whose default a dialect changes. fn gets the field's
+// effective value and all its defaults, Kong 3.9's first.
 func eachChanged(s *schema.Schema, stored schema.Object, fn func(path string, value any, defaults []any)) {
 	paths := map[string][]any{}
 	maps.Copy(paths, changedDefaults()[s.Name])
@@ -52,10 +55,15 @@ func eachChanged(s *schema.Schema, stored schema.Object, fn func(path string, va
 		if f == nil {
 			continue
 		}
+
+		// A boolean without a default acts as false.
 		base := f.Default
 		if base == nil && f.Type == schema.Boolean {
 			base = false
 		}
+
+		// An unset field falls back to base if it is Extra, whose default is not stored, or has no default.
+		// In any other field the default would have been stored, so nil is an explicit null.
 		if value == nil && (f.Extra || f.Default == nil) {
 			value = base
 		}

@@ -98,7 +98,7 @@ func minimalInput(k *model.Kind, stored schema.Object) (in schema.Object, transf
 	// Some defaults depend on other fields. If the input is invalid without them, all are restored.
 	result, _ := k.Schema.Process(in, schema.DeclareStored, stored)
 	restoreDifferences(in, shown, stored, result)
-	for path, value := range dialect.Disputed(k.Schema, stored) {
+	for path, value := range dialect.NonDefault(k.Schema, stored) {
 		setPath(in, path, value)
 	}
 
