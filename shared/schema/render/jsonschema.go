@@ -49,15 +49,16 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 	alternatives := []any{}
 	for i := range shorthandFields {
 		s := &shorthandFields[i]
-		if form == Answer && s.Translate == nil && (s.Deprecation == nil && s.Field.Deprecation == nil) {
+		deprecated := s.Deprecation != nil || s.Field.Deprecation != nil
+		if form == Answer && s.Translate == nil && !deprecated {
 			continue
 		}
 		o := propertySchema(&s.Field, form, false)
-		if s.Deprecation != nil || s.Field.Deprecation != nil {
+		if deprecated {
 			o["deprecated"] = true
 		}
 		properties[s.Field.Name] = o
-		if form == Whole && o["deprecated"] == nil {
+		if form == Whole && !deprecated {
 			alternatives = append(alternatives, schema.Object{"required": []any{s.Field.Name}})
 		}
 	}
@@ -65,12 +66,12 @@ func recordSchema(list []schema.Field, rules []schema.EntityCheck, shorthandFiel
 	out := schema.Object{"type": "object", "properties": properties, "additionalProperties": false}
 	if required != nil {
 		sort.Slice(required, func(i, j int) bool { return required[i].(string) < required[j].(string) })
-		out["required"] = required
-	}
-	if required != nil && len(alternatives) > 0 {
-		// A shorthand, such as url, can replace the required fields.
-		delete(out, "required")
-		out["anyOf"] = append([]any{schema.Object{"required": required}}, alternatives...)
+		if len(alternatives) > 0 {
+			// A shorthand, such as url, can replace the required fields.
+			out["anyOf"] = append([]any{schema.Object{"required": required}}, alternatives...)
+		} else {
+			out["required"] = required
+		}
 	}
 
 	if len(rules) > 0 && form != Answer {
@@ -89,11 +90,15 @@ func requiredOnCreate(f *schema.Field) bool {
 // propertySchema renders a field. Values inside containers are not nullable.
 func propertySchema(f *schema.Field, form Form, inContainer bool) schema.Object {
 	o := typeSchema(f, form)
-	if f.Eq != nil && *f.Eq == nil {
+	mustBeNull := f.Eq != nil && *f.Eq == nil
+	setInResponse := form == Answer && isAlwaysSet(f)
+	nullable := !inContainer && !setInResponse
+	if mustBeNull {
 		o = schema.Object{"type": "null"}
-	} else if nullable := !inContainer && (form != Answer || !isAlwaysSet(f)); nullable {
+	} else if nullable {
 		allowNull(o)
 	}
+
 	if f.Description != "" {
 		o["description"] = f.Description
 	}
