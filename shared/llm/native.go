@@ -9,8 +9,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// For returns the Call for a request, with the model's templates resolved. Errors are safe to send to
-// the client.
+// For creates the Call that holds the state of one request. It copies the configured model and expands the
+// templates in its options with values from x. Errors are safe to send to the client.
 func (c *Config) For(x *pdk.Exchange) (*Call, error) {
 	call := &Call{Config: c, Model: c.Model}
 	if !c.Model.hasTemplates() {
@@ -25,8 +25,8 @@ var modelPathPatterns = map[string]*regexp.Regexp{
 	Gemini:  regexp.MustCompile(`/models/([^:]+):([^/]+)$`),
 }
 
-// Named returns the model in the path of a Bedrock or Gemini request, and whether the operation
-// streams.
+// Named extracts the model name from the path of a Bedrock or Gemini request, and reports whether the path
+// requests a streamed chat response. It returns "" and false for other formats.
 func Named(format string, x *pdk.Exchange) (model string, stream bool) {
 	model, operation := modelAndOperation(format, x)
 	return model, operation == "/converse-stream" || operation == ":streamGenerateContent"
@@ -68,8 +68,9 @@ func RequestedModel(format string, x *pdk.Exchange, r Object) (model string, str
 	return model, format == Huggingface && strings.HasSuffix(x.Request.Path, "/generate_stream")
 }
 
-// FitsNative is like ValidateRequest for formats other than OpenAI's. It also selects the operation,
-// from the client's path or the shape of the body.
+// FitsNative validates a request in a provider's native format, as ValidateRequest does for OpenAI's. It also
+// modifies c: it selects the upstream operation from the client's path or the shape of the body, and corrects
+// c.Stream to match that operation.
 func (c *Call) FitsNative(format, path string, r Object) error {
 	if c.operation == "" {
 		if err := c.selectOperation(format, path, ""); err != nil {
@@ -82,28 +83,43 @@ func (c *Call) FitsNative(format, path string, r Object) error {
 	}
 
 	messages, _ := Messages(format, r)
-	switch {
-	case c.passesBody():
+	if c.passesBody() {
 		return c.checkPassedBody(r)
-	case format == Cohere && firstNonNil(r["message"], r["query"], r["texts"], r["inputs"]) != nil:
+	}
+
+	// These requests have their prompt outside a list of messages.
+	hasCohereInput := format == Cohere && firstNonNil(r["message"], r["query"], r["texts"], r["inputs"]) != nil
+	hasHuggingfaceInput := format == Huggingface && r["inputs"] != nil
+	hasPrompt := len(messages) > 0 || hasCohereInput || hasHuggingfaceInput
+	if !hasPrompt {
+		return errNoPrompt
+	}
+
+	// The request is valid. Match the operation and streaming to it.
+	switch {
+	case hasCohereInput:
+		// A v1 chat, which has "message", can stream. Rerank and embed cannot.
 		c.Stream = c.Stream && r["message"] != nil
-	case format == Huggingface && r["inputs"] != nil:
+	case hasHuggingfaceInput:
+		// The text generation API streams at a separate path.
 		c.operation = "/generate"
 		if c.Stream {
 			c.operation = "/generate_stream"
 		}
-	case len(messages) == 0:
-		return errNoPrompt
 	case format == Cohere && (c.operation == "" || strings.HasSuffix(c.operation, "/chat")):
+		// Only the v2 chat API takes a list of messages.
 		c.operation = cohereV2
 	case format == Anthropic && c.operation != "":
+		// The operation is count_tokens, which cannot stream.
 		c.Stream = false
 	}
 
 	return nil
 }
 
-// Tune applies the configured model options to the top level of a native request.
+// Tune overwrites the token limit and sampling parameters of a native request with the configured ones, under
+// the format's own keys. Except for Bedrock and Gemini, which have them in the path, it also sets the model and
+// the stream flag. It modifies only the top level of r: nested objects are copied before they are changed.
 func (c *Call) Tune(format string, r Object) {
 	defer c.Model.fitThinking(r)
 	if format == Anthropic {
@@ -149,19 +165,19 @@ func (c *Call) Tune(format string, r Object) {
 // ValidateRequest checks that a request in OpenAI's format matches the route type. Errors are safe to
 // send to the client.
 func (c *Config) ValidateRequest(r Object) error {
-	switch {
-	case c.RouteType == Embeddings && text(r["input"]) == "" && len(list(r["input"])) == 0,
-		c.RouteType == Responses && firstNonNil(r["input"], r["prompt"], r["previous_response_id"], r["conversation"]) == nil:
+	lacksEmbeddingsInput := c.RouteType == Embeddings && text(r["input"]) == "" && len(list(r["input"])) == 0
+	lacksResponsesInput := c.RouteType == Responses && firstNonNil(r["input"], r["prompt"], r["previous_response_id"], r["conversation"]) == nil
+	if lacksEmbeddingsInput || lacksResponsesInput {
 		return errors.New("request body doesn't contain a valid input")
-	case c.RouteType != Chat && c.RouteType != Completions && r != nil:
+	}
+
+	needsPrompt := c.RouteType == Chat || c.RouteType == Completions
+	if !needsPrompt && r != nil {
 		return nil
 	}
 
 	chat := len(list(r["messages"])) > 0
-	completion := false
-	if _, ok := r["prompt"].(string); ok {
-		completion = true
-	}
+	_, completion := r["prompt"].(string)
 
 	kind := Chat
 	if completion {

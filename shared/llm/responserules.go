@@ -1,13 +1,22 @@
 package llm
 
+import "strings"
+
 // The tables in this file list the members of a provider's responses and stream events that the gateway
 // knows. All others are reported as omitted, so a new kind of block cannot be lost unnoticed.
+//
+// A path names nested members with dots. Brackets select an object or list element by its "type":
+// content[text] is a content block of type "text", and delta[] is a delta without a type.
 
-// newResponseTable builds a table from paths separated by spaces. The translated members reach the
-// client. The bookkeeping members are not output of the model, or repeat a translated member.
+// newResponseTable builds a table from two lists of paths separated by white space. The first, translated, has the
+// members that reach the client. The second, bookkeeping, has those that are dropped without a report, because they
+// are not output of the model or repeat a translated member.
 func newResponseTable(translated, bookkeeping string) *memberTable {
 	return newMemberTable(map[string]memberRule{translated: {translated: inAll}, bookkeeping: {dropped: inAll}})
 }
+
+// joinPaths concatenates lists of paths.
+func joinPaths(lists ...string) string { return strings.Join(lists, " ") }
 
 var anthropicResponseMembers = newResponseTable(`id model role usage stop_reason completion error message
 	content content[text] content[text].text content[text].citations content[tool_use] content[thinking] content[redacted_thinking]
@@ -38,22 +47,27 @@ var ollamaResponseMembers = newResponseTable(`model created_at response done don
 	message message.role message.content message.thinking message.tool_calls`,
 	`context total_duration load_duration prompt_eval_duration eval_duration`)
 
-// completionPaths and completionBookkeeping are the members of a chat completion and its chunks.
+// completionPaths and completionBookkeeping are the translated and the bookkeeping members of a chat completion and its chunks.
 const (
 	completionPaths = `id model usage error choices choices.finish_reason
 	choices.message choices.message.role choices.message.refusal choices.message.reasoning choices.message.reasoning_content
 	choices.message.content choices.message.content[text] choices.message.tool_calls choices.message.tool_calls[function] choices.message.tool_calls[]
 	choices.delta choices.delta.role choices.delta.refusal choices.delta.reasoning choices.delta.reasoning_content
-	choices.delta.content choices.delta.content[text] choices.delta.tool_calls choices.delta.tool_calls[function] choices.delta.tool_calls[] `
+	choices.delta.content choices.delta.content[text] choices.delta.tool_calls choices.delta.tool_calls[function] choices.delta.tool_calls[]`
 	completionBookkeeping = `object created system_fingerprint service_tier obfuscation p time_info prompt_filter_results
 	timings x_groq usage_breakdown provider choices.native_finish_reason choices.matched_stop
-	choices.index choices.stop_reason choices.content_filter_results choices.content_filter_offsets choices.message.prefix choices.delta.index `
+	choices.index choices.stop_reason choices.content_filter_results choices.content_filter_offsets choices.message.prefix choices.delta.index`
 )
 
 // completionMembers covers the step from OpenAI's format to Anthropic's.
-var completionMembers = newResponseTable(completionPaths+`choices.message.thinking_blocks choices.delta.thinking_blocks
-	choices.message.annotations choices.message.annotations[url_citation] choices.delta.annotations choices.delta.annotations[url_citation]`,
-	completionBookkeeping+`promptFeedback `+omittedMember)
+var completionMembers = newResponseTable(
+	joinPaths(completionPaths, `choices.message.thinking_blocks choices.delta.thinking_blocks
+	choices.message.annotations choices.message.annotations[url_citation] choices.delta.annotations choices.delta.annotations[url_citation]`),
+	joinPaths(completionBookkeeping, `promptFeedback`, omittedMember),
+)
 
 // huggingfaceResponseMembers also covers Llama 2's raw format.
-var huggingfaceResponseMembers = newResponseTable(completionPaths+`generated_text token details data`, completionBookkeeping+`index`)
+var huggingfaceResponseMembers = newResponseTable(
+	joinPaths(completionPaths, `generated_text token details data`),
+	joinPaths(completionBookkeeping, `index`),
+)
