@@ -18,40 +18,49 @@ const slotCount = 16384
 // emptyScript has no effect, but a Cluster routes it by its keys like any other script.
 var emptyScript = NewScript("return {}")
 
-// outage is open while a Cluster keeps declining the calls for some slots. Those calls do not wait again.
+// outage is a circuit breaker for the hash slots of a Cluster that have lost their master. While it is open, calls
+// for those slots fail without waiting for a failover.
 type outage struct {
 	retry.Breaker
-	// spared marks the slots that had a master when the outage began. nil means none.
-	spared atomic.Pointer[[slotCount]bool]
+	// healthySlots marks the slots that had a master when the breaker opened. nil means none.
+	healthySlots atomic.Pointer[[slotCount]bool]
 }
 
-// spares reports whether a declined call may wait for a master.
-func (o *outage) spares(call *Call) bool {
+// allowsRetry reports whether a call that failed with a slot error may wait and be sent again: the breaker is
+// closed, or the call's slot is healthy.
+func (o *outage) allowsRetry(call *Call) bool {
 	if o.Err() == nil {
 		return true
 	}
-	spared := o.spared.Load()
-	return spared != nil && call.Keys > 0 && spared[slotOf(fmt.Sprint(call.Args[0]))]
+	healthy := o.healthySlots.Load()
+	return healthy != nil && call.Keys > 0 && healthy[slotOf(fmt.Sprint(call.Args[0]))]
 }
 
-// beginOutage is called when the time for resending a declined call has run out. The outage lasts until the Cluster
-// serves that call's keys again. If their slot seems to have a master, the slot map does not explain the failure,
-// so no slot is spared.
-func (c *Client) beginOutage(ctx context.Context, declined *Call) {
-	keys := slices.Clone(declined.Args[:declined.Keys])
+// beginOutage opens the breaker after the retries of a failed call have timed out. It stays open until the Cluster
+// serves that call's keys again.
+func (c *Client) beginOutage(ctx context.Context, failed *Call) {
+	keys := slices.Clone(failed.Args[:failed.Keys])
 	if c.outage.Err() == nil {
-		c.outage.spared.Store(c.servedSlots(ctx))
+		c.outage.healthySlots.Store(c.servedSlots(ctx))
 	}
-	c.outage.Trip(declined.Err, func(ctx context.Context) error { //nolint:contextcheck // the probes outlive the call
-		err := c.Process(ctx, emptyScript.newCommand(ctx, true, &Call{Args: keys, Keys: len(keys)}))
-		if lacksMaster(err) || isServerUnavailable(err) {
-			return err
-		}
-		return nil
-	})
-	if c.outage.spares(declined) {
-		c.outage.spared.Store(nil)
+
+	probe := func(ctx context.Context) error { return c.probeKeys(ctx, keys) }
+	c.outage.Trip(failed.Err, probe) //nolint:contextcheck // the probes outlive the call
+
+	// If the failed call's own slot looks healthy, the slot map does not explain the failure, so trust none of it.
+	if c.outage.allowsRetry(failed) {
+		c.outage.healthySlots.Store(nil)
 	}
+}
+
+// probeKeys returns an error if the slot of keys has no available master. Any other error reply counts as success.
+func (c *Client) probeKeys(ctx context.Context, keys []any) error {
+	cmd := emptyScript.newCommand(ctx, true, &Call{Args: keys, Keys: len(keys)})
+	err := c.Process(ctx, cmd)
+	if lacksMaster(err) || isServerUnavailable(err) {
+		return err
+	}
+	return nil
 }
 
 // servedSlots returns the slots that have a master according to every master that replies.
@@ -95,11 +104,17 @@ func slotOf(key string) int {
 	if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
 		key = tag
 	}
+
+	const polynomial = 0x1021
 	var crc uint16
 	for i := range len(key) {
 		crc ^= uint16(key[i]) << 8
 		for range 8 {
-			crc = crc<<1 ^ crc>>15*0x1021
+			topBitSet := crc&0x8000 != 0
+			crc <<= 1
+			if topBitSet {
+				crc ^= polynomial
+			}
 		}
 	}
 	return int(crc % slotCount)

@@ -22,11 +22,11 @@ const (
 
 var rerouteBackoff = retry.Backoff{First: 10 * time.Millisecond, Max: 100 * time.Millisecond}
 
-// reroute repeats the calls that a Cluster declined, until they run or the wait is over. Even in a planned
+// reroute repeats the calls that failed with a slot error, until they run or the wait is over. Even in a planned
 // failover, a node replies CLUSTERDOWN from when it hears that a master has stepped down until it hears
 // of the successor. A wait that runs out means an outage, during which the calls for the lost slots only follow redirects.
 func (c *Client) reroute(ctx context.Context, wait time.Duration, s *Script, calls []*Call) {
-	calls = failedWith(isDeclined, calls)
+	calls = failedWith(isSlotError, calls)
 	if len(calls) == 0 {
 		return
 	}
@@ -37,12 +37,12 @@ func (c *Client) reroute(ctx context.Context, wait time.Duration, s *Script, cal
 	start := time.Now()
 	for attempt := 0; ; attempt++ {
 		c.followRedirects(ctx, s, calls)
-		calls = failedWith(isDeclined, calls)
+		calls = failedWith(isSlotError, calls)
 		if time.Since(start) > migrationWait {
 			calls = failedWith(lacksMaster, calls)
 		}
 
-		calls = slices.DeleteFunc(calls, func(call *Call) bool { return !c.outage.spares(call) })
+		calls = slices.DeleteFunc(calls, func(call *Call) bool { return !c.outage.allowsRetry(call) })
 		if len(calls) == 0 {
 			return
 		}
@@ -127,8 +127,8 @@ func failedWith(matches func(error) bool, calls []*Call) []*Call {
 	return failed
 }
 
-// isDeclined reports whether a Cluster node did not run a command because of where its slot is.
-func isDeclined(err error) bool {
+// isSlotError reports whether a Cluster node did not run a command because of where its slot is.
+func isSlotError(err error) bool {
 	return isRedirect(err) || redis.IsTryAgainError(err) || redis.IsClusterDownError(err)
 }
 

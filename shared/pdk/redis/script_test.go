@@ -104,7 +104,7 @@ func TestScriptsWaitOncePerClusterOutage(t *testing.T) {
 	wrongMaster := masterOf(t, c, "b")
 	for want := 1.0; want <= 3; want++ {
 		calls := increment(c, wrongMaster, "a", "d")
-		if !isDeclined(calls[0].Err) || c.outage.Err() == nil {
+		if !isSlotError(calls[0].Err) || c.outage.Err() == nil {
 			t.Fatalf("the lost slot: got %v, and the outage is %v", calls[0].Err, c.outage.Err())
 		}
 		checkCounts(t, calls[1:], want)
