@@ -42,17 +42,15 @@ func addTimings(fields map[string]ctxField) {
 	for phase, i := range phaseIntervals {
 		fields["KONG_"+phase+"_START"] = reported(i.pushStart)
 		fields["KONG_"+phase+"_ENDED_AT"] = reported(i.pushEnd)
-		fields["KONG_"+phase+"_TIME"] = reported(func(c call) int { return c.pushElapsed(i(c.s)) })
+		fields["KONG_"+phase+"_TIME"] = reported(i.pushDuration)
 	}
 	fields["KONG_PROCESSING_START"] = fields["KONG_REWRITE_START"]
 	fields["KONG_LOG_START_NS"] = reported(call.pushDoneNanoseconds)
 	fields["KONG_BODY_FILTER_ENDED_AT_NS"] = reported(call.pushDoneNanoseconds)
 	fields["KONG_WAITING_TIME"] = ctxField{call.pushWaitingTime, call.assignWaitingTime}
-	fields["KONG_PROXY_LATENCY"] = reported(func(c call) int { return c.pushElapsed(c.s.x.Start, c.s.orCacheHit(c.s.x.UpstreamSent)) })
-	fields["KONG_RECEIVE_TIME"] = reported(func(c call) int { return c.pushElapsed(c.s.orCacheHit(c.s.x.UpstreamFirst), c.s.x.Done) })
-	fields["KONG_RESPONSE_LATENCY"] = reported(func(c call) int {
-		return c.pushElapsed(c.s.x.Start, timeIf(len(c.s.x.Tries) == 0, c.s.x.AccessDone))
-	})
+	fields["KONG_PROXY_LATENCY"] = reported(call.pushProxyLatency)
+	fields["KONG_RECEIVE_TIME"] = reported(call.pushReceiveTime)
+	fields["KONG_RESPONSE_LATENCY"] = reported(call.pushResponseLatency)
 }
 
 func timeIf(occurred bool, t time.Time) time.Time {
@@ -62,8 +60,13 @@ func timeIf(occurred bool, t time.Time) time.Time {
 	return t
 }
 
+// headerDone returns when the header_filter phase ended, or zero before the body_filter and log phases.
 func (s *session) headerDone() time.Time {
-	return timeIf(s.phase&(BodyFilter|Log) != 0, cmp.Or(s.x.HeaderDone, s.x.UpstreamFirst, s.x.AccessDone))
+	pastHeaderFilter := s.phase&(BodyFilter|Log) != 0
+	if !pastHeaderFilter {
+		return time.Time{}
+	}
+	return cmp.Or(s.x.HeaderDone, s.x.UpstreamFirst, s.x.AccessDone)
 }
 
 // orCacheHit returns a time of the upstream call, or the time at which a cache responded in its place.
@@ -73,12 +76,28 @@ func (s *session) orCacheHit(t time.Time) time.Time {
 
 func (i interval) pushStart(c call) int {
 	start, _ := i(c.s)
-	return c.pushElapsed(time.Unix(0, 0), start)
+	return c.pushUnixMilliseconds(start)
 }
 
 func (i interval) pushEnd(c call) int {
 	start, end := i(c.s)
-	return c.pushElapsed(time.Unix(0, 0), timeIf(!start.IsZero(), end))
+	if start.IsZero() {
+		return c.pushNil()
+	}
+	return c.pushUnixMilliseconds(end)
+}
+
+func (i interval) pushDuration(c call) int {
+	start, end := i(c.s)
+	return c.pushElapsed(start, end)
+}
+
+// pushUnixMilliseconds pushes t as a Unix time in milliseconds, or nil if it is unset.
+func (c call) pushUnixMilliseconds(t time.Time) int {
+	if t.IsZero() {
+		return c.pushNil()
+	}
+	return c.pushNumber(float64(t.UnixMilli()))
 }
 
 // pushElapsed pushes the milliseconds between from and to, or nil if either is unset.
@@ -94,6 +113,27 @@ func (c call) pushDoneNanoseconds() int {
 		return c.pushNil()
 	}
 	return c.pushNumber(float64(c.s.x.Done.UnixNano()))
+}
+
+func (c call) pushProxyLatency() int {
+	x := c.s.x
+	sent := c.s.orCacheHit(x.UpstreamSent)
+	return c.pushElapsed(x.Start, sent)
+}
+
+func (c call) pushReceiveTime() int {
+	x := c.s.x
+	firstByte := c.s.orCacheHit(x.UpstreamFirst)
+	return c.pushElapsed(firstByte, x.Done)
+}
+
+// pushResponseLatency pushes the time that the gateway took to respond by itself, or nil if it tried an upstream.
+func (c call) pushResponseLatency() int {
+	x := c.s.x
+	if len(x.Tries) > 0 {
+		return c.pushNil()
+	}
+	return c.pushElapsed(x.Start, x.AccessDone)
 }
 
 func (c call) pushWaitingTime() int {
