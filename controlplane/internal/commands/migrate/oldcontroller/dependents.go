@@ -108,7 +108,7 @@ func (in *Installation) ReportDependents(served []*unstructured.Unstructured) {
 	}
 	if unrendered != nil {
 		in.Unchecked = append(in.Unchecked, Difference{
-			Message: "what these install or patch was checked only if you rendered it: " + some(unrendered),
+			Message: "what these install or patch was checked only if you rendered it: " + abbreviateList(unrendered),
 			Fix:     fixRender,
 		})
 	}

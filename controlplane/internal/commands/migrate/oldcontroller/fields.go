@@ -4,8 +4,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"regexp"
-	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
@@ -34,7 +32,8 @@ func (f field) member(key string) string {
 // embeddedValues matches the keys under which Helm values are kept as text.
 var embeddedValues = regexp.MustCompile(`^values(Content|Inline)?$|values\.ya?ml$`)
 
-// allFields returns what the author of an object wrote, other than its identity and labels.
+// allFields flattens an object into its fields at every depth, including annotations and embedded Helm values.
+// It skips apiVersion, kind, status, the annotations that tools add, and all other metadata.
 func allFields(u *unstructured.Unstructured) (fields []field) {
 	var visit func(f field)
 	visit = func(f field) {
@@ -46,7 +45,7 @@ func allFields(u *unstructured.Unstructured) (fields []field) {
 		}
 		if items, ok := f.value.([]any); ok {
 			for i, item := range items {
-				visit(field{fmt.Sprintf("%s[%d]", f.path, i), f.key, item, f.parent})
+				visit(field{path: fmt.Sprintf("%s[%d]", f.path, i), key: f.key, value: item, parent: f.parent})
 			}
 			return
 		}
@@ -54,7 +53,7 @@ func allFields(u *unstructured.Unstructured) (fields []field) {
 		fields = append(fields, f)
 		members, _ := f.value.(map[string]any)
 		for key, value := range sorted(members) {
-			visit(field{f.path + "." + key, key, value, members})
+			visit(field{path: f.path + "." + key, key: key, value: value, parent: members})
 		}
 	}
 
@@ -73,7 +72,7 @@ func allFields(u *unstructured.Unstructured) (fields []field) {
 
 	for key, value := range sorted(u.Object) {
 		if !isOneOf(key, "apiVersion kind metadata status") {
-			visit(field{key, key, value, u.Object})
+			visit(field{path: key, key: key, value: value, parent: u.Object})
 		}
 	}
 	return fields
@@ -82,44 +81,4 @@ func allFields(u *unstructured.Unstructured) (fields []field) {
 func stringAt(u *unstructured.Unstructured, path ...string) string {
 	text, _, _ := unstructured.NestedString(u.Object, path...)
 	return text
-}
-
-// setFields names what an object configures, without the values.
-func setFields(u *unstructured.Unstructured) string {
-	var names []string
-	for name := range fieldsOf(u, "spec") {
-		if !strings.HasPrefix(name, "target") {
-			names = append(names, name)
-		}
-	}
-	if names == nil {
-		return ""
-	}
-	return " (" + strings.Join(names, ", ") + ")"
-}
-
-// some names the first few of a set.
-func some(names []string) string {
-	const shown = 3
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}
-
-// containsName reports whether a text has a name that is not part of a longer label or number.
-func containsName(text, name string) bool {
-	const inName = "abcdefghijklmnopqrstuvwxyz0123456789-"
-	for name != "" {
-		before, after, found := strings.Cut(text, name)
-		if !found {
-			break
-		}
-		if strings.TrimRight(before, inName) == before && strings.TrimLeft(after, inName) == after {
-			return true
-		}
-		text = after
-	}
-	return false
 }

@@ -234,6 +234,6 @@ func (d *dependents) reportReferences(u *unstructured.Unstructured, fields []fie
 		fix = "if it allows or protects traffic, add Sluice before it joins; otherwise point it at Sluice once the old controller has stopped"
 	}
 	for referent, at := range sorted(paths) {
-		d.report(u).differ(fix, "%s refers to the old controller's %s", some(at), referent)
+		d.report(u).differ(fix, "%s refers to the old controller's %s", abbreviateList(at), referent)
 	}
 }

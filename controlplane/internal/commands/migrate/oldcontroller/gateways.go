@@ -149,7 +149,7 @@ func (d *dependents) runsGateway(u *unstructured.Unstructured) bool {
 func (d *dependents) reportConfiguration(u *unstructured.Unstructured) {
 	isParameters := slices.Contains(d.old.parameters, idOf(u))
 	if isParameters || d.old.hasDomain(u.GroupVersionKind().Group) {
-		d.report(u).differ(fixByHand, "it configures the old controller%s, and Sluice does not read it", setFields(u))
+		d.report(u).differ(fixByHand, "it configures the old controller%s, and Sluice does not read it", specFieldsSuffix(u))
 	}
 	if !isParameters {
 		return
@@ -205,7 +205,7 @@ func (d *dependents) reportAddresses() {
 
 	for u, names := range shared {
 		d.report(u).differ("if clients need one address, move the listeners to one Gateway or its ListenerSets",
-			"it shares %s with another Gateway, but gets an address of its own", some(names))
+			"it shares %s with another Gateway, but gets an address of its own", abbreviateList(names))
 	}
 }
 

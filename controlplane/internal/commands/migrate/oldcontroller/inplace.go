@@ -174,7 +174,7 @@ func (d *dependents) reportSelectorsInPlace(u *unstructured.Unstructured, fields
 	}
 	if distinguishing != nil {
 		d.report(u).differ("treat the service account sluice-dataplane like the old one before Sluice joins",
-			"%s treats the old controller's pods and Sluice's differently", some(distinguishing))
+			"%s treats the old controller's pods and Sluice's differently", abbreviateList(distinguishing))
 	}
 }
 

@@ -34,22 +34,30 @@ func rulesOf(u *unstructured.Unstructured, towards direction) []any {
 	return rules
 }
 
-// isolated returns the pods whose connections in a direction an object limits, if it has the shape of a NetworkPolicy.
+// isolated returns the pods that a network policy applies to. ok is false if u does not have the shape of a
+// NetworkPolicy, or does not restrict traffic in that direction.
 func isolated(u *unstructured.Unstructured, towards direction) (subject selection, ok bool) {
-	spec, _ := u.Object["spec"].(map[string]any)
-	isolatesByDefault := u.GetKind() == "NetworkPolicy" && towards == ingress && spec["types"] == nil
-	isolates := isolatesByDefault || len(rulesOf(u, towards))+len(rulesOf(u, towards+"Deny")) > 0
-	if types, _ := spec["policyTypes"].([]any); len(types) > 0 {
-		isolates = slices.ContainsFunc(types, func(t any) bool { return strings.EqualFold(fmt.Sprint(t), string(towards)) })
-	}
-	if denies, found, _ := unstructured.NestedBool(spec, "enableDefaultDeny", string(towards)); found { // Cilium's
-		isolates = denies
-	}
-	if !isolates {
+	if !restrictsTraffic(u, towards) {
 		return subject, false
 	}
 	subject, found := subjectOf(u)
 	return subject, found || u.GetKind() == "NetworkPolicy"
+}
+
+// restrictsTraffic reports whether a policy restricts traffic in a direction. Cilium's enableDefaultDeny takes
+// precedence, then policyTypes, then the presence of rules.
+func restrictsTraffic(u *unstructured.Unstructured, towards direction) bool {
+	spec, _ := u.Object["spec"].(map[string]any)
+	if denies, found, _ := unstructured.NestedBool(spec, "enableDefaultDeny", string(towards)); found {
+		return denies
+	}
+	if types, _ := spec["policyTypes"].([]any); len(types) > 0 {
+		return slices.ContainsFunc(types, func(t any) bool { return strings.EqualFold(fmt.Sprint(t), string(towards)) })
+	}
+
+	restrictsByDefault := u.GetKind() == "NetworkPolicy" && towards == ingress && spec["types"] == nil
+	hasRules := len(rulesOf(u, towards)) > 0 || len(rulesOf(u, towards+"Deny")) > 0
+	return restrictsByDefault || hasRules
 }
 
 // subjectOf returns the selector in a policy's spec. Without one, it returns all pods of the policy's namespace.
@@ -67,7 +75,8 @@ func subjectOf(u *unstructured.Unstructured) (subject selection, found bool) {
 
 func (d *dependents) asFirewall(u *unstructured.Unstructured) (w firewall, ok bool) {
 	w.object = u
-	if w.subject, ok = isolated(u, ingress); !ok {
+	w.subject, ok = isolated(u, ingress)
+	if !ok {
 		return w, false
 	}
 	for _, rule := range rulesOf(u, ingress) {
@@ -87,12 +96,14 @@ func (d *dependents) readRule(namespace string, rule any) (admits bool, ports []
 	var hasPeers bool
 	for _, f := range allFields(u) {
 		s, isSelection := selectionAt(u, f)
+		selectsSluice := isSelection && s.selects(d.sluice)
+		admitsWholeCluster := f.key == "fromEntities" && isOneOf(f.text(), "all cluster")
 		switch {
 		case f.key == "action" && f.text() != "Allow":
 			return false, nil
 		case f.key == "port":
 			ports = append(ports, fmt.Sprint(f.value))
-		case isSelection && s.selects(d.sluice), f.key == "fromEntities" && isOneOf(f.text(), "all cluster"):
+		case selectsSluice, admitsWholeCluster:
 			admits = true
 		case strings.HasPrefix(f.key, "from"), f.key == "source":
 			hasPeers = true
@@ -101,7 +112,8 @@ func (d *dependents) readRule(namespace string, rule any) (admits bool, ports []
 	return admits || !hasPeers, ports
 }
 
-// reportIsolation lists the policies that keep Sluice from a backend, however they admit the old controller.
+// reportIsolation reports the routes whose backend Service a network policy may block for Sluice's pods. It checks
+// every policy, not only those that name the old controller.
 func (d *dependents) reportIsolation() {
 	if d.isInPlace() && !d.controller.pod.Spec.HostNetwork { // Sluice's pods are admitted like the old ones
 		return
@@ -143,7 +155,7 @@ func (d *dependents) reportIsolation() {
 			names = listed
 		}
 		for _, route := range routes {
-			d.report(route).differ(fix, "%s may keep Sluice from %s", some(names), idOf(service))
+			d.report(route).differ(fix, "%s may keep Sluice from %s", abbreviateList(names), idOf(service))
 		}
 	}
 }
@@ -167,6 +179,9 @@ func (d *dependents) closedFirewalls(service *unstructured.Unstructured, firewal
 		if !slices.ContainsFunc(pods, w.subject.selects) {
 			continue
 		}
+
+		// Policies are additive: a port is open if any of them admits Sluice to it. Remove the ports that w
+		// opens, so that spec.Ports holds those that are still closed.
 		spec.Ports = slices.DeleteFunc(spec.Ports, func(p corev1.ServicePort) bool {
 			isNumbered := p.TargetPort.IntVal != 0
 			return slices.Contains(w.ports, p.TargetPort.String()) || (!isNumbered && slices.Contains(w.ports, fmt.Sprint(p.Port)))

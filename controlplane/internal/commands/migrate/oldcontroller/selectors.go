@@ -197,13 +197,13 @@ func (d *dependents) reportSelectors(u *unstructured.Unstructured, fields []fiel
 	}
 
 	if certain != nil {
-		d.report(u).differ(fix, "%s selects the old controller's pods, Service or namespace, but not Sluice's", some(certain))
+		d.report(u).differ(fix, "%s selects the old controller's pods, Service or namespace, but not Sluice's", abbreviateList(certain))
 	}
 	if likely != nil {
-		d.report(u).differ(fix, "%s may select the old controller, not all of whose labels were found", some(likely))
+		d.report(u).differ(fix, "%s may select the old controller, not all of whose labels were found", abbreviateList(likely))
 	}
 	if exempt != nil {
-		d.report(u).differ("exempt Sluice too, if it needs that", "%s exempts the old controller, but not Sluice", some(exempt))
+		d.report(u).differ("exempt Sluice too, if it needs that", "%s exempts the old controller, but not Sluice", abbreviateList(exempt))
 	}
 }
 

@@ -64,7 +64,8 @@ func (d *dependents) installStep(unjoined labeled) Step {
 		}
 	}
 	if waiting != nil {
-		install.note("%s will select Sluice's pods only once they have joined, so the connections that this allows may fail until then", some(waiting))
+		install.note("%s will select Sluice's pods only once they have joined, so the connections that this allows may fail until then",
+			abbreviateList(waiting))
 	}
 	return install
 }

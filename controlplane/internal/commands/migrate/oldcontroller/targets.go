@@ -97,7 +97,7 @@ func (d *dependents) reportTargets(u *unstructured.Unstructured, fields []field)
 func (d *dependents) reportTarget(policy *unstructured.Unstructured, target id) {
 	if d.affects[target] == nil {
 		if d.o.FromFiles && d.byID[target] == nil && carriesTraffic(target.kind) {
-			d.report(policy).lack(fixRender, "Sluice does not enforce it%s, and its target %s is not in the manifests", setFields(policy), target)
+			d.report(policy).lack(fixRender, "Sluice does not enforce it%s, and its target %s is not in the manifests", specFieldsSuffix(policy), target)
 		}
 		return
 	}
@@ -107,7 +107,7 @@ func (d *dependents) reportTarget(policy *unstructured.Unstructured, target id) 
 		note = (*Report).differ
 		fix = "if the old controller enforces the policy, replace it with a plugin or a KongUpstreamPolicy"
 	}
-	note(d.report(policy), fix, "Sluice would not enforce it%s on %s", setFields(policy), target)
+	note(d.report(policy), fix, "Sluice would not enforce it%s on %s", specFieldsSuffix(policy), target)
 	for _, served := range d.affects[target] {
 		note(d.report(served), fix, "it would be served without %s", idOf(policy))
 	}
