@@ -231,7 +231,7 @@ func FuzzRules(f *testing.F) {
 }
 
 func TestManualListsWhatIsAllowed(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/security/firewall.md")
+	page, err := os.ReadFile("../../../docs/security/firewall-rules.md")
 	if err != nil {
 		t.Fatal(err)
 	}
