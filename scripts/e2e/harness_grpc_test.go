@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/interop"
 	testgrpc "google.golang.org/grpc/interop/grpc_testing"
+	"google.golang.org/grpc/status"
 )
 
 func startInteropServer(t *testing.T, o ...grpc.ServerOption) (address string) {
@@ -96,7 +99,7 @@ func interopClient(target string) error {
 		{"ping_pong", func(ctx context.Context) { interop.DoPingPong(ctx, client) }},
 		{"empty_stream", func(ctx context.Context) { interop.DoEmptyStream(ctx, client) }},
 		{"timeout_on_sleeping_server", func(ctx context.Context) { interop.DoTimeoutOnSleepingServer(ctx, client) }},
-		{"cancel_after_begin", func(ctx context.Context) { interop.DoCancelAfterBegin(ctx, client) }},
+		{"cancel_after_begin", func(ctx context.Context) { cancelAfterBegin(ctx, client) }},
 		{"cancel_after_first_response", func(ctx context.Context) { interop.DoCancelAfterFirstResponse(ctx, client) }},
 		{"custom_metadata", func(ctx context.Context) { interop.DoCustomMetadata(ctx, client) }},
 		{"status_code_and_message", func(ctx context.Context) { interop.DoStatusCodeAndMessage(ctx, client) }},
@@ -114,4 +117,21 @@ func interopClient(target string) error {
 
 	_, _ = fmt.Fprintln(os.Stdout, interopSuccessLine)
 	return nil
+}
+
+// cancelAfterBegin replaces interop.DoCancelAfterBegin, which half-closes the stream after it cancels the call.
+// The server then responds with OK, and that response can overtake the cancellation, even without a proxy.
+// Like the other cases, it exits on failure.
+func cancelAfterBegin(ctx context.Context, client testgrpc.TestServiceClient) {
+	ctx, cancel := context.WithCancel(ctx)
+	stream, err := client.StreamingInputCall(ctx)
+	cancel()
+	if err != nil {
+		grpclog.Fatalf("StreamingInputCall() = %v, want no error", err)
+	}
+
+	err = stream.RecvMsg(&testgrpc.StreamingInputCallResponse{})
+	if status.Code(err) != codes.Canceled {
+		grpclog.Fatalf("RecvMsg() = %v, want the code Canceled", err)
+	}
 }
