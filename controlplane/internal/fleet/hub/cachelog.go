@@ -41,7 +41,7 @@ func (h *Hub) cacheOf(r *dispatch.Request) *Cache {
 func (h *Hub) purgeCaches(ctx context.Context, r dispatch.Request) []pdk.NodeReply {
 	r.Purge = rand.Text()
 	replies := h.commands.Broadcast(ctx, r)
-	entry := purgelog.Entry{Target: r.Target, Name: r.Name, Arguments: r.Arguments, Purge: r.Purge}
+	entry := purgelog.Entry{Target: r.Target, Name: r.Name, Arguments: r.Arguments, ID: r.Purge}
 	err := h.purgeLog.Append(context.WithoutCancel(ctx), entry) // an unresponsive node may have used up ctx
 	switch {
 	case err != nil:

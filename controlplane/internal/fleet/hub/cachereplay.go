@@ -66,7 +66,7 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 		}
 
 		first := missed[0]
-		r := dispatch.Request{Target: first.Target, Name: first.Name, Arguments: first.Arguments, Purge: first.Purge}
+		r := dispatch.Request{Target: first.Target, Name: first.Name, Arguments: first.Arguments, Purge: first.ID}
 		next := latest
 		next.Last = r.Purge
 		cache := h.cacheOf(&r)

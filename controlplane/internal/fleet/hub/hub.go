@@ -64,7 +64,7 @@ type Hub struct {
 	commands *dispatch.Dispatcher
 	causes   *heldback.Finder
 	keeper   *standing.Keeper
-	purgeLog *purgelog.Follower
+	purgeLog *purgelog.StoredLog
 
 	sent sentCounters
 	// identityChanged wakes runMaintenance. Its capacity is 1.
@@ -112,7 +112,7 @@ func New(o Options) (*Hub, error) {
 
 	h.commands = dispatch.New(dispatch.Options{Cluster: o.Cluster, SendHere: h.sendCommand, NodesAt: h.nodesAt})
 	h.causes = &heldback.Finder{Store: o.Store, Skew: o.Skew, Logger: o.Logger}
-	h.purgeLog = &purgelog.Follower{Store: o.Store, OnChange: h.setPurges}
+	h.purgeLog = &purgelog.StoredLog{Store: o.Store, OnChange: h.setPurges}
 	h.keeper = standing.New(standing.Options{Store: o.Store, Record: o.Record, OnChange: h.setIdentity, Logger: o.Logger})
 	return h, h.purgeLog.Load()
 }

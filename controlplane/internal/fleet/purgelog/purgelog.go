@@ -25,8 +25,8 @@ type Entry struct {
 	Target    string          `json:"target"`
 	Name      string          `json:"name"`
 	Arguments json.RawMessage `json:"arguments"`
-	// Purge is its ID.
-	Purge string `json:"purge,omitempty"`
+	// ID identifies the purge. It is stored under the name "purge".
+	ID string `json:"purge,omitempty"`
 }
 
 // Log lists the latest purges, oldest first. Their IDs are random, so that a store that lost
@@ -42,13 +42,15 @@ func (l *Log) Last() string {
 	if len(l.Entries) == 0 {
 		return ""
 	}
-	return l.Entries[len(l.Entries)-1].Purge
+	return l.Entries[len(l.Entries)-1].ID
 }
 
 // After returns the purges that follow the one with the given ID, and whether the log knows that one.
 func (l *Log) After(id string) (later []Entry, known bool) {
-	i := slices.IndexFunc(l.Entries, func(r Entry) bool { return r.Purge == id })
-	return l.Entries[i+1:], i >= 0 || id == l.Dropped
+	if i := slices.IndexFunc(l.Entries, func(e Entry) bool { return e.ID == id }); i >= 0 {
+		return l.Entries[i+1:], true
+	}
+	return l.Entries, id == l.Dropped
 }
 
 func read(tx store.Tx) (l Log, err error) {
@@ -62,27 +64,28 @@ func read(tx store.Tx) (l Log, err error) {
 	return l, err
 }
 
-// Follower reads and writes the log of a store. It is safe for concurrent use.
-type Follower struct {
+// StoredLog appends to the Log in a store, and reports changes to it. It is safe for concurrent use.
+type StoredLog struct {
 	Store store.Store
 	// OnChange is called with each new state of the log, in order.
 	OnChange func(Log)
 
-	mu     sync.Mutex
-	stored []byte
+	mu sync.Mutex
+	// loaded is the JSON of the log that OnChange last received.
+	loaded []byte
 }
 
 // Append stores a purge.
-func (f *Follower) Append(ctx context.Context, r Entry) error {
-	_, err := f.Store.Update(ctx, store.Info{Summary: "cache purge"}, func(tx store.WriteTx) error {
+func (s *StoredLog) Append(ctx context.Context, e Entry) error {
+	_, err := s.Store.Update(ctx, store.Info{Summary: "cache purge"}, func(tx store.WriteTx) error {
 		l, err := read(tx)
 		if err != nil {
 			return err
 		}
 
-		l.Entries = append(l.Entries, r)
+		l.Entries = append(l.Entries, e)
 		if excess := len(l.Entries) - MaxEntries; excess > 0 {
-			l.Dropped = l.Entries[excess-1].Purge
+			l.Dropped = l.Entries[excess-1].ID
 			l.Entries = l.Entries[excess:]
 		}
 
@@ -95,35 +98,43 @@ func (f *Follower) Append(ctx context.Context, r Entry) error {
 	if err != nil {
 		return err
 	}
-	return f.Load()
+	return s.Load()
 }
 
 // Load reads the log, and calls OnChange if it has changed.
-func (f *Follower) Load() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (s *StoredLog) Load() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
 	var b []byte
-	err := f.Store.ViewCached(func(tx store.Tx) error {
+	changed := false
+	err := s.Store.ViewCached(func(tx store.Tx) error {
 		stored, err := tx.Meta(metaPurges)
-		if err == nil && !bytes.Equal(stored, f.stored) {
+		if err != nil {
+			return err
+		}
+		changed = !bytes.Equal(stored, s.loaded)
+		if changed {
 			b = bytes.Clone(stored)
 		}
-		return err
-	})
-	if errors.Is(err, store.ErrNotFound) || (err == nil && b == nil) {
 		return nil
-	}
-
-	var l Log
-	if err == nil {
-		err = json.Unmarshal(b, &l)
+	})
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("read cache purges: %w", err)
 	}
+	if !changed {
+		return nil
+	}
 
-	f.stored = b
-	f.OnChange(l)
+	var l Log
+	if err := json.Unmarshal(b, &l); err != nil {
+		return fmt.Errorf("read cache purges: %w", err)
+	}
+
+	s.loaded = b
+	s.OnChange(l)
 	return nil
 }
