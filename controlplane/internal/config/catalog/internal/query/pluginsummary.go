@@ -21,34 +21,55 @@ type PluginSummary struct {
 	// at is the position that the maps describe, or zero if they must be rebuilt.
 	at     store.Position
 	counts map[string]int // by name
-	// general holds the IDs of the enabled plugins without a consumer or group. perConsumer holds the instance names of
-	// the other enabled plugins, by ID. Both maps are nil until the first call of OfRoute.
+	// general holds the IDs of the enabled plugins without a consumer or group. perConsumer holds the other enabled
+	// plugins. Both maps are nil until the first call of OfRoute.
 	general     map[pluginPlace][]string
-	perConsumer map[pluginPlace]map[pluginClass]map[string]string
+	perConsumer map[pluginPlace]configsByClass
 }
 
 // pluginPlace holds IDs; "" means all routes or services.
 type pluginPlace struct{ workspace, route, service string }
 
-// pluginClass is what a chain needs to know of a config for a consumer or group.
+// configsByClass groups the consumer and consumer group configs of one pluginPlace.
+type configsByClass map[pluginClass]instanceNames
+
+// instanceNames maps the ID of a plugin config to its instance_name.
+type instanceNames map[string]string
+
+// pluginClass holds the fields that decide whether a config appears in a route's plugin chain, and as which step.
+// Consumer and consumer group configs of the same class are counted together.
 type pluginClass struct {
-	name, protocols string
-	logOnly         bool
+	name      string
+	protocols protocolList
+	logOnly   bool
 }
+
+// protocolList is a space-separated list of protocols. Unlike a slice, it can be part of a map key.
+type protocolList string
+
+func joinProtocols(protocols []any) protocolList {
+	names := make([]string, len(protocols))
+	for i, protocol := range protocols {
+		names[i], _ = protocol.(string)
+	}
+	return protocolList(strings.Join(names, " "))
+}
+
+func (l protocolList) split() []string { return strings.Fields(string(l)) }
 
 // RoutePlugins describes the enabled plugins whose scope includes a route.
 type RoutePlugins struct {
 	// General holds the IDs of those without a consumer or group.
 	General []string
-	// PerConsumer counts the others, of which every customer may have one.
+	// PerConsumer counts those with a consumer or group. They are not listed, because there can be one for each consumer.
 	PerConsumer []PluginCount
 }
 
-// PluginCount counts the configs of a plugin that are alike.
+// PluginCount is the number of consumer and consumer group configs that share a Name, LogOnly, Service and Protocols.
 type PluginCount struct {
 	Name    string
 	LogOnly bool
-	// Service is "" for all.
+	// Service is the ID of the service that the configs are limited to, or "" for all services.
 	Service   string
 	Protocols []string
 	Count     int
@@ -73,7 +94,7 @@ func (s *PluginSummary) OfRoute(workspace, route string, services []string, isVi
 
 	if s.general == nil {
 		s.general = map[pluginPlace][]string{}
-		s.perConsumer = map[pluginPlace]map[pluginClass]map[string]string{}
+		s.perConsumer = map[pluginPlace]configsByClass{}
 		s.at = store.Position{}
 	}
 	if err := s.Store.ViewCached(s.update); err != nil {
@@ -82,15 +103,21 @@ func (s *PluginSummary) OfRoute(workspace, route string, services []string, isVi
 
 	places := map[pluginPlace]bool{}
 	for _, service := range append([]string{""}, services...) {
-		places[pluginPlace{workspace, route, service}] = true
-		places[pluginPlace{workspace, "", service}] = true
+		places[pluginPlace{workspace: workspace, route: route, service: service}] = true
+		places[pluginPlace{workspace: workspace, service: service}] = true
 	}
 
 	for at := range places {
 		out.General = append(out.General, s.general[at]...)
 		for class, configs := range s.perConsumer[at] {
 			if n := countVisible(configs, isVisible); n > 0 {
-				out.PerConsumer = append(out.PerConsumer, PluginCount{class.name, class.logOnly, at.service, strings.Fields(class.protocols), n})
+				out.PerConsumer = append(out.PerConsumer, PluginCount{
+					Name:      class.name,
+					LogOnly:   class.logOnly,
+					Service:   at.service,
+					Protocols: class.protocols.split(),
+					Count:     n,
+				})
 			}
 		}
 	}
@@ -98,7 +125,7 @@ func (s *PluginSummary) OfRoute(workspace, route string, services []string, isVi
 	return out, nil
 }
 
-func countVisible(configs map[string]string, isVisible func(id, name string) bool) (n int) {
+func countVisible(configs instanceNames, isVisible func(id, name string) bool) (n int) {
 	if isVisible == nil {
 		return len(configs)
 	}
@@ -181,10 +208,10 @@ func (s *PluginSummary) add(id string, body []byte) {
 	}
 
 	if s.perConsumer[at] == nil {
-		s.perConsumer[at] = map[pluginClass]map[string]string{}
+		s.perConsumer[at] = configsByClass{}
 	}
 	if s.perConsumer[at][class] == nil {
-		s.perConsumer[at][class] = map[string]string{}
+		s.perConsumer[at][class] = instanceNames{}
 	}
 	s.perConsumer[at][class][strings.Clone(id)] = schema.GetString(o, "instance_name")
 }
@@ -219,11 +246,20 @@ func pluginName(body []byte) string { return schema.GetString(schema.Peek(body, 
 // classifyPlugin returns a zero class for a plugin without a consumer or group.
 func classifyPlugin(body []byte) (o schema.Object, at pluginPlace, class pluginClass) {
 	o = schema.Peek(body, "name", "instance_name", "enabled", "log_only", "protocols", "route", "service", "consumer", "consumer_group", schema.WorkspaceID)
-	at = pluginPlace{schema.GetString(o, schema.WorkspaceID), schema.GetString(o, "route.id"), schema.GetString(o, "service.id")}
+	at = pluginPlace{
+		workspace: schema.GetString(o, schema.WorkspaceID),
+		route:     schema.GetString(o, "route.id"),
+		service:   schema.GetString(o, "service.id"),
+	}
 	if o["consumer"] == nil && o["consumer_group"] == nil {
 		return o, at, class
 	}
 
 	protocols, _ := o["protocols"].([]any)
-	return o, at, pluginClass{schema.GetString(o, "name"), strings.Trim(fmt.Sprint(protocols), "[]"), o["log_only"] == true}
+	class = pluginClass{
+		name:      schema.GetString(o, "name"),
+		protocols: joinProtocols(protocols),
+		logOnly:   o["log_only"] == true,
+	}
+	return o, at, class
 }
