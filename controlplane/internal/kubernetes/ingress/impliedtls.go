@@ -48,7 +48,7 @@ var impliedCertificate = graph.NewFunc("ingress-implied-certificate", nil, func(
 	seen := map[string]bool{name: !classOf(v).nginx}
 	for _, ing := range ours(v, byServedName.List(v, name)) {
 		for _, host := range hostsByName(ing)[name] {
-			if seen[host] || !mayUse(v, ing.Namespace, certificateName(name)) {
+			if seen[host] || !mayUse(v, ing.Namespace, certificateKey(name)) {
 				continue
 			}
 			if host != name && isTaken.Call(v, name) { // a name with its own Ingress is no alias or redirect

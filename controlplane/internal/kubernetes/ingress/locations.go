@@ -103,8 +103,8 @@ func (t *translation) addSlashRedirect(to match) {
 // would otherwise serve a host.
 func (t *translation) closeHost(host string) {
 	_, parent, _ := strings.Cut(host, ".")
-	underWildcard := isExactHost(host) && t.mustNotReach("*."+parent)
-	if !underWildcard && !t.mustNotReach("") {
+	underWildcard := isExactHost(host) && t.mustBlockFallthrough("*."+parent)
+	if !underWildcard && !t.mustBlockFallthrough("") {
 		return
 	}
 

@@ -13,19 +13,28 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// binding gives a name to a namespace under kubernetes_bind_hosts. The name is a host, or a result of
-// certificateName.
-type binding struct{ name, namespace string }
+// Host ownership (kubernetes_bind_hosts): a host belongs to the first namespace whose Ingresses use it, and Ingresses
+// in other namespaces cannot add routes or certificates for it. Ownership is tracked by key, which is one of:
+//
+//   - a host, such as "a.example.com" or "*.example.com";
+//   - "tls:" and a wildcard host, for the right to choose that wildcard's certificate (see certificateKey);
+//   - "", for rules without a host. No namespace owns it.
+//
+// bindingKeys lists the keys that an Ingress claims, ownerOf decides between the claims, translateBindings stores
+// the result, and mayUse enforces it.
+
+// binding assigns a key to a namespace. Its fields, in this order, are part of the ID of the stored entity.
+type binding struct{ key, namespace string }
 
 // bindingEntity is the kind that records a binding. An empty key set has no effect on traffic.
 const bindingEntity = "key_sets"
 
 var bindingKind = &graph.Kind{Name: "HostBinding"}
 
-// record stores a binding. Age alone cannot tell who was first, because a host can be added to an old Ingress.
-var record = graph.NewFunc("ingress-host-binding",
+// storeBinding stores a binding. Age alone cannot tell who was first, because a host can be added to an old Ingress.
+var storeBinding = graph.NewFunc("ingress-host-binding",
 	func(b binding) graph.Ref {
-		return graph.Ref{Kind: bindingKind, Name: graph.Name{Namespace: b.namespace, Name: b.name}}
+		return graph.Ref{Kind: bindingKind, Name: graph.Name{Namespace: b.namespace, Name: b.key}}
 	},
 	func(v *graph.View, _ binding) struct{} {
 		if v.Rejection() == nil {
@@ -34,17 +43,18 @@ var record = graph.NewFunc("ingress-host-binding",
 		return struct{}{}
 	})
 
-// certificateName returns the name whose owner chooses a host's certificate. Many namespaces may list one
-// wildcard certificate, so such a certificate has a name of its own and binds none of the hosts that it covers.
-func certificateName(host string) string {
+// certificateKey returns the key that a namespace must own to choose a host's certificate. For an exact host, that
+// is the host itself. A wildcard gets a separate "tls:" key, because many namespaces may list the same wildcard
+// in tls.hosts, and listing it must not give one of them all hosts under it.
+func certificateKey(host string) string {
 	if strings.HasPrefix(host, "*") {
 		return "tls:" + host
 	}
 	return host
 }
 
-// boundNames returns the names that an Ingress asks for.
-func boundNames(ing *networkingv1.Ingress) (names []string) {
+// bindingKeys returns the keys that an Ingress claims. A canary Ingress claims none.
+func bindingKeys(ing *networkingv1.Ingress) (keys []string) {
 	if nginx.IsCanary(ing) {
 		return nil
 	}
@@ -58,17 +68,17 @@ func boundNames(ing *networkingv1.Ingress) (names []string) {
 
 	for _, host := range hosts {
 		if isHost(host) {
-			names = append(names, host, certificateName(host))
+			keys = append(keys, host, certificateKey(host))
 		}
 	}
 
 	for _, entry := range ing.Spec.TLS {
 		for _, host := range entry.Hosts {
-			names = append(names, certificateName(host))
+			keys = append(keys, certificateKey(host))
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }
 
 func toggleWWW(host string) string {
@@ -78,15 +88,15 @@ func toggleWWW(host string) string {
 	return "www." + host
 }
 
-var byBoundName = graph.NewIndex(kinds.Ingress, boundNames)
+var byBindingKey = graph.NewIndex(kinds.Ingress, bindingKeys)
 
-// firstUser returns the namespace that the first of the names is recorded for, or else that of the oldest
-// Ingress that has one of them, or else "".
-func firstUser(v *graph.View, names ...string) string {
+// findOwner returns the namespace that owns one of the keys, or "" if no Ingress claims any. A stored binding wins,
+// and the keys are tried in order. If none is stored, the oldest Ingress that claims any of the keys wins.
+func findOwner(v *graph.View, keys ...string) string {
 	var oldest *networkingv1.Ingress
-	for _, name := range names {
-		for _, ing := range ours(v, byBoundName.List(v, name)) {
-			if record.IsStored(v, binding{name, ing.Namespace}, bindingEntity, "") {
+	for _, key := range keys {
+		for _, ing := range ours(v, byBindingKey.List(v, key)) {
+			if storeBinding.IsStored(v, binding{key, ing.Namespace}, bindingEntity, "") {
 				return ing.Namespace
 			}
 			if oldest == nil || graph.CompareAge(ing, oldest) < 0 {
@@ -100,33 +110,34 @@ func firstUser(v *graph.View, names ...string) string {
 	return oldest.Namespace
 }
 
-// ownerOf returns the namespace of a name, or "" if it is free. A wildcard uses the hosts that it matches.
-var ownerOf = graph.NewFunc("ingress-host-owner", nil, func(v *graph.View, name string) string {
-	if strings.Contains(name, "*") {
-		return firstUser(v, name)
+// ownerOf returns the namespace that owns a key, or "" if none does. A claim on *.example.com also counts as a
+// claim on a.example.com.
+var ownerOf = graph.NewFunc("ingress-host-owner", nil, func(v *graph.View, key string) string {
+	if strings.Contains(key, "*") {
+		return findOwner(v, key)
 	}
-	_, parent, _ := strings.Cut(name, ".")
-	return firstUser(v, name, "*."+parent)
+	_, parent, _ := strings.Cut(key, ".")
+	return findOwner(v, key, "*."+parent)
 })
 
-// mayUse reports whether a namespace may configure a name.
-func mayUse(v *graph.View, namespace, name string) bool {
-	if !v.Config().BindHosts || name == "" {
+// mayUse reports whether a namespace may configure the host or certificate that a key stands for.
+func mayUse(v *graph.View, namespace, key string) bool {
+	if !v.Config().BindHosts || key == "" {
 		return true
 	}
-	owner := ownerOf.Call(v, name)
+	owner := ownerOf.Call(v, key)
 	return owner == "" || owner == namespace
 }
 
 // checkOwner is mayUse with an Event for a refusal.
-func checkOwner(v *graph.View, ref graph.Ref, name string) bool {
-	if mayUse(v, ref.Name.Namespace, name) {
+func checkOwner(v *graph.View, ref graph.Ref, key string) bool {
+	if mayUse(v, ref.Name.Namespace, key) {
 		return true
 	}
-	if wildcard, isCertificate := strings.CutPrefix(name, "tls:"); isCertificate {
-		v.Warn(ref, "Conflict", "namespace %s chooses the certificate of %s (kubernetes_bind_hosts)", ownerOf.Call(v, name), wildcard)
+	if wildcard, isCertificate := strings.CutPrefix(key, "tls:"); isCertificate {
+		v.Warn(ref, "Conflict", "namespace %s chooses the certificate of %s (kubernetes_bind_hosts)", ownerOf.Call(v, key), wildcard)
 	} else {
-		v.Warn(ref, "HostConflict", "host %s belongs to namespace %s (kubernetes_bind_hosts)", name, ownerOf.Call(v, name))
+		v.Warn(ref, "HostConflict", "host %s belongs to namespace %s (kubernetes_bind_hosts)", key, ownerOf.Call(v, key))
 	}
 	return false
 }
@@ -135,10 +146,10 @@ func translateBindings(v *graph.View, ing *networkingv1.Ingress) {
 	if !v.Config().BindHosts || !isOurs(v, ing) {
 		return
 	}
-	for _, name := range boundNames(ing) {
-		allowed := checkOwner(v, kinds.Ingress.Ref(ing), name)
+	for _, key := range bindingKeys(ing) {
+		allowed := checkOwner(v, kinds.Ingress.Ref(ing), key)
 		if allowed {
-			record.Call(v, binding{name, ing.Namespace})
+			storeBinding.Call(v, binding{key, ing.Namespace})
 		}
 	}
 }
@@ -149,13 +160,14 @@ type hostIndex struct {
 	tls bool
 }
 
-// List leaves out the Ingresses of other namespaces than the owner.
+// List returns the Ingresses that are indexed under a host. If the host or its certificate has an owner, it returns
+// only those in the owner's namespace.
 func (x hostIndex) List(v *graph.View, host string) []*networkingv1.Ingress {
-	name := host
+	key := host
 	if x.tls {
-		name = certificateName(host)
+		key = certificateKey(host)
 	}
-	return slices.DeleteFunc(x.all.List(v, host), func(ing *networkingv1.Ingress) bool { return !mayUse(v, ing.Namespace, name) })
+	return slices.DeleteFunc(x.all.List(v, host), func(ing *networkingv1.Ingress) bool { return !mayUse(v, ing.Namespace, key) })
 }
 
 // dropForeignHosts removes the routes for the hosts of other namespaces, and for aliases of those.
@@ -170,26 +182,33 @@ func (t *translation) dropForeignHosts() {
 
 // byBroadRule finds the Ingresses that serve a wildcard or, under "", any host, outside ingress-nginx's class.
 var byBroadRule = graph.NewIndex(kinds.Ingress, func(ing *networkingv1.Ingress) []string {
-	names := slices.DeleteFunc(boundNames(ing), isExactHost)
+	keys := slices.DeleteFunc(bindingKeys(ing), isExactHost)
 	if slices.ContainsFunc(rulesOf(ing), func(r rule) bool { return r.host == "" }) {
-		names = append(names, "")
+		keys = append(keys, "")
 	}
-	return names
+	return keys
 })
 
-// othersServe reports whether another namespace serves a wildcard or, for "", any host.
-var othersServe = graph.NewFunc("ingress-others-serve", nil, func(v *graph.View, b binding) bool {
-	list := ours(v, hostIndex{all: byBroadRule}.List(v, b.name))
+// servedByOtherNamespace reports whether a namespace other than b.namespace serves b.key, which is a wildcard host,
+// or "" for rules without a host.
+var servedByOtherNamespace = graph.NewFunc("ingress-others-serve", nil, func(v *graph.View, b binding) bool {
+	list := ours(v, hostIndex{all: byBroadRule}.List(v, b.key))
 	return slices.ContainsFunc(list, func(ing *networkingv1.Ingress) bool { return ing.Namespace != b.namespace })
 })
 
-// mustNotReach reports whether the unmatched requests of a host must be kept from the rules of a broader one.
-func (t *translation) mustNotReach(broadHost string) bool {
+// mustBlockFallthrough reports whether a request that matches no path of its own host must be stopped before it
+// reaches the routes of broadHost, which is a wildcard host, or "" for the routes without a host.
+func (t *translation) mustBlockFallthrough(broadHost string) bool {
+	// The health route has no host, but ingress-nginx serves the health path only on its catch-all server.
 	if t.class.nginx && broadHost == "" && t.v.Config().HealthPath != "" {
 		return true
 	}
+
+	// nginx selects one server by host, and never tries the locations of another.
 	if t.class.nginx && servesBroadHost.Call(t.v, broadHost) {
 		return true
 	}
-	return t.v.Config().BindHosts && othersServe.Call(t.v, binding{broadHost, t.ing.Namespace})
+
+	// Requests for an owned host must not reach the backends of another namespace.
+	return t.v.Config().BindHosts && servedByOtherNamespace.Call(t.v, binding{key: broadHost, namespace: t.ing.Namespace})
 }

@@ -38,7 +38,7 @@ func translateStreamIngress(v *graph.View, kind graph.Type[kinds.StreamIngress],
 
 	for _, entry := range object.Spec.TLS {
 		for _, host := range entry.Hosts {
-			allowed := checkOwner(v, s.ref, certificateName(strings.ToLower(host)))
+			allowed := checkOwner(v, s.ref, certificateKey(strings.ToLower(host)))
 			if !allowed {
 				continue
 			}

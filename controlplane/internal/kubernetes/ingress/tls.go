@@ -83,7 +83,7 @@ func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
 		}
 		for _, host := range hosts {
 			switch chosen := chooseCertificate.Call(v, host); {
-			case !mayUse(v, ing.Namespace, certificateName(host)): // translateBindings reports it
+			case !mayUse(v, ing.Namespace, certificateKey(host)): // translateBindings reports it
 			case !backend.SameCertificate(v, chosen.certificate, orDefaultCertificate(v, id, ing.Namespace, entry.SecretName, host)):
 				v.Warn(ref, "Conflict", "host %s uses another certificate, from Ingress %s", host, chosen.ingress)
 			case chosen.ingress == ref.Name:
