@@ -8,7 +8,16 @@ import (
 
 // ConnStats counts connections and requests for /status and /metrics. The zero value is ready to use.
 type ConnStats struct {
-	Requests, Accepted, Handled, Active, Idle atomic.Int64
+	// Requests is the total number of requests.
+	Requests atomic.Int64
+	// Accepted is the total number of accepted connections.
+	Accepted atomic.Int64
+	// Handled is the total number of handled connections. It equals Accepted, and exists because nginx reports both.
+	Handled atomic.Int64
+	// Active is the number of open connections. As in nginx's stub_status, it includes the idle ones.
+	Active atomic.Int64
+	// Idle estimates the number of open connections that wait for a request. It can be negative or exceed Active.
+	Idle atomic.Int64
 }
 
 // ConnState counts connections for GET /status; see http.Server.
@@ -25,6 +34,8 @@ func (s *ConnStats) ConnState(_ net.Conn, state http.ConnState) {
 		s.Idle.Add(1)
 	case http.StateHijacked, http.StateClosed:
 		s.Active.Add(-1)
+		// The server does not say whether the connection was idle, so Idle is capped at the number of open connections
+		// instead of decremented. The Store can overwrite a concurrent update.
 		s.Idle.Store(min(s.Idle.Load(), s.Active.Load()))
 	}
 }
