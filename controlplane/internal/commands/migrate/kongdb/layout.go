@@ -1,7 +1,6 @@
 package kongdb
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ErrNoKong means that the schema has no tables of Kong.
-var ErrNoKong = errors.New("there are no tables of Kong")
+// ErrNoKong means that the schema has no Kong tables.
+var ErrNoKong = errors.New("no Kong tables found")
 
 // A row's text, and so its hash, depends on the time zone and the date style. With row_security off, a policy that
 // would hide rows is an error.
@@ -60,27 +59,46 @@ func resolveSchema(ctx context.Context, conn *pgx.Conn, schema string) (string, 
 	if schema != "" {
 		return schema, nil
 	}
-	// For a user named sluice, the store's schema comes first.
+
+	// The default search_path starts with "$user". For a user named sluice, that is the schema of Sluice's own store,
+	// so the query skips it.
 	err := conn.QueryRow(ctx, "SELECT coalesce((array_remove(current_schemas(false), 'sluice'))[1]::text, 'public')").Scan(&schema)
 	return schema, err
 }
 
+// selectTables lists the ordinary and partitioned tables of the schema $1, with their columns.
+const selectTables = `
+	SELECT c.relname::text,
+		has_table_privilege(c.oid, 'SELECT'),
+		array_agg(a.attname::text ORDER BY a.attnum),
+		array_agg(y.typname::text ORDER BY a.attnum)
+	FROM pg_class c
+	JOIN pg_namespace n ON n.oid = c.relnamespace
+	JOIN pg_attribute a ON a.attrelid = c.oid
+	JOIN pg_type y ON y.oid = a.atttypid
+	WHERE n.nspname = $1::text
+		AND c.relkind IN ('r', 'p')
+		AND a.attnum > 0
+		AND NOT a.attisdropped
+	GROUP BY c.oid, c.relname`
+
 // listTables reads PostgreSQL's catalog, which also has the tables that the user may not read.
 func (s *snapshot) listTables(ctx context.Context) error {
-	rows, _ := s.tx.Query(ctx, `SELECT c.relname::text, has_table_privilege(c.oid, 'SELECT'),
-			array_agg(a.attname::text ORDER BY a.attnum), array_agg(y.typname::text ORDER BY a.attnum)
-		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid JOIN pg_type y ON y.oid = a.atttypid
-		WHERE n.nspname = $1::text AND c.relkind IN ('r', 'p') AND a.attnum > 0 AND NOT a.attisdropped GROUP BY c.oid, c.relname`, s.schema)
+	rows, _ := s.tx.Query(ctx, selectTables, s.schema) // CollectRows returns the error
 	tables, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*table, error) {
 		t := &table{}
 		err := row.Scan(&t.name, &t.readable, &t.columns, &t.types)
 		return t, err
 	})
+	if err != nil {
+		return err
+	}
+
 	for _, t := range tables {
 		t.sql = pgx.Identifier{s.schema, t.name}.Sanitize()
 		s.tables[t.name] = t
 	}
-	return err
+	return nil
 }
 
 // has reports whether the table exists and has a column.
@@ -114,17 +132,28 @@ func Exists(ctx context.Context, conn *pgx.Conn, schema string) (bool, error) {
 	return err == nil, err
 }
 
+// selectKongSchema returns the first schema that has Kong's schema_meta table, or "".
+const selectKongSchema = `
+	SELECT coalesce(min(n.nspname::text), '')
+	FROM pg_class c
+	JOIN pg_namespace n ON n.oid = c.relnamespace
+	JOIN pg_attribute a ON a.attrelid = c.oid
+	WHERE c.relname = 'schema_meta'
+		AND a.attname = 'subsystem'`
+
 // explainNoKong replaces ErrNoKong with another error if Kong's tables are in another schema. Otherwise the store
 // would start empty instead of copying them.
 func explainNoKong(ctx context.Context, conn *pgx.Conn, cause error) error {
 	if !errors.Is(cause, ErrNoKong) {
 		return cause
 	}
+
 	var other string
-	err := conn.QueryRow(ctx, `SELECT coalesce(min(n.nspname::text), '') FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		JOIN pg_attribute a ON a.attrelid = c.oid WHERE c.relname = 'schema_meta' AND a.attname = 'subsystem'`).Scan(&other)
-	if err != nil || other == "" {
-		return cmp.Or(err, cause)
+	if err := conn.QueryRow(ctx, selectKongSchema).Scan(&other); err != nil {
+		return err
+	}
+	if other == "" {
+		return cause
 	}
 	return fmt.Errorf("%s, but the schema %s has them; name that in pg_schema or in the URL's search_path, or use another database", cause.Error(), other)
 }

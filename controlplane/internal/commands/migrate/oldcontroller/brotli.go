@@ -24,7 +24,7 @@ func (in *Installation) brotliSettings() nodeSettings {
 func (in *Installation) readBrotliKey(r *Report, key, value string) {
 	setting := brotliKeys[key]
 	if isTrue(in.config["use-gzip"]) {
-		r.differ("set "+setting+" in dataPlane.settings, if gzip's value does not suit Brotli",
+		r.warn("set "+setting+" in dataPlane.settings, if gzip's value does not suit Brotli",
 			"key %s is not carried over: %s applies to all compression_encodings", key, setting)
 		return
 	}

@@ -77,7 +77,7 @@ func (in *Installation) readScope(r *Report) {
 				in.namespaces = append(in.namespaces, name)
 			}
 		}
-		r.differ("add new namespaces to controller.namespaces", "%s becomes a list of the %d namespaces that it selects now", source, len(in.namespaces))
+		r.warn("add new namespaces to controller.namespaces", "%s becomes a list of the %d namespaces that it selects now", source, len(in.namespaces))
 	default:
 		return
 	}
@@ -134,10 +134,10 @@ func (in *Installation) Compare(u *unstructured.Unstructured, servedBySluice boo
 	}
 	switch reason := in.whyIgnored(&ing); {
 	case servedBySluice && reason != "":
-		in.report(u).differ("delete it or change its class, unless it should be reachable",
+		in.report(u).warn("delete it or change its class, unless it should be reachable",
 			"Sluice would serve it, but ingress-nginx ignores it because of %s", reason)
 	case !servedBySluice && reason == "":
-		in.report(u).differ("give it the class "+in.class+" and watch its namespace, if it should be reachable",
+		in.report(u).warn("give it the class "+in.class+" and watch its namespace, if it should be reachable",
 			"ingress-nginx serves it, but Sluice would not")
 	case servedBySluice:
 		in.compareGated(u)
@@ -149,7 +149,7 @@ func (in *Installation) compareServerName(u *unstructured.Unstructured) {
 	annotations := u.GetAnnotations()
 	usesTLS := isOneOf(strings.ToUpper(annotations[annotationPrefix+"/backend-protocol"]), "HTTPS GRPCS")
 	if in.product == ingressNginx && usesTLS && annotations[annotationPrefix+"/proxy-ssl-server-name"] == "" {
-		in.report(u).differ("if the backend chooses by SNI, set proxy-ssl-name, and proxy-ssl-server-name to on",
+		in.report(u).warn("if the backend chooses by SNI, set proxy-ssl-name, and proxy-ssl-server-name to on",
 			"Sluice sends the backend an SNI, and ingress-nginx by default does not")
 	}
 }
@@ -163,7 +163,7 @@ func (in *Installation) compareProtocols(u *unstructured.Unstructured) {
 	isPlain := isOneOf("http", protocols) || isOneOf("grpc", protocols)
 	hasTLS := isOneOf("https", protocols) || isOneOf("grpcs", protocols)
 	if isPlain && !hasTLS && in.controller.flags["https-port"] != "" {
-		in.report(u).differ("add https or grpcs to konghq.com/protocols, if clients reach it over TLS",
+		in.report(u).warn("add https or grpcs to konghq.com/protocols, if clients reach it over TLS",
 			"Kong's traditional router also serves it over TLS; in Sluice those requests go to another route, or get 404")
 	}
 }
@@ -175,7 +175,7 @@ func (in *Installation) compareAnnotations(u *unstructured.Unstructured) {
 	}
 	for key := range sorted(u.GetAnnotations()) {
 		if strings.HasPrefix(key, in.product.ignoredPrefix) {
-			in.report(u).differ("remove it, or set controller.annotations="+in.product.annotations+", unless you want it to apply",
+			in.report(u).warn("remove it, or set controller.annotations="+in.product.annotations+", unless you want it to apply",
 				"Sluice would read annotation %s, which %s ignores", key, in.product.name)
 		}
 	}

@@ -46,7 +46,7 @@ func (in *Installation) readConfigMap() {
 	u, data := in.configMap("kubernetes_nginx_configmap")
 	if u == nil {
 		if name := in.Settings.String("kubernetes_nginx_configmap"); name != "" {
-			in.report(in.controller.object).differ("create it, even if empty, or add it to the manifests",
+			in.report(in.controller.object).warn("create it, even if empty, or add it to the manifests",
 				"ConfigMap %s was not found, and Sluice serves no Ingress without it", name)
 		}
 		return
@@ -64,7 +64,7 @@ func (in *Installation) readConfigMap() {
 
 	const crossNamespace = "allow-cross-namespace-resources"
 	if v := in.controller.version(); data[crossNamespace] == "" && v != nil && v.LessThan(version.MajorMinor(1, 12)) {
-		r.differ(`set it to "true" if annotations name objects of other namespaces`,
+		r.warn(`set it to "true" if annotations name objects of other namespaces`,
 			"key %s is on by default before ingress-nginx 1.12, but not in Sluice", crossNamespace)
 	}
 }
@@ -87,7 +87,7 @@ func (in *Installation) readRealIP(r *Report) {
 	switch v := in.controller.version(); {
 	case in.Settings.IsSet(setting): // derive keeps the user's value
 	case v == nil:
-		r.differ("for 1.13 or later, set controller.nginxRealIP=header",
+		r.warn("for 1.13 or later, set controller.nginxRealIP=header",
 			"ingress-nginx's version is unknown, so the client's address comes from the PROXY header, as before 1.13")
 	case v.AtLeast(version.MajorMinor(1, 13)):
 		source = "header"
@@ -105,14 +105,14 @@ func (in *Installation) readKey(r *Report, key, value string) {
 		r.block("replace them with plugins of Sluice, then remove the key",
 			"key plugins: Sluice does not run the Lua plugins %s, which may turn requests away", value)
 	case key == "allowlist-source-range":
-		r.differ("remove the key, unless you want it to apply", "Sluice would obey key %s, which ingress-nginx knows only as whitelist-source-range", key)
+		r.warn("remove the key, unless you want it to apply", "Sluice would obey key %s, which ingress-nginx knows only as whitelist-source-range", key)
 		return
 	case key == "ssl-ciphers":
 		in.configure(r, key, nodeSettings{"ssl_cipher_suite": "custom", "ssl_ciphers": value})
 	case key == "ssl-session-tickets":
 		in.configure(r, key, nodeSettings{"ssl_session_tickets": onOff(value)})
 	case key == "use-http2":
-		in.carry(r, "key "+key, "proxy.http2", isTrue(value))
+		in.setValue(r, "key "+key, "proxy.http2", isTrue(value))
 	case key == "log-format-upstream":
 		in.readLogFormat(r, key, value)
 	case key == "enable-brotli" && isTrue(value):
@@ -130,7 +130,7 @@ func (in *Installation) readKey(r *Report, key, value string) {
 	case isOneOf(key, "disable-access-log disable-http-access-log"):
 		in.configure(r, key, nodeSettings{"proxy_access_log": "off"})
 	case key == "use-proxy-protocol":
-		in.carry(r, "key "+key, "proxy.proxyProtocol", true)
+		in.setValue(r, "key "+key, "proxy.proxyProtocol", true)
 		in.configure(r, "proxy-real-ip-cidr", nodeSettings{"real_ip_header": "proxy_protocol", "nginx_proxy_set_real_ip_from": in.realIPRanges()})
 		r.Keys = append(r.Keys, "proxy-real-ip-cidr")
 	default:
@@ -149,7 +149,7 @@ func (in *Installation) realIPRanges() string {
 // configure adds settings if a data plane would start with them. Those of an earlier key stay.
 func (in *Installation) configure(r *Report, key string, values nodeSettings) {
 	if err := values.validate(); err != nil {
-		r.differ("set it in dataPlane.settings", "key %s is not carried over: %v", key, err)
+		r.warn("set it in dataPlane.settings", "key %s is not carried over: %v", key, err)
 		return
 	}
 	var names []string
@@ -205,7 +205,7 @@ func (in *Installation) readLogFormat(r *Report, key, format string) {
 
 	if changes != nil {
 		slices.Sort(changes)
-		r.differ("adapt nginx_http_log_format, or what reads the log", "key %s: %s", key, strings.Join(slices.Compact(changes), ", "))
+		r.warn("adapt nginx_http_log_format, or what reads the log", "key %s: %s", key, strings.Join(slices.Compact(changes), ", "))
 	}
 
 	escape := "default"

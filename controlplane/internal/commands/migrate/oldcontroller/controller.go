@@ -161,11 +161,11 @@ func (in *Installation) workloads() []*unstructured.Unstructured {
 
 func (in *Installation) reportSecond(u *unstructured.Unstructured, first *controller) {
 	in.companions = append(in.companions, u)
-	in.report(u).differ("check its manifests on their own with --from", "it serves the class too, but the values are those of %s", nameOf(first.object))
+	in.report(u).warn("check its manifests on their own with --from", "it serves the class too, but the values are those of %s", nameOf(first.object))
 }
 
 func (in *Installation) reportForeign(u *unstructured.Unstructured, p *product, class string) {
 	r := in.report(u)
 	r.Foreign = true
-	r.differ("run again with --ingress_class "+class+"; each controller becomes a release of its own", "it is the %s controller of the class %s", p.name, class)
+	r.warn("run again with --ingress_class "+class+"; each controller becomes a release of its own", "it is the %s controller of the class %s", p.name, class)
 }

@@ -135,19 +135,19 @@ func newDependents(in *Installation) *dependents {
 		if d.byID[idOf(u)] == nil || isTranslated(u) { // other groups have a Gateway and a Service too
 			d.byID[idOf(u)] = u
 		}
-		if pod := d.podOf(u); pod.own != nil {
+		if pod := d.podOf(u); pod.labels != nil {
 			d.pods = append(d.pods, pod)
 		}
 	}
 
 	if in.isInPlace() {
 		d.sluice = d.podOf(in.controller.object)
-		d.sluice.own = labels.Merge(d.sluice.own, labels.Set{inPlaceLabel: "sluice", accountLabel: "sluice-dataplane"})
+		d.sluice.labels = labels.Merge(d.sluice.labels, labels.Set{inPlaceLabel: "sluice", accountLabel: "sluice-dataplane"})
 		return d
 	}
 
 	carried, _ := in.Values.get("dataPlane.podLabels").(map[string]string)
-	d.sluice.own = labels.Merge(carried, labels.Set{"app.kubernetes.io/name": "sluice-dataplane"})
+	d.sluice.labels = labels.Merge(carried, labels.Set{"app.kubernetes.io/name": "sluice-dataplane"})
 	d.sluice.namespace = labels.Merge(d.namespaceSets["sluice"], labels.Set{corev1.LabelMetadataName: "sluice"})
 	return d
 }

@@ -80,13 +80,13 @@ func (in *Installation) readFlag(r *Report, name, value string) {
 	flag := "--" + name
 	switch {
 	case name == strayWords:
-		r.differ("compare the command with the values", "the command has words that are not flags, such as a shell script, and they were not read")
+		r.warn("compare the command with the values", "the command has words that are not flags, such as a shell script, and they were not read")
 	case value == "", isOneOf(name, harmlessFlags):
 		r.Harmless = append(r.Harmless, flag)
 	case differentFlags[name] != "" && value == "false", name == "annotations-prefix" && value == annotationPrefix:
 		r.Harmless = append(r.Harmless, flag)
 	case differentFlags[name] != "":
-		r.differ(fixByHand, "%s: %s", flag, differentFlags[name])
+		r.warn(fixByHand, "%s: %s", flag, differentFlags[name])
 	case objectFlags[name] != "":
 		in.derive(r, flag, objectFlags[name], value)
 	default:
@@ -99,22 +99,22 @@ func (in *Installation) carryFlag(r *Report, flag, value string) {
 	case "--watch-namespace", "--watch-namespace-selector", "--shutdown-grace-period": // see readScope and readGracePeriod
 	case "--enable-ssl-passthrough", "--health-check-path": // see readFlags
 	case "--ingress-class", "--controller-class", "--ingress-class-by-name":
-		in.carry(r, flag, "controller.ingressClass", in.class)
+		in.setValue(r, flag, "controller.ingressClass", in.class)
 	case "--watch-ingress-without-class":
 		in.derive(r, flag, "kubernetes_without_class", onOff(value))
 	case "--publish-status-address":
 		in.derive(r, flag, "kubernetes_status_addresses", value)
 	case "--publish-service":
-		in.carryLater(r, flag, "controller.publishStatus", true)
+		in.setValueLater(r, flag, "controller.publishStatus", true)
 	case "--update-status":
-		in.carryLater(r, flag, "controller.publishStatus", isTrue(value))
+		in.setValueLater(r, flag, "controller.publishStatus", isTrue(value))
 	case "--validating-webhook":
-		in.carryLater(r, flag, "controller.webhook.enabled", true)
+		in.setValueLater(r, flag, "controller.webhook.enabled", true)
 	case "--annotations-prefix":
 		r.block("repeat the annotations under "+annotationPrefix+", then remove the flag",
 			"%s: Sluice ignores the annotations under %s, even those that restrict access", flag, value)
 	default:
-		r.differ(fixByHand, "%s is unknown", flag)
+		r.warn(fixByHand, "%s is unknown", flag)
 	}
 }
 
@@ -136,7 +136,7 @@ func (in *Installation) derive(r *Report, source, setting, value string) {
 		err = in.o.Validate(derived)
 	}
 	if err != nil {
-		r.differ("pass the value with --"+setting, "%s is not carried over: %v", source, err)
+		r.warn("pass the value with --"+setting, "%s is not carried over: %v", source, err)
 		return
 	}
 	in.Settings = derived

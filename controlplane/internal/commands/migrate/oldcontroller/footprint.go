@@ -94,7 +94,7 @@ func (d *dependents) addWorkload(u *unstructured.Unstructured) {
 	pod := d.podOf(u)
 	namespace := namespaceOf(u)
 	account := id{"ServiceAccount", namespace, cmp.Or(stringAt(u, "spec", "template", "spec", "serviceAccountName"), "default")}
-	pod.own = labels.Merge(pod.own, labels.Set{accountLabel: account.name})
+	pod.labels = labels.Merge(pod.labels, labels.Set{accountLabel: account.name})
 	if d.controller != nil && u == d.controller.object {
 		d.old.proxy = pod
 	}
@@ -113,7 +113,7 @@ func (d *dependents) addWorkload(u *unstructured.Unstructured) {
 			return key == "kubernetes.io/metadata.name" || strings.HasPrefix(key, "pod-security.")
 		})
 		if len(metadata) > 0 {
-			d.report(object).differ("give Sluice's namespace those that act on pods, such as a service mesh's",
+			d.report(object).warn("give Sluice's namespace those that act on pods, such as a service mesh's",
 				"the old controller's namespace has %s", strings.Join(slices.Sorted(maps.Keys(metadata)), ", "))
 		}
 	}
@@ -134,7 +134,7 @@ func (d *dependents) addService(u *unstructured.Unstructured) {
 	d.old.objects = append(d.old.objects, service)
 	r := d.Reports[u]
 	if r == nil {
-		d.report(u).differ("compare it with the chart's proxy values and admin values", "it selects the old controller's pods, and is not carried over")
+		d.report(u).warn("compare it with the chart's proxy values and admin values", "it selects the old controller's pods, and is not carried over")
 	} else if len(r.Carried)+len(r.Differences) == 0 {
 		return // only the certificate of the controller's own webhook has its address
 	}
@@ -234,6 +234,6 @@ func (d *dependents) reportReferences(u *unstructured.Unstructured, fields []fie
 		fix = "if it allows or protects traffic, add Sluice before it joins; otherwise point it at Sluice once the old controller has stopped"
 	}
 	for referent, at := range sorted(paths) {
-		d.report(u).differ(fix, "%s refers to the old controller's %s", abbreviateList(at), referent)
+		d.report(u).warn(fix, "%s refers to the old controller's %s", abbreviateList(at), referent)
 	}
 }

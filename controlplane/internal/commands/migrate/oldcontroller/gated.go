@@ -17,7 +17,7 @@ func (in *Installation) compareGated(u *unstructured.Unstructured) {
 			continue
 		}
 		if missing := in.missingGate(name, value); missing != "" {
-			in.report(u).differ("remove the annotation, unless you want it to apply",
+			in.report(u).warn("remove the annotation, unless you want it to apply",
 				"Sluice would obey %s, which ingress-nginx does not without %s", name, missing)
 		}
 	}

@@ -83,7 +83,7 @@ func (d *dependents) findGatewayControllers() {
 
 	for _, u := range d.workloads() {
 		if d.runsGateway(u) && d.Reports[u] == nil {
-			d.report(u).differ("compare it with the chart's dataPlane values", "it seems to run the old controller or its proxies, and is not carried over")
+			d.report(u).warn("compare it with the chart's dataPlane values", "it seems to run the old controller or its proxies, and is not carried over")
 			d.addWorkload(u)
 		}
 	}
@@ -131,7 +131,7 @@ func (d *dependents) runsGateway(u *unstructured.Unstructured) bool {
 	if c != nil && c.container.Name == c.pod.Spec.Containers[0].Name && d.old.isNamedIn(c.pod.Spec.ServiceAccountName) {
 		return true
 	}
-	pod := d.podOf(u).own
+	pod := d.podOf(u).labels
 	for key, value := range pod {
 		prefix, namesGateway := strings.CutSuffix(key, "gateway-name")
 		gateway := id{"Gateway", cmp.Or(pod[prefix+"gateway-namespace"], namespaceOf(u)), value}
@@ -149,13 +149,13 @@ func (d *dependents) runsGateway(u *unstructured.Unstructured) bool {
 func (d *dependents) reportConfiguration(u *unstructured.Unstructured) {
 	isParameters := slices.Contains(d.old.parameters, idOf(u))
 	if isParameters || d.old.hasDomain(u.GroupVersionKind().Group) {
-		d.report(u).differ(fixByHand, "it configures the old controller%s, and Sluice does not read it", specFieldsSuffix(u))
+		d.report(u).warn(fixByHand, "it configures the old controller%s, and Sluice does not read it", specFieldsSuffix(u))
 	}
 	if !isParameters {
 		return
 	}
 	for _, gateway := range d.gateways {
-		d.report(gateway).differ("compare the old parameters with the chart's values",
+		d.report(gateway).warn("compare the old parameters with the chart's values",
 			"it gets its own Service and address, to which the old controller's parameters do not apply")
 	}
 }
@@ -173,7 +173,7 @@ func (d *dependents) reportAnnotations(u *unstructured.Unstructured) {
 		domain, _, _ := strings.Cut(key, "/")
 		mayBeRead := slices.Contains(d.gateways, u) || d.old.hasDomain(domain) || d.old.isNamedIn(domain)
 		if mayBeRead && !independentAnnotation.MatchString(key) {
-			d.report(u).differ(fixByHand, "annotation %s is ignored", key)
+			d.report(u).warn(fixByHand, "annotation %s is ignored", key)
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (d *dependents) reportAddresses() {
 	}
 
 	for u, names := range shared {
-		d.report(u).differ("if clients need one address, move the listeners to one Gateway or its ListenerSets",
+		d.report(u).warn("if clients need one address, move the listeners to one Gateway or its ListenerSets",
 			"it shares %s with another Gateway, but gets an address of its own", abbreviateList(names))
 	}
 }

@@ -21,23 +21,31 @@ type oldPort struct {
 	ContainerPort int32  `json:"containerPort"`
 }
 
-// keepServices makes the data planes listen where the old Services lead. The chart's own Service only serves
-// the comparison.
+// keepServices sets the Helm values for a takeover in place: the old controller's Services stay, and the data planes
+// listen on their target ports. The chart's own Service is only for comparing responses before the switch.
 func (in *Installation) keepServices(services []service) {
 	in.Values.set("inPlace.enabled", true)
 	in.Values.set("proxy.type", corev1.ServiceTypeClusterIP)
-	for _, s := range in.streams { // the chart opens this port on the node, if any
-		s.publish(cmp.Or(in.controller.declaredPort(s.ContainerPort, s.Protocol).HostPort, s.ContainerPort), 0)
+
+	// With dataPlane.hostPorts, the chart opens a stream's port on the node, so it must equal the old hostPort.
+	for _, s := range in.streams {
+		declared := in.controller.declaredPort(s.ContainerPort, s.Protocol)
+		port := cmp.Or(declared.HostPort, s.ContainerPort)
+		s.publish(port, 0)
 	}
+
 	if len(services) > 0 {
-		in.carry(services[0].report, "its address", "inPlace.service", services[0].object.GetName())
-		in.readMainPorts(services[0])
+		published := services[0]
+		in.setValue(published.report, "its address", "inPlace.service", published.object.GetName())
+		in.readMainPorts(published)
 	}
+
 	ports := in.oldPorts()
-	in.carry(in.report(in.controller.object), "the container's ports", "inPlace.ports", ports)
+	in.setValue(in.report(in.controller.object), "the container's ports", "inPlace.ports", ports)
 	for _, port := range ports {
 		in.allowPort(port.ContainerPort)
 	}
+
 	for _, s := range services {
 		in.keepService(s, ports)
 	}
@@ -73,7 +81,7 @@ func (in *Installation) keepService(s service, ports map[string]oldPort) {
 	}
 
 	if lost != nil {
-		s.report.differ("remove the port before Sluice joins, unless nothing uses it; Sluice's Admin API and web UI have a Service of their own",
+		s.report.warn("remove the port before Sluice joins, unless nothing uses it; Sluice's Admin API and web UI have a Service of their own",
 			"Sluice's pods do not serve its port %s", strings.Join(lost, ", "))
 	}
 
@@ -82,13 +90,13 @@ func (in *Installation) keepService(s service, ports map[string]oldPort) {
 	}
 
 	in.kept = append(in.kept, s.object)
-	s.report.Carried = append(s.report.Carried, "it stays, and will lead to Sluice")
+	s.report.Carried = append(s.report.Carried, "the Service is kept and will send traffic to Sluice's pods")
 
 	isDualStack := strings.HasSuffix(stringAt(s.object, "spec", "ipFamilyPolicy"), "DualStack")
 	if isDualStack || slices.Contains(s.spec.IPFamilies, corev1.IPv6Protocol) {
 		for field, value := range fieldsOf(s.object, "spec") {
 			if isOneOf(field, "ipFamilies ipFamilyPolicy") {
-				in.carry(s.report, field, "proxy."+field, value)
+				in.setValue(s.report, field, "proxy."+field, value)
 			}
 		}
 	}
@@ -102,43 +110,56 @@ func (in *Installation) servicesOf(workload *unstructured.Unstructured) []*unstr
 	})
 }
 
-// copyLabels gives the data planes all labels of the old pods, so that any selector treats both alike. It holds
-// back one label of each Service's selector until they join: the one that the fewest policies select. It returns
-// a data plane that has not joined.
+// copyLabels gives the data planes all labels of the old pods, so that selectors treat both alike.
+//
+// The old Services must not send traffic to the data planes until the user sets inPlace.join. One label of each
+// Service's selector therefore goes into inPlace.joinLabels instead of dataPlane.podLabels. copyLabels returns
+// the labels of a data plane before inPlace.join is set.
 func (d *dependents) copyLabels() labeled {
 	selections := d.policySelections()
-	uses := func(key string) (count int) {
-		without := labeled{maps.Clone(d.sluice.own), d.sluice.namespace}
-		delete(without.own, key)
-		for _, s := range selections {
-			if s.selects(without) != s.selects(d.sluice) {
-				count++
-			}
-		}
-		return count
-	}
-
-	early := d.podOf(d.controller.object).own
-	late := map[string]string{}
+	podLabels := d.podOf(d.controller.object).labels
+	joinLabels := map[string]string{}
 	for _, service := range d.servicesOf(d.controller.object) {
-		if !selectsPod(service, early) {
+		if !selectsPod(service, podLabels) { // one of its labels is already in joinLabels
 			continue
 		}
 		selector, _, _ := unstructured.NestedStringMap(service.Object, "spec", "selector")
-		key := slices.MinFunc(slices.Sorted(maps.Keys(selector)), func(a, b string) int { return uses(a) - uses(b) })
-		late[key] = early[key]
-		delete(early, key)
+		key := d.leastUsedLabel(selector, selections)
+		joinLabels[key] = podLabels[key]
+		delete(podLabels, key)
 	}
 
 	r := d.report(d.controller.object)
-	if len(early) > 0 {
-		d.carry(r, "the pod's labels", "dataPlane.podLabels", early)
+	if len(podLabels) > 0 {
+		d.setValue(r, "the pod's labels", "dataPlane.podLabels", podLabels)
 	}
-	if len(late) > 0 {
-		d.carry(r, "the labels that its Services select", "inPlace.joinLabels", late)
+	if len(joinLabels) > 0 {
+		d.setValue(r, "the labels that its Services select", "inPlace.joinLabels", joinLabels)
 		d.Takeover.set("inPlace.join", true)
 	}
-	return labeled{early, d.sluice.namespace}
+	return labeled{labels: podLabels, namespace: d.sluice.namespace}
+}
+
+// leastUsedLabel returns the key of a Service's selector on which the fewest policy selectors depend. Of equals, it
+// returns the first in alphabetical order.
+func (d *dependents) leastUsedLabel(selector map[string]string, selections []policySelection) string {
+	keys := slices.Sorted(maps.Keys(selector))
+	return slices.MinFunc(keys, func(a, b string) int {
+		return cmp.Compare(d.countLabelUses(a, selections), d.countLabelUses(b, selections))
+	})
+}
+
+// countLabelUses counts the policy selectors whose result for a data plane changes if it lacks a label.
+func (d *dependents) countLabelUses(key string, selections []policySelection) (count int) {
+	without := labeled{labels: maps.Clone(d.sluice.labels), namespace: d.sluice.namespace}
+	delete(without.labels, key)
+
+	for _, s := range selections {
+		if s.selects(without) != s.selects(d.sluice) {
+			count++
+		}
+	}
+	return count
 }
 
 // policySelection is a selector in a policy.
@@ -159,21 +180,23 @@ func (d *dependents) policySelections() (all []policySelection) {
 	return all
 }
 
-// reportSelectorsInPlace lists the monitors of the old controller, and the selectors that tell its pods from
-// Sluice's although the labels are the same, as by the service account.
+// reportSelectorsInPlace reports the selectors of an object that need attention although the labels are copied:
+//
+//   - those of a monitor that scrapes the old controller, whose metrics end when it stops;
+//   - those that match only the old pods or only Sluice's, for example by service account.
 func (d *dependents) reportSelectorsInPlace(u *unstructured.Unstructured, fields []field) {
 	isMonitor := strings.HasSuffix(u.GetKind(), "Monitor") || strings.HasSuffix(u.GetKind(), "Scrape")
 	var distinguishing []string
 	for _, s := range selectionsOf(u, fields) {
 		switch {
 		case isMonitor && slices.ContainsFunc(d.old.labeled, s.selects):
-			d.report(u).differ(fixMetrics, "%s selects the old controller, whose metrics end when it stops", s.path)
+			d.report(u).warn(fixMetrics, "%s selects the old controller, whose metrics end when it stops", s.path)
 		case s.selects(d.old.proxy) != s.selects(d.sluice):
 			distinguishing = append(distinguishing, s.path)
 		}
 	}
 	if distinguishing != nil {
-		d.report(u).differ("treat the service account sluice-dataplane like the old one before Sluice joins",
+		d.report(u).warn("treat the service account sluice-dataplane like the old one before Sluice joins",
 			"%s treats the old controller's pods and Sluice's differently", abbreviateList(distinguishing))
 	}
 }
@@ -198,7 +221,7 @@ func (d *dependents) reportNeighbors() {
 		case namespaceOf(u) != namespace, IsInert(u.GroupVersionKind().GroupKind()):
 			continue
 		case u.GetKind() == "ResourceQuota":
-			d.report(u).differ("raise it if necessary", "it must have room for Sluice's pods beside the old ones")
+			d.report(u).warn("raise it if necessary", "it must have room for Sluice's pods beside the old ones")
 		default:
 			d.reportHealthChecks(u)
 		}
@@ -207,9 +230,15 @@ func (d *dependents) reportNeighbors() {
 
 // reportHealthChecks refuses a load balancer that would take all of Sluice's pods out of service.
 func (d *dependents) reportHealthChecks(u *unstructured.Unstructured) {
+	isWorkload := d.podOf(u).labels != nil
+	if isWorkload { // its probes check its own pods
+		return
+	}
+
 	port := fmt.Sprint(d.healthPort())
 	for _, f := range allFields(u) {
-		if strings.Contains(strings.ToLower(f.path), "health") && fmt.Sprint(f.value) == port && d.podOf(u).own == nil {
+		isHealthCheck := strings.Contains(strings.ToLower(f.path), "health")
+		if isHealthCheck && fmt.Sprint(f.value) == port {
 			d.report(u).block("check the proxy's own port instead", "%s checks the port %s, which Sluice's pods do not serve", f.path, port)
 		}
 	}

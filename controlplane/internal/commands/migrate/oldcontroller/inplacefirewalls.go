@@ -27,7 +27,7 @@ func (d *dependents) keepFirewalls(unjoined labeled) {
 	}
 	if isExempt && limitEgress(outgoing) {
 		for _, u := range outgoing {
-			d.report(u).differ("allow the pods with the label "+inPlaceLabel+" to reach the backends before they join",
+			d.report(u).warn("allow the pods with the label "+inPlaceLabel+" to reach the backends before they join",
 				"it limits the egress of Sluice's data planes until the takeover, but not that of the old pods in the nodes' network")
 		}
 	}
@@ -35,7 +35,7 @@ func (d *dependents) keepFirewalls(unjoined labeled) {
 	general := d.firewallsOf(controlPlane, egress)
 	if limitEgress(general) && (isExempt || !slices.Equal(general, outgoing)) {
 		for _, u := range general {
-			d.report(u).differ(
+			d.report(u).warn(
 				"set networkPolicy.apiServer; with Cilium, allow the entity kube-apiserver for app.kubernetes.io/name=sluice-controlplane instead",
 				"it may keep Sluice's control planes from the API server",
 			)
@@ -47,7 +47,7 @@ func (d *dependents) keepFirewalls(unjoined labeled) {
 func (d *dependents) relyOn(policies []*unstructured.Unstructured, source, path string, value bool) {
 	for _, u := range policies {
 		if !slices.Contains(d.report(u).Carried, source+" -> "+path) {
-			d.carry(d.report(u), source, path, value)
+			d.setValue(d.report(u), source, path, value)
 		}
 		if !slices.Contains(d.kept, u) {
 			d.kept = append(d.kept, u)
@@ -82,7 +82,7 @@ func isOfSluice(u *unstructured.Unstructured) bool {
 func (d *dependents) reportOrderedPolicies(pods ...labeled) {
 	for _, u := range d.networkPolicies() {
 		if subject, _ := subjectOf(u); !isAdditive(u) && slices.ContainsFunc(pods, subject.selects) {
-			d.report(u).differ(
+			d.report(u).warn(
 				"if it limits clients, set networkPolicy.admitClients=false; if it limits egress, let Sluice's pods reach each other and the API server",
 				"it may select Sluice's pods, and was not compared with the chart's NetworkPolicies, which admit all clients",
 			)

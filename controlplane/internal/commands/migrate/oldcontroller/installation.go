@@ -55,7 +55,8 @@ func (r *Report) lack(fix, format string, arguments ...any) {
 	r.Differences = append(r.Differences, Difference{Message: fmt.Sprintf(format, arguments...), Fix: fix, Incomplete: true})
 }
 
-func (r *Report) differ(fix, format string, arguments ...any) {
+// warn records a Difference that does not block the migration.
+func (r *Report) warn(fix, format string, arguments ...any) {
 	r.Differences = append(r.Differences, Difference{Message: fmt.Sprintf(format, arguments...), Fix: fix})
 }
 
@@ -181,14 +182,14 @@ func (in *Installation) report(u *unstructured.Unstructured) *Report {
 	return in.Reports[u]
 }
 
-// carry sets a value that applies from the start.
-func (in *Installation) carry(r *Report, source, path string, value any) {
+// setValue sets a Helm value that applies from the start, and records in r which old setting it came from.
+func (in *Installation) setValue(r *Report, source, path string, value any) {
 	in.Values.set(path, value)
 	r.Carried = append(r.Carried, source+" -> "+path)
 }
 
-// carryLater sets a value that would collide with the old controller.
-func (in *Installation) carryLater(r *Report, source, path string, value any) {
+// setValueLater sets a value that would collide with the old controller.
+func (in *Installation) setValueLater(r *Report, source, path string, value any) {
 	in.Takeover.set(path, value)
 	r.Carried = append(r.Carried, source+" -> "+path+", at the takeover")
 }

@@ -155,7 +155,7 @@ func (d *dependents) reportIsolation() {
 			names = listed
 		}
 		for _, route := range routes {
-			d.report(route).differ(fix, "%s may keep Sluice from %s", abbreviateList(names), idOf(service))
+			d.report(route).warn(fix, "%s may keep Sluice from %s", abbreviateList(names), idOf(service))
 		}
 	}
 }
@@ -170,7 +170,7 @@ func (d *dependents) closedFirewalls(service *unstructured.Unstructured, firewal
 
 	pods := []labeled{{spec.Selector, d.namespaceSets[namespaceOf(service)]}}
 	for _, pod := range d.pods {
-		if labels.Equals(pod.namespace, pods[0].namespace) && selectsPod(service, pod.own) {
+		if labels.Equals(pod.namespace, pods[0].namespace) && selectsPod(service, pod.labels) {
 			pods = append(pods, pod)
 		}
 	}

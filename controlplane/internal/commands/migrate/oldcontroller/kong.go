@@ -101,7 +101,7 @@ func (in *Installation) findKong() (found *controller) {
 	in.companions = append(in.companions, found.object)
 	for _, node := range nodes[1:] {
 		in.companions = append(in.companions, node.object)
-		in.report(node.object).differ("compare its variables with the values", "it runs Kong too, but the values are those of %s", nameOf(nodes[0].object))
+		in.report(node.object).warn("compare its variables with the values", "it runs Kong too, but the values are those of %s", nameOf(nodes[0].object))
 	}
 	return found
 }
@@ -144,13 +144,13 @@ func (in *Installation) readKongFlags(c *controller) {
 		case name == "watch-namespace":
 			in.derive(r, flag, "kubernetes_namespaces", value)
 		case name == "admission-webhook-listen":
-			in.carryLater(r, flag, "controller.webhook.enabled", value != "off")
+			in.setValueLater(r, flag, "controller.webhook.enabled", value != "off")
 		default:
-			r.differ(fixByHand, "%s (CONTROLLER_%s) is not carried over", flag, strings.ToUpper(strings.ReplaceAll(name, "-", "_")))
+			r.warn(fixByHand, "%s (CONTROLLER_%s) is not carried over", flag, strings.ToUpper(strings.ReplaceAll(name, "-", "_")))
 		}
 	}
 	if len(c.container.EnvFrom) > 0 {
-		r.differ(fixByHand, "envFrom of %s is not carried over", c.container.Name)
+		r.warn(fixByHand, "envFrom of %s is not carried over", c.container.Name)
 	}
 
 	in.derive(r, "the annotations that it reads", "kubernetes_annotations", kong.annotations)

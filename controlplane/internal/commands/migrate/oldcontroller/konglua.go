@@ -52,7 +52,7 @@ func (in *Installation) readLua(r *Report, values map[string]string) {
 		r.lack("add custom plugins to luaPlugins", "KONG_PLUGINS comes from another object and was not read, so exactly the bundled plugins are enabled")
 		names = nil
 	case len(names) > 0 && !slices.Contains(names, "bundled"):
-		r.differ("list them and request-termination in settings.plugins, if the others must stay off",
+		r.warn("list them and request-termination in settings.plugins, if the others must stay off",
 			"KONG_PLUGINS enables only some plugins, and Sluice all bundled ones")
 	}
 
@@ -62,7 +62,7 @@ func (in *Installation) readLua(r *Report, values map[string]string) {
 		case pluginName.MatchString(name):
 			c.lua.enabled = append(c.lua.enabled, name)
 		default:
-			r.differ("rename it, and add it to luaPlugins", "KONG_PLUGINS: %q is not a name that the chart accepts for a plugin", name)
+			r.warn("rename it, and add it to luaPlugins", "KONG_PLUGINS: %q is not a name that the chart accepts for a plugin", name)
 		}
 	}
 
@@ -114,12 +114,12 @@ func (in *Installation) carryLuaMounts(r *Report, plugins []string) {
 		source := "the mount at " + m.MountPath
 		switch {
 		case pluginset.IsReserved(name):
-			r.differ("install it under another name, if you rely on its changes", "%s changes Kong's plugin %s, and is not carried over", source, name)
+			r.warn("install it under another name, if you rely on its changes", "%s changes Kong's plugin %s, and is not carried over", source, name)
 			continue
 		case slices.Contains(c.lua.enabled, name) && !slices.Contains(plugins, name): // CarryLua has reported why
 			continue
 		case slices.Contains(plugins, name) && m.module == pluginFolder+name && m.SubPath == "":
-			in.carry(r, source, "luaPlugins."+name, m.luaPlugin())
+			in.setValue(r, source, "luaPlugins."+name, m.luaPlugin())
 		default:
 			in.addMount(m.mount, path.Join(luaFolder, m.module), bothPlanes...)
 			r.Carried = append(r.Carried, source+" -> extraVolumes")
@@ -134,12 +134,12 @@ func (in *Installation) carryLuaMounts(r *Report, plugins []string) {
 	}
 	others := slices.DeleteFunc(slices.Clone(plugins), func(name string) bool { return in.Values.get("luaPlugins."+name) != nil })
 	if len(others) > 0 {
-		in.carry(r, "KONG_PLUGINS", "settings.plugins", "bundled,"+strings.Join(others, ","))
+		in.setValue(r, "KONG_PLUGINS", "settings.plugins", "bundled,"+strings.Join(others, ","))
 	}
 
 	if len(objects) > 0 && !in.o.InPlace {
 		slices.Sort(objects)
-		r.differ("copy them to Sluice's namespace before you install it, or use --in-place",
+		r.warn("copy them to Sluice's namespace before you install it, or use --in-place",
 			"Sluice's pods need the Lua code of namespace %s: %s", namespaceOf(c.object), strings.Join(slices.Compact(objects), ", "))
 	}
 }

@@ -53,7 +53,7 @@ func (in *Installation) CarryLua(o LuaOptions) error {
 		case err == nil:
 			mounted = append(mounted, name)
 		case available.ByName(name) == nil:
-			r.differ("put its Lua files in a ConfigMap and add it to luaPlugins; check it with --plugins and --lua_package_path",
+			r.warn("put its Lua files in a ConfigMap and add it to luaPlugins; check it with --plugins and --lua_package_path",
 				"the plugin %s is not bundled with Sluice, and no ConfigMap or Secret has its handler.lua, so it is probably built into the image", name)
 		}
 	}
@@ -95,7 +95,7 @@ func (in *Installation) writeLua(r *Report, folder string) (incomplete []string,
 			incomplete = append(incomplete, m.plugin())
 		}
 		refuse := func(name string) {
-			r.differ("correct or remove the key", "%s: %q cannot be a file in %s", m, name, m.MountPath)
+			r.warn("correct or remove the key", "%s: %q cannot be a file in %s", m, name, m.MountPath)
 		}
 		for name, content := range sorted(m.files) {
 			file := path.Join(m.module, name)
@@ -137,7 +137,7 @@ func describeLua(err error, folder string) string {
 }
 
 func reportBrokenLua(r *Report, name, reason string) {
-	r.differ("change it or replace it with a bundled plugin", "the plugin %s cannot run on Sluice, and is not carried over: %s", name, reason)
+	r.warn("change it or replace it with a bundled plugin", "the plugin %s cannot run on Sluice, and is not carried over: %s", name, reason)
 }
 
 // inspectLua reports what the plugins' source needs and Sluice lacks, and returns those that can still start.
@@ -145,7 +145,7 @@ func inspectLua(r *Report, s *settings.Settings, names []string, folder string) 
 	working = slices.Clone(names)
 	for _, problem := range luaplugin.Inspect(s, names) {
 		if !problem.Fatal {
-			r.differ("change the plugin, if requests reach that code", "%s", describeLua(problem, folder))
+			r.warn("change the plugin, if requests reach that code", "%s", describeLua(problem, folder))
 			continue
 		}
 		reportBrokenLua(r, problem.Plugin, describeLua(problem, folder))

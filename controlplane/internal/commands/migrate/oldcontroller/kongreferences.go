@@ -101,7 +101,7 @@ func (in *Installation) carryFiles(r *Report, name, value string) (carried bool)
 	if k.Planes == settings.BothPlanes {
 		prefix = "settings."
 	}
-	in.carry(r, kongVariable(name), prefix+name, value)
+	in.setValue(r, kongVariable(name), prefix+name, value)
 	return true
 }
 

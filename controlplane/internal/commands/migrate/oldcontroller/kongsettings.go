@@ -27,7 +27,7 @@ func (in *Installation) readKongSettings() {
 	values := in.controller.variables("KONG_")
 	if in.controller.hasDatabase() {
 		in.Stateful = true
-		r.differ("check and copy them with migrate --from and the URL of Kong's Admin API",
+		r.warn("check and copy them with migrate --from and the URL of Kong's Admin API",
 			"Kong has a database or a control plane, whose entities were not checked unless they come from Kubernetes")
 	}
 
@@ -36,7 +36,7 @@ func (in *Installation) readKongSettings() {
 	ports := in.controller.flags
 	for entry := range strings.FieldsSeq(strings.ReplaceAll(values["port_maps"], ",", " ")) {
 		if entry != "80:"+ports["http-port"] && entry != "443:"+ports["https-port"] {
-			r.differ("set port_maps in dataPlane.settings if upstreams read X-Forwarded-Port",
+			r.warn("set port_maps in dataPlane.settings if upstreams read X-Forwarded-Port",
 				"KONG_PORT_MAPS is not carried over: the chart maps the ports of its Service")
 		}
 	}
@@ -58,7 +58,7 @@ func (in *Installation) readKongSettings() {
 	}
 
 	for _, f := range settings.Review(values) {
-		note := r.differ
+		note := r.warn
 		if f.Class == settings.Restricts {
 			note = r.block
 		}
@@ -71,7 +71,7 @@ func (in *Installation) readKongSettings() {
 	for name, value := range sorted(values) {
 		switch {
 		case valuePath(name) == "", localValue.MatchString(strings.TrimPrefix(value, "/dev/std")):
-			r.differ("add it to the chart's settings or extraEnv, with its files, if you rely on it", "%s is not carried over", kongVariable(name))
+			r.warn("add it to the chart's settings or extraEnv, with its files, if you rely on it", "%s is not carried over", kongVariable(name))
 		default:
 			portable[name] = value
 		}
@@ -80,9 +80,9 @@ func (in *Installation) readKongSettings() {
 	allValid := portable.validate() == nil
 	for name, value := range sorted(portable) {
 		if allValid || (nodeSettings{name: value}).validate() == nil {
-			in.carry(r, kongVariable(name), valuePath(name), value)
+			in.setValue(r, kongVariable(name), valuePath(name), value)
 		} else {
-			r.differ("set it in dataPlane.settings", "%s is not carried over: Sluice does not start with that value alone", kongVariable(name))
+			r.warn("set it in dataPlane.settings", "%s is not carried over: Sluice does not start with that value alone", kongVariable(name))
 		}
 	}
 }
@@ -118,7 +118,7 @@ func valuePath(name string) string {
 func parseListeners(r *Report, variable, text string) []settings.Listener {
 	listeners, err := settings.ParseListeners(text)
 	if err != nil {
-		r.differ("set the chart's proxy values", "%s could not be read", variable)
+		r.warn("set the chart's proxy values", "%s could not be read", variable)
 	}
 	return listeners
 }
@@ -139,22 +139,22 @@ func (in *Installation) readProxyListen(r *Report, text string) {
 		case ports[name] == port:
 			continue
 		case ports[name] != "":
-			r.differ(fixByHand, "%s: port %s is not carried over", source, port)
+			r.warn(fixByHand, "%s: port %s is not carried over", source, port)
 			continue
 		case l.ProxyProtocol != listeners[0].ProxyProtocol:
-			r.differ("make the load balancer send it to both ports or to none", "%s: only one port expects the PROXY protocol", source)
+			r.warn("make the load balancer send it to both ports or to none", "%s: only one port expects the PROXY protocol", source)
 		case l.HTTP2 && !l.TLS:
-			r.differ(fixByHand, "%s: http2 without TLS is not carried over", source)
+			r.warn(fixByHand, "%s: http2 without TLS is not carried over", source)
 		}
 
 		ports[name] = port
 		if l.TLS {
-			in.carry(r, source, "proxy.http2", l.HTTP2)
+			in.setValue(r, source, "proxy.http2", l.HTTP2)
 		}
 	}
 
 	if len(listeners) > 0 && listeners[0].ProxyProtocol {
-		in.carry(r, source, "proxy.proxyProtocol", true)
+		in.setValue(r, source, "proxy.proxyProtocol", true)
 	}
 }
 
@@ -168,7 +168,7 @@ func (in *Installation) readStreamListen(r *Report, text string) {
 		switch {
 		case in.stream(s.Port, s.Protocol) != nil:
 		case l.TLS, slices.Contains(chartPorts, s.Port):
-			r.differ("add it to proxy.streams", "%s: port %d is not carried over", source, l.Port)
+			r.warn("add it to proxy.streams", "%s: port %d is not carried over", source, l.Port)
 		default:
 			in.streams = append(in.streams, s)
 			r.Carried = append(r.Carried, fmt.Sprintf("%s, port %d -> proxy.streams", source, l.Port))

@@ -93,7 +93,7 @@ func (in *Installation) allowPort(port int32) {
 }
 
 func (s service) reportPort(p corev1.ServicePort) {
-	s.report.differ(fixByHand, "port %d, which leads to %s, is not carried over", p.Port, p.TargetPort.String())
+	s.report.warn(fixByHand, "port %d, which leads to %s, is not carried over", p.Port, p.TargetPort.String())
 }
 
 // readMainPorts maps the ports of the main Service to the chart's ports http and https, and to streams.
@@ -124,15 +124,15 @@ func (in *Installation) readMainPorts(s service) {
 			continue
 		case redirects:
 			in.redirectPort = port
-			in.carry(s.report, "the target of "+source, "proxy.redirectPort", port)
+			in.setValue(s.report, "the target of "+source, "proxy.redirectPort", port)
 		case name == "https" && target == httpTarget:
-			in.carry(s.report, "the target of "+source, "proxy.httpsTarget", "http")
+			in.setValue(s.report, "the target of "+source, "proxy.httpsTarget", "http")
 		}
 
 		unused = slices.DeleteFunc(unused, func(other string) bool { return other == name })
-		in.carry(s.report, source, "proxy."+name+"Port", p.Port)
+		in.setValue(s.report, source, "proxy."+name+"Port", p.Port)
 		if nodePort := in.fixedNodePort(s, p); nodePort != 0 {
-			in.carryLater(s.report, fmt.Sprint("nodePort ", nodePort), "proxy."+name+"NodePort", nodePort)
+			in.setValueLater(s.report, fmt.Sprint("nodePort ", nodePort), "proxy."+name+"NodePort", nodePort)
 		}
 	}
 
@@ -162,8 +162,8 @@ func (in *Installation) readExtraPorts(s service, path string) {
 		port.NodePort = in.fixedNodePort(s, p)
 		later = append(later, port)
 	}
-	in.carry(s.report, "ports", path, beside)
+	in.setValue(s.report, "ports", path, beside)
 	if !slices.Equal(beside, later) {
-		in.carryLater(s.report, "node ports", path, later)
+		in.setValueLater(s.report, "node ports", path, later)
 	}
 }

@@ -71,7 +71,7 @@ func (d *dependents) reportClassNames(u *unstructured.Unstructured, fields []fie
 		hasIngressRule := f.key == "pathType" && f.parent["backend"] != nil
 		switch {
 		case slices.Contains(d.old.gatewayClasses, f.text()) && strings.Contains(strings.ToLower(f.key), "gatewayclass"):
-			d.report(u).differ("change it to sluice when you switch", "%s names the old controller's GatewayClass", f.path)
+			d.report(u).warn("change it to sluice when you switch", "%s names the old controller's GatewayClass", f.path)
 		case isSolver(f), !d.o.FromFiles, strings.HasPrefix(f.path, "metadata."):
 		case isIngressClass, isAnnotation, enablesIngress, hasIngressRule:
 			paths = append(paths, f.path)

@@ -25,30 +25,30 @@ func (in *Installation) readAutoscaler() {
 		}
 
 		in.Values.set("dataPlane.autoscaling.enabled", true)
-		in.carry(r, "minReplicas", "dataPlane.replicas", minimum)
+		in.setValue(r, "minReplicas", "dataPlane.replicas", minimum)
 		if in.o.InPlace {
 			in.holdReplicas(minimum, spec.MaxReplicas)
 			in.replaced = append(in.replaced, u)
 		}
 
-		in.carry(r, "maxReplicas", "dataPlane.autoscaling.maxReplicas", spec.MaxReplicas)
+		in.setValue(r, "maxReplicas", "dataPlane.autoscaling.maxReplicas", spec.MaxReplicas)
 		if spec.Behavior != nil {
-			in.carry(r, "behavior", "dataPlane.autoscaling.behavior", spec.Behavior)
+			in.setValue(r, "behavior", "dataPlane.autoscaling.behavior", spec.Behavior)
 		}
 		if spec.CPU != 0 {
-			in.carry(r, "targetCPUUtilizationPercentage", "dataPlane.autoscaling.targetCPUUtilization", spec.CPU)
+			in.setValue(r, "targetCPUUtilizationPercentage", "dataPlane.autoscaling.targetCPUUtilization", spec.CPU)
 		}
 
 		var metrics []autoscalingv2.MetricSpec
 		for _, m := range spec.Metrics {
 			if m.Resource == nil || m.Resource.Target.Type == "" {
-				r.differ("add one for Sluice to dataPlane.autoscaling.metrics", "a metric of type %s is not carried over", m.Type)
+				r.warn("add one for Sluice to dataPlane.autoscaling.metrics", "a metric of type %s is not carried over", m.Type)
 				continue
 			}
 			metrics = append(metrics, m)
 		}
 		if metrics != nil {
-			in.carry(r, "metrics", "dataPlane.autoscaling.metrics", metrics)
+			in.setValue(r, "metrics", "dataPlane.autoscaling.metrics", metrics)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (in *Installation) readDisruptionBudget() {
 			continue
 		}
 		spec.Selector = nil
-		in.carry(in.reportDecoded(u, err), "spec", "dataPlane.podDisruptionBudget", spec)
+		in.setValue(in.reportDecoded(u, err), "spec", "dataPlane.podDisruptionBudget", spec)
 		if in.o.InPlace { // the old budget selects Sluice's pods too, and a pod can have only one
 			disabled := Values{"enabled": false}
 			_ = convert(spec, &disabled) // it was decoded from JSON

@@ -13,16 +13,19 @@ import (
 )
 
 // labeled is a pod or a Service as selectors see it.
-type labeled struct{ own, namespace labels.Set }
+type labeled struct {
+	// labels are those of the object, and namespace those of its namespace.
+	labels, namespace labels.Set
+}
 
 // selection is a label selector with the namespaces that it searches.
 type selection struct {
-	path           string
-	own, namespace labels.Selector
+	path              string
+	labels, namespace labels.Selector
 }
 
 func (s selection) selects(l labeled) bool {
-	return s.own.Matches(l.own) && s.namespace.Matches(l.namespace)
+	return s.labels.Matches(l.labels) && s.namespace.Matches(l.namespace)
 }
 
 // selectionAt reads a field that has the shape of a selector. It searches the namespaces that the fields
@@ -32,7 +35,7 @@ func selectionAt(u *unstructured.Unstructured, f field) (selection, bool) {
 		return selection{}, false
 	}
 
-	s := selection{path: f.path, own: labels.Everything(), namespace: labels.Everything()}
+	s := selection{path: f.path, labels: labels.Everything(), namespace: labels.Everything()}
 	if isNamespaceKey(f.key) {
 		for key, value := range f.parent {
 			if !isNamespaceKey(key) && isSelector(key, value) {
@@ -48,7 +51,7 @@ func selectionAt(u *unstructured.Unstructured, f field) (selection, bool) {
 		if key, found := namespaceLabel(r.Key()); found {
 			s.namespace = require(s.namespace, key, r)
 		} else {
-			s.own = s.own.Add(r)
+			s.labels = s.labels.Add(r)
 		}
 	}
 
@@ -197,13 +200,13 @@ func (d *dependents) reportSelectors(u *unstructured.Unstructured, fields []fiel
 	}
 
 	if certain != nil {
-		d.report(u).differ(fix, "%s selects the old controller's pods, Service or namespace, but not Sluice's", abbreviateList(certain))
+		d.report(u).warn(fix, "%s selects the old controller's pods, Service or namespace, but not Sluice's", abbreviateList(certain))
 	}
 	if likely != nil {
-		d.report(u).differ(fix, "%s may select the old controller, not all of whose labels were found", abbreviateList(likely))
+		d.report(u).warn(fix, "%s may select the old controller, not all of whose labels were found", abbreviateList(likely))
 	}
 	if exempt != nil {
-		d.report(u).differ("exempt Sluice too, if it needs that", "%s exempts the old controller, but not Sluice", abbreviateList(exempt))
+		d.report(u).warn("exempt Sluice too, if it needs that", "%s exempts the old controller, but not Sluice", abbreviateList(exempt))
 	}
 }
 
@@ -215,12 +218,12 @@ func (d *dependents) resembles(s selection) bool {
 				return false
 			}
 		}
-		isSuggestive := !s.own.Empty() || d.old.isNamedIn(s.namespace.String()) || strings.Contains(s.namespace.String(), "ingress")
-		return d.o.FromFiles && isSuggestive && s.own.Matches(labels.Set(d.controller.pod.Labels))
+		isSuggestive := !s.labels.Empty() || d.old.isNamedIn(s.namespace.String()) || strings.Contains(s.namespace.String(), "ingress")
+		return d.o.FromFiles && isSuggestive && s.labels.Matches(labels.Set(d.controller.pod.Labels))
 	}
-	if !s.own.Empty() && slices.ContainsFunc(d.pods, s.selects) {
+	if !s.labels.Empty() && slices.ContainsFunc(d.pods, s.selects) {
 		return false
 	}
-	text := fmt.Sprint(s.own, " ", s.namespace)
+	text := fmt.Sprint(s.labels, " ", s.namespace)
 	return d.old.isNamedIn(text) || (len(d.gateways) > 0 && strings.Contains(text, "gateway-name"))
 }

@@ -65,7 +65,7 @@ func (in *Installation) readServices() {
 	in.readMainPorts(services[0])
 	for i, s := range services[1:] {
 		if !slices.ContainsFunc(s.spec.Ports, func(p corev1.ServicePort) bool { return in.target(in.controller.containerPort(p), p.Protocol) != "" }) {
-			s.report.differ(fixByHand, "it is not carried over, because none of its ports leads to the proxy")
+			s.report.warn(fixByHand, "it is not carried over, because none of its ports leads to the proxy")
 			continue
 		}
 		// The chart leaves 17 characters for the suffix.
@@ -85,9 +85,9 @@ func (in *Installation) reportStatus(services []service) {
 	switch published := in.controller.flags["publish-service"]; {
 	case in.Settings.IsSet("kubernetes_status_addresses"), in.Takeover.get("controller.publishStatus") == false:
 	case published == "":
-		r.differ(fix, "Ingresses get the address of Sluice's Service, and not those of the nodes")
+		r.warn(fix, "Ingresses get the address of Sluice's Service, and not those of the nodes")
 	case len(services) == 0 || nameOf(services[0].object) != published:
-		r.differ(fix, "--publish-service: Service %s was not found, or does not lead to the controller", published)
+		r.warn(fix, "--publish-service: Service %s was not found, or does not lead to the controller", published)
 	}
 }
 
@@ -124,10 +124,10 @@ func (in *Installation) readService(s service, prefix string) {
 	for key, value := range sorted(withoutBookkeeping(s.object.GetAnnotations())) {
 		switch {
 		case probed && strings.Contains(key, "health"):
-			r.differ("use a TCP check, or externalTrafficPolicy Local",
+			r.warn("use a TCP check, or externalTrafficPolicy Local",
 				"annotation %s is not carried over: Sluice lacks the old controller's health endpoint", key)
 		case balancerID.MatchString(key):
-			r.differ("to reuse it, follow your provider's steps for moving a load balancer to another Service",
+			r.warn("to reuse it, follow your provider's steps for moving a load balancer to another Service",
 				"annotation %s is not carried over, so Sluice gets a new load balancer", key)
 		case isExclusive(key, value):
 			claimed[key] = value
@@ -137,32 +137,32 @@ func (in *Installation) readService(s service, prefix string) {
 	}
 
 	if len(shared) > 0 {
-		in.carry(r, "annotations", prefix+"annotations", shared)
+		in.setValue(r, "annotations", prefix+"annotations", shared)
 	}
 	if len(claimed) > 0 {
-		in.carryLater(r, "annotations that claim an address or a name", prefix+"annotations", claimed)
+		in.setValueLater(r, "annotations that claim an address or a name", prefix+"annotations", claimed)
 	}
 	if labels := withoutBookkeeping(s.object.GetLabels()); len(labels) > 0 {
-		in.carry(r, "labels", prefix+"labels", labels)
+		in.setValue(r, "labels", prefix+"labels", labels)
 	}
 
-	in.carry(r, "type", prefix+"type", s.spec.Type)
+	in.setValue(r, "type", prefix+"type", s.spec.Type)
 	in.Values.set(prefix+"externalTrafficPolicy", corev1.ServiceExternalTrafficPolicyCluster)
 	for field, value := range fieldsOf(s.object, "spec") {
 		switch {
 		case isOneOf(field, "type selector ports"), isOneOf(fmt.Sprint(field, "=", value), serviceDefaults):
 		case isOneOf(field, "clusterIP clusterIPs"):
 			if field == "clusterIP" && in.o.FromFiles {
-				r.differ("point its clients at Sluice's Service", "the fixed clusterIP is not carried over")
+				r.warn("point its clients at Sluice's Service", "the fixed clusterIP is not carried over")
 			}
 		case field == "healthCheckNodePort", strings.HasPrefix(field, "loadBalancer") && s.spec.Type != corev1.ServiceTypeLoadBalancer:
 			r.Harmless = append(r.Harmless, field)
 		case isOneOf(field, "loadBalancerIP externalIPs"):
-			in.carryLater(r, field, prefix+field, value)
+			in.setValueLater(r, field, prefix+field, value)
 		case isOneOf(field, "externalTrafficPolicy loadBalancerClass loadBalancerSourceRanges ipFamilies ipFamilyPolicy"):
-			in.carry(r, field, prefix+field, value)
+			in.setValue(r, field, prefix+field, value)
 		default:
-			in.carry(r, field, prefix+"extraSpec."+field, value)
+			in.setValue(r, field, prefix+"extraSpec."+field, value)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (in *Installation) readStreams() {
 			s := &stream{Port: int32(port), ContainerPort: int32(port), Protocol: protocol}
 			isTCP := protocol == corev1.ProtocolTCP
 			if isTCP && (slices.Contains(chartPorts, s.Port) || in.target(s.Port, protocol) != "") {
-				r.differ("change the key, and keep the public port with proxy.streams", "key %s is not carried over, because the gateway uses that port", key)
+				r.warn("change the key, and keep the public port with proxy.streams", "key %s is not carried over, because the gateway uses that port", key)
 				continue
 			}
 

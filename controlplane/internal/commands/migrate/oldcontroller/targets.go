@@ -104,7 +104,7 @@ func (d *dependents) reportTarget(policy *unstructured.Unstructured, target id) 
 	note := (*Report).block
 	fix := "replace the policy with a plugin or setting, then remove it"
 	if !carriesTraffic(target.kind) && !d.old.hasDomain(policy.GroupVersionKind().Group) { // a service mesh may be what enforces it
-		note = (*Report).differ
+		note = (*Report).warn
 		fix = "if the old controller enforces the policy, replace it with a plugin or a KongUpstreamPolicy"
 	}
 	note(d.report(policy), fix, "Sluice would not enforce it%s on %s", specFieldsSuffix(policy), target)
@@ -125,7 +125,7 @@ func (d *dependents) reportRouteReference(u *unstructured.Unstructured, f field)
 	switch {
 	case !carriesTraffic(ref.kind), d.affects[ref] == nil:
 	case !inValues(f):
-		d.report(u).differ("check that whatever reads it works with Sluice", "%s names %s, but Sluice does not read this kind", f.path, ref)
+		d.report(u).warn("check that whatever reads it works with Sluice", "%s names %s, but Sluice does not read this kind", f.path, ref)
 	case d.o.FromFiles:
 		d.report(u).lack(fixRender, "it may create routes for %s, which were not checked", ref)
 	}

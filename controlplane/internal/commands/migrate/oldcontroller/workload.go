@@ -23,18 +23,18 @@ func (in *Installation) readWorkload() {
 	r := in.report(c.object)
 	switch {
 	case c.object.GetKind() == "DaemonSet":
-		in.carry(r, "kind", "dataPlane.kind", "DaemonSet")
+		in.setValue(r, "kind", "dataPlane.kind", "DaemonSet")
 	case c.replicas == nil:
 		in.Values.set("dataPlane.replicas", int32(1))
 	case *c.replicas > 0:
-		in.carry(r, "replicas", "dataPlane.replicas", *c.replicas)
+		in.setValue(r, "replicas", "dataPlane.replicas", *c.replicas)
 	default:
-		r.differ("set dataPlane.replicas", "it is scaled to zero")
+		r.warn("set dataPlane.replicas", "it is scaled to zero")
 	}
 
 	for field, value := range fieldsOf(c.object, "spec") {
 		if field == "minReadySeconds" && fmt.Sprint(value) != "0" {
-			in.carry(r, field, "dataPlane."+field, value)
+			in.setValue(r, field, "dataPlane."+field, value)
 		}
 	}
 
@@ -42,20 +42,20 @@ func (in *Installation) readWorkload() {
 		switch {
 		case value == false, isOneOf(field, "containers initContainers hostNetwork terminationGracePeriodSeconds"): // read below
 		case field == "tolerations": // every node may have the taint
-			in.carry(r, field, "dataPlane."+field, value)
+			in.setValue(r, field, "dataPlane."+field, value)
 			in.Values.set("controlPlane."+field, value)
 		case isOneOf(field, "nodeSelector priorityClassName dnsConfig hostAliases"):
-			in.carry(r, field, "dataPlane."+field, value)
+			in.setValue(r, field, "dataPlane."+field, value)
 		case field == "affinity":
-			in.carry(r, field, "dataPlane."+field, in.affinity(r))
+			in.setValue(r, field, "dataPlane."+field, in.affinity(r))
 		case field == "topologySpreadConstraints" && c.object.GetKind() != "DaemonSet":
-			in.carry(r, field, "dataPlane."+field, c.spread())
+			in.setValue(r, field, "dataPlane."+field, c.spread())
 		case field == "dnsPolicy" && !strings.HasPrefix(string(c.pod.Spec.DNSPolicy), "ClusterFirst"):
-			r.differ("set dns_resolver in dataPlane.settings if you rely on it", "dnsPolicy %v is not carried over", value)
+			r.warn("set dns_resolver in dataPlane.settings if you rely on it", "dnsPolicy %v is not carried over", value)
 		case field == "topologySpreadConstraints", isOneOf(field, harmlessPodFields):
 			r.Harmless = append(r.Harmless, field)
 		default:
-			r.differ(fixByHand, "the pod's %s is not carried over", field)
+			r.warn(fixByHand, "the pod's %s is not carried over", field)
 		}
 	}
 
@@ -76,7 +76,7 @@ func (in *Installation) reportResources() {
 	own := in.controller.container.Resources
 	memory := max(own.Requests.Memory().Value(), own.Limits.Memory().Value())
 	if own.Requests.Cpu().MilliValue() > chartMilliCPU || memory > chartMemoryLimit {
-		in.report(in.controller.object).differ("set dataPlane.resources for your load",
+		in.report(in.controller.object).warn("set dataPlane.resources for your load",
 			"its resources are not carried over, and exceed the chart's request of %dm CPU or limit of 1Gi", chartMilliCPU)
 	}
 }
@@ -104,7 +104,7 @@ func (in *Installation) affinity(r *Report) *corev1.Affinity {
 	anti := affinity.PodAntiAffinity
 	for i, term := range anti.RequiredDuringSchedulingIgnoredDuringExecution {
 		if in.o.InPlace && matches(term.LabelSelector, c.pod.Labels) && !slices.Contains(term.MatchLabelKeys, "pod-template-hash") {
-			r.differ("have one more free node than replicas, or make that anti-affinity preferred first",
+			r.warn("have one more free node than replicas, or make that anti-affinity preferred first",
 				"its required anti-affinity keeps Sluice's pods away from the old ones by %s, because they get the same labels", term.TopologyKey)
 		}
 		retarget(&anti.RequiredDuringSchedulingIgnoredDuringExecution[i])
@@ -128,10 +128,10 @@ func (c *controller) spread() []corev1.TopologySpreadConstraint {
 func (in *Installation) readPodMetadata(r *Report) {
 	pod := in.controller.pod
 	if labels := withoutBookkeeping(pod.Labels); len(labels) > 0 && !in.o.InPlace { // see copyLabels
-		in.carry(r, "the pod's labels", "dataPlane.podLabels", labels)
+		in.setValue(r, "the pod's labels", "dataPlane.podLabels", labels)
 	}
 	if isTrue(pod.Annotations["prometheus.io/scrape"]) {
-		r.differ("set serviceMonitor.enabled, or name the status port in dataPlane.podAnnotations", "the pod's prometheus.io annotations are not carried over")
+		r.warn("set serviceMonitor.enabled, or name the status port in dataPlane.podAnnotations", "the pod's prometheus.io annotations are not carried over")
 	}
 
 	in.reportInjection(in.controller.object, pod.Labels, pod.Annotations)
@@ -140,14 +140,14 @@ func (in *Installation) readPodMetadata(r *Report) {
 		namesContainer := containsName(key, in.controller.container.Name)
 		namesPorts := strings.HasSuffix(strings.ToLower(key), "ports") && annotations[key] != "" && !in.o.InPlace
 		if namesContainer || namesPorts {
-			r.differ("adapt it in dataPlane.podAnnotations: the container dataplane listens on 8000 and 8443, unless inPlace.ports is set",
+			r.warn("adapt it in dataPlane.podAnnotations: the container dataplane listens on 8000 and 8443, unless inPlace.ports is set",
 				"the pod's annotation %s is not carried over", key)
 			delete(annotations, key)
 		}
 	}
 
 	if len(annotations) > 0 {
-		in.carry(r, "the pod's annotations", "dataPlane.podAnnotations", annotations)
+		in.setValue(r, "the pod's annotations", "dataPlane.podAnnotations", annotations)
 	}
 }
 
@@ -156,7 +156,7 @@ func (in *Installation) reportInjection(u *unstructured.Unstructured, all ...map
 	for _, metadata := range all {
 		for key, value := range sorted(metadata) {
 			if strings.Contains(key, "inject") && isOneOf(value, "true enabled ingress") {
-				in.report(u).differ("check that it works in pods without a service account token, which data planes lack",
+				in.report(u).warn("check that it works in pods without a service account token, which data planes lack",
 					"%s may add a sidecar, which was not checked", key)
 			}
 		}
@@ -194,12 +194,12 @@ func (c *controller) shutdownDelay() int64 {
 func (in *Installation) readGracePeriod(r *Report) {
 	drain := min(max(in.controller.shutdownDelay(), chartDrain), maxDrain)
 	if in.controller.flags["shutdown-grace-period"] != "" {
-		in.carry(r, "--shutdown-grace-period", "dataPlane.drainSeconds", drain)
+		in.setValue(r, "--shutdown-grace-period", "dataPlane.drainSeconds", drain)
 	} else if drain > chartDrain {
-		in.carry(r, "the preStop hook's wait", "dataPlane.drainSeconds", drain)
+		in.setValue(r, "the preStop hook's wait", "dataPlane.drainSeconds", drain)
 	}
 	if period := in.controller.pod.Spec.TerminationGracePeriodSeconds; period != nil {
-		in.carry(r, "terminationGracePeriodSeconds", "dataPlane.terminationGracePeriodSeconds", max(*period, drain+chartShutdown))
+		in.setValue(r, "terminationGracePeriodSeconds", "dataPlane.terminationGracePeriodSeconds", max(*period, drain+chartShutdown))
 	}
 }
 
@@ -212,7 +212,7 @@ func (in *Installation) readHostPorts(r *Report) {
 			ports[target] = p.HostPort
 		}
 		if p.HostIP != "" {
-			r.differ("publish the address with proxy.externalIPs", "the node's ports are not carried over, because the chart cannot limit them to a hostIP")
+			r.warn("publish the address with proxy.externalIPs", "the node's ports are not carried over, because the chart cannot limit them to a hostIP")
 			return
 		}
 	}
@@ -221,11 +221,11 @@ func (in *Installation) readHostPorts(r *Report) {
 	case len(ports) == 0 && !c.pod.Spec.HostNetwork:
 		return
 	case in.Values.get("proxy.loadBalancerSourceRanges") != nil:
-		r.differ("choose one of the two", "the node's ports are not carried over, because they would bypass loadBalancerSourceRanges")
+		r.warn("choose one of the two", "the node's ports are not carried over, because they would bypass loadBalancerSourceRanges")
 		return
 	case c.pod.Spec.HostNetwork:
 		ports = map[string]int32{httpTarget: c.port("http-port", 80), httpsTarget: c.port("https-port", 443)}
-		in.carryLater(r, "hostNetwork", "dataPlane.hostNetwork", true)
+		in.setValueLater(r, "hostNetwork", "dataPlane.hostNetwork", true)
 		// In the node's network a pod can set no sysctl, so ports below 1024 need root.
 		in.Takeover.set("dataPlane.podSecurityContext", Values{"runAsUser": 0, "sysctls": []any{}})
 		if in.product == ingressNginx && !isTrue(in.config["disable-ipv6"]) {
@@ -233,7 +233,7 @@ func (in *Installation) readHostPorts(r *Report) {
 				"if clients reach the nodes over IPv6, set proxy.ipFamilyPolicy=PreferDualStack; otherwise Sluice listens only on IPv4")
 		}
 	default:
-		in.carryLater(r, "hostPort", "dataPlane.hostPorts", true)
+		in.setValueLater(r, "hostPort", "dataPlane.hostPorts", true)
 	}
 
 	for _, s := range in.streams {
@@ -242,7 +242,7 @@ func (in *Installation) readHostPorts(r *Report) {
 			old = s.ContainerPort
 		}
 		if old != s.Port {
-			r.differ("change it in proxy.streams, or close it with a firewall",
+			r.warn("change it in proxy.streams, or close it with a firewall",
 				"Sluice opens the port %d on the node, which the old controller does not", s.Port)
 		}
 	}
@@ -253,11 +253,11 @@ func (in *Installation) readHostPorts(r *Report) {
 	for target, path := range sorted(map[string]string{httpTarget: "proxy.httpPort", httpsTarget: "proxy.httpsPort"}) {
 		switch published := in.Values.get(path); {
 		case ports[target] == 0:
-			r.differ("close it with a firewall if necessary", "Sluice also opens %s on the node", path)
+			r.warn("close it with a firewall if necessary", "Sluice also opens %s on the node", path)
 		case published == nil, in.o.InPlace: // there the chart's Service has no clients
 			in.Values.set(path, ports[target])
 		case published != ports[target]:
-			r.differ("set "+path+" to the one that clients use", "the node's port %d becomes %d, the port of the Service", ports[target], published)
+			r.warn("set "+path+" to the one that clients use", "the node's port %d becomes %d, the port of the Service", ports[target], published)
 		}
 	}
 }
@@ -275,5 +275,5 @@ func (in *Installation) keepPortMaps(r *Report, nodePorts map[string]int32) {
 	}
 	c := in.controller
 	pairs := fmt.Sprintf("%d:%d, %d:%d", http, c.port("http-port", 80), https, c.port("https-port", 443))
-	in.carry(r, "the Service's ports", "dataPlane.settings.port_maps", pairs)
+	in.setValue(r, "the Service's ports", "dataPlane.settings.port_maps", pairs)
 }
