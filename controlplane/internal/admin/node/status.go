@@ -82,14 +82,18 @@ func (a *API) handleStatus(c *rest.Call) (rest.Response, error) {
 
 // serverCounts returns the connections and requests of the Admin API and of the proxy in this process.
 func (a *API) serverCounts() map[string]int64 {
-	waiting := max(0, a.o.Conns.Idle.Load())
-	active := a.o.Conns.Active.Load()
+	open, busy := a.o.Conns.Current()
+	accepted := a.o.Conns.Accepted.Load()
 	counts := map[string]int64{
-		"connections_accepted": a.o.Conns.Accepted.Load(), "connections_handled": a.o.Conns.Handled.Load(),
-		"connections_active": active, "connections_waiting": waiting,
-		"connections_reading": 0, "connections_writing": max(0, active-waiting),
-		"total_requests": a.o.Conns.Requests.Load(),
+		"connections_accepted": accepted,
+		"connections_handled":  accepted,
+		"connections_active":   open,
+		"connections_waiting":  open - busy,
+		"connections_reading":  0,
+		"connections_writing":  busy,
+		"total_requests":       a.o.Conns.Requests.Load(),
 	}
+
 	if proxy := a.o.Proxy(); proxy != nil {
 		for name, n := range proxy.Server() {
 			counts[name] += n

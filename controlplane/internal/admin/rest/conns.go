@@ -3,6 +3,7 @@ package rest
 import (
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 )
 
@@ -12,30 +13,38 @@ type ConnStats struct {
 	Requests atomic.Int64
 	// Accepted is the total number of accepted connections.
 	Accepted atomic.Int64
-	// Handled is the total number of handled connections. It equals Accepted, and exists because nginx reports both.
-	Handled atomic.Int64
-	// Active is the number of open connections. As in nginx's stub_status, it includes the idle ones.
-	Active atomic.Int64
-	// Idle estimates the number of open connections that wait for a request. It can be negative or exceed Active.
-	Idle atomic.Int64
+
+	mu   sync.Mutex
+	open int64
+	// busy holds the open connections that have a request in progress.
+	busy map[net.Conn]bool
 }
 
-// ConnState counts connections for GET /status; see http.Server.
-func (s *ConnStats) ConnState(_ net.Conn, state http.ConnState) {
+// ConnState is the hook of the same name in http.Server.
+func (s *ConnStats) ConnState(conn net.Conn, state http.ConnState) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	switch state {
 	case http.StateNew:
 		s.Accepted.Add(1)
-		s.Handled.Add(1)
-		s.Active.Add(1)
-		s.Idle.Add(1)
+		s.open++
 	case http.StateActive:
-		s.Idle.Add(-1)
+		if s.busy == nil {
+			s.busy = map[net.Conn]bool{}
+		}
+		s.busy[conn] = true
 	case http.StateIdle:
-		s.Idle.Add(1)
+		delete(s.busy, conn)
 	case http.StateHijacked, http.StateClosed:
-		s.Active.Add(-1)
-		// The server does not say whether the connection was idle, so Idle is capped at the number of open connections
-		// instead of decremented. The Store can overwrite a concurrent update.
-		s.Idle.Store(min(s.Idle.Load(), s.Active.Load()))
+		delete(s.busy, conn)
+		s.open--
 	}
+}
+
+// Current returns the number of open connections, and how many of them have a request in progress.
+func (s *ConnStats) Current() (open, busy int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open, int64(len(s.busy))
 }
