@@ -10,6 +10,18 @@ import (
 // maskedValue is the text shown in place of a secret, as in Kong.
 const maskedValue = "******"
 
+// maxShownBytes is the length above which hidePEM assumes that a value is base64-encoded PEM and not a path.
+const maxShownBytes = 1024
+
+// nginxValueKeys are the settings without the "nginx_" prefix whose values are in nginx's syntax.
+var nginxValueKeys = []string{
+	"client_body_buffer_size",
+	"lua_package_cpath",
+	"mem_cache_size",
+	"real_ip_recursive",
+	"ssl_session_timeout",
+}
+
 // Configuration returns the settings in the form of "configuration" in Kong's GET /: lists as arrays,
 // an empty list as {} (which Kong's clients expect), secrets masked, and the fields that Kong derives
 // from each *_listen setting.
@@ -38,10 +50,13 @@ func (s *Settings) Configuration() map[string]any {
 		out[base+"_ssl_enabled"] = slices.ContainsFunc(listeners, func(l Listener) bool { return l.TLS })
 	}
 
-	out["pluginservers"] = toJSONArray(s.pluginServersForDisplay())
+	// Kong has two exceptions to the *_ssl_enabled fields: cluster_listen has none, and that of
+	// stream_listen is named stream_proxy_ssl_enabled.
 	delete(out, "cluster_ssl_enabled")
 	out["stream_proxy_ssl_enabled"] = out["stream_ssl_enabled"]
 	delete(out, "stream_ssl_enabled")
+
+	out["pluginservers"] = toJSONArray(s.pluginServersForDisplay())
 	out["enabled_headers"] = enabledHeaders(s.List("headers"))
 	return out
 }
@@ -51,8 +66,7 @@ func (s *Settings) displayValue(k *Key) any {
 	if k.Secret && text != "" {
 		return maskedValue
 	}
-	if strings.HasPrefix(k.Name, "nginx_") ||
-		slices.Contains([]string{"client_body_buffer_size", "lua_package_cpath", "mem_cache_size", "real_ip_recursive", "ssl_session_timeout"}, k.Name) {
+	if strings.HasPrefix(k.Name, "nginx_") || slices.Contains(nginxValueKeys, k.Name) {
 		return text // nginx directives are shown as written
 	}
 
@@ -92,9 +106,9 @@ func (s *Settings) displayValue(k *Key) any {
 	}
 }
 
-// hidePEM masks inline PEM data and leaves paths unchanged.
+// hidePEM masks inline PEM data and any value longer than maxShownBytes. It returns other values unchanged.
 func hidePEM(text string) string {
-	if strings.Contains(text, pemBegin) || len(text) > 1024 {
+	if strings.Contains(text, pemBegin) || len(text) > maxShownBytes {
 		return maskedValue
 	}
 	return text
@@ -108,6 +122,8 @@ func listenerFields(l Listener) map[string]any {
 	address := l
 	address.Flags = slices.DeleteFunc(slices.Clone(l.Flags), func(f string) bool { return f == "http2" })
 
+	// Kong names each flag's field after the Lua pattern that matches the flag, so "backlog=%d+" and
+	// "so_keepalive=%w*:%w*:%d*" are literal keys.
 	out := map[string]any{
 		"listener":                 address.String(),
 		"ssl":                      l.TLS,
@@ -138,9 +154,15 @@ func enabledHeaders(list []string) map[string]bool {
 	server := slices.Contains(list, "server_tokens")
 	latency := slices.Contains(list, "latency_tokens")
 	out := map[string]bool{
-		"server_tokens": server, "Server": server, "Via": server,
-		"latency_tokens": latency, "X-Kong-Proxy-Latency": latency, "X-Kong-Response-Latency": latency,
-		"X-Kong-Upstream-Latency": latency, "X-Kong-Admin-Latency": latency,
+		"server_tokens": server,
+		"Server":        server,
+		"Via":           server,
+
+		"latency_tokens":          latency,
+		"X-Kong-Proxy-Latency":    latency,
+		"X-Kong-Response-Latency": latency,
+		"X-Kong-Upstream-Latency": latency,
+		"X-Kong-Admin-Latency":    latency,
 	}
 	for _, name := range headerNames {
 		if name != "off" {
