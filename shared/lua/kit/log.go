@@ -5,43 +5,11 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
-	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 )
-
-func tableMethods() map[string]method {
-	return map[string]method{
-		"new": func(c call) int {
-			c.Push(c.CreateTable(0, 0))
-			return 1
-		},
-		"clear": func(c call) int {
-			t := c.CheckTable(1)
-			var keys []glua.LValue
-			t.ForEach(func(key, _ glua.LValue) { keys = append(keys, key) })
-			lua.RunOf(c.LState).Work(c.LState, len(keys))
-			for _, key := range keys {
-				lua.Set(c.LState, t, key, glua.LNil)
-			}
-			return 0
-		},
-		"merge": func(c call) int {
-			out := c.CreateTable(0, 0)
-			for i := 1; i <= 2; i++ {
-				if t, ok := c.Get(i).(*glua.LTable); ok {
-					t.ForEach(func(key, value glua.LValue) {
-						lua.Set(c.LState, out, key, value)
-					})
-				}
-			}
-			c.Push(out)
-			return 1
-		},
-	}
-}
 
 // logAt returns a method that logs its arguments at the given level.
 func logAt(level hclog.Level) method {
@@ -81,10 +49,11 @@ func logDeprecation(c call) int {
 	if options := argOf(c.Get(-1)).Table; options != nil {
 		c.Pop(1)
 		var notes []string
-		for _, note := range [][2]string{{"after", "deprecated after "}, {"removal", "scheduled for removal in "}} {
-			if version := options.Field(note[0]).Text; version != "" {
-				notes = append(notes, note[1]+version)
-			}
+		if version := options.Field("after").Text; version != "" {
+			notes = append(notes, "deprecated after "+version)
+		}
+		if version := options.Field("removal").Text; version != "" {
+			notes = append(notes, "scheduled for removal in "+version)
 		}
 		if len(notes) > 0 {
 			c.pushString(" (" + strings.Join(notes, ", ") + ")")
@@ -93,21 +62,29 @@ func logDeprecation(c call) int {
 	return logAt(hclog.Warn)(c)
 }
 
+// telemetryParams are the parameters of kong.telemetry.log, in order.
+var telemetryParams = []struct {
+	name     string
+	kind     ops.Kind
+	optional bool
+}{
+	{name: "plugin_name", kind: ops.KindString},
+	{name: "plugin_config", kind: ops.KindTable},
+	{name: "message_type", kind: ops.KindString},
+	{name: "message", kind: ops.KindString, optional: true},
+	{name: "attributes", kind: ops.KindTable, optional: true},
+}
+
 // logTelemetry implements kong.telemetry.log(plugin, config, type, message, attributes). The entry goes
 // to the node's log, which the opentelemetry plugin exports.
 func logTelemetry(c call) int {
-	for i, expected := range []struct {
-		name string
-		kind ops.Kind
-	}{
-		{"plugin_name", ops.KindString},
-		{"plugin_config", ops.KindTable},
-		{"message_type", ops.KindString},
-		{"message", ops.KindString},
-		{"attributes", ops.KindTable},
-	} {
-		if kind := argOf(c.Get(i + 1)).Kind; kind != expected.kind && (i < 3 || kind != ops.KindNil) {
-			return c.fail(expected.name + " must be a " + string(expected.kind))
+	for i, param := range telemetryParams {
+		kind := argOf(c.Get(i + 1)).Kind
+		if param.optional && kind == ops.KindNil {
+			continue
+		}
+		if kind != param.kind {
+			return c.fail(param.name + " must be a " + string(param.kind))
 		}
 	}
 
@@ -122,10 +99,10 @@ func logTelemetry(c call) int {
 // logSerialize implements kong.log.serialize: it pushes the request's log entry as a table.
 func logSerialize(c call) int {
 	c.operationCall().Allow(Log)
-	record, err := lua.DecodeJSON(c.LState, record.Append(nil, c.s.x))
+	entry, err := lua.DecodeJSON(c.LState, record.Append(nil, c.s.x))
 	if err != nil {
 		c.errorf("%s", err.Error())
 	}
-	c.Push(record)
+	c.Push(entry)
 	return 1
 }
