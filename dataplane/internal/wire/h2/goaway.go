@@ -20,6 +20,46 @@ func (c *Conn) PeerGoAway() *GoAwayError {
 	return c.peerGoAway
 }
 
+// GoAway starts a graceful shutdown: open streams finish, and then the connection ends. A server with
+// open streams still accepts new ones until FinalGoAway, since the peer may not have seen the GOAWAY
+// yet.
+func (c *Conn) GoAway() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err != nil || c.goingAway {
+		return
+	}
+	c.goAwayLocked()
+}
+
+func (c *Conn) goAwayLocked() {
+	c.goingAway = true
+	if len(c.streams) == 0 || !c.o.Server {
+		c.finalGoAwayLocked()
+		return
+	}
+	c.out = appendGoAway(c.out, maxID, NoError, "")
+	c.flushAsyncLocked()
+}
+
+// FinalGoAway sends a second GOAWAY with the real last stream ID. Call it some time after GoAway.
+func (c *Conn) FinalGoAway() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err == nil && c.goingAway && !c.sentFinalGoAway {
+		c.finalGoAwayLocked()
+	}
+}
+
+func (c *Conn) finalGoAwayLocked() {
+	if c.sentFinalGoAway {
+		return
+	}
+	c.sentFinalGoAway = true
+	c.out = appendGoAway(c.out, c.lastID, NoError, "")
+	c.flushAsyncLocked()
+}
+
 // Retire closes a client connection when its open and reserved streams have ended. GOAWAY is sent only
 // then, so that the server has no reason to end those streams early.
 func (c *Conn) Retire() {
