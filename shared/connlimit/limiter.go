@@ -169,7 +169,7 @@ func (l *Limiter) Acquire() (*Slot, bool) {
 		return nil, true
 	}
 	s := &Slot{l: l}
-	s.state.Store(-1)
+	s.state.Store(oneRequest)
 	if added, _ := l.addSlot(s, false); !added {
 		return nil, false
 	}

@@ -13,8 +13,9 @@ const LargeHeader = 16 << 10
 // Values of Slot.state. A negative value -n means that n requests are in progress. A value above
 // evicted means that the connection is idle, and encodes since when (see encodeIdleState).
 const (
-	released = 0
-	evicted  = 1
+	oneRequest = -1
+	released   = 0
+	evicted    = 1
 	// unused is the low bit of an idle state. It is set if the connection has not had a request yet.
 	unused = 1
 )
@@ -58,7 +59,7 @@ func (s *Slot) Begin() bool {
 	for {
 		state := s.state.Load()
 		if state > evicted { // idle
-			if s.state.CompareAndSwap(state, -1) {
+			if s.state.CompareAndSwap(state, oneRequest) {
 				return true
 			}
 			continue
@@ -88,7 +89,7 @@ func (s *Slot) End() {
 		switch state := s.state.Load(); {
 		case state >= released:
 			return
-		case state == -1:
+		case state == oneRequest:
 			if s.state.CompareAndSwap(state, encodeIdleState(s.l.now())) {
 				return
 			}

@@ -6,11 +6,18 @@ import (
 )
 
 const (
-	// A connection is stalled if its request body has fallen stallTime behind a pace of one byte per
-	// timePerByte. Only time spent waiting for the client counts.
-	stallTime, timePerByte = time.Second, time.Second / (4 << 10)
+	// minBodyRate is the minimum pace of a request body, in bytes per second.
+	minBodyRate = 4 << 10
+	// timePerByte is the waiting time that one byte of a body makes up for.
+	timePerByte = time.Second / minBodyRate
+	// stallTime is how far a request body must fall behind minBodyRate for its connection to be stalled.
+	// Only time spent waiting for the client counts.
+	stallTime = time.Second
+
 	// stallScanPause is the minimum time between two searches for stalled connections.
 	stallScanPause = 100 * time.Millisecond
+	// stallScanPausePerConn, multiplied by the number of open connections, replaces stallScanPause if it is longer.
+	stallScanPausePerConn = 4 * scanPause
 )
 
 // stalledSlots is the result of the last search for stalled connections.
@@ -30,15 +37,23 @@ func (s *Slot) BeginBodyRead() {
 
 // EndBodyRead records that n bytes of the body arrived.
 func (s *Slot) EndBodyRead(n int) {
-	if s != nil {
-		delay := s.l.now() + stallTime - time.Duration(s.stallsAt.Swap(0))
-		s.bodyDelay = min(max(delay-time.Duration(n)*timePerByte, 0), stallTime)
+	if s == nil {
+		return
 	}
+
+	now := s.l.now()
+	stallsAt := time.Duration(s.stallsAt.Swap(0))
+	onPaceUntil := stallsAt - stallTime
+
+	delay := now - onPaceUntil // the earlier bodyDelay plus the wait for this read
+	credit := time.Duration(n) * timePerByte
+	s.bodyDelay = min(max(delay-credit, 0), stallTime)
 }
 
+// isStalled reports whether the connection's only request is waiting for a body that is stallTime behind.
 func (s *Slot) isStalled(now time.Duration) bool {
 	at := time.Duration(s.stallsAt.Load())
-	return at != 0 && at <= now && s.state.Load() == -1
+	return at != 0 && at <= now && s.state.Load() == oneRequest
 }
 
 // clientKey returns the address that identifies a client. An IPv6 client is its /64.
@@ -50,8 +65,8 @@ func clientKey(addr netip.Addr) netip.Addr {
 	return addr
 }
 
-// EvictStalled evicts a stalled upload of the client that holds over half of the connections, unless
-// that is newcomer. It reports whether it did.
+// EvictStalled makes room for a request from the address newcomer. If another client holds over half of
+// the connections, it evicts one of that client's stalled uploads. It reports whether it evicted one.
 func (l *Limiter) EvictStalled(newcomer netip.Addr) bool {
 	if l == nil {
 		return false
@@ -65,8 +80,9 @@ func (l *Limiter) EvictStalled(newcomer netip.Addr) bool {
 	return victim != nil
 }
 
-// evictStalledLocked removes a stalled connection of the client that holds over half of the
-// connections, unless that is newcomer. The caller must call its evict function.
+// evictStalledLocked removes and returns a stalled connection of the client that holds over half of the
+// connections. It returns nil if there is none, if newcomer is that client, or if too many evicted
+// connections are still closing. The caller must call the slot's evict function.
 func (l *Limiter) evictStalledLocked(newcomer netip.Addr) *Slot {
 	now := l.now()
 	found := &l.stalled
@@ -79,7 +95,7 @@ func (l *Limiter) evictStalledLocked(newcomer netip.Addr) *Slot {
 		if !s.isStalled(now) {
 			continue
 		}
-		if s.state.CompareAndSwap(-1, evicted) {
+		if s.state.CompareAndSwap(oneRequest, evicted) {
 			l.removeLocked(s)
 			l.closing++
 			l.evicted++
@@ -92,7 +108,9 @@ func (l *Limiter) evictStalledLocked(newcomer netip.Addr) *Slot {
 // scanStalledLocked finds the client with most connections by the Boyer-Moore majority vote, and lists its stalled
 // connections. The list is limited to the number by which that client exceeds half of all connections.
 func (l *Limiter) scanStalledLocked(now time.Duration) stalledSlots {
-	found := stalledSlots{nextScan: now + max(stallScanPause, 4*time.Duration(len(l.slots))*scanPause)}
+	pause := max(stallScanPause, time.Duration(len(l.slots))*stallScanPausePerConn)
+	found := stalledSlots{nextScan: now + pause}
+
 	votes := 0
 	for _, s := range l.slots {
 		if votes == 0 {
@@ -105,16 +123,22 @@ func (l *Limiter) scanStalledLocked(now time.Duration) stalledSlots {
 		}
 	}
 
-	excess := -len(l.slots) / 2
+	held := 0
 	for _, s := range l.slots {
-		if s.client == found.client {
-			excess++
-			if s.isStalled(now) && s.evict.Load() != nil {
-				found.slots = append(found.slots, s)
-			}
+		if s.client != found.client {
+			continue
+		}
+		held++
+		if s.isStalled(now) && s.evict.Load() != nil {
+			found.slots = append(found.slots, s)
 		}
 	}
 
-	found.slots = found.slots[:min(len(found.slots), max(excess, 0))]
+	// If no client has a majority, the vote's winner is arbitrary and has no excess.
+	half := len(l.slots) / 2
+	excess := max(held-half, 0)
+	if len(found.slots) > excess {
+		found.slots = found.slots[:excess]
+	}
 	return found
 }
