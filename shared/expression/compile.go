@@ -96,7 +96,7 @@ func Compile(source string, fields Set) (*Program, error) {
 		c.typeCheck(&c.program.root, fields)
 	}
 	if c.err == nil {
-		c.err = c.illFormed
+		c.err = c.segmentErr // last, as in Kong
 	}
 	if c.err != nil {
 		return nil, c.err
@@ -144,10 +144,12 @@ func (p *Program) Backtracks() string { return p.backtracks }
 
 // compiler turns parsed terms into a tree of nodes. It keeps only the first error in source order.
 type compiler struct {
-	source    string
-	program   *Program
-	err       error
-	illFormed error
+	source  string
+	program *Program
+	err     error
+	// segmentErr is the error for the first invalid index or range in an http.path.segments.* field.
+	// It is reported only if err is nil, because Kong checks these fields after all other validation.
+	segmentErr error
 }
 
 func (c *compiler) fail(e *Error) {
@@ -238,6 +240,8 @@ func regexErrorReason(err error) string {
 	return s
 }
 
+// compileLiteral sets the right-hand side of p. The error messages are Kong's, which come from Rust's
+// parsers; do not reword them.
 func (c *compiler) compileLiteral(p *predicate, t term) {
 	text := c.source[t.right.start:t.right.end]
 	fail := func(message string) { c.fail(errorAtSpan(c.source, t.right, message)) }
@@ -263,7 +267,7 @@ func (c *compiler) compileLiteral(p *predicate, t term) {
 		}
 		p.typ = typeAddr
 		p.addr = a
-	default:
+	case ruleIPv4CIDR, ruleIPv6CIDR:
 		p.typ = typeCIDR
 		addr, length, _ := strings.Cut(text, "/")
 		a, err := netip.ParseAddr(addr)
@@ -274,8 +278,9 @@ func (c *compiler) compileLiteral(p *predicate, t term) {
 
 		bits, _ := strconv.Atoi(length)
 		if bits > a.BitLen() {
-			fail("invalid length for network: Network length " + length + " is too long for " + strings.Replace(addressFamily(t.kind), "IP", "Ip", 1) +
-				" (maximum: " + strconv.Itoa(a.BitLen()) + ")")
+			// Kong spells the family "Ipv4" or "Ipv6" in this message only.
+			family := strings.Replace(addressFamily(t.kind), "IP", "Ip", 1)
+			fail("invalid length for network: Network length " + length + " is too long for " + family + " (maximum: " + strconv.Itoa(a.BitLen()) + ")")
 			return
 		}
 
@@ -316,7 +321,8 @@ func unescape(s string) string {
 	return strings.NewReplacer(`\"`, `"`, `\\`, `\`, `\n`, "\n", `\r`, "\r", `\t`, "\t").Replace(s)
 }
 
-// typeCheck type-checks a node.
+// typeCheck resolves the fields of n and its operands, and checks their types. The error messages are
+// Kong's, including their grammar; do not reword them.
 func (c *compiler) typeCheck(n *node, fields Set) {
 	if c.err != nil {
 		return
@@ -335,8 +341,8 @@ func (c *compiler) typeCheck(n *node, fields Set) {
 		fail("Unknown LHS field")
 		return
 	}
-	if !wellFormed && c.illFormed == nil {
-		c.illFormed = typeError(c.source, p.source, "illformed http.path.segments.* field")
+	if !wellFormed && c.segmentErr == nil {
+		c.segmentErr = typeError(c.source, p.source, "illformed http.path.segments.* field")
 	}
 	p.field = f
 
