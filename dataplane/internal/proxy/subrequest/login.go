@@ -10,68 +10,80 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 )
 
-// login records whom a config with a [pdk.Login] has authenticated.
+// login is the result of an authentication plugin whose config declares a [pdk.Login]. The plugin may have
+// removed the credential from the request, so a subrequest could not authenticate again. Where an equal
+// config applies to a subrequest, the parent's login is therefore repeated in place of the access phase.
 type login struct {
-	// by is nil while the access phase runs.
-	by     *plan.Instance
+	// instance is the config that authenticated the request. It is nil while the login is pending, between
+	// BeginLogin and EndLogin. Subrequests do not inherit a pending login.
+	instance *plan.Instance
+	// caller is what the access phase added to the request's caller. While the login is pending, it holds
+	// the caller from before the phase, which EndLogin needs to compute that difference.
 	caller pdk.Caller
-	// headers are those that the config reads or writes. detach sets them.
+	// headers are the parent's headers that the config reads or writes. Only copies made by detach have them.
 	headers []pdk.Field
 }
 
-// BeginLogin returns the access phase to run for a config with a [pdk.Login]: the config's own phase, or one that
-// repeats the parent request's login if that is still valid. The new entry of logins has the earlier caller until EndLogin.
+// BeginLogin adds a pending login for instance, which must declare a [pdk.Login], and returns the access phase
+// to run. That is a repeat of the parent request's login if one is valid for x, and otherwise access, the
+// plugin's own phase. Call EndLogin after the phase has run.
 //
 // BeginLogin and EndLogin are not inlined, to keep the stacks of idle connections small. See forward.Call.pickPeer.
 //
 //go:noinline
-func (lin *Lineage) BeginLogin(x *pdk.Exchange, i *plan.Instance, own func(*pdk.Exchange) error) func(*pdk.Exchange) error {
+func (lin *Lineage) BeginLogin(x *pdk.Exchange, instance *plan.Instance, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
 	lin.logins = append(lin.logins, login{caller: x.Caller()})
-	if l := lin.parentLogin(x, i); l != nil {
-		return l.repeat
+	if inherited := lin.parentLogin(x, instance); inherited != nil {
+		return inherited.repeat
 	}
-	return own
+	return access
 }
 
-// EndLogin records whom the phase has authenticated.
+// EndLogin completes the pending login with the caller that the access phase authenticated. It drops the
+// login if the phase authenticated nobody, or only an anonymous consumer.
 //
 //go:noinline
-func (lin *Lineage) EndLogin(x *pdk.Exchange, i *plan.Instance) {
+func (lin *Lineage) EndLogin(x *pdk.Exchange, instance *plan.Instance) {
 	last := len(lin.logins) - 1
-	l := &lin.logins[last]
-	caller, authenticated := x.CallerSince(&l.caller)
+	pending := &lin.logins[last]
+	before := &pending.caller
+
+	added, authenticated := x.CallerSince(before)
 	if !authenticated {
 		lin.logins = slices.Delete(lin.logins, last, last+1)
 		return
 	}
-	l.by = i
-	l.caller = caller
+	*pending = login{instance: instance, caller: added}
 }
 
-// parentLogin returns the login that stands in for the access phase of i, or nil.
-func (lin *Lineage) parentLogin(x *pdk.Exchange, i *plan.Instance) *login {
+// parentLogin returns the parent's login that replaces the access phase of instance, or nil if the phase must run.
+func (lin *Lineage) parentLogin(x *pdk.Exchange, instance *plan.Instance) *login {
 	if lin.parent == nil {
 		return nil
 	}
 
-	n := slices.IndexFunc(lin.parent.logins, func(l login) bool { return equalLogins(l.by, i) })
-	if n < 0 {
+	index := slices.IndexFunc(lin.parent.logins, func(candidate login) bool { return equalLogins(candidate.instance, instance) })
+	if index < 0 {
 		return nil
 	}
 
-	l := &lin.parent.logins[n]
-	declared := i.Phases.Login
+	inherited := &lin.parent.logins[index]
+	declared := instance.Phases.Login
 	switch {
 	case declared.Yields && x.Credential != (pdk.Credential{}):
+		// The subrequest is already authenticated, and this config would leave its caller unchanged.
 		return nil
-	case l.isReplacedIn(&x.Request):
+	case inherited.isReplacedIn(&x.Request):
+		// The subrequest has its own credential, which the plugin must verify.
 		return nil
-	case declared.Covers != nil && !declared.Covers(x, l.caller.Credential):
+	case declared.Covers != nil && !declared.Covers(x, inherited.caller.Credential):
+		// The parent's credential is not valid for the subrequest's route.
 		return nil
 	}
-	return l
+	return inherited
 }
 
+// equalLogins reports whether a login by config a also holds for config b.
 func equalLogins(a, b *plan.Instance) bool {
 	if key := a.Phases.Login.Key; key != "" {
 		return a.Plugin == b.Plugin && key == b.Phases.Login.Key
@@ -80,14 +92,14 @@ func equalLogins(a, b *plan.Instance) bool {
 }
 
 // isReplacedIn reports whether a subrequest brings a credential that its parent did not have.
-func (l *login) isReplacedIn(q *pdk.Request) bool {
-	names := l.by.Phases.Login.Reads
-	for _, f := range q.Header.Fields() {
+func (l *login) isReplacedIn(request *pdk.Request) bool {
+	names := l.instance.Phases.Login.Reads
+	for _, f := range request.Header.Fields() {
 		if auth.MatchesHeader(f.Name, names...) && !headers.Contains(l.headers, f) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(names, func(name string) bool { return pdk.QueryCount(q.RawQuery, name) > 0 })
+	return slices.ContainsFunc(names, func(name string) bool { return pdk.QueryCount(request.RawQuery, name) > 0 })
 }
 
 // repeat gives a subrequest the caller and the headers that its parent got.
@@ -99,7 +111,7 @@ func (l *login) repeat(x *pdk.Exchange) error {
 		auth.StripUnverified(x)
 	}
 	x.AdoptCaller(&l.caller)
-	written := l.by.Phases.Login.Writes
+	written := l.instance.Phases.Login.Writes
 	auth.StripHeaders(x, written...)
 	for _, f := range l.headers {
 		if auth.MatchesHeader(f.Name, written...) {
@@ -111,8 +123,8 @@ func (l *login) repeat(x *pdk.Exchange) error {
 
 // detach returns a copy of the login of x, for a subrequest.
 func (l *login) detach(x *pdk.Exchange) login {
-	out := login{by: l.by, caller: l.caller.Clone()}
-	declared := l.by.Phases.Login
+	out := login{instance: l.instance, caller: l.caller.Clone()}
+	declared := l.instance.Phases.Login
 	for _, f := range x.Request.Header.Fields() {
 		if auth.MatchesHeader(f.Name, declared.Reads...) || auth.MatchesHeader(f.Name, declared.Writes...) {
 			out.headers = append(out.headers, pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)})

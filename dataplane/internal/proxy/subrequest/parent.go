@@ -58,7 +58,7 @@ func (lin *Lineage) asParentOf(x *pdk.Exchange, tool relay.Tool) *parentRequest 
 	}
 
 	for i := range lin.logins {
-		if l := &lin.logins[i]; l.by != nil {
+		if l := &lin.logins[i]; l.instance != nil {
 			p.logins = append(p.logins, l.detach(x))
 		}
 	}
