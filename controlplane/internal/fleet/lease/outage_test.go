@@ -44,6 +44,8 @@ type simulation struct {
 	keys      int
 	roundTrip time.Duration
 	calls     atomic.Int64
+	// noticeLag is how much longer notices take to arrive than a call's response.
+	noticeLag time.Duration
 
 	limit  uint64
 	window client.Window
@@ -132,6 +134,7 @@ func (l *link) NoticesAfter(ctx context.Context, after client.Cursor) (client.No
 	}
 	notices := l.s.broker.NoticesAfter(ctx, after)
 	notices.Gap = l.gap.Swap(false) || notices.Gap
+	time.Sleep(l.s.noticeLag)
 	return notices, l.reach(ctx)
 }
 

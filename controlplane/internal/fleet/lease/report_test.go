@@ -53,6 +53,9 @@ func newCustomers(t *testing.T, unnamed bool) (*simulation, *database) {
 	d.table.Store(s.ledger)
 	s.broker = lease.NewBroker(d, false)
 	s.keys = 4 * customers
+	// Without a lag, notices arrive at the instant of a report. The counters that are then in flight are read again.
+	s.noticeLag = time.Microsecond
+
 	s.scale(2)
 	s.window = client.Window{Start: time.Now().Unix(), End: time.Now().Unix() + month}
 	s.callAsEachCustomer()
