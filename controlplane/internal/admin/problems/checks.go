@@ -14,6 +14,10 @@ const (
 	lateAuthentication  check = "late_authentication"
 	openAuthentication  check = "open_authentication"
 	hiddenPlugin        check = "hidden_plugin"
+	bypassedGuard       check = "bypassed_guard"
+	replacedDenial      check = "replaced_denial"
+	falseCondition      check = "false_condition"
+	changedSecret       check = "changed_secret"
 	tracingOff          check = "tracing_off"
 	literalReference    check = "literal_vault_reference"
 	duplicateRoute      check = "duplicate_route"
@@ -120,6 +124,10 @@ var checks = map[check]struct {
 		"Plugin hidden by a conditional one",
 		"Make the more specific config cover the other's requests too, or use another plugin for one of them. If that is done or intended, tag either allow-hidden_plugin.",
 	},
+	bypassedGuard:    {advice, Warning, "Guard bypassed", "Narrow the route that takes the requests, or give it the same plugin."},
+	replacedDenial:   {advice, Warning, "Denial replaced", "Repeat it in the more specific config. If that is intended, tag it allow-replaced_denial."},
+	falseCondition:   {advice, Warning, "Comparison never matches", "Correct the comparison."},
+	changedSecret:    {advice, Error, "Secret changed", "Store the secret as UTF-8 text, such as hex or base64."},
 	tracingOff:       {advice, Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},
 	literalReference: {advice, Error, "Unresolved secret", "Make the reference the whole value of a referenceable field, and put any prefix into the secret."},
 	duplicateRoute:   {advice, Warning, "Duplicate route", "Delete one of them, or change its conditions."},
