@@ -33,7 +33,7 @@ for module in $modules; do
     cat "$old/errors" >&2
     exit 1
   fi
-  # These two constants are defined to rise with the first stored feature after a release.
+  # These two constants are defined to rise after each release.
   changes=$(sed -E '/^- \.\/vocabulary\.(CurrentFormat|LastReleaseFormat): value changed /d' <<<"$changes")
   if [ -n "$changes" ]; then
     echo "$changes"

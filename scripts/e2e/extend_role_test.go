@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
@@ -97,7 +98,7 @@ func TestRolesOutlastARestart(t *testing.T) {
 func TestUpgradeFromReleaseForgetsRolesAfterARollback(t *testing.T) {
 	t.Parallel()
 	release := releaseBinaries(t)
-	if name := filepath.Base(release); name == release080 || name == release090 {
+	if !slices.Contains([]string{release030, release040, release050, release060, release070}, filepath.Base(release)) {
 		t.Skip("needs a release before 0.8.0, which keeps no roles")
 	}
 	c, changeRole := clusterWithOptionalPlugin(t)

@@ -13,23 +13,27 @@ import (
 
 // The folders of releases in bin/releases.
 const (
-	release030 = "205fee08"
-	release040 = "d03a8ed9"
-	release050 = "bb6b6f51"
-	release060 = "a380bedd"
-	release070 = "fb8040f8"
-	release080 = "435ce51d"
-	release090 = "674295ef"
+	release030  = "205fee08"
+	release040  = "d03a8ed9"
+	release050  = "bb6b6f51"
+	release060  = "a380bedd"
+	release070  = "fb8040f8"
+	release080  = "435ce51d"
+	release090  = "674295ef"
+	release0100 = "af3feb99"
+
+	lastRelease = release0100
 )
 
 // releaseVersions has the name of each release for downgrade --to.
 var releaseVersions = map[string]string{
-	release040: "0.4.0",
-	release050: "0.5.0",
-	release060: "0.6.0",
-	release070: "0.7.0",
-	release080: "0.8.0",
-	release090: "0.9.0",
+	release040:  "0.4.0",
+	release050:  "0.5.0",
+	release060:  "0.6.0",
+	release070:  "0.7.0",
+	release080:  "0.8.0",
+	release090:  "0.9.0",
+	release0100: "0.10.0",
 }
 
 // releaseBinaries returns the folder of the release to upgrade from, or skips the test.

@@ -178,8 +178,8 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 func TestUpgradeFromReleaseRecoveryHowTo(t *testing.T) {
 	t.Parallel()
 	release := releaseBinaries(t)
-	if filepath.Base(release) != release090 {
-		t.Skip("the page rolls back to 0.9.0")
+	if filepath.Base(release) != lastRelease {
+		t.Skip("the page rolls back to the last release")
 	}
 	h := &howTo{t: t, page: readDoc(t, "../../docs/how-to/recovery.md"), ports: map[string]string{}}
 	h.replace(previousRelease, release)

@@ -33,11 +33,17 @@ func TestLastRelease(t *testing.T) {
 	}
 }
 
-func TestCurrentFormatCoversEveryTerm(t *testing.T) {
-	for term, format := range NewDetector(plugins.Bundled()).formats {
-		if format > CurrentFormat {
-			t.Errorf("the last release lacks %s: raise CurrentFormat to %d", term, format)
-		}
+// A field that the last release lacks needs the current format, without any other change.
+func TestNewFieldNeedsCurrentFormat(t *testing.T) {
+	released := make([]Set, len(releases))
+	for i := range released {
+		released[i] = stored()
+		delete(released[i], "routes.fallback")
+	}
+
+	need := newDetector(plugins.Bundled(), released).ToStore("routes", []byte(`{"fallback":true}`))
+	if need.Format != CurrentFormat {
+		t.Errorf("ToStore() = %v, want format %d", need, CurrentFormat)
 	}
 }
 

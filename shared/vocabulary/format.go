@@ -9,6 +9,7 @@ import (
 )
 
 // releases lists the releases of each format, starting with FirstFormat, and the commit of the newest one.
+// Since 0.9.0, each release has a format of its own, even if no data needs it.
 // The file releases/COMMIT.gz holds the result of Stored at that commit; zcat prints it.
 var releases = [...]struct {
 	versions []string // oldest first
@@ -18,6 +19,7 @@ var releases = [...]struct {
 	{[]string{"0.5.0"}, "bb6b6f51"},
 	{[]string{"0.6.0", "0.7.0", "0.8.0"}, "435ce51d"},
 	{[]string{"0.9.0"}, "674295ef"},
+	{[]string{"0.10.0"}, "af3feb99"},
 }
 
 // Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the
@@ -26,8 +28,9 @@ const (
 	FirstFormat uint32 = 1
 	// LastReleaseFormat is the format of the last release that cannot read CurrentFormat. A downgrade leads to it by default.
 	LastReleaseFormat = CurrentFormat - 1
-	// CurrentFormat is the newest format that this binary reads. The first stored feature after a release raises it.
-	CurrentFormat uint32 = 5
+	// CurrentFormat is the newest format that this binary reads. It is the format of the features that no
+	// release has yet, so recording a release raises it.
+	CurrentFormat = FirstFormat + uint32(len(releases))
 )
 
 // ReleaseBefore returns the version of the newest release that cannot read a format. The format must be

@@ -55,6 +55,7 @@ func TestBackupsOfReleasesOpenUnchanged(t *testing.T) {
 		{"format2.db.gz", "0.5.0", " 3 entities", 2, "0.4.0", "plugins:forward-auth.config.policy_only"},
 		{"format3.db.gz", "0.8.0", " 2 entities", 3, "0.5.0", "plugins:rate-limiting.config.counted_statuses"},
 		{"format4.db.gz", "0.9.0", " 2 entities", 4, "0.8.0", "plugins:firewall"},
+		{"format5.db.gz", "0.10.0", " 2 entities", 5, "0.9.0", "plugins:http-log.config.queue.max_senders"},
 	} {
 		t.Run(c.release, func(t *testing.T) {
 			p := newTestPrefix(t)
@@ -88,6 +89,7 @@ func TestDowngradeReachesEachRelease(t *testing.T) {
 	put("")
 	p.wantFormat(1)
 	put(feature)
+	p.wantDowngrade("0.10.0", "Sluice 0.10.0 can open the store.", 3)
 	p.wantDowngrade("0.9.0", "Sluice 0.9.0 can open the store.", 3)
 	p.wantDowngrade("0.8.0", "Sluice 0.8.0 can open the store.", 3)
 	p.wantDowngrade("0.7.0", "Sluice 0.7.0 can open the store.", 3)
@@ -95,7 +97,7 @@ func TestDowngradeReachesEachRelease(t *testing.T) {
 	p.wantDowngrade("0.5.0", "plugins:rate-limiting.config.counted_statuses", 3)
 	p.wantDowngrade("0.4.0", "plugins:rate-limiting.config.counted_statuses", 3)
 	put("")
-	p.wantDowngrade("0.3.0", `--to: got "0.3.0", expected one of 0.4.0, 0.5.0, 0.6.0, 0.7.0, 0.8.0, 0.9.0`, 3)
+	p.wantDowngrade("0.3.0", `--to: got "0.3.0", expected one of 0.4.0, 0.5.0, 0.6.0, 0.7.0, 0.8.0, 0.9.0, 0.10.0`, 3)
 	p.wantDowngrade("0.5.0", "Deleted the history. Sluice 0.5.0", 2)
 	p.wantDowngrade("0.4.0", "Deleted the history. Sluice 0.4.0", 1)
 	put(feature)

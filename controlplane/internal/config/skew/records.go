@@ -13,7 +13,7 @@ type newRecord struct {
 	// member, if set, is the name of a JSON member at any depth. Only records that have it count, so it must
 	// be omitted while it is unused.
 	member string
-	// format is the first unreleased format at the time when the data was added. Raise vocabulary.CurrentFormat to it.
+	// format is the value that vocabulary.CurrentFormat had when the data was added.
 	format uint32
 }
 
