@@ -237,8 +237,8 @@ is running. Exits with code 3 if it finds problems.`,
 			Name:    "downgrade",
 			Summary: "prepare the store for a rollback to an earlier release",
 			Group:   command.GroupStore,
-			Help: `Lists the stored features that the release would misread, and fails if there are any. If there once were,
-it deletes the revision history and lowers the store's format. Works online or offline. Offline, it also writes
+			Help: `Lists the stored features that the release would misread, and fails if there are any, with the way to remove each.
+If there once were, it deletes the revision history and lowers the store's format. Works online or offline. Offline, it also writes
 the quotas where 0.5.0 reads them, which a control plane on bbolt that has crashed has not done.`,
 			Flags: func(f *flag.FlagSet) {
 				f.Bool("dry-run", false, "only report whether a rollback is possible")

@@ -122,6 +122,33 @@ func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
 	})
 }
 
+// 0.9.0 ignores the path of an exclusion. The control plane says what that admits, and how to roll back without it.
+func TestUpgradeFromReleaseNamesAnIgnoredExclusionPath(t *testing.T) {
+	t.Parallel()
+	release := releaseBinaries(t)
+	if filepath.Base(release) != release090 {
+		t.Skip("needs 0.9.0, which has the firewall without that field")
+	}
+	const attack = "/up/search?q=1%27+or+%271%27%3D%271"
+	c := newCluster(t, 1)
+	c.addService("up", "http://127.0.0.1:1", "/up")
+	exclusion := object{"argument": "q", "path": "/up/files/*"}
+	c.must("PUT", newerPath, object{"name": "firewall", "config": object{"exclusions": []object{exclusion}}}, 200, waitForAll)
+	c.nodes[0].must("GET", attack, nil, 403)
+
+	c.dir = release
+	old := c.addNode()
+	old.must("GET", attack, nil, 502)
+	const effect = "so each exclusion with a path applies to every path"
+	expectAllWords(t, c.awaitStatusText("ignored by 1 older data plane"), effect)
+	expectAllWords(t, c.cli().must("nodes"), "does not fully apply plugins firewall", effect)
+
+	expectAllWords(t, c.storeCLI().mustFail("downgrade", "--to", "0.9.0"), "Delete each exclusion that has a path")
+	c.must("PATCH", newerPath, object{"config": object{"exclusions": []object{}}}, 200, waitForAll)
+	expectAllWords(t, c.storeCLI().must("downgrade", "--to", "0.9.0"), "Sluice 0.9.0 can open the store.")
+	old.must("GET", attack, nil, 403)
+}
+
 func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 	to := rollbackRelease(t)
 	release := to.dir

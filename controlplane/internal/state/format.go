@@ -9,12 +9,16 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/pgpool"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // FormatDetector returns the detector for the bundled plugins. The first call takes some milliseconds.
 var FormatDetector = sync.OnceValue(func() *vocabulary.Detector { return vocabulary.NewDetector(plugins.Bundled()) })
+
+// BundledPlugins returns the plugins that FormatDetector knows.
+func BundledPlugins() *pluginset.Set { return plugins.Bundled().Set }
 
 // guardFormat wraps a store so that every write keeps the recorded format version in line with the contents.
 func guardFormat(s *settings.Settings, st store.Store) store.Store {

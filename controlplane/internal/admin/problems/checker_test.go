@@ -74,6 +74,27 @@ func list(t testing.TB, c *Checker) Report {
 	return r
 }
 
+func TestAnIgnoredFieldIsNotCalledHeldBack(t *testing.T) {
+	t.Parallel()
+	node := func(outcome, message string) *nodelist.NodeInfo {
+		entity := heldback.Entity{Refusal: heldback.Refusal{Kind: "plugins", ID: "waf", Message: message}, Outcome: outcome}
+		return &nodelist.NodeInfo{Row: nodelist.Row{ID: outcome}, State: nodelist.Applied, HeldBack: heldback.List{Entities: []heldback.Entity{entity}}}
+	}
+	old := node(heldback.OutcomeUnsupported, "this node does not support path")
+	const ignored = "partly or wholly ignored by 1 older data plane: this node does not support path"
+
+	for want, nodes := range map[string][]*nodelist.NodeInfo{
+		ignored: {old},
+		"held back on 1 data plane, and its requests get 503: no such secret; " + ignored: {old, node(heldback.OutcomeBlocking, "no such secret")},
+	} {
+		c := newChecker(t, nodes...)
+		put(t, c, "plugins waf {}")
+		if found := list(t, c).Problems; len(found) != 1 || found[0].Message != want {
+			t.Errorf("problems = %v, want one with the message %q", found, want)
+		}
+	}
+}
+
 func TestFaultsOfTheFleet(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -2,7 +2,9 @@ package problems
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
@@ -16,7 +18,7 @@ const maxLagSeconds = 5
 
 var heldOutcomes = map[string]string{
 	"previous": "its previous version is in use", "omitted": "it is not in use",
-	heldback.OutcomeBlocking: "its requests get 503", heldback.OutcomeUnsupported: "it needs an upgrade",
+	heldback.OutcomeBlocking: "its requests get 503",
 }
 
 // checkFleet checks the nodes of both planes. What several nodes report is one problem.
@@ -126,14 +128,40 @@ func (q *search) checkHeldBack(nodes []*nodelist.NodeInfo) {
 		}
 	}
 	for r, list := range reports {
-		blocking := slices.IndexFunc(list, func(e heldback.Entity) bool { return e.Outcome == heldback.OutcomeBlocking })
-		worst := list[max(0, blocking)]
+		q.addHeldBack(r, list)
+	}
+}
+
+// addHeldBack reports one entity. A node that is too old for it does not hold it back: it ignores what it does not know.
+func (q *search) addHeldBack(r ref, reports []heldback.Entity) {
+	var held, unsupported []heldback.Entity
+	for _, e := range reports {
+		if e.Outcome == heldback.OutcomeUnsupported {
+			unsupported = append(unsupported, e)
+		} else {
+			held = append(held, e)
+		}
+	}
+
+	var clauses []string
+	blocking := slices.IndexFunc(held, func(e heldback.Entity) bool { return e.Outcome == heldback.OutcomeBlocking })
+	if len(held) > 0 {
+		worst := held[max(0, blocking)]
 		reason := worst.Message
 		if worst.Field != "" {
 			reason = worst.Field + ": " + reason
 		}
-		q.add(heldBack, r, "held back on %s, and %s: %s",
-			plural(len(list), "data plane"), cmp.Or(heldOutcomes[worst.Outcome], worst.Outcome), reason).errorIf(blocking >= 0)
+		outcome := cmp.Or(heldOutcomes[worst.Outcome], worst.Outcome)
+		clauses = append(clauses, fmt.Sprintf("held back on %s, and %s: %s", plural(len(held), "data plane"), outcome, reason))
+	}
+	if len(unsupported) > 0 {
+		clauses = append(clauses, fmt.Sprintf("partly or wholly ignored by %s: %s", plural(len(unsupported), "older data plane"), unsupported[0].Message))
+	}
+
+	p := q.add(heldBack, r, "%s", strings.Join(clauses, "; ")).errorIf(blocking >= 0)
+	if len(held) == 0 {
+		p.Title = "Data plane too old"
+		p.Fix = "Upgrade those data planes, or drain them until then. sluice nodes lists them."
 	}
 }
 

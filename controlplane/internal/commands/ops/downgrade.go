@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
@@ -31,25 +33,51 @@ func Downgrade(ctx context.Context, s *settings.Settings, release string, dryRun
 		return fmt.Errorf("downgrade: %w", err)
 	}
 
-	switch {
-	case len(d.Blockers) > 0:
-		t := newTable(out, "KIND", "ID", "NAME", "FEATURES")
-		for _, use := range d.Blockers {
-			t.addRow(use.Kind, use.ID, use.Name, strings.Join(use.Terms, ", "))
-		}
-		blocked := fmt.Errorf("downgrade: Sluice %s would misread these features: "+
-			"set the fields to null or delete the entities, or restore an earlier backup. "+
-			"A field that is marked (extended) needs a value that it knows", release)
-		return errors.Join(t.flush(), blocked)
-	case d.Before.Format <= format:
-		_, err = fmt.Fprintf(out, "Sluice %s can open the store.\n", release)
-	case dryRun:
-		_, err = fmt.Fprintf(out, "Only the history has newer features. Sluice %s can open the store once \"downgrade\" has deleted it.\n", release)
-	default:
-		_, err = fmt.Fprintf(out, "Deleted the history. Sluice %s can open the store.\n", release)
+	if len(d.Blockers) > 0 {
+		return refuseDowngrade(out, release, d.Blockers)
+	}
+	_, err = io.WriteString(out, describeDowngrade(d, release, format, dryRun))
+	return err
+}
+
+// refuseDowngrade prints the blockers, and returns an error that says how to remove each feature.
+func refuseDowngrade(out io.Writer, release string, blockers []skew.Use) error {
+	var terms []string
+	t := newTable(out, "KIND", "ID", "NAME", "FEATURES")
+	for _, use := range blockers {
+		t.addRow(use.Kind, use.ID, use.Name, strings.Join(use.Terms, ", "))
+		terms = append(terms, use.Terms...)
+	}
+	slices.Sort(terms)
+
+	var remedies strings.Builder
+	for _, term := range slices.Compact(terms) {
+		fmt.Fprintf(&remedies, "\n  %s: %s", term, skew.Remedy(state.BundledPlugins(), term))
+	}
+	blocked := fmt.Errorf("downgrade: Sluice %s would misread these features. Restore an earlier backup, or remove them:%s", release, &remedies)
+	return errors.Join(t.flush(), blocked)
+}
+
+// describeDowngrade returns the report of a downgrade without blockers.
+func describeDowngrade(d skew.Downgrade, release string, format uint32, dryRun bool) string {
+	report := "Sluice " + release + " can open the store"
+	if d.Before.Format > format && dryRun {
+		report = "Only the history has newer features. " + report + ` once "downgrade" has deleted it`
+	} else if d.Before.Format > format {
+		report = "Deleted the history. " + report
+	}
+	if len(d.Secrets) == 0 {
+		return report + ".\n"
 	}
 
-	return err
+	lines := []string{
+		report + ", but it reads these secrets only on the data planes.",
+		"Give them to every data plane first. One that lacks a secret runs without the plugin, and stops serving its certificates.",
+	}
+	for _, s := range d.Secrets {
+		lines = append(lines, fmt.Sprintf("  plugin %s %s: %s", s.Plugin, s.ID, strings.Join(s.References, ", ")))
+	}
+	return strings.Join(lines, "\n") + "\n"
 }
 
 func downgrade(ctx context.Context, s *settings.Settings, format uint32, dryRun bool) (d skew.Downgrade, err error) {
@@ -70,16 +98,26 @@ func downgrade(ctx context.Context, s *settings.Settings, format uint32, dryRun 
 		return d, err
 	}
 
-	run := skew.LowerFormat
-	if dryRun {
-		run = skew.CheckDowngrade
-	}
-
-	d, err = run(ctx, opened, state.FormatDetector(), format)
+	d, err = downgradeStore(ctx, opened, format, dryRun)
 	if err == nil && !dryRun { // a running control plane does this when it stops
 		err = state.HandOverLedger(ctx, s)
 	}
 	return d, errors.Join(err, opened.Close(), state.RestoreOwner(s.Path("prefix")))
+}
+
+func downgradeStore(ctx context.Context, st store.Store, format uint32, dryRun bool) (skew.Downgrade, error) {
+	secrets, err := skew.FindMovedSecrets(ctx, st, state.BundledPlugins(), format)
+	if err != nil {
+		return skew.Downgrade{}, err
+	}
+
+	run := skew.LowerFormat
+	if dryRun {
+		run = skew.CheckDowngrade
+	}
+	d, err := run(ctx, st, state.FormatDetector(), format)
+	d.Secrets = secrets
+	return d, err
 }
 
 // downgradeOnline asks for the store's format first, because a control plane of 0.5.0 ignores the parameter.
@@ -90,7 +128,7 @@ func downgradeOnline(ctx context.Context, client *local.Client, format uint32, d
 		return d, err
 	}
 	if d.Before.Format <= format {
-		return skew.Downgrade{Before: d.Before}, nil
+		return skew.Downgrade{Before: d.Before, Secrets: d.Secrets}, nil
 	}
 	if dryRun {
 		return d, nil
@@ -107,11 +145,7 @@ func (c *handler) serveDowngrade(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "format: expected a number", http.StatusBadRequest)
 		return
 	}
-	run := skew.CheckDowngrade
-	if r.Method == http.MethodPost {
-		run = skew.LowerFormat
-	}
-	d, err := run(r.Context(), c.store, state.FormatDetector(), uint32(format))
+	d, err := downgradeStore(r.Context(), c.store, uint32(format), r.Method != http.MethodPost)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

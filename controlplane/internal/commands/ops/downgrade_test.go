@@ -77,14 +77,7 @@ func TestBackupsOfReleasesOpenUnchanged(t *testing.T) {
 
 func TestDowngradeReachesEachRelease(t *testing.T) {
 	p := newTestPrefix(t)
-	put := func(config string) {
-		p.must(withStore(t.Context(), p.s, func(st, _ store.Store) error {
-			_, err := st.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
-				return tx.Put("plugins", "a", []byte(`{"name":"rate-limiting","config":{`+config+`}}`), nil)
-			})
-			return err
-		}))
-	}
+	put := func(config string) { p.putEntity("plugins", `{"name":"rate-limiting","config":{`+config+`}}`) }
 	const feature = `"counted_statuses":["2xx"]`
 	put("")
 	p.wantFormat(1)
@@ -103,4 +96,47 @@ func TestDowngradeReachesEachRelease(t *testing.T) {
 	put(feature)
 	put("")
 	p.wantDowngrade("0.4.0", "Deleted the history. Sluice 0.4.0", 1)
+}
+
+func (p *testPrefix) putEntity(kind, body string) {
+	p.must(withStore(p.t.Context(), p.s, func(st, _ store.Store) error {
+		_, err := st.Update(p.t.Context(), store.Info{}, func(tx store.WriteTx) error { return tx.Put(kind, "a", []byte(body), nil) })
+		return err
+	}))
+}
+
+func TestDowngradeSaysHowToRemoveEachFeature(t *testing.T) {
+	const caution = " If it restricts access, replace that restriction first, or requests that are refused now will pass."
+	for _, c := range []struct{ release, plugin, want string }{
+		{
+			"0.9.0", `{"name":"firewall","config":{"exclusions":[{"rule":942100,"path":"/files/*"}]}}`,
+			"plugins:firewall.config.exclusions.path: Delete each exclusion that has a path. Without its path, it would apply to every path.",
+		},
+		{"0.9.0", `{"name":"firewall","config":{"graphql_paths":[]}}`, "plugins:firewall.config.graphql_paths: Set the field to null." + caution},
+		{"0.9.0", `{"name":"http-log","config":{"queue":{"max_senders":1}}}`, "plugins:http-log.config.queue.max_senders: Set the field to null."},
+		{"0.9.0", `{"name":"acme","config":{"storage":"shm"}}`, "plugins:acme.config.storage(extended): Set the field to kong."},
+		{"0.8.0", `{"name":"firewall"}`, "plugins:firewall: Delete the entity." + caution},
+		{"0.8.0", `{"name":"cors","condition":"net.src.country == 'DE'"}`, "(extended): Give the field a value that the release knows." + caution},
+	} {
+		p := newTestPrefix(t)
+		p.putEntity("plugins", c.plugin)
+		err := Downgrade(t.Context(), p.s, c.release, true, io.Discard)
+		if err == nil || !strings.HasSuffix(err.Error(), c.want) {
+			t.Errorf("downgrade of %s to %s: got %v, want an error that ends in %q", c.plugin, c.release, err, c.want)
+		}
+	}
+}
+
+func TestDowngradeNamesTheSecretsThatDataPlanesNeed(t *testing.T) {
+	p := newTestPrefix(t)
+	const config = `"config":{"storage":"kong","eab_hmac_key":"{vault://env/eab}"}`
+	p.putEntity("plugins", `{"id":"a","name":"acme",`+config+`}`)
+	p.wantDowngrade("0.10.0", "Sluice 0.10.0 can open the store.", 1)
+	p.wantDowngrade("0.9.0", "Sluice 0.9.0 can open the store, but it reads these secrets only on the data planes.", 1)
+	p.wantDowngrade("0.8.0", "plugin acme a: {vault://env/eab}", 1)
+
+	p.putEntity("plugins", `{"id":"a","name":"acme","enabled":false,`+config+`}`)
+	p.wantDowngrade("0.9.0", "Sluice 0.9.0 can open the store.", 1)
+	p.putEntity("plugins", `{"id":"a","name":"session","config":{"secret":"{vault://env/session}"}}`)
+	p.wantDowngrade("0.9.0", "Sluice 0.9.0 can open the store.", 1)
 }

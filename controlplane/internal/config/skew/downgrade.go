@@ -16,6 +16,8 @@ type Downgrade struct {
 	Before vocabulary.Need
 	// Blockers lists the stored items that a release of that format would misread. If there are any, nothing changed.
 	Blockers []Use
+	// Secrets prevent nothing, because the data planes may have them; see [FindMovedSecrets].
+	Secrets []MovedSecrets
 }
 
 // CheckDowngrade finds what prevents LowerFormat.

@@ -109,6 +109,21 @@ type Entity struct {
 
 func (e *Entity) key() snapshot.Key { return snapshot.Key{Kind: e.Kind, ID: e.ID} }
 
+// Summary says what the node does with the entities of a list that is not empty. It does not hold an unsupported one back.
+func (b *List) Summary() string {
+	newest := &b.Entities[0]
+	isUnsupported := func(e Entity) bool { return e.Outcome == OutcomeUnsupported }
+	verb := "holds back"
+	if slices.ContainsFunc(b.Entities, isUnsupported) {
+		verb = "does not fully apply"
+	}
+
+	if b.Total > 1 {
+		return fmt.Sprintf("%s %d entities, most recently %s", verb, b.Total, newest.Describe())
+	}
+	return verb + " " + newest.Describe()
+}
+
 // Listed returns b.Entities, also for a nil list.
 func (b *List) Listed() []Entity {
 	if b == nil {

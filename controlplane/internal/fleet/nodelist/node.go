@@ -60,7 +60,11 @@ func (n *Node) setHeldBack(held *heldback.List) {
 	}
 	for i := range held.Listed() {
 		if e := &held.Entities[i]; len(e.Causes) > 0 && e.Revision > n.Position.Revision {
-			n.list.log.Warn("node holds back an entity",
+			message := "node holds back an entity"
+			if e.Outcome == heldback.OutcomeUnsupported {
+				message = "node ignores what it does not support in an entity"
+			}
+			n.list.log.Warn(message,
 				"node_id", n.ID, "hostname", n.Hostname, "revision", e.Revision, "held_back", held.Total, "reason", e.Describe())
 			break
 		}

@@ -54,10 +54,8 @@ func (l *List) describeNodeProblemLocked(n *Node, state State) string {
 		return fmt.Sprintf("rejected revision %d: %s", n.RefusedAt.Revision, n.Refusals[0].Describe())
 	case state == Refused:
 		return fmt.Sprintf("rejected revision %d", n.RefusedAt.Revision)
-	case n.heldBack.Count() > 1:
-		return fmt.Sprintf("holds back %d entities, most recently %s", n.heldBack.Total, n.heldBack.Entities[0].Describe())
 	case n.heldBack != nil:
-		return "holds back " + n.heldBack.Entities[0].Describe()
+		return n.heldBack.Summary()
 	case n.DuplicateOf != "":
 		return "another process uses the same node id, " + n.DuplicateOf + ": give each its own node_id"
 	}

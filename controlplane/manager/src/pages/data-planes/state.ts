@@ -17,8 +17,12 @@ export function state(n: DataPlane): { text: string, tone: Tone } {
       return { text: 'stalled', tone: 'danger' }
     case n.draining:
       return { text: 'draining', tone: 'warning' }
-    case n.held_back_total > 0:
-      return { text: `${count(n.held_back_total)} held back`, tone: n.held_back.some((e) => e.outcome === 'blocking') ? 'danger' : 'warning' }
+    case n.held_back_total > 0: {
+      const has = (outcome: string) => n.held_back.some((e) => e.outcome === outcome)
+      // A node does not hold back what it does not support: it ignores that part.
+      const state = has('unsupported') ? 'not fully applied' : 'held back'
+      return { text: `${count(n.held_back_total)} ${state}`, tone: has('blocking') ? 'danger' : 'warning' }
+    }
     case n.state === 'syncing':
       return { text: n.lag ? `${count(n.lag)} behind` : 'syncing', tone: 'warning' }
     case (n.left_out?.length ?? 0) > 0:
