@@ -10,6 +10,8 @@ type (
 	RuleType = fielddef.RuleType
 	// Clause is [fielddef.Clause].
 	Clause = fielddef.Clause
+	// NameKind is [fielddef.NameKind].
+	NameKind = fielddef.NameKind
 )
 
 // Types of rules.
@@ -23,6 +25,33 @@ const (
 	RuleDenial       = fielddef.RuleDenial
 	RuleIgnoredValue = fielddef.RuleIgnoredValue
 	RuleStore        = fielddef.RuleStore
+	RuleName         = fielddef.RuleName
+)
+
+// Kinds of names; see [fielddef.NameKind].
+const (
+	NameText         = fielddef.NameText
+	NameGroup        = fielddef.NameGroup
+	NameHeader       = fielddef.NameHeader
+	NameHeaderList   = fielddef.NameHeaderList
+	NameHeaderValue  = fielddef.NameHeaderValue
+	NameCookie       = fielddef.NameCookie
+	NameArgument     = fielddef.NameArgument
+	NameMember       = fielddef.NameMember
+	NameJSONPath     = fielddef.NameJSONPath
+	NameClaim        = fielddef.NameClaim
+	NameClaimStep    = fielddef.NameClaimStep
+	NameScope        = fielddef.NameScope
+	NameScopeList    = fielddef.NameScopeList
+	NameHost         = fielddef.NameHost
+	NameOrigin       = fielddef.NameOrigin
+	NameMethod       = fielddef.NameMethod
+	NameMediaType    = fielddef.NameMediaType
+	NamePath         = fielddef.NamePath
+	NamePathTemplate = fielddef.NamePathTemplate
+	NameRoutePath    = fielddef.NameRoutePath
+	NamePattern      = fielddef.NamePattern
+	NameSource       = fielddef.NameSource
 )
 
 // Ignored is [fielddef.Ignored].
@@ -41,6 +70,9 @@ func RefersTo(paths string, targets ...string) Rule { return fielddef.RefersTo(p
 
 // DeniesBy is [fielddef.DeniesBy].
 func DeniesBy(paths string, targets ...string) Rule { return fielddef.DeniesBy(paths, targets...) }
+
+// Matches is [fielddef.Matches].
+func Matches(kind NameKind, paths string) Rule { return fielddef.Matches(kind, paths) }
 
 // NeedsScheme is [fielddef.NeedsScheme].
 func NeedsScheme(paths string, schemes ...string) Rule {

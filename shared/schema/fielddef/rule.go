@@ -30,6 +30,12 @@ type Rule struct {
 	Schemes []string
 	// Reason returns why RuleIgnoredValue ignores a value, or "". It must not quote the value, which can be secret.
 	Reason func(value string) string
+	// Kind is the kind of name that RuleName expects.
+	Kind NameKind
+	// NameIn returns the part of a value that is the name. If it is nil, the whole value is.
+	NameIn func(value string) string
+	// Wildcards means that a * in the name matches any text.
+	Wildcards bool
 }
 
 // RuleType is what a [Rule] declares.
@@ -46,6 +52,7 @@ const (
 	RuleDenial
 	RuleIgnoredValue
 	RuleStore
+	RuleName
 )
 
 // Clause holds while one of Fields has or contains one of the values in Is. If Is is empty, any value will do
@@ -81,6 +88,12 @@ func RefersTo(paths string, targets ...string) Rule {
 // wildcards, and the clauses test only members of the same record.
 func DeniesBy(paths string, targets ...string) Rule {
 	return Rule{Type: RuleDenial, Fields: strings.Fields(paths), Targets: targets}
+}
+
+// Matches declares the kind of name that the strings in fields match or select. For a map of records, those are its keys.
+// Regular expressions and fields of the types Path and MatchedHeaderName need no such rule.
+func Matches(kind NameKind, paths string) Rule {
+	return Rule{Type: RuleName, Fields: strings.Fields(paths), Kind: kind}
 }
 
 // NeedsScheme declares that URLs work only with one of the schemes.
@@ -122,6 +135,18 @@ func (r Rule) Because(reason string) Rule {
 // ConfusedWith returns a copy of the rule with a Lookalike, for names that need not exist yet.
 func (r Rule) ConfusedWith(target string) Rule {
 	r.Lookalike = target
+	return r
+}
+
+// In returns a copy of the rule for values of which only a part is the name, such as "name:value".
+func (r Rule) In(nameIn func(value string) string) Rule {
+	r.NameIn = nameIn
+	return r
+}
+
+// WithWildcards returns a copy of the rule for names in which * matches any text.
+func (r Rule) WithWildcards() Rule {
+	r.Wildcards = true
 	return r
 }
 
