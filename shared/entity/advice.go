@@ -15,6 +15,9 @@ var serviceRules = []schema.Rule{schema.RefersTo("ca_certificates", "ca_certific
 func routeRules(flavor Flavor) []schema.Rule {
 	rules := []schema.Rule{
 		schema.RefersTo("listeners", "listeners.name"),
+		schema.Matches(schema.NameRoutePath, "paths"),
+		schema.Matches(schema.NameMethod, "methods"),
+		schema.Matches(schema.NameHeaderValue, "headers"),
 		schema.Ignored("https_redirect_status_code").If("protocols", "http"),
 	}
 	if flavor != Traditional {
@@ -55,6 +58,8 @@ func upstreamRules() []schema.Rule {
 		schema.Ignored("outlier_detection.min_requests").Unless("outlier_detection.error_percent"),
 		schema.Ignored("limits.max_pending").Unless("limits.max_connections"),
 		schema.Ignored("limits.pending_timeout").Unless("limits.max_pending"),
+		schema.Matches(schema.NameArgument, "hash_*_query_arg"),
+		schema.Matches(schema.NameGroup, "hash_*_uri_capture zone_label"),
 	}
 
 	for _, input := range []string{"header", "query_arg", "uri_capture"} {

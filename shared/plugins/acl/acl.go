@@ -30,9 +30,9 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.Field{Type: schema.String, CheckName: "group_name"}).Named("allow").
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("allow").
 				Described("ACL groups to allow, by exact name. A consumer in none of them gets 403."),
-			schema.ArrayOf(schema.Field{Type: schema.String, CheckName: "group_name"}).Named("deny").
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("deny").
 				Described("ACL groups whose members get 403. All other consumers pass."),
 			schema.Field{Name: "hide_groups_header", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Do not send the consumer's groups upstream."),
@@ -69,9 +69,10 @@ var Groups = &entity.Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
-			{Name: "group", Type: schema.String, Visibility: schema.Public, Required: true, CheckName: "group_name"},
+			{Name: "group", Type: schema.String, Visibility: schema.Public, Required: true},
 			schema.Tags(),
 		},
+		Rules: []schema.Rule{schema.Matches(schema.NameGroup, "group")},
 	}),
 	Traits: trait.Entity{GroupField: "group", GroupNoun: "ACL group", HeaderFields: []string{"group"}},
 }

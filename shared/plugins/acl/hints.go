@@ -15,5 +15,6 @@ var Hints = schema.Hints{
 		layout.ACLGroups("allow deny").Unless("include_consumer_groups").Unless("always_use_authenticated_groups"),
 		schema.DeniesBy("deny", "acls.group"),
 		schema.DeniesBy("deny", "consumer_groups.name").If("include_consumer_groups"),
+		schema.Matches(schema.NameGroup, "allow deny"),
 	},
 }

@@ -1,6 +1,8 @@
 package acme
 
 import (
+	"strings"
+
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -37,6 +39,11 @@ var Hints = schema.Hints{
 		schema.RefersTo("account_key.key_set", "key_sets.name"),
 		schema.NeedsStore("its account and certificates, which it must order again").If("storage", "kong", "shm"),
 		schema.NeedsStore("the data planes' copies of its certificates, until it has read them again").Unless("storage", "kong", "shm"),
+		schema.Matches(schema.NameHost, "domains").In(withoutWildcard),
+		schema.Matches(schema.NameHost, "storage_config.vault.tls_server_name"),
+		schema.Matches(schema.NameText, "preferred_chain"),
 	},
 	OtherDefaults: map[string][]any{"storage_config.redis.ssl_verify": {true}},
 }
+
+func withoutWildcard(domain string) string { return strings.TrimPrefix(domain, wildcardPrefix) }

@@ -27,5 +27,10 @@ var Hints = schema.Hints{
 		schema.Ignored("token_exchange.request.actor_token_header").Unless("token_exchange.request.actor_token_source", "header"),
 		schema.Ignored("http_proxy_authorization").Unless("http_proxy"),
 		schema.Ignored("https_proxy_authorization").Unless("https_proxy"),
+		schema.Matches(schema.NameClaimStep, "consumer_claim consumer_groups_claim credential_claim upstream_headers.path"),
+		schema.Matches(schema.NameClaim, "claim_to_header.claim"),
+		schema.Matches(schema.NameGroup, "extra_audiences"),
+		schema.Matches(schema.NameScope, "scopes_supported"),
+		schema.Matches(schema.NameScopeList, "token_exchange.request.scopes"),
 	},
 }

@@ -5,6 +5,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+const aclFields = "default_acl.allow default_acl.deny tools.acl.allow tools.acl.deny"
+
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
 	Summary:  "Fronts and merges MCP servers, and serves REST APIs as MCP tools.",
@@ -30,5 +32,18 @@ var Hints = schema.Hints{
 		schema.Ignored("access_token_claim_field").Unless("acl_attribute_type", byToken),
 		// It has no clauses, because a deny list also matches the names that a listener's config chooses.
 		schema.DeniesBy("default_acl.deny tools.acl.deny", "consumers.username", "consumers.custom_id", "consumer_groups.name"),
+		schema.Matches(schema.NameGroup, aclFields),
+		schema.Matches(schema.NameGroup, "tools.name server.tag"),
+		schema.Matches(schema.NamePathTemplate, "tools.path tools.answer_path"),
+		schema.Matches(schema.NameText, "access_token_claim_field"),
+		consumersNotGroups("consumers.username").Unless("consumer_identifier", "consumer_id", "custom_id"),
+		consumersNotGroups("consumers.custom_id").If("consumer_identifier", "custom_id"),
+		consumersNotGroups("consumers.id").If("consumer_identifier", "consumer_id"),
 	},
+}
+
+// consumersNotGroups declares that the ACLs name consumers by target, and no groups. In the mode conversion-only, the listener decides that.
+func consumersNotGroups(target string) schema.Rule {
+	return schema.RefersTo(aclFields, target).ConfusedWith("consumer_groups.name").
+		Unless("include_consumer_groups").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only")
 }

@@ -10,4 +10,5 @@ var Hints = schema.Hints{
 	Summary:  "Builds LLM requests from templates that clients fill in.",
 	Category: layout.AI,
 	First:    layout.Paths("templates allow_untemplated_requests"),
+	Rules:    []schema.Rule{schema.Matches(schema.NameText, "templates.name")},
 }

@@ -9,4 +9,5 @@ import (
 var Hints = layout.Model(schema.Hints{
 	Summary:  "Proxies OpenAI and Anthropic clients to a model of one of 16 providers, and adds its credentials.",
 	Category: layout.AI,
+	Rules:    []schema.Rule{schema.Matches(schema.NameGroup, "model.model_alias")},
 })

@@ -19,5 +19,8 @@ var Hints = schema.Hints{
 		layout.OnlyIf("balancer.latency_strategy", "balancer.algorithm", "lowest-latency"),
 		layout.OnlyIf("balancer.tokens_count_strategy", "balancer.algorithm", "lowest-usage"),
 	},
-	Rules: []schema.Rule{schema.Ignored("balancer.fail_timeout").Unless("balancer.max_fails")},
+	Rules: []schema.Rule{
+		schema.Ignored("balancer.fail_timeout").Unless("balancer.max_fails"),
+		schema.Matches(schema.NameGroup, "targets.model.model_alias"),
+	},
 }

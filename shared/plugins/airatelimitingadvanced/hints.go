@@ -23,6 +23,7 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.LocalQuota("strategy").IfAtLeast("llm_providers.window_size policies.limits.window_size", layout.Month),
 		layout.ClusterQuota("strategy").IfAtLeast("llm_providers.window_size policies.limits.window_size", layout.Day),
+		schema.Matches(schema.NamePath, "path"),
 	},
 	OtherDefaults: map[string][]any{"sync_rate": {-1, 0}},
 }
@@ -39,5 +40,9 @@ var matchHints = schema.Hints{
 		schema.DeniesBy("values", "consumers.username").If("type", "consumer").If("key", "username"),
 		schema.DeniesBy("values", "consumers.custom_id").If("type", "consumer").If("key", "custom_id"),
 		schema.DeniesBy("values", "consumer_groups.name").If("type", "consumer_group").If("key", "name"),
+		schema.Matches(schema.NameHeader, "key").If("type", "header"),
+		schema.Matches(schema.NameText, "values").If("type", "header"),
+		schema.Matches(schema.NamePath, "values").If("type", "path"),
+		schema.Matches(schema.NameGroup, "values").If("type", "model", "provider"),
 	},
 }

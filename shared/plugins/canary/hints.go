@@ -22,5 +22,7 @@ var Hints = schema.Hints{
 		schema.Ignored("percentage duration").If("hash", "allow", "deny"),
 		schema.Ignored("duration").If("percentage"),
 		schema.NeedsStore("the progress of its rollout, unless its manifest sets config.start").Unless("percentage").Unless("hash", "allow", "deny"),
+		schema.Matches(schema.NameGroup, "groups"),
+		schema.Matches(schema.NamePathTemplate, "upstream_uri"),
 	},
 }

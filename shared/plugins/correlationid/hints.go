@@ -10,5 +10,8 @@ var Hints = schema.Hints{
 	Summary:  "Adds a unique ID header to upstream requests that lack it.",
 	Category: layout.Transformations,
 	First:    layout.Paths("header_name generator echo_downstream"),
-	Rules:    []schema.Rule{layout.RequestHeaders("header_name")},
+	Rules: []schema.Rule{
+		layout.RequestHeaders("header_name"),
+		schema.Matches(schema.NameHeader, "header_name"),
+	},
 }

@@ -60,6 +60,7 @@ var routes = &entity.Def{
 				Description: "GraphQL document with one operation.",
 			},
 		},
+		Rules: []schema.Rule{schema.Matches(schema.NamePathTemplate, "uri"), schema.Matches(schema.NameMethod, "methods")},
 	}),
 	Traits: trait.Entity{Additive: true, NaturalKey: []string{"service", "uri"}},
 }

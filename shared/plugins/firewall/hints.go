@@ -18,7 +18,14 @@ var Hints = schema.Hints{
 		layout.Group("Rules", "rules core_rule_set"),
 		layout.Group("Bodies and limits", "inspect_body graphql_paths max_* pass_uninspected"),
 	},
-	Rules: []schema.Rule{schema.IgnoredValues("rules", whyNoRules)},
+	Rules: []schema.Rule{
+		schema.IgnoredValues("rules", whyNoRules),
+		schema.Matches(schema.NameArgument, "exclusions.argument").WithWildcards(),
+		schema.Matches(schema.NameHeader, "exclusions.header").WithWildcards(),
+		schema.Matches(schema.NameCookie, "exclusions.cookie").WithWildcards(),
+		schema.Matches(schema.NamePath, "exclusions.path graphql_paths").WithWildcards(),
+		schema.Matches(schema.NameSource, "rules"),
+	},
 }
 
 func whyNoRules(text string) string {

@@ -58,6 +58,7 @@ var Credentials = &entity.Def{
 			{Name: "secret", Type: schema.String, Auto: true},
 			schema.Tags(),
 		},
+		Rules: []schema.Rule{schema.Matches(schema.NameText, "username")},
 	}),
 	Traits: trait.Entity{
 		Additive:     true,

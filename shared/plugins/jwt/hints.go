@@ -14,5 +14,9 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.Consumer("anonymous"),
 		schema.Risk("Expired tokens are accepted.").Unless("claims_to_verify", "exp"),
+		schema.Matches(schema.NameArgument, "uri_param_names"),
+		schema.Matches(schema.NameCookie, "cookie_names"),
+		schema.Matches(schema.NameHeader, "header_names"),
+		schema.Matches(schema.NameClaim, "key_claim_name"),
 	},
 }

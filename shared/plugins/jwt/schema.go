@@ -86,6 +86,7 @@ var Credentials = &entity.Def{
 		Rules: []schema.Rule{
 			schema.Ignored("rsa_public_key").If("algorithm", "HS256", "HS384", "HS512").
 				Because("algorithm is HS256 (the default), HS384 or HS512; set it to the tokens' algorithm, such as RS256"),
+			schema.Matches(schema.NameText, "key"),
 		},
 		Checks: []schema.EntityCheck{{Conditional: &schema.Conditional{
 			If: "algorithm",

@@ -28,6 +28,10 @@ func hintRules() []schema.Rule {
 		schema.Risk("Every request gets 500.").Unless("channel_token_request_header channel_token_optional"),
 		schema.Ignored("channel_token_*_allowed channel_token_*_required channel_token_jwks_uri").Unless("channel_token_request_header"),
 		schema.NeedsStore("the keys of each keyset that is not a URL").If("access_token_upstream_header channel_token_upstream_header"),
+		schema.Matches(schema.NameClaimStep, "*_claim *_required_claims *_optional_claims"),
+		schema.Matches(schema.NameClaim, "remove_*_claims"),
+		schema.Matches(schema.NameGroup, "*_issuers_allowed *_subjects_allowed"),
+		schema.Matches(schema.NameScopeList, "*_audiences_allowed *_scopes_required"),
 	}
 	for _, claims := range layout.Paths("access_token access_token_introspection channel_token channel_token_introspection") {
 		list = append(list,

@@ -78,6 +78,7 @@ var Credentials = &entity.Def{
 			schema.Field{Name: "key_hint", Type: schema.String, Check: checkHint, Visibility: schema.Public}.AsExtra(),
 			schema.Field{Name: "session_fingerprint", Type: schema.String, Hidden: true}.AsExtra(),
 		},
+		Rules: []schema.Rule{schema.Matches(schema.NameText, "key")},
 	}),
 	Traits: trait.Entity{
 		Additive: true,

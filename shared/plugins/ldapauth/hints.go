@@ -11,7 +11,10 @@ var Hints = schema.Hints{
 	Category: layout.Authentication,
 	First:    layout.Paths("ldap_host ldap_port ldaps start_tls verify_ldap_host base_dn attribute"),
 	Groups:   []schema.FieldGroup{layout.Group("Connection and cache", "timeout keepalive cache_ttl")},
-	Rules:    []schema.Rule{layout.Consumer("anonymous")},
+	Rules: []schema.Rule{
+		layout.Consumer("anonymous"),
+		schema.Matches(schema.NameGroup, "attribute header_type"),
+	},
 }
 
 // AdvancedHints lays out the form of [Advanced].
@@ -28,5 +31,7 @@ var AdvancedHints = schema.Hints{
 		layout.Consumer("anonymous"),
 		schema.Ignored("ldap_password").Unless("bind_dn"),
 		schema.Ignored("consumer_by").If("consumer_optional"),
+		schema.Matches(schema.NameGroup, "attribute header_type group_*_attribute"),
+		schema.Matches(schema.NameScopeList, "groups_required"),
 	},
 }

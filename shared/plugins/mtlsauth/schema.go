@@ -93,6 +93,7 @@ var Credentials = &entity.Def{
 			{Name: "lookup_key", Type: schema.String, Hidden: true, Extra: true},
 			schema.Tags(),
 		},
+		Rules: []schema.Rule{schema.Matches(schema.NameText, "subject_name")},
 		TransformFor: func(o schema.Object, _ schema.Op, _ schema.Object) error {
 			o["lookup_key"] = lookupKey(schema.GetString(o, "ca_certificate.id"), schema.GetString(o, "subject_name"))
 			return nil

@@ -10,5 +10,9 @@ var Hints = schema.Hints{
 	Summary:  "Applies the nginx directives of an Ingress's snippets.",
 	Category: layout.TrafficControl,
 	First:    layout.Paths("location"),
-	Rules:    []schema.Rule{schema.RefersTo("ca_certificates", "ca_certificates.id")},
+	Rules: []schema.Rule{
+		schema.RefersTo("ca_certificates", "ca_certificates.id"),
+		schema.Matches(schema.NamePattern, "client_subject"),
+		schema.Matches(schema.NamePathTemplate, "exact_match"),
+	},
 }

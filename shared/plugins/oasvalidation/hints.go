@@ -20,5 +20,6 @@ var Hints = schema.Hints{
 		schema.Ignored("custom_base_path").Unless("include_base_path"),
 		schema.Ignored("notify_only_response_body_validation_failure").Unless("validate_response_body"),
 		schema.Ignored("max_structured_errors").Unless("structured_errors"),
+		schema.Matches(schema.NameHeaderList, "allowed_header_parameters"),
 	},
 }

@@ -14,5 +14,7 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.Consumer("anonymous"),
 		schema.NeedsStore("its tokens and authorization codes"),
+		schema.Matches(schema.NameScope, "scopes"),
+		schema.Matches(schema.NameHeader, "auth_header_name"),
 	},
 }

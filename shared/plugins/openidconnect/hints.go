@@ -68,5 +68,17 @@ var Hints = schema.Hints{
 		schema.NeedsStore("the sessions that exceed a cookie's 3,000 bytes, as most do, unless config.session_storage is redis").
 			If("auth_methods", "session").If("auth_methods", "authorization_code", "password").Unless("session_storage", "redis"),
 		schema.NeedsStore("its record of logouts, so a copied cookie or token can work again").If("logout_uri_suffix logout_query_arg logout_post_arg"),
+		schema.Matches(schema.NameScopeList, "scopes scopes_required audience_required groups_required roles_required"),
+		schema.Matches(
+			schema.NameClaimStep,
+			"scopes_claim audience_claim *groups_claim roles_claim consumer_claim consumer_claims credential_claim *stream_headers.path",
+		),
+		schema.Matches(schema.NameClaim, "claims_forbidden jwt_session_claim *stream_headers_claims"),
+		schema.Matches(schema.NameGroup, "issuers_allowed"),
+		schema.Matches(schema.NameHost, "domains *_cookie_domain"),
+		schema.Matches(schema.NameCookie, "bearer_token_cookie_name jwt_session_cookie"),
+		schema.Matches(schema.NameArgument, "refresh_token_param_name client_arg logout_*_arg *_args_client"),
+		schema.Matches(schema.NameHeader, "*_headers_client *_args_client_headers"),
+		schema.Matches(schema.NamePath, "logout_uri_suffix"),
 	},
 }

@@ -14,7 +14,12 @@ var Hints = schema.Hints{
 		layout.Group("Cache key", "vary_* ignore_uri_case"),
 		layout.Group("Response headers", "response_headers"),
 	},
-	Rules: []schema.Rule{schema.Ignored("memory.dictionary_name").Because("a node has one memory store")},
+	Rules: []schema.Rule{
+		schema.Ignored("memory.dictionary_name").Because("a node has one memory store"),
+		schema.Matches(schema.NameHeader, "vary_headers"),
+		schema.Matches(schema.NameArgument, "vary_query_params"),
+		schema.Matches(schema.NameMediaType, "content_type"),
+	},
 }
 
 // AdvancedHints lays out the form of [Advanced].
@@ -27,4 +32,9 @@ var AdvancedHints = schema.Hints{
 		layout.Group("Response headers", "response_headers"),
 	},
 	Conditions: []schema.FieldCondition{layout.OnlyIf("redis bypass_on_err", "strategy", "redis")},
+	Rules: []schema.Rule{
+		schema.Matches(schema.NameHeader, "vary_headers"),
+		schema.Matches(schema.NameArgument, "vary_query_params"),
+		schema.Matches(schema.NameMediaType, "content_type"),
+	},
 }

@@ -23,5 +23,6 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.LocalQuota("policy").If("month year"),
 		layout.ClusterQuota("policy").If("day month year"),
+		schema.Matches(schema.NamePath, "path"),
 	},
 }

@@ -29,6 +29,8 @@ var Hints = schema.Hints{
 		schema.RefersTo("consumer_groups", "consumer_groups.name", "consumer_groups.id"),
 		schema.DeniesBy("consumer_groups", "consumer_groups.name").If("enforce_consumer_groups"),
 		layout.ClusterQuota("strategy").IfAtLeast("window_size", layout.Day),
+		schema.Matches(schema.NamePath, "path"),
+		schema.Matches(schema.NameGroup, "mcp_tools.name"),
 	},
 	OtherDefaults: map[string][]any{"sync_rate": {-1, 0}},
 }

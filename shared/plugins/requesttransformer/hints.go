@@ -1,11 +1,24 @@
 package requesttransformer
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
+
+const editedBody = "rename.body replace.body add.body append.body"
+
+// commonRules are the rules of both plugins.
+var commonRules = []schema.Rule{
+	layout.RequestHeaders("remove.headers add.headers append.headers"),
+	schema.IgnoredValues("rename.headers", whyNotRenamed),
+	schema.IgnoredValues("replace.headers", whyNotReplaced),
+	schema.Matches(schema.NameHeader, "remove.headers").In(layout.RemovedName),
+	schema.Matches(schema.NameArgument, "remove.querystring").In(layout.RemovedName),
+	schema.Matches(schema.NameArgument, "rename.querystring replace.querystring add.querystring append.querystring").In(layout.EditedName),
+}
 
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
@@ -17,11 +30,10 @@ var Hints = schema.Hints{
 		layout.Group("Query string", "*.querystring"),
 		layout.Group("Body", "*.body"),
 	},
-	Rules: []schema.Rule{
-		layout.RequestHeaders("remove.headers add.headers append.headers"),
-		schema.IgnoredValues("rename.headers", whyNotRenamed),
-		schema.IgnoredValues("replace.headers", whyNotReplaced),
-	},
+	Rules: append([]schema.Rule{
+		schema.Matches(schema.NameMember, "remove.body").In(layout.RemovedName),
+		schema.Matches(schema.NameMember, editedBody).In(layout.EditedName),
+	}, commonRules...),
 }
 
 // AdvancedHints lays out the form of [Advanced].
@@ -34,12 +46,18 @@ var AdvancedHints = schema.Hints{
 		layout.Group("Query string", "*.querystring"),
 		layout.Group("Body", "*.body *.json_types dots_in_keys"),
 	},
-	Rules: append([]schema.Rule{
+	Rules: slices.Concat(commonRules, advancedMemberRules, []schema.Rule{
 		schema.Ignored("replace.json_types").Unless("replace.body"),
 		schema.Ignored("add.json_types").Unless("add.body"),
 		schema.Ignored("append.json_types").Unless("append.body"),
-	}, Hints.Rules...),
+	}),
 }
+
+var advancedMemberRules = slices.Concat(
+	layout.Members("remove.body", layout.RemovedName),
+	layout.Members(editedBody, layout.EditedName),
+	layout.Members("allow.body", nil),
+)
 
 func whyNotRenamed(entry string) string {
 	_, newName := schema.SplitEntry(entry)

@@ -11,5 +11,8 @@ var Hints = schema.Hints{
 	Category:  layout.TrafficControl,
 	First:     layout.Paths("version body_schema parameter_schema verbose_response"),
 	Multiline: layout.Paths("body_schema"),
-	Rules:     []schema.Rule{schema.Ignored("allowed_content_types").Unless("body_schema")},
+	Rules: []schema.Rule{
+		schema.Ignored("allowed_content_types").Unless("body_schema"),
+		schema.Matches(schema.NameArgument, "parameter_schema.name"),
+	},
 }

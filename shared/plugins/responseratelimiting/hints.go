@@ -17,5 +17,7 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.LocalQuota("policy").If("limits.month limits.year"),
 		layout.ClusterQuota("policy").If("limits.day limits.month limits.year"),
+		schema.Matches(schema.NameHeader, "header_name"),
+		schema.Matches(schema.NameArgument, "limits"),
 	},
 }

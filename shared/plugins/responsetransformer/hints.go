@@ -1,6 +1,8 @@
 package responsetransformer
 
 import (
+	"slices"
+
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -18,6 +20,10 @@ var Hints = schema.Hints{
 		schema.Ignored("replace.json_types").Unless("replace.json"),
 		schema.Ignored("add.json_types").Unless("add.json"),
 		schema.Ignored("append.json_types").Unless("append.json"),
+		schema.Matches(schema.NameHeader, "remove.headers").In(layout.RemovedName),
+		schema.Matches(schema.NameHeader, "replace.headers add.headers append.headers").In(layout.EditedName),
+		schema.Matches(schema.NameMember, "remove.json").In(layout.RemovedName),
+		schema.Matches(schema.NameMember, "rename.json replace.json add.json append.json").In(layout.EditedName),
 	},
 }
 
@@ -32,9 +38,17 @@ var AdvancedHints = schema.Hints{
 		layout.Group("Status codes", "*.if_status"),
 	},
 	Multiline: layout.Paths("replace.body transform.functions"),
-	Rules: []schema.Rule{
+	Rules: slices.Concat(advancedMemberRules, []schema.Rule{
 		schema.Ignored("replace.json_types").Unless("replace.json"),
 		schema.Ignored("add.json_types").Unless("add.json"),
 		schema.Ignored("append.json_types").Unless("append.json"),
-	},
+		schema.Matches(schema.NameHeader, "remove.headers replace.headers add.headers append.headers").In(layout.EditedName),
+		schema.Matches(schema.NameSource, "remove.headers"),
+	}),
 }
+
+var advancedMemberRules = slices.Concat(
+	layout.Members("remove.json", layout.RemovedName),
+	layout.Members("replace.json add.json append.json", layout.EditedName),
+	layout.Members("allow.json", nil),
+)

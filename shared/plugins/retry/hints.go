@@ -14,5 +14,8 @@ var Hints = schema.Hints{
 		layout.Group("Timing", "per_try_timeout *backoff hedge_after"),
 		layout.Group("Budget", "budget_*"),
 	},
-	Rules: []schema.Rule{schema.Ignored("statuses").Unless("on", "status")},
+	Rules: []schema.Rule{
+		schema.Ignored("statuses").Unless("on", "status"),
+		schema.Matches(schema.NameMethod, "methods"),
+	},
 }

@@ -10,5 +10,8 @@ var Hints = schema.Hints{
 	Summary:  "Chooses the upstream by request headers.",
 	Category: layout.TrafficControl,
 	First:    layout.Paths("rules"),
-	Rules:    []schema.Rule{schema.RefersTo("rules.upstream_name", "upstreams.name")},
+	Rules: []schema.Rule{
+		schema.RefersTo("rules.upstream_name", "upstreams.name"),
+		schema.Matches(schema.NameText, "rules.condition"),
+	},
 }

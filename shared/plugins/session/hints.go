@@ -23,5 +23,9 @@ var Hints = schema.Hints{
 		schema.Ignored("hash_subject").Unless("store_metadata"),
 		schema.NeedsStore("its sessions, unless config.storage is cookie").If("storage", "kong"),
 		schema.NeedsStore("the generated secret of its sessions, unless config.secret is set").Unless("secret"),
+		schema.Matches(schema.NameCookie, "*cookie_name"),
+		schema.Matches(schema.NameHost, "cookie_domain"),
+		schema.Matches(schema.NamePath, "cookie_path"),
+		schema.Matches(schema.NameArgument, "logout_*_arg"),
 	},
 }

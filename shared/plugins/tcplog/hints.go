@@ -12,4 +12,5 @@ var Hints = schema.Hints{
 	First:         layout.Paths("host port tls tls_sni ssl_verify"),
 	Conditions:    []schema.FieldCondition{layout.OnlyIf("tls_sni ssl_verify", "tls")},
 	OtherDefaults: map[string][]any{"ssl_verify": {true}},
+	Rules:         []schema.Rule{schema.Matches(schema.NameHost, "tls_sni")},
 }

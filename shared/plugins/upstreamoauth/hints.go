@@ -24,5 +24,6 @@ var Hints = schema.Hints{
 		schema.Ignored("client.client_secret_jwt_alg").Unless("client.auth_method", "client_secret_jwt"),
 		schema.Ignored("client.http_proxy_authorization").Unless("client.http_proxy"),
 		schema.Ignored("client.https_proxy_authorization").Unless("client.https_proxy"),
+		schema.Matches(schema.NameScopeList, "oauth.scopes"),
 	},
 }

@@ -14,5 +14,8 @@ var Hints = schema.Hints{
 		layout.Group("Spans", "default_service_name include_credential *tags* http_span_name phase_duration_flavor traceid_byte_count"),
 		layout.Group("Timeouts", "*_timeout"),
 	},
-	Rules: []schema.Rule{schema.NeedsScheme("http_endpoint", "http", "https")},
+	Rules: []schema.Rule{
+		schema.NeedsScheme("http_endpoint", "http", "https"),
+		schema.Matches(schema.NameHeader, "tags_header"),
+	},
 }

@@ -62,7 +62,10 @@ func (w *write) Problems(ctx context.Context) (found []*Problem, err error) {
 }
 
 // isSentByHandler reports whether a write's handler warns of a problem itself, unmasked and also if the write fails.
-func isSentByHandler(p *Problem) bool { return p.Check == string(riskyPattern) }
+// It does so for the hints of a kind, which are the risky patterns that have no fix of their own.
+func isSentByHandler(p *Problem) bool {
+	return p.Check == string(riskyPattern) && p.Fix == checks[riskyPattern].fix
+}
 
 // checkSNIsOf checks the unchanged SNIs of a written certificate.
 func (w *write) checkSNIsOf(q *search, r ref) {

@@ -21,7 +21,9 @@ type summary struct {
 	ref
 	workspace, route, service string
 	// findings are the problems that depend on nothing but the entity.
-	findings   []finding
+	findings []finding
+	// fixes holds what to change for those findings that the fix of their check does not suit.
+	fixes      map[finding]string
 	references []reference
 	groups     []group
 	validity   *validity
@@ -66,10 +68,11 @@ func (s *summary) report(c check, format string, args ...any) {
 // isChecked reports whether a check applies to a stored entity, without decoding it.
 func (c *Checker) isChecked(kind string, body []byte) bool {
 	switch kind {
-	case kindRoutes, kindServices, kindUpstreams, kindPlugins, kindVaults, kindBackends, kindListeners, kindSNIs, kindCertificates, kindCACertificates:
+	case kindRoutes, kindServices, kindUpstreams, kindPlugins, kindVaults, kindBackends, kindListeners, kindSNIs, kindCertificates, kindCACertificates,
+		entity.ConsumerGroups.Kind():
 		return body != nil
 	}
-	return bytes.Contains(body, []byte(referencePrefix)) || c.mayHaveOddName(kind, body)
+	return bytes.Contains(body, []byte(referencePrefix))
 }
 
 // needsInspection is like isChecked, but also finds the credentials that may break a rule.
@@ -90,7 +93,12 @@ func mayBreakRules(of *schema.Schema, body []byte) bool {
 	fails := func(c schema.Clause) bool {
 		return !c.Not && len(c.Is) > 0 && !slices.ContainsFunc(c.Is, func(value string) bool { return has(c.Fields, value) })
 	}
-	return slices.ContainsFunc(of.Rules, func(r schema.Rule) bool { return has(r.Fields, "") && !slices.ContainsFunc(r.When, fails) })
+	return slices.ContainsFunc(of.Rules, func(r schema.Rule) bool {
+		if r.Type == schema.RuleName {
+			return hasOddName(r, body)
+		}
+		return has(r.Fields, "") && !slices.ContainsFunc(r.When, fails)
+	})
 }
 
 // inspect returns the summary and the decoded form of a stored entity, or nil if no check applies to it.

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,9 +9,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
-
-// patternSyntax matches wildcards, regular expressions, parameters and queries.
-var patternSyntax = regexp.MustCompile(`[*?\\^\[{]|/:\w|\.\+|\$$`)
 
 func (s *summary) inspectRoute(o schema.Object) {
 	s.route = s.id
@@ -23,18 +19,12 @@ func (s *summary) inspectRoute(o schema.Object) {
 		s.groups = append(s.groups, groupOf(routesOf, s.service))
 	}
 
-	paths := texts(o["paths"])
-	for _, path := range paths {
-		if !strings.HasPrefix(path, "~") && patternSyntax.MatchString(path) {
-			s.report(literalPath, "the path %s is compared literally, so it never matches as a pattern", path)
-		}
-	}
-
 	if o["tie_break"] != nil { // the route expects to have equals, as in Kubernetes
 		return
 	}
 
 	conditions := s.workspace + "\n" + conditionsBesidePaths(o)
+	paths := texts(o["paths"])
 	if len(paths) == 0 {
 		paths = []string{""}
 	}

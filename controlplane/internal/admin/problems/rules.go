@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -18,6 +19,8 @@ type ruleWalk struct {
 	rules []*activeRule
 	// otherDefaults holds Hints.OtherDefaults by full path.
 	otherDefaults map[string][]any
+	// visibility is that of the field being walked, which it may inherit.
+	visibility schema.Visibility
 }
 
 type activeRule struct {
@@ -63,14 +66,21 @@ func rulesOf(h *schema.Hints) []schema.Rule {
 }
 
 func (w *ruleWalk) walk(n node) {
+	outer := w.visibility
+	w.visibility = mask.VisibilityOf(n.field, outer)
+	defer func() { w.visibility = outer }()
+
 	switch {
 	case n.field.Unsupported:
 	case n.field.Type == schema.Record:
 		w.walkRecord(n)
 	case elementField(n.field).Type == schema.Record:
+		w.checkKeys(n)
 		for _, element := range n.elements() {
 			w.walk(element)
 		}
+	case n.field.Auto: // a user may have chosen the value, but a generated one breaks no other rule
+		w.checkNames(n)
 	case n.isGiven(w.otherDefaults[n.path]):
 		w.checkField(n)
 	}
@@ -133,6 +143,7 @@ func (w *ruleWalk) checkField(n node) {
 		}
 	}
 
+	w.checkNames(n)
 	for _, element := range n.elements() {
 		switch value := element.value.(type) {
 		case schema.Object:
@@ -176,9 +187,13 @@ func (w *ruleWalk) checkString(n node, value string) {
 
 // covers reports whether the rule names a field, or a record around it.
 func (r *activeRule) covers(n node) bool {
-	relative := strings.TrimPrefix(n.path[len(r.record.path):], ".") + "."
+	relative := strings.TrimPrefix(n.path[len(r.record.path):], ".")
 	return slices.ContainsFunc(r.Fields, func(pattern string) bool {
-		matches, _ := path.Match(pattern+".*", relative) // a malformed pattern matches nothing
+		if !strings.Contains(pattern, "*") {
+			below, found := strings.CutPrefix(relative, pattern)
+			return found && (below == "" || below[0] == '.')
+		}
+		matches, _ := path.Match(pattern+".*", relative+".") // a malformed pattern matches nothing
 		return matches
 	})
 }

@@ -70,7 +70,7 @@ func assign(f *schema.Field, old any, path string, v any) any {
 		list, _ := old.([]any)
 		return []any{assign(f.Elements, append(list, nil)[0], path, v)}
 	case f.Values != nil:
-		return schema.Object{"key": assign(f.Values, members["key"], path, v)}
+		return schema.Object{damaged: assign(f.Values, members[damaged], path, v)}
 	case members == nil:
 		members = schema.Object{}
 	}
@@ -105,6 +105,9 @@ func fires(t *testing.T, s subject, r *activeRule, path string, broken int) bool
 	sample := "X-Real-IP:X-Real-IP" // no entity, usable URL or editable header
 	if s.name == "firewall" {
 		sample = "# only a comment"
+	}
+	if r.Type == schema.RuleName {
+		sample = damaged
 	}
 	root.value = assign(root.field, nil, path, sample)
 	lists := map[string][]any{} // several clauses can be about one list
@@ -188,7 +191,7 @@ func TestEveryRuleFiresUntilItIsSatisfied(t *testing.T) {
 func breaking(r schema.Rule) []byte {
 	o := map[string]string{}
 	for _, field := range r.Fields {
-		o[field] = "x"
+		o[field] = damaged
 	}
 	for _, c := range r.When {
 		if !c.Not && len(c.Is) > 0 {

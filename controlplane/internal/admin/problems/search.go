@@ -143,6 +143,7 @@ func (q *search) addFinding(s *summary, f finding) {
 	before := len(q.found)
 	p := q.add(f.check, s.ref, "%s", f.message)
 	q.counts[key] += len(q.found) - before
+	p.Fix = cmp.Or(s.fixes[f], p.Fix)
 
 	switch f {
 	case duplicateFinding:

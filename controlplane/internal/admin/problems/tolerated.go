@@ -1,30 +1,15 @@
 package problems
 
 import (
-	"bytes"
 	"errors"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"golang.org/x/net/http/httpguts"
-
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
-
-func (c *Checker) namesGroup(kind string) bool {
-	return c.o.Plugins.DeclaredEntity(kind).Traits.GroupField != ""
-}
-
-// mayHaveOddName reports whether a group needs findTolerated. Stored JSON has spaces only within strings.
-func (c *Checker) mayHaveOddName(kind string, body []byte) bool {
-	if c.namesGroup(kind) {
-		return bytes.Contains(body, []byte(`" `)) || bytes.Contains(body, []byte(` "`)) || bytes.Contains(body, []byte(`\t`))
-	}
-	return kind == entity.ConsumerGroups.Kind() && body != nil
-}
 
 // findTolerated reports the values that are accepted only so that Kong's configurations load.
 func (c *Checker) findTolerated(s *summary, def *entity.Def, o schema.Object) {
@@ -37,8 +22,6 @@ func (c *Checker) findTolerated(s *summary, def *entity.Def, o schema.Object) {
 			s.report(oddName, "name %q has a comma or a space at one end; it matches only as written, and X-Consumer-Groups has %s",
 				group.Name, group.NameInHeader())
 		}
-	case s.kind == kindPlugins, c.namesGroup(s.kind):
-		s.findOddNames(&schema.Field{Fields: def.Schema.FieldsOf(o)}, o, "")
 	}
 }
 
@@ -86,42 +69,3 @@ func blamedPaths(messages any, path string) (paths []string) {
 }
 
 func memberPath(path, name string) string { return strings.TrimPrefix(path+"."+name, ".") }
-
-func (s *summary) findOddNames(f *schema.Field, value any, path string) {
-	if f == nil {
-		return
-	}
-
-	switch v := value.(type) {
-	case schema.Object:
-		for i := range f.Fields {
-			member := &f.Fields[i]
-			s.findOddNames(member, v[member.Name], memberPath(path, member.Name))
-		}
-		for key := range v {
-			s.findOddNames(f.Keys, key, path)
-		}
-	case []any:
-		for _, element := range v {
-			s.findOddNames(f.Elements, element, path)
-		}
-	case string:
-		s.checkName(f.CheckName, v, path)
-	}
-}
-
-func (s *summary) checkName(checkName, name, path string) {
-	switch checkName {
-	case "matched_header":
-		if strings.HasSuffix(path, ".remove.headers") {
-			name, _ = schema.SplitEntry(name) // the transformers ignore the rest
-		}
-		if !httpguts.ValidHeaderFieldName(name) {
-			s.report(oddName, "%s has a name that matches no header, because of a space or another invalid character", path)
-		}
-	case "group_name":
-		if strings.Trim(name, " \t") != name {
-			s.report(oddName, "%s has %q, which differs from the group without the white space", path, name)
-		}
-	}
-}

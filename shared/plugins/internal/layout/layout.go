@@ -54,6 +54,9 @@ func Model(h schema.Hints) schema.Hints {
 		OnlyIf("model.options.databricks", provider, "databricks"),
 	}
 
-	h.Rules = []schema.Rule{schema.Ignored("auth.gcp_service_account_json").Unless("auth.gcp_use_service_account")}
+	h.Rules = append(h.Rules,
+		schema.Ignored("auth.gcp_service_account_json").Unless("auth.gcp_use_service_account"),
+		schema.Matches(schema.NameGroup, "model.name"),
+	)
 	return h
 }
