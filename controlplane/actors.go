@@ -83,7 +83,7 @@ func (c *ControlPlane) addManagerServers(group *lifecycle.Group) {
 	for _, l := range c.managerListeners {
 		server := &http.Server{
 			Protocols:         l.Protocols(),
-			Handler:           c.guards[settings.GUIServer].Handler(c.ui),
+			Handler:           c.guards[settings.GUIServer].Handler(c.refuseRebinding(l, c.ui)),
 			ReadHeaderTimeout: readHeaderTimeout,
 			IdleTimeout:       idleTimeout,
 		}
@@ -97,7 +97,7 @@ func (c *ControlPlane) addAdminServers(group *lifecycle.Group) {
 	for _, l := range c.adminListeners {
 		server := &http.Server{
 			Protocols:         l.Protocols(),
-			Handler:           c.guards[settings.AdminServer].Handler(handler),
+			Handler:           c.guards[settings.AdminServer].Handler(c.refuseRebinding(l, handler)),
 			ConnState:         c.adminConnState,
 			ReadHeaderTimeout: readHeaderTimeout,
 			IdleTimeout:       idleTimeout,

@@ -1,0 +1,95 @@
+package controlplane
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/publicsuffix"
+
+	"github.com/sluice-gateway/sluice/shared/serverblock/listen"
+)
+
+// refuseRebinding guards a listener against DNS rebinding. A page at http://page.example.com:8001 can point its own
+// name at 127.0.0.1, and its requests to the Admin API are then same-origin: only their Host header gives them away.
+//
+// With RBAC the page has no token, and with TLS the certificate lacks its name. A listener on another address has
+// names that we cannot know, and so does a reverse proxy, whose port tells it apart.
+func (c *ControlPlane) refuseRebinding(l listen.HTTP, next http.Handler) http.Handler {
+	address, isTCP := l.Addr().(*net.TCPAddr)
+	if !isTCP || !address.IP.IsLoopback() {
+		return next
+	}
+	allowsAllPages := slices.Contains(c.s.List("admin_gui_url"), "*")
+	if l.Setting.TLS || c.s.Bool("enforce_rbac") || allowsAllPages {
+		return next
+	}
+
+	own := c.ownNames()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name, port := splitHost(r.Host)
+		if port != address.Port || own[name] || !isUnderPublicSuffix(name) {
+			next.ServeHTTP(w, r)
+			return
+		}
+
+		message := fmt.Sprintf(
+			"possible DNS rebinding: %s is not a name of this machine; to allow it, list http://%[1]s:%d in admin_gui_url beside the web UI's URL",
+			name,
+			port,
+		)
+		w.Header().Set("Content-Type", "application/json; charset=utf-8")
+		w.WriteHeader(http.StatusForbidden)
+		_ = json.NewEncoder(w).Encode(map[string]string{"message": message})
+	})
+}
+
+// ownNames returns the host names that the machine or the settings give to this control plane.
+func (c *ControlPlane) ownNames() map[string]bool {
+	hosts := []string{c.hostname, c.s.String("cluster_advertise")}
+	for _, text := range slices.Concat(c.s.List("admin_gui_url"), []string{c.s.String("admin_gui_api_url")}) {
+		if u, err := url.Parse(text); err == nil {
+			hosts = append(hosts, cmp.Or(u.Host, text)) // admin_gui_api_url may lack a scheme
+		}
+	}
+
+	// The hosts file has the machine's full name. No page can rebind a name in it, because DNS is not asked.
+	hostsFile, _ := os.ReadFile(c.s.Path("dns_hostsfile")) // a container may have none
+	for line := range strings.Lines(string(hostsFile)) {
+		entry, _, _ := strings.Cut(line, "#")
+		hosts = append(hosts, strings.Fields(entry)...)
+	}
+
+	names := map[string]bool{}
+	for _, host := range hosts {
+		name, _ := splitHost(host)
+		names[name] = true
+	}
+	return names
+}
+
+// splitHost returns the name in a Host header, in lower case and without a final dot, and its port.
+func splitHost(host string) (name string, port int) {
+	u := url.URL{Host: host}
+	port, _ = strconv.Atoi(cmp.Or(u.Port(), "80")) // one that is too large is no listener's
+	return strings.ToLower(strings.TrimRight(u.Hostname(), ".")), port
+}
+
+// isUnderPublicSuffix reports whether anyone could own a name, unlike "sluice", "admin.sluice.svc" or an address.
+func isUnderPublicSuffix(name string) bool {
+	dot := strings.LastIndexByte(name, '.')
+	if dot < 0 {
+		return false
+	}
+
+	// Only the top-level domain is looked up, because a private suffix such as github.io is not marked as ICANN's.
+	_, isICANN := publicsuffix.PublicSuffix("_" + name[dot:])
+	return isICANN
+}
