@@ -58,8 +58,8 @@ for platform in "${platforms[@]}"; do
   tar --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner --format=gnu -C "$stage" -cf - "$name" |
     gzip -n >"$out/$name.tar.gz"
   if [ "$os" = linux ]; then
-    cp deploy/packages/{nfpm.yaml,logrotate.conf,*.sh} "$folder/"
-    chmod 644 "$folder/logrotate.conf" # logrotate skips a rule that others can write
+    cp deploy/packages/{nfpm.yaml,logrotate.conf,sluice-logrotate.*,*.sh} "$folder/"
+    chmod 644 "$folder"/{logrotate.conf,sluice-logrotate.*} # logrotate skips a rule that others can write
     for format in deb rpm; do
       (cd "$folder" && GOARCH=$arch nfpm package --packager "$format" --target "$out" >/dev/null)
     done

@@ -27,6 +27,10 @@ contents:
   - {src: systemd/sluice-dataplane.service, dst: /usr/lib/systemd/system/sluice-dataplane.service}
   - {src: dataplane.conf, dst: /etc/sluice/dataplane.conf, type: config|noreplace}
   - {src: logrotate.conf, dst: /etc/logrotate.d/sluice, type: config|noreplace}
+  - {src: rotate-logs.sh, dst: /usr/libexec/sluice/rotate-logs, file_info: {mode: 0755}}
+  - {src: sluice-logrotate.service, dst: /usr/lib/systemd/system/sluice-logrotate.service}
+  - {src: sluice-logrotate.timer, dst: /usr/lib/systemd/system/sluice-logrotate.timer}
+  - {src: ../sluice-logrotate.timer, dst: /usr/lib/systemd/system/timers.target.wants/sluice-logrotate.timer, type: symlink}
   - {src: README.md, dst: /usr/share/doc/sluice/README.md}
   - {src: CHANGELOG.md, dst: /usr/share/doc/sluice/CHANGELOG.md}
   - {src: THIRD_PARTY_NOTICES, dst: /usr/share/doc/sluice/THIRD_PARTY_NOTICES}

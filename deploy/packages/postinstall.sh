@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts and restarts nothing: the operator chooses the role, and the time of an upgrade.
+# Starts and restarts no gateway: the operator chooses the role, and the time of an upgrade.
 set -e
 root=${DPKG_ROOT:-}
 ours=$root/etc/sluice/sluice.conf kongs=$root/etc/kong/kong.conf
@@ -17,4 +17,5 @@ elif [ -e "$kongs" ] && [ "$(readlink -f "$ours")" != "$(readlink -f "$kongs")" 
 fi
 if [ -z "${DPKG_ROOT:-}" ] && [ -d /run/systemd/system ]; then
   systemctl daemon-reload
+  systemctl start sluice-logrotate.timer || true # it may be masked
 fi

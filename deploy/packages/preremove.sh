@@ -3,6 +3,7 @@
 set -e
 if [ -z "${DPKG_ROOT:-}" ] && [ -d /run/systemd/system ] && { [ "$1" = remove ] || [ "$1" = 0 ]; }; then
   systemctl disable --now sluice.service sluice-dataplane.service sluice-controlplane.service
+  systemctl stop sluice-logrotate.timer || true # it may be masked
 fi
 # rpm removes a ghost file without the copy that it keeps of edited settings.
 ours=/etc/sluice/sluice.conf
