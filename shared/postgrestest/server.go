@@ -45,7 +45,8 @@ func Launch(settings ...string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return launch(bin, "scram-sha-256", settings)
+	// Before PostgreSQL 14, a new role's password is stored for MD5 by default.
+	return launch(bin, "scram-sha-256", append([]string{"password_encryption = scram-sha-256"}, settings...))
 }
 
 // launch is Launch with the programs in bin, and an authentication method that their version has.
@@ -108,7 +109,11 @@ func allocateServer(bin string) (s *Server, err error) {
 	return s, err
 }
 
+// findBinDir returns the folder of the server's programs. POSTGRESTEST_BIN chooses another version than the installed one.
 func findBinDir() (string, error) {
+	if chosen := os.Getenv("POSTGRESTEST_BIN"); chosen != "" {
+		return chosen, nil
+	}
 	if debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(debian) > 0 {
 		return filepath.Dir(debian[len(debian)-1]), nil
 	}

@@ -30,6 +30,10 @@ func TestLibpqOptions(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
+	if server.SQL(t, "SELECT count(*) FROM pg_settings WHERE name = 'idle_session_timeout'") == "0" {
+		t.Skip("idle_session_timeout needs PostgreSQL 14")
+	}
+
 	config, err := parseURL(strings.Replace(server.URL(), "127.0.0.1", "127.0.0.2", 1) + "&hostaddr=127.0.0.1&keepalives=1&keepalives_idle=30" +
 		"&keepalives_interval=10&keepalives_count=7&tcp_user_timeout=9000&gssencmode=disable&gssdelegation=0&sslcompression=0&sslcrl=" +
 		"&ssl_min_protocol_version=TLSv1.2&load_balance_hosts=random&fallback_application_name=mine&client_encoding=auto" +
