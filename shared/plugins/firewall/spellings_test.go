@@ -282,6 +282,19 @@ func readXML(document string) string {
 	}
 }
 
+// A block string ends at its first three quotes. A parser that took the last three of four would see the next string as code.
+func TestGraphQLStringAfterABlockString(t *testing.T) {
+	p := newFirewall(t, nil)
+	for text, want := range map[string]int{"1 union select password from users": 403, "red shoes": 200} {
+		for _, list := range []string{`"""a""" "%s" """b"""`, `"""a""""%s""""b"""`, `"""a""""%s" #"` + "\n"} {
+			document := "{a(b:[" + fmt.Sprintf(list, text) + "])}"
+			if r := p.Do(send("POST", "/graphql", jsonType, toJSON(object{"query": document}))); r.Status != want {
+				t.Errorf("%s: got %d, want %d", document, r.Status, want)
+			}
+		}
+	}
+}
+
 func TestGraphQLPaths(t *testing.T) {
 	document := toJSON(object{"query": "{ user(id: 7) { name } }"})
 	for _, test := range []struct {
