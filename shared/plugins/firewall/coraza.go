@@ -42,17 +42,18 @@ type transaction interface {
 	Interrupt(*types.Interruption)
 	IsDetectionOnlyInterrupted() bool
 	RemoveRuleByID(id int)
-	GetRuleRemoveByIDRanges() [][2]int
 	RemoveRuleTargetByID(id int, variable variables.RuleVariable, key string, keyPattern *regexp.Regexp)
 }
 
 // watchRemovals returns a test of whether an exclusion or a ctl action has turned a rule off. Coraza's API tells only the ranges.
+// It is for the screen, and needs testedCoraza.
 func watchRemovals(tx transaction) func(id int) bool {
 	byID := reflect.ValueOf(tx).Elem().FieldByName("ruleRemoveByID")
+	ranges := tx.(interface{ GetRuleRemoveByIDRanges() [][2]int })
 
 	return func(id int) bool {
 		inRange := func(r [2]int) bool { return r[0] <= id && id <= r[1] }
-		return byID.MapIndex(reflect.ValueOf(id)).IsValid() || slices.ContainsFunc(tx.GetRuleRemoveByIDRanges(), inRange)
+		return byID.MapIndex(reflect.ValueOf(id)).IsValid() || slices.ContainsFunc(ranges.GetRuleRemoveByIDRanges(), inRange)
 	}
 }
 

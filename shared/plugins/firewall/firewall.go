@@ -65,6 +65,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 
 func newPlugin(env pdk.Env, c config) (*plugin, error) {
 	source := ruleSource{rules: c.Rules, core: c.CoreRuleSet, inspectBody: c.InspectBody, maxValues: c.MaxValues}
+	source.unscreened = !canScreen(env)
 	rules := env.Shared(source.key(), func() any { return newRuleSet(source) }).(*ruleSet)
 
 	var program *program

@@ -95,10 +95,17 @@ func (in *inspection) open() error {
 		return fmt.Errorf("compile rules: %w", err)
 	}
 
+	tx, isUsable := waf.NewTransactionWithID(strings.Clone(in.x.ID)).(transaction)
+	if !isUsable {
+		return fmt.Errorf("begin a transaction: %s lacks a method of %s", linkedCoraza(), testedCoraza)
+	}
+
 	in.program, _ = in.rules.program() // it has compiled
-	in.tx = waf.NewTransactionWithID(strings.Clone(in.x.ID)).(transaction)
+	in.tx = tx
 	in.tx.OperatorCache()[inspectionKey{}] = in
-	in.isRemoved = watchRemovals(in.tx)
+	if len(in.program.conditions) > 0 {
+		in.isRemoved = watchRemovals(in.tx)
+	}
 	return nil
 }
 

@@ -66,7 +66,9 @@ func assemble(source ruleSource) (*program, error) {
 	if err := p.indexRules(); err != nil {
 		return nil, err
 	}
-	p.conditions = p.findConditions()
+	if !source.unscreened {
+		p.conditions = p.findConditions()
+	}
 	return p, p.checkJumps()
 }
 

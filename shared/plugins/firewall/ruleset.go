@@ -19,6 +19,8 @@ type ruleSource struct {
 	rules             string
 	core, inspectBody bool
 	maxValues         int
+	// unscreened leaves all rules to Coraza. It is the same for all configs of a process.
+	unscreened bool
 }
 
 func (s ruleSource) key() string {

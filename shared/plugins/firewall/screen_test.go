@@ -41,10 +41,12 @@ func newTracer(t *testing.T, settings object, hasScreen bool) *tracer {
 			return pdk.Phases{}, err
 		}
 
-		tr.program, _ = p.rules.program()
-		if !hasScreen && !env.Validating() {
-			tr.program.conditions = nil
+		if !hasScreen {
+			source := must(p.rules.program()).source
+			source.unscreened = true
+			p.rules = env.Shared("unscreened", func() any { return newRuleSet(source) }).(*ruleSet)
 		}
+		tr.program, _ = p.rules.program()
 		return pdk.Phases{Access: func(x *pdk.Exchange) error { return tr.trace(p.newInspection(x)) }}, nil
 	})
 
