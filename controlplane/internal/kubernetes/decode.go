@@ -21,6 +21,8 @@ type item struct {
 	object  metav1.Object
 	name    graph.Name
 	version string
+	// unknown has the members of the spec that object lacks.
+	unknown graph.Members
 	// err is set if the object decoded only in part.
 	err error
 }
@@ -38,18 +40,19 @@ func decode(kind *graph.Kind, u *unstructured.Unstructured) *item {
 		unstructured.RemoveNestedField(u.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
 	}
 	modernize(kind, u)
+
 	object := kind.New()
-	if convert(u.Object, object) == nil {
-		return &item{object: object, name: graph.NameOf(u), version: u.GetResourceVersion()}
-	}
-	delete(u.Object, "status") // another controller's status does not break an object
-	object = kind.New()
 	err := convert(u.Object, object)
+	if err != nil {
+		delete(u.Object, "status") // another controller's status does not break an object
+		object = kind.New()
+		err = convert(u.Object, object)
+	}
 	if err != nil {
 		_ = convert(map[string]any{"metadata": u.Object["metadata"]}, object) // the API server has validated it
 		err = errors.New("decode " + kind.Name + ": " + err.Error())
 	}
-	return &item{object: object, name: graph.NameOf(u), version: u.GetResourceVersion(), err: err}
+	return &item{object: object, name: graph.NameOf(u), version: u.GetResourceVersion(), unknown: unknownMembers(kind, u, object), err: err}
 }
 
 // convert copies a value to another type through JSON.

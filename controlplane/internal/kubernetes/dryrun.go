@@ -64,7 +64,7 @@ func (d *DryRun) Open(o Options, extra ...*graph.Translator) *graph.Graph {
 // Add puts an object in the graph. It returns an error if the object decoded only in part.
 func (d *DryRun) Add(ref graph.Ref, u *unstructured.Unstructured) error {
 	i := decode(ref.Kind, u)
-	d.writer.graph.SetPartial(ref, i.object, i.err)
+	d.writer.graph.SetPartial(ref, i.object, i.unknown, i.err)
 	return i.err
 }
 

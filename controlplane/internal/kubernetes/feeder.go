@@ -58,10 +58,11 @@ func (f *feeder) unloaded() map[graph.Ref]bool {
 
 // set changes an object in the graph, and returns its earlier version.
 func (f *feeder) set(ref graph.Ref, i *item) *item {
-	earlier := &item{object: f.graph.Object(ref), err: f.graph.DecodeError(ref)}
+	earlier := &item{object: f.graph.Object(ref)}
+	earlier.unknown, earlier.err = f.graph.Undecoded(ref)
 	i = cmp.Or(i, &item{})
 	f.former.record(f.graph, ref, i.object, time.Now())
-	f.graph.SetPartial(ref, i.object, i.err)
+	f.graph.SetPartial(ref, i.object, i.unknown, i.err)
 	return earlier
 }
 

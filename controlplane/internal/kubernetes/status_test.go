@@ -90,7 +90,7 @@ func TestUndecodableObjectIsBrokenButPresent(t *testing.T) {
 		rejection, readable = v.Rejection(), kinds.KongPlugin.Get(v, "", p.Name) != nil
 	})}})
 	i := plugin("protocols")
-	g.SetPartial(graph.Ref{Kind: kinds.KongPlugin.Kind, Name: graph.NameOf(i.object)}, i.object, i.err)
+	g.SetPartial(graph.Ref{Kind: kinds.KongPlugin.Kind, Name: graph.NameOf(i.object)}, i.object, i.unknown, i.err)
 	if g.Flush(); rejection == nil || readable {
 		t.Errorf("rejection %v, readable %v; want an error and false", rejection, readable)
 	}

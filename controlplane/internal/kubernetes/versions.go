@@ -46,6 +46,8 @@ func modernize(kind *graph.Kind, u *unstructured.Unstructured) {
 			"caCertificateRefs":       tls["caCertRefs"],
 			"wellKnownCACertificates": tls["wellKnownCACerts"],
 		}
+		delete(spec, "targetRef")
+		delete(spec, "tls")
 	}
 	replaceCoreGroup(spec)
 }

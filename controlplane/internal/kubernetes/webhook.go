@@ -94,7 +94,7 @@ func (c *Controller) review(manifest []byte) (faults, warnings []string) {
 	}
 
 	i := decode(ref.Kind, object)
-	g.SetPartial(ref, i.object, i.err)
+	g.SetPartial(ref, i.object, i.unknown, i.err)
 	for ran := g.Flush(); len(ran) > 0; ran = g.Flush() {
 		for _, u := range ran {
 			u.Reads(func(read graph.Ref) bool {

@@ -155,9 +155,8 @@ var service = graph.NewFunc("service", serviceKey.source, func(v *graph.View, k 
 	if err != nil {
 		return result{err: err}
 	}
-	v.WarnIgnoredAnnotations(k.source())
 	foreignpolicy.Warn(v, k.source(), s)
-	kong.WarnMisplaced(v, k.source(), s.Annotations)
+	kong.WarnUnread(v, k.source(), s.Annotations)
 	plugins, pluginErr := kong.Plugins(v, k.source(), kong.PluginNames(s.Annotations))
 	fields, err := serviceFields(v, k, s, p, protocol)
 	e := graph.Entity{Kind: "services", Fields: fields}

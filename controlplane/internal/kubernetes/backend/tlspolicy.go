@@ -70,6 +70,8 @@ func policyCAs(v *graph.View, p *gatewayv1.BackendTLSPolicy) (all []string, firs
 
 // applyTLSPolicy sets the TLS fields of a service.
 func applyTLSPolicy(v *graph.View, p *gatewayv1.BackendTLSPolicy, fields schema.Object) error {
+	kong.WarnUnread(v, kinds.BackendTLSPolicy.Ref(p), p.Annotations)
+
 	validation := p.Spec.Validation
 	cas, err := policyCAs(v, p)
 	switch wellKnown := valueOr(validation.WellKnownCACertificates, ""); {

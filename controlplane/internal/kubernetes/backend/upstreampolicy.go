@@ -27,6 +27,10 @@ func translateUpstreamPolicy(v *graph.View, policy *kinds.UpstreamPolicy) {
 	for _, name := range slices.Sorted(maps.Keys(upstreamPolicyUsers.Values(v, graph.NameOf(policy)))) {
 		ancestors = append(ancestors, ancestorRef(kinds.Service.Kind, graph.Name{Namespace: policy.Namespace, Name: name}))
 	}
+	if len(ancestors) > 0 {
+		kong.WarnUnread(v, kinds.KongUpstreamPolicy.Ref(policy), policy.Annotations)
+	}
+
 	accepted := metav1.Condition{Type: "Accepted", Status: metav1.ConditionTrue, Reason: "Accepted"}
 	_, err := upstreamPolicyFields(v, policy)
 	if err != nil && len(ancestors) > 0 {

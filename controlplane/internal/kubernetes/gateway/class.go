@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/foreignpolicy"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
 )
 
 const (
@@ -129,6 +130,7 @@ func translateClass(v *graph.View, object *gatewayv1.GatewayClass) {
 	}
 
 	foreignpolicy.Warn(v, kinds.GatewayClass.Ref(object), object)
+	kong.WarnUnread(v, kinds.GatewayClass.Ref(object), object.Annotations)
 	c.refused.warn(v, kinds.GatewayClass.Ref(object))
 	names := slices.Clone(routeFeatures)
 	if !c.unmanaged {

@@ -7,8 +7,10 @@
 package gateway
 
 import (
+	"cmp"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
@@ -73,14 +75,14 @@ var resolveGateway = graph.NewFunc("resolve-gateway", nil, func(v *graph.View, n
 	}
 	ref := kinds.Gateway.Ref(object)
 	tls := ptr.Deref(object.Spec.TLS, gatewayv1.GatewayTLSConfig{})
-	g.refused = checkGateway(object, g.class)
+	g.refused = cmp.Or(checkGateway(object, g.class), checkRoutability(v, object))
 	if tls.Backend != nil && tls.Backend.ClientCertificateRef != nil {
 		g.clientCertificate, g.clientCertificateProblem = resolveCertificate(
 			v, ref, *tls.Backend.ClientCertificateRef, gatewayv1.GatewayReasonInvalidClientCertificateRef,
 		)
 	}
-	for _, spec := range object.Spec.Listeners {
-		g.listeners = append(g.listeners, resolveListener(v, object, g.class, ref, spec))
+	for i, spec := range object.Spec.Listeners {
+		g.listeners = append(g.listeners, resolveListener(v, object, g.class, ref, i, spec))
 	}
 	claims := portClaims{}
 	claims.add(g.listeners)
@@ -93,8 +95,8 @@ var resolveGateway = graph.NewFunc("resolve-gateway", nil, func(v *graph.View, n
 			continue
 		}
 		var listeners []*listener
-		for _, spec := range set.Spec.Listeners {
-			listeners = append(listeners, resolveListener(v, object, g.class, kinds.ListenerSet.Ref(set), gatewayv1.Listener(spec)))
+		for i, spec := range set.Spec.Listeners {
+			listeners = append(listeners, resolveListener(v, object, g.class, kinds.ListenerSet.Ref(set), i, gatewayv1.Listener(spec)))
 		}
 		claims.add(listeners)
 		g.sets[graph.NameOf(set)] = listeners
@@ -128,6 +130,30 @@ func checkGateway(object *gatewayv1.Gateway, c class) *problem {
 		}
 	}
 	return nil
+}
+
+// checkRoutability refuses a Gateway whose address would be reachable from further away than it asks.
+func checkRoutability(v *graph.View, object *gatewayv1.Gateway) *problem {
+	for i := range object.Spec.Addresses {
+		path := kinds.Routability(i)
+		routability := v.UnknownMembers(kinds.Gateway.Ref(object))[path]
+		switch {
+		case routability == nil:
+		case routability != "Cluster":
+			return newProblem(gatewayv1.GatewayReasonUnsupportedAddress, "%s: %v is not supported", path, routability)
+		case !isClusterOnly(serviceTemplate(v, graph.NameOf(object))):
+			cause := kinds.Service.Blamef(v.Config().ProxyService, "%s: Cluster needs a proxy Service of type ClusterIP, without externalIPs", path)
+			return newProblem(gatewayv1.GatewayReasonUnsupportedAddress, "%v", cause)
+		}
+	}
+	return nil
+}
+
+func isClusterOnly(service *corev1.Service) bool {
+	if service == nil {
+		return false
+	}
+	return cmp.Or(service.Spec.Type, corev1.ServiceTypeClusterIP) == corev1.ServiceTypeClusterIP && len(service.Spec.ExternalIPs) == 0
 }
 
 func allowsListenerSet(v *graph.View, object *gatewayv1.Gateway, set *gatewayv1.ListenerSet) bool {

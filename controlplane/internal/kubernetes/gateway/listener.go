@@ -70,8 +70,9 @@ func (l *listener) invalid() *problem {
 	return nil
 }
 
-// resolveListener validates a listener of owner, which is the Gateway or one of its ListenerSets.
-func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner graph.Ref, spec gatewayv1.Listener) *listener {
+// resolveListener validates a listener of owner, which is the Gateway or one of its ListenerSets. index is its
+// place in the owner's list.
+func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner graph.Ref, index int, spec gatewayv1.Listener) *listener {
 	allowed := ptr.Deref(spec.AllowedRoutes, gatewayv1.AllowedRoutes{})
 	tls := ptr.Deref(spec.TLS, gatewayv1.ListenerTLSConfig{})
 	namespaces := ptr.Deref(allowed.Namespaces, gatewayv1.RouteNamespaces{})
@@ -110,6 +111,9 @@ func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner gr
 
 	if len(tls.Options) > 0 {
 		l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedValue, "tls.options %v are not supported", slices.Sorted(maps.Keys(tls.Options)))
+	}
+	if v.UnknownMembers(owner)[kinds.ListenerFilters(index)] != nil {
+		l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedValue, "filters are not supported; remove them, and protect the routes with plugins")
 	}
 	if l.protocol == "https" || l.protocol == "tls" {
 		l.resolveCertificates(v, owner, tls.CertificateRefs, c.unmanaged)

@@ -55,7 +55,7 @@ func (r *route) translate(common gatewayv1.CommonRouteSpec, hostnames []gatewayv
 	}
 
 	foreignpolicy.Warn(r.v, r.ref, r.object)
-	r.warnIgnoredAnnotations()
+	kong.WarnUnread(r.v, r.ref, r.object.GetAnnotations())
 	broken := cmp.Or(r.v.Rejection(), invalidAnnotation)
 	if common.UseDefaultGateways == gatewayv1.GatewayDefaultScopeAll {
 		broken = errors.New("spec.useDefaultGateways is not supported")
@@ -102,16 +102,6 @@ func (r *route) readAnnotations() error {
 	var err error
 	r.conditions, err = routing.TakeConditions(r.annotated)
 	return cmp.Or(invalid, err)
-}
-
-func (r *route) warnIgnoredAnnotations() {
-	all := r.object.GetAnnotations()
-	kong.WarnMisplaced(r.v, r.ref, all)
-	for _, name := range []string{"regex-prefix", "rewrite"} {
-		if all[kong.Prefix+name] != "" {
-			r.v.Warn(r.ref, "IgnoredAnnotation", "annotation %s%s has no effect on this %s", kong.Prefix, name, r.ref.Kind.Name)
-		}
-	}
 }
 
 // addRule adds the entities of a rule for the placement with the given index.

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/foreignpolicy"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -25,6 +26,7 @@ func translateGateway(v *graph.View, object *gatewayv1.Gateway) {
 	}
 	cmp.Or(g.refused, g.clientCertificateProblem).warn(v, ref)
 	foreignpolicy.Warn(v, ref, object)
+	kong.WarnUnread(v, ref, object.Annotations)
 	ports := gatewayPorts.Call(v, ref.Name)
 	served := serve(v, ref, g, g.listeners, ports)
 	exposed := expose(v, object, g, ports)
@@ -78,6 +80,7 @@ func translateListenerSet(v *graph.View, object *gatewayv1.ListenerSet) {
 	}
 
 	foreignpolicy.Warn(v, ref, object)
+	kong.WarnUnread(v, ref, object.Annotations)
 	listeners, allowed := g.sets[ref.Name]
 	served := serve(v, ref, g, listeners, gatewayPorts.Call(v, parent))
 	acceptance := served.acceptance()

@@ -12,8 +12,8 @@ func (g *Graph) Missing() map[Ref]bool {
 // IsRead reports whether a unit asks for an object by name.
 func (g *Graph) IsRead(ref Ref) bool { return len(g.readers[ref]) > 0 }
 
-// DecodeError returns the error that was passed to SetPartial.
-func (g *Graph) DecodeError(ref Ref) error { return g.undecodable[ref] }
+// Undecoded returns the members and the error that were passed to SetPartial.
+func (g *Graph) Undecoded(ref Ref) (Members, error) { return g.unknown[ref], g.undecodable[ref] }
 
 // trackReaders is called when a unit starts or ceases to read something.
 func (g *Graph) trackReaders(dependency any) {

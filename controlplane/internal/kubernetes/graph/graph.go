@@ -66,6 +66,7 @@ type Graph struct {
 	readers map[any]map[*Unit]struct{}
 
 	undecodable map[Ref]error
+	unknown     map[Ref]Members
 	ignored     map[Ref][]string // see withoutIgnored
 	missing     map[Ref]bool     // see Missing
 	allowsWaits bool
@@ -90,6 +91,7 @@ func New(o Options) *Graph {
 		readers:     map[any]map[*Unit]struct{}{},
 		changed:     map[string]*Unit{},
 		undecodable: map[Ref]error{},
+		unknown:     map[Ref]Members{},
 		ignored:     map[Ref][]string{},
 		missing:     map[Ref]bool{},
 	}

@@ -11,11 +11,17 @@ import (
 func (g *Graph) Object(ref Ref) metav1.Object { return g.objects[ref.Kind][ref.Name] }
 
 // Set adds or replaces an object, which must not be modified afterwards. A nil object deletes it.
-func (g *Graph) Set(ref Ref, object metav1.Object) { g.SetPartial(ref, object, nil) }
+func (g *Graph) Set(ref Ref, object metav1.Object) { g.SetPartial(ref, object, nil, nil) }
 
-// SetPartial is Set for an object that decoded only in part, with the given error. Its own translators
-// run with View.Rejection set. To other units it is missing.
-func (g *Graph) SetPartial(ref Ref, object metav1.Object, decodeErr error) {
+// Members holds JSON values by their paths in an object, such as "spec.rules[0].name".
+type Members map[string]any
+
+// UnknownMembers returns the members of an object's spec that its Go type lacks. The unit must have read the object.
+func (v *View) UnknownMembers(object Ref) Members { return v.graph.unknown[object] }
+
+// SetPartial is Set for an object that may have decoded only in part. With an error, its own translators
+// run with View.Rejection set, and to other units it is missing.
+func (g *Graph) SetPartial(ref Ref, object metav1.Object, unknown Members, decodeErr error) {
 	old := g.Object(ref)
 	if old == nil && object == nil {
 		return
@@ -23,8 +29,12 @@ func (g *Graph) SetPartial(ref Ref, object metav1.Object, decodeErr error) {
 
 	object, ignored := g.withoutIgnored(ref.Kind, object)
 	changed := old == nil || object == nil || !sameInput(ref.Kind, old, object) || !reflect.DeepEqual(decodeErr, g.undecodable[ref])
-	changed = changed || !slices.Equal(ignored, g.ignored[ref])
+	changed = changed || !slices.Equal(ignored, g.ignored[ref]) || !reflect.DeepEqual(unknown, g.unknown[ref])
 
+	delete(g.unknown, ref)
+	if unknown != nil {
+		g.unknown[ref] = unknown
+	}
 	delete(g.ignored, ref)
 	if ignored != nil {
 		g.ignored[ref] = ignored

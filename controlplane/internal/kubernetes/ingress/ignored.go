@@ -1,33 +1,23 @@
 package ingress
 
 import (
-	"maps"
 	"slices"
-	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
 )
 
-// warnForeign reports the annotations of other controllers, and the former names of those of Kong and
-// ingress-nginx, which they also ignore.
-func warnForeign(v *graph.View, ing *networkingv1.Ingress) {
-	for _, key := range slices.Sorted(maps.Keys(ing.Annotations)) {
-		domain, _, _ := strings.Cut(key, "/")
-		switch {
-		case domain+"/" == nginx.Prefix, key == "ingress.kubernetes.io/force-ssl-redirect":
-		case strings.HasSuffix(domain, "ingress.kubernetes.io"), key == "kubernetes.io/ingress.allow-http",
-			slices.Contains([]string{"plugins.konghq.com", "configuration.konghq.com", "nginx.org", "nginx.com", "haproxy.org"}, domain):
-			v.Warn(kinds.Ingress.Ref(ing), "IgnoredAnnotation", "annotation %s is ignored: it is obsolete or belongs to another controller", key)
-		}
+func warnIgnoredInClass(v *graph.View, c *networkingv1.IngressClass) {
+	if c.Name != v.Config().IngressClass || classOf(v).foreign {
+		return
 	}
-}
 
-func warnParameters(v *graph.View, c *networkingv1.IngressClass) {
-	if c.Spec.Parameters != nil && c.Name == v.Config().IngressClass && !classOf(v).foreign {
+	kong.WarnUnread(v, kinds.IngressClass.Ref(c), c.Annotations)
+	if c.Spec.Parameters != nil {
 		v.Warn(kinds.IngressClass.Ref(c), "IgnoredParameters", "spec.parameters is not supported, and is ignored")
 	}
 }

@@ -19,7 +19,7 @@ var Translators = []*graph.Translator{
 	graph.NewTranslator("ingress-tls", kinds.Ingress, translateTLS),
 	graph.NewTranslator("ingress-bindings", kinds.Ingress, translateBindings),
 	graph.NewTranslator("ingress-status", kinds.Ingress, translateStatus),
-	graph.NewTranslator("ingress-class-parameters", kinds.IngressClass, warnParameters),
+	graph.NewTranslator("ingress-class-parameters", kinds.IngressClass, warnIgnoredInClass),
 	graph.NewTranslator("ingress-class-events", kinds.IngressClass, warnClass),
 	graph.NewTranslator("ingress-class-defaults", kinds.IngressClass, translateClassDefaults),
 }

@@ -54,8 +54,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	}
 
 	foreignpolicy.Warn(v, kinds.Ingress.Ref(ing), ing)
-	warnForeign(v, ing)
-	v.WarnIgnoredAnnotations(kinds.Ingress.Ref(ing))
+	kong.WarnUnread(v, kinds.Ingress.Ref(ing), ing.Annotations)
 	if nginx.IsCanary(ing) {
 		checkCanary(v, ing)
 		return
@@ -100,7 +99,6 @@ func (t *translation) fail(err error) { t.err = graph.Collect(t.err, err) }
 
 func (t *translation) readAnnotations() {
 	annotations := t.ing.Annotations
-	kong.WarnMisplaced(t.v, t.ref, annotations)
 	t.fields = schema.Object{"strip_path": false, "preserve_host": true}
 	t.fail(kong.ApplyRouteAnnotations(annotations, t.fields))
 	var err error

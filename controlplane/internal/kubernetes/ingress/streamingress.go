@@ -60,7 +60,7 @@ func streamAddresses(v *graph.View, protocol string) []networkingv1.IngressLoadB
 }
 
 func (s *streamSource) readAnnotations(v *graph.View, all map[string]string) error {
-	kong.WarnMisplaced(v, s.ref, all)
+	kong.WarnUnread(v, s.ref, all)
 	s.annotated = schema.Object{}
 	if err := kong.ApplyRouteAnnotations(all, s.annotated); err != nil {
 		return err

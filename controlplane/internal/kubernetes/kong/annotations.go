@@ -157,7 +157,7 @@ func ApplyRouteAnnotations(all map[string]string, fields schema.Object) error {
 
 	protocols, _ := fields["protocols"].([]any)
 	grpc := slices.Contains(protocols, "grpc") || slices.Contains(protocols, "grpcs")
-	if all["ingress.kubernetes.io/force-ssl-redirect"] == "true" {
+	if all[forceSSLRedirect] == "true" {
 		fields["protocols"] = []any{"https"}
 		if grpc {
 			fields["protocols"] = []any{"grpcs"}
@@ -181,16 +181,6 @@ func headerMatches(all map[string]string) schema.Object {
 		}
 	}
 	return headers
-}
-
-// WarnMisplaced records an Event for each annotation that belongs on another kind of object. Kong's
-// controller ignores these, so working manifests often have them.
-func WarnMisplaced(v *graph.View, object graph.Ref, all map[string]string) {
-	for _, name := range kongAnnotations(all) {
-		if a, _ := lookupAnnotation(name); a.scope != "" && a.scope != scopeOf(object.Kind) {
-			v.Warn(object, "IgnoredAnnotation", "annotation %s%s configures a %s and has no effect on this %s", Prefix, name, a.scope, object.Kind.Name)
-		}
-	}
 }
 
 // scopeOf returns the field of a plugin that refers to the entities of a kind of object.

@@ -110,7 +110,7 @@ func addSubject(v *graph.View, ref graph.Ref, annotations map[string]string, spe
 	if err := checkControlPlane(spec.ControlPlaneRef); err != nil {
 		return "", PluginSet{}, err
 	}
-	WarnMisplaced(v, ref, annotations)
+	WarnUnread(v, ref, annotations)
 	annotationErr := applyAnnotations(scopeOf(ref.Kind), annotations, e.Fields)
 	if len(spec.Tags) > 0 {
 		e.Fields["tags"] = Array(distinct(append(Split(annotations[Prefix+"tags"]), spec.Tags...)))

@@ -63,6 +63,8 @@ func addCredential(v *graph.View, k credentialKey) error {
 	if secret == nil || consumer == nil {
 		return errors.New("the Secret does not exist")
 	}
+
+	WarnUnread(v, kinds.Secret.Ref(secret), secret.Annotations)
 	t, ok := credentialTypes[secret.Labels[Prefix+"credential"]]
 	if !ok {
 		return fmt.Errorf("the label %scredential must be one of %s", Prefix, strings.Join(slices.Sorted(maps.Keys(credentialTypes)), ", "))

@@ -33,6 +33,7 @@ func Granted(v *graph.View, from, to graph.Ref) bool {
 			coversName := t.Name == nil || string(*t.Name) == to.Name.Name
 			return sameKind && coversName
 		}) {
+			WarnUnread(v, kinds.ReferenceGrant.Ref(grant), grant.Annotations)
 			return true
 		}
 	}

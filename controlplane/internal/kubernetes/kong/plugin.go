@@ -43,6 +43,8 @@ var loadPlugin = graph.NewFunc("plugin", pluginRef, func(v *graph.View, name gra
 		p.err = errors.New("does not exist")
 		return p
 	}
+
+	WarnUnread(v, p.source, object.Annotations)
 	p.optional = object.Disabled || isLogOnly(v, object)
 	if p.entity, p.err = pluginEntity(v, object); p.err == nil {
 		p.err = v.Validate(p.entity)

@@ -14,6 +14,7 @@ func translateVault(v *graph.View, object *kinds.Vault) {
 	if !inClass(v, object) {
 		return
 	}
+	WarnUnread(v, kinds.KongVault.Ref(object), object.Annotations)
 	err := addVault(v, object)
 	report(v, kinds.KongVault, object, err, func(o *kinds.Vault) *kinds.Conditions { return &o.Status })
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // Prefix starts the names of ingress-nginx's annotations.
-const Prefix = "nginx.ingress.kubernetes.io/"
+const Prefix = kong.NginxPrefix
 
 // annotation returns the value of an annotation. As in ingress-nginx, an empty one counts as unset.
 func annotation(ing *networkingv1.Ingress, name string) string {
