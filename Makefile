@@ -15,7 +15,7 @@ build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
 export CGO_ENABLED := 0
 # Since Go 1.27, the tests' HTTP/2 client needs http2legacy to open a WebSocket.
-export GOFLAGS := $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace,http2legacy -pgo=off -gcflags=all=-dwarf=false
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace,coraza.disabled_operators.validateSchema,http2legacy -pgo=off -gcflags=all=-dwarf=false
 # The build needs this repository's go.work and relative paths, whatever the user's shell sets.
 export GO111MODULE := on
 unexport CDPATH GOWORK

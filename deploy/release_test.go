@@ -110,7 +110,7 @@ func checkBuild(t *testing.T, binary, sbomFile string) {
 	for _, s := range info.Settings {
 		has[s.Key] = s.Value
 	}
-	if (has["-pgo"] == "default.pgo") == (os.Getenv("PGO") == "off") || has["-tags"] != "grpcnotrace" {
+	if (has["-pgo"] == "default.pgo") == (os.Getenv("PGO") == "off") || has["-tags"] != "grpcnotrace,coraza.disabled_operators.validateSchema" {
 		t.Errorf("%s is built with -pgo %q and -tags %q", binary, has["-pgo"], has["-tags"])
 	}
 }

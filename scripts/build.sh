@@ -11,8 +11,9 @@ cd "$(dirname "$0")/.."
 profile=${PGO:-auto}
 if [ "$profile" = auto ]; then profile=$PWD/dataplane/cmd/sluice-dataplane/default.pgo; fi
 # grpcnotrace leaves out gRPC's trace pages, whose templates disable the linker's removal of unused methods.
+# Coraza's operator validateSchema, which no rule may use, would bring a second JSON Schema library.
 # The linker strips DWARF, and is faster if the compiler writes none.
-flags=(-tags=grpcnotrace -gcflags=all=-dwarf=false -trimpath -buildvcs=false "-pgo=$profile")
+flags=(-tags=grpcnotrace,coraza.disabled_operators.validateSchema -gcflags=all=-dwarf=false -trimpath -buildvcs=false "-pgo=$profile")
 if [ "$1" = --flags ]; then
   printf "'%s' " "${flags[@]}"
   exit

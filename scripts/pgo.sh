@@ -12,7 +12,7 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cp bin/sluice-controlplane "$stage/"
 # The previous profile's inlining would hide calls.
-CGO_ENABLED=0 go build -trimpath -pgo=off -tags grpcnotrace,profile -o "$stage/sluice-dataplane" "./$folder"
+CGO_ENABLED=0 go build -trimpath -pgo=off -tags grpcnotrace,coraza.disabled_operators.validateSchema,profile -o "$stage/sluice-dataplane" "./$folder"
 # Short rounds keep the log file small.
 go run ./scripts/bench -bin "$stage" -profile "$stage" -case bare-small,stack,h2,transform -rate 0 -each 3 -rounds $(((${1:-72} + 23) / 24))
 go run ./scripts/bench -bin "$stage" -profile "$stage" -case guide -rate 0 -each 1 -rounds 1

@@ -10,9 +10,9 @@ import (
 // The limits of the sluice binary. Raise one only for a reason that the commit states.
 const (
 	// maxPackages includes the standard library's.
-	maxPackages = 1400
+	maxPackages = 1377
 	// maxBinaryBytes is for a build with the web UI and without PGO.
-	maxBinaryBytes = 103_000_000
+	maxBinaryBytes = 101_000_000
 )
 
 func TestBinaryStaysSmall(t *testing.T) {

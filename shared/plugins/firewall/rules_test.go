@@ -33,6 +33,7 @@ func TestWrongRuleIsRefusedWithItsLine(t *testing.T) {
 		`SecRule GEO:COUNTRY_CODE "@streq X" "id:1,deny"`:                 "GEO is not allowed",
 		`SecRule ARGS "@inspectFile /bin/true" "id:1,deny"`:               "@inspectFile is not allowed",
 		`SecRule REMOTE_ADDR "@rbl rbl.test" "id:1,deny"`:                 "@rbl is not allowed",
+		`SecRule ARGS "@validateSchema a.json" "id:1,deny"`:               "@validateSchema is not allowed",
 		`SecRule REMOTE_ADDR "@ipMatchFromFile list" "id:1,deny"`:         "@ipMatchFromFile is not allowed",
 		`SecRule ARGS "@pmFromFile /etc/hostname" "id:1,deny"`:            "/etc/hostname",
 		`SecRule ARGS "@pmFromFile ../go.mod" "id:1,deny"`:                "go.mod",
