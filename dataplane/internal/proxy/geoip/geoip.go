@@ -163,6 +163,7 @@ func (d *Database) loadLocked() error {
 	}
 
 	d.parseErr = nil
+	t.log = d.log
 	d.current.Store(t)
 	d.log.Info("loaded geoip_database", "path", d.path, "built", t.reader.Metadata.BuildTime())
 	return nil

@@ -161,6 +161,69 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
+// Whatever one record has, and wherever it is in the file, it affects no other range.
+func TestAnOddRecordAffectsOnlyItsRange(t *testing.T) {
+	type record = mmdbtype.DataType
+	layouts := []func(code record) record{
+		func(code record) record { return mmdbtype.Map{"country": mmdbtype.Map{"iso_code": code}} },
+		func(code record) record { return mmdbtype.Map{"country_code": code} },
+	}
+
+	type oddity struct {
+		record record
+		want   string
+	}
+	oddities := []oddity{{layouts[0](mmdbtype.String("FR")), "FR"}, {layouts[1](mmdbtype.String("FR")), "FR"}}
+	for _, value := range []record{
+		mmdbtype.String("GOOGLE"), mmdbtype.String("de"), mmdbtype.String("A1"), mmdbtype.String("D\n"), mmdbtype.String("É"), mmdbtype.String(""),
+		mmdbtype.Uint32(276), mmdbtype.Bool(true), mmdbtype.Float64(1.5), mmdbtype.Bytes("D"),
+		mmdbtype.Slice{mmdbtype.String("DE")},
+		mmdbtype.Map{},
+	} {
+		for _, r := range []record{value, mmdbtype.Map{"country": value}, layouts[0](value), layouts[1](value)} {
+			oddities = append(oddities, oddity{r, ""})
+		}
+	}
+
+	path := filepath.Join(t.TempDir(), "countries.mmdb")
+	for _, layout := range layouts {
+		for _, odd := range oddities {
+			for _, first := range []byte{11, 200} { // before and after the client's range
+				tree, err := mmdbwriter.New(mmdbwriter.Options{IPVersion: 4, IncludeReservedNetworks: true})
+				must(t, err)
+				must(t, tree.Insert(&net.IPNet{IP: client.AsSlice(), Mask: net.CIDRMask(32, 32)}, layout(mmdbtype.String("DE"))))
+				must(t, tree.Insert(&net.IPNet{IP: net.IP{first, 0, 0, 0}, Mask: net.CIDRMask(8, 32)}, odd.record))
+				var file bytes.Buffer
+				_, err = tree.WriteTo(&file)
+				must(t, err)
+				must(t, os.WriteFile(path, file.Bytes(), 0o600))
+
+				d := Open(path, hclog.NewNullLogger())
+				got, oddErr := d.Country(netip.AddrFrom4([4]byte{first, 0, 0, 1}))
+				other, otherErr := d.Country(client)
+				if err := errors.Join(oddErr, otherErr, d.Err()); got != odd.want || other != "DE" || err != nil {
+					t.Errorf("%v at %d/8: got %q, %q for another range and %v, want %q and DE", odd.record, first, got, other, err, odd.want)
+				}
+			}
+		}
+	}
+}
+
+func TestAnInvalidCodeIsLoggedOnce(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "countries.mmdb")
+	must(t, os.WriteFile(path, fileOf(t, map[string]string{"11.0.0.0/8": "US", "192.0.2.0/24": "GOOGLE"}), 0o600))
+	var log bytes.Buffer
+	d := Open(path, hclog.New(&hclog.LoggerOptions{Output: &log}))
+
+	for range 2 {
+		_, err := d.Country(client)
+		must(t, err)
+	}
+	if strings.Count(log.String(), "192.0.2.0/24 has the country") != 1 {
+		t.Errorf("got the log %q, want the range once", &log)
+	}
+}
+
 func TestFollowsTheFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/oschwald/maxminddb-golang/v2"
 )
 
@@ -36,8 +37,11 @@ var (
 // table is one version of the file.
 type table struct {
 	reader *maxminddb.Reader
-	// path is the one of codePaths that the file uses.
-	path []any
+	// paths has codePaths, starting with the one that the file's first country is at.
+	paths [][]any
+	// log gets one warning, for the first invalid country code that a lookup finds.
+	log    hclog.Logger
+	warned atomic.Bool
 	// verify checks the structure of the whole file, once. That takes seconds for a City database.
 	verify func() error
 	// damage is set if that check or a lookup has failed.
@@ -58,26 +62,30 @@ func parse(content []byte) (*table, error) {
 	reader.Metadata.DatabaseType = "any"
 	reader.Metadata.Description = map[string]string{"en": "any"}
 
-	t := &table{reader: reader, verify: sync.OnceValue(reader.Verify)}
+	t := &table{reader: reader, log: hclog.NewNullLogger(), verify: sync.OnceValue(reader.Verify)}
 	if err := t.findLayout(); err != nil {
 		return nil, err
 	}
 	return t, nil
 }
 
+// findLayout looks for a record with a country code. A file without one is of another kind.
 func (t *table) findLayout() error {
+	notFound := errors.New("no record has country.iso_code or country_code: expected a Country or City database")
 	remaining := sampledNetworks
 	for network := range t.reader.Networks(maxminddb.IncludeNetworksWithoutData()) {
 		if err := network.Err(); err != nil {
 			return err
 		}
 
-		for _, path := range codePaths {
-			var code string
-			if network.DecodePath(&code, path...) == nil && code != "" {
-				t.path = path
-				_, err := t.codeOf(network)
-				return err
+		for i, path := range codePaths {
+			code := textAt(network, path)
+			if isCode(code) || slices.Contains(placeholders, code) {
+				t.paths = slices.Concat(codePaths[i:], codePaths[:i])
+				return nil
+			}
+			if code != "" {
+				notFound = oddCodeError(network, code)
 			}
 		}
 
@@ -86,7 +94,7 @@ func (t *table) findLayout() error {
 			break
 		}
 	}
-	return errors.New("no record has country.iso_code or country_code: expected a Country or City database")
+	return notFound
 }
 
 // country returns "" for a private or unknown address, and an error where the file is damaged.
@@ -104,29 +112,49 @@ func (t *table) country(address netip.Addr) (string, error) {
 	return t.codeOf(t.reader.Lookup(address))
 }
 
+// codeOf returns "" for a well-formed record without a country code, whatever else it has, such as the code GOOGLE.
 func (t *table) codeOf(record maxminddb.Result) (string, error) {
 	if !record.Found() {
 		return "", record.Err()
 	}
 
-	result := codes.Get().(*string)
-	*result = ""
-	err := record.DecodePath(result, t.path...)
-	code := *result
-	codes.Put(result)
-
-	switch {
-	case err != nil:
-		return "", err
-	case code == "": // an unknown country passes a deny list, so make sure that the record is not damaged
-		var members map[string]any
-		return "", record.Decode(&members)
-	case slices.Contains(placeholders, code):
-		return "", nil
-	case !isCode(code):
-		return "", fmt.Errorf("%s has the country %.20q: expected two capital letters", record.Prefix(), code)
+	odd := ""
+	for _, path := range t.paths {
+		switch code := textAt(record, path); {
+		case slices.Contains(placeholders, code):
+			return "", nil
+		case isCode(code):
+			return code, nil
+		case code != "":
+			odd = code
+		}
 	}
-	return code, nil
+
+	// An unknown country passes a deny list, so make sure that the record is not damaged.
+	var whole any
+	if err := record.Decode(&whole); err != nil {
+		return "", err
+	}
+	if odd != "" && !t.warned.Swap(true) {
+		t.log.Warn("geoip_database has invalid country codes, which count as unknown", "error", oddCodeError(record, odd))
+	}
+	return "", nil
+}
+
+// textAt returns the string at a path of a record, or "" if there is anything else.
+func textAt(record maxminddb.Result, path []any) string {
+	result := codes.Get().(*string)
+	defer codes.Put(result)
+
+	*result = ""
+	if err := record.DecodePath(result, path...); err != nil {
+		return ""
+	}
+	return *result
+}
+
+func oddCodeError(record maxminddb.Result, code string) error {
+	return fmt.Errorf("%s has the country %.20q: expected two capital letters", record.Prefix(), code)
 }
 
 func isCode(text string) bool {
