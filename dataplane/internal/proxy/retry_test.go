@@ -1,7 +1,11 @@
 package proxy_test
 
 import (
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,6 +82,32 @@ func TestRetryPolicies(t *testing.T) {
 				test(t)
 			}
 		})
+	}
+}
+
+// A request whose body cannot be sent again is not retried, so it must leave the budget to those that can be.
+func TestFailedUploadsSpendNoRetryBudget(t *testing.T) {
+	var gets atomic.Int32
+	url := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if r.Method != http.MethodGet || gets.Add(1) == 1 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	g := newGateway(t, nil)
+	g.serve(
+		g.put("services", 1, `"url":%q`, url),
+		g.put("routes", 1, `"paths":["/"],"service":1,"request_buffering":false`),
+		g.put("plugins", 1, `"name":"retry","config":{"on":["status"],"budget_percent":0,"budget_min":1,"backoff":0}`),
+	)
+
+	const size = 1 << 20
+	upload := fmt.Sprintf("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("a", size))
+	if r := g.do(upload); r.StatusCode != http.StatusServiceUnavailable {
+		t.Fatalf("the upload got %d, want 503", r.StatusCode)
+	}
+	if r := g.get("/"); r.StatusCode != http.StatusOK {
+		t.Errorf("the GET got %d, want 200 from its retry", r.StatusCode)
 	}
 }
 

@@ -185,7 +185,7 @@ func (u *Call) decide(x *pdk.Exchange, try int, fault *transport.Error) Outcome 
 		return u.failLastAttempt(x, try, fault)
 	case u.call.Upgraded != nil:
 		return Upgraded
-	case u.retry.isRetryableStatus(x) && u.retry.allowsRetry(x, try) && transport.Replayable(x):
+	case u.retry.isRetryableStatus(x) && transport.Replayable(x) && u.retry.allowsRetry(x, try):
 		x.Tries[len(x.Tries)-1].Err = "status"
 		u.releasePeer()
 		transport.Discard(x, u.priorHeaders)

@@ -115,7 +115,7 @@ func (r *retryRules) isRetryableStatus(x *pdk.Exchange) bool {
 }
 
 // allowsRetry reports whether the count, time and budget limits allow a retry after attempt number try,
-// counted from 0. It may draw from the policy's retry budget.
+// counted from 0. It draws from the policy's retry budget, so ask it last.
 func (r *retryRules) allowsRetry(x *pdk.Exchange, try int) bool {
 	if r.policy == nil {
 		return try < r.retries && (r.nextUpstream.RetryWithin == 0 || clock.Now().Sub(x.Tries[0].Start) < r.nextUpstream.RetryWithin)
