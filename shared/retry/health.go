@@ -34,6 +34,8 @@ type Status struct {
 	Limits bool `json:"limits,omitempty"`
 	// Since is when the outage began, in Unix seconds.
 	Since int64 `json:"since,omitempty"`
+	// PausedUntil is when a log queue that obeys the server's Retry-After sends again, in Unix seconds.
+	PausedUntil int64 `json:"paused_until,omitempty"`
 }
 
 // Health records the outcome of calls to one dependency. [Statuses] lists it from its first report until
@@ -47,6 +49,7 @@ type Health struct {
 	status  Status
 	failed  time.Time
 	expires time.Time
+	resumes time.Time // the end of the pause of ReportPause
 	closed  bool
 }
 
@@ -66,7 +69,15 @@ func NewHealth(kind, name string) *Health {
 func (h *Health) Report(err error) { h.ReportRetry(err, PauseAfter(err)) }
 
 // ReportRetry is like Report for a caller that tries again after wait. A failure stays listed that much longer.
-func (h *Health) ReportRetry(err error, wait time.Duration) {
+func (h *Health) ReportRetry(err error, wait time.Duration) { h.report(err, wait, 0) }
+
+// ReportPause is like Report for a caller that makes no further call for the length of pause, which may be 0. The status
+// says when the pause ends. Until then, it ignores the outcomes of calls that were already under way.
+func (h *Health) ReportPause(err error, pause time.Duration) {
+	h.report(err, max(pause, PauseAfter(err)), pause)
+}
+
+func (h *Health) report(err error, wait, pause time.Duration) {
 	class := ClassOf(err)
 	up := !class.IsOutage()
 	if h == nil || class == Local {
@@ -78,7 +89,8 @@ func (h *Health) ReportRetry(err error, wait time.Duration) {
 
 	registry.Lock()
 	defer registry.Unlock()
-	if h.closed {
+	resumes := time.Now().Add(pause)
+	if h.closed || resumes.Before(h.resumes) {
 		return
 	}
 
@@ -92,6 +104,10 @@ func (h *Health) ReportRetry(err error, wait time.Duration) {
 		next.Since = h.status.Since
 		if h.status.Up || time.Now().After(h.expires) {
 			next.Since = time.Now().Unix()
+		}
+		if pause > 0 {
+			h.resumes = resumes
+			next.PausedUntil = resumes.Unix()
 		}
 		h.failed = time.Now()
 		h.expires = h.failed.Add(wait).Add(failureLifetime)
@@ -141,6 +157,7 @@ func Statuses() []Status {
 		if other, found := byName[key]; found {
 			worst = slices.MinFunc([]Status{other, h.status}, compareStatuses)
 			worst.Limits = other.Limits || h.status.Limits
+			worst.PausedUntil = max(other.PausedUntil, h.status.PausedUntil)
 		}
 		byName[key] = worst
 	}

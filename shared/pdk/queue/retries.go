@@ -37,6 +37,14 @@ func (r *SendError) Error() string { return r.Err.Error() }
 // Unwrap returns the cause.
 func (r *SendError) Unwrap() error { return r.Err }
 
+// PauseAfter returns how long a queue sends nothing after Options.Send has returned err, because of its RetryAfter.
+func PauseAfter(err error) time.Duration {
+	if sendErr, ok := errors.AsType[*SendError](err); ok {
+		return min(sendErr.RetryAfter, maxPause)
+	}
+	return 0
+}
+
 // attempt is one try to send a batch. Its Err is nil if it succeeded.
 type attempt struct {
 	SendError
@@ -163,7 +171,7 @@ func (q *Queue) noteResult(a *attempt, alone bool) {
 	defer q.unlock()
 	a.crowded = a.crowded || q.extra.running > 0
 
-	pause := min(a.RetryAfter, maxPause)
+	pause := PauseAfter(a.Err)
 	isBanned := q.isBannedLocked(*a, alone)
 	if isBanned && !q.isPressedLocked() { // it may be a run of bad entries after all
 		pause = max(pause, banPause)

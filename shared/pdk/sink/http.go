@@ -88,7 +88,7 @@ func NewHTTP(o HTTPOptions) *HTTP {
 
 // Send sends body in one request. It returns a *queue.SendError if the status is not accepted.
 func (h *HTTP) Send(ctx context.Context, body []byte) (err error) {
-	defer func() { h.health.Report(err) }()
+	defer func() { h.health.ReportPause(err, queue.PauseAfter(err)) }()
 	ctx, stop := context.WithTimeout(ctx, h.o.Connect+h.o.Send+h.o.Read)
 	defer stop()
 
@@ -127,6 +127,10 @@ func (h *HTTP) statusError(resp *http.Response, body []byte) error {
 	if h.o.Retryable != nil {
 		permanent = !h.o.Retryable(resp.StatusCode)
 	}
+	if permanent {
+		failure.RetryAfter = 0 // it is about this batch, which is not retried, and must not delay the others
+	}
+
 	return &queue.SendError{
 		Err:        failure,
 		Permanent:  permanent,

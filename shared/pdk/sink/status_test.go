@@ -4,11 +4,14 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 func TestStatuses(t *testing.T) {
@@ -40,6 +43,41 @@ func TestStatuses(t *testing.T) {
 		if r, ok := errors.AsType[*queue.SendError](err); !ok || test.status < 300 ||
 			r.Permanent != test.permanent || r.RetryAfter.Round(time.Minute) != test.wait {
 			t.Errorf("%d: got %#v", test.status, err)
+		}
+	}
+}
+
+// Retry-After pauses a queue only with a status that is retried. The collector's health then says until when.
+func TestRetryAfterPausesOnlyWhatIsRetried(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		status, _ := strconv.Atoi(r.URL.Path[1:])
+		w.Header().Set("Retry-After", "7200")
+		w.WriteHeader(status)
+	}))
+	defer s.Close()
+
+	pausedUntil := func() int64 {
+		all := retry.Statuses()
+		return all[slices.IndexFunc(all, func(d retry.Status) bool { return d.Name == retry.ServerName(s.URL) })].PausedUntil
+	}
+	only503 := func(status int) bool { return status == http.StatusServiceUnavailable }
+
+	for status := 400; status < 512; status++ {
+		for _, retryable := range []func(int) bool{nil, only503} {
+			output := sink.NewHTTP(sink.HTTPOptions{URL: s.URL + "/" + strconv.Itoa(status), Retryable: retryable})
+			inAnHour := time.Now().Add(time.Hour).Unix()
+			err := output.Send(t.Context(), nil)
+			until := pausedUntil()
+			_ = output.Close()
+
+			refusal, _ := errors.AsType[*queue.SendError](err)
+			pause := queue.PauseAfter(err)
+			switch {
+			case refusal.Permanent && (pause != 0 || until != 0):
+				t.Errorf("%d is not retried, but pauses for %v, until %d", status, pause, until)
+			case !refusal.Permanent && (pause != time.Hour || until < inAnHour || until > time.Now().Add(time.Hour).Unix()):
+				t.Errorf("%d pauses for %v, until %d, want an hour, until %d", status, pause, until, inAnHour)
+			}
 		}
 	}
 }

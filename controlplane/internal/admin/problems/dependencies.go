@@ -2,6 +2,7 @@ package problems
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
@@ -37,6 +38,7 @@ func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster
 			if !d.Up {
 				name := d.Kind + " " + d.Name
 				d.Limits = d.Limits || failures[name].Limits
+				d.PausedUntil = max(d.PausedUntil, failures[name].PausedUntil)
 				failures[name] = d
 			}
 		}
@@ -70,6 +72,10 @@ func describeFault(d retry.Status) (state, fix string) {
 	if d.Reply != "" {
 		state = "the server responds with " + d.Reply
 	}
+	if until := time.Unix(d.PausedUntil, 0); time.Now().Before(until) {
+		state += ", and its Retry-After pauses sending until " + until.UTC().Format(time.RFC3339)
+	}
+
 	fix = cmp.Or(replyFixes[d.Reply], known.fix, checks[dependencyDown].fix)
 	return state, fix + " The node's log has the error."
 }

@@ -104,7 +104,7 @@ func (s *grpcSink) release(conn *grpcSinkConn, retire bool) {
 }
 
 func (s *grpcSink) Send(ctx context.Context, body []byte) (err error) {
-	defer func() { s.health.Report(err) }()
+	defer func() { s.health.ReportPause(err, queue.PauseAfter(err)) }()
 	conn, err := s.acquire()
 	if err != nil {
 		return err
@@ -154,6 +154,10 @@ func sendError(err error) error {
 	case slices.Contains(misconfiguredCodes, result.Code()):
 		failure.Class = retry.Misconfigured
 	}
+	if !retryable {
+		failure.RetryAfter = 0 // it is about this batch, and must not delay the others
+	}
+
 	return &queue.SendError{Err: failure, Permanent: !retryable, RetryAfter: failure.RetryAfter}
 }
 

@@ -48,6 +48,8 @@ func TestGRPCSinkFailures(t *testing.T) {
 		{codes.Unavailable, 0, retry.Down, false},
 		{codes.Unauthenticated, 0, retry.Misconfigured, true},
 		{codes.Internal, 0, retry.Down, true},
+		{codes.Internal, time.Minute, retry.Down, true},
+		{codes.InvalidArgument, time.Minute, retry.Misconfigured, true},
 	} {
 		result := status.New(c.code, "no")
 		if c.delay > 0 {
@@ -56,7 +58,11 @@ func TestGRPCSinkFailures(t *testing.T) {
 		results <- result.Err()
 		err := sender.Send(t.Context(), nil)
 		got, ok := errors.AsType[*queue.SendError](err)
-		if !ok || got.Permanent != c.permanent || got.RetryAfter != c.delay || retry.ClassOf(err) != c.class {
+		pause := c.delay
+		if c.permanent {
+			pause = 0
+		}
+		if !ok || got.Permanent != c.permanent || got.RetryAfter != pause || retry.ClassOf(err) != c.class {
 			t.Errorf("%+v: got %#v of class %d", c, err, retry.ClassOf(err))
 		}
 	}
