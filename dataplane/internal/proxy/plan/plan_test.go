@@ -90,7 +90,7 @@ func newFixture(t testing.TB) *fixture { return newFixtureWith(t, plan.Options{}
 
 // newFixtureWith is newFixture with additional builder options.
 func newFixtureWith(t testing.TB, o plan.Options) *fixture {
-	r := &fixture{t: t, ended: make(chan struct{}, 20000)}
+	r := &fixture{t: t, ended: make(chan struct{}, 50000)}
 	nothing := func(*pdk.Exchange) error { return nil }
 	guard := r.plugin("guard", 5, pdk.Phases{Access: nothing})
 	guard.OnlyRefuses = true

@@ -98,7 +98,9 @@ func TestEditedScopesDecideByPrecedence(t *testing.T) {
 	}
 }
 
-// A small change allocates at most twice as much in a configuration that is ten times as large.
+// A small change allocates at most twice as much in a configuration that is 32 times as large. That is the fanout of
+// package cow, so both have equally full leaves. With another factor, a change copies larger leaves in one of them,
+// whose sizes depend on the random hash seed of the process.
 func TestSmallChangesCostTheSameInALargePlan(t *testing.T) {
 	cert, key, err := tlsutil.Generate("a", time.Hour, time.Now())
 	if err != nil {
@@ -127,7 +129,7 @@ func TestSmallChangesCostTheSameInALargePlan(t *testing.T) {
 	}
 
 	costs := map[string][]float64{}
-	for _, size := range []int{200, 2000} {
+	for _, size := range []int{200, 32 * 200} {
 		all := []config.Change{put("services", "s", object{"host": "h"}), edits["a certificate"]("", 0)}
 		for n := range size {
 			id := fmt.Sprint(n)
@@ -156,13 +158,17 @@ func TestSmallChangesCostTheSameInALargePlan(t *testing.T) {
 	}
 }
 
+// allocatedBytes returns the median of several changes, because the counter includes the allocations of other goroutines.
 func allocatedBytes(change func(version int)) float64 {
-	const runs = 10
+	costs := make([]float64, 11)
 	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for version := range runs {
-		change(version + 1)
+	for i := range costs {
+		runtime.ReadMemStats(&before)
+		change(i + 1)
+		runtime.ReadMemStats(&after)
+		costs[i] = float64(after.TotalAlloc - before.TotalAlloc)
 	}
-	runtime.ReadMemStats(&after)
-	return float64(after.TotalAlloc-before.TotalAlloc) / runs
+
+	slices.Sort(costs)
+	return costs[len(costs)/2]
 }
