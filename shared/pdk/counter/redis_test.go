@@ -107,6 +107,14 @@ func TestClusterCountsThroughFailovers(t *testing.T) {
 	if after := round(); before != 30 || after != 30 {
 		t.Errorf("counted %d of 30 before a planned failover and %d after it", before, after)
 	}
+
+	// A delayed gossip message can make the old master take the new one for its replica, without slots. Only the new
+	// master's next message corrects that. If it died first, Redis would never promote the old one.
+	for _, node := range masters {
+		testkit.WaitFor(t, "each node to know the new master", func() bool {
+			return strings.Contains(node.Must("CLUSTER", "SLOTS"), fmt.Sprintf("[0 5460 [127.0.0.1 %d ", replica.Port))
+		})
+	}
 	replica.Stop()
 	if n := round(); n < 10 || n == 30 {
 		t.Errorf("counted %d of 30 with one of three masters down", n)
