@@ -18,4 +18,6 @@ type Admission struct {
 	// old configuration, Then remembers only the lookups made in the first call of Revokes. Any other lookup uses the
 	// configuration of the previous call.
 	Then, Now View
+	// Last is the configuration of the previous call, or in the first call the one that admitted the request.
+	Last View
 }

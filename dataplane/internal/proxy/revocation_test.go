@@ -137,6 +137,52 @@ func TestWhatRevokesAStream(t *testing.T) {
 	}
 }
 
+// A stream follows edits of its token's lifetime: an operator's deletion ends it, and the deletion for age does not.
+func TestStreamOfAnEditedToken(t *testing.T) {
+	const token = `oauth2_tokens 24 "credential":@23,"access_token":"t","expires_in":%d,"ttl":%d`
+	for name, c := range map[string]struct {
+		before, after int
+		ends          bool
+	}{
+		"raised":  {60, 86400, true},
+		"lowered": {86400, 60, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := newGateway(t, nil)
+				g.serve(g.put("services", 1, `"url":%q,"read_timeout":600000`, testServer(t, idleEvents)), g.put("routes", 1, `"paths":["/"],"service":1`))
+				g.apply(g.parseEntities([]string{
+					`plugins 1 "name":"oauth2","config":{"enable_client_credentials":true,"global_credentials":true}`,
+					`consumers 10 "username":"alice"`,
+					`oauth2_credentials 23 "consumer":@10,"client_id":"c","client_secret":"s","name":"a"`,
+					fmt.Sprintf(token, c.before, c.before+300),
+				})...)
+
+				nc := g.dialAndSend("GET /?access_token=t HTTP/1.1\r\nHost: h\r\n\r\n", time.Hour)
+				defer func() { _ = nc.Close() }()
+				resp, err := http.ReadResponse(bufio.NewReader(nc), nil)
+				if err != nil || resp.StatusCode != http.StatusOK {
+					t.Fatalf("response %v, error %v", resp, err)
+				}
+				defer func() { _ = resp.Body.Close() }()
+				defer time.Sleep(10 * time.Minute) // read_timeout ends a stream that stays open
+
+				time.Sleep(10 * time.Second)
+				g.apply(g.parseEntities([]string{fmt.Sprintf(token, c.after, c.after+300)})...)
+				time.Sleep(6 * time.Minute)
+				g.apply(config.Change{Op: config.Delete, Kind: "oauth2_tokens", ID: numberedID(24)})
+				time.Sleep(10 * time.Second)
+				g.apply(g.put("consumers", 11, `"username":"bob"`))
+
+				_ = nc.SetDeadline(time.Now().Add(revocationLimit))
+				if _, err := io.ReadAll(resp.Body); (err == nil) != c.ends {
+					t.Errorf("reading the stream: error %v; want it to have ended: %t", err, c.ends)
+				}
+			})
+		})
+	}
+}
+
 func (g *gateway) parseEntities(entities []string) (changes []config.Change) {
 	g.t.Helper()
 	for _, text := range entities {

@@ -27,7 +27,7 @@ var oauth2TokensDescriptions = schema.Descriptions{
 	"service":              "Service that the token is valid for. Null for global credentials.",
 	"credential":           "Application that the token was issued to.",
 	"token_type":           "Token type.",
-	"expires_in":           "Lifetime in seconds. 0 is unlimited.",
+	"expires_in":           "Lifetime in seconds, from created_at. 0 is unlimited.",
 	"access_token":         "Access token. Generated when unset.",
 	"refresh_token":        "Refresh token, if the grant issues one.",
 	"authenticated_userid": "ID of the end user who authorized the application.",

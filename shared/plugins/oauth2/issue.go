@@ -12,15 +12,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-const (
-	// expiredTokenTime is how long a token without a refresh token is kept after its expiry. Meanwhile, a refusal's
-	// reason says that it has expired. Deleting the token in the first half of this time ends its open streams. The
-	// second half leaves room for clock skew; see isDueForDeletion.
-	expiredTokenTime = 5 * time.Minute
-	// maxTTL is the longest time to live of an entity, in seconds.
-	maxTTL = 100_000_000
-)
-
 // writeTimeout bounds how long a client waits for the control plane.
 const writeTimeout = 5 * time.Second
 
@@ -72,26 +63,6 @@ func (p *plugin) issueToken(g grant, extra ...pdk.EntityWrite) (schema.Object, e
 		response["refresh_token"] = g.refresh
 	}
 	return response, nil
-}
-
-// tokenTTL returns the seconds after which a token is deleted, or 0 for never.
-func (p *plugin) tokenTTL(expires int64, refreshable bool) int64 {
-	configured := int64(p.RefreshTokenTTL)
-	if expires <= 0 {
-		return 0
-	}
-	if refreshable {
-		return configured
-	}
-
-	useful := min(expires+int64(expiredTokenTime.Seconds()), maxTTL)
-	if configured > 0 {
-		return min(configured, useful)
-	}
-	if expires >= maxTTL {
-		return 0
-	}
-	return useful
 }
 
 func insertWrite(def *entity.Def, body schema.Object) pdk.EntityWrite {

@@ -27,7 +27,11 @@ func (c *Credential) Revokes(a pdk.Admission) bool {
 	if token == nil || a.Now.ByKey(Tokens, "access_token", a.Secret) != nil {
 		return false
 	}
-	if token.isDueForDeletion(time.Now()) {
+
+	if token.RefreshToken == "" { // an edit may have moved its deletion
+		token = token.versionIn(a.Last)
+	}
+	if token == nil || token.isDueForDeletion(time.Now()) { // if it is nil, an earlier call has judged its deletion
 		return false
 	}
 
@@ -39,6 +43,15 @@ func (c *Credential) Revokes(a pdk.Admission) bool {
 		id = refreshedID(id)
 	}
 	return true
+}
+
+// versionIn returns the token as another configuration has it, or nil.
+func (t *Token) versionIn(v pdk.View) *Token {
+	if same, ok := v.ByKey(Tokens, "access_token", t.AccessToken).(*Token); ok {
+		return same
+	}
+	same, _ := v.ByID(Tokens, t.ID).(*Token)
+	return same
 }
 
 // isDueForDeletion reports whether the control plane may have deleted a token for its age. Its clock may be ahead.

@@ -141,7 +141,13 @@ func (g *Grant) versionsIn(p *Plan, kind *tableSchema, old any) []any {
 
 func (g *Grant) isRevokedBy(p *Plan, current any) bool {
 	if c, ok := current.(pdk.RevocableCredential); ok {
-		return c.Revokes(pdk.Admission{Previous: g.credential, Secret: g.secret, Then: &g.admitted, Now: p.viewOrEmpty(g.workspace)})
+		return c.Revokes(pdk.Admission{
+			Previous: g.credential,
+			Secret:   g.secret,
+			Then:     &g.admitted,
+			Last:     g.admitted.source,
+			Now:      p.viewOrEmpty(g.workspace),
+		})
 	}
 	return current != g.credential && !sameContent(current, g.credential)
 }
