@@ -33,8 +33,8 @@ type Node interface {
 	BodyBuffer() int64
 	// Shared returns the plugin's node-wide state for key, calling create if there is none yet. The
 	// state survives config changes. Some time after the last config that requested it in Build is
-	// removed, the state is dropped, and closed if it implements io.Closer. Shared is safe for
-	// concurrent use.
+	// removed, the state is dropped, and closed if it implements io.Closer. If the config has a sink.Feed,
+	// its state also outlives the requests that it logs. Shared is safe for concurrent use.
 	Shared(key string, create func() any) any
 	// Lua returns the pool of VMs that run user-supplied Lua code; see shared/lua/kit.
 	Lua() *lua.Pool

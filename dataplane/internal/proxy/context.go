@@ -136,9 +136,29 @@ func (rc *requestContext) bind(p *Proxy, current *plan.Plan, x *pdk.Exchange) {
 // releasePlan lets an established stream keep only its route and plugins. A stream may stay open for months,
 // and would otherwise keep its whole outdated plan in memory.
 func (rc *requestContext) releasePlan() {
-	rc.x.View = rc.currentPlan().StreamView(rc.x)
+	if rc.plan == nil {
+		return
+	}
+
+	for _, i := range rc.plugins {
+		i.AddStreams(1)
+	}
+	rc.plan.Generation.Requests.Add(-1)
+
+	rc.x.View = rc.plan.StreamView(rc.x)
 	rc.plan = nil
 	rc.upstream.Plan = nil
+}
+
+// releaseQueues lets the node close the log queues that it has kept open for this request.
+func (rc *requestContext) releaseQueues() {
+	if rc.plan != nil {
+		rc.plan.Generation.Requests.Add(-1)
+		return
+	}
+	for _, i := range rc.plugins {
+		i.AddStreams(-1)
+	}
 }
 
 // currentPlan returns the request's plan, or for a stream the active one.
@@ -154,6 +174,7 @@ func (rc *requestContext) currentPlan() *plan.Plan {
 func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 	rc := p.contextOf(x)
 	rc.bind(p, p.o.Plan(), x)
+	rc.plan.Generation.Requests.Add(1)
 	if x.Start.IsZero() {
 		x.Start = clock.Now()
 	}
@@ -183,6 +204,7 @@ func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 func (p *Proxy) endRequest(rc *requestContext) {
 	rc.upstream.Release()
 	rc.share.Release()
+	rc.releaseQueues()
 	rc.traffic.Reset()
 	p.Counts.Active.Add(-1)
 	if !rc.stream {

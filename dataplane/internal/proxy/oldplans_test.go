@@ -33,6 +33,16 @@ func (c openStreamClient) Join(*transport.Upgraded, transport.Timeouts) error {
 	return nil
 }
 
+func (g *gateway) serveStreamOnPort9(client openStreamClient) {
+	x := &pdk.Exchange{}
+	defer x.Reset()
+	x.Request.Scheme = "tcp"
+	x.Request.Peer = netip.MustParseAddrPort("192.0.2.1:9")
+	x.Request.Local = x.Request.Peer
+	x.Request.Port = 9
+	g.proxy.Stream(g.t.Context(), x, client)
+}
+
 // An established stream of any kind keeps no replaced plan in memory. It is still revoked and logged.
 func TestStreamsKeepNoOldPlan(t *testing.T) {
 	logged := make(chan string, 100)
@@ -95,15 +105,7 @@ func TestStreamsKeepNoOldPlan(t *testing.T) {
 
 	edit()
 	tcp := openStreamClient{joined: make(chan struct{}, 1), end: make(chan struct{})}
-	go func() {
-		x := &pdk.Exchange{}
-		defer x.Reset()
-		x.Request.Scheme = "tcp"
-		x.Request.Peer = netip.MustParseAddrPort("192.0.2.1:9")
-		x.Request.Local = x.Request.Peer
-		x.Request.Port = 9
-		g.proxy.Stream(t.Context(), x, tcp)
-	}()
+	go g.serveStreamOnPort9(tcp)
 	testkit.WaitFor(t, "the TCP stream to open", func() bool { return len(tcp.joined) > 0 })
 
 	edit()

@@ -60,7 +60,14 @@ func (i *Instance) Unstored() *Instance {
 	if i.unstored != nil {
 		return i.unstored
 	}
-	return &Instance{Plugin: i.Plugin, Entity: i.Entity, Phases: pdk.Phases{Log: i.Phases.Log}}
+	return &Instance{Plugin: i.Plugin, Entity: i.Entity, Phases: pdk.Phases{Log: i.Phases.Log}, env: i.env}
+}
+
+// AddStreams changes the number of open streams for which the config's log queue stays open, if it has one.
+func (i *Instance) AddStreams(n int64) {
+	if i.env != nil {
+		i.env.AddStreams(n)
+	}
 }
 
 // IsLimiter reports whether the config is that of a rate limiter.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -23,6 +24,11 @@ func (p *Plan) Replaced() <-chan struct{} { return p.replaced }
 func (b *Builder) activate(p *Plan) {
 	p.replaced = make(chan struct{})
 	p.active = &b.current
+	p.Generation = new(pluginhost.Generation)
+	if b.options.Host != nil {
+		p.Generation = b.options.Host.NextGeneration()
+	}
+
 	old := b.current.Swap(p)
 	if old != nil {
 		close(old.replaced)

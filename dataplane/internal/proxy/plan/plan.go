@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/fairshare"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -42,6 +43,8 @@ type Plan struct {
 	Handshakes []*Instance
 	// Rewrites lists the global plugin instances that have a rewrite phase, in execution order.
 	Rewrites []*Instance
+	// Generation counts the requests that run under the plan.
+	Generation *pluginhost.Generation
 
 	replaced    chan struct{}
 	active      *atomic.Pointer[Plan] // the builder's

@@ -43,6 +43,12 @@ type Env struct {
 	limiter *counter.Limiter // set during Build
 	slots   []slotPair       // likewise
 
+	// hasQueue is set if the config's shared state includes a log queue. streams then counts the open streams that use it.
+	hasQueue atomic.Bool
+	streams  atomic.Int64
+	// firstGeneration is the number of the first Generation with the config.
+	firstGeneration int
+
 	mu      sync.Mutex
 	dropped bool
 	used    []*sharedState
@@ -86,6 +92,10 @@ func (e *Env) Validating() bool { return false }
 // Shared implements pdk.Node. The state lives at least as long as the config.
 func (e *Env) Shared(key string, create func() any) any {
 	s := e.getOrCreateShared(key, create, 1)
+	if _, ok := s.state.(countReporter); ok {
+		e.hasQueue.Store(true)
+	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.used = append(e.used, s)
@@ -134,7 +144,8 @@ func (e *Env) Every(interval time.Duration, fn func(ctx context.Context)) {
 	})
 }
 
-// Drop stops the config's background work and releases its shared state.
+// Drop stops the config's background work and releases its shared state. If that includes a log queue, it is
+// released only after the requests that use the config have ended.
 func (e *Env) Drop() {
 	e.stop()
 	e.mu.Lock()
@@ -143,12 +154,13 @@ func (e *Env) Drop() {
 		return
 	}
 	e.dropped = true
-	e.host.mu.Lock()
-	defer e.host.mu.Unlock()
-	for _, s := range e.used {
-		s.users--
-		if s.users == 0 {
-			s.unusedSince = time.Now()
-		}
+
+	h := e.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if e.hasQueue.Load() {
+		h.draining = append(h.draining, &drainingConfig{env: e, used: e.used, end: h.generation.number, usedAt: time.Now()})
+		return
 	}
+	releaseLocked(e.used, time.Now())
 }

@@ -76,6 +76,9 @@ type Host struct {
 	nodes      map[string]*node
 	slots      map[slotKey]int
 	capacities map[string]*eviction.Capacity // by plugin
+	generation *Generation                   // of the active plan
+	replaced   []*Generation                 // the earlier ones that may have requests, oldest first
+	draining   []*drainingConfig
 	closing    bool
 	work       sync.WaitGroup
 	ctx        context.Context //nolint:containedctx // bounds background work, ended by Close
@@ -103,6 +106,7 @@ func New(o Options) *Host {
 	}
 
 	h := &Host{options: o, log: o.Logger, nodes: map[string]*node{}, slots: map[slotKey]int{}, capacities: map[string]*eviction.Capacity{}}
+	h.generation = new(Generation)
 	h.tokenPool = tokencache.NewPool(o.AuthCacheSize)
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.work.Go(h.runSweeper)
@@ -154,6 +158,10 @@ func (h *Host) Close() error {
 // Build builds one config of a plugin.
 func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases pdk.Phases, env *Env, err error) {
 	env = &Env{node: h.node(p.Name), scope: scope}
+	h.mu.Lock()
+	env.firstGeneration = h.generation.number + 1
+	h.mu.Unlock()
+
 	env.noteQueueConfig(config)
 	env.hideSecrets(p.Schema, config)
 	env.ctx, env.stop = context.WithCancel(h.ctx)
@@ -215,6 +223,7 @@ func (h *Host) runSweeper() {
 			return
 		case now := <-ticker.C:
 			h.pruneSharedState()
+			h.releaseDrained(now)
 			h.dropUnusedState(now)
 			h.shortages.update(h.readLosses(), h.underPressure.Load())
 		}
