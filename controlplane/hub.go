@@ -55,15 +55,8 @@ func (c *ControlPlane) openHub(context.Context) error {
 	c.traffic = traffic.NewReplica(traffic.New(traffic.Options{MaxBytes: c.s.Size("traffic_memory")}), c.cluster)
 	c.rollouts = rollout.New(rollout.Options{Store: c.guard, Traffic: c.traffic.Store, Fleet: c.nodes.Statuses, Logger: c.log.Named("rollout")})
 
-	vaults := vault.New(vault.Options{ // it has no logger, because a secret that is missing here may be on the data planes
-		Settings:     c.s.Vault,
-		Own:          c.s,
-		TrustedRoots: c.roots,
-		EnvPrefix:    c.s.String("vault_env_prefix"),
-		FilePath:     c.s.Path("vault_file_path"),
-	})
 	c.nodeRequests, err = intake.New(intake.Options{
-		Vaults:       vaults,
+		Vaults:       c.newVaults(),
 		Catalog:      c.catalog,
 		Hub:          c.hub,
 		Nodes:        c.nodes,
@@ -75,6 +68,23 @@ func (c *ControlPlane) openHub(context.Context) error {
 		Logger:       c.log.Named("intake"),
 	})
 	return err
+}
+
+// newVaults returns the only reader of the variables, files and logins that a stored config names.
+func (c *ControlPlane) newVaults() *vault.Vaults {
+	o := vault.Options{ // it has no logger, because a secret that is missing here may be on the data planes
+		Settings:      c.s.Vault,
+		CheckSettings: c.s.CheckVault,
+		Own:           c.s,
+		TrustedRoots:  c.roots,
+		EnvPrefix:     c.s.String("vault_env_prefix"),
+		FilePath:      c.s.Path("vault_file_path"),
+	}
+	if c.s.Bool("enforce_rbac") { // otherwise every client of the Admin API has all rights
+		variables, directories, logins := c.s.ListedSecrets()
+		o.Allowlist = &vault.Allowlist{Variables: variables, Directories: directories, Logins: logins}
+	}
+	return vault.New(o)
 }
 
 func (c *ControlPlane) newSnapshotSource() (*snapshot.Source, error) {

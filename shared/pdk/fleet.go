@@ -32,6 +32,17 @@ type SecretReader interface {
 	Secret(ctx context.Context, reference string) (string, error)
 }
 
+// LoginReader gives a plugin the control plane's own credentials, if a config may use them. The control plane's [Fleet] implements it.
+//
+// For bundled plugins.
+type LoginReader interface {
+	// KubernetesToken reads a token file. An empty path means the token of the pod's service account.
+	KubernetesToken(path string) (string, error)
+	// CheckLogin must succeed before the control plane's identity at a cloud, "aws" or "gcp", is shown to a server
+	// that a config names.
+	CheckLogin(cloud string) error
+}
+
 // Records reads and writes entities as JSON. It covers the default workspace and the entities that
 // belong to no workspace.
 //

@@ -61,6 +61,8 @@ type value struct {
 	text, source string
 	// file is the path in the *_FILE variable that gave the text, if that file can be read again.
 	file string
+	// unread is the path in a *_FILE variable whose file is read when the setting is used; see mayBeMissing.
+	unread string
 }
 
 // Settings holds the validated settings of one plane. It is immutable.
@@ -313,6 +315,10 @@ func (l *loader) setFromFile(key, path, name string, environ []string) {
 		return
 	}
 	text, err := os.ReadFile(path)
+	if err != nil && l.mayBeMissing(key) {
+		l.values[key] = value{source: source, unread: path}
+		return
+	}
 	if err != nil {
 		l.addProblem(key, source, "%v", err)
 		return
@@ -451,6 +457,9 @@ func (l *loader) parseAndValidate() {
 		l.values[k.Name] = v
 
 		text, err := resolveEnvReference(v.text, l.environ)
+		if errors.Is(err, errNotSet) && l.mayBeMissing(k.Name) {
+			err = nil
+		}
 		if err == nil {
 			l.parsed[k.Name], err = parseValue(k, text)
 		}
@@ -495,6 +504,7 @@ func (l *loader) checkRelatedSettings() {
 	s := &l.Settings
 	l.checkServers()
 	l.checkCompressionEncodings()
+	l.checkListedSecrets()
 	l.warnAboutListenerFlags()
 	l.warnAboutKongFallback()
 

@@ -188,4 +188,12 @@ var secretKeys = []Key{
 		Own:         true,
 		Description: "Directory of the secrets in {vault://file/...}.",
 	},
+	{
+		Name:   "control_plane_secrets",
+		Kind:   List,
+		Planes: ControlPlane,
+		Own:    true,
+		Description: "With enforce_rbac, what the configuration may make the control plane read: " +
+			"environment variables, absolute directories, and its own logins, such as login:aws.",
+	},
 }

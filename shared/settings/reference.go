@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+var errNotSet = errors.New("is not set")
+
 // resolveEnvReference resolves a value that is a reference to the env vault, which Kong
 // allows for every setting: {vault://env/my-variable} is the value of MY_VARIABLE.
 func resolveEnvReference(text string, environ []string) (string, error) {
@@ -29,5 +31,5 @@ func resolveEnvReference(text string, environ []string) (string, error) {
 			return strings.TrimSpace(value), nil
 		}
 	}
-	return "", fmt.Errorf("environment variable %s is not set", name)
+	return "", fmt.Errorf("environment variable %s %w", name, errNotSet)
 }

@@ -17,12 +17,18 @@ var (
 		".reload-*", ".request_debug_token", "admin.token*", "cache", "cluster-ca.key", "cluster-identity.*", "cluster.key", "sluice.db*",
 		"ssl/default*.key", "ssl/admin-default*.key", "tmp",
 	}
+	// storeVariables and storeFileVariables are where the PostgreSQL driver finds the secrets that store_url lacks.
+	storeVariables     = []string{"PGPASSWORD", "PGSSLPASSWORD"}
+	storeFileVariables = []string{"PGPASSFILE", "PGSSLKEY", "PGSERVICEFILE"}
 )
 
 // SecretVariable reports whether an environment variable holds a secret setting of either plane,
 // directly or through a reference. Vaults must not read it.
 func (s *Settings) SecretVariable(name string) bool {
 	if s.sibling != nil && s.sibling.SecretVariable(name) {
+		return true
+	}
+	if slices.Contains(storeVariables, name) && s.guardsStoreLogin() {
 		return true
 	}
 
@@ -43,6 +49,28 @@ func (s *Settings) SecretVariable(name string) bool {
 		_, err := resolveEnvReference(text, []string{name + "="})
 		return err == nil
 	})
+}
+
+// guardsStoreLogin reports whether the PostgreSQL driver's variables and files count as secrets of the gateway. With them,
+// an admin could bypass RBAC. A data plane in the same process would otherwise read them for any plugin.
+func (s *Settings) guardsStoreLogin() bool {
+	enforced, _ := s.parsed["enforce_rbac"].(bool)
+	storeURL, _ := s.parsed["store_url"].(string)
+	return enforced && storeURL != ""
+}
+
+// storeLoginFiles returns the files from which the PostgreSQL driver may take a password or a key.
+func (s *Settings) storeLoginFiles() (files []string) {
+	for _, pair := range s.options.Environ {
+		name, path, _ := strings.Cut(pair, "=")
+		if slices.Contains(storeFileVariables, name) {
+			files = append(files, path)
+		}
+		if name == "HOME" {
+			files = append(files, path+"/.pgpass", path+"/.pg_service.conf", path+"/.postgresql/postgresql.key")
+		}
+	}
+	return files
 }
 
 // SecretFile reports whether a file holds the gateway's own secrets, even if path is a link to it.
@@ -72,6 +100,9 @@ func (s *Settings) secretFiles() []string {
 	files := append([]string{s.file}, s.mounted...)
 	if s.sibling != nil {
 		files = append(files, s.sibling.secretFiles()...)
+	}
+	if s.guardsStoreLogin() {
+		files = append(files, s.storeLoginFiles()...)
 	}
 
 	for i := range keys {

@@ -1,7 +1,9 @@
 package settings
 
 import (
+	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 )
@@ -46,9 +48,53 @@ func vaultConfigName(field string) string {
 func (s *Settings) Vault(kind string) map[string]string {
 	fields := map[string]string{}
 	for _, field := range vaultFields[kind] {
-		if value := s.String("vault_" + kind + "_" + field); value != "" {
+		value, _ := s.vaultSetting("vault_" + kind + "_" + field) // CheckVault reports the error
+		if value != "" {
 			fields[vaultConfigName(field)] = value
 		}
 	}
 	return fields
+}
+
+// mayBeMissing reports whether the process starts without the variable or file that a setting refers to. Both planes
+// often share their vault_* settings while only data planes have the secrets, and a control plane seldom needs them.
+func (s *Settings) mayBeMissing(name string) bool {
+	return s.plane == ControlPlane && strings.HasPrefix(name, "vault_")
+}
+
+// CheckVault returns an error if a setting of a built-in vault, such as hcv or env, refers to a variable or file that
+// is missing. Only a control plane starts with such a setting.
+func (s *Settings) CheckVault(kind string) error {
+	prefix := "vault_" + kind + "_"
+	for _, k := range Keys(s.plane) {
+		field, isOfVault := strings.CutPrefix(k.Name, prefix)
+		if !isOfVault {
+			continue
+		}
+
+		v := s.values[k.Name]
+		if v.unread != "" && !slices.Contains(vaultFields[kind], field) { // only Vault reads a file later
+			return fmt.Errorf("%s (%s): %s could not be read at the start", k.Name, v.source, v.unread)
+		}
+		if _, err := s.vaultSetting(k.Name); err != nil {
+			return fmt.Errorf("%s (%s): %w", k.Name, v.source, err)
+		}
+	}
+	return nil
+}
+
+// vaultSetting returns the text of a vault_* setting. It reads a file that was missing at the start.
+func (s *Settings) vaultSetting(name string) (string, error) {
+	v := s.values[name]
+	if v.unread == "" {
+		return resolveEnvReference(v.text, s.options.Environ)
+	}
+
+	text, err := os.ReadFile(v.unread)
+	if err != nil {
+		return "", err
+	}
+	l := newLoader(s.options)
+	l.set(name, string(text), v.source)
+	return resolveEnvReference(l.values[name].text, s.options.Environ)
 }

@@ -5,7 +5,9 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,6 +25,8 @@ type fakeFleet struct {
 	// replies are the nodes' replies to Broadcast.
 	replies []pdk.NodeReply
 	roots   *x509.CertPool
+	// refusal, if set, is the error of each request for the control plane's own logins.
+	refusal error
 
 	mu       sync.Mutex
 	next     int
@@ -54,6 +58,16 @@ func (h *fakeFleet) TrustedRoots() *x509.CertPool                  { return h.ro
 func (h *fakeFleet) Plugin(string, string) (json.RawMessage, bool) { return nil, false }
 
 func (h *fakeFleet) Broadcast(context.Context, string, string, any) []pdk.NodeReply { return h.replies }
+
+func (h *fakeFleet) CheckLogin(string) error { return h.refusal }
+
+func (h *fakeFleet) KubernetesToken(path string) (string, error) {
+	if h.refusal != nil {
+		return "", h.refusal
+	}
+	text, err := os.ReadFile(path)
+	return strings.TrimSpace(string(text)), err
+}
 
 func (h *fakeFleet) Find(_ context.Context, kind, field, value string) (json.RawMessage, error) {
 	h.mu.Lock()

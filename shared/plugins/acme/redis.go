@@ -11,6 +11,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
@@ -26,6 +27,27 @@ type redisStorage struct {
 
 func newRedis(o *storageOptions, roots *x509.CertPool) storage {
 	return &redisStorage{client: redis.New(&o.Redis.Config, roots), namespace: o.Redis.Extra.Namespace, count: int64(o.Redis.Extra.ScanCount)}
+}
+
+// checkCloudLogin asks the control plane before a token of its own identity is sent to Redis, which happens unless the
+// config has the credentials.
+func checkCloudLogin(c *redis.Cloud, fleet pdk.Records) error {
+	switch {
+	case c.Provider == "", c.Provider == "azure":
+		return nil
+	case c.Provider == "aws" && c.AWSAccessKeyID != nil && c.AWSSecretAccessKey != nil:
+		return nil
+	case c.Provider == "gcp" && c.GCPServiceAccount != nil:
+		return nil
+	case c.Provider != "aws" && c.Provider != "gcp": // it may be the value of a secret, which no error must show
+		return errors.New("auth_provider must be aws, azure or gcp")
+	}
+
+	logins, ok := fleet.(pdk.LoginReader)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return logins.CheckLogin(c.Provider)
 }
 
 func (r *redisStorage) close() { _ = r.client.Close() } // the error is irrelevant, because no commands are in flight

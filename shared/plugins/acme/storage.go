@@ -45,11 +45,14 @@ func openStorage(ctx context.Context, fleet pdk.Records, c *config) (storage, er
 	case storageKong:
 		return entityStorage{fleet}, nil
 	case storageRedis:
+		if err := checkCloudLogin(&c.StorageConfig.Redis.Cloud, fleet); err != nil {
+			return nil, fmt.Errorf("cloud_authentication: %w", err)
+		}
 		return newRedis(&c.StorageConfig, fleet.TrustedRoots()), nil //nolint:contextcheck // the client outlives the call
 	case storageConsul:
 		return newConsul(&c.StorageConfig.Consul, fleet.TrustedRoots()), nil
 	case storageVault:
-		return newVault(ctx, &c.StorageConfig.Vault, fleet.TrustedRoots())
+		return newVault(ctx, &c.StorageConfig.Vault, fleet)
 	}
 	return nil, fmt.Errorf("storage %q is not available", c.Storage)
 }

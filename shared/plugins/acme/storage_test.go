@@ -161,7 +161,7 @@ func startVault(t *testing.T) serverConfig {
 	}
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
 	r := serverConfig{Port: free.Port, KVPath: "secret/a b", Token: "root", Timeout: 30_000}
-	s, err := newVault(t.Context(), &r, nil)
+	s, err := newVault(t.Context(), &r, newFakeFleet(t, ""))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,22 +3,19 @@ package acme
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/vault/api"
-)
 
-// defaultJWTPath is where Kubernetes mounts the token of a pod's service account.
-const defaultJWTPath = "/var/run/secrets/kubernetes.io/serviceaccount/token"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
 
 // vaultStorage stores values in HashiCorp Vault's KV version 2 engine, in the same layout as Kong.
 type vaultStorage struct {
@@ -28,8 +25,8 @@ type vaultStorage struct {
 	dataDir, metadataDir string
 }
 
-func newVault(ctx context.Context, r *serverConfig, roots *x509.CertPool) (storage, error) {
-	address, httpClient := r.httpClient(8200, r.TLSVerify, roots)
+func newVault(ctx context.Context, r *serverConfig, fleet pdk.Records) (storage, error) {
+	address, httpClient := r.httpClient(8200, r.TLSVerify, fleet.TrustedRoots())
 	//nolint:forbidigo // uses a client from package dial
 	client, err := api.NewClient(&api.Config{Address: address, HttpClient: httpClient, DisableRedirects: true})
 	if err != nil {
@@ -43,7 +40,7 @@ func newVault(ctx context.Context, r *serverConfig, roots *x509.CertPool) (stora
 	v := &vaultStorage{httpClient, client, mount + "/data/" + dir, mount + "/metadata/" + dir}
 
 	if r.AuthMethod == "kubernetes" {
-		if err := v.login(ctx, r); err != nil {
+		if err := v.login(ctx, r, fleet); err != nil {
 			v.close()
 			return nil, fmt.Errorf("log in: %w", vaultError(err))
 		}
@@ -52,14 +49,19 @@ func newVault(ctx context.Context, r *serverConfig, roots *x509.CertPool) (stora
 }
 
 // login authenticates with a Kubernetes service account.
-func (v *vaultStorage) login(ctx context.Context, r *serverConfig) error {
-	jwt, err := os.ReadFile(cmp.Or(r.JWTPath, defaultJWTPath))
-	if err != nil {
-		return err
+func (v *vaultStorage) login(ctx context.Context, r *serverConfig, fleet pdk.Records) error {
+	logins, ok := fleet.(pdk.LoginReader)
+	if !ok {
+		return errors.ErrUnsupported
 	}
+	jwt, err := logins.KubernetesToken(r.JWTPath)
+	if err != nil {
+		return fmt.Errorf("jwt_path: %w", err)
+	}
+
 	v.client.ClearToken()
 	secret, err := v.client.Logical().WriteWithContext(ctx, path.Join("auth", cmp.Or(strings.Trim(r.AuthPath, "/"), "kubernetes"), "login"),
-		map[string]any{"role": r.AuthRole, "jwt": strings.TrimSpace(string(jwt))})
+		map[string]any{"role": r.AuthRole, "jwt": jwt})
 	if err != nil {
 		return err
 	}

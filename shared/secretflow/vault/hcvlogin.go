@@ -88,7 +88,7 @@ func (h *hcv) authenticate(ctx context.Context) (_ *api.SecretAuth, err error) {
 	case "kubernetes":
 		mount = cmp.Or(h.KubePath, mount)
 		body["role"] = h.KubeRole
-		body["jwt"], err = readToken(cmp.Or(h.KubeTokenFile, "/var/run/secrets/kubernetes.io/serviceaccount/token"))
+		body["jwt"], err = readToken(cmp.Or(h.KubeTokenFile, serviceAccountToken))
 	case "approle":
 		mount = cmp.Or(h.AppRolePath, mount)
 		body["role_id"] = h.RoleID

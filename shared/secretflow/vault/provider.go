@@ -22,6 +22,9 @@ func (v *Vaults) readEnv(c *entity.VaultConfig, r schema.Reference) (string, err
 	if r.Version == 2 {
 		name += "_PREVIOUS"
 	}
+	if err := v.o.Allowlist.checkVariable(name); err != nil {
+		return "", err
+	}
 	return v.variable(name)
 }
 
@@ -41,8 +44,17 @@ func (v *Vaults) variable(name string) (string, error) {
 // the last path element is treated as a key within the parent file.
 func (v *Vaults) readFileSecret(folder string, r schema.Reference, d *document) (value, key string, err error) {
 	if folder == "" {
+		if err := v.o.CheckSettings("file"); err != nil {
+			return "", "", err
+		}
 		folder = v.o.FilePath
 	}
+	for _, name := range []string{r.Path, r.Resource} {
+		if err := v.o.Allowlist.checkFile(folder + "/" + name); err != nil {
+			return "", "", err
+		}
+	}
+
 	root, err := os.OpenRoot(folder)
 	if err != nil {
 		return "", "", fmt.Errorf("no value found (%w)", stripPath(err))

@@ -40,6 +40,9 @@ func (v *Vaults) read(text string, d *document) (value string, c entity.VaultCon
 			}
 		}
 	case kind == "env":
+		if err := v.o.CheckSettings(kind); err != nil {
+			return "", c, err
+		}
 		c.Prefix = v.o.EnvPrefix
 	case kind == "fs":
 		config, err := v.completeConfig(kind, nil, nil)

@@ -178,6 +178,17 @@ func (v *Vaults) renewLogins(ctx context.Context) {
 
 // completeConfig returns a vault's config with its defaults, and with its own secrets resolved.
 func (v *Vaults) completeConfig(kind string, e *entity.Vault, options map[string]string) (_ []byte, err error) {
+	if usesHostLogin(kind, e) {
+		if err := v.CheckLogin(kind); err != nil {
+			return nil, err
+		}
+	}
+	if e == nil {
+		if err := v.o.CheckSettings(kind); err != nil {
+			return nil, err
+		}
+	}
+
 	s, _ := entity.VaultSchema(kind)
 	config := schema.Object{}
 	switch {
@@ -208,7 +219,7 @@ func (v *Vaults) completeConfig(kind string, e *entity.Vault, options map[string
 	})
 
 	config, _ = o["config"].(schema.Object)
-	if err = errors.Join(err, v.checkLoginFiles(kind, config)); err != nil {
+	if err = errors.Join(err, v.checkLoginFiles(kind, e, config)); err != nil {
 		return nil, err
 	}
 	return schema.EncodeJSON(config)

@@ -40,6 +40,10 @@ type Options struct {
 	FilePath string
 	// Settings returns the config of a built-in vault, by field. It may be nil.
 	Settings func(kind string) map[string]string
+	// CheckSettings returns an error if the settings of a built-in vault are unusable. It may be nil.
+	CheckSettings func(kind string) error
+	// Allowlist limits what a configuration may read on this host; nil means everything but Own.
+	Allowlist *Allowlist
 	// TrustedRoots verify remote vaults; nil means the system CAs.
 	TrustedRoots *x509.CertPool
 	// Own identifies the secrets that no reference may read. It may be nil.
@@ -87,6 +91,9 @@ type Vaults struct {
 func New(o Options) *Vaults {
 	if o.FilePath == "" {
 		o.FilePath = "/run/secrets"
+	}
+	if o.CheckSettings == nil {
+		o.CheckSettings = func(string) error { return nil }
 	}
 	if o.LookupEnv == nil {
 		o.LookupEnv = os.LookupEnv

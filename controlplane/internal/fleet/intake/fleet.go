@@ -53,6 +53,7 @@ func (d *NodeRequestHandler) runBackgroundJob(ctx context.Context, p *pdk.Plugin
 type Fleet interface {
 	pdk.Fleet
 	pdk.SecretReader
+	pdk.LoginReader
 }
 
 // Fleet returns the Fleet for a plugin's Admin API endpoints.

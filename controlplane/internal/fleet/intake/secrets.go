@@ -25,6 +25,22 @@ func (h pluginFleet) Secret(ctx context.Context, reference string) (string, erro
 	return h.readSecret(ctx, reference, true)
 }
 
+// KubernetesToken implements pdk.LoginReader.
+func (h pluginFleet) KubernetesToken(path string) (string, error) {
+	if h.handler.o.Vaults == nil {
+		return "", vault.ErrNotFound
+	}
+	return h.handler.o.Vaults.KubernetesToken(path)
+}
+
+// CheckLogin implements pdk.LoginReader.
+func (h pluginFleet) CheckLogin(cloud string) error {
+	if h.handler.o.Vaults == nil {
+		return vault.ErrNotFound
+	}
+	return h.handler.o.Vaults.CheckLogin(cloud)
+}
+
 func (h pluginFleet) readSecret(ctx context.Context, reference string, remote bool) (string, error) {
 	vaults := h.handler.o.Vaults
 	if vaults == nil {
