@@ -70,6 +70,11 @@ type Plugin struct {
 	CertificateTag string
 	// CertificatePolicy is set by a plugin that serves the certificates in its own entities; see [Entity.Certificate].
 	CertificatePolicy func(plugin schema.Object) CertificatePolicy
+	// CertificateOrders returns the orders that a change starts, for its preview.
+	CertificateOrders func(PluginChange) []Orders
+	// MigrationRecord returns the entity that a migration must write with a plugin entity of the default workspace, so that
+	// it starts no order, or nil. before is nil for a new plugin entity.
+	MigrationRecord func(before, after schema.Object) *Record
 	// IsQuotable reports whether an error may quote a value of a secret field.
 	IsQuotable func(value string) bool
 	// Audit logs weaknesses of the plugin's stored entities when a control plane starts. It gets the ID and

@@ -103,6 +103,8 @@ var Plugin = &pdk.Plugin{
 		ControlPlaneSecrets: true,
 		CertificateTag:      managedTag,
 		CertificatePolicy:   certificatePolicy,
+		CertificateOrders:   certificateOrders,
+		MigrationRecord:     migrationRecord,
 	},
 }
 

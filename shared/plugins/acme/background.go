@@ -71,9 +71,8 @@ func (b *background) followConfig(ctx context.Context) time.Duration {
 		return minConfigPoll
 	case b.issuer == nil:
 		b.startIssuer(ctx, plugin, b.reconnectBy)
-	case plugin.ID != b.issuer.plugin.ID || plugin.CreatedAt != b.issuer.plugin.CreatedAt:
-		b.forgetPlugin(ctx)
-		b.startIssuer(ctx, plugin, time.Time{})
+	case !plugin.isSame(b.issuer.plugin):
+		b.replacePlugin(ctx, plugin)
 	case !bytes.Equal(plugin.Config, b.issuer.plugin.Config):
 		b.stopIssuer()
 		b.startIssuer(ctx, plugin, time.Time{})
@@ -91,6 +90,15 @@ func (b *background) startIssuer(ctx context.Context, plugin pluginEntity, recon
 
 	running := s.start(ctx)
 	b.earlyOrders.Go(func() { s.orderListedNames(running, ctx) })
+}
+
+// replacePlugin starts the issuer of a plugin that was created in place of the last one.
+func (b *background) replacePlugin(ctx context.Context, plugin pluginEntity) {
+	b.stopIssuer()
+	if migrated, err := isMigrated(ctx, b.fleet); err == nil && !migrated { // a migration's record is about the new plugin
+		b.forgetPlugin(ctx)
+	}
+	b.startIssuer(ctx, plugin, time.Time{})
 }
 
 // forgetPlugin is called when the plugin was deleted or disabled, which counts as an edit although the config is the same.

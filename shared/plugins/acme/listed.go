@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -24,6 +25,12 @@ const maxEarlyOrders = 50
 // processStart is compared with a plugin's created_at, to tell whether this process loaded the plugin from a file or
 // an earlier release stored it.
 var processStart = time.Now()
+
+// migratedMark is a member of the record that a migration has written, until the issuer of that config has read it.
+const migratedMark = "(migrated)"
+
+// errReplaced means that an issuer's config is no longer the stored one.
+var errReplaced = errors.New("the config has changed")
 
 // nameSet holds short hashes of certificate names, so that one stored value has room for 25,000.
 type nameSet map[string]bool
@@ -116,8 +123,19 @@ func (s *issuer) pendingNames(ctx context.Context, j *job) (pending []string, er
 	}
 
 	known := parseNameSet(stored)
+	if known[migratedMark] {
+		if err := s.checkCurrent(ctx); err != nil { // the issuer of the earlier config must leave the record alone
+			return nil, err
+		}
+	}
+
 	settled := nameSet{}
 	for _, name := range j.listedNames() {
+		if known[migratedMark] && known[hashOf(name)] {
+			settled[hashOf(name)] = true
+			continue
+		}
+
 		isNew := !known[hashOf(name)] && !isUpgrade
 		wanted, err := j.needsEarlyOrder(ctx, name, isNew)
 		if err != nil {
@@ -131,6 +149,21 @@ func (s *issuer) pendingNames(ctx context.Context, j *job) (pending []string, er
 		}
 	}
 	return pending, saveListed(ctx, j.fleet, settled)
+}
+
+// checkCurrent returns errReplaced if the plugin has changed since the issuer was started.
+func (s *issuer) checkCurrent(ctx context.Context) error {
+	p, err := findPlugin(ctx, s.fleet, false)
+	if err == nil && (!p.isSame(s.plugin) || !bytes.Equal(p.Config, s.plugin.Config)) {
+		return errReplaced
+	}
+	return err
+}
+
+// isMigrated reports whether a migration has written the record of the listed names, and no issuer has read it yet.
+func isMigrated(ctx context.Context, fleet pdk.Records) (bool, error) {
+	stored, err := entityStorage{fleet}.get(ctx, listedKey)
+	return parseNameSet(stored)[migratedMark], err
 }
 
 // precedesTheRecord reports whether the plugin was already in use under Kong or an earlier release.
@@ -180,15 +213,19 @@ func (j *job) needsEarlyOrder(ctx context.Context, name string, isNew bool) (boo
 		return false, err
 	}
 
-	// A certificate entity takes precedence.
-	_, domain, _ := strings.Cut(name, ".")
-	for _, sni := range []string{name, wildcardPrefix + domain} {
+	for _, sni := range coveringSNIs(name) {
 		body, err := j.fleet.Find(ctx, entity.SNIs.Kind(), "name", sni)
 		if body != nil || err != nil {
 			return false, err
 		}
 	}
 	return true, nil
+}
+
+// coveringSNIs returns the names of the SNI entities whose certificate would take precedence over that of name.
+func coveringSNIs(name string) []string {
+	_, domain, _ := strings.Cut(name, ".")
+	return []string{name, wildcardPrefix + domain}
 }
 
 // orderEarly orders a certificate for a listed name. It returns an error only if the order must be attempted later.

@@ -29,10 +29,17 @@ func certificateOf(o schema.Object) trait.Certificate {
 	return trait.Certificate{Host: host, Failure: "it cannot get a certificate for " + host + ": " + f.Cause}
 }
 
-func certificatePolicy(plugin schema.Object) trait.CertificatePolicy {
+// configOf decodes the config of a plugin entity, without resolving its secrets.
+func configOf(plugin schema.Object) *config {
 	c := new(config)
 	if body, err := schema.EncodeJSON(plugin["config"]); err == nil {
+		c.unresolved = string(body)
 		_ = json.Unmarshal(body, c) // the config is valid
 	}
+	return c
+}
+
+func certificatePolicy(plugin schema.Object) trait.CertificatePolicy {
+	c := configOf(plugin)
 	return trait.CertificatePolicy{Serves: c.keepsCertificate, RenewBefore: c.renewBefore}
 }

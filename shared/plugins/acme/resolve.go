@@ -24,6 +24,11 @@ type pluginEntity struct {
 	Config    json.RawMessage `json:"config"`
 }
 
+// isSame reports whether other is a version of p, and not a plugin that was created in its place.
+func (p pluginEntity) isSame(other pluginEntity) bool {
+	return p.ID == other.ID && p.CreatedAt == other.CreatedAt
+}
+
 func loadConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (*config, error) {
 	p, err := findPlugin(ctx, fleet, includeDisabled)
 	if err != nil {

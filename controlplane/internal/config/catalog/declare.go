@@ -65,6 +65,9 @@ func (c *Catalog) Preview(ctx context.Context, d bulk.Declaration) (*bulk.Previe
 
 	_, err := c.loadWithValidation(ctx, info, func(c *Catalog, tx store.BulkTx) error {
 		reviewer = review.New(c.view, c.denials, c.revocations)
+		if d.Migration {
+			reviewer.NoteMigration()
+		}
 		id, err := c.ensureWorkspace(tx, d.Workspace)
 		if err != nil {
 			return err

@@ -127,6 +127,9 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 		if err := r.add(k, p.index, p.id, p.out, p.body); err != nil {
 			return err
 		}
+		if err := r.addMigrationRecord(k, p); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package bulk
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
@@ -85,6 +86,9 @@ func (r *replacer) merge(kinds []string, changed func(kind, id string, before, a
 	var retirement consumerdata.Retirement
 	var names consumerdata.DeletedNames
 	err = r.tx.Merge(scope, r.keepUndeclared, func(kind, id string, before, after []byte) error {
+		if slices.Contains(r.migrationRecords, model.Ref{Kind: kind, ID: id}) {
+			return nil
+		}
 		if kind == model.Consumers && after == nil {
 			names.Add(before)
 			if !r.isSoleFile {

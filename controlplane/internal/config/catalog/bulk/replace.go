@@ -162,6 +162,8 @@ type replacer struct {
 	reviewer  *review.Reviewer
 	// isMigration is Declaration.Migration.
 	isMigration bool
+	// migrationRecords are written, but do not count as changes.
+	migrationRecords []model.Ref
 	// names indexes the declared entities by kind.
 	names    map[string]*nameIndex
 	keys     conflict.KeyFinder

@@ -1,6 +1,6 @@
 // Package review finds the changes that would admit requests which are denied now: those that bring back revoked
 // credentials, or take requests away from a plugin that refuses them. It also notes a new CA certificate that has
-// expired. It only reads, and only warns.
+// expired, and the certificate orders that a change starts. It only reads, and only warns.
 package review
 
 import (
@@ -18,7 +18,7 @@ import (
 type Review struct {
 	// Revoked holds the entities that would bring back revoked access.
 	Revoked map[model.Ref]Revocation
-	// Notes holds, by entity, the other ways in which its change lifts a denial. They have no secret.
+	// Notes holds, by entity, the other ways in which its change lifts a denial, and the orders that it starts. They have no secret.
 	Notes map[model.Ref][]string
 }
 
@@ -31,6 +31,7 @@ type Reviewer struct {
 	gained   map[grant]uint32
 	gainers  subjectList
 	guards   guardChanges
+	orders   orderChanges
 	notes    map[model.Ref][]string
 	warnings Warnings
 }
@@ -52,6 +53,7 @@ func New(view *query.View, denials denial.Rules, revocations *RevocationIndex) *
 		revocations: revocations,
 		gained:      map[grant]uint32{},
 		guards:      newGuardChanges(),
+		orders:      newOrderChanges(),
 		notes:       map[model.Ref][]string{},
 	}
 }
@@ -126,6 +128,7 @@ func (r *Reviewer) NoteChange(kind, id string, before, after []byte) {
 		delete(r.gained, g) // it only moves from one entity to another
 	}
 	r.noteGuardChange(model.Ref{Kind: kind, ID: id}, before, after)
+	r.noteOrderChange(kind, before, after)
 }
 
 // Finish passes the warnings to warn, which may be nil.
@@ -135,6 +138,9 @@ func (r *Reviewer) Finish(ctx context.Context, warn func(Warning)) (Review, erro
 		return Review{}, err
 	}
 	if err := r.reviewGuards(ctx); err != nil {
+		return Review{}, err
+	}
+	if err := r.reviewOrders(ctx); err != nil {
 		return Review{}, err
 	}
 	r.warnings.SendTo(warn)
