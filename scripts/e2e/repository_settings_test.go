@@ -29,7 +29,7 @@ func TestEverySettingIsRead(t *testing.T) {
 	methods := map[string]string{
 		"lua_ssl_trusted_certificate": ".FollowTrustedRoots(", "pluginserver_names": ".PluginServers()", "pluginserver_xxx_socket": ".PluginServers()",
 		"pluginserver_xxx_start_cmd": ".PluginServers()", "pluginserver_xxx_query_cmd": ".PluginServers()",
-		"rate_limiting_max_keys": ".RateLimitKeys(",
+		"rate_limiting_max_keys": ".RateLimitKeys(", "control_plane_secrets": ".ListedSecrets()",
 	}
 	for _, k := range settings.Keys(settings.DataPlane) {
 		if strings.HasPrefix(k.Name, "vault_") && k.Name != "vault_env_prefix" && k.Name != "vault_file_path" {
