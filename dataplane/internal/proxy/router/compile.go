@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/expression/ipset"
 	"github.com/sluice-gateway/sluice/shared/expression/literal"
+	"github.com/sluice-gateway/sluice/shared/expression/routerank"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -212,7 +213,7 @@ func (c *compiler) compileExpression() {
 
 	s := &entryMatcher{program: program}
 	for _, a := range program.Anchors() {
-		e := &entry{priority: expressionPriority(c.route), tieBreak: sortKeyOf(c.route.ID), key: a.Path, host: a.Host, matcher: s}
+		e := &entry{priority: routerank.ExpressionPriority(c.route), tieBreak: sortKeyOf(c.route.ID), key: a.Path, host: a.Host, matcher: s}
 		switch a.Kind {
 		case expression.ExactHost:
 			e.hostKind = hostExact
@@ -229,7 +230,7 @@ func (c *compiler) compileExpression() {
 // host and path.
 func (c *compiler) compileClassic() {
 	r := c.route
-	rank := c.rank()
+	rank := routerank.Of(r)
 	sortKeys := c.pathSortKeys()
 
 	var paths []*entry
@@ -242,22 +243,22 @@ func (c *compiler) compileClassic() {
 			e.key = path.Text
 			e.wholeSegments = path.WholeSegments
 		}
-		e.priority = rank.priority(c.flavor, path.Regex, r.RegexPriority, len(path.Text))
+		e.priority = rank.Priority(c.flavor, path.Regex, r.RegexPriority, len(path.Text))
 		e.tieBreak = sortKeys[i]
 		paths = append(paths, e)
 	}
 	if len(paths) == 0 {
-		paths = []*entry{{priority: rank.priority(c.flavor, false, 0, 0), tieBreak: sortKeys[0]}}
+		paths = []*entry{{priority: rank.Priority(c.flavor, false, 0, 0), tieBreak: sortKeys[0]}}
 	}
 
 	switch {
 	case c.isStream():
-		paths[0].priority = rank.streamPriority(c.flavor, r)
+		paths[0].priority = rank.StreamPriority(c.flavor, r)
 	case c.flavor == entity.Traditional && len(r.SNIs) > 0:
 		for _, p := range paths {
 			e := *p
 			e.ignoresSNI = true
-			e.priority = rank.priorityWithoutSNI(p.priority)
+			e.priority = rank.PriorityWithoutSNI(p.priority)
 			paths = append(paths, &e)
 		}
 	}

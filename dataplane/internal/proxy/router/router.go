@@ -1,4 +1,4 @@
-// Package router matches requests to routes. It implements the precedence of each router_flavor as one
+// Package router matches requests to routes. Package routerank gives it the precedence as one
 // number per route and path group. Tables are immutable; an update creates a new one at a cost
 // proportional to the change.
 //
