@@ -55,10 +55,14 @@ type Plugin struct {
 	OptionalLogin bool
 	// ChecksCaller means that the plugin can refuse a request for who its consumer is.
 	ChecksCaller bool
+	// ChecksSignature means that the plugin refuses unsigned requests, although its role is not authentication.
+	ChecksSignature bool
 	// EndsRequests means that the plugin responds to every request that it runs on.
 	EndsRequests bool
 	// Trigger is the path of a field that, like a condition, limits a config to some requests, or "".
 	Trigger string
+	// Denials are the lists of a config that deny or remove by name.
+	Denials []Denial
 
 	// Proof is the path of the field against which a client's proof is checked, or "".
 	Proof string

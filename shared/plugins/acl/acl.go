@@ -21,7 +21,12 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Entities:    []*entity.Def{Groups},
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, ChecksCaller: true},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		ChecksCaller: true,
+		Denials:      denials,
+	},
 }
 
 var pluginSchema = &schema.Schema{

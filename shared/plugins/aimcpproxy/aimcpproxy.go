@@ -34,6 +34,7 @@ var Plugin = &pdk.Plugin{
 		SecretSources: []string{"tools"},
 		SecretAccess:  trait.Redirects,
 		OldestWins:    true,
+		Denials:       denials,
 	},
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/authserver"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 )
 
 // Plugin is the forward-auth plugin. It runs after authentication plugins and before rate limits.
@@ -16,5 +17,10 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(authserver.Build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, NeedsCountries: authserver.NeedsCountries},
+	Traits: trait.Plugin{
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		NeedsCountries: authserver.NeedsCountries,
+		Denials:        denial.Declare(denial.List{Field: "config.upstream_headers", Removes: true, IgnoresCase: true}),
+	},
 }

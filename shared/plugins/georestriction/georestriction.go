@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -26,6 +27,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets:   trait.Nowhere,
 		SecretAccess:   trait.Blind,
 		NeedsCountries: func(json.RawMessage) bool { return true },
+		Denials:        denial.Declare(denial.List{Field: "config.deny", IgnoresCase: true, Only: "config.allow"}),
 	},
 }
 

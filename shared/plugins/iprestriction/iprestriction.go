@@ -27,6 +27,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets:  trait.Nowhere,
 		SecretAccess:  trait.Blind,
 		ChecksAddress: func(json.RawMessage) bool { return true },
+		Denials:       denials,
 	},
 }
 
@@ -77,17 +78,23 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 func parsePrefixes(field string, list []string) (ipset.Set, error) {
 	out := make([]netip.Prefix, 0, len(list))
 	for _, text := range list {
-		if p, err := netip.ParsePrefix(text); err == nil {
-			out = append(out, unmapPrefix(p.Masked()))
-			continue
-		}
-		a, err := netip.ParseAddr(strings.Trim(text, "[]"))
+		p, err := parsePrefix(text)
 		if err != nil {
 			return ipset.Set{}, schema.Violate("config."+field, fmt.Sprintf("invalid ip or cidr range: '%s'", text))
 		}
-		out = append(out, unmapPrefix(netip.PrefixFrom(a, a.BitLen())))
+		out = append(out, p)
 	}
 	return ipset.New(out), nil
+}
+
+// parsePrefix parses an address or a CIDR range.
+func parsePrefix(text string) (netip.Prefix, error) {
+	if strings.Contains(text, "/") {
+		p, err := netip.ParsePrefix(text)
+		return unmapPrefix(p.Masked()), err
+	}
+	a, err := netip.ParseAddr(strings.Trim(text, "[]"))
+	return unmapPrefix(netip.PrefixFrom(a, a.BitLen())), err
 }
 
 // unmapPrefix converts an IPv4-mapped IPv6 range to the IPv4 range, because client addresses are

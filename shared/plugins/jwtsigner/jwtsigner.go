@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
@@ -27,7 +28,14 @@ var Plugin = &pdk.Plugin{
 	Build:     pdk.Build(build),
 	Entities:  []*entity.Def{keysets},
 	Endpoints: endpoints,
-	Traits:    trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Denials: denial.Declare(
+			denial.List{Field: "config.remove_access_token_claims", Removes: true},
+			denial.List{Field: "config.remove_channel_token_claims", Removes: true},
+		),
+	},
 }
 
 type plugin struct {

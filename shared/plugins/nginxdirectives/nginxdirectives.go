@@ -34,6 +34,7 @@ var Plugin = &pdk.Plugin{
 		NeedsCountries:   needsCountries,
 		ChecksAddress:    checksAddress,
 		IsQuotable:       onlyVariable.MatchString,
+		Denials:          denials,
 	},
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
@@ -45,6 +46,7 @@ var Plugin = &pdk.Plugin{
 		SecretAccess: trait.Reads,
 		Anonymous:    "config.anonymous",
 		AlwaysDumped: []string{"config." + saltField},
+		Denials:      denial.Declare(denial.List{Field: "config.claims_forbidden"}),
 	},
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/propagation"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 )
 
 // Plugin is the opentelemetry plugin.
@@ -26,7 +27,12 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Offline:      pdk.Offline{Skip: true},
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Spans: "config.traces_endpoint"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		Spans:        "config.traces_endpoint",
+		Denials:      denial.Declare(denial.List{Field: "config.propagation.clear", Removes: true, IgnoresCase: true}),
+	},
 }
 
 type config struct {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -12,6 +13,18 @@ var traits = trait.Plugin{
 	ReachesOnlyByLua: true,
 	SecretAccess:     trait.Reads,
 	RedirectsIf:      changesHostOrPath,
+	Denials:          denial.Declare(removed("headers"), removed("querystring"), removed("body")),
+}
+
+// removed describes the list that removes from one part of the request.
+func removed(part string) denial.List {
+	return denial.List{
+		Field:       "config.remove." + part,
+		Removes:     true,
+		IgnoresCase: part == "headers",
+		Overwritten: []string{"config.rename." + part, "config.replace." + part},
+		Only:        "config.allow." + part,
+	}
 }
 
 var hostEntry = regexp.MustCompile(`(?i)(^|:)\s*host\s*(:|$)|^\{vault://`)

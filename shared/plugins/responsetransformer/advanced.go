@@ -20,7 +20,11 @@ var Advanced = &pdk.Plugin{
 	Schema:       advancedSchema(),
 	Build:        pdk.Build(buildAdvanced),
 	LuaFields:    []string{"transform.functions"},
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		Denials:      denials,
+	},
 }
 
 func advancedSchema() *schema.Schema {

@@ -25,7 +25,11 @@ var Plugin = &pdk.Plugin{
 	NeverRefuses: true,
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		Denials:      denials,
+	},
 }
 
 const pairPattern = "^[^:]+:.*$"

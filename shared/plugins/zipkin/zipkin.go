@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/propagation"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 )
 
 // Plugin is the zipkin plugin.
@@ -27,7 +28,11 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Offline:      pdk.Offline{Skip: true},
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Denials:      denial.Declare(denial.List{Field: "config.propagation.clear", Removes: true, IgnoresCase: true}),
+	},
 }
 
 type config struct {
