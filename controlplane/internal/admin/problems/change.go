@@ -3,6 +3,7 @@ package problems
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,7 +20,8 @@ type Change interface {
 }
 
 // Write returns a Change that will be committed. Its problems are those of the first entities that it
-// writes. Their cost does not grow with the configuration, except for an operator's plugin among tenants.
+// writes, and the guards and denials that they defeat in others. Their cost hardly grows with the configuration,
+// except for an operator's plugin among tenants.
 func (c *Checker) Write() Change { return &write{checker: c, written: map[ref]bool{}} }
 
 type write struct {
@@ -50,6 +52,7 @@ func (w *write) Problems(ctx context.Context) (found []*Problem, err error) {
 				q.check(q.index.entities[r])
 				w.checkSNIsOf(q, r)
 			}
+			w.checkCaused(q)
 			found = q.found
 		})
 	}
@@ -75,6 +78,41 @@ func (w *write) checkSNIsOf(q *search, r ref) {
 	for _, sni := range q.index.groups[groupOf(snisOf, r.id)] {
 		if !w.written[sni.ref] {
 			q.check(sni)
+		}
+	}
+}
+
+// maxCaused bounds the problems of other entities that a write looks for. No more fit in its response.
+const maxCaused = 8
+
+// maxCauses bounds the written entities for which it looks.
+const maxCauses = 100
+
+// checkCaused finds the guards of unchanged routes that a write helps to bypass, and the unchanged configs that
+// replace a written one's denials.
+func (w *write) checkCaused(q *search) {
+	byID := func(a, b ref) int { return strings.Compare(a.id, b.id) }
+	written := slices.SortedFunc(maps.Keys(w.written), byID)
+
+	reported := map[ref]bool{}
+	for _, r := range written[:min(len(written), maxCauses)] {
+		var others []*summary
+		s := q.index.entities[r]
+		switch {
+		case r.kind == kindServices: // the index omits most
+			others = q.index.bypassedThrough(&summary{ref: r, service: r.id})
+		case s != nil:
+			others = slices.Concat(q.index.bypassedThrough(s), q.replacersOf(s))
+		}
+
+		for _, other := range others {
+			if w.written[other.ref] || reported[other.ref] || len(reported) == maxCaused {
+				continue
+			}
+			reported[other.ref] = true
+			for _, f := range slices.Concat(q.bypassedGuards(other), q.replacedDenials(other)) {
+				q.addFinding(other, f)
+			}
 		}
 	}
 }

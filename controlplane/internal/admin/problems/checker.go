@@ -188,7 +188,7 @@ func (c *Checker) replay(tx store.Tx) {
 		for _, change := range set.Changes {
 			r := ref{change.Kind, change.ID}
 			s, _ := c.inspect(r, change.Body)
-			if s == nil && c.index.entities[r] == nil {
+			if s == nil && c.index.entities[r] == nil && r.kind != kindServices {
 				continue
 			}
 
@@ -199,8 +199,7 @@ func (c *Checker) replay(tx store.Tx) {
 			if c.index.readers.Load() > 0 {
 				c.index = c.index.clone()
 			}
-			c.index.remove(r)
-			c.index.add(s)
+			c.index.put(r, s)
 		}
 
 		c.at = set.To
@@ -209,7 +208,9 @@ func (c *Checker) replay(tx store.Tx) {
 
 	if err != nil || c.at != tx.Position() {
 		c.index = nil
+		return
 	}
+	c.index.settle()
 }
 
 func (c *Checker) rebuild(ctx context.Context, tx store.Tx, limit int) error {
@@ -230,13 +231,16 @@ func (c *Checker) rebuild(ctx context.Context, tx store.Tx, limit int) error {
 	for _, def := range c.o.Kinds.All() {
 		err := tx.List(def.Kind(), "", math.MaxInt, func(id string, body []byte) bool {
 			s, _ := c.inspect(ref{def.Kind(), id}, body)
-			x.add(s)
+			if s != nil {
+				x.put(s.ref, s)
+			}
 			return ctx.Err() == nil
 		})
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
 	}
+	x.settle()
 	c.index = x
 	c.at = tx.Position()
 	c.behind.Store(false)

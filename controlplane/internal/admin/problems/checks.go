@@ -124,8 +124,15 @@ var checks = map[check]struct {
 		"Plugin hidden by a conditional one",
 		"Make the more specific config cover the other's requests too, or use another plugin for one of them. If that is done or intended, tag either allow-hidden_plugin.",
 	},
-	bypassedGuard:    {advice, Warning, "Guard bypassed", "Narrow the route that takes the requests, or give it the same plugin."},
-	replacedDenial:   {advice, Warning, "Denial replaced", "Repeat it in the more specific config. If that is intended, tag it allow-replaced_denial."},
+	bypassedGuard: {
+		advice, Warning, "Guard bypassed",
+		"Add the plugin to the broader route, or make the guarded one win: give it the same kinds of conditions, such as hosts, " +
+			"and against a regex, a regex with a higher regex_priority. If this is intended, tag either allow-bypassed_guard.",
+	},
+	replacedDenial: {
+		advice, Warning, "Denial replaced",
+		"Configs are not merged, so repeat those entries in the more specific one. If this is intended, tag that one allow-replaced_denial.",
+	},
 	falseCondition:   {advice, Warning, "Comparison never matches", "Correct the comparison."},
 	changedSecret:    {advice, Error, "Secret changed", "Store the secret as UTF-8 text, such as hex or base64."},
 	tracingOff:       {advice, Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},

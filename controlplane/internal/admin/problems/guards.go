@@ -29,6 +29,8 @@ type guard struct {
 	// checksCaller means that it can refuse one consumer and admit another.
 	checksCaller bool
 	endsRequests bool
+	// refuses means that its job is to refuse some requests, and authorizes that its config says whose.
+	refuses, authorizes bool
 	// mayHide means that it has the tag to allow hiddenPlugin.
 	mayHide bool
 }
@@ -41,7 +43,7 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	}
 
 	traits := plugins.Declared(name).Traits
-	scope := entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
+	scope := s.pluginScope(o)
 	condition := text(o, "condition")
 	g := &guard{
 		owner:        scope.Consumer + scope.ConsumerGroup,
@@ -54,6 +56,8 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 		mayHide:      allows(o, hiddenPlugin),
 	}
 	g.yields = g.anonymous != "" || traits.OptionalLogin
+	g.refuses = refusesRequests(plugins, name)
+	g.authorizes = g.refuses && plugins.Role(name) == pdk.RoleAuthorization
 	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {
 		g.filter = maphash.String(seed, condition+"\n"+trigger)
 	}
@@ -75,6 +79,25 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	if g.endsRequests && scope.ConsumerGroup != "" {
 		s.groups = append(s.groups, groupOf(groupEndsOn, s.scope()))
 	}
+}
+
+// refusesRequests reports whether a plugin's job is to refuse some requests.
+func refusesRequests(plugins *pluginset.Set, name string) bool {
+	p := plugins.Declared(name)
+	switch {
+	case p.OnlyRefuses, p.Traits.EndsRequests, p.Traits.ChecksSignature:
+		return true
+	case p.Role == pdk.RoleAuthentication:
+		return !p.Traits.OptionalLogin
+	}
+
+	// The role alone would include CORS, which leaves the refusal to the browser.
+	isCustom := plugins.Bundled().ByName(name) == nil
+	return p.Role == pdk.RoleAuthorization && (p.Traits.ChecksCaller || isCustom)
+}
+
+func (s *summary) pluginScope(o schema.Object) entity.PluginScope {
+	return entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
 }
 
 // place is a route with the service that a request goes to, which may be "".
@@ -123,12 +146,7 @@ func (x *index) placesOf(plugin *summary) (places []place) {
 			continue
 		}
 
-		targets := x.groups[groupOf(backendsOf, route.id)]
-		if len(targets) == 0 {
-			targets = []*summary{route}
-		}
-
-		for _, target := range targets {
+		for _, target := range x.targetsOf(route) {
 			at := place{plugin.workspace, target.route, target.service}
 			if plugin.appliesAt(at) && x.isServed(target) {
 				places = append(places, at)
@@ -137,6 +155,14 @@ func (x *index) placesOf(plugin *summary) (places []place) {
 	}
 
 	return places
+}
+
+// targetsOf returns a route's backends, or the route itself if it has none.
+func (x *index) targetsOf(route *summary) []*summary {
+	if backends := x.groups[groupOf(backendsOf, route.id)]; len(backends) > 0 {
+		return backends
+	}
+	return []*summary{route}
 }
 
 // pluginsAt yields the plugins of relation r that apply at a place. The keys of r must be prefix followed by a scope.

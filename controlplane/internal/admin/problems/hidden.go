@@ -178,7 +178,7 @@ func (q *search) hiderIn(g group, hidden placedGuard) *summary {
 
 // ownerOf returns the consumer or group of a guard, or nil.
 func (q *search) ownerOf(s *summary) *Entity {
-	if s.guard.owner == "" {
+	if s.guard == nil || s.guard.owner == "" {
 		return nil
 	}
 	for _, kind := range []string{"consumers", "consumer_groups"} {

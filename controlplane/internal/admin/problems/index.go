@@ -16,24 +16,27 @@ type group struct {
 type relation uint8
 
 const (
-	matching     relation = iota // routes by their conditions
-	routesOf                     // routes and backends by service
-	backendsOf                   // backends by route
-	loginsOn                     // authentication plugins by scope
-	loginsIn                     // authentication plugins by workspace
-	named                        // upstreams by workspace and name
-	optionsAt                    // routes that match OPTIONS, by workspace, host and path prefix
-	preflightOn                  // plugins that answer preflight requests, by scope
-	snisOf                       // SNIs by certificate
-	obtainedIn                   // the certificates that plugins obtain, by kind
-	issuers                      // those plugins
-	routesIn                     // routes by workspace
-	guardsOn                     // guards by consumer or group, and scope
-	guardsNaming                 // guards by route, or else by service
-	partialOn                    // guards that apply to only some requests, by name and scope
-	ownPartialOn                 // the same for those of a consumer or group
-	partialIn                    // both kinds by name and workspace
-	groupEndsOn                  // guards that end a consumer group's requests, by scope
+	matching        relation = iota // routes by their conditions
+	routesOf                        // routes and backends by service
+	backendsOf                      // backends by route
+	loginsOn                        // authentication plugins by scope
+	loginsIn                        // authentication plugins by workspace
+	named                           // upstreams by workspace and name
+	optionsAt                       // routes that match OPTIONS, by workspace, host and path prefix
+	preflightOn                     // plugins that answer preflight requests, by scope
+	snisOf                          // SNIs by certificate
+	obtainedIn                      // the certificates that plugins obtain, by kind
+	issuers                         // those plugins
+	routesIn                        // routes by workspace
+	guardsOn                        // guards by consumer or group, and scope
+	guardsNaming                    // guards by route, or else by service
+	partialOn                       // guards that apply to only some requests, by name and scope
+	ownPartialOn                    // the same for those of a consumer or group
+	partialIn                       // both kinds by name and workspace
+	groupEndsOn                     // guards that end a consumer group's requests, by scope
+	denialsOn                       // configs without an owner that deny or remove by name, by name and scope
+	sharedDenialsIn                 // those without a route, by name and workspace
+	replacingIn                     // the configs that could replace them, by name and workspace
 )
 
 var seed = maphash.MakeSeed()
@@ -44,12 +47,16 @@ func groupOf(r relation, key string) group { return group{r, maphash.String(seed
 type index struct {
 	entities map[ref]*summary
 	groups   map[group][]*summary
+	// takeovers has the routes that lose their paths to broader ones.
+	takeovers takeovers
+	// duplicates counts the members of matching groups beyond the first of each.
+	duplicates int
 	// readers counts the searches that do not hold Checker.mu. While there are any, changes go to a clone.
 	readers atomic.Int32
 }
 
 func newIndex() *index {
-	return &index{entities: map[ref]*summary{}, groups: map[group][]*summary{}}
+	return &index{entities: map[ref]*summary{}, groups: map[group][]*summary{}, takeovers: newTakeovers()}
 }
 
 // add adds a new entity. It omits one that no check would read, such as most services and plugins.
@@ -65,6 +72,9 @@ func (x *index) add(s *summary) {
 	}
 	x.entities[s.ref] = s
 	for _, g := range s.groups {
+		if g.relation == matching && len(x.groups[g]) > 0 {
+			x.duplicates++
+		}
 		x.groups[g] = append(x.groups[g], s)
 	}
 }
@@ -80,12 +90,21 @@ func (x *index) remove(r ref) {
 		x.groups[g] = slices.Delete(x.groups[g], i, i+1)
 		if len(x.groups[g]) == 0 {
 			delete(x.groups, g)
+		} else if g.relation == matching {
+			x.duplicates--
 		}
 	}
 }
 
+// put replaces an entity, or deletes it if s is nil. The caller must then call settle.
+func (x *index) put(r ref, s *summary) {
+	x.noteChange(r, s)
+	x.remove(r)
+	x.add(s)
+}
+
 func (x *index) clone() *index {
-	out := &index{entities: maps.Clone(x.entities), groups: maps.Clone(x.groups)}
+	out := &index{entities: maps.Clone(x.entities), groups: maps.Clone(x.groups), takeovers: x.takeovers.clone(), duplicates: x.duplicates}
 	for g, members := range x.groups {
 		out.groups[g] = slices.Clone(members)
 	}
@@ -100,8 +119,12 @@ func (x *index) with(changed map[ref]*summary) *index {
 			out.add(s)
 		}
 	}
-	for _, s := range changed {
-		out.add(s)
+
+	out.takeovers = x.takeovers.clone()
+	for r, s := range changed {
+		out.noteRouteOf(x.entities[r])
+		out.put(r, s)
 	}
+	out.settle()
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems/takeover"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -43,6 +44,13 @@ type summary struct {
 	needsCountries bool
 	// public is set for a route or plugin that has the tag to allow openAuthentication.
 	public bool
+	// match is set for most HTTP routes, and backend for an enabled service.
+	match   *takeover.Route
+	backend *takeover.Backend
+	// redirects is set for a route that calls no backend, and mayBypass for one with the tag to allow bypassedGuard.
+	redirects, mayBypass bool
+	// denials is set for an enforced plugin that can deny or remove by name.
+	denials *denials
 	// storedState names what the entity keeps in the control plane's store.
 	storedState []string
 	// withoutOptions is set for a route whose methods exclude OPTIONS, and listsOptions if they name it.
@@ -135,6 +143,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	switch r.kind {
 	case kindRoutes:
 		s.inspectRoute(o)
+		c.inspectMatch(s, o)
 	case kindServices:
 		s.inspectService(o)
 	case kindUpstreams:
@@ -144,6 +153,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	case kindPlugins:
 		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
 		s.inspectGuard(o, c.o.Plugins)
+		s.inspectDenials(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTracing(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectCountries(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)

@@ -13,6 +13,7 @@ import (
 func (s *summary) inspectRoute(o schema.Object) {
 	s.route = s.id
 	s.public = allows(o, openAuthentication)
+	s.mayBypass = allows(o, bypassedGuard)
 	s.groups = append(s.groups, groupOf(routesIn, s.workspace))
 	s.inspectMethods(o)
 	if s.service != "" {
@@ -63,6 +64,7 @@ func sortedSet(list []string) []string {
 
 func (s *summary) inspectService(o schema.Object) {
 	s.upstream = upstreamOf(o)
+	s.backend = backendOf(s.id, o)
 	switch fmt.Sprintf("%v:%v", o["protocol"], o["port"]) {
 	case "http:443", "grpc:443":
 		s.report(wrongPort, "it sends plain text to port 443, which usually expects TLS")
@@ -75,6 +77,10 @@ var duplicateFinding = finding{duplicateRoute, "another route matches the same r
 
 // duplicateOf returns another route that shares a path and all other conditions with s, or nil.
 func (x *index) duplicateOf(s *summary) *summary {
+	if x.duplicates == 0 {
+		return nil
+	}
+
 	for _, g := range s.groups {
 		if g.relation != matching {
 			continue

@@ -39,6 +39,8 @@ type search struct {
 	covered  map[coverQuery][][]placedGuard
 	partials map[group][][]*summary
 	open     map[place]bool
+	// denials caches denialsAround.
+	denials map[coverQuery][]*summary
 	// lackCountries returns the number of data planes without country data. It is nil except for a change.
 	lackCountries func() int
 	// counts is keyed by check and workspace ID.
@@ -61,6 +63,7 @@ func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 		covered:  map[coverQuery][][]placedGuard{},
 		open:     map[place]bool{},
 		partials: map[group][][]*summary{},
+		denials:  map[coverQuery][]*summary{},
 	}
 }
 
@@ -115,6 +118,8 @@ func (q *search) findingsOf(s *summary) []finding {
 	if q.index.duplicateOf(s) != nil {
 		list = append(list, duplicateFinding)
 	}
+	list = append(list, q.bypassedGuards(s)...)
+	list = append(list, q.replacedDenials(s)...)
 	return slices.Concat(list, q.missedPreflights(s), q.index.uncoveredSNI(s), q.hiddenPlugins(s), q.openLogins(s))
 }
 
@@ -157,6 +162,13 @@ func (q *search) addFinding(s *summary, f finding) {
 		p.Related.For = q.ownerOf(hider)
 	case openFinding:
 		p.Related = q.describe(ref{kindRoutes, q.openRouteOf(s)}).Entity
+	}
+
+	switch f.check {
+	case bypassedGuard:
+		p.Related = q.describe(ref{kindRoutes, q.index.bypassOf(s).To}).Entity
+	case replacedDenial:
+		q.explainReplacement(p, s)
 	}
 }
 

@@ -1,0 +1,161 @@
+package takeover
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+const (
+	// maxValues bounds the values of a route's condition that are tried.
+	maxValues = 64
+	// maxRequests bounds the requests on which two paths are compared.
+	maxRequests = 16
+)
+
+// request is a made-up request.
+type request struct {
+	scheme, method, host, sni, path string
+	// listener is "" for proxy_listen.
+	listener string
+	headers  map[string]string
+}
+
+// sharedRequests returns requests for the sample of own that both paths match. It leaves out OPTIONS, because a
+// route for preflight requests is meant to take them from guarded routes.
+func sharedRequests(own, other *path) (requests []request) {
+	a, b := own.route, other.route
+	schemes := common(a.protocols, b.protocols, slices.Contains)
+	listeners := common(orDefault(a.listeners), orDefault(b.listeners), slices.Contains)
+	hosts := common(own.hosts, other.hosts, hasHost, filler+".invalid")
+	snis := common(a.snis, b.snis, hasHost, "")
+	if len(schemes) == 0 || len(listeners) == 0 || len(snis) == 0 {
+		return nil
+	}
+
+	headers := map[string]string{}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(a.headers)), slices.Collect(maps.Keys(b.headers))) {
+		values := common(a.headers[name], b.headers[name], slices.Contains)
+		if len(values) == 0 {
+			return nil
+		}
+		headers[name] = values[0]
+	}
+
+	q := request{scheme: schemes[0], sni: withoutWildcard(snis[0]), path: own.sample, listener: listeners[0], headers: headers}
+	methods := common(a.methods, b.methods, slices.Contains, "GET", "POST", "PUT", "PATCH", "DELETE")
+	for _, host := range hosts {
+		for _, method := range methods {
+			q.host = withoutWildcard(host)
+			q.method = method
+			if method != "OPTIONS" && own.matches(q) && other.matches(q) {
+				requests = append(requests, q)
+			}
+			if len(requests) == maxRequests {
+				return requests
+			}
+		}
+	}
+	return requests
+}
+
+func withoutWildcard(host string) string { return strings.Replace(host, "*", filler, 1) }
+
+func orDefault(listeners []string) []string {
+	if len(listeners) == 0 {
+		return []string{""}
+	}
+	return listeners
+}
+
+// common returns values that two conditions both accept, or unconditional if both are empty and so accept all.
+func common(a, b []string, has func([]string, string) bool, unconditional ...string) (values []string) {
+	if len(a)+len(b) == 0 {
+		return unconditional
+	}
+	for _, value := range slices.Concat(a[:min(len(a), maxValues)], b[:min(len(b), maxValues)]) {
+		if accepts(a, value, has) && accepts(b, value, has) && !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+func accepts(condition []string, value string, has func([]string, string) bool) bool {
+	return len(condition) == 0 || has(condition, value)
+}
+
+// matches reports whether the router would consider a path for a request.
+func (p *path) matches(q request) bool {
+	r := p.route
+	if !p.matchesPath(q.path) || !accepts(p.hosts, q.host, hasHost) || !accepts(r.methods, q.method, slices.Contains) {
+		return false
+	}
+	if !slices.Contains(orDefault(r.listeners), q.listener) {
+		return false
+	}
+
+	// A route for https matches plain HTTP too, in order to redirect it.
+	if q.scheme == "https" {
+		refusesScheme := r.checksProtocol && !slices.Contains(r.protocols, q.scheme)
+		if refusesScheme || !accepts(r.snis, q.sni, hasHost) {
+			return false
+		}
+	}
+
+	for name, values := range r.headers {
+		if value, isSent := q.headers[name]; !isSent || !slices.Contains(values, value) {
+			return false
+		}
+	}
+	return r.program == nil || q.satisfies(r.program())
+}
+
+// matchesAt reports whether a route matches a request if that has another path.
+func (r *Route) matchesAt(q request, requested string) bool {
+	q.path = requested
+	return slices.ContainsFunc(r.paths, func(p *path) bool { return p.matches(q) })
+}
+
+func (q request) satisfies(program *expression.Program) bool {
+	var header pdk.Header
+	for name, value := range q.headers {
+		header.Add(name, value)
+	}
+	host, port := expression.SplitHost(q.host)
+	ok, _ := program.Eval(&expression.Request{ // at the step limit, no route gets the request
+		Protocol:   q.scheme,
+		SNI:        q.sni,
+		Method:     q.method,
+		Host:       host,
+		HostHeader: q.host,
+		Port:       port,
+		Path:       q.path,
+		Header:     &header,
+	}, nil)
+	return ok
+}
+
+// isBroader reports whether other, which matches a request for the sample of own, is no exception to own.
+// An open /admin/health, ~/admin$, or /admin for one host are exceptions to /admin. An open / for one host is not.
+func isBroader(other, own *path, q request) bool {
+	below := strings.TrimSuffix(own.sample, "/") + strings.Repeat("/"+filler, 3)
+	ownsBelow := own.route.matchesAt(q, below)
+	takesBelow := other.route.matchesAt(q, below)
+
+	if other.route.matchesAt(q, other.sample) && !own.route.matchesAt(q, other.sample) {
+		onlyTakesIndex := ownsBelow && !takesBelow && strings.HasPrefix(own.sample, other.sample) // as ~/docs/?$ does of /docs/
+		return !onlyTakesIndex
+	}
+
+	// The paths are alike, so the other conditions decide.
+	if own.route.program != nil || other.route.program != nil {
+		return false
+	}
+	takesAll := own.RoutePath == other.RoutePath || (ownsBelow && takesBelow)
+	isNarrower := other.route.isWithin(own.route) && !own.route.isWithin(other.route)
+	return takesAll && !isNarrower
+}
