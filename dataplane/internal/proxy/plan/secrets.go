@@ -38,6 +38,8 @@ type entityWithReferences struct {
 	missing []string
 	// values are the secrets, which must not appear in the reason for holding the entity back.
 	values []string
+	// changed lists the references whose secrets are not UTF-8.
+	changed []string
 }
 
 // unresolvedFailure returns a failure if any of the entity's references is unresolved, and nil otherwise. s
@@ -123,6 +125,7 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 			return ""
 		}
 		s.values = append(s.values, value)
+		s.noteIfChanged(reference, value)
 		return value
 	})
 	if len(s.references) == 0 {
