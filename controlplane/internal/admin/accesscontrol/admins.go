@@ -167,7 +167,9 @@ func handleAdminRoles(c *rbacCall) (rest.Response, error) {
 		if err != nil {
 			return rest.Response{}, err
 		}
+		before := len(u.Roles) + len(u.Account.Roles)
 		u.SetRole(role, c.Request.Method == http.MethodPost)
+		c.reportRoleRemoval(role, len(u.Roles)+len(u.Account.Roles) < before)
 	}
 	if changes {
 		if err := c.realm.SaveUser(u, nil); err != nil {

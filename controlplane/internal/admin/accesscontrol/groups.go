@@ -80,7 +80,9 @@ func setGroupRole(c *rbacCall) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+	before := len(g.Roles)
 	g.SetRole(role, c.Request.Method == http.MethodPost)
+	c.reportRoleRemoval(role, len(g.Roles) < before)
 	err = c.realm.SaveGroup(g)
 	return c.respond(renderGroupRole(g, role)), err
 }

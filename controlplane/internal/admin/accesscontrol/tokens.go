@@ -115,8 +115,10 @@ func (a *api) createToken(c *rest.Call) (rest.Response, error) {
 }
 
 func (a *api) revokeToken(c *rest.Call) (rest.Response, error) {
-	if err := a.o.Tokens.RevokeToken(c.Ctx, c.Params[0]); err != nil && !errors.Is(err, access.ErrNotFound) {
+	err := a.o.Tokens.RevokeToken(c.Ctx, c.Params[0])
+	if err != nil && !errors.Is(err, access.ErrNotFound) {
 		return rest.Response{}, accessError(err, nil)
 	}
+	c.ReportDeletionByKey(err == nil, "name or prefix")
 	return rest.Response{Status: http.StatusNoContent}, nil
 }

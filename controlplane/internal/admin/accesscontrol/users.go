@@ -102,10 +102,22 @@ func deleteRecord[T any](c *rbacCall, find func(string) (T, error), remove func(
 	switch {
 	case err == nil:
 		err = remove(v)
+		c.ReportDeletionByKey(true, "name")
 	case errors.Is(err, access.ErrNotFound):
+		c.ReportDeletionByKey(false, "name")
 		err = nil
 	}
 	return c.respond(nil), err
+}
+
+// reportRoleRemoval warns of a DELETE that names a role that the user, admin or group does not have.
+func (c *rbacCall) reportRoleRemoval(role *access.RBACRole, removed bool) {
+	if c.Request.Method != http.MethodDelete {
+		return
+	}
+	c.ReportDeletion(removed, role.WorkspaceID+role.ID, func() string {
+		return fmt.Sprintf("the role %.100q of this workspace is not assigned here. List the roles at this path to find the right one", role.Name)
+	})
 }
 
 // handleUserRoles lists, adds or removes the roles of a user.
@@ -128,12 +140,14 @@ func handleUserRoles(c *rbacCall) (rest.Response, error) {
 			return rest.Response{}, err
 		}
 
+		before := len(u.Roles)
 		u.Roles = slices.DeleteFunc(u.Roles, func(id string) bool {
 			// Compare by name, not by id: a custom role can shadow a built-in role of the same name
 			// that the user still has.
 			held, err := c.realm.Role(id)
 			return err == nil && held.Name == role.Name
 		})
+		c.reportRoleRemoval(role, len(u.Roles) < before)
 		if c.Request.Method == http.MethodPost {
 			u.Roles = append(u.Roles, role.ID)
 		}

@@ -160,9 +160,11 @@ func (a *api) createJoinToken(c *rest.Call) (rest.Response, error) {
 }
 
 func (a *api) revokeJoinToken(c *rest.Call) (rest.Response, error) {
-	if err := a.o.Members.RevokeToken(c.Ctx, c.Params[0]); err != nil && !errors.Is(err, identity.ErrNotFound) {
+	err := a.o.Members.RevokeToken(c.Ctx, c.Params[0])
+	if err != nil && !errors.Is(err, identity.ErrNotFound) {
 		return rest.Response{}, err
 	}
+	c.ReportDeletionByKey(err == nil, "id")
 	return rest.Response{Status: http.StatusNoContent}, nil
 }
 

@@ -213,5 +213,6 @@ func (k resource) remove(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, rest.MapNotFound(err, k.def, c.Params[len(c.Params)-1])
 	}
+	reportDeletion(c, k.def, w)
 	return c.FinishWrite(w.Position, rest.Response{Status: http.StatusNoContent})
 }

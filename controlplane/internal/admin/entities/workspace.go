@@ -47,5 +47,6 @@ func deleteWorkspace(c *rest.Call) (rest.Response, error) {
 	case err != nil:
 		return rest.Response{}, err
 	}
+	c.ReportDeletionByKey(w.Before != nil, "name")
 	return c.FinishWrite(w.Position, rest.Response{Status: http.StatusNoContent})
 }

@@ -60,6 +60,7 @@ type Server struct {
 	maskPath func(path string) string
 	// guardsLoopback is set if no origin is listed, not even "*".
 	guardsLoopback bool
+	deletions      recentDeletions
 }
 
 // NewServer returns a server for the endpoints of router, which must not change once it serves requests.
