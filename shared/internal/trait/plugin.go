@@ -46,6 +46,9 @@ type Plugin struct {
 	// ChecksAddress, if not nil, reports whether a config allows or denies clients by their addresses.
 	ChecksAddress func(config json.RawMessage) bool
 
+	// IgnoredInput, if not nil, returns the parts of a valid config's values that have no effect.
+	IgnoredInput func(config schema.Object) []IgnoredInput
+
 	// Spans is the path of the field that makes a config export the node's spans, or "".
 	Spans string
 
@@ -85,6 +88,10 @@ type Plugin struct {
 	// body of each entity, which are valid only until the next iteration.
 	Audit func(log hclog.Logger, stored iter.Seq2[string, []byte])
 }
+
+// IgnoredInput is a part of a value that has no effect. What is a noun phrase, Reason a clause and Fix a sentence.
+// None has a secret.
+type IgnoredInput struct{ What, Reason, Fix string }
 
 // Destination is where a plugin's secret goes. The zero value is undeclared.
 type Destination uint8

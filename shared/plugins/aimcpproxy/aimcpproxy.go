@@ -35,6 +35,7 @@ var Plugin = &pdk.Plugin{
 		SecretAccess:  trait.Redirects,
 		OldestWins:    true,
 		Denials:       denials,
+		IgnoredInput:  ignoredKeywords,
 	},
 }
 

@@ -66,8 +66,9 @@ func (x *index) add(s *summary) {
 	}
 	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved ||
 		s.validity != nil || s.needsConsumer || s.withoutOptions != nil || s.exportsSpans
+	dependsOnOthers := s.readsConsumer || s.namesRouteAndService()
 	affectsOthers := len(s.groups) > 0 || s.disabled
-	if !mayBeFaulty && !affectsOthers {
+	if !mayBeFaulty && !dependsOnOthers && !affectsOthers {
 		return
 	}
 	x.entities[s.ref] = s

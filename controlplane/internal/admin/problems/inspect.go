@@ -57,6 +57,8 @@ type summary struct {
 	withoutOptions *addresses
 	listsOptions   bool
 	disabled       bool
+	// readsConsumer is set for a plugin whose condition does so.
+	readsConsumer bool
 	// label is set only in a dry run, whose entities are not in the store.
 	label *label
 }
@@ -71,6 +73,18 @@ func (s *summary) report(c check, format string, args ...any) {
 	if !slices.Contains(s.findings, f) {
 		s.findings = append(s.findings, f)
 	}
+}
+
+func (s *summary) reportWithFix(f finding, fix string) {
+	s.report(f.check, "%s", f.message)
+	s.setFix(f, fix)
+}
+
+func (s *summary) setFix(f finding, fix string) {
+	if s.fixes == nil {
+		s.fixes = map[finding]string{}
+	}
+	s.fixes[f] = fix
 }
 
 // isChecked reports whether a check applies to a stored entity, without decoding it.
@@ -144,6 +158,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	case kindRoutes:
 		s.inspectRoute(o)
 		c.inspectMatch(s, o)
+		s.inspectExpression(o)
 	case kindServices:
 		s.inspectService(o)
 	case kindUpstreams:
@@ -158,6 +173,8 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectCountries(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
+		s.inspectCondition(o)
+		s.inspectIgnoredInput(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectCertificateSource(c.o.Plugins.Declared(text(o, "name")), o)
 	case kindSNIs:
 		s.inspectSNI(o)

@@ -88,12 +88,7 @@ func (s *summary) reportName(c check, m *mistake, path, name string, at listPlac
 	if m == patternAsPrefix {
 		f.message = fmt.Sprintf("the path %s %s", name, m.effect)
 	}
-	s.report(c, "%s", f.message)
-
-	if s.fixes == nil {
-		s.fixes = map[finding]string{}
-	}
-	s.fixes[f] = m.fix
+	s.reportWithFix(f, m.fix)
 }
 
 func nameIn(r *schema.Rule, value string) string {

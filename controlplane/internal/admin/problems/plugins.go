@@ -20,6 +20,8 @@ type position struct {
 	builtIn int
 	// perConsumer is set for a consumer's or group's config, which also follows each plugin of a higher priority.
 	perConsumer bool
+	// excludesOwn means that the configs of the same plugin do not count as running before it.
+	excludesOwn bool
 }
 
 // inspectPlugin runs after applyRules. It takes a nil p for a plugin that is no longer enabled.
@@ -59,6 +61,9 @@ func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 
 // precedes reports whether p runs before other, if no third plugin moves them.
 func (p position) precedes(other position) bool {
+	if other.excludesOwn && p.name == other.name {
+		return false
+	}
 	if other.perConsumer && p.builtIn > other.builtIn {
 		return true
 	}

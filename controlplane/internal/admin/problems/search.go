@@ -115,6 +115,9 @@ func (q *search) findingsOf(s *summary) []finding {
 		}
 	}
 
+	list = append(list, q.absentConsumer(s)...)
+	list = append(list, q.index.emptyScope(s)...)
+
 	if q.index.duplicateOf(s) != nil {
 		list = append(list, duplicateFinding)
 	}
@@ -151,6 +154,9 @@ func (q *search) addFinding(s *summary, f finding) {
 	p.Fix = cmp.Or(s.fixes[f], p.Fix)
 
 	switch f {
+	case emptyScopeFinding:
+		p.Related = q.describe(ref{kindServices, s.service}).Entity
+		p.Fix = emptyScopeFix
 	case duplicateFinding:
 		p.Related = q.describe(q.index.duplicateOf(s).ref).Entity
 	case hidesFinding:
