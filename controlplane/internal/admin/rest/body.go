@@ -143,7 +143,11 @@ func (c *Call) decodeByMediaType(s *schema.Schema, stored schema.Object) (schema
 
 	switch media {
 	case mediaJSON:
-		return decodeJSONObject(body)
+		in, err := decodeJSONObject(body)
+		if err == nil {
+			c.warnOfRepeatedKeys(body)
+		}
+		return in, err
 	case MediaForm:
 		c.input.form = body
 		if HasTooManyArguments(string(body)) {
@@ -155,6 +159,7 @@ func (c *Call) decodeByMediaType(s *schema.Schema, stored schema.Object) (schema
 		if err != nil {
 			return nil, err
 		}
+		c.warnOfRepeatedParts(pairs)
 		return decodeForm(s, schema.LastPairs(pairs), stored)
 	}
 

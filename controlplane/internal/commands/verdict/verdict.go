@@ -72,7 +72,12 @@ func OfInput(ctx context.Context, in *declarative.Input, change problems.Change,
 	if !in.IsLarge() {
 		ctx = bulk.WithOrigins(ctx)
 	}
-	return Of(in.WithTeams(ctx), document, change, load)
+
+	v, err := Of(in.WithTeams(ctx), document, change, load)
+	if len(v.Errors) == 0 {
+		v.Warnings = append(in.Warnings(), v.Warnings...)
+	}
+	return v, err
 }
 
 // Locate adds the file and line to each error and warning.

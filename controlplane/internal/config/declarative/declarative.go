@@ -198,6 +198,7 @@ func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o dec
 		Selection:       selection,
 		Migration:       s.keep != nil,
 		InventedIDs:     f.inventedIDs,
+		Parents:         f.parents,
 		Warn:            f.warnOfEntity,
 		KeepExistingIDs: f.info.keepExistingIDs,
 		ForcedIDs:       f.info.forcedIDs,

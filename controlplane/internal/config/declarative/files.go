@@ -342,6 +342,7 @@ func (s *sourceFile) parse(ctx context.Context, codec *spool.Codec) (err error) 
 	if err != nil {
 		return err
 	}
+	s.repeated = sp.source.repeated
 	if version, unquoted := s.top["_format_version"].(float64); unquoted {
 		s.top["_format_version"] = fmt.Sprintf("%.1f", version)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -40,6 +42,8 @@ type flattener struct {
 	errorCount  int                     // calls of addError
 	expanded    int                     // total bytes of the entities so far, with aliases expanded
 	sampler     *sampler                // nil for a small document and in a migration
+	// parents is bulk.Declaration.Parents.
+	parents map[review.Origin]bulk.Parent
 	// count is the number of entities, and kinds lists their kinds. Done sets both.
 	count int
 	kinds []string
@@ -73,6 +77,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 		f.errs["_format_version"] = "expected one of: 1.1, 2.1, 3.0"
 	}
 
+	f.warnOfRepeated()
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.transform = top["_transform"]
 	liftDumpMark(top)
@@ -141,6 +146,8 @@ type parent struct {
 	ref schema.Object
 	// known means that the ID appears in the document, so errors may show it.
 	known bool
+	// name is the value of its endpoint key, or "".
+	name string
 }
 
 // addList adds the entities of a list.
@@ -228,7 +235,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 		known := isID(fields["id"])
 		hasID := fields["id"] != nil
 		ref := f.referenceForChildren(def, fields) // may set fields["id"]
-		p := &parent{def, ref, known}
+		p := &parent{def, ref, known, schema.GetString(fields, def.Schema.EndpointKey)}
 		if !hasID && fields["id"] != nil {
 			added += " id"
 		}
@@ -246,7 +253,11 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 		}
 	}
 
+	before := f.order
 	f.add(def, fields, added, at)
+	if outer != nil && f.order > before {
+		f.noteParent(def, given, outer)
+	}
 	return nil
 }
 

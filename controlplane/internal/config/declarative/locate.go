@@ -22,6 +22,8 @@ type sourceFile struct {
 	name       string
 	unexpanded []byte
 	top        schema.Object
+	// repeated is documentSource.repeated.
+	repeated []docPath
 	// root is the path of top in the file.
 	root []string
 	// tree has the line numbers. It is slow to build, so it is nil until a message needs it.

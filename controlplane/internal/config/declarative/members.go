@@ -69,6 +69,9 @@ func (f *flattener) addMembers(n nestedMembers, v any, parentRef schema.Object, 
 		}
 		listed := referenceOf(child) + schema.GetString(child, n.name) // child has either an ID or a name
 		isNew := f.recordMembership(n, listed, referenceOf(parentRef), referenceOf(parentName))
+		if entry, _ := e.(schema.Object); schema.GetString(entry, n.name) != "" {
+			child[n.name] = entry[n.name] // the catalog warns if it disagrees with the ID
+		}
 		if isNew {
 			f.add(f.s.names[kindMembers], fields, "", at)
 		}

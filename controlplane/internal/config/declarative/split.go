@@ -104,6 +104,7 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 	if !errors.As(err, new(parseError)) || errors.As(err, new(limitError)) {
 		return top, err
 	}
+	sp.source.repeated = nil
 
 	// Some valid YAML cannot be split by lines, such as a quoted string that continues at the margin.
 	if _, err := io.Copy(io.Discard, io.LimitReader(in, maxPieceBytes)); err != nil {
@@ -124,6 +125,7 @@ func (sp *splitter) parse(text []byte) (schema.Object, error) {
 	if looksLikeJSON(text) && utf8.Valid(text) {
 		switch o, err := schema.DecodeObject(text); {
 		case err == nil:
+			sp.source.noteRepeatedIn(text, nil)
 			return o, nil
 		case errors.Is(err, schema.ErrTooDeep):
 			return nil, errJSONTooDeep

@@ -1,6 +1,7 @@
 package declarative
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/hint"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -19,6 +21,8 @@ type jsonSplitter struct {
 	read   int64
 	// embedded is set while the value of the top-level key "config" is read.
 	embedded bool
+	// path leads to the value that is being read.
+	path docPath
 }
 
 func (sp *splitter) readJSON(r io.Reader) (schema.Object, error) {
@@ -83,6 +87,7 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 	}
 
 	text = append(text, '{')
+	counts := map[string]int{}
 	for first := true; ; first = false {
 		token, err := j.tokens.ReadToken()
 		if err != nil || token.Kind() == '}' {
@@ -95,10 +100,17 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 		name := token.String()
 		text, _ = jsontext.AppendQuote(text, name) // the decoder has checked its UTF-8
 
+		counts[name]++
+		if counts[name] == 2 && !hint.IsComment(name) {
+			j.source.noteRepeated(j.path, name)
+		}
+
 		var large any
+		j.path = append(j.path, name)
 		if text, large, err = j.readMember(append(text, ':'), name, depth); err != nil {
 			return nil, nil, err
 		}
+		j.path = j.path[:len(j.path)-1]
 		if len(text) > maxPieceBytes {
 			return nil, nil, errPieceBytes
 		}
@@ -148,6 +160,9 @@ func (j *jsonSplitter) readMember(text []byte, name string, depth int) (_ []byte
 	}
 
 	value, err := j.tokens.ReadValue()
+	if err == nil && bytes.IndexByte(value, '{') >= 0 {
+		j.source.noteRepeatedIn(value, j.path)
+	}
 	return append(text, value...), nil, err
 }
 
@@ -157,15 +172,19 @@ func (j *jsonSplitter) readList(depth int) (*spooledList, error) {
 	_, err := j.tokens.ReadToken()
 	for err == nil {
 		var nested schema.Object
-		switch j.tokens.PeekKind() {
-		case ']':
+		kind := j.tokens.PeekKind()
+		if kind == ']' {
 			_, err = j.tokens.ReadToken()
 			return l, err
-		case '{':
+		}
+
+		j.path = append(j.path, l.texts.Len())
+		if kind == '{' {
 			text, nested, err = j.readObject(text[:0], depth)
-		default:
+		} else {
 			text, _, err = j.readMember(text[:0], "", depth)
 		}
+		j.path = j.path[:len(j.path)-1]
 
 		if err == nil {
 			err = l.add(text, nested)

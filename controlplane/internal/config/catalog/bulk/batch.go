@@ -137,6 +137,10 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 // resolveEntity resolves an entity's references and ID, and loads the stored entity with that ID. It returns
 // only store errors; a rejection goes in p.err.
 func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
+	for _, f := range k.Foreign {
+		r.settleReference(f, p)
+	}
+
 	in := maps.Clone(p.given) // a shallow copy suffices
 	var missing reject.UnresolvedRefs
 	for _, f := range k.Foreign {

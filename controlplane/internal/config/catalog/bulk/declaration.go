@@ -27,6 +27,9 @@ type Declaration struct {
 	Migration bool
 	// InventedIDs holds the IDs that the reader gave to parents without a name, for their children to refer to.
 	InventedIDs map[string]bool
+	// Parents holds the parents of the nested entities whose own foreign field may name another entity. The key's Field
+	// is that field.
+	Parents map[review.Origin]Parent
 	// KeepExistingIDs gives a declared ID only to an entity that the store lacks, unless the document depends on it.
 	KeepExistingIDs bool
 	// ForcedIDs are exempt from KeepExistingIDs.

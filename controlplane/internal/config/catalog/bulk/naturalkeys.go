@@ -60,7 +60,7 @@ func (m *matcher) assignByNaturalKey(ctx context.Context) error {
 		if in[natural.unless] != nil {
 			return
 		}
-		if key := model.KeyOfFields(fields, m.asStored(in, natural.normalize)); len(stored[key]) == 1 {
+		if key := model.KeyOfFields(fields, m.asStored(i, in, natural.normalize)); len(stored[key]) == 1 {
 			declared[key] = append(declared[key], i)
 		}
 	})
@@ -116,10 +116,11 @@ func (m *matcher) undeclaredByKey(fields []string) (map[string][]namedID, error)
 }
 
 // asStored converts some fields of a declared entity to their stored form. Validation reports their mistakes.
-func (m *matcher) asStored(in schema.Object, normalize bool) schema.Object {
+func (m *matcher) asStored(index int, in schema.Object, normalize bool) schema.Object {
 	for _, ref := range m.k.Foreign {
 		if in[ref.Field] != nil {
-			id, _ := m.resolveReference(ref.Target, in[ref.Field])
+			reference, _ := m.applyParent(ref, index, in[ref.Field])
+			id, _ := m.resolveReference(ref.Target, reference)
 			in[ref.Field] = schema.Object{"id": id}
 		}
 	}

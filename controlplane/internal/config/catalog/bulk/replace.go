@@ -39,6 +39,7 @@ func (w *Workspace) Replace(
 		neededBy:    map[model.Ref]model.Ref{},
 		origins:     OriginsOf(ctx),
 		inventedIDs: d.InventedIDs,
+		parents:     d.Parents,
 		copiedIDs:   map[string]bool{},
 		creates:     map[*model.Kind]bool{},
 		hasStored:   map[*model.Kind]bool{},
@@ -154,6 +155,8 @@ type replacer struct {
 	bindingIDs map[string]bool
 	// inventedIDs is Declaration.InventedIDs. copiedIDs holds the declared IDs that another workspace has.
 	inventedIDs, copiedIDs map[string]bool
+	// parents is Declaration.Parents.
+	parents map[review.Origin]Parent
 	// creates is the set of kinds of which the document has a new entity.
 	creates map[*model.Kind]bool
 	moves   routeMoves
