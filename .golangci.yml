@@ -134,6 +134,8 @@ linters:
     misspell:
       ignore-rules:
         - levle # a deliberately misspelled key in the settings tests
+        - requried # deliberately misspelled keywords in the tests of JSON Schemas
+        - descripton
     nolintlint:
       require-explanation: true
       require-specific: true
