@@ -11,7 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
-// However an issued OAuth2 token's expires_in is edited, the token is deleted five minutes after its new expiry.
+// However an issued OAuth2 token's expires_in is edited, the token is kept until five minutes after its new expiry,
+// and never deleted earlier than before.
 func TestTokenDeletionFollowsItsExpiry(t *testing.T) {
 	const (
 		app    = "0b6f5c1e-5d3c-4a53-9a55-0c1d8f1c7a01"
@@ -42,7 +43,7 @@ func TestTokenDeletionFollowsItsExpiry(t *testing.T) {
 		}
 	}
 
-	follows := [3]int{86700, 900, never}
+	follows := [3]int{86700, 7500, never}
 	for name, c := range map[string]struct {
 		token string
 		edit  func(s *server, seconds int)
@@ -60,7 +61,8 @@ func TestTokenDeletionFollowsItsExpiry(t *testing.T) {
 		"a shorter ttl":         {issued, patch(path, `,"ttl":100`), [3]int{100, 100, 100}},
 		"a longer ttl":          {issued, patch(path, `,"ttl":9000`), [3]int{9000, 9000, 9000}},
 		"no ttl":                {issued, patch(path, `,"ttl":0`), [3]int{never, never, never}},
-		"its own ttl":           {`"expires_in":7200,"ttl":9000`, patch(path, ""), [3]int{9000, 9000, 9000}},
+		"lowered before":        {`"expires_in":60,"ttl":7500`, patch(path, ""), follows},
+		"a ttl that ends it":    {`"expires_in":7200,"ttl":3000`, patch(path, ""), [3]int{3000, 3000, 3000}},
 		"a refresh token's ttl": {issued + `,"refresh_token":"r"`, patch(path, ""), [3]int{7500, 7500, 7500}},
 	} {
 		t.Run(name, func(t *testing.T) {

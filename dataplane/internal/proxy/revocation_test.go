@@ -141,11 +141,12 @@ func TestWhatRevokesAStream(t *testing.T) {
 func TestStreamOfAnEditedToken(t *testing.T) {
 	const token = `oauth2_tokens 24 "credential":@23,"access_token":"t","expires_in":%d,"ttl":%d`
 	for name, c := range map[string]struct {
-		before, after int
-		ends          bool
+		before, after, ttl int
+		ends               bool
 	}{
-		"raised":  {60, 86400, true},
-		"lowered": {86400, 60, false},
+		"raised":               {60, 86400, 86700, true},
+		"lowered":              {86400, 1, 86700, true},
+		"lowered with its ttl": {86400, 60, 360, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -168,7 +169,7 @@ func TestStreamOfAnEditedToken(t *testing.T) {
 				defer time.Sleep(10 * time.Minute) // read_timeout ends a stream that stays open
 
 				time.Sleep(10 * time.Second)
-				g.apply(g.parseEntities([]string{fmt.Sprintf(token, c.after, c.after+300)})...)
+				g.apply(g.parseEntities([]string{fmt.Sprintf(token, c.after, c.ttl)})...)
 				time.Sleep(6 * time.Minute)
 				g.apply(config.Change{Op: config.Delete, Kind: "oauth2_tokens", ID: numberedID(24)})
 				time.Sleep(10 * time.Second)

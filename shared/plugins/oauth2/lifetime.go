@@ -37,14 +37,17 @@ func (p *plugin) tokenTTL(expires int64, refreshable bool) int64 {
 	return useful
 }
 
-// moveDeletionWithExpiry keeps an edited token for as long as tokenTTL keeps a new one. It applies to a token that
-// was to be deleted expiredTokenTime after its expiry, unless the write gives another ttl or expires_at.
-func moveDeletionWithExpiry(o schema.Object, _ schema.Op, stored schema.Object) error {
+// postponeDeletion keeps a prolonged token for as long as tokenTTL keeps a new one. It applies to a token that was to
+// outlast its expiry, unless the write gives another ttl or expires_at.
+//
+// A deletion never moves earlier. An operator who expires a leaked token and then deletes it means to end its streams, and
+// nodes would take that deletion for one of age; see isDueForDeletion.
+func postponeDeletion(o schema.Object, _ schema.Op, stored schema.Object) error {
 	oldExpiry := expiryOf(stored)
 	oldDeletion, _ := schema.Expiry(stored)
-	followsExpiry := stored["refresh_token"] == nil && oldDeletion.Sub(oldExpiry.Add(expiredTokenTime)).Abs() <= ttlRounding
+	outlastsExpiry := !oldExpiry.IsZero() && oldDeletion.Sub(oldExpiry) >= expiredTokenTime-ttlRounding
 	expiry := expiryOf(o)
-	if !followsExpiry || expiry.Equal(oldExpiry) || !repeatsDeletion(o, stored) {
+	if stored["refresh_token"] != nil || !outlastsExpiry || expiry.Equal(oldExpiry) || !repeatsDeletion(o, stored) {
 		return nil
 	}
 
@@ -52,7 +55,7 @@ func moveDeletionWithExpiry(o schema.Object, _ schema.Op, stored schema.Object) 
 		delete(o, schema.ExpiresAt)
 		return nil
 	}
-	o[schema.ExpiresAt] = expiry.Add(expiredTokenTime).Unix()
+	o[schema.ExpiresAt] = max(expiry.Add(expiredTokenTime).Unix(), oldDeletion.Unix())
 	return nil
 }
 
