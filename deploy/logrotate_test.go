@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -32,6 +33,7 @@ func newLogHost(t *testing.T) logHost {
 	h.write("systemctl", "#!/bin/sh\necho 0\n")
 
 	h.write("var/lib/sluice/.keep", "")
+	h.write("var/lib/sluice-logrotate/.keep", "")
 	for _, prefix := range []string{"dataplane", "gateway"} {
 		h.write("var/lib/private/sluice/"+prefix+"/logs/access.log", "a request\n")
 		if err := os.Symlink("../private/sluice/"+prefix, filepath.Join(h.root, "var/lib/sluice", prefix)); err != nil {
@@ -68,10 +70,16 @@ func (h logHost) write(name, text string) {
 	}
 }
 
-// rotate runs the timer's script and the system's logrotate, which must both be silent, and returns the files of the logs.
-func (h logHost) rotate() (files []string) {
+// rotate runs the timer's script and the system's logrotate as on a new day, and returns the files of the logs.
+func (h logHost) rotate() []string {
 	h.t.Helper()
-	command := exec.CommandContext(h.t.Context(), "sh", "-ec", "sh rotate-logs; logrotate --force --state state etc/logrotate.conf")
+	return h.run("sh rotate-logs --force; logrotate --force --state state etc/logrotate.conf")
+}
+
+// run runs a script, which must be silent, and returns the files of the logs.
+func (h logHost) run(script string) (files []string) {
+	h.t.Helper()
+	command := exec.CommandContext(h.t.Context(), "sh", "-ec", script)
 	command.Dir = h.root
 	command.Env = append(os.Environ(), "PATH="+h.root+":"+os.Getenv("PATH"))
 	if out, err := command.CombinedOutput(); err != nil || len(out) > 0 {
@@ -114,7 +122,7 @@ func TestOwnLogrotateRuleWins(t *testing.T) {
 		{"logrotate.d/zz-team", "/var/lib/sluice/gateway/logs/access.log" + options, ours, theirs},
 		{"logrotate.d/team", `"/var/lib/private/sluice/gateway/logs/*.log"` + options, ours, theirs},
 		{"logrotate.d/team", "/var/lib/*/*/logs/access.log" + options, theirs, theirs},
-		{"logrotate.d/team", "/var/lib/sluice/g*/logs/missing.log" + options, ours, unrotated},
+		{"logrotate.d/team", "/var/lib/sluice/g*/logs/missing.log" + options, ours, ours},
 		{"logrotate.d/team", "/var/log/missing/a.log /var/lib/sluice/gateway/logs/access.log" + options, ours, theirs},
 		{"logrotate.d/team", "/var/log/other.log" + options, ours, ours},
 		{"logrotate.d/team.dpkg-old", "/var/lib/sluice/gateway/logs/access.log" + options, ours, ours},
@@ -127,6 +135,31 @@ func TestOwnLogrotateRuleWins(t *testing.T) {
 		if diff := cmp.Diff([]string{"dataplane" + c.dataplane, "gateway" + c.gateway}, h.rotate()); diff != "" {
 			t.Errorf("%s with %q (-want +got):\n%s", c.file, c.text, diff)
 		}
+	}
+}
+
+func TestOwnLogrotateRuleLeavesTheOtherLogsToUs(t *testing.T) {
+	testkit.Integration(t)
+	h := newLogHost(t)
+	h.write("etc/logrotate.d/team", "/var/lib/sluice/gateway/logs/access.log {\n rotate 365\n extension .log\n missingok\n}\n")
+	h.write("var/lib/sluice/gateway/logs/error.log", "an error\n")
+	h.rotate()
+
+	want := []string{"dataplane/logs/access.log.1", "gateway/logs/access.2.log", "gateway/logs/access.1.log", "gateway/logs/error.log.1"}
+	h.write("var/lib/sluice/gateway/logs/access.log", "a request\n")
+	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), h.rotate()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestLogrotateObeysTheGlobalOptions(t *testing.T) {
+	testkit.Integration(t)
+	h := newLogHost(t)
+	h.write("etc/logrotate.conf", "weekly\nmaxsize 1k\ninclude /etc/logrotate.d\n")
+	h.write("var/lib/sluice/gateway/logs/access.log", strings.Repeat("a request\n", 200))
+
+	if diff := cmp.Diff([]string{"dataplane/logs/access.log", "gateway/logs/access.log.1"}, h.run("sh rotate-logs")); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

@@ -4,28 +4,36 @@
 # This is no rule in /etc/logrotate.d, because there the first rule for a file displaces the others, such as the operator's.
 set -eu
 grep -qsx '# sluice-logrotate: on' /etc/logrotate.d/sluice || exit 0
-
-# The folders of the system's rules. A pattern that matches no file is printed as written, so the shell expands it.
-# Links are resolved, because systemd keeps each prefix under /var/lib/private.
-taken=$(logrotate --debug /etc/logrotate.conf 2>&1 | sed -n 's|^considering log \(.*\)/[^/]*$|\1|p' | sort -u)
-# shellcheck disable=SC2086
-taken=$(IFS='
-' && readlink -f $taken 2>/dev/null) || true
-
+umask 077
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-for folder in /var/lib/sluice/*/logs; do
-  if [ -d "$folder" ] && ! printf '%s\n' "$taken" | grep -qxF "$(readlink -f "$folder")"; then
-    printf '"%s/*.log"\n' "$folder"
-  fi
-done >"$work/patterns"
-[ -s "$work/patterns" ] || exit 0
 
-umask 077
+# The files of the system's rules, without .log. Links are resolved, because systemd keeps each prefix under /var/lib/private.
+logrotate --debug /etc/logrotate.conf 2>&1 | sed -n 's/^considering log //p' | while read -r file; do
+  readlink -f "$file" || true
+done | sed 's/\.log$//' >"$work/taken"
+
+# is_taken succeeds for such a file, and for what its rule may have renamed it to, such as access.1.log or access-20270101.log.
+is_taken() {
+  while read -r stem; do
+    case $1 in "$stem".log | "$stem"[.-][0-9]*) return 0 ;; esac
+  done <"$work/taken"
+  return 1
+}
+
+for file in /var/lib/sluice/*/logs/*.log; do
+  if [ -f "$file" ] && ! is_taken "$(readlink -f "$file")"; then
+    printf '"%s"\n' "$file"
+  fi
+done >"$work/files"
+[ -s "$work/files" ] || exit 0
+
 {
-  grep -s '^date' /etc/logrotate.conf || true # such as dateext, for the system's names of rotated files
-  cat "$work/patterns" - <<'RULE'
+  # The system's options before its first rule, such as maxsize and dateext.
+  sed -E '/^[[:space:]]*(include[[:space:]]|["/])/,$d' /etc/logrotate.conf
+  cat "$work/files" - <<'RULE'
 {
+    daily
     rotate 14
     missingok
     notifempty
@@ -43,5 +51,4 @@ umask 077
 RULE
 } >"$work/rule"
 
-# The timer decides when.
-logrotate --force --state "$work/state" "$work/rule"
+logrotate --state /var/lib/sluice-logrotate/state "$@" "$work/rule"
