@@ -51,6 +51,7 @@ type Health struct {
 	expires time.Time
 	resumes time.Time // the end of the pause of ReportPause
 	closed  bool
+	retired bool
 }
 
 var registry = struct {
@@ -131,6 +132,17 @@ func (h *Health) Fade(hold time.Duration) {
 	h.fading.Store(true)
 }
 
+// SetRetired leaves out a dependency that no current config names, but that earlier requests still call. Unlike Close,
+// it can be undone.
+func (h *Health) SetRetired(retired bool) {
+	if h == nil {
+		return
+	}
+	registry.Lock()
+	defer registry.Unlock()
+	h.retired = retired
+}
+
 // Close removes a dependency that is no longer configured. It always returns nil.
 func (h *Health) Close() error {
 	if h == nil {
@@ -149,7 +161,7 @@ func Statuses() []Status {
 	byName := map[[2]string]Status{}
 	registry.Lock()
 	for h := range registry.all {
-		if !h.status.Up && time.Now().After(h.expires) {
+		if h.retired || (!h.status.Up && time.Now().After(h.expires)) {
 			continue
 		}
 		key := [2]string{h.status.Kind, h.status.Name}
@@ -172,7 +184,7 @@ func Untried() []string {
 	var list []string
 	registry.Lock()
 	for h := range registry.all {
-		if !h.status.Up && !h.fading.Load() && time.Now().After(h.expires) {
+		if !h.retired && !h.status.Up && !h.fading.Load() && time.Now().After(h.expires) {
 			list = append(list, h.status.Kind+" "+h.status.Name)
 		}
 	}

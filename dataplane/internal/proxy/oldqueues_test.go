@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -141,4 +143,44 @@ func TestLongRequestsKeepTheirQueue(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A collector that only an open stream still logs to is no dependency, until a config names it again.
+func TestARetiredCollectorIsNotListed(t *testing.T) {
+	const collector = "retired.test:80"
+	newFeed := func() any {
+		health := retry.NewHealth("log", collector)
+		health.ReportPause(io.ErrUnexpectedEOF, time.Hour)
+		send := func(context.Context, []*queue.Entry) error { return nil }
+		return sink.NewFeed(queue.Options{Config: sink.BestEffortQueueConfig(1), Send: send}, health)
+	}
+	logger := new(queueWitness).plugin()
+	logger.Build = func(env pdk.Env, _ json.RawMessage) (pdk.Phases, error) {
+		env.Shared("feed", newFeed)
+		return pdk.Phases{Log: func(*pdk.Exchange) {}}, nil
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, nil, logger)
+		plugin := g.put("plugins", 1, `"name":"witness"`)
+		g.serve(g.put("services", 1, `"url":%q,"read_timeout":600000`, testServer(t, idleEvents)), g.put("routes", 1, `"paths":["/"],"service":1`), plugin)
+
+		stream := g.dialAndSend("GET / HTTP/1.1\r\nHost: a\r\n\r\n", time.Hour)
+		defer func() { _ = stream.Close() }()
+		defer time.Sleep(10 * time.Minute) // read_timeout ends the stream
+
+		want := func(when string, listed bool) {
+			t.Helper()
+			time.Sleep(2 * pluginhost.UnusedStateTTL)
+			isCollector := func(s retry.Status) bool { return s.Name == collector }
+			if got := slices.ContainsFunc(retry.Statuses(), isCollector); got != listed {
+				t.Errorf("%s: the collector is listed: %t, want %t", when, got, listed)
+			}
+		}
+		want("while it is configured", true)
+		g.apply(config.Change{Op: config.Delete, Kind: "plugins", ID: numberedID(1)})
+		want("after the deletion", false)
+		g.apply(plugin)
+		want("after the undo", true)
+	})
 }

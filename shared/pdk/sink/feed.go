@@ -24,6 +24,13 @@ func (f *Feed) Close() error {
 	return f.sink.Close()
 }
 
+// SetRetired passes [retry.Health.SetRetired] on to a sink that has such a method. The node calls it.
+func (f *Feed) SetRetired(retired bool) {
+	if s, ok := f.sink.(interface{ SetRetired(bool) }); ok {
+		s.SetRetired(retired)
+	}
+}
+
 // Joined returns a queue.Options.Send function that sends a batch as one body: prefix, the entries
 // joined by separator, and suffix.
 func Joined(prefix, separator, suffix string, send func(ctx context.Context, body []byte) error) func(ctx context.Context, batch []*queue.Entry) error {

@@ -139,6 +139,9 @@ func (h *HTTP) statusError(resp *http.Response, body []byte) error {
 	}
 }
 
+// SetRetired is [retry.Health.SetRetired] for the collector.
+func (h *HTTP) SetRetired(retired bool) { h.health.SetRetired(retired) }
+
 // Close closes the connections.
 func (h *HTTP) Close() error {
 	h.client.CloseIdleConnections()

@@ -262,6 +262,9 @@ func (s *Stream) countLost(entries int, cause error) {
 	}
 }
 
+// SetRetired is [retry.Health.SetRetired] for the collector.
+func (s *Stream) SetRetired(retired bool) { s.health.SetRetired(retired) }
+
 // Close makes a last attempt to deliver the unacknowledged entries, and closes the connection. It must not be called
 // concurrently with Write.
 func (s *Stream) Close() error {

@@ -74,6 +74,21 @@ func (h *Host) releaseDrained(now time.Time) {
 		releaseLocked(d.used, d.usedAt)
 		return true
 	})
+	h.retireQueuesLocked()
+}
+
+// retireQueuesLocked marks the queues that only draining configs use. An operator may switch the old collector off
+// after an edit, and could do nothing about the problem of its failed calls.
+func (h *Host) retireQueuesLocked() {
+	draining := map[*sharedState]int{}
+	for _, d := range h.draining {
+		for _, s := range d.used {
+			draining[s]++
+		}
+	}
+	for s, users := range draining {
+		s.setRetired(users == s.users)
+	}
 }
 
 // releaseLocked ends one config's use of its shared state.

@@ -161,6 +161,9 @@ func sendError(err error) error {
 	return &queue.SendError{Err: failure, Permanent: !retryable, RetryAfter: failure.RetryAfter}
 }
 
+// SetRetired is [retry.Health.SetRetired] for the collector.
+func (s *grpcSink) SetRetired(retired bool) { s.health.SetRetired(retired) }
+
 func (s *grpcSink) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

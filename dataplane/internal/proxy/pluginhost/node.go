@@ -47,6 +47,13 @@ func (s *sharedState) close() error {
 	return nil
 }
 
+// setRetired tells a log queue whether only dropped configs use it. Its collector is then no dependency of the node.
+func (s *sharedState) setRetired(retired bool) {
+	if feed, ok := s.state.(interface{ SetRetired(bool) }); ok {
+		feed.SetRetired(retired)
+	}
+}
+
 // ID implements pdk.Node.
 func (n *node) ID() string { return n.host.options.NodeID }
 
@@ -86,6 +93,9 @@ func (n *node) getOrCreateShared(key string, create func() any, users int) *shar
 		n.shared[key] = s
 	}
 	s.users += users
+	if users > 0 {
+		s.setRetired(false)
+	}
 	return s
 }
 
