@@ -108,7 +108,7 @@ func (c *Connector) connect(ctx context.Context, config *pgx.ConnConfig) (*pgx.C
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if _, isMismatch := errors.AsType[x509.HostnameError](err); isMismatch {
 		return nil, fmt.Errorf("%w; connect by a name in the certificate, or check only the CA: set pg_ssl_verify = off, pg_ssl_required = on "+
-			"and the environment variable PGSSLROOTCERT to the CA's file (in a URL: sslmode=verify-ca)", err)
+			"and the environment variable PGSSLROOTCERT to the CA's file (in a URL: sslmode=verify-ca&sslrootcert=FILE)", err)
 	}
 	return conn, c.login.explain(err)
 }
