@@ -57,6 +57,10 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 		if err != nil {
 			return fmt.Errorf("decode plugin %s: %w", e.ID, err)
 		}
+		if err := c.warnOfUnlistedSecrets(registry.ByName(schema.GetString(o, "name")), o); err != nil {
+			return err
+		}
+
 		err = build(o)
 		if err == nil || !counts(err) || o["enabled"] == false {
 			continue

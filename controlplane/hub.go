@@ -56,7 +56,7 @@ func (c *ControlPlane) openHub(context.Context) error {
 	c.rollouts = rollout.New(rollout.Options{Store: c.guard, Traffic: c.traffic.Store, Fleet: c.nodes.Statuses, Logger: c.log.Named("rollout")})
 
 	c.nodeRequests, err = intake.New(intake.Options{
-		Vaults:       c.newVaults(),
+		Vaults:       c.newVaults(c.secretsAllowlist()),
 		Catalog:      c.catalog,
 		Hub:          c.hub,
 		Nodes:        c.nodes,
@@ -71,20 +71,25 @@ func (c *ControlPlane) openHub(context.Context) error {
 }
 
 // newVaults returns the only reader of the variables, files and logins that a stored config names.
-func (c *ControlPlane) newVaults() *vault.Vaults {
-	o := vault.Options{ // it has no logger, because a secret that is missing here may be on the data planes
+func (c *ControlPlane) newVaults(allowlist *vault.Allowlist) *vault.Vaults {
+	return vault.New(vault.Options{ // it has no logger, because a secret that is missing here may be on the data planes
 		Settings:      c.s.Vault,
 		CheckSettings: c.s.CheckVault,
 		Own:           c.s,
 		TrustedRoots:  c.roots,
 		EnvPrefix:     c.s.String("vault_env_prefix"),
 		FilePath:      c.s.Path("vault_file_path"),
+		Allowlist:     allowlist,
+	})
+}
+
+// secretsAllowlist returns nil without RBAC, because every client of the Admin API then has all rights.
+func (c *ControlPlane) secretsAllowlist() *vault.Allowlist {
+	if !c.s.Bool("enforce_rbac") {
+		return nil
 	}
-	if c.s.Bool("enforce_rbac") { // otherwise every client of the Admin API has all rights
-		variables, directories, logins := c.s.ListedSecrets()
-		o.Allowlist = &vault.Allowlist{Variables: variables, Directories: directories, Logins: logins}
-	}
-	return vault.New(o)
+	variables, directories, logins := c.s.ListedSecrets()
+	return &vault.Allowlist{Variables: variables, Directories: directories, Logins: logins}
 }
 
 func (c *ControlPlane) newSnapshotSource() (*snapshot.Source, error) {

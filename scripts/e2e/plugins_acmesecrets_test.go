@@ -82,12 +82,19 @@ func TestAnEditorGetsOnlyTheListedSecretsOfTheControlPlane(t *testing.T) {
 	}
 
 	expectAllWords(t, use("consul", object{"token": "{vault://env/pgpassword}"}), "control_plane_secrets", "PGPASSWORD")
+	check := func() string { return c.control.cli(c.control.args...).must("check") }
+	expectAllWords(t, check(), "plugin will fail", "control_plane_secrets", "PGPASSWORD")
 	expectAllWords(t, use("consul", object{"token": "{vault://hcv/consul/token}"}), "vault_hcv_token", "ONLY_ON_NODES is not set")
 	expectAllWords(t, use("vault", object{"auth_method": "kubernetes", "jwt_path": unlisted}), "control_plane_secrets", "jwt_path")
+	expectAllWords(t, check(), "plugin will fail to log in", unlisted)
 	expectAllWords(t, use("vault", object{"jwt_path": filepath.Join(c.prefix, "cluster.key")}), "own secret")
 	ca.awaitCertificate(n, "api.test")
 
 	use("consul", object{"token": "{vault://env/listed}"})
+	use("consul", object{"token": "{vault://env/only-on-nodes}"})
+	if out := check(); strings.Contains(out, "plugin will fail") {
+		t.Errorf("check printed %q, want no warning of a secret that the control plane lacks", out)
+	}
 	use("consul", object{"token": "{vault://env/on-both}"})
 	if !server.got("on-the-list") || !server.got("of-the-node") || server.got("unlisted-secret") {
 		t.Error("the storage must get the listed secret and the data plane's, and no other")

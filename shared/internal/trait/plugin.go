@@ -30,6 +30,8 @@ type Plugin struct {
 	// ControlPlaneSecrets means that only the control plane uses the config's secrets. A data plane builds the config
 	// with the references that it cannot resolve left in place.
 	ControlPlaneSecrets bool
+	// CheckLogins, if not nil, asks the control plane for those of its own credentials that a plugin entity uses.
+	CheckLogins func(plugin schema.Object, logins Logins) error
 
 	// Purges is set by a plugin that caches responses in the memory of nodes.
 	Purges *Purges
@@ -87,6 +89,12 @@ type Plugin struct {
 	// Audit logs weaknesses of the plugin's stored entities when a control plane starts. It gets the ID and
 	// body of each entity, which are valid only until the next iteration.
 	Audit func(log hclog.Logger, stored iter.Seq2[string, []byte])
+}
+
+// Logins is pdk.LoginReader.
+type Logins interface {
+	KubernetesToken(path string) (string, error)
+	CheckLogin(cloud string) error
 }
 
 // IgnoredInput is a part of a value that has no effect. What is a noun phrase, Reason a clause and Fix a sentence.

@@ -101,6 +101,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets:        trait.Nowhere,
 		SecretAccess:        trait.Reads,
 		ControlPlaneSecrets: true,
+		CheckLogins:         checkLogins,
 		CertificateTag:      managedTag,
 		CertificatePolicy:   certificatePolicy,
 		CertificateOrders:   certificateOrders,

@@ -31,7 +31,7 @@ func newRedis(o *storageOptions, roots *x509.CertPool) storage {
 
 // checkCloudLogin asks the control plane before a token of its own identity is sent to Redis, which happens unless the
 // config has the credentials.
-func checkCloudLogin(c *redis.Cloud, fleet pdk.Records) error {
+func checkCloudLogin(c *redis.Cloud, logins pdk.LoginReader) error {
 	switch {
 	case c.Provider == "", c.Provider == "azure":
 		return nil
@@ -43,8 +43,7 @@ func checkCloudLogin(c *redis.Cloud, fleet pdk.Records) error {
 		return errors.New("auth_provider must be aws, azure or gcp")
 	}
 
-	logins, ok := fleet.(pdk.LoginReader)
-	if !ok {
+	if logins == nil {
 		return errors.ErrUnsupported
 	}
 	return logins.CheckLogin(c.Provider)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -45,7 +46,8 @@ func openStorage(ctx context.Context, fleet pdk.Records, c *config) (storage, er
 	case storageKong:
 		return entityStorage{fleet}, nil
 	case storageRedis:
-		if err := checkCloudLogin(&c.StorageConfig.Redis.Cloud, fleet); err != nil {
+		logins, _ := fleet.(pdk.LoginReader)
+		if err := checkCloudLogin(&c.StorageConfig.Redis.Cloud, logins); err != nil {
 			return nil, fmt.Errorf("cloud_authentication: %w", err)
 		}
 		return newRedis(&c.StorageConfig, fleet.TrustedRoots()), nil //nolint:contextcheck // the client outlives the call
@@ -152,4 +154,18 @@ func (r entityStorage) list(ctx context.Context, prefix string) ([]string, error
 		}
 	}
 	return out, nil
+}
+
+// checkLogins makes the requests for the control plane's credentials that openStorage would make, and contacts no server.
+func checkLogins(plugin schema.Object, logins trait.Logins) error {
+	c := configOf(plugin)
+	server := &c.StorageConfig.Vault
+	switch {
+	case c.Storage == storageRedis:
+		return checkCloudLogin(&c.StorageConfig.Redis.Cloud, logins)
+	case c.Storage == storageVault && server.AuthMethod == "kubernetes":
+		_, err := logins.KubernetesToken(server.JWTPath)
+		return err
+	}
+	return nil
 }

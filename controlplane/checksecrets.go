@@ -1,0 +1,70 @@
+package controlplane
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/secretflow/vault"
+)
+
+// warnOfUnlistedSecrets names what a plugin entity needs from this host, but control_plane_secrets does not list. It only
+// warns, because the data planes may have the same secrets. p may be nil.
+func (c *ControlPlane) warnOfUnlistedSecrets(p *pdk.Plugin, plugin schema.Object) error {
+	allowlist := c.secretsAllowlist()
+	if allowlist == nil || p == nil || !p.Traits.ControlPlaneSecrets || plugin["enabled"] == false {
+		return nil
+	}
+
+	entities, err := c.defaultVaults()
+	if err != nil {
+		return err
+	}
+	listed := c.newVaults(allowlist)
+	listed.Configure(entities)
+	unrestricted := c.newVaults(nil)
+	unrestricted.Configure(entities)
+
+	log := c.log.With("id", schema.GetString(plugin, "id"), "name", p.Name)
+	p.Schema.ReplaceReferences(plugin, func(reference string) string {
+		if listed.IsRemote(reference) { // the data planes are asked first
+			return reference
+		}
+		_, refusal := listed.Get(reference)
+		if _, err := unrestricted.Get(reference); err == nil && errors.Is(refusal, vault.ErrNotListed) {
+			log.Warn("plugin will fail, unless the data planes have a secret that the control plane has", "reason", refusal)
+		}
+		return reference
+	})
+
+	if p.Traits.CheckLogins == nil {
+		return nil
+	}
+	if refusal := p.Traits.CheckLogins(plugin, listed); errors.Is(refusal, vault.ErrNotListed) {
+		log.Warn("plugin will fail to log in", "reason", refusal)
+	}
+	return nil
+}
+
+// defaultVaults returns the default workspace's vaults by prefix.
+func (c *ControlPlane) defaultVaults() (map[string]*entity.Vault, error) {
+	stored, err := c.storedEntities(entity.Vaults.Kind())
+	if err != nil {
+		return nil, err
+	}
+
+	vaults := map[string]*entity.Vault{}
+	for _, e := range stored {
+		v := new(entity.Vault)
+		if err := json.Unmarshal(e.Body, v); err != nil {
+			return nil, fmt.Errorf("decode vault %s: %w", e.ID, err)
+		}
+		if schema.Peek(e.Body, schema.WorkspaceID)[schema.WorkspaceID] == nil {
+			vaults[v.Prefix] = v
+		}
+	}
+	return vaults, nil
+}
