@@ -142,10 +142,15 @@ func TestOwnLogrotateRuleLeavesTheOtherLogsToUs(t *testing.T) {
 	testkit.Integration(t)
 	h := newLogHost(t)
 	h.write("etc/logrotate.d/team", "/var/lib/sluice/gateway/logs/access.log {\n rotate 365\n extension .log\n missingok\n}\n")
-	h.write("var/lib/sluice/gateway/logs/error.log", "an error\n")
+	for _, name := range []string{"error", "access-8443", `a"{1}`} {
+		h.write("var/lib/sluice/gateway/logs/"+name+".log", "a line\n")
+	}
 	h.rotate()
 
-	want := []string{"dataplane/logs/access.log.1", "gateway/logs/access.2.log", "gateway/logs/access.1.log", "gateway/logs/error.log.1"}
+	want := []string{
+		"dataplane/logs/access.log.1", "gateway/logs/access.2.log", "gateway/logs/access.1.log",
+		"gateway/logs/error.log.1", "gateway/logs/access-8443.log.1", `gateway/logs/a"{1}.log.1`,
+	}
 	h.write("var/lib/sluice/gateway/logs/access.log", "a request\n")
 	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), h.rotate()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -155,7 +160,7 @@ func TestOwnLogrotateRuleLeavesTheOtherLogsToUs(t *testing.T) {
 func TestLogrotateObeysTheGlobalOptions(t *testing.T) {
 	testkit.Integration(t)
 	h := newLogHost(t)
-	h.write("etc/logrotate.conf", "weekly\nmaxsize 1k\ninclude /etc/logrotate.d\n")
+	h.write("etc/logrotate.conf", "weekly\nlastaction\n /bin/true\nendscript\nmaxsize 1k\ninclude /etc/logrotate.d\n")
 	h.write("var/lib/sluice/gateway/logs/access.log", strings.Repeat("a request\n", 200))
 
 	if diff := cmp.Diff([]string{"dataplane/logs/access.log", "gateway/logs/access.log.1"}, h.run("sh rotate-logs")); diff != "" {

@@ -31,6 +31,7 @@ contents:
   - {src: sluice-logrotate.service, dst: /usr/lib/systemd/system/sluice-logrotate.service}
   - {src: sluice-logrotate.timer, dst: /usr/lib/systemd/system/sluice-logrotate.timer}
   - {src: ../sluice-logrotate.timer, dst: /usr/lib/systemd/system/timers.target.wants/sluice-logrotate.timer, type: symlink}
+  - {src: ../sluice-logrotate.service, dst: /usr/lib/systemd/system/logrotate.service.wants/sluice-logrotate.service, type: symlink}
   - {src: README.md, dst: /usr/share/doc/sluice/README.md}
   - {src: CHANGELOG.md, dst: /usr/share/doc/sluice/CHANGELOG.md}
   - {src: THIRD_PARTY_NOTICES, dst: /usr/share/doc/sluice/THIRD_PARTY_NOTICES}

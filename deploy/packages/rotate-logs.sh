@@ -8,29 +8,27 @@ umask 077
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# The files of the system's rules, without .log. Links are resolved, because systemd keeps each prefix under /var/lib/private.
+# The files of the system's rules. Links are resolved, because systemd keeps each prefix under /var/lib/private.
 logrotate --debug /etc/logrotate.conf 2>&1 | sed -n 's/^considering log //p' | while read -r file; do
   readlink -f "$file" || true
-done | sed 's/\.log$//' >"$work/taken"
-
-# is_taken succeeds for such a file, and for what its rule may have renamed it to, such as access.1.log or access-20270101.log.
-is_taken() {
-  while read -r stem; do
-    case $1 in "$stem".log | "$stem"[.-][0-9]*) return 0 ;; esac
-  done <"$work/taken"
-  return 1
-}
+done >"$work/taken"
 
 for file in /var/lib/sluice/*/logs/*.log; do
-  if [ -f "$file" ] && ! is_taken "$(readlink -f "$file")"; then
-    printf '"%s"\n' "$file"
+  case ${file##*/} in
+    *.[0-9].log | *.[0-9][0-9].log | *.[0-9][0-9][0-9].log | *[-_.]20[0-9][0-9][-0-9][0-9]*.log) continue ;; # rotated with the option extension
+  esac
+  if [ -f "$file" ] && ! grep -qxF "$(readlink -f "$file")" "$work/taken"; then
+    printf '"%s"\n' "$(printf %s "$file" | tr '"{}' '???')" # a rule cannot quote these, but takes wildcards
   fi
 done >"$work/files"
 [ -s "$work/files" ] || exit 0
 
 {
-  # The system's options before its first rule, such as maxsize and dateext.
-  sed -E '/^[[:space:]]*(include[[:space:]]|["/])/,$d' /etc/logrotate.conf
+  # The system's options before its first rule, such as maxsize and dateext. A line of a script may start with a path too.
+  awk '$1 ~ /^(first|last)action$|^(pre|post)rotate$|^preremove$/ { script = 1 }
+    $1 == "endscript" { script = 0 }
+    !script && $1 ~ /^include$|^["\/]/ { exit }
+    { print }' /etc/logrotate.conf
   cat "$work/files" - <<'RULE'
 {
     daily

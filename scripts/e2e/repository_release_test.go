@@ -46,7 +46,7 @@ func TestReleasePackages(t *testing.T) {
 	run(`mkdir -p root/var/lib/dpkg; ` + dpkg + `--install "$RELEASE_DIR"/*.deb`)
 	// The rpm has the same files as the deb, and marks the settings files as configuration files.
 	run(`query() { rpm --dbpath "$PWD/rpmdb" -qp "$@" "$RELEASE_DIR"/*.rpm; }
-		diff <(query --qf '[%{FILEDIGESTS}  root%{FILENAMES}\n]' | grep -v -e etc/sluice/sluice.conf -e timers.target.wants | sort) \
+		diff <(query --qf '[%{FILEDIGESTS}  root%{FILENAMES}\n]' | grep -v -e etc/sluice/sluice.conf -e .wants/ | sort) \
 			<(find root/etc root/usr -type f | grep -v etc/sluice/sluice.conf | xargs sha256sum | sort)
 		test -f root/usr/lib/systemd/system/timers.target.wants/sluice-logrotate.timer -a -x root/usr/libexec/sluice/rotate-logs
 		query --configfiles | grep -x /etc/sluice/dataplane.conf
