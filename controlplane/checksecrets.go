@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -29,16 +30,12 @@ func (c *ControlPlane) warnOfUnlistedSecrets(p *pdk.Plugin, plugin schema.Object
 	unrestricted.Configure(entities)
 
 	log := c.log.With("id", schema.GetString(plugin, "id"), "name", p.Name)
-	p.Schema.ReplaceReferences(plugin, func(reference string) string {
-		if listed.IsRemote(reference) { // the data planes are asked first
-			return reference
-		}
+	for _, reference := range localReferences(p, plugin, listed, entities) {
 		_, refusal := listed.Get(reference)
 		if _, err := unrestricted.Get(reference); err == nil && errors.Is(refusal, vault.ErrNotListed) {
-			log.Warn("plugin will fail, unless the data planes have a secret that the control plane has", "reason", refusal)
+			log.Warn("plugin refers to a secret that the control plane has but may not read: list it, unless the data planes have it", "reason", refusal)
 		}
-		return reference
-	})
+	}
 
 	if p.Traits.CheckLogins == nil {
 		return nil
@@ -47,6 +44,33 @@ func (c *ControlPlane) warnOfUnlistedSecrets(p *pdk.Plugin, plugin schema.Object
 		log.Warn("plugin will fail to log in", "reason", refusal)
 	}
 	return nil
+}
+
+// localReferences returns the references to variables and files in a plugin entity, and in the remote vaults that it uses.
+// Those vaults are not contacted, because a login could use up a credential.
+func localReferences(p *pdk.Plugin, plugin schema.Object, vaults *vault.Vaults, entities map[string]*entity.Vault) (local []string) {
+	var remote []string
+	collect := func(reference string) string {
+		if vaults.IsRemote(reference) {
+			remote = append(remote, reference)
+		} else {
+			local = append(local, reference)
+		}
+		return reference
+	}
+	p.Schema.ReplaceReferences(plugin, collect)
+
+	for _, reference := range slices.Clone(remote) {
+		parsed, _ := schema.ParseReference(reference) // IsRemote has parsed it
+		if e := entities[parsed.Vault]; e != nil {
+			config, _ := schema.DecodeObject(e.Config) // it has been validated
+			vaultSchema, _ := entity.VaultSchema(e.Name)
+			vaultSchema.ReplaceReferences(schema.Object{"config": config}, collect)
+		}
+	}
+
+	slices.Sort(local)
+	return slices.Compact(local)
 }
 
 // defaultVaults returns the default workspace's vaults by prefix.

@@ -83,7 +83,7 @@ func TestAnEditorGetsOnlyTheListedSecretsOfTheControlPlane(t *testing.T) {
 
 	expectAllWords(t, use("consul", object{"token": "{vault://env/pgpassword}"}), "control_plane_secrets", "PGPASSWORD")
 	check := func() string { return c.control.cli(c.control.args...).must("check") }
-	expectAllWords(t, check(), "plugin will fail", "control_plane_secrets", "PGPASSWORD")
+	expectAllWords(t, check(), "may not read", "control_plane_secrets", "PGPASSWORD")
 	expectAllWords(t, use("consul", object{"token": "{vault://hcv/consul/token}"}), "vault_hcv_token", "ONLY_ON_NODES is not set")
 	expectAllWords(t, use("vault", object{"auth_method": "kubernetes", "jwt_path": unlisted}), "control_plane_secrets", "jwt_path")
 	expectAllWords(t, check(), "plugin will fail to log in", unlisted)
@@ -91,8 +91,13 @@ func TestAnEditorGetsOnlyTheListedSecretsOfTheControlPlane(t *testing.T) {
 	ca.awaitCertificate(n, "api.test")
 
 	use("consul", object{"token": "{vault://env/listed}"})
+	hcv := object{"host": "127.0.0.1", "port": server.port, "token": "{vault://env/pgpassword}"}
+	c.must("POST", "/vaults", object{"name": "hcv", "prefix": "own", "config": hcv}, 201, editor)
+	use("consul", object{"token": "{vault://own/consul/token}"})
+	expectAllWords(t, check(), "may not read", "PGPASSWORD")
+
 	use("consul", object{"token": "{vault://env/only-on-nodes}"})
-	if out := check(); strings.Contains(out, "plugin will fail") {
+	if out := check(); strings.Contains(out, "may not read") {
 		t.Errorf("check printed %q, want no warning of a secret that the control plane lacks", out)
 	}
 	use("consul", object{"token": "{vault://env/on-both}"})
