@@ -13,7 +13,7 @@ func ignoredKeywords(config object) []trait.IgnoredInput {
 	for i, tool := range as[[]any](config["tools"]) {
 		for _, name := range []string{"parameters", "request_body", "responses"} {
 			field := fmt.Sprintf("config.tools[%d].%s", i+1, name)
-			finder.InOpenAPI(field, as[object](tool)[name], keywords.Dialect{Draft: 2020, Nullable: true})
+			finder.InOpenAPI(field, as[object](tool)[name], keywords.Dialect{Draft: 2020, Nullable: true, BareParameters: true})
 		}
 	}
 	return finder.Found

@@ -16,6 +16,6 @@ func ignoredKeywords(config schema.Object) []trait.IgnoredInput {
 	isV31 := strings.HasPrefix(fmt.Sprint(root["openapi"]), "3.1")
 
 	var finder keywords.Finder
-	finder.InOpenAPI("config.api_spec", root, keywords.Dialect{Draft: 2020, Nullable: true, LoneRef: !isV31})
+	finder.InOpenAPI("config.api_spec", root, keywords.Dialect{Draft: 2020, Nullable: true, LoneRef: !isV31, BareParameters: root["openapi"] == nil})
 	return finder.Found
 }

@@ -3,6 +3,7 @@ package requestvalidator
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk/validation"
@@ -12,8 +13,8 @@ import (
 
 var draftNumbers = map[string]int{"draft6": 6, "draft7": 7, "draft201909": 2019, "draft202012": 2020}
 
-// ignoredKeywords implements [trait.Plugin.IgnoredInput].
-func ignoredKeywords(config schema.Object) []trait.IgnoredInput {
+// ignoredInput implements [trait.Plugin.IgnoredInput].
+func ignoredInput(config schema.Object) []trait.IgnoredInput {
 	version := schema.GetString(config, "version")
 	dialect := keywords.Dialect{Draft: cmp.Or(draftNumbers[version], 4)}
 	dialect.ArrayLengths = dialect.Draft == 4 && config["array_length_compat"] != false
@@ -34,5 +35,24 @@ func ignoredKeywords(config schema.Object) []trait.IgnoredInput {
 		parameter, _ := element.(schema.Object)
 		check(fmt.Sprintf("config.parameter_schema[%d].schema", i+1), parameter["schema"])
 	}
-	return finder.Found
+	return append(finder.Found, unvalidatedBodies(config)...)
+}
+
+// typesWithFields are the media types from which many servers read the same fields as from JSON, and the ranges that include them.
+var typesWithFields = []string{"application/x-www-form-urlencoded", "multipart/form-data", "application/xml", "text/xml", "application/*", "*/*"}
+
+// unvalidatedBodies finds an allowed content type with which a client can avoid body_schema.
+func unvalidatedBodies(config schema.Object) []trait.IgnoredInput {
+	list, _ := config["allowed_content_types"].([]any)
+	for _, element := range list {
+		allowed, _ := parseMediaType(fmt.Sprint(element))
+		if schema.GetString(config, "body_schema") != "" && slices.Contains(typesWithFields, allowed.name) {
+			return []trait.IgnoredInput{{
+				What:   "config.body_schema for some bodies",
+				Reason: "config.allowed_content_types has " + allowed.name + ", and only JSON is validated",
+				Fix:    "Allow only JSON types, and accept other bodies on a route of their own.",
+			}}
+		}
+	}
+	return nil
 }

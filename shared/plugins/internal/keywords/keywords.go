@@ -29,6 +29,8 @@ type Dialect struct {
 	LoneRef bool
 	// ArrayLengths means that minLength and maxLength also apply to arrays.
 	ArrayLengths bool
+	// BareParameters means that a parameter may have a schema's keywords outside schema, as in Swagger 2.
+	BareParameters bool
 }
 
 // firstDraft has the first draft of each keyword that constrains a value.
@@ -120,6 +122,13 @@ var namedByUsers = []string{"parameters", "headers", "responses", "requestBodies
 
 func (f *Finder) findSchemas(node any, key string, d Dialect) {
 	f.eachChild(node, func(name string, child any) {
+		holder, _ := child.(object)
+		isMediaType := key == "content" && strings.Contains(name, "/")
+		isParameter := key == "parameters" && holder["in"] != nil && !d.BareParameters
+		if isMediaType || isParameter {
+			f.findMisplaced(holder)
+		}
+
 		switch {
 		case slices.Contains(namedByUsers, key):
 			f.findSchemas(child, "", d)
@@ -129,6 +138,18 @@ func (f *Finder) findSchemas(node any, key string, d Dialect) {
 			f.eachChild(child, func(_ string, schema any) { f.visit(schema, d) })
 		case name != "example" && name != "examples" && !strings.HasPrefix(name, "x-"):
 			f.findSchemas(child, name, d)
+		}
+	})
+}
+
+// findMisplaced reports the keywords of a schema that stand directly in a media type or parameter of OpenAPI 3.
+func (f *Finder) findMisplaced(holder object) {
+	f.eachChild(holder, func(keyword string, value any) {
+		_, isFlag := value.(bool)
+		isOwn := (keyword == "required" && isFlag) || (keyword == "$ref" && holder["in"] != nil)
+		isRedundant := holder["schema"] != nil && (keyword == "type" || keyword == "format")
+		if firstDraft[keyword] != 0 && !isOwn && !isRedundant {
+			f.report("in a media type or parameter, a schema's keywords count only under schema", "Put them under schema.")
 		}
 	})
 }
@@ -161,6 +182,12 @@ func (f *Finder) visit(node any, d Dialect) {
 		return
 	}
 
+	if isNoSchema(s, len(f.path) == 0) {
+		f.report("that schema has no keyword that constrains a value, so every value passes",
+			`Describe members under properties, as in {"properties": {"a": {"type": "string"}}}.`)
+		return
+	}
+
 	d.Draft = cmp.Or(declaredDraft(s), d.Draft)
 	f.eachChild(s, func(keyword string, value any) {
 		if reason, fix := whyIgnored(s, keyword, d); reason != "" {
@@ -181,6 +208,27 @@ func (f *Finder) visit(node any, d Dialect) {
 			f.visit(value, d)
 		}
 	})
+}
+
+var typeNames = []any{"string", "integer", "number", "boolean", "array", "object"}
+
+// isNoSchema reports whether s has no constraint, and looks like a sample of a value or like a list of members and their types.
+// Below the root, unknown members alone do not show that.
+func isNoSchema(s object, isRoot bool) bool {
+	hasMember := false
+	for name, value := range s {
+		if firstDraft[name] != 0 {
+			return false
+		}
+		if strings.HasPrefix(name, "x-") || slices.Contains([]string{"title", "description", "default", "example"}, name) {
+			continue
+		}
+		_, fix := whyUnknown(name, value)
+		namesType := slices.Contains(typeNames, value) && fix != "Write type."
+		isUnexplained := fix == "" && !slices.Contains(annotations, name)
+		hasMember = hasMember || namesType || (isRoot && isUnexplained)
+	}
+	return hasMember
 }
 
 var draftsByURL = map[string]int{"/draft-04/": 4, "/draft-06/": 6, "/draft-07/": 7, "/2019-09/": 2019, "/2020-12/": 2020, "json-schema.org/schema": 2020}

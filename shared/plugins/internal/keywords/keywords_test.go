@@ -29,6 +29,8 @@ func TestFindingsAgreeWithTheValidator(t *testing.T) {
 		`{"required":["a"]}`:                                                 `{}`,
 		`{"requried":["a"]}`:                                                 `{}`,
 		`{"max_length":1}`:                                                   `"ab"`,
+		`{"name":"string"}`:                                                  `{"name":1}`,
+		`{"customer":"bob","qty":1}`:                                         `{}`,
 		`{"max":1}`:                                                          `2`,
 		`{"const":1}`:                                                        `2`,
 		`{"contains":{"enum":[1]}}`:                                          `[2]`,
@@ -79,14 +81,23 @@ func TestSwappedLettersAreFoundInEveryKeyword(t *testing.T) {
 
 func TestInOpenAPI(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"components":{"schemas":{"A":{"requried":["a"]}}}}`:                         `"/components/schemas/A/requried" in spec`,
-		`{"definitions":{"A":{"properties":{"additionalProperties":false}}}}`:         "Move it one level up",
-		`{"paths":{"/":{"get":{"parameters":[{"schema":{"maximun":1}}]}}}}`:           "Write maximum",
-		`{"components":{"parameters":{"schema":{"schema":{"type":"string"}}}}}`:       "",
-		`{"example":{"schema":{"requried":1}},"x-a":{"schema":{"requried":1}}}`:       "",
-		`{"schema":{"properties":{"requried":{},"max":{}},"default":{"requried":1}}}`: "",
-		`{"schema":{"descripton":"a","x-type":1,"name":"a","nullable":true,"of":1}}`:  "",
-		`{"schema":{"$ref":"#/a","description":"a","type":"object","readOnly":true}}`: "",
+		`{"components":{"schemas":{"A":{"requried":["a"]}}}}`:                              `"/components/schemas/A/requried" in spec`,
+		`{"definitions":{"A":{"properties":{"additionalProperties":false}}}}`:              "Move it one level up",
+		`{"paths":{"/":{"get":{"parameters":[{"schema":{"maximun":1}}]}}}}`:                "Write maximum",
+		`{"schema":{"item":"string","qty":"integer"}}`:                                     "every value passes",
+		`{"schema":{"typ":"string"}}`:                                                      "Write type",
+		`{"schema":{"description":"string","example":"string"}}`:                           "",
+		`{"content":{"application/json":{"required":["a"]}}}`:                              `"/content/application/json/required" in spec`,
+		`{"content":{"application/json":{"$ref":"#/a"}}}`:                                  "Put them under schema",
+		`{"parameters":[{"name":"a","in":"query","type":"integer"}]}`:                      "Put them under schema",
+		`{"parameters":{"a":{"name":"a","in":"query","schema":{},"maximum":1}}}`:           "Put them under schema",
+		`{"parameters":[{"name":"a","in":"path","required":true,"type":"a","schema":{}}]}`: "",
+		`{"securitySchemes":{"a":{"name":"a","in":"query","type":"apiKey"}}}`:              "",
+		`{"components":{"parameters":{"schema":{"schema":{"type":"string"}}}}}`:            "",
+		`{"example":{"schema":{"requried":1}},"x-a":{"schema":{"requried":1}}}`:            "",
+		`{"schema":{"properties":{"requried":{},"max":{}},"default":{"requried":1}}}`:      "",
+		`{"schema":{"descripton":"a","x-type":1,"name":"a","nullable":true,"of":1}}`:       "",
+		`{"schema":{"$ref":"#/a","description":"a","type":"object","readOnly":true}}`:      "",
 	} {
 		var f Finder
 		f.InOpenAPI("spec", decode(t, text), Dialect{Draft: 2020, Nullable: true, LoneRef: true})
