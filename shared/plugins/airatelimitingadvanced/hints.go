@@ -21,6 +21,7 @@ var Hints = schema.Hints{
 		layout.OnlyIf("sync_rate", "strategy", "redis", "cluster"),
 	},
 	Rules: []schema.Rule{
+		layout.ForgeableCounter("identifier"),
 		layout.LocalQuota("strategy").IfAtLeast("llm_providers.window_size policies.limits.window_size", layout.Month),
 		layout.ClusterQuota("strategy").IfAtLeast("llm_providers.window_size policies.limits.window_size", layout.Day),
 		schema.Matches(schema.NamePath, "path"),

@@ -32,7 +32,7 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Metrics:     appendMetrics,
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredInput},
 }
 
 type plugin struct {

@@ -20,6 +20,8 @@ var Hints = schema.Hints{
 	},
 	Rules: []schema.Rule{
 		schema.IgnoredValues("rules", whyNoRules),
+		schema.Risk("A rule adds at most 5, so most attacks pass. Lower it, and use log_only to try the rules.").
+			IfAtLeast("anomaly_threshold", 50).If("core_rule_set"),
 		schema.Matches(schema.NameArgument, "exclusions.argument").WithWildcards(),
 		schema.Matches(schema.NameHeader, "exclusions.header").WithWildcards(),
 		schema.Matches(schema.NameCookie, "exclusions.cookie").WithWildcards(),

@@ -23,6 +23,7 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.LocalQuota("policy").If("month year"),
 		layout.ClusterQuota("policy").If("day month year"),
+		layout.ForgeableCounter("limit_by"),
 		schema.Matches(schema.NamePath, "path"),
 	},
 }

@@ -29,6 +29,7 @@ var Hints = schema.Hints{
 		schema.RefersTo("consumer_groups", "consumer_groups.name", "consumer_groups.id"),
 		schema.DeniesBy("consumer_groups", "consumer_groups.name").If("enforce_consumer_groups"),
 		layout.ClusterQuota("strategy").IfAtLeast("window_size", layout.Day),
+		layout.ForgeableCounter("identifier compound_identifier"),
 		schema.Matches(schema.NamePath, "path"),
 		schema.Matches(schema.NameGroup, "mcp_tools.name"),
 	},

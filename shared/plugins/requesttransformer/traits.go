@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -13,6 +14,7 @@ var traits = trait.Plugin{
 	ReachesOnlyByLua: true,
 	SecretAccess:     trait.Reads,
 	RedirectsIf:      changesHostOrPath,
+	IgnoredInput:     layout.RemovedResponseHeader,
 	Denials:          denial.Declare(removed("headers"), removed("querystring"), removed("body")),
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -21,6 +22,7 @@ var Advanced = &pdk.Plugin{
 	Build:        pdk.Build(buildAdvanced),
 	LuaFields:    []string{"transform.functions"},
 	Traits: trait.Plugin{
+		IgnoredInput: layout.RemovedRequestHeader,
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		Denials:      denials,

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonedit"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -26,6 +27,7 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Traits: trait.Plugin{
+		IgnoredInput: layout.RemovedRequestHeader,
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		Denials:      denials,

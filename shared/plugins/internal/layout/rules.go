@@ -23,6 +23,12 @@ func LocalQuota(field string) schema.Rule {
 	return schema.Risk("Each node counts a quota of a month or more by itself, and starts from zero when it restarts.").If(field, "local")
 }
 
+// ForgeableCounter declares the risk of counting by X-Forwarded-For. The space-separated fields choose what a limiter counts by.
+func ForgeableCounter(fields string) schema.Rule {
+	const text = "A client gets a new counter with each value that it sends, unless a proxy replaces the header. Count by ip, and set trusted_ips."
+	return schema.Risk(text).If("header_name", "X-Forwarded-For", "x-forwarded-for").If(fields, "header")
+}
+
 // ClusterQuota declares the state of the value cluster in a field. The caller limits it to windows of a day or more.
 func ClusterQuota(field string) schema.Rule {
 	return schema.NeedsStore("the counts of its quota, unless config."+field+" is redis").If(field, "cluster")
