@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"math"
 	"mime"
 	"net/netip"
 	"regexp"
@@ -33,18 +34,22 @@ var nameKinds = map[schema.NameKind]nameKind{
 	schema.NameScope:        exactName(oddName, pastedJSON, listOfWords),
 	schema.NameScopeList:    {oddName, []*mistake{pastedJSON, listOfGroups}},
 	schema.NameHost:         exactName(oddName, listOfWords, wildcard, moreThanHost),
-	schema.NameOrigin:       exactName(oddName, listOfOrigins, wildcardInOrigin, originWithoutScheme, doubledEscape),
+	schema.NameOrigin:       exactName(oddName, listOfOrigins, wildcardInOrigin, wildcardInDomain, originWithoutScheme, delimitedPattern, doubledEscape),
 	schema.NameMethod:       exactName(oddName, unknownMethod),
 	schema.NameMediaType:    {oddName, []*mistake{invalidMediaType}},
 	schema.NamePath:         exactName(literalPath, listOfPaths, patternAsPath),
 	schema.NamePathTemplate: exactName(literalPath, listOfPaths),
 	schema.NameRoutePath:    exactName(literalPath, listOfPaths, patternAsPrefix),
-	schema.NamePattern:      {riskyPattern, []*mistake{finalLineBreak, doubledEscape}},
+	schema.NamePattern:      {riskyPattern, []*mistake{finalLineBreak, delimitedPattern, doubledEscape}},
 	schema.NameSource:       {riskyPattern, nil},
+	addressRange:            {riskyConfig, []*mistake{shortPrefix}},
 }
 
+// addressRange is the kind of an address or a range in CIDR notation. Only a field's type implies it, so no rule can declare it.
+const addressRange schema.NameKind = math.MaxUint8
+
 // pathPatterns is the kind of a route's paths that start with ~.
-var pathPatterns = nameKind{riskyPattern, []*mistake{finalLineBreak, doubledEscape, listOfPathPatterns}}
+var pathPatterns = nameKind{riskyPattern, []*mistake{finalLineBreak, doubledEscape, listOfPathPatterns, queryInPattern}}
 
 // exactName returns a kind in which white space counts.
 func exactName(c check, mistakes ...*mistake) nameKind {
@@ -75,6 +80,11 @@ var (
 		hasDoubledEscape,
 		"in which two backslashes match a backslash, and start no escape",
 		"Write one backslash. Only JSON and YAML's double quotes need two.",
+	}
+	delimitedPattern = &mistake{
+		fits(`^(~\*)?/(\^.*/[a-z]*|.*\$/[a-z]*|([^/\\]|\\.)+/(g|i|gi|ig|gmi)[msu]?)$`),
+		"whose slashes and flags are part of the pattern, and do not delimit it",
+		"Remove them. To ignore case, start the pattern with (?i).",
 	}
 	lineBreak      = &mistake{hasAny("\r\n"), "whose line break is compared too", removeLineBreak}
 	finalLineBreak = &mistake{endsInLineBreak, "which ends with a line break, so it matches only text that has one there", removeLineBreak}
@@ -145,6 +155,16 @@ var (
 		"which is a regular expression, so its * only repeats the character before it",
 		`Write [^.]+ for a subdomain and \d+ for a port, as in https://[^.]+\.example\.com.`,
 	}
+	wildcardInDomain = &mistake{
+		fits(`([^\\]\.|^\.|\])[*+]\)?\??\.?[\w-]+\\?\.[a-z]+($|[:$]|\(:)|://.*[a-z]\.[*+]$`),
+		"whose wildcard touches the domain, so it also matches domains that anyone can register",
+		`Put \. before the domain, and at most a port after it, as in https://[^.]+\.example\.com.`,
+	}
+	queryInPattern = &mistake{
+		fits(`[^(]\?(\.\*)?[\w-]+=`),
+		"which has a query, but is compared only with the path of a request",
+		"Remove the query. To match an argument, use a route's expression or a plugin's condition.",
+	}
 	patternAsHeaderValue = &mistake{
 		func(value string) bool {
 			return value[0] == '~' || (strings.HasSuffix(value, "*") && !strings.HasSuffix(value, "/*"))
@@ -173,7 +193,7 @@ func wildcardBy(hasWildcard func(string) bool) *mistake {
 var (
 	pathAsMember = &mistake{
 		isNestedPath,
-		"which is the name of one top-level member, so it reaches nothing nested",
+		"which selects one top-level member or form field with exactly that name, and nothing nested",
 		"To reach nested members, set config.dots_in_keys to false, which only the advanced transformers have.",
 	}
 	pathAsClaim     = &mistake{isNestedPath, oneClaim, "Name a top-level claim."}
@@ -265,3 +285,24 @@ func isInvalidMediaType(text string) bool {
 	hasPartialWildcard := subtype != "*" && strings.Contains(subtype, "*")
 	return err != nil || !hasSubtype || hasPartialWildcard || strings.HasSuffix(text, ";")
 }
+
+var shortPrefix = &mistake{
+	hasShortPrefix,
+	"whose prefix length discards a part of the address, so it covers a large public range",
+	"Write a longer prefix, or none for one address. If you mean the whole range, write its first address.",
+}
+
+// hasShortPrefix is false for the usual way to write an interface's network, such as 192.0.2.7/24 or 172.17.0.1/16.
+func hasShortPrefix(text string) bool {
+	written, err := netip.ParsePrefix(text)
+	if err != nil {
+		return false
+	}
+	first := written.Masked().Addr()
+	isLarge := written.Bits() <= 16 || (first.Is6() && written.Bits() <= 32)
+	isLocal := first.IsPrivate() || first.IsLoopback() || first.IsLinkLocalUnicast() || sharedAddresses.Contains(first)
+	return first != written.Addr() && isLarge && !isLocal
+}
+
+// sharedAddresses are those of carrier-grade NAT, which clusters and VPNs use too.
+var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")

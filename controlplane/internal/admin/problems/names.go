@@ -24,6 +24,8 @@ func impliedKind(f *schema.Field) schema.NameKind {
 		return schema.NamePathTemplate
 	case f.CheckName == "matched_header":
 		return schema.NameHeader
+	case f.CheckName == "ip_or_cidr", f.CheckName == "cidr_v4":
+		return addressRange
 	}
 	return 0
 }

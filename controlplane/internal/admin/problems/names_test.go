@@ -181,10 +181,15 @@ func TestMistakesOfEachKind(t *testing.T) {
 		schema.NameScopeList: {nil: {"read write\n", "cn=a,ou=b"}, listOfGroups: {"read,write"}},
 		schema.NameHost:      {nil: {".a.test", "::1"}, moreThanHost: {"www.a.test:443", "https://a.test", "@a.test"}, wildcard: {"a.*"}},
 		schema.NameOrigin: {
-			nil:                 {"*", "null", ".*", "http://localhost:3000", `https://.*\.a\.test`, `.*\.a\.test`, `http://a:\d{2,4}`},
+			nil: {
+				"*", "null", ".*", "http://localhost:3000", `https://.*\.a\.test`, `.*\.a\.test`, `http://a:\d{2,4}`,
+				`https://(.*\.)?a\.test`, "https://.*-app.a.test", "http://localhost:.*", "https://.*", `http://10\.0\..*`,
+			},
 			listOfOrigins:       {"https://a.test,https://b.test"},
 			wildcardInOrigin:    {"https://*.a.test", "http://localhost:*"},
 			originWithoutScheme: {"a.test", "localhost:3000"},
+			wildcardInDomain:    {"https://.*example.com", `.*a\.test`, "https://.*.a.test", `https://[a-z]+a\.test:8443`, "http://localhost.*"},
+			delimitedPattern:    {`/^https:..a\.test$/`},
 			originWithPath:      {"https://a.test/"},
 		},
 		schema.NameMethod: {nil: {"GET", "PROPFIND", "PURGE"}, unknownMethod: {"ANY", "OPTION", "UPDATE"}},
@@ -195,7 +200,8 @@ func TestMistakesOfEachKind(t *testing.T) {
 		schema.NamePath:         {nil: {"/a", "/a:run"}, patternAsPath: {"/api/*", "/a?b=c"}},
 		schema.NamePathTemplate: {nil: {"/users/{id}", "/users/:id"}, listOfPaths: {"/a,/b"}},
 		schema.NameRoutePath: {
-			nil:                {"/a,b", "=/a", "/a;v=1", "~/a/[^,/]+$", "~/a|/b", `~/\d{1,3}/a`},
+			nil:                {"/a,b", "=/a", "/a;v=1", "~/a/[^,/]+$", "~/a|/b", `~/\d{1,3}/a`, "~/a/i", `~/a/[^\?]+`, "~/a/?(?=b)", "~/users?/a=b"},
+			queryInPattern:     {`~/api\?admin=true`, "~/api?a=1", `~/api\?.*a=1`},
 			listOfPaths:        {"/admin,/internal", "/admin, /internal", "/a /b", "/a|/b"},
 			listOfPathPatterns: {"~/a$,~/b$"},
 			patternAsPrefix:    {"/a/*", "/b/:id"},
@@ -204,18 +210,28 @@ func TestMistakesOfEachKind(t *testing.T) {
 			doubledEscape:      {`~/users/\\d+`},
 		},
 		schema.NamePattern: {
-			nil:            {`\bsecret\b`, "a\tb", "\n\nHuman:", " a ", "(?x) a\n", `C:\\windows\\system32`, `\.\.\\d+`, `\\bin\\bash`},
-			lostEscape:     {"\bsecret\b", "\u2029{L}"},
-			finalLineBreak: {"secret\n"},
-			doubledEscape:  {`\\bsecret\\b`, `a\\.test`, `\\d{4}`},
+			nil: {
+				`\bsecret\b`, "a\tb", "\n\nHuman:", " a ", "(?x) a\n", `C:\\windows\\system32`, `\.\.\\d+`, `\\bin\\bash`,
+				"/etc/", "/etc/passwd", "/swagger/ui", "/a/b/i",
+			},
+			delimitedPattern: {"/password/i", `/a\/b/gi`, "/^curl/", "/bot$/"},
+			lostEscape:       {"\bsecret\b", "\u2029{L}"},
+			finalLineBreak:   {"secret\n"},
+			doubledEscape:    {`\\bsecret\\b`, `a\\.test`, `\\d{4}`},
 		},
 		schema.NameSource: {nil: {"a\nb\n"}},
+		addressRange: {
+			nil:         {"0.0.0.0/0", "::/0", "10.0.0.1", "10.1.2.3/8", "127.0.0.1/8", "172.17.0.1/16", "192.0.2.7/24", "100.100.0.0/10", "2001:db8::1/64"},
+			shortPrefix: {"10.0.0.0/0", "192.168.0.0/8", "172.16.0.0/8", "203.0.113.7/3", "203.0.113.0/16", "2001:db8::1/32"},
+		},
 	}
 
 	for kind := schema.NameText; kind <= schema.NameSource; kind++ {
 		if all[kind] == nil || nameKinds[kind].check == "" {
 			t.Errorf("kind %d lacks samples or a check", kind)
 		}
+	}
+	for kind := range all {
 		for want, values := range all[kind] {
 			tested[want] = true
 			for _, value := range values {
