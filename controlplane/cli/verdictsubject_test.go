@@ -171,6 +171,9 @@ func (g *subject) call(fn func(context.Context, controlplane.Options) error, fla
 			continue
 		}
 		fix, _ := entry["fix"].(string)
+		if entry["related"] != nil {
+			entry["problem"] = fmt.Sprintf("%s (%s)", entry["problem"], entry["related"])
+		}
 		others, _ := entry["also"].([]any)
 		for _, entity := range append(others, entry["entity"]) {
 			fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprintf("warning: %s: %s. %s", entity, entry["problem"], fix)))

@@ -79,24 +79,37 @@ func (c *Checker) logNew(list []*Problem, known map[identity]bool) map[identity]
 // its other entities in "also".
 func (c *Checker) LogConfiguration(ctx context.Context) error {
 	found, err := c.Configuration(ctx)
-	type finding struct{ check, message string }
+	type finding struct{ check, message, related string }
+	keyOf := func(p *Problem) finding { return finding{p.Check, p.Message, loggedRelated(p)} }
+
 	entities := map[finding][]string{}
 	var distinct []*Problem
 	for _, p := range found {
-		key := finding{p.Check, p.Message}
+		key := keyOf(p)
 		if entities[key] == nil {
 			distinct = append(distinct, p)
 		}
 		entities[key] = append(entities[key], p.Entity.String())
 	}
 	for _, p := range distinct {
-		c.log(p, entities[finding{p.Check, p.Message}][1:]...)
+		c.log(p, entities[keyOf(p)][1:]...)
 	}
 	return err
 }
 
+// loggedRelated returns the other entity of a problem, or "". Duplicate routes need none, because both are logged.
+func loggedRelated(p *Problem) string {
+	if p.Related.ID == "" || check(p.Check) == duplicateRoute {
+		return ""
+	}
+	return p.Related.String()
+}
+
 func (c *Checker) log(p *Problem, otherEntities ...string) {
 	fields := []any{"entity", p.Entity.String(), "problem", p.Message}
+	if related := loggedRelated(p); related != "" {
+		fields = append(fields, "related", related)
+	}
 	if p.Fix != "" {
 		fields = append(fields, "fix", p.Fix)
 	}
