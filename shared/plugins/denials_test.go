@@ -93,6 +93,12 @@ func TestEveryDenialReadsItsField(t *testing.T) {
 
 			one := d.Read(withList(root, d.Field, "192.0.2.1").(schema.Object))
 			other := d.Read(withList(root, d.Field, "192.0.2.2").(schema.Object))
+			if d.Allows {
+				if one.IsEmpty() || other.Admits(one) || !d.Read(schema.Object{}).Admits(one) {
+					t.Errorf("%s: want %s to be dropped only by a config without that list", p.Name, d.Field)
+				}
+				continue
+			}
 			if one.IsEmpty() || one.Admits(one) || !other.Admits(one) {
 				t.Errorf("%s: want an entry of %s to be kept by the same list, and by no other", p.Name, d.Field)
 			}

@@ -30,6 +30,7 @@ var routePaths = []routePath{
 	{"=/admin", "/admin", 1},
 	{"~/admin", "/admin", 1},
 	{"/shop", "/shop", 1},
+	{"/shop/cart/", "/shop/cart/", 2},
 	{"/admin/users", "/admin/users", 2},
 	{`~/admin/users/\d+$`, "/admin/users/7", 3},
 }
@@ -39,6 +40,8 @@ type generatedRoute struct {
 	path                                routePath
 	regexPriority, createdAt            int
 	isGuarded, isExpression             bool
+	// addedMethods and addedPaths are those that a repair adds.
+	addedMethods, addedPaths []string
 }
 
 type probe struct{ host, method, header, path string }
@@ -94,9 +97,10 @@ func (r generatedRoute) entity(number int) schema.Object {
 	}
 
 	o["regex_priority"] = r.regexPriority
+	added := map[string][]string{"methods": r.addedMethods, "paths": r.addedPaths}
 	for field, value := range map[string]string{"hosts": r.host, "methods": r.method, "paths": r.path.text} {
 		if value != "" {
-			o[field] = []string{value}
+			o[field] = append([]string{value}, added[field]...)
 		}
 	}
 	if r.header != "" {
@@ -148,21 +152,31 @@ func (g routingTrial) load(routes []generatedRoute, favorite string) {
 // takers returns the names of the routes that get the requests for a route's own path.
 func (g routingTrial) takers(r generatedRoute) (names []string) {
 	for _, p := range r.probes() {
-		request, err := http.NewRequestWithContext(g.t.Context(), p.method, g.proxy+p.path, nil)
-		g.check(err)
-		request.Host = p.host
-		if p.header != "" {
-			request.Header.Set("X-Version", p.header)
-		}
-		response, err := http.DefaultTransport.RoundTrip(request)
-		g.check(err)
-		g.check(response.Body.Close())
-		names = append(names, response.Header.Get("X-Route"))
+		names = append(names, g.outcomeOf(p).route)
 	}
 	return names
 }
 
-var bypassText = regexp.MustCompile(`route (r\d): requests for (\S+) (can )?reach [^"]*? \(route (r\d)\)`)
+type routingOutcome struct {
+	status int
+	route  string
+}
+
+func (g routingTrial) outcomeOf(p probe) routingOutcome {
+	request, err := http.NewRequestWithContext(g.t.Context(), p.method, g.proxy+p.path, nil)
+	g.check(err)
+	request.Host = p.host
+	if p.header != "" {
+		request.Header.Set("X-Version", p.header)
+	}
+
+	response, err := http.DefaultTransport.RoundTrip(request)
+	g.check(err)
+	g.check(response.Body.Close())
+	return routingOutcome{response.StatusCode, response.Header.Get("X-Route")}
+}
+
+var bypassText = regexp.MustCompile(`route (r\d): requests for (\S+) (can )?reach [^"]*? takes precedence \(route (r\d)\)`)
 
 // try compares the warnings with the proxy's decisions, and returns their number.
 func (g routingTrial) try(routes []generatedRoute) int {
@@ -198,7 +212,9 @@ func (g routingTrial) try(routes []generatedRoute) int {
 	return len(warnings)
 }
 
-func TestLawBypassedGuardsAreThoseThatTheRouterBypasses(t *testing.T) {
+// inEachFlavor runs a trial on generated routes. The trial reports whether they had a warning.
+func inEachFlavor(t *testing.T, trial func(routingTrial, []generatedRoute) bool) {
+	t.Helper()
 	testkit.Integration(t)
 	backend := func() string {
 		server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -213,7 +229,9 @@ func TestLawBypassedGuardsAreThoseThatTheRouterBypasses(t *testing.T) {
 			const rounds = 300
 			warned := 0
 			for range rounds {
-				warned += min(1, g.try(generateRoutes(random)))
+				if trial(g, generateRoutes(random)) {
+					warned++
+				}
 			}
 			t.Logf("%d of %d configurations have a warning", warned, rounds)
 			if warned < rounds/10 || warned > rounds*9/10 {
@@ -221,6 +239,10 @@ func TestLawBypassedGuardsAreThoseThatTheRouterBypasses(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLawBypassedGuardsAreThoseThatTheRouterBypasses(t *testing.T) {
+	inEachFlavor(t, func(g routingTrial, routes []generatedRoute) bool { return g.try(routes) > 0 })
 }
 
 func TestDefeatedProtectionsAreNamedEverywhere(t *testing.T) {

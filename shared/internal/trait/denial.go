@@ -9,6 +9,8 @@ type Denial struct {
 	Field string
 	// Removes means that the list removes parts of a message, and refuses no request.
 	Removes bool
+	// Allows means that the list names what passes. Only a config without such a list then lets an entry pass.
+	Allows bool
 	// Fix says what to write, or is "" if the more specific config can always repeat the entries.
 	Fix string
 	// Read returns what a plugin entity denies. The result must not keep the entity in memory.

@@ -64,9 +64,13 @@ type Plugin struct {
 	ChecksSignature bool
 	// EndsRequests means that the plugin responds to every request that it runs on.
 	EndsRequests bool
+	// RedirectsClient means that the plugin responds to every request that it runs on with a redirect.
+	RedirectsClient bool
+	// Job is what a plugin that refuses requests has in common with those that can take its place.
+	Job Job
 	// Trigger is the path of a field that, like a condition, limits a config to some requests, or "".
 	Trigger string
-	// Denials are the lists of a config that deny or remove by name.
+	// Denials are the lists of a config that deny or remove by name, or that deny all that they do not name.
 	Denials []Denial
 
 	// Proof is the path of the field against which a client's proof is checked, or "".
@@ -96,6 +100,15 @@ type Logins interface {
 	KubernetesToken(path string) (string, error)
 	CheckLogin(cloud string) error
 }
+
+// Job is a kind of protection that several plugins give. The zero value is one that no other plugin gives.
+type Job uint8
+
+// Jobs. Authentication is a role.
+const (
+	LimitsRate Job = iota + 1
+	ValidatesRequests
+)
 
 // IgnoredInput is a part of a value that has no effect. What is a noun phrase, Reason a clause and Fix a sentence.
 // None has a secret.

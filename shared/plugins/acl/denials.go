@@ -1,19 +1,30 @@
 package acl
 
 import (
+	"slices"
+
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// An allow list keeps no denial, because a consumer can be in an allowed group and in a denied one.
-var denials = []trait.Denial{{
-	Field: "config.deny",
-	Fix: "Repeat those groups in config.deny, with the same include_consumer_groups. " +
-		"With config.allow, keep their members out of the allowed groups, and tag this config allow-replaced_denial.",
-	Read: readDenied,
-}}
+var denials = []trait.Denial{
+	{
+		Field: "config.deny",
+		Fix: "Repeat those groups in config.deny, with the same include_consumer_groups, or leave them out of config.allow. " +
+			"If this is intended, tag this config allow-replaced_denial.",
+		Read: readDenied,
+	},
+	{
+		Field:  "config.allow",
+		Allows: true,
+		Fix:    "In place of config.deny, list the groups that may pass in config.allow. If this is intended, tag this config allow-replaced_denial.",
+		Read:   denial.Allowing("config.allow").Read,
+	},
+}
 
+// readDenied takes an allow list to keep the denial of all other groups. A consumer can be in an allowed group and in
+// a denied one, but a config cannot have both lists, so there would be nothing to advise.
 func readDenied(plugin schema.Object) trait.Denied {
 	groups := denial.Strings(schema.Get(plugin, "config.deny"))
 	if schema.Get(plugin, "config.include_consumer_groups") == true {
@@ -21,5 +32,9 @@ func readDenied(plugin schema.Object) trait.Denied {
 			groups = append(groups, "consumer group\n"+group)
 		}
 	}
-	return denial.Of(groups)
+
+	names := denial.Of(groups)
+	names.Only = denial.Strings(schema.Get(plugin, "config.allow"))
+	slices.Sort(names.Only)
+	return names
 }

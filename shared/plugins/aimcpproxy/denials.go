@@ -12,6 +12,17 @@ import (
 var denials = []trait.Denial{
 	{Field: "config.default_acl.deny", Read: func(plugin schema.Object) trait.Denied { return deniedByDefault(plugin) }},
 	{Field: "config.tools.acl.deny", Read: readToolDenials},
+	{Field: "config.default_acl.allow", Allows: true, Read: readAllowList},
+}
+
+func readAllowList(plugin schema.Object) trait.Denied {
+	hasList := func(records, path string) bool {
+		return slices.ContainsFunc(denial.Records(schema.Get(plugin, records)), func(record schema.Object) bool {
+			return len(denial.Strings(schema.Get(record, path))) > 0
+		})
+	}
+	byDefault := hasList("config.default_acl", "allow")
+	return denial.AllowList{IsStated: byDefault || hasList("config.tools", "acl.allow"), Restricts: byDefault}
 }
 
 func deniedByDefault(plugin schema.Object) *denial.Names {

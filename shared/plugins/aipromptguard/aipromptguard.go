@@ -25,7 +25,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
-		Denials:      denial.Declare(denial.List{Field: "config.deny_patterns"}),
+		Denials:      append(denial.Declare(denial.List{Field: "config.deny_patterns"}), denial.Allowing("config.allow_patterns")),
 	},
 }
 

@@ -25,6 +25,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
+		Job:          trait.LimitsRate,
 		// The value of a header becomes a key in the author's Redis.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
 	},

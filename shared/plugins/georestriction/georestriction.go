@@ -27,7 +27,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets:   trait.Nowhere,
 		SecretAccess:   trait.Blind,
 		NeedsCountries: func(json.RawMessage) bool { return true },
-		Denials:        denial.Declare(denial.List{Field: "config.deny", IgnoresCase: true, Only: "config.allow"}),
+		Denials:        append(denial.Declare(denial.List{Field: "config.deny", IgnoresCase: true, Only: "config.allow"}), denial.Allowing("config.allow")),
 	},
 }
 

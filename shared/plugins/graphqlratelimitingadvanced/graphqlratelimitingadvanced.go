@@ -36,7 +36,7 @@ var Plugin = &pdk.Plugin{
 	Entities:    []*entity.Def{graphql.Decorations},
 	Partial:     entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
 	Offline:     pdk.Offline{Skip: true},
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Job: trait.LimitsRate},
 }
 
 func configField() schema.Field {

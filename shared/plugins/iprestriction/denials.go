@@ -8,10 +8,23 @@ import (
 	"go4.org/netipx"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-var denials = []trait.Denial{{Field: "config.deny", Read: readAddresses}}
+var denials = []trait.Denial{
+	{Field: "config.deny", Read: readAddresses},
+	{Field: "config.allow", Allows: true, Read: readAllowList},
+}
+
+func readAllowList(plugin schema.Object) trait.Denied {
+	isAll := func(p netip.Prefix) bool { return p.Bits() == 0 }
+	allow := prefixesAt(plugin, "config.allow")
+	return denial.AllowList{
+		IsStated:  len(allow) > 0 || slices.ContainsFunc(prefixesAt(plugin, "config.deny"), isAll),
+		Restricts: len(allow) > 0 && !slices.ContainsFunc(allow, isAll),
+	}
+}
 
 // addresses is a trait.Denied of address ranges, which are sorted and neither overlap nor touch.
 type addresses struct {

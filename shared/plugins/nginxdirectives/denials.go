@@ -12,6 +12,7 @@ import (
 // Directives are compared as text, in whichever block they are.
 var denials = []trait.Denial{
 	{Field: "the directive deny", Read: readDenied},
+	{Field: "the directives allow and deny all", Allows: true, Read: readAllowList},
 	removalBy("proxy_hide_header"),
 	removalBy("more_clear_headers"),
 	removalBy("more_clear_input_headers"),
@@ -32,6 +33,13 @@ func readDenied(plugin schema.Object) trait.Denied {
 	names.Only = append(argumentsOf(plugin, "allow"), "") // never empty, which would let all pass
 	slices.Sort(names.Only)
 	return names
+}
+
+func readAllowList(plugin schema.Object) trait.Denied {
+	allowed := argumentsOf(plugin, "allow")
+	allowsAll := slices.Contains(allowed, "all")
+	deniesOthers := slices.Contains(argumentsOf(plugin, "deny"), "all")
+	return denial.AllowList{IsStated: allowsAll || deniesOthers, Restricts: deniesOthers && len(allowed) > 0 && !allowsAll}
 }
 
 // argumentsOf returns those of each directive with a name, in lower case.

@@ -24,7 +24,7 @@ var Plugin = &pdk.Plugin{
 	OnlyRefuses: true,
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredKeywords},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredKeywords, Job: trait.ValidatesRequests},
 }
 
 // Error messages used when verbose_response is off.

@@ -33,6 +33,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
+		Job:          trait.LimitsRate,
 		// The value of a header becomes a key in a Redis server that the config's author chooses.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
 	},

@@ -18,7 +18,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, RedirectsClient: true},
 }
 
 var pluginSchema = &schema.Schema{

@@ -24,7 +24,7 @@ var Plugin = &pdk.Plugin{
 	OnlyRefuses: true,
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredInput},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredInput, Job: trait.ValidatesRequests},
 }
 
 type plugin struct {

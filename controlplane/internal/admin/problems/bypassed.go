@@ -3,6 +3,7 @@ package problems
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems/takeover"
 )
@@ -32,11 +33,59 @@ func (q *search) bypassedGuards(s *summary) []finding {
 	if b.differs {
 		lacks = "this route's config of " + lacks
 	}
-	format := "requests for %s reach its backend without %s, because a broader route takes precedence"
-	if b.Tied {
-		format = "requests for %s can reach its backend without %s, because only the routes' IDs decide whether a broader route takes precedence"
+	requests := "requests for " + b.Path
+	cause := "a broader route takes precedence"
+	switch b.Gap {
+	case takeover.OtherMethod:
+		requests = b.Method + " " + requests
+		cause = "its methods leave them to a broader route"
+	case takeover.OtherHost:
+		cause = "its hosts leave all other hosts to a broader route"
+	case takeover.NoSlash:
+		cause = "its path ends in a slash, which leaves them to a broader route"
 	}
-	return []finding{{bypassedGuard, fmt.Sprintf(format, b.Path, lacks)}}
+
+	reach := "reach"
+	if b.Tied {
+		reach = "can reach"
+		cause = "only the routes' IDs decide whether " + cause
+	}
+	return []finding{{bypassedGuard, fmt.Sprintf("%s %s its backend without %s, because %s", requests, reach, lacks, cause)}}
+}
+
+// explainBypass completes the problem of a route that has a bypass.
+func (q *search) explainBypass(p *Problem, route *summary) {
+	b := q.index.bypassOf(route)
+	p.Related = q.describe(ref{kindRoutes, b.To}).Entity
+	p.Fix = repairOf(b.Loss) + " " + p.Fix
+}
+
+// repairOf says how a route gets the requests of a loss. It never narrows the route or lowers its rank, which could
+// leave other requests to an open route.
+func repairOf(l takeover.Loss) string {
+	const addCopy = "Keep this route, and add a copy with the same plugins, "
+	switch l.Gap {
+	case takeover.OtherMethod:
+		return "Add " + l.Method + " and the other writing methods to this route."
+	case takeover.OtherHost:
+		return addCopy + "but without hosts."
+	case takeover.NoSlash:
+		return "Add the path =" + l.Path + " to this route."
+	}
+
+	needs := l.Needs()
+	if needs.Expression {
+		return addCopy + "written as an expression with a higher priority than the broader route's, and without fallback."
+	}
+
+	var changes []string
+	if len(needs.Conditions) > 0 {
+		changes = append(changes, "the broader route's "+enumerate(needs.Conditions))
+	}
+	if needs.Regex {
+		changes = append(changes, "a regex path with a higher regex_priority than the broader route's")
+	}
+	return addCopy + "but with " + strings.Join(changes, ", and ") + "."
 }
 
 // bypassOf returns the first bypass of a route's guards, or the zero value.
@@ -48,44 +97,74 @@ func (x *index) bypassOf(route *summary) bypass {
 	for _, loss := range x.takeovers.Losses(route.id) {
 		own := place{route.workspace, route.id, loss.Service}
 		broader := place{route.workspace, loss.To, loss.ToService}
-		if x.guardedPart(own) == x.guardedPart(broader) || x.entities[ref{kindRoutes, loss.To}].mayBypass || x.endsAllRequests(broader) {
+		if x.guardedPart(own) == x.guardedPart(broader) || x.entities[ref{kindRoutes, loss.To}].mayBypass {
 			continue
 		}
-		if guard, differs := x.missingGuard(own, broader); guard != nil {
-			return bypass{loss, guard, differs}
+		b := missingGuard(loss, x.guardsAt(own), x.guardsAt(broader))
+		if b.guard != nil {
+			return b
 		}
 	}
 	return bypass{}
 }
 
-func (x *index) endsAllRequests(at place) bool {
+// guardSet is the guards without an owner that run at a place.
+type guardSet []*summary
+
+func (x *index) guardsAt(at place) (set guardSet) {
 	for s := range x.pluginsAt(at, guardsOn, "") {
-		if s.guard.endsRequests && s.guard.filter == 0 && x.isChosenAt(at, s) {
-			return true
+		i := set.indexOf(s.position.name)
+		switch {
+		case i < 0:
+			set = append(set, s)
+		case s.guard.precedence > set[i].guard.precedence:
+			set[i] = s
 		}
 	}
-	return false
+	return set
 }
 
-// missingGuard returns the earliest plugin that refuses requests at own, and has no equal at broader, or nil.
-func (x *index) missingGuard(own, broader place) (missing *summary, differs bool) {
-	for s := range x.pluginsAt(own, guardsOn, "") {
-		if !s.guard.refuses || !x.isChosenAt(own, s) {
+func (set guardSet) indexOf(name string) int {
+	return slices.IndexFunc(set, func(s *summary) bool { return s.position.name == name })
+}
+
+// endsAllRequests reports whether no request reaches the backend.
+func (set guardSet) endsAllRequests() bool {
+	return slices.ContainsFunc(set, func(s *summary) bool { return (s.guard.endsRequests || s.guard.redirects) && s.guard.filter == 0 })
+}
+
+// isPrivate reports whether only the clients at listed addresses pass.
+func (set guardSet) isPrivate() bool {
+	return slices.ContainsFunc(set, func(s *summary) bool { return s.denials != nil && s.denials.allowsAddresses && s.guard.filter == 0 })
+}
+
+// missingGuard returns the bypass of the earliest plugin that refuses requests in own, and has no equal in broader.
+func missingGuard(loss takeover.Loss, own, broader guardSet) (b bypass) {
+	isInternalEntrance := broader.isPrivate() && !own.isPrivate()
+	if isInternalEntrance || broader.endsAllRequests() {
+		return b
+	}
+
+	for _, s := range own {
+		// A limit, a validator or a fixed response is often meant for only some methods or hosts.
+		controlsAccess := s.guard.job == loginJob || s.guard.authorizes
+		if !s.guard.refuses || (loss.Gap != takeover.NoGap && !controlsAccess) {
 			continue
 		}
-		other := x.chosenAt(broader, s.position.name, "", nil)
-		if other != nil && other.guard.standsInFor(s.guard) {
-			continue
+
+		// Another plugin that runs on both routes is an addition to s, and no alternative.
+		isEqual := func(other *summary) bool {
+			isAlternative := other.guard.refuses && other.guard.job == s.guard.job && own.indexOf(other.position.name) < 0
+			return (isAlternative || other.position.name == s.position.name) && other.guard.standsInFor(s.guard)
 		}
-		if missing == nil || s.position.builtIn > missing.position.builtIn {
-			missing = s
-			differs = other != nil
+		if !slices.ContainsFunc(broader, isEqual) && (b.guard == nil || s.position.builtIn > b.guard.position.builtIn) {
+			b = bypass{loss, s, broader.indexOf(s.position.name) >= 0}
 		}
 	}
-	return missing, differs
+	return b
 }
 
-// standsInFor reports whether a config guards as well as another one of the same plugin. Two configs of a login or a
+// standsInFor reports whether a config guards as well as another one with the same job. Two configs of a login or a
 // limit do, but lists of who may pass must be equal.
 func (g *guard) standsInFor(other *guard) bool {
 	skipsRequests := g.filter != 0 && g.filter != other.filter

@@ -30,7 +30,7 @@ func TestWhichRoutesBypassAGuard(t *testing.T) {
 	c := newChecker(t)
 	put(t, c, testServices...)
 
-	const admin, site = `"paths":["/admin"]`, `"paths":["/"],"hosts":["h"]`
+	const admin, root, site = `"paths":["/admin"]`, `"paths":["/"]`, `"paths":["/"],"hosts":["h"]`
 	for _, row := range []struct {
 		guarded, open string
 		want          bool
@@ -49,8 +49,26 @@ func TestWhichRoutesBypassAGuard(t *testing.T) {
 		{`"paths":["~/users/\\d+$"]`, `"paths":["~/users/[^/]+$"],"regex_priority":1`, true},
 		{`"paths":["/items"],"methods":["POST"]`, `"paths":["/items"],"hosts":["h"]`, true},
 		{`"paths":["/admin"],"hosts":["*.example.com"]`, `"paths":["/"],"hosts":["www.example.com"]`, true},
+		{admin + `,"methods":["GET","POST"]`, root, true},
+		{admin + `,"methods":["GET"]`, `"paths":["~/.*"]`, true},
+		{admin + `,"hosts":["h"]`, root, true},
+		{admin + `,"hosts":["h"],"methods":["POST"]`, root, true},
+		{`"paths":["/admin/"]`, root, true},
+		{`"paths":["/api/admin/"],"hosts":["g","h"]`, `"paths":["/api"],"hosts":["h"]`, true},
 
-		{admin, `"paths":["/"]`, false},
+		{admin, root, false},
+		{admin + `,"methods":["POST","PUT"]`, root, false},
+		{admin + `,"methods":["GET","POST","PUT","PATCH","DELETE"]`, root, false},
+		{admin + `,"methods":["GET","POST"]`, root + `,"methods":["GET"]`, false},
+		{admin + `,"methods":["GET"]`, admin, false},
+		{admin + `,"methods":["OPTIONS"],"hosts":["h"]`, root, false},
+		{admin + `,"hosts":["h"]`, admin, false},
+		{admin + `,"hosts":["g"]`, site, false},
+		{admin + `,"headers":{"authorization":["~*."]}`, root, false},
+		{site, root, false},
+		{`"paths":["/admin/"]`, admin, false},
+		{`"paths":["/admin/","~/admin$"]`, root, false},
+		{`"paths":["~/users$"],"methods":["GET"]`, root, false},
 		{admin, `"paths":["/admin/health"],"hosts":["h"]`, false},
 		{admin, `"paths":["/admin"],"hosts":["internal"]`, false},
 		{admin, `"paths":["/admin"],"methods":["GET"]`, false},
@@ -85,12 +103,21 @@ func TestWhichGuardsAreBypassed(t *testing.T) {
 	put(t, c, testServices...)
 
 	const key, admins = `"name":"key-auth"`, `"name":"acl","config":{"allow":["admins"]}`
+	const internal = `"name":"ip-restriction","config":{"allow":["10.0.0.0/8"]}`
 	for _, row := range []struct {
 		guard, service, other string
 		want                  bool
 	}{
 		{key, "same", "", true},
-		{key, "app", `"name":"basic-auth"`, true},
+		{key, "app", `"name":"basic-auth","config":{"anonymous":"guest"}`, true},
+		{key, "app", `"name":"session"`, true},
+		{key, "app", `"name":"rate-limiting"`, true},
+		{key, "app", `"name":"redirect","condition":"http.method == \"GET\""`, true},
+		{key, "app", `"name":"ip-restriction","config":{"deny":["192.0.2.1"]}`, true},
+		{key, "app", `"name":"ip-restriction","config":{"allow":["0.0.0.0/0"]}`, true},
+		{key, "app", `"name":"geo-restriction","config":{"allow":["DE"]}`, true},
+		{internal, "app", `"name":"ip-restriction","config":{"allow":["192.0.2.0/24"]}`, true},
+		{admins, "app", key, true},
 		{key, "app", key + `,"enabled":false`, true},
 		{key, "app", key + `,"config":{"anonymous":"guest"}`, true},
 		{key, "app", key + `,"condition":"http.method == \"POST\""`, true},
@@ -99,6 +126,12 @@ func TestWhichGuardsAreBypassed(t *testing.T) {
 		{`"name":"rate-limiting"`, "app", "", true},
 		{`"name":"standard-webhooks"`, "app", "", true},
 
+		{key, "app", `"name":"basic-auth"`, false},
+		{key, "app", `"name":"redirect"`, false},
+		{key, "app", internal, false},
+		{`"name":"rate-limiting"`, "app", `"name":"rate-limiting-advanced"`, false},
+		{`"name":"request-validator"`, "app", `"name":"oas-validation"`, false},
+		{`"name":"redirect"`, "app", "", false},
 		{key, "other", "", false},
 		{key, "sub", "", false},
 		{key, "off", "", false},
@@ -117,6 +150,30 @@ func TestWhichGuardsAreBypassed(t *testing.T) {
 		}
 		if got := idsWith(drafted(t, c, entities), "bypassed_guard"); slices.Equal(got, []string{"a"}) != row.want {
 			t.Errorf("%+v: got the problem for %v", row, got)
+		}
+	}
+}
+
+func TestAGuardOfBothRoutesReplacesNoOther(t *testing.T) {
+	t.Parallel()
+	c := newChecker(t)
+	put(t, c, testServices[0], routeTo("a", "app", `"paths":["/admin"]`), routeTo("b", "app", `"paths":["~/.*"]`), pluginOn("a", `"name":"key-auth"`))
+	for _, global := range []string{`"name":"basic-auth"`, `"name":"ip-restriction","config":{"allow":["10.0.0.0/8"]}`} {
+		put(t, c, "plugins global {"+global+"}")
+		if got := idsWith(list(t, c).Problems, "bypassed_guard"); !slices.Equal(got, []string{"a"}) {
+			t.Errorf("with the global plugin %s: got the problem for %v, want it for a", global, got)
+		}
+	}
+}
+
+func TestOnlyAccessControlsHaveGaps(t *testing.T) {
+	t.Parallel()
+	c := newChecker(t)
+	put(t, c, testServices[0], routeTo("a", "app", `"paths":["/admin"],"hosts":["h"]`), routeTo("b", "app", `"paths":["/"]`))
+	for name, want := range map[string]bool{"jwt": true, "ip-restriction": true, "rate-limiting": false, "request-termination": false} {
+		got := idsWith(drafted(t, c, []string{pluginOn("a", fmt.Sprintf(`"name":%q`, name))}), "bypassed_guard")
+		if slices.Equal(got, []string{"a"}) != want {
+			t.Errorf("%s: got the problem for %v, want one: %t", name, got, want)
 		}
 	}
 }
@@ -165,7 +222,7 @@ func TestLawBypassesDoNotDependOnTheOrderOfWrites(t *testing.T) {
 	for range rounds {
 		id := fmt.Sprint("r", random.IntN(7))
 		service := pick("app", "app", "same", "other")
-		paths := pick(`"/"`, `"~/.*"`, `"/a"`, `"/a/b"`, `"~/a/\\d+"`, `"/c","/a"`)
+		paths := pick(`"/"`, `"~/.*"`, `"/a"`, `"/a/b"`, `"/a/"`, `"~/a/\\d+"`, `"/c","/a"`)
 		route := routeTo(id, service, `"paths":[`+paths+"]"+pick("", "", `,"hosts":["h"]`, `,"hosts":["g"]`)+pick("", "", `,"methods":["GET"]`))
 		change := pick(route, route, route, pluginOn(id, `"name":"key-auth","enabled":`+pick("true", "false")),
 			fmt.Sprintf(`services %s {"host":"app","port":%s,"enabled":%s}`, service, pick("80", "80", "81"), pick("true", "true", "true", "false")),

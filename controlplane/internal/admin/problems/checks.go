@@ -124,11 +124,7 @@ var checks = map[check]struct {
 		"Plugin hidden by a conditional one",
 		"Make the more specific config cover the other's requests too, or use another plugin for one of them. If that is done or intended, tag either allow-hidden_plugin.",
 	},
-	bypassedGuard: {
-		advice, Warning, "Guard bypassed",
-		"Add the plugin to the broader route, or make the guarded one win: give it the same kinds of conditions, such as hosts, " +
-			"and against a regex, a regex with a higher regex_priority. If this is intended, tag either allow-bypassed_guard.",
-	},
+	bypassedGuard: {advice, Warning, "Guard bypassed", "Or add the plugin to the broader route. If this is intended, tag either route allow-bypassed_guard."},
 	replacedDenial: {
 		advice, Warning, "Denial replaced",
 		"Configs are not merged, so repeat those entries in the more specific one. If this is intended, tag that one allow-replaced_denial.",

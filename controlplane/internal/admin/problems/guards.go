@@ -29,6 +29,9 @@ type guard struct {
 	// checksCaller means that it can refuse one consumer and admit another.
 	checksCaller bool
 	endsRequests bool
+	redirects    bool
+	// job is equal for the plugins that can take each other's place.
+	job string
 	// refuses means that its job is to refuse some requests, and authorizes that its config says whose.
 	refuses, authorizes bool
 	// mayHide means that it has the tag to allow hiddenPlugin.
@@ -53,6 +56,8 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 		logsIn:       mayAuthenticate(plugins.ByName(name)),
 		checksCaller: traits.ChecksCaller || strings.Contains(condition, "consumer"),
 		endsRequests: traits.EndsRequests,
+		redirects:    traits.RedirectsClient,
+		job:          jobOf(plugins.Declared(name), name),
 		mayHide:      allows(o, hiddenPlugin),
 	}
 	g.yields = g.anonymous != "" || traits.OptionalLogin
@@ -79,6 +84,19 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	if g.endsRequests && scope.ConsumerGroup != "" {
 		s.groups = append(s.groups, groupOf(groupEndsOn, s.scope()))
 	}
+}
+
+// loginJob is the job of all authentication plugins. No plugin has this name.
+const loginJob = "log in"
+
+func jobOf(p *pdk.Plugin, name string) string {
+	switch {
+	case p.Role == pdk.RoleAuthentication:
+		return loginJob
+	case p.Traits.Job != 0:
+		return fmt.Sprint("job ", p.Traits.Job)
+	}
+	return name
 }
 
 // refusesRequests reports whether a plugin's job is to refuse some requests.

@@ -37,7 +37,8 @@ func largeLayouts() []largeLayout {
 	return []largeLayout{
 		{"no plugins", numbered(`"paths":["/api/#/"]`), numbered(""), 1000, nil},
 		{"own backends", numbered(`"paths":["/api/#/"]`), login, 10000, nil},
-		{"one backend", numbered(`"paths":["/api/#/"]`), login, 1, []string{catchAll}},
+		{"one backend", numbered(`"paths":["=/api/#"]`), login, 1, []string{catchAll}},
+		{"gaps without guards", numbered(`"paths":["/api/#/"],"methods":["GET"]`), numbered(""), 1, []string{catchAll}},
 		{"hosts", numbered(`"hosts":["h#.example.com"],"paths":["/"]`), login, 1, []string{catchAll}},
 		{"headers", numbered(`"headers":{"x-tenant":["#"]},"paths":["/"]`), login, 1, []string{catchAll}},
 		{"regexes", numbered(`"paths":["~/api/#/\\d+$"]`), login, 1, []string{catchAll}},
@@ -109,5 +110,25 @@ func BenchmarkLargeConfiguration(b *testing.B) {
 			})
 			measure(b, "first status", func(b *testing.B) { list(b, New(c.o)) })
 		})
+	}
+}
+
+// BenchmarkBypassOfAllRoutes measures the write of a route that takes the paths of 10,000 others, and the status after it.
+func BenchmarkBypassOfAllRoutes(b *testing.B) {
+	for _, hosts := range []int{1, 10} {
+		c := newChecker(b)
+		put(b, c, largeLayout{route: numbered(`"paths":["/api/#/x"]`), plugin: onEverySecond(`"name":"key-auth"`), services: 1}.entities()...)
+		list(b, c)
+
+		edits := 0
+		write := func(b *testing.B) {
+			edits++
+			put(b, c, routeTo(fmt.Sprint("site", edits%hosts), "s0", fmt.Sprintf(`"paths":["/"],"hosts":["h%d.test"]`, edits)))
+		}
+		for range hosts {
+			write(b)
+		}
+		measure(b, fmt.Sprint("write one of ", hosts), write)
+		measure(b, fmt.Sprint("status with ", hosts), func(b *testing.B) { list(b, c) })
 	}
 }

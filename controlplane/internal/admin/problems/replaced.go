@@ -25,8 +25,10 @@ type denials struct {
 	// lists has an element for each of the plugin's declarations.
 	lists      []denialList
 	hasEntries bool
-	scope      entity.PluginScope
-	precedence int
+	// allowsAddresses means that only the clients at listed addresses pass.
+	allowsAddresses bool
+	scope           entity.PluginScope
+	precedence      int
 	// shared is the group of the plugin's configs that have entries, and neither a route nor an owner.
 	shared group
 	// version identifies these lists. keepsGlobal and keepsScoped are the versions of broader configs whose entries
@@ -56,6 +58,9 @@ func (s *summary) inspectDenials(o schema.Object, p *pdk.Plugin) {
 		list := declared.Read(o)
 		d.lists = append(d.lists, list)
 		d.hasEntries = d.hasEntries || !list.IsEmpty()
+		if declared.Allows && !list.IsEmpty() {
+			d.allowsAddresses = p.Traits.ChecksAddress != nil
+		}
 	}
 	s.denials = d
 

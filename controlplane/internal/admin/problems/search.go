@@ -172,7 +172,7 @@ func (q *search) addFinding(s *summary, f finding) {
 
 	switch f.check {
 	case bypassedGuard:
-		p.Related = q.describe(ref{kindRoutes, q.index.bypassOf(s).To}).Entity
+		q.explainBypass(p, s)
 	case replacedDenial:
 		q.explainReplacement(p, s)
 	}

@@ -21,12 +21,14 @@ type entry struct {
 	// text is a hash of the path's RoutePath.
 	text uint64
 	path *path
+	// mayHaveGaps is that of the path.
+	mayHaveGaps bool
 }
 
 var seed = maphash.MakeSeed()
 
 func newEntry(p *path, backends []Backend) entry {
-	e := entry{rank: p.rank, has: bigramsOf(p.sample), text: maphash.Comparable(seed, p.RoutePath), path: p}
+	e := entry{rank: p.rank, has: bigramsOf(p.sample), text: maphash.Comparable(seed, p.RoutePath), path: p, mayHaveGaps: p.mayHaveGaps()}
 	for _, literal := range p.literals {
 		e.needs |= bigramsOf(literal)
 	}

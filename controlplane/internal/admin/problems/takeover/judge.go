@@ -7,7 +7,8 @@ func (t *Table) judge(id string) {
 	var c contest
 	var rivals []*Route
 	served := t.routes[id]
-	for _, own := range served.entries() {
+	owned := served.entries()
+	for _, own := range owned {
 		entries, start, end := t.rankBounds(&own)
 		if own.isOrderedByLength() {
 			end = start
@@ -36,7 +37,11 @@ func (t *Table) judge(id string) {
 		}
 	}
 
-	if len(rivals) == 0 {
+	for _, own := range owned {
+		t.judgeGaps(&own, &c)
+	}
+
+	if len(rivals)+len(c.losses) == 0 {
 		delete(t.contests, id)
 	} else {
 		t.contests[id] = c
@@ -50,8 +55,7 @@ func (t *Table) compare(own, other *entry, c *contest) (isRival bool) {
 	if isTwin || a.route == b.route || b.compare(a) < 0 || !b.matchesPath(a.sample) {
 		return false
 	}
-	losses := t.possibleLosses(a, b)
-	if len(losses) == 0 {
+	if !t.sharesBackend(a, b) {
 		return false
 	}
 
@@ -63,45 +67,51 @@ func (t *Table) compare(own, other *entry, c *contest) (isRival bool) {
 
 		ahead := t.strongestBeside(other, own, q)
 		if ahead == nil {
-			c.add(losses, false)
+			t.addLosses(c, Loss{Path: q.path, own: a, rival: b})
 			return true
 		}
 		if !slices.Contains(c.involved, ahead.route.id) {
 			c.involved = append(c.involved, ahead.route.id)
 		}
 		if ahead.compare(b) == 0 {
-			c.add(losses, true)
+			t.addLosses(c, Loss{Path: q.path, Tied: true, own: a, rival: b})
 			return true
 		}
 	}
 	return isRival
 }
 
-// possibleLosses returns a loss for each backend of own that a backend of other reaches.
-func (t *Table) possibleLosses(own, other *path) (losses []Loss) {
-	for _, a := range t.routes[own.route.id].Backends {
-		for _, b := range t.routes[other.route.id].Backends {
+// sharesBackend reports whether a backend of other reaches one of own.
+func (t *Table) sharesBackend(own, other *path) bool {
+	return slices.ContainsFunc(t.routes[other.route.id].Backends, func(b Backend) bool {
+		return slices.ContainsFunc(t.routes[own.route.id].Backends, b.reaches)
+	})
+}
+
+// addLosses records a loss for each backend of its route that a backend of its rival reaches.
+func (t *Table) addLosses(c *contest, l Loss) {
+	l.To = l.rival.route.id
+	for _, a := range t.routes[l.own.route.id].Backends {
+		for _, b := range t.routes[l.To].Backends {
 			if b.reaches(a) {
-				losses = append(losses, Loss{Path: own.sample, To: other.route.id, Service: a.Service, ToService: b.Service})
+				l.Service = a.Service
+				l.ToService = b.Service
+				c.add(l)
 			}
 		}
 	}
-	return losses
 }
 
-// add records losses, with one path for each pair of routes and services.
-func (c *contest) add(losses []Loss, tied bool) {
-	for _, l := range losses {
-		l.Tied = tied
-		i := slices.IndexFunc(c.losses, func(known Loss) bool {
-			return known.To == l.To && known.Service == l.Service && known.ToService == l.ToService
-		})
-		switch {
-		case i < 0:
-			c.losses = append(c.losses, l)
-		case c.losses[i].Tied && !tied:
-			c.losses[i] = l
-		}
+// add keeps one loss for each pair of routes and services.
+func (c *contest) add(l Loss) {
+	i := slices.IndexFunc(c.losses, func(known Loss) bool {
+		return known.To == l.To && known.Service == l.Service && known.ToService == l.ToService
+	})
+	switch {
+	case i < 0:
+		c.losses = append(c.losses, l)
+	case c.losses[i].Tied && !l.Tied && l.Gap == NoGap:
+		c.losses[i] = l
 	}
 }
 

@@ -14,6 +14,8 @@ const (
 	maxValues = 64
 	// maxRequests bounds the requests on which two paths are compared.
 	maxRequests = 16
+	// otherHost is a host that no route names.
+	otherHost = filler + ".invalid"
 )
 
 // request is a made-up request.
@@ -30,7 +32,7 @@ func sharedRequests(own, other *path) (requests []request) {
 	a, b := own.route, other.route
 	schemes := common(a.protocols, b.protocols, slices.Contains)
 	listeners := common(orDefault(a.listeners), orDefault(b.listeners), slices.Contains)
-	hosts := common(own.hosts, other.hosts, hasHost, filler+".invalid")
+	hosts := common(own.hosts, other.hosts, hasHost, otherHost)
 	snis := common(a.snis, b.snis, hasHost, "")
 	if len(schemes) == 0 || len(listeners) == 0 || len(snis) == 0 {
 		return nil

@@ -41,6 +41,8 @@ type path struct {
 	priority, rank uint64
 	// sample is a typical request path that it matches.
 	sample string
+	// start begins every request path that it matches.
+	start string
 	// literals occur in every request path that it matches.
 	literals []string
 	// regex compiles a regular expression on first use. The result is nil if that fails.
@@ -107,6 +109,7 @@ func (r *Route) addPaths(from *entity.Route, flavor entity.Flavor) {
 
 func (p *path) setPrefix() {
 	p.sample = cmp.Or(p.Text, "/")
+	p.start = p.Text
 	p.literals = []string{p.Text}
 }
 
@@ -116,6 +119,7 @@ func (p *path) setRegex(flavor entity.Flavor) {
 		anchored = "^(?:" + p.Text + ")"
 	}
 	p.sample, p.literals = sampleOf(anchored)
+	p.start = schema.LiteralPrefix(anchored)
 	p.regex = sync.OnceValue(func() *schema.Regex {
 		regex, _ := schema.CompileRegex(anchored) // data planes report it as held back
 		return regex

@@ -1,5 +1,6 @@
 // Package takeover finds the routes that lose their own path to a broader route with the same backend, as /admin
 // does to a / that has a host. It makes up requests that both routes match, and ranks all routes for them as the router does.
+// It also finds the gaps that a route leaves to such a route, as /admin/ leaves /admin.
 //
 // The result depends on no plugin, and is kept. A change of one route scans the table's masks, and compares
 // again only the routes that it can affect.
@@ -49,6 +50,11 @@ type Loss struct {
 	Service, ToService string
 	// Tied means that the IDs of routes decide whether it gets them.
 	Tied bool
+	// Gap says why the losing route does not match them, and Method is set with it.
+	Gap    Gap
+	Method string
+
+	own, rival *path
 }
 
 // contest is the result for a route that has broader rivals.
@@ -58,24 +64,34 @@ type contest struct {
 	involved []string
 }
 
+// pathStart is a workspace, and a text with which request paths begin.
+type pathStart struct{ workspace, text string }
+
+func (e *entry) start() pathStart { return pathStart{e.path.route.workspace, e.path.start} }
+
 // Table holds the routes of a configuration. It is safe for concurrent use, except for Update.
 type Table struct {
 	routes map[string]Served
 	// entries are sorted by compareEntries, for each workspace.
-	entries  map[string][]entry
+	entries map[string][]entry
+	// starts has the same entries, by the start of their paths.
+	starts   map[pathStart][]entry
 	contests map[string]contest
 }
 
 // NewTable returns an empty table.
 func NewTable() *Table {
-	return &Table{routes: map[string]Served{}, entries: map[string][]entry{}, contests: map[string]contest{}}
+	return &Table{routes: map[string]Served{}, entries: map[string][]entry{}, starts: map[pathStart][]entry{}, contests: map[string]contest{}}
 }
 
 // Clone returns a copy that can be updated independently.
 func (t *Table) Clone() *Table {
-	out := &Table{routes: maps.Clone(t.routes), entries: maps.Clone(t.entries), contests: maps.Clone(t.contests)}
+	out := &Table{routes: maps.Clone(t.routes), entries: maps.Clone(t.entries), starts: maps.Clone(t.starts), contests: maps.Clone(t.contests)}
 	for workspace, entries := range t.entries {
 		out.entries[workspace] = slices.Clone(entries)
+	}
+	for key, entries := range t.starts {
+		out.starts[key] = slices.Clone(entries)
 	}
 	return out
 }
@@ -103,6 +119,9 @@ func (t *Table) Update(changed map[string]Served) {
 
 	stale := map[string]bool{}
 	for id, s := range changed {
+		for _, old := range t.routes[id].entries() {
+			t.markGaps(&old, stale)
+		}
 		t.replace(id, s)
 		stale[id] = true
 	}
@@ -114,6 +133,7 @@ func (t *Table) Update(changed map[string]Served) {
 	for _, s := range changed {
 		for _, e := range s.entries() {
 			t.markOutranked(&e, stale)
+			t.markGaps(&e, stale)
 		}
 	}
 
@@ -136,6 +156,7 @@ func (t *Table) rebuild(changed map[string]Served) {
 	maps.Copy(t.routes, changed)
 	maps.DeleteFunc(t.routes, func(_ string, s Served) bool { return s.Route == nil })
 	clear(t.entries)
+	clear(t.starts)
 	clear(t.contests)
 
 	for _, s := range t.routes {
@@ -143,6 +164,9 @@ func (t *Table) rebuild(changed map[string]Served) {
 	}
 	for _, entries := range t.entries {
 		slices.SortFunc(entries, compareEntries)
+		for _, e := range entries {
+			t.starts[e.start()] = append(t.starts[e.start()], e)
+		}
 	}
 	for id := range t.routes {
 		t.judge(id)
@@ -156,6 +180,12 @@ func (t *Table) replace(id string, s Served) {
 		for _, p := range old.paths {
 			i, _ := slices.BinarySearchFunc(entries, entry{rank: p.rank, path: p}, compareEntries)
 			entries = slices.Delete(entries, i, i+1)
+
+			key := pathStart{old.workspace, p.start}
+			t.starts[key] = slices.DeleteFunc(t.starts[key], func(e entry) bool { return e.path == p })
+			if len(t.starts[key]) == 0 {
+				delete(t.starts, key)
+			}
 		}
 		t.entries[old.workspace] = entries
 		if len(entries) == 0 {
@@ -171,6 +201,7 @@ func (t *Table) replace(id string, s Served) {
 		entries := t.entries[s.Route.workspace]
 		i, _ := slices.BinarySearchFunc(entries, e, compareEntries)
 		t.entries[s.Route.workspace] = slices.Insert(entries, i, e)
+		t.starts[e.start()] = append(t.starts[e.start()], e)
 	}
 }
 
