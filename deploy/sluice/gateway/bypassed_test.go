@@ -215,7 +215,6 @@ func (g routingTrial) try(routes []generatedRoute) int {
 // inEachFlavor runs a trial on generated routes. The trial reports whether they had a warning.
 func inEachFlavor(t *testing.T, trial func(routingTrial, []generatedRoute) bool) {
 	t.Helper()
-	testkit.Integration(t)
 	backend := func() string {
 		server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		t.Cleanup(server.Close)
@@ -242,6 +241,7 @@ func inEachFlavor(t *testing.T, trial func(routingTrial, []generatedRoute) bool)
 }
 
 func TestLawBypassedGuardsAreThoseThatTheRouterBypasses(t *testing.T) {
+	testkit.Integration(t)
 	inEachFlavor(t, func(g routingTrial, routes []generatedRoute) bool { return g.try(routes) > 0 })
 }
 

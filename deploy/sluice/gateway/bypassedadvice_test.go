@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // adviceText captures the guarded route, the path, the cause, the broader route and the advice.
@@ -17,6 +19,9 @@ func followAdvice(routes []generatedRoute, i int, broader generatedRoute, advice
 	routes = slices.Clone(routes)
 	twin := routes[i]
 	twin.name = "copy"
+	if says("without hosts") {
+		twin.host = ""
+	}
 
 	switch {
 	case says("other writing methods"):
@@ -25,9 +30,6 @@ func followAdvice(routes []generatedRoute, i int, broader generatedRoute, advice
 	case says("Add the path "):
 		routes[i].addedPaths = []string{strings.Fields(advice)[3]}
 		return routes
-	case says("without hosts"):
-		twin.host = ""
-		return append(routes, twin)
 	case says("as an expression"):
 		twin.isExpression = true
 		twin.path.text = twin.path.sample
@@ -38,7 +40,7 @@ func followAdvice(routes []generatedRoute, i int, broader generatedRoute, advice
 		return append(routes, twin)
 	}
 
-	if says("hosts") {
+	if says("route's hosts") {
 		twin.host = broader.host
 	}
 	if says("methods") {
@@ -64,6 +66,7 @@ func (g routingTrial) outcomesAt(path string) map[probe]routingOutcome {
 }
 
 func TestLawTheAdviceForABypassClosesItAndOpensNothing(t *testing.T) {
+	testkit.Integration(t)
 	inEachFlavor(t, func(g routingTrial, routes []generatedRoute) bool {
 		warnings := func() [][]string {
 			return adviceText.FindAllStringSubmatch(g.read(rootToken, "/clustering/problems"), -1)

@@ -63,29 +63,27 @@ func (q *search) explainBypass(p *Problem, route *summary) {
 // repairOf says how a route gets the requests of a loss. It never narrows the route or lowers its rank, which could
 // leave other requests to an open route.
 func repairOf(l takeover.Loss) string {
-	const addCopy = "Keep this route, and add a copy with the same plugins, "
+	var changes []string
 	switch l.Gap {
 	case takeover.OtherMethod:
 		return "Add " + l.Method + " and the other writing methods to this route."
-	case takeover.OtherHost:
-		return addCopy + "but without hosts."
 	case takeover.NoSlash:
 		return "Add the path =" + l.Path + " to this route."
+	case takeover.OtherHost:
+		changes = append(changes, "without hosts")
 	}
 
 	needs := l.Needs()
 	if needs.Expression {
-		return addCopy + "written as an expression with a higher priority than the broader route's, and without fallback."
+		changes = append(changes, "as an expression with a higher priority than the broader route's and no fallback")
 	}
-
-	var changes []string
 	if len(needs.Conditions) > 0 {
-		changes = append(changes, "the broader route's "+enumerate(needs.Conditions))
+		changes = append(changes, "with the broader route's "+strings.Join(needs.Conditions, " and "))
 	}
 	if needs.Regex {
-		changes = append(changes, "a regex path with a higher regex_priority than the broader route's")
+		changes = append(changes, "with a regex path and a higher regex_priority than the broader route's")
 	}
-	return addCopy + "but with " + strings.Join(changes, ", and ") + "."
+	return "Keep this route, and add a copy with the same plugins, but " + strings.Join(changes, ", and ") + "."
 }
 
 // bypassOf returns the first bypass of a route's guards, or the zero value.

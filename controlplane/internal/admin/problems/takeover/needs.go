@@ -15,7 +15,7 @@ type Needs struct {
 	Regex bool
 }
 
-// Needs explains a loss without a gap. With the broader route's conditions, a copy is at least its equal, and the paths decide.
+// Needs compares the routes of a loss. With the broader route's conditions, a copy is at least its equal, and the paths decide.
 func (l Loss) Needs() (n Needs) {
 	own, rival := l.own.route, l.rival.route
 	if own.program != nil || rival.program != nil {
@@ -37,6 +37,6 @@ func (l Loss) Needs() (n Needs) {
 	}
 
 	winsByPath := !l.rival.Regex && (l.own.Regex || len(l.own.Text) > len(l.rival.Text))
-	n.Regex = !winsByPath || len(n.Conditions) == 0
+	n.Regex = !winsByPath
 	return n
 }
