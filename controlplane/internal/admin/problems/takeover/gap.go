@@ -42,7 +42,7 @@ func (p *path) gaps() iter.Seq2[Gap, request] {
 
 		hosts := p.hosts[:min(len(p.hosts), maxRequests)]
 		if len(hosts) == 0 {
-			hosts = []string{otherHost}
+			hosts = anyHost
 		}
 		takesReads := slices.Contains(p.route.methods, "GET")
 		for _, host := range hosts {

@@ -59,7 +59,7 @@ func (t *Table) compare(own, other *entry, c *contest) (isRival bool) {
 		return false
 	}
 
-	for _, q := range sharedRequests(a, b) {
+	for q := range sharedRequests(a, b) {
 		if !isBroader(b, a, q) {
 			continue
 		}

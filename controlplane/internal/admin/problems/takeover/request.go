@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -26,59 +27,88 @@ type request struct {
 	headers  map[string]string
 }
 
-// sharedRequests returns requests for the sample of own that both paths match. It leaves out OPTIONS, because a
+// The values that are tried if no route has the condition.
+var (
+	anyHost   = []string{otherHost}
+	anyMethod = []string{"GET", "POST", "PUT", "PATCH", "DELETE"}
+	unnamed   = []string{""}
+)
+
+// sharedRequests yields requests for the sample of own that both paths match. It leaves out OPTIONS, because a
 // route for preflight requests is meant to take them from guarded routes.
-func sharedRequests(own, other *path) (requests []request) {
-	a, b := own.route, other.route
-	schemes := common(a.protocols, b.protocols, slices.Contains)
-	listeners := common(orDefault(a.listeners), orDefault(b.listeners), slices.Contains)
-	hosts := common(own.hosts, other.hosts, hasHost, otherHost)
-	snis := common(a.snis, b.snis, hasHost, "")
+func sharedRequests(own, other *path) iter.Seq[request] {
+	return func(yield func(request) bool) {
+		q, ok := sharedConditions(own.route, other.route)
+		if !ok {
+			return
+		}
+		q.path = own.sample
+
+		count := 0
+		methods := common(own.route.methods, other.route.methods, slices.Contains, anyMethod)
+		for _, host := range common(own.hosts, other.hosts, hasHost, anyHost) {
+			for _, method := range methods {
+				q.host = withoutWildcard(host)
+				q.method = method
+				if method == "OPTIONS" || !own.matches(q) || !other.matches(q) {
+					continue
+				}
+				count++
+				if !yield(q) || count == maxRequests {
+					return
+				}
+			}
+		}
+	}
+}
+
+// sharedConditions returns a request without a method, host or path that two routes both accept.
+func sharedConditions(a, b *Route) (q request, ok bool) {
+	schemes := common(a.protocols, b.protocols, slices.Contains, nil)
+	listeners := common(orDefault(a.listeners), orDefault(b.listeners), slices.Contains, nil)
+	snis := common(a.snis, b.snis, hasHost, unnamed)
 	if len(schemes) == 0 || len(listeners) == 0 || len(snis) == 0 {
-		return nil
+		return q, false
 	}
 
-	headers := map[string]string{}
+	q = request{scheme: schemes[0], sni: withoutWildcard(snis[0]), listener: listeners[0]}
+	if len(a.headers)+len(b.headers) == 0 {
+		return q, true
+	}
+
+	q.headers = map[string]string{}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(a.headers)), slices.Collect(maps.Keys(b.headers))) {
-		values := common(a.headers[name], b.headers[name], slices.Contains)
+		values := common(a.headers[name], b.headers[name], slices.Contains, nil)
 		if len(values) == 0 {
-			return nil
+			return q, false
 		}
-		headers[name] = values[0]
+		q.headers[name] = values[0]
 	}
-
-	q := request{scheme: schemes[0], sni: withoutWildcard(snis[0]), path: own.sample, listener: listeners[0], headers: headers}
-	methods := common(a.methods, b.methods, slices.Contains, "GET", "POST", "PUT", "PATCH", "DELETE")
-	for _, host := range hosts {
-		for _, method := range methods {
-			q.host = withoutWildcard(host)
-			q.method = method
-			if method != "OPTIONS" && own.matches(q) && other.matches(q) {
-				requests = append(requests, q)
-			}
-			if len(requests) == maxRequests {
-				return requests
-			}
-		}
-	}
-	return requests
+	return q, true
 }
 
 func withoutWildcard(host string) string { return strings.Replace(host, "*", filler, 1) }
 
 func orDefault(listeners []string) []string {
 	if len(listeners) == 0 {
-		return []string{""}
+		return unnamed
 	}
 	return listeners
 }
 
 // common returns values that two conditions both accept, or unconditional if both are empty and so accept all.
-func common(a, b []string, has func([]string, string) bool, unconditional ...string) (values []string) {
-	if len(a)+len(b) == 0 {
+func common(a, b []string, has func([]string, string) bool, unconditional []string) (values []string) {
+	triedA, triedB := a[:min(len(a), maxValues)], b[:min(len(b), maxValues)]
+	switch {
+	case len(a)+len(b) == 0:
 		return unconditional
+	case len(a) == 0:
+		return triedB
+	case len(b) == 0, slices.Equal(triedA, triedB):
+		return triedA
 	}
-	for _, value := range slices.Concat(a[:min(len(a), maxValues)], b[:min(len(b), maxValues)]) {
+
+	for _, value := range slices.Concat(triedA, triedB) {
 		if accepts(a, value, has) && accepts(b, value, has) && !slices.Contains(values, value) {
 			values = append(values, value)
 		}
@@ -144,7 +174,7 @@ func (q request) satisfies(program *expression.Program) bool {
 // isBroader reports whether other, which matches a request for the sample of own, is no exception to own.
 // An open /admin/health, ~/admin$, or /admin for one host are exceptions to /admin. An open / for one host is not.
 func isBroader(other, own *path, q request) bool {
-	below := strings.TrimSuffix(own.sample, "/") + strings.Repeat("/"+filler, 3)
+	below := strings.TrimSuffix(own.sample, "/") + "/" + filler + "/" + filler + "/" + filler
 	ownsBelow := own.route.matchesAt(q, below)
 	takesBelow := other.route.matchesAt(q, below)
 
