@@ -25,6 +25,29 @@ func TestOrdinaryMistakes(t *testing.T) {
 	const cors = `"routes":[{"paths":["/a/b"],"methods":["PUT"],"plugins":[{"name":"cors"}]}`
 	const healthy = `"healthy":{"interval":1,"successes":1}`
 
+	const alice = `,"consumers":[{"username":"alice","custom_id":"a1","acls":[{"group":"goLd"}]}]`
+	const model = `{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt-4o"},"auth":{"header_name":"a","header_value":"b"}}`
+	const windows = `"limit":[1],"window_size":[60]`
+	onRoute := func(fields, plugins string) string {
+		return `"routes":[{"name":"r",` + fields + `,"plugins":[` + plugins + `]}]`
+	}
+	when := func(condition string) string {
+		return fmt.Sprintf(`{"name":"request-termination","condition":%q}`, condition)
+	}
+	loggedIn := func(condition string) string { return `"plugins":[{"name":"key-auth"},` + when(condition) + `]` }
+	budget := func(config string) string {
+		return `"plugins":[{"name":"ai-rate-limiting-advanced","config":{` + config + `}}],` + onRoute(
+			`"paths":["/"]`,
+			`{"name":"ai-proxy","config":`+model+`}`,
+		)
+	}
+	modelBudget := budget(`"policies":[{"match":[{"type":"model","values":["gpt4o"]}],"limits":[{"limit":1,"window_size":60}]}]`)
+	providerBudget := budget(`"llm_providers":[{"name":"azure",` + windows + `}]`)
+	toolLimit := onRoute(`"paths":["/"]`,
+		`{"name":"ai-mcp-proxy","config":{"mode":"conversion-listener","tools":[{"name":"get-order","description":"d","method":"GET"}]}},`+
+			`{"name":"rate-limiting-advanced","config":{"identifier":"mcp-tool",`+windows+`,"mcp_tools":[{"name":"get_order",`+windows+`}]}}`)
+	const loginLimit = `"plugins":[{"name":"key-auth"},{"name":"rate-limiting","config":{"minute":1,"limit_by":"ip","counted_statuses":[401]}}]`
+
 	// Each document has the warning, if any, until old is replaced with new. Without old, new is appended.
 	for _, c := range []struct{ document, warning, old, new string }{
 		{plugin("key-auth", `"anonymous":"guest"`), `config.anonymous: no consumer has the id or username "guest"`, "", `,"consumers":[{"username":"guest"}]`},
@@ -35,6 +58,36 @@ func TestOrdinaryMistakes(t *testing.T) {
 		{`"routes":[{"paths":["/"],"listeners":["l"]}]`, "no listener", "", `,"listeners":[{"name":"l","port":9}]`},
 		{acl + `}}]` + gold, "the consumer group of that name does not count", `"allow"`, `"include_consumer_groups":true,"allow"`},
 		{acl + `}}]` + gold, `no acl has the group "gold"`, "", `,"consumers":[{"username":"c","acls":[{"group":"gold"}]}]`},
+		{acl + `}}]` + alice, `no acl has the group "gold", but one differs from that only in case`, "goLd", "gold"},
+		{acl + `}}]` + alice, "only in case", "goLd", "other"},
+		{acl + `,"include_consumer_groups":true}}],"consumer_groups":[{"name":"Gold"}]`, "only in case", "Gold", "gold"},
+		{acl + `}}],"consumers":[{"username":"gold"}]`, "the consumer of that name does not count", `"gold"}`, `"gold","acls":[{"group":"gold"}]}`},
+		{plugin("key-auth", `"anonymous":"ALICE"`) + alice, "only in case", "ALICE", "alice"},
+		{loggedIn(`consumer.username == "Alice"`) + alice, `condition: no consumer has the username "Alice", but one`, "Alice", "bob"},
+		{loggedIn(`consumer.username in ["Alice", "bob"]`) + alice, "only in case", "bob", "alice"},
+		{loggedIn(`consumer.username == "a1"`) + alice, "a custom_id does not count", "consumer.username", "consumer.custom_id"},
+		{loggedIn(`"gold" in consumer_group.names`), "no consumer group has the name", "", gold},
+		{loggedIn(`route.name == "health"`), `no route has the name "health"`, "", `,"routes":[{"name":"health","paths":["/"]}]`},
+		{loggedIn(`consumer.username == "Alice"`) + alice, "only in case", `"username":"alice"`, `"username":"Alice"`},
+		{loggedIn(`consumer.username == "Alice"`) + alice, "only in case", alice, ""},
+		{onRoute(`"paths":["/api"]`, when(`http.path.startsWith("/admin")`)), "its route matches no such request", "/api", "/a"},
+		{onRoute(`"paths":["=/a"]`, when(`!(http.path ^= "/admin")`)), "before strip_path", "=/a", "/admin/users"},
+		{onRoute(`"paths":["/api"]`, when(`http.path == "/admin"`)), "before strip_path", "/api", "~/(api|admin)"},
+		{onRoute(`"methods":["GET"]`, when(`http.method == "PUT"`)), `http.method never matches "PUT"`, "==", "!="},
+		{onRoute(`"hosts":["a.test"]`, when(`http.host == "b.test"`)), `http.host never matches "b.test"`, "a.test", "*.test:8443"},
+		{
+			`"services":[{"host":"h","routes":[{"paths":["/api"]},{"paths":["/b"]}],"plugins":[` + when(`http.path ^= "/admin"`) + `]}]`,
+			"no route of its service", `"/b"`, `"/"`,
+		},
+		{providerBudget, "config.llm_providers never matches, because no plugin where it applies has such a provider", "azure", "openai"},
+		{providerBudget, "such a provider", `{"name":"azure"`, `{"name":"openai",` + windows + `},{"name":"azure"`},
+		{modelBudget, "config.policies[1].match[1] never matches", "gpt4o", "gpt-4o"},
+		{modelBudget, "such a model", `,"name":"gpt-4o"`, ""},
+		{modelBudget, "such a model", "gpt-4o", "$(headers.model)"},
+		{toolLimit, "config.mcp_tools[1].name never matches", "get_order", "Get-Order"},
+		{toolLimit, "such a tool", `"name":"get-order",`, ""},
+		{loginLimit, "it never counts the requests", `"config"`, `"ordering":{"before":{"access":["key-auth"]}},"config"`},
+		{loginLimit, "it never counts the requests", "401", `401,"2xx"`},
 		{acl + `},"ordering":{"before":{"access":["key-auth"]}}}]`, "runs before every authentication plugin", "before", "after"},
 		{acl + `},"ordering":{"before":{"access":["*"]}}}]`, "runs before every", "*", "rate-limiting"},
 		{

@@ -36,6 +36,14 @@ type Review struct {
 	Mistakes []Mistake
 	// ReadsConsumer means that the text uses a field that only an authentication plugin sets.
 	ReadsConsumer bool
+	// Literals are the public texts that fields are compared with, apart from those of Mistakes and those inside lower().
+	Literals []Literal
+}
+
+// Literal is a text that a field is compared with as a whole, or as a prefix.
+type Literal struct {
+	Field, Text string
+	IsPrefix    bool
 }
 
 // Mistake is a finding as a clause, and its fix as a sentence.
@@ -194,6 +202,7 @@ func (r *reviewer) finish() Review {
 func (r *reviewer) checkLiteral(c comparison) {
 	m := r.mismatchOf(c)
 	if m.reason == "" {
+		r.addLiteral(c)
 		return
 	}
 
@@ -210,6 +219,12 @@ func (r *reviewer) checkLiteral(c comparison) {
 		}
 	}
 	r.add(fmt.Sprintf("%.100s never matches %s, because %s", c.Field, literal, m.reason), m.fix)
+}
+
+func (r *reviewer) addLiteral(c comparison) {
+	if (isWhole(c) || c.Operator == opPrefix) && !c.Lower && c.Text != "" && isPublicField(c.Field) {
+		r.Literals = append(r.Literals, Literal{c.Field, strings.Clone(c.Text), c.Operator == opPrefix})
+	}
 }
 
 // canConflict reports whether another comparison of the same field can make the chain of c constant.

@@ -2,6 +2,7 @@ package trait
 
 import (
 	"encoding/json"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -50,6 +51,12 @@ type Plugin struct {
 
 	// IgnoredInput, if not nil, returns the parts of a valid config's values that have no effect.
 	IgnoredInput func(config schema.Object) []IgnoredInput
+
+	// Offers returns the names that a valid plugin entity serves, and Selects those that it expects other plugins to serve.
+	Offers, Selects func(plugin schema.Object) []Names
+
+	// CountsFailedLogins reports whether a plugin entity is meant to limit the requests that authentication refuses.
+	CountsFailedLogins func(plugin schema.Object) bool
 
 	// Spans is the path of the field that makes a config export the node's spans, or "".
 	Spans string
@@ -185,4 +192,14 @@ func AnyString(v any, matches func(string) bool) bool {
 		}
 	}
 	return false
+}
+
+// CountsOnly401 returns [Plugin.CountsFailedLogins] for a limiter that, while a config field is ip, counts 401 and at most 403.
+func CountsOnly401(identifier string) func(plugin schema.Object) bool {
+	return func(plugin schema.Object) bool {
+		statuses, _ := schema.Get(plugin, "config.counted_statuses").([]any)
+		is401 := func(status any) bool { return fmt.Sprint(status) == "401" }
+		isOther := func(status any) bool { return !is401(status) && fmt.Sprint(status) != "403" }
+		return schema.Get(plugin, "config."+identifier) == "ip" && slices.ContainsFunc(statuses, is401) && !slices.ContainsFunc(statuses, isOther)
+	}
 }

@@ -13,6 +13,8 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		schema.NeedsConsumer(),
 		layout.ACLGroups("allow deny").Unless("include_consumer_groups").Unless("always_use_authenticated_groups"),
+		schema.RefersTo("allow deny", "acls.group", "consumer_groups.name").ConfusedWith("consumers.username").
+			If("include_consumer_groups").Unless("always_use_authenticated_groups"),
 		schema.DeniesBy("deny", "acls.group"),
 		schema.DeniesBy("deny", "consumer_groups.name").If("include_consumer_groups"),
 		schema.Matches(schema.NameGroup, "allow deny"),

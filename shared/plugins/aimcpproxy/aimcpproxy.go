@@ -36,6 +36,7 @@ var Plugin = &pdk.Plugin{
 		OldestWins:    true,
 		Denials:       denials,
 		IgnoredInput:  ignoredKeywords,
+		Offers:        offeredTools,
 	},
 }
 

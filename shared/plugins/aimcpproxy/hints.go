@@ -1,6 +1,8 @@
 package aimcpproxy
 
 import (
+	"github.com/sluice-gateway/sluice/shared/internal/trait"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -39,11 +41,24 @@ var Hints = schema.Hints{
 		consumersNotGroups("consumers.username").Unless("consumer_identifier", "consumer_id", "custom_id"),
 		consumersNotGroups("consumers.custom_id").If("consumer_identifier", "custom_id"),
 		consumersNotGroups("consumers.id").If("consumer_identifier", "consumer_id"),
+		schema.RefersTo(aclFields, "consumers.username", "consumer_groups.name").ConfusedWith("acls.group").If("include_consumer_groups").
+			Unless("consumer_identifier", "consumer_id", "custom_id").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only"),
 	},
 }
 
 // consumersNotGroups declares that the ACLs name consumers by target, and no groups. In the mode conversion-only, the listener decides that.
 func consumersNotGroups(target string) schema.Rule {
-	return schema.RefersTo(aclFields, target).ConfusedWith("consumer_groups.name").
+	return schema.RefersTo(aclFields, target).ConfusedWith("consumer_groups.name acls.group").
 		Unless("include_consumer_groups").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only")
+}
+
+// offeredTools implements [trait.Plugin.Offers]. Only one mode serves no tools but those of its config.
+func offeredTools(plugin schema.Object) (list []trait.Names) {
+	if schema.Get(plugin, "config.mode") != conversionListener {
+		return []trait.Names{{Kind: trait.KindTool}}
+	}
+	for _, tool := range denial.Records(schema.Get(plugin, "config.tools")) {
+		list = append(list, trait.Offer(trait.KindTool, trait.ToolKey(schema.GetString(tool, "name"))))
+	}
+	return list
 }

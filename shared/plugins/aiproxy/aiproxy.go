@@ -16,7 +16,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.ToProvider, SecretAccess: trait.Redirects},
+	Traits:   trait.Plugin{SendsSecrets: trait.ToProvider, SecretAccess: trait.Redirects, Offers: trait.OffersModels("config")},
 }
 
 type config struct {

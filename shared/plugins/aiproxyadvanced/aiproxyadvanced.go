@@ -17,7 +17,7 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Partial:  entity.PartialSlot{Type: entity.PartialModel, Path: "config.targets[]"},
-	Traits:   trait.Plugin{SendsSecrets: trait.ToProvider, SecretAccess: trait.Redirects},
+	Traits:   trait.Plugin{SendsSecrets: trait.ToProvider, SecretAccess: trait.Redirects, Offers: trait.OffersModels("config.targets")},
 }
 
 type config struct {

@@ -26,6 +26,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		Job:          trait.LimitsRate,
+		Selects:      selectedTargets,
 		// The value of a header becomes a key in the author's Redis.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
 	},

@@ -1,6 +1,11 @@
 package airatelimitingadvanced
 
 import (
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/internal/trait"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -46,4 +51,33 @@ var matchHints = schema.Hints{
 		schema.Matches(schema.NamePath, "values").If("type", "path"),
 		schema.Matches(schema.NameGroup, "values").If("type", "model", "provider"),
 	},
+}
+
+// selectedTargets implements [trait.Plugin.Selects]. All providers are one selection, because a config often has a
+// budget for each, used or not.
+func selectedTargets(plugin schema.Object) (list []trait.Names) {
+	providers := trait.Names{Kind: trait.KindProvider, Field: "config.llm_providers"}
+	for _, p := range denial.Records(schema.Get(plugin, "config.llm_providers")) {
+		providers.Values = append(providers.Values, strings.Clone(schema.GetString(p, "name")))
+	}
+
+	for i, p := range denial.Records(schema.Get(plugin, "config.policies")) {
+		for j, match := range denial.Records(p["match"]) {
+			field := fmt.Sprintf("config.policies[%d].match[%d]", i+1, j+1)
+			values := denial.Strings(match["values"])
+			switch {
+			case len(values) == 0:
+			case match["type"] == "model":
+				list = append(list, trait.Names{Kind: trait.KindModel, Field: field, Values: values})
+			case match["type"] == "provider":
+				providers.Field = field
+				providers.Values = append(providers.Values, values...)
+			}
+		}
+	}
+
+	if len(providers.Values) > 0 {
+		list = append(list, providers)
+	}
+	return list
 }

@@ -24,7 +24,7 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Partial:      entity.PartialSlot{Type: entity.PartialModel, Path: "config.llm"},
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Redirects},
+	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Redirects, Offers: trait.OffersModels("config.llm")},
 }
 
 var pluginSchema = &schema.Schema{

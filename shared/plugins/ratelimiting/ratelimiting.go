@@ -36,6 +36,8 @@ var Plugin = &pdk.Plugin{
 		Job:          trait.LimitsRate,
 		// The value of a header becomes a key in a Redis server that the config's author chooses.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
+
+		CountsFailedLogins: trait.CountsOnly401("limit_by"),
 	},
 }
 

@@ -27,8 +27,11 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		Job:          trait.LimitsRate,
+		Selects:      windowlimit.SelectedTools,
 		// The value of a header becomes a key in a Redis server that the config's author chooses.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
+
+		CountsFailedLogins: trait.CountsOnly401("identifier"),
 	},
 }
 

@@ -23,8 +23,8 @@ type Rule struct {
 	// Targets are the entity fields, such as "consumers.username", in one of which RuleReference expects a value.
 	// For RuleDenial they are the fields that a value is compared with.
 	Targets []string
-	// Lookalike is an entity field that is easily confused with Targets. If it is set, RuleReference warns only of
-	// values that are found in that field instead.
+	// Lookalike has the entity fields, separated by spaces, that are easily confused with Targets. If it is set,
+	// RuleReference warns only of values that are found in one of those instead, or in Targets in another case.
 	Lookalike string
 	// Schemes are those that RuleScheme accepts.
 	Schemes []string
@@ -78,7 +78,7 @@ func IgnoredValues(paths string, reason func(value string) string) Rule {
 // Risk declares a consequence, as a sentence. The rule's first clause must name the field to change.
 func Risk(text string) Rule { return Rule{Type: RuleRisk, Text: text} }
 
-// RefersTo declares that fields name entities of one kind, by targets such as "consumers.id".
+// RefersTo declares that fields name entities, by targets such as "consumers.id".
 func RefersTo(paths string, targets ...string) Rule {
 	return Rule{Type: RuleReference, Fields: strings.Fields(paths), Targets: targets}
 }

@@ -81,6 +81,8 @@ type Checker struct {
 	mu    sync.Mutex
 	index *index // nil if it must be rebuilt
 	at    store.Position
+	// columns keeps the answers of earlier searches of the index.
+	columns columns
 }
 
 // New returns a Checker, which reads the store on first use.
@@ -137,7 +139,10 @@ func (c *Checker) view(ctx context.Context, limit int, fn func(*search)) error {
 		if err := c.update(ctx, tx, limit); err != nil {
 			return err
 		}
-		fn(c.newSearch(tx, c.index))
+		q := c.newSearch(tx, c.index)
+		q.columns = c.columns
+		fn(q)
+		c.columns.prune()
 		return nil
 	})
 }
@@ -186,6 +191,7 @@ func (c *Checker) replay(tx store.Tx) {
 			return false
 		}
 		for _, change := range set.Changes {
+			c.columns.forget(change)
 			r := ref{change.Kind, change.ID}
 			s, _ := c.inspect(r, change.Body)
 			if s == nil && c.index.entities[r] == nil && r.kind != kindServices {
@@ -242,6 +248,7 @@ func (c *Checker) rebuild(ctx context.Context, tx store.Tx, limit int) error {
 	}
 	x.settle()
 	c.index = x
+	c.columns = columns{}
 	c.at = tx.Position()
 	c.behind.Store(false)
 	return nil

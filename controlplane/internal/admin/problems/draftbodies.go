@@ -31,6 +31,14 @@ func (b *draftBodies) add(r ref, body []byte) {
 	delete(b.expanded, r.kind)
 }
 
+// count returns the number of writes of a kind. b may be nil.
+func (b *draftBodies) count(kind string) int {
+	if b == nil || b.writes[kind] == nil {
+		return 0
+	}
+	return b.writes[kind].Len() / 2
+}
+
 // each calls fn for the writes of a kind that has any, in order. body is valid only during the call.
 func (b *draftBodies) each(kind string, fn func(id string, body []byte)) {
 	var id string

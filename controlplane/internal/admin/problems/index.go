@@ -21,6 +21,8 @@ const (
 	backendsOf                      // backends by route
 	loginsOn                        // authentication plugins by scope
 	loginsIn                        // authentication plugins by workspace
+	offersOn                        // plugins that offer names, by kind of name, name and scope
+	offersIn                        // the same by workspace
 	named                           // upstreams by workspace and name
 	optionsAt                       // routes that match OPTIONS, by workspace, host and path prefix
 	preflightOn                     // plugins that answer preflight requests, by scope
@@ -66,7 +68,7 @@ func (x *index) add(s *summary) {
 	}
 	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved ||
 		s.validity != nil || s.needsConsumer || s.withoutOptions != nil || s.exportsSpans
-	dependsOnOthers := s.readsConsumer || s.namesRouteAndService()
+	dependsOnOthers := s.readsConsumer || s.namesRouteAndService() || len(s.requestLiterals) > 0 || len(s.selections) > 0 || s.countsFailedLogins
 	affectsOthers := len(s.groups) > 0 || s.disabled
 	if !mayBeFaulty && !dependsOnOthers && !affectsOthers {
 		return

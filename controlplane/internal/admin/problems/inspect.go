@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems/takeover"
+	"github.com/sluice-gateway/sluice/shared/condition"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -59,6 +60,12 @@ type summary struct {
 	disabled       bool
 	// readsConsumer is set for a plugin whose condition does so.
 	readsConsumer bool
+	// requestLiterals are the paths, hosts and methods in a plugin's condition.
+	requestLiterals []condition.Literal
+	// countsFailedLogins is set for a limiter that is meant to.
+	countsFailedLogins bool
+	// selections are what a plugin expects others to offer.
+	selections []selection
 	// label is set only in a dry run, whose entities are not in the store.
 	label *label
 }
@@ -174,6 +181,8 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
 		s.inspectCondition(o)
+		s.inspectLoginLimit(o, c.o.Plugins.Declared(text(o, "name")))
+		s.inspectOffers(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectIgnoredInput(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectCertificateSource(c.o.Plugins.Declared(text(o, "name")), o)
 	case kindSNIs:

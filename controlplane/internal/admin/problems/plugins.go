@@ -87,8 +87,13 @@ func mayAuthenticate(p *pdk.Plugin) bool {
 
 // hasLogin reports whether an authentication plugin runs before a position for any request in a plugin's scope.
 func (x *index) hasLogin(plugin *summary, before position) bool {
-	early := func(login *summary) bool { return login.position.precedes(before) }
-	on := func(id string) bool { return slices.ContainsFunc(x.groups[groupOf(loginsOn, id)], early) }
+	return x.anyInScope(plugin, loginsOn, loginsIn, "", func(login *summary) bool { return login.position.precedes(before) })
+}
+
+// anyInScope reports whether a plugin that passes a test applies to any request in another's scope. The keys of the
+// two relations are prefix followed by a scope, and by a workspace.
+func (x *index) anyInScope(plugin *summary, byScope, byWorkspace relation, prefix string, test func(*summary) bool) bool {
+	on := func(id string) bool { return slices.ContainsFunc(x.groups[groupOf(byScope, prefix+id)], test) }
 	onService := func(s *summary) bool { return s != nil && s.service != "" && on(s.service) }
 	switch {
 	case on(plugin.workspace), on(plugin.scope()):
@@ -98,5 +103,25 @@ func (x *index) hasLogin(plugin *summary, before position) bool {
 	case plugin.service != "":
 		return slices.ContainsFunc(x.groups[groupOf(routesOf, plugin.service)], func(s *summary) bool { return on(s.route) })
 	}
-	return slices.ContainsFunc(x.groups[groupOf(loginsIn, plugin.workspace)], early)
+	return slices.ContainsFunc(x.groups[groupOf(byWorkspace, prefix+plugin.workspace)], test)
+}
+
+var uncountedFinding = finding{riskyConfig, "it never counts the requests that an authentication plugin refuses, because it runs after that plugin"}
+
+// inspectLoginLimit runs after inspectPlugin.
+func (s *summary) inspectLoginLimit(o schema.Object, p *pdk.Plugin) {
+	s.countsFailedLogins = !s.needsConsumer && p.Traits.CountsFailedLogins != nil && p.Traits.CountsFailedLogins(o)
+	if s.countsFailedLogins {
+		s.setFix(uncountedFinding, "To limit failed logins, run it before the authentication plugin with the field ordering.")
+	}
+}
+
+func (x *index) uncountedLogins(s *summary) []finding {
+	refusesFirst := func(login *summary) bool {
+		return login.guard != nil && login.guard.refuses && !login.guard.yields && login.position.precedes(s.position)
+	}
+	if s.countsFailedLogins && x.anyInScope(s, loginsOn, loginsIn, "", refusesFirst) {
+		return []finding{uncountedFinding}
+	}
+	return nil
 }

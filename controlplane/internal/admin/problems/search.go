@@ -32,8 +32,10 @@ type search struct {
 	threats map[string]map[string]isolation.Threats
 	// logins caches index.hasLogin.
 	logins map[loginQuery]bool
+	// offers caches isOffered.
+	offers map[group]bool
 	// columns and options cache column and answersOptions.
-	columns map[string]*column
+	columns columns
 	options map[group]bool
 	// covered caches coveredBy, partials the classes of hiderIn, and open caches isOpen.
 	covered  map[coverQuery][][]placedGuard
@@ -58,7 +60,8 @@ func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 		logins:   map[loginQuery]bool{},
 		counts:   map[[2]string]int{},
 		threats:  map[string]map[string]isolation.Threats{},
-		columns:  map[string]*column{},
+		columns:  columns{},
+		offers:   map[group]bool{},
 		options:  map[group]bool{},
 		covered:  map[coverQuery][][]placedGuard{},
 		open:     map[place]bool{},
@@ -116,6 +119,9 @@ func (q *search) findingsOf(s *summary) []finding {
 	}
 
 	list = append(list, q.absentConsumer(s)...)
+	list = append(list, q.index.unreachedLiterals(s)...)
+	list = append(list, q.emptySelections(s)...)
+	list = append(list, q.index.uncountedLogins(s)...)
 	list = append(list, q.index.emptyScope(s)...)
 
 	if q.index.duplicateOf(s) != nil {

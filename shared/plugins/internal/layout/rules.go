@@ -15,7 +15,7 @@ func Consumer(fields string) schema.Rule {
 
 // ACLGroups declares that the space-separated fields name ACL groups, which need not have members yet.
 func ACLGroups(fields string) schema.Rule {
-	return schema.RefersTo(fields, "acls.group").ConfusedWith("consumer_groups.name")
+	return schema.RefersTo(fields, "acls.group").ConfusedWith("consumer_groups.name consumers.username")
 }
 
 // LocalQuota declares the risk of the value local in a field. The caller limits it to long windows.

@@ -2,12 +2,15 @@ package windowlimit
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -40,17 +43,26 @@ func (p *Limiter) compileToolLimits() error {
 	}
 	p.toolLimits = map[string]*LimitSet{}
 	for _, t := range p.Tools {
-		if p.toolLimits[toolKey(t.Name)] != nil {
+		if p.toolLimits[trait.ToolKey(t.Name)] != nil {
 			return schema.Violate("config.mcp_tools", "lists "+t.Name+" twice")
 		}
 		own := Windows{Limit: t.Limit, WindowSize: t.WindowSize, WindowType: p.WindowType, JitterMax: p.JitterMax}
-		p.toolLimits[toolKey(t.Name)] = own.Compile()
+		p.toolLimits[trait.ToolKey(t.Name)] = own.Compile()
 	}
 	return nil
 }
 
-// toolKey ignores case, as a server may.
-func toolKey(name string) string { return strings.ToLower(strings.ToUpper(name)) }
+// SelectedTools implements [trait.Plugin.Selects]. It omits a global config, which may be for MCP servers behind plain routes.
+func SelectedTools(plugin schema.Object) (list []trait.Names) {
+	if plugin["route"] == nil && plugin["service"] == nil {
+		return nil
+	}
+	for i, tool := range denial.Records(schema.Get(plugin, "config.mcp_tools")) {
+		name := trait.ToolKey(strings.Clone(schema.GetString(tool, "name")))
+		list = append(list, trait.Names{Kind: trait.KindTool, Field: fmt.Sprintf("config.mcp_tools[%d].name", i+1), Values: []string{name}})
+	}
+	return list
+}
 
 // limitToolCall counts the request if it calls a tool. An unreadable request might call one too, so all such
 // requests share one counter.
@@ -62,7 +74,7 @@ func (p *Limiter) limitToolCall(x *pdk.Exchange) error {
 		return nil
 	}
 
-	tool := toolKey(m.Tool)
+	tool := trait.ToolKey(m.Tool)
 	key := tool
 	for _, identifier := range p.identifiers {
 		if identifier != byTool {

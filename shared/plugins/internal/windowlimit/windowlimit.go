@@ -33,7 +33,7 @@ type Options struct {
 type Limiter struct {
 	Options
 	defaultLimits *LimitSet
-	toolLimits    map[string]*LimitSet // by toolKey; nil unless tool calls are counted
+	toolLimits    map[string]*LimitSet // by trait.ToolKey; nil unless tool calls are counted
 	identifiers   []string
 	identity      counter.Identity
 	store         counter.Store
