@@ -41,14 +41,14 @@ var Hints = schema.Hints{
 		consumersNotGroups("consumers.username").Unless("consumer_identifier", "consumer_id", "custom_id"),
 		consumersNotGroups("consumers.custom_id").If("consumer_identifier", "custom_id"),
 		consumersNotGroups("consumers.id").If("consumer_identifier", "consumer_id"),
-		schema.RefersTo(aclFields, "consumers.username", "consumer_groups.name").ConfusedWith("acls.group").If("include_consumer_groups").
+		schema.RefersTo(aclFields, "consumers.username", "consumer_groups.name").ConfusedWith("consumers.custom_id").If("include_consumer_groups").
 			Unless("consumer_identifier", "consumer_id", "custom_id").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only"),
 	},
 }
 
 // consumersNotGroups declares that the ACLs name consumers by target, and no groups. In the mode conversion-only, the listener decides that.
 func consumersNotGroups(target string) schema.Rule {
-	return schema.RefersTo(aclFields, target).ConfusedWith("consumer_groups.name acls.group").
+	return schema.RefersTo(aclFields, target).ConfusedWith("consumer_groups.name").
 		Unless("include_consumer_groups").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only")
 }
 

@@ -12,12 +12,14 @@ type draftBodies struct {
 	codec *spool.Codec
 	// writes holds two records for each write, its ID and its body, by kind.
 	writes map[string]*spool.Spool
+	// hasBodies holds the kinds with a write that is no deletion.
+	hasBodies map[string]bool
 	// expanded caches ofKind.
 	expanded map[string]map[string][]byte
 }
 
 func newDraftBodies(codec *spool.Codec) *draftBodies {
-	return &draftBodies{codec: codec, writes: map[string]*spool.Spool{}, expanded: map[string]map[string][]byte{}}
+	return &draftBodies{codec: codec, writes: map[string]*spool.Spool{}, hasBodies: map[string]bool{}, expanded: map[string]map[string][]byte{}}
 }
 
 // add records a write. body may be nil.
@@ -28,6 +30,7 @@ func (b *draftBodies) add(r ref, body []byte) {
 
 	b.writes[r.kind].Append([]byte(r.id))
 	b.writes[r.kind].Append(body)
+	b.hasBodies[r.kind] = b.hasBodies[r.kind] || body != nil
 	delete(b.expanded, r.kind)
 }
 

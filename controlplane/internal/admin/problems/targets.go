@@ -34,11 +34,28 @@ func (s *summary) refer(r reference) {
 // brokenReferences reports the references of s that name nothing, or the wrong kind of entity.
 func (q *search) brokenReferences(s *summary) (list []finding) {
 	for _, r := range s.references {
+		if q.skipsInDraft(s, r) {
+			continue
+		}
 		if f, isBroken := q.checkReference(s.workspace, r); isBroken && len(list) < maxNames && !slices.Contains(list, f) {
 			list = append(list, f)
 		}
 	}
 	return list
+}
+
+// skipsInDraft spares a dry run the scan of a column for a near miss of an unchanged entity, unless it writes a
+// target or a lookalike exists.
+func (q *search) skipsInDraft(s *summary, r reference) bool {
+	if q.bodies == nil || q.draft[s.ref] != nil || r.lookalike == "" {
+		return false
+	}
+	isWritten := func(target string) bool {
+		kind, _, _ := strings.Cut(target, ".")
+		return q.bodies.hasBodies[kind]
+	}
+	exists := func(other string) bool { return q.column(other).find(s.workspace, r.value) != "" }
+	return !slices.ContainsFunc(r.targets, isWritten) && !slices.ContainsFunc(strings.Fields(r.lookalike), exists)
 }
 
 // checkReference reports a reference with lookalikes only if it nearly names something, because its entity need not exist yet.
