@@ -27,9 +27,6 @@ func followAdvice(routes []generatedRoute, i int, broader generatedRoute, advice
 	case says("other writing methods"):
 		routes[i].addedMethods = []string{"POST", "PUT", "PATCH", "DELETE"}
 		return routes
-	case says("Add the path "):
-		routes[i].addedPaths = []string{strings.Fields(advice)[3]}
-		return routes
 	case says("as an expression"):
 		twin.isExpression = true
 		twin.path.text = twin.path.sample

@@ -41,8 +41,6 @@ func (q *search) bypassedGuards(s *summary) []finding {
 		cause = "its methods leave them to a broader route"
 	case takeover.OtherHost:
 		cause = "its hosts leave all other hosts to a broader route"
-	case takeover.NoSlash:
-		cause = "its path ends in a slash, which leaves them to a broader route"
 	}
 
 	reach := "reach"
@@ -67,8 +65,6 @@ func repairOf(l takeover.Loss) string {
 	switch l.Gap {
 	case takeover.OtherMethod:
 		return "Add " + l.Method + " and the other writing methods to this route."
-	case takeover.NoSlash:
-		return "Add the path =" + l.Path + " to this route."
 	case takeover.OtherHost:
 		changes = append(changes, "without hosts")
 	}

@@ -53,8 +53,6 @@ func TestWhichRoutesBypassAGuard(t *testing.T) {
 		{admin + `,"methods":["GET"]`, `"paths":["~/.*"]`, true},
 		{admin + `,"hosts":["h"]`, root, true},
 		{admin + `,"hosts":["h"],"methods":["POST"]`, root, true},
-		{`"paths":["/admin/"]`, root, true},
-		{`"paths":["/api/admin/"],"hosts":["g","h"]`, `"paths":["/api"],"hosts":["h"]`, true},
 
 		{admin, root, false},
 		{admin + `,"methods":["POST","PUT"]`, root, false},
@@ -67,7 +65,7 @@ func TestWhichRoutesBypassAGuard(t *testing.T) {
 		{admin + `,"headers":{"authorization":["~*."]}`, root, false},
 		{site, root, false},
 		{`"paths":["/admin/"]`, admin, false},
-		{`"paths":["/admin/","~/admin$"]`, root, false},
+		{`"paths":["/admin/"]`, root, false},
 		{`"paths":["~/users$"],"methods":["GET"]`, root, false},
 		{admin, `"paths":["/admin/health"],"hosts":["h"]`, false},
 		{admin, `"paths":["/admin"],"hosts":["internal"]`, false},

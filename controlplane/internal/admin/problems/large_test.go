@@ -37,7 +37,7 @@ func largeLayouts() []largeLayout {
 	return []largeLayout{
 		{"no plugins", numbered(`"paths":["/api/#/"]`), numbered(""), 1000, nil},
 		{"own backends", numbered(`"paths":["/api/#/"]`), login, 10000, nil},
-		{"one backend", numbered(`"paths":["=/api/#"]`), login, 1, []string{catchAll}},
+		{"one backend", numbered(`"paths":["/api/#/"]`), login, 1, []string{catchAll}},
 		{"gaps without guards", numbered(`"paths":["/api/#/"],"methods":["GET"]`), numbered(""), 1, []string{catchAll}},
 		{"hosts", numbered(`"hosts":["h#.example.com"],"paths":["/"]`), login, 1, []string{catchAll}},
 		{"headers", numbered(`"headers":{"x-tenant":["#"]},"paths":["/"]`), login, 1, []string{catchAll}},

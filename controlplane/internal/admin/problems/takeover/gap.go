@@ -18,8 +18,6 @@ const (
 	OtherMethod
 	// OtherHost is a request for a host that no route names.
 	OtherHost
-	// NoSlash is a request for /admin, if the route has /admin/.
-	NoSlash
 )
 
 var writingMethods = []string{"DELETE", "PUT", "PATCH", "POST"}
@@ -27,7 +25,7 @@ var writingMethods = []string{"DELETE", "PUT", "PATCH", "POST"}
 // mayHaveGaps leaves out regular expressions and expressions, which say exactly what they are meant to match.
 func (p *path) mayHaveGaps() bool {
 	isPrefix := !p.Regex && p.route.program == nil && p.sample != "/"
-	isNarrowed := len(p.hosts)+len(p.route.methods) > 0 || strings.HasSuffix(p.Text, "/")
+	isNarrowed := len(p.hosts)+len(p.route.methods) > 0
 	isPreflight := slices.Equal(p.route.methods, []string{"OPTIONS"})
 	return isPrefix && isNarrowed && !isPreflight
 }
@@ -52,12 +50,6 @@ func (p *path) gaps() iter.Seq2[Gap, request] {
 				if takesReads && !slices.Contains(p.route.methods, q.method) && !yield(OtherMethod, q) {
 					return
 				}
-			}
-
-			q = matched
-			q.path = strings.TrimSuffix(p.sample, "/")
-			if q.path != p.sample && !yield(NoSlash, q) {
-				return
 			}
 		}
 	}
@@ -106,7 +98,7 @@ func (t *Table) judgeGaps(own *entry, c *contest) {
 	}
 }
 
-// pathsMatching returns the paths of other routes that may match the sample of own, with or without its last slash.
+// pathsMatching returns the paths of other routes that may match the sample of own.
 func (t *Table) pathsMatching(own *entry) (paths []*path) {
 	p := own.path
 	for n := range len(p.sample) + 1 {

@@ -1,6 +1,6 @@
 // Package takeover finds the routes that lose their own path to a broader route with the same backend, as /admin
 // does to a / that has a host. It makes up requests that both routes match, and ranks all routes for them as the router does.
-// It also finds the gaps that a route leaves to such a route, as /admin/ leaves /admin.
+// It also finds the gaps that a route leaves to such a route, as /admin for GET and POST leaves DELETE.
 //
 // The result depends on no plugin, and is kept. A change of one route scans the table's masks, and compares
 // again only the routes that it can affect.
