@@ -40,8 +40,8 @@ type generatedRoute struct {
 	path                                routePath
 	regexPriority, createdAt            int
 	isGuarded, isExpression             bool
-	// addedMethods and addedPaths are those that a repair adds.
-	addedMethods, addedPaths []string
+	// addedMethods are those that a repair adds.
+	addedMethods []string
 }
 
 type probe struct{ host, method, header, path string }
@@ -97,7 +97,7 @@ func (r generatedRoute) entity(number int) schema.Object {
 	}
 
 	o["regex_priority"] = r.regexPriority
-	added := map[string][]string{"methods": r.addedMethods, "paths": r.addedPaths}
+	added := map[string][]string{"methods": r.addedMethods}
 	for field, value := range map[string]string{"hosts": r.host, "methods": r.method, "paths": r.path.text} {
 		if value != "" {
 			o[field] = append([]string{value}, added[field]...)

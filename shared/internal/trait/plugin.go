@@ -65,6 +65,8 @@ type Plugin struct {
 	Anonymous string
 	// OptionalLogin means that an authentication plugin never refuses a request for lacking a credential.
 	OptionalLogin bool
+	// NamesGroups, if not nil, reports whether a plugin entity gives a request groups that need no stored ACL.
+	NamesGroups func(plugin schema.Object) bool
 	// ChecksCaller means that the plugin can refuse a request for who its consumer is.
 	ChecksCaller bool
 	// ChecksSignature means that the plugin refuses unsigned requests, although its role is not authentication.

@@ -24,7 +24,12 @@ var Advanced = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   advancedSchema,
 	Build:    pdk.Build(buildAdvanced),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Anonymous:    "config.anonymous",
+		NamesGroups:  func(schema.Object) bool { return true },
+	},
 }
 
 const headerGroups = "X-Authenticated-Groups"

@@ -25,7 +25,12 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Anonymous: "config.anonymous"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		Anonymous:    "config.anonymous",
+		NamesGroups:  trait.ConfigSets("skip_consumer_lookup"),
+	},
 }
 
 const (

@@ -45,6 +45,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
 		Anonymous:    "config.anonymous",
+		NamesGroups:  trait.ConfigSets("authenticated_groups_claim"),
 		AlwaysDumped: []string{"config." + saltField},
 		Denials:      denial.Declare(denial.List{Field: "config.claims_forbidden"}),
 	},

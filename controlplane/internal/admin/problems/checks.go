@@ -146,7 +146,7 @@ var checks = map[check]struct {
 	missingReference: {advice, Warning, "Missing entity", "Create it, or correct the name."},
 	wrongReference: {
 		advice, Warning, "Wrong kind of entity",
-		"Name the kind that the field expects. For consumer groups, set config.include_consumer_groups.",
+		"Name the kind that the field expects, such as an ACL group that has the consumer. For consumer groups, set config.include_consumer_groups.",
 	},
 	noPreflight: {advice, Warning, "Preflight requests fail", "Add OPTIONS to the route's methods."},
 	exposedSecret: {

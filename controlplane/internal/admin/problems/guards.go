@@ -30,6 +30,7 @@ type guard struct {
 	checksCaller bool
 	endsRequests bool
 	redirects    bool
+	namesGroups  bool
 	// job is equal for the plugins that can take each other's place.
 	job string
 	// refuses means that its job is to refuse some requests, and authorizes that its config says whose.
@@ -61,6 +62,7 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 		mayHide:      allows(o, hiddenPlugin),
 	}
 	g.yields = g.anonymous != "" || traits.OptionalLogin
+	g.namesGroups = traits.NamesGroups != nil && traits.NamesGroups(o)
 	g.refuses = refusesRequests(plugins, name)
 	g.authorizes = g.refuses && plugins.Role(name) == pdk.RoleAuthorization
 	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {

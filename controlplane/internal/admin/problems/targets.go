@@ -37,11 +37,25 @@ func (q *search) brokenReferences(s *summary) (list []finding) {
 		if q.skipsInDraft(s, r) {
 			continue
 		}
-		if f, isBroken := q.checkReference(s.workspace, r); isBroken && len(list) < maxNames && !slices.Contains(list, f) {
+		f, isBroken := q.checkReference(s.workspace, r)
+		if !isBroken || q.mayNameOutsideGroup(s, r) {
+			continue
+		}
+		if len(list) < maxNames && !slices.Contains(list, f) {
 			list = append(list, f)
 		}
 	}
 	return list
+}
+
+// mayNameOutsideGroup reports whether a reference is to an ACL group where a login, such as one at an identity provider,
+// names groups of its own. A stored name that resembles it then shows no mistake.
+func (q *search) mayNameOutsideGroup(s *summary, r reference) bool {
+	kind, field, _ := strings.Cut(r.targets[0], ".")
+	if s.kind != kindPlugins || q.plugins.DeclaredEntity(kind).Traits.GroupField != field {
+		return false
+	}
+	return q.index.anyInScope(s, loginsOn, loginsIn, "", func(login *summary) bool { return login.guard != nil && login.guard.namesGroups })
 }
 
 // skipsInDraft spares a dry run the scan of a column for a near miss of an unchanged entity, unless it writes a

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -82,6 +83,24 @@ func putConsumers(b *testing.B, c *Checker, acls int) {
 		})
 		if err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+func TestAProvidersGroupNeedsNoStoredOne(t *testing.T) {
+	t.Parallel()
+	for login, want := range map[string]int{
+		`"name":"openid-connect","config":{"authenticated_groups_claim":["groups"]}`: 0,
+		`"name":"ldap-auth-advanced"`: 0,
+		`"name":"openid-connect"`:     1,
+	} {
+		c := newChecker(t)
+		c.o.Kinds, _ = bundledSubjects()
+		put(t, c, "plugins k {"+login+"}", `plugins p {"name":"acl","config":{"allow":["Admins"]}}`, `acls a {"consumer":{"id":"c"},"group":"admins"}`)
+
+		found := slices.DeleteFunc(list(t, c).Problems, func(p *Problem) bool { return check(p.Check) != missingReference })
+		if len(found) != want {
+			t.Errorf("with %s: got %v, want %d problems", login, found, want)
 		}
 	}
 }
