@@ -57,6 +57,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 		if err != nil {
 			return fmt.Errorf("decode plugin %s: %w", e.ID, err)
 		}
+		//nolint:contextcheck // it reads only variables and files
 		if err := c.warnOfUnlistedSecrets(registry.ByName(schema.GetString(o, "name")), o); err != nil {
 			return err
 		}
