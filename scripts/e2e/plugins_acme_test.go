@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -135,7 +136,7 @@ func TestACMEOrdersWithTheControlPlanesSecret(t *testing.T) {
 func TestUpgradeFromReleaseRefusesACMEByDNS(t *testing.T) {
 	t.Parallel()
 	release := rollbackBinaries(t)
-	if version := releaseVersions[filepath.Base(release)]; version == "" || version > "0.8.0" {
+	if !slices.Contains([]string{release040, release050, release060, release070, release080}, filepath.Base(release)) {
 		t.Skip("needs a release without the field dns")
 	}
 	c := newCluster(t, 0)
