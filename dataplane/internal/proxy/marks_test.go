@@ -1,9 +1,11 @@
 package proxy_test
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -56,6 +58,81 @@ func TestConfiguredResponsesAreMarked(t *testing.T) {
 		if got != test.want {
 			t.Errorf("%s: the status %d is marked, want %d", test.plugin, got, test.want)
 		}
+	}
+}
+
+func TestOnlyTheBackendsResponseIsItsSuccess(t *testing.T) {
+	const get = "GET /r HTTP/1.1\r\n"
+	var calls atomic.Int32
+	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain")
+		calls.Add(1)
+	}))
+	defer up.Close()
+
+	for _, plugin := range []schema.Object{
+		{"name": "correlation-id"},
+		{"name": "proxy-cache", "config": schema.Object{"strategy": "memory"}},
+		{"name": "pre-function", "config": schema.Object{"access": []any{`kong.response.exit(200)`}}},
+	} {
+		set := counters.New(counters.Options{})
+		g := countingGateway(t, set, up.URL, plugin)
+		for range 2 {
+			before := calls.Load()
+			got := countOne(t, g, set, get).Successes
+
+			var want []counters.Count
+			if calls.Load() == before {
+				want = []counters.Count{{Of: 1, N: 1}}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: successes = %v, want %v", plugin["name"], got, want)
+			}
+		}
+	}
+}
+
+func TestStreamsCountWhenTheyOpen(t *testing.T) {
+	for request, response := range map[string]string{
+		"Connection: Upgrade\r\nUpgrade: websocket\r\n": "101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket",
+		"Accept: text/event-stream\r\n":                 "200 OK\r\nContent-Type: text/event-stream",
+	} {
+		release := make(chan struct{})
+		up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			c, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			_, _ = io.WriteString(c, "HTTP/1.1 "+response+"\r\n\r\n")
+			<-release
+			_ = c.Close()
+		}))
+		t.Cleanup(up.Close)
+
+		set := counters.New(counters.Options{})
+		c, err := net.Dial("tcp", countingGateway(t, set, up.URL).address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.WriteString(c, "GET /r HTTP/1.1\r\nHost: h\r\n"+request+"\r\n"); err != nil {
+			t.Fatal(err)
+		}
+
+		expect := func(kind uint32, statuses int) {
+			var d counters.Delta
+			testkit.WaitFor(t, "a count", func() bool {
+				d = drainCounters(set)[counters.Key{Service: countedService, Route: countedRoute}]
+				return d.Successes != nil
+			})
+			if !slices.Equal(d.Successes, []counters.Count{{Of: kind, N: 1}}) || len(d.Statuses) != statuses {
+				t.Errorf("%q: successes = %v and statuses = %v, want the kind %d and %d statuses", request, d.Successes, d.Statuses, kind, statuses)
+			}
+		}
+		expect(2, 0)
+		close(release)
+		_ = c.Close()
+		expect(3, 1)
 	}
 }
 

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
@@ -53,6 +54,9 @@ func (resp *clientResponse) send(x *pdk.Exchange, r Responder) {
 	rc.share.CountResponse(x)
 	rc.share.EndWait()
 	if mayBeLong(&x.Response) {
+		if isOpenEnded(x) {
+			p.traffic.Open(&rc.traffic, x, rc.route)
+		}
 		rc.releasePlan()
 	}
 
@@ -68,6 +72,11 @@ const longBodySize = 1 << 20
 
 func mayBeLong(r *pdk.Response) bool {
 	return r.Body != nil && (r.ContentLength < 0 || r.ContentLength >= longBodySize)
+}
+
+// isOpenEnded reports whether a successful response may stay open for as long as a tunnel.
+func isOpenEnded(x *pdk.Exchange) bool {
+	return x.Response.Status == http.StatusOK && (x.IsGRPC() || transport.IsEventStream(&x.Response.Header))
 }
 
 // completeHeaders lets the plugins, the gateway and the route change the headers, in that order.
@@ -167,6 +176,7 @@ func (resp *clientResponse) serveTunnel(x *pdk.Exchange, r Responder) {
 	if pdk.EqualFold(x.Response.Header.Get("Upgrade"), "websocket") {
 		tunnel = p.o.Transport.WebSocketTunnel
 	}
+	p.traffic.Open(&rc.traffic, x, rc.route)
 	rc.releasePlan()
 	resp.sendErr = tunnel(conn, buffered, upgraded, rc.upstream.Timeouts())
 	p.runLogPhase(rc, x)

@@ -47,6 +47,9 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 		upgraded := rc.upstream.Tunnel()
 		unlink := p.streamLinks.Link(&x.Request, upgraded.Conn)
 		defer unlink()
+		if x.Request.Scheme != "udp" { // a UDP socket connects to anything
+			p.traffic.Open(&rc.traffic, x, rc.route)
+		}
 		rc.releasePlan()
 		rc.response.sendErr = c.Join(upgraded, rc.upstream.Timeouts())
 		x.Request.Bytes = upgraded.Sent

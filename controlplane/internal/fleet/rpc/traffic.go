@@ -72,6 +72,7 @@ func toSlices(m *configv1.Traffic) ([]traffic.Slice, error) {
 				{&to.Failures, c.GetFailures(), false},
 				{&to.Configured, c.GetConfigured(), false},
 				{&to.TimedOut, c.GetTimedOut(), false},
+				{&to.Successes, c.GetSuccesses(), false},
 				{&to.Total, c.GetTotal(), true},
 				{&to.Upstream, c.GetUpstream(), true},
 				{&to.Gateway, c.GetGateway(), true},

@@ -12,8 +12,8 @@ import (
 //   - the statuses: their number, then (status, count) pairs;
 //   - bytes in, bytes out and upstream errors;
 //   - three latency histograms: the number of buckets, then (skipped buckets, count) pairs;
-//   - the failures, configured responses and timeouts, if there are any, in the format of the statuses. Older
-//     control planes ignore what they do not know.
+//   - the failures, configured responses, timeouts and successes, if there are any, in the format of the statuses.
+//     Older control planes ignore what they do not know.
 func appendCell(b []byte, key uint32, c *Cell) []byte {
 	var space [1024]byte
 	body := appendCounts(space[:0], c.Statuses, false)
@@ -23,10 +23,11 @@ func appendCell(b []byte, key uint32, c *Cell) []byte {
 	for _, list := range [][]Count{c.Total, c.Upstream, c.Gateway} {
 		body = appendCounts(body, list, true)
 	}
-	if len(c.Failures)+len(c.Configured)+len(c.TimedOut) > 0 {
+	if len(c.Failures)+len(c.Configured)+len(c.TimedOut)+len(c.Successes) > 0 {
 		body = appendCounts(body, c.Failures, false)
 		body = appendCounts(body, c.Configured, false)
 		body = appendCounts(body, c.TimedOut, false)
+		body = appendCounts(body, c.Successes, false)
 	}
 	return appendRaw(b, key, body)
 }
@@ -96,6 +97,7 @@ func decodeCell(body []byte, c *Cell) {
 	c.Failures = list(c.Failures, false) // if the body has ended, this decodes as an empty list
 	c.Configured = list(c.Configured, false)
 	c.TimedOut = list(c.TimedOut, false)
+	c.Successes = list(c.Successes, false)
 }
 
 // requestsOf returns the number of requests in a cell's body, and how many of them had a 5xx status.
@@ -179,8 +181,8 @@ func nonZeroCounts(in []uint64) (out []Count) {
 	return out
 }
 
-// addCounts adds a list to a short list of sums.
-func addCounts(sums, list []Count) []Count {
+// AddCounts adds a list to a short list of sums.
+func AddCounts(sums, list []Count) []Count {
 	for _, c := range list {
 		i := slices.IndexFunc(sums, func(sum Count) bool { return sum.Of == c.Of })
 		if i < 0 {
@@ -217,17 +219,19 @@ func mergeBuckets(parts []*timeBucket) *timeBucket {
 		}
 
 		total = cellSum{}
-		var configured, timedOut []Count // no query reads them, so they do not enlarge every cellSum
+		var configured, timedOut, successes []Count // no query reads them, so they do not enlarge every cellSum
 		for _, body := range list {
 			decodeCell(body, &c)
 			total.add(&c)
-			configured = addCounts(configured, c.Configured)
-			timedOut = addCounts(timedOut, c.TimedOut)
+			configured = AddCounts(configured, c.Configured)
+			timedOut = AddCounts(timedOut, c.TimedOut)
+			successes = AddCounts(successes, c.Successes)
 		}
 
 		merged := total.cell()
 		merged.Configured = configured
 		merged.TimedOut = timedOut
+		merged.Successes = successes
 		out.cells = appendCell(out.cells, key, merged)
 	}
 

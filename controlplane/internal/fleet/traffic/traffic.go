@@ -48,7 +48,19 @@ type Cell struct {
 	// gRPC error. Older nodes report none.
 	Configured []Count `json:",omitempty"`
 	TimedOut   []Count `json:",omitempty"`
+	// Successes counts by the kinds below. Older nodes report none.
+	Successes []Count `json:",omitempty"`
 }
+
+// Kinds in Cell.Successes.
+const (
+	// Local is a success in Cell.Statuses that the backend did not send, such as a cache hit.
+	Local = 1 + iota
+	// Opened is a tunnel or a stream that the backend has accepted. Cell.Statuses gets it only when it closes.
+	Opened
+	// Closed is a request in Cell.Statuses that was counted as Opened before.
+	Closed
+)
 
 // Failure causes in Cell.Failures. Except for TLSFailed, these requests also appear in Cell.Statuses as
 // successes.
@@ -195,7 +207,7 @@ func (c *Cell) check() error {
 		}
 	}
 
-	for _, list := range [][]Count{c.Statuses, c.Failures, c.Configured, c.TimedOut} {
+	for _, list := range [][]Count{c.Statuses, c.Failures, c.Configured, c.TimedOut, c.Successes} {
 		for _, s := range list {
 			if s.Of > 999 {
 				return fmt.Errorf("traffic report has invalid status %d", s.Of)

@@ -137,6 +137,7 @@ func toTraffic(slices []counters.Slice, now time.Time) *configv1.Traffic {
 				Failures:       encodePairs(d.Failures),
 				Configured:     encodePairs(d.Configured),
 				TimedOut:       encodePairs(d.TimedOut),
+				Successes:      encodePairs(d.Successes),
 				BytesIn:        d.In,
 				BytesOut:       d.Out,
 				UpstreamErrors: d.Failed,

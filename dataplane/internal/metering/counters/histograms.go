@@ -16,7 +16,8 @@ const (
 	gatewayCells    = upstreamCells + sketch.Buckets
 	configuredCells = gatewayCells + sketch.Buckets
 	timedOutCells   = configuredCells + uint32(statusSlots)
-	cells           = timedOutCells + uint32(statusSlots)
+	successCells    = timedOutCells + uint32(statusSlots)
+	cells           = successCells + 1 + successKinds
 )
 
 // histograms holds the statuses, failures and latencies of a series. The dense form is faster, but takes 3.3 KiB
@@ -77,7 +78,8 @@ func (h *histograms) drain(d *Delta) {
 	d.Upstream = take(upstreamCells, gatewayCells)
 	d.Gateway = take(gatewayCells, configuredCells)
 	d.Configured = toStatuses(take(configuredCells, timedOutCells))
-	d.TimedOut = toStatuses(take(timedOutCells, cells))
+	d.TimedOut = toStatuses(take(timedOutCells, successCells))
+	d.Successes = take(successCells, cells)
 }
 
 // toStatuses replaces the slot of each count with its status.

@@ -28,7 +28,16 @@ const (
 	Configured Mark = 1 + iota
 	// TimedOut is a request that waited for an upstream attempt until that attempt timed out.
 	TimedOut
+	// Local is a success that the backend did not send, such as a cache hit.
+	Local
+	// Opened is the start of a tunnel or a stream. The sample is not a request, and only its Mark is counted.
+	Opened
+	// Closed is a request that was counted as Opened before.
+	Closed
 )
+
+// successKinds is the number of marks from Local on. Delta.Successes numbers them from 1, as the stream protocol does.
+const successKinds = uint32(Closed - TimedOut)
 
 // Causes of failures that have no status. The numbers are part of the stream protocol.
 const (

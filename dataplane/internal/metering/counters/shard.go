@@ -28,6 +28,10 @@ type packedSample struct {
 
 // markCell returns the cell of a sample that has a mark.
 func (n *packedSample) markCell() uint32 {
+	if n.mark >= Local {
+		return successCells + uint32(n.mark-TimedOut)
+	}
+
 	slot := n.status
 	if n.failure > NoReply {
 		slot = n.failure
@@ -103,13 +107,17 @@ func (s *Set) flushShard(b *shard) {
 	for i := range b.samples[:b.used] {
 		n := &b.samples[i]
 		c := n.series
+		if n.mark != 0 {
+			c.counts.add(n.markCell())
+		}
+		if n.mark == Opened {
+			continue
+		}
+
 		c.requests++
 		c.counts.add(statusCells + uint32(n.status))
 		if n.failure != 0 {
 			c.counts.add(failureCells + uint32(n.failure))
-		}
-		if n.mark != 0 {
-			c.counts.add(n.markCell())
 		}
 
 		c.in += uint64(n.in)

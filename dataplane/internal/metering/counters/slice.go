@@ -23,6 +23,8 @@ type Delta struct {
 	Failures []Count
 	// Configured and TimedOut count the requests with that Mark by status, or by the equivalent of their gRPC error.
 	Configured, TimedOut []Count
+	// Successes counts the marks Local (1), Opened (2) and Closed (3).
+	Successes []Count
 
 	requests uint64
 }

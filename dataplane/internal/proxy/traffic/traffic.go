@@ -40,6 +40,8 @@ type Tracker struct {
 	// series is the route's counter series, or nil if it has none yet. It is loaded during routing,
 	// while the route is in the CPU cache.
 	series *counters.Series
+	// opened is set once Meter.Open has counted the request.
+	opened bool
 }
 
 // EndPending stops showing the request as pending.
@@ -49,6 +51,7 @@ func (t *Tracker) EndPending() { t.slot.End() }
 func (t *Tracker) Reset() {
 	t.slot.End()
 	t.series = nil
+	t.opened = false
 }
 
 // NewTracker returns the Tracker of a new exchange.
@@ -82,26 +85,39 @@ func isStreaming(x *pdk.Exchange) bool {
 	return length < 0 || length > maxQuickUpload || x.IsGRPC() || x.Request.IsStream()
 }
 
+// Open counts the backend's acceptance of a tunnel or a stream as a success now, because Record may follow only after weeks.
+func (m *Meter) Open(t *Tracker, x *pdk.Exchange, route *plan.Route) {
+	if m.Counters == nil || !isFromBackend(x) {
+		return
+	}
+
+	t.opened = true
+	m.Counters.Add(t.worker, m.seriesOf(x, route), &counters.Sample{Mark: counters.Opened})
+}
+
+// seriesOf returns the series of a route, or that of the unmatched requests if route is nil.
+func (m *Meter) seriesOf(x *pdk.Exchange, route *plan.Route) *counters.Series {
+	ref := &m.unmatched
+	if route != nil {
+		ref = &route.Counters
+	}
+
+	if series := m.Counters.Cached(ref); series != nil {
+		return series
+	}
+	return m.Counters.Series(ref, counterKey(x))
+}
+
 // Record adds a finished exchange to the counters of its route, which may be nil.
 func (m *Meter) Record(t *Tracker, x *pdk.Exchange, route *plan.Route, failure int, stream bool) {
 	if m.Counters == nil {
 		return
 	}
 
-	ref := &m.unmatched
 	series := t.series
-	if route != nil {
-		ref = &route.Counters
-	}
 	total := x.Done.Sub(x.Start)
-	if total >= counters.RefValidity {
-		series = nil
-	}
-	if series == nil {
-		series = m.Counters.Cached(ref)
-	}
-	if series == nil {
-		series = m.Counters.Series(ref, counterKey(x))
+	if series == nil || total >= counters.RefValidity {
+		series = m.seriesOf(x, route)
 	}
 
 	sample := counters.Sample{
@@ -137,11 +153,34 @@ func (m *Meter) Record(t *Tracker, x *pdk.Exchange, route *plan.Route, failure i
 			sample.Mark = counters.TimedOut
 		}
 	}
-	if isConfigured(x) {
+
+	succeeded := sample.Status < http.StatusBadRequest && failure == 0
+	switch {
+	case isConfigured(x):
 		sample.Mark = counters.Configured
+	case sample.Mark == counters.TimedOut:
+	case t.opened:
+		sample.Mark = counters.Closed
+	case succeeded && !isFromBackend(x):
+		sample.Mark = counters.Local
 	}
 
 	m.Counters.Add(t.worker, series, &sample)
+}
+
+// isFromBackend reports whether the backend has sent a response other than a 5xx, to the gateway or to a plugin that calls it.
+// It has not for a cache hit, nor for a stale response that replaces an error.
+func isFromBackend(x *pdk.Exchange) bool {
+	if len(x.Tries) == 0 {
+		return x.Waited > 0 || x.Relayed
+	}
+
+	for i := range x.Tries { // a hedged request may have been answered by any
+		if x.Tries[i].Err == "" && x.Tries[i].Code < http.StatusInternalServerError {
+			return true
+		}
+	}
+	return false
 }
 
 // isConfigured reports whether a response says nothing about the health of its service.

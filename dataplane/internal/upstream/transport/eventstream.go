@@ -8,7 +8,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-func isEventStream(h *pdk.Header) bool {
+// IsEventStream reports whether headers announce server-sent events.
+func IsEventStream(h *pdk.Header) bool {
 	media, _, _ := strings.Cut(h.Get("Content-Type"), ";")
 	return pdk.EqualFold(strings.TrimSpace(media), "text/event-stream")
 }

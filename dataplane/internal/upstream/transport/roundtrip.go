@@ -235,7 +235,7 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 				return fault
 			}
 		}
-		if t.resp.Length < 0 && t.resp.Status == 200 && isEventStream(&x.Response.Header) {
+		if t.resp.Length < 0 && t.resp.Status == 200 && IsEventStream(&x.Response.Header) {
 			t.detachHeaders(&x.Response.Header, head, maxLine)
 		}
 

@@ -2497,8 +2497,12 @@ type TrafficSeries struct {
 	// Pairs of a status and a count, for two kinds of the requests in statuses. A gRPC error has
 	// its equivalent status. Configured responses, such as a maintenance page, say nothing about
 	// the backend. The other requests were kept waiting by a try that timed out.
-	Configured    []uint32 `protobuf:"varint,12,rep,packed,name=configured,proto3" json:"configured,omitempty"`
-	TimedOut      []uint32 `protobuf:"varint,13,rep,packed,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
+	Configured []uint32 `protobuf:"varint,12,rep,packed,name=configured,proto3" json:"configured,omitempty"`
+	TimedOut   []uint32 `protobuf:"varint,13,rep,packed,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
+	// Pairs of a kind and a count, for the successes that statuses misreport. 1: a cache or a plugin
+	// responded in the backend's place. 2: a tunnel or a stream opened; it is not yet in statuses.
+	// 3: such a one closed; it is in statuses, but was a success when it opened.
+	Successes     []uint32 `protobuf:"varint,14,rep,packed,name=successes,proto3" json:"successes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2620,6 +2624,13 @@ func (x *TrafficSeries) GetConfigured() []uint32 {
 func (x *TrafficSeries) GetTimedOut() []uint32 {
 	if x != nil {
 		return x.TimedOut
+	}
+	return nil
+}
+
+func (x *TrafficSeries) GetSuccesses() []uint32 {
+	if x != nil {
+		return x.Successes
 	}
 	return nil
 }
@@ -3979,7 +3990,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x06age_ms\x18\x02 \x01(\rR\x05ageMs\x12\x1b\n" +
 	"\tlength_ms\x18\x03 \x01(\rR\blengthMs\x12\x12\n" +
 	"\x04lost\x18\x04 \x01(\x04R\x04lost\x127\n" +
-	"\x06series\x18\x05 \x03(\v2\x1f.sluice.config.v1.TrafficSeriesR\x06series\"\xff\x02\n" +
+	"\x06series\x18\x05 \x03(\v2\x1f.sluice.config.v1.TrafficSeriesR\x06series\"\x9d\x03\n" +
 	"\rTrafficSeries\x12\x1c\n" +
 	"\tworkspace\x18\x01 \x01(\tR\tworkspace\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x14\n" +
@@ -3996,7 +4007,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"configured\x18\f \x03(\rR\n" +
 	"configured\x12\x1b\n" +
-	"\ttimed_out\x18\r \x03(\rR\btimedOut\"c\n" +
+	"\ttimed_out\x18\r \x03(\rR\btimedOut\x12\x1c\n" +
+	"\tsuccesses\x18\x0e \x03(\rR\tsuccesses\"c\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x12\n" +
