@@ -19,6 +19,7 @@ func (c *ControlPlane) openAlerts(context.Context) error {
 		Hostname:  c.hostname,
 		UIURLs:    c.s.List("admin_gui_url"),
 		UIPath:    c.s.String("admin_gui_path"),
+		FromFile:  c.s.String("database") == "off",
 		Store:     c.store,
 		Cluster:   c.cluster,
 		Broadcast: c.fleet().Broadcast,

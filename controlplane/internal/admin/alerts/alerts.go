@@ -44,10 +44,12 @@ type Options struct {
 	// Hostname names this control plane in messages.
 	Hostname string
 	// UIURLs and UIPath are admin_gui_url and admin_gui_path. Without a URL, messages have no links.
-	UIURLs  []string
-	UIPath  string
-	Store   store.Store
-	Cluster Cluster
+	UIURLs []string
+	UIPath string
+	// FromFile means that the configuration comes from a file alone, so that nobody can roll it back.
+	FromFile bool
+	Store    store.Store
+	Cluster  Cluster
 	// Broadcast sends a command to the connected data planes.
 	Broadcast func(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
 	Logger    hclog.Logger
@@ -138,7 +140,7 @@ func (n *Notifier) runRound(ctx context.Context, round problems.Round) {
 	if now.Add(slack).Before(n.retryAt) {
 		return
 	}
-	if accepted := n.post(ctx, changes); !accepted {
+	if accepted := n.post(ctx, n.compose(ctx, changes, round.After)); !accepted {
 		return
 	}
 
@@ -191,12 +193,12 @@ func (n *Notifier) saveLedger(ctx context.Context, told ledger) {
 }
 
 // post sends one message, and reports whether the receiver has accepted it. Otherwise a later round tries again.
-func (n *Notifier) post(ctx context.Context, changes []change) bool {
-	_, err := n.receiver.post(ctx, n.compose(ctx, changes))
+func (n *Notifier) post(ctx context.Context, m *message) bool {
+	_, err := n.receiver.post(ctx, m)
 	if err == nil {
 		n.failures = 0
 		n.receiver.health.Report(nil)
-		n.o.Logger.Info("posted an alert", "problems", len(changes))
+		n.o.Logger.Info("posted an alert", "problems", m.Began+m.Ended)
 		return true
 	}
 	if ctx.Err() != nil {

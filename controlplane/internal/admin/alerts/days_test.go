@@ -2,6 +2,8 @@ package alerts
 
 import (
 	"flag"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -32,6 +34,8 @@ var (
 	timesOut = reply{status: 504, after: 6 * minute, timedOut: true}
 	slow     = reply{status: 200, after: 90 * second}
 	denied   = reply{status: 401}
+	cached   = reply{status: 200, local: true}
+	socket   = reply{status: 101, after: time.Hour, tunnel: true}
 
 	// usual is the traffic before the onset, and always that of a whole day.
 	usual       = client{to: onset, every: 500 * ms, gets: ok}
@@ -80,6 +84,10 @@ func redis(up bool) func(*gateway) {
 
 func editService(body string) func(*gateway) {
 	return func(g *gateway) { g.put("services", "a", body) }
+}
+
+func createService(g *gateway) {
+	g.put("services", "a", fmt.Sprintf(`{"created_at":%d,"host":"u"}`, time.Now().Unix()))
 }
 
 func receiverRefuses(rule func(body map[string]any) bool) func(*gateway) {
@@ -194,7 +202,48 @@ var incidents = []day{
 		clients: []client{between(0, later, ok), {from: onset, every: 250 * ms, gets: dead}},
 		want:    []post{outage, {"got worse", later, later + minute}},
 	},
-	{name: "a new service never responds", clients: []client{then(givesUp)}, want: []post{{hang.text, onset, later + minute}}},
+	{name: "a service never responds", clients: []client{then(givesUp)}, want: []post{{hang.text, onset, later + minute}}},
+	{name: "a new service never responds", clients: []client{then(givesUp)}, acts: acts{onset: createService}, want: []post{hang}},
+	{
+		name:    "a backend hangs in its first minute, and blocks its four clients",
+		clients: []client{{from: onset - 30*second, to: onset, every: 100 * ms, gets: ok}, {from: onset, every: 2500 * ms, gets: givesUp}},
+		want:    []post{hang},
+	},
+	{
+		name:    "a cache outlives its backend",
+		clients: []client{between(0, onset, ok), between(onset, 8*minute, dead), between(0, 0, cached), {from: 16 * minute, every: minute, gets: ok}},
+		want:    []post{outage, {recovery.text, 16 * minute, 18 * minute}},
+	},
+	{
+		name:    "a cache hides most of a dead backend",
+		clients: []client{{every: 50 * ms, gets: cached}, {to: onset, every: 2 * second, gets: ok}, {from: onset, every: 2 * second, gets: dead}},
+		want:    []post{outage},
+	},
+	{
+		name:    "Lua code responds to the health checks of a dead backend",
+		clients: []client{usual, between(onset, 8*minute, dead), {route: "health", every: second, gets: cached}},
+		want:    []post{outage},
+	},
+	{
+		name:    "Lua code that needs no backend fails, and is repaired",
+		clients: []client{between(0, onset, cached), between(onset, later, reply{status: 500}), between(later, 0, cached)},
+		want:    []post{outage, recovery},
+	},
+	{
+		name:    "every key of a cached service is refused",
+		clients: []client{between(0, onset, cached), between(onset, later, denied), between(later, 0, cached)},
+		want:    []post{{"Requests refused (error)", onset, onset + 90*second}, recovery},
+	},
+	{
+		name:    "WebSockets open again",
+		clients: []client{between(0, minute, socket), between(onset, later, dead), between(later, later+10*second, socket)},
+		want:    []post{outage, recovery},
+	},
+	{
+		name:    "old WebSockets close beside a dead backend",
+		clients: []client{between(0, 4*minute, reply{status: 101, after: 10 * minute, tunnel: true}), between(onset, 8*minute, dead)},
+		want:    []post{outage},
+	},
 	{
 		name:    "clients stop calling a dead backend, across a restart",
 		length:  40 * minute,
@@ -330,6 +379,12 @@ var innocentDays = []day{
 		},
 	},
 	{name: "a new service is slow", clients: []client{then(reply{status: 200, after: 3 * minute})}},
+	{name: "one WebSocket in 200 is refused", clients: []client{between(0, 0, socket), {every: 100 * second, gets: broken}}},
+	{name: "a cached service has one broken URL", clients: []client{{every: 50 * ms, gets: cached}, {every: 10 * second, gets: broken}, {every: minute, gets: ok}}},
+	{
+		name:    "users cancel a model that streams late",
+		clients: []client{{every: 10 * second, gets: reply{status: 200, after: 20 * second}}, {from: onset, every: 10 * second, gets: reply{status: 499, after: 8 * second}}},
+	},
 	{name: "uploads at night", clients: []client{usual, then(reply{status: 201, after: 3 * minute, streaming: true})}},
 	{name: "idle streams are cut", clients: []client{always, then(reply{status: 200, after: ms, grpc: traffic.Truncated})}},
 	{name: "a tagged service fails", clients: []client{usual, then(dead)}, acts: acts{0: editService(`{"tags":["allow-failing_service"]}`)}},
@@ -342,7 +397,7 @@ var innocentDays = []day{
 }
 
 func TestDays(t *testing.T) {
-	for _, d := range append(incidents, innocentDays...) {
+	for _, d := range slices.Concat(incidents, routeIncidents, writeIncidents, innocentDays, innocentRouteDays, innocentWrites) {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
 			for seed := range *seeds {

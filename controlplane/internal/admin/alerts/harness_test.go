@@ -111,7 +111,11 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 func (w *world) pass(period time.Duration, faults ...problems.Fault) []message {
 	for range period / problems.MonitorInterval {
 		for _, p := range w.planes {
-			p.Observe(problems.Round{Faults: faults, Outcome: func(*problems.Fault) problems.Outcome { return problems.Ended }})
+			p.Observe(problems.Round{
+				Faults:  faults,
+				Outcome: func(*problems.Fault) problems.Outcome { return problems.Ended },
+				After:   func(*problems.Fault) *problems.Write { return nil },
+			})
 		}
 		time.Sleep(problems.MonitorInterval)
 		synctest.Wait()

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,8 @@ type record struct {
 	// Harm and Hang are the fault's, as last posted. Earlier releases stored neither.
 	Harm int  `json:"harm,omitempty"`
 	Hang bool `json:"hang,omitempty"`
+	// Unproxied is the fault's, as first posted.
+	Unproxied bool `json:"unproxied,omitempty"`
 	// Doubtful means that the fault may have ended without a message, so it is posted again if it returns.
 	Doubtful bool `json:"doubtful,omitempty"`
 	// Flapping means that the fault began or got worse within flapWindow of being posted as ended or better.
@@ -47,17 +50,23 @@ type record struct {
 
 func recordOf(f *problems.Fault) record {
 	p := &f.Problem
+	subject := p.Entity.String()
+	if f.Route() != "" {
+		subject = "route " + cmp.Or(p.Related.Name, p.Related.ID) + " of " + subject
+	}
+
 	return record{
 		Check:     p.Check,
 		Severity:  p.Severity,
 		Title:     p.Title,
-		Subject:   p.Entity.String(),
+		Subject:   subject,
 		Kind:      p.Entity.Kind,
 		ID:        p.Entity.ID,
 		Name:      p.Entity.Name,
 		Workspace: p.Entity.Workspace,
 		Harm:      f.Harm,
 		Hang:      f.Hang,
+		Unproxied: f.Unproxied,
 	}
 }
 
@@ -65,7 +74,7 @@ func recordOf(f *problems.Fault) record {
 func (r *record) fault(key string) *problems.Fault {
 	entity := problems.Entity{Kind: r.Kind, ID: r.ID, Name: r.Name, Workspace: r.Workspace}
 	problem := problems.Problem{Check: r.Check, Severity: r.Severity, Title: r.Title, Entity: entity}
-	return &problems.Fault{Problem: problem, Key: key, Hang: r.Hang}
+	return &problems.Fault{Problem: problem, Key: key, Hang: r.Hang, Unproxied: r.Unproxied}
 }
 
 func (r *record) isOpen() bool { return r.EndedAt.IsZero() }

@@ -2,13 +2,11 @@ package alerts
 
 import (
 	"context"
-	"encoding/json"
+	"fmt"
 	"net/url"
 	"path"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 )
@@ -16,9 +14,6 @@ import (
 const (
 	// maxProblems bounds the problems in a message's data.
 	maxProblems = 500
-	// maxCauses bounds the services for which a message asks the data planes, and causeTimeout the wait for them.
-	maxCauses    = 10
-	causeTimeout = 5 * time.Second
 
 	statusBegan = "began"
 	statusEnded = "ended"
@@ -51,12 +46,27 @@ type entry struct {
 	// Change is "worse" or "better" for a fault whose beginning was posted before.
 	Change string `json:"change,omitempty"`
 	// Cause is why a failing service's latest request failed.
-	Cause    string `json:"cause,omitempty"`
-	Link     string `json:"link,omitempty"`
-	Flapping bool   `json:"flapping,omitempty"`
+	Cause string `json:"cause,omitempty"`
+	// Targets are the addresses at which its latest requests failed, if others succeed.
+	Targets []failedTarget `json:"targets,omitempty"`
+	// After is the write that shortly preceded the fault's beginning.
+	After    *precedingWrite `json:"after,omitempty"`
+	Link     string          `json:"link,omitempty"`
+	Flapping bool            `json:"flapping,omitempty"`
 
 	event   event
 	subject string
+	// related is Problem.Related as text, unless the subject names it.
+	related string
+}
+
+// precedingWrite is a problems.Write in a message.
+type precedingWrite struct {
+	Revision uint64 `json:"revision"`
+	Actor    string `json:"actor,omitempty"`
+	Undo     string `json:"undo"`
+
+	earlier int
 }
 
 func (n *Notifier) newMessage() *message {
@@ -73,7 +83,7 @@ func (n *Notifier) testMessage() *message {
 	return m
 }
 
-func (n *Notifier) compose(ctx context.Context, changes []change) *message {
+func (n *Notifier) compose(ctx context.Context, changes []change, after func(*problems.Fault) *problems.Write) *message {
 	m := n.newMessage()
 	for _, c := range changes {
 		m.events[c.event]++
@@ -82,9 +92,15 @@ func (n *Notifier) compose(ctx context.Context, changes []change) *message {
 		} else {
 			m.Ended++
 		}
-		if len(m.Problems) < maxProblems {
-			m.Problems = append(m.Problems, n.entryOf(c))
+		if len(m.Problems) == maxProblems {
+			continue
 		}
+
+		e := n.entryOf(c)
+		if c.event == began {
+			e.After = n.describeWrite(after(c.fault))
+		}
+		m.Problems = append(m.Problems, e)
 	}
 
 	n.addCauses(ctx, m.Problems, changes)
@@ -105,7 +121,26 @@ func (n *Notifier) entryOf(c change) entry {
 	if c.event != began {
 		e.Change = string(c.event)
 	}
+	if c.fault.Route() == "" && e.Related.ID != "" {
+		e.related = e.Related.String()
+	}
 	return e
+}
+
+// describeWrite returns nil if w is nil.
+func (n *Notifier) describeWrite(w *problems.Write) *precedingWrite {
+	if w == nil {
+		return nil
+	}
+
+	undo := fmt.Sprintf("sluice rollback --only %d", w.Revision)
+	switch {
+	case w.ByKubernetes:
+		undo = "revert the change in Kubernetes"
+	case n.o.FromFile, !w.Reversible:
+		undo = "load the previous configuration file"
+	}
+	return &precedingWrite{Revision: w.Revision, Actor: w.Actor, Undo: undo, earlier: w.Earlier}
 }
 
 // shortened returns the body for a receiver that refuses long texts or unknown members.
@@ -114,50 +149,6 @@ func (m *message) shortened() map[string]string {
 		return map[string]string{"text": m.Text}
 	}
 	return map[string]string{"text": m.render(shortTextBytes)}
-}
-
-// addCauses completes the first failing services. Each entry belongs to the change at its index.
-func (n *Notifier) addCauses(ctx context.Context, entries []entry, changes []change) {
-	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
-	defer cancel()
-
-	var lookups sync.WaitGroup
-	defer lookups.Wait()
-	asked := 0
-	for i := range entries {
-		if f := changes[i].fault; f != nil && f.HasFailedRequests() && asked < maxCauses {
-			asked++
-			lookups.Go(func() { entries[i].Cause = n.latestFailure(ctx, f.Entity.ID) })
-		}
-	}
-}
-
-// latestFailure returns the reason that "sluice requests" shows for a service's latest 5xx response, or "".
-func (n *Notifier) latestFailure(ctx context.Context, service string) (reason string) {
-	query := map[string]any{"service": service, "statuses": [][2]int{{500, 599}}, "limit": 1}
-	var newest int64
-	for _, reply := range n.o.Broadcast(ctx, "node", "requests", query) {
-		if reply.Err != nil {
-			continue
-		}
-
-		var result struct {
-			Data []struct {
-				StartedAt int64 `json:"started_at"`
-				Reason    string
-			}
-		}
-		if err := json.Unmarshal(reply.Result, &result); err != nil || len(result.Data) == 0 {
-			continue
-		}
-
-		if latest := result.Data[0]; latest.StartedAt > newest {
-			newest = latest.StartedAt
-			reason = latest.Reason
-		}
-	}
-
-	return reason
 }
 
 // uiURL returns the web UI's first page at the first of the origins, or "" if there is none.
@@ -178,6 +169,8 @@ func (n *Notifier) pageOf(r record) string {
 		return ""
 	case r.Workspace == "":
 		return n.ui + "default/overview"
+	case r.fault("").IsLostRoute(): // the route may be gone
+		return n.ui + url.QueryEscape(r.Workspace) + "/history"
 	case slices.Contains(kindsWithPage, r.Kind):
 		return n.ui + url.QueryEscape(r.Workspace) + "/" + r.Kind + "/" + url.QueryEscape(r.ID)
 	}

@@ -33,7 +33,7 @@ import (
 )
 
 // day is what happens to a gateway with the services a to e, and what it must post. All have the host of the
-// upstream u, whose targets are t1 and t2.
+// upstream u, whose targets are t1 and t2. Each has a route of its own name, and a also has the routes in otherRoutes.
 type day struct {
 	name    string
 	length  time.Duration // 0 means 20 minutes
@@ -43,11 +43,16 @@ type day struct {
 	want []post
 }
 
+var otherRoutes = []string{"poll", "checkout", "health"}
+
 // post is a message that has text, and comes between from and by.
 type post struct {
 	text     string
 	from, by time.Duration
 }
+
+// lacking marks the rest of a post's text as what the message must not have.
+const lacking = " BUT NOT "
 
 // client sends a request to a service's route at a random time in every period. A to of 0 is the end of the day.
 type client struct {
@@ -64,6 +69,10 @@ type reply struct {
 	// grpc is the equivalent status of a gRPC error, or traffic.Truncated.
 	grpc                                         uint32
 	unreachable, timedOut, configured, streaming bool
+	// local is a cache's or a plugin's response. A tunnel opens at once, and closes after its time.
+	local, tunnel bool
+	// unmatched has no route. With a status of 0, it is a failed handshake.
+	unmatched bool
 }
 
 // gateway is a control plane with a real checker and store, and one simulated data plane.
@@ -139,7 +148,7 @@ func (g *gateway) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // put stores an entity, or deletes it if body is "".
 func (g *gateway) put(kind, id, body string) {
-	_, err := g.store.Update(g.t.Context(), store.Info{}, func(tx store.WriteTx) error {
+	_, err := g.store.Update(g.t.Context(), store.Info{Actor: "alice"}, func(tx store.WriteTx) error {
 		if body == "" {
 			return tx.Delete(kind, id)
 		}
@@ -167,7 +176,19 @@ func (r *request) end() time.Duration { return r.start + r.after }
 func (r *request) cell() traffic.Cell {
 	one := func(of uint32) []traffic.Count { return []traffic.Count{{Of: of, N: 1}} }
 	c := traffic.Cell{Key: r.key, Statuses: one(r.status)}
-	if r.after > 0 {
+	if r.unmatched {
+		c.Key = traffic.Key{}
+	}
+	if r.status == 0 {
+		return traffic.Cell{Failures: one(traffic.TLSFailed)}
+	}
+	if r.local {
+		c.Successes = one(traffic.Local)
+	}
+	if r.tunnel {
+		c.Successes = one(traffic.Closed)
+		c.Upstream = one(uint32(sketch.Bucket(time.Millisecond)))
+	} else if r.after > 0 {
 		c.Upstream = one(uint32(sketch.Bucket(r.after)))
 	}
 	if r.grpc != 0 {
@@ -204,7 +225,7 @@ func (d *day) requests(random *rand.Rand) (list []request) {
 // stalled returns the node's report of the requests that are in flight.
 func stalled(inFlight []request, now time.Duration) (list []nodereport.Stalled) {
 	for _, r := range inFlight {
-		if age := now - r.start; age >= 10*time.Second && !r.streaming {
+		if age := now - r.start; age >= 10*time.Second && !r.streaming && !r.tunnel {
 			list = append(list, nodereport.Stalled{Service: r.key.Service, Route: r.key.Route, Seconds: uint32(age.Seconds()), Requests: 1})
 		}
 	}
@@ -228,12 +249,16 @@ func (d *day) run(t *testing.T, seed uint64) (posts []post) {
 			if act := d.acts[now]; act != nil {
 				act(g)
 			}
+
+			slice := traffic.Slice{Sequence: uint64(now), Length: time.Second}
 			for len(future) > 0 && future[0].start < now {
+				if future[0].tunnel {
+					slice.Cells = append(slice.Cells, traffic.Cell{Key: future[0].key, Successes: []traffic.Count{{Of: traffic.Opened, N: 1}}})
+				}
 				inFlight = append(inFlight, future[0])
 				future = future[1:]
 			}
 
-			slice := traffic.Slice{Sequence: uint64(now), Length: time.Second}
 			inFlight = slices.DeleteFunc(inFlight, func(r request) bool {
 				if r.end() < now {
 					slice.Cells = append(slice.Cells, r.cell())
@@ -272,7 +297,12 @@ func newGateway(t *testing.T) *gateway {
 	g := &gateway{t: t, store: st, node: nodelist.NodeInfo{Row: nodelist.Row{ID: "n"}, State: nodelist.Applied}}
 	for _, id := range []string{"a", "b", "c", "d", "e"} {
 		g.put("services", id, `{"host":"u"}`)
+		g.put("routes", id, `{"service":{"id":"`+id+`"}}`)
 	}
+	for _, name := range otherRoutes {
+		g.put("routes", "a"+name, `{"name":"`+name+`","service":{"id":"a"}}`)
+	}
+	g.put("certificates", "cert", `{}`)
 	g.put("upstreams", "u", `{"name":"u"}`)
 	g.put("targets", "t1", `{"target":"t1:80","upstream":{"id":"u"}}`)
 	g.put("targets", "t2", `{"target":"t2:80","upstream":{"id":"u"}}`)
@@ -284,7 +314,11 @@ func newGateway(t *testing.T) *gateway {
 func (d *day) check(t *testing.T, seed uint64) {
 	got := d.run(t, seed)
 	matches := func(got, want post) bool {
-		return strings.Contains(got.text, want.text) && got.from >= want.from && got.from <= want.by
+		text, absent, found := strings.Cut(want.text, lacking)
+		if found && strings.Contains(got.text, absent) {
+			return false
+		}
+		return strings.Contains(got.text, text) && got.from >= want.from && got.from <= want.by
 	}
 	if slices.EqualFunc(got, d.want, matches) {
 		return
@@ -292,6 +326,6 @@ func (d *day) check(t *testing.T, seed uint64) {
 
 	t.Errorf("seed %d: want the messages %v, but got %d:", seed, d.want, len(got))
 	for _, p := range got {
-		t.Logf("at %s: %.200q", p.from.Round(time.Second), p.text)
+		t.Logf("at %s: %.400q", p.from.Round(time.Second), p.text)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 const (
@@ -93,8 +94,17 @@ func (e *entry) render() string {
 	}
 
 	lines := []string{e.headline(), quote(e.Message)}
+	if e.related != "" {
+		lines[1] += " (" + quote(e.related) + ")"
+	}
 	if e.Cause != "" {
 		lines = append(lines, "Cause: "+quote(e.Cause))
+	}
+	if len(e.Targets) > 0 {
+		lines = append(lines, renderTargets(e.Targets))
+	}
+	if e.After != nil {
+		lines = append(lines, e.After.render())
 	}
 	if e.Fix != "" {
 		lines = append(lines, "Fix: "+quote(e.Fix))
@@ -108,6 +118,25 @@ func (e *entry) render() string {
 	return strings.Join(lines, "\n")
 }
 
+func renderTargets(targets []failedTarget) string {
+	var parts []string
+	for _, t := range targets {
+		parts = append(parts, fmt.Sprintf("%d at %s", t.Failures, quote(t.Address)))
+	}
+	return "Latest failures by target: " + strings.Join(parts, ", ")
+}
+
+func (w *precedingWrite) render() string {
+	text := fmt.Sprintf("It began after revision %d", w.Revision)
+	if w.Actor != "" {
+		text += " by " + quote(w.Actor)
+	}
+	if w.earlier > 0 {
+		text += fmt.Sprintf(", the last of %d that affected it", w.earlier+1)
+	}
+	return text + ". To undo that: " + quote(w.Undo)
+}
+
 func countProblems(n int) string {
 	if n == 1 {
 		return "1 problem"
@@ -118,10 +147,9 @@ func countProblems(n int) string {
 func linkTo(url string) string { return "<" + url + "|Open the web UI>" }
 
 // quote returns text as a code span on one line, in which Mattermost finds no mention, link or formatting. Slack can
-// find addresses there, so a zero-width space breaks each.
+// find a mention there, so a zero-width space breaks it. Addresses stay whole, so that they can be copied.
 func quote(text string) string {
 	var b strings.Builder
-	var previous rune
 	for _, r := range text {
 		if b.Len() >= maxQuotedBytes {
 			b.WriteRune('…')
@@ -133,11 +161,10 @@ func quote(text string) string {
 		} else if !unicode.IsPrint(r) {
 			r = ' '
 		}
-		if continuesAddress(previous, r) {
+		if isMention(b.String(), r) {
 			b.WriteRune(zeroWidthSpace)
 		}
 		b.WriteRune(r)
-		previous = r
 	}
 
 	if b.Len() == 0 {
@@ -146,15 +173,14 @@ func quote(text string) string {
 	return "`" + b.String() + "`"
 }
 
-// continuesAddress reports whether two characters can join the parts of a mention, a host name or a URL.
-func continuesAddress(first, second rune) bool {
-	switch first {
-	case '@', '#':
-		return second != ' '
-	case '.':
-		return unicode.IsLetter(second)
-	case ':':
-		return second == '/' || unicode.IsLetter(second)
+// isMention reports whether text, followed by next, ends in the start of a mention such as @here or #general.
+func isMention(text string, next rune) bool {
+	before, found := strings.CutSuffix(text, "@")
+	if !found {
+		before, found = strings.CutSuffix(text, "#")
 	}
-	return false
+
+	previous, _ := utf8.DecodeLastRuneInString(before)
+	continuesWord := previous < utf8.RuneSelf && (unicode.IsLetter(previous) || unicode.IsDigit(previous)) // as in an e-mail address
+	return found && !continuesWord && next != ' '
 }

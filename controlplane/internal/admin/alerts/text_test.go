@@ -11,8 +11,16 @@ var (
 	// codeSpan is one that both Slack and Markdown end at the same place.
 	codeSpan = regexp.MustCompile("`[^`\n\r]+`")
 	// activeInSpan is what Slack, or Mattermost's translation of Slack's syntax, may act on in a code span.
-	activeInSpan = regexp.MustCompile(`[<>&]|[@#]\w|://|\w\.\pL|mailto:\w`)
+	activeInSpan = regexp.MustCompile(`[<>&]|(^|[^a-zA-Z0-9])[@#]\w`)
 )
+
+func TestAddressesCanBeCopied(t *testing.T) {
+	for _, address := range []string{"orders.internal.example.com:8080", "[fe80::ab]:80", "https://idp.example.com/a#b", "ops@example.com"} {
+		if got := quote(address); got != "`"+address+"`" {
+			t.Errorf("quote(%q) = %+q, want it unchanged", address, got)
+		}
+	}
+}
 
 func TestUsersTextStaysText(t *testing.T) {
 	pieces := []string{
@@ -33,10 +41,15 @@ func TestUsersTextStaysText(t *testing.T) {
 		e.Severity = "error"
 		e.Message = text()
 		e.Fix = "f" + text()
+		e.related = "r" + text()
+		e.Targets = []failedTarget{{text(), 3}}
+		e.After = &precedingWrite{Revision: 1, Actor: "a" + text(), Undo: "u"}
 		m := message{ControlPlane: text(), Began: 1, Problems: []entry{e}, events: map[event]int{began: 1}}
 		got := m.render(maxTextBytes)
 
-		if rest := codeSpan.ReplaceAllString(got, "X"); rest != "Sluice on X: 1 problem began.\n\nTitle (error): X\nX\nCause: X\nFix: X" {
+		const frame = "Sluice on X: 1 problem began.\n\nTitle (error): X\nX (X)\nCause: X\nLatest failures by target: 3 at X\n" +
+			"It began after revision 1 by X. To undo that: X\nFix: X"
+		if rest := codeSpan.ReplaceAllString(got, "X"); rest != frame {
 			t.Fatalf("text has left its code span in %q", got)
 		}
 		if short := m.shortened()["text"]; len(short) >= 2000 || !strings.Contains(short, "Title (error)") {

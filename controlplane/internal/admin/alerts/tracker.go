@@ -87,6 +87,7 @@ func (t *tracker) observe(now time.Time, faults []problems.Fault) {
 			s.harms = before.harms[max(0, len(before.harms)-keptRounds):]
 		}
 		s.harms = append(s.harms, f.Harm)
+		s.Began = cmp.Or(f.Began, s.since)
 
 		t.present = append(t.present, s)
 		t.lastSeen[f.Key] = now
@@ -96,7 +97,7 @@ func (t *tracker) observe(now time.Time, faults []problems.Fault) {
 }
 
 // changes returns the changes of the present faults, errors first, followed by the faults that have ended. It marks
-// the doubtful records in told.
+// the doubtful records in told, and deletes the lapsed ones.
 func (t *tracker) changes(now time.Time, told ledger, outcome func(*problems.Fault) problems.Outcome) (list []change) {
 	for i := range t.present {
 		s := &t.present[i]
@@ -139,6 +140,7 @@ func (t *tracker) beginning(now time.Time, s *sighting) change {
 func (s *sighting) development(now time.Time, before *record) change {
 	c := change{key: s.Key, record: recordOf(&s.Fault), fault: &s.Fault, due: true}
 	c.record.Flapping = before.Flapping
+	c.record.Unproxied = before.Unproxied // a long outage leaves no trace of the backend in the metrics
 	posted := cmp.Or(before.Harm, problems.HarmOf(before.Severity))
 
 	if lately := s.harmsOf(problems.MonitorInterval); lately != nil && isWorse(slices.Min(lately), posted) {
@@ -196,6 +198,8 @@ func (t *tracker) ends(now time.Time, told ledger, outcome func(*problems.Fault)
 		case problems.Doubtful:
 			r.Doubtful = true
 			told[key] = r
+		case problems.Lapsed:
+			delete(told, key)
 		case problems.Unknown:
 		}
 	}

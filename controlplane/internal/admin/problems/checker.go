@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -73,6 +75,7 @@ type Checker struct {
 	o       Options
 	modules luaModules
 	codec   *spool.Codec
+	writes  recentWrites
 	// behind is set while the index needs, or is in, a rebuild that writes must not wait for.
 	behind atomic.Bool
 	// counts is the result of the last List, by check.
@@ -88,11 +91,13 @@ type Checker struct {
 // New returns a Checker, which reads the store on first use.
 func New(o Options) *Checker { return &Checker{o: o, codec: spool.NewCodec()} }
 
-// Report lists problems, errors first.
+// Report lists problems, the most urgent first.
 type Report struct {
 	Problems []*Problem
 	// Incomplete means that a check stopped at its limit.
 	Incomplete bool
+
+	traffic *harm.Report
 }
 
 // List returns the current problems. It works while the store's database is down.
@@ -104,7 +109,7 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 
 	nodes := c.o.Nodes()
 	members := c.o.ControlPlanes()
-	statuses := recentStatuses(c.o.Traffic)
+	judged := c.judgeTraffic(nodes)
 	own := c.controlPlaneProblems(members)
 	lost := c.knownLostWrites()
 
@@ -114,15 +119,16 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 		q.checkObtainedCertificates()
 		q.checkCollisions(collisions)
 		q.checkLostWrites(lost)
-		q.checkTraffic(statuses)
+		q.checkVerdicts(judged.Verdicts, &c.writes)
+		q.checkAverages(judged)
 		q.checkFleet(nodes, members)
-		r = Report{append(q.found, own...), q.incomplete || collisions.Incomplete}
+		r = Report{append(q.found, own...), q.incomplete || collisions.Incomplete, judged}
 	})
 	if err != nil {
 		return Report{}, err
 	}
 
-	sortProblems(r.Problems)
+	slices.SortFunc(r.Problems, compareUrgency)
 	counts := map[check]int{}
 	for _, p := range r.Problems {
 		counts[check(p.Check)]++

@@ -40,6 +40,7 @@ const (
 	failingService      check = "failing_service"
 	refusingService     check = "refusing_service"
 	abortedRequests     check = "aborted_requests"
+	unroutedRequests    check = "unrouted_requests"
 	untrustedProxy      check = "untrusted_proxy"
 	unhealthyTarget     check = "unhealthy_target"
 	unresolvedTarget    check = "unresolved_target"
@@ -78,7 +79,7 @@ type class int
 const (
 	// advice is about the configuration, and is never posted.
 	advice class = iota + 1
-	// symptom is an average of a service's traffic. Alerts post the verdicts of package harm instead.
+	// symptom is about traffic. Alerts post it if it is a verdict of package harm, and not if it is an average.
 	symptom
 	// fault is a failure of the running gateway.
 	fault
@@ -171,6 +172,10 @@ var checks = map[check]struct {
 	abortedRequests: {
 		symptom, Warning, "Clients give up",
 		"Check whether the upstream is slow or unreachable. See the requests with: sluice requests --outcome aborted",
+	},
+	unroutedRequests: {
+		symptom, Error, "Route lost its requests",
+		"If it still has users, restore it or give them another route. See the requests with: sluice requests --status 404",
 	},
 	untrustedProxy: {
 		advice, Warning, "Clients limited as one",

@@ -3,9 +3,9 @@ package problems
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 )
 
@@ -33,6 +33,8 @@ type Fault struct {
 	Hold time.Duration
 	// Harm is the percentage of a service's requests that suffer. For other faults, it follows the severity.
 	Harm int
+	// Began is when the harm began, or zero if only the rounds can tell.
+	Began time.Time
 	// Explained means that another fault covers this one, as a failing service covers its targets. Hold begins only
 	// once the fault is no longer explained.
 	Explained bool
@@ -40,21 +42,43 @@ type Fault struct {
 	Tentative bool
 	// Hang means that a failing service's requests stay unanswered.
 	Hang bool
+	// Unproxied means that the service's requests go to no backend, so a plugin's response shows its recovery.
+	Unproxied bool
 }
 
 // Round is the result of one background check.
 type Round struct {
 	// Faults has one fault for each key, errors first.
 	Faults []Fault
-	// Outcome says what has become of a fault that is not among them. It must be given the Key, Check, Entity and Hang.
+	// Outcome says what has become of a fault that is not among them. It needs the Key, Check, Entity, Hang and Unproxied.
 	Outcome func(*Fault) Outcome
+	// After returns the last write that touched a fault's entities within a minute before Began, or nil.
+	After func(*Fault) *Write
 }
 
 // IsStoreOutage reports whether the fault is that this control plane cannot write its store.
 func (f *Fault) IsStoreOutage() bool { return check(f.Check) == storeUnwritable }
 
-// HasFailedRequests reports whether the fault is that a service's requests get 5xx.
-func (f *Fault) HasFailedRequests() bool { return check(f.Check) == failingService && !f.Hang }
+// IsFailingService reports whether the fault is that a service's requests get 5xx, or hang.
+func (f *Fault) IsFailingService() bool { return check(f.Check) == failingService }
+
+// IsLostRoute reports whether the fault is that a route's requests no longer reach it. The operator may have meant
+// that, so it is posted only once.
+func (f *Fault) IsLostRoute() bool { return check(f.Check) == unroutedRequests }
+
+// Route returns the ID of the route to which a service's fault is limited, or "".
+func (f *Fault) Route() string {
+	if f.Entity.Kind != kindServices {
+		return ""
+	}
+	return f.keyPart()
+}
+
+// keyPart returns Problem.part, which a fault that was stored has only in its key.
+func (f *Fault) keyPart() string {
+	_, part, _ := strings.Cut(f.Key, "/"+f.Entity.ID+"/")
+	return part
+}
 
 // KeyOf returns the check with which the keys of a check's faults start. Two checks that share it are one fault.
 func KeyOf(name string) string {
@@ -75,22 +99,23 @@ func HarmOf(severity string) int {
 	return WarningHarm
 }
 
-// findFaults returns the faults among the problems, and those of the services.
-func (c *Checker) findFaults(ctx context.Context, list []*Problem) (Round, error) {
-	nodes := c.o.Nodes()
-	services := harm.Judge(harm.Evidence{Traffic: c.o.Traffic, Stalled: stalledRequests(nodes), MayWait: c.mayWait})
-
+// findFaults returns the faults among the problems.
+func (c *Checker) findFaults(ctx context.Context, report Report) (Round, error) {
 	var faults []Fault
-	err := c.viewSnapshot(ctx, func(q *search) {
-		faults = q.serviceFaults(services)
-		failing := q.failingUpstreams(faults)
+	for _, p := range report.Problems {
+		if p.verdict != nil && !p.verdict.Young {
+			faults = append(faults, faultOfVerdict(p))
+		}
+	}
 
-		for _, p := range list {
+	err := c.viewSnapshot(ctx, func(q *search) {
+		failing := q.failingUpstreams(faults)
+		for _, p := range report.Problems {
 			f := Fault{Problem: *p, Key: p.faultKey(), Hold: holdTimes[checks[check(p.Check)].class], Harm: HarmOf(p.Severity)}
 			if f.Hold == 0 || p.isRoutine() {
 				continue
 			}
-			f.Explained = p.target != "" && failing[p.Entity.ID]
+			f.Explained = p.part != "" && failing[p.Entity.ID]
 			faults = append(faults, f)
 		}
 	})
@@ -98,8 +123,8 @@ func (c *Checker) findFaults(ctx context.Context, list []*Problem) (Round, error
 		return Round{}, err
 	}
 
-	evidence := &recovery{checker: c, nodes: nodes, services: services}
-	return Round{Faults: worstByKey(faults), Outcome: evidence.outcome}, nil
+	evidence := &recovery{checker: c, nodes: c.o.Nodes(), services: report.traffic}
+	return Round{Faults: worstByKey(faults), Outcome: evidence.outcome, After: c.precedingWrite}, nil
 }
 
 // worstByKey sorts faults, and keeps the first of each key.
@@ -120,7 +145,7 @@ func (p *Problem) faultKey() string {
 	if p.Entity.Kind == kindNodes || p.Entity.Kind == kindControlPlanes {
 		return KeyOf(p.Check) + "/" + p.Entity.Kind
 	}
-	return KeyOf(p.Check) + "/" + p.Entity.Kind + "/" + p.Entity.ID + "/" + p.target
+	return KeyOf(p.Check) + "/" + p.Entity.Kind + "/" + p.Entity.ID + "/" + p.part
 }
 
 // isRoutine is true for a node that has vanished while others are connected, since autoscalers kill nodes.

@@ -97,7 +97,7 @@ func (q *search) checkTargets(nodes []*nodelist.NodeInfo) {
 		target := q.read(ref{"targets", id})
 		p := q.add(c, ref{kindUpstreams, text(target, "upstream.id")}, "%s is down on %s since %s: %s",
 			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason))
-		p.target = id
+		p.part = id
 	}
 }
 
@@ -116,7 +116,7 @@ func (q *search) checkUnresponsiveTargets(nodes []*nodelist.NodeInfo) {
 		target := q.read(ref{"targets", id})
 		p := q.add(unresponsiveTarget, ref{kindUpstreams, text(target, "upstream.id")}, "%s still gets requests, but has not responded to %s since %s: %s",
 			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(first.Since, 0)), first.Detail)
-		p.target = id
+		p.part = id
 	}
 }
 

@@ -24,7 +24,7 @@ func (c *Checker) LostWrites(ctx context.Context) (Report, error) {
 	err := c.o.Store.ViewCached(func(tx store.Tx) error {
 		q := c.newSearch(tx, nil)
 		q.checkLostWrites(lost)
-		r = Report{q.found, q.incomplete}
+		r = Report{Problems: q.found, Incomplete: q.incomplete}
 		return nil
 	})
 	sortProblems(r.Problems)

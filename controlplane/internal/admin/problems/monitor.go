@@ -34,7 +34,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		report, err := c.List(ctx)
 		if err == nil {
 			known = c.logNew(report.Problems, known)
-			err = c.publishFaults(ctx, report.Problems)
+			err = c.publishFaults(ctx, report)
 		}
 		if err != nil && ctx.Err() == nil {
 			c.o.Logger.Warn("cannot check for problems", "error", err)
@@ -48,12 +48,12 @@ func (c *Checker) Run(ctx context.Context) error {
 	}
 }
 
-func (c *Checker) publishFaults(ctx context.Context, list []*Problem) error {
+func (c *Checker) publishFaults(ctx context.Context, report Report) error {
 	if c.o.OnFaults == nil {
 		return nil
 	}
 
-	round, err := c.findFaults(ctx, list)
+	round, err := c.findFaults(ctx, report)
 	if err == nil {
 		c.o.OnFaults(round)
 	}

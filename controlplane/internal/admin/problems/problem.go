@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 )
 
 // Severities of a problem.
@@ -24,8 +26,8 @@ type Problem struct {
 	Severity string `json:"severity"`
 	Title    string `json:"title"`
 	Entity   Entity `json:"entity"`
-	// Related is the other of two routes or plugins, an open route, or the consumer of a lost write. Message does
-	// not name it, because a caller may be allowed to read only one of the two.
+	// Related is the other of two routes or plugins, an open or failing route, or the consumer of a lost write. Message
+	// does not name it, because a caller may be allowed to read only one of the two.
 	Related Entity `json:"related,omitzero"`
 	// Nodes lists all data planes or control planes that have the problem. Entity is the first.
 	Nodes   []Entity `json:"nodes,omitempty"`
@@ -35,8 +37,10 @@ type Problem struct {
 
 	// rank orders the problems of one check, before their names do.
 	rank int
-	// target is the ID of the upstream's target that the problem is about, or "".
-	target string
+	// part is the ID of the upstream's target or the service's route that the problem is about, or "".
+	part string
+	// verdict is nil unless the problem is about the latest requests.
+	verdict *harm.Verdict
 }
 
 // Entity is what a problem is about: an entity, a node of either plane or a dependency.
@@ -62,6 +66,8 @@ const (
 	kindRoutes         = "routes"
 	kindServices       = "services"
 	kindUpstreams      = "upstreams"
+	kindTargets        = "targets"
+	kindFilterChains   = "filter_chains"
 	kindPlugins        = "plugins"
 	kindVaults         = "vaults"
 	kindBackends       = "route_backends"
@@ -112,6 +118,24 @@ func (p *Problem) identity() identity { return identity{p.Check, p.Entity.Kind, 
 // sortProblems puts errors first.
 func sortProblems(list []*Problem) { slices.SortFunc(list, compareProblems) }
 
+// compareUrgency puts the latest requests' problems first. Within a severity, faults precede advice.
+func compareUrgency(a, b *Problem) int {
+	last := func(isLast bool) int {
+		if isLast {
+			return 1
+		}
+		return 0
+	}
+	isPosted := func(p *Problem) bool { return holdTimes[checks[check(p.Check)].class] > 0 }
+
+	return cmp.Or(
+		last(a.verdict == nil)-last(b.verdict == nil),
+		cmp.Compare(a.Severity, b.Severity),
+		last(!isPosted(a))-last(!isPosted(b)),
+		compareProblems(a, b),
+	)
+}
+
 func compareProblems(a, b *Problem) int {
 	return cmp.Or(
 		cmp.Compare(a.Severity, b.Severity),
@@ -121,5 +145,6 @@ func compareProblems(a, b *Problem) int {
 		cmp.Compare(a.Entity.On, b.Entity.On),
 		cmp.Compare(a.Entity.ID, b.Entity.ID),
 		cmp.Compare(a.Message, b.Message),
+		cmp.Compare(a.part, b.part),
 	)
 }

@@ -24,6 +24,8 @@ const (
 	Ended
 	// Recovered means that a service's requests succeed again.
 	Recovered
+	// Lapsed means that it ends without a message.
+	Lapsed
 )
 
 // recovery is the evidence of one round.
@@ -34,6 +36,10 @@ type recovery struct {
 }
 
 func (r *recovery) outcome(f *Fault) Outcome {
+	if f.IsLostRoute() {
+		return Lapsed
+	}
+
 	connected := connectedNodes(r.nodes)
 	nobodyReports := len(connected) == 0 && len(r.nodes) > 0
 	if nobodyReports && f.Entity.Kind != kindControlPlanes {
@@ -57,10 +63,11 @@ func (r *recovery) outcome(f *Fault) Outcome {
 		return outcome
 	}
 
+	posted := &harm.Verdict{Subject: harm.Subject{Service: f.Entity.ID, Route: f.Route()}, Kind: f.kindOfHarm(), Unproxied: f.Unproxied}
 	switch {
-	case r.services.HasRecovered(f.Entity.ID, f.kindOfHarm()):
+	case r.services.HasRecovered(posted):
 		return Recovered
-	case r.services.MayHaveRecovered(f.Entity.ID):
+	case r.services.MayHaveRecovered(posted):
 		return Doubtful
 	}
 	return Unknown
@@ -96,6 +103,13 @@ func (r *recovery) entityOutcome(q *search, f *Fault) Outcome {
 		return Ended
 	}
 
+	if id := f.Route(); id != "" {
+		route := q.read(ref{kindRoutes, id})
+		if route == nil || allows(route, kind) || (f.Hang && allows(route, abortedRequests)) {
+			return Ended
+		}
+	}
+
 	switch {
 	case kind == unresponsiveTarget:
 		return r.targetOutcome(q, f, entity)
@@ -107,8 +121,7 @@ func (r *recovery) entityOutcome(q *search, f *Fault) Outcome {
 
 // targetOutcome waits for a success of one of the upstream's services, since nodes forget a target that gets no tries.
 func (r *recovery) targetOutcome(q *search, f *Fault, upstream schema.Object) Outcome {
-	target := f.Key[strings.LastIndexByte(f.Key, '/')+1:]
-	if q.read(ref{"targets", target}) == nil {
+	if q.read(ref{kindTargets, f.keyPart()}) == nil {
 		return Ended
 	}
 

@@ -193,7 +193,7 @@ func allows(o schema.Object, c check) bool {
 func (q *search) add(c check, r ref, format string, args ...any) *Problem {
 	l := q.describe(r)
 	p := c.at(l.Entity, format, args...)
-	if l.ID != "" && !slices.Contains(l.tags, allowTag+string(c)) {
+	if l.ID != "" && !l.allows(c) {
 		q.found = append(q.found, p)
 	}
 	return p

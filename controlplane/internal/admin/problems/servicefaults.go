@@ -1,7 +1,10 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
@@ -10,8 +13,24 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// serviceHold is one more round, in which what began at about the same time joins the message.
-const serviceHold = MonitorInterval
+const (
+	// serviceHold is one more round, in which what began at about the same time joins the message.
+	serviceHold = MonitorInterval
+	// newServiceAge is the age up to which a service that has never responded is not taken for one with long polls.
+	newServiceAge = 10 * time.Minute
+)
+
+// judgeTraffic returns the verdicts on the latest requests.
+func (c *Checker) judgeTraffic(nodes []*nodelist.NodeInfo) *harm.Report {
+	c.writes.update(c.o.Store)
+	return harm.Judge(harm.Evidence{
+		Traffic: c.o.Traffic,
+		Stalled: stalledRequests(nodes),
+		MayWait: c.mayWait,
+		IsNew:   c.isNew,
+		Writes:  c.writes.timesOf,
+	})
+}
 
 // stalledRequests returns the nodes' reports with their present ages.
 func stalledRequests(nodes []*nodelist.NodeInfo) (list []nodereport.Stalled) {
@@ -24,65 +43,148 @@ func stalledRequests(nodes []*nodelist.NodeInfo) (list []nodereport.Stalled) {
 	return list
 }
 
-// mayWait reports whether a service has one of the tags that turn off aborted_requests.
-func (c *Checker) mayWait(id string) bool {
-	var service schema.Object
+// readService returns nil if the service is missing or unreadable.
+func (c *Checker) readService(id string) (service schema.Object) {
 	_ = c.o.Store.ViewCached(func(tx store.Tx) error { // the check of all entities logs an error
-		service = c.newSearch(tx, nil).read(ref{kindServices, id})
+		service = (&search{tx: tx}).read(ref{kindServices, id})
 		return nil
 	})
+	return service
+}
+
+// mayWait reports whether a service has one of the tags that turn off aborted_requests.
+func (c *Checker) mayWait(id string) bool {
+	service := c.readService(id)
 	return allows(service, abortedRequests) || allows(service, refusingService)
 }
 
-// serviceFaults returns a fault for each verdict whose service exists, and does not allow it with a tag.
-func (q *search) serviceFaults(services *harm.Report) (faults []Fault) {
-	for id, v := range services.Verdicts {
-		before := len(q.found)
-		p := q.addVerdict(ref{kindServices, id}, v).errorIf(v.Percent > failingError)
-		if len(q.found) == before {
-			continue
-		}
-
-		faults = append(faults, Fault{
-			Problem:   *p,
-			Key:       p.faultKey(),
-			Hold:      serviceHold,
-			Harm:      max(WarningHarm, v.Percent),
-			Tentative: v.Tentative,
-			Hang:      v.Kind == harm.Hanging,
-		})
-	}
-	return faults
+func (c *Checker) isNew(id string) bool {
+	created, _ := c.readService(id)["created_at"].(int64)
+	return time.Since(time.Unix(created, 0)) <= newServiceAge
 }
 
-func (q *search) addVerdict(service ref, v harm.Verdict) *Problem {
+// checkVerdicts adds a problem for each verdict whose entities exist, and do not allow it with a tag.
+func (q *search) checkVerdicts(verdicts []harm.Verdict, writes *recentWrites) {
+	for i := range verdicts {
+		v := &verdicts[i]
+		var p *Problem
+		if isLostRoute(v) {
+			p = q.describeLostRoute(v, writes)
+		} else {
+			p = q.describeHarm(v)
+		}
+
+		if p != nil {
+			p.verdict = v
+			q.found = append(q.found, p.errorIf(v.Percent > failingError))
+		}
+	}
+}
+
+func isLostRoute(v *harm.Verdict) bool { return v.Kind == harm.Unrouted || v.Kind == harm.Untrusted }
+
+// describeHarm returns the problem of a service, or nil. A route is its Related, so that all requests have the same checks.
+func (q *search) describeHarm(v *harm.Verdict) *Problem {
+	kind := failingService
+	if v.Kind == harm.Refusing {
+		kind = refusingService
+	}
+
+	service := q.describe(ref{kindServices, v.Service})
+	if service.ID == "" || service.allows(kind) {
+		return nil
+	}
+
+	var route label
+	if id := cmp.Or(v.Route, v.MainRoute); id != "" {
+		route = q.describe(ref{kindRoutes, id})
+	}
+	allowsWaits := v.Kind == harm.Hanging && route.allows(abortedRequests)
+	if v.Route != "" && (route.ID == "" || route.allows(kind) || allowsWaits) {
+		return nil
+	}
+
+	p := kind.at(service.Entity, "%s", describeVerdict(v))
+	if v.Kind == harm.Hanging {
+		p.Fix = "Check whether the backend hangs or is unreachable. See the requests with: sluice requests --outcome aborted"
+	}
+	if route.ID != "" {
+		p.Related = route.Entity
+	}
+
+	switch {
+	case v.Route == "" && route.ID != "":
+		p.Message += ", mostly on one route"
+	case v.Route != "" && kind == failingService:
+		p.Title = "Failing route"
+	}
+	p.part = v.Route
+	return p
+}
+
+func describeVerdict(v *harm.Verdict) string {
 	share := fmt.Sprintf("%d%% of the latest %s", v.Percent, plural(v.Requests, "request"))
 	if v.EachMinute {
 		share = fmt.Sprintf("in each of the last 5 minutes, %d%% or more of the requests", v.Percent)
 	}
-
-	switch v.Kind {
-	case harm.Refusing:
-		return q.add(refusingService, service, "it worked, but %s were refused with %s", share, statusName(v.Status))
-	case harm.Hanging:
-		p := q.add(failingService, service, "%s went unanswered far longer than is usual", share)
-		p.Fix = "Check whether the backend hangs or is unreachable. See the requests with: sluice requests --outcome aborted"
-		return p
-	case harm.Failing:
+	if v.Route != "" {
+		share += " to one route"
 	}
 
-	p := q.add(failingService, service, "%s failed with %s", share, statusName(v.Status))
-	if v.Unreachable {
-		p.Fix = "Start or repair the backend, or correct the service's host and port. " + p.Fix
+	if v.Kind == harm.Refusing {
+		return fmt.Sprintf("it worked, but %s were refused with %s", share, statusName(v.Status))
 	}
+	if v.Kind == harm.Hanging {
+		return share + " went unanswered far longer than is usual"
+	}
+	return share + " failed with " + statusName(v.Status)
+}
+
+// describeLostRoute returns the problem of a route that may no longer exist, or nil.
+func (q *search) describeLostRoute(v *harm.Verdict, writes *recentWrites) *Problem {
+	r := ref{kindRoutes, v.Route}
+	route := q.label(r)
+	if route.ID == "" {
+		route = labelOf(q.kinds.ByKind(kindRoutes), v.Route, writes.deletedRoute(v.Route))
+	}
+
+	write := writes.last(touchesOfLostRoute(v.Subject, v.Kind), v.Began, v.Began.Add(harm.Precision))
+	if route.ID == "" || write == nil || route.allows(unroutedRequests) || q.label(ref{kindServices, v.Service}).allows(unroutedRequests) {
+		return nil
+	}
+
+	const format = "its successes stopped after revision %d, and %s since"
+	if v.Kind == harm.Unrouted {
+		return unroutedRequests.at(q.locate(r, route).Entity, format, write.Revision, plural(v.Requests, "request")+" have matched no route")
+	}
+
+	p := unroutedRequests.at(q.locate(r, route).Entity, format, write.Revision, plural(v.Requests, "TLS handshake")+" have failed")
+	p.Fix = "If it still has users, give its host a certificate that they trust."
 	return p
+}
+
+func (l label) allows(c check) bool { return slices.Contains(l.tags, allowTag+string(c)) }
+
+// faultOfVerdict returns the fault of a problem that has a verdict.
+func faultOfVerdict(p *Problem) Fault {
+	v := p.verdict
+	return Fault{
+		Problem:   *p,
+		Key:       p.faultKey(),
+		Hold:      serviceHold,
+		Harm:      max(WarningHarm, v.Percent),
+		Began:     v.Began,
+		Tentative: v.Tentative,
+		Hang:      v.Kind == harm.Hanging,
+		Unproxied: v.Unproxied,
+	}
 }
 
 // failingUpstreams returns the IDs of the upstreams of the failing services.
 func (q *search) failingUpstreams(faults []Fault) map[string]bool {
 	upstreams := map[string]bool{}
 	for i := range faults {
-		if check(faults[i].Check) != failingService || faults[i].Severity != Error {
+		if check(faults[i].Check) != failingService || faults[i].Severity != Error || faults[i].Route() != "" {
 			continue
 		}
 
@@ -92,4 +194,18 @@ func (q *search) failingUpstreams(faults []Fault) map[string]bool {
 		}
 	}
 	return upstreams
+}
+
+// precedingWrite is Round.After.
+func (c *Checker) precedingWrite(f *Fault) *Write {
+	v := f.verdict
+	if v == nil { // a round finds a fault up to one interval late
+		return c.writes.last([]touch{{touchesEntity, f.Entity.ID}}, f.Began.Add(-writeLead-MonitorInterval), f.Began)
+	}
+
+	end := v.Began.Add(harm.Precision)
+	if isLostRoute(v) {
+		return c.writes.last(touchesOfLostRoute(v.Subject, v.Kind), v.Began, end)
+	}
+	return c.writes.last(touchesOfService(v.Service, c.readService(v.Service), cmp.Or(v.Route, v.MainRoute)), v.Began.Add(-writeLead), end)
 }

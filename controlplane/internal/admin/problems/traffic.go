@@ -7,13 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 )
 
 const (
-	trafficWindow = 5 * time.Minute
 	// Percentages of 5xx responses above which a service has a warning or an error.
 	failingWarning = 1
 	failingError   = 5
@@ -27,34 +25,30 @@ const (
 // statusCounts counts responses by status, or by class as in traffic.Cell.
 type statusCounts map[uint32]int
 
-// recentStatuses returns the responses of each service, by its ID.
-func recentStatuses(metrics *traffic.Store) map[string]statusCounts {
-	services := map[string]statusCounts{}
-	now := time.Now()
-	metrics.Each(now.Add(-trafficWindow), now.Add(time.Second), func(_ string, c *traffic.Cell) {
-		if services[c.Service] == nil {
-			services[c.Service] = statusCounts{}
+// checkAverages reports the errors of the last 5 minutes, unless the search has a verdict of the same check.
+func (q *search) checkAverages(judged *harm.Report) {
+	hasVerdict := map[identity]bool{}
+	for _, p := range q.found {
+		if p.verdict != nil {
+			hasVerdict[p.identity()] = true
 		}
-		for _, status := range c.Statuses {
-			services[c.Service][status.Of] += int(status.N)
-		}
-	})
-	delete(services, "")
-	return services
-}
+	}
 
-func (q *search) checkTraffic(services map[string]statusCounts) {
-	for id, counts := range services {
+	for id, statuses := range judged.Statuses() {
+		counts := statusCounts{}
 		total := 0
-		for _, n := range counts {
-			total += n
+		for _, status := range statuses {
+			counts[status.Of] = int(status.N)
+			total += int(status.N)
 		}
+
 		service := ref{kindServices, id}
-		if n, codes := counts.class(5); 100*n > failingWarning*total {
+		isJudged := func(c check) bool { return hasVerdict[identity{string(c), kindServices, id}] }
+		if n, codes := counts.class(5); 100*n > failingWarning*total && !isJudged(failingService) {
 			p := q.add(failingService, service, "%d%% of %s failed with %s", 100*n/total, plural(total, "request"), codes)
 			p.errorIf(100*n > failingError*total)
 		}
-		if n, _ := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total {
+		if n, _ := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total && !isJudged(refusingService) {
 			q.reportClientErrors(service, counts, total)
 		}
 	}

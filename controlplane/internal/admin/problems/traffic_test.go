@@ -9,6 +9,34 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 )
 
+func TestAnOutageIsListedFirstAndAtOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newChecker(t)
+		put(t, c, "services s {}", `routes a {"paths":["/same"]}`, `routes b {"paths":["/same"]}`)
+		for i := range 300 {
+			status := uint32(200)
+			if i >= 285 {
+				status = 502
+			}
+			cell := traffic.Cell{Key: traffic.Key{Service: "s", Route: "r"}, Statuses: []traffic.Count{{Of: status, N: 3}}}
+			c.o.Traffic.Add("n", "p", []traffic.Slice{{Sequence: uint64(i + 1), Cells: []traffic.Cell{cell}}})
+			time.Sleep(time.Second)
+		}
+
+		report := list(t, c)
+		const want = "error: service s: 100% of the latest 45 requests failed with 502."
+		if len(report.Problems) != 3 || !strings.HasPrefix(report.Problems[0].String(), want) {
+			t.Errorf("got %v, want %q and two duplicate routes", report.Problems, want)
+		}
+
+		round, err := c.findFaults(t.Context(), report)
+		if err != nil || len(round.Faults) > 0 {
+			t.Errorf("findFaults = %v, %v after 15 seconds, want no fault", round.Faults, err)
+		}
+	})
+}
+
 func TestClientsThatGiveUpAreNotRefused(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

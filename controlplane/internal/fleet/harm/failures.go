@@ -22,19 +22,51 @@ const (
 	// recoverySignificance is the level of the test for recovery. A service has recovered if its successes since the
 	// last error are less probable than this at the measured error rate.
 	recoverySignificance = 0.05
+	// youngPercent of the latest requests must have failed for a verdict before minDuration.
+	youngPercent = 50
 )
 
-func judgeErrors(intervals []*interval, now time.Time) Verdict {
-	if v := judgeLatest(intervals, now); v.Kind != 0 {
-		return v
+func (h *history) judgeErrors(now time.Time) Verdict {
+	v := h.judgeLatest(now)
+	if v.Kind == 0 || v.Young {
+		if lasting := judgeMinutes(h.intervals, now); lasting.Kind != 0 {
+			v = lasting
+		}
 	}
-	return judgeMinutes(intervals, now)
+
+	if v.Kind != 0 {
+		v.Began = h.startOfErrors(v.Percent)
+	}
+	return v
+}
+
+// startOfErrors returns the time from which the error rate is nearer to percent than to 0. It is the start of the
+// suffix with the maximum sum.
+func (h *history) startOfErrors(percent int) (start time.Time) {
+	intervals, _ := h.trimTrailingSuccesses()
+	var sum, best int
+	for _, in := range slices.Backward(intervals) {
+		sum += 2*100*in.harmed() - percent*(in.harmed()+h.successesIn(in))
+		if sum > best || start.IsZero() {
+			best = sum
+			start = in.start
+		}
+	}
+	return start
+}
+
+// successesIn counts the successes that show that the subject works.
+func (h *history) successesIn(in *interval) int {
+	if h.isProxied {
+		return in.proxied()
+	}
+	return in.ok
 }
 
 // judgeLatest walks backward from the last error, and groups the intervals into samples that have enough errors to
 // estimate a rate. A sample spans seconds on a busy service, and minutes on a quiet one.
-func judgeLatest(intervals []*interval, now time.Time) Verdict {
-	intervals, successes := trimTrailingSuccesses(intervals)
+func (h *history) judgeLatest(now time.Time) Verdict {
+	intervals, successes := h.trimTrailingSuccesses()
 	if len(intervals) == 0 {
 		return Verdict{}
 	}
@@ -46,6 +78,7 @@ func judgeLatest(intervals []*interval, now time.Time) Verdict {
 
 	var sum, sample tally
 	samples := 0
+	hasLasted := false
 	for _, in := range slices.Backward(intervals) {
 		sample.add(in.tally)
 		if !sample.isEnough() {
@@ -58,27 +91,37 @@ func judgeLatest(intervals []*interval, now time.Time) Verdict {
 		sum.add(sample)
 		sample = tally{}
 		samples++
-		if samples < minSamples || lastError.Sub(in.start) < minDuration {
-			continue
-		}
-
-		errorRate := float64(sum.harmed()) / float64(sum.judged())
-		chanceOfSuccesses := math.Pow(1-errorRate, float64(successes))
-		if chanceOfSuccesses < recoverySignificance {
+		hasLasted = samples >= minSamples && lastError.Sub(in.start) >= minDuration
+		if hasLasted {
 			break
 		}
-		return sum.verdict()
 	}
-	return Verdict{}
+	if samples == 0 {
+		return Verdict{}
+	}
+
+	errorRate := float64(sum.harmed()) / float64(sum.judged())
+	chanceOfSuccesses := math.Pow(1-errorRate, float64(successes))
+	if chanceOfSuccesses < recoverySignificance {
+		return Verdict{}
+	}
+
+	v := sum.verdict()
+	v.Young = !hasLasted
+	isStriking := v.Percent >= youngPercent && sum.harmed() >= sampleErrors
+	if v.Young && !isStriking {
+		return Verdict{}
+	}
+	return v
 }
 
 // trimTrailingSuccesses removes the intervals after the last error, and counts their successes.
-func trimTrailingSuccesses(intervals []*interval) (trimmed []*interval, successes int) {
-	for i, in := range slices.Backward(intervals) {
+func (h *history) trimTrailingSuccesses() (trimmed []*interval, successes int) {
+	for i, in := range slices.Backward(h.intervals) {
 		if in.harmed() > 0 {
-			return intervals[:i+1], successes
+			return h.intervals[:i+1], successes
 		}
-		successes += in.ok
+		successes += h.successesIn(in)
 	}
 	return nil, successes
 }
@@ -86,7 +129,7 @@ func trimTrailingSuccesses(intervals []*interval) (trimmed []*interval, successe
 // isEnough reports whether a sample has enough errors to rule out chance.
 func (t *tally) isEnough() bool {
 	switch {
-	case t.ok == 0 && t.failedTries > 0: // no client can make a backend unreachable
+	case t.isUnreachable(): // no client can make a backend unreachable
 		return t.harmed() > 0
 	case t.ok == 0 && t.refused == 0: // nothing shows that the backend works
 		return t.harmed() >= errorsInARow
@@ -122,7 +165,6 @@ func (t *tally) verdict() Verdict {
 	if t.failed >= t.unanswered {
 		v.Kind = Failing
 		v.Status = t.failedWith
-		v.Unreachable = t.failedTries > 0
 	}
 	return v
 }

@@ -70,11 +70,12 @@ func (r *route) habit() *habit {
 		part := &r.parts[i]
 		slow := countWaits(part.waits, sketch.Bucket(minWait), sketch.Buckets)
 		inVain := min(slow, part.abandoned+part.harmed())
-		if 100*inVain > part.ok {
+		answered := part.ok + part.closed // the wait of a stream is counted when it closes
+		if 100*inVain > answered {
 			since = time.Time{}
 			continue
 		}
-		if part.ok == 0 {
+		if answered == 0 {
 			continue
 		}
 
@@ -90,40 +91,65 @@ func (r *route) habit() *habit {
 }
 
 // judgeHangs returns a verdict for each sign of a hang. It may be the zero value.
-func (s *service) judgeHangs(now time.Time) []Verdict {
-	if s.routes == nil {
+func (h *history) judgeHangs(now time.Time) []Verdict {
+	if h.routes == nil {
 		return nil
 	}
 
-	s.countAbandoned(now)
-	late := judgeErrors(s.intervals, now)
+	h.countAbandoned(now)
+	late := h.judgeErrors(now)
 	if late.Percent < hangPercent {
 		late = Verdict{}
 	}
+	if late.Kind == Hanging {
+		late.Began = h.arrivalOf(late.Began)
+	}
 
-	overdue := judgeTurn(s.intervals, now, func(t *tally) int { return t.overdue })
+	overdue := judgeTurn(h.intervals, now, func(t *tally) int { return t.overdue })
 	if overdue.Requests > 0 {
 		overdue.Kind = Hanging
+		overdue.Began = h.arrivalOf(overdue.Began)
 	}
-	return []Verdict{late, overdue, s.judgeStalled(now)}
+	return []Verdict{late, overdue, h.judgeStalled(now)}
+}
+
+// arrivalOf returns when the slowest of the requests that ended in an interval had arrived.
+func (h *history) arrivalOf(start time.Time) time.Time {
+	slowest := 0
+	for _, r := range h.routes {
+		i, found := slices.BinarySearchFunc(r.parts, start, func(part routeInterval, at time.Time) int { return part.of.start.Compare(at) })
+		if !found {
+			continue
+		}
+		for _, bucket := range r.parts[i].waits {
+			slowest = max(slowest, int(bucket.Of))
+		}
+	}
+
+	wait, _ := sketch.Bounds(slowest)
+	return start.Add(-wait)
 }
 
 // countAbandoned compares the requests that their clients gave up with the habits of their routes.
-func (s *service) countAbandoned(now time.Time) {
-	isSilent := s.silence() >= window
-	for _, r := range s.routes {
+func (h *history) countAbandoned(now time.Time) {
+	silence := h.silence()
+	isSilent := silence >= window && !h.isPart // a route that never responds is for long polls
+	hangsFromStart := silence >= minDuration && !h.isPart && h.successes() < minChanged && h.isNew()
+	for _, r := range h.routes {
 		if !slices.ContainsFunc(r.parts, func(part routeInterval) bool { return part.abandoned > 0 }) {
 			continue
 		}
 
-		h := r.habit()
-		usual := h.waits.Quantile(0.99)
+		habit := r.habit()
+		usual := habit.waits.Quantile(0.99)
 		var late time.Duration // 0 if that is unknown
 		switch {
-		case isSilent:
+		case isSilent, hangsFromStart:
 			late = max(patientWait, usual)
-		case h.calm >= calmTime:
+		case habit.calm >= calmTime:
 			late = max(minLateWait, lateFactor*usual)
+		case r.hasFallenSilent():
+			late = max(patientWait, lateFactor*usual)
 		}
 
 		for i := range r.parts {
@@ -138,15 +164,37 @@ func (s *service) countAbandoned(now time.Time) {
 	}
 }
 
+func (h *history) successes() (n int) {
+	for _, in := range h.intervals {
+		n += in.proxied()
+	}
+	return n
+}
+
+// hasFallenSilent reports whether a route had successes until its clients first gave up, and has had almost none since.
+// That shows a hang before the route has a habit.
+func (r *route) hasFallenSilent() bool {
+	var before, since tally
+	for i := range r.parts {
+		part := &r.parts[i]
+		if since.abandoned+part.abandoned == 0 {
+			before.add(part.tally)
+		} else {
+			since.add(part.tally)
+		}
+	}
+	return before.proxied() >= minChanged && since.abandoned > lossesPerSuccess*since.proxied()
+}
+
 func (part *routeInterval) abandonedAfter(wait time.Duration) int {
 	return min(part.abandoned, countWaits(part.waits, sketch.Bucket(wait), lastBucket))
 }
 
 // silence returns the time from the first to the last request that was given up since the last success.
-func (s *service) silence() time.Duration {
+func (h *history) silence() time.Duration {
 	var first, last time.Time
-	for _, in := range slices.Backward(s.intervals) {
-		if in.ok > 0 {
+	for _, in := range slices.Backward(h.intervals) {
+		if in.proxied() > 0 {
 			break
 		}
 		if in.abandoned == 0 {
@@ -162,11 +210,13 @@ func (s *service) silence() time.Duration {
 }
 
 // judgeStalled finds a hang while its clients still wait. With the default timeouts and retries, they wait for six minutes.
-func (s *service) judgeStalled(now time.Time) Verdict {
-	latest := tally{ok: sumBetween(s.intervals, now.Add(-time.Minute), now).ok}
-	for _, r := range s.routes {
+func (h *history) judgeStalled(now time.Time) Verdict {
+	latest := tally{ok: sumBetween(h.intervals, now.Add(-time.Minute), now).ok}
+	var oldest time.Duration
+	for _, r := range h.routes {
 		if r.hangs(now) {
 			latest.unanswered += r.stalled
+			oldest = max(oldest, r.oldest)
 		}
 	}
 
@@ -176,6 +226,7 @@ func (s *service) judgeStalled(now time.Time) Verdict {
 
 	v := latest.verdict()
 	v.Tentative = true
+	v.Began = now.Add(-oldest)
 	return v
 }
 

@@ -1,4 +1,4 @@
-// Package harm judges from the traffic metrics whether a service's users suffer now, and whether a service works again.
+// Package harm judges from the traffic metrics whether the users of a service or route suffer now, and whether it works again.
 // It keeps no state, so every control plane comes to the same verdicts. The rules are in docs/production/alerts.md.
 package harm
 
@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 )
 
-// Kind is how a service harms its users.
+// Kind is how users are harmed.
 type Kind int
 
 const (
@@ -19,22 +19,39 @@ const (
 	Hanging
 	// Refusing means that a service that worked now responds to its clients with 4xx.
 	Refusing
+	// Unrouted means that since a write, a route's requests match no route.
+	Unrouted
+	// Untrusted means that since a write, the TLS handshakes of a route's clients fail.
+	Untrusted
 )
 
-// Verdict describes the latest requests of a service that harms its users.
+// Subject is a service, or one route if Route is set. A route may have no service. Both are IDs.
+type Subject struct{ Service, Route string }
+
+// Verdict describes the latest requests of a subject that harms its users.
 type Verdict struct {
+	Subject
 	Kind Kind
 	// Percent of Requests were harmed.
 	Percent, Requests int
+	// Began is when the harm began. It may be Precision too early.
+	Began time.Time
 	// EachMinute means that Percent is the least of the last minutes' shares.
 	EachMinute bool
+	// Young means that the errors have not lasted longer than in a redeploy.
+	Young bool
 	// Tentative means that the requests may be long polls, which end within a minute. It needs a second look.
 	Tentative bool
-	// Status is that of the latest errors, or its class as in traffic.Cell. It is 0 for Hanging.
+	// Status is that of the latest errors, or its class as in traffic.Cell. It is 0 unless Kind is Failing or Refusing.
 	Status uint32
-	// Unreachable means that tries got no response from the backend.
-	Unreachable bool
+	// Unproxied means that no request has gone to a backend, as if Lua code responds to all.
+	Unproxied bool
+	// MainRoute is the ID of the route that has most of a service's harmed requests while another route works, or "".
+	MainRoute string
 }
+
+// Precision is that of Verdict.Began: an interval, and the delay of a node's report.
+const Precision = resolution + 2*time.Second
 
 // Evidence is what Judge reads.
 type Evidence struct {
@@ -43,60 +60,123 @@ type Evidence struct {
 	Stalled []nodereport.Stalled
 	// MayWait reports whether the operator has said that a service's unanswered requests are normal.
 	MayWait func(service string) bool
+	// IsNew reports whether a service was created in the last minutes.
+	IsNew func(service string) bool
+	// Writes returns the times of the recent writes that may have made a route Unrouted or Untrusted, the oldest first.
+	Writes func(route Subject, kind Kind) []time.Time
 }
 
 // Report is the state of all services at one time.
 type Report struct {
-	// Verdicts is by service ID, and has only the services that harm their users.
-	Verdicts map[string]Verdict
+	// Verdicts has at most one of each kind for a subject, in no order.
+	Verdicts []Verdict
 
-	summaries map[string]*summary
-	mayWait   func(service string) bool
+	evidence Evidence
+	now      time.Time
+	services map[string]*serviceSummary
+	// unmatched has the requests that matched no route, and handshakes the failed ones. Both count as refused.
+	unmatched, handshakes history
 }
 
 // Judge reads the last minutes of all services, and the last hour of those for which that may matter.
 func Judge(e Evidence) *Report {
-	now := time.Now()
-	r := &Report{Verdicts: map[string]Verdict{}, summaries: summarize(e.Traffic, e.Stalled, now), mayWait: e.MayWait}
+	r := &Report{evidence: e, now: time.Now(), services: map[string]*serviceSummary{}}
+	r.summarize()
 
-	suspects := map[string]*service{}
-	for id, s := range r.summaries {
-		if s.isSuspect() {
-			suspects[id] = newService(s.hasWaits() && !e.MayWait(id))
-		}
-	}
-	for _, s := range e.Stalled {
-		if suspect := suspects[s.Service]; suspect != nil {
-			suspect.addStalled(s)
+	suspects := r.readSuspects()
+	verdicts := map[Subject]Verdict{}
+	for subject, h := range suspects {
+		if v := h.judge(r.now); v.Kind != 0 {
+			v.Subject = subject
+			verdicts[subject] = v
 		}
 	}
 
-	for _, period := range []time.Duration{window, traffic.MaxWindow} {
-		wanted := func(id string) bool { return suspects[id] != nil && r.summaries[id].periodToRead() == period }
-		e.Traffic.EachOf(wanted, now.Add(-period), now.Add(time.Second), func(start time.Time, c *traffic.Cell) {
-			suspects[c.Service].add(start, c)
-		})
-	}
-
-	for id, s := range suspects {
-		if v := s.judge(now); v.Kind != 0 {
-			r.Verdicts[id] = v
-		}
-	}
+	r.attribute(verdicts, suspects)
+	r.judgeLostRoutes(Unrouted, &r.unmatched)
+	r.judgeLostRoutes(Untrusted, &r.handshakes)
 	return r
 }
 
+// readSuspects returns the histories of the services and routes that show signs of harm.
+func (r *Report) readSuspects() map[Subject]*history {
+	suspects := map[Subject]*history{}
+	byPeriod := map[time.Duration]map[Subject]*history{window: {}, traffic.MaxWindow: {}}
+	add := func(subject Subject, s *summary) {
+		h := &history{}
+		if s.hasWaits() && !r.evidence.MayWait(subject.Service) {
+			h.routes = map[string]*route{}
+			h.isPart = subject.Route != ""
+			h.isNew = func() bool { return r.evidence.IsNew(subject.Service) }
+		}
+		suspects[subject] = h
+		byPeriod[s.periodToRead()][subject] = h
+	}
+
+	for id, service := range r.services {
+		if id == "" {
+			continue
+		}
+		if service.isSuspect() {
+			add(Subject{Service: id}, &service.summary)
+		}
+		for _, s := range service.routes {
+			if service.mayHaveLost(s) {
+				add(Subject{id, s.id}, &s.summary)
+			}
+		}
+	}
+
+	for _, s := range r.evidence.Stalled {
+		suspects[Subject{Service: s.Service}].addStalled(s)
+		suspects[Subject{s.Service, s.Route}].addStalled(s)
+	}
+	for period, histories := range byPeriod {
+		r.read(period, histories)
+	}
+	return suspects
+}
+
+// read fills histories with the traffic of the last period.
+func (r *Report) read(period time.Duration, histories map[Subject]*history) {
+	if len(histories) == 0 {
+		return
+	}
+
+	r.evidence.Traffic.EachOf(r.now.Add(-period), r.now.Add(time.Second), func(k traffic.Key) traffic.Reader {
+		readers := historyPair{service: histories[Subject{Service: k.Service}]}
+		if k.Route != "" {
+			readers.route = histories[Subject{k.Service, k.Route}]
+		}
+		if readers == (historyPair{}) {
+			return nil
+		}
+		return readers
+	})
+}
+
 // judge returns the worst verdict, or the zero value.
-func (s *service) judge(now time.Time) Verdict {
-	worst := judgeErrors(s.intervals, now)
-	for _, v := range s.judgeHangs(now) {
-		if v.Percent > worst.Percent {
+func (h *history) judge(now time.Time) Verdict {
+	worst := h.judgeErrors(now)
+	for _, v := range h.judgeHangs(now) {
+		if v.outranks(&worst) {
 			worst = v
 		}
 	}
 
-	if worst.Kind != 0 {
-		return worst
+	if worst.Kind == 0 || worst.Young {
+		if v := judgeRefusals(h.intervals, now); v.Kind != 0 {
+			worst = v
+		}
 	}
-	return judgeRefusals(s.intervals, now)
+	worst.Unproxied = !h.isProxied
+	return worst
+}
+
+// outranks prefers a verdict that has lasted, and then the greater share.
+func (v *Verdict) outranks(other *Verdict) bool {
+	if v.Kind != 0 && other.Kind != 0 && v.Young != other.Young {
+		return other.Young
+	}
+	return v.Percent > other.Percent
 }

@@ -1,9 +1,10 @@
 package harm
 
 import (
+	"iter"
+	"net/http"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/shared/sketch"
 )
@@ -17,68 +18,135 @@ const (
 	plentyOfErrors = 4 * sampleErrors
 )
 
-// summary is a service's traffic in the window.
+// summary is the traffic of a subject in the window.
 type summary struct {
 	// latest covers minDuration, and recent covers recoveryTime.
 	all, recent, latest tally
-	// The times of the last requests of some kinds.
-	lastOK, lastHarmed, lastAbandoned time.Time
+	// The times of the last requests of some kinds, in Unix seconds. lastProxied is that of the backend's last success.
+	lastOK, lastProxied, lastHarmed, lastAbandoned int64
 	// stalled counts the waiting requests of the routes where one has waited for stallTime.
 	stalled int
 	// slowResponses counts the responses that took stallTime or longer.
 	slowResponses int
 }
 
-func summarize(metrics *traffic.Store, stalled []nodereport.Stalled, now time.Time) map[string]*summary {
-	summaries := map[string]*summary{}
-	of := func(service string) *summary {
-		if summaries[service] == nil {
-			summaries[service] = &summary{}
-		}
-		return summaries[service]
-	}
+// serviceSummary is the sum of a service's routes. The service "" has the routes without one.
+type serviceSummary struct {
+	summary
+	routes map[string]*routeSummary
+}
 
-	hasService := func(id string) bool { return id != "" }
-	metrics.EachOf(hasService, now.Add(-window), now.Add(time.Second), func(start time.Time, c *traffic.Cell) {
-		s := of(c.Service)
-		t := tallyOf(c)
-		s.add(start, now.Sub(start), t)
-		s.slowResponses += max(0, countWaits(c.Upstream, sketch.Bucket(stallTime), sketch.Buckets)-t.abandoned-t.harmed())
+type routeSummary struct {
+	summary
+	id  string
+	now int64
+	// firstOK is the time of the first success, or 0.
+	firstOK  int64
+	statuses []traffic.Count
+	outages  outageFinder
+}
+
+func (r *Report) summarize() {
+	r.evidence.Traffic.EachOf(r.now.Add(-window), r.now.Add(time.Second), func(k traffic.Key) traffic.Reader {
+		if k.Service == "" && k.Route == "" {
+			return (*unmatchedReader)(r)
+		}
+		return r.summaryOf(k.Service, k.Route)
 	})
 
 	oldest := map[string]uint32{}
-	for _, s := range stalled {
+	for _, s := range r.evidence.Stalled {
 		oldest[s.Route] = max(oldest[s.Route], s.Seconds)
 	}
-	for _, s := range stalled {
+	for _, s := range r.evidence.Stalled {
 		if time.Duration(oldest[s.Route])*time.Second >= stallTime {
-			of(s.Service).stalled += int(s.Requests)
+			r.summaryOf(s.Service, s.Route).stalled += int(s.Requests)
 		}
 	}
-	return summaries
+
+	for _, service := range r.services {
+		for _, s := range service.routes {
+			service.add(&s.summary)
+		}
+	}
 }
 
-func (s *summary) add(start time.Time, age time.Duration, t tally) {
+func (r *Report) summaryOf(service, route string) *routeSummary {
+	if r.services[service] == nil {
+		r.services[service] = &serviceSummary{routes: map[string]*routeSummary{}}
+	}
+
+	routes := r.services[service].routes
+	if routes[route] == nil {
+		routes[route] = &routeSummary{id: route, now: r.now.Unix()}
+	}
+	return routes[route]
+}
+
+// unmatchedReader reads the series of what has no route.
+type unmatchedReader Report
+
+func (r *unmatchedReader) Read(start time.Time, c *traffic.Cell) {
+	for _, status := range c.Statuses {
+		if status.Of == http.StatusNotFound || status.Of == http.StatusInternalServerError { // a stream gets 500
+			r.unmatched.add(start, tally{refused: int(status.N)})
+		}
+	}
+	for _, failure := range c.Failures {
+		if failure.Of == traffic.TLSFailed {
+			r.handshakes.add(start, tally{refused: int(failure.N)})
+		}
+	}
+}
+
+func (s *routeSummary) Read(start time.Time, c *traffic.Cell) {
+	at := start.Unix()
+	age := time.Duration(s.now-at) * time.Second
+	t := tallyOf(c)
+
 	s.all.add(t)
-	if age <= recoveryTime {
+	if age < recoveryTime {
 		s.recent.add(t)
 	}
-	if age <= minDuration {
+	if age < minDuration {
 		s.latest.add(t)
 	}
+	s.statuses = traffic.AddCounts(s.statuses, c.Statuses)
+	s.outages.add(at, &t)
+	s.slowResponses += max(0, countWaits(c.Upstream, sketch.Bucket(stallTime), sketch.Buckets)-t.abandoned-t.harmed())
 
+	if t.ok > 0 && s.firstOK == 0 {
+		s.firstOK = at
+	}
 	if t.ok > 0 {
-		s.lastOK = start
+		s.lastOK = at
+	}
+	if t.proxied() > 0 {
+		s.lastProxied = at
 	}
 	if t.harmed() > 0 {
-		s.lastHarmed = start
+		s.lastHarmed = at
 	}
 	if t.abandoned > 0 {
-		s.lastAbandoned = start
+		s.lastAbandoned = at
 	}
 }
 
-// isSuspect reports whether the service's history is worth reading.
+func (s *summary) add(other *summary) {
+	s.all.add(other.all)
+	s.recent.add(other.recent)
+	s.latest.add(other.latest)
+
+	s.lastOK = max(s.lastOK, other.lastOK)
+	s.lastProxied = max(s.lastProxied, other.lastProxied)
+	s.lastHarmed = max(s.lastHarmed, other.lastHarmed)
+	s.lastAbandoned = max(s.lastAbandoned, other.lastAbandoned)
+
+	s.stalled += other.stalled
+	s.slowResponses += other.slowResponses
+}
+
+// isSuspect reports whether the subject's history is worth reading.
 func (s *summary) isSuspect() bool {
 	for _, t := range []tally{s.all, s.latest} {
 		t.unanswered += t.abandoned
@@ -91,7 +159,7 @@ func (s *summary) isSuspect() bool {
 
 func (s *summary) hasWaits() bool { return s.all.abandoned+s.stalled > 0 }
 
-// periodToRead returns how much of the service's history Judge reads. For a busy service that simply fails, the window
+// periodToRead returns how much of the subject's history Judge reads. For a busy service that simply fails, the window
 // is enough. That saves work when thousands of services fail at once.
 func (s *summary) periodToRead() time.Duration {
 	if s.all.harmed() >= plentyOfErrors && !s.hasWaits() && !s.latest.isMostlyRefused() {
@@ -100,46 +168,17 @@ func (s *summary) periodToRead() time.Duration {
 	return traffic.MaxWindow
 }
 
-// Succeeds reports whether a request to a service has succeeded in the last minutes.
-func (r *Report) Succeeds(service string) bool {
-	s := r.summaries[service]
-	return s != nil && s.all.ok > 0
-}
-
-// MayHaveRecovered reports whether a service has successes, and no sign of trouble but what its clients may cause.
-func (r *Report) MayHaveRecovered(service string) bool {
-	if !r.Succeeds(service) {
-		return false
-	}
-
-	s := r.summaries[service]
-	if s.stalled > 0 && s.slowResponses == 0 && !r.mayWait(service) {
-		return false
-	}
-	if s.recent.ok == 0 { // a quiet service is judged by its last request
-		return s.lastOK.After(s.lastHarmed)
-	}
-	return !s.recent.isHarmedAbove(lastingPercent)
-}
-
-// HasRecovered reports whether successes show that a service has recovered from a kind of harm. Successful
-// health checks are not enough while the other requests are still refused or abandoned.
-func (r *Report) HasRecovered(service string, from Kind) bool {
-	if !r.MayHaveRecovered(service) {
-		return false
-	}
-
-	s := r.summaries[service]
-	recent := s.recent
-	switch from {
-	case Refusing:
-		return recent.refused <= recent.ok
-	case Hanging:
-		if recent.ok == 0 {
-			return s.lastOK.After(s.lastAbandoned)
+// Statuses yields each service's ID with its responses in the last 5 minutes, as in traffic.Cell.
+func (r *Report) Statuses() iter.Seq2[string, []traffic.Count] {
+	return func(yield func(string, []traffic.Count) bool) {
+		for id, service := range r.services {
+			var statuses []traffic.Count
+			for _, s := range service.routes {
+				statuses = traffic.AddCounts(statuses, s.statuses)
+			}
+			if id != "" && !yield(id, statuses) {
+				return
+			}
 		}
-		return 100*recent.abandoned <= latestPercent*(recent.ok+recent.abandoned) || r.mayWait(service)
-	case Failing:
 	}
-	return true
 }

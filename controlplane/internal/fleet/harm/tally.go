@@ -19,6 +19,10 @@ const (
 // are in none of the counts.
 type tally struct {
 	ok, refused, failed int
+	// local successes came from a cache or a plugin. They are among ok.
+	local int
+	// closed tunnels and streams were among ok when they opened.
+	closed int
 	// unanswered requests had a try that timed out, or were abandoned far later than the route usually responds.
 	unanswered int
 	// abandoned requests were given up by their clients after minWait or more.
@@ -55,7 +59,12 @@ func tallyOf(c *traffic.Cell) tally {
 		}
 	}
 
+	for _, success := range c.Successes {
+		t.countSuccesses(success.Of, int(success.N))
+	}
+
 	t.ok = max(0, t.ok)
+	t.local = min(t.local, t.ok)
 	t.abandoned = min(t.abandoned, countWaits(c.Upstream, sketch.Bucket(minWait), sketch.Buckets))
 	return t
 }
@@ -86,6 +95,18 @@ func (t *tally) count(status uint32, n int) {
 	}
 }
 
+func (t *tally) countSuccesses(kind uint32, n int) {
+	switch kind {
+	case traffic.Local:
+		t.local += n
+	case traffic.Opened:
+		t.ok += n
+	case traffic.Closed:
+		t.ok -= n
+		t.closed += n
+	}
+}
+
 // add adds the counts of other to t. It keeps the statuses of t, if t has any.
 func (t *tally) add(other tally) {
 	if t.failed == 0 {
@@ -96,6 +117,8 @@ func (t *tally) add(other tally) {
 	}
 
 	t.ok += other.ok
+	t.local += other.local
+	t.closed += other.closed
 	t.refused += other.refused
 	t.failed += other.failed
 	t.unanswered += other.unanswered
@@ -106,9 +129,21 @@ func (t *tally) add(other tally) {
 
 func (t *tally) harmed() int { return t.failed + t.unanswered }
 
-// judged returns the denominator of the error rate. If the backend does not respond, the 4xx responses cannot be
-// from it. They are then left out, so that a scanner's requests do not hide the failures.
+// lost counts the requests without a success, whoever is at fault.
+func (t *tally) lost() int { return t.harmed() + t.refused + t.abandoned }
+
+// proxied counts the successes that the backend has sent.
+func (t *tally) proxied() int { return t.ok - t.local }
+
+// isUnreachable reports whether tries have failed, and none has succeeded.
+func (t *tally) isUnreachable() bool { return t.failedTries > 0 && t.proxied() == 0 }
+
+// judged returns the denominator of the error rate. If the backend does not respond, 4xx responses and cache hits
+// cannot be from it. They are then left out, so that they do not hide the failures.
 func (t *tally) judged() int {
+	if t.isUnreachable() {
+		return t.harmed()
+	}
 	if t.failedTries > 0 || t.unanswered > 0 {
 		return t.ok + t.harmed()
 	}

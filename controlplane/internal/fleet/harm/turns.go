@@ -31,8 +31,8 @@ func judgeRefusals(intervals []*interval, now time.Time) Verdict {
 	return v
 }
 
-// judgeTurn finds successes that have turned into losses. It sets only Percent and Requests. The losses of a scanner
-// or an impatient client do not count, because they come on top of the successes, or at a time without any.
+// judgeTurn finds successes that have turned into losses. It sets only Percent, Requests and Began. The losses of a
+// scanner or an impatient client do not count, because they come on top of the successes, or at a time without any.
 func judgeTurn(intervals []*interval, now time.Time, lost losses) Verdict {
 	lossIntervals := intervals[startOfLosses(intervals, lost):]
 	if len(lossIntervals) == 0 {
@@ -59,7 +59,7 @@ func judgeTurn(intervals []*interval, now time.Time, lost losses) Verdict {
 	}
 
 	requests := total.ok + lost(&total)
-	return Verdict{Percent: 100 * lost(&total) / requests, Requests: requests}
+	return Verdict{Percent: 100 * lost(&total) / requests, Requests: requests, Began: firstLoss}
 }
 
 // startOfLosses returns the index from which most requests are lost, or len(intervals). It is the start of the

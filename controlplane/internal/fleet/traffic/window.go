@@ -22,24 +22,34 @@ func (s *Store) Each(from, to time.Time, fn func(node string, c *Cell)) time.Dur
 	return covered
 }
 
-// EachOf is like Each for some services. It passes the start of each cell's second or minute, the oldest first.
-func (s *Store) EachOf(wanted func(service string) bool, from, to time.Time, fn func(start time.Time, c *Cell)) {
+// Reader takes the cells of one series, with the start of each one's second or minute.
+type Reader interface {
+	Read(start time.Time, c *Cell)
+}
+
+// EachOf is like Each, but passes each cell to the reader of its series, the oldest first. It calls readerOf once for each
+// node that has cells of a series, and skips the series if that returns nil.
+func (s *Store) EachOf(from, to time.Time, readerOf func(Key) Reader) {
 	parts, keys, _ := s.bucketsIn(from, to)
 	slices.SortFunc(parts, func(a, b bucketData) int { return cmp.Compare(a.start, b.start) })
 
-	isWanted := make([]bool, len(keys))
-	for i := range keys {
-		isWanted[i] = wanted(keys[i].Service)
-	}
-
+	readers := make([]Reader, len(keys))
+	asked := make([]bool, len(keys))
 	var c Cell
 	for _, p := range parts {
+		start := time.Unix(p.start, 0)
 		eachCell(p.cells, func(key uint32, body []byte) {
-			if isWanted[key] {
-				decodeCell(body, &c)
-				c.Key = keys[key].Key
-				fn(time.Unix(p.start, 0), &c)
+			if !asked[key] {
+				asked[key] = true
+				readers[key] = readerOf(keys[key].Key)
 			}
+			if readers[key] == nil {
+				return
+			}
+
+			decodeCell(body, &c)
+			c.Key = keys[key].Key
+			readers[key].Read(start, &c)
 		})
 	}
 }

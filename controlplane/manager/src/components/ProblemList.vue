@@ -1,5 +1,5 @@
 <script setup lang="ts">
-// What needs attention, most serious first.
+// What needs attention, most urgent first.
 import { computed, ref } from 'vue'
 import { workspace } from '@/api/client'
 import { problems, type Problem, type ProblemEntity } from '@/api/fleet'
@@ -45,12 +45,18 @@ function scopeOf({ on, for: owner }: ProblemEntity) {
   return `${place} for ${owner.kind === 'consumers' ? 'consumer' : 'consumer group'} ${owner.name ?? owner.id}`
 }
 
-function more({ check, entity }: Problem) {
+/** A route that has lost its requests may be gone, so it has no page. */
+const pageOf = (p: Problem) => p.check === 'unrouted_requests' ? undefined : pages[p.entity.kind]
+
+function more({ check, entity, fix }: Problem) {
+  if (fix.endsWith('--outcome aborted')) {
+    return { text: 'Aborted requests', to: { name: 'requests', query: { service: entity.id, outcome: 'aborted' } } }
+  }
   if (check === 'failing_service' || check === 'refusing_service') {
     return { text: 'Failed requests', to: { name: 'requests', query: { service: entity.id, status: check === 'failing_service' ? '5xx' : '4xx' } } }
   }
-  if (check === 'aborted_requests') {
-    return { text: 'Aborted requests', to: { name: 'requests', query: { service: entity.id, outcome: 'aborted' } } }
+  if (check === 'unrouted_requests') {
+    return entity.workspace === workspace ? { text: 'History', to: { name: 'history' } } : undefined
   }
   if (entity.kind === 'upstreams') {
     return { text: 'Health', to: { name: 'health', query: { upstream: entity.name } } }
@@ -81,7 +87,7 @@ function advice(p: Problem): string {
     <div
       v-if="data && shown[0]"
       class="sluice-panel list"
-      :class="tone(shown[0])"
+      :class="listed.some((p) => p.severity === 'error') ? 'bad' : 'warning'"
     >
       <h2>{{ plural(data.total, 'problem') }}</h2>
       <ul>
@@ -92,9 +98,9 @@ function advice(p: Problem): string {
           <StatusText :tone="tone(p)">{{ p.title }}</StatusText>
           <span class="subject">
             <EntityLink
-              v-if="pages[p.entity.kind]"
+              v-if="pageOf(p)"
               :entity="p.entity"
-              :kind="pages[p.entity.kind]!"
+              :kind="pageOf(p)!"
               :workspace="p.entity.workspace"
             />
             <template v-else>{{ p.entity.name ?? `${p.entity.kind} ${p.entity.id}` }}</template>

@@ -238,6 +238,13 @@ groups:
         annotations:
           summary: "{{ $labels.check }}: {{ $value }} service(s)"
           description: Run sluice status for their names, and sluice requests for the reasons.
+      - alert: SluiceRouteLost
+        expr: max(sluice_problems{check="unrouted_requests"}) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: After a change, the requests of {{ $value }} route(s) no longer reach them
+          description: Run sluice status for their names, and sluice history for the change.
       - alert: SluiceSlow
         expr: histogram_quantile(0.99, sum by (service, le) (rate(kong_request_latency_ms_bucket[5m]))) > 1000
         for: 10m

@@ -1,0 +1,200 @@
+package alerts
+
+import "time"
+
+var (
+	busy = client{every: 200 * ms, gets: ok}
+
+	routeOutage   = post{"Failing route (error): `route checkout of service a`", onset, onset + 90*second}
+	routeRecovery = post{"Recovered: `route checkout of service a`", recovery.from, recovery.by}
+
+	notFound     = reply{status: 404, unmatched: true}
+	badHandshake = reply{}
+	lostRoute    = post{"Route lost its requests (error): `route a`", onset, onset + 90*second}
+)
+
+// checkout returns 4% of the traffic of a busy service.
+func checkout(from, to time.Duration, gets reply) client {
+	return client{route: "checkout", from: from, to: to, every: 4800 * ms, gets: gets}
+}
+
+func write(kind, id, body string) func(*gateway) {
+	return func(g *gateway) { g.put(kind, id, body) }
+}
+
+var routeIncidents = []day{
+	{
+		name:    "a small route fails, and is repaired",
+		clients: []client{busy, checkout(0, onset, ok), checkout(onset, later, broken), checkout(later, 0, ok)},
+		want:    []post{routeOutage, routeRecovery},
+	},
+	{name: "clients stop calling a failing route", clients: []client{busy, checkout(0, onset, ok), checkout(onset, 8*minute, broken)}, want: []post{routeOutage}},
+	{
+		name:    "a route with a third of the requests fails",
+		clients: []client{always, {route: "checkout", from: onset, every: second, gets: broken}},
+		want:    []post{routeOutage},
+	},
+	{
+		name:    "the main route fails, and health checks pass",
+		clients: []client{usual, then(broken), {route: "health", every: 10 * second, gets: ok}},
+		want:    []post{{"mostly on one route` (`route a`)", onset, onset + minute}},
+	},
+	{
+		name:    "a route fails after a redeploy",
+		clients: []client{busy, between(onset, onset+15*second, dead), checkout(0, onset, ok), checkout(onset, 0, broken)},
+		want:    []post{routeOutage},
+	},
+	{
+		name:    "a small route hangs",
+		clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, givesUp)},
+		want:    []post{{routeOutage.text, onset, onset + 105*second}},
+	},
+	{
+		name:    "a small route hangs, and its clients wait",
+		length:  later,
+		clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, timesOut)},
+		want:    []post{{routeOutage.text, onset, onset + 105*second}},
+	},
+	{
+		name:    "a small route refuses every key",
+		clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, denied)},
+		want:    []post{{"Requests refused (error): `route checkout of service a`", onset, onset + 90*second}},
+	},
+	{
+		name:    "a route fails, and then its whole backend",
+		clients: []client{{to: later, every: 100 * ms, gets: ok}, {from: later, every: 100 * ms, gets: dead}, checkout(onset, 0, broken)},
+		want:    []post{routeOutage, {outage.text, later, later + minute}},
+	},
+	{
+		name:    "a backend returns, and a quiet route has no request to show it",
+		clients: []client{usual, between(onset, later, dead), between(later, 0, ok), checkout(0, onset, ok), checkout(onset, later, dead)},
+		want:    []post{outage, recovery},
+	},
+	{
+		name:    "a failing route is deleted",
+		clients: []client{busy, checkout(onset, later, broken)},
+		acts:    acts{later: write("routes", "acheckout", "")},
+		want:    []post{routeOutage, {"Ended: Failing route", later, later + 3*minute}},
+	},
+}
+
+var innocentRouteDays = []day{
+	{name: "one user repeats a failing request", clients: []client{busy, checkout(onset, onset+40*second, broken)}},
+	{name: "a route is redeployed", clients: []client{busy, checkout(0, onset, ok), checkout(onset, onset+20*second, dead), checkout(onset+20*second, 0, ok)}},
+	{name: "only a scanner knows a route", clients: []client{busy, checkout(onset, 0, denied)}},
+	{name: "a route's long polls end with their clients", clients: []client{busy, {route: "poll", every: 3 * second, gets: reply{status: 499, after: 30 * second}}}},
+	{
+		name:    "a tagged route fails",
+		clients: []client{busy, checkout(onset, 0, broken)},
+		acts:    acts{0: write("routes", "acheckout", `{"service":{"id":"a"},"tags":["allow-failing_service"]}`)},
+	},
+	{name: "a route of a tagged service fails", clients: []client{busy, checkout(onset, 0, broken)}, acts: acts{0: editService(`{"tags":["allow-failing_service"]}`)}},
+}
+
+// The entities of every day take the first 17 revisions.
+const afterTheWrite = "It began after revision 18 by `alice`. To undo that: `sluice rollback --only 18`"
+
+var writeIncidents = []day{
+	{name: "a busy route is deleted", clients: []client{usual, then(notFound)}, acts: acts{onset: write("routes", "a", "")}, want: []post{lostRoute}},
+	{
+		name:    "a busy route's path is changed",
+		clients: []client{usual, then(notFound)},
+		acts:    acts{onset: write("routes", "a", `{"paths":["/typo"],"service":{"id":"a"}}`)},
+		want:    []post{{afterTheWrite, onset, lostRoute.by}},
+	},
+	{name: "a busy service is disabled", clients: []client{usual, then(notFound)}, acts: acts{onset: editService(`{"enabled":false}`)}, want: []post{lostRoute}},
+	{
+		name:    "a route is deleted beside a scanner",
+		clients: []client{usual, then(notFound), {every: 500 * ms, gets: notFound}},
+		acts:    acts{onset: write("routes", "a", "")},
+		want:    []post{lostRoute},
+	},
+	{
+		name:    "a route is deleted twice",
+		clients: []client{usual, between(onset, 8*minute, notFound), between(8*minute, 14*minute, ok), between(14*minute, 0, notFound)},
+		acts:    acts{onset: write("routes", "a", ""), 8 * minute: write("routes", "a", `{"service":{"id":"a"}}`), 14 * minute: write("routes", "a", "")},
+		want:    []post{lostRoute, {lostRoute.text + lacking + "keeps returning", 14 * minute, 16 * minute}},
+	},
+	{
+		name:    "a certificate is deleted, and one connection stays open",
+		clients: []client{usual, then(badHandshake), healthCheck},
+		acts:    acts{onset: write("certificates", "cert", "")},
+		want:    []post{{"TLS handshakes have failed", onset, lostRoute.by}},
+	},
+	{
+		name:    "a service's port is changed",
+		clients: []client{usual, then(dead)},
+		acts:    acts{onset: editService(`{"host":"u","port":81}`)},
+		want:    []post{{afterTheWrite, onset, outage.by}},
+	},
+	{
+		name:    "a target is added, and hangs for clients that wait long",
+		clients: []client{usual, then(reply{status: 499, after: 40 * second})},
+		acts:    acts{onset - 30*second: write("targets", "t3", `{"target":"t3:80","upstream":{"id":"u"}}`)},
+		want:    []post{{afterTheWrite, onset, onset + 2*minute}},
+	},
+	{
+		name:    "a global plugin refuses all",
+		clients: []client{usual, then(denied)},
+		acts:    acts{onset: write("plugins", "p", `{"name":"key-auth"}`)},
+		want:    []post{{afterTheWrite, onset, onset + 90*second}},
+	},
+	{
+		name:    "a route's plugin fails, after a change of another route",
+		clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, broken)},
+		acts: acts{
+			onset - second: write("plugins", "p", `{"name":"pre-function","route":{"id":"acheckout"}}`),
+			onset:          write("routes", "apoll", `{"service":{"id":"a"}}`),
+		},
+		want: []post{{afterTheWrite, onset, routeOutage.by}},
+	},
+	{
+		name:    "a backend dies long after a write, near others, and before a repair",
+		clients: []client{usual, then(dead)},
+		acts: acts{
+			onset - 90*second: editService(`{"host":"u","retries":1}`),
+			onset - 2*second:  write("services", "b", `{"host":"u","retries":1}`),
+			onset - second:    write("plugins", "p", `{"consumer":{"id":"c"},"name":"rate-limiting"}`),
+			onset + 15*second: editService(`{"host":"u","retries":2}`),
+		},
+		want: []post{{outage.text + lacking + "revision", onset, outage.by}},
+	},
+	{
+		name: "a new target is unhealthy",
+		acts: acts{onset: write("targets", "t3", `{"target":"t3:80","upstream":{"id":"u"}}`), onset + 10*second: unhealthy("t3")},
+		want: []post{{afterTheWrite, onset + 4*minute, later}},
+	},
+}
+
+var innocentWrites = []day{
+	{name: "a retired route is deleted", clients: []client{between(0, 4*minute, ok)}, acts: acts{onset: write("routes", "a", "")}},
+	{name: "a route is deleted as its clients leave", clients: []client{usual}, acts: acts{onset: write("routes", "a", "")}},
+	{
+		name:    "a retired route is deleted as a scanner begins",
+		clients: []client{between(0, onset-30*second, ok), then(notFound)},
+		acts:    acts{onset: write("routes", "a", "")},
+	},
+	{
+		name:    "a route is replaced as a scanner begins",
+		clients: []client{usual, {route: "new", from: onset, every: usual.every, gets: ok}, then(notFound)},
+		acts:    acts{onset - second: write("routes", "anew", `{"service":{"id":"a"}}`), onset: write("routes", "a", "")},
+	},
+	{
+		name:    "another route takes over beside a scanner",
+		clients: []client{usual, {route: "poll", every: second, gets: ok}, {route: "poll", from: onset, every: usual.every, gets: ok}, {every: 50 * ms, gets: notFound}},
+		acts:    acts{onset: write("routes", "a", "")},
+	},
+	{
+		name:    "a route is deleted and created again",
+		clients: []client{usual, between(onset, onset+20*second, notFound), between(onset+20*second, 0, ok)},
+		acts:    acts{onset: write("routes", "a", ""), onset + 20*second: write("routes", "a", `{"service":{"id":"a"}}`)},
+	},
+	{name: "a route is edited as a scanner begins", clients: []client{always, then(notFound)}, acts: acts{onset: write("routes", "a", `{"service":{"id":"a"},"tags":["x"]}`)}},
+	{name: "a certificate is renewed as a scanner begins", clients: []client{always, then(badHandshake)}, acts: acts{onset: write("certificates", "cert", `{"tags":["x"]}`)}},
+	{name: "clients leave as a scanner begins, near another route's write", clients: []client{usual, then(notFound)}, acts: acts{onset: write("routes", "b", "")}},
+	{
+		name:    "a tagged route is deleted",
+		clients: []client{usual, then(notFound)},
+		acts:    acts{0: write("routes", "a", `{"service":{"id":"a"},"tags":["allow-unrouted_requests"]}`), onset: write("routes", "a", "")},
+	},
+}

@@ -1,0 +1,73 @@
+package harm
+
+import "github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
+
+// Succeeds reports whether the backend of a service has sent a success in the last minutes.
+func (r *Report) Succeeds(service string) bool {
+	s := r.services[service]
+	return s != nil && s.all.proxied() > 0
+}
+
+// MayHaveRecovered reports whether the subject of an earlier verdict has successes, and no sign of trouble but what
+// its clients may cause. The verdict needs only its Subject, Kind and Unproxied.
+func (r *Report) MayHaveRecovered(from *Verdict) bool {
+	s := r.evidenceOfRecovery(from)
+	if s.all.ok == 0 {
+		return false
+	}
+
+	if s.stalled > 0 && s.slowResponses == 0 && !r.evidence.MayWait(from.Service) {
+		return false
+	}
+	if s.recent.ok == 0 { // a quiet service is judged by its last request
+		return s.lastOK > s.lastHarmed
+	}
+	return !s.recent.isHarmedAbove(lastingPercent)
+}
+
+// HasRecovered is like MayHaveRecovered, but successful health checks are not enough while the other requests are
+// still refused or abandoned.
+func (r *Report) HasRecovered(from *Verdict) bool {
+	if !r.MayHaveRecovered(from) {
+		return false
+	}
+
+	s := r.evidenceOfRecovery(from)
+	recent := s.recent
+	if from.Kind == Refusing {
+		return recent.refused <= recent.ok
+	}
+	if from.Kind != Hanging {
+		return true
+	}
+
+	if recent.ok == 0 {
+		return s.lastOK > s.lastAbandoned
+	}
+	return 100*recent.abandoned <= latestPercent*(recent.ok+recent.abandoned) || r.evidence.MayWait(from.Service)
+}
+
+// evidenceOfRecovery returns the summary of a verdict's subject. If its backend has failed, only the backend's
+// responses count as successes.
+func (r *Report) evidenceOfRecovery(from *Verdict) (s summary) {
+	service := r.services[from.Service]
+	switch {
+	case service == nil:
+	case from.Route == "":
+		s = service.summary
+	case service.routes[from.Route] != nil:
+		s = service.routes[from.Route].summary
+	case service.routes[traffic.Overflow] != nil: // nodes no longer count the route by itself
+		s = service.routes[traffic.Overflow].summary
+	}
+	if from.Kind == Refusing || from.Unproxied {
+		return s
+	}
+
+	for _, t := range []*tally{&s.all, &s.recent} {
+		t.ok = t.proxied()
+		t.local = 0
+	}
+	s.lastOK = s.lastProxied
+	return s
+}
