@@ -22,7 +22,7 @@ func TestNamesThatCannotMatchLoadWithAWarning(t *testing.T) {
 		return plugin("proxy-cache", `"strategy":"memory","vary_headers":[`+names+`]`)
 	}
 	acme := func(domain string) string {
-		return plugin("acme", `"account_email":"a@b.test","domains":["`+domain+`"]`)
+		return plugin("acme", `"account_email":"a@b.test","tos_accepted":true,"domains":["`+domain+`"]`)
 	}
 	const cards = `"remove":{"json":["cards[*].number"]}`
 

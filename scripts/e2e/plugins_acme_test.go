@@ -122,7 +122,7 @@ func TestACMEOrdersWithTheControlPlanesSecret(t *testing.T) {
 	c.awaitAdminAPI()
 
 	c.must("POST", "/plugins", object{"name": "acme", "config": object{
-		"account_email": "a@b.co", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
+		"account_email": "a@b.co", "tos_accepted": true, "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
 		"eab_kid": eabKID, "eab_hmac_key": "{vault://file/hmac}",
 	}}, 201)
 	eventually(t, 2*waitTimeout, func() error { return c.try("GET", "/acme/certificates/api.test", nil).checkStatus(200) }, c.control)
