@@ -4,12 +4,17 @@ import (
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 )
@@ -130,6 +135,49 @@ func TestACMEOrdersWithTheControlPlanesSecret(t *testing.T) {
 	if problems := c.get("/clustering/problems").list("data"); len(problems) != 0 {
 		t.Errorf("got the problems %v, want none", problems)
 	}
+}
+
+// The CA's challenge first reaches another server, as while DNS is not ready. No client asks for the name.
+func TestACMERetriesAFirstOrderAfterARestart(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	n := c.nodes[0]
+	node, err := url.Parse(n.base)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var corrected atomic.Bool
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !corrected.Load() {
+			http.NotFound(w, r)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+	}))
+	t.Cleanup(front.Close)
+	ca := newPebble(t, front.Listener.Addr().String())
+	c.control.stop()
+	c.control.args = append(c.control.args, "--lua_ssl_trusted_certificate", ca.root)
+	c.control.start()
+	c.awaitAdminAPI()
+
+	created := c.must("POST", "/plugins", object{"name": "acme", "config": object{
+		"account_email": "a@b.co", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
+		"eab_kid": eabKID, "eab_hmac_key": eabKey, "fail_backoff_minutes": 0.5,
+	}}, 201)
+	expectAllWords(t, created.header.Get("X-Sluice-Warning"), "config.tos_accepted", "terms of service")
+	c.control.awaitOutput("cannot get a certificate for a listed name")
+	c.awaitCertificateProblems(`certificate_renewal_failing .*cannot get a certificate for api.test.*404`)
+
+	c.control.stop()
+	corrected.Store(true)
+	c.control.start()
+	c.awaitAdminAPI()
+	// A new leader gives data planes a minute to reconnect.
+	eventually(t, time.Minute+2*waitTimeout, func() error { return c.try("GET", "/acme/certificates/api.test", nil).checkStatus(200) }, c.control)
+	ca.awaitCertificate(n, "api.test")
+	c.awaitCertificateProblems(`^$`)
 }
 
 // A node of a release would not serve wildcard certificates, so a DNS provider is refused while one is connected.

@@ -33,7 +33,7 @@ const (
 // failure records the failed attempts for a host since its last certificate. It is always kept in the control plane's
 // store, which all control planes share, because the configured storage may be the cause of the failure.
 type failure struct {
-	// Orders is the number of failed orders in Epoch; see [job.epoch].
+	// Orders is the number of failed orders in Epoch; see [config.epoch].
 	Orders int    `json:"orders"`
 	Epoch  string `json:"epoch"`
 	// Config is the editHash of the last order's config. Earlier releases stored none.
@@ -43,6 +43,8 @@ type failure struct {
 	Cause   string `json:"cause"`
 	// Lasting puts the failure in the problem list. A new certificate clears it, but a new epoch does not.
 	Lasting bool `json:"lasting"`
+	// Attempts is zero unless the host is listed and has no certificate. Earlier releases ignore it and leave it out.
+	Attempts attempts `json:"attempts,omitzero"`
 }
 
 // loadFailure returns the failure of a host, or of all hosts if it is "". It is zero if there is none.
@@ -73,11 +75,10 @@ func startOver(ctx context.Context, fleet pdk.Records) error {
 	return err
 }
 
-// epoch changes with an edit of the config and with startOver. A restart or a rotated secret keeps it.
-func (j *job) epoch(ctx context.Context) (string, error) {
-	token, err := entityStorage{j.fleet}.get(ctx, startOverKey)
-	sum := sha256.Sum256([]byte(token + j.unresolved))
-	return hex.EncodeToString(sum[:4]), err // too short to confirm a guess of the config's secrets
+// epoch changes with an edit of the config and with startOver's token. A restart or a rotated secret keeps it.
+func (c *config) epoch(token string) string {
+	sum := sha256.Sum256([]byte(token + c.unresolved))
+	return hex.EncodeToString(sum[:4]) // too short to confirm a guess of the config's secrets
 }
 
 // editHash changes with each edit that may repair a failure. It omits domains, which automation may edit constantly.
@@ -99,9 +100,13 @@ func (j *job) currentFailure(ctx context.Context, host string) (failure, error) 
 	if err != nil {
 		return f, err
 	}
-	epoch, err := j.epoch(ctx)
-	if f.Epoch != epoch || j.byOperator {
-		f = failure{Epoch: epoch, Config: f.Config, Cause: f.Cause, Lasting: f.Lasting}
+
+	token, err := entityStorage{j.fleet}.get(ctx, startOverKey)
+	if epoch := j.epoch(token); f.Epoch != epoch || j.byOperator {
+		f = failure{Epoch: epoch, Config: f.Config, Cause: f.Cause, Lasting: f.Lasting, Attempts: f.Attempts}
+	}
+	if f.Attempts.Token != token || j.byOperator {
+		f.Attempts = attempts{LastAt: f.Attempts.LastAt, Token: token}
 	}
 	return f, err
 }
@@ -113,6 +118,11 @@ func (j *job) recordFailedOrder(ctx context.Context, host string, previous *keyP
 	if err != nil {
 		return least, err
 	}
+
+	if j.isEditedSince(f) {
+		f.Attempts.Count = 0
+	}
+	earlier := max(f.Attempts.Count, f.Orders) // an earlier release counted only Orders
 	f.Config = j.editHash()
 	f.Cause = j.describe(cause)
 
@@ -134,6 +144,12 @@ func (j *job) recordFailedOrder(ctx context.Context, host string, previous *keyP
 		memory = missingMemory
 		f.Lasting = true
 	}
+
+	if previous == nil && j.lists(host) {
+		f.Attempts.Count = earlier + 1
+		f.Attempts.LastAt = time.Now().Unix()
+		wait = max(wait, j.retryWait(f.Attempts))
+	}
 	return wait, saveFailure(ctx, j.fleet, host, f, wait+memory)
 }
 
@@ -143,12 +159,17 @@ func (j *job) isServed(ctx context.Context, host string) bool {
 	return served != ""
 }
 
-// grownWait is an exponential backoff from fail_backoff_minutes to a day. It is 0 after the first order.
+// orderBackoff is an exponential backoff from fail_backoff_minutes to a day.
+func (c *config) orderBackoff() retry.Backoff {
+	return retry.Backoff{First: min(max(c.failBackoff(), time.Second), day), Max: day}
+}
+
+// grownWait is the orderBackoff after a number of failed orders. It is 0 after the first.
 func (c *config) grownWait(orders int, previous *keyPair) time.Duration {
 	if orders < 2 {
 		return 0
 	}
-	wait := retry.Backoff{First: min(max(c.failBackoff(), time.Second), day), Max: day}.Delay(orders - 1)
+	wait := c.orderBackoff().Delay(orders - 1)
 	if previous == nil {
 		return wait
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// workers bounds each kind of work: first orders, renewals, ARI queries and storage reads. They are
-	// bounded separately, so that a kind that hangs does not delay the others.
+	// workers bounds each kind of work: first orders, their retries, renewals, ARI queries and storage reads.
+	// They are bounded separately, so that a kind that hangs does not delay the others.
 	workers = 4
 	// maxQueuedHosts is the capacity of an issuer's queues.
 	maxQueuedHosts = 256
@@ -39,9 +39,9 @@ type issuer struct {
 	health      *retry.Health // of the CA
 	redisHealth *retry.Health // gets only failures, which expire
 
-	requested, issued      chan string // hosts
-	renewNow               chan struct{}
-	reads, queries, orders *semaphore.Weighted
+	requested, issued               chan string // hosts
+	renewNow                        chan struct{}
+	reads, queries, orders, retries *semaphore.Weighted
 
 	renewers sync.Map  // *renewer by host
 	lastRun  time.Time // when renewLastRun was written
@@ -63,6 +63,7 @@ func newIssuer(fleet pdk.Fleet, plugin pluginEntity) *issuer {
 		reads:       semaphore.NewWeighted(workers),
 		queries:     semaphore.NewWeighted(workers),
 		orders:      semaphore.NewWeighted(workers),
+		retries:     semaphore.NewWeighted(workers),
 	}
 }
 
@@ -112,7 +113,7 @@ func (s *issuer) withJob(ctx context.Context, limit *semaphore.Weighted, do func
 	return do(j)
 }
 
-// trackCertificates keeps a renewer running for each stored certificate of an allowed host.
+// trackCertificates keeps a renewer running for each stored certificate of an allowed host, and for each failed first order.
 func (s *issuer) trackCertificates(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -178,6 +179,10 @@ func (s *issuer) startRenewers(ctx context.Context, forced bool) error {
 			if forced {
 				offer(r.forced, struct{}{})
 			}
+		}
+
+		if err := s.startFirstRetries(ctx, j, forced); err != nil {
+			return err
 		}
 
 		daily := len(keys) > 0 && time.Since(s.lastRun) > day

@@ -40,12 +40,15 @@ type job struct {
 	// byOperator means that an order does not wait for, or add to, the earlier failures of its host.
 	byOperator bool
 	// early means that no client has asked for the certificate yet. DNS may not point to the gateway yet, so a failure
-	// does not start the fail_backoff_minutes backoff.
+	// delays no handshake; see attempts.
 	early bool
 }
 
 // errLocked means that another order for the host is running or has just finished.
 var errLocked = errors.New("the certificate is already being issued")
+
+// errOrderFailed means that an order was started, and has failed.
+var errOrderFailed = errors.New("could not create certificate")
 
 // errNotConfigured means that the plugin is not configured.
 var errNotConfigured = errors.New("the acme plugin is not configured")
@@ -106,7 +109,7 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 	if err := j.storage.remove(cleanupCtx, lockPrefix+host); err != nil {
 		j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)
 	}
-	return fmt.Errorf("could not create certificate for host: %s err: %w", host, err)
+	return fmt.Errorf("%w for host: %s err: %w", errOrderFailed, host, err)
 }
 
 // obtainCertificate orders a certificate with the key of the previous one if possible, or else with a new key.

@@ -101,6 +101,7 @@ func (s *issuer) orderPending(running, leading context.Context, j *job) (postpon
 		err := s.orderEarly(leading, j, name)
 		if err == nil {
 			err = addListed(leading, s.fleet, name)
+			offer(s.issued, name) // its renewer renews the certificate, or retries the order
 		}
 		postponed = cmp.Or(postponed, err)
 	}
@@ -132,6 +133,9 @@ func (s *issuer) pendingNames(ctx context.Context, j *job) (pending []string, er
 	settled := nameSet{}
 	for _, name := range j.listedNames() {
 		if known[migratedMark] && known[hashOf(name)] {
+			if err := j.forgetFirstOrder(ctx, name); err != nil { // a retry would be an order too
+				return nil, err
+			}
 			settled[hashOf(name)] = true
 			continue
 		}
@@ -229,7 +233,7 @@ func coveringSNIs(name string) []string {
 }
 
 // orderEarly orders a certificate for a listed name. It returns an error only if the order must be attempted later.
-// A failed order is just logged.
+// A failed order is logged, and left to the name's renewer.
 func (s *issuer) orderEarly(ctx context.Context, j *job, name string) error {
 	if j.DNS == nil || net.ParseIP(name) != nil { // a data plane must serve the challenge
 		if _, err := fetchNodeConfigs(ctx, s.fleet); err != nil {
@@ -242,15 +246,14 @@ func (s *issuer) orderEarly(ctx context.Context, j *job, name string) error {
 
 	j.early = true
 	err := j.issueWithLock(ctx, name, nil)
-	switch {
-	case err == nil:
-		offer(s.issued, name)
-	case errors.Is(err, errBackoff), errors.Is(err, errLocked):
+	if !errors.Is(err, errOrderFailed) {
 		return err
-	case ctx.Err() == nil:
+	}
+
+	if ctx.Err() == nil {
 		// Remove a handshake's request that this order's lock has blocked. If that fails, the request expires.
 		_ = entityStorage{j.fleet}.remove(ctx, certRequestPrefix+name)
-		j.log.Warn("cannot get a certificate for a listed name; its first TLS handshake tries again", "host", name, "error", err)
+		j.log.Warn("cannot get a certificate for a listed name; retrying later", "host", name, "error", err)
 	}
 	return ctx.Err()
 }

@@ -22,11 +22,11 @@ const (
 
 var (
 	queryBackoff = retry.Backoff{First: minQueryInterval, Max: time.Hour, Jitter: 0.2}
-	// errDeleted means that a certificate or its renewal entry was deleted from the storage.
-	errDeleted = errors.New("the certificate was deleted")
+	// errNoCertificate means that the storage lacks a certificate or its renewal entry.
+	errNoCertificate = errors.New("there is no certificate to renew")
 )
 
-// renewer renews the certificate of one host. What must survive a restart is in the storage.
+// renewer renews the certificate of one host, or retries its failed first order. What must survive a restart is in the storage.
 type renewer struct {
 	issuer          *issuer
 	host            string
@@ -35,6 +35,8 @@ type renewer struct {
 	cert trackedCertificate
 	// renewedAt is when this renewer last renewed the certificate.
 	renewedAt time.Time
+	// retriedAt is when it last retried the first order. It spaces the retries if their failures cannot be stored.
+	retriedAt time.Time
 }
 
 // trackedCertificate is a stored certificate and what its CA has said about it.
@@ -66,7 +68,7 @@ func (r *renewer) run(ctx context.Context) {
 		next, err := r.check(ctx, forced)
 		wait := time.Until(next)
 		switch {
-		case errors.Is(err, errDeleted):
+		case errors.Is(err, errNoCertificate):
 			return
 		case err == nil:
 			failures = 0
@@ -97,7 +99,12 @@ func (r *renewer) isOverdue(err error) bool {
 // PATCH /acme, asks the CA again and applies renew_threshold_days whatever the lifetime, as Kong does.
 func (r *renewer) check(ctx context.Context, forced bool) (time.Time, error) {
 	s := r.issuer
-	if err := s.withJob(ctx, s.reads, func(j *job) error { return r.load(ctx, j) }); err != nil {
+	err := s.withJob(ctx, s.reads, func(j *job) error { return r.load(ctx, j) })
+	if errors.Is(err, errNoCertificate) {
+		r.cert = trackedCertificate{}
+		return r.retryFirstOrder(ctx)
+	}
+	if err != nil {
 		return time.Time{}, err
 	}
 
@@ -137,7 +144,7 @@ func (r *renewer) load(ctx context.Context, j *job) error {
 		return err
 	}
 	if entry == "" {
-		return errDeleted
+		return errNoCertificate
 	}
 
 	// Read the lock first: an order writes the entry before the certificate.
@@ -154,7 +161,7 @@ func (r *renewer) load(ctx context.Context, j *job) error {
 	case p == nil:
 		j.log.Warn("certificate due for renewal not found; removing its renewal entry", "host", r.host)
 		err := j.storage.remove(ctx, renewPrefix+r.host)
-		return errors.Join(errDeleted, err)
+		return errors.Join(errNoCertificate, err)
 	}
 
 	if *p != r.cert.pair {

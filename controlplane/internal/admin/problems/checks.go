@@ -100,7 +100,7 @@ var checks = map[check]struct {
 	certificateExpiring: {fault, Warning, "Expiring certificate", "Renew it, or find out why its automatic renewal fails."},
 	certificateRenewal: {
 		fault, Warning, "Certificate order fails",
-		"Correct the cause. Retries are up to a day apart; for an earlier one, edit the plugin or ask it to order.",
+		"Correct the cause. Retries are up to a day apart, unless the CA asks for a longer wait. For an earlier one, ask the plugin to order.",
 	},
 	uncoveredSNI: {
 		advice,
