@@ -29,6 +29,8 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 		// 942290 lists MongoDB's operators. $expand is not $exp, and $top=5 and /$count are OData's. $notIn is Sequelize's.
 		operators := strings.TrimSuffix(strings.TrimPrefix(operator, `@rx (?i)\[?`), `\]?`)
 		d.Args[1] = `@rx (?i)(?:^|[^/])` + operators + `(?:[^\w=]|$|(?-i:[A-Z][a-z]))`
+	case isShellRule(d):
+		d.Args[1] = adaptShellOperator(operator)
 	}
 
 	// Coraza lets ^ and $ match at every line, which the Core Rule Set does not expect.
