@@ -208,6 +208,7 @@ func (in *inspection) checkpoint() bool {
 		in.checkParsers()
 		in.hideNamespaces()
 		in.inspectGraphQL()
+		in.hideInertValues()
 		in.hideNames(argumentVariables, in.tx.Variables().ArgsPostNames())
 	}
 

@@ -23,6 +23,8 @@ type program struct {
 	updated map[variables.RuleVariable]bool
 	// removed has the IDs of the rules that later statements remove.
 	removed map[int]bool
+	// skipInert has the rules that do not see inert values.
+	skipInert []*rule
 	// conditions has the rules that are screened, by ID.
 	conditions map[int]*condition
 	// lastLine is where the last statement of config.rules begins, or 0 if there is none.
@@ -65,6 +67,9 @@ func assemble(source ruleSource) (*program, error) {
 
 	if err := p.indexRules(); err != nil {
 		return nil, err
+	}
+	if source.core {
+		p.skipInert = slices.DeleteFunc(slices.Clone(p.tagged[""]), seesInertValues)
 	}
 	if !source.unscreened {
 		p.conditions = p.findConditions()
