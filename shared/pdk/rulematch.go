@@ -1,6 +1,9 @@
 package pdk
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+)
 
 // MaxRuleMatches is the number of matches that are kept for one request.
 //
@@ -18,9 +21,9 @@ type RuleMatch struct {
 	// Part is where the rule matched, such as "argument json.items.*.note" or "header Referer".
 	Part string `json:"part"`
 	// Exclusion is the JSON object that stops this match, as an entry of the plugin's config.exclusions. For an
-	// argument, it covers the rule's family. It is nil if any exclusion would cover much more than that part.
+	// argument, that of a shell's rule covers them all. It is nil if any exclusion would cover much more than that part.
 	Exclusion json.RawMessage `json:"exclusion"`
-	// RuleExclusion is the one for this rule alone, if Exclusion covers its family.
+	// RuleExclusion is the one for this rule alone, if the part is an argument. It may equal Exclusion.
 	RuleExclusion json.RawMessage `json:"rule_exclusion,omitempty"`
 }
 
@@ -31,7 +34,7 @@ func (m *RuleMatch) Advice() []string {
 	}
 
 	lines := []string{"exclusion: " + string(m.Exclusion)}
-	if len(m.RuleExclusion) > 0 {
+	if len(m.RuleExclusion) > 0 && !bytes.Equal(m.RuleExclusion, m.Exclusion) {
 		lines = append(lines, "for this rule alone: "+string(m.RuleExclusion))
 	}
 	return lines

@@ -56,7 +56,13 @@ func TestCasesShowExclusionsToPaste(t *testing.T) {
 
 	wantTexts(t, out, "reason for 403: firewall: ",
 		`rule 942100 matched argument json.items.*.note: "SQL Injection`,
-		`exclusion: {"tag":"attack-sqli","argument":"json.items.*.note"}`, `for this rule alone: {"rule":942100,"argument":"json.items.*.note"}`)
+		`exclusion: {"rule":942100,"argument":"json.items.*.note"}`)
+	if strings.Contains(out, "for this rule alone") {
+		t.Errorf("the output repeats an exclusion:\n%s", out)
+	}
+
+	out = pasteExclusions(t, otherArgument, `{path: /r, method: POST, body: {note: "Bring tea; sleep well"}}`)
+	wantTexts(t, out, `exclusion: {"tag":"language-shell","argument":"json.note"}`, `for this rule alone: {"rule":932235,"argument":"json.note"}`)
 }
 
 // A client chooses the names in an exclusion. They must reveal no data, and be safe in a terminal, in a shell's single

@@ -215,8 +215,9 @@ func TestOfferedExclusions(t *testing.T) {
 	}{
 		{
 			post(jsonType, toJSON(object{"HTMLPart": scriptAttack})),
-			`{"tag":"attack-xss","argument":"json.HTMLPart"}`, `{"rule":941100,"argument":"json.HTMLPart"}`,
+			`{"rule":941100,"argument":"json.HTMLPart"}`, `{"rule":941100,"argument":"json.HTMLPart"}`,
 		},
+		{get("/?" + query("q", "tea; sleep well")), `{"tag":"language-shell","argument":"q"}`, `{"rule":932235,"argument":"q"}`},
 		{get("/", "Cookie", "id="+sqlAttack), `{"rule":942100,"cookie":"id"}`, ""},
 		{get("/files/17/app.log"), `{"rule":920440,"path":"/files/*/app.log"}`, ""},
 		{send("PROPFIND", "/dav/", "", ""), `{"rule":911100,"path":"/dav/"}`, ""},

@@ -16,6 +16,9 @@ import (
 // scoringTag marks the rules that compare the anomaly score with the threshold. They detect nothing themselves.
 const scoringTag = "anomaly-evaluation"
 
+// shellTag marks the rules for the commands of Unix and Windows. Unlike attack-rce, it does not cover those for Log4j and Node.js.
+const shellTag = "language-shell"
+
 // maxMessage is the length limit of a rule's message in a pdk.RuleMatch, in bytes.
 const maxMessage = 200
 
@@ -122,16 +125,18 @@ func (in *inspection) describeMatches(m types.MatchedRule, r *rule) (matches []p
 	return matches
 }
 
-// offer returns the exclusion to try first, and that of the rule alone if it differs. For an argument, the first
-// covers the rule's whole attack family, because a value such as free text that matches one rule soon matches the others.
+// offer returns the exclusion to try first and, for an argument, that of the rule alone. They differ only for the shell's rules,
+// because a text that matches one of those soon matches the others.
 func offer(e exclusion, r *rule) (first, ruleAlone json.RawMessage) {
 	ruleAlone, _ = json.Marshal(e) // it has only numbers and strings
-	family := slices.IndexFunc(r.tags, func(tag string) bool { return strings.HasPrefix(tag, "attack-") && len(tag) < maxName })
-	if e.Argument == "" || family < 0 {
+	switch {
+	case e.Argument == "":
 		return ruleAlone, nil
+	case !slices.Contains(r.tags, shellTag):
+		return ruleAlone, ruleAlone
 	}
 
-	first, _ = json.Marshal(exclusion{Tag: r.tags[family], Argument: e.Argument})
+	first, _ = json.Marshal(exclusion{Tag: shellTag, Argument: e.Argument})
 	return first, ruleAlone
 }
 

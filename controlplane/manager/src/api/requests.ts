@@ -12,7 +12,7 @@ export interface RuleMatch {
   message: string
   part: string
   exclusion: object | null
-  /** The entry for this rule alone, if `exclusion` covers its family. */
+  /** The entry for this rule alone, if the part is an argument. It may equal `exclusion`. */
   rule_exclusion?: object
 }
 

@@ -7,7 +7,9 @@ import PlainTable from '@/components/PlainTable.vue'
 defineProps<{ request: FailedRequest }>()
 
 function exclusionsOf(match: RuleMatch): string[] {
-  return [match.exclusion, match.rule_exclusion].filter(Boolean).map((exclusion) => JSON.stringify(exclusion))
+  const offered = [match.exclusion, match.rule_exclusion].filter(Boolean).map((exclusion) => JSON.stringify(exclusion))
+
+  return [...new Set(offered)]
 }
 </script>
 
