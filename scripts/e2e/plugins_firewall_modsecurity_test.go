@@ -46,7 +46,7 @@ func firewallSetups(t *testing.T) []firewallSetup {
 	// The requests' own statuses are those of the defaults.
 	common := slices.Concat(ordinaryAPIRequests(), textsInEveryPlace(), protocolRequests())
 	return []firewallSetup{
-		{"defaults", object{}, api, slices.Concat(common, unreadableRequests())},
+		{"defaults", object{}, api, slices.Concat(common, unreadableRequests(), stockFalseAlarms())},
 		{"level2", object{"paranoia_level": 2}, apiWith("blocking_paranoia_level=2"), wanting(0, common)},
 		{"level4", object{"paranoia_level": 4}, apiWith("blocking_paranoia_level=4"), wanting(0, common)},
 		{"threshold", object{"anomaly_threshold": 10}, apiWith("inbound_anomaly_score_threshold=10"), wanting(0, common)},

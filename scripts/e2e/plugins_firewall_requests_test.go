@@ -110,6 +110,16 @@ func textsInEveryPlace() (all []firewallRequest) {
 	return all
 }
 
+// stockFalseAlarms are refused by rules that the defaults change in Go, which ModSecurity therefore has unchanged.
+func stockFalseAlarms() []firewallRequest {
+	return []firewallRequest{
+		firewallPost("time in a sentence", 403, jsonMedia, jsonNote("Last time it was closed again")),
+		firewallPost("capital after a line break", 403, jsonMedia, jsonNote("Thanks.\nMake sure to call me.")),
+		firewallPost("image as a data URL", 403, jsonMedia, jsonNote("data:image/gif;base64,R0lGODlhAQABAAAAACw=")),
+		firewallPost("Accept as a value", 403, jsonMedia, jsonNote("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8")),
+	}
+}
+
 func ordinaryAPIRequests() []firewallRequest {
 	const order = `{"customer":{"name":"Zoë O'Neill","email":"zoe@example.com"},"total":12.5,"paid":true,"coupon":null,"tags":[]}`
 	return []firewallRequest{
