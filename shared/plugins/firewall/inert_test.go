@@ -36,7 +36,7 @@ func TestInertValuesPass(t *testing.T) {
 			"form":             places["form"](value),
 			"upload":           places["upload"](value),
 			"GraphQL variable": places["GraphQL variable"](value),
-			"JSON":             post(jsonType, toJSON(object{"browserInfo": object{"acceptHeader": value}, "画像": value, "list": []string{value, "a", value}})),
+			"JSON":             post(jsonType, toJSON(object{"acceptHeader": value, "画像": value, "list": []string{value, "a", value}})),
 		} {
 			if r := p.Do(request); !r.Called {
 				t.Errorf("%.80q in %s: got %d (%s), want it to pass", value, name, r.Status, r.Exchange.Ending.Reason)
@@ -74,7 +74,8 @@ func TestTextBesideAnInertValueIsInspected(t *testing.T) {
 		inert := query(names[0], pixel)
 		attack := query(names[1], sqlAttack)
 		for _, request := range []pdktest.Request{
-			get("/?" + inert + "&" + attack), post(formType, attack+"&"+inert), send("POST", "/?"+inert, formType, attack), send("POST", "/?"+attack, formType, inert),
+			get("/?" + inert + "&" + attack), post(formType, attack+"&"+inert),
+			send("POST", "/?"+inert, formType, attack), send("POST", "/?"+attack, formType, inert),
 		} {
 			if r := p.Do(request); !strings.Contains(r.Exchange.Ending.Reason, "942100") {
 				t.Errorf("%q: got %d (%s), want 942100 to match", names, r.Status, r.Exchange.Ending.Reason)

@@ -240,7 +240,9 @@ func TestEnglishIsNoCommand(t *testing.T) {
 		}
 	}
 
-	for _, text := range []string{"; then env -i curl x.example", "| watch -n 1 uname -a", "time -p curl x.example", "Thanks.\nmake install", "a; CURL x.example"} {
+	for _, text := range []string{
+		"; then env -i curl x.example", "| watch -n 1 uname -a", "time -p curl x.example", "Thanks.\nmake install", "a; CURL x.example",
+	} {
 		if r := p.Do(places["JSON"](text)); r.Status != 403 {
 			t.Errorf("%q: got %d, want 403", text, r.Status)
 		}
