@@ -100,7 +100,8 @@ var checks = map[check]struct {
 	certificateExpiring: {fault, Warning, "Expiring certificate", "Renew it, or find out why its automatic renewal fails."},
 	certificateRenewal: {
 		fault, Warning, "Certificate order fails",
-		"Correct the cause. Retries are up to a day apart, unless the CA asks for a longer wait. For an earlier one, ask the plugin to order.",
+		"Correct the cause. Retries are first minutes and then up to a day apart, unless the CA asks for more. " +
+			"For an earlier one, ask the plugin to order, or edit a field other than its domains.",
 	},
 	uncoveredSNI: {
 		advice,
