@@ -103,6 +103,12 @@ var rollbacks = map[string]rollback{
 		required: object{"http_endpoint": "http://127.0.0.1:1/"}, value: object{"max_senders": 1}, harmless: object{"max_senders": 512},
 		removed: object{"max_senders": nil},
 	},
+	release0100: {
+		cacheRefusal: "a newer version wrote it",
+		plugin:       "acme", field: "profile", term: "plugins:acme.config.profile",
+		required: object{"account_email": "ops@example.com", "tos_accepted": true, "api_uri": "https://127.0.0.1:1/"},
+		value:    "shortlived", harmless: "classic",
+	},
 }
 
 const newerPath = "/plugins/5f0d1c1e-7a0b-4c57-9d53-0c6f3c2b8a11"

@@ -124,6 +124,7 @@ type config struct {
 	Storage              string         `json:"storage"`
 	StorageConfig        storageOptions `json:"storage_config"`
 	PreferredChain       string         `json:"preferred_chain"`
+	Profile              string         `json:"profile"`
 	EnableIPv4CommonName bool           `json:"enable_ipv4_common_name"`
 	DNS                  *dns01.Config  `json:"dns"`
 

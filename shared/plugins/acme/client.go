@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,6 +81,22 @@ func (ca *caClient) discover(ctx context.Context, apiURI string) error {
 
 	ca.transport.last.outage = failures
 	return fmt.Errorf("read the directory: %w", failures)
+}
+
+// checkProfile returns an error unless the CA's directory offers a profile, or name is "".
+func (ca *caClient) checkProfile(name string) error {
+	var offered []string
+	if meta := ca.directory.Meta; meta != nil {
+		offered = slices.Sorted(maps.Keys(meta.Profiles))
+	}
+
+	switch {
+	case name == "" || slices.Contains(offered, name):
+		return nil
+	case len(offered) == 0:
+		return fmt.Errorf("config.profile is %q, but the CA offers no profiles", name)
+	}
+	return fmt.Errorf("config.profile is %q, but the CA offers only %s", name, strings.Join(offered, ", "))
 }
 
 // download returns the chains of a certificate, the default first.

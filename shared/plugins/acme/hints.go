@@ -14,7 +14,7 @@ var Hints = schema.Hints{
 	First:    layout.Paths("account_email tos_accepted domains storage dns.provider dns.cloudflare dns.route53 dns.rfc2136"),
 	Groups: []schema.FieldGroup{
 		layout.Group("Certificate authority", "api_uri eab_* account_key preferred_chain"),
-		layout.Group("Certificates", "cert_type rsa_key_size renew_threshold_days allow_any_domain fail_backoff_minutes enable_ipv4_common_name"),
+		layout.Group("Certificates", "profile cert_type rsa_key_size renew_threshold_days allow_any_domain fail_backoff_minutes enable_ipv4_common_name"),
 		layout.Group("DNS propagation", "dns"),
 		layout.Group("Redis", "storage_config.redis"),
 		layout.Group("Consul", "storage_config.consul"),
@@ -42,7 +42,7 @@ var Hints = schema.Hints{
 		schema.NeedsStore("the data planes' copies of its certificates, until it has read them again").Unless("storage", "kong", "shm"),
 		schema.Matches(schema.NameHost, "domains").In(withoutWildcard),
 		schema.Matches(schema.NameHost, "storage_config.vault.tls_server_name"),
-		schema.Matches(schema.NameText, "preferred_chain"),
+		schema.Matches(schema.NameText, "preferred_chain profile"),
 	},
 	OtherDefaults: map[string][]any{"storage_config.redis.ssl_verify": {true}},
 }

@@ -39,6 +39,10 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 		return nil, fmt.Errorf("failed to create account: %w", err)
 	}
 
+	if err := ca.checkProfile(j.Profile); err != nil {
+		return nil, err
+	}
+
 	names := j.identifiers(host)
 	idType := "dns"
 	request := x509.CertificateRequest{DNSNames: names}
@@ -50,7 +54,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 		request.Subject = pkix.Name{CommonName: host}
 	}
 
-	order := acme.Order{Replaces: j.replacedID(ca, previous)}
+	order := acme.Order{Profile: j.Profile, Replaces: j.replacedID(ca, previous)}
 	for _, name := range names {
 		order.Identifiers = append(order.Identifiers, acme.Identifier{Type: idType, Value: name})
 	}

@@ -56,19 +56,27 @@ type fault struct {
 
 const orderPath = "/order-plz"
 
-func newPebble(t *testing.T, lifetime time.Duration) *pebble { return startPebble(t, lifetime, "") }
+func newPebble(t *testing.T, lifetime time.Duration) *pebble {
+	return startPebble(t, map[string]time.Duration{"default": lifetime}, "")
+}
 
 // newValidatingPebble returns a CA that checks DNS challenges at a resolver. The test cannot be parallel.
 func newValidatingPebble(t *testing.T, resolver string) *pebble {
 	t.Setenv("PEBBLE_VA_ALWAYS_VALID", "0")
 	t.Setenv("PEBBLE_AUTHZREUSE", "0")
-	return startPebble(t, 90*day, resolver)
+	return startPebble(t, map[string]time.Duration{"default": 90 * day}, resolver)
 }
 
-func startPebble(t *testing.T, lifetime time.Duration, resolver string) *pebble {
+// startPebble starts a CA with a profile for each lifetime. An order that names none gets a random one.
+func startPebble(t *testing.T, lifetimes map[string]time.Duration, resolver string) *pebble {
+	profiles := map[string]ca.Profile{}
+	for name, lifetime := range lifetimes {
+		profiles[name] = ca.Profile{ValidityPeriod: uint64(lifetime.Seconds())}
+	}
+
 	p := &pebble{Server: httptest.NewUnstartedServer(nil), store: db.NewMemoryStore()}
 	quiet := log.New(io.Discard, "", 0)
-	signer := ca.New(quiet, p.store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(lifetime.Seconds())}})
+	signer := ca.New(quiet, p.store, "", "ecdsa", 0, 1, profiles)
 	validator := va.New(quiet, 0, 0, false, cmp.Or(resolver, p.Listener.Addr().String()), p.store)
 	front := wfe.New(quiet, p.store, validator, signer, []string{"ca.test"}, false, false, 0, 0)
 	handler := front.Handler()

@@ -45,8 +45,10 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 			storageConfig(),
 			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the preferred root, if the CA offers several chains."),
 			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow an IPv4 address as the common name."),
+			schema.Field{Name: "profile", Type: schema.String}.AsExtra().
+				Described("Certificate profile that the CA offers, such as Let's Encrypt's shortlived. Defaults to the CA's choice."),
 			dnsConfig(),
-		).With(schema.Public, `domains preferred_chain account_key.key_id account_key.key_set storage_config.shm.shm_name storage_config.consul.kv_path
+		).With(schema.Public, `domains preferred_chain profile account_key.key_id account_key.key_set storage_config.shm.shm_name storage_config.consul.kv_path
 		storage_config.vault.kv_path storage_config.vault.tls_server_name storage_config.vault.auth_path
 		storage_config.vault.auth_role storage_config.vault.jwt_path`).
 			Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path reads a file, and the plugin runs in every TLS handshake

@@ -9,7 +9,7 @@ var (
 	ownFields = regexp.MustCompile(`\.(cluster_nodes|sentinel_\w+|allow_requested_method|preflight_exposed_headers|access_logs_endpoint|` +
 		`stored_objects|images|allow_websocket|path_spelling|policy_only|key_in_bearer|` +
 		`require_access_token|extra_audiences|counted_statuses|` +
-		`options\.response_streaming|mcp_tools|tool_prefix)$|^env\.config\.\w*ttl$`)
+		`options\.response_streaming|mcp_tools|tool_prefix)$|^env\.config\.\w*ttl$|^acme\.config\.profile$`)
 )
 
 func kong315() *Dialect {
