@@ -96,7 +96,11 @@ func (a *API) addSubschemaRoutes(kindName, noun string) {
 			return rest.Response{}, rest.NewError(http.StatusNotFound, "No "+noun+" named '"+c.Params[0]+"'")
 		}
 
-		rendered, err := renderSchema(c, a.o.Dialect.Published(s))
+		published, err := schemaFor(c, def, a.o.Dialect.Published(s))
+		if err != nil {
+			return rest.Response{}, err
+		}
+		rendered, err := renderSchema(c, published)
 		if err != nil {
 			return rest.Response{}, err
 		}
