@@ -140,7 +140,7 @@ func (n *Notifier) runRound(ctx context.Context, round problems.Round) {
 	if now.Add(slack).Before(n.retryAt) {
 		return
 	}
-	if accepted := n.post(ctx, n.compose(ctx, changes, round.After)); !accepted {
+	if accepted := n.post(ctx, n.compose(ctx, changes, round.Writes)); !accepted {
 		return
 	}
 

@@ -215,6 +215,16 @@ var incidents = []day{
 		want:    []post{outage, {recovery.text, 16 * minute, 18 * minute}},
 	},
 	{
+		name:    "one response of a repaired backend fills the cache",
+		clients: []client{usual, between(onset, later, dead), between(later-second, later-500*ms, ok), between(later, 0, cached)},
+		want:    []post{outage, recovery},
+	},
+	{
+		name:    "one of three targets hangs in a service's second minute",
+		clients: []client{between(onset-70*second, 0, ok), {from: onset, every: second, gets: givesUp}},
+		want:    []post{hang},
+	},
+	{
 		name:    "a cache hides most of a dead backend",
 		clients: []client{{every: 50 * ms, gets: cached}, {to: onset, every: 2 * second, gets: ok}, {from: onset, every: 2 * second, gets: dead}},
 		want:    []post{outage},

@@ -114,7 +114,7 @@ func (w *world) pass(period time.Duration, faults ...problems.Fault) []message {
 			p.Observe(problems.Round{
 				Faults:  faults,
 				Outcome: func(*problems.Fault) problems.Outcome { return problems.Ended },
-				After:   func(*problems.Fault) *problems.Write { return nil },
+				Writes:  func(*problems.Fault) []*problems.Write { return nil },
 			})
 		}
 		time.Sleep(problems.MonitorInterval)

@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"path"
 	"slices"
@@ -60,15 +59,6 @@ type entry struct {
 	related string
 }
 
-// precedingWrite is a problems.Write in a message.
-type precedingWrite struct {
-	Revision uint64 `json:"revision"`
-	Actor    string `json:"actor,omitempty"`
-	Undo     string `json:"undo"`
-
-	earlier int
-}
-
 func (n *Notifier) newMessage() *message {
 	return &message{Parse: "none", ControlPlane: n.o.Hostname, Problems: []entry{}, events: map[event]int{}}
 }
@@ -83,7 +73,7 @@ func (n *Notifier) testMessage() *message {
 	return m
 }
 
-func (n *Notifier) compose(ctx context.Context, changes []change, after func(*problems.Fault) *problems.Write) *message {
+func (n *Notifier) compose(ctx context.Context, changes []change, writesOf func(*problems.Fault) []*problems.Write) *message {
 	m := n.newMessage()
 	for _, c := range changes {
 		m.events[c.event]++
@@ -98,7 +88,7 @@ func (n *Notifier) compose(ctx context.Context, changes []change, after func(*pr
 
 		e := n.entryOf(c)
 		if c.event == began {
-			e.After = n.describeWrite(after(c.fault))
+			e.After = n.describeWrites(writesOf(c.fault))
 		}
 		m.Problems = append(m.Problems, e)
 	}
@@ -125,22 +115,6 @@ func (n *Notifier) entryOf(c change) entry {
 		e.related = e.Related.String()
 	}
 	return e
-}
-
-// describeWrite returns nil if w is nil.
-func (n *Notifier) describeWrite(w *problems.Write) *precedingWrite {
-	if w == nil {
-		return nil
-	}
-
-	undo := fmt.Sprintf("sluice rollback --only %d", w.Revision)
-	switch {
-	case w.ByKubernetes:
-		undo = "revert the change in Kubernetes"
-	case n.o.FromFile, !w.Reversible:
-		undo = "load the previous configuration file"
-	}
-	return &precedingWrite{Revision: w.Revision, Actor: w.Actor, Undo: undo, earlier: w.Earlier}
 }
 
 // shortened returns the body for a receiver that refuses long texts or unknown members.

@@ -58,6 +58,7 @@ var routeIncidents = []day{
 	{
 		name:    "a small route refuses every key",
 		clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, denied)},
+		acts:    acts{onset: write("plugins", "p", `{"name":"key-auth","route":{"id":"acheckout"}}`)},
 		want:    []post{{"Requests refused (error): `route checkout of service a`", onset, onset + 90*second}},
 	},
 	{
@@ -81,6 +82,7 @@ var routeIncidents = []day{
 var innocentRouteDays = []day{
 	{name: "one user repeats a failing request", clients: []client{busy, checkout(onset, onset+40*second, broken)}},
 	{name: "a route is redeployed", clients: []client{busy, checkout(0, onset, ok), checkout(onset, onset+20*second, dead), checkout(onset+20*second, 0, ok)}},
+	{name: "a scanner follows a route's users", clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, reply{status: 404, after: ms})}},
 	{name: "only a scanner knows a route", clients: []client{busy, checkout(onset, 0, denied)}},
 	{name: "a route's long polls end with their clients", clients: []client{busy, {route: "poll", every: 3 * second, gets: reply{status: 499, after: 30 * second}}}},
 	{
@@ -93,6 +95,8 @@ var innocentRouteDays = []day{
 
 // The entities of every day take the first 17 revisions.
 const afterTheWrite = "It began after revision 18 by `alice`. To undo that: `sluice rollback --only 18`"
+
+const undoBoth = "revision 18 by `alice`. To undo that and the later changes of its entities: `sluice rollback --only 19; sluice rollback --only 18`"
 
 var writeIncidents = []day{
 	{name: "a busy route is deleted", clients: []client{usual, then(notFound)}, acts: acts{onset: write("routes", "a", "")}, want: []post{lostRoute}},
@@ -149,10 +153,29 @@ var writeIncidents = []day{
 		want: []post{{afterTheWrite, onset, routeOutage.by}},
 	},
 	{
+		name:    "a route is deleted, and then its service",
+		clients: []client{usual, then(notFound)},
+		acts:    acts{onset: write("routes", "a", ""), onset + 2*second: editService("")},
+		want:    []post{{undoBoth, onset, lostRoute.by}},
+	},
+	{
+		name:    "a first repair does not help",
+		clients: []client{usual, then(dead)},
+		acts:    acts{onset: editService(`{"host":"u","port":81}`), onset + 15*second: editService(`{"host":"u","port":81,"retries":9}`)},
+		want:    []post{{undoBoth, onset, outage.by}},
+	},
+	{
+		name:    "a harmless write precedes a mistake",
+		clients: []client{usual, then(dead)},
+		acts:    acts{onset - 30*second: editService(`{"host":"u","retries":9}`), onset: editService(`{"host":"u","port":81}`)},
+		want:    []post{{"To undo that: `sluice rollback --only 19`", onset, outage.by}},
+	},
+	{
 		name:    "a backend dies long after a write, near others, and before a repair",
 		clients: []client{usual, then(dead)},
 		acts: acts{
 			onset - 90*second: editService(`{"host":"u","retries":1}`),
+			onset - 3*second:  write("routes", "a", `{"service":{"id":"a"},"tags":["x"]}`),
 			onset - 2*second:  write("services", "b", `{"host":"u","retries":1}`),
 			onset - second:    write("plugins", "p", `{"consumer":{"id":"c"},"name":"rate-limiting"}`),
 			onset + 15*second: editService(`{"host":"u","retries":2}`),
@@ -189,8 +212,13 @@ var innocentWrites = []day{
 		clients: []client{usual, between(onset, onset+20*second, notFound), between(onset+20*second, 0, ok)},
 		acts:    acts{onset: write("routes", "a", ""), onset + 20*second: write("routes", "a", `{"service":{"id":"a"}}`)},
 	},
-	{name: "a route is edited as a scanner begins", clients: []client{always, then(notFound)}, acts: acts{onset: write("routes", "a", `{"service":{"id":"a"},"tags":["x"]}`)}},
-	{name: "a certificate is renewed as a scanner begins", clients: []client{always, then(badHandshake)}, acts: acts{onset: write("certificates", "cert", `{"tags":["x"]}`)}},
+	{name: "a route is edited as a scanner begins", clients: []client{always, then(notFound)}, acts: acts{onset: write("routes", "a", `{"paths":["/"],"service":{"id":"a"}}`)}},
+	{name: "a certificate is renewed as a scanner begins", clients: []client{always, then(badHandshake)}, acts: acts{onset: write("certificates", "cert", `{"cert":"new"}`)}},
+	{
+		name:    "clients leave as a scanner begins, near a change of tags",
+		clients: []client{usual, then(notFound)},
+		acts:    acts{onset: write("routes", "a", `{"service":{"id":"a"},"tags":["x"]}`)},
+	},
 	{name: "clients leave as a scanner begins, near another route's write", clients: []client{usual, then(notFound)}, acts: acts{onset: write("routes", "b", "")}},
 	{
 		name:    "a tagged route is deleted",

@@ -126,17 +126,6 @@ func renderTargets(targets []failedTarget) string {
 	return "Latest failures by target: " + strings.Join(parts, ", ")
 }
 
-func (w *precedingWrite) render() string {
-	text := fmt.Sprintf("It began after revision %d", w.Revision)
-	if w.Actor != "" {
-		text += " by " + quote(w.Actor)
-	}
-	if w.earlier > 0 {
-		text += fmt.Sprintf(", the last of %d that affected it", w.earlier+1)
-	}
-	return text + ". To undo that: " + quote(w.Undo)
-}
-
 func countProblems(n int) string {
 	if n == 1 {
 		return "1 problem"

@@ -52,8 +52,8 @@ type Round struct {
 	Faults []Fault
 	// Outcome says what has become of a fault that is not among them. It needs the Key, Check, Entity, Hang and Unproxied.
 	Outcome func(*Fault) Outcome
-	// After returns the last write that touched a fault's entities within a minute before Began, or nil.
-	After func(*Fault) *Write
+	// Writes returns the write that touched a fault's entities within a minute before Began and all later ones, or nil.
+	Writes func(*Fault) []*Write
 }
 
 // IsStoreOutage reports whether the fault is that this control plane cannot write its store.
@@ -124,7 +124,7 @@ func (c *Checker) findFaults(ctx context.Context, report Report) (Round, error) 
 	}
 
 	evidence := &recovery{checker: c, nodes: c.o.Nodes(), services: report.traffic}
-	return Round{Faults: worstByKey(faults), Outcome: evidence.outcome, After: c.precedingWrite}, nil
+	return Round{Faults: worstByKey(faults), Outcome: evidence.outcome, Writes: c.writesOf}, nil
 }
 
 // worstByKey sorts faults, and keeps the first of each key.

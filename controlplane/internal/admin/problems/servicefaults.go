@@ -68,9 +68,12 @@ func (q *search) checkVerdicts(verdicts []harm.Verdict, writes *recentWrites) {
 	for i := range verdicts {
 		v := &verdicts[i]
 		var p *Problem
-		if isLostRoute(v) {
+		switch {
+		case isLostRoute(v):
 			p = q.describeLostRoute(v, writes)
-		} else {
+		case v.Kind == harm.Refusing && v.Route != "" && writes.ofVerdict(v, q.read(ref{kindServices, v.Service})) == nil:
+			// One client or scanner can make all the requests of a small route.
+		default:
 			p = q.describeHarm(v)
 		}
 
@@ -148,17 +151,17 @@ func (q *search) describeLostRoute(v *harm.Verdict, writes *recentWrites) *Probl
 		route = labelOf(q.kinds.ByKind(kindRoutes), v.Route, writes.deletedRoute(v.Route))
 	}
 
-	write := writes.last(touchesOfLostRoute(v.Subject, v.Kind), v.Began, v.Began.Add(harm.Precision))
-	if route.ID == "" || write == nil || route.allows(unroutedRequests) || q.label(ref{kindServices, v.Service}).allows(unroutedRequests) {
+	after := writes.ofVerdict(v, nil)
+	if route.ID == "" || after == nil || route.allows(unroutedRequests) || q.label(ref{kindServices, v.Service}).allows(unroutedRequests) {
 		return nil
 	}
 
 	const format = "its successes stopped after revision %d, and %s since"
 	if v.Kind == harm.Unrouted {
-		return unroutedRequests.at(q.locate(r, route).Entity, format, write.Revision, plural(v.Requests, "request")+" have matched no route")
+		return unroutedRequests.at(q.locate(r, route).Entity, format, after[0].Revision, plural(v.Requests, "request")+" have matched no route")
 	}
 
-	p := unroutedRequests.at(q.locate(r, route).Entity, format, write.Revision, plural(v.Requests, "TLS handshake")+" have failed")
+	p := unroutedRequests.at(q.locate(r, route).Entity, format, after[0].Revision, plural(v.Requests, "TLS handshake")+" have failed")
 	p.Fix = "If it still has users, give its host a certificate that they trust."
 	return p
 }
@@ -196,16 +199,19 @@ func (q *search) failingUpstreams(faults []Fault) map[string]bool {
 	return upstreams
 }
 
-// precedingWrite is Round.After.
-func (c *Checker) precedingWrite(f *Fault) *Write {
-	v := f.verdict
-	if v == nil { // a round finds a fault up to one interval late
-		return c.writes.last([]touch{{touchesEntity, f.Entity.ID}}, f.Began.Add(-writeLead-MonitorInterval), f.Began)
+// writesOf is Round.Writes.
+func (c *Checker) writesOf(f *Fault) []*Write {
+	if f.verdict == nil { // a round finds a fault up to one interval late
+		return c.writes.since([]touch{{touchesEntity, f.Entity.ID}}, f.Began.Add(-MonitorInterval), f.Began)
 	}
+	return c.writes.ofVerdict(f.verdict, c.readService(f.verdict.Service))
+}
 
-	end := v.Began.Add(harm.Precision)
+// ofVerdict is like since. service is the verdict's, or nil.
+func (w *recentWrites) ofVerdict(v *harm.Verdict, service schema.Object) []*Write {
+	touches := touchesOfService(v.Service, service, cmp.Or(v.Route, v.MainRoute))
 	if isLostRoute(v) {
-		return c.writes.last(touchesOfLostRoute(v.Subject, v.Kind), v.Began, end)
+		touches = touchesOfLostRoute(v.Subject, v.Kind)
 	}
-	return c.writes.last(touchesOfService(v.Service, c.readService(v.Service), cmp.Or(v.Route, v.MainRoute)), v.Began.Add(-writeLead), end)
+	return w.since(touches, v.Began.Add(-harm.Precision), v.Began.Add(harm.Precision))
 }

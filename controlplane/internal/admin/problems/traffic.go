@@ -46,7 +46,11 @@ func (q *search) checkAverages(judged *harm.Report) {
 		isJudged := func(c check) bool { return hasVerdict[identity{string(c), kindServices, id}] }
 		if n, codes := counts.class(5); 100*n > failingWarning*total && !isJudged(failingService) {
 			p := q.add(failingService, service, "%d%% of %s failed with %s", 100*n/total, plural(total, "request"), codes)
-			p.errorIf(100*n > failingError*total)
+			recovered := judged.HasRecovered(&harm.Verdict{Subject: harm.Subject{Service: id}, Kind: harm.Failing})
+			if recovered {
+				p.Message += " in the last 5 minutes, but it works again"
+			}
+			p.errorIf(100*n > failingError*total && !recovered)
 		}
 		if n, _ := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total && !isJudged(refusingService) {
 			q.reportClientErrors(service, counts, total)

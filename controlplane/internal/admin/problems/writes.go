@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +25,7 @@ const (
 	maxWriteScan = 20_000
 )
 
-// Write is a revision that came shortly before a fault, and touched its entities.
+// Write is a revision that has touched the entities of a fault.
 type Write struct {
 	Revision uint64
 	// Actor may be empty.
@@ -33,8 +34,6 @@ type Write struct {
 	ByKubernetes bool
 	// Reversible means that the history has what a rollback needs.
 	Reversible bool
-	// Earlier is the number of such revisions before it.
-	Earlier int
 
 	at time.Time
 }
@@ -143,7 +142,7 @@ func (w *recentWrites) index(tx store.Tx, set *store.ChangeSet, found map[touch]
 		if !slices.Contains(kindsInRequests, change.Kind) {
 			continue
 		}
-		if set.Reversible && history.IsSameEntity(change.Before, change.Body) {
+		if isRelabeled(change.Before, change.Body) {
 			continue
 		}
 
@@ -156,6 +155,21 @@ func (w *recentWrites) index(tx store.Tx, set *store.ChangeSet, found map[touch]
 			w.deletedRoutes[strings.Clone(change.ID)] = schema.Peek(slices.Clone(change.Before), schema.WorkspaceID, "name", "service", "tags")
 		}
 	}
+}
+
+// isRelabeled reports whether two versions of an entity differ at most in their tags and times, which no request notices.
+func isRelabeled(before, after []byte) bool {
+	if before == nil || after == nil {
+		return false
+	}
+
+	a, _ := schema.DecodeObject(before) // stored bodies are valid
+	b, _ := schema.DecodeObject(after)
+	for _, field := range []string{"tags", "created_at", "updated_at"} {
+		delete(a, field)
+		delete(b, field)
+	}
+	return reflect.DeepEqual(a, b)
 }
 
 // kindsInRequests decide how a request is served, whoever sends it.
@@ -208,32 +222,32 @@ func addTouches(tx store.Tx, r ref, body []byte, add func(touchScope, string)) {
 	}
 }
 
-// find returns the writes of some touches between two times, the oldest first.
-func (w *recentWrites) find(touches []touch, from, to time.Time) (found []*Write) {
+// find returns the writes of some touches, the oldest first.
+func (w *recentWrites) find(touches []touch) (found []*Write) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	for _, t := range append(touches, touch{scope: touchesAll}) {
-		for _, write := range w.byTouch[t] {
-			if !write.at.Before(from) && !write.at.After(to) {
-				found = append(found, write)
-			}
-		}
+	for _, t := range touches {
+		found = append(found, w.byTouch[t]...)
 	}
+	found = append(found, w.byTouch[touch{scope: touchesAll}]...)
 	slices.SortFunc(found, func(a, b *Write) int { return cmp.Compare(a.Revision, b.Revision) })
 	return slices.Compact(found)
 }
 
-// last is like find, but returns only the newest write, or nil.
-func (w *recentWrites) last(touches []touch, from, to time.Time) *Write {
-	found := w.find(touches, from, to)
-	if len(found) == 0 {
-		return nil
-	}
+// since returns the write that preceded a fault and all later ones, or nil. The fault began between from and to. The
+// write is the first of that time, or else the last of the writeLead before it.
+func (w *recentWrites) since(touches []touch, from, to time.Time) []*Write {
+	found := w.find(touches)
+	first, _ := slices.BinarySearchFunc(found, from, func(write *Write, at time.Time) int { return write.at.Compare(at) })
 
-	last := *found[len(found)-1]
-	last.Earlier = len(found) - 1
-	return &last
+	switch {
+	case first < len(found) && !found[first].at.After(to):
+		return found[first:]
+	case first > 0 && from.Sub(found[first-1].at) <= writeLead:
+		return found[first-1:]
+	}
+	return nil
 }
 
 // deletedRoute returns nil unless a recent write has deleted the route.
@@ -245,7 +259,7 @@ func (w *recentWrites) deletedRoute(id string) schema.Object {
 
 // timesOf is harm.Evidence.Writes.
 func (w *recentWrites) timesOf(route harm.Subject, kind harm.Kind) (times []time.Time) {
-	for _, write := range w.find(touchesOfLostRoute(route, kind), time.Time{}, time.Now()) {
+	for _, write := range w.find(touchesOfLostRoute(route, kind)) {
 		times = append(times, write.at)
 	}
 	return times

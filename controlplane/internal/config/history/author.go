@@ -54,13 +54,13 @@ func authorOf(set *store.ChangeSet) Author {
 // of set that the caller sees.
 func (h *History) isOperatorChange(set *store.ChangeSet, changes []store.Change) bool {
 	restorable := slices.ContainsFunc(changes, func(c store.Change) bool {
-		return h.isRestorable(c.Kind, nil) && (!set.Reversible || !IsSameEntity(c.Before, c.Body))
+		return h.isRestorable(c.Kind, nil) && (!set.Reversible || !isSameEntity(c.Before, c.Body))
 	})
 	return authorOf(set) == ByOperator && (restorable || set.Omitted)
 }
 
-// IsSameEntity reports whether two bodies differ at most in their timestamps, as after a repeated PUT. Nil means absent.
-func IsSameEntity(a, b []byte) bool {
+// isSameEntity reports whether two bodies differ at most in their timestamps, as after a repeated PUT. Nil means absent.
+func isSameEntity(a, b []byte) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil
 	}

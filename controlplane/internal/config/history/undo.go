@@ -106,7 +106,7 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 	for _, change := range out.Changes {
 		t := trails[entityKey{change.Kind, change.ID}]
 		onlyUpkeepFollowed := t.upkeep > 0 && t.writes == t.upkeep+1
-		if r.Alone && !IsSameEntity(change.Before, t.after) && !onlyUpkeepFollowed {
+		if r.Alone && !isSameEntity(change.Before, t.after) && !onlyUpkeepFollowed {
 			return Undo{}, &DependentError{r.Revision, change.Kind, change.ID}
 		}
 		out.Revisions = append(out.Revisions, t.revisions...)
@@ -153,7 +153,7 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 		for i := range set.Changes {
 			change := &set.Changes[i]
 			key := entityKey{change.Kind, change.ID}
-			if !h.isRestorable(change.Kind, r.Workspace) || IsSameEntity(change.Before, change.Body) {
+			if !h.isRestorable(change.Kind, r.Workspace) || isSameEntity(change.Before, change.Body) {
 				continue
 			}
 			if trails[key] == nil && isUndone {

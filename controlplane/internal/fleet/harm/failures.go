@@ -115,13 +115,19 @@ func (h *history) judgeLatest(now time.Time) Verdict {
 	return v
 }
 
-// trimTrailingSuccesses removes the intervals after the last error, and counts their successes.
+// trimTrailingSuccesses removes the intervals after the last error, and counts their successes. Cache hits count
+// once the backend has responded again.
 func (h *history) trimTrailingSuccesses() (trimmed []*interval, successes int) {
+	responds := false
 	for i, in := range slices.Backward(h.intervals) {
+		responds = responds || h.successesIn(in) > 0
+		if in.harmed() > 0 && !responds {
+			return h.intervals[:i+1], 0
+		}
 		if in.harmed() > 0 {
 			return h.intervals[:i+1], successes
 		}
-		successes += h.successesIn(in)
+		successes += in.ok
 	}
 	return nil, successes
 }

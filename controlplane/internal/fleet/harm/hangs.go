@@ -115,19 +115,24 @@ func (h *history) judgeHangs(now time.Time) []Verdict {
 
 // arrivalOf returns when the slowest of the requests that ended in an interval had arrived.
 func (h *history) arrivalOf(start time.Time) time.Time {
-	slowest := 0
+	var wait time.Duration
 	for _, r := range h.routes {
 		i, found := slices.BinarySearchFunc(r.parts, start, func(part routeInterval, at time.Time) int { return part.of.start.Compare(at) })
-		if !found {
-			continue
+		if found {
+			wait = max(wait, r.parts[i].longestWait())
 		}
-		for _, bucket := range r.parts[i].waits {
-			slowest = max(slowest, int(bucket.Of))
-		}
+	}
+	return start.Add(-wait)
+}
+
+func (part *routeInterval) longestWait() time.Duration {
+	slowest := 0
+	for _, bucket := range part.waits {
+		slowest = max(slowest, int(bucket.Of))
 	}
 
 	wait, _ := sketch.Bounds(slowest)
-	return start.Add(-wait)
+	return wait
 }
 
 // countAbandoned compares the requests that their clients gave up with the habits of their routes.
@@ -148,7 +153,7 @@ func (h *history) countAbandoned(now time.Time) {
 			late = max(patientWait, usual)
 		case habit.calm >= calmTime:
 			late = max(minLateWait, lateFactor*usual)
-		case r.hasFallenSilent():
+		case r.workedAtFirst():
 			late = max(patientWait, lateFactor*usual)
 		}
 
@@ -171,19 +176,26 @@ func (h *history) successes() (n int) {
 	return n
 }
 
-// hasFallenSilent reports whether a route had successes until its clients first gave up, and has had almost none since.
-// That shows a hang before the route has a habit.
-func (r *route) hasFallenSilent() bool {
+// workedAtFirst shows a hang before a route has a habit. It reports whether the route had successes until its clients first
+// gave up, and either worked for a while or has had almost none since. With long polls, clients give up from the start.
+func (r *route) workedAtFirst() bool {
 	var before, since tally
+	var calm time.Duration
 	for i := range r.parts {
 		part := &r.parts[i]
 		if since.abandoned+part.abandoned == 0 {
 			before.add(part.tally)
-		} else {
-			since.add(part.tally)
+			continue
 		}
+
+		if since.abandoned == 0 {
+			calm = part.of.start.Sub(r.parts[0].of.start) - part.longestWait()
+		}
+		since.add(part.tally)
 	}
-	return before.proxied() >= minChanged && since.abandoned > lossesPerSuccess*since.proxied()
+
+	isSilent := since.abandoned > lossesPerSuccess*since.proxied()
+	return before.proxied() >= minChanged && (calm >= minDuration || isSilent)
 }
 
 func (part *routeInterval) abandonedAfter(wait time.Duration) int {

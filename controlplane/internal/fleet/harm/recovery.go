@@ -47,8 +47,8 @@ func (r *Report) HasRecovered(from *Verdict) bool {
 	return 100*recent.abandoned <= latestPercent*(recent.ok+recent.abandoned) || r.evidence.MayWait(from.Service)
 }
 
-// evidenceOfRecovery returns the summary of a verdict's subject. If its backend has failed, only the backend's
-// responses count as successes.
+// evidenceOfRecovery returns the summary of a verdict's subject. If its backend has failed, the summary is empty
+// until the backend itself has responded.
 func (r *Report) evidenceOfRecovery(from *Verdict) (s summary) {
 	service := r.services[from.Service]
 	switch {
@@ -64,10 +64,10 @@ func (r *Report) evidenceOfRecovery(from *Verdict) (s summary) {
 		return s
 	}
 
-	for _, t := range []*tally{&s.all, &s.recent} {
-		t.ok = t.proxied()
-		t.local = 0
+	// One response may fill a cache in the second of the last error.
+	respondedLast := s.lastProxied > 0 && s.lastProxied >= max(s.lastHarmed, s.lastAbandoned)
+	if respondedLast || s.recent.proxied() > 0 {
+		return s
 	}
-	s.lastOK = s.lastProxied
-	return s
+	return summary{}
 }
