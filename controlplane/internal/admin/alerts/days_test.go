@@ -250,6 +250,11 @@ var incidents = []day{
 		want:    []post{outage, recovery},
 	},
 	{
+		name:    "a pool reconnects in the second of its last error",
+		clients: []client{between(0, minute, socket), between(onset, later, dead), between(later-500*ms, later, socket)},
+		want:    []post{outage, recovery},
+	},
+	{
 		name:    "old WebSockets close beside a dead backend",
 		clients: []client{between(0, 4*minute, reply{status: 101, after: 10 * minute, tunnel: true}), between(onset, 8*minute, dead)},
 		want:    []post{outage},

@@ -121,15 +121,27 @@ func (h *history) trimTrailingSuccesses() (trimmed []*interval, successes int) {
 	responds := false
 	for i, in := range slices.Backward(h.intervals) {
 		responds = responds || h.successesIn(in) > 0
-		if in.harmed() > 0 && !responds {
+		switch {
+		case in.harmed() == 0:
+			successes += in.ok
+			continue
+		case !responds:
 			return h.intervals[:i+1], 0
+		case h.endsOutage(i):
+			errorsOnly := *in
+			errorsOnly.ok = 0
+			errorsOnly.local = 0
+			return append(h.intervals[:i:i], &errorsOnly), successes + in.ok
 		}
-		if in.harmed() > 0 {
-			return h.intervals[:i+1], successes
-		}
-		successes += in.ok
+		return h.intervals[:i+1], successes
 	}
 	return nil, successes
+}
+
+// endsOutage reports whether an interval has the first successes after one with an unreachable backend.
+// They then came after its own errors, and may be the last for long, as when a pool has reconnected.
+func (h *history) endsOutage(i int) bool {
+	return i > 0 && h.successesIn(h.intervals[i]) > 0 && h.intervals[i-1].isUnreachable()
 }
 
 // isEnough reports whether a sample has enough errors to rule out chance.

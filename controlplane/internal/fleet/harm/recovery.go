@@ -20,7 +20,7 @@ func (r *Report) MayHaveRecovered(from *Verdict) bool {
 		return false
 	}
 	if s.recent.ok == 0 { // a quiet service is judged by its last request
-		return s.lastOK > s.lastHarmed
+		return s.lastOK >= s.lastHarmed
 	}
 	return !s.recent.isHarmedAbove(lastingPercent)
 }
