@@ -51,6 +51,10 @@ var routeFeatures = []gatewayv1.FeatureName{
 	"HTTPRouteRequestPercentageMirror",
 	"HTTPRouteRequestTimeout",
 	"HTTPRouteResponseHeaderModification",
+	"HTTPRouteRetry",               // until Gateway API 1.6
+	"HTTPRouteRetryBackendTimeout", // until 1.6
+	"HTTPRouteRetryCodes",          // since 1.7
+	"HTTPRouteRetryConnectionError",
 	"HTTPRouteSchemeRedirect",
 	"ReferenceGrant",
 	"TCPRoute",

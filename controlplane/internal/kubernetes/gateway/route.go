@@ -137,9 +137,8 @@ func (r *route) addRule(rule *rule, index int, p *placement) {
 		rule.filters.setOn(fields, m.prefix)
 		id := targets.addRoute(r.v, name, fields, m.prefix)
 		r.groups.Attach(r.v, rule.plugins, kongRoute(rule, m), name, id)
-		if rule.filters.cors != nil {
-			r.v.Add(name+" cors", graph.Entity{Kind: "plugins", Fields: corsPlugin(rule.filters.cors, id), Tenant: true})
-		}
+		addPlugin(r.v, name, id, "cors", rule.filters.cors)
+		addPlugin(r.v, name, id, "retry", rule.retry)
 	}
 }
 

@@ -27,6 +27,8 @@ type rule struct {
 	timeouts schema.Object
 	// idleTimeout replaces the service's read and write timeouts, in milliseconds, unless it is 0.
 	idleTimeout int
+	// retry is the config of the retry plugin, or nil.
+	retry schema.Object
 
 	// guarded is set if the rule may restrict access.
 	guarded bool
@@ -50,6 +52,9 @@ func (r *route) newRule(index int, spec ruleSpec, broken error) *rule {
 	if rule.filters.cors != nil && rule.plugins.Has("cors") {
 		rule.invalid = cmp.Or(rule.invalid, errors.New("filter CORS cannot be combined with the cors plugin"))
 	}
+	if rule.retry != nil && rule.plugins.Has("retry") {
+		rule.invalid = cmp.Or(rule.invalid, errors.New("retry cannot be combined with the retry plugin"))
+	}
 	rule.denied = rule.invalid != nil || err != nil
 	return rule
 }
@@ -60,10 +65,7 @@ func (rule *rule) parse(v *graph.View) (err error) {
 			return fmt.Errorf("matches[%d]: %w", i, m.invalid)
 		}
 	}
-	switch {
-	case rule.Retry != nil:
-		return errors.New("retry is not supported")
-	case rule.SessionPersistence != nil:
+	if rule.SessionPersistence != nil {
 		return errors.New("sessionPersistence is not supported; use a KongUpstreamPolicy")
 	}
 
@@ -86,6 +88,9 @@ func (rule *rule) parse(v *graph.View) (err error) {
 		rule.backendFilters = append(rule.backendFilters, f)
 	}
 
+	if err := rule.parseRetry(v); err != nil {
+		return err
+	}
 	return rule.parseTimeouts()
 }
 
@@ -168,6 +173,12 @@ func (rule *rule) parseTimeouts() error {
 	return nil
 }
 
-func corsPlugin(config schema.Object, routeID string) schema.Object {
-	return schema.Object{"name": "cors", "config": config, "route": graph.Reference(routeID)}
+// addPlugin adds a plugin that implements a part of a rule to the routes entity with the given key and ID.
+// It adds none if config is nil.
+func addPlugin(v *graph.View, key, routeID, name string, config schema.Object) {
+	if config == nil {
+		return
+	}
+	fields := schema.Object{"name": name, "config": config, "route": graph.Reference(routeID)}
+	v.Add(key+" "+name, graph.Entity{Kind: "plugins", Fields: fields, Tenant: true})
 }

@@ -58,7 +58,7 @@ func Command(ctx context.Context, dir string, args ...string) (*exec.Cmd, error)
 // Inside reports whether this process was started by Command.
 func Inside() bool { return os.Getenv(dirVariable) != "" && os.Getpid() == 1 }
 
-// Sandbox is a running cluster with the standard CRDs of the Gateway API.
+// Sandbox is a running cluster with the CRDs of the Gateway API.
 type Sandbox struct {
 	*kube.Cluster
 
@@ -74,9 +74,14 @@ type Sandbox struct {
 	pods     sync.Map // *pod by namespace/name and by namespace/hostname
 }
 
-// Start starts the cluster, with the images' binaries in the directory bin. It refuses to run unless
-// Inside is true.
+// Start starts the cluster, with the images' binaries in the directory bin and the standard CRDs of the
+// Gateway API. It refuses to run unless Inside is true.
 func Start(ctx context.Context, bin string) (*Sandbox, error) {
+	return StartWithChannel(ctx, bin, "standard")
+}
+
+// StartWithChannel is like Start, with the CRDs of a channel: standard or experimental.
+func StartWithChannel(ctx context.Context, bin, channel string) (*Sandbox, error) {
 	if !Inside() {
 		return nil, errors.New("start sandbox: this process was not started by sandbox.Command")
 	}
@@ -91,7 +96,7 @@ route add local 10.96.0.0/14 dev lo src `+nodeIP, "ip", "-batch", "-"); err != n
 	}
 
 	dir := os.Getenv(dirVariable)
-	cluster, err := kube.Start(ctx, kube.Options{Dir: dir, ControllerManager: true, GatewayAPI: "standard"})
+	cluster, err := kube.Start(ctx, kube.Options{Dir: dir, ControllerManager: true, GatewayAPI: channel})
 	if err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ spec:
   rules:
   - {matches: [{path: {value: /a}}], backendRefs: [{name: api, port: 80}]}
   - {matches: [{path: {value: /b}}], filters: [{type: ExternalAuth, externalAuth: {}}], backendRefs: [{name: api, port: 80}]}
-  - {matches: [{path: {value: /c}}], retry: {attempts: 2}, backendRefs: [{name: api, port: 80}]}
+  - {matches: [{path: {value: /c}}], retry: {attempts: 101}, backendRefs: [{name: api, port: 80}]}
   - {matches: [{path: {value: /d}}], filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: [Connection]}}], backendRefs: [{name: api, port: 80}]}
   - {matches: [{path: {type: RegularExpression, value: "/e/("}}], backendRefs: [{name: api, port: 80}]}
   - matches: [{path: {type: RegularExpression, value: "/admin/x("}}]
