@@ -25,6 +25,13 @@ var Plugin = &pdk.Plugin{
 
 var methods = []string{"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE", "OPTIONS", "TRACE", "CONNECT"}
 
+// methodField also allows QUERY, which Kong's list and the default lack.
+func methodField() schema.Field {
+	f := schema.OneOf(methods...)
+	f.OneOfExtra = []any{"QUERY"}
+	return f
+}
+
 func allMethods() []any {
 	out := make([]any, len(methods))
 	for i, m := range methods {
@@ -44,7 +51,7 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("headers").
 				Described("Request headers that preflight responses allow. Unset allows all that the browser asks for."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("exposed_headers").Described("Response headers that scripts may read."),
-			schema.ArrayOf(schema.OneOf(methods...)).Named("methods").Defaults(allMethods()).
+			schema.ArrayOf(methodField()).Named("methods").Defaults(allMethods()).
 				Described("Methods that preflight responses allow. Browsers always allow GET, HEAD and POST, and the plugin refuses no method."),
 			schema.Field{Name: "max_age", Type: schema.Number}.Described("Seconds for which browsers may cache a preflight response."),
 			schema.Field{Name: "credentials", Type: schema.Boolean, Default: false, Required: true}.

@@ -45,6 +45,7 @@ func TestCORSHeaders(t *testing.T) {
 		{"host alone, expression", listed, "GET", [][2]string{{"Origin", "https://d.example:8443"}}, true, map[string]string{
 			"Access-Control-Allow-Origin": "https://d.example:8443",
 		}},
+		{"QUERY", `{"methods":["GET","QUERY"]}`, "OPTIONS", ask("http://z.example"), false, map[string]string{"Access-Control-Allow-Methods": "GET,QUERY"}},
 		{"no methods", `{"methods":null}`, "OPTIONS", ask("http://z.example"), false, map[string]string{
 			"Access-Control-Allow-Methods": "GET,HEAD,PUT,PATCH,POST,DELETE,OPTIONS,TRACE,CONNECT",
 		}},

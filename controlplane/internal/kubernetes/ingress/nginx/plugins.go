@@ -105,6 +105,9 @@ func (r *reader) cors() []graph.Entity {
 	// ingress-nginx also uses its default methods for an invalid list, such as "*".
 	methods := kong.Split(strings.ToUpper(r.text("cors-allow-methods")))
 	known := []string{"GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS", "HEAD", "TRACE", "CONNECT"}
+	if slices.Contains(methods, "QUERY") && r.v.Supports("plugins:cors.config.methods=QUERY") {
+		known = append(known, "QUERY")
+	}
 	if supported := slices.DeleteFunc(slices.Clone(methods), func(m string) bool { return !slices.Contains(known, m) }); len(supported) < len(methods) {
 		r.ignore("cors-allow-methods", "it lists a method other than "+strings.Join(known, ", ")+"; the others apply")
 		methods = supported
