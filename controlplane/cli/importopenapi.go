@@ -29,7 +29,7 @@ func (o Options) importOpenAPICommand() command.Command {
 		SuggestFor: []string{"openapi2kong"},
 		Help: `Example: import openapi orders.yaml --validate > kong.yml
 
-FILE is OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0, in YAML or JSON; "-" reads standard input. Each operation
+FILE is OpenAPI 3.0, 3.1, 3.2 or Swagger 2.0, in YAML or JSON; "-" reads standard input. Each operation
 becomes a route, and x-kong-* extensions add plugins and defaults. No other file or URL is read for a $ref.`,
 		Flags: func(f *flag.FlagSet) {
 			f.Bool("validate", false, "refuse requests that do not match the document")

@@ -139,6 +139,14 @@ func TestExtendedValuesRaiseTheFormat(t *testing.T) {
 		{"plugins", `{"name":"acme","enabled":false,"config":{"storage":"shm"}}`, ""},
 		{"plugins", `{"name":"acme","config":{"storage":null}}`, "plugins:acme.config.storage(extended)"},
 		{"plugins", `{"name":"acme","config":{"storage":"kong"}}`, ""},
+		{"plugins", `{"name":"oas-validation","config":{"api_spec":"openapi: 3.2.0"}}`, "plugins:oas-validation.config.api_spec(extended)"},
+		{"plugins", `{"name":"mocking","config":{"api_specification":"openapi%3A+3%2E2"}}`, "plugins:mocking.config.api_specification(extended)"},
+		{"plugins", `{"name":"mocking","config":{"api_specification":"{openapi: 3.1.0, info: {version: 3.2.0}}"}}`, ""},
+		{
+			"plugins", `{"name":"ai-mcp-proxy","config":{"tools":[{"parameters":[{"style":"cookie"}]}]}}`,
+			"plugins:ai-mcp-proxy.config.tools.parameters(extended)",
+		},
+		{"plugins", `{"name":"cors","config":{"methods":["GET","QUERY"]}}`, "plugins:cors.config.methods=QUERY"},
 		{"plugins", `{"name":"ai-proxy-advanced","config":{"acls":null}}`, ""},
 		{"plugins", `{"name":"ai-proxy-advanced","enabled":false,"config":{"acls":{"deny":[1]}}}`, "plugins:ai-proxy-advanced.config.acls(extended)"},
 	} {

@@ -3,11 +3,14 @@ package vocabulary
 import (
 	"cmp"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/condition"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation/openapi"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -21,7 +24,16 @@ const (
 	localStorage = "plugins:acme.config.storage"
 	// headerTemplates is the name of the plugins' fields whose values have the variables of access logs.
 	headerTemplates = "header_templates"
+	// These fields hold an OpenAPI document, or its parameters. Release 0.10.0 cannot read OpenAPI 3.2.
+	validatedDocument = "plugins:oas-validation.config.api_spec"
+	mockedDocument    = "plugins:mocking.config.api_specification"
+	toolParameters    = "plugins:ai-mcp-proxy.config.tools.parameters"
 )
+
+// hasExtended reports whether a plugin's field has an extended term.
+func hasExtended(term string, f *schema.Field) bool {
+	return f.Name == headerTemplates || slices.Contains([]string{localStorage, validatedDocument, mockedDocument, toolParameters}, term)
+}
 
 // isExtended reports whether a value that is set needs the extended term. 0.4.0 would send a group's name
 // upstream without encoding it, and would omit the members of an opaque record from dumps. 0.8.0 would hold back a
@@ -34,6 +46,10 @@ func isExtended(term string, f *schema.Field, value any) bool {
 		return group.NameInHeader() != text
 	case term == pluginCondition:
 		return conditionUsesCountry(text)
+	case term == validatedDocument, term == mockedDocument:
+		return isOpenAPI32(text)
+	case term == toolParameters:
+		return hasCookieStyle(value)
 	case f.Name == headerTemplates:
 		templates, _ := value.(schema.Object)
 		return templatesUseCountry(templates)
@@ -50,6 +66,25 @@ func hasExtendedDefault(term string, o schema.Object) bool {
 	config, _ := o["config"].(schema.Object)
 	storage, present := config["storage"]
 	return storage == "shm" || (present && storage == nil)
+}
+
+// mentions32 matches the version in a document that may be URL-encoded.
+var mentions32 = regexp.MustCompile(`3(\.|%2[Ee])2`)
+
+func isOpenAPI32(text string) bool {
+	if !mentions32.MatchString(text) { // parsing is slow
+		return false
+	}
+	root, _ := openapi.Parse(text, true) // no version can use a document that does not parse
+	return openapi.IsV32(root)
+}
+
+func hasCookieStyle(parameters any) bool {
+	list, _ := parameters.([]any)
+	return slices.ContainsFunc(list, func(element any) bool {
+		parameter, _ := element.(schema.Object)
+		return parameter["style"] == "cookie"
+	})
 }
 
 func conditionUsesCountry(text string) bool {

@@ -51,7 +51,7 @@ func eachMember(term string, fields []schema.Field, yield func(string, *schema.F
 			}
 		default:
 			yield(term+"."+f.Name, f)
-			if f.Name == headerTemplates || term+"."+f.Name == localStorage {
+			if hasExtended(term+"."+f.Name, f) {
 				yield(term+"."+f.Name+extended, nil)
 			}
 			eachWithin(term+"."+f.Name, f, yield)

@@ -55,7 +55,7 @@ func (s Set) addField(term string, f *schema.Field) {
 	if f == nil || f.Transient || f.Hidden || f.Unsupported {
 		return
 	}
-	if f.Name == headerTemplates || term == localStorage {
+	if hasExtended(term, f) {
 		s[term+extended] = true
 	}
 

@@ -13,18 +13,21 @@ const (
 	InQuery  = "query"
 	InHeader = "header"
 	InCookie = "cookie"
+	// InQueryString is the whole query as one value.
+	InQueryString = "querystring"
 )
 
 // Input holds the parameters of one request. Names and values are decoded.
 type Input struct {
 	Path, Query url.Values
+	rawQuery    string
 	request     *pdk.Request
 }
 
 // NewInput returns the parameters of x, using the query that the upstream will receive. path holds the
 // path parameters.
 func NewInput(x *pdk.Exchange, path *pdk.Captures) *Input {
-	in := &Input{Path: url.Values{}, Query: url.Values{}, request: &x.Request}
+	in := &Input{Path: url.Values{}, Query: url.Values{}, rawQuery: x.Upstream.RawQuery, request: &x.Request}
 	for arg, rest, ok := pdk.NextArg(x.Upstream.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
 		in.Query.Add(pdk.Unescape(&x.Text, arg.Name), pdk.Unescape(&x.Text, arg.Value))
 	}
@@ -34,6 +37,14 @@ func NewInput(x *pdk.Exchange, path *pdk.Captures) *Input {
 		}
 	}
 	return in
+}
+
+// HasBody reports whether a request has a body that is not empty.
+func HasBody(x *pdk.Exchange) bool {
+	if x.Request.ContentLength < 0 {
+		_, _ = x.BufferBody(1) // detects an empty chunked body; any error is returned again by the next read
+	}
+	return x.Request.ContentLength != 0
 }
 
 // unescapePath decodes percent-escapes, leaving invalid ones and "+" unchanged.
@@ -54,9 +65,15 @@ func (in *Input) valuesFor(p *Parameter) url.Values {
 		// unchecked.
 		cookies := url.Values{}
 		for pair := range strings.SplitSeq(strings.Join(h.Values(nil, "Cookie"), ";"), ";") {
-			if name, value, ok := strings.Cut(pair, "="); ok {
-				cookies.Add(strings.TrimSpace(name), unescapePath(strings.Trim(value, `" `)))
+			name, value, ok := strings.Cut(pair, "=")
+			if !ok {
+				continue
 			}
+			value = strings.Trim(value, `" `)
+			if p.Style != "cookie" {
+				value = unescapePath(value)
+			}
+			cookies.Add(strings.TrimSpace(name), value)
 		}
 		return cookies
 	}

@@ -12,18 +12,21 @@ import (
 
 // Styles lists the serialization styles of each location. The first is the default.
 var Styles = map[string][]string{
-	InPath:   {"simple", "label", "matrix"},
-	InQuery:  {"form", "spaceDelimited", "pipeDelimited", "deepObject"},
-	InHeader: {"simple"},
-	InCookie: {"form"},
+	InPath:        {"simple", "label", "matrix"},
+	InQuery:       {"form", "spaceDelimited", "pipeDelimited", "deepObject"},
+	InHeader:      {"simple"},
+	InCookie:      {"form", "cookie"},
+	InQueryString: {"form"},
 }
 
-// Parameter is an OpenAPI parameter. It is safe for concurrent use.
+// Parameter is an OpenAPI parameter. It is safe for concurrent use. In InQueryString, Explode means that the query is a form.
 type Parameter struct {
 	Name, In, Style               string
 	Explode, Required, AllowEmpty bool
 	// JSON is set if the value is a JSON text and has no style.
 	JSON bool
+	// IndexedArrays reads the members 0, 1 and so on of a deepObject as an array, where the schema requires one.
+	IndexedArrays bool
 	// Schema is nil if only presence is checked.
 	Schema *Schema
 }
@@ -44,7 +47,8 @@ func (p *Parameter) Failure(faults Faults) string {
 // isExplodedObject reports whether the parameter is an object whose properties are sent as separate
 // arguments.
 func (p *Parameter) isExplodedObject() bool {
-	return p.Style == "form" && p.Explode && !p.JSON && p.Schema != nil && p.Schema.candidates.allowsType("object")
+	isForm := p.Style == "form" || p.Style == "cookie"
+	return isForm && p.Explode && !p.JSON && p.Schema != nil && p.Schema.candidates.allowsType("object")
 }
 
 // Owns reports whether a header or argument name belongs to the parameter.
@@ -52,6 +56,8 @@ func (p *Parameter) Owns(name string) bool {
 	switch {
 	case p.In == InHeader:
 		return pdk.EqualFold(name, p.Name)
+	case p.In == InQueryString && !p.isExplodedObject():
+		return true
 	case p.Style == "deepObject":
 		return name == p.Name || strings.HasPrefix(name, p.Name+"[")
 	case p.isExplodedObject():
@@ -63,6 +69,10 @@ func (p *Parameter) Owns(name string) bool {
 // Validate checks the parameter in a request. all lists the operation's parameters, so that an object
 // with additional properties does not claim their arguments.
 func (p *Parameter) Validate(in *Input, all []*Parameter) Faults {
+	if p.In == InQueryString {
+		return p.validateQueryString(in)
+	}
+
 	sent := url.Values{}
 	for name, texts := range in.valuesFor(p) {
 		if len(texts) == 0 || !p.Owns(name) {
@@ -79,7 +89,7 @@ func (p *Parameter) Validate(in *Input, all []*Parameter) Faults {
 
 	switch {
 	case len(sent) == 0 && p.Required:
-		return Invalid("required parameter value not found in request")
+		return Invalid(msgMissing)
 	case len(sent) == 0, p.Schema == nil, p.AllowEmpty && len(sent) == 1 && slices.Equal(sent[p.Name], []string{""}):
 		return nil
 	}
@@ -89,6 +99,22 @@ func (p *Parameter) Validate(in *Input, all []*Parameter) Faults {
 		return Invalid(err.Error())
 	}
 	return p.Schema.Validate(v)
+}
+
+const msgMissing = "required parameter value not found in request"
+
+func (p *Parameter) validateQueryString(in *Input) Faults {
+	switch {
+	case in.rawQuery == "" && p.Required:
+		return Invalid(msgMissing)
+	case in.rawQuery == "", p.Schema == nil:
+		return nil
+	case p.JSON:
+		return p.Schema.ValidateJSON([]byte(unescapePath(in.rawQuery)))
+	case p.Explode:
+		return p.Schema.ValidateForm(in.Query)
+	}
+	return p.Schema.Validate(p.Schema.candidates.convertScalar(unescapePath(in.rawQuery)))
 }
 
 var errStyleMismatch = errors.New("the value does not have the parameter's style")
@@ -104,7 +130,7 @@ func (p *Parameter) decode(sent url.Values) (any, error) {
 	case p.isExplodedObject():
 		return schemas.convertObject(sent), nil
 	case p.Style == "deepObject":
-		return decodeDeepObject(schemas, sent, p.Name, 0)
+		return p.decodeDeepObject(schemas, sent, p.Name, 0)
 	case array && p.Explode && inQueryOrCookie:
 		return schemas.convertValues(texts), nil
 	case len(texts) > 1 && !isHeaderList:
@@ -180,34 +206,4 @@ func (p *Parameter) objectFromParts(parts []string) (any, error) {
 		}
 	}
 	return p.Schema.candidates.convertObject(fields), nil
-}
-
-// decodeDeepObject builds an object from query arguments of the form prefix[a][b]=value.
-func decodeDeepObject(schemas candidateSchemas, sent url.Values, prefix string, depth int) (any, error) {
-	if texts := slices.Concat(sent[prefix], sent[prefix+"[]"]); len(texts) > 0 && len(sent) == 1 {
-		return schemas.convertValues(texts), nil
-	}
-
-	groups := map[string]url.Values{}
-	for name, texts := range sent {
-		rest, opened := strings.CutPrefix(name, prefix+"[")
-		property, _, closed := strings.Cut(rest, "]")
-		if !opened || !closed || depth == maxDepth {
-			return nil, errStyleMismatch
-		}
-		if groups[property] == nil {
-			groups[property] = url.Values{}
-		}
-		groups[property][name] = texts
-	}
-
-	o := make(map[string]any, len(groups))
-	for property, group := range groups {
-		v, err := decodeDeepObject(schemas.forProperty(property), group, prefix+"["+property+"]", depth+1)
-		if err != nil {
-			return nil, err
-		}
-		o[property] = v
-	}
-	return o, nil
 }

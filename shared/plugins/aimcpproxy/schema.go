@@ -68,7 +68,7 @@ func toolField() schema.Field {
 	return schema.RecordOf(
 		textField("name", "Name of the tool. Defaults to annotations.title, or else to the route's name and a number."),
 		textField("description", "Tells the model what the tool does.").AsRequired(),
-		schema.OneOf("DELETE", "GET", "PATCH", "POST", "PUT").Named("method").
+		schema.OneOf("DELETE", "GET", "PATCH", "POST", "PUT", "QUERY").Named("method").
 			Described("Method of the request. Defaults to the route's only method, or else GET."),
 		textField("path", "URL path on the gateway, with {name} for parameters. Without a leading slash, it follows the route's.").As(schema.PublicURL),
 		schema.HostWithOptionalPort().Named("host").Described("Host header for routing. Defaults to one that the route matches."),

@@ -3,7 +3,7 @@ package mocking
 import (
 	"cmp"
 	"fmt"
-	"strings"
+	"maps"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/validation/openapi"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/oasmatch"
@@ -23,6 +23,7 @@ type operation struct{ source object }
 // no examples. It is immutable.
 type document struct {
 	root  object
+	isV32 bool
 	paths *oasmatch.Paths[operation]
 }
 
@@ -43,7 +44,7 @@ func readDocument(c *config) (_ *document, err error) {
 		return nil, err
 	}
 
-	d := &document{root: root}
+	d := &document{root: root, isV32: outline.IsV32}
 	if err := d.checkTargets(root); err != nil {
 		return nil, err
 	}
@@ -52,7 +53,7 @@ func readDocument(c *config) (_ *document, err error) {
 	base := oasmatch.BasePath{Include: c.IncludeBasePath, Custom: cmp.Or(c.CustomBasePath, swaggerBase)}
 	d.paths, err = oasmatch.NewPaths(spec, base, func(template, method string) (*operation, error) {
 		item := d.follow(asObject(d.root["paths"])[template])
-		return &operation{source: asObject(item[strings.ToLower(method)])}, nil
+		return &operation{source: asObject(openapi.Operations(item)[method])}, nil
 	})
 	return d, err
 }
@@ -66,8 +67,8 @@ func (d *document) checkTargets(node any) error {
 	children, _ := node.([]any)
 	for name, child := range asObject(node) {
 		isSwaggerExamples := name == "examples" && d.isSwagger()
-		isData := name == "example" || name == "value" || isSwaggerExamples
-		isSchema := name == "schema" || name == "schemas" || name == "definitions"
+		isData := name == "example" || name == "value" || name == "dataValue" || isSwaggerExamples
+		isSchema := name == "schema" || name == "itemSchema" || name == "schemas" || name == "definitions"
 		if !isData && !isSchema && !openapi.IsForeignExtension(name) {
 			children = append(children, child)
 		}
@@ -82,17 +83,7 @@ func (d *document) checkTargets(node any) error {
 
 func (d *document) isSwagger() bool { return d.root["openapi"] == nil }
 
-// follow returns the object at the end of a chain of references, or nil for a cycle.
-func (d *document) follow(node any) object {
-	for range 32 {
-		ref, ok := asObject(node)["$ref"].(string)
-		if !ok {
-			return asObject(node)
-		}
-		node = openapi.Lookup(d.root, ref)
-	}
-	return nil
-}
+func (d *document) follow(node any) object { return openapi.Follow(d.root, node) }
 
 // content returns the media types of an operation's response, in the form of OpenAPI 3.
 func (d *document) content(op object, reference any) object {
@@ -125,9 +116,35 @@ func (d *document) examples(media object) object {
 		examples[""] = value
 	}
 	for name, example := range asObject(media["examples"]) {
-		if value, ok := d.follow(example)["value"]; ok {
+		fields := d.follow(example)
+		if value, ok := fields["value"]; ok {
 			examples[name] = value
+		}
+		if value, ok := fields["dataValue"]; ok && d.isV32 {
+			examples[name] = data{value}
+		}
+		if text, ok := fields["serializedValue"].(string); ok && d.isV32 {
+			examples[name] = serialized(text)
 		}
 	}
 	return examples
+}
+
+// mediaType returns an entry of a response's content, which OpenAPI 3.2 allows to be a reference.
+func (d *document) mediaType(entry any) object {
+	if d.isV32 {
+		return d.follow(entry)
+	}
+	return asObject(entry)
+}
+
+// schemaOf returns the schema of a whole body.
+func (d *document) schemaOf(media object) any {
+	if !d.isV32 || media["itemSchema"] == nil {
+		return media["schema"]
+	}
+	whole := object{}
+	maps.Copy(whole, asObject(media["schema"]))
+	whole["items"] = media["itemSchema"]
+	return whole
 }

@@ -41,9 +41,19 @@ func negotiate(accept string, content object) (best string) {
 	return best
 }
 
+// serialized is an example that is the body itself.
+type serialized string
+
+// data is an example that is never JSON text, even if it is a string that looks like it.
+type data struct{ value any }
+
 // exitWithValue responds with an example. A string is the body itself, unless JSON needs it quoted. Objects
 // and arrays are always sent as JSON.
 func exitWithValue(x *pdk.Exchange, status int, contentType string, value any) error {
+	example, isData := value.(data)
+	if isData {
+		value = example.value
+	}
 	_, isArray := value.([]any)
 	isStructured := isArray || asObject(value) != nil
 	if strings.Contains(contentType, "*") || (isStructured && !payload.IsJSON(contentType)) {
@@ -54,7 +64,11 @@ func exitWithValue(x *pdk.Exchange, status int, contentType string, value any) e
 	body := []byte(text)
 	verbatim := isString || value == nil
 	if payload.IsJSON(contentType) {
-		verbatim = json.Valid(body) && strings.ContainsAny(text, "{[")
+		verbatim = !isData && json.Valid(body) && strings.ContainsAny(text, "{[")
+	}
+	if text, ok := value.(serialized); ok {
+		body = []byte(text)
+		verbatim = true
 	}
 
 	if !verbatim {

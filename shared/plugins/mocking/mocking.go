@@ -40,7 +40,7 @@ var pluginSchema = &schema.Schema{
 				Name:        "api_specification",
 				Type:        schema.String,
 				Required:    true,
-				Description: "OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document, in JSON or YAML.",
+				Description: "OpenAPI 3.0, 3.1, 3.2 or Swagger 2.0 document, in JSON or YAML.",
 			},
 			schema.Field{Name: "api_specification_filename", Type: schema.String}.AsUnsupported(),
 			schema.Field{
@@ -199,7 +199,7 @@ func (m *mock) respond(x *pdk.Exchange, status int, content object) error {
 		return x.Exit(404, "The response has no media type that matches the Accept header")
 	}
 
-	media := asObject(content[contentType])
+	media := m.document.mediaType(content[contentType])
 	examples := m.document.examples(media)
 	id := x.Request.Header.Get("X-Kong-Mocking-Example-Id")
 	if id == "" && len(examples) > 0 {
@@ -210,13 +210,16 @@ func (m *mock) respond(x *pdk.Exchange, status int, content object) error {
 	if !found && id != "" {
 		return x.Exit(400, "X-Kong-Mocking-Example-Id is not an example of this response")
 	}
-	if found {
-		return exitWithValue(x, status, contentType, value)
-	}
 
-	value, missing := m.document.generate(media["schema"])
-	if missing != "" {
-		return x.Exit(500, "The API specification lacks the schema "+missing)
+	if !found {
+		var missing string
+		value, missing = m.document.generate(m.document.schemaOf(media))
+		if missing != "" {
+			return x.Exit(500, "The API specification lacks the schema "+missing)
+		}
+	}
+	if m.document.isV32 {
+		value = serializeSequence(contentType, value)
 	}
 	return exitWithValue(x, status, contentType, value)
 }

@@ -2,7 +2,6 @@ package oasvalidation
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,16 +27,22 @@ type operation struct {
 	parameters   []*validation.Parameter
 	body         schemasByMediaType
 	bodyRequired bool
+	// readsSequences is set if JSON Lines and JSON text sequences are validated as arrays, as OpenAPI 3.2 defines.
+	readsSequences bool
 	// responses is keyed by status, such as "200", "2XX" or "DEFAULT".
 	// bufferResponse is set if any response may be JSON.
 	responses      map[string]schemasByMediaType
 	bufferResponse bool
 }
 
-// schemasByMediaType maps media types and media ranges, such as "text/*", to their schemas, which may be nil.
-type schemasByMediaType map[string]*validation.Schema
+// schemasByMediaType maps media types and media ranges, such as "text/*", to their schemas.
+type schemasByMediaType map[string]bodySchemas
+
+// bodySchemas holds the schema and the itemSchema of a media type, if it has them.
+type bodySchemas []*validation.Schema
 
 type builder struct {
+	document *document
 	// responses is nil unless response validation is enabled.
 	requests, responses *validation.Compiler
 	// partCount is the number of parameters and media types compiled so far. It is limited, because
@@ -62,7 +67,7 @@ func compileSpec(c *config) (_ *api, err error) {
 		}
 	}()
 
-	var b builder
+	b := builder{document: d}
 	if b.requests, err = d.newCompiler("readOnly"); err != nil {
 		return nil, err
 	}
@@ -89,7 +94,7 @@ func compileSpec(c *config) (_ *api, err error) {
 }
 
 func (b *builder) buildOperation(from *openapi3.Operation, inherited openapi3.Parameters) (_ *operation, err error) {
-	op := &operation{responses: map[string]schemasByMediaType{}}
+	op := &operation{responses: map[string]schemasByMediaType{}, readsSequences: b.document.IsV32}
 	seen := map[[2]string]bool{}
 	for _, ref := range slices.Concat(from.Parameters, inherited) {
 		p, err := b.buildParameter(ref.Value)
@@ -127,50 +132,38 @@ func (b *builder) buildOperation(from *openapi3.Operation, inherited openapi3.Pa
 	return op, nil
 }
 
-// ignoredHeaders are the header parameters whose definitions OpenAPI says to ignore.
-var ignoredHeaders = []string{"accept", "authorization", "content-type"}
-
 func (b *builder) buildParameter(from *openapi3.Parameter) (*validation.Parameter, error) {
-	if from.In == validation.InHeader && slices.Contains(ignoredHeaders, strings.ToLower(from.Name)) {
-		from = &openapi3.Parameter{Name: from.Name, In: from.In} // it still counts as declared
-	}
-
-	method, err := from.SerializationMethod()
+	b.partCount++
+	p, placeholder, err := b.document.Parameter(from)
 	if err != nil {
 		return nil, err
 	}
-
-	p := &validation.Parameter{
-		Name:       from.Name,
-		In:         from.In,
-		Required:   from.Required,
-		AllowEmpty: from.AllowEmptyValue,
-		Style:      method.Style,
-		Explode:    *cmp.Or(from.Explode, new(method.Style == "form")),
-	}
-
-	ref := from.Schema
-	for name, media := range from.Content { // OpenAPI allows at most one entry
-		ref = media.Schema
-		p.JSON = payload.IsJSON(name)
-	}
-	p.Schema, err = b.compileSchema(b.requests, ref)
-	return p, errors.Join(err, p.CheckStyle())
+	p.Schema, err = b.compileSchema(b.requests, placeholder)
+	return p, err
 }
 
-func (b *builder) buildContent(compiler *validation.Compiler, from openapi3.Content) (_ schemasByMediaType, err error) {
-	b.partCount++
+func (b *builder) buildContent(compiler *validation.Compiler, from openapi3.Content) (schemasByMediaType, error) {
+	b.partCount += 1 + len(from)
 	c := schemasByMediaType{}
 	for name, media := range from {
-		if c[oasmatch.MediaType(name)], err = b.compileSchema(compiler, cmp.Or(media, &openapi3.MediaType{}).Schema); err != nil {
-			return nil, err
+		media = cmp.Or(media, &openapi3.MediaType{})
+		var schemas bodySchemas
+		for _, placeholder := range []*openapi3.SchemaRef{media.Schema, media.ItemSchema} {
+			if placeholder == nil {
+				continue
+			}
+			s, err := b.compileSchema(compiler, placeholder)
+			if err != nil {
+				return nil, err
+			}
+			schemas = append(schemas, s)
 		}
+		c[oasmatch.MediaType(name)] = schemas
 	}
 	return c, b.checkSize()
 }
 
 func (b *builder) compileSchema(compiler *validation.Compiler, stub *openapi3.SchemaRef) (*validation.Schema, error) {
-	b.partCount++
 	if err := b.checkSize(); err != nil || stub == nil {
 		return nil, err
 	}

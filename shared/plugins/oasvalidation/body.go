@@ -1,6 +1,9 @@
 package oasvalidation
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -9,19 +12,18 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation/openapi"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/oasmatch"
 )
 
-// checkBody validates JSON, URL-encoded and multipart bodies. Other declared types pass unread.
+// checkBody validates JSON, JSON sequences, URL-encoded and multipart bodies. Other declared types pass unread.
 func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults) {
 	q := &x.Request
-	if q.ContentLength < 0 {
-		_, _ = x.BufferBody(1) // detects an empty chunked body; any error is returned again by the next read
-	}
-	if q.ContentLength == 0 && op.bodyRequired {
+	hasBody := validation.HasBody(x)
+	if !hasBody && op.bodyRequired {
 		return 400, validation.Invalid("request body is required")
 	}
-	if q.ContentLength == 0 || len(op.body) == 0 {
+	if !hasBody || len(op.body) == 0 {
 		return 0, nil
 	}
 
@@ -30,7 +32,12 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 	if !ok || q.Header.Count("Content-Type") > 1 {
 		return 400, unsupportedType(contentType)
 	}
-	if s == nil || (!payload.IsJSON(contentType) && payload.KindOf(contentType) == payload.None) {
+
+	isJSON := payload.IsJSON(contentType) || oasmatch.MediaType(contentType) == "text/json" // ASP.NET Core declares and reads both
+	itemPrefix, isSequence := openapi.JSONSequence(contentType)
+	isSequence = isSequence && op.readsSequences
+	isReadable := isJSON || isSequence || payload.KindOf(contentType) != payload.None
+	if s == nil || !isReadable {
 		return 0, nil
 	}
 
@@ -39,8 +46,11 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 		status, message := payload.ErrorResponse(err, validation.MaxBody)
 		return status, validation.Invalid(message)
 	}
-	if payload.IsJSON(contentType) {
-		return 400, s.ValidateBody(x, payload.TrimBOM(body))
+	switch {
+	case isJSON:
+		return 400, s.validateJSON(x, payload.TrimBOM(body))
+	case isSequence:
+		return 400, s.validateSequence(x, payload.TrimBOM(body), itemPrefix)
 	}
 
 	form, err := payload.ParseFor(x, contentType, body)
@@ -51,7 +61,39 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 	for name, value := range form.All {
 		fields.Add(name, value)
 	}
-	return 400, s.ValidateForm(fields)
+	return 400, s[0].ValidateForm(fields)
+}
+
+func (schemas bodySchemas) validateJSON(x *pdk.Exchange, text []byte) validation.Faults {
+	for _, s := range schemas {
+		if faults := s.ValidateBody(x, text); faults != nil {
+			return faults
+		}
+	}
+	return nil
+}
+
+// validateSequence checks a sequence as an array. Its items start with prefix, or are lines if that is "".
+func (schemas bodySchemas) validateSequence(x *pdk.Exchange, body []byte, prefix string) validation.Faults {
+	size := len(body) + len("[]")
+	if err := x.ReserveTemporary(int64(size)); err != nil {
+		return validation.Invalid(err.Error())
+	}
+
+	array := append(make([]byte, 0, size), '[')
+	for item := range bytes.SplitSeq(body, []byte(cmp.Or(prefix, "\n"))) {
+		item = bytes.Trim(item, " \t\r\n")
+		switch {
+		case len(item) == 0:
+			continue
+		case !json.Valid(item):
+			return validation.Invalid("an item of the sequence is not one JSON value")
+		case len(array) > 1:
+			array = append(array, ',')
+		}
+		array = append(array, item...)
+	}
+	return schemas.validateJSON(x, append(array, ']'))
 }
 
 func (op *operation) checkResponse(x *pdk.Exchange) validation.Faults {
@@ -81,7 +123,7 @@ func (op *operation) checkResponse(x *pdk.Exchange) validation.Faults {
 	if err != nil || r.Body != nil {
 		return validation.Invalid(fmt.Sprintf("the body cannot be decoded or is larger than %d bytes", pdk.MaxBufferedResponse))
 	}
-	return s.ValidateBody(x, payload.TrimBOM(body))
+	return s.validateJSON(x, payload.TrimBOM(body))
 }
 
 func unsupportedType(contentType string) validation.Faults {

@@ -24,7 +24,7 @@ var Plugin = &pdk.Plugin{
 	OnlyRefuses: true,
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredKeywords, Job: trait.ValidatesRequests},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, IgnoredInput: ignoredInput, Job: trait.ValidatesRequests},
 }
 
 // Error messages used when verbose_response is off.
@@ -57,7 +57,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, schema.Violate("config.api_spec", err.Error()).Bounded()
 	}
 	p := &plugin{config: c, api: compiled, log: env.Logger(), validated: map[string]bool{
-		validation.InPath: c.ValidatePath, validation.InQuery: c.ValidateQuery,
+		validation.InPath: c.ValidatePath, validation.InQuery: c.ValidateQuery, validation.InQueryString: c.ValidateQuery,
 		validation.InHeader: c.ValidateHeaders, validation.InCookie: c.ValidateHeaders,
 	}}
 	phases := pdk.Phases{Access: p.access}

@@ -12,7 +12,7 @@ var pluginSchema = &schema.Schema{
 				Name:        "api_spec",
 				Type:        schema.String,
 				Required:    true,
-				Description: "OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document, in JSON or YAML.",
+				Description: "OpenAPI 3.0, 3.1, 3.2 or Swagger 2.0 document, in JSON or YAML.",
 			},
 			boolField("api_spec_encoded", true, "api_spec may be URL-encoded."),
 			boolField("include_base_path", false, "Request paths start with the path of one of the document's servers."),

@@ -40,7 +40,8 @@ func impliedParameters(c *config, spec *openapi3.T) (implied []*validation.Param
 func (p *plugin) checkUndeclaredParameters(x *pdk.Exchange, op *operation, in *validation.Input) *failure {
 	check := func(location, name string) *failure {
 		owns := func(parameter *validation.Parameter) bool {
-			if parameter.In == location && parameter.Owns(name) {
+			isThere := parameter.In == location || (parameter.In == validation.InQueryString && location == validation.InQuery)
+			if isThere && parameter.Owns(name) {
 				return true
 			}
 			return parameter.In == validation.InCookie && location == validation.InHeader && pdk.EqualFold(name, "Cookie")

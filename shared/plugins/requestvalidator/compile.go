@@ -20,6 +20,7 @@ var drafts = map[string]*jsonschema.Draft{
 func (c *config) compileParameter(used *validation.Usage, from *parameterConfig) (_ *validation.Parameter, err error) {
 	p := &validation.Parameter{Name: from.Name, In: from.In, Required: from.Required, Style: cmp.Or(from.Style, validation.Styles[from.In][0])}
 	p.Explode = *cmp.Or(from.Explode, new(p.Style == "form"))
+	p.IndexedArrays = from.IndexedArrays
 	if from.Schema != "" {
 		p.Schema, err = c.compileSchema(used, from.Schema)
 	}

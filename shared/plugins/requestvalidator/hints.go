@@ -13,6 +13,7 @@ var Hints = schema.Hints{
 	Multiline: layout.Paths("body_schema"),
 	Rules: []schema.Rule{
 		schema.Ignored("allowed_content_types").Unless("body_schema"),
+		schema.Ignored("optional_body").Unless("body_schema"),
 		schema.Matches(schema.NameArgument, "parameter_schema.name"),
 	},
 }

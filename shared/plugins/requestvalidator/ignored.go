@@ -39,14 +39,18 @@ func ignoredInput(config schema.Object) []trait.IgnoredInput {
 }
 
 // typesWithFields are the media types from which many servers read the same fields as from JSON, and the ranges that include them.
-var typesWithFields = []string{"application/x-www-form-urlencoded", "multipart/form-data", "application/xml", "text/xml", "application/*", "*/*"}
+var typesWithFields = []string{"application/x-www-form-urlencoded", "multipart/form-data", "application/xml", "text/xml", "text/json", "application/*", "*/*"}
 
 // unvalidatedBodies finds an allowed content type with which a client can avoid body_schema.
 func unvalidatedBodies(config schema.Object) []trait.IgnoredInput {
+	if source := schema.GetString(config, "body_schema"); source == "" || source == "{}" {
+		return nil
+	}
+
 	list, _ := config["allowed_content_types"].([]any)
 	for _, element := range list {
 		allowed, _ := parseMediaType(fmt.Sprint(element))
-		if schema.GetString(config, "body_schema") != "" && slices.Contains(typesWithFields, allowed.name) {
+		if slices.Contains(typesWithFields, allowed.name) {
 			return []trait.IgnoredInput{{
 				What:   "config.body_schema for some bodies",
 				Reason: "config.allowed_content_types has " + allowed.name + ", and only JSON is validated",

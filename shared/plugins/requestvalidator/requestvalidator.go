@@ -71,7 +71,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 	}
 
-	if p.validateBody == nil {
+	if p.validateBody == nil || (p.OptionalBody && !validation.HasBody(x)) {
 		return nil
 	}
 

@@ -133,3 +133,29 @@ func TestSizeLimitsApplyAcrossSchemas(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyBodiesAndIndexesNeedTheirFields(t *testing.T) {
+	deepObject := func(more string) string {
+		const list = `{"properties":{"a":{"type":"array","items":{"type":"integer"}}}}`
+		return fmt.Sprintf(`,"optional_body":true,"parameter_schema":[{"in":"query","name":"p","required":true,"style":"deepObject","schema":%q%s}]`, list, more)
+	}
+	const indexed = `,"indexed_arrays":true`
+
+	for _, test := range []struct {
+		more    string
+		request pdktest.Request
+		want    bool
+	}{
+		{"", post("application/json", "", ""), false},
+		{`,"optional_body":true`, pdktest.Request{Method: "POST", Chunked: true}, true},
+		{`,"optional_body":true`, post("application/json", "", "1"), false},
+		{deepObject(""), pdktest.Request{Path: "/?p[a][0]=1"}, false},
+		{deepObject(indexed), pdktest.Request{Path: "/?p[a][0]=1&p[a][1]=2"}, true},
+		{deepObject(indexed), pdktest.Request{Path: "/?p[a][0]=x"}, false},
+		{deepObject(indexed), pdktest.Request{Path: "/?p[a][0]=1&p[a][2]=2"}, false},
+	} {
+		if r := pdktest.Build(t, options("draft4", `{"type":"object"}`, test.more)).Do(test.request); r.Called != test.want {
+			t.Errorf("%s with %+v: admitted = %t, want %t", test.more, test.request, r.Called, test.want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ var pluginSchema = &schema.Schema{
 			schema.OneOf("kong", "draft4", "draft6", "draft7", "draft201909", "draft202012").Named("version").Defaults("kong").AsRequired().
 				Described("Schema language: Kong's field list or a JSON Schema draft. With kong, parameters use draft 4."),
 			schema.Field{Name: "body_schema", Type: schema.String, Description: "Schema of JSON request bodies, as a JSON text."},
+			schema.Field{Name: "optional_body", Type: schema.Boolean}.AsExtra().Described("Accept a request without a body, although body_schema is set."),
 			schema.SetOf(schema.Field{Type: schema.String}).Named("allowed_content_types").Defaults([]any{"application/json"}).
 				Described("Content types that are accepted when body_schema is set. Only JSON bodies are validated."),
 			schema.Field{Name: "content_type_parameter_validation", Type: schema.Boolean, Default: true, Required: true}.
@@ -34,12 +35,14 @@ func parameterRecord() schema.Field {
 			Described("OpenAPI serialization style. Defaults to form in a query and simple elsewhere."),
 		schema.Field{Name: "explode", Type: schema.Boolean, Description: "Items and properties are sent separately. Defaults to true for the style form."},
 		schema.Field{Name: "schema", Type: schema.String, Description: "JSON Schema of the value, as a JSON text."},
+		schema.Field{Name: "indexed_arrays", Type: schema.Boolean}.AsExtra().Described("In a deepObject, read name[0], name[1] and so on as an array."),
 	)
 }
 
 type config struct {
 	Version             string            `json:"version"`
 	BodySchema          string            `json:"body_schema"`
+	OptionalBody        bool              `json:"optional_body"`
 	AllowedContentTypes []string          `json:"allowed_content_types"`
 	MatchTypeParameters bool              `json:"content_type_parameter_validation"`
 	ParameterSchema     []parameterConfig `json:"parameter_schema"`
@@ -54,4 +57,6 @@ type parameterConfig struct {
 	Style    string `json:"style"`
 	Explode  *bool  `json:"explode"`
 	Schema   string `json:"schema"`
+
+	IndexedArrays bool `json:"indexed_arrays"`
 }

@@ -109,7 +109,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 			}
 		}
 		if err := c.addRoute(top, paths[op.Path], op); err != nil {
-			return nil, nil, errorAt(fmt.Errorf("%s %s: %w", op.Method, op.Path, err), "paths", op.Path, strings.ToLower(op.Method))
+			return nil, nil, errorAt(fmt.Errorf("%s %s: %w", op.Method, op.Path, err), op.keys()...)
 		}
 	}
 

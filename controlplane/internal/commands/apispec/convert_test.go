@@ -25,7 +25,7 @@ func TestConvert(t *testing.T) {
 	)
 
 	for _, tt := range []struct{ document, want string }{
-		{"[]", "error: expected an OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document"},
+		{"[]", "error: expected an OpenAPI 3.0, 3.1, 3.2 or Swagger 2.0 document"},
 		{"swagger: '2.0'", "error: the document has no operations"},
 		{head, "error: the document has no operations"},
 		{head + "paths: {/a: {$ref: other.yaml}}", `error: $ref "other.yaml"`},
@@ -40,6 +40,9 @@ func TestConvert(t *testing.T) {
 			`"targets":[{"target":"a.test:80"},{"target":"b.test:80"}]`,
 		},
 		{one + "x-kong-tags: [t]\nx-kong-route-defaults: {regex_priority: 5}", `"regex_priority":5,"strip_path":false,"tags":["t"]`},
+		{"openapi: 3.2.0\npaths: {/a: {query: {}}}", `"methods":["QUERY"],"name":"api_a_query"`},
+		{"openapi: 3.2.0\npaths: {/a: {additionalOperations: {COPY: {}}}}", `"methods":["COPY"],"name":"api_a_copy"`},
+		{"openapi: 3.2.0\npaths: {/a: {get: {}, additionalOperations: {M-SEARCH: {}}}}", "M-SEARCH /a gets no route"},
 		{one + "x-kong-plugin-mocking: {}", `\"get\": {}\n    }\n  }\n}"`},
 		{head + "paths: {/a-b: {get: {}}, /a/b: {get: {}}}", `"api_a-b_get_2"`},
 		{head + "paths: {'/{1}/{a-b}.{a_b}': {get: {}}}", `"~/(?<_1>[^#?/]+)/(?<a_b>[^#?/]+)\\.(?<_3>[^#?/]+)$"`},

@@ -12,6 +12,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/validation/openapi"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 type object = map[string]any
@@ -21,7 +22,7 @@ func asObject(v any) object {
 	return fields
 }
 
-// Document is an OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document.
+// Document is an OpenAPI 3.0, 3.1, 3.2 or Swagger 2.0 document.
 type Document struct {
 	// Operations are sorted by path and method.
 	Operations []Operation
@@ -31,11 +32,13 @@ type Document struct {
 	outline *openapi3.T
 	// source has the schemas of outline.
 	source *openapi.Document
+	// requests is a copy of source whose schemas are translated for requests. It is nil if schemas are not read.
+	requests *openapi.Document
 	// schemaRoot is what the references of schemas point into.
 	schemaRoot object
 }
 
-// Operation is one method of one path, without its responses. Read its schemas with Document.Schema.
+// Operation is one method of one path, without its responses.
 type Operation struct {
 	*openapi3.Operation
 
@@ -48,7 +51,8 @@ type Operation struct {
 
 // readDocument lists the operations. It reads their bodies and schemas only if withSchemas is set.
 func readDocument(root object, withSchemas bool) (*Document, error) {
-	source, err := openapi.New(usedPart(root, withSchemas), true)
+	used := usedPart(root, withSchemas)
+	source, err := openapi.New(used, true)
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +63,14 @@ func readDocument(root object, withSchemas bool) (*Document, error) {
 	}
 
 	d := &Document{root: root, outline: outline, schemaRoot: root, source: source}
+	if withSchemas {
+		d.requests, err = openapi.New(schema.Clone(used), true)
+		if err != nil {
+			return nil, err
+		}
+		d.requests.Translate("readOnly")
+	}
+
 	items := d.outline.Paths.Map()
 	for _, path := range slices.Sorted(maps.Keys(items)) {
 		if !strings.HasPrefix(path, "/") {
@@ -73,6 +85,14 @@ func readDocument(root object, withSchemas bool) (*Document, error) {
 		return nil, errors.New("the document has no operations under paths")
 	}
 	return d, nil
+}
+
+// keys returns the keys that lead to the operation in the document.
+func (op *Operation) keys() []string {
+	if op.item.AdditionalOperations[op.Method] != nil {
+		return []string{"paths", op.Path, "additionalOperations", op.Method}
+	}
+	return []string{"paths", op.Path, strings.ToLower(op.Method)}
 }
 
 func (d *Document) addOperations(path string, item *openapi3.PathItem) {

@@ -128,6 +128,8 @@ func FuzzConvert(f *testing.F) {
 		f.Add(document, false)
 		f.Add(document+"x-kong-plugin-request-validator: {}", true)
 	}
+	f.Add("openapi: 3.2.0\n$self: /s\npaths: {/a: {query: {requestBody: {content: {a/b: {$ref: 's#/components/mediaTypes/m'}}}}}}\n"+
+		"components: {mediaTypes: {m: {itemSchema: {}}}}\nx-kong-plugin-request-validator: {}", true)
 	f.Add("swagger: 2\npaths: {/a: {get: {parameters: [null]}}, /b: null}", true)
 	f.Add("swagger: 2\npaths: {/a: {get: {parameters: [$ref: '#/parameters/a']}}}\nparameters: {a: {$ref: '#/parameters/a'}}", true)
 	f.Add("openapi: 3\nservers: [null]\npaths: {/a: {put: {requestBody: {$ref: '#/paths/~1a/put/requestBody'}}}}", true)

@@ -9,12 +9,14 @@ import (
 
 var (
 	// namedByAuthor are the fields whose keys are names, not keywords.
-	namedByAuthor = []string{"parameters", "requestBodies", "pathItems", "variables", "webhooks", "securitySchemes", "securityDefinitions"}
-	unusedFields  = []string{"responses", "headers", "example", "examples", "links", "callbacks", "encoding", "tags", "externalDocs"}
+	namedByAuthor = []string{"parameters", "requestBodies", "pathItems", "variables", "webhooks", "securitySchemes", "securityDefinitions", "mediaTypes"}
+	unusedFields  = []string{
+		"responses", "headers", "example", "examples", "links", "callbacks", "encoding", "prefixEncoding", "itemEncoding", "tags", "externalDocs",
+	}
 	// detailFields are those that only tools and request-validator use.
 	detailFields = []string{"requestBody", "content", "items", "description", "summary", "securitySchemes", "securityDefinitions"}
 	// verbatimFields have keywords of their own.
-	verbatimFields = []string{"schema", "schemas", "definitions", "security", argumentName}
+	verbatimFields = []string{"schema", "itemSchema", "schemas", "definitions", "security", argumentName}
 )
 
 // usedPart returns what the conversion uses of a document, so that no fault in the rest stops it.
@@ -131,7 +133,8 @@ func (e *excerpter) follow(name string, value any) {
 		ref, _ := value.(string)
 		e.includeTarget(ref)
 	case "discriminator":
-		for _, target := range asObject(asObject(value)["mapping"]) {
+		targets := slices.Collect(maps.Values(asObject(asObject(value)["mapping"])))
+		for _, target := range append(targets, asObject(value)["defaultMapping"]) {
 			nameOrRef, _ := target.(string)
 			e.include("components", "schemas", nameOrRef)
 			e.includeTarget(nameOrRef)

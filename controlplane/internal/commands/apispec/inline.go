@@ -29,7 +29,7 @@ func (in *inliner) replacePlaceholders(node any) any {
 		if placeholder, ok := child.(object); ok && name == "schema" {
 			return in.fit(in.document.source.Schemas[fmt.Sprint(placeholder["title"])]), true
 		}
-		return in.replacePlaceholders(child), name == argumentName || !strings.HasPrefix(name, "x-")
+		return in.replacePlaceholders(child), name == argumentName || (name != "itemSchema" && !strings.HasPrefix(name, "x-"))
 	})
 }
 

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	mcpPlugin = "ai-mcp-proxy"
-	mcpMode   = "conversion-listener"
+	mcpPlugin   = "ai-mcp-proxy"
+	mcpMode     = "conversion-listener"
+	methodQuery = "QUERY"
 	// maxToolName leaves room for a number within the 64 characters that OpenAI accepts.
 	maxToolName = 60
 	// argumentName is the extension that renames the argument of a parameter.
@@ -34,7 +35,7 @@ const (
 )
 
 var (
-	toolMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
+	toolMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, methodQuery}
 	// ignoredHeaders are the header parameters that OpenAPI says to ignore.
 	ignoredHeaders = []string{"accept", "authorization", "content-type"}
 	// portableArgument matches the argument names that Anthropic accepts.
@@ -88,7 +89,7 @@ func (c *converter) newTool(op *Operation) (object, error) {
 
 	tool := object{
 		"name": c.uniqueName("tools", texts[toolName]), "description": texts[toolDescription], "method": op.Method, "path": op.Path,
-		"annotations": object{"title": cmp.Or(op.Summary, title), "read_only_hint": op.Method == http.MethodGet},
+		"annotations": object{"title": cmp.Or(op.Summary, title), "read_only_hint": op.Method == http.MethodGet || op.Method == methodQuery},
 	}
 
 	parameters := slices.DeleteFunc(slices.Clone(op.AllParameters), func(p *openapi3.Parameter) bool {

@@ -24,9 +24,17 @@ const (
 	templatePriority = 100
 )
 
-var pathParameter = regexp.MustCompile(`\{[^{}/]+\}`)
+var (
+	pathParameter = regexp.MustCompile(`\{[^{}/]+\}`)
+	routeMethod   = regexp.MustCompile(`^[A-Z]+$`)
+)
 
 func (c *converter) addRoute(top, path *scope, op *Operation) error {
+	if !routeMethod.MatchString(op.Method) {
+		c.warn("%s %s gets no route: a route's method has only the letters A to Z", op.Method, op.Path)
+		return nil
+	}
+
 	name := path.name + "_" + cmp.Or(givenName(op.Extensions), strings.ToLower(op.Method))
 	if id := slug(op.OperationID, "-"); id != "" && givenName(op.Extensions) == "" {
 		name = top.name + "_" + id

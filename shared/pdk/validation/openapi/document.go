@@ -1,4 +1,4 @@
-// Package openapi reads OpenAPI 3.0, OpenAPI 3.1 and Swagger 2.0 documents, for the plugins and for the
+// Package openapi reads OpenAPI 3.0 to 3.2 and Swagger 2.0 documents, for the plugins and for the
 // import. It follows no reference to a file or URL.
 package openapi
 
@@ -36,8 +36,8 @@ type Document struct {
 	Origins map[string]string
 	// outline is root with each inline schema replaced by {"title": generated name}.
 	outline any
-	// IsV31 is set for OpenAPI 3.1.
-	IsV31 bool
+	// IsV31 is set for OpenAPI 3.1 and later, and IsV32 for OpenAPI 3.2.
+	IsV31, IsV32 bool
 	// keepExtensions copies the x- fields to outline.
 	keepExtensions bool
 }
@@ -59,14 +59,20 @@ func New(root map[string]any, keepExtensions bool) (_ *Document, err error) {
 	}
 
 	version := fmt.Sprint(root["openapi"])
-	d := &Document{Root: root, Schemas: object{}, Origins: map[string]string{}, IsV31: strings.HasPrefix(version, "3.1"), keepExtensions: keepExtensions}
+	d := &Document{Root: root, Schemas: object{}, Origins: map[string]string{}, IsV32: IsV32(root), keepExtensions: keepExtensions}
+	d.IsV31 = d.IsV32 || strings.HasPrefix(version, "3.1")
 	if !d.IsV31 && !strings.HasPrefix(version, "3.0") && version != "3" {
-		return nil, errors.New("expected an OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document")
+		return nil, errors.New("expected an OpenAPI 3.0, 3.1, 3.2 or Swagger 2.0 document")
 	}
 
 	root["openapi"] = version
 	maps.Copy(d.Schemas, asObject(asObject(root["components"])["schemas"]))
 	d.outline = d.extractSchemas(root, "", nil)
+	if d.IsV32 {
+		if err := d.resolveMediaTypes(d.outline, ""); err != nil {
+			return nil, err
+		}
+	}
 	return d, nil
 }
 
@@ -96,14 +102,19 @@ func convertSwagger(root object) (object, error) {
 }
 
 // Resolve returns the document's structure with its references followed. Each schema in it has only a
-// title, which is its key in Schemas.
+// title, which is its key in Schemas. The schema of an itemSchema is for the array of all items.
 func (d *Document) Resolve() (_ *openapi3.T, err error) {
 	defer RecoverMalformed(&err)
 	text, err := json.Marshal(d.outline)
 	if err != nil {
 		return nil, err
 	}
-	return newLoader().LoadFromData(text)
+
+	spec, err := newLoader().LoadFromData(text)
+	if err == nil && d.IsV32 {
+		err = checkAdditionalOperations(spec)
+	}
+	return spec, err
 }
 
 func newLoader() *openapi3.Loader {
@@ -136,6 +147,12 @@ func CheckReferences(node any) error {
 	return nil
 }
 
+var (
+	// namedByAuthor are the fields whose keys are names, not keywords.
+	namedByAuthor  = []string{"parameters", "headers", "responses", "requestBodies", "securitySchemes", "pathItems", "variables", "mediaTypes"}
+	outsideOutline = []string{"schemas", "itemSchema", "example", "examples", "links", "encoding", "prefixEncoding", "itemEncoding", "tags"}
+)
+
 // extractSchemas moves the inline schemas below node to d.Schemas, and returns a copy of node with
 // placeholders for them. key is the key of node in its parent, and path leads to node. The traversal order
 // is fixed, so that parsing a document twice generates the same names.
@@ -151,21 +168,19 @@ func (d *Document) extractSchemas(node any, key string, path []string) any {
 		return out
 	case object:
 		out := object{}
-		userNamed := slices.Contains([]string{"parameters", "headers", "responses", "requestBodies", "securitySchemes", "pathItems", "variables"}, key)
 		for _, name := range slices.Sorted(maps.Keys(node)) {
 			switch {
-			case userNamed:
+			case slices.Contains(namedByAuthor, key):
 				out[name] = d.extractSchemas(node[name], "", append(path, name))
 			case name == "schema":
-				generated := "inline:" + strconv.Itoa(len(d.Schemas))
-				d.Schemas[generated] = node[name]
-				out[name] = object{"title": generated}
-				d.Origins[generated] = pointerTo(append(path, name))
+				out[name] = d.addSchema(node[name], append(path, name))
+			case name == "itemSchema" && d.IsV32:
+				out[name] = d.addSchema(object{"items": node[name]}, append(path, name))
 			case strings.HasPrefix(name, "x-"):
 				if d.keepExtensions {
 					out[name] = node[name]
 				}
-			case !slices.Contains([]string{"schemas", "itemSchema", "example", "examples", "links", "encoding", "tags"}, name):
+			case !slices.Contains(outsideOutline, name):
 				out[name] = d.extractSchemas(node[name], name, append(path, name))
 			}
 		}
@@ -174,6 +189,14 @@ func (d *Document) extractSchemas(node any, key string, path []string) any {
 	}
 
 	return node
+}
+
+// addSchema adds the inline schema at path to d.Schemas, and returns its placeholder.
+func (d *Document) addSchema(s any, path []string) object {
+	generated := "inline:" + strconv.Itoa(len(d.Schemas))
+	d.Schemas[generated] = s
+	d.Origins[generated] = pointerTo(path)
+	return object{"title": generated}
 }
 
 var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
@@ -207,6 +230,18 @@ func Lookup(root map[string]any, ref string) any {
 		}
 	}
 	return node
+}
+
+// Follow returns the object at the end of a chain of references, or nil for a cycle or a missing target.
+func Follow(root map[string]any, node any) map[string]any {
+	for range 32 {
+		ref, ok := asObject(node)["$ref"].(string)
+		if !ok {
+			return asObject(node)
+		}
+		node = Lookup(root, ref)
+	}
+	return nil
 }
 
 // RecoverMalformed is deferred to turn a panic into an error. A null in the document can cause a nil dereference, because

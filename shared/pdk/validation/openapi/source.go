@@ -22,14 +22,19 @@ const maxSpecBytes = 8 << 20
 var ErrTooLarge = fmt.Errorf("the document exceeds %d bytes or %d values", maxSpecBytes, schema.MaxValues)
 
 // Parse decodes a document in JSON or YAML, which may be URL-encoded if encoded is set. Numbers are
-// json.Number. The result is nil if the document is not an object.
+// json.Number. The result is nil if the document is not an object. References to the document's own
+// $self are returned as fragments.
 func Parse(source string, encoded bool) (map[string]any, error) {
 	text, err := specJSON(source, encoded)
 	if err != nil {
 		return nil, err
 	}
 	decoded, err := validation.DecodeJSON(text)
-	return asObject(decoded), err
+	root := asObject(decoded)
+	if IsV32(root) {
+		shortenSelfReferences(root)
+	}
+	return root, err
 }
 
 // specJSON returns the document as JSON.

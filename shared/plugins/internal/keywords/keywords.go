@@ -31,6 +31,8 @@ type Dialect struct {
 	ArrayLengths bool
 	// BareParameters means that a parameter may have a schema's keywords outside schema, as in Swagger 2.
 	BareParameters bool
+	// MediaTypeRefs means that a media type may be a $ref, as in OpenAPI 3.2.
+	MediaTypeRefs bool
 }
 
 // firstDraft has the first draft of each keyword that constrains a value.
@@ -118,21 +120,21 @@ func (f *Finder) InOpenAPI(field string, document any, d Dialect) {
 }
 
 // namedByUsers are the members of OpenAPI whose keys are not keywords.
-var namedByUsers = []string{"parameters", "headers", "responses", "requestBodies", "securitySchemes", "pathItems", "variables"}
+var namedByUsers = []string{"parameters", "headers", "responses", "requestBodies", "securitySchemes", "pathItems", "variables", "mediaTypes"}
 
 func (f *Finder) findSchemas(node any, key string, d Dialect) {
 	f.eachChild(node, func(name string, child any) {
 		holder, _ := child.(object)
-		isMediaType := key == "content" && strings.Contains(name, "/")
+		isMediaType := key == "mediaTypes" || (key == "content" && strings.Contains(name, "/"))
 		isParameter := key == "parameters" && holder["in"] != nil && !d.BareParameters
 		if isMediaType || isParameter {
-			f.findMisplaced(holder)
+			f.findMisplaced(holder, isParameter || d.MediaTypeRefs)
 		}
 
 		switch {
 		case slices.Contains(namedByUsers, key):
 			f.findSchemas(child, "", d)
-		case name == "schema":
+		case name == "schema", name == "itemSchema":
 			f.visit(child, d)
 		case name == "schemas", name == "definitions":
 			f.eachChild(child, func(_ string, schema any) { f.visit(schema, d) })
@@ -143,10 +145,10 @@ func (f *Finder) findSchemas(node any, key string, d Dialect) {
 }
 
 // findMisplaced reports the keywords of a schema that stand directly in a media type or parameter of OpenAPI 3.
-func (f *Finder) findMisplaced(holder object) {
+func (f *Finder) findMisplaced(holder object, mayBeRef bool) {
 	f.eachChild(holder, func(keyword string, value any) {
 		_, isFlag := value.(bool)
-		isOwn := (keyword == "required" && isFlag) || (keyword == "$ref" && holder["in"] != nil)
+		isOwn := (keyword == "required" && isFlag) || (keyword == "$ref" && mayBeRef)
 		isRedundant := holder["schema"] != nil && (keyword == "type" || keyword == "format")
 		if firstDraft[keyword] != 0 && !isOwn && !isRedundant {
 			f.report("in a media type or parameter, a schema's keywords count only under schema", "Put them under schema.")

@@ -73,3 +73,4 @@
 - {in: shared/pdk/record/, names: [session], why: A field of a stream's log entry.}
 - {in: shared/plugins/, names: [acl, acls, datadog, jwt, redirect, session], why: Fields and values of other plugins' configs.}
 - {in: shared/schema/internal/pluginfields/, names: [datadog, sessions], why: A format of trace headers and a prefix of Redis keys.}
+- {in: shared/plugins/mocking/sequence.go, names: [retry], why: It is a field of server-sent events.}

@@ -1,4 +1,4 @@
-package oasvalidation
+package openapi
 
 import (
 	"maps"
@@ -14,12 +14,12 @@ const basePrefix = "base:"
 // breakInheritanceCycles handles a parent that chooses among its children with oneOf or anyOf, while each
 // child includes the parent with allOf. JSON Schema would recurse forever, so the children get a copy of
 // the parent without that choice.
-func (d *document) breakInheritanceCycles() {
+func (d *Document) breakInheritanceCycles() {
 	needBase := map[string]bool{}
 	steps := schema.MaxValues // bounds the work for a document with many long chains
 	for name, parent := range d.Schemas {
 		visited := map[string]bool{}
-		for todo := childSchemas(asObject(parent)); len(todo) > 0 && steps > 0; steps-- {
+		for todo := d.childSchemas(asObject(parent)); len(todo) > 0 && steps > 0; steps-- {
 			s := asObject(todo[0])
 			all, _ := s["allOf"].([]any)
 			todo = append(todo[1:], all...)
@@ -42,6 +42,9 @@ func (d *document) breakInheritanceCycles() {
 					asObject(asObject(part["discriminator"])["mapping"])[value] = basePrefix + name
 				}
 			}
+			if d.defaultSchema(part) == componentsPrefix+name {
+				asObject(part["discriminator"])["defaultMapping"] = basePrefix + name
+			}
 		}
 
 		base := schema.Clone(asObject(d.Schemas[name]))
@@ -54,7 +57,7 @@ func (d *document) breakInheritanceCycles() {
 }
 
 // childSchemas returns the schemas that a parent chooses among.
-func childSchemas(parent object) (children []any) {
+func (d *Document) childSchemas(parent object) (children []any) {
 	for _, part := range inlineParts(parent) {
 		oneOf, _ := part["oneOf"].([]any)
 		anyOf, _ := part["anyOf"].([]any)
@@ -63,6 +66,9 @@ func childSchemas(parent object) (children []any) {
 		}
 		children = append(append(children, oneOf...), anyOf...)
 		for _, ref := range mappedSchemas(part) {
+			children = append(children, object{"$ref": ref})
+		}
+		if ref := d.defaultSchema(part); ref != "" {
 			children = append(children, object{"$ref": ref})
 		}
 	}
@@ -83,11 +89,25 @@ func inlineParts(s object) []object {
 func mappedSchemas(s object) map[string]string {
 	refs := map[string]string{}
 	for value, target := range asObject(asObject(s["discriminator"])["mapping"]) {
-		ref, _ := target.(string)
-		if !strings.Contains(ref, "/") {
-			ref = componentsPrefix + ref
-		}
-		refs[value] = ref
+		refs[value] = mappingRef(target)
 	}
 	return refs
+}
+
+// defaultSchema returns the reference of a discriminator's defaultMapping, or "".
+func (d *Document) defaultSchema(s object) string {
+	target := asObject(s["discriminator"])["defaultMapping"]
+	if target == nil || !d.IsV32 {
+		return ""
+	}
+	return mappingRef(target)
+}
+
+// mappingRef returns the reference for a discriminator's target, which may also be the name of a schema.
+func mappingRef(target any) string {
+	ref, _ := target.(string)
+	if !strings.Contains(ref, "/") {
+		return componentsPrefix + ref
+	}
+	return ref
 }

@@ -1,16 +1,11 @@
-package oasvalidation
+package openapi
 
 import (
-	"cmp"
-	"errors"
 	"maps"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/validation"
 )
@@ -20,10 +15,10 @@ const (
 	defsPrefix       = "#/$defs/"
 )
 
-// newCompiler rewrites the document's schemas to JSON Schema 2020-12, in place, and returns a compiler
-// for them. absentKeyword marks the properties that a message does not contain: it is "readOnly" for
+// Translate rewrites the document's schemas to JSON Schema 2020-12, in place, and puts them under $defs in
+// Root. Call it once. absentKeyword marks the properties that a message does not contain: it is "readOnly" for
 // requests and "writeOnly" for responses.
-func (d *document) newCompiler(absentKeyword string) (*validation.Compiler, error) {
+func (d *Document) Translate(absentKeyword string) {
 	d.breakInheritanceCycles()
 	for _, pass := range []func(object){func(s object) { d.dropRequired(s, absentKeyword) }, func(s object) { d.translate(s, absentKeyword) }} {
 		for _, s := range d.Schemas {
@@ -35,36 +30,12 @@ func (d *document) newCompiler(absentKeyword string) (*validation.Compiler, erro
 	// their anchors.
 	maps.Copy(d.Schemas, asObject(d.Root["$defs"]))
 	d.Root["$defs"] = d.Schemas
-	d.Schemas[emptySchema] = object{}
 	delete(d.Root, "$schema")
-
-	compiler, err := validation.NewCompiler(d.Root, jsonschema.Draft2020)
-	if err != nil {
-		return nil, err
-	}
-
-	// The first compilation checks all schemas. Do it here, so that no operation is blamed for another's.
-	if _, err := compiler.Compile("/$defs/" + emptySchema); err != nil {
-		return nil, err
-	}
-	return compiler, nil
-}
-
-// emptySchema is the generated name of a schema that accepts everything.
-const emptySchema = "inline:empty"
-
-var generatedPointer = regexp.MustCompile(`/\$defs/(inline:\d+|` + basePrefix + `)?`)
-
-// restoreLocations replaces the pointers to moved schemas in an error with their places in the document.
-func (d *document) restoreLocations(err error) error {
-	return errors.New(generatedPointer.ReplaceAllStringFunc(err.Error(), func(pointer string) string {
-		return cmp.Or(d.Origins[strings.TrimPrefix(pointer, "/$defs/")], "/components/schemas/")
-	}))
 }
 
 // dropRequired removes the properties that have absentKeyword from the required lists of s and of its
 // inline allOf members. One member may require a property that another declares.
-func (d *document) dropRequired(s object, absentKeyword string) {
+func (d *Document) dropRequired(s object, absentKeyword string) {
 	if s["required"] == nil && s["allOf"] == nil {
 		return
 	}
@@ -86,7 +57,7 @@ func (d *document) dropRequired(s object, absentKeyword string) {
 
 // includedSchemas returns a schema and the schemas that it includes through $ref and allOf. The length
 // of the result is capped, so reference cycles terminate.
-func (d *document) includedSchemas(s any) (parts []object) {
+func (d *Document) includedSchemas(s any) (parts []object) {
 	const limit = 16
 	for todo := []any{s}; len(todo) > 0 && len(parts) < limit; todo = todo[1:] {
 		if part := asObject(todo[0]); part != nil {
@@ -99,7 +70,7 @@ func (d *document) includedSchemas(s any) (parts []object) {
 	return parts
 }
 
-func (d *document) translate(s object, absentKeyword string) {
+func (d *Document) translate(s object, absentKeyword string) {
 	if ref, ok := s["$ref"].(string); ok {
 		s["$ref"] = rewriteRef(ref)
 		if !d.IsV31 { // OpenAPI 3.0 ignores keywords next to $ref
@@ -135,7 +106,7 @@ func (d *document) translate(s object, absentKeyword string) {
 		addAllOf(s, false)
 	}
 
-	applyDiscriminator(s)
+	d.applyDiscriminator(s)
 	if s["nullable"] == true {
 		allowNull(s)
 	}
@@ -175,7 +146,7 @@ func allowNull(s object) {
 
 // applyDiscriminator replaces a oneOf or anyOf of references with if/then rules that select one branch
 // by the value of the discriminator property.
-func applyDiscriminator(s object) {
+func (d *Document) applyDiscriminator(s object) {
 	keyword := "oneOf"
 	if s[keyword] == nil {
 		keyword = "anyOf"
@@ -208,5 +179,10 @@ func applyDiscriminator(s object) {
 		values = append(values, value)
 		addAllOf(s, object{"if": having(value), "then": object{"$ref": targets[value]}})
 	}
-	addAllOf(s, having(values...))
+
+	if ref := d.defaultSchema(s); ref != "" {
+		addAllOf(s, object{"if": having(values...), "else": object{"$ref": rewriteRef(ref)}})
+	} else {
+		addAllOf(s, having(values...))
+	}
 }
