@@ -11,8 +11,6 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
-
-	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // parameter is an OpenAPI parameter.
@@ -26,15 +24,13 @@ type parameter struct {
 
 // styles lists the supported styles by location, starting with the default.
 var styles = map[string][]string{
-	"path": {"simple"}, "header": {"simple"}, "cookie": {"form"}, "query": {"form", "spaceDelimited", "pipeDelimited", "deepObject"},
+	"path": {"simple"}, "header": {"simple"}, "cookie": {"form", "cookie"}, "query": {"form", "spaceDelimited", "pipeDelimited", "deepObject"},
 }
-
-var delimiters = map[string]string{"spaceDelimited": " ", "pipeDelimited": "|"}
 
 func newParameter(spec object) (parameter, error) {
 	p := parameter{name: as[string](spec["name"]), in: as[string](spec["in"]), schema: object{}}
 	if p.name == "" || styles[p.in] == nil {
-		return p, errors.New(`each needs a name, and "in" with path, query, header or cookie`)
+		return p, fmt.Errorf(`each needs a name, and "in" with path, query, header or cookie; got %q in %q`, p.name, p.in)
 	}
 
 	p.argument = p.in + "_" + p.name
@@ -49,7 +45,7 @@ func newParameter(spec object) (parameter, error) {
 	if !slices.Contains(styles[p.in], p.style) {
 		return p, fmt.Errorf("%q has the style %q, expected one of %v", p.name, p.style, styles[p.in])
 	}
-	p.explode = p.style == "form"
+	p.explode = p.style == "form" || p.style == "cookie"
 	if explode, ok := spec["explode"].(bool); ok {
 		p.explode = explode
 	}
@@ -86,31 +82,59 @@ func (p *parameter) put(q *restRequest, value any) error {
 		value = jsonText(value)
 	}
 
-	if p.in == "query" {
-		return p.putQuery(q.query, value)
+	switch p.in {
+	case "query":
+		return p.addPairs(q.query, value)
+	case "cookie":
+		return p.putCookies(q.header, value)
 	}
 
-	text := p.join(value)
-	switch p.in {
-	case "path":
-		if !isOneSegment(text) {
-			return errors.New("must be one path segment")
-		}
-		escaped := strings.NewReplacer("+", "%20", "%2C", ",").Replace(url.QueryEscape(text))
-		q.path = strings.ReplaceAll(q.path, "{"+p.name+"}", escaped)
-	case "header":
-		if !httpguts.ValidHeaderFieldValue(text) {
+	text, err := p.join(value)
+	if err != nil {
+		return err
+	}
+
+	if p.in == "header" {
+		if !httpguts.ValidHeaderFieldValue(text) || isPadded(text) {
 			return errors.New("is not a valid header value")
 		}
 		q.header.Set(p.name, text)
-	default:
-		cookie := http.Cookie{Name: p.name, Value: text} //nolint:gosec // a request's cookie has no attributes
-		if cookie.Valid() != nil {
-			return errors.New("is not a valid cookie value")
-		}
-		q.header.Set("Cookie", strings.Join(append(q.header["Cookie"], cookie.String()), "; "))
+		return nil
 	}
 
+	if !isOneSegment(text) {
+		return errors.New("must be one path segment")
+	}
+	escaped := strings.NewReplacer("+", "%20", "%2C", ",").Replace(url.QueryEscape(text))
+	q.path = strings.ReplaceAll(q.path, "{"+p.name+"}", escaped)
+	return nil
+}
+
+func (p *parameter) putCookies(header http.Header, value any) error {
+	pairs := url.Values{}
+	if err := p.addPairs(pairs, value); err != nil {
+		return err
+	}
+	if pairsSize(pairs) > maxRequestHead {
+		return errTooLong
+	}
+
+	cookies := slices.Clone(header["Cookie"])
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		for _, text := range pairs[name] {
+			if p.style == "form" { // its readers decode percent-escapes
+				text = strings.ReplaceAll(text, "%", "%25")
+			}
+			cookie := http.Cookie{Name: name, Value: text} //nolint:gosec // a request's cookie has no attributes
+			if cookie.Valid() != nil || isPadded(text) {
+				return errors.New("is not a valid cookie value")
+			}
+			cookies = append(cookies, cookie.String())
+		}
+	}
+	if len(cookies) > 0 {
+		header.Set("Cookie", strings.Join(cookies, "; "))
+	}
 	return nil
 }
 
@@ -121,79 +145,4 @@ func isOneSegment(text string) bool {
 	}
 	name, _, _ := strings.Cut(text, ";")
 	return name != "" && name != "." && name != ".." && !strings.ContainsAny(text, "/\\\x00")
-}
-
-func (p *parameter) putQuery(query url.Values, value any) error {
-	members, isObject := value.(object)
-	switch {
-	case isObject && p.style == "deepObject":
-		for name, member := range members {
-			addExploded(query, p.name+"["+name+"]", member)
-		}
-	case !p.explode:
-		query.Add(p.name, p.join(value))
-	case isObject:
-		for name, member := range members {
-			if as[object](p.schema["properties"])[name] == nil {
-				return errors.New("has a member that its schema does not declare")
-			}
-			addExploded(query, name, member)
-		}
-	default:
-		addExploded(query, p.name, value)
-	}
-
-	return nil
-}
-
-func addExploded(values url.Values, name string, value any) {
-	switch v := value.(type) {
-	case nil:
-	case []any:
-		for _, element := range v {
-			values.Add(name, plainText(element))
-		}
-	default:
-		values.Add(name, plainText(v))
-	}
-}
-
-// join serializes a value as one string.
-func (p *parameter) join(value any) string {
-	var parts []string
-	switch v := value.(type) {
-	case []any:
-		for _, element := range v {
-			parts = append(parts, plainText(element))
-		}
-	case object:
-		for _, name := range slices.Sorted(maps.Keys(v)) {
-			if p.explode {
-				parts = append(parts, name+"="+plainText(v[name]))
-			} else {
-				parts = append(parts, name, plainText(v[name]))
-			}
-		}
-	default:
-		return plainText(v)
-	}
-
-	return strings.Join(parts, cmp.Or(delimiters[p.style], ","))
-}
-
-func plainText(value any) string {
-	if text, ok := value.(string); ok {
-		return text
-	}
-	text := jsonText(value)
-	whole, fraction, _ := strings.Cut(text, ".")
-	if strings.Trim(fraction, "0") == "" { // 10.0 is an integer to JSON Schema, but not to an API
-		return whole
-	}
-	return text
-}
-
-func jsonText(decoded any) string {
-	text, _ := pdk.EncodeJSON(decoded)
-	return string(text)
 }
