@@ -50,6 +50,7 @@ func TestArgumentsStayData(t *testing.T) {
 		{query, `{"query_q":null}`, "GET /api?key=k&q=1 "},
 		{query, `{"query_q":["a&key=x",true],"query_f":{"a":1}}`, "GET /api?f%5Ba%5D=1&key=k&q=a%26key%3Dx&q=true "},
 		{query, `{"query_f":{"a":{"b":[1]},"c":[{"d":2}]}}`, "GET /api?f%5Ba%5D%5Bb%5D%5B%5D=1&f%5Bc%5D%5B0%5D%5Bd%5D=2&key=k&q=1 "},
+		{query, `{"query_f":{"a":[1,2]}}`, "GET /api?f%5Ba%5D=1&f%5Ba%5D=2&key=k&q=1 "},
 		{query, `{"query_f":{"a][b":1}}`, ""},
 		{query, `{"query_f":{"` + strings.Repeat("x", maxRequestHead/2) + `":[1,2]}}`, ""},
 		{query, `{"query_key":"x"}`, ""},

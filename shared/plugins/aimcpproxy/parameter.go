@@ -122,9 +122,6 @@ func (p *parameter) putCookies(header http.Header, value any) error {
 	cookies := slices.Clone(header["Cookie"])
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
 		for _, text := range pairs[name] {
-			if p.style == "form" { // its readers decode percent-escapes
-				text = strings.ReplaceAll(text, "%", "%25")
-			}
 			cookie := http.Cookie{Name: name, Value: text} //nolint:gosec // a request's cookie has no attributes
 			if cookie.Valid() != nil || isPadded(text) {
 				return errors.New("is not a valid cookie value")

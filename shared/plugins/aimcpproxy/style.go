@@ -29,7 +29,7 @@ func (p *parameter) addPairs(pairs url.Values, value any) error {
 	isDelimitedObject := isObject && delimiters[p.style] != ""
 	switch {
 	case p.style == "deepObject":
-		w := deepWriter{pairs: pairs, bytesLeft: maxRequestHead}
+		w := deepWriter{pairs: pairs, parameter: p.name, bytesLeft: maxRequestHead}
 		return w.add(p.name, value)
 	case !p.explode, isDelimitedObject:
 		text, err := p.join(value)
@@ -73,9 +73,10 @@ func addExploded(values url.Values, name string, value any) {
 }
 
 // deepWriter writes a deepObject in the notation of qs and PHP: a[b][c]=1 for objects, a[]=1 for arrays of
-// scalars, and a[0][b]=1 for other arrays.
+// scalars, and a[0][b]=1 for other arrays. A direct member's scalars only repeat its name, which most backends read.
 type deepWriter struct {
-	pairs url.Values
+	pairs     url.Values
+	parameter string
 	// bytesLeft bounds the names, each of which repeats those of its parents.
 	bytesLeft int
 }
@@ -110,15 +111,20 @@ func (w *deepWriter) add(name string, value any) error {
 
 func (w *deepWriter) addItems(name string, items []any) error {
 	isNested := slices.ContainsFunc(items, func(item any) bool { return as[object](item) != nil || as[[]any](item) != nil })
+	isDirectMember := strings.Count(name[len(w.parameter):], "[") == 1
 	for i, item := range items {
 		if isUndefined(item) {
 			return errInexpressible
 		}
-		index := ""
-		if isNested {
-			index = strconv.Itoa(i)
+
+		itemName := name + "[]"
+		switch {
+		case isNested:
+			itemName = name + "[" + strconv.Itoa(i) + "]"
+		case isDirectMember:
+			itemName = name
 		}
-		if err := w.add(name+"["+index+"]", item); err != nil {
+		if err := w.add(itemName, item); err != nil {
 			return err
 		}
 	}

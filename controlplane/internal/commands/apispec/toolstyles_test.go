@@ -48,6 +48,9 @@ func TestToolsSendWhatValidationReads(t *testing.T) {
 		sent := 0
 		for range calls {
 			value, schema := randomArgument(r, r.IntN(4))
+			if place == "cookie form" && strings.Contains(embed(value, ""), "%") {
+				continue // a cookie is sent as given, so its escapes are the caller's
+			}
 			schema["const"] = value // so that validation compares what it has read
 			parameter := object{"name": "p", "in": in, "style": style, "explode": r.IntN(2) == 0, "required": true, "schema": schema}
 			request, refusal := callTool(t, parameter, value)
