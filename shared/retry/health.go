@@ -21,6 +21,9 @@ const (
 	failureLifetime = 90 * time.Second
 )
 
+// FileKind is the kind of a dependency that is a file on the node. Its name is the path.
+const FileKind = "file"
+
 // Status is the health of one dependency.
 type Status struct {
 	Kind string `json:"kind"`

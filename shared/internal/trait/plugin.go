@@ -46,6 +46,9 @@ type Plugin struct {
 	// It must be quick, because a node without the setting calls it for every config after a change.
 	NeedsCountries func(config json.RawMessage) bool
 
+	// NodeFile is set by a plugin that reads a file on the data planes, and loads even if that is unusable.
+	NodeFile *NodeFile
+
 	// ChecksAddress, if not nil, reports whether a config allows or denies clients by their addresses.
 	ChecksAddress func(config json.RawMessage) bool
 
@@ -102,6 +105,15 @@ type Plugin struct {
 	// Audit logs weaknesses of the plugin's stored entities when a control plane starts. It gets the ID and
 	// body of each entity, which are valid only until the next iteration.
 	Audit func(log hclog.Logger, stored iter.Seq2[string, []byte])
+}
+
+// NodeFile describes a file that a plugin's config names.
+type NodeFile struct {
+	// Field is the path of the field that names the file.
+	Field string
+	// Check reads the file, and returns why the plugin cannot use it. The error is an os.ErrNotExist if a missing file
+	// may be the cause.
+	Check func(path string) error
 }
 
 // Logins is pdk.LoginReader.

@@ -8,14 +8,12 @@ import (
 	"io"
 	"math"
 	"strconv"
-	"time"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 )
-
-const timestampType = "google.protobuf.Timestamp"
 
 // ReadJSON decodes a JSON body into the values that Encode accepts.
 func ReadJSON(body []byte) (v any, err error) {
@@ -30,32 +28,70 @@ func ReadJSON(body []byte) (v any, err error) {
 	return v, nil
 }
 
-// Encode builds a protobuf message from fields, which are keyed by their names in the .proto file.
-// Values come from ReadJSON or are strings from a URL. As in Kong, unknown fields are ignored, null is
-// not a valid value, and numbers may be given as strings.
+// Encode builds a protobuf message from fields, which are keyed by their names in the .proto file or by their JSON
+// names. Values come from ReadJSON or are strings from a URL. As in Kong, unknown fields are ignored, null is not a
+// valid value under a name from the .proto file, and numbers may be given as strings. An error names the field, and
+// quotes nothing of the input.
 func Encode(kind protoreflect.MessageDescriptor, fields map[string]any) ([]byte, error) {
 	m := dynamicpb.NewMessage(kind)
-	if err := fillMessage(m, fields); err != nil {
+	if err := setObject(m, fields); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{AllowPartial: true, Deterministic: true}.Marshal(m)
 }
 
+// Field returns the field with a name from the .proto file, such as page_size, or a JSON name, such as pageSize.
+// It returns nil if there is none.
+func Field(kind protoreflect.MessageDescriptor, name string) protoreflect.FieldDescriptor {
+	if f := kind.Fields().ByName(protoreflect.Name(name)); f != nil {
+		return f
+	}
+	return kind.Fields().ByJSONName(name)
+}
+
 func fillMessage(m protoreflect.Message, fields map[string]any) error {
-	known := m.Descriptor().Fields()
 	for name, v := range fields {
-		f := known.ByName(protoreflect.Name(name))
+		f := Field(m.Descriptor(), name)
 		if f == nil {
 			continue
 		}
+
+		// A field's own name takes precedence over its JSON name, under which null means absent.
+		if own := string(f.Name()); name != own {
+			_, hasOwn := fields[own]
+			if hasOwn || (v == nil && !takesNull(f)) {
+				continue
+			}
+		}
+
+		if oneof := f.ContainingOneof(); oneof != nil && m.WhichOneof(oneof) != nil {
+			return inField(oneof.Name(), errSeveralOfOneof)
+		}
 		if err := setField(m, f, v); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			return inField(f.Name(), err)
 		}
 	}
 	return nil
 }
 
-var errTypeMismatch = errors.New("value does not fit the type")
+var (
+	errTypeMismatch   = errors.New("value does not fit the type")
+	errSeveralOfOneof = errors.New("only one field of this oneof may be given")
+)
+
+// maxErrorBytes is the length from which an error names no further enclosing fields.
+const maxErrorBytes = 200
+
+// inField adds a field's name to an error about its value.
+func inField(name protoreflect.Name, err error) error {
+	if _, quotesInput := errors.AsType[*strconv.NumError](err); quotesInput {
+		err = errTypeMismatch
+	}
+	if len(err.Error()) > maxErrorBytes {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
 
 // asObject returns v as a JSON object. As in Kong, [] counts as one, because the encoders of Lua and PHP
 // cannot tell an empty object from an empty array.
@@ -122,22 +158,32 @@ func setField(m protoreflect.Message, f protoreflect.FieldDescriptor, v any) err
 
 // fieldValue converts v to a value for field f. For message fields, empty returns the message to fill.
 func fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect.Value) (out protoreflect.Value, err error) {
+	if f.Message() != nil {
+		out = empty()
+		return out, setMessage(out.Message(), v)
+	}
+
 	text, isText := v.(string)
-	if n, ok := v.(json.Number); ok {
-		text = n.String()
-	} else if !isText && f.Kind() != protoreflect.BoolKind && f.Message() == nil {
-		return out, errTypeMismatch
+	switch v := v.(type) {
+	case string:
+	case json.Number:
+		text = v.String()
+	case bool:
+		if f.Kind() != protoreflect.BoolKind {
+			return out, errTypeMismatch
+		}
+		return protoreflect.ValueOfBool(v), nil
+	default:
+		if v != nil || !takesNull(f) {
+			return out, errTypeMismatch
+		}
+		return protoreflect.ValueOfEnum(0), nil
 	}
 
 	switch f.Kind() {
 	case protoreflect.BoolKind:
-		if b, ok := v.(bool); ok {
-			return protoreflect.ValueOfBool(b), nil
-		}
-		if v == nil {
-			return out, errTypeMismatch
-		}
-		return protoreflect.ValueOfBool(text != "" && text != "0" && text != "false"), nil
+		b, err := parseBool(text)
+		return protoreflect.ValueOfBool(b), err
 	case protoreflect.StringKind:
 		if !isText {
 			return out, errTypeMismatch
@@ -173,16 +219,19 @@ func fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect
 		n, err := strconv.ParseFloat(text, 64)
 		return protoreflect.ValueOfFloat64(n), err
 	}
+	return out, errTypeMismatch
+}
 
-	out = empty()
-	if f.Message().FullName() == timestampType {
-		return out, setTime(out.Message(), text)
+// parseBool parses the words that clients use for a boolean, in any case, or a whole number.
+func parseBool(s string) (bool, error) {
+	switch strings.ToLower(s) {
+	case "true", "t", "yes", "y", "on":
+		return true, nil
+	case "false", "f", "no", "n", "off", "":
+		return false, nil
 	}
-	fields, ok := asObject(v)
-	if !ok {
-		return out, errTypeMismatch
-	}
-	return out, fillMessage(out.Message(), fields)
+	n, err := parseInteger(s, 64)
+	return n != 0, err
 }
 
 // parseInteger parses an integer, which may also be written as 1e3 or 5.0.
@@ -196,19 +245,4 @@ func parseInteger(s string, bits int) (int64, error) {
 		return 0, err
 	}
 	return int64(f), nil
-}
-
-// timeLayouts are the accepted timestamp formats. Those without a zone are read as UTC.
-var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05", time.DateTime, time.DateOnly, time.RFC1123, time.RFC1123Z}
-
-func setTime(m protoreflect.Message, text string) error {
-	for _, layout := range timeLayouts {
-		if t, err := time.Parse(layout, text); err == nil {
-			fields := m.Descriptor().Fields()
-			m.Set(fields.ByName("seconds"), protoreflect.ValueOfInt64(t.Unix()))
-			m.Set(fields.ByName("nanos"), protoreflect.ValueOfInt32(int32(t.Nanosecond())))
-			return nil
-		}
-	}
-	return errTypeMismatch
 }

@@ -24,8 +24,12 @@ var Plugin = &pdk.Plugin{
 				Described("Path on the data planes of the .proto file with the HTTP mappings. A request whose method and whole path match none gets 400."),
 		).With(schema.Public, "proto")},
 	},
-	Build:  pdk.Build(build),
-	Traits: trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Build: pdk.Build(build),
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		NodeFile:     &trait.NodeFile{Field: "config.proto", Check: func(path string) error { return transcode.Check(path, rulesOf) }},
+	},
 }
 
 type config struct {
@@ -52,7 +56,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 	p := &plugin{env: env, slot: env.Slot()}
 	if c.Proto != "" {
-		p.file = transcode.Open(env, c.Proto, rulesOf)
+		p.file = transcode.OpenChecked(env, c.Proto, rulesOf)
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, BodyFilter: p.bodyFilter}, nil
 }
@@ -81,11 +85,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return transcode.Refuse(x, 400, "text/plain", "failed to transcode .proto file "+reason)
 	}
 
-	refuse := func(reason string) error { return transcode.Refuse(x, 400, "application/json", reason) }
 	fields := map[string]any{}
-	if r.body == "" {
-		r.addQuery(fields, x.Request.RawQuery)
-	} else {
+	if r.body != "" {
 		body, ok := transcode.Body(x)
 		if !ok {
 			return nil
@@ -93,20 +94,16 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		if err := transcode.ReserveJSON(x, body); err != nil {
 			return err
 		}
-		if reason := r.addBody(fields, body); reason != "" {
-			return refuse(reason)
+		if err := r.addBody(fields, body); err != nil {
+			return transcode.Refuse(x, 400, "application/json", err.Error())
 		}
-	}
-	for i, name := range r.names {
-		r.setField(fields, name, values[i]) // path variables are set last, so they take precedence
 	}
 
-	message, err := transcode.Encode(r.method.Input(), fields)
+	message, err := r.encode(&x.Request, fields, values)
 	if err != nil {
-		if p.env.Logger().IsDebug() {
-			p.env.Logger().Debug("cannot convert the request to a gRPC message", "request_id", strings.Clone(x.ID), "method", r.method.FullName(), "error", err)
-		}
-		return refuse("failed to encode payload")
+		// The body is Kong's, so the field is named where a server would name it.
+		x.Response.Header.Set("grpc-message", err.Error())
+		return transcode.Refuse(x.WithReason(err.Error()), 400, "application/json", "failed to encode payload")
 	}
 
 	c.rule = r
@@ -139,6 +136,9 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	c.fromUpstream = transcode.IsGRPCResponse(x)
+	if c.fromUpstream && !c.rule.method.IsStreamingServer() {
+		transcode.AwaitStatus(x)
+	}
 	if strings.HasPrefix(h.Get("Content-Type"), "application/grpc") {
 		h.Set("Content-Type", "application/json")
 	}

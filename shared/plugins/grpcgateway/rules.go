@@ -1,8 +1,8 @@
 package grpcgateway
 
 import (
+	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"strings"
 
@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/sluice-gateway/sluice/shared/expression/literal"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
 )
 
@@ -27,7 +26,9 @@ type rule struct {
 // rules holds the rules of a file by HTTP method, in declaration order.
 type rules map[string]*literal.Filter[*rule]
 
-func rulesOf(methods []protoreflect.MethodDescriptor) rules {
+var errNoRules = errors.New("no method has a google.api.http option with get, put, post, patch or delete")
+
+func rulesOf(methods []protoreflect.MethodDescriptor) (rules, error) {
 	byVerb := map[string][]*rule{}
 	for _, m := range methods {
 		first := httpRule(m)
@@ -58,12 +59,16 @@ func rulesOf(methods []protoreflect.MethodDescriptor) rules {
 		}
 	}
 
+	if len(byVerb) == 0 {
+		return nil, errNoRules
+	}
+
 	out := rules{}
 	for verb, list := range byVerb {
 		filter := literal.NewFilter(list, func(r *rule) []literal.Clause { return literal.Required(r.match.String()) })
 		out[verb] = &filter
 	}
-	return out
+	return out, nil
 }
 
 // httpRule returns the method's google.api.http option. It re-parses the options from their wire form,
@@ -143,76 +148,4 @@ func (r rules) find(method, path string) (found *rule, values []string, reason s
 		return found, values[1:], ""
 	}
 	return nil, nil, fmt.Sprintf("Unknown path %q", path)
-}
-
-// setField sets the field at the dotted path name to text. Unknown fields are ignored, and repeated
-// fields are appended to.
-func (r *rule) setField(fields map[string]any, name, text string) {
-	kind := r.method.Input()
-	for {
-		first, rest, nested := strings.Cut(name, ".")
-		f := kind.Fields().ByName(protoreflect.Name(first))
-		switch {
-		case f == nil:
-			return
-		case !nested && f.IsList():
-			list, _ := fields[first].([]any)
-			fields[first] = append(list, text)
-			return
-		case !nested:
-			fields[first] = text
-			return
-		case f.Message() == nil || f.IsList() || f.IsMap():
-			return
-		}
-
-		next, ok := fields[first].(map[string]any)
-		if !ok {
-			next = map[string]any{}
-			fields[first] = next
-		}
-
-		fields = next
-		kind = f.Message()
-		name = rest
-	}
-}
-
-// addQuery adds the query parameters to fields. A parameter without a value is set to true.
-func (r *rule) addQuery(fields map[string]any, raw string) {
-	var text pdk.Arena // safe, because the unescaped strings do not outlive the request
-	for arg, rest, more := pdk.NextArg(raw); more; arg, rest, more = pdk.NextArg(rest) {
-		value := "true"
-		if arg.HasValue {
-			value = pdk.Unescape(&text, arg.Value)
-		}
-		r.setField(fields, pdk.Unescape(&text, arg.Name), value)
-	}
-}
-
-// addBody adds the JSON body to fields. It returns the reason for a failure, or "".
-func (r *rule) addBody(fields map[string]any, body []byte) (reason string) {
-	if len(body) == 0 {
-		return ""
-	}
-
-	v, err := transcode.ReadJSON(body)
-	if err != nil {
-		return "decode json err: " + err.Error()
-	}
-	if r.body != "*" {
-		fields[r.body] = v
-		return ""
-	}
-	if list, ok := v.([]any); ok && len(list) == 0 {
-		return "" // PHP's encoding of an empty object
-	}
-
-	all, ok := v.(map[string]any)
-	if !ok {
-		return "body must be a table"
-	}
-
-	maps.Copy(fields, all)
-	return ""
 }

@@ -36,8 +36,12 @@ var Plugin = &pdk.Plugin{
 				Described("Value of Access-Control-Allow-Origin."),
 		).With(schema.Public, "proto allow_origin_header")},
 	},
-	Build:  pdk.Build(build),
-	Traits: trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Build: pdk.Build(build),
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		NodeFile:     &trait.NodeFile{Field: "config.proto", Check: func(path string) error { return transcode.Check(path, methodsByPath) }},
+	},
 }
 
 type config struct {
@@ -47,6 +51,14 @@ type config struct {
 }
 
 type methods map[string]protoreflect.MethodDescriptor
+
+func methodsByPath(list []protoreflect.MethodDescriptor) (methods, error) {
+	m := methods{}
+	for _, d := range list {
+		m[transcode.Path(d)] = d
+	}
+	return m, nil
+}
 
 type plugin struct {
 	config
@@ -88,13 +100,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 	p := &plugin{config: c, env: env, slot: env.Slot()}
 	if c.Proto != "" {
-		p.file = transcode.Open(env, c.Proto, func(list []protoreflect.MethodDescriptor) methods {
-			m := methods{}
-			for _, d := range list {
-				m[transcode.Path(d)] = d
-			}
-			return m
-		})
+		p.file = transcode.OpenChecked(env, c.Proto, methodsByPath)
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, BodyFilter: p.bodyFilter}, nil
 }
@@ -252,8 +258,16 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	h.Set("Content-Type", c.contentType)
-	if !c.fromUpstream && !c.framed {
-		// The gateway treated the request as gRPC and reported its error in grpc-status.
+	if c.framed {
+		return nil
+	}
+
+	// Plain JSON has no trailer frame, so a failure needs an HTTP status. The gateway's own errors also have a
+	// grpc-status, because it treated the request as gRPC.
+	if c.fromUpstream && c.method != nil && !c.method.IsStreamingServer() {
+		transcode.AwaitStatus(x)
+	}
+	if !c.fromUpstream || h.Has("grpc-status") {
 		x.Response.Status, _ = transcode.HTTPStatus(transcode.Status(x))
 	}
 	return nil

@@ -146,6 +146,8 @@ func (f *Facts) classify(x *pdk.Exchange, status int) (outcome, source, reason s
 		return requestlog.Refused, sourceGateway, f.SendErr.Error()
 	case r.Status == respond.StatusClientClosed && r.UpstreamStatus != respond.StatusClientClosed && !r.HeadSent:
 		return f.classifyDisconnect(x)
+	case r.Status == respond.StatusClientClosed && isTranscodedStatus(x) && f.Call.ClientGone():
+		return f.classifyDisconnect(x)
 	case f.SendErr != nil && (f.Stream || r.Status == 101):
 		return f.classifyTunnel(x)
 	case status < 400 && f.SendErr != nil:
@@ -188,7 +190,14 @@ func isUpstreamStatus(x *pdk.Exchange) bool {
 	r := &x.Response
 	unchanged := r.UpstreamStatus == r.Status && x.Ending.Status <= r.Status
 	exitedAsUpstream := x.Source == pdk.SourceUpstream && x.Ending.Status == r.Status
-	return x.Relayed || unchanged || exitedAsUpstream
+	return x.Relayed || unchanged || exitedAsUpstream || isTranscodedStatus(x)
+}
+
+// isTranscodedStatus reports whether a plugin has replaced the upstream's status with that of the gRPC call.
+func isTranscodedStatus(x *pdk.Exchange) bool {
+	r := &x.Response
+	mapped, ok := transcode.HTTPStatus(r.Header.Get("grpc-status"))
+	return ok && x.Source == pdk.SourceUpstream && r.Status == mapped && r.Status != r.UpstreamStatus
 }
 
 // classifyIncomplete describes a response that was not sent completely.

@@ -20,6 +20,9 @@ func (f *Facts) describeUpstreamError(x *pdk.Exchange, status int) string {
 	if status != x.Response.Status {
 		reason = t.Concat("the upstream responded with gRPC status ", t.Int(int64(grpcStatus(x))))
 	}
+	if isTranscodedStatus(x) { // the status may stand for a timeout or a broken connection
+		reason = t.Concat("the call to the upstream ended with gRPC status ", t.Int(int64(grpcStatus(x))))
+	}
 
 	if len(x.Tries) == 0 || x.Relayed || f.Call.Route == nil { // a cache or a plugin got the response
 		return reason

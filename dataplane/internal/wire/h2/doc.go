@@ -76,3 +76,6 @@ func protocolErrorf(format string, arguments ...any) *ConnError {
 type TimeoutError string
 
 func (e TimeoutError) Error() string { return string(e) }
+
+// Timeout lets a plugin that reads a body recognize the error.
+func (TimeoutError) Timeout() bool { return true }

@@ -1,0 +1,186 @@
+package grpcgateway
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
+)
+
+const structType = "google.protobuf.Struct"
+
+var errNotAnObject = errors.New("body must be a table")
+
+// place is a member of the JSON object from which a message is built.
+type place struct {
+	object map[string]any
+	key    string
+	// repeated is set for a repeated field.
+	repeated bool
+}
+
+// locate returns the place of a dotted path such as book.title, and creates the objects around it. An entry of a
+// map or Struct is labels.key or labels[key]. The place has no object if the message has no such field.
+func locate(kind protoreflect.MessageDescriptor, object map[string]any, path string) (place, error) {
+	for {
+		name, rest := cutName(path)
+		f := transcode.Field(kind, name)
+		if f == nil {
+			return place{}, nil
+		}
+
+		key := useOwnName(kind, object, f)
+		switch {
+		case rest == "", rest == "[]" && f.IsList():
+			return place{object: object, key: key, repeated: f.IsList()}, nil
+		case f.IsList():
+			return place{}, fmt.Errorf("%s: a URL cannot select an element of a repeated field", key)
+		case f.Message() == nil:
+			return place{}, nil
+		}
+
+		inner, ok := innerObject(object, key)
+		if !ok {
+			return place{}, fmt.Errorf("%s: value does not fit the type", key)
+		}
+
+		path = rest[1:]
+		if rest[0] == '[' {
+			path = strings.Replace(path, "]", "", 1)
+		}
+		if f.IsMap() || f.Message().FullName() == structType {
+			return place{object: inner, key: path}, nil
+		}
+		object = inner
+		kind = f.Message()
+	}
+}
+
+// cutName splits a path before its first dot or bracket.
+func cutName(path string) (name, rest string) {
+	if i := strings.IndexAny(path, ".["); i >= 0 {
+		return path[:i], path[i:]
+	}
+	return path, ""
+}
+
+// useOwnName returns a field's name in the .proto file, and moves a value under the field's JSON name there.
+func useOwnName(kind protoreflect.MessageDescriptor, object map[string]any, f protoreflect.FieldDescriptor) string {
+	own := string(f.Name())
+	_, hasOwn := object[own]
+	if v := object[f.JSONName()]; v != nil && !hasOwn && transcode.Field(kind, f.JSONName()) == f {
+		object[own] = v
+		delete(object, f.JSONName())
+	}
+	return own
+}
+
+// innerObject returns the object at key, which it creates in place of nothing, null or []. It returns false for another value.
+func innerObject(object map[string]any, key string) (map[string]any, bool) {
+	switch v := object[key].(type) {
+	case map[string]any:
+		return v, true
+	case nil:
+	case []any:
+		if len(v) > 0 {
+			return nil, false
+		}
+	default:
+		return nil, false
+	}
+
+	inner := map[string]any{}
+	object[key] = inner
+	return inner, true
+}
+
+// setText sets the field at a path to a value from the URL. A repeated field is appended to.
+func (r *rule) setText(fields map[string]any, path, text string) error {
+	at, err := locate(r.method.Input(), fields, path)
+	switch {
+	case at.repeated:
+		list, _ := at.object[at.key].([]any)
+		at.object[at.key] = append(list, text)
+	case at.object != nil:
+		at.object[at.key] = text
+	}
+	return err
+}
+
+// encode returns the message for a request. fields holds its body, and values are those of the path's variables.
+func (r *rule) encode(q *pdk.Request, fields map[string]any, values []string) ([]byte, error) {
+	// A GET may share the body "*" with a POST in the same rule.
+	getsNoBody := q.Method == "GET" && len(q.Buffered) == 0
+	if r.body != "*" || getsNoBody {
+		if err := r.addQuery(fields, q.RawQuery); err != nil {
+			return nil, err
+		}
+	}
+
+	for i, name := range r.names { // path variables are set last, so they take precedence
+		if err := r.setText(fields, name, values[i]); err != nil {
+			return nil, err
+		}
+	}
+	return transcode.Encode(r.method.Input(), fields)
+}
+
+// addQuery adds the query parameters to fields. A parameter without a value is set to true. The field of the body
+// takes no parameters, so that it gets only what plugins have seen in the body.
+func (r *rule) addQuery(fields map[string]any, raw string) error {
+	kind := r.method.Input()
+	bodyField := transcode.Field(kind, r.body)
+
+	var text pdk.Arena // safe, because the unescaped strings do not outlive the request
+	for arg, rest, more := pdk.NextArg(raw); more; arg, rest, more = pdk.NextArg(rest) {
+		path := pdk.Unescape(&text, arg.Name)
+		name, _ := cutName(path)
+		if transcode.Field(kind, name) == bodyField {
+			continue
+		}
+
+		value := "true"
+		if arg.HasValue {
+			value = pdk.Unescape(&text, arg.Value)
+		}
+		if err := r.setText(fields, path, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addBody adds the JSON body to fields.
+func (r *rule) addBody(fields map[string]any, body []byte) error {
+	if len(body) == 0 {
+		return nil
+	}
+
+	v, err := transcode.ReadJSON(body)
+	if err != nil {
+		return fmt.Errorf("decode json err: %w", err)
+	}
+	if r.body != "*" {
+		at, err := locate(r.method.Input(), fields, r.body)
+		if at.object != nil {
+			at.object[at.key] = v
+		}
+		return err
+	}
+	if list, ok := v.([]any); ok && len(list) == 0 {
+		return nil // PHP's encoding of an empty object
+	}
+
+	all, ok := v.(map[string]any)
+	if !ok {
+		return errNotAnObject
+	}
+
+	maps.Copy(fields, all)
+	return nil
+}
