@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/diskcache"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // readCache returns the configuration in the disk cache of another prefix, or else
@@ -65,6 +66,10 @@ func (d *DataPlane) checkConfiguration(entities []config.Change, onNode bool) er
 		d.log.Warn("entity would be left out", "kind", e.Kind, "id", e.ID, "reason", e.Message)
 	}
 
+	if !d.s.SingleProcess() { // otherwise the control plane lists them as problems
+		d.warnOfUnusableFiles(entities)
+	}
+
 	needed := 0
 	for _, e := range held {
 		d.log.Warn("entity would be held back", "kind", e.Kind, "id", e.ID, "name", e.Name, "field", e.Field, "reason", e.Message, "outcome", string(e.Outcome))
@@ -77,4 +82,30 @@ func (d *DataPlane) checkConfiguration(entities []config.Change, onNode bool) er
 		}
 	}
 	return command.LostRoutesError(needed, d.log)
+}
+
+// warnOfUnusableFiles names the files that plugins would fail to use, although they load.
+func (d *DataPlane) warnOfUnusableFiles(entities []config.Change) {
+	checked := map[[2]string]bool{}
+	for _, e := range entities {
+		if e.Kind != "plugins" {
+			continue
+		}
+		plugin, _ := schema.DecodeObject(e.Body) // an unreadable one is held back
+		name, _ := plugin["name"].(string)
+		file := d.registry.Declared(name).Traits.NodeFile
+		if file == nil || plugin["enabled"] == false {
+			continue
+		}
+
+		path, _ := schema.Get(plugin, file.Field).(string)
+		key := [2]string{name, path}
+		if path == "" || checked[key] {
+			continue
+		}
+		checked[key] = true
+		if err := file.Check(path); err != nil {
+			d.log.Warn("a plugin's file is unusable", "plugin", name, "id", e.ID, "path", path, "error", err)
+		}
+	}
 }

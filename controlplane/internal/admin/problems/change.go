@@ -202,6 +202,7 @@ func (d *draft) Problems(ctx context.Context) (found []*Problem, err error) {
 				}
 			}
 		}
+		d.checker.checkNodeFiles(after, d.changed)
 		found = after.found
 	})
 	sortProblems(found)

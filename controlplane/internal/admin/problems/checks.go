@@ -23,6 +23,7 @@ const (
 	duplicateRoute      check = "duplicate_route"
 	literalPath         check = "literal_path"
 	unusableURL         check = "unusable_url"
+	unusableFile        check = "unusable_file"
 	wrongPort           check = "wrong_port"
 	riskyPattern        check = "risky_pattern"
 	riskyConfig         check = "risky_config"
@@ -141,6 +142,7 @@ var checks = map[check]struct {
 		"Use a plain prefix such as /users, or a regular expression such as ~/users/[^/]+$. Only an expression can match the query.",
 	},
 	unusableURL:      {advice, Error, "Unusable URL", "Change the scheme of the URL."},
+	unusableFile:     {advice, Warning, "Unusable file", "Correct the file or its path, and give it to every data plane."},
 	wrongPort:        {advice, Warning, "Unusual port", "Change the protocol or the port."},
 	riskyPattern:     {advice, Warning, "Risky pattern", "Rewrite it."},
 	riskyConfig:      {advice, Warning, "Risky configuration", ""},

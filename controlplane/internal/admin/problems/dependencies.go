@@ -67,6 +67,10 @@ func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster
 
 // describeFault says what a failing server does, and what to do about it.
 func describeFault(d retry.Status) (state, fix string) {
+	if d.Kind == retry.FileKind {
+		return "the file is missing or unusable on a data plane", "Correct the file or its path. The node's log has the error."
+	}
+
 	known := dependencyFaults[d.Cause]
 	state = "the server " + cmp.Or(known.state, "is down or fails")
 	if d.Reply != "" {

@@ -66,6 +66,8 @@ type summary struct {
 	countsFailedLogins bool
 	// selections are what a plugin expects others to offer.
 	selections []selection
+	// file is zero unless a plugin reads one.
+	file nodeFile
 	// label is set only in a dry run, whose entities are not in the store.
 	label *label
 }
@@ -178,6 +180,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectDenials(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTracing(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectCountries(o, c.o.Plugins.Declared(text(o, "name")))
+		s.inspectNodeFile(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
 		s.inspectCondition(o)

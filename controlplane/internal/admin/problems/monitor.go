@@ -78,7 +78,14 @@ func (c *Checker) logNew(list []*Problem, known map[identity]bool) map[identity]
 // LogConfiguration logs the problems that do not depend on a running gateway. One that repeats is logged once, with
 // its other entities in "also".
 func (c *Checker) LogConfiguration(ctx context.Context) error {
-	found, err := c.Configuration(ctx)
+	var found []*Problem
+	err := c.viewSnapshot(ctx, func(q *search) {
+		q.checkAll()
+		c.checkNodeFiles(q, q.index.entities)
+		found = q.found
+	})
+	sortProblems(found)
+
 	type finding struct{ check, message, related string }
 	keyOf := func(p *Problem) finding { return finding{p.Check, p.Message, loggedRelated(p)} }
 
