@@ -1,5 +1,5 @@
 example: {secret_v1: "{vault://env/webhook-secret}"}
-failure: A missing, wrong or expired signature, or a body over 16 MiB, gets 400.
+failure: A missing or wrong signature, a timestamp outside the tolerance, or a body over 16 MiB, gets 400.
 reach_reviewed: true
 form: {secret_v1: d2Fsaw==}
 cases:

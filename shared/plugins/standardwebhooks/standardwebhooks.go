@@ -3,10 +3,12 @@
 package standardwebhooks
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"math"
 	"strconv"
 	"strings"
 
@@ -40,14 +42,14 @@ var pluginSchema = &schema.Schema{
 				Required:      true,
 				Referenceable: true,
 				Encrypted:     true,
-			}.Described("Signing secret, used verbatim without decoding."),
+			}.Described("Signing secret. Its text is a key, and so is the decoded Base64 after a prefix `whsec_`."),
 			schema.Field{
 				Name:     "tolerance_second",
 				Type:     schema.Integer,
 				Default:  300,
 				Required: true,
 				Gt:       new(float64(-1)),
-			}.Described("Maximum age of a signature, in seconds."),
+			}.Described("Seconds by which a signature's timestamp may be behind or ahead of the node's clock."),
 		),
 	},
 }
@@ -58,7 +60,7 @@ type config struct {
 }
 
 type plugin struct {
-	secret    []byte
+	keys      [][]byte
 	tolerance float64
 }
 
@@ -66,8 +68,23 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	if c.Secret == "" {
 		return pdk.Phases{}, errors.New("the secret is empty") // anyone could sign with an empty secret
 	}
-	p := &plugin{secret: []byte(c.Secret), tolerance: float64(c.Tolerance)}
+	p := &plugin{keys: signingKeys(c.Secret), tolerance: float64(c.Tolerance)}
 	return pdk.Phases{Access: p.access}, nil
+}
+
+// signingKeys returns the keys that a secret stands for. The specification's libraries sign with the decoded
+// Base64 after "whsec_", while Kong verifies with the whole text.
+func signingKeys(secret string) [][]byte {
+	text := []byte(secret)
+	encoded, hasPrefix := strings.CutPrefix(strings.TrimSpace(secret), "whsec_")
+	decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+
+	// HMAC pads its key with zeros, so a key of zeros is the empty key, with which anyone can sign.
+	isEmpty := len(bytes.Trim(decoded, "\x00")) == 0
+	if !hasPrefix || err != nil || isEmpty {
+		return [][]byte{text}
+	}
+	return [][]byte{decoded, text}
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
@@ -84,23 +101,25 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return x.WithReason("the body is empty, too large or incomplete").Fail(400, "")
 	}
 
-	mac := hmac.New(sha256.New, p.secret)
-	mac.Write([]byte(id + "." + timestamp + "."))
-	mac.Write(body)
-	want := "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	for _, key := range p.keys {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(id + "." + timestamp + "."))
+		mac.Write(body)
+		want := "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 
-	// During secret rotation, a sender includes one signature per secret, separated by spaces.
-	for given := range strings.FieldsSeq(signatures) {
-		if hmac.Equal([]byte(want), []byte(given)) {
-			return nil
+		// During secret rotation, a sender includes one signature per secret, separated by spaces.
+		for given := range strings.FieldsSeq(signatures) {
+			if hmac.Equal([]byte(want), []byte(given)) {
+				return nil
+			}
 		}
 	}
 	return x.WithReason("wrong signature").Fail(400, "")
 }
 
-// isRecent reports whether a Unix timestamp is no older than the tolerance. Like Kong, it accepts
-// future timestamps.
+// isRecent reports whether a Unix timestamp is within the tolerance. One that is further ahead could be
+// replayed until its time comes.
 func (p *plugin) isRecent(x *pdk.Exchange, timestamp string) bool {
 	seconds, err := strconv.ParseFloat(timestamp, 64)
-	return err == nil && float64(x.Start.UnixMilli())/1000-seconds <= p.tolerance
+	return err == nil && math.Abs(float64(x.Start.UnixMilli())/1000-seconds) <= p.tolerance
 }

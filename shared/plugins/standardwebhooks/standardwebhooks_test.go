@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/standardwebhooks"
@@ -46,7 +47,11 @@ func TestSignatureVerification(t *testing.T) {
 		{"as old as allowed", ``, signed(at(300), "{}"), 200},
 		{"too old", ``, signed(at(301), "{}"), 400},
 		{"too old for the config", `"tolerance_second":0`, signed(at(1), "{}"), 400},
-		{"to come", ``, signed(at(-1000), "{}"), 200},
+		{"as far ahead as allowed", ``, signed(at(-300), "{}"), 200},
+		{"too far ahead", ``, signed(at(-301), "{}"), 400},
+		{"too far ahead for the config", `"tolerance_second":10`, signed(at(-11), "{}"), 400},
+		{"in milliseconds", ``, signed(at(0)+"000", "{}"), 400},
+		{"infinitely far ahead", ``, signed("inf", "{}"), 400},
 		{"another secret", ``, send("m1", at(0), sign("x", "m1."+at(0)+".{}"), "{}"), 400},
 		{"another version", ``, send("m1", at(0), "v2"+good[2:], "{}"), 400},
 		{"without the version", ``, send("m1", at(0), good[3:], "{}"), 400},
@@ -78,6 +83,44 @@ func TestSignatureVerification(t *testing.T) {
 				t.Error("the upstream gets another body")
 			}
 		})
+	}
+}
+
+// The specification's libraries for Go and JavaScript both made this signature.
+func TestSignatureOfTheLibraries(t *testing.T) {
+	p := pdktest.Build(t, pdktest.Options{Plugin: standardwebhooks.Plugin, Config: `{"secret_v1":"whsec_YW4gaW52ZW50ZWQga2V5IG9mIDMyIGJ5dGVzIPv/AAE="}`})
+	header := [][2]string{{"webhook-id", "m1"}, {"webhook-timestamp", "1795450501"}, {"webhook-signature", "v1,7ImIlEcD2+P889Yek6BxzSXYS6I747XdCLz4JCoerMU="}}
+	if r := p.Do(pdktest.Request{Method: "POST", Body: "{}", Header: header, At: time.Unix(1795450501, 0)}); r.Status != 200 {
+		t.Errorf("got %d %s, want 200", r.Status, r.Body)
+	}
+}
+
+func TestKeysOfASecret(t *testing.T) {
+	const key = "\xfb\xff a key with any bytes \x00\x01"
+	encoded := base64.StdEncoding.EncodeToString([]byte(key))
+	now := strconv.FormatInt(pdktest.Start.Unix(), 10)
+
+	for secret, decodes := range map[string]bool{
+		"whsec_" + encoded:                         true,
+		"whsec_" + encoded + "\n":                  true,
+		"whsec_" + strings.TrimRight(encoded, "="): true,
+		"whsec_" + encoded + "!":                   false,
+		encoded:                                    false,
+		"whsec_":                                   false,
+		"whsec_==":                                 false,
+		"whsec_AAAA":                               false,
+		"whsec_!":                                  false,
+	} {
+		p := pdktest.Build(t, pdktest.Options{Plugin: standardwebhooks.Plugin, Config: `{"secret_v1":` + strconv.Quote(secret) + `}`})
+		for _, signer := range []string{secret, key, encoded, key[:len(key)-2], "whsec_", ""} {
+			header := [][2]string{{"webhook-id", "m1"}, {"webhook-timestamp", now}, {"webhook-signature", sign(signer, "m1."+now+".{}")}}
+			r := p.Do(pdktest.Request{Method: "POST", Body: "{}", Header: header})
+
+			want := signer == secret || (signer == key && decodes)
+			if r.Called != want {
+				t.Errorf("secret %q, signed with %q: admitted = %t, want %t", secret, signer, r.Called, want)
+			}
+		}
 	}
 }
 
