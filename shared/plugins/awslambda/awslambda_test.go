@@ -193,6 +193,13 @@ func TestResponses(t *testing.T) {
 			[][2]string{{"X-Amzn-Requestid", "own"}, {"Age", "3600"}, {"Transfer-Encoding", ""}, {"Content-Length", ""}, {"A", "2"}, {"N", ""}},
 		},
 		{"no more headers", gateway, 200, "", `{"statusCode":200,"headers":[],"multiValueHeaders":null}`, 200, ``, nil},
+		{"Go, REST API", gateway, 200, "", `{"statusCode":200,"headers":null,"multiValueHeaders":null,"body":"v1"}`, 200, `v1`, nil},
+		{"Go, HTTP API", gateway, 200, "", `{"statusCode":201,"headers":null,"multiValueHeaders":null,"body":"v2","cookies":null}`, 201, `v2`, nil},
+		{"Go, ALB", gateway, 200, "", `{"statusCode":202,"statusDescription":"","headers":null,"multiValueHeaders":null,"isBase64Encoded":false}`, 202, ``, nil},
+		{"Go, function URL", gateway, 200, "", `{"statusCode":200,"headers":null,"body":"dXJs","isBase64Encoded":true,"cookies":null}`, 200, `url`, nil},
+		{"null body", gateway, 200, "", `{"statusCode":201,"body": null ,"isBase64Encoded":true}`, 201, ``, nil},
+		{"null flag", gateway, 200, "", `{"statusCode":200,"body":"dGVzdA==","isBase64Encoded":null}`, 200, `dGVzdA==`, nil},
+		{"null list", gateway, 200, "", `{"statusCode":200,"headers":{"A":"1"},"multiValueHeaders":{"A":null}}`, 200, ``, [][2]string{{"A", "1"}}},
 		{"Base64", gateway, 200, "", `{"statusCode":200,"body":"dGVzdA=","isBase64Encoded":true}`, 200, `test`, nil},
 		{"not Base64", gateway, 200, "", `{"statusCode":200,"body":"dGVzdA=","isBase64Encoded":false}`, 200, `dGVzdA=`, nil},
 
@@ -210,7 +217,7 @@ func TestResponses(t *testing.T) {
 		{"wrong header", gateway, 200, "", `{"statusCode":200,"headers":{"a":{}}}`, 502, bad("headers must be a table"), nil},
 		{"wrong lists", gateway, 200, "", `{"statusCode":200,"multiValueHeaders":1}`, 502, bad("multiValueHeaders must be a table"), nil},
 		{"wrong body", gateway, 200, "", `{"statusCode":200,"body":1}`, 502, bad("body must be a string"), nil},
-		{"null body", gateway, 200, "", `{"statusCode":200,"body":null}`, 502, bad("body must be a string"), nil},
+		{"null status", gateway, 200, "", `{"statusCode":null}`, 502, bad("statusCode validation failed"), nil},
 		{"wrong flag", gateway, 200, "", `{"statusCode":200,"isBase64Encoded":"abc"}`, 502, bad("isBase64Encoded must be a boolean"), nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {

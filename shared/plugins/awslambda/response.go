@@ -69,11 +69,22 @@ func emptyArraysToObjects(body []byte) []byte {
 
 // proxyResponse is the result of a function when is_proxy_integration is set.
 type proxyResponse struct {
-	StatusCode        json.RawMessage `json:"statusCode"`
-	Headers           json.RawMessage `json:"headers"`
-	MultiValueHeaders json.RawMessage `json:"multiValueHeaders"`
-	Body              json.RawMessage `json:"body"`
-	IsBase64Encoded   json.RawMessage `json:"isBase64Encoded"`
+	StatusCode        optional `json:"statusCode"`
+	Headers           optional `json:"headers"`
+	MultiValueHeaders optional `json:"multiValueHeaders"`
+	Body              optional `json:"body"`
+	IsBase64Encoded   optional `json:"isBase64Encoded"`
+}
+
+// optional is the JSON of a member, or nil if that is absent or null. For example, aws-lambda-go writes unset headers as null.
+type optional []byte
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (o *optional) UnmarshalJSON(text []byte) error {
+	if string(text) != "null" {
+		*o = bytes.Clone(text)
+	}
+	return nil
 }
 
 // applyProxyResponse replaces the status and body of resp with those in the function's result. The
@@ -104,7 +115,7 @@ func applyProxyResponse(resp *relay.Response) error {
 
 	var body string
 	if result.Body != nil {
-		if err := json.Unmarshal(result.Body, &body); err != nil || result.Body[0] != '"' {
+		if err := json.Unmarshal(result.Body, &body); err != nil {
 			return errors.New("body must be a string")
 		}
 	}
@@ -116,7 +127,7 @@ func applyProxyResponse(resp *relay.Response) error {
 	}
 
 	multiValue, err := parseHeaders(result.MultiValueHeaders)
-	if err != nil && string(result.MultiValueHeaders) != "null" {
+	if err != nil {
 		return errors.New("multiValueHeaders must be a table")
 	}
 
@@ -133,7 +144,7 @@ func applyProxyResponse(resp *relay.Response) error {
 }
 
 // parseStatus parses a status code given as a JSON number or string.
-func parseStatus(raw json.RawMessage) (int, bool) {
+func parseStatus(raw optional) (int, bool) {
 	text := string(raw)
 	if strings.HasPrefix(text, `"`) && json.Unmarshal(raw, &text) != nil {
 		return 0, false
@@ -147,7 +158,7 @@ func parseStatus(raw json.RawMessage) (int, bool) {
 
 // parseHeaders parses an object whose values are strings, numbers, booleans or arrays of them. Null
 // values are skipped.
-func parseHeaders(raw json.RawMessage) (http.Header, error) {
+func parseHeaders(raw optional) (http.Header, error) {
 	if raw == nil || string(raw) == "[]" {
 		return nil, nil
 	}
@@ -155,9 +166,6 @@ func parseHeaders(raw json.RawMessage) (http.Header, error) {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(raw, &members); err != nil {
 		return nil, err
-	}
-	if members == nil {
-		return nil, errors.New("null")
 	}
 
 	h := http.Header{}
