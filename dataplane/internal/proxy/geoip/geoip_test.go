@@ -303,11 +303,13 @@ func TestPartialFilesAreRefused(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add(fileWith(f, "DE"))
+	f.Add(readFile(f, pythonFiles[0]))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		table, err := parse(content)
 		if err != nil {
 			return
 		}
+		_ = table.verify() // it must only return
 		for _, address := range []netip.Addr{client, netip.MustParseAddr("2001:db8::1")} {
 			if code, _ := table.country(address); code != "" && !isCode(code) {
 				t.Errorf("%s has the country %q", address, code)

@@ -62,7 +62,8 @@ func parse(content []byte) (*table, error) {
 	reader.Metadata.DatabaseType = "any"
 	reader.Metadata.Description = map[string]string{"en": "any"}
 
-	t := &table{reader: reader, log: hclog.NewNullLogger(), verify: sync.OnceValue(reader.Verify)}
+	t := &table{reader: reader, log: hclog.NewNullLogger()}
+	t.verify = sync.OnceValue(func() error { return verify(reader, content) })
 	if err := t.findLayout(); err != nil {
 		return nil, err
 	}
