@@ -32,9 +32,9 @@ func typedefs() map[string]schema.Field {
 	name := schema.Name()
 	name.Unique = true
 
-	// kong.tools.queue obeys only Kong's fields.
+	// kong.tools.queue obeys only the fields of Kong 3.9.
 	queue := schema.Queue()
-	queue.Fields = slices.DeleteFunc(queue.Fields, func(f schema.Field) bool { return f.Extra })
+	queue.Fields = slices.DeleteFunc(queue.Fields, func(f schema.Field) bool { return f.Extra && !f.Unsupported })
 
 	all := map[string]schema.Field{
 		"auto_timestamp_ms": schema.TimestampMillis(), "auto_timestamp_s": schema.CreatedAt(), "uuid": schema.ID(),

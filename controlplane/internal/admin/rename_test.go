@@ -202,6 +202,7 @@ func TestEveryListOfNamesIsDeclared(t *testing.T) {
 	// These lists look as if they could deny by an entity's name.
 	harmless := map[string]string{
 		"acl allow":                          "a renamed group loses access",
+		"acl deny_when":                      "it is not supported",
 		"ai-prompt-guard deny_patterns":      "it matches prompts",
 		"bot-detection deny":                 "it matches user agents",
 		"canary groups":                      "it picks an upstream by ACL groups",

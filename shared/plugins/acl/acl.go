@@ -45,6 +45,8 @@ var pluginSchema = &schema.Schema{
 				Described("Use the groups from an authentication plugin even when the request has a consumer."),
 			schema.Field{Name: "include_consumer_groups", Type: schema.Boolean, Extra: true}.
 				Described("Also match the names of the consumer's consumer groups. Otherwise only its ACL groups count."),
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("allow_when").AsUnsupported().AsExtra(),
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("deny_when").AsUnsupported().AsExtra(),
 		).With(schema.Public, "allow deny"),
 	},
 	Checks: []schema.EntityCheck{

@@ -37,6 +37,7 @@ var pluginSchema = &schema.Schema{
 				Gt:          new(0.0),
 				Description: "Maximum length of the errors array, which never exceeds 100.",
 			},
+			boolField("rfc9457_error_response", false, "Report errors as application/problem+json.").AsUnsupported().AsExtra(),
 		).With(schema.Public, "api_spec custom_base_path allowed_header_parameters").DefaultingNulls(),
 	},
 }

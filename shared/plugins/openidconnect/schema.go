@@ -60,6 +60,7 @@ func unsupportedFields() []schema.Field {
 		schema.RecordOf().Named("proof_of_possession_mtls_from_header").Described("Reads the client certificate from a header.").
 			OnlyWhen("proof_of_possession_mtls", "optional", "strict"),
 		schema.RecordOf().Named("token_exchange").Described("Exchanges tokens (RFC 8693).").OnlyWhen("token_exchange.subject_token_issuers"),
+		schema.RecordOf().Named("protected_resource_metadata").Described("Publishes the resource's metadata (RFC 9728).").AsExtra(),
 		urlField("token_exchange_endpoint", "Endpoint of the legacy token exchange."),
 		boolField("cache_token_exchange", true, "Caches responses of the legacy token exchange.").OnlyWhen("token_exchange_endpoint"),
 		schema.RecordOf(

@@ -92,5 +92,6 @@ func metricsField() schema.Field {
 	for _, name := range []string{"ai_metrics", "bandwidth_metrics", "consumer_attribute", "latency_metrics", "request_metrics", "upstream_health_metrics"} {
 		fields = append(fields, schema.Field{Name: "enable_" + name, Type: schema.Boolean, Default: false})
 	}
+	fields = append(fields, schema.Field{Name: "enable_principal_attribute", Type: schema.Boolean, Default: false}.AsExtra())
 	return schema.RecordOf(fields...).Named("metrics").AsUnsupported().OnlyWhen("metrics.endpoint").AsExtra()
 }

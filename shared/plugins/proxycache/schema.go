@@ -47,6 +47,7 @@ func configFields(strategies ...string) []schema.Field {
 			schema.Field{Name: "X-Cache-Status", Type: schema.Boolean, Default: true}.Described("Add X-Cache-Status."),
 			schema.Field{Name: "X-Cache-Key", Type: schema.Boolean, Default: true}.Described("Add X-Cache-Key."),
 		).Named("response_headers").AsRequired().Described("Cache headers to add to responses."),
+		schema.Field{Name: "cache_by_principal", Type: schema.Boolean, Default: false}.AsUnsupported().AsExtra(),
 	}
 }
 

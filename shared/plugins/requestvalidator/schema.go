@@ -21,6 +21,7 @@ var pluginSchema = &schema.Schema{
 				Described("In draft 4, apply minLength and maxLength to arrays as well."),
 			schema.Field{Name: "verbose_response", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Tell the client why its request is invalid."),
+			schema.OneOf("block", "log_only").Named("enforcement_mode").Defaults("block").AsUnsupported().AsExtra(),
 		).With(schema.Public, "body_schema allowed_content_types parameter_schema.name parameter_schema.schema").DefaultingNulls(),
 	},
 	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.body_schema", "config.parameter_schema"}}},

@@ -47,14 +47,21 @@ func oauthFields() []schema.Field {
 }
 
 func clientFields() []schema.Field {
+	privateKey := func(f schema.Field) schema.Field {
+		return f.AsUnsupported().OnlyWhen("auth_method", idp.PrivateKeyJWT).AsExtra()
+	}
+
 	return append([]schema.Field{
-		schema.OneOf(idp.SecretPost, idp.SecretBasic, idp.SecretJWT, idp.None).Named("auth_method").Defaults(idp.SecretPost).
+		schema.OneOf(idp.SecretPost, idp.SecretBasic, idp.SecretJWT, idp.None).Except(idp.PrivateKeyJWT).Named("auth_method").Defaults(idp.SecretPost).
 			Described("How the client authenticates."),
 		schema.OneOf("HS512", "HS256").Named("client_secret_jwt_alg").Defaults("HS512").Described("Signature algorithm for client_secret_jwt."),
 		schema.Timeout().Named("timeout").Defaults(10000).Described("Timeout of a token request, in milliseconds; 0 means the default."),
 		{Name: "keep_alive", Type: schema.Boolean, Default: true, Description: "Reuses connections to the provider."},
 		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Description: "Verifies the provider's TLS certificate."},
 		{Name: "http_version", Type: schema.Number, Default: 1.1, Unsupported: true, Description: "HTTP version of token requests."},
+		privateKey(text.Named("private_key_jwt_alg").Defaults("RS256")),
+		privateKey(schema.Field{Name: "private_key_jwt_include_kid", Type: schema.Boolean, Default: true}),
+		privateKey(schema.RecordOf().Named("private_key_jwt_key")),
 	}, idp.ProxyFields()...)
 }
 

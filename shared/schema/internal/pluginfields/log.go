@@ -43,6 +43,8 @@ func Queue() fielddef.Field {
 			Described("1 sends one batch at a time, until an HTTP or gRPC collector has a backlog; -1 always sends concurrently."),
 		fielddef.Field{Name: "max_senders", Type: fielddef.Integer, Default: 512, Between: []float64{1, 512}}.AsExtra().
 			Described("Maximum batches that a node sends at a time. With 1, entries are sent in order."),
+		fielddef.Field{Name: "failure_threshold", Type: fielddef.Integer, Default: 0}.AsUnsupported().AsExtra(),
+		fielddef.Field{Name: "breaker_cooldown", Type: fielddef.Number, Default: 60}.AsUnsupported().AsExtra(),
 	).Named("queue").Described("Batching and retries.").AsRequired()
 }
 

@@ -212,7 +212,7 @@ func redisCloudAuth() fielddef.Field {
 		return fielddef.Field{Name: name, Type: fielddef.String, Referenceable: true, Description: description}
 	}
 	f := fielddef.RecordOf(
-		fielddef.OneOf("aws", "azure", "gcp").Named("auth_provider").AsReferenceable().Reaching(fielddef.ReachEnvironment).
+		fielddef.OneOf("aws", "azure", "gcp").Except("oauth").Named("auth_provider").AsReferenceable().Reaching(fielddef.ReachEnvironment).
 			Described("Cloud whose short-lived tokens replace the password."),
 		text("aws_cache_name", "Name of the ElastiCache cache or replication group."),
 		text("aws_region", "Region of the cache. Defaults to AWS_REGION."),
@@ -225,6 +225,7 @@ func redisCloudAuth() fielddef.Field {
 		text("azure_client_id", "Client ID of the service principal.").AsEncrypted(),
 		text("azure_client_secret", "Client secret of the service principal.").AsEncrypted(),
 		text("azure_tenant_id", "Tenant of the service principal.").AsEncrypted(),
+		fielddef.RecordOf().Named("oauth").AsUnsupported().OnlyWhen("auth_provider", "oauth").AsExtra(),
 	).With(fielddef.Public, "aws_cache_name aws_region").Named("cloud_authentication").Described("IAM authentication for a managed Redis.")
 
 	f.Check = checkRedisCloud
