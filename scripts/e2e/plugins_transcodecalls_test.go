@@ -142,7 +142,7 @@ func TestTranscodedInputIsObeyedOrRefused(t *testing.T) {
 		{"GET", "/old/a?labels.a=1&labels%5Bb.c%5D=2&tags=x&tags%5B%5D=y", "", `{"id":"a","labels":{"a":"1","b.c":"2"},"tags":["x","y"]}`},
 		{"GET", "/old/a?theNote.extra.k=v", "", `{"id":"a","theNote":{"extra":{"k":"v"}}}`},
 		{"POST", "/notes?id=1", `{"pageSize":5,"theNote":{"extra":{"a":[1,null]}}}`, `{"pageSize":5,"theNote":{"extra":{"a":[1,null]}}}`},
-		{"POST", "/notes.Notes/Find", `{"pageSize":5,"theNote":{"extra":{"a":1}}}`, `{"pageSize":5,"theNote":{"extra":{"a":1}}}`},
+		{"POST", "/notes.Notes/Find", `{"pageSize":5,"the_note":{"extra":{"a":1}}}`, `{"theNote":{"extra":{"a":1}}}`},
 		{"PATCH", "/notes/7?dry_run=true&updateMask=noteId", `{"text":"x"}`, `{"dryRun":true,"updateMask":"noteId","theNote":{"noteId":"7","text":"x"}}`},
 		{"PATCH", "/notes/7?theNote.text=query", `{"noteId":"8"}`, `{"theNote":{"noteId":"7"}}`},
 		{"PUT", "/notes/7", `{"theNote":{"noteId":"8","text":"x"}}`, `{"theNote":{"noteId":"7","text":"x"}}`},
@@ -166,6 +166,39 @@ func TestTranscodedInputIsObeyedOrRefused(t *testing.T) {
 		r := n.must(test.method, test.path, test.body, 400)
 		if got := r.header.Get("grpc-message"); !strings.HasPrefix(got, test.field+": ") || string(r.body) != "failed to encode payload" {
 			t.Errorf("%s %s %s: got %q and %s, want the field %s", test.method, test.path, test.body, got, r.body, test.field)
+		}
+	}
+}
+
+// A validator that was written for the names of the .proto file must not be bypassed by their JSON names.
+func TestJSONNamesDoNotBypassAValidator(t *testing.T) {
+	t.Parallel()
+	f := newNotesFixture(t)
+	n := f.nodes[0]
+	f.must("POST", "/services/notes/plugins", object{"name": "request-validator", "config": object{
+		"version":       "draft4",
+		"optional_body": true,
+		"body_schema":   `{"properties":{"the_note":{"properties":{"note_id":{"maxLength":1}}},"update_mask":{},"updateMask":{}}}`,
+		"parameter_schema": []object{
+			{"in": "query", "name": "page_size", "required": false, "style": "form", "explode": true, "schema": `{"type":"integer","maximum":9}`},
+		},
+	}}, 201)
+	n.awaitStatus("/notes/7?page_size=10&steps=send", 400)
+
+	for _, test := range []struct {
+		method, path, body string
+		want               int
+	}{
+		{"GET", "/notes/7?pageSize=10", "", 400},
+		{"POST", "/notes", `{"theNote":{"note_id":"long"}}`, 400},
+		{"POST", "/notes", `{"the_note":{"noteId":"long"}}`, 400},
+		{"PATCH", "/notes/7", `{"noteId":"long"}`, 400},
+		{"GET", "/notes/7?page_size=9&dryRun=true", "", 200},
+		{"POST", "/notes", `{"updateMask":"text"}`, 200},
+	} {
+		n.must(test.method, test.path, test.body, test.want)
+		if test.want == 200 {
+			<-f.received
 		}
 	}
 }

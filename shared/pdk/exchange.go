@@ -103,6 +103,10 @@ type Exchange struct {
 	// instead of the upstream. The gateway then adds itself to the Via header.
 	// For bundled plugins.
 	Relayed bool
+	// Validated, unless it is nil, reports whether a validator's schemas mention a member or parameter. A later
+	// plugin that accepts other spellings of a name must not let those bypass the schemas.
+	// For bundled plugins.
+	Validated func(name string) bool
 
 	// HashCookie is the cookie value that the balancer generated for consistent hashing.
 	// HashCookieLine is the Set-Cookie value that sends that cookie to the client.

@@ -28,30 +28,50 @@ func ReadJSON(body []byte) (v any, err error) {
 	return v, nil
 }
 
-// Encode builds a protobuf message from fields, which are keyed by their names in the .proto file or by their JSON
-// names. Values come from ReadJSON or are strings from a URL. As in Kong, unknown fields are ignored, null is not a
-// valid value under a name from the .proto file, and numbers may be given as strings. An error names the field, and
-// quotes nothing of the input.
+// Encode builds a protobuf message from fields, which are keyed by their names in the .proto file. Values come from
+// ReadJSON or are strings from a URL. As in Kong, unknown fields are ignored, null is not a valid value, and numbers
+// may be given as strings. An error names the field, and quotes nothing of the input.
 func Encode(kind protoreflect.MessageDescriptor, fields map[string]any) ([]byte, error) {
+	return Encoder{}.Encode(kind, fields)
+}
+
+// Encoder is like Encode, with options.
+type Encoder struct {
+	// JSONNames also reads a field under its JSON name, such as pageSize. There, null means absent.
+	JSONNames bool
+	// Validated is [pdk.Exchange.Validated]. A field that was validated only under its own name is refused under its JSON name.
+	Validated func(name string) bool
+}
+
+// Encode builds a protobuf message from fields.
+func (e Encoder) Encode(kind protoreflect.MessageDescriptor, fields map[string]any) ([]byte, error) {
 	m := dynamicpb.NewMessage(kind)
-	if err := setObject(m, fields); err != nil {
+	if err := e.setObject(m, fields); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{AllowPartial: true, Deterministic: true}.Marshal(m)
 }
 
-// Field returns the field with a name from the .proto file, such as page_size, or a JSON name, such as pageSize.
-// It returns nil if there is none.
-func Field(kind protoreflect.MessageDescriptor, name string) protoreflect.FieldDescriptor {
-	if f := kind.Fields().ByName(protoreflect.Name(name)); f != nil {
-		return f
+// Field returns the field that a request means by a name, or nil.
+func (e Encoder) Field(kind protoreflect.MessageDescriptor, name string) (protoreflect.FieldDescriptor, error) {
+	f := kind.Fields().ByName(protoreflect.Name(name))
+	if f != nil || !e.JSONNames {
+		return f, nil
 	}
-	return kind.Fields().ByJSONName(name)
+
+	f = kind.Fields().ByJSONName(name)
+	if f != nil && e.Validated != nil && e.Validated(string(f.Name())) && !e.Validated(name) {
+		return nil, fmt.Errorf("%s: this field is validated as %s, so use that name", name, f.Name())
+	}
+	return f, nil
 }
 
-func fillMessage(m protoreflect.Message, fields map[string]any) error {
+func (e Encoder) fillMessage(m protoreflect.Message, fields map[string]any) error {
 	for name, v := range fields {
-		f := Field(m.Descriptor(), name)
+		f, err := e.Field(m.Descriptor(), name)
+		if err != nil {
+			return err
+		}
 		if f == nil {
 			continue
 		}
@@ -67,7 +87,7 @@ func fillMessage(m protoreflect.Message, fields map[string]any) error {
 		if oneof := f.ContainingOneof(); oneof != nil && m.WhichOneof(oneof) != nil {
 			return inField(oneof.Name(), errSeveralOfOneof)
 		}
-		if err := setField(m, f, v); err != nil {
+		if err := e.setField(m, f, v); err != nil {
 			return inField(f.Name(), err)
 		}
 	}
@@ -112,7 +132,7 @@ func asList(v any) ([]any, bool) {
 	return list, ok
 }
 
-func setField(m protoreflect.Message, f protoreflect.FieldDescriptor, v any) error {
+func (e Encoder) setField(m protoreflect.Message, f protoreflect.FieldDescriptor, v any) error {
 	switch {
 	case f.IsMap():
 		fields, ok := asObject(v)
@@ -121,12 +141,12 @@ func setField(m protoreflect.Message, f protoreflect.FieldDescriptor, v any) err
 		}
 
 		to := m.Mutable(f).Map()
-		for name, e := range fields {
-			key, err := fieldValue(f.MapKey(), name, nil)
+		for name, element := range fields {
+			key, err := e.fieldValue(f.MapKey(), name, nil)
 			if err != nil {
 				return err
 			}
-			item, err := fieldValue(f.MapValue(), e, to.NewValue)
+			item, err := e.fieldValue(f.MapValue(), element, to.NewValue)
 			if err != nil {
 				return err
 			}
@@ -138,15 +158,15 @@ func setField(m protoreflect.Message, f protoreflect.FieldDescriptor, v any) err
 			return errTypeMismatch
 		}
 		to := m.Mutable(f).List()
-		for _, e := range list {
-			item, err := fieldValue(f, e, to.NewElement)
+		for _, element := range list {
+			item, err := e.fieldValue(f, element, to.NewElement)
 			if err != nil {
 				return err
 			}
 			to.Append(item)
 		}
 	default:
-		item, err := fieldValue(f, v, func() protoreflect.Value { return m.NewField(f) })
+		item, err := e.fieldValue(f, v, func() protoreflect.Value { return m.NewField(f) })
 		if err != nil {
 			return err
 		}
@@ -157,10 +177,10 @@ func setField(m protoreflect.Message, f protoreflect.FieldDescriptor, v any) err
 }
 
 // fieldValue converts v to a value for field f. For message fields, empty returns the message to fill.
-func fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect.Value) (out protoreflect.Value, err error) {
+func (e Encoder) fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect.Value) (out protoreflect.Value, err error) {
 	if f.Message() != nil {
 		out = empty()
-		return out, setMessage(out.Message(), v)
+		return out, e.setMessage(out.Message(), v)
 	}
 
 	text, isText := v.(string)

@@ -39,7 +39,7 @@ func takesNull(f protoreflect.FieldDescriptor) bool {
 }
 
 // setMessage fills m from any JSON value.
-func setMessage(m protoreflect.Message, v any) error {
+func (e Encoder) setMessage(m protoreflect.Message, v any) error {
 	kind := m.Descriptor()
 	text, isText := v.(string)
 	list, isList := v.([]any)
@@ -52,7 +52,7 @@ func setMessage(m protoreflect.Message, v any) error {
 		value, err := structpb.NewValue(v)
 		return setEncoded(m, value, err)
 	case isObject:
-		return setObject(m, fields)
+		return e.setObject(m, fields)
 	case name == listValueType && isList:
 		value, err := structpb.NewList(list)
 		return setEncoded(m, value, err)
@@ -61,15 +61,15 @@ func setMessage(m protoreflect.Message, v any) error {
 		err := protojson.Unmarshal(strconv.AppendQuote(nil, text), value)
 		return setEncoded(m, value, err)
 	case name == fieldMaskType && isText:
-		return fillMessage(m, map[string]any{"paths": maskPaths(text)})
+		return e.fillMessage(m, map[string]any{"paths": maskPaths(text)})
 	case kind.ParentFile().Path() == wrappersFile:
-		return fillMessage(m, map[string]any{"value": v})
+		return e.fillMessage(m, map[string]any{"value": v})
 	}
 	return errTypeMismatch
 }
 
 // setObject fills m from a JSON object.
-func setObject(m protoreflect.Message, fields map[string]any) error {
+func (e Encoder) setObject(m protoreflect.Message, fields map[string]any) error {
 	switch name := m.Descriptor().FullName(); {
 	case name == structType && !isKongStruct(fields):
 		value, err := structpb.NewStruct(fields)
@@ -82,7 +82,7 @@ func setObject(m protoreflect.Message, fields map[string]any) error {
 	case name == anyType && fields["@type"] != nil && fields["type_url"] == nil:
 		return errTypedAny
 	}
-	return fillMessage(m, fields)
+	return e.fillMessage(m, fields)
 }
 
 // isKongStruct reports whether an object is a Struct in Kong's format, such as {"fields":{"a":{"number_value":1}}}.

@@ -50,7 +50,7 @@ func encodeJSON(t *testing.T, kind protoreflect.MessageDescriptor, text string) 
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	return transcode.Encode(kind, v.(map[string]any))
+	return transcode.Encoder{JSONNames: true}.Encode(kind, v.(map[string]any))
 }
 
 // wantMessage checks that text encodes to the message that Google's mapping reads from canonical.

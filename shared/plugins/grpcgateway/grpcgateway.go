@@ -99,7 +99,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 	}
 
-	message, err := r.encode(&x.Request, fields, values)
+	message, err := r.encode(x, fields, values)
 	if err != nil {
 		// The body is Kong's, so the field is named where a server would name it.
 		x.Response.Header.Set("grpc-message", err.Error())

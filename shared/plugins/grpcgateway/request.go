@@ -16,6 +16,9 @@ const structType = "google.protobuf.Struct"
 
 var errNotAnObject = errors.New("body must be a table")
 
+// ruleNames looks up names without regard to a validator, so it returns no error.
+var ruleNames = transcode.Encoder{JSONNames: true}
+
 // place is a member of the JSON object from which a message is built.
 type place struct {
 	object map[string]any
@@ -26,15 +29,15 @@ type place struct {
 
 // locate returns the place of a dotted path such as book.title, and creates the objects around it. An entry of a
 // map or Struct is labels.key or labels[key]. The place has no object if the message has no such field.
-func locate(kind protoreflect.MessageDescriptor, object map[string]any, path string) (place, error) {
+func locate(e transcode.Encoder, kind protoreflect.MessageDescriptor, object map[string]any, path string) (place, error) {
 	for {
 		name, rest := cutName(path)
-		f := transcode.Field(kind, name)
+		f, err := e.Field(kind, name)
 		if f == nil {
-			return place{}, nil
+			return place{}, err
 		}
 
-		key := useOwnName(kind, object, f)
+		key := useOwnName(e, kind, object, f)
 		switch {
 		case rest == "", rest == "[]" && f.IsList():
 			return place{object: object, key: key, repeated: f.IsList()}, nil
@@ -70,10 +73,11 @@ func cutName(path string) (name, rest string) {
 }
 
 // useOwnName returns a field's name in the .proto file, and moves a value under the field's JSON name there.
-func useOwnName(kind protoreflect.MessageDescriptor, object map[string]any, f protoreflect.FieldDescriptor) string {
+func useOwnName(e transcode.Encoder, kind protoreflect.MessageDescriptor, object map[string]any, f protoreflect.FieldDescriptor) string {
 	own := string(f.Name())
 	_, hasOwn := object[own]
-	if v := object[f.JSONName()]; v != nil && !hasOwn && transcode.Field(kind, f.JSONName()) == f {
+	named, _ := e.Field(kind, f.JSONName()) // a refused name stays, so that encoding fails
+	if v := object[f.JSONName()]; v != nil && !hasOwn && named == f {
 		object[own] = v
 		delete(object, f.JSONName())
 	}
@@ -100,8 +104,8 @@ func innerObject(object map[string]any, key string) (map[string]any, bool) {
 }
 
 // setText sets the field at a path to a value from the URL. A repeated field is appended to.
-func (r *rule) setText(fields map[string]any, path, text string) error {
-	at, err := locate(r.method.Input(), fields, path)
+func (r *rule) setText(e transcode.Encoder, fields map[string]any, path, text string) error {
+	at, err := locate(e, r.method.Input(), fields, path)
 	switch {
 	case at.repeated:
 		list, _ := at.object[at.key].([]any)
@@ -113,34 +117,37 @@ func (r *rule) setText(fields map[string]any, path, text string) error {
 }
 
 // encode returns the message for a request. fields holds its body, and values are those of the path's variables.
-func (r *rule) encode(q *pdk.Request, fields map[string]any, values []string) ([]byte, error) {
+func (r *rule) encode(x *pdk.Exchange, fields map[string]any, values []string) ([]byte, error) {
+	q := &x.Request
+	e := transcode.Encoder{JSONNames: true, Validated: x.Validated}
+
 	// A GET may share the body "*" with a POST in the same rule.
 	getsNoBody := q.Method == "GET" && len(q.Buffered) == 0
 	if r.body != "*" || getsNoBody {
-		if err := r.addQuery(fields, q.RawQuery); err != nil {
+		if err := r.addQuery(e, fields, q.RawQuery); err != nil {
 			return nil, err
 		}
 	}
 
 	for i, name := range r.names { // path variables are set last, so they take precedence
-		if err := r.setText(fields, name, values[i]); err != nil {
+		if err := r.setText(e, fields, name, values[i]); err != nil {
 			return nil, err
 		}
 	}
-	return transcode.Encode(r.method.Input(), fields)
+	return e.Encode(r.method.Input(), fields)
 }
 
 // addQuery adds the query parameters to fields. A parameter without a value is set to true. The field of the body
 // takes no parameters, so that it gets only what plugins have seen in the body.
-func (r *rule) addQuery(fields map[string]any, raw string) error {
+func (r *rule) addQuery(e transcode.Encoder, fields map[string]any, raw string) error {
 	kind := r.method.Input()
-	bodyField := transcode.Field(kind, r.body)
+	bodyField, _ := ruleNames.Field(kind, r.body)
 
 	var text pdk.Arena // safe, because the unescaped strings do not outlive the request
 	for arg, rest, more := pdk.NextArg(raw); more; arg, rest, more = pdk.NextArg(rest) {
 		path := pdk.Unescape(&text, arg.Name)
 		name, _ := cutName(path)
-		if transcode.Field(kind, name) == bodyField {
+		if f, _ := ruleNames.Field(kind, name); f == bodyField {
 			continue
 		}
 
@@ -148,7 +155,7 @@ func (r *rule) addQuery(fields map[string]any, raw string) error {
 		if arg.HasValue {
 			value = pdk.Unescape(&text, arg.Value)
 		}
-		if err := r.setText(fields, path, value); err != nil {
+		if err := r.setText(e, fields, path, value); err != nil {
 			return err
 		}
 	}
@@ -166,7 +173,7 @@ func (r *rule) addBody(fields map[string]any, body []byte) error {
 		return fmt.Errorf("decode json err: %w", err)
 	}
 	if r.body != "*" {
-		at, err := locate(r.method.Input(), fields, r.body)
+		at, err := locate(ruleNames, r.method.Input(), fields, r.body)
 		if at.object != nil {
 			at.object[at.key] = v
 		}

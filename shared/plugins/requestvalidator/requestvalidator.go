@@ -33,10 +33,13 @@ type plugin struct {
 	types      []mediaType
 	// validateBody is nil without a body_schema.
 	validateBody func(x *pdk.Exchange, body []byte) validation.Faults
+	// mentions is pdk.Exchange.Validated.
+	mentions func(name string) bool
 }
 
 func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
 	p := &plugin{config: c}
+	p.mentions = p.config.mentions
 	used := new(validation.Usage)
 	for _, from := range c.ParameterSchema {
 		parameter, err := c.compileParameter(used, &from)
@@ -62,7 +65,17 @@ func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
 	return pdk.Phases{Access: p.access}, nil
 }
 
+// mentions reports whether a name is that of a parameter, or is a string in a schema.
+func (c *config) mentions(name string) bool {
+	quoted := `"` + name + `"`
+	isPartOf := func(p parameterConfig) bool {
+		return slices.Contains(strings.Split(p.Name, "."), name) || strings.Contains(p.Schema, quoted)
+	}
+	return strings.Contains(c.BodySchema, quoted) || slices.ContainsFunc(c.ParameterSchema, isPartOf)
+}
+
 func (p *plugin) access(x *pdk.Exchange) error {
+	x.Validated = p.mentions
 	in := validation.NewInput(x, &x.Captures)
 	for _, parameter := range p.parameters {
 		if faults := parameter.Validate(in, p.parameters); faults != nil {

@@ -9,7 +9,7 @@ var (
 	ownFields = regexp.MustCompile(`\.(cluster_nodes|sentinel_\w+|allow_requested_method|preflight_exposed_headers|access_logs_endpoint|` +
 		`stored_objects|images|allow_websocket|path_spelling|policy_only|key_in_bearer|` +
 		`require_access_token|extra_audiences|counted_statuses|` +
-		`options\.response_streaming|mcp_tools|tool_prefix)$|^env\.config\.\w*ttl$|^acme\.config\.profile$`)
+		`options\.response_streaming|mcp_tools|tool_prefix|optional_body|indexed_arrays)$|^env\.config\.\w*ttl$|^acme\.config\.profile$`)
 	fields316 = regexp.MustCompile(`\.(allow_when|deny_when|cache_by_principal|rfc9457_error_response|enforcement_mode|protected_resource_metadata|` +
 		`enable_principal_attribute|client\.private_key_jwt_\w+|queue\.(failure_threshold|breaker_cooldown)|cloud_authentication\.oauth)$|` +
 		`^request-transformer-advanced\.config\.max_request_body_size$`)
