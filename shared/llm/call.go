@@ -20,6 +20,8 @@ type Call struct {
 	CountTokens bool
 	// FromMessages is set when the client uses Anthropic's format and the provider does not.
 	FromMessages bool
+	// ClientSampling is set when the request's sampling parameters take precedence over the configured ones.
+	ClientSampling bool
 
 	operation    string // API path, such as "/v2/chat", that replaces the provider's default
 	free         bool   // the operation consumes no tokens
@@ -112,7 +114,7 @@ func (c *Call) Request(r Object) (Object, error) {
 	if err != nil {
 		return nil, fmt.Errorf("error transforming to %s://%s: %w", c.Model.Provider, c.RouteType, err)
 	}
-	c.Model.fitThinking(out)
+	c.fitClaude(out)
 	return out, nil
 }
 

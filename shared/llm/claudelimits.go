@@ -2,14 +2,24 @@ package llm
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// This file adapts a request in Anthropic's or Bedrock's format to what Claude accepts with thinking.
+// This file adapts a request in Anthropic's or Bedrock's format to what Claude accepts.
 
 // minThinkingTopP is the smallest top_p that Claude accepts with thinking.
 const minThinkingTopP = 0.95
+
+// oneSamplingClaude matches Claude 4.1 and later, which reject temperature beside top_p.
+var oneSamplingClaude = regexp.MustCompile(`claude-[a-z]+-(4-[1-9]|[5-9])\b`)
+
+// fitClaude removes the conflicts that Claude rejects. It changes only the top level of r.
+func (c *Call) fitClaude(r Object) {
+	c.Model.fitThinking(r)
+	c.fitSampling(r)
+}
 
 // thinkingParameter returns the object that holds a request's thinking parameter for Claude, and its key.
 // The key is "" if the request has no such parameter.
@@ -43,7 +53,7 @@ func (m *Model) checkThinkingFits(r Object) error {
 // top level of r.
 func (m *Model) fitThinking(r Object) {
 	holder, key := m.thinkingParameter(r)
-	if kind := valueAt(holder[key], "type"); kind != "enabled" && kind != "adaptive" {
+	if kind := m.thinkingType(holder[key]); kind != "enabled" && kind != "adaptive" {
 		return
 	}
 
@@ -57,23 +67,57 @@ func (m *Model) fitThinking(r Object) {
 		}
 	}
 
-	topP := "top_p"
-	if r["inferenceConfig"] != nil { // Bedrock's Converse API
-		config := cloneObject(r["inferenceConfig"])
-		r["inferenceConfig"] = config
-		r = config
-		topP = "topP"
-	}
-
+	sampling, topP := editableSampling(r)
 	if o.Temperature != nil {
-		delete(r, "temperature")
+		delete(sampling, "temperature")
 	}
 	if o.TopK != nil {
-		delete(r, "top_k")
+		delete(sampling, "top_k")
 	}
 	if o.TopP != nil && *o.TopP < minThinkingTopP {
-		delete(r, topP)
+		delete(sampling, topP)
 	}
+}
+
+// fitSampling removes temperature or top_p from a request that has both, if the model accepts only one.
+func (c *Call) fitSampling(r Object) {
+	m := &c.Model
+	mayBeClaude := m.isClaude() || m.Provider == "databricks"
+	if !mayBeClaude || !oneSamplingClaude.MatchString(m.Name) {
+		return
+	}
+
+	sampling, topP := editableSampling(r)
+	if sampling["temperature"] == nil || sampling[topP] == nil {
+		return
+	}
+
+	// A parameter is the config's if the option is set, and otherwise the client's.
+	temperatureWins := (m.Options.Temperature != nil) != c.ClientSampling
+	topPWins := (m.Options.TopP != nil) != c.ClientSampling
+	if temperatureWins == topPWins { // both have one source
+		temperatureWins = !isOne(sampling["temperature"])
+	}
+
+	if temperatureWins || isOne(sampling[topP]) {
+		delete(sampling, topP)
+	} else {
+		delete(sampling, "temperature")
+	}
+}
+
+// isOne reports whether v is the number 1, the default of temperature and top_p.
+func isOne(v any) bool { return v == int64(1) || v == 1.0 }
+
+// editableSampling returns the object that holds a request's sampling parameters, and its key for top_p.
+// If that object is nested, r gets a copy of it.
+func editableSampling(r Object) (sampling Object, topP string) {
+	if r["inferenceConfig"] == nil {
+		return r, "top_p"
+	}
+	config := cloneObject(r["inferenceConfig"]) // Bedrock's Converse API
+	r["inferenceConfig"] = config
+	return config, "topP"
 }
 
 // removeUnsigned removes the thinking and the citations that the gateway translated from another

@@ -121,7 +121,7 @@ func (c *Call) FitsNative(format, path string, r Object) error {
 // the format's own keys. Except for Bedrock and Gemini, which have them in the path, it also sets the model and
 // the stream flag. It modifies only the top level of r: nested objects are copied before they are changed.
 func (c *Call) Tune(format string, r Object) {
-	defer c.Model.fitThinking(r)
+	defer c.fitClaude(r)
 	if format == Anthropic {
 		removeUnsigned(r)
 	}

@@ -119,6 +119,7 @@ func (r *request) validateForTarget(x *pdk.Exchange, a *attempt) (err error) {
 // encodeBody builds the request body for a target.
 func (r *request) encodeBody(x *pdk.Exchange, a *attempt) (err error) {
 	if r.ClientSampling {
+		a.ClientSampling = true
 		preferClientSampling(&a.Model.Options, r.body)
 	}
 

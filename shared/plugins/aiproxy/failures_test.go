@@ -57,7 +57,8 @@ func TestThinkingOmitsConfiguredSampling(t *testing.T) {
 				`","options":{"anthropic_version":"v","bedrock":{"aws_region":"us-east-1"},"temperature":0.2,"top_k":5,"top_p":`+topP+`}}}`,
 				pdktest.Request{Path: test.path, Body: "{" + test.body + "}"}, pdktest.Response{})
 			has := func(s string) bool { return strings.Contains(r.Upstream.Body, s) }
-			if !r.Called || has("temperature") != test.kept || has("top_k") && !test.kept || has(topP) != (test.kept || allowed) {
+			wantTopP := test.provider == "deepseek" || (allowed && !test.kept) // Claude gets no top_p beside temperature
+			if !r.Called || has("temperature") != test.kept || has("top_k") && !test.kept || has(topP) != wantTopP {
 				t.Errorf("%+v: the provider got %s, and the client %s", test, r.Upstream.Body, r.Body)
 			}
 		}

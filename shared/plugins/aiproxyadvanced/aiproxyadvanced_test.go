@@ -132,6 +132,16 @@ func TestTargetSelection(t *testing.T) {
 	})
 }
 
+func TestRequestsTopPReplacesTemperatureForClaude(t *testing.T) {
+	const target = `{"route_type":"llm/v1/chat","model":{"provider":"anthropic","name":"claude-sonnet-4-5",` +
+		`"options":{"anthropic_version":"2023-06-01","temperature":0.2}}}`
+	p := pdktest.Build(t, pluginOptions("", target))
+	got := p.Do(pdktest.Request{Method: "POST", Body: `{"top_p":0.9,` + messages + `}`}).Upstream.Body
+	if strings.Contains(got, "temperature") || !strings.Contains(got, `"top_p":0.9`) {
+		t.Errorf("got %s, want top_p without temperature", got)
+	}
+}
+
 func TestRequestOverridesSamplingButNotTokenLimit(t *testing.T) {
 	p := pdktest.Build(t, pluginOptions("", targetJSON("a", `,"options":{"temperature":1,"top_p":1,"max_tokens":5}`)))
 	got := p.Do(pdktest.Request{Method: "POST", Body: `{"temperature":0,"max_tokens":9,` + messages + `}`}).Upstream.Body
