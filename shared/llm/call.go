@@ -33,7 +33,7 @@ type Call struct {
 	oneToolCall  bool   // the client forbids parallel tool calls, and the provider cannot enforce that
 
 	promptWords int
-	toolNames   *toolNames // nil if none was shortened
+	toolNames   *toolNames // nil if none was adapted
 	// output is nil until a response is read. It is a pointer so that Call stays comparable.
 	output *output
 }
@@ -133,6 +133,7 @@ func (c *Call) convertRequest(r Object) (out Object, err error) {
 		return nil, err
 	}
 
+	r = c.adaptToolNames(r)
 	c.normalize(r)
 	if translated {
 		if err := checkTranslatable(r); err != nil {
@@ -147,6 +148,7 @@ func (c *Call) convertRequest(r Object) (out Object, err error) {
 func (c *Call) Answer(body []byte) ([]byte, error) {
 	c.output = &output{}
 	out, err := c.convertResponse(body)
+	out = c.restoreToolNames(out)
 	if err == nil && c.FromMessages {
 		out, err = c.toMessage(out)
 	}

@@ -37,6 +37,7 @@ func (s *Stream) setModel(v any) {
 
 // writeData sends an event in OpenAI's format to the client.
 func (s *Stream) writeData(b []byte) {
+	b = s.call.restoreToolNames(b)
 	switch {
 	case s.raw || s.done:
 	case s.messages != nil:

@@ -53,7 +53,7 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 
 	for _, t := range list(r["tools"]) {
 		function := putNonNil(copyMembers(copyStrict(Object{}, t), object(t), "description"), "parameters", valueAt(t, "input_schema"))
-		putNonNil(function, "name", c.providerToolName(valueAt(t, "name")))
+		putNonNil(function, "name", valueAt(t, "name"))
 		tools = append(tools, c.keepCacheControl(Object{"type": "function", "function": function}, t))
 	}
 	if tools != nil {
@@ -64,7 +64,7 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		out["tools"] = tools
 		out["tool_choice"] = mode
 		if name != "" {
-			out["tool_choice"] = Object{"type": "function", "function": Object{"name": c.providerToolName(name)}}
+			out["tool_choice"] = Object{"type": "function", "function": Object{"name": name}}
 		}
 		if valueAt(r, "tool_choice", "disable_parallel_tool_use") == true {
 			out["parallel_tool_calls"] = false
@@ -116,7 +116,7 @@ func (c *Call) fromMessage(m Object) (out []any, err error) {
 			thinking = append(thinking, block)
 			continue
 		case "tool_use":
-			name := c.providerToolName(valueAt(block, "name"))
+			name := valueAt(block, "name")
 			calls = append(calls, c.keepCacheControl(newToolCall(valueAt(block, "id"), name, encodedArguments(valueAt(block, "input"))), block))
 			continue
 		case "tool_result":
@@ -211,7 +211,7 @@ func (c *Call) toMessage(body []byte) ([]byte, error) {
 		switch {
 		case valueAt(call, "function") == nil: // reported above
 		case err == nil:
-			content = append(content, putNonNil(block, "name", c.clientToolName(block["name"])))
+			content = append(content, block)
 		case reason == "tool_use":
 			return nil, err
 		default:

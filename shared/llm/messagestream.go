@@ -115,7 +115,7 @@ func (w *messageWriter) writeToolCall(call any) {
 		tool = delta
 		tool.whole = json.Valid([]byte(arguments))
 		w.tools = append(w.tools, tool)
-		w.openBlock(Object{"type": "tool_use", "id": cmp.Or(id, newID(generatedCallPrefix)), "name": w.s.call.clientToolName(name), "input": Object{}})
+		w.openBlock(Object{"type": "tool_use", "id": cmp.Or(id, newID(generatedCallPrefix)), "name": name, "input": Object{}})
 		w.waiting[len(w.waiting)-1].tool = tool
 	}
 
