@@ -53,7 +53,7 @@ func (m *Model) checkThinkingFits(r Object) error {
 // top level of r.
 func (m *Model) fitThinking(r Object) {
 	holder, key := m.thinkingParameter(r)
-	if kind := m.thinkingType(holder[key]); kind != "enabled" && kind != "adaptive" {
+	if kind := valueAt(holder[key], "type"); kind != "enabled" && kind != "adaptive" {
 		return
 	}
 

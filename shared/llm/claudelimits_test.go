@@ -25,7 +25,7 @@ func TestDefaultMaxTokensLeavesRoomForThinking(t *testing.T) {
 		{"claude-opus-4-6", `,"thinking":{"type":"adaptive"}`, "20480"},
 		{"claude-opus-4-6", `,"thinking":{"type":"adaptive"},"reasoning_effort":"medium"`, "8192"},
 		{"claude-opus-4-6", `,"thinking":{"type":"enabled","budget_tokens":2000},"reasoning_effort":"high"`, "6096"},
-		{"claude-sonnet-5", ``, "20480"},
+		{"claude-sonnet-5", ``, ""},
 		{"claude-sonnet-5", `,"reasoning_effort":"high","max_tokens":100`, "100"},
 		{"claude-sonnet-5", `,"reasoning_effort":"none"`, ""},
 		{"claude-sonnet-5", `,"thinking":{"type":"disabled"},"reasoning_effort":"high"`, ""},
@@ -102,7 +102,7 @@ func TestClaudeGetsTemperatureOrTopP(t *testing.T) {
 		{"claude-sonnet-4-5", ``, `"top_p":1`, false, "top_p 1"},
 		{"us.anthropic.claude-opus-4-1-20250805-v1:0", ``, both, false, "temperature 0.2"},
 		{"claude-opus-4-6", ``, both, false, "temperature 0.2"},
-		{"claude-sonnet-5", `"temperature":0.2`, `"top_p":0.99`, false, "top_p 0.99"}, // it thinks by default
+		{"claude-sonnet-5", `"temperature":0.2`, `"top_p":0.99`, false, "temperature 0.2"},
 		{"claude-sonnet-5", ``, `"temperature":1,"top_p":1`, false, "temperature 1"},
 		{"claude-sonnet-4-20250514", ``, both, false, "temperature 0.2, top_p 0.9"},
 		{"claude-opus-4-0", ``, both, false, "temperature 0.2, top_p 0.9"},

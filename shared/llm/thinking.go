@@ -19,9 +19,6 @@ const minClaudeBudget = 1024
 // budgetOnlyClaude matches the models up to Claude 4.5, which lack adaptive thinking.
 var budgetOnlyClaude = regexp.MustCompile(`claude-3|claude-[a-z]+-4(-[015])?($|-\d{8}|-v|@)`)
 
-// defaultThinkingClaude matches Claude 5 and later, which think unless the request turns that off.
-var defaultThinkingClaude = regexp.MustCompile(`claude-[a-z]+-[5-9]\b`)
-
 // isClaude reports whether the model is Anthropic's. An inference profile's ARN may hide the model, and
 // is assumed to be one.
 func (m *Model) isClaude() bool {
@@ -105,20 +102,15 @@ func (c *Call) claudeThinking(r Object) (thinking, effort, maxTokens any) {
 // thinkingRoom returns the tokens that the default max_tokens leaves for thinking. Adaptive thinking has no
 // budget, so it gets that of its effort, which is high by default.
 func (m *Model) thinkingRoom(thinking, effort any) int64 {
-	// Another model behind Anthropic's API may not accept so many tokens.
-	compatibleServer := m.Provider == Anthropic && !strings.Contains(m.Name, "claude")
-	if m.thinkingType(thinking) != "adaptive" || compatibleServer {
+	if valueAt(thinking, "type") != "adaptive" || m.isAnthropicCompatible() {
 		return number(valueAt(thinking, "budget_tokens"))
 	}
 	return effortBudgets[cmp.Or(text(effort), "high")]
 }
 
-// thinkingType returns the type of a thinking parameter, or the model's default if the parameter is nil.
-func (m *Model) thinkingType(thinking any) string {
-	if thinking == nil && m.isClaude() && defaultThinkingClaude.MatchString(m.Name) {
-		return "adaptive"
-	}
-	return text(valueAt(thinking, "type"))
+// isAnthropicCompatible reports whether another model is behind Anthropic's API, so that Claude's limits may not hold.
+func (m *Model) isAnthropicCompatible() bool {
+	return m.Provider == Anthropic && !strings.Contains(m.Name, "claude")
 }
 
 // geminiThinking returns the thinkingConfig for a request's thinking or reasoning_effort, or nil.

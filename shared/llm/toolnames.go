@@ -52,6 +52,9 @@ func (m *Model) toolNameRule(r Object) toolNameRule {
 	if isOpenAIService || m.isMistralService() {
 		return openAIToolNames
 	}
+	if url != "" && m.isAnthropicCompatible() {
+		return toolNameRule{}
+	}
 
 	mode, _ := toolChoice(r)
 	if m.Provider == Bedrock && (mode == "none" || len(list(r["tools"])) == 0) { // earlier calls become text
