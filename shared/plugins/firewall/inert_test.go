@@ -68,8 +68,20 @@ func TestTextInAnInertValueIsInspected(t *testing.T) {
 func TestTextBesideAnInertValueIsInspected(t *testing.T) {
 	p := newFirewall(t, nil)
 	for _, names := range [][2]string{
-		{"a", "a"}, {"a", "A"}, {"a", "ab"}, {"a", "ba"}, {"a", "a\nb"}, {".*", "b"}, {"", "b"}, {"", ""}, {"k", "\u212a"}, {"\u212a", "k"}, {"É", "é"},
-		{"\xff", "\xfe"}, {"\ufffd", "\xfe"}, {`\xe9â°°`, `\xe9` + "\u2c30"},
+		{"a", "a"},
+		{"a", "A"},
+		{"a", "ab"},
+		{"a", "ba"},
+		{"a", "a\nb"},
+		{".*", "b"},
+		{"", "b"},
+		{"", ""},
+		{"k", "\u212a"},
+		{"\u212a", "k"},
+		{"É", "é"},
+		{"\xff", "\xfe"},
+		{"\ufffd", "\xfe"},
+		{`\xe9â°°`, `\xe9` + "\u2c30"},
 	} {
 		inert := query(names[0], pixel)
 		attack := query(names[1], sqlAttack)

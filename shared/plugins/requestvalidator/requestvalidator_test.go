@@ -137,7 +137,11 @@ func TestSizeLimitsApplyAcrossSchemas(t *testing.T) {
 func TestEmptyBodiesAndIndexesNeedTheirFields(t *testing.T) {
 	deepObject := func(more string) string {
 		const list = `{"properties":{"a":{"type":"array","items":{"type":"integer"}}}}`
-		return fmt.Sprintf(`,"optional_body":true,"parameter_schema":[{"in":"query","name":"p","required":true,"style":"deepObject","schema":%q%s}]`, list, more)
+		return fmt.Sprintf(
+			`,"optional_body":true,"parameter_schema":[{"in":"query","name":"p","required":true,"style":"deepObject","schema":%q%s}]`,
+			list,
+			more,
+		)
 	}
 	const indexed = `,"indexed_arrays":true`
 

@@ -395,10 +395,16 @@ var innocentDays = []day{
 	},
 	{name: "a new service is slow", clients: []client{then(reply{status: 200, after: 3 * minute})}},
 	{name: "one WebSocket in 200 is refused", clients: []client{between(0, 0, socket), {every: 100 * second, gets: broken}}},
-	{name: "a cached service has one broken URL", clients: []client{{every: 50 * ms, gets: cached}, {every: 10 * second, gets: broken}, {every: minute, gets: ok}}},
 	{
-		name:    "users cancel a model that streams late",
-		clients: []client{{every: 10 * second, gets: reply{status: 200, after: 20 * second}}, {from: onset, every: 10 * second, gets: reply{status: 499, after: 8 * second}}},
+		name:    "a cached service has one broken URL",
+		clients: []client{{every: 50 * ms, gets: cached}, {every: 10 * second, gets: broken}, {every: minute, gets: ok}},
+	},
+	{
+		name: "users cancel a model that streams late",
+		clients: []client{
+			{every: 10 * second, gets: reply{status: 200, after: 20 * second}},
+			{from: onset, every: 10 * second, gets: reply{status: 499, after: 8 * second}},
+		},
 	},
 	{name: "uploads at night", clients: []client{usual, then(reply{status: 201, after: 3 * minute, streaming: true})}},
 	{name: "idle streams are cut", clients: []client{always, then(reply{status: 200, after: ms, grpc: traffic.Truncated})}},

@@ -28,7 +28,11 @@ var routeIncidents = []day{
 		clients: []client{busy, checkout(0, onset, ok), checkout(onset, later, broken), checkout(later, 0, ok)},
 		want:    []post{routeOutage, routeRecovery},
 	},
-	{name: "clients stop calling a failing route", clients: []client{busy, checkout(0, onset, ok), checkout(onset, 8*minute, broken)}, want: []post{routeOutage}},
+	{
+		name:    "clients stop calling a failing route",
+		clients: []client{busy, checkout(0, onset, ok), checkout(onset, 8*minute, broken)},
+		want:    []post{routeOutage},
+	},
 	{
 		name:    "a route with a third of the requests fails",
 		clients: []client{always, {route: "checkout", from: onset, every: second, gets: broken}},
@@ -84,13 +88,20 @@ var innocentRouteDays = []day{
 	{name: "a route is redeployed", clients: []client{busy, checkout(0, onset, ok), checkout(onset, onset+20*second, dead), checkout(onset+20*second, 0, ok)}},
 	{name: "a scanner follows a route's users", clients: []client{busy, checkout(0, onset, ok), checkout(onset, 0, reply{status: 404, after: ms})}},
 	{name: "only a scanner knows a route", clients: []client{busy, checkout(onset, 0, denied)}},
-	{name: "a route's long polls end with their clients", clients: []client{busy, {route: "poll", every: 3 * second, gets: reply{status: 499, after: 30 * second}}}},
+	{
+		name:    "a route's long polls end with their clients",
+		clients: []client{busy, {route: "poll", every: 3 * second, gets: reply{status: 499, after: 30 * second}}},
+	},
 	{
 		name:    "a tagged route fails",
 		clients: []client{busy, checkout(onset, 0, broken)},
 		acts:    acts{0: write("routes", "acheckout", `{"service":{"id":"a"},"tags":["allow-failing_service"]}`)},
 	},
-	{name: "a route of a tagged service fails", clients: []client{busy, checkout(onset, 0, broken)}, acts: acts{0: editService(`{"tags":["allow-failing_service"]}`)}},
+	{
+		name:    "a route of a tagged service fails",
+		clients: []client{busy, checkout(onset, 0, broken)},
+		acts:    acts{0: editService(`{"tags":["allow-failing_service"]}`)},
+	},
 }
 
 // The entities of every day take the first 17 revisions.
@@ -106,7 +117,12 @@ var writeIncidents = []day{
 		acts:    acts{onset: write("routes", "a", `{"paths":["/typo"],"service":{"id":"a"}}`)},
 		want:    []post{{afterTheWrite, onset, lostRoute.by}},
 	},
-	{name: "a busy service is disabled", clients: []client{usual, then(notFound)}, acts: acts{onset: editService(`{"enabled":false}`)}, want: []post{lostRoute}},
+	{
+		name:    "a busy service is disabled",
+		clients: []client{usual, then(notFound)},
+		acts:    acts{onset: editService(`{"enabled":false}`)},
+		want:    []post{lostRoute},
+	},
 	{
 		name:    "a route is deleted beside a scanner",
 		clients: []client{usual, then(notFound), {every: 500 * ms, gets: notFound}},
@@ -203,23 +219,40 @@ var innocentWrites = []day{
 		acts:    acts{onset - second: write("routes", "anew", `{"service":{"id":"a"}}`), onset: write("routes", "a", "")},
 	},
 	{
-		name:    "another route takes over beside a scanner",
-		clients: []client{usual, {route: "poll", every: second, gets: ok}, {route: "poll", from: onset, every: usual.every, gets: ok}, {every: 50 * ms, gets: notFound}},
-		acts:    acts{onset: write("routes", "a", "")},
+		name: "another route takes over beside a scanner",
+		clients: []client{
+			usual,
+			{route: "poll", every: second, gets: ok},
+			{route: "poll", from: onset, every: usual.every, gets: ok},
+			{every: 50 * ms, gets: notFound},
+		},
+		acts: acts{onset: write("routes", "a", "")},
 	},
 	{
 		name:    "a route is deleted and created again",
 		clients: []client{usual, between(onset, onset+20*second, notFound), between(onset+20*second, 0, ok)},
 		acts:    acts{onset: write("routes", "a", ""), onset + 20*second: write("routes", "a", `{"service":{"id":"a"}}`)},
 	},
-	{name: "a route is edited as a scanner begins", clients: []client{always, then(notFound)}, acts: acts{onset: write("routes", "a", `{"paths":["/"],"service":{"id":"a"}}`)}},
-	{name: "a certificate is renewed as a scanner begins", clients: []client{always, then(badHandshake)}, acts: acts{onset: write("certificates", "cert", `{"cert":"new"}`)}},
+	{
+		name:    "a route is edited as a scanner begins",
+		clients: []client{always, then(notFound)},
+		acts:    acts{onset: write("routes", "a", `{"paths":["/"],"service":{"id":"a"}}`)},
+	},
+	{
+		name:    "a certificate is renewed as a scanner begins",
+		clients: []client{always, then(badHandshake)},
+		acts:    acts{onset: write("certificates", "cert", `{"cert":"new"}`)},
+	},
 	{
 		name:    "clients leave as a scanner begins, near a change of tags",
 		clients: []client{usual, then(notFound)},
 		acts:    acts{onset: write("routes", "a", `{"service":{"id":"a"},"tags":["x"]}`)},
 	},
-	{name: "clients leave as a scanner begins, near another route's write", clients: []client{usual, then(notFound)}, acts: acts{onset: write("routes", "b", "")}},
+	{
+		name:    "clients leave as a scanner begins, near another route's write",
+		clients: []client{usual, then(notFound)},
+		acts:    acts{onset: write("routes", "b", "")},
+	},
 	{
 		name:    "a tagged route is deleted",
 		clients: []client{usual, then(notFound)},
