@@ -68,6 +68,7 @@ func readDocument(root object, withSchemas bool) (*Document, error) {
 		if err != nil {
 			return nil, err
 		}
+		addOutsideSchemas(d.requests, root)
 		d.requests.Translate("readOnly")
 	}
 

@@ -2,7 +2,9 @@ package apispec
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -38,6 +40,32 @@ func (d *Document) requestSchema(placeholder *openapi3.SchemaRef) (object, error
 	return out, b.err
 }
 
+// addOutsideSchemas completes an excerpt of root with the schemas that it refers to and lacks, such as those of responses.
+func addOutsideSchemas(excerpt *openapi.Document, root object) {
+	const components = "#/components/schemas/"
+	for todo := slices.Collect(maps.Values(excerpt.Schemas)); len(todo) > 0; todo = todo[1:] {
+		validation.Walk(todo[0], func(s object) {
+			ref, _ := s["$ref"].(string)
+			target, isSchema := openapi.Lookup(root, ref).(object)
+			if ref == "" || !isSchema || openapi.Lookup(excerpt.Root, ref) != nil {
+				return
+			}
+
+			name := definitionName(ref, components)
+			if excerpt.Schemas[name] == nil {
+				excerpt.Schemas[name] = schema.Clone(target)
+				todo = append(todo, excerpt.Schemas[name])
+			}
+			s["$ref"] = components + url.PathEscape(name)
+		})
+	}
+}
+
+// definitionName returns a name for the target of a reference, without the prefix of the usual ones.
+func definitionName(ref, prefix string) string {
+	return strings.NewReplacer(prefix, "", "/", ":", "~", ":").Replace(ref)
+}
+
 // bundler copies a translated schema and collects the schemas that it refers to.
 type bundler struct {
 	root        object
@@ -62,7 +90,7 @@ func (b *bundler) bundle(node any) any {
 
 // define adds the target of a reference to the definitions, and returns the new reference.
 func (b *bundler) define(ref string) string {
-	name := strings.NewReplacer("#/$defs/", "", "/", ":", "~", ":").Replace(ref)
+	name := definitionName(ref, "#/$defs/")
 	if _, known := b.definitions[name]; !known {
 		b.definitions[name] = nil // ends a recursion
 		target := openapi.Lookup(b.root, ref)

@@ -161,3 +161,20 @@ func TestValidatorConfig(t *testing.T) {
 		}
 	}
 }
+
+// Bundlers refer to the first copy of a schema, wherever that is.
+func TestValidatorFollowsReferencesIntoResponses(t *testing.T) {
+	t.Parallel()
+	config, _ := imported(t, `{"openapi":"3.0.3","x-kong-plugin-request-validator":{},
+		"paths":{"/a":{"put":{"requestBody":{"content":{"application/json":{"schema":{"$ref":"#/components/responses/R/content/application~1json/schema"}}}}}}},
+		"components":{"schemas":{"N":{"type":"integer","nullable":true}},"responses":{"R":{"content":{"application/json":{"schema":
+			{"required":["n"],"properties":{"n":{"$ref":"#/components/schemas/N"}}}}}}}}}`, Options{})
+
+	validator := pdktest.Build(t, optionsOf(config.Get("services.0.routes.0.plugins.0")))
+	for body, want := range map[string]bool{`{"n":1}`: true, `{"n":null}`: true, `{"n":"x"}`: false, `{}`: false} {
+		request := pdktest.Request{Method: "PUT", Path: "/a", Header: [][2]string{{"Content-Type", "application/json"}}, Body: body}
+		if got := validator.Do(request).Called; got != want {
+			t.Errorf("%s is admitted: %v, want %v", body, got, want)
+		}
+	}
+}
