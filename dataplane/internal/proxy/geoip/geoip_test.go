@@ -173,9 +173,9 @@ func TestAnOddRecordAffectsOnlyItsRange(t *testing.T) {
 		record record
 		want   string
 	}
-	oddities := []oddity{{layouts[0](mmdbtype.String("FR")), "FR"}, {layouts[1](mmdbtype.String("FR")), "FR"}}
+	oddities := []oddity{{layouts[0](mmdbtype.String("FR")), "FR"}, {layouts[1](mmdbtype.String("FR")), "FR"}, {layouts[0](mmdbtype.String("fr")), "FR"}}
 	for _, value := range []record{
-		mmdbtype.String("GOOGLE"), mmdbtype.String("de"), mmdbtype.String("A1"), mmdbtype.String("D\n"), mmdbtype.String("É"), mmdbtype.String(""),
+		mmdbtype.String("GOOGLE"), mmdbtype.String("A1"), mmdbtype.String("É"), mmdbtype.String(""),
 		mmdbtype.Uint32(276), mmdbtype.Bool(true), mmdbtype.Float64(1.5), mmdbtype.Bytes("D"),
 		mmdbtype.Slice{mmdbtype.String("DE")},
 		mmdbtype.Map{},
@@ -206,6 +206,25 @@ func TestAnOddRecordAffectsOnlyItsRange(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// A flipped bit leaves the file well-formed, and an unknown country would pass a deny list.
+func TestAControlCharacterInACodeIsDamage(t *testing.T) {
+	tree, err := mmdbwriter.New(mmdbwriter.Options{IPVersion: 4, IncludeReservedNetworks: true})
+	must(t, err)
+	for first, code := range map[byte]mmdbtype.String{11: "DE", 200: "U\x13"} {
+		must(t, tree.Insert(&net.IPNet{IP: net.IP{first, 0, 0, 0}, Mask: net.CIDRMask(8, 32)}, mmdbtype.Map{"country_code": code}))
+	}
+
+	var file bytes.Buffer
+	_, err = tree.WriteTo(&file)
+	must(t, err)
+	path := filepath.Join(t.TempDir(), "countries.mmdb")
+	must(t, os.WriteFile(path, file.Bytes(), 0o600))
+
+	if got, err := Open(path, hclog.NewNullLogger()).Country(netip.MustParseAddr("200.0.0.1")); err == nil {
+		t.Errorf("Country = %q, want an error", got)
 	}
 }
 

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/oschwald/maxminddb-golang/v2"
@@ -126,6 +128,10 @@ func (t *table) codeOf(record maxminddb.Result) (string, error) {
 			return "", nil
 		case isCode(code):
 			return code, nil
+		case isCode(strings.ToUpper(code)):
+			return strings.ToUpper(code), nil
+		case strings.ContainsFunc(code, unicode.IsControl): // no writer means that
+			return "", oddCodeError(record, code)
 		case code != "":
 			odd = code
 		}
