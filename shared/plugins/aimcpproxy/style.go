@@ -28,7 +28,7 @@ func (p *parameter) addPairs(pairs url.Values, value any) error {
 	members, isObject := value.(object)
 	isDelimitedObject := isObject && delimiters[p.style] != ""
 	switch {
-	case p.style == "deepObject":
+	case isObject && p.style == "deepObject":
 		w := deepWriter{pairs: pairs, parameter: p.name, bytesLeft: maxRequestHead}
 		return w.add(p.name, value)
 	case !p.explode, isDelimitedObject:

@@ -51,11 +51,15 @@ func TestToolsSendWhatValidationReads(t *testing.T) {
 			if place == "cookie form" && strings.Contains(embed(value, ""), "%") {
 				continue // a cookie is sent as given, so its escapes are the caller's
 			}
+			if _, isList := value.([]any); isList && style == "deepObject" {
+				continue // that style is defined only for objects
+			}
 			schema["const"] = value // so that validation compares what it has read
 			parameter := object{"name": "p", "in": in, "style": style, "explode": r.IntN(2) == 0, "required": true, "schema": schema}
 			request, refusal := callTool(t, parameter, value)
 
-			isExpressible := style == "deepObject" && !strings.Contains(embed(value, ""), "i]")
+			_, isObject := value.(object)
+			isExpressible := style == "deepObject" && isObject && !strings.Contains(embed(value, ""), "i]")
 			if request != nil {
 				sent++
 			} else if isExpressible {
