@@ -140,8 +140,10 @@ func TestTranscodedInputIsObeyedOrRefused(t *testing.T) {
 		{"GET", "/notes/7?pageSize=5&dry_run=False&unknown=1", "", `{"id":"7","pageSize":5}`},
 		{"GET", "/old/a/b?dryRun=True&theNote.noteId=1&the_note.text=x", "", `{"id":"a/b","dryRun":true,"theNote":{"noteId":"1","text":"x"}}`},
 		{"GET", "/old/a?labels.a=1&labels%5Bb.c%5D=2&tags=x&tags%5B%5D=y", "", `{"id":"a","labels":{"a":"1","b.c":"2"},"tags":["x","y"]}`},
+		{"GET", "/old/a?page_size=2&pageSize=9&dryRun=&tags%5B0%5D=x&tags%5B1%5D=y", "", `{"id":"a","pageSize":2,"tags":["x","y"]}`},
 		{"GET", "/old/a?theNote.extra.k=v", "", `{"id":"a","theNote":{"extra":{"k":"v"}}}`},
 		{"POST", "/notes?id=1", `{"pageSize":5,"theNote":{"extra":{"a":[1,null]}}}`, `{"pageSize":5,"theNote":{"extra":{"a":[1,null]}}}`},
+		{"POST", "/notes", `{"the_note":{"extra":{"fields":{"a":{"number_value":1}}}}}`, `{"theNote":{"extra":{"a":1}}}`},
 		{"POST", "/notes.Notes/Find", `{"pageSize":5,"the_note":{"extra":{"a":1}}}`, `{"theNote":{"extra":{"a":1}}}`},
 		{"PATCH", "/notes/7?dry_run=true&updateMask=noteId", `{"text":"x"}`, `{"dryRun":true,"updateMask":"noteId","theNote":{"noteId":"7","text":"x"}}`},
 		{"PATCH", "/notes/7?theNote.text=query", `{"noteId":"8"}`, `{"theNote":{"noteId":"7"}}`},
@@ -178,7 +180,7 @@ func TestJSONNamesDoNotBypassAValidator(t *testing.T) {
 	f.must("POST", "/services/notes/plugins", object{"name": "request-validator", "config": object{
 		"version":       "draft4",
 		"optional_body": true,
-		"body_schema":   `{"properties":{"the_note":{"properties":{"note_id":{"maxLength":1}}},"update_mask":{},"updateMask":{}}}`,
+		"body_schema":   `{"properties":{"the_note":{"properties":{"note_id":{"maxLength":1}}},"update_mask":{"properties":{"paths":{}}},"updateMask":{}}}`,
 		"parameter_schema": []object{
 			{"in": "query", "name": "page_size", "required": false, "style": "form", "explode": true, "schema": `{"type":"integer","maximum":9}`},
 		},
@@ -193,8 +195,10 @@ func TestJSONNamesDoNotBypassAValidator(t *testing.T) {
 		{"POST", "/notes", `{"theNote":{"note_id":"long"}}`, 400},
 		{"POST", "/notes", `{"the_note":{"noteId":"long"}}`, 400},
 		{"PATCH", "/notes/7", `{"noteId":"long"}`, 400},
+		{"GET", "/notes/7?the_note%5Bnote_id%5D=long", "", 400},
+		{"POST", "/notes", `{"update_mask":"text"}`, 400},
 		{"GET", "/notes/7?page_size=9&dryRun=true", "", 200},
-		{"POST", "/notes", `{"updateMask":"text"}`, 200},
+		{"POST", "/notes", `{"updateMask":{"paths":["text"]}}`, 200},
 	} {
 		n.must(test.method, test.path, test.body, test.want)
 		if test.want == 200 {

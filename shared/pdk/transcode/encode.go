@@ -41,6 +41,9 @@ type Encoder struct {
 	JSONNames bool
 	// Validated is [pdk.Exchange.Validated]. A field that was validated only under its own name is refused under its JSON name.
 	Validated func(name string) bool
+
+	// inKongStruct is set for the members of a Struct in Kong's format.
+	inKongStruct bool
 }
 
 // Encode builds a protobuf message from fields.

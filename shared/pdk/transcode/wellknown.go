@@ -48,6 +48,8 @@ func (e Encoder) setMessage(m protoreflect.Message, v any) error {
 	switch name := kind.FullName(); {
 	case name == timestampType:
 		return setTime(m, text)
+	case !isObject && e.expectsKongForm(kind):
+		return errTypeMismatch
 	case name == valueType && (isList || !isObject):
 		value, err := structpb.NewValue(v)
 		return setEncoded(m, value, err)
@@ -71,10 +73,10 @@ func (e Encoder) setMessage(m protoreflect.Message, v any) error {
 // setObject fills m from a JSON object.
 func (e Encoder) setObject(m protoreflect.Message, fields map[string]any) error {
 	switch name := m.Descriptor().FullName(); {
-	case name == structType && !isKongStruct(fields):
+	case name == structType && !isKongStruct(fields) && !e.expectsKongForm(m.Descriptor()):
 		value, err := structpb.NewStruct(fields)
 		return setEncoded(m, value, err)
-	case name == valueType && !isKongValue(fields):
+	case name == valueType && !isKongValue(fields) && !e.inKongStruct:
 		value, err := structpb.NewValue(fields)
 		return setEncoded(m, value, err)
 	case name == listValueType && len(fields) > 0 && fields["values"] == nil:
@@ -82,22 +84,35 @@ func (e Encoder) setObject(m protoreflect.Message, fields map[string]any) error 
 	case name == anyType && fields["@type"] != nil && fields["type_url"] == nil:
 		return errTypedAny
 	}
+
+	e.inKongStruct = m.Descriptor().FullName() == structType
 	return e.fillMessage(m, fields)
 }
 
+// expectsKongForm reports whether a validator mentions the first member of a type in Kong's format, such as the
+// seconds of a Duration. Google's format would bypass its rule.
+func (e Encoder) expectsKongForm(kind protoreflect.MessageDescriptor) bool {
+	return e.Validated != nil && kind.Fields().Len() > 0 && e.Validated(string(kind.Fields().Get(0).Name()))
+}
+
 // isKongStruct reports whether an object is a Struct in Kong's format, such as {"fields":{"a":{"number_value":1}}}.
+// Beside such a member, {} is a Value that is not set.
 func isKongStruct(object map[string]any) bool {
 	members, ok := asObject(object["fields"])
 	if !ok || len(object) != 1 {
 		return false
 	}
+
+	unset := 0
 	for _, member := range members {
-		value, _ := member.(map[string]any)
-		if !isKongValue(value) {
+		value, isObject := member.(map[string]any)
+		if isObject && len(value) == 0 {
+			unset++
+		} else if !isKongValue(value) {
 			return false
 		}
 	}
-	return true
+	return unset == 0 || unset < len(members)
 }
 
 // isKongValue reports whether an object is a Value in Kong's format, such as {"number_value":1}. It may also name

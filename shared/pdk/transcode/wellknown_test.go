@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
 )
@@ -151,6 +152,17 @@ func TestAmbiguousInput(t *testing.T) {
 		`{"dry_run":"Yes","a_flag":0.0}`:                         `{"dryRun":true,"aFlag":false}`,
 	} {
 		wantMessage(t, kind, text, canonical)
+	}
+}
+
+func TestAKongStructMayHaveAnUnsetValue(t *testing.T) {
+	want := &structpb.Struct{Fields: map[string]*structpb.Value{"a": structpb.NewBoolValue(true), "b": {}}}
+	fields := map[string]any{"a": map[string]any{"bool_value": true}, "b": map[string]any{}}
+	wire, err := transcode.Encode(want.ProtoReflect().Descriptor(), map[string]any{"fields": fields})
+
+	got := new(structpb.Struct)
+	if err != nil || proto.Unmarshal(wire, got) != nil || !proto.Equal(got, want) {
+		t.Errorf("Encode = %v, %v, want %v", got, err, want)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -18,6 +19,9 @@ var errNotAnObject = errors.New("body must be a table")
 
 // ruleNames looks up names without regard to a validator, so it returns no error.
 var ruleNames = transcode.Encoder{JSONNames: true}
+
+// anyIndex matches what follows the name of an array in tags[]=a or tags[0]=a.
+var anyIndex = regexp.MustCompile(`^\[\d*\]$`)
 
 // place is a member of the JSON object from which a message is built.
 type place struct {
@@ -39,7 +43,7 @@ func locate(e transcode.Encoder, kind protoreflect.MessageDescriptor, object map
 
 		key := useOwnName(e, kind, object, f)
 		switch {
-		case rest == "", rest == "[]" && f.IsList():
+		case rest == "", f.IsList() && anyIndex.MatchString(rest):
 			return place{object: object, key: key, repeated: f.IsList()}, nil
 		case f.IsList():
 			return place{}, fmt.Errorf("%s: a URL cannot select an element of a repeated field", key)
@@ -144,11 +148,26 @@ func (r *rule) addQuery(e transcode.Encoder, fields map[string]any, raw string) 
 	bodyField, _ := ruleNames.Field(kind, r.body)
 
 	var text pdk.Arena // safe, because the unescaped strings do not outlive the request
+	given := map[string]bool{}
+	for arg, rest, more := pdk.NextArg(raw); more; arg, rest, more = pdk.NextArg(rest) {
+		given[pdk.Unescape(&text, arg.Name)] = true
+	}
+
 	for arg, rest, more := pdk.NextArg(raw); more; arg, rest, more = pdk.NextArg(rest) {
 		path := pdk.Unescape(&text, arg.Name)
-		name, _ := cutName(path)
-		if f, _ := ruleNames.Field(kind, name); f == bodyField {
+		name, tail := cutName(path)
+		f, _ := ruleNames.Field(kind, name)
+		if f == nil || f == bodyField {
 			continue
+		}
+
+		// As in a body, a field's own name takes precedence over its JSON name, under which it may be left empty.
+		own := string(f.Name())
+		if name != own && (given[own+tail] || (arg.HasValue && arg.Value == "")) {
+			continue
+		}
+		if strings.Contains(tail, "[") && e.Validated != nil && e.Validated(own) && !e.Validated(path) {
+			return fmt.Errorf("%s: this field is validated, so write it without brackets", own)
 		}
 
 		value := "true"
