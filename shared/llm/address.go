@@ -171,6 +171,8 @@ func (c *Call) path() (string, error) {
 
 	p := providers[m.Provider]
 	switch {
+	case m.viaResponses:
+		return p.root + routes[Responses].path, nil
 	case m.Provider == "azure":
 		p.root = c.azureRoot()
 	case m.Provider == "bedrock":

@@ -22,6 +22,8 @@ type Call struct {
 	FromMessages bool
 	// ClientSampling is set when the request's sampling parameters take precedence over the configured ones.
 	ClientSampling bool
+	// FromResponses is set when the client uses OpenAI's Responses API on a chat route.
+	FromResponses bool
 
 	operation    string // API path, such as "/v2/chat", that replaces the provider's default
 	free         bool   // the operation consumes no tokens
@@ -31,9 +33,11 @@ type Call struct {
 	showThinking bool   // a client of the Messages API wants thinking blocks
 	base64       bool   // the client wants embeddings in base64
 	oneToolCall  bool   // the client forbids parallel tool calls, and the provider cannot enforce that
+	returnsItems bool   // a client of the Responses API sends reasoning items back whole
 
 	promptWords int
-	toolNames   *toolNames // nil if none was adapted
+	toolNames   *toolNames   // nil if none was adapted
+	clientTools *clientTools // nil unless FromResponses is set
 	// output is nil until a response is read. It is a pointer so that Call stays comparable.
 	output *output
 }
@@ -67,6 +71,13 @@ var dialects = map[string]*dialect{
 		reportsUsage:  true,
 		hasFinalEvent: true,
 	},
+	"responses": {
+		request:       toResponses,
+		response:      fromResponsesOutput,
+		event:         fromResponsesEvent,
+		members:       responsesOutputMembers,
+		hasFinalEvent: true,
+	},
 	"cohere": {request: toCohere, response: fromCohere, event: fromCohereEvent, members: cohereResponseMembers, reportsUsage: true},
 	"ollama": {request: toOllama, response: fromOllama, event: fromOllamaEvent, members: ollamaResponseMembers, reportsUsage: true},
 	"raw":    {request: toLlama2Raw, response: fromLlama2Raw, event: fromHuggingfaceEvent, members: huggingfaceResponseMembers},
@@ -87,6 +98,10 @@ func (m *Model) dialect() *dialect { return dialects[m.format()] }
 
 // format returns the name of the model's dialect.
 func (m *Model) format() string {
+	if m.viaResponses {
+		return "responses"
+	}
+
 	switch m.Provider {
 	case "azure", "cerebras", "dashscope", "databricks", "deepseek", "vllm", "xai":
 		return "openai"
@@ -123,10 +138,14 @@ func (c *Call) convertRequest(r Object) (out Object, err error) {
 		return c.embeddingsRequest(r)
 	}
 
+	c.Model.viaResponses = c.Model.viaResponses || c.needsResponsesAPI(r)
 	translated := dialectSets[c.Model.format()] != inOpenAI
-	if c.FromMessages {
+	switch {
+	case c.FromMessages:
 		r, err = c.fromMessages(r)
-	} else if translated {
+	case c.FromResponses:
+		r, err = c.fromResponses(r)
+	case translated:
 		err = chatMembers.check(&c.Model, r)
 	}
 	if err != nil {
@@ -139,7 +158,7 @@ func (c *Call) convertRequest(r Object) (out Object, err error) {
 		if err := checkTranslatable(r); err != nil {
 			return nil, err
 		}
-		c.oneToolCall = forbidsParallelCalls(r) && c.Model.Provider != Anthropic
+		c.oneToolCall = forbidsParallelCalls(r) && c.Model.Provider != Anthropic && !c.Model.viaResponses
 	}
 	return c.Model.dialect().request(c, r)
 }
@@ -151,6 +170,8 @@ func (c *Call) Answer(body []byte) ([]byte, error) {
 	out = c.restoreToolNames(out)
 	if err == nil && c.FromMessages {
 		out, err = c.toMessage(out)
+	} else if err == nil && c.FromResponses {
+		out, err = c.toResponse(out)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("transformation failed from type %s://%s: %w", c.Model.Provider, c.RouteType, err)

@@ -40,8 +40,8 @@ func (s *Stream) writeData(b []byte) {
 	b = s.call.restoreToolNames(b)
 	switch {
 	case s.raw || s.done:
-	case s.messages != nil:
-		s.messages.write(b)
+	case s.writer != nil:
+		s.writer.write(b)
 	default:
 		for line := range bytes.SplitSeq(b, []byte{'\n'}) { // some servers send multi-line JSON
 			s.out = append(append(append(s.out, "data: "...), line...), '\n')
@@ -50,14 +50,17 @@ func (s *Stream) writeData(b []byte) {
 	}
 }
 
+// pingComment is a keep-alive that every reader of server-sent events skips.
+const pingComment = ": ping\n\n"
+
 // writePing passes on a keep-alive, so that the client's connection is not idle while the model thinks.
 func (s *Stream) writePing() {
 	switch {
 	case s.raw || s.done:
-	case s.messages != nil:
-		s.messages.writeEvent("ping", Object{})
+	case s.writer != nil:
+		s.writer.ping()
 	default:
-		s.out = append(s.out, ": ping\n\n"...)
+		s.out = append(s.out, pingComment...)
 	}
 }
 
@@ -135,7 +138,7 @@ func (s *Stream) writeToolDelta(block int64, t Object) {
 		}
 	}
 
-	call.hasArguments = call.hasArguments || text(valueAt(t, "function", "arguments")) != ""
+	call.hasArguments = call.hasArguments || text(firstNonNil(valueAt(t, "function", "arguments"), valueAt(t, "custom", "input"))) != ""
 	s.calls[block] = call
 	t["index"] = call.index
 	s.writeDelta(Object{"tool_calls": []any{t}}, nil)
@@ -194,7 +197,7 @@ func (s *Stream) endSuccessfully() {
 // the client gets an error, because SDKs treat a silent end as success.
 func (s *Stream) handleEOF() {
 	d := s.call.Model.dialect()
-	forwarded := d.response == nil && s.messages == nil
+	forwarded := d.response == nil && s.writer == nil
 	midResponse := s.started && s.finish == nil
 	needsFinalEvent := d.hasFinalEvent && s.call.RouteType != Completions
 	switch {

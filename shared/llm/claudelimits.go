@@ -124,7 +124,9 @@ func editableSampling(r Object) (sampling Object, topP string) {
 // provider's response. They have no signature, so Anthropic would reject the conversation after a
 // failover. It changes only the top level of r.
 func removeUnsigned(r Object) {
-	isUnsigned := func(v any) bool { return valueAt(v, "signature") == "" || valueAt(v, "encrypted_index") == "" }
+	isUnsigned := func(v any) bool {
+		return valueAt(v, "signature") == "" || valueAt(v, "encrypted_index") == "" || standsForItem(v)
+	}
 	citesUnsigned := func(block any) bool { return slices.ContainsFunc(list(valueAt(block, "citations")), isUnsigned) }
 	var messages []any
 	for _, m := range list(r["messages"]) {

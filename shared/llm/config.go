@@ -40,6 +40,9 @@ type Model struct {
 	Options  Options `json:"options"`
 	// Alias is another name that clients may use for the model.
 	Alias string `json:"model_alias"`
+
+	// viaResponses is set in the model of a Call that sends a chat to the provider's Responses API.
+	viaResponses bool
 }
 
 // Options holds a model's parameters and provider-specific settings. nil and "" mean unset.

@@ -6,7 +6,7 @@ import (
 )
 
 // dialectSet is a set of provider formats.
-type dialectSet uint8
+type dialectSet uint16
 
 const (
 	inOpenAI dialectSet = 1 << iota
@@ -15,6 +15,7 @@ const (
 	inCohere
 	inGemini
 	inOllama
+	inResponses
 	inRaw
 
 	inAll     = inRaw<<1 - 1
@@ -30,6 +31,7 @@ var dialectSets = map[string]dialectSet{
 	"cohere":      inCohere,
 	"gemini":      inGemini,
 	"ollama":      inOllama,
+	"responses":   inResponses,
 	"raw":         inRaw,
 }
 

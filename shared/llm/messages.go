@@ -37,13 +37,14 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 	}
 
 	out := c.keepCacheControl(putNonNil(Object{"messages": messages},
-		"stop", r["stop_sequences"], "reasoning_effort", valueAt(r, "output_config", "effort")), r)
+		"stop", r["stop_sequences"], "reasoning_effort", messagesEffort(r)), r)
 	if err := checkThinking(copyMembers(out, r, "max_tokens", "temperature", "top_p", "top_k", "thinking")); err != nil {
 		return nil, err
 	}
 
 	asksForThinking := r["thinking"] != nil && valueAt(r, "thinking", "type") != "disabled"
-	c.showThinking = asksForThinking || c.Model.isClaude() || c.Model.Provider == "deepseek"
+	needsReasoningBack := c.Model.viaResponses && len(list(r["tools"])) > 0
+	c.showThinking = asksForThinking || needsReasoningBack || c.Model.isClaude() || c.Model.Provider == "deepseek"
 	if c.usesOpenAIMessages() {
 		effort := thinkingEffort(out)
 		delete(out, "thinking")
@@ -77,13 +78,24 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 	return out, nil
 }
 
+// messagesEffort returns the effort of a Messages request, or nil. A message may change it for the turns that follow.
+func messagesEffort(r Object) any {
+	effort := valueAt(r, "output_config", "effort")
+	for _, m := range list(r["messages"]) {
+		effort = firstNonNil(valueAt(m, "output_config", "effort"), effort)
+	}
+	return effort
+}
+
 // editsMoreThanThinking reports whether an edit of context_management does more than clear the thinking of
 // earlier turns, which most providers do not get anyway.
 func editsMoreThanThinking(edit any) bool {
 	return !strings.HasPrefix(elementType(edit), "clear_thinking_")
 }
 
-func (c *Call) usesOpenAIMessages() bool { return dialectSets[c.Model.format()] == inOpenAI }
+func (c *Call) usesOpenAIMessages() bool {
+	return dialectSets[c.Model.format()]&(inOpenAI|inResponses) != 0
+}
 
 // keepCacheControl copies cache_control if the provider translates it, and returns to.
 func (c *Call) keepCacheControl(to Object, from any) Object {
@@ -139,11 +151,7 @@ func (c *Call) fromMessage(m Object) (out []any, err error) {
 	}
 
 	message := Object{"role": m["role"], "content": c.chatContent(parts)}
-	if thinking != nil && c.Model.Provider == Bedrock {
-		message["thinking_blocks"] = thinking
-	} else if thinking != nil && c.Model.Provider == "deepseek" { // it requires its reasoning back after tool calls
-		message["reasoning_content"] = joinTexts(thinking, "thinking", "")
-	}
+	c.keepThinking(message, thinking)
 	if calls != nil {
 		message["tool_calls"] = calls
 	} else if parts == nil {

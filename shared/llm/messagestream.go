@@ -99,6 +99,10 @@ func (w *messageWriter) write(chunk []byte) {
 	}
 }
 
+func (w *messageWriter) ping() { w.writeEvent("ping", Object{}) }
+
+func (w *messageWriter) heldSize() int { return w.heldBytes }
+
 // writeToolCall sends a delta of a tool call.
 func (w *messageWriter) writeToolCall(call any) {
 	id := text(valueAt(call, "id"))
@@ -106,7 +110,7 @@ func (w *messageWriter) writeToolCall(call any) {
 	arguments := text(valueAt(call, "function", "arguments"))
 	delta := &toolBlock{block: w.blocks, index: number(valueAt(call, "index")), id: spanText(id), name: spanText(name)}
 
-	tool := w.continuedBy(delta, arguments)
+	tool := continuedCall(w.tools, delta, arguments)
 	if tool == nil {
 		if len(w.tools) == maxToolCalls {
 			w.s.endWithError("the model made too many tool calls")
@@ -130,11 +134,11 @@ func (w *messageWriter) writeToolCall(call any) {
 	}
 }
 
-// continuedBy returns the tool call that a delta continues, or nil if it starts one. The index alone does
+// continuedCall returns the tool call that a delta continues, or nil if it starts one. The index alone does
 // not tell, because some servers give all calls the same one.
-func (w *messageWriter) continuedBy(delta *toolBlock, arguments string) *toolBlock {
+func continuedCall(tools []*toolBlock, delta *toolBlock, arguments string) *toolBlock {
 	var last *toolBlock
-	for _, tool := range slices.Backward(w.tools) {
+	for _, tool := range slices.Backward(tools) {
 		if tool.index != delta.index {
 			continue
 		}

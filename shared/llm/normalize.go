@@ -56,8 +56,11 @@ func (c *Call) normalize(r Object) {
 		if message["role"] == "developer" && !openAI {
 			message["role"] = "system"
 		}
-		if m.isClaude() && message["thinking_blocks"] == nil && message["tool_calls"] != nil {
+		if (m.isClaude() || m.viaResponses) && message["thinking_blocks"] == nil && message["tool_calls"] != nil {
 			putNonNil(message, "thinking_blocks", embeddedThinking(message))
+		}
+		if !m.viaResponses {
+			removeReasoningItems(message)
 		}
 		if m.Provider != "gemini" {
 			m.rewriteCallIDs(message)
@@ -107,7 +110,7 @@ func checkTranslatable(r Object) error {
 // function that is required, if any. Anthropic's spelling is accepted too.
 func toolChoice(r Object) (mode, name string) {
 	v := r["tool_choice"]
-	name = text(firstNonNil(valueAt(v, "function", "name"), valueAt(v, "name")))
+	name = text(firstNonNil(valueAt(v, "function", "name"), valueAt(v, "custom", "name"), valueAt(v, "name")))
 	if name != "" {
 		return "required", name
 	}

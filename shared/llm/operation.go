@@ -74,6 +74,9 @@ func (c *Call) SelectOperation(format string, x *pdk.Exchange) error {
 func (c *Call) selectOperation(format, clientPath, operation string) error {
 	clientPath = operationPath(clientPath)
 	api := apis[format]
+	if c.FromResponses {
+		return nil
+	}
 	if format == OpenAI && (c.Opaque() || c.MatchesPath(clientPath)) {
 		c.free = c.RouteType == Responses && strings.HasSuffix(clientPath, "/responses/input_tokens")
 		return nil

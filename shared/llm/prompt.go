@@ -37,6 +37,8 @@ type Message struct {
 	Opaque bool
 	// OnlyImages is set if the message has non-text content, and all of that is images.
 	OnlyImages bool
+	// ToolImages and ToolFiles are set if a tool's result in the Responses API has images, or other non-text content.
+	ToolImages, ToolFiles bool
 }
 
 // messageLayout holds the JSON keys and role names that an API format uses for chat messages.
@@ -128,15 +130,33 @@ func inputMessages(request Object) (out []Message, ok bool) {
 	}
 	for _, item := range inputItems(request) {
 		switch role := text(valueAt(item, "role")); {
+		case role == "developer" && valueAt(item, "type") == "additional_tools" && valueAt(item, "content") == nil:
+			out = append(out, Message{Role: role, Text: jsonString(item)})
 		case role != "":
 			out = append(out, messageFromParts(role, contentParts(valueAt(item, "content"))))
 		case valueAt(item, "type") == nil:
 			return nil, false
-		default: // tool calls, their results and reasoning
+		case isToolOutput(item):
+			out = append(out, toolOutputMessage(item))
+		default: // tool calls and reasoning
 			out = append(out, Message{Role: "tool", Text: jsonString(item)})
 		}
 	}
 	return out, ContinuesResponse(request) || (len(inputItems(request)) > 0 && request["messages"] == nil)
+}
+
+// toolOutputMessage returns the message for a tool's result. Its text is also there without JSON's escapes, as in a chat.
+func toolOutputMessage(item any) Message {
+	output := valueAt(item, "output")
+	m := Message{Role: "tool", Text: contentText(output) + " " + jsonString(item)}
+	for _, part := range list(output) {
+		if isImage(object(part)) {
+			m.ToolImages = true
+		} else if valueAt(part, "text") == nil {
+			m.ToolFiles = true
+		}
+	}
+	return m
 }
 
 // contentParts normalizes a system prompt or message content to a list of parts.
@@ -167,14 +187,14 @@ func messageFromParts(role string, parts []any) Message {
 			found = true
 		}
 		for _, name := range toolResultKeys {
-			if o[name] != nil {
+			if !isEmpty(o[name]) {
 				texts = append(texts, jsonString(o[name]))
 				found = true
 				m.Role = "tool"
 			}
 		}
 		for _, name := range toolCallKeys {
-			if o[name] != nil {
+			if !isEmpty(o[name]) {
 				texts = append(texts, jsonString(o[name]))
 				found = true
 			}

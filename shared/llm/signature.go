@@ -40,7 +40,7 @@ const maxEmbeddedThinking = 32 << 10
 // embedThinking stores Claude's signed thinking in the ID of a tool call, because OpenAI's SDKs remove
 // thinking_blocks in their tool loops. It is a JSON list, which no Gemini signature is.
 func (c *Call) embedThinking(call Object, blocks any) {
-	if len(list(blocks)) == 0 || call == nil || c.FromMessages {
+	if len(list(blocks)) == 0 || call == nil || c.FromMessages || c.FromResponses {
 		return
 	}
 	if encoded := jsonString(blocks); len(encoded) <= maxEmbeddedThinking {
@@ -74,6 +74,9 @@ var (
 // maxOpenAICallID is the length of the longest tool call ID that OpenAI accepts.
 const maxOpenAICallID = 40
 
+// maxResponsesCallID is that length in the Responses API.
+const maxResponsesCallID = 64
+
 // callID returns a tool call ID, which another provider may have issued, in a form that the model's
 // provider accepts. It has no Gemini signature, and equal IDs stay equal.
 func (m *Model) callID(v any) string {
@@ -82,6 +85,7 @@ func (m *Model) callID(v any) string {
 	switch native := m.Options.UpstreamURL == ""; { // a compatible server has its own rules
 	case id == "":
 	case (m.Provider == Anthropic || m.Provider == Bedrock) && !claudeCallID.MatchString(id),
+		m.viaResponses && len(id) > maxResponsesCallID,
 		native && slices.Contains(openAIAndAzure, m.Provider) && len(id) > maxOpenAICallID:
 		size = 32
 	case m.isMistralService() && !mistralCallID.MatchString(id):

@@ -38,10 +38,10 @@ type Stream struct {
 	calls             map[int64]streamedCall // by the provider's block index
 	counts            Object                 // Anthropic's usage fields so far
 	thinking          streamedThinking
-	output            *output        // the call's, unless the body passes through
-	members           *memberTable   // nil if events are not translated
-	messages          *messageWriter // nil for OpenAI clients
-	readErr           error          // read error of a raw body; events may still be buffered
+	output            *output      // the call's, unless the body passes through
+	members           *memberTable // nil if events are not translated
+	writer            chunkWriter  // nil if the client reads chat completion chunks
+	readErr           error        // read error of a raw body; events may still be buffered
 
 	id, finish any
 	model      string
@@ -50,6 +50,15 @@ type Stream struct {
 	firstEvent time.Time
 
 	memory streamMemory
+}
+
+// chunkWriter converts chat completion chunks to the events of another client format.
+type chunkWriter interface {
+	// write takes the data of a chunk, of an error or of the [DONE] event.
+	write(chunk []byte)
+	ping()
+	// heldSize returns the bytes of output that the writer holds.
+	heldSize() int
 }
 
 // maxKeptTextBytes limits the generated text that is kept for log entries, in bytes.
@@ -74,7 +83,9 @@ func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keep
 	citationsNeedText := !native && c.Model.Provider == Gemini // Gemini's citations are byte offsets into the text
 	s.keepText = keepText || citationsNeedText
 	if c.FromMessages {
-		s.messages = &messageWriter{s: s}
+		s.writer = &messageWriter{s: s}
+	} else if c.FromResponses {
+		s.writer = newResponsesWriter(c, s)
 	}
 
 	if native {

@@ -32,8 +32,8 @@ func (m *streamMemory) Read(p []byte) (int, error) {
 // the current event's decoded values.
 func (m *streamMemory) updateCharge(decoded int64) error {
 	s := m.stream
-	if s.messages != nil {
-		decoded += 2 * int64(s.messages.heldBytes)
+	if s.writer != nil {
+		decoded += 2 * int64(s.writer.heldSize())
 	}
 	buffers := 3*m.longest + int64(cap(s.out)+s.generated.Cap())
 	collected := 3 * int64(s.thinking.size+s.call.output.size)

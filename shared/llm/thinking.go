@@ -201,7 +201,7 @@ func (s *Stream) addThinkingBlock(block Object) {
 	if !s.holdThinking(thinkingBlockBytes + len(text(block["data"]))) {
 		return
 	}
-	if s.messages != nil {
+	if s.writer != nil {
 		s.writeDelta(Object{"thinking_blocks": []any{block}}, nil)
 		return
 	}

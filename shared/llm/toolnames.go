@@ -113,8 +113,8 @@ func (c *Call) adaptToolNames(r Object) Object {
 	rule := c.Model.toolNameRule(r)
 	var rejected []string
 	renameTools(r, requestToolPaths, func(name string) string {
-		// Anthropic's clients use long names for MCP tools, and a compatible server may have OpenAI's limit.
-		tooLong := c.FromMessages && len(name) > maxToolName
+		// Clients of other formats use long names for MCP tools, and a compatible server may have OpenAI's limit.
+		tooLong := (c.FromMessages || c.FromResponses) && len(name) > maxToolName
 		if len(name) <= maxClientToolName && (tooLong || !rule.accepts(name)) {
 			rejected = append(rejected, name)
 		}
@@ -224,8 +224,12 @@ func renameTool(o Object, rename func(string) string) any {
 
 // RetainedBytes returns the size of what the call keeps of the request to translate the response.
 func (c *Call) RetainedBytes() int {
-	if c.toolNames == nil {
-		return 0
+	size := 0
+	if c.toolNames != nil {
+		size += c.toolNames.bytes
 	}
-	return c.toolNames.bytes
+	if c.clientTools != nil {
+		size += c.clientTools.bytes
+	}
+	return size
 }

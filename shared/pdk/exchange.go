@@ -144,6 +144,10 @@ type Exchange struct {
 	// the client has chosen.
 	// For bundled plugins.
 	PromptsOnly bool
+	// UncheckedToolMedia is set by a prompt plugin if a tool's result has media that it would refuse in a user's message.
+	// The AI proxies then refuse to translate the request, which would move that media into one.
+	// For bundled plugins.
+	UncheckedToolMedia bool
 
 	// Client reports client disconnects. It is nil if they cannot be detected, and in a copy made by
 	// Detach.

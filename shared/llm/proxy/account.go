@@ -108,9 +108,9 @@ func withoutTargets(tiers [2][]int, remove func(target int) bool) [2][]int {
 	return tiers
 }
 
-// refersToAccount reports whether a Responses request has something that only one account can read.
+// refersToAccount reports whether a request has something that only one account can read.
 func refersToAccount(body llm.Object) bool {
-	if body["previous_response_id"] != nil || body["conversation"] != nil {
+	if body["previous_response_id"] != nil || body["conversation"] != nil || llm.HasEncryptedReasoning(body) {
 		return true
 	}
 	input, _ := body["input"].([]any)

@@ -57,13 +57,14 @@ func (r *request) prepareAttempt(x *pdk.Exchange, lease *balancer.Lease) (*attem
 
 	a.Model.Name = cmp.Or(a.Model.Name, r.model)
 	a.FromMessages = r.LLMFormat == llm.Anthropic && a.Model.Provider != llm.Anthropic
+	a.FromResponses = r.speaksResponses(x) && a.RouteType == llm.Chat
 	a.translate = a.FromMessages || (r.LLMFormat == llm.OpenAI && a.Translated())
 	if err := r.validateForTarget(x, a); err != nil {
 		return nil, err
 	}
 
 	a.span = a.StartSpan(x)
-	a.CountTokens = a.FromMessages || a.Logging.LogStatistics || r.meter != nil || r.Balancing.needsUsage() || a.span != nil
+	a.CountTokens = a.FromMessages || a.FromResponses || a.Logging.LogStatistics || r.meter != nil || r.Balancing.needsUsage() || a.span != nil
 	if a.CountTokens || a.Logging.LogPayloads {
 		a.CountPrompt(r.body)
 	}
@@ -75,6 +76,11 @@ func (r *request) prepareAttempt(x *pdk.Exchange, lease *balancer.Lease) (*attem
 		return nil, errOverBudget
 	}
 	return a, r.setDestination(x, a, t.identity)
+}
+
+// speaksResponses reports whether the client uses OpenAI's Responses API.
+func (r *request) speaksResponses(x *pdk.Exchange) bool {
+	return r.LLMFormat == llm.OpenAI && llm.IsResponsesRequest(x, r.body)
 }
 
 // validateForTarget checks the request against a target and decides whether the response is streamed.
@@ -97,6 +103,9 @@ func (r *request) validateForTarget(x *pdk.Exchange, a *attempt) (err error) {
 	case a.Opaque():
 	case r.bodyErr != nil:
 		err = r.bodyErr
+	case a.FromResponses && x.UncheckedToolMedia:
+		err = errors.New("images and files in the output of a tool are not allowed on this route")
+	case a.FromResponses: // the translation checks it
 	case r.LLMFormat != llm.OpenAI:
 		err = a.FitsNative(r.LLMFormat, x.Request.Path, r.body)
 	case needsModel:

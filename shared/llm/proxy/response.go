@@ -174,7 +174,11 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 		if a.usage == (llm.Usage{}) && a.Model.Provider == llm.Bedrock {
 			a.usage = usageInHeaders(&out.Header)
 		}
-		a.span.SetResponse(billed)
+		if a.FromResponses { // that format has no finish reason
+			a.span.SetResponse(original)
+		} else {
+			a.span.SetResponse(billed)
+		}
 	}
 	if r.meter != nil && !a.Translated() {
 		a.backgroundID = backgroundID(billed)

@@ -9,13 +9,33 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// selectTargets finds the targets that may serve the request. If the request names a model alias, only
-// targets with that alias qualify. If it names a model, targets with that name are preferred, and
-// targets without an alias are the fallback. Errors are safe to send to the client.
+// selectTargets finds the targets that may serve the request. Errors are safe to send to the client.
 func (r *request) selectTargets(x *pdk.Exchange) error {
+	matching := r.targetsWhere(func(t *Target) bool { return t.MatchesPath(x.Request.Path) })
+
+	// Chat targets serve the Responses API, unless a target of that route type has the model.
+	if r.speaksResponses(x) && r.body["input"] != nil {
+		chat := r.targetsWhere(func(t *Target) bool { return t.RouteType == llm.Chat })
+		if matching == nil {
+			matching = chat
+		} else if err := r.selectByModel(x, matching); err != nil {
+			matching = append(matching, chat...)
+		} else {
+			return nil
+		}
+	}
+
+	if matching == nil {
+		matching = r.targetsWhere(func(*Target) bool { return true })
+	}
+	return r.selectByModel(x, matching)
+}
+
+// selectByModel selects among the targets in all. If the request names a model alias, only targets with that alias
+// qualify. If it names a model, targets with that name are preferred, and targets without an alias are the fallback.
+func (r *request) selectByModel(x *pdk.Exchange, all []int) error {
 	var aliased, named, others []int
 	var choices []string
-	all := r.targetsForPath(x.Request.Path)
 	for _, i := range all {
 		t := &r.Targets[i]
 		call, err := t.For(x) // an error is reported later, by prepareAttempt
@@ -55,17 +75,12 @@ func (r *request) selectTargets(x *pdk.Exchange) error {
 	return nil
 }
 
-// targetsForPath returns the targets whose route type matches the path, or all targets if none does.
-func (p *proxy) targetsForPath(path string) []int {
-	var all, matching []int
+// targetsWhere returns the indexes of the targets for which matches returns true.
+func (p *proxy) targetsWhere(matches func(*Target) bool) (indexes []int) {
 	for i := range p.Targets {
-		all = append(all, i)
-		if p.Targets[i].MatchesPath(path) {
-			matching = append(matching, i)
+		if matches(&p.Targets[i]) {
+			indexes = append(indexes, i)
 		}
 	}
-	if matching != nil {
-		return matching
-	}
-	return all
+	return indexes
 }

@@ -117,7 +117,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return llm.RefuseAs(x, p.LLMFormat, 400, err.Error())
 	}
 
-	text, ok := p.promptText(request)
+	text, ok := p.promptText(x, request)
 	if !ok {
 		return p.rejectPrompt(x, "the request has content that cannot be checked")
 	}
@@ -148,8 +148,8 @@ func (p *plugin) rejectPrompt(x *pdk.Exchange, reason string) error {
 }
 
 // promptText joins the text to check, newest message first. ok is false if the request has content that
-// cannot be checked.
-func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
+// cannot be checked. It tells the proxies of such content in the results of tools.
+func (p *plugin) promptText(x *pdk.Exchange, request llm.Object) (text string, ok bool) {
 	if inputs, isList := request["input"].([]any); isList && p.Category == "text/embeddings" {
 		texts := make([]string, len(inputs))
 		for i, input := range inputs {
@@ -176,6 +176,9 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 	var out strings.Builder
 	for i := len(messages) - 1; i >= 0; i-- {
 		m := &messages[i]
+		if m.ToolFiles || (m.ToolImages && !p.allowsImages) {
+			x.UncheckedToolMedia = true
+		}
 		if m.Role != "user" && !p.MatchAllRoles {
 			continue
 		}

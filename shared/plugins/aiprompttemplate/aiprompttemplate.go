@@ -92,6 +92,8 @@ func (c *config) access(x *pdk.Exchange) error {
 	switch prompt := request["prompt"]; {
 	case reference != nil && prompt != nil:
 		return refuse("cannot run 'messages' and 'prompt' templates at the same time")
+	case prompt == nil && request["input"] != nil && llm.IsResponsesRequest(x, request):
+		reference = request["input"]
 	case reference == nil && prompt == nil:
 		return refuse("only 'llm/v1/chat' and 'llm/v1/completions' formats are supported for templating")
 	case reference == nil:

@@ -32,6 +32,11 @@ var everyOperation = []operationCase{
 	{"openai", llm.Chat, "POST /v1/chat/completions", messagesBody, llm.OpGenerate, false},
 	{"openai", llm.Chat, "POST /v1/responses/r/cancel", messagesBody, llm.OpGenerate, false},
 	{"openai", llm.Chat, "GET /v1/responses/r", messagesBody, llm.OpGenerate, false},
+	{"openai", llm.Chat, "POST /v1/responses", inputBody, llm.OpGenerate, false},
+	{"openai", llm.Chat, "POST /responses/", inputBody, llm.OpGenerate, false},
+	{"openai", llm.Chat, "GET /v1/models/responses", inputBody, llm.OpGenerate, false},
+	{"openai", llm.Chat, "POST /v1/responses/input_tokens/responses", inputBody, llm.OpGenerate, false},
+	{"openai", llm.Chat, "POST /survey/responses", messagesBody, llm.OpGenerate, false},
 	{"openai", llm.Chat, "GET /v1/models", messagesBody, llm.OpGenerate, false},
 	{"openai", llm.Chat, "GET /v1/models", "", llm.OpListModels, false},
 	{"openai", llm.Completions, "POST /v1/completions", promptBody, llm.OpGenerate, false},
@@ -86,7 +91,8 @@ func (c operationCase) run(t *testing.T, control *pdktest.Plugin, prompt string)
 		t.Errorf("Classify() = %d, want %d", got, c.class)
 	}
 	return pdktest.Run(t, x, []*pdktest.Plugin{control, proxy}, func(*pdk.Exchange) pdktest.Response {
-		return pdktest.Response{Status: 200, Body: `{"choices":[],"data":[{"embedding":[1]}],"usage":{"input_tokens":2,"output_tokens":3}}`}
+		const body = `{"status":"completed","choices":[],"data":[{"embedding":[1]}],"usage":{"input_tokens":2,"output_tokens":3}}`
+		return pdktest.Response{Status: 200, Body: body}
 	})
 }
 

@@ -1,0 +1,168 @@
+package llm
+
+import (
+	"cmp"
+	"strings"
+)
+
+// itemKind holds the names that the Responses API uses for one kind of output.
+type itemKind struct {
+	itemType, idPrefix string
+	// event is the start of the names of the events that carry the content, and member is the content's name.
+	event, member string
+	// partEvent, partIndex and partType describe the part that holds the content. They are "" for tool calls.
+	partEvent, partIndex, partType string
+}
+
+var (
+	textKind      = &itemKind{"message", "msg_", "response.output_text", "text", "response.content_part", "content_index", "output_text"}
+	refusalKind   = &itemKind{"message", "msg_", "response.refusal", "refusal", "response.content_part", "content_index", "refusal"}
+	reasoningKind = &itemKind{"reasoning", "rs_", "response.reasoning_summary_text", "text", "response.reasoning_summary_part", "summary_index", "summary_text"}
+	functionKind  = &itemKind{itemType: "function_call", idPrefix: "fc_", event: "response.function_call_arguments", member: "arguments"}
+	customKind    = &itemKind{itemType: "custom_tool_call", idPrefix: "ctc_", event: "response.custom_tool_call_input", member: "input"}
+	searchKind    = &itemKind{itemType: "tool_search_call", idPrefix: "tsc_"} // it has no events of its own
+)
+
+// outputItem is an item of a response's output.
+type outputItem struct {
+	kind    *itemKind
+	id      string
+	content strings.Builder
+	// added is set once the client knows the item, and sent is the bytes of content that it has.
+	added      bool
+	sent       int
+	incomplete bool
+
+	annotations []any
+	// encrypted is set when a reasoning item has its signature, which ends it.
+	encrypted string
+
+	call   *toolBlock
+	callID string
+	tool   clientTool
+	// freeText is set if the provider sends a custom tool's input as it is, and not in a function's arguments.
+	freeText bool
+}
+
+func (item *outputItem) isCall() bool { return item.call != nil }
+
+// sendItems sends what is new of the current item, and of the next ones as each ends. Clients run a tool when its item is
+// done, so that waits for the end of its arguments.
+func (w *responsesWriter) sendItems() {
+	for len(w.output) < len(w.items) {
+		item := w.items[len(w.output)]
+		w.sendItem(item)
+
+		isLast := len(w.output) == len(w.items)-1
+		mayContinue := item.isCall() && (item.freeText || !item.call.arguments.closed)
+		if isLast || mayContinue {
+			return
+		}
+		w.endItem(item)
+	}
+}
+
+// sendItem announces the current item, and sends its new content.
+func (w *responsesWriter) sendItem(item *outputItem) {
+	if !item.added {
+		item.added = true
+		w.writeEvent("response.output_item.added", Object{"output_index": int64(len(w.output)), "item": item.object("in_progress", "")})
+	}
+
+	isWrapped := item.kind == customKind && !item.freeText // its input is known only at the end
+	if !isWrapped {
+		w.sendContent(item, item.content.String())
+	}
+}
+
+// sendContent sends the end of content that the client does not have yet.
+func (w *responsesWriter) sendContent(item *outputItem, content string) {
+	if len(content) <= item.sent || item.kind == searchKind {
+		return
+	}
+	if item.sent == 0 && !item.isCall() {
+		w.writeItemEvent(item, item.kind.partEvent+".added", Object{"part": item.part("", []any{})})
+	}
+	w.writeItemEvent(item, item.kind.event+".delta", Object{"delta": content[item.sent:]})
+	item.sent = len(content)
+}
+
+// endItem sends the events that end the current item.
+func (w *responsesWriter) endItem(item *outputItem) {
+	status := "completed"
+	content := item.content.String()
+	switch {
+	case item.incomplete:
+		status = "incomplete"
+	case item.kind == functionKind:
+		content = cmp.Or(content, "{}") // clients parse the arguments as JSON
+	}
+	if item.kind == customKind && !item.freeText {
+		content = customInput(content)
+	}
+	w.sendContent(item, content)
+
+	for i, annotation := range item.annotations {
+		w.writeItemEvent(item, "response.output_text.annotation.added", Object{"annotation_index": int64(i), "annotation": annotation})
+	}
+	switch {
+	case item.kind == functionKind:
+		w.writeItemEvent(item, item.kind.event+".done", Object{"arguments": content, "name": item.tool.name})
+	case item.kind == customKind:
+		w.writeItemEvent(item, item.kind.event+".done", Object{"input": content})
+	case content != "" && !item.isCall():
+		w.writeItemEvent(item, item.kind.event+".done", Object{item.kind.member: content})
+		w.writeItemEvent(item, item.kind.partEvent+".done", Object{"part": item.part(content, item.annotations)})
+	}
+
+	done := item.object(status, content)
+	w.writeEvent("response.output_item.done", Object{"output_index": int64(len(w.output)), "item": done})
+	w.output = append(w.output, done)
+}
+
+func (w *responsesWriter) writeItemEvent(item *outputItem, name string, o Object) {
+	o["item_id"] = item.id
+	o["output_index"] = int64(len(w.output))
+	if !item.isCall() {
+		o[item.kind.partIndex] = int64(0)
+	}
+	if name == textKind.event+".delta" || name == textKind.event+".done" {
+		o["logprobs"] = []any{}
+	}
+	w.writeEvent(name, o)
+}
+
+func (item *outputItem) part(content string, annotations []any) Object {
+	part := Object{"type": item.kind.partType, item.kind.member: content}
+	if item.kind == textKind {
+		putNonNil(part, "annotations", annotations, "logprobs", []any{})
+	}
+	return part
+}
+
+func (item *outputItem) object(status, content string) Object {
+	o := Object{"type": item.kind.itemType, "id": item.id, "status": status}
+	if item.kind == searchKind {
+		return putNonNil(o, "call_id", item.callID, "execution", "client", "arguments", firstNonNil(parseJSON(content), Object{}))
+	}
+	if item.isCall() {
+		if item.tool.namespace != "" {
+			o["namespace"] = item.tool.namespace
+		}
+		return putNonNil(o, "call_id", item.callID, "name", item.tool.name, item.kind.member, content)
+	}
+
+	parts := []any{}
+	if content != "" {
+		parts = append(parts, item.part(content, item.annotations))
+	}
+	if item.kind != reasoningKind {
+		return putNonNil(o, "role", "assistant", "content", parts)
+	}
+
+	// Clients discard reasoning without encrypted_content, so unsigned reasoning has it too.
+	if status != "in_progress" {
+		o["encrypted_content"] = cmp.Or(item.encrypted, thinkingPrefix)
+	}
+	return putNonNil(o, "summary", parts)
+}
