@@ -13,15 +13,23 @@ import (
 func (r *request) selectTargets(x *pdk.Exchange) error {
 	matching := r.targetsWhere(func(t *Target) bool { return t.MatchesPath(x.Request.Path) })
 
-	// Chat targets serve the Responses API, unless a target of that route type has the model.
+	// Chat targets serve the Responses API, unless a target that needs no translation has the model.
 	if r.speaksResponses(x) && r.body["input"] != nil {
-		chat := r.targetsWhere(func(t *Target) bool { return t.RouteType == llm.Chat })
-		if matching == nil {
-			matching = chat
-		} else if err := r.selectByModel(x, matching); err != nil {
-			matching = append(matching, chat...)
-		} else {
-			return nil
+		ofType := func(routeType string) []int {
+			return r.targetsWhere(func(t *Target) bool { return t.RouteType == routeType })
+		}
+		untranslated := matching
+		if untranslated == nil {
+			untranslated = ofType(llm.Preserve)
+		}
+
+		for _, targets := range [][]int{untranslated, ofType(llm.Chat)} {
+			if targets != nil && r.selectByModel(x, targets) == nil {
+				return nil
+			}
+		}
+		if matching != nil { // the error then names all models
+			matching = append(matching, ofType(llm.Chat)...)
 		}
 	}
 

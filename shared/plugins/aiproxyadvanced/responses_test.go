@@ -31,6 +31,9 @@ func TestTargetsOfResponsesRequests(t *testing.T) {
 		{[]string{embeddings, chat, first}, `{"input":"a"}`, 503, []string{"/chat", "/a/responses"}},
 		{[]string{chat, untranslated}, `{"input":"a"}`, 200, []string{"/own/responses"}},
 		{[]string{chat, untranslated}, `{"input":"a","model":"c"}`, 200, []string{"/chat"}},
+		{[]string{chat, target(llm.Preserve, "p", "", 1)}, `{"input":"a"}`, 200, []string{"/ai/responses"}},
+		{[]string{chat, target(llm.Preserve, "p", "", 1)}, `{"input":"a","model":"c"}`, 200, []string{"/chat"}},
+		{[]string{chat, embeddings}, `{"input":"a","model":"e"}`, 200, []string{"/embeddings"}},
 		{[]string{first, second}, reasoned, 400, []string{"/a/responses", "/b/responses"}},
 	} {
 		o := pluginOptions(`"balancer":{"algorithm":"priority","retries":1,"failover_criteria":["non_idempotent","http_503"]},`, test.targets...)
