@@ -139,16 +139,24 @@ func inputMessages(request Object) (out []Message, ok bool) {
 		case isToolOutput(item):
 			out = append(out, toolOutputMessage(item))
 		default: // tool calls and reasoning
-			out = append(out, Message{Role: "tool", Text: jsonString(item)})
+			out = append(out, Message{Role: "tool", Text: itemText(item)})
 		}
 	}
 	return out, ContinuesResponse(request) || (len(inputItems(request)) > 0 && request["messages"] == nil)
 }
 
+// itemText returns an item as JSON, without the random strings that no model reads. A pattern for numbers would match those by chance.
+func itemText(item any) string {
+	visible := cloneObject(item)
+	delete(visible, "id")
+	delete(visible, "encrypted_content")
+	return jsonString(visible)
+}
+
 // toolOutputMessage returns the message for a tool's result. Its text is also there without JSON's escapes, as in a chat.
 func toolOutputMessage(item any) Message {
 	output := valueAt(item, "output")
-	m := Message{Role: "tool", Text: contentText(output) + " " + jsonString(item)}
+	m := Message{Role: "tool", Text: contentText(output) + " " + itemText(item)}
 	for _, part := range list(output) {
 		if isImage(object(part)) {
 			m.ToolImages = true
@@ -183,6 +191,10 @@ func messageFromParts(role string, parts []any) Message {
 		o := object(part)
 		found := false
 		if s, is := o["text"].(string); is {
+			texts = append(texts, s)
+			found = true
+		}
+		if s, is := o["refusal"].(string); is && o["type"] == "refusal" && role == "assistant" {
 			texts = append(texts, s)
 			found = true
 		}

@@ -89,10 +89,11 @@ func (c *config) access(x *pdk.Exchange) error {
 	}
 
 	reference := request["messages"]
+	isResponses := request["prompt"] == nil && request["input"] != nil && llm.IsResponsesRequest(x, request)
 	switch prompt := request["prompt"]; {
 	case reference != nil && prompt != nil:
 		return refuse("cannot run 'messages' and 'prompt' templates at the same time")
-	case prompt == nil && request["input"] != nil && llm.IsResponsesRequest(x, request):
+	case isResponses:
 		reference = request["input"]
 	case reference == nil && prompt == nil:
 		return refuse("only 'llm/v1/chat' and 'llm/v1/completions' formats are supported for templating")
@@ -122,8 +123,27 @@ func (c *config) access(x *pdk.Exchange) error {
 	if errMessage != "" {
 		return refuse(errMessage)
 	}
+	if isResponses {
+		body = messagesAsInput(body)
+	}
 	x.SetBody([]byte(body))
 	return nil
+}
+
+// messagesAsInput makes a chat template fit the Responses API, whose input takes messages too. It returns any other body unchanged.
+func messagesAsInput(body string) string {
+	request, err := schema.DecodeObject([]byte(body))
+	if err != nil || request["messages"] == nil || request["input"] != nil {
+		return body
+	}
+
+	request["input"] = request["messages"]
+	delete(request, "messages")
+	converted, err := llm.EncodeJSON(request)
+	if err != nil {
+		return body
+	}
+	return string(converted)
 }
 
 // longestProperty returns the length of the longest string among the properties.

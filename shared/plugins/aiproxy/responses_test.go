@@ -131,6 +131,30 @@ func TestResponsesUseTemplates(t *testing.T) {
 	}
 }
 
+func TestResponsesUseChatTemplates(t *testing.T) {
+	post := throughControl(t, aiprompttemplate.Plugin, `{"templates":[{"name":"a","template":"{\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}"}]}`)
+	r := post("/v1/responses", `{"input":"{template://a}"}`)
+	if !strings.Contains(r.Upstream.Body, `[{"content":"Hi"`) || !strings.Contains(r.Body, `"object":"response"`) {
+		t.Errorf("got %d %s, and the provider %s", r.Status, r.Body, r.Upstream.Body)
+	}
+}
+
+// Clients send back the IDs and signatures of earlier output, whose digits a chat does not have.
+func TestGuardsSkipTheRandomPartsOfItems(t *testing.T) {
+	post := throughControl(t, aipromptguard.Plugin, `{"match_all_roles":true,"deny_patterns":["\\d{13}"]}`)
+	for item, want := range map[string]bool{
+		`{"type":"reasoning","id":"rs_1234567890123","encrypted_content":"1234567890123","summary":[]}`: true,
+		`{"type":"function_call_output","id":"1234567890123","call_id":"c","output":"a"}`:               true,
+		`{"role":"assistant","content":[{"type":"refusal","refusal":"No"}]}`:                            true,
+		`{"role":"assistant","content":[{"type":"refusal","refusal":"1234567890123"}]}`:                 false,
+		`{"type":"reasoning","summary":[{"type":"summary_text","text":"1234567890123"}]}`:               false,
+	} {
+		if r := post("/v1/responses", `{"input":[`+item+`,{"role":"user","content":"Hi"}]}`); r.Called != want {
+			t.Errorf("%s: got %d %s, want a call: %v", item, r.Status, r.Body, want)
+		}
+	}
+}
+
 func TestPathAndBodySelectResponses(t *testing.T) {
 	post := throughControl(t, aiprompttemplate.Plugin, `{"templates":[{"name":"a","template":"{}"}]}`)
 	for _, test := range []struct{ path, body, want string }{
