@@ -152,7 +152,7 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
     await page.route('**/clustering/problems*', async (route) => {
       const node = { kind: 'data_planes', id: 'n', name: 'edge' }
       const data = [
-        { check: 'held_back', title: 'Held back', entity: { kind: 'plugins', id: 'p', name: 'http-log', workspace }, message: 'no such secret' },
+        { check: 'held_back', title: 'Held back', entity: { kind: 'plugins', id: 'p', name: 'http-log', workspace }, message: 'no such secret', fix: '' },
         { check: 'node_disconnected', title: 'Disconnected node', entity: node, fix: 'If it is gone for good, run: sluice nodes forget ID' },
         { check: 'node_lagging', title: 'Lagging node', entity: node, message: 'it is 9 seconds behind', fix: '' },
       ]
@@ -163,6 +163,26 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
       await page.getByTestId('overview-problems').getByRole('listitem').filter({ hasText: text }).waitFor()
     }
     await t.check()
+    await page.unrouteAll({ behavior: 'ignoreErrors' })
+  })
+
+  // These take a minute of traffic to arise, so they are made up. TestDays finds them.
+  test('a hang links to its aborted requests, and a deleted route only to the history', async () => {
+    const { page } = t
+    await page.route('**/clustering/problems*', async (route) => {
+      const service = { kind: 'services', id: 's', name: 'shop', workspace }
+      const deleted = { kind: 'routes', id: 'r', name: 'checkout', workspace }
+      const data = [
+        { check: 'failing_service', title: 'Failing service', entity: service, fix: 'See the requests with: sluice requests --outcome aborted' },
+        { check: 'unrouted_requests', title: 'Route lost its requests', entity: deleted, fix: '' },
+      ]
+      await route.fulfill({ response: await route.fetch(), json: { data, total: 2 } })
+    })
+    await t.go('/')
+
+    const rows = page.getByTestId('overview-problems').getByRole('listitem')
+    await rows.filter({ hasText: 'shop' }).getByRole('link', { name: 'Aborted requests' }).waitFor()
+    assert.deepEqual(await rows.filter({ hasText: 'checkout' }).getByRole('link').allInnerTexts(), ['History'])
     await page.unrouteAll({ behavior: 'ignoreErrors' })
   })
 })

@@ -87,13 +87,13 @@ export interface Problem {
   severity: 'error' | 'warning'
   title: string
   entity: ProblemEntity
-  /** The other of two routes or plugins, or the consumer of a lost write. */
+  /** The other of two routes or plugins, a failing route, or the consumer of a lost write. */
   related?: ProblemEntity
   message: string
   fix: string
 }
 
-/** The problems of the same workspaces as `traffic`, sorted by severity and check. */
+/** The problems of the same workspaces as `traffic`, the most urgent first. */
 export const problems = (params = {}): Promise<{ data: Problem[], total: number, incomplete: boolean }> =>
   adminAPI.get('clustering/problems', { params, global: seesAll('operations') })
 
