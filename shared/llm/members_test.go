@@ -60,14 +60,20 @@ var fullResponses = func() string {
 "text":{"verbosity":"low","format":{"type":"json_schema","name":"n","schema":{"type":"string"}}},"user":"u","safety_identifier":"u","metadata":{},"service_tier":"flex",
 "reasoning":{"effort":"high","mode":"pro","summary":"auto","generate_summary":"auto","context":"all_turns"},"prompt_cache_key":"k","prompt_cache_retention":"24h",
 "prompt_cache_options":{},"store":true,"include":["reasoning.encrypted_content"],"client_metadata":{},
-"tools":[` + tools("1") + `,{"type":"web_search"},{"type":"tool_search","execution":"client","description":"d","parameters":{"type":"object","required":["q"]}}],
-"input":[{"type":"additional_tools","role":"user",` + ids + `,"tools":[` + tools("2") + `]},{"role":"user","phase":"commentary",` + ids + `,"content":` + parts + `},
+"tools":[` + tools(
+		"1",
+	) + `,{"type":"web_search"},{"type":"tool_search","execution":"client","description":"d","parameters":{"type":"object","required":["q"]}}],
+"input":[{"type":"additional_tools","role":"user",` + ids + `,"tools":[` + tools(
+		"2",
+	) + `]},{"role":"user","phase":"commentary",` + ids + `,"content":` + parts + `},
 {"type":"message","role":"user","phase":"commentary",` + ids + `,"content":` + parts + `},{"type":"item_reference"},{"type":"web_search_call"},
 {"type":"reasoning","encrypted_content":"sluice_thinking:s"},{"type":"reasoning","encrypted_content":"e"},
 {"type":"function_call","call_id":"1","arguments":"{\"a\":1}","parsed_arguments":{},` + called + `},{"type":"custom_tool_call","call_id":"2","input":"a",` + called + `},
 {"type":"tool_search_call","call_id":"3","execution":"server","arguments":{"q":1},` + ids + `},
 {"type":"function_call_output","call_id":"1","output":` + parts + `,` + called + `},{"type":"custom_tool_call_output","call_id":"2","output":` + parts + `,` + called + `},
-{"type":"tool_search_output","call_id":"3","execution":"server",` + ids + `,"tools":[` + tools("3") + `]}]}`
+{"type":"tool_search_output","call_id":"3","execution":"server",` + ids + `,"tools":[` + tools(
+		"3",
+	) + `]}]}`
 }()
 
 // selectMembers copies the members of v for whose path keep returns true.
@@ -209,7 +215,8 @@ func TestNoMemberIsLostSilently(t *testing.T) {
 						case strings.HasPrefix(path, p+".") || strings.HasPrefix(path, p+"["):
 							return true
 						case path == "tools" && strings.HasPrefix(p, "tools["):
-							return p != "tools[own_tool]" && (p != "tools[custom]" || format == Anthropic) && p != "tools[web_search_20250305]" && lastName(p) != "strict"
+							return p != "tools[own_tool]" && (p != "tools[custom]" || format == Anthropic) && p != "tools[web_search_20250305]" &&
+								lastName(p) != "strict"
 						}
 						needed := strings.HasPrefix(p, path+".") && path != "messages" ||
 							slices.Contains(minimal, lastName(p)) && p != "messages.name" ||
