@@ -56,7 +56,7 @@ function more({ check, entity, fix }: Problem) {
     return { text: 'Failed requests', to: { name: 'requests', query: { service: entity.id, status: check === 'failing_service' ? '5xx' : '4xx' } } }
   }
   if (check === 'unrouted_requests') {
-    return entity.workspace === workspace ? { text: 'History', to: { name: 'history' } } : undefined
+    return entity.workspace === workspace.value ? { text: 'History', to: { name: 'history' } } : undefined
   }
   if (entity.kind === 'upstreams') {
     return { text: 'Health', to: { name: 'health', query: { upstream: entity.name } } }
