@@ -31,7 +31,7 @@ func TestRiskyValuesAreQuietOnceCorrected(t *testing.T) {
 		{"rate-limiting", `{"limit_by":"header","header_name":"X-Forwarded-For"}`, "new counter", "Forwarded-For", "Tenant"},
 		{"request-transformer", `{"remove":{"headers":["x-powered-by"]}}`, "X-Powered-By header of a response", "powered-by", "debug"},
 		{"response-transformer-advanced", `{"remove":{"headers":["Cookie"]}}`, "Cookie header of a request", "Cookie", "Set-Cookie"},
-		{"request-validator", `{"body_schema":"{}","allowed_content_types":["multipart/form-data"]}`, "only JSON", "multipart/form-data", "image/png"},
+		{"request-validator", `{"body_schema":"{\"type\":\"object\"}","allowed_content_types":["multipart/form-data"]}`, "only JSON", "multipart/form-data", "image/png"},
 		{"oas-validation", bareParameter, "under schema", `openapi\":\"3.0.0`, `swagger\":\"2.0`},
 		{"firewall", `{"anomaly_threshold":100}`, "most attacks pass", "100", "10"},
 		{"firewall", `{"exclusions":[{"tag":"attack-sqli","rule":null},{"argument":"a"}]}`, "whole request", "},{", ","},
