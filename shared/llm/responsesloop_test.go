@@ -167,7 +167,7 @@ func checkEventOrder(t testing.TB, events []any) any {
 	var deltas string
 	for i, e := range events {
 		kind := strings.TrimPrefix(text(valueAt(e, "type")), "response.")
-		valid := true
+		var valid bool
 		switch {
 		case i < 2:
 			valid = kind == []string{"created", "in_progress"}[i]
