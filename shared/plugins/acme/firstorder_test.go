@@ -58,6 +58,18 @@ func (h *failingFleet) Write(ctx context.Context, wait time.Duration, writes ...
 	return h.fakeFleet.Write(ctx, wait, writes...)
 }
 
+func (h *failingFleet) Broadcast(context.Context, string, string, any) (replies []pdk.NodeReply) {
+	h.locked(func() { replies = h.replies })
+	return replies
+}
+
+// locked runs fn while no leader uses the fleet.
+func (h *failingFleet) locked(fn func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	fn()
+}
+
 // lead starts a new leader in place of the last one.
 func (h *failingFleet) lead() {
 	h.stop()
@@ -116,10 +128,10 @@ func TestWhatChangesTheRetriesOfAFirstOrder(t *testing.T) {
 		"another edit":     {func(h *failingFleet) { h.configure("preferred_chain", "X1") }, []int{22, 27, 37, 57}, true},
 		"a handshake":      {func(h *failingFleet) { _ = h.handshake() }, []int{22, 62}, true},
 		"a Retry-After":    {func(h *failingFleet) { h.job().storePause(h.t.Context(), h.job().retryAfterKey(""), 30*time.Minute) }, []int{52}, true},
-		"a full store":     {func(h *failingFleet) { h.forgetful = true }, []int{35, 55, 75}, true},
-		"no data plane":    {func(h *failingFleet) { h.replies = nil }, nil, true},
+		"a full store":     {func(h *failingFleet) { h.locked(func() { h.forgetful = true }) }, []int{35, 55, 75}, true},
+		"no data plane":    {func(h *failingFleet) { h.locked(func() { h.replies = nil }) }, nil, true},
 		"only a wildcard":  {func(h *failingFleet) { h.configure("domains", []any{"*.test"}) }, nil, false},
-		"an SNI entity":    {func(h *failingFleet) { h.add("snis", schema.Object{"id": "s", "name": "a.test"}) }, nil, false},
+		"an SNI entity":    {func(h *failingFleet) { h.locked(func() { h.add("snis", schema.Object{"id": "s", "name": "a.test"}) }) }, nil, false},
 		"a removed domain": {func(h *failingFleet) { h.configure("domains", []any{}) }, nil, false},
 		"PATCH": {func(h *failingFleet) {
 			callAdmin(h.t, h.fakeFleet, "PATCH", "/acme", nil)
