@@ -8,6 +8,7 @@ import (
 	"mime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -39,7 +40,9 @@ type plugin struct {
 
 func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
 	p := &plugin{config: c}
-	p.mentions = p.config.mentions
+	names := sync.OnceValue(p.mentionedNames) // few routes ever ask
+	p.mentions = func(name string) bool { return names()[name] }
+
 	used := new(validation.Usage)
 	for _, from := range c.ParameterSchema {
 		parameter, err := c.compileParameter(used, &from)
@@ -65,13 +68,21 @@ func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
 	return pdk.Phases{Access: p.access}, nil
 }
 
-// mentions reports whether a name is that of a parameter, or is a string in a schema.
-func (c *config) mentions(name string) bool {
-	quoted := `"` + name + `"`
-	isPartOf := func(p parameterConfig) bool {
-		return slices.Contains(strings.Split(p.Name, "."), name) || strings.Contains(p.Schema, quoted)
+// mentionedNames returns the parts of the parameters' names, and whatever stands between quotes in a schema.
+func (c *config) mentionedNames() map[string]bool {
+	names := map[string]bool{}
+	add := func(text, separator string) {
+		for name := range strings.SplitSeq(text, separator) {
+			names[name] = true
+		}
 	}
-	return strings.Contains(c.BodySchema, quoted) || slices.ContainsFunc(c.ParameterSchema, isPartOf)
+
+	add(c.BodySchema, `"`)
+	for _, p := range c.ParameterSchema {
+		add(p.Name, ".")
+		add(p.Schema, `"`)
+	}
+	return names
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
