@@ -9,7 +9,7 @@ SHELL := bash
 MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 
 # The version of untagged builds. The commit hash is appended.
-VERSION ?= 0.11.0-dev
+VERSION ?= 0.12.0-dev
 build    = VERSION='$(VERSION)' PGO='$(or $(PGO),off)' scripts/build.sh
 build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
@@ -62,10 +62,10 @@ PGO_SECONDS ?= 72
 PGO ?=
 # The baseline commit for buf breaking; see scripts/base.sh.
 BASE ?=
-# The releases from 0.10.0 back to 0.3.0, whose configurations and exported Go API must keep working.
-LAST_RELEASE ?= af3feb99
+# The releases from 0.11.0 back to 0.3.0, whose configurations must keep working.
+LAST_RELEASE ?= 0ec3fcb0
 # Those that the model test and the chart's tests run too.
-RECENT_RELEASES ?= $(LAST_RELEASE) 674295ef 435ce51d fb8040f8 a380bedd bb6b6f51
+RECENT_RELEASES ?= $(LAST_RELEASE) af3feb99 674295ef 435ce51d fb8040f8 a380bedd bb6b6f51
 RELEASES ?= $(RECENT_RELEASES) d03a8ed9 205fee08
 # The folders with their binaries, which make upgrade-test builds from git once.
 RELEASE_BIN ?= $(addprefix bin/releases/,$(RELEASES))

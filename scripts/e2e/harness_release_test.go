@@ -21,8 +21,9 @@ const (
 	release080  = "435ce51d"
 	release090  = "674295ef"
 	release0100 = "af3feb99"
+	release0110 = "0ec3fcb0"
 
-	lastRelease = release0100
+	lastRelease = release0110
 )
 
 // releaseVersions has the name of each release for downgrade --to.
@@ -34,6 +35,7 @@ var releaseVersions = map[string]string{
 	release080:  "0.8.0",
 	release090:  "0.9.0",
 	release0100: "0.10.0",
+	release0110: "0.11.0",
 }
 
 // releaseBinaries returns the folder of the release to upgrade from, or skips the test.

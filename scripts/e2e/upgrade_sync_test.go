@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"os"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -81,18 +80,10 @@ var syncNoise = regexp.MustCompile(strings.Join([]string{
 	`"related":\{"kind":"routes"[^}]*\}|never gets them \(route [^)]*\)`, // any of a route's duplicates
 }, "|"))
 
-// The generated files provoke these warnings and problems, which the last release lacks. Remove them when it has them.
-var (
-	newWarning = regexp.MustCompile(`^nothing was deleted|wins over the entry's parent|allow-(replaced_denial|bypassed_guard)\.$`)
-	newProblem = regexp.MustCompile(`,?\{"check":"(replaced_denial|bypassed_guard)",.*?"text":"(\\.|[^"\\])*"\}`)
-)
-
 // syncTranscript returns what a client learns from a response.
 func syncTranscript(r *response) string {
-	warnings := slices.DeleteFunc(slices.Clone(r.header.Values("X-Sluice-Warning")), newWarning.MatchString)
-	body := newProblem.ReplaceAllString(string(r.body), "")
-	body = strings.NewReplacer(`"problems":[,`, `"problems":[`, `"problems":[],`, "").Replace(body)
-	return fmt.Sprintf("%d %s, revision %s, warnings %q\n%s", r.status, r.header.Get("Content-Type"), r.header.Get("X-Sluice-Revision"), warnings, body)
+	warnings := r.header.Values("X-Sluice-Warning")
+	return fmt.Sprintf("%d %s, revision %s, warnings %q\n%s", r.status, r.header.Get("Content-Type"), r.header.Get("X-Sluice-Revision"), warnings, r.body)
 }
 
 // syncRepeats is how often the release may repeat a refusal or a preview. Of several reasons, it names a random one.
@@ -164,9 +155,6 @@ func (p *syncPair) step() {
 	path := workspace + g.oneOf("/config/sync?", "/config/sync?", "/config/sync?", "/config?merge=1&", replace)
 	wantPreview := p.release.try("POST", path+"dry_run=1", text)
 	gotPreview := p.own.try("POST", path+"dry_run=1", text)
-	if refusesStaleReference(wantPreview, gotPreview) {
-		return
-	}
 	p.compare(wantPreview, gotPreview, text)
 	if g.oneIn(5) {
 		p.write(workspace) // which may outdate the fingerprint
@@ -189,13 +177,6 @@ func (p *syncPair) step() {
 			p.outcomes[action]++
 		}
 	}
-}
-
-// refusesStaleReference reports whether the last release refuses a nested entity's reference to nothing, for which this
-// build takes the parent.
-func refusesStaleReference(release, own *response) bool {
-	takesParent := func(warning string) bool { return strings.Contains(warning, "so the entry's parent with") }
-	return release.status == 400 && slices.ContainsFunc(own.header.Values("X-Sluice-Warning"), takesParent)
 }
 
 func (p *syncPair) write(workspace string) {

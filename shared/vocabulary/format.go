@@ -20,6 +20,7 @@ var releases = [...]struct {
 	{[]string{"0.6.0", "0.7.0", "0.8.0"}, "435ce51d"},
 	{[]string{"0.9.0"}, "674295ef"},
 	{[]string{"0.10.0"}, "af3feb99"},
+	{[]string{"0.11.0"}, "0ec3fcb0"},
 }
 
 // Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the

@@ -56,6 +56,7 @@ func TestBackupsOfReleasesOpenUnchanged(t *testing.T) {
 		{"format3.db.gz", "0.8.0", " 2 entities", 3, "0.5.0", "plugins:rate-limiting.config.counted_statuses"},
 		{"format4.db.gz", "0.9.0", " 2 entities", 4, "0.8.0", "plugins:firewall"},
 		{"format5.db.gz", "0.10.0", " 2 entities", 5, "0.9.0", "plugins:http-log.config.queue.max_senders"},
+		{"format6.db.gz", "0.11.0", " 2 entities", 6, "0.10.0", "plugins:request-validator.config.optional_body"},
 	} {
 		t.Run(c.release, func(t *testing.T) {
 			p := newTestPrefix(t)
@@ -82,6 +83,7 @@ func TestDowngradeReachesEachRelease(t *testing.T) {
 	put("")
 	p.wantFormat(1)
 	put(feature)
+	p.wantDowngrade("0.11.0", "Sluice 0.11.0 can open the store.", 3)
 	p.wantDowngrade("0.10.0", "Sluice 0.10.0 can open the store.", 3)
 	p.wantDowngrade("0.9.0", "Sluice 0.9.0 can open the store.", 3)
 	p.wantDowngrade("0.8.0", "Sluice 0.8.0 can open the store.", 3)
@@ -90,7 +92,7 @@ func TestDowngradeReachesEachRelease(t *testing.T) {
 	p.wantDowngrade("0.5.0", "plugins:rate-limiting.config.counted_statuses", 3)
 	p.wantDowngrade("0.4.0", "plugins:rate-limiting.config.counted_statuses", 3)
 	put("")
-	p.wantDowngrade("0.3.0", `--to: got "0.3.0", expected one of 0.4.0, 0.5.0, 0.6.0, 0.7.0, 0.8.0, 0.9.0, 0.10.0`, 3)
+	p.wantDowngrade("0.3.0", `--to: got "0.3.0", expected one of 0.4.0, 0.5.0, 0.6.0, 0.7.0, 0.8.0, 0.9.0, 0.10.0, 0.11.0`, 3)
 	p.wantDowngrade("0.5.0", "Deleted the history. Sluice 0.5.0", 2)
 	p.wantDowngrade("0.4.0", "Deleted the history. Sluice 0.4.0", 1)
 	put(feature)

@@ -29,7 +29,7 @@ func formatsOfBases(t *testing.T, dir string) (formats []int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		formats = append(formats, map[string]int{"SLBASE": 1, "SLF002": 2, "SLF003": 3, "SLF004": 4, "SLF005": 5}[string(content[:6])])
+		formats = append(formats, map[string]int{"SLBASE": 1, "SLF002": 2, "SLF003": 3, "SLF004": 4, "SLF005": 5, "SLF006": 6}[string(content[:6])])
 	}
 	return formats
 }
@@ -131,11 +131,11 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	}
 }
 
-// Release 0.5.0 wrote the cache of format 2, 0.8.0 that of format 3, 0.9.0 that of format 4, and 0.10.0 that of format 5.
+// Release 0.5.0 wrote the cache of format 2, 0.8.0 that of format 3, and 0.9.0 to 0.11.0 those of formats 4 to 6.
 // Each has a route, and a plugin that needs the format.
 func TestCachesOfReleasesLoadUnchanged(t *testing.T) {
 	t.Parallel()
-	for format, entities := range map[int]int{2: 3, 3: 2, 4: 2, 5: 2} {
+	for format, entities := range map[int]int{2: 3, 3: 2, 4: 2, 5: 2, 6: 2} {
 		dir := t.TempDir()
 		if err := os.CopyFS(dir, os.DirFS(fmt.Sprint("testdata/format", format))); err != nil {
 			t.Fatal(err)
