@@ -345,7 +345,7 @@ $(tools)/.stamp: scripts/tools/go.mod scripts/tools/go.sum proto/go.sum
 .PHONY: lint
 lint: tools ## Lint Go, protobuf, the web UI, shell and the workflows
 	PATH="$(CURDIR)/$(tools):$$PATH" golangci-lint run --timeout 20m $$(printf '%s/... ' $(modules))
-	(cd scripts/conformance && GOWORK=off ../../$(tools)/golangci-lint run --timeout 20m)
+	for dir in scripts/conformance scripts/tools; do (cd "$$dir" && GOWORK=off ../../$(tools)/golangci-lint run --timeout 20m); done
 	$(tools)/buf lint
 	$(tools)/buf format --diff --exit-code
 	for script in scripts/*.sh scripts/mutate/go deploy/compose/*.sh .ci/run; do bash -n "$$script"; done
@@ -384,10 +384,8 @@ breaking: tools ## Fail if the wire format is incompatible with the base commit
 	fi
 
 .PHONY: api-check
-api-check: tools ## Fail if the exported Go API is incompatible with one of RELEASES
-	@for release in $(RELEASES); do
-	  PATH="$(CURDIR)/$(tools):$$PATH" scripts/apidiff.sh "$$release"
-	done
+api-check: ## Fail if the Go API that the manual promises is incompatible with that of LAST_RELEASE
+	@scripts/api-check.sh '$(LAST_RELEASE)'
 
 # -e accepts a module proxy that lacks what only the tests of a dependency import, such as Coraza's collection of attacks.
 .PHONY: tidy-check

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane"
 )
 
-// apidiff does not look behind aliases of internal types. These uses of their released members must compile.
+// make api-check does not look behind aliases of internal types. These uses of their released members must compile.
 var (
 	_ = controlplane.JoinToken{} == controlplane.JoinToken{Life: time.Hour, Uses: 1, Comment: "", Address: ""}
 	_ = controlplane.Migration{

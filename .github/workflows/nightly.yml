@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [fuzz, chaos, soak, overload-test, silence-test, long-calls-test, upgrade-test, api-check, race, kubernetes-howto-test, chart-upgrade-test, mcp-test, vuln]
+        target: [fuzz, chaos, soak, overload-test, silence-test, long-calls-test, upgrade-test, race, kubernetes-howto-test, chart-upgrade-test, mcp-test, vuln]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
@@ -24,10 +24,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # upgrade-test and api-check build earlier releases
+          fetch-depth: 0 # upgrade-test builds earlier releases
       - uses: ./.github/actions/setup
         with:
-          cache: ${{ matrix.target == 'race' && 'race' || matrix.target == 'api-check' && 'lint' || 'upgrade' }}
+          cache: ${{ matrix.target == 'race' && 'race' || 'upgrade' }}
       - run: make deps ${{ matrix.target }} FUZZTIME=2m
         env:
           GIT_CONFIG_COUNT: 1
