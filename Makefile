@@ -33,7 +33,7 @@ tools   := bin/tools
 generated := proto/gen docs/plugins docs/reference deploy/settings controlplane/manager/tests/lib/plugin-forms.generated.json
 # The toolchain of make race. Go 1.26's race detector crashes when two goroutines of a synctest bubble fire timers at
 # once (https://go.dev/issue/78156).
-RACE_TOOLCHAIN ?= go1.27.3
+RACE_TOOLCHAIN ?= $(shell scripts/toolchain.sh)
 # Duration of each fuzz target and of the soak test.
 FUZZTIME ?= 30s
 SOAK_TIME ?= 30m
@@ -400,5 +400,5 @@ modules-check: ## Fail if a module does not build without go.work
 	@scripts/modules-check.sh $(modules)
 
 .PHONY: vuln
-vuln: ## Look for known vulnerabilities (needs the network)
-	go run golang.org/x/vuln/cmd/govulncheck@latest $$(go list -m -f '{{.Path}}/...')
+vuln: ## Look for known vulnerabilities, with the Go version of releases (needs the network)
+	GOTOOLCHAIN=$$(scripts/toolchain.sh) go run golang.org/x/vuln/cmd/govulncheck@latest $$(go list -m -f '{{.Path}}/...')

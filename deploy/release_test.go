@@ -106,6 +106,11 @@ func checkBuild(t *testing.T, binary, sbomFile string) {
 		}
 	}
 
+	toolchain, err := exec.CommandContext(t.Context(), "../scripts/toolchain.sh").Output()
+	if want := strings.TrimSpace(string(toolchain)); err != nil || (want != "local" && info.GoVersion != want) {
+		t.Errorf("%s is built with %s, want %s (%v)", binary, info.GoVersion, want, err)
+	}
+
 	has := map[string]string{}
 	for _, s := range info.Settings {
 		has[s.Key] = s.Value

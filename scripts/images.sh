@@ -2,7 +2,8 @@
 # Builds the images sluice/sluice (also with a shell, as VERSION-shell), sluice/controlplane, sluice/dataplane,
 # sluice/demo and sluice/kong with plain `docker build`. Arguments select a subset: sluice, controlplane ...
 #
-# Only sluice/kong needs the network: for its base DEBIAN_IMAGE (default: debian:bookworm-slim) and Debian's packages.
+# Once Go has downloaded the version of toolchain.sh, only sluice/kong needs the network: for its base DEBIAN_IMAGE
+# (default: debian:bookworm-slim) and Debian's packages.
 # It runs commands while it is built, so another architecture needs an engine that can emulate it.
 #
 # VERSION is stamped into the binaries and used as a tag, in addition to "latest". PLATFORM is linux/amd64 or
@@ -14,6 +15,10 @@ version=${VERSION:-0.12.0-dev}
 repository=${REPOSITORY:-sluice}
 arch=${PLATFORM:-linux/$(go env GOARCH)}
 arch=${arch#linux/}
+if [ -z "${BIN:-}" ]; then
+  GOTOOLCHAIN=$(scripts/toolchain.sh)
+  export GOTOOLCHAIN
+fi
 images=("$@")
 if [ $# = 0 ]; then images=(sluice controlplane dataplane demo kong); fi
 

@@ -4,7 +4,7 @@
 #
 #   scripts/release.sh [FOLDER]     FOLDER defaults to bin/release
 #
-# VERSION, COMMIT, PGO and SOURCE_DATE_EPOCH may be set; PLATFORMS is a list such as "linux/amd64 darwin/arm64".
+# VERSION, COMMIT, PGO, RELEASE_TOOLCHAIN and SOURCE_DATE_EPOCH may be set; PLATFORMS is a list such as "linux/amd64 darwin/arm64".
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=${1:-bin/release}
@@ -40,6 +40,8 @@ install_tool() {
 install_tool github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 install_tool github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
+GOTOOLCHAIN=$(scripts/toolchain.sh)
+export GOTOOLCHAIN
 for platform in "${platforms[@]}"; do
   os=${platform%/*} arch=${platform#*/}
   name=sluice-$version-$os-$arch
