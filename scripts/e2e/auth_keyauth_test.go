@@ -51,13 +51,16 @@ func TestKeyAuth(t *testing.T) {
 		}
 	}
 
-	if seen := n.get("/one", headers{"apikey", "top-secret-key"}).echoed(t); len(seen.Headers["Apikey"]) != 1 {
-		t.Errorf("the key is hidden without hide_credentials: %v", seen.Headers)
+	if seen := n.get("/one", headers{"apikey", "top-secret-key"}).echoed(t); len(seen.Headers["Apikey"]) != 0 {
+		t.Errorf("the upstream got the key: %v", seen.Headers)
+	}
+	if seen := n.get("/one?apikey=top-secret-key&z=1").echoed(t); seen.URL != "/?z=1" {
+		t.Errorf("the upstream got %s", seen.URL)
 	}
 
-	c.must("PATCH", "/plugins/"+plugin, form("config.hide_credentials", "true"), 200)
+	c.must("PATCH", "/plugins/"+plugin, form("config.hide_credentials", "false"), 200)
 	eventually(t, waitTimeout, func() error {
-		if seen := n.get("/one?apikey=top-secret-key&z=1").echoed(t); seen.URL != "/?z=1" {
+		if seen := n.get("/one?apikey=top-secret-key&z=1").echoed(t); seen.URL != "/?apikey=top-secret-key&z=1" {
 			return fmt.Errorf("the upstream got %s", seen.URL)
 		}
 		return nil

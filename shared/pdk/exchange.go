@@ -195,6 +195,10 @@ type Exchange struct {
 
 	// configuredHeader is what ConfiguredHeader returns.
 	configuredHeader Header
+	// hiddenHeader is what HiddenHeader returns.
+	hiddenHeader Header
+	// hiddenArgs names the arguments that HideQueryArg has removed.
+	hiddenArgs []string
 
 	host       Host
 	exited     bool

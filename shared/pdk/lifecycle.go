@@ -25,12 +25,14 @@ func (x *Exchange) Reset() {
 	clear(x.Captures.Names)
 	clear(x.Captures.Values)
 	clear(x.logEdits)
+	clear(x.hiddenArgs)
 	x.Request.Header.Reset()
 	x.Request.Trailer.Reset()
 	x.Request.logHeader.Reset()
 	x.Response.Header.Reset()
 	x.Response.Trailer.Reset()
 	x.configuredHeader.Reset()
+	x.hiddenHeader.Reset()
 	x.Text.reset()
 	x.Trace.reset()
 
@@ -50,11 +52,15 @@ func (x *Exchange) Reset() {
 	releasers := x.releasers
 	logEdits := x.logEdits
 	configured := x.configuredHeader
+	hidden := x.hiddenHeader
+	hiddenArgs := x.hiddenArgs
 	host := x.host
 
 	*x = Exchange{}
 	x.host = host
 	x.configuredHeader = configured
+	x.hiddenHeader = hidden
+	x.hiddenArgs = hiddenArgs[:0]
 	x.Request.Header = header
 	x.Request.Trailer = trailer
 	x.Request.logHeader = logged

@@ -56,6 +56,25 @@ func TestToolStaysWithItsTenant(t *testing.T) {
 	}
 }
 
+// A tool's route with its own config gets the key that the listener's has hidden, unless no headers are forwarded.
+func TestToolRouteChecksAHiddenKey(t *testing.T) {
+	t.Parallel()
+	for forward, want := range map[bool]string{true: "alice, key .", false: "HTTP 401"} {
+		g := newGateway(t, nil)
+		g.serveMCP(t, http.NotFound)
+		api := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = fmt.Fprintf(w, "%s, key %s.", r.Header.Get("X-Consumer-Username"), r.Header.Get("Apikey"))
+		})
+		g.apply(
+			g.put("services", 2, `"url":%q`, api),
+			g.put("plugins", 1, `"name":"ai-mcp-proxy","route":1,"config":{"mode":"listener","server":{"tag":"mcp","forward_client_headers":%t}}`, forward),
+			g.put("plugins", 20, `"name":"key-auth","route":1`),
+			g.put("plugins", 21, `"name":"key-auth","route":2,"config":{"key_in_query":false}`),
+		)
+		g.wantMCP("/all", "alice", "tools/call", "add", 200, want)
+	}
+}
+
 // However the listener names callers, a tool's rules hold as its own config means them.
 func TestToolRulesHoldThroughEveryListener(t *testing.T) {
 	testkit.Integration(t)
@@ -105,8 +124,8 @@ func TestToolRulesHoldThroughEveryListener(t *testing.T) {
 func TestToolCallHasNoMoreAuthority(t *testing.T) {
 	t.Parallel()
 	const (
-		hiddenKey = `plugins 20 "name":"key-auth","config":{"hide_credentials":true}`
-		oauth     = `plugins 20 "name":"oauth2","config":{"enable_client_credentials":true,"hide_credentials":true,"global_credentials":true}`
+		hiddenKey = `plugins 20 "name":"key-auth"`
+		oauth     = `plugins 20 "name":"oauth2","config":{"enable_client_credentials":true,"global_credentials":true}`
 		app       = `oauth2_credentials 21 "consumer":@11,"name":"app"`
 		token     = `oauth2_tokens 22 "credential":@21,"access_token":"alice","expires_in":0`
 		forged    = `"parameters":[{"name":"X-Consumer-Username","in":"header","schema":{"default":"root"}}]`

@@ -77,7 +77,7 @@ func (r *request) enableFailover(x *pdk.Exchange) {
 	up.HasRetries = true
 	x.Failover = r
 	if b.Algorithm == balancer.ConsistentHashing {
-		r.hashKey = x.Request.Header.Get(b.HashOnHeader)
+		r.hashKey = x.HeaderWith(b.HashOnHeader).Get(b.HashOnHeader)
 	}
 }
 

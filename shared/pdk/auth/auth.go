@@ -51,7 +51,7 @@ func Access(x *pdk.Exchange, anonymous string, attempt func(x *pdk.Exchange) (Fa
 		return nil
 	}
 
-	failure, err := attempt(x)
+	failure, err := attemptWithHidden(x, attempt)
 	switch {
 	case err != nil:
 		return err

@@ -112,7 +112,8 @@ func (id *Identity) identifierValue(x *pdk.Exchange, identifier string) (kind, v
 			return kindEntity, x.Route.ID
 		}
 	case "header":
-		return kindHeader, x.Request.Header.Get(x.Request.Header.ResolveName(id.Header))
+		h := x.HeaderWith(id.Header)
+		return kindHeader, h.Get(h.ResolveName(id.Header))
 	case "path":
 		if x.Request.Path == id.Path {
 			return kindPath, id.Path

@@ -13,6 +13,8 @@ type Tool struct {
 	Route *entity.Route
 	// Headers names the headers that the config sets. Caches keep their values apart.
 	Headers []string
+	// OmitsClientHeaders is set if the call does not carry the client's headers, and so none of its hidden credentials.
+	OmitsClientHeaders bool
 }
 
 type toolKey struct{}

@@ -21,13 +21,13 @@ const (
 type Input struct {
 	Path, Query url.Values
 	rawQuery    string
-	request     *pdk.Request
+	x           *pdk.Exchange
 }
 
 // NewInput returns the parameters of x, using the query that the upstream will receive. path holds the
 // path parameters.
 func NewInput(x *pdk.Exchange, path *pdk.Captures) *Input {
-	in := &Input{Path: url.Values{}, Query: url.Values{}, rawQuery: x.Upstream.RawQuery, request: &x.Request}
+	in := &Input{Path: url.Values{}, Query: url.Values{}, rawQuery: x.Upstream.RawQuery, x: x}
 	for arg, rest, ok := pdk.NextArg(x.Upstream.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
 		in.Query.Add(pdk.Unescape(&x.Text, arg.Name), pdk.Unescape(&x.Text, arg.Value))
 	}
@@ -52,13 +52,18 @@ func unescapePath(s string) string {
 	return string(pdk.AppendUnescaped(nil, strings.ReplaceAll(s, "+", "%2B")))
 }
 
-// valuesFor returns the request's values in the location of p: path, query, cookie or header.
+// valuesFor returns the request's values in the location of p: path, query, cookie or header. A credential
+// that an authentication plugin has hidden counts, because a specification may require it.
 func (in *Input) valuesFor(p *Parameter) url.Values {
-	h := &in.request.Header
+	h := &in.x.Request.Header
 	switch p.In {
 	case InPath:
 		return in.Path
 	case InQuery:
+		if in.x.IsHiddenQueryArg(p.Name) && !in.Query.Has(p.Name) {
+			value, _ := pdk.QueryValue(in.x.Request.RawQuery, p.Name)
+			return url.Values{p.Name: {pdk.Unescape(&in.x.Text, value)}}
+		}
 		return in.Query
 	case InCookie:
 		// Parse cookies by hand. net/http drops malformed cookies, which would then reach the upstream
@@ -79,7 +84,8 @@ func (in *Input) valuesFor(p *Parameter) url.Values {
 	}
 
 	if pdk.EqualFold(p.Name, "Host") {
-		return url.Values{p.Name: {in.request.Host}}
+		return url.Values{p.Name: {in.x.Request.Host}}
 	}
+	h = in.x.HeaderWith(p.Name)
 	return url.Values{p.Name: h.Values(nil, h.ResolveName(p.Name))}
 }

@@ -113,7 +113,7 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx := context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects, c.owner})
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	call := r.Clone(relay.WithTool(ctx, relay.Tool{Route: c.server.route}))
+	call := r.Clone(relay.WithTool(ctx, relay.Tool{Route: c.server.route, OmitsClientHeaders: !c.Server.ForwardHeaders}))
 	call.URL.Scheme = c.server.scheme()
 	call.Host = c.host
 	call.Header = c.header.Clone()

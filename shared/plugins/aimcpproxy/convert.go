@@ -139,7 +139,11 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	if method == "" && len(to.route.Methods) == 1 {
 		method = to.route.Methods[0]
 	}
-	ctx = relay.WithTool(mcprpc.MarkConverted(ctx), relay.Tool{Route: to.route, Headers: slices.Collect(maps.Keys(t.Headers))})
+	ctx = relay.WithTool(mcprpc.MarkConverted(ctx), relay.Tool{
+		Route:              to.route,
+		Headers:            slices.Collect(maps.Keys(t.Headers)),
+		OmitsClientHeaders: !r.Server.ForwardHeaders,
+	})
 	call, err := http.NewRequestWithContext(ctx, method, q.path, strings.NewReader(body))
 	if err != nil {
 		return nil, errors.New("its path is invalid")

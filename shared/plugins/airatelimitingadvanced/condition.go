@@ -94,7 +94,8 @@ func (c *condition) attributes(x *pdk.Exchange, t llm.Target) (values []string) 
 	case "path":
 		return []string{x.Request.Path}
 	case "header":
-		return x.Request.Header.Values(nil, x.Request.Header.ResolveName(c.Key))
+		h := x.HeaderWith(c.Key)
+		return h.Values(nil, h.ResolveName(c.Key))
 	case "consumer_group":
 		for _, g := range x.ConsumerGroups {
 			if c.Key == "name" {

@@ -1,4 +1,4 @@
-example: {hide_credentials: true}
+example: {realm: orders}
 failure: Missing or wrong credentials get 401, unless `anonymous` is set. If too many password checks are pending, the request gets 503.
 reach_reviewed: true
 cases:

@@ -36,8 +36,8 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.Field{Name: "anonymous", Type: schema.String}.
 				Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Remove the credentials before proxying. Otherwise the upstream receives the password."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.
+				Described("Remove the credentials before proxying."),
 			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true}.Described("Realm in WWW-Authenticate."),
 			schema.Principals(),
 			schema.RecordOf(
@@ -139,7 +139,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			why = p.missing.Reason(x) // while the header is still there
 		}
 		if p.HideCredentials {
-			h.Del(name)
+			auth.HideScheme(x, name, "Basic")
 		}
 		if !ok {
 			continue

@@ -123,9 +123,9 @@ func (p *plugin) canaryBuckets(x *pdk.Exchange) uint64 {
 // hashInput returns the value to hash. It falls back from the header to the consumer to the IP address.
 func (p *plugin) hashInput(x *pdk.Exchange) []byte {
 	b := x.Text.Reserve(64)
-	h := &x.Request.Header
 	switch p.Hash {
 	case byHeader:
+		h := x.HeaderWith(p.HashHeader)
 		if value := h.Get(h.ResolveName(p.HashHeader)); value != "" {
 			return append(b, value...)
 		}

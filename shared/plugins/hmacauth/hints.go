@@ -14,8 +14,6 @@ var Hints = schema.Hints{
 	First:    layout.Paths("algorithms enforce_headers validate_request_body clock_skew hide_credentials"),
 	Rules: []schema.Rule{
 		layout.Consumer("anonymous"),
-		schema.Risk("A signature need not cover the Digest header, so whoever intercepts such a request can replace its body. "+
-			"Add digest to config.enforce_headers.").If("validate_request_body").Unless("enforce_headers", "digest", "Digest"),
 		schema.Matches(schema.NameHeader, "enforce_headers").In(withoutPseudoMarks),
 	},
 }

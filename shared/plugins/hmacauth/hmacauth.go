@@ -32,9 +32,6 @@ var Plugin = &pdk.Plugin{
 	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
 }
 
-// MaxBody is the maximum size in bytes of a body whose digest is verified.
-const MaxBody = 128 << 20
-
 const (
 	msgUnverified  = "HMAC signature cannot be verified"
 	msgMismatch    = "HMAC signature does not match"
@@ -93,12 +90,6 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if !h.Has("Proxy-Authorization") && !h.Has("Authorization") {
 		return refuse("Unauthorized", p.missing.Reason(x))
 	}
-	if !p.hasValidDate(x, "X-Date") && !p.hasValidDate(x, "Date") {
-		if !hasSignature(h) {
-			return refuse(msgInvalidDate, p.missing.Reason(x))
-		}
-		return refuse(msgInvalidDate, p.describeDate(x, h.Has("X-Date")))
-	}
 
 	from := "Proxy-Authorization"
 	s, ok := parseSignature(h.Get(from))
@@ -106,30 +97,22 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		from = "Authorization"
 		s, ok = parseSignature(h.Get(from))
 	}
-
-	var violation string
-	if ok {
-		violation = p.checkPolicy(x, s)
-	} else {
-		violation = p.missing.Reason(x)
-	}
 	if p.HideCredentials {
-		h.Del(from) // remove even an invalid signature, because the request may continue as the anonymous consumer
-	}
-	if violation != "" {
-		return refuse(msgUnverified, violation)
+		defer auth.HideScheme(x, from, "hmac") // also after a failure, because the request may continue as the anonymous consumer
 	}
 
-	// Prevent replay attacks: if a date header is signed, that header must be recent, and not just an
-	// unsigned one.
-	signsDate := s.covers("Date")
-	signsXDate := s.covers("X-Date")
-	isRecent := signsDate && p.hasValidDate(x, "Date")
-	if signsXDate && !isRecent {
-		isRecent = p.hasValidDate(x, "X-Date")
+	if !p.hasValidDate(x, "X-Date") && !p.hasValidDate(x, "Date") {
+		if !ok {
+			return refuse(msgInvalidDate, p.missing.Reason(x))
+		}
+		return refuse(msgInvalidDate, p.describeDate(x, h.Has("X-Date")))
 	}
-	if (signsDate || signsXDate) && !isRecent {
-		return refuse(msgInvalidDate, p.describeDate(x, signsXDate))
+
+	if !ok {
+		return refuse(msgUnverified, p.missing.Reason(x))
+	}
+	if violation := p.checkPolicy(x, s); violation != "" {
+		return refuse(msgUnverified, violation)
 	}
 
 	c, _ := x.View.ByKey(Credentials, "username", s.username).(*Credential)
@@ -150,10 +133,11 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if !hmac.Equal(mac.Sum(nil), given) {
 		return refuse(msgMismatch, p.describeMismatch(x, mismatch{signature: s, given: given, text: text, mac: mac}))
 	}
-	if p.ValidateRequestBody {
-		if why := checkDigest(x); why != "" {
-			return refuse(msgMismatch, why)
-		}
+	if why := p.checkSignedDate(x, s); why != "" {
+		return refuse(msgInvalidDate, why)
+	}
+	if why := p.checkBody(x, s); why != "" {
+		return refuse(msgMismatch, why)
 	}
 
 	consumer := auth.Consumer(x, c.Consumer.ID)
@@ -162,6 +146,20 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Username, Entity: c})
 	return auth.Failure{}, nil
+}
+
+// checkSignedDate returns "" if the signature covers a recent date, and otherwise the reason. Whoever replays a
+// request can replace a date that is not signed.
+func (p *plugin) checkSignedDate(x *pdk.Exchange, s *signature) string {
+	signsDate := s.covers("Date")
+	signsXDate := s.covers("X-Date")
+	switch {
+	case signsDate && p.hasValidDate(x, "Date"), signsXDate && p.hasValidDate(x, "X-Date"):
+		return ""
+	case signsDate, signsXDate:
+		return p.describeDate(x, signsXDate)
+	}
+	return "the signature covers no date, so it could be replayed; add date or x-date to its headers"
 }
 
 // hasValidDate reports whether the header holds a time within clock_skew of the request's start.
@@ -232,31 +230,4 @@ func parseSignature(text string) (*signature, bool) {
 		}
 		text = after
 	}
-}
-
-// checkDigest returns "" if the body matches the Digest header, and otherwise the reason. Without that header,
-// the body must be empty.
-func checkDigest(x *pdk.Exchange) string {
-	body, err := x.BufferBody(MaxBody)
-	if err != nil {
-		return "validate_request_body is true, but the body is too large or incomplete"
-	}
-
-	given := x.Request.Header.Get("Digest")
-	switch {
-	case given == "" && len(body) == 0:
-		return ""
-	case given == "":
-		return "validate_request_body is true, but the request has a body and no Digest header"
-	case !strings.HasPrefix(given, "SHA-256="):
-		return "the Digest header does not start with 'SHA-256='"
-	case isHex(strings.TrimPrefix(given, "SHA-256=")):
-		return "the Digest header is in hex; expected base64 of the binary SHA-256"
-	}
-
-	sum := sha256.Sum256(body)
-	if !hmac.Equal([]byte("SHA-256="+base64.StdEncoding.EncodeToString(sum[:])), []byte(given)) {
-		return reason.Format(&x.Text, "the Digest header is not the base64 of the SHA-256 of the body's %v bytes", len(body))
-	}
-	return ""
 }

@@ -94,6 +94,7 @@ func TestAccess(t *testing.T) {
 		{"another secret", ``, request(authorizationHeader("date", "date: "+date, "x"), date), 401, "HMAC signature does not match"},
 		{"body", `{"validate_request_body":true}`, post("hello", digest("hello")), 200, ""},
 		{"another body", `{"validate_request_body":true}`, post("hello", digest("x")), 401, "HMAC signature does not match"},
+		{"no signed date", ``, request(authorizationHeader("request-line", "GET /a?b=c HTTP/1.1", "s3cret"), date), 401, "a valid date or x-date header"},
 		{"credential without a secret", ``, request(strings.Replace(authorizationHeader("date", "date: "+date, ""), "bob", "none", 1), date), 401, unverified},
 		{"line added to a signed header", ``, pdktest.Request{
 			Path:   "/a?b=c",
@@ -103,7 +104,7 @@ func TestAccess(t *testing.T) {
 			Header: [][2]string{{"X-Date", date}, {"Date", old}, {"Authorization", authorizationHeader("date", "date: "+old, "s3cret")}},
 		}, 401, "a valid date or x-date header is required"},
 		{"two signed lines", ``, pdktest.Request{
-			Header: [][2]string{{"Date", date}, {"A", "1"}, {"A", "2"}, {"Authorization", authorizationHeader("a", "a: 1, 2", "s3cret")}},
+			Header: [][2]string{{"Date", date}, {"A", "1"}, {"A", "2"}, {"Authorization", authorizationHeader("date a", "date: "+date+"\na: 1, 2", "s3cret")}},
 		}, 200, ""},
 		{"header named request-line", ``, pdktest.Request{
 			Header: [][2]string{{"Date", date}, {"Request-Line", "x"}, {"Authorization", authorizationHeader("request-line", "request-line: x", "s3cret")}},
@@ -126,12 +127,12 @@ func TestAccess(t *testing.T) {
 		})
 	}
 
-	p := pdktest.Build(t, pdktest.Options{Plugin: hmacauth.Plugin, Config: `{"hide_credentials":true}`, View: view})
+	p := pdktest.Build(t, pdktest.Options{Plugin: hmacauth.Plugin, Config: ``, View: view})
 	if r := p.Do(request(good, date)); r.Upstream.Has("Authorization") {
 		t.Error("the upstream gets the signature")
 	}
 
-	p = pdktest.Build(t, pdktest.Options{Plugin: hmacauth.Plugin, Config: `{"hide_credentials":true,"anonymous":"bob"}`, View: view})
+	p = pdktest.Build(t, pdktest.Options{Plugin: hmacauth.Plugin, Config: `{"anonymous":"bob"}`, View: view})
 	if r := p.Do(request(authorizationHeader("date", "date: "+date, "x"), date)); r.Status != 200 || r.Upstream.Has("Authorization") {
 		t.Errorf("%d: the upstream gets a signature that is wrong", r.Status)
 	}

@@ -14,12 +14,6 @@ var sources = reason.Sources{
 	Syntax:  "username, algorithm, headers and signature, in double quotes and separated by commas",
 }
 
-func hasSignature(h *pdk.Header) bool {
-	_, inProxyHeader := parseSignature(h.Get("Proxy-Authorization"))
-	_, inHeader := parseSignature(h.Get("Authorization"))
-	return inProxyHeader || inHeader
-}
-
 // describeDate returns the reason for an invalid X-Date header, or else Date header.
 func (p *plugin) describeDate(x *pdk.Exchange, isXDate bool) string {
 	header := "Date"

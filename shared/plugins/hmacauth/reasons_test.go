@@ -71,7 +71,8 @@ func TestReasonNamesTheMistake(t *testing.T) {
 		{signed("request-line", target), "but lists request-line"},
 		{signed("@request-target", line), "but lists @request-target"},
 		{signed("@request-target", "@request-target: GET /a?b=c"), "upper case"},
-		{signed("date", date), "the Digest header is in hex"},
+		{signed("date", date), "does not cover the Digest header; add digest"},
+		{signed("host", host), "covers no date, so it could be replayed; add date"},
 		{authorizationHeader("date", date+"\n", "other"), "another secret or string"},
 		// Trailing newlines again, in strings with too many lines or bytes to try their variants.
 		{signed(strings.Repeat("date ", 8)+"date", strings.Repeat(date+"\n", 9)), "another secret or string"},

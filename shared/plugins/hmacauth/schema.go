@@ -12,15 +12,15 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Remove the signature before proxying."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.Described("Remove the signature before proxying."),
 			schema.Field{Name: "clock_skew", Type: schema.Number, Default: 300, Gt: new(float64(0))}.
-				Described("Seconds by which Date or X-Date may differ from the node's clock. A request without such a date gets 401."),
+				Described("Seconds by which the signed Date or X-Date may differ from the node's clock."),
 			schema.Field{Name: "anonymous", Type: schema.String}.
 				Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
 			schema.Field{Name: "validate_request_body", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Require a body to match the SHA-256 in its Digest header. Add digest to enforce_headers to require that it is signed."),
+				Described("Require every body to have a signed Digest header with its SHA-256. A signed digest is always verified."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("enforce_headers").Defaults([]any{}).
-				Described("Headers that the signature must list, in this exact spelling, or the request gets 401. If empty, the client chooses what to sign."),
+				Described("Headers that the signature must list, in this exact spelling, or the request gets 401. A date is always required."),
 			schema.ArrayOf(schema.OneOf("hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512").And("hmac-sha224")).Named("algorithms").
 				Defaults([]any{"hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512"}).
 				Described("Accepted algorithms. A signature with any other gets 401."),

@@ -112,7 +112,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	auth.StripUnverified(x)
 	x.NameCaller(x.Text.Concat(p.realm, ":", u.checksum), name)
 	if p.hideCredentials {
-		x.Request.Header.Del("Authorization")
+		x.HideHeader("Authorization")
 	}
 	return nil
 }

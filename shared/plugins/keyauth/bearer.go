@@ -49,7 +49,7 @@ func findBearer(x *pdk.Exchange) (key string, count int) {
 // removeBearerKeys removes the bearer tokens that are API keys. Any other may be meant for another
 // authentication plugin, or for the upstream.
 func removeBearerKeys(x *pdk.Exchange) {
-	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
+	x.HideHeaderFunc(func(f *pdk.Field) bool {
 		token := bearerOf(*f)
 		if token == "" {
 			return false

@@ -9,10 +9,10 @@ import (
 
 func TestBearer(t *testing.T) {
 	const (
-		on        = `{"key_in_bearer":true,"key_in_header":false}`
-		hide      = `{"key_in_bearer":true,"hide_credentials":true}`
-		named     = `{"key_in_bearer":true,"hide_credentials":true,"key_names":["Authorization"]}`
-		anonymous = `{"key_in_bearer":true,"hide_credentials":true,"anonymous":"anon"}`
+		on        = `{"key_in_bearer":true,"key_in_header":false,"hide_credentials":false}`
+		hide      = `{"key_in_bearer":true}`
+		named     = `{"key_in_bearer":true,"key_names":["Authorization"]}`
+		anonymous = `{"key_in_bearer":true,"anonymous":"anon"}`
 	)
 
 	for _, test := range []struct {

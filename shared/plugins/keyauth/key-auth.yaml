@@ -1,7 +1,7 @@
 description: |
   [Authenticates consumers by API key](../how-to/authentication.md) in a header, query or body.
   Keys can also be [bearer tokens, and be stored as hashes](../security/api-keys.md).
-example: {key_names: [apikey], hide_credentials: true}
+example: {key_names: [apikey]}
 failure: A missing or unknown key gets 401, unless `anonymous` is set. A body over 8 MiB is not searched for a key.
 reach_reviewed: true
 cases:
@@ -14,7 +14,7 @@ logins:
     entities: {keyauth_credentials: [{key: "{{.User}}", consumer: {id: "{{.ID}}"}}]}
     request: {headers: {Authorization: "Bearer {{.User}}"}}
   - variant: hidden bearer
-    config: {key_in_bearer: true, hide_credentials: true}
+    config: {key_in_bearer: true}
     entities: {keyauth_credentials: [{key: "{{.User}}", consumer: {id: "{{.ID}}"}}]}
     request: {headers: {Authorization: "Bearer {{.User}}"}}
   - variant: one consumer

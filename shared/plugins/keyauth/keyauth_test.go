@@ -83,7 +83,7 @@ func TestAccess(t *testing.T) {
 		{"unknown", ``, pdktest.Request{Header: [][2]string{key("bad")}}, 401, unknown, "", ""},
 		{"empty header ends the search", ``, pdktest.Request{Path: "/?apikey=bobkey", Header: [][2]string{key("")}}, 401, none, "", ""},
 		{"two headers", ``, pdktest.Request{Header: [][2]string{key("bobkey"), key("bobkey")}}, 401, duplicate, "", ""},
-		{"query", ``, pdktest.Request{Path: "/?x&apikey=bobkey"}, 200, "", "/?x&apikey=bobkey", ""},
+		{"query", `{"hide_credentials":false}`, pdktest.Request{Path: "/?x&apikey=bobkey"}, 200, "", "/?x&apikey=bobkey", ""},
 		{"query decoded", ``, pdktest.Request{Path: "/?apikey=a+b%2F%2b"}, 200, "", "", ""},
 		{"query twice", ``, pdktest.Request{Path: "/?apikey=bobkey&apikey=z"}, 401, duplicate, "", ""},
 		{"query empty", ``, pdktest.Request{Path: "/?apikey="}, 401, none, "", ""},
@@ -100,7 +100,7 @@ func TestAccess(t *testing.T) {
 		{"query off", `{"key_in_query":false}`, pdktest.Request{Path: "/?apikey=bobkey"}, 401, none, "", ""},
 		{"body off", ``, pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "apikey=bobkey"}, 401, none, "", ""},
 		{
-			"form", `{"key_in_body":true}`,
+			"form", `{"key_in_body":true,"hide_credentials":false}`,
 			pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "apikey=bobkey&a=1", Chunked: true},
 			200, "", "", "apikey=bobkey&a=1",
 		},
@@ -110,7 +110,7 @@ func TestAccess(t *testing.T) {
 			401, duplicate, "", "",
 		},
 		{
-			"json", `{"key_in_body":true}`,
+			"json", `{"key_in_body":true,"hide_credentials":false}`,
 			pdktest.Request{Method: "POST", Header: [][2]string{json}, Body: `{"apikey":"bobkey"}`},
 			200, "", "", `{"apikey":"bobkey"}`,
 		},

@@ -14,8 +14,8 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.ArrayOf(schema.HeaderName()).Named("key_names").AsRequired().Defaults([]any{"apikey"}).
 				Described("Header, query parameter or body field names to read the key from, in order. Only the first key found is checked."),
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Remove the key before proxying. Otherwise the upstream receives it."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.
+				Described("Remove the key before proxying."),
 			schema.Field{Name: "anonymous", Type: schema.String}.
 				Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
 			schema.Field{Name: "key_in_header", Type: schema.Boolean, Default: true, Required: true}.

@@ -127,10 +127,6 @@ func (a *advancedPlugin) authorize(x *pdk.Exchange, username, password string) (
 	if !a.c.ConsumerOptional {
 		consumer = auth.ConsumerBy(x, username, a.c.ConsumerBy...)
 		if consumer == nil {
-			if a.HideCredentials { // remove the valid password, because the request may continue as the anonymous consumer
-				x.Request.Header.Del("Authorization")
-				x.Request.Header.Del("Proxy-Authorization")
-			}
 			return a.unauthorized.WithReason(reason.Format(&x.Text, "no consumer matches the LDAP user %v by %v, and consumer_optional is false",
 				reason.Unverified(username), a.c.ConsumerBy)), nil
 		}

@@ -91,6 +91,12 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	var why string
 	for _, name := range [...]string{"Proxy-Authorization", "Authorization"} {
 		username, password, ok := auth.ParseBasic(p.scheme, h.Get(name))
+		if !ok && name == "Authorization" && why == "" {
+			why = p.missing.Reason(x) // while the header is still there
+		}
+		if p.HideCredentials { // also a wrong password, because the request may continue as the anonymous consumer
+			auth.HideScheme(x, name, p.scheme)
+		}
 		if !ok {
 			continue
 		}
@@ -107,17 +113,9 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			why = failure.Reason
 			continue
 		}
-
-		if p.HideCredentials {
-			h.Del("Authorization")
-			h.Del("Proxy-Authorization")
-		}
 		return failure, nil
 	}
 
-	if why == "" {
-		why = p.missing.Reason(x)
-	}
 	return p.unauthorized.WithReason(why), nil
 }
 

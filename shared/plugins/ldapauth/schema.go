@@ -24,8 +24,8 @@ func pluginConfig() schema.Field {
 		schema.Field{Name: "attribute", Type: schema.String, Required: true}.Described("Attribute that contains the username, such as uid or cn."),
 		schema.Field{Name: "cache_ttl", Type: schema.Number, Default: 60, Required: true}.
 			Described("Seconds to cache successful and failed logins. 0 disables the cache."),
-		schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Remove the credentials before proxying. Otherwise the upstream receives the password."),
+		schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.
+			Described("Remove the credentials before proxying."),
 		schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("LDAP timeout, in milliseconds."),
 		schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
 		schema.Field{Name: "anonymous", Type: schema.String}.
@@ -53,7 +53,7 @@ func advancedConfigField() schema.Field {
 	f := pluginConfig()
 	for i := range f.Fields {
 		switch field := &f.Fields[i]; field.Name {
-		case "hide_credentials", "verify_ldap_host":
+		case "verify_ldap_host":
 			field.Default = true
 		case "anonymous":
 			field.Default = ""

@@ -245,12 +245,15 @@ func (p *plugin) findToken(x *pdk.Exchange) string {
 		oneWord := rest != "" && !strings.ContainsAny(rest, " \t")
 		if oneWord && (pdk.EqualFold(scheme, "bearer") || pdk.EqualFold(scheme, "token")) {
 			if p.HideCredentials {
-				h.Del(name)
+				x.HideHeader(name)
 			}
 			return rest
 		}
 		if p.HideCredentials {
 			p.removeTokenParameter(x)
+			if x.View.ByKey(Tokens, "access_token", text) != nil { // any other value may be another kind of credential
+				x.HideHeader(name)
+			}
 		}
 		return text
 	}
@@ -264,7 +267,7 @@ func (p *plugin) findToken(x *pdk.Exchange) string {
 
 // removeTokenParameter removes access_token from the query and from a form body.
 func (p *plugin) removeTokenParameter(x *pdk.Exchange) {
-	x.RemoveQueryArg("access_token")
+	x.HideQueryArg("access_token")
 	if x.Request.Method != "GET" && strings.Contains(x.Request.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
 		body := bodyargs.Read(x, MaxBody)
 		if body == nil {

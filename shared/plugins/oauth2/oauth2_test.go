@@ -673,7 +673,14 @@ func TestBearer(t *testing.T) {
 		{name: "bare", request: pdktest.Request{Header: [][2]string{{"Authorization", token}}}, username: "bob"},
 		{name: "empty header", request: pdktest.Request{Path: "/?access_token=" + token, Header: [][2]string{{"Authorization", ""}}}, error: missing},
 		{name: "unknown", request: pdktest.Request{Header: [][2]string{{"Authorization", "Bearer x"}}}, error: invalid},
-		{name: "query", request: pdktest.Request{Path: "/?a=1&access_token=" + token}, url: "/?a=1&access_token=" + token, username: "bob"},
+		{
+			name:     "query",
+			config:   `"hide_credentials":false`,
+			request:  pdktest.Request{Path: "/?a=1&access_token=" + token},
+			url:      "/?a=1&access_token=" + token,
+			username: "bob",
+		},
+		{name: "hide header without a scheme", request: pdktest.Request{Header: [][2]string{{"Authorization", token}}}, username: "bob"},
 		{name: "form", request: pdktest.Request{Method: "POST", Header: [][2]string{form}, Body: "access_token=" + token}, username: "bob"},
 		{name: "form of a GET", request: pdktest.Request{Header: [][2]string{form}, Body: "access_token=" + token}, error: missing},
 		{

@@ -141,10 +141,10 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 // findToken returns the token from the header, the query or the body, and a function that removes it.
 func findToken(x *pdk.Exchange) (token string, hide func(*pdk.Exchange)) {
 	if token, found := idp.CutBearer(x.Request.Header.Get("Authorization")); found {
-		return token, func(x *pdk.Exchange) { x.Request.Header.Del("Authorization") }
+		return token, func(x *pdk.Exchange) { x.HideHeader("Authorization") }
 	}
 	if escaped, _ := pdk.QueryValue(x.Request.RawQuery, tokenArgument); escaped != "" {
-		return pdk.Unescape(&x.Text, escaped), func(x *pdk.Exchange) { x.RemoveQueryArg(tokenArgument) }
+		return pdk.Unescape(&x.Text, escaped), func(x *pdk.Exchange) { x.HideQueryArg(tokenArgument) }
 	}
 	body := idp.BodyArguments(x)
 	if body == nil {

@@ -192,11 +192,11 @@ func (r *request) hideCredential() {
 
 		switch h := &r.x.Request.Header; r.source.location {
 		case "header":
-			h.Del(h.ResolveName(name))
+			r.x.HideHeader(h.ResolveName(name))
 		case "cookie":
 			websession.RemoveCookies(r.x, name)
 		case "query":
-			r.x.RemoveQueryArg(name)
+			r.x.HideQueryArg(name)
 		case "body":
 			r.body.Del(name)
 			r.x.SetBody(r.body.Encode())

@@ -189,8 +189,7 @@ func (d *Document) hasMCPACL() bool {
 	return d.root["x-kong-mcp-default-acl"] != nil
 }
 
-// accessPlugins returns copies of the plugins that decide who may use the API. The copies keep the
-// credentials, which an operation's route checks again.
+// accessPlugins returns copies of the plugins that decide who may use the API.
 func (c *converter) accessPlugins(top *scope) map[string]object {
 	plugins := map[string]object{}
 	for name, plugin := range top.plugins {
@@ -200,11 +199,6 @@ func (c *converter) accessPlugins(top *scope) map[string]object {
 		plugin = maps.Clone(plugin)
 		delete(plugin, "id")
 		delete(plugin, "instance_name")
-		fields := c.o.Plugin(name).Schema.Field("config").Fields
-		if slices.ContainsFunc(fields, func(f schema.Field) bool { return f.Name == "hide_credentials" }) {
-			config, _ := plugin["config"].(object)
-			plugin["config"] = merged(config, object{"hide_credentials": false})
-		}
 		plugins[name] = plugin
 	}
 	return plugins

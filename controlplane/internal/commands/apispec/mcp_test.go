@@ -22,7 +22,7 @@ func TestMCP(t *testing.T) {
 	for _, tt := range []struct{ document, want string }{
 		{one, `"read_only_hint":true,"title":"GET /a"},"description":"GET /a","method":"GET","name":"get-a","path":"/a"}]`},
 		{one + "x-kong-route-defaults: {hosts: [a.test]}", `"hosts":["a.test"],"methods":["GET","POST","DELETE"],"name":"api-mcp","paths":["~/api-mcp$"]`},
-		{one + "x-kong-plugin-key-auth: {config: {hide_credentials: true}}\nx-kong-plugin-rate-limiting: {}", `{"hide_credentials":false},"name":"key-auth"}]`},
+		{one + "x-kong-plugin-key-auth: {config: {key_names: [k]}}\nx-kong-plugin-rate-limiting: {}", `{"key_names":["k"]},"name":"key-auth"}]`},
 		{one + "x-kong-mcp-proxy: {mode: conversion-only}", `"mode":"conversion-only","tools":[{`},
 		{one + "components: {securitySchemes: {o: {x-kong-mcp-acl: {}}}}", "error: --mcp: x-kong-mcp-acl"},
 		{one + "x-kong-mcp-exclude: true", "ignored x-kong-mcp-exclude"},

@@ -32,7 +32,6 @@ func kong315() *Dialect {
 		defaults["openid-connect.config."+credential+"_param_type"] = []any{"header", "query", "body"}
 	}
 	const authentication = "basic-auth hmac-auth key-auth ldap-auth oauth2"
-	setAll(defaults, authentication, "config.hide_credentials", true)
 	setAll(defaults, authentication+" ldap-auth-advanced ai-proxy ai-proxy-advanced", "protocols", []any{"grpc", "grpcs", "http", "https", "ws", "wss"})
 	setAll(defaults, "aws-lambda http-log tcp-log redis-ce", "config.ssl_verify", true)
 	setAll(defaults, "rate-limiting response-ratelimiting", "config.redis.ssl_verify", true)

@@ -30,6 +30,8 @@ type parentRequest struct {
 	// logins and charges include those of the parent's ancestors.
 	logins  []login
 	charges []charge
+	// hidden holds the credentials that the parent's plugins have hidden, for those of the subrequest's route.
+	hidden []pdk.Field
 }
 
 // charge records that a limiter has counted a request.
@@ -55,6 +57,12 @@ func (lin *Lineage) asParentOf(x *pdk.Exchange, tool relay.Tool) *parentRequest 
 	}
 	if x.CallerAnonymous() {
 		p.caller.Consumer = nil // only the parent's route has chosen to admit such callers
+	}
+
+	if !tool.OmitsClientHeaders {
+		for _, f := range x.HiddenHeader().Fields() {
+			p.hidden = append(p.hidden, pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)})
+		}
 	}
 
 	for i := range lin.logins {
@@ -93,6 +101,10 @@ func (lin *Lineage) ConfineToParent(x *pdk.Exchange, route *plan.Route) {
 	if leavesNamespace(cmp.Or(p.toolRoute, p.route), route.Entity) {
 		p.caller = pdk.Caller{}
 		p.logins = nil
+		p.hidden = nil
+	}
+	for _, f := range p.hidden {
+		x.HiddenHeader().Add(f.Name, f.Value)
 	}
 
 	// A rewrite keeps the certificate, because it stays on the host to which the client presented it.

@@ -129,7 +129,7 @@ func (u *Upstream) readProperty(x *pdk.Exchange, property, header, arg, capture 
 	case "ip":
 		return hashInput{ip: x.Request.Client.Addr().Unmap()}, x.Request.Client.IsValid()
 	case "header":
-		in.text, present = joinedHeader(&x.Request.Header, header)
+		in.text, present = joinedHeader(x.HeaderWith(header), header)
 	case "path":
 		return hashInput{text: pdk.Unescape(&x.Text, x.Request.Path)}, true // unescaped, so that equivalent paths hash alike
 	case "query_arg":

@@ -63,7 +63,7 @@ export const routeOf = ({ name, host, path, hasHTTPS }: Draft) => ({
 
 /** They are on the service, so that they also cover routes that are added later. */
 const pluginsOf = (draft: Draft): Values[] => [
-  ...draft.needsKey ? [{ name: 'key-auth', config: { hide_credentials: true } }] : [],
+  ...draft.needsKey ? [{ name: 'key-auth', config: {} }] : [],
   ...draft.isLimited ? [{ name: 'rate-limiting', config: { minute: Number(draft.perMinute), policy: 'cluster' } }] : [],
 ]
 

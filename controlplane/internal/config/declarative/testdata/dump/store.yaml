@@ -48,7 +48,7 @@ mtls_auth_credentials:
   - {id: 00000000-0000-4000-8000-000000000023, consumer: ann, subject_name: a.test, ca_certificate: 00000000-0000-4000-8000-000000000001, tags: [b]}
   - {id: 00000000-0000-4000-8000-000000000024, consumer: ann, subject_name: b.test, tags: [a]}
 plugins:
-  - {name: key-auth, route: z, config: {anonymous: 00000000-0000-4000-8000-000000000014}, tags: [a]}
+  - {name: key-auth, route: z, config: {hide_credentials: false, anonymous: 00000000-0000-4000-8000-000000000014}, tags: [a]}
   - {name: request-termination, consumer_group: gold, enabled: false, tags: [a]}
   - {name: request-termination, consumer_group: free, tags: [b]}
   - {name: request-termination, consumer: ann, service: billing, tags: [a]}
