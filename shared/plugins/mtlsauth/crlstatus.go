@@ -166,6 +166,6 @@ func (r *revocationChecker) loadCRL(address, version string, issuer *x509.Certif
 			f.err = cmp.Or(f.unusableErr, stale)
 		}
 		f.expires = r.cacheExpiry(address, f.expires, f.err)
-		return f, f.expires, nil
+		return f, r.refreshTime(f.expires), nil
 	})
 }

@@ -82,7 +82,7 @@ func (r *revocationChecker) ocspStatus(address string, c, issuer *x509.Certifica
 	return r.responses.Find(key, func() (logincache.Result[revocationStatus], error) {
 		s := r.fetchOCSP(address, c, issuer)
 		s.expires = r.cacheExpiry(address, s.expires, s.err)
-		return logincache.Result[revocationStatus]{Value: s, Verified: s.err == nil, Expires: s.expires}, nil
+		return logincache.Result[revocationStatus]{Value: s, Verified: s.err == nil, Expires: r.refreshTime(s.expires)}, nil
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -32,7 +33,14 @@ const (
 	clockSkew = 5 * time.Minute
 	// defaultValidity limits the age of an OCSP response or CRL without nextUpdate.
 	defaultValidity = time.Hour
+	// defaultStatusTTL is the default of cert_cache_ttl, almost 17 hours. Kong once documented it as milliseconds.
+	defaultStatusTTL = 60000
+	// maxConfirmed is the number of certificates per config that outlast an outage of their CA in mode STRICT.
+	maxConfirmed = 200_000
 )
+
+// statusRefresh is how often a status is fetched again under defaultStatusTTL. Tests shorten it.
+var statusRefresh = time.Minute
 
 type revocationConfig struct {
 	Mode           string  `json:"revocation_check_mode"`
@@ -54,6 +62,8 @@ type revocationChecker struct {
 	responses *logincache.Cache[revocationStatus]
 	crls      *auth.Results[fetchedCRL]
 	known     *knownRevocations
+	// confirmed holds the expiry of each certificate's last good status, in mode STRICT.
+	confirmed *lru.Cache[string, time.Time]
 }
 
 // revocationStatus is the revocation status of one certificate, from OCSP or CRLs.
@@ -71,7 +81,9 @@ func newRevocationChecker(env pdk.Env, c revocationConfig) *revocationChecker {
 	known, _ := env.Shared("revocations", newKnownRevocations).(*knownRevocations)
 	key, _ := pdk.SharedKey(c) // never fails for strings and numbers
 	shared, _ := env.Shared("sources/"+key, func() any { return c.newSources(env.TrustedRoots()) }).(*sources)
+	confirmed, _ := lru.New[string, time.Time](maxConfirmed) // fails only for sizes below 1
 	return &revocationChecker{
+		confirmed:        confirmed,
 		revocationConfig: c,
 		log:              env.Logger(),
 		known:            known,
@@ -117,10 +129,34 @@ func (r *revocationChecker) check(c, issuer *x509.Certificate, leaf bool) (time.
 	switch {
 	case revoked:
 		return time.Time{}, errors.Join(fmt.Errorf("certificate %x is revoked", c.SerialNumber), s.err)
-	case r.Mode == modeStrict && s.err != nil:
-		return time.Time{}, s.err
+	case r.Mode == modeStrict:
+		if confirmed := r.confirm(certificateKey(c, issuer), s); !confirmed {
+			return time.Time{}, s.err
+		}
 	}
-	return s.expires, nil
+	return r.refreshTime(s.expires), nil
+}
+
+// confirm records a good status, and reports whether a certificate has one that has not expired. A failed
+// refresh thus refuses nobody before cert_cache_ttl or the status's nextUpdate.
+func (r *revocationChecker) confirm(key string, s revocationStatus) bool {
+	last, _ := r.confirmed.Get(key)
+	if s.err != nil {
+		return time.Now().Before(last)
+	}
+	if s.expires.After(last) {
+		r.confirmed.Add(key, s.expires)
+	}
+	return true
+}
+
+// refreshTime returns when to fetch a status again that expires at the given time, or never if that is zero.
+// Nobody wants a revocation to wait for the default of cert_cache_ttl, which stored configs spell out.
+func (r *revocationChecker) refreshTime(expires time.Time) time.Time {
+	if r.StatusTTL != defaultStatusTTL {
+		return expires
+	}
+	return earlier(time.Now().Add(statusRefresh), expires)
 }
 
 // status queries the OCSP responders of c and then its CRLs, until one gives a definite status. An
@@ -144,7 +180,7 @@ func (r *revocationChecker) status(c, issuer *x509.Certificate, leaf bool) (s re
 	return s, err
 }
 
-// cacheExpiry returns when to download from an address again, and logs a failure.
+// cacheExpiry returns until when a download from an address counts, and logs a failure.
 func (r *revocationChecker) cacheExpiry(address string, expires time.Time, err error) time.Time {
 	if err != nil {
 		r.log.Warn("revocation status is unavailable", "url", address, "error", err)

@@ -29,7 +29,8 @@ var pluginSchema = &schema.Schema{
 			numberField("cache_ttl", 60, "Seconds for which the verification of a certificate chain is cached."),
 			schema.OneOf(modeSkip, modeBestEffort, modeStrict).Named("revocation_check_mode").Defaults(modeBestEffort).
 				Described("OCSP and CRL checks. IGNORE_CA_ERROR accepts a certificate whose status is unavailable; STRICT rejects it."),
-			numberField("cert_cache_ttl", 60000, "Seconds for which a revocation status is cached, at most until its next update."),
+			numberField("cert_cache_ttl", defaultStatusTTL,
+				"Seconds for which a revocation status is cached, at most until its next update. With the default, it is also refreshed every minute."),
 			numberField("http_timeout", 30000, "Timeout of an OCSP or CRL request, in milliseconds."),
 			boolField("ssl_verify", true, "Whether the certificates of HTTPS OCSP and CRL servers are verified."),
 			schema.Host().Named("http_proxy_host").Described("Proxy for HTTP OCSP and CRL requests."),
