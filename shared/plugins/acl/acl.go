@@ -84,6 +84,8 @@ var Groups = &entity.Def{
 	Traits: trait.Entity{GroupField: "group", GroupNoun: "ACL group", HeaderFields: []string{"group"}},
 }
 
+const consumerGroupsHeader = "X-Consumer-Groups"
+
 type config struct {
 	Allow                        []string `json:"allow"`
 	Deny                         []string `json:"deny"`
@@ -126,7 +128,7 @@ func (p *plugin) usesAuthenticatedGroups(x *pdk.Exchange, authenticated bool) bo
 func (p *plugin) access(x *pdk.Exchange) error {
 	var buf, sentBuf [16]string
 	groups := buf[:0]
-	header := "X-Consumer-Groups"
+	header := consumerGroupsHeader
 	sent := sentBuf[:0] // the groups as the header spells them
 	authenticated := x.Credential != (pdk.Credential{})
 	external := p.usesAuthenticatedGroups(x, authenticated)
@@ -177,6 +179,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 }
 
 func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string) {
+	if p.HideGroupsHeader || header != consumerGroupsHeader {
+		x.Request.Header.Del(consumerGroupsHeader) // the upstream must not take the client's for ours
+	}
 	if p.HideGroupsHeader {
 		return
 	}
@@ -190,7 +195,7 @@ func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string
 		return
 	}
 
-	if header == "X-Consumer-Groups" {
+	if header == consumerGroupsHeader {
 		slices.Sort(groups) // authenticated groups keep the order set by the auth plugin
 	}
 

@@ -64,7 +64,7 @@ func TestAccess(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: acl.Plugin, Config: test.config, View: view})
-			x := p.NewExchange(pdktest.Request{})
+			x := p.NewExchange(pdktest.Request{Header: [][2]string{{"X-Consumer-Groups", "forged"}}})
 			if test.bob {
 				c, _ := view.ByID(entity.Consumers, bobID).(*entity.Consumer)
 				x.Authenticate(c, pdk.Credential{ID: "c", ConsumerID: bobID})
