@@ -40,7 +40,7 @@ func TestOAuthTokenPlugins(t *testing.T) {
 	}
 
 	add("sign", "jwt-signer", object{
-		"access_token_jwks_uri": s.issuer + "/jwks", "channel_token_optional": true,
+		"access_token_jwks_uri":               s.issuer + "/jwks",
 		"access_token_introspection_endpoint": endpoint, "access_token_introspection_authorization": basic(oidcSecret),
 	})
 	checkSignerKeys(t, s)

@@ -52,17 +52,17 @@ plugins: []
 
 func TestRepeatedWarningsAreGrouped(t *testing.T) {
 	g := startConnectedGateway(t)
-	const message = "Expired tokens are accepted."
+	const message = "No request can present a key."
 	var routes strings.Builder
 	for i := range 101 {
-		fmt.Fprintf(&routes, "- {name: r%03d, paths: [/r%03[1]d], plugins: [{name: jwt}]}\n", i)
+		fmt.Fprintf(&routes, "- {name: r%03d, paths: [/r%03[1]d], plugins: [{name: key-auth, config: {key_in_header: false, key_in_query: false}}]}\n", i)
 	}
 	file := g.document("routes:\n" + routes.String())
 	_, parsed := runCommand(t, 0, "config", "parse", file)
 	_, compared := runCommand(t, 0, "diff", file, "--admin-url", g.admin, "--admin-token", rootToken)
 	wantTexts(t, compared, "More problems are not listed.")
 	for name, out := range map[string]string{"config parse": parsed, "diff": compared} {
-		if strings.Count(out, message) != 1 || !strings.Contains(out, message+"\n  also: plugin jwt on route r001, r002") {
+		if strings.Count(out, message) != 1 || !strings.Contains(out, message+"\n  also: plugin key-auth on route r001, r002") {
 			t.Errorf("%s: want the message once, and then the other routes:\n%.2000s", name, out)
 		}
 	}

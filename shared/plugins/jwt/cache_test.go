@@ -56,7 +56,8 @@ func TestCachedTokenIsCheckedOnEveryRequest(t *testing.T) {
 			want   string
 		}{
 			{verifyTimes, view, time.Minute, "token expired"},
-			{verifyTimes, view, -time.Millisecond, "token not valid yet"},
+			{verifyTimes, view, -time.Minute - time.Millisecond, "token not valid yet"},
+			{``, view, time.Minute, "token expired"},
 			{verifyTimes, rotated, 0, "Invalid signature"},
 			{verifyTimes, pdktest.NewView(), 0, "No credentials found"},
 			{`{"key_claim_name":"kid"}`, view, 0, "No mandatory 'kid'"},

@@ -7,13 +7,12 @@ import (
 
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
-	Summary:  "Authenticates consumers by a JWT's signature. Expiry is checked only if claims_to_verify has exp.",
+	Summary:  "Authenticates consumers by a JWT's signature and expiry.",
 	Category: layout.Authentication,
 	First:    layout.Paths("claims_to_verify key_claim_name maximum_expiration secret_is_base64"),
 	Groups:   []schema.FieldGroup{layout.Group("Token location", "*_names")},
 	Rules: []schema.Rule{
 		layout.Consumer("anonymous"),
-		schema.Risk("Expired tokens are accepted.").Unless("claims_to_verify", "exp"),
 		schema.Matches(schema.NameArgument, "uri_param_names"),
 		schema.Matches(schema.NameCookie, "cookie_names"),
 		schema.Matches(schema.NameHeader, "header_names"),

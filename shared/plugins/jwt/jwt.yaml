@@ -1,6 +1,6 @@
 description: Authenticates consumers by JWT. Verified tokens are [cached](../security/openid-connect.md#caches-and-limits). See also [claims as headers](../how-to/jwt-claims.md).
 example: {claims_to_verify: [exp]}
-failure: A missing or invalid token gets 401, unless `anonymous` is set. Expiry is checked only if `claims_to_verify` includes `exp`.
+failure: A missing, invalid or expired token gets 401, unless `anonymous` is set.
 reach_reviewed: true
 cases:
   - config: {anonymous: $CONSUMER}

@@ -176,7 +176,7 @@ func TestAccess(t *testing.T) {
 		},
 		{
 			"not yet", `{"claims_to_verify":["nbf"]}`,
-			pdktest.Request{Header: bearer(hs(gojwt.MapClaims{"iss": "iss1", "nbf": at(time.Minute)}))},
+			pdktest.Request{Header: bearer(hs(gojwt.MapClaims{"iss": "iss1", "nbf": at(2 * time.Minute)}))},
 			401, `{"nbf":"token not valid yet"}`, invalid,
 		},
 		{

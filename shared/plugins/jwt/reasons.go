@@ -1,7 +1,6 @@
 package jwt
 
 import (
-	"math"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -65,25 +64,4 @@ func (p *plugin) describeSignature(t *pdk.Arena, c *Credential, signed signedTex
 		other = "; it would with secret_is_base64 set to true"
 	}
 	return reason.Format(t, wrong+"%v", reason.Plain("secret"), c.Key, other)
-}
-
-// describeTimes returns the reason for the result of checkTimes.
-func (p *plugin) describeTimes(x *pdk.Exchange, token verifiedToken, claimErrors map[string]string) string {
-	t := &x.Text
-	now := float64(x.Start.UnixMilli()) / 1000
-	claim := "exp"
-	value := token.exp
-	if claimErrors[claim] == "" {
-		claim = "nbf"
-		value = token.nbf
-	}
-	switch {
-	case math.IsNaN(value):
-		return reason.Format(t, "the token has no numeric claim %v, which claims_to_verify requires", claim)
-	case claim == "nbf":
-		return reason.Format(t, "token not valid yet: its nbf is %v ahead of this node's clock", reason.Seconds(math.Ceil(value-now)))
-	case value <= now:
-		return reason.Format(t, "token expired %v ago", reason.Seconds(now-value))
-	}
-	return reason.Format(t, "the token expires in %v, but maximum_expiration is %v", reason.Seconds(math.Ceil(value-now)), reason.Seconds(p.MaximumExpiration))
 }

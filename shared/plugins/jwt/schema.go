@@ -23,7 +23,7 @@ var pluginSchema = &schema.Schema{
 				Described("Claim whose value must equal the key of a consumer's JWT credential. That credential verifies the signature."),
 			schema.Field{Name: "secret_is_base64", Type: schema.Boolean, Default: false, Required: true}.Described("Decode credential secrets from base64."),
 			schema.SetOf(schema.OneOf("exp", "nbf")).Named("claims_to_verify").
-				Described("Time claims that a token must have and meet, or it gets 401. Without exp here, expired tokens are accepted."),
+				Described("Time claims that a token must have. Both are checked whenever they are present, nbf with a minute of clock skew."),
 			schema.Field{Name: "anonymous", Type: schema.String}.
 				Described("ID or username of the consumer as which requests with missing or wrong credentials pass. When unset, they get 401."),
 			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.

@@ -10,7 +10,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -27,18 +26,17 @@ import (
 // algorithmAliases maps the fully specified algorithm names of RFC 9864 to their older JWS names.
 var algorithmAliases = map[string]string{"ESP256": "ES256", "ESP384": "ES384", "ESP512": "ES512", "Ed25519": "EdDSA"}
 
-// verifiedToken is a token with a valid signature. exp and nbf are NaN if the claim is missing or not a
-// number.
+// verifiedToken is a token with a valid signature.
 type verifiedToken struct {
 	credential *Credential
-	exp, nbf   float64
+	exp, nbf   timeClaim
 }
 
 // cacheUntil returns the Unix time until which the token is worth keeping: its expiry, or at most an hour.
 func (t verifiedToken) cacheUntil(now time.Time) int64 {
 	until := now.Add(time.Hour).Unix()
-	if t.exp > float64(now.Unix()) && t.exp < float64(until) { // a config may accept expired tokens
-		return int64(t.exp)
+	if t.exp.seconds > float64(now.Unix()) && t.exp.seconds < float64(until) {
+		return int64(t.exp.seconds)
 	}
 	return until
 }
@@ -116,7 +114,7 @@ func isHMAC(algorithm string) bool { return strings.HasPrefix(algorithm, "HS") }
 type segmentFields struct {
 	key      gjson.Result
 	alg      string
-	exp, nbf float64
+	exp, nbf timeClaim
 }
 
 // decode reads a segment without building a map. The last duplicate wins (RFC 7519, section 4).
@@ -127,9 +125,6 @@ func (m *segmentFields) decode(segment, keyName string) bool {
 	}
 
 	object := gjson.ParseBytes(b)
-	m.exp = math.NaN()
-	m.nbf = math.NaN()
-
 	object.ForEach(func(name, value gjson.Result) bool {
 		if name.Str == keyName {
 			m.key = value
@@ -138,21 +133,14 @@ func (m *segmentFields) decode(segment, keyName string) bool {
 		case "alg":
 			m.alg = value.Str
 		case "exp":
-			m.exp = numberOrNaN(value)
+			m.exp = readTime(value)
 		case "nbf":
-			m.nbf = numberOrNaN(value)
+			m.nbf = readTime(value)
 		}
 		return true
 	})
 
 	return object.IsObject() || object.Type == gjson.Null
-}
-
-func numberOrNaN(v gjson.Result) float64 {
-	if v.Type != gjson.Number || math.IsInf(v.Num, 0) {
-		return math.NaN()
-	}
-	return v.Num
 }
 
 func decodeSegment(s string) ([]byte, error) {
@@ -209,32 +197,4 @@ func parsePublicKey(text string) (any, error) {
 		return nil, fmt.Errorf("read public key: %w", err)
 	}
 	return c.PublicKey, nil
-}
-
-// checkTimes returns a message for each time claim that fails, or nil.
-func (p *plugin) checkTimes(t verifiedToken, now time.Time) (claimErrors map[string]string) {
-	fail := func(claim, message string) {
-		if claimErrors == nil {
-			claimErrors = map[string]string{}
-		}
-		claimErrors[claim] = message
-	}
-
-	seconds := float64(now.UnixMilli()) / 1000
-	for _, name := range p.ClaimsToVerify {
-		switch {
-		case name == "exp" && math.IsNaN(t.exp), name == "nbf" && math.IsNaN(t.nbf):
-			fail(name, "must be a number")
-		case name == "exp" && t.exp <= seconds:
-			fail(name, "token expired")
-		case name == "nbf" && t.nbf > seconds:
-			fail(name, "token not valid yet")
-		}
-	}
-
-	expiresTooLate := math.IsNaN(t.exp) || t.exp-seconds > p.MaximumExpiration
-	if p.MaximumExpiration > 0 && claimErrors == nil && expiresTooLate {
-		fail("exp", "exceeds maximum allowed expiration")
-	}
-	return claimErrors
 }

@@ -9,7 +9,7 @@ import (
 var Hints = schema.Hints{
 	Summary:  "Verifies a request's tokens and replaces them with JWTs that the gateway signs.",
 	Category: layout.Authentication,
-	First:    layout.Paths("access_token_jwks_uri access_token_audiences_allowed access_token_issuer access_token_keyset channel_token_optional"),
+	First:    layout.Paths("access_token_jwks_uri access_token_audiences_allowed access_token_issuer access_token_keyset"),
 	Groups: []schema.FieldGroup{
 		layout.Group("Access token introspection", "*access_token_introspection*"),
 		layout.Group("New access token", "access_token_signing* *access_token_upstream_* access_token_keyset_* *_access_token_claims"),
@@ -25,7 +25,8 @@ func hintRules() []schema.Rule {
 	list := []schema.Rule{
 		layout.RequestHeaders("*_upstream_header"),
 		schema.Risk("Every request gets 500.").Unless("access_token_request_header access_token_optional"),
-		schema.Risk("Every request gets 500.").Unless("channel_token_request_header channel_token_optional"),
+		schema.Risk("Every request gets 500.").If("channel_token_jwks_uri channel_token_introspection_endpoint").
+			Unless("channel_token_request_header channel_token_optional"),
 		schema.Ignored("channel_token_*_allowed channel_token_*_required channel_token_jwks_uri").Unless("channel_token_request_header"),
 		schema.NeedsStore("the keys of each keyset that is not a URL").If("access_token_upstream_header channel_token_upstream_header"),
 		schema.Matches(schema.NameClaimStep, "*_claim *_required_claims *_optional_claims"),

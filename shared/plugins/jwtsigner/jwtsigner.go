@@ -33,7 +33,8 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
 		OptionalLoginIf: func(plugin schema.Object) bool {
-			return trait.ConfigSets("access_token_optional")(plugin) && trait.ConfigSets("channel_token_optional")(plugin)
+			needsChannel := trait.ConfigSets("channel_token_request_header")(plugin) && !trait.ConfigSets("channel_token_optional")(plugin)
+			return trait.ConfigSets("access_token_optional")(plugin) && !needsChannel
 		},
 		Denials: denial.Declare(
 			denial.List{Field: "config.remove_access_token_claims", Removes: true},
@@ -76,10 +77,11 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		}
 
 		p.reserved = append(p.reserved, k.verifier.Header.name, k.signer.Header.name, k.signer.OriginalHeader.name)
+		unused := len(p.kinds) > 0 && !k.verifier.hasIssuer() // a config with only an access token
 		if k.verifier.Header.name != "" {
 			p.kinds = append(p.kinds, k)
-		} else if !k.verifier.Optional {
-			// Kong accepts this config, which is its default, and fails each request.
+		} else if !k.verifier.Optional && !unused {
+			// Kong accepts this config, and fails each request.
 			reason := "set " + name + "_request_header or " + name + "_optional"
 			p.log.Warn("all requests will fail: " + reason)
 			return pdk.Phases{Access: func(x *pdk.Exchange) error { return x.WithReason(reason).Fail(500, "") }}, nil

@@ -63,7 +63,7 @@ func serveProvider(w http.ResponseWriter, r *http.Request) {
 // newGateway builds a config with the given members, of which later ones override earlier ones.
 func newGateway(t *testing.T, plane *pdktest.ControlPlane, members string) *pdktest.Plugin {
 	var merged object
-	if err := json.Unmarshal([]byte(`{"channel_token_optional":true,"access_token_signing_algorithm":"ES256",`+
+	if err := json.Unmarshal([]byte(`{"access_token_signing_algorithm":"ES256",`+
 		strings.Trim(members, ",")+`}`), &merged); err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,8 @@ func TestChecks(t *testing.T) {
 		{``, "", 401},
 		{``, good[:len(good)-8] + "AAAAAAAA", 401},
 		{`"*_jwks_uri":null`, good, 401},
-		{`"channel_token_optional":false`, good, 500},
+		{`"channel_token_jwks_uri":"$IDP"`, good, 500},
+		{`"*_request_header":null,"*_optional":true`, good, 500},
 		{`"channel_token_optional":false,"channel_token_request_header":"Channel"`, good, 401},
 		{`"*_optional":true`, "unknown", 401},
 		{``, issue(hmacKey, nil), 401},
@@ -100,6 +101,11 @@ func TestChecks(t *testing.T) {
 		{`"verify_*_expiry":null`, issue(issuerKey, object{"exp": nil}), 401},
 		{`"*_optional_claims":[["exp"]]`, issue(issuerKey, object{"exp": nil}), 200},
 		{`"verify_*_notbefore":true`, issue(issuerKey, object{"nbf": expiry}), 401},
+		{`"verify_*_notbefore":true`, good, 401},
+		{``, issue(issuerKey, object{"nbf": expiry - 240}), 200},
+		{``, issue(issuerKey, object{"nbf": expiry - 239}), 401},
+		{`"verify_*_notbefore":false`, issue(issuerKey, object{"nbf": expiry}), 401},
+		{``, issue(issuerKey, object{"nbf": "soon"}), 401},
 		{`"*_required_claims":[["org","id"]]`, good, 401},
 		{`"*_issuers_allowed":["other"]`, good, 401},
 		{`"*_subjects_allowed":["alice"]`, issue(issuerKey, object{"sub": "not alice"}), 403},
@@ -111,6 +117,12 @@ func TestChecks(t *testing.T) {
 		{`"enable_*_introspection":false`, "opaque", 401},
 		{`"*_introspection_scopes_required":["a"]`, "opaque", 403},
 		{`"*_introspection_scopes_required":["a"],"*_introspection_body_args":"echo=a"`, "opaque", 200},
+		{`"*_scopes_required":["a"]`, "opaque", 403},
+		{`"*_audiences_allowed":["api"]`, "opaque", 403},
+		{`"*_subjects_allowed":["alice"]`, "opaque", 403},
+		{`"*_scopes_required":["a"],"*_issuers_allowed":["idp"],"*_introspection_body_args":"echo=a"`, "opaque", 200},
+		{`"*_scopes_required":["a"],"*_introspection_scopes_required":[]`, "opaque", 200},
+		{`"*_scopes_required":["read"],"*_introspection_jwt_claim":["jwt"]`, "opaque", 200},
 		{`"trust_*_introspection":false,"*_scopes_required":["read"]`, "opaque", 403},
 		{`"trust_*_introspection":false,"*_scopes_required":["read"],"*_introspection_jwt_claim":["jwt"]`, "opaque", 200},
 		{`"*_introspection_jwt_claim":["absent"]`, "opaque", 401},

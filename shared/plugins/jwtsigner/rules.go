@@ -40,18 +40,32 @@ type rules struct {
 
 // apply checks claims and records the outcome in t.
 func (r *rules) apply(t *token, claims string) {
-	expires, expiresErr := r.timeClaim(r.VerifyExpiry, r.ExpiryClaim, claims)
+	var expires int64
+	var expiresErr error
+	if r.VerifyExpiry {
+		expires, expiresErr = r.timeClaim(true, r.ExpiryClaim, claims)
+	}
 	notBefore, notBeforeErr := r.timeClaim(r.VerifyNotBefore, r.NotBeforeClaim, claims)
+	notBefore = max(notBefore-idp.IssuerSkew, 0)
+
 	t.periods = append(t.periods, idp.Validity{NotBefore: notBefore, Expires: expires, Leeway: int64(r.Leeway)})
 	t.refusal = cmp.Or(t.refusal, expiresErr, notBeforeErr, r.checkValues(claims))
 }
 
-func (r *rules) timeClaim(enabled bool, path []string, claims string) (int64, error) {
-	if !enabled {
-		return 0, nil
-	}
+// unlessSetIn returns the requirements on subject, audience and scopes that other leaves open.
+func (r *rules) unlessSetIn(other *rules) *rules {
+	rest := *r
+	rest.RequiredClaims = nil
+	rest.VerifyIssuer = false // the introspection endpoint stands for the issuer
+	rest.VerifySubject = r.VerifySubject && other.VerifySubject && other.Subjects == nil
+	rest.VerifyAudience = r.VerifyAudience && other.VerifyAudience && other.Audiences == nil
+	rest.VerifyScopes = r.VerifyScopes && other.VerifyScopes && other.Scopes == nil
+	return &rest
+}
+
+func (r *rules) timeClaim(required bool, path []string, claims string) (int64, error) {
 	seconds, err := idp.TimeClaim(claims, path...)
-	if err == nil && seconds == 0 && !r.isOptional(path) {
+	if err == nil && seconds == 0 && required && !r.isOptional(path) {
 		return 0, missingClaim(path)
 	}
 	return seconds, err

@@ -100,7 +100,8 @@ func verificationFields() []schema.Field {
 		duration.Named("*_introspection_timeout").Described("Timeout of an introspection request, in milliseconds. Defaults to 10000."),
 		list.Named("*_introspection_jwt_claim").Described("Claim of the introspection response that holds a JWT, whose claims are then signed."),
 		on.Named("cache_*_introspection").Described("Caches an active token until it expires, at most for an hour."),
-		on.Named("trust_*_introspection").Described("Skips the checks for JWTs after introspection."),
+		on.Named("trust_*_introspection").
+			Described("After introspection, skips the checks for JWTs, except those of subject, audience and scopes where it has none of its own."),
 	}
 }
 
@@ -114,20 +115,23 @@ func keySourceFields(period string) []schema.Field {
 }
 
 func ruleFields() []schema.Field {
-	check := func(toggle schema.Field, name, claim, meaning string) []schema.Field {
+	check := func(name, claim, meaning string) []schema.Field {
 		return []schema.Field{
-			toggle.Named("verify_*_" + name).Described("Checks the " + meaning + "."),
+			on.Named("verify_*_" + name).Described("Checks the " + meaning + "."),
 			list.Named("*_" + name + "_claim").Defaults([]any{claim}).Described("Claim with the " + meaning + ". More elements select a nested claim."),
 		}
 	}
 
 	return slices.Concat(
-		check(on, "expiry", "exp", "expiry"),
-		check(off, "notbefore", "nbf", "start of validity"),
-		check(on, "issuer", "iss", "issuer"),
-		check(on, "subject", "sub", "subject"),
-		check(on, "audience", "aud", "audience"),
-		check(on, "scopes", "scope", "scopes"),
+		check("expiry", "exp", "expiry"),
+		[]schema.Field{
+			off.Named("verify_*_notbefore").Described("Requires the start of validity, which is checked whenever present, with a minute of clock skew."),
+			list.Named("*_notbefore_claim").Defaults([]any{"nbf"}).Described("Claim with the start of validity."),
+		},
+		check("issuer", "iss", "issuer"),
+		check("subject", "sub", "subject"),
+		check("audience", "aud", "audience"),
+		check("scopes", "scope", "scopes"),
 		[]schema.Field{
 			offset.Named("*_leeway").Described("Tolerated clock skew, in seconds."),
 			list.Named("*_issuers_allowed").Described("Accepted issuers. Unset accepts all."),

@@ -83,6 +83,9 @@ func (v *verifier) configure(env pdk.Env, c config, kind string) error {
 	return err
 }
 
+// hasIssuer reports whether the config says how to verify this token.
+func (v *verifier) hasIssuer() bool { return v.JWKSURI != "" || v.Endpoint != "" }
+
 // verify returns the request's token, or nil if it is optional and absent.
 func (v *verifier) verify(x *pdk.Exchange, cache *idp.Cache[token], scope tokencache.Scope) (*token, error) {
 	h := &x.Request.Header
@@ -135,6 +138,9 @@ func (v *verifier) load(x *pdk.Exchange, raw string) (entry idp.Entry[token], er
 	}
 	if response == "" || !v.TrustIntrospection {
 		v.jwtRules.apply(t, t.claims)
+	} else if err := v.jwtRules.unlessSetIn(&v.introspectionRules).checkValues(t.claims); err != nil {
+		t.refusal = cmp.Or(t.refusal, idp.Explain(err, "%v; for another rule on opaque tokens, set that field with introspection_ before it",
+			reason.Plain(idp.Reason(err))))
 	}
 	v.jwtRules.nameConsumer(t, t.claims)
 	t.credential, t.distinction = idp.Caller(raw, server, response, t.claims)

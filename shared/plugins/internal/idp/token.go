@@ -59,6 +59,10 @@ func (p *Provider) IntrospectActive(c *Call, token, hint string) (string, error)
 	return response, nil
 }
 
+// IssuerSkew is how far an issuer's clock may be ahead of the node's, in seconds. Issuers set nbf and iat to their
+// own time, so without it a new token would be refused.
+const IssuerSkew = 60
+
 // Validity is the period in which a token is accepted, in Unix seconds. A zero bound does not apply.
 type Validity struct{ NotBefore, Expires, Leeway int64 }
 
