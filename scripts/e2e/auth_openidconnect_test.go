@@ -64,7 +64,10 @@ func TestOpenIDConnectTokens(t *testing.T) {
 	s := newOIDCSetup(t, false)
 	n := s.nodes[0]
 	s.addOIDCRoute("jwt", object{"auth_methods": []string{"bearer"}, "audience_required": []string{"urn:api"}})
-	s.addOIDCRoute("any")
+	s.addOIDCRoute("any", object{"client_id": []string{oidcClients[0], "client_secret_post"}})
+	s.addOIDCRoute("own") // the tokens are another client's
+	n.must("GET", "/own", nil, 403, s.token(""))
+	n.must("GET", "/own", nil, 403, s.token("urn:api"))
 	old := s.token("urn:api")
 	n.get("/jwt", old)
 	n.must("GET", "/jwt", nil, 401, s.token(""))
@@ -87,7 +90,7 @@ func TestOpenIDConnectTokens(t *testing.T) {
 	// A claim selects a consumer group, and with it the group's plugins.
 	group := s.must("POST", "/consumer_groups", form("name", "client_secret_post"), 201).text("id")
 	s.must("POST", "/plugins", object{"name": "request-termination", "consumer_group": object{"id": group}, "config": object{"status_code": 418}}, 201)
-	s.addOIDCRoute("group", object{"consumer_groups_claim": []string{"client_id"}})
+	s.addOIDCRoute("group", object{"audience_required": []string{"urn:api"}, "consumer_groups_claim": []string{"client_id"}})
 	n.must("GET", "/group", nil, 418, old)
 
 	checkCertificateBinding(t, s)
@@ -107,7 +110,7 @@ func TestOpenIDConnectTokens(t *testing.T) {
 }
 
 func checkCertificateBinding(t *testing.T, s *oidcSetup) {
-	s.addOIDCRoute("bound", object{"auth_methods": []string{"bearer"}, "proof_of_possession_mtls": "strict"})
+	s.addOIDCRoute("bound", object{"auth_methods": []string{"bearer"}, "audience_required": []string{"urn:api"}, "proof_of_possession_mtls": "strict"})
 	pair, err := tls.X509KeyPair(s.cert, s.key)
 	if err != nil {
 		t.Fatal(err)

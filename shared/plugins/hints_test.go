@@ -96,7 +96,9 @@ func checkHints(t *testing.T, record *schema.Field) {
 	}
 
 	for _, w := range h.Warnings {
-		checkCondition(t, fields, w.Unset, nil)
+		for name := range strings.FieldsSeq(w.Unset) {
+			checkCondition(t, fields, name, nil)
+		}
 		if w.If != "" {
 			checkCondition(t, fields, w.If, w.Is)
 		}

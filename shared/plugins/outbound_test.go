@@ -49,7 +49,7 @@ func newFailingPeer(t *testing.T, name, config string, status int) *failingPeer 
 		p.calls.Add(1)
 		w.Header().Set("Retry-After", "30")
 		w.WriteHeader(int(p.status.Load()))
-		_, _ = io.WriteString(w, `{"active":true,"sub":"alice"}`)
+		_, _ = io.WriteString(w, `{"active":true,"sub":"alice","client_id":"a"}`)
 	}))
 	t.Cleanup(server.Close)
 	p.address = server.Listener.Addr().String()

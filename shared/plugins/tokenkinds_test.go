@@ -155,7 +155,7 @@ func (p *tokenProvider) build(t *testing.T, plugin *pdk.Plugin, members string) 
 }
 
 const (
-	oidcMembers          = `"issuer":"$URL","client_id":["app"],"client_secret":["s"]`
+	oidcMembers          = `"issuer":"$URL","client_id":["app"],"client_secret":["s"],"audience_claim":["sub"],"audience_required":["alice"]`
 	introspectionMembers = `"introspection_url":"$URL","authorization_value":"a"`
 	mcpMembers           = `"resource":"http://mcp.test","authorization_servers":["$URL"]`
 	relaxedMCPMembers    = mcpMembers + `,"insecure_relaxed_audience_validation":true`

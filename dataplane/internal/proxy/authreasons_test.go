@@ -247,7 +247,10 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		{"jwt", "", shared("x", gojwt.MapClaims{}), "no claim 'iss', which key_claim_name requires"},
 		{"jwt", "", valid, "alg is 'EdDSA', but credential 'https://idp.test' has the algorithm 'HS256', which ignores its rsa_public_key…"},
 		{"jwt", "", shared("secret", gojwt.MapClaims{"iss": "https://a.test/"}), "it would with secret_is_base64 set to true"},
-		{"jwt", `{"claims_to_verify":["exp"]}`, shared("c2VjcmV0", gojwt.MapClaims{"iss": "https://a.test/", "exp": now - 7200}), "token expired 2h…s ago"},
+		{
+			"jwt", "", shared("c2VjcmV0", gojwt.MapClaims{"iss": "https://a.test/", "exp": now - 7200}),
+			"token expired 2h…s ago; the client needs a new one",
+		},
 		{"hmac-auth", "", signed(time.Now().Add(-time.Hour), "hmac-sha256", "date"), "is 1h…s behind this node's clock, but clock_skew is 5m0s"},
 		{
 			"hmac-auth", `{"algorithms":["hmac-sha512"]}`, signed(time.Now(), "hmac-sha256", "date"),
@@ -278,13 +281,17 @@ func TestReasonsOfCommonMistakes(t *testing.T) {
 		},
 		{"openid-connect", fmt.Sprintf(oidc, ""), issued("k1", issuer, now-3*86400), "token expired 3 days ago"},
 		{"openid-connect", fmt.Sprintf(oidc, `,"audience_required":["api"]`), valid, "claim 'aud' has 'web', but audience_required has 'api'"},
+		{
+			"openid-connect", fmt.Sprintf(oidc, `,"client_id":["shop"]`), valid,
+			"its audience is 'web' and its client is none…put its audience in audience_required",
+		},
 		{"openid-connect", fmt.Sprintf(oidc, `,"roles_required":["admin"]`), valid, "no claim 'roles', but roles_required has 'admin'"},
 		{
 			"openid-connect", fmt.Sprintf(oidc, `,"consumer_claim":["sub"]`), valid,
 			"the consumer claim is 'carol', and no consumer has that in 'custom_id', 'username'",
 		},
 		{
-			"openid-connect", fmt.Sprintf(oidc, `,"anonymous":"app","client_id":["id"],"client_secret":["read"],"scopes_required":["write"]`), valid,
+			"openid-connect", fmt.Sprintf(oidc, `,"anonymous":"app","client_id":["web"],"client_secret":["read"],"scopes_required":["write"]`), valid,
 			"(anonymous after openid-connect: the token's claim 'scope' has '******'…",
 		},
 		{"session", "", header("Cookie", "session=damaged"), "(anonymous after session: the cookie cannot be decrypted…"},

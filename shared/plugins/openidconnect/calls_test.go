@@ -55,7 +55,7 @@ func TestIntrospection(t *testing.T) {
 	for _, claims := range []object{{"iss": "other"}, {"active": "true"}, {"token_type": "refresh_token"}, {"exp": 1}} {
 		g.expect(401, bearer(p.token(claims)))
 	}
-	p.active["silent"] = object{"active": nil}
+	p.active["silent"] = object{"active": nil, "client_id": "app"}
 	g.expect(401, bearer("silent"))
 	p.gateway(`"introspection_check_active":false`).expect(200, bearer("silent"))
 	p.editUnderLock(func() { p.down = true })

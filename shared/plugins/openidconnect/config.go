@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,11 @@ const (
 var methodNames = []string{
 	"authorization_code", "bearer", "client_credentials", "introspection", "kong_oauth2", "password", "refresh_token", "session", "userinfo",
 }
+
+func (m authMethod) name() string { return methodNames[bits.TrailingZeros16(uint16(m))] }
+
+// allMethods is the default of auth_methods.
+const allMethods = methodSet(byUserInfo<<1 - 1)
 
 // methodSet is a bit set that decodes from a list of method names.
 type methodSet authMethod

@@ -132,6 +132,9 @@ func (r *request) requestTokens(m authMethod, c *idp.Call) (*identity, error) {
 	id := r.newIdentity(tokenSet{Method: m, Client: r.clients[r.client].ID, Access: token.AccessToken, Refresh: token.RefreshToken})
 	id.IDToken, _ = token.Extra("id_token").(string)
 	id.Scope, _ = token.Extra("scope").(string)
+	if m == byClientCredentials {
+		id.Caller = strings.Clone(c.Client.ID)
+	}
 	if !token.Expiry.IsZero() {
 		id.Expires = r.now + int64(time.Until(token.Expiry).Round(time.Second).Seconds())
 	}
@@ -145,7 +148,8 @@ func (r *request) requestTokens(m authMethod, c *idp.Call) (*identity, error) {
 		}
 	}
 
-	if id.accessClaims == "" && r.readsClaims() {
+	fromOtherClient := id.Caller != "" && len(r.ClientID) > 0 && !slices.Contains(r.ClientID, id.Caller)
+	if id.accessClaims == "" && (fromOtherClient || r.readsClaims()) {
 		// The claims of an opaque token are available only through introspection, if the provider
 		// supports it.
 		call := r.introspectionCall(id.Access)

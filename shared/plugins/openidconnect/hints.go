@@ -46,8 +46,8 @@ var Hints = schema.Hints{
 		layout.OnlyIf("login_redirect_*", "login_action", "redirect"),
 	},
 	Warnings: []schema.FieldWarning{{
-		Text:  "Without a required audience, any token of the issuer is accepted, including tokens issued for other applications.",
-		Unset: "audience_required",
+		Text:  "Without a client or a required audience, any token of the issuer is accepted, including tokens issued for other applications.",
+		Unset: "audience_required client_id",
 		If:    "auth_methods",
 		Is:    []string{"bearer", "introspection", "userinfo"},
 	}},

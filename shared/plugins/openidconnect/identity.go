@@ -24,6 +24,8 @@ type tokenSet struct {
 	Access  string `json:"a"`
 	IDToken string `json:"i,omitempty"`
 	Refresh string `json:"r,omitempty"`
+	// Caller is the client whose own credentials obtained the tokens, or "".
+	Caller string `json:"g,omitempty"`
 	// Expires is the access token's expiry in Unix seconds, 0 if unknown.
 	Expires int64 `json:"e,omitempty"`
 	// Scope is what the token endpoint granted.
@@ -62,9 +64,6 @@ type identity struct {
 	consumerGroups atomic.Pointer[[]*entity.ConsumerGroup]
 	issued         atomic.Pointer[issuedSession]
 }
-
-// issuanceSkew is how far ahead the provider's clock may be when it issues a token, in seconds.
-const issuanceSkew = 60
 
 func (r *request) newIdentity(t tokenSet) *identity {
 	return &identity{tokenSet: t, provider: r.provider, freshUntil: math.MaxInt64, revocationKey: r.revocationKey(t.Access)}
@@ -110,7 +109,7 @@ func (id *identity) applyTimeClaims() error {
 			case name == "nbf" && id.Method&byAccessToken != 0:
 				id.notBefore = max(id.notBefore, seconds)
 			default:
-				id.notBefore = max(id.notBefore, seconds-issuanceSkew)
+				id.notBefore = max(id.notBefore, seconds-idp.IssuerSkew)
 			}
 		}
 	}
@@ -149,7 +148,7 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 		id.sessionClaim = id.accessClaim(r.JWTSessionClaim).String()
 	}
 
-	id.forbidden = r.checkClaims(id)
+	id.forbidden = cmp.Or(r.checkApplication(id), r.checkClaims(id))
 	for _, path := range r.ConsumerClaims {
 		if v := id.claim(path...); v.Type == gjson.String || v.Type == gjson.Number {
 			id.consumerNames = append(id.consumerNames, v.String())

@@ -128,6 +128,7 @@ func TestTokensOfTheOAuth2Plugin(t *testing.T) {
 	p := newProvider(t, append(testEntities(t), application, token("global", nil), token("elsewhere", ref))...)
 	g := p.gateway(`"auth_methods":["kong_oauth2"],"scopes_required":["a"]`)
 	assertEqual(t, g.expect(200, bearer("global")).Upstream.Get("X-Consumer-Username"), "alice")
+	assertContains(t, p.gateway(``).expect(403, bearer("global")).Exchange.Ending.Reason, "'kong_oauth2' cannot show", "list it in auth_methods")
 	g.expect(401, bearer("elsewhere"))
 	p.advanceClock(60)
 	g.expect(401, bearer("global"))

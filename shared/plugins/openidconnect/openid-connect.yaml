@@ -12,14 +12,14 @@ logins:
     peer: # one document serves for discovery and for introspection
       body: |
         {"issuer": "http://{{.Host}}", "introspection_endpoint": "http://{{.Host}}/introspect",
-         "active": true, "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}
+         "active": true, "client_id": "a", "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}
     request: {headers: {Authorization: "Bearer {{.User}}-{{.N}}"}}
   - variant: one subject
     config: *introspection
     peer:
       body: |
         {"issuer": "http://{{.Host}}", "introspection_endpoint": "http://{{.Host}}/introspect",
-         "active": true, "sub": "same", "org": "{{.FormValue "token"}}"}
+         "active": true, "client_id": "a", "sub": "same", "org": "{{.FormValue "token"}}"}
     request: {headers: {Authorization: "Bearer {{.User}}"}}
     counted: together
 calls:

@@ -103,7 +103,9 @@ func (p *provider) expectCalls(path string, want int) *http.Request {
 }
 
 func (p *provider) claims(overrides object) object {
-	return merged(object{"iss": p.URL, "sub": "alice", "aud": "api", "scope": "openid email", "jti": rand.Text(), "exp": p.now.Unix() + 300}, overrides)
+	return merged(object{
+		"iss": p.URL, "sub": "alice", "aud": "api", "client_id": "app", "scope": "openid email", "jti": rand.Text(), "exp": p.now.Unix() + 300,
+	}, overrides)
 }
 
 func sign(method gojwt.SigningMethod, key any, kid string, claims object) string {

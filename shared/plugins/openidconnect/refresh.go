@@ -55,6 +55,7 @@ func (r *request) refreshSession(old *identity) (*identity, error) {
 
 	t := fresh.tokenSet
 	t.Method = old.Method
+	t.Caller = old.Caller
 	t.IDToken = cmp.Or(t.IDToken, old.IDToken)
 	t.Scope = cmp.Or(t.Scope, old.Scope)
 	if err := r.storeTokens(t, false); err != nil {

@@ -46,7 +46,7 @@ type FieldCondition struct {
 	Is     []string `json:"is,omitempty"`
 }
 
-// FieldWarning shows Text while the field Unset is empty. If and Is are optional, and restrict the
+// FieldWarning shows Text while the space-separated fields in Unset are all empty. If and Is are optional, and restrict the
 // warning as in [FieldCondition].
 type FieldWarning struct {
 	Text  string   `json:"text"`

@@ -51,8 +51,11 @@ function noteOf(leaf: Leaf): string {
   return condition?.if ? `Has no effect unless "${labelOf(condition.if)}" ${list ? 'includes' : 'is'} ${condition.is?.join(' or ') ?? 'set'}.` : ''
 }
 
-const warningOf = (leaf: Leaf) => props.field.hints?.warnings?.find((warning) =>
-  warning.unset === leaf.path && holds(warning, props.field, props.value) && !holds({ if: warning.unset }, props.field, props.value))?.text
+const warningOf = (leaf: Leaf) => props.field.hints?.warnings?.find((warning) => {
+  const unset = warning.unset.split(' ')
+  const allEmpty = !unset.some((path) => holds({ if: path }, props.field, props.value))
+  return unset[0] === leaf.path && allEmpty && holds(warning, props.field, props.value)
+})?.text
 </script>
 
 <template>
