@@ -20,6 +20,33 @@ func (q *Request) Sender() netip.AddrPort {
 	return q.Peer
 }
 
+// StatedScheme returns the scheme in the request's X-Forwarded-Proto, whether or not its sender is trusted, or "".
+// Decide on access with ForwardedProto.
+//
+// For bundled plugins.
+func (q *Request) StatedScheme() string {
+	return ParseForwardedProto(q.Header.Get("X-Forwarded-Proto"))
+}
+
+// ParseForwardedProto returns the scheme that the first proxy has put in an X-Forwarded-Proto value. Case does not
+// matter, and ws and wss, which Traefik sends for WebSockets, are http and https. Other schemes are returned as they are.
+//
+// For the host.
+func ParseForwardedProto(value string) string {
+	if value == "" {
+		return ""
+	}
+	scheme, _, _ := strings.Cut(value, ",")
+	scheme = strings.TrimSpace(scheme)
+	switch {
+	case EqualFold(scheme, "https"), EqualFold(scheme, "wss"):
+		return "https"
+	case EqualFold(scheme, "http"), EqualFold(scheme, "ws"):
+		return "http"
+	}
+	return scheme
+}
+
 // Forwarded holds the values of the X-Forwarded-* headers that the gateway sends upstream. A header with
 // an empty value is not sent.
 type Forwarded struct {
@@ -50,7 +77,7 @@ func (x *Exchange) computeForwarded(f *Forwarded) {
 	}
 
 	if q.Trusted {
-		f.Proto = cmp.Or(h.Get("X-Forwarded-Proto"), f.Proto)
+		f.Proto = cmp.Or(q.StatedScheme(), f.Proto)
 		f.Host = cmp.Or(h.Get("X-Forwarded-Host"), f.Host)
 		f.Port = cmp.Or(h.Get("X-Forwarded-Port"), f.Port)
 		f.Path = cmp.Or(h.Get("X-Forwarded-Path"), f.Path)

@@ -236,7 +236,7 @@ func TestTrustedPeersMatchKong(t *testing.T) {
 		}
 	}
 
-	for _, line := range [][2]string{{"X-Forwarded-Proto", "https, http"}, {"X-Forwarded-Port", "443, 80"}, {"X-Forwarded-Host", "a.test:80, b"}} {
+	for _, line := range [][2]string{{"X-Forwarded-Proto", "https"}, {"X-Forwarded-Port", "443, 80"}, {"X-Forwarded-Host", "a.test:80, b"}} {
 		if r := g.do("GET /echo HTTP/1.1\r\nHost: h\r\n" + line[0] + ": " + line[1] + "\r\n\r\n"); !strings.Contains(r.body, `["`+line[0]+`","`+line[1]+`"]`) {
 			t.Errorf("%s is not passed on as it is: %s", line, r.body)
 		}

@@ -25,9 +25,13 @@ func (rc *requestContext) completeRequest(x *pdk.Exchange) {
 		x.Request.SaveLogHeader()
 	}
 
+	calledPort := 0
+	if rc.rules != nil {
+		calledPort = rc.search.CalledPort(&x.Request)
+	}
 	rc.upstream.Upgrade = rc.p.headers.AddForwarded(x, rc.rules)
 	if rc.rules != nil {
-		rc.applyRules(x)
+		rc.applyRules(x, calledPort)
 	}
 	if apply != nil {
 		apply()
@@ -44,8 +48,8 @@ func (rc *requestContext) completeRequest(x *pdk.Exchange) {
 // response.
 //
 //go:noinline
-func (rc *requestContext) applyRules(x *pdk.Exchange) {
-	if routing.RespondByRules(x, rc.rules) {
+func (rc *requestContext) applyRules(x *pdk.Exchange, calledPort int) {
+	if routing.RespondByRules(x, rc.rules, calledPort) {
 		return
 	}
 	rc.rules.Filters.ChangeRequestHeaders(&x.Request.Header)

@@ -77,7 +77,7 @@ func (p *plugin) checkHTTPS(x *pdk.Exchange) (ok bool, reason string) {
 	case x.Request.Header.Count("X-Forwarded-Proto") > 1:
 		return false, "Only one X-Forwarded-Proto header allowed"
 	}
-	return strings.EqualFold(x.Request.Header.Get("X-Forwarded-Proto"), "https"), reason
+	return x.Request.StatedScheme() == "https", reason
 }
 
 // validateScope validates the requested scopes and returns them separated by spaces.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -60,7 +61,7 @@ func hostname(host string) string { return (&url.URL{Host: host}).Hostname() }
 // scheme returns the scheme that the browser used. A client that lies about it affects only its own
 // cookies and redirects.
 func scheme(r *http.Request) string {
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" || strings.HasPrefix(r.Header.Get("Origin"), "https:") {
+	if r.TLS != nil || pdk.ParseForwardedProto(r.Header.Get("X-Forwarded-Proto")) == "https" || strings.HasPrefix(r.Header.Get("Origin"), "https:") {
 		return "https"
 	}
 	return "http"

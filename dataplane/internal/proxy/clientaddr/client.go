@@ -39,9 +39,7 @@ func (r *Resolver) Resolve(x *pdk.Exchange) {
 	if !q.Trusted {
 		return
 	}
-	if v := FirstListItem(q.Header.Get("X-Forwarded-Proto")); v != "" {
-		q.ForwardedProto = v
-	}
+	q.ForwardedProto = cmp.Or(q.StatedScheme(), q.Scheme)
 	if v := FirstListItem(q.Header.Get("X-Forwarded-Host")); v != "" {
 		q.ForwardedHost, _ = expression.SplitHost(v)
 	}
@@ -54,6 +52,33 @@ func TrustedPort(q *pdk.Request) int {
 		if n, err := strconv.Atoi(v); err == nil && n > 0 && n < 65536 {
 			return n
 		}
+	}
+	return 0
+}
+
+// CalledPort returns the port in the URL that the client called, or 0 for the default port of its scheme.
+// listenerPort is the public_port of the request's listener, or 0.
+func CalledPort(q *pdk.Request, listenerPort int) int {
+	if TrustedPort(q) != 0 || q.ForwardedPort != q.Port { // a proxy has stated it
+		return q.ForwardedPort
+	}
+
+	// The node's own ports say nothing about that of a proxy in front that changed the scheme.
+	sameScheme := (q.ForwardedProto == "https") == (q.Scheme == "https")
+	if listenerPort != 0 && sameScheme { // Gateway API requires the listener's port, whatever Host says
+		return listenerPort
+	}
+
+	host := q.Host
+	if q.Trusted {
+		host = cmp.Or(FirstListItem(q.Header.Get("X-Forwarded-Host")), host)
+	}
+	if _, port := expression.SplitHost(host); port > 0 && port < 65536 {
+		return port
+	}
+
+	if mapped := q.Port != int(q.Local.Port()); mapped && sameScheme { // by port_maps
+		return q.Port
 	}
 	return 0
 }

@@ -8,7 +8,7 @@ func IgnoresHTTPS(q *pdk.Request) bool {
 	if q.Trusted || q.ForwardedProto == "https" {
 		return false
 	}
-	return pdk.EqualFold(FirstListItem(q.Header.Get("X-Forwarded-Proto")), "https")
+	return q.StatedScheme() == "https"
 }
 
 // DescribePlainHTTP says why a request counts as plain HTTP. ignored is the result of IgnoresHTTPS.

@@ -352,7 +352,7 @@ func (out *Explanation) AddBackends(backends []plan.Backend) {
 // there is such a response.
 func (r *Routed) explainRules(out *Explanation) bool {
 	x := r.Exchange
-	if routing.RespondByRules(x, r.Route.Chain.Rules) {
+	if routing.RespondByRules(x, r.Route.Chain.Rules, r.Search.CalledPort(&x.Request)) {
 		out.Response = &LocalResponse{Status: x.Response.Status, Location: x.Response.Header.Get("Location")}
 		if out.Response.Location == "" {
 			out.Response.Message = routing.ErrNoBackend.Error()

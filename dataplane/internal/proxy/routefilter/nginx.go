@@ -85,6 +85,12 @@ func (l List) KeepsRawPath() bool { return l.nginx() != nil }
 // ResolvesClient reports whether the route has its own trusted proxies, and so needs AdmitClient.
 func (l List) ResolvesClient() bool { return l.nginx() != nil }
 
+// TrustsSender reports whether the route obeys the forwarding headers of a request, and lists its sender as a proxy.
+func (l List) TrustsSender(q *pdk.Request) bool {
+	n := l.nginx()
+	return n != nil && n.config.UseForwardedHeaders && n.proxies.contains(q.Sender().Addr())
+}
+
 // AdmitClient finds the client of a request whose x.Upstream is filled in, and refuses one that is on a block list.
 func (l List) AdmitClient(x *pdk.Exchange) {
 	n := l.nginx()
@@ -164,7 +170,7 @@ func obeyForwardedHeaders(x *pdk.Exchange, fromProxy bool) {
 	h := &q.Header
 	f := x.Forwarded()
 	f.Proto = cmp.Or(h.Get("X-Forwarded-Proto"), f.Proto)
-	q.ForwardedProto, _, _ = strings.Cut(f.Proto, ",")
+	q.ForwardedProto = pdk.ParseForwardedProto(f.Proto)
 	f.Port = cmp.Or(h.Get("X-Forwarded-Port"), f.Port)
 	if port, err := strconv.ParseUint(f.Port, 10, 16); err == nil {
 		q.ForwardedPort = int(port)

@@ -43,6 +43,15 @@ func (s *Search) SelectListener(current *plan.Plan, x *pdk.Exchange) {
 	}
 }
 
+// CalledPort returns the port in the URL that the client called, or 0 for the default port of its scheme. It must
+// run before the forwarding headers are replaced.
+func (s *Search) CalledPort(q *pdk.Request) int {
+	if s.Listener == nil {
+		return clientaddr.CalledPort(q, 0)
+	}
+	return clientaddr.CalledPort(q, s.Listener.Entity.PublicPort)
+}
+
 // listenerOf returns the listener of a request, or plan.NoListener. A request is misdirected if the
 // client must send it on another connection.
 func (c *Conn) listenerOf(current *plan.Plan, x *pdk.Exchange) (l *plan.Listener, misdirected bool) {

@@ -57,12 +57,16 @@ func preservePath(x *pdk.Exchange, base string, v1 bool) {
 }
 
 // RespondByRules responds with the route's redirect, or with the error of a backend without a service.
-// It reports whether it did.
-func RespondByRules(x *pdk.Exchange, rules *plan.Rules) bool {
+// It reports whether it did. calledPort is the result of Search.CalledPort.
+func RespondByRules(x *pdk.Exchange, rules *plan.Rules, calledPort int) bool {
 	f, path := rules.Filters.Redirect(x)
 	switch {
 	case f != nil:
-		x.Response.Header.Set("Location", redirectLocation(x, f.Scheme, f.Host, f.Port, path))
+		port := f.Port
+		if f.Scheme == "" {
+			port = cmp.Or(port, calledPort)
+		}
+		x.Response.Header.Set("Location", redirectLocation(x, f.Scheme, f.Host, port, path))
 		respond.ExitWithHTMLPage(x, cmp.Or(f.StatusCode, 302))
 	case !rules.FailsShare:
 		return false
@@ -74,17 +78,13 @@ func RespondByRules(x *pdk.Exchange, rules *plan.Rules) bool {
 	return true
 }
 
-// redirectLocation returns the request's URL, with the parts that are not zero replaced.
+// redirectLocation returns the request's URL, with the parts that are not zero replaced. Port 0 is the scheme's default.
 func redirectLocation(x *pdk.Exchange, scheme, host string, port int, path string) string {
 	q := &x.Request
 	if scheme == "" {
 		scheme = "http"
 		if q.ForwardedProto == "https" {
 			scheme = "https"
-		}
-		// The listener's port says nothing about that of a proxy in front that changed the scheme.
-		if scheme == q.Scheme || q.Header.Has("X-Forwarded-Port") {
-			port = cmp.Or(port, q.ForwardedPort)
 		}
 	}
 
