@@ -9,19 +9,24 @@ type Field struct {
 
 // Header is an ordered list of header fields. Names are compared case-insensitively (ASCII only). The
 // zero value is an empty header, ready to use. It is not safe for concurrent use.
+//
+// In Request.Header, Set, Add and Del also remove the client's other spellings of the name, such as X_User_Id
+// for X-User-Id.
 type Header struct {
 	fields []Field
 	// names is a Bloom filter of the fields' names. It lets Set add a new name without a search.
 	names uint64
+	// edits is nil until TrackEdits is first called.
+	edits *headerEdits
 }
 
-// nameBit returns the bit of a name in Header.names.
+// nameBit returns the bit of a name in Header.names. All spellings of a name have the same bit.
 func nameBit(name string) uint64 {
 	n := uint(len(name))
 	if n < 2 {
 		return 1
 	}
-	return 1 << ((n*5 + uint(name[n-2]|0x20)) % 64)
+	return 1 << ((n*5 + uint(foldedNameBytes[name[n-2]])) % 64)
 }
 
 // Fields returns the fields in order. The slice is valid until h is next modified, and the caller must
@@ -83,6 +88,9 @@ func (h *Header) Values(dst []string, name string) []string {
 // Set replaces the first field with the given name, keeping its position, and removes the others. If
 // there is none, it appends a field.
 func (h *Header) Set(name, value string) {
+	if h.tracksEdits() {
+		h.recordEdit(name)
+	}
 	bit := nameBit(name)
 	if h.names&bit != 0 {
 		if i := h.index(name); i >= 0 {
@@ -97,14 +105,22 @@ func (h *Header) Set(name, value string) {
 
 // Add appends a field.
 func (h *Header) Add(name, value string) {
+	if h.tracksEdits() {
+		h.recordEdit(name)
+	}
 	h.names |= nameBit(name)
 	h.fields = append(h.fields, Field{name, value})
 }
 
 // Del removes all fields with the given name.
-func (h *Header) Del(name string) { h.deleteFrom(h.firstCandidate(name), name) }
+func (h *Header) Del(name string) {
+	if h.tracksEdits() {
+		h.recordEdit(name)
+	}
+	h.deleteFrom(h.firstCandidate(name), name)
+}
 
-// DelFunc removes the fields for which drop returns true.
+// DelFunc removes the fields for which drop returns true, and no other spellings of them.
 func (h *Header) DelFunc(drop func(f *Field) bool) {
 	kept := h.fields[:0]
 	for i := range h.fields {
@@ -127,6 +143,9 @@ func (h *Header) Reset() {
 	clear(h.fields)
 	h.fields = h.fields[:0]
 	h.names = 0
+	if h.edits != nil {
+		h.edits.reset()
+	}
 }
 
 // firstCandidate returns the index of the first field that may have the name, or the number of fields.

@@ -6,6 +6,7 @@ import "slices"
 // header, it still serves to authenticate, count and balance the request; see [Exchange.HeaderWith].
 func (x *Exchange) HideHeader(name string) {
 	x.HideHeaderFunc(func(f *Field) bool { return EqualFold(f.Name, name) })
+	x.Request.Header.Del(name) // the other spellings
 }
 
 // HideHeaderFunc is like [Exchange.HideHeader], for the fields for which hide returns true.

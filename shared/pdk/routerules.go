@@ -34,6 +34,7 @@ func (x *Exchange) RoutesToService(id string) bool {
 func (x *Exchange) FilteredHeader() *Header {
 	h := &Header{}
 	h.CopyFrom(&x.Request.Header)
+	h.InheritEdits(&x.Request.Header)
 	x.Host().FilterRequestHeaders(h)
 	return h
 }

@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -258,12 +259,42 @@ func setHeaderPairs(c *call) status {
 		c.g.run.pendingEdits = nil
 	}
 
+	if kind == mapRequest {
+		return c.replaceRequestHeaders(h, headers)
+	}
+
 	h.DelFunc(func(f *pdk.Field) bool {
 		return !pdk.EqualFold(f.Name, "content-length") && !pdk.EqualFold(f.Name, "transfer-encoding") && !pdk.EqualFold(f.Name, "connection")
 	})
 
 	for _, l := range headers {
 		if st := c.applyEdit(h, kind, headerEdit{editAdd, l.Name, l.Value}); st != statusOK {
+			return st
+		}
+	}
+	return statusOK
+}
+
+// replaceRequestHeaders edits only the headers whose values differ in pairs. A filter that changes X-User-Id and
+// returns the other pairs as it got them has not set the client's X_User_Id, which must go.
+func (c *call) replaceRequestHeaders(h *pdk.Header, pairs []pdk.Field) status {
+	var before, after pdk.Header
+	before.CopyFrom(h)
+	for _, f := range pairs {
+		after.Add(f.Name, f.Value)
+	}
+	changed := func(name string) bool { return !slices.Equal(before.Values(nil, name), after.Values(nil, name)) }
+
+	for _, f := range before.Fields() {
+		if changed(f.Name) && !pdk.EqualFold(f.Name, "content-length") {
+			(&headerEdit{op: editRemove, name: f.Name}).apply(h)
+		}
+	}
+	for _, f := range pairs {
+		if !changed(f.Name) {
+			continue
+		}
+		if st := c.applyEdit(h, mapRequest, headerEdit{editAdd, f.Name, f.Value}); st != statusOK {
 			return st
 		}
 	}

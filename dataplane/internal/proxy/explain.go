@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/headers"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/shared/condition"
@@ -30,6 +31,7 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 	rc := p.newContext(in, x)
 	x.View = rc.plan
 	p.clients.Resolve(x)
+	headers.Receive(&x.Request.Header, false)
 	rc.search.AssumeListener(rc.plan, x)
 	routing.CopyMethodAndQuery(x)
 	if err := q.Authenticate(x, in); err != nil {
@@ -45,6 +47,7 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 		out.Matched = rc.matchStreamRoute()
 	} else {
 		out.Matched = p.matchRoute(rc, x)
+		headers.RemoveUntrusted(&x.Request, rc.rules)
 	}
 
 	routed := &explain.Routed{Exchange: x, Plan: in, Search: &rc.search, Route: rc.route, Stream: rc.stream}

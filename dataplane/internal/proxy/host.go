@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/headers"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
@@ -89,6 +90,7 @@ func (host *pluginHost) BackendID() string {
 
 // FilterRequestHeaders implements pdk.RouteHost.
 func (host *pluginHost) FilterRequestHeaders(h *pdk.Header) {
+	headers.CorrectForwarded(host.rc.x, h)
 	if host.rc.rules != nil {
 		host.rc.rules.Filters.ChangeRequestHeaders(h)
 	}

@@ -46,12 +46,7 @@ func (g *secureGateway) headersAtUpstream(s *runningSetup, request plugintest.Re
 
 func TestEveryLoginRemovesForgedIdentityHeaders(t *testing.T) {
 	t.Parallel()
-	forged := map[string]string{}
-	for name := range strings.FieldsSeq(`X-Consumer-ID X-Consumer-Custom-ID X-Consumer-Username X-Credential-Identifier X-Anonymous-Consumer
-		X_Consumer_Groups X_Authenticated_Groups X_Authenticated_Scope X_Authenticated_UserId`) {
-		forged[name] = "forged"
-		forged[strings.ReplaceAll(name, "-", "_")] = "forged"
-	}
+	forged := forgedHeaders(identityHeaders...)
 	withEveryLogin(t, func(t *testing.T, g *secureGateway, name string, login *plugintest.Login) {
 		request := login.Request
 		request.Headers = maps.Clone(forged)

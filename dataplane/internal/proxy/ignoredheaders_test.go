@@ -71,6 +71,9 @@ func TestIgnoredHeaderEditsAreDeclared(t *testing.T) {
 		check("rename", "X-Old:"+name, !lost)
 		if name == "Host" {
 			check("replace", entry, g.editMatters("replace", entry))
+		} else if name == "Forwarded" { // only a trusted proxy can send it
+			check("replace", entry, trusting.editMatters("replace", entry, name+":sent"))
+			check("remove", name, trusting.editMatters("remove", name, entry))
 		} else if !slices.Contains(framing, name) { // a client cannot send those with any value
 			check("replace", entry, g.editMatters("replace", entry, name+":sent"))
 			check("remove", name, g.editMatters("remove", name, entry))

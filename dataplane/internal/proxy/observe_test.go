@@ -140,14 +140,14 @@ func TestLogOnlyBesideOtherConfigs(t *testing.T) {
 		want     string
 		refusals int
 	}{
-		"no headers":                       {[]string{fmt.Sprintf(limit, 1, logOnly)}, "200//x,200//x,200//x,", 2},
-		"a wider config still enforces":    {[]string{fmt.Sprintf(limit, 1, logOnly+`,"route":1`), fmt.Sprintf(limit, 2, "")}, "200/2/x,200/2/x,429/2,", 2},
-		"counters are separate":            {[]string{fmt.Sprintf(limit, 1, logOnly+alice), fmt.Sprintf(limit, 2, "")}, "200/2/x,200/2/x,429/2,", 2},
-		"a route's config overrides it":    {[]string{fmt.Sprintf(limit, 1, logOnly), fmt.Sprintf(limit, 2, `,"route":1`)}, "200/2/x,200/2/x,429/2,", 0},
-		"a consumer's config overrides it": {[]string{fmt.Sprintf(limit, 1, logOnly), fmt.Sprintf(limit, 2, alice)}, "200/2/x,200/2/x,429/2,", 0},
-		"held back":                        {[]string{broken, fmt.Sprintf(limit, 2, "")}, "200/2/x,200/2/x,429/2,", 0},
+		"no headers":                       {[]string{fmt.Sprintf(limit, 1, logOnly)}, "200//,200//,200//,", 2},
+		"a wider config still enforces":    {[]string{fmt.Sprintf(limit, 1, logOnly+`,"route":1`), fmt.Sprintf(limit, 2, "")}, "200/2/,200/2/,429/2,", 2},
+		"counters are separate":            {[]string{fmt.Sprintf(limit, 1, logOnly+alice), fmt.Sprintf(limit, 2, "")}, "200/2/,200/2/,429/2,", 2},
+		"a route's config overrides it":    {[]string{fmt.Sprintf(limit, 1, logOnly), fmt.Sprintf(limit, 2, `,"route":1`)}, "200/2/,200/2/,429/2,", 0},
+		"a consumer's config overrides it": {[]string{fmt.Sprintf(limit, 1, logOnly), fmt.Sprintf(limit, 2, alice)}, "200/2/,200/2/,429/2,", 0},
+		"held back":                        {[]string{broken, fmt.Sprintf(limit, 2, "")}, "200/2/,200/2/,429/2,", 0},
 		"no forged groups":                 {[]string{`"name":"acl","config":{"allow":["a"]}` + logOnly}, "200//,200//,200//,", 3},
-		"panic":                            {[]string{`"name":"panicking"` + logOnly}, "200//x,200//x,200//x,", 3},
+		"panic":                            {[]string{`"name":"panicking"` + logOnly}, "200//,200//,200//,", 3},
 		"authentication":                   {[]string{`"name":"jwt"` + logOnly}, "503/,503/,503/,", 0},
 	} {
 		t.Run(name, func(t *testing.T) {

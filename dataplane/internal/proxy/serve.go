@@ -31,11 +31,14 @@ func (p *Proxy) Serve(x *pdk.Exchange, r Responder) {
 // handleRequest takes a request through steps 3 to 8 of the request path in docs/architecture.md. Once
 // the gateway or a plugin has set a response, x has exited and the steps before sending are skipped.
 func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) {
-	p.prepareForPlugins(rc, x, r)
+	needsTrust := p.prepareForPlugins(rc, x, r)
 	rc.runRewritePhase()
 
 	rc.timing.BeginStep("access")
 	p.routeRequest(rc, x)
+	if needsTrust {
+		headers.RemoveUntrusted(&x.Request, rc.rules)
+	}
 	p.checkAccess(rc, x)
 	rc.timing.EndStep()
 	x.AccessDone = clock.Now()
@@ -66,13 +69,14 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 	}
 }
 
-// prepareForPlugins does what has to precede the first plugin. It refuses a request that loops.
-func (p *Proxy) prepareForPlugins(rc *requestContext, x *pdk.Exchange, r Responder) {
+// prepareForPlugins does what has to precede the first plugin. It refuses a request that loops, and returns the
+// result of headers.Receive.
+func (p *Proxy) prepareForPlugins(rc *requestContext, x *pdk.Exchange, r Responder) (needsTrust bool) {
 	x.Client, _ = r.(pdk.Client)
 	if !p.o.KeepRevoked {
 		x.OnConsumer(watchAccess)
 	}
-	headers.RemoveConnectionListed(&x.Request.Header)
+	needsTrust = headers.Receive(&x.Request.Header, rc.lineage.IsSubrequest())
 	if p.o.RequestDebug {
 		rc.timing = timing.Start(x, p.o.DebugToken)
 	}
@@ -82,6 +86,7 @@ func (p *Proxy) prepareForPlugins(rc *requestContext, x *pdk.Exchange, r Respond
 	if rc.hops.IsLoop(rc.route) {
 		rc.refuseLoop(x)
 	}
+	return needsTrust
 }
 
 // Refuse responds to a malformed or oversized request with the error page for status. The

@@ -143,11 +143,11 @@ func authenticateAsAnonymous(x *pdk.Exchange, name string) error {
 	return nil
 }
 
-// setConsumerHeaders replaces all identity headers of the request with those of c, which may be nil.
+// setConsumerHeaders replaces the consumer headers that earlier plugins have set with those of c, which may be nil.
 func setConsumerHeaders(h *pdk.Header, c *entity.Consumer) {
 	for _, f := range h.Fields() {
-		if mayBeIdentityHeader(f.Name) && isIdentityHeader(f.Name) {
-			h.DelFunc(func(f *pdk.Field) bool { return isIdentityHeader(f.Name) })
+		if mayBeConsumerHeader(f.Name) && isConsumerHeader(f.Name) {
+			h.DelFunc(func(f *pdk.Field) bool { return isConsumerHeader(f.Name) })
 			break
 		}
 	}

@@ -27,73 +27,41 @@ func JoinGroups(groups []string) string {
 	return strings.Join(values, ", ")
 }
 
-// mayBeIdentityHeader is a cheap prefilter for isIdentityHeader: identity headers start with X-A or
-// X-C.
-func mayBeIdentityHeader(name string) bool {
+// mayBeConsumerHeader is a cheap prefilter for isConsumerHeader: those headers start with X-A or X-C.
+func mayBeConsumerHeader(name string) bool {
 	return len(name) >= len(HeaderID) && name[0]|0x20 == 'x' && (name[2]|0x20 == 'a' || name[2]|0x20 == 'c')
-}
-
-// isIdentityHeader reports whether a header tells the upstream who the caller is. Such headers are
-// removed from the client's request on authentication, to prevent spoofing.
-func isIdentityHeader(name string) bool {
-	return isConsumerHeader(name) || isUnderscoreIdentityHeader(name)
 }
 
 func isConsumerHeader(name string) bool {
 	return MatchesHeader(name, HeaderID, HeaderCustomID, HeaderUsername, HeaderCredential, HeaderAnonymous)
 }
 
-// isUnderscoreIdentityHeader reports whether name is an identity header spelled with underscores, such
-// as X_Consumer_ID. It also covers the headers of the acl, oauth2 and session plugins, because those
-// plugins overwrite only the hyphenated spelling.
-func isUnderscoreIdentityHeader(name string) bool {
-	return strings.Contains(name, "_") && (isConsumerHeader(name) ||
-		MatchesHeader(name, "X-Consumer-Groups", "X-Authenticated-Groups", "X-Authenticated-Scope", "X-Authenticated-UserId"))
-}
-
-// StripLookalikes removes identity headers that are spelled with underscores. Succeed and the anonymous
-// fallback already do so; only a plugin that admits requests in another way needs it.
-func StripLookalikes(x *pdk.Exchange) {
-	x.Request.Header.DelFunc(func(f *pdk.Field) bool { return isUnderscoreIdentityHeader(f.Name) })
-}
-
-// StripUnverified removes the identity headers that the client sent, and keeps those of an earlier
-// authentication plugin. A plugin that admits a request without [Succeed] must call it.
+// StripUnverified removes the consumer headers unless an authentication plugin has identified the caller. Only
+// other plugins can have set them, because the gateway drops a client's.
 func StripUnverified(x *pdk.Exchange) {
-	if x.Consumer != nil || x.Credential != (pdk.Credential{}) {
-		StripLookalikes(x)
-		return
+	if x.Consumer == nil && x.Credential == (pdk.Credential{}) {
+		setConsumerHeaders(&x.Request.Header, nil)
 	}
-	setConsumerHeaders(&x.Request.Header, nil)
 }
 
-// StripHeaders removes identity headers from the request, in every spelling that MatchesHeader accepts.
+// StripLookalikes removes identity headers that a plugin has spelled with underscores. The gateway drops a client's.
+func StripLookalikes(x *pdk.Exchange) {
+	x.Request.Header.DelFunc(func(f *pdk.Field) bool { return strings.Contains(f.Name, "_") && isConsumerHeader(f.Name) })
+}
+
+// StripHeaders removes each of the named headers from the request.
 func StripHeaders(x *pdk.Exchange, names ...string) {
-	x.Request.Header.DelFunc(func(f *pdk.Field) bool { return MatchesHeader(f.Name, names...) })
+	for _, name := range names {
+		x.Request.Header.Del(name)
+	}
 }
 
-// MatchesHeader reports whether name equals one of the candidates, ignoring case and treating all
-// punctuation as "-", as CGI-style upstreams may.
+// MatchesHeader reports whether name is a spelling of one of the candidates; see [pdk.SameHeaderName].
 func MatchesHeader(name string, candidates ...string) bool {
 	for _, candidate := range candidates {
-		same := len(candidate) == len(name)
-		for i := 0; same && i < len(name); i++ {
-			same = foldedNameBytes[name[i]] == foldedNameBytes[candidate[i]]
-		}
-		if same {
+		if pdk.SameHeaderName(name, candidate) {
 			return true
 		}
 	}
 	return false
 }
-
-// foldedNameBytes maps the bytes that MatchesHeader treats as equal to the same value.
-var foldedNameBytes = func() (folded [256]byte) {
-	for c := range folded {
-		folded[c] = byte(c) | 0x20
-	}
-	for _, c := range "!#$%&'*+.^_`|~" {
-		folded[c] = '-'
-	}
-	return folded
-}()

@@ -20,9 +20,8 @@ func TestForgedIdentityHeaders(t *testing.T) {
 	} {
 		for anonymous, last := range map[string]pdk.Field{"": {Name: auth.HeaderCredential, Value: "key"}, "jo": {Name: auth.HeaderAnonymous, Value: "true"}} {
 			x := &pdk.Exchange{View: pdktest.NewView(pdktest.Entity{Def: entity.Consumers, Value: consumer})}
-			for _, name := range []string{forged, "X_Consumer_Note", forged} {
-				x.Request.Header.Add(name, "client")
-			}
+			pdktest.Fill(x, pdktest.Request{Header: [][2]string{{forged, "client"}, {"X_Consumer_Note", "client"}, {forged, "client"}}})
+			x.Request.Header.Set(auth.HeaderCustomID, "of an earlier plugin")
 			err := auth.Access(x, anonymous, func(x *pdk.Exchange) (auth.Failure, error) {
 				if anonymous != "" {
 					return auth.Failure{Status: 401}, nil

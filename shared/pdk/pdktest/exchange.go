@@ -24,7 +24,7 @@ type Request struct {
 	Method string
 	// Path is the path and query. The default is "/".
 	Path string
-	// Header holds the headers, except Host, as name and value pairs.
+	// Header holds the headers, except Host, as name and value pairs. As in the gateway, identity headers are dropped.
 	Header [][2]string
 	// Host is the Host header. The default is proxy.test.
 	Host string
@@ -138,6 +138,8 @@ func Fill(x *pdk.Exchange, r Request) {
 	for _, l := range r.Header {
 		q.Header.Add(l[0], l[1])
 	}
+	q.Header.DelReserved()
+	q.Header.TrackEdits()
 	if r.Body != "" {
 		q.ContentLength = int64(len(r.Body))
 		q.Body = strings.NewReader(r.Body)

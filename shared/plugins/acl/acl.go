@@ -84,8 +84,6 @@ var Groups = &entity.Def{
 	Traits: trait.Entity{GroupField: "group", GroupNoun: "ACL group", HeaderFields: []string{"group"}},
 }
 
-const consumerGroupsHeader = "X-Consumer-Groups"
-
 type config struct {
 	Allow                        []string `json:"allow"`
 	Deny                         []string `json:"deny"`
@@ -128,7 +126,7 @@ func (p *plugin) usesAuthenticatedGroups(x *pdk.Exchange, authenticated bool) bo
 func (p *plugin) access(x *pdk.Exchange) error {
 	var buf, sentBuf [16]string
 	groups := buf[:0]
-	header := consumerGroupsHeader
+	header := "X-Consumer-Groups"
 	sent := sentBuf[:0] // the groups as the header spells them
 	authenticated := x.Credential != (pdk.Credential{})
 	external := p.usesAuthenticatedGroups(x, authenticated)
@@ -154,7 +152,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 	}
 
-	if p.logOnly { // a refused request is proxied too, and must not keep the client's header
+	if p.logOnly { // a refused request is proxied too
 		p.setGroupsHeader(x, header, sent)
 	}
 
@@ -179,23 +177,20 @@ func (p *plugin) access(x *pdk.Exchange) error {
 }
 
 func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string) {
-	if p.HideGroupsHeader || header != consumerGroupsHeader {
-		x.Request.Header.Del(consumerGroupsHeader) // the upstream must not take the client's for ours
-	}
 	if p.HideGroupsHeader {
 		return
 	}
 
 	switch len(groups) {
 	case 0:
-		x.Request.Header.Set(header, "") // overwrite any value sent by the client
+		x.Request.Header.Set(header, "")
 		return
 	case 1:
 		x.Request.Header.Set(header, auth.HeaderValue(groups[0]))
 		return
 	}
 
-	if header == consumerGroupsHeader {
+	if header == "X-Consumer-Groups" {
 		slices.Sort(groups) // authenticated groups keep the order set by the auth plugin
 	}
 

@@ -13,11 +13,9 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/pdk/validation"
-	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 )
 
@@ -124,9 +122,7 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 		q.header.Set("Accept", eventStreamType+", */*;q=0.8")
 	}
 
-	if idp.Identified(r.x) {
-		t.dropIdentityArguments(arguments)
-	}
+	t.dropReservedArguments(arguments)
 	if err := t.fill(&q, arguments); err != nil {
 		return nil, err
 	}
@@ -156,11 +152,11 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	return call, nil
 }
 
-// dropIdentityArguments removes the arguments that would set consumer headers, so that an authenticated caller
-// cannot impersonate another consumer.
-func (t *tool) dropIdentityArguments(arguments object) {
+// dropReservedArguments removes the arguments that would set a header which upstreams trust. The gateway accepts
+// those in a subrequest, because a plugin has made it.
+func (t *tool) dropReservedArguments(arguments object) {
 	for _, p := range t.parameters {
-		if p.in == "header" && auth.MatchesHeader(p.name, idp.ConsumerHeaders...) {
+		if p.in == "header" && pdk.SenderOf(p.name) != pdk.AnySender {
 			delete(arguments, p.argument)
 		}
 	}

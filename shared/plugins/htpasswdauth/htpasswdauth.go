@@ -109,7 +109,6 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return p.refuse(x, reason.Format(&x.Text, "wrong password for %v%v", name, reason.PasswordFlaw(password)))
 	}
 
-	auth.StripUnverified(x)
 	x.NameCaller(x.Text.Concat(p.realm, ":", u.checksum), name)
 	if p.hideCredentials {
 		x.HideHeader("Authorization")

@@ -158,7 +158,6 @@ func identify(x *pdk.Exchange, tokens []presented) error {
 	case unmatched != nil:
 		return idp.NoConsumer([]string{unmatched.value}, unmatched.fields)
 	case len(tokens) == 0:
-		auth.StripUnverified(x)
 	case !idp.Identified(x):
 		idp.Admit(x, nil, tokens[0].credential)
 	case x.CallerAnonymous() && tokens[0].credential.ID != "":

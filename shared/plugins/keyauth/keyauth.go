@@ -189,7 +189,6 @@ func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
 
 // removeKey removes the key from the headers, query and body of the upstream request.
 func (p *plugin) removeKey(x *pdk.Exchange, name string) {
-	x.HideHeader(name)
 	x.HideHeader(x.Request.Header.ResolveName(name))
 	x.HideQueryArg(name)
 	if !p.KeyInBody {

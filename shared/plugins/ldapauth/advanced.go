@@ -102,8 +102,7 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 
 	login := &pdk.Login{Reads: []string{"Authorization", "Proxy-Authorization"}, Writes: []string{headerGroups}, Yields: c.Anonymous != ""}
 	return pdk.Phases{Login: login, Access: func(x *pdk.Exchange) error {
-		auth.StripHeaders(x, headerGroups)
-		auth.StripLookalikes(x)
+		x.Request.Header.Del(headerGroups) // an earlier plugin may have set it
 		return a.access(x)
 	}}, nil
 }

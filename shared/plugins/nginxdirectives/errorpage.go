@@ -50,5 +50,5 @@ func (p *plugin) errorPage(r *request) *relay.Response {
 }
 
 func survivesErrorPage(name string) bool {
-	return pdk.EqualFold(name, "WWW-Authenticate") || matchesName("Access-Control-*", name)
+	return pdk.EqualFold(name, "WWW-Authenticate") || hasNamePrefix(name, "Access-Control-")
 }

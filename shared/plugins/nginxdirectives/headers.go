@@ -119,12 +119,18 @@ func headerValue(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// matchesName reports whether a header has a name, which may end with "*".
-func matchesName(pattern, name string) bool {
-	if prefix, ok := strings.CutSuffix(pattern, "*"); ok {
-		return len(name) >= len(prefix) && pdk.EqualFold(name[:len(prefix)], prefix)
+// removeHeader removes the headers that have a name, which may end with "*".
+func removeHeader(h *pdk.Header, name string) {
+	prefix, isPattern := strings.CutSuffix(name, "*")
+	if !isPattern {
+		h.Del(name)
+		return
 	}
-	return auth.MatchesHeader(name, pattern)
+	h.DelFunc(func(f *pdk.Field) bool { return hasNamePrefix(f.Name, prefix) })
+}
+
+func hasNamePrefix(name, prefix string) bool {
+	return len(name) >= len(prefix) && pdk.SameHeaderName(name[:len(prefix)], prefix)
 }
 
 func (r *request) setHeader(h *pdk.Header, name, value string) {
@@ -133,7 +139,7 @@ func (r *request) setHeader(h *pdk.Header, name, value string) {
 		r.x.Upstream.HostHeader = urlpath.Escape(value)
 		return
 	}
-	h.DelFunc(func(f *pdk.Field) bool { return matchesName(name, f.Name) })
+	removeHeader(h, name)
 	if value != "" {
 		h.Add(name, value)
 	}

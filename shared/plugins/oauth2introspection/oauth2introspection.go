@@ -93,7 +93,6 @@ func (p *plugin) forward(claim, headerSuffix string) {
 func (p *plugin) access(x *pdk.Exchange) error {
 	auth.StripHeaders(x, p.claimHeaders...)
 	if !p.RunOnPreflight && x.Request.Method == http.MethodOptions {
-		auth.StripUnverified(x)
 		return nil
 	}
 	return auth.Access(x, p.Anonymous, func(x *pdk.Exchange) (auth.Failure, error) {

@@ -60,19 +60,8 @@ func (p *plugin) buildHeaderRules() {
 	for _, h := range p.DownstreamHeaders {
 		add("", h.Header, claim(h.Path...))
 	}
-	p.reserved = slices.Concat(p.reserved, websession.HeaderNames(p.SessionRequestHeaders), []string{p.UpstreamSessionIDHeader, "X-Consumer-Groups"})
-	for _, name := range slices.Concat(p.reserved, idp.ConsumerHeaders) {
-		p.reservedFirstChars |= firstCharBit(name)
-	}
-}
-
-// firstCharBit maps the first character of a header name to a bit, for use in a fast pre-filter. Names
-// that auth.MatchesHeader treats as equal get the same bit.
-func firstCharBit(name string) uint32 {
-	if name == "" || name[0]|0x20 < 'a' || name[0]|0x20 > 'z' {
-		return 1
-	}
-	return 1 << (name[0] & 31)
+	p.reserved = slices.Concat(p.reserved, websession.HeaderNames(p.SessionRequestHeaders), []string{p.UpstreamSessionIDHeader})
+	p.reserved = slices.DeleteFunc(p.reserved, func(name string) bool { return name == "" })
 }
 
 func encodeBase64(object string) string { return base64.StdEncoding.EncodeToString([]byte(object)) }
@@ -93,22 +82,12 @@ func applyRules(rules []headerRule, id *identity) (fields []pdk.Field) {
 	return fields
 }
 
-// stripReservedHeaders removes identity headers that the client sent. It keeps those set by an earlier
-// authentication plugin. Names with underscores are always removed, because plugins never use that
-// spelling.
+// stripReservedHeaders removes the headers that only this plugin may set, and the header of groups that no longer count.
 func (p *plugin) stripReservedHeaders(x *pdk.Exchange) {
-	identified := idp.Identified(x)
-	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
-		switch {
-		case firstCharBit(f.Name)&p.reservedFirstChars == 0:
-			return false
-		case auth.MatchesHeader(f.Name, p.reserved...):
-			return true
-		case auth.MatchesHeader(f.Name, idp.ConsumerHeaders...):
-			return !identified || strings.Contains(f.Name, "_")
-		}
-		return auth.MatchesHeader(f.Name, headerGroups) && (len(x.Groups) == 0 || strings.Contains(f.Name, "_"))
-	})
+	auth.StripHeaders(x, p.reserved...)
+	if len(x.Groups) == 0 {
+		x.Request.Header.Del(headerGroups)
+	}
 }
 
 func (r *request) setUpstreamHeaders(id *identity) {

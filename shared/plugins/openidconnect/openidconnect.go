@@ -71,8 +71,6 @@ type plugin struct {
 	upstreamRules, downstreamRules []headerRule
 	// reserved are the request headers that only the plugin may set.
 	reserved []string
-	// reservedFirstChars is the union of firstCharBit for every header that stripReservedHeaders may remove.
-	reservedFirstChars uint32
 
 	loginOnly bool // see AdminLogin
 }

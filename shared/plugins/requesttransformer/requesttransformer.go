@@ -182,11 +182,14 @@ func (p *plugin) editHeaders(s *template.Scope) {
 
 	for _, r := range p.headers.rename {
 		values := h.Values(nil, r.name)
+		newName := strings.TrimSpace(r.value.Value(s))
+		if len(values) == 0 && pdk.SameHeaderName(r.name, newName) { // the client may have sent the new spelling
+			continue
+		}
+		h.Del(r.name)
 		if len(values) == 0 {
 			continue
 		}
-		newName := strings.TrimSpace(r.value.Value(s))
-		h.Del(r.name)
 		h.Del(newName)
 		for _, v := range values {
 			addHeader(x, newName, v)
@@ -201,6 +204,8 @@ func (p *plugin) editHeaders(s *template.Scope) {
 			value := r.value.Value(s)
 			h.Set(r.name, value)
 			x.ConfiguredHeader().Set(r.name, value)
+		default:
+			h.Del(r.name) // the client may have sent it in another spelling
 		}
 	}
 

@@ -20,7 +20,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 )
@@ -108,7 +107,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 
 func (p *plugin) access(x *pdk.Exchange) error {
 	for _, q := range p.sent { // first, so that a client's own value does not pass while the store is down
-		x.Request.Header.DelFunc(func(f *pdk.Field) bool { return auth.MatchesHeader(f.Name, q.header) })
+		x.Request.Header.Del(q.header)
 	}
 
 	u := counter.NewUsage(p.identity.Key(x, p.LimitBy), p.limits, x.Start)

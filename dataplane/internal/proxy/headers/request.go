@@ -50,6 +50,25 @@ func (w *Writer) AddForwarded(x *pdk.Exchange, rules *plan.Rules) (upgrade bool)
 	return upgrade
 }
 
+// CorrectForwarded replaces the client's forwarding headers in h, which a plugin sends to a server in place of the
+// service, by what the service would get. It adds none.
+func CorrectForwarded(x *pdk.Exchange, h *pdk.Header) {
+	f := x.Forwarded()
+	for _, own := range [...]pdk.Field{
+		{Name: "X-Forwarded-For", Value: f.For},
+		{Name: "X-Forwarded-Proto", Value: f.Proto},
+		{Name: "X-Forwarded-Host", Value: f.Host},
+		{Name: "X-Forwarded-Port", Value: f.Port},
+		{Name: "X-Forwarded-Path", Value: f.Path},
+		{Name: "X-Forwarded-Prefix", Value: message.EscapeValue(f.Prefix)},
+		{Name: "X-Real-IP", Value: formatIP(&x.Text, x.Request.Client)},
+	} {
+		if h.Has(own.Name) && !h.IsEdited(own.Name) {
+			setOrDel(h, own.Name, own.Value)
+		}
+	}
+}
+
 // formatIP returns the IP address without the port, or "" if a is invalid.
 func formatIP(t *pdk.Arena, a netip.AddrPort) string {
 	if !a.IsValid() {
@@ -64,40 +83,6 @@ func setOrDel(h *pdk.Header, name, value string) {
 		h.Set(name, value)
 	} else {
 		h.Del(name)
-	}
-}
-
-// RemoveConnectionListed removes the headers that Connection lists as hop-by-hop. It runs before
-// any plugin, so that a client cannot use Connection to strip headers that plugins add.
-//
-// It is not inlined, to keep the stacks of idle connections small. See forward.Call.pickPeer.
-//
-//go:noinline
-func RemoveConnectionListed(h *pdk.Header) {
-	fields := h.Fields()
-	listed := false
-	for i := range fields {
-		f := &fields[i]
-		if len(f.Name) == len("Connection") && pdk.EqualFold(f.Name, "Connection") && !isPlainConnection(f.Value) {
-			listed = true
-			break
-		}
-	}
-	if !listed {
-		return
-	}
-
-	for _, f := range h.Values(nil, "Connection") {
-		for token := range strings.SplitSeq(f, ",") {
-			token = strings.TrimSpace(token)
-			switch {
-			case token == "", pdk.EqualFold(token, "close"), pdk.EqualFold(token, "keep-alive"), pdk.EqualFold(token, "upgrade"), pdk.EqualFold(token, "te"):
-			case pdk.EqualFold(token, "connection"), message.IsIdentityHeader(token):
-				// Keep headers that identify the client, because an earlier proxy may have set them.
-			default:
-				h.Del(token)
-			}
-		}
 	}
 }
 
@@ -159,10 +144,6 @@ func removeRangeHeaders(x *pdk.Exchange) {
 	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
 		return (pdk.EqualFold(f.Name, "Range") || pdk.EqualFold(f.Name, "Request-Range")) && strings.Contains(strings.ToLower(f.Value), "bytes")
 	})
-}
-
-func isPlainConnection(v string) bool {
-	return pdk.EqualFold(v, "keep-alive") || pdk.EqualFold(v, "close") || v == ""
 }
 
 // Host formats the upstream Host header for a route without preserve_host. It omits the scheme's

@@ -73,6 +73,9 @@ func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Servic
 	c.path = strings.Clone(up.Path)
 	c.query = strings.Clone(up.RawQuery)
 	cloneFields(&c.header, &q.Header)
+	if q.Body != nil || q.Trailer.Len() > 0 {
+		c.header.InheritEdits(&q.Header) // they decide which trailers pass
+	}
 	c.header.Set(relay.HopsHeader, from.Hops.ForMirror(from.Route))
 
 	body := q.Buffered

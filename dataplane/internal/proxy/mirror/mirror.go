@@ -166,6 +166,7 @@ func (c *requestCopy) newExchange(s *plan.Service) *pdk.Exchange {
 	q.Buffered = c.body
 	q.Header.CopyFrom(&c.header)
 	q.Trailer.CopyFrom(&c.trailer)
+	q.Trailer.DelFunc(func(f *pdk.Field) bool { return c.header.IsEdited(f.Name) })
 	up.Scheme = s.Entity.Scheme()
 	up.Host = s.Entity.Host
 	up.Port = s.Entity.Port

@@ -101,6 +101,7 @@ func (lin *Lineage) ConfineToParent(x *pdk.Exchange, route *plan.Route) {
 	if leavesNamespace(cmp.Or(p.toolRoute, p.route), route.Entity) {
 		p.caller = pdk.Caller{}
 		p.logins = nil
+		x.Request.Header.DelReserved()
 		p.hidden = nil
 	}
 	for _, f := range p.hidden {

@@ -36,6 +36,7 @@ func NewReroute(x *pdk.Exchange, by *plan.Instance, target string) *Reroute {
 	q.Proto = from.Proto
 	q.WebSocket = from.WebSocket
 	q.Header.CopyFrom(&from.Header)
+	q.Header.InheritEdits(&from.Header)
 	q.Header.Del("Connection") // its list must not remove the headers that plugins have added since
 	q.ContentLength = from.ContentLength
 	q.Body = from.Body

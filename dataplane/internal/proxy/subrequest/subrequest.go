@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
@@ -125,7 +126,11 @@ func newExchange(r *http.Request, from *pdk.Request, realIPHeader string) (*pdk.
 		return nil, errors.New("invalid method, host or path")
 	}
 
+	configured := relay.ToolOf(r.Context()).Headers
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
+		if isOtherSpelling(name, configured) {
+			continue
+		}
 		for _, value := range r.Header[name] {
 			if !message.ValidName(name) || !message.ValidValue(value) {
 				return nil, fmt.Errorf("invalid header %q", name)
@@ -153,6 +158,12 @@ func newExchange(r *http.Request, from *pdk.Request, realIPHeader string) (*pdk.
 		q.Header.Set("Content-Length", x.Text.Int(q.ContentLength))
 	}
 	return x, nil
+}
+
+// isOtherSpelling reports whether name, which may come from the client, passes for one of the configured names without being one.
+func isOtherSpelling(name string, configured []string) bool {
+	isConfigured := slices.ContainsFunc(configured, func(own string) bool { return pdk.EqualFold(own, name) })
+	return !isConfigured && auth.MatchesHeader(name, configured...)
 }
 
 // Send implements Responder.

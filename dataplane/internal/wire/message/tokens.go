@@ -1,10 +1,10 @@
 package message
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 )
 
 // NextToken returns the first element of a comma-separated list, without its parameters, and the rest
@@ -64,19 +64,19 @@ func IsForbiddenTrailer(name string) bool {
 }
 
 // IsForbiddenRequestTrailer reports whether a client's trailer field must be dropped because an
-// upstream could treat it as a header. That applies if IsForbiddenTrailer or IsIdentityHeader is true
-// for the name, or if the request headers h already have it.
+// upstream could treat it as a header. That applies to names that upstreams trust, and to each spelling of
+// a header that the request's headers h have, or that was removed from them.
 func IsForbiddenRequestTrailer(name string, h *pdk.Header) bool {
-	if IsForbiddenTrailer(name) || h.Has(name) {
+	if IsForbiddenTrailer(name) || IsIdentityHeader(name) || pdk.SenderOf(name) != pdk.AnySender || h.IsEdited(name) {
 		return true
 	}
-	return IsIdentityHeader(name)
+	return slices.ContainsFunc(h.Fields(), func(f pdk.Field) bool { return pdk.SameHeaderName(f.Name, name) })
 }
 
 // IsIdentityHeader reports whether gateways use the named header to describe a client to upstreams.
 func IsIdentityHeader(name string) bool {
 	for _, known := range identityPrefixes {
-		if len(name) >= len(known) && auth.MatchesHeader(name[:len(known)], known) {
+		if len(name) >= len(known) && pdk.SameHeaderName(name[:len(known)], known) {
 			return true
 		}
 	}

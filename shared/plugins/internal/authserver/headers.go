@@ -30,16 +30,12 @@ func isForwardingHeader(name string) bool {
 	return auth.MatchesHeader(name, "Forwarded", "X-Real-IP", "X-Scheme", "X-Rewrite-URL")
 }
 
-// removeForgedHeaders removes the headers in which a client could claim an identity or another URL.
+// removeForgedHeaders removes the headers in which a client could claim what an authorization server says, or another URL.
 func removeForgedHeaders(x *pdk.Exchange) {
 	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
-		fromProxy := x.Request.Trusted && !strings.Contains(f.Name, "_") && auth.MatchesHeader(f.Name, gatewayHeaders...)
+		fromProxy := x.Request.Trusted && auth.MatchesHeader(f.Name, gatewayHeaders...)
 		return !fromProxy && isForwardingHeader(f.Name)
 	})
-	auth.StripLookalikes(x)
-	if x.Consumer == nil && x.Credential.ID == "" && x.Credential.Key == "" {
-		auth.StripHeaders(x, auth.HeaderID, auth.HeaderCustomID, auth.HeaderUsername, auth.HeaderCredential, auth.HeaderAnonymous, "X-Consumer-Groups")
-	}
 }
 
 // clientHeaders returns the client's headers that the authorization server may see. They are copies,

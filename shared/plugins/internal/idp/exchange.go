@@ -18,9 +18,6 @@ const maxBodyBytes = 1 << 20
 // authorityLength is the number of base64 characters, 96 bits, that identify an issuer.
 const authorityLength = 16
 
-// ConsumerHeaders are set by whichever plugin authenticates the request.
-var ConsumerHeaders = []string{auth.HeaderID, auth.HeaderCustomID, auth.HeaderUsername, auth.HeaderCredential, auth.HeaderAnonymous}
-
 // BodyArguments returns the parsed request body, or nil if it has no arguments.
 func BodyArguments(x *pdk.Exchange) *payload.Payload {
 	contentType := x.Request.Header.Get("Content-Type")

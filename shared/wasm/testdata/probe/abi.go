@@ -25,6 +25,9 @@ func setBuffer(kind, from, size uint32, data string) uint32
 //go:wasmimport env proxy_get_header_map_value
 func getHeader(kind uint32, name string, data, length *uint32) uint32
 
+//go:wasmimport env proxy_set_header_map_pairs
+func setHeaders(kind uint32, pairs string) uint32
+
 //go:wasmimport env proxy_get_header_map_pairs
 func getHeaders(kind uint32, data, length *uint32) uint32
 

@@ -180,6 +180,15 @@ func (s *stream) do(step string, end bool) (action uint32) {
 			replaceHeader(requestHeaders, c[1], rest(2))
 		case "remove":
 			removeHeader(requestHeaders, c[1])
+		case "rewrite": // changes one header, and sets all of them at once
+			v, _ := read(func(d, n *uint32) uint32 { return getHeaders(requestHeaders, d, n) })
+			list := strings.Split(strings.TrimSuffix(v[4+8*int(v[0]):], "\x00"), "\x00")
+			for i := 0; i < len(list); i += 2 {
+				if strings.EqualFold(list[i], c[1]) {
+					list[i+1] = rest(2)
+				}
+			}
+			setHeaders(requestHeaders, pairs(list...))
 		case "answer":
 			addHeader(responseHeaders, c[1], rest(2))
 		case "show": // copies a property to a response header
