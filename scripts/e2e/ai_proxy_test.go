@@ -61,8 +61,8 @@ func TestAIProxyAndTransformers(t *testing.T) {
 	t.Parallel()
 	more := make(chan struct{})
 	model, logs := fakeAnthropic(t, more), newCollector(t)
-	c := newCluster(t, 1)
-	n := c.nodes[0]
+	c := newCluster(t, 0)
+	n := c.addNode("--lua_ssl_trusted_certificate", certificateFile(t, model))
 	up := newEcho(t, "up")
 	c.addService("ai", up.URL, "/ai")
 	c.addService("plain", up.URL, "/plain")
@@ -156,7 +156,7 @@ func TestAIProxyAndTransformers(t *testing.T) {
 		return nil
 	}, n.program)
 
-	plugin("/routes/plain", "ai-request-transformer", object{"prompt": "Repeat:", "https_verify": false, "llm": llm})
+	plugin("/routes/plain", "ai-request-transformer", object{"prompt": "Repeat:", "llm": llm})
 	eventually(t, waitTimeout, func() error {
 		r := n.try("POST", "/plain", "text")
 		if r.err != nil {
@@ -169,7 +169,6 @@ func TestAIProxyAndTransformers(t *testing.T) {
 	}, n.program)
 	plugin("/routes/plain", "ai-response-transformer", object{
 		"prompt":                         "Again:",
-		"https_verify":                   false,
 		"llm":                            llm,
 		"transformation_extract_pattern": "again: ",
 	})

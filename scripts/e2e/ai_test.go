@@ -77,7 +77,7 @@ func TestAIFailover(t *testing.T) {
 	defer backup.Close()
 
 	c := newCluster(t, 0)
-	n := c.addNode("--client_body_buffer_size", "16k")
+	n := c.addNode("--client_body_buffer_size", "16k", "--lua_ssl_trusted_certificate", certificateFile(t, backup))
 	c.addService("ai", primary+"/200", "/ai")
 	wait := waitForAll
 	c.must("POST", "/plugins", object{"name": "http-log", "config": object{"http_endpoint": logs.url}}, 201, wait)

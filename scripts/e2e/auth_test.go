@@ -28,7 +28,7 @@ func TestLDAPAuth(t *testing.T) {
 	c.addService("one", newEcho(t, "up").URL, "/one")
 	c.must("POST", "/services/one/plugins", form(
 		"name", "ldap-auth", "config.ldap_host", "localhost", "config.ldap_port", fmt.Sprint(directory.SecurePort), "config.ldaps", "true",
-		"config.verify_ldap_host", "true", "config.base_dn", ldaptest.BaseDN, "config.attribute", "cn", "config.header_type", "basic",
+		"config.base_dn", ldaptest.BaseDN, "config.attribute", "cn", "config.header_type", "basic",
 	), 201)
 	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(401) }, n.program)
 

@@ -40,6 +40,9 @@ func TestPausedNode(t *testing.T) {
 
 	for _, name := range []string{"plain", "tls"} {
 		c.addService(name, startServer(t, handler, name == "tls"), "/"+name)
+		if name == "tls" {
+			c.must("PATCH", "/services/tls", object{"tls_verify": false}, 200, waitForAll)
+		}
 		c.must("PATCH", "/services/"+name, object{"read_timeout": readTimeout.Milliseconds(), "retries": 0}, 200, waitForAll)
 	}
 

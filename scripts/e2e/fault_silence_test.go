@@ -74,7 +74,7 @@ var outgoingKinds = []struct {
 var silenceRules = map[string]func(*silenceRow){
 	"tcp-log outlasts an outage": logOutageRule((*logReceiver).listenTCP, "tcp-log", hostAndPort, "\n", "timeout"),
 	"tcp-log with TLS outlasts an outage": logOutageRule((*logReceiver).listenTLS, "tcp-log",
-		`{"host":"HOST","port":PORT,"tls":true}`, "\n", "timeout"),
+		`{"host":"HOST","port":PORT,"tls":true,"ssl_verify":false}`, "\n", "timeout"),
 	"statsd outlasts an outage": logOutageRule((*logReceiver).listenTCP, "statsd",
 		`{"host":"HOST","port":PORT,"use_tcp":true}`, "main.request.count:"),
 

@@ -26,6 +26,7 @@ func (r *silenceRow) httpsUpstream() silenceProbe {
 	r.t.Cleanup(server.Close)
 	r.startPlanes()
 	r.proxyTo(viaSilentName(server.URL))
+	r.write("PATCH", "/services/main", object{"tls_verify": false}, 200)
 	return r.get
 }
 

@@ -95,6 +95,9 @@ func TestOverloadByWebSockets(t *testing.T) {
 			t.Cleanup(upstream.Close)
 			o.addService("ws", upstream.URL, "/ws")
 			o.must("PATCH", "/services/ws", form("read_timeout", "600000"), 200)
+			if name == "TLS" {
+				o.must("PATCH", "/services/ws", object{"tls_verify": false}, 200)
+			}
 			o.must("POST", "/consumers/overload/key-auth", form("key", "ws"), 201)
 			o.must("POST", "/routes/ws/plugins", form("name", "key-auth"), 201)
 

@@ -101,7 +101,7 @@ func TestCloudFunctions(t *testing.T) {
 	t.Parallel()
 	aws, azure := newLambda(t), newEcho(t, "azure")
 	c := newCluster(t, 0)
-	n := c.newNode()
+	n := c.newNode("--lua_ssl_trusted_certificate", certificateFile(t, aws.Server))
 	n.env = append(n.env, "AWS_REGION=eu-west-1", "LAMBDA_KEY="+aws.key, "LAMBDA_SECRET="+aws.secret)
 	n.start()
 	n.awaitReady()

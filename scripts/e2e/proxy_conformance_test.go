@@ -80,7 +80,11 @@ func TestGRPCInterop(t *testing.T) {
 		{"TLS to TLS", "grpcs://" + secure, n.tls + tlsSuffix},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c.must("PUT", "/services/interop", form("url", test.service), 200)
+			service := object{"url": test.service}
+			if strings.HasPrefix(test.service, "grpcs:") {
+				service["tls_verify"] = false
+			}
+			c.must("PUT", "/services/interop", service, 200)
 			c.must("PUT", "/routes/interop", object{
 				"service": object{"name": "interop"}, "protocols": []string{"grpc", "grpcs"}, "paths": []string{"/grpc.testing."},
 			}, 200, waitForAll)

@@ -37,7 +37,7 @@ func TestLayer4Streams(t *testing.T) {
 	c.must("POST", "/upstreams/parrots/targets", form("target", process.FreeAddress()), 201)
 	c.must("POST", "/upstreams/parrots/targets", form("target", open), 201)
 	c.must("POST", "/services", form("name", "plain", "protocol", "tcp", "host", "parrots", "port", "1"), 201)
-	c.must("POST", "/services", form("name", "secure", "protocol", "tls", "host", "127.0.0.1", "port", port(closed)), 201)
+	c.must("POST", "/services", form("name", "secure", "protocol", "tls", "host", "127.0.0.1", "port", port(closed), "tls_verify", "false"), 201)
 	c.must("POST", "/services/plain/routes", form("name", "tcp", "protocols[]", "tcp", "destinations[1].port", port(plain)), 201)
 	c.must("POST", "/services/plain/routes", form("name", "ended", "protocols[]", "tls", "snis[]", "ended.example"), 201)
 	c.must("POST", "/services/secure/routes", form("name", "again", "protocols[]", "tls", "snis[]", "again.example", "preserve_host", "true"), 201)

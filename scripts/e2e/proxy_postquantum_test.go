@@ -66,6 +66,7 @@ func TestPostQuantumKeyExchange(t *testing.T) {
 			upstream := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { upstreamGroup.Store(uint32(r.TLS.CurveID)) }))
 			t.Cleanup(upstream.Close)
 			c.addService("secure", upstream.URL, "/secure")
+			c.must("PATCH", "/services/secure", object{"tls_verify": false}, 200, waitForAll)
 
 			client := &http.Client{Transport: &http.Transport{TLSClientConfig: clientTLS("localhost"), DisableKeepAlives: true}, Timeout: waitTimeout}
 			var got keyExchanges

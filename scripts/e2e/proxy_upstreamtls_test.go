@@ -5,12 +5,9 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,18 +20,21 @@ func TestUpstreamTrustedCAs(t *testing.T) {
 	t.Parallel()
 	up := httptest.NewTLSServer(http.NotFoundHandler())
 	defer up.Close()
-	theirs := filepath.Join(t.TempDir(), "theirs.crt")
-	if err := os.WriteFile(theirs, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: up.Certificate().Raw}), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	theirs := certificateFile(t, up)
 	c := newCluster(t, 0)
 	c.must("POST", "/services", form("name", "one", "url", up.URL, "retries", "0"), 201)
 	c.must("POST", "/services/one/routes", form("paths[]", "/one"), 201)
-	const verify, trusted = "--nginx_http_proxy_ssl_verify=on", "--nginx_proxy_proxy_ssl_trusted_certificate="
+	const trusted = "--nginx_proxy_proxy_ssl_trusted_certificate="
 	for _, test := range []struct {
 		settings []string
 		want     int
-	}{{nil, 404}, {[]string{verify}, 502}, {[]string{verify, trusted + theirs}, 404}, {[]string{verify, trusted + newClientCA(t, "others").file}, 502}} {
+	}{
+		{nil, 502},
+		{[]string{"--nginx_proxy_proxy_ssl_verify=off"}, 404},
+		{[]string{"--nginx_http_proxy_ssl_verify=off"}, 404},
+		{[]string{trusted + theirs}, 404},
+		{[]string{trusted + newClientCA(t, "others").file}, 502},
+	} {
 		n := c.addNode(test.settings...)
 		if r := n.try("GET", "/one", nil); r.status != test.want {
 			t.Errorf("%v: %d %s, want %d", test.settings, r.status, r.body, test.want)
@@ -49,7 +49,7 @@ func TestPluginTrustedCAs(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer server.Close()
-	theirs := saveText(t, filepath.Join(t.TempDir(), "ca.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	theirs := certificateFile(t, server)
 	others := newClientCA(t, "others").file
 
 	const sandbox = "--untrusted_lua_sandbox_requires=resty.http"
@@ -116,7 +116,7 @@ func TestTLSCertificateVerify(t *testing.T) {
 		}
 	}))
 	defer up.Close()
-	theirs := saveText(t, filepath.Join(t.TempDir(), "ca.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: up.Certificate().Raw})))
+	theirs := certificateFile(t, up)
 	const on = "--tls_certificate_verify=on"
 	insecure := object{"name": "s", "url": up.URL, "tls_verify": false, "retries": 0}
 	if r := newCluster(t, 0, on).must("POST", "/services", insecure, 400); !strings.Contains(r.text("fields", "tls_verify"), "tls_certificate_verify") {
@@ -126,7 +126,9 @@ func TestTLSCertificateVerify(t *testing.T) {
 	c.must("POST", "/services", insecure, 201)
 	c.must("POST", "/services/s/routes", form("paths[]", "/"), 201)
 	c.must("POST", "/plugins", object{"name": "pre-function", "config": object{"access": []string{"kong.service.set_tls_verify(false)"}}}, 201)
-	c.must("POST", "/plugins", object{"name": "http-log", "config": object{"http_endpoint": up.URL + "/log", "queue": object{"max_retry_time": 0.01}}}, 201)
+	c.must("POST", "/plugins", object{"name": "http-log", "config": object{
+		"http_endpoint": up.URL + "/log", "ssl_verify": false, "queue": object{"max_retry_time": 0.01},
+	}}, 201)
 
 	n := c.addNode(on)
 	n.must("GET", "/", nil, 502)

@@ -327,8 +327,9 @@ func TestKongDatabaseWithTheEntitiesOfALuaPlugin(t *testing.T) {
 func TestKongDatabaseVerifiesTLS(t *testing.T) {
 	t.Parallel()
 	db := newKongDatabase(t, postgrestest.New(t))
-	db.gateway("KONG_PG_SSL=on").expect("migrations list", 0)
-	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_REQUIRED=on").expect("migrations list", 1, "TLS")
+	db.gateway("KONG_PG_SSL=on").expect("migrations list", 1, "TLS")
+	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=off").expect("migrations list", 0)
+	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=off", "KONG_PG_SSL_REQUIRED=on").expect("migrations list", 1, "TLS")
 
 	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
 	leaf := tlstest.Issue(t, tlstest.Options{Hosts: []string{"127.0.0.1"}, Issuer: ca})
@@ -350,9 +351,9 @@ func TestKongDatabaseVerifiesTLS(t *testing.T) {
 		saveText(t, filepath.Join(dir, "client.crt"), client.PEM)
 		saveText(t, filepath.Join(dir, "client.key"), client.KeyPEM)
 	}
-	env := []string{"KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=on", "KONG_PG_SSL_CERT=" + dir + "/client.crt", "KONG_PG_SSL_CERT_KEY=" + dir + "/client.key"}
+	env := []string{"KONG_PG_SSL=on", "KONG_PG_SSL_CERT=" + dir + "/client.crt", "KONG_PG_SSL_CERT_KEY=" + dir + "/client.key"}
 	renew(ca)
-	db.gateway(env...).expect("migrations list", 1, "unknown authority")
+	db.gateway(env...).expect("migrations list", 1, "unknown authority", "add its CA to lua_ssl_trusted_certificate")
 	g := db.gateway(append(env, "KONG_LUA_SSL_TRUSTED_CERTIFICATE=system,"+saveText(t, filepath.Join(dir, "ca.pem"), ca.PEM))...).startAndWait()
 	g.awaitKey("alice-key", 200)
 

@@ -137,7 +137,7 @@ var servicesDescriptions = schema.Descriptions{
 	"write_timeout":      "Timeout between two writes to the upstream, in milliseconds.",
 	"read_timeout":       "Timeout between two reads from the upstream, in milliseconds.",
 	"client_certificate": "Client certificate for mTLS to the upstream.",
-	"tls_verify":         "Verify the upstream's certificate. Null uses the node's setting.",
+	"tls_verify":         "Verify the upstream's certificate. Null verifies, unless nginx_proxy_proxy_ssl_verify is off.",
 	"tls_verify_depth":   "Maximum depth of the upstream's certificate chain. Null uses the node's setting.",
 	"ca_certificates":    "IDs of the CA certificates that verify the upstream.",
 	"enabled":            "When false, the service's routes match no requests.",

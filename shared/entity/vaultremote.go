@@ -70,7 +70,7 @@ var awsVault = &schema.Schema{
 		vaultStringField("assume_role_arn", "IAM role to assume before reading secrets."),
 		vaultStringField("role_session_name", "Session name for the assumed role.").Defaults("KongVault"),
 		schema.URL().Named("sts_endpoint_url").Described("STS endpoint. Defaults to the region's."),
-		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Description: "Whether the certificate of endpoint_url is verified."},
+		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Description: "Whether the certificates of endpoint_url and sts_endpoint_url are verified."},
 	}).With(schema.Public, "region assume_role_arn role_session_name").Reaching(schema.ReachEnvironment)},
 }
 

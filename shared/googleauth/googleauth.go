@@ -70,7 +70,7 @@ func MetadataToken(ctx context.Context, address string) (*oauth2.Token, error) {
 
 	request.Header.Set("Metadata-Flavor", "Google")
 	request.Close = true
-	response, err := tlsclient.HTTP(tlsclient.HTTPOptions{Verify: true}).Do(request)
+	response, err := tlsclient.HTTP(tlsclient.HTTPOptions{}).Do(request)
 	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		err = urlErr.Err // the URL may come from a vault
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // AskConfig is the config shared by plugins that use a model to transform a request or response body.
@@ -70,7 +71,12 @@ func NewClient(env pdk.Env, plugin string, c AskConfig) (*Client, error) {
 
 	client, _ := env.Shared(key, func() any {
 		timeout := time.Duration(c.HTTPTimeout) * time.Millisecond
-		return relay.New(relay.Options{Timeout: timeout, Verify: c.HTTPSVerify, TrustedRoots: env.TrustedRoots(), Proxy: c.proxy})
+		return relay.New(relay.Options{
+			Timeout:      timeout,
+			Verification: tlsclient.ByField("https_verify", c.HTTPSVerify),
+			TrustedRoots: env.TrustedRoots(),
+			Proxy:        c.proxy,
+		})
 	}).(*relay.Client)
 	a.server = client.Server(env, "llm", cmp.Or(a.LLM.Model.Options.UpstreamURL, a.LLM.Model.Provider), retry.CallerContent)
 	return a, nil
@@ -124,6 +130,9 @@ func (a *Client) Ask(x *pdk.Exchange, body, clientBody []byte) (output string, o
 		message = "LLM request failed before proxying"
 	} else if reqErr, is := errors.AsType[*requestError](err); is {
 		message = reqErr.public
+	}
+	if refusal := tlsclient.Refusal(err); refusal != nil {
+		x.WithReason(refusal.Error())
 	}
 	_ = Refuse(x, status, message)
 	return "", false

@@ -64,11 +64,12 @@ func NewIdentity(env pdk.Env, c *Config) (*Identity, error) {
 			region = cmp.Or(region, configured)
 		}
 		i.amazon = amazon.New(amazon.Options{
-			Keys:     keys,
-			Region:   region,
-			Endpoint: aws.STSEndpointURL,
-			Session:  aws.RoleSessionName,
-			Machine:  amazon.DefaultCredentials(env, region, false),
+			Keys:         keys,
+			Region:       region,
+			Endpoint:     aws.STSEndpointURL,
+			TrustedRoots: env.TrustedRoots(),
+			Session:      aws.RoleSessionName,
+			Machine:      amazon.DefaultCredentials(env, region, false),
 		})
 	}
 	return i, nil

@@ -97,7 +97,7 @@ func TestSocketClientCertificate(t *testing.T) {
 		local s = assert(ngx.socket.connect("127.0.0.1", %d))
 		assert(not s:setclientcert(ssl.parse_pem_cert(cert)))
 		assert(s:setclientcert(ssl.parse_pem_cert(cert), ssl.parse_pem_priv_key(key)))
-		assert(s:sslhandshake()) s:send("GET / HTTP/1.0\r\n\r\n") ngx.print(s:receive())`, server.Listener.Addr().(*net.TCPAddr).Port))))
+		assert(s:sslhandshake(nil, nil, false)) s:send("GET / HTTP/1.0\r\n\r\n") ngx.print(s:receive())`, server.Listener.Addr().(*net.TCPAddr).Port))))
 	if r := p.Do(pdktest.Request{}); r.Body != "HTTP/1.0 404 Not Found" {
 		t.Errorf("got %q, %v", r.Body, r.Err)
 	}

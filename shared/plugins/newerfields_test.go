@@ -67,19 +67,19 @@ func TestTLSFields(t *testing.T) {
 		return <-result == nil
 	}
 
-	const httpLog, verify = `"http_endpoint":"https://127.0.0.1:%d","queue":{"max_retry_time":-1}`, `,"ssl_verify":true`
+	const httpLog, skip = `"http_endpoint":"https://127.0.0.1:%d","queue":{"max_retry_time":-1}`, `,"ssl_verify":false`
 	for name, config := range map[string]string{"http-log": httpLog, "tcp-log": `"host":"127.0.0.1","port":%d,"tls":true`, "aws-lambda": lambdaConfig} {
 		got := [3]bool{
+			handshakes(name, config+skip, x509.NewCertPool(), 0),
 			handshakes(name, config, x509.NewCertPool(), 0),
-			handshakes(name, config+verify, x509.NewCertPool(), 0),
-			handshakes(name, config+verify, trusted, 0),
+			handshakes(name, config, trusted, 0),
 		}
 		if got != [3]bool{true, false, true} {
-			t.Errorf("%s: handshakes by default, untrusted and trusted: got %v", name, got)
+			t.Errorf("%s: handshakes unverified, untrusted and trusted: got %v", name, got)
 		}
 	}
 
-	if !handshakes("http-log", httpLog+`,"client_certificate":{"id":"`+someID+`"}`, nil, tls.RequireAnyClientCert) {
+	if !handshakes("http-log", httpLog+`,"client_certificate":{"id":"`+someID+`"}`, trusted, tls.RequireAnyClientCert) {
 		t.Error("http-log did not present its client_certificate")
 	}
 }

@@ -1,12 +1,11 @@
 package schema
 
-// SSLVerify is the field "ssl_verify", which Kong added to several plugins after version 3.9. It
-// defaults to false, because Kong 3.9 does not verify certificates.
+// SSLVerify is the field "ssl_verify", which Kong added to several plugins after version 3.9.
 func SSLVerify() Field {
 	return Field{
 		Name:        "ssl_verify",
 		Type:        Boolean,
-		Default:     false,
+		Default:     true,
 		Extra:       true,
 		Description: "Whether the server's certificate is verified against lua_ssl_trusted_certificate.",
 	}

@@ -98,11 +98,21 @@ func (l *loader) isInert(d *directive, text string) bool {
 	case strings.HasSuffix(d.Name, "ssl_conf_command"):
 		return strings.HasSuffix(text, "DEFAULT:@SECLEVEL=0")
 	case d.isSSL("verify"):
-		return text == "off" || l.isOn("tls_certificate_verify", "nginx_proxy_proxy_ssl_verify", "nginx_http_proxy_ssl_verify")
+		return (text != "off") == l.verifiesUpstreams()
 	case d.isSSL("trusted_certificate") && !strings.HasPrefix(d.Name, "lua_"):
 		return text == l.resolvedText("nginx_proxy_proxy_ssl_trusted_certificate") || text == l.resolvedText("nginx_http_proxy_ssl_trusted_certificate")
 	}
 	return false
+}
+
+// verifiesUpstreams reports whether the settings verify the services that do not set tls_verify.
+func (l *loader) verifiesUpstreams() bool {
+	const own, inherited = "nginx_proxy_proxy_ssl_verify", "nginx_http_proxy_ssl_verify"
+	_, hasOwn := l.values[own]
+	if _, hasInherited := l.values[inherited]; hasInherited && !hasOwn {
+		return l.isOn("tls_certificate_verify", inherited)
+	}
+	return l.isOn("tls_certificate_verify", own)
 }
 
 // classifyDirective reports a directive that Sluice does not implement in its block.
@@ -119,6 +129,8 @@ func (l *loader) classifyDirective(d *directive) {
 	switch {
 	case l.isInert(d, text):
 		class = Harmless
+	case d.isSSL("verify") && text == "off":
+		class = Changes
 	case d.isSSL("protocols"):
 		class = classifyTLSVersions(l, text)
 	case d.isSSL("verify_depth"):

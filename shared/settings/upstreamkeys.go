@@ -57,9 +57,9 @@ var upstreamKeys = []Key{
 		Name:        "nginx_proxy_proxy_ssl_verify",
 		Also:        []string{"nginx_http_proxy_ssl_verify"},
 		Kind:        Bool,
-		Default:     "off",
+		Default:     "on",
 		Planes:      DataPlane,
-		Description: "Also verify the upstream certificates of services that do not set tls_verify.",
+		Description: "Verify the upstream certificates of services that do not set tls_verify.",
 	},
 	{
 		Name:        "nginx_proxy_proxy_ssl_trusted_certificate",

@@ -25,9 +25,13 @@ type HTTPOptions struct {
 	Connect, Read time.Duration
 	// Idle is how long an idle connection stays open; 0 means forever.
 	Idle time.Duration
-	// Verify enables certificate verification against Roots, or against the system CAs if Roots is nil.
+	// Verification says whether certificates are verified against Roots, or against the system CAs if Roots is nil.
+	Verification Verification
+	Roots        *x509.CertPool
+	// Verify has no effect.
+	//
+	// Deprecated: Certificates are verified unless Verification.Skip is set.
 	Verify bool
-	Roots  *x509.CertPool
 	// ClientCertificate returns the certificate for mTLS; nil presents none.
 	ClientCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
 	// Proxy selects the forward proxy for a request; nil means none.
@@ -35,11 +39,11 @@ type HTTPOptions struct {
 }
 
 // HTTP returns a client for plugins that call other servers. It does not follow redirects or decompress
-// responses.
+// responses. Pass its errors to [Verification.Explain].
 func HTTP(o HTTPOptions) *http.Client {
 	config := Config()
 	config.RootCAs = o.Roots
-	config.InsecureSkipVerify = !o.Verify
+	config.InsecureSkipVerify = o.Verification.Skip
 	config.GetClientCertificate = o.ClientCertificate
 	t := dial.NewTransport(o.Connect)
 	t.Proxy = o.Proxy

@@ -17,16 +17,11 @@ import (
 // For returns the TLS config for the named server. If verify is set, the certificate is verified
 // against roots, or against the system CAs if roots is nil.
 func For(name string, roots *x509.CertPool, verify bool) *tls.Config {
-	c := Config()
-	c.ServerName = name
-	if verify {
-		c.VerifyConnection = func(state tls.ConnectionState) error { return Verify(&state, name, roots, -1) }
-	}
-	return c
+	return Verification{Skip: !verify}.Config(name, roots)
 }
 
-// Config returns a TLS config that does not verify certificates; the caller adds Verify. It offers
-// OpenSSL's default cipher suites, and allows one renegotiation, which IIS uses to request a client
+// Config returns the base of [Verification.Config], which verifies nothing until the caller sets VerifyConnection.
+// It offers OpenSSL's default cipher suites, and allows one renegotiation, which IIS uses to request a client
 // certificate after reading the request.
 func Config() *tls.Config {
 	return &tls.Config{
@@ -80,11 +75,20 @@ func VerifyAny(state *tls.ConnectionState, name string, alt AltNames, roots *x50
 // ErrAltNames is the cause when VerifyAltNames finds none of the names.
 var ErrAltNames = errors.New("the server's certificate has none of the expected subject alternative names")
 
+// altNamesError is ErrAltNames with the names on both sides.
+type altNamesError struct {
+	leaf     *x509.Certificate
+	expected AltNames
+}
+
+func (*altNamesError) Error() string { return ErrAltNames.Error() }
+func (*altNamesError) Unwrap() error { return ErrAltNames }
+
 // VerifyAltNames is like Verify, but accepts only a certificate for one of the names in alt.
 func VerifyAltNames(state *tls.ConnectionState, alt AltNames, roots *x509.CertPool, depth int) error {
 	return verify(state, roots, depth, func(chains [][]*x509.Certificate) error {
 		if !alt.match(chains[0][0]) {
-			return ErrAltNames
+			return &altNamesError{leaf: chains[0][0], expected: alt}
 		}
 		return nil
 	})

@@ -55,7 +55,12 @@ type dialTargetKey struct{}
 
 func (s *dispatcher) initForRuntime(r *Runtime) {
 	s.r = r
-	s.client = tlsclient.HTTP(tlsclient.HTTPOptions{Connect: timeoutOrDefault(r.o.ConnectTimeout), Idle: time.Minute, Verify: r.o.Verify, Roots: r.o.Roots})
+	s.client = tlsclient.HTTP(tlsclient.HTTPOptions{
+		Connect:      timeoutOrDefault(r.o.ConnectTimeout),
+		Idle:         time.Minute,
+		Verification: r.verification(),
+		Roots:        r.o.Roots,
+	})
 	if t, ok := s.client.Transport.(*http.Transport); ok {
 		s.connect = t.DialContext
 		t.DialContext = s.dial
@@ -96,7 +101,7 @@ func (s *dispatcher) dialTLS(ctx context.Context, network, address string) (net.
 	target, _ := ctx.Value(dialTargetKey{}).(dialTarget)
 	ctx, cancel := context.WithTimeout(ctx, timeoutOrDefault(s.r.o.ConnectTimeout))
 	defer cancel()
-	conn := tls.Client(plain, tlsclient.For(target.serverName, s.r.o.Roots, s.r.o.Verify))
+	conn := tls.Client(plain, s.r.verification().Config(target.serverName, s.r.o.Roots))
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = plain.Close()
 		return nil, fmt.Errorf("tls: %w", err)
@@ -403,4 +408,9 @@ func callForeign(c *call) status {
 		return statusFailure
 	}
 	return c.returnBytes(4, 5, nil) // the result arrives in a callback
+}
+
+// verification returns that of the servers that filters call.
+func (r *Runtime) verification() tlsclient.Verification {
+	return tlsclient.ByField("nginx_wasm_tls_verify_cert", r.o.Verify)
 }

@@ -154,9 +154,7 @@ func TestKongVersion(t *testing.T) {
 	for _, tt := range []struct{ list, body, before, after string }{
 		{"/routes", `{"paths":["/"]}`, `"protocols":["http","https"]`, `"protocols":["https"]`},
 		{"/plugins", `{"name":"hmac-auth"}`, `"algorithms":["hmac-sha1"`, `"algorithms":["hmac-sha224"`},
-		{"/plugins", `{"name":"tcp-log","config":{"host":"h","port":1}}`, `"ssl_verify":false`, `"ssl_verify":true`},
 		{"/plugins", `{"name":"openid-connect","config":{"issuer":"https://idp.test"}}`, `["body","header","query"]`, `["header","query","body"]`},
-		{"/partials", `{"type":"redis-ce","config":{}}`, `"ssl_verify":false`, `"ssl_verify":true`},
 	} {
 		item := tt.list + "/x"
 		older.shows("PUT "+item, tt.body)

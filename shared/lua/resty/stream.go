@@ -17,6 +17,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 const (
@@ -55,9 +56,9 @@ func udpMethods() socketMethods {
 }
 
 // sslHandshake implements sslhandshake(session, server_name, verify, status_request). The HTTP clients
-// also pass CAs, a client certificate and its key, all in PEM.
+// also pass CAs, a client certificate and its key, all in PEM. Only false turns verification off.
 func sslHandshake(s *socket, l *glua.LState) int {
-	verify := l.ToBool(4) || s.library.options.AlwaysVerify
+	verify := l.Get(4) != glua.LFalse || s.library.options.AlwaysVerify
 	config := &tls.Config{
 		ServerName:         cmp.Or(l.ToString(3), s.host),
 		RootCAs:            s.library.options.Roots,
@@ -94,7 +95,7 @@ func sslHandshake(s *socket, l *glua.LState) int {
 	if err := s.runBlockingIO(l, reading|writing, func(*connection) error {
 		return errors.Join(client.SetDeadline(deadline), client.Handshake())
 	}); err != nil {
-		return pushStatus(l, err)
+		return pushStatus(l, tlsclient.ByField("ssl_verify", verify).Explain(err))
 	}
 	c.Conn = client
 	c.verified = verify

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 const (
@@ -59,6 +61,10 @@ type Options struct {
 	Machine aws.CredentialsProvider
 	// Region is the STS region for assuming roles. Endpoint overrides the STS endpoint if set.
 	Region, Endpoint string
+	// Verification and TrustedRoots apply to an STS endpoint that is not AWS's own. Those of AWS are always verified
+	// against the system CAs.
+	Verification tlsclient.Verification
+	TrustedRoots *x509.CertPool
 	// Session is the role session name. The default is "kong".
 	Session string
 	// Proxy is the HTTP proxy for STS calls, or nil for that of the environment. See NewClient.
@@ -79,10 +85,10 @@ func New(o Options) *Account {
 		a.provider = credentials.NewStaticCredentialsProvider(*o.ID, *o.Secret, "")
 	case o.Proxy != nil && hasWebIdentity():
 		// The host's provider would not call STS through this proxy.
-		a.provider = newCachedProvider(webIdentityProvider(stsClient(o.Region, "", o.Proxy, aws.AnonymousCredentials{})))
+		a.provider = newCachedProvider(webIdentityProvider(o.stsClient("", aws.AnonymousCredentials{})))
 	}
 	if o.Role != nil {
-		client := stsClient(o.Region, o.Endpoint, o.Proxy, a.provider)
+		client := o.stsClient(o.Endpoint, a.provider)
 		a.provider = newCachedProvider(stscreds.NewAssumeRoleProvider(client, *o.Role, func(r *stscreds.AssumeRoleOptions) {
 			r.RoleSessionName = cmp.Or(o.Session, "kong")
 		}))
@@ -99,7 +105,7 @@ func (a *Account) Sign(r *http.Request, body []byte, service, region string) err
 	defer stop()
 	creds, err := a.provider.Retrieve(ctx)
 	if err != nil {
-		return fmt.Errorf("get AWS credentials: %w", err)
+		return fmt.Errorf("get AWS credentials: %w", cmp.Or(tlsclient.Refusal(err), err))
 	}
 	sum := sha256.Sum256(body)
 	if err := a.signer.SignHTTP(ctx, creds, r, hex.EncodeToString(sum[:]), service, region, time.Now()); err != nil {
@@ -155,18 +161,24 @@ func webIdentityProvider(client *sts.Client) aws.CredentialsProvider {
 
 // stsClient returns an STS client. An empty endpoint means AWS_ENDPOINT_URL_STS, or else the regional
 // endpoint.
-func stsClient(region, endpoint string, proxy *url.URL, creds aws.CredentialsProvider) *sts.Client {
-	o := sts.Options{Region: region, Credentials: creds, RetryMaxAttempts: 2}
-	verify := true
+func (o Options) stsClient(endpoint string, creds aws.CredentialsProvider) *sts.Client {
+	options := sts.Options{Region: o.Region, Credentials: creds, RetryMaxAttempts: 2}
+	connection := relay.Options{Timeout: providerTimeout, Verification: tlsclient.Verification{CAs: tlsclient.SystemCAs}}
 	endpoint = cmp.Or(endpoint, os.Getenv("AWS_ENDPOINT_URL_STS"))
 	if u, err := url.Parse(endpoint); err == nil && endpoint != "" && u.Hostname() != "sts.amazonaws.com" {
-		o.BaseEndpoint = &endpoint
-		verify = IsAWSHost(u.Hostname())
+		options.BaseEndpoint = &endpoint
+		if !IsAWSHost(u.Hostname()) {
+			connection.Verification = o.Verification
+			connection.TrustedRoots = o.TrustedRoots
+		}
 	} else if strings.EqualFold(os.Getenv("AWS_STS_REGIONAL_ENDPOINTS"), "legacy") {
-		o.Region = "aws-global"
+		options.Region = "aws-global"
 	}
-	o.HTTPClient = NewClient(relay.Options{Timeout: providerTimeout, Verify: verify}, proxy).HTTP
-	return sts.New(o) //nolint:forbidigo // uses a client from package dial
+
+	client := NewClient(connection, o.Proxy).HTTP
+	client.Transport = connection.Verification.Transport(client.Transport)
+	options.HTTPClient = client
+	return sts.New(options) //nolint:forbidigo // uses a client from package dial
 }
 
 // cachedProvider caches credentials until they expire. Concurrent requests share one refresh.

@@ -48,7 +48,8 @@ func DefaultCredentials(env pdk.Env, region string, requireIMDSv2 bool) aws.Cred
 func NodeCredentials(region string) aws.CredentialsProvider { return newHostCredentials(region, false) }
 
 func newHostCredentials(region string, requireIMDSv2 bool) *cachedProvider {
-	h := &hostProvider{sts: stsClient(region, "", nil, aws.AnonymousCredentials{}), metadata: metadataClient(requireIMDSv2)}
+	o := Options{Region: region, Verification: tlsclient.Verification{CAs: tlsclient.SystemCAs}}
+	h := &hostProvider{sts: o.stsClient("", aws.AnonymousCredentials{}), metadata: metadataClient(requireIMDSv2)}
 	container := containerProvider()
 	off := os.Getenv("AWS_EC2_METADATA_DISABLED")
 	switch {
@@ -132,7 +133,7 @@ func containerProvider() aws.CredentialsProvider {
 }
 
 func setContainerOptions(o *endpointcreds.Options) {
-	o.HTTPClient = relay.New(relay.Options{Timeout: providerTimeout, Verify: true}).HTTP
+	o.HTTPClient = relay.New(relay.Options{Timeout: providerTimeout}).HTTP
 	o.AuthorizationToken = os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN")
 	if file := os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); file != "" {
 		o.AuthorizationTokenProvider = endpointcreds.TokenProviderFunc(func() (string, error) {
@@ -160,7 +161,7 @@ func checkContainerEndpoint(address string) error {
 // metadataClient returns a client of the EC2 instance metadata service, which is never reached through a proxy.
 func metadataClient(requireIMDSv2 bool) *imds.Client {
 	// These timeouts are the AWS SDK's defaults for the metadata service.
-	client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 250 * time.Millisecond, Read: 500 * time.Millisecond, Idle: time.Second, Verify: true})
+	client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 250 * time.Millisecond, Read: 500 * time.Millisecond, Idle: time.Second})
 	o := imds.Options{Endpoint: os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), HTTPClient: client}
 	if requireIMDSv2 {
 		o.EnableFallback = aws.FalseTernary

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"testing"
 	"time"
@@ -30,8 +29,7 @@ func TestPathIsLearnedAfterTheCallerHasLeft(t *testing.T) {
 	testkit.WithEnvProxy(t, func(proxy *testkit.EnvProxy) {
 		ctx, leave := context.WithCancel(t.Context())
 		defer dial.Use(&hungResolver{proxy, leave})()
-		server := httptest.NewTLSServer(http.NotFoundHandler())
-		defer server.Close()
+		server := startTLS(t, trustCertificate(t), http.NotFoundHandler())
 		race := &dialRace{headStart: 100 * time.Millisecond, directFirst: true}
 		client := newClient(relay.Options{}, nil, race)
 		defer func() { _ = client.Close() }()

@@ -1,6 +1,7 @@
 package amazon
 
 import (
+	"crypto/tls"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -13,18 +14,36 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func TestProxyVariables(t *testing.T) {
 	testkit.WithEnvProxy(t, func(proxy *testkit.EnvProxy) {
 		defer dial.Use(proxy)()
-		checkSTSUsesProxy(t, proxy)
-		checkEachCallIsSentOnce(t, proxy)
+		cert := trustCertificate(t)
+		checkSTSUsesProxy(t, proxy, cert)
+		checkEachCallIsSentOnce(t, proxy, cert)
 		checkMetadataAddressesHaveNoProxy(t)
 	})
 }
 
-func checkSTSUsesProxy(t *testing.T, proxy *testkit.EnvProxy) {
+// trustCertificate adds a certificate for the tests' hosts to the system CAs, which the process must not have read yet.
+func trustCertificate(t *testing.T) *tlstest.Certificate {
+	cert := tlstest.Issue(t, tlstest.Options{Hosts: []string{"sts.test", "lambda.test", "refused.test", "silent.test", "exempt.test"}})
+	file, _ := cert.Files(t)
+	t.Setenv("SSL_CERT_FILE", file)
+	return cert
+}
+
+func startTLS(t *testing.T, cert *tlstest.Certificate, h http.Handler) *httptest.Server {
+	s := httptest.NewUnstartedServer(h)
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{cert.TLS()}}
+	s.StartTLS()
+	t.Cleanup(s.Close)
+	return s
+}
+
+func checkSTSUsesProxy(t *testing.T, proxy *testkit.EnvProxy, cert *tlstest.Certificate) {
 	role := "arn:aws:iam::1:role/config"
 	for _, source := range []struct {
 		name, want string
@@ -39,8 +58,7 @@ func checkSTSUsesProxy(t *testing.T, proxy *testkit.EnvProxy) {
 		for endpoint, want := range map[string][]string{"sts.test": {"sts.test"}, "refused.test": {"refused.test"}, "exempt.test": nil} {
 			t.Run(source.name+" at "+endpoint, func(t *testing.T) {
 				h := newHost(t)
-				secure := httptest.NewTLSServer(h)
-				defer secure.Close()
+				secure := startTLS(t, cert, h)
 				t.Setenv("AWS_ENDPOINT_URL_STS", testkit.Named(secure.URL, endpoint))
 				t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", testkit.Named(h.url, "instance.test"))
 
@@ -59,7 +77,7 @@ func checkSTSUsesProxy(t *testing.T, proxy *testkit.EnvProxy) {
 	}
 }
 
-func checkEachCallIsSentOnce(t *testing.T, proxy *testkit.EnvProxy) {
+func checkEachCallIsSentOnce(t *testing.T, proxy *testkit.EnvProxy, cert *tlstest.Certificate) {
 	bodies := make(chan string, 10)
 	handler := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -68,8 +86,7 @@ func checkEachCallIsSentOnce(t *testing.T, proxy *testkit.EnvProxy) {
 			panic(http.ErrAbortHandler)
 		}
 	})
-	secure, plain := httptest.NewTLSServer(handler), httptest.NewServer(handler)
-	defer secure.Close()
+	secure, plain := startTLS(t, cert, handler), httptest.NewServer(handler)
 	defer plain.Close()
 
 	configured, _ := url.Parse(os.Getenv("HTTPS_PROXY"))

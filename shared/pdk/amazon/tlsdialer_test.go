@@ -19,7 +19,7 @@ import (
 
 // dialerTo returns a verifying dialer whose connections are pipes to serve.
 func dialerTo(roots *x509.CertPool, serve func(conn net.Conn)) tlsDialer {
-	transport := relay.New(relay.Options{Verify: true, TrustedRoots: roots}).HTTP.Transport.(*http.Transport)
+	transport := relay.New(relay.Options{TrustedRoots: roots}).HTTP.Transport.(*http.Transport)
 	transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
 		client, server := net.Pipe()
 		go func() {

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // ErrPaused means that the command was not sent because its server failed a moment ago.
@@ -138,8 +140,9 @@ func (b *breaker) sendUnlessOpen(send func() error) error {
 	case retry.ClassOf(err) == retry.Local: // it says nothing about the server's health
 	case isServerUnavailable(err):
 		b.client.refusals.report(b.health, err)
-		// Do not wrap the cause with %w: a Cluster client would see a network error and retry.
-		began := b.Trip(fmt.Errorf("%w: %s", ErrPaused, err.Error()), b.probe)
+		// Keep only the text of a network error: a Cluster client would see one and retry.
+		cause := cmp.Or(tlsclient.Refusal(err), errors.New(err.Error()))
+		began := b.Trip(fmt.Errorf("%w: %w", ErrPaused, cause), b.probe)
 		if began {
 			b.log.Error("redis is unavailable", "error", err)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // dialer connects to the servers, Sentinels and Cluster nodes of one config.
@@ -32,19 +33,14 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 		return dial.Context(ctx, network, address)
 	}
 
+	verification := tlsclient.ByField("redis.ssl_verify", d.SSLVerify)
+	verification.NameField = "redis.server_name"
 	handshake := func(name string) (net.Conn, error) {
-		config := &tls.Config{
-			MinVersion:         tls.VersionTLS12,
-			ServerName:         name,
-			RootCAs:            d.roots,
-			InsecureSkipVerify: !d.SSLVerify, //nolint:gosec // follows ssl_verify
-		}
-
 		plain, err := dial.Context(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		conn := tls.Client(plain, config)
+		conn := tls.Client(plain, verification.Config(name, d.roots))
 		if err := conn.HandshakeContext(ctx); err != nil {
 			_ = plain.Close()
 			return nil, err

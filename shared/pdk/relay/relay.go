@@ -31,10 +31,14 @@ type Options struct {
 	Timeout time.Duration
 	// Idle is how long an idle connection is kept open. The default is 60s.
 	Idle time.Duration
-	// Verify enables verification of the server's certificate against TrustedRoots. A nil TrustedRoots
-	// means the system CAs.
-	Verify       bool
+	// Verification says whether the server's certificate is verified against TrustedRoots, as it is by default.
+	// A nil TrustedRoots means the system CAs.
+	Verification tlsclient.Verification
 	TrustedRoots *x509.CertPool
+	// Verify has no effect.
+	//
+	// Deprecated: Certificates are verified unless Verification.Skip is set.
+	Verify bool
 	// Proxy selects the proxy for a request, as in http.Transport. If it is nil, no proxy is used.
 	Proxy func(*http.Request) (*url.URL, error)
 }
@@ -46,6 +50,8 @@ type Client struct {
 	HTTP *http.Client
 	// MaxBody is the largest response body that Do and DoFor read, in bytes; 0 means MaxResponseSize.
 	MaxBody int64
+	// Verification is that of HTTP. It only explains the errors for refused certificates.
+	Verification tlsclient.Verification
 
 	ownRoutes bool
 }
@@ -65,15 +71,15 @@ func New(o Options) *Client {
 		}
 	}
 	c := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: o.Timeout,
-		Read:    o.Timeout,
-		Idle:    o.Idle,
-		Verify:  o.Verify,
-		Roots:   o.TrustedRoots,
-		Proxy:   o.Proxy,
+		Connect:      o.Timeout,
+		Read:         o.Timeout,
+		Idle:         o.Idle,
+		Verification: o.Verification,
+		Roots:        o.TrustedRoots,
+		Proxy:        o.Proxy,
 	})
 	c.Timeout = 3 * o.Timeout
-	return &Client{HTTP: c}
+	return &Client{HTTP: c, Verification: o.Verification}
 }
 
 // Close closes idle connections.
@@ -137,7 +143,7 @@ func (c *Client) send(x *pdk.Exchange, r *http.Request) (*http.Response, error) 
 	}
 	resp, err := c.clientFor(&x.Request, r).Do(r)
 	if u, ok := errors.AsType[*url.Error](err); ok {
-		return nil, u.Err // drop the URL from the error: it may contain client data
+		return nil, c.Verification.Explain(u.Err) // drop the URL from the error: it may contain client data
 	}
 	if err == nil && resp.StatusCode < http.StatusOK {
 		_ = resp.Body.Close()

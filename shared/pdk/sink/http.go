@@ -33,10 +33,14 @@ type HTTPOptions struct {
 	Connect, Send, Read time.Duration
 	// Idle is the idle connection timeout; 0 means 60s.
 	Idle time.Duration
-	// Verify enables verification of the server's certificate.
-	// TrustedRoots holds the CAs to verify it against; nil means the system CAs.
-	Verify       bool
+	// Verification says whether the server's certificate is verified against TrustedRoots, as it is by default.
+	// A nil TrustedRoots means the system CAs.
+	Verification tlsclient.Verification
 	TrustedRoots *x509.CertPool
+	// Verify has no effect.
+	//
+	// Deprecated: Certificates are verified unless Verification.Skip is set.
+	Verify bool
 	// ClientCertificate returns the certificate for mTLS; nil presents none.
 	ClientCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
 	// Taken reports whether a status means that the body was accepted; nil accepts statuses below 300.
@@ -76,7 +80,7 @@ func NewHTTP(o HTTPOptions) *HTTP {
 		Connect:           o.Connect,
 		Read:              o.Read,
 		Idle:              o.Idle,
-		Verify:            o.Verify,
+		Verification:      o.Verification,
 		Roots:             o.TrustedRoots,
 		ClientCertificate: o.ClientCertificate,
 	})
@@ -103,7 +107,7 @@ func (h *HTTP) Send(ctx context.Context, body []byte) (err error) {
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // the URL may contain secrets
 		}
-		return fmt.Errorf("send request to %s: %w", r.URL.Host, err)
+		return fmt.Errorf("send request to %s: %w", r.URL.Host, h.o.Verification.Explain(err))
 	}
 	defer func() { _ = resp.Body.Close() }()
 

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // ResendTime is how long a Stream keeps unacknowledged entries while it cannot connect. Linux would retransmit them
@@ -44,10 +45,14 @@ type StreamOptions struct {
 	// ServerName is the SNI; "" means the host in Address.
 	TLS        bool
 	ServerName string
-	// Verify enables verification of the server's certificate.
-	// TrustedRoots holds the CAs to verify it against; nil means the system CAs.
-	Verify       bool
+	// Verification says whether the server's certificate is verified against TrustedRoots, as it is by default.
+	// A nil TrustedRoots means the system CAs.
+	Verification tlsclient.Verification
 	TrustedRoots *x509.CertPool
+	// Verify has no effect.
+	//
+	// Deprecated: Certificates are verified unless Verification.Skip is set.
+	Verify bool
 }
 
 // Stream writes entries to one address over a persistent connection. When that fails, it sends the entries that the

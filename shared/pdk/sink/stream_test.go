@@ -49,6 +49,7 @@ func runStreamTest(t *testing.T, timeout time.Duration, test func(*streamTest, *
 			s := &streamTest{T: t, listener: listener, tls: config, random: rand.New(rand.NewPCG(1, 2))}
 			batching := queue.Config{MaxBatchSize: 100, MaxEntries: 10000, MaxRetryTime: 600, InitialRetryDelay: 0.01, MaxRetryDelay: 1}
 			options := sink.StreamOptions{Address: listener.Addr().String(), TLS: config != nil, Timeout: timeout}
+			options.Verification.Skip = true
 			s.feed = sink.NewStreamFeed(queue.Options{Config: batching}, options)
 			defer func() { _ = s.feed.Close() }()
 

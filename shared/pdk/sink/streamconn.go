@@ -12,7 +12,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/retry"
-	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // ackPollInterval is the time between two looks at a socket whose last acknowledgments are awaited.
@@ -53,7 +52,7 @@ func dialStream(ctx context.Context, o StreamOptions) (*streamConn, error) {
 
 	if o.TLS {
 		host, _, _ := net.SplitHostPort(o.Address)
-		config := tlsclient.For(cmp.Or(o.ServerName, host), o.TrustedRoots, o.Verify)
+		config := o.Verification.Config(cmp.Or(o.ServerName, host), o.TrustedRoots)
 		config.DynamicRecordSizingDisabled = true // so that a write of up to maxRecordBytes is one record
 		secure := tls.Client(socket, config)
 		if err := secure.HandshakeContext(ctx); err != nil {

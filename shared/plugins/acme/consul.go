@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // consulStorage stores values in Consul's KV store in Kong's layout: the flags of a key hold its expiry
@@ -19,7 +21,7 @@ type consulStorage struct {
 }
 
 func newConsul(r *serverConfig, roots *x509.CertPool) storage {
-	c := &consulStorage{newREST(storageConsul, r, 8500, true, roots), "/v1/kv" + r.escapedKVPath()}
+	c := &consulStorage{newREST(storageConsul, r, 8500, tlsclient.Verification{}, roots), "/v1/kv" + r.escapedKVPath()}
 	if r.Token != "" {
 		c.header.Set("X-Consul-Token", r.Token)
 	}

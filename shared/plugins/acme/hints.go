@@ -44,7 +44,7 @@ var Hints = schema.Hints{
 		schema.Matches(schema.NameHost, "storage_config.vault.tls_server_name"),
 		schema.Matches(schema.NameText, "preferred_chain profile"),
 	},
-	OtherDefaults: map[string][]any{"storage_config.redis.ssl_verify": {true}},
+	OtherDefaults: map[string][]any{"storage_config.redis.ssl_verify": {false}},
 }
 
 func withoutWildcard(domain string) string { return strings.TrimPrefix(domain, wildcardPrefix) }

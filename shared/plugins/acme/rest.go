@@ -78,14 +78,13 @@ type restClient struct {
 }
 
 // newREST returns a client for the server. See httpClient for the arguments.
-func newREST(name string, r *serverConfig, port int, verify bool, roots *x509.CertPool) *restClient {
-	base, client := r.httpClient(port, verify, roots)
+func newREST(name string, r *serverConfig, port int, v tlsclient.Verification, roots *x509.CertPool) *restClient {
+	base, client := r.httpClient(port, v, roots)
 	return &restClient{name: name, base: base, header: http.Header{}, client: client}
 }
 
-// httpClient returns the server's base URL and a client for it. port is the default port. If verify is
-// set, the server's certificate is verified against roots.
-func (r *serverConfig) httpClient(port int, verify bool, roots *x509.CertPool) (base string, client *http.Client) {
+// httpClient returns the server's base URL and a client for it. port is the default port.
+func (r *serverConfig) httpClient(port int, v tlsclient.Verification, roots *x509.CertPool) (base string, client *http.Client) {
 	host := cmp.Or(r.Host, "127.0.0.1")
 	scheme := "http"
 	timeout := time.Duration(r.Timeout * float64(time.Millisecond))
@@ -97,7 +96,7 @@ func (r *serverConfig) httpClient(port int, verify bool, roots *x509.CertPool) (
 	if r.HTTPS {
 		scheme = "https"
 		transport.host = r.TLSServerName
-		transport.TLSClientConfig = tlsclient.For(cmp.Or(r.TLSServerName, host), roots, verify)
+		transport.TLSClientConfig = v.Config(cmp.Or(r.TLSServerName, host), roots)
 	}
 	client = dial.NewClient(transport.Transport, timeout)
 	client.Transport = transport

@@ -111,7 +111,7 @@ func storageConfig() schema.Field {
 		schema.RecordOf(
 			flag("https", false), schema.Host().Named("host"), schema.Port().Named("port"),
 			text("kv_path", "Mount and path of the secrets (KV version 2). Defaults to acme."), timeout, token,
-			flag("tls_verify", true), text("tls_server_name", "Name expected in the server's certificate. Defaults to host."),
+			flag("tls_verify", true).DefaultingNulls(), text("tls_server_name", "Name expected in the server's certificate. Defaults to host."),
 			schema.OneOf("token", "kubernetes").Named("auth_method").Defaults("token"),
 			text("auth_path", "Mount path of the Kubernetes auth method. Defaults to kubernetes."),
 			text("auth_role", "Role to log in as."),

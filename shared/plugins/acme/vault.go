@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/vault/api"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // vaultStorage stores values in HashiCorp Vault's KV version 2 engine, in the same layout as Kong.
@@ -26,7 +27,9 @@ type vaultStorage struct {
 }
 
 func newVault(ctx context.Context, r *serverConfig, fleet pdk.Records) (storage, error) {
-	address, httpClient := r.httpClient(8200, r.TLSVerify, fleet.TrustedRoots())
+	verification := tlsclient.ByField("vault.tls_verify", r.TLSVerify)
+	verification.NameField = "vault.tls_server_name"
+	address, httpClient := r.httpClient(8200, verification, fleet.TrustedRoots())
 	//nolint:forbidigo // uses a client from package dial
 	client, err := api.NewClient(&api.Config{Address: address, HttpClient: httpClient, DisableRedirects: true})
 	if err != nil {

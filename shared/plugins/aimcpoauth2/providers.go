@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // providers are the servers that a config calls.
@@ -49,10 +50,11 @@ func newProviders(node pdk.Node, c *config) (p providers, err error) {
 }
 
 func (c *config) serverAt(endpoint string) *idp.Config {
-	server := idp.WithoutDiscovery(endpoint, c.Timeout, c.SSLVerify)
+	server := idp.WithoutDiscovery(endpoint, c.Timeout, tlsclient.ByField("ssl_verify", c.SSLVerify))
 	server.Proxies = c.Proxies
 	server.Keepalive = c.Keepalive
 	server.TLSClientAuthSSLVerify = c.MTLSVerify
+	server.MutualVerifyField = "tls_client_auth_ssl_verify"
 	server.TLSClientAuthCertID = idp.Digest(c.Cert) // keeps the connections of different certificates apart
 	return server
 }

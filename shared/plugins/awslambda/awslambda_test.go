@@ -287,7 +287,7 @@ func TestRegionFromEnvironmentWithProxy(t *testing.T) {
 	}
 }
 
-// Certificates are verified for AWS hosts but, as in Kong, not for custom hosts.
+// ssl_verify: false applies to custom hosts, but not to those of AWS.
 func TestCertificates(t *testing.T) {
 	clearAWSEnv(t)
 	server := newFakeAWS(t)
@@ -298,8 +298,9 @@ func TestCertificates(t *testing.T) {
 	}))
 	t.Cleanup(proxy.Close)
 	for _, test := range []struct{ name, host, err string }{
-		{"own", `,"host":"lambda.test"`, ""},
-		{"AWS's", ``, "certificate"},
+		{"own", `,"host":"lambda.test"`, "or set ssl_verify: false"},
+		{"own, not verified", `,"host":"lambda.test","ssl_verify":false`, ""},
+		{"AWS's", `,"ssl_verify":false`, "certificate"},
 		{"an endpoint of AWS", `,"host":"vpce-1.lambda.eu-west-1.vpce.amazonaws.com"`, "certificate"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // function is the Lambda function that a config invokes.
@@ -81,20 +82,23 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 
 	f.lambdaClient, _ = env.Shared(key, func() any {
 		millis := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
-		options := relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: amazon.IsAWSHost(host)}
-		if !options.Verify {
-			options.Verify = c.SSLVerify
+		verification := tlsclient.ByField("ssl_verify", c.SSLVerify)
+		options := relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verification: tlsclient.Verification{CAs: tlsclient.SystemCAs}}
+		if !amazon.IsAWSHost(host) {
+			options.Verification = verification
 			options.TrustedRoots = env.TrustedRoots()
 		}
 		return &lambdaClient{
 			client: amazon.NewDirectFirstClient(options, proxy),
 			account: amazon.New(amazon.Options{
-				Keys:     keys,
-				Machine:  defaultCredentials,
-				Region:   f.region,
-				Endpoint: c.STSEndpoint,
-				Session:  c.RoleSession,
-				Proxy:    proxy,
+				Keys:         keys,
+				Machine:      defaultCredentials,
+				Region:       f.region,
+				Endpoint:     c.STSEndpoint,
+				Verification: verification,
+				TrustedRoots: env.TrustedRoots(),
+				Session:      c.RoleSession,
+				Proxy:        proxy,
 			}),
 		}
 	}).(*lambdaClient)

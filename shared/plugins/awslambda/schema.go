@@ -61,7 +61,7 @@ func configField() schema.Field {
 			Described("Version of the instance metadata service. v2 always requires a session token."),
 		schema.OneOf("legacy", "correct").Named("empty_arrays_mode").AsRequired().Defaults("legacy").
 			Described("legacy turns empty arrays in the function's JSON into objects; correct preserves them."),
-		schema.SSLVerify().Described("Whether the certificate of a custom host is verified. Those of AWS's own hosts always are."),
+		schema.SSLVerify().Described("Whether the certificates of a custom host and STS endpoint are verified. Those of AWS's own hosts always are."),
 		boolean("preserve_lambda_api_error_code", false).AsExtra().Described("Whether clients get the status of an error of the Lambda API instead of 500."),
 		schema.OneOf("1.0", "2.0").Named("awsgateway_compatible_payload_version").Defaults("1.0").AsUnsupported().AsExtra(),
 	).With(schema.Public, "aws_role_session_name function_name qualifier")

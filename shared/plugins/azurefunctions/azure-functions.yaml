@@ -1,4 +1,4 @@
-example: {appname: shop, functionname: orders, https_verify: true}
+example: {appname: shop, functionname: orders}
 failure: A timeout or a response over 16 MiB causes a 500, and the cause is logged. A request body over 16 MiB gets 413.
 reach_reviewed: true
 form: {appname: walk, functionname: hello}

@@ -17,8 +17,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
@@ -45,7 +47,7 @@ var pluginSchema = &schema.Schema{
 				Described("Timeout in milliseconds, applied separately to connecting, the response headers and the body."),
 			schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
 			schema.Field{Name: "https", Type: schema.Boolean, Default: true}.Described("Call the function over HTTPS."),
-			schema.Field{Name: "https_verify", Type: schema.Boolean, Default: false}.Described("Verify the server's TLS certificate."),
+			schema.Field{Name: "https_verify", Type: schema.Boolean, Default: true, NullIsDefault: true}.Described("Verify the server's TLS certificate."),
 			schema.Field{Name: "apikey", Type: schema.String, Referenceable: true, Encrypted: true}.
 				Described("Function key, sent as x-functions-key. A client's own value is never forwarded."),
 			schema.Field{Name: "clientid", Type: schema.String, Referenceable: true, Encrypted: true}.
@@ -95,7 +97,12 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 
 	client, _ := env.Shared(key, func() any {
 		millis := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
-		return relay.New(relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: c.HTTPSVerify, TrustedRoots: env.TrustedRoots()})
+		return relay.New(relay.Options{
+			Timeout:      millis(c.Timeout),
+			Idle:         millis(c.Keepalive),
+			Verification: tlsclient.ByField("https_verify", c.HTTPSVerify),
+			TrustedRoots: env.TrustedRoots(),
+		})
 	}).(*relay.Client)
 	p.server = client.Server(env, "function", p.url.Host, retry.CallerRequest)
 	return pdk.Phases{Access: p.access}, nil
@@ -147,7 +154,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	if resp == nil { // any response of the function is meant for the client
 		p.log.Error("failed to invoke the function", "request_id", strings.Clone(x.ID), "error", err)
-		return x.Exit(http.StatusInternalServerError, "An unexpected error occurred")
+		return x.WithReason(reason.OfCall(err, "")).Exit(http.StatusInternalServerError, "An unexpected error occurred")
 	}
 	return resp.Exit(x)
 }

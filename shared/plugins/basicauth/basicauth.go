@@ -42,7 +42,7 @@ var pluginSchema = &schema.Schema{
 			schema.Principals(),
 			schema.RecordOf(
 				schema.OneOf("off", "memory", "cluster", "redis").Named("strategy").Defaults("off"),
-				schema.RecordOf(redisFields()...).Named("redis"),
+				schema.RecordOf(schema.RedisServer()...).Named("redis"),
 			).Named("brute_force_protection").AsUnsupported().OnlyWhen("brute_force_protection.strategy", "memory", "cluster", "redis").AsExtra(),
 		).With(schema.Public, "anonymous realm"),
 	},
@@ -184,15 +184,4 @@ func wrongPassword(x *pdk.Exchange, c *Credential, password string) string {
 		return reason.Format(&x.Text, "wrong password for %v; the value is the stored hash, not the password", c.Username)
 	}
 	return reason.Format(&x.Text, "wrong password for %v%v", c.Username, reason.PasswordFlaw(password))
-}
-
-// redisFields returns the Redis fields with the defaults of Kong 3.15.
-func redisFields() []schema.Field {
-	fields := schema.RedisServer()
-	for i := range fields {
-		if fields[i].Name == "ssl_verify" {
-			fields[i].Default = true
-		}
-	}
-	return fields
 }

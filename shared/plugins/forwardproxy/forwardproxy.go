@@ -64,11 +64,12 @@ func address(host string, port int) string {
 func (p *plugin) access(x *pdk.Exchange) error {
 	host := x.Host()
 	host.UseForwardProxy(p.plain, p.secure, p.authorization)
-	if p.Verify {
+	serviceDecides := !p.Verify && x.Service != nil && x.Service.TLSVerify != nil
+	if !serviceDecides {
 		x.Upstream.TLSVerify = &p.Verify
-		if len(p.CAs) > 0 {
-			x.Upstream.TLSRoots = p.roots(x.View)
-		}
+	}
+	if p.Verify && len(p.CAs) > 0 {
+		x.Upstream.TLSRoots = p.roots(x.View)
 	}
 	switch {
 	case p.XHeaders != "append":

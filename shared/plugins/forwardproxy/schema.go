@@ -23,7 +23,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "auth_username", Type: schema.String, Referenceable: true}.Described("Username for Basic authentication to the proxy."),
 			schema.Field{Name: "auth_password", Type: schema.String, Referenceable: true}.AsEncrypted().Described("Password of auth_username."),
 			schema.Field{Name: "https_verify", Type: schema.Boolean, Default: true}.
-				Described("Verify the upstream's certificate. With false, the service's settings decide."),
+				Described("Verify the upstream's certificate. With false, only a service with tls_verify: true is verified."),
 			schema.ArrayOf(schema.UUID()).Named("ca_certificates").Described("IDs of the CAs that https_verify trusts instead of the service's."),
 			schema.OneOf("append", "transparent", "delete").Named("x_headers").Defaults("append").
 				Described("Whether to add this hop to X-Real-IP and X-Forwarded-For, -Proto, -Host and -Port, pass them on as received, or remove them. Received values count only from trusted_ips."),

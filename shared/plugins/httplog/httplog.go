@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
@@ -99,7 +100,7 @@ func newFeed(env pdk.Env, c *config, certificate *clientCertificate) *sink.Feed 
 		Send:         timeout,
 		Read:         timeout,
 		Idle:         time.Duration(c.Keepalive * float64(time.Millisecond)),
-		Verify:       c.SSLVerify,
+		Verification: tlsclient.ByField("ssl_verify", c.SSLVerify),
 		TrustedRoots: env.TrustedRoots(),
 	}
 

@@ -88,7 +88,7 @@ func TestSendsLogEntry(t *testing.T) {
 			endpoint := strings.Replace(s.URL, "://", "://us%40er:pass@", 1) + "/logs?to=x"
 			p := pdktest.Build(t, pdktest.Options{
 				Plugin: httplog.Plugin,
-				Config: `{"http_endpoint":"` + endpoint + `","method":"PUT","headers":{"X-Mine":"1"}}`,
+				Config: `{"http_endpoint":"` + endpoint + `","ssl_verify":false,"method":"PUT","headers":{"X-Mine":"1"}}`,
 			})
 			p.Do(pdktest.Request{Path: "/a"})
 			p.Do(pdktest.Request{Path: "/b"})

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // config holds the plugin's fields by name.
@@ -32,6 +33,11 @@ func (c config) decode(prefix string, into any) error {
 	return json.Unmarshal(encoded, into)
 }
 
+// verificationOf returns the verification of the servers for one kind of token.
+func verificationOf(kind string, verify bool) tlsclient.Verification {
+	return tlsclient.ByField(kind+"_endpoints_ssl_verify", verify)
+}
+
 // keySource says how to obtain a set of keys.
 type keySource struct {
 	// Location is a URL, or the name of a generated keyset.
@@ -42,8 +48,8 @@ type keySource struct {
 	RotatePeriod float64     `json:"*_rotate_period"`
 }
 
-func (s *keySource) provider(env pdk.Env, verifyTLS, secretKeys bool) (*idp.Provider, error) {
-	server := idp.WithoutDiscovery(s.Location, 0, verifyTLS)
+func (s *keySource) provider(env pdk.Env, v tlsclient.Verification, secretKeys bool) (*idp.Provider, error) {
+	server := idp.WithoutDiscovery(s.Location, 0, v)
 	server.JWKSEndpoint = s.Location
 	server.SecretKeys = secretKeys
 	server.CacheTTL = cmp.Or(s.RotatePeriod, server.CacheTTL)

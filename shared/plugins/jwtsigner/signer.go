@@ -45,7 +45,7 @@ func (s *signer) configure(env pdk.Env, c config, kind string) error {
 		return err
 	}
 	if isURL(s.source.Location) {
-		s.remote, err = s.source.provider(env, s.VerifyTLS, true)
+		s.remote, err = s.source.provider(env, verificationOf(kind, s.VerifyTLS), true)
 		return err
 	}
 	s.generated = sharedKey(env, s.source.Location, s.Algorithm)

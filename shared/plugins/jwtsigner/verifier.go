@@ -73,10 +73,10 @@ func (v *verifier) configure(env pdk.Env, c config, kind string) error {
 	}
 	v.missing = reason.NewMissing("token", reason.Sources{Headers: []string{v.Header.name}, Scheme: strings.TrimSpace(v.Header.scheme)})
 	if err == nil && source.Location != "" {
-		v.jwks, err = source.provider(env, v.VerifyTLS, v.AcceptHMAC)
+		v.jwks, err = source.provider(env, verificationOf(kind, v.VerifyTLS), v.AcceptHMAC)
 	}
 	if err == nil && v.Introspect && v.Endpoint != "" {
-		server := idp.WithoutDiscovery(v.Endpoint, v.Timeout, v.VerifyTLS)
+		server := idp.WithoutDiscovery(v.Endpoint, v.Timeout, verificationOf(kind, v.VerifyTLS))
 		server.Introspection = v.Endpoint
 		v.introspection, err = idp.Shared(env, server)
 	}

@@ -68,7 +68,7 @@ func newDirectory(s server, binds *logincache.Table[string], roots *x509.CertPoo
 		d.verdicts = logincache.New(binds)
 	}
 	if s.LDAPS || s.StartTLS {
-		d.tls = tlsclient.For(s.Host, roots, s.Verify)
+		d.tls = tlsclient.ByField("verify_ldap_host", s.Verify).Config(s.Host, roots)
 	}
 	return d
 }
@@ -111,7 +111,7 @@ func (d *directory) describeBind(result, password string) string {
 }
 
 func describeUnavailable(err error) string {
-	return reason.Format(nil, "the password was not checked: %v; see the error log", err.Error())
+	return reason.OfCall(err, reason.Format(nil, "the password was not checked: %v; see the error log", err.Error()))
 }
 
 func (d *directory) userDN(username string) string {
@@ -227,9 +227,9 @@ func (d *directory) dial(deadline time.Time) (*connection, error) {
 	c.ldap = ldap.NewConn(&limitedConn{Conn: plain, c: c}, d.LDAPS)
 	c.ldap.Start()
 	if d.StartTLS {
-		if err := c.ldap.StartTLS(d.tls); err != nil {
+		if err := d.startTLS(c.ldap); err != nil {
 			c.close()
-			if strings.Contains(err.Error(), "TLS handshake failed") { // the library has no typed error for this
+			if tlsclient.Refusal(err) != nil || strings.Contains(err.Error(), "TLS handshake failed") { // the library has no typed error for this
 				return nil, d.handshakeFailed(err)
 			}
 			return nil, fmt.Errorf("start TLS with %s: %w", d.address, err)
@@ -238,9 +238,26 @@ func (d *directory) dial(deadline time.Time) (*connection, error) {
 	return c, nil
 }
 
+// startTLS is c.StartTLS, but returns the error for a refused certificate itself, of which the library keeps only the text.
+func (d *directory) startTLS(c *ldap.Conn) error {
+	var refusal error
+	config := d.tls.Clone()
+	if verify := config.VerifyConnection; verify != nil {
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			refusal = verify(state)
+			return refusal
+		}
+	}
+	err := c.StartTLS(config)
+	return cmp.Or(refusal, err)
+}
+
 // handshakeFailed logs a failed TLS handshake. Clients get 401, as with Kong.
 func (d *directory) handshakeFailed(err error) error {
 	d.log.Error("cannot establish TLS with the LDAP server", "address", d.address, "error", err)
+	if refusal := tlsclient.Refusal(err); refusal != nil {
+		return fmt.Errorf("%w: %w", errVerificationUnavailable, refusal)
+	}
 	return errVerificationUnavailable
 }
 

@@ -1,6 +1,6 @@
 description: |
   [Authenticates users by LDAP search and bind](../how-to/ldap-auth-advanced.md), with groups and consumer mapping.
-example: {ldap_host: ldap.example.com, start_tls: true, verify_ldap_host: true, base_dn: "ou=people,dc=example,dc=com", attribute: uid}
+example: {ldap_host: ldap.example.com, start_tls: true, base_dn: "ou=people,dc=example,dc=com", attribute: uid}
 failure: Wrong credentials get 401 and missing groups 403. While the server is down, uncached logins get 500.
 reach_reviewed: true
 form: {ldap_host: 127.0.0.1, base_dn: dc=walk, attribute: cn}

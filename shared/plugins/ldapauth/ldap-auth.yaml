@@ -1,4 +1,4 @@
-example: {ldap_host: ldap.example.com, start_tls: true, verify_ldap_host: true, base_dn: "ou=people,dc=example,dc=com", attribute: uid}
+example: {ldap_host: ldap.example.com, start_tls: true, base_dn: "ou=people,dc=example,dc=com", attribute: uid}
 failure: |
   Wrong credentials or a failed TLS handshake cause a 401. While the server is down, cached results apply for `cache_ttl`; other
   requests get 500 within `timeout`, and the cause is logged. At most 100 connections are open to a server.

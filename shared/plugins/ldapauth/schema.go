@@ -18,8 +18,8 @@ func pluginConfig() schema.Field {
 		schema.Field{Name: "ldaps", Type: schema.Boolean, Default: false, Required: true}.Described("Connect with LDAPS."),
 		schema.Field{Name: "start_tls", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Upgrade the connection with StartTLS before sending a password."),
-		schema.Field{Name: "verify_ldap_host", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Verify the server's certificate against lua_ssl_trusted_certificate. Otherwise any is accepted, unless tls_certificate_verify is on."),
+		schema.Field{Name: "verify_ldap_host", Type: schema.Boolean, Default: true, Required: true}.
+			Described("Verify the server's certificate against lua_ssl_trusted_certificate."),
 		schema.Field{Name: "base_dn", Type: schema.String, Required: true}.Described("Base DN of the users, such as ou=people,dc=example,dc=com."),
 		schema.Field{Name: "attribute", Type: schema.String, Required: true}.Described("Attribute that contains the username, such as uid or cn."),
 		schema.Field{Name: "cache_ttl", Type: schema.Number, Default: 60, Required: true}.
@@ -52,10 +52,7 @@ var advancedSchema = &schema.Schema{
 func advancedConfigField() schema.Field {
 	f := pluginConfig()
 	for i := range f.Fields {
-		switch field := &f.Fields[i]; field.Name {
-		case "verify_ldap_host":
-			field.Default = true
-		case "anonymous":
+		if field := &f.Fields[i]; field.Name == "anonymous" {
 			field.Default = ""
 			field.LenMin = new(0)
 		}

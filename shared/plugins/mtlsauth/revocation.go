@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // Values of revocation_check_mode.
@@ -94,11 +95,12 @@ func newRevocationChecker(env pdk.Env, c revocationConfig) *revocationChecker {
 }
 
 func (c revocationConfig) newSources(roots *x509.CertPool) *sources {
+	verification := tlsclient.ByField("ssl_verify", c.Verify == nil || *c.Verify)
 	transport := dial.NewTransport(0)
 	transport.Proxy = c.proxy
 	transport.DisableKeepAlives = true
-	transport.TLSClientConfig = &tls.Config{RootCAs: roots, InsecureSkipVerify: c.Verify != nil && !*c.Verify} //nolint:gosec // follows ssl_verify
-	return &sources{client: dial.NewClient(transport, cmp.Or(seconds(c.Timeout/1000), 30*time.Second)), byURL: map[string]*source{}}
+	transport.TLSClientConfig = &tls.Config{RootCAs: roots, InsecureSkipVerify: verification.Skip} //nolint:gosec // follows ssl_verify
+	return &sources{client: dial.NewClient(verification.Transport(transport), cmp.Or(seconds(c.Timeout/1000), 30*time.Second)), byURL: map[string]*source{}}
 }
 
 func (c revocationConfig) proxy(r *http.Request) (*url.URL, error) {

@@ -34,7 +34,11 @@ func (p *plugin) pass(r *request, location *block) bool {
 		return false
 	}
 
-	r.x.Upstream.Scheme = cmp.Or(pass.scheme, r.x.Upstream.Scheme)
+	up := &r.x.Upstream
+	if pass.scheme == "https" && up.Scheme == "http" {
+		up.TLSVerify = new(false) // as in nginx; a service without TLS has no tls_verify to say so
+	}
+	up.Scheme = cmp.Or(pass.scheme, up.Scheme)
 	if pass.path != "" && !r.rewritten {
 		r.uri = pass.path + strings.TrimPrefix(r.uri, location.prefix)
 		r.rewritten = true

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 const (
@@ -73,7 +74,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		p.forward(name, name)
 	}
 
-	server := idp.WithoutDiscovery(c.URL, c.Timeout, true)
+	server := idp.WithoutDiscovery(c.URL, c.Timeout, tlsclient.Verification{})
 	server.Introspection = c.URL
 	server.Keepalive = c.Keepalive > 0
 	server.IdleTimeout = time.Duration(c.Keepalive) * time.Millisecond

@@ -91,6 +91,8 @@ func (p *plugin) configure(env pdk.Env, raw json.RawMessage) (pdk.Phases, error)
 	if err != nil || env.Validating() {
 		return pdk.Phases{}, err
 	}
+	p.VerifyField = "ssl_verify"
+	p.MutualVerifyField = "tls_client_auth_ssl_verify"
 	p.provider, err = idp.Shared(env, &p.Config)
 	if err != nil {
 		return pdk.Phases{}, err

@@ -115,7 +115,6 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 		exporter := newExporter(env, kind, sink.HTTPOptions{
 			URL:          endpoint,
 			Header:       header,
-			Verify:       true,
 			TrustedRoots: env.TrustedRoots(),
 			Connect:      millis(p.ConnectTimeout),
 			Send:         millis(p.SendTimeout),

@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -257,7 +258,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 	if err != nil {
 		p.logError(err)
 		if !p.bypassOnErr {
-			return x.Fail(502, "the cache is unavailable")
+			return x.WithReason(reason.OfCall(err, "")).Fail(502, "the cache is unavailable")
 		}
 		x.Note("bypass: the cache is unavailable")
 		p.newState(x, statusBypass)

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
 // syncAlways is the sync_rate that queries the store for every request.
@@ -102,7 +103,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
 			return nil
 		}
-		return x.WithReason("the counter store is unavailable and fault_tolerant is off").Fail(500, "")
+		return x.WithReason(reason.OfCall(err, "the counter store is unavailable and fault_tolerant is off")).Fail(500, "")
 	}
 
 	u.Note(x)

@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
 // Plugin is the response-ratelimiting plugin.
@@ -117,7 +118,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
 			return nil
 		}
-		return x.WithReason("the counter store is unavailable and fault_tolerant is off").Fail(500, "")
+		return x.WithReason(reason.OfCall(err, "the counter store is unavailable and fault_tolerant is off")).Fail(500, "")
 	}
 
 	for _, q := range p.quotas {

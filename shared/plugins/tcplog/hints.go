@@ -11,6 +11,6 @@ var Hints = schema.Hints{
 	Category:      layout.Logging,
 	First:         layout.Paths("host port tls tls_sni ssl_verify"),
 	Conditions:    []schema.FieldCondition{layout.OnlyIf("tls_sni ssl_verify", "tls")},
-	OtherDefaults: map[string][]any{"ssl_verify": {true}},
+	OtherDefaults: map[string][]any{"ssl_verify": {false}},
 	Rules:         []schema.Rule{schema.Matches(schema.NameHost, "tls_sni")},
 }

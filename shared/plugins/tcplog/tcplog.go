@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // Plugin is the tcp-log plugin.
@@ -84,7 +85,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			Address:      net.JoinHostPort(c.Host, strconv.Itoa(c.Port)),
 			TLS:          c.TLS,
 			ServerName:   c.TLSSNI,
-			Verify:       c.SSLVerify,
+			Verification: tlsclient.Verification{Skip: !c.SSLVerify, Field: "ssl_verify", NameField: "tls_sni"},
 			TrustedRoots: env.TrustedRoots(),
 			Timeout:      time.Duration(c.Timeout * float64(time.Millisecond)),
 			Idle:         time.Duration(c.Keepalive * float64(time.Millisecond)),

@@ -107,7 +107,8 @@ func TestTLS(t *testing.T) {
 	s.Close()
 	for sni, want := range map[string]string{`"logs.test"`: "logs.test", "null": ""} {
 		port, accept := listen(t, newListener(t))
-		p := pdktest.Build(t, pdktest.Options{Plugin: tcplog.Plugin, Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"tls":true,"tls_sni":%s}`, port, sni)})
+		config := fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"tls":true,"ssl_verify":false,"tls_sni":%s}`, port, sni)
+		p := pdktest.Build(t, pdktest.Options{Plugin: tcplog.Plugin, Config: config})
 		p.Do(pdktest.Request{Path: "/1"})
 		c := tls.Server(accept(), &tls.Config{Certificates: []tls.Certificate{certificate}})
 		if got := readURI(t, bufio.NewReader(c)); got != "/1" || c.ConnectionState().ServerName != want {

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // Plugin is the upstream-oauth plugin.
@@ -69,7 +70,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.Cache.Strategy == "redis" {
 		p.redis = redis.Shared(env, &c.Cache.Redis)
 	}
-	server := idp.WithoutDiscovery(c.OAuth.Endpoint, c.Client.Timeout, c.Client.SSLVerify)
+	server := idp.WithoutDiscovery(c.OAuth.Endpoint, c.Client.Timeout, tlsclient.ByField("client.ssl_verify", c.Client.SSLVerify))
 	server.Token = c.OAuth.Endpoint
 	server.Proxies = c.Client.Proxies
 	server.Keepalive = c.Client.KeepAlive

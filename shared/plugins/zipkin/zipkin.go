@@ -113,7 +113,6 @@ func newFeed(env pdk.Env, c *config) *sink.Feed {
 	exporter := sink.NewHTTP(sink.HTTPOptions{
 		URL:          c.HTTPEndpoint,
 		Header:       http.Header{"Content-Type": {"application/json"}},
-		Verify:       true,
 		TrustedRoots: env.TrustedRoots(),
 		Connect:      millis(c.ConnectTimeout),
 		Send:         millis(c.SendTimeout),

@@ -41,25 +41,27 @@ func newAWS(v *Vaults, config []byte) (backend, error) {
 		return nil, errors.New("set config.region or AWS_REGION")
 	}
 
-	if c.Endpoint == nil {
-		roots = nil // AWS's own endpoints chain to the system CAs
+	connection := tlsclient.HTTPOptions{Idle: time.Minute, Verification: verification(c.Verify), Roots: roots, Proxy: dial.ProxyFromEnvironment}
+	if c.Endpoint == nil { // AWS's own endpoints chain to the system CAs
+		connection.Roots = nil
+		connection.Verification.CAs = tlsclient.SystemCAs
 	}
 
 	account := amazon.New(amazon.Options{
-		Keys:     amazon.Keys{Role: c.Role},
-		Machine:  amazon.NodeCredentials(c.Region),
-		Region:   c.Region,
-		Endpoint: c.STSEndpoint,
-		Session:  c.Session,
+		Keys:         amazon.Keys{Role: c.Role},
+		Machine:      amazon.NodeCredentials(c.Region),
+		Region:       c.Region,
+		Endpoint:     c.STSEndpoint,
+		Verification: verification(c.Verify),
+		TrustedRoots: roots,
+		Session:      c.Session,
 	})
 	client := secretsmanager.New(secretsmanager.Options{ //nolint:forbidigo // uses a client from package dial
 		Region:           c.Region,
 		BaseEndpoint:     c.Endpoint,
 		Credentials:      account.Credentials(),
 		RetryMaxAttempts: 1,
-		HTTPClient: classifying(
-			tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: dial.ProxyFromEnvironment}),
-		),
+		HTTPClient:       newClient(connection),
 	})
 	return &secretsManager{client}, nil
 }

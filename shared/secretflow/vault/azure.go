@@ -21,6 +21,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/security/keyvault/azsecrets"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 type azureConfig struct {
@@ -71,7 +72,7 @@ func newAzure(v *Vaults, config []byte) (backend, error) {
 		return nil, err
 	}
 
-	options := azureOptions(azureTransport{v.cloudClient(c.Verify)})
+	options := azureOptions(azureTransport{v.cloudClient(verification(c.Verify))})
 	options.APIVersion = "7.6" // the library defaults to the newest, which a cloud may not serve yet
 
 	a.client, err = azsecrets.NewClient(c.URI, a, &azsecrets.ClientOptions{ClientOptions: options, DisableChallengeResourceVerification: true})
@@ -139,7 +140,7 @@ func (v *Vaults) azureCredential(c *azureConfig, authority string) (azcore.Token
 
 	client := cmp.Or(c.ClientID, env["CLIENT_ID"])
 	tenant := cmp.Or(c.TenantID, env["TENANT_ID"])
-	options := azureOptions(v.cloudClient(true))
+	options := azureOptions(v.cloudClient(tlsclient.Verification{}))
 	options.Cloud.ActiveDirectoryAuthorityHost = cmp.Or(env["AUTHORITY_HOST"], v.getenv("AZURE_AUTHORITY_HOST"), authority)
 
 	switch {

@@ -13,20 +13,30 @@ import (
 )
 
 // cloudClient returns a client for the API or the token endpoint of a cloud.
-func (v *Vaults) cloudClient(verify bool) *http.Client {
-	return classifying(tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: remoteTimeout,
-		Read:    remoteTimeout,
-		Idle:    time.Minute,
-		Verify:  verify,
-		Roots:   v.o.TrustedRoots,
-		Proxy:   dial.ProxyFromEnvironment,
-	}))
+func (v *Vaults) cloudClient(verification tlsclient.Verification) *http.Client {
+	return newClient(tlsclient.HTTPOptions{
+		Connect:      remoteTimeout,
+		Read:         remoteTimeout,
+		Idle:         time.Minute,
+		Verification: verification,
+		Roots:        v.o.TrustedRoots,
+		Proxy:        dial.ProxyFromEnvironment,
+	})
 }
+
+// newClient returns a client whose failures are classified, and explained if a certificate is refused.
+func newClient(o tlsclient.HTTPOptions) *http.Client {
+	client := tlsclient.HTTP(o)
+	client.Transport = o.Verification.Transport(client.Transport)
+	return classifying(client)
+}
+
+// verification returns that of a vault with the given ssl_verify.
+func verification(verify bool) tlsclient.Verification { return tlsclient.ByField("ssl_verify", verify) }
 
 // metadataClient returns a client for a metadata server, which is never reached through a proxy.
 func metadataClient() *http.Client {
-	return classifying(tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Second, Verify: true}))
+	return newClient(tlsclient.HTTPOptions{Idle: time.Second})
 }
 
 // responseError describes an error response of Google, Azure or Conjur, or of a token endpoint. It leaves

@@ -37,7 +37,7 @@ func newConjur(v *Vaults, config []byte) (backend, error) {
 	if err := json.Unmarshal(config, &c); err != nil {
 		return nil, err
 	}
-	return &conjur{conjurConfig: c, client: v.cloudClient(c.Verify)}, nil
+	return &conjur{conjurConfig: c, client: v.cloudClient(verification(c.Verify))}, nil
 }
 
 func (c *conjur) read(ctx context.Context, r schema.Reference, _ []byte) (string, error) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/googleauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // maxGCPResponse bounds a response, in bytes. A secret has at most 64 KiB.
@@ -47,7 +48,8 @@ func newGCP(v *Vaults, config []byte) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &gcp{vaults: v, project: c.Project, endpoint: endpoint, client: v.cloudClient(c.Verify), tokenClient: v.cloudClient(true)}, nil
+	client := v.cloudClient(verification(c.Verify))
+	return &gcp{vaults: v, project: c.Project, endpoint: endpoint, client: client, tokenClient: v.cloudClient(tlsclient.Verification{})}, nil
 }
 
 // gcpPayload is the API's SecretPayload.

@@ -88,7 +88,7 @@ func newHCV(v *Vaults, config []byte) (backend, error) {
 	transport := dial.NewTransport(0)
 	transport.TLSClientConfig = tlsConfig
 	transport.IdleConnTimeout = time.Minute
-	h.http = classifying(dial.NewClient(transport, 0))
+	h.http = classifying(dial.NewClient(verification(h.Verify).Transport(transport), 0))
 	h.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the Vault client follows a standby's redirect itself
 	address := h.Protocol + "://" + net.JoinHostPort(strings.Trim(h.Host, "[]"), strconv.Itoa(h.Port))
 	if h.client, err = api.NewClient(&api.Config{Address: address, HttpClient: h.http}); err != nil { //nolint:forbidigo // uses a client from package dial

@@ -34,7 +34,7 @@ type receiver struct {
 }
 
 func newReceiver(url string, roots *x509.CertPool) *receiver {
-	client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: postTimeout, Verify: true, Roots: roots, Proxy: dial.ProxyFromEnvironment})
+	client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: postTimeout, Roots: roots, Proxy: dial.ProxyFromEnvironment})
 	return &receiver{url: url, client: client, health: retry.NewHealth(dependencyKind, dependencyName)}
 }
 

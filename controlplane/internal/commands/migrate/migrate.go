@@ -209,6 +209,7 @@ func (m *migration) applyAll(ctx context.Context, r request, documents []documen
 		sum.Errors = append(sum.Errors, d.locate(ctx, one.Errors)...)
 		sum.Warnings = append(sum.Warnings, d.locate(ctx, one.Warnings)...)
 		sum.Problems = append(sum.Problems, one.Problems...)
+		sum.Verified = append(sum.Verified, one.Verified...)
 		sum.Created += one.Created
 		sum.Updated += one.Updated
 		sum.Deleted += one.Deleted
@@ -240,6 +241,9 @@ func (m *migration) report(from *source, checked *result) error {
 
 	verdict.PrintLine(m.Report, "Found: %s", formatCounts(checked.Counts))
 	printSection(m.Report, "Settings to set on Sluice (settings are not copied)", changed)
+	if settingText(from.configuration["tls_certificate_verify"]) != "on" {
+		printSection(m.Report, verifiedTitle, verdict.Group(checked.Verified))
+	}
 	printSection(m.Report, "Warnings", verdict.Group(slices.Concat(from.warnings, unsupported, m.warnings, checked.Warnings)))
 	var found []string
 	for _, p := range checked.Problems {

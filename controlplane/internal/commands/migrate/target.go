@@ -65,6 +65,8 @@ type result struct {
 
 	Deleted int
 	Counts  map[string]int
+	// Verified has the lines of newlyVerified.
+	Verified []string
 	// DBLess means that the destination accepts only complete declarative files.
 	DBLess bool
 	// Cleaned has the cleaned form of each entity that had leftovers, by entityKey.
@@ -120,6 +122,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 			adapted.adaptDeclared(o)
 		}
 
+		out.Verified = append(out.Verified, newlyVerified(t.Kinds.ByKind(kind).Schema, o)...)
 		encrypted = append(encrypted, keyringErrors(kind, o)...)
 		out.Counts[kind]++
 		return true

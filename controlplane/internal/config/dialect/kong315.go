@@ -17,13 +17,10 @@ var (
 
 func kong315() *Dialect {
 	defaults := map[string]any{
-		"routes.protocols": []any{"https"},
-		"acme.config.storage_config.redis.ssl_verify": true,
-		"azure-functions.config.https_verify":         true,
-		"hmac-auth.config.algorithms":                 []any{"hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"},
-		"openid-connect.config.consumer_by":           []any{"username", "custom_id"},
-		"ldap-auth.config.verify_ldap_host":           true,
-		"openid-connect.config.logout_methods":        []any{"POST", "DELETE"},
+		"routes.protocols":                     []any{"https"},
+		"hmac-auth.config.algorithms":          []any{"hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"},
+		"openid-connect.config.consumer_by":    []any{"username", "custom_id"},
+		"openid-connect.config.logout_methods": []any{"POST", "DELETE"},
 		"openid-connect.config.auth_methods": []any{
 			"password", "client_credentials", "authorization_code", "bearer", "introspection", "userinfo", "kong_oauth2", "refresh_token", "session",
 		},
@@ -33,8 +30,7 @@ func kong315() *Dialect {
 	}
 	const authentication = "basic-auth hmac-auth key-auth ldap-auth oauth2"
 	setAll(defaults, authentication+" ldap-auth-advanced ai-proxy ai-proxy-advanced", "protocols", []any{"grpc", "grpcs", "http", "https", "ws", "wss"})
-	setAll(defaults, "aws-lambda http-log tcp-log redis-ce", "config.ssl_verify", true)
-	setAll(defaults, "rate-limiting response-ratelimiting", "config.redis.ssl_verify", true)
+	setAll(defaults, "aws-lambda http-log tcp-log", "config.ssl_verify", true) // stored, so that older nodes verify too
 	setAll(defaults, "aws azure conjur gcp hcv", "config.base64_decode", false)
 
 	unset := map[string]any{

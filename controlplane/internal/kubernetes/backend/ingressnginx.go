@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // nginxPort returns the first TCP port whose number, name or targetPort is the wanted one.
@@ -37,4 +38,16 @@ func appProtocolMatters(v *graph.View, p port, o Options) bool {
 	o.ignoreAppProtocol = true
 	without, _ := chooseProtocol(s, servicePort, o)
 	return with != without
+}
+
+// isFromIngressNginx reports whether an annotation of ingress-nginx asks for TLS. No other source forces these protocols.
+func (o Options) isFromIngressNginx() bool { return o.Protocol == "https" || o.Protocol == "grpcs" }
+
+// skipVerification turns off a service's verification, as ingress-nginx does, unless the Service's annotation decides
+// or the setting tls_certificate_verify forbids it.
+func skipVerification(v *graph.View, fields schema.Object) {
+	unverified := schema.Object{"protocol": "https", "host": "validation", "tls_verify": false}
+	if fields["tls_verify"] == nil && v.Validate(graph.Entity{Kind: "services", Fields: unverified}) == nil {
+		fields["tls_verify"] = false
+	}
 }

@@ -103,6 +103,9 @@ func applyProtocol(v *graph.View, s *corev1.Service, port corev1.ServicePort, o 
 		return err
 	}
 	if policy == nil {
+		if o.isFromIngressNginx() {
+			skipVerification(v, fields)
+		}
 		return o.TLS.apply(v, fields)
 	}
 	if err := applyTLSPolicy(v, policy, fields); err != nil {

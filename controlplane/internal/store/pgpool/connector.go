@@ -103,12 +103,15 @@ func (c *Connector) ConnectForeign(ctx context.Context) (*pgx.Conn, error) {
 	return c.connect(ctx, config)
 }
 
-// connect adds the remedies to the error for a refused login, or a certificate that does not name the host.
+// connect adds the remedies to the error for a refused login, or a refused certificate.
 func (c *Connector) connect(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if _, isMismatch := errors.AsType[x509.HostnameError](err); isMismatch {
 		return nil, fmt.Errorf("%w; connect by a name in the certificate, or check only the CA: set pg_ssl_verify = off, pg_ssl_required = on "+
 			"and the environment variable PGSSLROOTCERT to the CA's file (in a URL: sslmode=verify-ca&sslrootcert=FILE)", err)
+	}
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return nil, fmt.Errorf("%w; add its CA to lua_ssl_trusted_certificate, or set pg_ssl_verify = off (in a URL: sslrootcert=FILE)", err)
 	}
 	return conn, c.login.explain(err)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -143,13 +144,18 @@ func (u *Call) DescribeHost(x *pdk.Exchange) string {
 // sentHost returns the Host header of the last attempt.
 func (u *Call) sentHost(x *pdk.Exchange) string { return cmp.Or(x.Upstream.HostHeader, u.hedgedHost) }
 
+// isClientHost reports whether host was sent because of preserve_host.
+func (u *Call) isClientHost(x *pdk.Exchange, host string) bool {
+	asReceived := host == x.Request.Host || (u.stream && host == x.Request.SNI)
+	return u.hostFixed && u.Route.ClientHost != plan.HostReplaced && asReceived
+}
+
 // hostOrigin says what chose sentHost.
 func (u *Call) hostOrigin(x *pdk.Exchange) string {
 	host := u.sentHost(x)
-	asReceived := host == x.Request.Host || (u.stream && host == x.Request.SNI)
 	filters := u.Route.Entity.Filters
 	switch {
-	case u.hostFixed && u.Route.PreserveHost && asReceived:
+	case u.isClientHost(x, host):
 		return "the client, by preserve_host"
 	case u.hostFixed && filters != nil && filters.Rewrite != nil && host == filters.Rewrite.Host:
 		return "the route's rewrite filter"

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net/netip"
@@ -160,7 +161,7 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		key = x.Text.Concat("via ", f.Plain, " ", f.Secure, " ", f.Authorization, " ", strconv.FormatBool(u.call.Upgrade), " ", address)
 	}
 
-	serverName := ""
+	var serverName, ownName string
 	var client *balancer.ClientCertificate
 	settings := s.TLS
 	schemeChanged := up.Scheme != s.Entity.Scheme()
@@ -171,8 +172,14 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		serverName = s.Entity.TLSServerName
 		if serverName == "" {
 			serverName, _ = expression.SplitHost(up.HostHeader)
+			if u.isClientHost(x, up.HostHeader) {
+				ownName = u.ownName(up, peer)
+			}
 		}
 		key = x.Text.Concat(key, " ", serverName)
+		if ownName != "" {
+			key = x.Text.Concat(key, " for ", ownName, " ", strconv.Itoa(int(u.Route.ClientHost)))
+		}
 		if u.balanced != nil && u.balanced.Client != nil && s.Entity.ClientCertificate == nil {
 			client = u.balanced.Client
 			key = x.Text.Concat(key, " ", client.ID)
@@ -195,8 +202,18 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		return e
 	}
 	return s.Endpoints.Get(key, func() *transport.Endpoint {
-		return u.newEndpoint(settings.WithClientCertificate(client).WithOverrides(up), up.Scheme, address, strings.Clone(serverName), http2)
+		settings := settings.WithClientCertificate(client).WithOverrides(up).WithOwnName(strings.Clone(ownName), u.Route.ClientHost)
+		return u.newEndpoint(settings, up.Scheme, address, strings.Clone(serverName), http2)
 	})
+}
+
+// ownName returns the server name that a peer would get without preserve_host.
+func (u *Call) ownName(up *pdk.Upstream, peer balancer.Peer) string {
+	if u.balanced == nil {
+		return up.Host
+	}
+	name, _ := expression.SplitHost(u.balanced.Entity.HostHeader)
+	return cmp.Or(name, peer.Host)
 }
 
 func (u *Call) newEndpoint(settings *plan.UpstreamTLS, scheme, address, serverName string, http2 bool) *transport.Endpoint {

@@ -93,6 +93,7 @@ func (n *buildState) compileRoute(p *Plan, traffic trafficKind, e *entity.Route,
 // service is missing.
 func (n *buildState) routeToService(p *Plan, traffic trafficKind, e *entity.Route, s *Service, serviceID string) *Route {
 	r := newRoute(n.b.options.Flavor, e, s)
+	r.ClientHost = clientHostOf(traffic, e, s)
 	r.Workspace = p.workspaceOf("routes", e.ID)
 	r.Chain = p.chain(traffic, r.Workspace, e.ID, serviceID)
 	n.warnOfCycle(r)

@@ -112,6 +112,7 @@ func (b *Builder) empty() *Plan {
 		p.tables[kind] = newTable(s)
 	}
 	p.tls, _ = b.upstreamTLS(p, &entity.Service{Protocol: "https"}) // cannot fail: the service refers to no certificates
+	p.tls.plainService = true
 	return p
 }
 

@@ -132,7 +132,9 @@ type RouteConfig struct {
 	// PathV1 is set for path_handling v1, which only the traditional router supports.
 	PathV1 bool
 	// These fields are copied from Entity.
-	StripPath, PreserveHost, BufferRequest bool
+	StripPath, BufferRequest bool
+	// ClientHost holds preserve_host.
+	ClientHost ClientHost
 }
 
 // GRPCProtocols is the set of gRPC protocols that a route accepts. It is a bit set so that a Route fits
@@ -277,7 +279,6 @@ func newRoute(flavor entity.Flavor, r *entity.Route, s *Service) *Route {
 		Service:       s,
 		PathV1:        flavor == entity.Traditional && r.PathHandling == "v1",
 		StripPath:     r.StripPath,
-		PreserveHost:  r.PreserveHost,
 		BufferRequest: r.RequestBuffering,
 	}}
 

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -35,33 +36,74 @@ type UpstreamTLS struct {
 	onlySANs bool
 	// alwaysVerify prevents plugins from disabling verification.
 	alwaysVerify bool
+	// ownName also identifies the server, or with onlyOwnName does so in place of the server name. See WithOwnName.
+	ownName     string
+	onlyOwnName bool
+	// plainService is set if the service's protocol has no TLS, so that it cannot have TLS fields.
+	// byPlugin is set if a plugin has decided on verify.
+	plainService, byPlugin bool
 }
 
 // Config returns a new TLS client config for a server name.
 func (u *UpstreamTLS) Config(serverName string) *tls.Config {
 	c := u.config.Clone()
 	c.ServerName = serverName
-	if u.verify {
-		c.VerifyConnection = func(state tls.ConnectionState) error {
-			roots := u.roots
-			if roots == nil && u.defaultRoots != nil {
-				roots = u.defaultRoots()
-			}
+	c.VerifyConnection = u.verification().Checking(func(state *tls.ConnectionState) error { return u.check(state, serverName) })
+	return c
+}
 
-			var err error
-			if u.onlySANs {
-				err = tlsclient.VerifyAltNames(&state, u.sans, roots, u.depth)
-			} else {
-				err = tlsclient.VerifyAny(&state, serverName, u.sans, roots, u.depth)
-			}
-			if err != nil {
-				return u.describeRejection(err, state.PeerCertificates)
-			}
-			return nil
-		}
+// check verifies the certificate of a server that was sent serverName.
+func (u *UpstreamTLS) check(state *tls.ConnectionState, serverName string) error {
+	roots := u.roots
+	if roots == nil && u.defaultRoots != nil {
+		roots = u.defaultRoots()
 	}
 
-	return c
+	switch {
+	case u.onlySANs:
+		return tlsclient.VerifyAltNames(state, u.sans, roots, u.depth)
+	case u.onlyOwnName:
+		return tlsclient.VerifyAny(state, u.ownName, u.sans, roots, u.depth)
+	}
+	others := u.sans
+	if u.ownName != "" {
+		others.DNSNames = append(slices.Clip(others.DNSNames), u.ownName)
+	}
+	return tlsclient.VerifyAny(state, serverName, others, roots, u.depth)
+}
+
+// verification names the fields that resolve a refused certificate.
+func (u *UpstreamTLS) verification() tlsclient.Verification {
+	v := tlsclient.Verification{Skip: !u.verify, Field: "tls_verify", NameField: "tls_server_name", CAs: "ca_certificates"}
+	if u.plainService {
+		v.Field = "the service's protocol to https and tls_verify"
+		v.NameField = ""
+		v.CAs = ""
+	}
+	if u.onlyOwnName && !u.plainService {
+		v.NameField = "tls_server_name or the route's hosts"
+	}
+	if u.byPlugin {
+		v.Field = "the plugin's https_verify"
+	}
+	if u.alwaysVerify {
+		v.Field = ""
+	}
+	return v
+}
+
+// WithOwnName returns u for a call whose server name is the client's host. ownName is the name that the configuration
+// gives the target, and always identifies it. The client's host does too if the route lists it, or if only the
+// service's own CAs are trusted. It returns u unchanged if ownName is "".
+func (u *UpstreamTLS) WithOwnName(ownName string, host ClientHost) *UpstreamTLS {
+	if u == nil || ownName == "" || !u.verify {
+		return u
+	}
+	out := *u
+	out.ownName = ownName
+	out.onlyOwnName = host != ListedHost && u.roots == nil
+	out.ID = fmt.Sprint(u.ID, " for ", ownName, " ", out.onlyOwnName)
+	return &out
 }
 
 // TLSOverrideKey returns a key that identifies a plugin's overrides of the TLS settings, or "" if there
@@ -103,6 +145,7 @@ func (u *UpstreamTLS) WithOverrides(up *pdk.Upstream) *UpstreamTLS {
 	out := *u
 	if up.TLSVerify != nil {
 		out.verify = *up.TLSVerify || u.alwaysVerify
+		out.byPlugin = true
 	}
 	if up.TLSVerifyDepth != nil {
 		out.depth = *up.TLSVerifyDepth

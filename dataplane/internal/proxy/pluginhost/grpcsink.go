@@ -23,7 +23,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
 	"github.com/sluice-gateway/sluice/shared/retry"
-	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // retryableCodes are those after which OTLP allows a retry.
@@ -72,8 +71,8 @@ func (s *grpcSink) acquire() (*grpcSinkConn, error) {
 	transport := insecure.NewCredentials()
 	port := "4317"
 	if u.Scheme == "grpcs" {
-		config := tlsclient.Config()
-		config.RootCAs = s.o.TrustedRoots
+		config := s.o.Verification.Config(u.Hostname(), s.o.TrustedRoots)
+		config.ServerName = "" // gRPC sends the host of the target
 		transport = credentials.NewTLS(config)
 		port = "443"
 	}

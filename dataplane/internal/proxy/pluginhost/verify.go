@@ -3,9 +3,9 @@ package pluginhost
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // withVerification returns the config with every field that controls server certificate verification
@@ -48,7 +48,7 @@ func enableVerification(f *schema.Field, v any) (changed bool) {
 		for i := range f.Fields {
 			if inner := &f.Fields[i]; inner.Type != schema.Boolean {
 				changed = enableVerification(inner, v[inner.Name]) || changed
-			} else if isVerificationFlag(inner.Name) && v[inner.Name] != true {
+			} else if tlsclient.IsVerifyField(inner.Name) && v[inner.Name] != true {
 				v[inner.Name] = true
 				changed = true
 			}
@@ -56,8 +56,4 @@ func enableVerification(f *schema.Field, v any) (changed bool) {
 	}
 
 	return changed
-}
-
-func isVerificationFlag(field string) bool {
-	return strings.HasSuffix(field, "ssl_verify") || field == "tls_verify" || field == "https_verify" || field == "verify_ldap_host"
 }

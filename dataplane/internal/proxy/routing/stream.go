@@ -56,7 +56,7 @@ func (s *Search) ApplyToStream(x *pdk.Exchange, route *plan.Route) {
 	case e.Protocol == "tls" && !s.IsTLSPassthrough(x):
 		up.Scheme = "tls"
 	}
-	if route.PreserveHost {
+	if route.ClientHost != plan.HostReplaced {
 		up.HostHeader = x.Request.SNI
 	}
 }

@@ -81,9 +81,8 @@ func (p *prober) newClient(server string) *http.Client {
 func (p *prober) config(server string) *tls.Config {
 	c := p.tls.Clone()
 	c.ServerName = server
-	if p.verify {
-		c.VerifyConnection = func(state tls.ConnectionState) error { return tlsclient.Verify(&state, server, p.roots(), -1) }
-	}
+	verification := tlsclient.Verification{Skip: !p.verify, Field: "https_verify_certificate", NameField: "https_sni"}
+	c.VerifyConnection = verification.Checking(func(state *tls.ConnectionState) error { return tlsclient.Verify(state, server, p.roots(), -1) })
 	return c
 }
 

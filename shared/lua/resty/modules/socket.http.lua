@@ -29,7 +29,7 @@ local function send(request, target)
   return client:request_uri(url.build(target), {
     method = request.method, headers = headers, body = request.source, keepalive = false,
     proxy_opts = { http_proxy = request.proxy or M.PROXY, https_proxy = request.proxy or M.PROXY },
-    ssl_verify = request.verify ~= nil and request.verify ~= "none", ssl_cas = read_file(request.cafile),
+    ssl_verify = request.verify ~= "none", ssl_cas = read_file(request.cafile),
     ssl_client_cert = read_file(request.certificate), ssl_client_priv_key = read_file(request.key),
   })
 end

@@ -63,9 +63,10 @@ func New(env pdk.Env, kind string, c Config) *Client {
 	p := &Client{Config: c, server: retry.ServerName(c.URL), log: env.Logger()}
 	if !env.Validating() {
 		shared, _ := env.Shared("client "+strconv.FormatBool(c.SSLVerify), func() any {
-			client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 10 * time.Second, Idle: time.Minute, Verify: c.SSLVerify, Roots: env.TrustedRoots()})
+			verification := tlsclient.ByField("ssl_verify", c.SSLVerify)
+			client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 10 * time.Second, Idle: time.Minute, Verification: verification, Roots: env.TrustedRoots()})
 			client.Transport.(*http.Transport).MaxResponseHeaderBytes = maxResponseHeader
-			return &relay.Client{HTTP: client, MaxBody: maxResponseBody}
+			return &relay.Client{HTTP: client, MaxBody: maxResponseBody, Verification: verification}
 		}).(*relay.Client)
 		input := retry.CallerRequest
 		if c.Mode == ModeOPA {

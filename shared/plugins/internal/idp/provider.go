@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // ErrUnavailable marks errors that are unrelated to the credential: a server is down, timed out, sent
@@ -62,6 +63,8 @@ type Config struct {
 	TLSClientAuthCertID    string   `json:"tls_client_auth_cert_id"`
 	TLSClientAuthSSLVerify bool     `json:"tls_client_auth_ssl_verify"`
 
+	// VerifyField and MutualVerifyField are the plugin's names for SSLVerify and TLSClientAuthSSLVerify, or "" if it has none.
+	VerifyField, MutualVerifyField string
 	// IdleTimeout closes unused connections. The default is 30s.
 	IdleTimeout time.Duration
 	// DiscoveryURLs are tried in order, in place of the OpenID configuration below Issuer.
@@ -72,7 +75,7 @@ type Config struct {
 
 // WithoutDiscovery returns the defaults for the server of one endpoint, which the caller then sets. A
 // timeout of 0 means 10000 milliseconds.
-func WithoutDiscovery(endpoint string, timeout float64, verify bool) *Config {
+func WithoutDiscovery(endpoint string, timeout float64, v tlsclient.Verification) *Config {
 	scheme, _, _ := strings.Cut(endpoint, "://")
 	return &Config{
 		Issuer:                 scheme + "://" + retry.ServerName(endpoint) + "/",
@@ -81,8 +84,10 @@ func WithoutDiscovery(endpoint string, timeout float64, verify bool) *Config {
 		CacheTTL:               3600,
 		Timeout:                cmp.Or(timeout, 10000),
 		Keepalive:              true,
-		SSLVerify:              verify,
-		TLSClientAuthSSLVerify: verify,
+		SSLVerify:              !v.Skip,
+		TLSClientAuthSSLVerify: !v.Skip,
+		VerifyField:            v.Field,
+		MutualVerifyField:      v.Field,
 	}
 }
 
@@ -155,7 +160,7 @@ func New(c *Config, roots *x509.CertPool, log hclog.Logger) *Provider {
 	p.Issuer, _, _ = strings.Cut(c.Issuer, "/.well-known/")
 	p.health = retry.NewHealth("oidc", retry.ServerName(c.Issuer))
 	p.ctx, p.stop = context.WithCancel(context.Background())
-	p.plain = p.newTransport(c.SSLVerify)
+	p.plain = p.newTransport(false)
 	p.discovery = &document[Metadata]{provider: p, fetch: p.discover}
 	for _, address := range append([]string{c.JWKSEndpoint}, c.ExtraJWKSURIs...) {
 		p.keySets = append(p.keySets, &document[[]*Key]{provider: p, fetch: func(now time.Time, old *[]*Key) (*[]*Key, error) {

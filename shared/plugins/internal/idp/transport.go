@@ -25,13 +25,21 @@ const (
 	maxConnections = 256
 )
 
-func (p *Provider) newTransport(verify bool) *http.Transport {
+// verification returns that of the calls with or without a client certificate.
+func (c *Config) verification(mutual bool) tlsclient.Verification {
+	if mutual {
+		return tlsclient.ByField(c.MutualVerifyField, c.TLSClientAuthSSLVerify)
+	}
+	return tlsclient.ByField(c.VerifyField, c.SSLVerify)
+}
+
+func (p *Provider) newTransport(mutual bool) *http.Transport {
 	t, _ := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: p.Timeout,
-		Idle:    cmp.Or(p.config.IdleTimeout, 30*time.Second),
-		Verify:  verify,
-		Roots:   p.roots,
-		Proxy:   p.proxy,
+		Connect:      p.Timeout,
+		Idle:         cmp.Or(p.config.IdleTimeout, 30*time.Second),
+		Verification: p.config.verification(mutual),
+		Roots:        p.roots,
+		Proxy:        p.proxy,
 	}).Transport.(*http.Transport)
 	t.DisableKeepAlives = !p.config.Keepalive
 	t.MaxConnsPerHost = maxConnections
@@ -59,7 +67,7 @@ func (p *Provider) transportWith(c *entity.Certificate) (*http.Transport, error)
 	if err != nil {
 		return nil, fmt.Errorf("load certificate %s: %w", c.ID, err)
 	}
-	t := p.newTransport(p.config.TLSClientAuthSSLVerify)
+	t := p.newTransport(true)
 	t.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	if old := p.mutual.Swap(&mutualTransport{t, c}); old != nil {
 		old.CloseIdleConnections()
@@ -100,7 +108,7 @@ func (p *Provider) client(t *http.Transport, origin relay.Origin, header http.He
 		if proxy, _ := p.proxy(r); proxy != nil && r.URL.Scheme == "http" && p.config.HTTPProxyAuthorization != "" {
 			r.Header.Set("Proxy-Authorization", p.config.HTTPProxyAuthorization)
 		}
-		return origin.Send(r, t.RoundTrip)
+		return origin.Send(r, p.config.verification(t != p.plain).Transport(t).RoundTrip)
 	}), p.Timeout)
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return client

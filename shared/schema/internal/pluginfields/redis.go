@@ -37,11 +37,12 @@ func RedisServer() []fielddef.Field {
 		{Name: "database", Type: fielddef.Integer, Default: 0, Description: "Database number."},
 		{Name: "ssl", Type: fielddef.Boolean, Default: false, NotRequired: true, Description: "Connect with TLS."},
 		{
-			Name:        "ssl_verify",
-			Type:        fielddef.Boolean,
-			Default:     false,
-			NotRequired: true,
-			Description: "Verify the server's certificate against lua_ssl_trusted_certificate.",
+			Name:          "ssl_verify",
+			Type:          fielddef.Boolean,
+			Default:       true,
+			NullIsDefault: true,
+			NotRequired:   true,
+			Description:   "Verify the server's certificate against lua_ssl_trusted_certificate.",
 		},
 		fielddef.SNI().Named("server_name").AsOptional().Described("Name for SNI and certificate verification. Defaults to each server's own host."),
 		redisCloudAuth().AsExtra(),
@@ -60,8 +61,6 @@ func RedisEnterprise(more ...fielddef.Field) fielddef.Field {
 			f = f.Defaults("127.0.0.1").AsReferenceable()
 		case "server_name":
 			f = f.AsReferenceable()
-		case "ssl_verify":
-			f = f.Defaults(true)
 		}
 		f.Extra = false
 		server = append(server, f)
@@ -136,7 +135,7 @@ func redisHints() *fielddef.Hints {
 			fielddef.Ignored("host port").If("cluster_nodes sentinel_nodes"),
 			fielddef.Ignored("sentinel_username sentinel_password").Unless("sentinel_nodes"),
 		},
-		OtherDefaults: map[string][]any{"ssl_verify": {false, true}, "keepalive_pool_size": {30}, "prefix": {"sessions"}},
+		OtherDefaults: map[string][]any{"ssl_verify": {false}, "keepalive_pool_size": {30}, "prefix": {"sessions"}},
 	}
 }
 

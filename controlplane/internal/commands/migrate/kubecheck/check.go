@@ -223,6 +223,11 @@ func (c *checker) collect(u *graph.Unit) {
 		}
 	}
 
+	if checked := c.objects[u.Source]; checked != nil && slices.ContainsFunc(u.Output.Entities, isVerifiedByDefault) {
+		checked.note(Different, "Sluice verifies the backend's certificate, and the old controller may not have",
+			`name its CA and host in a BackendTLSPolicy, or set the annotation konghq.com/tls-verify: "false"`)
+	}
+
 	for _, e := range kubernetes.EventsOf(u) {
 		if c.objects[e.Object] == nil {
 			c.objects[e.Object] = &Checked{Kind: e.Object.Kind.Name, Name: e.Object.Name.String(), Verdict: Served}
@@ -249,6 +254,11 @@ func (c *checker) collect(u *graph.Unit) {
 			checked.note(Different, e.Message, fixFor(e.Reason, Different))
 		}
 	}
+}
+
+// isVerifiedByDefault reports whether e is a service that uses TLS, and says nothing about verification.
+func isVerifiedByDefault(e graph.Entity) bool {
+	return e.Kind == "services" && e.Fields["tls_verify"] == nil && slices.Contains([]any{"https", "grpcs", "tls"}, e.Fields["protocol"])
 }
 
 // isElsewhere reports whether an object is missing, and of a kind that is often not kept with the manifests.

@@ -54,7 +54,7 @@ func newRoute53(c Route53Config) (*route53Provider, error) {
 
 	o := route53.Options{
 		Region:     cmp.Or(amazon.Region(), "us-east-1"), // it only selects the partition
-		HTTPClient: amazon.NewClient(relay.Options{Timeout: route53Timeout, Idle: 2 * changePoll, Verify: true, TrustedRoots: roots}, nil).HTTP,
+		HTTPClient: amazon.NewClient(relay.Options{Timeout: route53Timeout, Idle: 2 * changePoll, TrustedRoots: roots}, nil).HTTP,
 	}
 	if endpoint := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_ROUTE_53"), os.Getenv("AWS_ENDPOINT_URL")); endpoint != "" {
 		o.BaseEndpoint = &endpoint

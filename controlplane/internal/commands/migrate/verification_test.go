@@ -1,0 +1,46 @@
+package migrate
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func TestNewlyVerified(t *testing.T) {
+	kinds := entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema})
+	for _, c := range []struct{ kind, entity, want string }{
+		{"services", `{"name":"a","url":"https://h"}`, "services[a]: tls_verify"},
+		{"services", `{"id":"1","protocol":"grpcs","tls_verify":null}`, "services[1]: tls_verify"},
+		{"services", `{"url":"https://h","tls_verify":false}`, ""},
+		{"services", `{"url":"https://h","tls_verify":true}`, ""},
+		{"services", `{"host":"h"}`, ""},
+		{"routes", `{"protocols":["https"]}`, ""},
+		{"plugins", `{"id":"1","name":"http-log","config":{"http_endpoint":"https://h"}}`, "plugins[http-log 1]: config.ssl_verify"},
+		{"plugins", `{"name":"http-log","config":{"http_endpoint":"http://h"}}`, ""},
+		{"plugins", `{"name":"tcp-log","config":{"tls":true}}`, "plugins[tcp-log]: config.ssl_verify"},
+		{"plugins", `{"name":"ldap-auth","config":{"start_tls":true}}`, "plugins[ldap-auth]: config.verify_ldap_host"},
+		{"plugins", `{"name":"ldap-auth","config":{"start_tls":true,"verify_ldap_host":false}}`, ""},
+		{"plugins", `{"name":"azure-functions"}`, "plugins[azure-functions]: config.https_verify"},
+		{"plugins", `{"name":"aws-lambda","config":{"aws_region":"r"}}`, ""},
+		{"plugins", `{"name":"aws-lambda","config":{"host":"h"}}`, "plugins[aws-lambda]: config.ssl_verify"},
+		{"plugins", `{"name":"rate-limiting","config":{"redis":{"ssl":true}}}`, "plugins[rate-limiting]: config.redis.ssl_verify"},
+		{"plugins", `{"name":"rate-limiting","config":{"redis_ssl":true}}`, "plugins[rate-limiting]: config.redis.ssl_verify"},
+		{"plugins", `{"name":"rate-limiting","config":{"redis_ssl":true,"redis_ssl_verify":false}}`, ""},
+		{"plugins", `{"name":"rate-limiting","config":{"redis":{"host":"h"}}}`, ""},
+		{"plugins", `{"name":"ai-proxy","config":{"model":{"provider":"openai"}}}`, ""},
+		{"plugins", `{"name":"ai-proxy","config":{"model":{"options":{"upstream_url":"https://h"}}}}`, "plugins[ai-proxy]: its service's tls_verify"},
+		{"plugins", `{"name":"unknown","config":{"ssl":true}}`, ""},
+		{"partials", `{"name":"p","type":"redis-ce","config":{"ssl":true}}`, "partials[p]: config.ssl_verify"},
+	} {
+		o, err := schema.DecodeObject([]byte(c.entity))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(newlyVerified(kinds.ByKind(c.kind).Schema, o), "\n"); got != c.want {
+			t.Errorf("newlyVerified(%s, %s) = %q, want %q", c.kind, c.entity, got, c.want)
+		}
+	}
+}
