@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -26,6 +27,11 @@ func loginsWith(t *testing.T, field string) map[string]plugintest.Login {
 		}
 	}
 	return logins
+}
+
+func withAnonymous(c plugintest.JSON) plugintest.JSON {
+	members := strings.TrimPrefix(cmp.Or(string(c), "{}"), "{")
+	return plugintest.JSON(strings.Replace(`{"anonymous":"$CONSUMER",`+members, ",}", "}", 1))
 }
 
 // headersAtBackend serves the setups on one route, and returns the headers that the backend gets for a request of alice.
@@ -59,6 +65,29 @@ func TestEveryLoginHidesItsCredential(t *testing.T) {
 	}
 }
 
+// A client that has logged in otherwise, as with a session, may still send its credential.
+func TestSkippedLoginHidesItsCredential(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	logins := loginsWith(t, "hide_credentials")
+	first := plugintest.Of(t, "jwt").Logins[0]
+	first.Config = `{"header_names":["X-First"]}`
+
+	for _, name := range []string{"basic-auth", "hmac-auth", "key-auth", "ldap-auth", "ldap-auth-advanced", "oauth2"} {
+		t.Run(name, func(t *testing.T) {
+			login := logins[name]
+			login.Config = withAnonymous(login.Config)
+			request := plugintest.Request{Headers: map[string]string{"X-First": first.Request.Headers["Authorization"]}}
+			maps.Copy(request.Headers, login.Request.Headers)
+
+			got := g.in(t).headersAtBackend(request, g.start(t, name, &login.Setup), g.start(t, "jwt", &first.Setup))
+			if strings.Contains(got, "Apikey:") || strings.Contains(got, "Authorization:") {
+				t.Errorf("the backend got %s", got)
+			}
+		})
+	}
+}
+
 // Of two plugins with an anonymous consumer, neither hides a credential from the other.
 func TestEveryLoginBesideEveryOther(t *testing.T) {
 	t.Parallel()
@@ -67,8 +96,7 @@ func TestEveryLoginBesideEveryOther(t *testing.T) {
 	delete(logins, "mtls-auth") // a certificate cannot be hidden
 	setups := map[string]*runningSetup{}
 	for name, login := range logins {
-		members := strings.TrimPrefix(cmp.Or(string(login.Config), "{}"), "{")
-		login.Config = plugintest.JSON(strings.Replace(`{"anonymous":"$CONSUMER",`+members, ",}", "}", 1))
+		login.Config = withAnonymous(login.Config)
 		setups[name] = g.start(t, name, &login.Setup)
 	}
 

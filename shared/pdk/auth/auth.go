@@ -46,7 +46,7 @@ func (f Failure) WithReason(reason string) Failure {
 // consumer for requests without a valid credential, or "" for none. attempt looks for a credential and
 // calls Succeed if it is valid; it returns an error only for internal failures.
 func Access(x *pdk.Exchange, anonymous string, attempt func(x *pdk.Exchange) (Failure, error)) error {
-	if anonymous != "" && x.Credential != (pdk.Credential{}) {
+	if Skips(x, anonymous) {
 		x.Note("skipped: another plugin has authenticated the request")
 		return nil
 	}
@@ -71,6 +71,12 @@ func Access(x *pdk.Exchange, anonymous string, attempt func(x *pdk.Exchange) (Fa
 		return x.ExitJSON(failure.Status, failure.Body)
 	}
 	return x.Fail(failure.Status, failure.Message)
+}
+
+// Skips reports whether [Access] leaves a request alone, because another plugin has authenticated it. A plugin
+// that hides its credentials must then still do so.
+func Skips(x *pdk.Exchange, anonymous string) bool {
+	return anonymous != "" && x.Credential != (pdk.Credential{})
 }
 
 // IsUsableSecret reports whether a secret can prove who a client is. Anyone can send an empty one, and anyone

@@ -124,7 +124,24 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	return pdk.Phases{Access: p.access, Login: login}, nil
 }
 
-func (p *plugin) access(x *pdk.Exchange) error { return auth.Access(x, p.Anonymous, p.attempt) }
+func (p *plugin) access(x *pdk.Exchange) error {
+	if p.HideCredentials && auth.Skips(x, p.Anonymous) {
+		hideUnusedPassword(x)
+	}
+	return auth.Access(x, p.Anonymous, p.attempt)
+}
+
+// hideUnusedPassword hides a consumer's password in a request that needs none, as a browser sends it beside a
+// session cookie. Any other may be meant for the upstream.
+func hideUnusedPassword(x *pdk.Exchange) {
+	for _, name := range [...]string{"Proxy-Authorization", "Authorization"} {
+		username, _, ok := auth.ParseBasic("Basic", x.Request.Header.Get(name))
+		if ok && x.View.ByKey(Credentials, "username", username) != nil {
+			auth.HideScheme(x, name, "Basic")
+			return
+		}
+	}
+}
 
 func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	unauthorized := auth.Failure{Status: 401, Message: "Unauthorized", Challenge: p.challenge}

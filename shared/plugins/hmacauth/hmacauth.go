@@ -69,7 +69,13 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	return pdk.Phases{Access: p.access, Login: login}, nil
 }
 
-func (p *plugin) access(x *pdk.Exchange) error { return auth.Access(x, p.Anonymous, p.attempt) }
+func (p *plugin) access(x *pdk.Exchange) error {
+	if p.HideCredentials && auth.Skips(x, p.Anonymous) {
+		auth.HideScheme(x, "Proxy-Authorization", "hmac")
+		auth.HideScheme(x, "Authorization", "hmac")
+	}
+	return auth.Access(x, p.Anonymous, p.attempt)
+}
 
 // signature is a parsed hmac authorization header.
 type signature struct {

@@ -65,14 +65,33 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
-	if !p.RunOnPreflight && x.Request.Method == "OPTIONS" {
+	isExempt := !p.RunOnPreflight && x.Request.Method == "OPTIONS"
+	if p.HideCredentials && (isExempt || auth.Skips(x, p.Anonymous)) {
+		p.hideUnusedKey(x)
+	}
+	if isExempt {
 		return nil
 	}
 	return auth.Access(x, p.Anonymous, p.attempt)
 }
 
+// hideUnusedKey hides a consumer's key in a request that needs none. Any other value may be another plugin's credential.
+func (p *plugin) hideUnusedKey(x *pdk.Exchange) {
+	if key, name, _ := p.findKey(x); key != "" {
+		if c, expired := lookUp(x, key); c != nil || expired {
+			p.removeKey(x, name)
+		}
+	}
+	if p.KeyInBearer {
+		removeBearerKeys(x)
+	}
+}
+
 func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
-	key, count := p.findKey(x)
+	key, name, count := p.findKey(x)
+	if count > 0 && p.HideCredentials {
+		p.removeKey(x, name)
+	}
 	if p.KeyInBearer {
 		if count == 0 {
 			key, count = findBearer(x)
@@ -126,12 +145,12 @@ func (p *plugin) unauthorized(message, why string) auth.Failure {
 	return auth.Failure{Status: 401, Message: message, Challenge: p.challenge, Reason: why}
 }
 
-// findKey returns the API key and the number of times that its name occurs; count is 0 if there is no
+// findKey returns the API key, its name and the number of times that the name occurs; count is 0 if there is no
 // key.
-func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
+func (p *plugin) findKey(x *pdk.Exchange) (key, name string, count int) {
 	var body *payload.Payload
 	var parsed bool
-	for _, name := range p.KeyNames {
+	for _, name = range p.KeyNames {
 		found := false
 		if p.KeyInHeader {
 			header := x.Request.Header.ResolveName(name)
@@ -168,7 +187,7 @@ func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
 				key, text, _ = body.Get(name)
 				if !text {
 					if strings.HasPrefix(key, "[") {
-						return "", 2 // an array counts as a duplicate, like a repeated parameter
+						return "", name, 2 // an array counts as a duplicate, like a repeated parameter
 					}
 					continue
 				}
@@ -176,15 +195,11 @@ func (p *plugin) findKey(x *pdk.Exchange) (key string, count int) {
 			}
 		}
 
-		if !found {
-			continue
+		if found {
+			return key, name, count
 		}
-		if p.HideCredentials {
-			p.removeKey(x, name)
-		}
-		return key, count
 	}
-	return "", 0
+	return "", "", 0
 }
 
 // removeKey removes the key from the headers, query and body of the upstream request.

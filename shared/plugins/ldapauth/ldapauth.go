@@ -84,7 +84,13 @@ func newPlugin(env pdk.Env, c config) (*plugin, error) {
 	return p, nil
 }
 
-func (p *plugin) access(x *pdk.Exchange) error { return auth.Access(x, p.Anonymous, p.attempt) }
+func (p *plugin) access(x *pdk.Exchange) error {
+	if p.HideCredentials && auth.Skips(x, p.Anonymous) {
+		auth.HideScheme(x, "Proxy-Authorization", p.scheme)
+		auth.HideScheme(x, "Authorization", p.scheme)
+	}
+	return auth.Access(x, p.Anonymous, p.attempt)
+}
 
 func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	h := &x.Request.Header

@@ -141,7 +141,10 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return p.authorize(x)
 	}
 
-	if p.Anonymous != "" && x.Credential != (pdk.Credential{}) {
+	if auth.Skips(x, p.Anonymous) {
+		if p.HideCredentials {
+			p.hideUnusedToken(x)
+		}
 		p.stripTokenHeaders(x)
 		return nil
 	}
@@ -263,6 +266,19 @@ func (p *plugin) findToken(x *pdk.Exchange) string {
 		p.removeTokenParameter(x)
 	}
 	return text
+}
+
+// hideUnusedToken hides an issued token in a request that needs none. Any other may be another plugin's credential.
+func (p *plugin) hideUnusedToken(x *pdk.Exchange) {
+	name := x.Request.Header.ResolveName(p.AuthHeaderName)
+	value := x.Request.Header.Get(name)
+	withoutScheme := value[strings.LastIndexByte(value, ' ')+1:]
+	if value != "" && x.View.ByKey(Tokens, "access_token", withoutScheme) != nil {
+		x.HideHeader(name)
+	}
+	if text, ok := findParameter(x, "access_token"); ok && x.View.ByKey(Tokens, "access_token", text) != nil {
+		p.removeTokenParameter(x)
+	}
 }
 
 // removeTokenParameter removes access_token from the query and from a form body.

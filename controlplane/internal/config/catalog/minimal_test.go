@@ -18,7 +18,7 @@ func TestDumpOmitsOnlyWhatARestoreFillsIn(t *testing.T) {
 		{"plugins", `{"name": "cors", "config": {"credentials": false}}`, `{"name":"cors"}`},
 		{
 			"plugins", `{"name": "key-auth", "protocols": ["https"], "config": {"key_in_query": false}}`,
-			`{"config":{"key_in_query":false},"name":"key-auth","protocols":["https"]}`,
+			`{"config":{"hide_credentials":true,"key_in_query":false},"name":"key-auth","protocols":["https"]}`,
 		},
 	} {
 		w.load(`{"` + c.kind + `": [` + c.given + `]}`)

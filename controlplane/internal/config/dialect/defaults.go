@@ -13,8 +13,12 @@ import (
 // changedDefaults holds the defaults of all dialects by the name of a schema, and then by path.
 var changedDefaults = sync.OnceValue(func() map[string]map[string][]any {
 	all := map[string]map[string][]any{}
-	for _, d := range All()[1:] { // the first is nil: Kong 3.9, whose defaults are in the schemas
-		for full, value := range d.defaults {
+	sets := []map[string]any{unsafeDefaults39()}
+	for _, d := range All()[1:] { // the first is nil: Kong 3.9, whose other defaults are in the schemas
+		sets = append(sets, d.defaults)
+	}
+	for _, defaults := range sets {
+		for full, value := range defaults {
 			name, path, _ := strings.Cut(full, ".")
 			if all[name] == nil {
 				all[name] = map[string][]any{}
@@ -24,6 +28,14 @@ var changedDefaults = sync.OnceValue(func() map[string]map[string][]any {
 	}
 	return all
 })
+
+// unsafeDefaults39 holds the defaults of Kong 3.9 that the schemas do not follow. A dump spells these fields out, or
+// else a gateway with those defaults would restore it with the unsafe value.
+func unsafeDefaults39() map[string]any {
+	defaults := map[string]any{}
+	setAll(defaults, "basic-auth hmac-auth key-auth ldap-auth oauth2", "config.hide_credentials", false)
+	return defaults
+}
 
 // Effective returns the effective value of each field of a stored entity whose default depends on kong_version.
 // The keys are field paths, such as "config.ssl_verify".
