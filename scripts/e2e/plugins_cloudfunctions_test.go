@@ -139,8 +139,9 @@ func TestCloudFunctions(t *testing.T) {
 		!strings.HasPrefix(r.header.Get("Via"), "2 ") || r.header.Get("X-Kong-Response-Latency") == "" {
 		t.Errorf("Lambda's answer is %q with %v", r.body, r.header)
 	}
-	if r := n.must("POST", "/aws-lambda", strings.Repeat("x", 10000), 201); string(r.body) != "POST /  " {
-		t.Errorf("a large body was not left out: %.100q", r.body)
+	large := strings.Repeat("x", 10000)
+	if r := n.must("POST", "/aws-lambda", large, 201); string(r.body) != "POST /  "+large {
+		t.Errorf("the function did not get a large body: %.100q", r.body)
 	}
 
 	aws.denyAccess.Store(true)

@@ -247,7 +247,7 @@ var proxyKeys = []Key{
 		Kind:        Size,
 		Default:     "8k",
 		Planes:      DataPlane,
-		Description: "Maximum request body size that aws-lambda forwards with skip_large_bodies. A size above 64k also raises the limit of $request_body.",
+		Description: "A larger size raises the body limit of the AI plugins and, above 64k, that of $request_body.",
 	},
 	{
 		Name:    "rate_limiting_max_keys",

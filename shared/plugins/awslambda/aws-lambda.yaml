@@ -1,7 +1,7 @@
 example: {aws_region: eu-west-1, function_name: orders}
 failure: |
-  A timeout, an AWS error, a response over 16 MiB or a request body over 8 MiB causes a 500, and the cause is logged. By default,
-  `skip_large_bodies` omits bodies over `client_body_buffer_size` (8 KiB). A failed credential lookup is retried after 1 s.
+  A failed function causes a 502, and an event over Lambda's size limit a 413. A timeout, another AWS error or a response over 16 MiB
+  causes a 500, and the cause is logged. A failed credential lookup is retried after 1 s.
 reach_reviewed: true
 harmless_fields: [aws_region] # falls back to the node's region
 cases:
@@ -13,7 +13,6 @@ cases:
       host: 127.0.0.1
       port: $UPSTREAM_PORT
       disable_https: true
-      skip_large_bodies: false
       forward_request_body: true
     stream_error: Unimplemented
 benchmark: {skip: It calls a third-party service.}

@@ -3,6 +3,8 @@
 package awslambda
 
 import (
+	"encoding/json"
+	"net/http"
 	"strings"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/amazon"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
 // Plugin is the aws-lambda plugin.
@@ -26,10 +30,8 @@ var Plugin = &pdk.Plugin{
 
 type plugin struct {
 	config
-	log hclog.Logger
-	// bodyBufferSize is the size in bytes above which skip_large_bodies omits a body.
-	bodyBufferSize int64
-	function       *function
+	log      hclog.Logger
+	function *function
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -38,7 +40,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		return pdk.Phases{}, err
 	}
-	p := &plugin{config: c, log: env.Logger(), bodyBufferSize: env.BodyBuffer()}
+	p := &plugin{config: c, log: env.Logger()}
 	if p.function, err = newFunction(env, &p.config, keys); err != nil {
 		return pdk.Phases{}, err
 	}
@@ -50,6 +52,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if err != nil || x.Exited() {
 		return err
 	}
+	if len(event) > maxEvent {
+		return refuseTooLarge(x)
+	}
 
 	var charge pdk.Reservation // memory for the event, and later for the response body
 	if err := charge.Update(x, int64(cap(event))); err != nil {
@@ -60,6 +65,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	start := time.Now()
 	resp, err := p.function.invoke(x, event)
 	x.Waited = max(time.Since(start), 1)
+	if resp != nil && resp.Status == http.StatusRequestEntityTooLarge {
+		return refuseTooLarge(x)
+	}
 	if err != nil && resp != nil && p.PreserveAPIError {
 		p.log.Error("Lambda API error", "request_id", strings.Clone(x.ID), "error", amazon.SanitizeError(err))
 		return x.Fail(resp.Status, "")
@@ -76,6 +84,14 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	defer func() { _ = charge.Update(x, int64(cap(x.Response.Buffered))) }() // the data plane handles a failed reservation
 
+	resp.Header.Del("X-Amz-Log-Result")
+	if resp.Header.Get("X-Amz-Function-Error") != "" {
+		if p.UnhandledStatus == 0 || p.IsProxyIntegration {
+			return failAfterCrash(x, resp)
+		}
+		resp.Status = p.UnhandledStatus
+	}
+
 	if p.IsProxyIntegration {
 		if err := applyProxyResponse(resp); err != nil {
 			p.log.Error("the function's response is not in the format that is_proxy_integration requires", "request_id", strings.Clone(x.ID), "error", err)
@@ -84,13 +100,26 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return resp.Exit(x)
 	}
 
-	if p.UnhandledStatus != 0 && resp.Header.Get("X-Amz-Function-Error") == "Unhandled" {
-		resp.Status = p.UnhandledStatus
-	}
 	if isJSON(resp.Header.Get("Content-Type")) {
-		resp.Body = unwrapJSON(resp.Body, p.EmptyArraysMode == "legacy")
+		resp.Body = unwrapJSON(resp.Body)
 	}
 	return resp.Exit(x)
+}
+
+func refuseTooLarge(x *pdk.Exchange) error {
+	const why = "the event is larger than Lambda takes, which is 6 MiB, or 1 MiB with invocation_type Event; upload large bodies to S3 instead"
+	return x.WithReason(why).Fail(http.StatusRequestEntityTooLarge, "")
+}
+
+// failAfterCrash responds to a function's error. Its message and stack trace may hold anything, so they stay in the function's log.
+func failAfterCrash(x *pdk.Exchange, resp *relay.Response) error {
+	var crash struct {
+		ErrorType string `json:"errorType"`
+	}
+	_ = json.Unmarshal(resp.Body, &crash) // some errors have no type
+	why := reason.Format(&x.Text, "the function failed with the error type %v; search its log for the request %v",
+		crash.ErrorType, resp.Header.Get("X-Amzn-Requestid"))
+	return x.WithReason(why).Fail(http.StatusBadGateway, "")
 }
 
 type badGatewayBody struct {

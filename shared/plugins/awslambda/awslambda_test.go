@@ -19,7 +19,7 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.ConfigAgrees(t, awslambda.Plugin.Schema, awslambda.Config{})
+	schematest.ConfigAgrees(t, awslambda.Plugin.Schema, awslambda.Config{}, "log_type", "skip_large_bodies", "empty_arrays_mode")
 	for config, want := range map[string]string{
 		`{"unhandled_status":99}`:              "config.unhandled_status: value should be between 100 and 999",
 		`{"aws_key":"k"}`:                      "all or none of these fields must be set: 'config.aws_key', 'config.aws_secret'",
@@ -79,7 +79,8 @@ func TestEvents(t *testing.T) {
 		{"array and query", ``, of("application/json", `[true]`), `{"a":["1","2"],"b":true,"1":true}`},
 		{"array", ``, pdktest.Request{Header: [][2]string{{"Content-Type", "application/json"}}, Body: ` [{}, []]`}, `[{},[]]`},
 		{"nothing", ``, pdktest.Request{}, `{}`},
-		{"other types have no arguments", ``, of("text/plain", "x"), `{"a":["1","2"],"b":true}`},
+		{"other types have no arguments", ``, of("text/plain", "x"), `{"a":["1","2"],"b":true,"request_body":"x"}`},
+		{"empty array", ``, pdktest.Request{Header: [][2]string{{"Content-Type", "application/json"}}, Body: `[]`}, `[]`},
 		{
 			"everything", all, of("application/json", `{"k":"<"}`),
 			`{"request_method":"POST","request_uri":"/p?a=1&a=2&b","request_uri_args":{"a":["1","2"],"b":true},
@@ -91,8 +92,7 @@ func TestEvents(t *testing.T) {
 		{"no body", body, of("", ""), `{"request_body":"","request_body_base64":true,"request_body_args":{}}`},
 		{"broken JSON", body, of("application/json", `{`), `{"request_body":"{"}`},
 		{"array of JSON", body, of("application/json", `[1]`), `{"request_body":"[1]","request_body_args":[1]}`},
-		{"large body", body, of("text/plain", large), `{"request_body_args":{}}`},
-		{"large body is wanted", body + `,"skip_large_bodies":false`, of("text/plain", large), `{"request_body":"` + large + `","request_body_args":{}}`},
+		{"large body", body, of("text/plain", large), `{"request_body":"` + large + `","request_body_args":{}}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: server.config(test.config)})
@@ -141,7 +141,7 @@ func TestInvoke(t *testing.T) {
 	server := newFakeAWS(t)
 	p := pdktest.Build(t, pdktest.Options{
 		Plugin: awslambda.Plugin,
-		Config: strings.Replace(server.config(`"qualifier":"a b","invocation_type":"Event","log_type":"None"`),
+		Config: strings.Replace(server.config(`"qualifier":"a b","invocation_type":"Event"`),
 			`"shout"`, `"arn:aws:lambda:eu-west-1:1:function:shout"`, 1),
 	})
 	if r := p.Do(pdktest.Request{}); r.Err != nil {
@@ -151,7 +151,7 @@ func TestInvoke(t *testing.T) {
 	if want := "/2015-03-31/functions/arn%3Aaws%3Alambda%3Aeu-west-1%3A1%3Afunction%3Ashout/invocations?Qualifier=a%20b"; got.path != want {
 		t.Errorf("called %s, want %s", got.path, want)
 	}
-	if got.header.Get("X-Amz-Invocation-Type") != "Event" || got.header.Get("X-Amz-Log-Type") != "None" {
+	if got.header.Get("X-Amz-Invocation-Type") != "Event" {
 		t.Errorf("called with %v", got.header)
 	}
 }
@@ -175,11 +175,10 @@ func TestResponses(t *testing.T) {
 		{"text", ``, 200, "text/plain", `[]`, 200, `[]`, [][2]string{{"Content-Type", "text/plain"}, {"X-Amzn-Requestid", "aws"}}},
 		{"string", ``, 200, "application/json", `"a\"b"`, 200, `a"b`, nil},
 		{"null", ``, 200, "application/json", `null`, 200, `null`, nil},
-		{"empty arrays", ``, 200, "application/json", `{"a":[ ],"b\"[]":"[]\\","c":[[],1]}`, 200, `{"a":{},"b\"[]":"[]\\","c":[{},1]}`, nil},
-		{"empty arrays stay", `"empty_arrays_mode":"correct"`, 200, "application/json", `{"a":[]}`, 200, `{"a":[]}`, nil},
+		{"empty arrays", `"empty_arrays_mode":"legacy"`, 200, "application/json", `{"a":[ ],"c":[[],1]}`, 200, `{"a":[ ],"c":[[],1]}`, nil},
 		{"started", ``, 202, "", ``, 202, ``, nil},
 		{"checked", ``, 204, "", ``, 204, ``, nil},
-		{"failed", ``, 200, "application/json", `{"fail":1}`, 200, `{"fail":1}`, [][2]string{{"X-Amz-Function-Error", "Unhandled"}}},
+		{"failed", ``, 200, "application/json", `{"fail":1}`, 502, "*", nil},
 		{"failed with a status", `"unhandled_status":412`, 200, "application/json", `{"fail":1}`, 412, `{"fail":1}`, nil},
 		{"refused", ``, 404, "application/json", `{"Message":"no such function"}`, 500, "*", nil},
 

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -16,8 +17,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
-// MaxBody is the maximum request body size in bytes. AWS rejects events larger than 6 MB.
-const MaxBody = 8 << 20
+// maxEvent is the size in bytes of the largest event that Lambda takes. AWS itself refuses a smaller one for an asynchronous call.
+const maxEvent = 6 << 20
 
 // textTypes are the content types whose bodies are sent without base64 encoding.
 var textTypes = []string{"text/plain", "text/html", "application/xml", "text/xml", "application/soap+xml"}
@@ -62,7 +63,7 @@ func (p *plugin) buildEvent(x *pdk.Exchange) ([]byte, error) {
 		if err != nil || x.Exited() {
 			return nil, err
 		}
-		out = mergedArguments(x, body)
+		out = p.mergedArguments(x, body)
 	}
 
 	event, err := pdk.EncodeJSON(out)
@@ -76,25 +77,18 @@ func eventHeaders(x *pdk.Exchange) map[string]any {
 	return payload.Headers(&pdk.Request{Host: x.Request.Host, Header: *x.FilteredHeader()})
 }
 
-// readBody reads the request body. It returns nil if there is none or skip_large_bodies omits it.
+// readBody reads the request body. It returns nil if there is none.
 func (p *plugin) readBody(x *pdk.Exchange) ([]byte, error) {
-	limit := int64(MaxBody)
-	if p.SkipLargeBodies {
-		limit = min(limit, p.bodyBufferSize)
-	}
-	body, err := x.BufferBody(limit)
+	body, err := x.BufferBody(maxEvent)
 	switch {
 	case err == nil:
 		return body, x.ReserveTemporary(p.eventCost(x, body))
 	case x.Exited() || errors.Is(err, pdk.ErrOverloaded):
 		return nil, x.Overloaded()
-	case !errors.Is(err, pdk.ErrBodyTooLarge):
-		return nil, x.Fail(400, "") // the client's connection broke
-	case !p.SkipLargeBodies:
-		return nil, fmt.Errorf("request body has more than %d bytes", limit)
+	case errors.Is(err, pdk.ErrBodyTooLarge):
+		return nil, refuseTooLarge(x)
 	}
-	p.log.Error("request body is larger than client_body_buffer_size; invoking the function without it", "request_id", strings.Clone(x.ID), "limit", limit)
-	return nil, nil
+	return nil, x.Fail(400, "") // the client's connection broke
 }
 
 // eventCost estimates the memory, in bytes, needed to encode body as an event. The encoder's buffer
@@ -104,46 +98,54 @@ func (p *plugin) eventCost(x *pdk.Exchange, body []byte) int64 {
 	if p.GatewayCompatible {
 		return 2*int64(len(body)) + encoded
 	}
-	if p.ForwardRequestBody {
+	if p.ForwardRequestBody || !utf8.Valid(body) {
 		encoded *= 2 // the event contains the body twice: as text and as parsed arguments
 	}
 	return payload.ValuesCost(x.Request.Header.Get("Content-Type"), body) + encoded
 }
 
 // mergedArguments merges the query and body arguments into one object. A body that is a JSON array is
-// returned as is if the query is empty.
-func mergedArguments(x *pdk.Exchange, body []byte) any {
+// returned as is if the query is empty. A body that arguments cannot express, such as text or an image, is added whole.
+func (p *plugin) mergedArguments(x *pdk.Exchange, body []byte) any {
 	all := payload.Query(x.Upstream.RawQuery)
 	args, list, err := payload.Values(x.Request.Header.Get("Content-Type"), body)
-	if err != nil {
-		return all // the body has no arguments
-	}
-	if list && len(all) == 0 && len(args) > 0 {
+	isText := utf8.Valid(body)
+	if list && isText && len(all) == 0 {
 		return json.RawMessage(body)
 	}
+
 	maps.Copy(all, args)
+	isExpressed := err == nil && isText
+	if len(body) > 0 && !isExpressed {
+		p.addBody(x, all, body, err)
+	}
 	return all
 }
 
 func (p *plugin) forwardBody(x *pdk.Exchange, body []byte, o map[string]any) {
-	if body != nil {
-		o["request_body"] = string(body)
-	}
-
-	contentType := x.Request.Header.Get("Content-Type")
-	args, list, err := payload.Values(contentType, body)
+	args, list, err := payload.Values(x.Request.Header.Get("Content-Type"), body)
+	p.addBody(x, o, body, err)
 	switch {
 	case errors.Is(err, payload.ErrNoArguments):
 		o["request_body_args"] = map[string]any{}
-		if p.Base64EncodeBody && !slices.Contains(textTypes, contentType) {
-			o["request_body"] = base64.StdEncoding.EncodeToString(body)
-			o["request_body_base64"] = true
-		}
 	case err != nil: // the body does not match its content type
 	case list:
 		o["request_body_args"] = json.RawMessage(body)
 	default:
 		o["request_body_args"] = args
+	}
+}
+
+// addBody adds the body to an event, in Base64 if it may be binary. valuesErr is the error of [payload.Values].
+func (p *plugin) addBody(x *pdk.Exchange, event map[string]any, body []byte, valuesErr error) {
+	hasBinaryType := errors.Is(valuesErr, payload.ErrNoArguments) && !slices.Contains(textTypes, x.Request.Header.Get("Content-Type"))
+	mayBeBinary := hasBinaryType || !utf8.Valid(body)
+	switch {
+	case p.Base64EncodeBody && mayBeBinary:
+		event["request_body"] = base64.StdEncoding.EncodeToString(body)
+		event["request_body_base64"] = true
+	case body != nil:
+		event["request_body"] = string(body)
 	}
 }
 
@@ -163,7 +165,7 @@ func (p *plugin) gatewayEvent(x *pdk.Exchange, body []byte) map[string]any {
 	path, _, _ := strings.Cut(x.Upstream.Path, "?")
 	host, _ := expression.SplitHost(strings.ToLower(q.Host))
 	prefix, _, _ := strings.Cut(host, ".")
-	identity := map[string]any{"sourceIp": q.Peer.Addr().Unmap().String()}
+	identity := map[string]any{"sourceIp": q.Client.Addr().Unmap().String()}
 	if agent, ok := headers["user-agent"]; ok {
 		identity["userAgent"] = agent
 	}

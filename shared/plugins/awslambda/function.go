@@ -69,7 +69,7 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 
 	host := cmp.Or(c.Host, "lambda."+f.region+amazon.Domain(f.region))
 	f.url = invokeURL(host, c)
-	f.header = http.Header{"X-Amz-Invocation-Type": {c.InvocationType}, "X-Amz-Log-Type": {c.LogType}}
+	f.header = http.Header{"X-Amz-Invocation-Type": {c.InvocationType}}
 
 	defaultCredentials := amazon.DefaultCredentials(env, f.region, c.IMDSVersion == "v2")
 	key, err := pdk.SharedKey([]any{

@@ -11,7 +11,7 @@ var Hints = schema.Hints{
 	Category: layout.Serverless,
 	First:    layout.Paths("function_name aws_region qualifier aws_key aws_secret"),
 	Groups: []schema.FieldGroup{
-		layout.Group("Request and response", "forward_* is_proxy_integration awsgateway_compatible *_bodies *_body unhandled_status *_mode preserve_*"),
+		layout.Group("Request and response", "forward_* is_proxy_integration awsgateway_compatible *_body unhandled_status preserve_*"),
 		layout.Group("IAM role", "aws_*"),
 		layout.Group("Connection", "host port disable_https ssl_verify proxy_url timeout keepalive"),
 	},

@@ -21,50 +21,13 @@ func isJSON(contentType string) bool {
 }
 
 // unwrapJSON converts a function's JSON result to the response body. A JSON string is unquoted. Any
-// other value is returned unchanged, except that legacy mode turns empty arrays into objects.
-func unwrapJSON(body []byte, legacy bool) []byte {
-	if !json.Valid(body) {
-		return body
-	}
+// other value is returned unchanged.
+func unwrapJSON(body []byte) []byte {
 	var text string
 	if bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte(`"`)) && json.Unmarshal(body, &text) == nil {
 		return []byte(text)
 	}
-	if legacy {
-		return emptyArraysToObjects(body)
-	}
 	return body
-}
-
-// emptyArraysToObjects replaces each [] with {} in body, which must be valid JSON.
-func emptyArraysToObjects(body []byte) []byte {
-	out := make([]byte, 0, len(body))
-	quoted := false
-	for i := 0; i < len(body); i++ {
-		c := body[i]
-		switch {
-		case quoted && c == '\\':
-			out = append(out, c, body[i+1])
-			i++
-			continue
-		case c == '"':
-			quoted = !quoted
-		case c == '[' && !quoted:
-			end := i + 1
-			for strings.IndexByte(" \t\r\n", body[end]) >= 0 {
-				end++
-			}
-			if body[end] == ']' {
-				out = append(out, '{', '}')
-				i = end
-				continue
-			}
-		}
-
-		out = append(out, c)
-	}
-
-	return out
 }
 
 // proxyResponse is the result of a function when is_proxy_integration is set.

@@ -41,12 +41,12 @@ func configField() schema.Field {
 		schema.OneOf("RequestResponse", "Event", "DryRun").Named("invocation_type").AsRequired().Defaults("RequestResponse").
 			Described("Invoke synchronously (RequestResponse), asynchronously (Event), or only check permissions (DryRun)."),
 		schema.OneOf("Tail", "None").Named("log_type").AsRequired().Defaults("Tail").
-			Described("Tail sends clients the end of the function's log in X-Amz-Log-Result."),
+			Described("Has no effect: clients get no log."),
 		schema.Host().Named("host").Described("Host to call instead of AWS's own."),
 		schema.Port().Named("port").Defaults(443).Described("Port of the Lambda endpoint."),
 		boolean("disable_https", false).Described("Connect without TLS."),
 		schema.Field{Name: "unhandled_status", Type: schema.Integer, Between: []float64{100, 999}}.
-			Described("Status to return instead of 200, 202 or 204 when the function fails."),
+			Described("Status with which clients get a failed function's error and stack trace, instead of a plain 502."),
 		boolean("forward_request_method", false).Described("Send the method as request_method."),
 		boolean("forward_request_uri", false).Described("Send the path and query as request_uri and request_uri_args."),
 		boolean("forward_request_headers", false).Described("Send the headers as request_headers."),
@@ -55,12 +55,12 @@ func configField() schema.Field {
 			Described("Take the status, headers and body from the function's result, like an Amazon API Gateway proxy integration."),
 		boolean("awsgateway_compatible", false).Described("Send the request in Amazon API Gateway's payload format 1.0."),
 		schema.URL().Named("proxy_url").Described("URL of an HTTP proxy."),
-		boolean("skip_large_bodies", true).Described("Omit bodies larger than the client_body_buffer_size setting."),
+		boolean("skip_large_bodies", true).Described("Has no effect: no body is omitted."),
 		boolean("base64_encode_body", true).Described("Base64-encode bodies that may be binary."),
 		schema.OneOf("v1", "v2").Named("aws_imds_protocol_version").AsRequired().Defaults("v1").
 			Described("Version of the instance metadata service. v2 always requires a session token."),
 		schema.OneOf("legacy", "correct").Named("empty_arrays_mode").AsRequired().Defaults("legacy").
-			Described("legacy turns empty arrays in the function's JSON into objects; correct preserves them."),
+			Described("Has no effect: arrays stay arrays."),
 		schema.SSLVerify().Described("Whether the certificates of a custom host and STS endpoint are verified. Those of AWS's own hosts always are."),
 		boolean("preserve_lambda_api_error_code", false).AsExtra().Described("Whether clients get the status of an error of the Lambda API instead of 500."),
 		schema.OneOf("1.0", "2.0").Named("awsgateway_compatible_payload_version").Defaults("1.0").AsUnsupported().AsExtra(),
@@ -88,7 +88,6 @@ type config struct {
 	FunctionName          string  `json:"function_name"`
 	Qualifier             string  `json:"qualifier"`
 	InvocationType        string  `json:"invocation_type"`
-	LogType               string  `json:"log_type"`
 	Host                  string  `json:"host"`
 	Port                  int     `json:"port"`
 	DisableHTTPS          bool    `json:"disable_https"`
@@ -100,10 +99,8 @@ type config struct {
 	IsProxyIntegration    bool    `json:"is_proxy_integration"`
 	GatewayCompatible     bool    `json:"awsgateway_compatible"`
 	ProxyURL              string  `json:"proxy_url"`
-	SkipLargeBodies       bool    `json:"skip_large_bodies"`
 	Base64EncodeBody      bool    `json:"base64_encode_body"`
 	IMDSVersion           string  `json:"aws_imds_protocol_version"`
-	EmptyArraysMode       string  `json:"empty_arrays_mode"`
 	SSLVerify             bool    `json:"ssl_verify"`
 	PreserveAPIError      bool    `json:"preserve_lambda_api_error_code"`
 }
