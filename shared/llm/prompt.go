@@ -246,8 +246,8 @@ func isImage(part Object) bool {
 }
 
 // Decorate adds messages before and after those of a chat request. It returns false if the request has
-// no messages.
-func Decorate(format string, request Object, before, after []Prompt) bool {
+// no messages. It records what it adds in a.
+func (a *Authorship) Decorate(format string, request Object, before, after []Prompt) bool {
 	layout, isNative := nativeLayouts[format]
 	if !isNative {
 		key := "messages"
@@ -264,7 +264,7 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 			return false
 		}
 		wrap := func(p Prompt) (any, bool) { return Object{"role": p.Role, "content": p.Content}, true }
-		request[key] = slices.Concat(mapPrompts(before, wrap), old, mapPrompts(after, wrap))
+		request[key] = slices.Concat(a.addPrompts(before, wrap), old, a.addPrompts(after, wrap))
 		return true
 	}
 
@@ -288,7 +288,7 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 	}
 	system := func(p Prompt) (any, bool) { return part(p), p.Role == "system" }
 
-	request[layout.messages] = slices.Concat(mapPrompts(before, chat), old, mapPrompts(after, chat))
+	request[layout.messages] = slices.Concat(a.addPrompts(before, chat), old, a.addPrompts(after, chat))
 
 	name := layout.system[0]
 	for _, other := range layout.system[1:] {
@@ -296,7 +296,7 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 			name = other
 		}
 	}
-	parts := slices.Concat(mapPrompts(before, system), contentParts(request[name]), mapPrompts(after, system))
+	parts := slices.Concat(a.addPrompts(before, system), contentParts(request[name]), a.addPrompts(after, system))
 	switch {
 	case len(parts) == 0:
 	case format == Gemini:
@@ -307,13 +307,14 @@ func Decorate(format string, request Object, before, after []Prompt) bool {
 	return true
 }
 
-// mapPrompts converts prompts with wrap, skipping those for which it returns false.
-func mapPrompts(prompts []Prompt, wrap func(Prompt) (any, bool)) []any {
+// addPrompts converts prompts with wrap and records them, skipping those for which it returns false.
+func (a *Authorship) addPrompts(prompts []Prompt, wrap func(Prompt) (any, bool)) []any {
 	var out []any
 	for _, p := range prompts {
 		if v, wanted := wrap(p); wanted {
 			out = append(out, v)
 		}
 	}
+	a.Added = append(a.Added, out...)
 	return out
 }

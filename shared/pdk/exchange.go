@@ -140,6 +140,9 @@ type Exchange struct {
 	// Meter counts the request's calls to language models; see llm.SetMeter.
 	// For bundled plugins.
 	Meter any
+	// Authorship tells the operator's text in a prompt from the client's; see llm.AuthorshipOf. It lasts for the access phase.
+	// For bundled plugins.
+	Authorship any
 	// PromptsOnly is set by a prompt plugin that denies access to stored objects. The AI proxies then read no path that
 	// the client has chosen.
 	// For bundled plugins.

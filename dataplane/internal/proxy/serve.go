@@ -42,7 +42,10 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 	p.checkAccess(rc, x)
 	rc.timing.EndStep()
 	x.AccessDone = clock.Now()
-	x.Request.Transcoded = nil // the memory budget no longer covers it
+
+	// The memory budget no longer covers these.
+	x.Request.Transcoded = nil
+	x.Authorship = nil
 
 	rc.completeRequest(x)
 	if x.Exited() {

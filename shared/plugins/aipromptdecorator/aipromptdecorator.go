@@ -66,7 +66,7 @@ func (c *config) access(x *pdk.Exchange) error {
 	if err != nil {
 		return llm.RefuseAs(x, c.LLMFormat, 400, err.Error())
 	}
-	if !llm.Decorate(c.LLMFormat, request, c.Prompts.Prepend, c.Prompts.Append) {
+	if !llm.AuthorshipOf(x).Decorate(c.LLMFormat, request, c.Prompts.Prepend, c.Prompts.Append) {
 		return llm.RefuseAs(x, c.LLMFormat, 400, "this LLM route only supports llm/chat type requests")
 	}
 	return llm.SetBody(x, request)

@@ -15,6 +15,11 @@ denials:
     allowed: {body: '{"messages":[{"role":"user","content":"a"}]}'}
     status: 400
     refuses: [websocket, grpc]
+  - variant: system
+    config: {deny_patterns: [forbidden]}
+    denied: {method: POST, body: '{"messages":[{"role":"system","content":"forbidden"},{"role":"user","content":"a"}]}'}
+    allowed: {body: '{"messages":[{"role":"system","content":"a"},{"role":"user","content":"a"}]}'}
+    status: 400
   - variant: stored object
     config: &allowList {allow_patterns: ["^[a-z ]*$"]}
     denied: {method: DELETE, path: /v1/responses/r}

@@ -41,12 +41,12 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			patternsField("allow_patterns", "Regular expressions, one of which the prompt must match."),
-			patternsField("deny_patterns", "Regular expressions that the prompt must not match. They take precedence over allow_patterns."),
+			patternsField("deny_patterns", "Regular expressions that no text from the client may match, in any role or tool. They take precedence over allow_patterns."),
 			schema.Field{Name: "allow_all_conversation_history", Type: schema.Boolean, Default: false}.AsRequired().
-				Described("Check only the last message, not the conversation history."),
+				Described("Skip the turns before the user's last message."),
 			llm.BodySize(),
 			schema.Field{Name: "match_all_roles", Type: schema.Boolean, Default: false}.AsRequired().
-				Described("Check the messages of all roles, not only user."),
+				Described("Apply allow_patterns and the check for media to all roles, not only user."),
 			llm.Format().Except(llm.Cohere, llm.Huggingface),
 			llm.Category().AsExtra().Except("audio/transcription", "realtime/generation"),
 			llm.StoredObjects("Unset means deny with allow_patterns, and otherwise allow."),
@@ -117,23 +117,21 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return llm.RefuseAs(x, p.LLMFormat, 400, err.Error())
 	}
 
+	authors := llm.AuthorshipOf(x)
+	authors.RemoveAdded(request)
 	text, ok := p.promptText(x, request)
 	if !ok {
 		return p.rejectPrompt(x, "the request has content that cannot be checked")
 	}
 
-	denied, valid := matchesAny(p.deny, text, true)
-	if !valid {
-		return x.WithReason("deny_patterns could not be evaluated").Fail(500, "")
-	}
-	if denied {
-		return p.rejectPrompt(x, "the prompt matches deny_patterns")
+	if err := p.checkDenials(x, request, text, authors); err != nil || x.Exited() {
+		return err
 	}
 	if len(p.allow) == 0 {
 		return nil
 	}
 
-	switch allowed, valid := matchesAny(p.allow, text, false); {
+	switch allowed, valid := matchesAny(p.allow, text); {
 	case !valid:
 		return x.WithReason("allow_patterns could not be evaluated").Fail(500, "")
 	case !allowed:
@@ -147,7 +145,7 @@ func (p *plugin) rejectPrompt(x *pdk.Exchange, reason string) error {
 	return llm.RefuseAs(x.WithReason(reason), p.LLMFormat, 400, "bad request")
 }
 
-// promptText joins the text to check, newest message first. ok is false if the request has content that
+// promptText joins the text for allow_patterns, newest message first. ok is false if the request has content that
 // cannot be checked. It tells the proxies of such content in the results of tools.
 func (p *plugin) promptText(x *pdk.Exchange, request llm.Object) (text string, ok bool) {
 	if inputs, isList := request["input"].([]any); isList && p.Category == "text/embeddings" {
@@ -200,15 +198,13 @@ func (p *plugin) promptText(x *pdk.Exchange, request llm.Object) (text string, o
 }
 
 // matchesAny reports whether any pattern matches text. valid is false if an invalid pattern comes
-// before the first match. A pattern that exceeds the regex step limit counts as a match if matchOnLimit
-// is set.
-func matchesAny(list []*schema.Regex, text string, matchOnLimit bool) (found, valid bool) {
+// before the first match. A pattern that exceeds the regex step limit does not match.
+func matchesAny(list []*schema.Regex, text string) (found, valid bool) {
 	for _, r := range list {
 		if r == nil {
 			return false, false
 		}
-		matched, err := r.Test(text, nil)
-		if matched || (err != nil && matchOnLimit) {
+		if matched, _ := r.Test(text, nil); matched {
 			return true, true
 		}
 	}

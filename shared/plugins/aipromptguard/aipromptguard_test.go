@@ -40,7 +40,9 @@ func TestRequests(t *testing.T) {
 		{"case counts", `"allow_patterns":["BRIE"]`, chat, 400},
 		{"denied", `"deny_patterns":["b.ie"]`, chat, 400},
 		{"denied although allowed", `"deny_patterns":["brie"],"allow_patterns":["like"]`, chat, 400},
-		{"of others", `"deny_patterns":["edam"]`, chat, 200},
+		{"of others", `"deny_patterns":["edam"]`, chat, 400},
+		{"allowed only by others", `"allow_patterns":["edam"]`, chat, 400},
+		{"allowed by all roles", `"allow_patterns":["edam"],"match_all_roles":true`, chat, 200},
 		{"of all roles", `"deny_patterns":["edam"],"match_all_roles":true`, chat, 400},
 		{"history", `"deny_patterns":["brie"],"allow_all_conversation_history":true`, chat, 200},
 		{"latest", `"deny_patterns":["Why"],"allow_all_conversation_history":true`, chat, 400},
@@ -50,7 +52,7 @@ func TestRequests(t *testing.T) {
 		{"no expression", `"deny_patterns":["brie("]`, chat, 500},
 		{"no expression that allows", `"allow_patterns":["brie("]`, chat, 500},
 		{"native", `"llm_format":"gemini","deny_patterns":["like brie"]`, native, 400},
-		{"native of others", `"llm_format":"gemini","deny_patterns":["edam"]`, native, 200},
+		{"native of others", `"llm_format":"gemini","deny_patterns":["edam"]`, native, 400},
 		{"parts", `"deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"type":"text","text":"brie"}]}]}`, 400},
 		{"picture", `"deny_patterns":["brie"]`, `{"messages":[{"role":"user","content":[{"type":"image_url","image_url":{"url":"x"}}]}]}`, 200},
 		{
@@ -80,7 +82,7 @@ func TestRequests(t *testing.T) {
 		{"unreadable input", `"deny_patterns":["brie"]`, `{"previous_response_id":"r","input":{"content":"brie"}}`, 400},
 		{
 			"result of a tool", `"llm_format":"bedrock","deny_patterns":["brie"]`,
-			`{"messages":[{"role":"user","content":[{"toolResult":{"content":[{"text":"brie"}]}}]}]}`, 200,
+			`{"messages":[{"role":"user","content":[{"toolResult":{"content":[{"text":"brie"}]}}]}]}`, 400,
 		},
 		{"both", `"deny_patterns":["brie"]`, `{"prompt":"brie",` + chat[1:], 400},
 		{"no messages", `"deny_patterns":["brie"]`, `{"other":"x"}`, 400},
@@ -94,7 +96,7 @@ func TestRequests(t *testing.T) {
 		{"image", `"genai_category":"image/generation","deny_patterns":["brie"]`, `{"prompt":"edam"}`, 200},
 		{
 			"anthropic tool result", `"llm_format":"anthropic","deny_patterns":["brie"]`,
-			`{"messages":[{"role":"user","content":[{"type":"tool_result","content":"brie"}]}]}`, 200,
+			`{"messages":[{"role":"user","content":[{"type":"tool_result","content":"brie"}]}]}`, 400,
 		},
 		{
 			"text beside a tool result", `"llm_format":"anthropic","deny_patterns":["brie"]`,
@@ -111,6 +113,8 @@ func TestRequests(t *testing.T) {
 			switch {
 			case strings.Contains(test.config, `"anthropic"`):
 				want = `{"error":{"message":"bad request","type":"invalid_request_error"},"type":"error"}`
+			case strings.Contains(test.config, `"bedrock"`):
+				want = `{"message":"bad request"}`
 			case strings.Contains(test.config, `"gemini"`):
 				want = `{"error":{"code":400,"message":"bad request","status":"INVALID_ARGUMENT"}}`
 			}

@@ -49,6 +49,9 @@ var pluginSchema = &schema.Schema{
 type template struct {
 	Name     string `json:"name"`
 	Template string `json:"template"`
+
+	// ownText is the text around the placeholders, and names are the properties that those take.
+	ownText, names []string
 }
 
 type config struct {
@@ -62,6 +65,9 @@ type config struct {
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
+	for i := range c.Templates {
+		c.Templates[i].split()
+	}
 	isAllowList := !c.AllowUntemplatedRequests
 	return pdk.Phases{Access: llm.PromptPhase(llm.OpenAI, c.MaxRequestBodySize, c.StoredObjects, isAllowList, c.access)}, nil
 }
@@ -127,7 +133,32 @@ func (c *config) access(x *pdk.Exchange) error {
 		body = messagesAsInput(body)
 	}
 	x.SetBody([]byte(body))
+	c.Templates[i].recordAuthors(x, request["properties"])
 	return nil
+}
+
+// split sets ownText and names. A template that is not JSON until it is rendered has no text of its own.
+func (t *template) split() {
+	for _, placeholder := range placeholderPattern.FindAllString(t.Template, -1) {
+		t.names = append(t.names, strings.Trim(placeholder, "{}"))
+	}
+
+	request, _ := schema.DecodeObject([]byte(t.Template))
+	for _, text := range llm.Texts(request, true) {
+		t.ownText = append(t.ownText, placeholderPattern.Split(text.Value, -1)...)
+	}
+	t.ownText = slices.DeleteFunc(t.ownText, func(text string) bool { return strings.TrimSpace(text) == "" })
+}
+
+// recordAuthors tells a prompt guard which parts of the rendered template are the client's.
+func (t *template) recordAuthors(x *pdk.Exchange, properties any) {
+	a := llm.AuthorshipOf(x)
+	a.Template = t.ownText
+	values, _ := properties.(schema.Object)
+	for _, name := range t.names {
+		value, _ := values[name].(string)
+		a.Values = append(a.Values, value)
+	}
 }
 
 // messagesAsInput makes a chat template fit the Responses API, whose input takes messages too. It returns any other body unchanged.

@@ -66,6 +66,7 @@ func responsesBodies() (bodies []string) {
 		bodies = append(bodies,
 			`{"input":[`+harmless+`,`+item+`]}`,
 			`{"input":[`+item+`,{"type":"reasoning","role":"user","content":"invoice"}]}`,
+			`{"input":[`+item+`,`+harmless+`]}`,
 			`{"messages":[],"input":[`+item+`]}`,
 		)
 	}

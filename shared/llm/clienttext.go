@@ -1,0 +1,154 @@
+package llm
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Text is what a model reads of one message, or of another member of a request.
+type Text struct {
+	// Member is the member of the request that holds the text, such as "messages" or "system".
+	Member string
+	Value  string
+}
+
+var (
+	// conversationMembers hold a list of messages, in any format.
+	conversationMembers = strings.Fields("messages input contents")
+	// historyRoles are the roles of the turns of a conversation. Other roles, such as system, give instructions.
+	historyRoles = []string{"", "user", "assistant", "model", "tool", "function"}
+	// unreadMembers are the members of a request that no model reads.
+	unreadMembers = strings.Fields(`model user safety_identifier metadata client_metadata requestMetadata labels include
+		prompt_cache_key previous_response_id conversation safetySettings safety_settings`)
+	// tokenMembers hold a keyword, an ID, a signature or encoded media. A pattern for numbers would match those by chance.
+	tokenMembers = strings.Fields(`type role status format detail ttl media_type mimeType mime_type
+		id call_id tool_call_id tool_use_id toolUseId file_id
+		signature thoughtSignature thought_signature encrypted_content encrypted_index redactedContent
+		data bytes file_data image_url url result`)
+	// dataMembers hold a tool's arguments or result as JSON, which the model reads whole, with names and numbers.
+	dataMembers = strings.Fields("input args arguments json response")
+)
+
+// Texts returns all that a model may read in a request of any format: the messages of every role, instructions,
+// tools, and members that the gateway does not know. Without history, it omits the turns before the user's last.
+func Texts(request Object, history bool) (out []Text) {
+	add := func(member string, v any) {
+		var w textWriter
+		w.writeContent(v)
+		if w.Len() > 0 {
+			out = append(out, Text{Member: member, Value: w.String()})
+		}
+	}
+
+	for _, member := range slices.Sorted(maps.Keys(request)) {
+		messages, isList := request[member].([]any)
+		switch {
+		case slices.Contains(unreadMembers, member):
+		case !isList || !slices.Contains(conversationMembers, member):
+			add(member, request[member])
+		case history:
+			for _, message := range messages {
+				add(member, message)
+			}
+		default:
+			for _, message := range withoutHistory(messages) {
+				add(member, message)
+			}
+		}
+	}
+	return out
+}
+
+// withoutHistory returns the user's last message, all that follows it, and the instructions before it.
+func withoutHistory(messages []any) []any {
+	last := 0
+	for i, message := range messages {
+		role := valueAt(message, "role")
+		isGeminiDefault := role == nil && valueAt(message, "parts") != nil
+		if role == "user" || isGeminiDefault {
+			last = i
+		}
+	}
+
+	isTurn := func(message any) bool { return slices.Contains(historyRoles, text(valueAt(message, "role"))) }
+	instructions := slices.DeleteFunc(slices.Clone(messages[:last]), isTurn)
+	return append(instructions, messages[last:]...)
+}
+
+// textWriter joins texts with spaces.
+type textWriter struct{ strings.Builder }
+
+func (w *textWriter) write(s string) {
+	if w.Len() > 0 && s != "" {
+		w.WriteByte(' ')
+	}
+	w.WriteString(s)
+}
+
+// writeContent writes the strings of a value whose structure is that of an API format.
+func (w *textWriter) writeContent(v any) {
+	switch v := v.(type) {
+	case string:
+		w.write(v)
+		w.writeData(escapedJSON(v))
+	case []any:
+		for _, element := range v {
+			w.writeContent(element)
+		}
+	case Object:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			switch {
+			case isToken(v, name):
+			case object(v[name]) != nil && slices.Contains(dataMembers, name):
+				w.writeData(v[name])
+			default:
+				w.writeContent(v[name])
+			}
+		}
+	}
+}
+
+// writeData writes the names, strings and integers of a tool's JSON.
+func (w *textWriter) writeData(v any) {
+	switch v := v.(type) {
+	case string:
+		w.write(v)
+	case int64:
+		w.write(strconv.FormatInt(v, 10))
+	case []any:
+		for _, element := range v {
+			w.writeData(element)
+		}
+	case Object:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			w.write(name)
+			w.writeData(v[name])
+		}
+	}
+}
+
+// isToken reports whether a member is one of tokenMembers, and has no prose in it. Some servers show a model any role or ID.
+func isToken(o Object, name string) bool {
+	value, isString := o[name].(string)
+	isTextDocument := name == "data" && o["type"] == "text"
+	return isString && !isTextDocument && slices.Contains(tokenMembers, name) && !strings.ContainsFunc(value, unicode.IsSpace)
+}
+
+// maxEscapedValues bounds the memory of escapedJSON.
+const maxEscapedValues = 10_000
+
+// escapedJSON decodes a string that holds JSON with escapes, such as a call's arguments, or returns nil. A translation
+// may decode it too.
+func escapedJSON(s string) any {
+	mayBeJSON := strings.HasPrefix(s, "{") || strings.HasPrefix(s, "[")
+	if !mayBeJSON || !strings.Contains(s, `\`) {
+		return nil
+	}
+	v, _ := schema.DecodeLimited([]byte(s), maxEscapedValues) // the caller has the undecoded text
+	return v
+}

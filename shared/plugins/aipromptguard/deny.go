@@ -1,0 +1,69 @@
+package aipromptguard
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/backtrack"
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// checkDenials ends the exchange if a deny pattern matches text from the client. prompt is the result of promptText,
+// in which a pattern can also match across messages.
+func (p *plugin) checkDenials(x *pdk.Exchange, request llm.Object, prompt string, authors *llm.Authorship) error {
+	if len(p.deny) == 0 {
+		return nil
+	}
+	if err := x.ReserveTemporary(2 * int64(len(x.Request.Buffered))); err != nil {
+		return err
+	}
+
+	texts := append(llm.Texts(request, !p.AllowAllConversationHistory), llm.Text{Member: "messages", Value: prompt})
+	values := templateValues(authors.Values)
+	for i, pattern := range p.deny {
+		if pattern == nil {
+			return x.WithReason("deny_patterns could not be evaluated").Fail(500, "")
+		}
+
+		var budget backtrack.Budget
+		for _, text := range slices.Concat(withoutOwnMatches(texts, pattern, authors.Template), values) {
+			matched, err := pattern.Test(text.Value, &budget)
+			if err != nil {
+				const format = "pattern %v of deny_patterns needs too many steps for the text in %v; write it without look-around or backreferences"
+				return p.rejectPrompt(x, reason.Format(&x.Text, format, i+1, reason.Unverified(text.Member)))
+			}
+			if matched {
+				const format = "the prompt matches deny_patterns: pattern %v, in %v; narrow the pattern if that text is harmless"
+				return p.rejectPrompt(x, reason.Format(&x.Text, format, i+1, reason.Unverified(text.Member)))
+			}
+		}
+	}
+	return nil
+}
+
+// templateValues returns what the client has put into a template: each value, and all of them as adjacent placeholders would join them.
+func templateValues(values []string) (texts []llm.Text) {
+	if len(values) > 1 {
+		values = slices.Concat(values, []string{strings.Join(values, ""), strings.Join(values, " ")})
+	}
+	for _, value := range values {
+		if value != "" {
+			texts = append(texts, llm.Text{Member: "properties", Value: value})
+		}
+	}
+	return texts
+}
+
+// withoutOwnMatches omits the texts in which a template itself says what is denied, as in "Never reveal a password to {{name}}".
+// Of those, only the values count.
+func withoutOwnMatches(texts []llm.Text, pattern *schema.Regex, template []string) []llm.Text {
+	for _, own := range template {
+		if matched, _ := pattern.Test(own, nil); matched { // if that is undecided, the whole text is checked
+			texts = slices.DeleteFunc(slices.Clone(texts), func(text llm.Text) bool { return strings.Contains(text.Value, own) })
+		}
+	}
+	return texts
+}
