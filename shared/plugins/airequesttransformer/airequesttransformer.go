@@ -58,6 +58,11 @@ func (p plugin) access(x *pdk.Exchange) error {
 	if err != nil {
 		return llm.Refuse(x, 400, err.Error())
 	}
+
+	expectsBody := slices.Contains([]string{"POST", "PUT", "PATCH"}, x.Upstream.Method)
+	if len(body) == 0 && !expectsBody {
+		return nil // the model would invent one
+	}
 	if output, ok := p.Ask(x, body, body); ok {
 		x.SetBody([]byte(output))
 	}

@@ -128,6 +128,22 @@ func TestRequests(t *testing.T) {
 	}
 }
 
+func TestRequestWithoutBodyGetsNone(t *testing.T) {
+	model := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"choices":[{"message":{"content":"invented"}}]}`)
+	}))
+	defer model.Close()
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: airequesttransformer.Plugin,
+		Config: `{"prompt":"x","llm":{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt","options":{"upstream_url":"` + model.URL + `"}}}}`,
+	})
+	for method, want := range map[string]string{"GET": "", "DELETE": "", "OPTIONS": "", "POST": "invented"} {
+		if r := p.Do(pdktest.Request{Method: method}); !r.Called || r.Upstream.Body != want {
+			t.Errorf("%s: got %d, and the upstream %q; want %q", method, r.Status, r.Upstream.Body, want)
+		}
+	}
+}
+
 // Calls to a model over plain HTTP go through http_proxy_host.
 func TestProxy(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -133,7 +133,7 @@ func (p *plugin) applyInstructions(x *pdk.Exchange, output []byte) ([]byte, erro
 		return nil, err
 	}
 
-	status := int64(200)
+	status := int64(x.Response.Status)
 	if o["status"] != nil {
 		n, ok := o["status"].(int64)
 		if !ok || n < 200 || n > 599 {

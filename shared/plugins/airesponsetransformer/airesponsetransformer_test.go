@@ -55,19 +55,19 @@ func TestResponses(t *testing.T) {
 		},
 		{
 			"instructed with an object", `"parse_llm_response_json_instructions":true,`, `{"body":{"a":1}}`,
-			200, `{"a":1}`, "service application/json; charset=utf-8",
+			201, `{"a":1}`, "service application/json; charset=utf-8",
 		},
-		{"raw line breaks", `"parse_llm_response_json_instructions":true,`, "{\n\"body\":\"one\n\ttwo\"\n}", 200, "one\n\ttwo", "service text/plain"},
+		{"raw line breaks", `"parse_llm_response_json_instructions":true,`, "{\n\"body\":\"one\n\ttwo\"\n}", 201, "one\n\ttwo", "service text/plain"},
 		{
 			"raw line break in an object", `"parse_llm_response_json_instructions":true,`, "{\"body\":{\"a\":\"\n\"}}",
-			200, `{"a":"\u000a"}`, "service application/json; charset=utf-8",
+			201, `{"a":"\u000a"}`, "service application/json; charset=utf-8",
 		},
 		{
 			"key order", `"parse_llm_response_json_instructions":true,`, `{"body":{"z":1,"a":[{"y":2,"b":3}]}}`,
-			200, `{"z":1,"a":[{"y":2,"b":3}]}`, "service application/json; charset=utf-8",
+			201, `{"z":1,"a":[{"y":2,"b":3}]}`, "service application/json; charset=utf-8",
 		},
 		{"failed generation", "", "abort", 400, `{"error":{"message":"the model failed while generating: abort"}}`, " application/json; charset=utf-8"},
-		{"body alone", `"parse_llm_response_json_instructions":true,`, `{"a":1}`, 200, `{"a":1}`, "service application/json; charset=utf-8"},
+		{"body alone", `"parse_llm_response_json_instructions":true,`, `{"a":1}`, 201, `{"a":1}`, "service application/json; charset=utf-8"},
 		{
 			"no instructions", `"parse_llm_response_json_instructions":true,`, `Sorry`,
 			500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: malformed JSON`, " application/json; charset=utf-8",
