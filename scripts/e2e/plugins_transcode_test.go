@@ -121,9 +121,9 @@ func TestTranscoding(t *testing.T) {
 	}
 
 	rest, web := headers{"X-As", "rest"}, headers{"X-As", "web"}
-	n.awaitHeader("/v1/books/7", "Access-Control-Allow-Origin", "*", headers{"X-As", "broken"})
-	n.awaitHeader("/v1/books/7", "Access-Control-Allow-Origin", "*", web)
-	n.awaitHeader("/v1/books/7", "Access-Control-Allow-Origin", "*", rest)
+	n.awaitStatus("/v1/books/7", 500, headers{"X-As", "broken"})
+	n.awaitStatus("/v1/books/7", 400, web)
+	n.awaitStatus("/v1/books/7", 200, rest)
 
 	for _, test := range []struct {
 		method, path string

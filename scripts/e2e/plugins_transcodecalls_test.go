@@ -117,7 +117,7 @@ func newNotesFixture(t *testing.T) *notesFixture {
 	f.must("POST", "/services", form("name", "notes", "url", "grpc://"+listener.Addr().String()), 201)
 	route("/notes.Notes/", "grpc-web")
 	route("/", "grpc-gateway")
-	f.nodes[0].awaitHeader("/nowhere", "Access-Control-Allow-Origin", "*")
+	f.nodes[0].awaitStatus("/nowhere", 400)
 	return f
 }
 
@@ -256,6 +256,10 @@ func TestTranscodedFailuresAreNoSuccess(t *testing.T) {
 			body, err := io.ReadAll(r.Body)
 			if got := fmt.Sprint(strings.Count(string(body), `"steps"`), " ", r.Trailer.Get("grpc-status")); got != want || err != nil {
 				t.Errorf("%s %s: got messages and status %s, %v; want %s", r.Proto, path, got, err, want)
+			}
+			showsFailure := strings.HasSuffix(string(body), `{"error":{"code":5,"message":"no luck"}}`)
+			if showsFailure != (r.Trailer.Get("grpc-status") == "5") {
+				t.Errorf("%s %s: got the body %s with the trailers %v", r.Proto, path, body, r.Trailer)
 			}
 		}
 	}

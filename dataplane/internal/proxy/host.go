@@ -80,6 +80,16 @@ func (host *pluginHost) RecheckOnChange(digest func(*pdk.Exchange) uint64, check
 	rc.rechecks = append(rc.rechecks, recheck{owner: owner, digest: digest, check: check, checked: digest(rc.x)})
 }
 
+// HeaderFilterOf implements pdk.Previewer.
+func (host *pluginHost) HeaderFilterOf(plugin string) func(*pdk.Exchange) error {
+	for _, i := range host.rc.plugins {
+		if i.Plugin.Name == plugin {
+			return i.Phases.HeaderFilter
+		}
+	}
+	return nil
+}
+
 // BackendID implements pdk.RouteHost.
 func (host *pluginHost) BackendID() string {
 	if host.rc.rules == nil {

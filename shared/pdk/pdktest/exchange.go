@@ -186,6 +186,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 	slices.SortStableFunc(chain, func(a, b *Plugin) int { return b.Order - a.Order })
 	r := &Result{Exchange: x}
 	h := hostOf(x)
+	h.chain = chain
 
 	handleErr := func(err error) {
 		x.ReleaseTemporary()

@@ -32,6 +32,7 @@ type host struct {
 	ctx    context.Context //nolint:containedctx // it lives as long as the exchange
 	cancel context.CancelCauseFunc
 
+	chain       []*Plugin
 	record      HostRecord
 	afterAccess []func() func()
 	rechecks    []recheck
@@ -75,6 +76,15 @@ func (*host) HashValue() (string, bool)        { return "", false }
 func (h *host) BackendID() string              { return h.o.BackendID }
 func (h *host) LatestView() pdk.View           { return h.x.View }
 func (h *host) AllowHeaderSize(size int)       { h.record.HeaderSize = size }
+
+func (h *host) HeaderFilterOf(plugin string) func(*pdk.Exchange) error {
+	for _, p := range h.chain {
+		if p.Name == plugin {
+			return p.Phases.HeaderFilter
+		}
+	}
+	return nil
+}
 
 func (h *host) RecordAuthFailure(reason, message string) {
 	h.record.AuthFailure = cmp.Or(reason, message)

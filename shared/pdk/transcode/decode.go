@@ -1,10 +1,13 @@
 package transcode
 
 import (
+	"encoding/base64"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -15,7 +18,7 @@ import (
 
 // AppendJSON appends a message as JSON in Kong's format, which differs from the canonical protobuf
 // mapping: fields keep their names from the .proto file, all integers are numbers, bytes are plain
-// strings, and timestamps are whole seconds in UTC without a zone. Fields without presence are always
+// strings if they are UTF-8, and timestamps are whole seconds in UTC without a zone. Fields without presence are always
 // included.
 func AppendJSON(b []byte, kind protoreflect.MessageDescriptor, message []byte) ([]byte, error) {
 	m := dynamicpb.NewMessage(kind)
@@ -86,7 +89,7 @@ func appendMap(b []byte, f protoreflect.FieldDescriptor, m protoreflect.Map) []b
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(pdk.AppendQuoted(b, k.String()), ':')
+		b = append(appendText(b, k.String()), ':')
 		b = appendValue(b, f.MapValue(), m.Get(k))
 	}
 	return append(b, '}')
@@ -97,9 +100,9 @@ func appendValue(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value)
 	case protoreflect.BoolKind:
 		return strconv.AppendBool(b, v.Bool())
 	case protoreflect.StringKind:
-		return pdk.AppendQuoted(b, v.String())
+		return appendText(b, v.String())
 	case protoreflect.BytesKind:
-		return pdk.AppendQuoted(b, string(v.Bytes()))
+		return appendBytes(b, v.Bytes())
 	case protoreflect.EnumKind:
 		if e := f.Enum().Values().ByNumber(v.Enum()); e != nil {
 			return pdk.AppendQuoted(b, string(e.Name()))
@@ -116,6 +119,24 @@ func appendValue(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value)
 	}
 
 	return strconv.AppendInt(b, v.Int(), 10)
+}
+
+// appendText appends a JSON string. It replaces invalid UTF-8, which a string of proto2 may have.
+func appendText(b []byte, s string) []byte {
+	return pdk.AppendQuoted(b, strings.ToValidUTF8(s, "\ufffd"))
+}
+
+// binaryMember is the only member of the object that stands for bytes that are not UTF-8. In a plain string, a client
+// could not tell Base64 from text.
+const binaryMember = "base64"
+
+func appendBytes(b, value []byte) []byte {
+	if utf8.Valid(value) {
+		return pdk.AppendQuoted(b, string(value))
+	}
+	b = append(b, `{"`+binaryMember+`":"`...)
+	b = base64.StdEncoding.AppendEncode(b, value)
+	return append(b, `"}`...)
 }
 
 // appendFloat appends f, or null for NaN and infinities.

@@ -2,6 +2,7 @@ package transcode
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -179,11 +180,28 @@ func (e Encoder) setField(m protoreflect.Message, f protoreflect.FieldDescriptor
 	return nil
 }
 
+// binaryValue reads the object that appendBytes writes. A validator's rule for the field's text would not see those bytes.
+func (e Encoder) binaryValue(f protoreflect.FieldDescriptor, fields map[string]any) (out protoreflect.Value, err error) {
+	encoded, isText := fields[binaryMember].(string)
+	value, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil || !isText || len(fields) != 1 {
+		return out, errTypeMismatch
+	}
+	if e.Validated != nil && e.Validated(string(f.Name())) && !e.Validated(binaryMember) {
+		return out, errors.New("this field is validated as text, so write it as a string")
+	}
+	return protoreflect.ValueOfBytes(value), nil
+}
+
 // fieldValue converts v to a value for field f. For message fields, empty returns the message to fill.
 func (e Encoder) fieldValue(f protoreflect.FieldDescriptor, v any, empty func() protoreflect.Value) (out protoreflect.Value, err error) {
 	if f.Message() != nil {
 		out = empty()
 		return out, e.setMessage(out.Message(), v)
+	}
+
+	if fields, isObject := v.(map[string]any); isObject && f.Kind() == protoreflect.BytesKind {
+		return e.binaryValue(f, fields)
 	}
 
 	text, isText := v.(string)

@@ -8,5 +8,9 @@ benchmark:
   config: {logging: {log_statistics: true}}
   headers: ["Content-Type: application/json"]
   body: '{"jsonrpc":"2.0","id":1,"method":"GetTask","params":{"id":"t1"}}'
+denials:
+  - denied: {headers: {Origin: "https://page.example.com"}, body: '{"jsonrpc":"2.0","id":1,"method":"SendMessage"}'}
+    allowed: {body: '{"jsonrpc":"2.0","id":1,"method":"SendMessage"}'}
+    status: 403
 changes:
   - skip: It removes only Accept-Encoding, and the caches keep a variant per encoding.

@@ -1,13 +1,16 @@
 // Package aia2aproxy implements the ai-a2a-proxy plugin, which points the cards of Agent2Agent (A2A) servers
-// at the gateway, and logs and traces their calls. It refuses no request.
+// at the gateway, and logs and traces their calls. It refuses only web pages that may not call the agent.
 package aia2aproxy
 
 import (
 	"cmp"
 	"math"
+	"net/http"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/origin"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -15,7 +18,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-a2a-proxy",
 	Priority: 819,
-	Role:     pdk.RoleOptional,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Redirects},
@@ -24,6 +27,8 @@ var Plugin = &pdk.Plugin{
 type plugin struct {
 	config
 	slot int
+	// global is set if the config also applies to routes that are not an agent's.
+	global bool
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -31,7 +36,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, schema.Violate("config.logging.log_payloads", "requires log_statistics")
 	}
 	c.MaxRequestBodySize = cmp.Or(c.MaxRequestBodySize, math.MaxInt32)
-	p := &plugin{config: c, slot: env.Slot()}
+	route, service, _ := env.Scope()
+	p := &plugin{config: c, slot: env.Slot(), global: route == "" && service == ""}
 	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}
 	if c.Logging.Statistics {
 		phases.BodyFilter = p.bodyFilter
@@ -45,6 +51,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	c := restCall(&x.Request)
 	if c == nil {
 		c = jsonRPCCall(x, p.MaxRequestBodySize)
+	}
+	if why := p.refusedPage(x, c); why != "" {
+		return x.WithReason(why).Fail(http.StatusForbidden, "")
 	}
 	if c == nil {
 		return nil
@@ -62,6 +71,22 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		c.request.add(x, jsonBody(x, p.MaxRequestBodySize), p.Logging.MaxPayloadSize)
 	}
 	return nil
+}
+
+// refusedPage returns the reason to refuse a web page, or "". c is nil if the request was not recognized. An agent may
+// still take it for a call, such as JSON-RPC sent as text/plain, for which a browser asks no permission.
+func (p *plugin) refusedPage(x *pdk.Exchange, c *call) string {
+	isPublicCard := c != nil && c.method == getCard
+	isOtherAPI := c == nil && p.global
+	if isPublicCard || isOtherAPI {
+		return ""
+	}
+
+	why := origin.Refusal(x)
+	if why == "" || mcprpc.IsConverted(x) { // the MCP route has checked the page
+		return ""
+	}
+	return why
 }
 
 // headerFilter rewrites a card. It runs after a cache has stored the original, so that one client's Host

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/origin"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -107,13 +108,27 @@ func (p *plugin) track(x *pdk.Exchange, m mcprpc.Message) *request {
 	return r
 }
 
+var originRefusal = mcprpc.Refusal{Status: http.StatusForbidden, Code: http.StatusForbidden, Text: "Origin not allowed"}
+
+// refusedPage returns the reason to refuse a web page, as MCP's transport requires, or "".
+func refusedPage(x *pdk.Exchange) string {
+	why := origin.Refusal(x)
+	if why == "" || mcprpc.IsConverted(x) || x.Host().CallValue(subjectsKey{}) != nil {
+		return "" // a listener has checked the page of its own calls
+	}
+	return why
+}
+
 // passThrough checks a request that the route's service will answer.
 func (p *plugin) passThrough(x *pdk.Exchange) error {
+	if why := refusedPage(x); why != "" {
+		return originRefusal.Exit(x, mcprpc.Message{}, why)
+	}
 	if !ownsSession(x) {
 		return unknownSession.Exit(x, mcprpc.Message{}, "the MCP session is that of another caller")
 	}
 	x.MarkCallerUnknown() // turns caches off, whose keys lack the message and the session
-	m, refusal := p.read(x)
+	m, refusal := mcprpc.Read(x, p.MaxBody)
 	if p.hasRules {
 		x.Host().RecheckOnChange(mcprpc.Digest, p.recheck)
 	}
@@ -145,7 +160,11 @@ func (p *plugin) listen(x *pdk.Exchange) error {
 	if p.Mode == conversionListener && !p.isMCP(x) {
 		return nil
 	}
-	m, refusal := p.read(x)
+	if why := refusedPage(x); why != "" {
+		return originRefusal.Exit(x, mcprpc.Message{}, why)
+	}
+
+	m, refusal := mcprpc.Read(x, p.MaxBody)
 	r := p.track(x, m)
 	if refusal != nil {
 		return refusal.Exit(x, m, refusal.Text)

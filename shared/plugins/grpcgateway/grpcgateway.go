@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/origin"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -42,7 +43,7 @@ type plugin struct {
 	file *transcode.File[rules] // nil if no .proto file is configured
 }
 
-// requestState is the per-request state. rule is nil if the request was rejected.
+// requestState is the per-request state. A rejected request has none.
 type requestState struct {
 	rule         *rule
 	fromUpstream bool
@@ -62,16 +63,13 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
+	if x.Request.IsCORSPreflight() {
+		return x.WithReason(origin.Missing(x)).Fail(403, "")
+	}
 	if x.Request.Method == "OPTIONS" {
-		h := &x.Response.Header
-		h.Set("Access-Control-Allow-Origin", "*")
-		h.Set("Access-Control-Allow-Methods", "GET,POST,PATCH,DELETE")
-		h.Set("Access-Control-Allow-Headers", "content-type")
 		return x.ExitBody(200, "application/json", []byte("OK"))
 	}
 
-	c := new(requestState)
-	*x.Slot(p.slot) = c
 	if p.file == nil {
 		return transcode.Refuse(x, 400, "text/plain", "transcoding requests require a .proto file defining the service")
 	}
@@ -106,7 +104,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return transcode.Refuse(x.WithReason(err.Error()), 400, "application/json", "failed to encode payload")
 	}
 
-	c.rule = r
+	*x.Slot(p.slot) = &requestState{rule: r}
 	if r.body != "" {
 		x.Request.Transcoded = x.Request.Buffered
 	}
@@ -127,14 +125,6 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	h := &x.Response.Header
-	if !h.Has("Access-Control-Allow-Origin") {
-		h.Set("Access-Control-Allow-Origin", "*")
-	}
-
-	if c.rule == nil {
-		return nil
-	}
-
 	c.fromUpstream = transcode.IsGRPCResponse(x)
 	if c.fromUpstream && !c.rule.method.IsStreamingServer() {
 		transcode.AwaitStatus(x)
@@ -168,10 +158,12 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, last bool) ([]byte, e
 	for {
 		message, err := c.frames.Next()
 		if err == nil && message == nil {
-			if !last || c.frames.End() == nil {
+			if !last {
 				return c.out.Keep(x, out)
 			}
-			err = c.frames.End()
+			if err = c.frames.End(); err == nil {
+				return c.out.Keep(x, transcode.AppendLateFailure(x, out, c.rule.method))
+			}
 		}
 		if err == nil {
 			out, err = transcode.AppendJSONFor(x, out, c.rule.method.Output(), message)

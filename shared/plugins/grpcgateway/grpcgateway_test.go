@@ -37,10 +37,12 @@ service Shelf {
 }
 `
 
-func build(t *testing.T) *pdktest.Plugin {
+func build(t *testing.T) *pdktest.Plugin { return buildFrom(t, shelfProto) }
+
+func buildFrom(t *testing.T, proto string) *pdktest.Plugin {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "shelf.proto")
-	if err := os.WriteFile(path, []byte(shelfProto), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(proto), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return pdktest.Build(t, pdktest.Options{Plugin: grpcgateway.Plugin, Config: `{"proto":"` + path + `"}`})
@@ -97,7 +99,7 @@ func TestCalls(t *testing.T) {
 			r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" || r.Upstream.Has("grpc-accept-encoding") {
 			t.Errorf("%s %s: the upstream gets %+v", test.method, test.path, r.Upstream)
 		}
-		if r.Get("Content-Type") != "application/json" || r.Get("Access-Control-Allow-Origin") != "*" {
+		if r.Get("Content-Type") != "application/json" || r.Get("Access-Control-Allow-Origin") != "" {
 			t.Errorf("%s %s: the client gets %v", test.method, test.path, r.Header)
 		}
 	}
@@ -132,10 +134,8 @@ func TestRejectedRequests(t *testing.T) {
 	}
 
 	r := p.Do(pdktest.Request{Method: "OPTIONS", Path: "/anything"})
-	if r.Status != 200 || r.Body != "OK" || r.Called ||
-		r.Get("Access-Control-Allow-Methods") != "GET,POST,PATCH,DELETE" || r.Get("Access-Control-Allow-Headers") != "content-type" ||
-		r.Get("Access-Control-Allow-Origin") != "*" || r.Get("Content-Type") != "application/json" {
-		t.Errorf("a preflight gets %d %v %s", r.Status, r.Header, r.Body)
+	if r.Status != 200 || r.Body != "OK" || r.Called || r.Get("Content-Type") != "application/json" {
+		t.Errorf("OPTIONS gets %d %v %s", r.Status, r.Header, r.Body)
 	}
 }
 

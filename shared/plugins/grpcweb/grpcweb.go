@@ -5,6 +5,7 @@ package grpcweb
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/origin"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -32,8 +34,8 @@ var Plugin = &pdk.Plugin{
 				Described("Path on the data planes of the .proto file. Required for JSON."),
 			schema.Field{Name: "pass_stripped_path", Type: schema.Boolean, NotRequired: true}.
 				Described("Apply the route's strip_path and the service's path. Otherwise the upstream gets the client's whole path."),
-			schema.Field{Name: "allow_origin_header", Type: schema.String, Default: "*", NotRequired: true}.
-				Described("Value of Access-Control-Allow-Origin."),
+			schema.Field{Name: "allow_origin_header", Type: schema.String, NotRequired: true}.
+				Described("Value of Access-Control-Allow-Origin. If it is unset or *, a cors plugin decides instead."),
 		).With(schema.Public, "proto allow_origin_header")},
 	},
 	Build: pdk.Build(build),
@@ -157,11 +159,24 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	return nil
 }
 
+// ownOrigin returns the origin that the config allows, or "". Stored configs have * as a default, so that must not undo what cors denies.
+func (p *plugin) ownOrigin(x *pdk.Exchange) string {
+	if p.AllowOriginHeader == "*" && origin.HasCORS(x) {
+		return ""
+	}
+	return p.AllowOriginHeader
+}
+
 // respondToPreflight responds to a CORS preflight request.
 func (p *plugin) respondToPreflight(x *pdk.Exchange) error {
+	allowed := cmp.Or(p.ownOrigin(x), origin.Allowed(x))
+	if allowed == "" && x.Request.IsCORSPreflight() {
+		return x.WithReason(origin.Missing(x)).Fail(403, "")
+	}
+
 	h := &x.Response.Header
-	if p.AllowOriginHeader != "" {
-		h.Set("Access-Control-Allow-Origin", p.AllowOriginHeader)
+	if allowed != "" {
+		h.Set(origin.AllowHeader, allowed)
 	}
 	h.Set("Access-Control-Allow-Methods", "POST")
 	h.Set("Access-Control-Allow-Headers", "content-type,x-grpc-web,x-user-agent")
@@ -248,8 +263,8 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	h := &x.Response.Header
-	if p.AllowOriginHeader != "" && !h.Has("Access-Control-Allow-Origin") {
-		h.Set("Access-Control-Allow-Origin", p.AllowOriginHeader)
+	if allowed := p.ownOrigin(x); allowed != "" && !h.Has(origin.AllowHeader) {
+		h.Set(origin.AllowHeader, allowed)
 	}
 
 	c.fromUpstream = transcode.IsGRPCResponse(x)
@@ -296,6 +311,9 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, last bool) ([]byte, e
 		out = append(out, chunk...)
 	}
 
+	if last && !c.framed {
+		out = transcode.AppendLateFailure(x, out, c.method)
+	}
 	if last && c.framed {
 		out = transcode.AppendFrame(out, transcode.Trailer, trailerPayload(x))
 		x.Response.Trailer.Reset() // the trailers are in the body now

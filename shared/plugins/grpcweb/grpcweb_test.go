@@ -97,6 +97,11 @@ func TestCalls(t *testing.T) {
 			`{"text":"` + long + `"}{"text":"b"}`,
 		},
 		{
+			"application/json; charset=utf-8", `{"text":"you"}`, wordsFrame("you"),
+			upstreamWith([][2]string{{"grpc-status", "14"}, {"grpc-message", "gone"}}, wordsFrame("a")),
+			`{"text":"a"}{"error":{"code":14,"message":"gone"}}`,
+		},
+		{
 			"application/grpc-web", "", "",
 			upstreamWith([][2]string{{"Grpc-Status", "5"}, {"grpc-message", "none"}, {"X-More", "1"}}),
 			frame(0x80, "grpc-status:5\r\ngrpc-message:none\r\nx-more:1\r\n"),
@@ -127,7 +132,7 @@ func TestCalls(t *testing.T) {
 			r.Upstream.Get("Content-Type") != "application/grpc" || r.Upstream.Get("TE") != "trailers" {
 			t.Errorf("%s: the upstream gets %+v", test.contentType, r.Upstream)
 		}
-		if want := test.contentType; r.Status == 200 && r.Get("Content-Type") != want || r.Get("Access-Control-Allow-Origin") != "*" {
+		if want := test.contentType; r.Status == 200 && r.Get("Content-Type") != want || r.Get("Access-Control-Allow-Origin") != "" {
 			t.Errorf("%s: got %v", want, r.Header)
 		}
 		if len(test.contentType) < len("application/json;") && x.Response.Trailer.Len() > 0 {
@@ -191,7 +196,7 @@ func TestStrippedPath(t *testing.T) {
 		Body:   "{}",
 	})
 	x.Upstream.Path = "/greet.Greeter/Greet"
-	if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith(nil, wordsFrame("hi"))); r.Upstream.URL != "/greet.Greeter/Greet" ||
+	if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith([][2]string{{"grpc-status", "0"}}, wordsFrame("hi"))); r.Upstream.URL != "/greet.Greeter/Greet" ||
 		r.Body != `{"text":"hi"}` {
 		t.Errorf("%s gets %s", r.Upstream.URL, r.Body)
 	}
@@ -220,7 +225,7 @@ func TestGatewayErrors(t *testing.T) {
 			Body:   "{}",
 		})
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p, away}, nil)
-		if r.Status != test.status || r.Get("Content-Type") != test.wantType || r.Get("Access-Control-Allow-Origin") != "*" ||
+		if r.Status != test.status || r.Get("Content-Type") != test.wantType || r.Get("Access-Control-Allow-Origin") != "" ||
 			strings.Contains(r.Body, "grpc-status") {
 			t.Errorf("%+v: got %d %v %q", test, r.Status, r.Header, r.Body)
 		}

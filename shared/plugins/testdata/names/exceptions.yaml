@@ -56,6 +56,9 @@
 - in: shared/plugins/internal/authserver/
   names: [forward-auth, opa]
   why: It implements both plugins.
+- in: shared/plugins/internal/origin/
+  names: [cors]
+  why: Its config decides which web pages may call the routes of other plugins.
 - in: shared/plugins/internal/graphql/
   names: [graphql_ratelimiting_cost_decorations]
   why: It defines the entity for its plugin.
