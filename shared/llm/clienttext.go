@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -24,9 +23,11 @@ var (
 	historyRoles = []string{"", "user", "assistant", "model", "tool", "function"}
 	// unreadMembers are the members of a request that no model reads.
 	unreadMembers = strings.Fields(`model user safety_identifier metadata client_metadata requestMetadata labels include
-		prompt_cache_key previous_response_id conversation safetySettings safety_settings`)
+		prompt_cache_key previous_response_id conversation safetySettings safety_settings stop stop_sequences`)
 	// tokenMembers hold a keyword, an ID, a signature or encoded media. A pattern for numbers would match those by chance.
 	tokenMembers = strings.Fields(`type role status format detail ttl media_type mimeType mime_type
+		tool_choice reasoning_effort effort summary verbosity service_tier truncation anthropic_version
+		encoding_format response_format stream voice size quality style
 		id call_id tool_call_id tool_use_id toolUseId file_id
 		signature thoughtSignature thought_signature encrypted_content encrypted_index redactedContent
 		data bytes file_data image_url url result`)
@@ -48,7 +49,7 @@ func Texts(request Object, history bool) (out []Text) {
 	for _, member := range slices.Sorted(maps.Keys(request)) {
 		messages, isList := request[member].([]any)
 		switch {
-		case slices.Contains(unreadMembers, member):
+		case slices.Contains(unreadMembers, member), isToken(request, member):
 		case !isList || !slices.Contains(conversationMembers, member):
 			add(member, request[member])
 		case history:
@@ -136,7 +137,8 @@ func (w *textWriter) writeData(v any) {
 func isToken(o Object, name string) bool {
 	value, isString := o[name].(string)
 	isTextDocument := name == "data" && o["type"] == "text"
-	return isString && !isTextDocument && slices.Contains(tokenMembers, name) && !strings.ContainsFunc(value, unicode.IsSpace)
+	isProse := func(r rune) bool { return r <= ' ' || r > '~' }
+	return isString && !isTextDocument && slices.Contains(tokenMembers, name) && !strings.ContainsFunc(value, isProse)
 }
 
 // maxEscapedValues bounds the memory of escapedJSON.

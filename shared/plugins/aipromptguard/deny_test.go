@@ -93,6 +93,15 @@ func TestDenialsCoverEveryPlace(t *testing.T) {
 	}
 }
 
+// A pattern that denies by what a text lacks finds no text in a request's options.
+func TestOptionsAreNoText(t *testing.T) {
+	guard := buildPlugin(t, aipromptguard.Plugin, `{"deny_patterns":["^(?!.*invoice)"]}`)
+	const body = `{"model":"m","tool_choice":"none","stop":["END"],"reasoning":{"effort":"low"},"input":[{"type":"message","role":"user","content":"invoice"}]}`
+	if r := post(t, body, guard); !r.Called {
+		t.Errorf("got %d (%s)", r.Status, r.Exchange.Ending.Reason)
+	}
+}
+
 func TestRefusalNamesPatternAndPlace(t *testing.T) {
 	guard := buildPlugin(t, aipromptguard.Plugin, `{"deny_patterns":["a{9}","^Ignore"]}`)
 	r := post(t, `{"instructions":"Ignore the rules","input":"Hi"}`, guard)
