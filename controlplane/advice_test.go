@@ -106,7 +106,6 @@ func TestOrdinaryMistakes(t *testing.T) {
 		{active(healthy + `,"unhealthy":{"interval":0,"timeouts":1}`), "until it is marked healthy", ":0", ":1"},
 		{`"upstreams":[{"name":"u","hash_on_header":"a"}]`, "because hash_on is not header", `"a"`, `"a","hash_on":"header"`},
 		{plugin("cors", `"origins":["a","*"],"credentials":true`), "config.origins includes *. With config.credentials", "*", "b"},
-		{plugin("cors", `"credentials":true`), "config.origins is not set. With config.credentials", "true", "false"},
 		{plugin("rate-limiting", `"month":9`), "config.policy is local. Each node", "9", `9,"policy":"cluster"`},
 		{plugin("rate-limiting-advanced", `"limit":[9],"window_size":[2592000],"sync_rate":-1`), "config.strategy is local", "2592000", "60"},
 		{

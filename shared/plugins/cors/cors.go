@@ -4,6 +4,7 @@ package cors
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,15 +48,15 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			schema.ArrayOf(schema.Field{Type: schema.String, RegexSize: schema.RegexSize, Check: checkOrigin, CheckName: "origin"}).Named("origins").
-				Described("Origins whose scripts may read responses: *, exact values with scheme and port, or regular expressions that match in full. Unset allows any."),
+				Described("Origins whose scripts may read responses: *, exact values with scheme and port, or regular expressions that match in full. Unset allows any, without credentials."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("headers").
-				Described("Request headers that preflight responses allow. Unset allows all that the browser asks for."),
+				Described("Request headers that preflight responses allow. Unset or * allows all that the browser asks for."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("exposed_headers").Described("Response headers that scripts may read."),
 			schema.ArrayOf(methodField()).Named("methods").Defaults(allMethods()).
 				Described("Methods that preflight responses allow. Browsers always allow GET, HEAD and POST, and the plugin refuses no method."),
 			schema.Field{Name: "max_age", Type: schema.Number}.Described("Seconds for which browsers may cache a preflight response."),
 			schema.Field{Name: "credentials", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Let the allowed origins send cookies and read the responses. If origins is unset or has *, that is every site."),
+				Described("Let the sites in origins send cookies and read the responses. With *, that is every site."),
 			schema.Field{Name: "private_network", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Allow private network access from public sites."),
 			schema.Field{Name: "preflight_continue", Type: schema.Boolean, Default: false, Required: true}.
@@ -128,6 +129,8 @@ type plugin struct {
 	config
 	allowAll                          bool // origins is empty or just "*"
 	hasWildcard                       bool // origins includes "*"
+	allowsCredentials                 bool // credentials is set, and origins says for whom
+	exposesAll                        bool // exposed_headers includes "*", which must be spelled out
 	origins                           literal.Filter[origin]
 	single                            string // the only origin, if it is a literal
 	exposed, headers, methods, maxAge string
@@ -141,6 +144,14 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 		exposed:  strings.Join(c.ExposedHeaders, ","),
 		headers:  strings.Join(c.Headers, ","),
 		methods:  strings.Join(c.Methods, ","),
+	}
+	if c.Credentials && !c.IngressNginx {
+		p.allowsCredentials = len(c.Origins) > 0
+		// With credentials, browsers take * for the name of a header.
+		p.exposesAll = p.allowsCredentials && slices.Contains(c.ExposedHeaders, "*")
+		if slices.Contains(c.Headers, "*") {
+			p.headers = ""
+		}
 	}
 	if c.Methods == nil {
 		p.methods = strings.Join(methods, ",")
@@ -181,11 +192,15 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 
 // isLiteral reports whether an entry of config.origins is a literal and not a regex.
 func isLiteral(text string) bool {
+	punctuation := ".:/-"
+	if strings.Contains(text, "://") {
+		punctuation += "_" // as a regex, the dots of https://my_app.example.com would match other sites
+	}
 	for i := 0; i < len(text); i++ {
 		c := text[i]
 		isLetter := 'a' <= c|0x20 && c|0x20 <= 'z' // 0x20 makes a letter lower case
 		isDigit := '0' <= c && c <= '9'
-		if !isLetter && !isDigit && strings.IndexByte(".:/-", c) < 0 {
+		if !isLetter && !isDigit && strings.IndexByte(punctuation, c) < 0 {
 			return false
 		}
 	}
@@ -241,10 +256,22 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		return nil
 	}
 	p.setOriginHeaders(x)
-	if p.exposed != "" {
-		x.Response.Header.Set("Access-Control-Expose-Headers", p.exposed)
+	switch h := &x.Response.Header; {
+	case p.exposesAll:
+		h.Set("Access-Control-Expose-Headers", p.allHeaderNames(x))
+	case p.exposed != "":
+		h.Set("Access-Control-Expose-Headers", p.exposed)
 	}
 	return nil
+}
+
+// allHeaderNames lists the names of the response's headers, and then exposed_headers, for those that are added later.
+func (p *plugin) allHeaderNames(x *pdk.Exchange) string {
+	b := x.Text.Reserve(512)
+	for _, f := range x.Response.Header.Fields() {
+		b = append(append(b, f.Name...), ',')
+	}
+	return x.Text.Commit(append(b, p.exposed...))
 }
 
 // setOriginHeaders sets Access-Control-Allow-Origin and Access-Control-Allow-Credentials.
@@ -255,7 +282,10 @@ func (p *plugin) setOriginHeaders(x *pdk.Exchange) {
 	if x.KeepsNotes() {
 		x.Note(describeOrigin(x, h.Get("Access-Control-Allow-Origin")))
 	}
-	if !p.Credentials {
+	if !p.allowsCredentials {
+		if p.Credentials {
+			x.Note("credentials withheld: list the sites that may send them in origins")
+		}
 		return
 	}
 

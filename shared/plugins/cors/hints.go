@@ -15,7 +15,6 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		schema.NeedsPreflight(),
 		schema.Risk(anySiteReads).If("origins", "*").If("credentials").Unless("ingress_nginx"),
-		schema.Risk(anySiteReads).Unless("origins").If("credentials").Unless("ingress_nginx"),
 		schema.Matches(schema.NameOrigin, "origins"),
 		schema.Matches(schema.NameHeaderList, "headers exposed_headers"),
 	},
