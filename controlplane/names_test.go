@@ -24,7 +24,7 @@ func TestNamesThatCannotMatchLoadWithAWarning(t *testing.T) {
 	acme := func(domain string) string {
 		return plugin("acme", `"account_email":"a@b.test","tos_accepted":true,"domains":["`+domain+`"]`)
 	}
-	const cards = `"remove":{"json":["cards[*].number"]}`
+	const cards = `"allow":{"json":["cards[*].number"]}`
 
 	for _, c := range []struct{ wrong, check, want, right string }{
 		{cache(`"X-Tenant, Accept"`), "odd_name", "Write each part as a list element", cache(`"X-Tenant","Accept"`)},
@@ -38,8 +38,8 @@ func TestNamesThatCannotMatchLoadWithAWarning(t *testing.T) {
 			plugin("response-transformer-advanced", cards+`,"dots_in_keys":false`),
 		},
 		{
-			plugin("request-transformer-advanced", `"remove":{"body":["cards[*].number"]},"dots_in_keys":null`), "odd_name", "one top-level member",
-			plugin("request-transformer-advanced", `"remove":{"body":["cards"]},"add":{"body":["a :s3cr3t,*"]}`),
+			plugin("request-transformer-advanced", `"add":{"body":["cards[*].number:1"]},"dots_in_keys":null`), "odd_name", "one top-level member",
+			plugin("request-transformer-advanced", `"remove":{"body":["cards[*].number"]},"add":{"body":["a :s3cr3t,*"]}`),
 		},
 		{mcp(""), "wrong_reference", "set config.include_consumer_groups", mcp(`,"include_consumer_groups":true`)},
 		{acme("www.example.com:443"), "odd_name", "no scheme, port or path", acme("*.example.com")},

@@ -74,7 +74,7 @@ func advancedSchema() *schema.Schema {
 	c.Fields = append(c.Fields,
 		schema.RecordOf(body).Named("allow").AsRequired().Described("Names to keep after the other edits."),
 		schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.
-			Described("If false, JSON names are paths that also reach below the top level, such as `a.b`, `a[*].b` or `a[1]`."),
+			Described("If false, the JSON names of every operation are paths, such as `a.b`, `a[*].b` or `a[1]`."),
 		schema.Field{Name: "max_request_body_size", Type: schema.Integer, Default: -1}.AsUnsupported().AsExtra(),
 	)
 

@@ -6,7 +6,9 @@ import (
 	"mime"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonedit"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/template"
 )
 
@@ -56,35 +58,75 @@ func (p *plugin) rewriteBody(s *template.Scope) error {
 	if len(raw) == 0 && !addsFields {
 		return nil
 	}
-	if isJSON {
-		contentType = "application/json"
-	}
 	if len(raw) == 0 {
 		raw = bodyWithoutFields(kind, contentType)
 	}
 
 	switch {
-	case isJSON && p.document != nil:
-		if raw, err = p.document.apply(s, raw); err != nil {
-			return err
-		}
-	case isJSON && len(p.allowed) == 0: // an Editor may pass on members that no rule names
-		if raw, err = p.newBodyEditor(s).ApplyFor(s.Exchange, raw); err != nil {
-			return err
-		}
+	case !isJSON:
+		raw, err = p.editParsed(s, contentType, raw)
+	case p.document != nil:
+		raw, err = p.document.apply(s, raw)
 	default:
-		body, err := payload.ParseFor(s.Exchange, contentType, raw)
-		if err != nil {
-			return err
-		}
-		p.editArguments(s, body)
-		p.dropUnlisted(body)
-		raw = body.Encode()
+		raw, err = p.editJSON(s, raw)
+	}
+	if err != nil {
+		return err
 	}
 
 	s.Exchange.SetBody(raw)
 	payload.RemoveEncodingHeaders(h)
 	return nil
+}
+
+// bodyMasks reach the JSON members that are not those of a top-level object.
+type bodyMasks struct {
+	removed, replaced jsonedit.Mask
+	// hidden is payload.Editor.Hidden.
+	hidden []string
+}
+
+func newBodyMasks(body *edits) bodyMasks {
+	var replaced []string
+	for _, r := range body.replace {
+		replaced = append(replaced, r.name)
+	}
+	return bodyMasks{
+		removed:  jsonedit.NewMask(body.remove),
+		replaced: jsonedit.NewMask(replaced),
+		hidden:   jsonedit.LastNames(slices.Concat(body.remove, replaced)),
+	}
+}
+
+func (p *plugin) editJSON(s *template.Scope, raw []byte) ([]byte, error) {
+	raw, _, err := p.masks.removed.Apply(s.Exchange, raw, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if len(p.allowed) == 0 { // an Editor may pass on members that no rule names
+		raw, err = p.newBodyEditor(s).ApplyFor(s.Exchange, raw)
+	} else {
+		raw, err = p.editParsed(s, "application/json", raw)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	raw, _, err = p.masks.replaced.Apply(s.Exchange, raw, func(index int) []byte {
+		return pdk.AppendQuoted(nil, p.body.replace[index].value.Value(s))
+	})
+	return raw, err
+}
+
+func (p *plugin) editParsed(s *template.Scope, contentType string, raw []byte) ([]byte, error) {
+	body, err := payload.ParseFor(s.Exchange, contentType, raw)
+	if err != nil {
+		return nil, err
+	}
+	p.editArguments(s, body)
+	p.dropUnlisted(body)
+	return body.Encode(), nil
 }
 
 // bodyWithoutFields returns the well-formed body that an empty one stands for.
@@ -101,12 +143,9 @@ func bodyWithoutFields(kind payload.Kind, contentType string) []byte {
 
 func (p *plugin) newBodyEditor(s *template.Scope) *payload.Editor {
 	b := &p.body
-	e := &payload.Editor{Remove: b.remove, Hidden: slices.Clone(b.remove), Edit: func(body *payload.Payload) { p.editArguments(s, body) }}
+	e := &payload.Editor{Remove: b.remove, Hidden: p.masks.hidden, Edit: func(body *payload.Payload) { p.editArguments(s, body) }}
 	for _, r := range b.rename {
 		e.Touched = append(e.Touched, r.name, r.value.Value(s))
-	}
-	for _, r := range b.replace {
-		e.Hidden = append(e.Hidden, r.name)
 	}
 	for _, r := range slices.Concat(b.replace, b.add, b.append) {
 		e.Touched = append(e.Touched, r.name)

@@ -13,9 +13,9 @@ var requestTransformerDescriptions = schema.Descriptions{
 	"config.replace.querystring": "Query parameters to overwrite, as name:value. A missing parameter is not added.",
 	"config.add.querystring":     "Query parameters to set if absent, as name:value. The client's own value wins, unless remove or replace lists the parameter too.",
 	"config.append.querystring":  "Query parameters to add, as name:value. The client's own values are sent too.",
-	"config.remove.body":         "Top-level fields to remove from a JSON, form or multipart body. Other content types pass unchanged.",
+	"config.remove.body":         "Fields to remove from a JSON, form or multipart body; other types pass. They reach into JSON lists, and a.b is also a path.",
 	"config.rename.body":         "Top-level fields to rename in a JSON, form or multipart body, as old:new.",
-	"config.replace.body":        "Top-level fields to overwrite in a JSON, form or multipart body, as name:value. A missing field is not added.",
+	"config.replace.body":        "Fields to overwrite if present, as name:value. They reach into JSON lists, and a.b is also a path.",
 	"config.add.body":            "Top-level fields to set if absent from a JSON, form or multipart body, as name:value.",
 	"config.append.body":         "Values to add to those of top-level fields in a JSON or form body, as name:value.",
 }

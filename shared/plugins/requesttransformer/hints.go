@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-const editedBody = "rename.body replace.body add.body append.body"
+const editedBody = "rename.body add.body append.body"
 
 // commonRules are the rules of both plugins.
 var commonRules = []schema.Rule{
@@ -16,6 +16,8 @@ var commonRules = []schema.Rule{
 	schema.IgnoredValues("rename.headers", whyNotRenamed),
 	schema.IgnoredValues("replace.headers", whyNotReplaced),
 	schema.Matches(schema.NameHeader, "remove.headers").In(layout.RemovedName),
+	schema.Matches(schema.NameJSONPath, "remove.body").In(layout.RemovedName),
+	schema.Matches(schema.NameJSONPath, "replace.body").In(layout.EditedName),
 	schema.Matches(schema.NameArgument, "remove.querystring").In(layout.RemovedName),
 	schema.Matches(schema.NameArgument, "rename.querystring replace.querystring add.querystring append.querystring").In(layout.EditedName),
 }
@@ -31,7 +33,6 @@ var Hints = schema.Hints{
 		layout.Group("Body", "*.body"),
 	},
 	Rules: append([]schema.Rule{
-		schema.Matches(schema.NameMember, "remove.body").In(layout.RemovedName),
 		schema.Matches(schema.NameMember, editedBody).In(layout.EditedName),
 	}, commonRules...),
 }
@@ -54,7 +55,6 @@ var AdvancedHints = schema.Hints{
 }
 
 var advancedMemberRules = slices.Concat(
-	layout.Members("remove.body", layout.RemovedName),
 	layout.Members(editedBody, layout.EditedName),
 	layout.Members("allow.body", nil),
 )

@@ -66,6 +66,7 @@ type plugin struct {
 	allowed []string
 	// document, if not nil, edits JSON in place of body and allowed.
 	document *documentRules
+	masks    bodyMasks
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -103,6 +104,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 
+	p.masks = newBodyMasks(&p.body)
 	p.document, err = newDocumentRules(&c, &p.body)
 	return pdk.Phases{Access: p.access}, err
 }

@@ -49,7 +49,7 @@ func advancedSchema() *schema.Schema {
 			operationField("allow", "Names to keep after those edits. Empty keeps all.", schema.ArrayOf(schema.Field{Type: schema.String}).Named("json")),
 			operationField("transform", "Lua code that edits a JSON body last.", functions, listField("json", "").AsUnsupported(), ifStatus),
 			schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.
-				Described("If false, JSON names are paths that also reach below the top level, such as `a.b`, `a[*].b` or `a[1]`."),
+				Described("If false, the JSON names of every operation are paths, such as `a.b`, `a[*].b` or `a[1]`."),
 		).
 			With(schema.Public, "remove rename allow replace.if_status add.if_status append.if_status transform.if_status").
 			With(schema.PublicName, "replace.json replace.headers add.json add.headers append.json append.headers")},

@@ -25,7 +25,7 @@ func transformAdvanced(t *testing.T, fields string, r pdktest.Response) *pdktest
 
 func TestAdvancedEditsJSON(t *testing.T) {
 	for _, test := range []struct{ config, body, want string }{
-		{`"remove":{"json":["a.b"]}`, `{"a":{"b":1},"a.b":2}`, `{"a":{"b":1}}`},
+		{`"remove":{"json":["a.b"]}`, `{"a":{"b":1},"a.b":2}`, `{"a":{}}`},
 		{paths + `"remove":{"json":["a[*].b"]}`, ` { "a" : [ {"b":1,"c":1.50}, null, { } ] } `, `{"a":[{"c":1.50},null,{}]}`},
 		{paths + `"remove":{"json":["[1]","[2]"]}`, `[1,2,3]`, `[3]`},
 		{paths + `"replace":{"json":["a[2]:7","b.c:x"],"json_types":["number"]}`, `{"a":[1,2]}`, `{"a":[1,7]}`},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonedit"
 )
 
 // MaxBody is the largest body that is edited in memory, in bytes. Larger ones are streamed.
@@ -20,19 +21,33 @@ var (
 	errTooLarge = fmt.Errorf("the body is larger than %d bytes and cannot be streamed", MaxBody)
 )
 
-func (p *plugin) newEditor() payload.Editor {
+// prepareEdits sets the editor, which edits the members of a top-level object, and the masks, which reach the others.
+func (p *plugin) prepareEdits() {
 	m := &p.members
-	e := payload.Editor{Remove: m.remove, Hidden: slices.Clone(m.remove), Edit: p.editBody}
+	var replaced []string
 	for _, r := range m.replace {
-		e.Hidden = append(e.Hidden, r.name)
+		replaced = append(replaced, r.name)
 	}
+	p.removed = jsonedit.NewMask(m.remove)
+	p.replaced = jsonedit.NewMask(replaced)
+
+	e := payload.Editor{Remove: m.remove, Hidden: jsonedit.LastNames(slices.Concat(m.remove, replaced)), Edit: p.editBody}
 	for _, r := range m.rename {
 		e.Touched = append(e.Touched, r.value)
 	}
 	for _, r := range slices.Concat(m.rename, m.replace, m.add, m.append) {
 		e.Touched = append(e.Touched, r.name)
 	}
-	return e
+	p.editor = e
+}
+
+// replacedValue implements jsonedit.Values.
+func (p *plugin) replacedValue(index int) []byte {
+	r := p.members.replace[index]
+	if r.raw {
+		return []byte(r.value)
+	}
+	return pdk.AppendQuoted(nil, r.value)
 }
 
 func (p *plugin) hidesFields() bool {
@@ -177,14 +192,16 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 	r.Buffered = nil
 	r.Body = io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
 	x.Upstream.BufferResponse = false
-	switch {
-	case p.document != nil:
-		return p.errIfFieldsMustBeHidden(errTooLarge)
-	case payload.StartsWith(body, '{'):
-		r.Body = p.editor.StreamFor(x, r.Body)
-	case !payload.StartsWith(body, '['):
+	isObject := payload.StartsWith(body, '{')
+	if p.document != nil || (!isObject && !payload.StartsWith(body, '[')) {
 		return p.errIfFieldsMustBeHidden(errTooLarge)
 	}
+
+	r.Body = p.removed.Stream(x, body, r.Body, nil)
+	if isObject {
+		r.Body = p.editor.StreamFor(x, r.Body)
+	}
+	r.Body = p.replaced.Stream(x, body, r.Body, p.replacedValue)
 	return nil
 }
 
@@ -247,13 +264,38 @@ func (p *plugin) collectChunk(x *pdk.Exchange, g *bodyBuffer, chunk []byte, last
 // appendEdited appends the edited body to dst. If ok is false, the body is to be sent as it is.
 func (p *plugin) appendEdited(x *pdk.Exchange, dst, body []byte) (_ []byte, ok bool, _ error) {
 	if p.document == nil || len(body) == 0 {
-		return p.editor.AppendFor(x, dst, body)
+		return p.appendMembersEdited(x, dst, body)
 	}
 	result, err := p.document.apply(x, body)
 	if err != nil {
 		return dst, false, p.errIfFieldsMustBeHidden(err)
 	}
 	return append(dst, result...), true, nil
+}
+
+// appendMembersEdited is appendEdited for a config without document rules.
+func (p *plugin) appendMembersEdited(x *pdk.Exchange, dst, body []byte) (_ []byte, ok bool, _ error) {
+	body, removed, err := p.removed.Apply(x, body, nil)
+	if err != nil {
+		return dst, false, err
+	}
+
+	result, isObject, err := p.editor.AppendFor(x, dst, body)
+	if err != nil {
+		return dst, false, err
+	}
+	if isObject {
+		body = result[len(dst):]
+	}
+
+	body, replaced, err := p.replaced.Apply(x, body, p.replacedValue)
+	switch {
+	case err != nil:
+		return dst, false, err
+	case replaced, removed && !isObject:
+		return append(dst, body...), true, nil
+	}
+	return result, isObject, nil
 }
 
 func (p *plugin) editBody(body *payload.Payload) {

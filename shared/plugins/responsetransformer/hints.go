@@ -7,9 +7,14 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+var (
+	removedMembers  = schema.Matches(schema.NameJSONPath, "remove.json").In(layout.RemovedName)
+	replacedMembers = schema.Matches(schema.NameJSONPath, "replace.json").In(layout.EditedName)
+)
+
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
-	Summary:  "Edits response headers and top-level JSON members, in the order remove, rename, replace, add, append.",
+	Summary:  "Edits response headers and JSON members, in the order remove, rename, replace, add, append.",
 	Category: layout.Transformations,
 	First:    layout.Paths("add.headers remove.headers"),
 	Groups: []schema.FieldGroup{
@@ -22,8 +27,9 @@ var Hints = schema.Hints{
 		schema.Ignored("append.json_types").Unless("append.json"),
 		schema.Matches(schema.NameHeader, "remove.headers").In(layout.RemovedName),
 		schema.Matches(schema.NameHeader, "replace.headers add.headers append.headers").In(layout.EditedName),
-		schema.Matches(schema.NameMember, "remove.json").In(layout.RemovedName),
-		schema.Matches(schema.NameMember, "rename.json replace.json add.json append.json").In(layout.EditedName),
+		removedMembers,
+		replacedMembers,
+		schema.Matches(schema.NameMember, "rename.json add.json append.json").In(layout.EditedName),
 	},
 }
 
@@ -48,7 +54,7 @@ var AdvancedHints = schema.Hints{
 }
 
 var advancedMemberRules = slices.Concat(
-	layout.Members("remove.json", layout.RemovedName),
-	layout.Members("replace.json add.json append.json", layout.EditedName),
+	[]schema.Rule{removedMembers, replacedMembers},
+	layout.Members("add.json append.json", layout.EditedName),
 	layout.Members("allow.json", nil),
 )

@@ -1,5 +1,5 @@
 // Package responsetransformer implements the response-transformer plugin, which edits response headers
-// and the members of JSON object bodies. Operations run in the order remove, rename, replace, add,
+// and the members of JSON bodies. Operations run in the order remove, rename, replace, add,
 // append. As in Kong, header presence is checked against the original response, so add does not restore
 // a removed header.
 package responsetransformer
@@ -153,10 +153,11 @@ func (e *edits) isEmpty() bool {
 }
 
 type plugin struct {
-	headers, members edits
-	slot             int
-	editor           payload.Editor
-	log              hclog.Logger
+	headers, members  edits
+	slot              int
+	editor            payload.Editor
+	removed, replaced jsonedit.Mask
+	log               hclog.Logger
 	// Only the advanced plugin has these.
 	removedValues []valueRemoval
 	replacement   []byte
@@ -184,7 +185,7 @@ func newPlugin(c config) *plugin {
 		},
 	}
 
-	p.editor = p.newEditor()
+	p.prepareEdits()
 	return p
 }
 

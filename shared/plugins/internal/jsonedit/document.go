@@ -54,8 +54,27 @@ func (d *Document) grow(n int) {
 	d.Fail(err)
 }
 
-// Remove drops the values at paths. Indexes refer to the positions before any removal.
-func (d *Document) Remove(paths []Path) { d.text = d.filter(d.text, paths, false) }
+// Remove drops what paths select, by the rules of a [Mask]. Indexes refer to the positions before any removal.
+func (d *Document) Remove(paths []Path) { d.mask(maskOf(paths), nil) }
+
+// Replace sets what path selects, by the rules of a [Mask]. value is JSON.
+func (d *Document) Replace(path Path, value []byte) {
+	d.mask(maskOf([]Path{path}), func(int) []byte { return value })
+}
+
+func (d *Document) mask(m Mask, values Values) {
+	if d.err != nil || !m.mayApply(d.text) {
+		return
+	}
+	result, _, err := m.apply(d.x, d.text, values)
+	d.x.Release(int64(cap(result))) // grow has charged for it
+	if err != nil {
+		d.Fail(err)
+		return
+	}
+	d.grow(max(len(result)-len(d.text), 0))
+	d.text = result
+}
 
 // Keep drops everything but the values at paths, if there are any paths. It fails if none can apply to the
 // document, as when they name members and it is an array.
@@ -63,19 +82,18 @@ func (d *Document) Keep(paths []Path) {
 	if len(paths) == 0 {
 		return
 	}
-	d.text = d.filter(d.text, paths, true)
+	d.text = d.keep(d.text, paths)
 	if d.text == nil {
 		d.Fail(fmt.Errorf("%w: the allow list does not fit this type of JSON value", payload.ErrMalformed))
 	}
 }
 
-// filter returns value with only, or without, what paths select. It returns nil if nothing is left.
-func (d *Document) filter(value []byte, paths []Path, keep bool) []byte {
-	selected := slices.ContainsFunc(paths, func(p Path) bool { return len(p) == 0 })
-	if selected || !slices.ContainsFunc(paths, func(p Path) bool { return p[0].enters(value) }) {
-		if selected == keep {
-			return value
-		}
+// keep returns value with only what paths select. It returns nil if nothing is left.
+func (d *Document) keep(value []byte, paths []Path) []byte {
+	if slices.ContainsFunc(paths, func(p Path) bool { return len(p) == 0 }) {
+		return value
+	}
+	if !slices.ContainsFunc(paths, func(p Path) bool { return p[0].enters(value) }) {
 		return nil
 	}
 	var rest []Path
@@ -86,7 +104,7 @@ func (d *Document) filter(value []byte, paths []Path, keep bool) []byte {
 				rest = append(rest, p[1:])
 			}
 		}
-		return d.filter(child, rest, keep)
+		return d.keep(child, rest)
 	})
 }
 
@@ -107,16 +125,6 @@ func (d *Document) Rename(m Move) {
 			return parent
 		}
 		return result
-	})
-}
-
-// Replace sets the values at path that are present. value is JSON.
-func (d *Document) Replace(path Path, value []byte) {
-	d.text = d.update(d.text, path, func(old []byte) []byte {
-		if old == nil {
-			return nil
-		}
-		return value
 	})
 }
 
