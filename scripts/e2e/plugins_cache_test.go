@@ -99,6 +99,7 @@ func TestSharedCacheWithTransformer(t *testing.T) {
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Set-Cookie", "session=1")
+		w.Header().Set("Cache-Control", "public")
 		var out io.Writer = w
 		if r.Header.Get("Accept-Encoding") == "gzip" {
 			w.Header().Set("Content-Encoding", "gzip")

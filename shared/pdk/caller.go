@@ -18,6 +18,8 @@ type caller struct {
 	unknown   bool
 	// anonymous is the consumer that AuthenticateAnonymous received.
 	anonymous *entity.Consumer
+	// verified holds the values that MarkVerified received.
+	verified [4]string
 }
 
 // SharedCredential is implemented by a [Credential.Entity] that many users may share, such as the key of
@@ -149,12 +151,15 @@ func (x *Exchange) AppendCaller(b []byte) []byte {
 // keepCaller makes the current consumer and credential a lasting part of the identity, before another
 // plugin replaces them.
 func (x *Exchange) keepCaller() {
+	x.MarkVerified(x.Credential.Token)
+	x.MarkVerified(x.Credential.Secret)
 	x.caller.attributes = x.Text.Commit(x.AppendCaller(x.Text.Reserve(128)))
 }
 
 func (c caller) clone() caller {
 	c.attributes = strings.Clone(c.attributes)
 	c.key = strings.Clone(c.key)
+	clear(c.verified[:])
 	return c
 }
 

@@ -36,6 +36,7 @@ func (rc *requestContext) adopt(ctx context.Context, x *pdk.Exchange) {
 	child.search.Conn = rc.search.Conn
 	child.secrets = rc.secrets.ForSubrequest(rc.currentPlan().ToolSecrets(rc.x.Workspace))
 	child.lookup.Inherit(x, &rc.lookup, &rc.x.Request, relay.ToolOf(ctx))
+	x.InheritVerified(rc.x)
 	child.lineage = rc.lineage.Child(ctx, rc.x)
 }
 

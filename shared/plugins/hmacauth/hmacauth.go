@@ -151,6 +151,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		return refuse(msgUnverified, "the credential's consumer does not exist")
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Username, Entity: c})
+	x.MarkVerified(h.Get(from))
 	return auth.Failure{}, nil
 }
 

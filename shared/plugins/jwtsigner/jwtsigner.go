@@ -133,6 +133,7 @@ func (p *plugin) replaceTokens(x *pdk.Exchange) error {
 	auth.StripHeaders(x, p.reserved...)
 	for _, t := range tokens {
 		x.DistinguishCaller(t.kind.name, t.distinction)
+		x.MarkVerified(t.credential.Token)
 		if err := t.kind.signer.setHeaders(x, t.token); err != nil {
 			return fmt.Errorf("%s: %w", t.kind.name, err)
 		}

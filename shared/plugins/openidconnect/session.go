@@ -129,6 +129,9 @@ func (r *request) resumeSession() (*identity, error) {
 	}
 
 	r.method = bySession
+	if !s.restored {
+		r.x.MarkVerified(r.readCookie(&r.sessions.cookie))
+	}
 	if !changed {
 		return id, nil
 	}

@@ -63,7 +63,7 @@ func TestEntrySharing(t *testing.T) {
 			{response: []string{"Content-Encoding", "br"}, first: with("Accept-Encoding", "*"), second: takesGzip, want: "Miss"},
 			{response: []string{"Vary", "A"}, first: with("A", "1"), second: with("A", "1", "A", "2"), want: "Miss"},
 			{response: []string{"Vary", "*"}, want: "Bypass"},
-			{response: []string{"Set-Cookie", "session=1"}, want: "Hit"},
+			{response: []string{"Set-Cookie", "session=1", "Cache-Control", "public"}, want: "Hit"},
 			{config: `,"vary_headers":["a","b"]`, first: with("a", "1:b=2"), second: with("a", "1", "b", "2"), want: "Miss"},
 			{config: `,"vary_query_params":["a"]`, first: request{Path: "?a&b"}, second: request{Path: "?a&c"}, want: "Hit"},
 			{config: `,"ignore_uri_case":true`, first: request{Path: "a"}, second: request{Path: "A"}, want: "Hit"},

@@ -92,7 +92,11 @@ func (p *plugin) captureResponse(x *pdk.Exchange) error {
 		return nil
 	}
 
-	w.entry = p.newEntry(x, w, w.own.unstored().others(x))
+	header := w.own.unstored().others(x)
+	w.entry = p.newEntry(x, w, header)
+	w.setsCookie = slices.ContainsFunc(header, func(f pdk.Field) bool {
+		return pdk.EqualFold(f.Name, "Set-Cookie") && f.Value != x.HashCookieLine // that one is the load balancer's
+	})
 	w.recorder = &bodyRecorder{x: x, source: r.Body, length: r.ContentLength, limit: p.maxEntry}
 	switch {
 	case x.Request.Method == "HEAD":
@@ -116,12 +120,11 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		p.invalidateAfterWrite(x, w.url)
 	}
 
-	storable := w.entry != nil && p.checkStorable(x, w.entry, w.own)
+	storable := w.entry != nil && p.checkStorable(x, w)
 	switch {
 	case !storable:
 		if w.superseded {
-			err := p.store.remove(w.address)
-			p.logError(err)
+			p.removeStale(w)
 		}
 		w.status = statusBypass
 		p.finishCapture(x, w, false)
@@ -161,8 +164,7 @@ func (p *plugin) storeIfComplete(x *pdk.Exchange, w *requestState) {
 	case w.recorder.dropped || w.entry.expires.IsZero(): // expires is zero if headerFilter was skipped because of an error
 		x.Note("not stored: the body is too large, is incomplete or has trailers")
 		if w.superseded {
-			err := p.store.remove(w.address)
-			p.logError(err)
+			p.removeStale(w)
 		}
 		p.finishCapture(x, w, false)
 	case w.recorder.ended:
@@ -173,19 +175,32 @@ func (p *plugin) storeIfComplete(x *pdk.Exchange, w *requestState) {
 
 // save stores the response, unless it has been invalidated or purged since it was requested.
 func (p *plugin) save(x *pdk.Exchange, w *requestState) {
+	e := w.entry
+	moved := w.staleID != key{} && w.staleID != e.id // the response has become public, or has ceased to be
+	if moved && (e.public || w.superseded) {
+		p.removeStale(w)
+	}
+
 	var err error
 	if !p.wasInvalidated(w) {
-		err = p.store.save(x, w.entry)
+		err = p.store.save(x, e)
 		if err == nil && p.wasInvalidated(w) {
-			err = p.store.remove(w.address)
+			err = p.store.remove(e.cacheAddress)
 		}
 	}
 	p.logError(err)
-	p.finishCapture(x, w, err == nil)
+
+	servesWaiters := e.public || (w.flight != nil && w.flight.key == e.id)
+	p.finishCapture(x, w, err == nil && servesWaiters)
+}
+
+func (p *plugin) removeStale(w *requestState) {
+	err := p.store.remove(w.lookup.at(w.staleID))
+	p.logError(err)
 }
 
 func (p *plugin) wasInvalidated(w *requestState) bool {
-	return p.writes.sum(&w.address, w.url) != w.writes
+	return p.writes.sum(&w.lookup.shared, w.url) != w.writes
 }
 
 // finishCapture stops recording and releases the requests that wait for this response.

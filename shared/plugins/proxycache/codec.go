@@ -11,7 +11,10 @@ import (
 func encodeVariants(e *entry) []byte {
 	b := make([]byte, 0, e.size)
 	for ; e != nil; e = e.next {
-		if len(e.overwritten) > 0 { // release 0.4.0 cannot read such an entry, and treats it as a miss
+		if e.public {
+			b = msgp.AppendBool(b, true)
+		}
+		if len(e.overwritten) > 0 {
 			b = appendFields(msgp.AppendNil(b), e.overwritten)
 		}
 		b = msgp.AppendInt(b, e.status)
@@ -38,6 +41,7 @@ func decodeVariants(b []byte, a cacheAddress) (first *entry) {
 	for tail, n := &first, 0; len(in.rest) > 0 && n < maxVariants; n++ {
 		e := &entry{
 			cacheAddress:         a,
+			public:               in.optionalFlag(),
 			overwritten:          in.optionalFields(),
 			status:               decodeNext(in, msgp.ReadIntBytes),
 			stored:               decodeNext(in, msgp.ReadTimeBytes),
@@ -81,6 +85,11 @@ func (in *decoder) fields() (fields []pdk.Field) {
 		fields = append(fields, pdk.Field{Name: decodeNext(in, msgp.ReadStringBytes), Value: decodeNext(in, msgp.ReadStringBytes)})
 	}
 	return fields
+}
+
+// optionalFlag reads a boolean if one is next.
+func (in *decoder) optionalFlag() bool {
+	return msgp.NextType(in.rest) == msgp.BoolType && decodeNext(in, msgp.ReadBoolBytes)
 }
 
 // optionalFields reads a list of fields that is preceded by a MessagePack nil. Without that marker it reads nothing.

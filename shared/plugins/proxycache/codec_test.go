@@ -27,7 +27,7 @@ func FuzzDecodeVariants(f *testing.F) {
 func TestVariantsAreReadAsWrittenAndNeverInPart(t *testing.T) {
 	last := &entry{
 		status: 200, body: []byte("compressed"), stored: time.Unix(1, 2), expires: time.Unix(3, 4),
-		ttl: 5, staleWhileRevalidate: 6, staleIfError: 7, mustRevalidate: true,
+		ttl: 5, staleWhileRevalidate: 6, staleIfError: 7, mustRevalidate: true, public: true,
 		header: []pdk.Field{{Name: "A", Value: "1"}, {Name: "Content-Encoding", Value: "gzip"}}, codings: []string{"gzip"},
 		vary: []pdk.Field{{Name: "cookie", Value: "user=ann"}}, overwritten: []pdk.Field{{Name: "A"}},
 	}

@@ -128,19 +128,31 @@ func (s *stopwatch) stop() {
 	}
 }
 
+// joinFlight is like flightGroup.join. Requests with different credentials wait for each other, because the response may
+// be public. Once it was not, only those with equal credentials do, and anonymous requests are not affected.
+func (p *plugin) joinFlight(l *lookup, stale *entry) (own, other *flight) {
+	knownPersonal := stale != nil && !stale.public
+	if l.isPersonal() && !knownPersonal {
+		anyCredentials := l.shared.id
+		anyCredentials[0] ^= 1
+		own, other = p.flights.join(&anyCredentials)
+		if own != nil || other != nil {
+			return own, other
+		}
+	}
+	id := l.own().id
+	return p.flights.join(&id)
+}
+
 // awaitConcurrentRequest makes a cache miss wait for a concurrent request for the same resource. It returns the entry
 // that the other request stored, or the flight that this request now leads, or neither.
-func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, a cacheAddress, url key, d *directives) (*entry, *flight) {
-	if x.Request.Body != nil {
-		return nil, nil // do not collapse: other requests would have to wait for this client's upload
-	}
-
+func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, l *lookup, url key, d *directives, stale *entry) (*entry, *flight) {
 	// If the leader's client is slow, one waiter becomes the new leader. If that one is slow too, all
 	// go to the upstream.
 	x.ReleaseTemporary()
 	until := time.Now().Add(collapseTimeout)
 	for range 2 {
-		own, other := p.flights.join(&a.id)
+		own, other := p.joinFlight(l, stale)
 		if other == nil {
 			return nil, own
 		}
@@ -150,10 +162,8 @@ func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, a cacheAddress, url key
 		}
 	}
 
-	e, err := p.store.load(x, a, url)
+	e, _, err := p.find(x, l, url)
 	p.logError(err)
-
-	e = e.selectVariant(&x.Request.Header, x.Start)
 	if e != nil && p.isFresh(e, d, x) {
 		return e, nil
 	}

@@ -5,12 +5,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-var bodyOutsideKey = schema.Risk("The cache key has no body, so requests with different bodies get the same response, "+
-	"unless a header in config.vary_headers tells them apart.").If("request_method", "POST", "PUT", "PATCH")
-
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
-	Summary:  "Caches responses in each node's memory. Clients that no plugin authenticates share them.",
+	Summary:  "Caches responses in each node's memory.",
 	Category: layout.TrafficControl,
 	First:    layout.Paths("strategy cache_ttl content_type request_method response_code cache_control"),
 	Groups: []schema.FieldGroup{
@@ -19,7 +16,6 @@ var Hints = schema.Hints{
 	},
 	Rules: []schema.Rule{
 		schema.Ignored("memory.dictionary_name").Because("a node has one memory store"),
-		bodyOutsideKey,
 		schema.Matches(schema.NameHeader, "vary_headers"),
 		schema.Matches(schema.NameArgument, "vary_query_params"),
 		schema.Matches(schema.NameMediaType, "content_type"),
@@ -37,7 +33,6 @@ var AdvancedHints = schema.Hints{
 	},
 	Conditions: []schema.FieldCondition{layout.OnlyIf("redis bypass_on_err", "strategy", "redis")},
 	Rules: []schema.Rule{
-		bodyOutsideKey,
 		schema.Matches(schema.NameHeader, "vary_headers"),
 		schema.Matches(schema.NameArgument, "vary_query_params"),
 		schema.Matches(schema.NameMediaType, "content_type"),

@@ -32,7 +32,8 @@ func parseKey(s string) (k key, ok bool) {
 	return k, err == nil
 }
 
-func (p *plugin) addressOf(x *pdk.Exchange) cacheAddress {
+// addressOf returns the shared address of a request, given the digest of its body.
+func (p *plugin) addressOf(x *pdk.Exchange, body *key) cacheAddress {
 	var buf [16]argument
 	arguments := buf[:0]
 	if x.Upstream.RawQuery != "" {
@@ -75,7 +76,11 @@ func (p *plugin) addressOf(x *pdk.Exchange) cacheAddress {
 	b = p.appendHeaders(b, x)
 	a := cacheAddress{key: sha256.Sum256(b), workspace: x.Workspace}
 
-	b = p.appendIdentity(append(b[:0], a.key[:]...), x, arguments)
+	b = append(b[:0], a.key[:]...)
+	if *body != (key{}) {
+		b = append(b, body[:]...)
+	}
+	b = p.appendIdentity(b, x, arguments)
 	for _, text := range added {
 		b = binary.AppendUvarint(b, uint64(len(text)))
 		b = append(b, text...)

@@ -34,7 +34,7 @@ func TestDifferentRequestsHaveDifferentEntries(t *testing.T) {
 		x.Upstream.Host = "backend"
 		x.Upstream.Port = 80
 		apply(x)
-		return p.addressOf(x)
+		return p.addressOf(x, new(key))
 	}
 
 	seen := map[key]string{}
@@ -99,7 +99,7 @@ func TestUnlistedArgumentCountsOnlyIfAPluginSetIt(t *testing.T) {
 		x := new(pdk.Exchange)
 		x.Request.RawQuery = received
 		x.Upstream.RawQuery = sent
-		return p.addressOf(x).id
+		return p.addressOf(x, new(key)).id
 	}
 
 	if entryOf("page=1", "page=1&tenant=a") == entryOf("page=1", "page=1&tenant=b") {
@@ -119,7 +119,7 @@ func TestUnlistedArgumentCountsOnlyIfAPluginSetIt(t *testing.T) {
 		x := new(pdk.Exchange)
 		pdktest.Fill(x, pdktest.Request{Path: "/?" + query})
 		x.Request.ReceivedURI = "/"
-		return p.addressOf(x).id
+		return p.addressOf(x, new(key)).id
 	}
 	if rewrittenTo("tenant=a") == rewrittenTo("tenant=b") {
 		t.Error("two tenants that a rewrite set share an entry, want one each")
@@ -136,7 +136,7 @@ func TestCacheKeyHasKongsFormat(t *testing.T) {
 	} {
 		x := &pdk.Exchange{Route: &entity.Route{ID: "route"}, Consumer: &entity.Consumer{ID: "ann"}}
 		pdktest.Fill(x, pdktest.Request{Path: path, Header: [][2]string{{"B", "3"}, {"A", "1"}, {"A", "2"}}})
-		if got, want := p.addressOf(x).key, key(sha256.Sum256([]byte(text))); got != want {
+		if got, want := p.addressOf(x, new(key)).key, key(sha256.Sum256([]byte(text))); got != want {
 			t.Errorf("%s: got %x, want %x, the hash of %q", path, got, want, text)
 		}
 	}

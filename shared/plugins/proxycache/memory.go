@@ -36,6 +36,8 @@ type entry struct {
 	stored, expires time.Time
 	ttl             time.Duration
 	mustRevalidate  bool
+	// public means that the response may be served whatever unverified credentials a request has.
+	public bool
 	// staleWhileRevalidate and staleIfError are how long after ttl the entry may be served in those cases.
 	staleWhileRevalidate, staleIfError time.Duration
 	// url identifies the URL, so that an unsafe request for it can invalidate the entry. It is zero without

@@ -5,7 +5,8 @@
 // rules of RFC 9111 for shared caches and of RFC 5861 apply; otherwise a response is fresh for cache_ttl.
 // Concurrent misses for one resource are collapsed into one upstream request.
 //
-// It never stores Set-Cookie, responses to HEAD, 206 and 304 responses, or responses with trailers.
+// It never stores Set-Cookie, private and no-store responses, responses to HEAD, 206 and 304 responses, or responses with
+// trailers. See lookup for how it keeps apart the users whom only the upstream authenticates.
 package proxycache
 
 import (
@@ -140,9 +141,13 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 // requestState is the per-request state of a miss or bypass. It is pooled.
 type requestState struct {
 	status  string
-	address cacheAddress
+	lookup  lookup
 	keyText string
 	own     ownHeaders
+	// credentials are the request's credential headers, for a second lookup.
+	credentials []pdk.Field
+	// staleID is the ID of the address at which a stale response was found, or zero.
+	staleID key
 	// entry and recorder are set once the response is captured.
 	entry    *entry
 	recorder *bodyRecorder
@@ -155,8 +160,10 @@ type requestState struct {
 	// freshened is set if the response is a stored one that a 304 has confirmed.
 	// superseded is set if the stored response must be dropped unless this one replaces it.
 	invalidates, freshened, superseded bool
-	// postponed is set if address has not been looked up yet.
+	// postponed is set if the lookup has yet to happen.
 	postponed bool
+	// setsCookie is set if the upstream's response has Set-Cookie.
+	setsCookie bool
 }
 
 var statePool = sync.Pool{New: func() any { return new(requestState) }}
@@ -166,23 +173,26 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if earlier, ok := (*x.Slot(p.slot)).(*requestState); ok {
 		return p.lookUpAgain(x, *earlier, &d)
 	}
-	bypassed := p.bypass(x, &d)
-	if bypassed {
-		return nil
+	var l lookup
+	bypassed, err := p.locate(x, &d, &l)
+	if bypassed || err != nil {
+		return err
 	}
-	return p.lookUp(x, p.addressOf(x), key{}, &d)
+	return p.lookUp(x, &l, nil, key{}, &d)
 }
 
 // postpone keeps the address that the request has before later plugins change it.
 func (p *plugin) postpone(x *pdk.Exchange) error {
 	d := p.directivesOf(x)
-	bypassed := p.bypass(x, &d)
-	if bypassed {
-		return nil
+	var l lookup
+	bypassed, err := p.locate(x, &d, &l)
+	if bypassed || err != nil {
+		return err
 	}
 	w := p.newState(x, statusBypass) // the status remains Bypass if a later plugin responds
 	w.postponed = true
-	w.address = p.addressOf(x)
+	w.lookup = l
+	w.credentials = appendCredentials(nil, x) // a later plugin may still verify them
 	if p.CacheControl {
 		w.url = p.urlOf(x)
 	}
@@ -196,20 +206,28 @@ func (p *plugin) directivesOf(x *pdk.Exchange) directives {
 	return parseDirectives(&x.Request.Header)
 }
 
-// bypass marks a request that must not use the cache, and reports whether it did.
-func (p *plugin) bypass(x *pdk.Exchange, d *directives) bool {
+// locate sets the shared address in l, or marks a request that must not use the cache.
+func (p *plugin) locate(x *pdk.Exchange, d *directives, l *lookup) (bypassed bool, err error) {
 	cacheable := slices.Contains(p.RequestMethod, x.Upstream.Method)
 	reason := bypassReason(x, cacheable, d)
 	if reason == "" {
-		return false
+		l.body, reason, err = digestBody(x)
+		if err != nil {
+			return false, err
+		}
 	}
+	if reason == "" {
+		l.shared = p.addressOf(x, &l.body)
+		return false, nil
+	}
+
 	x.Note("bypass: ", reason)
 	w := p.newState(x, statusBypass)
 	if p.CacheControl && !cacheable && !isSafeMethod(x.Upstream.Method) {
 		w.invalidates = true
 		w.url = p.urlOf(x)
 	}
-	return true
+	return true, nil
 }
 
 // lookUpAgain repeats the lookup after a miss, or performs a postponed one. It combines the new address with the
@@ -225,24 +243,24 @@ func (p *plugin) lookUpAgain(x *pdk.Exchange, earlier requestState, d *directive
 	}
 
 	p.log(x) // releases the earlier state
-	a := p.addressOf(x)
-	a.key = earlier.address.key
-
-	if a.id != earlier.address.id {
-		both := append(x.Text.Reserve(2*len(a.id)), earlier.address.id[:]...)
-		a.id = sha256.Sum256(append(both, a.id[:]...))
+	// The host has made later changes to the body a part of the caller.
+	l := earlier.lookup
+	if id := p.addressOf(x, &l.body).id; id != l.shared.id {
+		both := append(x.Text.Reserve(2*len(id)), l.shared.id[:]...)
+		l.shared.id = sha256.Sum256(append(both, id[:]...))
 	}
 
-	err := p.lookUp(x, a, earlier.url, d)
-	if w, ok := (*x.Slot(p.slot)).(*requestState); ok && !earlier.postponed && a.id == earlier.address.id {
+	err := p.lookUp(x, &l, earlier.credentials, earlier.url, d)
+	if w, ok := (*x.Slot(p.slot)).(*requestState); ok && !earlier.postponed && l == earlier.lookup {
 		w.own = earlier.own // later requests will hit this entry at the first lookup, and skip the plugins between the two
 	}
 	return err
 }
 
-// lookUp serves the response at an address, or prepares to store it. url is zero unless it is already known.
-func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives) error {
-	if x.Request.OpensTunnel() { // checked here and not in bypass, because a later plugin may add or remove the upgrade headers
+// lookUp completes l, and serves the stored response or prepares to store one. earlier are the credentials that the
+// request had at an earlier lookup. url is zero unless it is already known.
+func (p *plugin) lookUp(x *pdk.Exchange, l *lookup, earlier []pdk.Field, url key, d *directives) error {
+	if x.Request.OpensTunnel() { // checked here and not in locate, because a later plugin may add or remove the upgrade headers
 		x.Note("bypass: the request is an upgrade")
 		p.newState(x, statusBypass)
 		return nil
@@ -251,7 +269,11 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 	if p.CacheControl && p.Strategy == strategyRedis && url == (key{}) {
 		url = p.urlOf(x) // a hit in memory does not need it
 	}
-	variants, err := p.store.load(x, a, url)
+	var space [4]pdk.Field
+	credentials := appendCredentials(append(space[:0], earlier...), x)
+	l.personal = personalID(x, &l.shared.id, credentials)
+
+	e, variants, err := p.find(x, l, url)
 	if errors.Is(err, pdk.ErrOverloaded) && x.Overloaded() != nil {
 		return err
 	}
@@ -265,7 +287,6 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 		return nil
 	}
 
-	e := variants.selectVariant(&x.Request.Header, x.Start)
 	status := statusMiss
 	if e != nil || (variants != nil && p.CacheControl) {
 		status = statusRefresh
@@ -276,7 +297,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 		return p.serveCachedResponse(x, e)
 	case d.onlyIfCached:
 		if p.ResponseHeaders.Key || wantsDebug(x) {
-			x.Response.Header.Set("X-Cache-Key", a.key.text(&x.Text))
+			x.Response.Header.Set("X-Cache-Key", l.shared.key.text(&x.Text))
 		}
 		return x.WithReason("only-if-cached, and the response is not cached").AsConfigured().FailWithDefault(504, "", pdk.ErrorText)
 	}
@@ -284,7 +305,24 @@ func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives)
 	if p.CacheControl && url == (key{}) {
 		url = p.urlOf(x)
 	}
-	return p.forward(x, a, url, d, status, p.newRevalidation(x, variants, e, d))
+	err = p.forward(x, l, url, d, e, p.newRevalidation(x, variants, e, d))
+	if w, ok := (*x.Slot(p.slot)).(*requestState); ok {
+		w.status = status
+		w.credentials = append(w.credentials, credentials...)
+		w.noteMiss(x)
+	}
+	return err
+}
+
+func (w *requestState) noteMiss(x *pdk.Exchange) {
+	switch {
+	case w.status == statusRefresh:
+		x.Note("refresh: the stored response is stale or another variant")
+	case w.lookup.isPersonal():
+		x.Note("miss: no response is public, or stored for this request's cookies and credentials; remove those that the upstream ignores")
+	default:
+		x.Note("miss: no response is stored for this request")
+	}
 }
 
 // bypassReason returns why a request does not use the cache, or "" if it does.
@@ -301,21 +339,21 @@ func bypassReason(x *pdk.Exchange, cacheableMethod bool, d *directives) string {
 }
 
 // forward lets a request without a fresh response continue to the upstream, unless another request is
-// already fetching that response. r is nil if there is no stale response.
-func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, url key, d *directives, status string, r *revalidation) error {
+// already fetching that response. stale may be nil. r is nil unless stale can be revalidated.
+func (p *plugin) forward(x *pdk.Exchange, l *lookup, url key, d *directives, stale *entry, r *revalidation) error {
 	var hit *entry
 	var own *flight
-	writes := p.writes.sum(&a, url)
-	mayServeStale := r != nil && isGet(x) && x.Request.Body == nil && d.maxAge == unset && d.minFresh == unset
+	writes := p.writes.sum(&l.shared, url)
+	mayServeStale := r != nil && isGet(x) && l.body == (key{}) && d.maxAge == unset && d.minFresh == unset
 	switch {
 	case mayServeStale && r.stale.isWithin(r.stale.staleWhileRevalidate, x.Start):
 		r.background = true
-		own, _ = p.flights.join(&a.id)
+		own, _ = p.flights.join(&stale.id)
 		if own == nil { // a refresh is running or has just failed
 			hit = r.stale
 		}
 	case r == nil || r.stale.ttl > 0: // a response that is never fresh is of no use to requests that wait
-		hit, own = p.awaitConcurrentRequest(x, a, url, d)
+		hit, own = p.awaitConcurrentRequest(x, l, url, d, stale)
 	}
 
 	if hit != nil {
@@ -325,15 +363,12 @@ func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, url key, d *directives
 		return p.serveCachedResponse(x, hit)
 	}
 
-	if status == statusMiss {
-		x.Note("miss: no response is stored for this request")
-	} else {
-		x.Note("refresh: the stored response is stale or another variant")
+	w := p.newState(x, statusMiss)
+	w.lookup = *l
+	w.keyText = l.shared.key.text(&x.Text)
+	if stale != nil {
+		w.staleID = stale.id
 	}
-
-	w := p.newState(x, status)
-	w.address = a
-	w.keyText = a.key.text(&x.Text)
 	w.flight = own
 	w.url = url
 	w.writes = writes

@@ -102,8 +102,11 @@ func TestWithoutCacheControl(t *testing.T) {
 			{after: 5 * time.Second, want: "Hit", age: "5"},
 			{after: 301 * time.Second, want: "Miss"},
 		},
-		"directives do not count": {
-			{control: "no-store", responseHeader: cacheControl("private, no-store"), want: "Miss"}, {control: "max-age=0, no-cache", want: "Hit", age: "0"},
+		"only private and no-store count": {
+			{responseHeader: cacheControl("private"), want: "Bypass"},
+			{responseHeader: cacheControl("no-store"), want: "Bypass"},
+			{control: "no-store", responseHeader: cacheControl("no-cache, max-age=0"), want: "Miss"},
+			{control: "max-age=0, no-cache", want: "Hit", age: "0"},
 		},
 		"query": {
 			{path: "/p?a=1&b=2", want: "Miss"},
@@ -123,7 +126,7 @@ func TestWithoutCacheControl(t *testing.T) {
 			{responseHeader: ct(""), want: "Bypass"},
 			{responseHeader: ct("Text/Plain"), want: "Miss"},
 		},
-		"authorization":  {{header: [][2]string{{"Authorization", "x"}}, want: "Miss"}, {want: "Hit", age: "0"}},
+		"authorization":  {{header: [][2]string{{"Authorization", "x"}}, want: "Miss"}, {want: "Miss"}},
 		"only if cached": {{control: "only-if-cached", want: "Miss"}},
 	} {
 		t.Run(name, func(t *testing.T) { runSteps(t, `{"strategy":"memory","response_code":[200,404,206,304]}`, steps) })
@@ -273,6 +276,7 @@ func TestCachedResponses(t *testing.T) {
 	upstream := pdktest.Response{
 		Header: [][2]string{
 			{"Content-Type", "text/plain"},
+			{"Cache-Control", "public"},
 			{"Set-Cookie", "a=b"},
 			{"Set-Cookie", "c=d"},
 			{"Connection", "close"},
@@ -288,7 +292,7 @@ func TestCachedResponses(t *testing.T) {
 	hit := p.DoWith(pdktest.Request{}, resp)
 	key := miss.Get("X-Cache-Key")
 	want := [][2]string{
-		{"Content-Type", "text/plain"}, {"age", "0"}, {"X-Cache-Status", "Hit"}, {"X-Cache-Key", key},
+		{"Content-Type", "text/plain"}, {"Cache-Control", "public"}, {"age", "0"}, {"X-Cache-Status", "Hit"}, {"X-Cache-Key", key},
 	}
 	if diff := cmp.Diff(want, hit.Header); diff != "" || hit.Body != upstream.Body || hit.Status != 200 || len(key) != 64 {
 		t.Errorf("hit: %d, %d bytes, header (-want +got):\n%s", hit.Status, len(hit.Body), diff)
@@ -482,6 +486,7 @@ func TestHitDoesNotAllocate(t *testing.T) {
 	for name, request := range map[string]pdktest.Request{
 		"plain": {Header: [][2]string{{"Accept", "*/*"}}},
 		"query": {Path: "/p?b=1&a=2&c"},
+		"user":  {Header: [][2]string{{"Cookie", "a=1; b=2"}, {"Authorization", "Bearer a"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := build(t, `{"strategy":"memory","vary_headers":["accept"]}`)

@@ -24,7 +24,7 @@ const (
 	maxResources = 4096
 )
 
-// redisStore keeps one hash per cache key: "workspace:resource ID:2" -> encoded variants. Each such field
+// redisStore keeps one hash per cache key: "workspace:resource ID:3" -> encoded variants. Each such field
 // has a second one for its labels.
 type redisStore struct {
 	client   *redis.Client

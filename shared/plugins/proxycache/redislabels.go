@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// resourceSuffix ends the hash field of a resource. Version 0.4.0 writes fields without the suffix, so it cannot overwrite
-	// a response and leave outdated labels behind. Both versions share the hash, so each purges the other's fields.
-	resourceSuffix = ":2"
+	// resourceSuffix ends the hash field of a resource. Release 0.11.0 writes ":2", and may store one user's response there
+	// for everyone, so such fields are never served. All releases share the hash, so each purges the others' fields.
+	resourceSuffix = ":3"
 	// labelsSuffix turns the hash field of a resource into that of its labels. They are kept apart so that
 	// a purge reads no bodies.
 	labelsSuffix = ":labels"

@@ -10,23 +10,34 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 )
 
-// checkStorable reports whether a captured response may be stored, and sets its lifetime. It uses the
+// checkStorable reports whether a captured response may be stored, and sets its lifetime and address. It uses the
 // headers as modified by earlier plugins, so that a transformer can set Cache-Control.
-func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
+func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	r := &x.Response
+	e := w.entry
+	d := parseDirectives(&r.Header)
 	switch {
 	case x.Source != pdk.SourceUpstream:
 		return notStored(x, "a plugin replaced the response")
 	case x.CallerUnknown():
 		return notStored(x, "a later plugin forbade sharing the response")
-	case r.Private && !x.Request.Header.Has("Authorization"):
+	case r.Private:
 		return notStored(x, "the request may rely on its connection's NTLM or Negotiate login")
 	case !slices.Contains(p.ResponseCode, r.Status):
 		return notStored(x, "the status is not in response_code")
 	case !p.isCacheableContentType(&r.Header):
 		return notStored(x, "the Content-Type, with its parameters such as charset, is not in content_type")
+	case d.private || d.noStore:
+		return notStored(x, "the response's Cache-Control has private or no-store; replace it with response-transformer to cache the response")
+	case !p.CacheControl && !d.public && w.startsSession(x):
+		return notStored(x, "the response sets a cookie for an anonymous client; mark it public, or remove Set-Cookie with response-transformer")
 	}
-	if !e.recordVary(own, &x.Request.Header) {
+
+	e.public = d.public
+	if e.public {
+		e.id = w.lookup.shared.id
+	}
+	if !e.recordVary(w.own, &x.Request.Header) {
 		return notStored(x, reasonVary)
 	}
 	if !e.recordVary(e.header, &x.Request.Header) {
@@ -37,7 +48,7 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
 	e.stored = now
 	e.ttl = time.Duration(p.CacheTTL) * time.Second
 	if p.CacheControl {
-		storable := p.applyCacheControl(x, e, now)
+		storable := p.applyCacheControl(x, e, &d, now)
 		if !storable {
 			return false
 		}
@@ -53,6 +64,13 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
 	e.expires = now.Add(keep)
 	e.codings = payload.Codings(e.header)
 	return true
+}
+
+// startsSession reports whether the upstream gives a cookie to a client that the cache cannot tell from others. The body may
+// belong to that cookie, as a CSRF token does.
+func (w *requestState) startsSession(x *pdk.Exchange) bool {
+	identified := w.lookup.isPersonal() || (x.CallerKey() != "" && !x.CallerAnonymous())
+	return w.setsCookie && !identified && x.Response.Header.Has("Set-Cookie")
 }
 
 const reasonVary = "the response's Vary header does not allow it"
@@ -73,13 +91,10 @@ func (p *plugin) isCacheableContentType(h *pdk.Header) bool {
 
 // applyCacheControl applies the RFC 9111 rules for shared caches to e, and reports whether it may be
 // stored.
-func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) bool {
+func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, d *directives, now time.Time) bool {
 	h := &x.Response.Header
-	d := parseDirectives(h)
 	lifetime := d.lifetime(h, now)
 	switch {
-	case d.private || d.noStore:
-		return notStored(x, "the response's Cache-Control has private or no-store")
 	case lifetime == unset && !d.noCache:
 		return notStored(x, "cache_control is on, and the response has no max-age, s-maxage or Expires")
 	case d.mustUnderstand && http.StatusText(e.status) == "":
@@ -134,7 +149,7 @@ var unstoredHeaders = []string{
 // newEntry returns an entry without a body for the exchange's response, with the given headers.
 func (p *plugin) newEntry(x *pdk.Exchange, w *requestState, header []pdk.Field) *entry {
 	h := &x.Response.Header
-	e := &entry{cacheAddress: w.address, labels: p.labelsOf(x), url: w.url, status: x.Response.Status, header: storedHeader(header)}
+	e := &entry{cacheAddress: w.lookup.own(), labels: p.labelsOf(x), url: w.url, status: x.Response.Status, header: storedHeader(header)}
 	e.workspace = strings.Clone(x.Workspace)
 	e.overwritten = w.own.overwrittenIn(h)
 	if p.CacheControl { // caches downstream compute the age from the original date

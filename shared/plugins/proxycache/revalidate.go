@@ -89,7 +89,8 @@ func (r *revalidation) Detach(x, refresh *pdk.Exchange) (finish func()) {
 	r.restoreConditions(x)
 	r.clientConditions = nil
 	w.keyText = strings.Clone(w.keyText)
-	w.address.workspace = refresh.Workspace
+	w.lookup.shared.workspace = refresh.Workspace
+	w.credentials = nil
 	*x.Slot(p.slot) = nil
 	*refresh.Slot(p.slot) = w
 	x.Cache = nil

@@ -115,8 +115,8 @@ func TestHTTPCachingRules(t *testing.T) {
 			{at: 21, want: "200 Bypass 2", wantSent: "If-None-Match: "},
 		},
 		"an authorized 304 is not kept": {
-			tagged,
-			{at: 20, request: "Authorization: a", status: 304, response: "A: 2", want: "200 Bypass 0"},
+			miss(cc + "public, max-age=10" + tag),
+			{at: 20, request: "Authorization: a", status: 304, response: cc + "max-age=10", want: "200 Bypass 0"},
 			{at: 21, want: "200 Bypass 2"},
 		},
 		"other variants lend no ETag":    {miss(cc + "max-age=10|Vary: V" + tag), {at: 20, request: "V: 1", want: "200 Bypass 1", wantSent: "If-None-Match: "}},

@@ -21,7 +21,7 @@ func configFields(strategies ...string) []schema.Field {
 		responseCodes(),
 		schema.ArrayOf(schema.OneOf("HEAD", "GET", "POST", "PATCH", "PUT")).Named("request_method").AsRequired().
 			Defaults([]any{"GET", "HEAD"}).
-			Described("Request methods to cache; others bypass the cache. Responses to HEAD are never stored, even if it is listed. The request body is not part of the cache key."),
+			Described("Request methods to cache; others bypass the cache. Responses to HEAD are never stored, even if it is listed."),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").As(schema.Public).AsRequired().
 			Defaults([]any{"text/plain", "application/json"}).
 			Described("Content types to cache, with exactly these parameters: application/json does not match application/json; charset=utf-8. * matches any type or subtype."),
@@ -32,7 +32,7 @@ func configFields(strategies ...string) []schema.Field {
 		schema.OneOf(strategies...).Named("strategy").AsRequired().
 			Described("Where responses are stored. With memory, each node has its own cache, which a restart empties."),
 		schema.Field{Name: "cache_control", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Obey Cache-Control, and store only what the upstream marks as cacheable. If false, even private and no-store responses are cached."),
+			Described("Store only what the upstream marks as cacheable, for as long as it says. Responses with private or no-store are never stored."),
 		schema.Field{Name: "ignore_uri_case", Type: schema.Boolean, Default: false}.AsOptional().
 			Described("Ignore the case of the path in the cache key."),
 		schema.Field{Name: "storage_ttl", Type: schema.Integer}.
@@ -41,7 +41,7 @@ func configFields(strategies ...string) []schema.Field {
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_query_params").As(schema.Public).
 			Described("Query parameters in the cache key; unset means all. Requests that differ only in others get the same response."),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_headers").As(schema.Public).
-			Described("Request headers in the cache key, besides those in the response's Vary. Others, including Cookie, do not keep responses apart."),
+			Described("Request headers in the cache key, besides credentials and those in the response's Vary."),
 		schema.RecordOf(
 			schema.Field{Name: "age", Type: schema.Boolean, Default: true}.Described("Add Age to cached responses."),
 			schema.Field{Name: "X-Cache-Status", Type: schema.Boolean, Default: true}.Described("Add X-Cache-Status."),

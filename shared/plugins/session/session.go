@@ -190,6 +190,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	v.state.SetHeaders(x, &x.Request.Header, p.RequestHeaders, p.session.timeouts, now)
 	auth.Succeed(x, consumer, pdk.Credential{ID: v.state.Credential, Authority: v.state.Authority, ConsumerID: consumer.ID, Key: v.state.Credential})
 	x.DistinguishCaller("session", v.state.ID) // many users may have logged in with that credential
+	if s != nil {
+		x.MarkVerified(websession.Cookie(&x.Request.Header, p.session.name))
+	}
 
 	// Do not replace an earlier plugin's empty list with nil, because acl would then use the consumer's groups.
 	if v.state.Groups != nil || len(x.Groups) > 0 {

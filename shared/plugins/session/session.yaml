@@ -12,6 +12,7 @@ logins:
   - variant: after jwt of one issuer
     with: {jwt: {anonymous: app}}
     entities: {jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]}
-    request: {headers: {Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    # Beside a session, jwt does not verify the token, so a renewed one would be a cache miss.
+    request: {headers: {Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q}` .User | jwt "secret"}}'}}
     counted: together
 no_denials: It leaves a request without a session to the next plugin.

@@ -26,7 +26,6 @@ func TestRiskyValuesAreQuietOnceCorrected(t *testing.T) {
 	const bareParameter = `{"api_spec":"{\"openapi\":\"3.0.0\",\"paths\":{\"/\":{\"parameters\":[{\"in\":\"query\",\"type\":\"integer\"}]}}}"}`
 	for _, test := range []struct{ plugin, config, want, wrong, right string }{
 		{"ip-restriction", `{"allow":["10.0.0.0/0"]}`, "large public range", "/0", "/8"},
-		{"proxy-cache", `{"request_method":["POST"]}`, "no body", "POST", "GET"},
 		{"rate-limiting", `{"limit_by":"header","header_name":"X-Forwarded-For"}`, "new counter", "Forwarded-For", "Tenant"},
 		{"request-transformer", `{"remove":{"headers":["x-powered-by"]}}`, "X-Powered-By header of a response", "powered-by", "debug"},
 		{"response-transformer-advanced", `{"remove":{"headers":["Cookie"]}}`, "Cookie header of a request", "Cookie", "Set-Cookie"},

@@ -111,7 +111,23 @@ func (l *Lookup) RecordChanges(x *pdk.Exchange, i *plan.Instance) {
 		}
 	}
 
+	c.markOwnCredentials(x)
 	c.oldBody = nil
+}
+
+// markOwnCredentials keeps caches from taking a credential that a plugin has set, such as a token or signature for the
+// upstream, for the client's. RecordChanges has decided whether it separates entries. A Cookie header that a plugin has
+// set may still hold the client's cookies.
+func (c *requestChanges) markOwnCredentials(x *pdk.Exchange) {
+	for _, f := range x.Request.Header.Fields() {
+		if !pdk.IsCredentialHeader(f.Name) || pdk.EqualFold(f.Name, "Cookie") {
+			continue
+		}
+		copied := slices.ContainsFunc(c.oldHeader.Fields(), func(old pdk.Field) bool { return strings.Contains(old.Value, f.Value) })
+		if !copied {
+			x.MarkVerified(f.Value)
+		}
+	}
 }
 
 // Inherit records the parts of x, a subrequest, that the gateway has made rather than the client. from is the

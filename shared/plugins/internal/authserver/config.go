@@ -25,7 +25,7 @@ const (
 // PolicyOnlyField returns the field policy_only.
 func PolicyOnlyField() schema.Field {
 	return schema.Field{Name: "policy_only", Type: schema.Boolean, Default: false}.AsExtra().
-		Described("The server only allows or denies, and the upstream's response does not depend on the credentials that it checks. Caches may then share responses among the callers that it allows.")
+		Described("The server only allows or denies, and the upstream's response does not depend on the credentials that it checks. Caches then treat the callers that it allows as anonymous.")
 }
 
 // Config is the config of forward-auth, whose schema describes the fields.
