@@ -49,7 +49,7 @@ func configField() schema.Field {
 			Described("Length of generated trace IDs, in bytes."),
 		header,
 		fallback,
-		text("tags_header", "Request header with additional tags, such as a=1; b=2.").Defaults("Zipkin-Tags").AsRequired(),
+		text("tags_header", "Request header with additional tags, such as a=1; b=2. They replace none of the gateway's.").Defaults("Zipkin-Tags").AsRequired(),
 		static,
 		schema.OneOf("method", "method_path").Named("http_span_name").Defaults("method").AsRequired().Described("Naming scheme of request spans."),
 		schema.Timeout().Named("connect_timeout").Defaults(2000).Described("Connect timeout, in milliseconds."),

@@ -149,8 +149,7 @@ func (t *trace) addEntityTags(x *pdk.Exchange) {
 	}
 }
 
-// addRequestTags adds the tags of the request span. A client's tags can override the tags that are set
-// before them, but not those set afterwards.
+// addRequestTags adds the tags of the request span. The client's come last, because they replace none.
 func (p *plugin) addRequestTags(x *pdk.Exchange, t *trace) {
 	q := &x.Request
 	t.tags.set("lc", "kong")
@@ -164,10 +163,6 @@ func (p *plugin) addRequestTags(x *pdk.Exchange, t *trace) {
 
 	for i := range p.StaticTags {
 		t.tags.set(p.StaticTags[i].Name, p.StaticTags[i].Value)
-	}
-	bad := t.tags.addClientTags(t.lines)
-	if bad > 0 && p.env.Logger().IsDebug() {
-		p.env.Logger().Debug("client tags are invalid or too many", "request_id", strings.Clone(x.ID), "header", p.TagsHeader, "tags", bad)
 	}
 
 	if p.PhaseDurationFlavor == "tags" && !stream {
@@ -183,6 +178,11 @@ func (p *plugin) addRequestTags(x *pdk.Exchange, t *trace) {
 		t.tags.set("kong.credential", x.Credential.ID)
 	}
 	t.tags.set("kong.node.id", p.env.ID())
+
+	bad := t.tags.addClientTags(t.lines)
+	if bad > 0 && p.env.Logger().IsDebug() {
+		p.env.Logger().Debug("client tags are invalid, reserved or too many", "request_id", strings.Clone(x.ID), "header", p.TagsHeader, "tags", bad)
+	}
 }
 
 // sendSpan queues a span with the tags of t.

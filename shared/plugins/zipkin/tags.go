@@ -1,6 +1,7 @@
 package zipkin
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -46,17 +47,19 @@ func (t tags) appendJSON(b []byte) []byte {
 	return append(b, '}')
 }
 
-// addClientTags adds the tags from the client's header. It returns how many were invalid or over the
-// limit.
+// addClientTags adds the tags from the client's header. It returns how many were invalid, over the
+// limit, or reserved: a client must not falsify what the gateway reports, such as the path or the consumer.
 func (t *tags) addClientTags(lines []string) (bad int) {
 	left := maxClientTags
+	own := *t
 	for _, line := range lines {
 		for item := range strings.SplitSeq(line, ";") {
 			if item == "" {
 				continue
 			}
 			name, value, ok := parseTag(item)
-			if !ok || left == 0 {
+			reserved := strings.HasPrefix(name, "kong.") || slices.ContainsFunc(own, func(f pdk.Field) bool { return f.Name == name })
+			if !ok || reserved || left == 0 {
 				bad++
 				continue
 			}

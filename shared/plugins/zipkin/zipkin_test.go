@@ -150,7 +150,7 @@ func TestSpans(t *testing.T) {
 
 	x := p.NewExchange(pdktest.Request{
 		Method: "POST", Path: "/users/%31?q=1", Host: "Proxy.test:8000", Client: "10.0.0.9", At: time.Now(),
-		Header: [][2]string{{"b3", long + "-" + id + "-1-" + above}, {"Zipkin-Tags", "k = v; bad; lc=mine"}, {"zipkin-tags", `q="\`}},
+		Header: [][2]string{{"b3", long + "-" + id + "-1-" + above}, {"Zipkin-Tags", "c = v; bad; k=mine; lc=mine; http.path=/forged; kong.route=forged"}, {"zipkin-tags", `q="\`}},
 	})
 	x.Credential, x.Consumer = pdk.Credential{ID: "credential"}, &entity.Consumer{ID: "consumer"}
 
@@ -197,8 +197,8 @@ func TestSpans(t *testing.T) {
 			TraceID: long, ID: id, ParentID: above, Kind: "SERVER", Name: "POST", Timestamp: start, Duration: 50000, LocalEndpoint: edge,
 			RemoteEndpoint: &endpoint{IPv4: "10.0.0.9", Port: 40000},
 			Tags: map[string]string{
-				"lc": "mine", "http.method": "POST", "http.host": "proxy.test", "http.path": "/users/1", "http.protocol": "HTTP/1.1", "http.status_code": "201",
-				"zone": "eu", "k": "v", "q": `"\`, "kong.consumer": "consumer", "kong.credential": "credential", "kong.node.id": p.Env.ID(),
+				"lc": "kong", "http.method": "POST", "http.host": "proxy.test", "http.path": "/users/1", "http.protocol": "HTTP/1.1", "http.status_code": "201",
+				"zone": "eu", "k": "static", "c": "v", "q": `"\`, "kong.consumer": "consumer", "kong.credential": "credential", "kong.node.id": p.Env.ID(),
 			},
 		}},
 		{proxy, span{
