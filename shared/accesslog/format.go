@@ -30,6 +30,7 @@ const Combined = `$remote_addr - $remote_user [$time_local] "$request" $status $
 // newFormat parses the arguments of log_format: a name, optionally escape=, and strings to concatenate.
 func newFormat(args []string, variables variableScope) (f *Format, err error) {
 	f = &Format{escape: appendEscaped, missing: "-"}
+	variables.logged = true
 	args = args[1:]
 	if len(args) > 0 && strings.HasPrefix(args[0], "escape=") {
 		switch args[0] {

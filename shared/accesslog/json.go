@@ -19,9 +19,9 @@ var (
 	requestMembers = []jsonMember{
 		{name: "method", value: func(x *pdk.Exchange) (string, bool) { return x.Request.Method, true }},
 		{name: "host", value: ops.Lookup("http_host")},
-		{name: "uri", value: ops.Lookup("request_uri")},
+		{name: "uri", value: loggedVariable("request_uri")},
 		{name: "protocol", value: ops.Lookup("server_protocol")},
-		{name: "referer", value: ops.Lookup("http_referer")},
+		{name: "referer", value: loggedVariable("http_referer")},
 		{name: "user_agent", value: ops.Lookup("http_user_agent")},
 	}
 	commonMembers = []jsonMember{

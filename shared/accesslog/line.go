@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
@@ -49,7 +50,7 @@ func (w *formatter) appendRequest(b []byte, x *pdk.Exchange) []byte {
 
 	if x.Request.HasQuery {
 		b = append(b, '?')
-		b = appendEscaped(b, x.Request.RawQuery)
+		b = appendEscaped(b, record.RedactQuery(x, x.Request.RawQuery))
 	}
 
 	b = append(b, ' ')
@@ -59,7 +60,7 @@ func (w *formatter) appendRequest(b []byte, x *pdk.Exchange) []byte {
 	b = append(b, ' ')
 	b = strconv.AppendInt(b, x.Response.Sent, 10)
 	b = append(b, ` "`...)
-	b = appendOrDash(b, x.Request.Header.Get("Referer"))
+	b = appendOrDash(b, record.RedactURL(x, x.Request.Header.Get("Referer")))
 	b = append(b, `" "`...)
 	b = appendOrDash(b, x.Request.Header.Get("User-Agent"))
 	return append(b, `" kong_request_id: "`...)

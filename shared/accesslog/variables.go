@@ -108,6 +108,8 @@ var streamVariables = map[string]ops.Value{
 // built-in variables.
 type variableScope struct {
 	stream bool
+	// logged is set if the values are written to a log, and so are masked.
+	logged bool
 	maps   []settings.Definition
 	// compiling lists the maps being compiled, to detect cycles.
 	compiling []string
@@ -143,7 +145,10 @@ func (s variableScope) lookup(name string) (templatePart, error) {
 	if s.readsUpstreamHeader != nil && (strings.HasPrefix(name, "upstream_http_") || strings.HasPrefix(name, "upstream_cookie_")) {
 		*s.readsUpstreamHeader = true
 	}
-	return templatePart{value: ops.Lookup(name), isTimeLocal: name == "time_local"}, nil
+	if s.logged {
+		return templatePart{value: loggedVariable(name), isTimeLocal: name == "time_local"}, nil
+	}
+	return templatePart{value: ops.Lookup(name)}, nil
 }
 
 // requireVariable is like lookup, but fails for an unknown variable. It is used where an empty value would

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -292,8 +293,8 @@ func (a *Client) logCall(x *pdk.Exchange, c *Call, response, clientBody []byte, 
 	key := "ai." + a.plugin
 	if a.LLM.Logging.LogPayloads {
 		if err := x.Retain(len(clientBody) + len(response)); err == nil {
-			x.SetLogText(key+".payload.request", string(clientBody))
-			x.SetLogText(key+".payload.response", string(response))
+			x.SetLogText(key+".payload.request", record.RedactBody(x, string(clientBody)))
+			x.SetLogText(key+".payload.response", record.RedactBody(x, string(response)))
 		}
 	}
 

@@ -41,6 +41,7 @@ func (x *Exchange) Detach() *Exchange {
 		Source:             x.Source,
 		Waited:             x.Waited,
 		Relayed:            x.Relayed,
+		Secrets:            x.Secrets.Clone(),
 		exited:             x.exited,
 		forwarded:          x.forwarded,
 		hasForwarded:       x.hasForwarded,

@@ -113,6 +113,10 @@ type Exchange struct {
 	// Both are "" if no cookie was generated.
 	HashCookie, HashCookieLine string
 
+	// Secrets says what logs, traces and mirrors must not get.
+	// For bundled plugins.
+	Secrets Secrets
+
 	// Trace holds the exchange's distributed tracing state.
 	Trace Trace
 

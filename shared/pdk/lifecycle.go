@@ -45,6 +45,7 @@ func (x *Exchange) Reset() {
 	respTrailer := x.Response.Trailer
 	text := x.Text
 	trace := x.Trace
+	secrets := x.Secrets.emptied()
 	captures := x.Captures
 	kept := x.Kept
 	tries := x.Tries
@@ -68,6 +69,7 @@ func (x *Exchange) Reset() {
 	x.Response.Trailer = respTrailer
 	x.Text = text
 	x.Trace = trace
+	x.Secrets = secrets
 	x.Kept = kept
 	x.Captures.Names = captures.Names[:0]
 	x.Captures.Values = captures.Values[:0]

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/revocation"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/subrequest"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -14,9 +15,15 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 		rc.selectGlobalPlugins()
 		return
 	}
+	x.Secrets.Workspace = rc.plan.SecretNames(x.Workspace)
+	if x.Secrets.Workspace != nil {
+		redact.CollectPresented(x)
+	}
+
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
 	rc.share.Admit(x, &p.gate, rc.route.Service)
 	rc.runAccessPhase()
+	redact.CollectToken(x)
 }
 
 // runAccessPhase selects the instance of each of the route's plugins and runs its access phase, or its

@@ -35,7 +35,7 @@ func (rc *requestContext) evalCondition(i *plan.Instance) bool {
 	case rc.isRejected():
 		// An unauthenticated request has no consumer, so a condition that refers to one fails. That
 		// must not turn the 401 into a 500.
-		rc.p.log.Debug("plugin condition failed on a refused request", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", err)
+		rc.p.log.Debug("plugin condition failed on a refused request", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", redact.Failure(rc.x, err, i))
 	default:
 		rc.handlePluginError(i, fmt.Errorf("evaluate condition: %w", err))
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/observe"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/revocation"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
@@ -77,8 +76,6 @@ type requestState struct {
 	timing *timing.Tree
 	// observer is nil unless the request is traced or has a log-only plugin.
 	observer *observe.Observer
-	// secrets is nil unless a plugin that sends a secret has run.
-	secrets *redact.SentSecrets
 	// calls is the context of the plugins' calls.
 	calls callscope.Scope
 	// accessed is the number of plugins that the access phase has reached.
@@ -180,6 +177,7 @@ func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 	}
 
 	x.View = rc.plan
+	x.Secrets.Workspace = rc.plan.AllSecretNames()
 	x.Revision = rc.plan.Position.Revision
 	if id := p.DefaultWorkspaceID.Load(); id != nil {
 		x.DefaultWorkspaceID = *id

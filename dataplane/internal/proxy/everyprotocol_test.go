@@ -73,6 +73,11 @@ type secureGateway struct {
 
 func newSecureGateway(t *testing.T, more ...*pdk.Plugin) *secureGateway {
 	t.Helper()
+	return newSecureGatewayWith(t, func(*proxy.Options) {}, more...)
+}
+
+func newSecureGatewayWith(t *testing.T, edit func(o *proxy.Options), more ...*pdk.Plugin) *secureGateway {
+	t.Helper()
 	g := &secureGateway{ca: tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true}), arrivals: new(sync.Map), serial: new(atomic.Int32)}
 	g.recent = requestlog.New(100)
 	g.gateway = newGateway(t, func(o *proxy.Options) {
@@ -80,6 +85,7 @@ func newSecureGateway(t *testing.T, more ...*pdk.Plugin) *secureGateway {
 		o.TrustedIPs = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 		o.RealIPHeader = "X-Real-IP"
 		o.Countries = testCountries(t)
+		edit(o)
 	}, more...)
 
 	listeners, err := settings.ParseListeners("127.0.0.1:0 ssl http2, 127.0.0.1:0 quic")

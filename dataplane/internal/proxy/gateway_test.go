@@ -59,9 +59,17 @@ func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runt
 		kinds:   entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities(), Filters: entity.FilterRules{Names: []string{"probe"}}}),
 	}
 
-	host := pluginhost.New(pluginhost.Options{NodeID: "00000000-0000-4000-8000-00000000000d"})
 	names := balancer.New(balancer.Options{})
 	up := transport.New(transport.Options{Dial: testnet.Dial})
+	o := proxy.Options{
+		Plan: func() *plan.Plan { return g.plans.Current() }, Balancer: names, Transport: up, Product: "sluice/test",
+		Headers: headers.Default, UpstreamID: true, ErrorType: pdk.ErrorText,
+	}
+	if edit != nil {
+		edit(&o)
+	}
+
+	host := pluginhost.New(pluginhost.Options{NodeID: "00000000-0000-4000-8000-00000000000d", Logger: o.Logger})
 	g.plans = plan.New(plan.Options{
 		Bundled:  plugins.Bundled().Set,
 		Kinds:    g.kinds,
@@ -75,13 +83,6 @@ func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runt
 		},
 	})
 
-	o := proxy.Options{
-		Plan: g.plans.Current, Balancer: names, Transport: up, Product: "sluice/test",
-		Headers: headers.Default, UpstreamID: true, ErrorType: pdk.ErrorText,
-	}
-	if edit != nil {
-		edit(&o)
-	}
 	g.proxy = proxy.New(o)
 
 	t.Cleanup(func() {

@@ -22,9 +22,6 @@ func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {
 	if failed || rc.traced || rc.observer.WouldRefuse() {
 		p.recordRequest(rc, x, failure)
 	}
-	if rc.secrets != nil {
-		rc.secrets.RedactForLogs(x, rc.lineage.IsSubrequest())
-	}
 
 	rc.timing.BeginStep("log")
 	for _, i := range rc.plugins {

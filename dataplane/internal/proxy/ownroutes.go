@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/subrequest"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/message"
@@ -34,7 +35,7 @@ func (host *pluginHost) ServeRoute(r *http.Request) (*http.Response, error) {
 func (rc *requestContext) adopt(ctx context.Context, x *pdk.Exchange) {
 	child := rc.p.contextOf(x)
 	child.search.Conn = rc.search.Conn
-	child.secrets = rc.secrets.ForSubrequest(rc.currentPlan().ToolSecrets(rc.x.Workspace))
+	redact.Inherit(x, rc.x, rc.currentPlan().ToolSecrets(rc.x.Workspace))
 	child.lookup.Inherit(x, &rc.lookup, &rc.x.Request, relay.ToolOf(ctx))
 	x.InheritVerified(rc.x)
 	child.lineage = rc.lineage.Child(ctx, rc.x)

@@ -36,6 +36,9 @@ func (rc *requestContext) selectPlugin(i *plan.Instance) {
 	rc.plugins = append(rc.plugins, i)
 	rc.hasLatePhase = rc.hasLatePhase || i.Phases.Log != nil || i.Phases.HeaderFilter != nil || i.Phases.BodyFilter != nil || i.Phases.Response != nil
 	rc.hasCapturePhase = rc.hasCapturePhase || i.Phases.Capture != nil
+	if i.SecretNames != nil {
+		rc.x.Secrets.AddNames(i.SecretNames)
+	}
 }
 
 // runRewritePhase runs the rewrite phase of the global plugins, until one of them exits.
@@ -79,10 +82,7 @@ func (rc *requestContext) runCollectingSecrets(i *plan.Instance, phase func(*pdk
 	fields := append(make([]pdk.Field, 0, 32), x.Request.Header.Fields()...)
 	before := redact.Before{Headers: fields, Path: x.Upstream.Path, Query: x.Upstream.RawQuery}
 	ok := rc.runPhase(i, phase)
-	if rc.secrets == nil {
-		rc.secrets = &redact.SentSecrets{}
-	}
-	rc.secrets.Collect(x, i, before)
+	redact.CollectSent(x, i, before)
 	return ok
 }
 

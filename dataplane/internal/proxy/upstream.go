@@ -54,7 +54,7 @@ func (rc *requestContext) applyRules(x *pdk.Exchange, calledPort int) {
 	}
 	rc.rules.Filters.ChangeRequestHeaders(&x.Request.Header)
 	if len(rc.rules.Mirrors) > 0 && !rc.upstream.Upgrade {
-		rc.p.mirrors.Start(x, mirror.Origin{Plan: rc.plan, Route: rc.route, Hops: rc.hops, Secrets: rc.secrets})
+		rc.p.mirrors.Start(x, mirror.Origin{Plan: rc.plan, Route: rc.route, Hops: rc.hops, Plugins: rc.plugins})
 	}
 	if rc.rules.RequestTimeout > 0 || rc.rules.TryTimeout > 0 {
 		rc.upstream.Deadlines = forward.StartDeadlines(x, rc.rules.RequestTimeout, rc.rules.TryTimeout)

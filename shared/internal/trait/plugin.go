@@ -23,6 +23,9 @@ type Plugin struct {
 	// ChangesOnlyByLua means that the plugin changes the request only through the Lua code in its config.
 	ChangesOnlyByLua bool
 
+	// Credentials, if not nil, returns the names under which a config reads or sends credentials.
+	Credentials func(config json.RawMessage) Credentials
+
 	// SecretAccess is what the author of a config can do with a secret that another plugin sends.
 	SecretAccess Access
 	// ReadsIf and RedirectsIf, if not nil, select the plugin entities that have that access instead.

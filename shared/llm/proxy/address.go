@@ -4,12 +4,10 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
@@ -119,22 +117,9 @@ func (a *attempt) rewriteRequest(x *pdk.Exchange, previous *attempt) {
 
 	up.BufferResponse = up.BufferResponse || a.buffer
 	a.start = time.Now()
-	a.redactCredentials(x, previous != nil)
-}
-
-// redactCredentials hides the provider's credentials in log entries. It skips Authorization, which is never
-// logged.
-func (a *attempt) redactCredentials(x *pdk.Exchange, retry bool) {
-	for _, name := range []string{a.Auth.HeaderName, "X-Amz-Security-Token"} {
-		if name != "" && !strings.EqualFold(name, "Authorization") && x.Request.Header.Has(name) {
-			x.SetLogValue("request.headers."+strings.ToLower(name), "REDACTED", pdk.LogReplace)
-		}
-	}
-	if a.Auth.ParamLocation == "query" || retry { // on a retry, overwrite the values logged for the previous attempt
-		shown := pdk.WithoutQueryArg(&x.Text, x.Upstream.RawQuery, a.Auth.ParamName)
-		x.SetLogValue("request.querystring", payload.Query(shown), pdk.LogReplace)
-		x.SetLogValue("upstream_uri", strings.TrimSuffix(x.Text.Concat(x.Upstream.Path, "?", shown), "?"), pdk.LogReplace)
-	}
+	x.Secrets.Add(a.Auth.HeaderValue)
+	x.Secrets.Add(a.Auth.ParamValue)
+	x.Secrets.Add(h.Get("X-Amz-Security-Token"))
 }
 
 func portOrDefault(u *url.URL) int {

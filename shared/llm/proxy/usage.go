@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -165,7 +166,7 @@ func (p *proxy) logPhase(x *pdk.Exchange) {
 		if a.stream != nil {
 			a.response, _ = schema.EncodeJSON(a.stream.Whole(a.usage)) // strings and integers always encode
 		}
-		x.SetLogText("ai.proxy.payload.request", unsafe.String(unsafe.SliceData(a.logged), len(a.logged)))
-		x.SetLogText("ai.proxy.payload.response", unsafe.String(unsafe.SliceData(a.response), len(a.response)))
+		x.SetLogText("ai.proxy.payload.request", record.RedactBody(x, unsafe.String(unsafe.SliceData(a.logged), len(a.logged))))
+		x.SetLogText("ai.proxy.payload.response", record.RedactBody(x, unsafe.String(unsafe.SliceData(a.response), len(a.response))))
 	}
 }

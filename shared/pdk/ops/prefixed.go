@@ -45,10 +45,10 @@ func prefixedVariable(name string) Value {
 	case n == "":
 	case prefix == "http":
 		n = pdk.Hyphenate(n)
-		return func(x *pdk.Exchange) (string, bool) { return headerVariable(x.Request.LogHeader(), n) }
+		return func(x *pdk.Exchange) (string, bool) { return headerVariable(headerWith(x, n), n) }
 	case prefix == "arg":
 		return func(x *pdk.Exchange) (string, bool) {
-			for arg, rest, more := pdk.NextArg(x.Upstream.RawQuery); more; arg, rest, more = pdk.NextArg(rest) {
+			for arg, rest, more := pdk.NextArg(queryWith(x, n)); more; arg, rest, more = pdk.NextArg(rest) {
 				if arg.HasValue && pdk.EqualFold(arg.Name, n) {
 					return arg.Value, true
 				}
@@ -92,6 +92,28 @@ func prefixedVariable(name string) Value {
 		}
 	}
 	return nil
+}
+
+// headerWith returns the headers in which to look up a name. In the log phase, that also finds a hidden credential.
+func headerWith(x *pdk.Exchange, name string) *pdk.Header {
+	h := x.Request.LogHeader()
+	if x.Done.IsZero() || x.HiddenHeader().Len() == 0 {
+		return h
+	}
+	_, isSent := headerVariable(h, pdk.Hyphenate(name))
+	_, isHidden := headerVariable(x.HiddenHeader(), pdk.Hyphenate(name))
+	if isHidden && !isSent {
+		return x.HiddenHeader()
+	}
+	return h
+}
+
+// queryWith is like headerWith, for the query.
+func queryWith(x *pdk.Exchange, name string) string {
+	if !x.Done.IsZero() && x.Secrets.IsField(name) && pdk.QueryCount(x.Upstream.RawQuery, name) == 0 {
+		return x.Request.RawQuery
+	}
+	return x.Upstream.RawQuery
 }
 
 func cookieValue(h *pdk.Header, name string) (string, bool) {

@@ -39,15 +39,19 @@ func requestFunctions() library {
 		"get_path_with_query": get(requestURI),
 		"get_raw_query":       get(func(x *pdk.Exchange) string { return x.Upstream.RawQuery }),
 		"get_query_arg": func(c *Call) {
-			arg, ok := pdk.QueryArg(c.X.Upstream.RawQuery, c.String(1, "query argument name"))
+			name := c.String(1, "query argument name")
+			arg, ok := pdk.QueryArg(queryWith(c.X, name), name)
 			if ok && !arg.HasValue {
 				c.PushBool(true)
 				return
 			}
 			c.pushOptional(unescaped(arg.Value), ok)
 		},
-		"get_query":  func(c *Call) { c.ReturnArgs(c.X.Upstream.RawQuery, c.listLimit(1, "max_args")) },
-		"get_header": func(c *Call) { c.PushHeader(c.X.Request.LogHeader(), c.String(1, "header name"), c.X.Request.Host) },
+		"get_query": func(c *Call) { c.ReturnArgs(c.X.Upstream.RawQuery, c.listLimit(1, "max_args")) },
+		"get_header": func(c *Call) {
+			name := c.String(1, "header name")
+			c.PushHeader(headerWith(c.X, name), name, c.X.Request.Host)
+		},
 		"get_headers": func(c *Call) {
 			c.ReturnHeaders(c.X.Request.LogHeader(), c.listLimit(1, "max_headers"), c.X.Request.Host)
 		},

@@ -7,17 +7,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// isRedacted reports whether a header's value must be kept out of logs.
-func isRedacted(name string) bool {
-	switch len(name) {
-	case len("authorization"):
-		return pdk.EqualFold(name, "authorization")
-	case len("proxy-authorization"):
-		return pdk.EqualFold(name, "proxy-authorization")
-	}
-	return false
-}
-
 func appendRequestHeaders(b []byte, x *pdk.Exchange) []byte {
 	q := &x.Request
 	b = append(b, '{')
@@ -25,7 +14,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange) []byte {
 		b = append(b, `"host":`...)
 		b = AppendString(b, q.Host)
 	}
-	b = appendHeaders(b, q.LogHeader().Fields(), q.Host != "", "")
+	b = appendHeaders(b, x, q.LogHeader().Fields(), q.Host != "", "")
 	return append(b, '}')
 }
 
@@ -33,7 +22,7 @@ func appendResponseHeaders(b []byte, x *pdk.Exchange) []byte {
 	r := &x.Response
 	b = append(b, '{')
 	from := len(b)
-	b = appendHeaders(b, r.Header.Fields(), false, "connection")
+	b = appendHeaders(b, x, r.Header.Fields(), false, "connection")
 	if r.HeadSent && r.ContentLength >= 0 && r.Status != 101 && !r.Header.Has("Content-Length") && !r.Header.Has("Transfer-Encoding") {
 		if len(b) > from { // the server adds Content-Length when it writes the headers, so r.Header lacks it
 			b = append(b, ',')
@@ -60,7 +49,7 @@ func appendResponseHeaders(b []byte, x *pdk.Exchange) []byte {
 
 // appendHeaders appends headers with lower-case names, and repeated headers as arrays. It skips the
 // header named exclude.
-func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []byte {
+func appendHeaders(b []byte, x *pdk.Exchange, fields []pdk.Field, comma bool, exclude string) []byte {
 	n := min(len(fields), maxHeadersOrArgs)
 	// Count the names by hash. A name whose count is 1 is unique, which saves the search for
 	// duplicates.
@@ -72,6 +61,8 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 		counts[hashes[i]]++
 	}
 
+	secret := x.Secrets.HeaderFilter()
+	shortest := shortestSecret(x)
 	for i := range fields {
 		f := &fields[i]
 		if exclude != "" && pdk.EqualFold(f.Name, exclude) {
@@ -91,23 +82,23 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 			b = append(b, common.key...)
 		} else {
 			b = append(appendQuoted(b, f.Name, true), ':')
-			if isRedacted(f.Name) {
-				b = append(b, `"REDACTED"`...)
-				continue
-			}
 		}
 
-		if !mayRepeat || !hasHeader(fields[i+1:n], f.Name) {
-			b = AppendString(b, f.Value)
+		if !mayRepeat || !hasHeader(fields[i+1:n], f.Name) || x.Secrets.IsHeader(f.Name) {
+			value := f.Value
+			if secret.MayHave(f.Name) || len(value) >= shortest || strings.IndexByte(value, '=') >= 0 { // most have nothing to mask
+				value = RedactHeader(x, f.Name, value)
+			}
+			b = AppendString(b, value)
 			continue
 		}
 
 		b = append(b, '[')
-		b = AppendString(b, f.Value)
+		b = AppendString(b, RedactHeader(x, f.Name, f.Value))
 		for j := i + 1; j < n; j++ {
 			if pdk.EqualFold(fields[j].Name, f.Name) {
 				b = append(b, ',')
-				b = AppendString(b, fields[j].Value)
+				b = AppendString(b, RedactHeader(x, f.Name, fields[j].Value))
 			}
 		}
 		b = append(b, ']')
@@ -118,7 +109,7 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 // headerKey is a header name, and the same as a JSON key with its colon.
 type headerKey struct{ name, key string }
 
-// commonKeys holds the keys of frequent headers that are never redacted, by nameHash.
+// commonKeys holds the keys of frequent headers, by nameHash.
 var commonKeys = func() (keys [256]*headerKey) {
 	for _, name := range []string{
 		"Accept", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Length", "Content-Type",

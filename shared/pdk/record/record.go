@@ -1,6 +1,6 @@
 // Package record serializes an exchange into the JSON log entry that logging plugins send, with the
-// fields of Kong's kong.log.serialize. It defines the fields and their order, and redacts the
-// Authorization and Proxy-Authorization headers.
+// fields of Kong's kong.log.serialize. It defines the fields and their order, and masks the exchange's
+// secrets, for these entries and for all other logs.
 package record
 
 import (
@@ -146,9 +146,14 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 func appendExchange(b []byte, x *pdk.Exchange) []byte {
 	b = append(b, `{"request":{"id":`...)
 	b = AppendString(b, x.ID)
-	b = appendRequest(b, x)
+	received := RedactQuery(x, x.Request.RawQuery)
+	sent := received
+	if x.Upstream.RawQuery != x.Request.RawQuery {
+		sent = RedactQuery(x, x.Upstream.RawQuery)
+	}
+	b = appendRequest(b, x, received, sent)
 	b = append(b, `},"upstream_uri":`...)
-	b = appendUpstreamURI(b, x)
+	b = appendUpstreamURI(b, x, sent)
 	b = append(b, `,"upstream_status":"`...)
 	b = AppendStatuses(b, x)
 	b = append(b, `","response":{"status":`...)
@@ -195,24 +200,25 @@ func appendSession(b []byte, x *pdk.Exchange) []byte {
 	return append(b, '}')
 }
 
-func appendRequest(b []byte, x *pdk.Exchange) []byte {
+// appendRequest takes the masked queries of the client's request and of the upstream's.
+func appendRequest(b []byte, x *pdk.Exchange, received, sent string) []byte {
 	q := &x.Request
 	method := x.Upstream.Method // as modified by plugins
-	query := x.Upstream.RawQuery
+	query := sent
 	if x.Source == pdk.SourceError {
 		method = q.Method
-		query = q.RawQuery
+		query = received
 	}
 
 	b = append(b, `,"uri":"`...)
-	b = appendURI(b, q.RawPath, q.RawQuery, q.HasQuery)
+	b = appendURI(b, q.RawPath, received, q.HasQuery)
 	b = append(b, `","url":"`...)
 	b = append(b, q.Scheme...)
 	b = append(b, "://"...)
 	b = appendText(b, pdk.HostName(q.Host), true)
 	b = append(b, ':')
 	b = strconv.AppendInt(b, int64(q.Port), 10)
-	b = appendURI(b, q.RawPath, q.RawQuery, q.HasQuery)
+	b = appendURI(b, q.RawPath, received, q.HasQuery)
 	b = append(b, `","querystring":`...)
 	b = appendQuery(b, query)
 	b = append(b, `,"method":`...)
@@ -247,10 +253,10 @@ func appendURI(b []byte, path, query string, has bool) []byte {
 	return b
 }
 
-func appendUpstreamURI(b []byte, x *pdk.Exchange) []byte {
+func appendUpstreamURI(b []byte, x *pdk.Exchange, query string) []byte {
 	b = append(b, '"')
 	if x.Service != nil {
-		b = appendURI(b, x.Upstream.Path, x.Upstream.RawQuery, x.Upstream.HasQuery)
+		b = appendURI(b, RedactUpstreamPath(x), query, x.Upstream.HasQuery)
 	}
 	return append(b, '"')
 }

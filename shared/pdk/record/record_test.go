@@ -91,7 +91,7 @@ func TestRecord(t *testing.T) {
 			"querystring":{"x":["1","A 2"],"y":true,"z":""},"method":"POST","size":321,
 			"headers":{"host":"Proxy.Test:8000","user-agent":"curl","authorization":"REDACTED","proxy-authorization":"REDACTED","x-two":["1","2"]}},
 		"upstream_uri":"/up/c?x=1&y&x=%%41+2&z=","upstream_status":"502, 200",
-		"response":{"status":200,"size":105,"headers":{"content-type":"text/plain","set-cookie":["a=1","b=2"],"connection":"keep-alive"}},
+		"response":{"status":200,"size":105,"headers":{"content-type":"text/plain","set-cookie":"REDACTED","connection":"keep-alive"}},
 		"latencies":{"kong":5,"proxy":7,"request":20,"receive":8},
 		"tries":[
 			{"balancer_start":%d,"balancer_start_ns":%d,"balancer_latency":1,"balancer_latency_ns":1000000,"ip":"10.0.0.1","port":80,"state":"failed","code":502},

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 )
 
 func (p *plugin) log(x *pdk.Exchange) {
@@ -33,7 +34,7 @@ func (p *plugin) log(x *pdk.Exchange) {
 		entry["sse_events_count"] = o.events
 	}
 	if p.Logging.Payloads {
-		entry["payload"] = map[string]any{"request": string(c.request.bytes), "response": string(c.response.bytes)}
+		entry["payload"] = map[string]any{"request": record.RedactBody(x, string(c.request.bytes)), "response": record.RedactBody(x, string(c.response.bytes))}
 	}
 
 	x.SetLogValue("ai.a2a.rpc", []any{entry}, pdk.LogSet)

@@ -3,6 +3,7 @@
 package aimcpoauth2
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 
@@ -24,7 +25,16 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Credentials:  secretNames,
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{Read: trait.ConfigNames(config, "token_exchange.request.actor_token_header")}
 }
 
 var missing = reason.Bearer()

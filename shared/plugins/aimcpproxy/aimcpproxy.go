@@ -34,6 +34,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets:  trait.ToRoutes,
 		SecretSources: []string{"tools"},
 		SecretAccess:  trait.Redirects,
+		Credentials:   trait.UnnamedCredentials,
 		OldestWins:    true,
 		Denials:       denials,
 		IgnoredInput:  ignoredKeywords,

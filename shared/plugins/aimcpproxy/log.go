@@ -12,6 +12,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -62,7 +63,7 @@ func (r *request) payloadOf(text []byte) string {
 	if !r.x.TryReserve(int64(size)) {
 		return ""
 	}
-	return string(text[:size])
+	return record.RedactBody(r.x, string(text[:size]))
 }
 
 func (r *request) audit(name string, d decision) {

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -83,7 +84,7 @@ func (c *config) access(x *pdk.Exchange) error {
 		if err := x.Reserve(int64(len(raw))); err != nil {
 			return err
 		}
-		x.SetLogText("ai.payload.original_request", string(raw))
+		x.SetLogText("ai.payload.original_request", record.RedactBody(x, string(raw)))
 	}
 
 	request, err := llm.DecodeFor(x, "application/json", raw)

@@ -3,6 +3,8 @@
 package aiproxy
 
 import (
+	"encoding/json"
+
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/llm/proxy"
@@ -16,7 +18,17 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.ToProvider, SecretAccess: trait.Redirects, Offers: trait.OffersModels("config")},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.ToProvider,
+		SecretAccess: trait.Redirects,
+		Credentials:  secretNames,
+		Offers:       trait.OffersModels("config"),
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{Local: trait.ConfigNames(config, "auth.header_name", "auth.param_name"), Unnamed: true}
 }
 
 type config struct {

@@ -3,6 +3,8 @@
 package aiproxyadvanced
 
 import (
+	"encoding/json"
+
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/llm/proxy"
@@ -17,7 +19,17 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Partial:  entity.PartialSlot{Type: entity.PartialModel, Path: "config.targets[]"},
-	Traits:   trait.Plugin{SendsSecrets: trait.ToProvider, SecretAccess: trait.Redirects, Offers: trait.OffersModels("config.targets")},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.ToProvider,
+		SecretAccess: trait.Redirects,
+		Credentials:  secretNames,
+		Offers:       trait.OffersModels("config.targets"),
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{Local: trait.ConfigNames(config, "targets.#.auth.header_name", "targets.#.auth.param_name"), Unnamed: true}
 }
 
 type config struct {

@@ -4,6 +4,10 @@
 package forwardauth
 
 import (
+	"encoding/json"
+	"regexp"
+	"slices"
+
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/authserver"
@@ -20,7 +24,17 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets:   trait.Nowhere,
 		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
 		NeedsCountries: authserver.NeedsCountries,
 		Denials:        denial.Declare(denial.List{Field: "config.upstream_headers", Removes: true, IgnoresCase: true}),
 	},
 }
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	sent := trait.ConfigNames(config, "request_headers")
+	return trait.Credentials{Local: slices.DeleteFunc(sent, describesRequest.MatchString), Unnamed: true}
+}
+
+// describesRequest matches the standard headers that a server may need besides the credential.
+var describesRequest = regexp.MustCompile(`(?i)^(accept(-.*)?|content-.*|host|origin|referer|user-agent|x-forwarded-(for|host|proto)|x-request-id|trace.*)$`)

@@ -4,6 +4,7 @@
 package jwt
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -26,7 +27,17 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Anonymous: "config.anonymous"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		Credentials:  secretNames,
+		Anonymous:    "config.anonymous",
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{Read: trait.ConfigNames(config, "header_names", "uri_param_names")}
 }
 
 type config struct {

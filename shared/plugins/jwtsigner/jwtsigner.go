@@ -4,6 +4,7 @@ package jwtsigner
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -32,6 +33,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
+		Credentials:  secretNames,
 		OptionalLoginIf: func(plugin schema.Object) bool {
 			needsChannel := trait.ConfigSets("channel_token_request_header")(plugin) && !trait.ConfigSets("channel_token_optional")(plugin)
 			return trait.ConfigSets("access_token_optional")(plugin) && !needsChannel
@@ -41,6 +43,16 @@ var Plugin = &pdk.Plugin{
 			denial.List{Field: "config.remove_channel_token_claims", Removes: true},
 		),
 	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{
+		Read: trait.ConfigNames(config, "access_token_request_header", "channel_token_request_header"),
+		Local: trait.ConfigNames(config,
+			"access_token_upstream_header", "channel_token_upstream_header",
+			"original_access_token_upstream_header", "original_channel_token_upstream_header"),
+	}
 }
 
 type plugin struct {

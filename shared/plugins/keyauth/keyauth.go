@@ -7,6 +7,7 @@
 package keyauth
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -30,7 +31,17 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Anonymous: "config.anonymous"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Blind,
+		Credentials:  secretNames,
+		Anonymous:    "config.anonymous",
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{Read: trait.ConfigNames(config, "key_names")}
 }
 
 type config struct {

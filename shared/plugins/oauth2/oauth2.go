@@ -11,6 +11,7 @@
 package oauth2
 
 import (
+	"encoding/json"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -36,7 +37,21 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials, Tokens, Codes},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Proof: "config.provision_key", Anonymous: "config.anonymous"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Credentials:  secretNames,
+		Proof:        "config.provision_key",
+		Anonymous:    "config.anonymous",
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{
+		Read:  append(trait.ConfigNames(config, "auth_header_name"), "access_token", "refresh_token", "client_secret", "provision_key"),
+		Local: []string{"code", "code_verifier", "password"},
+	}
 }
 
 type config struct {

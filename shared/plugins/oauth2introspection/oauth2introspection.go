@@ -4,6 +4,7 @@ package oauth2introspection
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"math"
 	"net/http"
@@ -34,7 +35,17 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Anonymous: "config.anonymous"},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Credentials:  secretNames,
+		Anonymous:    "config.anonymous",
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(json.RawMessage) trait.Credentials {
+	return trait.Credentials{Read: []string{"Authorization", tokenArgument}}
 }
 
 type plugin struct {

@@ -31,7 +31,12 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, ChecksCaller: true},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.Nowhere,
+		SecretAccess: trait.Reads,
+		Credentials:  trait.UnnamedCredentials,
+		ChecksCaller: true,
+	},
 }
 
 var pluginSchema = &schema.Schema{

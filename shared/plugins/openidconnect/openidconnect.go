@@ -44,6 +44,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
+		Credentials:  secretNames,
 		Anonymous:    "config.anonymous",
 		NamesGroups:  trait.ConfigSets("authenticated_groups_claim"),
 		AlwaysDumped: []string{"config." + saltField},

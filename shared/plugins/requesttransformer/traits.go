@@ -1,7 +1,10 @@
 package requesttransformer
 
 import (
+	"encoding/json"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
@@ -13,6 +16,7 @@ var traits = trait.Plugin{
 	SendsSecrets:     trait.ToService,
 	ReachesOnlyByLua: true,
 	SecretAccess:     trait.Reads,
+	Credentials:      secretNames,
 	RedirectsIf:      changesHostOrPath,
 	IgnoredInput:     layout.RemovedResponseHeader,
 	Denials:          denial.Declare(removed("headers"), removed("querystring"), removed("body")),
@@ -39,4 +43,29 @@ func changesHostOrPath(o schema.Object) bool {
 		}
 	}
 	return schema.Get(o, "config.replace.uri") != nil
+}
+
+// templateNames matches the names that a template reads, as in $(headers["x-key"]).
+var templateNames = regexp.MustCompile(`[\w-]+`)
+
+// secretNames implements trait.Plugin.Credentials. An entry sets a credential if its name suggests one, or that of its
+// source does. Values from a vault are masked under any name.
+func secretNames(config json.RawMessage) trait.Credentials {
+	var names []string
+	for _, part := range []string{"headers", "querystring", "body"} {
+		for _, entry := range trait.ConfigStrings(config, "add."+part, "append."+part, "replace."+part) {
+			name, value, _ := strings.Cut(entry, ":")
+			copiesOne := strings.Contains(value, "$(") && slices.ContainsFunc(templateNames.FindAllString(value, -1), trait.SuggestsCredential)
+			if copiesOne || trait.SuggestsCredential(name) {
+				names = append(names, name)
+			}
+		}
+		for _, entry := range trait.ConfigStrings(config, "rename."+part) {
+			from, to, _ := strings.Cut(entry, ":")
+			if trait.SuggestsCredential(from) || trait.SuggestsCredential(to) {
+				names = append(names, from, strings.TrimSpace(to))
+			}
+		}
+	}
+	return trait.Credentials{Local: names}
 }

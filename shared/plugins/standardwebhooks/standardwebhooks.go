@@ -7,6 +7,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"math"
 	"strconv"
@@ -24,7 +25,17 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, ChecksSignature: true},
+	Traits: trait.Plugin{
+		SendsSecrets:    trait.Nowhere,
+		SecretAccess:    trait.Reads,
+		Credentials:     secretNames,
+		ChecksSignature: true,
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(json.RawMessage) trait.Credentials {
+	return trait.Credentials{Local: []string{"Webhook-Signature"}}
 }
 
 // MaxBody is the maximum size in bytes of a body whose signature is verified.

@@ -3,6 +3,7 @@
 package upstreamoauth
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -31,7 +32,16 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Partial:      entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.cache.redis"},
-	Traits:       trait.Plugin{SendsSecrets: trait.ToService, SecretAccess: trait.Reads},
+	Traits: trait.Plugin{
+		SendsSecrets: trait.ToService,
+		SecretAccess: trait.Reads,
+		Credentials:  secretNames,
+	},
+}
+
+// secretNames implements trait.Plugin.Credentials.
+func secretNames(config json.RawMessage) trait.Credentials {
+	return trait.Credentials{Local: trait.ConfigNames(config, "behavior.upstream_access_token_header_name")}
 }
 
 type plugin struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/secretflow/flow"
 )
 
 // targets holds the service IDs of a rule's backends and mirrors. An ID is empty if its reference is not
@@ -106,7 +107,10 @@ func (t targets) addRoute(v *graph.View, key string, fields schema.Object, prefi
 	for i, service := range t.mirrors {
 		if service != "" {
 			v.Add(fmt.Sprintf("%s %d", key, i), graph.Entity{Kind: "route_mirrors", Fields: schema.Object{
-				"route": graph.Reference(id), "service": graph.Reference(service), "percentage": mirrorPercentage(t.rule.filters.mirrors[i]),
+				"route":      graph.Reference(id),
+				"service":    graph.Reference(service),
+				"percentage": mirrorPercentage(t.rule.filters.mirrors[i]),
+				"tags":       []any{flow.SharedTag}, // RequestMirror copies a request whole, and has no way to ask for that
 			}})
 		}
 	}

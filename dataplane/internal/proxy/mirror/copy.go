@@ -42,7 +42,7 @@ type requestCopy struct {
 }
 
 // copyRequest copies the upstream request for the given services. It never waits.
-func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Service) {
+func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Service, withCredentials bool) {
 	q := &x.Request
 	up := &x.Upstream
 	c := &requestCopy{pool: m, plan: from.Plan, services: services, route: x.Route, client: q.Client}
@@ -79,9 +79,8 @@ func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Servic
 	c.header.Set(relay.HopsHeader, from.Hops.ForMirror(from.Route))
 
 	body := q.Buffered
-	if s := from.Secrets; s.HiddenFromMirrors() {
-		s.RedactRequest(&c.header, &c.path, &c.query)
-		body = s.RedactBody(body)
+	if !withCredentials {
+		body = c.removeCredentials(x)
 	}
 
 	if body != nil || q.Body == nil {

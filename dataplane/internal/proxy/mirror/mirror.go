@@ -2,7 +2,7 @@
 //
 // Terms:
 //   - A mirror is a service that gets a percentage of a route's requests, in addition to the route's own service. Its responses are discarded.
-//   - A copy is the snapshot of one upstream request that is sent to the mirrors. All mirrors of the request share it.
+//   - A copy is the snapshot of one upstream request that is sent to the mirrors. Those that get its credentials share one, and all others another.
 //   - An exchange is a request and its response, a [pdk.Exchange]. The copy is sent to each mirror in an exchange of its own.
 //
 // A copy never delays or fails its request. At a limit, it is dropped: it is not sent, and a metric counts the reason.
@@ -19,7 +19,6 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -75,8 +74,8 @@ type Origin struct {
 	Route *plan.Route
 	// Hops are the hop counts that the request arrived with, for loop detection.
 	Hops loop.Hops
-	// Secrets are the secret values that plugins have put on the request. It may be nil.
-	Secrets *redact.SentSecrets
+	// Plugins are those that apply to the request.
+	Plugins []*plan.Instance
 }
 
 // AppendMetrics appends the metrics of request mirroring in the Prometheus text format.
@@ -94,7 +93,7 @@ func (m *Pool) AppendMetrics(b []byte) []byte {
 // Start copies the request for the mirrors that sample it. The copies are sent once the upstream
 // request has read the whole body.
 func (m *Pool) Start(x *pdk.Exchange, from Origin) {
-	var services []*plan.Service
+	var trusted, others []*plan.Service
 	for _, mirror := range from.Route.Chain.Rules.Mirrors {
 		if rand.Float64()*100 >= mirror.Entity.Percentage {
 			continue // not sampled
@@ -103,10 +102,18 @@ func (m *Pool) Start(x *pdk.Exchange, from Origin) {
 			m.results[droppedUnavailable].Add(1)
 			continue
 		}
-		services = append(services, mirror.Service)
+		if getsCredentials(mirror.Entity, from.Plugins) {
+			trusted = append(trusted, mirror.Service)
+		} else {
+			others = append(others, mirror.Service)
+		}
 	}
-	if len(services) > 0 {
-		m.copyRequest(x, from, services)
+
+	if len(trusted) > 0 {
+		m.copyRequest(x, from, trusted, true)
+	}
+	if len(others) > 0 {
+		m.copyRequest(x, from, others, false)
 	}
 }
 

@@ -32,7 +32,9 @@ type Instance struct {
 	WouldRefuse *atomic.Int64
 	// Secrets is nil unless the config puts a secret on the proxied request.
 	Secrets *SentSecrets
-	env     *pluginhost.Env
+	// SecretNames are masked in the requests that the config applies to, besides those of the workspace. It may be nil.
+	SecretNames *pdk.SecretNames
+	env         *pluginhost.Env
 	// stored and unstored are the parts of a Wasm filter chain on a route with a cache.
 	stored, unstored *Instance
 }

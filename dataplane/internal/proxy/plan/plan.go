@@ -72,6 +72,8 @@ type Plan struct {
 	scopes    [numTrafficKinds][]*scopeIndex // plugin configs of the default workspace, in execution order
 	// indexes holds the scopes and the blockers of all workspaces by their keys.
 	indexes cow.Map[*scopeIndex]
+	// credentials holds the names that logs mask.
+	credentials credentialIndex
 	// countryUsers holds the instances that need the client's country, by plugin id.
 	countryUsers cow.Map[*Instance]
 	// globalConfigs holds the global plugin configs of all workspaces by id, including those that do not run.

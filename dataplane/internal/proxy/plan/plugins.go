@@ -37,6 +37,7 @@ func (n *buildState) buildPlugins(p *Plan) {
 	p.instances = edit.Done()
 
 	n.reindexPlugins(p)
+	n.reindexCredentials(p)
 	p.countryUsers, _ = n.updatedSubset(p, p.countryUsers, (*Instance).needsCountries)
 	p.chains = nil
 
@@ -145,6 +146,7 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 			return nil, why
 		}
 	}
+	i.SecretNames = b.localSecretNames(i)
 	if e.LogOnly {
 		i.makeLogOnly()
 	}

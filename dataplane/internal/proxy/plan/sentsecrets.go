@@ -17,8 +17,6 @@ type SentSecrets struct {
 	Values []string
 	// ToProvider means that the plugin also chooses the host and the path.
 	ToProvider bool
-	// HiddenFromMirrors is set for a provider's key in a workspace that can have tenants.
-	HiddenFromMirrors bool
 	// derived means that the plugin may send secrets other than Values, such as a token that it obtains with one of them.
 	derived bool
 	// config is the JSON text without resolved references.
@@ -31,10 +29,14 @@ func (s *SentSecrets) MayInclude(value string) bool {
 		return !strings.Contains(s.config, value)
 	}
 	return slices.ContainsFunc(s.Values, func(secret string) bool {
-		_, entry, _ := strings.Cut(secret, ":") // a transformer's name:value
-		entry = cmp.Or(strings.TrimSpace(entry), secret)
-		return strings.Contains(secret, value) || strings.Contains(value, entry)
+		return strings.Contains(secret, value) || strings.Contains(value, EntryValue(secret))
 	})
+}
+
+// EntryValue returns the value of a secret that is a transformer's name:value, or else the whole secret.
+func EntryValue(secret string) string {
+	_, value, _ := strings.Cut(secret, ":")
+	return cmp.Or(strings.TrimSpace(value), secret)
 }
 
 // ToolSecrets returns the secrets that the MCP tools of a workspace may put on their calls.
@@ -80,6 +82,5 @@ func (b *Builder) sentSecretsOf(e *entity.Plugin, space string, references *enti
 	likelySecret := rules.Bundled(e.Name) != nil && strings.Contains(s.config, "vault")
 	s.derived = rules.Derives(o) && (space != "" || likelySecret)
 	s.ToProvider = to == flow.ToProvider
-	s.HiddenFromMirrors = s.ToProvider && space != "" && !slices.Contains(e.Tags, flow.SharedTag)
 	return s
 }

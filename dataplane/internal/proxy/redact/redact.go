@@ -1,4 +1,4 @@
-// Package redact keeps the secrets of a request's plugins out of logs, reasons and mirrors.
+// Package redact finds the secret values of a request, which package record then masks, and keeps them out of errors and reasons.
 package redact
 
 import (

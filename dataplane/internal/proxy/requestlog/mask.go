@@ -62,7 +62,7 @@ func Mask(x *pdk.Exchange, message string) string {
 // Secrets returns the credential and the header, cookie and query values of a request. Unlike Mask, redacting
 // them leaves the rest of a message, such as a stack trace, intact.
 func Secrets(x *pdk.Exchange) mask.Secrets {
-	values := []string{x.Credential.Token, x.Credential.Key}
+	values := append([]string{x.Credential.Token, x.Credential.Key, x.Credential.Secret}, x.Secrets.Values()...)
 	for arg, rest, ok := pdk.NextArg(x.Request.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
 		values = append(values, arg.Value, pdk.Unescape(&x.Text, arg.Value))
 	}
@@ -134,6 +134,9 @@ func (m *masker) scanRequest(x *pdk.Exchange) {
 
 	m.scan(x.Credential.Token)
 	m.scan(x.Credential.Key)
+	for _, secret := range x.Secrets.Values() {
+		m.scan(secret)
+	}
 	body := unsafe.String(unsafe.SliceData(q.Buffered), len(q.Buffered))
 	if strings.HasPrefix(q.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
 		m.scanEscaped(x, body)
