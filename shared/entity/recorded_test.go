@@ -195,6 +195,7 @@ func TestSharedRecords(t *testing.T) {
 			if config = f["config"]; config == nil {
 				continue
 			}
+			referencetest.UseSafeDefaults(config)
 			for _, g := range config["fields"].([]any) {
 				if m, ok := g.(map[string]any)[name].(map[string]any); ok {
 					return config, m

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"sort"
@@ -64,10 +62,7 @@ type fixture struct {
 var routeIDs = map[string]string{"pc-cc": "00c81dbd-06e7-5cbd-a2d7-80de49a62179"}
 
 func newFixture(t *testing.T) *fixture {
-	data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), "exchanges", "proxy.yml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := []byte(referencetest.ConfigText(t, "proxy.yml"))
 	var config recordedConfig
 	if err := yaml.Unmarshal(data, &config); err != nil {
 		t.Fatal(err)
@@ -280,7 +275,9 @@ func TestExchangesMatchKongRecordings(t *testing.T) {
 		}
 		compared[e.Group]++
 		got := w.replay(t, route, x, e, now)
-		compareResponse(t, e, got, keys)
+		if !e.Differs() {
+			compareResponse(t, e, got, keys)
+		}
 	}
 
 	for group, least := range map[string]int{"key-auth": 18, "rate-limiting": 12, "proxy-cache": 36} {
@@ -319,6 +316,10 @@ func (w *fixture) replay(t *testing.T, route *recordedRoute, x *pdk.Exchange, e 
 	x.Upstream.Path = "/" + strings.TrimPrefix(strings.TrimPrefix(x.Upstream.Path, x.MatchedPrefix), "/")
 
 	got := pdktest.Run(t, x, slices.Concat(route.chain, w.consumerPlugins), func(x *pdk.Exchange) pdktest.Response { return mockUpstream(t, x) })
+	if e.Differs() {
+		return got
+	}
+
 	var received echoedRequest
 	if json.Unmarshal([]byte(e.Response.Body), &received) == nil && received.Method != "" {
 		if called := strings.Contains(e.Response.Body, x.ID); called != got.Called {
@@ -343,10 +344,6 @@ func compareResponse(t *testing.T, e referencetest.Exchange, got *pdktest.Result
 	}
 
 	want, have := withoutHeaders(e.Response.Headers, gatewayResponseHeaders), withoutHeaders(got.Header, gatewayResponseHeaders)
-	if headerValue(want, "x-cache-status") == "Hit" {
-		want = withoutHeaders(want, []string{"set-cookie"}) // ignore Set-Cookie, which Kong replays from its cache to other clients
-	}
-
 	for i := range min(len(want), len(have)) {
 		a, b := &want[i], &have[i]
 		if a[0] != b[0] {

@@ -36,6 +36,8 @@ type Exchange struct {
 		Headers [][2]string `json:"headers"`
 		Body    string      `json:"body"`
 	} `json:"response"`
+
+	file string
 }
 
 // Dir returns the directory of the recordings. It fails a test that runs in another tier than
@@ -91,7 +93,7 @@ func Exchanges(t testing.TB, name string) []Exchange {
 	lines.Buffer(make([]byte, 1<<20), 64<<20)
 
 	for lines.Scan() {
-		var e Exchange
+		e := Exchange{file: name}
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			t.Fatal(err)
 		}
@@ -104,21 +106,37 @@ func Exchanges(t testing.TB, name string) []Exchange {
 	return out
 }
 
-// Config reads a recorded declarative configuration file and decodes it into generic maps and slices.
+// ConfigText returns a recorded declarative configuration file.
+func ConfigText(t testing.TB, name string) string {
+	t.Helper()
+	return keepCredentials.Replace(readText(t, filepath.Join(Dir(t), "exchanges", name)))
+}
+
+// Config decodes [ConfigText] into generic maps and slices.
 func Config(t testing.TB, name string) map[string]any {
 	t.Helper()
-	return ReadConfig(t, filepath.Join(Dir(t), "exchanges", name))
+	return decodeConfig(t, ConfigText(t, name))
 }
 
 // ReadConfig is like Config for a file of the test's own.
 func ReadConfig(t testing.TB, path string) map[string]any {
 	t.Helper()
+	return decodeConfig(t, readText(t, path))
+}
+
+func readText(t testing.TB, path string) string {
+	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return string(b)
+}
+
+func decodeConfig(t testing.TB, text string) map[string]any {
+	t.Helper()
 	var document map[string]any
-	if err := yaml.Unmarshal(b, &document); err != nil {
+	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
 		t.Fatal(err)
 	}
 	return document

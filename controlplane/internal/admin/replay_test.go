@@ -18,27 +18,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
-
-// minMatches is, for each group of requests, the minimum number of responses that must match Kong's
-// recorded ones. Never lower it.
-var minMatches = map[string]int{
-	"body": 44, "ca_certificates": 13, "certificates": 24, "credentials": 62, "filter-chains": 3, "info": 38, "list": 31,
-	"plugins": 154, "routes": 108, "services": 85, "upstreams": 45,
-}
-
-// knownDifferences maps the number of a recorded request to the reason why our response differs from
-// Kong's.
-var knownDifferences = map[int]string{
-	7:  "Kong writes len_min into a schema when it is first used, ours has it from the start",
-	16: "a control plane has data planes", 17: "a control plane has data planes",
-	19:  "there are workspaces here, as in Kong's Enterprise edition",
-	577: "plugins have an ordering here, as in Kong's Enterprise edition",
-	663: "words of OpenSSL", 699: "words of OpenSSL",
-}
 
 // replay sends the recorded Kong session to a real server.
 type replay struct {
@@ -48,12 +30,9 @@ type replay struct {
 	// ours maps the values that Kong generated (ids, keys, secrets, offsets) to those that Sluice
 	// generated.
 	ours map[string]string
-	// absentPlugin and absentPath match the plugins and path segments that Sluice does not have.
-	absentPlugin *regexp.Regexp
-	absentPath   map[string]bool
 }
 
-// TestReplay replays a recorded Kong Admin API session and counts the responses that match Kong's.
+// TestReplay replays a recorded Kong Admin API session and compares the responses.
 func TestReplay(t *testing.T) {
 	testkit.Reference(t)
 	exchanges := referencetest.Exchanges(t, "admin.jsonl")
@@ -61,43 +40,10 @@ func TestReplay(t *testing.T) {
 	r := &replay{t: t, server: server.URL, client: server.Client(), ours: map[string]string{}}
 	// Unlike Go's default client, the recorded client did not request compression.
 	r.client.Transport.(*http.Transport).DisableCompression = true
-	r.findAbsentPlugins(exchanges)
 
-	good, total, absent := map[string]int{}, map[string]int{}, map[string]int{}
-	for i := range exchanges {
-		e := &exchanges[i]
-		status, header, body := r.send(e)
-		switch {
-		case e.Response == nil:
-			continue
-		case r.usesAbsentPlugin(e):
-			absent[e.Group]++
-			continue
-		}
-
-		total[e.Group]++
-		diff := r.compare(e, status, header, body)
-		if diff == "" {
-			good[e.Group]++
-			if reason, known := knownDifferences[e.N]; known {
-				t.Errorf("%d is answered as recorded, although it is listed as different: %s", e.N, reason)
-			}
-			continue
-		}
-		if _, known := knownDifferences[e.N]; !known {
-			t.Logf("%d %s %s %s %.200s:\n%s", e.N, e.Group, e.Request.Method, e.Request.Path, e.Request.Body, diff)
-		}
+	for _, e := range exchanges {
+		r.check(&e)
 	}
-
-	sum, of := 0, 0
-	for _, group := range slices.Sorted(maps.Keys(total)) {
-		sum, of = sum+good[group], of+total[group]
-		t.Logf("%-16s %3d of %3d as recorded, %d about plugins that are not here", group, good[group], total[group], absent[group])
-		if good[group] < minMatches[group] {
-			t.Errorf("group %s: %d as recorded, fewer than before (%d)", group, good[group], minMatches[group])
-		}
-	}
-	t.Logf("%d of %d as recorded (%.1f %%)", sum, of, 100*float64(sum)/float64(of))
 }
 
 // TestReplayExpressions replays the session recorded with the expressions router flavor.
@@ -105,89 +51,18 @@ func TestReplayExpressions(t *testing.T) {
 	testkit.Reference(t)
 	server := newServerWithFlavor(t, entity.Expressions, nil)
 	r := &replay{t: t, server: server.URL, client: server.Client(), ours: map[string]string{}}
-	good, total := 0, 0
 	for _, e := range referencetest.Exchanges(t, "expressions.jsonl") {
-		if e.Target != "admin" {
-			continue
-		}
-		status, header, body := r.send(&e)
-		if e.Response == nil {
-			continue
-		}
-		total++
-		// Exchange 26 differs: Kong adds len_min and required to an element schema once it has
-		// validated against it.
-		if diff := r.compare(&e, status, header, body); diff != "" && e.N != 26 {
-			t.Errorf("%d %s %s %.200s:\n%s", e.N, e.Request.Method, e.Request.Path, e.Request.Body, diff)
-			continue
-		}
-		good++
-	}
-	t.Logf("%d of %d as recorded", good, total)
-}
-
-func (r *replay) findAbsentPlugins(exchanges []referencetest.Exchange) {
-	var priorities map[string]any
-	readReference(r.t, "schemas/priorities.json", &priorities)
-	var missing []string
-	for name := range priorities {
-		if plugins.Bundled().ByName(name) == nil {
-			missing = append(missing, regexp.QuoteMeta(name))
-		}
-	}
-	if missing == nil {
-		missing = []string{`\z.`} // matches nothing
-	}
-	r.absentPlugin = regexp.MustCompile(`(?:"name": ?"|name=|/schemas/plugins/)(?:` + strings.Join(missing, "|") + `)(?:"|&|$)`)
-
-	r.absentPath = map[string]bool{}
-	here := map[string]bool{}
-	for _, path := range r.endpoints() {
-		for part := range strings.SplitSeq(path, "/") {
-			here[part] = true
-		}
-	}
-
-	for _, e := range exchanges {
-		if e.Request.Path != "/endpoints" {
-			continue
-		}
-		var recorded struct{ Data []string }
-		if err := json.Unmarshal([]byte(e.Response.Body), &recorded); err != nil {
-			r.t.Fatal(err)
-		}
-		for _, path := range recorded.Data {
-			for part := range strings.SplitSeq(path, "/") {
-				if !here[part] {
-					r.absentPath[part] = true
-				}
-			}
+		if e.Target == "admin" {
+			r.check(&e)
 		}
 	}
 }
 
-func (r *replay) endpoints() []string {
-	response, err := r.client.Get(r.server + "/endpoints")
-	if err != nil {
-		r.t.Fatal(err)
+func (r *replay) check(e *referencetest.Exchange) {
+	status, header, body := r.send(e)
+	if e.Response != nil {
+		e.Check(r.t, r.compare(e, status, header, body))
 	}
-	defer func() { _ = response.Body.Close() }()
-	var ours struct{ Data []string }
-	if err := json.NewDecoder(response.Body).Decode(&ours); err != nil {
-		r.t.Fatal(err)
-	}
-	return ours.Data
-}
-
-// usesAbsentPlugin reports whether an exchange involves a plugin that Sluice does not have.
-func (r *replay) usesAbsentPlugin(e *referencetest.Exchange) bool {
-	path, _, _ := strings.Cut(e.Request.Path, "?")
-	for part := range strings.SplitSeq(path, "/") {
-		if r.absentPath[part] {
-			return true
-		}
-	}
-	return r.absentPlugin.MatchString(e.Request.Body) || r.absentPlugin.MatchString(e.Response.Body) || r.absentPlugin.MatchString(path)
 }
 
 func (r *replay) send(e *referencetest.Exchange) (int, http.Header, []byte) {
@@ -263,6 +138,7 @@ func (r *replay) compare(e *referencetest.Exchange, status int, header http.Head
 		delete(refusal, "hints") // Sluice adds them beside Kong's members
 	}
 
+	referencetest.UseSafeDefaults(want)
 	path, query, _ := strings.Cut(e.Request.Path, "?")
 	if within, ok := nodeSpecific[path]; ok {
 		return compareShape(want, got, within)

@@ -11,13 +11,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// declaredConfig converts a declarative config into changes. It skips routes with an
-// unsupported plugin, and entities of unknown kinds.
+// declaredConfig converts a declarative config into changes.
 type declaredConfig struct {
 	g       *gateway
 	changes []config.Change
-	// missing are the paths of the skipped routes.
-	missing []string
 }
 
 // nested maps each kind that can be nested in another entity to the field that refers to its parent.
@@ -51,9 +48,6 @@ func (d *declaredConfig) list(kind string, list any, field, parent string) {
 		if field != "" {
 			o[field] = schema.Object{"id": parent}
 		}
-		if kind == "routes" && d.hasUnsupportedPlugin(o) {
-			continue
-		}
 		if _, ok := o["id"].(string); !ok {
 			text, err := schema.EncodeJSON(o)
 			if err != nil {
@@ -75,9 +69,6 @@ func (d *declaredConfig) put(kind string, o schema.Object) {
 			delete(o, name)
 		}
 	}
-	if d.g.kinds.ByKind(kind) == nil {
-		return
-	}
 	d.changes = append(d.changes, d.g.change(kind, o))
 	for name, list := range inside {
 		field := nested[name]
@@ -86,36 +77,4 @@ func (d *declaredConfig) put(kind string, o schema.Object) {
 		}
 		d.list(name, list, field, id)
 	}
-}
-
-// hasUnsupportedPlugin reports whether a route uses a plugin that is not bundled.
-func (d *declaredConfig) hasUnsupportedPlugin(route schema.Object) bool {
-	list, _ := route["plugins"].([]any)
-	for _, p := range list {
-		name, _ := p.(schema.Object)["name"].(string)
-		if d.g.hasPlugin(name) {
-			continue
-		}
-		paths, _ := route["paths"].([]any)
-		for _, path := range paths {
-			text, _ := path.(string)
-			text = strings.TrimPrefix(text, "~")
-			if i := strings.IndexByte(text[1:], '/'); i >= 0 {
-				text = text[:i+1]
-			}
-			d.missing = append(d.missing, text)
-		}
-		return true
-	}
-	return false
-}
-
-// isMissing reports whether path belongs to a skipped route.
-func (d *declaredConfig) isMissing(path string) bool {
-	for _, m := range d.missing {
-		if rest, ok := strings.CutPrefix(path, m); ok && (rest == "" || rest[0] == '/' || rest[0] == '?') {
-			return true
-		}
-	}
-	return false
 }

@@ -2,7 +2,6 @@ package proxy_test
 
 import (
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -16,22 +15,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
-
-// minMatches is the minimum number of exchanges in each group that must match the recording. Never
-// lower a value.
-var minMatches = map[string]int{
-	"balancer": 24, "errors": 36, "headers": 26, "https_redirect": 9, "key-auth": 18, "paths": 108, "proxy-cache": 35,
-	"rate-limiting": 12, "request-termination": 7, "routing": 58,
-}
-
-// knownDifferences lists the exchanges that intentionally differ from the recording.
-var knownDifferences = map[int]string{
-	234: "times inside of Kong",
-	239: "an upstream's X-Accel-Redirect means nothing here, and does not reach the client",
-	288: "HTTP/0.9 is not HTTP",
-	411: "a cache hit does not replay Set-Cookie",
-	440: "times, ports and the id of a workspace",
-}
 
 // afterExpiry lists the exchanges before which the recorded cache_ttl of five seconds elapsed.
 var afterExpiry = []int{414, 434}
@@ -57,46 +40,26 @@ func TestReplay(t *testing.T) {
 	).Replace)
 	g.serve(document.changes...)
 
-	good, total, skipped := map[string]int{}, map[string]int{}, map[string]int{}
+	hasClock := false
 	for i := range exchanges {
 		e := &exchanges[i]
 		if e.Target != "proxy" || e.Response == nil {
 			continue
 		}
-		if document.isMissing(e.Request.Path) {
-			skipped[e.Group]++
-			continue
-		}
 
-		if e.Group == "rate-limiting" && total[e.Group] == 0 {
+		if e.Group == "rate-limiting" && !hasClock {
 			// The exchanges from here on depend on the time.
 			g.apply(g.change("plugins", schema.Object{"id": "00000009-0000-4000-8000-000000000001", "name": "clock"}))
+			hasClock = true
 		}
 		clock.advance(time.Millisecond)
 		if slices.Contains(afterExpiry, e.N) {
 			clock.advance(5200 * time.Millisecond)
 		}
 
-		total[e.Group]++
-		diff := r.compare(e)
-		why, known := knownDifferences[e.N]
-		switch {
-		case diff == "" && known:
-			t.Errorf("%d is answered as recorded, although it is listed as different: %s", e.N, why)
-		case diff == "":
-			good[e.Group]++
-		case !known:
-			t.Logf("%d %s %s %s %v %.100s\n%s", e.N, e.Group, e.Request.Method, e.Request.Path, e.Request.Headers[1:], e.Request.Body, diff)
-		}
+		r.masks.AnyLength = e.Request.Path == "/rrl" // the echo has a header that Kong 3.9 fails to send
+		e.Check(t, r.compare(e))
 	}
-
-	for _, group := range slices.Sorted(maps.Keys(total)) {
-		t.Logf("%-20s %3d of %3d as recorded, %d about plugins that are not here", group, good[group], total[group], skipped[group])
-		if good[group] < minMatches[group] {
-			t.Errorf("group %s: %d as recorded, fewer than before (%d)", group, good[group], minMatches[group])
-		}
-	}
-	t.Logf("left out, for want of a plugin: %v", document.missing)
 }
 
 func portOf(address string) string {

@@ -49,6 +49,7 @@ func AsRecorded(t testing.TB, s *schema.Schema, file string, extras ...string) {
 	stripDescriptions(got, false)
 	stripDescriptions(want, false)
 	updateBodySize(want)
+	referencetest.UseSafeDefaults(want)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("schema %s renders otherwise than %s (-recorded +rendered):\n%s", s.Name, file, diff)
 	}
