@@ -28,10 +28,6 @@ type HTTPOptions struct {
 	// Verification says whether certificates are verified against Roots, or against the system CAs if Roots is nil.
 	Verification Verification
 	Roots        *x509.CertPool
-	// Verify has no effect.
-	//
-	// Deprecated: Certificates are verified unless Verification.Skip is set.
-	Verify bool
 	// ClientCertificate returns the certificate for mTLS; nil presents none.
 	ClientCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
 	// Proxy selects the forward proxy for a request; nil means none.

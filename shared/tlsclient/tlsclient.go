@@ -14,12 +14,6 @@ import (
 	"strings"
 )
 
-// For returns the TLS config for the named server. If verify is set, the certificate is verified
-// against roots, or against the system CAs if roots is nil.
-func For(name string, roots *x509.CertPool, verify bool) *tls.Config {
-	return Verification{Skip: !verify}.Config(name, roots)
-}
-
 // Config returns the base of [Verification.Config], which verifies nothing until the caller sets VerifyConnection.
 // It offers OpenSSL's default cipher suites, and allows one renegotiation, which IIS uses to request a client
 // certificate after reading the request.

@@ -15,7 +15,7 @@ import (
 // TestTLSServerName runs its cases against one gateway and one upstream, so that a connection that is
 // pooled for one server name would be noticed under the next.
 func TestTLSServerName(t *testing.T) {
-	// The certificate of httptest is for example.com and *.example.com.
+	// The certificate of httptest is for example.com, *.example.com and 127.0.0.1.
 	up := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, "%s %s", r.TLS.ServerName, r.Host)
 	}))
@@ -30,7 +30,7 @@ func TestTLSServerName(t *testing.T) {
 		{"other.test", "", "502"},
 		{"other.test", "example.com", "other.test client.test"},
 		{"example.com", "other.test", "502"},
-		{"", "", "502"},
+		{"", "", "client.test client.test"}, // the certificate names the service's address
 	} {
 		service := schema.Object{"id": serviceID, "url": up.URL, "tls_verify": true, "ca_certificates": []any{caID}, "retries": int64(0)}
 		if test.serverName != "" {

@@ -73,7 +73,7 @@ func TestEditorSyncsItsWorkspace(t *testing.T) {
 	g.wantCommand(editor, "apply --yes "+g.configFile(ordersFile+"plugins: [{name: syslog}]\n"), 1, "do not have permissions")
 	g.wantCommand(editor, "apply --yes "+g.configFile(strings.Replace(ordersFile, "team", "default", 1)), 1, "kong.yaml:2: _workspace")
 	g.wantCommand(editor, "dump --workspace default", 1, "do not have permissions")
-	pinned := strings.Replace(ordersFile, "minute: 5\n", "minute: 5\n              redis:\n                ssl_verify: false\n", 1)
+	pinned := strings.Replace(ordersFile, "minute: 5\n", "minute: 5\n              redis:\n                ssl_verify: true\n", 1)
 	g.wantCommand(editor, "dump --no-ids", 0, pinned+"        protocols:\n          - http\n          - https\n")
 	g.wantCommand(editor, "requests", 0, "REASON")
 	g.wantCommand(rootToken, "dump", 0, "name: other")

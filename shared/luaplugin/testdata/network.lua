@@ -6,14 +6,14 @@ eq("200 PUT/a%2Fb?q=1HB", first.status, first.body)
 eq(first.headers["x-peer"], http.new():request_uri(plain).headers["X-PEER"])
 for _ = 1, 2 do eq("GET/", assert(http.new():request_uri(secure, { ssl_verify = false })).body) end
 eq("GET/", assert(http.new():request_uri(secure, { ssl_cas = ca })).body)
-eq("unknown authority", select(2, http.new():request_uri(secure)):match("unknown authority"))
+eq("is not trusted", select(2, http.new():request_uri(secure)):match("is not trusted"))
 
 local client = http.new()
 client:set_timeouts(0, 0, 5)
 eq("nil timeout", client:request_uri(plain .. "/hang"))
 eq("GET/here", (require("socket.http").request(plain .. "/moved")))
-eq(true, select(2, require("ssl.https").request(secure, "a=1")):find("add its CA", 1, true) ~= nil)
-eq(200, (select(2, require("ssl.https").request({ url = secure, verify = "none" }))))
+eq("add its CA", select(2, require("ssl.https").request(secure, "a=1")):match("add its CA"))
+eq("200", (select(2, require("ssl.https").request({ url = secure, verify = "none" }))))
 
 local tcp = ngx.socket.tcp()
 eq("1 0", tcp:connect("127.0.0.1", plain:match("%d+$"), { pool = "raw" }), tcp:getreusedtimes())

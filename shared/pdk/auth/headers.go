@@ -44,11 +44,6 @@ func StripUnverified(x *pdk.Exchange) {
 	}
 }
 
-// StripLookalikes removes identity headers that a plugin has spelled with underscores. The gateway drops a client's.
-func StripLookalikes(x *pdk.Exchange) {
-	x.Request.Header.DelFunc(func(f *pdk.Field) bool { return strings.Contains(f.Name, "_") && isConsumerHeader(f.Name) })
-}
-
 // StripHeaders removes each of the named headers from the request.
 func StripHeaders(x *pdk.Exchange, names ...string) {
 	for _, name := range names {

@@ -35,10 +35,6 @@ type Options struct {
 	// A nil TrustedRoots means the system CAs.
 	Verification tlsclient.Verification
 	TrustedRoots *x509.CertPool
-	// Verify has no effect.
-	//
-	// Deprecated: Certificates are verified unless Verification.Skip is set.
-	Verify bool
 	// Proxy selects the proxy for a request, as in http.Transport. If it is nil, no proxy is used.
 	Proxy func(*http.Request) (*url.URL, error)
 }

@@ -37,10 +37,6 @@ type HTTPOptions struct {
 	// A nil TrustedRoots means the system CAs.
 	Verification tlsclient.Verification
 	TrustedRoots *x509.CertPool
-	// Verify has no effect.
-	//
-	// Deprecated: Certificates are verified unless Verification.Skip is set.
-	Verify bool
 	// ClientCertificate returns the certificate for mTLS; nil presents none.
 	ClientCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
 	// Taken reports whether a status means that the body was accepted; nil accepts statuses below 300.

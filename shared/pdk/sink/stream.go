@@ -49,10 +49,6 @@ type StreamOptions struct {
 	// A nil TrustedRoots means the system CAs.
 	Verification tlsclient.Verification
 	TrustedRoots *x509.CertPool
-	// Verify has no effect.
-	//
-	// Deprecated: Certificates are verified unless Verification.Skip is set.
-	Verify bool
 }
 
 // Stream writes entries to one address over a persistent connection. When that fails, it sends the entries that the

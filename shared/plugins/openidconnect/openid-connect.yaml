@@ -37,6 +37,6 @@ calls:
     pauses: true
 redis:
   config.cluster_cache_redis:
-    config: {issuer: "http://$PEER", client_id: [a], client_secret: [b], using_pseudo_issuer: true, auth_methods: [introspection], introspection_endpoint: "http://$PEER", cluster_cache_strategy: redis, cluster_cache_redis: $REDIS}
+    config: {issuer: "http://$PEER", client_id: [a], client_secret: [b], using_pseudo_issuer: true, auth_methods: [introspection], introspection_endpoint: "http://$PEER", verify_claims: false, cluster_cache_strategy: redis, cluster_cache_redis: $REDIS}
   config.redis:
     skip: TestSessionIsValidOnEveryNode logs in.

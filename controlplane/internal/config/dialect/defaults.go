@@ -34,6 +34,11 @@ var changedDefaults = sync.OnceValue(func() map[string]map[string][]any {
 func unsafeDefaults39() map[string]any {
 	defaults := map[string]any{}
 	setAll(defaults, "basic-auth hmac-auth key-auth ldap-auth oauth2", "config.hide_credentials", false)
+	setAll(defaults, "aws-lambda http-log tcp-log redis-ce", "config.ssl_verify", false)
+	setAll(defaults, "rate-limiting response-ratelimiting", "config.redis.ssl_verify", false)
+	defaults["acme.config.storage_config.redis.ssl_verify"] = false
+	defaults["azure-functions.config.https_verify"] = false
+	defaults["ldap-auth.config.verify_ldap_host"] = false
 	return defaults
 }
 
