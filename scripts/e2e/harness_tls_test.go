@@ -9,6 +9,8 @@ import (
 	"encoding/pem"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -155,4 +157,10 @@ func (c *client) getCertWith(h *http.Client) *response {
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(resp.Body)
 	return &response{err: err, status: resp.StatusCode, body: body}
+}
+
+// certificateFile saves a server's certificate, for a setting such as lua_ssl_trusted_certificate.
+func certificateFile(t *testing.T, s *httptest.Server) string {
+	t.Helper()
+	return saveText(t, filepath.Join(t.TempDir(), "ca.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})))
 }

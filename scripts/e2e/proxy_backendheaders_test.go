@@ -15,21 +15,12 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
-// backendHeadersSection returns the text under a heading of the page "What your backend receives".
-func backendHeadersSection(t *testing.T, heading string) string {
-	t.Helper()
-	_, section, found := strings.Cut(readDoc(t, "../../docs/traffic/backend-headers.md"), "\n## "+heading+"\n")
-	if !found {
-		t.Fatalf("the page has no section %q", heading)
-	}
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
-}
+const backendHeadersPage = "../../docs/traffic/backend-headers.md"
 
 // listedHeaders returns the sorted, canonical names of the headers in a section.
 func listedHeaders(t *testing.T, heading string) (names []string) {
 	t.Helper()
-	for _, match := range regexp.MustCompile("`([A-Z][\\w-]+)`").FindAllStringSubmatch(backendHeadersSection(t, heading), -1) {
+	for _, match := range regexp.MustCompile("`([A-Z][\\w-]+)`").FindAllStringSubmatch(docSection(t, backendHeadersPage, heading), -1) {
 		names = append(names, http.CanonicalHeaderKey(match[1]))
 	}
 	slices.Sort(names)
@@ -44,9 +35,9 @@ func TestBackendReceivesWhatTheManualSays(t *testing.T) {
 
 	sent := headers{}
 	for _, name := range slices.Concat(set, fromTrusted, unlisted, listedHeaders(t, "Set only by plugins"), listedHeaders(t, "Dropped")) {
-		sent[name] = "1"
+		sent = append(sent, name, "1")
 		if !slices.Contains(unlisted, name) {
-			sent[strings.ReplaceAll(name, "-", "_")] = "1"
+			sent = append(sent, strings.ReplaceAll(name, "-", "_"), "1")
 		}
 	}
 
@@ -58,7 +49,7 @@ func TestBackendReceivesWhatTheManualSays(t *testing.T) {
 			slices.Sort(got)
 			slices.Sort(want)
 			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("trusted_ips %s, %d headers sent (-page +backend):\n%s", trusted, len(with), diff)
+				t.Errorf("trusted_ips %s, %d headers sent (-page +backend):\n%s", trusted, len(with)/2, diff)
 			}
 		}
 		check(headers{}, slices.Concat(set, []string{"Accept-Encoding", "User-Agent"}))
@@ -68,7 +59,7 @@ func TestBackendReceivesWhatTheManualSays(t *testing.T) {
 
 func TestChainedGatewaysOfTheManual(t *testing.T) {
 	t.Parallel()
-	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(backendHeadersSection(t, "Chained gateways"), -1)
+	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(docSection(t, backendHeadersPage, "Chained gateways"), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("found %d YAML blocks, want 2", len(blocks))
 	}
@@ -80,10 +71,10 @@ func TestChainedGatewaysOfTheManual(t *testing.T) {
 services: [{name: inner, url: %q, routes: [{name: open, paths: [/open]}, {name: guarded, paths: [/guarded], plugins: [{name: key-auth}]}]}]`,
 		inner.proxy.base))
 
-	forged := headers{"X-Consumer-Username": "root", "X_Consumer_Username": "root", "X-Edge-User": "root", "X_Edge_User": "root"}
+	forged := headers{"X-Consumer-Username", "root", "X_Consumer_Username", "root", "X-Edge-User", "root", "X_Edge_User", "root"}
 	for path, want := range map[string][]string{"/guarded": {"X-Consumer-Username: alice"}, "/open": nil} {
 		var got []string
-		for name, values := range outer.proxy.get(path, forged, headers{"apikey": "alice-key"}).echoed(t).Headers {
+		for name, values := range outer.proxy.get(path, forged, headers{"apikey", "alice-key"}).echoed(t).Headers {
 			if regexp.MustCompile(`(?i)consumer|credential|edge|apikey`).MatchString(name) {
 				got = append(got, name+": "+strings.Join(values, ","))
 			}
@@ -131,10 +122,10 @@ func TestGunicornObeysNoForgedHeader(t *testing.T) {
 		{"X-Forwarded-Ssl", "on", "https /public/admin -"},
 		{"X-User-Id", "root", "http /public/admin root"},
 	} {
-		check(direct, "/public/admin", headers{c.name: c.value}, c.obeyed)
-		check(open, "/public/admin", headers{c.name: c.value}, "http /public/admin -")
-		check(trusting, "/public/admin", headers{strings.ReplaceAll(c.name, "-", "_"): c.value}, "http /public/admin -")
+		check(direct, "/public/admin", headers{c.name, c.value}, c.obeyed)
+		check(open, "/public/admin", headers{c.name, c.value}, "http /public/admin -")
+		check(trusting, "/public/admin", headers{strings.ReplaceAll(c.name, "-", "_"), c.value}, "http /public/admin -")
 	}
-	check(trusting, "/a", headers{"X-Forwarded-Proto": "wss"}, "https /a -")
+	check(trusting, "/a", headers{"X-Forwarded-Proto", "wss"}, "https /a -")
 	check(open, "/mounted/a", nil, "http /a -")
 }

@@ -6,6 +6,9 @@
 - in: controlplane/internal/access/rule.go
   names: [acme, acme_storage, jwt-signer, sessions]
   why: What a stored RBAC rule grants must not follow from the plugins that a binary has.
+- in: shared/internal/trait/credentials.go
+  names: [jwt]
+  why: It is a word with which the names of credentials end.
 
 # Translators of other products' formats and APIs
 
