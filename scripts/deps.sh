@@ -18,7 +18,9 @@ wanted=("${for_images[@]}" rpm:rpm logrotate:logrotate gcc:build-essential
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
   /usr/lib/nginx/modules/ngx_http_modsecurity_module.so:libnginx-mod-http-modsecurity
   /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
-  /usr/share/doc/lua-dkjson:lua-dkjson /usr/share/doc/rsyslog-kafka:rsyslog-kafka kcat:kcat)
+  /usr/share/doc/lua-dkjson:lua-dkjson /usr/share/doc/rsyslog-kafka:rsyslog-kafka kcat:kcat
+  /usr/share/nodejs/express:node-express gunicorn:gunicorn /usr/share/doc/python3-flask:python3-flask
+  javac:default-jdk-headless /usr/share/java/tomcat10-embed-core.jar:libtomcat10-embed-java /usr/share/java/tomcat10-annotations-api.jar:libtomcat10-java)
 if [ "${1:-}" = --images ]; then wanted=("${for_images[@]}"); fi
 
 PATH="$PATH:/usr/sbin:/sbin"

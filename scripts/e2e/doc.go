@@ -25,7 +25,7 @@
 //	process     commands, settings, starting and stopping
 //	proxy       protocols, TLS, routing and load balancing
 //	quota       rate limits and usage
-//	repository  import layers, the public API, unused settings and releases
+//	repository  import layers, unused settings and releases
 //	store       PostgreSQL, backups, encryption, lost stores and lost writes
 //	upgrade     the binaries and data of earlier releases
 //

@@ -10,7 +10,6 @@ package condition
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/backtrack"
 	"github.com/sluice-gateway/sluice/shared/expression"
@@ -74,11 +73,6 @@ func (c *Condition) UsesCountry() bool {
 // the result is unknown, and the caller must reject the request. The limits apply to each call
 // separately. Evaluating a route expression does not allocate. plugins may be nil.
 func (c *Condition) Eval(q *expression.Request, plugins Plugins) (bool, error) {
-	// Servers treat "a.test." as "a.test", so a client must not escape a condition by adding the dot.
-	if host := q.Host; strings.HasSuffix(host, ".") {
-		q.Host = strings.TrimRight(host, ".")
-		defer func() { q.Host = host }()
-	}
 	if c.cel != nil {
 		x := q.Exchange
 		if x == nil {

@@ -205,8 +205,9 @@ func TestHostWithTrailingDot(t *testing.T) {
 			t.Fatal(err)
 		}
 		q := sampleRequest()
-		q.Host = "shop.test."
-		if ok, err := c.Eval(q, nil); !ok || err != nil || q.Host != "shop.test." {
+		q.Exchange.Request.Host = "Shop.test..:"
+		q.Load(q.Exchange)
+		if ok, err := c.Eval(q, nil); !ok || err != nil {
 			t.Errorf("%s: got %v, %v, and the host is %q", source, ok, err, q.Host)
 		}
 	}

@@ -341,6 +341,10 @@ func (c *compiler) typeCheck(n *node, fields Set) {
 		fail("Unknown LHS field")
 		return
 	}
+	comparesEnd := p.op == opEqual || p.op == opNotEqual || p.op == opSuffix
+	if f.kind == fieldHost && fields != Condition && comparesEnd && len(p.text) > 1 {
+		p.text = strings.TrimSuffix(p.text, ".") // as in NormalizeHost
+	}
 	if !wellFormed && c.segmentErr == nil {
 		c.segmentErr = typeError(c.source, p.source, "illformed http.path.segments.* field")
 	}

@@ -18,7 +18,7 @@ type Request struct {
 	// SNI is the TLS server name; "" means absent.
 	SNI    string
 	Method string
-	// Host is in lower case and has no port. HostHeader is the header as sent.
+	// Host is a result of NormalizeHost. HostHeader is the header as sent.
 	Host, HostHeader string
 	// Path is the normalized path.
 	Path string
@@ -49,7 +49,7 @@ func (q *Request) MatchRegex(r *schema.Regex, s string) bool {
 // Load fills the request from an exchange.
 func (q *Request) Load(x *pdk.Exchange) {
 	r := &x.Request
-	host, port := SplitHost(r.Host)
+	host, port := NormalizeHost(&x.Text, r.Host)
 	if port == 0 {
 		port = r.Port
 	}
@@ -57,7 +57,7 @@ func (q *Request) Load(x *pdk.Exchange) {
 		Protocol:    r.Scheme,
 		SNI:         r.SNI,
 		Method:      r.Method,
-		Host:        LowerHost(&x.Text, host),
+		Host:        host,
 		HostHeader:  r.Host,
 		Path:        r.Path,
 		RawQuery:    r.RawQuery,
@@ -92,12 +92,22 @@ func (q *Request) entityName(kind fieldKind) string {
 // Reset empties the request and keeps its memory.
 func (q *Request) Reset() { *q = Request{decoded: q.decoded, lowered: q.lowered} }
 
-// SplitHost splits a Host header into host and port. port is 0 if there is none.
+// NormalizeHost returns the name in a Host header as routes and conditions match it: in lower case, and without a port
+// or a final dot. Servers take "Example.com.:" for "example.com". port is 0 if there is none.
+func NormalizeHost(t *pdk.Arena, header string) (name string, port int) {
+	name, port = SplitHost(header)
+	return lowerHost(t, strings.TrimRight(name, ".")), port
+}
+
+// SplitHost splits a Host header into host and port. port is 0 if there is none, or an empty one.
 func SplitHost(h string) (host string, port int) {
 	if strings.IndexByte(h, ':') < 0 || strings.HasSuffix(h, "]") {
 		return h, 0
 	}
 	i := strings.LastIndexByte(h, ':')
+	if i == len(h)-1 {
+		return h[:i], 0
+	}
 	n, err := strconv.Atoi(h[i+1:])
 	if err != nil {
 		return h, 0
@@ -105,8 +115,8 @@ func SplitHost(h string) (host string, port int) {
 	return h[:i], n
 }
 
-// LowerHost returns a host in lower case, allocating only when it is not.
-func LowerHost(t *pdk.Arena, h string) string {
+// lowerHost returns a host in lower case, allocating only when it is not.
+func lowerHost(t *pdk.Arena, h string) string {
 	for i := 0; i < len(h); i++ {
 		if h[i]-'A' <= 'Z'-'A' {
 			b := append(t.Reserve(len(h)), h...)

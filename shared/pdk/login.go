@@ -86,6 +86,17 @@ func (c Caller) Clone() Caller {
 	return c
 }
 
+// RestoreCaller makes the caller that of an earlier snapshot. It sets no headers.
+//
+// For the host.
+func (x *Exchange) RestoreCaller(c *Caller) {
+	x.Consumer = c.Consumer
+	x.Credential = c.Credential
+	x.ConsumerGroups = c.consumerGroups
+	x.Groups = c.groups
+	x.caller = c.details
+}
+
 // AdoptCaller copies the parts of c that are set to the exchange. It sets no headers.
 //
 // For the host.

@@ -22,6 +22,9 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
 	rc.share.Admit(x, &p.gate, rc.route.Service)
+	if len(rc.search.Readings) > 0 {
+		rc.runReadingGuards()
+	}
 	rc.runAccessPhase()
 	redact.CollectToken(x)
 }

@@ -47,6 +47,21 @@ func TestAllocationsOfRules(t *testing.T) {
 	}
 }
 
+func TestReadingsOfAnOpenRequestDoNotAllocate(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serve(
+		g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)), g.put("routes", 1, `"paths":["/"],"service":1`),
+		g.put("routes", 2, `"paths":["/Admin"],"service":1`), g.put("plugins", 1, `"name":"key-auth","route":2`),
+	)
+	once := g.keepAliveClient()
+	for range 100 {
+		once()
+	}
+	if got := testing.AllocsPerRun(500, once); got > 0 {
+		t.Errorf("%v allocations a request, want 0", got)
+	}
+}
+
 func TestRecordingDoesNotAllocateForSuccess(t *testing.T) {
 	g := newRecordingGateway(t, time.Hour)
 	g.serve(g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)), g.put("routes", 1, `"paths":["/"],"service":1`))

@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"path"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -40,6 +42,52 @@ func TestEveryDenialInEveryProtocol(t *testing.T) {
 		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
 			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) { g.in(t).checkDenial(t, p, &d) })
 		}
+	}
+}
+
+// What a guard denies on its route, it denies in another spelling that an open route takes.
+func TestEveryGuardInAnotherSpelling(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	for _, p := range plugins.All {
+		if !pluginset.IsGuard(p) {
+			continue
+		}
+		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
+			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) { g.in(t).checkSpelling(t, p, d) })
+		}
+	}
+}
+
+func (g *secureGateway) checkSpelling(t *testing.T, plugin *pdk.Plugin, d plugintest.Denial) {
+	setup := g.start(t, plugin.Name, &d.Setup)
+	n := g.next()
+	open := g.next()
+	changes := slices.Concat(g.common, setup.changes(g, fmt.Sprintf(`"service":%d`, n)))
+	for name, config := range setup.configs { // such as the AI proxy whose tokens a limit counts
+		if !pluginset.IsGuard(plugins.Bundled().ByName(name)) {
+			changes = append(changes, g.put("plugins", g.next(), `"name":%q,"config":%s,"service":%d`, name, config, open))
+		}
+	}
+	g.serve(append(changes,
+		g.put("services", n, `"url":"http://%s"`, setup.upstream),
+		g.put("routes", n, `"paths":["~/[^;]*$"],"strip_path":false,"service":%d`, n),
+		g.put("services", open, `"url":"http://%s"`, setup.upstream),
+		g.put("routes", open, `"paths":["/"],"strip_path":false,"service":%d`, open),
+	)...)
+
+	send := func(q plugintest.Request) userResult {
+		q.Path = "/;x" + cmp.Or(q.Path, "/test.Echo/Call")
+		return g.sendAs(clientProtocols[0], userRequest{Request: q, user: "alice"})
+	}
+	if d.Repeated {
+		send(d.Denied)
+	}
+	if got := send(d.Denied); got.status != strconv.Itoa(d.Status) || g.arrived("backend", got.id) {
+		t.Errorf("the denied request got %s, want %d", got.status, d.Status)
+	}
+	if got := send(d.Allowed); !got.served {
+		t.Errorf("the allowed request got %s %s", got.status, got.body)
 	}
 }
 

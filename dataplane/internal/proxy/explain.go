@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -57,15 +58,27 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 	}
 	out.AddRoute(routed)
 
+	var limitErr error
 	if out.Matched && !x.Exited() {
+		limitErr = rc.explainReadings(*routed, out)
 		chain = rc.route.Chain
 	}
-	limitErr := rc.explainPlugins(chain, routed, out)
+	limitErr = cmp.Or(limitErr, rc.explainPlugins(chain, routed, out))
 	if rc.isRejected() {
 		limitErr = nil
 	}
 	out.AddOutcome(routed, limitErr)
 	return out, nil
+}
+
+// explainReadings is explainPlugins for the guards of the request's readings.
+func (rc *requestContext) explainReadings(routed explain.Routed, out *explain.Explanation) (limitErr error) {
+	for i := range rc.search.Readings {
+		reading := &rc.search.Readings[i]
+		routed.Route = reading.Route
+		rc.asReading(reading, func() { limitErr = cmp.Or(limitErr, rc.explainPlugins(reading.Route.Chain, &routed, out)) })
+	}
+	return limitErr
 }
 
 // explainPlugins adds the plugins of a chain to out. It returns an error only if a plugin's condition

@@ -69,6 +69,7 @@ func (rc *requestContext) runPluginLog(i *plan.Instance) {
 func (p *Proxy) recordRequest(rc *requestContext, x *pdk.Exchange, failure int) {
 	facts := diagnose.Facts{
 		Route:        rc.route,
+		Reading:      rc.search.Refused,
 		Plugins:      rc.plugins,
 		AuthFailures: rc.authFailures,
 		Observer:     rc.observer,

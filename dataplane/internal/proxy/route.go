@@ -42,6 +42,9 @@ func (p *Proxy) matchRoute(rc *requestContext, x *pdk.Exchange) bool {
 	}
 	rc.setRoute(route)
 	rc.search.Apply(x, rc.route, p.log)
+	if !x.Exited() {
+		rc.search.FindReadings(rc.plan, x, rc.route)
+	}
 	return true
 }
 

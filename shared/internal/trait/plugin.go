@@ -77,6 +77,8 @@ type Plugin struct {
 	NamesGroups func(plugin schema.Object) bool
 	// ChecksCaller means that the plugin can refuse a request for who its consumer is.
 	ChecksCaller bool
+	// NoGuard means that the plugin's job is not to refuse requests, although its role is authorization.
+	NoGuard bool
 	// ChecksSignature means that the plugin refuses unsigned requests, although its role is not authentication.
 	ChecksSignature bool
 	// EndsRequests means that the plugin responds to every request that it runs on.

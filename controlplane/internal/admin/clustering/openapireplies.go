@@ -151,6 +151,7 @@ func explanationSchema() openapi.Schema {
 		"description": "method, host, header, sni, protocol, path, source, destination, expression, service_disabled, held_back or listener.",
 	}
 	failed := nullableArray(openapi.Members{"condition": condition, "message": openapi.String})
+	readings := nullableArray(openapi.Members{"method": openapi.String, "path": openapi.String, "route": entityRef})
 	answer := openapi.Open(openapi.Members{"status": openapi.Integer, "message": openapi.String, "location?": openapi.String})
 
 	return openapi.Named("explanation", openapi.Open(openapi.Members{
@@ -167,6 +168,7 @@ func explanationSchema() openapi.Schema {
 		"candidates":          candidates,
 		"nearest?":            nullableArray(openapi.Members{"route": entityRef, "failed": failed}),
 		"nearest_incomplete?": openapi.Nullable(openapi.Schema{"type": "boolean", "description": "The search for nearest stopped after 2 seconds."}),
+		"readings?":           readings,
 		"answer":              openapi.Nullable(answer),
 		"plugins":             plugins,
 		"upstream":            openapi.Nullable(upstream),

@@ -63,7 +63,7 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	}
 	g.yields = g.anonymous != "" || traits.OptionalLogin
 	g.namesGroups = traits.NamesGroups != nil && traits.NamesGroups(o)
-	g.refuses = refusesRequests(plugins, name)
+	g.refuses = pluginset.IsGuard(plugins.Declared(name))
 	g.authorizes = g.refuses && plugins.Role(name) == pdk.RoleAuthorization
 	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {
 		g.filter = maphash.String(seed, condition+"\n"+trigger)
@@ -93,27 +93,12 @@ const loginJob = "log in"
 
 func jobOf(p *pdk.Plugin, name string) string {
 	switch {
-	case p.Role == pdk.RoleAuthentication:
+	case pluginset.Authenticates(p):
 		return loginJob
 	case p.Traits.Job != 0:
 		return fmt.Sprint("job ", p.Traits.Job)
 	}
 	return name
-}
-
-// refusesRequests reports whether a plugin's job is to refuse some requests.
-func refusesRequests(plugins *pluginset.Set, name string) bool {
-	p := plugins.Declared(name)
-	switch {
-	case p.OnlyRefuses, p.Traits.EndsRequests, p.Traits.ChecksSignature:
-		return true
-	case p.Role == pdk.RoleAuthentication:
-		return !p.Traits.OptionalLogin
-	}
-
-	// The role alone would include CORS, which leaves the refusal to the browser.
-	isCustom := plugins.Bundled().ByName(name) == nil
-	return p.Role == pdk.RoleAuthorization && (p.Traits.ChecksCaller || isCustom)
 }
 
 func (s *summary) pluginScope(o schema.Object) entity.PluginScope {

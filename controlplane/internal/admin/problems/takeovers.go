@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -68,8 +67,8 @@ func (c *Checker) inspectMatch(s *summary, o schema.Object) {
 }
 
 func backendOf(id string, service schema.Object) *takeover.Backend {
-	address := fmt.Sprint(strings.ToLower(text(service, "host")), ":", service["port"])
-	return &takeover.Backend{Service: id, Address: address, Path: text(service, "path")}
+	port, _ := schema.Float(service["port"])
+	return &takeover.Backend{Service: id, Backend: entity.NewBackend(text(service, "host"), int(port), text(service, "path"))}
 }
 
 // noteChange must be called before the index changes an entity. s is nil for a deletion.

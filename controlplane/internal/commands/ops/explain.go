@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Explain prints how a data plane would handle a request, without sending it.
@@ -89,6 +90,10 @@ type explanation struct {
 		Route  *entityRef
 		Failed []struct{ Condition, Message string }
 	}
+	Readings []struct {
+		Method, Path string
+		Route        *entityRef
+	}
 	Answer *struct {
 		Status            int
 		Message, Location string
@@ -139,6 +144,9 @@ func (x *explanation) print(out io.Writer) error {
 	}
 	for _, m := range x.Mirrors {
 		t.addRow("Mirror", fmt.Sprintf("%s, %g%%", m.Service, m.Percentage))
+	}
+	for _, r := range x.Readings {
+		t.addRow("Reading", fmt.Sprintf("the backend could read %s %s, so the guards of route %s run too", r.Method, urlpath.Escape(r.Path), r.Route))
 	}
 	for _, p := range x.Plugins {
 		t.addRow("Plugin", p.String())

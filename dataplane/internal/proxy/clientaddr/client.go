@@ -89,12 +89,8 @@ const defaultServerName = "kong"
 
 // ForwardedHost returns the lowercase name in a Host header, without the port and any trailing dot.
 func ForwardedHost(t *pdk.Arena, host string) string {
-	host, _ = expression.SplitHost(host)
-	host = strings.TrimSuffix(strings.TrimSuffix(host, ":"), ".")
-	if host == "" {
-		return defaultServerName
-	}
-	return expression.LowerHost(t, host)
+	name, _ := expression.NormalizeHost(t, host)
+	return cmp.Or(name, defaultServerName)
 }
 
 // externalPort maps a listener's port to the port that clients connect to.

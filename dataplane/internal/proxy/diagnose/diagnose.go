@@ -116,6 +116,9 @@ func (f *Facts) diagnose(x *pdk.Exchange, failure int) (status int) {
 	if e.Source == sourcePlugin && status == 429 {
 		reason = x.Text.Concat(reason, describeSharedAddress(x))
 	}
+	if f.Reading != nil {
+		reason = x.Text.Concat(reason, "; ", f.Reading.Describe(&x.Text))
+	}
 	if e.Source == sourceUpstream && loop.IsRefusal(r) {
 		reason = x.Text.Concat("loop detected: ", reason)
 	}

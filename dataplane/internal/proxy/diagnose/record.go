@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestid"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -33,7 +34,9 @@ type Recorder struct {
 // Facts is what the proxy knows of a finished request, besides the exchange.
 type Facts struct {
 	// Route is nil if none matched.
-	Route        *plan.Route
+	Route *plan.Route
+	// Reading is nil unless its guards ended the exchange.
+	Reading      *routing.Reading
 	Plugins      []*plan.Instance
 	AuthFailures AuthFailures
 	// Observer may be nil.

@@ -83,17 +83,17 @@ func (x *routeIndex) editSample(q *explain.Request, id string, apply edit) {
 	host := routedHost(q.HostHeader())
 	rawPath, _, _ := strings.Cut(q.Path, "?")
 	samples := &x.plain
-	if decodedHost, decodedPath, isAmbiguous := routefilter.DecodeRequest(host, rawPath); isAmbiguous {
+	if decodedPath, isAmbiguous := routefilter.DecodePath(rawPath); isAmbiguous {
 		samples = &x.ambiguous
-		samples.edit(decodedHost, decodedPath, id, apply)
+		samples.edit(host, decodedPath, id, apply)
 	}
 	samples.edit(host, urlpath.Normalize(rawPath), id, apply)
 }
 
 // routedHost returns a Host header as the router gets it.
 func routedHost(header string) string {
-	host, _ := expression.SplitHost(header)
-	return strings.Clone(expression.LowerHost(new(pdk.Arena), host))
+	host, _ := expression.NormalizeHost(new(pdk.Arena), header)
+	return strings.Clone(host)
 }
 
 // sampleIndex holds the host, path and route id of samples. anyHost also stands for the hosts that are tried in its place.

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routefilter"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
@@ -43,7 +42,7 @@ func (c *comparison) selectRoutes(ctx context.Context, index *routeIndex) select
 	}
 	hosts := c.hostsOf(c.affectedAnd(slices.Values(withHosts)))
 
-	losers := c.possibleLosers(ctx, index, hosts)
+	losers := c.possibleLosers(ctx, index)
 	if ctx.Err() != nil {
 		return c.selectAll()
 	}
@@ -89,8 +88,7 @@ func (c *comparison) hostsOf(ids []string) (hosts []string) {
 // possibleLosers returns the ids of the routes that may lose a sample. Only a route that matches or ranks
 // differently can take a plain sample. An ambiguous one is routed again if its first route decodes it, so it
 // depends on every affected route that matches it, or did.
-func (c *comparison) possibleLosers(ctx context.Context, index *routeIndex, hosts []string) map[string]bool {
-	hasAmbiguousHost := slices.ContainsFunc(hosts, isAmbiguousHost)
+func (c *comparison) possibleLosers(ctx context.Context, index *routeIndex) map[string]bool {
 	ids := maps.Clone(c.after.Affected)
 	for id := range c.after.Affected {
 		before := c.before.Served(id)
@@ -102,19 +100,11 @@ func (c *comparison) possibleLosers(ctx context.Context, index *routeIndex, host
 
 		reaches = append(reaches, reachesOf(c.before, before)...)
 		index.ambiguous.collect(ctx, reaches, ids)
-		if hasAmbiguousHost {
-			index.plain.collect(ctx, reaches, ids)
-		}
 		if ctx.Err() != nil {
 			break
 		}
 	}
 	return ids
-}
-
-func isAmbiguousHost(host string) bool {
-	_, _, isAmbiguous := routefilter.DecodeRequest(routedHost(host), "/")
-	return isAmbiguous
 }
 
 // reachesOf returns the reaches of a served route, which may be nil.

@@ -37,6 +37,9 @@ type Explanation struct {
 	// Nearest are the routes that almost match. NearestIncomplete is set if a time limit ended their search.
 	Nearest           []NearMiss `json:"nearest"`
 	NearestIncomplete bool       `json:"nearest_incomplete,omitempty"`
+	// Readings are the other requests as which the backend could read this one, if a guarded route takes them.
+	// Their guards come first in Plugins.
+	Readings []Reading `json:"readings,omitempty"`
 	// Response is set if the gateway itself would respond, without a plugin or an upstream.
 	Response *LocalResponse `json:"answer"`
 	// Plugins are listed in execution order, each with its full config.
@@ -77,6 +80,13 @@ type Candidate struct {
 type NearMiss struct {
 	Route  EntityRef         `json:"route"`
 	Failed []router.Mismatch `json:"failed"`
+}
+
+// Reading describes a routing.Reading.
+type Reading struct {
+	Method string    `json:"method"`
+	Path   string    `json:"path"`
+	Route  EntityRef `json:"route"`
 }
 
 // LocalResponse is a response that the gateway generates itself.
@@ -192,6 +202,10 @@ func (out *Explanation) AddRoute(r *Routed) {
 			out.Groups = append(out.Groups, CaptureGroup{x.Captures.Names[i], strings.Clone(v)})
 		}
 		out.Service = serviceRef(r.Route.Service)
+		for _, reading := range r.Search.Readings {
+			route := reading.Route.Entity
+			out.Readings = append(out.Readings, Reading{strings.Clone(reading.Method), strings.Clone(reading.Path), EntityRef{route.ID, route.Name}})
+		}
 	}
 }
 

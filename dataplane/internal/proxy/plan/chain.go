@@ -84,8 +84,9 @@ type Step struct {
 	// configs themselves are in Plan.indexes under the key index, so that changing one consumer's config rebuilds no chain.
 	overrides []override
 	index     string
-	name      string // see entity.StepName
-	logOnly   bool   // see scopeIndex
+	name      string      // see entity.StepName
+	plugin    *pdk.Plugin // nil for a blocker
+	logOnly   bool        // see scopeIndex
 	// omitted selects the configs of an optional plugin that this node cannot build, or is nil. A wider
 	// config does not stand in for one of them, because it may log or cache what that one leaves out.
 	omitted *Step

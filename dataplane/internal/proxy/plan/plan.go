@@ -52,6 +52,7 @@ type Plan struct {
 	expiredKeys expiredKeys
 	tables      map[string]*table
 	routing     [numTrafficKinds]routing
+	guards      guardIndex
 	services    cow.Map[*Service]
 	upstreams   cow.Map[*balancer.Upstream]      // by name
 	withSecrets map[string]*entityWithReferences // by kind/id
@@ -154,6 +155,8 @@ type Service struct {
 	Entity *entity.Service
 	// Base is the service's path, "/" when it has none.
 	Base string
+	// Backend is the part of a server that the service reaches.
+	Backend entity.Backend
 	// TLS configures connections to the service's targets. It is nil for plaintext protocols.
 	TLS *UpstreamTLS
 	// Endpoints caches the transport's endpoint of each address.

@@ -24,6 +24,7 @@ func (n *buildState) buildRoutes(p *Plan, services map[string]struct{}) {
 			n.buildRouting(p, traffic, affected)
 		}
 	}
+	n.indexGuards(p, affected)
 }
 
 // isRoute reports whether c creates or updates a route for the given kind of traffic.

@@ -222,7 +222,7 @@ func (s *scopeIndex) updatePlaces(removed, added []*Instance) {
 // step returns the plugin's chain step for a route and service, either of which may be "". It reports
 // false if no config of the plugin applies.
 func (s *scopeIndex) step(route, service string) (Step, bool) {
-	st := Step{name: entity.StepName(s.plugin.Name, s.logOnly), logOnly: s.logOnly, index: s.key}
+	st := Step{name: entity.StepName(s.plugin.Name, s.logOnly), plugin: s.plugin, logOnly: s.logOnly, index: s.key}
 	basePrecedence := -1
 	for _, at := range baseScopes(route, service) {
 		configs := s.atScope(at)

@@ -27,7 +27,7 @@ func (n *buildState) buildServices(p *Plan) map[string]struct{} {
 			continue
 		}
 
-		s := &Service{Entity: e, Base: e.Path, Usage: new(fairshare.Usage)}
+		s := &Service{Entity: e, Base: e.Path, Backend: entity.NewBackend(e.Host, e.Port, e.Path), Usage: new(fairshare.Usage)}
 		if old, ok := n.old.services.Get(id); ok {
 			s.Usage = old.Usage
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
 
 // Visit says which of its plugin's steps a step is. Dynamic ordering may put a plugin ahead of the one that
@@ -54,19 +54,8 @@ func (c *Chain) withoutLateVisits() Chain {
 	return out
 }
 
-// Authenticates reports whether the step's base config is of an authentication plugin. A plugin that was written for
-// Kong declares no role, and is recognized by its config.anonymous field.
-func (s *Step) Authenticates() bool {
-	if s.Base == nil {
-		return false
-	}
-	p := s.Base.Plugin
-	if p.Role != pdk.RoleUndeclared || p.Schema == nil {
-		return p.Role == pdk.RoleAuthentication
-	}
-	config := p.Schema.Field("config")
-	return config != nil && slices.ContainsFunc(config.Fields, func(f schema.Field) bool { return f.Name == "anonymous" })
-}
+// Authenticates reports whether the step's base config is of an authentication plugin.
+func (s *Step) Authenticates() bool { return s.Base != nil && pluginset.Authenticates(s.Base.Plugin) }
 
 // FirstLogin returns the index of the first step that authenticates, or else of the first whose plugin does not say
 // whether it does. It returns -1 if there is neither.

@@ -68,15 +68,15 @@ func (l List) nginx() *nginxFilter {
 	return l[0].nginx
 }
 
-// DecodesRequest reports whether the route is matched against the result of DecodeRequest.
+// DecodesRequest reports whether the route is matched against the result of DecodePath.
 func (l List) DecodesRequest() bool { return l.nginx() != nil }
 
-// DecodeRequest returns a host and path as nginx reads them. ambiguous is false if Kong reads them alike.
-func DecodeRequest(host, rawPath string) (decodedHost, path string, ambiguous bool) {
-	if !strings.Contains(rawPath, "%") && !strings.HasSuffix(host, ".") {
-		return "", "", false
+// DecodePath returns a path as nginx reads it. ambiguous is false if Kong reads it alike.
+func DecodePath(rawPath string) (path string, ambiguous bool) {
+	if !strings.Contains(rawPath, "%") {
+		return "", false
 	}
-	return strings.TrimSuffix(host, "."), urlpath.Decode(rawPath), true
+	return urlpath.Decode(rawPath), true
 }
 
 // KeepsRawPath reports whether a path that nothing changes is forwarded as the client sent it.

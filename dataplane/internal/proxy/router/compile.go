@@ -58,6 +58,12 @@ func compileRoute(flavor entity.Flavor, r *entity.Route) (*compiledRoute, *Error
 	return c.out, nil
 }
 
+// Compiles reports whether a table of that flavor can have a route.
+func Compiles(flavor entity.Flavor, r *entity.Route) bool {
+	_, err := compileRoute(flavor, r)
+	return err == nil
+}
+
 func (c *compiler) recordError(field, message string) {
 	if c.err == nil {
 		c.err = &Error{RouteID: c.route.ID, Name: c.route.Name, Field: field, Message: message}
@@ -368,6 +374,7 @@ func parseHost(s string) (kind hostKind, name string, port uint16, ok bool) {
 		port = uint16(n)
 	}
 
+	name = trimTrailingDot(name) // as in expression.NormalizeHost
 	switch {
 	case strings.HasPrefix(name, "*."):
 		kind = hostSuffix

@@ -88,6 +88,9 @@ func (p predicate) matches(q *router.Request, a *exprResult) bool {
 
 func (p predicate) compare(v string, a *exprResult) bool {
 	text, err := strconv.Unquote(p.literal)
+	if p.field == "http.host" && p.op != "^=" {
+		text = strings.TrimSuffix(text, ".") // a host has no final dot
+	}
 	if err != nil {
 		return compareNumberOrAddress(v, p.op, p.literal)
 	}

@@ -31,7 +31,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/expression"
 )
 
-// Request is the input of a match. Host is lowercase without a port, Path is normalized, and Protocol
+// Request is the input of a match. Host is a result of expression.NormalizeHost, Path is normalized, and Protocol
 // is http or https. A stream has the protocol tcp, tls or udp, and no host or path.
 type Request struct {
 	expression.Request
@@ -94,6 +94,32 @@ func (m *Match) Route() *entity.Route {
 		return e.entity
 	}
 	return nil
+}
+
+// Literal returns the text with which all paths of the matched route's entry start, or "".
+func (m *Match) Literal() string {
+	if e := m.hit.matchedEntry(); e != nil {
+		return e.key
+	}
+	return ""
+}
+
+// Overrules reports whether m's route would win over that of other, if both matched one request. other may have no
+// route. Of two routes with one priority and the same path in two spellings, such as "/admin" and "/Admin", neither
+// overrules the other.
+func (m *Match) Overrules(other *Match) bool {
+	e := m.hit.matchedEntry()
+	o := other.hit.matchedEntry()
+	if o == nil {
+		return true
+	}
+
+	hasSamePath := strings.EqualFold(strings.TrimSuffix(e.key, "/"), strings.TrimSuffix(o.key, "/"))
+	if e.key == o.key { // two patterns that start alike may still differ
+		hasSamePath = e.matcher == nil && o.matcher == nil
+	}
+	areTwins := hasSamePath && e.priority == o.priority
+	return !areTwins && e.outranks(o)
 }
 
 // Reset clears the match and keeps its memory for reuse.

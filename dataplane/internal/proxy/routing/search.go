@@ -26,9 +26,15 @@ type Search struct {
 	// Query is the request as routes and the conditions of plugins see it.
 	Query router.Request
 	Match router.Match
+	// Readings are the other readings of the request whose routes' guards must decide too.
+	Readings []Reading
+	// Refused is the reading whose guards have ended the request, or nil.
+	Refused *Reading
 
 	// misdirected is set if the request came on a connection that is not valid for its listener.
 	misdirected bool
+	// scratch is nil until a request has needed it.
+	scratch *readerMatches
 }
 
 // Reset prepares s for the next request.
@@ -37,6 +43,8 @@ func (s *Search) Reset() {
 	s.Listener = nil
 	s.Query.Reset()
 	s.Match.Reset()
+	s.Readings = nil
+	s.Refused = nil
 	s.misdirected = false
 }
 
@@ -51,24 +59,21 @@ func (s *Search) Find(current *plan.Plan, x *pdk.Exchange) (*plan.Route, bool) {
 	return route, ok
 }
 
-// rematchDecoded routes a request again if decoding changes its host or path. It is for requests that matched
+// rematchDecoded routes a request again if decoding changes its path. It is for requests that matched
 // a route whose filters decode them, or matched no route. In the second case, only a decoding route is accepted.
 //
 //go:noinline
 func (s *Search) rematchDecoded(current *plan.Plan, q *pdk.Request, first *plan.Route, matched bool) (*plan.Route, bool) {
-	host := s.Query.Host
-	decodedHost, path, ambiguous := routefilter.DecodeRequest(host, q.RawPath)
+	path, ambiguous := routefilter.DecodePath(q.RawPath)
 	if !ambiguous || s.Match.Undecided != nil {
 		return first, matched
 	}
-	s.Query.Host = decodedHost
 	s.Query.Path = path
 	route, found := current.Match(s.Listener, &s.Query, &s.Match)
 	if matched || (found && filtersOf(route).DecodesRequest()) {
 		q.Path = s.Query.Path
 		return route, found
 	}
-	s.Query.Host = host
 	s.Query.Path = q.Path
 	s.Match.Reset()
 	return nil, false

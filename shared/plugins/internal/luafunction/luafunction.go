@@ -32,6 +32,7 @@ func NewPlugin(name string, priority int, role pdk.Role) *pdk.Plugin {
 			ReachesOnlyByLua: true,
 			ChangesOnlyByLua: true,
 			SecretAccess:     trait.Redirects,
+			NoGuard:          true,
 		},
 		Build: pdk.Build(func(env pdk.Env, c config) (pdk.Phases, error) { return build(env, name, priority, c) }),
 	}

@@ -10,9 +10,8 @@ import (
 	"maps"
 	"slices"
 	"sort"
-	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/urlpath"
+	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 const (
@@ -24,17 +23,12 @@ const (
 
 // Backend is a service to which a route sends requests.
 type Backend struct {
+	entity.Backend
+
 	Service string
-	// Address is equal for the services of one server, and Path is the service's.
-	Address, Path string
 }
 
-// reaches reports whether requests to b can get what other serves.
-func (b Backend) reaches(other Backend) bool {
-	base := strings.TrimSuffix(b.Path, "/")
-	rest, isBelow := strings.CutPrefix(other.Path, base)
-	return b.Address == other.Address && isBelow && urlpath.EndsAtSegment(base, rest)
-}
+func (b Backend) reaches(other Backend) bool { return b.Reaches(other.Backend) }
 
 // Served is a route with its backends. The zero value is a route that does not exist, or matches nothing.
 type Served struct {

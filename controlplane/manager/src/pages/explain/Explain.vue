@@ -19,6 +19,7 @@ interface Explanation {
   candidates: Array<{ route: Named, path?: string, matched_prefix: string, wins: boolean, lost?: string }> | null
   /** Routes that almost match. Absent from older data planes. */
   nearest?: Array<{ route: Named, failed: Array<{ condition: string, message: string }> }>
+  readings?: Array<{ method: string, path: string, route: Named }> | null
   answer: { status: number, message?: string, location?: string } | null
   plugins: Array<{ id: string, name: string, priority: number, log_only?: boolean, scope: string[], config: unknown, condition?: string }> | null
   upstream: {
@@ -292,13 +293,20 @@ const target = computed(() => {
           :key="i"
         >{{ g.name || i }} = {{ g.value }}&ensp;</code>
       </p>
+      <p
+        v-for="(r, i) in result.readings ?? []"
+        :key="i"
+        data-testid="explain-reading"
+      >
+        The backend could read this as <code>{{ r.method }} {{ r.path }}</code>, so the guards of the route {{ r.route.name || r.route.id }} run too.
+      </p>
       <h2 class="sluice-heading">Plugins in execution order</h2>
       <p v-if="!result.plugins?.length">
         None.
       </p>
       <details
-        v-for="p in result.plugins ?? []"
-        :key="p.id"
+        v-for="(p, i) in result.plugins ?? []"
+        :key="`${p.id} ${i}`"
         class="plugin sluice-panel"
         :data-testid="`explain-plugin-${p.name}`"
       >

@@ -1,0 +1,140 @@
+package plan
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
+)
+
+// guardIndex describes the guarded routes: those with a guard that is not global.
+type guardIndex struct {
+	// backends counts them by the address of their backend, and blocking counts those of Route.Blocks.
+	backends cow.Map[int]
+	blocking int
+	// mixedCase holds those with capitals in their paths, under their paths in lower case.
+	mixedCase routing
+}
+
+// HasGuardsFor reports whether a guarded route may keep requests from the backend of a service.
+func (p *Plan) HasGuardsFor(s *Service) bool {
+	if p.guards.blocking > 0 {
+		return true
+	}
+	_, found := p.guards.backends.Get(s.Backend.Address)
+	return found
+}
+
+// HasMixedCaseGuards reports whether MatchMixedCase can find a route.
+func (p *Plan) HasMixedCaseGuards() bool { return p.guards.mixedCase.count() > 0 }
+
+// MatchMixedCase is like Match for a path in lower case. It finds only guarded routes whose paths have capitals.
+func (p *Plan) MatchMixedCase(l *Listener, q *router.Request, m *router.Match) (*Route, bool) {
+	return p.guards.mixedCase.table(l).match(q, m)
+}
+
+// indexGuards updates the guardIndex for the affected routes, which p must already have.
+func (n *buildState) indexGuards(p *Plan, affected []change) {
+	index := n.from.guards
+	if index.mixedCase.router == nil {
+		index.mixedCase.router = router.New(n.b.options.Flavor)
+	}
+
+	backends := index.backends.Edit()
+	count := func(r *Route, change int) (isGuarded bool) {
+		for share := range r.Shares {
+			switch {
+			case !share.Chain.hasBeyond(&Chain{}, isPlacedGuard):
+				continue
+			case share.Service != nil:
+				addCount(backends, share.Service.Backend.Address, change)
+			case share.Blocks():
+				index.blocking += change
+			default:
+				continue
+			}
+			isGuarded = true
+		}
+		return isGuarded
+	}
+
+	var built []*Route
+	edit := index.mixedCase.edit(n.b.options.Flavor, 0)
+	for _, c := range affected {
+		if old := n.from.routing[requests].route(c.id); old != nil {
+			count(old, -1)
+		}
+
+		var lower *entity.Route
+		r := p.routing[requests].route(c.id)
+		if r != nil && count(r, 1) {
+			lower = withLowerPaths(r.Entity)
+		}
+		if lower != nil && router.Compiles(n.b.options.Flavor, lower) {
+			built = append(built, r)
+			edit.replace(c.id, lower)
+		} else {
+			edit.replace(c.id, nil)
+		}
+	}
+
+	edit.compile() // each route compiles
+	index.mixedCase = edit.apply(requests, built)
+	index.backends = backends.Done()
+	p.guards = index
+}
+
+func isPlacedGuard(s *Step) bool { return s.isGuard() && !s.isGlobal() }
+
+func addCount(counts *cow.Edit[int], key string, change int) {
+	n, _ := counts.Get(key)
+	if n+change == 0 {
+		counts.Delete(key)
+		return
+	}
+	counts.Set(key, n+change)
+}
+
+var (
+	// pathComparison matches a comparison of the path in an expression. Its group is the text or the pattern.
+	pathComparison = regexp.MustCompile(`(?s)http\.path[\w.]*[\s)]*(?:==|!=|\^=|=\^|contains|~)\s*(r#".*?"#|"(?:\\.|[^"\\])*")`)
+	// capitalSyntax matches the parts of a pattern in which a capital is no letter of the path, such as \D or a group's name.
+	capitalSyntax = regexp.MustCompile(`\\[pPk][{<]\w+|\\[A-Z]|\(\?P?<\w+|\(\?[A-Za-z]+|\(\*[A-Z_]+`)
+)
+
+// withLowerPaths returns a copy of a route that matches its paths in lower case, or nil if they have no capitals.
+func withLowerPaths(e *entity.Route) *entity.Route {
+	paths := make([]string, len(e.Paths))
+	for i, path := range e.Paths {
+		paths[i] = lowerPattern(path)
+	}
+
+	expression := e.Expression
+	for _, at := range pathComparison.FindAllStringSubmatchIndex(expression, -1) {
+		expression = expression[:at[2]] + lowerPattern(expression[at[2]:at[3]]) + expression[at[3]:]
+	}
+
+	if slices.Equal(paths, e.Paths) && expression == e.Expression {
+		return nil
+	}
+	lower := *e
+	lower.Paths = paths
+	lower.Expression = expression
+	return &lower
+}
+
+// lowerPattern lowers the letters of a path or a regular expression. For example, "/Users/\D" becomes "/users/\D".
+func lowerPattern(pattern string) string {
+	if pattern == strings.ToLower(pattern) {
+		return pattern
+	}
+	lower := urlpath.AppendLower(nil, pattern)
+	for _, at := range capitalSyntax.FindAllStringIndex(pattern, -1) {
+		copy(lower[at[0]:], pattern[at[0]:at[1]])
+	}
+	return string(lower)
+}

@@ -1,0 +1,120 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+)
+
+// A backend can read a request for one route as a request for another, such as /Admin for /admin. The other route's
+// guards then decide too. Package routing finds such readings, and this file says which guards they need.
+
+// isGuard reports whether the step's job is to refuse requests. A plugin that is held back may have been a guard.
+func (s *Step) isGuard() bool {
+	return s.name == blockerPlugin || (s.plugin != nil && !s.logOnly && pluginset.IsGuard(s.plugin))
+}
+
+func (s *Step) controlsAccess() bool {
+	return s.name == blockerPlugin || (s.isGuard() && pluginset.ControlsAccess(s.plugin))
+}
+
+func (s *Step) endsRequests() bool {
+	return s.isGuard() && s.plugin != nil && s.plugin.Traits.EndsRequests
+}
+
+// isGlobal reports whether the step's configs name no route and no service.
+func (s *Step) isGlobal() bool {
+	isPlaced := func(o override) bool { return o.level != everywhere }
+	hasPlacedBase := s.Base != nil && scopeOf(s.Base.Entity) != scope{}
+	return s.name != blockerPlugin && !hasPlacedBase && !slices.ContainsFunc(s.overrides, isPlaced)
+}
+
+func (s *Step) baseID() string {
+	if s.Base == nil {
+		return ""
+	}
+	return s.Base.Entity.ID
+}
+
+// hasStep reports whether the chain has a step with the same configs.
+func (c *Chain) hasStep(s *Step) bool {
+	for i := range c.Steps {
+		if own := &c.Steps[i]; own.name == s.name && own.baseID() == s.baseID() && slices.Equal(own.overrides, s.overrides) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasBeyond reports whether the chain has a step of some kind that other lacks.
+func (c *Chain) hasBeyond(other *Chain, isOfKind func(*Step) bool) bool {
+	if c == other {
+		return false
+	}
+	for i := range c.Steps {
+		if s := &c.Steps[i]; isOfKind(s) && !other.hasStep(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// GuardsBeyond reports whether the route has a guard that other lacks.
+func (r *Route) GuardsBeyond(other *Route) bool {
+	return r.Chain.hasBeyond(other.Chain, (*Step).isGuard)
+}
+
+// ControlsAccessBeyond reports whether the route has a login or an access list that other lacks.
+func (r *Route) ControlsAccessBeyond(other *Route) bool {
+	return r.Chain.hasBeyond(other.Chain, (*Step).controlsAccess)
+}
+
+// Blocks reports whether the route has no service, and only ends requests. It keeps them from every backend.
+func (r *Route) Blocks() bool {
+	return r.Service == nil && r.Chain.hasBeyond(&Chain{}, (*Step).endsRequests)
+}
+
+// OnlyGuards returns a copy of the route with the steps that must also decide on a request for other: the guards that
+// other lacks, and all that identify or check the caller. A limit or a validator that both have thus runs once.
+func (r *Route) OnlyGuards(other *Route) *Route {
+	chain := &Chain{Ordered: r.Chain.Ordered}
+	for _, s := range r.Chain.Steps {
+		concernsCaller := s.Authenticates() || s.controlsAccess() || s.endsRequests()
+		if concernsCaller || (s.isGuard() && !other.Chain.hasStep(&s)) {
+			chain.Steps = append(chain.Steps, s)
+		}
+	}
+
+	guards := &Route{RouteConfig: r.RouteConfig}
+	guards.Chain = chain
+	return guards
+}
+
+// HasLogin reports whether a step authenticates.
+func (c *Chain) HasLogin() bool {
+	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Authenticates() })
+}
+
+// HasConditions reports whether a step's base config has a condition.
+func (c *Chain) HasConditions() bool {
+	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Base != nil && s.Base.Condition != nil })
+}
+
+// HasConfigOf reports whether a step has configs of a plugin.
+func (c *Chain) HasConfigOf(p *pdk.Plugin) bool { return c.Has(entity.StepName(p.Name, false)) }
+
+// Shares yields the route as it serves each of its backends, or the route itself if it has none.
+func (r *Route) Shares(yield func(*Route) bool) {
+	rules := r.Chain.Rules
+	if rules == nil || len(rules.Backends) == 0 {
+		yield(r)
+		return
+	}
+	for _, b := range rules.Backends {
+		if !yield(b.Route) {
+			return
+		}
+	}
+}

@@ -1,0 +1,298 @@
+package proxy_test
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
+)
+
+// twoRoutes is an open route and a guarded one. Each field has the members of a route or the configs of its plugins.
+type twoRoutes struct {
+	open, guarded         string
+	openPlugins, guards   []string
+	openPath, guardedPath string // of the routes' services
+	more                  []string
+}
+
+const keyAuth = `"name":"key-auth"`
+
+// serveTwoRoutes serves them before a backend that responds with its request line. Alice is an admin, and Bob is not.
+func (g *gateway) serveTwoRoutes(t *testing.T, c twoRoutes) {
+	t.Helper()
+	url := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Request", r.Method+" "+r.RequestURI)
+		w.Header().Set("X-Caller", r.Header.Get("X-Consumer-Username")+r.Header.Get("Apikey"))
+	})
+
+	route := func(n int, fields string) config.Change {
+		if !strings.Contains(fields, "strip_path") {
+			fields += `,"strip_path":false`
+		}
+		if !strings.Contains(fields, `"service"`) {
+			fields += fmt.Sprintf(`,"service":%d`, n)
+		}
+		return g.put("routes", n, `"name":%q,%s`, []string{1: "open", 2: "guarded"}[n], fields)
+	}
+	changes := []config.Change{
+		g.put("services", 1, `"url":%q`, url+c.openPath), g.put("services", 2, `"url":%q`, url+c.guardedPath),
+		g.put("services", 3, `"url":%q`, testServer(t, func(http.ResponseWriter, *http.Request) {})),
+		route(1, cmp.Or(c.open, `"paths":["/"]`)), route(2, cmp.Or(c.guarded, `"paths":["/admin"]`)),
+	}
+	changes = append(changes, g.parseEntities(append([]string{
+		`consumers 10 "username":"alice"`, `keyauth_credentials 10 "key":"a","consumer":@10`, `acls 10 "group":"admins","consumer":@10`,
+		`consumers 11 "username":"bob"`, `keyauth_credentials 11 "key":"b","consumer":@11`, `consumers 12 "username":"guest"`,
+	}, c.more...))...)
+
+	if c.guards == nil {
+		c.guards = []string{keyAuth}
+	}
+	for i, plugin := range c.openPlugins {
+		changes = append(changes, g.put("plugins", 100+i, `"route":1,%s`, plugin))
+	}
+	for i, plugin := range c.guards {
+		changes = append(changes, g.put("plugins", 200+i, `"route":2,%s`, plugin))
+	}
+	g.serve(changes...)
+}
+
+// sendLine sends a request such as "/a", "HEAD /a" or "POST /a | Apikey: a".
+func (g *gateway) sendLine(line string) response {
+	g.t.Helper()
+	parts := strings.Split(line, " | ")
+	if strings.HasPrefix(line, "/") {
+		parts[0] = "GET " + parts[0]
+	}
+	parts[0] += " HTTP/1.1"
+	if !strings.Contains(line, "Host:") {
+		parts = append(parts, "Host: example.com")
+	}
+	return g.do(strings.Join(parts, "\r\n") + "\r\n\r\n")
+}
+
+type byStatus map[int][]string
+
+func (g *gateway) wantStatuses(want byStatus) {
+	g.t.Helper()
+	for status, lines := range want {
+		for _, line := range lines {
+			if r := g.sendLine(line); r.StatusCode != status {
+				g.t.Errorf("%s: got %d %s, want %d", line, r.StatusCode, r.body, status)
+			}
+		}
+	}
+}
+
+func TestGuardsHoldInEverySpelling(t *testing.T) {
+	const admins = `"name":"acl","config":{"allow":["admins"]}`
+	const orGuest = `"name":"key-auth","config":{"key_names":["token"],"anonymous":"guest"}`
+	const segments = `"tie_break":"a","priority":9,"expression":"http.path == \"/%[1]s\" || http.path ^= \"/%[1]s/\""`
+
+	for name, c := range map[string]struct {
+		twoRoutes
+
+		want byStatus
+	}{
+		"separators": {twoRoutes{guarded: `"paths":["/api/admin","/users:all"]`}, byStatus{
+			401: {
+				"/api%2Fadmin", "/api%2fadmin", "/api;x=1/admin", `/api\admin`, "/api%5Cadmin", "/x/..;/api/admin", "/x/..%2Fapi/admin", "/api/;/admin",
+				"/api;x%2Fadmin", "/api%2Fadmin%2F..%2Fpublic", "/api/x/%2F..%2F..%2Fadmin", "/API%2FAdmin/", "/users%3Aall",
+			},
+			200: {"/api%2Fadmin | Apikey: a", "/api/admin;jsessionid=A1 | Apikey: a", "/api%252Fadmin", "/x/api%2Fadmin"},
+		}},
+		"case": {twoRoutes{more: []string{`routes 5 "paths":["/admin/health"],"service":1`}}, byStatus{
+			401: {"/Admin", "/ADMIN/users", "/Admin/Healthy", "/Admin.json"},
+			200: {"/Admin1", "/Administration", "/Admin/health", "/Admin | Apikey: a"},
+		}},
+		"capitals in the guarded path": {twoRoutes{guarded: `"paths":["/Admin","~/users/(?<ID>\\d+)/apiKeys\\D?$"]`, more: []string{
+			`routes 5 "paths":["/Admin/Health"],"service":1`,
+		}}, byStatus{
+			401: {"/admin", "/ADMIN/x", "/users/1/apikeys", "/Users/1/APIKEYS/"},
+			200: {"/admin1", "/Admin/Health", "/users/1/apikeys1"},
+		}},
+		"expressions": {twoRoutes{guarded: fmt.Sprintf(segments, "myAdmin")}, byStatus{
+			401: {"/myadmin", "/MYADMIN/x", "/myAdmin;x/y", "/myAdmin%2Fx"},
+			200: {"/myadmin1", "/myAdmin-guide"},
+		}},
+		"a final slash": {twoRoutes{guarded: `"paths":["~/exact$"]`}, byStatus{401: {"/exact/", "/Exact/", "/exact;x", "/exact/;x"}, 200: {"/exact/x"}}},
+		"HEAD":          {twoRoutes{guarded: `"paths":["/admin"],"methods":["GET"]`}, byStatus{401: {"HEAD /admin", "HEAD /Admin"}, 200: {"POST /admin"}}},
+		"method override": {twoRoutes{open: `"paths":["/"],"methods":["POST"]`, guarded: `"paths":["/items"],"methods":["DELETE"]`}, byStatus{
+			401: {
+				"POST /items | X-HTTP-Method-Override: DELETE", "POST /Items | x_http_method_override: delete", "POST /items | X-HTTP-Method: DELETE",
+				"POST /items | X-Method-Override: PUT, DELETE", "POST /items?a=1&_method=delete", "POST /items?%5Fmethod=%44ELETE",
+			},
+			200: {"POST /items", "POST /items | X-HTTP-Method-Override: PUT", "POST /items?_method=DELETE | Apikey: a", "POST /items?payment_method=DELETE"},
+			400: {"POST /items | X-Method-Override: A,B,C,D,DELETE"},
+		}},
+		"hosts": {twoRoutes{guarded: `"paths":["/"],"hosts":["admin.example.com","*.staff.test"]`}, byStatus{
+			401: {"/ | Host: admin.example.com.", "/ | Host: admin.example.com:", "/ | Host: Admin.Example.com.:80", "/ | Host: a.staff.test."},
+			200: {"/ | Host: example.com."},
+		}},
+		"a host with a final dot in an expression": {twoRoutes{guarded: `"tie_break":"a","expression":"http.host == \"a.test.\""`}, byStatus{
+			401: {"/ | Host: a.test.", "/ | Host: a.test"},
+		}},
+		"strip_path cuts a word": {twoRoutes{
+			open: `"paths":["/app"],"strip_path":true`, guarded: `"paths":["/app/admin"],"strip_path":true`, guardedPath: "/admin",
+		}, byStatus{
+			401: {"/appadmin/users", "/app../admin", "/app;x/admin", "/app%2Fadmin", "/appAdmin", "/app/..%2Fadmin"},
+			200: {"/app", "/app/", "/apple", "/app/users"},
+		}},
+		"strip_path reveals a guarded path": {twoRoutes{open: `"paths":["/public"],"strip_path":true`}, byStatus{
+			401: {"/public/admin", "/publicadmin", "/public/Admin"},
+			200: {"/public/x", "/public/admin | Apikey: a"},
+		}},
+		"below a service's path": {twoRoutes{open: `"paths":["/public"],"strip_path":true`, openPath: "/v1", guarded: `"paths":["/v1/admin"]`}, byStatus{
+			401: {"/public/admin"},
+		}},
+		"climbing": {twoRoutes{open: `"paths":["/public"],"strip_path":true`, openPath: "/pub", guarded: `"paths":["/x"],"service":3`}, byStatus{
+			400: {"/public/..%2Fadmin", "/public/..;/admin", `/public/a\..\..\admin`, "/public/%2e%2e%2fadmin", "/public..;/admin"},
+			200: {"/public/a%2F..%2Fb", "/public/a..b", "/public/..a"},
+		}},
+		"a path as it was sent": {twoRoutes{open: `"paths":["/"],"filters":{"ingress_nginx":{"forwarded_for":"replace"}}`}, byStatus{401: {"/admin/../public"}, 200: {"/a/../b"}}},
+		"a route that only refuses": {twoRoutes{guarded: `"paths":["/admin"],"service":null`, guards: []string{`"name":"request-termination"`}}, byStatus{
+			503: {"/Admin", "/x/..;/admin"},
+		}},
+		"weighted backends": {twoRoutes{guarded: `"paths":["/admin"],"service":null`, more: []string{`route_backends 5 "route":2,"service":2`}}, byStatus{
+			401: {"/Admin"},
+		}},
+		"a condition sees each reading": {twoRoutes{guards: []string{keyAuth + `,"condition":"http.path ^= \"/admin/users\""`}}, byStatus{
+			401: {"/Admin/users", "/Admin/x%2F..%2Fusers"},
+			200: {"/Admin/x"},
+		}},
+
+		"an access list behind equal logins": {twoRoutes{openPlugins: []string{keyAuth}, guards: []string{keyAuth, admins}}, byStatus{
+			200: {"/Admin | Apikey: a", "/Admin?apikey=a", "/x | Apikey: b"},
+			403: {"/Admin | Apikey: b"},
+		}},
+		"an access list behind a global login": {twoRoutes{guards: []string{admins}, more: []string{"plugins 5 " + keyAuth}}, byStatus{
+			200: {"/Admin | Apikey: a"},
+			403: {"/Admin | Apikey: b"},
+		}},
+		"one login does not pass another": {twoRoutes{openPlugins: []string{keyAuth}, guards: []string{orGuest, admins}}, byStatus{
+			200: {"/Admin | Apikey: b | Token: a"},
+			401: {"/Admin | Token: a", "/Admin | Apikey: a"},
+		}},
+		"nor the other way": {twoRoutes{openPlugins: []string{orGuest, admins}}, byStatus{
+			401: {"/Admin | Apikey: a"},
+			200: {"/Admin | Apikey: b | Token: a"},
+		}},
+
+		"a route of its own": {twoRoutes{open: `"paths":["/Admin","/api%2Fadmin","~/exact/$"]`, guarded: `"paths":["/admin","/api/admin","~/exact$"]`}, byStatus{
+			200: {"/Admin/x", "/api%2Fadmin/x", "/exact/"},
+			401: {"/api%2Fadmin/..%2F..%2Fadmin"},
+		}},
+		"a route for HEAD": {twoRoutes{open: `"paths":["/a"],"methods":["HEAD"]`, guarded: `"paths":["/a"],"methods":["GET"]`}, byStatus{200: {"HEAD /a"}}},
+		"exceptions to a guarded root": {twoRoutes{open: `"paths":["/Public/","~/users/\\d+/$"]`, guarded: `"paths":["/"]`}, byStatus{
+			200: {"/Public/", "/Public/A%2Fb", "/users/1/", "HEAD /Public/x"},
+			401: {"/Public/..%2Fx", "/Public/..;/x"},
+		}},
+		"exceptions to a refusal of everything else": {twoRoutes{
+			open: `"paths":["~/projects/[^/]+$"]`, guarded: `"paths":["/"],"service":null`, guards: []string{`"name":"request-termination"`},
+		}, byStatus{200: {"/projects/a%2Fb"}}},
+		"another backend":          {twoRoutes{guarded: `"paths":["/admin"],"service":3`}, byStatus{200: {"/Admin", "/x/..%2Fadmin"}}},
+		"another part of a server": {twoRoutes{openPath: "/pub"}, byStatus{200: {"/Admin"}}},
+		"no guard":                 {twoRoutes{guards: []string{`"name":"cors"`, admins + `,"log_only":true`}}, byStatus{200: {"/Admin"}}},
+		"two entrances with different logins": {twoRoutes{
+			open: `"paths":["/partner"],"strip_path":true`, openPlugins: []string{`"name":"key-auth","config":{"key_names":["token"]}`},
+		}, byStatus{200: {"/partner/admin | Token: b"}}},
+		"two prefixes for one root": {twoRoutes{open: `"paths":["/public"],"strip_path":true`, guarded: `"paths":["/admin"],"strip_path":true`}, byStatus{
+			200: {"/public/admin"},
+		}},
+		"an open part of a guarded backend": {twoRoutes{open: `"paths":["/docs"],"strip_path":true`, openPath: "/admin/docs"}, byStatus{200: {"/docs/x"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newGateway(t, nil)
+			g.serveTwoRoutes(t, c.twoRoutes)
+			g.wantStatuses(c.want)
+		})
+	}
+}
+
+func TestSpellingsAreForwardedAsTheyCame(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{guarded: `"paths":["/admin","/panel"]`})
+	for _, path := range []string{"/projects/a%2Fb", "/@scope%2Fname", "/bucket/a%2F..%2Fb", "/Admin1", "/x;v=1/"} {
+		if got := g.sendLine(path).Header.Get("X-Request"); got != "GET "+path {
+			t.Errorf("%s: the backend got %q", path, got)
+		}
+	}
+
+	for _, line := range []string{"GET /panel;jsessionid=A1", "HEAD /Admin/", "GET /x/..%2Fadmin"} {
+		h := g.sendLine(line + " | Apikey: a").Header
+		if h.Get("X-Request") != line || h.Get("X-Caller") != "alice" {
+			t.Errorf("%s: the backend got %q from %q, want it unchanged from alice, without her key", line, h.Get("X-Request"), h.Get("X-Caller"))
+		}
+	}
+}
+
+func TestLimitsCountASpellingOnce(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{
+		guards: []string{`"name":"rate-limiting","config":{"year":2}`},
+		more: []string{
+			`plugins 5 "name":"rate-limiting","config":{"year":9}`,
+			`plugins 6 "name":"rate-limiting-advanced","config":{"limit":[3],"window_size":[31536000],"disable_penalty":true}`,
+		},
+	})
+	g.wantStatuses(byStatus{200: {"/admin", "/Admin"}})
+	g.wantStatuses(byStatus{429: {"/ADMIN"}})
+	g.wantStatuses(byStatus{200: {"/x"}})
+}
+
+func TestReadingsFollowChanges(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{guarded: `"paths":["/Admin"]`, guards: []string{}})
+	guard := g.put("plugins", 1, `"route":2,%s`, keyAuth)
+	for range 2 {
+		g.wantStatuses(byStatus{200: {"/admin"}})
+		g.apply(guard)
+		g.wantStatuses(byStatus{401: {"/admin"}})
+
+		g.apply(g.put("routes", 2, `"paths":["/Admin"],"service":3`))
+		g.wantStatuses(byStatus{200: {"/admin"}})
+		g.apply(g.put("routes", 2, `"paths":["/Staff"],"service":2`))
+		g.wantStatuses(byStatus{200: {"/admin"}, 401: {"/staff"}})
+
+		g.apply(g.put("routes", 2, `"paths":["/Admin"],"service":2`), config.Change{Op: config.Delete, Kind: "plugins", ID: guard.ID})
+	}
+}
+
+func TestAGuardThatIsHeldBackRefusesItsSpellings(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{guards: []string{}})
+	guard := g.put("plugins", 1, `"route":2,%s`, keyAuth)
+	guard.Body = []byte(strings.Replace(string(guard.Body), `"key_names":["apikey"]`, `"key_names":7`, 1))
+	g.apply(guard)
+	g.wantStatuses(byStatus{503: {"/admin", "/Admin"}, 200: {"/x"}})
+}
+
+func TestACacheDoesNotPassAGuardedSpelling(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{openPlugins: []string{`"name":"proxy-cache","config":{"strategy":"memory"}`}})
+	g.wantStatuses(byStatus{200: {"/Admin | Apikey: a"}})
+	g.wantStatuses(byStatus{401: {"/Admin"}})
+	if got := g.sendLine("/Admin | Apikey: b").Header.Get("X-Caller"); got != "bob" {
+		t.Errorf("Bob got the response for %q", got)
+	}
+}
+
+func TestReadingsAreNamed(t *testing.T) {
+	g := newRecordingGateway(t, time.Hour)
+	g.serveTwoRoutes(t, twoRoutes{})
+	g.expectReason(g.sendLine("/x/..%2FAdmin;jsessionid="+secret), "key-auth", `could read the request as "GET /admin", which the route guarded guards`)
+
+	e, err := g.proxy.Explain(&explain.Request{Method: "GET", Scheme: "http", Host: "example.com", Path: "/Admin/users"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []explain.Reading{{Method: "GET", Path: "/admin/users", Route: explain.EntityRef{ID: numberedID(2), Name: "guarded"}}}
+	if fmt.Sprint(e.Readings) != fmt.Sprint(want) || e.Route.Name != "open" || len(e.Plugins) != 1 || e.Upstream.Path != "/Admin/users" {
+		t.Errorf("Explain() = %+v, want the route open, key-auth, the same path and the readings %+v", e, want)
+	}
+}
