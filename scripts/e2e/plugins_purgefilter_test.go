@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -80,14 +79,10 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 		r.awaitState(old.n, "applied")
 	}
 	start()
-	storedByOther := "Hit"
-	if name := filepath.Base(released); name == release030 || name == release040 {
-		storedByOther = "Miss" // they share no entries in Redis with later versions
-	}
 	for range 2 {
 		r.cli().must("purge", "--tag", "a")
 		r.want("Miss", "/redis/a")
-		old.want(storedByOther, "/redis/a")
+		old.want("Miss", "/redis/a") // a release may have stored one user's response for all, so they share no entries
 		for _, rig := range []*purgeRig{r, old} {
 			rig.want("Miss", "/basic/a", "/advanced/a")
 			rig.want("Hit", "/basic/a", "/advanced/a", "/redis/a")
@@ -99,7 +94,7 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 	r.cli().must("purge", "--route", "redis")
 	start()
 	old.want("Miss", "/redis/a")
-	r.want(storedByOther, "/redis/a")
+	r.want("Miss", "/redis/a")
 	r.cutOff()
 	r.cli().must("purge", "--route", "redis")
 	r.want("Miss", "/redis/a")

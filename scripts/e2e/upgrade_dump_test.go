@@ -23,7 +23,7 @@ services:
 - {id: $ID01, name: shop, host: shop.test, routes: [{id: $ID02, name: orders, paths: [/orders]}]}
 plugins:
 - {id: $ID03, name: openid-connect, route: orders, config: {issuer: "https://id.test"}}
-- {id: $ID04, name: rate-limiting, consumer_group: gold, config: {minute: 5}}
+- {id: $ID04, name: rate-limiting, consumer_group: gold, config: {minute: 5, redis: {ssl_verify: true}}}
 - {id: $ID05, name: request-termination, consumer_group: gold, enabled: false}
 consumer_groups:
 - {id: $ID06, name: gold}

@@ -22,7 +22,7 @@ services:
 - name: s
   url: http://a.test
   routes:
-  - {name: moved, paths: [/old], filters: {redirect: {hostname: b.test}}}
+  - {name: moved, paths: [/old], filters: {redirect: {host: b.test}}}
   - {name: secure, paths: [/http], filters: {redirect: {scheme: https}}}
   - {name: mirrored, paths: [/mirrored], route_mirrors: [{service: part}]}
   - name: r
@@ -76,7 +76,7 @@ func TestUpgradeFromReleaseSteps(t *testing.T) {
 
 	steps := docSection(t, "../../CHANGELOG.md", "Unreleased")
 	function := regexp.MustCompile(`(?ms)^affected\(\).*?^}$`).FindString(steps)
-	lines := regexp.MustCompile(`(?m)^ +affected '.*`).FindAllString(steps, -1)
+	lines := regexp.MustCompile(`(?m)^  (affected '|sluice dump --json . jq -r '.route).*`).FindAllString(steps, -1)
 	if len(lines) != len(affectedBySteps) {
 		t.Fatalf("the changelog has %d lines, want %d", len(lines), len(affectedBySteps))
 	}

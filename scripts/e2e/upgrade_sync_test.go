@@ -78,6 +78,8 @@ var syncNoise = regexp.MustCompile(strings.Join([]string{
 	`\d{4}-\d\d-\d\dT[\d:]+Z`,
 	`such as [0-9a-f-]{36}`,
 	`"related":\{"kind":"routes"[^}]*\}|never gets them \(route [^)]*\)`, // any of a route's duplicates
+	// A preview omits a new entity's defaults, and those of 0.11.0 differ.
+	`\{"after":true,"before":null,"field":"config.(?:hide_credentials|redis.ssl_verify)","secret":false\},`,
 }, "|"))
 
 // syncTranscript returns what a client learns from a response.

@@ -57,7 +57,7 @@ func (g *syncGenerator) text() string {
 }
 
 func (g *syncGenerator) limiter() object {
-	return object{"name": "rate-limiting", "config": object{"minute": 1 + g.IntN(2)}}
+	return object{"name": "rate-limiting", "config": object{"minute": 1 + g.IntN(2), "redis": object{"ssl_verify": true}}}
 }
 
 // plugins returns a random subset of the plugins for any scope and of the others.
@@ -74,7 +74,7 @@ func (g *syncGenerator) plugins(others ...object) []any {
 // guards returns plugins, some of which name consumers and groups.
 func (g *syncGenerator) guards() []any {
 	return g.plugins(
-		object{"name": "key-auth", "config": object{"anonymous": g.name("consumer")}},
+		object{"name": "key-auth", "config": object{"anonymous": g.name("consumer"), "hide_credentials": true}},
 		object{"name": "acl", "config": object{g.oneOf("allow", "deny"): []any{g.name("group"), "acl0"}, "include_consumer_groups": true}},
 	)
 }
@@ -286,8 +286,13 @@ func addRareKinds(t *testing.T, c *cluster) {
 	added := 0
 	for _, p := range plugins.All {
 		body := fmt.Sprintf(`{"name": %q, "config": %s}`, p.Name, cmp.Or(string(plugintest.Of(t, p.Name).Example), "{}"))
-		if c.try("POST", "/services/shop/plugins", body).status == 201 {
-			added++
+		r := c.try("POST", "/services/shop/plugins", body)
+		if r.status != 201 {
+			continue
+		}
+		added++
+		if slices.Contains([]string{"aws-lambda", "http-log", "tcp-log"}, p.Name) { // unset, the field verifies only since 0.12.0
+			c.must("PATCH", "/plugins/"+r.text("id"), form("config.ssl_verify", "false"), 200)
 		}
 	}
 	if added < len(plugins.All)*3/4 {

@@ -106,12 +106,28 @@ func recordResponses(t *testing.T, n *node, hosts []string) func() {
 				released.Header = released.Header.Clone()
 				released.Header.Set("Got-X-RateLimit-Remaining-a", "")
 			}
+			if upgraded {
+				released = withSafeDefaults(host, released)
+			}
 			if diff := cmp.Diff(released, requestStable(n, host)); diff != "" {
 				t.Errorf("%s on %s (-released +got):\n%s", host, n.label, diff)
 				delete(want, host)
 			}
 		}
 	}
+}
+
+// withSafeDefaults removes from a release's response what plugins no longer reveal.
+func withSafeDefaults(host string, r stableResponse) stableResponse {
+	r.Header = r.Header.Clone()
+	switch host {
+	case "case0.grpc-gateway.test":
+		r.Header.Del("Access-Control-Allow-Origin")
+	case "case0.aws-lambda.test":
+		r.Header.Del("Got-X-Amz-Log-Type")
+		r.Header.Set("Got-Authorization", strings.Replace(r.Header.Get("Got-Authorization"), ";x-amz-log-type", "", 1))
+	}
+	return r
 }
 
 // withGraphQLErrors adds the member that GraphQL clients read to a refusal of release 0.4.0.
@@ -160,8 +176,12 @@ var (
 )
 
 func requestStable(n *node, host string) stableResponse {
+	origin := "http://app.test"
+	if strings.Contains(host, "ai-a2a-proxy") { // it refuses the pages of other origins
+		origin = "http://" + host
+	}
 	r := n.try("POST", "/test.Echo/Call", `{"messages":[{"role":"user","content":"hello"}]}`,
-		headers{"Host", host, "User-Agent", "test", "Origin", "http://app.test", "Apikey", "secret", "Authorization", "Basic YTpi"})
+		headers{"Host", host, "User-Agent", "test", "Origin", origin, "Apikey", "secret", "Authorization", "Basic YTpi"})
 	if r.err != nil {
 		return stableResponse{Body: r.err.Error()}
 	}
