@@ -133,7 +133,13 @@ var processKeys = []Key{
 		Description: "Milliseconds to connect to Kong's database, rounded up to whole seconds.",
 	},
 	{Name: "pg_ssl", Kind: Bool, Default: "off", Planes: ControlPlane, Description: "Connect to Kong's database with TLS."},
-	{Name: "pg_ssl_required", Kind: Bool, Default: "off", Planes: ControlPlane, Description: "With pg_ssl_verify = off, still refuse a database that does not offer TLS."},
+	{
+		Name:        "pg_ssl_required",
+		Kind:        Bool,
+		Default:     "off",
+		Planes:      ControlPlane,
+		Description: "With pg_ssl_verify = off, still refuse a database that does not offer TLS.",
+	},
 	{
 		Name:        "pg_ssl_verify",
 		Kind:        Bool,

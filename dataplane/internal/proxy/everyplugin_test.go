@@ -93,8 +93,14 @@ func signatureHeaders(body []byte) map[string]string {
 	date, now, sum := time.Now().UTC().Format(http.TimeFormat), strconv.FormatInt(time.Now().Unix(), 10), sha256.Sum256(body)
 	digest := "SHA-256=" + base64.StdEncoding.EncodeToString(sum[:])
 	return map[string]string{
-		"x-date": date, "digest": digest,
-		"authorization": `hmac username="c", algorithm="hmac-sha256", headers="x-date digest", signature="` + sign("x-date: "+date+"\ndigest: "+digest, nil) + `"`,
-		"webhook-id":    "1", "webhook-timestamp": now, "webhook-signature": "v1," + sign("1."+now+".", body),
+		"x-date": date,
+		"digest": digest,
+		"authorization": `hmac username="c", algorithm="hmac-sha256", headers="x-date digest", signature="` + sign(
+			"x-date: "+date+"\ndigest: "+digest,
+			nil,
+		) + `"`,
+		"webhook-id":        "1",
+		"webhook-timestamp": now,
+		"webhook-signature": "v1," + sign("1."+now+".", body),
 	}
 }

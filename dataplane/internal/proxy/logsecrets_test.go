@@ -49,7 +49,11 @@ func (g *loggingGateway) checkNames(label string, s *runningSetup, names ...stri
 	route, scope := g.routeWithSetup(s)
 	denial := g.put("plugins", g.next(), `"name":"pre-function","config":{"access":["kong.response.exit(403)"]},%s`, scope)
 	n := g.next()
-	elsewhere := slices.Concat(g.common, []config.Change{g.put("routes", n, `"paths":["/elsewhere"]`)}, s.changes(g.secureGateway, fmt.Sprintf(`"route":%d`, n)))
+	elsewhere := slices.Concat(
+		g.common,
+		[]config.Change{g.put("routes", n, `"paths":["/elsewhere"]`)},
+		s.changes(g.secureGateway, fmt.Sprintf(`"route":%d`, n)),
+	)
 	for kind, changes := range map[string][]config.Change{"routed": route, "ended": append(slices.Clip(route), denial), "unrouted": elsewhere} {
 		g.serveLogged(changes...)
 		for _, name := range names {

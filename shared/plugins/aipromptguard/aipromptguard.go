@@ -41,7 +41,10 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			patternsField("allow_patterns", "Regular expressions, one of which the prompt must match."),
-			patternsField("deny_patterns", "Regular expressions that no text from the client may match, in any role or tool. They take precedence over allow_patterns."),
+			patternsField(
+				"deny_patterns",
+				"Regular expressions that no text from the client may match, in any role or tool. They take precedence over allow_patterns.",
+			),
 			schema.Field{Name: "allow_all_conversation_history", Type: schema.Boolean, Default: false}.AsRequired().
 				Described("Skip the turns before the user's last message."),
 			llm.BodySize(),

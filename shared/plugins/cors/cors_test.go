@@ -29,11 +29,15 @@ func TestCORSHeaders(t *testing.T) {
 		{"any with credentials", `{"origins":["*"],"credentials":true}`, "GET", [][2]string{{"Origin", "http://z.example"}}, true, map[string]string{
 			"Access-Control-Allow-Origin": "http://z.example", "Access-Control-Allow-Credentials": "true", "Vary": "Origin",
 		}},
-		{"any header with credentials", `{"origins":["http://a.example"],"credentials":true,"headers":["x-h","*"]}`, "OPTIONS", ask("http://a.example"), false,
-			map[string]string{"Access-Control-Allow-Headers": "x-a, x-b"}},
+		{
+			"any header with credentials", `{"origins":["http://a.example"],"credentials":true,"headers":["x-h","*"]}`, "OPTIONS", ask("http://a.example"), false,
+			map[string]string{"Access-Control-Allow-Headers": "x-a, x-b"},
+		},
 		{"any header without", `{"headers":["*"]}`, "OPTIONS", ask("http://a.example"), false, map[string]string{"Access-Control-Allow-Headers": "*"}},
-		{"ingress-nginx, any header", `{"ingress_nginx":true,"credentials":true,"headers":["*"]}`, "GET", ask("http://a.example"), true,
-			map[string]string{"Access-Control-Allow-Headers": "*"}},
+		{
+			"ingress-nginx, any header", `{"ingress_nginx":true,"credentials":true,"headers":["*"]}`, "GET", ask("http://a.example"), true,
+			map[string]string{"Access-Control-Allow-Headers": "*"},
+		},
 		{"listed", listed, "GET", [][2]string{{"Origin", "http://a.example"}}, true, map[string]string{
 			"Access-Control-Allow-Origin":      "http://a.example",
 			"Access-Control-Allow-Credentials": "true",

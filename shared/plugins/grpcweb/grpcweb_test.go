@@ -196,7 +196,12 @@ func TestStrippedPath(t *testing.T) {
 		Body:   "{}",
 	})
 	x.Upstream.Path = "/greet.Greeter/Greet"
-	if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith([][2]string{{"grpc-status", "0"}}, wordsFrame("hi"))); r.Upstream.URL != "/greet.Greeter/Greet" ||
+	if r := pdktest.Run(
+		t,
+		x,
+		[]*pdktest.Plugin{p},
+		upstreamWith([][2]string{{"grpc-status", "0"}}, wordsFrame("hi")),
+	); r.Upstream.URL != "/greet.Greeter/Greet" ||
 		r.Body != `{"text":"hi"}` {
 		t.Errorf("%s gets %s", r.Upstream.URL, r.Body)
 	}

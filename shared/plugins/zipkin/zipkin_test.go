@@ -149,8 +149,16 @@ func TestSpans(t *testing.T) {
 		"http_response_header_for_traceid":"X-Trace","queue":{"max_batch_size":4,"max_coalescing_delay":10}}`, s.url))
 
 	x := p.NewExchange(pdktest.Request{
-		Method: "POST", Path: "/users/%31?q=1", Host: "Proxy.test:8000", Client: "10.0.0.9", At: time.Now(),
-		Header: [][2]string{{"b3", long + "-" + id + "-1-" + above}, {"Zipkin-Tags", "c = v; bad; k=mine; lc=mine; http.path=/forged; kong.route=forged"}, {"zipkin-tags", `q="\`}},
+		Method: "POST",
+		Path:   "/users/%31?q=1",
+		Host:   "Proxy.test:8000",
+		Client: "10.0.0.9",
+		At:     time.Now(),
+		Header: [][2]string{
+			{"b3", long + "-" + id + "-1-" + above},
+			{"Zipkin-Tags", "c = v; bad; k=mine; lc=mine; http.path=/forged; kong.route=forged"},
+			{"zipkin-tags", `q="\`},
+		},
 	})
 	x.Credential, x.Consumer = pdk.Credential{ID: "credential"}, &entity.Consumer{ID: "consumer"}
 
