@@ -38,6 +38,9 @@ type Budget struct{ spent int }
 // Used reports whether a match was charged to the budget.
 func (b *Budget) Used() bool { return b.spent > 0 }
 
+// Spent returns the steps that were charged to the budget.
+func (b *Budget) Spent() int { return b.spent }
+
 // Regexp is a compiled pattern. It is safe for concurrent use.
 type Regexp struct {
 	program []inst

@@ -64,7 +64,7 @@ func (x *Exchange) Detach() *Exchange {
 	req := &d.Request
 	up := &d.Upstream
 	resp := &d.Response
-	cloneStrings(&req.Method, &req.Scheme, &req.Host, &req.RawPath, &req.Path, &req.RawQuery)
+	cloneStrings(&req.Method, &req.SentMethod, &req.Scheme, &req.Host, &req.RawPath, &req.Path, &req.RawQuery)
 	cloneStrings(&req.ReceivedURI, &req.RawHeader, &req.SNI, &req.ForwardedProto, &req.ForwardedHost)
 	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.RawQuery, &resp.Reason)
 	cloneStrings(&d.Credential.ID, &d.Credential.Authority, &d.Credential.ConsumerID, &d.Credential.Key, &d.Credential.Token, &d.Credential.Secret)

@@ -318,6 +318,8 @@ func (c *Captures) ByName(name string) string {
 type Request struct {
 	// Method is the request method, in the letter case that the client used.
 	Method string
+	// SentMethod is "", except while a guard judges the request as a backend could read it. Method may then differ, as GET does from HEAD.
+	SentMethod string
 	// Scheme is the scheme of the client's connection: http or https, or tcp, tls or udp for a stream.
 	// See also ForwardedProto.
 	Scheme string

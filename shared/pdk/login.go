@@ -86,15 +86,16 @@ func (c Caller) Clone() Caller {
 	return c
 }
 
-// RestoreCaller makes the caller that of an earlier snapshot. It sets no headers.
+// ForgetCaller makes the caller that of a request which no plugin has authenticated. It removes no headers.
 //
 // For the host.
-func (x *Exchange) RestoreCaller(c *Caller) {
-	x.Consumer = c.Consumer
-	x.Credential = c.Credential
-	x.ConsumerGroups = c.consumerGroups
-	x.Groups = c.groups
-	x.caller = c.details
+func (x *Exchange) ForgetCaller() {
+	var none Caller
+	x.Consumer = none.Consumer
+	x.Credential = none.Credential
+	x.ConsumerGroups = none.consumerGroups
+	x.Groups = none.groups
+	x.caller = none.details
 }
 
 // AdoptCaller copies the parts of c that are set to the exchange. It sets no headers.

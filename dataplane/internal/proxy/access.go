@@ -23,7 +23,7 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
 	rc.share.Admit(x, &p.gate, rc.route.Service)
 	if len(rc.search.Readings) > 0 {
-		rc.runReadingGuards()
+		rc.guardBeforeAccess()
 	}
 	rc.runAccessPhase()
 	redact.CollectToken(x)
@@ -33,6 +33,17 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 // preread phase for a stream. After a plugin exits, the remaining plugins are still selected for the
 // later phases, but their access phase is skipped.
 func (rc *requestContext) runAccessPhase() {
+	rc.runChain()
+	if f := rc.route.Chain.Filters; f != nil && !rc.stream && !rc.x.Exited() && rc.x.Service != nil {
+		rc.runWasmAccess(f)
+	}
+	rc.guardAfterAccess()
+	if rc.lookup.HasCaches() {
+		rc.runCaches()
+	}
+}
+
+func (rc *requestContext) runChain() {
 	steps := rc.route.Chain.Steps
 	if rc.lineage.HasParent() {
 		n := subrequest.AuthenticationSteps(steps)
@@ -43,12 +54,6 @@ func (rc *requestContext) runAccessPhase() {
 	rc.runAccessSteps(steps)
 	if rc.route.Chain.Ordered {
 		plan.SortByPriority(rc.plugins)
-	}
-	if f := rc.route.Chain.Filters; f != nil && !rc.stream && !rc.x.Exited() && rc.x.Service != nil {
-		rc.runWasmAccess(f)
-	}
-	if rc.lookup.HasCaches() {
-		rc.runCaches()
 	}
 }
 
@@ -76,7 +81,8 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 			continue
 		}
 
-		if rc.lookup.IsWaiting() && !rc.cachesMustWait(steps[i:]) {
+		if rc.lookup.IsWaiting() && rc.reading == nil && !rc.cachesMustWait(steps[i:]) {
+			rc.guardAfterAccess()
 			rc.runCaches()
 		}
 

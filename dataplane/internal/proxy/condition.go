@@ -27,7 +27,7 @@ func (rc *requestContext) conditionMetInRewrite(i *plan.Instance) bool {
 }
 
 func (rc *requestContext) evalCondition(i *plan.Instance) bool {
-	ok, err := i.Condition.Eval(&rc.search.Query.Request, rc)
+	ok, err := rc.evalInAnyForm(i.Condition)
 	switch {
 	case err == nil:
 	case i.IsLogOnly():

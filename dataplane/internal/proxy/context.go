@@ -32,6 +32,8 @@ type requestContext struct {
 	traffic traffic.Tracker
 	// plugins are the plugin instances selected for this request.
 	plugins []*plan.Instance
+	// reading is the one whose guards are running, or nil.
+	reading *routing.Reading
 	// early holds the configs that dynamic ordering has run ahead of their priority.
 	early plan.EarlyChoices
 	// authFailures are the reasons why the request is anonymous.

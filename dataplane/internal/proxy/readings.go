@@ -5,38 +5,58 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
+	"github.com/sluice-gateway/sluice/shared/condition"
 )
+
+// guardBeforeAccess runs the guards of the request's readings before the plugins of its own route. A CORS preflight
+// waits for guardAfterAccess, because the route's cors may answer it.
+//
+//go:noinline
+func (rc *requestContext) guardBeforeAccess() {
+	x := rc.x
+	if x.Exited() || x.Request.IsCORSPreflight() {
+		return
+	}
+	rc.runReadingGuards()
+	if !x.Exited() && rc.route.Chain.HasLogin() {
+		x.ForgetCaller()
+		x.MarkCallerUnknown()
+	}
+}
+
+// guardAfterAccess runs the guards that have not decided yet, and those for a path that a plugin has changed.
+func (rc *requestContext) guardAfterAccess() {
+	if s := &rc.search; s.Decided < len(s.Readings) || s.IsOutdated(rc.x) {
+		rc.runLateGuards()
+	}
+}
+
+//go:noinline
+func (rc *requestContext) runLateGuards() {
+	if !rc.x.Exited() && rc.search.IsOutdated(rc.x) {
+		rc.search.FindReadings(rc.plan, rc.x, rc.route)
+	}
+	rc.runReadingGuards()
+}
 
 // runReadingGuards runs the guards of the routes that take another reading of the request; see routing.Reading.
 //
 // Each route with a login starts without a caller, because one with an anonymous consumer admits whoever has already
 // logged in. The last login names the caller.
-//
-//go:noinline
 func (rc *requestContext) runReadingGuards() {
 	x := rc.x
-	if x.Exited() {
-		return
-	}
-	caller := x.Caller()
-	prepareFor := func(route *plan.Route) {
-		if route.Chain.HasLogin() {
-			x.RestoreCaller(&caller)
+	s := &rc.search
+	for ; s.Decided < len(s.Readings) && !x.Exited(); s.Decided++ {
+		reading := &s.Readings[s.Decided]
+		if reading.Route.Chain.HasLogin() {
+			x.ForgetCaller()
 		}
-	}
-
-	for i := range rc.search.Readings {
-		reading := &rc.search.Readings[i]
-		prepareFor(reading.Route)
 		rc.runGuardsOf(reading)
+		x.MarkCallerUnknown() // a cache does not know what the guards have decided by
 		if x.Exited() {
-			rc.search.Refused = reading
-			return
+			s.Refused = reading
 		}
 	}
-
-	prepareFor(rc.route)
-	x.MarkCallerUnknown() // a cache does not know what the guards have decided by
 }
 
 // runGuardsOf runs the access phase of a reading's guards.
@@ -45,7 +65,7 @@ func (rc *requestContext) runGuardsOf(reading *routing.Reading) {
 	callbacks := len(rc.onFinalStatus)
 	rc.plugins = nil
 	rc.accessed = 0
-	rc.asReading(reading, rc.runAccessPhase)
+	rc.asReading(reading, rc.runChain)
 
 	// The configs of a plugin share their state in a request, so only one of them gets the later phases.
 	for _, i := range rc.plugins {
@@ -63,11 +83,19 @@ func (rc *requestContext) runGuardsOf(reading *routing.Reading) {
 // asReading calls f while plugins and their conditions see the request as the reading's route would get it.
 func (rc *requestContext) asReading(reading *routing.Reading, f func()) {
 	x := rc.x
-	own := routing.Reading{Method: x.Request.Method, Path: x.Request.Path, Route: rc.route, Captures: x.Captures}
+	own := routing.Reading{Form: routing.Form{Method: x.Request.Method, Path: x.Request.Path}, Route: rc.route, Captures: x.Captures}
+	early := rc.early
+	rc.early = plan.EarlyChoices{}
+	rc.reading = reading
+	x.Request.SentMethod = own.Method
 	rc.show(reading)
+
 	f()
+
 	rc.show(&own)
-	rc.early.Reset()
+	x.Request.SentMethod = ""
+	rc.reading = nil
+	rc.early = early
 }
 
 func (rc *requestContext) show(r *routing.Reading) {
@@ -78,8 +106,28 @@ func (rc *requestContext) show(r *routing.Reading) {
 		x.Service = s.Entity
 	}
 	x.Captures = r.Captures
-	x.Request.Method = r.Method
-	x.Request.Path = r.Path
-	rc.search.Query.Method = r.Method
-	rc.search.Query.Path = r.Path
+	rc.showForm(r.Form)
+}
+
+func (rc *requestContext) showForm(f routing.Form) {
+	rc.x.Request.Method = f.Method
+	rc.x.Request.Path = f.Path
+	rc.search.Query.Method = f.Method
+	rc.search.Query.Path = f.Path
+}
+
+// evalInAnyForm evaluates a condition on the request, or on the forms of the reading whose guards are running.
+func (rc *requestContext) evalInAnyForm(c *condition.Condition) (ok bool, err error) {
+	if rc.reading == nil {
+		return c.Eval(&rc.search.Query.Request, rc)
+	}
+
+	defer rc.showForm(rc.reading.Form)
+	for _, form := range rc.reading.Forms {
+		rc.showForm(form)
+		if ok, err = c.Eval(&rc.search.Query.Request, rc); ok || err != nil {
+			break
+		}
+	}
+	return ok, err
 }

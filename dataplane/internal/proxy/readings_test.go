@@ -2,8 +2,13 @@ package proxy_test
 
 import (
 	"cmp"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -79,16 +84,17 @@ type byStatus map[int][]string
 
 func (g *gateway) wantStatuses(want byStatus) {
 	g.t.Helper()
-	for status, lines := range want {
-		for _, line := range lines {
+	for _, status := range slices.Sorted(maps.Keys(want)) {
+		for _, line := range want[status] {
 			if r := g.sendLine(line); r.StatusCode != status {
-				g.t.Errorf("%s: got %d %s, want %d", line, r.StatusCode, r.body, status)
+				g.t.Errorf("%.200s: got %d %s, want %d", line, r.StatusCode, r.body, status)
 			}
 		}
 	}
 }
 
 func TestGuardsHoldInEverySpelling(t *testing.T) {
+	const preflight = " | Origin: http://a.test | Access-Control-Request-Method: POST"
 	const admins = `"name":"acl","config":{"allow":["admins"]}`
 	const orGuest = `"name":"key-auth","config":{"key_names":["token"],"anonymous":"guest"}`
 	const segments = `"tie_break":"a","priority":9,"expression":"http.path == \"/%[1]s\" || http.path ^= \"/%[1]s/\""`
@@ -107,7 +113,7 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 		}},
 		"case": {twoRoutes{more: []string{`routes 5 "paths":["/admin/health"],"service":1`}}, byStatus{
 			401: {"/Admin", "/ADMIN/users", "/Admin/Healthy", "/Admin.json"},
-			200: {"/Admin1", "/Administration", "/Admin/health", "/Admin | Apikey: a"},
+			200: {"/Admin1", "/Administration", "/Admin_x7Q", "/Admin%C3%A9", "/Admin/health", "/Admin | Apikey: a"},
 		}},
 		"capitals in the guarded path": {twoRoutes{guarded: `"paths":["/Admin","~/users/(?<ID>\\d+)/apiKeys\\D?$"]`, more: []string{
 			`routes 5 "paths":["/Admin/Health"],"service":1`,
@@ -192,8 +198,40 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 			401: {"/Public/..%2Fx", "/Public/..;/x"},
 		}},
 		"exceptions to a refusal of everything else": {twoRoutes{
-			open: `"paths":["~/projects/[^/]+$"]`, guarded: `"paths":["/"],"service":null`, guards: []string{`"name":"request-termination"`},
-		}, byStatus{200: {"/projects/a%2Fb"}}},
+			open: `"paths":["/public"]`, guarded: `"paths":["/"],"service":null`, guards: []string{`"name":"request-termination"`},
+		}, byStatus{200: {"/public/a%2Fb", "/public/a%2F..%2Fb"}, 503: {"/public/..%2Fadmin", "/public/..;/admin"}}},
+		"a pattern of its own": {twoRoutes{open: `"paths":["~/pkg/@[^/]+%2F[^/]+$","~/users/[^@/]+%40[^/]+$","~/other/[^/]+$"]`, guarded: `"paths":["/"]`}, byStatus{
+			200: {"/pkg/@a%2Fb", "/users/a%40b.c"},
+			401: {"/pkg/@a%2F..%2F..%2Fadmin", "/users/a%40b%2Fkeys", "/other/a%2Fb"},
+		}},
+		"an open route for all but the guarded path": {twoRoutes{open: `"paths":["~/(?!admin)"]`}, byStatus{401: {"/Admin"}, 200: {"/Other"}}},
+		"an open home page": {twoRoutes{open: `"paths":["/static"],"strip_path":true`, guarded: `"paths":["/"]`, more: []string{
+			`routes 5 "paths":["~/$"],"service":1`,
+		}}, byStatus{200: {"/static/a.css", "HEAD /static/a.css"}}},
+		"a rewrite reveals a guarded path": {twoRoutes{open: `"paths":["/public"],"filters":{"rewrite":{"prefix":"/public","replace_prefix":""}}`}, byStatus{
+			401: {"/public/admin", "/public/x/..%2FAdmin"},
+			200: {"/public", "/public/x", "/public/admin | Apikey: a"},
+		}},
+		"a rewrite cuts a word": {twoRoutes{
+			open:    `"paths":["/x"],"filters":{"rewrite":{"regex":"^/x/?(.*)","substitution":"/$1"}}`,
+			guarded: `"paths":["/x/admin"],"filters":{"rewrite":{"regex":"^/x/?(.*)","substitution":"/$1"}}`,
+		}, byStatus{401: {"/xadmin/u"}, 200: {"/xylophone"}}},
+		"rewrites into a guarded part": {twoRoutes{open: `"paths":["/docs"],"filters":{"rewrite":{"prefix":"/docs","replace_prefix":"/admin/docs"}}`, more: []string{
+			`routes 5 "paths":["/health"],"service":1,"strip_path":false,"filters":{"rewrite":{"path":"/admin/health"}}`,
+		}}, byStatus{200: {"/docs", "/docs/x", "/docs/a%2F..%2Fb", "/health"}, 400: {"/docs/..%2Fusers"}}},
+		"a service's path reveals a guarded path": {twoRoutes{openPath: "/v1", guarded: `"paths":["/v1/admin"]`}, byStatus{401: {"/admin"}, 200: {"/x"}}},
+		"a plugin reveals a guarded path": {twoRoutes{open: `"paths":["~/t/(?<r>.*)"]`, openPlugins: []string{
+			`"name":"request-transformer","config":{"replace":{"uri":"/$(uri_captures.r)"}}`, `"name":"proxy-cache","config":{"strategy":"memory"}`,
+		}}, byStatus{200: {"/t/admin | Apikey: a", "/t/x"}, 401: {"/t/admin", "/t/Admin/users"}}},
+		"a preflight": {twoRoutes{more: []string{`plugins 5 "name":"cors"`}}, byStatus{
+			200: {"OPTIONS /Admin?_method=GET" + preflight},
+			401: {"OPTIONS /Admin"},
+		}},
+		"a preflight that cors does not answer": {twoRoutes{}, byStatus{401: {"OPTIONS /Admin" + preflight}}},
+		"too much work": {twoRoutes{}, byStatus{
+			200: {"/" + strings.Repeat("Ab/", 2500), "HEAD /a%2Fb;c/" + strings.Repeat("Ab/", 300)},
+			400: {"POST /a;b%2Fz/c%2F%2Fd%2F..%2Fe%5Cf/g%40h/" + strings.Repeat("Ab/", 2500) + " | X-HTTP-Method: HEAD"},
+		}},
 		"another backend":          {twoRoutes{guarded: `"paths":["/admin"],"service":3`}, byStatus{200: {"/Admin", "/x/..%2Fadmin"}}},
 		"another part of a server": {twoRoutes{openPath: "/pub"}, byStatus{200: {"/Admin"}}},
 		"no guard":                 {twoRoutes{guards: []string{`"name":"cors"`, admins + `,"log_only":true`}}, byStatus{200: {"/Admin"}}},
@@ -234,15 +272,32 @@ func TestSpellingsAreForwardedAsTheyCame(t *testing.T) {
 func TestLimitsCountASpellingOnce(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serveTwoRoutes(t, twoRoutes{
-		guards: []string{`"name":"rate-limiting","config":{"year":2}`},
+		guards: []string{`"name":"rate-limiting","config":{"year":2},"condition":"http.method != \"OPTIONS\""`},
 		more: []string{
 			`plugins 5 "name":"rate-limiting","config":{"year":9}`,
 			`plugins 6 "name":"rate-limiting-advanced","config":{"limit":[3],"window_size":[31536000],"disable_penalty":true}`,
 		},
 	})
-	g.wantStatuses(byStatus{200: {"/admin", "/Admin"}})
+	g.wantStatuses(byStatus{200: {"/Admin/a%2Fb;c/", "/admin"}})
 	g.wantStatuses(byStatus{429: {"/ADMIN"}})
 	g.wantStatuses(byStatus{200: {"/x"}})
+}
+
+func TestASignatureCoversTheMethodThatWasSent(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{
+		guarded: `"paths":["/admin"],"methods":["GET"]`, guards: []string{`"name":"hmac-auth"`},
+		more: []string{`hmacauth_credentials 10 "username":"alice","secret":"s","consumer":@10`},
+	})
+
+	date := time.Now().UTC().Format(http.TimeFormat)
+	signedAs := func(method string) []string {
+		mac := hmac.New(sha256.New, []byte("s"))
+		_, _ = fmt.Fprintf(mac, "date: %s\n%s /admin HTTP/1.1", date, method)
+		const line = `HEAD /admin | Date: %s | Authorization: hmac username="alice", algorithm="hmac-sha256", headers="date request-line", signature=%q`
+		return []string{fmt.Sprintf(line, date, base64.StdEncoding.EncodeToString(mac.Sum(nil)))}
+	}
+	g.wantStatuses(byStatus{200: signedAs("HEAD"), 401: signedAs("GET")})
 }
 
 func TestReadingsFollowChanges(t *testing.T) {

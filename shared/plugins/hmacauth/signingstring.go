@@ -1,6 +1,7 @@
 package hmacauth
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -42,9 +43,10 @@ func targetOf(q *pdk.Request) string {
 
 // appendLine appends the line of the signing string for one name.
 func appendLine(b []byte, q *pdk.Request, name, target string) []byte {
+	method := cmp.Or(q.SentMethod, q.Method)
 	switch {
 	case name == requestLine: // checked first, so that a header with this name cannot replace it
-		return appendAll(b, q.Method, " ", target, " ", q.Protocol())
+		return appendAll(b, method, " ", target, " ", q.Protocol())
 	case q.Header.Has(name): // sign all values, so that none can be added to a signed request
 		values := q.Header.Values(make([]string, 0, 1), name)
 		return appendAll(b, name, ": ", strings.Join(values, ", "))
@@ -52,7 +54,7 @@ func appendLine(b []byte, q *pdk.Request, name, target string) []byte {
 		return appendAll(b, name, ": ", q.Host)
 	case name == requestTarget:
 		b = appendAll(b, name, ": ")
-		for _, c := range q.Method { // strings.ToLower would allocate
+		for _, c := range method { // strings.ToLower would allocate
 			b = utf8.AppendRune(b, unicode.ToLower(c))
 		}
 		return appendAll(b, " ", target)

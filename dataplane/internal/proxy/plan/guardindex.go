@@ -106,6 +106,9 @@ var (
 	capitalSyntax = regexp.MustCompile(`\\[pPk][{<]\w+|\\[A-Z]|\(\?P?<\w+|\(\?[A-Za-z]+|\(\*[A-Z_]+`)
 )
 
+// HasCapitals reports whether a route's paths, or those in its expression, have capitals.
+func HasCapitals(e *entity.Route) bool { return withLowerPaths(e) != nil }
+
 // withLowerPaths returns a copy of a route that matches its paths in lower case, or nil if they have no capitals.
 func withLowerPaths(e *entity.Route) *entity.Route {
 	paths := make([]string, len(e.Paths))

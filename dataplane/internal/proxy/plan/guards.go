@@ -97,11 +97,6 @@ func (c *Chain) HasLogin() bool {
 	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Authenticates() })
 }
 
-// HasConditions reports whether a step's base config has a condition.
-func (c *Chain) HasConditions() bool {
-	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Base != nil && s.Base.Condition != nil })
-}
-
 // HasConfigOf reports whether a step has configs of a plugin.
 func (c *Chain) HasConfigOf(p *pdk.Plugin) bool { return c.Has(entity.StepName(p.Name, false)) }
 

@@ -23,6 +23,8 @@
 package router
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
@@ -37,6 +39,8 @@ type Request struct {
 	expression.Request
 	// HostPort is the port in the Host header, or 0.
 	HostPort int
+	// Steps counts the steps of backtracking in all searches, for a caller that makes many.
+	Steps int
 
 	// budget limits the regex backtracking of one search.
 	// undecided is the last entry in the search whose regex reached the step limit.
@@ -51,6 +55,7 @@ func (q *Request) endSearch() *entry {
 		return nil
 	}
 	e := q.undecided
+	q.Steps += q.budget.Spent()
 	q.budget = backtrack.Budget{}
 	q.undecided = nil
 	return e
@@ -102,6 +107,21 @@ func (m *Match) Literal() string {
 		return e.key
 	}
 	return ""
+}
+
+// Source returns the path or the expression by which the route matched, as it was configured. m must have a route.
+func (m *Match) Source() string {
+	e := m.hit.matchedEntry()
+	return cmp.Or(e.entity.Expression, e.path())
+}
+
+// Covers reports whether m's route also matches another request to the same host, even if it would not win.
+func (m *Match) Covers(q *Request) bool {
+	defer q.endSearch()
+	return slices.ContainsFunc(m.hit.matchedEntry().route.entries, func(e *entry) bool {
+		rest, isBelow := strings.CutPrefix(q.Path, e.key)
+		return isBelow && e.matches(q, rest)
+	})
 }
 
 // Overrules reports whether m's route would win over that of other, if both matched one request. other may have no

@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -48,13 +50,24 @@ func (r *reader) eachMatch(method, path string, isAsSent bool, visit visitor) {
 				offer(r.match(m, p, lenient, r.plan.Match), p)
 			}
 			if lower != p {
-				offer(r.matchWords(m, lower, r.plan.Match), lower)
+				found := r.matchWords(m, lower, r.plan.Match)
+				if r.isOther(found) && m == method && p == path && yieldsCapitals(exact.Route(), found) {
+					visit(found, lenient, lower)
+				} else {
+					offer(found, lower)
+				}
 			}
 			if r.plan.HasMixedCaseGuards() {
 				offer(r.matchWords(m, lower, r.plan.MatchMixedCase), lower)
 			}
 		}
 	}
+}
+
+// yieldsCapitals reports whether the route of a path, if any, leaves its lower case to another. One without capitals has
+// opened none, even if it ranks higher, as "~/(?!admin)" does.
+func yieldsCapitals(route *entity.Route, to *plan.Route) bool {
+	return route != nil && route != to.Entity && !plan.HasCapitals(route)
 }
 
 func (r *reader) isOther(found *plan.Route) bool {
@@ -69,7 +82,7 @@ func (r *reader) matchWords(method, lower string, in matcher) *plan.Route {
 	for {
 		found := r.match(method, lower, m, in)
 		cut := len(m.Prefix)
-		cutsWord := 0 < cut && cut < len(lower) && isAlphanumeric(lower[cut-1]) && isAlphanumeric(lower[cut])
+		cutsWord := 0 < cut && cut < len(lower) && isWordByte(lower[cut-1]) && isWordByte(lower[cut])
 		if found == nil || !cutsWord || !strings.HasPrefix(lower, m.Prefix) {
 			return found
 		}
@@ -79,15 +92,15 @@ func (r *reader) matchWords(method, lower string, in matcher) *plan.Route {
 
 		// A shorter route may still take the words before. Capitals hide this word from the routes in lower case.
 		end = cut
-		for end > 0 && isAlphanumeric(lower[end-1]) {
+		for end > 0 && isWordByte(lower[end-1]) {
 			end--
 		}
-		lower = r.x.Text.Concat(lower[:end], strings.ToUpper(lower[end:cut]), lower[cut:])
+		lower = r.x.Text.Concat(lower[:end], strings.Repeat("X", cut-end), lower[cut:])
 	}
 }
 
-func isAlphanumeric(c byte) bool {
-	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9')
+func isWordByte(c byte) bool {
+	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') || c == '_' || c >= utf8.RuneSelf
 }
 
 func lowerPath(t *pdk.Arena, path string) string {

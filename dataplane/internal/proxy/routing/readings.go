@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/backtrack"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -17,11 +19,18 @@ import (
 
 // Reading is a reading that a guarded route takes.
 type Reading struct {
-	Method, Path string
+	// Form is the plainest one that the route takes. For example, a policy server gets "/admin", not "//admin".
+	Form
+
+	// Forms are all that it takes. A guard runs if one of them meets its condition.
+	Forms []Form
 	// Route has only the plugins that must decide.
 	Route    *plan.Route
 	Captures pdk.Captures
 }
+
+// Form is the method and the path of a reading.
+type Form struct{ Method, Path string }
 
 // Describe returns a clause for the reason of a refusal. Like the recorded path, it ends the path at a parameter.
 func (r *Reading) Describe(t *pdk.Arena) string {
@@ -34,126 +43,151 @@ func (r *Reading) Describe(t *pdk.Arena) string {
 	return t.Concat("the backend could read the request as ", request, ", which the route ", name, " guards; to open this spelling, give it a route")
 }
 
-// FindReadings sets s.Readings for a request that Apply has prepared for route. It refuses a request that could
-// climb out of its service's path, or whose readings it cannot all route.
+// FindReadings adds to s.Readings for a request that Apply has prepared for route. It refuses a request that could
+// climb out of the path that the route puts before it, or whose readings it cannot all route.
 func (s *Search) FindReadings(current *plan.Plan, x *pdk.Exchange, route *plan.Route) {
 	service := route.Service
 	if service == nil {
 		return
 	}
-	if service.Base != "/" && strings.Contains(x.Upstream.Path, "..") {
-		refuseClimb(x, service.Base)
-	}
-	if !x.Exited() && current.HasGuardsFor(service) && strings.HasPrefix(x.Request.Path, "/") {
-		s.routeReadings(current, x, route)
+	byPlugin := s.forwarded != ""
+	s.forwarded = x.Upstream.Path
+
+	mayClimb := strings.Contains(s.forwarded, "..")
+	isGuarded := current.HasGuardsFor(service)
+	if (mayClimb || isGuarded) && strings.HasPrefix(x.Request.Path, "/") {
+		r := reader{Search: s, plan: current, x: x, route: route}
+		r.read(byPlugin, mayClimb, isGuarded)
 	}
 }
 
-//go:noinline
-func refuseClimb(x *pdk.Exchange, base string) {
-	below := strings.TrimPrefix(x.Upstream.Path, urlpath.Escape(strings.TrimSuffix(base, "/")))
-	_, climbs, complete := urlpath.Readings("/" + strings.TrimPrefix(urlpath.NormalizeEscapes(below), "/"))
-	if climbs || !complete {
-		const reason = `the backend could read a ".." in the path that leaves the service's path; to allow that, use a service without a path`
-		respond.Fail(x.WithReason(reason), 400, "Invalid path")
-	}
+// IsOutdated reports whether a plugin has changed the upstream path since FindReadings.
+func (s *Search) IsOutdated(x *pdk.Exchange) bool {
+	return s.forwarded != x.Upstream.Path && s.forwarded != ""
 }
 
 // reader routes the readings of one request.
 type reader struct {
 	*Search
+	forwarding
 
 	plan  *plan.Plan
 	x     *pdk.Exchange
 	route *plan.Route
-	// stripped is the prefix that strip_path has removed, without a final slash.
-	stripped string
+	// work counts the bytes of the paths that were routed.
+	work int
 }
 
-// readerMatches are a reader's results: those of a reading, of its lenient forms, and of a stripped prefix alone.
-type readerMatches struct{ exact, lenient, root router.Match }
+// The readings of one request may cost as much as routing maxWork bytes. A short path counts as minWork.
+const (
+	maxWork = 256 << 10
+	minWork = 128
+)
 
 //go:noinline
-func (s *Search) routeReadings(current *plan.Plan, x *pdk.Exchange, route *plan.Route) {
-	if s.scratch == nil {
-		s.scratch = new(readerMatches)
+func (r *reader) read(byPlugin, mayClimb, isGuarded bool) {
+	service := r.route.Service.Entity
+	if up := &r.x.Upstream; up.Host != service.Host || up.Port != service.Port {
+		return // a plugin has chosen another server
 	}
-	r := reader{Search: s, plan: current, x: x, route: route, stripped: strings.TrimSuffix(x.MatchedPrefix, "/")}
-	method := s.Query.Method
-	path := s.Query.Path
+
+	r.forwarding = r.findForwarding(byPlugin)
+	if mayClimb && r.climbs() {
+		const reason = `the backend could read a ".." that leaves the service's or the rewrite's path; to allow that, forward the path as it is`
+		respond.Fail(r.x.WithReason(reason), 400, "Invalid path")
+		return
+	}
+	if isGuarded {
+		r.routeReadings()
+	}
+}
+
+func (r *reader) refuseAmbiguous() {
+	respond.Fail(r.x.WithReason("the backend could read the path or the method in too many ways to check its guards"), 400, "Ambiguous request")
+}
+
+// readerMatches are a reader's results: those of a reading, and of its lenient forms.
+type readerMatches struct{ exact, lenient router.Match }
+
+func (r *reader) routeReadings() {
+	if r.scratch == nil {
+		r.scratch = new(readerMatches)
+	}
+	sent := Form{r.Query.Method, r.Query.Path}
+	r.Query.Steps = 0
 
 	paths, hasAllPaths := r.appendPaths(make([]string, 0, 2))
-	methods, hasAllMethods := appendMethods(make([]string, 0, 2), x)
+	methods, hasAllMethods := appendMethods(make([]string, 0, 2), r.x)
 	if !hasAllPaths || !hasAllMethods {
-		respond.Fail(x.WithReason("the backend could read the path or the method in too many ways to check its guards"), 400, "Ambiguous request")
+		r.refuseAmbiguous()
 		return
 	}
 
 	for _, m := range methods {
 		for _, p := range paths {
-			isAsSent := m == method && p == path
-			r.eachMatch(m, p, isAsSent, r.add)
-			if r.stripped != "" {
-				r.tryStripped(m, p)
-			}
+			r.eachMatch(m, p, sent == Form{m, p}, r.add)
+			r.tryForwarded(m, p)
 		}
 	}
 
-	s.Query.Method = method
-	s.Query.Path = path
-	s.scratch.exact.Reset()
-	s.scratch.lenient.Reset()
-	s.scratch.root.Reset()
+	r.Query.Method = sent.Method
+	r.Query.Path = sent.Path
+	r.scratch.exact.Reset()
+	r.scratch.lenient.Reset()
 }
 
 // appendPaths appends the request's path, and the others that the backend could read. It reports whether those are all.
-func (r *reader) appendPaths(paths []string) ([]string, bool) {
+func (r *reader) appendPaths(paths []string) (_ []string, complete bool) {
 	q := &r.x.Request
 	paths = append(paths, q.Path)
+	complete = true
 
-	// The backend does not see a stripped prefix, so "/appadmin" without "/app" is the same as "/app/admin".
-	seen := q.Path
-	cutsWord := false
-	if r.stripped != "" && len(r.stripped) < len(q.Path) {
-		seen = r.belowPrefix(q.Path)
-		cutsWord = q.Path[len(r.stripped)] != '/'
+	whole := q.Path
+	if r.isRaw {
+		whole = urlpath.NormalizeEscapes(q.RawPath)
+	}
+	if (r.removed == "" || r.isRewritten) && (r.isRaw || urlpath.HasReadings(whole)) {
+		paths, complete = r.appendReadings(paths, "", whole)
+	}
+	if r.removed == "" || r.removed == q.Path || !complete {
+		return paths, complete
 	}
 
-	isSentRaw := q.RawPath != q.Path && r.x.MatchedPrefix == "" && strings.HasSuffix(r.x.Upstream.Path, urlpath.Escape(q.RawPath))
-	switch {
-	case r.stripped == q.Path:
-		return paths, true
-	case isSentRaw && strings.HasPrefix(q.RawPath, "/"):
-		seen = urlpath.NormalizeEscapes(q.RawPath)
-	case !cutsWord && !urlpath.HasReadings(seen):
-		return paths, true
+	// The backend does not see the removed prefix, so "/appadmin" without "/app" is the same as "/app/admin".
+	seen := r.belowRemoved(q.Path)
+	if cutsWord := q.Path[len(r.removed)] != '/'; cutsWord || urlpath.HasReadings(seen) {
+		return r.appendReadings(paths, r.removed, seen)
 	}
+	return paths, true
+}
 
+func (r *reader) appendReadings(paths []string, prefix, seen string) ([]string, bool) {
 	readings, _, complete := urlpath.Readings(seen)
+	namesSpelling := r.namesSpelling(seen)
 	for _, reading := range readings {
-		if path := r.stripped + reading; path != q.Path && !r.isOwnSpelling(path) {
+		path := prefix + reading
+		r.Query.Path = path
+		isOpened := namesSpelling && !r.Match.Covers(&r.Query)
+		if !isOpened && !slices.Contains(paths, path) {
 			paths = append(paths, path)
 		}
 	}
 	return paths, complete
 }
 
-// belowPrefix returns a path without the stripped prefix, as a service without a path gets it.
-func (r *reader) belowPrefix(path string) string {
-	return UpstreamPath(&r.x.Text, "/", path, r.stripped, true, false)
-}
+// oddSpelling matches what backends read differently in a normalized path.
+var oddSpelling = regexp.MustCompile(`%..|[;\\]`)
 
-// isOwnSpelling reports whether a reading only spells the route's own path differently. For example, whoever wrote the
-// route "/a%2Fb" has opened "/a/b" in that spelling.
-func (r *reader) isOwnSpelling(reading string) bool {
-	own := r.Match.Literal()
-	if r.stripped != "" || !urlpath.HasReadings(own) {
+// namesSpelling reports whether the route's path or expression has all that is odd in a path which does not climb.
+// For example, whoever wrote the route "/a%2Fb" has opened "/a/b" in that spelling.
+func (r *reader) namesSpelling(path string) bool {
+	source := r.Match.Source()
+	if !strings.ContainsAny(source, "%;") || strings.Contains(path, "..") || !urlpath.HasReadings(path) {
 		return false
 	}
-	spellings, _, _ := urlpath.Readings(own)
-	return slices.ContainsFunc(spellings[1:], func(spelling string) bool {
-		rest, isBelow := strings.CutPrefix(reading, spelling)
-		return isBelow && urlpath.EndsAtSegment(spelling, rest)
+	source = strings.ToUpper(source)
+	return !slices.ContainsFunc(oddSpelling.FindAllString(path, -1), func(odd string) bool {
+		return odd == `\` || !strings.Contains(source, odd) // in a pattern, a backslash is syntax
 	})
 }
 
@@ -163,6 +197,10 @@ type matcher func(*plan.Listener, *router.Request, *router.Match) (*plan.Route, 
 // match returns the route of a reading, or nil. If a route's pattern reaches its step limit, the request fails.
 func (r *reader) match(method, path string, m *router.Match, in matcher) *plan.Route {
 	m.Reset()
+	r.work += max(len(path), minWork)
+	if !r.x.Exited() && (r.work > maxWork || r.Query.Steps > backtrack.BudgetSteps) {
+		r.refuseAmbiguous()
+	}
 	if r.x.Exited() {
 		return nil
 	}
@@ -188,7 +226,7 @@ func (r *reader) add(found *plan.Route, m *router.Match, path string) {
 // sharesBackend reports whether the request could get what a route protects at a path.
 func (r *reader) sharesBackend(other *plan.Route, m *router.Match, path string) bool {
 	if other.Service == nil {
-		return other.Blocks() && !r.isExceptionTo(other)
+		return other.Blocks()
 	}
 
 	protected := other.Service.Backend
@@ -203,29 +241,21 @@ func (r *reader) upstreamPath(route *plan.Route, m *router.Match, path string) s
 	return UpstreamPath(&r.x.Text, route.Service.Base, path, m.Prefix, route.StripPath, route.PathV1)
 }
 
-// isExceptionTo reports whether a route also matches the request as it was sent, as one that refuses everything else does.
-func (r *reader) isExceptionTo(other *plan.Route) bool {
-	asSent := r.Query
-	asSent.Method = r.x.Request.Method
-	asSent.Path = r.x.Request.Path
-	return slices.ContainsFunc(r.plan.Explain(r.Listener, &asSent), func(c router.Candidate) bool { return c.Route() == other.Entity })
-}
-
-// record adds a reading. A route decides once, on its plainest reading: a policy server gets "/admin", not "//admin".
-// Plugins with conditions decide on each, since those may tell readings apart.
+// record adds the reading that has just been matched. A route decides once, on however many it takes.
 func (r *reader) record(guarded *plan.Route, m *router.Match, path string) {
-	method := r.Query.Method
+	form := Form{r.Query.Method, path}
 	i := slices.IndexFunc(r.Readings, func(old Reading) bool {
-		isSame := old.Method == method && old.Path == path
-		return old.Route.Entity == guarded.Entity && old.Route.Service == guarded.Service && (isSame || !old.Route.Chain.HasConditions())
+		return old.Route.Entity == guarded.Entity && old.Route.Service == guarded.Service
 	})
 	if i < 0 {
 		i = len(r.Readings)
-		r.Readings = append(r.Readings, Reading{Method: method, Path: path, Route: guarded.OnlyGuards(r.route)})
+		r.Readings = append(r.Readings, Reading{Form: form, Route: guarded.OnlyGuards(r.route)})
 	}
 
-	if reading := &r.Readings[i]; reading.Method == method && len(path) <= len(reading.Path) {
-		reading.Path = path
+	reading := &r.Readings[i]
+	reading.Forms = append(reading.Forms, form)
+	if form.Method == reading.Method && len(path) <= len(reading.Path) {
+		reading.Form = form
 		reading.Captures = pdk.Captures{Names: slices.Clone(m.Names), Values: slices.Clone(m.Values), Absent: m.Absent}
 	}
 }

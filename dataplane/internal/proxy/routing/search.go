@@ -28,11 +28,15 @@ type Search struct {
 	Match router.Match
 	// Readings are the other readings of the request whose routes' guards must decide too.
 	Readings []Reading
+	// Decided counts those whose guards have run.
+	Decided int
 	// Refused is the reading whose guards have ended the request, or nil.
 	Refused *Reading
 
 	// misdirected is set if the request came on a connection that is not valid for its listener.
 	misdirected bool
+	// forwarded is the upstream path whose readings were found, or "".
+	forwarded string
 	// scratch is nil until a request has needed it.
 	scratch *readerMatches
 }
@@ -44,7 +48,9 @@ func (s *Search) Reset() {
 	s.Query.Reset()
 	s.Match.Reset()
 	s.Readings = nil
+	s.Decided = 0
 	s.Refused = nil
+	s.forwarded = ""
 	s.misdirected = false
 }
 

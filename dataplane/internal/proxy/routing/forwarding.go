@@ -1,0 +1,116 @@
+package routing
+
+import (
+	"strings"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
+)
+
+// forwarding says how the client's path becomes the backend's: added takes the place of removed. Neither has a final
+// slash. For example, a route "/shop" with strip_path to a service "/v1" removes "/shop" and adds "/v1".
+type forwarding struct {
+	removed, added string
+	// isRewritten is set if a filter or a plugin made the path, and isRaw if it is forwarded without normalization.
+	isRewritten, isRaw bool
+}
+
+func (r *reader) findForwarding(byPlugin bool) forwarding {
+	x := r.x
+	q := &x.Request
+	f := forwarding{removed: strings.TrimSuffix(x.MatchedPrefix, "/"), added: strings.TrimSuffix(r.route.Service.Base, "/")}
+	byFilter := r.route.Chain.Rules != nil && x.MatchedPrefix == ""
+	if !byPlugin && !byFilter {
+		return f
+	}
+
+	f.isRaw = q.RawPath != q.Path && strings.HasPrefix(q.RawPath, "/") && strings.HasSuffix(x.Upstream.Path, urlpath.Escape(q.RawPath))
+	forwarded := urlpath.NormalizeEscapes(x.Upstream.Path)
+	if f.isRaw || forwarded == UpstreamPath(&x.Text, r.route.Service.Base, q.Path, x.MatchedPrefix, r.route.StripPath, r.route.PathV1) {
+		return f
+	}
+
+	// The client has chosen the segments with which both paths end, unless the route's own path has them.
+	chosen := strings.TrimPrefix(q.Path, r.Match.Literal())
+	for i := range len(forwarded) {
+		if rest := forwarded[i+1:]; forwarded[i] == '/' && strings.HasSuffix(chosen, rest) {
+			return forwarding{removed: strings.TrimSuffix(strings.TrimSuffix(q.Path, rest), "/"), added: forwarded[:i], isRewritten: true}
+		}
+	}
+	return forwarding{removed: q.Path, added: forwarded, isRewritten: true}
+}
+
+// belowRemoved returns a path without the removed prefix, as a service without a path gets it.
+func (r *reader) belowRemoved(path string) string {
+	return UpstreamPath(&r.x.Text, "/", path, r.removed, true, false)
+}
+
+// climbs reports whether a backend could read the upstream path as one outside of the service's path, or of the added one.
+func (r *reader) climbs() bool {
+	forwarded := urlpath.NormalizeEscapes(r.x.Upstream.Path)
+	for _, root := range [...]string{r.added, strings.TrimSuffix(r.route.Service.Base, "/")} {
+		below, isBelow := strings.CutPrefix(forwarded, urlpath.NormalizeEscapes(root))
+		if root == "" || !isBelow {
+			continue
+		}
+		if _, climbs, complete := urlpath.Readings("/" + strings.TrimPrefix(below, "/")); climbs || !complete {
+			return true
+		}
+	}
+	return false
+}
+
+// tryForwarded routes a reading as the backend gets it. For example, an open "/public" with strip_path forwards
+// "/public/admin" as "/admin", exactly as a guarded "/admin" without strip_path does.
+func (r *reader) tryForwarded(method, path string) {
+	if r.removed == r.added || !strings.HasPrefix(path, r.removed) {
+		return
+	}
+	rest := r.belowRemoved(path)
+	forwarded := concat(&r.x.Text, r.added, rest)
+
+	// The guarded route's service may have all of the added path, none of it, or as much as the request's own.
+	if r.removed != "" {
+		r.tryBelow(method, "", rest, forwarded)
+	}
+	if r.added != "" {
+		r.tryBelow(method, r.added, rest, forwarded)
+	}
+	if root, ok := strings.CutPrefix(r.added, strings.TrimSuffix(r.route.Service.Base, "/")); ok && root != "" && root != r.added {
+		r.tryBelow(method, root, rest, forwarded)
+	}
+}
+
+// tryBelow records a route that takes root+rest, and would forward the same path as the request's route does.
+//
+// Such a request has an ordinary spelling, and may be meant. So only a login or an access list counts, and only if the
+// request's route has none of its own. A guarded route that covers the root does not count: the request's route is
+// then another entrance to it, or to a part of it.
+func (r *reader) tryBelow(method, root, rest, forwarded string) {
+	r.eachMatch(method, concat(&r.x.Text, root, rest), false, func(found *plan.Route, m *router.Match, reading string) {
+		for share := range found.Shares {
+			isSameServer := share.Service != nil && share.Service.Backend.Address == r.route.Service.Backend.Address
+			if !isSameServer || !share.ControlsAccessBeyond(r.route) || r.route.ControlsAccessBeyond(share) {
+				continue
+			}
+			if !strings.EqualFold(strings.TrimSuffix(r.upstreamPath(share, m, reading), "/"), strings.TrimSuffix(forwarded, "/")) {
+				continue
+			}
+
+			if !r.covers(m, root) && !r.covers(m, concat(&r.x.Text, root, "/")) {
+				r.record(share, m, reading)
+			}
+		}
+	})
+}
+
+// covers reports whether the route of m also matches a path, as it is or in lower case.
+func (r *reader) covers(m *router.Match, path string) bool {
+	for _, r.Query.Path = range [...]string{path, lowerPath(&r.x.Text, path)} {
+		if path != "" && m.Covers(&r.Query) {
+			return true
+		}
+	}
+	return false
+}
