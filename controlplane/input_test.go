@@ -27,6 +27,7 @@ var needsNoReader = regexp.MustCompile("^(" + strings.Join([]string{
 	`(jwt-signer|vault (hcv|aws|gcp|azure|conjur)) .*|openid-connect config.client_jwk\..*`,
 	// The sample asks for what the plugin does anyway, or is the default of another Kong version.
 	`ai-rate-limiting-advanced config.(disable_penalty|llm_format)|ai-mcp-proxy config.server.session.(strategy|redis.ssl_verify)`,
+	`aws-lambda config.(log_type|skip_large_bodies|empty_arrays_mode)`,
 }, "|") + ")$")
 
 var describedAsUnused = regexp.MustCompile(`(?i)has no effect|for compatibility|^unused|and ignored`)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -90,11 +91,14 @@ func (g *subject) run(prefix, line, path string) outcome {
 	return outcome{code == 0, ungroup(out.String())}
 }
 
+// verifiedServers matches the list that migrate prints beside its findings.
+var verifiedServers = regexp.MustCompile(`(?m)^Servers that Sluice verifies.*\n(  .*\n)*`)
+
 // ungroup repeats each grouped warning for the other subjects that it lists.
 func ungroup(output string) string {
 	var lines []string
 	var message string
-	for line := range strings.SplitSeq(output, "\n") {
+	for line := range strings.SplitSeq(verifiedServers.ReplaceAllString(output, ""), "\n") {
 		list, isList := strings.CutPrefix(strings.TrimSpace(line), "also: ")
 		if !isList {
 			lines = append(lines, line)

@@ -52,6 +52,9 @@ func (h *Header) tracksEdits() bool { return h.edits != nil && h.edits.active }
 // recordEdit notes name, and removes the client's other spellings of it.
 func (h *Header) recordEdit(name string) {
 	e := h.edits
+	if n := len(e.names); n > 0 && e.names[n-1] == name { // as for each value of a list
+		return
+	}
 	if len(e.names) < len(e.room) || !e.has(name) { // a search costs more than a duplicate, but a loop must not grow the list
 		e.names = append(e.names, name)
 	}

@@ -191,12 +191,12 @@ func newLeasingGateway(t *testing.T) *secureGateway {
 	var plans atomic.Pointer[plan.Builder]
 	g.gateway = newGateway(t, func(o *proxy.Options) {
 		options.Balancer = o.Balancer
-		empty := o.Plan()
+		initial := o.Plan
 		o.Plan = func() *plan.Plan {
 			if b := plans.Load(); b != nil {
 				return b.Current()
 			}
-			return empty
+			return initial()
 		}
 	})
 	options.Kinds = g.kinds

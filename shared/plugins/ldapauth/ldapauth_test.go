@@ -118,13 +118,13 @@ func TestAccess(t *testing.T) {
 		given        string
 		hidden       bool
 	}{
-		{"hidden", `"hide_credentials":true`, good, true},
-		{"not hidden", ``, good, false},
-		{"anonymous", `"anonymous":"guest","hide_credentials":true`, authorizationHeader("ldap", ldaptest.User, "x"), false},
+		{"hidden", ``, good, true},
+		{"not hidden", `"hide_credentials":false`, good, false},
+		{"anonymous", `"anonymous":"guest"`, authorizationHeader("ldap", ldaptest.User, "x"), true},
 	} {
 		p := pdktest.Build(t, pdktest.Options{Plugin: ldapauth.Plugin, Config: configFor(directory.Port, test.config), View: view})
 		r := p.Do(pdktest.Request{Header: [][2]string{{"Authorization", test.given}, {"Proxy-Authorization", "x"}}})
-		if r.Status != 200 || r.Upstream.Has("Authorization") == test.hidden || r.Upstream.Has("Proxy-Authorization") == test.hidden {
+		if r.Status != 200 || r.Upstream.Has("Authorization") == test.hidden || !r.Upstream.Has("Proxy-Authorization") { // it has another scheme
 			t.Errorf("%s: %d, the upstream gets %v", test.name, r.Status, r.Upstream.Header)
 		}
 		if anonymous := r.Upstream.Get("X-Anonymous-Consumer") == "true"; anonymous != (test.name == "anonymous") {

@@ -190,7 +190,7 @@ func TestRedisSync(t *testing.T) {
 		t.Errorf("without Redis: %d %v", r.Status, headers(r))
 	}
 
-	var c redis.Config
+	c := redis.Config{SSLVerify: true} // the default
 	if err := json.Unmarshal([]byte(s.Config()), &c); err != nil || !redis.Shared(one.Env, &c).Paused() {
 		t.Errorf("a Redis that is away is asked, and logged about, at each exchange: %v", err)
 	}
