@@ -61,7 +61,7 @@ type plugin struct {
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, log: env.Logger(), verified: logincache.New(logincache.SharedTable[*identity](env, "certificates"))}
 	if c.Mode != modeSkip {
-		p.revocation = newRevocationChecker(env, c.revocationConfig)
+		p.revocation = newRevocationChecker(env, c.revocationConfig, c.CAs)
 	}
 	request := &pdk.CertificateRequest{}
 	if c.SendCADN {

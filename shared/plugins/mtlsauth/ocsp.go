@@ -3,6 +3,7 @@ package mtlsauth
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -13,8 +14,6 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ocsp"
-
-	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
 )
 
 const (
@@ -76,32 +75,36 @@ func (id *certID) matchesCertificate(c, issuer *x509.Certificate) bool {
 }
 
 // ocspStatus returns the status of c from one responder, using the cache.
-func (r *revocationChecker) ocspStatus(address string, c, issuer *x509.Certificate) (revocationStatus, error) {
-	certificate := certificateKey(c, issuer)
-	key := r.responses.Key(address+certificate, address, certificate)
-	return r.responses.Find(key, func() (logincache.Result[revocationStatus], error) {
-		s := r.fetchOCSP(address, c, issuer)
-		s.expires = r.cacheExpiry(address, s.expires, s.err)
-		return logincache.Result[revocationStatus]{Value: s, Verified: s.err == nil, Expires: r.refreshTime(s.expires)}, nil
+func (l lookup) ocspStatus(address string, c, issuer *x509.Certificate) revocationStatus {
+	e := l.responses.get(l, certificateKey(c, issuer)+" "+address, address, func(ctx context.Context, _ revocationStatus) entry[revocationStatus] {
+		s := l.fetchOCSP(ctx, address, c, issuer)
+		return entry[revocationStatus]{value: s, err: s.err, definite: s.revoked || s.unknown, expires: l.cacheExpiry(address, s.expires, s.err)}
 	})
+
+	s := e.value
+	s.err = e.err
+	s.expires = e.expires
+	s.unconfirmed = e.unconfirmed
+	return s
 }
 
-func (r *revocationChecker) fetchOCSP(address string, c, issuer *x509.Certificate) revocationStatus {
+func (r *revocationChecker) fetchOCSP(ctx context.Context, address string, c, issuer *x509.Certificate) revocationStatus {
 	request, err := ocsp.CreateRequest(c, issuer, nil)
 	if err != nil {
 		return revocationStatus{err: err}
 	}
-	body, err := r.sources.download(address, request, maxOCSPBytes)
+	response, err := r.sources.download(ctx, address, request, nil, maxOCSPBytes)
 	if err != nil {
 		return revocationStatus{err: err}
 	}
-	s, envelope, err := parseOCSP(body, c, issuer)
+	s, envelope, err := parseOCSP(response.Body, c, issuer)
 	if err != nil {
 		return revocationStatus{err: fmt.Errorf("invalid OCSP response: %w", err)}
 	}
-	if err := r.verifyResponder(envelope, issuer); err != nil {
+	if err := r.verifyResponder(ctx, envelope, issuer); err != nil {
 		s.err = err
 		s.unverified = true
+		s.unknown = false
 	}
 	return s
 }
@@ -131,11 +134,16 @@ func parseOCSP(der []byte, c, issuer *x509.Certificate) (s revocationStatus, _ *
 
 	s.err = errors.New("the OCSP responder does not know the certificate")
 	for _, single := range data.Responses {
-		if bool(single.Unknown) || !single.ID.matchesCertificate(c, issuer) {
+		if !single.ID.matchesCertificate(c, issuer) {
 			continue
 		}
-		s = revocationStatus{revoked: !bool(single.Good), onHold: single.Revoked.Reason == ocsp.CertificateHold, asOf: single.ThisUpdate}
 		expires, stale := checkFreshness(single.ThisUpdate, single.NextUpdate)
+		if single.Unknown {
+			s.unknown = s.err != nil && stale == nil
+			continue
+		}
+
+		s = revocationStatus{revoked: !bool(single.Good), onHold: single.Revoked.Reason == ocsp.CertificateHold, asOf: single.ThisUpdate}
 		s.err = cmp.Or(stale, rejectCriticalExtensions(data.Extensions...), rejectCriticalExtensions(single.Extensions...))
 		s.expires = expires
 		if s.revoked {
@@ -146,7 +154,7 @@ func parseOCSP(der []byte, c, issuer *x509.Certificate) (s revocationStatus, _ *
 }
 
 // verifyResponder checks that the issuer, or a responder that it delegated to, signed a response.
-func (r *revocationChecker) verifyResponder(response *signedEnvelope, issuer *x509.Certificate) error {
+func (r *revocationChecker) verifyResponder(ctx context.Context, response *signedEnvelope, issuer *x509.Certificate) error {
 	err := response.verify(issuer)
 	if err == nil {
 		return nil
@@ -156,7 +164,7 @@ func (r *revocationChecker) verifyResponder(response *signedEnvelope, issuer *x5
 		if parseErr != nil || response.verify(responder) != nil {
 			continue
 		}
-		if err = r.verifyDelegation(responder, issuer); err == nil {
+		if err = r.verifyDelegation(ctx, responder, issuer); err == nil {
 			return nil
 		}
 	}
@@ -165,7 +173,7 @@ func (r *revocationChecker) verifyResponder(response *signedEnvelope, issuer *x5
 
 // verifyDelegation checks that issuer has authorized the responder to sign OCSP responses (RFC 6960,
 // section 4.2.2.2).
-func (r *revocationChecker) verifyDelegation(responder, issuer *x509.Certificate) error {
+func (r *revocationChecker) verifyDelegation(ctx context.Context, responder, issuer *x509.Certificate) error {
 	var envelope signedEnvelope
 	isNoCheck := func(oid asn1.ObjectIdentifier) bool { return oid.String() == oidOCSPNoCheck }
 	switch now := time.Now(); {
@@ -181,9 +189,9 @@ func (r *revocationChecker) verifyDelegation(responder, issuer *x509.Certificate
 		return nil
 	}
 
-	s, err := r.crlStatus(responder, issuer)
+	s := lookup{revocationChecker: r, ctx: ctx}.crlStatus(responder, issuer)
 	if s.revoked {
 		return errors.New("the responder's certificate is revoked")
 	}
-	return cmp.Or(err, s.err)
+	return s.err
 }

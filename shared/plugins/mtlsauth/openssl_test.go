@@ -65,6 +65,7 @@ type authority struct {
 	t        *testing.T
 	dir, url string
 	node     *pdktest.Node
+	checks   int
 }
 
 const keyP256 = "ec -pkeyopt ec_paramgen_curve:P-256"
@@ -150,17 +151,20 @@ func (a *authority) certificate(name string) *tlstest.Certificate {
 var good, undecided, revoked = [2]int{200, 200}, [2]int{200, 401}, [2]int{401, 401}
 
 // expectStatuses presents leaf.pem, followed by the other certificates, and checks the response status
-// in both revocation modes. It builds new plugin configs on the same node.
+// in both revocation modes. It builds new plugin configs on the same node. Their http_timeout is new, so
+// they share no cached status with earlier ones.
 func (a *authority) expectStatuses(when string, want [2]int, others ...string) {
 	a.t.Helper()
 	chain := []*tlstest.Certificate{a.certificate("leaf")}
 	for _, name := range others {
 		chain = append(chain, a.certificate(name))
 	}
+	a.checks++
+	settings := fmt.Sprintf(`"skip_consumer_lookup":true,"http_timeout":%d`, 30000+a.checks)
 	for i, mode := range []string{"IGNORE_CA_ERROR", "STRICT"} {
 		p := pdktest.Build(a.t, pdktest.Options{
 			Plugin: mtlsauth.Plugin, Node: a.node,
-			Config: `{"ca_certificates":["` + testUUID(1) + `"],"skip_consumer_lookup":true,"revocation_check_mode":"` + mode + `"}`,
+			Config: `{"ca_certificates":["` + testUUID(1) + `"],` + settings + `,"revocation_check_mode":"` + mode + `"}`,
 		})
 		if r := requestWithChain(a.t, p, pdktest.NewView(caEntity(a.t, 1, a.certificate("ca"))), chain...); r.Status != want[i] {
 			a.t.Errorf("%s, %s: got %d, want %d", when, mode, r.Status, want[i])

@@ -2,13 +2,16 @@ package mtlsauth
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,8 +20,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
-	"github.com/sluice-gateway/sluice/shared/plugins/internal/logincache"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -30,14 +32,13 @@ const (
 )
 
 const (
-	maxCRLs   = 32
+	// maxCRLs is the number of CRLs that configs with the same CAs and settings keep.
+	maxCRLs   = 64
 	clockSkew = 5 * time.Minute
 	// defaultValidity limits the age of an OCSP response or CRL without nextUpdate.
 	defaultValidity = time.Hour
 	// defaultStatusTTL is the default of cert_cache_ttl, almost 17 hours. Kong once documented it as milliseconds.
 	defaultStatusTTL = 60000
-	// maxConfirmed is the number of certificates per config that outlast an outage of their CA in mode STRICT.
-	maxConfirmed = 200_000
 )
 
 // statusRefresh is how often a status is fetched again under defaultStatusTTL. Tests shorten it.
@@ -58,13 +59,24 @@ type revocationConfig struct {
 // certificates.
 type revocationChecker struct {
 	revocationConfig
-	log       hclog.Logger
-	sources   *sources
-	responses *logincache.Cache[revocationStatus]
-	crls      *auth.Results[fetchedCRL]
-	known     *knownRevocations
-	// confirmed holds the expiry of each certificate's last good status, in mode STRICT.
-	confirmed *lru.Cache[string, time.Time]
+	statusCaches
+	log     hclog.Logger
+	sources *sources
+	known   *knownRevocations
+}
+
+// statusCaches are shared by the configs that have the same CAs and fetch statuses in the same way.
+type statusCaches struct {
+	responses *statusCache[revocationStatus]
+	crls      *statusCache[downloadedCRL]
+}
+
+// lookup is one search for the status of a certificate.
+type lookup struct {
+	*revocationChecker
+	ctx context.Context //nolint:containedctx // lives for one call
+	// optional is set once the certificate has a good status. Further servers then get only a brief wait.
+	optional bool
 }
 
 // revocationStatus is the revocation status of one certificate, from OCSP or CRLs.
@@ -73,24 +85,56 @@ type revocationStatus struct {
 	// unverified is set if the signature of the OCSP response or CRL is invalid. An unverified
 	// revocation still rejects the certificate, but is not added to knownRevocations.
 	unverified bool
+	// unknown is set if a current OCSP response says that the responder does not know the certificate.
+	unknown bool
+	// unconfirmed is set if the status has not expired, but its server failed to refresh it.
+	unconfirmed bool
 	// err is set if the certificate is not revoked, but its status could not be confirmed.
 	err           error
 	asOf, expires time.Time
 }
 
-func newRevocationChecker(env pdk.Env, c revocationConfig) *revocationChecker {
-	known, _ := env.Shared("revocations", newKnownRevocations).(*knownRevocations)
+func newRevocationChecker(env pdk.Env, c revocationConfig, cas []string) *revocationChecker {
+	r := &revocationChecker{revocationConfig: c, log: env.Logger()}
+	r.known, _ = env.Shared("revocations", newKnownRevocations).(*knownRevocations)
+
+	c.Mode = ""                // decides only what follows from a status
 	key, _ := pdk.SharedKey(c) // never fails for strings and numbers
-	shared, _ := env.Shared("sources/"+key, func() any { return c.newSources(env.TrustedRoots()) }).(*sources)
-	confirmed, _ := lru.New[string, time.Time](maxConfirmed) // fails only for sizes below 1
-	return &revocationChecker{
-		confirmed:        confirmed,
-		revocationConfig: c,
-		log:              env.Logger(),
-		known:            known,
-		sources:          shared,
-		responses:        logincache.New(logincache.SharedTable[revocationStatus](env, "ocsp")),
-		crls:             auth.NewResults[fetchedCRL](maxCRLs, 0),
+	r.sources, _ = env.Shared("sources/"+key, func() any { return c.newSources(env.TrustedRoots()) }).(*sources)
+
+	background, _ := env.Shared("refresher", newRefresher).(*refresher)
+	responses := tokencache.Shared[entry[revocationStatus]](env, "ocsp")
+	trust, _ := pdk.SharedKey(slices.Sorted(slices.Values(cas)))
+	r.statusCaches, _ = env.Shared("statuses/"+key+trust, func() any { return c.newCaches(background, responses) }).(statusCaches)
+	return r
+}
+
+func (c revocationConfig) newCaches(background *refresher, responses *tokencache.Cache[entry[revocationStatus]]) statusCaches {
+	// Nobody wants a revocation to wait for the default of cert_cache_ttl, which stored configs spell out.
+	interval := seconds(c.StatusTTL)
+	if c.StatusTTL == defaultStatusTTL {
+		interval = statusRefresh
+	}
+
+	scope := tokencache.Scope(rand.Uint64())
+	crls, _ := lru.New[string, entry[downloadedCRL]](maxCRLs) // fails only for sizes below 1
+	return statusCaches{
+		responses: &statusCache[revocationStatus]{
+			load: func(key string) (entry[revocationStatus], bool) { return responses.Get(scope, key) },
+			store: func(key string, e entry[revocationStatus]) {
+				responses.Store(scope, tokencache.Item[entry[revocationStatus]]{Token: key, Value: e, Expires: e.expires.Unix()})
+			},
+			interval:  interval,
+			refresher: background,
+			flights:   map[string]*flight[revocationStatus]{},
+		},
+		crls: &statusCache[downloadedCRL]{
+			load:      crls.Get,
+			store:     func(key string, e entry[downloadedCRL]) { crls.Add(key, e) },
+			interval:  interval,
+			refresher: background,
+			flights:   map[string]*flight[downloadedCRL]{},
+		},
 	}
 }
 
@@ -121,65 +165,49 @@ func (c revocationConfig) proxy(r *http.Request) (*url.URL, error) {
 func (r *revocationChecker) check(c, issuer *x509.Certificate, leaf bool) (time.Time, error) {
 	s := revocationStatus{revoked: true}
 	if !r.known.isRevoked(c, issuer) {
-		var err error
-		if s, err = r.status(c, issuer, leaf); err != nil {
-			return time.Time{}, err
-		}
+		// Other requests share the result, so the lookup does not end with this one.
+		s = lookup{revocationChecker: r, ctx: context.Background()}.status(c, issuer, leaf)
 	}
 
 	revoked := r.known.update(c, issuer, s)
 	switch {
 	case revoked:
 		return time.Time{}, errors.Join(fmt.Errorf("certificate %x is revoked", c.SerialNumber), s.err)
-	case r.Mode == modeStrict:
-		if confirmed := r.confirm(certificateKey(c, issuer), s); !confirmed {
-			return time.Time{}, s.err
-		}
+	case r.Mode == modeStrict && s.err != nil:
+		return time.Time{}, s.err
 	}
-	return r.refreshTime(s.expires), nil
+	return s.expires, nil
 }
 
-// confirm records a good status, and reports whether a certificate has one that has not expired. A failed
-// refresh thus refuses nobody before cert_cache_ttl or the status's nextUpdate.
-func (r *revocationChecker) confirm(key string, s revocationStatus) bool {
-	last, _ := r.confirmed.Get(key)
-	if s.err != nil {
-		return time.Now().Before(last)
-	}
-	if s.expires.After(last) {
-		r.confirmed.Add(key, s.expires)
-	}
-	return true
-}
-
-// refreshTime returns when to fetch a status again that expires at the given time, or never if that is zero.
-// Nobody wants a revocation to wait for the default of cert_cache_ttl, which stored configs spell out.
-func (r *revocationChecker) refreshTime(expires time.Time) time.Time {
-	if r.StatusTTL != defaultStatusTTL {
-		return expires
-	}
-	return earlier(time.Now().Add(statusRefresh), expires)
-}
-
-// status queries the OCSP responders of c and then its CRLs, until one gives a definite status. An
-// error means that too many checks are pending.
-func (r *revocationChecker) status(c, issuer *x509.Certificate, leaf bool) (s revocationStatus, err error) {
+// status queries the OCSP responders of c and then its CRLs, until one gives a definite status. A good
+// status that is unconfirmed counts, unless a later server knows better.
+func (l lookup) status(c, issuer *x509.Certificate, leaf bool) (s revocationStatus) {
 	if leaf {
 		s.err = errors.New("the certificate names no OCSP responder and no CRL")
 	}
 	for _, address := range c.OCSPServer {
-		s, err = r.ocspStatus(address, c, issuer)
-		if err != nil || s.revoked || s.err == nil {
-			return s, err
+		s = s.followedBy(l.ocspStatus(address, c, issuer))
+		confirmed := s.err == nil && !s.unconfirmed
+		if s.revoked || confirmed {
+			return s
 		}
+		l.optional = s.err == nil
 	}
 	if len(c.CRLDistributionPoints) == 0 {
-		return s, nil
+		return s
 	}
-	retry := s.expires // keep the OCSP retry time, because the responder may be more current than the CRL
-	s, err = r.crlStatus(c, issuer)
-	s.expires = earlier(s.expires, retry)
-	return s, err
+	return s.followedBy(l.crlStatus(c, issuer))
+}
+
+// followedBy returns next, the status from the next server, unless that server failed and s is still good.
+func (s revocationStatus) followedBy(next revocationStatus) revocationStatus {
+	expires := earlier(next.expires, s.expires) // the earlier server may recover, and be more current
+	failed := next.err != nil && !next.revoked && !next.unknown
+	if failed && s.unconfirmed && s.err == nil {
+		next = s
+	}
+	next.expires = expires
+	return next
 }
 
 // cacheExpiry returns until when a download from an address counts, and logs a failure.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -43,13 +44,14 @@ type source struct {
 	usedAt time.Time // guarded by sources.mu
 }
 
-// download sends ocspRequest by POST and returns the response body. If ocspRequest is nil, it fetches a
-// CRL by GET. Other requests share the result, so the call is not made on behalf of any.
-func (s *sources) download(address string, ocspRequest []byte, limit int64) ([]byte, error) {
-	request, err := http.NewRequest(http.MethodGet, address, bytes.NewReader(ocspRequest))
+// download sends ocspRequest by POST. If ocspRequest is nil, it fetches a CRL by GET. With conditions, the
+// response may be a 304. Other requests share the result, so the call is not made on behalf of any.
+func (s *sources) download(ctx context.Context, address string, ocspRequest []byte, conditions http.Header, limit int64) (*relay.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, bytes.NewReader(ocspRequest))
 	if err != nil {
 		return nil, err
 	}
+	maps.Copy(request.Header, conditions)
 	kind := "crl"
 	if ocspRequest != nil {
 		kind = "ocsp"
@@ -67,14 +69,15 @@ func (s *sources) download(address string, ocspRequest []byte, limit int64) ([]b
 	client := relay.Client{HTTP: s.client, MaxBody: limit}
 	response, err := client.Do(request)
 	if err == nil {
-		err = checkStatus(response.Status, response.Header)
+		err = checkStatus(request, response.Status, response.Header)
 	}
 	from.health.Report(err)
 	if err == nil {
-		return response.Body, nil
+		return response, nil
 	}
 
 	if s.wasSlow(start) {
+		//nolint:contextcheck // the probes outlive the download
 		from.breaker.Trip(err, func(ctx context.Context) error { return s.probe(ctx, from, limit) })
 	}
 	return nil, err
@@ -84,8 +87,10 @@ func (s *sources) wasSlow(start time.Time) bool {
 	return time.Since(start) >= min(slowFailure, s.client.Timeout/2)
 }
 
-func checkStatus(status int, header http.Header) error {
-	if status != http.StatusOK {
+func checkStatus(request *http.Request, status int, header http.Header) error {
+	conditional := request.Header.Get("If-None-Match") != "" || request.Header.Get("If-Modified-Since") != ""
+	unchanged := conditional && status == http.StatusNotModified
+	if status != http.StatusOK && !unchanged {
 		return fmt.Errorf("the server responded with %w", retry.StatusFailure(retry.NoInput, status, header))
 	}
 	return nil
@@ -100,7 +105,7 @@ func (s *sources) probe(ctx context.Context, from *source, limit int64) error {
 	if err == nil {
 		_, err = io.Copy(io.Discard, io.LimitReader(response.Body, limit))
 		closeErr := response.Body.Close()
-		err = errors.Join(err, closeErr, checkStatus(response.StatusCode, response.Header))
+		err = errors.Join(err, closeErr, checkStatus(request, response.StatusCode, response.Header))
 	}
 	from.health.Report(err)
 	if response != nil && !s.wasSlow(start) {

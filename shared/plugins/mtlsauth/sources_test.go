@@ -38,11 +38,11 @@ func TestOnlyTheFirstDownloadWaitsForAHungServer(t *testing.T) {
 			s.client.Transport = server
 			defer func() { _ = s.Close() }()
 
-			_, _ = s.download(address, requests[0], 100)
+			_, _ = s.download(t.Context(), address, requests[0], nil, 100)
 			for range 30 {
 				time.Sleep(failureTTL)
 				start := time.Now()
-				_, err := s.download(address, requests[1], 100)
+				_, err := s.download(t.Context(), address, requests[1], nil, 100)
 				if err == nil || time.Since(start) > 0 || !reported(false) {
 					t.Fatalf("%s during the outage: got %v after %v, reports %v", kind, err, time.Since(start), retry.Statuses())
 				}
@@ -50,7 +50,7 @@ func TestOnlyTheFirstDownloadWaitsForAHungServer(t *testing.T) {
 
 			server.hung.Store(false)
 			time.Sleep(4 * time.Second)
-			if _, err := s.download(address, requests[1], 100); err != nil || !reported(true) {
+			if _, err := s.download(t.Context(), address, requests[1], nil, 100); err != nil || !reported(true) {
 				t.Errorf("%s after the outage: got %v, reports %v", kind, err, retry.Statuses())
 			}
 
