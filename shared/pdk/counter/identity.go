@@ -54,6 +54,21 @@ func (id *Identity) Key(x *pdk.Exchange, identifier string) string {
 	return id.AfterReset(x, identifier, key)
 }
 
+// IsPerCaller reports whether the request's key for an identifier stands for one caller. It does not for a service
+// or a group, or for the anonymous consumer.
+func (id *Identity) IsPerCaller(x *pdk.Exchange, identifier string) bool {
+	if _, value := id.identifierValue(x, identifier); value == "" {
+		return true // the key is the client's address
+	}
+	switch identifier {
+	case "credential", "header":
+		return true
+	case "consumer":
+		return !x.CallerAnonymous() || x.CountedConsumer() == nil
+	}
+	return id.personal && !x.CallerAnonymous()
+}
+
 // RepeatHost is the additional interface of a pdk.Host that can run two configs of a plugin for one request.
 type RepeatHost interface {
 	// RepeatsPlugin reports whether another config of the running plugin came before the caller was identified.

@@ -177,3 +177,45 @@ func TestLocalDoesNotAllocate(t *testing.T) {
 		t.Errorf("got %v allocations, want 0", n)
 	}
 }
+
+func TestOnlyACallersOwnCounterHasAPenalty(t *testing.T) {
+	for _, c := range []struct {
+		fields, caller string
+		want           bool
+	}{
+		{`"identifier":"consumer"`, "ann", true},
+		{`"identifier":"consumer"`, "", true},
+		{`"identifier":"consumer"`, "anonymous", false},
+		{`"identifier":"credential"`, "ann", true},
+		{`"identifier":"ip"`, "anonymous", true},
+		{`"identifier":"header","header_name":"x-id"`, "", true},
+		{`"identifier":"service"`, "ann", false},
+		{`"identifier":"route"`, "ann", false},
+		{`"identifier":"path","path":"/"`, "ann", false},
+		{`"identifier":"path","path":"/other"`, "ann", true}, // counted by address
+		{`"identifier":"consumer-group"`, "ann", false},
+		{`"compound_identifier":["service","route"]`, "ann", false},
+		{`"compound_identifier":["service","consumer"]`, "ann", true},
+	} {
+		p := newPlugin(t, `"limit":[10],"window_size":[2],"disable_penalty":false,`+c.fields)
+		admitted := 0
+		for i := range 160 { // 8 a second, for 10 windows
+			x := p.NewExchange(pdktest.Request{At: pdktest.Start.Add(time.Duration(i) * time.Second / 8), Header: [][2]string{{"X-Id", "1"}}})
+			x.Service = &entity.Service{ID: "s"}
+			x.Route = &entity.Route{ID: "r"}
+			switch c.caller {
+			case "ann":
+				x.Authenticate(&entity.Consumer{ID: "ann"}, pdk.Credential{ID: "key"})
+				x.ConsumerGroups = []*entity.ConsumerGroup{{ID: "g"}}
+			case "anonymous":
+				x.AuthenticateAnonymous(&entity.Consumer{ID: "guest"})
+			}
+			if run(t, p, x).Called {
+				admitted++
+			}
+		}
+		if blocked := admitted < 85; blocked != c.want {
+			t.Errorf("%s, caller %q: admitted %d of 100, want a penalty: %t", c.fields, c.caller, admitted, c.want)
+		}
+	}
+}

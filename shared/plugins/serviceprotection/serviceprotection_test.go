@@ -2,6 +2,7 @@ package serviceprotection
 
 import (
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -26,6 +27,23 @@ func TestServiceProtectionCountsPerService(t *testing.T) {
 		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 		if got := r.Status; got != c.want {
 			t.Errorf("request %d: got %d, want %d", i, got, c.want)
+		}
+	}
+}
+
+func TestOverloadStillAdmitsTheLimit(t *testing.T) {
+	for _, more := range []string{"", `,"disable_penalty":false`} {
+		p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: `{"limit":[10],"window_size":[2]` + more + `}`})
+		admitted := 0
+		for i := range 160 { // 8 a second, for 10 windows
+			x := p.NewExchange(pdktest.Request{At: pdktest.Start.Add(time.Duration(i) * time.Second / 8)})
+			x.Service = &entity.Service{ID: "a"}
+			if pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} }).Called {
+				admitted++
+			}
+		}
+		if admitted < 85 || admitted > 110 {
+			t.Errorf("config %q: admitted %d requests, want about 100", more, admitted)
 		}
 	}
 }

@@ -40,7 +40,8 @@ func ConfigField() schema.Field {
 			Description: "Message of a denied request.",
 		},
 		counter.StatusesField(),
-		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Do not count denied requests in sliding windows."},
+		schema.Field{Name: "disable_penalty", Type: schema.Boolean, Default: false}.
+			Described("Do not count denied requests in sliding windows. A counter that callers share, such as a service's, never counts them."),
 		{Name: "enforce_consumer_groups", Type: schema.Boolean, Default: false, Description: "Apply the overrides of the groups in consumer_groups."},
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("consumer_groups").As(schema.Public).
 			Described("Groups whose overrides apply, in order of precedence."),

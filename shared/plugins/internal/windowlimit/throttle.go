@@ -20,7 +20,7 @@ type throttling struct {
 func (p *Limiter) throttle(x *pdk.Exchange, key string, t *LimitSet) *counter.Usage {
 	if float64(p.waiting.Add(1)) > p.Throttling.QueueLimit {
 		p.waiting.Add(-1)
-		return p.countRequest(key, t, time.Now(), true)
+		return p.countRequest(x, key, t, time.Now(), true)
 	}
 	defer p.waiting.Add(-1)
 
@@ -36,7 +36,7 @@ func (p *Limiter) throttle(x *pdk.Exchange, key string, t *LimitSet) *counter.Us
 			return nil
 		case <-ticker.C:
 		}
-		u := p.countRequest(key, t, time.Now(), left <= 1)
+		u := p.countRequest(x, key, t, time.Now(), left <= 1)
 		if !u.Denied || left <= 1 {
 			return u
 		}

@@ -3,6 +3,7 @@
 package windowlimit
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -122,7 +123,7 @@ func (p *Limiter) limit(x *pdk.Exchange, key string, t *LimitSet) error {
 	if !mustCount {
 		return nil
 	}
-	u := p.countRequest(key, t, x.Start, !p.Throttling.Enabled)
+	u := p.countRequest(x, key, t, x.Start, !p.Throttling.Enabled)
 	if u.Denied && p.Throttling.Enabled {
 		u.Release()
 		x.Note("delayed by throttling")
@@ -148,11 +149,22 @@ func (p *Limiter) enforce(x *pdk.Exchange, u *counter.Usage, t *LimitSet) error 
 // countRequest counts the request against its limits if they allow it. last is set for the request's
 // final attempt. A denied request is counted as a penalty only then, so that throttling retries do not
 // count it repeatedly.
-func (p *Limiter) countRequest(key string, t *LimitSet, now time.Time, last bool) *counter.Usage {
+func (p *Limiter) countRequest(x *pdk.Exchange, key string, t *LimitSet, now time.Time, last bool) *counter.Usage {
 	u := counter.NewUsage(key, t.limits, now)
-	u.Penalty = last && t.sliding && !p.DisablePenalty
+	u.Penalty = last && t.sliding && p.hasPenalty(x)
 	_ = p.store.Take(u) // on error, the store falls back to local counters
 	return u
+}
+
+// hasPenalty reports whether the request counts even if it is denied. It never does in a counter that callers share,
+// where a steady overload would then deny everyone.
+func (p *Limiter) hasPenalty(x *pdk.Exchange) bool {
+	if p.DisablePenalty {
+		return false
+	}
+	return slices.ContainsFunc(p.identifiers, func(identifier string) bool {
+		return identifier != byTool && p.identity.IsPerCaller(x, identifier)
+	})
 }
 
 // HeaderFilter adds the rate limit headers to the response.
