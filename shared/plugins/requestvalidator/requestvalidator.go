@@ -128,6 +128,8 @@ func (p *plugin) rejectRequest(x *pdk.Exchange, summary, details string) error {
 type mediaType struct {
 	name       string
 	parameters map[string]string
+	// plainUTF8 is set for charset=utf-8, unless charset* (RFC 2231) may hide another charset, which upstreams would use.
+	plainUTF8 bool
 }
 
 func parseMediaType(text string) (mediaType, bool) {
@@ -136,7 +138,8 @@ func parseMediaType(text string) (mediaType, bool) {
 		parameters["charset"] = strings.ToLower(charset)
 	}
 	delete(parameters, "boundary") // ignore the multipart boundary, which differs with each request
-	return mediaType{name, parameters}, err == nil && strings.Contains(name, "/")
+	plainUTF8 := parameters["charset"] == "utf-8" && !strings.Contains(text, "*")
+	return mediaType{name, parameters, plainUTF8}, err == nil && strings.Contains(name, "/")
 }
 
 func (p *plugin) allowsContentType(contentType string) bool {
@@ -146,6 +149,16 @@ func (p *plugin) allowsContentType(contentType string) bool {
 		if allowed.name != sent.name && allowed.name != major+"/*" && allowed.name != "*/*" {
 			return false
 		}
-		return !p.MatchTypeParameters || maps.Equal(allowed.parameters, sent.parameters)
+		return !p.MatchTypeParameters || allowed.allowsParameters(sent)
 	})
+}
+
+// allowsParameters reports whether sent has the parameters of t. It may add charset=utf-8, in which bodies are validated anyway.
+func (t mediaType) allowsParameters(sent mediaType) bool {
+	if t.parameters["charset"] != "" || !sent.plainUTF8 {
+		return maps.Equal(t.parameters, sent.parameters)
+	}
+	others := maps.Clone(sent.parameters)
+	delete(others, "charset")
+	return maps.Equal(t.parameters, others)
 }

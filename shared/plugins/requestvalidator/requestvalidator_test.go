@@ -72,7 +72,14 @@ func TestContentTypesAndParameters(t *testing.T) {
 		message string
 	}{
 		{"", post("text/plain", "", "{}"), 400, "specified Content-Type is not allowed"},
-		{"", post("application/json; charset=utf-8", "", "{}"), 400, "Content-Type"},
+		{"", post("application/json; charset=utf-8", "", "{}"), 200, ""},
+		{"", post(`application/json;Charset="UTF-8"`, "", "{}"), 200, ""},
+		{"", post("application/json; charset=utf-8", "", "1"), 400, "request body doesn't conform to schema"},
+		{"", post("application/json; charset=utf-7", "", "{}"), 400, "Content-Type"},
+		{"", post("application/json; charset=utf-7; charset=utf-8", "", "{}"), 400, "Content-Type"},
+		{"", post("application/json; charset=utf-7; charset*=utf-8''utf-8", "", "{}"), 400, "Content-Type"},
+		{"", post("application/json; charset=utf-8; version=2", "", "{}"), 400, "Content-Type"},
+		{`,"allowed_content_types":["application/json; charset=latin1"]`, post("application/json; charset=utf-8", "", "{}"), 400, "Content-Type"},
 		{`,"content_type_parameter_validation":false`, post("application/json; charset=utf-8", "", "{}"), 200, ""},
 		{types, post("Application/JSON;Charset=utf-8", "", "{}"), 200, ""},
 		{types, post("text/csv", "", "1"), 200, ""},

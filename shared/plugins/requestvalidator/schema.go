@@ -15,7 +15,7 @@ var pluginSchema = &schema.Schema{
 			schema.SetOf(schema.Field{Type: schema.String}).Named("allowed_content_types").Defaults([]any{"application/json"}).
 				Described("Content types that are accepted when body_schema is set. Only JSON bodies are validated."),
 			schema.Field{Name: "content_type_parameter_validation", Type: schema.Boolean, Default: true, Required: true}.
-				Described("Require Content-Type parameters, such as charset, to match as well."),
+				Described("Require Content-Type parameters, such as charset, to match as well. A type without a charset also allows charset=utf-8."),
 			schema.ArrayOf(parameterRecord()).Named("parameter_schema").Described("Path, query and header parameters, as in OpenAPI."),
 			schema.Field{Name: "array_length_compat", Type: schema.Boolean, Default: true, Required: true}.
 				Described("In draft 4, apply minLength and maxLength to arrays as well."),
