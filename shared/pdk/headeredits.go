@@ -42,7 +42,7 @@ func (h *Header) InheritEdits(from *Header) {
 
 // IsEdited reports whether a header was set, added or removed since TrackEdits, in any spelling.
 //
-// For the host.
+// For bundled plugins.
 func (h *Header) IsEdited(name string) bool {
 	return h.edits != nil && slices.ContainsFunc(h.edits.names, func(edited string) bool { return SameHeaderName(edited, name) })
 }

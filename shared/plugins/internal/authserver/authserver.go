@@ -78,7 +78,7 @@ func New(env pdk.Env, kind string, c Config) *Client {
 }
 
 func (p *Client) access(x *pdk.Exchange) error {
-	removeForgedHeaders(x)
+	p.removeForgedHeaders(x)
 	decide := p.askServer
 	if p.Mode == ModeOPA {
 		decide = p.askOPA
@@ -105,6 +105,7 @@ func (p *Client) access(x *pdk.Exchange) error {
 		return p.deny(x, request, response)
 	}
 	p.Admit(x, response.Header, p.UpstreamHeaders)
+	p.correctUserHeader(x, response.Header)
 	if cookies := response.Header["Set-Cookie"]; cookies != nil {
 		*x.Slot(p.cookieSlot) = cookies
 	}
@@ -119,6 +120,19 @@ func (p *Client) Admit(x *pdk.Exchange, response http.Header, names []string) {
 		for _, value := range response.Values(name) {
 			x.Request.Header.Add(name, value)
 		}
+	}
+}
+
+// correctUserHeader replaces the client's value of user_header, if there is one, with the server's.
+func (p *Client) correctUserHeader(x *pdk.Exchange, response http.Header) {
+	h := &x.Request.Header
+	if p.UserHeader == "" || h.IsEdited(p.UserHeader) {
+		return
+	}
+	sent := h.Has(p.UserHeader)
+	h.Del(p.UserHeader) // in every spelling
+	if user := joinedValue(response, p.UserHeader); sent && user != "" {
+		h.Set(p.UserHeader, user)
 	}
 }
 

@@ -201,3 +201,37 @@ func TestInvalidConfigs(t *testing.T) {
 		}
 	}
 }
+
+func TestClientCannotNameTheUser(t *testing.T) {
+	received := make(chan http.Header, 1)
+	url := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		received <- r.Header
+		w.Header().Set("X-Account", "alice")
+	})
+
+	for _, c := range []struct{ config, names, server, upstream string }{
+		{"", "Remote-User remote_user Remote-Groups Remote-Email Remote-Name X-Remote-User X-Authentik-Username X-Authentik-Groups", "", ""},
+		{"", "X-Vouch-User X-WebAuth-User X-Authenticated-User Forwarded-User", "", ""},
+		// Clients of Rocket.Chat, Swift, Cloudflare, devise_token_auth and authentik log in with these.
+		{"", "X-User-Id X-Auth-User X-Auth-Email Uid X-Authentik-Csrf Subject", "client", "client"},
+		{`,"request_headers":["Remote-User"]`, "Remote-User", "client", "client"},
+		{`,"user_header":"X-Account"`, "X-Account", "client", "alice"},
+		{`,"user_header":"X-Absent"`, "X-Absent", "client", ""},
+	} {
+		p := build(t, url, c.config)
+		for name := range strings.FieldsSeq(c.names) {
+			r := p.Do(pdktest.Request{Header: [][2]string{{name, "client"}}})
+			if server := (<-received).Get(name); server != c.server || r.Upstream.Get(name) != c.upstream {
+				t.Errorf("%s with %q: the server got %q and the upstream %q, want %q and %q", name, c.config, server, r.Upstream.Get(name), c.server, c.upstream)
+			}
+		}
+	}
+
+	p := build(t, url, "")
+	x := p.NewExchange(pdktest.Request{Header: [][2]string{{"Remote-User", "client"}}})
+	x.Request.Header.Set("Remote-User", "plugin")
+	r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
+	if got := r.Upstream.Get("Remote-User"); got != "plugin" {
+		t.Errorf("the upstream got %q, want the value of the earlier plugin", got)
+	}
+}

@@ -23,7 +23,9 @@ var impersonalHeaders = []string{
 
 // usualUserHeader matches the headers in which oauth2-proxy, Authelia, authentik and others name the user.
 var usualUserHeader = regexp.MustCompile(`(?i)^(x-)?((auth|auth-request|authenticated|authentik|forwarded|remote|vouch|webauth)-)?` +
-	`(user|user-?id|user-?name|uid|sub|subject|email|user-email)$`)
+	`(` + userAttributes + `)$`)
+
+const userAttributes = `user|user-?id|user-?name|uid|sub|subject|email|user-email`
 
 // identifyCaller publishes who the authorization server admitted.
 func (p *Client) identifyCaller(x *pdk.Exchange, response http.Header, upstreamHeaders []string) {

@@ -2,6 +2,7 @@ package authserver
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -30,11 +31,25 @@ func isForwardingHeader(name string) bool {
 	return auth.MatchesHeader(name, "Forwarded", "X-Real-IP", "X-Scheme", "X-Rewrite-URL")
 }
 
+// proxyUserHeader matches the headers that describe the user and that only proxies send, such as Authelia's Remote-User.
+// It omits names of usualUserHeader with which clients log in, such as X-User-Id and X-Auth-Email.
+var proxyUserHeader = regexp.MustCompile(`(?i)^(x-)?(auth-request|authenticated|authentik|forwarded|remote|vouch|webauth)-` +
+	`(` + userAttributes + `|groups|name)$`)
+
+// claimsUser reports whether the client has sent a header that only a proxy should. One that an earlier plugin has set
+// is not the client's, and request_headers can ask for the client's.
+func (p *Client) claimsUser(x *pdk.Exchange, name string) bool {
+	if !proxyUserHeader.MatchString(pdk.Hyphenate(name)) {
+		return false
+	}
+	return !x.Request.Header.IsEdited(name) && !auth.MatchesHeader(name, p.RequestHeaders...)
+}
+
 // removeForgedHeaders removes the headers in which a client could claim what an authorization server says, or another URL.
-func removeForgedHeaders(x *pdk.Exchange) {
+func (p *Client) removeForgedHeaders(x *pdk.Exchange) {
 	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
 		fromProxy := x.Request.Trusted && auth.MatchesHeader(f.Name, gatewayHeaders...)
-		return !fromProxy && isForwardingHeader(f.Name)
+		return (!fromProxy && isForwardingHeader(f.Name)) || p.claimsUser(x, f.Name)
 	})
 }
 
