@@ -1,7 +1,7 @@
 // Package filelog implements the file-log plugin, which appends one line per request to a file. One
 // goroutine per file writes whole lines in order, so requests never wait for the disk. With reopen, the
-// file is reopened for each write and is recreated after rotation; otherwise it stays open until
-// SIGUSR1, a reload, or until another log file needs its descriptor.
+// file is reopened for each write; otherwise it stays open until it is renamed or deleted, until
+// SIGUSR1 or a reload, or until another log file needs its descriptor.
 package filelog
 
 import (
@@ -43,7 +43,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "path", Type: schema.String, Required: true, Match: "^[^*&%%\\`]+$", Err: "not a valid filename"}.
 				Reaching(schema.ReachFiles).Described("Path of the log file. It is created if missing; its directory must exist."),
 			schema.Field{Name: "reopen", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Reopen the file for every write, to support rotation by renaming."),
+				Described("Reopen the file for every write. Otherwise a renamed or deleted file is replaced within a second."),
 			schema.CustomFieldsByLua(),
 		).With(schema.Public, "path"),
 	},
@@ -62,6 +62,8 @@ const (
 	flushTimeout = 2 * time.Second
 	// readerPoll is the interval between attempts to open a FIFO that has no reader.
 	readerPoll = 50 * time.Millisecond
+	// checkInterval is the least time between two checks that the path still names the open file.
+	checkInterval = time.Second
 )
 
 type plugin struct {
@@ -108,6 +110,7 @@ type file struct {
 
 	writing    sync.Mutex  // held during a write
 	rotated    atomic.Bool // the open file must be closed before the next write
+	checked    time.Time   // when the path was last checked; guarded by writing
 	unregister func()
 }
 
@@ -130,6 +133,10 @@ func (f *file) write(ctx context.Context, lines []byte) error {
 	}
 
 	out, err := f.open(ctx)
+	if err == nil && f.isStale(out) {
+		_ = f.closeFile()
+		out, err = f.open(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
@@ -145,12 +152,42 @@ func (f *file) write(ctx context.Context, lines []byte) error {
 	return nil
 }
 
+// isStale reports whether the path has ceased to name out, as after a rotation. It looks once per checkInterval.
+func (f *file) isStale(out *os.File) bool {
+	if time.Since(f.checked) < checkInterval {
+		return false
+	}
+	f.checked = time.Now()
+
+	held, err := out.Stat()
+	if err != nil || !held.Mode().IsRegular() {
+		return false
+	}
+	if named, err := os.Stat(f.path); err == nil && os.SameFile(held, named) {
+		return false
+	}
+	if stat, ok := held.Sys().(*syscall.Stat_t); ok && stat.Nlink == 0 {
+		return true
+	}
+
+	// A renamed file keeps the entries until its successor can be opened, which logrotate may have to create.
+	next, err := f.openPath()
+	if err != nil {
+		return false
+	}
+	_ = next.Close()
+	return true
+}
+
+// openPath creates a missing file with Kong's mode, so that log collectors running as another user can read it.
+func (f *file) openPath() (*os.File, error) {
+	return logging.OpenFile(f.path, syscall.O_NONBLOCK, 0o644)
+}
+
 // open returns the file, and opens it if necessary. For a FIFO, it waits for a reader until ctx is done.
 func (f *file) open(ctx context.Context) (*os.File, error) {
 	for ctx.Err() == nil {
-		out, err := f.pool.get(ctx, &f.handle, func() (*os.File, error) {
-			return logging.OpenFile(f.path, syscall.O_NONBLOCK, 0o644) // same mode as Kong, so that log collectors running as another user can read it
-		})
+		out, err := f.pool.get(ctx, &f.handle, f.openPath)
 		if !errors.Is(err, logging.ErrNoReader) {
 			return out, err
 		}
