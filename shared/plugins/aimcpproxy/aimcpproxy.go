@@ -128,6 +128,7 @@ func (p *plugin) passThrough(x *pdk.Exchange) error {
 	if !ownsSession(x) {
 		return unknownSession.Exit(x, mcprpc.Message{}, "the MCP session is that of another caller")
 	}
+	withholdCredentials(x)
 	x.MarkCallerUnknown() // turns caches off, whose keys lack the message and the session
 	m, refusal := mcprpc.Read(x, p.MaxBody)
 	if p.hasRules {

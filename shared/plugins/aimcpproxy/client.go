@@ -29,6 +29,8 @@ type client struct {
 	host     string
 	subjects []subject
 	deadline time.Time
+	// private is nil if the server may get all of header.
+	private *privateHeaders
 	// owner is set for a session that outlasts the request.
 	owner *sessionOwner
 
@@ -51,14 +53,16 @@ type lastResponse struct {
 	status  int
 	headers http.Header
 	reply   []byte
+	// withheld is set if the server did not get credentials that the client sent.
+	withheld bool
 }
 
-func (r *request) newClient(server source) *client {
-	c := &client{request: r, server: server, header: r.headerFor(server), host: r.hostFor(server)}
-	c.header.Set(viaHeader, strings.TrimSuffix(r.viaToken+","+r.x.Request.Header.Get(viaHeader), ","))
-	for _, s := range r.subjectsFor(server.toolSet, r.x) {
-		s.name = strings.Clone(s.name)
-		c.subjects = append(c.subjects, s)
+func (s *servedRequest) newClient(server source) *client {
+	c := &client{request: s.request, server: server, header: s.headerFor(server), host: s.hostFor(server), private: s.privateHeaders()}
+	c.header.Set(viaHeader, strings.TrimSuffix(s.viaToken+","+s.x.Request.Header.Get(viaHeader), ","))
+	for _, subject := range s.subjectsFor(server.toolSet, s.x) {
+		subject.name = strings.Clone(subject.name)
+		c.subjects = append(c.subjects, subject)
 	}
 	return c
 }
@@ -110,10 +114,10 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 		c.lastResponse = lastResponse{}
 	}
 
-	ctx := context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects, c.owner})
+	ctx := context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects, c.owner, c.private})
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	call := r.Clone(relay.WithTool(ctx, relay.Tool{Route: c.server.route, OmitsClientHeaders: !c.Server.ForwardHeaders}))
+	call := r.Clone(relay.WithTool(ctx, relay.Tool{Route: c.server.route, OmitsClientHeaders: !c.forwardsHeaders()}))
 	call.URL.Scheme = c.server.scheme()
 	call.Host = c.host
 	call.Header = c.header.Clone()
@@ -131,7 +135,7 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 
 	c.received += len(reply)
 	if r.Method == http.MethodPost {
-		c.lastResponse = lastResponse{response.StatusCode, response.Header, reply}
+		c.lastResponse = lastResponse{response.StatusCode, response.Header, reply, c.private != nil && c.private.withheld.Load()}
 	}
 	response.Header.Set("Content-Type", mcprpc.JSONType)
 	return &http.Response{StatusCode: response.StatusCode, Header: response.Header, Body: io.NopCloser(bytes.NewReader(reply))}, nil

@@ -138,7 +138,7 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	ctx = relay.WithTool(mcprpc.MarkConverted(ctx), relay.Tool{
 		Route:              to.route,
 		Headers:            slices.Collect(maps.Keys(t.Headers)),
-		OmitsClientHeaders: !r.Server.ForwardHeaders,
+		OmitsClientHeaders: !r.forwardsHeaders(),
 	})
 	call, err := http.NewRequestWithContext(ctx, method, q.path, strings.NewReader(body))
 	if err != nil {

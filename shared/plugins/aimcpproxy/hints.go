@@ -18,7 +18,8 @@ var Hints = schema.Hints{
 		layout.Group("Access control", "default_acl acl_attribute_type access_token_claim_field consumer_identifier include_consumer_groups"),
 		layout.Group("Serving and logging", "server max_request_body_size logging"),
 	},
-	Conditions: []schema.FieldCondition{layout.OnlyIf("server.session.redis", "server.session.strategy", "redis")},
+	Conditions:    []schema.FieldCondition{layout.OnlyIf("server.session.redis", "server.session.strategy", "redis")},
+	OtherDefaults: map[string][]any{"server.forward_client_headers": {true}},
 	Rules: []schema.Rule{
 		schema.Ignored("server.session.strategy server.session.redis").Unless("server.session.strategy", "client").Because("clients hold their sessions"),
 		schema.Ignored("server.session.session_ttl server.session.client").Unless("mode", listener).Because("only a listener has sessions"),

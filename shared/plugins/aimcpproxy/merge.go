@@ -53,7 +53,7 @@ func (s *servedRequest) askServers(ctx context.Context, ask func(context.Context
 			defer c.recoverInto(&c.err)
 			c.err = ask(ctx, c)
 			if c.err != nil {
-				s.logger.Warn("a merged MCP server failed", "route", c.server.routeName(), "error", c.err)
+				s.logger.Warn("a merged MCP server failed", "route", c.server.routeName(), "error", c.err.Error()+c.advice())
 			}
 		})
 	}

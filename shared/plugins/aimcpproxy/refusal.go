@@ -18,7 +18,7 @@ var scopeToken = regexp.MustCompile(`^[!#-\[\]-~]+$`)
 // firstRefusal returns the first response on which the client can act, by waiting or by logging in.
 func (s *servedRequest) firstRefusal(failed []*client) lastResponse {
 	for _, c := range failed {
-		wantsLogin := c.status == http.StatusUnauthorized && s.Server.ForwardHeaders
+		wantsLogin := c.status == http.StatusUnauthorized && s.forwardsHeaders()
 		if wantsLogin || c.status == http.StatusTooManyRequests {
 			return c.lastResponse
 		}
@@ -43,7 +43,7 @@ func (s *servedRequest) passRefusal() error {
 	case http.StatusTooManyRequests:
 		refusal.Text = "API rate limit exceeded"
 	}
-	return refusal.Exit(s.x, s.Message, fmt.Sprint("the route of a merged server responded with ", status))
+	return refusal.Exit(s.x, s.Message, fmt.Sprint("the route of a merged server responded with ", status, s.refusal.advice()))
 }
 
 func (p *plugin) forbid(x *pdk.Exchange, m mcprpc.Message, to target) error {

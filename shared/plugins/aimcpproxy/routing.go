@@ -20,7 +20,7 @@ func (r *request) headerFor(s source) http.Header {
 	for _, f := range r.x.Request.Header.Fields() {
 		name := strings.ToLower(pdk.Hyphenate(f.Name))
 		dropped := slices.ContainsFunc(unforwarded, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-		if r.Server.ForwardHeaders && !dropped {
+		if r.forwardsHeaders() && !dropped {
 			header.Add(strings.Clone(f.Name), strings.Clone(f.Value))
 		}
 	}

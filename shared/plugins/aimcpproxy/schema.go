@@ -56,7 +56,8 @@ var pluginSchema = &schema.Schema{
 					Between:     []float64{1, 1 << 31},
 					Description: "Milliseconds that a converted or merged call may take.",
 				},
-				flagField("forward_client_headers", "Send the client's headers with converted and merged calls.").Defaults(true),
+				flagField("forward_client_headers",
+					"Send the client's headers with converted and merged calls. If omitted, they are sent, but several merged servers do not get its credentials."),
 				sessionField(),
 			).Named("server").AsRequired().Described("How the gateway acts as an MCP server."),
 		).DefaultingNulls(),
@@ -145,7 +146,7 @@ type config struct {
 		Tag            string        `json:"tag"`
 		ToolPrefix     string        `json:"tool_prefix"`
 		Timeout        float64       `json:"timeout"`
-		ForwardHeaders bool          `json:"forward_client_headers"`
+		ForwardHeaders *bool         `json:"forward_client_headers"`
 		Session        sessionConfig `json:"session"`
 	} `json:"server"`
 }

@@ -60,6 +60,7 @@ type passedSubjects struct {
 	routeID  string
 	subjects []subject
 	owner    *sessionOwner
+	private  *privateHeaders
 }
 
 // appendSubjects appends the caller's subjects. If the route has identified nobody, it adds those of the calling listener.
