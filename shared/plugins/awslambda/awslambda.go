@@ -117,9 +117,16 @@ func failAfterCrash(x *pdk.Exchange, resp *relay.Response) error {
 		ErrorType string `json:"errorType"`
 	}
 	_ = json.Unmarshal(resp.Body, &crash) // some errors have no type
-	why := reason.Format(&x.Text, "the function failed with the error type %v; search its log for the request %v",
-		crash.ErrorType, resp.Header.Get("X-Amzn-Requestid"))
-	return x.WithReason(why).Fail(http.StatusBadGateway, "")
+
+	what := "the function failed"
+	if crash.ErrorType != "" {
+		what = reason.Format(&x.Text, "the function failed with the error type %v", crash.ErrorType)
+	}
+	advice := "; see its log"
+	if id := resp.Header.Get("X-Amzn-Requestid"); id != "" {
+		advice = reason.Format(&x.Text, "; search its log for the request %v", id)
+	}
+	return x.WithReason(what+advice).Fail(http.StatusBadGateway, "")
 }
 
 type badGatewayBody struct {

@@ -139,3 +139,23 @@ func TestCrashIsABadGateway(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashReasonOmitsWhatIsAbsent(t *testing.T) {
+	server := newInvokeAPI(t, true)
+	for _, c := range []struct{ body, id, want string }{
+		{`{"errorType":"KeyError"}`, "r-1", "the function failed with the error type 'KeyError'; search its log for the request 'r-1'"},
+		{`{"errorType":"KeyError"}`, "", "the function failed with the error type 'KeyError'; see its log"},
+		{`{}`, "r-1", "the function failed; search its log for the request 'r-1'"},
+		{`null`, "", "the function failed; see its log"},
+	} {
+		server.respond = func(w http.ResponseWriter, _ string) {
+			w.Header().Set("X-Amz-Function-Error", "Unhandled")
+			w.Header().Set("X-Amzn-Requestid", c.id)
+			_, _ = io.WriteString(w, c.body)
+		}
+		r := pdktest.Build(t, pdktest.Options{Plugin: awslambda.Plugin, Config: server.config(storedDefaults)}).Do(pdktest.Request{})
+		if got := r.Exchange.Ending.Reason; got != c.want {
+			t.Errorf("reason %q, want %q", got, c.want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // Reasons to refuse a token.
@@ -81,7 +82,7 @@ func Explain(err error, format string, args ...any) error {
 }
 
 // Reason returns the text of an error for operators. Only what [Explain] has added can quote values,
-// besides the provider's error code.
+// besides the provider's error code and the names in a refused certificate.
 func Reason(err error) string {
 	e, explained := errors.AsType[*explainedError](err)
 	if !explained {
@@ -95,6 +96,12 @@ func maskQuoted(err error, text string) string {
 	if !strings.Contains(text, `"`) {
 		return text
 	}
+	if certificate := tlsclient.Refusal(err); certificate != nil {
+		if before, after, found := strings.Cut(text, certificate.Error()); found {
+			return maskQuoted(err, before) + certificate.Error() + maskQuoted(err, after)
+		}
+	}
+
 	refusal, _ := errors.AsType[*Refusal](err)
 	return quoted.ReplaceAllStringFunc(text, func(value string) string {
 		if refusal != nil && value == `"`+refusal.Code+`"` {
