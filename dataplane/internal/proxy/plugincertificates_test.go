@@ -216,6 +216,9 @@ func TestPluginsVerifyCertificates(t *testing.T) {
 				tryConnection(t, ca, good, p.Name, config, "").expectArrival()
 				tryConnection(t, ca, misnamed, p.Name, config, "").expectRefusal("use its name in")
 				refusal := tryConnection(t, ca, untrusted, p.Name, config, "").expectRefusal("add its CA to lua_ssl_trusted_certificate")
+				if strings.Contains(refusal, "issuer ***") {
+					t.Errorf("the refusal masks the certificate's issuer: %s", refusal)
+				}
 
 				named := namedField.FindStringSubmatch(refusal)
 				switch {
@@ -246,4 +249,47 @@ func pathOfField(t *testing.T, paths []string, name string) string {
 		t.Fatalf("the refusal names %s, want one of %v", name, paths)
 	}
 	return paths[i]
+}
+
+// A service without TLS cannot have TLS fields, so the refusal of a model's certificate names fixes that it can have.
+func TestModelCertificateOnAPlainService(t *testing.T) {
+	t.Parallel()
+	public := tlstest.Issue(t, tlstest.Options{Name: "Public CA", CA: true})
+	private := tlstest.Issue(t, tlstest.Options{Name: "Own CA", CA: true})
+	cert := tlstest.Issue(t, tlstest.Options{Hosts: []string{"127.0.0.1"}, Issuer: private})
+	const config = `{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"m","options":{"upstream_url":"https://$TLS/"}}}`
+
+	tryConnection(t, public, cert, "ai-proxy", config, "").
+		expectRefusal("add its CA to lua_ssl_trusted_certificate, or set the service's protocol to https and tls_verify: false")
+	tryConnection(t, private, cert, "ai-proxy", config, "").expectArrival()
+	tryConnection(t, public, cert, "ai-proxy", config, `,"tls_verify":false`).expectArrival()
+
+	g := newVerifyingGateway(t, public)
+	g.serve(g.put("routes", 1, `"paths":["/"]`),
+		g.put("plugins", 1, `"name":"ai-proxy","config":%s`, strings.Replace(config, "$TLS", newTLSPeer(t, cert).address, 1)))
+	g.expectReason(g.do(chatPost("/")), "the route has no service")
+}
+
+// Each service gets its own advice, whichever has called the server first.
+func TestServicesOfOneServerGetTheirOwnFix(t *testing.T) {
+	t.Parallel()
+	peer := newTLSPeer(t, tlstest.Issue(t, tlstest.Options{Name: "Own CA", Hosts: []string{"127.0.0.1"}}))
+	fixes := map[string]string{"/secure": "add its CA to ca_certificates", "/plain": "add its CA to lua_ssl_trusted_certificate"}
+	for _, paths := range [][]string{{"/secure", "/plain"}, {"/plain", "/secure"}} {
+		g := newVerifyingGateway(t, tlstest.Issue(t, tlstest.Options{CA: true}))
+		g.serve(
+			g.put("services", 1, `"url":"https://%s","retries":0`, peer.address), g.put("routes", 1, `"paths":["/secure"],"service":1`),
+			g.put("services", 2, `"url":"http://%s","retries":0`, peer.address), g.put("routes", 2, `"paths":["/plain"],"service":2`),
+			g.put("plugins", 1, `"name":"ai-proxy","route":2,"config":{"route_type":"llm/v1/chat",
+				"model":{"provider":"openai","name":"m","options":{"upstream_url":"https://%s/"}}}`, peer.address),
+		)
+		for _, path := range paths {
+			g.expectReason(g.do(chatPost(path)), fixes[path])
+		}
+	}
+}
+
+func chatPost(path string) string {
+	const body = `{"messages":[{"role":"user","content":"hi"}]}`
+	return fmt.Sprintf("POST %s HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", path, len(body), body)
 }

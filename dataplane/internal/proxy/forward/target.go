@@ -238,6 +238,9 @@ func (u *Call) newEndpoint(settings *plan.UpstreamTLS, scheme, address, serverNa
 	k.TLS = true
 	k.ServerName = serverName
 	k.TLSID = settings.ID
+	if u.Route.Service.TLS == nil {
+		k.TLSID += " plain" // a pool's errors name fixes, and those for a service with TLS do not work here
+	}
 	return u.Node.Transport.Endpoint(k, func() *tls.Config { return settings.Config(serverName) })
 }
 
