@@ -94,6 +94,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "command line", Path: "migrate"})
 	hasKeysets := false
 	var encrypted []string
+	names := scopeNames{}
 	if r.WantsCleaned {
 		out.Cleaned = map[string]json.RawMessage{}
 	}
@@ -122,6 +123,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 			adapted.adaptDeclared(o)
 		}
 
+		names.add(kind, o)
 		out.Verified = append(out.Verified, newlyVerified(t.Kinds.ByKind(kind).Schema, o)...)
 		encrypted = append(encrypted, keyringErrors(kind, o)...)
 		out.Counts[kind]++
@@ -142,6 +144,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 		return out, err
 	}
 
+	names.replaceIDs(out.Verified)
 	if hasKeysets {
 		out.Warnings = append(out.Warnings, keysetsWarning)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,9 @@ import (
 
 // verifiedTitle introduces the lines of newlyVerified.
 const verifiedTitle = "Servers that Sluice verifies, and Kong may not have (trust their CAs, or set the field to false)"
+
+// modelServerFields says how to verify a model's server. A service without TLS cannot have tls_verify or ca_certificates.
+const modelServerFields = "its service's tls_verify, which needs an https url; with an http url, add the CA to lua_ssl_trusted_certificate"
 
 // newlyVerified returns a line for each TLS connection of a service, plugin or partial whose verification field is
 // omitted or null. For most of them, Kong before 3.14 then accepts any certificate.
@@ -32,7 +36,7 @@ func newlyVerified(s *schema.Schema, o schema.Object) (lines []string) {
 			fields = unsetVerifyFields("config.", sub.Field("config"), withRedisShorthands(config))
 		}
 		if hasOwnModelServer(config) {
-			fields = append(fields, "its service's tls_verify")
+			fields = append(fields, modelServerFields)
 		}
 		if id := schema.GetString(o, "id"); id != "" {
 			name += " " + id
@@ -40,9 +44,48 @@ func newlyVerified(s *schema.Schema, o schema.Object) (lines []string) {
 	}
 
 	for _, field := range fields {
-		lines = append(lines, fmt.Sprintf("%s[%s]: %s", s.Name, cmp.Or(name, schema.GetString(o, "id"), "no-id"), field))
+		lines = append(lines, fmt.Sprintf("%s[%s]%s: %s", s.Name, cmp.Or(name, schema.GetString(o, "id"), "no-id"), scopeOf(o), field))
 	}
 	return lines
+}
+
+// scopeOf returns what a plugin is attached to, such as " on route orders", or "".
+func scopeOf(o schema.Object) string {
+	var scopes []string
+	for _, field := range []string{"service", "route", "consumer_group", "consumer"} {
+		name := cmp.Or(schema.GetString(o, field), schema.GetString(o, field+".name"), schema.GetString(o, field+".username"), schema.GetString(o, field+".id"))
+		if name != "" {
+			scopes = append(scopes, field+" "+name)
+		}
+	}
+	if scopes == nil {
+		return ""
+	}
+	return " on " + strings.Join(scopes, " and ")
+}
+
+// scopeNames holds the names of routes and services by ID. A document may have them after their plugins.
+type scopeNames map[string]string
+
+func (n scopeNames) add(kind string, o schema.Object) {
+	id := schema.GetString(o, "id")
+	name := schema.GetString(o, "name")
+	if (kind == "routes" || kind == "services") && id != "" && name != "" {
+		n[id] = name
+	}
+}
+
+// scopeID matches a route or service in a result of scopeOf.
+var scopeID = regexp.MustCompile(` (?:route|service) [0-9a-f-]{36}`)
+
+// replaceIDs puts names in the place of the IDs in the lines of newlyVerified.
+func (n scopeNames) replaceIDs(lines []string) {
+	for i, line := range lines {
+		lines[i] = scopeID.ReplaceAllStringFunc(line, func(scope string) string {
+			start := strings.LastIndexByte(scope, ' ') + 1
+			return scope[:start] + cmp.Or(n[scope[start:]], scope[start:])
+		})
+	}
 }
 
 // hasOwnModelServer reports whether a plugin sends its service's requests to a model at an https URL of its own.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -31,7 +32,9 @@ func TestNewlyVerified(t *testing.T) {
 		{"plugins", `{"name":"rate-limiting","config":{"redis_ssl":true,"redis_ssl_verify":false}}`, ""},
 		{"plugins", `{"name":"rate-limiting","config":{"redis":{"host":"h"}}}`, ""},
 		{"plugins", `{"name":"ai-proxy","config":{"model":{"provider":"openai"}}}`, ""},
-		{"plugins", `{"name":"ai-proxy","config":{"model":{"options":{"upstream_url":"https://h"}}}}`, "plugins[ai-proxy]: its service's tls_verify"},
+		{"plugins", `{"name":"ai-proxy","config":{"model":{"options":{"upstream_url":"https://h"}}}}`, "plugins[ai-proxy]: " + modelServerFields},
+		{"plugins", `{"name":"tcp-log","route":"a","config":{"tls":true}}`, "plugins[tcp-log] on route a: config.ssl_verify"},
+		{"plugins", `{"name":"tcp-log","service":{"name":"s"},"consumer":{"username":"c"},"config":{"tls":true}}`, "plugins[tcp-log] on service s and consumer c: config.ssl_verify"},
 		{"plugins", `{"name":"unknown","config":{"ssl":true}}`, ""},
 		{"partials", `{"name":"p","type":"redis-ce","config":{"ssl":true}}`, "partials[p]: config.ssl_verify"},
 	} {
@@ -42,5 +45,21 @@ func TestNewlyVerified(t *testing.T) {
 		if got := strings.Join(newlyVerified(kinds.ByKind(c.kind).Schema, o), "\n"); got != c.want {
 			t.Errorf("newlyVerified(%s, %s) = %q, want %q", c.kind, c.entity, got, c.want)
 		}
+	}
+}
+
+func TestVerifiedPluginsNameTheirRoutes(t *testing.T) {
+	const named, unnamed = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
+	var lines []string
+	for _, id := range []string{named, unnamed} {
+		lines = append(lines, "plugins[tcp-log]"+scopeOf(schema.Object{"route": schema.Object{"id": id}})+": config.ssl_verify")
+	}
+	names := scopeNames{}
+	names.add("routes", schema.Object{"id": named, "name": "orders"})
+	names.replaceIDs(lines)
+
+	want := "plugins[tcp-log] on route orders: config.ssl_verify\n  also: plugins[tcp-log] on route " + unnamed
+	if got := strings.Join(verdict.Group(lines), "\n"); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
