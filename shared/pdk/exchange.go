@@ -463,6 +463,9 @@ type Upstream struct {
 	// header filters run. Set it before the upstream is called. The gateway clears it and streams the
 	// body for gRPC, and for bodies larger than MaxBufferedResponse.
 	BufferResponse bool
+	// SavesHeader makes the gateway keep the response headers for [Exchange.UpstreamHeader].
+	// For bundled plugins.
+	SavesHeader bool
 }
 
 // HostName returns host without its port. An IPv6 address keeps its brackets.

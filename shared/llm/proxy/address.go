@@ -21,6 +21,8 @@ func (r *request) setDestination(x *pdk.Exchange, a *attempt, identity *llm.Iden
 		return err
 	}
 	query := r.removeClientCredentials(x, a, r.query)
+	r.removeAccountSelectors(x, a, query)
+	r.removeIdentityHeaders(x, a)
 	add := a.Arguments()
 	if a.FromMessages {
 		query = pdk.WithoutQueryArg(&x.Text, query, "beta") // Anthropic's SDKs add this parameter, and Google rejects it
@@ -115,6 +117,7 @@ func (a *attempt) rewriteRequest(x *pdk.Exchange, previous *attempt) {
 	up.RawQuery = a.url.RawQuery
 	up.HasQuery = a.url.RawQuery != ""
 
+	up.SavesHeader = true
 	up.BufferResponse = up.BufferResponse || a.buffer
 	a.start = time.Now()
 	x.Secrets.Add(a.Auth.HeaderValue)

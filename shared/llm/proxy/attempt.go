@@ -20,6 +20,8 @@ type attempt struct {
 	lease *balancer.Lease
 	// translate is set when this attempt's bodies are converted between formats. Call.Translated says only that the route type allows it.
 	translate bool
+	// operatorsAccount is set if the attempt may use a key of the operator's.
+	operatorsAccount bool
 
 	url     *url.URL
 	headers [][2]string // an empty value removes the header

@@ -37,11 +37,7 @@ func (p *proxy) headerFilter(x *pdk.Exchange) error {
 	if a.succeeded && p.ModelNameHeader && a.Model.Name != "" {
 		h.Set("X-Kong-LLM-Model", a.Model.Provider+"/"+a.Model.Name)
 	}
-	if a.RouteType != llm.Preserve {
-		h.DelFunc(func(f *pdk.Field) bool {
-			return pdk.EqualFold(f.Name, "Set-Cookie") && cookieMatchesHost(f.Value, x.Upstream.Host)
-		})
-	}
+	a.removeProviderHeaders(x)
 
 	// Also check the response's Content-Type, because a request body that was too large to parse may
 	// have requested a stream.
@@ -69,19 +65,6 @@ func (p *proxy) headerFilter(x *pdk.Exchange) error {
 
 // maxErrorBodyBytes bounds how much of a streamed error response is read, in bytes.
 const maxErrorBodyBytes = 64 << 10
-
-// cookieMatchesHost reports whether a cookie's Domain attribute covers host. Such cookies belong to the
-// provider and are useless to the gateway's clients, unlike those set by other plugins.
-func cookieMatchesHost(cookie, host string) bool {
-	for attribute := range strings.SplitSeq(cookie, ";") {
-		name, domain, _ := strings.Cut(strings.TrimSpace(attribute), "=")
-		domain = strings.TrimPrefix(domain, ".")
-		if strings.EqualFold(name, "Domain") && domain != "" {
-			return strings.HasSuffix("."+host, "."+strings.ToLower(domain))
-		}
-	}
-	return false
-}
 
 // streamResponse wraps a streamed response so that it is translated, and its tokens counted, as the
 // client reads it.

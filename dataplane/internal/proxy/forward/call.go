@@ -168,7 +168,7 @@ func (u *Call) attempt(x *pdk.Exchange) (fault *transport.Error, err error) {
 		fault, err = u.tryTarget(x)
 	}
 	responded := fault == nil && err == nil
-	if responded && (mayDisplace || u.readsUpstreamHeader()) {
+	if responded && (mayDisplace || x.Upstream.SavesHeader || u.readsUpstreamHeader()) {
 		x.SaveUpstreamHeader(u.priorHeaders)
 	}
 	return fault, err
