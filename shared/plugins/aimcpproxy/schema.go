@@ -57,7 +57,7 @@ var pluginSchema = &schema.Schema{
 					Description: "Milliseconds that a converted or merged call may take.",
 				},
 				flagField("forward_client_headers",
-					"Send the client's headers with converted and merged calls. If omitted, they are sent, but several merged servers do not get its credentials."),
+					"Send the client's headers with converted and merged calls. If omitted, they are sent, but without credentials to several servers."),
 				sessionField(),
 			).Named("server").AsRequired().Described("How the gateway acts as an MCP server."),
 		).DefaultingNulls(),

@@ -222,7 +222,8 @@ func TestClientCannotNameTheUser(t *testing.T) {
 		for name := range strings.FieldsSeq(c.names) {
 			r := p.Do(pdktest.Request{Header: [][2]string{{name, "client"}}})
 			if server := (<-received).Get(name); server != c.server || r.Upstream.Get(name) != c.upstream {
-				t.Errorf("%s with %q: the server got %q and the upstream %q, want %q and %q", name, c.config, server, r.Upstream.Get(name), c.server, c.upstream)
+				t.Errorf("%s with %q: the server got %q and the upstream %q, want %q and %q",
+					name, c.config, server, r.Upstream.Get(name), c.server, c.upstream)
 			}
 		}
 	}
