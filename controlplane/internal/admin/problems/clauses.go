@@ -82,7 +82,8 @@ func (n node) isGiven(otherDefaults []any) bool {
 	if n.field.Auto || n.value == "" || len(n.elements()) == 0 {
 		return false
 	}
-	if n.field.Default == nil && n.value == false {
+	unsetMeansFalse := n.field.Default == nil && !slices.Contains(otherDefaults, true)
+	if unsetMeansFalse && n.value == false {
 		return false
 	}
 	return !n.equals(n.field.Default) && !slices.ContainsFunc(otherDefaults, n.equals)
