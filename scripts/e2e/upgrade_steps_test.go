@@ -35,6 +35,8 @@ services:
     - {name: jwt, config: {claims_to_verify: [exp]}}
     - {name: openid-connect, config: {issuer: "http://localhost:9", client_id: [shop]}}
     - {name: hmac-auth}
+    - {name: forward-auth, config: {url: "http://auth.test"}}
+    - {name: ai-mcp-proxy, config: {mode: listener, server: {tag: t}}}
     - {name: mtls-auth, config: {ca_certificates: [00000000-0000-4000-8000-000000000001]}}
     - {name: proxy-cache, config: {strategy: memory}}
     - {name: cors, config: {credentials: true}}
@@ -57,9 +59,9 @@ services:
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
 var affectedBySteps = []string{
 	"ai-proxy tls", "http-log rate-limiting",
-	"hmac-auth key-auth", "jwt", "openid-connect", "hmac-auth", "mtls-auth",
+	"hmac-auth key-auth", "jwt", "openid-connect", "hmac-auth", "mtls-auth", "forward-auth", "ai-proxy", "ai-mcp-proxy",
 	"r", "part", "moved", "mirrored",
-	"proxy-cache", "http-log", "cors", "grpc-web",
+	"proxy-cache", "http-log", "cors", "ai-mcp-proxy grpc-web",
 	"response-transformer", "ai-prompt-guard", "ai-request-transformer", "aws-lambda", "grpc-web",
 }
 
