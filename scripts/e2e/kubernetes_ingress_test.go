@@ -88,7 +88,6 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--ingress_class=nginx",
 		"--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
 	n := c.nodes[0]
-	port := n.base[strings.LastIndex(n.base, ":")+1:]
 	c.must("POST", "/services", object{"name": "own", "url": newEcho(t, "own").URL}, 201)
 	c.must("POST", "/services/own/routes", object{"paths": []string{"/own"}}, 201)
 
@@ -108,7 +107,8 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 		{"GET|strip.test:8000/api/v1", 200, `"/v1"`},
 		{"GET|strip.test/api", 200, `"/"`},
 		{"GET|root.test/", 302, "Location:[http://root.test/app]"},
-		{"GET|www.root.test/a?b", 308, "Location:[http://root.test:" + port + "/a?b]"},
+		{"GET|www.root.test/a?b", 308, "Location:[http://root.test/a?b]"},
+		{"GET|www.root.test:8000/a?b", 308, "Location:[http://root.test:8000/a?b]"},
 		{"POST|root.test/a", 413, ""},
 		{"GET|root.test/a/../admin", 500, ""},
 		{"GET|snippet.test/v2/a", 200, `"X-Forwarded-Prefix":["/v2"]`},

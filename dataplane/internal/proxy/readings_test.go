@@ -198,8 +198,11 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 			401: {"/Public/..%2Fx", "/Public/..;/x"},
 		}},
 		"exceptions to a refusal of everything else": {twoRoutes{
-			open: `"paths":["/public"]`, guarded: `"paths":["/"],"service":null`, guards: []string{`"name":"request-termination"`},
-		}, byStatus{200: {"/public/a%2Fb", "/public/a%2F..%2Fb"}, 503: {"/public/..%2Fadmin", "/public/..;/admin"}}},
+			open: `"paths":["/public","~/projects/[^/]+$"]`, guarded: `"paths":["/"],"service":null`, guards: []string{`"name":"request-termination"`},
+		}, byStatus{200: {"/projects/a%2Fb", "/public/a%2F..%2Fb"}, 503: {"/public/..%2Fadmin", "/public/..;/admin"}}},
+		"an exception to a refusal": {twoRoutes{
+			open: `"paths":["~/admin/[^/]+$"]`, guarded: `"paths":["/admin"],"service":null`, guards: []string{`"name":"request-termination"`},
+		}, byStatus{200: {"/admin/health"}, 503: {"/admin/users%2F1"}}},
 		"a pattern of its own": {twoRoutes{open: `"paths":["~/pkg/@[^/]+%2F[^/]+$","~/users/[^@/]+%40[^/]+$","~/other/[^/]+$"]`, guarded: `"paths":["/"]`}, byStatus{
 			200: {"/pkg/@a%2Fb", "/users/a%40b.c"},
 			401: {"/pkg/@a%2F..%2F..%2Fadmin", "/users/a%40b%2Fkeys", "/other/a%2Fb"},

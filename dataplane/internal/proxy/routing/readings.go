@@ -226,7 +226,7 @@ func (r *reader) add(found *plan.Route, m *router.Match, path string) {
 // sharesBackend reports whether the request could get what a route protects at a path.
 func (r *reader) sharesBackend(other *plan.Route, m *router.Match, path string) bool {
 	if other.Service == nil {
-		return other.Blocks()
+		return other.Blocks() && !r.missesEveryRoute(m, path)
 	}
 
 	protected := other.Service.Backend
@@ -234,6 +234,13 @@ func (r *reader) sharesBackend(other *plan.Route, m *router.Match, path string) 
 	reached := r.route.Service.Backend
 	reached.Path = strings.ToLower(reached.Path)
 	return reached.Reaches(protected)
+}
+
+// missesEveryRoute reports whether a reading only falls to a route that refuses all others, as "/projects/a/b" does beside
+// "~/projects/[^/]+$". That is like matching no route. A reading that has followed a ".." is not.
+func (r *reader) missesEveryRoute(m *router.Match, path string) bool {
+	hasClimbed := strings.Contains(r.forwarded, "..") && !strings.Contains(path, "..")
+	return !hasClimbed && r.covers(m, "/")
 }
 
 // upstreamPath returns the path that a route with a service forwards, without its filters and plugins.
