@@ -1,7 +1,6 @@
 package pdk
 
 import (
-	"math"
 	"slices"
 	"strings"
 
@@ -35,15 +34,29 @@ func (s *Secrets) Add(value string) {
 // Values returns what [Secrets.Add] has added. The caller must not modify it.
 func (s *Secrets) Values() []string { return s.values }
 
-// standardSecrets are the headers that are always secret.
-var standardSecrets = NewSecretNames([]string{"Authorization", "Proxy-Authorization", "Cookie", "Set-Cookie"}, false)
+// standardFilter has the headers that are always secret.
+var standardFilter = func() (f NameFilter) {
+	f.add("Cookie")
+	for _, ending := range trait.CredentialEndings() {
+		f.add(ending)
+	}
+	return f
+}()
+
+// isStandardSecret reports whether a header is secret whatever is configured.
+func isStandardSecret(name string) bool {
+	if !standardFilter.MayHave(name) {
+		return false
+	}
+	return EqualFold(name, "Cookie") || EqualFold(name, "Set-Cookie") || trait.SuggestsCredential(name)
+}
 
 // IsHeader reports whether a header's whole value is secret.
-func (s *Secrets) IsHeader(name string) bool { return standardSecrets.Has(name) || s.IsArgument(name) }
+func (s *Secrets) IsHeader(name string) bool { return isStandardSecret(name) || s.IsField(name) }
 
 // HeaderFilter returns a quick test for IsHeader, for code that asks about many headers.
 func (s *Secrets) HeaderFilter() NameFilter {
-	f := standardSecrets.filter
+	f := standardFilter
 	f.addSet(s.Workspace)
 	for _, names := range s.local {
 		f.addSet(names)
@@ -102,7 +115,7 @@ type SecretNames struct {
 }
 
 // NewSecretNames returns the set of some names, or nil if that would cover nothing. With unnamed, it also covers each
-// header and argument whose name suggests a credential.
+// argument whose name suggests a credential.
 //
 // For the host.
 func NewSecretNames(names []string, unnamed bool) *SecretNames {
@@ -161,9 +174,6 @@ func (f *NameFilter) addSet(s *SecretNames) {
 	}
 	for i := range f {
 		f[i] |= s.filter[i]
-		if s.unnamed {
-			f[i] = math.MaxUint64
-		}
 	}
 }
 
@@ -176,11 +186,13 @@ var foldedBytes = func() (table [256]byte) {
 	return table
 }()
 
+// secretNameBit hashes the last three bytes of a name, so that a filter with "key" also has X-Api-Key.
 func secretNameBit(name string) uint8 {
-	if name == "" {
+	n := len(name)
+	if n < 3 {
 		return 0
 	}
-	return uint8(len(name))*29 + foldedBytes[name[0]]*7 + foldedBytes[name[len(name)-1]]
+	return foldedBytes[name[n-3]]*29 + foldedBytes[name[n-2]]*7 + foldedBytes[name[n-1]]
 }
 
 func appendFolded(b []byte, name string) []byte {

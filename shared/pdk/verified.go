@@ -2,25 +2,12 @@ package pdk
 
 import "slices"
 
-// IsCredentialHeader reports whether upstreams commonly take a request header to say who the client is.
+// IsCredentialHeader reports whether an upstream may take a request header to say who the client is. These are the headers
+// that logs always mask, except the signature that Vercel's CDN adds to every visitor's request.
 //
 // For bundled plugins.
 func IsCredentialHeader(name string) bool {
-	switch len(name) {
-	case len("Cookie"):
-		return EqualFold(name, "Cookie") || EqualFold(name, "Apikey")
-	case len("Api-Key"):
-		return EqualFold(name, "Api-Key")
-	case len("X-Api-Key"):
-		return EqualFold(name, "X-Api-Key")
-	case len("X-Auth-Token"):
-		return EqualFold(name, "X-Auth-Token")
-	case len("Authorization"):
-		return EqualFold(name, "Authorization")
-	case len("Proxy-Authorization"):
-		return EqualFold(name, "Proxy-Authorization")
-	}
-	return false
+	return isStandardSecret(name) && !EqualFold(name, "X-Vercel-Proxy-Signature")
 }
 
 // MarkVerified records that the caller's identity stands for a token, or for the value of a header or cookie. Caches

@@ -9,14 +9,14 @@ import (
 )
 
 // Credentials names the headers, query arguments and body fields in which a config reads or sends credentials. Logs
-// and mirrors do not get their values. Authorization, Proxy-Authorization and the cookies need no declaration.
+// and mirrors do not get their values. Cookies and the headers whose name [SuggestsCredential] need no declaration.
 type Credentials struct {
 	// Read is masked in the whole workspace, because clients send their credentials to its other routes too.
 	Read []string
 	// Local is masked only where the config applies. It is for what the plugin sends, and for names with other uses.
 	Local []string
 	// Unnamed means that another server or foreign code decides what is a credential. Where the config applies, each
-	// header and query argument that [SuggestsCredential] is masked.
+	// query argument that [SuggestsCredential] is masked.
 	Unnamed bool
 }
 
@@ -46,13 +46,26 @@ func ConfigNames(config json.RawMessage, paths ...string) []string {
 
 var (
 	credentialEndings = []string{"key", "token", "secret", "password", "auth", "authorization", "jwt", "credential", "signature", "assertion"}
-	harmlessKeys      = []string{"cache-key", "idempotency-key", "websocket-key", "surrogate-key", "page_token", "pagetoken", "page-token"}
+	harmlessKeys      = []string{
+		"cache-key", "idempotency-key", "websocket-key", "surrogate-key", "page_token", "pagetoken", "page-token", "postman-token",
+	}
 )
+
+// CredentialEndings returns the endings that [SuggestsCredential] looks for.
+func CredentialEndings() []string { return slices.Clone(credentialEndings) }
 
 // SuggestsCredential reports whether a name ends like that of a credential, as X-Api-Key and access_token do.
 func SuggestsCredential(name string) bool {
-	endsWith := func(ending string) bool {
-		return len(name) >= len(ending) && strings.EqualFold(name[len(name)-len(ending):], ending)
+	return hasEnding(name, credentialEndings) && !hasEnding(name, harmlessKeys)
+}
+
+// hasEnding ignores the case of name. Each ending is in lower case, and starts with a letter.
+func hasEnding(name string, endings []string) bool {
+	for _, ending := range endings {
+		start := len(name) - len(ending)
+		if start >= 0 && name[start]|0x20 == ending[0] && strings.EqualFold(name[start:], ending) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(credentialEndings, endsWith) && !slices.ContainsFunc(harmlessKeys, endsWith)
+	return false
 }
