@@ -94,9 +94,7 @@ func (p *plugin) captureResponse(x *pdk.Exchange) error {
 
 	header := w.own.unstored().others(x)
 	w.entry = p.newEntry(x, w, header)
-	w.setsCookie = slices.ContainsFunc(header, func(f pdk.Field) bool {
-		return pdk.EqualFold(f.Name, "Set-Cookie") && f.Value != x.HashCookieLine // that one is the load balancer's
-	})
+	w.newCookie = w.setsNewCookie(x, header)
 	w.recorder = &bodyRecorder{x: x, source: r.Body, length: r.ContentLength, limit: p.maxEntry}
 	switch {
 	case x.Request.Method == "HEAD":

@@ -144,7 +144,7 @@ type requestState struct {
 	lookup  lookup
 	keyText string
 	own     ownHeaders
-	// credentials are the request's credential headers, for a second lookup.
+	// credentials are the request's credential headers.
 	credentials []pdk.Field
 	// staleID is the ID of the address at which a stale response was found, or zero.
 	staleID key
@@ -162,8 +162,8 @@ type requestState struct {
 	invalidates, freshened, superseded bool
 	// postponed is set if the lookup has yet to happen.
 	postponed bool
-	// setsCookie is set if the upstream's response has Set-Cookie.
-	setsCookie bool
+	// newCookie is set if the upstream's response sets a cookie that the request lacks.
+	newCookie bool
 }
 
 var statePool = sync.Pool{New: func() any { return new(requestState) }}

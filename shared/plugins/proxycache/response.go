@@ -30,7 +30,7 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	case d.private || d.noStore:
 		return notStored(x, "the response's Cache-Control has private or no-store; replace it with response-transformer to cache the response")
 	case !p.CacheControl && !d.public && w.startsSession(x):
-		return notStored(x, "the response sets a cookie for an anonymous client; mark it public, or remove Set-Cookie with response-transformer")
+		return notStored(x, "the response sets a cookie that the request lacks; mark it public, or remove Set-Cookie with response-transformer")
 	}
 
 	e.public = d.public
@@ -66,11 +66,42 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	return true
 }
 
-// startsSession reports whether the upstream gives a cookie to a client that the cache cannot tell from others. The body may
-// belong to that cookie, as a CSRF token does.
+// startsSession reports whether the upstream gives a new cookie to a client that the gateway has not identified. The body may
+// belong to that cookie, as a CSRF token does. The client's other cookies do not set it apart: many send consent=yes.
 func (w *requestState) startsSession(x *pdk.Exchange) bool {
-	identified := w.lookup.isPersonal() || (x.CallerKey() != "" && !x.CallerAnonymous())
-	return w.setsCookie && !identified && x.Response.Header.Has("Set-Cookie")
+	identified := x.CallerKey() != "" && !x.CallerAnonymous()
+	return w.newCookie && !identified && x.Response.Header.Has("Set-Cookie")
+}
+
+// setsNewCookie reports whether a response's headers set a cookie that is not part of the request's address.
+func (w *requestState) setsNewCookie(x *pdk.Exchange, header []pdk.Field) bool {
+	for _, f := range header {
+		if !pdk.EqualFold(f.Name, "Set-Cookie") || f.Value == x.HashCookieLine { // that one is the load balancer's
+			continue
+		}
+		name, _, _ := strings.Cut(f.Value, "=")
+		renewed := w.lookup.isPersonal() && hasCookie(w.credentials, strings.TrimSpace(name))
+		if !renewed {
+			return true
+		}
+	}
+	return false
+}
+
+// hasCookie reports whether a request's headers have a value for a cookie.
+func hasCookie(header []pdk.Field, name string) bool {
+	for _, f := range header {
+		if !pdk.EqualFold(f.Name, "Cookie") {
+			continue
+		}
+		for pair := range strings.SplitSeq(f.Value, ";") {
+			sent, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
+			if sent == name && value != "" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 const reasonVary = "the response's Vary header does not allow it"
