@@ -3,6 +3,7 @@ package proxycache
 import (
 	"context"
 	"encoding/binary"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,7 @@ const (
 	sweepInterval = 30 * time.Second
 )
 
-// entry is a stored response. It is immutable except for its LRU links.
+// entry is a stored response. It is immutable except for its LRU links and lastUse.
 type entry struct {
 	cacheAddress
 	// labels are not loaded from Redis.
@@ -57,6 +58,8 @@ type entry struct {
 	size, ownSize int64
 
 	newer, older *entry
+	// lastUse is the value of memory.clock when the entry was last saved or loaded.
+	lastUse uint64
 }
 
 // memory is a node's LRU store for the responses of all configs, limited in bytes. It is safe for
@@ -68,7 +71,9 @@ type memory struct {
 	ceiling atomic.Int64
 	used    atomic.Int64
 	swept   atomic.Int64
-	shards  [shards]shard
+	// clock orders the uses of entries across shards. Only a save advances it, so that hits do not contend for it.
+	clock  atomic.Uint64
+	shards [shards]shard
 
 	flights *flightGroup
 	urls    urlIndex
@@ -81,6 +86,8 @@ type shard struct {
 	mu      sync.Mutex
 	entries map[key]*entry
 	head    entry
+	// oldestUse is the lastUse of the oldest entry, or 0 if there is none. It is read without the lock.
+	oldestUse atomic.Uint64
 }
 
 func newMemory(limit int64) *memory {
@@ -113,7 +120,7 @@ func (m *memory) load(x *pdk.Exchange, a cacheAddress, _ key) (*entry, error) {
 		return nil, nil
 	}
 	e.unlink()
-	s.pushLocked(e)
+	s.pushLocked(e, m.clock.Load())
 	return e, nil
 }
 
@@ -145,17 +152,11 @@ func (m *memory) save(_ *pdk.Exchange, e *entry) error {
 
 	s.entries[e.id] = e
 	m.urls.add(e)
-	s.pushLocked(e)
+	s.pushLocked(e, m.clock.Add(2)-1) // after all earlier hits, and before all later ones
 	m.used.Add(e.size)
-	m.shrinkLocked(s, e)
 	s.mu.Unlock()
 
-	for i := 0; i < shards && m.used.Load() > m.ceiling.Load(); i++ {
-		other := &m.shards[(int(e.key[0])+1+i)%shards]
-		other.mu.Lock()
-		m.shrinkLocked(other, e)
-		other.mu.Unlock()
-	}
+	m.shrink()
 	return nil
 }
 
@@ -173,29 +174,36 @@ func (m *memory) remove(a cacheAddress) error {
 // under memory pressure, and again with a divisor of 1 when the pressure ends.
 func (m *memory) ShrinkCache(divisor int64) {
 	m.ceiling.Store(m.limit / divisor)
-	for evicted := true; evicted; {
-		evicted = false
-		for i := 0; i < shards && m.used.Load() > m.ceiling.Load(); i++ {
-			s := &m.shards[i]
-			s.mu.Lock()
-			if oldest := s.head.newer; oldest != &s.head {
-				m.displaceLocked(s, oldest)
-				evicted = true
-			}
-			s.mu.Unlock()
+	m.shrink()
+}
+
+// shrink evicts the least recently used entries of all shards until the store is within its limit.
+func (m *memory) shrink() {
+	for m.used.Load() > m.ceiling.Load() {
+		s := m.oldestShard()
+		if s == nil {
+			return
 		}
+		s.mu.Lock()
+		stillFull := m.used.Load() > m.ceiling.Load()
+		if oldest := s.head.newer; stillFull && oldest != &s.head {
+			m.displaceLocked(s, oldest)
+		}
+		s.mu.Unlock()
 	}
 }
 
-// shrinkLocked evicts the shard's oldest entries, except keep, until the store is within its limit.
-func (m *memory) shrinkLocked(s *shard, keep *entry) {
-	for m.used.Load() > m.ceiling.Load() {
-		oldest := s.head.newer
-		if oldest == &s.head || oldest == keep {
-			return
+// oldestShard returns the shard with the least recently used entry, or nil if all are empty.
+func (m *memory) oldestShard() (oldest *shard) {
+	earliest := uint64(math.MaxUint64)
+	for i := range m.shards {
+		use := m.shards[i].oldestUse.Load()
+		if use != 0 && use < earliest {
+			earliest = use
+			oldest = &m.shards[i]
 		}
-		m.displaceLocked(s, oldest)
 	}
+	return oldest
 }
 
 // displaceLocked drops an entry for lack of room.
@@ -279,16 +287,25 @@ func (m *memory) dropLocked(s *shard, e *entry) {
 	delete(s.entries, e.id)
 	m.urls.remove(e)
 	e.unlink()
+	s.publishOldestLocked()
 	m.used.Add(-e.size)
 }
 
 // pushLocked inserts e as the most recently used entry. The list is circular, so head.older is the
 // newest entry and head.newer is the oldest.
-func (s *shard) pushLocked(e *entry) {
+func (s *shard) pushLocked(e *entry, now uint64) {
+	e.lastUse = now
 	e.newer = &s.head
 	e.older = s.head.older
 	e.older.newer = e
 	s.head.older = e
+	s.publishOldestLocked()
+}
+
+func (s *shard) publishOldestLocked() {
+	if use := s.head.newer.lastUse; use != s.oldestUse.Load() {
+		s.oldestUse.Store(use)
+	}
 }
 
 func (e *entry) unlink() {

@@ -3,6 +3,7 @@ package proxycache
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,5 +74,29 @@ func TestPurgeCoversAResponseThatIsBeingSaved(t *testing.T) {
 	p.save(new(pdk.Exchange), &requestState{entry: &entry{body: []byte("old")}})
 	if got := m.used.Load(); got != 0 {
 		t.Errorf("got %d stored bytes, want 0", got)
+	}
+}
+
+// All entries of one URL are in one shard.
+func TestLeastRecentlyUsedEntryOfAnyShardIsEvicted(t *testing.T) {
+	const capacity = 200
+	m := newMemory(capacity * entryCost)
+	rnd := rand.New(rand.NewPCG(3, 4))
+	var order []cacheAddress // the least recently used is first
+	for step := range 2000 {
+		a := cacheAddress{id: numberedKey(step)}
+		if step/500%2 == 1 {
+			a.key = a.id
+		}
+		_ = m.save(nil, &entry{cacheAddress: a, expires: time.Unix(1, 0)})
+		order = append(order, a)
+		order = order[max(0, len(order)-capacity):]
+
+		at := rnd.IntN(len(order))
+		used := order[at]
+		if e, _ := m.load(new(pdk.Exchange), used, key{}); e == nil {
+			t.Fatalf("step %d: an entry was evicted that is among the last %d used", step, len(order)-at)
+		}
+		order = append(slices.Delete(order, at, at+1), used)
 	}
 }
