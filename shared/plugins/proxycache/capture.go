@@ -119,6 +119,10 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	storable := w.entry != nil && p.checkStorable(x, w)
+	if storable && w.flight != nil {
+		w.flight.public.Store(w.entry.public)
+	}
+
 	switch {
 	case !storable:
 		if w.superseded {

@@ -2,6 +2,7 @@ package proxycache
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -10,6 +11,9 @@ import (
 const (
 	// collapseTimeout is the longest that a request waits for another request's response.
 	collapseTimeout = 5 * time.Second
+	// otherUserTimeout is how long after a flight's start requests with other credentials wait for it, unless its
+	// response is known to be public.
+	otherUserTimeout = 100 * time.Millisecond
 	// slowClientTimeout limits how long collapsed requests wait because the client of the leading
 	// request reads its response slowly.
 	slowClientTimeout = 200 * time.Millisecond
@@ -18,6 +22,8 @@ const (
 	hitForPassTTL = 10 * time.Second
 	// maxHitForPassKeys limits the number of keys for which collapsing is disabled.
 	maxHitForPassKeys = 4096
+	// maxPublicKeys limits the number of keys that are remembered as public. Others wait only for otherUserTimeout.
+	maxPublicKeys = 4096
 )
 
 // flightGroup implements request collapsing (single flight): of several concurrent misses for the same key,
@@ -26,6 +32,8 @@ type flightGroup struct {
 	mu         sync.Mutex
 	active     map[key]*flight
 	hitForPass map[key]time.Time
+	// public has the keys whose last flight was shared and got a public response. It outlasts their entries.
+	public map[key]bool
 }
 
 // flight is an upstream request in progress. done is closed once its response is stored or found to be
@@ -33,17 +41,24 @@ type flightGroup struct {
 type flight struct {
 	key  key
 	done chan struct{}
+	// leader is the personal ID of the request that leads the flight, or zero.
+	leader  key
+	started time.Time
+	// public is set once the response is known or expected to be public.
+	public atomic.Bool
+	// shared is set once another request has joined. The group's lock guards it.
+	shared bool
 	// abandoned is valid once done is closed. It means that the flight's client reads too slowly.
 	abandoned bool
 }
 
 func newFlightGroup() *flightGroup {
-	return &flightGroup{active: map[key]*flight{}, hitForPass: map[key]time.Time{}}
+	return &flightGroup{active: map[key]*flight{}, hitForPass: map[key]time.Time{}, public: map[key]bool{}}
 }
 
 // join returns either a new flight that the caller leads, or an existing one to wait for. Both are nil
 // if collapsing is disabled for the key.
-func (f *flightGroup) join(k *key) (own, other *flight) {
+func (f *flightGroup) join(k *key, leader key) (own, other *flight) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if until, ok := f.hitForPass[*k]; ok {
@@ -54,9 +69,11 @@ func (f *flightGroup) join(k *key) (own, other *flight) {
 	}
 	other = f.active[*k]
 	if other != nil {
+		other.shared = true
 		return nil, other
 	}
-	own = &flight{key: *k, done: make(chan struct{})}
+	own = &flight{key: *k, done: make(chan struct{}), leader: leader, started: time.Now()}
+	own.public.Store(f.public[*k])
 	f.active[*k] = own
 	return own, nil
 }
@@ -72,12 +89,25 @@ func (f *flightGroup) finish(own *flight, stored bool) {
 	delete(f.active, own.key)
 	close(own.done)
 	if stored {
+		f.rememberIfPublicLocked(own)
 		return
 	}
+
+	delete(f.public, own.key)
 	if len(f.hitForPass) >= maxHitForPassKeys {
 		clear(f.hitForPass)
 	}
 	f.hitForPass[own.key] = time.Now().Add(hitForPassTTL)
+}
+
+func (f *flightGroup) rememberIfPublicLocked(own *flight) {
+	if !own.shared || !own.public.Load() || f.public[own.key] {
+		return
+	}
+	if len(f.public) >= maxPublicKeys {
+		clear(f.public)
+	}
+	f.public[own.key] = true
 }
 
 // abandon wakes the requests that wait for a flight without waiting for its response. The response is
@@ -128,44 +158,72 @@ func (s *stopwatch) stop() {
 	}
 }
 
-// joinFlight is like flightGroup.join. Requests with different credentials wait for each other, because the response may
-// be public. Once it was not, only those with equal credentials do, and anonymous requests are not affected.
-func (p *plugin) joinFlight(l *lookup, stale *entry) (own, other *flight) {
-	knownPersonal := stale != nil && !stale.public
-	if l.isPersonal() && !knownPersonal {
-		anyCredentials := l.shared.id
-		anyCredentials[0] ^= 1
-		own, other = p.flights.join(&anyCredentials)
-		if own != nil || other != nil {
-			return own, other
-		}
-	}
-	id := l.own().id
-	return p.flights.join(&id)
-}
-
 // awaitConcurrentRequest makes a cache miss wait for a concurrent request for the same resource. It returns the entry
 // that the other request stored, or the flight that this request now leads, or neither.
+//
+// Requests with any credentials first share one flight, because the response may be public. If that does not serve them,
+// those with equal credentials share one. Anonymous requests have their own.
 func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, l *lookup, url key, d *directives, stale *entry) (*entry, *flight) {
-	// If the leader's client is slow, one waiter becomes the new leader. If that one is slow too, all
-	// go to the upstream.
-	x.ReleaseTemporary()
+	anyCredentials := l.shared.id
+	anyCredentials[0] ^= 1
+	ids := []key{anyCredentials, l.own().id}
+	knownPersonal := stale != nil && !stale.public
+	if !l.isPersonal() || knownPersonal {
+		ids = ids[1:]
+	}
+
 	until := time.Now().Add(collapseTimeout)
-	for range 2 {
-		own, other := p.joinFlight(l, stale)
-		if other == nil {
+	for _, id := range ids {
+		x.ReleaseTemporary()
+		own, other := p.flights.await(&id, l.personal, stale != nil && stale.public, until)
+		if own != nil {
 			return nil, own
 		}
-		abandoned := other.wait(until)
+		if other == nil {
+			continue
+		}
+
+		e, _, err := p.find(x, l, url)
+		p.logError(err)
+		if e != nil && p.isFresh(e, d, x) {
+			return e, nil
+		}
+		if other.leader == l.personal { // it has already waited for its own user's response
+			break
+		}
+	}
+	return nil, nil
+}
+
+// await is like join, but also waits for the other flight. user is the request's personal ID, and public is set if
+// the last response was public.
+func (f *flightGroup) await(k *key, user key, public bool, until time.Time) (own, other *flight) {
+	// If the leader's client is slow, one waiter becomes the new leader. If that one is slow too, all
+	// go to the upstream.
+	for range 2 {
+		own, other = f.join(k, user)
+		if other == nil {
+			return own, nil
+		}
+
+		var abandoned bool
+		if other.leader != user && !public {
+			abandoned = other.waitIfPublic(until)
+		} else {
+			abandoned = other.wait(until)
+		}
 		if !abandoned {
 			break
 		}
 	}
+	return nil, other
+}
 
-	e, _, err := p.find(x, l, url)
-	p.logError(err)
-	if e != nil && p.isFresh(e, d, x) {
-		return e, nil
+// waitIfPublic is like wait, but gives up early unless the response turns out to be public.
+func (f *flight) waitIfPublic(until time.Time) (abandoned bool) {
+	abandoned = f.wait(f.started.Add(otherUserTimeout))
+	if abandoned || !f.public.Load() {
+		return abandoned
 	}
-	return nil, nil
+	return f.wait(until)
 }

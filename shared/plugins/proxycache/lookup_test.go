@@ -2,6 +2,7 @@ package proxycache_test
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -29,6 +30,7 @@ var users = [][]string{
 	{"Proxy-Authorization", "Bearer a"},
 	{"X-API-Key", "a"},
 	{"apikey", "a"},
+	{"Private-Token", "a"},
 	{"Cookie", "s=a"},
 	{"Cookie", "s=b"},
 	{"Cookie", "t=a"},
@@ -178,6 +180,12 @@ func TestResponseThatSetsACookie(t *testing.T) {
 		{name: "anonymous", want: "Bypass"},
 		{name: "public", control: "public", want: "Hit"},
 		{name: "for one user", header: []string{"Cookie", "s=1"}, want: "Hit"},
+		{name: "among other cookies", header: []string{"Cookie", "consent=yes", "Cookie", "a=1; s=1"}, want: "Hit"},
+		{name: "a cookie that many share", header: []string{"Cookie", "consent=yes"}, want: "Bypass"},
+		{name: "similar cookies", header: []string{"Cookie", "S=1; ss=1; a=s=1; s"}, want: "Bypass"},
+		{name: "an emptied cookie", header: []string{"Cookie", "s="}, want: "Bypass"},
+		{name: "a key that many share", header: []string{"X-Api-Key", "app"}, want: "Bypass"},
+		{name: "public for a visitor", control: "public", header: []string{"Cookie", "consent=yes"}, want: "Hit"},
 		{name: "with a lifetime", config: `,"cache_control":true`, control: "max-age=60", want: "Hit"},
 	} {
 		p := buildAdvanced(t, `"strategy":"memory"`+c.config)
@@ -197,6 +205,37 @@ func TestResponseThatSetsACookie(t *testing.T) {
 	})
 	if status := got.Get("X-Cache-Status"); status != "Miss" {
 		t.Errorf("with the load balancer's cookie: got %s, want Miss", status)
+	}
+
+	got = build(t, "").DoWith(pdktest.Request{Header: headerPairs("Cookie", "s=1")}, upstreamWith("a", "Set-Cookie", "s=1", "Set-Cookie", "csrf=2"))
+	if status := got.Get("X-Cache-Status"); status != "Bypass" {
+		t.Errorf("with a renewed cookie and a new one: got %s, want Bypass", status)
+	}
+}
+
+func TestHeadersThatSeparateUsers(t *testing.T) {
+	for want, names := range map[string]string{
+		"Miss": "Private-Token X-Access-Token X-Goog-Api-Key Api_key Ocp-Apim-Subscription-Key X-Auth-Token Cf-Access-Jwt-Assertion",
+		"Hit":  "Sec-WebSocket-Key Idempotency-Key CF-Ray X-Amz-Cf-Id X-Amzn-Trace-Id X-Azure-Ref Postman-Token X-Vercel-Proxy-Signature",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			p := build(t, "")
+			p.Do(pdktest.Request{Header: headerPairs(name, "alice")})
+			if got := p.Do(pdktest.Request{}).Get("X-Cache-Status"); got != want {
+				t.Errorf("after a request with %s, an anonymous one got %s, want %s", name, got, want)
+			}
+		}
+	}
+}
+
+// A CDN proves itself to the origin with one secret for all visitors.
+func TestVisitorsBehindACDNShareEntries(t *testing.T) {
+	p := build(t, "")
+	for i, want := range []string{"Miss", "Hit"} {
+		q := pdktest.Request{Header: headerPairs("X-Origin-Secret", "cdn", "CF-Ray", strconv.Itoa(i))}
+		if got := p.Do(q).Get("X-Cache-Status"); got != want {
+			t.Errorf("visitor %d got %s, want %s", i, got, want)
+		}
 	}
 }
 
@@ -227,7 +266,18 @@ func TestRequestBodies(t *testing.T) {
 
 // Four users send five requests each at once, and again once the entries have expired.
 func TestMissesOfUsersCollapse(t *testing.T) {
-	for control, want := range map[string][]int64{"public": {1, 1}, "": {16, 4}, "private": {20, 20}} {
+	for _, c := range []struct {
+		control string
+		latency time.Duration
+		want    []int64
+	}{
+		{"public", 70 * time.Millisecond, []int64{1, 1}},
+		{"public", time.Second, []int64{4, 1}},
+		{"", 70 * time.Millisecond, []int64{4, 4}},
+		{"", time.Second, []int64{4, 4}},
+		{"private", time.Second, []int64{20, 20}},
+	} {
+		control := c.control
 		synctest.Test(t, func(t *testing.T) {
 			p := build(t, `{"strategy":"memory","cache_ttl":3}`)
 			var got []int64
@@ -239,7 +289,7 @@ func TestMissesOfUsersCollapse(t *testing.T) {
 					work.Go(func() {
 						r := p.DoWith(pdktest.Request{Header: headerPairs("Cookie", cookie), At: time.Now()}, func(x *pdk.Exchange) pdktest.Response {
 							calls.Add(1)
-							time.Sleep(time.Second)
+							time.Sleep(c.latency)
 							x.UpstreamFirst = time.Now()
 							return upstreamWith(cookie, "Cache-Control", control)(x)
 						})
@@ -252,11 +302,74 @@ func TestMissesOfUsersCollapse(t *testing.T) {
 				got = append(got, calls.Load())
 				time.Sleep(4 * time.Second)
 			}
-			if !slices.Equal(got, want) {
-				t.Errorf("%q: got %v upstream calls, want %v", control, got, want)
+			if !slices.Equal(got, c.want) {
+				t.Errorf("%q after %v: got %v upstream calls, want %v", control, c.latency, got, c.want)
 			}
 		})
 	}
+}
+
+// Alice's request takes 3 s, of which her response's body may take a part. Bob's would take no time.
+func TestUserWaitsForAnotherOnlyIfTheResponseIsPublic(t *testing.T) {
+	for _, c := range []struct {
+		name, earlier, control string
+		slowBody               bool
+		after, want            time.Duration
+	}{
+		{name: "at once", want: 100 * time.Millisecond},
+		{name: "later", after: time.Second},
+		{name: "after a personal response", earlier: "max-age=1", after: time.Second},
+		{name: "after a public response", earlier: "public", control: "public", want: 3 * time.Second},
+		{name: "personal headers", slowBody: true, want: 100 * time.Millisecond},
+		{name: "public headers", control: "public", slowBody: true, want: 3 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := build(t, `{"strategy":"memory","cache_ttl":5,"storage_ttl":60}`)
+			from := func(user string) pdktest.Request {
+				return pdktest.Request{Header: headerPairs("Cookie", "s="+user), At: time.Now()}
+			}
+			if c.earlier != "" {
+				p.DoWith(from("carol"), upstreamWith("c", "Cache-Control", c.earlier))
+				time.Sleep(20 * time.Second)
+			}
+
+			var alice sync.WaitGroup
+			defer alice.Wait()
+			alice.Go(func() {
+				x := p.NewExchange(from("alice"))
+				defer p.Phases.Log(x)
+				_ = p.Phases.Access(x)
+				if c.slowBody {
+					x.Source = pdk.SourceUpstream
+					x.Response.Status = 200
+					x.Response.ContentLength = 1
+					x.Response.Body = slowBody{}
+					x.Response.Header.Set("Content-Type", "text/plain")
+					x.Response.Header.Set("Cache-Control", c.control)
+					_ = p.Phases.Capture(x)
+					_ = p.Phases.HeaderFilter(x)
+					_, _ = x.Response.Body.Read(make([]byte, 1))
+					return
+				}
+				time.Sleep(3 * time.Second)
+			})
+			synctest.Wait()
+			time.Sleep(c.after)
+
+			began := time.Now()
+			p.DoWith(from("bob"), upstreamWith("b"))
+			if got := time.Since(began); got != c.want {
+				t.Errorf("%s: Bob waited %v, want %v", c.name, got, c.want)
+			}
+		})
+	}
+}
+
+type slowBody struct{}
+
+func (slowBody) Read([]byte) (int, error) {
+	time.Sleep(3 * time.Second)
+	return 1, io.EOF
 }
 
 // Release 0.11.0 stores any user's response under the field of an anonymous request, with the suffix ":2".

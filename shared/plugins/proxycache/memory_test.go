@@ -52,11 +52,25 @@ func TestMemoryLimitsCoverEverythingThatIsKept(t *testing.T) {
 func TestMemoryOfUncacheableURLsIsBounded(t *testing.T) {
 	flights := newMemory(1).flights
 	for i := range maxHitForPassKeys + 1 {
-		own, _ := flights.join(new(numberedKey(i)))
+		own, _ := flights.join(new(numberedKey(i)), key{})
 		flights.finish(own, false)
 	}
 	if got := len(flights.hitForPass) + len(flights.active); got > maxHitForPassKeys {
 		t.Errorf("got %d keys, want at most %d", got, maxHitForPassKeys)
+	}
+}
+
+func TestMemoryOfPublicURLsIsBounded(t *testing.T) {
+	flights := newFlightGroup()
+	for i := range maxPublicKeys + 1 {
+		k := numberedKey(i)
+		own, _ := flights.join(&k, key{1})
+		flights.join(&k, key{2})
+		own.public.Store(true)
+		flights.finish(own, true)
+	}
+	if got := len(flights.public); got == 0 || got > maxPublicKeys {
+		t.Errorf("got %d keys, want 1 to %d", got, maxPublicKeys)
 	}
 }
 

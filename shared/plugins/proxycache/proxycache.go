@@ -348,7 +348,7 @@ func (p *plugin) forward(x *pdk.Exchange, l *lookup, url key, d *directives, sta
 	switch {
 	case mayServeStale && r.stale.isWithin(r.stale.staleWhileRevalidate, x.Start):
 		r.background = true
-		own, _ = p.flights.join(&stale.id)
+		own, _ = p.flights.join(&stale.id, key{})
 		if own == nil { // a refresh is running or has just failed
 			hit = r.stale
 		}

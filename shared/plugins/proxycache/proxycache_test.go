@@ -522,12 +522,16 @@ func BenchmarkHit(b *testing.B) {
 	p := build(b, "")
 	p.Do(pdktest.Request{})
 	x, template := new(pdk.Exchange), p.NewExchange(pdktest.Request{})
+	names := strings.Fields("Connection User-Agent Accept Accept-Encoding Accept-Language Referer Sec-Fetch-Mode Sec-Fetch-Site Sec-Ch-Ua Priority")
 	for b.Loop() {
 		x.Reset()
 		x.Route, x.Start, x.Upstream = template.Route, template.Start, template.Upstream
 		header := x.Request.Header
 		x.Request = template.Request
 		x.Request.Header = header
+		for _, name := range names {
+			x.Request.Header.Add(name, "a")
+		}
 		_ = p.Phases.Access(x)
 	}
 }
