@@ -20,7 +20,7 @@ import (
 
 const (
 	// redisIndexPrefix starts the name of the set that lists a URL's entries, each as its cache key followed
-	// by its hash field.
+	// by the hash field of its anchor.
 	redisIndexPrefix = "sluice:proxy-cache:2-url:"
 	// maxIndexSize limits that set, because its members outlive their entries. A URL with a larger set is invalidated.
 	maxIndexSize = 1 << 16
@@ -160,7 +160,11 @@ func (k *key) redisIndex() string { return redisIndexPrefix + hex.EncodeToString
 
 var errIndexFull = errors.New("the URL has too many entries in Redis")
 
-func (a *cacheAddress) indexMember() string { return hex.EncodeToString(a.key[:]) + a.redisField() }
+func (a *cacheAddress) indexMember(url key) string {
+	return hex.EncodeToString(a.key[:]) + a.anchor(url).field
+}
+
+func (s *redisStore) isIndexed(url key) bool { return url != key{} && !s.unindexed.Load() }
 
 // index adds an entry to the set of its URL, and reports whether it is new there. A full set is first
 // dropped with its entries.
@@ -182,7 +186,7 @@ func (s *redisStore) addToIndex(e *entry, lifetime time.Duration) (added bool, e
 
 	name := e.url.redisIndex()
 	pipe := s.client.Pipeline()
-	addition := pipe.SAdd(ctx, name, e.indexMember())
+	addition := pipe.SAdd(ctx, name, e.indexMember(e.url))
 	size := pipe.SCard(ctx, name)
 	left := pipe.PTTL(ctx, name)
 
@@ -201,19 +205,26 @@ func (s *redisStore) addToIndex(e *entry, lifetime time.Duration) (added bool, e
 	return addition.Val() > 0, err
 }
 
-// readIfIndexed reads a resource, and drops it if the set of its URL lacks it. Redis evicts keys one by one,
-// so the resource may have outlived the set and missed an invalidation.
-func (s *redisStore) readIfIndexed(ctx context.Context, a cacheAddress, url key) (*entry, error) {
+// readIfAnchored reads a resource, unless its generation has ended. It drops the anchor if the set of its URL lacks it.
+// Redis evicts keys one by one, so the anchor may have outlived the set and missed an invalidation.
+func (s *redisStore) readIfAnchored(ctx context.Context, a cacheAddress, url key) (*entry, error) {
+	r := a.resource()
+	anchor := a.anchor(url)
 	pipe := s.client.Pipeline()
-	value := pipe.HGet(ctx, a.key.redisKey(), a.redisField())
-	member := pipe.SIsMember(ctx, url.redisIndex(), a.indexMember())
+	value := pipe.HGet(ctx, r.name, r.field)
+	generation := new(goredis.StringCmd)
+	if a.separate {
+		generation = pipe.HGet(ctx, anchor.name, anchor.field)
+	}
+	member := goredis.NewBoolResult(true, nil)
+	if s.isIndexed(url) {
+		member = pipe.SIsMember(ctx, url.redisIndex(), a.indexMember(url))
+	}
+
 	ctx = redis.Optional(ctx, "sismember", "scard")
 	_, err := pipe.Exec(ctx)
-	if value.Val() == "" {
-		if errors.Is(err, goredis.Nil) {
-			err = nil
-		}
-		return nil, err
+	if value.Val() == "" || (a.separate && generation.Val() == "") {
+		return nil, ignoreNil(err)
 	}
 
 	indexed, err := member.Result()
@@ -226,11 +237,11 @@ func (s *redisStore) readIfIndexed(ctx context.Context, a cacheAddress, url key)
 	switch {
 	case indexed, redis.IsCommandRefused(err):
 		b, _ := value.Bytes() // cannot fail, because HGET returned a value
-		return decodeVariants(b, a), nil
+		return decodeGeneration(b, a, generation.Val()), nil
 	case err != nil:
 		return nil, err
 	}
-	return nil, s.remove(a) //nolint:contextcheck // it has its own timeout
+	return nil, s.delete(ctx, anchor)
 }
 
 func (s *redisStore) invalidate(url key) error {

@@ -74,7 +74,7 @@ func (p *plugin) addressOf(x *pdk.Exchange, body *key) cacheAddress {
 	b = appendArguments(b, arguments)
 	b = append(b, '|')
 	b = p.appendHeaders(b, x)
-	a := cacheAddress{key: sha256.Sum256(b), workspace: x.Workspace}
+	a := cacheAddress{key: sha256.Sum256(b), workspace: x.Workspace, separate: *body != key{}}
 
 	b = append(b[:0], a.key[:]...)
 	if *body != (key{}) {

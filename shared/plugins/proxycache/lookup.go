@@ -39,6 +39,7 @@ func (l *lookup) own() cacheAddress {
 func (l *lookup) at(id key) cacheAddress {
 	a := l.shared
 	a.id = id
+	a.separate = a.separate || id != l.shared.id
 	return a
 }
 

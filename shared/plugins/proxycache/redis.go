@@ -1,6 +1,7 @@
 package proxycache
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -25,7 +26,7 @@ const (
 )
 
 // redisStore keeps one hash per cache key: "workspace:resource ID:3" -> encoded variants. Each such field
-// has a second one for its labels.
+// has a second one for its labels. Separate resources have a hash each; see generationSuffix.
 type redisStore struct {
 	client   *redis.Client
 	pluginID string
@@ -68,33 +69,51 @@ func (s *redisStore) load(x *pdk.Exchange, a cacheAddress, url key) (*entry, err
 	}
 	ctx, cancel := s.client.Context()
 	defer cancel()
-	if url == (key{}) || s.unindexed.Load() {
-		return s.read(ctx, a, a.redisField())
+	if !a.separate && !s.isIndexed(url) {
+		return s.read(ctx, a, a.resource(), "")
 	}
-	return s.readIfIndexed(ctx, a, url)
+	return s.readIfAnchored(ctx, a, url)
 }
 
 // storedSize returns the size in bytes of a resource's variants, or 0 if there are none.
 func (s *redisStore) storedSize(a *cacheAddress) (int64, error) {
 	ctx, cancel := s.client.Context()
 	defer cancel()
-	size, err := s.client.HStrLen(redis.Optional(ctx, "hstrlen"), a.key.redisKey(), a.redisField()).Result()
+	r := a.resource()
+	size, err := s.client.HStrLen(redis.Optional(ctx, "hstrlen"), r.name, r.field).Result()
 	if !redis.IsCommandRefused(err) {
 		return size, err
 	}
-	value, err := s.client.HGet(ctx, a.key.redisKey(), a.redisField()).Result()
-	if errors.Is(err, goredis.Nil) {
-		return 0, nil
-	}
+	value, err := s.get(ctx, r)
 	return int64(len(value)), err
 }
 
-func (s *redisStore) read(ctx context.Context, a cacheAddress, field string) (*entry, error) {
-	b, err := s.client.HGet(ctx, a.key.redisKey(), field).Bytes()
-	if err != nil && !errors.Is(err, goredis.Nil) {
-		return nil, err
+// get returns the value of a hash field, which is empty if there is none.
+func (s *redisStore) get(ctx context.Context, r redisResource) ([]byte, error) {
+	b, err := s.client.HGet(ctx, r.name, r.field).Bytes()
+	return b, ignoreNil(err)
+}
+
+func ignoreNil(err error) error {
+	if errors.Is(err, goredis.Nil) {
+		return nil
 	}
-	return decodeVariants(b, a), nil
+	return err
+}
+
+// read returns the variants of a resource, or nil. generation is "" unless the resource is separate.
+func (s *redisStore) read(ctx context.Context, a cacheAddress, r redisResource, generation string) (*entry, error) {
+	b, err := s.get(ctx, r)
+	return decodeGeneration(b, a, generation), err
+}
+
+// decodeGeneration returns nil if a resource's value is of another generation.
+func decodeGeneration(value []byte, a cacheAddress, generation string) *entry {
+	variants, current := bytes.CutSuffix(value, []byte(generation))
+	if !current {
+		return nil
+	}
+	return decodeVariants(variants, a)
 }
 
 func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
@@ -114,21 +133,28 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 
 	now := later(x.Start, x.UpstreamFirst)
 	lifetime := max(e.expires.Sub(now), time.Millisecond)
-	keepVariants := e.isNegotiated()
+	var newInIndex bool // then what is stored may have missed an invalidation
+	var err error
 	if e.url != (key{}) { // first, so that a failure leaves no entry that cannot be invalidated
-		added, err := s.index(e, lifetime)
+		newInIndex, err = s.index(e, lifetime)
 		if err != nil {
 			return err
 		}
-		keepVariants = keepVariants && !added // variants that were not in the index may have missed an invalidation
 	}
 
 	ctx, cancel := s.client.Context()
 	defer cancel()
-	name := e.key.redisKey()
-	field := e.redisField()
-	if keepVariants {
-		old, err := s.read(ctx, e.cacheAddress, field) // if a concurrent write loses a variant, that only causes one more cache miss
+	var generation string
+	if e.separate {
+		generation, err = s.joinGeneration(ctx, e, lifetime, newInIndex)
+		if err != nil {
+			return err
+		}
+	}
+
+	r := e.resource()
+	if e.isNegotiated() && !newInIndex {
+		old, err := s.read(ctx, e.cacheAddress, r, generation) // if a concurrent write loses a variant, that only causes one more cache miss
 		if err != nil {
 			return err
 		}
@@ -138,9 +164,15 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		lifetime = max(lifetime, v.expires.Sub(now))
 	}
 
+	value := append(encodeVariants(e), generation...)
+	return s.write(ctx, r.name, lifetime, r.field, value, r.field+labelsSuffix, encodeLabels(e))
+}
+
+// write sets fields of a hash, and makes it last for lifetime or as long as its other resources.
+func (s *redisStore) write(ctx context.Context, name string, lifetime time.Duration, values ...any) error {
 	pipe := s.client.Pipeline()
 	left := pipe.PTTL(ctx, name)
-	written := pipe.HSet(ctx, name, field, encodeVariants(e), field+labelsSuffix, encodeLabels(e))
+	written := pipe.HSet(ctx, name, values...)
 	expiry := pipe.PExpire(ctx, name, lifetime)
 	fields := pipe.HLen(ctx, name)
 	_, err := pipe.Exec(redis.Optional(ctx, "pttl"))
@@ -163,7 +195,11 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 func (s *redisStore) remove(a cacheAddress) error {
 	ctx, cancel := s.client.Context()
 	defer cancel()
-	return s.client.HDel(ctx, a.key.redisKey(), a.redisField(), a.redisField()+labelsSuffix).Err()
+	return s.delete(ctx, a.resource())
+}
+
+func (s *redisStore) delete(ctx context.Context, r redisResource) error {
+	return s.client.HDel(ctx, r.name, r.field, r.field+labelsSuffix).Err()
 }
 
 // filterFields returns the Redis hash fields of the resources in the selection's workspace.
@@ -175,12 +211,21 @@ func (s *entrySelector) filterFields(fields []string) []string {
 func (s *redisStore) find(ctx context.Context, which *entrySelector) (*entry, error) {
 	fields, err := s.client.HKeys(ctx, which.key.redisKey()).Result()
 	for _, field := range which.filterFields(fields) {
-		variants, err := s.read(ctx, cacheAddress{key: which.key}, field)
+		variants, err := s.readListed(ctx, which.key, field)
 		if e := variants.firstUnexpired(time.Now()); err != nil || e != nil {
 			return e, err
 		}
 	}
 	return nil, err
+}
+
+// readListed returns the variants that a field in the hash of a cache key stands for.
+func (s *redisStore) readListed(ctx context.Context, k key, field string) (*entry, error) {
+	r := redisResource{k.redisKey(), field}
+	if isGenerationField(field) {
+		return s.readNewest(ctx, k, r)
+	}
+	return s.read(ctx, cacheAddress{key: k}, r, "")
 }
 
 func (s *redisStore) evict(ctx context.Context, which *entrySelector) (bool, error) {

@@ -2,7 +2,9 @@ package proxycache_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
@@ -66,5 +68,109 @@ func TestShortLivedEntryDoesNotExpireAnotherHosts(t *testing.T) {
 	ttl, err := server.Do("TTL", "sluice:proxy-cache:2:"+key)
 	if seconds, _ := ttl.(int64); seconds < 1800 {
 		t.Errorf("got a TTL of %v s, %v, want about 3600", ttl, err)
+	}
+}
+
+func visitor(n int) pdktest.Request {
+	return pdktest.Request{Header: headerPairs("Cookie", fmt.Sprint("_ga=", n)), At: time.Now()}
+}
+
+// redisBytes returns the size of all values in Redis hashes and sets.
+func redisBytes(server *redistest.Server) int64 {
+	reply, _ := server.Do("EVAL", `local n = 0
+	for _, name in ipairs(redis.call("KEYS", "*")) do
+		local read = redis.call("TYPE", name).ok == "set" and "SMEMBERS" or "HVALS"
+		for _, value in ipairs(redis.call(read, name)) do n = n + #value end
+	end return n`, 0)
+	n, _ := reply.(int64)
+	return n
+}
+
+func TestVisitorsEntriesExpireAndLeaveTheSharedOneInRedis(t *testing.T) {
+	testkit.Integration(t)
+	for name, request := range map[string]func(int) pdktest.Request{
+		"cookies": visitor,
+		"bodies":  func(n int) pdktest.Request { return pdktest.Request{Body: fmt.Sprint(n), At: time.Now()} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := redistest.Start(t)
+			p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
+			lasting := upstreamWith("a", "Cache-Control", "max-age=3600")
+			p.DoWith(pdktest.Request{At: time.Now()}, lasting)
+			p.DoWith(request(-1), lasting)
+			for i := range 4100 {
+				p.DoWith(request(i), upstreamWith("b", "Cache-Control", "max-age=1"))
+			}
+
+			testkit.Eventually(t, func() error {
+				if n := redisBytes(server); n <= 0 || n > 2000 {
+					return fmt.Errorf("got %d bytes in Redis, want only two small entries", n)
+				}
+				return nil
+			})
+			for _, q := range []pdktest.Request{{At: time.Now()}, request(-1)} {
+				if got := p.DoWith(q, lasting).Get("X-Cache-Status"); got != "Hit" {
+					t.Errorf("%+v got %s, want Hit", q, got)
+				}
+			}
+		})
+	}
+}
+
+func TestCommandsReachVisitorsEntriesInRedis(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
+	upstream := upstreamWith("a", "Cache-Control", "max-age=3600", "Cache-Tag", "t", "Vary", "A")
+	key := p.DoWith(visitor(0), upstream).Get("X-Cache-Key")
+	command := func(name, arguments string) any {
+		t.Helper()
+		result, err := proxycache.Advanced.Command(t.Context(), p.Env.Node, name, []byte(strings.ReplaceAll(arguments, "KEY", key)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return result
+	}
+	visit := func(after, want string) {
+		t.Helper()
+		for n := range 3 {
+			q := visitor(n / 2)
+			q.Header = append(q.Header, [2]string{"A", fmt.Sprint(n)})
+			if got := p.DoWith(q, upstream).Called; got != (want == "Miss") {
+				t.Errorf("after %s, request %d: upstream called: %t, want a %s", after, n, got, want)
+			}
+		}
+	}
+
+	visit("the start", "Miss")
+	if got, _ := command("get", `{"key":"KEY"}`).(proxycache.Answer); got.Body != "a" {
+		t.Errorf("get returned %+v, want a visitor's entry", got)
+	}
+	for _, c := range [][3]string{
+		{"purge", `{"tag":"other"}`, "Hit"},
+		{"purge", `{"prefix":"/other"}`, "Hit"},
+		{"purge", `{"route":"other"}`, "Hit"},
+		{"delete", `{"key":"KEY","workspace":"other"}`, "Hit"},
+		{"delete", `{"key":"KEY"}`, "Miss"},
+		{"purge", `{"tag":"t"}`, "Miss"},
+		{"purge", `{"prefix":"/"}`, "Miss"},
+		{"purge", `{"route":"` + route.ID + `"}`, "Miss"},
+		{"purge", `{}`, "Miss"},
+	} {
+		command(c[0], c[1])
+		visit(c[1], c[2])
+	}
+
+	server.Must("DEL", "sluice:proxy-cache:2:"+key)
+	visit("a purge by key in release 0.11.0", "Miss")
+	server.Must("DEL", strings.Trim(server.Must("KEYS", "*-url:*"), "[]"))
+	visit("the loss of the URL's index", "Miss")
+	server.Must("DEL", strings.Trim(server.Must("KEYS", "*-url:*"), "[]"))
+	p.DoWith(visitor(9), upstream)
+	visit("another visitor has created the index again", "Miss")
+
+	command("delete", `{"key":"KEY"}`)
+	if got := command("get", `{"key":"KEY"}`); got != nil {
+		t.Errorf("get returned %+v after a purge, want nothing", got)
 	}
 }

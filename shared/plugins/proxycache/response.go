@@ -36,6 +36,7 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	e.public = d.public
 	if e.public {
 		e.id = w.lookup.shared.id
+		e.separate = w.lookup.shared.separate
 	}
 	if !e.recordVary(w.own, &x.Request.Header) {
 		return notStored(x, reasonVary)

@@ -31,6 +31,9 @@ type cacheAddress struct {
 	// id is a hash that identifies the resource unambiguously.
 	key, id   key
 	workspace string
+	// separate is set if id depends on the request's credentials or body, so that clients can make any number of
+	// resources under one key.
+	separate bool
 }
 
 // entrySelector is the part of the cache that an Admin API call applies to.
