@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -104,5 +105,28 @@ func TestUpgradeFromReleaseRefusesUnknownPurgeFilters(t *testing.T) {
 	out, err := newClusterWithBinaries(t, olderFormatBinaries(t), 0).cli().try("purge", "--tag", "a")
 	if err == nil || !strings.Contains(out+err.Error(), "cannot purge by tag") {
 		t.Errorf("with the release's control plane: got %q, %v, want a refusal", out, err)
+	}
+}
+
+// The release purges while the node that stored a visitor's entry is cut off.
+func TestUpgradeFromReleasePurgesAVisitorsEntry(t *testing.T) {
+	released := releaseBinaries(t)
+	r := newPurgeRig(t)
+	r.addRoutePlugin("redis", "proxy-cache-advanced", object{"strategy": "redis", "redis": json.RawMessage(redistest.Start(t).Config())})
+	r.catchUp()
+	old := r.newNode()
+	old.dir = released
+	old.start()
+	old.awaitReady()
+	r.awaitState(old, "applied")
+	r.cutOff()
+
+	visit := func() http.Header { return r.n.get("/redis/a", headers{"Cookie", "s=1"}).header }
+	key := visit().Get("X-Cache-Key")
+	for _, c := range [][2]string{{"?tag=b", "Hit"}, {"/" + key, "Miss"}, {"?tag=a", "Miss"}, {"?route=redis", "Miss"}, {"?prefix=/redis", "Miss"}, {"", "Miss"}} {
+		r.must("DELETE", "/proxy-cache-advanced"+c[0], nil, 204)
+		if got := visit().Get("X-Cache-Status"); got != c[1] {
+			t.Errorf("after DELETE %q: got %s, want %s", c[0], got, c[1])
+		}
 	}
 }
