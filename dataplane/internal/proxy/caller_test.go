@@ -34,7 +34,7 @@ func TestEveryLoginWithEveryCacheAndLimiter(t *testing.T) {
 	t.Parallel()
 	g := newSecureGateway(t)
 	t.Run("no plugin", func(t *testing.T) {
-		request := plugintest.Request{Headers: map[string]string{"X-Token": "{{.User}}"}}
+		request := plugintest.Request{Headers: map[string]string{"X-Visitor": "{{.User}}"}}
 		g.checkLogin(t, "", &plugintest.Login{Request: request, Cached: "together", Counted: "together"})
 	})
 	for _, p := range plugins.All {

@@ -329,10 +329,10 @@ func TestLogsKeepWhatIsNamedOrHarmless(t *testing.T) {
 				`"header":"return kong.request.get_header('apikey')","arg":"return kong.request.get_query_arg('apikey')"`),
 		)
 
-		node.do("GET /p?apikey=alices-key&key=1&code=US HTTP/1.1\r\nHost: h\r\nApikey: alices-key\r\nCookie: a=b\r\nX-Token: t\r\n\r\n")
+		node.do("GET /p?apikey=alices-key&key=1&code=US HTTP/1.1\r\nHost: h\r\nApikey: alices-key\r\nCookie: a=b\r\nX-Token: t\r\nIdempotency-Key: i\r\n\r\n")
 		for name, parts := range map[string][]string{
 			"named":   {"alices-key alices-key b a=b /p?apikey=REDACTED&key=1&code=US\n"},
-			"entries": {`"header":"alices-key"`, `"arg":"alices-key"`, `"cookie":"REDACTED"`, `"x-token":"t"`, `"x-consumer-username":"alice"`},
+			"entries": {`"header":"alices-key"`, `"arg":"alices-key"`, `"cookie":"REDACTED"`, `"x-token":"REDACTED"`, `"idempotency-key":"i"`, `"x-consumer-username":"alice"`},
 		} {
 			testkit.WaitFor(t, "the log "+name, func() bool { return g.read(t, name) != "" })
 			for _, want := range parts {

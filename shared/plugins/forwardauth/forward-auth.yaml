@@ -11,14 +11,17 @@ cases:
   - config: {url: "http://$SINK"}
 benchmark: {config: {url: "http://$UPSTREAM/"}}
 logins:
-  - config: {url: "http://$PEER", upstream_headers: [X-User]}
+  # Caches take X-Token for a credential that the upstream may check too, but not X-Ticket.
+  - config: {url: "http://$PEER", request_headers: [X-Ticket], upstream_headers: [X-User]}
+    peer: &inspector
+      status: '{{if not (.Header.Get "X-Ticket")}}401{{end}}'
+      headers: {X-User: '{{.Header.Get "X-Ticket" | printf "%.3s"}}'}
+    request: {headers: {X-Ticket: "{{.User}}-{{.N}}"}}
+  - variant: names a role
+    config: {url: "http://$PEER", upstream_headers: [X-Role]}
     peer: &authorizer
       status: '{{if not (.Header.Get "X-Token")}}401{{end}}'
       headers: {X-User: '{{.Header.Get "X-Token" | printf "%.3s"}}', X-Role: staff}
-    request: {headers: {X-Token: "{{.User}}-{{.N}}"}}
-  - variant: names a role
-    config: {url: "http://$PEER", upstream_headers: [X-Role]}
-    peer: *authorizer
     request: {headers: {X-Token: "{{.User}}"}}
     counted: together
   - variant: names nobody
@@ -28,15 +31,15 @@ logins:
     cached: never
     counted: together
   - variant: policy only
-    config: {url: "http://$PEER", policy_only: true}
-    peer: *authorizer
-    request: {headers: {X-Token: "{{.User}}"}}
+    config: {url: "http://$PEER", request_headers: [X-Ticket], policy_only: true}
+    peer: *inspector
+    request: {headers: {X-Ticket: "{{.User}}"}}
     cached: together
     counted: together
   - variant: policy only, but names the user
-    config: {url: "http://$PEER", policy_only: true, upstream_headers: [X-User]}
-    peer: *authorizer
-    request: {headers: {X-Token: "{{.User}}-{{.N}}"}}
+    config: {url: "http://$PEER", request_headers: [X-Ticket], policy_only: true, upstream_headers: [X-User]}
+    peer: *inspector
+    request: {headers: {X-Ticket: "{{.User}}-{{.N}}"}}
   - variant: after key-auth
     config: {url: "http://$PEER"}
     with: {key-auth: {}}

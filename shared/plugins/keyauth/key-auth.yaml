@@ -19,6 +19,6 @@ logins:
     request: {headers: {Authorization: "Bearer {{.User}}"}}
   - variant: one consumer
     entities: {keyauth_credentials: [{key: app, consumer: {id: $CONSUMER}}]}
-    request: {headers: {Apikey: app, X-Token: "{{.User}}"}}
+    request: {headers: {Apikey: app, X-Visitor: "{{.User}}"}}
     cached: together
     counted: together

@@ -22,7 +22,7 @@ logins:
     config: {opa_host: 127.0.0.1, opa_port: $SINK_PORT, opa_path: /allow, policy_only: true}
     with: {key-auth: {}}
     entities: {keyauth_credentials: [{key: app, consumer: {id: $CONSUMER}}]}
-    request: {headers: {Apikey: app, X-Token: "{{.User}}"}}
+    request: {headers: {Apikey: app, X-Visitor: "{{.User}}"}}
     cached: together
     counted: together
 changes:
