@@ -45,14 +45,13 @@ var standardFilter = func() (f NameFilter) {
 
 // isStandardSecret reports whether a header is secret whatever is configured.
 func isStandardSecret(name string) bool {
-	if !standardFilter.MayHave(name) {
-		return false
-	}
 	return EqualFold(name, "Cookie") || EqualFold(name, "Set-Cookie") || trait.SuggestsCredential(name)
 }
 
 // IsHeader reports whether a header's whole value is secret.
-func (s *Secrets) IsHeader(name string) bool { return isStandardSecret(name) || s.IsField(name) }
+func (s *Secrets) IsHeader(name string) bool {
+	return (standardFilter.MayHave(name) && isStandardSecret(name)) || s.IsField(name)
+}
 
 // HeaderFilter returns a quick test for IsHeader, for code that asks about many headers.
 func (s *Secrets) HeaderFilter() NameFilter {
@@ -187,12 +186,13 @@ var foldedBytes = func() (table [256]byte) {
 }()
 
 // secretNameBit hashes the last three bytes of a name, so that a filter with "key" also has X-Api-Key.
+// Its factors keep common headers out of standardFilter.
 func secretNameBit(name string) uint8 {
 	n := len(name)
 	if n < 3 {
 		return 0
 	}
-	return foldedBytes[name[n-3]]*29 + foldedBytes[name[n-2]]*7 + foldedBytes[name[n-1]]
+	return foldedBytes[name[n-3]]*33 + foldedBytes[name[n-2]]*7 + foldedBytes[name[n-1]]
 }
 
 func appendFolded(b []byte, name string) []byte {

@@ -7,7 +7,7 @@ import "slices"
 //
 // For bundled plugins.
 func IsCredentialHeader(name string) bool {
-	return isStandardSecret(name) && !EqualFold(name, "X-Vercel-Proxy-Signature")
+	return standardFilter.MayHave(name) && isStandardSecret(name) && !EqualFold(name, "X-Vercel-Proxy-Signature")
 }
 
 // MarkVerified records that the caller's identity stands for a token, or for the value of a header or cookie. Caches
