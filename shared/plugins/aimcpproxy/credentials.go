@@ -7,11 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 )
-
-// credentialHeaders are the headers in which clients usually send credentials.
-var credentialHeaders = []string{"Authorization", "Cookie", "Apikey", "Api-Key", "X-Api-Key"}
 
 func (c *config) forwardsHeaders() bool {
 	return c.Server.ForwardHeaders == nil || *c.Server.ForwardHeaders
@@ -39,7 +35,7 @@ func (s *servedRequest) privateHeaders() *privateHeaders {
 
 	private := new(privateHeaders)
 	for _, f := range s.x.Request.Header.Fields() {
-		if auth.MatchesHeader(f.Name, credentialHeaders...) {
+		if pdk.IsCredentialHeader(f.Name) {
 			private.fields = append(private.fields, pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)})
 		}
 	}
