@@ -17,7 +17,7 @@ import (
 
 // getConcurrently sends count GET requests from concurrent clients. Each response must have one of the given
 // statuses.
-func getConcurrently(t *testing.T, clients, count int, cookie string, url func(i int64) string, statuses ...int) {
+func getConcurrently(t *testing.T, clients, count int, padding string, url func(i int64) string, statuses ...int) {
 	t.Helper()
 	pool := &http.Transport{MaxIdleConnsPerHost: clients}
 	defer pool.CloseIdleConnections()
@@ -27,7 +27,7 @@ func getConcurrently(t *testing.T, clients, count int, cookie string, url func(i
 		running.Go(func() {
 			for i := next.Add(1); i <= int64(count); i = next.Add(1) {
 				request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url(i), nil)
-				request.Header.Set("Cookie", cookie)
+				request.Header.Set("X-Padding", padding)
 				r, err := pool.RoundTrip(request)
 				if err == nil {
 					_, _ = io.Copy(io.Discard, r.Body) // the node may abort a response when it is over its buffer budget
@@ -99,13 +99,13 @@ func TestOverloadByQueuesAndCache(t *testing.T) {
 		o.must("POST", "/routes/"+name+"/plugins", plugin, 201)
 	}
 	o.addService("last", up.URL, "/last")
-	n, cookie := o.node, strings.Repeat("a", 5000)
+	n, padding := o.node, strings.Repeat("a", 5000)
 
 	ctx, end := context.WithCancel(t.Context())
 	var probing sync.WaitGroup
 	probing.Go(func() { o.probeUntilDone(ctx, t) })
-	getConcurrently(t, 8, entries, cookie, func(i int64) string { return fmt.Sprint(n.base, "/log", i%4) }, 200)
-	getConcurrently(t, 4, 100, cookie, func(int64) string { return n.base + "/logged" }, 200)
+	getConcurrently(t, 8, entries, padding, func(i int64) string { return fmt.Sprint(n.base, "/log", i%4) }, 200)
+	getConcurrently(t, 4, 100, padding, func(int64) string { return n.base + "/logged" }, 200)
 	getConcurrently(t, 4, cached, "", func(i int64) string { return fmt.Sprint(n.base, "/cache?size=1048576&i=", i) }, 200)
 	getConcurrently(t, transformed/4, transformed, "", func(int64) string { return fmt.Sprint(n.base, "/transform?size=", len(text)) }, 200, 503)
 	end()

@@ -52,8 +52,8 @@ func TestBackendReceivesWhatTheManualSays(t *testing.T) {
 				t.Errorf("trusted_ips %s, %d headers sent (-page +backend):\n%s", trusted, len(with)/2, diff)
 			}
 		}
-		check(headers{}, slices.Concat(set, []string{"Accept-Encoding", "User-Agent"}))
-		check(sent, slices.Concat(set, passed))
+		check(headers{}, slices.Concat(set, []string{"Connection", "User-Agent"}))
+		check(sent, slices.Concat(set, passed, []string{"Connection"})) // the gateway's own
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -26,8 +27,8 @@ var spellingBackends = map[string]func(t *testing.T, address string){
 			location / { return 200; } }`)
 	},
 	"Express": func(t *testing.T, address string) {
-		module := installedFile(t, "/usr/share/nodejs/express")
-		startInstalled(t, "node", "testdata/spellings/express.js", module, port(address)).awaitListening(address)
+		modules := filepath.Dir(installedFile(t, "/usr/share/nodejs/express"))
+		startInstalled(t, "env", "NODE_PATH="+modules, "node", "testdata/spellings/express.js", port(address)).awaitListening(address)
 	},
 	"Tomcat": func(t *testing.T, address string) {
 		classes := installedFile(t, "/usr/share/java/tomcat10-embed-core.jar") + ":" + installedFile(t, "/usr/share/java/tomcat10-annotations-api.jar")
@@ -65,6 +66,9 @@ services:
     routes: [{paths: [/files]}]
 `
 
+// dotSegment matches what the gateway resolves or refuses, so that the backend may get another path.
+var dotSegment = regexp.MustCompile(`(?i)\.\.|/\.|%2e`)
+
 // No spelling reaches a guarded page without the key. With the key, those that the backend serves still arrive.
 func TestSpellingsAgainstRealBackends(t *testing.T) {
 	t.Parallel()
@@ -87,7 +91,7 @@ func TestSpellingsAgainstRealBackends(t *testing.T) {
 				}
 
 				wasServed := servesSecret(t, backend, request)
-				if wasServed && !strings.Contains(request, "..") && !servesSecret(t, gateway, request+"Apikey: a\r\n") {
+				if wasServed && !dotSegment.MatchString(request) && !servesSecret(t, gateway, request+"Apikey: a\r\n") {
 					t.Errorf("%q with the key did not reach its page", request)
 				}
 				if wasServed {

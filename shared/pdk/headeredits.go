@@ -10,6 +10,8 @@ type headerEdits struct {
 	// active is set from TrackEdits until Reset.
 	active bool
 	names  []string
+	// reserved holds what DelReserved has removed.
+	reserved []Field
 	// room backs names, and is enough for most requests.
 	room [16]string
 }
@@ -78,6 +80,7 @@ func (e *headerEdits) has(name string) bool {
 func (e *headerEdits) reset() {
 	clear(e.names)
 	e.names = e.names[:0]
+	e.reserved = nil
 	e.active = false
 }
 

@@ -82,5 +82,22 @@ func reservedSender(name string) HeaderSender {
 //
 // For the host.
 func (h *Header) DelReserved() {
-	h.DelFunc(func(f *Field) bool { return SenderOf(f.Name) == NoSender })
+	h.TrackEdits()
+	h.DelFunc(func(f *Field) bool {
+		if SenderOf(f.Name) != NoSender {
+			return false
+		}
+		h.edits.reserved = append(h.edits.reserved, *f)
+		return true
+	})
+}
+
+// Reserved returns what [Header.DelReserved] has removed. The sender may have forged it.
+//
+// For bundled plugins.
+func (h *Header) Reserved() []Field {
+	if h.edits == nil {
+		return nil
+	}
+	return h.edits.reserved
 }

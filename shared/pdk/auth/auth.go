@@ -51,7 +51,14 @@ func Access(x *pdk.Exchange, anonymous string, attempt func(x *pdk.Exchange) (Fa
 		return nil
 	}
 
-	failure, err := attemptWithHidden(x, attempt)
+	var failure Failure
+	var err error
+	if x.HiddenHeader().Len() == 0 {
+		failure, err = attempt(x)
+	} else {
+		failure, err = attemptWithHidden(x, attempt)
+	}
+
 	switch {
 	case err != nil:
 		return err

@@ -21,12 +21,12 @@ func HideScheme(x *pdk.Exchange, header, scheme string) {
 
 // attemptWithHidden calls attempt with the headers that earlier plugins have hidden, and then hides them again.
 // For example, a bearer token that oauth2 has hidden and refused may be valid for openid-connect.
+//
+// It is not inlined, because its frame would double the stack that an idle connection keeps.
+//
+//go:noinline
 func attemptWithHidden(x *pdk.Exchange, attempt func(x *pdk.Exchange) (Failure, error)) (Failure, error) {
 	hidden := x.HiddenHeader()
-	if hidden.Len() == 0 {
-		return attempt(x)
-	}
-
 	h := &x.Request.Header
 	shown := make([]pdk.Field, 0, 4)
 	hidden.DelFunc(func(f *pdk.Field) bool {

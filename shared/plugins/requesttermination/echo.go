@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 
@@ -69,6 +70,24 @@ func entityToMap(present bool, entity any) (map[string]any, error) {
 	return o, nil
 }
 
+// describeHeaders returns the request's headers. Without a service, the echo is itself the backend, as of another gateway.
+// It then also shows the identity headers that it was sent.
+func describeHeaders(x *pdk.Exchange) map[string]any {
+	r := &x.Request
+	headers := payload.Headers(r)
+	if x.Service != nil || x.Consumer != nil {
+		return headers
+	}
+
+	var dropped pdk.Request
+	for _, f := range r.Header.Reserved() {
+		dropped.Header.Add(f.Name, f.Value)
+	}
+	all := payload.Headers(&dropped)
+	maps.Copy(all, headers)
+	return all
+}
+
 func describeRequest(x *pdk.Exchange) map[string]any {
 	r := &x.Request
 	host := r.Host
@@ -90,7 +109,7 @@ func describeRequest(x *pdk.Exchange) map[string]any {
 
 	out := map[string]any{
 		"scheme": r.Scheme, "host": host, "port": r.Local.Port(), "method": r.Method, "path": r.Path,
-		"headers": payload.Headers(r), "query": payload.Query(r.RawQuery),
+		"headers": describeHeaders(x), "query": payload.Query(r.RawQuery),
 		"uri_captures": map[string]any{"unnamed": unnamed, "named": named},
 	}
 

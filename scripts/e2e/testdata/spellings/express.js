@@ -1,5 +1,5 @@
-// node express.js MODULE PORT
-const app = require(process.argv[2])()
+// node express.js PORT
+const app = require('express')()
 const secret = (request, response) => response.set('X-Secret', '1').end()
 
 app.use('/api/admin', secret)
@@ -7,4 +7,4 @@ app.all('/exact', secret)
 app.get('/report', secret)
 app.delete('/items', secret)
 app.use((request, response) => response.end())
-app.listen(process.argv[3], '127.0.0.1')
+app.listen(process.argv[2], '127.0.0.1')
