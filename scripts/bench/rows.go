@@ -113,7 +113,11 @@ func (s *stack) pluginRows() []testCase {
 			config:       s.withPlugins(`{"name":"opentelemetry","config":{"traces_endpoint":"http://` + s.upstream + `/v1/traces"}}`),
 			nodeSettings: []string{"--tracing_instrumentations", "all", "--tracing_sampling_rate", "1"},
 		},
-		{id: "cache", name: "proxy-cache hit", config: s.declarativeConfig(cachePlugin, 1, 1), wantHeader: "Age", target: 0.6},
+		{
+			id: "cache", name: "proxy-cache hit, anonymous", config: s.declarativeConfig(cachePlugin, 1, 1), wantHeader: "Age",
+			shape: hostOnly, headers: slices.DeleteFunc(slices.Clone(browserHeaders), isCookie), target: 0.6,
+		},
+		{id: "cache-users", name: "proxy-cache hit, an entry for each token", config: s.declarativeConfig(cachePlugin, 1, 1), wantHeader: "Age"},
 	}
 }
 
@@ -177,6 +181,14 @@ func (s *stack) guideRows() []testCase {
 	}
 }
 
+func isCookie(line string) bool { return strings.HasPrefix(line, "Cookie:") }
+
+// besideAGuard returns a configuration with open routes, and one with key-auth to the same backend.
+func (s *stack) besideAGuard(routes int) string {
+	const guarded = `"routes":[{"service":"upstream","paths":["/admin"],"strip_path":false,"plugins":[{"name":"key-auth"}]}],`
+	return s.declarativeConfig(guarded, routes, 1)
+}
+
 // trafficRows returns the rows that have their own baselines.
 func (s *stack) trafficRows() []testCase {
 	bare := s.declarativeConfig("", 1, 1)
@@ -184,6 +196,8 @@ func (s *stack) trafficRows() []testCase {
 	return []testCase{
 		{id: "routes", base: "bare", name: "100,000 routes, all in use", config: manyRoutes, routes: 100_000, target: 1.08},
 		{id: "routes-1k", base: "bare", name: "100,000 routes, 1,000 in use", config: manyRoutes, routes: 1000, routeGap: 100, target: 1.05},
+		{id: "routes-10k", base: "bare", name: "10,000 routes, all in use", config: s.declarativeConfig("", 10_000, 1), routes: 10_000},
+		{id: "guarded", base: "routes-10k", name: "the same beside a guarded route", config: s.besideAGuard(10_000), routes: 10_000, target: 1.02},
 		{id: "haproxy-jwt", name: "jwt_verify RS256", proxy: haproxy, config: s.haproxyJWTRules(), authenticates: true},
 		{
 			// Signing a new token for each request would take minutes. Instead, the cache is so small

@@ -96,7 +96,10 @@ func (q *Request) Reset() { *q = Request{decoded: q.decoded, lowered: q.lowered}
 // or a final dot. Servers take "Example.com.:" for "example.com". port is 0 if there is none.
 func NormalizeHost(t *pdk.Arena, header string) (name string, port int) {
 	name, port = SplitHost(header)
-	return lowerHost(t, strings.TrimRight(name, ".")), port
+	for strings.HasSuffix(name, ".") {
+		name = name[:len(name)-1]
+	}
+	return lowerHost(t, name), port
 }
 
 // SplitHost splits a Host header into host and port. port is 0 if there is none, or an empty one.

@@ -91,6 +91,13 @@ func (h *Header) Set(name, value string) {
 	if h.tracksEdits() {
 		h.recordEdit(name)
 	}
+	h.SetExact(name, value)
+}
+
+// SetExact is a quicker Set for a name that has no other spellings here, as the gateway has dropped those of X-Real-IP.
+//
+// For the host.
+func (h *Header) SetExact(name, value string) {
 	bit := nameBit(name)
 	if h.names&bit != 0 {
 		if i := h.index(name); i >= 0 {
@@ -108,6 +115,13 @@ func (h *Header) Add(name, value string) {
 	if h.tracksEdits() {
 		h.recordEdit(name)
 	}
+	h.AddExact(name, value)
+}
+
+// AddExact is to Add as [Header.SetExact] is to Set. It is also for parsers.
+//
+// For bundled plugins.
+func (h *Header) AddExact(name, value string) {
 	h.names |= nameBit(name)
 	h.fields = append(h.fields, Field{name, value})
 }
@@ -117,8 +131,13 @@ func (h *Header) Del(name string) {
 	if h.tracksEdits() {
 		h.recordEdit(name)
 	}
-	h.deleteFrom(h.firstCandidate(name), name)
+	h.DelExact(name)
 }
+
+// DelExact is to Del as [Header.SetExact] is to Set.
+//
+// For the host.
+func (h *Header) DelExact(name string) { h.deleteFrom(h.firstCandidate(name), name) }
 
 // DelFunc removes the fields for which drop returns true, and no other spellings of them.
 func (h *Header) DelFunc(drop func(f *Field) bool) {

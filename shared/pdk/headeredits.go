@@ -78,9 +78,11 @@ func (e *headerEdits) has(name string) bool {
 }
 
 func (e *headerEdits) reset() {
-	clear(e.names)
-	e.names = e.names[:0]
-	e.reserved = nil
+	if len(e.names)+len(e.reserved) > 0 {
+		clear(e.names)
+		e.names = e.names[:0]
+		e.reserved = nil
+	}
 	e.active = false
 }
 

@@ -44,7 +44,8 @@ func IsConnectionLogin(name, value string) bool {
 func (q *Request) HasConnectionLogin() bool {
 	fields := q.Header.Fields()
 	for i := range fields {
-		if IsConnectionLogin(fields[i].Name, fields[i].Value) {
+		n := len(fields[i].Name)
+		if (n == len("Authorization") || n == len("Proxy-Authorization")) && IsConnectionLogin(fields[i].Name, fields[i].Value) {
 			return true
 		}
 	}

@@ -55,17 +55,20 @@ var reservedByLength = func() (index [32]struct {
 	return index
 }()
 
+// MayBeReserved is a quick test for [SenderOf]. It returns false only for a name that anybody may send.
+//
+// For the host.
+func MayBeReserved(name string) bool {
+	return name != "" && len(name) < len(reservedByLength) && reservedByLength[len(name)].initials&(1<<(name[0]&31)) != 0
+}
+
 // SenderOf returns who may send a request header.
 //
 // For the host.
 func SenderOf(name string) HeaderSender {
-	if name == "" || len(name) >= len(reservedByLength) || reservedByLength[len(name)].initials&(1<<(name[0]&31)) == 0 {
+	if !MayBeReserved(name) {
 		return AnySender
 	}
-	return reservedSender(name)
-}
-
-func reservedSender(name string) HeaderSender {
 	for _, reserved := range reservedByLength[len(name)].headers {
 		if !SameHeaderName(name, reserved.name) {
 			continue

@@ -45,7 +45,7 @@ var standardFilter = func() (f NameFilter) {
 
 // isStandardSecret reports whether a header is secret whatever is configured.
 func isStandardSecret(name string) bool {
-	return EqualFold(name, "Cookie") || EqualFold(name, "Set-Cookie") || trait.SuggestsCredential(name)
+	return name == "Authorization" || EqualFold(name, "Cookie") || EqualFold(name, "Set-Cookie") || trait.SuggestsCredential(name)
 }
 
 // IsHeader reports whether a header's whole value is secret.
@@ -136,6 +136,9 @@ func (s *SecretNames) Has(name string) bool {
 	return s != nil && s.filter.MayHave(name) && s.lookUp(name)
 }
 
+// Filter returns a quick test for Has. s must not be nil.
+func (s *SecretNames) Filter() *NameFilter { return &s.filter }
+
 func (s *SecretNames) lookUp(name string) bool {
 	var buffer [64]byte
 	_, ok := s.folded[string(appendFolded(buffer[:0], name))]
@@ -192,7 +195,8 @@ func secretNameBit(name string) uint8 {
 	if n < 3 {
 		return 0
 	}
-	return foldedBytes[name[n-3]]*33 + foldedBytes[name[n-2]]*7 + foldedBytes[name[n-1]]
+	tail := name[n-3 : n]
+	return foldedBytes[tail[0]]*33 + foldedBytes[tail[1]]*7 + foldedBytes[tail[2]]
 }
 
 func appendFolded(b []byte, name string) []byte {

@@ -10,6 +10,11 @@ func IsCredentialHeader(name string) bool {
 	return standardFilter.MayHave(name) && isStandardSecret(name) && !EqualFold(name, "X-Vercel-Proxy-Signature")
 }
 
+// CredentialFilter returns a quick test for [IsCredentialHeader].
+//
+// For bundled plugins.
+func CredentialFilter() *NameFilter { return &standardFilter }
+
 // MarkVerified records that the caller's identity stands for a token, or for the value of a header or cookie. Caches
 // keep requests apart by every other credential that the upstream gets, so without the mark, a caller's renewed
 // token is a cache miss. The Token and Secret of the exchange's [Credential] need no mark.

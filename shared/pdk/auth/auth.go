@@ -165,7 +165,7 @@ func setConsumerHeaders(h *pdk.Header, c *entity.Consumer) {
 		}
 	}
 	if c != nil {
-		h.Add(HeaderID, c.ID)
+		h.AddExact(HeaderID, c.ID)
 		addUnlessEmpty(h, HeaderCustomID, c.CustomID)
 		addUnlessEmpty(h, HeaderUsername, c.Username)
 	}
@@ -173,7 +173,7 @@ func setConsumerHeaders(h *pdk.Header, c *entity.Consumer) {
 
 func addUnlessEmpty(h *pdk.Header, name, value string) {
 	if value != "" {
-		h.Add(name, HeaderValue(value))
+		h.AddExact(name, HeaderValue(value))
 	}
 }
 

@@ -78,15 +78,17 @@ func appendHeaders(b []byte, x *pdk.Exchange, fields []pdk.Field, comma bool, ex
 			b = append(b, ',')
 		}
 		comma = true
+		mayHaveURL := true
 		if common := commonKeys[hash]; common != nil && common.name == f.Name {
 			b = append(b, common.key...)
+			mayHaveURL = common.hasURL
 		} else {
 			b = append(appendQuoted(b, f.Name, true), ':')
 		}
 
 		if !mayRepeat || !hasHeader(fields[i+1:n], f.Name) || x.Secrets.IsHeader(f.Name) {
 			value := f.Value
-			if secret.MayHave(f.Name) || len(value) >= shortest || strings.IndexByte(value, '=') >= 0 { // most have nothing to mask
+			if secret.MayHave(f.Name) || len(value) >= shortest || (mayHaveURL && strings.IndexByte(value, '=') >= 0) { // most have nothing to mask
 				value = RedactHeader(x, f.Name, value)
 			}
 			b = AppendString(b, value)
@@ -107,18 +109,22 @@ func appendHeaders(b []byte, x *pdk.Exchange, fields []pdk.Field, comma bool, ex
 }
 
 // headerKey is a header name, and the same as a JSON key with its colon.
-type headerKey struct{ name, key string }
+type headerKey struct {
+	name, key string
+	// hasURL is set if the value may have a query.
+	hasURL bool
+}
 
 // commonKeys holds the keys of frequent headers, by nameHash.
 var commonKeys = func() (keys [256]*headerKey) {
 	for _, name := range []string{
-		"Accept", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Length", "Content-Type",
-		"Date", "Origin", "Referer", "Server", "User-Agent", "Vary", "Via",
+		"Accept", "Accept-Encoding", "Accept-Language", "Authorization", "Cache-Control", "Content-Length", "Content-Type", "Cookie",
+		"Date", "Origin", "Referer", "Sec-Fetch-Dest", "Sec-Fetch-Mode", "Sec-Fetch-Site", "Server", "User-Agent", "Vary", "Via",
 		"X-Kong-Proxy-Latency", "X-Kong-Request-Id", "X-Kong-Upstream-Latency", "X-Consumer-ID", "X-Consumer-Username", "X-Credential-Identifier",
 		"RateLimit-Limit", "RateLimit-Remaining", "RateLimit-Reset", "Access-Control-Allow-Credentials", "Access-Control-Allow-Origin",
 		"X-RateLimit-Limit-Minute", "X-RateLimit-Remaining-Minute", "X-RateLimit-Limit-Hour", "X-RateLimit-Remaining-Hour",
 	} {
-		keys[nameHash(name)] = &headerKey{name, string(appendQuoted(nil, name, true)) + ":"}
+		keys[nameHash(name)] = &headerKey{name, string(appendQuoted(nil, name, true)) + ":", name == "Referer"}
 	}
 	return keys
 }()

@@ -62,7 +62,7 @@ func (p *plugin) find(x *pdk.Exchange, l *lookup, url key) (e, variants *entry, 
 func appendCredentials(list []pdk.Field, x *pdk.Exchange) []pdk.Field {
 	earlier := list
 	for _, f := range x.Request.Header.Fields() {
-		if pdk.IsCredentialHeader(f.Name) && !slices.Contains(earlier, f) {
+		if pdk.CredentialFilter().MayHave(f.Name) && pdk.IsCredentialHeader(f.Name) && !slices.Contains(earlier, f) {
 			list = append(list, f)
 		}
 	}

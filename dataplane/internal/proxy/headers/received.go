@@ -20,13 +20,13 @@ func Receive(h *pdk.Header, byPlugin bool) (needsTrust bool) {
 	fields := h.Fields()
 	for i := range fields {
 		f := &fields[i]
-		switch pdk.SenderOf(f.Name) {
-		case pdk.NoSender:
-			reserved = true
-		case pdk.TrustedSender:
-			needsTrust = true
-		case pdk.AnySender:
-			listed = listed || (pdk.EqualFold(f.Name, "Connection") && !isPlainConnection(f.Value))
+		if pdk.MayBeReserved(f.Name) {
+			sender := pdk.SenderOf(f.Name)
+			reserved = reserved || sender == pdk.NoSender
+			needsTrust = needsTrust || sender == pdk.TrustedSender
+		}
+		if len(f.Name) == len("Connection") && pdk.EqualFold(f.Name, "Connection") && !isPlainConnection(f.Value) {
+			listed = true
 		}
 	}
 

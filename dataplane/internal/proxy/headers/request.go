@@ -30,7 +30,7 @@ func (w *Writer) AddForwarded(x *pdk.Exchange, rules *plan.Rules) (upgrade bool)
 	setOrDel(h, "X-Forwarded-Port", f.Port)
 	setOrDel(h, "X-Forwarded-Path", f.Path)
 	setOrDel(h, "X-Forwarded-Prefix", message.EscapeValue(f.Prefix)) // the prefix is percent-decoded
-	h.Set("X-Real-IP", formatIP(&x.Text, q.Client))
+	h.SetExact("X-Real-IP", formatIP(&x.Text, q.Client))
 	via := w.via
 	switch q.Proto {
 	case 10:
@@ -43,9 +43,9 @@ func (w *Writer) AddForwarded(x *pdk.Exchange, rules *plan.Rules) (upgrade bool)
 	if old := h.Get("Via"); old != "" {
 		via = x.Text.Concat(old, ", ", via)
 	}
-	h.Set("Via", via)
+	h.SetExact("Via", via)
 	if w.o.UpstreamID {
-		h.Set("X-Kong-Request-Id", x.ID)
+		h.SetExact("X-Kong-Request-Id", x.ID)
 	}
 	return upgrade
 }
@@ -78,11 +78,12 @@ func formatIP(t *pdk.Arena, a netip.AddrPort) string {
 	return t.Commit(a.Addr().Unmap().AppendTo(t.Reserve(maxIPLength)))
 }
 
+// setOrDel is for reserved names, whose other spellings Receive has removed.
 func setOrDel(h *pdk.Header, name, value string) {
 	if value != "" {
-		h.Set(name, value)
+		h.SetExact(name, value)
 	} else {
-		h.Del(name)
+		h.DelExact(name)
 	}
 }
 

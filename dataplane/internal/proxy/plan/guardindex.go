@@ -25,6 +25,9 @@ func (p *Plan) HasGuardsFor(s *Service) bool {
 	if p.guards.blocking > 0 {
 		return true
 	}
+	if p.guards.backends.Len() == 0 {
+		return false
+	}
 	_, found := p.guards.backends.Get(s.Backend.Address)
 	return found
 }

@@ -25,7 +25,7 @@ func CollectPresented(x *pdk.Exchange) {
 	}
 
 	for _, f := range x.Request.Header.Fields() {
-		if names.Has(f.Name) && !pdk.EqualFold(f.Name, "Cookie") {
+		if names.Filter().MayHave(f.Name) && names.Has(f.Name) && !pdk.EqualFold(f.Name, "Cookie") {
 			_, credential, hasScheme := strings.Cut(f.Value, " ")
 			if !hasScheme {
 				credential = f.Value

@@ -195,7 +195,7 @@ func (e *Engine) addHeaders(x *pdk.Exchange, fields []hpack.HeaderField) (expect
 			forwardable = message.IsHarmlessName(f.Name)
 		}
 		if forwardable { // pseudo-headers never are
-			h.Add(f.Name, f.Value)
+			h.AddExact(f.Name, f.Value)
 			x.Request.Bytes += int64(len(f.Name) + len(f.Value) + len(": \r\n"))
 		}
 	}

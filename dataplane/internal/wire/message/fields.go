@@ -85,7 +85,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 				continue
 			}
 		}
-		h.Add(name, value)
+		h.AddExact(name, value)
 	}
 }
 
