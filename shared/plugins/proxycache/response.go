@@ -80,8 +80,8 @@ func (w *requestState) setsNewCookie(x *pdk.Exchange, header []pdk.Field) bool {
 		if !pdk.EqualFold(f.Name, "Set-Cookie") || f.Value == x.HashCookieLine { // that one is the load balancer's
 			continue
 		}
-		name, _, _ := strings.Cut(f.Value, "=")
-		renewed := w.lookup.isPersonal() && hasCookie(w.credentials, strings.TrimSpace(name))
+		cookie, _, _ := strings.Cut(f.Value, ";")
+		renewed := w.lookup.isPersonal() && hasCookie(w.credentials, strings.TrimSpace(cookie))
 		if !renewed {
 			return true
 		}
@@ -89,15 +89,14 @@ func (w *requestState) setsNewCookie(x *pdk.Exchange, header []pdk.Field) bool {
 	return false
 }
 
-// hasCookie reports whether a request's headers have a value for a cookie.
-func hasCookie(header []pdk.Field, name string) bool {
+// hasCookie reports whether a request's headers have a name=value pair. Another value may be a placeholder that many send.
+func hasCookie(header []pdk.Field, cookie string) bool {
 	for _, f := range header {
 		if !pdk.EqualFold(f.Name, "Cookie") {
 			continue
 		}
 		for pair := range strings.SplitSeq(f.Value, ";") {
-			sent, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
-			if sent == name && value != "" {
+			if strings.TrimSpace(pair) == cookie {
 				return true
 			}
 		}
