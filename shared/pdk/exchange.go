@@ -463,6 +463,10 @@ type Upstream struct {
 	// header filters run. Set it before the upstream is called. The gateway clears it and streams the
 	// body for gRPC, and for bodies larger than MaxBufferedResponse.
 	BufferResponse bool
+	// FixedPath is the start of a rewritten Path that no client can choose, or "" if that is unknown. For example, it is
+	// "/img/" for the template "/img/$(uri_captures.name)".
+	// For bundled plugins.
+	FixedPath string
 	// SavesHeader makes the gateway keep the response headers for [Exchange.UpstreamHeader].
 	// For bundled plugins.
 	SavesHeader bool

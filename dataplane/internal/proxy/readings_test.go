@@ -226,6 +226,13 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 		"a plugin reveals a guarded path": {twoRoutes{open: `"paths":["~/t/(?<r>.*)"]`, openPlugins: []string{
 			`"name":"request-transformer","config":{"replace":{"uri":"/$(uri_captures.r)"}}`, `"name":"proxy-cache","config":{"strategy":"memory"}`,
 		}}, byStatus{200: {"/t/admin | Apikey: a", "/t/x"}, 401: {"/t/admin", "/t/Admin/users"}}},
+		"a client's part in the middle of a rewrite": {twoRoutes{
+			open: `"paths":["~/t/(?<r>[^.]*)"]`, openPlugins: []string{`"name":"request-transformer","config":{"replace":{"uri":"/$(uri_captures.r)/info"}}`},
+			more: []string{`routes 5 "paths":["/f/"],"service":1,"filters":{"rewrite":{"regex":"^/f/(.*)","substitution":"/$1.html"}}`},
+		}, byStatus{200: {"/t/x", "/f/x", "/f/x/admin"}, 401: {"/t/admin", "/t/admin/x.junk", "/f/admin/x", "/f/admin/x%0Ajunk"}}},
+		"a rewrite to all of a guarded part": {twoRoutes{
+			open: `"paths":["/staff"],"filters":{"rewrite":{"regex":"^/staff(.*)","substitution":"/admin$1"}}`,
+		}, byStatus{200: {"/staff", "/staff/x", "/staffers"}}},
 		"a preflight": {twoRoutes{more: []string{`plugins 5 "name":"cors"`}}, byStatus{
 			200: {"OPTIONS /Admin?_method=GET" + preflight},
 			401: {"OPTIONS /Admin"},
@@ -284,6 +291,15 @@ func TestLimitsCountASpellingOnce(t *testing.T) {
 	g.wantStatuses(byStatus{200: {"/Admin/a%2Fb;c/", "/admin"}})
 	g.wantStatuses(byStatus{429: {"/ADMIN"}})
 	g.wantStatuses(byStatus{200: {"/x"}})
+}
+
+func TestAConsumersLimitHoldsAfterARewrite(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{
+		open: `"paths":["~/t/(?<r>.*)"]`, openPlugins: []string{`"name":"request-transformer","config":{"replace":{"uri":"/$(uri_captures.r)"}}`},
+		more: []string{`plugins 5 "name":"rate-limiting","consumer":@11,"config":{"year":1}`},
+	})
+	g.wantStatuses(byStatus{200: {"/t/admin | Apikey: b", "/t/admin | Apikey: a"}, 429: {"/t/admin | Apikey: b", "/admin | Apikey: b"}})
 }
 
 func TestASignatureCoversTheMethodThatWasSent(t *testing.T) {

@@ -78,13 +78,21 @@ func (r *Route) Blocks() bool {
 
 // OnlyGuards returns a copy of the route with the steps that must also decide on a request for other: the guards that
 // other lacks, and all that identify or check the caller. A limit or a validator that both have thus runs once.
-func (r *Route) OnlyGuards(other *Route) *Route {
+//
+// If other's plugins have already run without a login, a guard of both still runs the configs of consumers and groups.
+func (r *Route) OnlyGuards(other *Route, otherHasRun bool) *Route {
+	missedCaller := otherHasRun && !other.Chain.HasLogin()
 	chain := &Chain{Ordered: r.Chain.Ordered}
 	for _, s := range r.Chain.Steps {
 		concernsCaller := s.Authenticates() || s.controlsAccess() || s.endsRequests()
-		if concernsCaller || (s.isGuard() && !other.Chain.hasStep(&s)) {
-			chain.Steps = append(chain.Steps, s)
+		switch {
+		case concernsCaller, s.isGuard() && !other.Chain.hasStep(&s):
+		case missedCaller && s.isGuard() && len(s.overrides) > 0:
+			s.Base = nil
+		default:
+			continue
 		}
+		chain.Steps = append(chain.Steps, s)
 	}
 
 	guards := &Route{RouteConfig: r.RouteConfig}

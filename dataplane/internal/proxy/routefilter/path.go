@@ -59,6 +59,15 @@ func (c *pathChange) apply(x *pdk.Exchange) (string, error) {
 	return cmp.Or(x.Text.Concat(c.replacement, rest), "/"), nil
 }
 
+// fixedPart returns the start of the new path that does not depend on the request.
+func (c *pathChange) fixedPart() string {
+	if c.regex == nil {
+		return c.replacement
+	}
+	fixed, _, _ := strings.Cut(c.replacement, "$")
+	return fixed
+}
+
 // cutSegments is strings.CutPrefix for whole segments. prefix has no trailing slash.
 func cutSegments(path, prefix string) (rest string, ok bool) {
 	rest, ok = strings.CutPrefix(path, prefix)

@@ -100,7 +100,7 @@ func changeHeaders(h *pdk.Header, f *entity.HeaderFilter) {
 	}
 }
 
-// Rewrite applies the rewrite filters to the Host header and query of x.Upstream. It returns the new,
+// Rewrite applies the rewrite filters to the Host header, query and FixedPath of x.Upstream. It returns the new,
 // unescaped path, or "" if no filter changes it. Each filter works on the client's path, and the last one
 // that applies wins. The error is ErrDotSegment, or means that a regular expression reached its step
 // limit.
@@ -118,6 +118,7 @@ func (l List) Rewrite(x *pdk.Exchange) (path string, err error) {
 			if path, err = f.path.apply(x); err != nil {
 				return "", err
 			}
+			x.Upstream.FixedPath = f.path.fixedPart()
 		}
 	}
 	return path, nil

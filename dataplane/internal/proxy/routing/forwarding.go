@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
@@ -12,16 +13,18 @@ import (
 // slash. For example, a route "/shop" with strip_path to a service "/v1" removes "/shop" and adds "/v1".
 type forwarding struct {
 	removed, added string
+	// rest follows added in a rewritten path. No client can choose its start, fixedRest, such as "/v" in "/api/v$1".
+	rest, fixedRest string
 	// isRewritten is set if a filter or a plugin made the path, and isRaw if it is forwarded without normalization.
 	isRewritten, isRaw bool
 }
 
-func (r *reader) findForwarding(byPlugin bool) forwarding {
+func (r *reader) findForwarding() forwarding {
 	x := r.x
 	q := &x.Request
 	f := forwarding{removed: strings.TrimSuffix(x.MatchedPrefix, "/"), added: strings.TrimSuffix(r.route.Service.Base, "/")}
 	byFilter := r.route.Chain.Rules != nil && x.MatchedPrefix == ""
-	if !byPlugin && !byFilter {
+	if !r.byPlugin && !byFilter {
 		return f
 	}
 
@@ -32,13 +35,41 @@ func (r *reader) findForwarding(byPlugin bool) forwarding {
 	}
 
 	// The client has chosen the segments with which both paths end, unless the route's own path has them.
+	f = forwarding{removed: q.Path, added: forwarded, isRewritten: true}
 	chosen := strings.TrimPrefix(q.Path, r.Match.Literal())
 	for i := range len(forwarded) {
 		if rest := forwarded[i+1:]; forwarded[i] == '/' && strings.HasSuffix(chosen, rest) {
-			return forwarding{removed: strings.TrimSuffix(strings.TrimSuffix(q.Path, rest), "/"), added: forwarded[:i], isRewritten: true}
+			f.removed = strings.TrimSuffix(strings.TrimSuffix(q.Path, rest), "/")
+			f.added = forwarded[:i]
+			break
 		}
 	}
-	return forwarding{removed: q.Path, added: forwarded, isRewritten: true}
+
+	// A filter or a template knows better, since a client's part may also stand in the middle.
+	if fixed := urlpath.NormalizeEscapes(x.Upstream.FixedPath); fixed != "" && strings.HasPrefix(forwarded, fixed) {
+		f.added = fixed
+		if !urlpath.EndsAtSegment(fixed, forwarded[len(fixed):]) || strings.HasSuffix(fixed, "/") {
+			f.added = fixed[:strings.LastIndexByte(fixed, '/')]
+		}
+		f.fixedRest = fixed[len(f.added):]
+	}
+	f.rest = cmp.Or(forwarded[len(f.added):], "/")
+	return f
+}
+
+// appendForwarded appends the readings of what follows the added path at the backend, and reports whether those are all.
+// paths are the readings of the client's path.
+func (r *reader) appendForwarded(list, paths []string) ([]string, bool) {
+	if r.isRewritten {
+		readings, _, complete := urlpath.Readings(r.rest)
+		return append(list, readings...), complete
+	}
+	if r.removed != r.added {
+		for _, path := range paths {
+			list = append(list, r.belowRemoved(path))
+		}
+	}
+	return list, true
 }
 
 // belowRemoved returns a path without the removed prefix, as a service without a path gets it.
@@ -63,15 +94,11 @@ func (r *reader) climbs() bool {
 
 // tryForwarded routes a reading as the backend gets it. For example, an open "/public" with strip_path forwards
 // "/public/admin" as "/admin", exactly as a guarded "/admin" without strip_path does.
-func (r *reader) tryForwarded(method, path string) {
-	if r.removed == r.added || !strings.HasPrefix(path, r.removed) {
-		return
-	}
-	rest := r.belowRemoved(path)
+func (r *reader) tryForwarded(method, rest string) {
 	forwarded := concat(&r.x.Text, r.added, rest)
 
 	// The guarded route's service may have all of the added path, none of it, or as much as the request's own.
-	if r.removed != "" {
+	if r.removed != "" || r.isRewritten {
 		r.tryBelow(method, "", rest, forwarded)
 	}
 	if r.added != "" {
@@ -98,7 +125,7 @@ func (r *reader) tryBelow(method, root, rest, forwarded string) {
 				continue
 			}
 
-			if !r.covers(m, root) && !r.covers(m, concat(&r.x.Text, root, "/")) {
+			if !r.covers(m, root) && !r.covers(m, concat(&r.x.Text, root, cmp.Or(r.fixedRest, "/"))) {
 				r.record(share, m, reading)
 			}
 		}

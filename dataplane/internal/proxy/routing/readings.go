@@ -56,8 +56,8 @@ func (s *Search) FindReadings(current *plan.Plan, x *pdk.Exchange, route *plan.R
 	mayClimb := strings.Contains(s.forwarded, "..")
 	isGuarded := current.HasGuardsFor(service)
 	if (mayClimb || isGuarded) && strings.HasPrefix(x.Request.Path, "/") {
-		r := reader{Search: s, plan: current, x: x, route: route}
-		r.read(byPlugin, mayClimb, isGuarded)
+		r := reader{Search: s, plan: current, x: x, route: route, byPlugin: byPlugin}
+		r.read(mayClimb, isGuarded)
 	}
 }
 
@@ -74,6 +74,8 @@ type reader struct {
 	plan  *plan.Plan
 	x     *pdk.Exchange
 	route *plan.Route
+	// byPlugin is set if a plugin has changed the upstream path, so the route's own plugins have run.
+	byPlugin bool
 	// work counts the bytes of the paths that were routed.
 	work int
 }
@@ -85,13 +87,13 @@ const (
 )
 
 //go:noinline
-func (r *reader) read(byPlugin, mayClimb, isGuarded bool) {
+func (r *reader) read(mayClimb, isGuarded bool) {
 	service := r.route.Service.Entity
 	if up := &r.x.Upstream; up.Host != service.Host || up.Port != service.Port {
 		return // a plugin has chosen another server
 	}
 
-	r.forwarding = r.findForwarding(byPlugin)
+	r.forwarding = r.findForwarding()
 	if mayClimb && r.climbs() {
 		const reason = `the backend could read a ".." that leaves the service's or the rewrite's path; to allow that, forward the path as it is`
 		respond.Fail(r.x.WithReason(reason), 400, "Invalid path")
@@ -118,7 +120,8 @@ func (r *reader) routeReadings() {
 
 	paths, hasAllPaths := r.appendPaths(make([]string, 0, 2))
 	methods, hasAllMethods := appendMethods(make([]string, 0, 2), r.x)
-	if !hasAllPaths || !hasAllMethods {
+	forwarded, hasAllForwarded := r.appendForwarded(make([]string, 0, 2), paths)
+	if !hasAllPaths || !hasAllMethods || !hasAllForwarded {
 		r.refuseAmbiguous()
 		return
 	}
@@ -126,7 +129,9 @@ func (r *reader) routeReadings() {
 	for _, m := range methods {
 		for _, p := range paths {
 			r.eachMatch(m, p, sent == Form{m, p}, r.add)
-			r.tryForwarded(m, p)
+		}
+		for _, rest := range forwarded {
+			r.tryForwarded(m, rest)
 		}
 	}
 
@@ -256,7 +261,7 @@ func (r *reader) record(guarded *plan.Route, m *router.Match, path string) {
 	})
 	if i < 0 {
 		i = len(r.Readings)
-		r.Readings = append(r.Readings, Reading{Form: form, Route: guarded.OnlyGuards(r.route)})
+		r.Readings = append(r.Readings, Reading{Form: form, Route: guarded.OnlyGuards(r.route, r.byPlugin)})
 	}
 
 	reading := &r.Readings[i]

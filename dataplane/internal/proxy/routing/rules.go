@@ -25,6 +25,8 @@ var ErrNoBackend = errors.New("the route has no valid backend for this request")
 func rewrite(x *pdk.Exchange, route *plan.Route, base string, log hclog.Logger) {
 	rules := route.Chain.Rules
 	path, err := rules.Filters.Rewrite(x)
+	fixed := x.Upstream.FixedPath
+	x.Upstream.FixedPath = ""
 	switch {
 	case errors.Is(err, routefilter.ErrDotSegment):
 		respond.Fail(x.WithReason("the rewritten path has a dot segment"), 400, "Invalid path")
@@ -33,6 +35,7 @@ func rewrite(x *pdk.Exchange, route *plan.Route, base string, log hclog.Logger) 
 		respond.Fail(x.WithReason("the route's rewrite filter failed; see the error log"), 500, "")
 	case path != "":
 		x.MatchedPrefix = ""
+		x.Upstream.FixedPath = concat(&x.Text, strings.TrimSuffix(base, "/"), concat(&x.Text, "/", strings.TrimPrefix(fixed, "/")))
 		x.Upstream.Path = urlpath.Escape(UpstreamPath(&x.Text, base, path, "", false, false))
 	case rules.Filters.PreservesPath():
 		preservePath(x, base, route.PathV1)

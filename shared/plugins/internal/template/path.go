@@ -13,6 +13,8 @@ type Path struct {
 	template *Template
 	// outline has a letter in place of each expression.
 	outline string
+	// fixed is the text before the first expression, with a leading slash.
+	fixed string
 	// EscapePercent also escapes percent signs.
 	EscapePercent bool
 }
@@ -27,7 +29,12 @@ func ParsePath(text string, scripts *[]string) (Path, error) {
 	for _, part := range t.parts {
 		outline.WriteString(cmp.Or(part.text, "x"))
 	}
-	return Path{template: t, outline: outline.String()}, nil
+
+	fixed := "/"
+	if len(t.parts) > 0 {
+		fixed += strings.TrimPrefix(t.parts[0].text, "/")
+	}
+	return Path{template: t, outline: outline.String(), fixed: fixed}, nil
 }
 
 // pathDelimiterEscaper escapes the characters that would end a path.
@@ -48,6 +55,7 @@ func (t *Path) Apply(s *Scope) error {
 	if path[0] != '/' {
 		path = "/" + path
 	}
+	s.Exchange.Upstream.FixedPath = t.fixed
 	s.Exchange.Upstream.Path = urlpath.Escape(pathDelimiterEscaper.Replace(path))
 	return nil
 }
