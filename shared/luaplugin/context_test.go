@@ -146,14 +146,14 @@ func TestCallersDoNotShareCacheEntries(t *testing.T) {
 	const apart, bypass = "Miss Miss Hit", "Bypass Bypass Bypass"
 	for _, tt := range []struct{ code, want string }{
 		{`ctx.authenticated_consumer = {email = h.user}`, apart},
-		{`ctx.authenticated_credential = {username = h.user, exp = h.token}`, apart},
+		{`ctx.authenticated_credential = {username = h.user, exp = h.ticket}`, apart},
 		{`ctx.authenticated_credential = h.user`, apart},
 		{`ctx.authenticated_groups = {h.user}`, apart},
-		{`ctx.authenticated_jwt_token = h.token`, apart},
+		{`ctx.authenticated_jwt_token = h.ticket`, apart},
 		{`kong.client.authenticate(nil, {id = "client", profile = {name = h.user}})`, apart},
 		{`kong.client.authenticate(nil, {id = 2^52 + h.user:byte()})`, apart},
-		{`kong.client.authenticate({id = barred}, {id = "issuer"}) kong.ctx.shared.authenticated_jwt_token = h.token`, apart},
-		{`kong.client.authenticate({id = barred}) kong.ctx.shared.jwt_keycloak_token = {token = h.token, claims = {sub = h.user}}`, apart},
+		{`kong.client.authenticate({id = barred}, {id = "issuer"}) kong.ctx.shared.authenticated_jwt_token = h.ticket`, apart},
+		{`kong.client.authenticate({id = barred}) kong.ctx.shared.jwt_keycloak_token = {token = h.ticket, claims = {sub = h.user}}`, apart},
 		{`kong.client.authenticate(nil, {get = function() return h.user end})`, bypass},
 		{`local t = {id = 1} t.a, t.b = t, t ctx.authenticated_credential = t`, bypass},
 		{`ctx.mine = h.user`, "Miss Hit Hit"},
@@ -163,7 +163,7 @@ func TestCallersDoNotShareCacheEntries(t *testing.T) {
 			var statuses []string
 			for i, user := range []string{"ann", "bob", "ann"} {
 				claims := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"sub":%q,"exp":%d}`, user, i))
-				statuses = append(statuses, c.get([2]string{"user", user}, [2]string{"token", "a." + claims + ".c"}).Get("X-Cache-Status"))
+				statuses = append(statuses, c.get([2]string{"user", user}, [2]string{"ticket", "a." + claims + ".c"}).Get("X-Cache-Status"))
 			}
 			if got := strings.Join(statuses, " "); got != tt.want {
 				t.Errorf("%s: got %s, want %s", tt.code, got, tt.want)
