@@ -278,6 +278,11 @@ consumer_group_plugins: [{consumer_group: gold, config: {limit: [5], window_size
 degraphql_routes: [{service: shop, uri: /me, query: "{ me { id } }"}]
 `
 
+// changedDefaults has the fields that the two builds dump alike only if they are set.
+var changedDefaults = map[string]string{
+	"ai-mcp-proxy": "server.forward_client_headers", "aws-lambda": "ssl_verify", "http-log": "ssl_verify", "tcp-log": "ssl_verify",
+}
+
 // addRareKinds stores rareKinds, and the example of each plugin that the cluster takes on a service.
 func addRareKinds(t *testing.T, c *cluster) {
 	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
@@ -291,8 +296,8 @@ func addRareKinds(t *testing.T, c *cluster) {
 			continue
 		}
 		added++
-		if slices.Contains([]string{"aws-lambda", "http-log", "tcp-log"}, p.Name) { // unset, the field verifies only since 0.12.0
-			c.must("PATCH", "/plugins/"+r.text("id"), form("config.ssl_verify", "false"), 200)
+		if field := changedDefaults[p.Name]; field != "" {
+			c.must("PATCH", "/plugins/"+r.text("id"), form("config."+field, "false"), 200)
 		}
 	}
 	if added < len(plugins.All)*3/4 {
