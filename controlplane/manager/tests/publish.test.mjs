@@ -364,7 +364,7 @@ describe('publishing', { skip: !bin && 'needs the binaries' }, () => {
     await g.call('POST', '/consumers', { username: 'alice' })
     const { key } = await g.call('POST', '/consumers/alice/key-auth', {})
     await go('/routes/r8')
-    await eventually(async () => assert.equal((await g.shell((await commandOf(page)).replace('YOUR_KEY', key))).echo.headers['x-key'], key))
+    await eventually(async () => assert.equal((await g.shell((await commandOf(page)).replace('YOUR_KEY', key))).echo.headers['x-consumer-username'], 'alice'))
     await look(page, 'route-example')
   })
 
