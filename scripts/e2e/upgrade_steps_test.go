@@ -23,6 +23,7 @@ services:
   url: http://a.test
   routes:
   - {name: moved, paths: [/old], filters: {redirect: {host: b.test}}}
+  - {name: preserved, paths: [/preserved], preserve_host: true}
   - {name: secure, paths: [/http], filters: {redirect: {scheme: https}}}
   - {name: mirrored, paths: [/mirrored], route_mirrors: [{service: part}]}
   - name: r
@@ -58,7 +59,7 @@ services:
 
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
 var affectedBySteps = []string{
-	"ai-proxy tls", "http-log rate-limiting",
+	"ai-proxy tls", "preserved", "http-log rate-limiting",
 	"hmac-auth key-auth", "jwt", "openid-connect", "hmac-auth", "mtls-auth", "forward-auth", "ai-proxy", "ai-mcp-proxy",
 	"r", "part", "moved", "mirrored",
 	"proxy-cache", "http-log", "cors", "ai-mcp-proxy grpc-web",
