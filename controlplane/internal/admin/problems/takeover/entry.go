@@ -40,9 +40,8 @@ func newEntry(p *path, backends []Backend) entry {
 		e.hosts = math.MaxUint64
 	}
 	for _, host := range p.hosts {
-		name, _ := expression.SplitHost(host)
-		e.hosts |= bitOf(name)
-		if strings.Contains(name, "*") {
+		e.hosts |= hostBitOf(host)
+		if strings.Contains(host, "*") {
 			e.hosts = math.MaxUint64
 		}
 	}
@@ -50,6 +49,11 @@ func newEntry(p *path, backends []Backend) entry {
 }
 
 func bitOf(text string) uint64 { return 1 << (maphash.String(seed, text) % 64) }
+
+func hostBitOf(host string) uint64 {
+	name, _ := expression.SplitHost(host)
+	return bitOf(name)
+}
 
 func bigramsOf(text string) (mask uint64) {
 	for i := 1; i < len(text); i++ {
@@ -68,6 +72,9 @@ func compareEntries(a, b entry) int {
 	}
 	return cmp.Compare(a.path.route.id, b.path.route.id)
 }
+
+// compareStrength puts first the path that the router prefers.
+func compareStrength(a, b entry) int { return b.path.compareWithID(a.path) }
 
 // isOrderedByLength reports whether, among the paths of its rank, the longer one wins. A broader one then never does.
 func (e *entry) isOrderedByLength() bool { return !e.path.Regex && e.path.route.program == nil }

@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -82,13 +81,9 @@ func (t *Table) judgeGaps(own *entry, c *contest) {
 		return
 	}
 
-	candidates := t.pathsMatching(own)
-	if len(candidates) == 0 {
-		return
-	}
 	ownPath := strings.TrimSuffix(own.path.sample, "/")
 	for gap, q := range own.path.gaps() {
-		winner := winnerOf(candidates, q)
+		winner := t.winnerBeside(own, q)
 		if winner == nil || own.path.route.matchesAt(q, q.path) {
 			continue
 		}
@@ -98,26 +93,16 @@ func (t *Table) judgeGaps(own *entry, c *contest) {
 	}
 }
 
-// pathsMatching returns the paths of other routes that may match the sample of own.
-func (t *Table) pathsMatching(own *entry) (paths []*path) {
-	p := own.path
-	for n := range len(p.sample) + 1 {
-		entries := t.starts[pathStart{p.route.workspace, p.sample[:n]}]
-		for i := range entries[:min(len(entries), maxScanned)] {
-			if e := &entries[i]; e.mayMatch(own) && e.path.route != p.route {
-				paths = append(paths, e.path)
+// winnerBeside returns the path that the router chooses for a request if the route of own is left out, or nil.
+func (t *Table) winnerBeside(own *entry, q request) (winner *path) {
+	for paths := range t.candidates(own, q) {
+		for p := range paths {
+			if winner != nil && p.compareWithID(winner) <= 0 {
+				break
 			}
-		}
-	}
-	return paths
-}
-
-// winnerOf returns the path that the router chooses for a request, or nil.
-func winnerOf(paths []*path, q request) (winner *path) {
-	for _, p := range paths {
-		isAhead := winner == nil || cmp.Or(p.compare(winner), cmp.Compare(p.route.id, winner.route.id)) > 0
-		if isAhead && p.matches(q) {
-			winner = p
+			if p.route != own.path.route && p.matches(q) {
+				winner = p
+			}
 		}
 	}
 	return winner

@@ -27,6 +27,7 @@ func (t *Table) judge(id string) {
 
 			isKnown := slices.Contains(rivals, other.path.route)
 			if !isKnown && len(rivals) == maxRivals {
+				c.scanOf(own.path).cutoff = new(*other)
 				break
 			}
 			isRival := t.compare(&own, other, &c)
@@ -64,6 +65,8 @@ func (t *Table) compare(own, other *entry, c *contest) (isRival bool) {
 			continue
 		}
 		isRival = true
+		s := c.scanOf(a)
+		s.requests = append(s.requests, q)
 
 		ahead := t.strongestBeside(other, own, q)
 		if ahead == nil {
@@ -118,20 +121,24 @@ func (c *contest) add(l Loss) {
 // strongestBeside returns a path that gets a request for the sample of own ahead of rival, or else one of another
 // route that ties with it, or nil.
 func (t *Table) strongestBeside(rival, own *entry, q request) (tied *path) {
-	entries, _, end := t.rankBounds(rival)
-	for i := range entries[:end] {
-		e := &entries[i]
-		if !e.mayMatch(own) || e.path.route == rival.path.route {
-			continue
-		}
+	ties := 0
+	for paths := range t.candidates(own, q) {
+		for p := range paths {
+			order := p.compare(rival.path)
+			if order == 0 {
+				ties++
+			}
+			if order < 0 || (order == 0 && ties > maxTies) {
+				break
+			}
 
-		order := e.path.compare(rival.path)
-		switch {
-		case order < 0 || !e.path.matches(q):
-		case order > 0:
-			return e.path
-		case tied == nil:
-			tied = e.path
+			switch {
+			case p.route == rival.path.route || !p.matches(q):
+			case order > 0:
+				return p
+			case tied == nil:
+				tied = p
+			}
 		}
 	}
 	return tied

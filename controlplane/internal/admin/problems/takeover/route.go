@@ -210,6 +210,11 @@ func (p *path) compare(other *path) int {
 	return cmp.Or(cmp.Compare(other.route.tieBreak, p.route.tieBreak), cmp.Compare(other.route.createdAt, p.route.createdAt))
 }
 
+// compareWithID is compare, and lets the IDs decide.
+func (p *path) compareWithID(other *path) int {
+	return cmp.Or(p.compare(other), cmp.Compare(p.route.id, other.route.id))
+}
+
 // hasOnlyPaths reports whether a route has no other condition.
 func (r *Route) hasOnlyPaths() bool {
 	return r.program == nil && len(r.hosts)+len(r.methods)+len(r.headers)+len(r.snis) == 0

@@ -7,6 +7,7 @@
 package takeover
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sort"
@@ -19,6 +20,8 @@ const (
 	maxRivals = 8
 	// maxScanned bounds the paths among which one path's rivals are sought.
 	maxScanned = 20_000
+	// maxTies bounds the paths that are tried for a tie with a rival, of which each customer's domain can have one.
+	maxTies = 16
 )
 
 // Backend is a service to which a route sends requests.
@@ -56,6 +59,36 @@ type contest struct {
 	losses []Loss
 	// involved are the IDs of the rivals, and of the routes that take requests ahead of them.
 	involved []string
+	// scans has an element for each of the route's paths that has been compared.
+	scans map[*path]*scan
+}
+
+// scan says how far the search for the rivals of one path went, so that a new route that cannot matter is passed over.
+type scan struct {
+	// requests are those that the rivals match.
+	requests []request
+	// cutoff is the entry at which maxRivals ended the search, or nil.
+	cutoff *entry
+}
+
+func (c *contest) scanOf(own *path) *scan {
+	if c.scans == nil {
+		c.scans = map[*path]*scan{}
+	}
+	if c.scans[own] == nil {
+		c.scans[own] = &scan{}
+	}
+	return c.scans[own]
+}
+
+// hasRequestFor reports whether e can take a request ahead of a rival. s may be nil.
+func (s *scan) hasRequestFor(e *entry) bool {
+	return s != nil && slices.ContainsFunc(s.requests, e.path.matches)
+}
+
+// endedBefore reports whether e comes too late to be a rival. s may be nil.
+func (s *scan) endedBefore(e *entry) bool {
+	return s != nil && s.cutoff != nil && compareEntries(*e, *s.cutoff) > 0
 }
 
 // pathStart is a workspace, and a text with which request paths begin.
@@ -68,7 +101,7 @@ type Table struct {
 	routes map[string]Served
 	// entries are sorted by compareEntries, for each workspace.
 	entries map[string][]entry
-	// starts has the same entries, by the start of their paths.
+	// starts has the same entries, by the start of their paths, sorted by compareStrength.
 	starts   map[pathStart][]entry
 	contests map[string]contest
 }
@@ -162,6 +195,9 @@ func (t *Table) rebuild(changed map[string]Served) {
 			t.starts[e.start()] = append(t.starts[e.start()], e)
 		}
 	}
+	for _, entries := range t.starts {
+		slices.SortFunc(entries, compareStrength)
+	}
 	for id := range t.routes {
 		t.judge(id)
 	}
@@ -192,10 +228,37 @@ func (t *Table) replace(id string, s Served) {
 		t.routes[id] = s
 	}
 	for _, e := range s.entries() {
-		entries := t.entries[s.Route.workspace]
-		i, _ := slices.BinarySearchFunc(entries, e, compareEntries)
-		t.entries[s.Route.workspace] = slices.Insert(entries, i, e)
-		t.starts[e.start()] = append(t.starts[e.start()], e)
+		t.entries[s.Route.workspace] = insertSorted(t.entries[s.Route.workspace], e, compareEntries)
+		t.starts[e.start()] = insertSorted(t.starts[e.start()], e, compareStrength)
+	}
+}
+
+func insertSorted(entries []entry, e entry, compare func(a, b entry) int) []entry {
+	i, _ := slices.BinarySearchFunc(entries, e, compare)
+	return slices.Insert(entries, i, e)
+}
+
+// candidates yields, for each start of the sample of own, the paths that may match q, the strongest first.
+// q is a request for that sample.
+func (t *Table) candidates(own *entry, q request) iter.Seq[iter.Seq[*path]] {
+	probe := entry{has: own.has, hosts: hostBitOf(q.host)}
+	return func(yield func(iter.Seq[*path]) bool) {
+		for n := range len(q.path) + 1 {
+			entries := t.starts[pathStart{own.path.route.workspace, q.path[:n]}]
+			if len(entries) > 0 && !yield(pathsFor(entries[:min(len(entries), maxScanned)], &probe)) {
+				return
+			}
+		}
+	}
+}
+
+func pathsFor(entries []entry, probe *entry) iter.Seq[*path] {
+	return func(yield func(*path) bool) {
+		for i := range entries {
+			if entries[i].mayMatch(probe) && !yield(entries[i].path) {
+				return
+			}
+		}
 	}
 }
 
@@ -223,9 +286,9 @@ func (t *Table) markOutranked(e *entry, stale map[string]bool) {
 		}
 
 		id := own.path.route.id
-		_, isContested := t.contests[id]
-		mayChangeOutcome := isContested && e.path.matchesPath(own.path.sample)
-		if mayChangeOutcome || (sharesBackend && t.compare(own, e, &contest{})) {
+		last := t.contests[id].scans[own.path]
+		mayBeRival := sharesBackend && !last.endedBefore(e)
+		if last.hasRequestFor(e) || (mayBeRival && t.compare(own, e, &contest{})) {
 			stale[id] = true
 		}
 	}
