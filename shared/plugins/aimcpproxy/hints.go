@@ -7,7 +7,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-const aclFields = "default_acl.allow default_acl.deny tools.acl.allow tools.acl.deny"
+const (
+	allowFields = "default_acl.allow tools.acl.allow"
+	denyFields  = "default_acl.deny tools.acl.deny"
+)
 
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
@@ -34,22 +37,24 @@ var Hints = schema.Hints{
 		schema.Ignored("server.tool_prefix").Unless("mode", "passthrough-listener").Because("only a passthrough-listener has a prefix"),
 		schema.Ignored("access_token_claim_field").Unless("acl_attribute_type", byToken),
 		// It has no clauses, because a deny list also matches the names that a listener's config chooses.
-		schema.DeniesBy("default_acl.deny tools.acl.deny", "consumers.username", "consumers.custom_id", "consumer_groups.name"),
-		schema.Matches(schema.NameGroup, aclFields),
+		schema.DeniesBy(denyFields, "consumers.username", "consumers.custom_id", "consumer_groups.name"),
+		schema.Matches(schema.NameGroup, allowFields+" "+denyFields),
 		schema.Matches(schema.NameGroup, "tools.name server.tag"),
 		schema.Matches(schema.NamePathTemplate, "tools.path tools.answer_path"),
 		schema.Matches(schema.NameText, "access_token_claim_field"),
+		schema.RefersTo(denyFields, "consumers.username", "consumers.custom_id", "consumers.id", "consumer_groups.name").ConfusedWith("acls.group").
+			Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only"),
 		consumersNotGroups("consumers.username").Unless("consumer_identifier", "consumer_id", "custom_id"),
 		consumersNotGroups("consumers.custom_id").If("consumer_identifier", "custom_id"),
 		consumersNotGroups("consumers.id").If("consumer_identifier", "consumer_id"),
-		schema.RefersTo(aclFields, "consumers.username", "consumer_groups.name").ConfusedWith("consumers.custom_id").If("include_consumer_groups").
+		schema.RefersTo(allowFields, "consumers.username", "consumer_groups.name").ConfusedWith("consumers.custom_id").If("include_consumer_groups").
 			Unless("consumer_identifier", "consumer_id", "custom_id").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only"),
 	},
 }
 
-// consumersNotGroups declares that the ACLs name consumers by target, and no groups. In the mode conversion-only, the listener decides that.
+// consumersNotGroups declares that the allow lists name consumers by target, and no groups. In the mode conversion-only, the listener decides that.
 func consumersNotGroups(target string) schema.Rule {
-	return schema.RefersTo(aclFields, target).ConfusedWith("consumer_groups.name").
+	return schema.RefersTo(allowFields, target).ConfusedWith("consumer_groups.name").
 		Unless("include_consumer_groups").Unless("acl_attribute_type", byToken).Unless("mode", "conversion-only")
 }
 

@@ -37,7 +37,7 @@ var pluginSchema = &schema.Schema{
 			textField("access_token_claim_field", "Claim that ACLs match: a name, or a path such as .user.email."),
 			schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Defaults("username").
 				Described("Attribute by which ACLs name a consumer."),
-			flagField("include_consumer_groups", "ACLs also match the names of consumer groups.").Defaults(false),
+			flagField("include_consumer_groups", "Allow lists also match the names of consumer groups, as deny lists always do.").Defaults(false),
 			schema.Field{Name: "max_request_body_size", Type: schema.Integer, Default: 1 << 20, Between: []float64{0, 1 << 53}}.
 				Described("Most bytes in an MCP request. 0 leaves only the node's limits."),
 			schema.RecordOf(

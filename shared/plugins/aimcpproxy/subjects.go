@@ -12,8 +12,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
-// byGroup is the kind of subject that is the name of a consumer group.
-const byGroup = "consumer_group"
+// Kinds of subjects. byGroup is the name of a consumer group.
+const (
+	byCustomID = "custom_id"
+	byID       = "consumer_id"
+	byGroup    = "consumer_group"
+)
 
 // naming says by which names a config's rules know the caller.
 type naming struct {
@@ -46,7 +50,7 @@ func (p *plugin) subjectsFor(tools *toolSet, x *pdk.Exchange) []subject {
 		list = append(list, s)
 	}
 	for _, s := range tools.naming.appendNames(nil, x) {
-		s.denyOnly = s.kind == byUsername
+		s.denyOnly = s.denyOnly || s.kind == byUsername
 		list = append(list, s)
 	}
 	return list
@@ -85,21 +89,17 @@ func (n naming) appendNames(list []subject, x *pdk.Exchange) []subject {
 	return n.appendConsumer(list, x)
 }
 
+// appendConsumer appends all names of the consumer, so that a deny list matches whichever it has.
 func (n naming) appendConsumer(list []subject, x *pdk.Exchange) []subject {
 	if c := x.Consumer; c != nil {
-		name := c.Username
-		switch n.identifier {
-		case "consumer_id":
-			name = c.ID
-		case "custom_id":
-			name = c.CustomID
-		}
-		list = append(list, subject{kind: n.identifier, name: name})
+		list = append(list,
+			subject{kind: byUsername, name: c.Username, denyOnly: n.identifier != byUsername},
+			subject{kind: byCustomID, name: c.CustomID, denyOnly: n.identifier != byCustomID},
+			subject{kind: byID, name: c.ID, denyOnly: n.identifier != byID},
+		)
 	}
-	if n.groups {
-		for _, g := range x.ConsumerGroups {
-			list = append(list, subject{kind: byGroup, name: g.Name})
-		}
+	for _, g := range x.ConsumerGroups {
+		list = append(list, subject{kind: byGroup, name: g.Name, denyOnly: !n.groups})
 	}
 	return list
 }
