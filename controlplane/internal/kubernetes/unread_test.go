@@ -176,6 +176,38 @@ func TestAnnotationsAreObeyedOrReportedOnEveryKind(t *testing.T) {
 	}
 }
 
+func TestAnIngressIsNotServedWithoutAProtectionThatItAsksFor(t *testing.T) {
+	c := newDecodedCluster(t)
+	for annotations, isRefused := range map[string]bool{
+		"ingress.kubernetes.io/auth-type=basic":                   true,
+		"ingress.kubernetes.io/whitelist-source-range=10.0.0.0/8": true,
+		"nginx.ingress.k8s.io/auth-url=http://auth.test/":         true,
+		"ingress.kubernetes.io/server-snippet=deny\tall;":         true,
+		"plugins.konghq.com=guard":                                true,
+		"konghq.io/plugins=guard":                                 true,
+		"ingress.kubernetes.io/auth-type=basic nginx.ingress.kubernetes.io/allowlist-source-range=10.0.0.0/8": true,
+
+		"ingress.kubernetes.io/rewrite-target=/":                                                                                false,
+		"ingress.kubernetes.io/auth-realm=a":                                                                                    false,
+		"ingress.kubernetes.io/whitelist-source-range=0.0.0.0/0":                                                                false,
+		"ingress.kubernetes.io/ssl-passthrough=false":                                                                           false,
+		"traefik.ingress.kubernetes.io/auth-type=basic":                                                                         false,
+		"plugins.konghq.com=guard konghq.com/plugins=guard":                                                                     false,
+		"ingress.kubernetes.io/auth-type=basic konghq.com/plugins=guard":                                                        false,
+		"ingress.kubernetes.io/whitelist-source-range=10.0.0.0/8 nginx.ingress.kubernetes.io/allowlist-source-range=10.0.0.0/8": false,
+	} {
+		c.set(c.manifests[kinds.Ingress.Kind], func(u *unstructured.Unstructured) {
+			for pair := range strings.SplitSeq(annotations, " ") {
+				key, value, _ := strings.Cut(pair, "=")
+				annotate(key, value)(u)
+			}
+		})
+		if _, events := c.translate(); strings.Contains(events, "NotServed") != isRefused {
+			t.Errorf("%s: got the Events %q, want refused = %v", annotations, events, isRefused)
+		}
+	}
+}
+
 func TestAnnotationsOfOtherProgramsAreQuiet(t *testing.T) {
 	c := newDecodedCluster(t)
 	for key := range strings.FieldsSeq(`meta.helm.sh/release-name argocd.argoproj.io/sync-wave cert-manager.io/cluster-issuer checksum/nginx-ingress

@@ -54,13 +54,17 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	}
 
 	foreignpolicy.Warn(v, kinds.Ingress.Ref(ing), ing)
-	kong.WarnUnread(v, kinds.Ingress.Ref(ing), ing.Annotations)
 	if nginx.IsCanary(ing) {
+		kong.WarnUnread(v, kinds.Ingress.Ref(ing), ing.Annotations)
 		checkCanary(v, ing)
 		return
 	}
 
+	stray := nginx.StrayProtection(ing)
+	kong.WarnUnread(v, kinds.Ingress.Ref(ing), ing.Annotations, stray)
+
 	t := &translation{v: v, ing: ing, ref: kinds.Ingress.Ref(ing), class: classOf(v), err: v.Rejection()}
+	t.fail(kong.RefuseStray(stray))
 	t.readAnnotations()
 	t.warnIneffective()
 	t.warnUnverified()

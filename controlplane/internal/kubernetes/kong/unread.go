@@ -1,6 +1,7 @@
 package kong
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -35,11 +36,16 @@ var (
 )
 
 // WarnUnread records an Event for each known annotation and each member of a spec that no translator reads. Every
-// translator calls it for the objects that it serves, and has read the object.
-func WarnUnread(v *graph.View, object graph.Ref, all map[string]string) {
+// translator calls it for the objects that it serves, and has read the object. refused are the annotations that it
+// reports itself.
+func WarnUnread(v *graph.View, object graph.Ref, all map[string]string, refused ...string) {
+	if slices.Contains(pluginKinds, object.Kind) {
+		refused = append(refused, strayPlugins(all))
+	}
+
 	v.WarnIgnoredAnnotations(object)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if why := whyUnread(object.Kind, key); why != "" {
+		if why := whyUnread(object.Kind, key); why != "" && !slices.Contains(refused, key) {
 			v.Warn(object, "IgnoredAnnotation", "annotation %s %s", key, why)
 		}
 	}
@@ -78,7 +84,7 @@ func whyUnread(kind *graph.Kind, key string) string {
 		return "is ignored: it is obsolete or belongs to another controller"
 	}
 
-	if meant := correctPrefix(key); meant != "" {
+	if meant := MeantAnnotation(key); meant != "" {
 		return "is ignored: did you mean " + meant + "?"
 	}
 	return ""
@@ -116,6 +122,27 @@ func whyMisplaced(kind *graph.Kind, scope string) string {
 
 func hasNoEffect(kind *graph.Kind) string { return "has no effect on this " + kind.Name }
 
+// strayPlugins returns the annotation, if any, in which an object names its only plugins under a misspelled or obsolete prefix.
+func strayPlugins(all map[string]string) string {
+	if len(PluginNames(all)) > 0 {
+		return ""
+	}
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if MeantAnnotation(key) == Prefix+"plugins" && len(Split(all[key])) > 0 {
+			return key
+		}
+	}
+	return ""
+}
+
+// RefuseStray returns the error for an annotation that asks for a protection under a prefix that nothing reads, or nil for "".
+func RefuseStray(key string) error {
+	if key == "" {
+		return nil
+	}
+	return fmt.Errorf("annotation %s may restrict access, but nothing reads its prefix; write %s, or remove it", key, MeantAnnotation(key))
+}
+
 // isObsolete reports whether an annotation has a name that Kong's controller no longer reads.
 func isObsolete(key string) bool {
 	domain, _, _ := strings.Cut(key, "/")
@@ -131,10 +158,17 @@ func isForeign(key string) bool {
 	return slices.Contains([]string{"nginx.org", "nginx.com", "haproxy.org"}, domain)
 }
 
-// correctPrefix returns the annotation that a key with a misspelled prefix stands for, or "". For example, konghq.io/plugins
-// and konghq.com.plugins stand for konghq.com/plugins.
-func correctPrefix(key string) string {
+// MeantAnnotation returns the annotation that a key with a misspelled or obsolete prefix stands for, or "". For example,
+// konghq.io/plugins, konghq.com.plugins and plugins.konghq.com stand for konghq.com/plugins.
+func MeantAnnotation(key string) string {
+	if strings.HasPrefix(key, Prefix) || strings.HasPrefix(key, NginxPrefix) {
+		return ""
+	}
+
 	domain, name, hasSlash := strings.Cut(strings.ToLower(key), "/")
+	if domain == "plugins.konghq.com" {
+		return Prefix + "plugins"
+	}
 	if dot := strings.LastIndexByte(domain, '.'); !hasSlash && dot >= 0 {
 		name = domain[dot+1:]
 		domain = domain[:dot]
@@ -145,7 +179,7 @@ func correctPrefix(key string) string {
 	switch {
 	case isKongsName && isKongLike:
 		return Prefix + name
-	case name != "" && nginxLike.MatchString(domain):
+	case name != "" && (nginxLike.MatchString(domain) || domain == "ingress.kubernetes.io"):
 		return NginxPrefix + name
 	}
 	return ""

@@ -10,7 +10,7 @@ kind: Ingress
 metadata:
   name: foreign
   annotations:
-    ingress.kubernetes.io/whitelist-source-range: "10.0.0.0/8"
+    ingress.kubernetes.io/rewrite-target: "/"
     kubernetes.io/ingress.allow-http: "false"
     nginx.org/rewrites: "a"
     cert-manager.io/issuer: "a"
